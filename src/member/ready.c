@@ -427,7 +427,7 @@ ready_run(void)
 		if (rd.n_reads > 0 && rd.install == NULL)
 		{
 			requests_answer_reads();
-			requests_tell_gateway();
+			requests_wake_clients();
 		}
 		if (rd.has_write)
 		{

@@ -288,7 +288,7 @@ start_over(void)
 			;					/* discard messages for the old store */
 		MemoryContextSwitchTo(worker->context);
 		requests_store_gone();
-		requests_tell_gateway();
+		requests_wake_clients();
 		publish_revision(0, ALL_KEY_GROUPS);
 		publish_status();
 	}
@@ -541,7 +541,7 @@ worker_service(void)
 	ready_flush();
 	ready_run();
 	peers_flush();
-	requests_tell_gateway();
+	requests_wake_clients();
 	worker->applying = false;
 	MemoryContextSwitchTo(old);
 }
@@ -626,7 +626,7 @@ run_turn(void)
 	if (worker->raft != NULL && worker->suspended)
 	{
 		suspend_turn();
-		requests_tell_gateway();
+		requests_wake_clients();
 		publish_status();
 		turn_end();
 		return;
@@ -636,6 +636,7 @@ run_turn(void)
 	if (worker->raft != NULL)
 	{
 		questions_run();
+		requests_wake_clients();
 		space_watch_store();
 		for (rounds = 0; rounds < READY_ROUNDS_PER_TURN; rounds++)
 		{
@@ -648,7 +649,7 @@ run_turn(void)
 			requests_complete_reads();
 			questions_run();
 			lessor_run();
-			requests_tell_gateway();
+			requests_wake_clients();
 			if (!raft_has_ready(worker->raft) &&
 				(waits || worker->applied >= worker->apply_to))
 				break;
@@ -686,7 +687,7 @@ run_turn(void)
 				 raft_has_ready(worker->raft))
 			worker->more_work = true;
 	}
-	requests_tell_gateway();
+	requests_wake_clients();
 	publish_status();
 	turn_end();
 }

@@ -359,13 +359,16 @@ wait_for_answer(RequestSlot *slot, int timeout_ms)
 {
 	static uint32 wait_event = 0;
 	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms);
+	uint32		index = slot - member_slots;
+	pg_atomic_uint32 *wakeups = &member_requests->wakeups[WAKE_GROUP(index)];
 	long		left;
 
 	for (;;)
 	{
-		uint32		state = pg_atomic_read_u32(&slot->state);
+		uint32		seen = pg_atomic_read_u32(wakeups);
 
-		if (state == SLOT_DONE)
+		pg_read_barrier();
+		if (pg_atomic_read_u32(&slot->state) == SLOT_DONE)
 		{
 			pg_read_barrier();
 			return;
@@ -374,7 +377,7 @@ wait_for_answer(RequestSlot *slot, int timeout_ms)
 		left = clock_ms_between(clock_now(), deadline);
 		if (left <= 0)
 			return;
-		park(&slot->state, state, Min(left, PARK_LOOK_MS),
+		park(wakeups, seen, WAKE_BIT(index), Min(left, PARK_LOOK_MS),
 			 pgq_wait_event(&wait_event, "QuorumRequest"));
 	}
 }

@@ -17,6 +17,15 @@
 #include "storage/spin.h"
 #include "utils/dsa.h"
 
+/*
+ * Backends that wait for an answer sleep in groups of 32, each for its own bit
+ * (parking.c).  If there are more backends than bits, some share a bit and are
+ * sometimes woken in vain.
+ */
+#define WAKE_GROUPS				64
+#define WAKE_GROUP(index)		((index) / 32 % WAKE_GROUPS)
+#define WAKE_BIT(index)			((uint32) 1 << (index) % 32)
+
 typedef struct RequestsShared
 {
 	/* one for each backend, followed by those of the gateway */
@@ -34,6 +43,9 @@ typedef struct RequestsShared
 	 */
 	pg_atomic_uint32 answered_head;
 	pg_atomic_uint32 answered_tail;
+
+	/* how often the worker has woken backends of each group */
+	pg_atomic_uint32 wakeups[WAKE_GROUPS];
 
 	/* the lowest revision that the gateway holds, or 0 (history.c) */
 	pg_atomic_uint64 calls_history;

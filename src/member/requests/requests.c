@@ -28,6 +28,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
 #include "utils/memutils.h"
 
 #include "fault.h"
@@ -74,6 +75,9 @@ static bool no_leader;			/* the last attempt to start a round failed */
 static bool round_answered;
 static uint64 next_ctx = 1;
 static bool gateway_to_tell;	/* some of its slots have been answered */
+/* the backends that have an answer but are not woken yet, and their groups */
+static uint32 backends_to_wake[WAKE_GROUPS];
+static uint64 groups_to_wake;
 static ClockTime taken_at;	/* when the queue last held anything */
 
 /*
@@ -135,29 +139,43 @@ has_turn(const RequestSlot *slot)
 }
 
 /*
- * Notify the owner of a slot that is DONE.  A backend is woken at once.  A
- * slot of the gateway is put into its ring, and requests_tell_gateway() wakes
- * the gateway once for all of them.
+ * Note that requests_wake_clients() has to wake the owner of a slot that is
+ * DONE.  A backend that was woken at once would take the processor from the
+ * worker, which has more requests to answer.
  */
 static void
 tell_owner(RequestSlot *slot)
 {
+	uint32		index = slot - member_slots;
+
 	if (slot_is_of_gateway(slot))
 	{
-		answered_push(slot - member_slots);
+		answered_push(index);
 		gateway_to_tell = true;
 	}
 	else
-		unpark(&slot->state);
+	{
+		backends_to_wake[WAKE_GROUP(index)] |= WAKE_BIT(index);
+		groups_to_wake |= UINT64CONST(1) << WAKE_GROUP(index);
+	}
 }
 
 /*
- * Wake the gateway if any of its requests was answered.  Must be called before
- * the worker waits for anything.
+ * Wake the backends and the gateway if their requests were answered.  Must be
+ * called before the worker waits for anything.
  */
 void
-requests_tell_gateway(void)
+requests_wake_clients(void)
 {
+	while (groups_to_wake != 0)
+	{
+		int			group = pg_rightmost_one_pos64(groups_to_wake);
+
+		pg_atomic_fetch_add_u32(&member_requests->wakeups[group], 1);
+		unpark(&member_requests->wakeups[group], backends_to_wake[group]);
+		backends_to_wake[group] = 0;
+		groups_to_wake &= groups_to_wake - 1;
+	}
 	if (!gateway_to_tell)
 		return;
 	gateway_to_tell = false;
@@ -405,7 +423,7 @@ requests_adopt(uint64 applied, uint64 applied_term)
 		}
 	}
 	requests_lost_before(applied_term);
-	requests_tell_gateway();
+	requests_wake_clients();
 }
 
 /*
@@ -446,7 +464,7 @@ requests_worker_leaves(void)
 		slot->failures++;
 		pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
 	}
-	requests_tell_gateway();
+	requests_wake_clients();
 }
 
 /* ---------- reads ---------- */

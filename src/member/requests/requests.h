@@ -73,6 +73,6 @@ extern void requests_not_joined(void);
 extern void requests_abandon(void);
 extern bool requests_under_way(void);
 extern void requests_suspended(void);
-extern void requests_tell_gateway(void);
+extern void requests_wake_clients(void);
 
 #endif							/* PGQ_MEMBER_REQUESTS_H */

@@ -8,7 +8,8 @@
  * latch, the worker would have to send a signal for every request, and the
  * backend would have to read that signal.  This would slow down the worker,
  * which limits the speed of the cluster.  A futex needs neither: the process
- * sleeps on the word itself.
+ * sleeps on a word in shared memory.  Each sleeper names the events that it
+ * waits for, so one system call wakes many processes, and only the right ones.
  *
  * Interrupts such as a query cancel arrive as signals, which end the sleep.
  * But if a signal arrives after the caller has checked for interrupts and
@@ -39,19 +40,14 @@
 /*
  * park() -- sleep while *word has the value seen.
  *
- * Ends when unpark() is called, a signal arrives, or timeout_ms has passed.
- * It may also return earlier, so the caller must check the word and interrupts
- * again.  Ends the process if the postmaster has died.
+ * events is a set of 32 bits.  The sleep ends when unpark() is called with one
+ * of them, a signal arrives, or timeout_ms has passed.  It may also end
+ * earlier, so the caller must check its condition and interrupts again.  Ends
+ * the process if the postmaster has died.
  */
 void
-park(pg_atomic_uint32 *word, uint32 seen, long timeout_ms, uint32 wait_event)
-{
-	park_for(word, seen, FUTEX_BITSET_MATCH_ANY, timeout_ms, wait_event);
-}
-
-void
-park_for(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
-		 uint32 wait_event)
+park(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
+	 uint32 wait_event)
 {
 	struct timespec until;
 
@@ -74,24 +70,11 @@ park_for(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
 }
 
 /*
- * unpark() -- wake the process that sleeps on a word.  The caller must have
- * changed the word before.
+ * unpark() -- wake the processes that sleep on a word for one of these events.
+ * The caller must have changed the word before.
  */
 void
-unpark(pg_atomic_uint32 *word)
-{
-	(void) syscall(SYS_futex, &word->value, FUTEX_WAKE, 1, NULL, NULL, 0);
-}
-
-/* unpark_all() -- the same for all processes that sleep on a word. */
-void
-unpark_all(pg_atomic_uint32 *word)
-{
-	(void) syscall(SYS_futex, &word->value, FUTEX_WAKE, INT_MAX, NULL, NULL, 0);
-}
-
-void
-unpark_for(pg_atomic_uint32 *word, uint32 events)
+unpark(pg_atomic_uint32 *word, uint32 events)
 {
 	(void) syscall(SYS_futex, &word->value, FUTEX_WAKE_BITSET, INT_MAX, NULL,
 				   NULL, events);

@@ -69,7 +69,7 @@ revision_wake(KeyGroups changed)
 	/* this is a barrier, too: who comes now sees what has changed */
 	pg_atomic_fetch_add_u32(&state->changes, 1);
 	if (pg_atomic_read_u32(&state->sleepers) > 0)
-		unpark_for(&state->changes, changed);
+		unpark(&state->changes, changed);
 	for (i = 0; i < REVISION_LISTENERS; i++)
 	{
 		uint32		listener = pg_atomic_read_u32(&state->listeners[i]);
@@ -167,8 +167,8 @@ wait_for_groups(KeyGroups groups, int64 *seen, int timeout_ms)
 		if (left <= 0)
 			return published;
 		pg_atomic_fetch_add_u32(&state->sleepers, 1);
-		park_for(&state->changes, changes, groups, Min(left, LOOK_MS),
-				 pgq_wait_event(&wait_event, "QuorumRevision"));
+		park(&state->changes, changes, groups, Min(left, LOOK_MS),
+			 pgq_wait_event(&wait_event, "QuorumRevision"));
 		pg_atomic_fetch_sub_u32(&state->sleepers, 1);
 	}
 }
