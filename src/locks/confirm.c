@@ -111,6 +111,7 @@ typedef struct LateScan
 	SqlRowSink *sink;			/* NULL: stop at the first one */
 	int64		revision;
 	size_t		prefix_len;
+	int64		confirmed;		/* how many of those visited are not late */
 	bool		late;
 } LateScan;
 
@@ -124,7 +125,10 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 
 	CHECK_FOR_INTERRUPTS();
 	if (confirmed_revision(&kv->value) >= scan->revision)
+	{
+		scan->confirmed++;
 		return true;
+	}
 	scan->late = true;
 	if (scan->sink == NULL)
 		return false;
@@ -148,6 +152,7 @@ scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan)
 	uint32		len;
 	StoreError	error;
 
+	scan->confirmed = 0;
 	scan->late = false;
 	scan->prefix_len = prefix.len;
 	request.key = prefix;
@@ -187,12 +192,15 @@ SQL_FUNCTION(quorum_wait_confirmed)
 	member_read_barrier(-1);
 	for (;;)
 	{
+		int64		confirmed = scan.confirmed;
 		int64		seen = scan_subscribers(prefix, &scan);
 		long		left = clock_ms_between(clock_now(), deadline);
 
 		CHECK_FOR_INTERRUPTS();
 		if (!scan.late || left <= 0)
 			break;
+		if (scan.confirmed > confirmed)
+			rest = 0;			/* it was not woken in vain */
 		member_wait_change(&seen, groups, (int) left, &rest);
 	}
 	if (scan.late)

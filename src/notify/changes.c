@@ -174,11 +174,17 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 	for (;;)
 	{
 		Relation	tree;
+		int64		revision;
+		int64		compacted;
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
 		tree = sql_begin_read(true);
-		if (since < store_read_meta(tree)->revision)
+		store_read_revisions(tree, &revision, &compacted);
+		/* a revision that was compacted must cause its error */
+		if (since >= compacted)
+			since = member_skip_unchanged(since, groups);
+		if (since < revision)
 			since = add_changes(tree, &range, since, max_rows, &sink);
 		sql_end_read(tree);
 		left = clock_ms_between(clock_now(), deadline);

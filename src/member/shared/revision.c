@@ -137,6 +137,14 @@ has_changed(KeyGroups groups, int64 after, int64 *published)
 	return false;
 }
 
+int64
+member_skip_unchanged(int64 seen, KeyGroups groups)
+{
+	int64		published;
+
+	return has_changed(groups, seen, &published) ? seen : Max(seen, published);
+}
+
 /*
  * Wait until a key of these groups has changed after revision *seen, or until
  * timeout_ms has passed.  Sets *seen to a revision up to which none has.

@@ -71,4 +71,10 @@ extern void member_wait_change(int64 *seen, KeyGroups groups, int timeout_ms,
  */
 extern void member_listen(RevisionListener listener);
 
+/*
+ * The published revision if no key of these groups has changed since revision
+ * seen, and otherwise seen.  Does not read the store.
+ */
+extern int64 member_skip_unchanged(int64 seen, KeyGroups groups);
+
 #endif							/* PGQ_MEMBER_REVISION_H */
