@@ -9,14 +9,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(spawn stop_child wait_until KEY_BASE);
+use Bench::Common qw(median spawn stop_child wait_until KEY_BASE);
 use Bench::Etcd;
 use Bench::Quorum;
 use Getopt::Long;
 use IO::Socket::INET;
 
-my %option = (seconds => 5, clients => '1,16', keys => 1_000_000, port => 5601);
-GetOptions(\%option, 'seconds=f', 'clients=s', 'keys=i', 'port=i', 'only=s', 'dir=s', 'bin=s', 'etcd=s') or exit 2;
+my %option = (rounds => 3, seconds => 3, clients => '1,16', keys => 1_000_000, port => 5601);
+GetOptions(\%option, 'rounds=i', 'seconds=f', 'clients=s', 'keys=i', 'port=i', 'only=s', 'dir=s', 'bin=s', 'etcd=s') or exit 2;
 my @clients = split(/,/, $option{clients});
 $| = 1;
 
@@ -69,15 +69,15 @@ INI
 # The same keys in the store and in an ordinary table, and a table of the application.
 print "loading $option{keys} keys\n";
 $cluster->load_keys($option{keys}, 0, 4);
+$cluster->load_table($leader, $option{keys});
 $cluster->sql($leader, <<"SQL");
-CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text AS key, repeat('x', 256) AS value
-  FROM generate_series(0, $option{keys} - 1) i;
-ALTER TABLE plain ADD PRIMARY KEY (key);
 CREATE TABLE items AS SELECT i AS id, (${\KEY_BASE} + i * 7919::bigint % $option{keys})::text AS key
   FROM generate_series(1, 100000) i;
 ALTER TABLE items ADD PRIMARY KEY (id);
 SQL
-$cluster->sql($leader, "VACUUM ANALYZE $_") for qw(plain items);
+$cluster->sql($leader, 'VACUUM ANALYZE items');
+# What the loading has left to write would slow down the first rows.
+$cluster->sql($_, 'CHECKPOINT') for 1 .. 3;
 
 sub join_with
 {
@@ -150,9 +150,17 @@ sub measure_publisher
 		'-c', $subscribers, '-j', 2, '-T', 600, '-h', '127.0.0.1', '-p', $leader_port, '-U', 'postgres', 'postgres');
 	wait_until(60, 'the subscribers', sub {
 			$cluster->sql($leader, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%quorum.wait(%' AND state = 'active'") > $subscribers });
-	my $result = $cluster->run($publisher, 1, $option{seconds});
+	my @results = map { $cluster->run($publisher, 1, $option{seconds}) } 1 .. $option{rounds};
 	stop_child($pid);
-	return $result;
+	return @results;
+}
+
+sub print_medians
+{
+	my ($name, $clients, @results) = @_;
+	printf "  %-38s %8d %11.0f %7.2f ms %7.2f ms %6.0f us\n", $name, $clients,
+	  map { my $what = $_; median(map { $_->{$what} } @results) } qw(ops p50 p99 cpu);
+	return;
 }
 
 printf "%-40s %8s %11s %10s %10s %9s\n", '', 'clients', 'per second', 'p50', 'p99', 'CPU';
@@ -163,15 +171,16 @@ for my $group (@groups)
 	print "$title\n";
 	for my $clients (@clients)
 	{
-		for my $row (@rows)
+		my %results;
+		for my $row ((@rows) x $option{rounds})
 		{
 			my ($name, $side, $workload, %how) = @$row;
 			next if ($how{port} // 0) == $pooler_port && !$pgbouncer;
-			my $result = $side->run($workload, $clients, $option{seconds}, %how);
-			printf "  %-38s %8d %11.0f %7.2f ms %7.2f ms %6.0f us\n", $name, $clients, @$result{qw(ops p50 p99 cpu)};
+			push @{ $results{$name} }, $side->run($workload, $clients, $option{seconds}, %how);
 		}
+		print_medians($_, $clients, @{ $results{$_} }) for grep { $results{$_} } map { $_->[0] } @rows;
 	}
 }
 exit 0 unless is_wanted('a change is confirmed');
-my $result = measure_publisher(100);
-printf "%s\n  %-38s %8d %11.0f %7.2f ms %7.2f ms %6.0f us\n", 'a change is confirmed', 'by 100 subscribers', 1, @$result{qw(ops p50 p99 cpu)};
+print "a change is confirmed\n";
+print_medians('by 100 subscribers', 1, measure_publisher(100));

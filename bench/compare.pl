@@ -18,7 +18,7 @@ my %option = (
 	rounds    => 5,
 	seconds   => 4,
 	clients   => '1,16,64,256',
-	workloads => 'select,put,get,serializable_get,lease,lock,watch,'
+	workloads => 'select,function,table,serializable_get,get,put,lease,lock,watch,'
 	  . 'grpc_put,grpc_get,grpc_serializable_get,grpc_range,grpc_txn,grpc_keepalive,grpc_lock,grpc_watch,grpc_fan_out',
 	port      => 5461);
 GetOptions(\%option, 'rounds=i', 'seconds=f', 'clients=s', 'workloads=s', 'port=i',
@@ -27,6 +27,8 @@ GetOptions(\%option, 'rounds=i', 'seconds=f', 'clients=s', 'workloads=s', 'port=
 
 my %title = (
 	select           => 'SELECT 1',
+	function         => 'a built-in function',
+	table            => 'lookups in a table',
 	put              => 'puts',
 	get              => 'linearizable gets',
 	serializable_get => 'serializable gets',
@@ -50,19 +52,19 @@ my %clients_of = (
 	grpc_watch   => [1000],
 	grpc_fan_out => [1000]);
 
-# SELECT 1 shows what PostgreSQL itself needs for a call.  etcd has nothing
-# like it.
-my %only_ours = (select => 1);
+# These show what PostgreSQL itself needs for a call.  etcd has nothing like them.
+my %only_ours = map { ($_ => 1) } qw(select function table);
 
 # The lowest ratio to etcd that is the goal.
 my %goal = (
 	put              => { 1  => 1.5, 16 => 1.5, 64 => 1.3, 256 => 1.0 },
-	get              => { 64 => 2.0 },
-	serializable_get => { 64 => 2.5 },
+	get              => { 64 => 2.0, 256 => 1.0 },
+	serializable_get => { 64 => 2.5, 256 => 1.0 },
 	grpc_put              => { 1 => 1.5, 64 => 1.5 },
 	grpc_get              => { 64 => 2.0 },
 	grpc_serializable_get => { 64 => 2.0 },
 	grpc_range            => { 16 => 2.0 },
+	grpc_keepalive        => { 1 => 1.0 },
 	grpc_fan_out          => { 1000 => 2.0 });
 
 my @clients   = split(/,/, $option{clients});
@@ -222,8 +224,8 @@ for my $workload (@workloads)
 }
 
 my %select = map { ($_->{clients} => $_->{our_ops}) } grep { $_->{workload} eq 'select' && $_->{our_ops} } @rows;
-my @gets = grep { /^(serializable_)?get$/ } @workloads;
-print "rates of SQL gets, as a share of SELECT 1:\n" if %select && @gets;
+my @gets = grep { /^(function|table|(serializable_)?get)$/ } @workloads;
+print "rates in SQL, as a share of SELECT 1:\n" if %select && @gets;
 for my $workload (@gets)
 {
 	summary($workload, sub {

@@ -71,6 +71,7 @@ my $serializable = Bench::Grpc::number(7, 1);
 my $keys_only    = Bench::Grpc::number(8, 1);
 my $count_only   = Bench::Grpc::number(9, 1);
 my $by_value     = Bench::Grpc::number(5, 2) . Bench::Grpc::number(6, 4);
+my $put          = Bench::Grpc::field(2, Bench::Grpc::field(2, Bench::Grpc::field(1, 'two')));
 
 sub grpc_txn
 {
@@ -81,7 +82,8 @@ sub grpc_txn
 # Comparisons of a range: each reads all keys, as all fulfil it (VERSION > 0).
 sub grpc_compares
 {
-	return join('', map { Bench::Grpc::field(1, Bench::Grpc::number(1, 1) . Bench::Grpc::field(3, PREFIX) . Bench::Grpc::field(64, 'queue0')) } 1 .. OPS);
+	my ($n) = @_;
+	return join('', map { Bench::Grpc::field(1, Bench::Grpc::number(1, 1) . Bench::Grpc::field(3, PREFIX) . Bench::Grpc::field(64, 'queue0')) } 1 .. $n);
 }
 
 # A client of one connection that repeats a request.  JSON: path and body, one
@@ -99,9 +101,9 @@ my @worst = (
 	[ 'gRPC: number of all keys', 'etcdserverpb.KV/Range', grpc_range($count_only . $serializable) ],
 	[ 'gRPC: all keys, ' . OPS . ' times', 'etcdserverpb.KV/Txn', grpc_txn($keys_only . $serializable) ],
 	[ 'gRPC: number of all keys, ' . OPS . ' times', 'etcdserverpb.KV/Txn', grpc_txn($count_only . $serializable) ],
-	[ 'gRPC: ' . OPS . ' comparisons of all keys', 'etcdserverpb.KV/Txn', grpc_compares() ],
-	[ 'gRPC: a put, and all keys ' . (OPS - 1) . ' times', 'etcdserverpb.KV/Txn',
-		Bench::Grpc::field(2, Bench::Grpc::field(2, Bench::Grpc::field(1, 'two'))) . grpc_txn($keys_only, OPS - 1) ],
+	[ 'gRPC: ' . OPS . ' comparisons of all keys', 'etcdserverpb.KV/Txn', grpc_compares(OPS) ],
+	[ 'gRPC: a put, and a comparison of all keys', 'etcdserverpb.KV/Txn', grpc_compares(1) . $put ],
+	[ 'gRPC: a put, and all keys ' . (OPS - 1) . ' times', 'etcdserverpb.KV/Txn', $put . grpc_txn($keys_only, OPS - 1) ],
 	[ 'gRPC: ' . OPS . ' puts', 'etcdserverpb.KV/Txn',
 		join('', map { Bench::Grpc::field(2, Bench::Grpc::field(2, Bench::Grpc::field(1, "put$_"))) } 1 .. OPS) ],
 	[ 'gRPC: a request of many small parts', 'etcdserverpb.KV/Txn', "\x0a\x00" x 900_000 ],

@@ -19,14 +19,15 @@ use Bench::ProcessorTime;
 
 my @clusters;
 
+my $any_key = '\set k random(' . KEY_BASE . ', ' . (KEY_BASE + KEYS - 1) . ")\n";
 my %script = (
 	select => "SELECT 1;\n",
 	put => '\set k random(1000000000000000, 9999999999999999)' . "\n"
 	  . 'SELECT quorum.put(:k::text, :value::text);' . "\n",
-	get => '\set k random(' . KEY_BASE . ', ' . (KEY_BASE + KEYS - 1) . ")\n"
-	  . 'SELECT quorum.get(:k::text);' . "\n",
-	serializable_get => '\set k random(' . KEY_BASE . ', ' . (KEY_BASE + KEYS - 1) . ")\n"
-	  . 'SELECT quorum.get(:k::text, serializable => true);' . "\n",
+	function         => $any_key . "SELECT repeat(:k::text, 16);\n",
+	table            => $any_key . "SELECT value FROM plain WHERE key = :k::text;\n",
+	get              => $any_key . "SELECT quorum.get(:k::text);\n",
+	serializable_get => $any_key . "SELECT quorum.get(:k::text, serializable => true);\n",
 	lease => 'SELECT quorum.lease_grant(' . LEASE_TTL . "::bigint);\n",
 	lock  => "SELECT quorum.lock('locked/' || :client_id);\nSELECT quorum.unlock('locked/' || :client_id);\n");
 
@@ -199,10 +200,23 @@ sub load_keys
 	return;
 }
 
+# Make the ordinary table "plain" on a member, with the same rows as load_keys($count).
+sub load_table
+{
+	my ($self, $i, $count) = @_;
+	$self->sql($i,
+		"CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text AS key, '${\VALUE}'::text AS value
+		   FROM generate_series(0, $count - 1) i;
+		 ALTER TABLE plain ADD PRIMARY KEY (key)");
+	$self->sql($i, 'VACUUM ANALYZE plain');
+	return;
+}
+
 sub preload
 {
 	my ($self) = @_;
 	$self->load_keys(KEYS);
+	$self->load_table($_, KEYS) for 1 .. $self->{members};
 	my $length = $self->sql($self->leader, "SELECT length(quorum.get('" . key_name(KEYS - 1) . "'))");
 	die "the keys to read are not there\n" unless $length eq length(VALUE);
 	return;
