@@ -188,6 +188,20 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$grpc{1} = Grpc->new($cluster->endpoint(1));
 	is($grpc{1}->done('Lease/LeaseKeepAlive', [ { ID => 60 } ])->{TTL}, 600, 'and renews');
 
+	# A leader that was paused has counted no ticks, and believes that a quorum has just
+	# answered.  The others could have replaced it meanwhile.
+	$cluster->agreed;
+	my $paused = $cluster->leader;
+	my @workers = map { $cluster->worker_pid($_, 'pg_quorum raft') } $paused, $cluster->followers;
+	$grpc{$paused}->done('Lease/LeaseKeepAlive', [ { ID => 60 } ]);
+	kill('STOP', @workers);
+	sleep(0.6);
+	kill('CONT', $workers[0]);
+	my $after_pause = $grpc{$paused}->call('Lease/LeaseKeepAlive', [ { ID => 60 } ]);
+	kill('CONT', @workers);
+	is($after_pause->{code}, 14, 'after a pause, a leader renews nothing before a quorum has answered');
+	$cluster->agreed;
+
 	my ($left, @gone) = ($cluster->leader, $cluster->followers);
 	my $grpc = Grpc->new($cluster->endpoint($left));
 	undef %grpc;

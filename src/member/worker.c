@@ -110,11 +110,11 @@
 
 /* Handlers for the kinds of questions to the leader */
 static const QuestionType question_types[QUESTION_KINDS] = {
-	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive},
-	[QUESTION_LEASE_TTL] = {true, lessor_ttl},
-	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire},
-	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer},
-	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer}
+	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive, lessor_is_certain},
+	[QUESTION_LEASE_TTL] = {true, lessor_ttl, NULL},
+	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL},
+	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL},
+	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL}
 };
 
 static const PeerCallbacks link_callbacks = {

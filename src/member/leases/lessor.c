@@ -55,6 +55,7 @@
 
 #include "member/leases/lease_wire.h"
 #include "member/leases/lessor.h"
+#include "member/links/staleness.h"
 #include "member/shared/worker_state.h"
 #include "settings/settings.h"
 
@@ -960,6 +961,38 @@ question_ready(const Question *question, int *n)
 {
 	*n = question->len / sizeof(int64);
 	return lessor_term == question->term && !building && !store_replaced;
+}
+
+/*
+ * lessor_is_certain() -- can this renewal be answered without a read round?
+ *
+ * Yes, if a quorum has confirmed this leader a moment ago.  A later leader is
+ * elected after that moment, and adds an election timeout to every lease.  So
+ * it does not end the lease earlier than this answer promises.
+ *
+ * This relies on a clock that does not stand still, as etcd does.  So it is
+ * done only for etcd's clients.  Locks in SQL always get their round.
+ */
+bool
+lessor_is_certain(const Question *question)
+{
+	struct raft_status status;
+	struct raft_quorum_status quorum;
+	int64		moment = Min(2 * setting_heartbeat_interval,
+							 setting_election_timeout / 2);
+
+	if (!questions_is_of_gateway(question) ||
+		member_staleness() > moment * 1000)
+		return false;
+	raft_status(worker->raft, &status);
+	raft_quorum_status(worker->raft, &quorum);
+
+	/*
+	 * A grant or a revocation that was answered must be applied here.  A leader
+	 * that has begun to hand over cannot know that, and has no lease.
+	 */
+	return quorum.lease_ticks > 0 && status.commit_in_term &&
+		worker->applied >= status.commit;
 }
 
 /*

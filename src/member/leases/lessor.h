@@ -26,6 +26,7 @@ extern void lessor_committed(void);
 extern bool lessor_own_read(const struct raft_read *read);
 
 /* Handlers for questions to the leader */
+extern bool lessor_is_certain(const Question *question);
 extern QuestionVerdict lessor_keepalive(Question *question, char **answer,
 										uint32 *len);
 extern QuestionVerdict lessor_ttl(Question *question, char **answer,

@@ -18,7 +18,7 @@
  * 6.4) that begins after they arrived.  The round proves that this member was
  * still the leader after that moment, and gives the index up to which it must
  * have applied the log before it answers.  All questions that wait when a
- * round starts share it.
+ * round starts share it.  A kind can exempt some of its questions from this.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -151,6 +151,26 @@ question_answer(Question *question, Quorum__Answer__Outcome outcome,
 	give_answer(from, number, outcome, bytes, len);
 }
 
+static bool
+needs_round(const Question *question)
+{
+	const QuestionType *type = &question_types[question->kind];
+
+	return type->confirm && (type->exempt == NULL || !type->exempt(question));
+}
+
+/*
+ * questions_is_of_gateway() -- has the gateway of this member asked this?
+ */
+bool
+questions_is_of_gateway(const Question *question)
+{
+	uint64		index = SLOT_INDEX(question->number);
+
+	return question->from == worker->meta.member_id &&
+		index != QUESTION_OF_WORKER && slot_is_of_gateway(&member_slots[index]);
+}
+
 /*
  * Accept a question as the leader: store it until questions_run() can answer
  * it.
@@ -185,8 +205,7 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 		memcpy(question->payload, payload, len);
 	nquestions++;
 	question_bytes += sizeof(Question) + len;
-	dlist_push_tail(question_types[kind].confirm ? &waiting : &ready,
-					&question->node);
+	dlist_push_tail(needs_round(question) ? &waiting : &ready, &question->node);
 }
 
 /*

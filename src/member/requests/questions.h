@@ -57,6 +57,8 @@ typedef struct QuestionType
 {
 	bool		confirm;		/* call the handler only after a read round */
 	QuestionHandler handler;	/* NULL if the kind does not exist */
+	/* does this question need no round, in spite of confirm?  May be NULL */
+	bool		(*exempt) (const Question *question);
 } QuestionType;
 
 /* types is an array indexed by QuestionKind */
@@ -80,6 +82,7 @@ extern void questions_ask_self(QuestionKind kind, const char *payload,
 
 extern void questions_take(uint64 from, const Quorum__Question *question);
 extern void questions_take_answer(const Quorum__Answer *answer);
+extern bool questions_is_of_gateway(const Question *question);
 extern int64 questions_waiting_since(QuestionKind kind);
 extern bool questions_own_read(const struct raft_read *read);
 /* in a turn, but not while a batch is applied */
