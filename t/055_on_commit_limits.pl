@@ -83,5 +83,12 @@ is($cluster->sql(1, "SELECT quorum.get('p') IS NULL"), 't', 'nor may it commit i
 ask($first, "$begin SELECT quorum.put('p', 'x'); COMMIT;");
 is($cluster->sql(1, "SELECT quorum.get('p')"), 'x', 'the next one is judged anew');
 
+# The raft worker writes a batch of this size to the tree before its end.  A session must not.
+my $size = "SELECT pg_relation_size('quorum.mvcc')";
+my $before = $cluster->sql(1, $size);
+($rc, $out, $err) = $node->psql('postgres', "$begin SELECT count(*) FROM generate_series(1, 140) i WHERE quorum.put_if_absent('large/' || i, repeat('x', 1000000)); ROLLBACK");
+is("$out$err", 140, 'a transaction collects 140 MB');
+is($cluster->try_sql(1, $size), $before, 'and writes nothing to the store');
+
 $cluster->stop;
 done_testing();

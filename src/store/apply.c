@@ -515,7 +515,7 @@ txn_put(void *arg, const Etcdserverpb__PutRequest *request,
 	MemoryContextSwitchTo(old_context);
 	if (context != NULL)
 		MemoryContextDelete(context);
-	if (store->overlay->bytes >= TXN_SPILL_BYTES)
+	if (!store->trial && store->overlay->bytes >= TXN_SPILL_BYTES)
 		store_write(store, false);
 }
 

@@ -79,6 +79,10 @@ store_write(Store *store, bool finish)
 	ListCell   *cell;
 	int			i;
 
+	/* the tree has one writer, and takes only what the log contains */
+	if (store->trial)
+		elog(ERROR, "a trial cannot write to the key-value store");
+
 	slice.store = store;
 	slice.changes = palloc(STORE_WRITE_SLICE * sizeof(TreeChange));
 	slice.n = 0;
