@@ -83,6 +83,14 @@ is($cluster->sql(1, "SELECT quorum.get('p') IS NULL"), 't', 'nor may it commit i
 ask($first, "$begin SELECT quorum.put('p', 'x'); COMMIT;");
 is($cluster->sql(1, "SELECT quorum.get('p')"), 'x', 'the next one is judged anew');
 
+# The limit for the keys of a range must not tell how many there are, and so their names.
+$cluster->sql(1, "CREATE ROLE somebody IN ROLE quorum_writer; $begin SELECT count(quorum.put('hidden/' || i, '')) FROM generate_series(1, 1001) i; COMMIT");
+for my $call ("txn(ARRAY[quorum.if_version('hidden/', '=', 0, prefix => true)], NULL, NULL)", "delete_returning('hidden/', prefix => true)")
+{
+	is(($cluster->sql_error(1, "$begin SELECT quorum.$call"))[0], '54000', 'a range has too many keys');
+	is(($cluster->sql_error(1, "SET ROLE somebody; $begin SELECT quorum.$call"))[0], '42501', 'a user who may not read it does not learn that');
+}
+
 # The raft worker writes a batch of this size to the tree before its end.  A session must not.
 my $size = "SELECT pg_relation_size('quorum.mvcc')";
 my $before = $cluster->sql(1, $size);

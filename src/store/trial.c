@@ -414,6 +414,9 @@ store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 		trial->auth_enabled = store->meta->auth_enabled;
 	}
 	error = store_permissions(tree, caller, &store->trial_permissions);
+	/* before any key is read: even an error tells something about them */
+	if (error == STORE_OK)
+		error = auth_permit_trial(store, command);
 	if (error == STORE_OK)
 		error = require_reads(trial, &published, command);
 	if (error != STORE_OK)
