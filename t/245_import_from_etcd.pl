@@ -219,7 +219,8 @@ for my $case (
 	[ '54000', 'a key that is too long', (answer('{}')) , answer('{"header": {"revision": "5"}, "count": "1"}'), (answer('{}')) x 3,
 		answer('{"kvs": [{"key": "' . b64('k' x 3000) . '", "create_revision": 3, "mod_revision": 3, "version": 1}], "count": 1}') ],
 	[ '55000', 'a refusal', answer('{"code": 14, "message": "etcdserver: no leader"}', '503 Service Unavailable') ],
-	[ '55000', 'a refusal without words', answer('', '500 Internal Server Error') ])
+	[ '55000', 'a refusal without words', answer('', '500 Internal Server Error') ],
+	[ '22021', 'zero bytes', answer("\0" x 50_000_000) ])
 {
 	my ($wanted, $what, @answers) = @$case;
 	my ($pid, $port) = liar(@answers);

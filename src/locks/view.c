@@ -94,7 +94,7 @@ add_key(const char *key, uint32 key_len, void *arg)
 	}
 	entry = &scan->entries[scan->nentries++];
 	entry->name.len = key_len - scan->suffix_len;
-	entry->name.data = (uint8_t *) pnstrdup(key, entry->name.len);
+	entry->name.data = memcpy(palloc(entry->name.len), key, entry->name.len);
 	entry->token = kv->create_revision;
 	entry->lease = scan->lease;
 	if (kv->value.len <= MAX_SHOWN_VALUE)

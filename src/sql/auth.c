@@ -538,7 +538,8 @@ SQL_FUNCTION(quorum_get_roles)
 			Datum		values[ROLE_COLUMNS] = {0};
 			bool		isnull[ROLE_COLUMNS] = {false, true, true, true, false};
 
-			values[0] = name_datum(name, role->name.len);
+			values[0] = name_datum((const char *) role->name.data,
+								   role->name.len);
 			if (i < role->n_keypermission)
 			{
 				const Authpb__Permission *permission = role->keypermission[i];

@@ -586,12 +586,15 @@ static bool
 exchange(EtcdClient *client, const char *path, const ProtobufCMessage *request,
 		 const char *expected_refusal, char **text, size_t *len)
 {
+	StringInfoData body;
+
 	send_request(client, path, request);
 	read_answer(client);
-	*text = pg_any_to_server(client->body != NULL ?
-							 pnstrdup(client->body,
-									  client->body_len) : pstrdup(""),
-							 client->body_len, PG_UTF8);
+	/* copy zero bytes too: the conversion reads all bytes, and refuses them */
+	initStringInfo(&body);
+	if (client->body_len > 0)
+		appendBinaryStringInfo(&body, client->body, (int) client->body_len);
+	*text = pg_any_to_server(body.data, body.len, PG_UTF8);
 	*len = strlen(*text);
 	if (client->parser.status_code == 200)
 		return true;
