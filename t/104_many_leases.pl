@@ -23,6 +23,17 @@ pg_quorum.election_timeout = '5s'
 pg_quorum.request_timeout = '60s'
 CONF
 
+# Ids that a client has chosen so that they collide in a multiplicative hash.  Each of them
+# would take longer than the one before.  The leader's table shows collisions by its size: it
+# grows until it is nine tenths empty.
+my $inverse = '17428512612931826493';    # of 0x9E3779B97F4A7C15
+$cluster->sql(1, "SELECT count(quorum.lease_grant(3600, id::bigint))
+	FROM (SELECT i * $inverse % 18446744073709551616 AS id FROM generate_series(1, 1800) i) ids WHERE id < 9223372036854775808");
+$cluster->sql(1, "SELECT pg_log_backend_memory_contexts(pid) FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum raft'");
+my $bytes = $cluster->wait_until('the memory of the leases', sub { (slurp_file($cluster->node(1)->logfile) =~ /pg_quorum leases: (\d+) total/)[0] });
+ok($bytes && $bytes < 450_000, 'a client cannot choose ids that collide');
+note("$bytes bytes");
+
 my @sessions = map { $cluster->session(1) } 1 .. 8;
 $cluster->send_to($_, "SELECT 'granted=' || count(quorum.lease_grant('1 hour')) FROM generate_series(1, 2500);") for @sessions;
 my $granted = grep { $cluster->hear($_, qr/granted=2500/) } @sessions;

@@ -17,9 +17,9 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "utils/memutils.h"
 
+#include "secret_hash.h"
 #include "store/encoding.h"
 #include "store/known_keys.h"
 
@@ -40,7 +40,7 @@ typedef struct KnownEntry
 static inline uint32
 hash_key(KnownKey key)
 {
-	return hash_bytes((const unsigned char *) key.key, (int) key.key_len);
+	return secret_hash(key.key, key.key_len);
 }
 
 #define SH_PREFIX		known

@@ -30,9 +30,9 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "utils/memutils.h"
 
+#include "secret_hash.h"
 #include "store/store_int.h"
 
 #define EDITS_TABLE_SIZE	256
@@ -55,8 +55,7 @@ typedef struct LeaseEdit
 #define SH_ELEMENT_TYPE	LeaseEdit
 #define SH_KEY_TYPE		int64
 #define SH_KEY			id
-#define SH_HASH_KEY(tb, k) \
-	murmurhash32((uint32) ((uint64) (k) ^ (uint64) (k) >> 32))
+#define SH_HASH_KEY(tb, k)	secret_hash_id(k)
 #define SH_EQUAL(tb, a, b)	((a) == (b))
 #define SH_SCOPE		static inline
 #define SH_DECLARE

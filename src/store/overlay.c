@@ -24,9 +24,9 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "utils/memutils.h"
 
+#include "secret_hash.h"
 #include "store/overlay.h"
 
 #define OVERLAY_TABLE_SIZE		512
@@ -44,8 +44,7 @@ typedef struct OverlaySlot
 #define SH_ELEMENT_TYPE	OverlaySlot
 #define SH_KEY_TYPE		const OverlayKey *
 #define SH_KEY			key
-#define SH_HASH_KEY(tb, k) \
-	hash_bytes((const unsigned char *) (k)->key, (k)->key_len)
+#define SH_HASH_KEY(tb, k)	secret_hash((k)->key, (k)->key_len)
 #define SH_EQUAL(tb, a, b) \
 	bytes_equal((a)->key, (a)->key_len, (b)->key, (b)->key_len)
 #define SH_STORE_HASH

@@ -24,7 +24,6 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "lib/rbtree.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
@@ -33,6 +32,7 @@
 #include "gateway/services/contend.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/lock_queue.h"
+#include "secret_hash.h"
 
 /* A key of a queue, found by its bytes */
 typedef struct QueueKey
@@ -83,7 +83,7 @@ hash_key(const void *key, Size size)
 {
 	const ProtobufCBinaryData *bytes = key;
 
-	return hash_bytes(bytes->data, (int) bytes->len);
+	return secret_hash(bytes->data, bytes->len);
 }
 
 static int

@@ -17,19 +17,14 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
-
 #include "gateway/services/services.h"
 #include "gateway/services/watch_int.h"
+#include "secret_hash.h"
 #include "settings/settings.h"
 #include "share.h"
 #include "store/encoding.h"
 
-/*
- * The hash table of a stream's watches by id.  Clients can choose the ids, so
- * the hash depends on a secret.  Otherwise a client could choose ids that
- * collide.
- */
+/* The hash table of a stream's watches by id */
 typedef struct WatchId
 {
 	int64		id;
@@ -37,20 +32,11 @@ typedef struct WatchId
 	char		status;
 } WatchId;
 
-static uint64 id_secret;
-
-static inline uint32
-hash_id(int64 id)
-{
-	return (uint32) hash_bytes_extended((const unsigned char *) &id, sizeof(id),
-										id_secret);
-}
-
 #define SH_PREFIX		watch_ids
 #define SH_ELEMENT_TYPE WatchId
 #define SH_KEY_TYPE		int64
 #define SH_KEY			id
-#define SH_HASH_KEY(tb, key)	hash_id(key)
+#define SH_HASH_KEY(tb, key)	secret_hash_id(key)
 #define SH_EQUAL(tb, a, b)		((a) == (b))
 #define SH_SCOPE		static inline
 #define SH_DECLARE
@@ -92,10 +78,6 @@ begin_stream(Call *call)
 	WatchStream *stream = MemoryContextAllocZero(call->context,
 												 sizeof(WatchStream));
 
-	if (id_secret == 0 && !pg_strong_random(&id_secret, sizeof(id_secret)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INTERNAL_ERROR),
-				 errmsg("could not generate a random number")));
 	stream->call = call;
 	stream->ids = watch_ids_create(call->context, 1, NULL);
 	dlist_init(&stream->watches);

@@ -56,6 +56,7 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/lessor.h"
 #include "member/shared/worker_state.h"
+#include "secret_hash.h"
 #include "settings/settings.h"
 
 #define BUILD_PER_TURN			1000	/* leases read from the store */
@@ -126,8 +127,7 @@ typedef struct LeaseHashEntry
 #define SH_ELEMENT_TYPE			LeaseHashEntry
 #define SH_KEY_TYPE				int64
 #define SH_KEY					id
-#define SH_HASH_KEY(tb, key) \
-	((uint32) (((uint64) (key) * UINT64CONST(0x9E3779B97F4A7C15)) >> 32))
+#define SH_HASH_KEY(tb, key)	secret_hash_id(key)
 #define SH_EQUAL(tb, a, b)		((a) == (b))
 #define SH_SCOPE				static inline
 #define SH_DEFINE
