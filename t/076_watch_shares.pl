@@ -125,5 +125,26 @@ like(eval { watch_on_proxy('modest', 1); '' } // $@, qr/too many watches/, 'then
 $_->finish for $greedy, $local;
 
 $proxy->stop;
+
+# ---------------------------------------------------------------------------
+# Watches that start in the past share one reader
+# ---------------------------------------------------------------------------
+
+sql("SELECT count(quorum.put('past', repeat('x', 7000))) FROM generate_series(1, 500)");
+my $revision = sql("SELECT quorum.put('wanted', 'x')");
+sql("ALTER SYSTEM SET pg_quorum.notify_interval = '50ms'; SELECT pg_reload_conf()");
+my $again = $cluster->session(1);
+$cluster->send_to($again, "\\o /dev/null\nSELECT quorum.unwatch(channel) FROM quorum.watches WHERE pid = pg_backend_pid() \\;
+	SELECT quorum.watch('past', start_revision => 1) \\watch 0.01");
+ok($node->poll_query_until('postgres', "SELECT count(*) > 0 FROM quorum.watches WHERE state = 'catching up'"),
+	'a session watches from the first revision, again and again');
+$modest = Watchers->new(as('modest'), 1, "SELECT quorum.watch('wanted', start_revision => $revision)");
+ok($cluster->wait_until('its event', sub { sql("SELECT told_revision >= $revision FROM quorum.watches WHERE role = 'modest'") eq 't' }),
+	'the watch of another role catches up all the same');
+my $early = Watchers->new(as('third'), 1, "SELECT quorum.watch('wanted', start_revision => 1)");
+$cluster->close_session($again);
+is(told($_, 1), '1 events, 0 ends', 'a watch has received its event') for $modest, $early;
+$_->finish for $modest, $early;
+
 $cluster->stop;
 done_testing();

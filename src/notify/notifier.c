@@ -70,6 +70,8 @@ typedef struct Notifier
 {
 	WatchGroup	main;
 	WatchGroup	lagging;
+	int64		lagging_goal;	/* see may_go_back() */
+	bool		postponed;		/* new watches wait until it may */
 	Outbox		outbox;
 	HTAB	   *watches;		/* LocalWatch, by id */
 	MemoryContext context;		/* of the watches */
@@ -115,11 +117,25 @@ notify_register_worker(void)
  * ----------------------------------------------------------------
  */
 
+/*
+ * May the lagging group go back for a new watch?  First it must reach the
+ * position that the main group had when it went back the last time.  Otherwise
+ * a session that starts watches in the past again and again would keep all
+ * others from catching up.
+ */
+static bool
+may_go_back(void)
+{
+	return notifier.lagging.watches == NIL ||
+		notifier.lagging.position.revision >= notifier.lagging_goal;
+}
+
 /* Is there a reason to stop waiting and to refresh the worker's state? */
 static bool
 notifier_called(void)
 {
 	return ShutdownRequestPending || ConfigReloadPending ||
+		(notifier.postponed && may_go_back()) ||
 		pg_atomic_read_u64(&watch_registry->generation) != notifier.generation;
 }
 
@@ -212,6 +228,7 @@ place_watch(LocalWatch *watch)
 	{
 		lagging->position.revision = watch->after;
 		lagging->position.offset = 0;
+		notifier.lagging_goal = notifier.main.position.revision;
 	}
 	else if (watch->after < lagging->position.revision)
 	{
@@ -222,6 +239,7 @@ place_watch(LocalWatch *watch)
 			other->after = group_told(lagging, other);
 		}
 		lagging->position.revision = watch->after;
+		notifier.lagging_goal = notifier.main.position.revision;
 	}
 	add_to_group(lagging, watch);
 }
@@ -334,6 +352,7 @@ read_registry(void)
 	}
 
 	notifier.named_watches = 0;
+	notifier.postponed = false;
 	for (i = 0; i < registry->high_water; i++)
 	{
 		SharedWatch *shared = &registry->slots[i];
@@ -351,6 +370,12 @@ read_registry(void)
 		watch = hash_search(notifier.watches, &shared->id, HASH_FIND, NULL);
 		if (watch != NULL)
 			watch->present = true;
+		else if (!shared->named && !may_go_back() &&
+				 shared->told_revision < notifier.lagging.position.revision)
+		{
+			/* not a named one: the saved progress would pass it */
+			notifier.postponed = true;
+		}
 		else
 		{
 			watch = copy_watch(shared, i);
@@ -430,6 +455,9 @@ look_around(void)
 		notifier.saved_progress = Max(notifier.saved_progress, progress);
 	}
 	read_registry();
+	/* the watches that others were waiting for may just have ended */
+	if (notifier.postponed && may_go_back())
+		read_registry();
 }
 
 /* ----------------------------------------------------------------
