@@ -100,6 +100,21 @@ for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 	refused($what, $message, 'join', new_member(2), @first);
 }
 
+# Somebody between the machines sends his own authority along with the right one.
+# "openssl s_client" prints whatever a server sends, as this program does.
+{
+	my $authority = slurp_file("$folder/home/n1/tls/ca.crt");
+	mkdir("$folder/between");
+	IPC::Run::run([ qw(openssl req -x509 -newkey ed25519 -nodes -subj /CN=stranger -keyout), "$folder/between/key" ], '>', \my $stranger, '2>', \my $ignored)
+	  or die 'openssl failed';
+	append_to_file("$folder/between/openssl", "#!/bin/sh\necho '" . $authority =~ s/\n\z/ \n/r . "$stranger'\n");
+	chmod(0755, "$folder/between/openssl");
+	unlink("$folder/home/n2/tls/ca.crt");
+	local $ENV{PATH} = "$folder/between:$ENV{PATH}";
+	command(substr($token, 0, -3) . "aaa\n", 'join', new_member(2), @first);
+	is(slurp_file("$folder/home/n2/tls/ca.crt"), $authority, 'a new member trusts only the authority that the token names');
+}
+
 # A member that is awaited, here one with a harmful name, does not reach the settings of
 # those who join.
 sql(1, "SELECT quorum.member_add('x\\075host\\075a\\073evil', 'host=127.0.0.8 port=1')");

@@ -83,12 +83,20 @@ sub make_certificate
 	return;
 }
 
-sub fingerprint
+# The certificates in a text, decoded
+sub certificates_in
+{
+	my ($text) = @_;
+	return map { decode_base64($_) } $text =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/sg;
+}
+
+sub certificate_text
 {
 	my ($certificate) = @_;
-	my ($text) = $certificate =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/s or return '';
-	return encode_base64url(sha256(decode_base64($text)));
+	return join("\n", '-----BEGIN CERTIFICATE-----', unpack('(A64)*', encode_base64($certificate, '')), "-----END CERTIFICATE-----\n");
 }
+
+sub fingerprint { my ($certificate) = @_; return encode_base64url(sha256($certificate)) }
 
 # Let new members join within this time, in minutes.  Returns the token.  It is valid at
 # this member only, and an earlier one is not valid any more, nor are its sessions.
@@ -132,7 +140,7 @@ GRANT EXECUTE ON FUNCTION quorum_join.admit TO quorum_join;
 COMMIT;
 DO \$do\$ BEGIN PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'quorum_join'; END \$do\$;
 SQL
-	return fingerprint(read_file($member->file('tls/ca.crt'), $member->{user})) . ".$password";
+	return fingerprint(certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";
 }
 
 # Nobody can join through this member until there is another token.  Without that, somebody
@@ -156,11 +164,12 @@ sub ask_admission
 	  or fail('the token is not valid', 'Copy it as a whole, or make a new one with "pg_quorum token" on a member.');
 	my $tls = folder($member);
 	my (undef, $chain) = capture(undef, undef, 'timeout', 10, 'openssl', 's_client', '-starttls', 'postgres', '-showcerts', '-connect', "$host:$port");
-	my @certificates = $chain =~ /(-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n)/sg
+	my @certificates = certificates_in($chain)
 	  or fail("no member answers at $host:$port", 'Check the address, and that no firewall is in between.');
 	my ($authority) = grep { fingerprint($_) eq $fingerprint } @certificates
 	  or fail("the server at $host:$port does not belong to the cluster that made the token");
-	write_file("$tls/ca.crt", $authority, 0600, $member->{user});
+	# Anybody may have sent the text.  Only the bytes that have the fingerprint are trusted.
+	write_file("$tls/ca.crt", certificate_text($authority), 0600, $member->{user});
 
 	local $ENV{PGPASSWORD} = $password;
 	my @psql = ("$member->{bin}/psql", '-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-d',
