@@ -153,6 +153,22 @@ my $token_sql = sub {
 like($token_sql->("SELECT quorum.get('a')"), qr/permission denied/, 'with the token one cannot read');
 like($token_sql->('SELECT pg_read_file(\'/etc/passwd\')'), qr/permission denied/, 'nor read files');
 
+# Every role may change its own password.  A session of an old token could do so while a new
+# token is made.
+$token_sql->("ALTER ROLE quorum_join PASSWORD 'mine'");
+{
+	my $real = $token;
+	$token = substr($real, 0, 44) . 'mine';
+	like($token_sql->("SELECT quorum_join.admit('n2', '')"), qr/token is not valid any more/, 'a password of its own choice admits nobody');
+	$token = $real;
+}
+
+# The owner of a schema can put a function of his own in the place of admit(), and gets the
+# key of the authority when a member joins.
+sql(2, 'CREATE ROLE squatter; CREATE SCHEMA quorum_join AUTHORIZATION squatter');
+works('the first token of a member', 'token', '--name', 'n2');
+is(sql(2, "SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'quorum_join'"), 'postgres', 'does not use the schema of another role');
+
 # A session that has logged in with the token has no more time than the token.
 sql(1, "ALTER ROLE quorum_join VALID UNTIL 'yesterday'");
 refused('an expired token admits nobody', qr/token has expired/, 'psql', '--name', 'n1', '-c', "SELECT quorum_join.admit('n9', 'host=127.0.0.9')");

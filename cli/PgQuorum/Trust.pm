@@ -14,7 +14,7 @@ package PgQuorum::Trust;
 
 use strict;
 use warnings;
-use Digest::SHA qw(sha256 hmac_sha256);
+use Digest::SHA qw(sha256 sha256_hex hmac_sha256);
 use File::Path 'make_path';
 use JSON::PP;
 use MIME::Base64 qw(encode_base64 encode_base64url decode_base64);
@@ -100,19 +100,30 @@ sub fingerprint { my ($certificate) = @_; return encode_base64url(sha256($certif
 
 # Let new members join within this time, in minutes.  Returns the token.  It is valid at
 # this member only, and an earlier one is not valid any more, nor are its sessions.
+#
+# Such a session can change the role's password until it has been ended, and a login with
+# the earlier password can still be under way.  So admit() checks that the password is
+# this one, and was so before the session began.
 sub make_token
 {
 	my ($member, $minutes) = @_;
 	my $password = random_word();
 	my $verifier = verifier($password);
 	my $key = PgQuorum::Member::quote($member->file('tls/ca.key'));
-	$member->sql(<<"SQL");
+	my $digest = sha256_hex($verifier);
+	withdraw_token($member);
+	my $since = $member->sql(<<"SQL");
 SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1;
 BEGIN;
 DO \$do\$ BEGIN CREATE ROLE quorum_join LOGIN; EXCEPTION WHEN duplicate_object THEN NULL; END \$do\$;
 DO \$do\$ BEGIN EXECUTE format('ALTER ROLE quorum_join PASSWORD %L VALID UNTIL %L', '$verifier', now() + interval '$minutes minutes'); END \$do\$;
-CREATE SCHEMA IF NOT EXISTS quorum_join;
-CREATE OR REPLACE FUNCTION quorum_join.admit(member text, address text) RETURNS jsonb
+COMMIT;
+SELECT extract(epoch FROM clock_timestamp());
+SQL
+	$member->sql(<<"SQL");
+BEGIN;
+CREATE SCHEMA quorum_join;
+CREATE FUNCTION quorum_join.admit(member text, address text) RETURNS jsonb
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$admit\$
 DECLARE
 	known record;
@@ -120,6 +131,12 @@ BEGIN
 	-- the login was checked when the session began
 	IF (SELECT rolvaliduntil < clock_timestamp() FROM pg_roles WHERE rolname = 'quorum_join') THEN
 		RAISE EXCEPTION 'the token has expired';
+	END IF;
+	IF NOT EXISTS (SELECT FROM pg_stat_activity JOIN pg_authid ON oid = usesysid
+		WHERE pid = pg_backend_pid() AND extract(epoch FROM backend_start) > $since
+			AND encode(sha256(convert_to(rolpassword, 'UTF8')), 'hex') = '$digest') THEN
+		RAISE EXCEPTION 'the token is not valid any more'
+			USING HINT = 'Make a new one with "pg_quorum token".';
 	END IF;
 	SELECT conninfo, state INTO known FROM quorum.members WHERE name = member;
 	IF NOT FOUND THEN
@@ -138,17 +155,18 @@ REVOKE ALL ON FUNCTION quorum_join.admit FROM PUBLIC;
 GRANT USAGE ON SCHEMA quorum_join TO quorum_join;
 GRANT EXECUTE ON FUNCTION quorum_join.admit TO quorum_join;
 COMMIT;
-DO \$do\$ BEGIN PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'quorum_join'; END \$do\$;
 SQL
 	return fingerprint(certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";
 }
 
 # Nobody can join through this member until there is another token.  Without that, somebody
-# who has the token would get the new keys with it.
+# who has the token would get the new keys with it.  The schema goes whoever has made it:
+# its owner could replace admit().
 sub withdraw_token
 {
 	my ($member) = @_;
 	$member->sql(<<'SQL');
+DROP SCHEMA IF EXISTS quorum_join CASCADE;
 DO $do$ BEGIN ALTER ROLE quorum_join PASSWORD NULL; EXCEPTION WHEN undefined_object THEN NULL; END $do$;
 DO $do$ BEGIN PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'quorum_join'; END $do$;
 SQL
