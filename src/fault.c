@@ -11,6 +11,7 @@
  *	  terminate	end the process as pg_terminate_backend() does
  *	  kill		end the process as kill -9 does
  *	  pause		do nothing for FAULT_PAUSE_MS, then go on
+ *	  stop		do nothing until the test sends SIGCONT
  *
  * The file is removed first, so that only one process fails.  If the word
  * "always" follows, the file stays, and every process fails there until the
@@ -88,6 +89,11 @@ fault_point(const char *name)
 	if (strcmp(action, "pause") == 0)
 	{
 		pg_usleep(FAULT_PAUSE_MS * 1000L);
+		return;
+	}
+	if (strcmp(action, "stop") == 0)
+	{
+		(void) raise(SIGSTOP);
 		return;
 	}
 	if (strcmp(action, "kill") == 0)

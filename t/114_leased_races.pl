@@ -16,6 +16,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+$ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on")->start;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
@@ -79,6 +80,29 @@ for my $group (1 .. 4)
 run_in(\@sessions, @bodies);
 is($cluster->sql($leader, 'SELECT count(token), count(*) FILTER (WHERE NOT still), count(other) FROM held'),
 	4 * $rounds . '|0|0', 'what a repeated call has got is not given up by the first one');
+
+# ---------------------------------------------------------------------------
+# The place of a holder ends when its repeated call is about to renew it
+# ---------------------------------------------------------------------------
+
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 3 unless $ENV{FAULT_POINTS};
+	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', 'w1', ttl => '10min')");
+	my $lease = $cluster->sql($leader, "SELECT lease FROM quorum.range('ended/', prefix => true)");
+	my $again = $cluster->session($leader);
+	append_to_file($cluster->node($leader)->data_dir . '/fault.renewing', 'stop');
+	$cluster->send_to($again, "SELECT 'pid ' || pg_backend_pid();\n"
+		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '10min', timeout => '100ms'), 0);");
+	$cluster->hear($again, qr/pid \d+\n/, 30);
+	my ($pid) = $again->{out} =~ /pid (\d+)/ or die 'no session';
+	ok($cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), 'a repeated call has found its place');
+	$cluster->try_sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '10min')");
+	kill('CONT', $pid);
+	ok($cluster->hear($again, qr/got 0/, 30), 'it loses the place, and waits in vain');
+	is($cluster->sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $lease"), 0, 'it gives up its new place together with the lease');
+	$cluster->close_session($again);
+}
 
 # ---------------------------------------------------------------------------
 # Renewals with a new TTL at the moment at which the lease ends

@@ -285,5 +285,23 @@ for my $crash (@after_crash)
 }
 is($target->findings, '', 'sound pages');
 
+# ---------------------------------------------------------------------------
+# An import that changes no key ends the history all the same
+# ---------------------------------------------------------------------------
+
+$target->sql($t, "SELECT quorum.delete('', prefix => true)");
+save($target, $t, "$file.empty");
+load_file($target, $t, "$file.empty");
+$since = $target->sql($t, 'SELECT quorum.revision()');
+my $waiter = $target->session($t);
+$target->send_to($waiter, "SELECT quorum.wait('k/1', since => $since);\n\\echo END");
+ok($target->wait_until('the wait', sub {
+		$target->sql($t, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.wait%' AND wait_event_type = 'Extension'") }),
+	'a session waits for a key');
+$target->sql($t, "$import, 'bump', true)");
+$target->hear($waiter, qr/END/, 60);
+like($waiter->{out}, qr/ERROR: .*compacted/, 'an import without keys tells it of the gap');
+$target->close_session($waiter);
+
 $target->stop;
 done_testing();

@@ -26,6 +26,7 @@
 #include "utils/json.h"
 #include "utils/timestamp.h"
 
+#include "fault.h"
 #include "locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
@@ -70,6 +71,7 @@ renew_place(QueuePlace *place, int64 ttl)
 
 	place->renewed = clock_now();
 	sql_require_leases(&place->lease, 1);
+	FAULT_POINT("renewing");
 	granted = member_lease_keepalive(place->lease);
 	if (granted <= 0)
 		return false;
