@@ -77,18 +77,19 @@ SKIP:
 	$cluster->sql($leader, "SELECT quorum.put('w/new', '1')");
 	$cluster->heal;
 	$cluster->wait_until('quarantine', sub { ($cluster->try_sql($member, 'SELECT quarantined FROM quorum.status') // '') =~ /committed here/ });
+	hears($channel, '.*CANCELED.*', 'the watch of a session ends');
+	my $end = $stream->end(30);
+	is($end && $end->{code}, 15, 'the watch by gRPC ends with DATA_LOSS, so that no client continues it');
 	$cluster->sql($member, 'SELECT quorum.rejoin()');
 	ok($cluster->wait_until('rejoin', sub { ($cluster->try_sql($member, 'SELECT quarantined IS NULL FROM quorum.status') // '') eq 't' }),
 		'the member joins again');
 	my $now = $cluster->sql($member, 'SELECT quorum.revision()');
 	cmp_ok($now, '<', $revision, "its revision is lower than before ($now, $revision)");
 
-	hears($_, '.*COMPACTED.*', "channel $_ tells that changes were missed") for 'events', $channel;
+	hears('events', '.*COMPACTED.*', 'a named watch tells that changes were missed');
 	hears('revisions', "..revision.. $now.", 'the channel for revisions tells the present one');
 	is($cluster->sql($member, "SELECT string_agg(state, ',' ORDER BY channel) FROM quorum.watches WHERE named"),
 		'compacted,active', 'a named watch of events has ended, one of revisions has not');
-	my $last = $stream->response(30);
-	ok($last && $last->{canceled} && $last->{compact_revision}, 'the watch by gRPC ends, as after a compaction');
 
 	# What is written now.
 	my $next = watch_by_grpc();

@@ -191,6 +191,7 @@ SQL_FUNCTION(quorum_wait_confirmed)
 		long		left = clock_ms_between(clock_now(), deadline);
 
 		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
 		if (!scan.late || left <= 0)
 			break;
 		member_wait_change(&seen, groups, (int) left, &rest);

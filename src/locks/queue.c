@@ -776,6 +776,7 @@ sleep_in_queue(QueuePlace *place, uint32 departures,
 		if (member_queue_wait(departures, ms))
 			break;
 		session_check_client();
+		member_refuse_quarantined();
 		if (lease_lost(place))
 			return QUEUE_LOST;
 		give_way(rule);

@@ -177,6 +177,7 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
 		tree = sql_begin_read(true);
 		if (since < store_read_meta(tree)->revision)
 			since = add_changes(tree, &range, since, max_rows, &sink);

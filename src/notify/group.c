@@ -25,6 +25,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "member/member.h"
 #include "notify/group.h"
 #include "notify/named.h"
 #include "notify/pace.h"
@@ -70,6 +71,35 @@ int64
 group_told(const WatchGroup *group, const LocalWatch *watch)
 {
 	return Max(watch->after, group->position.revision);
+}
+
+/*
+ * A named watch continues when the member is back.  A proxy moves its watches
+ * to another member by itself, and would pass an end on to its clients.
+ */
+static bool
+ends_in_quarantine(const LocalWatch *watch)
+{
+	return !watch->named && !watch->relayed;
+}
+
+/*
+ * group_is_stranded() -- must watches end because the member is quarantined?
+ * The next batch informs them.
+ */
+bool
+group_is_stranded(const WatchGroup *group)
+{
+	ListCell   *lc;
+
+	if (likely(!member_is_quarantined()))
+		return false;
+	foreach(lc, group->watches)
+	{
+		if (ends_in_quarantine(lfirst(lc)))
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -272,6 +302,26 @@ add_outdated(WatchGroup *group, const Quorum__StoreMeta *meta, Outbox *outbox)
 	MemoryContextSwitchTo(old);
 }
 
+/* End the watches that would wait in vain on a quarantined member. */
+static void
+add_stranded(WatchGroup *group, Outbox *outbox)
+{
+	MemoryContext old = MemoryContextSwitchTo(outbox->context);
+	const char *payload = payload_canceled("member has left the cluster");
+	ListCell   *lc;
+
+	foreach(lc, group->watches)
+	{
+		LocalWatch *watch = lfirst(lc);
+
+		if (!ends_in_quarantine(watch))
+			continue;
+		watch->ended = true;
+		outbox_add(outbox, watch->channel, payload);
+	}
+	MemoryContextSwitchTo(old);
+}
+
 /* The outdated watches have been informed. */
 static void
 forget_outdated(WatchGroup *group)
@@ -299,9 +349,9 @@ forget_batch(WatchGroup *group)
 }
 
 /*
- * Read the next batch.  But if a watch is no longer permitted or is outdated,
- * only notify that watch.  The events for the other watches follow with the
- * next batch.
+ * Read the next batch.  But if a watch is no longer permitted, is outdated or
+ * is stranded, only notify that watch.  The events for the other watches follow
+ * with the next batch.
  */
 static GroupResult
 gather_batch(WatchGroup *group, Relation tree, int64 until,
@@ -320,6 +370,11 @@ gather_batch(WatchGroup *group, Relation tree, int64 until,
 	{
 		add_outdated(group, store_read_meta(tree), outbox);
 		match->outdated = true;
+		return GROUP_ENDED;
+	}
+	if (position->offset == 0 && group_is_stranded(group))
+	{
+		add_stranded(group, outbox);
 		return GROUP_ENDED;
 	}
 

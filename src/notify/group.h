@@ -32,6 +32,7 @@ typedef struct LocalWatch
 								 * any more, and does not know it yet */
 	Oid			role;			/* role that created it */
 	bool		named;
+	bool		relayed;
 	bool		prev_value;
 	uint8		kinds;
 	WatchPayload payload;
@@ -78,6 +79,7 @@ typedef enum GroupResult
 extern void group_init(WatchGroup *group, const char *name);
 extern void group_changed(WatchGroup *group);
 extern int64 group_told(const WatchGroup *group, const LocalWatch *watch);
+extern bool group_is_stranded(const WatchGroup *group);
 extern void group_go_back(WatchGroup *group, int64 kept, int64 revision);
 extern GroupResult group_send(WatchGroup *group, int64 until, Oid store,
 							  Outbox *outbox);

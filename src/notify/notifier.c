@@ -144,6 +144,7 @@ copy_watch(const SharedWatch *shared, int slot)
 	watch->outdated = shared->outdated;
 	watch->role = shared->role;
 	watch->named = shared->named;
+	watch->relayed = shared->relayed;
 	watch->prev_value = shared->prev_value;
 	watch->kinds = shared->kinds;
 	watch->payload = shared->payload;
@@ -547,7 +548,7 @@ send_batches(int64 revision)
 	}
 	if (main->watches != NIL &&
 		(main->position.revision < revision || notifier.recheck ||
-		 main->outdated))
+		 main->outdated || group_is_stranded(main)))
 	{
 		if (!try_send(main, Max(main->position.revision, revision), &result))
 			goto done;
@@ -723,7 +724,7 @@ has_work(int64 revision)
 	if (notifier.lagging.watches != NIL ||
 		(notifier.main.watches != NIL &&
 		 (notifier.main.position.revision < revision ||
-		  notifier.main.outdated)))
+		  notifier.main.outdated || group_is_stranded(&notifier.main))))
 		return true;
 	look_at_rights();
 	return notifier.recheck && notifier.main.watches != NIL;

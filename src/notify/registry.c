@@ -134,6 +134,7 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch_registry->nused++;
 	watch->state = WATCH_PENDING;
 	watch->named = named;
+	watch->relayed = !named && proxy_is_client();
 	watch->following = false;
 	watch->prev_value = spec->prev_value;
 	watch->outdated = false;

@@ -86,6 +86,7 @@ typedef struct SharedWatch
 {
 	WatchState	state;
 	bool		named;			/* false: it belongs to a session */
+	bool		relayed;		/* that session is one of a proxy */
 	bool		following;		/* has all events up to followed_revision */
 	bool		prev_value;
 	bool		outdated;		/* was told changes that the store does not have

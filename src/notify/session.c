@@ -472,6 +472,7 @@ session_watch_start(int64 start_revision, const WatchSpec *spec, bool named,
 	if (proxy_is_on())
 		return relay_watch_start(start_revision, spec, named, store);
 	tree = sql_begin_read(start_revision != 0);
+	member_refuse_quarantined();
 	*store = RelationGetRelid(tree);
 	permit_require(tree, &spec->range);
 	if (named)

@@ -179,6 +179,7 @@ stream_run(Stream *stream)
 		int64		revision;
 
 		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
 		more = stream_read(stream);
 		procedure_commit();		/* release the snapshot and all locks */
 		stream_send(stream);

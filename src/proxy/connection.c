@@ -642,14 +642,23 @@ report_lost_state(void)
 }
 
 /*
+ * proxy_is_client() -- see proxy.h.
+ */
+bool
+proxy_is_client(void)
+{
+	return application_name != NULL &&
+		strcmp(application_name, APPLICATION_NAME) == 0;
+}
+
+/*
  * ERROR if this session was opened by a proxy.  If that were this one, it would
  * open connections to itself without end.
  */
 static void
 refuse_proxy(void)
 {
-	if (application_name != NULL &&
-		strcmp(application_name, APPLICATION_NAME) == 0)
+	if (proxy_is_client())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),

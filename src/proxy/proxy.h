@@ -33,6 +33,9 @@ extern Datum proxy_call(FunctionCallInfo fcinfo);
 /* ERROR 55000, for functions that only a member can execute */
 extern void proxy_refuse(void);
 
+/* Has a proxy opened this session? */
+extern bool proxy_is_client(void);
+
 /* Called once, when the library is loaded */
 extern void proxy_init(void);
 

@@ -113,6 +113,9 @@ typedef struct Method
 
 	/* The method waits for other clients, maybe for hours */
 	bool		waits_for_others;
+
+	/* The method reports changes of the store as they happen */
+	bool		follows_store;
 } Method;
 
 extern const Method *method_by_path(const char *path, size_t len);

@@ -41,7 +41,7 @@ const CallError error_too_many_requests = {GRPC_UNKNOWN,
 
 static const CallError error_no_space =
 {GRPC_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded"};
-static const CallError error_corrupt = {GRPC_DATA_LOSS,
+const CallError error_corrupt = {GRPC_DATA_LOSS,
 	"etcdserver: corrupt cluster"};
 static const CallError error_no_memory = {GRPC_RESOURCE_EXHAUSTED,
 	"etcdserver: out of memory"};

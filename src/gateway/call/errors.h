@@ -29,6 +29,7 @@ typedef struct CallError
 /* Errors that do not come from the store */
 extern const CallError error_no_leader;
 extern const CallError error_timeout;
+extern const CallError error_corrupt;
 extern const CallError error_stopped;
 extern const CallError error_learner;	/* learners do not serve this call */
 extern const CallError error_not_capable;

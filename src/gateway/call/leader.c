@@ -12,6 +12,10 @@
  * happens during each election.  Its clients then end a watch for good.  Here a
  * new call waits for the leader until the same time has passed (run.c).
  *
+ * A member that is quarantined or was removed will not find a leader again.  It
+ * ends all calls that wait for changes, also without "hasleader".  An etcd that
+ * was removed does so by exiting.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -72,39 +76,81 @@ set_timer(void (*fire) (Timer *timer))
 			  fire);
 }
 
+static bool
+needs_leader(const Call *call)
+{
+	return call->has_leader &&
+		(call->method->client_streams || call->method->server_streams);
+}
+
+static bool
+needs_changes(const Call *call)
+{
+	return call->method->follows_store || call->method->waits_for_others;
+}
+
 /*
- * Timer: end the calls if there has been no leader for too long.
+ * The error for calls that were waiting when the member was quarantined; NULL
+ * if it is not.  After UNAVAILABLE, clients continue a watch elsewhere from its
+ * last revision.  They must not if the cluster has lost what they were told.
+ */
+static const CallError *
+quarantine_error(void)
+{
+	MemberStatus status;
+
+	member_get_status(&status);
+	if (status.role != MEMBER_QUARANTINED)
+		return NULL;
+	return strstr(status.reason, MEMBER_REASON_DIVERGED) != NULL ?
+		&error_corrupt : &error_stopped;
+}
+
+/*
+ * Timer: end the calls that would wait in vain.
  */
 static void
 look(Timer *timer)
 {
+	const CallError *quarantine = quarantine_error();
+	bool		lost = leader_is_lost();
 	dlist_mutable_iter iter;
 
-	if (dlist_is_empty(&needs))
-		return;
-	if (leader_is_lost())
+	if (lost || quarantine != NULL)
 	{
 		dlist_foreach_modify(iter, &needs)
 		{
 			LeaderNeed *need = dlist_container(LeaderNeed, link, iter.cur);
 			Call	   *call = need->call;
+			const CallError *error;
 
+			if (lost && needs_leader(call))
+				error = &error_no_leader;
+			else if (quarantine != NULL && needs_changes(call))
+				error = quarantine;
+			else
+				continue;
 			leader_need_end(need);
-			errors_finish_with(call, &error_no_leader);
+			errors_finish_with(call, error);
 		}
-		return;
 	}
-	set_timer(look);
+	if (!dlist_is_empty(&needs))
+		set_timer(look);
 }
 
 void
 leader_need_begin(LeaderNeed *need, Call *call)
 {
-	if (!call->has_leader)
+	if (!needs_leader(call) && !needs_changes(call))
 		return;
-	if (leader_is_lost())
+	if (needs_leader(call) && leader_is_lost())
 	{
 		errors_finish_with(call, &error_no_leader);
+		return;
+	}
+	if (needs_changes(call) && member_is_quarantined())
+	{
+		errors_finish_with(call, &error_stopped);
 		return;
 	}
 	Assert(need->call == NULL);

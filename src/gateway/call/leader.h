@@ -33,9 +33,10 @@ extern bool leader_is_awaited(const Call *call);
 extern bool leader_check(Call *call);
 
 /*
- * For a streaming call, from its beginning to its end: end it when no leader has
- * been known for three election timeouts, if the call requires one.  The struct
- * is zeroed at first.
+ * From the beginning of a call to its end.  A streaming call that requires a
+ * leader ends when none has been known for three election timeouts.  A call that
+ * waits for changes ends when the member is quarantined.  The struct is zeroed
+ * at first.
  */
 typedef struct LeaderNeed
 {

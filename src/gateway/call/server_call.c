@@ -70,7 +70,7 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 		call->deadline = gateway_now + sc->timeout_us;
 		timer_set(&sc->deadline, call->deadline, deadline_fires);
 	}
-	if (method != NULL && (method->client_streams || method->server_streams))
+	if (method != NULL)
 		leader_need_begin(&sc->leader_need, call);
 }
 

@@ -275,7 +275,8 @@ const Method election_methods[] = {
 		.server_streams = true,
 		.message = observe_message,
 		.drained = observe_drained,
-		.ended = observe_ended
+		.ended = observe_ended,
+		.follows_store = true
 	},
 	{
 		.path = "/v3electionpb.Election/Resign",

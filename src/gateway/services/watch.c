@@ -373,7 +373,8 @@ const Method watch_methods[] = {
 		.server_streams = true,
 		.message = watch_message,
 		.drained = watch_drained,
-		.ended = watch_ended
+		.ended = watch_ended,
+		.follows_store = true
 	},
 	{.path = NULL}
 };

@@ -232,6 +232,16 @@ check_role(SlotKind kind)
 }
 
 /*
+ * member_refuse_quarantined() -- see client.h.
+ */
+void
+member_refuse_quarantined(void)
+{
+	if (unlikely(member_is_quarantined()))
+		check_role(SLOT_READ);
+}
+
+/*
  * Raise the error for a request that timed out.  state is the state that its
  * slot had; undone says whether the request has an undo.
  */

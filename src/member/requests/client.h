@@ -69,6 +69,12 @@ extern void member_await_detached(void);
  */
 extern void member_read_barrier(int timeout_ms);
 
+/*
+ * Raise 57P03 if this member is quarantined or was removed.  For callers that
+ * wait for a change of the store, which would not come.
+ */
+extern void member_refuse_quarantined(void);
+
 /* Number of commands of this instance's clients that have no answer yet */
 extern int	member_pending_commands(void);
 

@@ -26,6 +26,7 @@
 #include "member/shared/parking.h"
 #include "member/shared/revision.h"
 #include "member/shared/shared.h"
+#include "member/shared/status.h"
 
 #include "../../compat.h"
 
@@ -164,7 +165,7 @@ wait_for_groups(KeyGroups groups, int64 *seen, int timeout_ms)
 			return published;
 		*seen = Max(*seen, published);
 		left = clock_ms_between(clock_now(), deadline);
-		if (left <= 0)
+		if (left <= 0 || member_is_quarantined())
 			return published;
 		pg_atomic_fetch_add_u32(&state->sleepers, 1);
 		park_for(&state->changes, changes, groups, Min(left, LOOK_MS),

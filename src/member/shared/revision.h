@@ -54,6 +54,9 @@ extern bool revision_is_awaited(void);
  * Wait until the published revision is greater than after, or until timeout_ms
  * has passed (-1: no limit); returns the published revision.  Processes
  * interrupts, and holds no snapshot.
+ *
+ * This wait and the next one also end within a second if the member is
+ * quarantined.  Call member_refuse_quarantined() before waiting again.
  */
 extern int64 member_wait_revision(int64 after, int timeout_ms);
 

@@ -125,6 +125,12 @@ member_is_learner(void)
 }
 
 bool
+member_is_quarantined(void)
+{
+	return member_shared->status.role == MEMBER_QUARANTINED;
+}
+
+bool
 member_lacks_leader(int64 ms)
 {
 	MemberStatus status;

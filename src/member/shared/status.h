@@ -136,6 +136,12 @@ extern bool member_takes_part(uint64 member_id, uint64 cluster_uid);
 /* Reads shared memory without a lock */
 extern bool member_is_learner(void);
 
+/*
+ * Is this member quarantined, or was it removed?  Then its store gets no
+ * changes until an administrator acts.  Reads shared memory without a lock.
+ */
+extern bool member_is_quarantined(void);
+
 /* Has this member known no leader for at least so many ms? */
 extern bool member_lacks_leader(int64 ms);
 
