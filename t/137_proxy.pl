@@ -144,6 +144,8 @@ my $open = $proxy->background_psql('postgres', on_error_stop => 0);
 $open->query("SELECT quorum.get('a')");
 my $committer = $proxy->background_psql('postgres', on_error_stop => 0);
 $committer->query("SET pg_quorum.commit_mode = on_commit; SELECT quorum.put('left/1', '1')");
+my $reader = $proxy->background_psql('postgres', on_error_stop => 0);
+is($reader->query('SELECT name FROM quorum.status'), 'n1', 'a session uses n1');
 $cluster->remove_member(2, 1);
 ok($cluster->wait_until('removal', sub { $cluster->sql(1, 'SELECT role FROM quorum.status') eq 'removed' }), 'n1 is removed');
 is($open->query("SELECT quorum.increment('left')"), '1', 'an open session goes to another member');
@@ -153,6 +155,9 @@ $committer->query("SELECT quorum.put('left/2', '$_')") for 1, 2;
 $committer->quit;
 is(px("SELECT quorum.get('left/2')"), '2', 'a session that writes at its commits goes there after an error');
 is(px("SELECT quorum.get('left', serializable => true)"), '2', 'which does not read what the removed member has left');
+is($reader->query("SELECT 'got ' || coalesce(quorum.get('left', serializable => true), 'nothing')"), 'got 2',
+	'nor does an open session that makes only serializable reads');
+$reader->quit;
 
 # ---------------------------------------------------------------------------
 # Passwords

@@ -102,7 +102,9 @@ sql_require_writable(const char *function)
  * cluster.  It cannot run a read barrier, so it serves only serializable
  * reads.
  *
- * On a member, a serializable read waits only while the member starts.
+ * On a member, a serializable read waits only while the member starts.  A
+ * quarantined member serves it, so that an administrator can save the data.
+ * But it refuses a proxy, which would otherwise read this old state for ever.
  */
 Relation
 sql_begin_read(bool serializable)
@@ -119,7 +121,11 @@ sql_begin_read(bool serializable)
 		member_read_barrier(-1);
 	}
 	else if (!RecoveryInProgress())
+	{
 		member_await_start();
+		if (unlikely(member_is_quarantined()) && proxy_is_client())
+			member_refuse_quarantined();
+	}
 	return member_open_store();
 }
 

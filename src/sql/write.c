@@ -254,7 +254,8 @@ SQL_FUNCTION(quorum_delete_returning_bytea)
 static bool
 compaction_done(int64 revision)
 {
-	Relation	store = sql_begin_read(true);
+	/* sql_begin_read() could raise 57P03, which means "not carried out" */
+	Relation	store = member_open_store();
 	Quorum__StoreMeta *meta = store_read_meta(store);
 	bool		done = meta->compact_done_revision >= revision;
 
