@@ -10,6 +10,7 @@ use warnings;
 use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -29,7 +30,7 @@ sub set_delay
 	return;
 }
 
-my $cluster = QuorumCluster->new('slow', conf => "pg_quorum.election_timeout = '1s'")->start;
+my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.election_timeout = '1s'")->start;
 my $slow = 1;
 my @others = (2, 3);
 set_delay(0);
@@ -79,7 +80,15 @@ for my $i (@others)
 	}
 }
 note(sprintf('a put on the member with the slow disk takes %.1f ms', median($slow, "quorum.put('a', 'b')")));
+
+sub reason { return $cluster->sql($slow, "SELECT quorum.put('a', 'b') \\gset\nSELECT reason FROM quorum.status") }
+
+ok($cluster->wait_until('words about the disk', sub { reason() eq 'The disk is slow.' }), 'its status says that the disk is slow');
+like(HTTP::Tiny->new->get('http://' . $cluster->endpoint($slow) . '/health?serializable=true')->{content},
+	qr/"true".*The disk is slow/, 'so does its health page');
+is(scalar(() = slurp_file($cluster->node($slow)->logfile) =~ /LOG:  disk is slow/g), 1, 'and one line in its log');
 set_delay(0);
+ok($cluster->wait_until('no more words', sub { reason() eq '' }), 'until the disk is fast again');
 ok($cluster->wait_until('fast flushes', sub { median($slow, "quorum.put('a', 'b')") < DELAY / 3 }), 'with a fast disk its own clients are fast too');
 is($cluster->differences, '', 'all members are equal');
 $cluster->stop;

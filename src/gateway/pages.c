@@ -161,20 +161,32 @@ escape(char *out, size_t size, const char *text)
 	return out;
 }
 
+/*
+ * Replies to /health; reason is NULL if the checks have passed.  Trouble with
+ * which the member still works is then named, but does not fail the page.  It
+ * often concerns all members at once, and a balancer would drop them all.
+ */
 static void
 reply_health(PageRequest *request, const char *reason)
 {
 	char		body[ANSWER_BYTES];
 	char		escaped[ANSWER_BYTES - 64];
 	bool		well = reason == NULL;
+	MemberStatus status;
 
 	if (well)
+	{
 		metrics_health_passed++;
+		member_get_status(&status);
+		if (status.reason[0] == '\0')
+			member_get_gateway_problem(status.reason);
+		reason = status.reason;
+	}
 	else
 		metrics_health_failed++;
 	snprintf(body, sizeof(body), "{\"health\":\"%s\",\"reason\":\"%s\"}",
 			 well ? "true" : "false",
-			 well ? "" : escape(escaped, sizeof(escaped), reason));
+			 escape(escaped, sizeof(escaped), reason));
 	page_reply(request, well ? HTTP_OK : HTTP_UNAVAILABLE, TYPE_JSON, body,
 			   strlen(body));
 }

@@ -114,6 +114,9 @@ add_notice(MemberStatus *status)
 	else if (worker->disk != DISK_FINE)
 		strlcpy(status->reason, "The disk is almost full.",
 				sizeof(status->reason));
+	else if (worker->disk_slow_until != 0 &&
+			 clock_now() < worker->disk_slow_until)
+		strlcpy(status->reason, "The disk is slow.", sizeof(status->reason));
 	else
 	{
 		time_of_day_check(status->reason, sizeof(status->reason));

@@ -57,6 +57,15 @@
 #define FLUSH_FAST_USEC			5000
 #define FLUSH_FAST_COUNT		10
 
+/*
+ * The status calls the disk slow after SLOW_DISK_COUNT flushes in a row of more
+ * than SLOW_DISK_MS.  A faster flush ends that, and so does SLOW_DISK_SHOWN_MS
+ * without any flush.
+ */
+#define SLOW_DISK_MS			200
+#define SLOW_DISK_COUNT			10
+#define SLOW_DISK_SHOWN_MS		10000
+
 /* How long a new commit index waits for entries to be sent with, in ms */
 #define HOLD_MS					1
 
@@ -77,6 +86,7 @@ static raft_seq delegated_seq;
 static XLogRecPtr delegated_lsn;
 static ClockTime delegated_at;
 static bool hang_logged;
+static int	slow_flushes;		/* in a row, up to SLOW_DISK_COUNT */
 static int	fast_flushes = FLUSH_FAST_COUNT;
 
 /*
@@ -490,6 +500,32 @@ persisted(raft_seq seq)
 	check_core(raft_persisted(worker->raft, seq));
 }
 
+/*
+ * Note how long a flush took, and report a disk that stays slow.
+ */
+static void
+note_flush(uint64 usec)
+{
+	static ClockTime logged;
+
+	worker->flush_usec = usec;
+	if (usec <= SLOW_DISK_MS * 1000)
+	{
+		slow_flushes = 0;
+		worker->disk_slow_until = 0;
+		return;
+	}
+	if (slow_flushes < SLOW_DISK_COUNT && ++slow_flushes < SLOW_DISK_COUNT)
+		return;
+	if (worker->disk_slow_until == 0 && worker_may_log(&logged))
+		ereport(LOG,
+				(errmsg("disk is slow"),
+				 errdetail("Each of the last %d flushes of the WAL took more than %d ms.",
+						   SLOW_DISK_COUNT, SLOW_DISK_MS),
+				 errhint("Check the disk that holds the WAL.")));
+	worker->disk_slow_until = clock_plus_ms(clock_now(), SLOW_DISK_SHOWN_MS);
+}
+
 static void
 delegate_flush(void)
 {
@@ -511,7 +547,7 @@ poll_flusher(void)
 		pg_atomic_read_u64(&member_shared->flush_done) < delegated_lsn)
 		return;
 	worker->flush_delegated = false;
-	worker->flush_usec = pg_atomic_read_u64(&member_shared->flush_usec);
+	note_flush(pg_atomic_read_u64(&member_shared->flush_usec));
 	if (worker->flush_usec < FLUSH_FAST_USEC)
 		fast_flushes++;
 	else
@@ -605,7 +641,7 @@ ready_flush(void)
 		stats_add(STAT_FSYNCS, 1);
 		stats_add(STAT_FSYNC_USEC, INSTR_TIME_GET_MICROSEC(end));
 		stats_observe(HISTOGRAM_FSYNC, INSTR_TIME_GET_MICROSEC(end));
-		worker->flush_usec = INSTR_TIME_GET_MICROSEC(end);
+		note_flush(INSTR_TIME_GET_MICROSEC(end));
 		if (worker->flush_usec > FLUSH_SLOW_USEC)
 			fast_flushes = 0;
 	}

@@ -130,6 +130,7 @@ typedef struct Worker
 	/* the flusher has been busy for half an election timeout */
 	bool		flush_hangs;
 	uint64		flush_usec;		/* how long the last flush took */
+	ClockTime	disk_slow_until;	/* the status says so until then */
 
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
