@@ -12,6 +12,8 @@ use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Etcd qw(etcdctl);
+use HTTP::Tiny;
+use Lockers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -169,6 +171,7 @@ set_clock(DAY);
 my $ahead = $cluster->leader;
 ok($cluster->wait_until('words about the time', sub { reason($odd) =~ /time of day is \d+ s behind that of member n$ahead/ }),
 	'the member whose time differs says so');
+like(HTTP::Tiny->new->get('http://' . $cluster->endpoint($odd) . '/health')->{content}, qr/"true".*time of day/, 'so does its health page');
 is(reason($_), '', "n$_ is well") for grep { $_ != $odd } @all;
 all_take_writes('one member has another time');
 ok($cluster->wait_until("n$odd to lead", sub {
@@ -178,6 +181,21 @@ ok($cluster->wait_until('words about the time', sub { reason($odd) =~ /time of d
 like(slurp_file($cluster->node($odd)->logfile), qr/LOG:  time of day differs/, 'as does its log');
 set_clock(0);
 ok($cluster->wait_until('no more words', sub { !grep { reason($_) ne '' } @all }), 'until the time is right again');
+
+# ----- Holders without a session contend while the time of two members jumps
+
+$cluster->sql($odd, "SELECT quorum.move_leader('n$ahead')");
+my $lockers = Lockers->new($cluster, named => 1, name => 'jumps', duration => 200, ttl => 60);
+for my $seconds (DAY, -(DAY), DAY, 0)
+{
+	set_clock($seconds);
+	my $since = $cluster->sql($odd, 'SELECT quorum.revision()');
+	$cluster->wait_until('more holders', sub { $cluster->sql($odd, 'SELECT quorum.revision()') > $since + 60 });
+}
+$lockers->stop;
+my %count = $lockers->finish;
+cmp_ok($count{locked}, '>', 20, 'a lock of acquire() goes round while the time jumps');
+is("@count{qw(overlaps twice refused lost false_assert hung)}", '0 0 0 0 0 0', 'and never has two holders');
 
 $cluster->stop;
 done_testing();

@@ -93,6 +93,13 @@ under_locks('named', sub {
 	$cluster->kill_postmaster($away);
 	sleep(3);
 	$cluster->start_member($away);
+
+	# the leader pauses for longer than the TTL
+	$cluster->agreed;
+	my $paused = $cluster->worker_pid($cluster->leader, 'pg_quorum raft');
+	kill('STOP', $paused);
+	sleep(4);
+	kill('CONT', $paused);
 }, named => 1);
 
 # The holder of a lock, who holds it for longer than its lease lives, is cut off.
