@@ -78,15 +78,20 @@ for my $mode (qw(fast smart))
 # A rolling restart of all members, under load
 # ---------------------------------------------------------------------------
 
+$cluster->sql(1, "SELECT quorum.user_add('root', 'secret'); SELECT quorum.user_grant_role('root', 'root'); SELECT quorum.auth_enable()");
+$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
+$cluster->await_gateways;
+my $user = 'root:secret';
+
 my $steady = { out => '', err => '' };
-$steady->{run} = IPC::Run::start([ abs_path("$FindBin::RealBin/../test/etcd/steady"), $cluster->endpoints ],
+$steady->{run} = IPC::Run::start([ abs_path("$FindBin::RealBin/../test/etcd/steady"), $cluster->endpoints, $user ],
 	'<', \undef, '>', \$steady->{out}, '2>', \$steady->{err}, IPC::Run::timeout(600));
 $cluster->wait_until('clients', sub { $steady->{run}->pump_nb; $steady->{out} =~ /ready/ });
 
 # etcdctl knows one member only, and requires a leader
-my @watches = map { etcdctl_start($cluster->endpoint($_), 'watch', 'etcdctl/', '--prefix') } $cluster->members;
-my $lease = etcdctl($cluster->endpoints, 'lease', 'grant', 5)->{out} =~ /lease (\w+) granted/ ? $1 : '';
-my $alive = etcdctl_start($cluster->endpoints, 'lease', 'keep-alive', $lease);
+my @watches = map { etcdctl_start($cluster->endpoint($_), "--user=$user", 'watch', 'etcdctl/', '--prefix') } $cluster->members;
+my $lease = etcdctl($cluster->endpoints, "--user=$user", 'lease', 'grant', 5)->{out} =~ /lease (\w+) granted/ ? $1 : '';
+my $alive = etcdctl_start($cluster->endpoints, "--user=$user", 'lease', 'keep-alive', $lease);
 sleep(1);
 for my $round (1 .. 2)
 {
@@ -97,14 +102,14 @@ for my $round (1 .. 2)
 		sleep(1);
 	}
 }
-etcdctl($cluster->endpoints, 'put', 'etcdctl/key', 'after all restarts');
+etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'after all restarts');
 for my $i ($cluster->members)
 {
 	my $watch = $watches[ $i - 1 ];
 	ok($cluster->wait_until('an event', sub { $watch->{run}->pump_nb if $watch->{run}->pumpable; $watch->{out} =~ /after all restarts/ }, 15),
 		"a watch of etcdctl that knows only n$i goes on") or diag($watch->{out}, $watch->{err} // '');
 }
-like(etcdctl($cluster->endpoints, 'lease', 'timetolive', $lease)->{out}, qr/granted with TTL\(5s\), remaining/, 'a lease that etcdctl renews lives on');
+like(etcdctl($cluster->endpoints, "--user=$user", 'lease', 'timetolive', $lease)->{out}, qr/granted with TTL\(5s\), remaining/, 'a lease that etcdctl renews lives on');
 etcdctl_stop($_) for @watches, $alive;
 
 $steady->{run}->signal('TERM');
