@@ -72,6 +72,26 @@ while ($answer !~ /"result"/ && !grep { $_->{bytes} > BYTES / 2 } @slow)
 }
 like($answer, qr/"result"/, 'slow clients lose their places');
 cmp_ok($_->{bytes}, '<', BYTES / 2, 'before they have half of the file') for @slow;
+close($_->{socket}) for @slow;
+
+# A session that may allocate half of the file's size writes the file, and reads it.
+my $session = $cluster->session(1);
+$cluster->send_to($session, "SET pg_quorum.request_timeout = '60s'; SELECT 'pid ' || pg_backend_pid();");
+$cluster->hear($session, qr/pid \d+\n/);
+my ($pid) = $session->{out} =~ /pid (\d+)/ or die 'no session';
+my ($used) = slurp_file("/proc/$pid/status") =~ /^VmData:\s*(\d+)/m;
+system_or_bail('prlimit', "--pid=$pid", '--data=' . ($used * 1024 + BYTES / 2));
+$cluster->send_to($session, <<"SQL");
+CREATE UNLOGGED TABLE file (n serial PRIMARY KEY, chunk bytea);
+INSERT INTO file (chunk) SELECT quorum.export(format => 'etcd');
+SELECT 'written ' || (sum(length(chunk)) > @{[BYTES]}) FROM file;
+SELECT 'read ' || quorum.import('SELECT chunk FROM file ORDER BY n', 'bump', true);
+SELECT length(repeat('x', @{[BYTES]}));
+\\echo END
+SQL
+$cluster->hear($session, qr/END/, 120);
+like($session->{out}, qr/written true\nread \d+\n.*out of memory/, 'a file is written and read in less memory than its size');
+$cluster->close_session($session);
 
 $cluster->stop;
 done_testing();
