@@ -179,6 +179,7 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
 		tree = sql_begin_read(true);
 		store_read_revisions(tree, &revision, &compacted);
 		/* a revision that was compacted must cause its error */
