@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+$ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('limits', members => 1)->start;
 my $node = $cluster->node(1);
 my $begin = 'BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit;';
@@ -67,6 +68,27 @@ cmp_ok($memory, '<', 20, 'thousands of savepoints need no lasting memory (in MB)
 
 my ($rc, $out, $err) = $node->psql('postgres', "$begin SELECT count(quorum.put('m/' || i, 'x')) FROM generate_series(1, 10001) i; COMMIT;");
 like($err, qr/too many keys.*limit is 10000/s, 'too many writes are refused');
+
+# A compaction removes the version that a call is about to read
+SKIP:
+{
+	skip('needs a build with FAULT_POINTS=1', 2) unless $ENV{FAULT_POINTS};
+	my $fault = $node->data_dir . '/fault.trial';
+	$cluster->sql(1, "SELECT quorum.put('doomed', 'old')");
+	append_to_file($fault, 'pause');
+	$cluster->send_to($first, "$begin SELECT quorum.delete('doomed') AS deleted \\gset");
+	$cluster->wait_until('the call has begun', sub { !-e $fault });
+	$cluster->sql(1, "SELECT quorum.compact(quorum.put('doomed', 'new'), physical => true)");
+	is(ask($first, 'COMMIT; SELECT :deleted;'), 1, 'a deletion finds its key during a compaction');
+	is($cluster->sql(1, "SELECT quorum.count('doomed')"), 0, 'and removes it');
+}
+
+# So many versions that the raft worker would write them to the store ahead of the commit
+($rc, $out, $err) = $node->psql('postgres', "$begin
+	SELECT count(quorum.put('large', repeat('x', 1000000))) FROM generate_series(1, 140);
+	SELECT quorum.increment('small'); COMMIT;");
+is($err, '', 'a transaction that overwrites a long value again and again');
+is($cluster->sql(1, "SELECT length(value), version, quorum.get('small') FROM quorum.get_kv('large')"), '1000000|1|1', 'writes it once');
 
 # Permissions that have changed since the write
 ask($first, "$begin SELECT quorum.put('p', 'x');");

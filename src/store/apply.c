@@ -510,12 +510,16 @@ txn_put(void *arg, const Etcdserverpb__PutRequest *request,
 	exists = view_lookup(&store->view, (const char *) request->key.data,
 						 request->key.len,
 						 store->view.latest, want_value, &previous);
-	Assert(exists || (!request->ignore_value && !request->ignore_lease));
+	/* a compaction may have removed the key; the trial is repeated then */
+	if (!exists && store->trial)
+		memset(&previous, 0, sizeof(previous));
+	else
+		Assert(exists || (!request->ignore_value && !request->ignore_lease));
 	do_put(store, request, exists, &previous, response);
 	MemoryContextSwitchTo(old_context);
 	if (context != NULL)
 		MemoryContextDelete(context);
-	if (store->overlay->bytes >= TXN_SPILL_BYTES)
+	if (store->overlay->bytes >= TXN_SPILL_BYTES && !store->trial)
 		store_write(store, false);
 }
 

@@ -266,9 +266,12 @@ store_txn_is_read_only(const Etcdserverpb__TxnRequest *txn)
 		only_ranges(txn->failure, txn->n_failure);
 }
 
-/* The lowest revision that a read-only transaction names in either branch */
-static int64
-lowest_revision(const Etcdserverpb__TxnRequest *txn, int64 latest)
+/*
+ * The lowest revision at which a transaction may read, in any of its branches.
+ * The depth has been checked by validation.
+ */
+int64
+read_lowest_revision(const Etcdserverpb__TxnRequest *txn, int64 latest)
 {
 	int64		lowest = latest;
 	int			branch;
@@ -282,10 +285,15 @@ lowest_revision(const Etcdserverpb__TxnRequest *txn, int64 latest)
 
 		for (i = 0; i < nops; i++)
 		{
-			int64		revision = ops[i]->request_range->revision;
+			const Etcdserverpb__RequestOp *op = ops[i];
 
-			if (revision > 0)
-				lowest = Min(lowest, revision);
+			if (op->request_case ==
+				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
+				lowest = read_lowest_revision(op->request_txn, lowest);
+			else if (op->request_case ==
+					 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
+					 op->request_range->revision > 0)
+				lowest = Min(lowest, op->request_range->revision);
 		}
 	}
 	return lowest;
@@ -365,7 +373,8 @@ store_read_txn(Relation tree, const StoreCaller *caller,
 		if (error == STORE_OK && space.too_large)
 			error = STORE_RESULT_TOO_LARGE;
 		verified = read_verify(tree, view.head.generation,
-							   lowest_revision(txn, view.latest), &compacted);
+							   read_lowest_revision(txn, view.latest),
+							   &compacted);
 		if (verified == STORE_REPLACED)
 			error = verified;
 

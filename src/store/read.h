@@ -38,5 +38,7 @@ extern StoreError read_resolve_revision(const StoreView *view, int64 wanted,
 										int64 *revision);
 extern StoreError read_verify(Relation tree, uint32 generation, int64 revision,
 							  int64 *compacted);
+extern int64 read_lowest_revision(const Etcdserverpb__TxnRequest *txn,
+								  int64 latest);
 
 #endif							/* PGQ_STORE_READ_H */

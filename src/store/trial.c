@@ -28,8 +28,10 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "fault.h"
 #include "store/auth.h"
 #include "store/read.h"
 #include "store/store_int.h"
@@ -396,18 +398,33 @@ hide_in_result(Quorum__Result *result)
 		hide_in_txn(result->txn);
 }
 
-Quorum__Result *
-store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
-					const Quorum__Command *command)
+static Quorum__Result *
+refusal(StoreError error, const StoreView *published)
+{
+	Quorum__Result *result = palloc(sizeof(*result));
+
+	quorum__result__init(result);
+	result->error = error;
+	result->revision = published->latest;
+	result->compacted_revision = published->compacted;
+	return result;
+}
+
+/* Execute a command on what is published now, and set *published to that */
+static Quorum__Result *
+execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
+			 const Quorum__Command *command, StoreView *published)
 {
 	Store	   *store = trial->store;
 	Quorum__Result *result;
-	StoreView	published;
 	StoreError	error;
-	int64		revision;
 
-	read_view(&published, tree);
+	read_view(published, tree);
 	store_refresh_trial(store, tree, trial->revision);
+	/* the conditions must describe the very state that the command sees */
+	published->current = published->latest = store->view.current;
+	published->compacted = store->view.compacted;
+	FAULT_POINT("trial");
 	if (trial->auth_revision == 0)
 	{
 		trial->auth_revision = store->meta->auth_revision;
@@ -415,25 +432,57 @@ store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	}
 	error = store_permissions(tree, caller, &store->trial_permissions);
 	if (error == STORE_OK)
-		error = require_reads(trial, &published, command);
+		error = require_reads(trial, published, command);
 	if (error != STORE_OK)
 	{
 		store->view.tree = NULL;
-		result = palloc(sizeof(*result));
-		quorum__result__init(result);
-		result->error = error;
-		result->revision = published.latest;
-		result->compacted_revision = published.compacted;
-		return result;
+		return refusal(error, published);
 	}
-	revision = store->view.current;
 	(void) store_apply(store, store->meta->applied_index + 1,
 					   store->meta->applied_term, command, true, &result);
-	result->revision = store->meta->revision == trial->revision ? revision : 0;
+	result->revision = store->meta->revision == trial->revision ?
+		published->latest : 0;
 	trial->revision = store->meta->revision;
 	store->view.tree = NULL;
 	hide_in_result(result);
 	return result;
+}
+
+/*
+ * store_trial_execute() -- see trial.h.
+ *
+ * Unlike the raft worker, a session reads while versions are being removed.
+ * If the command may have missed some, it is undone and executed again.
+ */
+Quorum__Result *
+store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
+					const Quorum__Command *command)
+{
+	StoreTrialMark before = store_trial_mark(trial);
+
+	for (;;)
+	{
+		StoreView	published;
+		Quorum__Result *result;
+		StoreError	error;
+		int64		lowest;
+		int64		compacted;
+
+		result = execute_once(trial, tree, caller, command, &published);
+		lowest = published.latest;
+		if (command->op_case == QUORUM__COMMAND__OP_TXN)
+			lowest = read_lowest_revision(command->txn, lowest);
+		error = read_verify(tree, published.head.generation, lowest,
+							&compacted);
+		/* the command has taken an earlier compaction into account */
+		if (error == STORE_OK ||
+			(error == STORE_COMPACTED && compacted == published.compacted))
+			return result;
+		store_trial_rewind(trial, before);
+		if (error == STORE_REPLACED)
+			return refusal(error, &published);
+		CHECK_FOR_INTERRUPTS();
+	}
 }
 
 typedef struct HidingVisit

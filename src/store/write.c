@@ -79,6 +79,10 @@ store_write(Store *store, bool finish)
 	ListCell   *cell;
 	int			i;
 
+	/* the tree has one writer, and contains only what came from the log */
+	if (store->trial)
+		elog(ERROR, "cannot write a trial to the store");
+
 	slice.store = store;
 	slice.changes = palloc(STORE_WRITE_SLICE * sizeof(TreeChange));
 	slice.n = 0;
