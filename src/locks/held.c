@@ -34,6 +34,7 @@ typedef struct HeldKey
 } HeldKey;
 
 static List *held = NIL;		/* of HeldKey, in TopMemoryContext; few */
+static uint64 lease_ends;		/* member_session_lease_ends() of these keys */
 
 static HeldKey *
 held_find(const QueuePlace *place)
@@ -68,6 +69,7 @@ held_add(const QueuePlace *place)
 	}
 	own->token = place->token;
 	own->lease = place->lease;
+	lease_ends = member_session_lease_ends();
 }
 
 void
@@ -91,13 +93,17 @@ void
 held_check_lease(void)
 {
 	int			n = list_length(held);
+	int64		lease;
 
-	if (n == 0 ||
-		((HeldKey *) linitial(held))->lease == member_session_lease_id())
+	if (n == 0)
 		return;
+	lease = ((HeldKey *) linitial(held))->lease;
+	if (lease == member_session_lease_id())
+		return;
+	member_lose_session_lease(lease);
 	list_free_deep(held);
 	held = NIL;
-	if (member_session_lease_lost())
+	if (lease_ends == member_session_lease_ends())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("lease of this session has been lost"),

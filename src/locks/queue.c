@@ -634,7 +634,7 @@ queue_withdraw_later(const QueuePlace *place)
 
 	if (!member_execute_detached(set_withdrawal(&withdrawal, place)) &&
 		place->ttl == 0)
-		(void) member_end_session_lease();
+		member_lose_session_lease(place->lease);
 }
 
 bool
@@ -697,8 +697,10 @@ queue_arg_deadline(FunctionCallInfo fcinfo, int argno)
 }
 
 static void
-report_lost(void)
+report_lost(const QueuePlace *place)
 {
+	if (member_session_lease_lost())
+		member_lose_session_lease(place->lease);
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("place in the queue has been lost"),
@@ -877,7 +879,7 @@ queue_wait(FunctionCallInfo fcinfo, QueuePlace *place, const QueueRule *rule,
 		if (outcome == QUEUE_TIMED_OUT)
 			report_timeout(place, rule);
 		if (outcome == QUEUE_LOST)
-			report_lost();
+			report_lost(place);
 	}
 	PG_CATCH();
 	{

@@ -42,6 +42,7 @@
 SessionLeases *session_leases;
 
 static SessionLease *own_lease;
+static uint64 ends;				/* how often the session has ended its lease */
 
 /* ---------- the table ---------- */
 
@@ -116,19 +117,39 @@ give_up_at_exit(int code, Datum arg)
 	give_up();
 }
 
+static void
+end_lease(void)
+{
+	ends++;
+	give_up();
+}
+
 bool
 member_end_session_lease(void)
 {
 	bool		had = own_lease != NULL;
 
-	give_up();
+	end_lease();
 	return had;
+}
+
+uint64
+member_session_lease_ends(void)
+{
+	return ends;
+}
+
+void
+member_lose_session_lease(int64 id)
+{
+	if (own_lease != NULL && own_lease->id == id)
+		give_up();
 }
 
 void
 member_install_session_lease(void)
 {
-	session_at_discard(give_up);
+	session_at_discard(end_lease);
 }
 
 /* ---------- a session's lease ---------- */

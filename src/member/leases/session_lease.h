@@ -42,6 +42,19 @@ extern bool member_session_lease_lost(void);
  */
 extern bool member_end_session_lease(void);
 
+/*
+ * How often the session has called that function or DISCARD ALL.  If its lease
+ * is gone and this number has not changed, the lease was lost.
+ */
+extern uint64 member_session_lease_ends(void);
+
+/*
+ * Make the loss of this lease final, if it is still the session's.  Call this
+ * before the client is told of a loss.  Leases do not expire while there is no
+ * leader, so the member might renew it later, with locks that nobody releases.
+ */
+extern void member_lose_session_lease(int64 id);
+
 /* called when the library is loaded: DISCARD ALL ends the lease */
 extern void member_install_session_lease(void);
 
