@@ -88,6 +88,10 @@ is(px(q{BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('m
 	SELECT string_agg(key, ' ') FROM quorum.range('mode/', prefix => true)}) =~ s/.*\n//sr,
 	'mode/2', 'a rollback keeps what was written immediately, and nothing else');
 
+$cluster->sql(1, 'ALTER DATABASE postgres SET pg_quorum.commit_mode = on_commit');
+is(px("SELECT quorum.put('mode/4', 'd') > 0"), 't', "the member's default mode does not apply to a proxy");
+$cluster->sql(1, 'ALTER DATABASE postgres RESET pg_quorum.commit_mode');
+
 # ---------------------------------------------------------------------------
 # A repeated read begins anew
 # ---------------------------------------------------------------------------
@@ -111,6 +115,33 @@ is(px("SELECT count(length(k.value)), count(DISTINCT k.key) FROM (VALUES ('big/'
 # Locks of a session that goes on
 # ---------------------------------------------------------------------------
 
+# No member is that fresh, so the read fails with 57P03
+for my $mode (qw(immediate on_commit))
+{
+	$session = session();
+	ask($session, "SET pg_quorum.commit_mode = $mode; SELECT quorum.lock('kept $mode');");
+	like(ask($session, "SELECT quorum.get('a', max_staleness => '1 microsecond');"), qr/57P03/, "$mode: a healthy member refuses a read");
+	is(ask($session, "SELECT quorum.unlock('kept $mode');"), 't', "$mode: the session has kept its lock");
+	$cluster->close_session($session);
+}
+
+# A cancellation while the member begins or commits its transaction
+for my $case ([ 'begin', '', "SELECT quorum.get('a');" ], [ 'commit', "BEGIN; SELECT quorum.put('c', 'x');", 'COMMIT;' ])
+{
+	my ($name, $before, $statement) = @$case;
+	$session = session();
+	ask($session, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('$name'); $before");
+	my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
+	kill('STOP', $backend);
+	request($session, $statement);
+	$cluster->wait_until('it is cancelled', sub {
+		px("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE pid = $session->{pid} AND wait_event_type = 'Extension'") eq 't' });
+	kill('CONT', $backend);
+	answer($session);
+	is(ask($session, "SELECT quorum.unlock('$name');"), 't', "a cancellation at the $name releases no lock");
+	$cluster->close_session($session);
+}
+
 $session = session();
 ask($session, "SELECT quorum.lock('pooled');");
 ask($session, 'DISCARD ALL;');
@@ -132,6 +163,23 @@ kill('CONT', $session->{pid});
 like(answer($session), qr/57014/, 'a call is cancelled when it has just got a lock');
 ok(is_free('late'), 'and does not keep it');
 like(ask($session, "SELECT quorum.lock('other');"), qr/55000/, 'the session learns that it has lost its other lock');
+
+# ---------------------------------------------------------------------------
+# Sessions with locks leave a member that serves nobody
+# ---------------------------------------------------------------------------
+
+my ($at_once, $at_commit) = (session(), session());
+ask($at_once, "SELECT quorum.lock('at once');");
+ask($at_commit, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('at commit');");
+$cluster->sql(1, 'ALTER SYSTEM SET full_page_writes = off; ALTER SYSTEM SET pg_quorum.allow_fsync_off = off; SELECT pg_reload_conf()');
+$cluster->wait_until('n1 stops', sub { $cluster->sql(1, 'SELECT quarantined IS NOT NULL FROM quorum.status') eq 't' });
+$cluster->leader(among => [ 2, 3 ]);
+is(ask($at_once, "SELECT quorum.get('paid');"), '100', 'a read is repeated elsewhere');
+like(ask($at_commit, "SELECT quorum.get('paid'); SELECT quorum.get('paid');"), qr/ERROR.*^100$/ms, 'so is the next transaction');
+like(ask($_, "SELECT quorum.unlock('any');"), qr/55000/, 'the session learns of its loss') for $at_once, $at_commit;
+$cluster->close_session($_) for $at_once, $at_commit;
+$cluster->sql(1, 'ALTER SYSTEM RESET full_page_writes; ALTER SYSTEM RESET pg_quorum.allow_fsync_off; SELECT pg_reload_conf()');
+$cluster->wait_until('n1 is back', sub { $cluster->try_sql(1, "SELECT quorum.get('paid')") });
 
 # ---------------------------------------------------------------------------
 # A client that goes away

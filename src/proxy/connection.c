@@ -61,6 +61,8 @@ static int	time_limit = 0;		/* of a statement, in ms; 0: none */
 /* the connection has a lease, locks or the like */
 static bool has_state = false;
 static bool lost_state = false; /* ... and it was lost, which nobody knows */
+/* the member has refused a transaction, and may be unable to serve any */
+static bool in_doubt = false;
 
 bool
 proxy_is_open(void)
@@ -79,6 +81,7 @@ proxy_disconnect(void)
 	proxy_transaction_lost();
 	lost_state = lost_state || has_state;
 	has_state = false;
+	in_doubt = false;
 }
 
 /* Give up the connection; the next one is to another member */
@@ -205,7 +208,8 @@ static const char *const session_settings =
 "SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; "
 "SET timezone = UTC; SET bytea_output = hex; SET idle_session_timeout = 0; "
 "SET client_connection_check_interval = '2s'; SET tcp_keepalives_idle = 5; "
-"SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3";
+"SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3; "
+"SET pg_quorum.commit_mode = immediate";
 
 static bool
 connect_to(const char *conninfo)
@@ -493,8 +497,18 @@ bool
 proxy_execute_quietly(const char *sql)
 {
 	int			nrows = 0;
+	bool		done;
 
-	return execute_quietly(sql, &nrows);
+	if (!has_state)
+		return execute_quietly(sql, &nrows);
+
+	/* to stop halfway would cost the connection, and the locks with it */
+	HOLD_CANCEL_INTERRUPTS();
+	done = execute_quietly(sql, &nrows);
+	RESUME_CANCEL_INTERRUPTS();
+	if (InterruptPending)
+		SetLatch(MyLatch);		/* the next wait must notice it */
+	return done;
 }
 
 /* Raise an error of the member as one of this session; frees the result */
@@ -531,8 +545,42 @@ is_unable(const PGresult *result)
 	return state != NULL && strcmp(state, "57P03") == 0;
 }
 
-void
-proxy_commit(void)
+/* Can the member serve anybody?  Its session must not be in a transaction. */
+static bool
+member_serves(void)
+{
+	return proxy_execute_quietly("SELECT quorum.read_barrier('3s')");
+}
+
+/*
+ * The member has refused a statement with 57P03.  Should the session stay with
+ * it all the same?  To leave releases the session's locks while its client
+ * relies on them.  And healthy members refuse statements too, for example
+ * because of max_staleness.
+ */
+static bool
+stays_after_refusal(void)
+{
+	if (!has_state)
+		return false;
+	if (!proxy_in_transaction())
+		return member_serves();
+	in_doubt = true;			/* find out when the transaction has ended */
+	return true;
+}
+
+/* Returns false if a doubt about the member turns out to be right */
+static bool
+clear_doubt(void)
+{
+	if (!in_doubt || proxy_in_transaction())
+		return true;
+	in_doubt = false;
+	return member_serves();
+}
+
+static void
+execute_commit(void)
 {
 	PGresult   *result;
 	PGresult   *next;
@@ -552,7 +600,7 @@ proxy_commit(void)
 	if (PQresultStatus(result) != PGRES_COMMAND_OK)
 	{
 		/* another member does not have the writes, but serves the next ones */
-		if (is_unable(result))
+		if (is_unable(result) && !stays_after_refusal())
 			leave_member();
 		raise_error(result);
 	}
@@ -562,6 +610,23 @@ proxy_commit(void)
 				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
 				 errmsg("the member has rolled back the writes of this transaction")));
 	PQclear(result);
+}
+
+void
+proxy_commit(void)
+{
+	PG_TRY();
+	{
+		execute_commit();
+	}
+	PG_CATCH();
+	{
+		if (connection != NULL &&
+			PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+			end_interrupted(PROXY_WRITE);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
 }
 
 typedef enum Outcome
@@ -618,7 +683,7 @@ try_statement(const char *sql, int nparams, const char *const *values,
 	if (error == NULL)
 		return DONE;
 	unable = is_unable(error);
-	if (!unable || last_try)
+	if (!unable || last_try || stays_after_refusal())
 		raise_error(error);
 	PQclear(error);
 	return NOT_DONE;
@@ -668,7 +733,7 @@ proxy_execute(const char *sql, int nparams, const char *const *values,
 	refuse_proxy();
 	while (tries-- > 0)
 	{
-		volatile Outcome outcome = UNKNOWN;
+		volatile Outcome outcome = NOT_DONE;
 		volatile bool joined = false;
 		bool		repeatable;
 
@@ -681,11 +746,15 @@ proxy_execute(const char *sql, int nparams, const char *const *values,
 
 		PG_TRY();
 		{
-			if (kind != PROXY_PROCEDURE || proxy_in_transaction())
-				proxy_join_transaction();
-			joined = true;
-			outcome = try_statement(sql, nparams, values, tries == 0, visit,
-									arg);
+			if (clear_doubt())
+			{
+				if (kind != PROXY_PROCEDURE || proxy_in_transaction())
+					proxy_join_transaction();
+				joined = true;
+				CHECK_FOR_INTERRUPTS();
+				outcome = try_statement(sql, nparams, values, tries == 0, visit,
+										arg);
+			}
 		}
 		PG_CATCH();
 		{
