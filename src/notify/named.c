@@ -27,9 +27,12 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
+#include "commands/extension.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -65,13 +68,22 @@ typedef struct NamedWatch
 /* How often read_table() tries again to lock the tables */
 #define LOCK_EVERY_USEC		100000
 
-/* A relation of the extension, or InvalidOid if it does not exist */
+/*
+ * A relation of the extension, or InvalidOid if it does not exist.
+ *
+ * The name proves nothing.  While the extension does not exist, whoever may
+ * create schemas can give it to a view, which a worker would run as superuser.
+ */
 static Oid
 find_relation(const char *name)
 {
 	Oid			schema = get_namespace_oid("quorum", true);
+	Oid			extension = get_extension_oid("pg_quorum", true);
 
-	return OidIsValid(schema) ? get_relname_relid(name, schema) : InvalidOid;
+	if (!OidIsValid(schema) || !OidIsValid(extension) ||
+		getExtensionOfObject(NamespaceRelationId, schema) != extension)
+		return InvalidOid;
+	return get_relname_relid(name, schema);
 }
 
 /*
@@ -111,14 +123,20 @@ named_lock_tables(void)
 	return true;
 }
 
-/* The role that owns quorum.named_watch. */
+/*
+ * The role that owns quorum.named_watch.  Locks the table, so that the
+ * extension keeps its names until the transaction ends.
+ */
 static Oid
 table_owner(void)
 {
 	Oid			table = find_relation("named_watch");
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
+	HeapTuple	tuple;
 	Oid			owner;
 
+	if (OidIsValid(table))
+		LockRelationOid(table, RowExclusiveLock);
+	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
 	if (!HeapTupleIsValid(tuple))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_TABLE),
