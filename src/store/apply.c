@@ -201,10 +201,12 @@ store_open_trial(Relation tree)
 void
 store_refresh_trial(Store *store, Relation tree, int64 revision)
 {
+	Quorum__StoreMeta *old = store->meta;
 	int64		published;
 
-	quorum__store_meta__free_unpacked(store->meta, &pb_allocator);
+	/* in this order, because the trial outlives an error in a savepoint */
 	load_meta(store, tree);
+	quorum__store_meta__free_unpacked(old, &pb_allocator);
 	published = store->meta->revision;
 	store->meta->revision = revision;
 	store->view.tree = NULL;
