@@ -157,6 +157,12 @@ like($notices, qr/without their passwords/, 'passwords are not told, which is sa
 is($cluster->sql($leader, 'SELECT name, roles, has_password FROM quorum.users'), "app|{readers}|f\nroot|{root}|f", 'users');
 is($cluster->sql($leader, 'SELECT name, permission, key, range_end FROM quorum.roles'), "readers|readwrite|one|\nreaders|read|plain/|plain0\nroot|||", 'roles and permissions');
 is($cluster->sql($leader, 'SELECT enabled FROM quorum.auth_status()'), 't', 'authentication is on, as it was there');
+$cluster->sql($leader, 'CREATE ROLE not_root IN ROLE quorum_admin');
+for my $call ("import_from_etcd('http://127.0.0.1:1')", "import('SELECT 1')")
+{
+	like(($cluster->node($leader)->psql('postgres', "SET ROLE not_root; SELECT quorum.$call"))[2],
+		qr/no user of the store/, "only root gets as far as the source: $call");
+}
 $cluster->sql($leader, "SELECT quorum.user_change_password('app', 'new')");
 is($cluster->sql($leader, "SELECT quorum.user_check_password('app', 'new')"), 't', 'a password can be set');
 unlike(slurp_file($cluster->node($leader)->logfile), qr/Geheimnis/, 'the password is in no log');

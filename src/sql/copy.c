@@ -559,6 +559,7 @@ quorum_import(PG_FUNCTION_ARGS)
 	char	   *query;
 
 	sql_require_writable("import");
+	sql_require_admin();
 	sql_require_argument(fcinfo, 0, "query");
 	query = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	run = import_create(fcinfo, 1);

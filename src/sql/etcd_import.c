@@ -476,6 +476,7 @@ import_from_etcd(PG_FUNCTION_ARGS)
 	char	   *password = arg_text(fcinfo, 2);
 
 	sql_require_writable("import_from_etcd");
+	sql_require_admin();		/* before the server connects anywhere */
 	sql_require_argument(fcinfo, 0, "endpoint");
 	if (password != NULL && user == NULL)
 		ereport(ERROR,
