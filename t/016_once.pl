@@ -150,6 +150,13 @@ SELECT count(*) FROM quorum.locks WHERE name = 'second';
 SQL
 ok(!-e $fault, 'which it did');
 
+# The worker does not come to the end of its turn before the client's next query.
+place_fault(1, 'answered', 'pause');
+is( $cluster->sql(1, <<'SQL'), 't', 'the status shows a write as soon as it is answered');
+SELECT quorum.put('shown', '') \g /dev/null
+SELECT applied_index >= (SELECT max(index) FROM quorum.raft_log WHERE request ? 'put') FROM quorum.status;
+SQL
+
 # 36 MB, more than the shared memory for results
 my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->sql(1, "SELECT quorum.put('large/' || n, repeat('x', 900000)) FROM generate_series(1, 40) n");

@@ -126,6 +126,26 @@ add_notice(MemberStatus *status)
 }
 
 /*
+ * publish_applied() -- show in the status that entries have been applied.
+ *
+ * Called before their clients are answered, who may read the status next.
+ */
+void
+publish_applied(void)
+{
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+	MemberStatus *status = &member_shared->status;
+
+	SpinLockAcquire(&member_shared->mutex);
+	status->applied_index = worker->applied;
+	status->commit_index = Max(status->commit_index, worker->applied);
+	status->last_index = Max(status->last_index, worker->applied);
+	status->revision = meta->revision;
+	status->compacted_revision = meta->compacted_revision;
+	SpinLockRelease(&member_shared->mutex);
+}
+
+/*
  * publish_status() -- copy the member's status into shared memory.  The peers'
  * status is copied at most every PEERS_EVERY_MS.
  */

@@ -13,6 +13,7 @@
 #ifndef PGQ_MEMBER_PUBLISH_H
 #define PGQ_MEMBER_PUBLISH_H
 
+extern void publish_applied(void);
 extern void publish_status(void);
 
 #endif							/* PGQ_MEMBER_PUBLISH_H */

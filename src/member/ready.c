@@ -31,6 +31,7 @@
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/membership/membership.h"
+#include "member/publish.h"
 #include "member/ready.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
@@ -778,6 +779,7 @@ apply_run(void)
 	note_apply(index - 1 - worker->applied, start);
 	worker->applied = index - 1;
 	lessor_committed();
+	publish_applied();
 
 	publish_revision(store_meta(worker->store)->revision,
 					 store_take_changed_groups(worker->store));
