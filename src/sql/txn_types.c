@@ -56,7 +56,7 @@ static ProtobufCMessage *
 decode(const ProtobufCMessageDescriptor *descriptor, const char *kind,
 	   const void *data, size_t len)
 {
-	ProtobufCMessage *message = pb_unpack(descriptor, data, len);
+	ProtobufCMessage *message = pb_unpack_known(descriptor, data, len);
 
 	if (message == NULL)
 		ereport(ERROR,

@@ -168,6 +168,47 @@ pb_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
 									 (const uint8 *) data);
 }
 
+/* The depth of the recursion is bounded by pb_unpack(). */
+static void
+drop_unknown_fields(ProtobufCMessage *message)
+{
+	char	   *base = (char *) message;
+	unsigned	i;
+
+	message->n_unknown_fields = 0;
+	message->unknown_fields = NULL;
+	for (i = 0; i < message->descriptor->n_fields; i++)
+	{
+		const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+		void	   *quantifier = base + field->quantifier_offset;
+		void	   *value = base + field->offset;
+		size_t		k;
+
+		if (field->type != PROTOBUF_C_TYPE_MESSAGE ||
+			((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+			 *(uint32 *) quantifier != field->id))
+			continue;
+		if (field->label == PROTOBUF_C_LABEL_REPEATED)
+		{
+			for (k = 0; k < *(size_t *) quantifier; k++)
+				drop_unknown_fields((*(ProtobufCMessage ***) value)[k]);
+		}
+		else if (*(ProtobufCMessage **) value != NULL)
+			drop_unknown_fields(*(ProtobufCMessage **) value);
+	}
+}
+
+ProtobufCMessage *
+pb_unpack_known(const ProtobufCMessageDescriptor *descriptor, const void *data,
+				size_t len)
+{
+	ProtobufCMessage *message = pb_unpack(descriptor, data, len);
+
+	if (message != NULL)
+		drop_unknown_fields(message);
+	return message;
+}
+
 bool
 pb_fields_exceed(const ProtobufCMessageDescriptor *descriptor,
 				 const void *data, size_t len, size_t max)

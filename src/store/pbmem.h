@@ -35,6 +35,17 @@ extern ProtobufCMessage *pb_unpack(const ProtobufCMessageDescriptor *descriptor,
 								   const void *data, size_t len);
 
 /*
+ * Like pb_unpack(), but drops the fields that this version does not know.  Use
+ * it for all bytes of a client that are packed again, for the log or the store.
+ * protobuf-c accepts some unknown fields that it cannot read once it has packed
+ * them.  Others could have a meaning for a later version, and so make the
+ * members differ.
+ */
+extern ProtobufCMessage *
+pb_unpack_known(const ProtobufCMessageDescriptor *descriptor, const void *data,
+				size_t len);
+
+/*
  * Does a packed message have more than max fields, on all levels together?
  * Each takes time and memory to decode, however short it is.  Also returns true
  * for some bytes that are not a message.

@@ -115,7 +115,7 @@ grpc_decode(ServerCall *sc, const InMessage *message, const char **error)
 		server_call_refuse_fields(sc);
 		return NULL;
 	}
-	decoded = pb_unpack(descriptor, message->data, message->len);
+	decoded = pb_unpack_known(descriptor, message->data, message->len);
 	if (decoded == NULL)
 		*error = "grpc: failed to unmarshal the received message";
 	return decoded;
