@@ -20,6 +20,9 @@
 #include "gateway/call/server_call.h"
 #include "settings/settings.h"
 
+/* Longest text of an error */
+#define ERROR_KEPT_BYTES	1024
+
 /* etcd's text; clients compare it */
 #define TEXT_STOPPED		"etcdserver: server stopped"
 
@@ -34,6 +37,18 @@ CallStats	call_stats;
 const PageService *page_service;
 
 /* ---------- beginning and end ---------- */
+
+/*
+ * Keep the text of an error until the client has read it.  It can quote a whole
+ * request, so it is cut.  Without memory, only the code is sent.
+ */
+static void
+keep_error(ServerCall *sc, const char *message)
+{
+	sc->error = strndup(message, ERROR_KEPT_BYTES);
+	if (sc->error != NULL)
+		stream_keep(&sc->stream, strlen(sc->error));
+}
 
 static void
 deadline_fires(Timer *timer)
@@ -99,7 +114,7 @@ server_call_finish(ServerCall *sc, GrpcCode code, const char *message)
 	sc->finished = true;
 	sc->code = code;
 	if (message != NULL && code != GRPC_OK)
-		sc->error = strdup(message);	/* NULL: only the code is sent */
+		keep_error(sc, message);
 	stream_drop_input(&sc->stream);
 	if (sc->text != NULL && sc->stream.conn != NULL)
 	{
