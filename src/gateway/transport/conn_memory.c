@@ -198,8 +198,9 @@ shed_waiting(void)
 /*
  * All clients together hold more than pg_quorum.client_memory: close the
  * connection that holds most.  But not if much of the memory waits for clients,
- * so that clients with many watches do not suffer for others.  Returns false if
- * even that one holds less than LITTLE_BYTES.
+ * and the rest is within the limit, so that clients with many watches do not
+ * suffer for others.  Returns false if even that one holds less than
+ * LITTLE_BYTES.
  */
 static bool
 shed_largest(void)
@@ -207,7 +208,11 @@ shed_largest(void)
 	Conn	   *largest = NULL;
 	dlist_iter	iter;
 
-	if (memory_allows(0) || is_much(transport_stats.waiting))
+	if (memory_allows(0))
+		return false;
+	if (is_much(transport_stats.waiting) &&
+		transport_stats.buffered <=
+		(size_t) setting_client_memory * 1024 + transport_stats.waiting)
 		return false;
 	dlist_foreach(iter, &conns_alive)
 	{
