@@ -40,6 +40,9 @@
 #define QUEUE_HIGH				20000
 #define QUEUE_LOW				5000
 
+/* How many streams the frames of a client may make nghttp2 visit in a second */
+#define VISITS_PER_SECOND	500000
+
 /* What such a frame takes, roughly */
 #define FRAME_BYTES				160
 
@@ -50,6 +53,32 @@ static nghttp2_session_callbacks *callbacks;
 static nghttp2_option *options;
 
 /* ---------- what comes ---------- */
+
+/*
+ * For some frames of a few bytes, nghttp2 visits all streams of the connection.
+ * Count such a frame.  Returns the result for a callback, which closes the
+ * connection if there were too many.
+ */
+static int
+count_visits(Http2 *http2)
+{
+	if (clock_exceeds(http2->visits_since, gateway_now, 1000))
+	{
+		http2->visits_since = gateway_now;
+		http2->visits = 0;
+	}
+	http2->visits += http2->streams;
+	return http2->visits > VISITS_PER_SECOND ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
+}
+
+static int
+on_begin_frame(nghttp2_session *ng, const nghttp2_frame_hd *head, void *arg)
+{
+	if (head->type == NGHTTP2_SETTINGS || head->type == NGHTTP2_GOAWAY ||
+		head->type == NGHTTP2_PRIORITY)
+		return count_visits(http2_of((Conn *) arg));
+	return 0;
+}
 
 static int
 on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
@@ -62,6 +91,10 @@ on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
 	if (frame->hd.type != NGHTTP2_HEADERS ||
 		frame->headers.cat != NGHTTP2_HCAT_REQUEST)
 		return 0;
+	if ((frame->headers.pri_spec.exclusive ||
+		 frame->headers.pri_spec.stream_id != 0) &&
+		count_visits(http2_of(conn)) != 0)
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	stream = stream_new(conn, frame->hd.stream_id);
 	if (stream == NULL)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -246,6 +279,8 @@ make_callbacks(void)
 													 http2_on_send_data);
 	nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks,
 															on_begin_headers);
+	nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks,
+														  on_begin_frame);
 	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
 	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks,
 															  on_data_chunk);

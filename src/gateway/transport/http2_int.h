@@ -37,6 +37,8 @@ typedef struct Http2
 	dlist_head	waiting;		/* streams that wait for a grant */
 	ClockTime	last_ping;
 	int			strikes;
+	int64		visits;			/* see count_visits() */
+	ClockTime	visits_since;
 	bool		sent_since_ping;
 	bool		pinged;			/* our ping has not been answered yet */
 	bool		going;			/* GOAWAY has been sent */
