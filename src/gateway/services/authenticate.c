@@ -11,9 +11,10 @@
  * throughput and some milliseconds of latency.  Calls that have a token never
  * wait in this queue.
  *
- * The connections take turns in the queue.  If it is full, the connection with
- * most passwords in it gives up a place.  So one connection can neither keep
- * others out, nor delay them by more than one password each time.
+ * The addresses of the clients take turns in the queue, and so do the
+ * connections of an address.  If the queue is full, the one with most passwords
+ * in it gives up a place.  So a client can neither keep others out, nor delay
+ * them by more than one password each time.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -40,18 +41,20 @@
  */
 #define HASH_QUEUE_LENGTH	512
 
-/* The passwords of a connection that wait */
+/*
+ * Passwords that wait.  The queue is a tree of these: its members are
+ * addresses, theirs are connections, and theirs are HashJobs.
+ */
 typedef struct HashClient
 {
-	const void *connection;
+	const void *key;			/* the address or the connection */
+	struct HashClient *parent;
 	dlist_node	node;
-	dlist_head	jobs;			/* never empty */
+	dlist_head	members;		/* the next to be served first */
 	int			njobs;
 } HashClient;
 
-/* Clients with jobs, the next to be served first */
-static dlist_head clients = DLIST_STATIC_INIT(clients);
-static int	queue_length = 0;
+static HashClient queue = {.members = DLIST_STATIC_INIT(queue.members)};
 static ClockTime next_job_at = 0; /* no job before this time */
 
 /* ----------------------------------------------------------------
@@ -71,19 +74,56 @@ hash_job_new(Call *call, const char *name, const char *password)
 	return job;
 }
 
+/* Find a member, or add one without jobs */
 static HashClient *
-find_client(const void *connection)
+enter_member(HashClient *parent, const void *key)
 {
+	HashClient *client;
 	dlist_iter	iter;
 
-	dlist_foreach(iter, &clients)
+	dlist_foreach(iter, &parent->members)
+	{
+		client = dlist_container(HashClient, node, iter.cur);
+		if (client->key == key)
+			return client;
+	}
+	client = MemoryContextAllocZero(TopMemoryContext, sizeof(HashClient));
+	client->key = key;
+	client->parent = parent;
+	dlist_init(&client->members);
+	dlist_push_tail(&parent->members, &client->node);
+	return client;
+}
+
+/* The member with most jobs; the last one of several */
+static HashClient *
+largest_member(HashClient *parent)
+{
+	HashClient *largest = NULL;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &parent->members)
 	{
 		HashClient *client = dlist_container(HashClient, node, iter.cur);
 
-		if (client->connection == connection)
-			return client;
+		if (largest == NULL || client->njobs >= largest->njobs)
+			largest = client;
 	}
-	return NULL;
+	return largest;
+}
+
+/* The member whose turn it is.  One can be empty after a lack of memory. */
+static HashClient *
+next_member(HashClient *parent)
+{
+	HashClient *client;
+
+	do
+	{
+		client = dlist_head_element(HashClient, node, &parent->members);
+		dlist_move_tail(&parent->members, &client->node);
+	} while (client->njobs == 0);
+	return client;
 }
 
 static void
@@ -95,64 +135,38 @@ take_off(HashJob *job)
 		return;
 	dlist_delete(&job->node);
 	job->client = NULL;
-	queue_length--;
-	if (--client->njobs > 0)
-		return;
-	dlist_delete(&client->node);
-	pfree(client);
-}
-
-/*
- * The queue is full: refuse the last job of the client that has most, if that
- * is more than one with "njobs" would have.  False: there is none.
- */
-static bool
-make_place(int njobs)
-{
-	HashClient *largest = NULL;
-	HashJob    *last;
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &clients)
+	while (client != NULL)
 	{
-		HashClient *client = dlist_container(HashClient, node, iter.cur);
+		HashClient *parent = client->parent;
 
-		if (largest == NULL || client->njobs > largest->njobs)
-			largest = client;
+		if (--client->njobs == 0 && parent != NULL)
+		{
+			dlist_delete(&client->node);
+			pfree(client);
+		}
+		client = parent;
 	}
-	if (largest->njobs <= njobs + 1)
-		return false;
-	last = dlist_tail_element(HashJob, node, &largest->jobs);
-	take_off(last);
-	errors_finish_with(last->call, &error_too_many_requests);
-	return true;
 }
 
 void
 hash_job_queue(Call *call, void (*run) (Call *call))
 {
 	HashJob    *job = call->state;
-	HashClient *client = find_client(call_connection(call));
+	HashClient *client = enter_member(enter_member(&queue, call_client(call)),
+									  call_connection(call));
 
-	if (queue_length >= HASH_QUEUE_LENGTH &&
-		!make_place(client != NULL ? client->njobs : 0))
-	{
-		errors_finish_with(call, &error_too_many_requests);
-		return;
-	}
-	if (client == NULL)
-	{
-		client = MemoryContextAlloc(TopMemoryContext, sizeof(HashClient));
-		client->connection = call_connection(call);
-		client->njobs = 0;
-		dlist_init(&client->jobs);
-		dlist_push_tail(&clients, &client->node);
-	}
 	job->run = run;
 	job->client = client;
-	dlist_push_tail(&client->jobs, &job->node);
-	client->njobs++;
-	queue_length++;
+	dlist_push_tail(&client->members, &job->node);
+	for (; client != NULL; client = client->parent)
+		client->njobs++;
+	if (queue.njobs <= HASH_QUEUE_LENGTH)
+		return;
+
+	client = largest_member(largest_member(&queue));
+	job = dlist_tail_element(HashJob, node, &client->members);
+	take_off(job);
+	errors_finish_with(job->call, &error_too_many_requests);
 }
 
 void
@@ -186,17 +200,15 @@ hash_jobs_turn(void)
 	HashClient *client;
 	HashJob    *job;
 
-	if (dlist_is_empty(&clients))
+	if (queue.njobs == 0)
 		return -1;
 	if (gateway_now < next_job_at)
 		return Max(1, (next_job_at - gateway_now) / 1000);
-	client = dlist_head_element(HashClient, node, &clients);
-	dlist_delete(&client->node);
-	dlist_push_tail(&clients, &client->node);
-	job = dlist_head_element(HashJob, node, &client->jobs);
+	client = next_member(next_member(&queue));
+	job = dlist_head_element(HashJob, node, &client->members);
 	take_off(job);
 	call_run_later(job->call, run_job, NULL);
-	return dlist_is_empty(&clients) ? -1 : 1;
+	return queue.njobs == 0 ? -1 : 1;
 }
 
 /* ----------------------------------------------------------------
