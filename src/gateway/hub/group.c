@@ -41,6 +41,9 @@
 /* The clock is read once for this many watches told */
 #define TOLD_PER_LOOK		16
 
+/* With a batch of this size it is read for each, which may need it as JSON */
+#define LARGE_BYTES			(64 * 1024)
+
 typedef struct GroupRead
 {
 	HubGroup   *group;
@@ -343,8 +346,8 @@ tell_batch(HubGroup *group, ClockTime deadline)
 			if (!batch->begun)
 				return true;	/* the last watch has left the group */
 		}
-		if (++n % TOLD_PER_LOOK == 0 && batch->told < batch->ntargets &&
-			clock_now() >= deadline)
+		if ((++n % TOLD_PER_LOOK == 0 || batch->bytes >= LARGE_BYTES) &&
+			batch->told < batch->ntargets && clock_now() >= deadline)
 			return false;
 	}
 	group->next = batch->cursor;
