@@ -157,7 +157,7 @@ SELECT * FROM work;
 -- without a change it costs no log entry
 SELECT applied_index AS applied FROM quorum.status \gset
 SELECT guarded($$quorum.put_if_absent('owner', 'you')$$, $$quorum.get('owner')$$);
-SELECT applied_index - :applied AS entries FROM quorum.status;
+SELECT count(*) AS entries FROM quorum.raft_log WHERE type = 'normal' AND index > :applied;
 SELECT * FROM work;
 -- what a savepoint takes back is not required
 BEGIN;

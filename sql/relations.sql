@@ -17,8 +17,19 @@ FROM quorum.raft_log WHERE type = 'normal' ORDER BY index;
 SELECT bool_and(index = first + n - 1) AS consecutive, bool_and(term > 0) AS terms,
 	bool_or(type = 'empty' AND request IS NULL AND size = 0) AS has_empty
 FROM (SELECT *, row_number() OVER (ORDER BY index) AS n, min(index) OVER () AS first FROM quorum.raft_log) AS l;
--- a member shows what it did after it has answered, and before it takes the next request
-SELECT quorum.read_barrier() AS barrier \gset
+-- soon after its start, the leader writes one entry by itself: the identity of the cluster
+DO $$
+BEGIN
+	FOR i IN 1..600 LOOP
+		PERFORM FROM quorum.raft_log l, quorum.status s
+		WHERE l.request -> 'member_change' ? 'instances' AND l.index <= s.commit_index;
+		IF FOUND THEN
+			RETURN;
+		END IF;
+		PERFORM pg_sleep(0.05);
+	END LOOP;
+	RAISE 'the identity is not recorded';
+END $$;
 SELECT max(l.index) = max(s.commit_index) AS all_committed FROM quorum.raft_log l, quorum.status s;
 
 -- both are read with SQL and written by functions alone

@@ -96,7 +96,7 @@ SELECT commit_index FROM quorum.status \gset before_
 SELECT responses -> 0 -> 'range' -> 'count' AS count FROM quorum.txn('{}', ARRAY[quorum.op_range('cfg')]);
 SELECT responses -> 0 -> 'range' -> 'count' AS count
 FROM quorum.txn('{}', ARRAY[quorum.op_range('cfg', serializable => true)]);
-SELECT commit_index - :before_commit_index AS entries FROM quorum.status;
+SELECT count(*) AS entries FROM quorum.raft_log WHERE type = 'normal' AND index > :before_commit_index;
 
 -- the parts as text, and back
 SELECT quorum.if_value('lock', '<', 'me', 'lock2'), quorum.if_version('\xff'::bytea, '=', 0);

@@ -278,6 +278,9 @@ $cluster->worker_came_back(2, 'pg_quorum gateway', $killed);
 $cluster->await_gateways;
 is(read_with(2, $used), 'value', 'and after a crash');
 
+# Nobody has used the second token during the restarts.  An election would take a part of the TTL.
+$worker = login(1, 'worker', 'secret-of-worker');
+$cluster->sql(1, "SELECT quorum.move_leader('n1')");
 $cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));
 is(keep_using(1, $used, $worker), 'value', 'they are used while n3 is cut off');
 $cluster->heal;

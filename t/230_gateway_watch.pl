@@ -258,6 +258,7 @@ is(show($slow->{responses}[-1]), "0 canceled compacted " . sql('SELECT compacted
 
 for my $member ($cluster->leader, $cluster->followers)
 {
+	$cluster->wait_until("n$member has caught up", sub { defined $cluster->try_sql($member, 'SELECT quorum.read_barrier()') });
 	my $live = watch($member);
 	create($live, 'burst/', range_end => 'burst0');
 	$live->response;
