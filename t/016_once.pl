@@ -154,8 +154,13 @@ ok(!-e $fault, 'which it did');
 place_fault(1, 'answered', 'pause');
 is( $cluster->sql(1, <<'SQL'), 't', 'the status shows a write as soon as it is answered');
 SELECT quorum.put('shown', '') \g /dev/null
-SELECT applied_index >= (SELECT max(index) FROM quorum.raft_log WHERE request ? 'put') FROM quorum.status;
+SELECT commit_index >= (SELECT max(index) FROM quorum.raft_log WHERE request ? 'put') FROM quorum.status;
 SQL
+
+place_fault(1, 'garble', 'always');
+is(($cluster->sql_error(1, "SELECT quorum.put('garbled', '')"))[0], '0A000', 'a command that cannot be decoded is refused');
+unlink(fault_file(1, 'garble'));
+is($cluster->try_sql(1, "SELECT quorum.put('garbled', '') > 0"), 't', 'and does not stop the member');
 
 # 36 MB, more than the shared memory for results
 my $pid = $cluster->worker_pid(1, 'pg_quorum raft');

@@ -44,7 +44,7 @@ ProtobufCMessage *
 auth_unpack(const ProtobufCMessageDescriptor *descriptor, const char *data,
 			uint32 len)
 {
-	ProtobufCMessage *message = pb_unpack(descriptor, data, len);
+	ProtobufCMessage *message = pb_unpack_known(descriptor, data, len);
 
 	if (message == NULL)
 		ereport(ERROR,

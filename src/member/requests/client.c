@@ -568,6 +568,8 @@ pack_command(Quorum__Command *command, Packed *packed, char *stack,
 	packed->bytes = size > stack_size ? palloc(size) : stack;
 	packed->len = size;
 	quorum__command__pack(command, (uint8_t *) packed->bytes);
+	if (FAULT_WANTED("garble"))
+		packed->bytes[0] = 0;
 }
 
 /* Unpack and free the answer to a command */

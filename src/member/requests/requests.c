@@ -689,6 +689,26 @@ copy_request(RequestSlot *slot)
 }
 
 /*
+ * May this packed command enter the log?  An entry that cannot be decoded would
+ * stop every member for ever.  What only leaders decide is refused too.
+ */
+static bool
+may_propose(const void *data, size_t len)
+{
+	Quorum__Command *command = (Quorum__Command *)
+		pb_unpack(&quorum__command__descriptor, data, len);
+	Quorum__Command__OpCase op;
+
+	if (command == NULL)
+		return false;
+	op = command->op_case;
+	quorum__command__free_unpacked(command, &pb_allocator);
+	return op != QUORUM__COMMAND__OP__NOT_SET &&
+		op != QUORUM__COMMAND__OP_MEMBER_CHANGE &&
+		op != QUORUM__COMMAND__OP_CLUSTER_VERSION;
+}
+
+/*
  * Propose the commands that were taken in this turn: all together if the core
  * accepts that, else one by one.  A command that the core cannot accept at
  * present is tried again later.
@@ -875,7 +895,15 @@ requests_take(void)
 			entries[n].type = RAFT_ENTRY_NORMAL;
 			entries[n].size = slot->len;
 			entries[n].data = copy_request(slot);
-			n++;
+			if (may_propose(entries[n].data, entries[n].size))
+				n++;
+			else
+			{
+				uint64		number = slot->number;
+
+				pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
+				requests_complete(number, OUTCOME_UNKNOWN_KIND, NULL, 0);
+			}
 		}
 		else
 		{
@@ -972,9 +1000,7 @@ receives_next_entry(uint64 follower, const struct raft_status *status)
  * Propose a command that a follower has forwarded.  Returns false, and the
  * reason, if it was not proposed.
  *
- * It is accepted only in the term in which it was sent.  It must decode, since
- * an undecodable entry in the log would stop every member.  What only leaders
- * decide is refused.
+ * It is accepted only in the term in which it was sent.
  */
 static bool
 propose_forward(uint64 from, const Quorum__Forward *forward,
@@ -982,19 +1008,13 @@ propose_forward(uint64 from, const Quorum__Forward *forward,
 {
 	struct raft_status status;
 	struct raft_entry entry;
-	Quorum__Command *command;
 
 	*reason = QUORUM__REFUSAL__REASON__NOT_NOW;
 	raft_status(worker->raft, &status);
 	if (status.role != RAFT_LEADER || status.term != forward->term ||
 		!receives_next_entry(from, &status))
 		return false;
-	command = (Quorum__Command *) pb_unpack(&quorum__command__descriptor,
-											forward->command.data,
-											forward->command.len);
-	if (command == NULL || command->op_case == QUORUM__COMMAND__OP__NOT_SET ||
-		command->op_case == QUORUM__COMMAND__OP_MEMBER_CHANGE ||
-		command->op_case == QUORUM__COMMAND__OP_CLUSTER_VERSION)
+	if (!may_propose(forward->command.data, forward->command.len))
 	{
 		*reason = QUORUM__REFUSAL__REASON__UNKNOWN_KIND;
 		return false;
