@@ -234,14 +234,29 @@ all_back('the raft worker goes on');
 $sick = $cluster->leader;
 my $postmaster = $cluster->node($sick)->{_pid};
 my $worker = $cluster->worker_pid($sick, 'pg_quorum raft');
+my $session = $cluster->session($sick);
+$cluster->send_to($session, "SELECT 'connected' FROM quorum.status;");
+$cluster->hear($session, qr/connected/) or die "no session\n";
+my $ended = '"pg_quorum raft" .*exited with exit code 1';
+my $ended_before = times_logged($sick, $ended);
 my ($used) = slurp_file("/proc/$postmaster/statm") =~ /^(\d+)/;
 system('prlimit', "--pid=$postmaster", '--as=' . ($used * 4096 + 300_000) . ':') == 0 or die "prlimit failed\n";
 kill('TERM', $worker);
 $new = $cluster->leader(among => [ others($sick) ]);
 isnt($new, $sick, 'a leader without memory is replaced');
-ok($cluster->wait_until('failures', sub { times_logged($sick, 'out of memory') > 2 }), 'its log says what is the matter');
+ok($cluster->wait_until('the reason', sub { health($sick) =~ /^503 .*raft worker has failed: out of memory/ }),
+	'its health page says what is the matter');
+$cluster->send_to($session, 'SELECT role, reason FROM quorum.status;');
+ok($cluster->hear($session, qr/stopped\|The raft worker has failed: out of memory/), 'so does its status');
+$cluster->close_session($session);
+ok(times_logged($sick, 'out of memory'), 'and its log');
 work_on('a member has no memory', others($sick));
+sleep(3);    # room for more attempts
+is(times_logged($sick, $ended) - $ended_before, 2, 'after the worker that was terminated, only one fails');
 system('prlimit', "--pid=$postmaster", '--as=unlimited:') == 0 or die "prlimit failed\n";
+
+# The worker that waits has the limit, too.  Other children may have ended meanwhile.
+run_log([ 'prlimit', "--pid=$_", '--as=unlimited:' ]) for split(' ', `pgrep -P $postmaster`);
 all_back('there is memory again');
 
 # ---------------------------------------------------------------------------

@@ -143,6 +143,8 @@ close($fh);
 $node->start;
 ok($cluster->wait_until('failed starts', sub { (() = slurp_file($node->logfile) =~ /"pg_quorum raft" .*exited with exit code 1/g) > 1 }),
 	'the worker fails at each start');
+like($cluster->sql($broken, 'SELECT reason FROM quorum.status'), qr/^The raft worker has failed: \D+ \(SQLSTATE XX\d+\)\.$/,
+	'the status says why, without the arguments of the message');
 is($cluster->sql($broken, "SELECT quorum.get('history', serializable => true)"), 'last', 'serializable reads work');
 like($cluster->sql($broken, $choose), qr/^\d*\|\d*$/, "and the manual's query");
 is($cluster->sql($broken, 'SELECT quorum.rejoin()'), 't', 'the member can join again');

@@ -75,6 +75,7 @@
 #include "member/ready.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
+#include "member/shared/failure.h"
 #include "member/shared/linger.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/shared.h"
@@ -838,6 +839,7 @@ member_worker_main(Datum arg)
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	BackgroundWorkerUnblockSignals();
+	failure_show_in_status();
 	member_connect_worker();
 
 	worker = MemoryContextAllocZero(TopMemoryContext, sizeof(Worker));

@@ -101,6 +101,9 @@ typedef struct MemberShared
 	ClockTime	workers_began[MEMBER_WORKERS];	/* last start (workers.c) */
 	ClockTime	first_began;	/* first start of any of them; 0: none yet */
 
+	/* bytes that each worker waits for at its next start (failure.c) */
+	Size		memory_wanted[MEMBER_WORKERS];
+
 	/*
 	 * Number of raft workers in a row that have not worked for long enough,
 	 * including the present one.

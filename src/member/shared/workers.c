@@ -28,6 +28,7 @@
 #include "utils/wait_event.h"
 
 #include "member/shared/database.h"
+#include "member/shared/failure.h"
 #include "member/shared/shared.h"
 #include "member/shared/workers.h"
 #include "settings/settings.h"
@@ -83,7 +84,7 @@ worker_pause(long ms)
 
 /*
  * worker_begin() -- wait until BEGIN_EVERY_MS have passed since the last start
- * of this worker.
+ * of this worker, and for memory if it had none.
  *
  * The worker must have set up its signal handlers before.
  */
@@ -103,6 +104,7 @@ worker_begin(void)
 	*began = now;
 	if (member_shared->first_began == 0)
 		member_shared->first_began = now;
+	failure_watch(number);
 }
 
 /*
