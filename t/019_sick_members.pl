@@ -1,7 +1,8 @@
 # Members that are sick: no disk space, a frozen process, no memory.  Each makes only itself useless, says
 # so, and comes back by itself.  Two of them stop the writes of three, and lose nothing.
 #
-# t/013_clock.pl has wrong clocks, t/014_hung_disk.pl a slow disk.
+# t/013_clock.pl has wrong clocks, t/014_hung_disk.pl a slow disk, t/024_expired_certificates.pl
+# expired certificates.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -14,6 +14,7 @@
 
 #include "utils/ps_status.h"
 
+#include "member/links/certificates.h"
 #include "member/links/peers.h"
 #include "member/links/time_of_day.h"
 #include "member/membership/cluster_version.h"
@@ -101,6 +102,21 @@ name_suspended(char *reason, size_t size)
 }
 
 /*
+ * Does this member lead, or can it send to the leader?  It may hear a leader
+ * that refuses its connections.
+ */
+static bool
+reaches_leader(const MemberStatus *status)
+{
+	Peer	   *leader;
+
+	if (status->leader_id == 0)
+		return false;
+	leader = peers_find(status->leader_id);
+	return leader == NULL || peers_connected(leader);
+}
+
+/*
  * This member works.  Say what is wrong all the same.
  */
 static void
@@ -120,6 +136,9 @@ add_notice(MemberStatus *status)
 	else
 	{
 		time_of_day_check(status->reason, sizeof(status->reason));
+		if (status->reason[0] == '\0')
+			strlcpy(status->reason, certificates_problem(),
+					sizeof(status->reason));
 		if (status->reason[0] == '\0')
 			cluster_version_check(status->reason, sizeof(status->reason));
 	}
@@ -211,6 +230,9 @@ publish_status(void)
 	if (worker->raft != NULL && status.leader_id == 0 &&
 		status.reason[0] == '\0')
 		name_suspended(status.reason, sizeof(status.reason));
+	if (worker->raft != NULL && status.reason[0] == '\0' &&
+		certificates_problem()[0] != '\0' && !reaches_leader(&status))
+		strlcpy(status.reason, certificates_problem(), sizeof(status.reason));
 	status.impaired = status.reason[0] != '\0';
 	if (!status.impaired && worker->raft != NULL)
 		add_notice(&status);

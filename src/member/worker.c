@@ -59,6 +59,7 @@
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
 #include "member/leases/session_keeper.h"
+#include "member/links/certificates.h"
 #include "member/links/inbox.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
@@ -108,6 +109,12 @@
  */
 #define SETTLED_MS				30000
 #define FAILURES_TO_LEAVE		3
+
+/*
+ * A leader without a valid certificate hands over at most this often, in ms.
+ * The certificates of the others may have expired, too.
+ */
+#define YIELD_EVERY_MS			60000
 
 /* Handlers for the kinds of questions to the leader */
 static const QuestionType question_types[QUESTION_KINDS] = {
@@ -489,6 +496,31 @@ take_inbox(void)
 }
 
 /*
+ * A leader without a valid certificate keeps its quorum through the links that
+ * are open.  But a healthy member that restarts could not reach it any more.
+ * So let another member lead.
+ */
+static void
+yield_without_certificate(ClockTime now)
+{
+	static ClockTime not_before;
+	uint64		successor;
+
+	if (certificates_problem()[0] == '\0')
+	{
+		not_before = 0;
+		return;
+	}
+	if (worker->role != MEMBER_LEADER || now < not_before)
+		return;
+	successor = peers_successor();
+	if (successor == 0)
+		return;
+	not_before = clock_plus_ms(now, YIELD_EVERY_MS);
+	(void) ready_check_core(raft_transfer(worker->raft, successor));
+}
+
+/*
  * Process one tick if it is due.  After a pause, missed ticks are not made up
  * for.
  */
@@ -519,6 +551,8 @@ take_tick(void)
 		membership_tick();
 		autocompact_tick();
 		corrupt_tick();
+		certificates_tick();
+		yield_without_certificate(now);
 	}
 	questions_tick();
 }
