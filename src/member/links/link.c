@@ -294,8 +294,14 @@ link_failed(Link *link)
 	char	   *message = pchomp(PQerrorMessage(link->conn));
 	char		sqlstate[6];
 
-	if (take_sqlstate(message, sqlstate) && strcmp(sqlstate, "53300") == 0)
-		link->retry_ms = RETRY_FULL_MS;
+	if (take_sqlstate(message, sqlstate))
+	{
+		if (strcmp(sqlstate, "53300") == 0)
+			link->retry_ms = RETRY_FULL_MS;
+		/* a server without memory logs many lines for each attempt */
+		else if (strcmp(sqlstate, "53200") == 0)
+			link->retry_ms = RETRY_REFUSED_MS;
+	}
 	if (link->withheld && PQconnectionNeedsPassword(link->conn))
 		link_close(link, "it asks for a password, which is not sent to an address that pg_quorum.peer_conninfo does not name");
 	else
