@@ -1,5 +1,5 @@
 # Locks of the gateway, when the result of joining a queue is not known: a client cannot have a key
-# deleted that it may not write.
+# deleted that it may not write, and does not lose a lock that it has got by repeating its call.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use HTTP::Tiny;
+use IO::Socket::INET;
 use JSON::PP;
 use MIME::Base64 'encode_base64';
 use PostgreSQL::Test::Cluster;
@@ -39,6 +40,7 @@ sub call
 	return eval { decode_json($answer->{content}) } // { message => $answer->{content} };
 }
 
+$cluster->sql(1, "SELECT quorum.put('q/first', 'has the lock')");
 for my $user ('reader', 'owner')
 {
 	my $leader = $cluster->leader;
@@ -69,6 +71,36 @@ for my $user ('reader', 'owner')
 			'and gives up the place, which may be its own');
 	}
 	$cluster->sql($leader, "SELECT quorum.delete('q/777')");
+}
+
+# Calls fail on a member that is cut off, and their client repeats them on another one.  One of them
+# has waited in the queue, the other has not got that far.
+{
+	my $leader = $cluster->leader;
+	my ($i, $other) = $cluster->followers;
+	my %token = map { $_ => call($_, '/auth/authenticate', { name => 'root', password => 'secret' })->{token} } $i, $leader;
+	my $request = sub { return { name => encode_base64($_[0], ''), lease => '1911' } };
+	my $exists = sub { return $cluster->sql($_[0], "SELECT quorum.count('$_[1]/777')") };
+	my $begin = sub {
+		my $body = encode_json($request->(@_));
+		my $socket = IO::Socket::INET->new($cluster->endpoint($i)) or die "connect: $!";
+		print $socket "POST /v3/lock/lock HTTP/1.1\r\nHost: localhost\r\nAuthorization: $token{$i}\r\nContent-Length: " . length($body) . "\r\n\r\n$body";
+		setsockopt($socket, SOL_SOCKET, SO_LINGER, pack('ii', 1, 0));
+		return $socket;
+	};
+	$cluster->sql($leader, "SELECT quorum.put('waited/first', '')");
+	my @calls = map { $begin->($_) } 'waited', 'q';
+	$cluster->wait_until('both wait', sub { $exists->($i, 'waited') && $exists->($i, 'q') }) or die 'no places';
+
+	$cluster->set_links('freeze', $cluster->links_between([$i], [ $leader, $other ]));
+	ok(!call($i, '/lock/lock', $request->('unknown'), $token{$i})->{key}, 'a member that is cut off gives no lock');
+	close($_) for @calls;
+	$cluster->sql($leader, "SELECT quorum.delete('waited/first')");
+	ok(call($leader, '/lock/lock', $request->($_), $token{$leader})->{key}, "$_: the repeated call gets the lock") for 'waited', 'unknown';
+	$cluster->heal;
+	ok($cluster->wait_until('the deletion', sub { !$exists->($leader, 'q') }), 'the member gives up a place that still waits');
+	sleep(2);
+	ok($exists->($leader, $_), "$_: the first call does not take the lock away") for 'waited', 'unknown';
 }
 
 $cluster->stop;

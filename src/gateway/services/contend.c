@@ -24,6 +24,9 @@
  * transaction that enters, and retries the deletion for a while if there is
  * no leader.  If that fails too, the key is deleted when its lease expires.
  *
+ * But the client may repeat its call, on any member, and win with the same key.
+ * So a deletion that may be late takes effect only while another key is ahead.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -42,6 +45,7 @@
 #include "gateway/services/lock_queue.h"
 #include "gateway/transport/timer.h"
 #include "member/leases/lease_wire.h"
+#include "member/links/staleness.h"
 #include "settings/settings.h"
 #include "store/store.h"
 
@@ -86,6 +90,7 @@ typedef struct Contender
 	HubWatch   *own;			/* reports the end of the call's own key */
 	Timer		timer;			/* renews the lease, or retries to leave */
 	int			retries;
+	bool		late;			/* its client may have repeated the call */
 } Contender;
 
 static void look(Call *call, void *arg);
@@ -131,6 +136,7 @@ left(MemberCallOutcome outcome, Quorum__Result *result,
 	Contender  *contender = arg;
 
 	contender->pending = NULL;
+	contender->late = true;
 	if ((outcome == MEMBER_CALL_NO_LEADER || outcome == MEMBER_CALL_UNKNOWN ||
 		 outcome == MEMBER_CALL_OVERLOADED) &&
 		contender->retries++ < MAX_RETRIES)
@@ -138,6 +144,87 @@ left(MemberCallOutcome outcome, Quorum__Result *result,
 				  leave_again);
 	else
 		free_contender(contender);
+}
+
+/* MemberCallDone: the result of find_token() */
+static void
+token_found(MemberCallOutcome outcome, Quorum__Result *result,
+			const char *answer, uint32 answer_len, void *arg)
+{
+	Contender  *contender = arg;
+
+	if (outcome == MEMBER_CALL_DONE && result->error == STORE_OK &&
+		result->txn->succeeded)
+	{
+		const Etcdserverpb__RangeResponse *range =
+			result->txn->responses[0]->response_range;
+
+		if (range->n_kvs > 0)
+		{
+			contender->place.token = range->kvs[0]->create_revision;
+			contender->late = true;
+			leave(contender);
+			return;
+		}
+	}
+	left(outcome, result, answer, answer_len, arg);
+}
+
+/*
+ * Reads the key, if it was created after this call began.  This is a command,
+ * so that it comes after the transaction that enters.
+ */
+static void
+find_token(Contender *contender)
+{
+	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	OwnedTxn	txn;
+
+	owned_txn_delete(&txn, contender->place.key,
+					 ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER,
+					 contender->known_token);
+	/* read in place of the deletion */
+	range.key = contender->place.key;
+	range.keys_only = true;
+	txn.op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+	txn.op.request_range = &range;
+	txn.command.user = contender->user;
+	contender->pending = member_call_execute(&txn.command, -1, token_found,
+											 contender);
+}
+
+/* Executes the deletion unless no key of the queue is older than the call's */
+static void
+delete_if_waiting(Contender *contender, OwnedTxn *deletion)
+{
+	Quorum__Command command = deletion->command;
+	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__Compare none_ahead = deletion->compare;
+	Etcdserverpb__Compare *compares[1] = {&none_ahead};
+	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
+	Etcdserverpb__RequestOp *ops[1] = {&op};
+
+	none_ahead.key = contender->place.prefix;
+	none_ahead.range_end = contend_prefix_end(contender->place.prefix);
+	none_ahead.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER;
+	none_ahead.create_revision = contender->place.token - 1;
+	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+	op.request_txn = &deletion->txn;
+	txn.n_compare = txn.n_failure = 1;
+	txn.compare = compares;
+	txn.failure = ops;
+	command.txn = &txn;
+	contender->pending = member_call_execute(&command, -1, left, contender);
+}
+
+/* Has a quorum just answered, so that a command will hardly have to wait? */
+static bool
+has_quorum(void)
+{
+	int64		moment = Max(4 * setting_heartbeat_interval,
+							 setting_election_timeout / 2);
+
+	return member_staleness() <= moment * 1000;
 }
 
 /*
@@ -171,21 +258,23 @@ leave(Contender *contender)
 		contender->pending = member_call_execute(&command, -1, left, contender);
 		return;
 	}
+	if (place->token == 0)
+	{
+		find_token(contender);
+		return;
+	}
+	owned_txn_delete(&txn, place->key,
+					 ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL,
+					 place->token);
 	if (contender->entered)
-	{
-		owned_txn_delete(&txn, place->key,
-						 ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL,
-						 place->token);
 		txn.command.internal = true;
-	}
 	else
-	{
-		owned_txn_delete(&txn, place->key,
-						 ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER,
-						 contender->known_token);
 		txn.command.user = contender->user;
-	}
-	contender->pending = member_call_execute(&txn.command, -1, left, contender);
+	if (contender->late || !has_quorum())
+		delete_if_waiting(contender, &txn);
+	else
+		contender->pending = member_call_execute(&txn.command, -1, left,
+												 contender);
 }
 
 /*
@@ -379,21 +468,23 @@ look(Call *call, void *arg)
 	const Place *place;
 	Mvccpb__KeyValue *own = NULL;
 	StoreRangeInfo info = {0};
-	StoreError	error;
+	StoreError	error = STORE_OK;
 
 	if (contender == NULL || contender->over || contender->pending != NULL)
 		return;
 	place = &contender->place;
-	error = store_get(call_store(), NULL, (const char *) place->key.data,
-					  (uint32) place->key.len, 0, &own, &info);
+	if (!contender->first && contender->seat.queue == NULL)
+		error = look_shortly(contender);
+	/* afterwards: the key may have been deleted while it still waited */
+	if (error == STORE_OK)
+		error = store_get(call_store(), NULL, (const char *) place->key.data,
+						  (uint32) place->key.len, 0, &own, &info);
 	if (error == STORE_OK &&
 		(own == NULL || own->create_revision != place->token))
 	{
 		fail_lost(contender);
 		return;
 	}
-	if (error == STORE_OK && !contender->first && contender->seat.queue == NULL)
-		error = look_shortly(contender);
 	if (error != STORE_OK)
 	{
 		contend_fail_store(call, error);
@@ -475,6 +566,7 @@ entered(MemberCallOutcome outcome, Quorum__Result *result,
 	contender->pending = NULL;
 	if (contender->call == NULL)
 	{
+		contender->late = true;
 		if (done && result->error == STORE_OK && result->txn->succeeded)
 		{
 			contender->entered = true;
