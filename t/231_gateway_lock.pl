@@ -113,6 +113,11 @@ call('Lock/Unlock', { key => $client->{responses}[0]{key} });
 # Elections
 # ---------------------------------------------------------------------------
 
+call('Election/Campaign', { name => bytes('long'), lease => lease(0x200), value => bytes('x' x 70000) });
+ok(begin('Election/Campaign', { name => bytes('long'), lease => 0x200, value => bytes('short') })->end(10),
+	'a leader with a long value campaigns again');
+is(sql("SELECT left(quorum.get('long/200'), 9)"), 'short', 'with a new value');
+
 is(error(call('Election/Leader', { name => bytes('e') })), '2 election: no leader', 'nobody leads');
 my $observer = begin('Election/Observe', { name => bytes('e') }, 2);
 my $elected = call('Election/Campaign', { name => bytes('e'), lease => $lease[0], value => bytes('one') });

@@ -547,8 +547,10 @@ take_place(Contender *contender, Quorum__Result *result)
 		/* cannot happen: the key was created or it exists */
 		return false;
 	contender->place.token = range->kvs[0]->create_revision;
+	range = result->txn->responses[1]->response_range;
 	if (contender->contest->sets_value &&
-		!same_bytes(range->kvs[0]->value, contender->place.value))
+		(range->n_kvs == 0 ||
+		 !same_bytes(range->kvs[0]->value, contender->place.value)))
 		call_run_later(contender->call, set_value, NULL);
 	else
 		look_later(contender);
@@ -607,7 +609,9 @@ enter(Call *call, void *arg)
 	const Place *place = &contender->place;
 	ProtobufCBinaryData end = contend_prefix_end(place->prefix);
 	Etcdserverpb__RequestOp get = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__RequestOp *gets[1] = {&get};
+	Etcdserverpb__RequestOp get_key;
+	Etcdserverpb__RequestOp *gets[2] = {&get_key, &get};
+	Etcdserverpb__RangeRequest key_only;
 	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	Mvccpb__KeyValue *known = NULL;
 	StoreRangeInfo info = {0};
@@ -640,7 +644,12 @@ enter(Call *call, void *arg)
 	range.key = place->key;
 	get.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	get.request_range = &range;
-	txn.txn.n_failure = 1;
+	/* a range with a long value is deferred, and is empty in the result */
+	key_only = range;
+	key_only.keys_only = true;
+	get_key = get;
+	get_key.request_range = &key_only;
+	txn.txn.n_failure = lengthof(gets);
 	txn.txn.failure = gets;
 	if (!contend_name_command(call, &txn.command))
 		return;
