@@ -75,7 +75,6 @@ static Size question_bytes;
 
 /* The side that asks */
 static dlist_head own;
-static uint64 next_own = 1;
 /* some slot may contain an unanswered question */
 static bool slots_ask;
 static ClockTime next_retry;
@@ -432,7 +431,9 @@ questions_ask_self(QuestionKind kind, const char *payload, uint32 len,
 	struct raft_status status;
 	OwnQuestion *question = MemoryContextAllocZero(worker->context,
 												   sizeof(OwnQuestion));
-	uint64		number = (next_own++ << SLOT_INDEX_BITS) | QUESTION_OF_WORKER;
+	/* the answer to a question of an earlier worker may still arrive */
+	uint64		n = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
+	uint64		number = (n << SLOT_INDEX_BITS) | QUESTION_OF_WORKER;
 
 	question->number = number;
 	question->asked_at = clock_now();
