@@ -920,6 +920,13 @@ lessor_run(void)
 	uint64		term = worker->role == MEMBER_LEADER ? worker->meta.term : 0;
 	int64		now;
 
+	/*
+	 * Revocations and checkpoints that follow an import in the log apply to the
+	 * imported leases.  No renewal may be answered before them.
+	 */
+	if (term == lessor_term && store_replaced &&
+		worker->applied < Max(batch_last, last_checkpoint))
+		return;
 	if (term != lessor_term || store_replaced)
 	{
 		if (term == 0)
