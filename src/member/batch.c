@@ -109,6 +109,41 @@ needs_addresses(uint64 from)
 }
 
 /*
+ * Take the commands that a member has forwarded, unless later ones have
+ * overtaken them.  That happens if the rest of an old connection arrives after
+ * a new one has begun.  The late commands then count as lost.
+ */
+static void
+take_forwards(const PeerHead *head, const Quorum__PeerBatch *batch)
+{
+	Peer	   *peer = peers_find(head->from);
+	size_t		i;
+
+	if (peer != NULL)
+	{
+		int32		ahead = (int32) (head->batch - peer->forward_batch);
+
+		/*
+		 * The numbers wrap around, so the mark must not stay far behind.  Two
+		 * followers may not talk at all, so it is valid in one term only.
+		 */
+		if (peer->forward_nonce != head->nonce ||
+			peer->forward_term != worker->meta.term || ahead > PG_INT32_MAX / 2)
+		{
+			peer->forward_nonce = head->nonce;
+			peer->forward_term = worker->meta.term;
+			peer->forward_batch = head->batch - PG_INT32_MAX / 4;
+		}
+		else if (ahead < 0)
+			return;
+		if (batch->n_forwards > 0)
+			peer->forward_batch = head->batch;
+	}
+	for (i = 0; i < batch->n_forwards; i++)
+		requests_take_forward(head->from, batch->forwards[i]);
+}
+
+/*
  * batch_take() -- decode a batch, which begins with a PeerHead, and handle all
  * of its messages.
  */
@@ -206,8 +241,7 @@ batch_take(const char *bytes, uint32 len)
 	/* before the key, with which the gateway begins to accept tokens */
 	token_uses_receive(batch);
 	token_key_receive(head.from, batch);
-	for (i = 0; i < batch->n_forwards; i++)
-		requests_take_forward(head.from, batch->forwards[i]);
+	take_forwards(&head, batch);
 	for (i = 0; i < batch->n_refused; i++)
 		requests_refused(batch->refused[i]->request, batch->refused[i]->term,
 						 batch->refused[i]->reason);

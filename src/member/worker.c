@@ -518,6 +518,7 @@ take_tick(void)
 		membership_tick();
 		autocompact_tick();
 		corrupt_tick();
+		requests_repeat_detached();
 	}
 	questions_tick();
 }

@@ -54,6 +54,11 @@ typedef struct Peer
 	uint64		heard_nonce;
 	uint32		heard_batch;
 
+	/* commands that it has forwarded before this batch are late (batch.c) */
+	uint64		forward_nonce;
+	uint64		forward_term;
+	uint32		forward_batch;
+
 	/*
 	 * a start of the member that has not proved yet that it is at the member's
 	 * address (instances.c); 0: none

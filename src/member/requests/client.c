@@ -13,7 +13,8 @@
  * the client stops waiting after the command was proposed, the slot stays with
  * the worker.  When the outcome of the command is known, the worker replaces
  * it by the undo; earlier, the undo could get into the log before the command.
- * The session's next request waits until the undo has been carried out.
+ * The session's next request waits until the undo has been carried out.  For
+ * commands that get lost, see requests_repeat_detached().
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -1079,6 +1079,49 @@ requests_lost_before(uint64 term)
 }
 
 /*
+ * requests_repeat_detached() -- send commands again for which no client waits,
+ * and which have had no answer for an election timeout or two.
+ *
+ * A forwarded command is lost if its connection breaks.  Other commands end at
+ * the timeout of their client.  These would keep their slot until the term
+ * ends, and their session could make no further request.
+ *
+ * The leader never takes a command after one that was sent later (batch.c).  So
+ * an undo need not wait for the outcome of its command, and no copy of it can
+ * hit what the session does next.
+ */
+void
+requests_repeat_detached(void)
+{
+	static ClockTime looked_at;
+	static uint64 *seen;		/* for each backend, at the last look */
+	int			i;
+
+	if (!clock_exceeds(looked_at, clock_now(), setting_election_timeout))
+		return;
+	looked_at = clock_now();
+	if (seen == NULL)
+		seen = MemoryContextAllocZero(worker->context,
+									  MaxBackends * sizeof(uint64));
+	for (i = 0; i < MaxBackends; i++)
+	{
+		RequestSlot *slot = begin_filling(member_slots[i].number);
+		bool		overdue;
+
+		if (slot == NULL)
+			continue;
+		overdue = seen[i] == slot->number;
+		seen[i] = slot->number;
+		if (overdue && slot->detached)
+			requeue(slot, SLOT_FILLING);
+		else if (overdue && pg_atomic_exchange_u32(&slot->undo, 0) == 1)
+			slot_begin_undo(slot);
+		else
+			pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
+	}
+}
+
+/*
  * A question could not be answered: ask again at the next tick, as if the term
  * had changed.
  */

@@ -50,6 +50,7 @@ extern Size requests_note_result(uint64 number, uint64 index,
 extern void requests_answer(uint64 number);
 
 extern void requests_lost_before(uint64 term);
+extern void requests_repeat_detached(void);
 extern void requests_read_answer(const struct raft_read *read);
 extern void requests_answer_reads(void);
 extern void requests_complete_reads(void);
