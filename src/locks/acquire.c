@@ -97,6 +97,21 @@ time_left(const QueuePlace *place)
 	return place->ttl * 1000 - clock_ms_between(place->renewed, clock_now());
 }
 
+/* ERROR if the holder's key exists, but its lease does not protect it */
+static void
+require_own_lease(const QueuePlace *place)
+{
+	QueuePlace	found;
+
+	if (queue_find_token(place->prefix, place->token, &found) &&
+		found.lease != place->lease)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("key of this holder was overwritten without its lease"),
+				 errhint("Delete the key with create revision %lld below the name of the lock.",
+						 (long long) place->token)));
+}
+
 /* acquire(name, holder, ttl, capacity, timeout) */
 SQL_FUNCTION(quorum_acquire)
 {
@@ -140,6 +155,7 @@ SQL_FUNCTION(quorum_acquire)
 		if (place.token != 0)
 		{
 			place.entered = false;
+			require_own_lease(&place);
 			if (!renew_place(&place, ttl))
 				continue;
 		}
