@@ -125,6 +125,13 @@ sql(1, "SELECT quorum.member_remove(id) FROM quorum.members WHERE state = 'await
 # a server can have more to say than the answer: PostgreSQL 19 warns of passwords that expire soon
 sql(1, 'ALTER ROLE quorum_join SET client_min_messages = debug5');
 $ENV{PG_QUORUM_TOKEN} = $token;
+{
+	mkdir("$folder/full");
+	append_to_file("$folder/full/mv", "#!/bin/sh\ncase \$2 in */pg_hba.conf) echo no space; exit 1; esac\nexec /bin/mv \"\$@\"\n");
+	chmod(0755, "$folder/full/mv");
+	local $ENV{PATH} = "$folder/full:$ENV{PATH}";
+	refused('a join that fails after initdb', qr/no space/, 'join', new_member(3), @first);
+}
 works('n3 joins, and takes the token from its environment', 'join', new_member(3), @first);
 works('to join again changes nothing', 'join', new_member(3), @first);
 $ENV{PG_QUORUM_HOME} = "$folder/other";
@@ -202,10 +209,14 @@ refused('restore into a store with data', qr/nothing was restored/, 'restore', '
 my ($lock, $answer, $report) = ("BEGIN; LOCK TABLE quorum.mvcc;\n\\echo locked\n", '', '');
 my $locker = IPC::Run::start([ $program, 'psql', '--name', 'n3', '-X' ], '<', \$lock, '>', \$answer, IPC::Run::timeout(120));
 $locker->pump until $answer =~ /locked/;
-my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
-until (sql(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") eq 't') { select(undef, undef, undef, 0.1) }
-$restore->finish;
-like($report, qr/it is not known whether the store was restored/, 'a restore that loses its connection says so');
+for my $end ('pg_cancel_backend', 'pg_terminate_backend')
+{
+	$report = '';
+	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
+	until (sql(3, "SELECT $end(pid) FROM pg_stat_activity WHERE query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") eq 't') { select(undef, undef, undef, 0.1) }
+	$restore->finish;
+	like($report, qr/it is not known whether the store was restored/, "a restore says so after $end()");
+}
 $locker->kill_kill(grace => 1);
 sql(1, 'ALTER SYSTEM SET shared_preload_libraries = pg_quorum, pg_stat_statements');
 works("n$_ restarts", 'restart', '--name', "n$_") for 1 .. 3;

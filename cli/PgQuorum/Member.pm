@@ -114,6 +114,10 @@ sub save
 }
 
 sub exists { my ($self) = @_; return -e "$self->{data}/PG_VERSION" }
+
+# Was make() interrupted after initdb?
+sub lacks_settings { my ($self) = @_; return $self->exists && -e $self->file('unfinished') }
+
 sub config_folder { my ($self) = @_; return $self->{cluster} ? "/etc/postgresql/$self->{version}/$self->{cluster}" : $self->{data} }
 sub socket_folder { my ($self) = @_; return $self->{cluster} ? '/var/run/postgresql' : $self->{data} }
 
@@ -128,6 +132,18 @@ sub quote_setting { my ($value) = @_; return quote($value =~ s/\\/\\\\/gr) }
 sub make
 {
 	my ($self, %own) = @_;
+	write_file($self->file('unfinished'), '', 0644);
+	# it may have been started with the machine, without its settings
+	$self->exists ? $self->stop : $self->initdb;
+	$self->start_with_machine if !$self->{cluster} && $> == 0 && -d '/run/systemd/system';
+	$self->configure(%own);
+	unlink($self->file('unfinished')) or fail('could not remove "' . $self->file('unfinished') . "\": $!");
+	return;
+}
+
+sub initdb
+{
+	my ($self) = @_;
 	if ($self->{cluster})
 	{
 		run(undef, undef, 'pg_createcluster', '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
@@ -138,9 +154,7 @@ sub make
 		make_path($self->{data}, { mode => 0700, owner => $self->{user} });
 		run($self->{user}, undef, "$self->{bin}/initdb", '-D', $self->{data}, '-U', 'postgres', '--no-locale', '--encoding=UTF8',
 			'--data-checksums', '--auth=peer');
-		$self->start_with_machine if $> == 0 && -d '/run/systemd/system';
 	}
-	$self->configure(%own);
 	return;
 }
 

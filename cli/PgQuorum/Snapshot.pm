@@ -11,6 +11,8 @@ use strict;
 use warnings;
 use Digest::SHA;
 use Fcntl qw(:DEFAULT :flock);
+use File::Basename 'dirname';
+use IO::Handle;
 use IPC::Open2;
 use PgQuorum::Common;
 
@@ -88,9 +90,13 @@ sub save
 		print $out pack('H*', $line);
 	}
 	close($in) or fail('nothing was saved');
-	close($out) or fail("could not write \"$name.new\": $!");
+	$out->flush && $out->sync && close($out) or fail("could not write \"$name.new\": $!");
 	check(open_file("$name.new"));
 	rename("$name.new", $name) or fail("could not rename \"$name.new\": $!");
+	# as in PostgreSQL, it is no error if a folder cannot be read or synced at all
+	my $folder;
+	open($folder, '<', dirname($name)) && $folder->sync or $!{EACCES} or $!{EINVAL}
+	  or fail("could not sync the folder of \"$name\": $!");
 	return;
 }
 
@@ -115,7 +121,8 @@ sub load
 	my ($begins, @answer) = <$in>;
 	waitpid($pid, 0);
 	chomp(my $state = pop(@answer) // '08006');    # the connection was lost
-	fail('it is not known whether the store was restored', 'Look at its revision and keys.') if $begins && $state =~ /^08/;
+	# a cancel or a shutdown can come after the last command was proposed
+	fail('it is not known whether the store was restored', 'Look at its revision and keys.') if $begins && $state =~ /^(08|57(?!P03))/;
 	fail('nothing was restored') unless $begins && $state eq '00000';
 	print @answer;
 	return;
