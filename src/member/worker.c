@@ -553,6 +553,7 @@ take_tick(void)
 		corrupt_tick();
 		certificates_tick();
 		yield_without_certificate(now);
+		requests_repeat_detached();
 	}
 	questions_tick();
 }
