@@ -194,35 +194,76 @@ sql_require_leases(const int64 *ids, int n)
  * ----------------------------------------------------------------
  */
 
+/* What a scan of quorum.mvcc may return */
+typedef struct ScanAccess
+{
+	MemoryContext context;		/* of the scan */
+	Relation	store;
+	Oid			role;			/* that has begun the scan */
+	bool		auth_enabled;	/* when the permissions were read */
+	uint64		auth_revision;
+	StorePermissions *permissions;	/* NULL: all keys */
+} ScanAccess;
+
+static void
+read_permissions(ScanAccess *access)
+{
+	MemoryContext old = MemoryContextSwitchTo(access->context);
+	StoreError	error;
+
+	/* first, so that a change in between is noticed at the next row */
+	access->auth_enabled = store_auth_enabled(access->store,
+											  &access->auth_revision);
+	error = store_permissions(access->store,
+							  sql_caller_of_role(access->store, access->role),
+							  &access->permissions);
+	MemoryContextSwitchTo(old);
+	if (error != STORE_OK)
+		sql_raise(error, 0, 0);
+}
+
 /*
  * sql_scan_begin
  *
  * The log contains the writes of all users, so only root may read it.  In the
- * store, a role sees the versions of the keys that it may read.  Returns the
- * permissions to pass to sql_scan_permits(), or NULL if no check of single
- * rows is needed.
+ * store, a role sees the versions of the keys that it may read.  Returns what
+ * to pass to sql_scan_permits(), or NULL if no check of single rows is needed.
  */
 void *
 sql_scan_begin(Relation rel, StorageKind kind)
 {
-	StorePermissions *permissions = NULL;
-	StoreError	error;
+	ScanAccess *access;
 
 	if (kind == STORAGE_LOG)
 	{
 		sql_require_admin();
 		return NULL;
 	}
-	if (!store_is_formatted(rel))
+	if (!store_is_formatted(rel) || sql_caller(rel)->user == caller_root)
 		return NULL;
-	error = store_permissions(rel, sql_caller(rel), &permissions);
-	if (error != STORE_OK)
-		sql_raise(error, 0, 0);
-	return permissions;
+	access = palloc(sizeof(ScanAccess));
+	access->context = CurrentMemoryContext;
+	access->store = rel;
+	access->role = GetUserId();
+	read_permissions(access);
+	return access;
 }
 
+/*
+ * sql_scan_permits
+ *
+ * A scan has no snapshot, so a cursor returns what was written long after it
+ * was opened.  Therefore each row needs the permissions as they are now.
+ */
 bool
-sql_scan_permits(void *access, const TreeItem *item)
+sql_scan_permits(void *arg, const TreeItem *item)
 {
-	return store_item_permitted(item, (const StorePermissions *) access);
+	ScanAccess *access = arg;
+	uint64		revision;
+
+	if (store_auth_enabled(access->store, &revision) != access->auth_enabled ||
+		revision != access->auth_revision)
+		read_permissions(access);
+	return access->permissions == NULL ||
+		store_item_permitted(item, access->permissions);
 }
