@@ -230,6 +230,9 @@ must_go(const QueueLook *look, const QueueRule *rule)
 	excess = look->permits_ahead + rule->permits - rule->capacity;
 	if (excess <= 0)
 		return 0;
+	/* assert_token() can name a capacity below the permits of the key itself */
+	if (look->ahead == 0)
+		return PG_INT32_MAX;
 	/* one key that goes frees at most most_permits */
 	return (uint32) Min((excess + look->most_permits - 1) / look->most_permits,
 						PG_INT32_MAX);
