@@ -202,14 +202,35 @@ pass_notice(void *arg, const PGresult *result)
  * Values travel as text, so both sides must write and read them alike.  The
  * member looks for its client too, because this session may end at any time.
  * If the machine fails, the member must notice it, since the session holds
- * locks.
+ * locks.  The owner of the member's database can set a search path that leads
+ * to operators and types of his own.
  */
 static const char *const session_settings =
+"SET search_path = pg_catalog; "
 "SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; "
 "SET timezone = UTC; SET bytea_output = hex; SET idle_session_timeout = 0; "
 "SET client_connection_check_interval = '2s'; SET tcp_keepalives_idle = 5; "
 "SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3; "
 "SET pg_quorum.commit_mode = immediate";
+
+/*
+ * Does the server have the extension?  Otherwise whoever may create schemas
+ * there can give its names to code of his own, which this login would run.
+ */
+static bool
+has_extension(void)
+{
+	int			nrows = 0;
+
+	if (!execute_quietly("SELECT FROM pg_extension WHERE extname = 'pg_quorum'",
+						 &nrows))
+		return false;
+	if (nrows == 0)
+		ereport(LOG_SERVER_ONLY,
+				(errmsg("server \"%s\" port %s does not have the extension pg_quorum",
+						PQhost(connection), PQport(connection))));
+	return nrows > 0;
+}
 
 static bool
 connect_to(const char *conninfo)
@@ -240,7 +261,7 @@ connect_to(const char *conninfo)
 			(void) PQsetNoticeReceiver(connection, pass_notice, NULL);
 			if (PQsetnonblocking(connection, 1) != 0)
 				return false;
-			return proxy_execute_quietly(session_settings);
+			return proxy_execute_quietly(session_settings) && has_extension();
 		}
 	}
 	return false;
