@@ -12,7 +12,17 @@ use warnings;
 use Exporter 'import';
 use File::Temp;
 
-our @EXPORT = qw(say_line fail as_user run capture read_file write_file wait_for);
+our @EXPORT = qw(say_line fail as_user run capture read_file write_file wait_for REQUIRE_EXTENSION);
+
+# This must come before SQL that uses the schema quorum.  While the extension does not exist,
+# whoever may create schemas can give its names to code that a superuser would then run.
+use constant REQUIRE_EXTENSION => <<'SQL';
+DO $$ BEGIN
+  IF NOT EXISTS (SELECT FROM pg_extension WHERE extname = 'pg_quorum') THEN
+    RAISE EXCEPTION 'extension "pg_quorum" does not exist';
+  END IF;
+END $$;
+SQL
 
 sub say_line { print "@_\n"; return }
 

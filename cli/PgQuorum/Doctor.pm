@@ -16,7 +16,7 @@ sub show_members
 {
 	my ($member) = @_;
 	fail("member \"$member->{name}\" is not running", 'Start it with "pg_quorum start".') unless $member->is_running;
-	my ($status, $output) = capture($member->{user}, <<'SQL', $member->psql('-P', 'footer=off', '-P', 'null='));
+	my ($status, $output) = $member->execute(<<'SQL', '-P', 'footer=off', '-P', 'null=');
 SELECT name, conninfo AS address, CASE WHEN is_leader THEN 'leader' WHEN is_learner THEN 'learner' ELSE 'voter' END AS role,
        state, lag AS "entries behind" FROM quorum.members ORDER BY name;
 SELECT cluster_id AS cluster, revision, keys, pg_size_pretty(size) AS size, array_to_string(alarms, ', ') AS alarms, reason AS problem FROM quorum.status;

@@ -238,11 +238,19 @@ sub psql
 	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', 'dbname=postgres options=-csearch_path=pg_catalog', @options);
 }
 
-# Execute SQL as the superuser.  Returns undef if it failed.
+# Execute SQL as the superuser, with these options of psql.  Returns what capture() does.
+sub execute
+{
+	my ($self, $sql, @options) = @_;
+	$sql = REQUIRE_EXTENSION . $sql if $sql =~ /\bquorum\./;
+	return capture($self->{user}, $sql, $self->psql(@options));
+}
+
+# The same for a plain result.  Returns undef if it failed.
 sub try_sql
 {
 	my ($self, $sql) = @_;
-	my ($status, $output) = capture($self->{user}, $sql, $self->psql('-A', '-t'));
+	my ($status, $output) = $self->execute($sql, '-A', '-t');
 	chomp $output;
 	return $status == 0 ? $output : undef;
 }
@@ -250,7 +258,7 @@ sub try_sql
 sub sql
 {
 	my ($self, $sql) = @_;
-	my ($status, $output) = capture($self->{user}, $sql, $self->psql('-A', '-t'));
+	my ($status, $output) = $self->execute($sql, '-A', '-t');
 	chomp $output;
 	fail('a query failed', $output) unless $status == 0;
 	return $output;

@@ -22,7 +22,7 @@ my $BLOCK_BYTES  = 512;
 my $CHUNK_BYTES  = 128 * 1024;
 
 # The last step of an import takes longer than other calls may, with many keys.
-my $SETTINGS = "SET search_path = pg_catalog; SET pg_quorum.request_timeout = '10min'";
+my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
 
 # Open a snapshot file, or the database in the data folder of a stopped etcd.
 sub open_file
