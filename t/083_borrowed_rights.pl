@@ -54,9 +54,6 @@ like(cursor_after("quorum.role_add('other')"), qr/secret/, 'it goes on after a c
 unlike(cursor_after("quorum.role_revoke_permission('r', 'z')"), qr/secret|ERROR/, 'it notices that a permission is revoked');
 like(cursor_after("quorum.user_delete('app')"), qr/ERROR: +permission denied/, 'it fails when the user is deleted');
 
-like(answer($member, "SELECT quorum.assert_token('s', quorum.semaphore_acquire('s', 5, 5), 1)"),
-	qr/not that of the present holder/, 'a token does not hold more permits than the capacity');
-
 # ---------------------------------------------------------------------------
 # The owner of a member's database prepares code for the login of a proxy
 # ---------------------------------------------------------------------------

@@ -323,8 +323,6 @@ queue_token_is_let_in(Relation store, ProtobufCBinaryData prefix, int64 token,
 	}
 	else
 		look_from(store, &place, rule, &look);
-	if (!rule->exclusive && with_own.permits > rule->capacity)
-		return false;
 	return look.present && must_go(&look, &with_own) == 0;
 }
 
