@@ -77,11 +77,12 @@ read_varint(const uint8 **p, const uint8 *end, uint64 *value)
 /*
  * Is the nesting of the message at most PB_MAX_DEPTH, and the number of its
  * fields on all levels at most max_fields?  Also returns false for some bytes
- * that are not a message; the decoder finds all other errors.
+ * that are not a message; the decoder finds all other errors.  With
+ * c_strings, a string must not contain a zero byte either.
  */
 static bool
 is_bounded(const ProtobufCMessageDescriptor *descriptor,
-		   const uint8 *data, size_t len, size_t max_fields)
+		   const uint8 *data, size_t len, size_t max_fields, bool c_strings)
 {
 	size_t		fields = 0;
 	const ProtobufCMessageDescriptor *descriptors[PB_MAX_DEPTH];
@@ -133,6 +134,10 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 					field = (tag >> 3) > PG_UINT32_MAX ? NULL :
 						protobuf_c_message_descriptor_get_field(descriptors[depth],
 																(unsigned) (tag >> 3));
+					if (c_strings && field != NULL &&
+						field->type == PROTOBUF_C_TYPE_STRING &&
+						memchr(p, '\0', size) != NULL)
+						return false;
 					if (field == NULL || field->type != PROTOBUF_C_TYPE_MESSAGE)
 					{
 						p += size;
@@ -161,7 +166,7 @@ pb_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
 	 * deep.
 	 */
 	if (len >= 2 * PB_MAX_DEPTH &&
-		!is_bounded(descriptor, (const uint8 *) data, len, SIZE_MAX))
+		!is_bounded(descriptor, (const uint8 *) data, len, SIZE_MAX, false))
 		return NULL;
 
 	return protobuf_c_message_unpack(descriptor, &pb_allocator, len,
@@ -215,7 +220,14 @@ pb_fields_exceed(const ProtobufCMessageDescriptor *descriptor,
 {
 	/* a field has at least two bytes */
 	return len / 2 > max &&
-		!is_bounded(descriptor, (const uint8 *) data, len, max);
+		!is_bounded(descriptor, (const uint8 *) data, len, max, false);
+}
+
+bool
+pb_strings_are_whole(const ProtobufCMessageDescriptor *descriptor,
+					 const void *data, size_t len)
+{
+	return is_bounded(descriptor, (const uint8 *) data, len, SIZE_MAX, true);
 }
 
 char *

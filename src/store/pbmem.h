@@ -53,6 +53,13 @@ pb_unpack_known(const ProtobufCMessageDescriptor *descriptor, const void *data,
 extern bool pb_fields_exceed(const ProtobufCMessageDescriptor *descriptor,
 							 const void *data, size_t len, size_t max);
 
+/*
+ * Are all strings of a packed message free of zero bytes?  Decoded, they would
+ * end there.  Also returns false for some bytes that are not a message.
+ */
+extern bool pb_strings_are_whole(const ProtobufCMessageDescriptor *descriptor,
+								 const void *data, size_t len);
+
 /* Encode a message into palloc'd memory of the current context */
 extern char *pb_pack(const ProtobufCMessage *message, size_t *len);
 

@@ -107,7 +107,7 @@ static ProtobufCMessage *
 grpc_decode(ServerCall *sc, const InMessage *message, const char **error)
 {
 	const ProtobufCMessageDescriptor *descriptor = sc->call.method->request;
-	ProtobufCMessage *decoded;
+	ProtobufCMessage *decoded = NULL;
 
 	if (pb_fields_exceed(descriptor, message->data, message->len,
 						 server_call_max_fields()))
@@ -115,7 +115,8 @@ grpc_decode(ServerCall *sc, const InMessage *message, const char **error)
 		server_call_refuse_fields(sc);
 		return NULL;
 	}
-	decoded = pb_unpack_known(descriptor, message->data, message->len);
+	if (pb_strings_are_whole(descriptor, message->data, message->len))
+		decoded = pb_unpack_known(descriptor, message->data, message->len);
 	if (decoded == NULL)
 		*error = "grpc: failed to unmarshal the received message";
 	return decoded;
