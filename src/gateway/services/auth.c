@@ -24,6 +24,8 @@
 #include "gateway/call/request.h"
 #include "gateway/services/authenticate.h"
 #include "gateway/services/services.h"
+#include "json/base64.h"
+#include "store/bcrypt.h"
 #include "store/password.h"
 #include "store/store.h"
 
@@ -114,6 +116,24 @@ queue_password(Call *call, const char *name, const char *password,
 		hash_job_queue(call, run);
 }
 
+/*
+ * Decodes the field hashedPassword: a bcrypt hash in base64, or nothing.  If it
+ * is neither, ends the call and returns NULL.
+ */
+static char *
+take_hash(Call *call, const char *text)
+{
+	char	   *hash = palloc0(strlen(text) + 4);
+	int64		len = base64_decode(text, strlen(text), (uint8 *) hash);
+	StoreError	error;
+
+	if (len == 0 || (len > 0 && bcrypt_is_valid(hash, len)))
+		return hash;
+	error = caller_require_admin(call);
+	errors_finish(call, error != STORE_OK ? error : STORE_INVALID_REQUEST);
+	return NULL;
+}
+
 static void
 user_add(Call *call, const ProtobufCMessage *message)
 {
@@ -125,8 +145,15 @@ user_add(Call *call, const ProtobufCMessage *message)
 
 	if (request->options == NULL || !request->options->no_password)
 	{
-		queue_password(call, request->name, request->password, run_user_add);
-		return;
+		if (request->password[0] != '\0' || request->hashedpassword[0] == '\0')
+		{
+			queue_password(call, request->name, request->password,
+						   run_user_add);
+			return;
+		}
+		plain.hashedpassword = take_hash(call, request->hashedpassword);
+		if (plain.hashedpassword == NULL)
+			return;
 	}
 	(void) hash_job_new(call, request->name, "");
 	plain.name = request->name;
@@ -141,9 +168,21 @@ user_change_password(Call *call, const ProtobufCMessage *message)
 {
 	const Etcdserverpb__AuthUserChangePasswordRequest *request =
 		(const Etcdserverpb__AuthUserChangePasswordRequest *) message;
+	Etcdserverpb__AuthUserChangePasswordRequest hashed = *request;
 
-	queue_password(call, request->name, request->password,
-				   run_user_change_password);
+	if (request->password[0] != '\0')
+	{
+		queue_password(call, request->name, request->password,
+					   run_user_change_password);
+		return;
+	}
+
+	/* as in etcd, no password fits if there is no hash either */
+	hashed.hashedpassword = take_hash(call, request->hashedpassword);
+	if (hashed.hashedpassword == NULL)
+		return;
+	(void) hash_job_new(call, request->name, "");
+	change(call, &hashed.base, QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD);
 }
 
 /* ----------------------------------------------------------------
