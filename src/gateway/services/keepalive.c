@@ -6,7 +6,7 @@
  * Only the leader renews leases.  A question to it costs about the same for
  * one renewal as for a thousand.  So only one question is under way at a
  * time; the renewals that arrive on all streams in the meantime are collected
- * for the next one.
+ * for the next one.  If they are too many, the streams take turns.
  *
  * As in etcd, a renewal needs write permission for all keys of the lease, and a
  * refused one ends the stream.
@@ -40,20 +40,22 @@ typedef struct KeepAlive
 {
 	Call	   *call;
 	dlist_head	renewals;		/* the unanswered ones */
+	dlist_head	unasked;		/* those that wait for a question */
+	dlist_node	node;			/* in "waiting", if there are such */
 	int			n;
 	bool		half_closed;
 } KeepAlive;
 
 typedef struct Renewal
 {
-	dlist_node	node;			/* in "waiting" or "asked" */
+	dlist_node	node;			/* in "unasked" or "asked" */
 	dlist_node	stream_node;
 	KeepAlive  *stream;			/* NULL if the stream has ended */
 	int64		id;
 } Renewal;
 
 static MemoryContext renewals_context = NULL;
-static dlist_head waiting = DLIST_STATIC_INIT(waiting);
+static dlist_head waiting = DLIST_STATIC_INIT(waiting);	/* of streams */
 static dlist_head asked = DLIST_STATIC_INIT(asked);
 static bool asking;
 
@@ -73,6 +75,7 @@ renewal_new(KeepAlive *stream, int64 id)
 	renewal->id = id;
 	dlist_push_tail(&stream->renewals, &renewal->stream_node);
 	stream->n++;
+	call_hold(stream->call, GetMemoryChunkSpace(renewal));
 	return renewal;
 }
 
@@ -87,6 +90,8 @@ renewal_free(Renewal *renewal)
 	{
 		dlist_delete(&renewal->stream_node);
 		renewal->stream->n--;
+		call_hold(renewal->stream->call,
+				  -(ssize_t) GetMemoryChunkSpace(renewal));
 	}
 	pfree(renewal);
 }
@@ -164,8 +169,12 @@ ask(void)
 		return;
 	while (n < LEASES_PER_QUESTION && !dlist_is_empty(&waiting))
 	{
-		dlist_node *node = dlist_pop_head_node(&waiting);
+		KeepAlive  *stream = dlist_container(KeepAlive, node,
+											 dlist_pop_head_node(&waiting));
+		dlist_node *node = dlist_pop_head_node(&stream->unasked);
 
+		if (!dlist_is_empty(&stream->unasked))
+			dlist_push_tail(&waiting, &stream->node);
 		lease_put_word(question, n++, dlist_container(Renewal, node, node)->id);
 		dlist_push_tail(&asked, node);
 	}
@@ -181,6 +190,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 	const Etcdserverpb__LeaseKeepAliveRequest *request =
 	(const Etcdserverpb__LeaseKeepAliveRequest *) message;
 	KeepAlive  *stream = call->state;
+	Renewal    *renewal;
 	StoreCaller caller;
 	StoreError	error;
 
@@ -190,6 +200,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 													  sizeof(KeepAlive));
 		stream->call = call;
 		dlist_init(&stream->renewals);
+		dlist_init(&stream->unasked);
 	}
 	error = caller_of_call(call, &caller);
 	if (error == STORE_OK)
@@ -200,7 +211,10 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 		errors_finish(call, error);
 		return;
 	}
-	dlist_push_tail(&waiting, &renewal_new(stream, request->id)->node);
+	renewal = renewal_new(stream, request->id);
+	if (dlist_is_empty(&stream->unasked))
+		dlist_push_tail(&waiting, &stream->node);
+	dlist_push_tail(&stream->unasked, &renewal->node);
 	if (stream->n == STREAM_MAX_RENEWALS)
 		call_pause(call);
 	ask();
@@ -220,7 +234,8 @@ keepalive_half_closed(Call *call)
 
 /*
  * Method.ended.  Renewals that have been sent to the leader still take place;
- * their answers are dropped.
+ * their answers are dropped.  The others must not stay, since no limit would
+ * apply to them.
  */
 void
 keepalive_ended(Call *call)
@@ -230,6 +245,11 @@ keepalive_ended(Call *call)
 
 	if (stream == NULL)
 		return;
+	if (!dlist_is_empty(&stream->unasked))
+		dlist_delete(&stream->node);
+	while (!dlist_is_empty(&stream->unasked))
+		renewal_free(dlist_container(Renewal, node,
+									 dlist_pop_head_node(&stream->unasked)));
 	dlist_foreach_modify(iter, &stream->renewals)
 	{
 		Renewal    *renewal = dlist_container(Renewal, stream_node, iter.cur);
