@@ -270,6 +270,9 @@ ask_for(Call *call, Quorum__MemberRequest *request)
 	char	   *question;
 	uint32		len;
 
+	/* strangers must not fill the queue in which writes wait too */
+	if (error == STORE_OK && call->token == NULL)
+		error = caller_require_user(call);
 	if (error != STORE_OK)
 	{
 		errors_finish(call, error);
