@@ -456,8 +456,7 @@ take_place(Contender *contender, Quorum__Result *result)
 		/* cannot happen: the key was created or it exists */
 		return false;
 	contender->place.token = range->kvs[0]->create_revision;
-	if (contender->contest->sets_value &&
-		!same_bytes(range->kvs[0]->value, contender->place.value))
+	if (contender->contest->sets_value)
 		call_run_later(contender->call, set_value, NULL);
 	else
 		look_later(contender);
@@ -546,6 +545,7 @@ enter(Call *call, void *arg)
 
 	owned_txn_put(&txn, place->key, 0, place->value, place->lease);
 	range.key = place->key;
+	range.keys_only = true;		/* a long value would defer the range */
 	get.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	get.request_range = &range;
 	txn.txn.n_failure = 1;
@@ -581,8 +581,17 @@ set_value(Call *call, void *arg)
 {
 	Contender  *contender = call->state;
 	const Place *place = &contender->place;
+	Mvccpb__KeyValue *own;
+	StoreRangeInfo info;
 	OwnedTxn	txn;
 
+	if (store_get(call_store(), NULL, (const char *) place->key.data,
+				  (uint32) place->key.len, 0, &own, &info) == STORE_OK &&
+		own != NULL && same_bytes(own->value, place->value))
+	{
+		look_later(contender);
+		return;
+	}
 	owned_txn_put(&txn, place->key, place->token, place->value, place->lease);
 	if (contend_name_command(call, &txn.command))
 		contender->pending = member_call_execute(&txn.command, -1, value_set,
