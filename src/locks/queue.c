@@ -760,10 +760,13 @@ lease_lost(QueuePlace *place)
 /*
  * Sleep until the given number of keys before the session's key has been
  * deleted, or until there is another reason to read the queue.
+ *
+ * *checked is the time of the last check of the client and the lease.  It lasts
+ * from one sleep to the next, since every sleep may end early.
  */
 static QueueOutcome
 sleep_in_queue(QueuePlace *place, uint32 departures,
-			   const QueueRule *rule, ClockTime deadline)
+			   const QueueRule *rule, ClockTime deadline, ClockTime *checked)
 {
 	long		check_ms = CHECK_MS;
 	long		since_look = 0;
@@ -773,17 +776,19 @@ sleep_in_queue(QueuePlace *place, uint32 departures,
 	while (since_look < LOOK_ANYWAY_MS)
 	{
 		long		left = left_until(deadline);
-		int			ms = (int) Min(left, check_ms);
+		long		to_check = left_until(clock_plus_ms(*checked, check_ms));
+		int			ms = (int) Min(left, to_check);
 
 		if (left <= 0)
 			return QUEUE_TIMED_OUT;
-		if (member_queue_wait(departures, ms))
+		if (ms > 0 && member_queue_wait(departures, ms))
 			break;
 		session_check_client();
 		member_refuse_quarantined();
 		if (lease_lost(place))
 			return QUEUE_LOST;
 		give_way(rule);
+		*checked = clock_now();
 		since_look += ms;
 	}
 	return QUEUE_ADMITTED;
@@ -821,6 +826,7 @@ wait_for_turn(QueuePlace *place, const QueueRule *rule, ClockTime deadline,
 {
 	bool		slept = false;
 	bool		confirmed = false;
+	ClockTime	checked = place->ttl != 0 ? place->renewed : clock_now();
 
 	member_queue_join((char *) place->key.data, place->key.len,
 					  place->prefix.len, place->token);
@@ -847,7 +853,7 @@ wait_for_turn(QueuePlace *place, const QueueRule *rule, ClockTime deadline,
 		slept = true;
 		if (commit)
 			procedure_commit();
-		outcome = sleep_in_queue(place, departures, rule, deadline);
+		outcome = sleep_in_queue(place, departures, rule, deadline, &checked);
 		if (outcome == QUEUE_TIMED_OUT && place->entered)
 		{
 			if (!withdraw(place))
