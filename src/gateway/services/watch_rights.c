@@ -120,22 +120,20 @@ watch_check_rights(ClientWatch *watch, Relation store, uint64 rights)
 
 	if (rights != 0)
 	{
+		/* the user is unknown if the stream began without authentication */
 		if (stream->user == NULL)
-		{
-			/* the stream began while authentication was off */
 			error = caller_of_call(stream->call, &caller);
-			if (error == STORE_OK)
-				remember_user(stream, &caller);
-		}
+		else
+			caller.user = stream->user;
 		if (error == STORE_OK)
 		{
-			caller.user = stream->user != NULL ? stream->user : "";
-			caller.role = NULL;
-			caller.auth_revision = 0;
 			hub_watch_range(watch->hub, &range);
 			error = store_check_access(store, &caller, STORE_READ, range.key,
 									   range.key_len, range.end, range.end_len);
 		}
+		/* not earlier: only that check refuses a JWT of an old auth revision */
+		if (error == STORE_OK)
+			remember_user(stream, &caller);
 	}
 	if (error == STORE_OK)
 		watch->permitted = rights;
