@@ -46,7 +46,7 @@
 #define IDLE_BYTES			(17 * 1024)
 #define RECORD_BYTES		(17 * 1024)
 
-/* Size of the buffer for the common name */
+/* Longest common name, in bytes */
 #define COMMON_NAME_MAX		256
 
 static SSL_CTX *context;
@@ -207,6 +207,13 @@ load_files(SSL_CTX *ctx)
 							   SSL_load_client_CA_file(setting_trusted_ca_file));
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
 					   has_crl ? judge_by_crl : NULL);
+
+	/*
+	 * OpenSSL does not verify the certificate of a resumed session, and issues
+	 * a new ticket for it.  So a client could outlast its certificate.
+	 */
+	SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
+	SSL_CTX_set_num_tickets(ctx, 0);
 	return !has_crl || load_crl(ctx);
 }
 
@@ -344,14 +351,17 @@ tls_is_h2(const Tls *tls)
 
 /*
  * The common name of the client's verified certificate, malloc'd.  NULL if
- * there is none, or pg_quorum.client_cert_auth is off.
+ * there is none, or pg_quorum.client_cert_auth is off.  Of several names the
+ * last one counts, which is the most specific one, as in etcd.
  */
 char *
 tls_peer_user(const Tls *tls)
 {
 	X509	   *certificate;
 	X509_NAME  *subject;
-	char		name[COMMON_NAME_MAX];
+	X509_NAME_ENTRY *entry = NULL;
+	unsigned char *name = NULL;
+	int			at = -1;
 	int			len;
 	char	   *result = NULL;
 
@@ -362,15 +372,18 @@ tls_peer_user(const Tls *tls)
 	if (certificate == NULL)
 		return NULL;
 	subject = X509_get_subject_name(certificate);
-	len = subject == NULL ? -1 :
-		X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name));
+	while ((at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0)
+		entry = X509_NAME_get_entry(subject, at);
 
 	/*
-	 * a name that contains a NUL byte or was cut off could be that of another
-	 * user
+	 * The bytes of another encoding, or those before a NUL byte, could be the
+	 * name of another user.
 	 */
-	if (len > 0 && len < (int) sizeof(name) - 1 && strlen(name) == (size_t) len)
-		result = strdup(name);
+	len = entry == NULL ? -1 :
+		ASN1_STRING_to_UTF8(&name, X509_NAME_ENTRY_get_data(entry));
+	if (len > 0 && len <= COMMON_NAME_MAX && memchr(name, '\0', len) == NULL)
+		result = strndup((char *) name, len);
+	OPENSSL_free(name);
 	X509_free(certificate);
 	return result;
 }
