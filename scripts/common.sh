@@ -215,11 +215,14 @@ end_child()
 	child=
 }
 
-# Stop every server whose data is in a folder, each by its own pid file.
+# Stop every server whose data is in a folder, each by its own pid file.  The
+# file of a server that ran in a namespace names some other process, so the
+# process must be in the data folder.
 stop_servers_under()
 {
 	local pidfile
 	as_pg find "$1" -name postmaster.pid -type f 2>/dev/null | while read -r pidfile; do
+		as_pg test "/proc/$(as_pg head -n 1 "$pidfile")/cwd" -ef "${pidfile%/*}" || continue
 		as_pg "$PG_BIN/pg_ctl" -D "${pidfile%/*}" -m immediate -t 20 -w stop >/dev/null 2>&1 </dev/null
 	done
 }
