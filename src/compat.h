@@ -244,4 +244,11 @@ pgq_new_lock_tranche(const char *name)
 #define pgq_array_length(root, node)	estimate_array_length(node)
 #endif
 
+/* 15 declares walkers with empty parentheses, which mean no arguments in C23 */
+#if PG_VERSION_NUM >= 160000
+#define pgq_walker(function)	(function)
+#else
+#define pgq_walker(function)	((bool (*) ()) (pg_funcptr_t) (function))
+#endif
+
 #endif							/* PGQ_COMPAT_H */

@@ -56,7 +56,7 @@ check_query(Node *node, void *views)
 	if (node == NULL)
 		return false;
 	if (!IsA(node, Query))
-		return expression_tree_walker(node, check_query, views);
+		return expression_tree_walker(node, pgq_walker(check_query), views);
 	foreach(lc, castNode(Query, node)->rtable)
 	{
 		RangeTblEntry *entry = lfirst_node(RangeTblEntry, lc);
@@ -64,8 +64,8 @@ check_query(Node *node, void *views)
 		if (entry->rtekind == RTE_RELATION)
 			check_relation(entry->relid, views);
 	}
-	return query_tree_walker(castNode(Query, node), check_query, views,
-							 QTW_IGNORE_JOINALIASES);
+	return query_tree_walker(castNode(Query, node), pgq_walker(check_query),
+							 views, QTW_IGNORE_JOINALIASES);
 }
 
 /*
