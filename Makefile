@@ -11,6 +11,7 @@
 #   make ASSERT=1         with the extension's assertions compiled in
 #   make FAULT_POINTS=1   with places where tests can make a worker fail
 #   make LLVM=1           also build bitcode for inlining (needs clang)
+#   make CC=clang         with another compiler than that of PostgreSQL
 #   make WERROR=          do not treat warnings as errors
 #
 # The consensus core in raft/ is compiled into the module; it also has a
@@ -88,6 +89,12 @@ include $(PGXS)
 # Our folders come after PostgreSQL's, so that no header of ours can stand in
 # for one of its own ("storage/...").
 override CPPFLAGS += -I$(srcdir)/src -I$(srcdir)/raft
+
+# PostgreSQL passes on the options and attributes of the compiler that built it.
+ifneq ($(findstring clang,$(CC)),)
+override CFLAGS += -Wno-unknown-warning-option -Wno-ignored-optimization-argument \
+	-Wno-ignored-attributes -Wno-cast-function-type-strict
+endif
 
 # Generated code follows its generator's rules about warnings, not ours.
 $(PROTO_OBJS): private CFLAGS += -w
