@@ -100,6 +100,21 @@ for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 	refused($what, $message, 'join', new_member(2), @first);
 }
 
+# Somebody between the machines sends his own authority along with the right one.
+# "openssl s_client" prints whatever a server sends, as this program does.
+{
+	my $authority = slurp_file("$folder/home/n1/tls/ca.crt");
+	mkdir("$folder/between");
+	IPC::Run::run([ qw(openssl req -x509 -newkey ed25519 -nodes -subj /CN=stranger -keyout), "$folder/between/key" ], '>', \my $stranger, '2>', \my $ignored)
+	  or die 'openssl failed';
+	append_to_file("$folder/between/openssl", "#!/bin/sh\necho '" . $authority =~ s/\n\z/ \n/r . "$stranger'\n");
+	chmod(0755, "$folder/between/openssl");
+	unlink("$folder/home/n2/tls/ca.crt");
+	local $ENV{PATH} = "$folder/between:$ENV{PATH}";
+	command(substr($token, 0, -3) . "aaa\n", 'join', new_member(2), @first);
+	is(slurp_file("$folder/home/n2/tls/ca.crt"), $authority, 'a new member trusts only the authority that the token names');
+}
+
 # A member that is awaited, here one with a harmful name, does not reach the settings of
 # those who join.
 sql(1, "SELECT quorum.member_add('x\\075host\\075a\\073evil', 'host=127.0.0.8 port=1')");
@@ -137,6 +152,22 @@ my $token_sql = sub {
 };
 like($token_sql->("SELECT quorum.get('a')"), qr/permission denied/, 'with the token one cannot read');
 like($token_sql->('SELECT pg_read_file(\'/etc/passwd\')'), qr/permission denied/, 'nor read files');
+
+# Every role may change its own password.  A session of an old token could do so while a new
+# token is made.
+$token_sql->("ALTER ROLE quorum_join PASSWORD 'mine'");
+{
+	my $real = $token;
+	$token = substr($real, 0, 44) . 'mine';
+	like($token_sql->("SELECT quorum_join.admit('n2', '')"), qr/token is not valid any more/, 'a password of its own choice admits nobody');
+	$token = $real;
+}
+
+# The owner of a schema can put a function of his own in the place of admit(), and gets the
+# key of the authority when a member joins.
+sql(2, 'CREATE ROLE squatter; CREATE SCHEMA quorum_join AUTHORIZATION squatter');
+works('the first token of a member', 'token', '--name', 'n2');
+is(sql(2, "SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'quorum_join'"), 'postgres', 'does not use the schema of another role');
 
 # A session that has logged in with the token has no more time than the token.
 sql(1, "ALTER ROLE quorum_join VALID UNTIL 'yesterday'");

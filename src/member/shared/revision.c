@@ -26,6 +26,7 @@
 #include "member/shared/parking.h"
 #include "member/shared/revision.h"
 #include "member/shared/shared.h"
+#include "member/shared/status.h"
 
 #include "../../compat.h"
 
@@ -69,7 +70,7 @@ revision_wake(KeyGroups changed)
 	/* this is a barrier, too: who comes now sees what has changed */
 	pg_atomic_fetch_add_u32(&state->changes, 1);
 	if (pg_atomic_read_u32(&state->sleepers) > 0)
-		unpark_for(&state->changes, changed);
+		unpark(&state->changes, changed);
 	for (i = 0; i < REVISION_LISTENERS; i++)
 	{
 		uint32		listener = pg_atomic_read_u32(&state->listeners[i]);
@@ -137,6 +138,14 @@ has_changed(KeyGroups groups, int64 after, int64 *published)
 	return false;
 }
 
+int64
+member_skip_unchanged(int64 seen, KeyGroups groups)
+{
+	int64		published;
+
+	return has_changed(groups, seen, &published) ? seen : Max(seen, published);
+}
+
 /*
  * Wait until a key of these groups has changed after revision *seen, or until
  * timeout_ms has passed.  Sets *seen to a revision up to which none has.
@@ -164,11 +173,11 @@ wait_for_groups(KeyGroups groups, int64 *seen, int timeout_ms)
 			return published;
 		*seen = Max(*seen, published);
 		left = clock_ms_between(clock_now(), deadline);
-		if (left <= 0)
+		if (left <= 0 || member_is_quarantined())
 			return published;
 		pg_atomic_fetch_add_u32(&state->sleepers, 1);
-		park_for(&state->changes, changes, groups, Min(left, LOOK_MS),
-				 pgq_wait_event(&wait_event, "QuorumRevision"));
+		park(&state->changes, changes, groups, Min(left, LOOK_MS),
+			 pgq_wait_event(&wait_event, "QuorumRevision"));
 		pg_atomic_fetch_sub_u32(&state->sleepers, 1);
 	}
 }

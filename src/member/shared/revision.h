@@ -54,6 +54,9 @@ extern bool revision_is_awaited(void);
  * Wait until the published revision is greater than after, or until timeout_ms
  * has passed (-1: no limit); returns the published revision.  Processes
  * interrupts, and holds no snapshot.
+ *
+ * This wait and the next one also end within a second if the member is
+ * quarantined.  Call member_refuse_quarantined() before waiting again.
  */
 extern int64 member_wait_revision(int64 after, int timeout_ms);
 
@@ -70,5 +73,11 @@ extern void member_wait_change(int64 *seen, KeyGroups groups, int timeout_ms,
  * once. Check the revision after this call, and then wait for the latch.
  */
 extern void member_listen(RevisionListener listener);
+
+/*
+ * The published revision if no key of these groups has changed since revision
+ * seen, and otherwise seen.  Does not read the store.
+ */
+extern int64 member_skip_unchanged(int64 seen, KeyGroups groups);
 
 #endif							/* PGQ_MEMBER_REVISION_H */
