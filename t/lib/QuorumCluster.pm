@@ -43,6 +43,7 @@ use File::Basename 'dirname';
 use IO::Socket::INET;
 use IPC::Open2;
 use IPC::Run;
+use List::Util 'min';
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -362,7 +363,8 @@ sub sql_error
 sub wait_until
 {
 	my ($self, $what, $test, $limit) = @_;
-	my $deadline = time() + ($limit // SOON);
+	my $began    = time();
+	my $deadline = $began + ($limit // SOON);
 	while (1)
 	{
 		my $result = $test->();
@@ -372,7 +374,9 @@ sub wait_until
 			diag("did not happen in time: $what");
 			return undef;
 		}
-		sleep(0.05);
+
+		# Most questions start a psql and a backend, so a long wait asks less often.
+		sleep(min(0.25, 0.05 + (time() - $began) / 15));
 	}
 }
 
