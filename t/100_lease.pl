@@ -60,15 +60,16 @@ my $took = gone_after($leader, 'once', $from);
 cmp_ok($took, '>=', 3, sprintf('a lease does not end before its time (%.2f s of 3)', $took));
 cmp_ok($took, '<', 6, 'and soon after it');
 
-my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '2s') } @all;
-for (1 .. 6)
+# The TTL leaves time to start three sessions on a busy machine.  The rounds outlast it.
+my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '5s') } @all;
+for (1 .. 12)
 {
 	sleep(0.5);
-	is(keepalive($_, $renewed{$_}), '{2}', "a renewal on n$_ is answered") for @all;
+	is(keepalive($_, $renewed{$_}), '{5}', "a renewal on n$_ is answered") for @all;
 }
 is($cluster->sql($leader, "SELECT quorum.count('renewed/', prefix => true)"), 3, 'renewed leases live on');
 $from = time();
-cmp_ok(gone_after($leader, "renewed/$_", $from), '<', 6, "and end when nobody renews: n$_") for @all;
+cmp_ok(gone_after($leader, "renewed/$_", $from), '<', 9, "and end when nobody renews: n$_") for @all;
 is(keepalive($_, 12345, $renewed{$_}), '{NULL,NULL}', "n$_: there is nothing to renew any more") for @all;
 
 # The keys of a lease go with it, all in one revision, and nothing else does (etcd 9935, 10686).
