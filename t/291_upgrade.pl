@@ -58,7 +58,7 @@ for (values %folder)
 	run_quietly('mkdir', '-p', dirname("$root$_"));
 	run_quietly('cp', '-a', $_, dirname("$root$_")) unless -d "$root$_";
 }
-run_quietly('make', '-C', $source, '-j2', 'WERROR=', "DESTDIR=$root", 'PG_CONFIG=pg_config', 'install');
+run_quietly('make', '-C', $source, '-j2', 'WERROR=', 'COPT=-O0 -g0', "DESTDIR=$root", 'PG_CONFIG=pg_config', 'install');
 my $first = dirname("$root$folder{bindir}");
 
 my $cluster = QuorumCluster->new('upgrade',

@@ -271,7 +271,7 @@ sub await
 	my ($self, $what, $condition) = @_;
 	my $started = time();
 	my $done = 0;
-	sleep(0.05) until ($done = $condition->()) || time() - $started > LIMIT;
+	sleep(0.25) until ($done = $condition->()) || time() - $started > LIMIT;
 	ok($done, $what) or $self->show_logs;
 	note(sprintf('%s: %.1f s', $what, time() - $started));
 	return $done;
