@@ -17,7 +17,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = QuorumCluster->new('txn_memory', members => 1, gateway => 1)->start;
+my $cluster = QuorumCluster->new('txn_memory', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $grpc    = Grpc->new($cluster->endpoint(1));
 my $worker  = $cluster->worker_pid(1, 'pg_quorum raft');
 
