@@ -214,6 +214,7 @@ my $wal = '';
 my $end = sql('SELECT pg_current_wal_insert_lsn()');
 IPC::Run::run([ 'pg_waldump', '-p', $node->data_dir . '/pg_wal', '-s', $lsn, '-e', $end ], '>', \$wal, '2>&1') if $lsn ne $end;
 $wal =~ s/^rmgr: (?:Standby|XLOG) .*\n//mg;    # of PostgreSQL's own background
+$wal =~ s{^rmgr: Heap2 .* PRUNE.* rel \d+/\d+/\d{4} .*\n}{}mg;    # the sessions above prune system catalogs
 is($wal, '', 'and no WAL');
 is($xmin, 0, 'and no snapshot');
 $watchers->finish;

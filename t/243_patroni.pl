@@ -28,7 +28,7 @@ sub use_patroni
 
 	# Bootstrap, replication
 	$patroni->start('p1');
-	$patroni->await('p1 is bootstrapped and leads', sub { $patroni->leads('p1') });
+	$patroni->await('p1 is bootstrapped and leads', sub { $patroni->leads('p1') }) or die 'Patroni does not work';
 	$patroni->start('p2');
 	$patroni->await('p2 is cloned and replicates', sub { $patroni->replicates('p2') });
 	ok(defined $patroni->value('p1', 'CREATE TABLE rows (n int PRIMARY KEY)'), 'a table is made');

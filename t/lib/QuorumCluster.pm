@@ -58,6 +58,14 @@ use constant SOON => 30;
 # A query that takes longer hangs.
 use constant LONGEST => 300;
 
+# Later versions of PostgreSQL::Test::Cluster die on these signals.  In a process that a
+# test has forked, this would stop all servers.
+INIT
+{
+	my $test = $$;
+	$SIG{TERM} = $SIG{INT} = sub { $$ == $test ? die 'death by signal' : POSIX::_exit(1) };
+}
+
 sub new
 {
 	my ($class, $name, %args) = @_;
@@ -243,6 +251,9 @@ sub make_member
 {
 	my ($self, $i, $conf) = @_;
 	$self->node($i)->init(allows_streaming => 1, extra => [ '-A', 'trust' ]);
+
+	# The module of PostgreSQL 18 sets this for earlier versions too, which do not know it.
+	$self->node($i)->adjust_conf('postgresql.conf', 'autovacuum_worker_slots', undef) if $self->node($i)->pg_version < 18;
 	$self->configure($i);
 	$self->node($i)->append_conf('postgresql.conf', $conf) if defined $conf;
 	if (defined $self->{hba})
