@@ -521,7 +521,8 @@ subtest 'a store that cannot be had' => sub {
 	$locker->query_safe('COMMIT');
 	$locker->quit;
 	is($client->status(5), 0, 'a call that waits goes on when the lock is gone');
-	ok(defined $watcher->await(DATA, 1), 'and a stream that is older than the time of requests');
+	ok(defined $watcher->await(DATA, 1), 'and a stream that is older than the time of requests')
+	  or diag('its status: ', $watcher->{status}{1} // 'none');
 	done_testing();
 };
 

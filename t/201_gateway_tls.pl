@@ -183,14 +183,15 @@ PostgreSQL::Test::Utils::append_to_file("$folder/serial", "1000\n");
 sub issue
 {
 	my ($name, @args) = @_;
-	openssl('', qw(req -newkey rsa:2048 -nodes -keyout), "$folder/$name.key", '-out', "$folder/$name.csr", '-subj', "/CN=$name");
+	# The search for an RSA key can take longer than a short certificate lives.
+	openssl('', qw(req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout), "$folder/$name.key", '-out', "$folder/$name.csr", '-subj', "/CN=$name");
 	my ($out, $err) = openssl('', 'ca', '-batch', '-notext', '-config', "$folder/ca.cnf", '-in', "$folder/$name.csr", '-out', "$folder/$name.crt", @args);
 	-s "$folder/$name.crt" or die "no certificate: $err";
 	chmod 0600, "$folder/$name.key";
 	return;
 }
 my $from = -s $node->logfile;
-issue('short', '-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + 8)));
+issue('short', '-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + 12)));
 install('short');
 reload();
 like(ask('-CAfile', "$folder/ca.crt"), qr/subject=CN ?= ?short.*Verify return code: 0 \(ok\)/s, 'a certificate with seconds to live');
