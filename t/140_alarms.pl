@@ -78,7 +78,10 @@ is($cluster->differences, '', 'all members are equal');
 my $node = $cluster->node($follower);
 my $file = $node->data_dir . '/' . $cluster->sql($follower, q{SELECT pg_relation_filepath('quorum.mvcc')});
 $cluster->sql($follower, 'CHECKPOINT');
+my $checksums = $cluster->sql($follower, 'SHOW data_checksums') eq 'on';
 $node->stop;
+# or PostgreSQL itself would refuse the page
+PostgreSQL::Test::Utils::system_or_bail('pg_checksums', '--disable', '-D', $node->data_dir) if $checksums;
 my $content = slurp_file($file);
 my $count = ($content =~ s/the-true-value/the-lies-value/g);
 cmp_ok($count, '>=', 1, 'the value is on the disk');
