@@ -17,7 +17,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on")->start;
+my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '30s'")->start;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
 

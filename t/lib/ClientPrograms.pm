@@ -93,7 +93,7 @@ sub test_client
 	my $cluster = QuorumCluster->new("${language}_client", gateway => 1)->start;
 	my $secure  = $cluster->serve_tls(2, $files);
 	run_program('pg_quorum', [ @{ $command{$language} }, $cluster->endpoints, $secure, "$files/cert.pem" ],
-		stop => sub { $cluster->node($_[0])->stop }, start => sub { $cluster->start_member($_[0]) });
+		stop => sub { $cluster->node($_[0])->stop }, start => sub { $cluster->start_member($_[0]); $cluster->await_gateways });
 	is($cluster->differences, '', 'all members are equal');
 	is($cluster->findings,    '', 'all pages are sound');
 	$cluster->stop;
