@@ -43,6 +43,7 @@ use File::Basename 'dirname';
 use IO::Socket::INET;
 use IPC::Open2;
 use IPC::Run;
+use List::Util 'min';
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -56,6 +57,14 @@ use constant SOON => 30;
 
 # A query that takes longer hangs.
 use constant LONGEST => 300;
+
+# Later versions of PostgreSQL::Test::Cluster die on these signals.  In a process that a
+# test has forked, this would stop all servers.
+INIT
+{
+	my $test = $$;
+	$SIG{TERM} = $SIG{INT} = sub { $$ == $test ? die 'death by signal' : POSIX::_exit(1) };
+}
 
 sub new
 {
@@ -242,6 +251,9 @@ sub make_member
 {
 	my ($self, $i, $conf) = @_;
 	$self->node($i)->init(allows_streaming => 1, extra => [ '-A', 'trust' ]);
+
+	# The module of PostgreSQL 18 sets this for earlier versions too, which do not know it.
+	$self->node($i)->adjust_conf('postgresql.conf', 'autovacuum_worker_slots', undef) if $self->node($i)->pg_version < 18;
 	$self->configure($i);
 	$self->node($i)->append_conf('postgresql.conf', $conf) if defined $conf;
 	if (defined $self->{hba})
@@ -362,7 +374,8 @@ sub sql_error
 sub wait_until
 {
 	my ($self, $what, $test, $limit) = @_;
-	my $deadline = time() + ($limit // SOON);
+	my $began    = time();
+	my $deadline = $began + ($limit // SOON);
 	while (1)
 	{
 		my $result = $test->();
@@ -372,7 +385,9 @@ sub wait_until
 			diag("did not happen in time: $what");
 			return undef;
 		}
-		sleep(0.05);
+
+		# Most questions start a psql and a backend, so a long wait asks less often.
+		sleep(min(0.25, 0.05 + (time() - $began) / 15));
 	}
 }
 
