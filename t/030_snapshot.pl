@@ -67,6 +67,17 @@ $cluster->under_load(
 my ($first) = log_bounds($away);
 cmp_ok($first, '>', $last + 1, 'by a snapshot');
 
+# The leader has sent the last chunk long before it arrives.
+outpace($away = ($cluster->followers)[0], 'e', 100);
+my $source = $cluster->leader;
+my $sent   = 'SELECT snapshots_sent FROM quorum.pg_stat_quorum';
+my $before = $cluster->sql($source, $sent);
+$cluster->set_links('slow', "$source>$away");
+$cluster->start_member($away);
+is($cluster->differences, '', 'a member behind a slow link is brought up');
+is($cluster->sql($source, $sent) - $before, 1, 'by a single snapshot');
+$cluster->heal;
+
 # Killed in the middle, on either side.
 write_much('b', 20000, 1000);
 for my $side ('receiver', 'sender')

@@ -39,6 +39,7 @@
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
 #include "member/shared/stats.h"
+#include "settings/settings.h"
 
 #define CHUNK_BYTES				(256 * 1024)
 #define CHUNKS_PER_TURN			2
@@ -48,6 +49,9 @@
  * long.
  */
 #define LINGER_MS				60000
+
+/* Election timeouts for which the last chunk can count as still on its way */
+#define ARRIVAL_TIMEOUTS		10
 
 /* ---------- sender ---------- */
 
@@ -67,6 +71,7 @@ typedef struct Stream
 	bool		have_pending;
 	bool		done;
 	ClockTime	done_at;
+	bool		link_lost;		/* after the last chunk was sent */
 	struct Stream *next;
 } Stream;
 
@@ -102,11 +107,25 @@ stream_to(uint64 peer_id)
 }
 
 /*
+ * Can the end of this stream still be in the buffers of the network or of the
+ * receiver?  Meanwhile the receiver refuses entries, so the core asks for
+ * another snapshot.  That would give up the log that is kept for this one, and
+ * under constant writes a slow receiver might never catch up.
+ */
+static bool
+stream_may_arrive(const Stream *stream, uint64 term)
+{
+	return stream->done && !stream->link_lost && stream->term == term &&
+		!clock_exceeds(stream->done_at, clock_now(),
+					   ARRIVAL_TIMEOUTS * setting_election_timeout);
+}
+
+/*
  * catchup_start() -- start to stream a snapshot to a peer, because the core
  * has asked for it.
  *
  * Must be called in a turn of the worker.  Replaces an earlier stream to the
- * same peer.
+ * same peer, unless that may still arrive.
  */
 void
 catchup_start(Peer *peer, const struct raft_msg *msg)
@@ -115,6 +134,12 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	MemoryContext context;
 	MemoryContext old;
 
+	if (stream != NULL && stream_may_arrive(stream, msg->term))
+	{
+		/* the core tries entries again after the next heartbeat */
+		(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_OK);
+		return;
+	}
 	if (stream != NULL)
 		stream_end(stream);
 
@@ -306,8 +331,13 @@ catchup_peer_lost(uint64 id)
 {
 	Stream	   *stream = stream_to(id);
 
-	if (stream == NULL || stream->done)
+	if (stream == NULL)
 		return;
+	if (stream->done)
+	{
+		stream->link_lost = true;
+		return;
+	}
 	if (worker->raft != NULL)
 		(void) raft_report_snapshot(worker->raft, id, RAFT_SNAP_FAILED);
 	stream_end(stream);
