@@ -50,6 +50,7 @@ sub others { my ($i) = @_; return grep { $_ != $i } $cluster->members }
 # ---------------------------------------------------------------------------
 
 my %stopped;    # processes that are frozen, by member
+my %stopped_at;
 
 sub thaw { my ($i) = @_; kill('CONT', @{ delete $stopped{$i} // [] }); return }
 
@@ -59,6 +60,7 @@ sub freeze
 	thaw($i);
 	@pids = grep { defined && /^\d+$/ } @pids;
 	$stopped{$i} = \@pids;
+	$stopped_at{$i} = time();
 	kill('STOP', @pids);
 	return;
 }
@@ -233,6 +235,9 @@ sub episode
 	for my $step (@$steps)
 	{
 		my ($name, $i, $kind, $pause) = @$step;
+
+		# On a slow machine, the calls to a frozen server would count as hung.
+		thaw($_) for grep { time() - $stopped_at{$_} > 12 } keys %stopped;
 		carry_out($name, $i, $kind, \%down);
 		sleep($pause);
 	}

@@ -72,6 +72,7 @@ is($cluster->sql(2, 'SELECT quorum.read_barrier() \\g /dev/null' . "\nSELECT nam
 is($cluster->sql(3, "SELECT coalesce(quorum.try_lock('queue')::text, 'null')"), 'null', 'try_lock does not wait');
 is(keys_of('queue'), @waiters + 1, 'nor enters the queue');
 
+my $asleep_since = time();
 my %before = map { ($_ => sleeps($waiters[$_])) } 0 .. $#waiters;
 for my $i ($cluster->members)
 {
@@ -80,7 +81,8 @@ for my $i ($cluster->members)
 }
 my $woken = 0;
 $woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
-cmp_ok($woken, '<=', 3 * @waiters, "waiters sleep while others write ($woken wake-ups by 390 writes)");
+# Each waiter also looks at its lease every three seconds.
+cmp_ok($woken, '<=', (3 + int((time() - $asleep_since) / 3)) * @waiters, "waiters sleep while others write ($woken wake-ups by 390 writes)");
 
 # A waiter in the middle gives up: nobody else is concerned.
 my $leaves = splice(@waiters, 4, 1);
