@@ -504,6 +504,9 @@ subtest 'a store that cannot be had' => sub {
 	$watcher->open_stream(1, $watch);
 	$watcher->frame(DATA, 0, 1, message(field(1, field(1, 'foo'))));
 	ok(defined $watcher->await(DATA, 1), 'a watch before that');
+
+	# Its permissions are checked once more within a second, which would wait for the store too.
+	sleep(2);
 	my $locker = $node->background_psql('postgres');
 	$locker->query_safe('BEGIN');
 	$locker->query_safe('LOCK TABLE quorum.mvcc IN ACCESS EXCLUSIVE MODE');

@@ -285,7 +285,8 @@ $cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));
 is(keep_using(1, $used, $worker), 'value', 'they are used while n3 is cut off');
 $cluster->heal;
 ok($cluster->wait_until('n3', sub { defined $cluster->try_sql(3, 'SELECT quorum.read_barrier()') }), 'which comes back');
-is(read_with(3, $used), 'value', 'and then knows that they are in use');
+# The uses come on the express link, which can be the last one to connect.
+ok($cluster->wait_until('the uses', sub { read_with(3, $used) eq 'value' }, TTL), 'and then knows that they are in use');
 
 $cluster->sql(3, "SELECT quorum.user_change_password('worker', 'new-secret')");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
