@@ -547,10 +547,7 @@ take_place(Contender *contender, Quorum__Result *result)
 		/* cannot happen: the key was created or it exists */
 		return false;
 	contender->place.token = range->kvs[0]->create_revision;
-	range = result->txn->responses[1]->response_range;
-	if (contender->contest->sets_value &&
-		(range->n_kvs == 0 ||
-		 !same_bytes(range->kvs[0]->value, contender->place.value)))
+	if (contender->contest->sets_value)
 		call_run_later(contender->call, set_value, NULL);
 	else
 		look_later(contender);
@@ -609,9 +606,7 @@ enter(Call *call, void *arg)
 	const Place *place = &contender->place;
 	ProtobufCBinaryData end = contend_prefix_end(place->prefix);
 	Etcdserverpb__RequestOp get = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__RequestOp get_key;
-	Etcdserverpb__RequestOp *gets[2] = {&get_key, &get};
-	Etcdserverpb__RangeRequest key_only;
+	Etcdserverpb__RequestOp *gets[1] = {&get};
 	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	Mvccpb__KeyValue *known = NULL;
 	StoreRangeInfo info = {0};
@@ -642,14 +637,10 @@ enter(Call *call, void *arg)
 
 	owned_txn_put(&txn, place->key, 0, place->value, place->lease);
 	range.key = place->key;
+	range.keys_only = true;		/* a long value would defer the range */
 	get.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	get.request_range = &range;
-	/* a range with a long value is deferred, and is empty in the result */
-	key_only = range;
-	key_only.keys_only = true;
-	get_key = get;
-	get_key.request_range = &key_only;
-	txn.txn.n_failure = lengthof(gets);
+	txn.txn.n_failure = 1;
 	txn.txn.failure = gets;
 	if (!contend_name_command(call, &txn.command))
 		return;
@@ -682,8 +673,17 @@ set_value(Call *call, void *arg)
 {
 	Contender  *contender = call->state;
 	const Place *place = &contender->place;
+	Mvccpb__KeyValue *own;
+	StoreRangeInfo info;
 	OwnedTxn	txn;
 
+	if (store_get(call_store(), NULL, (const char *) place->key.data,
+				  (uint32) place->key.len, 0, &own, &info) == STORE_OK &&
+		own != NULL && same_bytes(own->value, place->value))
+	{
+		look_later(contender);
+		return;
+	}
 	owned_txn_put(&txn, place->key, place->token, place->value, place->lease);
 	if (contend_name_command(call, &txn.command))
 		contender->pending = member_call_execute(&txn.command, -1, value_set,
