@@ -14,7 +14,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $folder = PostgreSQL::Test::Utils::tempdir();
+my $folder = PostgreSQL::Test::Utils::tempdir_short();
 IPC::Run::run([ 'pg_config', '--bindir' ], '>', \my $bin);
 chomp $bin;
 $ENV{PG_QUORUM_HOME} = "$folder/home";
