@@ -141,7 +141,7 @@ SQL
 
 sub measure_publisher
 {
-	my ($subscribers) = @_;
+	my ($subscribers, %how) = @_;
 	my $script = "$option{dir}/subscriber.sql";
 	open(my $out, '>', $script) or die "$script: $!\n";
 	print $out $subscriber;
@@ -150,7 +150,7 @@ sub measure_publisher
 		'-c', $subscribers, '-j', 2, '-T', 600, '-h', '127.0.0.1', '-p', $leader_port, '-U', 'postgres', 'postgres');
 	wait_until(60, 'the subscribers', sub {
 			$cluster->sql($leader, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%quorum.wait(%' AND state = 'active'") > $subscribers });
-	my @results = map { $cluster->run($publisher, 1, $option{seconds}) } 1 .. $option{rounds};
+	my @results = map { $cluster->run($publisher, 1, $option{seconds}, %how) } 1 .. $option{rounds};
 	stop_child($pid);
 	return @results;
 }
@@ -182,5 +182,6 @@ for my $group (@groups)
 	}
 }
 exit 0 unless is_wanted('a change is confirmed');
-print "a change is confirmed\n";
-print_medians('by 100 subscribers', 1, measure_publisher(100));
+print "a change is confirmed by 100 subscribers\n";
+print_medians('changes without a pause', 1, measure_publisher(100));
+print_medians('five changes a second', 1, measure_publisher(100, rate => 5));

@@ -85,6 +85,8 @@ my $quorum = Bench::Quorum->new(
 	port => $option{port},
 	bin  => $option{bin},
 	connections => 1200,
+	# one role gets only a share of the watches
+	options => ['pg_quorum.max_watches = 2048'],
 	tools => "$FindBin::RealBin/../test/build",
 	grpc_tools => "$FindBin::RealBin/tools",
 	grpc_port  => $option{port} + 3);

@@ -263,7 +263,7 @@ sub run_watch
 
 # Run one workload, given by name or as a pgbench script; returns the same as
 # Bench::Common::summarize.  Options: port (of the leader), settings of the sessions,
-# variables of the script, protocol (prepared).
+# variables of the script, protocol (prepared), rate (calls a second; no limit).
 sub run
 {
 	my ($self, $workload, $clients, $seconds, %options) = @_;
@@ -280,6 +280,7 @@ sub run
 		[
 			"$file.out", "$self->{bin}/pgbench", '-n', '-M', $options{protocol} // 'prepared', '-f', "$file.sql",
 			'-D', 'value=' . VALUE, (map { ('-D', "$_=$options{variables}{$_}") } keys %{ $options{variables} // {} }), '-c', $clients, '-j', ($clients > 1 ? 2 : 1),
+			($options{rate} ? ('-R', $options{rate}) : ()),
 			'-T', POSIX::ceil($seconds + warm_up($clients) + 0.2), '-l', "--log-prefix=$file.requests",
 			'-h', '127.0.0.1', '-p', $options{port} // $self->port($self->leader), '-U', 'postgres', 'postgres' ]);
 	my @requests;
