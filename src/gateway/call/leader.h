@@ -34,9 +34,9 @@ extern bool leader_check(Call *call);
 
 /*
  * From the beginning of a call to its end.  A streaming call that requires a
- * leader ends when none has been known for three election timeouts.  A call that
- * waits for changes ends when the member is quarantined.  The struct is zeroed
- * at first.
+ * leader ends when none has been known for three election timeouts.  A call
+ * that waits for changes ends when the member is quarantined.  The struct is
+ * zeroed at first.
  */
 typedef struct LeaderNeed
 {

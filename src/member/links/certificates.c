@@ -44,7 +44,8 @@ load(X509 **certificate, const char *path)
 	BIO		   *file = path[0] != '\0' ? BIO_new_file(path, "r") : NULL;
 
 	X509_free(*certificate);
-	*certificate = file != NULL ? PEM_read_bio_X509(file, NULL, NULL, "") : NULL;
+	*certificate = file != NULL ?
+		PEM_read_bio_X509(file, NULL, NULL, "") : NULL;
 	BIO_free(file);
 	ERR_clear_error();
 }
