@@ -99,6 +99,8 @@ for my $sqlstate ('PQ001', 'PQ002')
 	$cluster->node($_)->restart for 1, 3;
 	ok($cluster->leader(among => [ 1, 3 ]), "$sqlstate: also after a restart");
 	is($cluster->sql($_, 'SELECT quarantined IS NULL FROM quorum.status'), 't', "$sqlstate: n$_ is not quarantined") for 1, 3;
+	ok($cluster->wait_until('a reason', sub { $cluster->sql(1, 'SELECT reason FROM quorum.status') =~ /address of member "n2" refuses this instance/ }),
+		"$sqlstate: the status names the refusal");
 	kill('TERM', -$pid);
 	waitpid($pid, 0);
 	$cluster->sql(1, "SELECT quorum.member_update('n2', '$address')");

@@ -117,6 +117,23 @@ reaches_leader(const MemberStatus *status)
 }
 
 /*
+ * Name a peer that refuses this instance without a valid proof (links/proof.c).
+ * A copy that was made before the cluster had its secret can check no proof, so
+ * nothing else tells why it has no leader.
+ */
+static void
+name_refusing(char *reason, size_t size)
+{
+	int			i;
+
+	for (i = 0; i < worker->npeers; i++)
+		if (worker->peers[i].refuses)
+			snprintf(reason, size,
+					 "The server at the address of member \"%s\" refuses this instance: either it is not that member, or this instance is a copy or was removed.",
+					 worker->peers[i].name);
+}
+
+/*
  * This member works.  Say what is wrong all the same.
  */
 static void
@@ -141,6 +158,8 @@ add_notice(MemberStatus *status)
 					sizeof(status->reason));
 		if (status->reason[0] == '\0')
 			cluster_version_check(status->reason, sizeof(status->reason));
+		if (status->reason[0] == '\0')
+			name_refusing(status->reason, sizeof(status->reason));
 	}
 }
 

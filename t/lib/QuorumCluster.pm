@@ -168,8 +168,26 @@ sub start
 	$self->start_proxies if $self->{proxies};
 	$self->make_member($_) for @{ $self->{founders} };
 	$self->agreed($limit) or croak "the members do not agree on a leader";
+	$self->await_secret;
 	$self->await_gateways;
 	return $self;
+}
+
+# Until all members have the secret of the cluster on their disks.  The first leader
+# records it a moment after its election.  A copy or a crashed member without it
+# cannot check the refusals of its peers, and is not quarantined.
+sub await_secret
+{
+	my ($self) = @_;
+	for my $i ($self->running)
+	{
+		# the message makes the commit flush the WAL
+		$self->wait_until("the secret on n$i", sub {
+				$self->try_sql($i, q{SELECT pg_logical_emit_message(true, 'test', '') FROM quorum.raft_log, quorum.status
+					WHERE type = 'configuration' AND index <= applied_index}) })
+		  or croak "n$i does not have the secret of the cluster";
+	}
+	return;
 }
 
 # Until the gateways of running members take connections.
