@@ -165,7 +165,7 @@ build_and_install()
 {
 	local log flags=(${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS})
 	log=$(mktemp) || die "could not create a temporary file"
-	quietly "$log" as_pg make -C "$PGQ_BUILD_DIR/tree" -j"$JOBS" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
+	quietly "$log" as_pg make -s -C "$PGQ_BUILD_DIR/tree" -j"$JOBS" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
 		{ rm -f "$log"; die "the build failed"; }
 	if grep -q 'warning:' "$log"; then
 		grep 'warning:' "$log" | head -5 >&2

@@ -63,7 +63,25 @@ sub by_gateway
 
 $cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
 
-# Compares
+# A worker finds many compares at once, before any has taken long, and a put after them.
+my ($follower) = $cluster->followers;
+my $worker     = $cluster->worker_pid($follower, 'pg_quorum raft');
+my $before     = $cluster->sql($follower, 'SELECT quorum.revision()');
+my @burst      = map { $cluster->session($follower) } 0 .. BUSY;
+kill('STOP', $worker);
+for my $i (0 .. BUSY)
+{
+	$cluster->send_to($burst[$i], "SET pg_quorum.request_timeout = '2min'; SET application_name = burst;\n"
+		  . ($i < BUSY ? $compare : "SELECT quorum.put('a', 'x')") . ";\n\\echo ended");
+	$cluster->wait_until('a request', sub {
+			$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'burst' AND wait_event_type = 'Extension'") > $i });
+}
+kill('CONT', $worker);
+$cluster->hear($_, qr/ended/) for @burst;
+is($cluster->sql($follower, "SELECT mod_revision - $before <= 2, quorum.revision() - $before FROM quorum.get_kv('a')"),
+	't|' . (BUSY + 1), 'a put passes all compares of a burst but the first');
+
+# Compares without end
 my $busy = "FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000%' AND pid <> pg_backend_pid()";
 $cluster->send_to($cluster->session($leader), "SELECT median_ms(\$\$$compare\$\$, 1000000);") for 1 .. BUSY;
 $cluster->wait_until('busy clients', sub { $cluster->sql($leader, "SELECT count(*) $busy") == BUSY });

@@ -45,9 +45,6 @@
 #define APPLY_MAX_ENTRIES		512
 #define APPLY_MAX_BYTES			((Size) 4 * 1024 * 1024)
 
-/* A command that takes longer to apply delays others (requests.c) */
-#define LONG_COMMAND_MS			5
-
 /*
  * The flusher takes over when a flush took longer than FLUSH_SLOW_USEC, or
  * when there is more than FLUSH_MUCH_WAL to flush.  The worker flushes itself
@@ -726,7 +723,6 @@ apply_run(void)
 			Quorum__Command *command = NULL;
 			Quorum__Result *result = NULL;
 			MemoryContext old;
-			ClockTime	began = clock_now();
 			StoreError	error;
 			bool		mine;
 			bool		wanted;
@@ -759,8 +755,6 @@ apply_run(void)
 			error = store_apply(worker->store, index, term, command, wanted,
 								wanted ? &result : NULL);
 			MemoryContextSwitchTo(old);
-			if (mine && clock_exceeds(began, clock_now(), LONG_COMMAND_MS))
-				requests_took_long();
 			lessor_applied(command, error);
 			if (result != NULL && result->n_deferred > 0)
 				result->deferred_generation = store_generation(worker->tree_rel);

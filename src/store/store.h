@@ -679,6 +679,16 @@ extern bool store_command_grows(const Quorum__Command *command);
  */
 extern bool store_command_may_be_long(const Quorum__Command *command);
 
+/*
+ * writer, outside of a batch: estimate the work of applying a command now.  The
+ * unit is one key that a scan reads.  The result is at most STORE_LONG_COST,
+ * which stands for a few milliseconds or more.  Leaves garbage in the current
+ * memory context.
+ */
+#define STORE_LONG_COST			16384
+extern int	store_command_cost(Store *store, Relation tree,
+							   const Quorum__Command *command);
+
 /* Members and configuration */
 extern List *store_read_members(Relation tree);	/* of Quorum__Member *, by id */
 /* The same, with what is kept of removed members */

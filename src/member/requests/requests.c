@@ -34,6 +34,7 @@
 #include "fault.h"
 #include "member/links/peers.h"
 #include "member/links/staleness.h"
+#include "member/requests/pacing.h"
 #include "member/requests/questions.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
@@ -89,17 +90,6 @@ static ClockTime taken_at;	/* when the queue last held anything */
 static uint64 aside_term;
 static ClockTime aside_since;	/* 0: there are none */
 
-/*
- * Long commands.  A small command can concern very many keys.  Reads wait for
- * all commands that were committed when they arrived, and writes wait for those
- * before them in the log.  So for LONG_MS after a long command, the next one is
- * taken only when the last one was carried out, and the requests of others are
- * taken between them.
- */
-#define LONG_MS				1000
-static ClockTime long_seen_at;
-static uint64 last_long;		/* number of the last one that was taken */
-
 static RequestSlot *
 slot_of(uint64 number)
 {
@@ -107,35 +97,6 @@ slot_of(uint64 number)
 
 	return index < (uint32) member_requests->slot_count ?
 		&member_slots[index] : NULL;
-}
-
-/*
- * requests_took_long() -- a command of this member took long to apply.
- */
-void
-requests_took_long(void)
-{
-	long_seen_at = clock_now();
-}
-
-/*
- * Can this request be taken now?  Not if it may be a long command and the last
- * one has not been carried out yet.
- */
-static bool
-has_turn(const RequestSlot *slot)
-{
-	RequestSlot *last = slot_of(last_long);
-	uint32		state = pg_atomic_read_u32(&last->state);
-
-	if (slot->kind != SLOT_COMMAND || !slot->may_be_long)
-		return true;
-	if (!clock_exceeds(long_seen_at, taken_at, LONG_MS) &&
-		last != slot && last->number == last_long &&
-		(state == SLOT_TAKING || state == SLOT_PROPOSED))
-		return false;
-	last_long = slot->number;
-	return true;
 }
 
 /*
@@ -680,12 +641,7 @@ requests_complete_reads(void)
 static char *
 copy_request(RequestSlot *slot)
 {
-	char	   *copy = palloc(slot->len + 1);
-
-	memcpy(copy, DsaPointerIsValid(slot->payload) ?
-		   (char *) dsa_get_address(member_dsa(), slot->payload) : slot->data,
-		   slot->len);
-	return copy;
+	return memcpy(palloc(slot->len + 1), slot_request(slot), slot->len);
 }
 
 /*
@@ -832,6 +788,7 @@ requests_take(void)
 	}
 
 	taken_at = clock_now();
+	pacing_begin();
 	pg_atomic_write_u32(&member_requests->reads_queued, 0);
 	max = queue_length();
 	slots = palloc(max * sizeof(RequestSlot *));
@@ -875,7 +832,7 @@ requests_take(void)
 			requests_complete(slot->number, unknown ? OUTCOME_REMOVED :
 							  OUTCOME_STATE, NULL, 0);
 		}
-		else if (worker->raft == NULL || !has_turn(slot))
+		else if (worker->raft == NULL || !pacing_admits(slot))
 		{
 			pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
 			later[nlater++] = index;

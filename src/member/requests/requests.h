@@ -56,9 +56,6 @@ extern void requests_answer_reads(void);
 extern void requests_complete_reads(void);
 extern bool requests_collecting(void);
 
-/* Applying a command of this member has taken long */
-extern void requests_took_long(void);
-
 /* When the worker last found requests in the queue */
 extern ClockTime requests_taken_at(void);
 extern void requests_overtaken(void);

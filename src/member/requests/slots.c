@@ -95,12 +95,25 @@ slot_submit(RequestSlot *slot, SlotKind kind, QuestionKind question,
 	slot->len = len;
 	slot->outcome = OUTCOME_RESULT;
 	slot->failures = 0;
+	slot->cost = -1;
 	pg_write_barrier();
 	pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
 	queue_push(slot - member_slots);
 	return kind != SLOT_READ ||
 		pg_atomic_add_fetch_u32(&member_requests->reads_queued, 1) >=
 		pg_atomic_read_u32(&member_requests->reads_wanted);
+}
+
+/*
+ * slot_request() -- the request, slot->len bytes, valid while the worker keeps
+ * the slot in SLOT_TAKING.
+ */
+const char *
+slot_request(const RequestSlot *slot)
+{
+	return DsaPointerIsValid(slot->payload) ?
+		(const char *) dsa_get_address(member_dsa(), slot->payload) :
+		slot->data;
 }
 
 /*
@@ -155,6 +168,7 @@ slot_begin_undo(RequestSlot *slot)
 	slot->len = slot->undo_len;
 	slot->outcome = OUTCOME_RESULT;
 	slot->failures = 0;
+	slot->cost = -1;
 	slot->detached = true;
 	pg_write_barrier();
 	pg_atomic_write_u32(&slot->state, SLOT_QUEUED);

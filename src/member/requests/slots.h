@@ -98,7 +98,8 @@ typedef struct RequestSlot
 	uint64		number;
 	SlotKind	kind;
 	QuestionKind question;		/* if SLOT_QUESTION */
-	bool		may_be_long;	/* of a command; see requests.c */
+	bool		may_be_long;	/* of a command; see pacing.c */
+	int			cost;			/* as the worker estimates it; -1: not yet */
 	uint32		len;			/* length of the request */
 	uint32		result_len;
 	/* the request if too long for data; freed by the owner */
@@ -149,6 +150,7 @@ extern size_t slot_command_size(Quorum__Command *command, uint64 number);
 extern char *slot_room(RequestSlot *slot, uint32 len);
 extern bool slot_submit(RequestSlot *slot, SlotKind kind, QuestionKind question,
 						uint64 number, uint32 len);
+extern const char *slot_request(const RequestSlot *slot);
 extern const char *slot_result(const RequestSlot *slot);
 extern void slot_free_payloads(RequestSlot *slot);
 
