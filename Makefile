@@ -59,6 +59,10 @@ PG_CPPFLAGS += -DPGQ_VERSION='"$(QUORUM_VERSION)"'
 PG_CPPFLAGS += -MD -MP -I$(libpq_srcdir) -idirafter $(srcdir)/proto/build
 
 SHLIB_LINK = $(libpq) $(PTHREAD_LIBS) -lcrypt
+# PGXS hides our symbols only from version 16 on.  Without these options, a symbol of
+# another extension could take the place of ours with the same name.
+PG_CFLAGS += -fno-semantic-interposition
+SHLIB_LINK += -Wl,-Bsymbolic
 ifneq ($(strip $(PROTO)),)
 SHLIB_LINK += -lprotobuf-c
 endif
