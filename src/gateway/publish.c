@@ -104,8 +104,8 @@ ask_leader(uint64 id, char **urls, size_t n)
 	request.client_urls = urls;
 	request.n_client_urls = n;
 	question = member_change_pack(&request, &len);
-	pending = member_call_ask_leader(QUESTION_MEMBER_CHANGE, question, len, -1,
-									 answered, NULL);
+	pending = member_call_ask_leader(NULL, QUESTION_MEMBER_CHANGE, question,
+									 len, -1, answered, NULL);
 }
 
 long

@@ -153,7 +153,8 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 	/* the packed command is in memory until it is answered */
 	request_of(call)->held = quorum__command__get_packed_size(command);
 	call_hold(call, (ssize_t) request_of(call)->held);
-	request_of(call)->pending = member_call_execute(command, -1, executed,
+	request_of(call)->pending = member_call_execute(call_connection(call),
+													command, -1, executed,
 													call);
 }
 
@@ -240,7 +241,8 @@ request_ask_leader(Call *call, QuestionKind kind, const char *question,
 
 	Assert(request->pending == NULL);
 	request->answered = answered;
-	request->pending = member_call_ask_leader(kind, question, len, -1,
+	request->pending = member_call_ask_leader(call_connection(call), kind,
+											  question, len, -1,
 											  leader_answered, call);
 }
 

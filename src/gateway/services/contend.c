@@ -189,8 +189,8 @@ find_token(Contender *contender)
 	txn.op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	txn.op.request_range = &range;
 	txn.command.user = contender->user;
-	contender->pending = member_call_execute(&txn.command, -1, token_found,
-											 contender);
+	contender->pending = member_call_execute(NULL, &txn.command, -1,
+											 token_found, contender);
 }
 
 /* Executes the deletion unless no key of the queue is older than the call's */
@@ -214,7 +214,8 @@ delete_if_waiting(Contender *contender, OwnedTxn *deletion)
 	txn.compare = compares;
 	txn.failure = ops;
 	command.txn = &txn;
-	contender->pending = member_call_execute(&command, -1, left, contender);
+	contender->pending = member_call_execute(NULL, &command, -1, left,
+											 contender);
 }
 
 /* Has a quorum just answered, so that a command will hardly have to wait? */
@@ -235,6 +236,9 @@ has_quorum(void)
  * transaction that enters is unknown, another client may have created the key,
  * since the client chooses the lease in its name.  So the command is then
  * executed as the caller.
+ *
+ * These commands do not wait for the turn of the call's connection.  A repeated
+ * call on another connection would overtake them, and then lose its key.
  */
 static void
 leave(Contender *contender)
@@ -255,7 +259,8 @@ leave(Contender *contender)
 		command.op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
 		command.lease_revoke = &revoke;
 		command.internal = true;
-		contender->pending = member_call_execute(&command, -1, left, contender);
+		contender->pending = member_call_execute(NULL, &command, -1, left,
+												 contender);
 		return;
 	}
 	if (place->token == 0)
@@ -273,7 +278,7 @@ leave(Contender *contender)
 	if (contender->late || !has_quorum())
 		delete_if_waiting(contender, &txn);
 	else
-		contender->pending = member_call_execute(&txn.command, -1, left,
+		contender->pending = member_call_execute(NULL, &txn.command, -1, left,
 												 contender);
 }
 
@@ -645,7 +650,8 @@ enter(Call *call, void *arg)
 	if (!contend_name_command(call, &txn.command))
 		return;
 	contender->entering = true;
-	contender->pending = member_call_execute(&txn.command, -1, entered,
+	contender->pending = member_call_execute(call_connection(call),
+											 &txn.command, -1, entered,
 											 contender);
 }
 
@@ -686,7 +692,8 @@ set_value(Call *call, void *arg)
 	}
 	owned_txn_put(&txn, place->key, place->token, place->value, place->lease);
 	if (contend_name_command(call, &txn.command))
-		contender->pending = member_call_execute(&txn.command, -1, value_set,
+		contender->pending = member_call_execute(call_connection(call),
+												 &txn.command, -1, value_set,
 												 contender);
 }
 
@@ -724,7 +731,7 @@ renew(Timer *timer)
 	if (contender->over)
 		return;
 	lease_put_word(question, 0, contender->place.lease);
-	(void) member_call_ask_leader(QUESTION_LEASE_KEEPALIVE, question,
+	(void) member_call_ask_leader(NULL, QUESTION_LEASE_KEEPALIVE, question,
 								  sizeof(question), -1, renewed, NULL);
 	renew_later(contender);
 }
@@ -774,6 +781,7 @@ lease_granted(MemberCallOutcome outcome, Quorum__Result *result,
 static void
 grant_lease(Contender *contender)
 {
+	Call	   *call = contender->call;
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__LeaseGrantRequest grant =
 		ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
@@ -785,8 +793,9 @@ grant_lease(Contender *contender)
 	grant.ttl = OWN_LEASE_TTL;
 	command.op_case = QUORUM__COMMAND__OP_LEASE_GRANT;
 	command.lease_grant = &grant;
-	if (contend_name_command(contender->call, &command))
-		contender->pending = member_call_execute(&command, -1, lease_granted,
+	if (contend_name_command(call, &command))
+		contender->pending = member_call_execute(call_connection(call),
+												 &command, -1, lease_granted,
 												 contender);
 }
 

@@ -116,7 +116,8 @@ static void
 execute_change(Call *call, OwnedTxn *txn)
 {
 	if (contend_name_command(call, &txn->command))
-		call->state = member_call_execute(&txn->command, -1, changed, call);
+		call->state = member_call_execute(call_connection(call), &txn->command,
+										  -1, changed, call);
 }
 
 static void

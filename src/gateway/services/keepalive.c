@@ -179,9 +179,9 @@ ask(void)
 		dlist_push_tail(&asked, node);
 	}
 	asking = true;
-	(void) member_call_ask_leader(QUESTION_LEASE_KEEPALIVE, question,
-								  n * sizeof(int64), -1,
-								  answered, (void *) (uintptr_t) n);
+	(void) member_call_ask_leader(NULL, QUESTION_LEASE_KEEPALIVE, question,
+								  n * sizeof(int64), -1, answered,
+								  (void *) (uintptr_t) n);
 }
 
 void

@@ -183,9 +183,10 @@ ask_time_to_live(Call *call)
 	char		question[sizeof(int64)];
 
 	lease_put_word(question, 0, ttl->id);
-	ttl->request.pending = member_call_ask_leader(QUESTION_LEASE_TTL, question,
-												  sizeof(question),
-												  -1, reply_time_to_live, call);
+	ttl->request.pending = member_call_ask_leader(call_connection(call),
+												  QUESTION_LEASE_TTL, question,
+												  sizeof(question), -1,
+												  reply_time_to_live, call);
 }
 
 /* StoreKeyVisit */

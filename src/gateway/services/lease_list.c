@@ -198,7 +198,8 @@ ask_times(Call *call)
 	}
 	for (i = 0; i < n; i++)
 		lease_put_word(question, i, list->leases[list->asked + i].id);
-	list->request.pending = member_call_ask_leader(QUESTION_LEASE_TTL, question,
+	list->request.pending = member_call_ask_leader(call_connection(call),
+												   QUESTION_LEASE_TTL, question,
 												   n * sizeof(int64), -1,
 												   times_answered, call);
 }

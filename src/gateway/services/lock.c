@@ -82,7 +82,8 @@ unlock_message(Call *call, const ProtobufCMessage *message)
 	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
 	command.delete_range = &deletion;
 	if (contend_name_command(call, &command))
-		call->state = member_call_execute(&command, -1, unlocked, call);
+		call->state = member_call_execute(call_connection(call), &command, -1,
+										  unlocked, call);
 }
 
 static void

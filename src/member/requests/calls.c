@@ -10,6 +10,8 @@
  * therefore does not depend on the number of calls that are waiting.
  *
  * A call either has a slot or waits in this process until one is free.
+ * fair_queue.c decides which of the waiting calls is next.
+ *
  * Linearizable reads share slots: a new read joins the slot of an earlier read
  * that the worker has not taken yet.  The worker's read round will begin after
  * both of them, so its result is valid for both.
@@ -45,6 +47,7 @@
 
 #include "member/links/staleness.h"
 #include "member/requests/calls.h"
+#include "member/requests/fair_queue.h"
 #include "member/requests/history.h"
 #include "member/requests/queue.h"
 #include "member/requests/quota.h"
@@ -55,10 +58,6 @@
 #include "store/pbmem.h"
 #include "store/store.h"
 #include "compat.h"
-
-/* Limits for calls that wait for a slot; beyond them calls are refused */
-#define WAITING_MAX				65536
-#define WAITING_MAX_BYTES		((Size) 256 * 1024 * 1024)
 
 /* Slots that only urgent calls may use */
 #define URGENT_SLOTS			16
@@ -94,6 +93,7 @@ struct MemberCall
 {
 	pairingheap_node timer;
 	dlist_node	node;			/* in the list that belongs to place */
+	FairItem	item;			/* in place of node, if CALL_WAITING */
 	uint64		deadline;		/* in us of staleness_clock() */
 	CallPlace	place;
 	SlotKind	kind;
@@ -129,9 +129,7 @@ static dlist_head leaving = DLIST_STATIC_INIT(leaving);
 static int	read_slot = -1;		/* slot that was last given to a read */
 
 static pairingheap *timers;		/* deadlines of all calls that have not ended */
-static dlist_head waiting = DLIST_STATIC_INIT(waiting);
 static int	nwaiting;
-static Size waiting_bytes;
 static dlist_head for_alarm = DLIST_STATIC_INIT(for_alarm);
 static bool alarm_under_way;
 static dlist_head refused = DLIST_STATIC_INIT(refused);
@@ -277,6 +275,7 @@ member_calls_attach(void)
 	free_slots = palloc(CALL_SLOTS * sizeof(int));
 	timers = pairingheap_allocate(compare_deadlines, NULL);
 	MemoryContextSwitchTo(old);
+	fair_queue_init(calls_context);
 
 	before_shmem_exit(calls_at_exit, (Datum) 0);
 	member_shared->caller_procno = pgq_my_procno();
@@ -368,7 +367,7 @@ has_slot_for(const MemberCall *call)
 static bool
 has_slot_for_new(const MemberCall *call)
 {
-	return has_slot_for(call) && (is_urgent(call) || dlist_is_empty(&waiting));
+	return has_slot_for(call) && (is_urgent(call) || nwaiting == 0);
 }
 
 /*
@@ -422,36 +421,33 @@ call_place(MemberCall *call, const char *bytes, uint32 len)
 	return true;
 }
 
-/* May another call with a request of len bytes wait for a slot? */
-static bool
-may_wait(size_t len)
+/* The call that an item of the queue belongs to; NULL for NULL */
+static MemberCall *
+call_of_item(FairItem *item)
 {
-	return nwaiting < WAITING_MAX && waiting_bytes + len <= WAITING_MAX_BYTES;
+	return item == NULL ? NULL :
+		(MemberCall *) ((char *) item - offsetof(MemberCall, item));
 }
 
 /*
  * Make a call wait for a slot.  It takes ownership of bytes.
  */
 static void
-call_wait(MemberCall *call, char *bytes, uint32 len)
+call_wait(MemberCall *call, const void *client, char *bytes, uint32 len)
 {
 	call->place = CALL_WAITING;
 	call->bytes = bytes;
 	call->len = len;
-	if (is_urgent(call))
-		dlist_push_head(&waiting, &call->node);
-	else
-		dlist_push_tail(&waiting, &call->node);
+	fair_queue_add(&call->item, client, len, is_urgent(call));
 	nwaiting++;
-	waiting_bytes += len;
 }
 
+/* Take a call out of the queue, and charge its client with cost */
 static void
-stop_waiting(MemberCall *call)
+stop_waiting(MemberCall *call, Size cost)
 {
-	dlist_delete(&call->node);
+	fair_queue_remove(&call->item, cost);
 	nwaiting--;
-	waiting_bytes -= call->len;
 }
 
 static void
@@ -463,20 +459,39 @@ forget_bytes(MemberCall *call)
 }
 
 /*
- * Give free slots to waiting calls, urgent ones first, and otherwise in order
- * of arrival.
+ * Make room in the queue for a request of len bytes, by refusing calls of
+ * clients that have more there.  Returns false if that is not possible.
+ */
+static bool
+make_room(const void *client, size_t len)
+{
+	while (!fair_queue_has_room(len))
+	{
+		MemberCall *victim = call_of_item(fair_queue_victim(client, len));
+
+		if (victim == NULL)
+			return false;
+		stop_waiting(victim, 0);
+		forget_bytes(victim);
+		call_refuse(victim, MEMBER_CALL_OVERLOADED);
+	}
+	return true;
+}
+
+/*
+ * Give free slots to waiting calls, urgent ones first.
  */
 static void
 place_waiting(void)
 {
-	while (!dlist_is_empty(&waiting))
+	while (nwaiting > 0)
 	{
-		MemberCall *call = dlist_head_element(MemberCall, node, &waiting);
+		MemberCall *call = call_of_item(fair_queue_next());
 		bool		joins = call->kind == SLOT_READ && read_can_join();
 
 		if (!joins && !has_slot_for(call))
 			return;
-		stop_waiting(call);
+		stop_waiting(call, Max(call->cost, OPERATION_COST) + call->len);
 		if (joins)
 			read_join(call);
 		else if (!call_place(call, call->bytes, call->len))
@@ -500,8 +515,9 @@ member_refuses(void)
  * member_call_ask_leader() -- see calls.h.
  */
 MemberCall *
-member_call_ask_leader(QuestionKind kind, const char *question, uint32 len,
-					   int timeout_ms, MemberCallDone done, void *arg)
+member_call_ask_leader(const void *client, QuestionKind kind,
+					   const char *question, uint32 len, int timeout_ms,
+					   MemberCallDone done, void *arg)
 {
 	MemberCall *call = call_new(SLOT_QUESTION, kind, timeout_ms, done, arg);
 
@@ -514,9 +530,10 @@ member_call_ask_leader(QuestionKind kind, const char *question, uint32 len,
 		if (!call_place(call, question, len))
 			call_refuse(call, MEMBER_CALL_OVERLOADED);
 	}
-	else if (may_wait(len))
-		call_wait(call, memcpy(MemoryContextAlloc(calls_context, len + 1),
-							   question, len), len);
+	else if (make_room(client, len))
+		call_wait(call, client,
+				  memcpy(MemoryContextAlloc(calls_context, len + 1),
+						 question, len), len);
 	else
 		call_refuse(call, MEMBER_CALL_OVERLOADED);
 	return call;
@@ -537,8 +554,8 @@ member_call_read(int timeout_ms, MemberCallDone done, void *arg)
 	else if (has_slot_for_new(call))
 		/* cannot fail: a read needs no shared memory */
 		(void) call_place(call, NULL, 0);
-	else if (may_wait(0))
-		call_wait(call, NULL, 0);
+	else if (make_room(NULL, 0))
+		call_wait(call, NULL, NULL, 0);
 	else
 		call_refuse(call, MEMBER_CALL_OVERLOADED);
 	return call;
@@ -570,7 +587,7 @@ command_place(MemberCall *call, Quorum__Command *command)
  * Pack a command without its number, to wait for a slot.
  */
 static void
-command_wait(MemberCall *call, Quorum__Command *command)
+command_wait(MemberCall *call, const void *client, Quorum__Command *command)
 {
 	size_t		size;
 	char	   *bytes;
@@ -579,13 +596,13 @@ command_wait(MemberCall *call, Quorum__Command *command)
 	size = quorum__command__get_packed_size(command);
 	if (size > COMMAND_MAX_BYTES)
 		call_refuse(call, MEMBER_CALL_TOO_BIG);
-	else if (!may_wait(size))
+	else if (!make_room(client, size))
 		call_refuse(call, MEMBER_CALL_OVERLOADED);
 	else
 	{
 		bytes = MemoryContextAlloc(calls_context, size + 1);
 		quorum__command__pack(command, (uint8_t *) bytes);
-		call_wait(call, bytes, size);
+		call_wait(call, client, bytes, size);
 	}
 }
 
@@ -623,7 +640,7 @@ refuse_for_space(MemberCall *call)
 		}
 		alarm_under_way = true;
 		quota_fill_alarm(&command, &request);
-		(void) member_call_execute(&command, -1, alarm_done, NULL);
+		(void) member_call_execute(NULL, &command, -1, alarm_done, NULL);
 	}
 	call->place = CALL_FOR_ALARM;
 	dlist_push_tail(&for_alarm, &call->node);
@@ -651,8 +668,8 @@ count_operations(const Etcdserverpb__TxnRequest *txn)
  * member_call_execute() -- see calls.h.
  */
 MemberCall *
-member_call_execute(Quorum__Command *command, int timeout_ms,
-					MemberCallDone done, void *arg)
+member_call_execute(const void *client, Quorum__Command *command,
+					int timeout_ms, MemberCallDone done, void *arg)
 {
 	MemberCall *call = call_new(SLOT_COMMAND, 0, timeout_ms, done, arg);
 	QuotaVerdict verdict;
@@ -670,7 +687,7 @@ member_call_execute(Quorum__Command *command, int timeout_ms,
 	else if (has_slot_for_new(call))
 		command_place(call, command);
 	else
-		command_wait(call, command);
+		command_wait(call, client, command);
 	return call;
 }
 
@@ -844,7 +861,7 @@ call_expire(MemberCall *call)
 				left = slot_leave(call->slot);
 			break;
 		case CALL_WAITING:
-			stop_waiting(call);
+			stop_waiting(call, 0);
 			break;
 		case CALL_FOR_ALARM:
 			dlist_delete(&call->node);
@@ -869,7 +886,7 @@ member_call_abandon(MemberCall *call)
 {
 	pairingheap_remove(timers, &call->timer);
 	if (call->place == CALL_WAITING)
-		stop_waiting(call);
+		stop_waiting(call, 0);
 	else
 		dlist_delete(&call->node);
 	if (call->place == CALL_ON_SLOT &&
@@ -934,8 +951,7 @@ member_calls_wait(void)
 
 	member_calls_send();
 	if (!dlist_is_empty(&refused) || !answered_is_empty() ||
-		(!dlist_is_empty(&waiting) &&
-		 has_slot_for(dlist_head_element(MemberCall, node, &waiting))))
+		(nwaiting > 0 && has_slot_for(call_of_item(fair_queue_next()))))
 		return 0;
 	if (call != NULL)
 	{

@@ -84,16 +84,22 @@ extern bool member_calls_idle(void);
  * Begin a call: a command, a linearizable read, or a question to the leader.
  *
  * The request is copied before the function returns.  When all slots are in
- * use, calls wait in this process in order of arrival; this time counts
- * towards the timeout.  timeout_ms < 0 means pg_quorum.request_timeout.  The
- * callback is never called before the next member_calls_run().
+ * use, calls wait in this process; this time counts towards the timeout.
+ * timeout_ms < 0 means pg_quorum.request_timeout.  The callback is never called
+ * before the next member_calls_run().
+ *
+ * client stands for the connection that the call is for, and is only compared.
+ * Clients whose calls wait take turns, and the commands of each get their slots
+ * in order.  NULL is the gateway itself, whose calls go first.  It must be used
+ * for renewals of leases.
  */
-extern MemberCall *member_call_execute(Quorum__Command *command, int timeout_ms,
+extern MemberCall *member_call_execute(const void *client,
+									   Quorum__Command *command, int timeout_ms,
 									   MemberCallDone done, void *arg);
 /* Reads that begin before the worker has taken an earlier one share its slot */
 extern MemberCall *member_call_read(int timeout_ms, MemberCallDone done,
 									void *arg);
-extern MemberCall *member_call_ask_leader(QuestionKind kind,
+extern MemberCall *member_call_ask_leader(const void *client, QuestionKind kind,
 										  const char *question, uint32 len,
 										  int timeout_ms, MemberCallDone done,
 										  void *arg);
