@@ -13,9 +13,11 @@
  * group, it is merged into that one, and finally into the synced group.
  *
  * The number of groups is limited.  When the limit is reached, a watch joins
- * the nearest group behind it.  If all groups are ahead of it, the group that
- * is furthest behind moves back to the position of the watch; its other
- * watches are not told anything twice.
+ * the nearest group behind it.  If all groups are ahead of it, it joins one
+ * extra group, which moves back for it; the other watches there are not told
+ * anything twice.  No other group ever moves back, and the extra group becomes
+ * an ordinary one as soon as one of those ends.  So new watches cannot keep an
+ * older one from catching up.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -41,6 +43,9 @@
 /* Time for all groups together in each turn, in microseconds */
 #define BEHIND_SLICE_US		1500
 
+/* The group in hub.behind that exceeds MAX_GROUPS, or NULL */
+static HubGroup *extra;
+
 static HubGroup *
 new_group(const StorePosition *next)
 {
@@ -61,11 +66,15 @@ free_group(HubGroup *group)
 	MemoryContextDelete(group->batch.context);
 	dlist_delete(&group->link);
 	hub.nbehind--;
+	extra = NULL;
 	pfree(group);
 }
 
 /*
  * Moves a group back, to read again from an earlier position.
+ *
+ * The position may lie within the group's batch.  That has not been told to all
+ * watches yet, so it is then read again from its beginning.
  */
 static void
 move_back(HubGroup *group, const StorePosition *to)
@@ -79,7 +88,8 @@ move_back(HubGroup *group, const StorePosition *to)
 		position_raise(&watch->next, &group->next);
 	}
 	hub_batch_reset(&group->batch);
-	group->next = *to;
+	if (position_compare(to, &group->next) < 0)
+		group->next = *to;
 }
 
 /*
@@ -89,7 +99,6 @@ void
 hub_behind_add(HubWatch *watch)
 {
 	HubGroup   *nearest = NULL;
-	HubGroup   *last = NULL;
 	dlist_iter	iter;
 
 	dlist_foreach(iter, &hub.behind)
@@ -97,8 +106,6 @@ hub_behind_add(HubWatch *watch)
 		HubGroup   *group = dlist_container(HubGroup, link, iter.cur);
 		const StorePosition *join = hub_group_join(group);
 
-		if (last == NULL || position_compare(join, hub_group_join(last)) < 0)
-			last = group;
 		if (position_compare(join, &watch->next) <= 0 &&
 			(nearest == NULL ||
 			 position_compare(join, hub_group_join(nearest)) > 0))
@@ -113,8 +120,11 @@ hub_behind_add(HubWatch *watch)
 			nearest = new_group(&watch->next);
 		else if (nearest == NULL)
 		{
-			move_back(last, &watch->next);
-			nearest = last;
+			if (extra == NULL)
+				extra = new_group(&watch->next);
+			else
+				move_back(extra, &watch->next);
+			nearest = extra;
 		}
 	}
 	hub_group_add(nearest, watch);

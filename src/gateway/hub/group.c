@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "fault.h"
 #include "member/member.h"
 
 #include "gateway/hub/hub_int.h"
@@ -368,7 +369,7 @@ hub_group_serve(HubGroup *group, ClockTime deadline)
 	{
 		if (group->batch.complete)
 		{
-			if (!tell_batch(group, deadline))
+			if (FAULT_WANTED("hub_untold") || !tell_batch(group, deadline))
 				return true;
 		}
 		else if (hub_group_join(group)->revision <= hub.revision)
