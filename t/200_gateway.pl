@@ -505,8 +505,6 @@ subtest 'a store that cannot be had' => sub {
 	$watcher->frame(DATA, 0, 1, message(field(1, field(1, 'foo'))));
 	ok(defined $watcher->await(DATA, 1), 'a watch before that');
 
-	# Its permissions are checked once more within a second, which would wait for the store too.
-	sleep(2);
 	my $locker = $node->background_psql('postgres');
 	$locker->query_safe('BEGIN');
 	$locker->query_safe('LOCK TABLE quorum.mvcc IN ACCESS EXCLUSIVE MODE');

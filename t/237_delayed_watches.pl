@@ -66,5 +66,19 @@ sub told
 	is(told($newcomer, 9), '9', 'and is served too');
 }
 
+# The store is locked for longer than a request may take.
+{
+	my $client = watch('locked', 0);
+	my $session = $cluster->session(1);
+	$cluster->send_to($session, "BEGIN; LOCK TABLE quorum.mvcc; SELECT 'is locked';");
+	$cluster->hear($session, qr/is locked/) or die 'no lock';
+	$client->frame(DATA, 0, 1, message(field(3, '')));    # asks for progress
+	$client->call(3, '/etcdserverpb.KV/Range', field(1, 'key'));
+	is($client->status(3, 120), 14, 'a read of a locked store times out');
+	$cluster->close_session($session);
+	$cluster->wait_until('a write', sub { $cluster->try_sql(1, "SELECT quorum.put('locked', '<<after>>')") });
+	like(told($client, 'after'), qr/^after/, 'a watch goes on');
+}
+
 $cluster->stop;
 done_testing();

@@ -94,17 +94,22 @@ server_call_add_over(ServerCall *sc)
 /*
  * Put a call that cannot run yet into a list of waiting calls, or end it if it
  * has waited too long.
+ *
+ * A stream of changes that has begun waits for the store as long as it takes,
+ * like one that has nothing to run.  Not all clients resume their watches.
  */
 static void
 keep_waiting(ServerCall *sc, dlist_head *waiting)
 {
-	if (sc->wait_until != 0 && gateway_now >= sc->wait_until)
+	if (waiting == &storeless && sc->started && sc->call.method->follows_store)
+		sc->wait_until = 0;
+	else if (sc->wait_until == 0)
+		sc->wait_until = clock_plus_ms(gateway_now, setting_request_timeout);
+	else if (gateway_now >= sc->wait_until)
 	{
 		server_call_finish(sc, GRPC_UNAVAILABLE, TEXT_TIMED_OUT);
 		return;
 	}
-	if (sc->wait_until == 0)
-		sc->wait_until = clock_plus_ms(gateway_now, setting_request_timeout);
 	dlist_push_tail(waiting, &sc->waiting_node);
 	sc->waiting = true;
 }
