@@ -1,4 +1,5 @@
-# Commands for a lock that get lost on their way to a leader that stays.
+# Commands for a lock that get lost on their way to a leader that stays, and commands that
+# arrive after later ones.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -46,6 +47,26 @@ $cluster->send_to($enterer, "SET pg_quorum.request_timeout = '20s';\nSELECT 'got
 $cluster->hear($enterer, qr/END/, 60);
 like($enterer->{out}, qr/^got\|\d+/m, 'a session whose call was lost can go on');
 is(places('free'), 1, 'and keeps its new lock');
+
+# The rest of an old connection arrives after a new one has been used.
+{
+	$leader = $cluster->leader;
+	($follower) = $cluster->followers;
+	my $put = sub { $cluster->try_sql($follower, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('$_[0]', '$_[1]')") };
+	my $write = sub { my @put = @_; $cluster->wait_until('a write', sub { $put->(@put) }, 120) or die 'no write' };
+
+	$write->('order', 'first');
+	my $old = $cluster->sql($leader, "SELECT array(SELECT pid FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/n$follower%')");
+	$cluster->set_links('freeze', "$follower>$leader");
+	$put->('order', 'overtaken');
+	$cluster->set_links('strand', "$follower>$leader");
+	$write->('order', 'last');
+	$cluster->heal;
+	ok($cluster->wait_until('their end', sub { $cluster->sql($leader, "SELECT count(*) FROM pg_stat_activity WHERE pid = ANY ('$old')") == 0 }),
+		'the leader reads the old connections to their end');
+	$write->('behind all', '');
+	is($cluster->sql($follower, "SELECT quorum.get('order')"), 'last', 'and drops a command that was overtaken');
+}
 
 $cluster->stop('immediate');
 done_testing();

@@ -17,6 +17,8 @@
  *	slow	forward only a few megabytes per second
  *	freeze	neither send nor receive: data stays in buffers, and a new
  *			connection gets no answer, as when a network loses packets
+ *	strand	freeze the existing connections, and tell their clients that they
+ *			have ended; forward new ones, whose data so overtakes the old
  *
  * Answers each line with "ok" on standard output.  Exits at the end of its
  * input, so it cannot outlive the test.
@@ -58,7 +60,8 @@ typedef enum Mode
 	MODE_PASS,
 	MODE_CUT,
 	MODE_FREEZE,
-	MODE_SLOW
+	MODE_SLOW,
+	MODE_STRAND
 } Mode;
 
 typedef struct Link
@@ -84,6 +87,7 @@ typedef struct Conn
 {
 	Link	   *link;
 	bool		named;			/* the client has said who it is */
+	bool		stranded;		/* it existed when MODE_STRAND was set */
 	int			fd[2];			/* the client's and the server's side */
 	Flow		flow[2];		/* flow[i] comes from fd[i] */
 } Conn;
@@ -288,7 +292,8 @@ pump(Conn *conn, int side, bool readable, bool writable)
 static void
 obey(char *line)
 {
-	static const char *const modes[] = {"pass", "cut", "freeze", "slow"};
+	static const char *const modes[] = {"pass", "cut", "freeze", "slow",
+	"strand"};
 	char		name[32];
 	char		mode[16];
 	int			i;
@@ -296,14 +301,21 @@ obey(char *line)
 
 	if (sscanf(line, "%31s %15s", name, mode) != 2)
 		return;
-	for (m = 0; m < 4 && strcmp(modes[m], mode) != 0; m++)
+	for (m = 0; m <= MODE_STRAND && strcmp(modes[m], mode) != 0; m++)
 		;
-	for (i = 0; i < nlinks && m < 4; i++)
+	for (i = 0; i < nlinks && m <= MODE_STRAND; i++)
 		if (strcmp(links[i].name, name) == 0)
 			links[i].mode = (Mode) m;
 	for (i = nconns - 1; i >= 0; i--)
-		if (conns[i]->link->mode == MODE_CUT)
+	{
+		if (strcmp(conns[i]->link->name, name) != 0)
+			continue;
+		conns[i]->stranded = m == MODE_STRAND;
+		if (m == MODE_STRAND)
+			shutdown(conns[i]->fd[0], SHUT_WR);
+		else if (m == MODE_CUT)
 			drop_conn(i);
+	}
 	printf("ok\n");
 	fflush(stdout);
 }
@@ -371,7 +383,7 @@ main(int argc, char **argv)
 					events |= POLLIN;
 				if (to->start < to->end)
 					events |= POLLOUT;
-				fds[nfds].fd = events == 0 ||
+				fds[nfds].fd = events == 0 || conns[i]->stranded ||
 					conns[i]->link->mode == MODE_FREEZE ?
 					-1 : conns[i]->fd[side];
 				fds[nfds++].events = events;
