@@ -11,8 +11,9 @@ use strict;
 use warnings;
 use Exporter 'import';
 use File::Temp;
+use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line fail as_user run capture read_file write_file wait_for REQUIRE_EXTENSION);
+our @EXPORT = qw(say_line fail as_user exec_interactive run capture read_file write_file wait_for REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
 # whoever may create schemas can give its names to code that a superuser would then run.
@@ -37,11 +38,23 @@ sub fail
 	exit 1;
 }
 
-# The command as another user, unless that is this one or undef
+sub is_other { my ($user) = @_; return defined $user && $user ne getpwuid($>) }
+sub runuser { my ($user, @options) = @_; return ('runuser', @options, '-u', $user, '--') }
+
+# The command as another user and without the terminal, unless the user is this one or undef
 sub as_user
 {
 	my ($user, @command) = @_;
-	return defined $user && $user ne getpwuid($>) ? ('runuser', '-u', $user, '--', @command) : @command;
+	return is_other($user) ? PgQuorum::Terminal::detached(runuser($user), @command) : @command;
+}
+
+# Become a command that a person may talk to.  Another user gets a terminal of its own, but
+# not if something is redirected: a terminal would mix and change the data.
+sub exec_interactive
+{
+	my ($user, @command) = @_;
+	my $own_terminal = is_other($user) && -t STDIN && -t STDOUT && -t STDERR;
+	PgQuorum::Terminal::become($own_terminal ? (runuser($user, '--pty'), @command) : as_user($user, @command));
 }
 
 # Run a command as a user (undef: as this one).  Returns its exit status and its
@@ -52,7 +65,7 @@ sub capture
 	my $file = File::Temp->new;
 	print $file $input // '';
 	close($file);
-	@command = as_user($user, @command);
+	unshift(@command, runuser($user)) if is_other($user);
 	my $errors = File::Temp->new;
 	my $pid = open(my $out, '-|') // fail("could not start a process: $!");
 	if ($pid == 0)
@@ -60,7 +73,8 @@ sub capture
 		chdir('/');
 		open(STDIN, '<', $file->filename) or exit 127;
 		open(STDERR, '>&', $errors);
-		exec { $command[0] } @command or do { print "$command[0]: $!\n"; exit 127 };
+		# also as this user: Debian's tools for clusters change the user themselves
+		PgQuorum::Terminal::exec_detached(@command);
 	}
 	my $output = do { local $/; <$out> } // '';
 	close($out);

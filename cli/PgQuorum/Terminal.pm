@@ -1,0 +1,75 @@
+# PgQuorum::Terminal - keeping other users' programs away from this user's terminal.
+#
+# Whoever controls the server's account controls the programs that run under it.  With
+# root's terminal, they could type commands for root's shell (TIOCSTI), or stay behind
+# and read what root types.  So they get neither the session of the terminal nor a file
+# descriptor for it.  Even that of the standard error can be read from.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Terminal.pm
+
+package PgQuorum::Terminal;
+
+use strict;
+use warnings;
+use POSIX ();
+
+sub give_up
+{
+	my ($what) = @_;
+	print STDERR "$what: $!\n";
+	POSIX::_exit(127);
+}
+
+# Become a command.  Of the descriptors for terminals, it inherits only the standard ones.
+sub become
+{
+	my (@command) = @_;
+	for my $number (grep { $_ > 2 } map { m{(\d+)$} } glob('/proc/self/fd/*'))
+	{
+		open(my $copy, '<&', $number) or next;
+		POSIX::close($number) if -t $copy;
+	}
+	no warnings 'exec';
+	exec { $command[0] } @command or give_up($command[0]);
+}
+
+# Run a command without a terminal, and exit with its status.  This process passes on
+# signals such as Ctrl-C, and the output for the terminal.  Input from there is empty.
+sub exec_detached
+{
+	my (@command) = @_;
+	my @shown = grep { -t $_ } \*STDOUT, \*STDERR;
+	pipe(my $from, my $to) or give_up('could not create a pipe');
+	my $pid = fork() // give_up('could not start a process');
+	if ($pid == 0)
+	{
+		POSIX::setsid() > 0 or give_up('could not start a session');
+		if (-t STDIN) { open(STDIN, '<', '/dev/null') or give_up('could not open /dev/null') }
+		for my $handle (@shown) { open($handle, '>&', $to) or give_up('could not redirect the output') }
+		become(@command);
+	}
+	# its process group may not exist yet
+	$SIG{$_} = sub { kill($_[0], -$pid) or kill($_[0], $pid) } for qw(HUP INT QUIT TERM);
+	close($to);
+	while (@shown)
+	{
+		my $length = sysread($from, my $bytes, 8192);
+		next if !defined $length && $!{EINTR};
+		last unless $length;
+		$shown[0]->printflush($bytes);
+	}
+	waitpid($pid, 0);
+	POSIX::_exit($? & 127 ? 128 + ($? & 127) : $? >> 8);
+}
+
+# A command that does the same, for those who start it themselves
+sub detached
+{
+	my (@command) = @_;
+	return ($^X, '-e', 'require(shift); PgQuorum::Terminal::exec_detached(@ARGV)', '--', __FILE__, @command);
+}
+
+1;
