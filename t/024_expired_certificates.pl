@@ -1,5 +1,5 @@
 # A member whose certificate for the other members has expired makes only itself useless, says so, and
-# comes back when the certificate is replaced.
+# comes back when the certificate is replaced.  It also says when their authority has expired.
 #
 # TLS is set up as by "pg_quorum create", except that server and client have a file each.
 #
@@ -46,6 +46,8 @@ commonName = supplied
 [member]
 subjectAltName = IP:127.0.0.1
 extendedKeyUsage = serverAuth, clientAuth
+[authority]
+basicConstraints = critical, CA:true
 END
 
 # Give a member a certificate that ends in so many seconds, as server, client or both.
@@ -62,17 +64,32 @@ sub issue
 	return;
 }
 
+# The same authority, with a certificate that has expired
+system_or_bail(qw(openssl req -new -subj /CN=ca -key), "$folder/ca.key", '-out', "$folder/ca.request");
+system_or_bail(qw(openssl ca -batch -notext -selfsign -extensions authority -startdate 20200101000000Z -enddate 20210101000000Z),
+	'-config', "$folder/ca.cnf", '-in', "$folder/ca.request", '-out', "$folder/expired.crt");
+
+# Let a member trust these authorities for servers, or for clients.
+sub trust
+{
+	my ($i, $whom, @authorities) = @_;
+	append_to_file("$folder/new.crt", slurp_file("$folder/$_.crt")) for @authorities;
+	rename("$folder/new.crt", "$folder/for_$whom$i.crt") or die "could not rename: $!";
+	return;
+}
+
 my $cluster = QuorumCluster->new('expired', gateway => 1, conf => "pg_quorum.election_timeout = '1s'",
 	hba => "local all all trust\nhostssl all quorum_peer all cert\nhost all quorum_peer all reject\nhost all all 127.0.0.1/32 trust");
 for my $i (@all)
 {
 	issue($i, 86400, qw(server client));
+	trust($i, $_, 'ca') for qw(servers clients);
 	$cluster->make_member($i, <<"CONF");
 ssl = on
-ssl_ca_file = '$folder/ca.crt'
+ssl_ca_file = '$folder/for_clients$i.crt'
 ssl_cert_file = '$folder/server$i.crt'
 ssl_key_file = '$folder/member.key'
-pg_quorum.peer_conninfo = 'user=quorum_peer sslmode=verify-full sslrootcert=$folder/ca.crt sslcert=$folder/client$i.crt sslkey=$folder/member.key'
+pg_quorum.peer_conninfo = 'user=quorum_peer sslmode=verify-full sslrootcert=$folder/for_servers$i.crt sslcert=$folder/client$i.crt sslkey=$folder/member.key'
 CONF
 }
 $cluster->agreed or die "the members do not agree on a leader\n";
@@ -147,6 +164,26 @@ for my $case ([qw(follower server)], [qw(follower client)], [qw(leader server)],
 	$node->reload if $uses[0] eq 'server';
 	work_on("$when, replaced", $sick);
 	is(scalar(() = slurp_file($node->logfile, $from) =~ /LOG:  member has no valid certificate/g), 1, "$when: one line is in its log");
+}
+
+for my $whom (qw(servers clients))
+{
+	my $when = "authority for $whom";
+	my $said = qr/The certificate $when \S+ has expired/;
+	await_links();
+	my ($sick) = $cluster->followers;
+
+	trust($sick, $whom, 'expired');
+	$cluster->node($sick)->reload;
+	health_is($sick, qr/^200 .*$said/, "$when: the member warns while its connections last");
+	end_links($sick, '%');
+	end_links($_, "n$sick") for grep { $_ != $sick } @all;
+	health_is($sick, qr/^503 .*$said/, "$when: without them it is not well, and says why");
+	like($cluster->sql($sick, 'SELECT reason FROM quorum.status'), $said, "$when: so does its status");
+
+	trust($sick, $whom, qw(expired ca));
+	$cluster->node($sick)->reload if $whom eq 'clients';
+	work_on("$when, a valid one beside it", $sick);
 }
 is($cluster->differences(@all), '', 'all members are equal');
 $cluster->stop;

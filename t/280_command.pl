@@ -249,6 +249,9 @@ system('cp', '-r', "$folder/home/n3/tls", "$folder/stolen");
 is($log_in->(1, "$folder/stolen"), "quorum_peer\n", 'the files of a member are a login');
 ($token) = works('a token', 'token', '--name', 'n1') =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
 like($token_sql->('SELECT session_user'), qr/^quorum_join$/m, 'it is valid');
+my $tls = "$folder/home/n1/tls";
+system_or_bail(qw(openssl x509 -days 1 -in), "$folder/stolen/ca.crt", '-signkey', "$tls/ca.key", '-out', "$tls/ca.crt");
+like((command('', 'doctor', '--name', 'n1'))[1], qr/authority .* within 30 days.*renew --authority/, 'the doctor warns before the authority expires');
 works('a new authority', 'renew', '--name', 'n1', '--authority');
 like($token_sql->('SELECT session_user'), qr/authentication failed/, 'the old token gives nobody the new keys');
 for my $i (2, 3)

@@ -26,6 +26,13 @@ SQL
 	return;
 }
 
+sub expires_soon
+{
+	my ($member, $name) = @_;
+	my $file = $member->file("tls/$name");
+	return -e $file && (capture($member->{user}, undef, 'openssl', 'x509', '-checkend', 30 * 86400, '-noout', '-in', $file))[0] != 0;
+}
+
 # Each check returns what is wrong, in words that need no explanation, or nothing.
 my @checks = (
 	sub {
@@ -83,9 +90,11 @@ my @checks = (
 	},
 	sub {
 		my ($member) = @_;
-		my $file = $member->file('tls/member.crt');
-		return () if !-e $file || (capture($member->{user}, undef, 'openssl', 'x509', '-checkend', 30 * 86400, '-noout', '-in', $file))[0] == 0;
-		return 'The certificate of this member ends within 30 days. Run "pg_quorum renew".';
+		return 'The certificate authority has expired, or expires within 30 days. Run "pg_quorum renew --authority" on one member.'
+		  if expires_soon($member, 'ca.crt');
+		return 'The certificate of this member has expired, or expires within 30 days. Run "pg_quorum renew".'
+		  if expires_soon($member, 'member.crt');
+		return ();
 	});
 
 # Print what is wrong; returns how much it is.
