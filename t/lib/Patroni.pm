@@ -5,7 +5,8 @@
 #   $patroni->await('p1 leads', sub { $patroni->leads('p1') });
 #
 # The nodes are p1 and p2.  programs is the folder of patroni and patronictl; etcd3 is the text of this
-# section of the configuration file.  Everything ends with the test.
+# section of the configuration file; parameters can be a hash of further settings of PostgreSQL.  Everything
+# ends with the test.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -50,12 +51,14 @@ sub new
 }
 
 sub names { return qw(p1 p2) }
+sub data_dir { my ($self, $name) = @_; return $self->{node}{$name}{data} }
 
 sub write_configuration
 {
 	my ($self, $name) = @_;
 	my $node = $self->{node}{$name};
 	open(my $file, '>', "$self->{folder}/$name.yml") or die "could not write: $!";
+	my $parameters = join("\n", map { "    $_: '$self->{parameters}{$_}'" } sort keys %{ $self->{parameters} // {} });
 	# ttl must be at least 20, and at least loop_wait and twice retry_timeout.
 	print $file <<"YAML";
 scope: demo
@@ -96,6 +99,10 @@ postgresql:
   parameters:
     unix_socket_directories: ''
     fsync: 'off'
+$parameters
+  basebackup:
+  - checkpoint: fast
+  - no-sync
   pg_hba:
   - host all all 127.0.0.1/32 trust
   - host replication all 127.0.0.1/32 trust
