@@ -230,8 +230,8 @@ sub is_running
 sub control
 {
 	my ($self, $action) = @_;
-	return run(undef, undef, 'pg_ctlcluster', $self->{version}, $self->{cluster}, $action, $action eq 'stop' ? ('--', '-m', 'fast') : ())
-	  if $self->{cluster};
+	# options for pg_ctl would make it bypass systemd
+	return run(undef, undef, 'pg_ctlcluster', $self->{version}, $self->{cluster}, $action) if $self->{cluster};
 	return run($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', "$self->{data}/server.log", '-w', '-m', 'fast', $action);
 }
 
