@@ -99,6 +99,7 @@ for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 	local $ENV{PG_QUORUM_TOKEN} = $wrong;
 	refused($what, $message, 'join', new_member(2), @first);
 }
+refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*destroy/, 'join', new_member(2), '--address', '127.0.0.2', @first);
 
 # Somebody between the machines sends his own authority along with the right one.
 # "openssl s_client" prints whatever a server sends, as this program does.
