@@ -125,8 +125,11 @@ for my $mode (qw(immediate on_commit))
 	$cluster->close_session($session);
 }
 
-# A cancellation while the member begins or commits its transaction
-for my $case ([ 'begin', '', "SELECT quorum.get('a');" ], [ 'commit', "BEGIN; SELECT quorum.put('c', 'x');", 'COMMIT;' ])
+# A cancellation while the member begins or commits its transaction, or prepares a statement
+for my $case (
+	[ 'preparation', 'RESET pg_quorum.commit_mode;', "SELECT quorum.unlock('preparation');" ],
+	[ 'begin', '', "SELECT quorum.get('a');" ],
+	[ 'commit', "BEGIN; SELECT quorum.put('c', 'x');", 'COMMIT;' ])
 {
 	my ($name, $before, $statement) = @$case;
 	$session = session();

@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/transam.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_proc.h"
@@ -25,11 +26,14 @@
 #include "miscadmin.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
+#include "utils/float.h"
 #include "utils/guc.h"
+#include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 #include "utils/tuplestore.h"
+#include "utils/typcache.h"
 
 #include "as_text.h"
 #include "proxy/connection.h"
@@ -52,21 +56,32 @@ static const char *const session_functions[] = {
 	"resign", "semaphore_acquire", "semaphore_release"
 };
 
-/* What is known about a function; cached in its FmgrInfo */
+/* What is known about a function */
 typedef struct ProxyFunction
 {
+	MemoryContext context;		/* contains all of this */
+	TransactionId xmin;			/* the version of its row in pg_proc */
+	ItemPointerData tid;
+	uint64		row_version;	/* see row_type_version() */
 	char	   *name;			/* for messages */
 	char	   *sql;
+	ProxyPrepared prepared;
 	ProxyStatement kind;
 	FmgrInfo   *outputs;		/* of the arguments; empty for anyelement */
 	bool		procedure;
 	bool		scalar;
-	Oid			result_type;	/* of a scalar */
+	Oid			result_type;
 	FmgrInfo	input;
 	Oid			input_param;
 	TupleDesc	desc;			/* of a row; NULL for a scalar */
 	AttInMetadata *columns;
 } ProxyFunction;
+
+typedef struct ProxyFunctionEntry
+{
+	Oid			oid;			/* hash key */
+	ProxyFunction *function;	/* can be NULL */
+} ProxyFunctionEntry;
 
 static bool
 is_in(const char *name, const char *const *names, int n)
@@ -81,23 +96,75 @@ is_in(const char *name, const char *const *names, int n)
 	return false;
 }
 
-static ProxyFunction *
-describe(FunctionCallInfo fcinfo)
+/*
+ * The type that a parameter or column has in a statement.  A prepared statement
+ * keeps these types, but those of the extension end when it is dropped.
+ */
+static const char *
+lasting_type(Oid type)
 {
-	MemoryContext old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
-	ProxyFunction *function = palloc0(sizeof(ProxyFunction));
-	HeapTuple	tuple = SearchSysCache1(PROCOID,
-										ObjectIdGetDatum(fcinfo->flinfo->fn_oid));
-	Form_pg_proc form;
+	return type < FirstGenbkiObjectId ? format_type_be_qualified(type) : "text";
+}
+
+/*
+ * The statement for a call.  It names its columns and their types, so that its
+ * result stays the same if the member's extension is updated.
+ */
+static char *
+statement_text(const ProxyFunction *function, const char *call)
+{
 	StringInfoData sql;
-	const char *name;
 	int			i;
 
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for function %u",
-			 fcinfo->flinfo->fn_oid);
-	form = (Form_pg_proc) GETSTRUCT(tuple);
-	name = NameStr(form->proname);
+	if (function->procedure)
+		return psprintf("CALL %s", call);
+	if (function->scalar)
+		return psprintf("SELECT %s::%s", call,
+						lasting_type(function->result_type));
+
+	initStringInfo(&sql);
+	for (i = 0; i < function->desc->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(function->desc, i);
+
+		appendStringInfoString(&sql, i == 0 ? "SELECT " : ", ");
+		if (column->attisdropped)
+			appendStringInfoString(&sql, "NULL");
+		else
+			appendStringInfo(&sql, "%s::%s",
+							 quote_identifier(NameStr(column->attname)),
+							 lasting_type(column->atttypid));
+	}
+	appendStringInfo(&sql, " FROM %s", call);
+	return sql.data;
+}
+
+/* Changes when the composite type is altered that the function returns */
+static uint64
+row_type_version(const ProxyFunction *function)
+{
+	if (function->scalar || function->result_type == RECORDOID)
+		return 0;
+	return assign_record_type_identifier(function->result_type, -1);
+}
+
+/* Describe the function with this row of pg_proc, in a new memory context */
+static ProxyFunction *
+describe(FunctionCallInfo fcinfo, HeapTuple tuple)
+{
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "pg_quorum proxy function",
+												  ALLOCSET_SMALL_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	ProxyFunction *function = palloc0(sizeof(ProxyFunction));
+	Form_pg_proc form = (Form_pg_proc) GETSTRUCT(tuple);
+	const char *name = NameStr(form->proname);
+	StringInfoData call;
+	int			i;
+
+	function->context = context;
+	function->xmin = HeapTupleHeaderGetRawXmin(tuple->t_data);
+	function->tid = tuple->t_self;
 	function->procedure = form->prokind == PROKIND_PROCEDURE;
 	function->kind = function->procedure ? PROXY_PROCEDURE :
 		is_in(name, reads, lengthof(reads)) ? PROXY_READ :
@@ -105,9 +172,8 @@ describe(FunctionCallInfo fcinfo)
 		PROXY_SESSION : PROXY_WRITE;
 	function->outputs = palloc0(fcinfo->nargs * sizeof(FmgrInfo));
 
-	initStringInfo(&sql);
-	appendStringInfo(&sql, "%s quorum.%s(",
-					 function->procedure ? "CALL" : "SELECT * FROM", name);
+	initStringInfo(&call);
+	appendStringInfo(&call, "quorum.%s(", name);
 	for (i = 0; i < fcinfo->nargs; i++)
 	{
 		Oid			type = form->proargtypes.values[i];
@@ -121,13 +187,13 @@ describe(FunctionCallInfo fcinfo)
 			getTypeOutputInfo(type, &output, &is_varlena);
 			fmgr_info_cxt(output, &function->outputs[i], CurrentMemoryContext);
 		}
-		appendStringInfo(&sql, "%s$%d::%s", i > 0 ? ", " : "", i + 1,
-						 format_type_be_qualified(type));
+		appendStringInfo(&call, "%s$%d::%s", i > 0 ? ", " : "", i + 1,
+						 lasting_type(type));
+		if (type >= FirstGenbkiObjectId)
+			appendStringInfo(&call, "::%s", format_type_be_qualified(type));
 	}
-	appendStringInfoChar(&sql, ')');
-	function->sql = sql.data;
+	appendStringInfoChar(&call, ')');
 	function->name = psprintf("quorum.%s()", name);
-	ReleaseSysCache(tuple);
 
 	if (get_call_result_type(fcinfo, &function->result_type,
 							 &function->desc) == TYPEFUNC_COMPOSITE)
@@ -144,8 +210,60 @@ describe(FunctionCallInfo fcinfo)
 						 &function->input_param);
 		fmgr_info_cxt(input, &function->input, CurrentMemoryContext);
 	}
+	function->row_version = row_type_version(function);
+	function->sql = statement_text(function, call.data);
 	MemoryContextSwitchTo(old);
-	fcinfo->flinfo->fn_extra = function;
+	return function;
+}
+
+/*
+ * The function that is being called.  The session describes it once, and again
+ * if its declaration changes.  Valid until the end of the transaction.
+ */
+static ProxyFunction *
+find_function(FunctionCallInfo fcinfo)
+{
+	static HTAB *functions = NULL;
+	Oid			oid = fcinfo->flinfo->fn_oid;
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(oid));
+	ProxyFunctionEntry *entry;
+	ProxyFunction *function;
+	bool		found;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", oid);
+	if (functions == NULL)
+	{
+		HASHCTL		control;
+
+		control.keysize = sizeof(Oid);
+		control.entrysize = sizeof(ProxyFunctionEntry);
+		functions = hash_create("pg_quorum proxy functions", 16, &control,
+								HASH_ELEM | HASH_BLOBS);
+	}
+	entry = hash_search(functions, &oid, HASH_ENTER, &found);
+	if (!found)
+		entry->function = NULL;
+	function = entry->function;
+	if (function == NULL ||
+		function->xmin != HeapTupleHeaderGetRawXmin(tuple->t_data) ||
+		!ItemPointerEquals(&function->tid, &tuple->t_self) ||
+		function->row_version != row_type_version(function))
+	{
+		ProxyFunction *outdated = function;
+
+		function = describe(fcinfo, tuple);
+		MemoryContextSetParent(function->context, TopMemoryContext);
+		entry->function = function;
+		if (outdated != NULL)
+		{
+			/* as after GRANT; statements must not pile up on the member */
+			if (strcmp(outdated->sql, function->sql) == 0)
+				function->prepared = outdated->prepared;
+			MemoryContextSetParent(outdated->context, TopTransactionContext);
+		}
+	}
+	ReleaseSysCache(tuple);
 	return function;
 }
 
@@ -233,6 +351,28 @@ add_rows(const PGresult *result, void *arg)
 	}
 }
 
+/*
+ * Write values as the member's session expects them.  Returns the level for
+ * AtEOXact_GUC(), or 0 if this session does so already.
+ */
+static int
+set_member_formats(void)
+{
+	int			nest;
+
+	if (DateStyle == USE_ISO_DATES && IntervalStyle == INTSTYLE_POSTGRES &&
+		extra_float_digits > 0)
+		return 0;
+	nest = NewGUCNestLevel();
+	(void) set_config_option("datestyle", "ISO", PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("intervalstyle", "postgres", PGC_USERSET,
+							 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("extra_float_digits", "3", PGC_USERSET,
+							 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	return nest;
+}
+
 /* The arguments as text, in the formats that the member's session expects */
 static const char **
 argument_texts(FunctionCallInfo fcinfo, ProxyFunction *function)
@@ -248,20 +388,15 @@ argument_texts(FunctionCallInfo fcinfo, ProxyFunction *function)
 			texts[i] = text_to_cstring(argument_as_text(fcinfo, i));
 	}
 
-	nest = NewGUCNestLevel();
-	(void) set_config_option("datestyle", "ISO", PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-	(void) set_config_option("intervalstyle", "postgres", PGC_USERSET,
-							 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
-	(void) set_config_option("extra_float_digits", "3", PGC_USERSET,
-							 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	nest = set_member_formats();
 	for (i = 0; i < fcinfo->nargs; i++)
 	{
 		if (OidIsValid(function->outputs[i].fn_oid) && !PG_ARGISNULL(i))
 			texts[i] = OutputFunctionCall(&function->outputs[i],
 										  PG_GETARG_DATUM(i));
 	}
-	AtEOXact_GUC(true, nest);
+	if (nest > 0)
+		AtEOXact_GUC(true, nest);
 	return texts;
 }
 
@@ -271,12 +406,10 @@ argument_texts(FunctionCallInfo fcinfo, ProxyFunction *function)
 Datum
 proxy_call(FunctionCallInfo fcinfo)
 {
-	ProxyFunction *function = fcinfo->flinfo->fn_extra;
+	ProxyFunction *function = find_function(fcinfo);
 	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
 	ProxyRows	rows = {0};
 
-	if (function == NULL)
-		function = describe(fcinfo);
 	/* a hot standby is always read-only, but the write is made elsewhere */
 	if (function->kind != PROXY_READ && !RecoveryInProgress())
 		PreventCommandIfReadOnly(function->name);
@@ -293,9 +426,11 @@ proxy_call(FunctionCallInfo fcinfo)
 												 "pg_quorum proxy row",
 												 ALLOCSET_DEFAULT_SIZES);
 	}
-	proxy_execute(function->sql, fcinfo->nargs,
-				  argument_texts(fcinfo, function), function->kind, add_rows,
-				  &rows);
+	/* CALL cannot name its columns, and has no plan to keep */
+	proxy_execute_prepared(function->sql,
+						   function->procedure ? NULL : &function->prepared,
+						   fcinfo->nargs, argument_texts(fcinfo, function),
+						   function->kind, add_rows, &rows);
 	if (rows.store != NULL)
 		return (Datum) 0;
 	fcinfo->isnull = rows.isnull;

@@ -20,6 +20,8 @@
  */
 #include "postgres.h"
 
+#include <poll.h>
+
 #include "libpq/libpq.h"
 #include "commands/async.h"
 #include "miscadmin.h"
@@ -55,6 +57,7 @@
 static bool execute_quietly(const char *sql, int *nrows);
 
 static PGconn *connection = NULL;
+static WaitEventSet *input_set = NULL;	/* see wait_for_input() */
 static uint64 connections = 0;	/* made by this session */
 static int	member = 0;			/* in the list of pg_quorum.proxy_for */
 static int	time_limit = 0;		/* of a statement, in ms; 0: none */
@@ -76,6 +79,9 @@ proxy_disconnect(void)
 {
 	if (connection == NULL)
 		return;
+	if (input_set != NULL)
+		FreeWaitEventSet(input_set);
+	input_set = NULL;
 	PQfinish(connection);
 	connection = NULL;
 	proxy_transaction_lost();
@@ -106,18 +112,48 @@ proxy_session_init(void)
 	session_at_discard(discard_all);
 }
 
+/*
+ * Like WaitLatchOrSocket(), which needs five more system calls to make its set
+ * of events each time.  The connection must be established, since its socket
+ * can change until then.
+ */
+static int
+wait_for_input(long timeout_ms, uint32 wait_event)
+{
+	WaitEvent	event;
+
+	if (input_set == NULL)
+	{
+		WaitEventSet *set = pgq_create_wait_event_set(3);
+
+		AddWaitEventToSet(set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
+		if (IsUnderPostmaster)
+			AddWaitEventToSet(set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL,
+							  NULL);
+		AddWaitEventToSet(set, WL_SOCKET_READABLE, PQsocket(connection), NULL,
+						  NULL);
+		input_set = set;
+	}
+	if (WaitEventSetWait(input_set, timeout_ms, &event, 1, wait_event) == 0)
+		return WL_TIMEOUT;
+	return event.events;
+}
+
 /* Wait for the socket, the latch or the timeout; returns the events */
 static int
 wait_once(int events, long timeout_ms)
 {
-	static uint32 wait_event = 0;
-	int			rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET |
-									   WL_EXIT_ON_PM_DEATH | WL_TIMEOUT |
-									   events, PQsocket(connection),
-									   Min(timeout_ms, CLIENT_CHECK_MS),
-									   pgq_wait_event(&wait_event,
-													  "QuorumProxy"));
+	static uint32 event_id = 0;
+	uint32		wait_event = pgq_wait_event(&event_id, "QuorumProxy");
+	int			rc;
 
+	timeout_ms = Min(timeout_ms, CLIENT_CHECK_MS);
+	if (events == WL_SOCKET_READABLE && PQstatus(connection) == CONNECTION_OK)
+		rc = wait_for_input(timeout_ms, wait_event);
+	else
+		rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH |
+							   WL_TIMEOUT | events, PQsocket(connection),
+							   timeout_ms, wait_event);
 	if (rc & WL_LATCH_SET)
 	{
 		ResetLatch(MyLatch);
@@ -148,15 +184,20 @@ await_socket(int events, ClockTime deadline)
  * ----------------------------------------------------------------
  */
 
-/* The conninfos in pg_quorum.proxy_for, palloc'd */
+/* The conninfos in pg_quorum.proxy_for, which changes only with a restart */
 static List *
 member_conninfos(void)
 {
+	static List *known = NIL;
 	List	   *conninfos = NIL;
-	char	   *text = pstrdup(setting_proxy_for);
+	MemoryContext old;
+	char	   *text;
 	char	   *next;
 
-	for (; text != NULL; text = next)
+	if (known != NIL)
+		return known;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	for (text = pstrdup(setting_proxy_for); text != NULL; text = next)
 	{
 		next = strchr(text, ';');
 		if (next != NULL)
@@ -166,7 +207,9 @@ member_conninfos(void)
 		if (*text != '\0')
 			conninfos = lappend(conninfos, text);
 	}
-	return conninfos;
+	MemoryContextSwitchTo(old);
+	known = conninfos;
+	return known;
 }
 
 /*
@@ -664,13 +707,16 @@ typedef enum Outcome
 static bool
 has_ended(void)
 {
+	struct pollfd input = {.fd = PQsocket(connection),.events = POLLIN};
+
+	if (PQstatus(connection) == CONNECTION_OK && poll(&input, 1, 0) == 0)
+		return false;
 	return !PQconsumeInput(connection) || !PQconsumeInput(connection);
 }
 
-/* Send a statement and visit its results.  Errors of the member are raised. */
+/* Visit the results of what was sent.  Errors of the member are raised. */
 static Outcome
-try_statement(const char *sql, int nparams, const char *const *values,
-			  bool last_try, ProxyResultVisit visit, void *arg)
+read_results(bool last_try, ProxyResultVisit visit, void *arg)
 {
 	ClockTime	deadline = time_limit == 0 ? CLOCK_NEVER :
 		clock_plus_ms(clock_now(), time_limit);
@@ -678,10 +724,6 @@ try_statement(const char *sql, int nparams, const char *const *values,
 	PGresult   *error = NULL;
 	bool		unable;
 
-	if (!PQsendQueryParams(connection, sql, nparams, NULL, values, NULL, NULL,
-						   0))
-		return NOT_DONE;
-	(void) PQsetSingleRowMode(connection);
 	while ((result = next_result(deadline)) != NULL)
 	{
 		if (PQresultStatus(result) == PGRES_FATAL_ERROR)
@@ -692,9 +734,11 @@ try_statement(const char *sql, int nparams, const char *const *values,
 			continue;
 		}
 		if (visit != NULL && PQresultStatus(result) != PGRES_COMMAND_OK)
+		{
 			visit(result, arg);
+			FAULT_POINT("proxy_rows");
+		}
 		PQclear(result);
-		FAULT_POINT("proxy_rows");
 	}
 	if (!is_complete() || (error != NULL && is_fatal(error)))
 	{
@@ -708,6 +752,50 @@ try_statement(const char *sql, int nparams, const char *const *values,
 		raise_error(error);
 	PQclear(error);
 	return NOT_DONE;
+}
+
+/*
+ * Prepare a statement, unless this connection has it.  Returns false if another
+ * member must be tried.  Errors of the member are raised.
+ */
+static bool
+try_prepare(const char *sql, ProxyPrepared *prepared, bool last_try)
+{
+	static uint64 names = 0;
+
+	if (prepared == NULL || prepared->connection == connections)
+		return true;
+	/* an attempt that was interrupted may have taken its name */
+	snprintf(prepared->name, sizeof(prepared->name), "q" UINT64_FORMAT,
+			 ++names);
+	if (!PQsendPrepare(connection, prepared->name, sql, 0, NULL) ||
+		read_results(last_try, NULL, NULL) != DONE)
+		return false;
+	prepared->connection = connections;
+	return true;
+}
+
+/*
+ * Returns false if the statement could not be sent.
+ *
+ * Even a single row needs single-row mode.  Otherwise libpq drops it if an
+ * error follows, and end_interrupted() would not learn of a lock.
+ */
+static bool
+send_statement(const char *sql, const ProxyPrepared *prepared, int nparams,
+			   const char *const *values)
+{
+	bool		sent;
+
+	if (prepared != NULL)
+		sent = PQsendQueryPrepared(connection, prepared->name, nparams, values,
+								   NULL, NULL, 0);
+	else
+		sent = PQsendQueryParams(connection, sql, nparams, NULL, values, NULL,
+								 NULL, 0);
+	if (sent)
+		(void) PQsetSingleRowMode(connection);
+	return sent;
 }
 
 /*
@@ -758,6 +846,17 @@ void
 proxy_execute(const char *sql, int nparams, const char *const *values,
 			  ProxyStatement kind, ProxyResultVisit visit, void *arg)
 {
+	proxy_execute_prepared(sql, NULL, nparams, values, kind, visit, arg);
+}
+
+/*
+ * proxy_execute_prepared() -- see connection.h.
+ */
+void
+proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
+					   const char *const *values, ProxyStatement kind,
+					   ProxyResultVisit visit, void *arg)
+{
 	int			tries = list_length(member_conninfos()) + 1;
 
 	refuse_proxy();
@@ -765,6 +864,7 @@ proxy_execute(const char *sql, int nparams, const char *const *values,
 	{
 		volatile Outcome outcome = NOT_DONE;
 		volatile bool joined = false;
+		volatile bool sent = false;
 		bool		repeatable;
 
 		if (connection != NULL && has_ended())
@@ -781,18 +881,23 @@ proxy_execute(const char *sql, int nparams, const char *const *values,
 				if (kind != PROXY_PROCEDURE || proxy_in_transaction())
 					proxy_join_transaction();
 				joined = true;
-				CHECK_FOR_INTERRUPTS();
-				outcome = try_statement(sql, nparams, values, tries == 0, visit,
-										arg);
 			}
+			if (joined && try_prepare(sql, prepared, tries == 0))
+			{
+				CHECK_FOR_INTERRUPTS();
+				sent = send_statement(sql, prepared, nparams, values);
+			}
+			if (sent)
+				outcome = read_results(tries == 0, visit, arg);
 		}
 		PG_CATCH();
 		{
 			if (connection != NULL && PQtransactionStatus(connection) ==
 				PQTRANS_ACTIVE)
 			{
+				/* to prepare a statement obtains no lock */
 				if (joined)
-					end_interrupted(kind);
+					end_interrupted(sent ? kind : PROXY_READ);
 				else
 					proxy_disconnect();
 			}

@@ -46,6 +46,23 @@ extern void proxy_execute(const char *sql, int nparams,
 						  const char *const *values, ProxyStatement kind,
 						  ProxyResultVisit visit, void *arg);
 
+/* Where a statement is prepared.  All zeroes: nowhere. */
+typedef struct ProxyPrepared
+{
+	uint64		connection;		/* see proxy_connection_number() */
+	char		name[24];
+} ProxyPrepared;
+
+/*
+ * proxy_execute() for a statement that is prepared once for each connection,
+ * unless prepared is NULL.  The types of its parameters and columns must stay
+ * the same whatever happens to the member's extension.
+ */
+extern void proxy_execute_prepared(const char *sql, ProxyPrepared *prepared,
+								   int nparams, const char *const *values,
+								   ProxyStatement kind, ProxyResultVisit visit,
+								   void *arg);
+
 /*
  * Execute statements without results.  Raises no errors of the member; returns
  * false if it failed, and then the connection may be in any state.

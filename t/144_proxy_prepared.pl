@@ -1,0 +1,79 @@
+# The statements that a session of a proxy prepares on its member: failed
+# transactions, new connections, an extension that is changed or created again.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/144_proxy_prepared.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
+use IPC::Run;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+
+my $cluster = QuorumCluster->new('prepared', members => 1,
+	conf => "pg_quorum.request_timeout = '60s'\nlog_min_duration_statement = 0")->start;
+my $proxy = PostgreSQL::Test::Cluster->new('proxy');
+$proxy->init;
+$proxy->append_conf('postgresql.conf',
+	"shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" . $cluster->conninfo(1) . "'\n");
+$proxy->start;
+$proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
+
+my $session = { in => '', out => '' };
+$session->{run} = IPC::Run::start([ 'psql', '-XqAt', '-v', 'VERBOSITY=sqlstate', '-d', $proxy->connstr('postgres') ],
+	'<', \$session->{in}, '>', \$session->{out}, '2>&1', IPC::Run::timeout(300));
+push @{ $cluster->{sessions} }, $session;
+
+sub ask
+{
+	my ($sql) = @_;
+	$session->{out} = '';
+	$cluster->send_to($session, "$sql;\n\\echo END");
+	$cluster->hear($session, qr/^END\n/m);
+	return $session->{out} =~ s/\n?^END\n//mr;
+}
+
+sub parses { return scalar(() = slurp_file($cluster->node(1)->logfile) =~ /parse .*quorum\.get\(/g) }
+
+my $write = "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('a', '1')], NULL)";
+my $read = "SELECT quorum.get('a'), (quorum.get_kv('a')).value, (SELECT value FROM quorum.range('a'))";
+
+is(ask("$write; $read; $read"), "t\n1|1|1\n1|1|1", 'a value, a row and a set');
+is(ask("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum TO pg_monitor; $read"), '1|1|1', 'after GRANT');
+is(parses(), 1, 'the member has parsed the statement once');
+is(ask("DISCARD ALL; $write; $read"), "t\n1|1|1", 'a new connection');
+is(parses(), 2, 'prepares it again');
+
+is(ask("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('b', '1', lease => 4711); ROLLBACK;
+	SELECT quorum.put('b', '2') > 0"), "ERROR:  42704\nt", 'a statement outlasts the transaction that prepared it');
+
+$cluster->sql(1, 'ALTER FUNCTION quorum.revision RENAME TO away');
+is(ask('SELECT quorum.revision() > 0'), 'ERROR:  42883', 'a function that the member lacks');
+$cluster->sql(1, 'ALTER FUNCTION quorum.away RENAME TO revision');
+is(ask('SELECT quorum.revision() > 0'), 't', 'and has later');
+
+my $recreate = 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum';
+$cluster->sql(1, $recreate);
+$cluster->wait_until('the new store', sub { $cluster->try_sql(1, "SELECT quorum.put('new', '1')") });
+is(ask("$write; $read"), "t\n1|1|1", 'the extension is created again on the member');
+is(parses(), 2, 'with the same connection');
+is(ask("$recreate; $write; $read"), "t\n1|1|1", 'and on the proxy');
+
+# What an update could do.  The key does not exist, so the function makes no row.
+my $none = "SELECT count(*) FROM quorum.range('none')";
+$cluster->sql(1, 'ALTER TYPE quorum.kv ADD ATTRIBUTE first int; GRANT USAGE ON SCHEMA quorum TO pg_monitor');
+is(ask($none), '0', 'the member has a column more');
+is(ask("ALTER TYPE quorum.kv ADD ATTRIBUTE first int, ADD ATTRIBUTE second int; $none"), 'ERROR:  42703', 'a column less');
+$cluster->sql(1, 'ALTER TYPE quorum.kv ADD ATTRIBUTE second int');
+is(ask($none), '0', 'the same columns');
+
+$cluster->close_session($session);
+$proxy->stop;
+$cluster->stop;
+done_testing();
