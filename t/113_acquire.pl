@@ -116,6 +116,15 @@ call("quorum.confirm('config-seen', 'app5', " . ($revision - 1) . ", ttl => '2s'
 is(finish($publisher), '0', 'four confirm, the fifth has died: it is not waited for');
 is(call("string_agg(s, ' ') FROM quorum.wait_confirmed('config-seen', $revision + 1, '0.1s') s"), 'app1 app2 app3 app4', 'who is late');
 
+# The publisher has passed "a" and waits for "b" when "a" goes back
+call("quorum.confirm('passed', 'a', 7, '1h'), quorum.confirm('passed', 'b', 5, '1h')");
+$publisher = $cluster->session(1);
+$cluster->send_to($publisher, "SELECT 'got ' || coalesce(min(s), 'nobody') FROM quorum.wait_confirmed('passed', 7, '2s') s;");
+$cluster->wait_until('the publisher has begun', sub {
+	$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%nobody%' AND pid <> pg_backend_pid()") });
+call("quorum.confirm('passed', 'a', 5, '1h'), quorum.confirm('passed', 'b', 7, '1h')");
+like(finish($publisher), qr/^[ab]$/, 'all must have confirmed at the same time');
+
 is($cluster->differences, '', 'all members are equal');
 $cluster->stop;
 done_testing();

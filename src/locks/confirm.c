@@ -26,6 +26,9 @@
 #define CONFIRM_TTL				30	/* s */
 #define WAIT_DEFAULT_MS			10000
 
+/* After this time, a rest between two looks adds little to a wait, in ms */
+#define EAGER_MS				100
+
 /* The revision in the value of a subscriber's key; 0 if it is none */
 static int64
 confirmed_revision(const ProtobufCBinaryData *value)
@@ -111,8 +114,8 @@ typedef struct LateScan
 	SqlRowSink *sink;			/* NULL: stop at the first one */
 	int64		revision;
 	size_t		prefix_len;
-	int64		confirmed;		/* how many of those visited are not late */
 	bool		late;
+	StringInfoData stopped_at;	/* if late and without a sink: at this key */
 } LateScan;
 
 static bool
@@ -125,13 +128,15 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 
 	CHECK_FOR_INTERRUPTS();
 	if (confirmed_revision(&kv->value) >= scan->revision)
-	{
-		scan->confirmed++;
 		return true;
-	}
 	scan->late = true;
 	if (scan->sink == NULL)
+	{
+		resetStringInfo(&scan->stopped_at);
+		appendBinaryStringInfo(&scan->stopped_at, (char *) kv->key.data,
+							   kv->key.len);
 		return false;
+	}
 	name.data = kv->key.data + scan->prefix_len;
 	name.len = kv->key.len - scan->prefix_len;
 	value = sql_bytes_datum(&name, SQL_TEXT);
@@ -140,22 +145,30 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 }
 
 /*
- * Visit the subscribers in this member's state.  Returns the revision of the
+ * Visit the subscribers in this member's state: all, or with resume those from
+ * the one at which the last scan has stopped.  Returns the revision of the
  * store that was read.
  */
 static int64
-scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan)
+scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan, bool resume)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	StoreRangeInfo info = {0};
 	Relation	store;
+	uint8_t		from[STORE_MAX_KEY_BYTES];
 	uint32		len;
 	StoreError	error;
 
-	scan->confirmed = 0;
 	scan->late = false;
 	scan->prefix_len = prefix.len;
 	request.key = prefix;
+	if (resume && scan->stopped_at.len <= STORE_MAX_KEY_BYTES)
+	{
+		/* a copy, because the scan overwrites it */
+		memcpy(from, scan->stopped_at.data, scan->stopped_at.len);
+		request.key.data = from;
+		request.key.len = scan->stopped_at.len;
+	}
 	request.range_end.data = (uint8_t *)
 		store_prefix_end((const char *) prefix.data, prefix.len, &len);
 	request.range_end.len = len;
@@ -176,6 +189,7 @@ SQL_FUNCTION(quorum_wait_confirmed)
 	int			timeout;
 	int			rest = 0;
 	KeyGroups	groups;
+	ClockTime	began = clock_now();
 	ClockTime	deadline;
 
 	prefix = queue_arg_prefix(fcinfo, 0);
@@ -183,31 +197,34 @@ SQL_FUNCTION(quorum_wait_confirmed)
 	sql_require_argument(fcinfo, 1, "revision");
 	scan.revision = sql_arg_count(fcinfo, 1, "revision");
 	timeout = leased_arg_timeout(fcinfo, 2);
-	deadline = clock_plus_ms(clock_now(),
-							 timeout < 0 ? WAIT_DEFAULT_MS : timeout);
+	deadline = clock_plus_ms(began, timeout < 0 ? WAIT_DEFAULT_MS : timeout);
 
+	initStringInfo(&scan.stopped_at);
 	sql_sink_begin_scalar(&sink, fcinfo, SQL_TEXT);
 	sql_require_member();
 	/* a subscriber may have registered through another member */
 	member_read_barrier(-1);
 	for (;;)
 	{
-		int64		confirmed = scan.confirmed;
-		int64		seen = scan_subscribers(prefix, &scan);
+		bool		resume = scan.late;
+		int64		seen = scan_subscribers(prefix, &scan, resume);
 		long		left = clock_ms_between(clock_now(), deadline);
 
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
+		/* meanwhile a subscriber may have come, or gone back */
+		if (!scan.late && resume)
+			continue;
 		if (!scan.late || left <= 0)
 			break;
-		if (scan.confirmed > confirmed)
-			rest = 0;			/* it was not woken in vain */
+		if (!clock_exceeds(began, clock_now(), EAGER_MS))
+			rest = 0;
 		member_wait_change(&seen, groups, (int) left, &rest);
 	}
 	if (scan.late)
 	{
 		scan.sink = &sink;
-		(void) scan_subscribers(prefix, &scan);
+		(void) scan_subscribers(prefix, &scan, false);
 	}
 	sql_sink_end(&sink);
 	return (Datum) 0;
