@@ -65,8 +65,8 @@ leased_arg_timeout(FunctionCallInfo fcinfo, int argno)
 	return timeout;
 }
 
-int64
-leased_id(ProtobufCBinaryData prefix, const char *caller)
+static int64
+hash_names(ProtobufCBinaryData prefix, const char *caller)
 {
 	pg_cryptohash_ctx *context = pg_cryptohash_create(PG_SHA256);
 	uint8		digest[PG_SHA256_DIGEST_LENGTH];
@@ -87,6 +87,31 @@ leased_id(ProtobufCBinaryData prefix, const char *caller)
 	for (i = 0; i < 8; i++)
 		id = (int64) ((uint64) id << 8 | digest[i]);
 	return id | PG_INT64_MIN;
+}
+
+/*
+ * A session usually has one caller, and to set up OpenSSL's hash takes as long
+ * as to read a key.  So the last id is kept.
+ */
+int64
+leased_id(ProtobufCBinaryData prefix, const char *caller)
+{
+	static int64 last_id = 0;
+	static size_t last_len;
+	static char last_names[256];	/* the prefix, then the caller */
+
+	if (prefix.len + strlen(caller) >= sizeof(last_names))
+		return hash_names(prefix, caller);
+	if (last_id == 0 || last_len != prefix.len ||
+		memcmp(last_names, prefix.data, prefix.len) != 0 ||
+		strcmp(last_names + prefix.len, caller) != 0)
+	{
+		last_id = hash_names(prefix, caller);
+		last_len = prefix.len;
+		memcpy(last_names, prefix.data, prefix.len);
+		strcpy(last_names + prefix.len, caller);
+	}
+	return last_id;
 }
 
 int64
