@@ -606,6 +606,19 @@ watch_flusher(void)
 }
 
 /*
+ * Is a flush of the WAL after this position likely to take long?  One that
+ * reaches the next segment may have to create it, and to fill it with zeros.
+ */
+static bool
+flush_may_be_slow(XLogRecPtr flushed)
+{
+	XLogRecPtr	end = GetXLogInsertRecPtr();
+
+	return fast_flushes < FLUSH_FAST_COUNT || end - flushed > FLUSH_MUCH_WAL ||
+		end / wal_segment_size != (flushed - 1) / wal_segment_size;
+}
+
+/*
  * ready_flush() -- make everything written so far durable, here or by the
  * flusher.
  */
@@ -625,9 +638,7 @@ ready_flush(void)
 		instr_time	start;
 		instr_time	end;
 
-		if (member_shared->flusher_procno >= 0 &&
-			(fast_flushes < FLUSH_FAST_COUNT ||
-			 GetXLogInsertRecPtr() - flushed > FLUSH_MUCH_WAL))
+		if (member_shared->flusher_procno >= 0 && flush_may_be_slow(flushed))
 		{
 			delegate_flush();
 			return;
