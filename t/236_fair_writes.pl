@@ -109,6 +109,19 @@ sub while_stopped
 	cmp_ok(created('lock/7'), '>', $first, 'with a new key');
 }
 
+# A call for a free lock is cancelled while its command waits.
+{
+	my $flood = client();
+	my $last;
+	while_stopped(sub {
+			put($flood, 'flood', 1000);
+			$flood->frame(RST_STREAM, 0, begin($flood, '/v3lockpb.Lock/Lock', field(1, 'free') . "\x10\x07"), pack('N', 8));
+			$last = put($flood, 'flood');
+		});
+	$flood->status($last, 120) // die 'no answer';
+	is(created('free/'), '', 'a call that was cancelled in the queue takes no lock');
+}
+
 # The queue has room for 65,536 commands.  "Too many requests" has the code 2, as in etcd.
 {
 	my $modest = client();

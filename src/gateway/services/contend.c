@@ -304,6 +304,9 @@ contend_ended(Call *call)
 	timer_clear(&contender->timer);
 	if (contender->pending != NULL)
 	{
+		/* a repeated call on another connection could overtake it there */
+		if (member_call_waits(contender->pending))
+			contender->entering = false;
 		if (contender->entering)
 			return;				/* entered() continues */
 		member_call_abandon(contender->pending);

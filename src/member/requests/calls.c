@@ -879,6 +879,15 @@ call_expire(MemberCall *call)
 }
 
 /*
+ * member_call_waits() -- see calls.h.
+ */
+bool
+member_call_waits(const MemberCall *call)
+{
+	return call->place == CALL_WAITING;
+}
+
+/*
  * member_call_abandon() -- see calls.h.
  */
 void

@@ -111,6 +111,9 @@ extern MemberCall *member_call_ask_leader(const void *client, QuestionKind kind,
  */
 extern void member_calls_send(void);
 
+/* Does the call wait for a slot?  Then nothing of it has been carried out. */
+extern bool member_call_waits(const MemberCall *call);
+
 /*
  * Give up a call and free it; its callback is not called.  A command may still
  * be carried out.
