@@ -48,6 +48,22 @@ $cluster->hear($enterer, qr/END/, 60);
 like($enterer->{out}, qr/^got\|\d+/m, 'a session whose call was lost can go on');
 is(places('free'), 1, 'and keeps its new lock');
 
+# Long commands wait for each other, but not for one that was lost.
+{
+	$leader = $cluster->leader;
+	($follower) = $cluster->followers;
+	my $long = "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('large', repeat('x', 300000), prev_kv => true)], NULL);";
+	my $forwarded = sub { $cluster->sql($follower, 'SELECT proposals FROM quorum.get_stat()') };
+	$cluster->sql($follower, $long);
+	my $before = $forwarded->();
+	$cluster->set_links('freeze', "$follower>$leader");
+	$cluster->send_to($cluster->session($follower), "SET pg_quorum.request_timeout = '10min';\n$long");
+	$cluster->wait_until('the forwarding', sub { $forwarded->() > $before });
+	$cluster->set_links('cut', "$follower>$leader");
+	$cluster->heal;
+	ok($cluster->wait_until('a long command', sub { $cluster->try_sql($follower, $long) }), 'a long command follows one that was lost');
+}
+
 # The rest of an old connection arrives after a new one has been used.
 {
 	$leader = $cluster->leader;

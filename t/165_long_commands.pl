@@ -21,6 +21,7 @@ use Time::HiRes 'time';
 use constant KEYS => 200_000;
 use constant BUSY => 12;
 
+$ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('long', members => 3, gateway => 1)->start;
 my $leader  = $cluster->leader;
 my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
@@ -64,22 +65,30 @@ sub by_gateway
 $cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
 
 # A worker finds many compares at once, before any has taken long, and a put after them.
-my ($follower) = $cluster->followers;
-my $worker     = $cluster->worker_pid($follower, 'pg_quorum raft');
-my $before     = $cluster->sql($follower, 'SELECT quorum.revision()');
-my @burst      = map { $cluster->session($follower) } 0 .. BUSY;
-kill('STOP', $worker);
-for my $i (0 .. BUSY)
+SKIP:
 {
-	$cluster->send_to($burst[$i], "SET pg_quorum.request_timeout = '2min'; SET application_name = burst;\n"
-		  . ($i < BUSY ? $compare : "SELECT quorum.put('a', 'x')") . ";\n\\echo ended");
-	$cluster->wait_until('a request', sub {
-			$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'burst' AND wait_event_type = 'Extension'") > $i });
+	skip 'needs a build with FAULT_POINTS=1', 1 unless $ENV{FAULT_POINTS};
+	my ($follower) = $cluster->followers;
+	my $worker     = $cluster->worker_pid($follower, 'pg_quorum raft');
+	my $before     = $cluster->sql($follower, 'SELECT quorum.revision()');
+	my @burst      = map { $cluster->session($follower) } 0 .. BUSY;
+	my $folder     = $cluster->node($follower)->data_dir;
+	append_to_file("$folder/fault", 'stop');
+	rename("$folder/fault", "$folder/fault.proposed") or die "rename: $!";
+	$cluster->send_to($cluster->session($follower), 'SELECT quorum.revision();');
+	$cluster->wait_until('the stop', sub { slurp_file("/proc/$worker/status") =~ /^State:\s+T/m }) or die 'not stopped';
+	for my $i (0 .. BUSY)
+	{
+		$cluster->send_to($burst[$i], "SET pg_quorum.request_timeout = '2min'; SET application_name = burst;\n"
+			  . ($i < BUSY ? $compare : "SELECT quorum.put('a', 'x')") . ";\n\\echo ended");
+		$cluster->wait_until('a request', sub {
+				$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'burst' AND wait_event_type = 'Extension'") > $i });
+	}
+	kill('CONT', $worker);
+	$cluster->hear($_, qr/ended/) for @burst;
+	is($cluster->sql($follower, "SELECT mod_revision - $before <= 2, quorum.revision() - $before FROM quorum.get_kv('a')"),
+		't|' . (BUSY + 1), 'a put passes all compares of a burst but the first');
 }
-kill('CONT', $worker);
-$cluster->hear($_, qr/ended/) for @burst;
-is($cluster->sql($follower, "SELECT mod_revision - $before <= 2, quorum.revision() - $before FROM quorum.get_kv('a')"),
-	't|' . (BUSY + 1), 'a put passes all compares of a burst but the first');
 
 # Compares without end
 my $busy = "FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000%' AND pid <> pg_backend_pid()";

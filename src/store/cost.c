@@ -96,7 +96,8 @@ add_lease(Estimate *estimate, int64 id)
 		return;
 	n = lease_collect_keys(estimate->view, NULL, id, "", 0, keys,
 						   MAX_LEASE_KEYS);
-	estimate->cost += n < MAX_LEASE_KEYS ? n * WRITE_COST : STORE_LONG_COST;
+	estimate->cost += n == MAX_LEASE_KEYS || estimate->view->exceeded ?
+		STORE_LONG_COST : n * WRITE_COST;
 }
 
 /*

@@ -23,6 +23,9 @@
 /* Call view_poll() once for this many attachments */
 #define POLL_ATTACHMENTS	64
 
+/* In a limited view, checking an attachment counts as so many items */
+#define ATTACHMENT_ITEMS	16
+
 /*
  * Is the key attached to the lease?  *version is set to its newest version if
  * it has one.
@@ -81,7 +84,8 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 										   "quorum attachments",
 										   ALLOCSET_SMALL_SIZES);
 
-	while (n < max && (tree_key != NULL || batch_position < nbatch))
+	while (n < max && (tree_key != NULL || batch_position < nbatch) &&
+		   view_may_read(view, ATTACHMENT_ITEMS))
 	{
 		const char *batch_key = NULL;
 		uint32		batch_key_len = 0;

@@ -119,18 +119,6 @@ value_bytes(const StoreView *view, bool want_value)
 	return (uint32) Max(view->bytes_left, 0) + 1 + VERSION_HEADER_MAX;
 }
 
-/* Count items that a scan reads.  Returns false if there are too many. */
-static inline bool
-may_read_items(StoreView *view, int n)
-{
-	if (likely(!view->limited))
-		return true;
-	view->items_left -= n;
-	if (view->items_left < 0)
-		view->exceeded = true;
-	return !view->exceeded;
-}
-
 /* The revision as of which the tree is read; see trial.c */
 static inline int64
 tree_revision(const StoreView *view, int64 revision)
@@ -231,7 +219,7 @@ scan_point(ViewScan *scan, bool want_value, KeyVersion *version)
 	MemoryContext old_context;
 	bool		found;
 
-	if (scan->point_done || !may_read_items(scan->view, VIEW_MAX_STEPS))
+	if (scan->point_done || !view_may_read(scan->view, VIEW_MAX_STEPS))
 		return false;
 	scan->point_done = true;
 
@@ -304,7 +292,7 @@ advance_tree(ViewScan *scan, bool want_value)
 		version_tree_key(&seek_key, scan->range.start, scan->range.start_len,
 						 revision, last_sub);
 		tree_seek(scan->tree_scan, &seek_key);
-		(void) may_read_items(scan->view, VIEW_MAX_STEPS);
+		(void) view_may_read(scan->view, VIEW_MAX_STEPS);
 		scan->tree_started = true;
 		scan->key_len = 0;
 	}
@@ -314,7 +302,7 @@ advance_tree(ViewScan *scan, bool want_value)
 		TreeItem   *item = &scan->tree_item;
 		KeyVersion *version = &scan->tree_version;
 
-		if (!may_read_items(scan->view, 1))
+		if (!view_may_read(scan->view, 1))
 		{
 			scan->tree_ended = true;
 			return;
@@ -441,7 +429,7 @@ peek_overlay(ViewScan *scan)
 		const OverlayVersion *found;
 
 		if (key_range_ends_before(&scan->range, key->key, key->key_len) ||
-			!may_read_items(scan->view, 1))
+			!view_may_read(scan->view, 1))
 			break;
 		found = overlay_version_at(key, scan->revision);
 		if (found != NULL)

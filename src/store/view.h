@@ -72,6 +72,18 @@ extern bool view_scan_stopped(const ViewScan *scan, const char **key,
 							  uint32 *key_len);
 extern void view_scan_end(ViewScan *scan);
 
+/* Count items that a scan reads.  Returns false if there are too many. */
+static inline bool
+view_may_read(StoreView *view, int n)
+{
+	if (likely(!view->limited))
+		return true;
+	view->items_left -= n;
+	if (view->items_left < 0)
+		view->exceeded = true;
+	return !view->exceeded;
+}
+
 static inline bool
 view_slice_is_over(const StoreView *view)
 {

@@ -21,6 +21,7 @@
 #include "member/requests/pacing.h"
 #include "member/requests/queue.h"
 #include "member/shared/worker_state.h"
+#include "settings/settings.h"
 #include "store/pbmem.h"
 
 /* A command that costs less never waits */
@@ -31,9 +32,21 @@ static struct
 {
 	uint64		number;
 	int			cost;
+	ClockTime	since;
 }			under_way[STORE_LONG_COST / SHORT_COST];
 static int	nunder_way;
 static int	total_cost;
+
+/*
+ * A command can get lost on its way to the leader, and its client may wait for
+ * minutes.  The others must not.
+ */
+static bool
+seems_lost(ClockTime since)
+{
+	return worker->applied >= worker->apply_to &&
+		clock_exceeds(since, clock_now(), setting_election_timeout);
+}
 
 void
 pacing_begin(void)
@@ -45,7 +58,8 @@ pacing_begin(void)
 		RequestSlot *slot = &member_slots[SLOT_INDEX(under_way[i].number)];
 
 		if (slot->number == under_way[i].number &&
-			pg_atomic_read_u32(&slot->state) == SLOT_PROPOSED)
+			pg_atomic_read_u32(&slot->state) == SLOT_PROPOSED &&
+			!seems_lost(under_way[i].since))
 			continue;
 		total_cost -= under_way[i].cost;
 		under_way[i] = under_way[--nunder_way];
@@ -82,6 +96,7 @@ pacing_admits(RequestSlot *slot)
 		return false;
 	Assert(nunder_way < (int) lengthof(under_way));
 	under_way[nunder_way].number = slot->number;
+	under_way[nunder_way].since = clock_now();
 	under_way[nunder_way++].cost = slot->cost;
 	total_cost += slot->cost;
 	return true;
