@@ -47,7 +47,8 @@ static const char *const reads[] = {
 	"revision", "compacted_revision", "read_barrier", "leader", "lease_ttl",
 	"wait_confirmed", "hash_kv", "auth_status", "get_status", "get_members",
 	"get_alarms", "get_stat", "get_stat_since", "get_stat_peers", "get_users",
-	"get_roles", "scan_locks", "scan_leases"
+	"get_roles", "scan_locks", "scan_leases", "assert_token", "export",
+	"user_check_password"
 };
 
 /* Functions after which the member's session has a lease or a lock */
@@ -67,6 +68,7 @@ typedef struct ProxyFunction
 	char	   *sql;
 	ProxyPrepared prepared;
 	ProxyStatement kind;
+	bool		read_only;		/* allowed in a read-only transaction */
 	FmgrInfo   *outputs;		/* of the arguments; empty for anyelement */
 	bool		procedure;
 	bool		scalar;
@@ -170,6 +172,9 @@ describe(FunctionCallInfo fcinfo, HeapTuple tuple)
 		is_in(name, reads, lengthof(reads)) ? PROXY_READ :
 		is_in(name, session_functions, lengthof(session_functions)) ?
 		PROXY_SESSION : PROXY_WRITE;
+	/* a stream only reads, but to repeat it would repeat its events */
+	function->read_only = function->kind == PROXY_READ ||
+		strcmp(name, "watch_stream") == 0;
 	function->outputs = palloc0(fcinfo->nargs * sizeof(FmgrInfo));
 
 	initStringInfo(&call);
@@ -411,7 +416,7 @@ proxy_call(FunctionCallInfo fcinfo)
 	ProxyRows	rows = {0};
 
 	/* a hot standby is always read-only, but the write is made elsewhere */
-	if (function->kind != PROXY_READ && !RecoveryInProgress())
+	if (!function->read_only && !RecoveryInProgress())
 		PreventCommandIfReadOnly(function->name);
 	rows.function = function;
 	rows.isnull = true;
