@@ -50,14 +50,16 @@ typedef enum KeysCondition
 
 /*
  * ForeignScan.fdw_private contains these lists and values.  The expressions of
- * the conditions are in fdw_exprs, in the same order.
+ * the conditions are in fdw_exprs, in the same order.  If a proxy passes a
+ * limit on, those of LIMIT and of OFFSET, if any, follow them.
  */
 enum
 {
 	KEYS_PRIVATE_CONDITIONS,	/* integers, KeysCondition */
 	KEYS_PRIVATE_COLUMNS,		/* integers, columns that are needed */
 	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
-	KEYS_PRIVATE_TEXT			/* the conditions for EXPLAIN */
+	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
+	KEYS_PRIVATE_LIMIT_TEXT		/* the limit for EXPLAIN */
 };
 
 /* keys_plan.c */

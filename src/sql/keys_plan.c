@@ -6,7 +6,8 @@
  * quorum.keys is a foreign table, because only that lets the planner pass
  * conditions to the code that reads the rows: a function in a view always
  * returns all of them.  The conditions only limit what is read.  The executor
- * checks all of them again, so none has to be exact.
+ * checks all of them again, so none has to be exact, unless a proxy is to pass
+ * a LIMIT on to its member.
  *
  * The column "key" has the collation "C", which is the order of the store.  A
  * comparison with another collation is not used.
@@ -391,6 +392,80 @@ value_text(PlannerInfo *root, Expr *value)
 	return "(expression)";
 }
 
+/* Is this a constant LIKE pattern whose only special character is a last %? */
+static bool
+is_prefix_pattern(Expr *value)
+{
+	Const	   *constant = (Const *) value;
+	char	   *pattern;
+
+	if (!IsA(value, Const) || constant->constisnull ||
+		constant->consttype != TEXTOID)
+		return false;
+	pattern = TextDatumGetCString(constant->constvalue);
+	return strcmp(pattern + strcspn(pattern, "%_\\"), "%") == 0;
+}
+
+/*
+ * Do the rows that satisfy this condition come before all others in its range?
+ * Keys that are not text satisfy no condition on the column key, and they are
+ * the last ones only in the order of that column.
+ */
+static bool
+is_exact(KeysCondition condition, Expr *value, bool byte_order)
+{
+	/* with a list of keys, the scan ignores the other conditions */
+	if (condition == KEYS_ANY)
+		return false;
+	if (byte_order && exprType((Node *) value) != BYTEAOID)
+		return false;
+	return condition != KEYS_LIKE || is_prefix_pattern(value);
+}
+
+/* Is this LIMIT or OFFSET absent, or the same whenever it is evaluated? */
+static bool
+is_fixed(Node *node)
+{
+	Node	   *bare = strip_implicit_coercions(node);
+
+	return bare == NULL || IsA(bare, Const) ||
+		(IsA(bare, Param) && ((Param *) bare)->paramkind == PARAM_EXTERN &&
+		 !contain_mutable_functions(node));
+}
+
+/*
+ * Does the query's LIMIT count the rows of this path, in their order?
+ * root->limit_tuples does not tell, because it is only an estimate.
+ */
+static bool
+limit_applies(PlannerInfo *root, const RelOptInfo *rel, const Path *path)
+{
+	Query	   *query = root->parse;
+
+	if (query->limitCount == NULL ||
+		query->limitOption == LIMIT_OPTION_WITH_TIES ||
+		!is_fixed(query->limitCount) || !is_fixed(query->limitOffset))
+		return false;
+	if (query->hasAggs || query->groupClause != NIL ||
+		query->groupingSets != NIL || root->hasHavingQual ||
+		query->distinctClause != NIL || query->hasWindowFuncs ||
+		query->hasTargetSRFs || query->rowMarks != NIL)
+		return false;
+	return bms_equal(rel->relids, root->all_baserels) &&
+		pathkeys_contained_in(root->sort_pathkeys, path->pathkeys);
+}
+
+/* A LIMIT or OFFSET as EXPLAIN shows it */
+static const char *
+count_text(PlannerInfo *root, Node *node)
+{
+	if (!IsA(node, Const))
+		return value_text(root, (Expr *) strip_implicit_coercions(node));
+	if (((Const *) node)->constisnull)
+		return "NULL";
+	return psprintf(INT64_FORMAT, DatumGetInt64(((Const *) node)->constvalue));
+}
+
 /* GetForeignPlan */
 ForeignScan *
 keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
@@ -405,6 +480,9 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 	StringInfoData text;
 	ListCell   *cell;
 	int			column = -1;
+	bool		byte_order = intVal(linitial(path->fdw_private)) != 0;
+	int			nexact = 0;
+	StringInfoData limit;
 
 	initStringInfo(&text);
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
@@ -421,6 +499,8 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 			continue;
 		conditions = lappend_int(conditions, condition);
 		values = lappend(values, value);
+		if (is_exact(condition, value, byte_order))
+			nexact++;
 		appendStringInfo(&text, "%s%s %s %s", text.len > 0 ? " AND " : "",
 						 exprType((Node *) value) == BYTEAOID ||
 						 exprType((Node *) value) == BYTEAARRAYOID ?
@@ -431,10 +511,27 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 		columns = lappend_int(columns,
 							  column + FirstLowInvalidHeapAttributeNumber);
 
+	initStringInfo(&limit);
+	if (proxy_is_on() && nexact == list_length(clauses) &&
+		limit_applies(root, rel, &path->path))
+	{
+		Node	   *count = root->parse->limitCount;
+		Node	   *offset = root->parse->limitOffset;
+
+		values = lappend(values, copyObject(count));
+		appendStringInfoString(&limit, count_text(root, count));
+		if (offset != NULL)
+		{
+			values = lappend(values, copyObject(offset));
+			appendStringInfo(&limit, " + %s", count_text(root, offset));
+		}
+	}
+
 	return make_foreignscan(tlist, extract_actual_clauses(clauses, false),
 							rel->relid, values,
-							list_make4(conditions, columns,
+							list_make5(conditions, columns,
 									   linitial(path->fdw_private),
-									   makeString(text.data)),
+									   makeString(text.data),
+									   makeString(limit.data)),
 							NIL, NIL, outer_plan);
 }

@@ -610,9 +610,35 @@ spool_member_row(const PGresult *result, void *arg)
 	}
 }
 
-/* On a proxy: read everything from a member */
+/* The sum of the plan's LIMIT and OFFSET; 0 if all rows must be read */
+static int64
+rows_wanted(const KeysScan *scan, ExprContext *econtext)
+{
+	int64		rows = 0;
+	ListCell   *cell;
+
+	for_each_from(cell, scan->values, list_length(scan->conditions))
+	{
+		bool		isnull;
+		int64		n = DatumGetInt64(ExecEvalExpr(lfirst(cell), econtext,
+												   &isnull));
+
+		/* a null LIMIT is none, and a null OFFSET adds nothing */
+		if (isnull)
+			break;
+		if (n < 0 || n > PG_INT64_MAX - rows)
+			return 0;
+		rows += n;
+	}
+	return rows;
+}
+
+/*
+ * On a proxy: read from a member the first limit rows, or with 0 all.  They
+ * come from one statement, so they belong to one revision.
+ */
 static void
-read_from_member(KeysScan *scan)
+read_from_member(KeysScan *scan, int64 limit)
 {
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
 	const Etcdserverpb__RangeRequest *request = &scan->request;
@@ -640,7 +666,20 @@ read_from_member(KeysScan *scan)
 		}
 	}
 	appendStringInfoString(&sql, " ORDER BY key_bytes");
-	proxy_execute(sql.data, n, values, PROXY_READ, spool_member_row, scan);
+	if (limit > 0)
+		proxy_execute(psprintf("%s LIMIT " INT64_FORMAT, sql.data, limit),
+					  n, values, PROXY_READ, spool_member_row, scan);
+
+	/*
+	 * A key that is not text belongs at the end, so it has taken the place of
+	 * another one.  Then begin again.  The member cannot sort such keys for
+	 * us, because its database may have another encoding.
+	 */
+	if (limit == 0 || scan->not_text != NULL)
+	{
+		spool_member_row(NULL, scan);
+		proxy_execute(sql.data, n, values, PROXY_READ, spool_member_row, scan);
+	}
 	MemoryContextSwitchTo(old);
 	scan->finished = true;
 }
@@ -750,7 +789,8 @@ keys_iterate(ForeignScanState *node)
 	if (scan->next_row == scan->nrows && !scan->finished)
 	{
 		if (proxy_is_on())
-			read_from_member(scan);
+			read_from_member(scan,
+							 rows_wanted(scan, node->ss.ps.ps_ExprContext));
 		else if (pending_exist() && !scan->returned)
 			read_with_pending(scan);
 		else if (scan->returned &&
@@ -811,6 +851,9 @@ keys_explain(ForeignScanState *node, struct ExplainState *es)
 
 	if (text[0] != '\0')
 		ExplainPropertyText("Key Cond", text, es);
+	text = strVal(list_nth(plan->fdw_private, KEYS_PRIVATE_LIMIT_TEXT));
+	if (text[0] != '\0')
+		ExplainPropertyText("Member Limit", text, es);
 }
 
 /* The handler of the foreign-data wrapper to which quorum.keys belongs */
