@@ -26,10 +26,10 @@ sub field { my ($number, $bytes) = @_; return pack('CC/a', $number << 3 | 2, $by
 # A client that watches a key on its stream 1, from a revision below 128
 sub watch
 {
-	my ($key, $revision) = @_;
+	my ($key, $revision, $fields) = @_;
 	my $client = RawClient->http2($cluster->endpoint(1));
 	$client->open_stream(1, '/etcdserverpb.Watch/Watch');
-	$client->frame(DATA, 0, 1, message(field(1, field(1, $key) . pack('CC', 3 << 3, $revision))));
+	$client->frame(DATA, 0, 1, message(field(1, field(1, $key) . pack('CC', 3 << 3, $revision) . ($fields // ''))));
 	$client->await(DATA, 1) // die 'no watch';
 	return $client;
 }
@@ -64,6 +64,21 @@ sub told
 	unlink($fault);
 	is(scalar(grep { told($_, 5) =~ /^5/ } @clients), 16, 'a new watch does not move the groups of others back');
 	is(told($newcomer, 9), '9', 'and is served too');
+}
+
+# A revision of 70 MB, with the previous values
+{
+	sql("SELECT quorum.put('large/', '<<old>>')");
+	sql("SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
+	my $prev_kv = pack('CC', 6 << 3, 1);
+	my $all = watch('large/', 0, field(2, 'large0') . $prev_kv);
+	my $one = watch('large/', 0, $prev_kv);
+	sql("SELECT quorum.delete('large/', prefix => true)");
+	my $canceled = pack('CCCC', 4 << 3, 1, 5 << 3, sql('SELECT quorum.revision()') + 1);
+	$all->await(DATA, 1);
+	is(substr($all->data(1), -4), $canceled, 'a revision that is too large ends a watch like a compaction');
+	is(told($one, 'old'), 'old', 'a watch of one of its keys gets its event');
+	unlike($one->data(1), qr/\x38\x01\x5a/, 'and not as a fragment');
 }
 
 # The store is locked for longer than a request may take.

@@ -211,6 +211,7 @@ hub_batch_pack(HubBatch *batch, int32 number, const Mvccpb__Event *event,
 void
 hub_batch_add_hit(HubBatch *batch, HubWatch *watch, int32 event)
 {
+	size_t		len = batch->events[event].packed[watch->prev_kv]->len;
 	HubTarget  *target;
 	HubRun	   *run;
 
@@ -223,10 +224,12 @@ hub_batch_add_hit(HubBatch *batch, HubWatch *watch, int32 event)
 		target->watch = watch;
 		target->first_run = target->last_run = -1;
 		target->n = 0;
+		target->bytes = 0;
 	}
 	target = &batch->targets[watch->target];
 	target->n++;
-	batch->told_bytes += batch->events[event].packed[watch->prev_kv]->len;
+	target->bytes += len;
+	batch->told_bytes += len;
 	if (target->last_run >= 0)
 	{
 		run = &batch->runs[target->last_run];
@@ -388,7 +391,6 @@ hub_batch_tell(HubBatch *batch, HubTarget *target)
 	ToldEvents	told;
 
 	told.public.n = target->n;
-	told.public.part = false;
 	told.public.revision = batch->cursor.revision - 1;
 	told.public.batch = batch->number;
 	told.batch = batch;
@@ -410,13 +412,6 @@ hub_batch_tell(HubBatch *batch, HubTarget *target)
 				break;
 			run = &batch->runs[run->next];
 		}
-	}
-
-	if (batch->part &&
-		told_event(&told, target->n - 1)->revision == batch->current)
-	{
-		told.public.part = true;
-		told.public.revision = batch->current;
 	}
 
 	/*

@@ -10,7 +10,7 @@
  * watch that leaves the group has to be removed from it.
  *
  * A batch ends at the end of a revision, when it is large enough or the time
- * is used up.  Only a very large revision is divided and told in parts.
+ * is used up.  A revision is never told in parts.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -35,7 +35,7 @@
 #define BATCH_RUNS			(256 * 1024)
 #define BATCH_TOLD_BYTES	(4 * 1024 * 1024)
 
-/* A revision that exceeds one of these limits is told in parts */
+/* A revision that exceeds one of these limits ends watches */
 #define REVISION_BYTES		(64 * 1024 * 1024)
 #define REVISION_RUNS		(4 * 1024 * 1024)
 
@@ -57,6 +57,7 @@ typedef struct GroupRead
 	int32		number;
 
 	StoreWant	want;			/* for the current key */
+	bool		too_large;		/* the current revision does not fit */
 } GroupRead;
 
 void
@@ -187,7 +188,7 @@ take_event(const Mvccpb__Event *event, int64 sub, void *arg)
 	if (batch->nevents > 0 && revision == batch->current &&
 		(batch->bytes >= REVISION_BYTES || batch->nruns >= REVISION_RUNS))
 	{
-		batch->complete = batch->part = true;
+		read->too_large = true;
 		return false;
 	}
 
@@ -236,6 +237,39 @@ end_compacted(HubGroup *group)
 }
 
 /*
+ * The last revision of the batch does not fit into memory.  End the watches
+ * that get most, as if it had been compacted, and read again for the others.
+ *
+ * It cannot be told in parts.  A client that reconnects between them would skip
+ * the rest, and etcd's client drops the responses for other watches that arrive
+ * between the fragments of one.
+ */
+static void
+end_largest(HubGroup *group)
+{
+	HubBatch   *batch = &group->batch;
+	int64		revision = batch->current;
+	Size		most = 0;
+	int32		i;
+
+	for (i = 0; i < batch->ntargets; i++)
+		most = Max(most, batch->targets[i].bytes);
+	/* the last watch that leaves the group empties the batch */
+	for (i = 0; i < batch->ntargets; i++)
+	{
+		HubWatch   *watch = batch->targets[i].watch;
+
+		if (watch == NULL || batch->targets[i].bytes < most / 2)
+			continue;
+		hub_group_remove(watch);
+		watch->next.revision = revision + 1;
+		watch->skipped = true;
+		hub_end(watch);
+	}
+	hub_batch_reset(batch);
+}
+
+/*
  * Can the batch be told as it is?  Not if it ends within a revision, which
  * may have more changes.
  */
@@ -266,6 +300,7 @@ read_slice(HubGroup *group, ClockTime deadline)
 
 	read.group = group;
 	read.deadline = deadline;
+	read.too_large = false;
 	range_index_hull(&group->index, &hull);
 	batch->reading = true;
 	error = store_changes(hub.store, hull.key, hull.key_len, hull.end,
@@ -284,9 +319,10 @@ read_slice(HubGroup *group, ClockTime deadline)
 		store_read_revisions(hub.store, &hub.revision, &hub.compacted);
 		return;
 	}
-	if (error == STORE_COMPACTED && batch->nevents == 0)
+	if (error == STORE_COMPACTED && (batch->nevents == 0 || !ends_well(batch)))
 	{
-		group->next = batch->cursor;
+		if (batch->nevents == 0)
+			group->next = batch->cursor;
 		end_compacted(group);
 		return;
 	}
@@ -297,14 +333,15 @@ read_slice(HubGroup *group, ClockTime deadline)
 		 * same error and ends the watches.
 		 */
 		batch->complete = true;
-		batch->part = !ends_well(batch);
 	}
 	else if (error != STORE_OK)
 		elog(ERROR,
 			 "could not read changes after revision " INT64_FORMAT ": error %d",
 			 batch->cursor.revision - 1, (int) error);
 
-	if (batch->nevents == 0)
+	if (read.too_large)
+		end_largest(group);
+	else if (batch->nevents == 0)
 	{
 		/* no watch was concerned */
 		group->next = batch->cursor;

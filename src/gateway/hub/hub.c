@@ -257,6 +257,7 @@ make_watch(const HubRange *range)
 	watch->puts = range->puts;
 	watch->deletes = range->deletes;
 	watch->prev_kv = range->prev_kv;
+	watch->skipped = false;
 	watch->target = -1;
 	return watch;
 }
@@ -406,7 +407,9 @@ tell_over(void)
 		HubWatch   *watch = dlist_container(HubWatch, link,
 											dlist_pop_head_node(&hub.over));
 
-		watch->listener->compacted(watch, compacted, watch->arg);
+		watch->listener->compacted(watch, watch->skipped ?
+								   Max(watch->next.revision, compacted) :
+								   compacted, watch->arg);
 		pfree(watch);
 		hub.nwatches--;
 	}
@@ -489,6 +492,9 @@ hub_turn(Relation store)
 	tell_over();
 	tell_moments();
 	hub.more |= !dlist_is_empty(&hub.over);
+	/* the synced group may have lost all its watches, and then got others */
+	hub.more |= hub.synced.nwatches > 0 &&
+		hub.synced.next.revision <= hub.revision;
 	hub.store = NULL;
 	return hub.more;
 }

@@ -33,18 +33,12 @@ typedef struct HubWatch HubWatch;
  * Some events of one watch, in the order of their revisions.  They are valid
  * until the listener's function that gets them returns.
  *
- * The events of a revision come together, unless they take more memory than
- * the hub allows.  Then "part" is true, and the next call continues the last
- * revision.
+ * The events of a revision come together.
  */
 typedef struct HubEvents
 {
 	int			n;
-	bool		part;
-	/*
-	 * The watch has now been told everything up to this revision.  If "part"
-	 * is true, it is the revision that the next call continues.
-	 */
+	/* The watch has now been told everything up to this revision. */
 	int64		revision;
 	uint64		batch;			/* number of the batch that they were read in */
 } HubEvents;

@@ -56,6 +56,7 @@ struct HubWatch
 	bool		deletes;
 	bool		prev_kv;
 	bool		synced;			/* last value told to the listener */
+	bool		skipped;		/* over: a revision before next is too large */
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];	/* key and end of the range */
 };
 
@@ -80,6 +81,7 @@ typedef struct HubTarget
 	int32		first_run;
 	int32		last_run;
 	int32		n;				/* number of events */
+	Size		bytes;			/* of these events */
 } HubTarget;
 
 /*
@@ -112,7 +114,6 @@ typedef struct HubBatch
 	/* store_changes() is running, or ended by an ERROR */
 	bool		reading;
 	bool		complete;		/* everything is read; tell it now */
-	bool		part;			/* ends within a revision */
 	StorePosition cursor;		/* position up to which it was read */
 	int64		current;		/* revision of the last event */
 	Size		bytes;			/* memory that the batch uses */

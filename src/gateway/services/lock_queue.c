@@ -343,7 +343,7 @@ keys_have_changed(HubWatch *watch, const HubEvents *events, void *arg)
 		else if (event->kv->create_revision == event->kv->mod_revision)
 			add_key(queue, event->kv);
 	}
-	queue->known = events->part ? events->revision - 1 : events->revision;
+	queue->known = events->revision;
 	tell_first(queue);
 }
 

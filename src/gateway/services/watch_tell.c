@@ -202,25 +202,23 @@ count_fitting(const HubEvents *events, int first, int end, size_t size)
 }
 
 /*
- * Sends the events from number "first" to before "end".  "part" says whether
- * more events of the last revision follow.  If the watch asked for fragments,
- * no response is larger than the limit for requests, unless a single event is.
- * Returns false if the stream has ended.
+ * Sends the events from number "first" to before "end".  If the watch asked for
+ * fragments, no response is larger than the limit for requests, unless a single
+ * event is.  Returns false if the stream has ended.
  */
 static bool
 send_whole(ClientWatch *watch, const HubEvents *events, int first, int end,
-		   int64 revision, bool part)
+		   int64 revision)
 {
 	size_t		size = (size_t) setting_max_request_bytes + FRAGMENT_OVERHEAD;
 
 	if (!watch->fragment)
-		return send_events(watch, events, first, end - first, revision, part);
+		return send_events(watch, events, first, end - first, revision, false);
 	while (first < end)
 	{
 		int			n = count_fitting(events, first, end, size);
 
-		if (!send_events(watch, events, first, n, revision,
-						 first + n < end || part))
+		if (!send_events(watch, events, first, n, revision, first + n < end))
 			return false;
 		first += n;
 	}
@@ -242,8 +240,7 @@ send_revisions(ClientWatch *watch, const HubEvents *events)
 
 		while (end < events->n && hub_event_revision(events, end) == revision)
 			end++;
-		if (!send_whole(watch, events, first, end, revision,
-						end == events->n && events->part))
+		if (!send_whole(watch, events, first, end, revision))
 			return;
 		first = end;
 	}
@@ -284,8 +281,7 @@ tell_events(HubWatch *hub, const HubEvents *events, void *arg)
 	if (watch->live)
 		send_revisions(watch, events);
 	else
-		(void) send_whole(watch, events, 0, events->n, events->revision,
-						  events->part);
+		(void) send_whole(watch, events, 0, events->n, events->revision);
 }
 
 /* HubListener.compacted */
