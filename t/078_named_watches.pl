@@ -66,6 +66,17 @@ $cluster->hear($session, qr/is locked/);
 others_hear('a locked extension');
 $cluster->close_session($session);
 
+# The progress that is saved does not pass a watch whose transaction is still open.
+$session = $cluster->session(1);
+$cluster->send_to($session, "BEGIN; SELECT 'begins after ' || quorum.create_watch('open', 'key') || '.';");
+$cluster->hear($session, qr/begins after \d+\./);
+my ($start) = $session->{out} =~ /begins after (\d+)/;
+others_hear('a named watch that is not committed');
+sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier'");
+is(sql('SELECT told_revision FROM quorum.watch_progress'), $start, 'a restart would not skip the first events of that watch');
+$cluster->close_session($session);
+$cluster->wait_until('a notifier', sub { $cluster->try_sql(1, "SELECT quorum.watch('key')") });
+
 # The notifier has to change a row that a session is dropping.
 $session = $cluster->session(1);
 $cluster->send_to($session, "BEGIN; SELECT 'dropped ' || quorum.drop_watch('dropped');");

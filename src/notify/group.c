@@ -63,6 +63,12 @@ group_changed(WatchGroup *group)
 {
 	group->index.root = NULL;
 	group->permitted = 0;
+	/* an empty group is not served, so nothing else would reset these */
+	if (group->watches == NIL)
+	{
+		group->position.offset = 0;
+		group->outdated = false;
+	}
 	MemoryContextReset(group->context);
 }
 
@@ -333,9 +339,9 @@ forget_outdated(WatchGroup *group)
 	group->outdated = false;
 }
 
-/* Reset what a failed batch has noted in the watches. */
-static void
-forget_batch(WatchGroup *group)
+/* group_forget_batch() -- reset what a failed batch has noted in watches. */
+void
+group_forget_batch(WatchGroup *group)
 {
 	ListCell   *lc;
 
@@ -370,6 +376,9 @@ gather_batch(WatchGroup *group, Relation tree, int64 until,
 	{
 		add_outdated(group, store_read_meta(tree), outbox);
 		match->outdated = true;
+		/* all of them may have ended meanwhile */
+		if (outbox->n == 0)
+			forget_outdated(group);
 		return GROUP_ENDED;
 	}
 	if (position->offset == 0 && group_is_stranded(group))
@@ -386,7 +395,7 @@ gather_batch(WatchGroup *group, Relation tree, int64 until,
 
 		outbox_reset(outbox);
 		*match->matched = NIL;
-		forget_batch(group);
+		group_forget_batch(group);
 		add_compacted(group, meta->compacted_revision, outbox);
 		position->revision = Max(group->position.revision,
 								 meta->compacted_revision - 1);
@@ -459,7 +468,8 @@ send_batch(WatchGroup *group, int64 until, Oid store, FeedPosition *position,
  * relation that the watches refer to.  Must be called outside a transaction.
  *
  * After GROUP_NO_STORE, GROUP_FULL or an ERROR, nothing was sent and the
- * position is unchanged.  After an ERROR the caller aborts the transaction.
+ * position is unchanged.  After an ERROR the caller aborts the transaction, and
+ * calls group_forget_batch().
  */
 GroupResult
 group_send(WatchGroup *group, int64 until, Oid store, Outbox *outbox)
@@ -472,7 +482,7 @@ group_send(WatchGroup *group, int64 until, Oid store, Outbox *outbox)
 		build_index(group);
 
 	outbox_reset(outbox);
-	forget_batch(group);
+	group_forget_batch(group);
 	StartTransactionCommand();
 	result = send_batch(group, until, store, &position, outbox);
 	if (IsTransactionState())
@@ -483,7 +493,7 @@ group_send(WatchGroup *group, int64 until, Oid store, Outbox *outbox)
 			CommitTransactionCommand();
 	}
 	if (result == GROUP_NO_STORE || result == GROUP_FULL)
-		forget_batch(group);
+		group_forget_batch(group);
 	else
 		group->position = position;
 	outbox_reset(outbox);

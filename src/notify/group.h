@@ -81,6 +81,7 @@ extern void group_changed(WatchGroup *group);
 extern int64 group_told(const WatchGroup *group, const LocalWatch *watch);
 extern bool group_is_stranded(const WatchGroup *group);
 extern void group_go_back(WatchGroup *group, int64 kept, int64 revision);
+extern void group_forget_batch(WatchGroup *group);
 extern GroupResult group_send(WatchGroup *group, int64 until, Oid store,
 							  Outbox *outbox);
 

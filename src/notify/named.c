@@ -226,6 +226,7 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 	char	   *channel;
 	NameData	user;
 	Oid			store;
+	Oid			progress = find_relation("watch_progress");
 
 	sql_require_argument(fcinfo, 0, "channel");
 	channel = NameStr(*PG_GETARG_NAME(0));
@@ -238,6 +239,9 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 	spec.payload = argument_payload(fcinfo, 5);
 	spec.prev_value = sql_arg_bool(fcinfo, 6);
 	sql_require_local_write("create_watch");
+
+	/* until the watch has a slot, named_save_progress() could pass its start */
+	LockRelationOid(progress, ShareLock);
 	spec.told_revision = session_watch_start(0, &spec, true, &store);
 
 	namestrcpy(&user, GetUserNameFromId(GetUserId(), false));
@@ -257,6 +261,7 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 				 errmsg("watch \"%s\" already exists", channel)));
 
 	session_add_watch(&spec, channel, true, store);
+	UnlockRelationOid(progress, ShareLock);
 	PG_RETURN_INT64(spec.told_revision);
 }
 
@@ -557,19 +562,35 @@ named_load(int64 *progress)
 
 /*
  * named_save_progress() -- save the revision up to which all named watches
- * have received their events.
+ * have received their events.  Returns the revision that was saved.
+ *
+ * That is an earlier one if there is a watch that the caller does not know yet,
+ * for example because its transaction has not committed.
  */
-void
+int64
 named_save_progress(int64 revision)
 {
 	Oid			types[1] = {INT8OID};
 	Datum		values[1];
+	int			i;
+
+	registry_lock(LW_SHARED);
+	for (i = 0; i < watch_registry->high_water; i++)
+	{
+		const SharedWatch *watch = &watch_registry->slots[i];
+
+		if (watch->named &&
+			(watch->state == WATCH_PENDING || watch->state == WATCH_ACTIVE))
+			revision = Min(revision, registry_told(watch));
+	}
+	registry_unlock();
 
 	values[0] = Int64GetDatum(revision);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	execute_as_owner("UPDATE quorum.watch_progress SET told_revision = $1",
 					 1, types, values, NULL);
 	PopActiveSnapshot();
+	return revision;
 }
 
 /*

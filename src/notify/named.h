@@ -39,7 +39,7 @@ extern bool named_lock_tables(void);
  */
 extern uint64 named_load(int64 *progress);
 
-extern void named_save_progress(int64 revision);
+extern int64 named_save_progress(int64 revision);
 extern void named_go_back(int64 revision);
 extern void named_save_end(const char *channel, int64 revision,
 						   const char *reason);

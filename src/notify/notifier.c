@@ -431,14 +431,16 @@ look_for_older_store(int64 revision)
 	}
 }
 
-/* Refresh the worker's state: the store, the named watches and the registry. */
+/*
+ * Refresh the worker's state: the store, the named watches and the registry.
+ * While a group is within a revision, the last two have to wait.
+ */
 static void
 look_around(void)
 {
 	Oid			store;
 	int64		progress;
 
-	notifier.look = false;
 	StartTransactionCommand();
 	store = named_find_store();
 	CommitTransactionCommand();
@@ -449,7 +451,12 @@ look_around(void)
 		notifier.store = store;
 		notifier.named_generation = 0;
 		notifier.saved_progress = 0;
+		notifier.main.position.offset = notifier.lagging.position.offset = 0;
 	}
+	if (notifier.main.position.offset > 0 ||
+		notifier.lagging.position.offset > 0)
+		return;
+	notifier.look = false;
 	if (notifier.named_generation != watch_registry->named_generation)
 	{
 		notifier.named_generation = named_load(&progress);
@@ -524,6 +531,7 @@ try_send(WatchGroup *group, int64 until, GroupResult *result)
 	MemoryContextSwitchTo(context);
 	if (!ok)
 	{
+		group_forget_batch(group);
 		pace_failed(&notifier.pace);
 		return false;
 	}
@@ -645,8 +653,7 @@ save_progress(void)
 	{
 		if (back)
 			named_go_back(progress);
-		named_save_progress(progress);
-		notifier.saved_progress = progress;
+		notifier.saved_progress = named_save_progress(progress);
 	}
 	CommitTransactionCommand();
 	notifier.saved_at = clock_now();
@@ -801,9 +808,7 @@ notifier_main(Datum arg)
 			look_for_older_store(revision);
 		if (revision > 0 &&
 			(notifier_called() || notifier.look ||
-			 revision < notifier.main.position.revision) &&
-			notifier.main.position.offset == 0 &&
-			notifier.lagging.position.offset == 0)
+			 revision < notifier.main.position.revision))
 			look_around();
 
 		if ((notifier.named_watches > 0 ||

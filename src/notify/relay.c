@@ -694,10 +694,7 @@ save_progress(void)
 		return;
 	begin();
 	if (named_find_store() == relay.store && named_lock_tables())
-	{
-		named_save_progress(progress);
-		relay.saved_progress = progress;
-	}
+		relay.saved_progress = named_save_progress(progress);
 	commit();
 }
 
