@@ -61,6 +61,7 @@ scripts/manual-page >pg_quorum.1
 %{__make} install DESTDIR=%{buildroot} PG_CONFIG=%{pginstdir}/bin/pg_config WERROR=
 install -D -m 755 cli/pg_quorum %{buildroot}%{_bindir}/pg_quorum
 install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/PgQuorum cli/PgQuorum/*.pm
+install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/monitoring monitoring/*
 install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
 
 %files
