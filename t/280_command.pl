@@ -220,7 +220,20 @@ for my $end ('pg_cancel_backend', 'pg_terminate_backend')
 }
 $locker->kill_kill(grace => 1);
 sql(1, 'ALTER SYSTEM SET shared_preload_libraries = pg_quorum, pg_stat_statements');
-works("n$_ restarts", 'restart', '--name', "n$_") for 1 .. 3;
+truncate("$folder/home/n$_/data/server.log", 0) for 1 .. 3;
+my @restarts = map { IPC::Run::start([ $program, 'restart', '--name', "n$_" ], '>', \my $ignored, IPC::Run::timeout(600)) } 1 .. 3;
+ok($_->finish, 'a member restarts, on all machines at once') for @restarts;
+my @steps = sort map { slurp_file("$folder/home/n$_/data/server.log") =~ /^(.*(?:fast shutdown|ready to accept))/mg } 1 .. 3;
+is(join(' ', map { /(\w+)$/ } @steps), join(' ', ('shutdown accept') x 3), 'the members take turns');
+works('n3 stops', 'stop', '--name', 'n3');
+for my $i (1, 2)
+{
+	my $found = '';
+	for (1 .. 60) { last if ($found = (command('', 'doctor', '--name', "n$i"))[1]) =~ /"n3" cannot/; sleep(1) }
+	like($found, qr/Member "n3" cannot be reached/, "the doctor on n$i names the member that is down");
+}
+refused('a restart that would cost the majority', qr/no majority/, 'restart', '--name', 'n1');
+works('a member that is down restarts', 'restart', '--name', 'n3');
 
 # Statistics keep the text of statements.
 sql(1, 'CREATE EXTENSION pg_stat_statements');

@@ -9,7 +9,12 @@ package PgQuorum::Doctor;
 
 use strict;
 use warnings;
+use IO::Socket::IP;
 use PgQuorum::Common;
+
+# A condition on quorum.members.  Only the leader hears from the others all the time.
+use constant UNREACHABLE => q{(state = 'disconnected'
+	OR state IN ('probe', 'replicate') AND coalesce(last_heard, '-infinity') < now() - interval '5 s')};
 
 # The cluster on one screen
 sub show_members
@@ -24,6 +29,15 @@ SQL
 	fail('the member does not answer', $output) if $status != 0;
 	print $output;
 	return;
+}
+
+# Is the host in this conninfo an address of this machine?  A socket that is aimed at it
+# then has it as its own address too.  Nothing is sent.
+sub is_here
+{
+	my ($host) = $_[0] =~ /host=(\S+)/ or return 0;
+	my $socket = IO::Socket::IP->new(PeerHost => $host, PeerPort => 9, Proto => 'udp') or return 0;
+	return $socket->sockhost eq $socket->peerhost;
 }
 
 sub expires_soon
@@ -43,7 +57,7 @@ my @checks = (
 	sub {
 		my ($member) = @_;
 		return map { "Member \"$_\" cannot be reached. Start it, or remove it if it will not come back." }
-		  split(/\n/, $member->sql("SELECT name FROM quorum.members WHERE NOT is_self AND state = 'unreachable'"));
+		  split(/\n/, $member->sql("SELECT name FROM quorum.members WHERE NOT is_self AND " . UNREACHABLE));
 	},
 	sub {
 		my ($member) = @_;
@@ -58,7 +72,7 @@ my @checks = (
 		my @rows = map { [ split(/\|/) ] } split(/\n/, $member->sql('SELECT name, conninfo FROM quorum.members'));
 		return () if @rows < 2;
 		my @local = grep { $_->[1] =~ /host=(localhost|127\.|::1)/ } @rows;
-		return 'All members run on this machine. If it fails, nothing works.' if @local == @rows;
+		return 'All members run on this machine. If it fails, nothing works.' if @local == @rows || !grep { !is_here($_->[1]) } @rows;
 		return map { "Member \"$_->[0]\" tells the others that its address is $_->[1], which leads them to themselves. Correct it with quorum.member_update()." } @local;
 	},
 	sub {

@@ -235,7 +235,16 @@ sub control
 	return run($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', "$self->{data}/server.log", '-w', '-m', 'fast', $action);
 }
 
-sub start { my ($self) = @_; $self->control('start') unless $self->is_running; return }
+sub start
+{
+	my ($self) = @_;
+	return if $self->is_running;
+	$self->control('start');
+	# Debian's unit ignores the exit status of the program that starts the server
+	$self->is_running or fail("member \"$self->{name}\" has not started", 'See the log of its server.');
+	return;
+}
+
 sub stop { my ($self) = @_; $self->control('stop') if $self->is_running; return }
 
 # psql as the superuser, for a person
