@@ -135,8 +135,8 @@ sub make
 	write_file($self->file('unfinished'), '', 0644);
 	# it may have been started with the machine, without its settings
 	$self->exists ? $self->stop : $self->initdb;
-	$self->start_with_machine if !$self->{cluster} && $> == 0 && -d '/run/systemd/system';
 	$self->configure(%own);
+	$self->start_with_machine if !$self->{cluster} && $> == 0 && -d '/run/systemd/system';
 	unlink($self->file('unfinished')) or fail('could not remove "' . $self->file('unfinished') . "\": $!");
 	return;
 }
@@ -181,6 +181,8 @@ ExecStop=$program stop --name $self->{name}
 WantedBy=multi-user.target
 UNIT
 	run(undef, undef, 'systemctl', 'enable', $self->unit);
+	# systemd stops only what it has started.  If this fails, start() says why.
+	capture(undef, undef, 'systemctl', 'start', $self->unit);
 	return;
 }
 
