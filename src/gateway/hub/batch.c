@@ -63,6 +63,18 @@ drop_composed(HubComposed *composed)
 	memset(composed, 0, sizeof(*composed));
 }
 
+static void
+drop_all_composed(HubBatch *batch)
+{
+	int			i;
+
+	for (i = 0; i < HUB_COMPOSED_PLACES; i++)
+	{
+		drop_composed(&batch->composed[0][i]);
+		drop_composed(&batch->composed[1][i]);
+	}
+}
+
 /*
  * hub_batch_reset() -- empty the batch.
  *
@@ -88,11 +100,7 @@ hub_batch_reset(HubBatch *batch)
 		if (event->packed[0] != NULL)
 			shared_bytes_release(event->packed[0]);
 	}
-	for (i = 0; i < HUB_COMPOSED_PLACES; i++)
-	{
-		drop_composed(&batch->composed[0][i]);
-		drop_composed(&batch->composed[1][i]);
-	}
+	drop_all_composed(batch);
 	memset(batch, 0, sizeof(*batch));
 	batch->context = context;
 	MemoryContextReset(context);
@@ -224,10 +232,13 @@ hub_batch_add_hit(HubBatch *batch, HubWatch *watch, int32 event)
 		target->watch = watch;
 		target->first_run = target->last_run = -1;
 		target->n = 0;
-		target->bytes = 0;
+		target->revision = 0;
 	}
 	target = &batch->targets[watch->target];
 	target->n++;
+	if (target->revision != batch->current)
+		target->bytes = 0;
+	target->revision = batch->current;
 	target->bytes += len;
 	batch->told_bytes += len;
 	if (target->last_run >= 0)
@@ -339,6 +350,8 @@ hub_events_packed(const HubEvents *events, int first, int n)
 	drop_composed(composed);
 	for (i = first; i < first + n; i++)
 		len += told_packed(told, i)->len;
+	if (len > HUB_MUCH_MEMORY)
+		drop_all_composed(told->batch);
 	composed->bytes = shared_bytes_new(len);
 	if (composed->bytes == NULL)
 		return NULL;

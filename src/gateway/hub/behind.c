@@ -88,6 +88,7 @@ move_back(HubGroup *group, const StorePosition *to)
 		position_raise(&watch->next, &group->next);
 	}
 	hub_batch_reset(&group->batch);
+	group->floor.revision = 0;
 	if (position_compare(to, &group->next) < 0)
 		group->next = *to;
 }
@@ -174,6 +175,27 @@ find_reached(HubGroup *group, const StorePosition *before)
 }
 
 /*
+ * Groups read large revisions one after the other, the oldest batch first.
+ */
+static bool
+waits_for_memory(const HubGroup *group)
+{
+	dlist_iter	iter;
+
+	if (group->batch.complete || group->batch.bytes <= HUB_MUCH_MEMORY)
+		return false;
+	dlist_foreach(iter, &hub.behind)
+	{
+		HubBatch   *other = &dlist_container(HubGroup, link, iter.cur)->batch;
+
+		if (other->bytes > HUB_MUCH_MEMORY &&
+			other->number < group->batch.number)
+			return true;
+	}
+	return false;
+}
+
+/*
  * hub_behind_turn() -- serve the groups for a slice of time.
  *
  * Returns whether any group is left.
@@ -192,7 +214,8 @@ hub_behind_turn(void)
 		HubGroup   *reached;
 
 		/* a group may use its share and what the groups before it left over */
-		(void) hub_group_serve(group, now + BEHIND_SLICE_US / left);
+		if (!waits_for_memory(group))
+			(void) hub_group_serve(group, now + BEHIND_SLICE_US / left);
 		if (group->nwatches > 0 && !group->batch.begun)
 		{
 			reached = find_reached(group, &before);

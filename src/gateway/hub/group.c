@@ -68,15 +68,23 @@ hub_group_init(HubGroup *group)
 	hub_batch_init(&group->batch);
 }
 
+/* The position up to which the group has read */
+static const StorePosition *
+read_position(const HubGroup *group)
+{
+	return group->batch.begun ? &group->batch.cursor : &group->next;
+}
+
 /*
- * hub_group_join() -- the position up to which the group has read.
- *
- * A watch can join the group only if its own position is not before this one.
+ * hub_group_join() -- the earliest position that a new watch of the group may
+ * have.
  */
 const StorePosition *
 hub_group_join(const HubGroup *group)
 {
-	return group->batch.begun ? &group->batch.cursor : &group->next;
+	const StorePosition *read = read_position(group);
+
+	return position_compare(read, &group->floor) < 0 ? &group->floor : read;
 }
 
 void
@@ -110,7 +118,10 @@ hub_group_remove(HubWatch *watch)
 	group->nprev -= watch->prev_kv;
 	watch->group = NULL;
 	if (group->nwatches == 0)
+	{
 		hub_batch_reset(&group->batch);
+		group->floor.revision = 0;
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -252,14 +263,19 @@ end_largest(HubGroup *group)
 	Size		most = 0;
 	int32		i;
 
+	/* new watches could make the group read this revision again and again */
+	group->floor.revision = revision + 1;
+
 	for (i = 0; i < batch->ntargets; i++)
-		most = Max(most, batch->targets[i].bytes);
+		if (batch->targets[i].revision == revision)
+			most = Max(most, batch->targets[i].bytes);
 	/* the last watch that leaves the group empties the batch */
 	for (i = 0; i < batch->ntargets; i++)
 	{
 		HubWatch   *watch = batch->targets[i].watch;
 
-		if (watch == NULL || batch->targets[i].bytes < most / 2)
+		if (watch == NULL || batch->targets[i].revision != revision ||
+			batch->targets[i].bytes < most / 2)
 			continue;
 		hub_group_remove(watch);
 		watch->next.revision = revision + 1;
@@ -409,7 +425,7 @@ hub_group_serve(HubGroup *group, ClockTime deadline)
 			if (FAULT_WANTED("hub_untold") || !tell_batch(group, deadline))
 				return true;
 		}
-		else if (hub_group_join(group)->revision <= hub.revision)
+		else if (read_position(group)->revision <= hub.revision)
 			read_slice(group, deadline);
 		else if (group->batch.begun)
 			group->batch.complete = true;

@@ -60,6 +60,9 @@ struct HubWatch
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];	/* key and end of the range */
 };
 
+/* Only one group behind, and one copy of events, may have more bytes */
+#define HUB_MUCH_MEMORY			(4 * 1024 * 1024)
+
 /* An event, packed at most once without prev_kv and once with it. */
 typedef struct HubPacked
 {
@@ -81,7 +84,8 @@ typedef struct HubTarget
 	int32		first_run;
 	int32		last_run;
 	int32		n;				/* number of events */
-	Size		bytes;			/* of these events */
+	int64		revision;		/* of the last one */
+	Size		bytes;			/* of the events of that revision */
 } HubTarget;
 
 /*
@@ -143,6 +147,7 @@ typedef struct HubGroup
 	int			nprev;			/* number of watches with prev_kv */
 	RangeIndex	index;
 	StorePosition next;
+	StorePosition floor;		/* no watch joins before it */
 	HubBatch	batch;
 } HubGroup;
 
