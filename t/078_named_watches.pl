@@ -74,8 +74,15 @@ my ($start) = $session->{out} =~ /begins after (\d+)/;
 others_hear('a named watch that is not committed');
 sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier'");
 is(sql('SELECT told_revision FROM quorum.watch_progress'), $start, 'a restart would not skip the first events of that watch');
-$cluster->close_session($session);
 $cluster->wait_until('a notifier', sub { $cluster->try_sql(1, "SELECT quorum.watch('key')") });
+
+# Another session waits for that name, while the notifier has to read the table.
+my $second = $cluster->session(1);
+$cluster->send_to($second, "BEGIN; SELECT quorum.create_watch('open', 'key');");
+$cluster->wait_until('the wait', sub { sql('SELECT count(*) FROM pg_locks WHERE NOT granted') > 0 });
+sql("SELECT quorum.drop_watch('again')");
+others_hear('a call of create_watch() that waits');
+$cluster->close_session($_) for $session, $second;
 
 # The notifier has to change a row that a session is dropping.
 $session = $cluster->session(1);

@@ -117,20 +117,23 @@ group_is_stranded(const WatchGroup *group)
 void
 group_go_back(WatchGroup *group, int64 kept, int64 revision)
 {
+	/* the last revision of which any event was sent */
+	int64		begun = group->position.revision + (group->position.offset > 0);
 	ListCell   *lc;
 
 	foreach(lc, group->watches)
 	{
 		LocalWatch *watch = lfirst(lc);
 
-		if (group_told(group, watch) <= kept)
+		if (Max(watch->after, begun) <= kept)
 			continue;
 		watch->outdated = group->outdated = true;
 		watch->after = Min(watch->after, revision);
 		watch->matched = watch->told = 0;
 	}
 	group->position.revision = Min(group->position.revision, revision);
-	group->position.offset = 0;
+	if (begun > Min(kept, revision))
+		group->position.offset = 0;
 }
 
 /*

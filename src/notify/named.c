@@ -101,12 +101,13 @@ named_find_store(void)
  * that they cannot disappear between this check and a query.  Returns false if
  * that is not possible now.
  *
- * Only the owner can hold a conflicting lock.  (Everybody can lock the
- * extension, with ALTER FUNCTION ... DEPENDS ON EXTENSION.)  DROP EXTENSION
- * may hold one of the tables and wait for the other, so this never waits.
+ * Only the owner can keep a reader out; create_watch() keeps a writer out too.
+ * (Everybody can lock the extension, with ALTER FUNCTION ... DEPENDS ON
+ * EXTENSION.)  DROP EXTENSION may hold one of the tables and wait for the
+ * other, so this never waits.
  */
 bool
-named_lock_tables(void)
+named_lock_tables(LOCKMODE mode)
 {
 	static const char *const tables[] = {"named_watch", "watch_progress"};
 	size_t		i;
@@ -116,7 +117,7 @@ named_lock_tables(void)
 		Oid			table = find_relation(tables[i]);
 
 		if (!OidIsValid(table) ||
-			!ConditionalLockRelationOid(table, RowExclusiveLock) ||
+			!ConditionalLockRelationOid(table, mode) ||
 			find_relation(tables[i]) != table)
 			return false;
 	}
@@ -371,7 +372,8 @@ read_table(MemoryContext context, Oid *store, int64 *progress)
 
 	*progress = 0;
 	StartTransactionCommand();
-	while (OidIsValid(find_relation("named_watch")) && !named_lock_tables())
+	while (OidIsValid(find_relation("named_watch")) &&
+		   !named_lock_tables(AccessShareLock))
 	{
 		CommitTransactionCommand();
 		pg_usleep(LOCK_EVERY_USEC);

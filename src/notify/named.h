@@ -15,6 +15,8 @@
 #ifndef PGQ_NOTIFY_NAMED_H
 #define PGQ_NOTIFY_NAMED_H
 
+#include "storage/lockdefs.h"
+
 #include "notify/registry.h"
 
 /*
@@ -30,7 +32,7 @@ extern Oid	named_find_store(void);
  * dropped until the end of the transaction.  Returns false, without waiting, if
  * that is not possible now.
  */
-extern bool named_lock_tables(void);
+extern bool named_lock_tables(LOCKMODE mode);
 
 /*
  * Make the slots of the registry agree with the tables.  Returns the

@@ -649,7 +649,8 @@ save_progress(void)
 	if (progress <= notifier.saved_progress && !back)
 		return;
 	StartTransactionCommand();
-	if (named_find_store() == notifier.store && named_lock_tables())
+	if (named_find_store() == notifier.store &&
+		named_lock_tables(RowExclusiveLock))
 	{
 		if (back)
 			named_go_back(progress);

@@ -693,7 +693,8 @@ save_progress(void)
 	if (progress == PG_INT64_MAX || progress <= relay.saved_progress)
 		return;
 	begin();
-	if (named_find_store() == relay.store && named_lock_tables())
+	if (named_find_store() == relay.store &&
+		named_lock_tables(RowExclusiveLock))
 		relay.saved_progress = named_save_progress(progress);
 	commit();
 }
