@@ -231,6 +231,7 @@ my %damage = (
 	'one bit'         => sub { substr($_[0], length($_[0]) / 2, 1) ^= "\1" },
 	'one bit at the end' => sub { substr($_[0], -1, 1) ^= "\1" },
 	'a missing page'  => sub { substr($_[0], length($_[0]) / 2, 4096) = '' },
+	'half of the pages' => sub { $_[0] = substr($_[0], 0, length($_[0]) / 2 & ~4095) },
 	'a missing end'   => sub { substr($_[0], -10000) = '' });
 for my $what (sort keys %damage)
 {
@@ -247,6 +248,19 @@ is($target->sql($t, 'SELECT revision, keys FROM quorum.status'), $before, 'nothi
 # Without the digest only the structure can be checked: damage to a page is found, but not to the inside of a
 # long value.
 my $pages = substr($whole, 0, -32);
+my ($root) = unpack('x32 Q<', $pages);
+my $count = unpack('v', substr($pages, $root * 4096 + 10, 2));
+my %structure = (
+	'the name of a bucket' => sub { $_[0] =~ s/authUsers/authUserz/g },
+	'a number of elements' => sub { substr($_[0], $root * 4096 + 10, 2) = pack('v', $count - 1) });
+for my $what (sort keys %structure)
+{
+	$structure{$what}->(my $bytes = $pages);
+	unlink("$folder/bad");
+	append_to_file("$folder/bad", $bytes);
+	my ($state) = $target->sql_error($t, "SELECT quorum.import(format('SELECT pg_read_binary_file(%L)', '$folder/bad'), 'bump', true)");
+	is($state, '22P03', "damage to $what is found");
+}
 my ($lost, $imported) = (0, 0);
 srand(1);
 for my $try (1 .. 12)

@@ -58,7 +58,7 @@ sub each_chunk
 sub check
 {
 	my ($file) = @_;
-	my $is_database;
+	my ($is_database, $needed);
 	my $sha  = Digest::SHA->new(256);
 	my $rest = $file->{size} % $BLOCK_BYTES;
 	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} bytes")
@@ -66,8 +66,11 @@ sub check
 	each_chunk($file, $file->{size} - $rest, sub {
 			$is_database //= substr($_[0], $MAGIC_AT, length($MAGIC)) eq $MAGIC;
 			fail("\"$file->{name}\" is not a snapshot of etcd") unless $is_database;
+			# the first meta page has the size of a page, and their number
+			$needed //= unpack('x24 V', $_[0]) * unpack('x56 Q<', $_[0]);
 			$sha->add($_[0]) if $rest;
 		});
+	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} of $needed bytes") if $rest == 0 && $file->{size} < $needed;
 	return 'has no digest' if $rest == 0;
 	read($file->{in}, my $digest, $DIGEST_BYTES);
 	fail("\"$file->{name}\" is damaged: its digest does not match its contents") if $sha->digest ne $digest;

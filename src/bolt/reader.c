@@ -103,6 +103,13 @@ begin_page(BoltReader *reader, LoadedPage *page)
 	if (BOLT_HEADER_BYTES + (Size) page->count * BOLT_ELEMENT_BYTES >
 		page->size)
 		return fail(reader, "A page of it has too many elements.");
+
+	/* the first key follows the last element, and only a root can be empty */
+	if (page->count == 0 ? page != &reader->levels[0] :
+		bolt_get32(page->bytes + BOLT_HEADER_BYTES +
+				   (page->flags == BOLT_PAGE_LEAF ? 4 : 0)) !=
+		(uint32) page->count * BOLT_ELEMENT_BYTES)
+		return fail(reader, "A page of it has a wrong number of elements.");
 	return true;
 }
 
@@ -294,6 +301,8 @@ bolt_reader_bucket(BoltReader *reader, const char *name)
 		}
 		return;
 	}
+	if (reader->wrong == NULL)
+		fail(reader, "A bucket is missing in it.");
 }
 
 bool

@@ -33,7 +33,7 @@ extern BoltReader *bolt_reader_open(uint64 size, BoltInput input, void *arg,
 									const char **wrong);
 
 /*
- * Go to the first item of a bucket.  A bucket that does not exist has no items.
+ * Go to the first item of a bucket.  A file that lacks it counts as damaged.
  * Ends the scan of the previous bucket.
  */
 extern void bolt_reader_bucket(BoltReader *reader, const char *name);
