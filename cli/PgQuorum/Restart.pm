@@ -57,6 +57,9 @@ sub restart
 {
 	my ($member) = @_;
 	my $has_turn = take_turn($member);
+	my $ends     = time() + TTL - PATIENCE;
+	fail('the cluster works, but refuses the lease with which members take turns', 'See "pg_quorum status", or run "pg_quorum stop" and "pg_quorum start".')
+	  if !$has_turn && defined $member->try_sql('SELECT quorum.revision()');
 	if ($has_turn && !wait_for(5, sub { can_be_spared($member) }))
 	{
 		end_turn($member);
@@ -68,7 +71,8 @@ sub restart
 	# others may stop only when this one has what they have
 	wait_for(60, sub { defined $member->try_sql('SELECT quorum.revision()') })
 	  or fail('the member has not caught up within a minute', 'Do not restart another one before "pg_quorum doctor" finds nothing.');
-	end_turn($member) if $has_turn;
+	# later it may be the turn of another member
+	end_turn($member) if $has_turn && time() < $ends;
 	return;
 }
 
