@@ -79,6 +79,11 @@ sub told
 	is(substr($all->data(1), -4), $canceled, 'a revision that is too large ends a watch like a compaction');
 	is(told($one, 'old'), 'old', 'a watch of one of its keys gets its event');
 	unlike($one->data(1), qr/\x38\x01\x5a/, 'and not as a fragment');
+
+	# 15 MB for each of several groups
+	my $deleted = sql('SELECT quorum.revision()');
+	my @late = map { watch('large/1', $deleted - $_, field(2, 'large/2') . $prev_kv . pack('CC', 5 << 3, 0)) } 0 .. 2;
+	is(scalar(grep { defined $_->await(DATA, 1) } @late), 3, 'groups that catch up all get through a large revision');
 }
 
 # The store is locked for longer than a request may take.

@@ -63,15 +63,19 @@ drop_composed(HubComposed *composed)
 	memset(composed, 0, sizeof(*composed));
 }
 
+/* Drops the copies that have at most so many references, with the batch's */
 static void
-drop_all_composed(HubBatch *batch)
+drop_copies(HubBatch *batch, int references)
 {
 	int			i;
 
-	for (i = 0; i < HUB_COMPOSED_PLACES; i++)
+	for (i = 0; i < 2 * HUB_COMPOSED_PLACES; i++)
 	{
-		drop_composed(&batch->composed[0][i]);
-		drop_composed(&batch->composed[1][i]);
+		HubComposed *composed = &batch->composed[i % 2][i / 2];
+
+		if (composed->bytes != NULL &&
+			composed->bytes->references <= references)
+			drop_composed(composed);
 	}
 }
 
@@ -100,7 +104,7 @@ hub_batch_reset(HubBatch *batch)
 		if (event->packed[0] != NULL)
 			shared_bytes_release(event->packed[0]);
 	}
-	drop_all_composed(batch);
+	drop_copies(batch, PG_INT32_MAX);
 	memset(batch, 0, sizeof(*batch));
 	batch->context = context;
 	MemoryContextReset(context);
@@ -350,8 +354,9 @@ hub_events_packed(const HubEvents *events, int first, int n)
 	drop_composed(composed);
 	for (i = first; i < first + n; i++)
 		len += told_packed(told, i)->len;
+	/* those that still wait to be sent cost nothing here */
 	if (len > HUB_MUCH_MEMORY)
-		drop_all_composed(told->batch);
+		drop_copies(told->batch, 1);
 	composed->bytes = shared_bytes_new(len);
 	if (composed->bytes == NULL)
 		return NULL;

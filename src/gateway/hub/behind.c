@@ -175,21 +175,23 @@ find_reached(HubGroup *group, const StorePosition *before)
 }
 
 /*
- * Groups read large revisions one after the other, the oldest batch first.
+ * Groups read large revisions one after the other.
  */
 static bool
-waits_for_memory(const HubGroup *group)
+waits_for_memory(HubGroup *group)
 {
+	static uint64 tickets = 0;
 	dlist_iter	iter;
 
 	if (group->batch.complete || group->batch.bytes <= HUB_MUCH_MEMORY)
 		return false;
+	if (group->batch.ticket == 0)
+		group->batch.ticket = ++tickets;
 	dlist_foreach(iter, &hub.behind)
 	{
 		HubBatch   *other = &dlist_container(HubGroup, link, iter.cur)->batch;
 
-		if (other->bytes > HUB_MUCH_MEMORY &&
-			other->number < group->batch.number)
+		if (other->ticket != 0 && other->ticket < group->batch.ticket)
 			return true;
 	}
 	return false;

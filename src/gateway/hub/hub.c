@@ -174,6 +174,7 @@ end_outdated_of(HubGroup *group, int64 kept)
 {
 	dlist_mutable_iter iter;
 
+	hub_batch_reset(&group->batch);
 	group->floor.revision = 0;
 	dlist_foreach_modify(iter, &group->watches)
 	{

@@ -60,7 +60,7 @@ struct HubWatch
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];	/* key and end of the range */
 };
 
-/* Only one group behind, and one copy of events, may have more bytes */
+/* Batches and copies of events with more bytes are kept few */
 #define HUB_MUCH_MEMORY			(4 * 1024 * 1024)
 
 /* An event, packed at most once without prev_kv and once with it. */
@@ -117,6 +117,7 @@ typedef struct HubBatch
 	bool		begun;			/* if false, the fields below are not valid */
 	/* store_changes() is running, or ended by an ERROR */
 	bool		reading;
+	uint64		ticket;			/* its place among large batches; or 0 */
 	bool		complete;		/* everything is read; tell it now */
 	StorePosition cursor;		/* position up to which it was read */
 	int64		current;		/* revision of the last event */
