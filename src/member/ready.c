@@ -46,9 +46,10 @@
 #define APPLY_MAX_BYTES			((Size) 4 * 1024 * 1024)
 
 /*
- * The flusher takes over when a flush took longer than FLUSH_SLOW_USEC, or
- * when there is more than FLUSH_MUCH_WAL to flush.  The worker flushes itself
- * again after FLUSH_FAST_COUNT flushes that took less than FLUSH_FAST_USEC.
+ * The flusher takes over when a flush took longer than FLUSH_SLOW_USEC.  The
+ * worker flushes itself again after FLUSH_FAST_COUNT flushes that took less
+ * than FLUSH_FAST_USEC.  The flusher also does each flush that has more than
+ * FLUSH_MUCH_WAL, or reaches the next segment.
  */
 #define FLUSH_SLOW_USEC			20000
 #define FLUSH_MUCH_WAL			((uint64) 8 * 1024 * 1024)
