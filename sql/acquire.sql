@@ -56,6 +56,11 @@ SELECT quorum.delete('gone/', prefix => true);
 SELECT quorum.renew('gone', :t4), quorum.release('gone', :t4), quorum.acquire('gone', 'w1') > :t4 AS greater;
 SELECT quorum.release('gone', quorum.acquire('gone', 'w1'));
 
+-- An administrator takes a lock away, as in the manual: the holder sees the loss
+SELECT quorum.acquire('stuck', 'w1') AS t5 \gset
+SELECT quorum.lease_revoke(holder) AS revoked FROM quorum.locks WHERE name = 'stuck';
+SELECT quorum.release('stuck', :t5);
+
 -- Once
 SELECT quorum.once('nightly/2026-01-01'), quorum.once('nightly/2026-01-01');
 SELECT quorum.once('nightly/2026-01-02', caller => 'w1'), quorum.once('nightly/2026-01-02', caller => 'w1'),

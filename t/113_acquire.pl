@@ -61,9 +61,10 @@ $cluster->wait_until('w2 waits', sub { call("waiters FROM quorum.locks WHERE nam
 is(call("quorum.release('a', $token)"), 't', 'released');
 my $next = finish($second);
 cmp_ok($next, '>', $token, 'the next one has it, with a greater token');
-is(call("quorum.release('a', $token)"), 'f', 'the old token releases nothing') for 1 .. 3;
-is(call("quorum.renew('a', $token) IS NULL"), 't', 'and renews nothing') for 1 .. 3;
-is(call("holder_name FROM quorum.locks WHERE name = 'a'"), 'w2', 'the view tells who');
+is(call("quorum.release('a', $token)"), 't', 'a repeated release has the same result on each member') for 1 .. 3;
+is(call("quorum.release('other', $token)"), 'f', 'but not with the name of another lock');
+is(call("quorum.renew('a', $token) IS NULL"), 't', 'the old token renews nothing') for 1 .. 3;
+is(call("holder_name FROM quorum.locks WHERE name = 'a'"), 'w2', 'and has not released the next holder');
 
 # ---------------------------------------------------------------------------
 # A holder that dies is replaced within its TTL
@@ -78,6 +79,7 @@ cmp_ok($heir, '>', $short, 'the holder is gone: the next one has it');
 cmp_ok($replaced - $asked, '>=', 2, sprintf('not before the TTL is over (%.3f s)', $replaced - $asked));
 cmp_ok($replaced - $began, '<', 2 + 4, 'and soon after that, even on a busy machine');
 is(call("quorum.renew('b', $short) IS NULL"), 't', 'the first one learns that it lost it');
+is(call("quorum.release('b', $short)"), 'f', 'also from release()') for 1 .. 3;
 
 # A wait lasts longer than the TTL of the one who waits: its lease is renewed
 $token = call("quorum.acquire('c', 'w1', ttl => '60s')");

@@ -209,7 +209,8 @@ SQL_FUNCTION(quorum_acquire)
 
 /*
  * Find what renew() and release() are called for.  Returns false if the token
- * is not held any more.  The state in which it was found may be old.
+ * is not held any more; then only the prefix and the token of the place are
+ * set.  The state in which it was found may be old.
  */
 static bool
 find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
@@ -261,27 +262,40 @@ SQL_FUNCTION(quorum_renew)
 	PG_RETURN_INTERVAL_P(left);
 }
 
-/* release(name, token) */
-SQL_FUNCTION(quorum_release)
+/* Delete a place with its lease.  Returns false if it was gone already. */
+static bool
+delete_place(const QueuePlace *place)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__LeasedDeleteRequest request = QUORUM__LEASED_DELETE_REQUEST__INIT;
-	QueuePlace	place;
 	Quorum__Result *result;
 
-	sql_require_writable("release");
-	if (!find_held(fcinfo, "release", &place))
-		PG_RETURN_BOOL(false);
-	request.key = place.key;
-	request.lease = place.lease;
-	request.create_revision = place.token;
+	request.key = place->key;
+	request.lease = place->lease;
+	request.create_revision = place->token;
 	command.op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
 	command.leased_delete = &request;
 	result = sql_try_execute(&command, NULL);
 	if (result->error != STORE_OK && result->error != STORE_CONDITION_FAILED)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
-	PG_RETURN_BOOL(result->error == STORE_OK);
+	return result->error == STORE_OK;
+}
+
+/*
+ * release(name, token)
+ *
+ * If the place is gone, this member has applied its deletion.  So it can tell
+ * whether that was an earlier call, whose reply may have been lost.
+ */
+SQL_FUNCTION(quorum_release)
+{
+	QueuePlace	place;
+
+	sql_require_writable("release");
+	if (find_held(fcinfo, "release", &place) && delete_place(&place))
+		PG_RETURN_BOOL(true);
+	PG_RETURN_BOOL(member_was_released(place.prefix, place.token));
 }
 
 /*

@@ -28,6 +28,7 @@
 #include "member/entries.h"
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
+#include "member/leases/released.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/membership/membership.h"
@@ -768,6 +769,7 @@ apply_run(void)
 								wanted ? &result : NULL);
 			MemoryContextSwitchTo(old);
 			lessor_applied(command, error);
+			released_applied(command, error);
 			if (result != NULL && result->n_deferred > 0)
 				result->deferred_generation = store_generation(worker->tree_rel);
 			if (mine)

@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "member/leases/keywait.h"
+#include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/inbox.h"
 #include "member/links/reserve.h"
@@ -42,6 +43,7 @@ member_shmem_size(void)
 	size = add_size(size, token_uses_shmem_size());
 	size = add_size(size, requests_shmem_size());
 	size = add_size(size, keywait_shmem_size());
+	size = add_size(size, released_shmem_size());
 	size = add_size(size, session_leases_shmem_size());
 	return size;
 }
@@ -60,6 +62,7 @@ member_shmem_init(void)
 	token_uses_shmem_init();
 	requests_shmem_init();
 	keywait_shmem_init();
+	released_shmem_init();
 	session_leases_shmem_init();
 }
 

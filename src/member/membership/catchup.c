@@ -33,6 +33,7 @@
 #include "utils/timestamp.h"
 
 #include "member/leases/keywait.h"
+#include "member/leases/released.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/requests/history.h"
@@ -521,6 +522,7 @@ catchup_install(const struct raft_snap *snap)
 
 	worker->applied = worker->apply_to = snap->index;
 	worker->applied_term = snap->term;
+	released_forget();
 	publish_store_replaced(store_meta(worker->store)->revision);
 	publish_revision(store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	keywait_start();
