@@ -183,7 +183,7 @@ END
 $$;
 SELECT quorum.get('t');
 
--- A condition in a subquery reads the store once, and can use an index
+-- A condition reads the store once, and can use an index
 CREATE TABLE regress_orders (id int PRIMARY KEY, day date);
 INSERT INTO regress_orders SELECT i, date '2020-01-01' + i FROM generate_series(1, 10000) AS i;
 ANALYZE regress_orders;
@@ -196,8 +196,48 @@ BEGIN
 	RETURN plan -> 0 -> 'Plan' ->> 'Node Type';
 END
 $$;
-SELECT regress_scan($$SELECT day FROM regress_orders WHERE id = (SELECT quorum.get('current/order')::int)$$);
-SELECT day FROM regress_orders WHERE id = (SELECT quorum.get('current/order')::int);
+SELECT read, regress_scan('SELECT day FROM regress_orders WHERE id = ' || read)
+FROM unnest(ARRAY[$$quorum.get('current/order')::int$$, $$(SELECT quorum.get('current/order')::int)$$,
+	$$(quorum.get_kv('current/' || current_user, serializable => true)).version$$,
+	$$quorum.count('current/', prefix => true)$$, $$quorum.revision()$$, $$quorum.get(quorum.get('name'))::int$$,
+	$$quorum.get('current/' || id)::int$$, $$quorum.get('current/' || random())::int$$, $$quorum.increment('n')$$]) AS read;
+SELECT day FROM regress_orders WHERE id = quorum.get('current/order')::int;
+-- It does so without an index too, and not while the query is planned
+CREATE FUNCTION regress_reads(query text) RETURNS bigint LANGUAGE plpgsql SET track_functions = 'all' AS $$
+DECLARE
+	get oid := 'quorum.get(text, bigint, boolean, interval)'::regprocedure;
+	before bigint := coalesce(pg_stat_get_xact_function_calls(get), 0);
+BEGIN
+	EXECUTE query;
+	RETURN coalesce(pg_stat_get_xact_function_calls(get), 0) - before;
+END
+$$;
+CREATE VIEW regress_current AS SELECT * FROM regress_orders WHERE id + 0 = quorum.get('current/order')::int;
+SELECT query, regress_reads(query) FROM unnest(ARRAY[
+	$$SELECT FROM regress_orders WHERE id = quorum.get('current/order')::int$$,
+	$$SELECT FROM regress_current$$,
+	$$EXPLAIN SELECT FROM regress_current$$,
+	$$UPDATE regress_current SET day = day$$,
+	$$SELECT FROM regress_orders a LEFT JOIN regress_orders b ON b.id = a.id + quorum.get('current/order')::int WHERE b.day IS NULL$$,
+	$$SELECT FROM regress_orders a WHERE EXISTS (SELECT FROM regress_current c WHERE c.id = a.id)$$,
+	$$SELECT FROM regress_orders WHERE CASE WHEN id < 0 THEN quorum.get('') = '' END$$,
+	$$SELECT FROM generate_series(1, 5) i WHERE quorum.get('current/' || i) IS NULL$$,
+	$$SELECT quorum.get('current/order') FROM generate_series(1, 5)$$]) AS query;
+-- Each execution of a plan reads again
+SET plan_cache_mode = force_generic_plan;
+PREPARE regress_order(text) AS SELECT id FROM regress_orders WHERE id = quorum.get($1)::int;
+EXECUTE regress_order('current/order');
+SELECT quorum.put('current/order', '6') > 0 AS put;
+EXECUTE regress_order('current/order');
+RESET plan_cache_mode;
+-- In PL/pgSQL too
+DO $$ BEGIN
+	WHILE EXISTS (SELECT FROM regress_current WHERE id < 7) AND quorum.get('current/order') <> '7' LOOP
+		PERFORM quorum.increment('current/order');
+	END LOOP;
+END $$;
+DROP VIEW regress_current;
+DROP FUNCTION regress_reads;
 DROP TABLE regress_orders;
 DROP FUNCTION regress_scan;
 

@@ -247,8 +247,10 @@ pgq_new_lock_tranche(const char *name)
 /* 15 declares walkers with empty parentheses, which mean no arguments in C23 */
 #if PG_VERSION_NUM >= 160000
 #define pgq_walker(function)	(function)
+#define pgq_mutator(function)	(function)
 #else
 #define pgq_walker(function)	((bool (*) ()) (pg_funcptr_t) (function))
+#define pgq_mutator(function)	((Node *(*) ()) (pg_funcptr_t) (function))
 #endif
 
 #endif							/* PGQ_COMPAT_H */

@@ -88,6 +88,7 @@ _PG_init(void)
 	sql_install_lock_hook();
 	sql_install_call_hint();
 	sql_install_keys_hook();
+	sql_install_planner_hook();
 	if (proxy_is_on())
 		proxy_init();
 	else

@@ -59,7 +59,8 @@ enum
 	KEYS_PRIVATE_COLUMNS,		/* integers, columns that are needed */
 	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
 	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
-	KEYS_PRIVATE_LIMIT_TEXT		/* the limit for EXPLAIN */
+	KEYS_PRIVATE_LIMIT_TEXT,	/* the limit for EXPLAIN */
+	KEYS_PRIVATE_UPCOMING		/* parameter of keys_readahead.c, or -1 */
 };
 
 /* The state of the store that all scans of one query read */
@@ -95,6 +96,16 @@ extern ForeignScan *keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table,
 /* keys_range.c */
 extern size_t keys_pattern_prefix(const char *pattern, size_t len,
 								  StringInfo prefix);
+
+/*
+ * keys_readahead.c
+ *
+ * keys_may_read_ahead(): would it be harmless to compute rows of a join that
+ * the query never needs?  Call it before the query is planned.
+ * keys_add_read_ahead() changes the plan of such a query in place.
+ */
+extern bool keys_may_read_ahead(Query *query);
+extern void keys_add_read_ahead(PlannedStmt *statement);
 
 /* keys_scan.c */
 extern void keys_begin(ForeignScanState *node, int eflags);

@@ -24,10 +24,27 @@
 #include "recode.h"
 #include "sql/keys_scan.h"
 
-/* Add a row of the member to the tuplestore */
+/* One statement for the member, and who gets its rows */
+typedef struct Fetch
+{
+	KeysScan   *scan;
+	const ProtobufCBinaryData *keys;	/* NULL: the range of the scan */
+	int			nkeys;
+	int64		limit;			/* 0: all rows */
+	KeysFetchVisit visit;
+} Fetch;
+
+/* KeysFetchVisit: add a row of the member to the tuplestore */
 static void
 spool_row(KeysScan *scan, const Mvccpb__KeyValue *kv)
 {
+	if (kv == NULL)
+	{
+		tuplestore_clear(scan->spool);
+		if (scan->not_text != NULL)
+			tuplestore_clear(scan->not_text);
+		return;
+	}
 	(void) keys_add_row(kv, scan);
 	if (scan->nrows > 0)
 		tuplestore_putvalues(scan->spool, scan->desc, scan->rows[0].values,
@@ -93,18 +110,17 @@ list_text(const ProtobufCBinaryData *keys, int n)
 	return text.data;
 }
 
-/* ProxyResultVisit: take a row of the statement of fetch_rows() */
+/* ProxyResultVisit: take rows of the statement of fetch_rows() */
 static void
-spool_member_row(const PGresult *result, void *arg)
+take_member_rows(const PGresult *result, void *arg)
 {
-	KeysScan   *scan = arg;
+	const Fetch *fetch = arg;
+	KeysScan   *scan = fetch->scan;
 	int			row;
 
 	if (result == NULL)
 	{
-		tuplestore_clear(scan->spool);
-		if (scan->not_text != NULL)
-			tuplestore_clear(scan->not_text);
+		fetch->visit(scan, NULL);
 		return;
 	}
 	for (row = 0; row < PQntuples(result); row++)
@@ -129,7 +145,7 @@ spool_member_row(const PGresult *result, void *arg)
 		kv.mod_revision = atoll(PQgetvalue(result, row, 3));
 		kv.version = atoll(PQgetvalue(result, row, 4));
 		kv.lease = atoll(PQgetvalue(result, row, 5));
-		spool_row(scan, &kv);
+		fetch->visit(scan, &kv);
 		PQfreemem(kv.key.data);
 		PQfreemem(kv.value.data);
 	}
@@ -159,12 +175,13 @@ rows_wanted(const KeysScan *scan, ExprContext *econtext)
 }
 
 /*
- * Fetch from the member the first limit rows, or with 0 all.  The parts of the
- * UNION ALL are executed in their order, because none can run in parallel.
+ * Fetch rows from the member.  The parts of the UNION ALL are executed in their
+ * order, because none can run in parallel.
  */
 static void
-fetch_rows(KeysScan *scan, int64 limit)
+fetch_rows(Fetch *fetch)
 {
+	KeysScan   *scan = fetch->scan;
 	const Etcdserverpb__RangeRequest *request = &scan->request;
 	static ProxyPrepared lookups[2];	/* with values, and without */
 	ProxyPrepared *prepared = NULL;
@@ -179,17 +196,17 @@ fetch_rows(KeysScan *scan, int64 limit)
 					 KEYS_SNAPSHOT_SETTING);
 	appendStringInfo(&sql, "(SELECT key_bytes, %s, create_revision, mod_revision, version, lease, NULL::text FROM quorum.keys WHERE ",
 					 scan->keys_only ? "''::bytea" : "value_bytes");
-	if (scan->nkeys == 1)
+	if (fetch->nkeys == 1)
 	{
-		values[n++] = bytes_text(scan->keys[0]);
+		values[n++] = bytes_text(fetch->keys[0]);
 		appendStringInfoString(&sql, "key_bytes = $2::bytea");
-		/* a join repeats this statement for each of its rows */
-		if (limit == 0 && scan->snapshot->revision != 0)
+		/* a subquery repeats this statement for each row */
+		if (fetch->limit == 0 && scan->snapshot->revision != 0)
 			prepared = &lookups[scan->keys_only];
 	}
-	else if (scan->keys != NULL)
+	else if (fetch->keys != NULL)
 	{
-		values[n++] = list_text(scan->keys, scan->nkeys);
+		values[n++] = list_text(fetch->keys, fetch->nkeys);
 		appendStringInfoString(&sql, "key_bytes = ANY ($2::bytea[])");
 	}
 	else
@@ -203,15 +220,26 @@ fetch_rows(KeysScan *scan, int64 limit)
 		}
 	}
 	appendStringInfoString(&sql, " ORDER BY key_bytes");
-	if (limit > 0)
-		appendStringInfo(&sql, " LIMIT " INT64_FORMAT, limit);
+	if (fetch->limit > 0)
+		appendStringInfo(&sql, " LIMIT " INT64_FORMAT, fetch->limit);
 	appendStringInfoChar(&sql, ')');
 	if (scan->snapshot->revision == 0)
 		appendStringInfo(&sql, " UNION ALL "
 						 KEYS_SNAPSHOT_ROW "current_setting('%s')",
 						 KEYS_SNAPSHOT_SETTING);
+	scan->round_trips++;
 	proxy_execute_prepared(sql.data, prepared, n, values, PROXY_READ,
-						   spool_member_row, scan);
+						   take_member_rows, fetch);
+}
+
+/* Fetch those of these keys that exist, in the state that the query reads */
+void
+keys_fetch_list(KeysScan *scan, const ProtobufCBinaryData *keys, int nkeys,
+				KeysFetchVisit visit)
+{
+	Fetch		fetch = {scan, keys, nkeys, 0, visit};
+
+	fetch_rows(&fetch);
 }
 
 /* Fetch all rows that the plan can want into scan->spool */
@@ -219,11 +247,12 @@ void
 keys_fetch(KeysScan *scan, ExprContext *econtext)
 {
 	int64		limit = scan->widened ? 0 : rows_wanted(scan, econtext);
+	Fetch		fetch = {scan, scan->keys, scan->nkeys, limit, spool_row};
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
 
 	scan->spool = tuplestore_begin_heap(false, false, work_mem);
 	scan->unsorted = false;
-	fetch_rows(scan, limit);
+	fetch_rows(&fetch);
 
 	/*
 	 * A key that is not text belongs at the end, so it has taken the place of
@@ -233,8 +262,9 @@ keys_fetch(KeysScan *scan, ExprContext *econtext)
 	 */
 	if (limit > 0 && (scan->not_text != NULL || scan->unsorted))
 	{
-		spool_member_row(NULL, scan);
-		fetch_rows(scan, 0);
+		spool_row(scan, NULL);
+		fetch.limit = 0;
+		fetch_rows(&fetch);
 	}
 	if (scan->unsorted)
 		sort_spool(scan);

@@ -606,6 +606,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 	List	   *columns = NIL;
 	List	   *filters = extract_actual_clauses(clauses, false);
 	List	   *rechecks = NIL;
+	List	   *private;
 	Bitmapset  *used = NULL;
 	StringInfoData text;
 	ListCell   *cell;
@@ -661,10 +662,9 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 		}
 	}
 
-	return make_foreignscan(tlist, filters, rel->relid, values,
-							list_make5(conditions, columns,
-									   linitial(path->fdw_private),
-									   makeString(text.data),
-									   makeString(limit.data)),
-							NIL, rechecks, outer_plan);
+	private = list_make5(conditions, columns, linitial(path->fdw_private),
+						 makeString(text.data), makeString(limit.data));
+	private = lappend(private, makeInteger(-1));
+	return make_foreignscan(tlist, filters, rel->relid, values, private, NIL,
+							rechecks, outer_plan);
 }

@@ -12,17 +12,20 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "lib/qunique.h"
 #include "mb/pg_wchar.h"
-#include "utils/array.h"
+#include "utils/lsyscache.h"
 
 #include "recode.h"
 #include "sql/keys_scan.h"
 
 #include "compat.h"
 
-static int
-compare_bytes(const void *a, const void *b)
+/* Compare two ProtobufCBinaryData as the store does, for qsort() */
+int
+keys_compare(const void *a, const void *b)
 {
 	const ProtobufCBinaryData *x = a;
 	const ProtobufCBinaryData *y = b;
@@ -68,7 +71,7 @@ keys_after(ProtobufCBinaryData key)
 static void
 raise_start(KeysScan *scan, ProtobufCBinaryData key)
 {
-	if (compare_bytes(&key, &scan->request.key) > 0)
+	if (keys_compare(&key, &scan->request.key) > 0)
 		scan->request.key = cut_bound(key);
 }
 
@@ -77,7 +80,7 @@ static void
 lower_end(KeysScan *scan, ProtobufCBinaryData key)
 {
 	if (scan->request.range_end.len == 0 ||
-		compare_bytes(&key, &scan->request.range_end) < 0)
+		keys_compare(&key, &scan->request.range_end) < 0)
 		scan->request.range_end = cut_bound(key);
 }
 
@@ -153,19 +156,23 @@ convert_operand(KeysScan *scan, KeysCondition condition,
 	return true;
 }
 
-static void
-set_list(KeysScan *scan, Datum datum, bool converts)
+/*
+ * keys_of_array() -- see keys_scan.h.
+ */
+int
+keys_of_array(KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 {
-	ArrayType  *array = DatumGetArrayTypeP(datum);
+	bool		converts = scan->converts &&
+		getBaseType(ARR_ELEMTYPE(array)) != BYTEAOID;
 	Datum	   *elements;
 	bool	   *isnull;
+	int			nkeys = 0;
 	int			n;
 	int			i;
 
 	deconstruct_array(array, ARR_ELEMTYPE(array), -1, false, TYPALIGN_INT,
 					  &elements, &isnull, &n);
-	scan->keys = palloc((n + 1) * sizeof(ProtobufCBinaryData));
-	scan->nkeys = 0;
+	*keys = palloc((n + 1) * sizeof(ProtobufCBinaryData));
 	for (i = 0; i < n; i++)
 	{
 		ProtobufCBinaryData key;
@@ -174,16 +181,11 @@ set_list(KeysScan *scan, Datum datum, bool converts)
 			continue;
 		key = datum_bytes(elements[i]);
 		if (!converts || convert_operand(scan, KEYS_EQUAL, &key))
-			scan->keys[scan->nkeys++] = key;
+			(*keys)[nkeys++] = key;
 	}
-	if (scan->nkeys == 0)
-		return;
-	qsort(scan->keys, scan->nkeys, sizeof(ProtobufCBinaryData), compare_bytes);
-	for (n = scan->nkeys, scan->nkeys = 1, i = 1; i < n; i++)
-	{
-		if (compare_bytes(&scan->keys[i], &scan->keys[scan->nkeys - 1]) != 0)
-			scan->keys[scan->nkeys++] = scan->keys[i];
-	}
+	qsort(*keys, nkeys, sizeof(ProtobufCBinaryData), keys_compare);
+	return (int) qunique(*keys, nkeys, sizeof(ProtobufCBinaryData),
+						 keys_compare);
 }
 
 /* Returns false if no key can satisfy the condition */
@@ -201,7 +203,8 @@ add_condition(KeysScan *scan, KeysCondition condition, ExprState *expression,
 	if (condition == KEYS_ANY)
 	{
 		if (scan->keys == NULL)
-			set_list(scan, datum, converts);
+			scan->nkeys = keys_of_array(scan, DatumGetArrayTypeP(datum),
+										&scan->keys);
 		return true;
 	}
 	value = datum_bytes(datum);
@@ -282,7 +285,7 @@ keys_set_range(ForeignScanState *node, KeysScan *scan)
 		request->range_end.len = 1;
 		return;
 	}
-	if (compare_bytes(&request->key, &request->range_end) >= 0)
+	if (keys_compare(&request->key, &request->range_end) >= 0)
 	{
 		scan->finished = true;
 		return;

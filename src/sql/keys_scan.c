@@ -44,13 +44,19 @@ void
 keys_begin(ForeignScanState *node, int eflags)
 {
 	ForeignScan *plan = (ForeignScan *) node->ss.ps.plan;
+	EState	   *estate = node->ss.ps.state;
+	int			upcoming = intVal(list_nth(plan->fdw_private,
+										   KEYS_PRIVATE_UPCOMING));
 	KeysScan   *scan;
 	ListCell   *cell;
 
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	node->fdw_state = scan = palloc0(sizeof(KeysScan));
-	scan->snapshot = keys_snapshot_of(node->ss.ps.state);
+	scan->snapshot = keys_snapshot_of(estate);
+	if (upcoming >= 0)
+		scan->prefetch =
+			keys_prefetch_create(&estate->es_param_exec_vals[upcoming]);
 	scan->conditions = list_nth(plan->fdw_private, KEYS_PRIVATE_CONDITIONS);
 	scan->values = ExecInitExprList(plan->fdw_exprs, (PlanState *) node);
 	scan->byte_order = intVal(list_nth(plan->fdw_private,
@@ -126,7 +132,10 @@ keys_iterate(ForeignScanState *node)
 	while (scan->next_row == scan->nrows && !scan->finished)
 	{
 		if (proxy_is_on())
-			keys_fetch(scan, node->ss.ps.ps_ExprContext);
+		{
+			if (!keys_prefetched(scan))
+				keys_fetch(scan, node->ss.ps.ps_ExprContext);
+		}
 		else if (scan->returned &&
 				 clock_exceeds(scan->began, clock_now(), SPOOL_AFTER_MS))
 			keys_read_rest(scan);
@@ -191,6 +200,8 @@ keys_explain(ForeignScanState *node, struct ExplainState *es)
 		ExplainPropertyText("Member Limit", text, es);
 	if (scan != NULL)
 		ExplainPropertyInteger("Keys Read", NULL, scan->keys_read, es);
+	if (scan != NULL && proxy_is_on())
+		ExplainPropertyInteger("Round Trips", NULL, scan->round_trips, es);
 }
 
 /* The handler of the foreign-data wrapper to which quorum.keys belongs */

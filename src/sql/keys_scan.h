@@ -13,6 +13,7 @@
 #ifndef PGQ_SQL_KEYS_SCAN_H
 #define PGQ_SQL_KEYS_SCAN_H
 
+#include "utils/array.h"
 #include "utils/tuplestore.h"
 
 #include "clock.h"
@@ -30,6 +31,8 @@ typedef struct KeysRow
 	bool		isnull[KEYS_COLUMNS];
 } KeysRow;
 
+typedef struct KeysPrefetch KeysPrefetch;
+
 typedef struct KeysScan
 {
 	/* the plan */
@@ -43,6 +46,8 @@ typedef struct KeysScan
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
 
 	/* on a proxy */
+	KeysPrefetch *prefetch;		/* in a join; can be NULL */
+	int64		round_trips;	/* for EXPLAIN ANALYZE */
 	int			member_encoding;
 	bool		converts;		/* text, from and to that encoding */
 	bool		widened;		/* the range is larger than the conditions */
@@ -80,7 +85,16 @@ extern bool keys_have_room(const KeysScan *scan);
 extern bool keys_add_row(const Mvccpb__KeyValue *kv, void *arg);
 extern void keys_forget_rows(KeysScan *scan);
 
-/* keys_range.c */
+/*
+ * keys_range.c
+ *
+ * keys_of_array() sets *keys to the distinct elements of an array of text or
+ * bytea, in the order of keys_compare(), and returns their number.  They can
+ * point into the array.
+ */
+extern int	keys_compare(const void *a, const void *b);
+extern int	keys_of_array(KeysScan *scan, ArrayType *array,
+						  ProtobufCBinaryData **keys);
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
 extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
 
@@ -88,8 +102,23 @@ extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
 extern void keys_read_batch(KeysScan *scan);
 extern void keys_read_rest(KeysScan *scan);
 
+/* Takes a key that a member has sent.  NULL: forget those that came before. */
+typedef void (*KeysFetchVisit) (KeysScan *scan, const Mvccpb__KeyValue *kv);
+
 /* keys_fetch.c */
 extern void keys_set_encoding(KeysScan *scan);
 extern void keys_fetch(KeysScan *scan, ExprContext *econtext);
+extern void keys_fetch_list(KeysScan *scan, const ProtobufCBinaryData *keys,
+							int nkeys, KeysFetchVisit visit);
+
+/*
+ * keys_prefetch.c
+ *
+ * keys_prefetch_create() allocates in the current memory context.
+ * keys_prefetched() finishes the scan of a single key with what was fetched for
+ * many.  It returns false if the scan must fetch its rows itself.
+ */
+extern KeysPrefetch *keys_prefetch_create(ParamExecData *upcoming);
+extern bool keys_prefetched(KeysScan *scan);
 
 #endif							/* PGQ_SQL_KEYS_SCAN_H */

@@ -333,6 +333,9 @@ extern void sql_install_lock_hook(void);
 /* keys_plan.c: tell the planner that the keys of quorum.keys are unique */
 extern void sql_install_keys_hook(void);
 
+/* planner.c: reads in conditions, and the joins of a proxy */
+extern void sql_install_planner_hook(void);
+
 /* ----------------------------------------------------------------
  *	The hint for arguments of other types (call_hint.c)
  * ----------------------------------------------------------------

@@ -1,0 +1,155 @@
+/*-------------------------------------------------------------------------
+ *
+ * read_once.c
+ *	  Reads in the conditions of a query are executed once.
+ *
+ * "WHERE id = quorum.get('current')::int" should ask the cluster once, and use
+ * an index.  To declare get() STABLE would allow the index, but not more:
+ * PostgreSQL calls a stable function to estimate a condition, and again for each
+ * row that it filters.  It would also copy the call from a subquery to each
+ * place that uses the result.  The copies could return different values, since
+ * the snapshot of a query does not cover the store.
+ *
+ * So the reads are VOLATILE, and this file writes "(SELECT quorum.get(...))"
+ * for them.  The planner makes that an InitPlan, which is executed when its
+ * result is first needed.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/read_once.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_proc.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/lsyscache.h"
+
+#include "sql/read_once.h"
+
+#include "compat.h"
+
+static bool
+is_read(Oid function)
+{
+	static const char *const reads[] = {"get", "get_kv", "count", "revision"};
+	const char *name;
+	size_t		i;
+
+	if (function < FirstNormalObjectId ||
+		get_func_namespace(function) != get_namespace_oid("quorum", true))
+		return false;
+	name = get_func_name(function);
+	for (i = 0; name != NULL && i < lengthof(reads); i++)
+	{
+		if (strcmp(name, reads[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool
+is_volatile_except_read(Oid function, void *arg)
+{
+	return func_volatile(function) == PROVOLATILE_VOLATILE &&
+		!is_read(function);
+}
+
+/* Can this expression differ from row to row?  In doubt it can. */
+static bool
+varies(Node *node, void *arg)
+{
+	if (node == NULL)
+		return false;
+	switch (nodeTag(node))
+	{
+		case T_Param:
+			return ((Param *) node)->paramkind != PARAM_EXTERN;
+		case T_CoalesceExpr:
+		case T_CoerceViaIO:
+		case T_CollateExpr:
+		case T_Const:
+		case T_FieldSelect:
+		case T_FuncExpr:
+		case T_List:
+		case T_NamedArgExpr:
+		case T_OpExpr:
+		case T_RelabelType:
+		case T_SQLValueFunction:
+			return check_functions_in_node(node, is_volatile_except_read, arg) ||
+				expression_tree_walker(node, pgq_walker(varies), arg);
+		default:
+			return true;
+	}
+}
+
+static bool
+is_fixed_read(Node *node)
+{
+	return IsA(node, FuncExpr) && is_read(((FuncExpr *) node)->funcid) &&
+		!varies(node, NULL);
+}
+
+/* Does not look into subqueries */
+static bool
+contains_fixed_read(Node *node, void *arg)
+{
+	return node != NULL &&
+		(is_fixed_read(node) ||
+		 expression_tree_walker(node, pgq_walker(contains_fixed_read), arg));
+}
+
+/* (SELECT call) */
+static Node *
+as_subquery(Node *call)
+{
+	Query	   *query = makeNode(Query);
+	SubLink    *link = makeNode(SubLink);
+
+	query->commandType = CMD_SELECT;
+	query->jointree = makeFromExpr(NIL, NULL);
+	query->targetList = list_make1(makeTargetEntry((Expr *) call, 1, NULL,
+												   false));
+	link->subLinkType = EXPR_SUBLINK;
+	link->subselect = (Node *) query;
+	link->location = -1;
+	return (Node *) link;
+}
+
+static Node *
+replace_fixed_reads(Node *node, void *arg)
+{
+	if (node == NULL)
+		return NULL;
+	if (is_fixed_read(node))
+		return as_subquery(node);
+	return expression_tree_mutator(node, pgq_mutator(replace_fixed_reads), arg);
+}
+
+static bool
+visit_subqueries(Node *node, void *arg)
+{
+	if (node == NULL)
+		return false;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, pgq_walker(visit_subqueries), arg);
+	read_once_in_conditions((Query *) node);
+	return false;
+}
+
+void
+read_once_in_conditions(Query *query)
+{
+	Node	   *conditions = (Node *) query->jointree;
+
+	(void) query_tree_walker(query, pgq_walker(visit_subqueries), NULL, 0);
+	if (!contains_fixed_read(conditions, NULL))
+		return;
+	query->jointree = (FromExpr *) replace_fixed_reads(conditions, NULL);
+	query->hasSubLinks = true;
+}
