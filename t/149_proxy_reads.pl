@@ -1,4 +1,4 @@
-# Reads through a proxy: which limits reach the member; read-only transactions.
+# Reads through a proxy: how much of a range is fetched; read-only transactions.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,53 +14,64 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('reads', members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\nlog_statement = all")->start;
+$ENV{PGQ_FAULTS} = 1;
+
+my $cluster = QuorumCluster->new('reads', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $proxy = $cluster->start_proxy;
 
 # The first key with the prefix is not text.
-$cluster->sql(1, q{SELECT quorum.put('x/' || i, (i / 4)::text) FROM generate_series(1, 9) i;
+$cluster->sql(1, q{SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('x/' || i, (i / 4)::text)) FROM generate_series(1001, 4000) i;
 	SELECT quorum.put('\x782f30ff'::bytea, 'v'::bytea), quorum.put('a', 'v'), quorum.put('z', 'v')});
 
 my $keys = 'SELECT key_bytes FROM quorum.keys';
-my $generic = "SET plan_cache_mode = force_generic_plan;
-	PREPARE p(int, int) AS $keys ORDER BY key LIMIT \$1 OFFSET \$2; EXECUTE p";
+my $prepare = "SET plan_cache_mode = force_generic_plan; PREPARE p(text, int) AS $keys WHERE key LIKE \$1 ORDER BY key LIMIT \$2;";
 for (
-	[ 3, "$keys ORDER BY key LIMIT 3" ],
-	[ 12, "$keys ORDER BY key LIMIT 12" ],
-	[ 3, "$keys ORDER BY key_bytes LIMIT 3" ],
-	[ 2, "$keys WHERE key ^@ 'x/' LIMIT 2" ],
-	[ 2, "$keys WHERE key LIKE 'x/%' ORDER BY key LIMIT 2" ],
-	[ 5, "$keys WHERE key > 'x/1' ORDER BY key LIMIT 2 OFFSET 3" ],
-	[ 5, "$generic(2, 3)" ],
-	[ 2, "$generic(2, NULL)" ],
-	[ 0, "$generic(NULL, 3)" ],
-	[ 0, "$keys ORDER BY key LIMIT 9223372036854775807 OFFSET 1" ],
-	[ 0, "$keys ORDER BY key DESC LIMIT 2" ],
-	[ 0, "$keys ORDER BY key NULLS FIRST LIMIT 2" ],
-	[ 0, "$keys ORDER BY key FETCH FIRST 2 ROWS WITH TIES" ],
-	[ 0, "$keys WHERE key ^@ 'x/' ORDER BY key_bytes LIMIT 2" ],
-	[ 0, "$keys WHERE key LIKE 'x/%7' ORDER BY key LIMIT 1" ],
-	[ 0, "$keys WHERE key IN ('a', 'z') AND key > 'b' ORDER BY key LIMIT 1" ],
-	[ 0, "$keys WHERE value = '2' ORDER BY key LIMIT 1" ],
-	[ 0, "$keys JOIN generate_series(2, 3) i ON value = i::text ORDER BY key LIMIT 1" ],
-	[ 0, "SELECT regexp_matches(key, '7') FROM quorum.keys ORDER BY key LIMIT 1" ],
-	[ 0, 'SELECT count(*) FROM quorum.keys LIMIT 1' ],
-	[ 0, 'SELECT count(*) OVER () FROM quorum.keys LIMIT 1' ])
+	[ 20, 1, "$keys ORDER BY key LIMIT 3" ],
+	[ 180, 2, "$keys ORDER BY key LIMIT 20" ],
+	[ 20, 1, "$keys ORDER BY key_bytes LIMIT 20" ],
+	[ 130, 1, "$keys WHERE key > 'x/1' ORDER BY key LIMIT 100 OFFSET 30" ],
+	[ 20, 1, "$keys WHERE key > 'x/2' AND value <> '500' ORDER BY key LIMIT 3" ],
+	[ 1460, 3, "$keys WHERE value = '500' ORDER BY key LIMIT 1" ],
+	[ 20, 1, "SELECT EXISTS ($keys WHERE key ^@ 'x/')" ],
+	[ 20, 1, "SELECT min(key) FROM quorum.keys WHERE key ^@ 'x/'" ],
+	[ 20, 1, "EXECUTE p('x/%', 3)" ],
+	[ 3001, 4, "EXECUTE p('x/%', NULL)" ],
+	[ 3003, 1, "$keys ORDER BY key" ],
+	[ 3003, 1, "$keys ORDER BY key LIMIT 9223372036854775807 OFFSET 1" ],
+	[ 3003, 4, "$keys ORDER BY key DESC LIMIT 2" ],
+	[ 2, 1, "$keys WHERE key IN ('a', 'z') AND key > 'b' ORDER BY key LIMIT 1" ])
 {
-	my ($limit, $sql) = @$_;
-	my $name = $sql =~ s/.*; //sr;
-	my $expected = $cluster->sql(1, $sql);
-	my $log = $cluster->node(1)->logfile;
-	my $offset = -s $log;
-	is($proxy->safe_psql('postgres', $sql), $expected, $name);
-	is(slurp_file($log, $offset) =~ /FROM quorum\.keys .* LIMIT (\d+)/ ? $1 : 0, $limit, 'its limit on the member');
+	my ($fetched, $round_trips, $sql) = @$_;
+	ok($proxy->safe_psql('postgres', "$prepare $sql") eq $cluster->sql(1, "$prepare $sql"), "the rows of $sql");
+	like($proxy->safe_psql('postgres', "$prepare EXPLAIN ANALYZE $sql"), qr/Keys Read: $fetched\s+Round Trips: $round_trips$/m,
+		"$fetched keys in $round_trips round trips");
 }
-my $before = -s $cluster->node(1)->logfile;
-$proxy->safe_psql('postgres', "$keys WHERE key > 'x/1' ORDER BY key LIMIT 2");
-unlike(slurp_file($cluster->node(1)->logfile, $before), qr/ORDER BY key_bytes\)/, 'the rest of the range is not read');
-like($proxy->safe_psql('postgres', "EXPLAIN $keys ORDER BY key LIMIT 2 OFFSET 3"),
-	qr/Member Limit: 2 \+ 3/, 'EXPLAIN shows the limit');
+
+my $cursor = "BEGIN; DECLARE c CURSOR FOR SELECT value FROM quorum.keys WHERE key > 'x/1'; MOVE c; SELECT quorum.put('x/3000', 'later') > 0;";
+is($proxy->safe_psql('postgres', "$cursor MOVE 1998 c; FETCH c"), "t\n750", 'later batches have the revision of the first');
+
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 2 unless $ENV{FAULT_POINTS};
+
+	# The member's session ends in the middle of a batch that is too large for the buffers of the socket.
+	$cluster->sql(1, q{SELECT count(quorum.put('big/' || i, repeat('v', 300000))) FROM generate_series(101, 200) i});
+	my $session = $cluster->session_on($proxy);
+	$cluster->send_to($session, q{BEGIN; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key ^@ 'big/' AND value <> '';
+		MOVE 20 c; SELECT 'pid', pg_backend_pid();});
+	$cluster->hear($session, qr/pid\|\d+\n/) or die 'no cursor';
+	my ($pid) = $session->{out} =~ /pid\|(\d+)/;
+	append_to_file($proxy->data_dir . '/fault.proxy_rows', 'stop');
+	$cluster->send_to($session, "FETCH ALL c; SELECT 'fetched';");
+	$cluster->wait_until('the stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
+	is($cluster->sql(1, "SELECT count(pg_terminate_backend(pid, 30000)) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'"),
+		1, 'a batch is cut off');
+	kill('CONT', $pid);
+	$cluster->hear($session, qr/fetched/);
+	is(join(' ', $session->{out} =~ m{^big/(\d+)}mg), join(' ', 121 .. 200), 'and is repeated: each row comes once');
+}
+
+like(($proxy->psql('postgres', 'SELECT quorum.check()'))[2], qr/not possible on a proxy/, 'check() does not call a store sound that it has not seen');
 
 my $token = $cluster->sql(1, "SELECT quorum.acquire('lock', 'me', '1 hour')");
 for my $call ("assert_token('lock', $token)", 'export() IS NULL LIMIT 1')

@@ -92,15 +92,28 @@ for ([ member => $member ], [ proxy => $proxy ])
 	like( rows($node, "CREATE TEMP TABLE app AS SELECT 'n/' || 5900 + i AS n FROM generate_series(1, 20) i; ANALYZE app;
 			EXPLAIN SELECT * FROM app JOIN quorum.keys ON key = n ORDER BY key LIMIT 5"),
 		qr/Key Cond: key = app.n/, "$name: a join with a limit looks keys up");
+	for (
+		[ "app JOIN quorum.keys ON key = n WHERE key LIKE 'n/%'", 20 ],
+		[ "app LEFT JOIN quorum.keys ON key = n AND key BETWEEN 'n/' AND 'n0'", 20 ],
+		[ "app JOIN quorum.keys ON key IN (n, replace(n, '/5', '/4'))", 40 ],
+		[ "quorum.keys WHERE key = 'n/1001' OR 'n/1002' = key OR key = 'n/1001'", 2 ],
+		[ "generate_series(1, 9000) i JOIN quorum.keys ON key = 'n/' || i WHERE key ^@ 'n/120'", 10 ])
+	{
+		my ($from, $keys) = @$_;
+		my $app = "CREATE TEMP TABLE app AS SELECT 'n/' || 5900 + i AS n FROM generate_series(1, 20) i; ANALYZE app;";
+		like(rows($node, "$app SELECT count(value) FROM $from; EXPLAIN ANALYZE SELECT value FROM $from"),
+			qr/^$keys .*Keys Read: $keys\b/, "$name: $from reads what it returns");
+	}
 	is(rows($node, "SELECT count(*) FROM quorum.keys WHERE key $_->[0]"), $_->[1], "$name: key $_->[0]")
-	  for [ "<= repeat('l', 3000)", 2 ], [ "> repeat('l', 3000)", 5000 ], [ "LIKE repeat('l', 3000) || '%'", 0 ];
+	  for [ "= 'ka' OR key_bytes = 'kb'", 2 ], [ "= 'ka' OR key ^@ 'n/'", 5001 ], [ "<= repeat('l', 3000)", 2 ], [ "> repeat('l', 3000)", 5000 ], [ "LIKE repeat('l', 3000) || '%'", 0 ];
 }
 
-like(rows($proxy, "EXPLAIN SELECT * FROM quorum.keys WHERE value = '' LIMIT 1"),
-	qr/Foreign Scan on keys +\(cost=([\d.]+)\.\.\1 /, 'a proxy pays for all rows before the first');
-like(rows($proxy, "EXPLAIN SELECT * FROM quorum.keys WHERE $_ LIMIT 1"), qr/Member Limit/, "a limit with $_")
-  for q{key LIKE '\_a/%'}, "starts_with(key, 'a')";
-like(rows($member, "EXPLAIN SELECT * FROM quorum.keys WHERE key BETWEEN 'a' AND 'z'"), qr/rows=25 /, 'BETWEEN is one range');
+for ([ "BETWEEN 'n/2' AND 'n/5'", 3000 ], [ "^@ 'n/'", 5000 ], [ ">= 'n/55'", 501 ], [ "LIKE 'n/12%'", 100 ])
+{
+	my ($condition, $keys) = @$_;
+	my ($estimate) = rows($member, "EXPLAIN SELECT FROM quorum.keys WHERE key $condition") =~ /rows=(\d+)/;
+	ok($estimate > $keys / 2 && $estimate < $keys * 2, "key $condition: $keys keys are estimated at $estimate");
+}
 
 SKIP:
 {
@@ -145,6 +158,10 @@ is( rows($proxy, <<'SQL', 'latin1'), 't t f f f', 'escapes in JSON');
 SELECT quorum.as_jsonb(convert_to(j, 'UTF8')) IS NOT NULL
 FROM unnest(ARRAY['"\u00e9"', '"\\u20ac"', '"\ud83d\ude00"', '"\ud83d"', '"\u20']) j
 SQL
+
+$cluster->sql(1, q{SELECT quorum.user_add('root', 'pw'), quorum.user_grant_role('root', 'root'), quorum.user_add('reader'), quorum.auth_enable()});
+my @plans = map { rows($member, "SET ROLE reader; EXPLAIN SELECT FROM quorum.keys WHERE key ^@ '$_'") =~ /(rows=\d+)/ } 'n/', 'none/';
+ok(@plans == 2 && $plans[0] eq $plans[1], 'an estimate does not tell which keys exist to a user who may not read them');
 
 $proxy->stop;
 $cluster->stop;

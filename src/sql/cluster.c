@@ -568,6 +568,7 @@ quorum_check(PG_FUNCTION_ARGS)
 {
 	SqlRowSink	sink;
 
+	proxy_refuse();
 	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
 	check_relation(&sink, STORAGE_LOG);
 	check_relation(&sink, STORAGE_TREE);

@@ -15,6 +15,8 @@
 
 #include "foreign/fdwapi.h"
 
+#include "store/store.h"
+
 /* The columns of quorum.keys, by attribute number */
 typedef enum KeysColumn
 {
@@ -50,8 +52,7 @@ typedef enum KeysCondition
 
 /*
  * ForeignScan.fdw_private contains these lists and values.  The expressions of
- * the conditions are in fdw_exprs, in the same order.  If a proxy passes a
- * limit on, those of LIMIT and of OFFSET, if any, follow them.
+ * the conditions are in fdw_exprs, in the same order.
  */
 enum
 {
@@ -59,7 +60,7 @@ enum
 	KEYS_PRIVATE_COLUMNS,		/* integers, columns that are needed */
 	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
 	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
-	KEYS_PRIVATE_LIMIT_TEXT,	/* the limit for EXPLAIN */
+	KEYS_PRIVATE_FIRST_FETCH,	/* rows that a proxy fetches first; 0: all */
 	KEYS_PRIVATE_UPCOMING		/* parameter of keys_readahead.c, or -1 */
 };
 
@@ -85,6 +86,16 @@ extern void keys_snapshot_fix(KeysSnapshot *snapshot, int64 revision);
 extern char *keys_snapshot_text(const KeysSnapshot *snapshot);
 extern KeysSnapshot keys_snapshot_parse(const char *text);
 
+/* Expected part of the keys in a range about which nothing is known */
+#define KEYS_RANGE_SELECTIVITY	0.005
+
+/*
+ * keys_estimate.c: the number of keys in a range that keys_complete_range() has
+ * accepted.  Without look, it is only a guess.  With look, a proxy takes a round
+ * trip, and raises the errors of a read.
+ */
+extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
+
 /* keys_plan.c */
 extern bool keys_is_bytes(const Expr *value);
 extern void keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table);
@@ -93,9 +104,17 @@ extern ForeignScan *keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table,
 								  ForeignPath *path, List *tlist,
 								  List *clauses, Plan *outer_plan);
 
-/* keys_range.c */
-extern size_t keys_pattern_prefix(const char *pattern, size_t len,
-								  StringInfo prefix);
+/*
+ * keys_range.c
+ *
+ * A range begins as an empty request.  keys_narrow_range() applies a condition
+ * other than KEYS_ANY; the range can then point into the operand.  At the end,
+ * keys_complete_range() gives it etcd's form.  Both return false if no key can
+ * be in the range.
+ */
+extern bool keys_narrow_range(Etcdserverpb__RangeRequest *range,
+							  KeysCondition condition, Datum operand);
+extern bool keys_complete_range(Etcdserverpb__RangeRequest *range);
 
 /*
  * keys_readahead.c

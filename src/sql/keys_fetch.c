@@ -3,6 +3,9 @@
  * keys_fetch.c
  *	  A proxy's scan of quorum.keys: fetching rows from the member.
  *
+ * If the query may stop early, a range is fetched in batches that grow.  Each
+ * is a statement that begins after the last key of the one before.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -24,6 +27,8 @@
 #include "recode.h"
 #include "sql/keys_scan.h"
 
+#define FETCH_GROWTH			8
+
 /* One statement for the member, and who gets its rows */
 typedef struct Fetch
 {
@@ -32,19 +37,37 @@ typedef struct Fetch
 	int			nkeys;
 	int64		limit;			/* 0: all rows */
 	KeysFetchVisit visit;
+	int64		nrows;			/* that have come */
 } Fetch;
 
-/* KeysFetchVisit: add a row of the member to the tuplestore */
+/* Begin a scan, or begin it again */
+static void
+forget_fetched(KeysScan *scan)
+{
+	tuplestore_clear(scan->spool);
+	if (scan->not_text != NULL)
+		tuplestore_clear(scan->not_text);
+	scan->fetched.len = 0;
+	scan->unsorted = false;
+}
+
+/*
+ * KeysFetchVisit: add a row of the member to the tuplestore.
+ *
+ * If the first statement of a scan is repeated, it can read another revision.  A
+ * later one returns the same rows again, which are skipped.
+ */
 static void
 spool_row(KeysScan *scan, const Mvccpb__KeyValue *kv)
 {
-	if (kv == NULL)
-	{
-		tuplestore_clear(scan->spool);
-		if (scan->not_text != NULL)
-			tuplestore_clear(scan->not_text);
+	if (kv == NULL && scan->began == 0)
+		forget_fetched(scan);
+	if (kv == NULL || kv->key.len > STORE_MAX_KEY_BYTES ||
+		keys_compare(&kv->key, &scan->fetched) <= 0)
 		return;
-	}
+	memcpy(scan->fetched.data, kv->key.data, kv->key.len);
+	scan->fetched.len = kv->key.len;
+
 	(void) keys_add_row(kv, scan);
 	if (scan->nrows > 0)
 		tuplestore_putvalues(scan->spool, scan->desc, scan->rows[0].values,
@@ -114,12 +137,13 @@ list_text(const ProtobufCBinaryData *keys, int n)
 static void
 take_member_rows(const PGresult *result, void *arg)
 {
-	const Fetch *fetch = arg;
+	Fetch	   *fetch = arg;
 	KeysScan   *scan = fetch->scan;
 	int			row;
 
 	if (result == NULL)
 	{
+		fetch->nrows = 0;
 		fetch->visit(scan, NULL);
 		return;
 	}
@@ -145,33 +169,11 @@ take_member_rows(const PGresult *result, void *arg)
 		kv.mod_revision = atoll(PQgetvalue(result, row, 3));
 		kv.version = atoll(PQgetvalue(result, row, 4));
 		kv.lease = atoll(PQgetvalue(result, row, 5));
+		fetch->nrows++;
 		fetch->visit(scan, &kv);
 		PQfreemem(kv.key.data);
 		PQfreemem(kv.value.data);
 	}
-}
-
-/* The sum of the plan's LIMIT and OFFSET; 0 if all rows must be read */
-static int64
-rows_wanted(const KeysScan *scan, ExprContext *econtext)
-{
-	int64		rows = 0;
-	ListCell   *cell;
-
-	for_each_from(cell, scan->values, list_length(scan->conditions))
-	{
-		bool		isnull;
-		int64		n = DatumGetInt64(ExecEvalExpr(lfirst(cell), econtext,
-												   &isnull));
-
-		/* a null LIMIT is none, and a null OFFSET adds nothing */
-		if (isnull)
-			break;
-		if (n < 0 || n > PG_INT64_MAX - rows)
-			return 0;
-		rows += n;
-	}
-	return rows;
 }
 
 /*
@@ -201,7 +203,7 @@ fetch_rows(Fetch *fetch)
 		values[n++] = bytes_text(fetch->keys[0]);
 		appendStringInfoString(&sql, "key_bytes = $2::bytea");
 		/* a subquery repeats this statement for each row */
-		if (fetch->limit == 0 && scan->snapshot->revision != 0)
+		if (scan->snapshot->revision != 0)
 			prepared = &lookups[scan->keys_only];
 	}
 	else if (fetch->keys != NULL)
@@ -237,37 +239,52 @@ void
 keys_fetch_list(KeysScan *scan, const ProtobufCBinaryData *keys, int nkeys,
 				KeysFetchVisit visit)
 {
-	Fetch		fetch = {scan, keys, nkeys, 0, visit};
+	Fetch		fetch = {scan, keys, nkeys, 0, visit, 0};
 
 	fetch_rows(&fetch);
 }
 
-/* Fetch all rows that the plan can want into scan->spool */
-void
-keys_fetch(KeysScan *scan, ExprContext *econtext)
+/* Add the next rows to scan->spool: limit of them, or with 0 all */
+static void
+fetch_batch(KeysScan *scan, int64 limit)
 {
-	int64		limit = scan->widened ? 0 : rows_wanted(scan, econtext);
-	Fetch		fetch = {scan, scan->keys, scan->nkeys, limit, spool_row};
+	Fetch		fetch = {scan, scan->keys, scan->nkeys, limit, spool_row, 0};
+
+	if (scan->fetched.len > 0)
+		scan->request.key = keys_after(scan->fetched);
+	fetch_rows(&fetch);
+	if (scan->began == 0)
+		scan->began = clock_now();
+	scan->last_fetch = limit;
+	scan->finished = limit == 0 || fetch.nrows < limit;
+}
+
+/* Replace the rows in scan->spool with the next batch, or with all the rest */
+void
+keys_fetch(KeysScan *scan, bool rest)
+{
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
 
-	scan->spool = tuplestore_begin_heap(false, false, work_mem);
-	scan->unsorted = false;
-	fetch_rows(&fetch);
-
-	/*
-	 * A key that is not text belongs at the end, so it has taken the place of
-	 * another one.  A converted key may have too.  Then begin again.  The
-	 * member cannot sort such keys for us, because its database may have
-	 * another encoding.
-	 */
-	if (limit > 0 && (scan->not_text != NULL || scan->unsorted))
+	if (scan->spool == NULL)
 	{
-		spool_row(scan, NULL);
-		fetch.limit = 0;
-		fetch_rows(&fetch);
+		scan->spool = tuplestore_begin_heap(false, false, work_mem);
+		scan->fetched.data = palloc(STORE_MAX_KEY_BYTES);
+		forget_fetched(scan);
+		fetch_batch(scan, scan->keys != NULL ? 0 : scan->first_fetch);
 	}
+	else
+	{
+		ExecClearTuple(scan->stored);
+		tuplestore_clear(scan->spool);
+		fetch_batch(scan, rest ? 0 : scan->last_fetch * FETCH_GROWTH);
+	}
+
+	/* in this database's encoding, a later key may come before these */
 	if (scan->unsorted)
+	{
+		if (!scan->finished)
+			fetch_batch(scan, 0);
 		sort_spool(scan);
+	}
 	MemoryContextSwitchTo(old);
-	scan->finished = true;
 }

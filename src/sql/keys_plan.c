@@ -7,8 +7,7 @@
  * conditions to the code that reads the rows: a function in a view always
  * returns all of them.  The conditions only limit what is read.  The executor
  * checks them again, except the first list of keys, which the scan must apply
- * exactly.  The others must be exact only if a proxy passes a LIMIT on to its
- * member.
+ * exactly.
  *
  * The column "key" has the collation "C", which is the order of the store.  An
  * inequality with another collation is not used.  Equality and prefixes only
@@ -32,6 +31,7 @@
 #include "catalog/pg_operator.h"
 #include "catalog/pg_opfamily.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -42,6 +42,7 @@
 #include "optimizer/planmain.h"
 #include "optimizer/restrictinfo.h"
 #include "parser/parsetree.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -56,16 +57,19 @@
 /* Cost of finding one key, in units of cpu_tuple_cost */
 #define FIND_COST				50
 
-/* Number of keys that a proxy, which does not know it, assumes */
-#define PROXY_KEYS				100000
+/* Cost of sending one row to a proxy, in the same units */
+#define SEND_COST				5
 
-/* Expected part of the keys that a range contains */
-#define RANGE_SELECTIVITY		0.005
+/* No range counts as smaller: a plan is kept while the range grows */
+#define MIN_KEYS				100
+
+/* Rows that a proxy fetches first if the query may not need all */
+#define FEW_ROWS				20
 
 static get_relation_stats_hook_type previous_stats_hook = NULL;
 
-static bool passes_limit(PlannerInfo *root, const RelOptInfo *rel,
-						 List *clauses, List *pathkeys, bool byte_order);
+static bool match_clause(PlannerInfo *root, Node *clause, Index relid,
+						 KeysCondition *condition, Expr **value);
 
 /* ----------------------------------------------------------------
  *	Conditions
@@ -166,6 +170,35 @@ operator_condition(Oid operator, Oid collation, KeysCondition *condition)
 }
 
 /*
+ * If these clauses all compare the same column of the key for equality, return
+ * an array of the values; otherwise NULL.  PostgreSQL also writes IN as OR if
+ * the list contains columns.
+ */
+static Node *
+alternative_keys(PlannerInfo *root, List *clauses, Index relid)
+{
+	ArrayExpr  *array = makeNode(ArrayExpr);
+	ListCell   *cell;
+
+	foreach(cell, clauses)
+	{
+		KeysCondition condition;
+		Expr	   *value;
+
+		if (!match_clause(root, lfirst(cell), relid, &condition, &value) ||
+			condition != KEYS_EQUAL ||
+			(array->elements != NIL &&
+			 keys_is_bytes(value) != keys_is_bytes(linitial(array->elements))))
+			return NULL;
+		array->elements = lappend(array->elements, value);
+		array->element_typeid = keys_is_bytes(value) ? BYTEAOID : TEXTOID;
+	}
+	array->array_typeid = get_array_type(array->element_typeid);
+	array->location = -1;
+	return (Node *) array;
+}
+
+/*
  * Is this clause a condition on the key?  Returns the expression with which the
  * key is compared.
  */
@@ -222,6 +255,13 @@ match_clause(PlannerInfo *root, Node *clause, Index relid,
 			return false;
 		*condition = KEYS_STARTS_WITH;
 	}
+	else if (is_orclause(clause))
+	{
+		right = alternative_keys(root, ((BoolExpr *) clause)->args, relid);
+		if (right == NULL)
+			return false;
+		*condition = KEYS_ANY;
+	}
 	else
 		return false;
 
@@ -237,11 +277,31 @@ match_clause(PlannerInfo *root, Node *clause, Index relid,
  * ----------------------------------------------------------------
  */
 
-/* How many of the keys the scan reads with these clauses (RestrictInfo) */
+/* Does this condition limit a range, rather than name keys? */
+static bool
+is_range(KeysCondition condition)
+{
+	return condition != KEYS_EQUAL && condition != KEYS_ANY;
+}
+
+/* The value of an operand, if the planner can know it; otherwise NULL */
+static Const *
+known_value(PlannerInfo *root, Expr *value)
+{
+	Node	   *node = strip_relabel(estimate_expression_value(root,
+															   (Node *) value));
+
+	return IsA(node, Const) ? (Const *) node : NULL;
+}
+
+/*
+ * How many keys the scan reads with these clauses (RestrictInfo).  rel->tuples
+ * already reflects the bounds that are known.
+ */
 static double
 keys_read(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 {
-	double		keys = Max(rel->tuples, 1);
+	double		keys = rel->tuples;
 	int			starts = 0;
 	int			ends = 0;
 	ListCell   *cell;
@@ -259,7 +319,7 @@ keys_read(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 			keys = 1;
 		else if (condition == KEYS_ANY)
 			keys = Min(keys, pgq_array_length(root, (Node *) value));
-		else
+		else if (known_value(root, value) == NULL)
 		{
 			if (condition != KEYS_LESS && condition != KEYS_LESS_EQUAL)
 				starts++;
@@ -268,7 +328,8 @@ keys_read(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 		}
 	}
 	/* a start and an end are one range */
-	keys = Min(keys, rel->tuples * pow(RANGE_SELECTIVITY, Max(starts, ends)));
+	keys = Min(keys,
+			   rel->tuples * pow(KEYS_RANGE_SELECTIVITY, Max(starts, ends)));
 	return clamp_row_est(keys);
 }
 
@@ -276,9 +337,6 @@ keys_read(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
  * get_relation_stats_hook: a foreign table has no index that could tell that
  * its keys are unique.  The planner would assume 200 different ones, and so
  * expect far too many rows from a join.
- *
- * But a join usually implies the range that the query names, and the planner
- * would apply both selectivities.  Too few rows cause worse plans than too many.
  */
 static bool
 mark_keys_unique(PlannerInfo *root, RangeTblEntry *rte, AttrNumber column,
@@ -287,9 +345,7 @@ mark_keys_unique(PlannerInfo *root, RangeTblEntry *rte, AttrNumber column,
 	if (rte->relkind == RELKIND_FOREIGN_TABLE &&
 		(column == KEYS_KEY || column == KEYS_KEY_BYTES) &&
 		data->rel != NULL && data->rel->fdwroutine != NULL &&
-		data->rel->fdwroutine->GetForeignRelSize == keys_get_rel_size &&
-		keys_read(root, data->rel, data->rel->baserestrictinfo) >=
-		data->rel->tuples)
+		data->rel->fdwroutine->GetForeignRelSize == keys_get_rel_size)
 		data->isunique = true;
 	return previous_stats_hook != NULL &&
 		previous_stats_hook(root, rte, column, data);
@@ -303,7 +359,57 @@ sql_install_keys_hook(void)
 }
 
 /*
+ * May the planner look how many keys a range has?  PostgreSQL checks privileges
+ * only later.  On a proxy, only a join is worth the round trip.
+ */
+static bool
+may_look(PlannerInfo *root, const RelOptInfo *rel, Oid table)
+{
+	Oid			role = OidIsValid(rel->userid) ? rel->userid : GetUserId();
+
+	if (proxy_is_on() && bms_membership(root->all_baserels) != BMS_MULTIPLE)
+		return false;
+	return pg_class_aclcheck(table, role, ACL_SELECT) == ACLCHECK_OK;
+}
+
+/*
+ * The number of keys within the known bounds of the table's own clauses.  Adds
+ * the clauses that are not conditions on the key to *others.
+ */
+static double
+keys_in_bounds(PlannerInfo *root, const RelOptInfo *rel, Oid table,
+			   List **others)
+{
+	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	ListCell   *cell;
+
+	foreach(cell, rel->baserestrictinfo)
+	{
+		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
+		KeysCondition condition;
+		Expr	   *value;
+		Const	   *bound;
+
+		if (!match_clause(root, (Node *) info->clause, rel->relid,
+						  &condition, &value))
+			*others = lappend(*others, info);
+		else if (is_range(condition) &&
+				 (bound = known_value(root, value)) != NULL &&
+				 (bound->constisnull ||
+				  !keys_narrow_range(&range, condition, bound->constvalue)))
+			return 0;
+	}
+	if (!keys_complete_range(&range))
+		return 0;
+	return keys_estimate(&range, may_look(root, rel, table));
+}
+
+/*
  * GetForeignRelSize
+ *
+ * The planner takes the range for the whole table.  A join usually implies the
+ * range that the query names, and the planner would otherwise apply both
+ * selectivities.  Too few rows cause worse plans than too many.
  *
  * A scan returns the columns of quorum.keys, so no other foreign table can use
  * the server: its columns could have other types.
@@ -311,41 +417,18 @@ sql_install_keys_hook(void)
 void
 keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 {
+	List	   *others = NIL;
+
 	if (table != get_relname_relid("keys", get_namespace_oid("quorum", false)))
 		ereport(ERROR,
 				(errcode(ERRCODE_FDW_ERROR),
 				 errmsg("the server \"pg_quorum\" can only be used by quorum.keys")));
-	if (proxy_is_on())
-		rel->tuples = PROXY_KEYS;
-	else
-	{
-		Relation	store = sql_begin_read(true);
-		Quorum__StoreMeta *meta = store_read_meta(store);
-
-		sql_end_read(store);
-		rel->tuples = (double) meta->live_keys;
-	}
+	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));
+	rel->tuples = Max(rel->tuples, MIN_KEYS);
 	set_baserel_size_estimates(root, rel);
-	rel->rows = Max(Min(rel->rows, keys_read(root, rel, rel->baserestrictinfo)), 1);
-}
-
-/* Is one of these clauses (RestrictInfo) a condition on the column key? */
-static bool
-has_text_condition(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
-{
-	ListCell   *cell;
-
-	foreach(cell, clauses)
-	{
-		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
-		KeysCondition condition;
-		Expr	   *value;
-
-		if (match_clause(root, (Node *) info->clause, rel->relid,
-						 &condition, &value) && !keys_is_bytes(value))
-			return true;
-	}
-	return false;
+	rel->rows = clamp_row_est(keys_read(root, rel, rel->baserestrictinfo) *
+							  clauselist_selectivity(root, others, 0, JOIN_INNER,
+													 NULL));
 }
 
 /*
@@ -374,13 +457,11 @@ add_keys_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys,
 	total = startup +
 		read * (2 * cpu_tuple_cost + rel->baserestrictcost.per_tuple);
 
-	/* the order of the store puts no row off; but see is_exact() */
-	if (pathkeys == NIL && !has_text_condition(root, rel, clauses))
+	/* without an order, keys that are not text need not be put off */
+	if (pathkeys == NIL)
 		byte_order = true;
-	/* a proxy fetches all rows before it returns one */
-	if (proxy_is_on() &&
-		!passes_limit(root, rel, clauses, pathkeys, byte_order))
-		startup = total;
+	if (proxy_is_on())
+		total += read * SEND_COST * cpu_tuple_cost;
 	add_path(rel, (Path *)
 			 pgq_foreignscan_path(root, rel, Max(rows, 1), startup, total,
 								  pathkeys, outer,
@@ -496,102 +577,16 @@ value_text(PlannerInfo *root, Expr *value)
 	return "(expression)";
 }
 
-/* Is this a constant LIKE pattern whose only wildcard is a last %? */
-static bool
-is_prefix_pattern(Expr *value)
-{
-	Const	   *constant = (Const *) value;
-	char	   *pattern;
-	StringInfoData prefix;
-
-	if (!IsA(value, Const) || constant->constisnull ||
-		constant->consttype != TEXTOID)
-		return false;
-	pattern = TextDatumGetCString(constant->constvalue);
-	initStringInfo(&prefix);
-	pattern += keys_pattern_prefix(pattern, strlen(pattern), &prefix);
-	return strcmp(pattern, "%") == 0;
-}
-
 /*
- * Do the rows that satisfy this condition come before all others in its range?
- * Keys that are not text satisfy no condition on the column key, and they are
- * the last ones only in the order of that column.
+ * The rows of a range that a proxy fetches first; 0: all.  A query with LIMIT or
+ * EXISTS, a cursor and a join on a range may stop early.
  */
-static bool
-is_exact(KeysCondition condition, Expr *value, bool byte_order)
+static int
+first_fetch(PlannerInfo *root, const ForeignPath *path)
 {
-	/* with a list of keys, the scan ignores the other conditions */
-	if (condition == KEYS_ANY)
-		return false;
-	if (byte_order && !keys_is_bytes(value))
-		return false;
-	return condition != KEYS_LIKE || is_prefix_pattern(value);
-}
-
-/* Is this LIMIT or OFFSET absent, or the same whenever it is evaluated? */
-static bool
-is_fixed(Node *node)
-{
-	Node	   *bare = strip_implicit_coercions(node);
-
-	return bare == NULL || IsA(bare, Const) ||
-		(IsA(bare, Param) && ((Param *) bare)->paramkind == PARAM_EXTERN &&
-		 !contain_mutable_functions(node));
-}
-
-/*
- * Does the query's LIMIT count the rows of the table, in this order?
- * root->limit_tuples does not tell, because it is only an estimate.
- */
-static bool
-limit_applies(PlannerInfo *root, const RelOptInfo *rel, List *pathkeys)
-{
-	Query	   *query = root->parse;
-
-	if (query->limitCount == NULL ||
-		query->limitOption == LIMIT_OPTION_WITH_TIES ||
-		!is_fixed(query->limitCount) || !is_fixed(query->limitOffset))
-		return false;
-	if (query->hasAggs || query->groupClause != NIL ||
-		query->groupingSets != NIL || root->hasHavingQual ||
-		query->distinctClause != NIL || query->hasWindowFuncs ||
-		query->hasTargetSRFs || query->rowMarks != NIL)
-		return false;
-	return bms_equal(rel->relids, root->all_baserels) &&
-		pathkeys_contained_in(root->sort_pathkeys, pathkeys);
-}
-
-/* Can a proxy pass the query's LIMIT on to its member? */
-static bool
-passes_limit(PlannerInfo *root, const RelOptInfo *rel, List *clauses,
-			 List *pathkeys, bool byte_order)
-{
-	ListCell   *cell;
-
-	foreach(cell, clauses)
-	{
-		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
-		KeysCondition condition;
-		Expr	   *value;
-
-		if (!match_clause(root, (Node *) info->clause, rel->relid,
-						  &condition, &value) ||
-			!is_exact(condition, value, byte_order))
-			return false;
-	}
-	return limit_applies(root, rel, pathkeys);
-}
-
-/* A LIMIT or OFFSET as EXPLAIN shows it */
-static const char *
-count_text(PlannerInfo *root, Node *node)
-{
-	if (!IsA(node, Const))
-		return value_text(root, (Expr *) strip_implicit_coercions(node));
-	if (((Const *) node)->constisnull)
-		return "NULL";
-	return psprintf(INT64_FORMAT, DatumGetInt64(((Const *) node)->constvalue));
+	if (root->tuple_fraction <= 0 && path->path.param_info == NULL)
+		return 0;
+	return (int) Min(Max(root->limit_tuples, FEW_ROWS), PG_INT32_MAX);
 }
 
 /* GetForeignPlan */
@@ -611,8 +606,6 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 	StringInfoData text;
 	ListCell   *cell;
 	int			column = -1;
-	bool		byte_order = intVal(linitial(path->fdw_private)) != 0;
-	StringInfoData limit;
 
 	initStringInfo(&text);
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
@@ -646,24 +639,9 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 		columns = lappend_int(columns,
 							  column + FirstLowInvalidHeapAttributeNumber);
 
-	initStringInfo(&limit);
-	if (proxy_is_on() &&
-		passes_limit(root, rel, clauses, path->path.pathkeys, byte_order))
-	{
-		Node	   *count = root->parse->limitCount;
-		Node	   *offset = root->parse->limitOffset;
-
-		values = lappend(values, copyObject(count));
-		appendStringInfoString(&limit, count_text(root, count));
-		if (offset != NULL)
-		{
-			values = lappend(values, copyObject(offset));
-			appendStringInfo(&limit, " + %s", count_text(root, offset));
-		}
-	}
-
 	private = list_make5(conditions, columns, linitial(path->fdw_private),
-						 makeString(text.data), makeString(limit.data));
+						 makeString(text.data),
+						 makeInteger(first_fetch(root, path)));
 	private = lappend(private, makeInteger(-1));
 	return make_foreignscan(tlist, filters, rel->relid, values, private, NIL,
 							rechecks, outer_plan);

@@ -69,66 +69,52 @@ keys_after(ProtobufCBinaryData key)
 }
 
 static void
-raise_start(KeysScan *scan, ProtobufCBinaryData key)
+raise_start(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData key)
 {
-	if (keys_compare(&key, &scan->request.key) > 0)
-		scan->request.key = cut_bound(key);
+	if (keys_compare(&key, &range->key) > 0)
+		range->key = cut_bound(key);
 }
 
 /* The end is exclusive; the range has no end as long as it is empty */
 static void
-lower_end(KeysScan *scan, ProtobufCBinaryData key)
+lower_end(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData key)
 {
-	if (scan->request.range_end.len == 0 ||
-		keys_compare(&key, &scan->request.range_end) < 0)
-		scan->request.range_end = cut_bound(key);
+	if (range->range_end.len == 0 || keys_compare(&key, &range->range_end) < 0)
+		range->range_end = cut_bound(key);
 }
 
 static void
-set_prefix(KeysScan *scan, ProtobufCBinaryData prefix)
+set_prefix(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData prefix)
 {
 	ProtobufCBinaryData end;
 	uint32		len;
 
 	if (prefix.len == 0)
 		return;
-	raise_start(scan, prefix);
+	raise_start(range, prefix);
 	end.data = (uint8_t *) store_prefix_end((const char *) prefix.data,
 											prefix.len, &len);
 	end.len = len;
 	/* no end: the prefix consists of bytes 0xff */
 	if (end.len > 1 || end.data[0] != 0)
-		lower_end(scan, end);
+		lower_end(range, end);
 }
 
-/*
- * Append to prefix what a LIKE pattern begins with, without its escapes.
- * Returns the position of the rest of the pattern.
- */
-size_t
-keys_pattern_prefix(const char *pattern, size_t len, StringInfo prefix)
-{
-	size_t		i;
-
-	for (i = 0; i < len && pattern[i] != '%' && pattern[i] != '_'; i++)
-	{
-		if (pattern[i] == '\\' && ++i == len)
-			break;
-		appendStringInfoChar(prefix, pattern[i]);
-	}
-	return i;
-}
-
+/* What a LIKE pattern begins with, without its escapes */
 static ProtobufCBinaryData
 pattern_prefix(ProtobufCBinaryData pattern)
 {
-	StringInfoData prefix;
+	ProtobufCBinaryData prefix = {0, palloc(pattern.len + 1)};
+	const uint8_t *p = pattern.data;
+	const uint8_t *end = p + pattern.len;
 
-	initStringInfo(&prefix);
-	(void) keys_pattern_prefix((char *) pattern.data, pattern.len, &prefix);
-	pattern.data = (uint8_t *) prefix.data;
-	pattern.len = prefix.len;
-	return pattern;
+	for (; p < end && *p != '%' && *p != '_'; p++)
+	{
+		if (*p == '\\' && ++p == end)
+			break;
+		prefix.data[prefix.len++] = *p;
+	}
+	return prefix;
 }
 
 /*
@@ -152,7 +138,6 @@ convert_operand(KeysScan *scan, KeysCondition condition,
 	value->len = ascii + (is_end ? STORE_MAX_KEY_BYTES + 1 : 1);
 	value->data = memcpy(palloc(value->len), value->data, ascii);
 	memset(value->data + ascii, is_end ? 0xff : 0x7f, value->len - ascii);
-	scan->widened = true;
 	return true;
 }
 
@@ -188,6 +173,78 @@ keys_of_array(KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 						 keys_compare);
 }
 
+/* The part of an operand that limits the range */
+static ProtobufCBinaryData
+operand_bytes(KeysCondition condition, Datum operand)
+{
+	ProtobufCBinaryData value = datum_bytes(operand);
+
+	return condition == KEYS_LIKE ? pattern_prefix(value) : value;
+}
+
+/* Returns false if no key can satisfy the condition */
+static bool
+narrow(Etcdserverpb__RangeRequest *range, KeysCondition condition,
+	   ProtobufCBinaryData value)
+{
+	switch (condition)
+	{
+		case KEYS_LESS:
+			/* an empty end would mean that there is none */
+			if (value.len == 0)
+				return false;
+			lower_end(range, value);
+			break;
+		case KEYS_LESS_EQUAL:
+			lower_end(range, keys_after(value));
+			break;
+		case KEYS_EQUAL:
+			raise_start(range, value);
+			lower_end(range, keys_after(value));
+			break;
+		case KEYS_GREATER_EQUAL:
+			raise_start(range, value);
+			break;
+		case KEYS_GREATER:
+			raise_start(range, keys_after(value));
+			break;
+		case KEYS_STARTS_WITH:
+		case KEYS_LIKE:
+			set_prefix(range, value);
+			break;
+		case KEYS_ANY:
+			break;
+	}
+	return true;
+}
+
+/*
+ * keys_narrow_range() -- see keys.h.
+ */
+bool
+keys_narrow_range(Etcdserverpb__RangeRequest *range, KeysCondition condition,
+				  Datum operand)
+{
+	return narrow(range, condition, operand_bytes(condition, operand));
+}
+
+/*
+ * keys_complete_range() -- see keys.h.
+ */
+bool
+keys_complete_range(Etcdserverpb__RangeRequest *range)
+{
+	/* in etcd's request, this means the first key, or all keys to the last */
+	static const ProtobufCBinaryData zero = {1, (uint8_t *) ""};
+
+	if (range->key.len == 0)
+		range->key = zero;
+	if (range->range_end.len > 0)
+		return keys_compare(&range->key, &range->range_end) < 0;
+	range->range_end = zero;
+	return true;
+}
+
 /* Returns false if no key can satisfy the condition */
 static bool
 add_condition(KeysScan *scan, KeysCondition condition, ExprState *expression,
@@ -207,40 +264,10 @@ add_condition(KeysScan *scan, KeysCondition condition, ExprState *expression,
 										&scan->keys);
 		return true;
 	}
-	value = datum_bytes(datum);
-	if (condition == KEYS_LIKE)
-		value = pattern_prefix(value);
+	value = operand_bytes(condition, datum);
 	if (converts && !convert_operand(scan, condition, &value))
 		return false;
-	switch (condition)
-	{
-		case KEYS_LESS:
-			/* an empty end would mean that there is none */
-			if (value.len == 0)
-				return false;
-			lower_end(scan, value);
-			break;
-		case KEYS_LESS_EQUAL:
-			lower_end(scan, keys_after(value));
-			break;
-		case KEYS_EQUAL:
-			raise_start(scan, value);
-			lower_end(scan, keys_after(value));
-			break;
-		case KEYS_GREATER_EQUAL:
-			raise_start(scan, value);
-			break;
-		case KEYS_GREATER:
-			raise_start(scan, keys_after(value));
-			break;
-		case KEYS_STARTS_WITH:
-		case KEYS_LIKE:
-			set_prefix(scan, value);
-			break;
-		case KEYS_ANY:
-			break;
-	}
-	return true;
+	return narrow(&scan->request, condition, value);
 }
 
 /*
@@ -250,7 +277,6 @@ add_condition(KeysScan *scan, KeysCondition condition, ExprState *expression,
 void
 keys_set_range(ForeignScanState *node, KeysScan *scan)
 {
-	static uint8_t first[] = {0};
 	Etcdserverpb__RangeRequest *request = &scan->request;
 	ProtobufCBinaryData key;
 	ListCell   *condition;
@@ -258,7 +284,6 @@ keys_set_range(ForeignScanState *node, KeysScan *scan)
 
 	etcdserverpb__range_request__init(request);
 	request->keys_only = scan->keys_only;
-	scan->widened = false;
 	scan->keys = NULL;
 	scan->nkeys = scan->next_key = 0;
 	forboth(condition, scan->conditions, value, scan->values)
@@ -273,19 +298,7 @@ keys_set_range(ForeignScanState *node, KeysScan *scan)
 	if (scan->keys != NULL)
 		return;
 
-	/* in etcd's request, these mean the first key, and all keys to the last */
-	if (request->key.len == 0)
-	{
-		request->key.data = first;
-		request->key.len = 1;
-	}
-	if (request->range_end.len == 0)
-	{
-		request->range_end.data = first;
-		request->range_end.len = 1;
-		return;
-	}
-	if (keys_compare(&request->key, &request->range_end) >= 0)
+	if (!keys_complete_range(request))
 	{
 		scan->finished = true;
 		return;

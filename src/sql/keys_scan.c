@@ -4,11 +4,11 @@
  *	  Scans of quorum.keys.
  *
  * A scan turns its conditions into one range of keys, or a list of keys, and
- * reads this member's state in batches.  All batches belong to the snapshot of
- * the query, also if a join scans the table again and again.  A compaction
- * can remove what a later batch needs.  So a scan that lasts longer than
- * SPOOL_AFTER_MS, for example because its client reads slowly, reads the rest
- * at once and keeps it in a tuplestore.
+ * reads them in batches: from the store, or on a proxy from its member.  All
+ * batches belong to the snapshot of the query, also if a join scans the table
+ * again and again.  A compaction can remove what a later batch needs.  So a
+ * scan that lasts longer than SPOOL_AFTER_MS, for example because its client
+ * reads slowly, reads the rest at once and keeps it in a tuplestore.
  *
  * The store orders keys as bytes, and so does the column key, except that it
  * is null for keys that are not text.  PostgreSQL sorts nulls last.  Therefore
@@ -61,6 +61,8 @@ keys_begin(ForeignScanState *node, int eflags)
 	scan->values = ExecInitExprList(plan->fdw_exprs, (PlanState *) node);
 	scan->byte_order = intVal(list_nth(plan->fdw_private,
 									   KEYS_PRIVATE_BYTE_ORDER)) != 0;
+	scan->first_fetch = intVal(list_nth(plan->fdw_private,
+										KEYS_PRIVATE_FIRST_FETCH));
 	foreach(cell, (List *) list_nth(plan->fdw_private, KEYS_PRIVATE_COLUMNS))
 	{
 		int			column = lfirst_int(cell);
@@ -110,6 +112,36 @@ return_stored(KeysScan *scan, Tuplestorestate *store, TupleTableSlot *slot)
 	return true;
 }
 
+/* Return the next row that has been read; false if there is none */
+static bool
+return_next(KeysScan *scan, TupleTableSlot *slot)
+{
+	KeysRow    *row;
+
+	if (scan->next_row == scan->nrows)
+		return return_stored(scan, scan->spool, slot);
+	row = &scan->rows[scan->next_row++];
+	return_row(slot, row->values, row->isnull);
+	return true;
+}
+
+static void
+read_more(KeysScan *scan)
+{
+	bool		slow = scan->returned &&
+		clock_exceeds(scan->began, clock_now(), SPOOL_AFTER_MS);
+
+	if (proxy_is_on())
+	{
+		if (!keys_prefetched(scan))
+			keys_fetch(scan, slow);
+	}
+	else if (slow)
+		keys_read_rest(scan);
+	else
+		keys_read_batch(scan);
+}
+
 TupleTableSlot *
 keys_iterate(ForeignScanState *node)
 {
@@ -129,28 +161,16 @@ keys_iterate(ForeignScanState *node)
 		MemoryContextSwitchTo(old);
 		scan->started = true;
 	}
-	while (scan->next_row == scan->nrows && !scan->finished)
+	while (!return_next(scan, slot))
 	{
-		if (proxy_is_on())
+		if (scan->finished)
 		{
-			if (!keys_prefetched(scan))
-				keys_fetch(scan, node->ss.ps.ps_ExprContext);
+			(void) return_stored(scan, scan->not_text, slot);
+			break;
 		}
-		else if (scan->returned &&
-				 clock_exceeds(scan->began, clock_now(), SPOOL_AFTER_MS))
-			keys_read_rest(scan);
-		else
-			keys_read_batch(scan);
+		read_more(scan);
 	}
-	if (scan->next_row < scan->nrows)
-	{
-		KeysRow    *row = &scan->rows[scan->next_row++];
-
-		return_row(slot, row->values, row->isnull);
-		scan->returned = true;
-	}
-	else if (!return_stored(scan, scan->spool, slot))
-		(void) return_stored(scan, scan->not_text, slot);
+	scan->returned = true;
 	return slot;
 }
 
@@ -195,9 +215,6 @@ keys_explain(ForeignScanState *node, struct ExplainState *es)
 
 	if (text[0] != '\0')
 		ExplainPropertyText("Key Cond", text, es);
-	text = strVal(list_nth(plan->fdw_private, KEYS_PRIVATE_LIMIT_TEXT));
-	if (text[0] != '\0')
-		ExplainPropertyText("Member Limit", text, es);
 	if (scan != NULL)
 		ExplainPropertyInteger("Keys Read", NULL, scan->keys_read, es);
 	if (scan != NULL && proxy_is_on())

@@ -50,7 +50,9 @@ typedef struct KeysScan
 	int64		round_trips;	/* for EXPLAIN ANALYZE */
 	int			member_encoding;
 	bool		converts;		/* text, from and to that encoding */
-	bool		widened;		/* the range is larger than the conditions */
+	int			first_fetch;	/* rows; 0: all */
+	int64		last_fetch;		/* the limit of the last one */
+	ProtobufCBinaryData fetched;	/* the last key; empty before the first */
 	bool		unsorted;		/* a conversion may have changed the order */
 
 	/* what the conditions allow, for this scan */
@@ -107,7 +109,7 @@ typedef void (*KeysFetchVisit) (KeysScan *scan, const Mvccpb__KeyValue *kv);
 
 /* keys_fetch.c */
 extern void keys_set_encoding(KeysScan *scan);
-extern void keys_fetch(KeysScan *scan, ExprContext *econtext);
+extern void keys_fetch(KeysScan *scan, bool rest);
 extern void keys_fetch_list(KeysScan *scan, const ProtobufCBinaryData *keys,
 							int nkeys, KeysFetchVisit visit);
 

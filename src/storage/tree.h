@@ -212,6 +212,13 @@ extern bool tree_scan_value(TreeScan *scan, TreeItem *item);
 extern bool tree_scan_head(TreeScan *scan, uint32 max_value, TreeItem *item);
 extern void tree_scan_end(TreeScan *scan);
 
+/*
+ * reader: estimate the number of items from *from to before *to, which must not
+ * be less.  Reads a few pages on each level.  Exact for up to two leaves.
+ */
+extern double tree_estimate(Relation rel, TreeId tree, const TreeKey *from,
+							const TreeKey *to);
+
 /* Maximum number of leaves that one call of tree_prefetch() requests */
 #define TREE_MAX_PREFETCH		32
 

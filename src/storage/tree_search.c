@@ -261,6 +261,88 @@ tree_lookup_head(Relation rel, TreeId tree, const TreeKey *key,
 }
 
 /* ----------------------------------------------------------------
+ *		Estimates
+ * ----------------------------------------------------------------
+ */
+
+/* Where a key belongs on one level of the tree */
+typedef struct Position
+{
+	BlockNumber block;
+	int			slot;
+	int			count;			/* of the slots on the page */
+	PageRef		right;
+} Position;
+
+/* Returns false if the tree does not have this level */
+static bool
+find_position(Relation rel, TreeId tree, const TreeKey *key, uint16 level,
+			  Position *position)
+{
+	Buffer		buffer = descend_to_level(rel, tree, key, level);
+	Page		page;
+	bool		exists;
+	bool		found;
+
+	if (!BufferIsValid(buffer))
+		return false;
+	page = BufferGetPage(buffer);
+	exists = tree_opaque(page)->level == level;
+	position->block = BufferGetBlockNumber(buffer);
+	position->count = tree_count(page);
+	position->right = tree_right(page);
+	position->slot = tree_opaque(page)->level == 0 ?
+		tree_find(page, key, 0, &found) : tree_find_child(page, key);
+	UnlockReleaseBuffer(buffer);
+	return exists;
+}
+
+/* The number of slots on the next page; those on this one if there is none */
+static int
+count_to_the_right(Relation rel, const Position *position)
+{
+	int			count = position->count;
+	Buffer		buffer;
+
+	if (position->right.block == InvalidBlockNumber)
+		return count;
+	buffer = recent_read(rel, position->right.block);
+	LockBuffer(buffer, BUFFER_LOCK_SHARE);
+	if (tree_page_is(rel, BufferGetPage(buffer), position->right))
+		count = tree_count(BufferGetPage(buffer));
+	UnlockReleaseBuffer(buffer);
+	return count;
+}
+
+/*
+ * tree_estimate() -- see tree.h.
+ *
+ * Count the slots between the two keys on each level, up to the page that has
+ * both.  The pages between are taken to be as full as the first of them.
+ */
+double
+tree_estimate(Relation rel, TreeId tree, const TreeKey *from, const TreeKey *to)
+{
+	double		items = 0;
+	double		per_slot = 1;
+	Position	first;
+	Position	last;
+
+	for (uint16 level = 0; find_position(rel, tree, from, level, &first) &&
+		 find_position(rel, tree, to, level, &last); level++)
+	{
+		/* the child with *from has been counted on the level below */
+		int			slots = last.slot - first.slot - (level > 0 ? 1 : 0);
+
+		if (first.block == last.block)
+			return items + Max(slots, 0) * per_slot;
+		items += Max(first.count + slots, 0) * per_slot;
+		per_slot *= count_to_the_right(rel, &first);
+	}
+	return items;
+}
+
+/* ----------------------------------------------------------------
  *		Scans
  * ----------------------------------------------------------------
  */

@@ -240,6 +240,35 @@ store_get(Relation tree, const StoreCaller *caller,
 	}
 }
 
+/*
+ * store_estimate_versions() -- see store.h.
+ */
+StoreError
+store_estimate_versions(Relation tree, const StoreCaller *caller,
+						const Etcdserverpb__RangeRequest *request,
+						double *versions)
+{
+	const char *key = (const char *) request->key.data;
+	const char *end = (const char *) request->range_end.data;
+	KeyRange	range;
+	TreeKey		from;
+	TreeKey		to;
+	StoreError	error = store_check_access(tree, caller, STORE_READ, key,
+										   request->key.len, end,
+										   request->range_end.len);
+
+	if (error != STORE_OK)
+		return error;
+	key_range_set(&range, key, request->key.len, end, request->range_end.len);
+	version_tree_key(&from, range.start, range.start_len, PG_INT64_MAX, 0);
+	if (range.kind == KEY_RANGE_OPEN)
+		number_tree_key(&to, SPACE_KEY + 1, 0, 0);
+	else
+		version_tree_key(&to, range.end, range.end_len, PG_INT64_MAX, 0);
+	*versions = tree_estimate(tree, TREE_MAIN, &from, &to);
+	return STORE_OK;
+}
+
 /* ----------------------------------------------------------------
  *	Read-only transactions
  * ----------------------------------------------------------------

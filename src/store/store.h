@@ -499,6 +499,17 @@ extern StoreError store_get(Relation tree, const StoreCaller *caller,
 							StoreRangeInfo *info);
 
 /*
+ * Estimate the number of stored versions in an interval of keys that is not
+ * empty.  Old versions and tombstones count, so there can be far fewer keys.
+ * Fails if the caller may not read all of them, since the number tells which
+ * keys exist.
+ */
+extern StoreError store_estimate_versions(Relation tree,
+										  const StoreCaller *caller,
+										  const Etcdserverpb__RangeRequest *request,
+										  double *versions);
+
+/*
  * Does the transaction only read?  Every operation must be a range, not a
  * nested transaction.  Compares are allowed.
  */
