@@ -46,6 +46,12 @@ SELECT quorum.acquire('pool', h, capacity => 2) > 0 AS acquired FROM unnest(ARRA
 SELECT holder_name, token = quorum.acquire('pool', holder_name, capacity => 2) AS its_token
 FROM (SELECT value_json ->> 'holder' AS holder_name, create_revision AS token, lease
 	FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY token) AS places;
+-- assert_token() knows the capacity, unless it is given another one
+SELECT quorum.assert_token('pool', quorum.acquire('pool', h, capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
+SELECT state FROM error_of($$SELECT quorum.assert_token('pool', quorum.acquire('pool', 'b', capacity => 2), capacity => 1)$$);
+SELECT quorum.semaphore_acquire('pool', 3) AS third \gset
+SELECT state, detail, hint FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :third));
+SELECT quorum.semaphore_release('pool');
 SELECT quorum.release('pool', quorum.acquire('pool', '5', capacity => 2));
 SELECT quorum.acquire('pool', 'c', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', capacity => 2);
 SELECT quorum.release('pool', quorum.acquire('pool', h, capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
@@ -63,6 +69,8 @@ SELECT quorum.release('stuck', :t5);
 
 -- Once
 SELECT quorum.once('nightly/2026-01-01'), quorum.once('nightly/2026-01-01');
+-- Nobody waits a week for its key
+SELECT state, message FROM unnest(ARRAY[$$acquire('nightly', 'w1')$$, $$try_lock('nightly')$$, $$lock('nightly', '5s')$$]) call, error_of('SELECT quorum.' || call);
 SELECT quorum.once('nightly/2026-01-02', caller => 'w1'), quorum.once('nightly/2026-01-02', caller => 'w1'),
 	quorum.once('nightly/2026-01-02', caller => 'w2'), quorum.once('nightly/2026-01-02');
 SELECT granted, keys FROM quorum.leases WHERE keys > 0;

@@ -128,6 +128,10 @@ sub test_fences
 		$cluster->sql(1, "SELECT quorum.release('fence', $token)");
 		is(ask($s, 'COMMIT; SELECT count(*) FROM work;'), $expected, "$where: $name");
 	}
+	my $token = ask($s, "SELECT quorum.acquire('fence', 'me', ttl => '10min');");
+	my $assert = "SELECT quorum.assert_token('fence', $token) > 0;";
+	is(ask($s, "BEGIN; $assert SET LOCAL pg_quorum.commit_mode = on_commit; ROLLBACK;"), 't 55000', "$where: on_commit cannot follow a token that it would not check");
+	is(ask($s, "$assert $begin $assert COMMIT; SELECT quorum.release('fence', $token);"), 't t t', "$where: but in the next transaction");
 	is(ask($s, "$begin SELECT quorum.put('k', '1'); PREPARE TRANSACTION 'p'; SELECT count(*) FROM pg_prepared_xacts;"), '0A000 0', "$where: PREPARE is refused");
 	is(ask($s, "SELECT quorum.count('k');"), '0', "$where: no key has been written");
 	return;

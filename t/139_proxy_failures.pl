@@ -103,9 +103,39 @@ is(px("SELECT count(length(k.value)), count(DISTINCT k.key) FROM (VALUES ('big/'
 	CROSS JOIN LATERAL (SELECT * FROM quorum.keys WHERE key >= p.prefix AND key < 'big0' OFFSET 0) k"),
 	$cluster->sql(1, "SELECT sum(quorum.count(k, 'big0')), 500 FROM unnest(ARRAY['big/', 'big/1', 'big/2']) k"), 'several scans of more than work_mem');
 
+$session = session();
+request($session, "SELECT key FROM quorum.wait('gap', timeout => '20s');");
+my $waiter;
+$cluster->wait_until('the wait', sub {
+	$waiter = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query LIKE '%FROM quorum.wait(%' AND wait_event_type = 'Extension'") });
+kill('STOP', $waiter);
+$cluster->sql(2, "SELECT quorum.put('gap', '')");
+kill($_, $waiter) for qw(TERM CONT);
+is(answer($session), 'gap', 'a repeated wait() returns what has happened since the first call');
+$cluster->close_session($session);
+
+# ---------------------------------------------------------------------------
+# A revision reaches a listener in one transaction
+# ---------------------------------------------------------------------------
+
+$session = session();
+ask($session, "SELECT quorum.watch('whole/', prefix => true);");
+my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
+my $xid = px($next_xid);
+$cluster->sql(2, "SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('whole/' || i, repeat('v', 500))) FROM generate_series(1001, 3000) i");
+$cluster->wait_until('the last event', sub { ask($session, 'SELECT;') =~ m{whole/3000} });
+# Autovacuum and the saved progress of watches can take some too.
+cmp_ok(px($next_xid) - $xid, '<', 5, 'the relay does not send a revision piece by piece');
+$cluster->close_session($session);
+
 # ---------------------------------------------------------------------------
 # Locks of a session that goes on
 # ---------------------------------------------------------------------------
+
+$cluster->sql(1, "ALTER DATABASE postgres SET idle_in_transaction_session_timeout = '200ms'");
+is(px("SET pg_quorum.commit_mode = on_commit; SELECT quorum.put('busy', '') IS NULL, pg_sleep(1); SELECT quorum.count('busy')"), "t|\n1",
+	'no timeout of the member ends a transaction that works on the proxy');
+$cluster->sql(1, 'ALTER DATABASE postgres RESET idle_in_transaction_session_timeout');
 
 # No member is that fresh, so the read fails with 57P03
 for my $mode (qw(immediate on_commit))

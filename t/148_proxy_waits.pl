@@ -74,7 +74,7 @@ my $cut = running("SET pg_quorum.commit_mode = on_commit; BEGIN; SELECT quorum.p
 $cluster->hear($cut, qr/pending/);
 $cluster->sql($_, "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE state = 'idle in transaction'") for $cluster->members;
 $cluster->send_to($cut, 'COMMIT;');
-ok($cluster->hear($cut, qr/08006/), 'a connection that has ended before COMMIT does not leave the outcome unknown');
+ok($cluster->hear($cut, qr/57P03/), 'a connection that has ended before COMMIT does not leave the outcome unknown');
 
 my $gate = running("SELECT pg_advisory_lock(1), 'closed';");
 $cluster->hear($gate, qr/closed/);

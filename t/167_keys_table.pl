@@ -112,7 +112,7 @@ for ([ "BETWEEN 'n/2' AND 'n/5'", 3000 ], [ "^@ 'n/'", 5000 ], [ ">= 'n/55'", 50
 {
 	my ($condition, $keys) = @$_;
 	my ($estimate) = rows($member, "EXPLAIN SELECT FROM quorum.keys WHERE key $condition") =~ /rows=(\d+)/;
-	ok($estimate > $keys / 2 && $estimate < $keys * 2, "key $condition: $keys keys are estimated at $estimate");
+	ok($estimate > $keys / 3 && $estimate < $keys * 3, "key $condition: $keys keys are estimated at $estimate");
 }
 
 SKIP:

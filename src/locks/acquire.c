@@ -23,7 +23,6 @@
 #include "postgres.h"
 
 #include "datatype/timestamp.h"
-#include "utils/json.h"
 #include "utils/timestamp.h"
 
 #include "fault.h"
@@ -36,22 +35,6 @@
 
 /* A place that was renewed within this time, in ms, is not renewed again */
 #define FRESH_MS				100
-
-/* The value of a key that this caller holds */
-static ProtobufCBinaryData
-holder_value(const char *holder)
-{
-	ProtobufCBinaryData value;
-	StringInfoData json;
-
-	initStringInfo(&json);
-	appendStringInfoString(&json, "{\"holder\": ");
-	escape_json(&json, holder);
-	appendStringInfoChar(&json, '}');
-	value.data = (uint8_t *) json.data;
-	value.len = json.len;
-	return value;
-}
 
 static bool
 same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
@@ -192,7 +175,7 @@ SQL_FUNCTION(quorum_acquire)
 	deadline = clock_plus_ms(clock_now(), Max(timeout, 0));
 
 	queue_set_place(prefix, leased_id(prefix, holder), &place);
-	place.value = holder_value(holder);
+	place.value = leased_value(holder, rule.capacity);
 	place.capacity = rule.capacity;
 	while (take_place(&place, &rule, ttl, timeout > 0))
 	{
@@ -225,9 +208,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
 		if (!queue_find_token(prefix, PG_GETARG_INT64(1), place))
 			return false;
 	}
-	/* the value begins like that of holder_value() for an empty name */
-	if (place->value.len < 12 ||
-		memcmp(place->value.data, "{\"holder\": \"", 12) != 0)
+	if (!leased_is_value(place->value))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the holder of this token is a session or a client of etcd"),
@@ -315,7 +296,7 @@ SQL_FUNCTION(quorum_once)
 	key = sql_arg_key(fcinfo, 0);
 	keep = sql_arg_ttl(fcinfo, 1, ONCE_KEEP);
 	if (!PG_ARGISNULL(2))
-		value = holder_value(leased_arg_name(fcinfo, 2, "caller"));
+		value = leased_value(leased_arg_name(fcinfo, 2, "caller"), 1);
 
 	for (;;)
 	{

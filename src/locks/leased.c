@@ -26,11 +26,16 @@
 #include "common/cryptohash.h"
 #include "common/sha2.h"
 #include "utils/builtins.h"
+#include "utils/json.h"
 
 #include "locks/leased.h"
 
 /* Longest wait in ms: a SELECT holds a snapshot, which holds back vacuum */
 #define WAIT_MAX_MS				30000
+
+/* The parts of a holder's value */
+#define BEFORE_HOLDER			"{\"holder\": "
+#define BEFORE_CAPACITY			", \"capacity\": "
 
 char *
 leased_arg_name(FunctionCallInfo fcinfo, int argno, const char *argument)
@@ -112,6 +117,47 @@ leased_id(ProtobufCBinaryData prefix, const char *caller)
 		strcpy(last_names + prefix.len, caller);
 	}
 	return last_id;
+}
+
+ProtobufCBinaryData
+leased_value(const char *holder, int64 capacity)
+{
+	ProtobufCBinaryData value;
+	StringInfoData json;
+
+	initStringInfo(&json);
+	appendStringInfoString(&json, BEFORE_HOLDER);
+	escape_json(&json, holder);
+	if (capacity != 1)
+		appendStringInfo(&json, BEFORE_CAPACITY INT64_FORMAT, capacity);
+	appendStringInfoChar(&json, '}');
+	value.data = (uint8_t *) json.data;
+	value.len = json.len;
+	return value;
+}
+
+bool
+leased_is_value(ProtobufCBinaryData value)
+{
+	static const char start[] = BEFORE_HOLDER "\"";
+
+	return value.len >= strlen(start) &&
+		memcmp(value.data, start, strlen(start)) == 0;
+}
+
+int64
+leased_capacity(const QueuePlace *place)
+{
+	const char *found;
+
+	if (place->lease >= 0 || !leased_is_value(place->value))
+		return 0;
+	/* the holder's name cannot contain this, since its quotes are escaped */
+	found = strstr(pnstrdup((char *) place->value.data, place->value.len),
+				   BEFORE_CAPACITY);
+	if (found == NULL)
+		return 0;
+	return Max(strtoi64(found + strlen(BEFORE_CAPACITY), NULL, 10), 0);
 }
 
 int64

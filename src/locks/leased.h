@@ -27,6 +27,16 @@ extern int	leased_arg_timeout(FunctionCallInfo fcinfo, int argno);
 extern int64 leased_id(ProtobufCBinaryData prefix, const char *caller);
 
 /*
+ * The value of a holder's key: a JSON object with its name, and with a capacity
+ * other than 1; palloc'd.  leased_is_value() recognizes such a value.
+ */
+extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity);
+extern bool leased_is_value(ProtobufCBinaryData value);
+
+/* The capacity that the value of a place names; 0 if it names none */
+extern int64 leased_capacity(const QueuePlace *place);
+
+/*
  * Put a key and grant or renew its lease; see LeasedPutRequest.  Returns the
  * create revision, or 0 if it is not the expected one.
  */

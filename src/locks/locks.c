@@ -13,7 +13,7 @@
 #include "postgres.h"
 
 #include "clock.h"
-#include "locks/queue.h"
+#include "locks/leased.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
@@ -86,53 +86,73 @@ report_lost_token(int64 token)
 			 errhint("The lock has been lost; the transaction must not do what it protects.")));
 }
 
-/*
- * Make the commit depend on the token.  Nobody else is admitted in its place as
- * long as its key exists.
- */
 static void
-require_at_commit(ProtobufCBinaryData prefix, int64 token)
+report_not_first(int64 token)
 {
-	QueuePlace	place;
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("token %lld is not that of the present holder",
+					(long long) token),
+			 errdetail("Its key is in the queue, but others are before it."),
+			 errhint("For a semaphore, pass its capacity.")));
+}
 
-	if (!queue_find_token(prefix, token, &place))
-		report_lost_token(token);
-	pending_require(place.key, token);
+/* Does the key with this token have its permits in this member's state? */
+static bool
+is_admitted(ProtobufCBinaryData prefix, int64 token, int64 capacity)
+{
+	QueueRule	rule = {.exclusive = capacity == 0, .capacity = capacity};
+	Relation	store = sql_begin_read(true);
+	bool		admitted = queue_token_is_let_in(store, prefix, token, &rule);
+
+	sql_end_read(store);
+	return admitted;
 }
 
 /*
- * assert_token(name, token, capacity)
- *
  * ERROR 40001 unless the key with this token holds the lock or leads the
- * election, or, if capacity is given, has its permits of the semaphore.
+ * election, or has its permits of a semaphore.  Only a key of acquire() tells
+ * the capacity; for others it must be given.
  */
-SQL_FUNCTION(quorum_assert_token)
+PROXY_FUNCTION(static, check_token)
 {
-	QueueRule	rule = queue_lock;
-	ProtobufCBinaryData prefix;
-	Relation	store;
+	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
+	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
 	int64		token;
-	bool		valid;
+	QueuePlace	place;
 
-	prefix = queue_arg_prefix(fcinfo, 0);
 	sql_require_argument(fcinfo, 1, "token");
 	token = PG_GETARG_INT64(1);
-	if (!PG_ARGISNULL(2))
-	{
-		rule.exclusive = false;
-		rule.capacity = PG_GETARG_INT64(2);
-		if (rule.capacity <= 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("capacity must be positive")));
-	}
+	if (!PG_ARGISNULL(2) && capacity <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("capacity must be positive")));
 
-	store = sql_begin_read(false);
-	valid = queue_token_is_let_in(store, prefix, token, &rule);
-	sql_end_read(store);
-	if (!valid)
+	sql_end_read(sql_begin_read(false));
+	if (!queue_find_token(prefix, token, &place))
 		report_lost_token(token);
-	if (setting_commit_mode == COMMIT_ON_COMMIT)
-		require_at_commit(prefix, token);
+	if (capacity == 0)
+		capacity = leased_capacity(&place);
+	if (!is_admitted(prefix, token, capacity))
+	{
+		if (capacity == 0 && queue_known_token(place.key) == token)
+			report_not_first(token);
+		report_lost_token(token);
+	}
+	/* nobody else is admitted in its place as long as its key exists */
+	pending_require(place.key, token);
 	PG_RETURN_INT64(token);
+}
+
+/* assert_token(name, token, capacity) */
+PG_FUNCTION_INFO_V1(quorum_assert_token);
+Datum
+quorum_assert_token(PG_FUNCTION_ARGS)
+{
+	Datum		token = check_token(fcinfo);
+
+	/* the session of a proxy's user does this itself */
+	if (setting_commit_mode == COMMIT_IMMEDIATE && !proxy_is_client())
+		setting_token_unchecked = true;
+	return token;
 }

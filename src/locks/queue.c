@@ -58,6 +58,7 @@ typedef struct QueueLook
 	int64		permits_ahead;
 	int64		most_permits;	/* of a single key before it */
 	char	   *unleased;		/* name of a key before it without a lease */
+	char	   *marker;			/* and of one of once() or confirm() */
 	Witnesses  *witnesses;		/* during the scan, if the place has any */
 } QueueLook;
 
@@ -187,6 +188,24 @@ key_for_message(ProtobufCBinaryData key)
 											   PointerGetDatum(bytes)));
 }
 
+/*
+ * Has once() or confirm() made this key?  It has a lease of its own, as a key of
+ * acquire() does, but is not named after it.
+ */
+static bool
+is_marker(const Mvccpb__KeyValue *kv)
+{
+	char		digits[32];
+	size_t		n;
+
+	if (kv->lease >= 0)
+		return false;
+	n = snprintf(digits, sizeof(digits), "/%llx",
+				 (unsigned long long) kv->lease);
+	return kv->key.len < n ||
+		memcmp(kv->key.data + kv->key.len - n, digits, n) != 0;
+}
+
 /* StoreKvVisit: count a key if it is before the place */
 static bool
 look_at_key(const Mvccpb__KeyValue *kv, void *arg)
@@ -203,6 +222,8 @@ look_at_key(const Mvccpb__KeyValue *kv, void *arg)
 		witnesses_add(look->witnesses, kv);
 	if (kv->lease == 0 && look->unleased == NULL)
 		look->unleased = key_for_message(kv->key);
+	if (look->marker == NULL && is_marker(kv))
+		look->marker = key_for_message(kv->key);
 	if (look->want_permits)
 	{
 		permits = queue_permits(kv->value);
@@ -270,7 +291,7 @@ look_here(const QueuePlace *place, const QueueRule *rule, QueueLook *look)
  * ERROR if a key before the place has no lease.  A session or an etcd client
  * that waits in a queue always has one, since otherwise its key would remain
  * after a failure.  So this key is not a lock, and waiting for it could last
- * for ever.
+ * for ever.  The same holds for a key of once() or confirm().
  */
 static void
 require_leases(const QueueLook *look, const QueueRule *rule)
@@ -281,6 +302,13 @@ require_leases(const QueueLook *look, const QueueRule *rule)
 				 errmsg("%s is blocked by the key \"%s\", which has no lease",
 						rule->what, look->unleased),
 				 errdetail("Every key below the name has a place in the queue.  A key without a lease keeps it until the key is deleted."),
+				 errhint("Use a name that has no other keys below it.")));
+	if (look->marker != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("%s is blocked by the key \"%s\", which belongs to once() or confirm()",
+						rule->what, look->marker),
+				 errdetail("Every key below the name has a place in the queue."),
 				 errhint("Use a name that has no other keys below it.")));
 }
 

@@ -12,6 +12,9 @@
  * fails, the relay watches again from the positions, on any member: events of
  * a revision have the same order on all of them.
  *
+ * A member sends the events of a revision in one transaction, but they arrive
+ * in pieces.  The relay sends only what it knows to be whole; see count_whole().
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -93,16 +96,16 @@ typedef struct RelayChannel
 /* A notification of the member */
 typedef struct Received
 {
-	RelayWatch *watch;
-	char	   *payload;
+	RelayWatch *watch;			/* NULL: it has ended */
+	char		payload[FLEXIBLE_ARRAY_MEMBER];
 } Received;
 
 typedef struct Relay
 {
 	HTAB	   *watches;		/* RelayWatch */
 	HTAB	   *channels;		/* RelayChannel */
-	MemoryContext turn;			/* of `received`; reset when that is empty */
-	List	   *received;
+	MemoryContext turn;			/* reset at the end of a turn */
+	List	   *received;		/* Received; in TopMemoryContext */
 	Oid			store;
 	uint64		generation;		/* of the registry when last read */
 	uint64		named_generation;
@@ -137,14 +140,6 @@ range_end_argument(const WatchRange *range)
 {
 	return range->end_len == 0 ? NULL :
 		proxy_bytea(range->end, range->end_len);
-}
-
-/* ProxyResultVisit */
-static void
-take_revision(const PGresult *result, void *arg)
-{
-	if (PQntuples(result) > 0)
-		*(int64 *) arg = strtoi64(PQgetvalue(result, 0, 0), NULL, 10);
 }
 
 /* ProxyResultVisit */
@@ -211,7 +206,7 @@ relay_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 				  " quorum.unwatch(beside.channel)"
 				  " FROM quorum.watch($1::bytea, $2::bytea) AS w,"
 				  " quorum.watch($1::bytea, $2::bytea) AS beside",
-				  2, values, PROXY_READ, take_revision, &revision);
+				  2, values, PROXY_READ, proxy_take_bigint, &revision);
 	spec->seen = read_status(revision).mark;
 	if (named)
 		permit_require_payload(auth_is_enabled(), spec->payload);
@@ -250,6 +245,14 @@ is_connected(void)
 {
 	return relay.connection != 0 &&
 		relay.connection == proxy_connection_number();
+}
+
+static void
+report_lost_connection(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_CONNECTION_FAILURE),
+			 errmsg("connection to the member has been lost")));
 }
 
 /* The slot of a watch; NULL if the watch has ended.  The lock must be held. */
@@ -294,6 +297,17 @@ add_watch(const SharedWatch *shared, int slot)
 	return watch;
 }
 
+/* Forget the first n notifications that have been received */
+static void
+forget_received(int n)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+		pfree(list_nth(relay.received, i));
+	relay.received = list_delete_first_n(relay.received, n);
+}
+
 /* Forget the watches that have ended, and end those of the member. */
 static void
 drop_absent(void)
@@ -304,6 +318,13 @@ drop_absent(void)
 	List	   *names = NIL;
 	ListCell   *lc;
 
+	foreach(lc, relay.received)
+	{
+		Received   *received = lfirst(lc);
+
+		if (received->watch != NULL && !received->watch->present)
+			received->watch = NULL;
+	}
 	hash_seq_init(&scan, relay.channels);
 	while ((channel = hash_seq_search(&scan)) != NULL)
 	{
@@ -421,7 +442,7 @@ begin_connection(void)
 	hash_seq_init(&scan, relay.channels);
 	while ((channel = hash_seq_search(&scan)) != NULL)
 		(void) hash_search(relay.channels, channel->name, HASH_REMOVE, NULL);
-	relay.received = NIL;
+	forget_received(list_length(relay.received));
 
 	registry_lock(LW_SHARED);
 	hash_seq_init(&scan, relay.watches);
@@ -488,11 +509,11 @@ subscribe(RelayWatch *watch)
 static void
 add_received(RelayWatch *watch, const char *payload)
 {
-	MemoryContext old = MemoryContextSwitchTo(relay.turn);
-	Received   *received = palloc(sizeof(Received));
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+	Received   *received = palloc(sizeof(Received) + strlen(payload) + 1);
 
 	received->watch = watch;
-	received->payload = pstrdup(payload);
+	strcpy(received->payload, payload);
 	relay.received = lappend(relay.received, received);
 	MemoryContextSwitchTo(old);
 }
@@ -675,27 +696,59 @@ forward_one(RelayWatch *watch, char *received)
 	}
 }
 
-/* Send what the member has sent, in one transaction. */
+/* ProxyResultVisit: note how many notifications have come before the row */
+static void
+take_count(const PGresult *result, void *arg)
+{
+	if (result == NULL || !is_connected())
+		report_lost_connection();
+	if (PQntuples(result) > 0)
+		*(int *) arg = list_length(relay.received);
+}
+
+/*
+ * How many of the received notifications belong to whole transactions of the
+ * member?  PostgreSQL does not mark where one ends.  But it executes no statement
+ * while it sends the notifications of one, so all before a row are whole.
+ */
+static int
+count_whole(void)
+{
+	static ProxyPrepared prepared;
+	int			whole = 0;
+
+	proxy_execute_prepared("SELECT", &prepared, 0, NULL, PROXY_READ, take_count,
+						   &whole);
+	return whole;
+}
+
+/*
+ * Send what the member has sent, in one transaction.  What arrives meanwhile may
+ * be left for the next call.
+ */
 static void
 forward(void)
 {
 	HASH_SEQ_STATUS scan;
 	RelayWatch *watch;
-	ListCell   *lc;
+	int			whole;
+	int			i;
 
-	if (relay.received == NIL)
+	/* what a lost connection has brought comes again on the next one */
+	if (relay.received == NIL || !is_connected())
 		return;
 	if (pace_queue_full())
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("notifications of watches are held back because the NOTIFY queue is nearly full"),
 				 errhint("A session that listens and stays in a transaction keeps the queue from being emptied.")));
+	whole = count_whole();
 	begin();
-	foreach(lc, relay.received)
+	for (i = 0; i < whole; i++)
 	{
-		const Received *received = lfirst(lc);
+		Received   *received = list_nth(relay.received, i);
 
-		if (received->watch->ended_by == NULL)
+		if (received->watch != NULL && received->watch->ended_by == NULL)
 			forward_one(received->watch, received->payload);
 	}
 	hash_seq_init(&scan, relay.watches);
@@ -706,7 +759,7 @@ forward(void)
 		watch->revision = 0;
 	}
 	commit();
-	relay.received = NIL;
+	forget_received(whole);
 	relay.reported = 0;
 	publish();
 }
@@ -791,7 +844,7 @@ check_cluster(void)
 	ClusterStatus status;
 
 	proxy_execute("SELECT quorum.read_barrier()", 0, NULL, PROXY_READ,
-				  take_revision, &revision);
+				  proxy_take_bigint, &revision);
 	status = read_status(revision);
 	if (!is_connected() || !inform_outdated(&status))
 		return;
@@ -839,9 +892,7 @@ take_progress(const PGresult *result, void *arg)
 
 	/* another member cannot answer, and would only delay the shutdown */
 	if (result == NULL && relay.stopping)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("connection to the member has been lost")));
+		report_lost_connection();
 	for (i = 0; i < PQntuples(result); i++)
 	{
 		RelayChannel *channel = hash_search(relay.channels,
@@ -1029,13 +1080,13 @@ reconnect(void)
 static void
 relay_turn(void)
 {
-	/* before a watch that it concerns may be dropped */
 	forward();
 	if (relay_called())
 		look_around();
 	if (hash_get_num_entries(relay.watches) == 0)
 	{
 		proxy_disconnect();
+		forget_received(list_length(relay.received));
 		relay.connect_at = 0;
 		return;
 	}
@@ -1047,11 +1098,9 @@ relay_turn(void)
 	if (!is_connected())
 		return;
 	forward();
-	if (!relay_called())
-	{
-		MemoryContextReset(relay.turn);
+	MemoryContextReset(relay.turn);
+	if (relay.received == NIL && !relay_called())
 		(void) proxy_listen(clock_ms_between(clock_now(), relay.ask_at));
-	}
 }
 
 /* Call the function, and report its error. */
@@ -1075,7 +1124,7 @@ attempt(void (*step) (void))
 		 */
 		proxy_disconnect();
 		relay.connection = 0;
-		relay.received = NIL;
+		forget_received(list_length(relay.received));
 	}
 	PG_END_TRY();
 }

@@ -58,6 +58,9 @@ static const char *const session_functions[] = {
 	"resign", "semaphore_acquire", "semaphore_release"
 };
 
+/* The position of "since" among the arguments of wait() */
+#define WAIT_SINCE		3
+
 /* What is known about a function */
 typedef struct ProxyFunction
 {
@@ -71,6 +74,7 @@ typedef struct ProxyFunction
 	ProxyStatement kind;
 	const char *awaited;		/* see proxy_set_awaited() */
 	FmgrInfo   *outputs;		/* of the arguments; empty for anyelement */
+	bool		is_wait;
 	bool		procedure;
 	bool		scalar;
 	Oid			result_type;
@@ -200,6 +204,7 @@ describe(FunctionCallInfo fcinfo, HeapTuple tuple)
 	function->procedure = form->prokind == PROKIND_PROCEDURE;
 	function->kind = statement_kind(name, function->procedure);
 	function->awaited = awaited_by(name);
+	function->is_wait = strcmp(name, "wait") == 0 && fcinfo->nargs > WAIT_SINCE;
 	function->outputs = palloc0(fcinfo->nargs * sizeof(FmgrInfo));
 
 	initStringInfo(&call);
@@ -430,12 +435,26 @@ argument_texts(FunctionCallInfo fcinfo, ProxyFunction *function)
 	return texts;
 }
 
+/* The present revision of the cluster, as an argument */
+static const char *
+revision_text(void)
+{
+	int64		revision = 0;
+
+	proxy_execute("SELECT quorum.revision()", 0, NULL, PROXY_READ,
+				  proxy_take_bigint, &revision);
+	return psprintf(INT64_FORMAT, revision);
+}
+
 static void
 call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 			  ProxyStatement kind, ProxyRows *rows)
 {
 	const char **texts = argument_texts(fcinfo, function);
 
+	/* "from now on" must mean the same if the call is repeated */
+	if (function->is_wait && texts[WAIT_SINCE] == NULL)
+		texts[WAIT_SINCE] = revision_text();
 	proxy_set_awaited(function->awaited);
 	PG_TRY();
 	{

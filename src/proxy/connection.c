@@ -290,13 +290,17 @@ pass_notice(void *arg, const PGresult *result)
  * Values travel as text, so both sides must write and read them alike.  The
  * member looks for its client too, because this session may end at any time.
  * If the machine fails, the member must notice it, since the session holds
- * locks.  The owner of the member's database can set a search path that leads
- * to operators and types of his own.
+ * locks.  No timeout may end the session while this one works on something
+ * else.  The owner of the member's database can set a search path that leads to
+ * operators and types of his own.
  */
 static const char *const session_settings =
 "SET search_path = pg_catalog; "
 "SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; "
 "SET timezone = UTC; SET bytea_output = hex; SET idle_session_timeout = 0; "
+"SET idle_in_transaction_session_timeout = 0; "
+"SELECT set_config('transaction_timeout', '0', false)"
+" WHERE current_setting('transaction_timeout', true) IS NOT NULL; "
 "SET client_connection_check_interval = '2s'; SET tcp_keepalives_idle = 5; "
 "SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3; "
 "SET pg_quorum.commit_mode = immediate";
@@ -434,7 +438,7 @@ connect_to_any(void)
 			 problem == NULL || problem[0] == '\0' ? 0 :
 	/* it contains what only superusers may see of the setting */
 			 errdetail_log("The last one said: %s", problem),
-			 errhint("Check \"pg_quorum.proxy_for\".")));
+			 errhint("Check \"pg_quorum.proxy_for\".  The server log has the cause.")));
 }
 
 /* ----------------------------------------------------------------
@@ -629,7 +633,7 @@ raise_error(PGresult *result)
 	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 	const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
 	const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
-	char	   *copy[3];
+	const char *copy[3];
 	int			sqlstate = ERRCODE_CONNECTION_FAILURE;
 
 	if (state != NULL && strlen(state) == 5)
@@ -639,6 +643,8 @@ raise_error(PGresult *result)
 	copy[1] = detail != NULL ? pstrdup(detail) : NULL;
 	copy[2] = hint != NULL ? pstrdup(hint) : NULL;
 	PQclear(result);
+	if (sqlstate == ERRCODE_INSUFFICIENT_PRIVILEGE && hint == NULL)
+		copy[2] = "The member checks the privileges of the user in \"pg_quorum.proxy_for\".";
 	ereport(ERROR,
 			(errcode(sqlstate),
 			 errmsg_internal("%s", copy[0]),
@@ -939,6 +945,16 @@ proxy_member_encoding(void)
 	encoding = pg_char_to_encoding(PQparameterStatus(connection,
 													 "server_encoding"));
 	return encoding >= 0 ? encoding : GetDatabaseEncoding();
+}
+
+/*
+ * proxy_take_bigint() -- see connection.h.
+ */
+void
+proxy_take_bigint(const PGresult *result, void *arg)
+{
+	if (PQntuples(result) > 0)
+		*(int64 *) arg = strtoi64(PQgetvalue(result, 0, 0), NULL, 10);
 }
 
 const char *

@@ -49,6 +49,9 @@ extern void proxy_execute(const char *sql, int nparams,
 						  const char *const *values, ProxyStatement kind,
 						  ProxyResultVisit visit, void *arg);
 
+/* ProxyResultVisit: store the first column in the int64 to which arg points */
+extern void proxy_take_bigint(const PGresult *result, void *arg);
+
 /* These bytes as a parameter of the type bytea; palloc'd */
 extern const char *proxy_bytea(const void *bytes, size_t len);
 

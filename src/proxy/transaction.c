@@ -43,7 +43,7 @@ require_transaction(void)
 {
 	if (lost)
 		ereport(ERROR,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("connection to the member has been lost"),
 				 errdetail("The writes of this transaction have not been sent."),
 				 errhint("Run the transaction again.")));

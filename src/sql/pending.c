@@ -263,6 +263,7 @@ require_success(const Quorum__Result *result)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("could not commit, because keys that this transaction relied on have changed"),
+				 errdetail("A key that it has read was changed, or a lock whose token it has asserted was lost."),
 				 errhint("Run the transaction again.")));
 }
 
@@ -333,6 +334,7 @@ settle(void)
 static void
 on_transaction(XactEvent event, void *arg)
 {
+	setting_token_unchecked = false;
 	if (likely(trial == NULL))
 		return;
 	switch (event)
