@@ -118,15 +118,14 @@ $cluster->close_session($session);
 # A revision reaches a listener in one transaction
 # ---------------------------------------------------------------------------
 
-$session = session();
-ask($session, "SELECT quorum.watch('whole/', prefix => true);");
+my $listener = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('whole/', prefix => true)");
 my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
 my $xid = px($next_xid);
 $cluster->sql(2, "SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('whole/' || i, repeat('v', 500))) FROM generate_series(1001, 3000) i");
-$cluster->wait_until('the last event', sub { ask($session, 'SELECT;') =~ m{whole/3000} });
+is($listener->settles_at(2000), 2000, 'a large revision arrives');
 # Autovacuum and the saved progress of watches can take some too.
 cmp_ok(px($next_xid) - $xid, '<', 5, 'the relay does not send a revision piece by piece');
-$cluster->close_session($session);
+$listener->finish;
 
 # ---------------------------------------------------------------------------
 # Locks of a session that goes on
