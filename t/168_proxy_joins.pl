@@ -57,11 +57,17 @@ for my $query (
 	my ($ours, $plain) = map { $query =~ s/KEYS/$_/gr } 'quorum.keys', 'copy';
 	my $digest = sub { px("SET work_mem = '64kB'; SELECT count(*), md5(string_agg(q::text, ',' ORDER BY q::text)) FROM ($_[0]) q") };
 	is($digest->($ours), $digest->($plain), "the rows of $query");
-	like(round_trips($ours), qr/^\d( \d)?$/, 'in fewer than ten round trips');
+	like(round_trips($ours), qr/^1?\d( 1?\d)?$/, 'in fewer than twenty round trips');
 }
 
 my $join = 'FROM items JOIN quorum.keys USING (key)';
-like(px("EXPLAIN ANALYZE SELECT value $join LIMIT 3"), qr/Scan on items .*actual .* rows=16\b/, 'a query that needs few rows reads few');
+like(px("EXPLAIN ANALYZE SELECT value $join LIMIT 3"), qr/Scan on items .*actual .* rows=9\b/, 'a query that needs few rows reads few');
+is(px("SET statement_timeout = '20s'; WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
+		SELECT value FROM n JOIN quorum.keys ON key = 'k/' || i WHERE i < 3 LIMIT 1"), 1, 'the first row does not wait for others');
+is(px("SELECT count(value) FROM items i, LATERAL (SELECT * FROM quorum.keys k WHERE k.key = 'k' || (SELECT substr(i.key, 2)) || left(i.key, 0) OFFSET 0) k"),
+	px('SELECT count(value) FROM items JOIN copy USING (key)'), 'a key that depends on a subquery of the inner side');
+is(round_trips("SELECT value FROM items i JOIN quorum.keys k ON k.key IN (i.key, note) AND k.key ^@ 'k/299'"), 1,
+	'a small range is read once if its keys cannot be read ahead');
 is(px("SET plan_cache_mode = force_generic_plan; PREPARE p(int) AS SELECT count(value) $join WHERE id BETWEEN 1 AND \$1; EXECUTE p(30); EXECUTE p(3)"),
 	"20\n2", 'a plan is used again');
 
@@ -70,6 +76,13 @@ is(px("SELECT id $join WHERE id > 0 AND quorum.once('job/' || id) LIMIT 1; SELEC
 	"1\n1", 'a volatile function is not called ahead');
 is(round_trips('SELECT value FROM (SELECT key FROM items WHERE id > 0 FOR UPDATE SKIP LOCKED) i JOIN quorum.keys USING (key) LIMIT 20'), 29,
 	'nor are rows locked ahead');
+
+is(px(q{CREATE TABLE firsts (who int);
+		CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM quorum.put('seen/' || new.who, ''); RETURN new; END $$;
+		CREATE TRIGGER mark BEFORE INSERT ON firsts FOR EACH ROW EXECUTE FUNCTION mark();
+		INSERT INTO firsts SELECT id % 3 FROM items LEFT JOIN quorum.keys k USING (key)
+		WHERE id BETWEEN 1 AND 50 AND quorum.get('seen/' || id % 3) IS NULL AND k.version IS DISTINCT FROM 0;
+		SELECT count(*) FROM firsts}), 3, 'a read for each row sees what triggers have written for earlier ones');
 
 is(px("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k/21', 'pending'), quorum.delete('k/7');
 		SELECT string_agg(value, ' ' ORDER BY id) $join WHERE id BETWEEN 1 AND 4; ROLLBACK"),
@@ -82,13 +95,15 @@ my $large = "SELECT count(*) FROM generate_series(1, 100) i JOIN quorum.keys ON 
 is(px("SET work_mem = '64kB'; $large"), 100, 'values that exceed work_mem');
 cmp_ok(round_trips($large, "SET work_mem = '64kB';"), '>', 90, 'are fetched one by one');
 
-# UPDATE evaluates the join again for a row that another transaction has changed.
+# UPDATE evaluates the join again for a row that another transaction has changed.  That must
+# not execute the guarded read.
 my $other = $cluster->session_on($proxy);
 $cluster->send_to($other, "BEGIN; UPDATE items SET note = 'other ' WHERE id IN (1, 100); SELECT 'changed';");
 $cluster->hear($other, qr/changed/) or die 'no answer';
 my $update = $cluster->session_on($proxy);
 $cluster->send_to($update, "SET enable_hashjoin = off; SET enable_mergejoin = off;
-	UPDATE items i SET note = concat(note, value) FROM quorum.keys k WHERE k.key = i.key AND id <= 200; SELECT 'updated';");
+	UPDATE items i SET note = concat(note, value) FROM quorum.keys k WHERE k.key = i.key AND id <= 200
+	AND (current_setting('app.key', true) IS NULL OR note = quorum.get(current_setting('app.key', true))); SELECT 'updated';");
 $cluster->wait_until('the update waits', sub { px('SELECT count(*) FROM pg_locks WHERE NOT granted') == 1 });
 $cluster->send_to($other, 'COMMIT;');
 ok($cluster->hear($update, qr/updated/), 'an update of rows that were changed meanwhile');
@@ -99,6 +114,10 @@ $cluster->sql(1, "SELECT quorum.put('$acute', 'found $acute')");
 px("CREATE DATABASE latin1 TEMPLATE template0 ENCODING 'latin1' LOCALE 'C'");
 is(px("CREATE EXTENSION pg_quorum; SELECT value FROM unnest(ARRAY['$acute', 'k/1']) key JOIN quorum.keys USING (key)", 'latin1'),
 	"found $acute\n1", 'keys are converted to the encoding of the member');
+
+px('CREATE DATABASE other');
+is(px(q{CREATE SCHEMA quorum; CREATE SEQUENCE s; CREATE FUNCTION quorum.count() RETURNS bigint RETURN nextval('s');
+		SELECT count(*) FROM generate_series(1, 10) i WHERE i = quorum.count()}, 'other'), 10, 'a function of a user is no read, whatever its name');
 
 $proxy->stop;
 $cluster->stop;

@@ -57,10 +57,11 @@
 /* Cost of finding one key, in units of cpu_tuple_cost */
 #define FIND_COST				50
 
-/* Cost of sending one row to a proxy, in the same units */
+/* On a proxy, the costs of a row and of a round trip, in the same units */
 #define SEND_COST				5
+#define ROUND_TRIP_COST			2000
 
-/* No range counts as smaller: a plan is kept while the range grows */
+/* The least estimate for a range, which can grow while its plan is cached */
 #define MIN_KEYS				100
 
 /* Rows that a proxy fetches first if the query may not need all */
@@ -431,6 +432,25 @@ keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 													 NULL));
 }
 
+/* Can keys_readahead.c fetch the keys for these join clauses together? */
+static bool
+can_read_ahead(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
+{
+	ListCell   *cell;
+
+	foreach(cell, clauses)
+	{
+		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
+		KeysCondition condition;
+		Expr	   *value;
+
+		if (match_clause(root, (Node *) info->clause, rel->relid,
+						 &condition, &value) && condition == KEYS_EQUAL)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Add a path.  fdw_private tells the order of the rows: that of key_bytes, or
  * that of key.
@@ -454,6 +474,9 @@ add_keys_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys,
 	}
 	read = keys_read(root, rel, clauses);
 	startup = FIND_COST * cpu_tuple_cost + rel->baserestrictcost.startup;
+	if (proxy_is_on() &&
+		(param == NULL || !can_read_ahead(root, rel, param->ppi_clauses)))
+		startup += ROUND_TRIP_COST * cpu_tuple_cost;
 	total = startup +
 		read * (2 * cpu_tuple_cost + rel->baserestrictcost.per_tuple);
 

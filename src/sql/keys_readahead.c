@@ -9,8 +9,10 @@
  * keys in a parameter of the executor.  The scan of quorum.keys fetches them
  * together (keys_prefetch.c).
  *
- * The node returns the rows unchanged and in their order, and the keys are only
- * a hint.  So the join is still PostgreSQL's own, whatever its type.
+ * The node returns the rows unchanged and in their order, and the scan fetches
+ * any key that was not announced.  So the join is still PostgreSQL's own,
+ * whatever its type.  Like a hash join, it can compute rows and keys that a
+ * query with LIMIT does not need.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -22,6 +24,7 @@
 #include "postgres.h"
 
 #include "access/detoast.h"
+#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -30,7 +33,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/array.h"
 #include "utils/fmgroids.h"
-#include "utils/memutils.h"
+#include "utils/lsyscache.h"
 #include "utils/tuplestore.h"
 
 #include "sql.h"
@@ -42,7 +45,7 @@
 #define NODE_NAME				"Key Read-Ahead"
 
 /* The batches grow, so that a query that needs few rows reads few */
-#define FIRST_ROWS				16
+#define FIRST_ROWS				1
 #define GROWTH					8
 #define MAX_ROWS				1024
 
@@ -199,20 +202,25 @@ static const CustomScanMethods plan_methods = {
 static bool
 function_has_effect(Oid function, void *arg)
 {
-	return function != F_NEXTVAL && is_volatile_except_read(function, arg);
+	return function != F_NEXTVAL &&
+		func_volatile(function) == PROVOLATILE_VOLATILE;
 }
 
-/* Can it do more than to return rows?  top locks its rows after all joins. */
+/*
+ * Does it matter when, or how often, this is evaluated?  The row locks of the
+ * outermost query do not count, since it takes them after all joins.
+ */
 static bool
-has_effect(Node *node, void *top)
+has_effect(Node *node, void *outermost)
 {
-	if (node == NULL)
+	if (node == NULL || is_fixed_read(node))
 		return false;
 	if (IsA(node, Query))
-		return (node != top && ((Query *) node)->rowMarks != NIL) ||
-			query_tree_walker((Query *) node, pgq_walker(has_effect), top, 0);
+		return (node != outermost && ((Query *) node)->rowMarks != NIL) ||
+			query_tree_walker((Query *) node, pgq_walker(has_effect),
+							  outermost, 0);
 	return check_functions_in_node(node, function_has_effect, NULL) ||
-		expression_tree_walker(node, pgq_walker(has_effect), top);
+		expression_tree_walker(node, pgq_walker(has_effect), outermost);
 }
 
 /*
@@ -261,6 +269,21 @@ use_outer_columns(Node *node, void *loop)
 	return expression_tree_mutator(node, pgq_mutator(use_outer_columns), loop);
 }
 
+/*
+ * Does the expression use a parameter that is not valid throughout the loop?
+ * An InitPlan of the inner side must not run before the loop has set its input.
+ */
+static bool
+uses_inner_param(Node *node, void *loop)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC)
+		return !bms_is_member(((Param *) node)->paramid,
+							  ((Plan *) loop)->allParam);
+	return expression_tree_walker(node, pgq_walker(uses_inner_param), loop);
+}
+
 /* The key that the scan looks up, computed from an outer row; or NULL */
 static Node *
 key_of_outer_row(NestLoop *loop, ForeignScan *scan)
@@ -273,7 +296,8 @@ key_of_outer_row(NestLoop *loop, ForeignScan *scan)
 	{
 		Node	   *key = use_outer_columns(lfirst(value), loop);
 
-		if (lfirst_int(condition) == KEYS_EQUAL && !equal(key, lfirst(value)))
+		if (lfirst_int(condition) == KEYS_EQUAL && !equal(key, lfirst(value)) &&
+			!uses_inner_param(key, loop))
 			return key;
 	}
 	return NULL;

@@ -14,6 +14,11 @@
  * for them.  The planner makes that an InitPlan, which is executed when its
  * result is first needed.
  *
+ * There is one exception.  To recheck a row that was updated concurrently,
+ * PostgreSQL executes all InitPlans.  "$1 IS NULL OR v = quorum.get($1)" would
+ * then fail.  So in a statement that can recheck rows, a read stays as it is if
+ * another condition may guard it.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -23,37 +28,46 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/transam.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 
 #include "sql/read_once.h"
 
 #include "compat.h"
 
+/* Without the extension, a user can own the schema, but write no C function */
 static bool
 is_read(Oid function)
 {
 	static const char *const reads[] = {"get", "get_kv", "count", "revision"};
-	const char *name;
+	HeapTuple	tuple;
+	Form_pg_proc form;
+	bool		found = false;
 	size_t		i;
 
-	if (function < FirstNormalObjectId ||
-		get_func_namespace(function) != get_namespace_oid("quorum", true))
+	if (function < FirstNormalObjectId)
 		return false;
-	name = get_func_name(function);
-	for (i = 0; name != NULL && i < lengthof(reads); i++)
-	{
-		if (strcmp(name, reads[i]) == 0)
-			return true;
-	}
-	return false;
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	form = (Form_pg_proc) GETSTRUCT(tuple);
+	for (i = 0; i < lengthof(reads); i++)
+		found = found || strcmp(NameStr(form->proname), reads[i]) == 0;
+	found = found && form->prolang == ClanguageId &&
+		form->pronamespace == get_namespace_oid("quorum", true);
+	ReleaseSysCache(tuple);
+	return found;
 }
 
-bool
+/* check_function_callback */
+static bool
 is_volatile_except_read(Oid function, void *arg)
 {
 	return func_volatile(function) == PROVOLATILE_VOLATILE &&
@@ -78,6 +92,7 @@ varies(Node *node, void *arg)
 		case T_FuncExpr:
 		case T_List:
 		case T_NamedArgExpr:
+		case T_NullIfExpr:
 		case T_OpExpr:
 		case T_RelabelType:
 		case T_SQLValueFunction:
@@ -88,7 +103,7 @@ varies(Node *node, void *arg)
 	}
 }
 
-static bool
+bool
 is_fixed_read(Node *node)
 {
 	return IsA(node, FuncExpr) && is_read(((FuncExpr *) node)->funcid) &&
@@ -121,35 +136,53 @@ as_subquery(Node *call)
 	return (Node *) link;
 }
 
-static Node *
-replace_fixed_reads(Node *node, void *arg)
+/* Can this node leave some of its arguments unevaluated, and still be true? */
+static bool
+can_guard(Node *node)
 {
-	if (node == NULL)
-		return NULL;
+	return IsA(node, CaseExpr) || IsA(node, CoalesceExpr) ||
+		(IsA(node, BoolExpr) && !is_andclause(node));
+}
+
+/* rechecks points to a bool: can the statement recheck rows? */
+static Node *
+replace_fixed_reads(Node *node, void *rechecks)
+{
+	if (node == NULL || (*(bool *) rechecks && can_guard(node)))
+		return node;
 	if (is_fixed_read(node))
 		return as_subquery(node);
-	return expression_tree_mutator(node, pgq_mutator(replace_fixed_reads), arg);
+	return expression_tree_mutator(node, pgq_mutator(replace_fixed_reads),
+								   rechecks);
 }
 
 static bool
-visit_subqueries(Node *node, void *arg)
+visit_queries(Node *node, void *outer_rechecks)
 {
+	Query	   *query = (Query *) node;
+	bool		rechecks;
+
 	if (node == NULL)
 		return false;
 	if (!IsA(node, Query))
-		return expression_tree_walker(node, pgq_walker(visit_subqueries), arg);
-	read_once_in_conditions((Query *) node);
+		return expression_tree_walker(node, pgq_walker(visit_queries),
+									  outer_rechecks);
+	rechecks = *(bool *) outer_rechecks || query->rowMarks != NIL ||
+		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT);
+	(void) query_tree_walker(query, pgq_walker(visit_queries), &rechecks, 0);
+	if (contains_fixed_read((Node *) query->jointree, NULL))
+	{
+		query->jointree = (FromExpr *)
+			replace_fixed_reads((Node *) query->jointree, &rechecks);
+		query->hasSubLinks = true;
+	}
 	return false;
 }
 
 void
 read_once_in_conditions(Query *query)
 {
-	Node	   *conditions = (Node *) query->jointree;
+	bool		rechecks = false;
 
-	(void) query_tree_walker(query, pgq_walker(visit_subqueries), NULL, 0);
-	if (!contains_fixed_read(conditions, NULL))
-		return;
-	query->jointree = (FromExpr *) replace_fixed_reads(conditions, NULL);
-	query->hasSubLinks = true;
+	(void) visit_queries((Node *) query, &rechecks);
 }

@@ -23,9 +23,9 @@
 extern void read_once_in_conditions(Query *query);
 
 /*
- * check_function_callback: is the function volatile, and not one of the reads
- * get(), get_kv(), count() and revision()?  arg is not used.
+ * Is this a call of get(), get_kv(), count() or revision() whose arguments are
+ * the same for all rows?
  */
-extern bool is_volatile_except_read(Oid function, void *arg);
+extern bool is_fixed_read(Node *node);
 
 #endif							/* PGQ_SQL_READ_ONCE_H */
