@@ -52,6 +52,11 @@ SELECT state FROM error_of($$SELECT quorum.assert_token('pool', quorum.acquire('
 SELECT quorum.semaphore_acquire('pool', 3) AS third \gset
 SELECT state, detail, hint FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :third));
 SELECT quorum.semaphore_release('pool');
+-- It ignores the capacity of a lock below this one.  A holder can change its capacity.
+SELECT quorum.acquire('pool/below', 'x', capacity => 5) AS below \gset
+SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :below));
+SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b', capacity => 4) > 0 AS acquired;
+SELECT value FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY create_revision;
 SELECT quorum.release('pool', quorum.acquire('pool', '5', capacity => 2));
 SELECT quorum.acquire('pool', 'c', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', capacity => 2);
 SELECT quorum.release('pool', quorum.acquire('pool', h, capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
@@ -131,3 +136,11 @@ SELECT quorum.delete('jobs/x');
 SELECT quorum.user_delete('regress_acquire'), quorum.user_delete('root'), quorum.role_delete('jobs');
 DROP ROLE regress_acquire;
 DROP FUNCTION error_of;
+
+-- A new store gives out the same tokens, and they were not released
+DROP EXTENSION pg_quorum;
+CREATE EXTENSION pg_quorum;
+SELECT quorum.release('again', quorum.acquire('again', 'w1')), quorum.revision();
+DROP EXTENSION pg_quorum;
+CREATE EXTENSION pg_quorum;
+SELECT quorum.acquire('again', 'w1'), quorum.delete('again/', prefix => true), quorum.release('again', 2);

@@ -130,8 +130,16 @@ sub test_fences
 	}
 	my $token = ask($s, "SELECT quorum.acquire('fence', 'me', ttl => '10min');");
 	my $assert = "SELECT quorum.assert_token('fence', $token) > 0;";
-	is(ask($s, "BEGIN; $assert SET LOCAL pg_quorum.commit_mode = on_commit; ROLLBACK;"), 't 55000', "$where: on_commit cannot follow a token that it would not check");
-	is(ask($s, "$assert $begin $assert COMMIT; SELECT quorum.release('fence', $token);"), 't t t', "$where: but in the next transaction");
+	for (
+		[ "BEGIN; $assert SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 1, 'on_commit follows a token' ],
+		[ "$begin SELECT quorum.put('w', ''); $immediate $assert COMMIT;", 1, 'a token is asserted beside pending writes' ],
+		[ "BEGIN; SAVEPOINT s; $assert ROLLBACK TO s; SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 0, 'the call was rolled back' ],
+		[ "$assert $begin $assert COMMIT;", 0, 'the mode is set first' ])
+	{
+		my ($sql, $warnings, $name) = @$_;
+		is(scalar(() = ask($s, $sql) =~ /01000/g), $warnings, "$where: $warnings warnings if $name");
+	}
+	ask($s, "SELECT quorum.release('fence', $token), quorum.delete('w');");
 	is(ask($s, "$begin SELECT quorum.put('k', '1'); PREPARE TRANSACTION 'p'; SELECT count(*) FROM pg_prepared_xacts;"), '0A000 0', "$where: PREPARE is refused");
 	is(ask($s, "SELECT quorum.count('k');"), '0', "$where: no key has been written");
 	return;

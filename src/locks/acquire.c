@@ -109,10 +109,15 @@ take_place(QueuePlace *place, const QueueRule *rule, int64 ttl, bool may_wait)
 		place->token = queue_known_token(place->key);
 		if (place->token != 0)
 		{
-			if (queue_find_token(place->prefix, place->token, &found) &&
-				found.lease != place->lease)
+			if (!queue_find_token(place->prefix, place->token, &found))
+				continue;
+			if (found.lease != place->lease)
 				report_overwritten(place);
-			if (renew_place(place, ttl, false))
+			/* the value changes with the capacity */
+			if (renew_place(place, ttl, false) &&
+				(same_bytes(&found.value, &place->value) ||
+				 leased_put(place->key, place->value, place->lease, place->ttl,
+							place->token) != 0))
 				return true;
 			continue;
 		}

@@ -148,9 +148,13 @@ leased_is_value(ProtobufCBinaryData value)
 int64
 leased_capacity(const QueuePlace *place)
 {
+	QueuePlace	own;
 	const char *found;
 
-	if (place->lease >= 0 || !leased_is_value(place->value))
+	/* a longer key belongs to a lock whose name is below this one */
+	queue_set_place(place->prefix, place->lease, &own);
+	if (place->lease >= 0 || place->key.len != own.key.len ||
+		!leased_is_value(place->value))
 		return 0;
 	/* the holder's name cannot contain this, since its quotes are escaped */
 	found = strstr(pnstrdup((char *) place->value.data, place->value.len),

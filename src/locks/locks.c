@@ -16,7 +16,6 @@
 #include "locks/leased.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
-#include "settings/settings.h"
 #include "sql/pending.h"
 
 #include "compat.h"
@@ -151,8 +150,8 @@ quorum_assert_token(PG_FUNCTION_ARGS)
 {
 	Datum		token = check_token(fcinfo);
 
-	/* the session of a proxy's user does this itself */
-	if (setting_commit_mode == COMMIT_IMMEDIATE && !proxy_is_client())
-		setting_token_unchecked = true;
+	/* the proxy warns its own client */
+	if (!proxy_is_client())
+		pending_note_token();
 	return token;
 }

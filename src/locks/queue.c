@@ -58,7 +58,7 @@ typedef struct QueueLook
 	int64		permits_ahead;
 	int64		most_permits;	/* of a single key before it */
 	char	   *unleased;		/* name of a key before it without a lease */
-	char	   *marker;			/* and of one of once() or confirm() */
+	char	   *marker;			/* likewise; see is_marker() */
 	Witnesses  *witnesses;		/* during the scan, if the place has any */
 } QueueLook;
 
@@ -189,8 +189,8 @@ key_for_message(ProtobufCBinaryData key)
 }
 
 /*
- * Has once() or confirm() made this key?  It has a lease of its own, as a key of
- * acquire() does, but is not named after it.
+ * Has once() or confirm() made this key?  It has a lease of its own, as a key
+ * of acquire() does, but is not named after it.
  */
 static bool
 is_marker(const Mvccpb__KeyValue *kv)
@@ -291,7 +291,7 @@ look_here(const QueuePlace *place, const QueueRule *rule, QueueLook *look)
  * ERROR if a key before the place has no lease.  A session or an etcd client
  * that waits in a queue always has one, since otherwise its key would remain
  * after a failure.  So this key is not a lock, and waiting for it could last
- * for ever.  The same holds for a key of once() or confirm().
+ * for ever.  A key of once() or confirm() is no lock either, and can last days.
  */
 static void
 require_leases(const QueueLook *look, const QueueRule *rule)

@@ -58,6 +58,7 @@
 #include "member/leave.h"
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
+#include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/certificates.h"
 #include "member/links/inbox.h"
@@ -296,6 +297,7 @@ start_over(void)
 		while (inbox_take(&len) != NULL)
 			;					/* discard messages for the old store */
 		MemoryContextSwitchTo(worker->context);
+		released_forget();
 		requests_store_gone();
 		requests_wake_clients();
 		publish_revision(0, ALL_KEY_GROUPS);

@@ -13,7 +13,7 @@
  * a revision have the same order on all of them.
  *
  * A member sends the events of a revision in one transaction, but they arrive
- * in pieces.  The relay sends only what it knows to be whole; see count_whole().
+ * in pieces.  The relay sends only what it knows to be whole; see forward().
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -60,6 +60,9 @@
 /* Time for the member to answer; after that the next one is used */
 #define STATEMENT_MS			10000
 
+/* Notifications that arrive postpone that limit, up to this amount */
+#define BACKLOG_BYTES			(64 * 1024 * 1024)
+
 /* Pause after a relay could not connect to its database */
 #define NO_DATABASE_MS			5000
 
@@ -81,6 +84,7 @@ typedef struct RelayWatch
 	int64		told_events;	/* but ahead of it within a transaction */
 	ClusterMark seen;			/* likewise */
 	int64		skip;			/* events that will come again */
+	int64		cut_off;		/* revision that may be incomplete, or 0 */
 	int64		progress;		/* what the member has just said, or 0 */
 	int64		revision;		/* to be sent; for WATCH_PAYLOAD_REVISION */
 	const char *ended_by;		/* NULL: not ended; see named_save_end() */
@@ -106,6 +110,7 @@ typedef struct Relay
 	HTAB	   *channels;		/* RelayChannel */
 	MemoryContext turn;			/* reset at the end of a turn */
 	List	   *received;		/* Received; in TopMemoryContext */
+	Size		received_bytes;
 	Oid			store;
 	uint64		generation;		/* of the registry when last read */
 	uint64		named_generation;
@@ -247,12 +252,14 @@ is_connected(void)
 		relay.connection == proxy_connection_number();
 }
 
+/* For a ProxyResultVisit: another member would only delay the shutdown */
 static void
-report_lost_connection(void)
+give_up_if_stopping(const PGresult *result)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_FAILURE),
-			 errmsg("connection to the member has been lost")));
+	if (result == NULL && relay.stopping)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("connection to the member has been lost")));
 }
 
 /* The slot of a watch; NULL if the watch has ended.  The lock must be held. */
@@ -273,6 +280,7 @@ reset_watch(RelayWatch *watch, const SharedWatch *shared)
 	watch->told_revision = shared->told_revision;
 	watch->told_events = shared->told_events;
 	watch->seen = shared->seen;
+	watch->cut_off = 0;
 	watch->progress = 0;
 	watch->revision = 0;
 	watch->ended_by = NULL;
@@ -304,7 +312,12 @@ forget_received(int n)
 	int			i;
 
 	for (i = 0; i < n; i++)
-		pfree(list_nth(relay.received, i));
+	{
+		Received   *received = list_nth(relay.received, i);
+
+		relay.received_bytes -= strlen(received->payload);
+		pfree(received);
+	}
 	relay.received = list_delete_first_n(relay.received, n);
 }
 
@@ -514,6 +527,7 @@ add_received(RelayWatch *watch, const char *payload)
 
 	received->watch = watch;
 	strcpy(received->payload, payload);
+	relay.received_bytes += strlen(payload);
 	relay.received = lappend(relay.received, received);
 	MemoryContextSwitchTo(old);
 }
@@ -532,6 +546,9 @@ receive(const char *name, const char *payload)
 		return;
 	if (channel != NULL)		/* otherwise the local watch has ended */
 		add_received(channel->watch, payload);
+	/* the member answers a statement only after its backlog */
+	if (relay.received_bytes < BACKLOG_BYTES)
+		proxy_postpone_limit();
 }
 
 /*
@@ -624,6 +641,13 @@ subscribe_all(void)
  * ----------------------------------------------------------------
  */
 
+static Jsonb *
+payload_json(const char *payload)
+{
+	return DatumGetJsonbP(DirectFunctionCall1(jsonb_in,
+											  CStringGetDatum(payload)));
+}
+
 static int64
 payload_number(Jsonb *json, const char *name)
 {
@@ -663,8 +687,7 @@ static void
 forward_one(RelayWatch *watch, char *received)
 {
 	char	   *payload = payload_from_utf8(received);
-	Jsonb	   *json = DatumGetJsonbP(DirectFunctionCall1(jsonb_in,
-														  CStringGetDatum(payload)));
+	Jsonb	   *json = payload_json(payload);
 	int64		revision = payload_number(json, "mod_revision");
 	int64		compacted = payload_number(json, "compact_revision");
 
@@ -672,7 +695,7 @@ forward_one(RelayWatch *watch, char *received)
 		return;					/* left to the next relay */
 	if (revision > 0)
 	{
-		if (!advance(watch, revision))
+		if (revision == watch->cut_off || !advance(watch, revision))
 			return;
 		if (watch->payload == WATCH_PAYLOAD_REVISION)
 			watch->revision = revision;
@@ -700,31 +723,51 @@ forward_one(RelayWatch *watch, char *received)
 static void
 take_count(const PGresult *result, void *arg)
 {
-	if (result == NULL || !is_connected())
-		report_lost_connection();
-	if (PQntuples(result) > 0)
+	give_up_if_stopping(result);
+	if (PQntuples(result) > 0 && is_connected())
 		*(int *) arg = list_length(relay.received);
 }
 
 /*
  * How many of the received notifications belong to whole transactions of the
- * member?  PostgreSQL does not mark where one ends.  But it executes no statement
- * while it sends the notifications of one, so all before a row are whole.
+ * member?  PostgreSQL does not mark where one ends.  But it executes no
+ * statement while it sends the notifications of one, so all that come before a
+ * row are whole.  Returns -1 if the connection is lost.
  */
 static int
 count_whole(void)
 {
 	static ProxyPrepared prepared;
-	int			whole = 0;
+	int			whole = -1;
 
-	proxy_execute_prepared("SELECT", &prepared, 0, NULL, PROXY_READ, take_count,
-						   &whole);
+	if (is_connected())
+		proxy_execute_prepared("SELECT", &prepared, 0, NULL, PROXY_READ,
+							   take_count, &whole);
 	return whole;
 }
 
 /*
- * Send what the member has sent, in one transaction.  What arrives meanwhile may
- * be left for the next call.
+ * The connection is lost, so the last revision of each watch may be incomplete.
+ * It comes again on the next connection.  In a transaction.
+ */
+static void
+cut_last_revisions(void)
+{
+	ListCell   *lc;
+
+	foreach(lc, relay.received)
+	{
+		Received   *received = lfirst(lc);
+		Jsonb	   *json = payload_json(payload_from_utf8(received->payload));
+
+		if (received->watch != NULL)
+			received->watch->cut_off = payload_number(json, "mod_revision");
+	}
+}
+
+/*
+ * Send the whole revisions that the member has sent, in one transaction.  What
+ * arrives meanwhile may be left for the next call.
  */
 static void
 forward(void)
@@ -734,8 +777,7 @@ forward(void)
 	int			whole;
 	int			i;
 
-	/* what a lost connection has brought comes again on the next one */
-	if (relay.received == NIL || !is_connected())
+	if (relay.received == NIL)
 		return;
 	if (pace_queue_full())
 		ereport(ERROR,
@@ -744,6 +786,11 @@ forward(void)
 				 errhint("A session that listens and stays in a transaction keeps the queue from being emptied.")));
 	whole = count_whole();
 	begin();
+	if (whole < 0)
+	{
+		cut_last_revisions();
+		whole = list_length(relay.received);
+	}
 	for (i = 0; i < whole; i++)
 	{
 		Received   *received = list_nth(relay.received, i);
@@ -858,6 +905,7 @@ check_cluster(void)
 	commit();
 	/* the member may still watch from the old positions */
 	relay.connection = 0;
+	forget_received(list_length(relay.received));
 }
 
 /* ----------------------------------------------------------------
@@ -890,9 +938,7 @@ take_progress(const PGresult *result, void *arg)
 {
 	int			i;
 
-	/* another member cannot answer, and would only delay the shutdown */
-	if (result == NULL && relay.stopping)
-		report_lost_connection();
+	give_up_if_stopping(result);
 	for (i = 0; i < PQntuples(result); i++)
 	{
 		RelayChannel *channel = hash_search(relay.channels,
@@ -929,6 +975,8 @@ ask_progress(void)
 	if (!is_connected())
 		return;
 	forward();
+	if (!is_connected())
+		return;
 
 	hash_seq_init(&scan, relay.watches);
 	while ((watch = hash_seq_search(&scan)) != NULL)

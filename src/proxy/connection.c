@@ -68,6 +68,7 @@ static WaitEventSet *input_set = NULL;	/* see wait_for_input() */
 static uint64 connections = 0;	/* made by this session */
 static int	member = 0;			/* in the list of pg_quorum.proxy_for */
 static int	time_limit = 0;		/* of a statement, in ms; 0: none */
+static ClockTime postponed_to = 0;	/* see proxy_postpone_limit() */
 /* the connection has a lease, locks or the like */
 static bool has_state = false;
 static bool lost_state = false; /* ... and it was lost, which nobody knows */
@@ -95,6 +96,7 @@ proxy_disconnect(void)
 	input_set = NULL;
 	PQfinish(connection);
 	connection = NULL;
+	postponed_to = 0;
 	proxy_transaction_lost();
 	lost_state = lost_state || has_state;
 	has_state = false;
@@ -217,7 +219,8 @@ await_socket(int events, ClockTime deadline)
 
 	do
 	{
-		left = clock_ms_between(clock_now(), limit_at_shutdown(deadline));
+		left = clock_ms_between(clock_now(),
+								limit_at_shutdown(Max(deadline, postponed_to)));
 		if (left == 0)
 			return false;
 	} while ((wait_once(events, left) & events) == 0);
@@ -463,6 +466,12 @@ proxy_begin_worker(ProxyNotificationVisit visit, int limit_ms)
 {
 	notification_visit = visit;
 	time_limit = limit_ms;
+}
+
+void
+proxy_postpone_limit(void)
+{
+	postponed_to = clock_plus_ms(clock_now(), SHORT_MS);
 }
 
 static void

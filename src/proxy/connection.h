@@ -110,13 +110,15 @@ extern void proxy_check_connection(void);
  *
  * proxy_begin_worker() sets who receives notifications, by default the client
  * of this session, and the time after which a member that does not answer a
- * statement counts as lost.
+ * statement counts as lost.  proxy_postpone_limit() gives the member some more
+ * seconds from now on, because it is still sending.
  *
  * proxy_listen() waits for notifications, the latch or the timeout.  It
  * returns false if there is no connection any more.  proxy_connection_number()
  * is different for each connection, and 0 if there is none.
  */
 extern void proxy_begin_worker(ProxyNotificationVisit visit, int limit_ms);
+extern void proxy_postpone_limit(void);
 extern bool proxy_listen(long timeout_ms);
 extern uint64 proxy_connection_number(void);
 

@@ -66,7 +66,6 @@ int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
-bool		setting_token_unchecked = false;
 char	   *setting_keys_snapshot = "";
 char	   *setting_proxy_for = "";
 
@@ -216,20 +215,6 @@ check_proxy_for(char **newval, void **extra, GucSource source)
 			text++;
 	}
 	return valid;
-}
-
-/* The transaction would believe that its commit is fenced */
-static bool
-check_commit_mode(int *newval, void **extra, GucSource source)
-{
-	if (!setting_token_unchecked || source != PGC_S_SESSION ||
-		*newval != COMMIT_ON_COMMIT || setting_commit_mode == COMMIT_ON_COMMIT)
-		return true;
-	GUC_check_errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE);
-	GUC_check_errmsg("cannot change \"pg_quorum.commit_mode\" to \"on_commit\" after assert_token()");
-	GUC_check_errdetail("The commit would not check the token again.");
-	GUC_check_errhint("Set the mode before you call assert_token() in a transaction.");
-	return false;
 }
 
 /*
@@ -592,7 +577,7 @@ settings_define(void)
 							 "Sets whether writes are sent at once or when the transaction commits.",
 							 NULL, &setting_commit_mode, COMMIT_IMMEDIATE,
 							 commit_modes,
-							 PGC_USERSET, 0, check_commit_mode, NULL, NULL);
+							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.keys_snapshot",
 							   "Sets the state of quorum.keys that a proxy reads.",
 							   "For internal use.",

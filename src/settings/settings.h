@@ -94,10 +94,6 @@ extern int	setting_max_client_watches;
 #define DEFAULT_REQUEST_TIMEOUT	7000
 extern int	setting_request_timeout;	/* ms */
 extern int	setting_commit_mode;	/* CommitMode */
-
-/* This transaction has asserted a token that its commit will not check */
-extern bool setting_token_unchecked;
-
 extern char *setting_keys_snapshot; /* see sql/keys_snapshot.c */
 extern char *setting_proxy_for;
 

@@ -91,8 +91,8 @@ extern KeysSnapshot keys_snapshot_parse(const char *text);
 
 /*
  * keys_estimate.c: the number of keys in a range that keys_complete_range() has
- * accepted.  Without look, it is only a guess.  With look, a proxy takes a round
- * trip, and raises the errors of a read.
+ * accepted.  Without look, it is only a guess.  With look, a proxy takes a
+ * round trip, and raises the errors of a read.
  */
 extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
 

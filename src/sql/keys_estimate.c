@@ -52,8 +52,7 @@ estimate_on_member(const Etcdserverpb__RangeRequest *range, bool look)
 	double		versions;
 
 	if (look && !is_everything(range) &&
-		store_estimate_versions(store, sql_caller(store), range,
-								&versions) == STORE_OK)
+		store_estimate(store, sql_caller(store), range, &versions) == STORE_OK)
 		keys = Min(versions, all_keys);
 	sql_end_read(store);
 	return keys;
@@ -75,13 +74,14 @@ static double
 estimate_on_proxy(const Etcdserverpb__RangeRequest *range, bool look)
 {
 	const char *bounds[2];
+	const char *end = is_open(range) ? "" : " AND key_bytes < $2::bytea";
 	double		keys = -1;
 
 	bounds[0] = proxy_bytea(range->key.data, range->key.len);
 	bounds[1] = proxy_bytea(range->range_end.data, range->range_end.len);
 	if (look)
 		proxy_execute(psprintf("EXPLAIN SELECT FROM quorum.keys WHERE key_bytes >= $1::bytea%s",
-							   is_open(range) ? "" : " AND key_bytes < $2::bytea"),
+							   end),
 					  is_open(range) ? 1 : 2, bounds, PROXY_READ, take_estimate,
 					  &keys);
 	return keys >= 0 ? keys : guess(range, PROXY_KEYS);

@@ -54,8 +54,8 @@ forget_fetched(KeysScan *scan)
 /*
  * KeysFetchVisit: add a row of the member to the tuplestore.
  *
- * If the first statement of a scan is repeated, it can read another revision.  A
- * later one returns the same rows again, which are skipped.
+ * If the first statement of a scan is repeated, it can read another revision.
+ * A later one returns the same rows again, which are skipped.
  */
 static void
 spool_row(KeysScan *scan, const Mvccpb__KeyValue *kv)

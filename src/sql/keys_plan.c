@@ -427,9 +427,9 @@ keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));
 	rel->tuples = Max(rel->tuples, MIN_KEYS);
 	set_baserel_size_estimates(root, rel);
-	rel->rows = clamp_row_est(keys_read(root, rel, rel->baserestrictinfo) *
-							  clauselist_selectivity(root, others, 0, JOIN_INNER,
-													 NULL));
+	rel->rows = keys_read(root, rel, rel->baserestrictinfo) *
+		clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
+	rel->rows = clamp_row_est(rel->rows);
 }
 
 /* Can keys_readahead.c fetch the keys for these join clauses together? */
@@ -601,8 +601,8 @@ value_text(PlannerInfo *root, Expr *value)
 }
 
 /*
- * The rows of a range that a proxy fetches first; 0: all.  A query with LIMIT or
- * EXISTS, a cursor and a join on a range may stop early.
+ * The rows of a range that a proxy fetches first; 0: all.  A query with LIMIT
+ * or EXISTS, a cursor and a join on a range may stop early.
  */
 static int
 first_fetch(PlannerInfo *root, const ForeignPath *path)

@@ -113,8 +113,8 @@ fetch_upcoming(KeysScan *scan)
 /*
  * keys_prefetched() -- see keys_scan.h.
  *
- * If the values of a batch exceed work_mem, the scan stops prefetching.  A round
- * trip costs little beside such values.
+ * If the values of a batch exceed work_mem, the scan stops prefetching.  A
+ * round trip costs little beside such values.
  */
 bool
 keys_prefetched(KeysScan *scan)

@@ -5,9 +5,9 @@
  *
  * A nested loop scans quorum.keys once for each row of its outer side.  On a
  * proxy, each of these scans would be a round trip.  So a node is put between
- * the loop and its outer side.  It reads a batch of rows ahead, and leaves their
- * keys in a parameter of the executor.  The scan of quorum.keys fetches them
- * together (keys_prefetch.c).
+ * the loop and its outer side.  It reads a batch of rows ahead, and leaves
+ * their keys in a parameter of the executor.  The scan of quorum.keys fetches
+ * them together (keys_prefetch.c).
  *
  * The node returns the rows unchanged and in their order, and the scan fetches
  * any key that was not announced.  So the join is still PostgreSQL's own,
@@ -187,7 +187,7 @@ read_ahead_create(CustomScan *plan)
 	return (Node *) state;
 }
 
-/* Not registered, since a scan of quorum.keys never goes to a parallel worker */
+/* Not registered, since no parallel worker scans quorum.keys */
 static const CustomScanMethods plan_methods = {
 	.CustomName = NODE_NAME,
 	.CreateCustomScanState = read_ahead_create

@@ -33,6 +33,7 @@
 #include "utils/memutils.h"
 
 #include "member/member.h"
+#include "proxy/connection.h"
 #include "settings/settings.h"
 #include "sql/pending.h"
 #include "store/trial.h"
@@ -49,6 +50,9 @@ typedef struct Savepoint
 /* All of this lives in TopTransactionContext */
 static StoreTrial *trial = NULL;
 static List *savepoints = NIL;	/* the innermost first */
+
+/* The first subtransaction with a token that the commit will not check */
+static SubTransactionId unchecked_in = InvalidSubTransactionId;
 
 bool
 pending_exist(void)
@@ -179,6 +183,14 @@ pending_require(ProtobufCBinaryData key, int64 create_revision)
 	begin_change(store);
 	sql_end_read(store);
 	store_trial_require(trial, key, create_revision);
+}
+
+void
+pending_note_token(void)
+{
+	if (setting_commit_mode == COMMIT_IMMEDIATE &&
+		unchecked_in == InvalidSubTransactionId)
+		unchecked_in = GetCurrentSubTransactionId();
 }
 
 /* ----------------------------------------------------------------
@@ -331,10 +343,25 @@ settle(void)
 		send_writes(txn);
 }
 
+/* A transaction that has used on_commit may believe that it is fenced */
+static void
+end_unchecked(XactEvent event)
+{
+	unchecked_in = InvalidSubTransactionId;
+	if (event == XACT_EVENT_PRE_COMMIT &&
+		(setting_commit_mode == COMMIT_ON_COMMIT || trial != NULL ||
+		 proxy_in_transaction()))
+		ereport(WARNING,
+				(errmsg("the commit does not check a token of this transaction again"),
+				 errdetail("assert_token() was called while \"pg_quorum.commit_mode\" was \"immediate\"."),
+				 errhint("Set the mode to \"on_commit\" before you call assert_token().")));
+}
+
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	setting_token_unchecked = false;
+	if (unlikely(unchecked_in != InvalidSubTransactionId))
+		end_unchecked(event);
 	if (likely(trial == NULL))
 		return;
 	switch (event)
@@ -366,6 +393,8 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 {
 	Savepoint  *savepoint;
 
+	if (event == SUBXACT_EVENT_ABORT_SUB && unchecked_in >= id)
+		unchecked_in = InvalidSubTransactionId;
 	if (likely(savepoints == NIL))
 		return;
 	savepoint = linitial(savepoints);

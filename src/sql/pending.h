@@ -62,4 +62,10 @@ extern StoreError pending_range_at(Relation store,
  */
 extern void pending_require(ProtobufCBinaryData key, int64 create_revision);
 
+/*
+ * A token was asserted.  With commit_mode immediate, the commit warns
+ * if the transaction uses on_commit too.  Also for a proxy.
+ */
+extern void pending_note_token(void);
+
 #endif							/* PGQ_SQL_PENDING_H */

@@ -5,10 +5,10 @@
  *
  * "WHERE id = quorum.get('current')::int" should ask the cluster once, and use
  * an index.  To declare get() STABLE would allow the index, but not more:
- * PostgreSQL calls a stable function to estimate a condition, and again for each
- * row that it filters.  It would also copy the call from a subquery to each
- * place that uses the result.  The copies could return different values, since
- * the snapshot of a query does not cover the store.
+ * PostgreSQL calls a stable function to estimate a condition, and again for
+ * each row that it filters.  It would also copy the call from a subquery to
+ * each place that uses the result.  The copies could return different values,
+ * since the snapshot of a query does not cover the store.
  *
  * So the reads are VOLATILE, and this file writes "(SELECT quorum.get(...))"
  * for them.  The planner makes that an InitPlan, which is executed when its
@@ -96,8 +96,9 @@ varies(Node *node, void *arg)
 		case T_OpExpr:
 		case T_RelabelType:
 		case T_SQLValueFunction:
-			return check_functions_in_node(node, is_volatile_except_read, arg) ||
-				expression_tree_walker(node, pgq_walker(varies), arg);
+			if (check_functions_in_node(node, is_volatile_except_read, arg))
+				return true;
+			return expression_tree_walker(node, pgq_walker(varies), arg);
 		default:
 			return true;
 	}

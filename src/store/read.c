@@ -241,12 +241,11 @@ store_get(Relation tree, const StoreCaller *caller,
 }
 
 /*
- * store_estimate_versions() -- see store.h.
+ * store_estimate() -- see store.h.
  */
 StoreError
-store_estimate_versions(Relation tree, const StoreCaller *caller,
-						const Etcdserverpb__RangeRequest *request,
-						double *versions)
+store_estimate(Relation tree, const StoreCaller *caller,
+			   const Etcdserverpb__RangeRequest *request, double *versions)
 {
 	const char *key = (const char *) request->key.data;
 	const char *end = (const char *) request->range_end.data;

@@ -504,10 +504,9 @@ extern StoreError store_get(Relation tree, const StoreCaller *caller,
  * Fails if the caller may not read all of them, since the number tells which
  * keys exist.
  */
-extern StoreError store_estimate_versions(Relation tree,
-										  const StoreCaller *caller,
-										  const Etcdserverpb__RangeRequest *request,
-										  double *versions);
+extern StoreError store_estimate(Relation tree, const StoreCaller *caller,
+								 const Etcdserverpb__RangeRequest *request,
+								 double *versions);
 
 /*
  * Does the transaction only read?  Every operation must be a range, not a

@@ -11,7 +11,7 @@
  * A ring in shared memory has a hash of the lock's name and the token for each
  * of the last releases.  It is not part of the replicated state, so it costs no
  * log entry and no page.  A member that has forgotten a release answers that
- * the lock was not held, which is the safe error.
+ * the lock was lost.  That answer does no harm.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
