@@ -131,7 +131,7 @@ CREATE FUNCTION quorum.watch(key bytea, range_end bytea, start_revision bigint =
 BEGIN
 	SELECT * INTO channel, revision FROM quorum.real_watch(key, range_end, false, start_revision, events, prev_value);
 	IF key = 'twice' AND start_revision > 0 THEN
-		PERFORM pg_notify(channel, json_build_object('mod_revision', start_revision, 'value', pg_backend_pid())::text);
+		PERFORM pg_notify(channel, jsonb_build_object('value', pg_backend_pid(), 'mod_revision', start_revision)::text);
 		PERFORM pg_notify(channel, E'\x81') WHERE nextval('public.attempts') = 1;
 	END IF;
 END $$;

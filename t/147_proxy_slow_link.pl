@@ -31,7 +31,7 @@ sub set_mode
 	return;
 }
 
-# Pass a connection on.  "slow" carries 50 kB a second.  "break" ends the connection after
+# Pass a connection on.  "slow" carries 50 kB a second, and "fast" all.  "break" ends it after
 # 100 kB from the member, and "down" at once.  "break once" is followed by "down".
 sub pass_on
 {
@@ -43,7 +43,7 @@ sub pass_on
 	{
 		my $length = sysread($from, my $bytes, 4096) or return;
 		my $mode = slurp_file($mode_file);
-		$sent += $length if $from == $member && $mode ne 'slow';
+		$sent += $length if $from == $member && $mode =~ /^break/;
 		set_mode('down') if $mode eq 'break once' && $sent > 100_000;
 		return if $mode eq 'down' || $sent > 100_000;
 		syswrite($from == $member ? $client : $member, $bytes);
@@ -85,6 +85,12 @@ sub hears_all { return $listener->heard_until(sub { $listener->payloads >= $writ
 
 write_revisions(1, 30 * EVENTS);
 ok(hears_all(), 'a revision arrives that takes longer than a statement may');
+
+my $before = $written;
+write_revisions(100, EVENTS);
+ok($listener->heard_until(sub { $listener->payloads > $before + 20 * EVENTS }, 40), 'a long backlog does not hold back what has arrived');
+set_mode('fast');
+hears_all();
 
 set_mode('break once');
 write_revisions(10, EVENTS);

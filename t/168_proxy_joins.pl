@@ -96,14 +96,15 @@ is(px("SET work_mem = '64kB'; $large"), 100, 'values that exceed work_mem');
 cmp_ok(round_trips($large, "SET work_mem = '64kB';"), '>', 90, 'are fetched one by one');
 
 # UPDATE evaluates the join again for a row that another transaction has changed.  That must
-# not execute the guarded read.
+# not execute the guarded reads.
 my $other = $cluster->session_on($proxy);
 $cluster->send_to($other, "BEGIN; UPDATE items SET note = 'other ' WHERE id IN (1, 100); SELECT 'changed';");
 $cluster->hear($other, qr/changed/) or die 'no answer';
 my $update = $cluster->session_on($proxy);
 $cluster->send_to($update, "SET enable_hashjoin = off; SET enable_mergejoin = off;
 	UPDATE items i SET note = concat(note, value) FROM quorum.keys k WHERE k.key = i.key AND id <= 200
-	AND (current_setting('app.key', true) IS NULL OR note = quorum.get(current_setting('app.key', true))); SELECT 'updated';");
+	AND (current_setting('app.key', true) IS NULL OR note = quorum.get(current_setting('app.key', true)))
+	AND (current_setting('app.key', true) IS NOT NULL AND note = quorum.get(current_setting('app.key', true))) IS NOT TRUE; SELECT 'updated';");
 $cluster->wait_until('the update waits', sub { px('SELECT count(*) FROM pg_locks WHERE NOT granted') == 1 });
 $cluster->send_to($other, 'COMMIT;');
 ok($cluster->hear($update, qr/updated/), 'an update of rows that were changed meanwhile');

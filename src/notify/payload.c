@@ -397,3 +397,20 @@ payload_from_utf8(char *payload)
 	return strlen(converted) <= NOTIFY_MAX_PAYLOAD ? converted :
 		rewrite(payload, true);
 }
+
+/*
+ * payload_number() -- see payload.h.
+ *
+ * A payload has no nested objects, and its strings have their quotes escaped.
+ * So a quoted name with a colon can only be that of a field.  The first field
+ * is always "type", so a space comes before any other.
+ */
+int64
+payload_number(const char *payload, const char *field)
+{
+	char		name[NAMEDATALEN];
+	int			len = snprintf(name, sizeof(name), " \"%s\": ", field);
+	const char *found = strstr(payload, name);
+
+	return found == NULL ? 0 : strtoi64(found + len, NULL, 10);
+}

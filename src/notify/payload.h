@@ -31,4 +31,7 @@ extern char *payload_from_utf8(char *payload);
 /* Can these bytes be written as a JSON string in this database's encoding? */
 extern bool payload_is_text(const char *bytes, Size len);
 
+/* The number in this field of a payload; 0 if it has no such field */
+extern int64 payload_number(const char *payload, const char *field);
+
 #endif							/* PGQ_NOTIFY_PAYLOAD_H */

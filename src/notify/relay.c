@@ -36,7 +36,6 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/hsearch.h"
-#include "utils/jsonb.h"
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
@@ -60,9 +59,6 @@
 /* Time for the member to answer; after that the next one is used */
 #define STATEMENT_MS			10000
 
-/* Notifications that arrive postpone that limit, up to this amount */
-#define BACKLOG_BYTES			(64 * 1024 * 1024)
-
 /* Pause after a relay could not connect to its database */
 #define NO_DATABASE_MS			5000
 
@@ -84,7 +80,7 @@ typedef struct RelayWatch
 	int64		told_events;	/* but ahead of it within a transaction */
 	ClusterMark seen;			/* likewise */
 	int64		skip;			/* events that will come again */
-	int64		cut_off;		/* revision that may be incomplete, or 0 */
+	int64		arriving;		/* revision of its last notification */
 	int64		progress;		/* what the member has just said, or 0 */
 	int64		revision;		/* to be sent; for WATCH_PAYLOAD_REVISION */
 	const char *ended_by;		/* NULL: not ended; see named_save_end() */
@@ -100,7 +96,8 @@ typedef struct RelayChannel
 /* A notification of the member */
 typedef struct Received
 {
-	RelayWatch *watch;			/* NULL: it has ended */
+	RelayWatch *watch;			/* NULL: not to be sent */
+	int64		revision;		/* 0 if it is no event */
 	char		payload[FLEXIBLE_ARRAY_MEMBER];
 } Received;
 
@@ -110,7 +107,7 @@ typedef struct Relay
 	HTAB	   *channels;		/* RelayChannel */
 	MemoryContext turn;			/* reset at the end of a turn */
 	List	   *received;		/* Received; in TopMemoryContext */
-	Size		received_bytes;
+	bool		has_whole;		/* it has a revision that another follows */
 	Oid			store;
 	uint64		generation;		/* of the registry when last read */
 	uint64		named_generation;
@@ -280,7 +277,7 @@ reset_watch(RelayWatch *watch, const SharedWatch *shared)
 	watch->told_revision = shared->told_revision;
 	watch->told_events = shared->told_events;
 	watch->seen = shared->seen;
-	watch->cut_off = 0;
+	watch->arriving = 0;
 	watch->progress = 0;
 	watch->revision = 0;
 	watch->ended_by = NULL;
@@ -312,12 +309,8 @@ forget_received(int n)
 	int			i;
 
 	for (i = 0; i < n; i++)
-	{
-		Received   *received = list_nth(relay.received, i);
-
-		relay.received_bytes -= strlen(received->payload);
-		pfree(received);
-	}
+		pfree(list_nth(relay.received, i));
+	relay.has_whole = false;
 	relay.received = list_delete_first_n(relay.received, n);
 }
 
@@ -527,7 +520,12 @@ add_received(RelayWatch *watch, const char *payload)
 
 	received->watch = watch;
 	strcpy(received->payload, payload);
-	relay.received_bytes += strlen(payload);
+	received->revision = payload_number(payload, "mod_revision");
+	/* the revision after told_revision may have been sent already */
+	if (watch->arriving > watch->told_revision + 1 &&
+		watch->arriving != received->revision)
+		relay.has_whole = true;
+	watch->arriving = received->revision;
 	relay.received = lappend(relay.received, received);
 	MemoryContextSwitchTo(old);
 }
@@ -544,10 +542,15 @@ receive(const char *name, const char *payload)
 	 */
 	if (!is_connected())
 		return;
-	if (channel != NULL)		/* otherwise the local watch has ended */
-		add_received(channel->watch, payload);
-	/* the member answers a statement only after its backlog */
-	if (relay.received_bytes < BACKLOG_BYTES)
+	if (channel == NULL)		/* the local watch has ended */
+		return;
+	add_received(channel->watch, payload);
+
+	/*
+	 * The member answers a statement only after its backlog.  To give up on it
+	 * helps only if forward() can then send something.
+	 */
+	if (!relay.has_whole)
 		proxy_postpone_limit();
 }
 
@@ -641,26 +644,6 @@ subscribe_all(void)
  * ----------------------------------------------------------------
  */
 
-static Jsonb *
-payload_json(const char *payload)
-{
-	return DatumGetJsonbP(DirectFunctionCall1(jsonb_in,
-											  CStringGetDatum(payload)));
-}
-
-static int64
-payload_number(Jsonb *json, const char *name)
-{
-	JsonbValue	value;
-
-	if (getKeyJsonValueFromContainer(&json->root, name, strlen(name),
-									 &value) == NULL ||
-		value.type != jbvNumeric)
-		return 0;
-	return DatumGetInt64(DirectFunctionCall1(numeric_int8,
-											 NumericGetDatum(value.val.numeric)));
-}
-
 /* Move the position of a watch past an event.  False if it had the event. */
 static bool
 advance(RelayWatch *watch, int64 revision)
@@ -684,18 +667,19 @@ advance(RelayWatch *watch, int64 revision)
 
 /* Send a notification of the member to the local channel. */
 static void
-forward_one(RelayWatch *watch, char *received)
+forward_one(Received *received)
 {
-	char	   *payload = payload_from_utf8(received);
-	Jsonb	   *json = payload_json(payload);
-	int64		revision = payload_number(json, "mod_revision");
-	int64		compacted = payload_number(json, "compact_revision");
+	RelayWatch *watch = received->watch;
+	char	   *payload = payload_from_utf8(received->payload);
+	int64		revision = received->revision;
+	int64		compacted = revision > 0 ? 0 :
+		payload_number(payload, "compact_revision");
 
 	if (relay.stopping && (revision == 0 || revision > watch->progress))
 		return;					/* left to the next relay */
 	if (revision > 0)
 	{
-		if (revision == watch->cut_off || !advance(watch, revision))
+		if (!advance(watch, revision))
 			return;
 		if (watch->payload == WATCH_PAYLOAD_REVISION)
 			watch->revision = revision;
@@ -748,20 +732,20 @@ count_whole(void)
 
 /*
  * The connection is lost, so the last revision of each watch may be incomplete.
- * It comes again on the next connection.  In a transaction.
+ * Drop it; it comes again on the next connection.
  */
 static void
-cut_last_revisions(void)
+drop_last_revisions(void)
 {
 	ListCell   *lc;
 
 	foreach(lc, relay.received)
 	{
 		Received   *received = lfirst(lc);
-		Jsonb	   *json = payload_json(payload_from_utf8(received->payload));
 
-		if (received->watch != NULL)
-			received->watch->cut_off = payload_number(json, "mod_revision");
+		if (received->watch != NULL && received->revision > 0 &&
+			received->revision == received->watch->arriving)
+			received->watch = NULL;
 	}
 }
 
@@ -785,18 +769,18 @@ forward(void)
 				 errmsg("notifications of watches are held back because the NOTIFY queue is nearly full"),
 				 errhint("A session that listens and stays in a transaction keeps the queue from being emptied.")));
 	whole = count_whole();
-	begin();
 	if (whole < 0)
 	{
-		cut_last_revisions();
+		drop_last_revisions();
 		whole = list_length(relay.received);
 	}
+	begin();
 	for (i = 0; i < whole; i++)
 	{
 		Received   *received = list_nth(relay.received, i);
 
 		if (received->watch != NULL && received->watch->ended_by == NULL)
-			forward_one(received->watch, received->payload);
+			forward_one(received);
 	}
 	hash_seq_init(&scan, relay.watches);
 	while ((watch = hash_seq_search(&scan)) != NULL)

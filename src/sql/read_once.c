@@ -35,6 +35,8 @@
 #include "catalog/pg_proc.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
@@ -137,12 +139,27 @@ as_subquery(Node *call)
 	return (Node *) link;
 }
 
-/* Can this node leave some of its arguments unevaluated, and still be true? */
+/*
+ * Can this node leave a read unevaluated for a row that the statement uses?  An
+ * AND can, below an outer join or IS NOT TRUE.  But most conditions have an
+ * AND, so it counts only with a part like "$1 IS NOT NULL".
+ */
 static bool
 can_guard(Node *node)
 {
-	return IsA(node, CaseExpr) || IsA(node, CoalesceExpr) ||
-		(IsA(node, BoolExpr) && !is_andclause(node));
+	ListCell   *cell;
+
+	if (!is_andclause(node))
+		return IsA(node, BoolExpr) || IsA(node, CaseExpr) ||
+			IsA(node, CoalesceExpr);
+	foreach(cell, ((BoolExpr *) node)->args)
+	{
+		if (!contain_var_clause(lfirst(cell)) &&
+			!checkExprHasSubLink(lfirst(cell)) &&
+			!contains_fixed_read(lfirst(cell), NULL))
+			return true;
+	}
+	return false;
 }
 
 /* rechecks points to a bool: can the statement recheck rows? */
