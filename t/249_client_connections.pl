@@ -125,12 +125,12 @@ subtest 'connections with open calls' => sub {
 	done_testing();
 };
 
-gone();
-
 subtest 'watches' => sub {
 	$cluster->node(1)->append_conf('postgresql.conf', 'pg_quorum.max_client_watches = 100');
-	$cluster->node(1)->reload;
-	sleep(0.5);
+	# Nothing would tell when the gateway has taken in a reload.
+	$cluster->node(1)->restart;
+	$cluster->agreed;
+	$cluster->await_gateways;
 	my @clients;
 	for (1 .. 5)
 	{
