@@ -229,12 +229,14 @@ my $idle = $cluster->session(1);
 $cluster->send_to($idle, "LISTEN anything;\nBEGIN;\nSELECT 'in a transaction';");
 $cluster->hear($idle, qr/in a transaction/);
 $watchers = Watchers->new($conninfo, 4, "SELECT quorum.watch('u/', prefix => true)");
+
+# The backlog takes 50 batches.  The pause before it must not become their interval.
+$pid = notifier();
+kill('STOP', $pid);
+sql("SELECT quorum.put('u/' || n, repeat('u', 400)) FROM generate_series(1, 1000) n");
+sleep(1);
 my $begun = time();
-for (1 .. 4)
-{
-	sql("SELECT quorum.put('u/' || n, repeat('u', 400)) FROM generate_series(1, 250) n");
-	sleep(0.1);
-}
+kill('CONT', $pid);
 is($watchers->settles_at(1000, $_), 1000, 'a listener in a transaction does not hold up another') for 0 .. 3;
 cmp_ok(time() - $begun, '<', 20, 'for long');
 $watchers->finish;

@@ -23,8 +23,10 @@
  *
  * A listener that is inside a transaction does not read, and the queue's tail
  * stays where that listener is.  It must not delay the others.  After
- * STUCK_MS, batches are therefore sent at the pace at which listeners last
- * read a batch, until the tail moves again.
+ * STUCK_MS, batches are therefore sent without regard to the tail, until it
+ * moves again.  They have the smallest size, and their interval is long enough
+ * to wake every session of the database.  The interval does not depend on an
+ * earlier measurement, because a wrong one could not be corrected meanwhile.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -35,6 +37,8 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
+#include "storage/procarray.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
 
@@ -115,14 +119,20 @@ pace_queue_full(void)
 	return queue_usage() > QUEUE_USAGE_LIMIT;
 }
 
+/* The time that this many listeners get to wake up and read a batch */
+static long
+rest_ms(long listeners)
+{
+	return Min(listeners * WAKE_US / 1000, MAX_REST_MS);
+}
+
 /*
- * All listeners have read the last batch, after elapsed_ms.  If the next batch
- * had to wait for that, make batches smaller, otherwise larger.
+ * All listeners have read the last batch.  If the next batch had to wait for
+ * that, make batches smaller, otherwise larger.
  */
 static void
-note_read(Pace *pace, long elapsed_ms)
+note_read(Pace *pace)
 {
-	pace->read_ms = elapsed_ms;
 	pace->stuck = false;
 	pace->unread = false;
 	if (pace->waited)
@@ -150,11 +160,13 @@ pace_wait_ms(Pace *pace)
 
 	elapsed_ms = clock_ms_between(pace->sent_at, now);
 	if (queue_pages() <= READ_PAGES)
-		note_read(pace, elapsed_ms);
+		note_read(pace);
 	else if (pace->stuck)
 	{
-		if (elapsed_ms < pace->read_ms)
-			return pace->read_ms - elapsed_ms;
+		/* PostgreSQL does not tell how many of the sessions listen */
+		left_ms = rest_ms(CountDBBackends(MyDatabaseId)) - elapsed_ms;
+		if (left_ms > 0)
+			return left_ms;
 		pace->unread = false;
 	}
 	else if (elapsed_ms >= STUCK_MS)
@@ -185,8 +197,7 @@ pace_done(Pace *pace, ClockTime start, bool sent, bool more, int interval_ms,
 		pace->unread = true;
 		pace->waited = false;
 		if (!more)
-			interval_ms = Max(interval_ms,
-							  Min(watches * WAKE_US / 1000, MAX_REST_MS));
+			interval_ms = Max(interval_ms, rest_ms(watches));
 	}
 	pace->next = clock_plus_ms(start, interval_ms);
 }
