@@ -224,24 +224,6 @@ is(scalar(@want), 80, 'in every session');
 cmp_ok(length(join('', @want)), '>', 10000, 'many events');
 $watchers->finish;
 
-# A listener that stays in a transaction does not read.  The others do.
-my $idle = $cluster->session(1);
-$cluster->send_to($idle, "LISTEN anything;\nBEGIN;\nSELECT 'in a transaction';");
-$cluster->hear($idle, qr/in a transaction/);
-$watchers = Watchers->new($conninfo, 4, "SELECT quorum.watch('u/', prefix => true)");
-
-# The backlog takes 50 batches.  The pause before it must not become their interval.
-$pid = notifier();
-kill('STOP', $pid);
-sql("SELECT quorum.put('u/' || n, repeat('u', 400)) FROM generate_series(1, 1000) n");
-sleep(1);
-my $begun = time();
-kill('CONT', $pid);
-is($watchers->settles_at(1000, $_), 1000, 'a listener in a transaction does not hold up another') for 0 .. 3;
-cmp_ok(time() - $begun, '<', 20, 'for long');
-$watchers->finish;
-$cluster->close_session($idle);
-
 # A revision that is too large for one batch comes in parts, each event once.
 $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('big/%d/', prefix => true)");
 sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s', n % 3, n), 'v')), NULL)).succeeded

@@ -22,11 +22,12 @@
  *   read before this one was due.
  *
  * A listener that is inside a transaction does not read, and the queue's tail
- * stays where that listener is.  It must not delay the others.  After
- * STUCK_MS, batches are therefore sent without regard to the tail, until it
- * moves again.  They have the smallest size, and their interval is long enough
- * to wake every session of the database.  The interval does not depend on an
- * earlier measurement, because a wrong one could not be corrected meanwhile.
+ * stays where that listener is.  It must not delay the others.  So the wait
+ * has a limit.  After it, batches are sent without regard to the tail, until
+ * it moves again.  They have the smallest size, and their interval is long
+ * enough to wake every session of the database.  The interval does not depend
+ * on an earlier measurement, because a wrong one could not be corrected
+ * meanwhile.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -51,11 +52,20 @@
 #define MIN_BATCH_BYTES			(6 * BLCKSZ)
 #define MAX_BATCH_BYTES			(1024 * 1024)
 
-/* If a batch is unread after this time, some listener is considered stuck */
-#define STUCK_MS				500
+/*
+ * If a batch is unread after this time, some listener is considered stuck.
+ * The time grows with the number of sessions, since any of them may listen.
+ */
+#define MIN_STUCK_MS			100
+#define MAX_STUCK_MS			500
+#define STUCK_MS_PER_SESSION	2
 
-/* A batch counts as read if at most this many pages are unread */
-#define READ_PAGES				1
+/*
+ * A batch counts as read if at most this many pages are unread.  PostgreSQL
+ * does not wake a listener of another database for so few (QUEUE_CLEANUP_DELAY
+ * in async.c).
+ */
+#define READ_PAGES				3
 
 /* Time to wake one listener, and the longest interval that results from it */
 #define WAKE_US					100
@@ -142,6 +152,35 @@ note_read(Pace *pace)
 }
 
 /*
+ * Some listener has not read the last batch after elapsed_ms.  Returns the time
+ * to wait in ms; 0 if the next batch may be sent nevertheless.
+ */
+static long
+wait_for_listeners(Pace *pace, long elapsed_ms)
+{
+	/* PostgreSQL does not tell how many of them listen */
+	long		sessions = CountDBBackends(MyDatabaseId);
+
+	if (pace->stuck)
+	{
+		if (elapsed_ms < rest_ms(sessions))
+			return rest_ms(sessions) - elapsed_ms;
+	}
+	else if (elapsed_ms < Min(MIN_STUCK_MS + sessions * STUCK_MS_PER_SESSION,
+							  MAX_STUCK_MS))
+	{
+		pace->waited = true;
+		return Max(elapsed_ms / 8, 1);
+	}
+	else
+		elog(DEBUG1, "notifier no longer waits for the slowest listener");
+	pace->stuck = true;
+	pace->unread = false;
+	pace->batch_bytes = MIN_BATCH_BYTES;
+	return 0;
+}
+
+/*
  * pace_wait_ms() -- see pace.h.
  *
  * Call this only when there is something to send.
@@ -151,35 +190,14 @@ pace_wait_ms(Pace *pace)
 {
 	ClockTime	now = clock_now();
 	long		left_ms = clock_ms_between(now, pace->next);
-	long		elapsed_ms;
 
 	if (left_ms > 0)
 		return left_ms;
 	if (!pace->unread)
 		return 0;
-
-	elapsed_ms = clock_ms_between(pace->sent_at, now);
-	if (queue_pages() <= READ_PAGES)
-		note_read(pace);
-	else if (pace->stuck)
-	{
-		/* PostgreSQL does not tell how many of the sessions listen */
-		left_ms = rest_ms(CountDBBackends(MyDatabaseId)) - elapsed_ms;
-		if (left_ms > 0)
-			return left_ms;
-		pace->unread = false;
-	}
-	else if (elapsed_ms >= STUCK_MS)
-	{
-		pace->stuck = true;
-		pace->unread = false;
-		pace->batch_bytes = MIN_BATCH_BYTES;
-	}
-	else
-	{
-		pace->waited = true;
-		return Max(elapsed_ms / 8, 1);
-	}
+	if (queue_pages() > READ_PAGES)
+		return wait_for_listeners(pace, clock_ms_between(pace->sent_at, now));
+	note_read(pace);
 	return 0;
 }
 
