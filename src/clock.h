@@ -80,4 +80,15 @@ clock_ms_between(ClockTime from, ClockTime to)
 	return (long) Min((to - from - 1) / 1000 + 1, INT_MAX);
 }
 
+/*
+ * The duration of a short piece of work in microseconds, for a pause in
+ * proportion to it.  It is limited to a second, because it also contains any
+ * time for which the process was stopped or the disk hung.
+ */
+static inline int64
+clock_work_usec(ClockTime began, ClockTime ended)
+{
+	return Min(ended - began, 1000000);
+}
+
 #endif							/* PGQ_CLOCK_H */

@@ -54,5 +54,16 @@ like($holder->{out}, qr/ttl=00:00:02/, 'the lease was renewed');
 is($cluster->sql(1, "SELECT quorum.get('renewed')"), 'x', 'its key is there');
 ok($cluster->wait_until('the end of the other lease', sub { $cluster->sql(1, "SELECT quorum.count('given up')") eq '0' }),
 	'a lease that nobody renews ends');
+
+# A member that was stopped or suspended for hours must not keep all leases for as long again.
+$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.request_timeout = '5s'");
+$cluster->node(1)->reload;
+leased('stopped');
+my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
+kill('STOP', $worker);
+sleep(25);
+kill('CONT', $worker);
+ok($cluster->wait_until('the end of the lease', sub { $cluster->sql(1, "SELECT quorum.count('stopped')") eq '0' }, 20),
+	'after a long pause, leases are kept for the request timeout only');
 $cluster->stop;
 done_testing();

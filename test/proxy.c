@@ -15,6 +15,7 @@
  *	pass	forward; data that was frozen is forwarded too
  *	cut		reset all existing connections, and every new one
  *	slow	forward only a few megabytes per second
+ *	late	delay what the client sends by 2.5 to 5 seconds
  *	freeze	neither send nor receive: data stays in buffers, and a new
  *			connection gets no answer, as when a network loses packets
  *	strand	freeze the existing connections, and tell their clients that they
@@ -55,12 +56,17 @@
 #define SLOW_BYTES		8192
 #define SLOW_PAUSE_NS	2000000
 
+/* A late link holds its buffer for this time, and reads nothing meanwhile */
+#define LATE_MS			2500
+#define LATE_POLL_MS	20
+
 typedef enum Mode
 {
 	MODE_PASS,
 	MODE_CUT,
 	MODE_FREEZE,
 	MODE_SLOW,
+	MODE_LATE,
 	MODE_STRAND
 } Mode;
 
@@ -79,6 +85,7 @@ typedef struct Flow
 	char		data[BUFFER_SIZE];
 	int			start;
 	int			end;
+	long long	due;			/* ms; the data is not written before */
 	bool		eof;			/* the source has ended */
 	bool		closed;			/* the other side was shut down */
 } Flow;
@@ -102,6 +109,15 @@ fail(const char *what)
 {
 	fprintf(stderr, "proxy: %s: %s\n", what, strerror(errno));
 	exit(1);
+}
+
+static long long
+now_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
 static void
@@ -263,7 +279,8 @@ pump(Conn *conn, int side, bool readable, bool writable)
 		flow->start = 0;
 		flow->end = n > 0 ? (int) n : 0;
 		flow->eof = n == 0;
-		writable = true;
+		writable = side == 1 || conn->link->mode != MODE_LATE;
+		flow->due = writable ? 0 : now_ms() + LATE_MS;
 		if (side == 0 && !conn->named && n > 0)
 		{
 			find_link(conn, flow->data, flow->end);
@@ -293,7 +310,7 @@ static void
 obey(char *line)
 {
 	static const char *const modes[] = {"pass", "cut", "freeze", "slow",
-	"strand"};
+	"late", "strand"};
 	char		name[32];
 	char		mode[16];
 	int			i;
@@ -358,6 +375,7 @@ main(int argc, char **argv)
 	for (;;)
 	{
 		int			nfds = 0;
+		int			timeout = -1;
 		int			polled;
 
 		fds[nfds].fd = STDIN_FILENO;
@@ -381,7 +399,9 @@ main(int argc, char **argv)
 
 				if (!from->eof && from->start == from->end)
 					events |= POLLIN;
-				if (to->start < to->end)
+				if (to->start < to->end && to->due > now_ms())
+					timeout = LATE_POLL_MS;
+				else if (to->start < to->end)
 					events |= POLLOUT;
 				fds[nfds].fd = events == 0 || conns[i]->stranded ||
 					conns[i]->link->mode == MODE_FREEZE ?
@@ -389,7 +409,7 @@ main(int argc, char **argv)
 				fds[nfds++].events = events;
 			}
 		}
-		if (poll(fds, (nfds_t) nfds, -1) < 0)
+		if (poll(fds, (nfds_t) nfds, timeout) < 0)
 		{
 			if (errno == EINTR)
 				continue;

@@ -191,7 +191,7 @@ run_job(Call *call, void *arg)
 
 	((HashJob *) call->state)->run(call);
 	ended = clock_now();
-	next_job_at = ended + (ended - began);
+	next_job_at = ended + clock_work_usec(began, ended);
 }
 
 long

@@ -96,7 +96,7 @@ run_slice(Call *call, void *arg)
 	else if (done)
 		reply(call, hashing->hash);
 	ended = clock_now();
-	next_slice_at = ended + (ended - began);
+	next_slice_at = ended + clock_work_usec(began, ended);
 }
 
 long

@@ -156,7 +156,7 @@ run_slice(Call *call, void *arg)
 		snapshot->waited = 0;
 	}
 	ended = clock_now();
-	snapshot->resume_at = ended + (ended - began);
+	snapshot->resume_at = ended + clock_work_usec(began, ended);
 	if (store_generation(call_store()) != snapshot->generation)
 	{
 		call_finish(call, GRPC_UNAVAILABLE,

@@ -24,7 +24,7 @@
  * While a worker applies a long command, it takes no requests, so renewals wait
  * before they arrive here.  The followers apply the same command, maybe later.
  * So leases that expired during such a pause are not revoked until the same
- * time has passed again.
+ * time has passed again, or the request timeout if that is shorter.
  *
  * One batch of revocations is in progress at a time.  Its size depends on how
  * long the previous batch took to apply, since a lease can have many keys.
@@ -40,7 +40,8 @@
  * checkpoint, although the renewal was answered.
  *
  * Checkpoints.  Leases with a TTL longer than the checkpoint interval are in a
- * queue.  The interval is the same for all, so the queue is ordered by time.
+ * queue.  The interval is the same for all, so the queue is ordered by time,
+ * except for the election timeout that a new leader adds.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -444,8 +445,9 @@ build_visit(const StoreLease *stored, void *arg)
 	BuildVisit *visit = arg;
 	int64		left = stored->remaining > 0 ? stored->remaining : stored->ttl;
 
+	/* the checkpoint is put off too; otherwise the lease would look renewed */
 	lease_add(stored, build_time + setting_election_timeout + left * 1000,
-			  visit->now);
+			  visit->now + setting_election_timeout);
 	build_after = stored->id;
 	return ++visit->n < BUILD_PER_TURN;
 }
@@ -759,17 +761,22 @@ batch_wanted(int64 now)
  *
  * A short pause after a long one does not replace it.  A follower may still be
  * in the long one, with renewals that wait there.
+ *
+ * The pause may also have had another cause, such as a suspension of hours.
+ * Therefore it counts for no more than the time that a renewal waits.
  */
 void
 lessor_requests_taken(void)
 {
 	int64		now = clock_now_ms();
 	int64		pause = now - requests_taken;
+	int			limit = Max(setting_request_timeout, DEFAULT_REQUEST_TIMEOUT);
+	int64		over = now + Min(pause, limit);
 
-	if (pause > PAUSE_MS && requests_taken != 0 && now + pause > pause_over)
+	if (pause > PAUSE_MS && requests_taken != 0 && over > pause_over)
 	{
 		pause_began = requests_taken;
-		pause_over = now + pause;
+		pause_over = over;
 	}
 	requests_taken = now;
 }

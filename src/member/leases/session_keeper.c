@@ -72,7 +72,12 @@ renewed(bool answered, const char *answer, uint32 len, void *arg)
 			continue;
 		if (ttl > 0)
 		{
-			pg_atomic_write_u64(&lease->known_until, batch->sent + ttl * 1000);
+			int64		until = batch->sent + ttl * 1000;
+
+			/* a former leader may answer after its successor */
+			if (until < (int64) pg_atomic_read_u64(&lease->known_until))
+				continue;
+			pg_atomic_write_u64(&lease->known_until, until);
 			pg_atomic_write_u64(&lease->next_try, batch->sent + ttl * 1000 / 3);
 		}
 		else if (session_lease_move(lease, SESSION_LEASE_HELD,

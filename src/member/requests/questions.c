@@ -495,7 +495,8 @@ questions_take_answer(const Quorum__Answer *answer)
  *
  * That happens at the next tick if the term has changed or the answer was
  * "again", otherwise after an election timeout.  Questions of the worker
- * itself end without an answer after two election timeouts.
+ * itself end without an answer after a while.  The worker repeats them much
+ * earlier, but with a slow leader or link only late answers come.
  */
 void
 questions_tick(void)
@@ -518,7 +519,8 @@ questions_tick(void)
 		OwnQuestion *question = dlist_container(OwnQuestion, node, iter.cur);
 
 		if (clock_exceeds(question->asked_at, now,
-						  2 * setting_election_timeout))
+						  Max(2 * setting_election_timeout,
+							  DEFAULT_REQUEST_TIMEOUT)))
 		{
 			QuestionCallback callback = question->callback;
 			void	   *arg = question->arg;

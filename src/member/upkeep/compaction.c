@@ -99,6 +99,7 @@ static void
 run_slice(ClockTime now, bool hurry)
 {
 	StoreCompaction state;
+	ClockTime	ended;
 	int64		took;
 	int64		rest = 0;
 	int64		written_before = pgBufferUsage.shared_blks_written;
@@ -108,7 +109,8 @@ run_slice(ClockTime now, bool hurry)
 	{
 		state = store_compact_slice(worker->store, worker->tree_rel,
 									REVISIONS_AT_ONCE);
-		took = clock_now() - now;
+		ended = clock_now();
+		took = clock_work_usec(now, ended);
 	} while (state == COMPACTION_GOES_ON && took < SLICE_USEC);
 	written = pgBufferUsage.shared_blks_written - written_before;
 	writeback_ask(written);
@@ -123,7 +125,7 @@ run_slice(ClockTime now, bool hurry)
 	}
 	if (state == COMPACTION_BLOCKED)
 		rest = BLOCKED_MS * 1000;
-	resume_at = now + took + rest;
+	resume_at = ended + rest;
 }
 
 /*
