@@ -83,8 +83,23 @@ sub write_revisions
 
 sub hears_all { return $listener->heard_until(sub { $listener->payloads >= $written }, 90) }
 
+# Other watches have whole revisions before the long one.  That is no reason to give up on it.
+my $others = Watchers->new($proxy->connstr('postgres'), 16, "SELECT quorum.watch('other')");
+my $writer = $cluster->session(1);
+$cluster->send_to($writer, "SELECT quorum.put('other', '') \\watch 1");
+$others->heard_until(sub { $others->payloads > 0 });
+my $relay = $proxy->safe_psql('postgres', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'");
+my $connection = "SELECT string_agg(DISTINCT pid::text, ' ') FROM quorum.watches";
+my $first = $cluster->sql(1, $connection) or die 'the relay has no session';
+kill('STOP', $relay);
+$cluster->sql(1, "SELECT quorum.put('other', '') FROM generate_series(1, 3)");
 write_revisions(1, 30 * EVENTS);
+kill('CONT', $relay);
 ok(hears_all(), 'a revision arrives that takes longer than a statement may');
+is($cluster->sql(1, $connection), $first, 'on the first connection');
+$cluster->close_session($writer);
+$others->finish;
+$cluster->wait_until('the end of the other watches', sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.watches') == 1 });
 
 my $before = $written;
 write_revisions(100, EVENTS);

@@ -81,6 +81,7 @@ typedef struct RelayWatch
 	ClusterMark seen;			/* likewise */
 	int64		skip;			/* events that will come again */
 	int64		arriving;		/* revision of its last notification */
+	bool		has_whole;		/* an earlier revision waits to be sent */
 	int64		progress;		/* what the member has just said, or 0 */
 	int64		revision;		/* to be sent; for WATCH_PAYLOAD_REVISION */
 	const char *ended_by;		/* NULL: not ended; see named_save_end() */
@@ -107,7 +108,6 @@ typedef struct Relay
 	HTAB	   *channels;		/* RelayChannel */
 	MemoryContext turn;			/* reset at the end of a turn */
 	List	   *received;		/* Received; in TopMemoryContext */
-	bool		has_whole;		/* it has a revision that another follows */
 	Oid			store;
 	uint64		generation;		/* of the registry when last read */
 	uint64		named_generation;
@@ -278,6 +278,7 @@ reset_watch(RelayWatch *watch, const SharedWatch *shared)
 	watch->told_events = shared->told_events;
 	watch->seen = shared->seen;
 	watch->arriving = 0;
+	watch->has_whole = false;
 	watch->progress = 0;
 	watch->revision = 0;
 	watch->ended_by = NULL;
@@ -309,8 +310,13 @@ forget_received(int n)
 	int			i;
 
 	for (i = 0; i < n; i++)
-		pfree(list_nth(relay.received, i));
-	relay.has_whole = false;
+	{
+		Received   *received = list_nth(relay.received, i);
+
+		if (received->watch != NULL)
+			received->watch->has_whole = false;
+		pfree(received);
+	}
 	relay.received = list_delete_first_n(relay.received, n);
 }
 
@@ -524,7 +530,7 @@ add_received(RelayWatch *watch, const char *payload)
 	/* the revision after told_revision may have been sent already */
 	if (watch->arriving > watch->told_revision + 1 &&
 		watch->arriving != received->revision)
-		relay.has_whole = true;
+		watch->has_whole = true;
 	watch->arriving = received->revision;
 	relay.received = lappend(relay.received, received);
 	MemoryContextSwitchTo(old);
@@ -548,9 +554,9 @@ receive(const char *name, const char *payload)
 
 	/*
 	 * The member answers a statement only after its backlog.  To give up on it
-	 * helps only if forward() can then send something.
+	 * helps only if forward() can then send something to this watch.
 	 */
-	if (!relay.has_whole)
+	if (!channel->watch->has_whole)
 		proxy_postpone_limit();
 }
 
@@ -795,19 +801,37 @@ forward(void)
 	publish();
 }
 
-/* End the watches that permit_group() would end on a member. */
+/* Would permit_group() end this watch on a member with authentication? */
+static bool
+is_forbidden(const RelayWatch *watch)
+{
+	return watch->named && watch->payload != WATCH_PAYLOAD_REVISION;
+}
+
+/*
+ * End such watches if authentication is on.  Their events that have not been
+ * sent are dropped, because the last revision may be incomplete.
+ */
 static void
 end_forbidden(void)
 {
 	HASH_SEQ_STATUS scan;
 	RelayWatch *watch;
+	ListCell   *lc;
 
 	if (!auth_is_enabled())
 		return;
+	foreach(lc, relay.received)
+	{
+		Received   *received = lfirst(lc);
+
+		if (received->watch != NULL && is_forbidden(received->watch))
+			received->watch = NULL;
+	}
 	hash_seq_init(&scan, relay.watches);
 	while ((watch = hash_seq_search(&scan)) != NULL)
 	{
-		if (watch->named && watch->payload != WATCH_PAYLOAD_REVISION)
+		if (is_forbidden(watch))
 			add_received(watch, payload_canceled("permission denied"));
 	}
 }
