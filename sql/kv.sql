@@ -218,6 +218,7 @@ SELECT query, regress_reads(query) FROM unnest(ARRAY[
 	$$SELECT FROM regress_current$$,
 	$$EXPLAIN SELECT FROM regress_current$$,
 	$$UPDATE regress_current SET day = day$$,
+	$$MERGE INTO regress_orders USING (VALUES (0)) s (n) ON id + n = quorum.get('current/order')::int WHEN MATCHED THEN UPDATE SET day = day$$,
 	$$SELECT FROM regress_orders a LEFT JOIN regress_orders b ON b.id = a.id + quorum.get('current/order')::int WHERE b.day IS NULL$$,
 	$$SELECT FROM regress_orders a WHERE EXISTS (SELECT FROM regress_current c WHERE c.id = a.id)$$,
 	$$SELECT FROM regress_orders WHERE CASE WHEN id < 0 THEN quorum.get('') = '' END$$,

@@ -244,6 +244,13 @@ pgq_new_lock_tranche(const char *name)
 #define pgq_array_length(root, node)	estimate_array_length(node)
 #endif
 
+/* Where a query has the ON clause of MERGE; NULL: in its join tree */
+#if PG_VERSION_NUM >= 170000
+#define pgq_merge_condition(query)	(&(query)->mergeJoinCondition)
+#else
+#define pgq_merge_condition(query)	NULL
+#endif
+
 /* 15 declares walkers with empty parentheses, which mean no arguments in C23 */
 #if PG_VERSION_NUM >= 160000
 #define pgq_walker(function)	(function)

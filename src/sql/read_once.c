@@ -155,8 +155,7 @@ can_guard(Node *node)
 	foreach(cell, ((BoolExpr *) node)->args)
 	{
 		if (!contain_var_clause(lfirst(cell)) &&
-			!checkExprHasSubLink(lfirst(cell)) &&
-			!contains_fixed_read(lfirst(cell), NULL))
+			!checkExprHasSubLink(lfirst(cell)))
 			return true;
 	}
 	return false;
@@ -174,10 +173,21 @@ replace_fixed_reads(Node *node, void *rechecks)
 								   rechecks);
 }
 
+/* Replace the reads in a part of the query */
+static Node *
+replace_in_query(Query *query, Node *part, bool rechecks)
+{
+	if (!contains_fixed_read(part, NULL))
+		return part;
+	query->hasSubLinks = true;
+	return replace_fixed_reads(part, &rechecks);
+}
+
 static bool
 visit_queries(Node *node, void *outer_rechecks)
 {
 	Query	   *query = (Query *) node;
+	Node	  **merge;
 	bool		rechecks;
 
 	if (node == NULL)
@@ -188,12 +198,11 @@ visit_queries(Node *node, void *outer_rechecks)
 	rechecks = *(bool *) outer_rechecks || query->rowMarks != NIL ||
 		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT);
 	(void) query_tree_walker(query, pgq_walker(visit_queries), &rechecks, 0);
-	if (contains_fixed_read((Node *) query->jointree, NULL))
-	{
-		query->jointree = (FromExpr *)
-			replace_fixed_reads((Node *) query->jointree, &rechecks);
-		query->hasSubLinks = true;
-	}
+	query->jointree = (FromExpr *)
+		replace_in_query(query, (Node *) query->jointree, rechecks);
+	merge = pgq_merge_condition(query);
+	if (merge != NULL)
+		*merge = replace_in_query(query, *merge, rechecks);
 	return false;
 }
 
