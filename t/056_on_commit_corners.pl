@@ -158,10 +158,22 @@ sub test_savepoints
 	return;
 }
 
+sub test_read_only
+{
+	my ($s, $where) = @_;
+
+	ask($s, "$begin SELECT quorum.put('k1', '1'); SET TRANSACTION READ ONLY;");
+	is(attempt($s, "quorum.put('k2', '1')"), '25006', "$where: a transaction that has become read-only cannot write");
+	is(ask($s, 'COMMIT;'), '', "$where: but it commits");
+	is(take_keys(), 'k1=1', "$where: with its earlier writes");
+	return;
+}
+
 for my $where (sort keys %conninfo)
 {
 	my $s = session($where);
-	$_->($s, $where) for \&test_both_modes, \&test_revisions, \&test_parallel_workers, \&test_fences, \&test_savepoints;
+	$_->($s, $where)
+	  for \&test_both_modes, \&test_revisions, \&test_parallel_workers, \&test_fences, \&test_savepoints, \&test_read_only;
 	$cluster->close_session($s);
 }
 

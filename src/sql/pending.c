@@ -298,12 +298,16 @@ check_conditions(const Etcdserverpb__TxnRequest *txn)
  * Send the writes.  The permissions of whoever made them have been checked; by
  * now the role may be another one.  If users or roles of the store have
  * changed since, or authentication was turned on, the store refuses the writes.
+ *
+ * The transaction may also have become read-only.  As for a table, that does
+ * not affect its earlier writes.
  */
 static void
 send_writes(Etcdserverpb__TxnRequest *txn)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__Result *result;
+	bool		read_only = XactReadOnly;
 
 	command.txn = txn;
 	command.op_case = QUORUM__COMMAND__OP_TXN;
@@ -320,7 +324,10 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 		(size_t) setting_max_request_bytes)
 		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
 
+	/* an ERROR ends the transaction, and the next one sets this again */
+	XactReadOnly = false;
 	result = member_execute(&command);
+	XactReadOnly = read_only;
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
