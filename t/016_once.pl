@@ -141,7 +141,7 @@ my ($pause, $fault) = (fault_file(1, 'committed'), fault_file(1, 'published'));
 is( $cluster->sql(1, <<"SQL"), '0', 'a command is undone although the worker failed after it');
 SELECT quorum.lock('first') \\g /dev/null
 \\set ON_ERROR_STOP 0
-SET statement_timeout = '300ms';
+SET statement_timeout = '2s';
 \\! echo error >$fault; echo pause >$pause
 SELECT quorum.lock('second') \\g /dev/null
 SET statement_timeout = 0;

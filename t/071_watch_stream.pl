@@ -45,8 +45,13 @@ sub stream
 	sleep(0.2);
 	$during->();
 	sleep(0.5);
-	my ($pid) = split(/ /, streams());
-	sql("SELECT pg_cancel_backend($pid)") if $pid;
+
+	# It has sent all when it sleeps again, unless an error has ended it.
+	$cluster->wait_until('an idle stream', sub {
+		my ($pid) = split(/ /, streams());
+		return sql("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'active'") == 0 unless $pid;
+		return (eval { slurp_file("/proc/$pid/stat") } // '') =~ /\) S / && sql("SELECT pg_cancel_backend($pid)");
+	});
 	$run->finish;
 	my $out = slurp_file($file);
 	my @payloads;
@@ -77,7 +82,7 @@ my ($words, @events) = stream_events("'x/', prefix => true, prev_value => true",
 	sql("SELECT quorum.put('y', 'no')");
 	sql("SELECT quorum.put('x/bin'::bytea, '\\xfe'::bytea)");
 	sql("SELECT quorum.delete('x/1')");
-	$held = streams();
+	$held = $cluster->wait_until('a waiting stream', \&streams) // '';
 });
 like($words, qr/canceling statement due to user request/, 'a stream can be cancelled');
 is(scalar @events, 7, 'all events of the prefix');

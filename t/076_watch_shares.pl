@@ -46,7 +46,11 @@ sub watch_many
 	my ($role, $number) = @_;
 	my ($out, $err) = ('', '');
 	$node->psql('postgres', "SELECT count(quorum.watch('many/' || n)) FROM generate_series(1, $number) n",
-		connstr => as($role), stdout => \$out, stderr => \$err);
+		connstr => as($role) . ' application_name=many', stdout => \$out, stderr => \$err);
+
+	# psql ends before its backend has freed the watches
+	$node->poll_query_until('postgres', "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'many'")
+	  or die 'the session stays';
 	return $err eq '' ? $out : $err;
 }
 

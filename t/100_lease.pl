@@ -165,18 +165,21 @@ sub replaced_leader
 	ok(gone($new, "$name/doomed"), "$name: what nobody renewed has ended");
 	$continue->($old);
 	$until = time() + 2.5;
-	my ($alive, $false) = (1, 0);
-	while (time() < $until)
+	my ($alive, $false, $answer) = (1, 0, undef);
+
+	# Its links may take seconds to come back.  A call that waited for that would let the lease end.
+	until (time() > $until && (defined $answer || time() > $until + 60))
 	{
 		keepalive($new, $id);
 		$alive &&= has($new, $name);
-		$false++ if keepalive($old, $doomed) !~ /^(?:\{NULL\}|error)$/;
+		$answer = $cluster->try_sql($old, "SET pg_quorum.request_timeout = '300ms'; SELECT quorum.lease_keepalive_many(ARRAY[$doomed]::bigint[])");
+		$false++ if ($answer // '{NULL}') ne '{NULL}';
 	}
 	ok($alive, "$name: the old leader ends nothing when it is back");
 	is($false, 0, "$name: and renews nothing that is gone");
-	$cluster->agreed;
 	is(keepalive($old, $id), '{2}', "$name: the lease is renewed through it again");
 	ok(gone_after($new, $name, time()) < 8, "$name: and ends in the end");
+	$cluster->agreed;
 	is($cluster->differences, '', "$name: all members are equal");
 	return;
 }

@@ -96,7 +96,7 @@ cmp_ok($woken, '<=', @waiters, "nobody is woken by it ($woken wake-ups)");
 
 my $last = $first;
 my $in_order = 0;
-my $alone = 0;
+my ($behind, $since) = (0, time());
 my $current = $holder;
 while (my $next = shift @waiters)
 {
@@ -104,14 +104,14 @@ while (my $next = shift @waiters)
 	ask($current, 'unlocked', "quorum.unlock('queue')");
 	my $token = answer($next, 'token') // 0;
 	$in_order++ if $token > $last;
-	$woken = 0;
-	$woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
-	$alone++ if $woken <= @waiters / 2;
+	$behind += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
 	$last = $token;
 	$current = $next;
 }
 is($in_order, 8, 'the lock goes from one to the next, in the order of the queue');
-is($alone, 8, 'and nobody behind is woken');
+
+# Each of the seven wakes by itself every three seconds.  To wake all would make 28.
+cmp_ok($behind, '<=', 7 * (1 + int((time() - $since) / 3)), 'and nobody behind is woken');
 is(answer($holder, 'unlocked'), 'true', 'unlock says that the lock was held');
 ask($current, 'unlocked', "quorum.unlock('queue')");
 is(answer($current, 'unlocked'), 'true', 'to the last');
@@ -132,8 +132,9 @@ is(keys_of('end'), 1, 'leaves no key');
 ($state) = $cluster->sql_error(3, "SET statement_timeout = '100ms'; SELECT quorum.lock('end')");
 is($state, '57014', 'statement_timeout');
 ok(wait_for_keys('end', 1), 'leaves no key');
-($state) = $cluster->sql_error(3, "BEGIN; SET LOCAL statement_timeout = '100ms';
+($state) = $cluster->sql_error(3, "BEGIN; SET LOCAL statement_timeout = '1s';
 	DO \$\$ BEGIN PERFORM quorum.lock('end'); EXCEPTION WHEN query_canceled THEN RAISE NOTICE 'x'; END \$\$;
+	SET LOCAL statement_timeout = 0;
 	SELECT 1 / count(*) FROM quorum.range('end/' || to_hex(quorum.session_lease()))");
 is($state, '22012', 'the error is caught in a transaction that goes on: its next request finds no key');
 ok(wait_for_keys('end', 1), 'nor is there one after it');

@@ -61,15 +61,15 @@ for my $call ("lock('deploy')", "campaign('deploy', 'v')", "semaphore_acquire('d
 my @waiters = map { start_waiting($_) }
 	("CALL quorum.wait_lock('deploy');", "CALL quorum.wait_leadership('deploy', 'v');", "CALL quorum.wait_semaphore('deploy', 1);",
 	'DO $$ DECLARE t bigint; BEGIN CALL quorum.wait_lock(\'deploy\', token => t); RAISE NOTICE \'%\', t; END $$;');
-is($cluster->sql(1, "SELECT count(*), count(backend_xmin), count(backend_xid)
-		FROM pg_stat_activity WHERE query LIKE '%CALL quorum.wait_%' AND wait_event_type = 'Extension' AND pid <> pg_backend_pid()"),
-	'4|0|0', 'a procedure that waits holds no snapshot');
+ok($cluster->wait_until('four sleeping procedures', sub { $cluster->sql(1, "SELECT count(*), count(backend_xmin), count(backend_xid)
+		FROM pg_stat_activity WHERE query LIKE '%CALL quorum.wait_%' AND wait_event_type = 'Extension' AND pid <> pg_backend_pid()") eq '4|0|0' }),
+	'a procedure that waits holds no snapshot');
 ok(build_index(), 'CREATE INDEX CONCURRENTLY does not wait for procedures');
 is($cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)"), 5, 'which are still in the queue');
 
 my $canceled = start_waiting("CALL quorum.wait_lock('deploy');");
 $cluster->sql(1, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity
-	WHERE query LIKE 'CALL quorum.wait_lock%' AND wait_event_type = 'Extension' ORDER BY query_start DESC LIMIT 1");
+	WHERE query LIKE 'CALL quorum.wait_lock%' ORDER BY query_start DESC LIMIT 1");
 ok($cluster->hear($canceled, qr/canceling statement/, $limit), 'a procedure can be canceled');
 ok($cluster->wait_until('its key to go',
 		sub { $cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)") == 5 }), 'and leaves the queue');

@@ -17,7 +17,7 @@ use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('members', members => 5, founders => 1)->start;
 
-sub voters { return $cluster->sql($_[0], "SELECT string_agg(name, ',' ORDER BY name) FROM quorum.members WHERE NOT is_learner") }
+sub voters { return $cluster->current_sql($_[0], "SELECT string_agg(name, ',' ORDER BY name) FROM quorum.members WHERE NOT is_learner") }
 
 sub removed
 {

@@ -43,7 +43,7 @@ says(4, 'joining', qr/has no member "n4"/, 'not added');
 is(($cluster->sql_error(4, "SELECT quorum.put('from', 'joining')"))[0], '57P03', 'it takes no put');
 $cluster->node(4)->stop('fast');
 is($cluster->change_members($followers[0], "quorum.member_add('n4', '${conninfo}" . $cluster->port(4) . "') > 0"), 't', 'n4 is added');
-is($cluster->sql($leader, "SELECT is_learner, state FROM quorum.members WHERE name = 'n4'"), 't|awaited', 'it is awaited');
+is($cluster->current_sql($leader, "SELECT is_learner, state FROM quorum.members WHERE name = 'n4'"), 't|awaited', 'it is awaited');
 is(($cluster->sql_error($leader, "SELECT quorum.member_add('n4', 'host=127.0.0.1 port=1')"))[0], '42710', 'not added twice');
 is(($cluster->sql_error($leader, "SELECT quorum.member_add('n5', '${conninfo}" . $cluster->port(4) . "')"))[0], '42710', 'nor under another name');
 is(($cluster->sql_error($leader, "SELECT quorum.member_promote('n4')"))[0], '55000', 'an awaited member gets no vote');

@@ -64,15 +64,15 @@ for my $who ($other, $leader)
 	like($message, qr/without a running quorum/, 'and it says why');
 }
 $cluster->remove_member($other, $dead);
-is($cluster->sql($leader, 'SELECT count(*) FROM quorum.members'), 2, 'a dead member is removed');
+is($cluster->current_sql($leader, 'SELECT count(*) FROM quorum.members'), 2, 'a dead member is removed');
 $cluster->add_members($leader, 4);
-is($cluster->sql($leader, "SELECT count(*) FROM quorum.members WHERE NOT is_learner"), 3, 'and replaced');
+is($cluster->current_sql($leader, "SELECT count(*) FROM quorum.members WHERE NOT is_learner"), 3, 'and replaced');
 
 # ---- an address is changed
 
 my $address = 'host=localhost port=' . $cluster->port(4);
 $cluster->sql($other, "SELECT quorum.member_update('n4', '$address')");
-is($cluster->sql($leader, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), $address, 'the address of a member is changed');
+is($cluster->current_sql($leader, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), $address, 'the address of a member is changed');
 ok($cluster->wait_until('new connection', sub { $cluster->sql($leader, "SELECT lag = 0 FROM quorum.members WHERE name = 'n4'") eq 't' }),
 	'it is reached there');
 is($cluster->differences, '', 'all are equal');

@@ -161,9 +161,10 @@ for my $victim_is ('follower', 'leader')
 		$cluster->wait_until('reads', sub { $cluster->sql($victim, 'SELECT count(saw) > 100 FROM reads') eq 't' });
 
 		# Frozen links deliver later what was sent: it must not pass for news.
-		my $cut = time();
 		$cluster->set_links('freeze', @links);
+		my $cut = time();
 		sleep($bound + 1);
+		$cluster->wait_until('late reads', sub { (() = reads_since($victim, $cut + $bound + 0.2)) > 10 });
 		my @late = reads_since($victim, $cut + $bound + 0.2);
 		ok(@late > 10, "$what: reads are attempted");
 		if ($how eq 'both ways')

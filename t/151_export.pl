@@ -205,8 +205,8 @@ my $began = time();
 my $bumped = $target->sql($t, "$import, 'bump', true)");
 note(sprintf('imported %d keys in %.1f s', $many, time() - $began));
 cmp_ok($bumped, '>', $since + 1_000_000_000, 'bumped far above');
-$target->sql($other, 'SELECT quorum.read_barrier()');
-sleep(0.5);
+$target->wait_until('a read of the new state', sub {
+	$target->current_sql($other, "SELECT (SELECT quorum.count('', prefix => true)) IN (SELECT keys FROM seen)") eq 't' });
 end_loop($target, $other, $reader);
 my $counts = $target->sql($other, 'SELECT DISTINCT keys FROM seen ORDER BY keys');
 my $now_keys = $target->sql($t, "SELECT quorum.count('', prefix => true)");

@@ -145,6 +145,9 @@ is(sql("SELECT left(quorum.get('long/200'), 9)"), 'short', 'with a new value');
 is(error(call('Election/Leader', { name => bytes('e') })), '2 election: no leader', 'nobody leads');
 my $observer = begin('Election/Observe', { name => bytes('e') }, 2);
 my $elected = call('Election/Campaign', { name => bytes('e'), lease => $lease[0], value => bytes('one') });
+
+# An observer that has no leader reads the present value, so it would miss one that is replaced first.
+$observer->await(sub { @{ $observer->{responses} } >= 1 });
 is(join(' ', map { $console->text($elected->{leader}{$_}) } qw(name key)), 'e e/100', 'elected');
 is($elected->{leader}{rev}, sql("SELECT create_revision FROM quorum.range('e/', prefix => true)"), 'with the revision of the key');
 is($elected->{leader}{lease}, $lease[0], 'and the lease');
@@ -158,6 +161,7 @@ is(error(call('Election/Resign', {})), '2 "leader" field must be provided', 'nob
 waits($next, 'the next one waits');
 ok(call('Election/Resign', { leader => $elected->{leader} })->{header}, 'the leader resigns');
 ok($next->end(10), 'and the next one leads');
+$observer->await(sub { @{ $observer->{responses} } >= 3 });
 sql("SELECT quorum.put('e/" . sprintf('%x', $lease[4]) . "', 'by hand', lease => $lease[4])");
 call('Election/Resign', { leader => $next->{responses}[0]{leader} });
 call('Election/Campaign', { name => bytes('e'), lease => $lease[0], value => bytes('three') });

@@ -121,7 +121,7 @@ if ($writer == 0)
 	}
 	POSIX::_exit(0);
 }
-sleep(0.5);
+$cluster->wait_until('the writer', sub { call('/kv/range', { key => b64('busy/1') })->{count} }) or die 'no writer';
 $bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', revision => 'bump', replace => true)");
 kill('KILL', $writer);
 waitpid($writer, 0);

@@ -117,6 +117,7 @@ $cluster->under_load('upgrade', sub {
 	my $leader = $cluster->leader;
 	($b, $c) = $cluster->followers;
 	install($b, undef);
+	$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
 	like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 1\.$/, "n$b names the older ones");
 	install($b, $first);
 	pass("n$b has gone back");

@@ -530,6 +530,13 @@ sub session_on
 	return $session;
 }
 
+# Like sql(), for views: first wait until the member has applied what was committed.
+sub current_sql
+{
+	my ($self, $i, $sql) = @_;
+	return $self->sql($i, "SELECT quorum.read_barrier() \\g /dev/null\n$sql");
+}
+
 # Start a proxy for all members, with these settings.  Returns its node.
 sub start_proxy
 {
