@@ -568,7 +568,7 @@ send_batches(int64 revision)
 	bool		sent = false;
 
 	pgstat_report_activity(STATE_RUNNING, "sending notifications");
-	notifier.outbox.batch_bytes = notifier.pace.batch_bytes;
+	notifier.outbox.batch_bytes = pace_batch_bytes(&notifier.pace);
 	if (lagging->watches != NIL)
 	{
 		int64		until = Min(main->position.revision, revision);

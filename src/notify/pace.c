@@ -18,8 +18,8 @@
  *   and a batch takes seconds, during which the next, larger batch
  *   accumulates.  So a batch waits until nearly everything before it has been
  *   read.  The distance between the queue's tail and head shows this.  A batch
- *   is also no larger than the buffers, unless the previous batch had been
- *   read before this one was due.
+ *   is also no larger than the buffers, unless there are few sessions and the
+ *   previous batch had been read before this one was due.
  *
  * A listener that is inside a transaction does not read, and the queue's tail
  * stays where that listener is.  It must not delay the others.  So the wait
@@ -28,6 +28,10 @@
  * enough to wake every session of the database.  The interval does not depend
  * on an earlier measurement, because a wrong one could not be corrected
  * meanwhile.
+ *
+ * The tail also stands still while listeners evict each other's pages.  More
+ * batches would keep them doing so.  These listeners wait for the locks of the
+ * queue, and that tells the two cases apart.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -39,9 +43,11 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
+#include "utils/wait_event.h"
 
 #include "clock.h"
 #include "notify/pace.h"
@@ -52,6 +58,9 @@
 #define MIN_BATCH_BYTES			(6 * BLCKSZ)
 #define MAX_BATCH_BYTES			(1024 * 1024)
 
+/* Limit for a larger batch, multiplied by the sessions that may read it */
+#define MAX_READ_BYTES			(16 * MAX_BATCH_BYTES)
+
 /*
  * If a batch is unread after this time, some listener is considered stuck.
  * The time grows with the number of sessions, since any of them may listen.
@@ -59,6 +68,9 @@
 #define MIN_STUCK_MS			100
 #define MAX_STUCK_MS			500
 #define STUCK_MS_PER_SESSION	2
+
+/* Longest wait for listeners that compete for the queue */
+#define MAX_CONTENDED_MS		2000
 
 /*
  * A batch counts as read if at most this many pages are unread.  PostgreSQL
@@ -129,6 +141,35 @@ pace_queue_full(void)
 	return queue_usage() > QUEUE_USAGE_LIMIT;
 }
 
+/*
+ * Does a session wait for a lock of the queue or its buffers?  These locks
+ * differ between versions of PostgreSQL, but their names begin alike.
+ */
+static bool
+queue_is_contended(void)
+{
+	int			i;
+
+	for (i = 0; i < MaxBackends; i++)
+	{
+		uint32		event = *(volatile uint32 *)
+			&GetPGProcByNumber(i)->wait_event_info;
+
+		if (event >= PG_WAIT_LWLOCK &&
+			event < PG_WAIT_LWLOCK + LWTRANCHE_FIRST_USER_DEFINED &&
+			strncmp(pgstat_get_wait_event(event), "Notify", 6) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* PostgreSQL does not tell how many sessions listen, so all count */
+static long
+count_sessions(void)
+{
+	return Max(CountDBBackends(MyDatabaseId), 1);
+}
+
 /* The time that this many listeners get to wake up and read a batch */
 static long
 rest_ms(long listeners)
@@ -158,21 +199,17 @@ note_read(Pace *pace)
 static long
 wait_for_listeners(Pace *pace, long elapsed_ms)
 {
-	/* PostgreSQL does not tell how many of them listen */
-	long		sessions = CountDBBackends(MyDatabaseId);
+	long		sessions = count_sessions();
+	long		limit_ms = pace->stuck ? rest_ms(sessions) :
+		Min(MIN_STUCK_MS + sessions * STUCK_MS_PER_SESSION, MAX_STUCK_MS);
 
-	if (pace->stuck)
-	{
-		if (elapsed_ms < rest_ms(sessions))
-			return rest_ms(sessions) - elapsed_ms;
-	}
-	else if (elapsed_ms < Min(MIN_STUCK_MS + sessions * STUCK_MS_PER_SESSION,
-							  MAX_STUCK_MS))
+	if (elapsed_ms < limit_ms ||
+		(elapsed_ms < MAX_CONTENDED_MS && queue_is_contended()))
 	{
 		pace->waited = true;
 		return Max(elapsed_ms / 8, 1);
 	}
-	else
+	if (!pace->stuck)
 		elog(DEBUG1, "notifier no longer waits for the slowest listener");
 	pace->stuck = true;
 	pace->unread = false;
@@ -199,6 +236,17 @@ pace_wait_ms(Pace *pace)
 		return wait_for_listeners(pace, clock_ms_between(pace->sent_at, now));
 	note_read(pace);
 	return 0;
+}
+
+/*
+ * pace_batch_bytes() -- see pace.h.
+ */
+Size
+pace_batch_bytes(const Pace *pace)
+{
+	Size		limit = Max(MAX_READ_BYTES / count_sessions(), MIN_BATCH_BYTES);
+
+	return Min(pace->batch_bytes, limit);
 }
 
 /*

@@ -19,7 +19,7 @@
 
 typedef struct Pace
 {
-	Size		batch_bytes;	/* size limit of the next batch */
+	Size		batch_bytes;	/* what listeners have kept up with */
 	ClockTime	next;			/* earliest time of the next batch */
 
 	/* the last batch sent */
@@ -35,8 +35,11 @@ typedef struct Pace
 /* Initialize */
 extern void pace_init(Pace *pace);
 
-/* Milliseconds until a batch of at most batch_bytes may be sent; 0: now */
+/* Milliseconds until a batch may be sent; 0: now */
 extern long pace_wait_ms(Pace *pace);
+
+/* The size limit of a batch that is sent now */
+extern Size pace_batch_bytes(const Pace *pace);
 
 /*
  * An iteration that began at `start` has ended.  sent: it sent notifications;
