@@ -142,20 +142,26 @@ as_subquery(Node *call)
 /*
  * Can this node leave a read unevaluated for a row that the statement uses?  An
  * AND can, below an outer join or IS NOT TRUE.  But most conditions have an
- * AND, so it counts only with a part like "$1 IS NOT NULL".
+ * AND, so it counts only with a part like "$1 IS NOT NULL", and a read in
+ * another part.
  */
 static bool
 can_guard(Node *node)
 {
+	List	   *parts;
 	ListCell   *cell;
 
 	if (!is_andclause(node))
 		return IsA(node, BoolExpr) || IsA(node, CaseExpr) ||
 			IsA(node, CoalesceExpr);
-	foreach(cell, ((BoolExpr *) node)->args)
+	parts = ((BoolExpr *) node)->args;
+	foreach(cell, parts)
 	{
-		if (!contain_var_clause(lfirst(cell)) &&
-			!checkExprHasSubLink(lfirst(cell)))
+		Node	   *part = lfirst(cell);
+
+		if (!contain_var_clause(part) && !checkExprHasSubLink(part) &&
+			contains_fixed_read((Node *) list_delete_ptr(list_copy(parts),
+														 part), NULL))
 			return true;
 	}
 	return false;
