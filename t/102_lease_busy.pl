@@ -55,14 +55,20 @@ is($cluster->sql(1, "SELECT quorum.get('renewed')"), 'x', 'its key is there');
 ok($cluster->wait_until('the end of the other lease', sub { $cluster->sql(1, "SELECT quorum.count('given up')") eq '0' }),
 	'a lease that nobody renews ends');
 
+my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
+sub stop_worker { kill('STOP', $worker); sleep($_[0]); kill('CONT', $worker); return $cluster->sql(1, 'SELECT quorum.read_barrier()') }
+
+# Renewals from the first pause may still wait on a follower, for four more seconds.
+leased('twice');
+stop_worker($_) for 13, 8;
+sleep(0.5);
+is($cluster->sql(1, "SELECT quorum.get('twice')"), 'x', 'a second pause does not cancel the first');
+
 # A member that was stopped or suspended for hours must not keep all leases for as long again.
-$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.request_timeout = '5s'");
+$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.request_timeout = '7s'");
 $cluster->node(1)->reload;
 leased('stopped');
-my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
-kill('STOP', $worker);
-sleep(25);
-kill('CONT', $worker);
+stop_worker(25);
 ok($cluster->wait_until('the end of the lease', sub { $cluster->sql(1, "SELECT quorum.count('stopped')") eq '0' }, 20),
 	'after a long pause, leases are kept for the request timeout only');
 $cluster->stop;

@@ -24,7 +24,7 @@
  * While a worker applies a long command, it takes no requests, so renewals wait
  * before they arrive here.  The followers apply the same command, maybe later.
  * So leases that expired during such a pause are not revoked until the same
- * time has passed again, or the request timeout if that is shorter.
+ * time has passed again, up to a limit.
  *
  * One batch of revocations is in progress at a time.  Its size depends on how
  * long the previous batch took to apply, since a lease can have many keys.
@@ -199,13 +199,16 @@ static ClockTime apply_began;
 static int64 next_batch_at;
 static int	batch_limit = REVOKE_BATCH_FIRST;
 
-/*
- * When requests were last taken (0: not yet), and the last pause: leases that
- * had not expired when it began are kept until pause_over.  All in ms.
- */
-static int64 requests_taken;
-static int64 pause_began;
-static int64 pause_over;
+/* Leases that had not expired when a pause began are kept until it is over */
+typedef struct Pause
+{
+	int64		began;			/* ms */
+	int64		over;			/* ms */
+} Pause;
+
+static int64 requests_taken;	/* when, in ms; 0: not yet */
+static Pause last_pause;
+static Pause earlier_pause;
 
 /* ---------- the heap ---------- */
 
@@ -759,11 +762,12 @@ batch_wanted(int64 now)
 /*
  * lessor_requests_taken() -- the worker has taken all requests that waited.
  *
- * A short pause after a long one does not replace it.  A follower may still be
- * in the long one, with renewals that wait there.
+ * A pause does not cancel an earlier one.  A follower may still be in that one,
+ * with renewals that wait there.  Nor are the two merged: a series of pauses
+ * would keep all leases for ever.
  *
  * The pause may also have had another cause, such as a suspension of hours.
- * Therefore it counts for no more than the time that a renewal waits.
+ * Therefore it counts for no more than the time that a client's call waits.
  */
 void
 lessor_requests_taken(void)
@@ -773,10 +777,12 @@ lessor_requests_taken(void)
 	int			limit = Max(setting_request_timeout, DEFAULT_REQUEST_TIMEOUT);
 	int64		over = now + Min(pause, limit);
 
-	if (pause > PAUSE_MS && requests_taken != 0 && over > pause_over)
+	if (pause > PAUSE_MS && requests_taken != 0 && over > last_pause.over)
 	{
-		pause_began = requests_taken;
-		pause_over = over;
+		if (now >= earlier_pause.over)
+			earlier_pause = last_pause;
+		last_pause.began = requests_taken;
+		last_pause.over = over;
 	}
 	requests_taken = now;
 }
@@ -792,8 +798,10 @@ renewals_wait_since(int64 now)
 
 	if (now - requests_taken > PAUSE_MS)
 		since = Min(since, requests_taken);
-	if (now < pause_over)
-		since = Min(since, pause_began);
+	if (now < last_pause.over)
+		since = Min(since, last_pause.began);
+	if (now < earlier_pause.over)
+		since = Min(since, earlier_pause.began);
 	return since;
 }
 
