@@ -31,7 +31,7 @@
  *
  * The tail also stands still while listeners evict each other's pages.  More
  * batches would keep them doing so.  These listeners wait for the locks of the
- * queue, and that tells the two cases apart.
+ * buffers, and that tells the two cases apart.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -142,8 +142,8 @@ pace_queue_full(void)
 }
 
 /*
- * Does a session wait for a lock of the queue or its buffers?  These locks
- * differ between versions of PostgreSQL, but their names begin alike.
+ * Does a session wait for a buffer of the queue?  The locks differ between
+ * versions of PostgreSQL, but their names do not.
  */
 static bool
 queue_is_contended(void)
@@ -154,10 +154,14 @@ queue_is_contended(void)
 	{
 		uint32		event = *(volatile uint32 *)
 			&GetPGProcByNumber(i)->wait_event_info;
+		const char *name;
 
-		if (event >= PG_WAIT_LWLOCK &&
-			event < PG_WAIT_LWLOCK + LWTRANCHE_FIRST_USER_DEFINED &&
-			strncmp(pgstat_get_wait_event(event), "Notify", 6) == 0)
+		if (event < PG_WAIT_LWLOCK ||
+			event >= PG_WAIT_LWLOCK + LWTRANCHE_FIRST_USER_DEFINED)
+			continue;
+		name = pgstat_get_wait_event(event);
+		if (strcmp(name, "NotifySLRU") == 0 ||
+			strcmp(name, "NotifyBuffer") == 0)
 			return true;
 	}
 	return false;
