@@ -104,6 +104,7 @@ my $update = $cluster->session_on($proxy);
 $cluster->send_to($update, "SET enable_hashjoin = off; SET enable_mergejoin = off;
 	UPDATE items i SET note = concat(note, value) FROM quorum.keys k WHERE k.key = i.key AND id <= 200
 	AND (current_setting('app.key', true) IS NULL OR note = quorum.get(current_setting('app.key', true)))
+	AND (id < -9 AND quorum.get('') = '') IS NOT TRUE
 	AND (quorum.get('pointer') IS NOT NULL AND note = quorum.get(quorum.get('pointer'))) IS NOT TRUE
 	AND (current_setting('app.key', true) IS NOT NULL AND note = quorum.get(current_setting('app.key', true))) IS NOT TRUE; SELECT 'updated';");
 $cluster->wait_until('the update waits', sub { px('SELECT count(*) FROM pg_locks WHERE NOT granted') == 1 });

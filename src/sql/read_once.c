@@ -141,9 +141,8 @@ as_subquery(Node *call)
 
 /*
  * Can this node leave a read unevaluated for a row that the statement uses?  An
- * AND can, below an outer join or IS NOT TRUE.  But most conditions have an
- * AND, so it counts only with a part like "$1 IS NOT NULL", and a read in
- * another part.
+ * AND can, below an outer join.  But most conditions have an AND, so it counts
+ * only with a part like "$1 IS NOT NULL", and a read in another part.
  */
 static bool
 can_guard(Node *node)
@@ -153,7 +152,7 @@ can_guard(Node *node)
 
 	if (!is_andclause(node))
 		return IsA(node, BoolExpr) || IsA(node, CaseExpr) ||
-			IsA(node, CoalesceExpr);
+			IsA(node, CoalesceExpr) || IsA(node, BooleanTest);
 	parts = ((BoolExpr *) node)->args;
 	foreach(cell, parts)
 	{
