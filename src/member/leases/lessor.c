@@ -762,9 +762,10 @@ batch_wanted(int64 now)
 /*
  * lessor_requests_taken() -- the worker has taken all requests that waited.
  *
- * A pause does not cancel an earlier one.  A follower may still be in that one,
- * with renewals that wait there.  Nor are the two merged: a series of pauses
- * would keep all leases for ever.
+ * A second pause does not cancel the first.  A follower may still be in that
+ * one, with renewals that wait there.  Nor are the two merged: a series of
+ * pauses would keep all leases for ever.  If more than two overlap, only the
+ * first and the last count.
  *
  * The pause may also have had another cause, such as a suspension of hours.
  * Therefore it counts for no more than the time that a client's call waits.

@@ -495,8 +495,9 @@ questions_take_answer(const Quorum__Answer *answer)
  *
  * That happens at the next tick if the term has changed or the answer was
  * "again", otherwise after an election timeout.  Questions of the worker
- * itself end without an answer after a while.  The worker repeats them much
- * earlier, but with a slow leader or link only late answers come.
+ * itself end without an answer after the default request timeout, or two
+ * election timeouts if that is longer.  The worker repeats them much earlier.
+ * But it must accept late answers, since a slow leader gives no others.
  */
 void
 questions_tick(void)
