@@ -476,7 +476,14 @@ link_poll(Link *link, ClockTime now)
 			break;
 
 		case LINK_CONNECTING:
-			link->polling = PQconnectPoll(link->conn);
+			/* before the socket is ready, libpq would wait for it */
+			if (link->has_input)
+			{
+				link->has_input = false;
+				link->polling = PQconnectPoll(link->conn);
+				/* a new socket can have the number of the old one */
+				links_changed = true;
+			}
 			if (link->polling == PGRES_POLLING_OK)
 				link_established(link);
 			else if (link->polling == PGRES_POLLING_FAILED)

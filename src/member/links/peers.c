@@ -697,7 +697,8 @@ peers_event(void *link_ptr, uint32 events)
 {
 	Link	   *link = link_ptr;
 
-	if ((events & WL_SOCKET_READABLE) && link->state == LINK_READY)
+	if (link->state == LINK_CONNECTING ||
+		((events & WL_SOCKET_READABLE) && link->state == LINK_READY))
 		link->has_input = true;
 	/* the peer has taken something, though there may be much more to send */
 	if ((events & WL_SOCKET_WRITEABLE) && link->blocked)
