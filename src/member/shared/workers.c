@@ -27,6 +27,7 @@
 #include "utils/guc.h"
 #include "utils/wait_event.h"
 
+#include "blocking.h"
 #include "member/shared/database.h"
 #include "member/shared/failure.h"
 #include "member/shared/shared.h"
@@ -105,6 +106,7 @@ worker_begin(void)
 	if (member_shared->first_began == 0)
 		member_shared->first_began = now;
 	failure_watch(number);
+	blocking_forbid();
 }
 
 /*
