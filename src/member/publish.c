@@ -16,6 +16,7 @@
 
 #include "member/links/certificates.h"
 #include "member/links/peers.h"
+#include "member/links/reach.h"
 #include "member/links/time_of_day.h"
 #include "member/membership/cluster_version.h"
 #include "member/publish.h"
@@ -131,6 +132,29 @@ name_refusing(char *reason, size_t size)
 			snprintf(reason, size,
 					 "The server at the address of member \"%s\" refuses this instance: either it is not that member, or this instance is a copy or was removed.",
 					 worker->peers[i].name);
+}
+
+/*
+ * Say that there is no leader, or that it cannot be reached, before any other
+ * notice.  This does not impair the member: requests wait for a leader.
+ */
+static void
+name_unreachable(MemberStatus *status)
+{
+	char		notice[MEMBER_REASON_LEN];
+
+	if (reaches_leader(status))
+		return;
+	strlcpy(notice, status->reason, sizeof(notice));
+	if (status->leader_id == 0)
+		reach_explain(status->reason, sizeof(status->reason));
+	else
+		snprintf(status->reason, sizeof(status->reason),
+				 "The leader cannot be reached: %s.",
+				 peers_find(status->leader_id)->name);
+	if (notice[0] != '\0')
+		strlcat(status->reason, "  ", sizeof(status->reason));
+	strlcat(status->reason, notice, sizeof(status->reason));
 }
 
 /*
@@ -274,7 +298,10 @@ publish_status(void)
 		strlcpy(status.reason, certificates_problem(), sizeof(status.reason));
 	status.impaired = status.reason[0] != '\0';
 	if (!status.impaired && worker->raft != NULL)
+	{
 		add_notice(&status);
+		name_unreachable(&status);
+	}
 
 	if (status.leader_id == 0)
 		status.leader_lost_at = s->status.leader_id != 0 ? now :

@@ -15,12 +15,12 @@
  */
 #include "postgres.h"
 
+#include "connect/resolve.h"
 #include "member/leases/keywait.h"
 #include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/inbox.h"
 #include "member/links/reserve.h"
-#include "member/links/resolve.h"
 #include "member/links/streams.h"
 #include "member/links/token_uses.h"
 #include "member/membership/fence.h"

@@ -64,6 +64,7 @@
 #include "member/links/inbox.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
+#include "member/links/reach.h"
 #include "member/links/staleness.h"
 #include "member/links/streams.h"
 #include "member/links/token_key.h"
@@ -548,7 +549,10 @@ take_tick(void)
 	if (worker->unfounded)
 		founding_tick();
 	else
+	{
 		(void) ready_check_core(raft_tick(worker->raft));
+		reach_tick();
+	}
 	if (!worker->applying)
 	{
 		membership_tick();

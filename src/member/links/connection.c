@@ -37,7 +37,7 @@
 /*
  * peers_connection_add() -- add a parameter.  The strings are not copied.
  */
-void
+static void
 peers_connection_add(PeerConnection *params, const char *keyword,
 					 const char *value)
 {
@@ -228,8 +228,6 @@ add_login(PeerConnection *params, const PQconninfoOption *login,
 static void
 add_address(PeerConnection *params, const Address *address, const char *sslmode)
 {
-	params->host = address->host;
-	params->have_address = address->hostaddr != NULL;
 	if (address->host != NULL)
 		peers_connection_add(params, "host", address->host);
 	if (address->hostaddr != NULL)

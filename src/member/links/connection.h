@@ -19,8 +19,6 @@ typedef struct PeerConnection
 	const char *keywords[64];	/* terminated by NULL */
 	const char *values[64];
 	int			n;
-	const char *host;			/* NULL if there is none */
-	bool		have_address;	/* is hostaddr set? */
 	/* is this instance's password not used for this address? */
 	bool		withheld;
 	/* why there are no parameters */
@@ -46,7 +44,5 @@ typedef struct PeerConnection
 
 extern bool peers_connection(const char *member, const char *conninfo,
 							 PeerConnection *params);
-extern void peers_connection_add(PeerConnection *params, const char *keyword,
-								 const char *value);
 
 #endif							/* PGQ_MEMBER_CONNECTION_H */

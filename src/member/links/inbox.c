@@ -29,6 +29,7 @@
 
 #include "member/links/admission.h"
 #include "member/links/inbox.h"
+#include "member/links/peers.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/open_store.h"
 #include "member/shared/shared.h"
@@ -48,6 +49,13 @@ typedef struct InboxRing
 	uint64		size;
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];
 } InboxRing;
+
+/* What precedes each batch in the ring buffer */
+typedef struct InboxItem
+{
+	uint32		len;
+	bool		first;			/* of its connection */
+} InboxItem;
 
 /* The result of checking the head of a batch */
 typedef enum Verdict
@@ -355,11 +363,13 @@ void
 member_receive(const char *bytes, uint32 len)
 {
 	static uint32 wait_event = 0;
+	static bool heard = false;
+	InboxItem	item = {len, !heard};
 	PeerHead	head;
 	Relation	store;
 	bool		misdirected;
 	char	   *refusal;
-	uint64		need = sizeof(uint32) + (uint64) len;
+	uint64		need = sizeof(item) + (uint64) len;
 	uint64		tail;
 	ClockTime	give_up = 0;
 
@@ -416,14 +426,15 @@ member_receive(const char *bytes, uint32 len)
 														  "QuorumInbox"));
 	}
 
-	ring_write(tail, (const char *) &len, sizeof(uint32));
-	ring_write(tail + sizeof(uint32), bytes, len);
+	ring_write(tail, (const char *) &item, sizeof(item));
+	ring_write(tail + sizeof(item), bytes, len);
 	pg_write_barrier();
 	pg_atomic_write_u64(&inbox->tail, tail + need);
 	LWLockRelease(&inbox->lock);
 	if (give_up != 0)
 		ConditionVariableCancelSleep();
 
+	heard = true;
 	wake_worker();
 }
 
@@ -442,16 +453,20 @@ char *
 inbox_take(uint32 *len)
 {
 	uint64		head = pg_atomic_read_u64(&inbox->head);
+	InboxItem	item;
 	char	   *bytes;
 
 	if (head == pg_atomic_read_u64(&inbox->tail))
 		return NULL;
 	pg_read_barrier();
-	ring_read(head, (char *) len, sizeof(uint32));
+	ring_read(head, (char *) &item, sizeof(item));
+	*len = item.len;
 	bytes = palloc(*len);
-	ring_read(head + sizeof(uint32), bytes, *len);
+	ring_read(head + sizeof(item), bytes, *len);
 	pg_memory_barrier();
-	pg_atomic_write_u64(&inbox->head, head + sizeof(uint32) + *len);
+	pg_atomic_write_u64(&inbox->head, head + sizeof(item) + *len);
 	ConditionVariableBroadcast(&inbox->space);
+	if (item.first)
+		peers_came_back(((const PeerHead *) bytes)->from);
 	return bytes;
 }

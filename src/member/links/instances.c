@@ -48,6 +48,7 @@
 
 #include "member/links/instances.h"
 #include "member/links/link.h"
+#include "member/links/reach.h"
 #include "member/shared/shared.h"
 
 static PeerPin *
@@ -261,6 +262,7 @@ instances_judge(const PeerHead *head)
 	{
 		peer->heard_nonce = head->nonce;
 		peer->heard_batch = head->batch;
+		reach_note_batch(peer, head);
 		if (head->asks)
 			peers_greet(peer);
 	}

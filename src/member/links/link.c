@@ -31,7 +31,6 @@
 #include "member/links/link.h"
 #include "member/links/peer_head.h"
 #include "member/links/proof.h"
-#include "member/links/resolve.h"
 #include "member/shared/stats.h"
 
 #define CONNECT_TIMEOUT_MS		5000
@@ -73,7 +72,6 @@ link_create(Peer *peer, LinkKind kind)
 	link->state = LINK_DOWN;
 	link->retry_ms = RETRY_MIN_MS;
 	link->wanted = kind != LINK_STATE;
-	link->socket = PGINVALID_SOCKET;
 	link->event_pos = -1;
 	quorum__peer_batch__init(&link->batch);
 	return link;
@@ -99,6 +97,16 @@ link_message(Link *link)
 	return on_one_line(pchomp(PQerrorMessage(link->conn)));
 }
 
+static void
+link_hang_up(Link *link)
+{
+	if (link->dial != NULL)
+		link->conn = dial_end(link->dial);
+	PQfinish(link->conn);
+	link->dial = NULL;
+	link->conn = NULL;
+}
+
 /*
  * link_close() -- close a link.
  *
@@ -122,16 +130,11 @@ link_close(Link *link, const char *why)
 	}
 	if (why != NULL)
 		stats_add_peer(link->peer->id, PEER_STAT_FAILURES, 1);
-	if (link->conn != NULL)
-	{
-		PQfinish(link->conn);
-		link->conn = NULL;
-	}
+	link_hang_up(link);
 	link->state = LINK_DOWN;
 	link->blocked = false;
 	link->bytes_waiting = 0;
 	link->has_input = false;
-	link->socket = PGINVALID_SOCKET;
 	link->event_pos = -1;
 	links_changed = true;
 
@@ -157,8 +160,7 @@ link_close(Link *link, const char *why)
 void
 link_free(Link *link)
 {
-	if (link->conn != NULL)
-		PQfinish(link->conn);
+	link_hang_up(link);
 	if (link->last_error != NULL)
 		pfree(link->last_error);
 	pfree(link);
@@ -172,7 +174,7 @@ static void
 link_connect(Link *link)
 {
 	PeerConnection params;
-	char		address[64];
+	MemoryContext old;
 
 	if (!peers_connection(link->peer->name, link->peer->conninfo, &params))
 	{
@@ -180,34 +182,12 @@ link_connect(Link *link)
 		link->retry_ms = RETRY_MAX_MS;
 		return;
 	}
-	if (params.host != NULL && !params.have_address &&
-		!resolve_is_address(params.host))
-	{
-		/*
-		 * libpq connects to the address, and uses the name to check the
-		 * certificate
-		 */
-		if (!resolve_lookup(params.host, address, sizeof(address)))
-		{
-			link->retry_at = clock_plus_ms(clock_now(), RETRY_MIN_MS);
-			return;
-		}
-		peers_connection_add(&params, "hostaddr", address);
-	}
-
-	link->conn = PQconnectStartParams(params.keywords, params.values, 0);
+	old = MemoryContextSwitchTo(worker->context);
+	link->dial = dial_start(params.keywords, params.values, false,
+							CONNECT_TIMEOUT_MS);
+	MemoryContextSwitchTo(old);
 	link->withheld = params.withheld;
-	link->since = clock_now();
-	if (link->conn == NULL || PQstatus(link->conn) == CONNECTION_BAD)
-	{
-		link_close(link, link->conn ? link_message(link) : "out of memory");
-		return;
-	}
-	/* see link_failed() */
-	(void) PQsetErrorVerbosity(link->conn, PQERRORS_VERBOSE);
 	link->state = LINK_CONNECTING;
-	link->polling = PGRES_POLLING_WRITING;
-	links_changed = true;
 }
 
 /*
@@ -248,64 +228,44 @@ link_query(Link *link, const char *query, LinkState state)
 }
 
 /*
- * The connection is established: check what quorum.raft_stream() is there.
- */
-static void
-link_established(Link *link)
-{
-	(void) PQsetErrorVerbosity(link->conn, PQERRORS_DEFAULT);
-	if (PQsetnonblocking(link->conn, 1) != 0)
-		link_close(link, link_message(link));
-	else
-		link_query(link, PEER_FUNCTIONS_QUERY, LINK_CHECKING);
-}
-
-/*
- * Remove what a verbose message has more than others: the SQLSTATE after the
- * severity, and a last line with the place in the server's source code.
- * Returns false if the message is not that of a server.  *sqlstate needs six
- * bytes.
- */
-static bool
-take_sqlstate(char *message, char *sqlstate)
-{
-	char	   *code = strstr(message, ":  ");
-	char	   *location = strrchr(message, '\n');
-
-	if (code == NULL || location == NULL ||
-		strspn(code + 3, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 5 ||
-		strncmp(code + 8, ": ", 2) != 0)
-		return false;
-	strlcpy(sqlstate, code + 3, 6);
-	*location = '\0';
-	memmove(code + 3, code + 10, strlen(code + 10) + 1);
-	return true;
-}
-
-/*
  * The connection could not be established.
- *
- * libpq returns the SQLSTATE of a refused connection only as a part of a
- * verbose message.
  */
 static void
-link_failed(Link *link)
+link_failed(Link *link, const DialFailure *failure)
 {
-	char	   *message = pchomp(PQerrorMessage(link->conn));
-	char		sqlstate[6];
-
-	if (take_sqlstate(message, sqlstate))
-	{
-		if (strcmp(sqlstate, "53300") == 0)
-			link->retry_ms = RETRY_FULL_MS;
-		/* a server without memory logs many lines for each attempt */
-		else if (strcmp(sqlstate, "53200") == 0)
-			link->retry_ms = RETRY_REFUSED_MS;
-	}
-	if (link->withheld && PQconnectionNeedsPassword(link->conn))
+	if (strcmp(failure->sqlstate, "53300") == 0)
+		link->retry_ms = RETRY_FULL_MS;
+	/* a server without memory logs many lines for each attempt */
+	else if (strcmp(failure->sqlstate, "53200") == 0)
+		link->retry_ms = RETRY_REFUSED_MS;
+	if (link->withheld && failure->needs_password)
 		link_close(link, "it asks for a password, which is not sent to an address that pg_quorum.peer_conninfo does not name");
 	else
-		link_close(link, on_one_line(message));
+		link_close(link, failure->message);
+}
+
+/*
+ * Go on connecting.  Then check what quorum.raft_stream() is there.
+ */
+static void
+link_dial(Link *link)
+{
+	switch (dial_step(link->dial))
+	{
+		case DIAL_WAITING:
+			break;
+		case DIAL_ADVANCED:
+			links_changed = true;
+			break;
+		case DIAL_CONNECTED:
+			link->conn = dial_end(link->dial);
+			link->dial = NULL;
+			link_query(link, PEER_FUNCTIONS_QUERY, LINK_CHECKING);
+			break;
+		case DIAL_FAILED:
+			link_failed(link, dial_failure(link->dial));
+			break;
+	}
 }
 
 /* ---------- answers ---------- */
@@ -468,28 +428,15 @@ link_ended(Link *link)
 void
 link_poll(Link *link, ClockTime now)
 {
+	if (link->state == LINK_DOWN && link->wanted && now >= link->retry_at)
+		link_connect(link);
 	switch (link->state)
 	{
 		case LINK_DOWN:
-			if (link->wanted && now >= link->retry_at)
-				link_connect(link);
 			break;
 
 		case LINK_CONNECTING:
-			/* before the socket is ready, libpq would wait for it */
-			if (link->has_input)
-			{
-				link->has_input = false;
-				link->polling = PQconnectPoll(link->conn);
-				/* a new socket can have the number of the old one */
-				links_changed = true;
-			}
-			if (link->polling == PGRES_POLLING_OK)
-				link_established(link);
-			else if (link->polling == PGRES_POLLING_FAILED)
-				link_failed(link);
-			else if (clock_exceeds(link->since, now, CONNECT_TIMEOUT_MS))
-				link_close(link, "connection timed out");
+			link_dial(link);
 			break;
 
 		case LINK_CHECKING:
@@ -613,7 +560,8 @@ link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 	head.nonce = worker->nonce;
 	head.heard_nonce = to != 0 ? link->peer->heard_nonce : 0;
 	head.heard_batch = to != 0 ? link->peer->heard_batch : 0;
-	head.asks = to != 0 && link->peer->newcomer != 0;
+	head.asks = to != 0 && (link->peer->newcomer != 0 || link->peer->probe_due);
+	link->peer->probe_due = false;
 	head.link = link->kind;
 	head.batch = ++batches;
 	head.length = size;
@@ -637,14 +585,22 @@ link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 }
 
 /*
+ * link_socket() -- the socket of the link; PGINVALID_SOCKET if it has none.
+ */
+pgsocket
+link_socket(const Link *link)
+{
+	return link->dial != NULL ? dial_socket(link->dial) : PQsocket(link->conn);
+}
+
+/*
  * link_events() -- the socket events that the link waits for.
  */
 uint32
 link_events(const Link *link)
 {
 	if (link->state == LINK_CONNECTING)
-		return link->polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE :
-			WL_SOCKET_WRITEABLE;
+		return dial_events(link->dial);
 	if (link->blocked)
 		return WL_SOCKET_READABLE | WL_SOCKET_WRITEABLE;
 	return WL_SOCKET_READABLE;

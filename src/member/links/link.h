@@ -15,6 +15,7 @@
 
 #include "libpq-fe.h"
 
+#include "connect/dial.h"
 #include "member/links/peers.h"
 
 typedef enum LinkState
@@ -32,8 +33,8 @@ struct Link
 	Peer	   *peer;
 	LinkKind	kind;
 	LinkState	state;
-	PGconn	   *conn;
-	PostgresPollingStatusType polling;
+	Dial	   *dial;			/* while connecting */
+	PGconn	   *conn;			/* after that */
 	bool		withheld;		/* see PeerConnection */
 	ClockTime	since;			/* not ready: start of this step; blocked:
 								 * since when */
@@ -48,7 +49,6 @@ struct Link
 	bool		has_input;		/* the wait event set reported input */
 	char	   *last_error;		/* kept to log a repeated failure only once */
 
-	pgsocket	socket;			/* as it was last added to the wait event set */
 	int			event_pos;		/* position in the wait event set; -1: none */
 	uint32		event_mask;
 
@@ -74,6 +74,7 @@ extern void link_retry_now(Link *link);
 extern void link_poll(Link *link, ClockTime now);
 extern uint32 link_batches_sent(void);
 extern void link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch);
+extern pgsocket link_socket(const Link *link);
 extern uint32 link_events(const Link *link);
 
 #endif							/* PGQ_MEMBER_LINK_H */

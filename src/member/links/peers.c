@@ -308,7 +308,8 @@ peers_flush(void)
 				link->batch.n_members > 0 || link->batch.removed ||
 				link->batch.refused_claim != 0 ||
 				(link->kind == LINK_EXPRESS && link->state == LINK_READY &&
-				 (link->peer->key_due || token_uses_due(link->peer))))
+				 (link->peer->key_due || link->peer->probe_due ||
+				  token_uses_due(link->peer))))
 				link_send_batch(link);
 		}
 	}
@@ -633,30 +634,12 @@ peers_shutdown(void)
 
 /*
  * Must the wait event set be built again, because a socket was opened, closed
- * or replaced?  libpq can replace a socket at any step of connecting.
+ * or replaced?
  */
 bool
 peers_events_stale(void)
 {
-	int			i;
-	int			k;
-
-	if (links_changed)
-		return true;
-	for (i = 0; i < worker->npeers; i++)
-	{
-		for (k = 0; k < LINK_COUNT; k++)
-		{
-			Link	   *link = worker->peers[i].links[k];
-			pgsocket	socket = link->conn ? PQsocket(link->conn) :
-				PGINVALID_SOCKET;
-
-			if (socket != link->socket ||
-				(socket != PGINVALID_SOCKET && link->event_pos < 0))
-				return true;
-		}
-	}
-	return false;
+	return links_changed;
 }
 
 /*
@@ -674,14 +657,14 @@ peers_add_events(WaitEventSet *set)
 		for (k = 0; k < LINK_COUNT; k++)
 		{
 			Link	   *link = worker->peers[i].links[k];
+			pgsocket	socket = link_socket(link);
 
-			link->socket = link->conn ? PQsocket(link->conn) : PGINVALID_SOCKET;
 			link->event_pos = -1;
-			if (link->socket == PGINVALID_SOCKET)
+			if (socket == PGINVALID_SOCKET)
 				continue;
 			link->event_mask = link_events(link);
 			link->event_pos = AddWaitEventToSet(set, link->event_mask,
-												link->socket, NULL, link);
+												socket, NULL, link);
 			n++;
 		}
 	}
@@ -697,8 +680,7 @@ peers_event(void *link_ptr, uint32 events)
 {
 	Link	   *link = link_ptr;
 
-	if (link->state == LINK_CONNECTING ||
-		((events & WL_SOCKET_READABLE) && link->state == LINK_READY))
+	if ((events & WL_SOCKET_READABLE) && link->state == LINK_READY)
 		link->has_input = true;
 	/* the peer has taken something, though there may be much more to send */
 	if ((events & WL_SOCKET_WRITEABLE) && link->blocked)

@@ -54,6 +54,11 @@ typedef struct Peer
 	uint64		heard_nonce;
 	uint32		heard_batch;
 
+	/* does it answer?  (reach.c) */
+	bool		probe_due;		/* the next batch asks for an answer */
+	ClockTime	unanswered_since;	/* 0: no answer is awaited */
+	uint32		answered_batch; /* the last one of ours that it has named */
+
 	/* commands that it has forwarded before this batch are late (batch.c) */
 	uint64		forward_nonce;
 	uint64		forward_term;

@@ -40,6 +40,7 @@
 #include "utils/resowner.h"
 #include "utils/wait_event.h"
 
+#include "connect/dial.h"
 #include "member/links/connection.h"
 #include "member/requests/client.h"
 #include "member/shared/open_store.h"
@@ -151,6 +152,14 @@ corrupt_tick(void)
 
 /* ---------- asking a member ---------- */
 
+static uint32
+compare_event(void)
+{
+	static uint32 wait_event = 0;
+
+	return pgq_wait_event(&wait_event, "QuorumCompare");
+}
+
 /*
  * Wait for a connection's socket or the latch.  Returns false if the deadline
  * has passed.
@@ -158,7 +167,6 @@ corrupt_tick(void)
 static bool
 wait_for_socket(PGconn *conn, int events, ClockTime deadline)
 {
-	static uint32 wait_event = 0;
 	long		left = clock_ms_between(clock_now(), deadline);
 	int			rc;
 
@@ -166,8 +174,7 @@ wait_for_socket(PGconn *conn, int events, ClockTime deadline)
 		return false;
 	rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT |
 						   WL_EXIT_ON_PM_DEATH | events,
-						   PQsocket(conn), left,
-						   pgq_wait_event(&wait_event, "QuorumCompare"));
+						   PQsocket(conn), left, compare_event());
 	if (rc & WL_LATCH_SET)
 		ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
@@ -182,25 +189,14 @@ wait_for_socket(PGconn *conn, int events, ClockTime deadline)
 static PGconn *
 connect_to(const Witness *witness)
 {
-	ClockTime	deadline = clock_plus_ms(clock_now(), CONNECT_MS);
-	PostgresPollingStatusType polling = PGRES_POLLING_WRITING;
 	PeerConnection params;
-	PGconn	   *conn;
+	Dial	   *dial;
 
 	if (!peers_connection(witness->name, witness->conninfo, &params))
 		return NULL;
-	conn = PQconnectStartParams(params.keywords, params.values, 0);
-	if (conn == NULL)
-		return NULL;
-	while (PQstatus(conn) != CONNECTION_BAD && polling != PGRES_POLLING_OK &&
-		   polling != PGRES_POLLING_FAILED &&
-		   wait_for_socket(conn, polling == PGRES_POLLING_READING ?
-						   WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE, deadline))
-		polling = PQconnectPoll(conn);
-	if (polling == PGRES_POLLING_OK)
-		return conn;
-	PQfinish(conn);
-	return NULL;
+	dial = dial_start(params.keywords, params.values, false, CONNECT_MS);
+	(void) dial_wait(dial, -1, compare_event());
+	return dial_end(dial);
 }
 
 /*
@@ -219,7 +215,9 @@ run_query(PGconn *conn, const char *query)
 	{
 		while (PQisBusy(conn))
 		{
-			if (!wait_for_socket(conn, WL_SOCKET_READABLE, deadline) ||
+			int			unsent = PQflush(conn) > 0 ? WL_SOCKET_WRITEABLE : 0;
+
+			if (!wait_for_socket(conn, WL_SOCKET_READABLE | unsent, deadline) ||
 				PQconsumeInput(conn) != 1)
 			{
 				PQclear(last);

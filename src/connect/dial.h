@@ -1,0 +1,74 @@
+/*-------------------------------------------------------------------------
+ *
+ * dial.h
+ *	  Making a libpq connection without blocking.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/connect/dial.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_CONNECT_DIAL_H
+#define PGQ_CONNECT_DIAL_H
+
+#include "libpq-fe.h"
+
+/* An attempt to connect */
+typedef struct Dial Dial;
+
+typedef enum DialState
+{
+	DIAL_WAITING,				/* nothing has changed */
+	DIAL_ADVANCED,				/* its socket may be another one now, even with
+								 * the same number */
+	DIAL_CONNECTED,
+	DIAL_FAILED
+} DialState;
+
+/* Why an attempt has failed */
+typedef struct DialFailure
+{
+	const char *message;		/* on one line */
+	char		sqlstate[6];	/* empty unless a server has refused */
+	bool		needs_password;
+} DialFailure;
+
+/*
+ * Begin to connect.  The first three arguments are those of
+ * PQconnectStartParams(), and are copied.  Each lookup of a name and each
+ * address gets timeout_ms.
+ *
+ * The attempt ends with CurrentMemoryContext at the latest, so an ERROR leaves
+ * no socket open.
+ */
+extern Dial *dial_start(const char *const *keywords, const char *const *values,
+						bool expand_dbname, int timeout_ms);
+
+/* Go on as far as possible without waiting.  May be called at any time. */
+extern DialState dial_step(Dial *dial);
+
+/*
+ * What to wait for before the next step: WL_SOCKET_ events of a socket.  There
+ * is no socket during a lookup.  So call dial_step() at intervals too.
+ */
+extern pgsocket dial_socket(const Dial *dial);
+extern int	dial_events(const Dial *dial);
+
+/*
+ * Take steps and wait until the attempt has ended or max_ms have passed (-1: no
+ * limit).  Processes interrupts.  For processes without an event loop.
+ */
+extern DialState dial_wait(Dial *dial, long max_ms, uint32 wait_event);
+
+/* After DIAL_FAILED; valid until dial_end() */
+extern const DialFailure *dial_failure(const Dial *dial);
+
+/*
+ * End and free the attempt.  After DIAL_CONNECTED, returns the connection, in
+ * nonblocking mode, for the caller to close.  Otherwise returns NULL.
+ */
+extern PGconn *dial_end(Dial *dial);
+
+#endif							/* PGQ_CONNECT_DIAL_H */

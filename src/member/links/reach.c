@@ -1,0 +1,83 @@
+/*-------------------------------------------------------------------------
+ *
+ * reach.c
+ *	  Which members this one can reach while it has no leader.
+ *
+ * An open link proves little: the other machine may be frozen, or packets may
+ * pass in one direction only.  And members that do not campaign have nothing to
+ * say to each other.  So a member without a leader asks the others for an
+ * answer at each tick.  A peer is reached if its batches name new ones of this
+ * member.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/links/reach.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/links/reach.h"
+#include "settings/settings.h"
+
+void
+reach_tick(void)
+{
+	struct raft_status status;
+	int			i;
+
+	raft_status(worker->raft, &status);
+	for (i = 0; i < worker->npeers; i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+
+		if (status.leader != 0 || worker->meta.joining)
+			peer->unanswered_since = 0;
+		else
+		{
+			if (peer->unanswered_since == 0)
+				peer->unanswered_since = clock_now();
+			peer->probe_due = true;
+		}
+	}
+}
+
+void
+reach_note_batch(Peer *peer, const PeerHead *head)
+{
+	if (head->heard_nonce != worker->nonce ||
+		head->heard_batch == peer->answered_batch)
+		return;
+	peer->answered_batch = head->heard_batch;
+	peer->unanswered_since = 0;
+}
+
+static bool
+is_reached(Peer *peer)
+{
+	return peers_connected(peer) &&
+		(peer->unanswered_since == 0 ||
+		 !clock_exceeds(peer->unanswered_since, clock_now(),
+						setting_election_timeout));
+}
+
+void
+reach_explain(char *reason, size_t size)
+{
+	bool		any = false;
+	int			i;
+
+	strlcpy(reason, "There is no leader.", size);
+	for (i = 0; i < worker->npeers; i++)
+	{
+		if (is_reached(&worker->peers[i]))
+			continue;
+		strlcat(reason, any ? ", " : "  These members cannot be reached: ",
+				size);
+		strlcat(reason, worker->peers[i].name, size);
+		any = true;
+	}
+	if (any)
+		strlcat(reason, ".", size);
+}
