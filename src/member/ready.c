@@ -31,6 +31,7 @@
 #include "member/leases/released.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
+#include "member/membership/fence.h"
 #include "member/membership/membership.h"
 #include "member/publish.h"
 #include "member/ready.h"
@@ -656,6 +657,7 @@ ready_flush(void)
 		if (worker->flush_usec > FLUSH_SLOW_USEC)
 			fast_flushes = 0;
 	}
+	fence_advance(worker->lsn_written);
 	persisted(worker->seq_written);
 }
 

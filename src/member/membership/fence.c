@@ -14,6 +14,16 @@
  * the file anew, with another number.  So an old copy does not fit, even if it
  * was written over the files that were there.
  *
+ * A backup of a running server has the file of the current start, and tools
+ * that copy only what differs would leave it alone.  So the file changes while
+ * the member writes (fence_advance()).  Tools that write into the existing file
+ * leave backup_label or a signal file, and the postmaster notes in the file
+ * that it has seen one.  A server without this library only renames the label
+ * to backup_label.old.  That may be years old, so the file has the checksum of
+ * the one that was there when the member started.
+ *
+ * Times of change prove nothing: chown and chmod set them too.
+ *
  * pg_resetwal discards WAL that was flushed but not replayed, and with it what
  * the member has promised.  It leaves a control file that no server writes:
  * wal_level is minimal, but max_wal_senders is not 0.  The postmaster looks for
@@ -40,12 +50,27 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
+#include "port/pg_crc32c.h"
 #include "storage/fd.h"
 
+#include "clock.h"
 #include "member/membership/fence.h"
 
 #define FENCE_FILE		"pg_quorum.identity"
 #define FENCE_TMP_FILE	"pg_quorum.identity.tmp"
+
+/* Numbers that the postmaster writes in the place of the member's */
+#define FENCE_WAL_RESET	0
+#define FENCE_RESTORED	1
+
+/* The last line is replaced in place, so those before it have a fixed width */
+#define FENCE_LINES		"fence %016llx\ninode %020llu\nbirth %020llu\nlabel %08x\n"
+#define ADVANCE_OFFSET	92
+#define ADVANCE_LINE	"wal %016llx\n"
+#define ADVANCE_EVERY_MS	100
+
+#define REASON_RESTORED \
+	"The server has recovered from a backup or run as a standby: votes and acknowledged writes may be lost."
 
 /*
  * Get inode number and creation time of a file.  The time is 0 if the file
@@ -69,7 +94,33 @@ file_marks(const char *path, unsigned long long *inode,
 }
 
 /*
- * Create or replace the file, durably.  fence is 0 if the WAL was reset.
+ * The checksum of backup_label.old; 0 if there is none.  The beginning of a
+ * label has the position in the WAL and the time, which tell backups apart.
+ */
+static uint32
+old_label_checksum(void)
+{
+	FILE	   *file = AllocateFile(BACKUP_LABEL_OLD, PG_BINARY_R);
+	char		text[1024];
+	size_t		len;
+	pg_crc32c	crc;
+
+	if (file == NULL && errno == ENOENT)
+		return 0;
+	if (file == NULL)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not open file \"%s\": %m", BACKUP_LABEL_OLD)));
+	len = fread(text, 1, sizeof(text), file);
+	FreeFile(file);
+	INIT_CRC32C(crc);
+	COMP_CRC32C(crc, text, len);
+	FIN_CRC32C(crc);
+	return crc;
+}
+
+/*
+ * Create or replace the file, durably.
  */
 static void
 write_file(uint64 fence)
@@ -89,9 +140,9 @@ write_file(uint64 fence)
 				(errcode_for_file_access(),
 				 errmsg("could not create file \"%s\": %m", FENCE_TMP_FILE)));
 	file_marks(FENCE_TMP_FILE, &inode, &birth);
-	len = snprintf(text, sizeof(text),
-				   "fence %016llx\ninode %llu\nbirth %llu\n",
-				   (unsigned long long) fence, inode, birth);
+	len = snprintf(text, sizeof(text), FENCE_LINES ADVANCE_LINE,
+				   (unsigned long long) fence, inode, birth,
+				   old_label_checksum(), 0ULL);
 	if (write(fd, text, len) != len)
 		ereport(ERROR,
 				(errcode_for_file_access(),
@@ -113,8 +164,50 @@ fence_create(uint64 fence)
 }
 
 /*
- * fence_preload() -- if the WAL was reset since the server last ran, note that
- * in the file.
+ * fence_advance() -- the member has written WAL up to here: make the file
+ * differ from all earlier copies of it.
+ *
+ * Nothing reads what is written, so it need not be durable, and a failure is no
+ * reason to stop.
+ */
+void
+fence_advance(XLogRecPtr lsn)
+{
+	static ClockTime advanced_at;
+	ClockTime	now = clock_now();
+	char		line[32];
+	int			len;
+	int			fd;
+
+	if (!clock_exceeds(advanced_at, now, ADVANCE_EVERY_MS))
+		return;
+	advanced_at = now;
+	len = snprintf(line, sizeof(line), ADVANCE_LINE, (unsigned long long) lsn);
+	fd = BasicOpenFile(FENCE_FILE, O_WRONLY | PG_BINARY);
+	if (fd < 0 || pwrite(fd, line, len, ADVANCE_OFFSET) != len)
+		elog(DEBUG1, "could not write file \"%s\": %m", FENCE_FILE);
+	if (fd >= 0)
+		close(fd);
+}
+
+/*
+ * Is the server about to recover from a backup or an archive, or was it stopped
+ * while it did?
+ */
+static bool
+is_restored(const ControlFileData *control)
+{
+	return access(BACKUP_LABEL_FILE, F_OK) == 0 ||
+		access(RECOVERY_SIGNAL_FILE, F_OK) == 0 ||
+		access(STANDBY_SIGNAL_FILE, F_OK) == 0 ||
+		control->backupStartPoint != InvalidXLogRecPtr ||
+		control->state == DB_IN_ARCHIVE_RECOVERY ||
+		control->state == DB_SHUTDOWNED_IN_RECOVERY;
+}
+
+/*
+ * fence_preload() -- if the WAL was reset or a backup was restored since the
+ * server last ran, note that in the file.
  *
  * Called in the postmaster, before recovery overwrites the control file.
  */
@@ -129,7 +222,9 @@ fence_preload(void)
 	control = get_controlfile(DataDir, &crc_ok);
 	if (crc_ok && control->wal_level == WAL_LEVEL_MINIMAL &&
 		control->max_wal_senders > 0)
-		write_file(0);
+		write_file(FENCE_WAL_RESET);
+	else if (crc_ok && is_restored(control))
+		write_file(FENCE_RESTORED);
 	pfree(control);
 }
 
@@ -149,18 +244,24 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 	unsigned long long number;
 	unsigned long long inode;
 	unsigned long long birth;
+	unsigned int label;
+	uint32		own_label = old_label_checksum();
 	int			n;
 
 	file = AllocateFile(FENCE_FILE, PG_BINARY_R);
 	if (file == NULL)
 		return "The file pg_quorum.identity is missing: this data directory is a copy, or was restored from one.";
-	n = fscanf(file, "fence %llx\ninode %llu\nbirth %llu\n", &number, &inode,
-			   &birth);
+	n = fscanf(file, "fence %llx\ninode %llu\nbirth %llu\nlabel %x", &number,
+			   &inode, &birth, &label);
 	FreeFile(file);
-	if (n != 3)
+	if (n < 3)
 		return "The file pg_quorum.identity is damaged.";
 	file_marks(FENCE_FILE, &own_inode, &own_birth);
-	if (number == 0)
+	/* the file of an earlier version does not say which label is old */
+	if (number == FENCE_RESTORED ||
+		(n == 4 && own_label != 0 && own_label != label))
+		return REASON_RESTORED;
+	if (number == FENCE_WAL_RESET)
 		return "The WAL of this server was reset with pg_resetwal: votes and acknowledged writes may be lost.";
 	if (number != fence && number != fence_before)
 		return "The file pg_quorum.identity and the log belong to different members: this data directory was rewound or restored in part.";

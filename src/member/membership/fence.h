@@ -13,10 +13,15 @@
 #ifndef PGQ_MEMBER_FENCE_H
 #define PGQ_MEMBER_FENCE_H
 
+#include "access/xlogdefs.h"
+
 /* Create or replace the file for this number */
 extern void fence_create(uint64 fence);
 
-/* In the postmaster, before recovery: was the WAL reset? */
+/* Called by the process that has flushed the member's log */
+extern void fence_advance(XLogRecPtr lsn);
+
+/* In the postmaster: look for the marks that recovery removes */
 extern void fence_preload(void);
 
 /* Check the file; returns NULL if it is valid, else the reason */

@@ -40,6 +40,7 @@
 #include "utils/ps_status.h"
 #include "utils/wait_event.h"
 
+#include "member/membership/fence.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/database.h"
 #include "member/shared/shared.h"
@@ -158,6 +159,7 @@ member_flusher_main(Datum arg)
 
 			INSTR_TIME_SET_CURRENT(start);
 			XLogFlush((XLogRecPtr) wanted);
+			fence_advance((XLogRecPtr) wanted);
 			INSTR_TIME_SET_CURRENT(end);
 			INSTR_TIME_SUBTRACT(end, start);
 			pg_atomic_write_u64(&member_shared->flush_usec,
