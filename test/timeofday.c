@@ -6,7 +6,8 @@
  * The environment variable PGQ_TIMEOFDAY names a file that contains one 64-bit
  * number: the seconds to add to the machine's time.  The file is mapped, so a
  * change takes effect immediately, in a server and all its processes.  Only
- * the time of day changes, not the monotonic clocks.
+ * the time of day changes, not the monotonic clocks.  Without the variable,
+ * the file is /run/timeofday, which each host of the test bed has.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -32,7 +33,7 @@ static void __attribute__((constructor))
 start(void)
 {
 	const char *path = getenv("PGQ_TIMEOFDAY");
-	int			fd = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+	int			fd = open(path ? path : "/run/timeofday", O_RDONLY | O_CLOEXEC);
 	void	   *map = fd < 0 ? MAP_FAILED :
 		mmap(NULL, sizeof(*offset), PROT_READ, MAP_SHARED, fd, 0);
 

@@ -1,0 +1,251 @@
+# Hosts::Host - a machine of the test bed.
+#
+# A host has its own network, processes, shared memory, host name, boot id, time
+# of day and /run.  Its disk holds /srv, /var/lib and the changes to /etc.  Its
+# /var/log is a folder of the test, and survives everything.  It shares the other
+# folders with this machine, also /tmp.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Hosts/Host.pm
+
+package Hosts::Host;
+
+use strict;
+use warnings;
+use parent 'Hosts::Member';
+use Carp;
+use Cwd 'abs_path';
+use File::Basename 'dirname';
+use File::Path 'make_path';
+use Hosts::Job;
+use Hosts::Network;
+use Hosts::System qw(await);
+use Scalar::Util 'weaken';
+
+# EXT4_IOC_SHUTDOWN, and its flag to write nothing more, not even the journal
+use constant { SHUTDOWN => 0x8004587d, NO_LOG_FLUSH => 2 };
+
+my $here = dirname(abs_path(__FILE__));
+my $clock_library = "$here/../../../test/build/timeofday.so";
+
+# Only Hosts->add calls this.
+sub new
+{
+	my ($class, $bed, $name, %args) = @_;
+	my $number = $bed->new_number;
+	my $self = bless {
+		bed    => $bed,
+		name   => $name,
+		id     => $number,
+		number => $number,
+		family => $args{family} // 0,
+		bridge => 'lan',
+		disk   => "$bed->{disks}/$name.disk",
+		clock  => "$bed->{folder}/$name.clock",
+		logs   => "$bed->{logs}/$name" }, $class;
+	weaken($self->{bed});
+	make_path($self->{logs});
+	Hosts::System::write_file($self->{clock}, pack('q', 0));
+	Hosts::System::must(qw(mkfs.ext4 -q -b 4096 -J size=16 -E), 'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
+		$self->{disk}, $args{disk} // '4G');
+	$self->power_on;
+	return $self;
+}
+
+sub name     { my ($self) = @_; return $self->{name} }
+sub dns_name { my ($self) = @_; return "$self->{name}.test" }
+sub mac      { my ($self) = @_; return sprintf('02:77:00:00:00:%02x', $self->{id}) }
+sub cable    { my ($self) = @_; return "cable$self->{id}" }
+sub ipv4     { my ($self) = @_; return $self->{family} == 6 ? undef : Hosts::Network::ipv4($self->{number}) }
+sub ipv6     { my ($self) = @_; return $self->{family} == 4 ? undef : Hosts::Network::ipv6($self->{number}) }
+sub address  { my ($self) = @_; return $self->ipv4 // $self->ipv6 }
+sub addresses { my ($self) = @_; return grep { defined } $self->ipv4, $self->ipv6 }
+
+sub is_on      { my ($self) = @_; return defined $self->{init} }
+sub is_running { my ($self) = @_; return $self->is_on && !$self->{frozen} }
+
+# ---------------------------------------------------------------------------
+# Commands and files
+# ---------------------------------------------------------------------------
+
+# The words that run a command on the host.  The command is a list, or a line
+# for bash.  Options: user (default root), and env, a hash of variables.
+sub command
+{
+	my ($self, $command, %args) = @_;
+	croak "$self->{name} has no power" unless $self->is_on;
+	my $user = $args{user} // 'root';
+	my ($uid, $gid, $home) = (getpwnam($user))[ 2, 3, 7 ];
+	croak "there is no user \"$user\"" unless defined $uid;
+	my %env = (
+		PATH => join(':', Hosts::Member::folders(), Hosts::System::PATH),
+		HOME => $home, USER => $user, LOGNAME => $user, LANG => 'C.UTF-8', %{ $args{env} // {} });
+	return (
+		'nsenter', "--target=$self->{init}", qw(--net --mount --uts --ipc --pid),
+		$uid ? ('setpriv', "--reuid=$uid", "--regid=$gid", '--init-groups') : (),
+		'env', '-i', (map { "$_=$env{$_}" } sort keys %env),
+		ref $command ? @$command : ('bash', '-c', $command));
+}
+
+# Start a command; returns a Hosts::Job, whose options apply too.
+sub start
+{
+	my ($self, $command, %args) = @_;
+	return Hosts::Job->new([ $self->command($command, %args) ], %args, wrapped => 1);
+}
+
+# Run a command, for at most "timeout" seconds.  Returns its status, its output and
+# its errors, these two without the last newline.
+sub run
+{
+	my ($self, $command, %args) = @_;
+	my $job = $self->start($command, %args, stdin => $args{stdin} // '');
+	my $status = $job->finish($args{timeout});
+	return ($status, map { s/\n\z//r } $job->output, $job->errors);
+}
+
+# The output of a command; dies if it fails.
+sub must
+{
+	my ($self, $command, %args) = @_;
+	my ($status, $output, $errors) = $self->run($command, %args);
+	croak "$self->{name}: \"@{[ ref $command ? @$command : $command ]}\" ended with status $status: $output\n$errors" if $status != 0;
+	return $output;
+}
+
+# Where this process finds a file of the host, while that has power.
+sub path
+{
+	my ($self, $path) = @_;
+	croak "$self->{name} has no power" unless $self->is_on;
+	return "/proc/$self->{init}/root$path";
+}
+
+sub read_file   { my ($self, $path) = @_; return Hosts::System::read_file($self->path($path)) }
+sub write_file  { my ($self, $path, $text) = @_; return Hosts::System::write_file($self->path($path), $text) }
+sub append_file { my ($self, $path, $text) = @_; return Hosts::System::write_file($self->path($path), $text, '>>') }
+
+# ---------------------------------------------------------------------------
+# Power
+# ---------------------------------------------------------------------------
+
+# Boot, and start the member if there is one, unless member => 0.
+sub power_on
+{
+	my ($self, %args) = @_;
+	croak "$self->{name} has power" if $self->is_on;
+
+	# Process ids differ between hosts and boots, or a stale pid file would soon name a living process.
+	my $first_pid = 1000 + $self->{bed}{boots}++ * 1900 % 30000;
+	$self->{machine} = Hosts::Job->new(
+		[ qw(unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc bash), "$here/boot",
+			@{$self}{qw(name disk logs clock)}, -e $clock_library ? $clock_library : '',
+			Hosts::Network::ipv4(Hosts::Network::GATEWAY), Hosts::Network::ipv6(Hosts::Network::GATEWAY), $self->{family}, $first_pid ],
+		merge => 1, wrapped => 1);
+	$self->{machine}->hear(qr/^booted$/m) or croak "$self->{name} did not boot";
+	$self->{init} = $self->{machine}->pid;
+	Hosts::System::must(qw(ip link add name), $self->cable, qw(type veth peer name eth0 address), $self->mac, 'netns', $self->{init});
+	$self->set_addresses;
+	$self->plug;
+	$self->link_up;
+	$self->pg_quorum('start') if $self->{member} && ($args{member} // 1);
+	return;
+}
+
+# The host sends nothing more, and loses what it has not flushed to its disk.
+sub power_cut
+{
+	my ($self) = @_;
+	open(my $disk, '<', $self->path('/srv')) or croak "could not open the disk of $self->{name}: $!";
+	Hosts::System::must(qw(ip link set), $self->cable, 'down');
+	my @stopped = $self->stop_processes;
+	my $flags = pack('L', NO_LOG_FLUSH);
+	ioctl($disk, SHUTDOWN, $flags) or croak "could not shut down the disk of $self->{name}: $!";
+	close($disk);
+	Hosts::System::must(qw(ip link delete), $self->cable);
+
+	# The others end with the first process.  Those that nsenter has started need it to reap them.
+	kill('KILL', delete $self->{init}, @stopped);
+	await(60, sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running }) or croak "$self->{name} does not end";
+	await(60, sub { Hosts::System::must('losetup', '--associated', $self->{disk}) eq '' })
+	  or croak "the disk of $self->{name} is still in use";
+	delete @{$self}{qw(machine frozen stopped parents)};
+	return;
+}
+
+# Stop all processes, and return them.  Notes the nsenter commands that stop with them.
+sub stop_processes
+{
+	my ($self) = @_;
+	my $namespace = readlink("/proc/$self->{init}/ns/pid") // croak "$self->{name} has ended";
+	my %parent;
+	while (my @new = grep { !exists $parent{$_} && (readlink("/proc/$_/ns/pid") // '') eq $namespace } Hosts::System::processes())
+	{
+		kill('STOP', grep { $_ != $self->{init} } @new);
+		$parent{$_} = (Hosts::System::state_and_parent($_))[1] for @new;
+	}
+	$self->{parents} = [ grep { $_ && !exists $parent{$_} } values %parent ];
+	return keys %parent;
+}
+
+# The machine stands still, as a paused virtual one does.  With network => 1 only its
+# processes do, and its kernel still accepts connections and acknowledges data.
+sub freeze
+{
+	my ($self, %args) = @_;
+	$self->{frozen} = 1;
+	Hosts::System::must(qw(ip link set), $self->cable, 'nomaster') unless $args{network};
+	$self->{stopped} = [ $self->stop_processes ];
+	return;
+}
+
+sub thaw
+{
+	my ($self) = @_;
+	return unless delete $self->{frozen};
+	$self->plug;
+	kill('CONT', @{ delete $self->{stopped} }, @{ delete $self->{parents} });
+	return;
+}
+
+# The time of day is so many seconds ahead, for all programs that ask the C library.
+sub set_clock
+{
+	my ($self, $seconds) = @_;
+	croak 'the clock needs "make -C test"' unless -e $clock_library;
+	Hosts::System::write_file($self->{clock}, pack('q', $seconds), '+<');
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The network card
+# ---------------------------------------------------------------------------
+
+sub plug      { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'master', $self->{bridge}); return }
+sub link_down { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'down'); return }
+sub link_up   { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'up'); return }
+
+sub set_addresses
+{
+	my ($self) = @_;
+	$self->must([qw(ip -batch -)], stdin => join("\n",
+		'link set lo up', 'address flush dev eth0 scope global',
+		$self->ipv4 ? 'address add ' . $self->ipv4 . '/24 dev eth0' : (),
+		$self->ipv6 ? 'address add ' . $self->ipv6 . '/64 dev eth0 nodad' : (),
+		'link set eth0 up', ''));
+	return;
+}
+
+# Give the host other addresses; nobody has the old ones then.  Its name follows.
+sub new_address
+{
+	my ($self) = @_;
+	$self->{number} = $self->{bed}->new_number;
+	$self->set_addresses if $self->is_on;
+	$self->{bed}->name($self->dns_name, $self->addresses);
+	return $self->address;
+}
+
+1;

@@ -1,0 +1,146 @@
+# Hosts::Member - the command pg_quorum and SQL on a host; a part of Hosts::Host.
+#
+# A member has the name of its host.  Besides what the command makes, it gets the
+# superuser "tester" with the password "tester", for sessions from other hosts.
+#
+# The programs are those of PG_BIN or PG_CONFIG, and the command is that of this
+# tree, or of the folder PGQ_CLI_DIR.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Hosts/Member.pm
+
+package Hosts::Member;
+
+use strict;
+use warnings;
+use Carp;
+use Cwd 'abs_path';
+use File::Basename 'dirname';
+use Hosts::System;
+
+my $cli = $ENV{PGQ_CLI_DIR} // abs_path(dirname(__FILE__) . '/../../../cli');
+my $bin = $ENV{PG_BIN};
+
+# The folder of PostgreSQL's programs.
+sub bin { return $bin //= Hosts::System::must($ENV{PG_CONFIG} // 'pg_config', '--bindir') =~ s/\n//r }
+
+# What comes first in the PATH of a host.
+sub folders { return ($cli, bin()) }
+
+# Run the command as root; returns its output, and dies if it fails.
+sub pg_quorum { my ($self, @arguments) = @_; return $self->must([ 'pg_quorum', @arguments ]) }
+
+sub token { my ($self) = @_; return ($self->pg_quorum('token') =~ /(\S+)\s*\z/)[0] }
+
+# The options that "create" and "join" need.  Later ones override them.
+sub own_options { my ($self) = @_; return ('--name', $self->name, '--address', $self->address, '--bin', bin()) }
+
+sub create
+{
+	my ($self, @options) = @_;
+	my $output = $self->pg_quorum('create', $self->own_options, @options);
+	$self->adopt_member;
+	return $output;
+}
+
+# Join the cluster of the member on another host.
+sub join_cluster
+{
+	my ($self, $other, @options) = @_;
+	my $output = $self->must([ 'pg_quorum', 'join', $self->own_options, @options, $other->member_file->{address} ], stdin => $other->token);
+	$self->adopt_member;
+	return $output;
+}
+
+# Let the bed know a member that the test has made with the command itself.
+sub adopt_member
+{
+	my ($self) = @_;
+	$self->{member} = $self->member_file;
+	$self->sql("SET client_min_messages = error; DROP ROLE IF EXISTS tester; CREATE ROLE tester SUPERUSER LOGIN PASSWORD 'tester'");
+	return;
+}
+
+# The command's description of the member, as a hash.
+sub member_file
+{
+	my ($self) = @_;
+	my $text = $self->read_file('/etc/pg_quorum/' . $self->name . '/member') // croak $self->name . ' has no member';
+	return { $text =~ /^(\w+) = (.*)$/mg };
+}
+
+sub member   { my ($self) = @_; return $self->{member} // $self->member_file }
+sub port     { my ($self) = @_; return $self->member->{port} }
+sub data_dir { my ($self) = @_; return $self->member->{data} }
+
+# The folder of postgresql.conf and pg_hba.conf.
+sub config_dir
+{
+	my ($self) = @_;
+	my $member = $self->member;
+	return $member->{cluster} ? "/etc/postgresql/$member->{version}/$member->{cluster}" : $member->{data};
+}
+
+# Add settings; they need a reload or a restart.
+sub append_conf { my ($self, $text) = @_; return $self->append_file($self->config_dir . '/postgresql.conf', "$text\n") }
+
+# The log of the member's server.
+sub server_log
+{
+	my ($self) = @_;
+	my $member = $self->member;
+	return $self->read_file("$member->{data}/server.log") unless $member->{cluster};
+	return Hosts::System::read_file("$self->{logs}/postgresql/postgresql-$member->{version}-$member->{cluster}.log");
+}
+
+# How other hosts, and the test itself, reach the member.
+sub conninfo
+{
+	my ($self) = @_;
+	return 'host=' . $self->address . ' port=' . $self->port . ' dbname=postgres user=tester password=tester sslmode=require';
+}
+
+# The command and the options with which psql runs here.  "on" is another host or
+# a conninfo; the default is this host's member, through its socket.
+sub psql_command
+{
+	my ($self, %args) = @_;
+	my $target = ref $args{on} ? $args{on}->conninfo : $args{on};
+	$target //= 'host=' . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir) . ' port=' . $self->port . ' dbname=postgres';
+	return ([ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $target ], user => 'postgres', %args);
+}
+
+# Run SQL up to its first error.  Returns what run() does; errors have their SQLSTATE.
+sub psql
+{
+	my ($self, $sql, %args) = @_;
+	return $self->run($self->psql_command(options => [qw(-v ON_ERROR_STOP=1 -v VERBOSITY=verbose)], %args, stdin => $sql));
+}
+
+# The result of SQL; dies if it fails.
+sub sql
+{
+	my ($self, $sql, %args) = @_;
+	my ($status, $output, $errors) = $self->psql($sql, %args);
+	croak $self->name . ": \"$sql\" ended with status $status: $errors" if $status != 0;
+	return $output;
+}
+
+# The same, but undef if it fails or takes more than 20 seconds.
+sub try_sql
+{
+	my ($self, $sql, %args) = @_;
+	my ($status, $output) = $self->psql($sql, timeout => 20, %args);
+	return $status == 0 ? $output : undef;
+}
+
+# A psql that stays open: a Hosts::Job, for query(), send_line() and hear().
+sub session
+{
+	my ($self, %args) = @_;
+	return $self->start($self->psql_command(options => [qw(-v VERBOSITY=verbose)], %args, merge => 1));
+}
+
+1;

@@ -1,0 +1,68 @@
+# Hosts::Names - the name server of the hosts.
+#
+# It knows the names below "test", and at first NAME.test for each host.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Hosts/Names.pm
+
+package Hosts::Names;
+
+use strict;
+use warnings;
+use Carp;
+use Hosts::Job;
+use Hosts::System qw(await write_file);
+
+sub start_name_server
+{
+	my ($self) = @_;
+	write_file("$self->{folder}/names", '');
+	$self->{name_server} = Hosts::Job->new(
+		[ qw(dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --log-facility=-),
+			"--addn-hosts=$self->{folder}/names" ],
+		merge => 1);
+	$self->await_names;
+	return;
+}
+
+# Until the server has read its file once more.
+sub await_names
+{
+	my ($self) = @_;
+	my $wanted = ++$self->{name_reads};
+	await(60, sub { (() = $self->{name_server}->output =~ /read \S+\/names/g) >= $wanted })
+	  or croak 'the name server does not work: ' . $self->{name_server}->output;
+	return;
+}
+
+# From now on the name has these addresses; without any, it does not exist.
+sub name
+{
+	my ($self, $name, @addresses) = @_;
+	my $names = $self->{names} //= {};
+	$names->{$name} = \@addresses;
+	write_file("$self->{folder}/names", join('', map { my $known = $_; map { "$_ $known\n" } @{ $names->{$known} } } sort keys %$names));
+	$self->{name_server}->signal('HUP');
+	$self->await_names;
+	return;
+}
+
+# The server gets no questions any more, or gets them again.
+sub silence_names
+{
+	my ($self) = @_;
+	$self->nft('add table inet names', 'add chain inet names questions { type filter hook input priority 0; }',
+		'add rule inet names questions meta l4proto { tcp, udp } th dport 53 drop');
+	return;
+}
+
+sub answer_names
+{
+	my ($self) = @_;
+	$self->nft('add table inet names', 'delete table inet names');
+	return;
+}
+
+1;

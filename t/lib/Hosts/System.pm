@@ -1,0 +1,92 @@
+# Hosts::System - what the parts of the test bed need of the operating system.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Hosts/System.pm
+
+package Hosts::System;
+
+use strict;
+use warnings;
+use Carp;
+use Exporter 'import';
+use List::Util 'min';
+use POSIX ();
+use Time::HiRes qw(sleep clock_gettime CLOCK_MONOTONIC);
+
+our @EXPORT_OK = qw(must await read_file write_file);
+
+use constant {
+	PATH         => '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+	CLONE_NEWNS  => 0x00020000,
+	CLONE_NEWNET => 0x40000000 };
+
+# Run a command outside of the hosts, and return its output.  Dies if it fails.
+sub must
+{
+	my (@command) = @_;
+	my $pid = open(my $pipe, '-|') // croak "could not fork: $!";
+	if ($pid == 0)
+	{
+		local $ENV{PATH} = PATH;
+		POSIX::dup2(1, 2);
+		exec(@command) or POSIX::_exit(127);
+	}
+	my $output = do { local $/ = undef; <$pipe> } // '';
+	close($pipe) or croak "\"@command\" failed: $output";
+	return $output;
+}
+
+# The result of the test once it is true, or undef after so many seconds.
+sub await
+{
+	my ($limit, $test) = @_;
+	my $began = clock_gettime(CLOCK_MONOTONIC);
+	my $result;
+	until ($result = $test->())
+	{
+		my $waited = clock_gettime(CLOCK_MONOTONIC) - $began;
+		last if $waited > $limit;
+		sleep(min(0.25, 0.002 + $waited / 8));
+	}
+	return $result || undef;
+}
+
+# The contents of a file, or undef.
+sub read_file
+{
+	my ($path) = @_;
+	my $contents;
+	if (open(my $file, '<', $path))
+	{
+		$contents = do { local $/ = undef; <$file> } // '';
+		close($file);
+	}
+	return $contents;
+}
+
+sub write_file
+{
+	my ($path, $contents, $mode) = @_;
+	open(my $file, $mode // '>', $path) or croak "could not open \"$path\": $!";
+	print $file $contents;
+	close($file) or croak "could not write \"$path\": $!";
+	return;
+}
+
+sub processes { return map { m{(\d+)$} } glob('/proc/[0-9]*') }
+
+# The state and the parent of a process; nothing if it has ended.
+sub state_and_parent { my ($pid) = @_; return (read_file("/proc/$pid/stat") // '') =~ /.*\) (\S) (\d+)/s }
+
+# Give this process, and all that it starts, an empty network and its own mounts.
+sub leave_machine
+{
+	my $unshare = must($^X, '-e', 'require "syscall.ph"; print SYS_unshare()');
+	syscall($unshare + 0, CLONE_NEWNS | CLONE_NEWNET) == 0 or croak "could not make namespaces: $!";
+	must(qw(mount --make-rprivate /));
+	return;
+}
+
+1;
