@@ -6,9 +6,9 @@
  *	proxy NAME:LISTEN_PORT:TARGET_PORT...
  *
  * Forwards connections on 127.0.0.1.  If several links have the same
- * LISTEN_PORT, a connection first belongs to the first of them.  When the
- * client has sent the application_name pg_quorum/nA, the connection belongs to
- * the link whose name begins with "A>".  This does not work with TLS.
+ * LISTEN_PORT, a connection that a worker of the server with the cluster_name
+ * *_nA has made belongs to the link whose name begins with "A>", and any other
+ * to the first of them.  The bytes may be encrypted, so /proc tells who it is.
  *
  * Each line "NAME MODE" on standard input changes the mode of a link:
  *
@@ -34,6 +34,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -43,6 +44,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -93,7 +95,6 @@ typedef struct Flow
 typedef struct Conn
 {
 	Link	   *link;
-	bool		named;			/* the client has said who it is */
 	bool		stranded;		/* it existed when MODE_STRAND was set */
 	int			fd[2];			/* the client's and the server's side */
 	Flow		flow[2];		/* flow[i] comes from fd[i] */
@@ -188,17 +189,108 @@ drop_conn(int i)
 	conns[i] = conns[--nconns];
 }
 
+/* The inode of the socket that is connected from one port to another, or 0 */
+static unsigned long
+socket_inode(int from_port, int to_port)
+{
+	FILE	   *table = fopen("/proc/net/tcp", "r");
+	char		ends[32];
+	char		line[256];
+	unsigned long inode = 0;
+
+	if (table == NULL)
+		fail("could not open /proc/net/tcp");
+	snprintf(ends, sizeof(ends), ":%04X %08X:%04X", from_port,
+			 htonl(INADDR_LOOPBACK), to_port);
+	while (inode == 0 && fgets(line, sizeof(line), table) != NULL)
+	{
+		const char *rest = strstr(line, ends);
+
+		/* state, queues, timer, retransmissions, user, probes, inode */
+		if (rest != NULL)
+			sscanf(rest + strlen(ends), "%*s %*s %*s %*s %*s %*s %lu", &inode);
+	}
+	fclose(table);
+	return inode;
+}
+
+/* The number of the member whose worker this process is, or 0 */
+static int
+member_of(const char *process)
+{
+	char		path[64];
+	char		title[256] = "";
+	char	   *end;
+	FILE	   *file;
+
+	snprintf(path, sizeof(path), "%s/cmdline", process);
+	if ((file = fopen(path, "r")) == NULL)
+		return 0;
+	end = fgets(title, sizeof(title), file) ?
+		strstr(title, ": pg_quorum ") : NULL;
+	fclose(file);
+	if (end == NULL)
+		return 0;
+	*end = '\0';
+	end = strrchr(title, '_');
+	return end != NULL && end[1] == 'n' ? (int) strtol(end + 2, NULL, 10) : 0;
+}
+
+static bool
+has_socket(const char *process, unsigned long inode)
+{
+	char		pattern[64];
+	glob_t		files;
+	struct stat file;
+	bool		found = false;
+
+	snprintf(pattern, sizeof(pattern), "%s/fd/*", process);
+	glob(pattern, GLOB_NOSORT, NULL, &files);
+	for (size_t i = 0; i < files.gl_pathc && !found; i++)
+		found = stat(files.gl_pathv[i], &file) == 0 &&
+			S_ISSOCK(file.st_mode) && file.st_ino == inode;
+	globfree(&files);
+	return found;
+}
+
+/* The link of a connection that the listener of "first" has accepted */
+static Link *
+find_link(Link *first, int client_port)
+{
+	unsigned long inode = socket_inode(client_port, first->port);
+	char		prefix[16] = "";
+	glob_t		processes;
+
+	glob("/proc/[0-9]*", GLOB_NOSORT, NULL, &processes);
+	for (size_t i = 0; i < processes.gl_pathc && prefix[0] == '\0'; i++)
+	{
+		int			member = member_of(processes.gl_pathv[i]);
+
+		if (member != 0 && has_socket(processes.gl_pathv[i], inode))
+			snprintf(prefix, sizeof(prefix), "%d>", member);
+	}
+	globfree(&processes);
+	for (int i = 0; i < nlinks; i++)
+		if (links[i].port == first->port &&
+			strncmp(links[i].name, prefix, strlen(prefix)) == 0)
+			return &links[i];
+	return first;
+}
+
 static void
 accept_conn(Link *link)
 {
-	int			client = accept(link->listener, NULL, NULL);
+	struct sockaddr_in addr = {0};
+	socklen_t	length = sizeof(addr);
+	int			client;
 	int			server;
 	struct linger linger = {1, 0};
-	struct sockaddr_in addr;
 	Conn	   *conn;
 
+	client = accept(link->listener, (struct sockaddr *) &addr, &length);
 	if (client < 0)
 		return;
+	link = find_link(link, ntohs(addr.sin_port));
 	server = socket(AF_INET, SOCK_STREAM, 0);
 	addr = loopback(link->target_port);
 
@@ -218,42 +310,6 @@ accept_conn(Link *link)
 	conn->fd[0] = client;
 	conn->fd[1] = server;
 	conns[nconns++] = conn;
-}
-
-/*
- * If this is the startup packet of a member, assign the connection to that
- * member's link.
- */
-static void
-find_link(Conn *conn, const char *data, int len)
-{
-	static const char protocol[] = {0, 3, 0, 0};
-	static const char name[] = "application_name";
-	const char *end = data + len;
-	const char *option = data + 8;
-	char		prefix[32];
-	int			i;
-
-	if (len < 9 || memcmp(data + 4, protocol, 4) != 0)
-		return;					/* asks for encryption first */
-	conn->named = true;
-	while (option < end && strcmp(option, name) != 0)
-	{
-		option += strnlen(option, end - option) + 1;
-		if (option < end)
-			option += strnlen(option, end - option) + 1;
-	}
-	if (option >= end ||
-		sscanf(option + sizeof(name), "pg_quorum/n%30[0-9]", prefix) != 1)
-		return;
-	strcat(prefix, ">");
-	for (i = 0; i < nlinks; i++)
-		if (links[i].port == conn->link->port &&
-			strncmp(links[i].name, prefix, strlen(prefix)) == 0)
-		{
-			conn->link = &links[i];
-			return;
-		}
 }
 
 /* Move the data of one direction; false if the connection is broken */
@@ -281,13 +337,6 @@ pump(Conn *conn, int side, bool readable, bool writable)
 		flow->eof = n == 0;
 		writable = side == 1 || conn->link->mode != MODE_LATE;
 		flow->due = writable ? 0 : now_ms() + LATE_MS;
-		if (side == 0 && !conn->named && n > 0)
-		{
-			find_link(conn, flow->data, flow->end);
-			if (conn->link->mode == MODE_CUT)
-				return false;
-			writable = conn->link->mode != MODE_FREEZE;
-		}
 	}
 	if (writable && flow->start < flow->end)
 	{
