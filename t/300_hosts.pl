@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Hosts;
 use Test::More;
+use Time::HiRes 'time';
 
 my $bed = Hosts->new;
 my ($one, $two) = map { $bed->add($_) } qw(one two);
@@ -103,6 +104,13 @@ $open = dial($one, $two->ipv4, 'silence');
 sleep(2);
 is(answer($open), 'silence', 'a firewall forgets an idle connection');
 $bed->heal;
+
+$open = dial($one, $two->ipv4, 'echo');
+$two->delay(200, 20);
+my $began = time();
+is(answer($open), 'echo', 'a long wire');
+cmp_ok(time() - $began, '>', 0.35, 'takes its time in both directions');
+$two->delay(0);
 
 $two->link_down;
 call_is($one, $two->ipv4, 'no connection', 'a link is down');

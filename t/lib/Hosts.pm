@@ -15,6 +15,7 @@
 #   Hosts::Names     the name server; likewise
 #   Hosts::Host      a machine: commands, files, power, addresses, clock
 #   Hosts::Member    the command pg_quorum and SQL; a host has these methods too
+#   Hosts::Wire      the delay between a host and the bridge
 #   Hosts::Job       a command that runs in the background
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -22,6 +22,7 @@ use File::Path 'make_path';
 use Hosts::Job;
 use Hosts::Network;
 use Hosts::System qw(await);
+use Hosts::Wire;
 use Scalar::Util 'weaken';
 
 # EXT4_IOC_SHUTDOWN, and its flag to write nothing more, not even the journal
@@ -41,7 +42,6 @@ sub new
 		id     => $number,
 		number => $number,
 		family => $args{family} // 0,
-		bridge => 'lan',
 		disk   => "$bed->{disks}/$name.disk",
 		clock  => "$bed->{folder}/$name.clock",
 		logs   => "$bed->{logs}/$name" }, $class;
@@ -115,6 +115,14 @@ sub must
 	return $output;
 }
 
+# Call a function with the host's network.  The sockets and processes that it makes
+# have the host's address, but are not frozen or killed with it.
+sub from_here
+{
+	my ($self, $function) = @_;
+	return Hosts::System::in_network_of($self->{init}, $function);
+}
+
 # Where this process finds a file of the host, while that has power.
 sub path
 {
@@ -150,7 +158,7 @@ sub power_on
 	$self->set_addresses;
 	$self->plug;
 	$self->link_up;
-	$self->pg_quorum('start') if $self->{member} && ($args{member} // 1);
+	$self->start_server if $args{member} // 1;
 	return;
 }
 
@@ -223,7 +231,24 @@ sub set_clock
 # The network card
 # ---------------------------------------------------------------------------
 
-sub plug      { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'master', $self->{bridge}); return }
+sub plug
+{
+	my ($self) = @_;
+	Hosts::System::must(qw(ip link set), $self->cable, 'master', $self->{wire} ? $self->{wire}->bridge : 'lan');
+	return;
+}
+
+# Packets to and from the host take so many milliseconds, give or take the jitter.
+# So a round trip to an ordinary host takes twice as long.  0 ends the delay.
+sub delay
+{
+	my ($self, $milliseconds, $jitter) = @_;
+	(delete $self->{wire})->remove if $self->{wire};
+	$self->{wire} = Hosts::Wire->new($self->{bed}{folder}, $self->{id}, $milliseconds, $jitter // 0) if $milliseconds;
+	$self->plug if $self->is_running;
+	return;
+}
+
 sub link_down { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'down'); return }
 sub link_up   { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'up'); return }
 

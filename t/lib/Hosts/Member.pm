@@ -59,7 +59,49 @@ sub adopt_member
 {
 	my ($self) = @_;
 	$self->{member} = $self->member_file;
+	$self->add_tester;
+	return;
+}
+
+sub add_tester
+{
+	my ($self) = @_;
 	$self->sql("SET client_min_messages = error; DROP ROLE IF EXISTS tester; CREATE ROLE tester SUPERUSER LOGIN PASSWORD 'tester'");
+	return;
+}
+
+# Make an application's server that is a proxy for the members on these hosts.  The
+# methods below then mean that server.
+sub make_proxy
+{
+	my ($self, @members) = @_;
+	my $data = '/var/lib/postgresql/proxy';
+	my $list = join('; ', map { 'host=' . $_->dns_name . ' port=' . $_->port . ' dbname=postgres user=tester' } @members);
+	$self->must([ qw(initdb --no-locale --encoding=UTF8 --auth-local=peer --auth-host=scram-sha-256 -D), $data ], user => 'postgres');
+	$self->must("umask 077; echo '*:*:*:tester:tester' >~/.pgpass", user => 'postgres');
+	$self->{proxy} = { data => $data, port => 5432 };
+	$self->append_file("$data/pg_hba.conf", "host all all all scram-sha-256\n");
+	$self->append_conf(<<"CONF");
+listen_addresses = '*'
+port = 5432
+unix_socket_directories = '$data'
+shared_buffers = '32MB'
+shared_preload_libraries = 'pg_quorum'
+pg_quorum.proxy_for = '$list'
+CONF
+	$self->must([qw(sync -f /srv)]);
+	$self->start_server;
+	$self->sql('CREATE EXTENSION pg_quorum');
+	$self->add_tester;
+	return;
+}
+
+# Start the member or the proxy, if the host has one.
+sub start_server
+{
+	my ($self) = @_;
+	$self->pg_quorum('start') if $self->{member};
+	$self->must([ qw(pg_ctl start -w -l /var/log/postgresql/proxy.log -D), $self->data_dir ], user => 'postgres') if $self->{proxy};
 	return;
 }
 
@@ -71,7 +113,7 @@ sub member_file
 	return { $text =~ /^(\w+) = (.*)$/mg };
 }
 
-sub member   { my ($self) = @_; return $self->{member} // $self->member_file }
+sub member   { my ($self) = @_; return $self->{member} // $self->{proxy} // $self->member_file }
 sub port     { my ($self) = @_; return $self->member->{port} }
 sub data_dir { my ($self) = @_; return $self->member->{data} }
 
@@ -91,6 +133,7 @@ sub server_log
 {
 	my ($self) = @_;
 	my $member = $self->member;
+	return Hosts::System::read_file("$self->{logs}/postgresql/proxy.log") if $self->{proxy};
 	return $self->read_file("$member->{data}/server.log") unless $member->{cluster};
 	return Hosts::System::read_file("$self->{logs}/postgresql/postgresql-$member->{version}-$member->{cluster}.log");
 }
@@ -99,7 +142,7 @@ sub server_log
 sub conninfo
 {
 	my ($self) = @_;
-	return 'host=' . $self->address . ' port=' . $self->port . ' dbname=postgres user=tester password=tester sslmode=require';
+	return 'host=' . $self->address . ' port=' . $self->port . ' dbname=postgres user=tester password=tester';
 }
 
 # The command and the options with which psql runs here.  "on" is another host or

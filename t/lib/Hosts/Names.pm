@@ -1,6 +1,7 @@
 # Hosts::Names - the name server of the hosts.
 #
-# It knows the names below "test", and at first NAME.test for each host.
+# It knows the names below "test", and at first NAME.test for each host.  The
+# test's own process has them in its /etc/hosts, also while the server is silent.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,17 +14,33 @@ use strict;
 use warnings;
 use Carp;
 use Hosts::Job;
-use Hosts::System qw(await write_file);
+use Hosts::System qw(must await write_file);
 
 sub start_name_server
 {
 	my ($self) = @_;
-	write_file("$self->{folder}/names", '');
+	$self->{names} = { localhost => [ '127.0.0.1', '::1' ] };
+	$self->write_names;
+	write_file("$self->{folder}/resolv.conf", "nameserver 127.0.0.1\n");
+	must(qw(mount --bind), "$self->{folder}/names", '/etc/hosts');
+	must(qw(mount --bind), "$self->{folder}/resolv.conf", '/etc/resolv.conf') if -e '/etc/resolv.conf';
 	$self->{name_server} = Hosts::Job->new(
 		[ qw(dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --log-facility=-),
 			"--addn-hosts=$self->{folder}/names" ],
 		merge => 1);
 	$self->await_names;
+	return;
+}
+
+sub write_names
+{
+	my ($self) = @_;
+	my $lines = '';
+	for my $name (sort keys %{ $self->{names} })
+	{
+		$lines .= "$_ $name\n" for @{ $self->{names}{$name} };
+	}
+	write_file("$self->{folder}/names", $lines);
 	return;
 }
 
@@ -41,9 +58,8 @@ sub await_names
 sub name
 {
 	my ($self, $name, @addresses) = @_;
-	my $names = $self->{names} //= {};
-	$names->{$name} = \@addresses;
-	write_file("$self->{folder}/names", join('', map { my $known = $_; map { "$_ $known\n" } @{ $names->{$known} } } sort keys %$names));
+	$self->{names}{$name} = \@addresses;
+	$self->write_names;
 	$self->{name_server}->signal('HUP');
 	$self->await_names;
 	return;

@@ -127,6 +127,9 @@ sub heal
 		'delete table bridge faults',
 		'add table bridge faults',
 		'add chain bridge faults pass { type filter hook forward priority 0; }',
+		# a delayed packet crosses two bridges
+		'add rule bridge faults pass iifname "near*" accept',
+		'add rule bridge faults pass oifname "near*" accept',
 		'add rule bridge faults pass ether type arp accept',
 		'add rule bridge faults pass icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept');
 	return;

@@ -9,8 +9,10 @@ package Hosts::System;
 
 use strict;
 use warnings;
+use feature 'state';
 use Carp;
 use Exporter 'import';
+use IO::File;
 use List::Util 'min';
 use POSIX ();
 use Time::HiRes qw(sleep clock_gettime CLOCK_MONOTONIC);
@@ -80,13 +82,35 @@ sub processes { return map { m{(\d+)$} } glob('/proc/[0-9]*') }
 # The state and the parent of a process; nothing if it has ended.
 sub state_and_parent { my ($pid) = @_; return (read_file("/proc/$pid/stat") // '') =~ /.*\) (\S) (\d+)/s }
 
+sub system_call
+{
+	my ($name, @arguments) = @_;
+	state %number;
+	$number{$name} //= must($^X, '-e', "require 'syscall.ph'; print SYS_$name()");
+	syscall($number{$name} + 0, @arguments) == 0 or croak "$name failed: $!";
+	return;
+}
+
 # Give this process, and all that it starts, an empty network and its own mounts.
 sub leave_machine
 {
-	my $unshare = must($^X, '-e', 'require "syscall.ph"; print SYS_unshare()');
-	syscall($unshare + 0, CLONE_NEWNS | CLONE_NEWNET) == 0 or croak "could not make namespaces: $!";
+	system_call('unshare', CLONE_NEWNS | CLONE_NEWNET);
 	must(qw(mount --make-rprivate /));
 	return;
+}
+
+# Call a function in the network of another process, and return its one result.
+sub in_network_of
+{
+	my ($pid, $function) = @_;
+	my ($own, $other) = map { IO::File->new("/proc/$_/ns/net") // croak "could not open a namespace: $!" } 'self', $pid;
+	my $result;
+	system_call('setns', fileno($other), CLONE_NEWNET);
+	my $done = eval { $result = $function->(); 1 };
+	my $error = $@;
+	system_call('setns', fileno($own), CLONE_NEWNET);
+	croak $error unless $done;
+	return $result;
 }
 
 1;
