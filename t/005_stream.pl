@@ -18,7 +18,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('stream', members => 3)->start;
+my $cluster = QuorumCluster->new('stream', members => 3, plain => [ 1 .. 3 ])->start;
 
 # ---------------------------------------------------------------------------
 # A client that speaks the protocol by hand
@@ -184,63 +184,54 @@ $cluster->stop;
 # TLS: the backends read
 # ---------------------------------------------------------------------------
 
-SKIP:
-{
-	my $folder = $PostgreSQL::Test::Utils::tmp_check;
-	my $made = system("openssl req -new -x509 -days 30 -nodes -newkey rsa:2048 -subj /CN=localhost "
-		. "-keyout $folder/stream.key -out $folder/stream.crt >/dev/null 2>&1") == 0;
-	skip 'no openssl', 8 unless $made;
-	chmod(0600, "$folder/stream.key");
-
-	my $secure = QuorumCluster->new('secure', members => 3, links => 'sslmode=require',
-		conf => "max_wal_size = '2GB'\npg_quorum.request_timeout = '60s'\npg_quorum.max_request_bytes = '32MB'\npg_quorum.queue_size = '4MB'\nssl = on\nssl_cert_file = '$folder/stream.crt'\nssl_key_file = '$folder/stream.key'")->start;
-	ok($secure->node(1)->poll_query_until('postgres',
-		"SELECT count(*) >= 4 AND bool_and(s.ssl) FROM pg_stat_activity a JOIN pg_stat_ssl s USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
-		'members talk by TLS');
-	$secure->sql(2, "SELECT quorum.put('k' || n, repeat('v', 1000)) FROM generate_series(1, 500) n");
-	$secure->sql(1, "SELECT quorum.put('large', repeat('v', 1000000))");
-	is($secure->sql(3, "SELECT quorum.count('k', prefix => true)"), 500, 'writes arrive');
-	is($secure->sql(3, "SELECT length(quorum.get('large'))"), 1000000, 'large ones too');
-	my ($from) = $secure->followers;
-	$secure->sql($from, "SELECT quorum.put('larger', repeat('v', 20000000))");
-	is(join(' ', map { $secure->sql($_, "SELECT length(quorum.get('larger'))") } 1 .. 3), join(' ', (20000000) x 3),
-		'and those that do not fit into the queue between processes');
-	$secure->under_load('a leader that dies, by TLS', sub {
-		my $old = $secure->leader;
-		$secure->kill_postmaster($old);
-		$secure->start_member($old);
-		$secure->agreed;
-	});
-	is($secure->differences, '', 'all members are equal');
-
-	# To hand over, a leader that is stopped needs the sessions of the other members until the end.
-	my $leader = $secure->leader;
-	my $logged = -s $secure->node($leader)->logfile;
-	$secure->node($leader)->restart;
-	like(substr(slurp_file($secure->node($leader)->logfile), $logged), qr/shutdown request.*no longer leader.*shutting down/s,
-		'a leader that is stopped hands over by TLS, too');
+my $secure = QuorumCluster->new('secure', members => 3,
+	conf => "max_wal_size = '2GB'\npg_quorum.request_timeout = '60s'\npg_quorum.max_request_bytes = '32MB'\npg_quorum.queue_size = '4MB'")->start;
+ok($secure->node(1)->poll_query_until('postgres',
+	"SELECT count(*) >= 4 AND bool_and(s.ssl) FROM pg_stat_activity a JOIN pg_stat_ssl s USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
+	'members talk by TLS');
+$secure->sql(2, "SELECT quorum.put('k' || n, repeat('v', 1000)) FROM generate_series(1, 500) n");
+$secure->sql(1, "SELECT quorum.put('large', repeat('v', 1000000))");
+is($secure->sql(3, "SELECT quorum.count('k', prefix => true)"), 500, 'writes arrive');
+is($secure->sql(3, "SELECT length(quorum.get('large'))"), 1000000, 'large ones too');
+my ($from) = $secure->followers;
+$secure->sql($from, "SELECT quorum.put('larger', repeat('v', 20000000))");
+is(join(' ', map { $secure->sql($_, "SELECT length(quorum.get('larger'))") } 1 .. 3), join(' ', (20000000) x 3),
+	'and those that do not fit into the queue between processes');
+$secure->under_load('a leader that dies, by TLS', sub {
+	my $old = $secure->leader;
+	$secure->kill_postmaster($old);
+	$secure->start_member($old);
 	$secure->agreed;
+});
+is($secure->differences, '', 'all members are equal');
 
-	# A refusal that is not logged does not keep the rest of the session out of the log.
-	my ($socket, $theirs) = IO::Socket->socketpair(AF_UNIX, SOCK_STREAM, PF_UNSPEC);
-	my $client = fork() // die "no process: $!";
-	if ($client == 0)
-	{
-		open(STDIN,  '<&', $theirs) and open(STDOUT, '>&', $theirs) and open(STDERR, '>', '/dev/null');
-		exec(qw(openssl s_client -quiet -starttls postgres -connect), '127.0.0.1:' . $secure->port(1)) or POSIX::_exit(1);
-	}
-	close($theirs);
-	enter($socket);
-	my $stranger = "\x08\x01\x12\x08stranger";                  # Member: id, name
-	my $join = "\x12" . pack('C', length($stranger)) . $stranger;    # JoinRequest: member
-	syswrite($socket, frame('d', head(length => 2 + length($join)) . "\x32" . pack('C', length($join)) . $join));
-	like(await($socket, 'E') // '', qr/no member "stranger"/, 'a stranger is refused');
-	syswrite($socket, frame('Q', "SELECT 'level ' || current_setting('log_min_messages')\0"));
-	like(await($socket, 'D') // '', qr/level warning/, 'and what it does then is logged');
-	close($socket);
-	kill('TERM', $client);
-	waitpid($client, 0);
-	$secure->stop;
+# To hand over, a leader that is stopped needs the sessions of the other members until the end.
+my $leader = $secure->leader;
+my $logged = -s $secure->node($leader)->logfile;
+$secure->node($leader)->restart;
+like(substr(slurp_file($secure->node($leader)->logfile), $logged), qr/shutdown request.*no longer leader.*shutting down/s,
+	'a leader that is stopped hands over by TLS, too');
+$secure->agreed;
+
+# A refusal that is not logged does not keep the rest of the session out of the log.
+my ($socket, $theirs) = IO::Socket->socketpair(AF_UNIX, SOCK_STREAM, PF_UNSPEC);
+my $client = fork() // die "no process: $!";
+if ($client == 0)
+{
+	open(STDIN,  '<&', $theirs) and open(STDOUT, '>&', $theirs) and open(STDERR, '>', '/dev/null');
+	exec(qw(openssl s_client -quiet -starttls postgres -connect), '127.0.0.1:' . $secure->port(1)) or POSIX::_exit(1);
 }
+close($theirs);
+enter($socket);
+my $stranger = "\x08\x01\x12\x08stranger";                  # Member: id, name
+my $join = "\x12" . pack('C', length($stranger)) . $stranger;    # JoinRequest: member
+syswrite($socket, frame('d', head(length => 2 + length($join)) . "\x32" . pack('C', length($join)) . $join));
+like(await($socket, 'E') // '', qr/no member "stranger"/, 'a stranger is refused');
+syswrite($socket, frame('Q', "SELECT 'level ' || current_setting('log_min_messages')\0"));
+like(await($socket, 'D') // '', qr/level warning/, 'and what it does then is logged');
+close($socket);
+kill('TERM', $client);
+waitpid($client, 0);
+$secure->stop;
 
 done_testing();

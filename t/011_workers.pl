@@ -15,7 +15,8 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('workers')->start;
+# Workers read the messages of n3 themselves, and get those of the others from backends.
+my $cluster = QuorumCluster->new('workers', plain => [3])->start;
 
 for my $type ('pg_quorum raft', 'pg_quorum flusher', 'pg_quorum notifier')
 {

@@ -43,9 +43,13 @@ sub set_clock
 	return;
 }
 
-set_clock(0);
 my $cluster = QuorumCluster->new('clock', gateway => 1,
 	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.heartbeat_interval = '100ms'");
+
+# The certificates must be valid at all these times.
+set_clock(-2 * DAY);
+in_their_time(sub { $cluster->tls_folder });
+set_clock(0);
 in_their_time(sub { $cluster->start });
 my @all = $cluster->members;
 

@@ -61,7 +61,8 @@ sub serve
 	return;
 }
 
-my $cluster = QuorumCluster->new('stranger')->start;
+# With TLS, a stranger would not get as far as an answer.
+my $cluster = QuorumCluster->new('stranger', plain => [ 1 .. 3 ])->start;
 my @strangers;
 END { local $?; kill('TERM', -$_) for @strangers }
 my $address = $cluster->peer_conninfo(1, 2);

@@ -20,7 +20,8 @@ my $seconds = $ENV{PGQ_FAULT_SECONDS} // 20;
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");
 
-my $cluster = QuorumCluster->new('random', proxies => 1,
+# One member connects without TLS, so that the faults hit both paths of the messages.
+my $cluster = QuorumCluster->new('random', proxies => 1, plain => [3],
 	conf => "pg_quorum.request_timeout = '3s'\npg_quorum.catchup_entries = 200")->start;
 
 sub some { return $_[ int(rand(@_)) ] }

@@ -221,7 +221,7 @@ works('scram', sub {
 		my $ports = join(',', map { $peers->port($_) } $peers->members);
 		return "user=quorum_peer passfile=$home/peers host=$hosts port=$ports";
 	},
-	hba => 'host', conf => '');
+	hba => 'host', conf => 'ssl = off');
 
 SKIP:
 {

@@ -16,12 +16,14 @@
 #
 # With gateway => 1 each member serves etcd's clients too (endpoint, endpoints).
 #
-# The members log in to each other as quorum_peer, which can do nothing else.
-# login => conninfo replaces this pg_quorum.peer_conninfo.  options => text is added to
+# The members log in to each other as quorum_peer, which can do nothing else, and as those of
+# "pg_quorum create" do: over TLS, with a certificate.  Those in plain => [ numbers ] connect
+# without TLS, so that their messages take the other path (src/member/links/README.md).
+# login => conninfo replaces pg_quorum.peer_conninfo.  options => text is added to
 # the conninfos in pg_quorum.initial_cluster, and links => text to all addresses.  With urls => 1
 # the addresses are URLs that require TLS.  With host => name the members reach each other by that name.
 #
-# hba => text is pg_hba.conf; by default everybody on this machine is trusted.
+# hba => text is pg_hba.conf; by default everybody else on this machine is trusted.
 # setup => SQL is executed in the transaction that creates the extension.
 #
 # postgres => folder is another installation of PostgreSQL for the members.
@@ -78,7 +80,8 @@ sub new
 		links   => $args{links} // '',
 		urls    => $args{urls},
 		host    => $args{host} // '127.0.0.1',
-		login   => $args{login} // 'user=quorum_peer',
+		login   => $args{login},
+		plain   => { map { $_ => 1 } @{ $args{plain} // [] } },
 		options => $args{options} // '',
 		gateway => $args{gateway},
 		hba     => $args{hba},
@@ -136,11 +139,41 @@ sub initial_cluster
 # Start and stop
 # ---------------------------------------------------------------------------
 
+# The folder with an authority, and the certificate that all members at this host share.
+sub tls_folder
+{
+	my ($self) = @_;
+	my $folder = abs_path($PostgreSQL::Test::Utils::tmp_check) . "/tls_$self->{host}";
+	return $folder if -d $folder;
+	mkdir($folder) or croak "could not create $folder: $!";
+
+	my @make = qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650);
+	system_or_bail(@make, '-subj', '/CN=authority', '-keyout', "$folder/ca.key", '-out', "$folder/ca.crt");
+	system_or_bail(
+		@make, '-subj', '/CN=quorum_peer', '-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key",
+		'-addext', 'basicConstraints=CA:FALSE',
+		'-addext', "subjectAltName=IP:127.0.0.1,DNS:localhost,DNS:$self->{host}",
+		'-keyout', "$folder/member.key", '-out', "$folder/member.crt");
+	return $folder;
+}
+
+# What member $i has as pg_quorum.peer_conninfo.
+sub login
+{
+	my ($self, $i) = @_;
+	my $tls = $self->tls_folder;
+	return $self->{login} if defined $self->{login};
+	return 'user=quorum_peer sslmode=disable' if $self->{plain}{$i};
+	return "user=quorum_peer sslmode=verify-full sslrootcert=$tls/ca.crt sslcert=$tls/member.crt sslkey=$tls/member.key";
+}
+
 # Give a new member its settings.
 sub configure
 {
 	my ($self, $i) = @_;
 	my $cluster = $self->initial_cluster($i);
+	my $login   = $self->login($i);
+	my $tls     = $self->tls_folder;
 	$self->node($i)->append_conf('postgresql.conf', <<"CONF");
 listen_addresses = '127.0.0.1'
 fsync = on
@@ -149,15 +182,24 @@ log_statement = none
 shared_buffers = '32MB'
 max_connections = 60
 max_worker_processes = 16
+ssl = on
+ssl_ca_file = '$tls/ca.crt'
+ssl_cert_file = '$tls/member.crt'
+ssl_key_file = '$tls/member.key'
 shared_preload_libraries = 'pg_quorum'
 pg_quorum.member_name = 'n$i'
 pg_quorum.initial_cluster = '$cluster'
-pg_quorum.peer_conninfo = '$self->{login}'
+pg_quorum.peer_conninfo = '$login'
 pg_quorum.request_timeout = '5s'
 $self->{conf}
 CONF
 	$self->node($i)->append_conf('postgresql.conf', "pg_quorum.listen_client_urls = 'http://" . $self->endpoint($i) . "'")
 	  if $self->{gateway};
+
+	my $file = $self->node($i)->data_dir . '/pg_hba.conf';
+	my $hba = $self->{hba} // (defined $self->{login} ? '' : "hostssl all quorum_peer all cert\n") . slurp_file($file);
+	unlink($file);
+	$self->node($i)->append_conf('pg_hba.conf', $hba);
 	return;
 }
 
@@ -274,11 +316,6 @@ sub make_member
 	$self->node($i)->adjust_conf('postgresql.conf', 'autovacuum_worker_slots', undef) if $self->node($i)->pg_version < 18;
 	$self->configure($i);
 	$self->node($i)->append_conf('postgresql.conf', $conf) if defined $conf;
-	if (defined $self->{hba})
-	{
-		unlink($self->node($i)->data_dir . '/pg_hba.conf');
-		$self->node($i)->append_conf('pg_hba.conf', $self->{hba});
-	}
 	$self->node($i)->start;
 	$self->sql($i, $self->extension);
 	return;
