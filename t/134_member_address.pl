@@ -160,6 +160,9 @@ is($cluster->differences, '', 'the members work together again');
 
 $cluster->sql(3, 'DROP EXTENSION pg_quorum');
 $cluster->sql(3, "SET ROLE adm; CREATE SCHEMA quorum; $trap");
+
+# An idle link with TLS outlives the extension.
+$cluster->sql(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%'");
 ok($cluster->wait_until("n$_ looks at the functions", sub { log_of($_) =~ /"n3": extension "pg_quorum" does not exist/ }),
 	"n$_ does not find the extension") for 1, 2;
 is(is_superuser(3), 'f', 'a function with the same name is not called');
