@@ -215,6 +215,31 @@ end_child()
 	child=
 }
 
+# Run TAP files with scripts/run-tap, whose output goes to tap.log too.
+# The arguments are the folder for the logs, the files, and further variables as
+# NAME=VALUE.  It runs in the background, so that a signal is handled at once.
+run_tap()
+{
+	local logs=$1 files=$2 status
+	shift 2
+	tap_pid_file=$logs/tap.pid
+	(
+		as_root bash -c 'echo $$ >"$0" && exec "$@"' "$tap_pid_file" \
+			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" \
+			PGQ_TAP_JOBS="${PGQ_TAP_JOBS:-}" PGQ_TAP_DISK="${PGQ_TAP_DISK:-}" "$@" \
+			"$REPO/scripts/run-tap" "$PGQ_OS_USER" "$logs/tap" "$files" 2>&1 | tee "$logs/tap.log"
+	) &
+	wait $!
+	status=$?
+	tap_pid_file=
+	return $status
+}
+
+end_tap()
+{
+	[ -z "${tap_pid_file:-}" ] || as_root kill "$(cat "$tap_pid_file")" 2>/dev/null
+}
+
 # Stop every server whose data is in a folder, each by its own pid file.  The
 # file of a server that ran in a namespace names some other process, so the
 # process must be in the data folder.

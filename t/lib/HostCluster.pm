@@ -53,9 +53,6 @@ sub by_names
 sub host   { my ($self, $i) = @_; return $self->{hosts}[ $i - 1 ] }
 sub client { my ($self) = @_; return $self->{client} }
 
-# The hosts of all members but this one.
-sub others { my ($self, $i) = @_; return [ map { $self->host($_) } grep { $_ != $i } $self->members ] }
-
 sub is_running { my ($self, $i) = @_; return $self->host($i)->is_running }
 sub sql        { my ($self, $i, $query) = @_; return $self->host($i)->sql($query) }
 sub try_sql    { my ($self, $i, $query) = @_; return $self->host($i)->is_on ? $self->host($i)->try_sql($query) : undef }
@@ -100,28 +97,31 @@ sub calls_through
 
 # Under load, do something to the leader or to a follower for some seconds, and mend
 # it.  Both functions get the host and a list of the other members' hosts.  No call
-# through the others may fail, and all must be well afterwards.
+# through the others may fail, and all must be well afterwards.  With the role
+# "minority", they get a list of hosts instead: the leader and as many as may fail.
 #
 #   seconds   how long the fault lasts after the others have taken a write (default 3)
 sub withstands
 {
 	my ($self, $name, $role, $fault, $mend, %args) = @_;
-	my $victim = $role eq 'leader' ? $self->leader : ($self->followers)[0];
-	my @others = grep { $_ != $victim } $self->members;
+	my @others = ($self->leader, $self->followers);
+	my @victims = splice(@others, $role eq 'follower' ? 1 : 0, $role eq 'minority' ? (@others - 1) / 2 : 1);
+	my ($hit, $spared) = map { [ map { $self->host($_) } @$_ ] } \@victims, \@others;
+	$hit = $hit->[0] if $role ne 'minority';
 	my $seconds = $args{seconds} // 3;
 	$name = "$name ($role)";
-	note("$name: n$victim at " . gmtime());
+	note("$name: members @victims at " . gmtime());
 	my $load = $self->under_load(
 		$name,
 		sub {
-			$fault->($self->host($victim), $self->others($victim));
+			$fault->($hit, $spared);
 			is(scalar(grep { defined $self->try_sql($_, "SELECT quorum.put('large', repeat('x', 20000))") } @others),
 				scalar @others, "$name: the others take writes");
 			sleep($seconds);
-			$mend->($self->host($victim), $self->others($victim));
+			$mend->($hit, $spared);
 			$self->agreed;
 		},
-		rate => 10, duration => $seconds + 300, timeout => 60, %{ $args{load} // {} });
+		rate => 10, duration => $seconds + 300, timeout => 60);
 	my ($answered, @failed) = $self->calls_through($load, @others);
 	is(join("\n", @failed), '', "$name: none of $answered calls through the others failed");
 	return;

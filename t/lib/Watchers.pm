@@ -96,6 +96,9 @@ sub settles_at
 	return scalar $self->payloads($session);
 }
 
+# Has a session lost its connection?
+sub has_ended { my ($self) = @_; $self->pump; return !$self->{run}->pumpable }
+
 sub finish
 {
 	my ($self) = @_;

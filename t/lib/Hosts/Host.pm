@@ -243,6 +243,7 @@ sub plug
 sub delay
 {
 	my ($self, $milliseconds, $jitter) = @_;
+	return unless $milliseconds || $self->{wire};
 	(delete $self->{wire})->remove if $self->{wire};
 	$self->{wire} = Hosts::Wire->new($self->{bed}{folder}, $self->{id}, $milliseconds, $jitter // 0) if $milliseconds;
 	$self->plug if $self->is_running;
