@@ -260,4 +260,11 @@ pgq_new_lock_tranche(const char *name)
 #define pgq_mutator(function)	((Node *(*) ()) (pg_funcptr_t) (function))
 #endif
 
+/* All settings, as an array of struct config_generic *; *n is their number */
+#if PG_VERSION_NUM >= 160000
+#define pgq_guc_variables(n)	get_guc_variables(n)
+#else
+#define pgq_guc_variables(n)	(*(n) = GetNumConfigOptions(), get_guc_variables())
+#endif
+
 #endif							/* PGQ_COMPAT_H */

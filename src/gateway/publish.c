@@ -22,11 +22,12 @@
 #include "postgres.h"
 
 #include "clock.h"
+#include "gateway/advertise.h"
 #include "gateway/call/call.h"
 #include "gateway/publish.h"
 #include "member/member.h"
 #include "member/requests/calls.h"
-#include "settings/settings.h"
+#include "settings/audit.h"
 #include "store/pbmem.h"
 #include "store/store.h"
 
@@ -37,31 +38,19 @@
 #define LOOK_SOON_MS		250
 #define LOOK_LATER_MS		5000
 
-/* The leader accepts no more URLs than this */
-#define URLS_MAX			16
-
 static MemberCall *pending;
 static ClockTime look_at = 0;
 
-/* Splits the setting into palloc'd URLs; returns their number */
+/* The URLs that this member's record should have, palloc'd; their number */
 static size_t
-wanted_urls(char **urls)
+wanted_urls(const Quorum__Member *record, char **urls)
 {
-	const char *text = setting_advertise_client_urls[0] != '\0' ?
-		setting_advertise_client_urls : setting_listen_client_urls;
-	size_t		n = 0;
+	ClientUrl  *advertised = palloc(URLS_MAX * sizeof(ClientUrl));
+	int			n = advertised_urls(record->conninfo, advertised);
+	int			i;
 
-	while (n < URLS_MAX)
-	{
-		size_t		len;
-
-		text += strspn(text, ", \t\r\n");
-		if (*text == '\0')
-			break;
-		len = strcspn(text, ", \t\r\n");
-		urls[n++] = pnstrdup(text, len);
-		text += len;
-	}
+	for (i = 0; i < n; i++)
+		urls[i] = advertised[i].text;
 	return n;
 }
 
@@ -121,9 +110,13 @@ publish_turn(void)
 	if (gateway_now < look_at)
 		return (look_at - gateway_now) / 1000 + 1;
 
+	/* the settings of the URLs may be mere defaults */
+	if (settings_gateway_obstacle()[0] != '\0')
+		return LOOK_LATER_MS;
+
 	member_get_status(&status);
 	record = store_find_member(call_store(), status.member_id);
-	n = wanted_urls(urls);
+	n = record != NULL ? wanted_urls(record, urls) : 0;
 	if (record != NULL && (record->removed || is_published(record, urls, n)))
 	{
 		look_at = clock_plus_ms(gateway_now, LOOK_LATER_MS);

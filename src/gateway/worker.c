@@ -48,6 +48,7 @@
 #include "gateway/hub/hub.h"
 #include "gateway/pages.h"
 #include "gateway/services/services.h"
+#include "gateway/token/token.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/listen.h"
 #include "gateway/transport/poll.h"
@@ -58,6 +59,7 @@
 #include "member/member.h"
 #include "member/requests/calls.h"
 #include "member/shared/shutdown.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 
 #include "compat.h"
@@ -233,6 +235,14 @@ wait_for_work(void)
  * ----------------------------------------------------------------
  */
 
+static void
+add_problem(char problems[MEMBER_REASON_LEN], const char *problem)
+{
+	if (problems[0] != '\0' && problem[0] != '\0')
+		strlcat(problems, "; ", MEMBER_REASON_LEN);
+	strlcat(problems, problem, MEMBER_REASON_LEN);
+}
+
 /*
  * Shows the addresses and the number of connections in the process title, and
  * the addresses and any problem in pg_stat_activity.  quorum.status shows the
@@ -246,11 +256,11 @@ show_state(void)
 	char		title[256];
 	char		state[1024];
 	char		where[512];
-	char		problem[MEMBER_REASON_LEN];
+	char		problem[MEMBER_REASON_LEN] = "";
 
-	snprintf(problem, sizeof(problem), "%s%s%s", listen_problem(),
-			 listen_problem()[0] != '\0' && tls_problem()[0] != '\0' ? "; " : "",
-			 tls_problem());
+	add_problem(problem, listen_problem());
+	add_problem(problem, token_problem());
+	add_problem(problem, tls_problem());
 	listen_describe(where, sizeof(where));
 	snprintf(title, sizeof(title), "%.200s%s%u connections", where,
 			 where[0] != '\0' ? " " : "", transport_stats.connections);
@@ -287,15 +297,26 @@ keep_house(void)
 }
 
 static void
+apply_settings(void)
+{
+	settings_audit(false);
+	if (listen_wants_tls())
+		(void) tls_load();
+	listen_open();
+
+	MemoryContextSwitchTo(handler_context);
+	background_reload();
+	MemoryContextSwitchTo(gateway_context);
+	MemoryContextReset(handler_context);
+}
+
+static void
 reload_settings(void)
 {
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
 	gateway_now = clock_now();
-	if (listen_wants_tls())
-		(void) tls_load();
-	listen_open();
-	background_reload();
+	apply_settings();
 }
 
 /*
@@ -386,9 +407,7 @@ gateway_start(void)
 	AddWaitEventToSet(wait_set, WL_SOCKET_READABLE, poll_fd(), NULL, NULL);
 
 	listen_init();
-	if (listen_wants_tls())
-		(void) tls_load();
-	listen_open();
+	apply_settings();
 	show_state();
 	pgstat_report_appname("pg_quorum gateway");
 }

@@ -21,6 +21,7 @@
 #include "member/membership/cluster_version.h"
 #include "member/publish.h"
 #include "member/shared/shared.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 
 #define PEERS_EVERY_MS			20
@@ -185,6 +186,9 @@ add_notice(MemberStatus *status)
 		if (status->reason[0] == '\0')
 			name_refusing(status->reason, sizeof(status->reason));
 	}
+	if (status->reason[0] != '\0' && settings_problem()[0] != '\0')
+		strlcat(status->reason, "  ", sizeof(status->reason));
+	strlcat(status->reason, settings_problem(), sizeof(status->reason));
 }
 
 /*

@@ -89,6 +89,7 @@
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
 #include "member/worker.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 #include "compat.h"
 
@@ -413,6 +414,14 @@ leave(WayOut way_out)
 static bool
 try_start(void)
 {
+	if (settings_member_obstacle()[0] != '\0')
+	{
+		worker->role = MEMBER_IDLE;
+		strlcpy(worker->meta.reason, settings_member_obstacle(),
+				sizeof(worker->meta.reason));
+		publish_status();
+		return false;
+	}
 	if (!turn_begin())
 	{
 		if (extension_exists())
@@ -856,6 +865,7 @@ reload_settings(void)
 {
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
+	settings_audit(true);
 	note_unsafe_setting();
 	if (worker->raft != NULL &&
 		(setting_heartbeat_interval != started_heartbeat ||
@@ -905,6 +915,7 @@ member_worker_main(Datum arg)
 	before_shmem_exit(worker_leaves, (Datum) 0);
 	member_shared->worker_procno = pgq_my_procno();
 	pgstat_report_appname("pg_quorum raft");
+	settings_audit(true);
 	note_unsafe_setting();
 
 	for (;;)

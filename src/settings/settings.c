@@ -13,11 +13,17 @@
 #include "postgres.h"
 
 #include <limits.h>
+#include <math.h>
 
 #include "libpq-fe.h"
 #include "miscadmin.h"
 #include "utils/guc.h"
 
+#include "settings/audit.h"
+#include "settings/cluster_setting.h"
+#include "settings/conninfo.h"
+#include "settings/quantity.h"
+#include "settings/set_command.h"
 #include "settings/settings.h"
 #include "settings/token_setting.h"
 #include "settings/url.h"
@@ -104,117 +110,78 @@ check_member_name(char **newval, void **extra, GucSource source)
 }
 
 /*
- * Check the form name=conninfo;name=conninfo.  Names must be valid and
- * different.  Returns what is wrong, or NULL.
- */
-static const char *
-initial_cluster_problem(const char *text)
-{
-	const char *names[64];
-	int			n = 0;
-	int			i;
-
-	while (*text)
-	{
-		const char *end = text + strcspn(text, ";");
-		const char *equals;
-
-		while (*text == ' ' || *text == '\n' || *text == '\t')
-			text++;
-		if (text < end)
-		{
-			equals = memchr(text, '=', end - text);
-			if (equals == NULL || equals == text ||
-				equals - text >= NAMEDATALEN)
-				return "Each member is written as name=conninfo, with a semicolon between members.";
-			for (i = 0; i < n; i++)
-			{
-				if (strncmp(names[i], text, equals - text + 1) == 0)
-					return "A member name occurs twice.";
-			}
-			if (n == 16)
-				return "A cluster has at most 16 members.";
-			names[n++] = text;
-		}
-		text = *end ? end + 1 : end;
-	}
-	return NULL;
-}
-
-/*
- * The message is set here, because PostgreSQL's own quotes the value, which may
- * contain a password.
+ * The result of a check hook.  The message is set here, because PostgreSQL's own
+ * quotes the value, which may contain a password.
  */
 static bool
-check_initial_cluster(char **newval, void **extra, GucSource source)
+accept_unless(const char *problem, const char *parameter)
 {
-	const char *problem = initial_cluster_problem(*newval);
-
 	if (problem == NULL)
 		return true;
-	GUC_check_errmsg("invalid value for parameter \"%s\"",
-					 "pg_quorum.initial_cluster");
+	GUC_check_errmsg("invalid value for parameter \"%s\"", parameter);
 	GUC_check_errdetail("%s", problem);
 	return false;
 }
 
+static bool
+check_initial_cluster(char **newval, void **extra, GucSource source)
+{
+	return accept_unless(cluster_setting_problem(*newval),
+						 "pg_quorum.initial_cluster");
+}
+
 /*
- * Check that libpq accepts the conninfo, and that it contains no password.
+ * What is wrong with a conninfo that must contain no password, or NULL.
  *
  * PostgreSQL writes the new value of a setting to the log when it is changed by
  * a reload.  So passwords have to be in a password file.  libpq marks the
  * options that are secret with dispchar "*".
  */
-static bool
-check_conninfo(const char *conninfo, const char *parameter)
+static const char *
+login_problem(const char *conninfo)
 {
 	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
 	PQconninfoOption *o;
-	bool		valid = options != NULL;
+	const char *problem = NULL;
 
-	if (!valid)
-		GUC_check_errdetail("It is not a valid connection string of libpq.");
-	for (o = options; o != NULL && o->keyword != NULL && valid; o++)
+	if (options == NULL)
+		return "It is not a valid connection string of libpq.";
+	for (o = options; o->keyword != NULL && problem == NULL; o++)
 	{
 		if (o->val != NULL && o->dispchar != NULL && *o->dispchar == '*')
 		{
-			valid = false;
-			GUC_check_errdetail("The option \"%s\" is not allowed here, because PostgreSQL may write the value of this parameter to the log.",
-								o->keyword);
+			problem = psprintf("The option \"%s\" is not allowed here, because PostgreSQL may write the value of this parameter to the log.",
+							   o->keyword);
 			GUC_check_errhint("Put the password into a password file, and name that with the option \"passfile\".");
 		}
 	}
 	PQconninfoFree(options);
-	if (!valid)
-		GUC_check_errmsg("invalid value for parameter \"%s\"", parameter);
-	return valid;
+	return problem != NULL ? problem : conninfo_problem(conninfo);
 }
 
 static bool
 check_peer_conninfo(char **newval, void **extra, GucSource source)
 {
-	return check_conninfo(*newval, "pg_quorum.peer_conninfo");
+	return accept_unless(login_problem(*newval), "pg_quorum.peer_conninfo");
 }
 
 /* A list of such conninfos, separated by semicolons */
 static bool
 check_proxy_for(char **newval, void **extra, GucSource source)
 {
-	const char *text = *newval;
-	bool		valid = true;
+	const char *text = *newval + strspn(*newval, "; \t\n");
+	const char *problem = NULL;
 
-	while (valid && *text != '\0')
+	if (**newval != '\0' && *text == '\0')
+		problem = "It has separators, but no member.";
+	while (problem == NULL && *text != '\0')
 	{
 		size_t		len = strcspn(text, ";");
-		char	   *conninfo = pnstrdup(text, len);
 
-		valid = check_conninfo(conninfo, "pg_quorum.proxy_for");
-		pfree(conninfo);
-		text += len;
-		if (*text == ';')
-			text++;
+		problem = login_problem(pnstrdup(text, len));
+		text += len + strspn(text + len, "; \t\n");
 	}
-	return valid;
+	return accept_unless(problem, "pg_quorum.proxy_for");
 }
 
 /*
@@ -235,54 +202,40 @@ static const struct config_enum_entry auto_compaction_modes[] = {
 bool
 settings_parse_retention(const char *text, int64 *number, int64 *ms)
 {
-	static const struct
-	{
-		const char *name;
-		int64		ms;
-	}			units[] = {
-		{"ms", 1}, {"min", 60 * 1000}, {"s", 1000}, {"m", 60 * 1000},
-		{"h", 3600 * 1000}, {"d", 24 * 3600 * 1000}
-	};
-	int64		total = 0;
+	const char *digits = text + strspn(text, " \t");
+	size_t		len = strspn(digits, "0123456789");
+	double		duration;
 
-	*number = -1;
-	if (*text == '\0')
-		return false;
-	while (*text)
+	if (len > 0 && len <= 15 && digits[len + strspn(digits + len, " \t")] == '\0')
 	{
-		int64		value = 0;
-		const char *digits = text;
-		size_t		i;
-
-		for (; *text >= '0' && *text <= '9'; text++)
-		{
-			if (text - digits == 15)
-				return false;
-			value = value * 10 + (*text - '0');
-		}
-		if (text == digits)
-			return false;
-		if (*text == '\0' && total == 0)
-		{
-			/* a number of revisions may be larger than any number of hours */
-			*number = value;
-			*ms = Min(value, RETENTION_MAX_MS / (3600 * 1000)) * 3600 * 1000;
-			return true;
-		}
-		for (i = 0; i < lengthof(units); i++)
-		{
-			if (strncmp(text, units[i].name, strlen(units[i].name)) == 0)
-				break;
-		}
-		if (i == lengthof(units) || value > RETENTION_MAX_MS / units[i].ms)
-			return false;
-		total += value * units[i].ms;
-		text += strlen(units[i].name);
-		while (*text == ' ')
-			text++;
+		/* a number of revisions may be larger than any number of hours */
+		*number = strtoll(digits, NULL, 10);
+		*ms = Min(*number, RETENTION_MAX_MS / (3600 * 1000)) * 3600 * 1000;
+		return true;
 	}
-	*ms = total;
-	return total > 0 && total <= RETENTION_MAX_MS;
+	*number = -1;
+	if (!quantity_parse_duration(text, &duration) ||
+		duration > RETENTION_MAX_MS)
+		return false;
+	*ms = (int64) (duration < 1 ? ceil(duration) : rint(duration));
+	return true;
+}
+
+/*
+ * settings_conflict() -- which settings are valid, but not together?  A
+ * sentence, or NULL.
+ */
+const char *
+settings_conflict(void)
+{
+	int64		number;
+	int64		ms;
+
+	if (setting_auto_compaction_mode == AUTO_COMPACTION_REVISION &&
+		settings_parse_retention(setting_auto_compaction_retention, &number,
+								 &ms) && number < 0 && ms > 0)
+		return "Automatic compaction is off: in the mode \"revision\", the setting \"pg_quorum.auto_compaction_retention\" must be a plain number.";
+	return NULL;
 }
 
 static bool
@@ -308,8 +261,8 @@ check_auth_token(char **newval, void **extra, GucSource source)
 	return wrong == NULL;
 }
 
-static bool
-check_urls(const char *text, bool addresses)
+static const char *
+urls_problem(const char *text, bool addresses)
 {
 	ClientUrl	urls[URLS_MAX];
 	struct sockaddr_storage address[2];
@@ -319,32 +272,53 @@ check_urls(const char *text, bool addresses)
 	int			i;
 
 	if (n < 0)
-	{
-		GUC_check_errdetail("%s", problem);
-		return false;
-	}
+		return problem;
 	for (i = 0; addresses && i < n; i++)
 	{
 		if (url_addresses(&urls[i], address, lengths, 2) == 0)
-		{
-			GUC_check_errdetail("The host of \"%s\" is neither an IP address nor \"localhost\".",
-								urls[i].text);
-			return false;
-		}
+			return psprintf("The host of \"%s\" is neither an IP address nor \"localhost\".",
+							urls[i].text);
 	}
-	return true;
+	return NULL;
 }
 
 static bool
 check_listen_urls(char **newval, void **extra, GucSource source)
 {
-	return check_urls(*newval, true);
+	return accept_unless(urls_problem(*newval, true),
+						 "pg_quorum.listen_client_urls");
 }
 
 static bool
 check_advertise_urls(char **newval, void **extra, GucSource source)
 {
-	return check_urls(*newval, false);
+	return accept_unless(urls_problem(*newval, false),
+						 "pg_quorum.advertise_client_urls");
+}
+
+/*
+ * settings_is_of_gateway() -- does only the gateway depend on this setting?
+ *
+ * The settings that accept every text need not be listed.
+ */
+bool
+settings_is_of_gateway(const char *name)
+{
+	static const char *const names[] = {
+		"listen_client_urls", "advertise_client_urls", "client_cert_auth",
+		"allow_plain_listen", "max_client_connections",
+		"max_concurrent_streams", "client_memory", "grpc_keepalive_min_time",
+		"grpc_keepalive_interval", "grpc_keepalive_timeout", "auth_token",
+		"auth_token_ttl", "watch_progress_notify_interval", "max_client_watches"
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(names); i++)
+	{
+		if (pg_strcasecmp(name, psprintf("pg_quorum.%s", names[i])) == 0)
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -358,6 +332,12 @@ settings_define(void)
 	/* PostgreSQL does not accept new PGC_POSTMASTER settings after its start */
 	const GucContext fixed = process_shared_preload_libraries_in_progress ?
 	PGC_POSTMASTER : PGC_SIGHUP;
+
+	if (process_shared_preload_libraries_in_progress)
+	{
+		audit_remember();
+		set_command_install();
+	}
 
 	DefineCustomStringVariable("pg_quorum.database",
 							   "Sets the database in which the extension is created.",
@@ -586,4 +566,5 @@ settings_define(void)
 							   GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
 
 	MarkGUCPrefixReserved("pg_quorum");
+	audit_start();
 }

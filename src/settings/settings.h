@@ -104,5 +104,7 @@ typedef enum InitialClusterState
 } InitialClusterState;
 
 extern void settings_define(void);
+extern bool settings_is_of_gateway(const char *name);
+extern const char *settings_conflict(void);
 
 #endif							/* PGQ_SETTINGS_H */

@@ -16,6 +16,7 @@
 
 #include "settings/settings.h"
 #include "settings/token_setting.h"
+#include "settings/trim.h"
 
 #define JWT_DEFAULT_TTL		300
 
@@ -51,30 +52,29 @@ find_method(const char *name)
 static const char *
 take_option(const char *option, TokenSetting *setting)
 {
-	const char *value = strchr(option, '=');
-	size_t		name_len;
+	const char *equals = strchr(option, '=');
+	const char *name;
+	const char *value;
 
-	if (value == NULL)
+	if (equals == NULL)
 		return "An option is written as name=value.";
-	name_len = value++ - option;
-	if (name_len == strlen("sign-method") &&
-		strncmp(option, "sign-method", name_len) == 0)
+	name = trimmed(option, equals - option);
+	value = trimmed(equals + 1, strlen(equals + 1));
+	if (strcmp(name, "sign-method") == 0)
 	{
 		setting->method = find_method(value);
 		return setting->method != NULL ? NULL :
 			"sign-method is one of HS256, RS256, PS256, ES256, each also with 384 and 512, and EdDSA.";
 	}
-	if (name_len == strlen("pub-key") &&
-		strncmp(option, "pub-key", name_len) == 0)
+	if (strcmp(name, "pub-key") == 0)
 		return strlcpy(setting->public_key, value,
 					   TOKEN_PATH_BYTES) < TOKEN_PATH_BYTES ? NULL :
 			"The path of pub-key is too long.";
-	if (name_len == strlen("priv-key") &&
-		strncmp(option, "priv-key", name_len) == 0)
+	if (strcmp(name, "priv-key") == 0)
 		return strlcpy(setting->private_key, value,
 					   TOKEN_PATH_BYTES) < TOKEN_PATH_BYTES ? NULL :
 			"The path of priv-key is too long.";
-	if (name_len == strlen("ttl") && strncmp(option, "ttl", name_len) == 0)
+	if (strcmp(name, "ttl") == 0)
 	{
 		int64		number;
 		int64		ms;
@@ -91,24 +91,23 @@ take_option(const char *option, TokenSetting *setting)
 const char *
 token_setting_parse(const char *text, TokenSetting *setting)
 {
+	size_t		len = strcspn(text, ",");
+	const char *kind = trimmed(text, len);
+
 	memset(setting, 0, sizeof(*setting));
 	setting->ttl = JWT_DEFAULT_TTL;
-	if (strcmp(text, "simple") == 0)
+	if (strcmp(kind, "simple") == 0 && text[len] == '\0')
 		return NULL;
-	if (strncmp(text, "jwt,", 4) != 0)
+	if (strcmp(kind, "jwt") != 0)
 		return "Tokens are \"simple\", or \"jwt\" with a comma and options.";
-	for (text += 3; *text == ',';)
+	for (text += len; *text == ','; text += len)
 	{
-		char		option[TOKEN_PATH_BYTES + 16];
-		size_t		len = strcspn(++text, ",");
+		const char *option;
 		const char *wrong;
 
-		if (len >= sizeof(option))
-			return "An option is too long.";
-		memcpy(option, text, len);
-		option[len] = '\0';
-		text += len;
-		wrong = take_option(option, setting);
+		len = strcspn(++text, ",");
+		option = trimmed(text, len);
+		wrong = option[0] != '\0' ? take_option(option, setting) : NULL;
 		if (wrong != NULL)
 			return wrong;
 	}

@@ -15,7 +15,10 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
+#include "settings/conninfo.h"
 #include "settings/url.h"
+
+#define SEPARATORS		",; \t\r\n"
 
 /*
  * Parse the host; an IPv6 address must be in brackets.  Returns the text after
@@ -48,24 +51,24 @@ static const char *
 parse_one(const char *text, const char *end, ClientUrl *url)
 {
 	const char *at = text;
+	char		host[URL_MAX_BYTES];
 	int			port = 0;
 	int			digits = 0;
 
 	memset(url, 0, sizeof(*url));
 	if (end - text >= URL_MAX_BYTES)
 		return "A URL is too long.";
-	memcpy(url->text, text, end - text);
-	if (strncmp(url->text, "http://", 7) == 0)
+	if (pg_strncasecmp(text, "http://", 7) == 0)
 		at += 7;
-	else if (strncmp(url->text, "https://", 8) == 0)
+	else if (pg_strncasecmp(text, "https://", 8) == 0)
 	{
 		url->tls = true;
 		at += 8;
 	}
 	else
 		return "A URL begins with \"http://\" or \"https://\".";
-	at = parse_host(at, end, url->host);
-	if (at == NULL)
+	at = parse_host(at, end, host);
+	if (at == NULL || !conninfo_host_is_valid(host))
 		return "A URL has a host, an IPv6 address being in brackets.";
 	if (at == end || *at != ':')
 		return "A URL has a port, as in \"http://127.0.0.1:2379\".";
@@ -79,7 +82,36 @@ parse_one(const char *text, const char *end, ClientUrl *url)
 	if (at != end)
 		return "A URL has no path.";
 	url->port = port;
+	url_set_host(url, host);
 	return NULL;
+}
+
+void
+url_set_host(ClientUrl *url, const char *host)
+{
+	bool		brackets = strchr(host, ':') != NULL;
+
+	if (pg_strcasecmp(host, "localhost") == 0)
+		host = "localhost";
+	strlcpy(url->host, host, sizeof(url->host));
+	snprintf(url->text, sizeof(url->text), "%s://%s%s%s:%d",
+			 url->tls ? "https" : "http", brackets ? "[" : "", host,
+			 brackets ? "]" : "", url->port);
+}
+
+int
+urls_add(ClientUrl *urls, int n, const ClientUrl *url)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		if (strcmp(urls[i].text, url->text) == 0)
+			return n;
+	}
+	if (n < URLS_MAX)
+		urls[n++] = *url;
+	return n;
 }
 
 int
@@ -90,27 +122,18 @@ urls_parse(const char *text, ClientUrl *urls, const char **problem)
 	for (;;)
 	{
 		const char *end;
-		const char *next;
+		ClientUrl	url;
 
-		while (*text == ' ' || *text == '\t' || *text == '\n')
-			text++;
+		text += strspn(text, SEPARATORS);
 		if (*text == '\0')
 			return n;
-		next = text + strcspn(text, ",");
-		end = next;
-		while (end > text &&
-			   (end[-1] == ' ' || end[-1] == '\t' || end[-1] == '\n'))
-			end--;
-		if (n == URLS_MAX)
-		{
-			*problem = "There are too many URLs.";
-			return -1;
-		}
-		*problem = parse_one(text, end, &urls[n]);
+		end = text + strcspn(text, SEPARATORS);
+		*problem = n == URLS_MAX ? "There are too many URLs." :
+			parse_one(text, end, &url);
 		if (*problem != NULL)
 			return -1;
-		n++;
-		text = *next == ',' ? next + 1 : next;
+		n = urls_add(urls, n, &url);
+		text = end;
 	}
 }
 
@@ -162,4 +185,14 @@ address_is_loopback(const struct sockaddr_storage *address)
 					   address)->sin_addr.s_addr) >> 24) == 127;
 	return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)
 								  address)->sin6_addr);
+}
+
+bool
+address_is_wildcard(const struct sockaddr_storage *address)
+{
+	if (address->ss_family == AF_INET)
+		return ((const struct sockaddr_in *) address)->sin_addr.s_addr ==
+			htonl(INADDR_ANY);
+	return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)
+									 address)->sin6_addr);
 }

@@ -20,7 +20,7 @@
 
 typedef struct ClientUrl
 {
-	char		text[URL_MAX_BYTES];
+	char		text[URL_MAX_BYTES];	/* in the usual spelling */
 	bool		tls;
 	char		host[URL_MAX_BYTES];	/* without brackets */
 	int			port;
@@ -29,9 +29,15 @@ typedef struct ClientUrl
 /*
  * Parse a list such as "http://host:port,https://[::1]:port".  urls must have
  * room for URLS_MAX elements.  Returns their number, or -1 and an error text
- * (a constant) in *problem.  Neither raises an ERROR nor allocates memory.
+ * (a constant) in *problem.  A URL that is repeated counts once.
  */
 extern int	urls_parse(const char *text, ClientUrl *urls, const char **problem);
+
+/* Append a URL to the n of a list, unless it has it or is full; the new n */
+extern int	urls_add(ClientUrl *urls, int n, const ClientUrl *url);
+
+/* Change the host, and the text with it */
+extern void url_set_host(ClientUrl *url, const char *host);
 
 /*
  * Get the addresses of a URL whose host is an IP address or "localhost".
@@ -43,5 +49,6 @@ extern int	url_addresses(const ClientUrl *url,
 						  socklen_t *lengths, int max);
 
 extern bool address_is_loopback(const struct sockaddr_storage *address);
+extern bool address_is_wildcard(const struct sockaddr_storage *address);
 
 #endif							/* PGQ_GATEWAY_URL_H */

@@ -24,6 +24,7 @@
 #include "member/member.h"
 #include "member/shared/session.h"
 #include "proxy/proxy.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 #include "sql.h"
 
@@ -78,6 +79,7 @@ void
 sql_require_local_write(const char *function)
 {
 	sql_require_database();
+	settings_require_right();
 	if (unlikely(XactReadOnly || RecoveryInProgress()))
 	{
 		char		command[NAMEDATALEN + 16];
@@ -113,6 +115,7 @@ Relation
 sql_begin_read(bool serializable)
 {
 	sql_require_member();
+	settings_require_right();
 	if (!serializable)
 	{
 		if (unlikely(RecoveryInProgress()))
@@ -147,6 +150,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 		return sql_begin_read(serializable);
 
 	sql_require_member();
+	settings_require_right();
 	if (unlikely(RecoveryInProgress()))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -50,6 +50,9 @@
 /* Time without any data after which the server counts as lost, in ms */
 #define SILENCE_MS			60000
 
+/* The same for an address of the host, if it has another one to try */
+#define NEXT_ADDRESS_MS		5000
+
 /* Largest response.  Ranges are read in pages, which stay far below this. */
 #define ANSWER_MAX_BYTES	((size_t) 256 * 1024 * 1024)
 
@@ -127,11 +130,11 @@ tls_reason(const EtcdClient *client)
 	return verify != X509_V_OK ? X509_verify_cert_error_string(verify) : reason;
 }
 
-/* Wait until the socket is ready; ERROR after SILENCE_MS */
-static void
-wait_for(EtcdClient *client, int event)
+/* Wait until the socket is ready; false if it is not within ms */
+static bool
+becomes_ready(EtcdClient *client, int event, long ms)
 {
-	ClockTime	deadline = clock_plus_ms(clock_now(), SILENCE_MS);
+	ClockTime	deadline = clock_plus_ms(clock_now(), ms);
 
 	for (;;)
 	{
@@ -139,8 +142,7 @@ wait_for(EtcdClient *client, int event)
 		int			rc;
 
 		if (left <= 0)
-			fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-							"no answer in time");
+			return false;
 		rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT |
 							   WL_EXIT_ON_PM_DEATH | event,
 							   client->socket, left, PG_WAIT_EXTENSION);
@@ -148,8 +150,17 @@ wait_for(EtcdClient *client, int event)
 			ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 		if (rc & event)
-			return;
+			return true;
 	}
+}
+
+/* Wait until the socket is ready; ERROR after SILENCE_MS */
+static void
+wait_for(EtcdClient *client, int event)
+{
+	if (!becomes_ready(client, event, SILENCE_MS))
+		fail_connection(client, ERRCODE_CONNECTION_FAILURE,
+						"no answer in time");
 }
 
 /*
@@ -279,11 +290,17 @@ parse_url(EtcdClient *client, const char *url)
 
 /* Wait until the connection attempt ends; did it succeed? */
 static bool
-connected(EtcdClient *client, int *error)
+connected(EtcdClient *client, bool last, int *error)
 {
 	socklen_t	len = sizeof(*error);
 
-	wait_for(client, WL_SOCKET_WRITEABLE);
+	if (last)
+		wait_for(client, WL_SOCKET_WRITEABLE);
+	else if (!becomes_ready(client, WL_SOCKET_WRITEABLE, NEXT_ADDRESS_MS))
+	{
+		*error = ETIMEDOUT;
+		return false;
+	}
 	if (getsockopt(client->socket, SOL_SOCKET, SO_ERROR, error, &len) != 0)
 		*error = errno;
 	return *error == 0;
@@ -321,7 +338,8 @@ connect_socket(EtcdClient *client)
 			error = 0;
 			if (connect(client->socket, address->ai_addr,
 						address->ai_addrlen) == 0 ||
-				(errno == EINPROGRESS && connected(client, &error)))
+				(errno == EINPROGRESS &&
+				 connected(client, address->ai_next == NULL, &error)))
 				break;
 			if (error == 0)
 				error = errno;

@@ -70,7 +70,7 @@ arg_conninfo(FunctionCallInfo fcinfo, int argno)
 	sql_require_argument(fcinfo, argno, "conninfo");
 	conninfo = text_to_cstring(PG_GETARG_TEXT_PP(argno));
 	if (address_is_valid(conninfo, &option))
-		return conninfo;
+		return address_normalize(conninfo);
 	if (option != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

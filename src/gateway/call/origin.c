@@ -24,6 +24,8 @@
 #include "gateway/call/origin.h"
 #include "settings/settings.h"
 
+#define SEPARATORS	",; \t\r\n"
+
 /*
  * Does a list with commas contain the text, or "*"?  Case does not matter, as
  * in host names and schemes.
@@ -33,13 +35,13 @@ list_allows(const char *list, const char *text, size_t len)
 {
 	while (*list != '\0')
 	{
-		size_t		item = strcspn(list, ", \t");
+		size_t		item = strcspn(list, SEPARATORS);
 
 		if ((item == 1 && *list == '*') ||
 			(item == len && len > 0 && pg_strncasecmp(list, text, len) == 0))
 			return true;
 		list += item;
-		list += strspn(list, ", \t");
+		list += strspn(list, SEPARATORS);
 	}
 	return false;
 }
@@ -68,6 +70,8 @@ host_is_allowed(const char *host, size_t len)
 		len = colon - host;
 	if (len > 2 && host[0] == '[' && host[len - 1] == ']')
 	{
+		if (list_allows(setting_host_whitelist, host, len))
+			return true;
 		host++;
 		len -= 2;
 	}

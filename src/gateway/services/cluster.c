@@ -27,6 +27,7 @@
 #include "gateway/call/request.h"
 #include "gateway/services/services.h"
 #include "member/links/address.h"
+#include "settings/conninfo.h"
 #include "store/store.h"
 
 /* The state of a call that changes the membership */
@@ -298,14 +299,14 @@ take_url(Call *call, char *const *urls, size_t n)
 	const char *host_end;
 	char	   *option;
 
-	if (n == 1 && address_is_url(urls[0]) &&
+	if (n == 1 && conninfo_is_url(urls[0]) &&
 		address_is_valid(urls[0], &option))
 	{
 		authority = strstr(urls[0], "://") + 3;
 		host_end = strchr(authority, ']');
 		if (strchr(authority, '/') == NULL &&
 			strchr(host_end != NULL ? host_end : authority, ':') != NULL)
-			return urls[0];
+			return address_normalize(urls[0]);
 	}
 	call_finish(call, GRPC_INVALID_ARGUMENT,
 					   "etcdserver: given member URLs are invalid");

@@ -64,7 +64,7 @@ typedef struct Accepted
 	TimestampTz reported;		/* simple token: when a use was last reported */
 } Accepted;
 
-static bool configured = false;
+static bool unusable;			/* could the keys not be loaded? */
 static TokenSetting setting;	/* method is NULL at first */
 
 static MemoryContext token_context;
@@ -75,12 +75,6 @@ static dlist_head recently_used;	/* the most recent first */
  *	Settings
  * ----------------------------------------------------------------
  */
-
-void
-token_reload(void)
-{
-	configured = false;
-}
 
 static void
 forget_all(void)
@@ -97,23 +91,30 @@ forget_all(void)
  * Read the settings and keys.  Forget all accepted tokens, unless tokens were
  * and are simple.
  */
-static void
-configure(void)
+void
+token_reload(void)
 {
 	bool		were_simple = setting.method == NULL && token_context != NULL;
 	const char *wrong = token_setting_parse(setting_auth_token, &setting);
 
-	configured = true;
 	if (!were_simple || setting.method != NULL)
 		forget_all();
 	if (wrong == NULL && setting.method != NULL)
 		wrong = jwt_load(&setting);
-	if (wrong != NULL)
+	unusable = wrong != NULL;
+	if (unusable)
 		ereport(LOG,
 				(errcode(ERRCODE_CONFIG_FILE_ERROR),
 				 errmsg("no client can authenticate to the gateway: invalid \"%s\"",
 						"pg_quorum.auth_token"),
 				 errdetail_internal("%s", wrong)));
+}
+
+const char *
+token_problem(void)
+{
+	return unusable ?
+		"nobody can authenticate: a key file of pg_quorum.auth_token cannot be read, or does not fit its sign-method" : "";
 }
 
 /* ----------------------------------------------------------------
@@ -278,8 +279,6 @@ token_key_is_missing(Relation store)
 
 	if (likely(member_token_key_number() != 0))
 		return false;
-	if (!configured)
-		configure();
 	return setting.method == NULL && store_auth_enabled(store, &auth_revision);
 }
 
@@ -294,8 +293,6 @@ token_check(Relation store, const char *token, uint64 auth_revision,
 
 	if (len == 0 || len > AUTH_TOKEN_MAX_BYTES || !is_canonical(token))
 		return false;
-	if (!configured)
-		configure();
 	digest_of(token, len, digest);
 	entry = find_accepted(digest, now);
 	if (setting.method != NULL)
@@ -308,8 +305,6 @@ char *
 token_issue(const char *user, const char *verifier, size_t verifier_len,
 			uint64 auth_revision)
 {
-	if (!configured)
-		configure();
 	if (setting.method != NULL)
 		return jwt_sign(user, auth_revision, GetCurrentTimestamp());
 	return simple_issue(user, verifier, verifier_len, auth_revision);

@@ -49,10 +49,10 @@ extern bool token_check(Relation store, const char *token, uint64 auth_revision,
 extern char *token_issue(const char *user, const char *verifier,
 						 size_t verifier_len, uint64 auth_revision);
 
-/*
- * Have the settings, and the files that they name, read again before the next
- * token.
- */
+/* Read the settings and the files that they name, at the start and later */
 extern void token_reload(void);
+
+/* Why no client can authenticate, or "" */
+extern const char *token_problem(void);
 
 #endif							/* PGQ_GATEWAY_TOKEN_H */

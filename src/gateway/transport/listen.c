@@ -29,6 +29,7 @@
 #include "gateway/transport/conn.h"
 #include "gateway/transport/listen.h"
 #include "gateway/transport/stats.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 #include "settings/url.h"
 
@@ -238,6 +239,8 @@ try_again(Timer *timer)
 static const char *
 obstacle(const Listener *listener)
 {
+	if (settings_gateway_obstacle()[0] != '\0')
+		return "a setting is wrong";
 	if (listener->tls && !tls_is_loaded())
 		return "its certificate could not be loaded";
 	if (!listener->tls && !setting_allow_plain_listen &&
@@ -284,7 +287,8 @@ listen_open(void)
 
 		listeners[i].allowed = hindrance == NULL;
 		if (hindrance != NULL)
-			say_problem(&listeners[i], hindrance, !listeners[i].tls);
+			say_problem(&listeners[i], hindrance, !listeners[i].tls &&
+						settings_gateway_obstacle()[0] == '\0');
 	}
 	for (i = 0; i < n_listeners && !draining; i++)
 	{

@@ -52,6 +52,8 @@
 static SSL_CTX *context;
 static bool load_failed;		/* do the settings name files that could not be
 								 * loaded? */
+static char load_cause[256];	/* then the setting and the cause; no paths, since
+								 * /health shows it to everybody */
 
 /*
  * A Tls is OpenSSL's SSL.  The rest of the transport does not need to know
@@ -72,8 +74,10 @@ ssl_error(void)
 }
 
 static bool
-complain(const char *what, const char *file, const char *why)
+complain(const char *setting, const char *what, const char *file,
+		 const char *why)
 {
+	snprintf(load_cause, sizeof(load_cause), "pg_quorum.%s: %s", setting, why);
 	ereport(LOG,
 			(errmsg("gateway could not load %s \"%s\": %s", what, file, why)));
 	return false;
@@ -90,15 +94,16 @@ key_is_private(const char *file)
 	struct stat st;
 
 	if (stat(file, &st) != 0)
-		return complain("private key file", file, strerror(errno));
+		return complain("key_file", "private key file", file, strerror(errno));
 	if (!S_ISREG(st.st_mode))
-		return complain("private key file", file, "it is not a regular file");
+		return complain("key_file", "private key file", file,
+						"it is not a regular file");
 	if (st.st_uid != geteuid() && st.st_uid != 0)
-		return complain("private key file", file,
+		return complain("key_file", "private key file", file,
 						"it must be owned by the database user or root");
 	if ((st.st_uid == geteuid() && st.st_mode & (S_IRWXG | S_IRWXO)) ||
 		(st.st_uid == 0 && st.st_mode & (S_IWGRP | S_IXGRP | S_IRWXO)))
-		return complain("private key file", file,
+		return complain("key_file", "private key file", file,
 						"it has group or world access");
 	return true;
 }
@@ -161,7 +166,7 @@ load_crl(SSL_CTX *ctx)
 							X509_FILETYPE_PEM) <= 0 &&
 		 X509_load_crl_file(lookup, setting_client_crl_file,
 							X509_FILETYPE_ASN1) <= 0))
-		return complain("certificate revocation list file",
+		return complain("client_crl_file", "certificate revocation list file",
 						setting_client_crl_file, ssl_error());
 	ERR_clear_error();
 	X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK |
@@ -179,17 +184,23 @@ load_files(SSL_CTX *ctx)
 		ereport(LOG,
 				(errmsg("gateway has no certificate"),
 				 errhint("Set pg_quorum.cert_file and pg_quorum.key_file.")));
+		strlcpy(load_cause,
+				"pg_quorum.cert_file and pg_quorum.key_file must both be set",
+				sizeof(load_cause));
 		return false;
 	}
 	if (SSL_CTX_use_certificate_chain_file(ctx, setting_cert_file) != 1)
-		return complain("certificate file", setting_cert_file, ssl_error());
+		return complain("cert_file", "certificate file", setting_cert_file,
+						ssl_error());
 	if (!key_is_private(setting_key_file))
 		return false;
 	if (SSL_CTX_use_PrivateKey_file(ctx, setting_key_file,
 									SSL_FILETYPE_PEM) != 1)
-		return complain("private key file", setting_key_file, ssl_error());
+		return complain("key_file", "private key file", setting_key_file,
+						ssl_error());
 	if (SSL_CTX_check_private_key(ctx) != 1)
-		return complain("private key file", setting_key_file, ssl_error());
+		return complain("key_file", "private key file", setting_key_file,
+						ssl_error());
 
 	if (setting_trusted_ca_file[0] == '\0')
 	{
@@ -198,11 +209,14 @@ load_files(SSL_CTX *ctx)
 		ereport(LOG,
 				(errmsg("gateway cannot verify certificates of clients"),
 				 errhint("Set pg_quorum.trusted_ca_file, or neither pg_quorum.client_cert_auth nor pg_quorum.client_crl_file.")));
+		strlcpy(load_cause,
+				"pg_quorum.client_cert_auth and pg_quorum.client_crl_file need pg_quorum.trusted_ca_file",
+				sizeof(load_cause));
 		return false;
 	}
 	if (SSL_CTX_load_verify_locations(ctx, setting_trusted_ca_file, NULL) != 1)
-		return complain("file of trusted authorities", setting_trusted_ca_file,
-						ssl_error());
+		return complain("trusted_ca_file", "file of trusted authorities",
+						setting_trusted_ca_file, ssl_error());
 	SSL_CTX_set_client_CA_list(ctx,
 							   SSL_load_client_CA_file(setting_trusted_ca_file));
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
@@ -226,7 +240,7 @@ tls_load(void)
 	ERR_clear_error();
 	ctx = SSL_CTX_new(TLS_server_method());
 	if (ctx == NULL)
-		return complain("library", "OpenSSL", ssl_error());
+		return complain("cert_file", "library", "OpenSSL", ssl_error());
 	SSL_CTX_set_default_passwd_cb(ctx, no_passphrase);
 	SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
 	SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
@@ -262,12 +276,13 @@ const char *
 tls_problem(void)
 {
 	static const char *logged = "";
+	static char text[512];
 	X509	   *certificate = context == NULL ? NULL :
 		SSL_CTX_get0_certificate(context);
 	const char *problem = "";
 
 	if (certificate == NULL)
-		return "";				/* the listeners say so */
+		return load_cause;
 	if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0)
 		problem = "the certificate of the gateway has expired";
 	else if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0)
@@ -282,7 +297,12 @@ tls_problem(void)
 					 errhint("Replace the files of pg_quorum.cert_file and pg_quorum.key_file, and reload the configuration.")));
 	}
 	if (problem[0] == '\0' && load_failed)
-		return "new certificate files could not be loaded; the previous ones are in use";
+	{
+		snprintf(text, sizeof(text),
+				 "%s; new certificate files could not be loaded; the previous ones are in use",
+				 load_cause);
+		return text;
+	}
 	return problem;
 }
 

@@ -18,105 +18,42 @@
  */
 #include "postgres.h"
 
+#include <arpa/inet.h>
+
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
 #include "member/links/address.h"
 #include "member/shared/initial.h"
 #include "member/shared/status.h"
-
-/*
- * The characters of host names and addresses.  Others are refused.  This
- * excludes lists of hosts and socket directories.
- */
-#define HOST_CHARS \
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:%"
-
-/* libpq's values of sslmode; each is stricter than the one before */
-static const char *const sslmodes[] = {
-	"disable", "allow", "prefer", "require", "verify-ca", "verify-full"
-};
-
-bool
-address_is_url(const char *conninfo)
-{
-	return strncmp(conninfo, "http://", 7) == 0 ||
-		strncmp(conninfo, "https://", 8) == 0;
-}
-
-/*
- * Convert a URL to a conninfo, palloc'd.
- *
- * The URL must have the form scheme://host[:port][/], where an IPv6 address is
- * in brackets.  Returns NULL if it has another form.  With https, the conninfo
- * requires TLS and a certificate that matches the host (sslmode=verify-full).
- */
-static char *
-conninfo_from_url(const char *url)
-{
-	bool		tls = url[4] == 's';
-	const char *host = url + (tls ? 8 : 7);
-	const char *end = host + strcspn(host, "/");
-	const char *host_end;
-	const char *port = NULL;
-	StringInfoData buf;
-
-	if (*end == '/' && end[1] != '\0')
-		return NULL;
-	if (*host == '[')
-	{
-		host_end = memchr(host, ']', end - host);
-		if (host_end == NULL)
-			return NULL;
-		host++;
-		if (host_end + 1 < end)
-			port = host_end + 1;
-	}
-	else
-	{
-		host_end = memchr(host, ':', end - host);
-		if (host_end == NULL)
-			host_end = end;
-		else
-			port = host_end;
-	}
-	if (host_end == host ||
-		strspn(host, HOST_CHARS) < (size_t) (host_end - host))
-		return NULL;
-	initStringInfo(&buf);
-	appendStringInfo(&buf, "host='%.*s'", (int) (host_end - host), host);
-	if (port != NULL)
-	{
-		if (*port++ != ':' || port == end ||
-			strspn(port, "0123456789") != (size_t) (end - port))
-			return NULL;
-		appendStringInfo(&buf, " port=%.*s", (int) (end - port), port);
-	}
-	if (tls)
-		appendStringInfoString(&buf, " sslmode=verify-full");
-	return buf.data;
-}
+#include "settings/conninfo.h"
 
 /*
  * address_parse() -- parse a conninfo or URL.  Returns NULL if it is invalid.
  *
- * The caller must free the result with PQconninfoFree().  libpq's error message
- * is not passed on, because it may contain a password.
+ * The caller must free the result with PQconninfoFree().
  */
 PQconninfoOption *
 address_parse(const char *conninfo)
 {
-	char	   *message = NULL;
-	PQconninfoOption *options;
+	return conninfo_parse(conninfo);
+}
 
-	if (address_is_url(conninfo))
-		conninfo = conninfo_from_url(conninfo);
-	if (conninfo == NULL)
-		return NULL;
-	options = PQconninfoParse(conninfo, &message);
-	if (message != NULL)
-		PQfreemem(message);
-	return options;
+/*
+ * address_normalize() -- a conninfo or URL as it is recorded, palloc'd.
+ *
+ * The scheme of a URL is put in lower case, which etcd's clients and members of
+ * all versions understand.
+ */
+char *
+address_normalize(const char *conninfo)
+{
+	char	   *copy = pstrdup(conninfo);
+	char	   *c;
+
+	for (c = copy; conninfo_is_url(conninfo) && *c != ':'; c++)
+		*c = (char) pg_ascii_tolower((unsigned char) *c);
+	return copy;
 }
 
 /*
@@ -191,8 +128,8 @@ address_of(const char *conninfo)
 	initStringInfo(&buf);
 	if (!address_read(conninfo, &address))
 		return buf.data;
-	if (address_is_url(conninfo))
-		return pstrdup(conninfo);
+	if (conninfo_is_url(conninfo))
+		return address_normalize(conninfo);
 	append_option(&buf, "host", address.host);
 	append_option(&buf, "hostaddr", address.hostaddr);
 	append_option(&buf, "port", address.port);
@@ -264,17 +201,6 @@ address_use_configured(List *members)
 	return result;
 }
 
-static int
-sslmode_rank(const char *sslmode)
-{
-	size_t		i;
-
-	for (i = 0; i < lengthof(sslmodes); i++)
-		if (sslmode != NULL && strcmp(sslmode, sslmodes[i]) == 0)
-			return (int) i;
-	return -1;
-}
-
 /*
  * address_stricter_sslmode() -- the stricter of two values of sslmode.  NULL
  * is less strict than all values.
@@ -282,7 +208,7 @@ sslmode_rank(const char *sslmode)
 const char *
 address_stricter_sslmode(const char *a, const char *b)
 {
-	return sslmode_rank(a) > sslmode_rank(b) ? a : b;
+	return conninfo_sslmode_rank(a) > conninfo_sslmode_rank(b) ? a : b;
 }
 
 /* Is this a valid value for an option that users may set? */
@@ -290,10 +216,10 @@ static bool
 value_is_valid(const char *keyword, const char *value)
 {
 	if (strcmp(keyword, "host") == 0)
-		return value[0] != '\0' && strspn(value, HOST_CHARS) == strlen(value);
+		return conninfo_host_is_valid(value);
 	if (strcmp(keyword, "port") == 0)
-		return strspn(value, "0123456789") == strlen(value);
-	return sslmode_rank(value) >= 0;
+		return conninfo_port_is_valid(value);
+	return conninfo_sslmode_rank(value) >= 0;
 }
 
 /*
@@ -336,6 +262,18 @@ address_is_valid(const char *conninfo, char **option)
 	return has_host && valid && *option == NULL;
 }
 
+static const char *
+host_of(const Address *address)
+{
+	return address->host != NULL ? address->host : address->hostaddr;
+}
+
+static const char *
+port_of(const Address *address)
+{
+	return address->port != NULL ? address->port : DEF_PGPORT_STR;
+}
+
 /*
  * address_to_url() -- convert a conninfo to a URL, as etcd would write it.
  *
@@ -354,16 +292,30 @@ address_to_url(const char *conninfo)
 
 	if (!address_read(conninfo, &address))
 		return NULL;
-	host = address.host != NULL ? address.host : address.hostaddr;
-	port = address.port != NULL ? address.port : DEF_PGPORT_STR;
+	host = host_of(&address);
+	port = port_of(&address);
 	if (host == NULL)
 		return NULL;
 	if (host[0] == '/')
 		return psprintf("unix://%s/.s.PGSQL.%s", host, port);
-	if (sslmode_rank(address.sslmode) >= sslmode_rank("require"))
+	if (conninfo_sslmode_rank(address.sslmode) >=
+		conninfo_sslmode_rank("require"))
 		scheme = "https";
 	return psprintf(strchr(host, ':') != NULL ? "%s://[%s]:%s" : "%s://%s:%s",
 					scheme, host, port);
+}
+
+/* Names have no case, and an IPv6 address has many spellings */
+static bool
+hosts_equal(const char *a, const char *b)
+{
+	struct in6_addr address_a;
+	struct in6_addr address_b;
+
+	if (inet_pton(AF_INET6, a, &address_a) == 1 &&
+		inet_pton(AF_INET6, b, &address_b) == 1)
+		return memcmp(&address_a, &address_b, sizeof(address_a)) == 0;
+	return (a[0] == '/' ? strcmp(a, b) : pg_strcasecmp(a, b)) == 0;
 }
 
 /*
@@ -375,15 +327,14 @@ address_to_url(const char *conninfo)
 bool
 address_equals(const char *a, const char *b)
 {
-	char	   *url_a = address_to_url(a);
-	char	   *url_b = address_to_url(b);
-	Address		address_a;
-	Address		address_b;
+	Address		x;
+	Address		y;
 
-	if (url_a == NULL || url_b == NULL ||
-		strcmp(strchr(url_a, ':'), strchr(url_b, ':')) != 0)
+	if (!address_read(a, &x) || !address_read(b, &y) ||
+		host_of(&x) == NULL || host_of(&y) == NULL)
 		return false;
-	return !address_read(a, &address_a) || !address_read(b, &address_b) ||
-		address_a.hostaddr == NULL || address_b.hostaddr == NULL ||
-		strcmp(address_a.hostaddr, address_b.hostaddr) == 0;
+	return hosts_equal(host_of(&x), host_of(&y)) &&
+		strcmp(port_of(&x), port_of(&y)) == 0 &&
+		(x.hostaddr == NULL || y.hostaddr == NULL ||
+		 hosts_equal(x.hostaddr, y.hostaddr));
 }

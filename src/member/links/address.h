@@ -28,11 +28,11 @@ typedef struct Address
 	char	   *sslmode;
 } Address;
 
-/* Is it a URL as in etcd, http://host:port or https://host:port? */
-extern bool address_is_url(const char *conninfo);
-
 /* Parse a conninfo or URL; NULL if it is invalid */
 extern PQconninfoOption *address_parse(const char *conninfo);
+
+/* The text with the scheme of a URL in lower case, palloc'd */
+extern char *address_normalize(const char *conninfo);
 
 /* Read the address in a conninfo or URL; false if that is invalid */
 extern bool address_read(const char *conninfo, Address *address);

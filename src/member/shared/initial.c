@@ -20,6 +20,7 @@
 #include "common/sha2.h"
 
 #include "member/shared/initial.h"
+#include "settings/cluster_setting.h"
 #include "settings/settings.h"
 
 /*
@@ -87,26 +88,13 @@ List *
 initial_conninfos(void)
 {
 	List	   *members = NIL;
-	char	   *text = pstrdup(setting_initial_cluster);
-	char	   *next;
+	ListCell   *lc;
 
-	for (; text != NULL; text = next)
+	foreach(lc, cluster_setting_members(setting_initial_cluster))
 	{
-		char	   *equals;
+		const ListedMember *listed = lfirst(lc);
 
-		next = strchr(text, ';');
-		if (next != NULL)
-			*next++ = '\0';
-		while (*text == ' ' || *text == '\n' || *text == '\t')
-			text++;
-		if (*text == '\0')
-			continue;
-		equals = strchr(text, '=');
-		if (equals == NULL)
-			continue;			/* cannot happen: the setting's check hook
-								 * rejects it */
-		*equals = '\0';
-		members = lappend(members, make_member(text, equals + 1));
+		members = lappend(members, make_member(listed->name, listed->conninfo));
 	}
 	if (members == NIL)
 		members = list_make1(make_member(setting_member_name, ""));

@@ -1,0 +1,24 @@
+/*-------------------------------------------------------------------------
+ *
+ * advertise.h
+ *	  The URLs that clients are told to use.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/gateway/advertise.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_GATEWAY_ADVERTISE_H
+#define PGQ_GATEWAY_ADVERTISE_H
+
+#include "settings/url.h"
+
+/*
+ * Fill urls, which has room for URLS_MAX, and return their number.  conninfo is
+ * the address at which the other members reach this one; it may be empty.
+ */
+extern int	advertised_urls(const char *conninfo, ClientUrl *urls);
+
+#endif							/* PGQ_GATEWAY_ADVERTISE_H */
