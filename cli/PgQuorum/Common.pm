@@ -10,10 +10,16 @@ package PgQuorum::Common;
 use strict;
 use warnings;
 use Exporter 'import';
+use Fcntl qw(O_RDONLY O_NONBLOCK);
+use File::Basename 'dirname';
 use File::Temp;
+use IO::Handle;
+use POSIX ();
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line fail as_user exec_interactive run capture read_file write_file wait_for REQUIRE_EXTENSION);
+our @EXPORT = qw(say_line warning fail as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in
+  remove_file wait_for REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
 # whoever may create schemas can give its names to code that a superuser would then run.
@@ -28,6 +34,8 @@ SQL
 sub say_line { print "@_\n"; return }
 
 our $PROGRAM = 'pg_quorum';     # for messages
+
+sub warning { print STDERR "$PROGRAM: warning: @_\n"; return }
 
 # End the program with a message, and with a hint in a second line.
 sub fail
@@ -102,25 +110,77 @@ sub read_file
 	return do { local $/; <$in> } // '';
 }
 
-# The file is written as a whole, or not at all.
+# Put files and folders on the disk.  As in PostgreSQL, it is no error if one cannot be read
+# or synced at all.
+sub sync_paths
+{
+	my (@paths) = @_;
+	for my $path (@paths)
+	{
+		my $handle;
+		sysopen($handle, $path, O_RDONLY | O_NONBLOCK) && $handle->sync or $!{EACCES} or $!{EINVAL}
+		  or fail("could not sync \"$path\": $!");
+	}
+	return;
+}
+
+# The file is written as a whole, or not at all.  Like the following functions, this returns
+# when the change is on the disk.
 sub write_file
 {
 	my ($name, $content, $mode, $user) = @_;
-	run($user, $content, 'sh', '-c', 'umask 077 && cat >"$0.new" && chmod "$1" "$0.new" && mv "$0.new" "$0"',
+	run($user, $content, 'sh', '-c', 'umask 077 && cat >"$0.new" && chmod "$1" "$0.new" && sync "$0.new" && mv "$0.new" "$0"',
 		$name, sprintf('%o', $mode));
+	sync_paths(dirname($name));
 	return;
+}
+
+sub remove_file
+{
+	my ($name) = @_;
+	unlink($name) or $!{ENOENT} or fail("could not remove \"$name\": $!");
+	sync_paths(dirname($name));
+	return;
+}
+
+# Make a folder for a user (undef: this one), and those above it.  The user must be able to
+# enter these.
+sub make_folder
+{
+	my ($name, $mode, $user) = @_;
+	my $parent = dirname($name);
+	make_folder($parent, 0755) unless -d $parent;
+	if (!-d $name)
+	{
+		# nobody finds it with the wrong owner after an interruption
+		my $new = is_other($user) ? "$name.new" : $name;
+		rmdir($new);
+		mkdir($new, $mode) && (!is_other($user) || POSIX::lchown(scalar getpwnam($user), -1, $new)) && rename($new, $name)
+		  or fail("could not create folder \"$name\": $!");
+	}
+	sync_paths($name, $parent);
+	return;
+}
+
+# The names in a folder; none if it does not exist.
+sub files_in
+{
+	my ($name) = @_;
+	opendir(my $folder, $name) or return $!{ENOENT} ? () : fail("could not open folder \"$name\": $!");
+	return grep { !/^\.\.?\z/ } readdir($folder);
 }
 
 # Wait until a condition holds; false after so many seconds.
 sub wait_for
 {
 	my ($seconds, $condition) = @_;
-	for (0 .. 10 * $seconds)
+	my $end = clock_gettime(CLOCK_MONOTONIC) + $seconds;
+	until ($condition->())
 	{
-		return 1 if $condition->();
+		return 0 if clock_gettime(CLOCK_MONOTONIC) > $end;
 		select(undef, undef, undef, 0.1);
 	}
-	return 0;
+	return 1;
 }
 
 1;

@@ -9,7 +9,9 @@ package PgQuorum::Doctor;
 
 use strict;
 use warnings;
-use IO::Socket::IP;
+use List::Util 'all';
+use PgQuorum::Address;
+use PgQuorum::Certificates;
 use PgQuorum::Common;
 
 # A condition on quorum.members.  Only the leader hears from the others all the time.
@@ -31,20 +33,31 @@ SQL
 	return;
 }
 
-# Is the host in this conninfo an address of this machine?  A socket that is aimed at it
-# then has it as its own address too.  Nothing is sent.
-sub is_here
+# Does the member's address lead to this machine?  If the member has a leader among others
+# and the cluster has this address for it, it does, perhaps through NAT.
+sub check_address
 {
-	my ($host) = $_[0] =~ /host=(\S+)/ or return 0;
-	my $socket = IO::Socket::IP->new(PeerHost => $host, PeerPort => 9, Proto => 'udp') or return 0;
-	return $socket->sockhost eq $socket->peerhost;
+	my ($member, $answers) = @_;
+	my $address = $member->{address};
+	my @records = $answers ? $member->records : ();
+	my ($own) = grep { $_->{is_self} && $_->{host} } @records;
+	my ($ips, $problem) = PgQuorum::Address::look_up($address);
+	return "The cluster has the address $own->{host} for this member, but it was set up for $address. Run \"pg_quorum renew --address\" with the right one."
+	  if $own && !PgQuorum::Address::same($own->{host}, $address);
+	return ucfirst("$problem. It is the address of this member.") unless @$ips;
+	return () if grep({ PgQuorum::Address::is_here($_) } @$ips) or @records > 1 && $member->has_leader;
+	return "This machine does not have the member's address, $address. If it has got another one, run \"pg_quorum renew --address\" with that.";
 }
 
-sub expires_soon
+sub check_certificates
 {
-	my ($member, $name) = @_;
-	my $file = $member->file("tls/$name");
-	return -e $file && (capture($member->{user}, undef, 'openssl', 'x509', '-checkend', 30 * 86400, '-noout', '-in', $file))[0] != 0;
+	my ($member) = @_;
+	return 'The certificate authority has expired, or expires within 30 days. Run "pg_quorum renew --authority" on one member.'
+	  if PgQuorum::Certificates::expires_soon($member, 'ca.crt');
+	return 'The certificate of this member has expired, or expires within 30 days. Run "pg_quorum renew".'
+	  if PgQuorum::Certificates::expires_soon($member, 'member.crt');
+	my $flaw = PgQuorum::Certificates::flaw($member);
+	return $flaw ? "The certificate of this member is not valid for $member->{address}: $flaw. Run \"pg_quorum renew\"." : ();
 }
 
 # Each check returns what is wrong, in words that need no explanation, or nothing.
@@ -56,6 +69,15 @@ my @checks = (
 	},
 	sub {
 		my ($member) = @_;
+		return $member->has_leader ? () : 'This member has no leader, so it takes no writes. A majority of the members must run and reach each other.';
+	},
+	sub {
+		my ($member) = @_;
+		return map { "\"pg_quorum.listen_client_urls\" names $_, which is not an address of this machine. Correct it with \"pg_quorum renew --client-url\"." }
+		  grep { !PgQuorum::Address::is_here($_) } PgQuorum::Address::hosts_of_urls($member->sql('SHOW pg_quorum.listen_client_urls'));
+	},
+	sub {
+		my ($member) = @_;
 		return map { "Member \"$_\" cannot be reached. Start it, or remove it if it will not come back." }
 		  split(/\n/, $member->sql("SELECT name FROM quorum.members WHERE NOT is_self AND " . UNREACHABLE));
 	},
@@ -64,16 +86,16 @@ my @checks = (
 		my $voters = $member->sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner');
 		return 'The cluster has one member. If this machine fails, nothing works. Add two members.' if $voters == 1;
 		return "The cluster has $voters members. It survives the loss of " . ($voters / 2 - 1) . ', as with ' . ($voters - 1) . '. Add one, or remove one.'
-		  if $voters % 2 == 0;
+		  if $voters > 0 && $voters % 2 == 0;
 		return ();
 	},
 	sub {
 		my ($member) = @_;
-		my @rows = map { [ split(/\|/) ] } split(/\n/, $member->sql('SELECT name, conninfo FROM quorum.members'));
+		my @rows = $member->records;
 		return () if @rows < 2;
-		my @local = grep { $_->[1] =~ /host=(localhost|127\.|::1)/ } @rows;
-		return 'All members run on this machine. If it fails, nothing works.' if @local == @rows || !grep { !is_here($_->[1]) } @rows;
-		return map { "Member \"$_->[0]\" tells the others that its address is $_->[1], which leads them to themselves. Correct it with quorum.member_update()." } @local;
+		my @local = grep { PgQuorum::Address::is_loopback($_->{host} // '') } @rows;
+		return 'All members run on this machine. If it fails, nothing works.' if @local == @rows || all { $_->{host} && PgQuorum::Address::is_here($_->{host}) } @rows;
+		return map { "Member \"$_->{name}\" tells the others that its address is $_->{conninfo}, which leads them to themselves. Run \"pg_quorum renew --address\" there." } @local;
 	},
 	sub {
 		my ($member) = @_;
@@ -84,7 +106,7 @@ my @checks = (
 	sub {
 		my ($member) = @_;
 		my ($quota, $size) = split(/\|/, $member->sql("SELECT pg_size_bytes(current_setting('pg_quorum.quota_bytes')), size_in_use FROM quorum.status"));
-		return $quota > 0 && $size > 0.8 * $quota ? 'The store has almost reached its quota. Compact it, or raise "pg_quorum.quota_bytes".' : ();
+		return $quota > 0 && ($size || 0) > 0.8 * $quota ? 'The store has almost reached its quota. Compact it, or raise "pg_quorum.quota_bytes".' : ();
 	},
 	sub {
 		my ($member) = @_;
@@ -101,26 +123,26 @@ my @checks = (
 		my ($member) = @_;
 		return map { "\"$_\" is off. A crash of the machine can lose acknowledged writes. Turn it on." }
 		  grep { $member->sql("SHOW $_") eq 'off' } qw(fsync full_page_writes);
-	},
-	sub {
-		my ($member) = @_;
-		return 'The certificate authority has expired, or expires within 30 days. Run "pg_quorum renew --authority" on one member.'
-		  if expires_soon($member, 'ca.crt');
-		return 'The certificate of this member has expired, or expires within 30 days. Run "pg_quorum renew".'
-		  if expires_soon($member, 'member.crt');
-		return ();
 	});
+
+# Why the member cannot be asked anything; nothing if it can.
+sub check_server
+{
+	my ($member) = @_;
+	return "A command for member \"$member->{name}\" was interrupted. Repeat it." if $member->stage && $member->stage ne 'start';
+	return "Member \"$member->{name}\" is not running. Start it with \"pg_quorum start\"." unless $member->is_running;
+	my ($status, $output) = $member->execute('SELECT FROM quorum.status');
+	return $status == 0 ? () : "Member \"$member->{name}\" does not answer: " . $output =~ s/\n.*//sr;
+}
 
 # Print what is wrong; returns how much it is.
 sub examine
 {
 	my ($member) = @_;
-	if (!$member->is_running)
-	{
-		say_line("- Member \"$member->{name}\" is not running. Start it with \"pg_quorum start\".");
-		return 1;
-	}
-	my @found = map { $_->($member) } @checks;
+	my @found = check_server($member);
+	my $answers = !@found;
+	push(@found, map { $_->($member) } @checks) if $answers;
+	push(@found, check_address($member, $answers), check_certificates($member)) if $member->is_made;
 	say_line("- $_") for @found;
 	say_line('Nothing is wrong.') unless @found;
 	return scalar @found;

@@ -14,10 +14,14 @@ package PgQuorum::Member;
 
 use strict;
 use warnings;
-use File::Path qw(make_path remove_tree);
+use File::Basename 'dirname';
+use File::Path 'remove_tree';
 use File::Spec;
 use FindBin;
-use IO::Socket::INET;
+use IO::Socket::IP;
+use JSON::PP;
+use PgQuorum::Address;
+use PgQuorum::Certificates;
 use PgQuorum::Common;
 
 use constant DEFAULT_PORT => 5440;
@@ -98,31 +102,75 @@ sub has_extension
 
 sub file { my ($self, $name) = @_; return home() . "/$self->{name}/$name" }
 
-# Save the description of a member that is going to be made.  From then on its data
-# folder belongs to it, so that must not have other contents.
 sub save
 {
 	my ($self) = @_;
-	# PostgreSQL starts if it can use one of several addresses, here perhaps only IPv6
-	IO::Socket::INET->new(LocalAddr => '0.0.0.0', LocalPort => $self->{port}, Listen => 1, ReuseAddr => 1)
-	  or fail("port $self->{port} cannot be used: $!", 'Choose another one with --port.');
-	fail("folder \"$self->{data}\" is not empty", 'Name a folder that does not exist yet with --data.')
-	  if -d $self->{data} && run(undef, undef, 'ls', '-A', $self->{data}) ne '';
-	make_path($self->file(''), { mode => 0755 });
+	make_folder(home() . "/$self->{name}", 0755);
 	write_file($self->file('member'), join('', map { "$_ = $self->{$_}\n" } grep { defined $self->{$_} } qw(address port version bin user cluster data)), 0644);
 	return;
 }
 
-sub exists { my ($self) = @_; return -e "$self->{data}/PG_VERSION" }
+# What a command has begun and not finished: "initdb", "settings", "start" or "destroy".
+# Empty if there is no such thing.  Earlier releases left the file empty for "settings".
+sub stage
+{
+	my ($self) = @_;
+	return -e $self->file('unfinished') ? read_file($self->file('unfinished')) =~ s/\s+//gr || 'settings' : '';
+}
 
-# Was make() interrupted after initdb?
-sub lacks_settings { my ($self) = @_; return $self->exists && -e $self->file('unfinished') }
+sub set_stage
+{
+	my ($self, $stage) = @_;
+	return $stage ? write_file($self->file('unfinished'), "$stage\n", 0644) : remove_file($self->file('unfinished'));
+}
+
+# Is there a whole instance?  PG_VERSION is among the first files that initdb writes.
+sub exists { my ($self) = @_; return -e "$self->{data}/PG_VERSION" && $self->stage !~ /initdb|destroy/ }
+
+# Has make() finished?
+sub is_made { my ($self) = @_; return $self->exists && $self->stage ne 'settings' }
+
+# Has an interrupted initdb left its files in the data folder, and nobody else any?
+sub has_debris
+{
+	my ($self) = @_;
+	return $self->stage eq 'initdb' && !grep { !/^(?:PG_VERSION|base|global|server\.log|pg_(?!quorum)[\w.]+|post(?:gresql|master)\.[\w.]+)\z/ } files_in($self->{data});
+}
+
+# Save the description of a member that is going to be made.  From then on its data
+# folder belongs to it, so that must not have other contents.
+sub reserve
+{
+	my ($self) = @_;
+	return if $self->exists;
+	fail("member \"$self->{name}\" is partly removed", "Run \"pg_quorum destroy --name $self->{name}\" again.") if $self->stage eq 'destroy';
+	$self->remove_instance if $self->has_debris;
+	# PostgreSQL starts if it can use one of several addresses.  A machine need not have IPv6.
+	for my $any ('0.0.0.0', '::')
+	{
+		IO::Socket::IP->new(LocalHost => $any, LocalPort => $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0)
+		  or $any eq '::' && !$!{EADDRINUSE}
+		  or fail("port $self->{port} cannot be used: $!", 'Choose another one with --port.');
+	}
+	fail("folder \"$self->{data}\" is not empty", 'Name a folder that does not exist yet with --data.') if files_in($self->{data});
+	fail("PostgreSQL has a cluster \"$self->{cluster}\" already", 'Choose another name.') if $self->{cluster} && files_in($self->config_folder);
+	$self->save;
+	return;
+}
 
 sub config_folder { my ($self) = @_; return $self->{cluster} ? "/etc/postgresql/$self->{version}/$self->{cluster}" : $self->{data} }
 sub socket_folder { my ($self) = @_; return $self->{cluster} ? '/var/run/postgresql' : $self->{data} }
 
 # The address that the other members use
-sub conninfo { my ($self) = @_; return "host=$self->{address} port=$self->{port}" }
+sub conninfo { my ($self, $address) = @_; return 'host=' . ($address // $self->{address}) . " port=$self->{port}" }
+
+# How it logs in to them
+sub peer_login
+{
+	my ($self) = @_;
+	return 'user=quorum_peer sslmode=verify-full sslrootcert=' . $self->file('tls/ca.crt')
+	  . ' sslcert=' . $self->file('tls/member.crt') . ' sslkey=' . $self->file('tls/member.key');
+}
 
 # A value in SQL, and in a file of settings, where a backslash begins an escape
 sub quote { my ($value) = @_; return "'" . $value =~ s/'/''/gr . "'" }
@@ -132,26 +180,30 @@ sub quote_setting { my ($value) = @_; return quote($value =~ s/\\/\\\\/gr) }
 sub make
 {
 	my ($self, %own) = @_;
-	write_file($self->file('unfinished'), '', 0644);
 	# it may have been started with the machine, without its settings
 	$self->exists ? $self->stop : $self->initdb;
+	$self->set_stage('settings');
 	$self->configure(%own);
 	$self->start_with_machine if !$self->{cluster} && $> == 0 && -d '/run/systemd/system';
-	unlink($self->file('unfinished')) or fail('could not remove "' . $self->file('unfinished') . "\": $!");
+	$self->set_stage('start');
 	return;
 }
 
 sub initdb
 {
 	my ($self) = @_;
+	$self->set_stage('initdb');
 	if ($self->{cluster})
 	{
 		run(undef, undef, 'pg_createcluster', '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
 			'--locale=C.UTF-8', '--encoding=UTF8', '--data-checksums');
+		# initdb has synced the contents of the data folder, but pg_createcluster syncs nothing
+		my $config = $self->config_folder;
+		sync_paths((map { "$config/$_" } files_in($config)), map { ($_, dirname($_), dirname(dirname($_))) } $config, $self->{data});
 	}
 	else
 	{
-		make_path($self->{data}, { mode => 0700, owner => $self->{user} });
+		make_folder($self->{data}, 0700, $self->{user});
 		run($self->{user}, undef, "$self->{bin}/initdb", '-D', $self->{data}, '-U', 'postgres', '--no-locale', '--encoding=UTF8',
 			'--data-checksums', '--auth=peer');
 	}
@@ -181,6 +233,7 @@ ExecStop=$program stop --name $self->{name}
 WantedBy=multi-user.target
 UNIT
 	run(undef, undef, 'systemctl', 'enable', $self->unit);
+	sync_paths(grep { -d } '/etc/systemd/system/multi-user.target.wants', '/etc/systemd/system');
 	# systemd stops only what it has started.  If this fails, start() says why.
 	capture(undef, undef, 'systemctl', 'start', $self->unit);
 	return;
@@ -200,8 +253,7 @@ sub configure
 		ssl_cert_file    => $self->file('tls/member.crt'),
 		ssl_key_file     => $self->file('tls/member.key'),
 		'pg_quorum.member_name'   => $self->{name},
-		'pg_quorum.peer_conninfo' => 'user=quorum_peer sslmode=verify-full sslrootcert=' . $self->file('tls/ca.crt')
-		  . ' sslcert=' . $self->file('tls/member.crt') . ' sslkey=' . $self->file('tls/member.key'));
+		'pg_quorum.peer_conninfo' => $self->peer_login);
 	write_file("$folder/pg_quorum.conf", "# Written by pg_quorum when it created this member.\n"
 		  . join('', map { "$_ = " . quote_setting($all{$_}) . "\n" } sort keys %all), 0644, $self->{user});
 	my $main = read_file("$folder/postgresql.conf", $self->{user});
@@ -223,10 +275,53 @@ HBA
 	return;
 }
 
+# Change the files with settings by a function of their text.
+sub edit_settings
+{
+	my ($self, $edit, @files) = @_;
+	@files = ((map { $self->config_folder . "/$_.conf" } qw(pg_quorum postgresql)), "$self->{data}/postgresql.auto.conf") unless @files;
+	for my $file (grep { -e } @files)
+	{
+		my $old = read_file($file, $self->{user});
+		my $new = $edit->($old);
+		write_file($file, $new, (stat($file))[2] & 0777, $self->{user}) if $new ne $old;
+	}
+	return;
+}
+
+sub set_own_settings
+{
+	my ($self, %own) = @_;
+	$self->edit_settings(sub {
+			my ($text) = @_;
+			$text = $text =~ s/^\Q$_\E = .*\n//mr . "$_ = " . quote_setting($own{$_}) . "\n" for sort keys %own;
+			return $text;
+		}, $self->config_folder . '/pg_quorum.conf');
+	return;
+}
+
+# The settings with which etcd's API is served at these URLs; none for undef.
+sub gateway_settings
+{
+	my ($self, $urls) = @_;
+	return () unless defined $urls;
+	return ('pg_quorum.listen_client_urls' => $urls,
+		$urls =~ /https:/i ? ('pg_quorum.cert_file' => $self->file('tls/member.crt'), 'pg_quorum.key_file' => $self->file('tls/member.key')) : ());
+}
+
+# After a loss of power, postmaster.pid can be empty, or name a process of the same user that is
+# now another one.  PostgreSQL takes that for a running server.  But a server works in its folder.
+sub has_stale_lock
+{
+	my ($self) = @_;
+	return -e "$self->{data}/postmaster.pid" && (capture($self->{user}, undef, 'sh', '-c',
+		'pid=$(head -n 1 "$0/postmaster.pid") && { [ -z "$pid" ] || { [ -d "/proc/$pid/cwd/" ] && ! [ "/proc/$pid/cwd" -ef "$0" ]; }; }', $self->{data}))[0] == 0;
+}
+
 sub is_running
 {
 	my ($self) = @_;
-	return (capture($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, 'status'))[0] == 0;
+	return (capture($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, 'status'))[0] == 0 && !$self->has_stale_lock;
 }
 
 sub control
@@ -240,7 +335,10 @@ sub control
 sub start
 {
 	my ($self) = @_;
+	PgQuorum::Certificates::install($self);
 	return if $self->is_running;
+	fail("member \"$self->{name}\" is not complete", 'Repeat the command that was interrupted.') if $self->stage =~ /initdb|destroy/;
+	run($self->{user}, undef, 'rm', '-f', $self->socket_folder . "/.s.PGSQL.$self->{port}.lock", "$self->{data}/postmaster.pid") if $self->has_stale_lock;
 	$self->control('start');
 	# Debian's unit ignores the exit status of the program that starts the server
 	$self->is_running or fail("member \"$self->{name}\" has not started", 'See the log of its server.');
@@ -260,7 +358,7 @@ sub interactive_psql
 sub psql
 {
 	my ($self, @options) = @_;
-	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', 'dbname=postgres options=-csearch_path=pg_catalog', @options);
+	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', 'dbname=postgres connect_timeout=30 options=-csearch_path=pg_catalog', @options);
 }
 
 # Execute SQL as the superuser, with these options of psql.  Returns what capture() does.
@@ -296,9 +394,28 @@ sub settle
 	my ($self) = @_;
 	$self->sql('CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN;
 		REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC');
-	wait_for(60, sub { ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' })
-	  or fail('the member has not found a leader within a minute', $self->try_sql('SELECT reason FROM quorum.status') || 'Run "pg_quorum doctor".');
+	$self->await_leader(60);
 	return;
+}
+
+sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
+
+sub await_leader
+{
+	my ($self, $seconds) = @_;
+	wait_for($seconds, sub { $self->has_leader })
+	  or fail("the member has not found a leader within $seconds seconds", $self->try_sql('SELECT reason FROM quorum.status') || 'Run "pg_quorum doctor".');
+	return;
+}
+
+# The members as this one knows them: name, conninfo, is_self, is_learner, host and port
+sub records
+{
+	my ($self) = @_;
+	my $records = JSON::PP->new->decode($self->sql(
+		q{SELECT coalesce(json_agg(m), '[]') FROM (SELECT name, conninfo, is_self, is_learner FROM quorum.members ORDER BY name) m}));
+	@$_{qw(host port)} = PgQuorum::Address::of_record($_->{conninfo} // '') for @$records;
+	return @$records;
 }
 
 # Has the cluster given this member a vote?  It waits for that as long as a small store
@@ -309,26 +426,42 @@ sub has_vote
 	return wait_for(20, sub { ($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' });
 }
 
-# Remove the member.  A folder without an instance is not its own, and stays.
+# Remove the instance, or what is left of it.
+sub remove_instance
+{
+	my ($self) = @_;
+	my @folders = ($self->{data}, $self->{cluster} ? $self->config_folder : ());
+	$self->stop;
+	# it fails at the half of a cluster
+	capture(undef, undef, 'pg_dropcluster', $self->{version}, $self->{cluster}) if $self->{cluster};
+	# pg_createcluster hands its folder to the user late
+	run(scalar getpwuid((lstat($_))[4]), undef, 'find', $_, '-mindepth', 1, '-delete') for grep { files_in($_) } @folders;
+	rmdir($self->config_folder) if $self->{cluster};
+	sync_paths(grep { -d } map { ($_, dirname($_)) } @folders);
+	return;
+}
+
+# Remove the member.  A folder without an instance is not its own, and stays.  The
+# description goes last, so that the command can be repeated.
 sub remove
 {
 	my ($self) = @_;
-	if ($self->{cluster}) { run(undef, undef, 'pg_dropcluster', '--stop', $self->{version}, $self->{cluster}) if $self->exists }
-	else
+	if ($self->exists || $self->has_debris || $self->stage eq 'destroy')
 	{
-		if ($self->exists)
-		{
-			$self->stop;
-			run($self->{user}, undef, 'find', $self->{data}, '-mindepth', 1, '-delete');
-		}
-		rmdir($self->{data});
-		if (-e '/etc/systemd/system/' . $self->unit)
-		{
-			run(undef, undef, 'systemctl', 'disable', $self->unit);
-			unlink('/etc/systemd/system/' . $self->unit);
-		}
+		$self->stop;
+		$self->set_stage('destroy');
+		$self->remove_instance;
 	}
+	sync_paths(dirname($self->{data})) if rmdir($self->{data});
+	if (!$self->{cluster} && $> == 0 && -e '/etc/systemd/system/' . $self->unit)
+	{
+		run(undef, undef, 'systemctl', 'disable', $self->unit);
+		remove_file('/etc/systemd/system/' . $self->unit);
+	}
+	remove_tree(map { $self->file($_) } grep { $_ ne 'member' } files_in($self->file('')));
+	sync_paths($self->file(''));
 	remove_tree($self->file(''));
+	sync_paths(home());
 	return;
 }
 

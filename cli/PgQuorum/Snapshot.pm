@@ -96,10 +96,7 @@ sub save
 	$out->flush && $out->sync && close($out) or fail("could not write \"$name.new\": $!");
 	check(open_file("$name.new"));
 	rename("$name.new", $name) or fail("could not rename \"$name.new\": $!");
-	# as in PostgreSQL, it is no error if a folder cannot be read or synced at all
-	my $folder;
-	open($folder, '<', dirname($name)) && $folder->sync or $!{EACCES} or $!{EINVAL}
-	  or fail("could not sync the folder of \"$name\": $!");
+	sync_paths(dirname($name));
 	return;
 }
 

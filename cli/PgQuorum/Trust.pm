@@ -1,4 +1,4 @@
-# PgQuorum::Trust - certificates of the members, and tokens that let a new one join.
+# PgQuorum::Trust - tokens that let a new member join.
 #
 # The first member makes a certificate authority.  Its certificate and key are on each
 # member, so that each can let others join.  A token contains the fingerprint of the
@@ -15,12 +15,13 @@ package PgQuorum::Trust;
 use strict;
 use warnings;
 use Digest::SHA qw(sha256 sha256_hex hmac_sha256);
-use File::Path 'make_path';
 use JSON::PP;
-use MIME::Base64 qw(encode_base64 encode_base64url decode_base64);
+use MIME::Base64 qw(encode_base64 encode_base64url);
+use PgQuorum::Address;
+use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Remote;
 
-use constant DAYS => 3650;
 use constant ITERATIONS => 4096;    # PostgreSQL's default
 
 sub random_bytes
@@ -43,51 +44,6 @@ sub verifier
 	for (2 .. ITERATIONS) { $round = hmac_sha256($round, $password); $salted ^= $round }
 	my ($stored, $server) = (sha256(hmac_sha256('Client Key', $salted)), hmac_sha256('Server Key', $salted));
 	return sprintf('SCRAM-SHA-256$%d:%s$%s:%s', ITERATIONS, map { encode_base64($_, '') } $salt, $stored, $server);
-}
-
-sub folder
-{
-	my ($member) = @_;
-	make_path($member->file('tls'), { mode => 0700, $> == 0 ? (owner => $member->{user}) : () });
-	return $member->file('tls');
-}
-
-# openssl as the owner of the files, so that nobody else can ever read them.
-sub openssl { my ($member, @arguments) = @_; return run($member->{user}, undef, 'openssl', @arguments) }
-
-my @key = ('-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes');
-
-sub make_authority
-{
-	my ($member) = @_;
-	my $tls = folder($member);
-	openssl($member, 'req', '-x509', @key, '-days', DAYS, '-subj', '/CN=pg_quorum cluster',
-		'-addext', 'keyUsage=critical,keyCertSign', '-keyout', "$tls/ca.key", '-out', "$tls/ca.crt");
-	return;
-}
-
-# The certificate with which a member answers at its address, and logs in to the others.
-sub make_certificate
-{
-	my ($member) = @_;
-	my $tls = folder($member);
-	my $kind = $member->{address} =~ /^[\d.]+$|:/ ? 'IP' : 'DNS';
-	write_file("$tls/extensions", "subjectAltName = $kind:$member->{address}, DNS:localhost, IP:127.0.0.1\nextendedKeyUsage = serverAuth, clientAuth\n",
-		0600, $member->{user});
-	openssl($member, 'req', @key, '-subj', '/CN=quorum_peer', '-keyout', "$tls/member.key", '-out', "$tls/request");
-	openssl($member, 'x509', '-req', '-in', "$tls/request", '-CA', "$tls/ca.crt", '-CAkey', "$tls/ca.key",
-		'-set_serial', '0x' . unpack('H*', substr(sha256(random_word()), 0, 16)), '-days', DAYS, '-extfile', "$tls/extensions", '-out', "$tls/leaf.crt");
-	# clients find the authority's certificate in the chain
-	write_file("$tls/member.crt", join('', map { read_file("$tls/$_.crt", $member->{user}) } qw(leaf ca)), 0600, $member->{user});
-	run($member->{user}, undef, 'rm', map { "$tls/$_" } qw(extensions request leaf.crt));
-	return;
-}
-
-# The certificates in a text, decoded
-sub certificates_in
-{
-	my ($text) = @_;
-	return map { decode_base64($_) } $text =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/sg;
 }
 
 sub certificate_text
@@ -156,7 +112,7 @@ GRANT USAGE ON SCHEMA quorum_join TO quorum_join;
 GRANT EXECUTE ON FUNCTION quorum_join.admit TO quorum_join;
 COMMIT;
 SQL
-	return fingerprint(certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";
+	return fingerprint(PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";
 }
 
 # Nobody can join through this member until there is another token.  Without that, somebody
@@ -180,28 +136,29 @@ sub ask_admission
 	my ($member, $host, $port, $token) = @_;
 	my ($fingerprint, $password) = $token =~ /^([\w-]{43})\.([\w-]{24})$/
 	  or fail('the token is not valid', 'Copy it as a whole, or make a new one with "pg_quorum token" on a member.');
-	my $tls = folder($member);
-	my (undef, $chain) = capture(undef, undef, 'timeout', 10, 'openssl', 's_client', '-starttls', 'postgres', '-showcerts', '-connect', "$host:$port");
-	my @certificates = certificates_in($chain)
-	  or fail("no member answers at $host:$port", 'Check the address, and that no firewall is in between.');
-	my ($authority) = grep { fingerprint($_) eq $fingerprint } @certificates
-	  or fail("the server at $host:$port does not belong to the cluster that made the token");
+	my $tls = PgQuorum::Certificates::folder($member);
+	my ($server, $problem) = PgQuorum::Remote->find($host, $port, sub { fingerprint($_[0]) eq $fingerprint });
+	fail($problem, 'Check the address, and that no firewall is in between.'
+		  . ($host =~ /:\d+\z/ ? ' An IPv6 address with a port needs brackets: [fd00::10]:5440.' : ''))
+	  unless $server;
+	# what an interrupted attempt has left must not replace these files later
+	PgQuorum::Certificates::install($member);
 	# Anybody may have sent the text.  Only the bytes that have the fingerprint are trusted.
-	write_file("$tls/ca.crt", certificate_text($authority), 0600, $member->{user});
+	write_file("$tls/ca.crt", certificate_text($server->{authority}), 0600, $member->{user});
 
 	local $ENV{PGPASSWORD} = $password;
-	my @psql = ("$member->{bin}/psql", '-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-d',
-		"host=$host port=$port user=quorum_join dbname=postgres sslmode=verify-full sslrootcert=$tls/ca.crt channel_binding=require connect_timeout=10");
 	my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } $member->{name}, $member->conninfo) . ')';
 	my ($status, $answer);
 	# the cluster takes in one member after the other
 	wait_for(60, sub {
-			($status, $answer) = capture($member->{user}, $question, @psql);
+			($status, $answer) = $server->execute($member, 'user=quorum_join channel_binding=require', $question);
 			return $status == 0 || $answer !~ /too few members have been connected/;
 		});
-	fail("the member at $host:$port did not admit this one", $answer =~ /password authentication failed/ ?
-		  'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".' : $answer =~ s/\s+\z//r)
-	  if $status != 0;
+	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
+	  if $status != 0 && $answer =~ /password authentication failed/;
+	$answer .= "\nIts certificate has expired, or is not yet valid by the clock of this machine. Compare the clocks, and run \"pg_quorum doctor\" there."
+	  if $status != 0 && $answer =~ /certificate verify failed/;
+	fail('the member at ' . PgQuorum::Address::with_port($host, $port) . ' did not admit this one', $answer) if $status != 0;
 	my $admission = decode_json($answer);
 	# they become a setting of this member
 	fail('the cluster has a member whose name or address has unusual characters', $admission->{members})

@@ -1,0 +1,161 @@
+# PgQuorum::Move - giving a member a new certificate, and with it perhaps another address.
+#
+# The others send to the address in the member's record.  So once its machine has lost that
+# address, the member hears no leader and cannot change the record itself.  It can still log
+# in to the others, and asks one of them.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Move.pm
+
+package PgQuorum::Move;
+
+use strict;
+use warnings;
+use PgQuorum::Address;
+use PgQuorum::Certificates;
+use PgQuorum::Common;
+use PgQuorum::Doctor;
+use PgQuorum::Member;
+use PgQuorum::Remote;
+use PgQuorum::Trust;
+
+# How long the cluster has to accept the address, and the member to take part there, in seconds
+use constant PATIENCE => 45;
+
+# Let the other members ask this one to change their records.  A member that is still heard
+# at its old address is refused: the one who asks is a copy of its machine.  The schema goes
+# whoever has made it: its owner could replace the function.
+sub serve_others
+{
+	my ($member) = @_;
+	my ($require, $unreachable) = (REQUIRE_EXTENSION =~ s/\ADO \$\$|\$\$(?=;\n\z)//gr, PgQuorum::Doctor::UNREACHABLE);
+	$member->sql(<<"SQL");
+BEGIN;
+DROP SCHEMA IF EXISTS quorum_move CASCADE;
+CREATE SCHEMA quorum_move;
+CREATE FUNCTION quorum_move.announce(member text, address text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$announce\$
+BEGIN
+	$require
+	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
+		RETURN;
+	ELSIF EXISTS (SELECT FROM quorum.members WHERE id = member AND NOT $unreachable) THEN
+		RAISE EXCEPTION 'the member still answers at its old address';
+	END IF;
+	PERFORM quorum.member_update(member, address);
+END \$announce\$;
+REVOKE ALL ON FUNCTION quorum_move.announce FROM PUBLIC;
+GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
+GRANT EXECUTE ON FUNCTION quorum_move.announce TO quorum_peer;
+COMMIT;
+SQL
+	return;
+}
+
+# Change the member's record to this conninfo.  Returns nothing if that is done, else what
+# each member has answered.
+sub tell_cluster
+{
+	my ($member, $conninfo) = @_;
+	my $arguments = join(', ', map { PgQuorum::Member::quote($_) } $member->sql('SELECT member_id FROM quorum.status'), $conninfo);
+	my ($status, $answer) = $member->has_leader ? $member->execute("SELECT quorum.member_update($arguments)") : (1, 'it has no leader');
+	return if $status == 0;
+	my @answers = ("$member->{name}: $answer");
+
+	my ($authority) = PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}));
+	for my $other (grep { !$_->{is_self} && $_->{host} } $member->records)
+	{
+		(my $server, $answer) = PgQuorum::Remote->find($other->{host}, $other->{port}, sub { $_[0] eq $authority });
+		($status, $answer) = $server->execute($member, $member->peer_login, "SELECT quorum_move.announce($arguments)") if $server;
+		return if $status == 0;
+		$answer = 'an older pg_quorum has set it up; run "pg_quorum restart" there' if $answer =~ /"quorum_move" does not exist/;
+		push(@answers, "$other->{name}: $answer");
+	}
+	return map { /(.*)/ } @answers;
+}
+
+# Without a majority, nobody could take back an address that was mistyped.
+sub require_way_back
+{
+	my ($member, $address) = @_;
+	my @voters = grep { !$_->{is_learner} } $member->records;
+	fail("this machine does not have the address $address, and the cluster has no majority without this member",
+		'Give the machine the new address beside the old one first. Or add --yes: the cluster then stops until the machine has it.')
+	  if @voters == 2 && grep { $_->{is_self} } @voters;
+	return;
+}
+
+# Replace the old address in the settings, also in those that a person has written.
+sub move_settings
+{
+	my ($member, $address) = @_;
+	my $conninfo = $member->conninfo($address);
+	$member->edit_settings(sub {
+			my ($text) = @_;
+			$text =~ s{^\s*pg_quorum\.(?:listen|advertise)_client_urls\b\K(.*)}{PgQuorum::Address::replace_in_urls("$1", $member->{address}, $address)}gem;
+			$text =~ s/^pg_quorum\.initial_cluster = '(?:.*;)?\Q$member->{name}\E=\K[^;']*/$conninfo/gm;
+			return $text;
+		});
+	return;
+}
+
+# Make a new certificate, and restart the member.  The options are those of "pg_quorum renew".
+sub renew
+{
+	my ($member, %option) = @_;
+	my $address = $option{address} // $member->{address};
+	$member->start;
+	PgQuorum::Trust::withdraw_token($member);
+
+	# an instance that takes no part must not redirect the member that it once was
+	my $takes_part = $option{address} && $member->sql('SELECT role FROM quorum.status') =~ /^(?:leader|follower|candidate|learner)$/;
+	my ($recorded) = $takes_part ? map { $_->{host} // () } grep { $_->{is_self} } $member->records : ();
+	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
+	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address);
+	my $is_here = $moves && PgQuorum::Address::is_here($address);
+	require_way_back($member, $address) if $record_differs && !$is_here && !$option{yes};
+	warning("this machine does not have the address $address; the member takes part when the others reach it there") if $moves && !$is_here;
+
+	# The record may need the old certificate or the new one to get a majority.  So ask before
+	# and after, and stay valid at the recorded address in between.
+	my @refusals;
+	if ($takes_part)
+	{
+		wait_for(3, sub { $member->has_leader });
+		@refusals = tell_cluster($member, $member->conninfo($address));
+	}
+	my $urls = $option{'client-url'} // PgQuorum::Address::replace_in_urls($member->sql('SHOW pg_quorum.listen_client_urls'), $member->{address}, $address);
+	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, @refusals ? $recorded // () : () ]);
+
+	# a restart ends the sessions that began with other certificates
+	$member->stop;
+	if ($moves)
+	{
+		move_settings($member, $address);
+		$member->{address} = $address;
+		$member->save;
+	}
+	$member->set_own_settings($member->gateway_settings($option{'client-url'}));
+	$member->start;
+	warning('--client-url has no effect: postgresql.conf or ALTER SYSTEM sets "pg_quorum.listen_client_urls"')
+	  if defined $option{'client-url'} && $member->sql('SHOW pg_quorum.listen_client_urls') ne $urls;
+	return $moves ? finish_move($member, $takes_part, $is_here && !$option{authority}, @refusals) : ();
+}
+
+# Wait until the cluster has the member's address, and if it can, until the member has a leader.
+sub finish_move
+{
+	my ($member, $takes_part, $can_connect, @refusals) = @_;
+	my $place = PgQuorum::Address::with_port(@$member{qw(address port)});
+	fail("the member has the address $place now, but the cluster has not accepted it", join("\n  ",
+			'A majority of the members must reach each other. Then repeat this command. They have answered:', @refusals))
+	  if @refusals && !wait_for(PATIENCE, sub { !(@refusals = tell_cluster($member, $member->conninfo)) });
+	warning('the member takes no part in a cluster, so no record of it was changed') if !$takes_part;
+	$member->await_leader(PATIENCE) if $takes_part && $can_connect;
+	say_line("Member \"$member->{name}\" has moved to $place.");
+	return;
+}
+
+1;

@@ -1,0 +1,78 @@
+# CommandSteps - halts the command pg_quorum after one of its steps.
+#
+#   perl -MCommandSteps=7 cli/pg_quorum create ...
+#
+# A step is a program that can change something, or a sync.  The command has one function
+# for each of these.  Each step is printed to the standard error as "step N: WHAT", and
+# the line "halted" follows the chosen one.  The middle of initdb is a step too.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/CommandSteps.pm
+
+package CommandSteps;
+
+use strict;
+use warnings;
+use File::Basename 'dirname';
+use Symbol 'qualify_to_ref';
+
+my ($count, $chosen) = (0, 0);
+
+sub step
+{
+	my ($what) = @_;
+	print STDERR 'step ', ++$count, ": $what\n";
+	return if $count != $chosen;
+	print STDERR "halted\n";
+	sleep(300);
+	exit 1;
+}
+
+sub only_reads
+{
+	my ($input, @command) = @_;
+	return ($input // '') =~ /^SELECT (?!quorum)[^;]*\z/m && $input !~ /COMMIT/ if "@command" =~ /psql /;
+	return scalar("@command" =~ /^cat |status\z|--version|pg_config|s_client|pid=/);
+}
+
+# Halt as soon as initdb has made the folder look like an instance.
+sub within_initdb
+{
+	my ($begin, @command) = @_;
+	my ($data) = "@command" =~ /(?:-D|--datadir) (\S+)/;
+	if ($count + 1 == $chosen)
+	{
+		if ((fork() // die "could not fork: $!\n") == 0) { $begin->(); sleep(300); exit 1 }
+		PgQuorum::Common::wait_for(60, sub { -e "$data/PG_VERSION" });
+	}
+	return step('the middle of initdb');
+}
+
+sub import
+{
+	(undef, $chosen) = @_;
+	local @INC = (dirname($0), @INC);
+	require PgQuorum::Common;
+	my ($capture, $sync) = map { PgQuorum::Common->can($_) } qw(capture sync_paths);
+	my %replacement = (
+		capture => sub {
+			my ($user, $input, @command) = @_;
+			my $run = sub { $capture->($user, $input, @command) };
+			within_initdb($run, @command) if $command[0] =~ /initdb|pg_createcluster/;
+			my @result = $run->();
+			step(join(' ', map { s{.*/}{}sr } grep { !/ / } @command)) unless only_reads($input, @command);
+			return @result;
+		},
+		sync_paths => sub { my (@paths) = @_; $sync->(@paths); return step('sync ' . ($paths[0] // '')) });
+	for my $name (keys %replacement)
+	{
+		my $glob = qualify_to_ref($name, 'PgQuorum::Common');
+		undef(*$glob);
+		*$glob = $replacement{$name};
+	}
+	return;
+}
+
+1;
