@@ -59,8 +59,7 @@ sub is_refused
 	is($state, '55000', "$what: rejoin() fails");
 	like($message, qr/running member.*Remove this instance/s, "$what: and says why, and what to do");
 	is(role($copy), 'quarantined', "$what: the copy stops asking");
-	($state) = fails($copy, 'SELECT quorum.new_cluster()');
-	is($state, '55000', "$what: it cannot found a cluster, as it has no data");
+	is($copy->safe_psql('postgres', "SELECT quorum.get('a', serializable => true)"), '1', "$what: and has its data");
 	$copy->restart;
 	ok($cluster->wait_until('quarantine after a restart', sub { role($copy) eq 'quarantined' }),
 		"$what: nor does it ask after a restart");

@@ -20,14 +20,13 @@ $cluster->sql(1, "SELECT count(quorum.put('k/' || i, repeat('x', 3000))) FROM ge
 $cluster->sql(1, "SELECT count(quorum.lease_grant('1 hour')) FROM generate_series(1, 1000)");
 $cluster->agreed;
 
-# A quarantined member may call rejoin().  Without the others its store then stays empty.
+# A quarantined member may call rejoin(), which empties its store.
 my ($victim) = $cluster->followers;
 my $data = $cluster->node($victim)->data_dir;
 $cluster->node($victim)->stop('fast');
 unlink("$data/pg_quorum.identity") or die "could not remove pg_quorum.identity: $!";
 $cluster->start_member($victim);
 $cluster->wait_until('quarantine', sub { ($cluster->try_sql($victim, 'SELECT role FROM quorum.status') // '') eq 'quarantined' });
-$cluster->node($_)->stop('fast') for grep { $_ != $victim } $cluster->members;
 
 # Three readers have read a part.
 my %part = (
@@ -49,10 +48,7 @@ my $range = $reader{'range()'} = $cluster->session($victim);
 $cluster->send_to($range, "\\set VERBOSITY verbose\nSELECT count(*) FROM quorum.range('k/', prefix => true, serializable => true);\n\\echo ended");
 ok($cluster->wait_until('a read', sub { !-e "$data/fault.long_read" }), 'range() has begun');
 
-my $rejoin = $cluster->session($victim);
-$cluster->send_to($rejoin, 'SELECT quorum.rejoin();');
-ok($cluster->wait_until('an empty store', sub { $cluster->sql($victim, 'SELECT size_in_use < 1000000 FROM quorum.status') eq 't' }),
-	'the store was emptied');
+is($cluster->sql($victim, 'SELECT quorum.rejoin()'), 't', 'the store was replaced');
 
 unlink("$data/fault.hold_read");
 $cluster->send_to($reader{$_}, "FETCH ALL FROM c;\n\\echo ended") for keys %part;
@@ -63,7 +59,6 @@ for my $what (sort keys %reader)
 }
 
 # The members become equal again.
-$cluster->start_member($_) for grep { $_ != $victim } $cluster->members;
 ok($cluster->wait_until('rejoin', sub { ($cluster->try_sql($victim, 'SELECT role FROM quorum.status') // '') eq 'follower' }), 'the member joins again');
 is($cluster->sql($victim, "SELECT count(*) FROM quorum.range('k/', prefix => true)"), 3000, 'and has everything');
 is($cluster->differences, '', 'all members are equal');

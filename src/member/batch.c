@@ -26,6 +26,7 @@
 #include "member/membership/catchup.h"
 #include "member/membership/cluster_version.h"
 #include "member/membership/founding.h"
+#include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/ready.h"
 #include "member/requests/questions.h"
@@ -33,6 +34,68 @@
 #include "member/shared/stats.h"
 #include "member/upkeep/suspend.h"
 #include "store/pbmem.h"
+
+/*
+ * No member sends a batch with more fields.  A field can have two bytes, and
+ * take fifty times as much memory when it is decoded.
+ */
+#define BATCH_MAX_FIELDS		(4 * 1024 * 1024)
+
+static Quorum__PeerBatch *
+unpack_batch(const char *bytes, size_t len)
+{
+	if (pb_fields_exceed(&quorum__peer_batch__descriptor, bytes, len,
+						 BATCH_MAX_FIELDS))
+		return NULL;
+	return (Quorum__PeerBatch *) pb_unpack(&quorum__peer_batch__descriptor,
+										   bytes, len);
+}
+
+static void
+report_malformed(uint64 from)
+{
+	static ClockTime logged;
+
+	if (worker_may_log(&logged))
+		ereport(LOG,
+				(errmsg("could not decode a message from member %016llx",
+						(unsigned long long) from)));
+}
+
+/*
+ * Can this entry be decoded?  Otherwise it would end the worker when it is
+ * applied, and each later worker too, since it stays in the log.
+ */
+static bool
+entry_is_valid(const struct raft_entry *entry)
+{
+	Quorum__Command *command;
+	struct raft_conf_change change;
+	bool		valid;
+
+	if (entry->size == 0)
+		return true;
+	command = (Quorum__Command *) pb_unpack(&quorum__command__descriptor,
+											entry->data, entry->size);
+	if (command == NULL)
+		return false;
+	valid = entry->type != RAFT_ENTRY_CONF ||
+		(command->op_case == QUORUM__COMMAND__OP_MEMBER_CHANGE &&
+		 decode_change(command->member_change, &change));
+	quorum__command__free_unpacked(command, &pb_allocator);
+	return valid;
+}
+
+static bool
+entries_are_valid(const struct raft_entry *entries, size_t n)
+{
+	size_t		i;
+
+	for (i = 0; i < n; i++)
+		if (!entry_is_valid(&entries[i]))
+			return false;
+	return true;
+}
 
 /*
  * Record the round-trip time of an answered heartbeat.
@@ -161,23 +224,18 @@ batch_take(const char *bytes, uint32 len)
 	if (trust == SENDER_IGNORED ||
 		(trust == SENDER_UNPROVED && !needs_addresses(head.from)))
 		return;
-	batch = (Quorum__PeerBatch *) pb_unpack(&quorum__peer_batch__descriptor,
-											bytes + sizeof(head),
-											len - sizeof(head));
+	batch = unpack_batch(bytes + sizeof(head), len - sizeof(head));
 	if (batch == NULL)
 	{
-		static ClockTime logged;
-
-		if (worker_may_log(&logged))
-			ereport(LOG,
-					(errmsg("could not decode a message from member %016llx",
-							(unsigned long long) head.from)));
+		report_malformed(head.from);
 		return;
 	}
-	if (trust == SENDER_UNPROVED)
+	if (trust == SENDER_UNPROVED || (worker->meta.keeps_store && head.to != 0))
 	{
 		if (batch->n_members > 0)
 			membership_take_members(batch);
+		if (trust == SENDER_ACCEPTED)
+			joining_take_batch(batch);
 		return;
 	}
 	cluster_version_receive(head.from, batch);
@@ -200,7 +258,7 @@ batch_take(const char *bytes, uint32 len)
 		if (batch->join != NULL && !worker->applying)
 			membership_take_join(batch->join, head.from);
 		if (batch->welcome != NULL && !worker->applying)
-			membership_take_welcome(head.cluster_id, batch->welcome);
+			joining_take_welcome(head.cluster_id, batch->welcome);
 		return;
 	}
 	if (worker->unfounded && !founding_take(head.from, batch))
@@ -216,6 +274,11 @@ batch_take(const char *bytes, uint32 len)
 			!decode_message(batch->messages[i], head.from, head.to, &msg,
 							&entries))
 			continue;
+		if (!entries_are_valid(entries, msg.n_entries))
+		{
+			report_malformed(head.from);
+			continue;
+		}
 		if (msg.type == RAFT_MSG_HEARTBEAT_RESP)
 			note_round_trip(head.from);
 		switch (ready_check_core(raft_step(worker->raft, &msg, entries)))

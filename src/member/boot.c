@@ -63,6 +63,45 @@ boot_visit(const LogEntry *entry, void *arg)
 	return true;
 }
 
+static void
+configure(struct raft_config *cfg, int tick_ms)
+{
+	raft_config_default(cfg);
+	cfg->id = worker->meta.member_id;
+	cfg->seed = worker->nonce;
+	cfg->heartbeat_tick = 1;
+	cfg->election_tick = Max(5, setting_election_timeout / tick_ms);
+	cfg->snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg->election_tick);
+	cfg->forward_proposals = false;
+	cfg->snapshot_at_applied = true;
+	cfg->max_inflight_bytes = 16 * 1024 * 1024;
+	cfg->max_unapplied_bytes = MAX_UNAPPLIED_BYTES;
+
+	/*
+	 * Clients' requests are checked where they are made, on any member.  The
+	 * leader must accept what that member's settings allow.
+	 */
+	cfg->max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
+}
+
+/*
+ * boot_empty_core() -- create a consensus core that knows nothing, and leave
+ * the log and the store closed.  For an instance that asks to join while it
+ * keeps its old data (membership/joining.c).
+ */
+void
+boot_empty_core(int tick_ms)
+{
+	struct raft_config cfg;
+	struct raft_boot boot;
+
+	memset(&boot, 0, sizeof(boot));
+	configure(&cfg, tick_ms);
+	if (raft_new(&cfg, &boot, NULL, &worker->raft) != RAFT_OK)
+		elog(ERROR, "could not start the consensus core");
+	worker->role = MEMBER_FOLLOWER;
+}
+
 /*
  * boot_core() -- open the log and the store, and create the consensus core
  * from them.  In a turn.
@@ -111,23 +150,7 @@ boot_core(int tick_ms)
 	boot.conf_entries = log.conf;
 	boot.n_conf_entries = log.n_conf;
 
-	raft_config_default(&cfg);
-	cfg.id = worker->meta.member_id;
-	cfg.seed = worker->nonce;
-	cfg.heartbeat_tick = 1;
-	cfg.election_tick = Max(5, setting_election_timeout / tick_ms);
-	cfg.snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg.election_tick);
-	cfg.forward_proposals = false;
-	cfg.snapshot_at_applied = true;
-	cfg.max_inflight_bytes = 16 * 1024 * 1024;
-	cfg.max_unapplied_bytes = MAX_UNAPPLIED_BYTES;
-
-	/*
-	 * Clients' requests are checked where they are made, on any member.  The
-	 * leader must accept what that member's settings allow.
-	 */
-	cfg.max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
-
+	configure(&cfg, tick_ms);
 	fault = raft_boot_check(&cfg, &boot);
 	if (fault != RAFT_BOOT_OK)
 		ereport(ERROR,

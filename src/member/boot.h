@@ -14,5 +14,6 @@
 #define PGQ_MEMBER_BOOT_H
 
 extern bool boot_core(int tick_ms);
+extern void boot_empty_core(int tick_ms);
 
 #endif							/* PGQ_MEMBER_BOOT_H */

@@ -71,6 +71,7 @@
 #include "member/membership/catchup.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
+#include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/powerloss.h"
 #include "member/membership/reconfigure.h"
@@ -109,7 +110,7 @@
  * failures in a row, the next worker looks for a request to leave the cluster
  * before it does anything that could fail again.  It then cannot check whether
  * the member may leave.  So a single failure must not be enough: the member may
- * be healthy, and rejoin() discards its data.
+ * be healthy, and rejoin() gives up its id.
  */
 #define SETTLED_MS				30000
 #define FAILURES_TO_LEAVE		3
@@ -132,8 +133,8 @@ static const QuestionType question_types[QUESTION_KINDS] = {
 static const PeerCallbacks link_callbacks = {
 	.refused = requests_refused,
 	.state_lost = catchup_peer_lost,
-	.not_admitted = membership_not_admitted,
-	.not_replaced = membership_not_replaced
+	.not_admitted = joining_not_admitted,
+	.not_replaced = joining_not_replaced
 };
 
 static WaitEventSet *wait_set;
@@ -355,17 +356,26 @@ note_not_locked(void)
 static void
 start_raft(void)
 {
-	bool		alone;
+	bool		alone = false;
 
 	started_heartbeat = setting_heartbeat_interval;
 	started_election = setting_election_timeout;
 	tick_ms = setting_heartbeat_interval;
-	alone = boot_core(tick_ms);
-	entries_init();
-	apply_delay_begin();
+	next_tick = clock_plus_ms(clock_now(), tick_ms);
+	if (worker->meta.keeps_store)
+		boot_empty_core(tick_ms);
+	else
+		alone = boot_core(tick_ms);
 	membership_start();
 	founding_start();
 	membership_set_peers();
+	if (worker->meta.keeps_store)
+	{
+		requests_adopt(0, 0);
+		return;
+	}
+	entries_init();
+	apply_delay_begin();
 	staleness_start();
 	lessor_start();
 	autocompact_start();
@@ -378,7 +388,6 @@ start_raft(void)
 	requests_adopt(worker->applied, worker->applied_term);
 	questions_start(question_types);
 	keywait_start();
-	next_tick = clock_plus_ms(clock_now(), tick_ms);
 	suspend_start();
 
 	/* a single voter need not wait for the election timeout */
@@ -401,6 +410,7 @@ leave(WayOut way_out)
 			identity_begin_rejoin();
 			break;
 		case WAY_OUT_NEW_CLUSTER:
+			requests_not_joined();
 			identity_begin_new_cluster();
 			break;
 	}
@@ -552,6 +562,11 @@ take_tick(void)
 	next_tick = clock_plus_ms(next_tick, tick_ms);
 	if (next_tick < now)
 		next_tick = clock_plus_ms(now, tick_ms);
+	if (worker->raft != NULL && worker->meta.keeps_store)
+	{
+		joining_ask();
+		return;
+	}
 	if (worker->raft == NULL || worker->suspended)
 		return;
 	staleness_tick();
@@ -636,6 +651,22 @@ stop_for_quarantine(void)
 	streams_close_all();
 }
 
+/*
+ * The rest of a turn of an instance that asks to join, and keeps its old data
+ * meanwhile.
+ */
+static void
+asking_turn(void)
+{
+	if (joining_has_leader())
+		identity_discard_store();
+	else if (worker->peers_changed)
+	{
+		worker->peers_changed = false;
+		membership_set_peers();
+	}
+}
+
 static void
 run_turn(void)
 {
@@ -675,9 +706,12 @@ run_turn(void)
 		turn_end();
 		return;
 	}
-	if (worker->raft != NULL && worker->suspended)
+	if (worker->raft != NULL && (worker->meta.keeps_store || worker->suspended))
 	{
-		suspend_turn();
+		if (worker->meta.keeps_store)
+			asking_turn();
+		else
+			suspend_turn();
 		requests_wake_clients();
 		publish_status();
 		turn_end();
@@ -785,7 +819,7 @@ wait_for_work(void)
 		timeout = 0;
 	else if (worker->raft == NULL)
 		timeout = IDLE_POLL_MS;
-	else if (worker->suspended)
+	else if (worker->suspended || worker->meta.keeps_store)
 		timeout = clock_ms_between(clock_now(), next_tick);
 	else
 	{

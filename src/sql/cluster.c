@@ -614,6 +614,40 @@ refuse_with_leader(void)
 			 errdetail("Only a member that is quarantined or has no leader can found a new cluster.")));
 }
 
+static bool
+visit_next(const LogEntry *entry, void *arg)
+{
+	return true;
+}
+
+/*
+ * Read what the new cluster will start from.  Damage must raise its error now,
+ * while the member can still join its old cluster again.
+ */
+static void
+refuse_if_damaged(void)
+{
+	Relation	store = member_open_store_if_any();
+	Relation	log;
+
+	if (store == NULL)
+		return;
+	(void) store_read_members(store);
+	log = storage_open(STORAGE_LOG, AccessShareLock, false);
+	if (log != NULL)
+	{
+		LogBounds	bounds = {0};
+
+		if (logring_is_formatted(log))
+			logring_read_bounds(log, &bounds);
+		if (bounds.last_index > bounds.base_index)
+			logring_visit(log, bounds.first_index, bounds.last_index,
+						  visit_next, NULL);
+		relation_close(log, AccessShareLock);
+	}
+	relation_close(store, AccessShareLock);
+}
+
 PG_FUNCTION_INFO_V1(quorum_new_cluster);
 Datum
 quorum_new_cluster(PG_FUNCTION_ARGS)
@@ -621,6 +655,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	sql_require_writable("new_cluster");
 	sql_require_admin();
 	refuse_with_leader();
+	refuse_if_damaged();
 	member_new_cluster();
 	PG_RETURN_BOOL(true);
 }

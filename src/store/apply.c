@@ -700,6 +700,15 @@ has_unknown_op(const Etcdserverpb__TxnRequest *txn, int depth)
 	return false;
 }
 
+bool
+store_command_is_known(const Quorum__Command *command)
+{
+	if (command->op_case == QUORUM__COMMAND__OP__NOT_SET)
+		return command->base.n_unknown_fields == 0;
+	return command->op_case != QUORUM__COMMAND__OP_TXN ||
+		!has_unknown_op(command->txn, 1);
+}
+
 /*
  * Raise an error for a command that only a newer version of pg_quorum knows.
  * If this member skipped it, its state would differ from that of the others
@@ -708,14 +717,7 @@ has_unknown_op(const Etcdserverpb__TxnRequest *txn, int depth)
 static void
 refuse_unknown_command(const Quorum__Command *command, uint64 index)
 {
-	bool		unknown = false;
-
-	if (command->op_case == QUORUM__COMMAND__OP__NOT_SET)
-		unknown = command->base.n_unknown_fields > 0;
-	else if (command->op_case == QUORUM__COMMAND__OP_TXN)
-		unknown = has_unknown_op(command->txn, 1);
-
-	if (unknown)
+	if (!store_command_is_known(command))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("log entry %llu holds a command that this version of pg_quorum does not know",

@@ -502,6 +502,12 @@ store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 	return true;
 }
 
+bool
+store_install_is_complete(const StoreSnapshotWriter *writer)
+{
+	return writer->complete;
+}
+
 /*
  * Replace the store's state with the incoming one, and the log with an empty
  * one that begins after its applied index.  Raises an ERROR if the stream was

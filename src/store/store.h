@@ -684,6 +684,12 @@ extern bool store_alarm_raised(const Quorum__StoreMeta *meta, uint64 member,
 extern bool store_command_grows(const Quorum__Command *command);
 
 /*
+ * Does this version know all parts of the command?  If not, applying it raises
+ * an ERROR.
+ */
+extern bool store_command_is_known(const Quorum__Command *command);
+
+/*
  * Can applying this command take very long, although it is small?  The command
  * must be valid.  Any process may call this.
  */
@@ -828,6 +834,8 @@ extern StoreSnapshotWriter *store_install_begin(Relation tree,
  */
 extern bool store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 								const char *chunk, uint32 len);
+/* writer: has the last chunk been added? */
+extern bool store_install_is_complete(const StoreSnapshotWriter *writer);
 /*
  * writer: replace the main tree with the incoming one.  The Store must be
  * opened again afterwards.

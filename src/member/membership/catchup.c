@@ -354,6 +354,7 @@ static struct
 	uint64		from;
 	uint64		stream;
 	uint64		next_chunk;
+	struct raft_snap snap;		/* what the state's meta says */
 	StoreSnapshotWriter *writer;
 	MemoryContext context;
 }			incoming;
@@ -404,6 +405,35 @@ incoming_fail(uint64 from, uint64 stream)
 }
 
 /*
+ * Can a state with this meta be installed?  If so, describe it for the core.
+ */
+static bool
+describe_state(const Quorum__StoreMeta *meta, struct raft_snap *snap)
+{
+	static ClockTime logged;
+
+	if (meta == NULL)
+		return false;
+	if (meta->format < CLUSTER_VERSION_OLDEST ||
+		meta->format > CLUSTER_VERSION_NEWEST)
+	{
+		if (worker_may_log(&logged))
+			ereport(LOG,
+					(errmsg("refused a state: the cluster version is %u, this pg_quorum knows versions %u to %u",
+							meta->format, CLUSTER_VERSION_OLDEST,
+							CLUSTER_VERSION_NEWEST),
+					 errhint("Install the version of pg_quorum that the other members have.")));
+		return false;
+	}
+	memset(snap, 0, sizeof(*snap));
+	snap->index = meta->applied_index;
+	snap->term = meta->applied_term;
+	/* the store fills in a field of two bytes if it is missing */
+	return quorum__store_meta__get_packed_size(meta) + 2 <= TREE_MAX_META_BYTES &&
+		decode_configuration(meta->configuration, &snap->conf);
+}
+
+/*
  * catchup_receive() -- process a chunk of a snapshot.  Must be called in a
  * turn.
  *
@@ -420,8 +450,11 @@ catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 	if (chunk->number == 0)
 	{
 		catchup_discard();
-		if (chunk->meta == NULL)
+		if (!describe_state(chunk->meta, &incoming.snap))
+		{
+			incoming_fail(from, chunk->stream);
 			return false;
+		}
 		incoming.context = AllocSetContextCreate(worker->context,
 												 "pg_quorum incoming state",
 												 ALLOCSET_DEFAULT_SIZES);
@@ -464,15 +497,11 @@ catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 			return false;
 		}
 	}
-	if (chunk->last && chunk->snapshot != NULL)
+	if (chunk->last)
 	{
 		struct raft_msg msg;
-		struct raft_snap snap;
 
-		memset(&snap, 0, sizeof(snap));
-		snap.index = chunk->snapshot->index;
-		snap.term = chunk->snapshot->term;
-		if (!decode_configuration(chunk->snapshot->configuration, &snap.conf))
+		if (!store_install_is_complete(incoming.writer))
 		{
 			incoming_fail(from, chunk->stream);
 			return false;
@@ -482,7 +511,7 @@ catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 		msg.from = from;
 		msg.to = worker->meta.member_id;
 		msg.term = chunk->term;
-		msg.snap = &snap;
+		msg.snap = &incoming.snap;
 		incoming.complete = true;
 		if (raft_step(worker->raft, &msg, NULL) == RAFT_OK)
 			return true;

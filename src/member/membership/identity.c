@@ -8,15 +8,16 @@
  * by a restored backup, a promoted standby, pg_rewind or a copy.  Three things
  * detect this.  The log's meta page contains the system identifier and the
  * timeline with which the member last ran.  The file pg_quorum.identity shows
- * whether the data directory is a copy (fence.c).  The number of the instance,
- * and the incarnation, which increases at every start, let the other members
- * refuse an instance that has lost its data (links/instances.c).  A loss of
- * power has the same effect if fsync was off (powerloss.c).  In all these cases
- * the member is quarantined: it neither votes nor appends entries.
+ * whether the data directory is a copy or was restored (fence.c).  The number
+ * of the instance, and the incarnation, which increases at every start, let the
+ * other members refuse an instance that has lost its data (links/instances.c).
+ * A loss of power has the same effect if fsync was off (powerloss.c).  In all
+ * these cases the member is quarantined: it neither votes nor appends entries.
  *
- * An operator can end the quarantine in two ways.  quorum.rejoin() gives up
- * the data, and a new member id replaces the old one.  The old id cannot be
- * used again, because the member may have forgotten what it promised under it.
+ * An operator can end the quarantine in two ways.  With quorum.rejoin() a new
+ * member id replaces the old one, and the data is given up when the cluster has
+ * accepted that (joining.c).  The old id cannot be used again, because the
+ * member may have forgotten what it promised under it.
  * quorum.new_cluster() makes a new cluster from the data, with this member
  * only and with new ids.  A member that has lost its leader may do that too.
  *
@@ -84,6 +85,41 @@ cluster_id_of(List *members)
 	foreach(lc, members)
 		names = psprintf("%s%s;", names, ((Quorum__Member *) lfirst(lc))->name);
 	return initial_hash(setting_initial_cluster_token, names);
+}
+
+/*
+ * identity_configured_address() -- the address that pg_quorum.initial_cluster
+ * has for this member; "" if it has none.
+ */
+char *
+identity_configured_address(void)
+{
+	ListCell   *lc;
+
+	foreach(lc, initial_conninfos())
+	{
+		const Quorum__Member *member = lfirst(lc);
+
+		if (strcmp(member->name, setting_member_name) == 0)
+			return address_of(member->conninfo);
+	}
+	return "";
+}
+
+static uint64
+address_hash(void)
+{
+	return initial_hash("address", identity_configured_address());
+}
+
+/*
+ * identity_address_is_unchanged() -- did the setting have the same address when
+ * this member last took part?
+ */
+bool
+identity_address_is_unchanged(void)
+{
+	return worker->meta.address == address_hash();
 }
 
 static void
@@ -228,7 +264,7 @@ found(void)
  * First start of an instance that was added to an existing cluster.
  *
  * It knows neither the cluster's id nor its own member id, and asks to join
- * under a random number (membership.c).
+ * under a random number (joining.c).
  */
 static void
 await_place(void)
@@ -505,6 +541,8 @@ identity_start(void)
 	 * is done, the number that it has now is valid too.
 	 */
 	worker->meta.incarnation++;
+	if (!worker->meta.joining)
+		worker->meta.address = address_hash();
 	worker->meta.fence = random_number();
 	identity_write_meta();
 	fence_create(worker->meta.fence);
@@ -514,27 +552,57 @@ identity_start(void)
 }
 
 /*
- * identity_begin_rejoin() -- give up the data and the member id, and ask to
- * join as a new member.
+ * identity_begin_rejoin() -- give up the member id, and ask to join as a new
+ * member.  The data stays until identity_discard_store(), and with it the term
+ * of its log.
  *
  * Must be called in a turn.  The worker then initializes itself again.
  */
 void
 identity_begin_rejoin(void)
 {
-	MemberMeta	meta;
-	Quorum__StoreMeta empty;
+	MemberMeta *meta = &worker->meta;
 
-	memset(&meta, 0, sizeof(meta));
-	stamp_instance(&meta);
-	meta.cluster_id = worker->meta.cluster_id;
+	stamp_instance(meta);
 	/* an earlier rejoin may have failed: its random number is no member */
-	meta.replaces = worker->meta.joining && worker->meta.replaces != 0 ?
-		worker->meta.replaces : worker->meta.member_id;
-	meta.member_id = meta.instance = random_number();
-	meta.incarnation = worker->meta.incarnation;
-	meta.fence = random_number();
-	meta.joining = true;
+	if (!meta->joining || meta->replaces == 0)
+		meta->replaces = meta->member_id;
+	meta->member_id = meta->instance = random_number();
+	meta->fence = random_number();
+	meta->fence_before = 0;
+	meta->vote = 0;
+	meta->npins = 0;
+	meta->founding = false;
+	meta->joining = meta->keeps_store = true;
+	meta->diverged |= strstr(meta->reason, MEMBER_REASON_DIVERGED) != NULL;
+	meta->reason[0] = '\0';
+
+	/*
+	 * If the server crashes between these two steps, the file has the new
+	 * number and the log still has the old one.  Then the member is still
+	 * quarantined.
+	 */
+	fence_create(meta->fence);
+	powerloss_forgive();
+	identity_write_meta();
+	ereport(LOG,
+			(errmsg("member \"%s\" gives up id %016llx and asks to join as %016llx",
+					setting_member_name, (unsigned long long) meta->replaces,
+					(unsigned long long) meta->member_id)));
+	worker->start_over = START_OVER_SAME;
+}
+
+/*
+ * identity_discard_store() -- the cluster has taken this instance in: replace
+ * the old store and log by empty ones, in one step.
+ *
+ * Must be called in a turn.  The worker then initializes itself again.
+ */
+void
+identity_discard_store(void)
+{
+	MemberMeta *meta = &worker->meta;
+	Quorum__StoreMeta empty;
 
 	quorum__store_meta__init(&empty);
 	empty.format = CLUSTER_VERSION_OLDEST;
@@ -542,22 +610,28 @@ identity_begin_rejoin(void)
 	empty.compacted_revision = -1;
 	empty.compact_done_revision = -1;
 
-	/*
-	 * If the server crashes between these two steps, the file has the new
-	 * number and the log still has the old one.  Then the member is still
-	 * quarantined.
-	 */
-	fence_create(meta.fence);
-	publish_store_left(strstr(worker->meta.reason,
-							  MEMBER_REASON_DIVERGED) != NULL);
-	powerloss_forgive();
-	XLogFlush(store_reset(worker->tree_rel, &empty, worker->log_rel, &meta,
+	publish_store_left(meta->diverged);
+	meta->keeps_store = meta->diverged = false;
+	meta->term = 0;
+	XLogFlush(store_reset(worker->tree_rel, &empty, worker->log_rel, meta,
 						  sizeof(MemberMeta)));
 	ereport(LOG,
-			(errmsg("member \"%s\" gives up id %016llx and asks to join as %016llx",
-					setting_member_name, (unsigned long long) meta.replaces,
-					(unsigned long long) meta.member_id)));
+			(errmsg("member \"%s\" is taken in, and has discarded its old data",
+					setting_member_name)));
 	worker->start_over = START_OVER_OTHER;
+}
+
+/*
+ * identity_joined() -- this instance has the state of its cluster.  Must be
+ * called in a turn.
+ */
+void
+identity_joined(void)
+{
+	worker->meta.joining = false;
+	worker->meta.replaces = 0;
+	worker->meta.address = address_hash();
+	identity_write_meta();
 }
 
 /*
@@ -570,12 +644,14 @@ void
 identity_begin_new_cluster(void)
 {
 	worker->meta.founding = true;
-	worker->meta.replaces = worker->meta.member_id;
+	if (!worker->meta.keeps_store)
+		worker->meta.replaces = worker->meta.member_id;
 	worker->meta.cluster_id = random_number();
 	worker->meta.member_id = worker->meta.instance = random_number();
 	worker->meta.npins = 0;
 	worker->meta.fence = random_number();
-	worker->meta.joining = false;
+	worker->meta.joining = worker->meta.keeps_store = false;
+	worker->meta.diverged = false;
 	identity_write_meta();
 	worker->start_over = START_OVER_SAME;
 }

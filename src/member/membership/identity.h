@@ -28,9 +28,13 @@ extern const char *identity_unsafe_setting(void);
 extern void identity_write_meta(void);
 extern void identity_draw_secret(Quorum__MemberChange *change);
 extern void identity_quarantine(const char *reason);
+extern void identity_joined(void);
+extern char *identity_configured_address(void);
+extern bool identity_address_is_unchanged(void);
 
 /* After each of these the worker must initialize itself again */
 extern void identity_begin_rejoin(void);
+extern void identity_discard_store(void);
 extern void identity_begin_new_cluster(void);
 extern void identity_take_place(uint64 cluster_id, uint64 member_id);
 

@@ -4,10 +4,10 @@
  *	  Applying membership changes, joining, and promoting learners.
  *
  * Joining: a new instance whose name was added to the cluster (reconfigure.c)
- * asks all members that it knows to let it join.  It sends a random number,
- * its claim.  The leader writes the claim into the log, so that only the first
- * of two instances with the same name can join.  Then it tells the instance
- * its member id.
+ * asks all members that it knows to let it join (joining.c).  It sends a random
+ * number, its claim.  The leader writes the claim into the log, so that only
+ * the first of two instances with the same name can join.  Then it tells the
+ * instance its member id.
  *
  * Replacing: a member that has lost its identity (identity.c) asks in the same
  * way, but for a new id in place of its old one.  The leader does this in one
@@ -46,6 +46,7 @@
 #include "member/links/proof.h"
 #include "member/membership/cluster_version.h"
 #include "member/membership/identity.h"
+#include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/reconfigure.h"
 #include "member/requests/requests.h"
@@ -91,7 +92,6 @@
 
 static ClockTime next_look;
 static ClockTime refused_logged;
-static ClockTime not_admitted_logged;
 
 /* On the leader: the instance that has last asked to replace a member */
 static uint64 replacing_claim;
@@ -115,11 +115,18 @@ membership_start(void)
 	hint = NIL;
 	hint_index = 0;
 	next_look = 0;
-	worker->note[0] = '\0';
-	if (worker->meta.joining)
-		strlcpy(worker->note,
-				"This instance asks the members of pg_quorum.initial_cluster to be taken in.",
-				sizeof(worker->note));
+	joining_start();
+}
+
+/*
+ * The index of the configuration in the store.  A store that quorum.rejoin() is
+ * about to discard does not count.
+ */
+static uint64
+stored_index(void)
+{
+	return worker->meta.keeps_store ? 0 :
+		store_meta(worker->store)->configuration_index;
 }
 
 /*
@@ -140,9 +147,10 @@ membership_set_peers(void)
 	List	   *members = NIL;
 	ListCell   *lc;
 
-	if (hint != NIL &&
-		hint_index > store_meta(worker->store)->configuration_index)
+	if (hint != NIL && hint_index > stored_index())
 		members = hint;
+	else if (worker->meta.keeps_store)
+		members = joining_members_to_ask();
 	else if (store_meta(worker->store)->secret.len > 0)
 		members = store_read_members(worker->tree_rel);
 	if (members == NIL)
@@ -164,7 +172,10 @@ membership_set_peers(void)
 			worker_set_role(MEMBER_QUARANTINED, REASON_OTHER_INSTANCE);
 	}
 	peers_set(address_use_configured(members));
-	proof_take_secret();
+	if (worker->meta.keeps_store)
+		worker->cluster_uid = 0;
+	else
+		proof_take_secret();
 	instances_publish();
 }
 
@@ -258,21 +269,6 @@ membership_apply(uint64 index, uint64 term, const Quorum__Command *command)
 							  encode_configuration(&conf), wire);
 	if (wire != NULL)
 		tell_removed(wire);
-}
-
-static Quorum__Member *
-find_by_name(List *members, const char *name)
-{
-	ListCell   *lc;
-
-	foreach(lc, members)
-	{
-		Quorum__Member *member = lfirst(lc);
-
-		if (strcmp(member->name, name) == 0)
-			return member;
-	}
-	return NULL;
 }
 
 /* ---------- leading ---------- */
@@ -451,76 +447,6 @@ in_configuration(uint64 id, bool *learner)
 		contains(conf.outgoing, conf.n_outgoing, id);
 }
 
-/* ---------- joining ---------- */
-
-/*
- * Send a request to join to all peers.  Repeated until this instance is a
- * member.
- */
-static void
-ask_to_join(void)
-{
-	Quorum__JoinRequest join;
-	Quorum__Member self;
-	Quorum__Member *configured = find_by_name(address_initial_members(),
-											  setting_member_name);
-	int			i;
-
-	quorum__member__init(&self);
-	self.id = worker->meta.member_id;
-	self.name = setting_member_name;
-	if (configured != NULL)
-		self.conninfo = configured->conninfo;
-	quorum__join_request__init(&join);
-	join.old_id = worker->meta.replaces;
-	join.member = &self;
-	join.token = initial_token();
-	if (worker->npeers == 0)
-		membership_not_admitted("pg_quorum.initial_cluster names no other member", NULL);
-	for (i = 0; i < worker->npeers; i++)
-		(void) peers_send_join(&worker->peers[i], &join);
-}
-
-/*
- * membership_not_admitted() -- a member has refused to let this instance join.
- *
- * Shows and logs the reason.  The instance continues to ask, because the
- * refusal may not be final.  detail may be NULL.
- */
-void
-membership_not_admitted(const char *message, const char *detail)
-{
-	ClockTime	now = clock_now();
-
-	/* the refusal of a request that this member has passed on */
-	if (!worker->meta.joining)
-		return;
-	snprintf(worker->note, sizeof(worker->note),
-			 "Not taken into the cluster: %s.%s%s",
-			 message, detail ? "  " : "", detail ? detail : "");
-	if (not_admitted_logged != 0 &&
-		!clock_exceeds(not_admitted_logged, now, REPEAT_LOG_MS))
-		return;
-	not_admitted_logged = now;
-	ereport(LOG,
-			(errmsg("not taken into the cluster: %s", message),
-			 detail ? errdetail_internal("%s", detail) : 0));
-}
-
-/*
- * membership_not_replaced() -- the member that this instance asks to replace is
- * running.
- *
- * The instance must stop asking.  Otherwise it would replace that member as
- * soon as the member is restarted.
- */
-void
-membership_not_replaced(void)
-{
-	if (worker->meta.joining && worker->meta.replaces != 0)
-		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_NOT_REPLACED);
-}
-
 /*
  * membership_tick() -- check regularly whether there is something to do for
  * joining or promoting.  Must be called in a turn.
@@ -538,15 +464,9 @@ membership_tick(void)
 	if (worker->meta.joining)
 	{
 		if (in_configuration(worker->meta.member_id, &learner))
-		{
-			worker->meta.joining = false;
-			worker->meta.replaces = 0;
-			identity_write_meta();
-			worker->note[0] = '\0';
-			ereport(LOG, (errmsg("joined the cluster")));
-		}
+			joining_end();
 		else
-			ask_to_join();
+			joining_ask();
 	}
 	else if (!in_configuration(worker->meta.member_id, &learner))
 		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_REMOVED);
@@ -562,17 +482,26 @@ membership_tick(void)
 }
 
 /*
- * membership_take_welcome() -- the leader has accepted this joining instance.
- *
- * Must be called in a turn.  The worker then initializes itself again with its
- * new identity.
+ * Can this list become that of the peers?  Their number is limited, and their
+ * ids must tell them apart.
  */
-void
-membership_take_welcome(uint64 cluster_id, const Quorum__Welcome *welcome)
+static bool
+members_are_valid(Quorum__Member **members, size_t n)
 {
-	if (worker->meta.joining && welcome->claim == worker->meta.member_id &&
-		welcome->id != 0 && worker->applied == 0)
-		identity_take_place(cluster_id, welcome->id);
+	size_t		i;
+	size_t		j;
+
+	if (n > MEMBER_MAX_PEERS)
+		return false;
+	for (i = 0; i < n; i++)
+	{
+		if (members[i]->id == 0)
+			return false;
+		for (j = 0; j < i; j++)
+			if (members[j]->id == members[i]->id)
+				return false;
+	}
+	return true;
 }
 
 /*
@@ -587,9 +516,9 @@ membership_take_members(const Quorum__PeerBatch *batch)
 	List	   *members = NIL;
 	size_t		i;
 
-	if (batch->members_index <=
-		store_meta(worker->store)->configuration_index ||
-		batch->members_index <= hint_index)
+	if (batch->members_index <= stored_index() ||
+		batch->members_index <= hint_index ||
+		!members_are_valid(batch->members, batch->n_members))
 		return;
 	context = AllocSetContextCreate(worker->context, "pg_quorum told members",
 									ALLOCSET_SMALL_SIZES);
@@ -764,7 +693,9 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
 	record->id = record->claim = join->member->id;
 	record->name = join->member->name;
 	record->conninfo = address_of(join->member->conninfo);
-	if (record->conninfo[0] == '\0' && old_record != NULL)
+	if (old_record != NULL &&
+		(record->conninfo[0] == '\0' ||
+		 (join->member->configured && !old_record->configured)))
 		record->conninfo = old_record->conninfo;
 	record->is_learner = true;
 	record->promote = !learner || (old_record != NULL && old_record->promote);
@@ -799,7 +730,9 @@ membership_take_join(Quorum__JoinRequest *join, uint64 from)
 	struct raft_status status;
 	bool		learner;
 
-	if (worker->raft == NULL || join->member == NULL || join->member->id == 0)
+	if (join->member == NULL || join->member->id == 0 ||
+		strlen(join->member->name) >= MEMBER_NAME_LEN ||
+		strlen(join->member->conninfo) > MEMBER_CONNINFO_LEN)
 		return;
 	raft_status(worker->raft, &status);
 	if (worker->role != MEMBER_LEADER)

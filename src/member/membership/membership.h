@@ -24,10 +24,6 @@ extern void membership_apply(uint64 index, uint64 term,
 							 const Quorum__Command *command);
 extern void membership_tick(void);
 extern void membership_take_join(Quorum__JoinRequest *join, uint64 from);
-extern void membership_not_replaced(void);
-extern void membership_take_welcome(uint64 cluster_id,
-									const Quorum__Welcome *welcome);
 extern void membership_take_members(const Quorum__PeerBatch *batch);
-extern void membership_not_admitted(const char *message, const char *detail);
 
 #endif							/* PGQ_MEMBER_MEMBERSHIP_H */

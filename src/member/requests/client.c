@@ -280,9 +280,9 @@ report_timeout(SlotState state, SlotKind kind, QuestionKind question,
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("the member has not been taken into the cluster yet"),
-				 errdetail("It goes on asking.  It has done so for %d ms.",
-						   timeout_ms),
-				 errhint("A quorum of the other members must be running.  The leader's log says why it refuses.")));
+				 errdetail("%s  It has asked for %d ms, and goes on asking.",
+						   status.reason, timeout_ms),
+				 errhint("The member keeps its data until a quorum of the others has taken it in.  If they are lost, call quorum.new_cluster().")));
 	if (state == SLOT_PROPOSED && kind != SLOT_READ &&
 		(kind != SLOT_QUESTION || question == QUESTION_MEMBER_CHANGE))
 		ereport(ERROR,

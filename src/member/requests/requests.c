@@ -645,8 +645,9 @@ copy_request(RequestSlot *slot)
 }
 
 /*
- * May this packed command enter the log?  An entry that cannot be decoded would
- * stop every member for ever.  What only leaders decide is refused too.
+ * May this packed command enter the log?  An entry that cannot be decoded, or
+ * has an unknown part, would stop every member for ever.  What only leaders
+ * decide is refused too.
  */
 static bool
 may_propose(const void *data, size_t len)
@@ -654,12 +655,14 @@ may_propose(const void *data, size_t len)
 	Quorum__Command *command = (Quorum__Command *)
 		pb_unpack(&quorum__command__descriptor, data, len);
 	Quorum__Command__OpCase op;
+	bool		known;
 
 	if (command == NULL)
 		return false;
 	op = command->op_case;
+	known = store_command_is_known(command);
 	quorum__command__free_unpacked(command, &pb_allocator);
-	return op != QUORUM__COMMAND__OP__NOT_SET &&
+	return known && op != QUORUM__COMMAND__OP__NOT_SET &&
 		op != QUORUM__COMMAND__OP_MEMBER_CHANGE &&
 		op != QUORUM__COMMAND__OP_CLUSTER_VERSION;
 }
@@ -716,7 +719,9 @@ static bool
 may_leave(SlotKind kind, const struct raft_status *status)
 {
 	/* the data has been given up already */
-	if (kind == SLOT_NEW_CLUSTER && worker->meta.joining)
+	if (kind == SLOT_NEW_CLUSTER && worker->meta.joining &&
+		(!worker->meta.keeps_store ||
+		 store_read_meta(worker->tree_rel)->applied_index == 0))
 		return false;
 	if (worker->role == MEMBER_QUARANTINED || worker->refused)
 		return true;

@@ -33,7 +33,7 @@
  * the member that it was to replace is running.
  */
 #define MEMBER_REASON_NOT_REPLACED \
-	"The member that this instance asked to replace is running, so this one is a copy of it.  It has given up its data.  Remove this instance, or stop the other one for good and call quorum.rejoin() here again."
+	"The member that this instance asked to replace is running, so this one is a copy of it.  Remove this instance, or stop the other one for good and call quorum.rejoin() here again."
 
 /*
  * The reason after the name of an unsafe setting.  This quarantine ends as soon

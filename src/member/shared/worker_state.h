@@ -67,6 +67,11 @@ typedef struct MemberMeta
 								 * 0 */
 	uint32		npins;
 	PeerPin		pins[MEMBER_MAX_PEERS];
+	uint64		address;		/* hash of its own address in the settings when
+								 * it last took part; 0: not known */
+	bool		keeps_store;	/* while joining: store and log are still those
+								 * of the old id (membership/joining.c) */
+	bool		diverged;		/* and they differ from the cluster's */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,

@@ -1,0 +1,271 @@
+/*-------------------------------------------------------------------------
+ *
+ * joining.c
+ *	  The side of an instance that asks to join a cluster.
+ *
+ * The instance asks all members that it knows, again and again, and says in its
+ * status why it is not a member yet.  membership.c has the leader's side.
+ *
+ * After quorum.rejoin() the instance has a new id, but it keeps its old store
+ * and log while it asks: they may be all that is left of the cluster.  The
+ * store tells whom to ask, and the consensus core is an empty one that gets
+ * neither messages nor ticks.  The data is discarded when a leader sends a
+ * message to the new id, and has proved that it receives this instance's
+ * (links/instances.c).  Then a quorum has committed the change, and the links
+ * work in both directions.  From there on the instance needs no list of its
+ * own, also after a crash: each leader sends it one.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/joining.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "utils/resowner.h"
+
+#include "member/links/address.h"
+#include "member/links/link.h"
+#include "member/membership/identity.h"
+#include "member/membership/joining.h"
+#include "member/shared/initial.h"
+#include "settings/settings.h"
+
+/* How long the status shows a refusal that is not repeated, in ms */
+#define REFUSAL_SHOWN_MS		10000
+
+static ClockTime refused_at;	/* 0: no member has refused this instance */
+static bool has_leader;
+
+void
+joining_start(void)
+{
+	refused_at = 0;
+	has_leader = false;
+	worker->note[0] = '\0';
+	if (worker->meta.joining)
+		strlcpy(worker->note,
+				worker->meta.replaces == 0 ?
+				"This instance asks the members of pg_quorum.initial_cluster to be taken in." :
+				"This instance asks the members to be taken in.",
+				sizeof(worker->note));
+}
+
+/*
+ * The members in the old store; NIL if they cannot be read.  quorum.rejoin() is
+ * also the cure for a damaged store.
+ */
+static List *
+old_members(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+	ResourceOwner owner = CurrentResourceOwner;
+	List	   *volatile members = NIL;
+
+	BeginInternalSubTransaction(NULL);
+	MemoryContextSwitchTo(context);
+	PG_TRY();
+	{
+		/* before the founding, only the setting counts */
+		if (store_read_meta(worker->tree_rel)->secret.len > 0)
+			members = store_read_members(worker->tree_rel);
+		ReleaseCurrentSubTransaction();
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(context);
+		FlushErrorState();
+		RollbackAndReleaseCurrentSubTransaction();
+		ereport(LOG,
+				(errmsg("could not read the members from the store"),
+				 errdetail("Only those in pg_quorum.initial_cluster are asked.")));
+	}
+	PG_END_TRY();
+	MemoryContextSwitchTo(context);
+	CurrentResourceOwner = owner;
+	return members;
+}
+
+/*
+ * Add a member to those that are asked, unless it is this one or its address is
+ * there already.
+ */
+static List *
+add_to_ask(List *members, Quorum__Member *member)
+{
+	ListCell   *lc;
+
+	if (member->id == worker->meta.replaces ||
+		strcmp(member->name, setting_member_name) == 0 ||
+		list_length(members) == MEMBER_MAX_PEERS)
+		return members;
+	foreach(lc, members)
+	{
+		const Quorum__Member *other = lfirst(lc);
+
+		if (address_equals(other->conninfo, member->conninfo))
+			return members;
+		/* a second address of a member; requests to join name no receiver */
+		if (other->id == member->id)
+			member->id = ~member->id;
+	}
+	return lappend(members, member);
+}
+
+/*
+ * The store and the setting can both be out of date, so ask at the addresses of
+ * both.
+ */
+List *
+joining_members_to_ask(void)
+{
+	List	   *members = NIL;
+	ListCell   *lc;
+
+	foreach(lc, address_use_configured(old_members()))
+		members = add_to_ask(members, lfirst(lc));
+	foreach(lc, address_initial_members())
+		members = add_to_ask(members, lfirst(lc));
+	return members;
+}
+
+/*
+ * Show why the instance is not a member yet, and log it from time to time.
+ */
+static void
+report(const char *message, const char *detail)
+{
+	static ClockTime logged;
+
+	snprintf(worker->note, sizeof(worker->note),
+			 "Not taken into the cluster: %s.%s%s",
+			 message, detail ? "  " : "", detail ? detail : "");
+	if (worker_may_log(&logged))
+		ereport(LOG,
+				(errmsg("not taken into the cluster: %s", message),
+				 detail ? errdetail_internal("%s", detail) : 0));
+}
+
+/*
+ * Nobody has answered the requests of quorum.rejoin(): tell what is known about
+ * the cause.  The links have logged their errors.
+ */
+static void
+explain_silence(void)
+{
+	char		errors[MEMBER_REASON_LEN] = "";
+	size_t		len = 0;
+	int			failed = 0;
+
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		const Peer *peer = &worker->peers[i];
+		const char *error = peer->links[LINK_STATE]->last_error;
+
+		if (error == NULL)
+			continue;
+		failed++;
+		if (len < sizeof(errors))
+			len += snprintf(errors + len, sizeof(errors) - len,
+							"  Member \"%s\": %s", peer->name, error);
+	}
+	snprintf(worker->note, sizeof(worker->note),
+			 "Not taken into the cluster: %s.%s",
+			 failed == worker->npeers ? "no member can be reached" :
+			 "the members have no quorum, or their leader and this instance cannot reach each other",
+			 errors);
+}
+
+void
+joining_ask(void)
+{
+	Quorum__JoinRequest join = QUORUM__JOIN_REQUEST__INIT;
+	Quorum__Member self = QUORUM__MEMBER__INIT;
+
+	self.id = worker->meta.member_id;
+	self.name = setting_member_name;
+	self.conninfo = identity_configured_address();
+	/* the leader may know a newer address, from quorum.member_update() */
+	self.configured = identity_address_is_unchanged();
+	join.old_id = worker->meta.replaces;
+	join.member = &self;
+	join.token = initial_token();
+	for (int i = 0; i < worker->npeers; i++)
+		(void) peers_send_join(&worker->peers[i], &join);
+
+	if (refused_at != 0 &&
+		!clock_exceeds(refused_at, clock_now(), REFUSAL_SHOWN_MS))
+		return;
+	if (worker->meta.npins > 0 && !worker->meta.keeps_store)
+		strlcpy(worker->note,
+				"This instance was taken in, and waits for the state of the cluster.",
+				sizeof(worker->note));
+	else if (worker->npeers == 0)
+		report("pg_quorum.initial_cluster names no other member", NULL);
+	else if (worker->meta.keeps_store)
+		explain_silence();
+}
+
+void
+joining_end(void)
+{
+	identity_joined();
+	worker->note[0] = '\0';
+	ereport(LOG, (errmsg("joined the cluster")));
+}
+
+void
+joining_take_batch(const Quorum__PeerBatch *batch)
+{
+	for (size_t i = 0; i < batch->n_messages; i++)
+		if (batch->messages[i]->type == RAFT_MSG_HEARTBEAT ||
+			batch->messages[i]->type == RAFT_MSG_APP)
+			has_leader = true;
+}
+
+bool
+joining_has_leader(void)
+{
+	return has_leader;
+}
+
+/*
+ * The leader has accepted this instance as a member that was added.  The worker
+ * then initializes itself again with its new identity.
+ */
+void
+joining_take_welcome(uint64 cluster_id, const Quorum__Welcome *welcome)
+{
+	if (worker->meta.joining && welcome->claim == worker->meta.member_id &&
+		welcome->id != 0 && (worker->meta.keeps_store || worker->applied == 0))
+		identity_take_place(cluster_id, welcome->id);
+}
+
+/*
+ * A member has refused to let this instance join.  The instance continues to
+ * ask, because the refusal may not be final.  detail may be NULL.
+ */
+void
+joining_not_admitted(const char *message, const char *detail)
+{
+	/* the refusal of a request that this member has passed on */
+	if (!worker->meta.joining)
+		return;
+	refused_at = clock_now();
+	report(message, detail);
+}
+
+/*
+ * The member that this instance asks to replace is running.  The instance must
+ * stop asking.  Otherwise it would replace that member as soon as the member is
+ * restarted.
+ */
+void
+joining_not_replaced(void)
+{
+	if (worker->meta.joining && worker->meta.replaces != 0)
+		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_NOT_REPLACED);
+}

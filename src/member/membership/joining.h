@@ -1,0 +1,51 @@
+/*-------------------------------------------------------------------------
+ *
+ * joining.h
+ *	  The side of an instance that asks to join a cluster.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/joining.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_JOINING_H
+#define PGQ_MEMBER_JOINING_H
+
+#include "nodes/pg_list.h"
+
+#include "peer.pb-c.h"
+
+/*
+ * For the raft worker, in a turn.
+ */
+
+/* The consensus core has been created */
+extern void joining_start(void);
+
+/* Ask all peers to be taken in; repeated until joining_end() */
+extern void joining_ask(void);
+
+/* This instance is in the configuration that it has applied */
+extern void joining_end(void);
+
+/* While the old store is kept: whom to ask, as a list of Quorum__Member * */
+extern List *joining_members_to_ask(void);
+
+/* While the old store is kept: a member has sent this batch to the new id */
+extern void joining_take_batch(const Quorum__PeerBatch *batch);
+
+/* Is a leader ready to send its state, so that the old store can go? */
+extern bool joining_has_leader(void);
+
+extern void joining_take_welcome(uint64 cluster_id,
+								 const Quorum__Welcome *welcome);
+
+/*
+ * Refusals, which arrive outside of a turn (PeerCallbacks).
+ */
+extern void joining_not_admitted(const char *message, const char *detail);
+extern void joining_not_replaced(void);
+
+#endif							/* PGQ_MEMBER_JOINING_H */
