@@ -19,8 +19,6 @@
 #include "proxy/proxy.h"
 #include "sql.h"
 
-#define DEFAULT_TTL				10	/* seconds */
-
 /*
  * session_lease(ttl): the id of the session's lease, which is granted first if
  * the session has none
@@ -29,7 +27,8 @@ SQL_FUNCTION(quorum_session_lease)
 {
 	sql_require_writable("session_lease");
 	sql_require_user();
-	PG_RETURN_INT64(member_session_lease(sql_arg_ttl(fcinfo, 0, DEFAULT_TTL)));
+	PG_RETURN_INT64(member_session_lease(sql_arg_ttl(fcinfo, 0,
+													 SESSION_LEASE_TTL)));
 }
 
 /* end_session_lease(): false if the session had no lease */

@@ -26,6 +26,7 @@
 #include "storage/shmem.h"
 
 #include "clock.h"
+#include "member/leases/client_watch.h"
 #include "member/leases/lease_ask.h"
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
@@ -99,6 +100,7 @@ give_up(void)
 	if (lease == NULL)
 		return;
 	own_lease = NULL;
+	client_watch_lease(0);
 	pg_atomic_write_u64(&lease->next_try, 0);
 	/* the worker may move it from HELD to LOST at the same time */
 	while (!session_lease_move(lease, SESSION_LEASE_CLAIMED,
@@ -248,6 +250,7 @@ grant(int64 ttl)
 
 	if (!again)
 		lease->ttl = Max(ttl, member_min_lease_ttl());
+	client_watch_lease(lease->ttl);
 	for (;;)
 	{
 		Quorum__Command command = QUORUM__COMMAND__INIT;

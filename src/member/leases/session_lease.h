@@ -19,6 +19,9 @@
  * DISCARD ALL.  If the whole instance stops, the lease expires.
  */
 
+/* The TTL of a session's lease unless the session chooses one, in s */
+#define SESSION_LEASE_TTL		10
+
 /*
  * Get the id of the session's lease.  If the session has no lease, or its
  * lease was lost, a new one is granted with this TTL in s (raised to the

@@ -1,0 +1,28 @@
+/*-------------------------------------------------------------------------
+ *
+ * client_watch.h
+ *	  Ending a session whose client's machine no longer answers.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/leases/client_watch.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_CLIENT_WATCH_H
+#define PGQ_MEMBER_CLIENT_WATCH_H
+
+/*
+ * The session has a lease with this TTL in s; 0: it has none any more.  It ends
+ * when its client has been silent for a few seconds longer than the TTL.
+ */
+extern void client_watch_lease(int64 ttl);
+
+/*
+ * The session begins or ends to wait in a queue with a lease that outlasts it.
+ * Meanwhile, it ends when its client has been silent for some seconds.
+ */
+extern void client_watch_wait(bool waits);
+
+#endif							/* PGQ_MEMBER_CLIENT_WATCH_H */
