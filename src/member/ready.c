@@ -35,6 +35,7 @@
 #include "member/membership/membership.h"
 #include "member/publish.h"
 #include "member/ready.h"
+#include "member/requests/generation.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
@@ -772,6 +773,7 @@ apply_run(void)
 			MemoryContextSwitchTo(old);
 			lessor_applied(command, error);
 			released_applied(command, error);
+			generation_applied(command);
 			if (result != NULL && result->n_deferred > 0)
 				result->deferred_generation = store_generation(worker->tree_rel);
 			if (mine)
@@ -800,8 +802,8 @@ apply_run(void)
 		requests_answer(answers[i]);
 		FAULT_POINT("answered");
 	}
-	/* a command in the queue may have waited for one of these */
-	if (nanswers > 0 && !queue_is_empty())
+	/* a command in the queue may have waited for one of these, or this term */
+	if ((nanswers > 0 || term > worker->applied_term) && !queue_is_empty())
 		worker->more_work = true;
 	if (term > worker->applied_term)
 	{

@@ -34,6 +34,7 @@
 #include "fault.h"
 #include "member/links/peers.h"
 #include "member/links/staleness.h"
+#include "member/requests/generation.h"
 #include "member/requests/pacing.h"
 #include "member/requests/questions.h"
 #include "member/requests/queue.h"
@@ -636,35 +637,46 @@ requests_complete_reads(void)
 /* ---------- commands ---------- */
 
 /*
- * Copy a request from its slot into the turn's memory context.
+ * Copy a request from its slot into the turn's memory context.  A command can
+ * get longer: *len is the length of the copy.
  */
 static char *
-copy_request(RequestSlot *slot)
+copy_request(RequestSlot *slot, uint32 *len)
 {
-	return memcpy(palloc(slot->len + 1), slot_request(slot), slot->len);
+	char	   *copy = palloc(slot->len + GENERATION_STAMP_BYTES);
+
+	memcpy(copy, slot_request(slot), slot->len);
+	*len = slot->len + generation_stamp(slot, copy + slot->len);
+	return copy;
 }
 
 /*
- * May this packed command enter the log?  An entry that cannot be decoded, or
- * has an unknown part, would stop every member for ever.  What only leaders
- * decide is refused too.
+ * May this packed command enter the log, in this term and at this index?  If
+ * not, *reason says why.  An entry that cannot be decoded, or has an unknown
+ * part, would stop every member for ever.  What only leaders decide is refused
+ * too.
  */
 static bool
-may_propose(const void *data, size_t len)
+may_propose(const void *data, size_t len, uint64 term, uint64 index,
+			Quorum__Refusal__Reason *reason)
 {
 	Quorum__Command *command = (Quorum__Command *)
 		pb_unpack(&quorum__command__descriptor, data, len);
-	Quorum__Command__OpCase op;
-	bool		known;
+	bool		admitted = false;
 
+	*reason = QUORUM__REFUSAL__REASON__UNKNOWN_KIND;
 	if (command == NULL)
 		return false;
-	op = command->op_case;
-	known = store_command_is_known(command);
+	if (store_command_is_known(command) &&
+		command->op_case != QUORUM__COMMAND__OP__NOT_SET &&
+		command->op_case != QUORUM__COMMAND__OP_MEMBER_CHANGE &&
+		command->op_case != QUORUM__COMMAND__OP_CLUSTER_VERSION)
+	{
+		*reason = QUORUM__REFUSAL__REASON__NOT_NOW;
+		admitted = generation_admits(command, term, index);
+	}
 	quorum__command__free_unpacked(command, &pb_allocator);
-	return known && op != QUORUM__COMMAND__OP__NOT_SET &&
-		op != QUORUM__COMMAND__OP_MEMBER_CHANGE &&
-		op != QUORUM__COMMAND__OP_CLUSTER_VERSION;
+	return admitted;
 }
 
 /*
@@ -808,6 +820,7 @@ requests_take(void)
 	for (i = 0; i < max && queue_pop(&index); i++)
 	{
 		RequestSlot *slot = &member_slots[index];
+		uint32		len = 0;
 
 		if (!slot_move(slot, SLOT_QUEUED, SLOT_TAKING))
 			continue;
@@ -826,7 +839,8 @@ requests_take(void)
 			else if (way_out == WAY_OUT_NONE)
 				way_out = way_out_of(slot);
 		}
-		else if (worker->role == MEMBER_QUARANTINED || worker->suspended)
+		else if (worker->role == MEMBER_QUARANTINED || worker->suspended ||
+				 generation_refuses(slot))
 		{
 			/* this member may have been removed by that very change */
 			bool		unknown = slot->kind == SLOT_QUESTION &&
@@ -837,7 +851,9 @@ requests_take(void)
 			requests_complete(slot->number, unknown ? OUTCOME_REMOVED :
 							  OUTCOME_STATE, NULL, 0);
 		}
-		else if (worker->raft == NULL || !pacing_admits(slot))
+		else if (worker->raft == NULL ||
+				 generation_must_wait(slot, status.term) ||
+				 !pacing_admits(slot))
 		{
 			pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
 			later[nlater++] = index;
@@ -850,28 +866,31 @@ requests_take(void)
 			read_join_round(number);
 		}
 		else if (slot->kind == SLOT_QUESTION)
-			questions_ask_slot(slot, copy_request(slot), &status);
+			questions_ask_slot(slot, copy_request(slot, &len), &status);
 		else if (status.role == RAFT_LEADER)
 		{
+			Quorum__Refusal__Reason reason;
+
 			slots[n] = slot;
 			entries[n].type = RAFT_ENTRY_NORMAL;
-			entries[n].size = slot->len;
-			entries[n].data = copy_request(slot);
-			if (may_propose(entries[n].data, entries[n].size))
+			entries[n].data = copy_request(slot, &len);
+			entries[n].size = len;
+			if (may_propose(entries[n].data, len, status.term,
+							status.last + n + 1, &reason))
 				n++;
 			else
 			{
 				uint64		number = slot->number;
 
+				slot->term = status.term;
 				pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
-				requests_complete(number, OUTCOME_UNKNOWN_KIND, NULL, 0);
+				requests_refused(number, status.term, reason);
 			}
 		}
 		else
 		{
 			uint64		number = slot->number;
-			uint32		len = slot->len;
-			char	   *copy = leader != NULL ? copy_request(slot) : NULL;
+			char	   *copy = leader != NULL ? copy_request(slot, &len) : NULL;
 			bool		sent;
 
 			/*
@@ -976,11 +995,9 @@ propose_forward(uint64 from, const Quorum__Forward *forward,
 	if (status.role != RAFT_LEADER || status.term != forward->term ||
 		!receives_next_entry(from, &status))
 		return false;
-	if (!may_propose(forward->command.data, forward->command.len))
-	{
-		*reason = QUORUM__REFUSAL__REASON__UNKNOWN_KIND;
+	if (!may_propose(forward->command.data, forward->command.len, status.term,
+					 status.last + 1, reason))
 		return false;
-	}
 
 	memset(&entry, 0, sizeof(entry));
 	entry.type = RAFT_ENTRY_NORMAL;
@@ -1152,6 +1169,7 @@ requests_overtaken(void)
 {
 	int			i;
 
+	generation_skipped_log();
 	for (i = 0; i < member_requests->slot_count; i++)
 	{
 		RequestSlot *slot = &member_slots[i];

@@ -85,6 +85,15 @@ typedef enum SlotOutcome
 	OUTCOME_NO_RESULT
 } SlotOutcome;
 
+/* The proxy's session for which a backend works; see generation.c */
+typedef struct SlotSender
+{
+	uint64		session;		/* 0: none */
+	uint64		generation;
+	bool		supersedes;		/* earlier generations can still write */
+	bool		superseded;		/* a later one may have written */
+} SlotSender;
+
 typedef struct RequestSlot
 {
 	/*
@@ -123,6 +132,7 @@ typedef struct RequestSlot
 	uint32		failures;
 	/* term in which it was proposed or asked; set by the worker */
 	uint64		term;
+	SlotSender	sender;			/* lasts from one request to the next */
 	char		data[SLOT_INLINE_BYTES];
 	char		result_data[SLOT_INLINE_BYTES];
 
