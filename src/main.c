@@ -21,6 +21,7 @@
 #include "gateway/gateway.h"
 #include "locks/announce.h"
 #include "member/member.h"
+#include "member/requests/generation.h"
 #include "member/shmem.h"
 #include "notify/notify.h"
 #include "proxy/proxy.h"
@@ -50,6 +51,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(member_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
 	RequestAddinShmemSpace(announce_shmem_size());
+	RequestAddinShmemSpace(proxy_shmem_size());
 }
 
 static void
@@ -61,6 +63,7 @@ shmem_startup(void)
 	member_shmem_init();
 	notify_shmem_init();
 	announce_shmem_init();
+	proxy_shmem_init();
 	LWLockRelease(AddinShmemInitLock);
 }
 
@@ -92,7 +95,10 @@ _PG_init(void)
 	if (proxy_is_on())
 		proxy_init();
 	else
+	{
 		member_install_session_lease();
+		generation_install();
+	}
 	pending_init();
 	previous_shmem_request = shmem_request_hook;
 	shmem_request_hook = shmem_request;

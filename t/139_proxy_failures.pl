@@ -198,7 +198,7 @@ ask($at_commit, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('at c
 $cluster->sql(1, 'ALTER SYSTEM SET full_page_writes = off; ALTER SYSTEM SET pg_quorum.allow_fsync_off = off; SELECT pg_reload_conf()');
 $cluster->wait_until('n1 stops', sub { $cluster->sql(1, 'SELECT quarantined IS NOT NULL FROM quorum.status') eq 't' });
 $cluster->leader(among => [ 2, 3 ]);
-is(ask($at_once, "SELECT quorum.get('paid');"), '100', 'a read is repeated elsewhere');
+like(ask($at_once, "SELECT quorum.get('paid');"), qr/WARNING:  55000.*^100\z/ms, 'a read is repeated elsewhere, with a warning');
 like(ask($at_commit, "SELECT quorum.increment('paid', 0); SELECT quorum.increment('paid', 0);"), qr/ERROR.*^100$/ms, 'so is the next transaction');
 like(ask($_, "SELECT quorum.unlock('any');"), qr/55000/, 'the session learns of its loss') for $at_once, $at_commit;
 $cluster->close_session($_) for $at_once, $at_commit;

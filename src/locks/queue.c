@@ -35,6 +35,7 @@
 
 #include "clock.h"
 #include "locks/queue.h"
+#include "member/leases/client_watch.h"
 #include "member/member.h"
 
 #include "compat.h"
@@ -122,7 +123,7 @@ queue_find_place(ProtobufCBinaryData prefix, QueuePlace *place)
 {
 	held_check_lease();
 	sql_require_user();
-	queue_set_place(prefix, member_session_lease(QUEUE_LEASE_TTL), place);
+	queue_set_place(prefix, member_session_lease(SESSION_LEASE_TTL), place);
 }
 
 bool
@@ -175,9 +176,8 @@ scan_queue(Relation store, ProtobufCBinaryData prefix, bool keys_only,
 	return true;
 }
 
-/* A key for a message: as text if it is valid text, otherwise as bytea */
-static char *
-key_for_message(ProtobufCBinaryData key)
+char *
+queue_key_for_message(ProtobufCBinaryData key)
 {
 	text	   *bytes;
 
@@ -221,9 +221,9 @@ look_at_key(const Mvccpb__KeyValue *kv, void *arg)
 	if (look->witnesses != NULL)
 		witnesses_add(look->witnesses, kv);
 	if (kv->lease == 0 && look->unleased == NULL)
-		look->unleased = key_for_message(kv->key);
+		look->unleased = queue_key_for_message(kv->key);
 	if (look->marker == NULL && is_marker(kv))
-		look->marker = key_for_message(kv->key);
+		look->marker = queue_key_for_message(kv->key);
 	if (look->want_permits)
 	{
 		permits = queue_permits(kv->value);
@@ -825,7 +825,7 @@ report_timeout(const QueuePlace *place, const QueueRule *rule)
 			 errmsg("%s was not obtained within the timeout", rule->what),
 			 first == NULL ? 0 :
 			 errdetail("The first key in the queue is \"%s\".",
-					   key_for_message(first->key)),
+					   queue_key_for_message(first->key)),
 			 errhint("The view quorum.locks shows who has it.")));
 }
 
@@ -896,6 +896,7 @@ abandon_wait(int code, Datum arg)
 	const QueuePlace *place = (QueuePlace *) DatumGetPointer(arg);
 
 	member_queue_leave();
+	client_watch_wait(false);
 	if (place->entered)
 		queue_withdraw_later(place);
 }
@@ -943,7 +944,9 @@ queue_wait_leased(QueuePlace *place, const QueueRule *rule, ClockTime deadline)
 	/* unlike a session's lease, this one outlasts the session */
 	PG_ENSURE_ERROR_CLEANUP(abandon_wait, PointerGetDatum(place));
 	{
+		client_watch_wait(true);
 		outcome = wait_for_turn(place, rule, deadline, false);
+		client_watch_wait(false);
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(abandon_wait, PointerGetDatum(place));
 	member_queue_leave();

@@ -18,9 +18,6 @@
 #include "locks/witness.h"
 #include "sql/sql.h"
 
-/* TTL of the session's lease if the session did not choose one, in seconds */
-#define QUEUE_LEASE_TTL			10
-
 /*
  * A session's place in the queue of a name.  Its key is the name, a slash and
  * the id of the session's lease.  The create revision of the key determines
@@ -177,6 +174,9 @@ extern Mvccpb__KeyValue *queue_first(Relation store,
 /* Is the key with this token admitted? */
 extern bool queue_token_is_let_in(Relation store, ProtobufCBinaryData prefix,
 								  int64 token, const QueueRule *rule);
+
+/* A key for a message: as text if it is valid text, otherwise as bytea */
+extern char *queue_key_for_message(ProtobufCBinaryData key);
 
 /* The list of what this session holds (held.c) */
 extern void held_add(const QueuePlace *place);

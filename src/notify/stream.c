@@ -181,6 +181,7 @@ stream_run(Stream *stream)
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
 		more = stream_read(stream);
+		session_after_call();
 		procedure_commit();		/* release the snapshot and all locks */
 		stream_send(stream);
 		if (!more)

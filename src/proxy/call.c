@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "access/xact.h"
@@ -37,9 +39,12 @@
 #include "utils/typcache.h"
 
 #include "as_text.h"
+#include "member/leases/client_watch.h"
+#include "member/leases/session_lease.h"
 #include "member/shared/procedure.h"
-#include "proxy/connection.h"
+#include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "store/store.h"
 
 #include "compat.h"
 
@@ -58,6 +63,16 @@ static const char *const session_functions[] = {
 	"resign", "semaphore_acquire", "semaphore_release"
 };
 
+/*
+ * Functions whose duration the request timeout does not limit, because they
+ * wait or can read very much.  So it is with those of awaited_by() and with
+ * procedures.
+ */
+static const char *const long_functions[] = {
+	"range", "count", "history", "changes", "wait", "wait_confirmed", "hash_kv",
+	"scan_locks", "scan_leases", "export"
+};
+
 /* The position of "since" among the arguments of wait() */
 #define WAIT_SINCE		3
 
@@ -72,7 +87,11 @@ typedef struct ProxyFunction
 	char	   *sql;
 	ProxyPrepared prepared;
 	ProxyStatement kind;
-	const char *awaited;		/* see proxy_set_awaited() */
+	const char *awaited;		/* see ProxyRequest */
+	bool		brief;
+	bool		makes_lease;	/* of the session, if it has none */
+	bool		takes_ttl;		/* of that lease, as its first argument */
+	bool		ends_lease;
 	FmgrInfo   *outputs;		/* of the arguments; empty for anyelement */
 	bool		is_wait;
 	bool		procedure;
@@ -204,6 +223,13 @@ describe(FunctionCallInfo fcinfo, HeapTuple tuple)
 	function->procedure = form->prokind == PROKIND_PROCEDURE;
 	function->kind = statement_kind(name, function->procedure);
 	function->awaited = awaited_by(name);
+	function->brief = !function->procedure && function->awaited == NULL &&
+		!is_in(name, long_functions, lengthof(long_functions));
+	function->takes_ttl = strcmp(name, "session_lease") == 0;
+	function->makes_lease = function->takes_ttl ||
+		strcmp(name, "try_lock") == 0 || function->kind == PROXY_PROCEDURE ||
+		(function->kind == PROXY_SESSION && function->awaited != NULL);
+	function->ends_lease = strcmp(name, "end_session_lease") == 0;
 	function->is_wait = strcmp(name, "wait") == 0 && fcinfo->nargs > WAIT_SINCE;
 	function->outputs = palloc0(fcinfo->nargs * sizeof(FmgrInfo));
 
@@ -446,24 +472,41 @@ revision_text(void)
 	return psprintf(INT64_FORMAT, revision);
 }
 
+/* A call that can make the session's lease begins: watch the client from now */
+static void
+expect_lease(FunctionCallInfo fcinfo, const ProxyFunction *function)
+{
+	double		ttl = SESSION_LEASE_TTL;
+
+	if (function->takes_ttl && !PG_ARGISNULL(0))
+		ttl = DatumGetFloat8(DirectFunctionCall2(interval_part,
+												 CStringGetTextDatum("epoch"),
+												 PG_GETARG_DATUM(0)));
+	/* the member refuses any other */
+	if (ttl > 0 && ttl <= STORE_MAX_LEASE_TTL)
+		proxy_lease_expected((int64) ceil(ttl));
+}
+
 static void
 call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 			  ProxyStatement kind, ProxyRows *rows)
 {
 	const char **texts = argument_texts(fcinfo, function);
+	ProxyRequest request = {function->sql, &function->prepared, fcinfo->nargs,
+		texts, kind, add_rows, rows, function->brief, function->awaited};
 
 	/* "from now on" must mean the same if the call is repeated */
 	if (function->is_wait && texts[WAIT_SINCE] == NULL)
 		texts[WAIT_SINCE] = revision_text();
-	proxy_set_awaited(function->awaited);
+	client_watch_wait(function->awaited != NULL && !function->makes_lease);
 	PG_TRY();
 	{
-		proxy_execute_prepared(function->sql, &function->prepared,
-							   fcinfo->nargs, texts, kind, add_rows, rows);
+		proxy_run(&request);
 	}
 	PG_FINALLY();
 	{
-		proxy_set_awaited(NULL);
+		proxy_begin_waits(NULL);
+		client_watch_wait(false);
 	}
 	PG_END_TRY();
 }
@@ -523,10 +566,14 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 												 "pg_quorum proxy row",
 												 ALLOCSET_DEFAULT_SIZES);
 	}
+	if (function->makes_lease)
+		expect_lease(fcinfo, function);
 	if (function->procedure)
 		call_procedure(fcinfo, function, &rows);
 	else
 		call_function(fcinfo, function, kind, &rows);
+	if (function->ends_lease)
+		proxy_lease_ended();
 	if (rows.store != NULL)
 		return (Datum) 0;
 	fcinfo->isnull = rows.isnull;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * connection.h
- *	  The connection of a proxy's session to a member.
+ *	  Statements that a proxy's session sends to a member.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -73,37 +73,19 @@ extern void proxy_execute_prepared(const char *sql, ProxyPrepared *prepared,
 								   void *arg);
 
 /*
- * The next statements wait in a queue, and must give way to a session that
- * waits for this transaction; see procedure_give_way().  NULL ends that.
- */
-extern void proxy_set_awaited(const char *what);
-
-/*
  * Execute statements without results.  Raises no errors of the member; returns
  * false if it failed, and then the connection may be in any state.
  */
 extern bool proxy_execute_quietly(const char *sql);
 
-/* Commit the member's transaction; raises its errors */
-extern void proxy_commit(void);
-
-/*
- * transaction.c: in a transaction with commit_mode on_commit, begin one on the
- * member too, unless that has been done.  proxy_transaction_lost() must be
- * called when the connection is given up.
- */
-extern void proxy_join_transaction(void);
+/* Does the member's session have a transaction that ends with the local one? */
 extern bool proxy_in_transaction(void);
-extern void proxy_transaction_lost(void);
 
 /* Called once, when the library is loaded */
 extern void proxy_session_init(void);
 
 /* Give up the connection, for example because it is in an unknown state */
 extern void proxy_disconnect(void);
-
-/* Give it up if it has ended since its last use.  Does not wait. */
-extern void proxy_check_connection(void);
 
 /*
  * For a worker that listens on the member.
@@ -124,8 +106,5 @@ extern uint64 proxy_connection_number(void);
 
 /* The encoding of the member's database.  Connects if necessary. */
 extern int	proxy_member_encoding(void);
-
-/* Is the member's session in a transaction? */
-extern bool proxy_is_open(void);
 
 #endif							/* PGQ_PROXY_CONNECTION_H */

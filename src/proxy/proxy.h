@@ -15,6 +15,7 @@
 
 #include "fmgr.h"
 
+#include "member/shared/session.h"
 #include "settings/settings.h"
 
 /* Is this instance a proxy?  Fixed when the server starts */
@@ -40,14 +41,22 @@ extern bool proxy_is_client(void);
 /* Called once, when the library is loaded */
 extern void proxy_init(void);
 
+extern Size proxy_shmem_size(void);
+extern void proxy_shmem_init(void);
+
 /* Begins the definition of a function whose calls a proxy passes on */
 #define PROXY_FUNCTION(scope, name) \
 static Datum name##_here(PG_FUNCTION_ARGS); \
 scope Datum \
 name(PG_FUNCTION_ARGS) \
 { \
-	return unlikely(proxy_is_on()) ? proxy_call(fcinfo, false) : \
-		name##_here(fcinfo); \
+	Datum		result; \
+\
+	if (unlikely(proxy_is_on())) \
+		return proxy_call(fcinfo, false); \
+	result = name##_here(fcinfo); \
+	session_after_call(); \
+	return result; \
 } \
 static Datum \
 name##_here(PG_FUNCTION_ARGS)

@@ -24,7 +24,7 @@
 #include "access/xact.h"
 #include "storage/predicate.h"
 
-#include "proxy/connection.h"
+#include "proxy/internal.h"
 #include "proxy/proxy.h"
 
 static int	depth = 0;			/* of the member's transaction; 0: none */
@@ -127,6 +127,7 @@ on_transaction(XactEvent event, void *arg)
 			break;
 		case XACT_EVENT_COMMIT:
 			depth = 0;
+			lost = false;
 			break;
 		case XACT_EVENT_ABORT:
 			depth = 0;

@@ -199,6 +199,7 @@ keys_end(ForeignScanState *node)
 
 	if (scan == NULL)
 		return;
+	session_after_call();
 	ExecDropSingleTupleTableSlot(scan->stored);
 	if (scan->spool != NULL)
 		tuplestore_end(scan->spool);

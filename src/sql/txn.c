@@ -239,6 +239,7 @@ quorum_txn(PG_FUNCTION_ARGS)
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(&request));
 	result = sql_run_txn(&request);
+	session_after_call();
 
 	initStringInfo(&buf);
 	append_responses(&buf, &request, result->txn);
@@ -271,6 +272,7 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
 	result = sql_run_txn(request);
+	session_after_call();
 
 	member_get_status(&status);
 	header.cluster_id = status.cluster_id;

@@ -22,6 +22,7 @@
 #include "member/shared/session.h"
 
 static void (*discard_callback) (void) = NULL;
+static void (*call_callback) (void) = NULL;
 static ProcessUtility_hook_type next_process_utility = NULL;
 
 /*
@@ -48,6 +49,19 @@ session_refuse_parallel_worker(void)
 				(errcode(ERRCODE_INVALID_TRANSACTION_STATE),
 				 errmsg("cannot use pg_quorum in a parallel worker"),
 				 errhint("Mark the calling function PARALLEL UNSAFE.")));
+}
+
+void
+session_at_end_of_call(void (*callback) (void))
+{
+	call_callback = callback;
+}
+
+void
+session_after_call(void)
+{
+	if (call_callback != NULL)
+		call_callback();
 }
 
 /* ProcessUtility hook */

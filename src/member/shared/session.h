@@ -32,4 +32,11 @@ extern void session_refuse_parallel_worker(void);
  */
 extern void session_at_discard(void (*callback) (void));
 
+/*
+ * Have one function called whenever an SQL function of the extension has
+ * succeeded.  It warns the client of locks that the session has lost.
+ */
+extern void session_at_end_of_call(void (*callback) (void));
+extern void session_after_call(void);
+
 #endif							/* PGQ_MEMBER_SESSION_H */

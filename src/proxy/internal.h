@@ -1,0 +1,167 @@
+/*-------------------------------------------------------------------------
+ *
+ * internal.h
+ *	  What the files of this folder share.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/proxy/internal.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_PROXY_INTERNAL_H
+#define PGQ_PROXY_INTERNAL_H
+
+#include "nodes/pg_list.h"
+
+#include "clock.h"
+#include "proxy/connection.h"
+
+/* Time for a short statement, and for one that was cancelled to end, in ms */
+#define PROXY_SHORT_MS			5000
+
+/* ---------- statement.c ---------- */
+
+/* A statement, and what is known about it; see proxy_execute_prepared() */
+typedef struct ProxyRequest
+{
+	const char *sql;
+	ProxyPrepared *prepared;
+	int			nparams;
+	const char *const *values;
+	ProxyStatement kind;
+	ProxyResultVisit visit;
+	void	   *arg;
+	bool		brief;			/* the member's request timeout limits it */
+	const char *awaited;		/* see proxy_begin_waits() */
+} ProxyRequest;
+
+extern void proxy_run(const ProxyRequest *request);
+
+/* Commit the member's transaction; raises its errors */
+extern void proxy_commit(void);
+
+/* ---------- transaction.c ---------- */
+
+/*
+ * In a transaction with commit_mode on_commit, begin one on the member too,
+ * unless that has been done
+ */
+extern void proxy_join_transaction(void);
+
+/* Must be called when the connection is given up */
+extern void proxy_transaction_lost(void);
+
+/* ---------- connection.c ---------- */
+
+typedef struct ProxyConnection
+{
+	PGconn	   *conn;			/* NULL: there is none */
+	int			member;			/* in the list of pg_quorum.proxy_for */
+	int			own_timeout;	/* the member's pg_quorum.request_timeout */
+	int			timeout;		/* the one that was set there; -1: unknown */
+	bool		in_doubt;		/* the member may be unable to serve anybody */
+} ProxyConnection;
+
+extern ProxyConnection proxy_connection;
+
+/* The conninfos in pg_quorum.proxy_for */
+extern List *proxy_members(void);
+
+/* Make sure that there is a connection, or raise ERROR 57P03 */
+extern void proxy_connect(void);
+
+/* Give it up if it has ended since its last use.  Does not wait. */
+extern void proxy_check_connection(void);
+
+/* Give it up; the next one is to another member */
+extern void proxy_leave_member(void);
+
+/* Is the member's session in a transaction? */
+extern bool proxy_is_open(void);
+
+/* ---------- lease.c ---------- */
+
+/* The next call can give the member's session a lease with this TTL in s */
+extern void proxy_lease_expected(int64 ttl);
+
+/* A call has succeeded after which that session can have a lease or locks */
+extern void proxy_lease_used(void);
+extern bool proxy_has_lease(void);
+
+/* The session has given up its lease, or its connection has ended */
+extern void proxy_lease_ended(void);
+extern void proxy_lease_lost(void);
+
+/* Tell of a loss: with an ERROR in a call about locks, otherwise a WARNING */
+extern void proxy_report_lost_lease(bool about_locks);
+
+/* ---------- wait.c ---------- */
+
+/* When to give up on the member, apart from when it hangs as a whole */
+typedef struct ProxyLimit
+{
+	ClockTime	deadline;
+	int			silence_ms;		/* without any traffic; 0: no limit */
+} ProxyLimit;
+
+/* The limit for a short statement, and that for any other one */
+extern ProxyLimit proxy_short_limit(void);
+extern ProxyLimit proxy_limit(bool brief);
+
+/*
+ * A call begins.  If it waits in a queue, it gives way to a session that waits
+ * for this transaction: awaited is for procedure_give_way(), or NULL.
+ */
+extern void proxy_begin_waits(const char *awaited);
+
+/* Until the next call, waits go on although the client has gone */
+extern void proxy_ignore_client(void);
+
+/* Finish an attempt to connect.  NULL if it fails; then *problem tells why. */
+struct Dial;
+extern PGconn *proxy_await_connection(struct Dial *dial, char **problem);
+
+/*
+ * The next result of a statement.  NULL at the end, if the connection failed,
+ * or at the limit.  Then proxy_is_complete() tells whether all has come.
+ */
+extern PGresult *proxy_next_result(ProxyLimit limit);
+extern bool proxy_is_complete(void);
+
+/*
+ * Execute short statements.  Returns NULL if that fails, and otherwise the last
+ * result, which the caller clears.
+ */
+extern PGresult *proxy_ask(const char *sql);
+
+/* Must be called before the connection is closed */
+extern void proxy_end_waits(void);
+extern uint32 proxy_wait_event(void);
+
+/* ---------- probe.c ---------- */
+
+/* A call has heard nothing since then.  Does the member hang?  Can wait. */
+extern bool proxy_member_hangs(ClockTime silent_since);
+
+/* ---------- cancel.c ---------- */
+
+/* Ask the member to cancel the statement.  False if it does not answer. */
+extern bool proxy_cancel(void);
+
+/* ---------- messages.c ---------- */
+
+/* Has the member ended the session?  Then a statement's fate is unknown. */
+extern bool proxy_is_fatal(const PGresult *result);
+
+/* Did the member refuse the statement because it cannot serve anybody now? */
+extern bool proxy_is_unable(const PGresult *result);
+
+/* PQnoticeReceiver: pass it on to the client of this session */
+extern void proxy_pass_notice(void *arg, const PGresult *result);
+
+/* Raise an error of the member as one of this session; frees the result */
+extern void proxy_raise(PGresult *result);
+
+#endif							/* PGQ_PROXY_INTERNAL_H */

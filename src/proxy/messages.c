@@ -1,0 +1,115 @@
+/*-------------------------------------------------------------------------
+ *
+ * messages.c
+ *	  The member's errors and notices.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/proxy/messages.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+
+#include "proxy/internal.h"
+
+/* Its strings are palloc'd, and can be NULL */
+typedef struct Message
+{
+	int			sqlstate;
+	const char *text;
+	const char *detail;
+	const char *hint;
+} Message;
+
+static bool
+has_severity(const PGresult *result, const char *wanted)
+{
+	const char *severity = PQresultErrorField(result,
+											  PG_DIAG_SEVERITY_NONLOCALIZED);
+
+	return severity != NULL && strcmp(severity, wanted) == 0;
+}
+
+static int
+sqlstate_of(const PGresult *result)
+{
+	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+	if (state == NULL || strlen(state) != 5)
+		return ERRCODE_CONNECTION_FAILURE;
+	return MAKE_SQLSTATE(state[0], state[1], state[2], state[3], state[4]);
+}
+
+bool
+proxy_is_fatal(const PGresult *result)
+{
+	return has_severity(result, "FATAL") || has_severity(result, "PANIC");
+}
+
+bool
+proxy_is_unable(const PGresult *result)
+{
+	return sqlstate_of(result) == ERRCODE_CANNOT_CONNECT_NOW;
+}
+
+static const char *
+copy_field(const PGresult *result, int field)
+{
+	const char *text = PQresultErrorField(result, field);
+
+	return text != NULL ? pstrdup(text) : NULL;
+}
+
+static Message
+copy_message(const PGresult *result)
+{
+	Message		message = {
+		.sqlstate = sqlstate_of(result),
+		.text = copy_field(result, PG_DIAG_MESSAGE_PRIMARY),
+		.detail = copy_field(result, PG_DIAG_MESSAGE_DETAIL),
+		.hint = copy_field(result, PG_DIAG_MESSAGE_HINT)
+	};
+
+	if (message.text == NULL)
+		message.text = "unknown error of a member";
+	if (message.sqlstate == ERRCODE_INSUFFICIENT_PRIVILEGE &&
+		message.hint == NULL)
+		message.hint = "The member checks the privileges of the user in \"pg_quorum.proxy_for\".";
+	return message;
+}
+
+static void
+report(int level, Message message)
+{
+	ereport(level,
+			(errcode(message.sqlstate),
+			 errmsg_internal("%s", message.text),
+			 message.detail ? errdetail_internal("%s", message.detail) : 0,
+			 message.hint ? errhint("%s", message.hint) : 0));
+}
+
+void
+proxy_pass_notice(void *arg, const PGresult *result)
+{
+	/* the end of the connection is noticed without its message */
+	if (proxy_is_fatal(result))
+		return;
+	/* ereport() processes interrupts, and no ERROR must jump out of libpq */
+	HOLD_INTERRUPTS();
+	report(has_severity(result, "WARNING") ? WARNING : NOTICE,
+		   copy_message(result));
+	RESUME_INTERRUPTS();
+}
+
+void
+proxy_raise(PGresult *result)
+{
+	Message		message = copy_message(result);
+
+	PQclear(result);
+	report(ERROR, message);
+}

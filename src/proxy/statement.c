@@ -1,0 +1,489 @@
+/*-------------------------------------------------------------------------
+ *
+ * statement.c
+ *	  Executing a statement on a member.
+ *
+ * If the member fails, the next one is tried.  A statement that was sent and may
+ * have been executed is repeated only if it reads.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/proxy/statement.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "utils/builtins.h"
+#include "utils/memutils.h"
+
+#include "fault.h"
+#include "member/shared/session.h"
+#include "proxy/internal.h"
+#include "proxy/proxy.h"
+
+#include "compat.h"
+
+typedef enum Outcome
+{
+	DONE,
+	NOT_DONE,					/* certainly */
+	UNKNOWN						/* the connection failed */
+} Outcome;
+
+static bool
+succeeds(const char *sql)
+{
+	PGresult   *result = proxy_ask(sql);
+	bool		done = result != NULL;
+
+	PQclear(result);
+	return done;
+}
+
+bool
+proxy_execute_quietly(const char *sql)
+{
+	bool		done;
+
+	if (!proxy_has_lease())
+		return succeeds(sql);
+
+	/* to stop halfway would cost the connection, and the locks with it */
+	HOLD_CANCEL_INTERRUPTS();
+	done = succeeds(sql);
+	RESUME_CANCEL_INTERRUPTS();
+	if (InterruptPending)
+		SetLatch(MyLatch);		/* the next wait must notice it */
+	return done;
+}
+
+/* ----------------------------------------------------------------
+ *	Interruptions
+ * ----------------------------------------------------------------
+ */
+
+static bool
+is_executing(void)
+{
+	return PQtransactionStatus(proxy_connection.conn) == PQTRANS_ACTIVE;
+}
+
+/*
+ * Cancel the member's statement, so that the connection can be used again.
+ * Returns the member's error, or NULL if there is none.
+ *
+ * The statement may have ended before it was cancelled.  If it has obtained a
+ * lock, nobody knows, so the lock must end with the connection.
+ */
+static PGresult *
+cancel_statement(ProxyStatement kind)
+{
+	bool		answers = proxy_cancel();
+	ProxyLimit	limit = proxy_short_limit();
+	PGresult   *error = NULL;
+	PGresult   *result;
+	bool		done = false;
+
+	while (answers && (result = proxy_next_result(limit)) != NULL)
+	{
+		if (PQresultStatus(result) != PGRES_FATAL_ERROR)
+			done = true;
+		else if (error == NULL && !proxy_is_fatal(result))
+		{
+			error = result;
+			continue;
+		}
+		PQclear(result);
+	}
+	if (!answers || !proxy_is_complete())
+		proxy_leave_member();
+	else if (done && kind >= PROXY_SESSION)
+		proxy_disconnect();
+	if (!done)
+		return error;
+	PQclear(error);
+	return NULL;
+}
+
+/*
+ * An error, such as a cancellation, has ended this session's wait for a
+ * statement.  Cancel that too, and throw the error again.  If the statement
+ * writes, the detail says what a member would say about it.
+ */
+static void
+rethrow_interrupted(ProxyStatement kind, bool writes, MemoryContext context)
+{
+	const char *detail = "The request was proposed before; it may still be carried out.";
+	ErrorData  *edata;
+	PGresult   *error;
+
+	MemoryContextSwitchTo(context);
+	edata = CopyErrorData();
+	FlushErrorState();
+	HOLD_INTERRUPTS();
+	error = cancel_statement(kind);
+	RESUME_INTERRUPTS();
+	if (error != NULL)
+		detail = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL);
+	if (writes && detail != NULL && edata->detail == NULL)
+		edata->detail = pstrdup(detail);
+	PQclear(error);
+	ReThrowError(edata);
+}
+
+/* ----------------------------------------------------------------
+ *	Refusals
+ * ----------------------------------------------------------------
+ */
+
+/* Can the member serve anybody?  Its session must not be in a transaction. */
+static bool
+member_serves(void)
+{
+	return proxy_execute_quietly("SELECT quorum.read_barrier('3s')");
+}
+
+/*
+ * The member has refused a statement with 57P03.  Should the session stay with
+ * it all the same?  To leave releases the session's locks while its client
+ * relies on them.  And healthy members refuse statements too, for example
+ * because of max_staleness.
+ */
+static bool
+stays_after_refusal(void)
+{
+	if (!proxy_has_lease())
+		return false;
+	if (!proxy_in_transaction())
+		return member_serves();
+	proxy_connection.in_doubt = true;	/* find out after the transaction */
+	return true;
+}
+
+/* Returns false if a doubt about the member turns out to be right */
+static bool
+clear_doubt(void)
+{
+	if (!proxy_connection.in_doubt || proxy_in_transaction())
+		return true;
+	proxy_connection.in_doubt = false;
+	return member_serves();
+}
+
+/* ----------------------------------------------------------------
+ *	COMMIT
+ * ----------------------------------------------------------------
+ */
+
+static void
+execute_commit(void)
+{
+	ProxyLimit	limit = proxy_limit(true);
+	PGresult   *result;
+	PGresult   *next;
+	bool		committed;
+
+	if (!PQsendQuery(proxy_connection.conn, "COMMIT") ||
+		(result = proxy_next_result(limit)) == NULL || proxy_is_fatal(result) ||
+		PQstatus(proxy_connection.conn) != CONNECTION_OK)
+	{
+		proxy_leave_member();
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errmsg("connection to the member has been lost"),
+				 errdetail("It is unknown whether the writes of this transaction were executed.")));
+	}
+	while ((next = proxy_next_result(limit)) != NULL)
+		PQclear(next);
+	if (!proxy_is_complete())
+		proxy_leave_member();
+	if (PQresultStatus(result) != PGRES_COMMAND_OK)
+	{
+		/* another member does not have the writes, but serves the next ones */
+		if (proxy_is_unable(result) && !stays_after_refusal())
+			proxy_leave_member();
+		proxy_raise(result);
+	}
+	/* a transaction that has failed answers COMMIT with ROLLBACK */
+	committed = strcmp(PQcmdStatus(result), "COMMIT") == 0;
+	PQclear(result);
+	if (!committed)
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
+				 errmsg("the member has rolled back the writes of this transaction")));
+}
+
+void
+proxy_commit(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+
+	/* the tables must commit with the keys, even if the client has gone */
+	proxy_ignore_client();
+	PG_TRY();
+	{
+		execute_commit();
+	}
+	PG_CATCH();
+	{
+		if (is_executing())
+			rethrow_interrupted(PROXY_WRITE, true, context);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+/* ----------------------------------------------------------------
+ *	Other statements
+ * ----------------------------------------------------------------
+ */
+
+/* Visit the results of what was sent.  Errors of the member are raised. */
+static Outcome
+read_results(ProxyLimit limit, bool last_try, ProxyResultVisit visit, void *arg)
+{
+	PGresult   *result;
+	PGresult   *error = NULL;
+
+	while ((result = proxy_next_result(limit)) != NULL)
+	{
+		if (PQresultStatus(result) == PGRES_FATAL_ERROR)
+		{
+			/* read to the end, so that the connection can be used again */
+			PQclear(error);
+			error = result;
+			continue;
+		}
+		if (visit != NULL && PQresultStatus(result) != PGRES_COMMAND_OK)
+		{
+			visit(result, arg);
+			FAULT_POINT("proxy_rows");
+		}
+		PQclear(result);
+	}
+	if (!proxy_is_complete() || (error != NULL && proxy_is_fatal(error)))
+	{
+		PQclear(error);
+		return UNKNOWN;
+	}
+	if (error == NULL)
+		return DONE;
+	if (!proxy_is_unable(error) || last_try || stays_after_refusal())
+		proxy_raise(error);
+	PQclear(error);
+	return NOT_DONE;
+}
+
+/*
+ * Prepare a statement, unless this connection has it.  Returns false if another
+ * member must be tried.  Errors of the member are raised.
+ */
+static bool
+try_prepare(const ProxyRequest *request, bool last_try)
+{
+	static uint64 names = 0;
+	ProxyPrepared *prepared = request->prepared;
+
+	if (prepared == NULL || prepared->connection == proxy_connection_number())
+		return true;
+	/* an attempt that was interrupted may have taken its name */
+	snprintf(prepared->name, sizeof(prepared->name), "q" UINT64_FORMAT,
+			 ++names);
+	if (!PQsendPrepare(proxy_connection.conn, prepared->name, request->sql, 0,
+					   NULL) ||
+		read_results(proxy_limit(true), last_try, NULL, NULL) != DONE)
+		return false;
+	prepared->connection = proxy_connection_number();
+	return true;
+}
+
+/*
+ * Returns false if the statement could not be sent.
+ *
+ * Even a single row needs single-row mode.  Otherwise libpq drops it if an
+ * error follows, and cancel_statement() would not learn of a lock.
+ */
+static bool
+send_statement(const ProxyRequest *request)
+{
+	PGconn	   *conn = proxy_connection.conn;
+	bool		sent;
+
+	if (request->prepared != NULL)
+		sent = PQsendQueryPrepared(conn, request->prepared->name,
+								   request->nparams, request->values, NULL,
+								   NULL, 0);
+	else
+		sent = PQsendQueryParams(conn, request->sql, request->nparams, NULL,
+								 request->values, NULL, NULL, 0);
+	if (sent)
+		(void) PQsetSingleRowMode(conn);
+	return sent;
+}
+
+/*
+ * Pass on pg_quorum.request_timeout.  While it has its default here, the member
+ * uses its own.  Returns false if the connection has failed.
+ */
+static bool
+send_request_timeout(void)
+{
+	if (likely(proxy_connection.timeout == setting_request_timeout))
+		return true;
+	/* a rollback would undo it */
+	proxy_connection.timeout = proxy_is_open() ? -1 : setting_request_timeout;
+	if (setting_request_timeout == DEFAULT_REQUEST_TIMEOUT)
+		return proxy_execute_quietly("RESET pg_quorum.request_timeout");
+	return proxy_execute_quietly(psprintf("SET pg_quorum.request_timeout = %d",
+										  setting_request_timeout));
+}
+
+/*
+ * Make the member's session ready for a statement.  Returns false if another
+ * member must be tried.
+ */
+static bool
+ready_session(ProxyStatement kind)
+{
+	/* a stream cannot move to another member once it was sent */
+	if (kind == PROXY_STREAM)
+		proxy_connection.in_doubt = true;
+	if (!clear_doubt() || !send_request_timeout())
+		return false;
+	if (kind == PROXY_FENCE || kind == PROXY_WRITE || kind == PROXY_SESSION ||
+		proxy_in_transaction())
+		proxy_join_transaction();
+	return true;
+}
+
+/* Can the statement change the store before the transaction commits? */
+static bool
+writes_at_once(ProxyStatement kind)
+{
+	return kind == PROXY_WRITE && setting_commit_mode == COMMIT_IMMEDIATE;
+}
+
+/* Execute the statement on the present connection */
+static Outcome
+try_request(const ProxyRequest *request, bool last_try)
+{
+	MemoryContext context = CurrentMemoryContext;
+	volatile Outcome outcome = NOT_DONE;
+	volatile bool joined = false;
+	volatile bool sent = false;
+
+	PG_TRY();
+	{
+		joined = ready_session(request->kind);
+		if (joined && try_prepare(request, last_try))
+		{
+			CHECK_FOR_INTERRUPTS();
+			sent = send_statement(request);
+		}
+		if (sent)
+			outcome = read_results(proxy_limit(request->brief),
+								   last_try || request->kind == PROXY_STREAM,
+								   request->visit, request->arg);
+	}
+	PG_CATCH();
+	{
+		/* to prepare a statement writes nothing, and obtains no lock */
+		ProxyStatement kind = sent ? request->kind : PROXY_READ;
+
+		if (is_executing() && joined)
+			rethrow_interrupted(kind, writes_at_once(kind), context);
+		if (is_executing())
+			proxy_disconnect();
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	return outcome;
+}
+
+void
+proxy_run(const ProxyRequest *request)
+{
+	int			tries = list_length(proxy_members()) + 1;
+	bool		about_locks = request->kind >= PROXY_SESSION;
+
+	session_refuse_parallel_worker();
+	proxy_begin_waits(request->awaited);
+	while (tries-- > 0)
+	{
+		Outcome		outcome;
+		bool		repeatable;
+
+		proxy_check_connection();
+		proxy_connect();
+		proxy_report_lost_lease(about_locks);
+		outcome = try_request(request, tries == 0);
+		if (outcome == DONE)
+		{
+			if (about_locks)
+				proxy_lease_used();
+			return;
+		}
+		/* another member does not have the transaction's writes */
+		repeatable = request->kind <= PROXY_FENCE && !proxy_in_transaction();
+		proxy_leave_member();
+		if (request->visit != NULL)
+			request->visit(NULL, request->arg);
+		if (outcome == UNKNOWN && !repeatable)
+			ereport(ERROR,
+					(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+					 errmsg("connection to the member has been lost"),
+					 errdetail("It is unknown whether the statement was executed.")));
+	}
+	ereport(ERROR,
+			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errmsg("no member of the cluster could execute the statement")));
+}
+
+/*
+ * proxy_execute() -- see connection.h.
+ */
+void
+proxy_execute(const char *sql, int nparams, const char *const *values,
+			  ProxyStatement kind, ProxyResultVisit visit, void *arg)
+{
+	proxy_execute_prepared(sql, NULL, nparams, values, kind, visit, arg);
+}
+
+/*
+ * proxy_execute_prepared() -- see connection.h.
+ */
+void
+proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
+					   const char *const *values, ProxyStatement kind,
+					   ProxyResultVisit visit, void *arg)
+{
+	ProxyRequest request = {sql, prepared, nparams, values, kind, visit, arg,
+		false, NULL};
+
+	proxy_run(&request);
+}
+
+/*
+ * proxy_take_bigint() -- see connection.h.
+ */
+void
+proxy_take_bigint(const PGresult *result, void *arg)
+{
+	if (PQntuples(result) > 0)
+		*(int64 *) arg = strtoi64(PQgetvalue(result, 0, 0), NULL, 10);
+}
+
+const char *
+proxy_bytea(const void *bytes, size_t len)
+{
+	char	   *text = palloc(2 * len + 3);
+
+	strcpy(text, "\\x");
+	text[2 + hex_encode(bytes, len, text + 2)] = '\0';
+	return text;
+}
