@@ -483,7 +483,8 @@ proxy_bytea(const void *bytes, size_t len)
 {
 	char	   *text = palloc(2 * len + 3);
 
-	strcpy(text, "\\x");
+	text[0] = '\\';
+	text[1] = 'x';
 	text[2 + hex_encode(bytes, len, text + 2)] = '\0';
 	return text;
 }
