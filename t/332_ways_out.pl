@@ -45,7 +45,7 @@ sub has_data
 sub votes_again
 {
 	my ($host, $what) = @_;
-	status_is($host, 'role', qr/^(?:follower|leader)$/, $what) or BAIL_OUT('the cluster is not complete');
+	status_is($host, 'role', qr/^(?:follower|leader)$/, $what) or die 'the cluster is not complete';
 	return has_data($host, 'it has the data');
 }
 
