@@ -70,7 +70,12 @@ $n3->set_addresses;
 has_moved($n3, 'a member moves before its machine');
 ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') eq '0: Nothing is wrong.' }), 'the doctor finds nothing');
 
+like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum.members WHERE is_self"))[2],
+	qr/still answers at its old address/, 'the record of a member that is heard is not changed for another machine');
+
 $n3->must('sed -i "s/^address = .*/address = n3.test/" /etc/pg_quorum/n3/member');
 like(command($n3, 'doctor'), qr/cluster has the address 10.77.0.100.*not valid for n3.test/s, 'it notices a record and a certificate that do not fit');
+$n3->write_file('/etc/pg_quorum/n3/member', '');
+like(command($n3, 'start'), qr/^1: .*member" has no line "port/, 'a damaged description is named');
 
 done_testing();

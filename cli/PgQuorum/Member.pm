@@ -57,6 +57,8 @@ sub find
 	{
 		$self->{$1} = $2 if /^(\w+) = (.*)$/;
 	}
+	my ($missing) = grep { !defined $self->{$_} } qw(port bin user data);
+	fail('"' . $self->file('member') . "\" has no line \"$missing = ...\"", 'Write the file again after the example of another member.') if $missing;
 	return $self;
 }
 
@@ -398,6 +400,15 @@ sub settle
 	return;
 }
 
+# The member's role.  Its worker is ready only some time after the server.
+sub role
+{
+	my ($self) = @_;
+	my $role;
+	wait_for(60, sub { ($role = $self->sql('SELECT role FROM quorum.status')) ne 'stopped' });
+	return $role;
+}
+
 sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
 
 sub await_leader
@@ -423,7 +434,7 @@ sub records
 sub has_vote
 {
 	my ($self) = @_;
-	return wait_for(20, sub { ($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' });
+	return wait_for(30, sub { ($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' });
 }
 
 # Remove the instance, or what is left of it.

@@ -110,7 +110,7 @@ sub renew
 	PgQuorum::Trust::withdraw_token($member);
 
 	# an instance that takes no part must not redirect the member that it once was
-	my $takes_part = $option{address} && $member->sql('SELECT role FROM quorum.status') =~ /^(?:leader|follower|candidate|learner)$/;
+	my $takes_part = $option{address} && $member->role =~ /^(?:leader|follower|candidate|learner)$/;
 	my ($recorded) = $takes_part ? map { $_->{host} // () } grep { $_->{is_self} } $member->records : ();
 	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
 	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address);

@@ -60,7 +60,7 @@ sub restart
 	my $ends     = time() + TTL - PATIENCE;
 	fail('the cluster works, but refuses the lease with which members take turns', 'See "pg_quorum status", or run "pg_quorum stop" and "pg_quorum start".')
 	  if !$has_turn && defined $member->try_sql('SELECT quorum.revision()');
-	if ($has_turn && !wait_for(5, sub { can_be_spared($member) }))
+	if ($has_turn && !wait_for(10, sub { can_be_spared($member) }))
 	{
 		end_turn($member);
 		fail('the cluster would have no majority without this member', 'Start the other members first, or run "pg_quorum stop" and "pg_quorum start".');
