@@ -87,7 +87,7 @@ my @cases = (
 	[ move => sub { joined(); $address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4; (qw(renew --address), $address) },
 		sub { is_whole() && $first->sql("SELECT conninfo FROM quorum.members WHERE name = 'n2'") eq "host=$address port=5440" } ],
 	[ leave => sub { joined(); $before = tls('ca.key'); 'leave' },
-		sub { is_alone() && tls('ca.key') ne $before && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes' } ]);
+		sub { $host->pg_quorum('start'); is_alone() && tls('ca.key') ne $before && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes' } ]);
 
 # Cut the power, and start what the machine would start.
 sub power_cycle
