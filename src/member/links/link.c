@@ -21,6 +21,11 @@
  */
 #include "postgres.h"
 
+#ifdef __linux__
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#endif
+
 #include "common/pg_prng.h"
 #include "libpq-fe.h"
 #include "miscadmin.h"
@@ -32,6 +37,7 @@
 #include "member/links/peer_head.h"
 #include "member/links/proof.h"
 #include "member/shared/stats.h"
+#include "settings/settings.h"
 
 #define CONNECT_TIMEOUT_MS		5000
 #define RETRY_MIN_MS			50
@@ -382,7 +388,7 @@ link_enter(Link *link)
 	}
 	PQclear(res);
 	link->state = LINK_READY;
-	link->ready_at = clock_now();
+	link->ready_at = link->acked_at = clock_now();
 	stats_add_peer(link->peer->id, PEER_STAT_CONNECTS, 1);
 	link->retry_ms = RETRY_MIN_MS;
 	/* a joining instance may not know the ids of the peers */
@@ -591,6 +597,33 @@ pgsocket
 link_socket(const Link *link)
 {
 	return link->dial != NULL ? dial_socket(link->dial) : PQsocket(link->conn);
+}
+
+/*
+ * link_is_stalled() -- has TCP lost data, and delivered none for an election
+ * timeout?  If so, this stays true until the link works again.
+ *
+ * A peer that is slow to read causes no loss.
+ */
+bool
+link_is_stalled(Link *link)
+{
+#ifdef __linux__
+	struct tcp_info info = {0};
+	socklen_t	size = sizeof(info);
+	ClockTime	now = clock_now();
+
+	if (link->state == LINK_READY &&
+		getsockopt(link_socket(link), IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
+	{
+		if (info.tcpi_lost == 0 || info.tcpi_bytes_acked != link->acked)
+			link->acked_at = now;
+		link->acked = info.tcpi_bytes_acked;
+		link->stalled = clock_exceeds(link->acked_at, now,
+									  setting_election_timeout);
+	}
+#endif
+	return link->stalled;
 }
 
 /*

@@ -46,6 +46,9 @@ struct Link
 	bool		blocked;		/* the socket does not accept more output now */
 	/* written to libpq since its buffer was last empty */
 	uint64		bytes_waiting;
+	uint64		acked;			/* bytes that the peer's TCP has acknowledged */
+	ClockTime	acked_at;		/* when TCP last was seen to deliver */
+	bool		stalled;
 	bool		has_input;		/* the wait event set reported input */
 	char	   *last_error;		/* kept to log a repeated failure only once */
 
@@ -75,6 +78,7 @@ extern void link_poll(Link *link, ClockTime now);
 extern uint32 link_batches_sent(void);
 extern void link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch);
 extern pgsocket link_socket(const Link *link);
+extern bool link_is_stalled(Link *link);
 extern uint32 link_events(const Link *link);
 
 #endif							/* PGQ_MEMBER_LINK_H */

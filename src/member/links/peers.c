@@ -134,6 +134,10 @@ link_for(Peer *peer, LinkKind kind)
 /*
  * Queue a message of the core on the link for its type.  It is dropped if the
  * link is down.
+ *
+ * It is also dropped while the bulk link is stalled.  If the network loses only
+ * large packets, heartbeats would otherwise keep a leader that can neither get
+ * commands nor commit them.
  */
 void
 peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
@@ -143,7 +147,7 @@ peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
 	Link	   *link = link_for(peer, bulk ? LINK_BULK : LINK_EXPRESS);
 	size_t		i;
 
-	if (link == NULL)
+	if (link == NULL || link_is_stalled(peer->links[LINK_BULK]))
 		return;
 	link->batch.messages = grow_array(link->batch.messages,
 									  link->batch.n_messages,
