@@ -397,7 +397,8 @@ add_member_row(SqlRowSink *sink, const Quorum__Member *member,
 	add_text(&row, is_self ? member_role_name(status->role) :
 			 peer_state(member, peer));
 	if (!is_self && peer != NULL && peer->last_heard != 0)
-		add_datum(&row, TimestampTzGetDatum(peer->last_heard));
+		add_datum(&row, TimestampTzGetDatum(GetCurrentTimestamp() -
+											(clock_now() - peer->last_heard)));
 	else
 		add_null(&row);
 	Assert(row.n == MEMBER_COLUMNS);

@@ -24,7 +24,6 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
-#include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
 #include "member/links/admission.h"
@@ -119,7 +118,7 @@ inbox_shmem_init(void)
  * The caller must hold the mutex.
  */
 static Verdict
-judge_identity(const PeerHead *head, TimestampTz now)
+judge_identity(const PeerHead *head, ClockTime now)
 {
 	MemberShared *s = member_shared;
 	PeerIdentity *who = NULL;
@@ -153,14 +152,14 @@ judge_sender(const PeerHead *head)
 {
 	MemberShared *s = member_shared;
 	Verdict		verdict = WELCOME;
-	TimestampTz now;
+	ClockTime	now;
 
 	if (head->magic != PEER_MAGIC ||
 		head->version < PEER_VERSION(CLUSTER_VERSION_OLDEST) ||
 		head->version > PEER_VERSION(CLUSTER_VERSION_NEWEST))
 		return MALFORMED;
 
-	now = GetCurrentTimestamp();
+	now = clock_now();
 	SpinLockAcquire(&s->mutex);
 	if (s->status.role == MEMBER_STOPPED || s->status.role == MEMBER_IDLE)
 		verdict = NOT_READY;

@@ -44,7 +44,6 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
-#include "utils/timestamp.h"
 
 #include "member/links/instances.h"
 #include "member/links/link.h"
@@ -159,11 +158,11 @@ instances_publish(void)
 	SpinLockRelease(&s->mutex);
 }
 
-TimestampTz
+ClockTime
 instances_last_heard(uint64 id)
 {
 	MemberShared *s = member_shared;
-	TimestampTz heard = 0;
+	ClockTime	heard = 0;
 	int			i;
 
 	SpinLockAcquire(&s->mutex);
@@ -196,7 +195,7 @@ pin_sender(PeerPin *pin, const PeerHead *head)
 	SpinLockAcquire(&s->mutex);
 	for (i = 0; i < s->nidentities; i++)
 		if (s->identities[i].id == head->from)
-			s->identities[i].last_heard = GetCurrentTimestamp();
+			s->identities[i].last_heard = clock_now();
 	SpinLockRelease(&s->mutex);
 }
 

@@ -37,6 +37,6 @@ extern SenderTrust instances_judge(const PeerHead *head);
 extern void instances_publish(void);
 
 /* When was this member last heard from?  0: not since the server was started */
-extern TimestampTz instances_last_heard(uint64 id);
+extern ClockTime instances_last_heard(uint64 id);
 
 #endif							/* PGQ_MEMBER_INSTANCES_H */

@@ -37,7 +37,6 @@
 #include "postgres.h"
 
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 
 #include "member/links/address.h"
 #include "member/links/admission.h"
@@ -95,7 +94,7 @@ static ClockTime refused_logged;
 
 /* On the leader: the instance that has last asked to replace a member */
 static uint64 replacing_claim;
-static TimestampTz replacing_since;
+static ClockTime replacing_since;
 
 /* The members as a leader has sent them, if that is newer than our store */
 static MemoryContext hint_context;
@@ -639,11 +638,11 @@ is_running(uint64 old_id, uint64 claim, bool *both)
 	if (replacing_claim != claim)
 	{
 		replacing_claim = claim;
-		replacing_since = GetCurrentTimestamp();
+		replacing_since = clock_now();
 	}
 	*both = old_id == worker->meta.member_id ||
-		TimestampDifferenceExceeds(replacing_since,
-								   instances_last_heard(old_id), BOTH_RUN_MS);
+		clock_exceeds(replacing_since, instances_last_heard(old_id),
+					  BOTH_RUN_MS);
 	if (*both)
 		return true;
 	/* a new leader counts from its election */

@@ -37,7 +37,7 @@ typedef struct PeerIdentity
 	uint64		nonce;
 	uint64		copy;			/* the nonce of a start that runs beside it; 0:
 								 * none */
-	TimestampTz last_heard;
+	ClockTime	last_heard;
 } PeerIdentity;
 
 typedef struct MemberShared

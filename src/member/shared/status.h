@@ -100,7 +100,7 @@ typedef struct MemberPeer
 	uint64		match_index;	/* 0 if this member is not the leader */
 	char		state[16];		/* probe, replicate, snapshot, ...; empty if
 								 * this member is not the leader */
-	TimestampTz last_heard;		/* 0: never */
+	ClockTime	last_heard;		/* 0: never */
 } MemberPeer;
 
 /* Raise ERROR 55000, with a hint, unless the library was preloaded */
