@@ -11,6 +11,7 @@
  *	  terminate	end the process as pg_terminate_backend() does
  *	  kill		end the process as kill -9 does
  *	  pause		do nothing for FAULT_PAUSE_MS, then go on
+ *	  block		wait for FAULT_PAUSE_MS as libpq does, which blocking.c forbids
  *	  stop		do nothing until the test sends SIGCONT
  *
  * The file is removed first, so that only one process fails.  If the word
@@ -28,11 +29,13 @@
  */
 #include "postgres.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include "miscadmin.h"
 
+#include "clock.h"
 #include "fault.h"
 
 #ifdef USE_FAULT_POINTS
@@ -89,6 +92,14 @@ fault_point(const char *name)
 	if (strcmp(action, "pause") == 0)
 	{
 		pg_usleep(FAULT_PAUSE_MS * 1000L);
+		return;
+	}
+	if (strcmp(action, "block") == 0)
+	{
+		ClockTime	end = clock_plus_ms(clock_now(), FAULT_PAUSE_MS);
+
+		while (clock_now() < end)
+			(void) poll(NULL, 0, FAULT_PAUSE_MS);
 		return;
 	}
 	if (strcmp(action, "stop") == 0)
