@@ -136,26 +136,18 @@ name_refusing(char *reason, size_t size)
 }
 
 /*
- * Say that there is no leader, or that it cannot be reached, before any other
- * notice.  This does not impair the member: requests wait for a leader.
+ * Say that there is no leader, or that it cannot be reached.  This does not
+ * impair the member: requests wait for a leader.
  */
 static void
 name_unreachable(MemberStatus *status)
 {
-	char		notice[MEMBER_REASON_LEN];
-
-	if (reaches_leader(status))
-		return;
-	strlcpy(notice, status->reason, sizeof(notice));
 	if (status->leader_id == 0)
-		reach_explain(status->reason, sizeof(status->reason));
-	else
-		snprintf(status->reason, sizeof(status->reason),
+		reach_explain(status->no_leader, sizeof(status->no_leader));
+	else if (!reaches_leader(status))
+		snprintf(status->no_leader, sizeof(status->no_leader),
 				 "The leader cannot be reached: %s.",
 				 peers_find(status->leader_id)->name);
-	if (notice[0] != '\0')
-		strlcat(status->reason, "  ", sizeof(status->reason));
-	strlcat(status->reason, notice, sizeof(status->reason));
 }
 
 /*

@@ -159,6 +159,22 @@ quarantine_text(const MemberStatus *status)
 					status->reason);
 }
 
+/* All that is wrong, or NULL */
+static const char *
+reason_text(const MemberStatus *status)
+{
+	const char *reason = status->reason;
+	char		problem[MEMBER_REASON_LEN];
+
+	member_get_gateway_problem(problem);
+	if (reason[0] == '\0' && problem[0] != '\0')
+		reason = psprintf("etcd clients: %s", problem);
+	if (status->no_leader[0] == '\0' || status->impaired)
+		return reason[0] != '\0' ? reason : NULL;
+	return psprintf("%s%s%s", status->no_leader, reason[0] != '\0' ? "  " : "",
+					reason);
+}
+
 /* The active alarms; an alarm that several members raised appears once */
 static Datum
 alarm_array(const Quorum__StoreMeta *meta)
@@ -263,7 +279,6 @@ SQL_FUNCTION(quorum_get_status)
 	Datum		values[STATUS_COLUMNS];
 	bool		isnull[STATUS_COLUMNS];
 	RowBuilder	row = {values, isnull, 0};
-	char		problem[MEMBER_REASON_LEN];
 	MemberStatus status;
 	Relation	store;
 	Quorum__StoreMeta *meta = NULL;
@@ -313,14 +328,7 @@ SQL_FUNCTION(quorum_get_status)
 	add_datum(&row, alarm_array(meta));
 	add_text(&row, quarantine_text(&status));
 	add_text(&row, SQL_VERSION);
-	if (status.reason[0] != '\0')
-		add_text(&row, status.reason);
-	else
-	{
-		member_get_gateway_problem(problem);
-		add_text(&row, problem[0] != '\0' ?
-				 psprintf("etcd clients: %s", problem) : NULL);
-	}
+	add_text(&row, reason_text(&status));
 	add_last_entry(&row);
 	Assert(row.n == STATUS_COLUMNS);
 

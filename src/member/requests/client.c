@@ -317,8 +317,9 @@ report_timeout(SlotState state, SlotKind kind, QuestionKind question,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errmsg(status.leader_id == 0 ? "no leader is known" :
 					"no quorum of members answered in time"),
-			 errdetail("The request was not carried out within %d ms.",
-					   timeout_ms),
+			 errdetail("The request was not carried out within %d ms.%s%s",
+					   timeout_ms, status.no_leader[0] != '\0' ? "  " : "",
+					   status.no_leader),
 			 errhint("Check quorum.members for members that cannot be reached.")));
 }
 

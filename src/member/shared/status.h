@@ -87,6 +87,12 @@ typedef struct MemberStatus
 	char		reason[MEMBER_REASON_LEN];	/* what is wrong with this member;
 											 * else empty */
 	bool		impaired;		/* it cannot serve requests for this reason */
+
+	/*
+	 * That there is no leader, and who cannot be reached; else empty.  Not a
+	 * part of the reason, because etcd's API has its own words for this.
+	 */
+	char		no_leader[MEMBER_REASON_LEN];
 } MemberStatus;
 
 /*
