@@ -91,6 +91,12 @@ static ClockTime taken_at;	/* when the queue last held anything */
 static uint64 aside_term;
 static ClockTime aside_since;	/* 0: there are none */
 
+/*
+ * Set in the term of a slot whose command a snapshot may include.  No term is
+ * later, so only a refusal can prove that the command was not carried out.
+ */
+#define TERM_OVERTAKEN	(UINT64CONST(1) << 63)
+
 static RequestSlot *
 slot_of(uint64 number)
 {
@@ -1042,8 +1048,9 @@ requests_refused(uint64 number, uint64 term, Quorum__Refusal__Reason reason)
 	RequestSlot *slot = slot_of(number);
 
 	if (slot == NULL || slot->number != number || slot->kind != SLOT_COMMAND ||
-		slot->term != term)
+		(slot->term & ~TERM_OVERTAKEN) != term)
 		return;
+	slot->term = term;
 	switch (reason)
 	{
 		case QUORUM__REFUSAL__REASON__TOO_LARGE:
@@ -1160,9 +1167,9 @@ requests_retry_questions(uint64 term, bool overdue)
 /*
  * The store was replaced by a snapshot.  It is unknown whether the snapshot
  * includes the commands that are still unanswered.  They must not be proposed
- * again, so their clients get "outcome unknown" at the timeout.  Commands that
- * are harmless if carried out twice (undos, detached commands) are proposed
- * again.
+ * again, so their clients get "outcome unknown" at the timeout, unless the
+ * leader's refusal is still on its way.  Commands that are harmless if carried
+ * out twice (undos, detached commands) are proposed again.
  */
 void
 requests_overtaken(void)
@@ -1180,7 +1187,7 @@ requests_overtaken(void)
 			(slot->detached || pg_atomic_read_u32(&slot->undo) == 1))
 			requeue(slot, SLOT_PROPOSED);
 		else
-			slot->term = PG_UINT64_MAX;
+			slot->term |= TERM_OVERTAKEN;
 	}
 }
 
