@@ -77,7 +77,7 @@ my %fault = (%network, %machine);
 
 # How the backup gets into the data directory, which is $0.
 my %restore = (
-	copy     => 'rm -rf "$0" && cp -a /srv/backup "$0"',
+	copy     => 'find "$0" -mindepth 1 -delete && cp -a /srv/backup/. "$0"',
 	rsync    => 'rsync -a --delete --modify-window=-1 /srv/backup/ "$0"',
 	checksum => 'rsync -a --delete --checksum /srv/backup/ "$0"');
 
