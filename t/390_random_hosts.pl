@@ -239,6 +239,10 @@ sub episode
 		$touched{ $places[$place]->name } = 1;
 		$way{ $numbers[$place] } = 'rejoin';
 	}
+
+	# A leader learns that its large packets are lost only when it sends one (docs/operation.md).
+	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
+	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;
 	push @wrong, map { takes_writes($_, 20) } @spared if 2 * @spared > $size;
 
