@@ -116,5 +116,6 @@ $other->run('pg_quorum start');
 my ($status, $output, $errors) = $other->run('pg_quorum doctor');
 isnt($status, 0, 'doctor finds a wrong setting');
 like("$output$errors", qr/"pg_quorum.quota_bytes" is wrong.*"lots"/, 'and names it');
+unlike("$output$errors", qr/majority/, 'and does not blame the other members');
 
 done_testing();

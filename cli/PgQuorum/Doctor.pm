@@ -64,12 +64,13 @@ sub check_certificates
 my @checks = (
 	sub {
 		my ($member) = @_;
-		my $reason = $member->sql('SELECT reason FROM quorum.status');
+		my $reason = $member->sql('SELECT coalesce(quarantined, reason) FROM quorum.status');
 		return $reason ? "This member has a problem: $reason" : ();
 	},
 	sub {
 		my ($member) = @_;
-		return $member->has_leader ? () : 'This member has no leader, so it takes no writes. A majority of the members must run and reach each other.';
+		return () if $member->has_leader || $member->sql('SELECT role FROM quorum.status') =~ /^(?:quarantined|removed|idle)$/;
+		return 'This member has no leader, so it takes no writes. A majority of the members must run and reach each other.';
 	},
 	sub {
 		my ($member) = @_;
@@ -78,7 +79,7 @@ my @checks = (
 	},
 	sub {
 		my ($member) = @_;
-		return map { "Member \"$_\" cannot be reached. Start it, or remove it if it will not come back." }
+		return map { "Member \"$_\" cannot be reached. Start it or run \"pg_quorum doctor\" there, or remove it if it will not come back." }
 		  split(/\n/, $member->sql("SELECT name FROM quorum.members WHERE NOT is_self AND " . UNREACHABLE));
 	},
 	sub {

@@ -411,11 +411,16 @@ sub role
 
 sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
 
+# The reason, if a setting keeps the member from taking part
+sub wrong_setting { my ($self) = @_; return $self->try_sql("SELECT reason FROM quorum.status WHERE role = 'idle' AND reason ~ 'takes no part'") }
+
 sub await_leader
 {
 	my ($self, $seconds) = @_;
-	wait_for($seconds, sub { $self->has_leader })
+	my $wrong;
+	wait_for($seconds, sub { $self->has_leader || ($wrong = $self->wrong_setting) })
 	  or fail("the member has not found a leader within $seconds seconds", $self->try_sql('SELECT reason FROM quorum.status') || 'Run "pg_quorum doctor".');
+	fail($wrong, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".') if $wrong;
 	return;
 }
 

@@ -33,7 +33,7 @@ sub take_turn
 		return 1 if defined $member->try_sql('SELECT quorum.lease_grant(' . TTL . ', ' . TURN . ')');
 		if ($member->try_sql('SELECT true FROM quorum.revision(), quorum.leases WHERE id = ' . TURN))
 		{
-			say_line('Waiting for the restart of another member.') unless $told++;
+			say_line('Waiting for the restart of another member. If that has failed, its turn ends after ' . TTL / 60 . ' minutes.') unless $told++;
 			$worked = time();
 		}
 		sleep(1);

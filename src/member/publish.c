@@ -61,7 +61,9 @@ publish_peers(bool leading)
 	for (i = 0; i < npeers; i++)
 	{
 		peers[i].id = worker->peers[i].id;
-		peers[i].connected = peers_connected(&worker->peers[i]);
+		/* an idle bulk link does not learn that the peer refuses messages */
+		peers[i].connected =
+			peers_connected_since(&worker->peers[i]) != CLOCK_NEVER;
 		for (j = 0; j < nprogress; j++)
 		{
 			if (progress[j].id != peers[i].id)

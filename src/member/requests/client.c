@@ -43,6 +43,7 @@
 #include "member/shared/open_store.h"
 #include "member/shared/parking.h"
 #include "member/shared/wakeup.h"
+#include "settings/audit.h"
 #include "settings/settings.h"
 #include "store/pbmem.h"
 #include "store/store.h"
@@ -301,6 +302,7 @@ report_timeout(SlotState state, SlotKind kind, QuestionKind question,
 				 errmsg("the raft worker is not running"),
 				 errdetail("The request was not carried out."),
 				 errhint("See the server log; max_worker_processes may be too small.")));
+	settings_require_right();
 	if (status.role == MEMBER_IDLE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
