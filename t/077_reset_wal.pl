@@ -15,8 +15,9 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-# With few buffers, some pages are written after the last checkpoint, and others are not.
-my $cluster = QuorumCluster->new('reset', conf => "shared_buffers = '1MB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '4GB'\npg_quorum.catchup_entries = 10")->start;
+# With few buffers, some pages are written after the last checkpoint, and others are not.  Autovacuum
+# would let the reset damage PostgreSQL's own catalogs too.
+my $cluster = QuorumCluster->new('reset', conf => "autovacuum = off\nshared_buffers = '1MB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '4GB'\npg_quorum.catchup_entries = 10")->start;
 my $change = q{DO $$ BEGIN
 	FOR i IN 1 .. 1500 LOOP
 		PERFORM quorum.txn(NULL, ARRAY[quorum.op_put('k/' || (random() * 3000)::int, repeat('v', (random() * 3000)::int)),
