@@ -22,9 +22,9 @@ $ENV{SHELL} = '/bin/sh';
 IPC::Run::run([qw(script -qec true /dev/null)], '<', \undef, '>&', \my $ignored)
   or plan(skip_all => 'this system has no pseudo-terminals');
 
-mkdir("$folder/n1");
-append_to_file("$folder/n1/member", "port = 1\nversion = 15\nbin = /none\nuser = another\ncluster = none\ndata = $folder\n");
-append_to_file("$folder/PG_VERSION", "15\n");
+mkdir("$folder/$_") for qw(n1 data);
+append_to_file("$folder/n1/member", "port = 1\nversion = 15\nbin = /none\nuser = another\ncluster = none\ndata = $folder/data\n");
+append_to_file("$folder/data/PG_VERSION", "15\n");
 append_to_file("$folder/runuser", "#!$^X\n" . <<'PERL');
 my @access = grep { readlink("/proc/self/fd/$_") =~ m{/pts/} } 0 .. 9;
 push @access, 'session' if open(my $terminal, '<', '/dev/tty');
