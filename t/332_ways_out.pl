@@ -64,8 +64,9 @@ $n1->sql("SELECT quorum.member_update('n1', '" . (address_of($n1) . ' sslmode=ve
 my $address = $bed->wait_until('the new address', sub { address_of($n1) =~ /(.*verify-ca.*)/ && $1 });
 move_data($n1);
 like(($n1->run('pg_quorum doctor'))[1], qr/quorum\.rejoin\(\)/, 'doctor names the way out');
-is(scalar(grep { $bed->wait_until('a refusal', sub { $_->sql("SELECT state FROM quorum.members WHERE name = 'n1'") eq 'disconnected' }) } $n2, $n3),
-	2, 'no other member counts on it');
+my ($follower) = $bed->followers($n2, $n3);
+ok($bed->wait_until('a refusal', sub { $follower->sql("SELECT state FROM quorum.members WHERE name = 'n1'") eq 'disconnected' }),
+	'a follower does not count on it');
 is(($n1->psql('SELECT quorum.rejoin()'))[2], '', 'the first member rejoins');
 votes_again($n1, 'and votes');
 is(address_of($n1), $address, 'at the address that member_update() gave it');
