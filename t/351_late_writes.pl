@@ -113,11 +113,16 @@ $bed->drop($first, $other, port => $other->port);
 like(give_up($session, "put('forwarded', 'v1')"), $maybe, 'the detail of a member that answers is passed on');
 like(give_up($direct, "put('direct', 'v1')"), $maybe, 'it is that of its own sessions');
 $direct->send_line("SELECT 'done ' || quorum.put('direct', 'v2');");
+
+# The session would connect to the same member again if it could.
+$proxy->must([ 'nft', 'add table ip wall; add chain ip wall out { type filter hook output priority 0; };'
+	  . "add rule ip wall out ip daddr @{[ $first->ipv4 ]} tcp flags syn reject with tcp reset" ]);
 $first->sql("SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE $of_proxy");
 $session->query("SELECT quorum.put('forwarded', 'v2')");
 $bed->heal;
 ok($direct->hear(qr/done|08007|57P03/), 'the next write on the member ends');
-$direct->query("SELECT quorum.put('direct', 'v2')") if $direct->output !~ /done/;
+$bed->wait_until('a write that succeeds',
+	sub { $direct->output =~ /done/ || !defined $direct->query("SELECT 'done ' || quorum.put('direct', 'v2')") });
 is(history('forwarded'), 'v0 v2', 'the leader refuses the late write of a proxy');
 like(history('direct'), qr/^v0( v1)?( v2)+$/, 'and keeps the order of a session on the member');
 
