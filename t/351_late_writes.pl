@@ -115,10 +115,11 @@ like(give_up($direct, "put('direct', 'v1')"), $maybe, 'it is that of its own ses
 $direct->send_line("SELECT 'done ' || quorum.put('direct', 'v2');");
 
 # The session would connect to the same member again if it could.
-$proxy->must([ 'nft', 'add table ip wall; add chain ip wall out { type filter hook output priority 0; };'
-	  . "add rule ip wall out ip daddr @{[ $first->ipv4 ]} tcp flags syn reject with tcp reset" ]);
+$proxy->must([ 'nft', 'add table inet wall; add chain inet wall out { type filter hook output priority 0; };'
+	  . join('', map { "add rule inet wall out $_ tcp flags syn reject with tcp reset;" } 'ip daddr ' . $first->ipv4, 'ip6 daddr ' . $first->ipv6) ]);
 $first->sql("SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE $of_proxy");
-$session->query("SELECT quorum.put('forwarded', 'v2')");
+$bed->wait_until('a write through another member',
+	sub { ($session->query("SELECT quorum.put('forwarded', 'v2') > 0") // '') eq 't' });
 $bed->heal;
 ok($direct->hear(qr/done|08007|57P03/), 'the next write on the member ends');
 $bed->wait_until('a write that succeeds',
