@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/lib";
 use Grpc qw(b64 unb64 key_of range_of);
 use HTTP::Tiny;
 use IPC::Run;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -55,17 +56,17 @@ sub refused
 	is(get('f/none')->{count}, undef, '... counts nothing');
 	is($grpc{$_}->done('KV/Range', key_of('f/a'))->{count}, 1, "a linearizable read on n$_") for @members;
 
-	is(unb64(put('f/a', '2', prev_kv => JSON::PP::true)->{prev_kv}{value}), '1', 'a put tells what was there');
-	is(put('f/b', 'x', prev_kv => JSON::PP::true)->{prev_kv}, undef, 'or that nothing was');
+	is(unb64(put('f/a', '2', prev_kv => JSON::XS::true)->{prev_kv}{value}), '1', 'a put tells what was there');
+	is(put('f/b', 'x', prev_kv => JSON::XS::true)->{prev_kv}, undef, 'or that nothing was');
 	my $lease = $one->done('Lease/LeaseGrant', { TTL => 600 })->{ID};
 	put('f/b', 'y', lease => $lease);
 	is(get('f/b')->{kvs}[0]{lease}, $lease, 'a put with a lease');
-	$one->done('KV/Put', key_of('f/b', ignore_value => JSON::PP::true));
+	$one->done('KV/Put', key_of('f/b', ignore_value => JSON::XS::true));
 	my $kv = get('f/b')->{kvs}[0];
 	is(unb64($kv->{value}), 'y', 'ignore_value keeps the value');
 	is($kv->{lease}, undef, '... and takes the lease away');
 	put('f/b', 'z', lease => $lease);
-	put('f/b', 'w', ignore_lease => JSON::PP::true);
+	put('f/b', 'w', ignore_lease => JSON::XS::true);
 	is(get('f/b')->{kvs}[0]{lease}, $lease, 'ignore_lease keeps the lease');
 	$one->done('Lease/LeaseRevoke', { ID => $lease });
 	is(get('f/b')->{count}, undef, 'and the key goes with it');
@@ -84,20 +85,20 @@ sub refused
 	my $sorted = all(limit => 1, sort_target => 'CREATE', sort_order => 'DESCEND');
 	is(keys_of($sorted), 'f/b', 'a limit of what is sorted');
 	ok($sorted->{more} && $sorted->{count} == 4, '... with count and more');
-	is(all(keys_only => JSON::PP::true)->{kvs}[0]{value}, undef, 'keys only');
-	my $count = all(count_only => JSON::PP::true);
+	is(all(keys_only => JSON::XS::true)->{kvs}[0]{value}, undef, 'keys only');
+	my $count = all(count_only => JSON::XS::true);
 	ok($count->{count} == 4 && !$count->{kvs}, 'the count only');
 	my $mod = get('f/d')->{kvs}[0]{mod_revision};
 	is(keys_of(all(min_mod_revision => $mod)), 'f/b f/c f/d', 'not changed before');
 	is(keys_of(all(max_create_revision => 2)), 'f/a', 'not made after');
 	is(keys_of(all(revision => 3)), 'f/a', 'as of a revision');
 	is(keys_of($one->done('KV/Range', range_of('f/c', "\0"))), 'f/c f/d', 'from a key on');
-	is(keys_of($grpc{2}->done('KV/Range', range_of("\0", "\0", serializable => JSON::PP::true))) =~ /^f\/a/ ? 1 : 0, 1,
+	is(keys_of($grpc{2}->done('KV/Range', range_of("\0", "\0", serializable => JSON::XS::true))) =~ /^f\/a/ ? 1 : 0, 1,
 		'everything, as it is here');
 
 	my $before = all()->{header}{revision};
 	is($one->done('KV/DeleteRange', key_of('f/none'))->{header}{revision}, $before, 'deleting nothing makes no revision');
-	my $deleted = $one->done('KV/DeleteRange', range_of('f/c', 'f/e', prev_kv => JSON::PP::true));
+	my $deleted = $one->done('KV/DeleteRange', range_of('f/c', 'f/e', prev_kv => JSON::XS::true));
 	is($deleted->{deleted}, 2, 'a range is deleted');
 	is(join(' ', map { unb64($_->{value}) } @{ $deleted->{prev_kvs} }), 'c d', '... and told');
 	is($deleted->{header}{revision}, $before + 1, '... in one revision');
@@ -157,9 +158,9 @@ for my $method (qw(KV/Range KV/RangeStream KV/Put KV/DeleteRange))
 refused('a sort order that is none', $text{sort}, 'KV/Range', key_of('a', sort_order => 9));
 refused('a sort target that is none', $text{sort}, 'KV/Range', key_of('a', sort_target => 9));
 refused('a revision to come', $text{future}, 'KV/Range', key_of('a', revision => 1_000_000));
-refused('ignore_value with a value', $text{value}, 'KV/Put', key_of('a', value => b64('1'), ignore_value => JSON::PP::true));
-refused('ignore_lease with a lease', $text{lease}, 'KV/Put', key_of('a', lease => 1, ignore_lease => JSON::PP::true));
-refused('ignore_value of no key', $text{no_key}, 'KV/Put', key_of('f/none', ignore_value => JSON::PP::true));
+refused('ignore_value with a value', $text{value}, 'KV/Put', key_of('a', value => b64('1'), ignore_value => JSON::XS::true));
+refused('ignore_lease with a lease', $text{lease}, 'KV/Put', key_of('a', lease => 1, ignore_lease => JSON::XS::true));
+refused('ignore_value of no key', $text{no_key}, 'KV/Put', key_of('f/none', ignore_value => JSON::XS::true));
 refused('a lease that is not there', $text{no_lease}, 'KV/Put', key_of('a', lease => 12345));
 refused('an operation that is none', $text{no_key}, 'KV/Txn', { success => [ {} ] });
 refused('a comparison without a key', $text{empty}, 'KV/Txn', { compare => [ {} ] });
@@ -180,7 +181,7 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	refused('reading what was compacted', $text{compacted}, 'KV/Range', key_of('f/a', revision => $revision - 2));
 	refused('... in a transaction', $text{compacted}, 'KV/Txn', { success => [ op_get('f/a', revision => $revision - 2) ] });
 	put('f/a', 'last');
-	$one->done('KV/Compact', { revision => $revision + 1, physical => JSON::PP::true });
+	$one->done('KV/Compact', { revision => $revision + 1, physical => JSON::XS::true });
 	is($cluster->sql(1, "SELECT count(*) FROM quorum.mvcc WHERE key = 'f/a'"), 1, 'a physical compaction returns when all is removed');
 }
 
@@ -235,7 +236,7 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	for my $n (1 .. 30)
 	{
 		my $from = time();
-		$one->done('KV/Range', key_of('f/a', serializable => JSON::PP::true));
+		$one->done('KV/Range', key_of('f/a', serializable => JSON::XS::true));
 		push @took, time() - $from;
 	}
 	is(scalar(grep { @{ $_->answer->{responses}[0]{kvs} } == 10_000 } @slow), 4, 'four long ranges at a time');
@@ -272,7 +273,7 @@ sub set_quota
 	set_quota('0');
 	my ($alarm) = @{ $one->done('Maintenance/Alarm', {})->{alarms} };
 	$one->done('Maintenance/Alarm', { action => 'DEACTIVATE', %$alarm });
-	is(unb64(put('f/a', 'again', prev_kv => JSON::PP::true)->{prev_kv}{value}), 'last', 'and when it is disarmed, writing');
+	is(unb64(put('f/a', 'again', prev_kv => JSON::XS::true)->{prev_kv}{value}), 'last', 'and when it is disarmed, writing');
 }
 
 # ---------------------------------------------------------------------------
@@ -408,8 +409,8 @@ flood('after the faults', $_) for @members;
 	is($grpc->refusal('KV/Range', key_of('f/a')), '14 etcdserver: request timed out', 'a linearizable read');
 	is($grpc->refusal('KV/Txn', { success => [ op_get('f/a') ] }), '14 etcdserver: request timed out', 'a transaction of reads');
 	is($grpc->refusal('KV/Range', key_of('f/a'), hasleader => 1), '14 etcdserver: no leader', 'who wants a leader is told at once');
-	is($grpc->done('KV/Range', key_of('f/a', serializable => JSON::PP::true))->{count}, 1, 'what is here can be read');
-	is($grpc->done('KV/Txn', { success => [ op_get('f/a', serializable => JSON::PP::true) ] })->{responses}[0]{response_range}{count},
+	is($grpc->done('KV/Range', key_of('f/a', serializable => JSON::XS::true))->{count}, 1, 'what is here can be read');
+	is($grpc->done('KV/Txn', { success => [ op_get('f/a', serializable => JSON::XS::true) ] })->{responses}[0]{response_range}{count},
 		1, '... in a transaction too');
 
 	# a put that waits is carried out when a leader comes in time
@@ -438,7 +439,7 @@ flood('after the faults', $_) for @members;
 	is($learner->refusal('KV/Range', key_of('f/a')), $refusal, '... reads nothing linearizable');
 	is($learner->refusal('Lease/LeaseLeases', {}), $refusal, '... and lists no leases');
 	ok($cluster->wait_until('the key', sub {
-				($learner->done('KV/Range', key_of('f/a', serializable => JSON::PP::true))->{count} // 0) == 1 }), 'but reads what it has');
+				($learner->done('KV/Range', key_of('f/a', serializable => JSON::XS::true))->{count} // 0) == 1 }), 'but reads what it has');
 	is($learner->call('Maintenance/Status', {})->{code}, 0, 'and tells about itself');
 }
 

@@ -12,7 +12,7 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Grpc qw(b64 unb64 key_of range_of);
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -22,7 +22,7 @@ use Time::HiRes qw(sleep time);
 my $cluster = QuorumCluster->new('gateway_lease', gateway => 1)->start;
 my @members = $cluster->members;
 my %grpc    = map { $_ => Grpc->new($cluster->endpoint($_)) } @members;
-my ($true)  = (JSON::PP::true);
+my ($true)  = (JSON::XS::true);
 
 # Through another member each time, so that questions and commands take all ways.
 my $turn = 0;

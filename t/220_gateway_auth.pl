@@ -14,7 +14,7 @@ use lib "$FindBin::RealBin/lib";
 use Digest::SHA qw(hmac_sha256);
 use Etcd qw(etcdctl);
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -25,7 +25,7 @@ use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('gateway_auth', gateway => 1, conf => "pg_quorum.auth_token_ttl = 3\n")->start;
 my @members = $cluster->members;
-my $json    = JSON::PP->new->canonical->utf8;
+my $json    = JSON::XS->new->canonical->utf8;
 
 # A call of the JSON interface on a member: (code, answer); code 0 is success.
 sub call
@@ -99,7 +99,7 @@ refused('to a role that is there', 9, 'role name not found', 2, '/auth/role/gran
 done('a permission', 2, '/auth/role/grant',
 	{ name => 'app', perm => { permType => 'READWRITE', key => b64('app/'), range_end => b64('app0') } });
 done('another user', 3, '/auth/user/add', { name => 'alice', password => 'secret-of-alice' });
-done('a user without a password', 3, '/auth/user/add', { name => 'cert', options => { no_password => JSON::PP::true } });
+done('a user without a password', 3, '/auth/user/add', { name => 'cert', options => { no_password => JSON::XS::true } });
 done('an empty password is one', 3, '/auth/user/add', { name => 'careless', password => '' });
 refused('a role to nobody', 9, 'user name not found', 3, '/auth/user/grant', { user => 'nobody', role => 'app' });
 refused('no role to a user', 9, 'role name not found', 3, '/auth/user/grant', { user => 'alice', role => 'nothing' });

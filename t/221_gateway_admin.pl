@@ -14,7 +14,7 @@ use Digest::SHA qw(sha256);
 use Etcd qw(etcdctl);
 use EtcdConsole;
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64 qw(encode_base64 decode_base64);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -25,7 +25,7 @@ use Time::HiRes qw(sleep time);
 my $cluster = QuorumCluster->new('gateway_admin', gateway => 1, members => 4, founders => 3,
 	conf => "pg_quorum.request_timeout = '3s'\npg_quorum.quota_bytes = 0\n")->start;
 my @members = @{ $cluster->{founders} };
-my $json    = JSON::PP->new->canonical->utf8;
+my $json    = JSON::XS->new->canonical->utf8;
 my $restore = "$FindBin::RealBin/../scripts/restore";
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 
@@ -86,7 +86,7 @@ my $expected = join(' ', sort map { 'http://' . $cluster->endpoint($_) } @member
 $cluster->wait_until("n$_ knows all URLs", sub { urls($_) eq $expected }) for @members;
 is(urls($_), $expected, "n$_ knows where clients find the members") for @members;
 
-my $list = done('members', 1, '/cluster/member/list', { linearizable => JSON::PP::true });
+my $list = done('members', 1, '/cluster/member/list', { linearizable => JSON::XS::true });
 is(scalar(@{ $list->{members} }), 3, 'three of them');
 ok(!exists $list->{header}{revision}, 'no revision in the header');
 ok($list->{header}{cluster_id} && $list->{header}{member_id} && $list->{header}{raft_term}, 'but the rest');
@@ -228,7 +228,7 @@ is(done('hash', 1, '/maintenance/hash')->{hash}, done('hash', 2, '/maintenance/h
 	is(scalar(keys %{ { reverse %hash } }), 4, 'each revision has a hash of its own');
 	for my $revision ($deleted - 1, $deleted, $now)
 	{
-		done("compact $revision", 1, '/kv/compaction', { revision => $revision, physical => JSON::PP::true });
+		done("compact $revision", 1, '/kv/compaction', { revision => $revision, physical => JSON::XS::true });
 		$cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 		for my $i (@members)
 		{
@@ -409,7 +409,7 @@ my $alone = done('its status', $follower, '/maintenance/status');
 is($json->encode($alone->{errors}), '["etcdserver: no leader"]', 'has an error');
 ok(!exists $alone->{leader}, 'and no leader');
 is(scalar(@{ done('its list of members', $follower, '/cluster/member/list')->{members} }), 3, 'it knows the others');
-($code, $answer) = call($follower, '/cluster/member/list', { linearizable => JSON::PP::true });
+($code, $answer) = call($follower, '/cluster/member/list', { linearizable => JSON::XS::true });
 is($code, 14, 'but cannot be sure') or diag($json->encode($answer));
 ($code, $answer) = call($follower, '/cluster/member/remove', { ID => $id{$leader} });
 is($code, 14, 'nor change them') or diag($json->encode($answer));

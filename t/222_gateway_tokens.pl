@@ -14,7 +14,7 @@ use Digest::SHA qw(hmac_sha256 sha256);
 use Etcd qw(etcdctl);
 use File::Find;
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -24,7 +24,7 @@ use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('tokens', gateway => 1, proxies => 1)->start;
 my @members = $cluster->members;
-my $json    = JSON::PP->new->canonical->utf8;
+my $json    = JSON::XS->new->canonical->utf8;
 
 # A call of the JSON interface on a member: (code, answer); code 0 is success.
 sub call

@@ -12,7 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use Etcd qw(etcdctl);
 use HTTP::Tiny;
 use IPC::Run;
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;

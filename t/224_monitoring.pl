@@ -10,7 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use List::Util 'uniq';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;

@@ -12,7 +12,7 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use HTTP::Tiny;
 use IO::Socket::INET;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64 'encode_base64';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;

@@ -17,7 +17,7 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Etcd qw(etcdctl etcdctl_start etcdctl_stop);
 use File::Temp 'tempdir';
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;

@@ -14,7 +14,7 @@ use Etcd qw(etcdctl);
 use File::Temp 'tempdir';
 use HTTP::Tiny;
 use IO::Socket::INET;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
@@ -28,7 +28,7 @@ my $source  = 'http://' . $etcd->endpoint(1);
 my $cluster = QuorumCluster->new('from_etcd')->start;
 my $leader  = $cluster->leader;
 my $http    = HTTP::Tiny->new(keep_alive => 1, timeout => 60);
-my $json    = JSON::PP->new;
+my $json    = JSON::XS->new;
 my $token;
 
 # A call of etcd's JSON API

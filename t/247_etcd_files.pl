@@ -13,7 +13,7 @@ use lib "$FindBin::RealBin/lib";
 use Etcd qw(etcdctl etcd_tool);
 use File::Copy;
 use IPC::Run;
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -21,7 +21,7 @@ use Test::More;
 
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 my $restore = "$FindBin::RealBin/../scripts/restore";
-my $json    = JSON::PP->new->canonical;
+my $json    = JSON::XS->new->canonical;
 
 # The output of a program, or what went wrong
 sub output_of

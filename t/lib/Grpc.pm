@@ -21,13 +21,13 @@ use Cwd 'abs_path';
 use Exporter 'import';
 use File::Basename 'dirname';
 use IPC::Open2;
-use JSON::PP;
+use JSON::XS;
 use MIME::Base64 qw(encode_base64 decode_base64);
 
 our @EXPORT_OK = qw(b64 unb64 key_of range_of);
 
 my $tool = abs_path(dirname(__FILE__) . '/../../test/etcd/grpc_call');
-my $json = JSON::PP->new->canonical->utf8->allow_nonref;
+my $json = JSON::XS->new->canonical->utf8->allow_nonref;
 
 delete $ENV{$_} for qw(http_proxy https_proxy HTTP_PROXY HTTPS_PROXY all_proxy ALL_PROXY);
 

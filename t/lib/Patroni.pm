@@ -21,7 +21,7 @@ use File::Path 'rmtree';
 use File::Temp 'tempdir';
 use HTTP::Tiny;
 use IPC::Run;
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;

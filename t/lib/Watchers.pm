@@ -22,11 +22,11 @@ use Cwd 'abs_path';
 use File::Basename 'dirname';
 use File::Temp;
 use IPC::Run;
-use JSON::PP;
+use JSON::XS;
 use Time::HiRes qw(sleep time);
 
 my $tool = abs_path(dirname(__FILE__) . '/../../test/build') . '/watchers';
-my $json = JSON::PP->new->utf8;
+my $json = JSON::XS->new->utf8;
 
 sub new
 {
