@@ -38,13 +38,22 @@ typedef int64 ClockTime;
  */
 #define CLOCK_START		(INT64CONST(1) << 50)
 
+#ifdef USE_FAULT_POINTS
+/* Microseconds by which a test has advanced the clock (fault.c) */
+extern const volatile int64 *clock_advance;
+#define CLOCK_ADVANCE	(*clock_advance)
+#else
+#define CLOCK_ADVANCE	0
+#endif
+
 static inline ClockTime
 clock_now(void)
 {
 	struct timespec now;
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	return CLOCK_START + (int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	return CLOCK_START + CLOCK_ADVANCE +
+		(int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
 /* The same in ms.  This is not a ClockTime */

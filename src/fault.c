@@ -20,6 +20,9 @@
  *
  * FAULT_WANTED("name") only tells whether the file exists.
  *
+ * PGQ_CLOCK in the environment names a file with one int64: the microseconds by
+ * which the test has advanced the clock of clock.h.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -29,8 +32,10 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "miscadmin.h"
@@ -41,6 +46,31 @@
 #ifdef USE_FAULT_POINTS
 
 #define FAULT_PAUSE_MS			4000
+
+static const int64 no_advance = 0;
+const volatile int64 *clock_advance = &no_advance;
+
+/*
+ * Map the test's clock.  All processes of the server inherit the mapping.
+ */
+void
+fault_init(void)
+{
+	const char *path = getenv("PGQ_CLOCK");
+	int			fd;
+	void	   *map;
+
+	if (path == NULL)
+		return;
+	fd = open(path, O_RDONLY);
+	if (fd < 0)
+		elog(FATAL, "could not open file \"%s\": %m", path);
+	map = mmap(NULL, sizeof(int64), PROT_READ, MAP_SHARED, fd, 0);
+	if (map == MAP_FAILED)
+		elog(FATAL, "could not map file \"%s\": %m", path);
+	close(fd);
+	clock_advance = map;
+}
 
 static bool
 faults_enabled(void)

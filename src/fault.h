@@ -17,11 +17,13 @@
 #define PGQ_FAULT_H
 
 #ifdef USE_FAULT_POINTS
+extern void fault_init(void);
 extern void fault_point(const char *name);
 extern bool fault_wanted(const char *name);
 #define FAULT_POINT(name)	fault_point(name)
 #define FAULT_WANTED(name)	fault_wanted(name)
 #else
+#define fault_init()		((void) 0)
 #define FAULT_POINT(name)	((void) 0)
 #define FAULT_WANTED(name)	false
 #endif

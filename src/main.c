@@ -18,6 +18,7 @@
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
 
+#include "fault.h"
 #include "gateway/gateway.h"
 #include "locks/announce.h"
 #include "member/member.h"
@@ -85,6 +86,7 @@ _PG_init(void)
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 
+	fault_init();
 	storage_install_ddl_guard();
 	vacate_install();
 	sql_install_publication_hook();
