@@ -6,7 +6,7 @@
 #   $cluster->under_load('what happens', sub { ... });
 #
 # Members are numbered from 1 and called n1, n2, ...; each is a
-# PostgreSQL::Test::Cluster that listens on 127.0.0.1.  With proxies, member A
+# QuorumNode that listens on 127.0.0.1.  With proxies, member A
 # reaches member B only by a link "A>B" of its own (test/proxy.c), which can be
 # cut, frozen and healed one way, while tests and clients connect directly.  All
 # links to a member have one address, which the cluster records.
@@ -49,6 +49,7 @@ use List::Util 'min';
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time clock_gettime CLOCK_MONOTONIC);
 
@@ -90,10 +91,11 @@ sub new
 		loads   => 0,
 		clients => 0 }, $class;
 	$self->{founders} = [ 1 .. $self->{size} ];
+	make_clock();
 	for my $i (1 .. $self->{count})
 	{
 		push @{ $self->{nodes} },
-		  PostgreSQL::Test::Cluster->new("${name}_n$i", $args{postgres} ? (install_path => $args{postgres}) : ());
+		  QuorumNode->new("${name}_n$i", $args{postgres} ? (install_path => $args{postgres}) : ());
 		push @{ $self->{gateway_ports} }, PostgreSQL::Test::Cluster::get_free_port() if $self->{gateway};
 	}
 	return $self;
@@ -441,7 +443,7 @@ sub wait_until
 			return undef;
 		}
 
-		# Most questions start a psql and a backend, so a long wait asks less often.
+		# Most questions start a backend, so a long wait asks less often.
 		sleep(min(0.25, 0.05 + (time() - $began) / 15));
 	}
 }
@@ -579,7 +581,7 @@ sub start_proxy
 {
 	my ($self, $conf) = @_;
 	my $members = join('; ', map { $self->conninfo($_) } $self->members);
-	my $proxy = PostgreSQL::Test::Cluster->new('proxy');
+	my $proxy = QuorumNode->new('proxy');
 	$proxy->init;
 	$proxy->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '$members'\n" . ($conf // ''));
 	$proxy->start;
@@ -613,6 +615,32 @@ sub close_session { my ($self, $session) = @_; $session->{run}->kill_kill(grace 
 # ---------------------------------------------------------------------------
 # Faults
 # ---------------------------------------------------------------------------
+
+# The file by which all servers of the test read their clock (src/fault.c).
+sub make_clock
+{
+	return if $ENV{PGQ_CLOCK};
+	$ENV{PGQ_CLOCK} = abs_path($PostgreSQL::Test::Utils::tmp_check) . "/clock_$$";
+	append_to_file($ENV{PGQ_CLOCK}, pack('q', 0));
+	return;
+}
+
+# Let seconds pass at once on the clock of src/clock.h, in all servers of the test.  The time of
+# day, PostgreSQL's own timeouts and the clock of max_staleness stay.  To a member a jump looks
+# like a pause, after which leases get some grace.
+sub advance_clock
+{
+	my ($self, $seconds) = @_;
+	return sleep($seconds) unless $ENV{FAULT_POINTS};
+	my $advance = unpack('q', slurp_file($ENV{PGQ_CLOCK})) + $seconds * 1e6;
+	open(my $file, '+<', $ENV{PGQ_CLOCK}) or croak "could not open the clock: $!";
+	syswrite($file, pack('q', $advance));
+	close($file);
+
+	# wakes the processes that sleep until a certain time
+	kill('HUP', $self->node($_)->{_pid}) for $self->running;
+	return;
+}
 
 # kill -9 of a member's postmaster; its children end as soon as they notice.
 sub kill_postmaster

@@ -1,0 +1,63 @@
+# QuorumNode - a PostgreSQL::Test::Cluster that keeps its psql running between calls.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/QuorumNode.pm
+
+package QuorumNode;
+
+use strict;
+use warnings;
+use parent 'PostgreSQL::Test::Cluster';
+use Carp;
+use Psql;
+use Test::More;
+use Time::HiRes qw(sleep time);
+
+my %running;
+
+# A psql has the environment in which it was started, and belongs to one process.
+sub running_psql
+{
+	my $key = join("\0", $$, map { "$_=$ENV{$_}" } sort grep { /^(?:PG|L[AC]|TZ$|HOME$)/ } keys %ENV);
+	return $running{$key} //= Psql->new;
+}
+
+sub psql
+{
+	my ($self, $dbname, $sql, %params) = @_;
+	my $extra = join(' ', @{ $params{extra_params} // [] });
+	return $self->SUPER::psql($dbname, $sql, %params)
+	  if !Psql::takes($sql) || $params{replication} || $params{connstr} || $extra !~ /^(?:-v VERBOSITY=verbose)?$/;
+
+	my ($status, $output, $errors) = running_psql()->run(
+		$self->connstr($dbname), $sql,
+		timeout       => $params{timeout},
+		ON_ERROR_STOP => $params{on_error_stop} // 1,
+		VERBOSITY     => $extra ? 'verbose' : 'default');
+	${ $params{stdout} }    = $output          if $params{stdout};
+	${ $params{stderr} }    = $errors          if $params{stderr};
+	${ $params{timed_out} } = !defined $status if $params{timed_out};
+	print "$errors\n" if $errors ne '' && !$params{stderr} && !wantarray;
+	croak "psql timed out while running '$sql'" unless defined $status || $params{timed_out};
+	croak "error running SQL: '$errors'\nwhile running '$sql'" if $status && $params{on_error_die};
+	return wantarray ? ($status, $output, $errors) : $status;
+}
+
+sub poll_query_until
+{
+	my ($self, $dbname, $query, $expected) = @_;
+	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
+	my ($output, $errors);
+	while (time() < $deadline)
+	{
+		$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
+		return 1 if $output eq ($expected // 't') && $errors eq '';
+		sleep(0.1);
+	}
+	diag("did not happen in time: $query\n$output\n$errors");
+	return 0;
+}
+
+1;
