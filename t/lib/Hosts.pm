@@ -35,6 +35,7 @@ use Hosts::Host;
 use Hosts::Job;
 use Hosts::System qw(must await);
 use List::Util 'first';
+use Psql;
 
 # How many seconds anything that should happen soon may take.
 use constant SOON => 60;
@@ -130,7 +131,7 @@ sub cluster
 sub wait_until
 {
 	my ($self, $what, $test, $limit) = @_;
-	my $result = await($limit // SOON, $test);
+	my $result = Psql::keep_sessions(sub { await($limit // SOON, $test) });
 	print STDERR "# did not happen in time: $what\n" unless $result;
 	return $result;
 }

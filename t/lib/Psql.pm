@@ -1,10 +1,10 @@
-# Psql - one psql process for many scripts, each in a session of its own.
+# Psql - psql processes that keep running between scripts.
 #
-#   my $psql = Psql->new;
-#   my ($status, $output, $errors) = $psql->run($conninfo, $script, ON_ERROR_STOP => 1);
+#   my ($status, $output, $errors) = Psql->of($conninfo, 'psql')->run($script, ON_ERROR_STOP => 1);
+#   Psql::keep_sessions(sub { ... });
 #
-# The results are those of "psql -XAtq -f -".  Starting psql costs several times as much
-# as a session does.  After an error psql ends, and the next script gets a new one.
+# The results are those of "psql -XAtqw -f -", and each script has a new session.  After
+# an error psql ends, and the next script gets a new one.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -25,15 +25,84 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 # AuthenticationOk and ReadyForQuery
 use constant WELCOME => pack('a N N a N a', 'R', 8, 0, 'Z', 5, 'I');
 
+use constant RESET => "SET client_min_messages = error; ROLLBACK; DISCARD ALL;\n";
+
+my %all;
+my %mode;
+
+# Can a script run here?  Other commands leave something behind in psql, or read its input.
+sub takes
+{
+	my ($script) = @_;
+	return $script =~ s{\\g /dev/null$}{}mgr !~ /\\|\bSTDIN\b/i;
+}
+
+# The psql that this command starts for this server, in the present process and environment.
+sub of
+{
+	my ($class, $conninfo, @command) = @_;
+	my @environment = map { "$_=$ENV{$_}" } sort grep { /^(?:PG|LANG|LC_|TZ$|HOME$)/ } keys %ENV;
+	return $all{ join("\0", $$, $conninfo, @command, @environment) } //= $class->new($conninfo, @command);
+}
+
+# Call a function that asks the same again and again.  Meanwhile a session is only reset
+# after a script, which costs a twentieth of a new one.
+sub keep_sessions
+{
+	my ($function) = @_;
+	return $function->() if $mode{keep};
+	my $result = do { local $mode{keep} = 1; $function->() };
+	$_->leave for grep { $_->{in_session} && $_->{owner} == $$ } values %all;
+	return $result;
+}
+
 sub new
 {
-	my ($class) = @_;
-	my $self = bless { owner => $$, folder => File::Temp->newdir }, $class;
+	my ($class, $conninfo, @command) = @_;
+	my $self = bless { conninfo => $conninfo, command => \@command, owner => $$, folder => File::Temp->newdir }, $class;
 
-	# psql ends when it has no connection.  Between scripts it has one to this socket.
+	# psql ends when it has no connection.  So between sessions it has one to this socket.
 	$self->{rest} = IO::Socket::UNIX->new(Local => "$self->{folder}/.s.PGSQL.1", Listen => 1) or croak "no socket: $!";
+	open(my $file, '>', "$self->{folder}/script") or croak "no script: $!";
+	close($file);
+	chmod(0755, $self->{folder}, "$self->{folder}/script");
+	chmod(0777, "$self->{folder}/.s.PGSQL.1");
 	return $self;
 }
+
+sub start
+{
+	my ($self) = @_;
+	my @ends;
+	(pipe($ends[0], $self->{in}) && pipe($self->{out}, $ends[1]) && pipe($self->{err}, $ends[2])) or croak "no pipe: $!";
+	$self->{pid} = fork() // croak "could not fork: $!";
+	if ($self->{pid} == 0)
+	{
+		POSIX::setpgid(0, 0);
+		POSIX::dup2(fileno($ends[$_]), $_) for 0 .. 2;
+		exec(@{ $self->{command} }, '-XAtqw', '-d', $self->{conninfo}, '-f', '-') or POSIX::_exit(127);
+	}
+	return;
+}
+
+# Returns the exit status.
+sub finish
+{
+	my ($self, $signal) = @_;
+	local $? = 0;
+	kill($signal, -$self->{pid}, $self->{pid}) if $signal;
+	delete @$self{qw(in out err in_session)};
+	waitpid(delete $self->{pid}, 0);
+	return $? & 127 ? 128 + ($? & 127) : $? >> 8;
+}
+
+sub connect_to
+{
+	my ($conninfo) = @_;
+	return "\\connect -reuse-previous=off '" . $conninfo =~ s/(['\\])/\\$1/gr . "'\n";
+}
+
+sub to_rest { my ($self) = @_; return connect_to("host=$self->{folder} port=1") }
 
 sub welcome
 {
@@ -44,107 +113,80 @@ sub welcome
 	return;
 }
 
-sub connect_command
+# Have psql execute lines.  Returns its status (0 if it still runs, undef if the time was up),
+# its output and its errors.
+sub execute
 {
-	my ($conninfo) = @_;
-	return "\\connect -reuse-previous=off '" . $conninfo =~ s/(['\\])/\\$1/gr . "'\n";
-}
-
-# Can a script run here?  Other commands leave something behind in psql, or read its input.
-sub takes
-{
-	my ($script) = @_;
-	return $script =~ s{\\g /dev/null$}{}mgr !~ /\\|\bSTDIN\b/i;
-}
-
-sub start
-{
-	my ($self, $conninfo) = @_;
-	(pipe(my $in, $self->{in}) && pipe($self->{out}, my $out) && pipe($self->{err}, my $err)) or croak "no pipe: $!";
-	$self->{pid} = fork() // croak "could not fork: $!";
-	if ($self->{pid} == 0)
-	{
-		POSIX::dup2(fileno((($in, $out, $err))[$_]), $_) for 0 .. 2;
-		exec('psql', '-XAtq', '-d', $conninfo, '-f', '-') or POSIX::_exit(127);
-	}
-	return;
-}
-
-# Returns the exit status.
-sub finish
-{
-	my ($self) = @_;
-	local $? = 0;
-	close($_) for delete @$self{qw(in out err)};
-	waitpid(delete $self->{pid}, 0);
-	return $? & 127 ? 128 + ($? & 127) : $? >> 8;
-}
-
-# What psql prints until it has printed the mark or has ended.  Nothing if the time is up.
-sub receive
-{
-	my ($self, $mark, $seconds) = @_;
-	my $deadline = defined $seconds ? clock_gettime(CLOCK_MONOTONIC) + $seconds : undef;
+	my ($self, $lines, $seconds) = @_;
+	my $deadline = $seconds && clock_gettime(CLOCK_MONOTONIC) + $seconds;
+	my $mark     = "end of script $$ " . ++$self->{scripts} . "\n";
 	my @pipes    = @$self{qw(out err)};
 	my %text     = map { $_ => '' } @pipes;
 	my $open     = IO::Select->new(@pipes, $self->{rest});
 	my $ended;
+	local $SIG{PIPE} = 'IGNORE';
+	syswrite($self->{in}, "$lines\\warn $mark\\echo $mark");
 	while ($open->count > 1)
 	{
 		my $remaining = $deadline && $deadline - clock_gettime(CLOCK_MONOTONIC);
-		return if $deadline && $remaining <= 0;
-		for my $pipe ($open->can_read($remaining))
+		if ($deadline && $remaining <= 0)
 		{
-			if ($pipe == $self->{rest})
+			$self->finish('KILL');
+			return (undef, @text{@pipes});
+		}
+		for my $ready ($open->can_read($remaining))
+		{
+			if ($ready == $self->{rest})
 			{
 				$self->welcome;
 				next;
 			}
-			my $count = sysread($pipe, $text{$pipe}, 65536, length($text{$pipe})) // next;
+			my $count = sysread($ready, $text{$ready}, 65536, length($text{$ready})) // next;
 			$ended = 1 if $count == 0;
-			$open->remove($pipe) if $count == 0 || substr($text{$pipe}, -length("$mark\n")) eq "$mark\n";
+			$open->remove($ready) if $count == 0 || substr($text{$ready}, -length($mark)) =~ s/^\Q$mark\E\z//;
 		}
 	}
-	return ($ended, @text{@pipes});
+	return ($ended ? $self->finish : 0, @text{@pipes});
 }
 
-# Run a script, with "timeout" in seconds and psql's variables.  The status is undef after the timeout.
+# End the session.  If that hangs, as on a frozen host, psql is killed.
+sub leave
+{
+	my ($self) = @_;
+	delete $self->{in_session};
+	$self->execute($self->to_rest, 5);
+	return;
+}
+
+# Run a script, with psql's variables and a "timeout" in seconds.  Returns what execute() does.
 sub run
 {
-	my ($self, $conninfo, $script, %variables) = @_;
+	my ($self, $script, %variables) = @_;
 	my $seconds = delete $variables{timeout};
 	my $path    = "$self->{folder}/script";
-	my $mark    = "psql $$ " . ++$self->{scripts};
 	open(my $file, '>', $path) or croak "could not write $path: $!";
 	print $file $script;
 	close($file) or croak "could not write $path: $!";
 
-	my $connect = '';
-	if ($self->{pid}) { $connect = "\\set ON_ERROR_STOP 1\n" . connect_command($conninfo) }
-	else              { $self->start($conninfo) }
-	my $settings = join('', map { "\\set $_ $variables{$_}\n" } keys %variables);
+	# The server may have ended the session that was kept.
+	if ($self->{in_session})
 	{
-		local $SIG{PIPE} = 'IGNORE';
-		syswrite($self->{in}, "$connect$settings\\include '$path'\n" . connect_command("host=$self->{folder} port=1") . "\\warn $mark\n\\echo $mark\n");
+		my ($alive) = $self->execute("\\set ON_ERROR_STOP 1\nSELECT \\g /dev/null\n", $seconds);
+		return (undef, '', '') unless defined $alive;
 	}
-
-	my ($ended, $output, $errors) = $self->receive($mark, $seconds);
-	kill('KILL', $self->{pid}) unless defined $output;
-	my $status = $ended || !defined $output ? $self->finish : 0;
-	return (undef, '', '') unless defined $output;
+	my $lines = "\\set ON_ERROR_STOP 1\n";
+	if    (!$self->{pid})        { $self->start }
+	elsif (!$self->{in_session}) { $lines .= connect_to($self->{conninfo}) }
+	$lines .= "\\set $_ $variables{$_}\n" for keys %variables;
+	$self->{in_session} = $mode{keep};
+	my ($status, $output, $errors) = $self->execute("$lines\\include '$path'\n" . ($mode{keep} ? RESET : $self->to_rest), $seconds);
 
 	$status = 2 if $errors =~ s/\Apsql:<stdin>:\d+: error: \\connect:/psql: error:/;
-	s/\Q$mark\E\n\z// for $output, $errors;
 	$errors =~ s/^psql:\Q$path\E:/psql:<stdin>:/mg;
 	chomp($output, $errors);
 	return ($status, $output, $errors);
 }
 
-sub DESTROY
-{
-	my ($self) = @_;
-	kill('KILL', $self->{pid}) && $self->finish if $self->{pid} && $self->{owner} == $$;
-	return;
-}
+END { $_->finish('KILL') for grep { $_->{pid} && $_->{owner} == $$ } values %all }
 
 1;

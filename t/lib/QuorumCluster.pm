@@ -49,6 +49,7 @@ use List::Util 'min';
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time clock_gettime CLOCK_MONOTONIC);
@@ -430,7 +431,13 @@ sub sql_error
 
 sub wait_until
 {
-	my ($self, $what, $test, $limit) = @_;
+	my ($self, @arguments) = @_;
+	return Psql::keep_sessions(sub { poll(@arguments) });
+}
+
+sub poll
+{
+	my ($what, $test, $limit) = @_;
 	my $began    = time();
 	my $deadline = $began + ($limit // SOON);
 	while (1)
@@ -443,7 +450,7 @@ sub wait_until
 			return undef;
 		}
 
-		# Most questions start a backend, so a long wait asks less often.
+		# Some questions start a process, so a long wait asks less often.
 		sleep(min(0.25, 0.05 + (time() - $began) / 15));
 	}
 }

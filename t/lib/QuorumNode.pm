@@ -15,15 +15,6 @@ use Psql;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my %running;
-
-# A psql has the environment in which it was started, and belongs to one process.
-sub running_psql
-{
-	my $key = join("\0", $$, map { "$_=$ENV{$_}" } sort grep { /^(?:PG|L[AC]|TZ$|HOME$)/ } keys %ENV);
-	return $running{$key} //= Psql->new;
-}
-
 sub psql
 {
 	my ($self, $dbname, $sql, %params) = @_;
@@ -31,8 +22,8 @@ sub psql
 	return $self->SUPER::psql($dbname, $sql, %params)
 	  if !Psql::takes($sql) || $params{replication} || $params{connstr} || $extra !~ /^(?:-v VERBOSITY=verbose)?$/;
 
-	my ($status, $output, $errors) = running_psql()->run(
-		$self->connstr($dbname), $sql,
+	my ($status, $output, $errors) = Psql->of($self->connstr($dbname), 'psql')->run(
+		$sql,
 		timeout       => $params{timeout},
 		ON_ERROR_STOP => $params{on_error_stop} // 1,
 		VERBOSITY     => $extra ? 'verbose' : 'default');
@@ -50,12 +41,15 @@ sub poll_query_until
 	my ($self, $dbname, $query, $expected) = @_;
 	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
 	my ($output, $errors);
-	while (time() < $deadline)
-	{
-		$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
-		return 1 if $output eq ($expected // 't') && $errors eq '';
-		sleep(0.1);
-	}
+	return 1 if Psql::keep_sessions(sub {
+		while (time() < $deadline)
+		{
+			$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
+			return 1 if $output eq ($expected // 't') && $errors eq '';
+			sleep(0.1);
+		}
+		return 0;
+	});
 	diag("did not happen in time: $query\n$output\n$errors");
 	return 0;
 }

@@ -19,6 +19,7 @@ use Carp;
 use Cwd 'abs_path';
 use File::Basename 'dirname';
 use Hosts::System;
+use Psql;
 
 my $cli = $ENV{PGQ_CLI_DIR} // abs_path(dirname(__FILE__) . '/../../../cli');
 my $bin = $ENV{PG_BIN};
@@ -145,21 +146,32 @@ sub conninfo
 	return 'host=' . $self->address . ' port=' . $self->port . ' dbname=postgres user=tester password=tester';
 }
 
-# The command and the options with which psql runs here.  "on" is another host or
-# a conninfo; the default is this host's member, through its socket.
+# Where psql connects to from here.  "on" is another host or a conninfo; the default
+# is this host's member, through its socket.
+sub psql_target
+{
+	my ($self, $on) = @_;
+	return $on->conninfo if ref $on;
+	return $on // 'host=' . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir) . ' port=' . $self->port . ' dbname=postgres';
+}
+
+# The command and the options with which psql runs here.
 sub psql_command
 {
 	my ($self, %args) = @_;
-	my $target = ref $args{on} ? $args{on}->conninfo : $args{on};
-	$target //= 'host=' . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir) . ' port=' . $self->port . ' dbname=postgres';
-	return ([ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $target ], user => 'postgres', %args);
+	return ([ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $self->psql_target($args{on}) ], user => 'postgres', %args);
 }
 
 # Run SQL up to its first error.  Returns what run() does; errors have their SQLSTATE.
 sub psql
 {
 	my ($self, $sql, %args) = @_;
-	return $self->run($self->psql_command(options => [qw(-v ON_ERROR_STOP=1 -v VERBOSITY=verbose)], %args, stdin => $sql));
+	return $self->run($self->psql_command(options => [qw(-v ON_ERROR_STOP=1 -v VERBOSITY=verbose)], %args, stdin => $sql))
+	  if !Psql::takes($sql) || !$self->is_running || grep { !/^(?:on|timeout)$/ } keys %args;
+
+	my $psql = Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => 'postgres'));
+	my ($status, @texts) = $psql->run($sql, timeout => $args{timeout} // 300, VERBOSITY => 'verbose');
+	return ($status // 137, @texts);
 }
 
 # The result of SQL; dies if it fails.
