@@ -179,12 +179,12 @@ build_and_install()
 
 # Start a command as the system user in the background, with a time limit in
 # seconds and its output in a log file ("-": standard output).  There can be
-# only one such command at a time.
+# only one such command at a time in each shell.
 start_child()
 {
 	local limit=$1 log=$2
 	shift 2
-	child_pid_file=$PGQ_BUILD_DIR/child.pid
+	child_pid_file=$PGQ_BUILD_DIR/child.$BASHPID.pid
 	as_pg rm -f "$child_pid_file"
 	set -- bash -c 'echo $$ >"$0" && exec timeout --kill-after=10 "$@"' "$child_pid_file" "$limit" "$@"
 	if [ "$log" = - ]; then
@@ -200,6 +200,7 @@ wait_child()
 {
 	wait "$child"
 	child_rc=$?
+	as_pg rm -f "$child_pid_file"
 	child=
 }
 

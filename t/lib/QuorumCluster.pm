@@ -336,6 +336,7 @@ sub change_members
 			my $rc = $self->node($i)->psql('postgres', "SELECT $call", stdout => \$result, stderr => \$message);
 			return 1 if $rc == 0;
 			croak "$call: $message" unless $message =~ /connected for long enough/;
+			$self->advance_clock(1) if $ENV{FAULT_POINTS};
 			return 0;
 		}) or croak "$call did not succeed: $message";
 	return $result;
