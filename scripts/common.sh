@@ -216,6 +216,21 @@ end_child()
 	child=
 }
 
+# Build and install what these TAP files need besides the extension.
+prepare_tap()
+{
+	local script pattern
+	as_pg make -C "$PGQ_BUILD_DIR/tree/test" PG_CONFIG="$PG_CONFIG" || return
+	while IFS=: read -r -u 3 script pattern; do
+		! env -C "$REPO" grep -qE "$pattern" "$@" || "$REPO"/scripts/$script || return
+	done 3<<-'NEEDS'
+		build-releases:^use Releases
+		etcd-tools:etcd_tool\(
+		etcd-tools kubernetes:^use Kubernetes
+		client-programs:test_client\(|missing\(
+	NEEDS
+}
+
 # Run TAP files with scripts/run-tap, whose output goes to tap.log too.
 # The arguments are the folder for the logs, the files, and further variables as
 # NAME=VALUE.  It runs in the background, so that a signal is handled at once.
