@@ -27,6 +27,7 @@
 #include "notify/notify.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/declarations.h"
 #include "sql/pending.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
@@ -79,6 +80,7 @@ shmem_startup(void)
 void
 _PG_init(void)
 {
+	sql_install_declaration_check();
 	settings_define();
 	storage_register_rows(sql_raft_log_row, store_mvcc_row);
 	store_register_spaces();

@@ -26,6 +26,15 @@ my $CHUNK_BYTES  = 128 * 1024;
 # The last step of an import takes longer than other calls may, with many keys.
 my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
 
+# In the catalog of the first release, quorum.export() has no argument "format".
+my $REQUIRE_FORMAT = <<'SQL';
+DO $$ BEGIN
+  IF to_regprocedure('quorum.export()') IS NOT NULL THEN
+    RAISE EXCEPTION 'this version of the extension cannot save snapshot files' USING HINT = 'Run ALTER EXTENSION pg_quorum UPDATE.';
+  END IF;
+END $$;
+SQL
+
 # Open a snapshot file, or the database in the data folder of a stopped etcd.
 sub open_file
 {
@@ -85,7 +94,7 @@ sub save
 	unlink("$name.new");            # of an interrupted backup
 	sysopen(my $out, "$name.new", O_WRONLY | O_CREAT | O_EXCL, 0600) or fail("could not create \"$name.new\": $!");
 	binmode($out);
-	open(my $in, '-|', @psql, '-q', '-c', $SETTINGS, '-c', q{COPY (SELECT encode(chunk, 'hex') FROM quorum.export(format => 'etcd') AS chunk) TO STDOUT})
+	open(my $in, '-|', @psql, '-q', '-c', $SETTINGS, '-c', $REQUIRE_FORMAT, '-c', q{COPY (SELECT encode(chunk, 'hex') FROM quorum.export(format => 'etcd') AS chunk) TO STDOUT})
 	  or fail("could not run \"$psql[0]\": $!");
 	while (my $line = <$in>)
 	{

@@ -54,7 +54,8 @@ static const char *const reads[] = {
 	"revision", "compacted_revision", "read_barrier", "leader", "lease_ttl",
 	"wait_confirmed", "hash_kv", "auth_status", "get_status", "get_members",
 	"get_alarms", "get_stat", "get_stat_since", "get_stat_peers", "get_users",
-	"get_roles", "scan_locks", "scan_leases", "export", "user_check_password"
+	"get_roles", "scan_locks", "scan_leases", "export", "user_check_password",
+	"scan_keys"
 };
 
 /* Functions after which the member's session has a lease or a lock */
@@ -70,7 +71,7 @@ static const char *const session_functions[] = {
  */
 static const char *const long_functions[] = {
 	"range", "count", "history", "changes", "wait", "wait_confirmed", "hash_kv",
-	"scan_locks", "scan_leases", "export"
+	"scan_locks", "scan_leases", "export", "scan_keys"
 };
 
 /* The position of "since" among the arguments of wait() */
@@ -153,12 +154,14 @@ awaited_by(const char *name)
 
 /*
  * The type that a parameter or column has in a statement.  A prepared statement
- * keeps these types, but those of the extension end when it is dropped.
+ * keeps these types, but those of the extension end when it is dropped.  And
+ * what returns void in the first release may return a value on the member.
  */
 static const char *
 lasting_type(Oid type)
 {
-	return type < FirstGenbkiObjectId ? format_type_be_qualified(type) : "text";
+	return type < FirstGenbkiObjectId && type != VOIDOID ?
+		format_type_be_qualified(type) : "text";
 }
 
 /*

@@ -79,6 +79,11 @@ copy_message(const PGresult *result)
 	if (message.sqlstate == ERRCODE_INSUFFICIENT_PRIVILEGE &&
 		message.hint == NULL)
 		message.hint = "The member checks the privileges of the user in \"pg_quorum.proxy_for\".";
+	/* the statements fit this instance's catalog, so the member has another */
+	if (message.sqlstate == ERRCODE_UNDEFINED_FUNCTION ||
+		message.sqlstate == ERRCODE_UNDEFINED_COLUMN ||
+		message.sqlstate == ERRCODE_CANNOT_COERCE)
+		message.hint = "The member has another version of the extension.  Run ALTER EXTENSION pg_quorum UPDATE on all members.";
 	return message;
 }
 

@@ -136,7 +136,7 @@ next_chunk(ExportRun *run, Relation store, uint32 *len)
 	return chunk;
 }
 
-/* export(serializable, format) */
+/* export(serializable, format); see first_release.c for export() */
 SQL_FUNCTION(quorum_export)
 {
 	FuncCallContext *funcctx;
@@ -152,8 +152,8 @@ SQL_FUNCTION(quorum_export)
 
 		funcctx = SRF_FIRSTCALL_INIT();
 		old_context = MemoryContextSwitchTo(funcctx->multi_call_memory_ctx);
-		funcctx->user_fctx = begin_export(sql_arg_bool(fcinfo, 0),
-											arg_is_etcd(fcinfo, 1));
+		funcctx->user_fctx = PG_NARGS() == 0 ? begin_export(false, false) :
+			begin_export(sql_arg_bool(fcinfo, 0), arg_is_etcd(fcinfo, 1));
 		MemoryContextSwitchTo(old_context);
 	}
 	funcctx = SRF_PERCALL_SETUP();

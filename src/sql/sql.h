@@ -22,7 +22,7 @@
 #include "store/store.h"
 
 /* Version of the SQL interface, as in control/pg_quorum.control */
-#define SQL_VERSION		"1.0"
+#define SQL_VERSION		"1.1"
 
 /* SQL types of keys and values */
 typedef enum SqlForm

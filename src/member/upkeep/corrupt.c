@@ -232,13 +232,15 @@ run_query(PGconn *conn, const char *query)
 	}
 }
 
-/*
- * Does quorum.peer_hash() belong to the extension there?
- */
+/* In the catalog of the first release, peer_hash() takes only the revision */
+#define FIRST_PEER_HASH_QUERY \
+	"SELECT WHERE pg_catalog.to_regprocedure('quorum.peer_hash(bigint)') IS NOT NULL"
+
+/* Does the query return one row? */
 static bool
-has_functions(PGconn *conn)
+has_row(PGconn *conn, const char *query)
 {
-	PGresult   *res = run_query(conn, PEER_FUNCTIONS_QUERY);
+	PGresult   *res = run_query(conn, query);
 	bool		has = PQresultStatus(res) == PGRES_TUPLES_OK &&
 		PQntuples(res) == 1;
 
@@ -283,17 +285,21 @@ static void
 ask(Witness *witness, int64 revision, uint64 cluster_uid)
 {
 	PGconn	   *conn = connect_to(witness);
+	char		identity[64] = "";
 	char		query[160];
 	bool		behind;
 	int			i;
 
 	if (conn == NULL)
 		return;
-	behind = has_functions(conn);
+	behind = has_row(conn, PEER_FUNCTIONS_QUERY);
+	if (behind && !has_row(conn, FIRST_PEER_HASH_QUERY))
+		snprintf(identity, sizeof(identity),
+				 ", '" INT64_FORMAT "', '" INT64_FORMAT "'",
+				 (int64) witness->id, (int64) cluster_uid);
 	snprintf(query, sizeof(query),
 			 "SELECT error, hash, compacted_revision FROM quorum.peer_hash("
-			 INT64_FORMAT ", '" INT64_FORMAT "', '" INT64_FORMAT "')",
-			 revision, (int64) witness->id, (int64) cluster_uid);
+			 INT64_FORMAT "%s)", revision, identity);
 	for (i = 0; i < BEHIND_RETRIES && behind; i++)
 	{
 		PGresult   *res = run_query(conn, query);

@@ -1,0 +1,179 @@
+/*-------------------------------------------------------------------------
+ *
+ * first_release.c
+ *	  What only the catalog and the programs of the first release need.
+ *
+ * Two releases call their SQL version 1.0.  That of commit 0836451 differs from
+ * control/pg_quorum--1.0.sql in these ways, which the present functions serve:
+ *
+ * - The functions for jsonb values have other C names.
+ * - Some functions return void.  PostgreSQL ignores the number or boolean that
+ *	 they return now.
+ * - get_status() and scan_locks() lack their last columns.  A row is formed
+ *	 from as many values as it has columns.
+ * - export() and peer_hash() lack their last arguments, and check PG_NARGS().
+ * - quorum.keys is a view of scan_keys().  Version 1.1 has that function again,
+ *	 for programs that call it.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/first_release.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+#include "utils/lsyscache.h"
+
+#include "proxy/proxy.h"
+#include "sql.h"
+#include "sql/declarations.h"
+#include "sql/pending.h"
+
+#define FORMER_NAME(former, present) \
+extern Datum present(PG_FUNCTION_ARGS); \
+PG_FUNCTION_INFO_V1(former); \
+Datum \
+former(PG_FUNCTION_ARGS) \
+{ \
+	return present(fcinfo); \
+}
+
+FORMER_NAME(quorum_campaign_jsonb, quorum_campaign_any)
+FORMER_NAME(quorum_cas_bytea_jsonb, quorum_cas_bytea_any)
+FORMER_NAME(quorum_cas_text_jsonb, quorum_cas_text_any)
+FORMER_NAME(quorum_if_value_jsonb, quorum_if_value_any)
+FORMER_NAME(quorum_op_put_jsonb, quorum_op_put_any)
+FORMER_NAME(quorum_proclaim_jsonb, quorum_proclaim_any)
+FORMER_NAME(quorum_put_bytea_jsonb, quorum_put_bytea_any)
+FORMER_NAME(quorum_put_if_absent_bytea_jsonb, quorum_put_if_absent_bytea_any)
+FORMER_NAME(quorum_put_if_absent_text_jsonb, quorum_put_if_absent_text_any)
+FORMER_NAME(quorum_put_sequential_bytea_jsonb, quorum_put_sequential_bytea_any)
+FORMER_NAME(quorum_put_sequential_text_jsonb, quorum_put_sequential_text_any)
+FORMER_NAME(quorum_put_text_jsonb, quorum_put_text_any)
+FORMER_NAME(quorum_swap_bytea_jsonb, quorum_swap_bytea_any)
+FORMER_NAME(quorum_swap_text_jsonb, quorum_swap_text_any)
+
+/* The keys that the current role may read, on their way to the rows */
+typedef struct PermittedKeys
+{
+	StorePermissions *permissions;
+	SqlRowSink	sink;
+} PermittedKeys;
+
+/* StoreKvVisit */
+static bool
+add_if_permitted(const Mvccpb__KeyValue *kv, void *arg)
+{
+	PermittedKeys *keys = arg;
+
+	return !store_permits(keys->permissions, STORE_READ,
+						  (const char *) kv->key.data, kv->key.len, NULL, 0) ||
+		sql_sink_kv(kv, &keys->sink);
+}
+
+/*
+ * A proxy reads quorum.keys in parts, and names the revision that all of them
+ * must show.  The view would show the present one each time.
+ */
+static void
+refuse_snapshot(FunctionCallInfo fcinfo)
+{
+	Oid			schema;
+
+	if (setting_keys_snapshot[0] == '\0')
+		return;
+	schema = get_func_namespace(fcinfo->flinfo->fn_oid);
+	if (get_rel_relkind(get_relname_relid("keys", schema)) == RELKIND_VIEW)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a proxy cannot read quorum.keys in this version of the member's extension"),
+				 errhint("Run ALTER EXTENSION pg_quorum UPDATE on all members.")));
+}
+
+/* scan_keys(): all live keys that the current role may read */
+SQL_FUNCTION(quorum_scan_keys)
+{
+	static uint8_t all_keys[] = {0};
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	StoreRangeInfo info = {0};
+	PermittedKeys keys;
+	StoreError	error;
+	Relation	store;
+
+	refuse_snapshot(fcinfo);
+	request.key.data = request.range_end.data = all_keys;
+	request.key.len = request.range_end.len = sizeof(all_keys);
+
+	sql_sink_begin(&keys.sink, fcinfo, SQL_BYTES);
+	store = sql_begin_read(true);
+	error = store_permissions(store, sql_caller(store), &keys.permissions);
+	if (error == STORE_OK)
+		error = pending_range(store, NULL, &request, false, add_if_permitted,
+							  &keys, &info);
+	sql_end_read(store);
+	sql_check(error, &info);
+	sql_sink_end(&keys.sink);
+	return (Datum) 0;
+}
+
+const char *const sql_first_declarations[] = {
+	"quorum_assert_token(bytea, int8, int8) void",
+	"quorum_assert_token(text, int8, int8) void",
+	"quorum_auth_disable() void",
+	"quorum_auth_enable() void",
+	"quorum_campaign_jsonb(bytea, jsonb, interval) int8",
+	"quorum_campaign_jsonb(text, jsonb, interval) int8",
+	"quorum_cas_bytea_jsonb(bytea, int8, jsonb, int8) bool",
+	"quorum_cas_text_jsonb(text, int8, jsonb, int8) bool",
+	"quorum_compact(int8, bool) void",
+	"quorum_drop_watch(name) void",
+	"quorum_export() setof bytea",
+	"quorum_get_status() (text, text, text, text, text, int8, int8, int8, int8, int8, int8, int8, int8, _text, text, text, text)",
+	"quorum_if_value_jsonb(bytea, text, jsonb, bytea, bool) quorum.compare",
+	"quorum_if_value_jsonb(text, text, jsonb, text, bool) quorum.compare",
+	"quorum_lease_revoke(int8) void",
+	"quorum_leave() void",
+	"quorum_member_promote_bigint(int8) void",
+	"quorum_member_promote_text(text) void",
+	"quorum_member_remove_bigint(int8) void",
+	"quorum_member_remove_text(text) void",
+	"quorum_member_update_bigint(int8, text) void",
+	"quorum_member_update_text(text, text) void",
+	"quorum_move_leader_bigint(int8) void",
+	"quorum_move_leader_text(text) void",
+	"quorum_new_cluster() void",
+	"quorum_op_put_jsonb(bytea, jsonb, int8, bool, bool, bool) quorum.op",
+	"quorum_op_put_jsonb(text, jsonb, int8, bool, bool, bool) quorum.op",
+	"quorum_peer_hash(int8) (int4, int8, int8)",
+	"quorum_proclaim(bytea, bytea) void",
+	"quorum_proclaim(text, text) void",
+	"quorum_proclaim_jsonb(bytea, jsonb) void",
+	"quorum_proclaim_jsonb(text, jsonb) void",
+	"quorum_put_bytea_jsonb(bytea, jsonb, int8, bool, bool) int8",
+	"quorum_put_if_absent_bytea_jsonb(bytea, jsonb, int8) bool",
+	"quorum_put_if_absent_text_jsonb(text, jsonb, int8) bool",
+	"quorum_put_sequential_bytea_jsonb(bytea, jsonb, int8) bytea",
+	"quorum_put_sequential_text_jsonb(text, jsonb, int8) text",
+	"quorum_put_text_jsonb(text, jsonb, int8, bool, bool) int8",
+	"quorum_rejoin() void",
+	"quorum_role_add(text) void",
+	"quorum_role_delete(text) void",
+	"quorum_role_grant_permission(text, text, bytea, bytea, bool) void",
+	"quorum_role_grant_permission(text, text, text, text, bool) void",
+	"quorum_role_revoke_permission(text, bytea, bytea, bool) void",
+	"quorum_role_revoke_permission(text, text, text, bool) void",
+	"quorum_scan_locks() setof (bytea, int8, int8, int8)",
+	"quorum_stat_reset() void",
+	"quorum_swap_bytea_jsonb(bytea, jsonb, int8) (bytea, bytea, int8, int8, int8, int8)",
+	"quorum_swap_text_jsonb(text, jsonb, int8) (text, text, int8, int8, int8, int8)",
+	"quorum_user_add(text, text) void",
+	"quorum_user_change_password(text, text) void",
+	"quorum_user_delete(text) void",
+	"quorum_user_grant_role(text, text) void",
+	"quorum_user_map(name, text) void",
+	"quorum_user_revoke_role(text, text) void",
+	NULL
+};
