@@ -1,0 +1,106 @@
+# ReleaseDifferences - where the pg_regress files of a release print something else today.
+#
+# t/294_release_programs.pl fails on any other difference, and on one of these that does not occur.
+#
+#   reason      why this breaks no promise
+#   releases    whose files it is about
+#   file        only in this file
+#   updated     only after the update
+#   statement   only in the output of the statements that match
+#   from, to    what is replaced in both outputs before they are compared, by default with nothing
+#   grows       the output may have more words, but must have all that it had
+#   program     the replacement is made in the script, so that its other statements still count
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/ReleaseDifferences.pm
+
+package ReleaseDifferences;
+
+use strict;
+use warnings;
+use Exporter 'import';
+
+our @EXPORT = qw(release_differences);    ## no critic (ProhibitAutomaticExportation)
+
+my $formerly_void = join('|', qw(assert_token auth_disable auth_enable compact drop_watch lease_revoke member_remove
+	  member_update move_leader proclaim role_add role_delete role_grant_permission role_revoke_permission stat_reset
+	  user_add user_change_password user_delete user_grant_role user_map user_revoke_role));
+
+sub reworded { my ($from, $to) = @_; return { reason => "reworded: $to", from => qr/\Q$from\E/, to => $to } }
+
+# The later release stands in all of these.
+my @first = (
+	reworded('cannot tell events', 'cannot send events'),
+	reworded('need an existing key, and each operation of a transaction a request',
+		'require an existing key, and each operation of a transaction must contain a request'),
+	reworded('Operations of which only one can be carried out belong into the success and failure lists of one transaction',
+		'To execute only one of two operations on a key, put one into the success list and the other into the failure list'),
+	reworded('There is something behind the last chunk',                    'It continues after the last chunk'),
+	reworded('It is put together from different copies',                    'It contains chunks of different copies'),
+	reworded('no chunk of a copy, or of a version that is not known here', 'not a chunk of a copy, or its format is not supported'),
+	reworded('the only one of its kind in its object',                      'the only field of its group in the object'),
+	{   reason    => 'the error has a detail and a hint',
+		statement => qr/CALL quorum\.raft_stream/,
+		from      => qr/^(?:DETAIL|HINT).*\n/m },
+	{   reason    => 'import() checks the permission before it reads the copy',
+		file      => 'export',
+		statement => qr/import\('SELECT decode\(''''/,
+		from      => qr/copy is damaged\n.*\n.*|permission denied: role is no user of the store\n.*/ },
+	{   reason    => 'a user sees only the leases whose keys it may read',
+		file      => 'lease',
+		program   => 1,
+		from      => qr/count\(\*\) > 1 AS leases FROM quorum\.leases/,
+		to        => 'count(*) = 1 AS leases FROM quorum.leases' },
+	{   reason  => 'a key without a lease in the queue of a lock is an error, and no holder',
+		file    => 'locks',
+		program => 1,
+		from    => qr/quorum\.put\('(?:b\/other|s\/\d)', '\w*'\K\)/,
+		to      => ', quorum.lease_grant(3600))' },
+	{ reason => 'the address of a member must have a host', file => 'members', program => 1, from => qr/(?:'|\| )\K(?=port=)/, to => 'host=127.0.0.1 ' },
+	{ reason => 'the address of a member has no password', file => 'members', program => 1, from => qr/ port=1\K password=secret(?=')/ },
+	{   reason  => 'two spellings of an address are the same address',
+		file    => 'members',
+		program => 1,
+		from    => qr/(?:\(:n2, '|n2 +\| )host=127\.0\.0\.1 port=\K2/,
+		to      => '5' },
+	{ reason => 'the log has a further entry about the cluster', file => 'members', statement => qr/raft_log/, from => qr/^configuration \| "UPDATE" \| \|\n|\d+ rows/m },
+	{   reason    => 'functions that returned void return true or a revision',
+		updated   => 1,
+		statement => qr/quorum\.(?:$formerly_void)\(/,
+		from      => qr/(?:^|(?<=\|) )(?:t|true|\d+)(?: (?=\|)|$)|(?<=\|) (?=\|)/m },
+	{ reason => 'the same in the list of functions', updated => 1, file => 'install', statement => qr/AS routine/, from => qr/ void$/m },
+	{   reason  => 'peer_hash() has more arguments, and GRANT must name them all',
+		updated => 1,
+		file    => 'ops',
+		program => 1,
+		from    => qr/FUNCTION quorum\.peer_hash\K\(bigint\)/ },
+	{   reason    => 'export() and peer_hash() have more arguments, with defaults',
+		updated   => 1,
+		file      => 'install',
+		statement => qr/AS routine/,
+		from      => qr/export\(\Kboolean,text|peer_hash\(bigint\K,bigint,bigint/ },
+	{   reason    => 'quorum.keys is a foreign table',
+		updated   => 1,
+		file      => 'install',
+		statement => qr/c\.relkind, a\.amname/,
+		from      => qr/^keys \| v.*\n|\d+ rows/m });
+
+my @both = (
+	{ reason => 'the library has a new version', file => 'relations', statement => qr/version, reason/, from => qr/\| \d+\.\d+ \|$/m },
+	{ reason => 'until the update, the catalog has another', file => 'relations', statement => qr/SELECT extversion =/, from => qr/^[tf]$/m },
+	{ reason => 'a session is warned when it loses a lock', file => 'locks', from => qr/^WARNING: this session has lost .*\n.*\n.*\n/m },
+	{   reason    => 'there are more functions',
+		updated   => 1,
+		file      => 'install',
+		statement => qr/AS routine|DISTINCT p\.proname/,
+		from      => qr/\d+ rows/,
+		grows     => 1 });
+
+sub release_differences
+{
+	return (map { +{ %$_, releases => ['0836451'] } } @first), (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both);
+}
+
+1;
