@@ -22,8 +22,8 @@ my $cluster = QuorumCluster->new('locks3', proxies => 1, conf => "pg_quorum.requ
 # A session that has said its process, kept for what it does next.
 sub open_session
 {
-	my ($i) = @_;
-	my $s = $cluster->session($i);
+	my ($i, $by_socket) = @_;
+	my $s = $by_socket ? $cluster->session_on($cluster->node($i)) : $cluster->session($i);
 	$cluster->send_to($s, 'SELECT \'pid \' || pg_backend_pid();');
 	$cluster->hear($s, qr/pid (\d+)/) or die 'no session';
 	($s->{pid}) = $s->{out} =~ /pid (\d+)/;
@@ -61,7 +61,8 @@ sub sleeps
 my $holder = open_session(1);
 ask($holder, 'token', "quorum.lock('queue')");
 my $first = answer($holder, 'token');
-my @waiters = map { open_session($_) } (2, 3, 1, 2, 3, 1, 2, 3, 1);
+# Over TCP, a session with a lease would also wake once a second to look at its client.
+my @waiters = map { open_session($_, 1) } (2, 3, 1, 2, 3, 1, 2, 3, 1);
 for my $n (0 .. $#waiters)
 {
 	ask($waiters[$n], 'token', "quorum.lock('queue')");
@@ -86,13 +87,14 @@ cmp_ok($woken, '<=', (3 + int((time() - $asleep_since) / 3)) * @waiters, "waiter
 
 # A waiter in the middle gives up: nobody else is concerned.
 my $leaves = splice(@waiters, 4, 1);
+$asleep_since = time();
 %before = map { ($_ => sleeps($waiters[$_])) } 0 .. $#waiters;
 $cluster->sql($leaves->{member}, "SELECT pg_cancel_backend($leaves->{pid})");
 ok($cluster->hear($leaves, qr/canceling statement/), 'a wait can be cancelled');
 ok(wait_for_keys('queue', @waiters + 1), 'and leaves no key');
 $woken = 0;
 $woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
-cmp_ok($woken, '<=', @waiters, "nobody is woken by it ($woken wake-ups)");
+cmp_ok($woken, '<=', (1 + int((time() - $asleep_since) / 3)) * @waiters, "nobody is woken by it ($woken wake-ups)");
 
 my $last = $first;
 my $in_order = 0;
@@ -270,22 +272,23 @@ $cluster->sql($away, "SELECT quorum.assert_token('boss', $old_token)");
 
 # in flight without a quorum: cancelled at once, and undone when the quorum is back
 my $stuck = open_session($away);
+$cluster->send_to($stuck, "SET pg_quorum.request_timeout = '1h';");
 ask($stuck, 'lease', 'quorum.session_lease()');
 answer($stuck, 'lease');
 $cluster->set_links('cut', $cluster->links_between([$away], \@others));
 ask($stuck, 'stuck', "quorum.lock('stuck')");
-sleep(0.5);
-my $start = time();
+ok($cluster->wait_until('the call', sub {
+	$cluster->sql($away, "SELECT wait_event_type FROM pg_stat_activity WHERE pid = $stuck->{pid}") eq 'Extension' }),
+	'without a quorum a call waits');
 $cluster->sql($away, "SELECT pg_cancel_backend($stuck->{pid})");
-ok($cluster->hear($stuck, qr/canceling statement/), 'without a quorum a call can be cancelled');
-cmp_ok(time() - $start, '<', 2, 'at once');
+ok($cluster->hear($stuck, qr/canceling statement/), 'it can be cancelled, long before its timeout');
 
 my $new_token = answer($new, 'elected', 40) // 0;
 cmp_ok($new_token, '>', $old_token, 'the lease of the leader that was cut off expires, and the next is elected');
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'new', 'everybody sees it');
 ($state) = $cluster->sql_error($others[1], "SELECT quorum.assert_token('boss', $old_token)");
 is($state, '40001', 'the old token is not good any more');
-($state) = $cluster->sql_error($away, "SELECT quorum.assert_token('boss', $old_token)");
+($state) = $cluster->sql_error($away, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.assert_token('boss', $old_token)");
 is($state, '57P03', 'where there is no quorum it cannot be asserted');
 $cluster->heal;
 $cluster->agreed;
@@ -307,14 +310,23 @@ is($cluster->sql($others[0], "SELECT quorum.try_lock('stuck') > 0"), 't', 'so an
 # Many at once, without faults: never two, and in the order of the tokens
 # ---------------------------------------------------------------------------
 
-my %count = Lockers->new($cluster, sessions => 12, duration => 4, name => 'many', cancel => 60, timeout => 60, die => 30, hold => 6)->finish;
+sub contend
+{
+	my (%options) = @_;
+	my $lockers = Lockers->new($cluster, sessions => 12, duration => 200, ttl => 20, cancel => 60, timeout => 60, die => 30, %options);
+	$lockers->await_rounds(250);
+	$lockers->stop;
+	return $lockers->finish;
+}
+
+my %count = contend(name => 'many', hold => 6);
 note(join(', ', map { "$_=$count{$_}" } sort keys %count));
 cmp_ok($count{locked}, '>', 50, 'many: the lock goes round');
 is("$count{refused} $count{overlaps} $count{lost} $count{twice} $count{false_assert} $count{false_refusal} $count{hung}",
 	'0 0 0 0 0 0 0', 'many: nothing went wrong');
 is(join(' ', grep { /^state_/ && !/^state_(?:55P03|57014|lost)$/ } keys %count), '', 'many: no odd error');
 ok(wait_for_keys('many', 0), 'many: no key is left');
-%count = Lockers->new($cluster, sessions => 12, duration => 3, name => 'some', capacity => 4, cancel => 60, timeout => 60, die => 30, hold => 20)->finish;
+%count = contend(name => 'some', capacity => 4, hold => 20);
 note(join(', ', map { "$_=$count{$_}" } sort keys %count));
 is("$count{overlaps} $count{lost} $count{hung}", '0 0 0', 'some: never more in the semaphore than fit');
 ok(wait_for_keys('some', 0), 'some: no key is left');

@@ -32,7 +32,7 @@ sub is_empty
 sub start_lockers
 {
 	my ($name, %options) = @_;
-	return Lockers->new($cluster, sessions => 12, duration => 60, name => $name, ttl => 2, hold => 6,
+	return Lockers->new($cluster, sessions => 12, duration => 240, name => $name, ttl => 2, hold => 30,
 		cancel => 40, timeout => 40, die => 20, %options);
 }
 
@@ -50,28 +50,29 @@ sub check_lockers
 	return %count;
 }
 
-# Lockers work while faults happen, and a little longer.
+# Lockers work while faults happen, and a little longer.  The first ones are quick.
 sub suffer
 {
 	my ($faults, @lockers) = @_;
-	sleep(1);
+	$lockers[0]->await_rounds(30);
 	$faults->();
 	$cluster->leader;
-	sleep(1.5);
+	$lockers[0]->await_rounds(50);
 	$_->stop for @lockers;
 	return;
 }
 
 sub under_locks
 {
-	my ($name, $faults, %options) = @_;
-	my $least = delete $options{least} // 20;
-	my $lockers = start_lockers($name, %options);
-	suffer($faults, $lockers);
-	return check_lockers($name, $lockers, $least);
+	my ($name, $faults) = @_;
+	my $lockers = start_lockers($name);
+	suffer(sub { $faults->($lockers) }, $lockers);
+	return check_lockers($name, $lockers, 20);
 }
 
+# Each fault lasts longer than the TTL.
 under_locks('cut', sub {
+	my ($lockers) = @_;
 	for (1 .. 2)
 	{
 		my $away = $_ == 1 ? $cluster->leader : ($cluster->followers)[0];
@@ -80,26 +81,26 @@ under_locks('cut', sub {
 		$cluster->leader(among => \@others);
 		sleep(3);
 		$cluster->heal;
-		sleep(0.5);
+		$lockers->await_rounds(20);
 	}
 });
 
 under_locks('killed', sub {
+	my ($lockers) = @_;
 	my $dead = $cluster->leader;
 	$cluster->kill_postmaster($dead);
 	sleep(3);
 	$cluster->start_member($dead);
 	$cluster->leader;
-	sleep(0.5);
+	$lockers->await_rounds(20);
 	my ($i) = $cluster->followers;
-	$cluster->kill_worker($i, 'pg_quorum raft');
-	sleep(1);
+	$cluster->worker_came_back($i, 'pg_quorum raft', $cluster->kill_worker($i, 'pg_quorum raft'));
+	$lockers->await_rounds(20);
 
 	# a backend that waits, or holds: all of that member's sessions end
 	($i) = reverse $cluster->members;
 	my $pid = $cluster->try_sql($i, "SELECT pid FROM pg_stat_activity WHERE query LIKE '%quorum.lock(%' AND backend_type = 'client backend' AND pid <> pg_backend_pid() LIMIT 1");
 	kill('KILL', $pid) if $pid;
-	sleep(1);
 });
 
 # The same for holders that keep no session.  One lock changes hands quickly.  The holders of the
@@ -116,7 +117,7 @@ suffer(sub {
 	$cluster->leader(among => \@others);
 	sleep(3);
 	$cluster->heal;
-	sleep(0.5);
+	$named{quick}->await_rounds(20);
 	$cluster->kill_postmaster($away);
 	sleep(3);
 	$cluster->start_member($away);
@@ -127,7 +128,7 @@ suffer(sub {
 	kill('STOP', $paused);
 	sleep(4);
 	kill('CONT', $paused);
-}, values %named);
+}, @named{qw(quick renewing dying places)});
 my %least = (quick => 20, renewing => 2, dying => 2, places => 4);
 for my $name (sort keys %named)
 {
@@ -138,21 +139,23 @@ for my $name (sort keys %named)
 
 # The holder of a lock, who holds it for longer than its lease lives, is cut off.
 # The next one gets the lock, and the resource refuses the first one.
-my %stale = under_locks('stale', sub {
-	my $leader = $cluster->leader;
-	my $away = $cluster->wait_until('a holder on a follower', sub {
-		for my $i (grep { $_ != $leader } $cluster->members)
-		{
-			# the others are in their call, the holder is not
-			return $i if $cluster->try_sql($i, "SELECT count(*) FROM pg_stat_activity
-				WHERE state = 'idle' AND query LIKE 'SELECT quorum.lock(%'");
-		}
-		return 0;
-	}, 20) or return;
-	$cluster->set_links('cut', $cluster->links_between([$away], [ grep { $_ != $away } $cluster->members ]));
-	sleep(5);
-	$cluster->heal;
-}, sessions => 6, long => 1000, cancel => 0, timeout => 0, die => 0, least => 2);
+my $leader = $cluster->leader;
+my $slow = start_lockers('stale', sessions => 6, long => 1000, cancel => 0, timeout => 0, die => 0);
+my $away = $cluster->wait_until('a new holder on a follower', sub {
+	for my $i (grep { $_ != $leader } $cluster->members)
+	{
+		# the others are in their call, the holder is not
+		return $i if $cluster->try_sql($i, "SELECT count(*) FROM pg_stat_activity
+			WHERE state = 'idle' AND query LIKE 'SELECT quorum.lock(%' AND state_change > now() - interval '1s'");
+	}
+	return 0;
+}, 60) or die 'no holder';
+$cluster->set_links('cut', $cluster->links_between([$away], [ grep { $_ != $away } $cluster->members ]));
+$cluster->wait_until('the holder asks about its token', sub {
+	$cluster->sql($away, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.assert_token(%'") });
+$cluster->heal;
+$slow->stop;
+my %stale = check_lockers('stale', $slow, 2);
 cmp_ok($stale{refused}, '>', 0, 'stale: the resource refused a stale token');
 
 is($cluster->differences, '', 'all members are equal');

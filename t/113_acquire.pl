@@ -14,7 +14,6 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('acquire3')->start;
 
@@ -38,6 +37,24 @@ sub finish
 	return $session->{out} =~ /^got (\w+)/m ? $1 : undef;
 }
 
+# Does renew() with these arguments promise so many seconds, less the time of the call?
+sub renews_for
+{
+	my ($arguments, $seconds) = @_;
+	return call("promised BETWEEN interval '$seconds s -10 ms' - (clock_timestamp() - statement_timestamp()) AND '$seconds s'
+		FROM quorum.renew($arguments) promised") eq 't';
+}
+
+# Write a key that expires after so many seconds.
+sub mark { my ($key, $seconds) = @_; return call("quorum.put('$key', '', lease => quorum.lease_grant($seconds))") }
+
+# Wait for the first deletion of a key with this prefix; returns its revision.
+sub expiry_of
+{
+	my ($key) = @_;
+	return $cluster->wait_until("the end of $key", sub { call("min(mod_revision) FROM quorum.history('$key', prefix => true) WHERE type = 'DELETE'") });
+}
+
 # ---------------------------------------------------------------------------
 # Every call through another member
 # ---------------------------------------------------------------------------
@@ -46,7 +63,7 @@ my $token = call("quorum.acquire('a', 'w1')");
 cmp_ok($token, '>', 0, 'acquired');
 is(call("quorum.acquire('a', 'w1')"), $token, 'asked again elsewhere: the same token') for 1 .. 3;
 is(call("quorum.acquire('a', 'w2') IS NULL"), 't', 'another holder gets none') for 1 .. 3;
-is(call("ceil(extract(epoch FROM quorum.renew('a', $token)))"), '15', 'renewed') for 1 .. 3;
+ok(renews_for("'a', $token", 15), 'renewed') for 1 .. 3;
 
 my $revision = call('quorum.revision()');
 my $leading = $cluster->leader;
@@ -73,30 +90,34 @@ is(call("holder_name FROM quorum.locks WHERE name = 'a'"), 'w2', 'and has not re
 # The servers tell when each call began and ended, so the start of psql does not count.
 my $times = 'extract(epoch FROM statement_timestamp()), extract(epoch FROM clock_timestamp())';
 my ($short, $asked) = split /\|/, call("token, $times FROM quorum.acquire('b', 'w1', ttl => '2s') token");
-my ($heir, $began, $replaced) =
+mark('later', 3);
+my ($heir, undef, $replaced) =
   split /\|/, call("token, $times FROM quorum.acquire('b', 'w2', ttl => '2s', timeout => '20s') token");
 cmp_ok($heir, '>', $short, 'the holder is gone: the next one has it');
 cmp_ok($replaced - $asked, '>=', 2, sprintf('not before the TTL is over (%.3f s)', $replaced - $asked));
-cmp_ok($replaced - $began, '<', 2 + 4, 'and soon after that, even on a busy machine');
+cmp_ok(expiry_of('b/'), '<', expiry_of('later'), 'and before a lease ends that lives a second longer');
 is(call("quorum.renew('b', $short) IS NULL"), 't', 'the first one learns that it lost it');
 is(call("quorum.release('b', $short)"), 'f', 'also from release()') for 1 .. 3;
 
 # A wait lasts longer than the TTL of the one who waits: its lease is renewed
 $token = call("quorum.acquire('c', 'w1', ttl => '60s')");
 $second = waiting("quorum.acquire('c', 'w2', ttl => '2s', timeout => '25s')");
-sleep(6);
+$cluster->wait_until('w2 waits', sub { call("waiters FROM quorum.locks WHERE name = 'c'") eq '1' });
+mark('twice', 4);
+expiry_of('twice');
 is(call("waiters FROM quorum.locks WHERE name = 'c'"), '1', 'the one who waits is still there');
 call("quorum.release('c', $token)");
 cmp_ok(finish($second), '>', $token, 'and gets the lock');
 
 # A longer TTL counts at once, also for the next leader
-$token = call("quorum.acquire('d', 'w1', ttl => '2s')");
-is(call("ceil(extract(epoch FROM quorum.renew('d', $token, ttl => '40s')))"), '40', 'renewed with a longer TTL');
+$token = call("quorum.acquire('d', 'w1', ttl => '3s')");
+ok(renews_for("'d', $token, ttl => '40s'", 40), 'renewed with a longer TTL');
+mark('first TTL', 4);
 my ($successor) = $cluster->followers;
 $cluster->sql($successor, "SELECT quorum.move_leader('n$successor')");
-sleep(5);
-is(call("ceil(extract(epoch FROM quorum.renew('d', $token)))"), '40', 'still held, after a change of the leader');
-is(call("ceil(extract(epoch FROM quorum.renew('d', $token, ttl => '2s')))"), '2', 'renewed with a shorter TTL');
+expiry_of('first TTL');
+ok(renews_for("'d', $token", 40), 'still held, after a change of the leader');
+ok(renews_for("'d', $token, ttl => '2s'", 2), 'renewed with a shorter TTL');
 ok($cluster->wait_until('expiry', sub { call("quorum.renew('d', $token, ttl => NULL) IS NULL OR pg_sleep(3) IS NULL") eq 't' }),
 	'it expires after the shorter TTL');
 
@@ -104,11 +125,12 @@ ok($cluster->wait_until('expiry', sub { call("quorum.renew('d', $token, ttl => N
 # Once, on all members at the same time
 # ---------------------------------------------------------------------------
 
+my @sessions = map { $cluster->session(1 + $_ % 3) } 1 .. 6;
 for my $round (1 .. 5)
 {
-	my @sessions = map { waiting("quorum.once('job/$round')") } 1 .. 6;
+	$_->{out} = '' for @sessions;
+	$cluster->send_to($_, "SELECT 'got ' || quorum.once('job/$round');") for @sessions;
 	is(join(' ', sort map { finish($_) } @sessions), 'false false false false false true', "round $round: one of six");
-	$cluster->close_session($_) for @sessions;
 }
 
 # ---------------------------------------------------------------------------

@@ -14,12 +14,24 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '30s'")->start;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
+
+# So many sessions of a member, which are used again and again.
+my %pool;
+sub sessions
+{
+	my ($i, $count) = @_;
+	my @sessions = map { $pool{$i}[$_] //= $cluster->session($i) } 0 .. $count - 1;
+	$cluster->send_to($_, "SELECT 'ready';") for @sessions;
+	$cluster->hear($_, qr/ready\n/) or die 'no session' for @sessions;
+	$_->{out} = '' for @sessions;
+	return @sessions;
+}
 
 # Run a PL/pgSQL body in each of these sessions, and wait until all have ended.
 sub run_in
@@ -35,7 +47,7 @@ sub run_in
 # One of several callers, although a lease without its key was left
 # ---------------------------------------------------------------------------
 
-my @callers = map { $cluster->session(1 + $_ % 3) } 0 .. 5;
+my @callers = map { sessions($_, 2) } $cluster->members;
 my $wrong = 0;
 for my $round (1 .. 12)
 {
@@ -57,7 +69,9 @@ is($wrong, 0, 'once() returns true to one caller, also after its key was deleted
 # The first call of a holder ends when its repeated call gets the lock
 # ---------------------------------------------------------------------------
 
-my $t0 = time() + 3;
+my @on_leader = sessions($leader, 8);
+my @on_follower = sessions($follower, 4);
+my $t0 = time();
 my $rounds = 12;
 $cluster->sql($leader, 'CREATE TABLE held (name text, token bigint, still boolean, other bigint)');
 
@@ -70,7 +84,7 @@ sub at { my ($when) = @_; return "PERFORM pg_sleep(greatest(0, $t0 + i + $when -
 my (@sessions, @bodies);
 for my $group (1 .. 4)
 {
-	push @sessions, $cluster->session($leader), $cluster->session($follower), $cluster->session($leader);
+	push @sessions, shift @on_leader, shift @on_follower, shift @on_leader;
 	push @bodies,
 	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '60s');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t);'),
 	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '60s', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
@@ -114,18 +128,28 @@ $cluster->sql($leader, q{DO $$ DECLARE t bigint; began timestamptz; BEGIN
 	WHILE EXISTS (SELECT FROM quorum.range('length/', prefix => true)) LOOP PERFORM pg_sleep(0.002); END LOOP;
 	PERFORM quorum.put('length of a second', extract(epoch FROM clock_timestamp() - began)::text); END $$});
 my $length = $cluster->sql($leader, "SELECT quorum.get('length of a second')");
-run_in([ map { $cluster->session($leader) } 1 .. 16 ], map { qq{
-	FOR i IN 1 .. 12 LOOP
-		name := 'r/' || pg_backend_pid() || '/' || i;
-		t := quorum.acquire(name, 'w1', ttl => '1s');
-		PERFORM pg_sleep($length - 0.05 + random() * 0.1);
-		left_over := quorum.renew(name, t, ttl => '30s');
-		IF left_over IS NOT NULL THEN
-			PERFORM pg_sleep(0.2);
-			INSERT INTO renewed VALUES (quorum.renew(name, t) IS NOT NULL, quorum.acquire(name, 'w2'));
-		END IF;
-		COMMIT;
-	END LOOP; }} 1 .. 16);
+run_in([ sessions($leader, 16) ], map { qq{
+	DECLARE
+		tokens bigint[];
+		ends timestamptz[];
+	BEGIN
+		name := 'r/' || pg_backend_pid() || '/';
+		FOR i IN 1 .. 12 LOOP
+			tokens[i] := quorum.acquire(name || i, 'w1', ttl => '1s');
+			ends[i] := clock_timestamp() + make_interval(secs => $length - 0.05 + random() * 0.1);
+			PERFORM pg_sleep(0.12);
+		END LOOP;
+		FOR i IN 1 .. 12 LOOP
+			PERFORM pg_sleep_until(ends[i]);
+			left_over := quorum.renew(name || i, tokens[i], ttl => '10min');
+			IF left_over IS NULL THEN
+				tokens[i] := NULL;
+			END IF;
+		END LOOP;
+		PERFORM pg_sleep(0.2);
+		INSERT INTO renewed SELECT quorum.renew(name || i, tokens[i]) IS NOT NULL, quorum.acquire(name || i, 'w2')
+		FROM generate_series(1, 12) i WHERE tokens[i] IS NOT NULL;
+	END; }} 1 .. 16);
 my ($renewed, $lost, $taken) = split(/\|/, $cluster->sql($leader, 'SELECT count(*), count(*) FILTER (WHERE NOT still), count(other) FROM renewed'));
 note("$renewed renewals came in time");
 is("$lost $taken", '0 0', 'what was renewed is not lost');
@@ -140,7 +164,14 @@ my $locks = 12;
 for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', ttl => '2s') = t")
 {
 	my ($function) = $call =~ /\.(\w+)/;
-	my @first = map { $cluster->session($follower) } 1 .. $locks;
+	my @first = sessions($follower, $locks);
+	my @second = sessions($leader, 2 * $locks);
+	my @again = splice(@second, $locks);
+	my $queued = sub {
+		my ($condition) = @_;
+		$cluster->wait_until($condition, sub {
+			$cluster->sql($leader, "SELECT count(*) FROM quorum.locks WHERE name LIKE 'still/$function/%' AND ($condition)") == $locks });
+	};
 	$cluster->send_to($first[ $_ - 1 ], qq{DO \$\$ DECLARE name text := 'still/$function/$_'; t bigint; began timestamptz; held bool; BEGIN
 		t := quorum.acquire(name, 'w1', ttl => '2s');
 		RAISE NOTICE 'has it';
@@ -152,19 +183,17 @@ for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', t
 		RAISE NOTICE 'held: %, holder: %', coalesce(held, false), (SELECT holder_name FROM quorum.locks l WHERE l.name = 'still/$function/$_');
 	END \$\$;}) for 1 .. $locks;
 	$cluster->hear($_, qr/has it/, 30) for @first;
-	my @second = map { $cluster->session($leader) } 1 .. $locks;
 	$cluster->send_to($second[ $_ - 1 ], "SELECT 'token ' || quorum.acquire('still/$function/$_', 'w2', ttl => '60s', timeout => '20s');") for 1 .. $locks;
-	sleep(0.3);
+	$queued->("waiters = 1 OR holder_name = 'w2'");
 	my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
 	kill('STOP', $worker);
 	$cluster->hear($_, qr/token \d/, 30) for @second;
-	my @again = map { $cluster->session($leader) } 1 .. $locks;
-	$cluster->send_to($again[ $_ - 1 ], "SELECT quorum.acquire('still/$function/$_', 'w1', ttl => '2s', timeout => '8s');") for 1 .. $locks;
-	sleep(0.5);
+	$cluster->send_to($again[ $_ - 1 ], "SELECT quorum.acquire('still/$function/$_', 'w1', ttl => '2s', timeout => '25s');") for 1 .. $locks;
+	$queued->('waiters = 1');
 	kill('CONT', $worker);
 	$cluster->hear($_, qr/held: \w+, holder: w\d/, 30) for @first;
 	is(scalar(grep { $_->{out} =~ /held: t\w*, holder: w2/ } @first), 0, "$function() does not confirm a lock that another holder has");
-	$cluster->close_session($_) for @first, @second, @again;
+	$cluster->sql($leader, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.acquire(%'");
 }
 
 # ---------------------------------------------------------------------------
@@ -175,7 +204,7 @@ for my $capacity (1, 3)
 {
 	my $name = "cancelled/$capacity";
 	$cluster->sql($leader, "SELECT quorum.acquire('$name', 'holder ' || i, ttl => '10min', capacity => $capacity) FROM generate_series(1, $capacity) i");
-	my @waiting = map { $cluster->session($leader) } 1 .. 10;
+	my @waiting = sessions($leader, 10);
 	for my $i (0 .. $#waiting)
 	{
 		$cluster->send_to($waiting[$i], "SELECT quorum.acquire('$name', 'waiter $i', ttl => '10min', capacity => $capacity, timeout => '25s');");
@@ -195,9 +224,11 @@ $cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '60s')");
 my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
 kill('STOP', $worker);
 $cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '60s')");
-my $restarted = $cluster->session($follower);
+my ($restarted) = sessions($follower, 1);
 $cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '60s');");
-sleep(0.5);
+$cluster->wait_until('the call', sub {
+	$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity
+		WHERE query LIKE 'SELECT ''confirmed%' AND (wait_event_type = 'Extension' OR state = 'idle')") });
 kill('CONT', $worker);
 $cluster->hear($restarted, qr/confirmed true/, 30);
 is($cluster->sql($leader, "SELECT quorum.wait_confirmed('topic', 7, '0')"), 's', 'a subscriber that has gone back is late');

@@ -75,7 +75,8 @@ $waiter = calling("quorum.acquire('again', 'w', '1h', timeout => '3s')");
 $cluster->wait_until('its sleep', sub { sql("SELECT quorum.count('again/', prefix => true) = 2 OR state = 'idle' AND query ~ 'acquire' FROM pg_stat_activity WHERE pid = $waiter->{pid}") eq 't' });
 kill('STOP', $waiter->{pid});
 is(sql("SELECT quorum.acquire('again', 'w', '1h'), quorum.count('again/', prefix => true)"), '|1', 'a repeated call that returns NULL leaves no place');
-sql("SELECT quorum.delete('again/1'), pg_sleep(3)");
+sql("SELECT quorum.delete('again/1')");
+$cluster->advance_clock(3);
 kill('CONT', $waiter->{pid});
 is(result_of($waiter), 'null', 'the delayed first call does not take the lock after its timeout');
 
