@@ -33,7 +33,7 @@ sub as_role
 {
 	my ($i, $role, $query) = @_;
 	my ($out, $err);
-	$cluster->node($i)->psql('postgres', "SET ROLE $role;\n\\set VERBOSITY verbose\n$query",
+	$cluster->node($i)->psql('postgres', "SET ROLE $role;\n$query", extra_params => [ '-v', 'VERBOSITY=verbose' ],
 		stdout => \$out, stderr => \$err, on_error_stop => 0);
 	return $err =~ /ERROR:\s+(\w{5}):/ ? $1 : $out;
 }
@@ -116,10 +116,12 @@ for my $s (0, 1)
 	is(($watchers->payloads($s))[-1], '{"type": "CANCELED", "reason": "permission denied"}', "session $s: as its last");
 }
 $cluster->sql(3, "SELECT quorum.role_grant_permission('app', 'readwrite', 'app/', prefix => true)");
+my $witness = Watchers->new(conninfo_as(1, 'app'), 1, "SELECT quorum.watch('app/', prefix => true)");
 $cluster->sql(3, "SELECT quorum.put('app/unheard', '2')");
-sleep(1);
+$witness->settles_at(1);
+$witness->finish;
+ok($cluster->node(1)->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'it is gone from the registry');
 is(scalar(grep { /unheard/ } map { $watchers->payloads($_) } 0, 1), 0, 'and hears nothing any more');
-is($cluster->sql(1, 'SELECT count(*) FROM quorum.watches'), '0', 'it is gone from the registry');
 $cluster->send_to($stream, "SELECT 'after the stream';");
 ok($cluster->hear($stream, qr/after the stream/), 'the stream has ended');
 like($stream->{out}, qr/app\/heard.*CANCELED/s, 'and said so');

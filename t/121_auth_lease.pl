@@ -13,11 +13,11 @@ use lib "$FindBin::RealBin/lib";
 use Grpc qw(key_of);
 use HTTP::Tiny;
 use JSON::PP;
+use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(time);
 
 my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1)->start;
 $cluster->sql(1, "SELECT quorum.lease_grant('1 hour', id => 7), quorum.lease_grant('1 hour', id => 8)");
@@ -40,6 +40,17 @@ sub call
 }
 $headers{Authorization} = call('/auth/authenticate', { name => 'u', password => 'pw' })->{token};
 
+# The seconds for which the workers have used a processor.  A busy machine does not add to them.
+sub work
+{
+	my $ticks = 0;
+	for my $pid (map { $cluster->worker_pid(1, "pg_quorum $_") } qw(raft gateway))
+	{
+		$ticks += $_ for (split(' ', slurp_file("/proc/$pid/stat") =~ s/.*\) //sr))[ 11, 12 ];
+	}
+	return $ticks / POSIX::sysconf(POSIX::_SC_CLK_TCK());
+}
+
 # 3840 puts with a lease, in 64 nested transactions
 my $n = 0;
 sub puts
@@ -49,9 +60,9 @@ sub puts
 	return call('/kv/txn', $txn);
 }
 
-my $began = time();
+my $began = work();
 ok(puts(7)->{succeeded}, 'the puts are permitted');
-my $took = time() - $began;
+my $took = work() - $began;
 note("took $took s");
 cmp_ok($took, '<', 3, 'in a time that does not depend on the number of puts times that of keys');
 is($cluster->sql(1, "SELECT quorum.count('u/n', prefix => true)"), '3840', 'all were carried out');
@@ -77,13 +88,13 @@ is(join(' ', renew(8)), $denied, 'but not one with a key of others');
 is(call('/lease/leases', {})->{message}, $denied, 'nor does it see the leases of others');
 is(call('/lease/timetolive', { ID => 8, keys => JSON::PP::true })->{message}, $denied, 'nor their keys');
 
-# The time that 2000 renewals of a lease take.
+# The processor time that 2000 renewals of a lease take.
 sub time_renewals
 {
 	my ($id) = @_;
-	my $from = time();
+	my $from = work();
 	is(scalar(grep { $_ eq '3600' } renew(($id) x 2000)), 2000, "2000 renewals of lease $id");
-	return time() - $from;
+	return work() - $from;
 }
 $cluster->sql(1, "SELECT quorum.lease_grant('1 hour', id => 10), quorum.put('u/one', 'x', lease => 10)");
 my $few  = time_renewals(10);

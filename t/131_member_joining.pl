@@ -14,6 +14,7 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -81,7 +82,7 @@ is(status_of($leader, 'role'), 'leader', 'and so is the leader');
 # the same instance, wiped, with the settings of a founder
 $cluster->node($victim)->stop('fast');
 $cluster->node($victim)->clean_node;
-$cluster->{nodes}[ $victim - 1 ] = PostgreSQL::Test::Cluster->new("joining_wiped");
+$cluster->{nodes}[ $victim - 1 ] = QuorumNode->new("joining_wiped");
 $cluster->make_member($victim);
 says($victim, 'quarantined', qr/cluster exists already/, 'founded anew under its old id');
 is(status_of($leader, 'term'), $term, 'that disturbed nobody either');

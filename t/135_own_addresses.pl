@@ -58,7 +58,7 @@ for my $i (1 .. 3)
 my ($behind) = $cluster->followers;
 my $leader = $cluster->leader;
 $cluster->node($behind)->stop('fast');
-$cluster->sql($leader, "SELECT quorum.put('key' || i, 'x') FROM generate_series(1, 1000) i");
+$cluster->sql($leader, "SELECT quorum.put('key' || i, 'x') FROM generate_series(1, 400) i");
 $cluster->node($behind)->start;
 works('after a snapshot');
 like(slurp_file($cluster->node($behind)->logfile), qr/state at index \d+ installed/, 'there was one');

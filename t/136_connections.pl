@@ -17,6 +17,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Time::HiRes qw(time);
 
 use constant CONNECTIONS => 25;
 
@@ -38,25 +39,27 @@ sub start_client
 
 	my $startup = pack('N', 196608) . "user\0$user\0database\0postgres\0application_name\0$application_name\0\0";
 	my %sessions = map { ($cluster->port($_) => []) } @members;
+	my %refused = map { ($_ => 0) } keys %sessions;
 	while (getppid() == $test)
 	{
 		for my $port (keys %sessions)
 		{
 			my $open = $sessions{$port};
-			my $new = @$open < CONNECTIONS && IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port");
+			my $new = @$open < CONNECTIONS && time() > $refused{$port} + 0.3 && IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port");
 			if ($new)
 			{
 				syswrite($new, pack('N', 4 + length $startup) . $startup);
 				push @$open, $new;
 			}
-			# what the server says is of no interest, only that it hangs up
+			# Each attempt costs the server a process, so it gets a rest when it has no connection left.
 			for my $socket (IO::Select->new(@$open)->can_read(0))
 			{
 				my $n = sysread($socket, my $bytes, 65536);
+				$refused{$port} = time() if $n && $bytes =~ /\0C53300\0/;
 				@$open = grep { $_ != $socket } @$open unless $n;
 			}
 		}
-		select(undef, undef, undef, 0.005);
+		select(undef, undef, undef, 0.01);
 	}
 	POSIX::_exit(0);
 }
@@ -97,10 +100,11 @@ like(slurp_file($cluster->node(1)->logfile), qr/reserved for other members/, 'th
 end_client($app);
 
 # A superuser can take them all.  A member that needs one tries often, so that it gets the next that is free.
+$cluster->node(1)->stop;
 my $greedy = start_client($cluster->superuser, 'greedy', 2);
 ok($cluster->wait_until('no connection left on n2', sub { !defined $cluster->try_sql(2, 'SELECT 1') }, 120),
 	'a superuser has all connections of n2');
-$cluster->node(1)->restart;
+$cluster->node(1)->start;
 ok( $cluster->wait_until('attempts', sub { ($cluster->try_sql(1, "SELECT failures FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") // 0) >= 100 }, 50),
 	'n1 tries many times to connect to it');
 end_client($greedy);
