@@ -13,11 +13,11 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('proxied3', conf => "pg_quorum.request_timeout = '4s'")->start;
-my $proxy = PostgreSQL::Test::Cluster->new('proxy');
+my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
 	join('; ', map { $cluster->conninfo($_) } $cluster->members) . "'\n");
@@ -107,7 +107,7 @@ my $script = "$PostgreSQL::Test::Utils::tmp_check/count.sql";
 append_to_file($script, <<'SQL');
 DO $$
 BEGIN
-	FOR i IN 1 .. 400 LOOP
+	WHILE NOT EXISTS (TABLE finished) LOOP
 		BEGIN
 			PERFORM quorum.increment('count');
 			INSERT INTO answers VALUES ('done');
@@ -115,21 +115,30 @@ BEGIN
 			INSERT INTO answers VALUES (SQLSTATE);
 		END;
 		COMMIT;
+		PERFORM pg_sleep(random() * 0.04);
 	END LOOP;
 END $$;
 SQL
-px('CREATE TABLE answers (what text)');
+px('CREATE TABLE answers (what text); CREATE TABLE finished ()');
+
+sub await_answers
+{
+	my $done = "SELECT count(*) FROM answers WHERE what = 'done'";
+	my $before = px($done);
+	return $cluster->wait_until('more answers', sub { px($done) >= $before + 40 });
+}
 my ($run_out, $run_err) = ('', '');
 my $run = IPC::Run::start([ 'pgbench', '-n', '-c', 4, '-t', 1, '-f', $script, $proxy->connstr('postgres') ],
 	'>', \$run_out, '2>', \$run_err, IPC::Run::timeout(240));
 for my $i ($cluster->members)
 {
-	sleep(1);
+	await_answers();
 	$cluster->kill_postmaster($i);
-	sleep(1);
+	await_answers();
 	$cluster->start_member($i);
 	$cluster->leader;
 }
+px('INSERT INTO finished DEFAULT VALUES');
 $run->finish;
 my %answers = map { split /\|/ } split /\n/, px('SELECT what, count(*) FROM answers GROUP BY 1');
 note(join(', ', map { "$_ $answers{$_}" } sort keys %answers));
@@ -181,7 +190,7 @@ like($log, qr/STATEMENT:  SELECT quorum\.user_add\(\.\.\.\)/, 'nor the whole sta
 # ---------------------------------------------------------------------------
 
 $proxy->backup('base');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($proxy, 'base', has_streaming => 1);
 $standby->start;
 cmp_ok($standby->safe_psql('postgres', "SELECT quorum.put('from/standby', '1')"), '>', 1, 'a hot standby writes to the cluster');

@@ -15,15 +15,15 @@ use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
-use Time::HiRes qw(sleep time);
 use Watchers;
 
 use constant SESSIONS => 30;
 use constant PREFIXES => 10;
 
 my $cluster = QuorumCluster->new('watched3', conf => 'max_connections = 100')->start;
-my $proxy = PostgreSQL::Test::Cluster->new('proxy');
+my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "max_connections = 100\nshared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
 	join('; ', map { $cluster->conninfo($_) } $cluster->members) . "'\n");
@@ -32,7 +32,8 @@ $proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 
 my $conninfo = $proxy->connstr('postgres');
 sub px { my ($sql) = @_; return $proxy->safe_psql('postgres', $sql) }
-sub sql { my ($sql) = @_; return $cluster->sql($cluster->leader, $sql) }
+my $healthy = 1;    # a member that has no fault at present
+sub sql { my ($sql) = @_; return $cluster->sql($healthy, $sql) }
 
 # Does this session know exactly the history of its keys?
 sub is_complete
@@ -72,18 +73,27 @@ EXCEPTION WHEN OTHERS THEN NULL; END $$;
 DO $$ BEGIN PERFORM quorum.delete('w/:a/', prefix => true); EXCEPTION WHEN OTHERS THEN NULL; END $$;
 SQL
 my ($out, $err) = ('', '');
-my $load = IPC::Run::start([ 'pgbench', '-n', '-M', 'simple', '-f', $script, '-c', 4, '-T', 16, '-R', 200, $conninfo ],
+my $load = IPC::Run::start([ 'pgbench', '-n', '-M', 'simple', '-f', $script, '-c', 4, '-T', 200, '-R', 50, '-L', 1000, $conninfo ],
 	'>', \$out, '2>', \$err, IPC::Run::timeout(240));
+
+sub await_events
+{
+	my $before = $named->payloads;
+	return $named->heard_until(sub { $named->payloads >= $before + 15 });
+}
+
 for my $i ($cluster->members)
 {
-	sleep(2);
+	await_events();
 	$cluster->kill_postmaster($i);
-	sleep(1);
+	await_events();
 	$cluster->start_member($i);
 	$cluster->leader;
 }
 my $relay = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'";
 px("SELECT pg_terminate_backend(pid) FROM ($relay) r");
+await_events();
+$load->signal('ALRM');    # tells pgbench that its time is over
 $load->finish;
 sql("SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
 
@@ -108,7 +118,8 @@ ok($pulse->heard_until(sub { my @p = $pulse->events; @p && $p[-1]{revision} == $
 
 $watchers->finish;
 ok($proxy->poll_query_until('postgres', 'SELECT count(*) = 2 FROM quorum.watches'), 'watches end with their sessions');
-ok($cluster->wait_until('end on the members', sub { sql("SELECT count(*) FROM quorum.watches") <= 2 }), 'on the member too');
+ok($cluster->wait_until('end on the members', sub { !grep { $cluster->sql($_, "SELECT count(*) FROM quorum.watches") > 2 } $cluster->members }),
+	'on the member too');
 
 my $one = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true, start_revision => 2, prev_value => true, events => 'PUT')");
 sql("SELECT quorum.put('c/1', 'a'), quorum.put('c/1', 'b'), quorum.delete('c/1')");
@@ -124,7 +135,7 @@ my $behind = Watchers->new($conninfo, 1, "SELECT quorum.watch('n/', prefix => tr
 my $log_end = -s $proxy->logfile;
 $since = sql('SELECT quorum.revision()');
 chmod(0, $proxy->data_dir . '/pg_notify');
-for my $i (1 .. 40) { sql("SELECT count(quorum.put('n/$i/' || j, repeat('x', 3000))) FROM generate_series(1, 8) j") }
+sql("SELECT count(quorum.put('n/' || i, repeat('x', 3000))) FROM generate_series(1, 320) i");
 ok($cluster->wait_until('errors', sub { slurp_file($proxy->logfile, $log_end) =~ /ERROR: .*could not access status of transaction/ }),
 	'notifications fail');
 chmod(0700, $proxy->data_dir . '/pg_notify');
@@ -156,8 +167,8 @@ for my $case (
 	is($moved->settles_at(1), 1, "$what: a watch");
 	my ($silent) = grep { $cluster->sql($_, "SELECT count(*) FROM quorum.watches WHERE key = 'm/'") ne '0' } $cluster->members;
 	my $worker = $cluster->worker_pid($silent, 'pg_quorum raft');
-	my ($other) = grep { $_ != $silent } $cluster->members;
-	my $writer = $cluster->session($other);
+	($healthy) = grep { $_ != $silent } $cluster->members;
+	my $writer = $cluster->session($healthy);
 	$cluster->send_to($writer, "SELECT quorum.put('m/' || i, 'x'), pg_sleep(0.02) FROM generate_series(1, 100) i;\n\\echo written");
 	$begin->($silent, $worker);
 	ok($cluster->wait_until('its state', sub { $cluster->sql($silent, 'SELECT role FROM quorum.status') eq 'suspended' }), "$what: its member");
@@ -174,7 +185,7 @@ for my $case (
 # A proxy whose database lacks characters that keys and values have
 # ---------------------------------------------------------------------------
 
-my $latin = PostgreSQL::Test::Cluster->new('latin');
+my $latin = QuorumNode->new('latin');
 $latin->init(extra => [ '-E', 'LATIN1', '--no-locale' ]);
 $latin->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" . $cluster->conninfo(1) . "'\n");
 $latin->start;
@@ -214,7 +225,7 @@ $latin->stop;
 # ---------------------------------------------------------------------------
 
 $proxy->backup('base');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($proxy, 'base', has_streaming => 1);
 $standby->start;
 my ($rc, $stdout, $stderr) = $standby->psql('postgres', "SELECT quorum.watch('a')");

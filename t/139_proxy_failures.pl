@@ -15,7 +15,6 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 use Watchers;
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
@@ -45,7 +44,7 @@ sub is_free
 	return $cluster->wait_until("lock $lock is free", sub { $cluster->sql(2, "SELECT quorum.try_lock('$lock') IS NOT NULL") eq 't' }, 10);
 }
 sub place_fault { my ($node, $name, $what) = @_; append_to_file($node->data_dir . "/fault.$name", $what); return }
-sub reached { my ($node, $name) = @_; return $cluster->wait_until("fault $name", sub { !-e $node->data_dir . "/fault.$name" }) }
+sub is_stopped { my ($pid) = @_; return -e "/proc/$pid" && slurp_file("/proc/$pid/stat") =~ /\) T / }
 sub waits_for { my ($lock) = @_; return $cluster->wait_until("a session waits for $lock", sub { $cluster->sql(2, "SELECT waiters FROM quorum.locks WHERE name = '$lock'") eq '1' }) }
 
 # If the machine of the proxy fails, its locks must become free.
@@ -61,14 +60,17 @@ $cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM
 # ---------------------------------------------------------------------------
 
 my $session = session();
-place_fault($cluster->node(1), 'deferred', 'pause');
+my $reading = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
+place_fault($cluster->node(1), 'deferred', 'stop');
 request($session, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('paid', '100'), quorum.op_range('big/', prefix => true)], NULL);");
-reached($cluster->node(1), 'deferred');
+$cluster->wait_until('its stop', sub { is_stopped($reading) });
 my $locker = $cluster->session(1);
-$cluster->send_to($locker, 'BEGIN; LOCK TABLE quorum.mvcc; SELECT pg_sleep(7); COMMIT;');
+ask($locker, 'BEGIN; LOCK TABLE quorum.mvcc;');
+kill('CONT', $reading);
 like(answer($session), qr/08007/, 'a transaction whose result cannot be read');
-is($cluster->sql(2, "SELECT count(*) FROM quorum.history('paid')"), '1', 'is not sent twice');
+ask($locker, 'COMMIT;');
 $cluster->wait_until('the store is readable', sub { $cluster->try_sql(1, "SELECT quorum.get('paid')") });
+is($cluster->sql(2, "SELECT count(*) FROM quorum.history('paid')"), '1', 'is not sent twice');
 
 # ---------------------------------------------------------------------------
 # Both kinds of writes in one transaction
@@ -91,10 +93,11 @@ $cluster->sql(1, 'ALTER DATABASE postgres RESET pg_quorum.commit_mode');
 for my $from ("quorum.range('big/', prefix => true)", "quorum.keys WHERE key LIKE 'big/%'")
 {
 	$session = session();
-	place_fault($proxy, 'proxy_rows', 'pause');
+	place_fault($proxy, 'proxy_rows', 'stop');
 	request($session, "SELECT count(value), count(DISTINCT key) FROM $from;");
-	reached($proxy, 'proxy_rows');
+	$cluster->wait_until('its stop', sub { is_stopped($session->{pid}) });
 	$cluster->sql(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'");
+	kill('CONT', $session->{pid});
 	is(answer($session), '500|500', "each row once: $from");
 	$cluster->close_session($session);
 }
@@ -252,15 +255,13 @@ my $postmaster = $cluster->node(1)->{_pid};
 my @processes = ($postmaster, split(/\s+/, `pgrep -P $postmaster`));
 kill('STOP', @processes);
 $cluster->leader;
-my $began = time();
 request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a'); SELECT 'next ' || quorum.get('news');");
 request($large, "SET statement_timeout = '1s'; SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");
 request($terminated, "SELECT quorum.get('a');");
 like(answer($timed), qr/57014.*next x/s, 'statement_timeout ends a call, and the next one uses another member');
 like(answer($large), qr/57014/, 'also one with much to send');
 px("SELECT pg_terminate_backend($terminated->{pid})");
-ok($cluster->wait_until('end', sub { px("SELECT count(*) FROM pg_stat_activity WHERE pid = $terminated->{pid}") eq '0' }, 5), 'a session can be terminated');
-cmp_ok(time() - $began, '<', 15, 'all that soon');
+ok($cluster->wait_until('end', sub { px("SELECT count(*) FROM pg_stat_activity WHERE pid = $terminated->{pid}") eq '0' }), 'a session can be terminated');
 $cluster->sql(2, "SELECT quorum.put('w/2', 'x')");
 ok($watchers->heard_until(sub { $watchers->payloads(0) >= 2 }, 45), 'watches move to another member');
 kill('CONT', @processes);

@@ -12,8 +12,8 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumNode;
 use Test::More;
-use Time::HiRes qw(time);
 use Watchers;
 
 sub start_server
@@ -30,10 +30,10 @@ sub start_server
 sub await_cluster { $_[0]->poll_query_until('postgres', 'SELECT quorum.revision() > 0') or die 'no cluster'; return }
 
 # Each is a cluster of its own, and replaces the one before it.
-my @clusters = map { PostgreSQL::Test::Cluster->new("cluster$_") } 1 .. 4;
+my @clusters = map { QuorumNode->new("cluster$_") } 1 .. 4;
 my $addresses = join('; ', map { $_->connstr . ' dbname=postgres' } @clusters);
 my $member = start_server(shift @clusters, 'WIN1252', '');
-my $proxy = start_server(PostgreSQL::Test::Cluster->new('proxy'), 'UTF8', "pg_quorum.proxy_for = '$addresses'");
+my $proxy = start_server(QuorumNode->new('proxy'), 'UTF8', "pg_quorum.proxy_for = '$addresses'");
 
 sub sql { return $member->safe_psql('postgres', $_[0]) }
 sub px { return $proxy->safe_psql('postgres', $_[0]) }
@@ -49,15 +49,13 @@ sub heard
 	return join(' ', map { $_->{mod_revision} // $_->{type} } $listener->events);
 }
 
-# Does something take less than some seconds?  A busy machine gets several attempts.
-sub can_be_faster
+# Does something happen before a timer of the proxy fires?  A busy machine gets many attempts.
+sub can_happen
 {
-	my ($seconds, $action, $before) = @_;
-	for (1 .. 3)
+	my ($attempt) = @_;
+	for (1 .. 10)
 	{
-		$before->() if $before;
-		my $start = time();
-		return 1 if $action->() && time() - $start < $seconds;
+		return 1 if $attempt->();
 	}
 	return 0;
 }
@@ -89,7 +87,11 @@ sub replace_cluster
 # Restarts
 # ---------------------------------------------------------------------------
 
-ok(can_be_faster(4, sub { px("SELECT quorum.watch('k')") }, sub { $proxy->restart }), 'the relay starts with the server');
+# On a member, a worker waits five seconds for the flusher.  A proxy has none.
+ok( can_happen(sub {
+		$proxy->restart;
+		px("SELECT quorum.watch('k'); SELECT clock_timestamp() - pg_postmaster_start_time() < '5s'") =~ /^t$/m }),
+	'the relay starts with the server');
 
 px("SELECT quorum.create_watch('busy', 'k'), quorum.create_watch('idle', 'nothing')");
 my $named = listener('LISTEN busy');
@@ -99,11 +101,12 @@ $named = listen_after_restart('busy');
 put('k');
 is(heard($named, 1), '6', 'repeats nothing after a restart of the proxy');
 
-ok( can_be_faster(9, sub {
+ok( can_happen(sub {
 		put('other');
 		my $revision = put('other');
-		$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") }),
-	'watches without events follow the revision');
+		$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
+		px("SELECT pg_sleep(0.3); SELECT count(*) FROM quorum.watch_progress WHERE told_revision = $revision") == 0 }),
+	'watches without events follow the revision, not only when their progress is saved');
 $named = listener('LISTEN busy');
 sql('SELECT quorum.compact(quorum.revision())');
 $member->restart;

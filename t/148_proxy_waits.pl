@@ -97,15 +97,16 @@ ok($cluster->hear($stream, qr/57P03/), 'a stream ends with an error when its mem
 
 $cluster->wait_until('a leader', sub { $cluster->try_sql($last, 'SELECT quorum.revision()') });
 px("SELECT quorum.create_watch('named', 'event')");
-$cluster->sql($last, "ALTER SYSTEM SET pg_quorum.request_timeout = '1min'; SELECT pg_reload_conf()");
+$cluster->sql($last, "ALTER SYSTEM SET pg_quorum.request_timeout = '1min'; ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()");
 $cluster->node($_)->stop('immediate') for $serving, $other;
 like(($proxy->psql('postgres', "SET pg_quorum.request_timeout = 123; SELECT quorum.get('a')"))[2], qr/within 123 ms/,
 	'the member uses the request_timeout of the session');
 
 $cluster->node($last)->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.read_barrier'");
-my $began = time();
+my $log_end = -s $cluster->node($last)->logfile;
 $proxy->stop('fast');
-cmp_ok(time() - $began, '<', 25, 'the relay does not try each member again when the server shuts down');
+my $attempts = () = slurp_file($cluster->node($last)->logfile, $log_end) =~ /LOG: .*SELECT quorum\.read_barrier/g;
+cmp_ok($attempts, '<=', 1, "the relay does not try each member again when the server shuts down ($attempts attempts)");
 
 $cluster->stop('immediate');
 done_testing();
