@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('alarms', members => 3)->start;
+my $cluster = QuorumCluster->new('alarms', members => 3, conf => 'track_functions = all')->start;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
 
@@ -25,6 +25,15 @@ sub set_on
 	$cluster->sql($i, "ALTER SYSTEM SET $setting = $value");
 	$cluster->sql($i, 'SELECT pg_reload_conf()');
 	return;
+}
+
+# An alarm is raised after the second comparison, so before the third.
+sub await_comparisons
+{
+	my ($asked) = $cluster->followers;
+	my $calls = "SELECT coalesce(sum(calls), 0) FROM pg_stat_user_functions WHERE funcname = 'peer_hash'";
+	my $before = $cluster->sql($asked, $calls);
+	return $cluster->wait_until('three comparisons', sub { $cluster->sql($asked, $calls) >= $before + 3 });
 }
 
 # NOSPACE: only one member has the quota, and all refuse
@@ -71,7 +80,7 @@ set_on($follower, 'pg_quorum.quota_bytes', '0');
 # CORRUPT: one member's value changes on its disk
 set_on($_, 'pg_quorum.corrupt_check_interval', "'1s'") for $cluster->members;
 $cluster->sql($leader, q{SELECT quorum.put('victim', 'the-true-value')});
-sleep(4);
+await_comparisons();
 is($cluster->sql($leader, 'SELECT count(*) FROM quorum.alarms'), '0', 'equal members raise no alarm');
 is($cluster->differences, '', 'all members are equal');
 
@@ -112,7 +121,7 @@ $cluster->sql($leader, q{SELECT quorum.put('victim', 'new')});
 $cluster->sql($leader, 'SELECT quorum.compact(quorum.revision(), physical => true)');
 is($cluster->differences, '', 'members are equal again');
 set_on($_, 'pg_quorum.corrupt_check_interval', "'1s'") for $cluster->members;
-sleep(4);
+await_comparisons();
 is($cluster->sql($leader, 'SELECT count(*) FROM quorum.alarms'), '0', 'and no alarm is raised any more');
 
 # Statistics of a cluster that has done something
@@ -129,7 +138,8 @@ is($cluster->sql($other, 'SELECT proposals, proposals_forwarded FROM quorum.pg_s
 
 # A leader that cannot read a page of its own is judged like any other member
 set_on($_, 'pg_quorum.corrupt_check_interval', '0') for $cluster->members;
-$cluster->sql($leader, q{SELECT count(quorum.put('cold/' || i, repeat('a-page-to-lose ', 20))) FROM generate_series(1, 1000) AS i});
+$cluster->sql($leader, q{SET pg_quorum.commit_mode = on_commit;
+	SELECT count(quorum.put('cold/' || i, repeat('a-page-to-lose ', 20))) FROM generate_series(1, 1000) AS i});
 is($cluster->differences, '', 'members are equal before the damage');
 my $victim = $cluster->leader;
 $node = $cluster->node($victim);

@@ -24,10 +24,10 @@ sub revision { return $cluster->sql($_[0], 'SELECT revision FROM quorum.status')
 sub compacted { return $cluster->try_sql($_[0], 'SELECT compacted_revision FROM quorum.status') // -1 }
 
 # What was written goes after the retention, and not before.
-$cluster->sql($leader, q{SELECT count(quorum.put('a', i::text)) FROM generate_series(1, 50) AS i});
-my $revision = revision($leader);
-my $written  = time();
-ok(compacted($leader) < $revision, 'nothing is compacted at once');
+$cluster->sql($leader, q{SELECT count(quorum.put('a', i::text)) FROM generate_series(1, 49) AS i});
+my $written = time();
+my ($revision, $at_once) = split(/\n/, $cluster->sql($leader, q{SELECT quorum.put('a', '50'); SELECT compacted_revision FROM quorum.status}));
+ok($at_once < $revision, 'nothing is compacted at once');
 ok($cluster->wait_until('compaction', sub { compacted($leader) == $revision }, 20), 'it is after the retention');
 cmp_ok(time() - $written, '>=', 2, 'not before');
 is($cluster->sql($leader, q{SELECT quorum.get('a')}), '50', 'the newest version stays');

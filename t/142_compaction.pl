@@ -37,19 +37,25 @@ sub in_use { return $cluster->sql($_[0], 'SELECT size_in_use FROM quorum.status'
 write_past();
 my $full = in_use($leader);
 my $revision = $cluster->sql($leader, 'SELECT quorum.revision()');
-my ($from, $to);
+my ($from, $to, $meanwhile);
 my $load = $cluster->under_load(
 	'a compaction under load',
 	sub {
-		sleep(2);
+		my $prober = $cluster->session($leader);
+		$cluster->send_to($prober, qq{SELECT 'ready';
+			DO \$\$ BEGIN WHILE quorum.compacted_revision() < $revision LOOP PERFORM pg_sleep(0.005); END LOOP; END \$\$;
+			SELECT quorum.put('meanwhile', '');
+			SELECT 'in use ' || size_in_use FROM quorum.status;});
+		$cluster->hear($prober, qr/ready/);
 		$from = $cluster->now_ns;
 		# what the load writes stays, for the judge
 		$cluster->sql($leader, "SELECT quorum.compact($revision, physical => true)");
 		$to = $cluster->now_ns;
+		$cluster->hear($prober, qr/in use \d+\n/);
+		($meanwhile) = $prober->{out} =~ /in use (\d+)/;
 	});
 
-# The longest that a put or a swap took meanwhile.  What is shown is for a
-# reader; what is demanded leaves room for a busy machine.
+# The longest that a put or a swap took meanwhile, for a reader.
 my ($longest, $count) = (0, 0);
 open(my $fh, '<', $load->{file}) or die "no history: $!";
 while (<$fh>)
@@ -62,7 +68,7 @@ while (<$fh>)
 close($fh);
 note(sprintf('%d writes during %.1f s of compaction, the longest %.1f ms', $count, ($to - $from) / 1e9, $longest / 1e6));
 cmp_ok($count,   '>', 0,   'writes were answered while it went on');
-cmp_ok($longest, '<', 2e9, 'and none waited for its end');
+cmp_ok($meanwhile, '>', $full / 3, 'one that came after its start did not wait for its end');
 for my $i ($cluster->members)
 {
 	ok($cluster->wait_until("space on n$i", sub { in_use($i) < $full / 3 }), "n$i has its space back");

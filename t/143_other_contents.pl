@@ -13,7 +13,7 @@ use lib "$FindBin::RealBin/lib";
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('other', conf => "pg_quorum.corrupt_check_interval = '1s'\n")->start;
+my $cluster = QuorumCluster->new('other', conf => "pg_quorum.corrupt_check_interval = '1s'\ntrack_functions = all\n")->start;
 $cluster->leader;
 $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
 
@@ -26,7 +26,12 @@ $cluster->sql(3, "SELECT count(quorum.put('key', 'new cluster')) FROM generate_s
 $cluster->start_member($_) for 1, 2;
 ok($cluster->leader(among => [ 1, 2 ]), 'the others continue as the old cluster');
 $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
-sleep(8);
+
+# An alarm would be raised after the second whole comparison.
+my ($asked) = $cluster->followers_among(1, 2);
+my $calls = "SELECT coalesce(sum(calls), 0) FROM pg_stat_user_functions WHERE funcname = 'peer_hash'";
+my $before = $cluster->sql($asked, $calls);
+ok($cluster->wait_until('four comparisons', sub { $cluster->sql($asked, $calls) >= $before + 4 }), 'they compare their contents');
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.alarms'), '0', 'no alarm because of the new cluster');
 is($cluster->sql(1, "SELECT quorum.get('key')"), 'old cluster', 'clients can read');
 

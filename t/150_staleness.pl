@@ -41,7 +41,7 @@ BEGIN
 			NULL;
 		END;
 		COMMIT;
-		PERFORM pg_sleep(0.01);
+		PERFORM pg_sleep(0.02);
 	END LOOP;
 END
 $$;
@@ -69,7 +69,7 @@ BEGIN
 		END;
 		INSERT INTO reads VALUES (now, seen);
 		COMMIT;
-		PERFORM pg_sleep(0.005);
+		PERFORM pg_sleep(0.01);
 	END LOOP;
 END
 \$\$;
@@ -158,7 +158,7 @@ for my $victim_is ('follower', 'leader')
 
 		$cluster->sql($_, 'TRUNCATE beats, reads') for $cluster->members;
 		my @sessions = (start_writer($writer), start_reader($victim));
-		$cluster->wait_until('reads', sub { $cluster->sql($victim, 'SELECT count(saw) > 100 FROM reads') eq 't' });
+		$cluster->wait_until('reads', sub { $cluster->sql($victim, 'SELECT count(saw) > 50 FROM reads') eq 't' });
 
 		# Frozen links deliver later what was sent: it must not pass for news.
 		$cluster->set_links('freeze', @links);

@@ -79,7 +79,8 @@ DO $$
 BEGIN
 	FOR i IN 1 .. 1000000 LOOP
 		PERFORM quorum.txn(compare => NULL::quorum.compare[], success => ARRAY[quorum.op_put('a/pair', i::text), quorum.op_put('z/pair', i::text)]);
-		IF i % 50 = 0 THEN
+		PERFORM pg_sleep(0.005);
+		IF i % 8 = 0 THEN
 			PERFORM quorum.compact(quorum.revision());
 		END IF;
 		COMMIT;
@@ -87,7 +88,7 @@ BEGIN
 END
 $$;
 SQL
-$source->wait_until('writes', sub { ($source->sql($follower, "SELECT quorum.get('a/pair')") || 0) > 100 });
+$source->wait_until('writes', sub { ($source->sql($follower, "SELECT quorum.get('a/pair')") || 0) > 16 });
 
 # Slower than compactions come: the chunks are taken one by one
 my $slow = $source->sql($follower, <<'SQL');
@@ -195,6 +196,7 @@ DO $$
 BEGIN
 	LOOP
 		INSERT INTO seen VALUES (quorum.count('', prefix => true, serializable => true), clock_timestamp());
+		PERFORM pg_sleep(0.005);
 		COMMIT;
 	END LOOP;
 END

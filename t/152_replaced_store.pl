@@ -16,7 +16,8 @@ use Test::More;
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('replaced_store')->start;
-$cluster->sql(1, "SELECT count(quorum.put('k/' || i, repeat('x', 3000))) FROM generate_series(1, 3000) i");
+$cluster->sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('k/' || i, repeat('x', 3000))), NULL)).succeeded
+	FROM generate_series(1, 3000) i GROUP BY i / 100");
 $cluster->sql(1, "SELECT count(quorum.lease_grant('1 hour')) FROM generate_series(1, 1000)");
 $cluster->agreed;
 

@@ -12,11 +12,13 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use Digest::SHA qw(hmac_sha256 sha256);
+use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 use Watchers;
 
 my $cluster = QuorumCluster->new('mistakes', members => 1,
@@ -34,17 +36,30 @@ sub own_memory
 	return $kb / 1024;
 }
 
-# Puts a second of a few clients.
-sub put_rate
+use constant PUTS => 100;
+
+# How many of PUTS puts, one after the other, are answered.
+sub puts { return $cluster->try_sql(1, "SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
+
+# Eight sessions that repeat a statement, and count that in a sequence.
+sub start_repeating
 {
-	my ($seconds) = @_;
-	my $script = "$PostgreSQL::Test::Utils::tmp_check/mistakes_put.sql";
-	open(my $fh, '>', $script) or die $!;
-	print $fh '\set k random(1, 1000)' . "\nSELECT quorum.put('rate/' || :k, 'x');\n";
-	close($fh);
-	my ($out) = run_command([ 'pgbench', '-n', '-M', 'prepared', '-f', $script, '-c', 4, '-T', $seconds, $conninfo ]);
-	my ($rate) = $out =~ /tps = ([\d.]+)/ or die "pgbench: $out";
-	return $rate;
+	my ($name, $statement) = @_;
+	my $script = "$PostgreSQL::Test::Utils::tmp_check/mistakes_$name.sql";
+	append_to_file($script, "SELECT nextval('$name');\n$statement;\n");
+	sql("CREATE SEQUENCE $name");
+	my $run = IPC::Run::start([ 'pgbench', '-n', '-f', $script, '-c', 8, '-T', 200, $conninfo ], '>', '/dev/null', IPC::Run::timeout(240));
+	$cluster->wait_until($name, sub { sql("SELECT last_value FROM $name") >= 8 });
+	return $run;
+}
+
+# End them; true if they have worked until now.
+sub end_repeating
+{
+	my ($run) = @_;
+	return 0 unless $run->pumpable;
+	$run->signal('ALRM');    # tells pgbench that its time is over
+	return eval { $run->finish };
 }
 
 # ---------------------------------------------------------------------------
@@ -114,39 +129,41 @@ $cluster->hear($idle, qr/stays/);
 my @backends = split(/\n/, sql("SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'"));
 my $before = own_memory($notifier);
 sql("SELECT quorum.put('slow/' || n, repeat('s', 20000)) FROM generate_series(1, 3000) n");
-sleep(1);
+$cluster->wait_until('full sockets', sub { sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'ClientWrite'") == 3 });
+$cluster->wait_until('the notifier', sub { sql('SELECT min(told_revision) = quorum.revision() FROM quorum.watches WHERE channel IS NOT NULL') eq 't' });
 cmp_ok(own_memory($notifier) - $before, '<', 32, 'etcd 16839: 60 MB of events cost the notifier little memory');
 cmp_ok(own_memory($_), '<', 48, 'etcd 16839: nor a stream that nobody reads') for @backends;
-cmp_ok(put_rate(1), '>', 20, 'etcd 16839: and writes go on');
+is(puts(), PUTS, 'etcd 16839: and writes go on');
 kill('CONT', @clients);
 $_->kill_kill(grace => 1) for @stalled;
 $cluster->close_session($idle);
 
 # Watches starved under heavy reads.
 $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('fed/', prefix => true)");
-my $reads = "$PostgreSQL::Test::Utils::tmp_check/mistakes_read.sql";
-append_to_file($reads, "SELECT count(value) FROM quorum.range('slow/', prefix => true, max_rows => 500);\n");
-my $readers = IPC::Run::start([ 'pgbench', '-n', '-f', $reads, '-c', 8, '-T', 6, $conninfo ],
-	'>', \my $readers_out, '2>', \my $readers_err, IPC::Run::timeout(60));
-sleep(1);
-my $worst = 0;
+my $readers = start_repeating('reads', "SELECT count(value) FROM quorum.range('slow/', prefix => true, max_rows => 500)");
+my ($worst, $heard) = (0, 0);
 for my $n (1 .. 20)
 {
 	my $since = time();
 	sql("SELECT quorum.put('fed/$n', 'x')");
-	$watchers->heard_until(sub { $watchers->payloads(0) >= $n && $watchers->payloads(1) >= $n }, 20);
+	$heard += $watchers->heard_until(sub { $watchers->payloads(0) >= $n && $watchers->payloads(1) >= $n }, 20);
 	$worst = time() - $since if time() - $since > $worst;
 }
-cmp_ok($worst, '<', 5, sprintf('etcd 15402: under heavy reads the slowest event took %.2f s', $worst));
+note(sprintf('the slowest event took %.2f s', $worst));
+is($heard, 20, 'etcd 15402: under heavy reads each event comes before the next put');
 is($watchers->payloads($_), 20, 'etcd 15402: and all came') for 0, 1;
-ok(eval { $readers->finish }, 'etcd 15402: the reads did go on') or diag($readers_err);
+ok(end_repeating($readers), 'etcd 15402: the reads did go on');
 $watchers->finish;
 
 # Watchers that catch up stalled writes.
-my $alone = put_rate(2);
-$watchers = Watchers->new($conninfo, 50, "SELECT quorum.watch('slow/%d', prefix => true, start_revision => quorum.compacted_revision())");
-my $beside = put_rate(2);
-cmp_ok($beside, '>', $alone * 0.1, sprintf('etcd 22264: %.0f puts/s beside 50 watchers that catch up, %.0f without', $beside, $alone));
+# While the notifier is stopped, they stay behind.
+$cluster->wait_until('an idle notifier', sub { sql("SELECT count(*) = 0 FROM quorum.watches") eq 't' });
+kill('STOP', $notifier);
+$watchers = Watchers->new($conninfo, 50, "SELECT quorum.watch('slow/1%d', prefix => true, start_revision => quorum.compacted_revision())");
+is(puts(), PUTS, 'etcd 22264: writes do not wait for 50 watchers that are behind');
+kill('CONT', $notifier);
+is(puts(), PUTS, 'etcd 22264: nor while these catch up');
+ok($watchers->heard_until(sub { $watchers->payloads(49) >= 11 }), 'etcd 22264: which they do');
 $watchers->finish;
 
 # ---------------------------------------------------------------------------
@@ -154,19 +171,19 @@ $watchers->finish;
 # ---------------------------------------------------------------------------
 
 # Hashing passwords took all CPU, and a lock around it serialised requests.
-sql("SELECT quorum.user_add('root', 'root'), quorum.user_add('hashed', 'secret')");
+# This verifier of "secret" has the most iterations that are allowed: a hash takes as long as many puts.
+my $salted = my $block = hmac_sha256("salt\0\0\0\1", 'secret');
+$salted ^= $block = hmac_sha256($block, 'secret') for 2 .. 100_000;
+my $verifier = sprintf('SCRAM-SHA-256$100000:%s$%s:%s',
+	map { encode_base64($_, '') } 'salt', sha256(hmac_sha256('Client Key', $salted)), hmac_sha256('Server Key', $salted));
+sql("SELECT quorum.user_add('root', 'root'), quorum.user_add('hashed', '$verifier')");
 sql("SELECT quorum.user_grant_role('root', 'root')");
 sql('SELECT quorum.auth_enable()');
-my $hashing = "$PostgreSQL::Test::Utils::tmp_check/mistakes_password.sql";
-append_to_file($hashing, "SELECT quorum.user_check_password('hashed', 'secret');\n");
-my $hashers = IPC::Run::start([ 'pgbench', '-n', '-f', $hashing, '-c', 8, '-T', 4, $conninfo ],
-	'>', \my $hashers_out, '2>', \my $hashers_err, IPC::Run::timeout(60));
-sleep(0.5);
-my $while_hashing = put_rate(2);
-cmp_ok($while_hashing, '>', $alone * 0.05,
-	sprintf('etcd 14692, 11735: %.0f puts/s while eight sessions hash passwords, %.0f without', $while_hashing, $alone));
-ok(eval { $hashers->finish }, 'etcd 14692, 11735: and the hashing went on') or diag($hashers_err);
-note($hashers_out =~ /(tps = \S+)/);
+my $hashers = start_repeating('hashes', "SELECT 1 / quorum.user_check_password('hashed', 'secret')::int");
+my ($first, undef, $last) = split(/\n/, sql("SELECT last_value FROM hashes;
+	SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k; SELECT last_value FROM hashes"));
+cmp_ok($last - $first, '<', PUTS, sprintf('etcd 14692, 11735: a put does not wait for a hash (%d during %d puts)', $last - $first, PUTS));
+ok(end_repeating($hashers), 'etcd 14692, 11735: and the hashing went on');
 sql('SELECT quorum.auth_disable()');
 
 # ---------------------------------------------------------------------------

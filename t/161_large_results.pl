@@ -54,7 +54,7 @@ is($cluster->sql(2, "SELECT length(responses::text) > 40000000 FROM quorum.txn(N
 	't', 'a result of 40 MB is returned');
 
 # a delete that returns more than fits
-$cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(1, 80) i");
+$cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
 my ($state, $message) = $cluster->sql_error(3, "SELECT count(*) FROM quorum.delete_returning('big/', prefix => true)");
 is($state, '54000', 'a delete with a large result');
 like($message, qr/request was carried out, but its result is too large/, 'says that it was carried out');

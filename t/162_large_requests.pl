@@ -16,7 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 
 my $mb      = 1024 * 1024;
 my $cluster = QuorumCluster->new('requests', proxies => 1, gateway => 1,
@@ -43,7 +43,10 @@ my $leads = sub {
 		}, 60);
 };
 my $sent = sub { my ($from, $to) = @_; return $cluster->sql($from, "SELECT bytes_sent FROM quorum.pg_stat_quorum_peers WHERE name = 'n$to'") };
-my $lengths = sub { return join(' ', map { $cluster->sql($_, "SELECT length(quorum.get('large'))") } $cluster->members) };
+my $lengths = sub { return join(' ', map { $cluster->sql($_, "SELECT length(quorum.get('large'::bytea))") } $cluster->members) };
+
+# repeat() is slow with a single character.
+my $put = sub { my ($size) = @_; return "SELECT quorum.put('large', repeat(repeat('x', 1024), $size / 1024) || repeat('x', $size % 1024))" };
 
 # ---------------------------------------------------------------------------
 # What the setting allows is taken
@@ -54,9 +57,10 @@ for my $leader (1, 3)
 	ok($leads->($leader), "n$leader leads");
 	for my $member (1, 2)
 	{
-		my $size   = ($leader == $member ? 10 : $leader == 1 ? 60 : 20) * $mb + $leader + $member;
+		# The queue of n1 has 16 MB, and that of n3 has 4.
+		my $size   = ($leader == $member ? 5 : $leader == 1 ? 60 : 6) * $mb + $leader + $member;
 		my $before = $sent->($member, $leader) if $member != $leader;
-		$cluster->sql($member, "SELECT quorum.put('large', repeat('x', $size))");
+		$cluster->sql($member, $put->($size));
 		is($lengths->(), "$size $size $size", "a put of $size bytes through n$member while n$leader leads");
 		cmp_ok($sent->($member, $leader) - $before, '<', 1.5 * $size, '... is sent to the leader once') if $member != $leader;
 	}
@@ -71,10 +75,11 @@ is($lengths->(), join(' ', (8 * $mb) x 3), 'a put of 8 MB by gRPC');
 
 for my $member ($cluster->members)
 {
-	my $begun = time();
-	my ($state, $message) = $cluster->sql_error($member, "SELECT quorum.put('large', repeat('x', " . ($member == 3 ? 2 : 65) * $mb . '))');
+	my $proposals = 'SELECT proposals FROM quorum.pg_stat_quorum';
+	my $before    = $cluster->sql($member, $proposals);
+	my ($state, $message) = $cluster->sql_error($member, $put->(($member == 3 ? 2 : 65) * $mb));
 	is($state, '54000', "n$member refuses a larger one");
-	cmp_ok(time() - $begun, '<', 10, '... without trying');
+	is($cluster->sql($member, $proposals), $before, '... without trying');
 }
 is($lengths->(), join(' ', (8 * $mb) x 3), 'nothing has changed');
 
@@ -83,11 +88,13 @@ is($lengths->(), join(' ', (8 * $mb) x 3), 'nothing has changed');
 # ---------------------------------------------------------------------------
 
 ok($leads->(1), 'n1 leads');
+is($cluster->differences . $cluster->findings, '', 'all members are equal and sound with these values');
+$cluster->sql(1, 'SELECT quorum.compact(quorum.revision())');
 $cluster->node(3)->stop('fast');
-$cluster->sql(2, "SELECT quorum.put('large', repeat('z', @{[ 50 * $mb ]}))");
+$cluster->sql(2, $put->(10 * $mb));
 $cluster->sql(1, "SELECT count(quorum.put('k' || i, 'v')) FROM generate_series(1, 100) i");
 $cluster->start_member(3);
-is($cluster->sql(3, "SELECT length(quorum.get('large'))"), 50 * $mb, 'a member that was away gets a value of 50 MB');
+is($cluster->sql(3, "SELECT length(quorum.get('large'))"), 10 * $mb, 'a member that was away gets a value that is larger than its queue');
 is($cluster->sql(3, "SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum"), 't', '... with a snapshot');
 
 # ---------------------------------------------------------------------------
@@ -95,18 +102,20 @@ is($cluster->sql(3, "SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum"),
 # ---------------------------------------------------------------------------
 
 # While n1 waits for n3 to take over, it takes no commands.
-$cluster->set_links('freeze', '1>3');
-my $mover = $cluster->session(1);
-$cluster->send_to($mover, "SELECT 'moved', quorum.move_leader('n3');");
-sleep(0.3);
 my $before = $sent->(2, 1);
 my $term   = $cluster->sql(2, 'SELECT term FROM quorum.status');
+my $mover  = $cluster->session(1);
+$cluster->send_to($mover, "SELECT 'ready';");
+$cluster->hear($mover, qr/ready/);
+$cluster->set_links('freeze', '1>3');
+$cluster->send_to($mover, "SELECT 'moved', quorum.move_leader('n3');");
+$cluster->wait_until('the handover', sub { $cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Extension' AND query ^@ 'SELECT ''moved'") });
 my $begun  = time();
 $cluster->sql(2, "SELECT quorum.put('waits', repeat('w', $mb))");
 my $took = time() - $begun;
-cmp_ok($took, '>', 1, sprintf('a put waits for the leader, for %.1f s', $took));
-is($cluster->sql(2, 'SELECT term FROM quorum.status'), $term, '... which is the same as before');
 my $times = ($sent->(2, 1) - $before) / $mb;
+cmp_ok($times, '>', 2, sprintf('a put waits for the leader, for %.1f s', $took));
+is($cluster->sql(2, 'SELECT term FROM quorum.status'), $term, '... which is the same as before');
 cmp_ok($times, '<', 15 * $took, sprintf('... and is sent to it %.0f times in this time, once a tick', $times));
 $cluster->close_session($mover);
 $cluster->heal;

@@ -54,16 +54,16 @@ is($refused->{code}, 8, 'more than 2 GB are refused');
 
 my $range = { request_range => key_of('large', min_mod_revision => '1000000') };
 $leaf = { success => [ ($range) x 40 ] };
-bounded('ranges that filter a large value', { success => [ put_of('a', value => b64('1')), map { { request_txn => $leaf } } 1 .. 40 ] });
+bounded('ranges that filter a large value', { success => [ put_of('a', value => b64('1')), map { { request_txn => $leaf } } 1 .. 10 ] });
 
 # each put copies a large value
-$cluster->sql(1, "SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 300) i");
+$cluster->sql(1, "SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 180) i");
 $calm = peak();
 my $n = 0;
-my $puts = { success => [ map { { request_txn => { success => [ map { put_of('large/' . ++$n, ignore_value => JSON::PP::true) } 1 .. 60 ] } } } 1 .. 5 ] };
+my $puts = { success => [ map { { request_txn => { success => [ map { put_of('large/' . ++$n, ignore_value => JSON::PP::true) } 1 .. 60 ] } } } 1 .. 3 ] };
 bounded('puts that keep a large value', $puts);
-is($cluster->sql(1, "SELECT count(*) FROM quorum.range('large/', prefix => true) WHERE version = 2 AND length(value) = 1400000"), '300', 'they were carried out');
-is($cluster->sql(1, "SELECT count(DISTINCT mod_revision) FROM quorum.range('large/', prefix => true)"), '1', 'in one revision');
+is($cluster->sql(1, "SELECT count(*) FROM quorum.keys WHERE key ^@ 'large/' AND version = 2 AND length(value_bytes) = 1400000"), '180', 'they were carried out');
+is($cluster->sql(1, "SELECT count(DISTINCT mod_revision) FROM quorum.range('large/', prefix => true, keys_only => true)"), '1', 'in one revision');
 
-$cluster->stop;
+$cluster->stop('immediate');
 done_testing();

@@ -19,7 +19,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-use constant KEYS => 3000;
+use constant KEYS => 600;    # the worker reads at most STORE_TXN_RANGE_ITEMS
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('txn_ranges', members => 1, gateway => 1)->start;
@@ -126,10 +126,16 @@ is(essence($answer->{responses}[0]), essence($sql), 'gRPC: the answer is the sam
 compaction_ends('gRPC');
 
 put_keys();
-append_to_file(fault_file('deferred'), 'pause');
+append_to_file(fault_file('deferred'), 'stop');
 my $session = $cluster->session(1);
+$cluster->send_to($session, "SELECT 'pid ' || pg_backend_pid();");
+$cluster->hear($session, qr/pid \d+\n/) or die 'no session';
+my ($pid) = $session->{out} =~ /pid (\d+)/;
 $cluster->send_to($session, "SELECT 'answer ' || quorum.txn('" . $json->encode($txn) . "'::jsonb)::text || ' end';");
+$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) if $ENV{FAULT_POINTS};
 delete_and_compact();
+sleep(1);
+kill('CONT', $pid);
 ok($cluster->hear($session, qr/answer .* end/s, 60), 'SQL: the answer comes');
 my ($text) = $session->{out} =~ /answer (.*) end/s;
 is(essence($json->decode($text // '{}')), essence($sql), 'SQL: the answer is the same');

@@ -16,10 +16,10 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes 'time';
 
 use constant KEYS => 200_000;
 use constant BUSY => 12;
+use constant SAMPLES => 7;
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('long', members => 3, gateway => 1)->start;
@@ -28,17 +28,17 @@ my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 my $json    = JSON::PP->new->canonical;
 
 $cluster->sql($leader, <<'SQL');
-CREATE FUNCTION median_ms(statement text, n int) RETURNS float8 LANGUAGE plpgsql AS $$
+CREATE FUNCTION median_revisions(statement text, n int) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
-	began timestamptz;
-	times float8[];
+	began bigint;
+	counts bigint[];
 BEGIN
 	FOR i IN 1 .. n LOOP
-		began := clock_timestamp();
+		began := quorum.revision(serializable => true);
 		EXECUTE statement;
-		times := times || extract(epoch FROM clock_timestamp() - began) * 1000;
+		counts := counts || (quorum.revision(serializable => true) - began);
 	END LOOP;
-	RETURN (SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY t) FROM unnest(times) AS t);
+	RETURN (SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY c) FROM unnest(counts) AS c);
 END $$;
 CREATE FUNCTION fill(n int) RETURNS bigint LANGUAGE sql AS $$
 	SELECT count(t.revision) FROM generate_series(1, n, 100) AS f,
@@ -48,18 +48,20 @@ $$
 SQL
 
 my $grpc    = Grpc->new($cluster->endpoint($leader));
-my $get     = key_of('done');
 my $compare = $json->encode({
 	compare => [ { key => b64('k/'), range_end => b64('k0'), target => 'VERSION', result => 'GREATER', version => '0' } ],
 	success => [ { request_put => key_of('done', value => b64('1')) } ] });
 $compare = "SELECT quorum.txn('$compare'::jsonb)";
 
-# The median duration of a statement, and of a get by the gateway, in ms
-sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT median_ms(\$\$$statement\$\$, 15)") }
+# The revision at which the gateway answers a get
+sub get { my (%options) = @_; return $grpc->done('KV/Range', key_of('done', %options))->{header}{revision} }
+
+# The median number of writes that are applied during a statement, and during a get by the gateway
+sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT median_revisions(\$\$$statement\$\$, @{[SAMPLES]})") }
 sub by_gateway
 {
-	my @times = sort { $a <=> $b } map { my $began = time(); $grpc->call('KV/Range', $get)->{code} == 0 or die 'a get failed'; 1000 * (time() - $began) } 1 .. 15;
-	return $times[7];
+	my @counts = sort { $a <=> $b } map { my $began = get(serializable => JSON::PP::true); get() - $began } 1 .. SAMPLES;
+	return $counts[ SAMPLES / 2 ];
 }
 
 $cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
@@ -92,24 +94,24 @@ SKIP:
 
 # Compares without end
 my $busy = "FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000%' AND pid <> pg_backend_pid()";
-$cluster->send_to($cluster->session($leader), "SELECT median_ms(\$\$$compare\$\$, 1000000);") for 1 .. BUSY;
+my @clients = map { $cluster->session($leader) } 1 .. BUSY;
+get();
+$cluster->send_to($_, "SET pg_quorum.request_timeout = '2min'; SELECT median_revisions(\$\$$compare\$\$, 1000000);") for @clients;
 $cluster->wait_until('busy clients', sub { $cluster->sql($leader, "SELECT count(*) $busy") == BUSY });
 my %waited = ('a get by SQL' => by_sql("SELECT quorum.get('done')"), 'a get by the gateway' => by_gateway(), 'a put' => by_sql("SELECT quorum.put('a', 'x')"));
-my $theirs = by_sql($compare);
 is($cluster->sql($leader, "SELECT count(*) $busy"), BUSY, 'clients compare all keys again and again');
 for my $what (sort keys %waited)
 {
-	note("$what takes $waited{$what} ms, a compare of all keys $theirs ms");
-	cmp_ok($waited{$what}, '<', $theirs / 2, "$what does not wait for all of them");
+	note("$what waits for $waited{$what} writes");
+	cmp_ok($waited{$what}, '<', BUSY / 2, "$what does not wait for all of them");
 }
 $cluster->sql($leader, "SELECT count(pg_terminate_backend(pid, 10000)) $busy");
 
 # A delete.  Linearizable reads must wait for it, others need not.
 my $session = $cluster->session($leader);
 my $gets    = 0;
-$get = key_of('done', serializable => JSON::PP::true);
-$cluster->send_to($session, "SELECT 'deleted ' || quorum.delete('k/', prefix => true);");
-until ($session->{out} =~ /deleted/) { by_gateway(); $gets += 15; $session->{run}->pump_nb }
+$cluster->send_to($session, "SET pg_quorum.request_timeout = '2min'; SELECT 'deleted ' || quorum.delete('k/', prefix => true);");
+until ($session->{out} =~ /deleted|ERROR/) { get(serializable => JSON::PP::true); $gets++; $session->{run}->pump_nb }
 like($session->{out}, qr/deleted @{[KEYS]}$/m, 'a delete of all keys');
 cmp_ok($gets, '>', 15, 'serializable gets are answered meanwhile');
 
