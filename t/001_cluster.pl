@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -81,7 +82,7 @@ is($cluster->sql(1, "SET ROLE nobody; SELECT quorum.put('kept', 'still') > 0"), 
 $cluster->stop;
 
 # A cluster of one needs the library and the extension, and nothing else.
-my $single = PostgreSQL::Test::Cluster->new('single');
+my $single = QuorumNode->new('single');
 $single->init;
 $single->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\nlog_statement = none\nrestart_after_crash = on\n");
 $single->start;

@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -27,7 +28,7 @@ is($cluster->sql(1, "BEGIN READ ONLY; SELECT quorum.get('a')"), 1, 'but a get');
 
 # A standby of a member.
 $cluster->node(1)->backup('standby');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($cluster->node(1), 'standby', has_streaming => 1);
 $standby->append_conf('postgresql.conf', "listen_addresses = ''");
 $standby->start;
@@ -41,10 +42,9 @@ $standby->stop;
 my $leader = $cluster->leader;
 my @others = grep { $_ != $leader } $cluster->members;
 $cluster->node($_)->stop('fast') for @others;
-my $from = time();
-($state, $message) = $cluster->sql_error($leader, "SELECT quorum.put('a', '4')");
+($state, $message) = $cluster->sql_error($leader, "SET statement_timeout = '30s'; SELECT quorum.put('a', '4')");
 like($state, qr/^(?:57P03|08007)$/, 'a put without a quorum fails');
-cmp_ok(time() - $from, '<', 10, 'in time');
+unlike($message, qr/statement timeout/, 'by itself');
 $cluster->wait_until('end of the leadership',
 	sub { $cluster->sql($leader, 'SELECT role FROM quorum.status') ne 'leader' });
 isnt($cluster->sql($leader, 'SELECT role FROM quorum.status'), 'leader', 'a leader without a quorum steps down');
@@ -56,10 +56,9 @@ is($state, '57P03', 'a linearizable get neither');
 is($cluster->sql($leader, "SELECT quorum.get('a', serializable => true)"), 1, 'a serializable get works');
 
 # A wait ends when it is cancelled.
-$from = time();
-($state) = $cluster->sql_error($leader, "SET pg_quorum.request_timeout = '60s'; SET statement_timeout = '1s'; SELECT quorum.put('a', '6')");
+($state, $message) = $cluster->sql_error($leader, "SET pg_quorum.request_timeout = '1h'; SET statement_timeout = '1s'; SELECT quorum.put('a', '6')");
 is($state, '57014', 'a put that waits is cancelled');
-cmp_ok(time() - $from, '<', 10, 'at once');
+like($message, qr/statement timeout/, 'long before its own timeout');
 
 $cluster->start_member($_) for @others;
 $cluster->leader;
@@ -69,7 +68,7 @@ is($cluster->differences, '', 'all members are equal');
 $cluster->stop;
 
 # Without the library preloaded.
-my $plain = PostgreSQL::Test::Cluster->new('plain');
+my $plain = QuorumNode->new('plain');
 $plain->init;
 $plain->start;
 $plain->psql('postgres', 'CREATE EXTENSION pg_quorum', stderr => \$stderr, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
@@ -86,7 +85,7 @@ is($plain->safe_psql('postgres', 'SELECT 1'), 1, 'and the server lives');
 $plain->stop;
 
 # fsync = off forgets promises: such a member must not vote.
-my $unsafe = PostgreSQL::Test::Cluster->new('unsafe');
+my $unsafe = QuorumNode->new('unsafe');
 $unsafe->init;
 $unsafe->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = off\npg_quorum.request_timeout = '2s'");
 $unsafe->start;
@@ -97,7 +96,7 @@ like($unsafe->safe_psql('postgres', 'SELECT concat(quarantined, reason) FROM quo
 $unsafe->stop;
 
 # PostgreSQL's own launcher and two of our workers leave no slot for the notifier.
-my $full = PostgreSQL::Test::Cluster->new('full');
+my $full = QuorumNode->new('full');
 $full->init;
 $full->append_conf('postgresql.conf',
 	"shared_preload_libraries = 'pg_quorum'\nfsync = on\nmax_worker_processes = 3\npg_quorum.request_timeout = '2s'");
@@ -112,13 +111,13 @@ for my $call ("quorum.watch('a')", "quorum.create_watch('c', 'a')")
 $full->stop;
 
 # The database that is to hold the store is not there yet: the workers wait for it quietly.
-my $early = PostgreSQL::Test::Cluster->new('early');
+my $early = QuorumNode->new('early');
 $early->init;
 $early->append_conf('postgresql.conf',
 	"shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.database = 'later'\npg_quorum.request_timeout = '10s'");
 $early->start;
 $cluster->wait_until('the log to say so', sub { $early->log_contains(qr/database "later" does not exist/) });
-sleep(4);
+sleep(2.5);    # a worker that fails starts again each second
 my $log = slurp_file($early->logfile);
 is(scalar(() = $log =~ /database "later" does not exist/g), 1, 'a missing database is named once');
 unlike($log, qr/FATAL|exited with exit code/, 'and no worker fails for it');
@@ -127,7 +126,7 @@ $early->safe_psql('later', 'CREATE EXTENSION pg_quorum');
 is($early->safe_psql('later', "SELECT quorum.put('a', '1')"), 2, 'once it is there, the member is');
 $early->safe_psql('postgres', 'DROP DATABASE later');
 my $size = -s $early->logfile;
-sleep(4);
+sleep(2.5);    # a worker that fails starts again each second
 unlike(substr(slurp_file($early->logfile), $size), qr/FATAL/, 'and they wait again when it was dropped');
 $early->stop;
 

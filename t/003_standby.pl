@@ -8,11 +8,14 @@
 
 use strict;
 use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumNode;
 use Test::More;
 
-my $member = PostgreSQL::Test::Cluster->new('member');
+my $member = QuorumNode->new('member');
 $member->init(allows_streaming => 1);
 $member->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'pg_quorum'
@@ -29,7 +32,7 @@ $member->safe_psql('postgres', q{
 });
 
 $member->backup('base');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($member, 'base', has_streaming => 1);
 $standby->start;
 $member->safe_psql('postgres', q{SELECT quorum.put('a', 'streamed'), quorum.delete('many/1', prefix => true)});

@@ -7,13 +7,16 @@
 
 use strict;
 use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumNode;
 use Test::More;
 
 use constant BLOCK => 8192;
 
-my $node = PostgreSQL::Test::Cluster->new('check');
+my $node = QuorumNode->new('check');
 $node->init;
 $node->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'pg_quorum'

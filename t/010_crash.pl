@@ -13,19 +13,18 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Waits 'await_writes';
 
 my $cluster = QuorumCluster->new('crash')->start;
 
-$cluster->under_load('nothing happens', sub { sleep(2) });
+$cluster->under_load('nothing happens', sub { await_writes($cluster, 1, 100) });
 
 $cluster->under_load(
 	'kill -9 of the leader\'s postmaster',
 	sub {
 		my $victim = $cluster->leader;
 		$cluster->kill_postmaster($victim);
-		$cluster->leader;
-		sleep(1);
+		await_writes($cluster, $cluster->leader, 30);
 		$cluster->start_member($victim);
 	});
 
@@ -34,7 +33,7 @@ $cluster->under_load(
 	sub {
 		my ($victim) = $cluster->followers;
 		$cluster->kill_postmaster($victim);
-		sleep(1);
+		await_writes($cluster, $cluster->leader, 30);
 		$cluster->start_member($victim);
 	});
 
@@ -52,7 +51,7 @@ $cluster->under_load(
 	sub {
 		my ($victim) = $cluster->followers;
 		$cluster->stop_immediately($victim);
-		sleep(1);
+		await_writes($cluster, $cluster->leader, 30);
 		$cluster->start_member($victim);
 	});
 

@@ -40,8 +40,9 @@ $cluster->under_load(
 		my $victim = $cluster->leader;
 		my $pid = $cluster->sql($victim,
 			"SELECT pid FROM pg_stat_activity WHERE application_name = 'load' LIMIT 1");
+		my $worker = $cluster->worker_pid($victim, 'pg_quorum raft');
 		kill('KILL', $pid);
-		sleep(1);
+		$cluster->worker_came_back($victim, 'pg_quorum raft', $worker) or die "the server does not restart\n";
 	});
 
 # A polite end of a worker is no crash: nobody else notices.
@@ -61,18 +62,13 @@ for my $type ('pg_quorum raft', 'pg_quorum flusher', 'pg_quorum notifier')
 # The first restart is at once, but one that ends whenever it begins does not keep the server busy.
 {
 	my $victim = ($cluster->followers)[0];
-	my %pids;
-	my $until = time() + 5;
-	while (time() < $until)
-	{
+	my $from = time();
+	my $restarts = grep {
 		my $pid = $cluster->worker_pid($victim, 'pg_quorum raft');
-		next unless $pid;
-		kill('TERM', $pid) unless $pids{$pid}++;
-		sleep(0.01);
-	}
-	note('workers in 5 s: ' . keys(%pids));
-	cmp_ok(scalar(keys %pids), '>=', 3, 'a worker that ends again and again is started again and again');
-	cmp_ok(scalar(keys %pids), '<=', 8, 'but not in a circle');
+		$pid && kill('TERM', $pid) && $cluster->worker_came_back($victim, 'pg_quorum raft', $pid)
+	} 1 .. 5;
+	is($restarts, 5, 'a worker that ends again and again is started again and again');
+	cmp_ok(time() - $from, '>=', 3, 'but not in a circle');
 	ok($cluster->wait_until('the member works', sub { ($cluster->try_sql($victim, "SELECT quorum.put('after', 'that') > 0") // '') eq 't' }),
 		'and works when it is left alone');
 }

@@ -101,7 +101,12 @@ $cluster->send_to($holder, "SELECT '=' || quorum.lock('turn');");
 ok($cluster->hear($holder, qr/=\d/), 'somebody holds a lock');
 my $next = begin_to_wait($follower, "quorum.lock('turn', timeout => '100s')");
 my $reader = begin_to_wait($other, "(SELECT min(key) FROM quorum.wait('awaited', timeout => '29s'))");
-sleep(1);    # until both wait
+for my $i ($follower, $other)
+{
+	$cluster->wait_until("the call on n$i", sub {
+			$cluster->sql($i, "SELECT count(*) FROM pg_stat_activity WHERE query ~ 'quorum.(lock|wait)' AND wait_event_type = 'Extension'") })
+	  or die "nobody waits on n$i\n";
+}
 
 set_clock(DAY);
 cmp_ok(abs(offset($_) - DAY), '<', 60, "n$_ is a day ahead") for @all;

@@ -36,16 +36,17 @@ for my $member (@others)
 		  . "SELECT 'locked=' || (quorum.lock('lock/$member') IS NOT NULL);");
 	ok($cluster->hear($session, qr/put=t.*locked=t/s), "a session on n$member holds a key and a lock");
 }
-my ($granted) = $cluster->sql($others[0], "SELECT quorum.lease_grant('" . TTL . "s')");
-$cluster->sql($others[0], "SELECT quorum.put('leased', 'held', lease => $granted)");
-
 # The end of a WAL segment is flushed by whoever reaches it: begin a new one.  A process that is stopped
 # while it holds a lock of the WAL would stop all others too: let it go on, and try again.
 my @stopped = map { $cluster->worker_pid($leader, $_) } 'pg_quorum flusher', 'walwriter';
+my $logged = -s $cluster->node($leader)->logfile;
 my $stopped = 0;
+my $granted;
 for my $try (1 .. 20)
 {
 	$cluster->sql($leader, 'SELECT pg_switch_wal()');
+	$granted = $cluster->sql($others[0], "SELECT quorum.lease_grant('" . TTL . "s')");
+	$cluster->sql($others[0], "SELECT quorum.put('leased', 'held', lease => $granted)");
 	kill('STOP', @stopped);
 	my $probe = $cluster->session($leader);
 	$cluster->send_to($probe, "CREATE TABLE probe_$try ();\nSELECT 'flushed';");
@@ -71,9 +72,10 @@ my $from = time();
 my $put = $cluster->session($leader);
 $cluster->send_to($put, "SELECT 'put=' || quorum.put('during', '1');");
 my $new = $cluster->leader(among => \@others);
-my $took = time() - $from;
+note(sprintf('another leader after %.2f s', time() - $from));
 isnt($new, $leader, 'another member leads');
-cmp_ok($took, '<', 2 * ELECTION_TIMEOUT, sprintf('within two election timeouts (%.2f s)', $took));
+ok($cluster->wait_until('the log', sub { slurp_file($cluster->node($leader)->logfile, $logged) =~ /not ended after half an election timeout.*no longer leader/s }),
+	'the old one gives way when the flush has taken half an election timeout');
 for my $member (@others)
 {
 	cmp_ok($cluster->sql($member, "SELECT quorum.put('during', '$member')"), '>', 1, "writes go on on n$member");

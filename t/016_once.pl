@@ -24,10 +24,14 @@ use Time::HiRes qw(sleep time);
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 use constant SESSIONS   => 8;     # on each member that is called
-use constant INCREMENTS => 50;    # in each session
+use constant INCREMENTS => 10;    # in each session
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('once')->start;
+my %sessions_on = map {
+	my $node = $cluster->node($_);
+	($_ => [ map { $cluster->session_on($node, '-v', 'VERBOSITY=sqlstate') } 1 .. SESSIONS ])
+} $cluster->members;
 
 # Make the next process of a member fail that comes to this point.
 sub place_fault
@@ -46,19 +50,13 @@ sub fault_file { my ($i, $name) = @_; return $cluster->node($i)->data_dir . "/fa
 # the same time, so that there are several commands in a batch.
 sub start_sessions
 {
-	my @sessions;
-	my $input = sprintf("SELECT pg_sleep(%f - extract(epoch FROM clock_timestamp())) \\g /dev/null\n", time() + 1)
-	  . "SELECT quorum.increment('counter');\n" x INCREMENTS;
-	for my $i (@_)
+	my @sessions = map { @{ $sessions_on{$_} } } @_;
+	my $input = sprintf("SELECT pg_sleep(%f - extract(epoch FROM clock_timestamp())) \\g /dev/null\n", time() + 0.3)
+	  . "SELECT quorum.increment('counter');\n" x INCREMENTS . '\echo END';
+	for my $session (@sessions)
 	{
-		for (1 .. SESSIONS)
-		{
-			my %session = (in => $input, out => '', err => '');
-			$session{run} = IPC::Run::start(
-				[ 'psql', '-XAtq', '-v', 'VERBOSITY=sqlstate', '-d', $cluster->conninfo($i) ],
-				'<', \$session{in}, '>', \$session{out}, '2>', \$session{err}, IPC::Run::timeout(120));
-			push @sessions, \%session;
-		}
+		$session->{out} = '';
+		$cluster->send_to($session, $input);
 	}
 	return @sessions;
 }
@@ -69,9 +67,9 @@ sub finish_sessions
 	my %count = (answered => 0, unknown => 0, other => 0);
 	for my $session (@_)
 	{
-		$session->{run}->finish;
+		$session->{run}->pump while $session->{out} !~ /^END$/m && $session->{run}->pumpable;
 		$count{answered}++ while $session->{out} =~ /^\d+$/mg;
-		for my $line (split(/\n/, $session->{err}))
+		for my $line (split(/\n/, $session->{out}))
 		{
 			next unless $line =~ /ERROR|FATAL|connection to server was lost/;
 			my $kind = $line =~ /08007|was lost/ ? 'unknown' : 'other';

@@ -19,11 +19,10 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Waits 'await_writes';
 
-use constant ELECTION_TIMEOUT => 2.0;
-use constant LONGEST_STOP     => 30;
+use constant LONGEST_STOP => 30;
 
-# A member that notices the end of its leader only by its silence takes longer than the election timeout.
 my $cluster = QuorumCluster->new('planned',
 	gateway => 1,
 	conf    => "pg_quorum.election_timeout = '2s'\npg_quorum.heartbeat_interval = '100ms'")->start;
@@ -31,6 +30,17 @@ my $cluster = QuorumCluster->new('planned',
 # ---------------------------------------------------------------------------
 # A leader that is stopped hands over first
 # ---------------------------------------------------------------------------
+
+# A put fails if it has to wait for an election timeout.  The first leader gets this setting when it is restarted.
+my $first = $cluster->leader;
+for my $i ($cluster->members)
+{
+	$cluster->node($i)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '50s'\npg_quorum.request_timeout = '20s'");
+	next if $i == $first;
+	$cluster->node($i)->restart;
+	$cluster->agreed;
+}
+my $failed;
 
 # Put through another member while the leader stops; return the longest time that a put took, in seconds.
 sub longest_put
@@ -54,7 +64,7 @@ sub longest_put
 		$session->{out} = '';
 		$cluster->send_to($session, "SELECT 'written' WHERE quorum.put('during', '$mode') > 0;");
 		$session->{run}->pump until $session->{out} =~ /written|ERROR/;
-		like($session->{out}, qr/written/, 'a put') or last if $session->{out} !~ /written/;
+		$failed .= $session->{out} if $session->{out} !~ /written/;
 		my $took = time() - $from;
 		$worst = $took if $took > $worst;
 	}
@@ -69,15 +79,23 @@ sub longest_put
 
 for my $mode (qw(fast smart))
 {
-	my @took = sort { $a <=> $b } map { longest_put($mode) } 1 .. 3;
-	cmp_ok($took[1], '<', ELECTION_TIMEOUT / 2,
-		sprintf('%s shutdown of the leader: no put through another member took longer than %s s', $mode, join(', ', map { sprintf('%.3f', $_) } @took)));
+	$failed = '';
+	note(sprintf('%s shutdown of the leader: the longest put took %.3f s', $mode, longest_put($mode))) for 1 .. 3;
+	is($failed, '', "$mode shutdown of the leader: no put through another member waits for an election timeout");
 }
 
 # ---------------------------------------------------------------------------
 # A rolling restart of all members, under load
 # ---------------------------------------------------------------------------
 
+for my $node (map { $cluster->node($_) } $cluster->members)
+{
+	$node->append_conf('postgresql.conf', "pg_quorum.election_timeout = '2s'");
+	my $logged = -s $node->logfile;
+	$node->reload;
+	$node->wait_for_log(qr/new timeouts/, $logged);
+}
+$cluster->leader;
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'); SELECT quorum.user_grant_role('root', 'root'); SELECT quorum.auth_enable()");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
 $cluster->await_gateways;
@@ -92,14 +110,19 @@ $cluster->wait_until('clients', sub { $steady->{run}->pump_nb; $steady->{out} =~
 my @watches = map { etcdctl_start($cluster->endpoint($_), "--user=$user", 'watch', 'etcdctl/', '--prefix') } $cluster->members;
 my $lease = etcdctl($cluster->endpoints, "--user=$user", 'lease', 'grant', 5)->{out} =~ /lease (\w+) granted/ ? $1 : '';
 my $alive = etcdctl_start($cluster->endpoints, "--user=$user", 'lease', 'keep-alive', $lease);
-sleep(1);
+$cluster->wait_until('all watches of etcdctl', sub {
+	etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'first');
+	return !grep { $_->{run}->pump_nb; $_->{out} !~ /first/ } @watches }) or die "etcdctl does not watch\n";
 for my $round (1 .. 2)
 {
 	for my $i ($cluster->members)
 	{
 		$cluster->node($i)->restart;
 		ok($cluster->agreed, "n$i is restarted");
-		sleep(1);
+
+		# Meanwhile the clients connect to it again.
+		$cluster->await_gateways;
+		await_writes($cluster, $i, 100);
 	}
 }
 etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'after all restarts');

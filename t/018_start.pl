@@ -58,9 +58,8 @@ ok($answer->{responses}[0]{header}{$_}, "and a header with $_") for qw(cluster_i
 
 # A member that never catches up answers in the end.
 crash_and_fail_to_apply('newer');
-my $from = time();
-like($cluster->sql(1, "SELECT quorum.get('key', serializable => true)"), qr/^newe?r?$/, 'a member that cannot catch up answers from what it has');
-cmp_ok(time() - $from, '<', 20, 'in time');
+like($cluster->sql(1, "SET statement_timeout = '30s'; SELECT quorum.get('key', serializable => true)"), qr/^newe?r?$/, 'a member that cannot catch up answers from what it has');
+ok(-e $fault, 'while the fault lasts');
 unlink($fault);
 is($cluster->sql(1, "SELECT quorum.get('key')"), 'newer', 'nothing is lost');
 

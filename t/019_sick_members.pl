@@ -22,7 +22,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('sick', members => 5, founders => 3, gateway => 1,
-	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.catchup_entries = 100")->start;
+	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.catchup_entries = 10")->start;
 my @all = (1 .. 3);
 my $written = 0;
 
@@ -102,11 +102,10 @@ work_on('a follower has no disk space', others($sick));
 like(health($sick), qr/^503 .*free/, 'its health page says it, too');
 like(HTTP::Tiny->new->post('http://' . $cluster->endpoint($sick) . '/v3/maintenance/status', { content => '{}' })->{content},
 	qr/"errors":.*free/, 'and the errors of Status');
-my $from = time();
-my ($state, $message) = $cluster->sql_error($sick, "SELECT quorum.put('a', 'b')");
+my ($state, $message) = $cluster->sql_error($sick, "SET pg_quorum.request_timeout = '1h'; SET statement_timeout = '30s'; SELECT quorum.put('a', 'b')");
 is($state, '57P03', 'it refuses requests');
 like($message, qr/free/, 'and says why');
-cmp_ok(time() - $from, '<', 2, 'at once');
+unlike($message, qr/statement timeout/, 'without waiting for a timeout');
 is($cluster->sql($sick, "SELECT quorum.get('before', serializable => true)"), 'x', 'serializable reads work');
 is(times_logged($sick, 'LOG:  member does not take part'), 1, 'one line is in its log');
 for my $i (others($sick))
@@ -116,9 +115,9 @@ for my $i (others($sick))
 		"n$i knows about it");
 }
 my ($healthy) = others($sick);
-$cluster->sql($healthy, "SELECT count(quorum.put('many', i::text)) FROM generate_series(1, 4000) i");
+$cluster->sql($healthy, "SELECT count(quorum.put('many', i::text)) FROM generate_series(1, 400) i");
 ok($cluster->wait_until('a shorter log', sub {
-		$cluster->sql($healthy, 'SELECT count(*) < 1000 FROM quorum.raft_log') eq 't' }),
+		$cluster->sql($healthy, 'SELECT count(*) < 100 FROM quorum.raft_log') eq 't' }),
 	'the others do not keep their logs for it');
 
 # The first writes through it arrive while it needs a snapshot.  Their results
@@ -132,7 +131,7 @@ BEGIN
 			PERFORM quorum.put('early/$_', 'x');
 			RETURN;
 		EXCEPTION WHEN cannot_connect_now THEN
-			NULL;
+			PERFORM pg_sleep(0.005);
 		END;
 	END LOOP;
 END \$\$;
@@ -147,7 +146,7 @@ for my $session (@early)
 all_back('a follower has disk space again');
 
 $sick = $cluster->leader;
-$from = time();
+my $from = time();
 set_reserve('1000TB', $sick);
 my $new = $cluster->leader(among => [ others($sick) ]);
 isnt($new, $sick, sprintf('a leader without disk space is replaced (%.2f s)', time() - $from));
@@ -181,7 +180,7 @@ my $short = $cluster->sql(1, "SELECT quorum.lease_grant('5s')");
 $cluster->sql(1, "SELECT quorum.put('leased', 'held', lease => $short)");
 set_reserve('1000TB', @all);
 ok(says($_, $said), "without disk space on all members, n$_ says so") for @all;
-sleep(6);
+$cluster->advance_clock(6);
 set_reserve(undef, @all);
 ok($cluster->wait_until('renewal', sub { ($cluster->try_sql(1, "SELECT quorum.lease_keepalive($short)") // '') ne '' }),
 	'a lease outlives the time without a leader');
@@ -268,7 +267,10 @@ my ($dead) = $cluster->followers;
 $cluster->add_members(1, 4);
 $cluster->node($dead)->stop('fast');
 my ($through) = grep { $_ != $dead } @all;
-sleep(6);
+$cluster->wait_until("the loss of n$dead", sub {
+	$cluster->sql(($cluster->followers)[0], "SELECT state FROM quorum.members WHERE name = 'n$dead'") eq 'disconnected' })
+  or die "n$dead is not missed\n";
+$cluster->advance_clock(6);
 is($cluster->change_members($through, "quorum.member_add('n5', '" . $cluster->peer_conninfo($through, 5) . "')") ne '', 1,
 	'a member is added to four of which one is down');
 $cluster->stop;

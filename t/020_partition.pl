@@ -13,7 +13,10 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Waits 'await_failed_read';
+
+# These faults last for seconds, so few calls in each second meet them.
+use constant RATE => 15;
 
 my $cluster = QuorumCluster->new('partition', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 
@@ -36,7 +39,8 @@ for my $mode ('cut', 'freeze')
 			($state) = $cluster->sql_error($old, "SELECT quorum.put('side', 'lone')");
 			like($state, qr/^(?:57P03|08007)$/, 'and no write');
 			$cluster->heal;
-		});
+		},
+		rate => RATE);
 }
 
 # Pre-vote: a follower that was away neither unseats the leader nor moves the term.
@@ -48,11 +52,12 @@ $cluster->under_load(
 		my ($away) = $cluster->followers;
 		my @others = grep { $_ != $away } $cluster->members;
 		$cluster->set_links('freeze', $cluster->links_between([$away], \@others));
-		sleep(3);
+		await_failed_read($cluster, $away);
 		is($cluster->sql($away, 'SELECT quorum.get(\'none\', serializable => true) IS NULL'), 't', 'serializable reads work there');
 		$cluster->heal;
-		sleep(2);
-	});
+		$cluster->agreed;
+	},
+	rate => RATE);
 is($cluster->leader, $leader, 'the leader stays');
 is($cluster->sql($leader, 'SELECT term FROM quorum.status'), $term, 'and the term');
 
@@ -63,9 +68,10 @@ $cluster->under_load(
 		my $old = $cluster->leader;
 		my ($other) = $cluster->followers;
 		$cluster->set_links('cut', $cluster->links_between([$old], [$other]));
-		sleep(4);
+		await_failed_read($cluster, $other);
 		$cluster->heal;
-	});
+	},
+	rate => RATE);
 
 # One way only.
 for my $direction ('from', 'to')
@@ -79,9 +85,11 @@ for my $direction ('from', 'to')
 				$direction eq 'from'
 				? $cluster->links_from([$old], \@others)
 				: $cluster->links_from(\@others, [$old]));
-			sleep(4);
+			await_failed_read($cluster, $old);
+			$cluster->leader(among => \@others);
 			$cluster->heal;
-		});
+		},
+		rate => RATE);
 }
 $cluster->under_load(
 	'nothing goes from the leader to one follower',
@@ -89,9 +97,10 @@ $cluster->under_load(
 		my $old = $cluster->leader;
 		my ($other) = $cluster->followers;
 		$cluster->set_links('freeze', $cluster->links_from([$old], [$other]));
-		sleep(4);
+		await_failed_read($cluster, $other);
 		$cluster->heal;
-	});
+	},
+	rate => RATE);
 
 $cluster->stop;
 done_testing();

@@ -18,6 +18,8 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 use constant DELAY => 300;    # ms, for each flush
+use constant LONG_DELAY => 1000;    # less than half the election timeout
+use constant CALLS => 15;
 
 my $file = "$PostgreSQL::Test::Utils::tmp_check/slowdisk";
 
@@ -30,7 +32,7 @@ sub set_delay
 	return;
 }
 
-my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.election_timeout = '1s'")->start;
+my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.election_timeout = '3s'")->start;
 my $slow = 1;
 my @others = (2, 3);
 set_delay(0);
@@ -57,7 +59,7 @@ sub median
 	my ($i, $call) = @_;
 	my $session = $cluster->session($i);
 	my @times;
-	for my $n (1 .. 15)
+	for my $n (1 .. CALLS)
 	{
 		my $from = time();
 		$cluster->send_to($session, "SELECT 'call $n ' || ($call IS NOT NULL);");
@@ -65,20 +67,25 @@ sub median
 		push @times, 1000 * (time() - $from);
 	}
 	$cluster->close_session($session);
-	return (sort { $a <=> $b } @times)[7];
+	return (sort { $a <=> $b } @times)[ CALLS / 2 ];
 }
 
 ok(lead($slow), 'the member with the slow disk leads');
 my $lease = $cluster->sql(2, "SELECT quorum.lease_grant('60s')");
-set_delay(DELAY);
+
+# A call that waits for the slow disk sees the end of a flush there.
+sub flushes { return $cluster->sql($slow, 'SELECT fsyncs FROM quorum.pg_stat_quorum') }
+set_delay(LONG_DELAY);
 for my $i (@others)
 {
 	for my $call ("quorum.put('a', 'b')", "quorum.get('a')", "quorum.lease_keepalive($lease)")
 	{
-		my $took = median($i, $call);
-		cmp_ok($took, '<', DELAY / 3, sprintf('%s on n%d takes %.1f ms', $call, $i, $took));
+		my $before = flushes();
+		note(sprintf('%s on n%d takes %.1f ms', $call, $i, median($i, $call)));
+		cmp_ok(flushes() - $before, '<', CALLS / 2, "most calls of $call on n$i wait for no flush of the leader");
 	}
 }
+set_delay(DELAY);
 note(sprintf('a put on the member with the slow disk takes %.1f ms', median($slow, "quorum.put('a', 'b')")));
 
 sub reason { return $cluster->sql($slow, "SELECT quorum.put('a', 'b') \\gset\nSELECT reason FROM quorum.status") }

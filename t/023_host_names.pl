@@ -64,7 +64,7 @@ for my $trouble ('fail', 'hang')
 
 	# addresses that are older than a second are looked up again
 	set_answer($trouble);
-	sleep(1.5);
+	$cluster->advance_clock(1.5);
 	my $from = time();
 	restart_worker($follower);
 	ok( $cluster->wait_until("a write on n$follower", sub { takes_write($follower) }),
@@ -77,7 +77,7 @@ for my $trouble ('fail', 'hang')
 # A name that leads to another address
 my ($follower) = $cluster->followers;
 set_answer('127.0.0.9');
-sleep(1.5);
+$cluster->advance_clock(1.5);
 restart_worker($follower);
 $cluster->wait_until('a wrong address', sub {
 		slurp_file($cluster->node($follower)->logfile) =~ /could not talk to member.*127\.0\.0\.9/ })

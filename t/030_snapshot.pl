@@ -13,7 +13,6 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('snapshot', proxies => 1, conf => "pg_quorum.catchup_entries = 100\nmax_wal_size = '1GB'")->start;
 
@@ -39,13 +38,16 @@ sub outpace
 	my ($member, $tag, $size) = @_;
 	my (undef, $last) = log_bounds($member);
 	$cluster->node($member)->stop('fast');
+	write_much($tag, 4000, $size);
+
+	# The leader keeps more for a follower until it misses it.
+	my $leader = $cluster->leader;
 	my $first = 0;
-	for (1 .. 20)
-	{
-		write_much($tag, 4000, $size);
-		($first) = log_bounds($cluster->leader);
-		last if $first > $last + 1;
-	}
+	$cluster->wait_until('a shorter log', sub {
+			$cluster->try_sql($leader, "SELECT quorum.put('fill/more', '$tag')");
+			($first) = log_bounds($leader);
+			return $first > $last + 1;
+		});
 	cmp_ok($first, '>', $last + 1, 'the log has forgotten what the member needs');
 	return;
 }
@@ -68,7 +70,7 @@ my ($first) = log_bounds($away);
 cmp_ok($first, '>', $last + 1, 'by a snapshot');
 
 # The leader has sent the last chunk long before it arrives.
-outpace($away = ($cluster->followers)[0], 'e', 100);
+outpace($away = ($cluster->followers)[0], 'e', 600);
 my $source = $cluster->leader;
 my $sent   = 'SELECT snapshots_sent FROM quorum.pg_stat_quorum';
 my $before = $cluster->sql($source, $sent);
@@ -79,7 +81,7 @@ is($cluster->sql($source, $sent) - $before, 1, 'by a single snapshot');
 $cluster->heal;
 
 # Killed in the middle, on either side.
-write_much('b', 20000, 1000);
+write_much('b', 6000, 1000);
 for my $side ('receiver', 'sender')
 {
 	$cluster->under_load(
@@ -89,24 +91,27 @@ for my $side ('receiver', 'sender')
 			outpace($away, 'c', 10);
 			my $sender = $cluster->leader;
 			$cluster->set_links('slow', "$sender>$away");
-			$cluster->start_member($away);
-			my $seen = $cluster->sql($sender, "
+			my $observer = $cluster->session($sender);
+			$cluster->send_to($observer, "
 				DO \$\$ BEGIN
-				  FOR i IN 1..4000 LOOP
-				    EXIT WHEN (SELECT state = 'snapshot' FROM quorum.members WHERE name = 'n$away');
-				    PERFORM pg_sleep(0.002);
+				  WHILE (SELECT state <> 'snapshot' FROM quorum.members WHERE name = 'n$away') LOOP
+				    PERFORM pg_sleep(0.02);
 				  END LOOP;
 				END \$\$;
-				SELECT state FROM quorum.members WHERE name = 'n$away'");
-			is($seen, 'snapshot', 'a snapshot is on its way');
-			sleep(0.5);
+				SELECT 'state ' || state FROM quorum.members WHERE name = 'n$away';");
+			$cluster->start_member($away);
+			ok($cluster->hear($observer, qr/state snapshot/), 'a snapshot is on its way');
+			$cluster->wait_until('its first chunks', sub { $cluster->sql($away, 'SELECT bytes_received > 1e6 FROM quorum.pg_stat_quorum') eq 't' })
+			  or die "the snapshot does not arrive\n";
 			my $victim = $side eq 'receiver' ? $away : $sender;
 			$cluster->kill_postmaster($victim);
 			$cluster->heal;
-			sleep(0.5);
+			$cluster->close_session($observer);
+			$cluster->leader;
 			$cluster->start_member($victim);
 			is($cluster->differences, '', 'all members become equal');
-		});
+		},
+		rate => 15);
 }
 
 # Compaction travels, too.

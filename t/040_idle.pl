@@ -75,8 +75,7 @@ for my $i ($cluster->members)
 	$before{log}{$i} = -s $cluster->node($i)->logfile;
 }
 my $xmin = 0;
-my $until = time() + REST;
-while (time() < $until)
+for (1 .. REST)
 {
 	for my $i ($cluster->members)
 	{
@@ -84,14 +83,17 @@ while (time() < $until)
 			WHERE (backend_type LIKE 'pg_quorum%' OR query LIKE 'CALL quorum.watch_stream%' OR query LIKE '%quorum.watch(%')
 			  AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL");
 	}
-	sleep(0.5);
+
+	# The real part is for PostgreSQL's own timers.
+	$cluster->advance_clock(0.7);
+	sleep(0.3);
 }
 for my $i ($cluster->members)
 {
 	is($cluster->sql($i, $what{wal}), $before{wal}{$i}, "n$i wrote no WAL in " . REST . ' s');
 	is($cluster->sql($i, $what{xid}), $before{xid}{$i}, "n$i burned no xid");
 	is($cluster->sql($i, $what{term}), $before{term}{$i}, "n$i saw no election");
-	is(-s $cluster->node($i)->logfile, $before{log}{$i}, "n$i logged nothing");
+	is(slurp_file($cluster->node($i)->logfile, $before{log}{$i}) =~ s/^.*received SIGHUP.*\n//mgr, '', "n$i logged nothing");
 }
 is($xmin, 0, 'no worker and no waiting client holds backend_xmin');
 

@@ -13,6 +13,7 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -80,14 +81,13 @@ is($cluster->sql($leader, 'SELECT count(*) > 300 FROM quorum.mvcc'), 't', 'SELEC
 is($cluster->sql($leader, 'SELECT count(*) > 0 FROM quorum.raft_log'), 't', 'SELECT on quorum.raft_log');
 
 # Other databases come and go at once.
-my $from = time();
-$cluster->sql($leader, 'CREATE DATABASE other');
-$cluster->sql($leader, 'DROP DATABASE other');
-cmp_ok(time() - $from, '<', 10, 'CREATE and DROP DATABASE of another database');
-$from = time();
+is(($cluster->sql_error($leader, "SET statement_timeout = '30s'; CREATE DATABASE other; DROP DATABASE other"))[1], '',
+	'CREATE and DROP DATABASE of another database');
+my $logged = -s $node->logfile;
 $node->safe_psql('postgres', 'SELECT pg_reload_conf()');
 $node->restart;
-cmp_ok(time() - $from, '<', 10, 'a fast restart is fast');
+like(slurp_file($node->logfile, $logged), qr/fast shutdown.*database system is shut down.*ready to accept/s,
+	'a fast restart ends while the other members are connected');
 $cluster->leader;
 
 # A command that needs the database for itself: the member and its peers make way for as long as it takes.
@@ -120,7 +120,7 @@ is($state, '3F000', 'and there is no schema where it was');
 $cluster->stop;
 
 # The database that holds the store can be dropped, and made again.
-my $single = PostgreSQL::Test::Cluster->new('holder');
+my $single = QuorumNode->new('holder');
 $single->init;
 $single->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.database = 'holder'\nfsync = on\nlog_statement = none\n");
 $single->start;
@@ -142,10 +142,11 @@ for my $round (1 .. 2)
 	}
 	$single->poll_query_until('holder', "SELECT role = 'leader' FROM quorum.status");
 	is($single->safe_psql('holder', "SELECT quorum.get('a')"), 1, 'the store is there after all that');
-	$from = time();
+
+	# PostgreSQL waits five seconds for the workers, and then fails.
 	my ($rc, $stdout, $stderr) = $single->psql('postgres', 'DROP DATABASE holder', timeout => 30);
 	is($rc, 0, 'DROP DATABASE works') or diag($stderr);
-	cmp_ok(time() - $from, '<', 10, 'without delay');
+	is($single->safe_psql('postgres', "SELECT count(*) FROM pg_database WHERE datname = 'holder'"), 0, 'at the first attempt');
 }
 is($single->safe_psql('postgres', 'SELECT 1'), 1, 'the instance lives');
 $single->stop;

@@ -15,13 +15,14 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '20s'");
+# A call fails if the member waits for an election timeout.
+my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '20s'\npg_quorum.election_timeout = '50s'");
 $cluster->start;
 $cluster->leader;
 my $node = $cluster->node(1);
 my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 
-my @took;
+my (@took, @revisions);
 for my $round (1 .. 10)
 {
 	$cluster->sql(1, "SELECT quorum.put('k/' || i, repeat('v', 100)) FROM generate_series(1, $round) i");
@@ -30,12 +31,14 @@ for my $round (1 .. 10)
 	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');
 	my $revision = $cluster->sql(1, "SELECT quorum.put('first', '$round')");
 	push @took, time() - $from;
+	push @revisions, $revision;
 	is("$revision " . $cluster->sql(1, "SELECT count(*) FROM quorum.range('', prefix => true)"),
 		'2 1', "round $round: a new store, and what was in the old one is gone")
 	  if $round == 1 || $round == 10;
 }
 my $median = (sort { $a <=> $b } @took)[5];
-cmp_ok($median, '<', 2, sprintf('the median of ten took %.2f s', $median));
+note(sprintf('the median of ten took %.2f s', $median));
+is_deeply(\@revisions, [ (2) x 10 ], 'each new store takes the first put that comes');
 is($cluster->worker_pid(1, 'pg_quorum raft'), $pid, 'in one and the same process');
 
 # In one transaction, while a client waits: its request is done on the new store.
@@ -45,7 +48,9 @@ $cluster->send_to($ddl, 'BEGIN; LOCK TABLE quorum.mvcc IN ACCESS EXCLUSIVE MODE;
 $cluster->wait_until('the lock', sub { $cluster->sql(1,
 	"SELECT count(*) FROM pg_locks WHERE relation = 'quorum.mvcc'::regclass AND mode = 'AccessExclusiveLock' AND granted") });
 $cluster->send_to($client, "SELECT 'revision ' || quorum.put('waiting', 'client');");
-sleep 1;
+$cluster->wait_until('the put', sub { $cluster->sql(1,
+	"SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT ''revision%' AND state = 'active' AND wait_event IS NOT NULL") })
+  or die "the client does not wait\n";
 $cluster->send_to($ddl, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum; COMMIT;');
 ok($cluster->hear($client, qr/^revision 2$/m), 'a waiting put is done on the new store');
 is($cluster->findings(1), '', 'the pages are sound');

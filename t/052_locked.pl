@@ -52,10 +52,9 @@ for my $relation ('quorum.mvcc', 'quorum.raft_log')
 	cmp_ok($cluster->sql($new, "SELECT quorum.put('a', '$relation')"), '>', 1, "$relation: and takes writes");
 	like($cluster->sql($locked, 'SELECT role || reason FROM quorum.status'),
 		qr/^follower.*locked/, "$relation: the locked member says what is the matter");
-	$from = time();
-	my ($state, $text) = $cluster->sql_error($locked, "SELECT quorum.put('b', '1')");
+	my ($state, $text) = $cluster->sql_error($locked, "SET statement_timeout = '30s'; SELECT quorum.put('b', '1')");
 	like($state, qr/^(?:57P03|08007)$/, "$relation: a put there fails") or diag($text);
-	cmp_ok(time() - $from, '<', 10, "$relation: in time");
+	unlike($text, qr/statement timeout/, "$relation: by itself, while the lock is held");
 
 	$cluster->send_to($session, 'COMMIT;');
 	$cluster->wait_until('the member to come back', sub {

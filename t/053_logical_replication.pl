@@ -11,18 +11,23 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use QuorumNode;
 use Test::More;
 
 sub server
 {
 	my ($name, $conf) = @_;
-	my $node = PostgreSQL::Test::Cluster->new($name);
+	my $node = QuorumNode->new($name);
 	$node->init(allows_streaming => 'logical');
 	$node->append_conf('postgresql.conf', "fsync = on\nmax_worker_processes = 16\n$conf");
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum; CREATE TABLE mine (i int PRIMARY KEY)');
 	return $node;
 }
+
+# Servers that are started after this share its clock.
+my $clock = QuorumCluster->new('clock', members => 0);
 
 my $preload = "shared_preload_libraries = 'pg_quorum'";
 my $publisher = server('publisher', $preload);
@@ -52,6 +57,7 @@ for my $name (sort keys %subscriber)
 # The notifier saves its progress at shutdown, and after changes every ten seconds.
 $publisher->safe_psql('postgres', "INSERT INTO mine VALUES (2); SELECT quorum.put('a/1', 'x')");
 my $revision = $publisher->safe_psql('postgres', 'SELECT quorum.revision()');
+$clock->advance_clock(10);
 ok( $publisher->poll_query_until('postgres', "SELECT told_revision >= $revision FROM quorum.watch_progress"),
 	'the publisher saves how far its named watches are');
 $publisher->safe_psql('postgres', 'SELECT quorum.drop_watch(\'events\'); INSERT INTO mine VALUES (3)');

@@ -12,10 +12,10 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-use PostgreSQL::Test::RecursiveCopy;
 use File::Path 'rmtree';
 
 my $cluster = QuorumCluster->new('quarantine', conf => "wal_log_hints = on\nwal_keep_size = '256MB'")->start;
@@ -82,7 +82,7 @@ sub replace_data
 {
 	my ($from) = @_;
 	rmtree($node->data_dir);
-	PostgreSQL::Test::RecursiveCopy::copypath($from, $node->data_dir);
+	system_or_bail('cp', '-R', $from, $node->data_dir);
 	chmod(0700, $node->data_dir);
 	return;
 }
@@ -107,7 +107,7 @@ rejoins('base backup');
 
 # Restored by a copy of the files of a clean stop, put back later.
 $node->stop('fast');
-PostgreSQL::Test::RecursiveCopy::copypath($node->data_dir, $node->backup_dir . '/cold');
+system_or_bail('cp', '-R', $node->data_dir, $node->backup_dir . '/cold');
 $cluster->start_member($victim);
 $cluster->leader;
 fill('cold');
@@ -120,7 +120,7 @@ rejoins('old copy');
 
 # Promoted from a standby that takes the place of the member.
 $node->backup('for_standby');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($node, 'for_standby', has_streaming => 1);
 $standby->append_conf('postgresql.conf', "listen_addresses = ''");
 $standby->start;
@@ -128,7 +128,7 @@ fill('standby');
 $node->wait_for_catchup($standby, 'replay', $node->lsn('insert'));
 $standby->stop('fast');
 $node->stop('fast');
-PostgreSQL::Test::RecursiveCopy::copypath($node->data_dir, $node->backup_dir . '/before_promotion');
+system_or_bail('cp', '-R', $node->data_dir, $node->backup_dir . '/before_promotion');
 replace_data($standby->data_dir);
 $node->append_conf('postgresql.conf', "port = " . $node->port . "\nlisten_addresses = '127.0.0.1'\n"
 	  . "unix_socket_directories = '" . $node->host . "'\nprimary_conninfo = ''");
@@ -158,7 +158,7 @@ rejoins('pg_rewind');
 
 # A copy that runs beside the original: one identity, two holders.
 $node->backup('copy');
-my $copy = PostgreSQL::Test::Cluster->new('copy');
+my $copy = QuorumNode->new('copy');
 $copy->init_from_backup($node, 'copy');
 $copy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'");
 fill('copy');

@@ -65,10 +65,9 @@ ok($cluster->wait_until('a failed start', sub { slurp_file($cluster->node($survi
 	'the worker fails while it founds the cluster');
 is($cluster->sql($survivor, "SELECT quorum.get('old/1', serializable => true)"), 'x', 'serializable reads work meanwhile');
 is($cluster->sql($survivor, 'SELECT count(*) > 2 FROM quorum.export(serializable => true)'), 't', 'and exports');
-my $from = time();
-($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.new_cluster()");
+($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '20s'; SELECT quorum.new_cluster()");
 like($state, qr/^(?:57P03|08007)$/, 'a call that waits fails') or diag($message);
-cmp_ok(time() - $from, '<', 20, 'after pg_quorum.request_timeout');
+unlike($message, qr/statement timeout/, 'after pg_quorum.request_timeout');
 $cluster->node($survivor)->stop('immediate');
 rmdir($obstacle);
 $cluster->node($survivor)->start;

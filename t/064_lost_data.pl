@@ -46,7 +46,7 @@ sub loses_its_data
 	note("$what: $reason");
 	my ($state, $message) = $cluster->sql_error(2, "SELECT quorum.get('acknowledged')");
 	like($state, qr/^(?:57P03|08007)$/, "$what: no quorum rather than a wrong answer");
-	($state) = $cluster->sql_error(2, "SELECT quorum.put('acknowledged', 'lost')");
+	($state) = $cluster->sql_error(2, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('acknowledged', 'lost')");
 	like($state, qr/^(?:57P03|08007)$/, "$what: and no write");
 
 	$cluster->start_member(1);

@@ -10,10 +10,10 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
-use PostgreSQL::Test::RecursiveCopy;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use File::Copy;
+use QuorumNode;
 use Test::More;
 use Time::HiRes 'time';
 
@@ -36,10 +36,10 @@ sub start_copy
 {
 	my ($member) = @_;
 	my $node = $cluster->node($member);
-	my $copy = PostgreSQL::Test::Cluster->new("copy_$member");
+	my $copy = QuorumNode->new("copy_$member");
 	$node->stop('fast');
 	mkdir($copy->basedir);
-	PostgreSQL::Test::RecursiveCopy::copypath($node->data_dir, $copy->data_dir);
+	system_or_bail('cp', '-R', $node->data_dir, $copy->data_dir);
 	chmod(0700, $copy->data_dir);
 	$cluster->start_member($member);
 	$cluster->agreed;

@@ -72,7 +72,7 @@ SELECT succeeded FROM quorum.txn(compare => NULL, success => ARRAY[quorum.op_put
 SELECT quorum.delete('w/' || :a || '/', prefix => true);
 \endif
 SQL
-$node->command_ok([ 'pgbench', '-n', '-f', $script, '-c', '6', '-j', '2', '-T', '6', '-d', 'postgres' ], 'load');
+$node->command_ok([ 'pgbench', '-n', '-f', $script, '-c', '6', '-j', '2', '-t', '150', 'postgres' ], 'load');
 sql("SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
 
 my $wrong = 0;
@@ -224,17 +224,18 @@ is(scalar(@want), 80, 'in every session');
 cmp_ok(length(join('', @want)), '>', 10000, 'many events');
 $watchers->finish;
 
-# A revision that is too large for one batch comes in parts, each event once.
+# A revision that is too large for one batch comes in parts, each event once.  It has more than
+# 10,000 events, and their notifications have more than 8 MB.
 $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('big/%d/', prefix => true)");
-sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s', n % 3, n), 'v')), NULL)).succeeded
-	FROM generate_series(1, 90000) n GROUP BY n / 100) t");
-is($watchers->settles_at(30000, $_), 30000, "session $_ heard of all puts") for 0, 1;
+sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s/%s', n % 3, n, repeat('k', 1000)), 'v')), NULL)).succeeded
+	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
+is($watchers->settles_at(4000, $_), 4000, "session $_ heard of all puts") for 0, 1;
 $rev = sql("SELECT quorum.delete('big/', prefix => true) \\g /dev/null\nSELECT quorum.revision()");
 for my $s (0, 1)
 {
-	is($watchers->settles_at(60000, $s), 60000, 'and of all deletions of one huge revision');
+	is($watchers->settles_at(8000, $s), 8000, 'and of all deletions of one huge revision');
 	my %seen = map { $_ => 1 } map { /"DELETE", "key": "([^"]*)", .*"mod_revision": $rev,/ ? $1 : () } $watchers->payloads($s);
-	is(scalar keys %seen, 30000, 'each of them once');
+	is(scalar keys %seen, 4000, 'each of them once');
 }
 $watchers->finish;
 
@@ -280,11 +281,12 @@ sql("SELECT quorum.drop_watch('named_c'), quorum.drop_watch('named_r')");
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('t/', prefix => true)");
 sql("SELECT quorum.create_watch('win', 't/', prefix => true, payload => 'revision')");
 my $revisions = Watchers->new($conninfo, 1, 'LISTEN win');
-sql("ALTER SYSTEM SET pg_quorum.notify_interval = '1s'");
+sql("ALTER SYSTEM SET pg_quorum.notify_interval = '10s'");
 sql('SELECT pg_reload_conf()');
-sleep(1.5);
+$node->poll_query_until('postgres', 'SHOW pg_quorum.notify_interval', '10s') or die 'no reload';
 my $xid = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
 sql("SELECT quorum.put('t/' || n, 'x') FROM generate_series(1, 100) n");
+$cluster->advance_clock(10);
 is($watchers->settles_at(100), 100, 'a hundred puts in a window');
 cmp_ok(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())') - $xid, '<=', 4, 'cost few transactions');
 cmp_ok(scalar $revisions->payloads, '<=', 3, 'and few notifications of the revision alone');
@@ -292,6 +294,7 @@ is(($revisions->events)[-1]{revision}, sql('SELECT quorum.revision()'), 'which n
 sql('ALTER SYSTEM RESET pg_quorum.notify_interval');
 sql('SELECT pg_reload_conf()');
 $_->finish for $watchers, $revisions;
+$cluster->advance_clock(10);
 sql("SELECT quorum.drop_watch('win')");
 
 # ---------------------------------------------------------------------------
@@ -322,9 +325,7 @@ $watchers->finish;
 # A clean restart: the named watch goes on where it was.
 sql("SELECT quorum.put('n/before', 'restart')");
 $watchers = Watchers->new($conninfo, 1, 'LISTEN named');
-my $from = time();
-$node->stop('fast');
-cmp_ok(time() - $from, '<', 10, 'the server stops in time');
+ok($node->stop('fast', fail_ok => 1), 'the server stops while a session listens');
 $watchers->finish;
 $node->start;
 $cluster->leader;

@@ -101,18 +101,17 @@ is("$events[0]{channel} $events[0]{value}", 'mine before', 'on a channel of choi
 });
 is(join(' ', map { $_->{mod_revision} - $rev } @events), join(' ', 100 .. 103), 'from one in the future');
 
-# A revision that is larger than a batch
+# A revision that is larger than a batch: more than 10,000 events, and more than 8 MB
 my @payloads;
 ($words, @payloads) = stream("'many/', prefix => true", sub {
-	sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s', n), repeat('v', 200))), NULL)).succeeded
-		FROM generate_series(1, 45000) n GROUP BY n / 100) t");
+	sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s/%s', n, repeat('k', 700)), 'v')), NULL)).succeeded
+		FROM generate_series(1, 12000) n GROUP BY n / 100) t");
 	sql("SELECT quorum.delete('many/', prefix => true)");
-	sleep(3);
 });
-is((scalar grep { $_->[1] =~ /"type": "PUT"/ } @payloads), 45000, 'many puts');
+is((scalar grep { $_->[1] =~ /"type": "PUT"/ } @payloads), 12000, 'many puts');
 my %deleted = map { $_ => 1 } map { $_->[1] =~ /"DELETE", "key": "([^"]*)"/ ? $1 : () } @payloads;
-is(scalar keys %deleted, 45000, 'and their deletion in one revision');
-is(scalar @payloads, 90000, 'each once');
+is(scalar keys %deleted, 12000, 'and their deletion in one revision');
+is(scalar @payloads, 24000, 'each once');
 
 # Compaction ends it.
 sql('SELECT quorum.compact(quorum.revision())');
@@ -126,10 +125,9 @@ like($stdout, qr/"type": "COMPACTED", "compact_revision": $compacted\}/, 'and sa
 # Ends and refusals.
 # ---------------------------------------------------------------------------
 
-my $from = time();
 my ($state, $message) = $cluster->sql_error(1, "SET statement_timeout = '700ms'; CALL quorum.watch_stream('x')");
 is($state, '57014', 'statement_timeout ends a stream');
-cmp_ok(time() - $from, '<', 5, 'in time');
+like($message, qr/statement timeout/, 'although no event wakes it');
 
 for my $call ("BEGIN; CALL quorum.watch_stream('x')", 'DO $$ BEGIN CALL quorum.watch_stream(\'x\'); EXCEPTION WHEN division_by_zero THEN NULL; END $$')
 {
@@ -144,21 +142,20 @@ my $client = IPC::Run::start([ 'psql', '-X', '-d', $conninfo, '-c', "CALL quorum
 $node->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND wait_event_type = 'Extension'");
 $client->signal('KILL');
 eval { $client->finish };
-$from = time();
-ok($cluster->wait_until('the end of the stream', sub { streams() eq '' }, 10), 'a stream ends with its client');
-cmp_ok(time() - $from, '<', 5, 'soon');
+$rev = sql('SELECT quorum.revision()');
+ok($cluster->wait_until('the end of the stream', sub { streams() eq '' }), 'a stream ends with its client');
+is(sql('SELECT quorum.revision()'), $rev, 'without a write that wakes it');
 
 # wait() wakes when something happens, not before and not at the timeout.
 my $waiter = $cluster->session(1);
-$cluster->send_to($waiter, "SELECT 'got ' || key || ' ' || value FROM quorum.wait('wait/', prefix => true, timeout => '20s');");
-sleep(0.7);
+$cluster->send_to($waiter, "SELECT 'got ' || key || ' ' || value FROM quorum.wait('wait/', prefix => true, timeout => '30s');");
+my $waits = "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'SELECT ''got%' AND wait_event_type = 'Extension'";
+$node->poll_query_until('postgres', $waits) or die 'no wait';
 sql("SELECT quorum.put('other', 'x')");
-sleep(0.3);
-unlike($waiter->{out}, qr/got/, 'wait() waits');
-$from = time();
+ok($node->poll_query_until('postgres', $waits), 'wait() waits');
 sql("SELECT quorum.put('wait/1', 'now')");
-ok($cluster->hear($waiter, qr/got wait\/1 now/, 10), 'and returns what happened');
-cmp_ok(time() - $from, '<', 5, 'at once');
+ok($cluster->hear($waiter, qr/got /, 15), 'and returns before its timeout');
+is($waiter->{out}, "got wait/1 now\n", 'what happened');
 $cluster->close_session($waiter);
 
 # ---------------------------------------------------------------------------
@@ -204,15 +201,19 @@ $watchers = Watchers->new($conninfo, 3, "SELECT quorum.watch('idle/%d')");
 my $stream = $cluster->session(1);
 $cluster->send_to($stream, "CALL quorum.watch_stream('idle/', prefix => true);");
 sql("SELECT quorum.put('else', n::text) FROM generate_series(1, 20) n");
-sleep(11);    # the progress of the named watch is saved once
+
+# The progress of the named watch is saved once.  It would be again every ten seconds.
+$cluster->advance_clock(10);
+$node->poll_query_until('postgres', 'SELECT told_revision = quorum.revision() FROM quorum.watch_progress') or die 'no progress is saved';
 my $before = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
 my $lsn = sql('SELECT pg_current_wal_insert_lsn()');
 my $xmin = 0;
-for (1 .. 24)
+for (1 .. 12)
 {
 	$xmin += sql("SELECT count(*) FROM pg_stat_activity
 		WHERE (backend_type = 'pg_quorum notifier' OR query LIKE '%watch%' AND pid <> pg_backend_pid()) AND backend_xmin IS NOT NULL");
-	sleep(0.5);
+	$cluster->advance_clock(2);
+	sleep(0.25);
 }
 is(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())'), $before, 'no xid while nothing happens');
 my $wal = '';

@@ -14,8 +14,8 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 use Watchers;
+use Waits 'await_writes';
 
 my $cluster = QuorumCluster->new('watch3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 $cluster->sql(1, "SELECT quorum.put('start', 'x')");
@@ -60,16 +60,17 @@ my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SELECT quo
 # A leader is cut off and another elected; then a follower; then healed.  The
 # member that was away catches up, and so do its listeners.
 $cluster->start_load(clients => 6);
-sleep(2);
+await_writes($cluster, 1, 50);
 for (1 .. 2)
 {
 	my $away = $_ == 1 ? $cluster->leader : ($cluster->followers)[0];
 	my @others = grep { $_ != $away } $cluster->members;
 	$cluster->set_links('cut', $cluster->links_between([$away], \@others));
-	$cluster->leader(among => \@others);
-	sleep(2);
+	await_writes($cluster, $cluster->leader(among => \@others), 50);
+	$cluster->wait_until("n$away to miss a leader", sub { $cluster->sql($away, 'SELECT leader IS NULL FROM quorum.status') eq 't' });
 	$cluster->heal;
-	sleep(1);
+	$cluster->agreed;
+	await_writes($cluster, $away, 50);
 }
 $cluster->stop_load;
 $cluster->leader;
@@ -80,14 +81,15 @@ compare('etcd 15271: cut off', $watchers{$_}, $_, $since) for $cluster->members;
 my $dead = $cluster->leader;
 my $seen = $cluster->sql($dead, 'SELECT quorum.revision()');
 $cluster->start_load(clients => 6);
-sleep(1);
+await_writes($cluster, $dead, 50);
 $cluster->stop_immediately($dead);
 $watchers{$dead}->finish;
-sleep(3);
+await_writes($cluster, $cluster->leader, 50);
 $cluster->start_member($dead);
 $watchers{$dead} = Watchers->new($cluster->conninfo($dead), 4,
 	"SELECT quorum.watch('load', prefix => true, start_revision => " . ($seen + 1) . ')');
-sleep(1);
+$cluster->agreed;
+await_writes($cluster, $dead, 50);
 $cluster->stop_load;
 $cluster->leader;
 compare('death of a leader', $watchers{$_}, $_, $_ == $dead ? $seen : $since) for $cluster->members;

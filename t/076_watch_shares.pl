@@ -26,11 +26,12 @@ sub sql { return $cluster->sql(1, $_[0]) }
 sub as  { my ($role) = @_; return $cluster->conninfo(1) =~ s/user=\S+/user=$role/r }
 sub watches { return sql("SELECT count(*) FROM quorum.watches WHERE role = '$_[0]'") }
 
-# A session for each watch, until one is refused.  Returns the sessions and the error.
+# A session for each watch, until one is refused; the first ones begin together.  Returns the
+# programs that have the sessions, and the error.
 sub take_all
 {
-	my ($role) = @_;
-	my @watchers;
+	my ($role, $first) = @_;
+	my @watchers = Watchers->new(as($role), $first, "SELECT quorum.watch('taken')");
 	while (@watchers <= PLACES)
 	{
 		my $watcher = eval { Watchers->new(as($role), 1, "SELECT quorum.watch('taken')") };
@@ -57,15 +58,15 @@ sub watch_many
 sql("CREATE ROLE $_ LOGIN IN ROLE quorum_reader") for qw(greedy modest third);
 sql('GRANT third TO greedy');
 
-my ($taken, $error) = take_all('greedy');
-is(scalar @$taken, PLACES * 7 / 8, 'a role with many sessions gets seven eighths of the places');
+my ($taken, $error) = take_all('greedy', PLACES * 7 / 8 - 2);
+is(watches('greedy'), PLACES * 7 / 8, 'a role with many sessions gets seven eighths of the places');
 like($error, qr/too many watches/, 'and then an error');
 like($error, qr/Role "greedy" has 56 of the 64 on this server/, 'that says why');
 is(watch_many('modest', 5), 5, 'another role has several watches in a session');
 like(watch_many('greedy', 1), qr/too many watches/, 'the first one gets no more');
 like(watch_many('greedy options=-crole=third', 1), qr/too many watches/, 'nor as a role of which it is a member');
 
-my ($others, $second) = take_all('modest');
+my ($others, $second) = take_all('modest', 1);
 cmp_ok(scalar @$others, '>=', 5, 'the other role has a session for each of several watches');
 is(watch_many('third', 1), 1, 'and leaves room for a third one');
 is(watch_many($superuser, 1), 1, 'and for a superuser');

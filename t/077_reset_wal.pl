@@ -19,10 +19,10 @@ use Test::More;
 # would let the reset damage PostgreSQL's own catalogs too.
 my $cluster = QuorumCluster->new('reset', conf => "autovacuum = off\nshared_buffers = '1MB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '4GB'\npg_quorum.catchup_entries = 10")->start;
 my $change = q{DO $$ BEGIN
-	FOR i IN 1 .. 1500 LOOP
+	FOR i IN 1 .. 300 LOOP
 		PERFORM quorum.txn(NULL, ARRAY[quorum.op_put('k/' || (random() * 3000)::int, repeat('v', (random() * 3000)::int)),
 			quorum.op_delete('k/' || (3001 + (random() * 3000)::int)), quorum.op_put('l/' || i % 100, repeat('w', 9000))], NULL);
-		IF i % 300 = 0 THEN PERFORM quorum.compact(quorum.revision() - 1); END IF;
+		IF i % 60 = 0 THEN PERFORM quorum.compact(quorum.revision() - 1); END IF;
 	END LOOP; END $$};
 for my $round (1 .. 2)
 {

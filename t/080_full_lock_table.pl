@@ -29,7 +29,7 @@ for my $member ($cluster->members)
 	$cluster->sql($member, 'CREATE ROLE nobody');
 	my $filler = $cluster->session($member);
 	$cluster->send_to($filler, 'SET ROLE nobody;');
-	$cluster->send_to($filler, "SELECT count(pg_advisory_lock($_, i)) FROM generate_series(1, 1000000) i;") for 1 .. 3;
+	$cluster->send_to($filler, "SELECT count(pg_advisory_lock($_, i)) FROM (SELECT generate_series(1, 1000000)) AS s (i);") for 1 .. 3;
 	$cluster->send_to($filler, "SELECT 'is full';");
 	push @fillers, $filler;
 }

@@ -13,7 +13,6 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 use Watchers;
 
 use constant SESSIONS => 4;
@@ -38,11 +37,11 @@ for my $n (1 .. 60)
 cmp_ok(times_not_waited(), '<', 5, 'the notifier does not wait for an idle listener of another database');
 $_->finish for $other, $watchers;
 
-# The backlog takes a hundred batches.  It would take 40 seconds or more if each waited for the
-# slow listener, or if the pause before the backlog became their interval.
+# The backlog takes a hundred batches.  It would outlast the slow listener if each waited for
+# that, and would not end if the pause before the backlog became their interval.
 for my $slow (
 	[ 'that stays in a transaction', "BEGIN; SELECT 'begun';" ],
-	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 200) \\gexec" ])
+	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 50) \\gexec\n\\echo over" ])
 {
 	my ($what, $sql) = @$slow;
 	$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
@@ -52,11 +51,11 @@ for my $slow (
 
 	kill('STOP', $notifier);
 	put_pages(EVENTS);
-	sleep(1);
-	my $begun = time();
+	$cluster->advance_clock(60);
 	kill('CONT', $notifier);
 	is($watchers->settles_at(EVENTS, $_), EVENTS, "beside a listener $what, session $_ hears all") for 0 .. SESSIONS - 1;
-	cmp_ok(time() - $begun, '<', 20, 'and is not held up for long');
+	$session->{run}->pump_nb;
+	unlike($session->{out}, qr/over/, 'before that listener has finished');
 	$watchers->finish;
 	$cluster->close_session($session);
 	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");

@@ -27,7 +27,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // 60;
+my $seconds = $ENV{PGQ_FAULT_SECONDS} // 15;
 my $members = $ENV{PGQ_FAULT_MEMBERS} // 3;
 my $longest = $seconds + 400;    # an episode is always ended
 

@@ -45,6 +45,42 @@ sub remaining
 	return $cluster->sql($member, "SELECT extract(epoch FROM remaining) FROM quorum.lease_ttl($id)");
 }
 
+# The clock of the members, and how to let time pass on it.
+my $skipped = 0;
+sub now { return time() + $skipped }
+
+sub pass_time
+{
+	my ($seconds) = @_;
+	my $until = now() + $seconds;
+	$cluster->advance_clock($seconds);
+	$skipped += $until - now() if $until > now();
+	return;
+}
+
+# Does a key end once these seconds have passed?  The wait is much shorter than the TTLs that are
+# used with it.  After a jump, leases have the default request timeout as their grace.
+sub ends_in
+{
+	my ($member, $key, $seconds) = @_;
+	pass_time($seconds);
+	$cluster->sql($member, 'SELECT quorum.read_barrier()');
+	pass_time(7);
+	return $cluster->wait_until("end of key $key", sub { gone($member, $key) }, 20);
+}
+
+# Until the log has a checkpoint that leaves a lease so many seconds or less.
+sub await_checkpoint
+{
+	my ($member, $id, $seconds) = @_;
+	$cluster->wait_until('a checkpoint', sub {
+			$cluster->sql($member, qq{SELECT count(*) FROM quorum.raft_log, quorum.status,
+				regexp_matches(request::text, '(?i)\\m$id\\M[^\}]*"remaining_?TTL": "?(\\d+)', 'g') AS m
+				WHERE index <= applied_index AND m[1]::int BETWEEN 1 AND $seconds}) })
+	  or die "lease $id gets no checkpoint\n";
+	return;
+}
+
 # Seconds from a moment until a key is gone.
 sub gone_after
 {
@@ -58,30 +94,30 @@ my $from = time();
 lease_with_key($follower, 'once', '3s');
 my $took = gone_after($leader, 'once', $from);
 cmp_ok($took, '>=', 3, sprintf('a lease does not end before its time (%.2f s of 3)', $took));
-cmp_ok($took, '<', 6, 'and soon after it');
+lease_with_key($follower, 'minute', '60s');
+ok(ends_in($leader, 'minute', 60), 'and soon after it');
 
-# The TTL leaves time to start three sessions on a busy machine.  The rounds outlast it.
-my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '5s') } @all;
+# The rounds outlast the TTL.
+my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '60s') } @all;
 for (1 .. 12)
 {
-	sleep(0.5);
-	is(keepalive($_, $renewed{$_}), '{5}', "a renewal on n$_ is answered") for @all;
+	pass_time(10);
+	is(keepalive($_, $renewed{$_}), '{60}', "a renewal on n$_ is answered") for @all;
 }
 is($cluster->sql($leader, "SELECT quorum.count('renewed/', prefix => true)"), 3, 'renewed leases live on');
-$from = time();
-cmp_ok(gone_after($leader, "renewed/$_", $from), '<', 9, "and end when nobody renews: n$_") for @all;
+ok(ends_in($leader, "renewed/$_", $_ == 1 ? 60 : 0), "and end when nobody renews: n$_") for @all;
 is(keepalive($_, 12345, $renewed{$_}), '{NULL,NULL}', "n$_: there is nothing to renew any more") for @all;
 
 # The keys of a lease go with it, all in one revision, and nothing else does (etcd 9935, 10686).
 my $many = $cluster->sql($leader, <<'SQL');
-SELECT quorum.lease_grant('3s') AS id \gset
+SELECT quorum.lease_grant('60s') AS id \gset
 SELECT count(quorum.put('mine/' || i, 'x', lease => :id)) FROM generate_series(1, 50) i \g /dev/null
 SELECT quorum.put('mine/moved', 'x', lease => :id) \g /dev/null
 SELECT quorum.put('mine/moved', 'y') \g /dev/null
 SELECT quorum.put('other', 'z') \g /dev/null
 SELECT :id
 SQL
-gone_after($follower, 'mine/1', time());
+ends_in($follower, 'mine/1', 60);
 for my $i (@all)
 {
 	is($cluster->sql($i, "SELECT quorum.count('mine/', prefix => true)"), 1, "n$i: the keys went with their lease, the one taken off it stays");
@@ -110,32 +146,38 @@ diag($said) unless $state =~ /^(?:57P03)?$/;
 my $next = $cluster->leader(among => \@rest);
 my $elected = time();
 my ($any) = grep { $_ != $next } @rest;
+my $short_left = remaining($any, $short) || 0;
 $took = gone_after($any, 'short', $elected);
 cmp_ok($elected + $took - $granted, '>=', 4,
 	sprintf('a change of leader kills no lease (%.2f s of 4, %.2f s after the death)', $elected + $took - $granted, $elected + $took - $from));
-cmp_ok($took, '<', 4 + 1 + 3, sprintf('and prolongs it by its TTL and an election timeout at most (%.2f s after the election)', $took));
+ok($took < 999 && $short_left <= 4 + 1, "and prolongs it by its TTL and an election timeout at most ($short_left s after the election)");
 my $left = remaining($any, $long);
 cmp_ok($left, '<=', 31, "the long lease lives on ($left s)");
+$from = time();
 is(keepalive($any, $long), '{30}', 'it can be renewed');
-cmp_ok(remaining($any, $long), '>', 29, 'to its full time');
+$left = remaining($any, $long);
+cmp_ok($left, '>', 29.9 - (time() - $from), 'to its full time');
 $cluster->start_member($leader);
 $cluster->agreed;
 
 # ----- Checkpoints outlive the leader, and so does the renewal of what has one (etcd 13156)
 
 $leader = $cluster->leader;
-my $aged = lease_with_key($leader, 'aged', '60s');
-my $fresh = lease_with_key($leader, 'fresh', '60s');
-sleep(6);
-is(keepalive($leader, $fresh), '{60}', 'a lease with a checkpoint is renewed');
+$granted = now();
+my $aged = lease_with_key($leader, 'aged', '600s');
+my $fresh = lease_with_key($leader, 'fresh', '600s');
+pass_time(60);
+await_checkpoint($leader, $_, 541) for $aged, $fresh;
+$from = now();
+is(keepalive($leader, $fresh), '{600}', 'a lease with a checkpoint is renewed');
 @rest = grep { $_ != $leader } @all;
 $cluster->stop_immediately($leader);
 $next = $cluster->leader(among => \@rest);
 my ($aged_left, $fresh_left) = (remaining($next, $aged), remaining($next, $fresh));
-note("left after the change of leader: $aged_left s and $fresh_left s of 60");
-cmp_ok($aged_left, '<=', 57, 'a lease that nobody renewed has lost its time for good');
-cmp_ok($aged_left, '>=', 45, 'and no more than that');
-cmp_ok($fresh_left, '>=', 58, 'one that was renewed has all of its own');
+note("left after the change of leader: $aged_left s and $fresh_left s of 600");
+cmp_ok($aged_left, '<=', 543, 'a lease that nobody renewed has lost its time for good');
+cmp_ok($aged_left, '>=', 599 - (now() - $granted), 'and no more than that');
+cmp_ok($fresh_left, '>=', 599 - (now() - $from), 'one that was renewed has all of its own');
 $cluster->start_member($leader);
 $cluster->agreed;
 $cluster->sql($leader, "SELECT quorum.lease_revoke($_)") for $aged, $fresh;
@@ -149,36 +191,34 @@ sub replaced_leader
 	my ($name, $stop, $continue) = @_;
 	my $old = $cluster->leader;
 	my @others = grep { $_ != $old } $cluster->members;
-	my $id = lease_with_key($old, $name, '2s');
-	my $doomed = lease_with_key($old, "$name/doomed", '2s');
+	my $id = lease_with_key($old, $name, '60s');
+	my $doomed = lease_with_key($old, "$name/doomed", '60s');
 	$stop->($old, \@others);
 	my $new = $cluster->leader(among => \@others);
 	isnt($new, $old, "$name: the others have a leader");
 	my $renewals = 0;
-	my $until = time() + 4.5;
-	while (time() < $until)
+	for (1 .. 6)
 	{
-		$renewals++ if keepalive($new, $id) eq '{2}';
-		sleep(0.3);
+		pass_time(15);
+		$renewals++ if keepalive($new, $id) eq '{60}';
 	}
 	cmp_ok($renewals, '>', 5, "$name: the lease is renewed");
-	ok(gone($new, "$name/doomed"), "$name: what nobody renewed has ended");
+	ok(ends_in($new, "$name/doomed", 0), "$name: what nobody renewed has ended");
 	$continue->($old);
-	$until = time() + 2.5;
-	my ($alive, $false, $answer) = (1, 0, undef);
+	my ($alive, $false, $answers) = (1, 0, 0);
 
-	# Its links may take seconds to come back.  A call that waited for that would let the lease end.
-	until (time() > $until && (defined $answer || time() > $until + 60))
-	{
-		keepalive($new, $id);
-		$alive &&= has($new, $name);
-		$answer = $cluster->try_sql($old, "SET pg_quorum.request_timeout = '300ms'; SELECT quorum.lease_keepalive_many(ARRAY[$doomed]::bigint[])");
-		$false++ if ($answer // '{NULL}') ne '{NULL}';
-	}
+	# Its links may take seconds to come back.  It is asked before that, and afterwards.
+	$cluster->wait_until('answers of the old leader', sub {
+			keepalive($new, $id);
+			$alive &&= has($new, $name);
+			my $answer = $cluster->try_sql($old, "SET pg_quorum.request_timeout = '300ms'; SELECT quorum.lease_keepalive_many(ARRAY[$doomed]::bigint[])");
+			$false++ if ($answer // '{NULL}') ne '{NULL}';
+			return defined $answer && ++$answers == 5;
+		}, 60);
 	ok($alive, "$name: the old leader ends nothing when it is back");
 	is($false, 0, "$name: and renews nothing that is gone");
-	is(keepalive($old, $id), '{2}', "$name: the lease is renewed through it again");
-	ok(gone_after($new, $name, time()) < 8, "$name: and ends in the end");
+	is(keepalive($old, $id), '{60}', "$name: the lease is renewed through it again");
+	ok(ends_in($new, $name, 60), "$name: and ends in the end");
 	$cluster->agreed;
 	is($cluster->differences, '', "$name: all members are equal");
 	return;
@@ -196,13 +236,13 @@ replaced_leader(
 {
 	my $old = $cluster->leader;
 	my @others = grep { $_ != $old } $cluster->members;
-	my $id = lease_with_key($old, 'alone', '20s');
+	my $id = lease_with_key($old, 'alone', '60s');
 	$cluster->set_links('freeze', $cluster->links_between([$old], \@others));
 	my ($no_answer) = $cluster->sql_error($old, "SELECT quorum.lease_keepalive($id)");
 	is($no_answer, '57P03', 'a leader without a quorum answers no renewal');
 	$cluster->heal;
 	$cluster->agreed;
-	is(keepalive($old, $id), '{20}', 'it does when it is heard again');
+	is(keepalive($old, $id), '{60}', 'it does when it is heard again');
 	$cluster->sql($old, "SELECT quorum.lease_revoke($id)");
 }
 
@@ -224,7 +264,8 @@ $cluster->stop;
 
 $cluster = QuorumCluster->new('lease_crash', members => 1, conf => "pg_quorum.lease_checkpoint_interval = '5s'")->start;
 my $renewed_lease = lease_with_key(1, 'renewed', '60s');
-$cluster->wait_until('checkpoints', sub { remaining(1, $renewed_lease) < 42 });
+pass_time(20);
+await_checkpoint(1, $renewed_lease, 42);
 my $walwriter = $cluster->worker_pid(1, 'walwriter');
 kill('STOP', $walwriter);
 $from = time();

@@ -22,17 +22,16 @@ my $fault = $cluster->node(1)->data_dir . '/fault.applied';
 
 sub leased
 {
-	my ($key) = @_;
-	my $id = $cluster->sql(1, "SELECT quorum.lease_grant('2s')");
+	my ($key, $ttl) = @_;
+	my $id = $cluster->sql(1, "SELECT quorum.lease_grant('@{[ $ttl // 2 ]}s')");
 	$cluster->sql(1, "SELECT quorum.put('$key', 'x', lease => $id)");
 	return $id;
 }
 
 # without a pause
-leased('early');
-my $from = time();
-ok($cluster->wait_until('the end of a lease', sub { $cluster->sql(1, "SELECT quorum.count('early')") eq '0' }), 'a lease ends');
-cmp_ok(time() - $from, '<', 4, 'in time');
+my $early = leased('early');
+cmp_ok($cluster->sql(1, "SELECT coalesce(max(extract(epoch FROM remaining)), 0) FROM quorum.lease_ttl($early)"), '<=', 2, 'a lease gets no more than its TTL');
+ok($cluster->wait_until('the end of a lease', sub { $cluster->sql(1, "SELECT quorum.count('early')") eq '0' }), 'and ends');
 
 my $renewed = leased('renewed');
 leased('given up');
@@ -56,20 +55,29 @@ ok($cluster->wait_until('the end of the other lease', sub { $cluster->sql(1, "SE
 	'a lease that nobody renews ends');
 
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
-sub stop_worker { kill('STOP', $worker); sleep($_[0]); kill('CONT', $worker); return $cluster->sql(1, 'SELECT quorum.read_barrier()') }
+sub stop_worker { kill('STOP', $worker); $cluster->advance_clock($_[0]); kill('CONT', $worker); return $cluster->sql(1, 'SELECT quorum.read_barrier()') }
 
-# Renewals from the first pause may still wait on a follower, for four more seconds.
-leased('twice');
-stop_worker($_) for 13, 8;
+sub set_request_timeout
+{
+	my ($value) = @_;
+	$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.request_timeout = '$value'");
+	$cluster->node(1)->reload;
+	$cluster->node(1)->poll_query_until('postgres', 'SHOW pg_quorum.request_timeout', $value) or die 'no reload';
+	return;
+}
+
+# Renewals from the first pause may still wait on a follower, for more than a minute.
+set_request_timeout('5min');
+leased('twice', 30);
+stop_worker($_) for 100, 8;
 sleep(0.5);
 is($cluster->sql(1, "SELECT quorum.get('twice')"), 'x', 'a second pause does not cancel the first');
 
 # A member that was stopped or suspended for hours must not keep all leases for as long again.
-$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.request_timeout = '7s'");
-$cluster->node(1)->reload;
-leased('stopped');
-stop_worker(25);
-ok($cluster->wait_until('the end of the lease', sub { $cluster->sql(1, "SELECT quorum.count('stopped')") eq '0' }, 20),
+set_request_timeout('7s');
+leased('stopped', 30);
+stop_worker($_) for 3600, 7;
+ok($cluster->wait_until('the end of the lease', sub { $cluster->sql(1, "SELECT quorum.count('stopped')") eq '0' }),
 	'after a long pause, leases are kept for the request timeout only');
 $cluster->stop;
 done_testing();

@@ -16,12 +16,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-# The worker wakes up at each heartbeat at the latest.
-my $cluster = QuorumCluster->new('many_leases', members => 1, conf => <<CONF)->start;
-pg_quorum.heartbeat_interval = '1s'
-pg_quorum.election_timeout = '5s'
-pg_quorum.request_timeout = '60s'
-CONF
+my $cluster = QuorumCluster->new('many_leases', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 # Ids that a client has chosen so that they collide in a multiplicative hash.  Each of them
 # would take longer than the one before.  The leader's table shows collisions by its size: it
@@ -40,11 +35,16 @@ my $granted = grep { $cluster->hear($_, qr/granted=2500/) } @sessions;
 is($granted, 8, 'twenty thousand leases');
 my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('1 hour')");
 
+# The worker wakes up at each heartbeat at the latest.  If it paused after each thousand leases,
+# the renewal would time out.
+$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.heartbeat_interval = '10s'\npg_quorum.election_timeout = '50s'");
 $cluster->node(1)->restart;
 ok($cluster->wait_until('a leader', sub { $cluster->sql(1, 'SELECT role FROM quorum.status') eq 'leader' }), 'a leader');
 my $began = time();
-is($cluster->sql(1, "SELECT quorum.lease_keepalive($lease)"), '01:00:00', 'it renews a lease');
-cmp_ok(time() - $began, '<', 5, 'soon');
+my ($rc, $renewed) = $cluster->node(1)->psql('postgres', "SET statement_timeout = '30s'; SELECT quorum.lease_keepalive($lease)");
+note(sprintf('the renewal took %.2f s', time() - $began));
+is($renewed, '01:00:00', 'it renews a lease');
+is($rc, 0, 'without pauses');
 
 $cluster->stop;
 done_testing();

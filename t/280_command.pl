@@ -47,7 +47,18 @@ sub refused
 }
 
 sub new_member { my ($i) = @_; return ('--name', "n$i", '--address', '127.0.0.1', '--port', $ports[ $i - 1 ], '--bin', $bin) }
-sub sql { my ($i, $sql) = @_; return works($sql, 'psql', '--name', "n$i", '-X', '-A', '-t', '-c', $sql) =~ s/\s+\z//r }
+
+# The command tells once how to reach a member.  It takes much longer to start than psql.
+my %login;
+sub sql
+{
+	my ($i, $sql) = @_;
+	$login{$i} ||= (command("\\echo host=:HOST port=:PORT user=:USER dbname=:DBNAME\n", 'psql', '--name', "n$i", '-X'))[1];
+	my ($stdout, $stderr) = ('', '');
+	ok(IPC::Run::run([ 'psql', '-X', '-A', '-t', '-d', $login{$i}, '-c', $sql ], '<', \undef, '>', \$stdout, '2>', \$stderr, IPC::Run::timeout(180)), $sql)
+	  or diag($stdout, $stderr);
+	return $stdout =~ s/\s+\z//r;
+}
 
 END
 {
@@ -197,7 +208,7 @@ works('restore', 'restore', '--name', 'n3', '--replace', "$folder/copy");
 is(sql(1, "SELECT quorum.get('a')"), 1, 'the copy is back');
 
 # An import may take longer than other calls.
-sql(1, "SELECT count(quorum.put('many/' || n, 'x')) FROM generate_series(1, 3000) n");
+sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('many/' || n, 'x')), NULL)).succeeded FROM generate_series(1, 3000) n GROUP BY n / 100");
 works('backup of many keys', 'backup', '--name', 'n2', "$folder/many");
 sql(3, "ALTER SYSTEM SET pg_quorum.request_timeout = '10ms'");
 sql(3, 'SELECT pg_reload_conf()');
