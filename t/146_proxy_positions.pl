@@ -102,11 +102,16 @@ put('k');
 is(heard($named, 1), '6', 'repeats nothing after a restart of the proxy');
 
 ok( can_happen(sub {
-		put('other');
-		my $revision = put('other');
-		$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
-		px("SELECT pg_sleep(0.3); SELECT count(*) FROM quorum.watch_progress WHERE told_revision = $revision") == 0 }),
-	'watches without events follow the revision, not only when their progress is saved');
+		my $saved = px('TABLE quorum.watch_progress');
+		for (1 .. 2)
+		{
+			put('other');
+			my $revision = put('other');
+			$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
+		}
+		px('SELECT pg_sleep(0.3)');
+		px('TABLE quorum.watch_progress') eq $saved }),
+	'watches without events follow the revision, more often than their progress is saved');
 $named = listener('LISTEN busy');
 sql('SELECT quorum.compact(quorum.revision())');
 $member->restart;
