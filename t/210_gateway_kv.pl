@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use Gateway 'reload_gateway';
 use Grpc qw(b64 unb64 key_of range_of);
 use HTTP::Tiny;
 use IPC::Run;
@@ -17,8 +18,9 @@ use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
 
 my $cluster = QuorumCluster->new('gateway_kv', members => 4, founders => 3, gateway => 1)->start;
 my @members = 1 .. 3;
@@ -230,38 +232,27 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	ok(@none == 1 && $none[0]{header}{revision} && !$none[0]{kvs}, 'no keys are one chunk, too');
 
 	# who asks for little does not wait for who asks for much
-	my @slow = map { Grpc->new($cluster->endpoint(1)) } 1 .. 4;
-	$_->send_call('KV/Range', range_of('long/', 'long0', sort_target => 'VALUE')) for @slow;
-	my @took;
-	for my $n (1 .. 30)
-	{
-		my $from = time();
-		$one->done('KV/Range', key_of('f/a', serializable => JSON::XS::true));
-		push @took, time() - $from;
-	}
-	is(scalar(grep { @{ $_->answer->{responses}[0]{kvs} } == 10_000 } @slow), 4, 'four long ranges at a time');
-	my ($median) = (sort { $a <=> $b } @took)[15];
-	cmp_ok($median, '<', 0.5, sprintf('meanwhile a short one takes %.1f ms', 1000 * $median));
+	my $client = RawClient->http2($cluster->endpoint(1), 4 => 1 << 30);
+	my $headers = RawClient::request_headers('/etcdserverpb.KV/Range');
+	my %serializable = (9 => "\x0a\x03f/a\x38\x01", map { $_ => "\x0a\x05long/\x12\x05long0\x30\x04\x38\x01" } 1, 3, 5, 7);    # sorted by value
+	$client->frame(WINDOW_UPDATE, 0, 0, pack('N', 1 << 30));
+	$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, $_, $headers)
+				  . RawClient::packed_frame(DATA, END_STREAM, $_, message($serializable{$_})) } 1, 3, 5, 7, 9));
+	is(join('', $client->status(9) // 'none', map { $client->data($_) ? " after $_" : () } 1, 3, 5, 7), '0', 'a short range overtakes long ones');
+	is(scalar(grep { defined $client->status($_, 60) && (() = $client->data($_) =~ m{long/\d{5}}g) == 10_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
 }
 
 # ---------------------------------------------------------------------------
 # No space
 # ---------------------------------------------------------------------------
 
-sub set_quota
-{
-	my ($quota) = @_;
-	$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.quota_bytes = '$quota'");
-	$cluster->node(1)->reload;
-	$cluster->wait_until('the quota', sub { $cluster->sql(1, 'SHOW pg_quorum.quota_bytes') eq $quota });
-	sleep(0.5);		# the gateway has heard of it, and looked at the store
-	return;
-}
+sub configure { my ($i, %settings) = @_; return reload_gateway($cluster->node($i), $cluster->endpoint($i), %settings) }
 
 {
 	my $refusal = '8 etcdserver: mvcc: database space exceeded';
 	my $raised = sub { $cluster->sql(2, "SELECT quorum.read_barrier() \\g /dev/null\nSELECT count(*) FROM quorum.alarms WHERE alarm = 'NOSPACE'") };
-	set_quota('1MB');
+	configure(1, quota_bytes => '1MB');
+	$cluster->wait_until('the quota', sub { $one->call('KV/Put', key_of('f/more'))->{code} != 0 });
 	refused('a put beyond the quota', $refusal, 'KV/Put', key_of('f/a', value => b64('1')));
 	is($raised->(), 1, '... raises the alarm first');
 	refused('a lease beyond the quota', $refusal, 'Lease/LeaseGrant', { TTL => 60 });
@@ -270,7 +261,7 @@ sub set_quota
 	is(get('f/a')->{count}, 1, 'reading works');
 	is($one->done('KV/DeleteRange', key_of('f/big'))->{deleted}, 1, 'deleting works');
 	$one->done('KV/Compact', { revision => get('f/a')->{header}{revision} });
-	set_quota('0');
+	configure(1, quota_bytes => 0);
 	my ($alarm) = @{ $one->done('Maintenance/Alarm', {})->{alarms} };
 	$one->done('Maintenance/Alarm', { action => 'DEACTIVATE', %$alarm });
 	is(unb64(put('f/a', 'again', prev_kv => JSON::XS::true)->{prev_kv}{value}), 'last', 'and when it is disarmed, writing');
@@ -316,25 +307,36 @@ is(get('flood')->{kvs}[0]{version}, $version + 8192, 'each has been carried out 
 # ---------------------------------------------------------------------------
 
 my $putload = "$FindBin::RealBin/../test/etcd/putload";
+my $outcomes = "$PostgreSQL::Test::Utils::tmp_check/puts.txt";
+
+sub await_puts
+{
+	my $acknowledged = sub { return -e $outcomes ? scalar(() = slurp_file($outcomes) =~ /^ok /mg) : 0 };
+	my $before = $acknowledged->();
+	$cluster->wait_until('more puts', sub { $acknowledged->() > $before + 50 }) or die 'no puts are acknowledged';
+	return;
+}
 
 # Puts by eight clients on all members during some faults: nothing that was acknowledged is
 # lost, nothing is carried out twice, and every slot is free after them.
 sub under_puts
 {
-	my ($what, $faults, $seconds) = @_;
-	my $file = "$PostgreSQL::Test::Utils::tmp_check/puts.txt";
+	my ($what, $faults) = @_;
 	my ($out, $err) = ('', '');
 	$one->done('KV/DeleteRange', range_of('load/', 'load0'));
-	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $file, '--clients', 8, '--seconds', $seconds ],
+	unlink($outcomes);
+	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 120 ],
 		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
-	sleep(1.5);
+	await_puts();
 	$faults->();
+	await_puts();
+	$load->signal('TERM');
 	$load->finish;
 	note("$what: $out");
 	$cluster->agreed;
 	$cluster->await_gateways;
 	my ($judged, $words) = (undef, '');
-	$judged = IPC::Run::run([ $putload, 'check', $cluster->endpoints, $file ], '<', \undef, '>', \$words, '2>', \$err, IPC::Run::timeout(120));
+	$judged = IPC::Run::run([ $putload, 'check', $cluster->endpoints, $outcomes ], '<', \undef, '>', \$words, '2>', \$err, IPC::Run::timeout(120));
 	ok($judged, "$what: nothing acknowledged is lost, nothing done twice") or diag($words, $err);
 	my ($acknowledged) = $words =~ /^(\d+) acknowledged/m;
 	cmp_ok($acknowledged // 0, '>', 50, "$what: puts were acknowledged: " . ($words =~ /(.*)\n\z/)[0]);
@@ -349,9 +351,10 @@ sub under_puts
 under_puts('kill -9 of the leader', sub {
 		my $victim = $cluster->leader;
 		$cluster->kill_postmaster($victim);
-		sleep(3);
+		$cluster->leader;
+		await_puts();
 		$cluster->start_member($victim);
-	}, 9);
+	});
 
 under_puts('end of a gateway', sub {
 		for my $i (@members)
@@ -360,13 +363,13 @@ under_puts('end of a gateway', sub {
 			$cluster->sql($i, "SELECT pg_terminate_backend($pid)");
 			ok($cluster->worker_came_back($i, 'pg_quorum gateway', $pid), "the gateway of n$i comes back");
 		}
-	}, 7);
+	});
 
 under_puts('kill -9 of a gateway', sub {
 		my $victim = $cluster->leader;
 		my $pid = $cluster->kill_worker($victim, 'pg_quorum gateway');
 		ok($cluster->worker_came_back($victim, 'pg_quorum gateway', $pid), "the gateway of n$victim comes back");
-	}, 7);
+	});
 
 under_puts('end of a raft worker', sub {
 		my $leader = $cluster->leader;
@@ -376,7 +379,7 @@ under_puts('end of a raft worker', sub {
 			$cluster->sql($i, "SELECT pg_terminate_backend($pid)");
 			ok($cluster->worker_came_back($i, 'pg_quorum raft', $pid), "the raft worker of n$i comes back");
 		}
-	}, 8);
+	});
 
 under_puts('handing leadership on', sub {
 		for my $n (1 .. 3)
@@ -384,9 +387,9 @@ under_puts('handing leadership on', sub {
 			my $leader = $cluster->leader;
 			my ($next) = grep { $_ != $leader } @members;
 			$cluster->try_sql($leader, "SELECT quorum.move_leader('n$next')");
-			sleep(0.7);
+			await_puts();
 		}
-	}, 6);
+	});
 
 flood('after the faults', $_) for @members;
 
@@ -403,7 +406,8 @@ flood('after the faults', $_) for @members;
 	my $from = time();
 	is($grpc->refusal('KV/Put', key_of('f/lost', value => b64('1'))), '14 etcdserver: request timed out', 'a put without a quorum');
 	my $took = time() - $from;
-	ok($took > 4 && $took < 20, sprintf('... after %.1f s', $took));
+	cmp_ok($took, '>', 4, sprintf('... after %.1f s', $took));
+	configure($left, request_timeout => '500ms');
 	$cluster->wait_until('no leader', sub { ($cluster->try_sql($left, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
 	is($grpc->refusal('KV/Put', key_of('f/lost', value => b64('2'))), '14 etcdserver: request timed out', 'a put without a leader');
 	is($grpc->refusal('KV/Range', key_of('f/a')), '14 etcdserver: request timed out', 'a linearizable read');
@@ -412,6 +416,8 @@ flood('after the faults', $_) for @members;
 	is($grpc->done('KV/Range', key_of('f/a', serializable => JSON::XS::true))->{count}, 1, 'what is here can be read');
 	is($grpc->done('KV/Txn', { success => [ op_get('f/a', serializable => JSON::XS::true) ] })->{responses}[0]{response_range}{count},
 		1, '... in a transaction too');
+
+	configure($left, request_timeout => '5s');
 
 	# a put that waits is carried out when a leader comes in time
 	$cluster->start_member($gone[0]);

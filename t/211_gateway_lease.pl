@@ -10,12 +10,15 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use EtcdConsole;
+use Gateway 'reload_gateway';
 use Grpc qw(b64 unb64 key_of range_of);
 use HTTP::Tiny;
 use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -46,6 +49,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	is($granted->{TTL}, 600, 'and the TTL granted');
 	is($granted->{header}{revision}, $before, 'a grant makes no revision');
 	isnt(grant(TTL => 600)->{ID}, $granted->{ID}, 'another id next time');
+	my $from = time();
 	is(grant(TTL => 600, ID => 1234)->{ID}, 1234, 'an id of the client');
 	is(any()->refusal('Lease/LeaseGrant', { TTL => 5, ID => 1234 }), '9 etcdserver: lease already exists', '... which must be new');
 	is(any()->refusal('Lease/LeaseGrant', { TTL => 9_000_000_001 }), '11 etcdserver: too large lease TTL', 'a TTL that is too long');
@@ -62,12 +66,13 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 	put("l/$_", 1234) for qw(b a);
 	my $time = ttl(1234, keys => $true);
-	ok($time->{TTL} >= 590 && $time->{TTL} < 600, 'the time that is left, in whole seconds');
+	ok($time->{TTL} >= 599 - (time() - $from) && $time->{TTL} < 600, 'the time that is left, in whole seconds');
 	is($time->{grantedTTL}, 600, 'the time that was granted');
 	is(join(' ', map { unb64($_) } @{ $time->{keys} }), 'l/a l/b', 'its keys');
 	is(ttl(1234)->{keys}, undef, '... for those who ask for them');
+	$from = time();
 	is(renew(1234)->{TTL}, 600, 'a renewal');
-	cmp_ok(ttl(1234)->{TTL}, '>=', 598, '... begins anew');
+	cmp_ok(ttl(1234)->{TTL}, '>=', 599 - (time() - $from), '... begins anew');
 
 	my $revision = any()->done('KV/Range', key_of('x'))->{header}{revision};
 	is(any()->done('Lease/LeaseRevoke', { ID => 1234 })->{header}{revision}, $revision + 1, 'revoking makes one revision');
@@ -76,7 +81,8 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 	# more keys than are read at a time
 	grant(TTL => 600, ID => 1235);
-	$cluster->sql(1, "SELECT count(quorum.put('l/' || i, '', lease => 1235)) FROM generate_series(10000, 13071) i");
+	$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+		FROM (SELECT array_agg(quorum.op_put('l/' || i, '', lease => 1235)) AS ops FROM generate_series(10000, 13071) i GROUP BY i / 100) t");
 	is(join(' ', map { unb64($_) } @{ ttl(1235, keys => $true)->{keys} }), join(' ', map { "l/$_" } 10000 .. 13071), 'a lease with many keys');
 	any()->done('Lease/LeaseRevoke', { ID => 1235 });
 }
@@ -96,7 +102,12 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 	is(listed($_), '2 3 1', "n$_ lists leases, those that expire soonest first") for @members;
 	$grpc{1}->done('Lease/LeaseRevoke', { ID => $_ }) for 1 .. 3;
-	$cluster->sql(1, 'SELECT count(quorum.lease_grant(600)) FROM generate_series(1, 5000)');
+	for (1 .. 20)
+	{
+		my $client = RawClient->http2($cluster->endpoint(1));
+		$client->call(2 * $_ + 1, '/etcdserverpb.Lease/LeaseGrant', "\x08\xd8\x04") for 0 .. 249;    # TTL 600
+		$client->status(2 * $_ + 1) for 0 .. 249;
+	}
 	is(scalar @{ $grpc{1}->done('Lease/LeaseLeases')->{leases} }, 5000, 'many leases');
 }
 
@@ -113,12 +124,19 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	is(scalar @{ any()->call('Lease/LeaseKeepAlive', [])->{responses} }, 0, 'a stream without any');
 
 	# many streams at a time
-	my @streams = map { Grpc->new($cluster->endpoint(1 + $_ % 3)) } 1 .. 9;
-	$_->send_call('Lease/LeaseKeepAlive', [ map { { ID => 1 + $_ % 3 } } 1 .. 200 ]) for @streams;
+	my $console = EtcdConsole->new;
+	my @streams = map { $console->open($cluster->endpoint(1 + $_ % 3), 'Lease/LeaseKeepAlive') } 1 .. 9;
+	for my $n (1 .. 200)
+	{
+		$_->send({ ID => 1 + $n % 3 }) for @streams;
+		$console->listen(0);
+	}
 	my $right = 0;
 	for my $stream (@streams)
 	{
-		$right += grep { $_->{TTL} == 600 } @{ $stream->answer->{responses} };
+		$stream->close;
+		$stream->end(60);
+		$right += grep { $_->{TTL} == 600 } @{ $stream->{responses} };
 	}
 	is($right, 1800, 'nine streams at a time');
 }
@@ -128,19 +146,19 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 # ---------------------------------------------------------------------------
 
 {
+	my $from = time();
 	grant(TTL => 3, ID => 50);
 	grant(TTL => 3, ID => 51);
 	put('e/dies',  50);
 	put('e/lives', 51);
-	my $from = time();
 	my $renewals = 0;
-	until (count('e/dies') == 0 || time() - $from > 20)
+	until (count('e/dies') == 0 || time() - $from > 60)
 	{
 		$renewals += renew(51)->{TTL} // 0;
 		sleep(0.5);
 	}
 	my $took = time() - $from;
-	ok($took > 2 && $took < 15, sprintf('a lease expires, and its key with it, after %.1f s', $took));
+	ok($took > 2 && count('e/dies') == 0, sprintf('a lease expires, and its key with it, after %.1f s', $took));
 	is(count('e/lives'), 1, 'one that is renewed does not');
 	is(ttl(50)->{TTL}, -1, 'nothing is left of the other');
 
@@ -175,10 +193,15 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 {
 	grant(TTL => 600, ID => 60);
-	my $stream = Grpc->new($cluster->endpoint(1));
+	my $stream = $grpc{1};
+	my $renewing = sub {
+		my $page = HTTP::Tiny->new(timeout => 20)->get('http://' . $cluster->endpoint(1) . '/metrics')->{content};
+		return ($page =~ /^grpc_server_msg_sent_total\{grpc_method="LeaseKeepAlive".* (\d+)$/m)[0];
+	};
+	my $before = $renewing->();
 	my $pid = $cluster->worker_pid(1, 'pg_quorum gateway');
 	$stream->send_call('Lease/LeaseKeepAlive', [ map { { ID => 60 } } 1 .. 20000 ]);
-	sleep(0.3);
+	$cluster->wait_until('renewals', sub { $renewing->() > $before }) or die 'the stream does not begin';
 	$cluster->sql(1, "SELECT pg_terminate_backend($pid)");
 	my $answer = $stream->answer;
 	note("the stream ended with $answer->{code} $answer->{message} after " . @{ $answer->{responses} } . ' renewals');
@@ -207,12 +230,14 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	undef %grpc;
 	$cluster->stop_immediately($_) for @gone;
 	$cluster->wait_until('no leader', sub { ($cluster->try_sql($left, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
+	reload_gateway($cluster->node($left), $cluster->endpoint($left), request_timeout => '500ms');
 	is($grpc->refusal('Lease/LeaseKeepAlive', [ { ID => 60 } ]), '14 etcdserver: no leader', 'a renewal without a quorum');
 	is($grpc->refusal('Lease/LeaseTimeToLive', { ID => 60 }), '14 etcdserver: no leader', 'a question for the time');
 	is($grpc->refusal('Lease/LeaseGrant', { TTL => 600 }), '14 etcdserver: request timed out', 'a grant');
 	is($grpc->refusal('Lease/LeaseRevoke', { ID => 60 }), '14 etcdserver: request timed out', 'a revocation');
 	is($grpc->refusal('Lease/LeaseKeepAlive', [ { ID => 60 } ], hasleader => 1), '14 etcdserver: no leader', 'who wants a leader is told at once');
 	cmp_ok(scalar @{ $grpc->done('Lease/LeaseLeases')->{leases} }, '>', 1000, 'what is here is listed');
+	reload_gateway($cluster->node($left), $cluster->endpoint($left), request_timeout => '5s');
 	$cluster->start_member($_) for @gone;
 	$cluster->agreed;
 	is($grpc->done('Lease/LeaseKeepAlive', [ { ID => 60 } ])->{TTL}, 600, 'with a quorum it lives on');

@@ -13,6 +13,7 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Digest::SHA qw(hmac_sha256);
 use Etcd qw(etcdctl);
+use Gateway 'reload_gateway';
 use HTTP::Tiny;
 use JSON::XS;
 use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
@@ -23,7 +24,7 @@ use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('gateway_auth', gateway => 1, conf => "pg_quorum.auth_token_ttl = 3\n")->start;
+my $cluster = QuorumCluster->new('gateway_auth', gateway => 1)->start;
 my @members = $cluster->members;
 my $json    = JSON::XS->new->canonical->utf8;
 
@@ -237,6 +238,8 @@ done('a token goes on when roles change', 1, '/auth/role/grant',
 done('and has what they allow now', 1, '/kv/range', key('more'), $alice);
 
 # used, it lives on; left alone, it runs out
+reload_gateway($cluster->node(1), $cluster->endpoint(1), auth_token_ttl => 3);
+$alice = token(1, 'alice', 'secret-of-alice');
 for my $second (1 .. 5)
 {
 	sleep(1);
@@ -244,6 +247,7 @@ for my $second (1 .. 5)
 }
 sleep(4);
 refused('not used for the time to live', 16, 'invalid auth token', 1, '/kv/range', key('app/x'), $alice);
+reload_gateway($cluster->node(1), $cluster->endpoint(1), auth_token_ttl => 300);
 
 $root  = token(1, 'root',  'secret-of-root');
 $alice = token(2, 'alice', 'secret-of-alice');
@@ -270,45 +274,47 @@ done('its role', 1, '/auth/user/grant', { user => 'alice', role => 'app' }, $roo
 # A flood of attempts
 # ---------------------------------------------------------------------------
 
+# Begin attempts on the streams 1, 3, 5, ... of a connection.
+sub guess
+{
+	my ($count) = @_;
+	my $client = RawClient->http2($cluster->endpoint(1));
+	$client->call(2 * $_ + 1, '/etcdserverpb.Auth/Authenticate', "\x0a\x06nobody\x12\x05guess") for 0 .. $count - 1;
+	return $client;
+}
+
+# How many have been told so far that their password is wrong
+sub wrong_guesses { return scalar grep { $_ == 3 } map { values %{ $_->{status} } } @_ }
+
+# Read all that has come.  The answer to a new call is behind it.
+sub catch_up
+{
+	my ($client) = @_;
+	$client->call(my $stream = ($client->{last} //= 99_999) += 2, '/grpc.health.v1.Health/Check', '');
+	$client->status($stream) // die 'no answer';
+	return $client;
+}
+
+# Did attempts still wait?
+sub still_waited
+{
+	my (@clients) = @_;
+	my $answered = wrong_guesses(map { catch_up($_) } @clients);
+	return $cluster->wait_until('more answers', sub { wrong_guesses(map { catch_up($_) } @clients) > $answered });
+}
+
 {
 	$root = token(1, 'root', 'secret-of-root');
-	my @children;
-	for (1 .. 12)
-	{
-		my $pid = fork() // die "could not fork: $!";
-		if ($pid == 0)
-		{
-			my $until = time() + 3;
-			call(1, '/auth/authenticate', { name => 'nobody', password => 'guess' }) while time() < $until;
-			POSIX::_exit(0);
-		}
-		push @children, $pid;
-	}
-	sleep(0.5);
-	my @took;
-	while (@took < 40)
-	{
-		my $began = time();
-		my ($code) = call(1, '/kv/range', key('app/x'), $root);
-		push @took, time() - $began;
-		last if $code != 0;
-	}
-	is(scalar(@took), 40, 'etcd 14692: reads are served while passwords are tried');
-	my ($median) = (sort { $a <=> $b } @took)[20];
-	note(sprintf('a read took %.1f ms in the middle', $median * 1000));
-	cmp_ok($median, '<', 0.2, 'etcd 11735: and without long waits');
-	waitpid($_, 0) for @children;
+	my @clients = map { catch_up(guess(42)) } 1 .. 12;
+	is(scalar(grep { (call(1, '/kv/range', key('app/x'), $root))[0] == 0 } 1 .. 40), 40, 'etcd 14692: reads are served while passwords are tried');
+	ok(still_waited(@clients), 'etcd 11735: and do not wait for them');
 }
 
 # Many attempts on one connection, more than may wait, and one on another.
 {
-	my $authenticate = '/etcdserverpb.Auth/Authenticate';
-	my $client = RawClient->http2($cluster->endpoint(1));
-	$client->call(2 * $_ + 1, $authenticate, "\x0a\x06nobody\x12\x05guess") for 0 .. 1999;
-	sleep(0.2);
-	my $began = time();
+	my $client = catch_up(guess(2000));
 	ok(token(1, 'alice', 'secret-of-alice') // token(1, 'root', 'secret-of-root'), 'a login beside many attempts of another client');
-	cmp_ok(time() - $began, '<', 2, 'does not wait for all of them');
+	ok(still_waited($client), 'does not wait for all of them');
 }
 
 # ---------------------------------------------------------------------------
@@ -330,10 +336,8 @@ sub set_tokens
 	for my $i (@among ? @among : @members)
 	{
 		$cluster->sql($i, "ALTER SYSTEM SET pg_quorum.auth_token = '$setting'");
-		$cluster->sql($i, 'SELECT pg_reload_conf()');
+		reload_gateway($cluster->node($i), $cluster->endpoint($i));
 	}
-	# a token of another kind is good no more once the gateways have heard
-	sleep(1.5);
 	return;
 }
 
@@ -354,11 +358,12 @@ is($state, '22023', 'a method that is none is refused');
 is($state, '22023', 'and one without a key');
 
 set_tokens("jwt,sign-method=HS256,priv-key=$folder/secret,ttl=5m");
+my $asked = int(time());
 my $jwt = token(1, 'root', 'secret-of-root');
 my $claims = claims_of($jwt);
 is($claims->{username}, 'root', 'a JWT says whose it is');
 is($claims->{revision}, done('status', 1, '/auth/status')->{authRevision}, 'and of which revision');
-cmp_ok(abs($claims->{exp} - time() - 300), '<', 20, 'and until when');
+ok($claims->{exp} >= $asked + 300 && $claims->{exp} <= time() + 300, 'and until when');
 done("it is good on n$_", $_, '/auth/user/list', {}, $jwt) for @members;
 my $secret = 'a secret that the members share';
 my %good   = (username => 'root', revision => $claims->{revision}, exp => int(time()) + 100);
@@ -388,12 +393,14 @@ done('a change of roles', 1, '/auth/role/add', { name => 'later' }, $jwt);
 everywhere();
 refused('makes a JWT old', 3, 'revision of auth store is old', 2, '/kv/range', key('app/x'), $jwt);
 
-set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub,ttl=2s");
+set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub");
 $jwt = token(2, 'root', 'secret-of-root');
 done("RS256 on n$_", $_, '/auth/user/list', {}, $jwt) for @members;
 bad_token('one signed with the public key as a secret', hs256({ alg => 'HS256' }, { %good, exp => int(time()) + 100 }, slurp_file("$folder/rsa.pub")));
 bad_token('the same that says RS256', hs256({ alg => 'RS256' }, \%good, slurp_file("$folder/rsa.pub")));
-sleep(3);
+set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub,ttl=2s", 2);
+$jwt = token(2, 'root', 'secret-of-root');
+$cluster->wait_until('the end of a token in use', sub { (call(2, '/auth/user/list', {}, $jwt))[0] != 0 });
 refused('it does not slide', 16, 'invalid auth token', 2, '/auth/user/list', {}, $jwt);
 
 # every other method, made and verified by one member
@@ -457,7 +464,7 @@ openssl('req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=authority -keyout c
 append_to_file("$folder/san", 'subjectAltName=IP:127.0.0.1');
 for my $name (qw(server cert alice root stranger))
 {
-	openssl("req -newkey rsa:2048 -nodes -subj /CN=$name -keyout $name.key -out $name.csr");
+	openssl("req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -keyout $name.key -out $name.csr");
 	openssl("x509 -req -days 2 -in $name.csr -CA ca.crt -CAkey ca.key -CAcreateserial -extfile san -out $name.crt");
 }
 my $node = $cluster->node(1);

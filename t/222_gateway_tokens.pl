@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/lib";
 use Digest::SHA qw(hmac_sha256 sha256);
 use Etcd qw(etcdctl);
 use File::Find;
+use Gateway 'reload_gateway';
 use HTTP::Tiny;
 use JSON::XS;
 use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
@@ -121,9 +122,13 @@ sub search
 {
 	my ($bytes, $step) = @_;
 	my $tried = 0;
-	while ($bytes =~ /((?:[^\0]|\0(?!\0)){32,})/g)
+	while ($bytes =~ /[^\0]/g)
 	{
-		my ($run, $from) = ($1, $-[1]);
+		my $from = $-[0] > 0 ? $-[0] - 1 : 0;
+		my $to = index($bytes, "\0\0", pos($bytes));
+		pos($bytes) = $to = $to < 0 ? length($bytes) : $to;
+		next if $to - $from < 32;
+		my $run = substr($bytes, $from, $to - $from);
 		for (my $at = -$from % $step; $at <= length($run) - 32; $at += $step)
 		{
 			my $key = substr($run, $at, 32);
@@ -240,8 +245,7 @@ sub set_ttl
 {
 	my ($how) = @_;
 	$cluster->sql($_, "ALTER SYSTEM $how") for @members;
-	$cluster->sql($_, 'SELECT pg_reload_conf()') for @members;
-	sleep(0.5);
+	reload_gateway($cluster->node($_), $cluster->endpoint($_)) for @members;
 	return;
 }
 
