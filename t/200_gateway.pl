@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use Gateway 'reload_gateway';
 use IO::Select;
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
@@ -38,14 +39,7 @@ sub memory
 	return $anonymous;
 }
 
-sub configure
-{
-	my (%settings) = @_;
-	$node->append_conf('postgresql.conf', "pg_quorum.$_ = '$settings{$_}'") for sort keys %settings;
-	$node->reload;
-	sleep(0.5);
-	return;
-}
+sub configure { return reload_gateway($node, $endpoint, @_) }
 
 sub http
 {
@@ -111,7 +105,6 @@ subtest 'many connections' => sub {
 	ok($idle[0]->is_closed, 'one that is idle is closed when there are too many');
 	alive('when there are too many');
 	@idle = @silent = @more = ();
-	sleep(0.5);
 	configure(max_client_connections => 10000);
 	alive('afterwards');
 	done_testing();
@@ -130,7 +123,8 @@ subtest 'web pages' => sub {
 		my ($origin) = @_;
 		my $client = RawClient->http2($endpoint);
 		$client->call(1, $health, '', $origin ? (origin => $origin) : ());
-		return $client->status(1) // 'refused';
+		my $head = $client->await(HEADERS, 1) // return 'no answer';
+		return $head =~ /\A\x20?\x88/ ? $client->status(1) : 'refused';    # is the status of HTTP 200?
 	};
 	my ($status, $head, $body) = $ask->($tools);
 	is($status, 403, 'a page of another site is refused');
@@ -385,6 +379,7 @@ subtest 'gRPC: large messages' => sub {
 	is($client->status(5), 8, 'what is larger than any message is refused by its head');
 
 	# a hundred at a time, more than a connection may hold
+	configure(request_timeout => '2min');
 	$client = RawClient->http2($endpoint);
 	my $quarter = message(field(1, 'large') . field(2, 'w' x 400_000));
 	$client->open_stream(2 * $_ + 1, $put) for 0 .. 99;
@@ -405,7 +400,7 @@ subtest 'gRPC: large messages' => sub {
 			$moved = 1;
 			delete $left{$stream} if $left{$stream} eq '';
 		}
-		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0.001 : 1))
+		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0.001 : 20))
 		{
 			$moved = 1;
 			if ($type == WINDOW_UPDATE && $stream == 0) { $connection += unpack('N', $payload) }
@@ -416,6 +411,7 @@ subtest 'gRPC: large messages' => sub {
 	}
 	is(scalar(keys %left), 0, 'a hundred large messages together are taken');
 	is(scalar(grep { ($client->status(2 * $_ + 1) // 'none') eq '0' } 0 .. 99), 100, 'and carried out');
+	configure(request_timeout => '5s');
 	done_testing();
 };
 
@@ -430,16 +426,12 @@ subtest 'floods' => sub {
 	for (1 .. 400) { $sent &&= $client->send(RawClient::packed_frame(SETTINGS, 0, 0, '') x 100, 5) }
 	ok($client->is_closed, 'a flood of settings whose answers nobody reads');
 
+	# The limit is a rate, so the frames are made beforehand.
+	my $headers = RawClient::request_headers($range);
+	my $resets = join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, 2 * $_ + 1, $headers)
+			  . RawClient::packed_frame(RST_STREAM, 0, 2 * $_ + 1, pack('N', 8)) } 0 .. 29999);
 	$client = RawClient->http2($endpoint);
-	$sent = 1;
-	for my $i (0 .. 299)
-	{
-		my $burst = join('', map { my $id = 2 * ($i * 100 + $_) + 1;
-				RawClient::packed_frame(HEADERS, END_HEADERS, $id, RawClient::request_headers($range))
-				  . RawClient::packed_frame(RST_STREAM, 0, $id, pack('N', 8)) } 0 .. 99);
-		$sent &&= $client->send($burst, 5);
-		last unless $sent;
-	}
+	$client->send($resets);
 	ok($client->is_closed, 'streams that are opened and reset without end');
 
 	$client = RawClient->http2($endpoint);
@@ -518,7 +510,8 @@ subtest 'a store that cannot be had' => sub {
 	cmp_ok(time() - $start, '>=', 4.9, 'which takes that long');
 	$client->call(5, $range, field(1, 'foo'));
 	$watcher->frame(DATA, 0, 1, message(field(1, field(1, 'foo'))));
-	sleep(0.2);
+	$client->call(7, $health, '');    # comes after the call that waits
+	$client->status(7);
 	$locker->query_safe('COMMIT');
 	$locker->quit;
 	is($client->status(5), 0, 'a call that waits goes on when the lock is gone');

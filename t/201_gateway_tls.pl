@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use Gateway 'reload_gateway';
 use IPC::Run;
 use POSIX qw(strftime);
 use HTTP::Tiny;
@@ -83,9 +84,7 @@ sub reload
 {
 	my (%settings) = @_;
 	my $from = -s $node->logfile;
-	$node->append_conf('postgresql.conf', "pg_quorum.$_ = '$settings{$_}'") for sort keys %settings;
-	$node->reload;
-	sleep(0.7);
+	reload_gateway($node, "127.0.0.1:$plain", %settings);
 	return slurp_file($node->logfile, $from);
 }
 
@@ -139,6 +138,7 @@ ok($confused->is_closed, 'plain bytes to the port of TLS');
 my @silent = map { RawClient->new("127.0.0.1:$port") } 1 .. 100;
 $_->send("\x16\x03\x01\x02\x00\x01") for @silent;
 like(ask(), qr/200 OK/, 'others are served while a hundred stop within their handshake');
+$cluster->advance_clock(10);
 ok($silent[99]->is_closed(20), 'which they get ten seconds for');
 
 # certificates that change

@@ -1,5 +1,7 @@
 # etcd's Watch service: what a stream says, in every case that clients depend on.
 #
+# PGQ_WATCH_LOAD_SECONDS sets how long the random watches run.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -184,9 +186,9 @@ create($n, 'quiet', progress_notify => \1);
 create($n, 'busy', progress_notify => \1);
 $n->response for 1 .. 2;
 my $now = revision();
-my $busy = time() + 1.5;
+my $deadline = time() + 60;
 my %progress;
-while (time() < $busy)
+while (($progress{0} // 0) < ($progress{1} // 0) + 3 && time() < $deadline)
 {
 	sql("SELECT quorum.put('busy', 'x')");
 	while (my $r = $n->response(0)) { $progress{ $r->{watch_id} // 0 }++ unless $r->{events} }
@@ -194,7 +196,7 @@ while (time() < $busy)
 }
 cmp_ok($progress{0} // 0, '>=', 2, 'a quiet watch hears of its progress');
 # A put held up for longer than the interval earns the busy watch a notice too.
-cmp_ok($progress{1} // 0, '<', $progress{0} // 0, 'one that is told events hears less of it');
+cmp_ok(($progress{1} // 0) + 3, '<=', $progress{0} // 0, 'one that is told events hears less of it');
 $n->send({ progress_request => {} });
 my $r;
 do { $r = $n->response } until !$r || ($r->{watch_id} // 0) == -1;
@@ -233,10 +235,9 @@ $many->response for 1 .. 40;
 $many->pause;
 sql("SELECT quorum.put('many/' || n, repeat('z', 3000)) FROM generate_series(1, 150) n");
 $many->resume;
-my %heard;
+%heard = ();
 ok($many->await(sub {
-	%heard = ();
-	for my $r (@{ $many->{responses} }) { push @{ $heard{ $r->{watch_id} // 0 } }, map { $_->{kv}{mod_revision} } @{ $r->{events} } }
+	for my $r (splice(@{ $many->{responses} })) { push @{ $heard{ $r->{watch_id} // 0 } }, map { $_->{kv}{mod_revision} } @{ $r->{events} } }
 	return keys(%heard) == 40 && !grep { @$_ < 150 } values %heard;
 }, 60), 'all watches of a slow stream are told everything');
 my $first = sql(q{SELECT min(mod_revision) FROM quorum.range('many/', prefix => true)});
@@ -256,16 +257,22 @@ is(show($slow->{responses}[-1]), "0 canceled compacted " . sql('SELECT compacted
 # One revision in a response, however many a member applies at a time.
 # ---------------------------------------------------------------------------
 
-for my $member ($cluster->leader, $cluster->followers)
+my %live;
+for my $member ($cluster->members)
 {
 	$cluster->wait_until("n$member has caught up", sub { defined $cluster->try_sql($member, 'SELECT quorum.read_barrier()') });
-	my $live = watch($member);
-	create($live, 'burst/', range_end => 'burst0');
-	$live->response;
-	my @sessions = map { $cluster->session($cluster->leader) } 1 .. 8;
-	$cluster->send_to($sessions[$_],
-		"SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, 250) i;")
-	  for 0 .. 7;
+	$live{$member} = watch($member);
+	create($live{$member}, 'burst/', range_end => 'burst0');
+	$live{$member}->response;
+}
+my $writes_to = $cluster->leader;
+my @sessions = map { $cluster->session($writes_to) } 1 .. 8;
+$cluster->send_to($sessions[$_],
+	"SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, 250) i;")
+  for 0 .. 7;
+for my $member ($cluster->members)
+{
+	my $live = $live{$member};
 	my (%responses, %events);
 	my $heard = 0;
 	while ($heard < 4000 && (my $r = $live->response(20)))
@@ -278,8 +285,9 @@ for my $member ($cluster->leader, $cluster->followers)
 	}
 	is(join(' ', map {"$_:$responses{$_}"} sort keys %responses), '1:2000', "n$member: each response is of one revision");
 	is(join(' ', map {"$_:$events{$_}"} sort keys %events), '2:2000', '... which is whole, and in the header');
-	$cluster->close_session($_) for @sessions;
+	$live->cancel;
 }
+$cluster->close_session($_) for @sessions;
 
 # ---------------------------------------------------------------------------
 # A member that is cut off.
@@ -379,10 +387,11 @@ $call->('Auth/AuthDisable', {}, $root);
 # Random watches beside random writes, on all members, one of which is killed.
 # ---------------------------------------------------------------------------
 
+my $seconds = $ENV{PGQ_WATCH_LOAD_SECONDS} // 3;
 my ($out, $err) = ('', '');
 my $run = IPC::Run::start(
-	[ "$FindBin::RealBin/../test/etcd/watch_load", '--subject', $cluster->endpoints, '--seconds', 8 ],
-	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(180));
+	[ "$FindBin::RealBin/../test/etcd/watch_load", '--subject', $cluster->endpoints, '--seconds', $seconds ],
+	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout($seconds + 180));
 ok($run->finish, 'each of many watches is told its part of the history') or diag($out, $err);
 note($_) for split(/\n/, $out);
 

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
 
 my $cluster = QuorumCluster->new('glock', gateway => 1)->start;
 my $console = EtcdConsole->new;
@@ -31,7 +31,7 @@ sub waits { my ($call) = @_; return ok(!$call->end(0.5), $_[1]) }
 sub lease
 {
 	my ($id) = @_;
-	call('Lease/LeaseGrant', { TTL => 60, ID => $id });
+	call('Lease/LeaseGrant', { TTL => 600, ID => $id });
 	return $id;
 }
 
@@ -98,7 +98,8 @@ waits($client, 'a client waits for a session');
 $cluster->send_to($session, "SELECT 'given up ' || quorum.unlock('shared');");
 ok($client->end(10), 'and has its turn');
 $cluster->send_to($session, "SELECT 'again ' || quorum.lock('shared');");
-sleep(0.5);
+$cluster->wait_until('the session in the queue', sub { keys_below('shared') =~ / / });
+$session->{run}->pump_nb;
 unlike($session->{out} // '', qr/^again/m, 'a session waits for a client');
 call('Lock/Unlock', { key => $client->{responses}[0]{key} });
 $cluster->hear($session, qr/^again \d+/m);

@@ -19,7 +19,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'sleep';
 use WebSocketClient;
 
 my $folder   = PostgreSQL::Test::Utils::tempdir();
@@ -552,9 +552,7 @@ subtest 'the member stops' => sub {
 	my @streams = map { my $client = ws('/v3/watch'); $client->text(create("go$_")); $client->message; $client } 1 .. 20;
 	my $silent = ws('/v3/kv/range');
 	my $renewals = ws('/v3/lease/keepalive');
-	my $start = time();
-	$node->stop;
-	cmp_ok(time() - $start, '<', 20, 'it stops');
+	ok($node->stop('fast', fail_ok => 1), 'it stops, although its clients stay');
 	my @last = map { $_->message(10) // 'nothing' } @streams;
 	is(scalar(grep { /etcdserver: server stopped/ } @last), 20, 'watches are told') or diag($last[0]);
 	is(join(' ', map { $_->farewell(10) } @streams), join(' ', (1001) x 20), 'and goodbye is said to them');

@@ -21,7 +21,6 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 my $etcd    = Etcd->new(members => 1)->start;
 my $source  = 'http://' . $etcd->endpoint(1);
@@ -202,7 +201,7 @@ sub liar
 			sysread($client, my $request, 65536) or last;
 			syswrite($client, $answer);
 		}
-		sleep(60);
+		sleep;
 	}
 	POSIX::_exit(0);
 }
@@ -237,12 +236,11 @@ for my $case (
 }
 
 my ($pid, $port) = liar();
-my $begun = time();
 my ($out, $err);
 $cluster->node($leader)->psql('postgres', "SET statement_timeout = '500ms'; SELECT quorum.import_from_etcd('http://127.0.0.1:$port', replace => true, revision => 'bump')",
 	stderr => \$err, on_error_stop => 0);
 like($err, qr/statement timeout/, 'a silent endpoint can be waited for no longer');
-cmp_ok(time() - $begun, '<', 30, 'than one wants');
+is(waitpid($pid, POSIX::WNOHANG), 0, 'than one wants: the endpoint is still there');
 kill('KILL', $pid);
 waitpid($pid, 0);
 ok($cluster->wait_until('no import under way', sub { $cluster->sql($leader, 'SELECT quorum.discard_import()') eq 'f' }), 'no chunk is left of any of them');

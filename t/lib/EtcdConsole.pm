@@ -57,9 +57,9 @@ sub listen
 	return unless $self->{select}->can_read($seconds > 0 ? $seconds : 0);
 	my $read = sysread($self->{out}, $self->{rest}, 1 << 20, length($self->{rest}));
 	croak 'the console has ended' unless $read;
-	while ($self->{rest} =~ s/^(.*)\n//)
+	for my $line (split(/\n/, substr($self->{rest}, 0, rindex($self->{rest}, "\n") + 1, '')))
 	{
-		my ($name, $kind, $what) = split(/ /, $1, 3);
+		my ($name, $kind, $what) = split(/ /, $line, 3);
 		my $call = $self->{calls}{$name} or next;
 		if ($kind eq 'response') { push @{ $call->{responses} }, $json->decode($what) }
 		else
