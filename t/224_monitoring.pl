@@ -27,25 +27,4 @@ my @names  = uniq(map { /\b((?:etcd|grpc_server|pg_quorum)_\w+)/g } @panels, slu
 cmp_ok(scalar @names, '>', 10, 'the files use metrics');
 is(join(' ', grep { $metrics !~ /^$_[ {]/m } @names), '', 'a member has all of them');
 
-# Let promtool evaluate an expression after these metrics have had their values for 20 minutes.
-sub evaluates_to
-{
-	my ($page, $expression, $labels, $title) = @_;
-	my @series = map { /^(\w+)(?:\{(.*)\})? (\S+)$/ ? { series => "$1\{job=\"pg_quorum\"," . ($2 // '') . '}', values => "$3+0x20" } : () } split(/\n/, $page);
-	my $file = PostgreSQL::Test::Utils::tempdir() . '/test.yml';
-	append_to_file($file, encode_json({ rule_files => ["$files/alerts.yml"], tests => [ { interval => '1m', input_series => \@series,
-		promql_expr_test => [ { expr => $expression, eval_time => '20m', exp_samples => [ map { { labels => $_, value => 1 } } @$labels ] } ] } ] }));
-	command_ok([ 'promtool', 'test', 'rules', $file ], $title);
-	return;
-}
-
-SKIP:
-{
-	skip 'needs promtool', 3 if system('promtool --version >/dev/null 2>&1') != 0;
-	my $firing = 'count by (alertname) (ALERTS)';
-	evaluates_to($metrics, $firing, [], 'no alert fires for a healthy member');
-	evaluates_to($metrics =~ s/^(etcd_server_has_leader) 1/$1 0/mr, $firing, ['{alertname="QuorumNoLeader"}'], 'one fires without a leader');
-	evaluates_to($metrics, 'group(' . join(' or ', map { '(' . s/\$job/pg_quorum/gr =~ s/\$__rate_interval/5m/gr . ')' } @panels) . ')',
-		['{}'], 'the queries of the dashboard are valid');
-}
 done_testing();

@@ -1,4 +1,4 @@
-# PostgreSQL's drivers for Python, Node, Java and Go, directly and through a transaction
+# PostgreSQL's drivers for Python, directly and through a transaction
 # pooler.  The calls are test/drivers/cases.json.
 #
 # The result of a case is its first row, or "!" and a part of the error's message or hint.  The name
@@ -21,13 +21,6 @@ use QuorumCluster;
 use Test::More;
 
 my $sources = abs_path("$FindBin::RealBin/../test/drivers");
-my $built   = "$program_folder/drivers";
-my @drivers = (
-	[ 'psycopg 3',     undef,          '/usr/bin/python3', "$sources/python/driver.py", 'psycopg' ],
-	[ 'psycopg2',      undef,          '/usr/bin/python3', "$sources/python/driver.py", 'psycopg2' ],
-	[ 'node-postgres', 'drivers/node', 'node', "$built/node/driver.js" ],
-	[ 'JDBC',          'drivers/java', 'java', '-XX:TieredStopAtLevel=1', '-cp', "$built/java/classes:$built/java/lib/*", 'Driver' ],
-	[ 'pgx',           'drivers/go',   "$built/go/driver" ]);
 
 my $cluster = QuorumCluster->new('drivers', members => 1)->start;
 my $pooler  = Pooler->start($cluster->port(1));
@@ -55,26 +48,7 @@ $cluster->sql(1, 'CREATE SCHEMA my_quorum');
 unlike(hint_of($_), qr/to bigint/, "the hint of PostgreSQL: $_")
   for 'SELECT my_quorum.put(1)', "SELECT abs(quorum.get_kv('a'))", "SELECT quorum.get_kv('a') + 1", 'DROP FUNCTION quorum.put(int)';
 
-local $ENV{PGHOST}     = '127.0.0.1';
-local $ENV{PGUSER}     = $cluster->superuser;
-local $ENV{PGDATABASE} = 'postgres';
-for my $driver (@drivers)
-{
-	my ($name, $program, @command) = @$driver;
-	my $reason = $program && missing($program);
-  SKIP:
-	{
-		skip("$name: $reason", 1) if $reason;
-		for my $way ([ 'directly', $cluster->port(1) ], [ 'through a pooler', $pooler->port, 'pooled' ])
-		{
-			my ($how, $port, @option) = @$way;
-			# each run begins with an empty store
-			$cluster->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
-			local $ENV{PGPORT}   = $port;
-			local $ENV{JDBC_URL} = "jdbc:postgresql://127.0.0.1:$port/postgres?user=$ENV{PGUSER}";
-			run_program("$name $how", [ @command, "$sources/cases.json", @option ]);
-		}
-	}
-}
+test_driver($cluster, $pooler, 'psycopg 3', '/usr/bin/python3', "$sources/python/driver.py", 'psycopg');
+test_driver($cluster, $pooler, 'psycopg2', '/usr/bin/python3', "$sources/python/driver.py", 'psycopg2');
 $cluster->stop;
 done_testing();

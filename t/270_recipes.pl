@@ -1,5 +1,5 @@
-# The programs of docs/recipes, as they are printed there: as a quorum_writer,
-# through a transaction pooler and a proxy.
+# The programs of docs/recipes in SQL, Bash and Python, as they are printed there: as a
+# quorum_writer, through a transaction pooler and a proxy.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -8,73 +8,13 @@
 
 use strict;
 use warnings;
-use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use ClientPrograms;
-use Pooler;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use QuorumCluster;
+use Recipes ':all';
 use Test::More;
 
-my $pages   = abs_path("$FindBin::RealBin/../docs/recipes");
-my $folder  = PostgreSQL::Test::Utils::tempdir();
-my $cluster = QuorumCluster->new('recipes')->start;
-my $role    = 'CREATE ROLE app LOGIN IN ROLE quorum_writer';
-$cluster->sql($_, $role) for $cluster->members;
-my $proxy = PostgreSQL::Test::Cluster->new('proxy');
-$proxy->init;
-$proxy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nmax_connections = 50\nshared_preload_libraries = 'pg_quorum'\n" .
-	"pg_quorum.proxy_for = '" . join('; ', map { $cluster->conninfo($_) =~ s/user=.*/user=app/r } $cluster->members) . "'\n");
-$proxy->start;
-$proxy->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $role; GRANT CREATE ON SCHEMA public TO app");
-my $pooler = Pooler->start($proxy->port, 20);
-my @running;
-
-local $ENV{PGHOST}     = '127.0.0.1';
-local $ENV{PGPORT}     = $pooler->port;
-local $ENV{PGUSER}     = 'app';
-local $ENV{PGDATABASE} = 'postgres';
-local $ENV{JDBC_URL}   = "jdbc:postgresql://127.0.0.1:$ENV{PGPORT}/postgres?user=$ENV{PGUSER}&prepareThreshold=0";
-local $ENV{NODE_PATH}  = "$program_folder/drivers/node/node_modules";
-
-# The code blocks in one language of a page
-sub code
-{
-	my ($page, $language) = @_;
-	return slurp_file("$pages/$page.md") =~ /^```$language\n(.*?)^```$/msg;
-}
-
-# The first of them as a file
-sub program
-{
-	my ($page, $language, $name) = @_;
-	my ($code) = code($page, $language) or die "$page.md has no program in $language\n";
-	my $file = "$folder/" . ($name // "$page.$language");
-	append_to_file($file, $code) unless -e $file;
-	return $file;
-}
-
-# Start a program with its output in a file.
-sub start
-{
-	my (@command) = @_;
-	my $self = { log => "$folder/log" . @running };
-	$self->{run} = IPC::Run::start(\@command, '<', \undef, '>', $self->{log}, '2>&1');
-	push @running, $self;
-	return $self;
-}
-
-sub output { my ($program) = @_; return slurp_file($program->{log}) }
-sub stop { my ($program) = @_; $program->{run}->kill_kill(grace => 5) if $program->{run}; delete $program->{run}; return }
-
-sub prints
-{
-	my ($program, $pattern, $name) = @_;
-	ok($cluster->wait_until($name, sub { output($program) =~ $pattern }), $name) or diag(output($program));
-	return $1;
-}
+my ($cluster, $proxy, $pooler, $folder) = start_servers();
 
 # The exit status of a program, when it has ended
 sub status
@@ -101,45 +41,14 @@ sub child_ends
 	return ok($cluster->wait_until($name, sub { (eval { slurp_file("/proc/$job->{child}/stat") } // '') !~ /\(sleep\) [^Z]/ }), $name);
 }
 
-# What psql prints for a script, with these variables
-sub psql
-{
-	my ($script, %variables) = @_;
-	my ($out, $err) = ('', '');
-	IPC::Run::run([ 'psql', '-AtXq', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose', map { ('-v', "$_=$variables{$_}") } sort keys %variables ],
-		'<', \$script, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
-	chomp $out;
-	return $out . $err;
-}
-
 # ---------------------------------------------------------------------------
-# A server that hangs, with candidates in four languages and other programs
+# A server that hangs, with candidates and other programs
 # ---------------------------------------------------------------------------
 
-my $built = "$program_folder/drivers";
-my %command = (
-	python => [ '/usr/bin/python3', program('leader-election', 'python') ],
-	node   => [ 'node', program('leader-election', 'js') ],
-	go     => ["$built/go/leader/leader"],
-	java   => [ 'java', '-cp', "$built/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
-my ($who_leads) = code('leader-election', 'sql');
-my %candidates;
 my $first = psql("SELECT quorum.acquire('reports', 'test', ttl => '1h')");
-for my $language (sort keys %command)
-{
-	my $reason = $language ne 'python' && missing("drivers/$language");
-  SKIP:
-	{
-		skip("$language: $reason", 1) if $reason;
-		$candidates{$language} = start(@{ $command{$language} }, $language);
-	}
-}
+my %candidates = map { $_ => start('/usr/bin/python3', program('leader-election', 'python'), $_) } 'python1', 'python2';
 my %clients = (%candidates, flags => start('/usr/bin/python3', program('feature-flags', 'python'), 'process1'));
-$clients{subscriber} = start('node', program('publish-subscribe', 'js'), 'idle') if $candidates{node};
-$cluster->wait_until('all clients', sub {
-	local @ENV{ 'PGDATABASE', 'PGUSER' } = ('pgbouncer', $cluster->superuser);
-	my @clients = psql('SHOW CLIENTS') =~ /^C\|[^|]*\|postgres\|/mg;
-	return @clients >= keys %clients; });
+await_clients(scalar keys %clients);
 prints($clients{flags}, qr/new checkout: None/, 'a process without flags');
 my $places = "SELECT quorum.count('exports/', prefix => true)";
 my $job    = stubborn_job();
@@ -155,34 +64,13 @@ child_ends($job, 'a limited job that cannot renew its place is ended');
 	local $ENV{PGPORT} = $proxy->port;
 	is(psql($places), '1', 'before another one can get the place');
 }
-my $silent = sub { join ' ', grep { output($clients{$_}) !~ /timeout|timed out|closed|I\/O error|attempt failed/i } sort keys %clients };
-$cluster->wait_until('their errors', sub { $silent->() eq '' });
-is($silent->(), '', 'all programs report a server that hangs');
-$pooler->signal('CONT');
-$pooler->restart;
-stop($clients{subscriber}) if $clients{subscriber};
+report_hang(%clients);
 
 # ---------------------------------------------------------------------------
 # Leader election: all candidates go on after that, and each leads once
 # ---------------------------------------------------------------------------
 
-psql("SELECT quorum.release('reports', $first)");
-my $last = 0;
-while (%candidates)
-{
-	my ($leader, $process, $token);
-	$cluster->wait_until('a leader', sub { ($leader, $process, $token) = psql($who_leads) =~ /^(\w+)(.*)\|(\d+)$/; $leader && $candidates{$leader} })
-		or die "no leader\n";
-	like($process, qr/^:\d+$/, 'the holder is a process, not a host');
-	prints($candidates{$leader}, qr/^$leader$process leads with token $token$/m, "$leader leads");
-	cmp_ok($token, '>', $last, 'with a greater token than the leader before');
-	my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;
-	is("@others", '', 'no other one does');
-	stop(delete $candidates{$leader});
-	# the first leader is replaced when its time is over, the others at once
-	psql("SELECT quorum.release('reports', $token)") if $last;
-	$last = $token;
-}
+each_leads($first, %candidates);
 
 # ---------------------------------------------------------------------------
 # Jobs
@@ -265,32 +153,6 @@ ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'it com
 stop($instance);    # its lease expires during the next tests
 
 # ---------------------------------------------------------------------------
-# Publish and subscribe
-# ---------------------------------------------------------------------------
-
-SKIP:
-{
-	my $reason = missing('drivers/node');
-	skip("node: $reason", 1) if $reason;
-	my ($publish) = code('publish-subscribe', 'sql');
-	my @subscriber = ('node', program('publish-subscribe', 'js'), 'mailer');
-	psql($publish);
-	my $subscriber = start(@subscriber);
-	prints($subscriber, qr/^mailer received .*17.*\n/, 'a message from before');
-	psql($publish =~ s/17/18/r);
-	prints($subscriber, qr/17.*\n.*18.*\n/, 'a new one');
-	$cluster->wait_until('its position', sub { psql("SELECT quorum.get('positions/orders/mailer')::bigint = max(create_revision) FROM quorum.range('topics/', prefix => true)") eq 't' });
-	stop($subscriber);
-	psql($publish =~ s/17/$_/r) for 19, 20;
-	$subscriber = start(@subscriber);
-	prints($subscriber, qr/\A.*19.*\n.*20.*\n\z/, 'after a restart exactly what was missed');
-	psql(q{SELECT quorum.put_sequential('topics/orders/'::bytea, '\xff'::bytea)});
-	psql($publish =~ s/17/21/r);
-	prints($subscriber, qr/"order": 21/, 'a message that is not text does not block the next');
-	stop($subscriber);
-}
-
-# ---------------------------------------------------------------------------
 # Fencing
 # ---------------------------------------------------------------------------
 
@@ -351,7 +213,5 @@ is(slurp_file("$folder/reboots"), "m1\nm2\n", 'no machine reboots while a member
 
 ok($cluster->wait_until('expiry', sub { psql($instances) eq '' }), 'an instance that was killed disappears');
 
-stop($_) for @running;
-$proxy->stop;
-$cluster->stop;
+stop_servers();
 done_testing();

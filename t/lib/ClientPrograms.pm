@@ -2,6 +2,7 @@
 #
 #   test_client('go');                  # a whole test: test/clients/go on three members
 #   run_program($name, \@command);      # any program that prints TAP: its tests become ours
+#   test_driver($cluster, $pooler, $name, @command);    # a program under test/drivers/, on one member
 #   my $reason = missing('drivers/go'); # why scripts/client-programs has not built a program, if so
 #
 # A program under test/clients/ gets the endpoints of the members, and optionally an endpoint with TLS
@@ -20,14 +21,16 @@ package ClientPrograms;
 
 use strict;
 use warnings;
+use Cwd 'abs_path';
 use Etcd;
 use Exporter 'import';
+use File::Basename 'dirname';
 use IPC::Run;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-our @EXPORT = qw($program_folder missing run_program test_client);
+our @EXPORT = qw($program_folder missing run_program test_client test_driver);
 
 # What scripts/client-programs has built
 our $program_folder = $ENV{PGQ_CLIENTS} // '/var/tmp/pg_quorum-clients';
@@ -98,6 +101,24 @@ sub test_client
 	is($cluster->findings,    '', 'all pages are sound');
 	$cluster->stop;
 	done_testing();
+	return;
+}
+
+sub test_driver
+{
+	my ($cluster, $pooler, $name, @command) = @_;
+	local $ENV{PGHOST}     = '127.0.0.1';
+	local $ENV{PGUSER}     = $cluster->superuser;
+	local $ENV{PGDATABASE} = 'postgres';
+	for my $way ([ 'directly', $cluster->port(1) ], [ 'through a pooler', $pooler->port, 'pooled' ])
+	{
+		my ($how, $port, @option) = @$way;
+		# each run begins with an empty store
+		$cluster->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
+		local $ENV{PGPORT}   = $port;
+		local $ENV{JDBC_URL} = "jdbc:postgresql://127.0.0.1:$port/postgres?user=$ENV{PGUSER}";
+		run_program("$name $how", [ @command, abs_path(dirname(__FILE__) . '/../../test/drivers/cases.json'), @option ]);
+	}
 	return;
 }
 

@@ -24,6 +24,7 @@ use IPC::Run;
 use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -71,7 +72,7 @@ $self->{etcd3}
 bootstrap:
   dcs:
     ttl: 20
-    loop_wait: 2
+    loop_wait: 1
     retry_timeout: 9
     synchronous_mode: true
     postgresql:
@@ -228,14 +229,8 @@ sub conninfo { return "host=127.0.0.1 port=$_[0]{node}{$_[1]}{port} dbname=postg
 sub value
 {
 	my ($self, $name, $query) = @_;
-	my ($out, $err) = ('', '');
-	my $done = eval {
-		IPC::Run::run(
-			[ 'psql', '-XqAt', '-v', 'ON_ERROR_STOP=1', '-d', $self->conninfo($name), '-c', $query ],
-			'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(30));
-	};
-	chomp $out;
-	return $done ? $out : undef;
+	my ($status, $out) = Psql->of($self->conninfo($name), 'psql')->run($query, ON_ERROR_STOP => 1, timeout => 30);
+	return defined $status && $status == 0 ? $out : undef;
 }
 
 # ---------------------------------------------------------------------------
@@ -250,9 +245,9 @@ sub start_writers
 	$self->value('p1', 'CREATE TABLE writes (id text PRIMARY KEY)');
 	for my $name ($self->names)
 	{
-		my $insert = "INSERT INTO writes VALUES ('$name \$n') RETURNING id";
+		my $insert = "SELECT pg_sleep(0.05) \\g /dev/null\nINSERT INTO writes VALUES ('$name ' || gen_random_uuid()) RETURNING id;";
 		$self->{writers}{$name} = IPC::Run::start(
-			[ 'sh', '-c', qq{while :; do n=\$((n + 1)); psql -XqAt -d "\$1" -c "$insert"; sleep 0.05; done}, 'sh', $self->conninfo($name) ],
+			[ 'sh', '-c', q{trap 'kill $!; exit' TERM; while :; do yes "$2" | psql -XqAt -d "$1" & wait; sleep 0.25; done}, 'sh', $self->conninfo($name), $insert ],
 			'<', \undef, '>>', "$self->{folder}/$name.writes", '2>', '/dev/null');
 	}
 	return;
@@ -278,7 +273,7 @@ sub await
 	my ($self, $what, $condition) = @_;
 	my $started = time();
 	my $done = 0;
-	sleep(0.25) until ($done = $condition->()) || time() - $started > LIMIT;
+	sleep(0.5) until ($done = $condition->()) || time() - $started > LIMIT;
 	ok($done, $what) or $self->show_logs;
 	note(sprintf('%s: %.1f s', $what, time() - $started));
 	return $done;

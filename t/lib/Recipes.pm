@@ -1,0 +1,160 @@
+# Recipes - the programs of docs/recipes, as they are printed there.
+#
+#   my ($cluster, $proxy, $pooler, $folder) = start_servers();
+#   my $program = start('bash', program('run-once', 'bash'), 'nightly', 'echo', 'done');
+#   prints($program, qr/done/, 'it runs');
+#   stop_servers();
+#
+# The programs connect as a quorum_writer, through a transaction pooler and a proxy.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Recipes.pm
+
+package Recipes;
+
+use strict;
+use warnings;
+use Carp;
+use Cwd 'abs_path';
+use Exporter 'import';
+use File::Basename 'dirname';
+use IPC::Run;
+use Pooler;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use QuorumNode;
+use Test::More;
+
+our @EXPORT_OK = qw(start_servers stop_servers code program start output stop prints psql await_clients report_hang each_leads);
+our %EXPORT_TAGS = (all => \@EXPORT_OK);
+
+my $pages = abs_path(dirname(__FILE__) . '/../../docs/recipes');
+my ($cluster, $proxy, $pooler, $folder, @running);
+
+sub start_servers
+{
+	$folder  = PostgreSQL::Test::Utils::tempdir();
+	$cluster = QuorumCluster->new('recipes')->start;
+	my $role = 'CREATE ROLE app LOGIN IN ROLE quorum_writer';
+	$cluster->sql($_, $role) for $cluster->members;
+	$proxy = QuorumNode->new('proxy');
+	$proxy->init;
+	$proxy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nmax_connections = 50\nshared_preload_libraries = 'pg_quorum'\n" .
+		"pg_quorum.proxy_for = '" . join('; ', map { $cluster->conninfo($_) =~ s/user=.*/user=app/r } $cluster->members) . "'\n");
+	$proxy->start;
+	$proxy->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $role; GRANT CREATE ON SCHEMA public TO app");
+	$pooler = Pooler->start($proxy->port, 20);
+
+	## no critic (RequireLocalizedPunctuationVars): for the rest of the test
+	@ENV{qw(PGHOST PGPORT PGUSER PGDATABASE)} = ('127.0.0.1', $pooler->port, 'app', 'postgres');
+	## use critic
+	return ($cluster, $proxy, $pooler, $folder);
+}
+
+sub stop_servers
+{
+	stop($_) for @running;
+	$proxy->stop;
+	$cluster->stop;
+	return;
+}
+
+# The code blocks in one language of a page
+sub code
+{
+	my ($page, $language) = @_;
+	return slurp_file("$pages/$page.md") =~ /^```$language\n(.*?)^```$/msg;
+}
+
+# The first of them as a file
+sub program
+{
+	my ($page, $language, $name) = @_;
+	my ($code) = code($page, $language) or die "$page.md has no program in $language\n";
+	my $file = "$folder/" . ($name // "$page.$language");
+	append_to_file($file, $code) unless -e $file;
+	return $file;
+}
+
+# Start a program with its output in a file.
+sub start
+{
+	my (@command) = @_;
+	my $self = { log => "$folder/log" . @running };
+	$self->{run} = IPC::Run::start(\@command, '<', \undef, '>', $self->{log}, '2>&1');
+	push @running, $self;
+	return $self;
+}
+
+sub output { my ($program) = @_; return slurp_file($program->{log}) }
+sub stop { my ($program) = @_; $program->{run}->kill_kill(grace => 5) if $program->{run}; delete $program->{run}; return }
+
+sub prints
+{
+	my ($program, $pattern, $name) = @_;
+	ok($cluster->wait_until($name, sub { output($program) =~ $pattern }), $name) or diag(output($program));
+	return;
+}
+
+# What psql prints for a script, with these variables
+sub psql
+{
+	my ($script, %variables) = @_;
+	my ($out, $err) = ('', '');
+	IPC::Run::run([ 'psql', '-AtXq', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose', map { ('-v', "$_=$variables{$_}") } sort keys %variables ],
+		'<', \$script, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
+	chomp $out;
+	return $out . $err;
+}
+
+# Wait until so many programs are connected to the pooler.
+sub await_clients
+{
+	my ($count) = @_;
+	$cluster->wait_until('all clients', sub {
+		local @ENV{ 'PGDATABASE', 'PGUSER' } = ('pgbouncer', $cluster->superuser);
+		my @clients = psql('SHOW CLIENTS') =~ /^C\|[^|]*\|postgres\|/mg;
+		return @clients >= $count; }, 120);
+	return;
+}
+
+# The pooler has been stopped.  When these programs have noticed that, it starts again.
+sub report_hang
+{
+	my (%clients) = @_;
+	my $silent = sub { join ' ', grep { output($clients{$_}) !~ /timeout|timed out|closed|I\/O error|attempt failed/i } sort keys %clients };
+	$cluster->wait_until('their errors', sub { $silent->() eq '' });
+	is($silent->(), '', 'all programs report a server that hangs');
+	$pooler->signal('CONT');
+	$pooler->restart;
+	return;
+}
+
+# Release the lock that has this token, and let each candidate lead once.
+sub each_leads
+{
+	my ($first, %candidates) = @_;
+	my ($who_leads) = code('leader-election', 'sql');
+	psql("SELECT quorum.release('reports', $first)");
+	my $previous = 0;
+	while (%candidates)
+	{
+		my ($leader, $process, $token);
+		$cluster->wait_until('a leader', sub { ($leader, $process, $token) = psql($who_leads) =~ /^(\w+)(.*)\|(\d+)$/; $leader && $candidates{$leader} })
+			or croak 'no leader';
+		like($process, qr/^:\d+$/, 'the holder is a process, not a host');
+		prints($candidates{$leader}, qr/^$leader$process leads with token $token$/m, "$leader leads");
+		cmp_ok($token, '>', $previous, 'with a greater token than the leader before');
+		my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;
+		is("@others", '', 'no other one does');
+		stop(delete $candidates{$leader});
+		# the first leader is replaced when its time is over, the others at once
+		psql("SELECT quorum.release('reports', $token)") if $previous;
+		$previous = $token;
+	}
+	return;
+}
+
+1;
