@@ -23,6 +23,9 @@ my $DIGEST_BYTES = 32;
 my $BLOCK_BYTES  = 512;
 my $CHUNK_BYTES  = 128 * 1024;
 
+# A snapshot of release 0836451 begins with this, and always has a digest.
+my $FRAMED_MAGIC = "PGQSNAP\001";
+
 # The last step of an import takes longer than other calls may, with many keys.
 my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
 
@@ -62,21 +65,28 @@ sub each_chunk
 	return;
 }
 
+# The least size of a whole file that begins with these bytes
+sub needed_bytes
+{
+	my ($file, $head) = @_;
+	return $file->{size} - $file->{size} % $BLOCK_BYTES + $DIGEST_BYTES if substr($head, 0, length($FRAMED_MAGIC)) eq $FRAMED_MAGIC;
+	fail("\"$file->{name}\" is not a snapshot of etcd") unless substr($head, $MAGIC_AT, length($MAGIC)) eq $MAGIC;
+	# the first meta page has the size of a page, and their number
+	return unpack('x24 V', $head) * unpack('x56 Q<', $head);
+}
+
 # Check a file against the digest at its end.  The file of a stopped etcd has none.
 # Returns what can be said about it.
 sub check
 {
 	my ($file) = @_;
-	my ($is_database, $needed);
+	my $needed;
 	my $sha  = Digest::SHA->new(256);
 	my $rest = $file->{size} % $BLOCK_BYTES;
 	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} bytes")
 	  if $file->{size} == 0 || $rest != 0 && $rest != $DIGEST_BYTES;
 	each_chunk($file, $file->{size} - $rest, sub {
-			$is_database //= substr($_[0], $MAGIC_AT, length($MAGIC)) eq $MAGIC;
-			fail("\"$file->{name}\" is not a snapshot of etcd") unless $is_database;
-			# the first meta page has the size of a page, and their number
-			$needed //= unpack('x24 V', $_[0]) * unpack('x56 Q<', $_[0]);
+			$needed //= needed_bytes($file, $_[0]);
 			$sha->add($_[0]) if $rest;
 		});
 	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} of $needed bytes") if $rest == 0 && $file->{size} < $needed;

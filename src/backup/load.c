@@ -11,6 +11,10 @@
  *
  * The members, alarms and versions belong to the cluster that made the file.
  *
+ * A snapshot file of release 0836451 is no database, but a framed copy:
+ * FRAMED_MAGIC, the chunks of a copy, each after its length in four big-endian
+ * bytes, and zeros up to the end of the block.  The digest is the same.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -24,6 +28,7 @@
 #include "common/sha2.h"
 #include "miscadmin.h"
 #include "storage/buffile.h"
+#include "utils/memutils.h"
 
 #include "backup/load.h"
 #include "backup/schema.h"
@@ -42,6 +47,9 @@
 /* Approximate size of an item in addition to its key and value */
 #define ITEM_BYTES		64
 
+#define FRAMED_MAGIC		"PGQSNAP\001"
+#define FRAMED_MAGIC_BYTES	8
+
 typedef enum LoadPhase
 {
 	LOAD_HEADER,
@@ -59,7 +67,9 @@ struct Load
 	pg_cryptohash_ctx *hash;	/* of all but the last bytes; NULL: checked */
 	uint8		tail[SNAPSHOT_DIGEST_BYTES];	/* the last bytes */
 	size_t		tail_len;
-	BoltReader *reader;
+	bool		framed;
+	uint64		next_frame;		/* its offset */
+	BoltReader *reader;			/* NULL if framed */
 	LoadPhase	phase;
 	bool		in_bucket;		/* of the phase */
 	/* an item that did not fit in the previous chunk */
@@ -73,18 +83,19 @@ struct Load
  * ----------------------------------------------------------------
  */
 
-bool
-load_is_database(const void *bytes, size_t len)
-{
-	return len >= BOLT_MAGIC_OFFSET + 4 &&
-		bolt_get32((const uint8 *) bytes + BOLT_MAGIC_OFFSET) == BOLT_MAGIC;
-}
-
 Load *
-load_begin(void)
+load_begin(const void *bytes, size_t len)
 {
-	Load	   *load = palloc0(sizeof(Load));
+	bool		framed = len >= FRAMED_MAGIC_BYTES &&
+		memcmp(bytes, FRAMED_MAGIC, FRAMED_MAGIC_BYTES) == 0;
+	bool		database = len >= BOLT_MAGIC_OFFSET + 4 &&
+		bolt_get32((const uint8 *) bytes + BOLT_MAGIC_OFFSET) == BOLT_MAGIC;
+	Load	   *load;
 
+	if (!framed && !database)
+		return NULL;
+	load = palloc0(sizeof(Load));
+	load->framed = framed;
 	load->file = BufFileCreateTemp(false);
 	load->hash = pg_cryptohash_create(PG_SHA256);
 	if (load->hash == NULL || pg_cryptohash_init(load->hash) < 0)
@@ -134,7 +145,7 @@ check_digest(Load *load)
 		elog(ERROR, "could not compute SHA-256");
 	pg_cryptohash_free(load->hash);
 	load->hash = NULL;
-	if (load->size % SNAPSHOT_BLOCK_BYTES == 0)
+	if (load->size % SNAPSHOT_BLOCK_BYTES == 0 && !load->framed)
 		return NULL;
 	if (load->size % SNAPSHOT_BLOCK_BYTES != SNAPSHOT_DIGEST_BYTES)
 		return "It is not complete.";
@@ -161,8 +172,9 @@ load_start(Load *load)
 {
 	const char *wrong = check_digest(load);
 
-	if (wrong == NULL && load->reader == NULL)
+	if (wrong == NULL && load->reader == NULL && !load->framed)
 		load->reader = bolt_reader_open(load->size, read_file, load, &wrong);
+	load->next_frame = FRAMED_MAGIC_BYTES;
 	load->phase = LOAD_HEADER;
 	load->in_bucket = false;
 	load->have_item = false;
@@ -185,6 +197,31 @@ int
 load_lost_passwords(const Load *load)
 {
 	return load->lost_passwords;
+}
+
+bool
+load_is_framed(const Load *load)
+{
+	return load->framed;
+}
+
+const char *
+load_next_frame(Load *load, char **bytes, size_t *len)
+{
+	uint32		head = 0;
+	uint64		at = load->next_frame + sizeof(head);
+
+	if (at <= load->size)
+		read_file(load->next_frame, &head, sizeof(head), load);
+	*len = pg_ntoh32(head);
+	if (*len == 0)
+		return "It ends before the last chunk.";
+	if (*len > load->size - at || *len > MaxAllocSize)
+		return "The length of a chunk is not valid.";
+	*bytes = palloc(*len);
+	read_file(at, *bytes, *len, load);
+	load->next_frame = at + *len;
+	return NULL;
 }
 
 /* ----------------------------------------------------------------
@@ -295,12 +332,12 @@ add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 
 	if (user == NULL)
 		return "A user in it is not valid.";
-	if (user->password.len > 0 &&
-		!password_verifier_is_valid((char *) user->password.data,
+	if (!password_verifier_is_valid((char *) user->password.data,
 									user->password.len))
 	{
 		user->password.len = 0;
-		load->lost_passwords++;
+		if (user->options == NULL || !user->options->no_password)
+			load->lost_passwords++;
 	}
 	quorum__copy_auth__init(auth);
 	auth->kind = QUORUM__COPY_AUTH__KIND__USER;

@@ -20,14 +20,13 @@
 
 typedef struct Load Load;
 
-/* Is this the beginning of such a file?  20 bytes are enough to tell. */
-extern bool load_is_database(const void *bytes, size_t len);
-
 /*
- * Begin with an empty file, in the current memory context.  It is kept in a
- * temporary file until the end of the transaction or load_end().
+ * If these bytes are the beginning of such a file, begin with an empty one, in
+ * the current memory context; else return NULL.  20 bytes are enough to tell.
+ * It is kept in a temporary file until the end of the transaction or
+ * load_end().
  */
-extern Load *load_begin(void);
+extern Load *load_begin(const void *bytes, size_t len);
 
 /* Add the next bytes of the file */
 extern void load_add(Load *load, const void *bytes, size_t len);
@@ -47,7 +46,14 @@ extern const char *load_start(Load *load);
  */
 extern const char *load_next(Load *load, Quorum__CopyChunk *chunk);
 
-/* Number of users whose password hash this store does not accept */
+/*
+ * A framed file (load.c) contains the packed chunks of a copy.  They are read
+ * with load_next_frame() in place of load_next().
+ */
+extern bool load_is_framed(const Load *load);
+extern const char *load_next_frame(Load *load, char **bytes, size_t *len);
+
+/* Number of users whose password is missing, or not accepted by this store */
 extern int	load_lost_passwords(const Load *load);
 
 extern void load_end(Load *load);

@@ -53,6 +53,9 @@
 /* A step ends after this many bytes of output */
 #define STEP_BYTES		(256 * 1024)
 
+/* A warning names at most this many users */
+#define NAMED_USERS		10
+
 /* Check the clock once for this many items */
 #define CLOCK_EVERY		32
 
@@ -199,30 +202,59 @@ compare_items(const void *a, const void *b)
 }
 
 /*
- * etcd knows bcrypt hashes only.  A user who has none gets an empty password,
- * with which nobody can log in.
+ * etcd knows bcrypt hashes only.  A user who has none keeps the SCRAM-SHA-256
+ * verifier, which pg_quorum accepts and in etcd matches no password.  Returns
+ * whether this is such a user.
  */
-static void
+static bool
 add_user(Save *save, const StoreAuthItem *item)
 {
 	Authpb__User *user = (Authpb__User *)
 		auth_unpack(&authpb__user__descriptor, item->value, item->value_len);
+	size_t		hash_len;
+	const char *hash = password_bcrypt_part((char *) user->password.data,
+											user->password.len, &hash_len);
 	char	   *value;
 	size_t		len;
 
-	user->password.data = (uint8_t *)
-		password_bcrypt_part((char *) user->password.data, user->password.len,
-							 &user->password.len);
+	if (hash_len > 0)
+	{
+		user->password.data = (uint8_t *) hash;
+		user->password.len = hash_len;
+	}
 	value = pb_pack(&user->base, &len);
 	add_small(save, IN_USERS, item->key.data, item->key.len, value, len);
+	return hash_len == 0 && user->password.len > 0;
+}
+
+/* Add a name to a list for a message.  A name can have any bytes. */
+static void
+append_name(StringInfo names, const TreeKey *name)
+{
+	uint32		i;
+
+	appendStringInfoString(names, names->len > 0 ? ", \"" : "\"");
+	for (i = 0; i < name->len; i++)
+	{
+		uint8		c = name->data[i];
+
+		if (c >= ' ' && c <= '~')
+			appendStringInfoChar(names, c);
+		else
+			appendStringInfo(names, "\\x%02x", c);
+	}
+	appendStringInfoChar(names, '"');
 }
 
 static void
 add_auth(Save *save, const StoreAuthItem *items, int n)
 {
 	char	   *enabled = palloc(1);
+	StringInfoData names;
+	int			unhashed = 0;
 	int			i;
 
+	initStringInfo(&names);
 	*enabled = save->meta->auth_enabled ? 1 : 0;
 	add_small(save, IN_AUTH, KEY_AUTH_ENABLED, strlen(KEY_AUTH_ENABLED),
 			  enabled, 1);
@@ -230,11 +262,23 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 	for (i = 0; i < n; i++)
 	{
 		if (items[i].key.space == SPACE_USER)
-			add_user(save, &items[i]);
+		{
+			if (add_user(save, &items[i]) && unhashed++ < NAMED_USERS)
+				append_name(&names, &items[i].key);
+		}
 		else if (items[i].key.space == SPACE_ROLE)
 			add_small(save, IN_ROLES, items[i].key.data, items[i].key.len,
 					  items[i].value, items[i].value_len);
 	}
+	if (unhashed > 0)
+		ereport(WARNING,
+				(errmsg_plural("%d user cannot log in if this snapshot file is restored into etcd",
+							   "%d users cannot log in if this snapshot file is restored into etcd",
+							   unhashed, unhashed),
+				 errdetail("There is no bcrypt hash for %s%s.  pg_quorum restores all passwords.",
+						   names.data,
+						   unhashed > NAMED_USERS ? " and others" : ""),
+				 errhint("Before you move to etcd, set these passwords again, with at most 72 bytes.")));
 }
 
 static void

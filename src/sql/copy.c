@@ -195,10 +195,11 @@ refuse_copy(const ImportRun *run, const char *reason)
 }
 
 static void
-refuse_file(const char *reason)
+refuse_file(const Load *load, const char *reason)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			 load_is_framed(load) ? errmsg("snapshot file is damaged") :
 			 errmsg("database file of etcd is damaged"),
 			 errdetail_internal("%s", reason),
 			 errhint("Nothing was imported.  The rows of the query must be the bytes of the file, in their order.")));
@@ -351,15 +352,20 @@ give_file(ImportRun *run, Load *load)
 	{
 		MemoryContext old_context = MemoryContextSwitchTo(run->chunk_context);
 		Quorum__CopyChunk chunk;
+		char	   *frame = NULL;
+		size_t		len = 0;
 
 		CHECK_FOR_INTERRUPTS();
-		wrong = load_next(load, &chunk);
+		wrong = load_is_framed(load) ? load_next_frame(load, &frame, &len) :
+			load_next(load, &chunk);
 		MemoryContextSwitchTo(old_context);
-		if (wrong == NULL)
+		if (frame != NULL)
+			import_take(run, frame, len);
+		else if (wrong == NULL)
 			import_give(run, &chunk);
 	}
 	if (wrong != NULL)
-		refuse_file(wrong);
+		refuse_file(load, wrong);
 }
 
 /*
@@ -375,9 +381,8 @@ take_row(ImportRun *run, Datum datum, Load **load)
 	size_t		len = VARSIZE_ANY_EXHDR(value);
 
 	MemoryContextSwitchTo(old_context);
-	if (*load == NULL && run->state.next == 0 && run->import == 0 &&
-		load_is_database(bytes, len))
-		*load = load_begin();
+	if (*load == NULL && run->state.next == 0 && run->import == 0)
+		*load = load_begin(bytes, len);
 	if (*load == NULL)
 		import_take(run, bytes, len);
 	else
