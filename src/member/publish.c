@@ -300,6 +300,7 @@ publish_status(void)
 		add_notice(&status);
 		name_unreachable(&status);
 	}
+	reach_name_too_old(status.reason, sizeof(status.reason));
 
 	if (status.leader_id == 0)
 		status.leader_lost_at = s->status.leader_id != 0 ? now :

@@ -194,6 +194,24 @@ admission_refusal(Relation store, const PeerHead *head, const char *bytes,
 }
 
 /*
+ * admission_too_old() -- the refusal of a message of release 0836451; NULL for
+ * any other message.
+ *
+ * Its header is shorter than PeerHead, but begins with the same two fields.
+ * After this SQLSTATE it waits five seconds before it connects again.
+ */
+const char *
+admission_too_old(const char *message, uint32 len)
+{
+	static const uint32 beginning[] = {PEER_MAGIC, 1};
+
+	if (len < sizeof(beginning) ||
+		memcmp(message, beginning, sizeof(beginning)) != 0)
+		return NULL;
+	return "55000 its pg_quorum is too new; restart all members with the new version";
+}
+
+/*
  * admission_prove() -- within ereport(): prove that this refusal of a batch
  * with this header comes from a member (proof.c).
  *

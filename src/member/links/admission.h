@@ -28,6 +28,7 @@ extern char *admission_refusal(Relation store, const PeerHead *head,
 /* Raise a refusal of a batch with this header as an ERROR */
 extern void admission_raise(const char *refusal, const PeerHead *head);
 /* Within ereport(): prove that the refusal comes from a member */
+extern const char *admission_too_old(const char *message, uint32 len);
 extern int	admission_prove(const char *sqlstate, const PeerHead *head);
 
 #endif							/* PGQ_MEMBER_ADMISSION_H */

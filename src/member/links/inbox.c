@@ -364,14 +364,16 @@ member_receive(const char *bytes, uint32 len)
 	static uint32 wait_event = 0;
 	static bool heard = false;
 	InboxItem	item = {len, !heard};
-	PeerHead	head;
+	PeerHead	head = {0};
 	Relation	store;
 	bool		misdirected;
-	char	   *refusal;
+	const char *refusal = admission_too_old(bytes, len);
 	uint64		need = sizeof(item) + (uint64) len;
 	uint64		tail;
 	ClockTime	give_up = 0;
 
+	if (refusal != NULL)
+		admission_raise(refusal, &head);
 	if (len < sizeof(PeerHead))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROTOCOL_VIOLATION),

@@ -63,6 +63,15 @@
  */
 #define SETTLED_MS				2000
 
+/*
+ * Also asks whether the library there is release 0836451, which would answer
+ * each batch with an error.  It can be told by a setting that it lacks.
+ */
+#define LINK_CHECK_QUERY \
+	"SELECT CASE WHEN pg_catalog.current_setting('pg_quorum.commit_mode', true) IS NULL" \
+	" THEN EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = 'pg_quorum.request_timeout') END" \
+	" FROM (" PEER_FUNCTIONS_QUERY ") AS functions"
+
 bool		links_changed = true;
 
 /* The number of the last batch that was sent, on any link */
@@ -138,6 +147,7 @@ link_close(Link *link, const char *why)
 		stats_add_peer(link->peer->id, PEER_STAT_FAILURES, 1);
 	link_hang_up(link);
 	link->state = LINK_DOWN;
+	link->too_old = false;
 	link->blocked = false;
 	link->bytes_waiting = 0;
 	link->has_input = false;
@@ -266,7 +276,7 @@ link_dial(Link *link)
 		case DIAL_CONNECTED:
 			link->conn = dial_end(link->dial);
 			link->dial = NULL;
-			link_query(link, PEER_FUNCTIONS_QUERY, LINK_CHECKING);
+			link_query(link, LINK_CHECK_QUERY, LINK_CHECKING);
 			break;
 		case DIAL_FAILED:
 			link_failed(link, dial_failure(link->dial));
@@ -333,7 +343,7 @@ link_refused(Link *link, const PGresult *res)
 }
 
 /*
- * Read the result of PEER_FUNCTIONS_QUERY.  If it has a row, call
+ * Read the result of LINK_CHECK_QUERY.  If all is well, call
  * quorum.raft_stream() to enter COPY mode.
  */
 static void
@@ -351,6 +361,7 @@ link_check(Link *link)
 		res = PQgetResult(link->conn);
 		if (res == NULL)
 		{
+			link->too_old = false;
 			link_query(link, "CALL quorum.raft_stream()", LINK_ENTERING);
 			return;
 		}
@@ -358,6 +369,13 @@ link_check(Link *link)
 			link_close(link, link_message(link));
 		else if (PQntuples(res) != 1)
 			link_close(link, "extension \"pg_quorum\" does not exist in its database");
+		else if (strcmp(PQgetvalue(res, 0, 0), "t") == 0)
+		{
+			/* one line in the log for all links */
+			link_close(link, link->kind != LINK_EXPRESS ? NULL :
+					   "its pg_quorum is too old; restart all members with the new version");
+			link->too_old = true;
+		}
 		PQclear(res);
 		if (link->state != LINK_CHECKING)
 			return;

@@ -22,7 +22,7 @@ typedef enum LinkState
 {
 	LINK_DOWN,
 	LINK_CONNECTING,
-	LINK_CHECKING,				/* has sent PEER_FUNCTIONS_QUERY */
+	LINK_CHECKING,				/* has sent LINK_CHECK_QUERY */
 	LINK_ENTERING,				/* has called quorum.raft_stream(), but is not
 								 * in COPY mode yet */
 	LINK_READY
@@ -36,6 +36,7 @@ struct Link
 	Dial	   *dial;			/* while connecting */
 	PGconn	   *conn;			/* after that */
 	bool		withheld;		/* see PeerConnection */
+	bool		too_old;		/* the last attempt found release 0836451 */
 	ClockTime	since;			/* not ready: start of this step; blocked:
 								 * since when */
 	ClockTime	retry_at;

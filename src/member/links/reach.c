@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "member/links/link.h"
 #include "member/links/reach.h"
 #include "settings/settings.h"
 
@@ -80,4 +81,26 @@ reach_explain(char *reason, size_t size)
 	}
 	if (any)
 		strlcat(reason, ".", size);
+}
+
+void
+reach_name_too_old(char *reason, size_t size)
+{
+	bool		any = false;
+	int			i;
+
+	for (i = 0; i < worker->npeers; i++)
+	{
+		if (!worker->peers[i].links[LINK_EXPRESS]->too_old)
+			continue;
+		if (!any && reason[0] != '\0')
+			strlcat(reason, "  ", size);
+		strlcat(reason, any ? ", " :
+				"Members have a pg_quorum that is too old to talk to this one: ",
+				size);
+		strlcat(reason, worker->peers[i].name, size);
+		any = true;
+	}
+	if (any)
+		strlcat(reason, ".  Restart them with the new version.", size);
 }

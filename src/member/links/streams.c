@@ -140,6 +140,20 @@ stream_close(PeerStream *stream, StreamState state)
 }
 
 /*
+ * Let the backend refuse the sender.  Without a refusal, it finds the reason in
+ * the head.
+ */
+static void
+stream_refuse(PeerStream *stream, const PeerHead *head, const char *refusal)
+{
+	StreamSlot *slot = &member_streams->slots[stream->procno];
+
+	slot->head = *head;
+	strlcpy(slot->refusal, refusal != NULL ? refusal : "", REFUSAL_LEN);
+	stream_close(stream, STREAM_REFUSED);
+}
+
+/*
  * Receive one offer from a backend.  Returns false if there is none.  *fd is
  * -1 if the descriptor could not be received, which happens if this process
  * has too many open files.
@@ -247,10 +261,10 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 	{
 		char	   *frame = stream->buffer + at;
 		uint32		length;
-		PeerHead	head;
+		PeerHead	head = {0};
 		bool		welcome;
 		bool		misdirected;
-		char	   *refusal;
+		const char *refusal;
 
 		memcpy(&length, frame + 1, sizeof(uint32));
 		length = pg_ntoh32(length);
@@ -259,14 +273,10 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 			stream_close(stream, STREAM_CLOSED);
 			return false;
 		}
-		if (frame[0] != 'd' || length < sizeof(uint32) + sizeof(PeerHead) ||
+		if (frame[0] != 'd' || length < sizeof(uint32) ||
 			length - sizeof(uint32) > PEER_MESSAGE_MAX)
 		{
-			StreamSlot *slot = &member_streams->slots[stream->procno];
-
-			memset(&slot->head, 0, sizeof(PeerHead));
-			slot->refusal[0] = '\0';
-			stream_close(stream, STREAM_REFUSED);
+			stream_refuse(stream, &head, NULL);
 			return false;
 		}
 		if (stream->len - at < 1 + (size_t) length)
@@ -274,8 +284,14 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 			*need = 1 + (size_t) length;
 			break;
 		}
+		refusal = admission_too_old(frame + FRAME_HEAD,
+									length - sizeof(uint32));
+		if (refusal != NULL || length < sizeof(uint32) + sizeof(PeerHead))
+		{
+			stream_refuse(stream, &head, refusal);
+			return false;
+		}
 		memcpy(&head, frame + FRAME_HEAD, sizeof(PeerHead));
-		refusal = NULL;
 		welcome = inbox_sender_is_welcome(&head, &misdirected);
 		if ((welcome || misdirected) &&
 			(head.to == 0 || peers_find(head.from) == NULL))
@@ -285,11 +301,7 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 										sizeof(PeerHead));
 		if (!welcome || refusal != NULL)
 		{
-			StreamSlot *slot = &member_streams->slots[stream->procno];
-
-			slot->head = head;
-			strlcpy(slot->refusal, refusal != NULL ? refusal : "", REFUSAL_LEN);
-			stream_close(stream, STREAM_REFUSED);
+			stream_refuse(stream, &head, refusal);
 			return false;
 		}
 		if (!stream->heard)
