@@ -433,6 +433,21 @@ mismatch(void)
 }
 
 /*
+ * Release 0836451 had no instance numbers.  If this instance has joined, or is
+ * asking to, the other members take its claim for its number.
+ */
+static uint64
+first_instance_number(const MemberMeta *meta)
+{
+	const Quorum__Member *self = store_is_formatted(worker->tree_rel) ?
+		store_find_member(worker->tree_rel, meta->member_id) : NULL;
+
+	if (self != NULL && self->claim != 0)
+		return self->claim;
+	return meta->joining ? meta->member_id : random_number();
+}
+
+/*
  * identity_load() -- read worker->meta from the log's meta page.  Returns false
  * if there is none that this version can read.
  */
@@ -447,9 +462,8 @@ identity_load(void)
 		offsetof(MemberMeta, instance) || meta->format != MEMBER_META_FORMAT)
 		return false;
 
-	/* the data is from a version that had no instance numbers */
 	if (meta->instance == 0)
-		meta->instance = random_number();
+		meta->instance = first_instance_number(meta);
 	return true;
 }
 

@@ -150,7 +150,9 @@ membership_set_peers(void)
 		members = hint;
 	else if (worker->meta.keeps_store)
 		members = joining_members_to_ask();
-	else if (store_meta(worker->store)->secret.len > 0)
+	/* a cluster of release 0836451 has no secret, but may have other members */
+	else if (store_meta(worker->store)->secret.len > 0 ||
+			 store_meta(worker->store)->configuration_index > FOUNDING_INDEX)
 		members = store_read_members(worker->tree_rel);
 	if (members == NIL)
 	{
