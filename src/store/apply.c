@@ -277,7 +277,8 @@ lease_exists(Store *store, int64 lease)
 {
 	LeaseVersion version;
 
-	return lease > 0 && lease_find(store, lease, &version);
+	return (lease > 0 || store_entry_is_old(store)) &&
+		lease_find(store, lease, &version);
 }
 
 /*

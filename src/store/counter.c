@@ -134,8 +134,6 @@ validate_put_sequential(const Quorum__PutSequentialRequest *request)
 		return STORE_KEY_TOO_LARGE;
 	if (request->value.len > TREE_MAX_VALUE_BYTES - VERSION_HEADER_MAX)
 		return STORE_REQUEST_TOO_LARGE;
-	if (request->lease < 0)
-		return STORE_LEASE_NOT_FOUND;
 	return STORE_OK;
 }
 

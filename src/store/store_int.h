@@ -76,7 +76,15 @@ struct Store
 	StoreHistoryNeeded history_needed;	/* may be NULL */
 	bool		lease_garbage;	/* there may be leases to clean up after */
 	bool		import_garbage; /* there may be import portions to remove */
+	bool		old_entries;	/* see store_expect_old_entries() */
 };
+
+/* Must the current entry be applied by the rules of release 0836451? */
+static inline bool
+store_entry_is_old(const Store *store)
+{
+	return store->old_entries && store->meta->secret.len == 0;
+}
 
 /* The revision that the current command gets if it changes anything */
 static inline int64

@@ -38,6 +38,7 @@ typedef struct TxnLimits
 {
 	int64		parts_left;
 	int64		ranges_left;
+	bool		old;			/* see store_entry_is_old() */
 } TxnLimits;
 
 static StoreError validate_txn(const Etcdserverpb__TxnRequest *txn,
@@ -55,20 +56,19 @@ static StoreError validate_txn(const Etcdserverpb__TxnRequest *txn,
  */
 static StoreError
 validate_bounds(const ProtobufCBinaryData *key,
-				const ProtobufCBinaryData *range_end)
+				const ProtobufCBinaryData *range_end, bool old)
 {
 	if (key->len == 0)
 		return STORE_EMPTY_KEY;
-	if (key->len > STORE_MAX_KEY_BYTES + 1 ||
-		range_end->len > STORE_MAX_KEY_BYTES + 1)
+	if (!old && Max(key->len, range_end->len) > STORE_MAX_KEY_BYTES + 1)
 		return STORE_KEY_TOO_LARGE;
 	return STORE_OK;
 }
 
-StoreError
-store_validate_range(const Etcdserverpb__RangeRequest *range)
+static StoreError
+validate_range(const Etcdserverpb__RangeRequest *range, bool old)
 {
-	StoreError	error = validate_bounds(&range->key, &range->range_end);
+	StoreError	error = validate_bounds(&range->key, &range->range_end, old);
 
 	if (error != STORE_OK)
 		return error;
@@ -79,6 +79,12 @@ store_validate_range(const Etcdserverpb__RangeRequest *range)
 		range->sort_target > ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE)
 		return STORE_INVALID_SORT;
 	return STORE_OK;
+}
+
+StoreError
+store_validate_range(const Etcdserverpb__RangeRequest *range)
+{
+	return validate_range(range, false);
 }
 
 static StoreError
@@ -103,9 +109,9 @@ validate_put(const Etcdserverpb__PutRequest *put)
  * leased.c.
  */
 static StoreError
-validate_lease_grant(const Etcdserverpb__LeaseGrantRequest *grant)
+validate_lease_grant(const Etcdserverpb__LeaseGrantRequest *grant, bool old)
 {
-	if (grant->id <= 0)
+	if (grant->id == 0 || (grant->id < 0 && !old))
 		return STORE_INVALID_REQUEST;
 	if (grant->ttl > STORE_MAX_LEASE_TTL)
 		return STORE_LEASE_TTL_TOO_LARGE;
@@ -113,9 +119,10 @@ validate_lease_grant(const Etcdserverpb__LeaseGrantRequest *grant)
 }
 
 static StoreError
-validate_compare(const Etcdserverpb__Compare *compare)
+validate_compare(const Etcdserverpb__Compare *compare, bool old)
 {
-	StoreError	error = validate_bounds(&compare->key, &compare->range_end);
+	StoreError	error = validate_bounds(&compare->key, &compare->range_end,
+										old);
 
 	if (error != STORE_OK)
 		return error;
@@ -144,13 +151,14 @@ validate_op(const Etcdserverpb__RequestOp *op, int64 budget, int depth,
 	{
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
 			count_range(limits, &op->request_range->range_end);
-			return store_validate_range(op->request_range);
+			return validate_range(op->request_range, limits->old);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
 			return validate_put(op->request_put);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
 			count_range(limits, &op->request_delete_range->range_end);
 			return validate_bounds(&op->request_delete_range->key,
-								   &op->request_delete_range->range_end);
+								   &op->request_delete_range->range_end,
+								   limits->old);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN:
 			return validate_txn(op->request_txn, budget, depth + 1, limits);
 		default:
@@ -184,7 +192,7 @@ validate_txn(const Etcdserverpb__TxnRequest *txn, int64 budget, int depth,
 	for (i = 0; i < txn->n_compare; i++)
 	{
 		count_range(limits, &txn->compare[i]->range_end);
-		error = validate_compare(txn->compare[i]);
+		error = validate_compare(txn->compare[i], limits->old);
 		if (error != STORE_OK)
 			return error;
 	}
@@ -211,10 +219,10 @@ validate_txn(const Etcdserverpb__TxnRequest *txn, int64 budget, int depth,
 /* view is polled if a check takes long; it may be NULL */
 static StoreError
 validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
-		 int max_ops)
+		 int max_ops, bool old)
 {
 	StoreError	error = STORE_OK;
-	TxnLimits	limits = {PG_INT64_MAX, PG_INT64_MAX};
+	TxnLimits	limits = {PG_INT64_MAX, PG_INT64_MAX, old};
 
 	switch (command->op_case)
 	{
@@ -223,7 +231,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			break;
 		case QUORUM__COMMAND__OP_DELETE_RANGE:
 			error = validate_bounds(&command->delete_range->key,
-									&command->delete_range->range_end);
+									&command->delete_range->range_end, old);
 			break;
 		case QUORUM__COMMAND__OP_TXN:
 			if (max_ops > 0)
@@ -244,6 +252,8 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			break;
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
 			error = validate_put_sequential(command->put_sequential);
+			if (error == STORE_OK && command->put_sequential->lease < 0 && !old)
+				error = STORE_LEASE_NOT_FOUND;
 			break;
 		case QUORUM__COMMAND__OP_LEASED_PUT:
 			error = validate_leased_put(command->leased_put);
@@ -252,7 +262,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			error = validate_leased_delete(command->leased_delete);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
-			error = validate_lease_grant(command->lease_grant);
+			error = validate_lease_grant(command->lease_grant, old);
 			break;
 		case QUORUM__COMMAND__OP_COMPACTION:
 		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
@@ -297,7 +307,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 StoreError
 store_validate(const Quorum__Command *command, uint64 max_bytes, int max_ops)
 {
-	return validate(NULL, command, max_bytes, max_ops);
+	return validate(NULL, command, max_bytes, max_ops, false);
 }
 
 /*
@@ -307,5 +317,11 @@ store_validate(const Quorum__Command *command, uint64 max_bytes, int max_ops)
 StoreError
 validate_entry(Store *store, const Quorum__Command *command)
 {
-	return validate(&store->view, command, 0, 0);
+	return validate(&store->view, command, 0, 0, store_entry_is_old(store));
+}
+
+void
+store_expect_old_entries(Store *store)
+{
+	store->old_entries = true;
 }
