@@ -8,8 +8,12 @@
 #                         servers of their own; not as root
 #   make tools            build the load generator and other tools of the tests
 #   make dist             make the archive for PGXN, from the last commit
+#   make coverage         run the tests (or TESTS), and report lines and branches
+#   make compile_commands.json   for clangd and clang-tidy
 #   make ASSERT=1         with the extension's assertions compiled in
 #   make FAULT_POINTS=1   with places where tests can make a worker fail
+#   make SANITIZE=1       with sanitizers; only for SANITIZE=1 scripts/test
+#   make COVERAGE=1       with gcov's counters; only for COVERAGE=1 scripts/test
 #   make LLVM=1           also build bitcode for inlining (needs clang)
 #   make CC=clang         with another compiler than that of PostgreSQL
 #   make WERROR=          do not treat warnings as errors
@@ -70,6 +74,16 @@ ifneq ($(wildcard src/gateway/*.c),)
 SHLIB_LINK += -lnghttp2 -lhttp_parser -lwslay -lssl -lcrypto
 endif
 
+# scripts/instrument.sh provides the servers for SANITIZE and COVERAGE.
+include test/instrument/sanitize.mk
+ifdef COVERAGE
+OBJS += test/instrument/counters.o
+PG_CFLAGS += -O0 -g0 --coverage -fprofile-update=atomic -fdata-sections \
+	-Wp,-U_FORTIFY_SOURCE
+SHLIB_LINK += -Wl,-T,test/instrument/counters.ld,--wrap=__gcov_exit
+PG_CPPFLAGS += -DCOUNTERS='"$(CURDIR)/build/counters"'
+endif
+
 # pg_regress runs in a temporary instance that preloads the library.
 REGRESS = $(patsubst sql/%.sql,%,$(sort $(wildcard sql/*.sql)))
 REGRESS_OPTS = --temp-instance=tmp_check/instance --temp-config=test/regress.conf \
@@ -78,7 +92,8 @@ TAP_TESTS = $(if $(wildcard t/*.pl),1)
 REGRESS_PREP = tmp_check $(if $(TAP_TESTS),tools)
 PG_PROVE_FLAGS = -I $(srcdir)/t/lib
 
-EXTRA_CLEAN = proto/build build $(OBJS:.o=.d)
+EXTRA_CLEAN = proto/build build compile_commands.json test/instrument/counters.o \
+	$(foreach suffix,d gcno gcda,$(OBJS:.o=.$(suffix)) test/instrument/counters.$(suffix))
 
 ifndef LLVM
 override with_llvm := no
@@ -95,9 +110,10 @@ include $(PGXS)
 override CPPFLAGS += -I$(srcdir)/src -I$(srcdir)/raft
 
 # PostgreSQL passes on the options and attributes of the compiler that built it.
-ifneq ($(findstring clang,$(CC)),)
-override CFLAGS += -Wno-unknown-warning-option -Wno-ignored-optimization-argument \
+CLANG_CFLAGS = -Wno-unknown-warning-option -Wno-ignored-optimization-argument \
 	-Wno-ignored-attributes -Wno-cast-function-type-strict
+ifneq ($(findstring clang,$(CC)),)
+override CFLAGS += $(CLANG_CFLAGS)
 endif
 
 # Generated code follows its generator's rules about warnings, not ours.
@@ -107,7 +123,7 @@ proto/build/%.pb-c.c proto/build/%.pb-c.h: proto/%.proto
 	@$(MKDIR_P) proto/build
 	protoc-c --proto_path=proto --c_out=proto/build $<
 
-$(CORE_OBJS) $(HOST_OBJS) $(PROTO_OBJS): build/flags | $(PROTO_H)
+$(OBJS): build/flags | $(PROTO_H)
 
 # Changed flags rebuild everything, as changed headers do.
 build/flags: FORCE
@@ -127,6 +143,16 @@ tools:
 clean: clean-tools
 clean-tools:
 	$(MAKE) -C test clean
+
+coverage:
+	COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(TESTS)
+
+AS_COMPILE_COMMANDS = my ($$folder, $$files, @words) = @ARGV; \
+	print JSON::PP->new->pretty->canonical->encode([ map { +{ directory => $$folder, \
+		file => $$_, arguments => [ @words, "-c", $$_ ] } } split(" ", $$files) ])
+compile_commands.json: FORCE | $(PROTO_H)
+	@perl -MJSON::PP -e '$(AS_COMPILE_COMMANDS)' '$(CURDIR)' '$(CORE_OBJS:.o=.c) $(HOST_OBJS:.o=.c)' \
+		$(CC) $(filter-out -MD -MP,$(CFLAGS) $(CPPFLAGS)) $(CLANG_CFLAGS) >$@
 
 dist:
 	@$(MKDIR_P) build

@@ -27,6 +27,8 @@ PGQ_BUILD_DIR=${PGQ_BUILD_DIR:-/var/tmp/pg_quorum-build}
 PGQ_ETCD_TOOLS=${PGQ_ETCD_TOOLS:-/var/tmp/pg_quorum-etcd}
 JOBS=${JOBS:-$(nproc 2>/dev/null || echo 1)}
 
+. "$REPO/scripts/instrument.sh"
+
 say() { printf '%s\n' "$*"; }
 die() { printf '%s: %s\n' "$PROGRAM" "$*" >&2; exit 1; }
 
@@ -163,7 +165,9 @@ quietly()
 # Build in the tree, and install into PG_CONFIG's PostgreSQL.
 build_and_install()
 {
-	local log flags=(${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS})
+	local log flags=(${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS}
+		${SANITIZE:+SANITIZE=1} ${COVERAGE:+COVERAGE=1})
+	instrument_prepare
 	log=$(mktemp) || die "could not create a temporary file"
 	quietly "$log" as_pg make -s -C "$PGQ_BUILD_DIR/tree" -j"$JOBS" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
 		{ rm -f "$log"; die "the build failed"; }
@@ -241,7 +245,7 @@ run_tap()
 	tap_pid_file=$logs/tap.pid
 	(
 		as_root bash -c 'echo $$ >"$0" && exec "$@"' "$tap_pid_file" \
-			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" \
+			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" SANITIZE="${SANITIZE:-}" \
 			PGQ_TAP_JOBS="${PGQ_TAP_JOBS:-}" PGQ_TAP_DISK="${PGQ_TAP_DISK:-}" "$@" \
 			"$REPO/scripts/run-tap" "$PGQ_OS_USER" "$logs/tap" "$files" 2>&1 | tee "$logs/tap.log"
 	) &

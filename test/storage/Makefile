@@ -31,6 +31,7 @@ ifdef ASSERT
 PG_CPPFLAGS += -DUSE_ASSERT_CHECKING
 endif
 EXTRA_CLEAN = build $(SOURCES:.c=.d)
+include ../instrument/sanitize.mk
 
 ifndef LLVM
 override with_llvm := no
@@ -38,6 +39,15 @@ endif
 
 PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
+
+$(OBJS): build/flags
+
+build/flags: FORCE
+	@$(MKDIR_P) build
+	@echo '$(subst ','\'',$(CC) $(CFLAGS) $(CPPFLAGS))' >build/flags.new
+	@cmp -s build/flags.new $@ || cp build/flags.new $@
+	@rm -f build/flags.new
+.PHONY: FORCE
 
 build/%.o: ../../src/storage/%.c
 	@mkdir -p build

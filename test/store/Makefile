@@ -41,6 +41,7 @@ endif
 # their calls.
 SHLIB_LINK = -lprotobuf-c -lcrypt -Wl,--wrap=tree_apply -Wl,--wrap=tree_next
 EXTRA_CLEAN = build $(SOURCES:.c=.d)
+include $(TOP)/test/instrument/sanitize.mk
 
 ifndef LLVM
 override with_llvm := no

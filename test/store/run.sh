@@ -38,7 +38,8 @@ trap cleanup EXIT
 trap 'exit 130' INT TERM
 
 # Limit the memory, so that a faulty test cannot exhaust the machine.
-ulimit -v 6000000 2>/dev/null
+# AddressSanitizer reserves terabytes of addresses.
+[ -n "${SANITIZE:-}" ] || ulimit -v 6000000 2>/dev/null
 
 start_server()
 {
