@@ -58,13 +58,15 @@ is(ask("$write; $read"), "t\n1|1|1", 'the extension is created again on the memb
 is(parses(), 2, 'with the same connection');
 is(ask("$recreate; $write; $read"), "t\n1|1|1", 'and on the proxy');
 
-# What an update could do.  The key does not exist, so the function makes no row.
-my $none = "SELECT count(*) FROM quorum.range('none')";
-$cluster->sql(1, 'ALTER TYPE quorum.kv ADD ATTRIBUTE first int; GRANT USAGE ON SCHEMA quorum TO pg_monitor');
+# What an update could do.  This library refuses a longer quorum.kv, so a function in SQL stands for a later one.
+my $none = "SELECT count(*) FROM quorum.leader('none') WHERE key IS NOT NULL";
+is(ask($none), '0', 'a statement is prepared');
+$cluster->sql(1, q{ALTER FUNCTION quorum.leader(text) RENAME TO former;
+	CREATE FUNCTION quorum.leader(text) RETURNS TABLE (first int, key text, value text, create_revision bigint,
+		mod_revision bigint, version bigint, lease bigint, second bigint) LANGUAGE sql AS 'SELECT 1, *, 2 FROM quorum.former($1)'});
 is(ask($none), '0', 'the member has a column more');
-is(ask("ALTER TYPE quorum.kv ADD ATTRIBUTE first int, ADD ATTRIBUTE second int; $none"), 'ERROR:  42703', 'a column less');
-$cluster->sql(1, 'ALTER TYPE quorum.kv ADD ATTRIBUTE second int');
-is(ask($none), '0', 'the same columns');
+is(ask("ALTER TYPE quorum.kv RENAME ATTRIBUTE lease TO third; $none"), 'ERROR:  42703', 'a column less');
+is(ask("ALTER TYPE quorum.kv RENAME ATTRIBUTE third TO second; $none"), '0', 'the same columns');
 
 $cluster->close_session($session);
 $proxy->stop;
