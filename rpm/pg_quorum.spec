@@ -78,4 +78,4 @@ install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
 
 %changelog
 * Thu Dec 24 2026 pg_quorum developers <maintainers@pg-quorum.invalid> - 1.0.0-1
-- First release.
+- First RPM packages.

@@ -9,13 +9,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use Etcd 'etcd_tool';
 use HTTP::Tiny;
 use JSON::XS;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-plan(skip_all => 'needs promtool') if system('promtool --version >/dev/null 2>&1') != 0;
+my $promtool = etcd_tool('promtool') or plan(skip_all => 'needs promtool');
 
 my $files   = "$FindBin::RealBin/../monitoring";
 my $cluster = QuorumCluster->new('monitoring', gateway => 1)->start;
@@ -32,7 +33,7 @@ sub evaluates_to
 	my $file = PostgreSQL::Test::Utils::tempdir() . '/test.yml';
 	append_to_file($file, encode_json({ rule_files => ["$files/alerts.yml"], tests => [ { interval => '1m', input_series => \@series,
 		promql_expr_test => [ { expr => $expression, eval_time => '20m', exp_samples => [ map { { labels => $_, value => 1 } } @$labels ] } ] } ] }));
-	command_ok([ 'promtool', 'test', 'rules', $file ], $title);
+	command_ok([ $promtool, 'test', 'rules', $file ], $title);
 	return;
 }
 
