@@ -27,8 +27,9 @@ extern char *admission_refusal(Relation store, const PeerHead *head,
 							   const char *bytes, uint32 len);
 /* Raise a refusal of a batch with this header as an ERROR */
 extern void admission_raise(const char *refusal, const PeerHead *head);
-/* Within ereport(): prove that the refusal comes from a member */
+/* The refusal of a message of release 0836451, or NULL */
 extern const char *admission_too_old(const char *message, uint32 len);
+/* Within ereport(): prove that the refusal comes from a member */
 extern int	admission_prove(const char *sqlstate, const PeerHead *head);
 
 #endif							/* PGQ_MEMBER_ADMISSION_H */
