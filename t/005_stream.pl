@@ -14,9 +14,12 @@ use IO::Socket;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('stream', members => 3, plain => [ 1 .. 3 ])->start;
 

@@ -11,9 +11,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Waits 'await_writes';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('crash')->start;
 

@@ -11,9 +11,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 # Workers read the messages of n3 themselves, and get those of the others from backends.
 my $cluster = QuorumCluster->new('workers', plain => [3])->start;

@@ -12,9 +12,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('failover',
 	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.heartbeat_interval = '100ms'")->start;

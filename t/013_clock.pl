@@ -16,9 +16,12 @@ use HTTP::Tiny;
 use Lockers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 use constant DAY => 86400;
 

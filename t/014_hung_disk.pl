@@ -14,9 +14,12 @@ use lib "$FindBin::RealBin/lib";
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 use constant TTL              => 3;
 use constant ELECTION_TIMEOUT => 1;

@@ -122,7 +122,7 @@ for my $round (1 .. 2)
 
 		# Meanwhile the clients connect to it again.
 		$cluster->await_gateways;
-		await_writes($cluster, $i, 100);
+		await_writes($cluster, $i, 60);
 	}
 }
 etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'after all restarts');

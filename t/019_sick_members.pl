@@ -17,9 +17,12 @@ use Etcd qw(etcdctl);
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('sick', members => 5, founders => 3, gateway => 1,
 	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.catchup_entries = 10")->start;

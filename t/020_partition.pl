@@ -11,9 +11,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Waits 'await_failed_read';
+
+Psql::keep_all_sessions();
 
 # These faults last for seconds, so few calls in each second meet them.
 use constant RATE => 15;

@@ -13,9 +13,12 @@ use lib "$FindBin::RealBin/lib";
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 use constant DELAY => 300;    # ms, for each flush
 use constant LONG_DELAY => 1000;    # less than half the election timeout

@@ -16,8 +16,11 @@ use HTTP::Tiny;
 use POSIX qw(strftime);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my @all = (1 .. 3);

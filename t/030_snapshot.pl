@@ -11,8 +11,11 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('snapshot', proxies => 1, conf => "pg_quorum.catchup_entries = 100\nmax_wal_size = '1GB'")->start;
 

@@ -12,8 +12,11 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('oncommit3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 

@@ -11,12 +11,15 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
 use File::Path 'rmtree';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('quarantine', conf => "wal_log_hints = on\nwal_keep_size = '256MB'")->start;
 my $victim = ($cluster->followers)[0];

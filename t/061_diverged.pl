@@ -12,10 +12,13 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 use Waits 'make_leader';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('diverged', proxies => 1)->start;
 my $leader = $cluster->leader;

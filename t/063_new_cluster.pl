@@ -12,8 +12,11 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 # The statements of the procedure in the manual, in their order.
 sub manual
@@ -156,7 +159,13 @@ $cluster->stop;
 $cluster = QuorumCluster->new('survivors', members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
 $cluster->sql(1, "SELECT quorum.move_leader('n1')") if $cluster->leader != 1;
 $cluster->node($_)->stop('fast') for 4, 5;
-$cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 1500) i");
+$cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
+
+# The leader keeps more for a follower until it misses it.
+$cluster->wait_until('a shorter log', sub {
+		$cluster->sql(1, "SELECT quorum.put('k', 'more')");
+		return $cluster->sql(1, 'SELECT min(index) FROM quorum.raft_log') > 50;
+	}) or die "the log stays\n";
 $cluster->sql(1, "SELECT quorum.put('acknowledged', 'yes')");
 $cluster->start_member(4);
 is($cluster->sql(4, "SELECT quorum.get('acknowledged')"), 'yes', 'a member comes back');

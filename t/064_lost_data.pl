@@ -16,8 +16,11 @@ use File::Path 'rmtree';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lost')->start;
 my $node = $cluster->node(3);

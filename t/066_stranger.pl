@@ -12,9 +12,12 @@ use lib "$FindBin::RealBin/lib";
 use IO::Socket::INET;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use POSIX ();
 use Test::More;
+
+Psql::keep_all_sessions();
 
 # A server that lets everybody in, and refuses to receive messages.
 sub read_exactly

@@ -13,8 +13,11 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('replaced', members => 4, founders => 3)->start;
 my $damage = Damage->new($cluster);

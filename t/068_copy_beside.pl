@@ -11,11 +11,14 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use File::Copy;
 use QuorumNode;
 use Test::More;
 use Time::HiRes 'time';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('beside')->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");

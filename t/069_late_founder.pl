@@ -12,8 +12,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Damage;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('late');
 my $damage = Damage->new($cluster);

@@ -11,10 +11,13 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 use Watchers;
+
+Psql::keep_all_sessions();
 
 use constant SESSIONS => 60;
 use constant PREFIXES => 20;

@@ -12,10 +12,13 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 use Waits 'await_writes';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('watch3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 $cluster->sql(1, "SELECT quorum.put('start', 'x')");

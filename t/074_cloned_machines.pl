@@ -13,9 +13,12 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('cloned', proxies => 1)->start;
 my $damage = Damage->new($cluster);

@@ -14,9 +14,12 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
 use EtcdConsole;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Waits 'make_leader';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('older', gateway => 1, proxies => 1)->start;
 my $damage = Damage->new($cluster);

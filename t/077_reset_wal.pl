@@ -12,8 +12,11 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 # With few buffers, some pages are written after the last checkpoint, and others are not.  Autovacuum
 # would let the reset damage PostgreSQL's own catalogs too.

@@ -11,9 +11,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 12;

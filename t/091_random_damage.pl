@@ -22,9 +22,12 @@ use PostgreSQL::Test::Utils;
 use Damage;
 use Lockers;
 use POSIX 'strftime';
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 15;

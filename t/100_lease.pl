@@ -12,9 +12,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lease', proxies => 1,
 	conf => "pg_quorum.request_timeout = '4s'\npg_quorum.lease_checkpoint_interval = '1s'")->start;
@@ -26,8 +29,7 @@ my ($follower) = $cluster->followers;
 sub lease_with_key
 {
 	my ($member, $key, $ttl) = @_;
-	return $cluster->sql($member,
-		"SELECT quorum.lease_grant('$ttl') AS id \\gset\nSELECT quorum.put('$key', 'x', lease => :id) \\g /dev/null\nSELECT :id");
+	return $cluster->sql($member, "SELECT id FROM quorum.lease_grant('$ttl') AS id, quorum.put('$key', 'x', lease => id)");
 }
 
 sub keepalive

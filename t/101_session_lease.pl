@@ -12,9 +12,12 @@ use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 use constant MANY => 200;
 

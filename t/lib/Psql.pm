@@ -56,6 +56,9 @@ sub keep_sessions
 	return $result;
 }
 
+# The same for the rest of a test.  Idle sessions would hold up a smart shutdown or DROP DATABASE.
+sub keep_all_sessions { $mode{keep} = 1; return }
+
 sub new
 {
 	my ($class, $conninfo, @command) = @_;

@@ -62,6 +62,9 @@ use constant SOON => 30;
 # A query that takes longer hangs.
 use constant LONGEST => 300;
 
+# The clients of a load use TLS only where a server demands it: handshakes are costly.
+use constant LOAD_SSLMODE => 'allow';
+
 # Later versions of PostgreSQL::Test::Cluster die on these signals.  In a process that a
 # test has forked, this would stop all servers.
 INIT
@@ -777,6 +780,7 @@ sub start_load
 		open(STDIN,  '<', '/dev/null');
 		open(STDOUT, '>', $log);
 		open(STDERR, '>&', \*STDOUT);
+		local $ENV{PGSSLMODE} = LOAD_SSLMODE;
 		exec(@command) or POSIX::_exit(127);
 	}
 	$self->{load_pid} = $pid;
@@ -817,6 +821,7 @@ sub start_counters
 	my $run = { out => '', err => '' };
 	my @command = ("$tools/counters", (map { ('--member', $self->conninfo($_)) } $self->members),
 		map { ("--$_", $options{$_}) } sort keys %options);
+	local $ENV{PGSSLMODE} = LOAD_SSLMODE;
 	$run->{run} = IPC::Run::start(\@command, '<', \undef, '>', \$run->{out}, '2>', \$run->{err},
 		IPC::Run::timeout(($options{duration} // 10) + 100));
 	push @{ $self->{sessions} }, $run;
@@ -844,6 +849,7 @@ sub judge
 		"$tools/load",
 		(map { ('--member', "n$_=" . $self->conninfo($_)) } @running),
 		'--history', $load->{file}, '--prefix', "load$load->{number}/", '--tell');
+	local $ENV{PGSSLMODE} = LOAD_SSLMODE;
 	run_for(LONGEST, \@tell, \$out, \$err)
 	  or return "the members did not tell their changes: $err";
 	run_for(LONGEST, [ "$tools/linearize", '--complete', scalar @running, $load->{file} ], \$out, \$err)
