@@ -25,7 +25,7 @@ use constant PREFIXES => 20;
 my $cluster = QuorumCluster->new('watch', members => 1,
 	conf => "max_connections = 120\nautovacuum = off\nlog_min_messages = info")->start;
 my $node = $cluster->node(1);
-my $conninfo = $cluster->conninfo(1);
+my $conninfo = $cluster->conninfo(1) . ' sslmode=disable';
 
 sub sql { return $cluster->sql(1, $_[0]) }
 sub notifier { return $cluster->worker_pid(1, 'pg_quorum notifier') }
