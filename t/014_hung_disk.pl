@@ -43,30 +43,19 @@ for my $member (@others)
 # while it holds a lock of the WAL would stop all others too: let it go on, and try again.
 my @stopped = map { $cluster->worker_pid($leader, $_) } 'pg_quorum flusher', 'walwriter';
 my $logged = -s $cluster->node($leader)->logfile;
-my $stopped = 0;
-my $granted;
-for my $try (1 .. 20)
-{
-	$cluster->sql($leader, 'SELECT pg_switch_wal()');
-	$granted = $cluster->sql($others[0], "SELECT quorum.lease_grant('" . TTL . "s')");
-	$cluster->sql($others[0], "SELECT quorum.put('leased', 'held', lease => $granted)");
-	kill('STOP', @stopped);
-	my $probe = $cluster->session($leader);
-	$cluster->send_to($probe, "CREATE TABLE probe_$try ();\nSELECT 'flushed';");
-	my $deadline = time() + 2;
-	until ($stopped || time() > $deadline)
-	{
-		$probe->{run}->pump_nb;
-		$stopped = $probe->{out} =~ /flushed/;
-		sleep(0.01);
-	}
-	last if $stopped;
-	kill('CONT', @stopped);
-	$cluster->hear($probe, qr/flushed/);
-	$cluster->close_session($probe);
-	$cluster->agreed;
-	$leader == $cluster->leader or die "the leader has changed";
-}
+$cluster->sql($leader, 'SELECT pg_switch_wal()');
+my $granted = $cluster->sql($others[0], "SELECT quorum.lease_grant('" . TTL . "s')");
+$cluster->sql($others[0], "SELECT quorum.put('leased', 'held', lease => $granted)");
+$cluster->sql($leader, 'SELECT quorum.read_barrier()');
+my $stopped = $cluster->wait_until('idle processes to stop', sub {
+		$cluster->sql($others[0], "SELECT quorum.lease_keepalive($granted)");
+		kill('STOP', @stopped);
+		$cluster->wait_until('their stop', sub { !grep { slurp_file("/proc/$_/stat") !~ /\) T / } @stopped });
+		return 1 if $cluster->sql($leader, 'SELECT count(*) FROM pg_stat_activity WHERE pid IN (' . join(', ', @stopped)
+			  . ") AND wait_event_type IN ('Activity', 'Extension')") == @stopped;
+		kill('CONT', @stopped);
+		return 0;
+	});
 ok($stopped, 'the processes are stopped');
 
 # Much WAL that nobody flushes makes the raft worker leave its flushes to the flusher.
