@@ -29,7 +29,7 @@ long_bytes(char byte, size_t len)
 {
 	ProtobufCBinaryData result;
 
-	result.data = palloc(len + 1);
+	result.data = palloc0(len + 1);
 	result.len = len;
 	memset(result.data, byte, len);
 	return result;
