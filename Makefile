@@ -50,6 +50,9 @@ DATA = $(wildcard control/pg_quorum--*.sql)
 PGFILEDESC = "pg_quorum - a replicated key-value store inside PostgreSQL"
 
 PG_CFLAGS = -Wall -Wextra -Wno-unused-parameter $(WERROR)
+# Empty bytes and arrays have a null pointer, as in protobuf-c, and go to memcpy()
+# and memcmp() with a length of 0.  The compiler must conclude nothing from that.
+PG_CFLAGS += -fno-delete-null-pointer-checks
 ifdef ASSERT
 PG_CPPFLAGS += -DUSE_ASSERT_CHECKING
 endif
