@@ -148,7 +148,7 @@ clean-tools:
 	$(MAKE) -C test clean
 
 coverage:
-	COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(TESTS)
+	MAKEFLAGS= COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(TESTS)
 
 AS_COMPILE_COMMANDS = my ($$folder, $$files, @words) = @ARGV; \
 	print JSON::PP->new->pretty->canonical->encode([ map { +{ directory => $$folder, \
