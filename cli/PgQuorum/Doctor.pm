@@ -118,7 +118,7 @@ my @checks = (
 	sub {
 		my ($member) = @_;
 		my ($installed, $available) = split(/\|/, $member->sql("SELECT installed_version, default_version FROM pg_available_extensions WHERE name = 'pg_quorum'"));
-		return $installed ne $available ? "The extension has version $installed, the library $available. Run ALTER EXTENSION pg_quorum UPDATE." : ();
+		return $installed ne $available ? "The extension has version $installed, the library $available. When all members have this library, run ALTER EXTENSION pg_quorum UPDATE." : ();
 	},
 	sub {
 		my ($member) = @_;

@@ -227,7 +227,7 @@ errhint_remedy(const char *installed)
 	if (ahead > 0)
 		return errhint("The extension has version %s in this database.  Install the newer library that belongs to it, and restart the server.",
 					   installed);
-	return errhint("Declare the function as the scripts of the extension do.");
+	return errhint("Declare the function as the scripts of the extension do.  A new declaration needs a line in src/sql/declarations.c.");
 }
 
 static void

@@ -1,0 +1,43 @@
+# scripts/quickstart and the example of README.md, on a host of their own.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/343_quickstart.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
+use Hosts;
+use Hosts::System 'read_file';
+use Test::More;
+
+my $top    = "$FindBin::RealBin/..";
+my $bed    = Hosts->new;
+my $host   = $bed->add('laptop');
+my $folder = '/srv/quickstart';
+
+sub quickstart
+{
+	my (@words) = @_;
+	my ($status, $output, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @words ],
+		env => { PGQ_INSTALLED => 1, PGQ_BUILD_DIR => '/srv/build', PG_CONFIG => Hosts::Member::bin() . '/pg_config' });
+	is("$status $errors", '0 ', "quickstart @words");
+	return $output;
+}
+
+sub on_port { my ($port, $sql) = @_; return $host->sql($sql, on => "host=127.0.0.1 port=$port user=postgres") }
+
+like(quickstart('up'), qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');
+my ($example) = read_file("$top/README.md") =~ /^```sql\n(.*?)^```/ms;
+like(on_port(5441, $example), qr/\A\d+\ngreen\n[\d:.]+\nt\z/, 'the example writes, reads, and renews and releases a lock');
+
+quickstart('stop');
+like(quickstart('start'), qr/leader/, 'the cluster works again');
+is(on_port(5443, "SELECT quorum.get('app/color')"), 'green', 'with its keys');
+like(quickstart('status'), qr/n3/, 'the status names the members');
+quickstart('destroy');
+ok(!-e $host->path($folder), 'nothing is left');
+
+done_testing();
