@@ -16,6 +16,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('busy', members => 1, conf => "pg_quorum.request_timeout = '15s'")->start;
 my $fault = $cluster->node(1)->data_dir . '/fault.applied';
