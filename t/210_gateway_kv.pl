@@ -323,7 +323,7 @@ sub under_puts
 {
 	my ($what, $faults) = @_;
 	my ($out, $err) = ('', '');
-	$one->done('KV/DeleteRange', range_of('load/', 'load0'));
+	$cluster->sql(1, "SELECT quorum.delete('load/', prefix => true)");
 	unlink($outcomes);
 	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 120 ],
 		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(120));

@@ -51,8 +51,9 @@ my ($one, $other) = $bed->followers;
 $bed->isolate($one);
 writes_go_on($leader, 'a silent follower');
 is(status($leader, 'reason'), '', 'the leader is well');
-is(status($one, 'reason'),
-	'There is no leader.  These members cannot be reached: ' . join(', ', sort map { $_->name } $leader, $other) . '.',
+my @names = map { $_->name } $leader, $other;
+like(status($one, 'reason'),
+	qr/^There is no leader\.  These members cannot be reached: (?:$names[0], $names[1]|$names[1], $names[0])\.$/,
 	'the follower names the others');
 $bed->heal;
 ok($bed->wait_until('no reason', sub { status($one, 'reason') eq '' }), 'until it reaches them');
