@@ -32,7 +32,9 @@ sub time_to_write
 	my $term = $cluster->sql($survivor, 'SELECT term FROM quorum.status');
 	my $from = time();
 	$death->($victim);
-	$cluster->wait_until('a write', sub { $cluster->try_sql($survivor, "SELECT quorum.put('alive', 'yes')") })
+
+	# The workers of a postmaster that was killed can serve for another moment.
+	$cluster->wait_until('a write', sub { $cluster->try_sql($survivor, "SELECT quorum.put('alive', 'yes') FROM quorum.status WHERE term > $term") })
 	  or die "no write after the death of n$victim\n";
 	return (time() - $from, $cluster->sql($survivor, 'SELECT term FROM quorum.status') - $term, $victim);
 }

@@ -412,6 +412,9 @@ flood('after the faults', $_) for @members;
 	is($grpc->refusal('KV/Put', key_of('f/lost', value => b64('2'))), '14 etcdserver: request timed out', 'a put without a leader');
 	is($grpc->refusal('KV/Range', key_of('f/a')), '14 etcdserver: request timed out', 'a linearizable read');
 	is($grpc->refusal('KV/Txn', { success => [ op_get('f/a') ] }), '14 etcdserver: request timed out', 'a transaction of reads');
+
+	# A call waits for a leader until none has been known for three election timeouts.
+	$cluster->advance_clock(3);
 	is($grpc->refusal('KV/Range', key_of('f/a'), hasleader => 1), '14 etcdserver: no leader', 'who wants a leader is told at once');
 	is($grpc->done('KV/Range', key_of('f/a', serializable => JSON::XS::true))->{count}, 1, 'what is here can be read');
 	is($grpc->done('KV/Txn', { success => [ op_get('f/a', serializable => JSON::XS::true) ] })->{responses}[0]{response_range}{count},

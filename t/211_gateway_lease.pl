@@ -235,6 +235,9 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	is($grpc->refusal('Lease/LeaseTimeToLive', { ID => 60 }), '14 etcdserver: no leader', 'a question for the time');
 	is($grpc->refusal('Lease/LeaseGrant', { TTL => 600 }), '14 etcdserver: request timed out', 'a grant');
 	is($grpc->refusal('Lease/LeaseRevoke', { ID => 60 }), '14 etcdserver: request timed out', 'a revocation');
+
+	# A call waits for a leader until none has been known for three election timeouts.
+	$cluster->advance_clock(3);
 	is($grpc->refusal('Lease/LeaseKeepAlive', [ { ID => 60 } ], hasleader => 1), '14 etcdserver: no leader', 'who wants a leader is told at once');
 	cmp_ok(scalar @{ $grpc->done('Lease/LeaseLeases')->{leases} }, '>', 1000, 'what is here is listed');
 	reload_gateway($cluster->node($left), $cluster->endpoint($left), request_timeout => '5s');

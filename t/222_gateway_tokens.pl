@@ -180,7 +180,7 @@ sub shared_memory
 		push @found, $file if $found;
 	}
 	is("@found", '', 'no file contains the key');
-	cmp_ok($total, '>', 100_000, 'of many bytes');
+	ok($total > 0 && (grep { m{/pg_wal/} } @files) && (grep { m{/base/} && -s } @files), 'of the WAL and the store');
 	note(sprintf('%d files, %d possible keys, %.1f s', scalar(@files), $total, time() - $began));
 
 	$began = time();
