@@ -102,7 +102,7 @@ end_client($app);
 # A superuser can take them all.  A member that needs one tries often, so that it gets the next that is free.
 $cluster->node(1)->stop;
 my $greedy = start_client($cluster->superuser, 'greedy', 2);
-ok($cluster->wait_until('no connection left on n2', sub { !defined $cluster->try_sql(2, 'SELECT 1') }, 120),
+ok($cluster->wait_until('no connection left on n2', sub { $cluster->node(2)->psql('postgres', '', connstr => $cluster->conninfo(2)) != 0 }, 120),
 	'a superuser has all connections of n2');
 $cluster->node(1)->start;
 ok( $cluster->wait_until('attempts', sub { ($cluster->try_sql(1, "SELECT failures FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") // 0) >= 100 }, 50),

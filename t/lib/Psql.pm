@@ -25,7 +25,7 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 # AuthenticationOk and ReadyForQuery
 use constant WELCOME => pack('a N N a N a', 'R', 8, 0, 'Z', 5, 'I');
 
-use constant RESET => "SET client_min_messages = error; ROLLBACK; DISCARD ALL;\n";
+use constant RESET => "SET client_min_messages = error; BEGIN; ROLLBACK; DISCARD ALL;\n";
 
 my %all;
 my %mode;
