@@ -43,6 +43,7 @@ sub install
 	my ($i, $release) = @_;
 	restart($i, $release);
 	$cluster->agreed or die "n$i does not take part";
+	$cluster->wait_until("a write on n$i", sub { $cluster->try_sql($i, "SELECT quorum.put('installed', 'n$i')") }) or die "n$i does not catch up";
 	$cluster->await_gateways;
 	return;
 }
