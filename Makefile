@@ -81,7 +81,7 @@ endif
 include test/instrument/sanitize.mk
 ifdef COVERAGE
 OBJS += test/instrument/counters.o
-PG_CFLAGS += -O0 -g0 --coverage -fprofile-update=atomic -fdata-sections \
+PG_CFLAGS += -O0 --coverage -fprofile-update=atomic -fdata-sections \
 	-Wp,-U_FORTIFY_SOURCE
 SHLIB_LINK += -Wl,-T,test/instrument/counters.ld,--wrap=__gcov_exit
 PG_CPPFLAGS += -DCOUNTERS='"$(CURDIR)/build/counters"'

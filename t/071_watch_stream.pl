@@ -49,7 +49,7 @@ sub stream
 	# It has sent all when it sleeps again, unless an error has ended it.
 	$cluster->wait_until('an idle stream', sub {
 		my ($pid) = split(/ /, streams());
-		return sql("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'active'") == 0 unless $pid;
+		return sql("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%'") == 0 unless $pid;
 		return (eval { slurp_file("/proc/$pid/stat") } // '') =~ /\) S / && sql("SELECT pg_cancel_backend($pid)");
 	});
 	$run->finish;
