@@ -17,6 +17,7 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+plan skip_all => 'needs a build with FAULT_POINTS=1, whose clock can be advanced' unless $ENV{FAULT_POINTS};
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lease', proxies => 1,
