@@ -33,7 +33,8 @@ my @directed = map { my $a = $_; map { "$a>$_" } grep { $_ != $a } $cluster->mem
 my %fault = (
 	kill_postmaster => sub { my ($i) = @_; $cluster->kill_postmaster($i) if $cluster->is_running($i) },
 	stop_immediate  => sub { my ($i) = @_; $cluster->stop_immediately($i) if $cluster->is_running($i) },
-	stop_fast       => sub { my ($i) = @_; $cluster->node($i)->stop('fast', fail_ok => 1) if $cluster->is_running($i) },
+	# A fast shutdown can hang if it meets the beginning of the recovery after a crash.
+	stop_fast       => sub { my ($i) = @_; $cluster->node($i)->stop('fast', fail_ok => 1) if defined $cluster->try_sql($i, 'SELECT') },
 	kill_worker     => sub {
 		my ($i) = @_;
 		my $pid = $cluster->is_running($i) && $cluster->worker_pid($i, some('pg_quorum raft', 'pg_quorum flusher'));
