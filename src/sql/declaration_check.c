@@ -211,8 +211,9 @@ version_order(const char *version)
 {
 	char	   *rest;
 	double		major = (double) strtol(version, &rest, 10);
+	long		minor = *rest == '.' ? strtol(rest + 1, NULL, 10) : 0;
 
-	return major * 1e6 + (*rest == '.' ? (double) strtol(rest + 1, NULL, 10) : 0);
+	return major * 1e6 + (double) minor;
 }
 
 static int

@@ -3,8 +3,8 @@
 #   my ($status, $output, $errors) = Psql->of($conninfo, 'psql')->run($script, ON_ERROR_STOP => 1);
 #   Psql::keep_sessions(sub { ... });
 #
-# The results are those of "psql -XAtqw -f -", and each script has a new session.  After
-# an error psql ends, and the next script gets a new one.
+# The results are those of "psql -XAtqw -f -", and each script has a new session
+# unless sessions are kept.  After an error psql ends, and the next script gets a new one.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -3,9 +3,10 @@
  * counters.c
  *	  Keeps gcov's counters in a shared file; for make COVERAGE=1.
  *
- * gcov writes the counts of a process at its exit, but most servers of the tests
- * are killed or stopped in immediate mode.  So counters.ld gathers the counters
- * on pages of their own, and every process maps the file COUNTERS there.
+ * gcov writes the counts of a process at its exit, but most servers of the
+ * tests are killed or stopped in immediate mode.  So counters.ld gathers the
+ * counters on pages of their own, and every process maps the file COUNTERS
+ * there.
  *
  * Only a process that has PGQ_WRITE_COUNTS in its environment writes gcov's
  * files, with the counts of all.

@@ -41,7 +41,7 @@
 static MemoryContextMethods plain;
 static Size header_size;
 
-/* From a context to its first chunk; both are in the block that a reset keeps */
+/* From a context to its first chunk, in the block that a reset keeps */
 static Size first_chunk;
 
 static Size
