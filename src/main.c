@@ -20,7 +20,6 @@
 
 #include "fault.h"
 #include "gateway/gateway.h"
-#include "locks/announce.h"
 #include "member/member.h"
 #include "member/requests/generation.h"
 #include "member/shmem.h"
@@ -52,7 +51,6 @@ shmem_request(void)
 		previous_shmem_request();
 	RequestAddinShmemSpace(member_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
-	RequestAddinShmemSpace(announce_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 }
 
@@ -64,7 +62,6 @@ shmem_startup(void)
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	member_shmem_init();
 	notify_shmem_init();
-	announce_shmem_init();
 	proxy_shmem_init();
 	LWLockRelease(AddinShmemInitLock);
 }

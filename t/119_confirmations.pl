@@ -1,4 +1,4 @@
-# Confirmations that are not in the log yet, and many of them at a time.
+# Confirmations: which of them count, and many of them at a time.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,43 +14,16 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
-$ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('confirmations', members => 1)->start;
-my $fault = $cluster->node(1)->data_dir . '/fault.confirming';
 
 sub sql { return $cluster->sql(1, $_[0]) }
 sub late { my ($topic, $revision) = @_; return sql("SELECT quorum.wait_confirmed('$topic', $revision, '0')") }
 
-# Run these statements until confirm() is about to write; returns the process.
-sub stopped_in
-{
-	my ($sql) = @_;
-	my $session = $cluster->session(1);
-	append_to_file($fault, 'stop');
-	$cluster->send_to($session, "SELECT 'pid ' || pg_backend_pid();\n$sql;");
-	$cluster->hear($session, qr/pid \d+\n/) or die 'no session';
-	my ($pid) = $session->{out} =~ /pid (\d+)/;
-	$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die 'no stop';
-	return $pid;
-}
-
 sql("SELECT quorum.confirm(topic, name, 1, '1h') FROM unnest('{t,other}'::text[]) topic, unnest('{a,b}'::text[]) name");
-my $pid = stopped_in("SELECT quorum.confirm('t', 'a', 5, '1h')");
-is(late('t', 5), 'b', 'a confirmation counts before it is in the log');
+sql("SELECT quorum.confirm('t', 'a', 5, '1h')");
+is(late('t', 5), 'b', 'a confirmation counts');
 is(late('t', 6), "a\nb", 'but not for a later revision');
 is(late('other', 5), "a\nb", 'nor for another topic');
-kill('CONT', $pid);
-ok($cluster->wait_until('the write', sub { sql("SELECT quorum.get('t/a')") eq '5' }), 'it is written');
-
-for my $failure (qw(error terminate))
-{
-	my $session = $cluster->session(1);
-	append_to_file($fault, $failure);
-	$cluster->send_to($session, "SELECT quorum.confirm('t', 'b', 5, '1h');");
-	$cluster->hear($session, qr/ERROR|FATAL/);
-	ok($cluster->wait_until('b is late', sub { late('t', 5) eq 'b' }), "a call that ends with \"$failure\" counts no longer");
-}
 
 is(($cluster->sql_error(1, "SELECT quorum.wait_confirmed('t', 0)"))[0], '22023', 'nobody can wait for revision 0');
 sql("SELECT quorum.confirm('largest', 'a', 9223372036854775807, '1h')");
@@ -60,7 +33,7 @@ sql("SELECT quorum.confirm('both', 'a', 1, '1h'), quorum.release('both', $token)
 is(late('both', 5), 'a', 'a subscriber does not share its lease with a holder of the same name');
 
 $cluster->node(1)->pgbench('--no-vacuum --client=8 --transactions=100 --define=n=0', 0, [qr{processed: 800/800}], [qr/^$/],
-	'confirmations that are proposed together',
+	'many confirmations at a time',
 	{ confirm => "\\set n :n + 1\nSELECT quorum.confirm('many', 's' || :client_id, :n, '1h');" });
 is(sql("SELECT count(*) FROM quorum.range('many/', prefix => true) WHERE value = '100' AND version = 100"), 8, 'each is written once');
 
@@ -68,9 +41,8 @@ sql(q{CREATE ROLE onlooker IN ROLE quorum_writer;
 	SELECT quorum.user_add('root', 'pw'), quorum.user_grant_role('root', 'root');
 	SELECT quorum.user_add('onlooker'), quorum.role_add('look'), quorum.user_grant_role('onlooker', 'look');
 	SELECT quorum.role_grant_permission('look', 'read', 't/', prefix => true), quorum.auth_enable()});
-$pid = stopped_in("SET ROLE onlooker; SELECT quorum.confirm('t', 'b', 5, '1h')");
+is(($cluster->sql_error(1, "SET ROLE onlooker; SELECT quorum.confirm('t', 'b', 5, '1h')"))[0], '42501', 'a confirmation needs the right to write');
 is(late('t', 5), 'b', 'the call of a user who may not write the key never counts');
-kill('CONT', $pid);
 
 $cluster->stop('immediate');
 done_testing();

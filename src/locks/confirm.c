@@ -19,25 +19,15 @@
 
 #include "common/int.h"
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "utils/builtins.h"
 #include "utils/tuplestore.h"
 
-#include "fault.h"
-#include "locks/announce.h"
 #include "locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
 
 #define CONFIRM_TTL				30	/* s */
 #define WAIT_DEFAULT_MS			10000
-
-/*
- * An announcement wakes nobody, so a publisher looks every POLL_MS for the
- * first EAGER_MS.  After that it sleeps until the store changes.
- */
-#define POLL_MS					1
-#define EAGER_MS				100
 
 /* The revision in the value of a subscriber's key; 0 if it is none */
 static int64
@@ -56,50 +46,20 @@ confirmed_revision(const ProtobufCBinaryData *value)
 	return revision;
 }
 
-/*
- * Does this member's state say that the subscriber is at this revision?
- * *writable tells whether it lets the caller write the subscriber's key.
- */
+/* Does this member's state say that the subscriber is at this revision? */
 static bool
-is_confirmed(const ProtobufCBinaryData *key, int64 lease, int64 revision,
-			 bool *writable)
+is_confirmed(const ProtobufCBinaryData *key, int64 lease, int64 revision)
 {
 	Relation	store = sql_begin_read(true);
-	const StoreCaller *caller = sql_caller(store);
 	Mvccpb__KeyValue *kv = NULL;
 	StoreRangeInfo info = {0};
-	StoreError	error = store_get(store, caller, (char *) key->data, key->len,
-								  0, &kv, &info);
+	StoreError	error = store_get(store, sql_caller(store), (char *) key->data,
+								  key->len, 0, &kv, &info);
 
-	*writable = store_check_access(store, caller, STORE_WRITE,
-								   (char *) key->data, key->len, NULL,
-								   0) == STORE_OK;
 	sql_end_read(store);
 	sql_check(error, &info);
 	return kv != NULL && kv->lease == lease &&
 		confirmed_revision(&kv->value) == revision;
-}
-
-/* Write a subscriber's key; with announce, tell publishers of it meanwhile */
-static void
-put_confirmation(ProtobufCBinaryData key, int64 lease, int64 revision,
-				 int64 ttl, bool announce)
-{
-	char		digits[MAXINT8LEN + 1];
-	ProtobufCBinaryData value;
-
-	value.len = pg_lltoa(revision, digits);
-	value.data = (uint8_t *) digits;
-	member_prepare_requests();
-	PG_ENSURE_ERROR_CLEANUP(announce_end, 0);
-	{
-		if (announce)
-			announce_begin(lease, revision);
-		FAULT_POINT("confirming");
-		(void) leased_put(key, value, lease, ttl, -1);
-	}
-	PG_END_ENSURE_ERROR_CLEANUP(announce_end, 0);
-	announce_end(0, 0);
 }
 
 /*
@@ -117,7 +77,8 @@ SQL_FUNCTION(quorum_confirm)
 	int64		revision;
 	int64		lease;
 	int64		ttl;
-	bool		writable;
+	char		digits[MAXINT8LEN + 1];
+	ProtobufCBinaryData value = {0, (uint8_t *) digits};
 
 	sql_require_writable("confirm");
 	prefix = queue_arg_prefix(fcinfo, 0);
@@ -132,18 +93,19 @@ SQL_FUNCTION(quorum_confirm)
 	memcpy(key.data + prefix.len, subscriber, strlen(subscriber));
 	lease = leased_id(key, "");
 
-	if (is_confirmed(&key, lease, revision, &writable))
+	if (is_confirmed(&key, lease, revision))
 	{
 		sql_require_leases(&lease, 1);
 		if (member_lease_keepalive(lease) == ttl)
 		{
 			member_read_barrier(-1);
-			if (is_confirmed(&key, lease, revision, &writable))
+			if (is_confirmed(&key, lease, revision))
 				PG_RETURN_BOOL(true);
 		}
 	}
 
-	put_confirmation(key, lease, revision, ttl, writable);
+	value.len = pg_lltoa(revision, digits);
+	(void) leased_put(key, value, lease, ttl, -1);
 	PG_RETURN_BOOL(true);
 }
 
@@ -153,9 +115,7 @@ typedef struct LateScan
 	SqlRowSink *sink;			/* NULL: stop at the first one */
 	int64		revision;
 	size_t		prefix_len;
-	Announced	announced;
 	bool		late;
-	StringInfoData stopped_at;	/* if late and without a sink: at this key */
 } LateScan;
 
 static bool
@@ -167,17 +127,11 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 	bool		isnull = false;
 
 	CHECK_FOR_INTERRUPTS();
-	if (confirmed_revision(&kv->value) >= scan->revision ||
-		announced_contains(&scan->announced, kv->lease))
+	if (confirmed_revision(&kv->value) >= scan->revision)
 		return true;
 	scan->late = true;
 	if (scan->sink == NULL)
-	{
-		resetStringInfo(&scan->stopped_at);
-		appendBinaryStringInfo(&scan->stopped_at, (char *) kv->key.data,
-							   kv->key.len);
 		return false;
-	}
 	name.data = kv->key.data + scan->prefix_len;
 	name.len = kv->key.len - scan->prefix_len;
 	value = sql_bytes_datum(&name, SQL_TEXT);
@@ -185,35 +139,21 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 	return true;
 }
 
-/*
- * Visit the subscribers in this member's state: all, or with resume those from
- * the one at which the last scan has stopped.  Returns the revision of the
- * store that was read.
- */
+/* Visit the subscribers in this member's state, and return its revision */
 static int64
-scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan, bool resume)
+scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	StoreRangeInfo info = {0};
 	Relation	store;
-	uint8_t		from[STORE_MAX_KEY_BYTES];
 	uint32		len;
 	StoreError	error;
 
 	scan->prefix_len = prefix.len;
 	request.key = prefix;
-	if (resume && scan->stopped_at.len <= STORE_MAX_KEY_BYTES)
-	{
-		/* a copy, because the scan overwrites it */
-		memcpy(from, scan->stopped_at.data, scan->stopped_at.len);
-		request.key.data = from;
-		request.key.len = scan->stopped_at.len;
-	}
 	request.range_end.data = (uint8_t *)
 		store_prefix_end((const char *) prefix.data, prefix.len, &len);
 	request.range_end.len = len;
-	/* first: an announcement ends when the store has the confirmation */
-	announced_collect(&scan->announced, scan->revision);
 	store = sql_begin_read(true);
 	do
 	{
@@ -236,9 +176,7 @@ SQL_FUNCTION(quorum_wait_confirmed)
 	LateScan	scan = {0};
 	int			timeout;
 	int			rest = 0;
-	int64		first_seen = 0; /* by the scan that is being resumed */
 	KeyGroups	groups;
-	ClockTime	began = clock_now();
 	ClockTime	deadline;
 
 	prefix = queue_arg_prefix(fcinfo, 0);
@@ -251,41 +189,28 @@ SQL_FUNCTION(quorum_wait_confirmed)
 				 errmsg("revision must be positive"),
 				 errhint("Pass the mod_revision that the changed key has after the commit.")));
 	timeout = leased_arg_timeout(fcinfo, 2);
-	deadline = clock_plus_ms(began, timeout < 0 ? WAIT_DEFAULT_MS : timeout);
+	deadline = clock_plus_ms(clock_now(),
+							 timeout < 0 ? WAIT_DEFAULT_MS : timeout);
 
-	initStringInfo(&scan.stopped_at);
 	sql_sink_begin_scalar(&sink, fcinfo, SQL_TEXT);
 	sql_require_member();
 	/* a subscriber may have registered through another member */
 	member_read_barrier(-1);
 	for (;;)
 	{
-		bool		resume = scan.late;
-		int64		seen = scan_subscribers(prefix, &scan, resume);
+		int64		seen = scan_subscribers(prefix, &scan);
 		long		left = clock_ms_between(clock_now(), deadline);
-		bool		eager = !clock_exceeds(began, clock_now(), EAGER_MS);
 
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
-		if (!resume)
-			first_seen = seen;
-		/* meanwhile a subscriber may have come, or gone back */
-		if (!scan.late && resume &&
-			(!eager || member_skip_unchanged(first_seen, groups) < seen))
-			continue;
 		if (!scan.late || left <= 0)
 			break;
-		if (eager)
-		{
-			left = POLL_MS;
-			rest = 0;
-		}
 		member_wait_change(&seen, groups, (int) left, &rest);
 	}
 	if (scan.late)
 	{
 		scan.sink = &sink;
-		(void) scan_subscribers(prefix, &scan, false);
+		(void) scan_subscribers(prefix, &scan);
 	}
 	sql_sink_end(&sink);
 	return (Datum) 0;

@@ -77,7 +77,6 @@
 #include "member/membership/reconfigure.h"
 #include "member/publish.h"
 #include "member/ready.h"
-#include "member/requests/group_commit.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
 #include "member/shared/failure.h"
@@ -806,7 +805,6 @@ wait_for_work(void)
 {
 	static uint32 wait_event = 0;
 	WaitEvent	events[16];
-	long		group_left = group_commit_poll();
 	long		timeout;
 	int			n;
 	int			i;
@@ -831,8 +829,6 @@ wait_for_work(void)
 		if (compaction_delay_left() >= 0)
 			timeout = Min(timeout, compaction_delay_left());
 	}
-	if (group_left >= 0)
-		timeout = Min(timeout, group_left);
 	if (ShutdownRequestPending)
 		timeout = Min(timeout, LEAVE_POLL_MS);
 	if (wait_set == NULL || peers_events_stale() || streams_events_stale())

@@ -36,7 +36,6 @@
 #include "clock.h"
 #include "fault.h"
 #include "member/requests/client.h"
-#include "member/requests/group_commit.h"
 #include "member/requests/queue.h"
 #include "member/requests/quota.h"
 #include "member/requests/slots.h"
@@ -711,7 +710,6 @@ member_execute_or_undo(Quorum__Command *command, Quorum__Command *undo)
 	if (undo != NULL)
 		pack_command(undo, &packed_undo, undo_stack, sizeof(undo_stack));
 	my_slot()->may_be_long = store_command_may_be_long(command);
-	my_slot()->in_group = group_commit_wanted(command);
 	do_request(SLOT_COMMAND, 0, packed.number, packed.bytes, packed.len,
 			   setting_request_timeout,
 			   undo != NULL ? &packed_undo : NULL, &answer, &answer_len);

@@ -104,7 +104,6 @@ requests_shmem_init(void)
 		pg_atomic_init_u64(&member_requests->calls_history, 0);
 		pg_atomic_init_u32(&member_requests->reads_queued, 0);
 		pg_atomic_init_u32(&member_requests->reads_wanted, 0);
-		pg_atomic_init_u64(&member_requests->group_joined_at, 0);
 		for (i = 0; i < WAKE_GROUPS; i++)
 			pg_atomic_init_u32(&member_requests->wakeups[i], 0);
 		for (i = 0; i < member_requests->slot_count; i++)

@@ -58,9 +58,6 @@ typedef struct RequestsShared
 	pg_atomic_uint32 reads_queued;
 	pg_atomic_uint32 reads_wanted;
 
-	/* when the last command joined the open group, or 0 (group_commit.c) */
-	pg_atomic_uint64 group_joined_at;
-
 	/*
 	 * The command whose result the worker is building, or 0.  Tells which
 	 * request is the cause if the worker fails.

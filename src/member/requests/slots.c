@@ -15,7 +15,6 @@
  */
 #include "postgres.h"
 
-#include "member/requests/group_commit.h"
 #include "member/requests/queue.h"
 #include "member/requests/slots.h"
 #include "member/shared/wakeup.h"
@@ -99,8 +98,6 @@ slot_submit(RequestSlot *slot, SlotKind kind, QuestionKind question,
 	slot->cost = -1;
 	pg_write_barrier();
 	pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
-	if (kind == SLOT_COMMAND && slot->in_group)
-		return group_commit_join();
 	queue_push(slot - member_slots);
 	return kind != SLOT_READ ||
 		pg_atomic_add_fetch_u32(&member_requests->reads_queued, 1) >=

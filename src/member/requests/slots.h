@@ -108,7 +108,6 @@ typedef struct RequestSlot
 	SlotKind	kind;
 	QuestionKind question;		/* if SLOT_QUESTION */
 	bool		may_be_long;	/* of a command; see pacing.c */
-	bool		in_group;		/* of a command; see group_commit.c */
 	int			cost;			/* as the worker estimates it; -1: not yet */
 	uint32		len;			/* length of the request */
 	uint32		result_len;
