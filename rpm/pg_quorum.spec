@@ -19,6 +19,7 @@ Source0:        pg_quorum-%{version}.zip
 BuildRequires:  gcc
 BuildRequires:  http-parser-devel
 BuildRequires:  krb5-devel
+BuildRequires:  libcurl-devel
 BuildRequires:  libnghttp2-devel
 BuildRequires:  libxcrypt-devel
 BuildRequires:  make
@@ -28,6 +29,7 @@ BuildRequires:  protobuf-c-compiler
 BuildRequires:  protobuf-c-devel
 BuildRequires:  unzip
 BuildRequires:  wslay-devel
+Requires:       libcurl
 Requires:       postgresql%{pgmajorversion}-server
 Recommends:     pg_quorum-common
 
