@@ -170,7 +170,7 @@ turn(void)
 	gateway_now = clock_now();
 	more_work = poll_turn();
 	conns_reread();
-	timers_run();
+	timers_fire(&gateway_timers, gateway_now);
 	hear_member();
 	calls_reap();
 	run_handlers();
@@ -213,7 +213,8 @@ wait_for_work(void)
 
 	if (more_work && !MyLatch->is_set)
 		return;					/* the next turn looks at the sockets itself */
-	timeout = sooner(timeout, timers_wait());
+	timeout = sooner(timeout, clock_ms_between(gateway_now,
+											   timers_next(&gateway_timers)));
 	if (store_retry_ms == 0)
 		timeout = sooner(timeout, clock_ms_between(gateway_now, background_at));
 	timeout = sooner(timeout, member_calls_wait());

@@ -804,7 +804,7 @@ apply_run(void)
 	}
 	/* a command in the queue may have waited for one of these, or this term */
 	if ((nanswers > 0 || term > worker->applied_term) && !queue_is_empty())
-		worker->more_work = true;
+		worker_again();
 	if (term > worker->applied_term)
 	{
 		worker->applied_term = term;

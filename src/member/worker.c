@@ -285,7 +285,8 @@ start_over(void)
 	worker->ring = NULL;
 	worker->tree_oid = worker->log_oid = InvalidOid;
 	worker->flush_delegated = worker->flush_hangs = false;
-	worker->more_work = worker->holding = worker->peers_changed = false;
+	timer_clear(&worker->again);
+	worker->holding = worker->peers_changed = false;
 	worker->role = MEMBER_STOPPED;
 	worker->start_over = START_OVER_NOT;
 	worker->quarantine[0] = '\0';
@@ -629,7 +630,7 @@ background_slices(bool at_once)
 	last = now;
 	compaction_run(true);
 	if (tree_collect_garbage(worker->tree_rel, GARBAGE_PAGES_PER_TURN))
-		worker->more_work = true;
+		worker_again();
 	log_trim();
 }
 
@@ -690,8 +691,8 @@ run_turn(void)
 	note_not_locked();
 
 	/* whoever has more to do in the next turn sets it again */
-	had_more = worker->more_work;
-	worker->more_work = false;
+	had_more = timer_is_set(&worker->again);
+	timers_fire(&worker->timers, clock_now());
 
 	if (worker->quarantine[0] != '\0' && worker->raft != NULL)
 		stop_for_quarantine();
@@ -750,7 +751,7 @@ run_turn(void)
 		if (raft_has_ready(worker->raft))
 		{
 			ready_run();
-			worker->more_work = true;
+			worker_again();
 		}
 		staleness_turn();
 		token_key_turn();
@@ -767,10 +768,10 @@ run_turn(void)
 		peers_flush();
 		suspend_turn();
 		if (worker->suspended)
-			worker->more_work = false;
+			timer_clear(&worker->again);
 		else if ((worker->applied < worker->apply_to && !waits) ||
 				 raft_has_ready(worker->raft))
-			worker->more_work = true;
+			worker_again();
 	}
 	requests_wake_clients();
 	publish_status();
@@ -813,8 +814,6 @@ wait_for_work(void)
 		timeout = 0;
 	else if (locked_since != 0)
 		timeout = BUSY_RETRY_MS;
-	else if (worker->more_work)
-		timeout = 0;
 	else if (worker->raft == NULL)
 		timeout = IDLE_POLL_MS;
 	else if (worker->suspended || worker->meta.keeps_store)
@@ -829,6 +828,9 @@ wait_for_work(void)
 		if (compaction_delay_left() >= 0)
 			timeout = Min(timeout, compaction_delay_left());
 	}
+	if (locked_since == 0)
+		timeout = Min(timeout, clock_ms_between(clock_now(),
+												timers_next(&worker->timers)));
 	if (ShutdownRequestPending)
 		timeout = Min(timeout, LEAVE_POLL_MS);
 	if (wait_set == NULL || peers_events_stale() || streams_events_stale())
@@ -868,7 +870,8 @@ wait_for_work(void)
 static bool
 has_work(void)
 {
-	if (worker->more_work || !inbox_empty() || streams_offered() ||
+	if (timers_next(&worker->timers) <= clock_now() ||
+		!inbox_empty() || streams_offered() ||
 		streams_readable() || worker->quarantine[0] != '\0' || sessions_due() ||
 		!queue_is_empty())
 		return true;

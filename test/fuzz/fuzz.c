@@ -54,7 +54,7 @@ turn(void)
 {
 	fuzz_now += 1000;
 	gateway_now = fuzz_now;
-	timers_run();
+	timers_fire(&gateway_timers, gateway_now);
 	conns_reread();
 	calls_run();
 	conns_flush();

@@ -13,34 +13,23 @@
 #ifndef PGQ_GATEWAY_TIMER_H
 #define PGQ_GATEWAY_TIMER_H
 
-#include "lib/pairingheap.h"
-
-#include "clock.h"
+#include "timers.h"
 
 /*
  * The time at the start of this event loop iteration; cheaper than clock_now().
  */
 extern ClockTime gateway_now;
 
+extern Timers gateway_timers;
+
 /*
- * A timer is embedded in the struct that needs it.  Zeroed memory is a valid
- * timer that is not set.  fire() is called from the event loop, outside of
- * transactions, when the timer is no longer set.  It must not raise an ERROR.
+ * fire() is called from the event loop, outside of transactions, when the timer
+ * is no longer set.  It must not raise an ERROR.
  */
-typedef struct Timer
+static inline void
+timer_set(Timer *timer, ClockTime at, void (*fire) (Timer *timer))
 {
-	pairingheap_node node;
-	ClockTime	at;				/* 0: not set */
-	void		(*fire) (struct Timer *timer);
-} Timer;
-
-extern void timer_set(Timer *timer, ClockTime at, void (*fire) (Timer *timer));
-extern void timer_clear(Timer *timer);
-
-/* Call fire() of all timers that are due at gateway_now */
-extern void timers_run(void);
-
-/* Time in ms until the next timer is due; -1 if none is set */
-extern long timers_wait(void);
+	timers_add(&gateway_timers, timer, at, fire);
+}
 
 #endif							/* PGQ_GATEWAY_TIMER_H */

@@ -468,7 +468,7 @@ build(void)
 	if (visit.n < BUILD_PER_TURN)
 		building = false;
 	else
-		worker->more_work = true;
+		worker_again();
 }
 
 /* ---------- what was applied ---------- */
@@ -742,7 +742,7 @@ checkpoint(int64 now)
 		while (--n >= 0)
 			which[n]->remaining = remaining[n];
 	if (i == CHECKPOINTS_PER_ENTRY)
-		worker->more_work = true;
+		worker_again();
 }
 
 /*
@@ -893,7 +893,7 @@ collect_due(int64 now)
 
 		if (n == DUE_PER_TURN)
 		{
-			worker->more_work = true;
+			worker_again();
 			break;
 		}
 		if (lease->expiry > now)

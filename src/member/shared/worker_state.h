@@ -21,6 +21,7 @@
 #include "raft.h"
 #include "storage/storage.h"
 #include "store/store.h"
+#include "timers.h"
 
 #define MEMBER_META_FORMAT		1
 
@@ -162,16 +163,49 @@ typedef struct Worker
 	uint64		founders;		/* the set of the founding members' instances;
 								 * 0: not all of them are connected */
 
-	bool		more_work;		/* do not sleep: a background task has more to
-								 * do */
+	Timers		timers;			/* nothing else wakes it, but input */
+	Timer		again;			/* see worker_again() */
+
 	bool		holding;		/* a message with a new commit index is being
 								 * held back for some peer (ready.c) */
 	ClockTime	held_since;
+
+	/* the state of each part, which its PART_create() makes in the context */
+
+	/* ./ */
+
+	/* upkeep/ */
+
+	/* membership/ */
+
+	/* leases/ */
+
+	/* requests/ */
+
+	/* links/ */
 } Worker;
 
 extern Worker *worker;
 
 extern void worker_set_role(MemberRole role, const char *reason);
+
+/*
+ * Run a turn at this time.  The timer is cleared at the start of that turn, and
+ * nothing is called: each part runs in every turn.
+ */
+static inline void
+worker_wake_at(Timer *timer, ClockTime at)
+{
+	if (timer->at != at)
+		timers_add(&worker->timers, timer, at, NULL);
+}
+
+/* Run another turn at once */
+static inline void
+worker_again(void)
+{
+	worker_wake_at(&worker->again, CLOCK_START);
+}
 
 /* May a message that repeats be logged again? */
 extern bool worker_may_log(ClockTime *last);

@@ -1,0 +1,68 @@
+/*-------------------------------------------------------------------------
+ *
+ * timeouts.h
+ *	  The times after which a member acts, and how they relate.
+ *
+ * Whatever concerns the failure of a member follows from two settings, the
+ * heartbeat interval and the election timeout.  The constants concern costs
+ * and messages to people.  No invariant depends on any of them.  All are in ms,
+ * unless their name says otherwise.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/shared/timeouts.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_TIMEOUTS_H
+#define PGQ_MEMBER_TIMEOUTS_H
+
+#include "settings/settings.h"
+
+/* ---------- the paces of all parts, from fast to slow ---------- */
+
+/* Work waits so long for more of its kind, to be done together */
+#define BATCH_MS				1
+
+/* A process looks so often at something that cannot wake it */
+#define POLL_MS					10
+
+/* A busy worker does its housekeeping, which an idle one does at each tick */
+#define UPKEEP_MS				20
+
+/* What has failed, or was not possible yet, is tried again */
+#define RETRY_MS				250
+
+/* What hardly ever changes is looked at again */
+#define RECHECK_MS				1000
+
+/* A message about a lasting condition is logged again */
+#define REPEAT_LOG_MS			60000
+
+/* ---------- a leader that cannot work ---------- */
+
+/*
+ * It hands over, and steps down if nobody has taken over, before the others can
+ * miss it at the election timeout.  Other processes report a worker as hanging
+ * only when the others have certainly elected another leader.
+ */
+#define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
+#define STEP_DOWN_AFTER_MS		(setting_election_timeout * 3 / 4)
+#define ELECTION_OVER_MS		(setting_election_timeout * 2)
+
+/* ---------- start and end of the worker ---------- */
+
+/* ---------- requests ---------- */
+
+/* ---------- leases ---------- */
+
+/* ---------- links ---------- */
+
+/* ---------- membership ---------- */
+
+/* ---------- the disk ---------- */
+
+/* ---------- upkeep ---------- */
+
+#endif							/* PGQ_MEMBER_TIMEOUTS_H */
