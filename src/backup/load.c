@@ -35,6 +35,7 @@
 #include "bolt/page.h"
 #include "bolt/reader.h"
 #include "leasepb.pb-c.h"
+#include "bytes.h"
 #include "store/password.h"
 #include "store/pbmem.h"
 
@@ -241,8 +242,7 @@ read_revision(Load *load, const char *key)
 	bolt_reader_bucket(load->reader, BUCKET_META);
 	while (bolt_reader_next(load->reader, &item))
 	{
-		if (item.key_len == strlen(key) &&
-			memcmp(item.key, key, item.key_len) == 0 &&
+		if (bytes_are(item.key, item.key_len, key) &&
 			!decode_revision(item.value, item.value_len, &revision, &sub,
 							 &tombstone))
 			revision = 0;
@@ -259,8 +259,7 @@ is_auth_enabled(Load *load)
 	bolt_reader_bucket(load->reader, BUCKET_AUTH);
 	while (bolt_reader_next(load->reader, &item))
 	{
-		if (item.key_len == strlen(KEY_AUTH_ENABLED) &&
-			memcmp(item.key, KEY_AUTH_ENABLED, item.key_len) == 0)
+		if (bytes_are(item.key, item.key_len, KEY_AUTH_ENABLED))
 			enabled = item.value_len == 1 && item.value[0] == 1;
 	}
 	return enabled;
@@ -299,17 +298,6 @@ fill_header(Load *load, Quorum__CopyChunk *chunk)
  * ----------------------------------------------------------------
  */
 
-static ProtobufCBinaryData
-copy_bytes(const uint8 *bytes, size_t len)
-{
-	ProtobufCBinaryData copy;
-
-	copy.len = len;
-	copy.data = MemoryContextAllocHuge(CurrentMemoryContext, len + 1);
-	memcpy(copy.data, bytes, len);
-	return copy;
-}
-
 static const char *
 add_role(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 {
@@ -317,8 +305,8 @@ add_role(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 
 	quorum__copy_auth__init(auth);
 	auth->kind = QUORUM__COPY_AUTH__KIND__ROLE;
-	auth->name = copy_bytes(item->key, item->key_len);
-	auth->value = copy_bytes(item->value, item->value_len);
+	auth->name = bytes_copy(item->key, item->key_len);
+	auth->value = bytes_copy(item->value, item->value_len);
 	chunk->auth[chunk->n_auth++] = auth;
 	return NULL;
 }
@@ -341,7 +329,7 @@ add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	}
 	quorum__copy_auth__init(auth);
 	auth->kind = QUORUM__COPY_AUTH__KIND__USER;
-	auth->name = copy_bytes(item->key, item->key_len);
+	auth->name = bytes_copy(item->key, item->key_len);
 	auth->value.data = (uint8_t *) pb_pack(&user->base, &auth->value.len);
 	chunk->auth[chunk->n_auth++] = auth;
 	return NULL;

@@ -20,6 +20,8 @@
 #include "pbjson.h"
 #include "pbjson_int.h"
 
+#include "bytes.h"
+
 /* Bytes that are written in base64 at a time; a multiple of three */
 #define BYTES_PIECE		(3 * 4096)
 
@@ -73,20 +75,12 @@ refuse(void)
 static uint64
 take_varint(PbJsonSteps *steps)
 {
-	const uint8 *end = end_of(steps);
 	uint64		value = 0;
-	int			shift;
 
-	for (shift = 0; shift < 64 && steps->at < end; shift += 7)
-	{
-		uint8		byte = *steps->at++;
-
-		value |= (uint64) (byte & 0x7f) << shift;
-		if (byte < 0x80)
-			return value;
-	}
-	refuse();
-	return 0;
+	steps->at = varint_get(steps->at, end_of(steps), &value);
+	if (steps->at == NULL)
+		refuse();
+	return value;
 }
 
 /* Returns the next len bytes and steps over them */

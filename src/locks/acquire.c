@@ -25,6 +25,7 @@
 #include "datatype/timestamp.h"
 #include "utils/timestamp.h"
 
+#include "bytes.h"
 #include "fault.h"
 #include "locks/leased.h"
 #include "proxy/proxy.h"
@@ -35,12 +36,6 @@
 
 /* A place that was renewed within this time, in ms, is not renewed again */
 #define FRESH_MS				100
-
-static bool
-same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
-{
-	return a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
-}
 
 /*
  * Renew a place, and set its TTL unless that is 0.  Returns false if the place
@@ -115,7 +110,7 @@ take_place(QueuePlace *place, const QueueRule *rule, int64 ttl, bool may_wait)
 				report_overwritten(place);
 			/* the value changes with the capacity */
 			if (renew_place(place, ttl, false) &&
-				(same_bytes(&found.value, &place->value) ||
+				(bytes_same(found.value, place->value) ||
 				 leased_put(place->key, place->value, place->lease, place->ttl,
 							place->token) != 0))
 				return true;
@@ -221,7 +216,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
 						 function)));
 	/* a key is named after its own lease; any other belongs to somebody else */
 	queue_set_place(prefix, place->lease, &of_lease);
-	if (!same_bytes(&of_lease.key, &place->key))
+	if (!bytes_same(of_lease.key, place->key))
 		report_overwritten(place);
 	return true;
 }
@@ -315,7 +310,7 @@ SQL_FUNCTION(quorum_once)
 		sql_end_read(store);
 		sql_check(error, &info);
 		if (kv != NULL)
-			PG_RETURN_BOOL(value.len > 0 && same_bytes(&kv->value, &value));
+			PG_RETURN_BOOL(value.len > 0 && bytes_same(kv->value, value));
 		if (leased_put(key, value, leased_id(key, ""), keep, 0) != 0)
 			PG_RETURN_BOOL(true);
 	}

@@ -12,18 +12,13 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "clock.h"
 #include "locks/queue.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
 
 #include "compat.h"
-
-static bool
-same_bytes(ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-	return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
-}
 
 /* ERROR for a session that proclaims a value but does not lead */
 static void
@@ -55,7 +50,7 @@ campaign_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	deadline = queue_arg_deadline(fcinfo, 2);
 	queue_find_place(prefix, &place);
 	queue_enter(&place, value, false);
-	if (!place.entered && !same_bytes(place.value, value) &&
+	if (!place.entered && !bytes_same(place.value, value) &&
 		!queue_set_value(&place, value))
 		report_not_leader();
 	queue_wait(fcinfo, &place, &queue_election, deadline);

@@ -33,6 +33,7 @@
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 
+#include "bytes.h"
 #include "clock.h"
 #include "locks/queue.h"
 #include "member/leases/client_watch.h"
@@ -107,10 +108,7 @@ queue_set_place(ProtobufCBinaryData prefix, int64 lease, QueuePlace *place)
 
 	memset(place, 0, sizeof(QueuePlace));
 	place->lease = lease;
-	place->key.len = prefix.len + n;
-	place->key.data = palloc(place->key.len);
-	memcpy(place->key.data, prefix.data, prefix.len);
-	memcpy(place->key.data + prefix.len, digits, n);
+	place->key = bytes_concat(prefix, digits, n);
 	place->prefix.data = place->key.data;
 	place->prefix.len = prefix.len;
 }
@@ -379,12 +377,8 @@ take_token(const Mvccpb__KeyValue *kv, void *arg)
 	if (kv->create_revision != place->token)
 		return true;
 	place->lease = kv->lease;
-	place->key.data = palloc(kv->key.len);
-	memcpy(place->key.data, kv->key.data, kv->key.len);
-	place->key.len = kv->key.len;
-	place->value.data = palloc(kv->value.len + 1);
-	memcpy(place->value.data, kv->value.data, kv->value.len);
-	place->value.len = kv->value.len;
+	place->key = bytes_copy(kv->key.data, kv->key.len);
+	place->value = bytes_copy(kv->value.data, kv->value.len);
 	return false;
 }
 

@@ -18,6 +18,7 @@
 
 #include "miscadmin.h"
 
+#include "bytes.h"
 #include "locks/queue.h"
 #include "proxy/proxy.h"
 
@@ -105,22 +106,11 @@ add_key(const char *key, uint32 key_len, void *arg)
 }
 
 static int
-compare_names(const LockEntry *a, const LockEntry *b)
-{
-	int			cmp = memcmp(a->name.data, b->name.data,
-							 Min(a->name.len, b->name.len));
-
-	if (cmp != 0)
-		return cmp;
-	return a->name.len < b->name.len ? -1 : a->name.len > b->name.len ? 1 : 0;
-}
-
-static int
 compare_entries(const void *a, const void *b)
 {
 	const LockEntry *x = a;
 	const LockEntry *y = b;
-	int			cmp = compare_names(x, y);
+	int			cmp = bytes_order(x->name, y->name);
 
 	if (cmp != 0)
 		return cmp;
@@ -176,7 +166,7 @@ SQL_FUNCTION(quorum_scan_locks)
 		bool		isnull[LOCK_COLUMNS] = {false};
 
 		for (next = i + 1; next < scan.nentries; next++)
-			if (compare_names(first, &scan.entries[next]) != 0)
+			if (bytes_order(first->name, scan.entries[next].name) != 0)
 				break;
 		if (!may_see(scan.store, first->name))
 			continue;

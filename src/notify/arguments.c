@@ -20,6 +20,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "bytes.h"
 #include "notify/arguments.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
@@ -83,16 +84,14 @@ converted_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 void
 argument_watch_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 {
-	int			cmp;
-
 	if (proxy_is_on() && get_fn_expr_argtype(fcinfo->flinfo, argno) == TEXTOID)
 		converted_range(fcinfo, argno, range);
 	else
 		argument_range(fcinfo, argno, range);
 	if (range->end_len == 0 || (range->end_len == 1 && range->end[0] == '\0'))
 		return;
-	cmp = memcmp(range->key, range->end, Min(range->key_len, range->end_len));
-	if (cmp > 0 || (cmp == 0 && range->key_len >= range->end_len))
+	if (bytes_compare(range->key, range->key_len,
+					  range->end, range->end_len) >= 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("range to watch is empty"),

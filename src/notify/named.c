@@ -43,6 +43,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "bytes.h"
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/named.h"
@@ -199,12 +200,6 @@ argument_payload(FunctionCallInfo fcinfo, int argno)
 	return WATCH_PAYLOAD_EVENT; /* keep compiler quiet */
 }
 
-static Datum
-bytes_datum(const char *bytes, uint32 len)
-{
-	return PointerGetDatum(cstring_to_text_with_len(bytes, (int) len));
-}
-
 /*
  * create_watch(channel name, key, range_end, prefix, events, payload,
  * prev_value)
@@ -303,13 +298,10 @@ quorum_drop_watch(PG_FUNCTION_ARGS)
 static char *
 copy_bytes(Datum datum, uint32 *len)
 {
-	bytea	   *bytes = DatumGetByteaPP(datum);
-	char	   *copy;
+	ProtobufCBinaryData bytes = bytes_of_datum(datum);
 
-	*len = (uint32) VARSIZE_ANY_EXHDR(bytes);
-	copy = palloc(*len + 1);
-	memcpy(copy, VARDATA_ANY(bytes), *len);
-	return copy;
+	*len = (uint32) bytes.len;
+	return (char *) bytes_copy(bytes.data, bytes.len).data;
 }
 
 /* Convert a row of quorum.named_watch */

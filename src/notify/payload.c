@@ -32,6 +32,7 @@
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
 
+#include "bytes.h"
 #include "json/pbjson.h"
 #include "notify/payload.h"
 #include "recode.h"
@@ -302,14 +303,6 @@ from_utf8(char *text)
 		recode(text, strlen(text), PG_UTF8, encoding);
 }
 
-static ProtobufCBinaryData
-bytes_of(char *text)
-{
-	ProtobufCBinaryData bytes = {strlen(text), (uint8_t *) text};
-
-	return bytes;
-}
-
 typedef struct Rewriting
 {
 	StringInfoData buf;
@@ -339,13 +332,13 @@ rewrite_member(void *state, char *token, JsonTokenType type)
 	else
 	{
 		char	   *text = from_utf8(token);
-		ProtobufCBinaryData bytes = bytes_of(text != NULL ? text : token);
+		ProtobufCBinaryData bytes = bytes_of_string(text != NULL ? text : token);
 
 		if (text != NULL && rewriting->truncate &&
 			!key_fits(&bytes, NOTIFY_MAX_PAYLOAD))
 		{
 			text = NULL;
-			bytes = bytes_of(token);
+			bytes = bytes_of_string(token);
 		}
 		append_bytes(&rewriting->buf, name, &bytes, text != NULL);
 	}

@@ -38,6 +38,7 @@
 #include "utils/portal.h"
 #include "utils/rel.h"
 
+#include "bytes.h"
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/feed.h"
@@ -199,16 +200,6 @@ stream_run(Stream *stream)
 	}
 }
 
-static char *
-copy_bytes(const char *bytes, uint32 len)
-{
-	char	   *copy = palloc(len + 1);
-
-	memcpy(copy, bytes, len);
-	copy[len] = '\0';
-	return copy;
-}
-
 static const char *
 argument_channel(FunctionCallInfo fcinfo, int argno)
 {
@@ -253,9 +244,11 @@ SQL_FUNCTION(quorum_watch_stream)
 	old = MemoryContextSwitchTo(context);
 	stream = palloc0(sizeof(Stream));
 	argument_watch_range(fcinfo, 0, &range);
-	stream->spec.range.key = copy_bytes(range.key, range.key_len);
+	stream->spec.range.key =
+		(char *) bytes_copy(range.key, range.key_len).data;
 	stream->spec.range.key_len = range.key_len;
-	stream->spec.range.end = copy_bytes(range.end, range.end_len);
+	stream->spec.range.end =
+		(char *) bytes_copy(range.end, range.end_len).data;
 	stream->spec.range.end_len = range.end_len;
 	range_node_set(&stream->node, stream->spec.range.key, range.key_len,
 				   stream->spec.range.end, range.end_len);

@@ -19,6 +19,7 @@
 #include "utils/builtins.h"
 #include "utils/tuplestore.h"
 
+#include "bytes.h"
 #include "notify/registry.h"
 #include "sql/sql.h"
 
@@ -55,12 +56,6 @@ sees_all_watches(void)
 		result = store_check_admin(tree, sql_caller(tree)) == STORE_OK;
 	relation_close(tree, AccessShareLock);
 	return result;
-}
-
-static Datum
-bytes_datum(const char *bytes, uint32 len)
-{
-	return PointerGetDatum(cstring_to_text_with_len(bytes, (int) len));
 }
 
 static const char *

@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "as_text.h"
+#include "bytes.h"
 #include "member/member.h"
 #include "sql.h"
 
@@ -36,30 +37,20 @@ sql_require_argument(FunctionCallInfo fcinfo, int argno, const char *name)
 				 errmsg("%s must not be null", name)));
 }
 
-/* The bytes of a text or bytea */
-static ProtobufCBinaryData
-varlena_bytes(struct varlena *datum)
-{
-	ProtobufCBinaryData bytes;
-
-	bytes.data = (uint8_t *) VARDATA_ANY(datum);
-	bytes.len = VARSIZE_ANY_EXHDR(datum);
-	return bytes;
-}
-
 ProtobufCBinaryData
 sql_arg_key(FunctionCallInfo fcinfo, int argno)
 {
 	sql_require_argument(fcinfo, argno, "key");
-	return varlena_bytes(PG_GETARG_VARLENA_PP(argno));
+	return bytes_of_datum(PG_GETARG_DATUM(argno));
 }
 
 ProtobufCBinaryData
 sql_arg_value(FunctionCallInfo fcinfo, int argno, SqlForm form)
 {
 	sql_require_argument(fcinfo, argno, "value");
-	return varlena_bytes(form == SQL_ANY ? argument_as_text(fcinfo, argno) :
-						 PG_GETARG_VARLENA_PP(argno));
+	if (form == SQL_ANY)
+		return bytes_of_datum(PointerGetDatum(argument_as_text(fcinfo, argno)));
+	return bytes_of_datum(PG_GETARG_DATUM(argno));
 }
 
 bool
@@ -114,7 +105,7 @@ sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end and prefix cannot be given together")));
-		range->range_end = varlena_bytes(PG_GETARG_VARLENA_PP(end_argno));
+		range->range_end = bytes_of_datum(PG_GETARG_DATUM(end_argno));
 		if (range->range_end.len == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

@@ -27,6 +27,7 @@
 #include "utils/backend_status.h"
 #include "utils/builtins.h"
 
+#include "bytes.h"
 #include "json/pbjson.h"
 #include "proxy/proxy.h"
 #include "sql.h"
@@ -272,17 +273,12 @@ argument_permission_range(FunctionCallInfo fcinfo, int argno, SqlRange *range)
 	if (range->key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	if (range->range_end.len > 0 &&
-		!(range->range_end.len == 1 && range->range_end.data[0] == 0))
-	{
-		int			cmp = memcmp(range->key.data, range->range_end.data,
-								 Min(range->key.len, range->range_end.len));
-
-		if (cmp > 0 || (cmp == 0 && range->key.len >= range->range_end.len))
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("range of a permission is empty"),
-					 errdetail("range_end must be greater than key.")));
-	}
+		!(range->range_end.len == 1 && range->range_end.data[0] == 0) &&
+		bytes_order(range->key, range->range_end) >= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("range of a permission is empty"),
+				 errdetail("range_end must be greater than key.")));
 }
 
 /* role_grant_permission(role, permission, key, range_end, prefix) */
@@ -392,13 +388,6 @@ text_array(Datum *elements, int n)
 										   TYPALIGN_INT));
 }
 
-static Datum
-bytes_datum(const ProtobufCBinaryData *bytes)
-{
-	return PointerGetDatum(cstring_to_text_with_len((const char *) bytes->data,
-													bytes->len));
-}
-
 /*
  * A name as text.  A name that is not valid in the database encoding is shown
  * as hexadecimal bytes, as in bytea output.
@@ -441,8 +430,7 @@ mapped_roles(const StoreAuthList *list, const Authpb__User *user)
 	{
 		const Quorum__UserMapRequest *entry = lfirst(lc);
 
-		if (strlen(entry->user_name) == user->name.len &&
-			memcmp(entry->user_name, user->name.data, user->name.len) == 0)
+		if (bytes_are(user->name.data, user->name.len, entry->user_name))
 			elements[n++] = name_datum(entry->role_name,
 									   strlen(entry->role_name));
 	}
@@ -546,8 +534,8 @@ SQL_FUNCTION(quorum_get_roles)
 
 				values[1] =
 					CStringGetTextDatum(permission_name(permission->permtype));
-				values[2] = bytes_datum(&permission->key);
-				values[3] = bytes_datum(&permission->range_end);
+				values[2] = sql_bytes_datum(&permission->key, SQL_BYTES);
+				values[3] = sql_bytes_datum(&permission->range_end, SQL_BYTES);
 				isnull[1] = isnull[2] = false;
 				isnull[3] = permission->range_end.len == 0;
 			}

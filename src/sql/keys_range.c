@@ -18,6 +18,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/lsyscache.h"
 
+#include "bytes.h"
 #include "recode.h"
 #include "sql/keys_scan.h"
 
@@ -27,22 +28,8 @@
 int
 keys_compare(const void *a, const void *b)
 {
-	const ProtobufCBinaryData *x = a;
-	const ProtobufCBinaryData *y = b;
-	int			cmp = memcmp(x->data, y->data, Min(x->len, y->len));
-
-	return cmp != 0 ? cmp : x->len < y->len ? -1 : x->len > y->len ? 1 : 0;
-}
-
-static ProtobufCBinaryData
-datum_bytes(Datum datum)
-{
-	struct varlena *value = PG_DETOAST_DATUM_PACKED(datum);
-	ProtobufCBinaryData bytes;
-
-	bytes.data = (uint8_t *) VARDATA_ANY(value);
-	bytes.len = VARSIZE_ANY_EXHDR(value);
-	return bytes;
+	return bytes_order(*(const ProtobufCBinaryData *) a,
+					   *(const ProtobufCBinaryData *) b);
 }
 
 /*
@@ -60,12 +47,7 @@ cut_bound(ProtobufCBinaryData bound)
 ProtobufCBinaryData
 keys_after(ProtobufCBinaryData key)
 {
-	ProtobufCBinaryData after;
-
-	after.len = key.len + 1;
-	after.data = palloc0(after.len);
-	memcpy(after.data, key.data, key.len);
-	return after;
+	return bytes_concat(key, "", 1);
 }
 
 static void
@@ -164,7 +146,7 @@ keys_of_array(KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 
 		if (isnull[i])
 			continue;
-		key = datum_bytes(elements[i]);
+		key = bytes_of_datum(elements[i]);
 		if (!converts || convert_operand(scan, KEYS_EQUAL, &key))
 			(*keys)[nkeys++] = key;
 	}
@@ -177,7 +159,7 @@ keys_of_array(KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 static ProtobufCBinaryData
 operand_bytes(KeysCondition condition, Datum operand)
 {
-	ProtobufCBinaryData value = datum_bytes(operand);
+	ProtobufCBinaryData value = bytes_of_datum(operand);
 
 	return condition == KEYS_LIKE ? pattern_prefix(value) : value;
 }

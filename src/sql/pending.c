@@ -32,6 +32,7 @@
 #include "storage/predicate.h"
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "member/member.h"
 #include "proxy/connection.h"
 #include "settings/settings.h"
@@ -233,10 +234,8 @@ keep_kv(const Mvccpb__KeyValue *kv, void *arg)
 	Mvccpb__KeyValue *copy = palloc(sizeof(*copy));
 
 	*copy = *kv;
-	copy->key.data = palloc(kv->key.len + 1);
-	memcpy(copy->key.data, kv->key.data, kv->key.len);
-	copy->value.data = palloc(kv->value.len + 1);
-	memcpy(copy->value.data, kv->value.data, kv->value.len);
+	copy->key = bytes_copy(kv->key.data, kv->key.len);
+	copy->value = bytes_copy(kv->value.data, kv->value.len);
 	*(Mvccpb__KeyValue **) arg = copy;
 	return false;
 }

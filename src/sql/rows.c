@@ -17,6 +17,7 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
+#include "bytes.h"
 #include "json/pbjson.h"
 #include "sql.h"
 
@@ -33,9 +34,7 @@ sql_bytes_datum(const ProtobufCBinaryData *bytes, SqlForm form)
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
 				 errmsg("key or value is not text in the database encoding"),
 				 errhint("Use the form of the function that takes and returns bytea.")));
-	/* text and bytea have the same layout */
-	return PointerGetDatum(cstring_to_text_with_len((const char *) bytes->data,
-													(int) bytes->len));
+	return bytes_datum(bytes->data, bytes->len);
 }
 
 /*

@@ -25,6 +25,7 @@
 
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "store/auth.h"
 #include "store/password.h"
 #include "store/pbmem.h"
@@ -172,13 +173,6 @@ static bool
 has_root_role(const Authpb__User *user)
 {
 	return find_role_of(user, STORE_ROOT) >= 0;
-}
-
-static void
-set_bytes(ProtobufCBinaryData *bytes, const char *text)
-{
-	bytes->data = (uint8_t *) text;
-	bytes->len = strlen(text);
 }
 
 /* ----------------------------------------------------------------
@@ -601,10 +595,10 @@ user_add(Store *store, const Etcdserverpb__AuthUserAddRequest *request)
 
 	if (find_item(store, AUTH_USERS, request->name) != NULL)
 		return STORE_USER_EXISTS;
-	set_bytes(&user.name, request->name);
+	user.name = bytes_of_string(request->name);
 	user.options = request->options;
 	if (request->options == NULL || !request->options->no_password)
-		set_bytes(&user.password, request->hashedpassword);
+		user.password = bytes_of_string(request->hashedpassword);
 	save_message(store,
 				 auth_enter(store, users, request->name, strlen(request->name)),
 				 &user.base);
@@ -659,7 +653,7 @@ user_change_password(Store *store,
 		return STORE_USER_NOT_FOUND;
 	user = unpack_user(item);
 	if (user->options == NULL || !user->options->no_password)
-		set_bytes(&user->password, request->hashedpassword);
+		user->password = bytes_of_string(request->hashedpassword);
 	save_message(store, item, &user->base);
 	auth_revise(store);
 	return STORE_OK;
@@ -740,7 +734,7 @@ role_add(Store *store, const char *name)
 
 	if (find_item(store, AUTH_ROLES, name) != NULL)
 		return STORE_ROLE_EXISTS;
-	set_bytes(&role.name, name);
+	role.name = bytes_of_string(name);
 	save_message(store, auth_enter(store, &store->auth->tables[AUTH_ROLES],
 								   name, strlen(name)), &role.base);
 	auth_revise(store);

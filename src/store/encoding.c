@@ -61,45 +61,6 @@ corrupted(const char *what)
 			 errhint("Run quorum.check() to look for damaged pages.")));
 }
 
-static char *
-put_varint(char *p, uint64 value)
-{
-	while (value >= 0x80)
-	{
-		*p++ = (char) (value | 0x80);
-		value >>= 7;
-	}
-	*p++ = (char) value;
-	return p;
-}
-
-/*
- * Read a varint that must end before end; NULL if it is truncated or too long
- */
-static const char *
-get_varint(const char *p, const char *end, uint64 *value)
-{
-	uint64		result = 0;
-	int			shift;
-
-	for (shift = 0; shift < 70; shift += 7)
-	{
-		uint8		byte;
-
-		if (p >= end)
-			return NULL;
-		byte = (uint8) *p++;
-		if (shift < 64)
-			result |= (uint64) (byte & 0x7f) << shift;
-		if ((byte & 0x80) == 0)
-		{
-			*value = result;
-			return p;
-		}
-	}
-	return NULL;
-}
-
 /* ----------------------------------------------------------------
  *	Ranges of keys
  * ----------------------------------------------------------------
@@ -252,8 +213,8 @@ encode_version_header(char *buffer, const KeyVersion *version)
 
 	Assert(version->create_revision <= version->revision);
 	*p++ = version->lease != 0 ? ITEM_LEASE : 0;
-	p = put_varint(p, version->revision - version->create_revision);
-	p = put_varint(p, version->version);
+	p += varint_put(p, version->revision - version->create_revision);
+	p += varint_put(p, version->version);
 	if (version->lease != 0)
 	{
 		uint64		lease = (uint64) version->lease;
@@ -306,9 +267,9 @@ decode_version(const TreeItem *item, KeyVersion *version)
 	if (version->tombstone)
 		return;
 
-	p = get_varint(p, end, &distance);
+	p = varint_get(p, end, &distance);
 	if (p != NULL)
-		p = get_varint(p, end, &number);
+		p = varint_get(p, end, &number);
 	if (p == NULL || distance >= (uint64) version->revision)
 		corrupted("version of a key");
 	version->create_revision = version->revision - (int64) distance;
@@ -380,8 +341,8 @@ encode_lease(char *buffer, const LeaseVersion *version)
 	*p++ = version->revoked ? ITEM_TOMBSTONE : 0;
 	if (!version->revoked)
 	{
-		p = put_varint(p, (uint64) version->ttl);
-		p = put_varint(p, (uint64) version->remaining);
+		p += varint_put(p, (uint64) version->ttl);
+		p += varint_put(p, (uint64) version->remaining);
 	}
 	return p - buffer;
 }
@@ -415,9 +376,9 @@ decode_lease(const TreeItem *item, LeaseVersion *version)
 	version->revoked = (flags & ITEM_TOMBSTONE) != 0;
 	if (!version->revoked)
 	{
-		p = get_varint(p, end, &ttl);
+		p = varint_get(p, end, &ttl);
 		if (p != NULL)
-			p = get_varint(p, end, &remaining);
+			p = varint_get(p, end, &remaining);
 	}
 	if (p != end)
 		corrupted("lease");
@@ -544,9 +505,9 @@ alarm_kind(const char *p, const char *end)
 		uint64		tag;
 		uint64		value;
 
-		p = get_varint(p, end, &tag);
+		p = varint_get(p, end, &tag);
 		if (p != NULL)
-			p = get_varint(p, end, &value);
+			p = varint_get(p, end, &value);
 		if (p == NULL || (tag & 7) != 0)
 			corrupted("state");
 		if (tag >> 3 == ALARM_KIND)
@@ -573,13 +534,13 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 		uint64		tag;
 		uint64		value;
 
-		p = get_varint(p, end, &tag);
+		p = varint_get(p, end, &tag);
 		if (p == NULL)
 			corrupted("state");
 		switch (tag & 7)
 		{
 			case 0:				/* varint */
-				p = get_varint(p, end, &value);
+				p = varint_get(p, end, &value);
 				if (p == NULL)
 					corrupted("state");
 				switch (tag >> 3)
@@ -608,7 +569,7 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 				p += 8;
 				break;
 			case 2:				/* length and bytes */
-				p = get_varint(p, end, &value);
+				p = varint_get(p, end, &value);
 				if (p == NULL || value > (uint64) (end - p))
 					corrupted("state");
 				if (tag >> 3 == META_ALARMS &&

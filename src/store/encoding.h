@@ -44,6 +44,7 @@
 #ifndef PGQ_STORE_ENCODING_H
 #define PGQ_STORE_ENCODING_H
 
+#include "bytes.h"
 #include "storage/tree.h"
 
 #include "store/store.h"
@@ -129,26 +130,6 @@ typedef struct KeyRange
 	const char *end;			/* for KEY_RANGE_INTERVAL only */
 	uint32		end_len;
 } KeyRange;
-
-/*
- * Compare byte strings.  A string sorts before any longer one that begins with
- * it.
- */
-static inline int
-bytes_compare(const char *a, uint32 a_len, const char *b, uint32 b_len)
-{
-	int			cmp = memcmp(a, b, Min(a_len, b_len));
-
-	if (cmp != 0)
-		return cmp;
-	return a_len < b_len ? -1 : a_len > b_len ? 1 : 0;
-}
-
-static inline bool
-bytes_equal(const char *a, uint32 a_len, const char *b, uint32 b_len)
-{
-	return a_len == b_len && memcmp(a, b, a_len) == 0;
-}
 
 extern void key_range_set(KeyRange *range, const char *key, uint32 key_len,
 						  const char *range_end, uint32 range_end_len);

@@ -37,6 +37,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "bytes.h"
 #include "store/auth.h"
 #include "store/copy.h"
 #include "store/read.h"
@@ -177,18 +178,6 @@ grow_list(void *list, size_t n, size_t *max)
 		repalloc_huge(list, *max * sizeof(void *));
 }
 
-static ProtobufCBinaryData
-copy_bytes(const char *data, uint32 len)
-{
-	ProtobufCBinaryData bytes;
-
-	bytes.len = len;
-	bytes.data = MemoryContextAllocHuge(CurrentMemoryContext, (Size) len + 1);
-	if (len > 0)
-		memcpy(bytes.data, data, len);
-	return bytes;
-}
-
 static void
 fill_header(StoreExport *copy, Quorum__CopyChunk *chunk)
 {
@@ -305,8 +294,8 @@ fill_keys(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 		}
 		key = palloc(sizeof(*key));
 		quorum__copy_key__init(key);
-		key->key = copy_bytes(version.key, version.key_len);
-		key->value = copy_bytes(version.value, version.value_len);
+		key->key = bytes_copy(version.key, version.key_len);
+		key->value = bytes_copy(version.value, version.value_len);
 		key->create_revision = version.create_revision;
 		key->mod_revision = version.revision;
 		key->version = version.version;

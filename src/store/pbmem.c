@@ -23,6 +23,7 @@
 
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "store/pbmem.h"
 
 /* Wire types in the encoding of protocol buffers */
@@ -45,34 +46,6 @@ pb_free(void *allocator_data, void *pointer)
 }
 
 ProtobufCAllocator pb_allocator = {pb_alloc, pb_free, NULL};
-
-/*
- * Read a varint at *p that must end before end; false if it is truncated or
- * too long
- */
-static bool
-read_varint(const uint8 **p, const uint8 *end, uint64 *value)
-{
-	uint64		result = 0;
-	int			shift;
-
-	for (shift = 0; shift < 70; shift += 7)
-	{
-		uint8		byte;
-
-		if (*p >= end)
-			return false;
-		byte = *(*p)++;
-		if (shift < 64)
-			result |= (uint64) (byte & 0x7f) << shift;
-		if ((byte & 0x80) == 0)
-		{
-			*value = result;
-			return true;
-		}
-	}
-	return false;
-}
 
 /*
  * Is the nesting of the message at most PB_MAX_DEPTH, and the number of its
@@ -105,13 +78,14 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 			depth--;
 		}
 
-		if (++fields > max_fields || !read_varint(&p, ends[depth], &tag))
+		if (++fields > max_fields ||
+			(p = varint_get(p, ends[depth], &tag)) == NULL)
 			return false;
 
 		switch (tag & 7)
 		{
 			case WIRE_VARINT:
-				if (!read_varint(&p, ends[depth], &size))
+				if ((p = varint_get(p, ends[depth], &size)) == NULL)
 					return false;
 				break;
 			case WIRE_FIXED64:
@@ -128,7 +102,7 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 				{
 					const ProtobufCFieldDescriptor *field;
 
-					if (!read_varint(&p, ends[depth], &size) ||
+					if ((p = varint_get(p, ends[depth], &size)) == NULL ||
 						size > (uint64) (ends[depth] - p))
 						return false;
 					field = (tag >> 3) > PG_UINT32_MAX ? NULL :

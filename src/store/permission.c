@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "store/encoding.h"
 #include "store/permission.h"
 
@@ -88,17 +89,6 @@ merge_intervals(IntervalSet *set)
 	set->n = n + 1;
 }
 
-static char *
-copy_bytes(const uint8 *data, size_t len)
-{
-	char	   *copy = palloc(len + 1);
-
-	if (len > 0)
-		memcpy(copy, data, len);
-	copy[len] = '\0';
-	return copy;
-}
-
 static void
 add_permission(StorePermissions *permissions,
 			   const Authpb__Permission *permission)
@@ -106,18 +96,20 @@ add_permission(StorePermissions *permissions,
 	KeyInterval interval = {0};
 	size_t		end_len = permission->range_end.len;
 
-	interval.start = copy_bytes(permission->key.data, permission->key.len);
+	interval.start = (char *) bytes_copy(permission->key.data,
+										 permission->key.len).data;
 	interval.start_len = permission->key.len;
 	if (end_len == 1 && permission->range_end.data[0] == 0)
 		interval.open = true;
 	else if (end_len > 0)
 	{
-		interval.end = copy_bytes(permission->range_end.data, end_len);
+		interval.end = (char *) bytes_copy(permission->range_end.data,
+										   end_len).data;
 		interval.end_len = end_len;
 	}
 	else
 	{
-		/* copy_bytes() has added the zero byte. */
+		/* bytes_copy() has added the zero byte. */
 		interval.end = interval.start;
 		interval.end_len = interval.start_len + 1;
 	}

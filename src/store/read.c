@@ -23,6 +23,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "bytes.h"
 #include "store/read.h"
 #include "../compat.h"
 
@@ -436,16 +437,6 @@ store_read_txn(Relation tree, const StoreCaller *caller,
  *	Rows of quorum.mvcc
  * ----------------------------------------------------------------
  */
-
-static Datum
-bytes_datum(const char *data, uint32 len)
-{
-	bytea	   *result = palloc(VARHDRSZ + len);
-
-	SET_VARSIZE(result, VARHDRSZ + len);
-	memcpy(VARDATA(result), data, len);
-	return PointerGetDatum(result);
-}
 
 /*
  * store_mvcc_row

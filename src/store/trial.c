@@ -31,6 +31,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "fault.h"
 #include "store/auth.h"
 #include "store/read.h"
@@ -80,17 +81,6 @@ store_trial_create(Relation tree)
  * ----------------------------------------------------------------
  */
 
-static ProtobufCBinaryData
-copy_bytes(const void *data, size_t len)
-{
-	ProtobufCBinaryData copy;
-
-	copy.len = len;
-	copy.data = palloc(len + 1);
-	memcpy(copy.data, data, len);
-	return copy;
-}
-
 /* A condition on a key, or on a range if range_end is not NULL */
 static Etcdserverpb__Compare *
 add_condition(StoreTrial *trial, const void *key, size_t len,
@@ -100,9 +90,9 @@ add_condition(StoreTrial *trial, const void *key, size_t len,
 	Etcdserverpb__Compare *compare = palloc(sizeof(*compare));
 
 	etcdserverpb__compare__init(compare);
-	compare->key = copy_bytes(key, len);
+	compare->key = bytes_copy(key, len);
 	if (range_end != NULL)
-		compare->range_end = copy_bytes(range_end->data, range_end->len);
+		compare->range_end = bytes_copy(range_end->data, range_end->len);
 	if (trial->nconditions == trial->max_conditions)
 	{
 		trial->max_conditions *= 2;

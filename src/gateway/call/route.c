@@ -16,6 +16,7 @@
 
 #include "datatype/timestamp.h"
 
+#include "bytes.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"
 
@@ -24,12 +25,6 @@
 #define TOKEN_MAX_BYTES		8192
 
 /* ---------- headers ---------- */
-
-static bool
-is_name(const char *name, size_t len, const char *expected)
-{
-	return strlen(expected) == len && memcmp(name, expected, len) == 0;
-}
 
 static bool
 begins_with(const char *value, size_t len, const char *expected)
@@ -152,7 +147,7 @@ set_encoding(ServerCall *sc, const char *value, size_t len)
 {
 	size_t		i;
 
-	if (is_name(value, len, "identity"))
+	if (bytes_are(value, len, "identity"))
 		len = 0;
 	len = Min(len, sizeof(sc->encoding) - 1);
 	for (i = 0; i < len; i++)
@@ -195,47 +190,47 @@ route_header(Stream *stream, const char *name, size_t name_len,
 	switch (name_len)
 	{
 		case 4:
-			if (is_name(name, name_len, "host"))
+			if (bytes_are(name, name_len, "host"))
 				set_host(sc, value, value_len);
 			break;
 		case 6:
-			if (is_name(name, name_len, "origin"))
+			if (bytes_are(name, name_len, "origin"))
 				set_origin(sc, value, value_len);
 			break;
 		case 10:
-			if (is_name(name, name_len, ":authority"))
+			if (bytes_are(name, name_len, ":authority"))
 				set_host(sc, value, value_len);
 			break;
 		case 5:
-			if (is_name(name, name_len, ":path"))
+			if (bytes_are(name, name_len, ":path"))
 				set_path(sc, value, value_len);
-			else if (is_name(name, name_len, "token"))
+			else if (bytes_are(name, name_len, "token"))
 				set_token(sc, value, value_len, true);
 			break;
 		case 9:
-			if (is_name(name, name_len, "hasleader"))
+			if (bytes_are(name, name_len, "hasleader"))
 				sc->call.has_leader = value_len == 4 &&
 					begins_with(value, value_len, "true");
 			break;
 		case 12:
-			if (is_name(name, name_len, "content-type"))
+			if (bytes_are(name, name_len, "content-type"))
 				sc->is_grpc =
 					begins_with(value, value_len, "application/grpc") &&
 					(value_len == 16 || value[16] == '+' || value[16] == ';');
-			else if (is_name(name, name_len, "grpc-timeout"))
+			else if (bytes_are(name, name_len, "grpc-timeout"))
 			{
 				sc->timeout_us = parse_timeout(value, value_len);
 				sc->has_timeout = sc->timeout_us >= 0;
 			}
 			break;
 		case 13:
-			if (is_name(name, name_len, "authorization"))
+			if (bytes_are(name, name_len, "authorization"))
 				set_token(sc, value, value_len, false);
-			else if (is_name(name, name_len, "grpc-encoding"))
+			else if (bytes_are(name, name_len, "grpc-encoding"))
 				set_encoding(sc, value, value_len);
 			break;
 		case 18:
-			if (is_name(name, name_len, "client-api-version"))
+			if (bytes_are(name, name_len, "client-api-version"))
 				sc->version = client_version_find(value, value_len);
 			break;
 		default:

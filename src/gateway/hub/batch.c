@@ -25,6 +25,7 @@
 
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "gateway/hub/hub_int.h"
 #include "store/pbmem.h"
 
@@ -141,20 +142,6 @@ make_room(HubBatch *batch, void *array, int32 n, int32 *max, Size size)
  * ----------------------------------------------------------------
  */
 
-static size_t
-put_varint(uint8 *to, size_t value)
-{
-	size_t		n = 0;
-
-	while (value > 127)
-	{
-		to[n++] = (uint8) (value & 127) | 128;
-		value >>= 7;
-	}
-	to[n++] = (uint8) value;
-	return n;
-}
-
 static SharedBytes *
 pack_field(const Mvccpb__Event *event)
 {
@@ -164,7 +151,7 @@ pack_field(const Mvccpb__Event *event)
 	SharedBytes *bytes;
 
 	head[0] = EVENTS_TAG;
-	head_len = 1 + put_varint(head + 1, size);
+	head_len = 1 + varint_put(head + 1, size);
 	bytes = shared_bytes_new(head_len + size);
 	if (bytes == NULL)
 		ereport(ERROR,

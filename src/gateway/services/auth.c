@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
@@ -318,8 +319,7 @@ find_role(const StoreAuthList *list, const char *name)
 	{
 		Authpb__Role *role = lfirst(lc);
 
-		if (role->name.len == strlen(name) &&
-			memcmp(role->name.data, name, role->name.len) == 0)
+		if (bytes_are(role->name.data, role->name.len, name))
 			return role;
 	}
 	return NULL;

@@ -38,6 +38,7 @@
 
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "clock.h"
 #include "gateway/call/caller.h"
 #include "gateway/hub/hub.h"
@@ -527,12 +528,6 @@ look(Call *call, void *arg)
 
 static void set_value(Call *call, void *arg);
 
-static bool
-same_bytes(ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-	return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
-}
-
 /*
  * Evaluates the result of the transaction: returns true if it created the
  * key.  If the key existed, continues with that one.
@@ -688,7 +683,7 @@ set_value(Call *call, void *arg)
 
 	if (store_get(call_store(), NULL, (const char *) place->key.data,
 				  (uint32) place->key.len, 0, &own, &info) == STORE_OK &&
-		own != NULL && same_bytes(own->value, place->value))
+		own != NULL && bytes_same(own->value, place->value))
 	{
 		look_later(contender);
 		return;
@@ -802,18 +797,6 @@ grant_lease(Contender *contender)
 												 contender);
 }
 
-static ProtobufCBinaryData
-copy_bytes(MemoryContext context, ProtobufCBinaryData bytes)
-{
-	ProtobufCBinaryData copy;
-
-	copy.len = bytes.len;
-	copy.data = MemoryContextAlloc(context, bytes.len + 1);
-	if (bytes.len > 0)
-		memcpy(copy.data, bytes.data, bytes.len);
-	return copy;
-}
-
 /*
  * contend() -- see contend.h.
  */
@@ -835,9 +818,9 @@ contend(Call *call, const Contest *contest, ProtobufCBinaryData name,
 	call->state = contender;
 
 	old = MemoryContextSwitchTo(context);
-	contender->place.name = copy_bytes(context, name);
+	contender->place.name = bytes_copy_in(context, name);
 	contender->place.prefix = contend_prefix(name);
-	contender->place.value = copy_bytes(context, value);
+	contender->place.value = bytes_copy_in(context, value);
 	contender->place.lease = lease;
 	MemoryContextSwitchTo(old);
 	call_hold(call, (ssize_t) MemoryContextMemAllocated(context, true));

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "gateway/services/kv_body.h"
 
 /* Initial size of a response's buffer */
@@ -33,20 +34,6 @@
 
 static const CallError no_memory =
 {GRPC_RESOURCE_EXHAUSTED, "etcdserver: out of memory"};
-
-size_t
-put_varint(uint8 *bytes, uint64 value)
-{
-	size_t		n = 0;
-
-	while (value >= 0x80)
-	{
-		bytes[n++] = (uint8) (value | 0x80);
-		value >>= 7;
-	}
-	bytes[n++] = (uint8) value;
-	return n;
-}
 
 /*
  * Makes room for "more" bytes in the body.  Returns NULL and sets "failed" if
@@ -107,7 +94,7 @@ kv_body_add_message(KvBody *body, uint8 tag, const ProtobufCMessage *message)
 	if (place == NULL)
 		return false;
 	place[0] = tag;
-	head = 1 + put_varint(place + 1, len);
+	head = 1 + varint_put(place + 1, len);
 	protobuf_c_message_pack(message, place + head);
 	body->used += head + len;
 	return true;
@@ -135,7 +122,7 @@ kv_body_add_totals(KvBody *body, const StoreRangeInfo *info)
 	if (info->count != 0)
 	{
 		place[n++] = TAG_COUNT;
-		n += put_varint(place + n, (uint64) info->count);
+		n += varint_put(place + n, (uint64) info->count);
 	}
 	body->used += n;
 	return true;
@@ -182,7 +169,7 @@ kv_body_open_range(KvBody *body, int64 revision, KvBodyRange *start)
 
 	header[0] = TAG_HEADER;
 	header[2] = TAG_REVISION;
-	len = 1 + put_varint(header + 3, (uint64) revision);
+	len = 1 + varint_put(header + 3, (uint64) revision);
 	header[1] = (uint8) len;
 	return kv_body_open(body, KV_TAG_RESPONSES, &start->op) &&
 		kv_body_open(body, TAG_RESPONSE_RANGE, &start->range) &&

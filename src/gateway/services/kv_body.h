@@ -37,8 +37,6 @@ typedef struct KvBody
 	const CallError *failed;
 } KvBody;
 
-extern size_t put_varint(uint8 *bytes, uint64 value);
-
 /*
  * Add to the body.  If that is not possible, these functions set "failed" and
  * return false.

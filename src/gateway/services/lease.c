@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
@@ -134,7 +135,7 @@ put_number(uint8 *bytes, uint8 tag, int64 value)
 	if (value == 0)
 		return 0;
 	bytes[0] = tag;
-	return 1 + put_varint(bytes + 1, (uint64) value);
+	return 1 + varint_put(bytes + 1, (uint64) value);
 }
 
 /* MemberCallDone: the leader has told the remaining time */
@@ -196,7 +197,7 @@ add_key(const char *key, uint32 key_len, void *arg)
 	TimeToLive *ttl = arg;
 	uint8		head[FIELD_HEAD_MAX] = {TAG_KEYS};
 
-	if (!kv_body_add(&ttl->body, head, 1 + put_varint(head + 1, key_len)) ||
+	if (!kv_body_add(&ttl->body, head, 1 + varint_put(head + 1, key_len)) ||
 		!kv_body_add(&ttl->body, key, key_len))
 		return false;
 	memcpy(ttl->last, key, key_len);

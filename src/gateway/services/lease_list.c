@@ -26,6 +26,7 @@
 #include "lib/binaryheap.h"
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
 #include "gateway/call/leader.h"
@@ -85,7 +86,7 @@ static bool
 pack_lease(KvBody *body, const ListedLease *lease)
 {
 	uint8		bytes[3 + FIELD_HEAD_MAX];
-	size_t		len = put_varint(bytes + 3, (uint64) lease->id);
+	size_t		len = varint_put(bytes + 3, (uint64) lease->id);
 
 	bytes[0] = TAG_LEASES;
 	bytes[1] = (uint8) (1 + len);

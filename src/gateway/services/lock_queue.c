@@ -28,6 +28,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "gateway/hub/hub.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/kv.h"
@@ -92,7 +93,7 @@ match_keys(const void *a, const void *b, Size size)
 	const ProtobufCBinaryData *x = a;
 	const ProtobufCBinaryData *y = b;
 
-	return x->len != y->len || memcmp(x->data, y->data, x->len) != 0;
+	return !bytes_same(*x, *y);
 }
 
 static HTAB *
@@ -108,18 +109,6 @@ create_table(const char *name, Size entry_size, MemoryContext context)
 	ctl.hcxt = context;
 	return hash_create(name, 64, &ctl,
 					   HASH_ELEM | HASH_FUNCTION | HASH_COMPARE | HASH_CONTEXT);
-}
-
-static ProtobufCBinaryData
-copy_bytes(MemoryContext context, ProtobufCBinaryData bytes)
-{
-	ProtobufCBinaryData copy;
-
-	copy.len = bytes.len;
-	copy.data = MemoryContextAlloc(context, Max(bytes.len, 1));
-	if (bytes.len > 0)
-		memcpy(copy.data, bytes.data, bytes.len);
-	return copy;
 }
 
 /* ----------------------------------------------------------------
@@ -186,7 +175,7 @@ add_key(LockQueue *queue, const Mvccpb__KeyValue *kv)
 	bool		found;
 
 	remove_key(queue, kv->key);
-	key = copy_bytes(queue->keys_context, kv->key);
+	key = bytes_copy_in(queue->keys_context, kv->key);
 	entry = hash_search(queue->keys, &key, HASH_ENTER, &found);
 	entry->token = node.token = kv->create_revision;
 	node.key = key.data;
@@ -440,10 +429,11 @@ find_queue(ProtobufCBinaryData prefix)
 	queue->keys_context = AllocSetContextCreate(context, "pg_quorum queue keys",
 												ALLOCSET_DEFAULT_SIZES);
 	dlist_init(&queue->seats);
-	key = copy_bytes(context, prefix);
+	key = bytes_copy_in(context, prefix);
 	etcdserverpb__range_request__init(&queue->request);
 	queue->request.key = key;
-	queue->request.range_end = copy_bytes(context, contend_prefix_end(prefix));
+	queue->request.range_end = bytes_copy_in(context,
+											 contend_prefix_end(prefix));
 	queue->request.keys_only = true;
 	begin_reading(queue);
 	entry = hash_search(queues, &key, HASH_ENTER, &found);
@@ -558,7 +548,7 @@ lock_queue_read_first(Call *call, ProtobufCBinaryData prefix,
 
 	etcdserverpb__range_request__init(&first->request);
 	first->request.key = prefix;
-	first->request.range_end = copy_bytes(call->context,
+	first->request.range_end = bytes_copy_in(call->context,
 										  contend_prefix_end(prefix));
 	first->request.keys_only = true;
 	first->found = found;

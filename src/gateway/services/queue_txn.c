@@ -14,6 +14,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/services/contend.h"
@@ -119,14 +120,7 @@ owned_txn_delete(OwnedTxn *t, ProtobufCBinaryData key,
 ProtobufCBinaryData
 contend_prefix(ProtobufCBinaryData name)
 {
-	ProtobufCBinaryData prefix;
-
-	prefix.len = name.len + 1;
-	prefix.data = palloc(prefix.len);
-	if (name.len > 0)
-		memcpy(prefix.data, name.data, name.len);
-	prefix.data[name.len] = '/';
-	return prefix;
+	return bytes_concat(name, "/", 1);
 }
 
 ProtobufCBinaryData

@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "clock.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
@@ -92,7 +93,7 @@ send_chunk(RangeCall *range, bool last)
 									   header);
 	body = kv_body_take(&range->body);
 	head[0] = TAG_RANGE_RESPONSE;
-	n = 1 + put_varint(head + 1, header_len + (body != NULL ? body->len : 0));
+	n = 1 + varint_put(head + 1, header_len + (body != NULL ? body->len : 0));
 	memcpy(head + n, header, header_len);
 	call_send_packed(range->call, head, n + header_len, body);
 	if (body != NULL)
@@ -233,19 +234,6 @@ read_first_slice(Call *call)
 	read_slice(call, NULL);
 }
 
-static ProtobufCBinaryData
-copy_bytes(MemoryContext context, const ProtobufCBinaryData *bytes)
-{
-	ProtobufCBinaryData copy = {0, NULL};
-
-	if (bytes->len == 0)
-		return copy;
-	copy.len = bytes->len;
-	copy.data = MemoryContextAlloc(context, bytes->len);
-	memcpy(copy.data, bytes->data, bytes->len);
-	return copy;
-}
-
 static void
 begin(Call *call, const Etcdserverpb__RangeRequest *request, bool streams)
 {
@@ -258,8 +246,9 @@ begin(Call *call, const Etcdserverpb__RangeRequest *request, bool streams)
 	range->request = *request;
 	range->request.base.n_unknown_fields = 0;
 	range->request.base.unknown_fields = NULL;
-	range->request.key = copy_bytes(call->context, &request->key);
-	range->request.range_end = copy_bytes(call->context, &request->range_end);
+	range->request.key = bytes_copy_in(call->context, request->key);
+	range->request.range_end = bytes_copy_in(call->context,
+											 request->range_end);
 	if (request->serializable)
 		read_first_slice(call);
 	else

@@ -19,6 +19,7 @@
 
 #include <openssl/evp.h>
 
+#include "bytes.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/websocket.h"
 
@@ -75,12 +76,6 @@ list_contains(const char *list, size_t list_len, const char *expected)
 	return false;
 }
 
-static bool
-begins_with(const char *text, size_t len, const char *prefix)
-{
-	return len >= strlen(prefix) && memcmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* ---------- tokens ---------- */
 
 /*
@@ -111,8 +106,8 @@ take_protocol(Conn *conn, Handshake *handshake, const char *value, size_t len)
 	if (handshake->protocol_seen)
 		return true;
 	handshake->protocol_seen = true;
-	handshake->bearer = begins_with(value, len, BEARER);
-	if (!begins_with(value, len, BEARER ",") || handshake->token_is_cookie)
+	handshake->bearer = bytes_begin_with(value, len, BEARER);
+	if (!bytes_begin_with(value, len, BEARER ",") || handshake->token_is_cookie)
 		return true;
 	value += strlen(BEARER ",");
 	len -= strlen(BEARER ",");
@@ -130,7 +125,7 @@ take_cookies(Conn *conn, Handshake *handshake, const char *value,
 	while (!handshake->token_is_cookie &&
 		   next_element(&value, &value_len, ';', &cookie, &len))
 	{
-		if (!begins_with(cookie, len, COOKIE))
+		if (!bytes_begin_with(cookie, len, COOKIE))
 			continue;
 		cookie += strlen(COOKIE);
 		len -= strlen(COOKIE);
@@ -169,7 +164,7 @@ handshake_header(Conn *conn, Handshake *handshake, const char *name,
 		handshake->wanted |= list_contains(value, value_len, "websocket");
 	else if (name_len == 6 && memcmp(name, "cookie", 6) == 0)
 		return take_cookies(conn, handshake, value, value_len);
-	if (!begins_with(name, name_len, websocket))
+	if (!bytes_begin_with(name, name_len, websocket))
 		return true;
 	name += sizeof(websocket) - 1;
 	name_len -= sizeof(websocket) - 1;

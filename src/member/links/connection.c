@@ -25,6 +25,7 @@
 
 #include "libpq-fe.h"
 
+#include "bytes.h"
 #include "member/links/address.h"
 #include "member/links/connection.h"
 #include "member/links/peer_role.h"
@@ -92,13 +93,6 @@ login_for(const char *member)
 	return login;
 }
 
-/* Is a string equal to the first len bytes of another one? */
-static bool
-equals(const char *a, const char *b, size_t len)
-{
-	return strlen(a) == len && memcmp(a, b, len) == 0;
-}
-
 /*
  * Do these lists, which have the form of libpq's options host and port, contain
  * this host and port?
@@ -114,9 +108,9 @@ lists_contain(const char *hosts, const char *ports, const char *host,
 		size_t		host_len = strcspn(hosts, ",");
 		size_t		port_len = strcspn(ports, ",");
 
-		if (equals(host, hosts, host_len) &&
+		if (bytes_are(hosts, host_len, host) &&
 			(port_len == 0 ? strcmp(port, DEF_PGPORT_STR) == 0 :
-			 equals(port, ports, port_len)))
+			 bytes_are(ports, port_len, port)))
 			return true;
 		if (hosts[host_len] == '\0')
 			return false;
