@@ -24,7 +24,13 @@ use Test::More;
 
 my $etcd    = Etcd->new(members => 1)->start;
 my $source  = 'http://' . $etcd->endpoint(1);
-my $cluster = QuorumCluster->new('from_etcd')->start;
+
+# The members are to ignore this HTTP proxy, where nobody listens
+my $cluster = do
+{
+	local @ENV{qw(http_proxy https_proxy no_proxy NO_PROXY)} = (('http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port()) x 2, '', '');
+	QuorumCluster->new('from_etcd')->start;
+};
 my $leader  = $cluster->leader;
 my $http    = HTTP::Tiny->new(keep_alive => 1, timeout => 60);
 my $json    = JSON::XS->new;
@@ -225,6 +231,7 @@ for my $case (
 		answer('{"kvs": [{"key": "' . b64('k' x 3000) . '", "create_revision": 3, "mod_revision": 3, "version": 1}], "count": 1}') ],
 	[ '55000', 'a refusal', answer('{"code": 14, "message": "etcdserver: no leader"}', '503 Service Unavailable') ],
 	[ '55000', 'a refusal without words', answer('', '500 Internal Server Error') ],
+	[ '55000', 'a redirect, which is not followed', answer('', "307 Temporary Redirect\r\nLocation: /elsewhere"), answer('<html>') ],
 	[ '22021', 'zero bytes', answer("\0" x 50_000_000) ])
 {
 	my ($wanted, $what, @answers) = @$case;
@@ -270,6 +277,13 @@ like($words, qr/certificate/, 'and why is said');
 is($state, '08006', 'so is one of another name');
 ($state, $words) = import_it("'https://127.0.0.1:$gateway_port', ca_file => '$folder/none'");
 is($state, '58030', 'a file that is not there');
+for my $files ("cert_file => '$folder/none'", "cert_file => '$folder/server.crt', key_file => '$folder/none'")
+{
+	($state, $words) = import_it("'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', $files");
+	like("$state $words", qr{^58030 .*/none}, 'likewise for the files of the client, and the error names it');
+}
+unlike(slurp_file('/proc/' . (split(/\n/, slurp_file($cluster->node($leader)->data_dir . '/postmaster.pid')))[0] . '/maps'),
+	qr/libcurl/, 'the postmaster has not loaded libcurl');
 $cluster->sql($leader, "SELECT quorum.import_from_etcd('https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, revision => 'bump')");
 is($cluster->sql($leader, q{SELECT quorum.count('from/', prefix => true)}), '500', 'and a good one taken: a cluster of ours copies another');
 is($cluster->sql($leader, 'SELECT enabled FROM quorum.auth_status()'), 'f', 'with authentication off, as it is there');

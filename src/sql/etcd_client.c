@@ -3,13 +3,16 @@
  * etcd_client.c
  *	  A client for another etcd server, over its JSON API.
  *
- * The client sends HTTP/1.1 requests on one connection, which stays open.
- * import_from_etcd() uses it.
+ * The client sends HTTP/1.1 requests with libcurl, on one connection that stays
+ * open.  import_from_etcd() uses it.
  *
- * http-parser parses the responses.  Its callbacks must not raise PostgreSQL
- * errors, since an error would jump out of the parser.  They collect the body
- * in malloc'd memory and record failures in client->wrong, which read_answer()
- * then raises.
+ * libcurl is loaded at the first call.  If this library were linked with it,
+ * the postmaster would load it and all that it needs, and each new backend
+ * would pay for their mappings.
+ *
+ * Its callbacks must not raise PostgreSQL errors, since an error would jump out
+ * of libcurl.  They collect the body in malloc'd memory and record failures in
+ * client->wrong.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -20,41 +23,36 @@
  */
 #include "postgres.h"
 
-#include <arpa/inet.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <dlfcn.h>
+#include <signal.h>
 
-#include <http_parser.h>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
+#include <curl/curl.h>
 
 #include "json/pbjson.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "storage/latch.h"
+#include "storage/fd.h"
+#include "storage/ipc.h"
+#include "storage/pmsignal.h"
 #include "utils/builtins.h"
 #include "utils/jsonb.h"
-#include "utils/memutils.h"
 #include "utils/numeric.h"
 #include "utils/wait_event.h"
 
-#include "clock.h"
 #include "etcdserverpb.pb-c.h"
 #include "sql/etcd_client.h"
-#include "ssl_reason.h"
 
-/* Time without any data after which the server counts as lost, in ms */
-#define SILENCE_MS			60000
+#define LIBCURL				"libcurl.so.4"
 
-/* The same for an address of the host, if it has another one to try */
-#define NEXT_ADDRESS_MS		5000
+/* Time without any data after which the server counts as lost, in s */
+#define SILENCE_S			60L
+
+/* Longest wait within libcurl, which does not know the latch, in ms */
+#define POLL_MS				100
 
 /* Largest response.  Ranges are read in pages, which stay far below this. */
 #define ANSWER_MAX_BYTES	((size_t) 256 * 1024 * 1024)
+#define HEADERS_MAX_BYTES	((size_t) 80 * 1024)
 
 /* gRPC status codes that are mapped to a SQLSTATE of their own */
 #define CODE_PERMISSION_DENIED		7
@@ -65,402 +63,102 @@
 struct EtcdClient
 {
 	MemoryContextCallback closer;
-	EtcdEndpoint endpoint;
-	bool		secure;
+	char	   *url;			/* ends with a slash */
 	char	   *host;
 	char	   *port;
-	bool		bracketed;		/* an IPv6 address */
-	int			socket;
-	SSL_CTX    *ssl_context;
-	SSL		   *ssl;
-	char	   *token;			/* or NULL */
+	CURLM	   *multi;			/* owns the connection */
+	CURL	   *easy;
+	struct curl_slist *headers;
+	char		error[CURL_ERROR_SIZE];
 
 	/* response being read */
-	http_parser parser;
+	long		status;
+	size_t		headers_len;
 	char	   *body;			/* malloc'd */
 	size_t		body_len;
 	size_t		body_size;
-	bool		complete;
 	const char *wrong;			/* error from a callback, or NULL */
 };
 
-/* ---------- connection ---------- */
+/* ---------- libcurl ---------- */
 
-static void
-disconnect(EtcdClient *client)
+#define CURL_FUNCTIONS(F) \
+	F(easy_cleanup) F(easy_getinfo) F(easy_init) F(easy_setopt) \
+	F(easy_strerror) F(free) F(multi_add_handle) F(multi_cleanup) \
+	F(multi_info_read) F(multi_init) F(multi_perform) F(multi_poll) \
+	F(multi_remove_handle) F(multi_strerror) F(slist_append) \
+	F(slist_free_all) F(url) F(url_cleanup) F(url_get) F(url_set)
+#define DECLARE(name)	__typeof__(curl_##name) *name;
+#define LOOK_UP(name)	curl.name = loaded(dlsym(library, "curl_" #name));
+
+static struct
 {
-	if (client->ssl != NULL)
-		SSL_free(client->ssl);
-	if (client->ssl_context != NULL)
-		SSL_CTX_free(client->ssl_context);
-	if (client->socket >= 0)
-		close(client->socket);
-	client->ssl = NULL;
-	client->ssl_context = NULL;
-	client->socket = -1;
+	CURL_FUNCTIONS(DECLARE)
+}			curl;
+
+static void *
+loaded(void *address)
+{
+	if (address == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_FILE),
+				 errmsg("could not load libcurl: %s", dlerror()),
+				 errhint("Install libcurl 7.66 or later on the server.")));
+	return address;
 }
 
-/* Memory context callback */
 static void
-close_client(void *arg)
+load_libcurl(void)
+{
+	void	   *library = loaded(dlopen(LIBCURL, RTLD_NOW | RTLD_LOCAL));
+
+	CURL_FUNCTIONS(LOOK_UP)
+}
+
+static void *
+allocated(void *address)
+{
+	if (address == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory")));
+	return address;
+}
+
+static void
+require_set(CURLcode code, const char *option)
+{
+	if (code != CURLE_OK)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("could not set option %s of libcurl: %s", option,
+						curl.easy_strerror(code))));
+}
+
+#define SET(client, option, value) \
+	require_set(curl.easy_setopt((client)->easy, CURLOPT_##option, value), \
+				#option)
+
+static size_t
+on_header(char *bytes, size_t one, size_t len, void *arg)
 {
 	EtcdClient *client = arg;
 
-	disconnect(client);
-	free(client->body);
-	client->body = NULL;
+	client->headers_len += len;
+	if (client->headers_len <= HEADERS_MAX_BYTES)
+		return len;
+	client->wrong = "its headers are too long";
+	return 0;
 }
 
-static void
-fail_connection(const EtcdClient *client, int sqlstate, const char *why)
-{
-	ereport(ERROR,
-			(errcode(sqlstate),
-			 errmsg("could not talk to etcd at \"%s\" port %s: %s",
-					client->host, client->port, why)));
-}
-
-static const char *
-tls_reason(const EtcdClient *client)
-{
-	long		verify = client->ssl != NULL ?
-		SSL_get_verify_result(client->ssl) : X509_V_OK;
-	const char *reason = ssl_reason("connection closed");
-
-	return verify != X509_V_OK ? X509_verify_cert_error_string(verify) : reason;
-}
-
-/* Wait until the socket is ready; false if it is not within ms */
-static bool
-becomes_ready(EtcdClient *client, int event, long ms)
-{
-	ClockTime	deadline = clock_plus_ms(clock_now(), ms);
-
-	for (;;)
-	{
-		long		left = clock_ms_between(clock_now(), deadline);
-		int			rc;
-
-		if (left <= 0)
-			return false;
-		rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT |
-							   WL_EXIT_ON_PM_DEATH | event,
-							   client->socket, left, PG_WAIT_EXTENSION);
-		if (rc & WL_LATCH_SET)
-			ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
-		if (rc & event)
-			return true;
-	}
-}
-
-/* Wait until the socket is ready; ERROR after SILENCE_MS */
-static void
-wait_for(EtcdClient *client, int event)
-{
-	if (!becomes_ready(client, event, SILENCE_MS))
-		fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-						"no answer in time");
-}
-
-/*
- * After an SSL call that did not succeed: wait for the socket event that
- * OpenSSL needs, or raise an error
- */
-static void
-wait_for_ssl(EtcdClient *client, int rc)
-{
-	switch (SSL_get_error(client->ssl, rc))
-	{
-		case SSL_ERROR_WANT_READ:
-			wait_for(client, WL_SOCKET_READABLE);
-			break;
-		case SSL_ERROR_WANT_WRITE:
-			wait_for(client, WL_SOCKET_WRITEABLE);
-			break;
-		default:
-			fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-							tls_reason(client));
-	}
-}
-
-static void
-send_bytes(EtcdClient *client, const char *bytes, size_t len)
-{
-	while (len > 0)
-	{
-		ssize_t		n;
-
-		if (client->ssl != NULL)
-		{
-			ERR_clear_error();
-			n = SSL_write(client->ssl, bytes, (int) Min(len, 1024 * 1024));
-			if (n <= 0)
-			{
-				wait_for_ssl(client, (int) n);
-				continue;
-			}
-		}
-		else
-		{
-			n = send(client->socket, bytes, len, MSG_NOSIGNAL);
-			if (n < 0)
-			{
-				if (errno == EINTR)
-					continue;
-				if (errno != EAGAIN && errno != EWOULDBLOCK)
-					fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-									strerror(errno));
-				wait_for(client, WL_SOCKET_WRITEABLE);
-				continue;
-			}
-		}
-		bytes += n;
-		len -= n;
-	}
-}
-
-/* Receive at least one byte; 0 if the server closed the connection */
 static size_t
-receive_bytes(EtcdClient *client, char *buffer, size_t size)
+on_body(char *bytes, size_t one, size_t len, void *arg)
 {
-	for (;;)
-	{
-		ssize_t		n;
-
-		CHECK_FOR_INTERRUPTS();
-		if (client->ssl != NULL)
-		{
-			ERR_clear_error();
-			n = SSL_read(client->ssl, buffer, (int) size);
-			if (n > 0)
-				return n;
-			if (SSL_get_error(client->ssl, (int) n) == SSL_ERROR_ZERO_RETURN)
-				return 0;
-			wait_for_ssl(client, (int) n);
-			continue;
-		}
-		n = recv(client->socket, buffer, size, 0);
-		if (n >= 0)
-			return n;
-		if (errno == EINTR)
-			continue;
-		if (errno != EAGAIN && errno != EWOULDBLOCK)
-			fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-							strerror(errno));
-		wait_for(client, WL_SOCKET_READABLE);
-	}
-}
-
-/* Parse the endpoint's URL into host and port; returns true for https */
-static bool
-parse_url(EtcdClient *client, const char *url)
-{
-	struct http_parser_url parts;
-	bool		secure;
-	char	   *scheme;
-
-	http_parser_url_init(&parts);
-	if (http_parser_parse_url(url, strlen(url), 0, &parts) != 0 ||
-		(parts.field_set & (1 << UF_SCHEMA)) == 0 ||
-		(parts.field_set & (1 << UF_HOST)) == 0 ||
-		(parts.field_set &
-		 ((1 << UF_QUERY) | (1 << UF_FRAGMENT) | (1 << UF_USERINFO))) != 0 ||
-		((parts.field_set & (1 << UF_PATH)) != 0 &&
-		 parts.field_data[UF_PATH].len > 1))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("invalid endpoint of an etcd"),
-				 errhint("Write it as http://host:port or https://host:port.")));
-	scheme = pnstrdup(url + parts.field_data[UF_SCHEMA].off,
-					  parts.field_data[UF_SCHEMA].len);
-	secure = pg_strcasecmp(scheme, "https") == 0;
-	if (!secure && pg_strcasecmp(scheme, "http") != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("invalid scheme \"%s\" of an etcd's endpoint", scheme),
-				 errhint("Write it as http://host:port or https://host:port.")));
-	client->host = pnstrdup(url + parts.field_data[UF_HOST].off,
-							parts.field_data[UF_HOST].len);
-	client->bracketed = strchr(client->host, ':') != NULL;
-	client->port = psprintf("%d", (parts.field_set & (1 << UF_PORT)) != 0 ?
-							parts.port : 2379);
-	return secure;
-}
-
-/* Wait until the connection attempt ends; did it succeed? */
-static bool
-connected(EtcdClient *client, bool last, int *error)
-{
-	socklen_t	len = sizeof(*error);
-
-	if (last)
-		wait_for(client, WL_SOCKET_WRITEABLE);
-	else if (!becomes_ready(client, WL_SOCKET_WRITEABLE, NEXT_ADDRESS_MS))
-	{
-		*error = ETIMEDOUT;
-		return false;
-	}
-	if (getsockopt(client->socket, SOL_SOCKET, SO_ERROR, error, &len) != 0)
-		*error = errno;
-	return *error == 0;
-}
-
-static void
-connect_socket(EtcdClient *client)
-{
-	struct addrinfo hints;
-	struct addrinfo *list;
-	struct addrinfo *address;
-	int			one = 1;
-	int			error;
-	int			rc;
-
-	memset(&hints, 0, sizeof(hints));
-	hints.ai_socktype = SOCK_STREAM;
-	rc = getaddrinfo(client->host, client->port, &hints, &list);
-	if (rc != 0)
-		fail_connection(client,
-						ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION,
-						gai_strerror(rc));
-	error = ENOENT;
-	PG_TRY();
-	{
-		for (address = list; address != NULL; address = address->ai_next)
-		{
-			client->socket = socket(address->ai_family, SOCK_STREAM |
-									SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-			if (client->socket < 0)
-			{
-				error = errno;
-				continue;
-			}
-			error = 0;
-			if (connect(client->socket, address->ai_addr,
-						address->ai_addrlen) == 0 ||
-				(errno == EINPROGRESS &&
-				 connected(client, address->ai_next == NULL, &error)))
-				break;
-			if (error == 0)
-				error = errno;
-			close(client->socket);
-			client->socket = -1;
-		}
-	}
-	PG_FINALLY();
-	{
-		freeaddrinfo(list);
-	}
-	PG_END_TRY();
-	if (client->socket < 0)
-		fail_connection(client,
-						ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION,
-						strerror(error));
-	(void) setsockopt(client->socket, IPPROTO_TCP, TCP_NODELAY, &one,
-					  sizeof(one));
-}
-
-static void
-bad_file(const char *what, const char *file)
-{
-	ereport(ERROR,
-			(errcode(ERRCODE_IO_ERROR),
-			 errmsg("could not load %s file \"%s\": %s", what, file,
-					ssl_reason("unknown error"))));
-}
-
-static void
-start_tls(EtcdClient *client)
-{
-	const EtcdEndpoint *endpoint = &client->endpoint;
-	struct in6_addr numeric;
-	int			rc;
-
-	client->ssl_context = SSL_CTX_new(TLS_client_method());
-	if (client->ssl_context == NULL)
-		fail_connection(client, ERRCODE_OUT_OF_MEMORY, tls_reason(client));
-	(void) SSL_CTX_set_min_proto_version(client->ssl_context, TLS1_2_VERSION);
-	SSL_CTX_set_mode(client->ssl_context, SSL_MODE_ENABLE_PARTIAL_WRITE |
-					 SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-	SSL_CTX_set_verify(client->ssl_context, SSL_VERIFY_PEER, NULL);
-	if (endpoint->ca_file != NULL)
-	{
-		if (SSL_CTX_load_verify_locations(client->ssl_context,
-										  endpoint->ca_file, NULL) != 1)
-			bad_file("certificate authority", endpoint->ca_file);
-	}
-	else
-		(void) SSL_CTX_set_default_verify_paths(client->ssl_context);
-	if (endpoint->cert_file != NULL &&
-		SSL_CTX_use_certificate_chain_file(client->ssl_context,
-										   endpoint->cert_file) != 1)
-		bad_file("certificate", endpoint->cert_file);
-	if (endpoint->key_file != NULL &&
-		SSL_CTX_use_PrivateKey_file(client->ssl_context, endpoint->key_file,
-									SSL_FILETYPE_PEM) != 1)
-		bad_file("private key", endpoint->key_file);
-
-	client->ssl = SSL_new(client->ssl_context);
-	if (client->ssl == NULL || SSL_set_fd(client->ssl, client->socket) != 1)
-		fail_connection(client, ERRCODE_OUT_OF_MEMORY, tls_reason(client));
-	if (inet_pton(AF_INET, client->host, &numeric) == 1 ||
-		inet_pton(AF_INET6, client->host, &numeric) == 1)
-		rc = X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(client->ssl),
-										   client->host);
-	else
-		rc = SSL_set1_host(client->ssl, client->host) == 1 &&
-			SSL_set_tlsext_host_name(client->ssl, client->host) == 1;
-	if (rc != 1)
-		fail_connection(client, ERRCODE_CONNECTION_FAILURE, tls_reason(client));
-	for (;;)
-	{
-		ERR_clear_error();
-		rc = SSL_connect(client->ssl);
-		if (rc == 1)
-			return;
-		wait_for_ssl(client, rc);
-	}
-}
-
-static void
-connect_to_endpoint(EtcdClient *client)
-{
-	connect_socket(client);
-	if (client->secure)
-		start_tls(client);
-}
-
-/*
- * etcd_client_open() -- see etcd_client.h.
- */
-EtcdClient *
-etcd_client_open(const EtcdEndpoint *endpoint)
-{
-	EtcdClient *client = palloc0(sizeof(EtcdClient));
-
-	client->endpoint = *endpoint;
-	client->socket = -1;
-	client->closer.func = close_client;
-	client->closer.arg = client;
-	MemoryContextRegisterResetCallback(CurrentMemoryContext, &client->closer);
-	client->secure = parse_url(client, endpoint->url);
-	connect_to_endpoint(client);
-	return client;
-}
-
-/* ---------- calls ---------- */
-
-/* Callbacks of http-parser; they must not raise errors */
-
-static int
-on_body(http_parser *parser, const char *at, size_t len)
-{
-	EtcdClient *client = parser->data;
+	EtcdClient *client = arg;
 
 	if (len > ANSWER_MAX_BYTES - client->body_len)
 	{
 		client->wrong = "its answer is too long";
-		return 1;
+		return 0;
 	}
 	if (client->body_len + len > client->body_size)
 	{
@@ -471,91 +169,241 @@ on_body(http_parser *parser, const char *at, size_t len)
 		if (larger == NULL)
 		{
 			client->wrong = "out of memory";
-			return 1;
+			return 0;
 		}
 		client->body = larger;
 		client->body_size = size;
 	}
-	memcpy(client->body + client->body_len, at, len);
+	memcpy(client->body + client->body_len, bytes, len);
 	client->body_len += len;
-	return 0;
+	return len;
 }
 
-static int
-on_message_complete(http_parser *parser)
-{
-	((EtcdClient *) parser->data)->complete = true;
-	http_parser_pause(parser, 1);
-	return 0;
-}
+/* ---------- connection ---------- */
 
-/* Read one response into client->body */
+/* Memory context callback; libcurl accepts NULL for each of these */
 static void
-read_answer(EtcdClient *client)
+close_client(void *arg)
 {
-	static http_parser_settings settings = {
-		.on_body = on_body,
-		.on_message_complete = on_message_complete
-	};
-	char	   *buffer = palloc(64 * 1024);
+	EtcdClient *client = arg;
 
-	http_parser_init(&client->parser, HTTP_RESPONSE);
-	client->parser.data = client;
-	client->body_len = 0;
-	client->complete = false;
-	client->wrong = NULL;
-	while (!client->complete)
+	(void) curl.multi_remove_handle(client->multi, client->easy);
+	curl.easy_cleanup(client->easy);
+	(void) curl.multi_cleanup(client->multi);
+	curl.slist_free_all(client->headers);
+	free(client->body);
+	ReleaseExternalFD();
+}
+
+/* A part of a URL, palloc'd; "" if it has none */
+static char *
+url_part(CURLU *url, CURLUPart which)
+{
+	char	   *part = NULL;
+	char	   *copy;
+
+	(void) curl.url_get(url, which, &part, 0);
+	copy = pstrdup(part != NULL ? part : "");
+	curl.free(part);
+	return copy;
+}
+
+/* No error shows the URL, because it may contain a password */
+static void
+parse_url(EtcdClient *client, const char *text)
+{
+	CURLU	   *url = allocated(curl.url());
+	bool		valid = curl.url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
+		(pg_strncasecmp(text, "http://", 7) == 0 ||
+		 pg_strncasecmp(text, "https://", 8) == 0) &&
+		strpbrk(text, "@?#") == NULL &&
+		strcmp(url_part(url, CURLUPART_PATH), "/") == 0;
+
+	if (url_part(url, CURLUPART_PORT)[0] == '\0')
+		(void) curl.url_set(url, CURLUPART_PORT, "2379", 0);
+	client->url = url_part(url, CURLUPART_URL);
+	client->host = url_part(url, CURLUPART_HOST);
+	client->port = url_part(url, CURLUPART_PORT);
+	curl.url_cleanup(url);
+	if (!valid)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("invalid endpoint of an etcd"),
+				 errhint("Write it as http://host:port or https://host:port.")));
+}
+
+static void
+add_header(EtcdClient *client, const char *line)
+{
+	client->headers = allocated(curl.slist_append(client->headers, line));
+	SET(client, HTTPHEADER, client->headers);
+}
+
+static void
+set_up_tls(EtcdClient *client, const EtcdEndpoint *endpoint)
+{
+	const char *ca_file = endpoint->ca_file;
+	const char *ca_folder = NULL;
+
+	/* OpenSSL's variables; libcurl has defaults of its own */
+	if (ca_file == NULL)
 	{
-		size_t		n = receive_bytes(client, buffer, 64 * 1024);
-		enum http_errno error;
-
-		/* n = 0: the end of the connection may complete a response */
-		(void) http_parser_execute(&client->parser, &settings, buffer, n);
-		error = HTTP_PARSER_ERRNO(&client->parser);
-		if (client->wrong != NULL)
-			fail_connection(client, ERRCODE_PROTOCOL_VIOLATION, client->wrong);
-		if (error != HPE_OK && error != HPE_PAUSED)
-			fail_connection(client, ERRCODE_PROTOCOL_VIOLATION,
-							http_errno_description(error));
-		if (n == 0 && !client->complete)
-			fail_connection(client, ERRCODE_CONNECTION_FAILURE,
-							"connection closed");
+		ca_file = getenv("SSL_CERT_FILE");
+		ca_folder = getenv("SSL_CERT_DIR");
 	}
-	pfree(buffer);
-	if (!http_should_keep_alive(&client->parser))
-		disconnect(client);
+	if (ca_file != NULL)
+		SET(client, CAINFO, ca_file);
+	if (ca_folder != NULL || endpoint->ca_file != NULL)
+		SET(client, CAPATH, ca_folder);
+	SET(client, SSLVERSION, (long) CURL_SSLVERSION_TLSv1_2);
+	SET(client, SSLCERT, endpoint->cert_file);
+	SET(client, SSLKEY, endpoint->key_file);
+	SET(client, KEYPASSWD, "");	/* OpenSSL would ask on the terminal */
+}
+
+/*
+ * etcd_client_open() -- see etcd_client.h.
+ */
+EtcdClient *
+etcd_client_open(const EtcdEndpoint *endpoint)
+{
+	EtcdClient *client = palloc0(sizeof(EtcdClient));
+
+	load_libcurl();
+	parse_url(client, endpoint->url);
+	ReserveExternalFD();
+	client->closer.func = close_client;
+	client->closer.arg = client;
+	MemoryContextRegisterResetCallback(CurrentMemoryContext, &client->closer);
+	client->easy = allocated(curl.easy_init());
+	client->multi = allocated(curl.multi_init());
+
+	SET(client, NOSIGNAL, 1L);
+	SET(client, PROXY, "");		/* whatever the environment says */
+	SET(client, HTTP_VERSION, (long) CURL_HTTP_VERSION_1_1);
+	SET(client, CONNECTTIMEOUT, SILENCE_S);
+	SET(client, LOW_SPEED_LIMIT, 1L);
+	SET(client, LOW_SPEED_TIME, SILENCE_S);
+	SET(client, ERRORBUFFER, client->error);
+	SET(client, HEADERFUNCTION, on_header);
+	SET(client, HEADERDATA, client);
+	SET(client, WRITEFUNCTION, on_body);
+	SET(client, WRITEDATA, client);
+	add_header(client, "Content-Type: application/json");
+	add_header(client, "Expect:");	/* saves a round trip */
+	set_up_tls(client, endpoint);
+	return client;
+}
+
+/* ---------- calls ---------- */
+
+static void
+fail_connection(const EtcdClient *client, int sqlstate, const char *why)
+{
+	ereport(ERROR,
+			(errcode(sqlstate),
+			 errmsg("could not talk to etcd at \"%s\" port %s: %s",
+					client->host, client->port, why)));
 }
 
 static void
-send_request(EtcdClient *client, const char *path,
-			 const ProtobufCMessage *request)
+raise_failure(const EtcdClient *client, CURLcode code)
+{
+	const char *why = client->error[0] != '\0' ? client->error :
+		curl.easy_strerror(code);
+	int			sqlstate = ERRCODE_CONNECTION_FAILURE;
+	long		os_error = 0;
+
+	if (client->wrong != NULL)
+		fail_connection(client, ERRCODE_PROTOCOL_VIOLATION, client->wrong);
+	switch (code)
+	{
+		case CURLE_COULDNT_CONNECT:
+		case CURLE_COULDNT_RESOLVE_HOST:
+			sqlstate = ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION;
+			(void) curl.easy_getinfo(client->easy, CURLINFO_OS_ERRNO,
+									 &os_error);
+			break;
+		case CURLE_SSL_CACERT_BADFILE:
+		case CURLE_SSL_CERTPROBLEM:
+			sqlstate = ERRCODE_IO_ERROR;
+			break;
+		case CURLE_UNSUPPORTED_PROTOCOL:
+		case CURLE_WEIRD_SERVER_REPLY:
+			sqlstate = ERRCODE_PROTOCOL_VIOLATION;
+			why = "its answer is not valid HTTP/1.1";
+			break;
+		default:
+			break;
+	}
+	fail_connection(client, sqlstate,
+					os_error != 0 ? strerror((int) os_error) : why);
+}
+
+static void
+require_ok(const EtcdClient *client, CURLMcode code)
+{
+	if (code != CURLM_OK)
+		fail_connection(client, ERRCODE_CONNECTION_FAILURE,
+						curl.multi_strerror(code));
+}
+
+/*
+ * Go on as far as possible without waiting; false when the transfer has ended.
+ * libcurl starts a thread to look up a name, which must take no signals.
+ */
+static bool
+advance(EtcdClient *client)
+{
+	sigset_t	all;
+	sigset_t	before;
+	CURLMcode	code;
+	int			running;
+
+	sigfillset(&all);
+	(void) pthread_sigmask(SIG_SETMASK, &all, &before);
+	code = curl.multi_perform(client->multi, &running);
+	(void) pthread_sigmask(SIG_SETMASK, &before, NULL);
+	require_ok(client, code);
+	return running > 0;
+}
+
+/* Send a request, and read the response into client->body */
+static void
+transfer(EtcdClient *client, const char *path, const ProtobufCMessage *request)
 {
 	StringInfoData body;
-	StringInfoData head;
 	char	   *utf8;
+	CURLcode	result;
+	int			more;
 
 	initStringInfo(&body);
 	pbjson_append(&body, request, PBJSON_WIRE);
 	utf8 = pg_server_to_any(body.data, body.len, PG_UTF8);
-	initStringInfo(&head);
-	appendStringInfo(&head, client->bracketed ?
-					 "POST /v3%s HTTP/1.1\r\nHost: [%s]:%s\r\n" :
-					 "POST /v3%s HTTP/1.1\r\nHost: %s:%s\r\n", path,
-					 client->host, client->port);
-	if (client->token != NULL)
-		appendStringInfo(&head, "Authorization: %s\r\n", client->token);
-	appendStringInfo(&head,
-					 "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-					 strlen(utf8));
-	appendStringInfoString(&head, utf8);
-	if (client->socket < 0)
-		connect_to_endpoint(client);
-	send_bytes(client, head.data, head.len);
+	SET(client, URL, psprintf("%sv3%s", client->url, path));
+	SET(client, POSTFIELDS, utf8);
+	client->headers_len = client->body_len = 0;
+	require_ok(client, curl.multi_add_handle(client->multi, client->easy));
+	while (advance(client))
+	{
+		pgstat_report_wait_start(PG_WAIT_EXTENSION);
+		require_ok(client,
+				   curl.multi_poll(client->multi, NULL, 0, POLL_MS, NULL));
+		pgstat_report_wait_end();
+		if (!PostmasterIsAlive())
+			proc_exit(1);
+		CHECK_FOR_INTERRUPTS();
+	}
+	result = curl.multi_info_read(client->multi, &more)->data.result;
+	require_ok(client, curl.multi_remove_handle(client->multi, client->easy));
+
 	/* the request may have contained a password */
-	explicit_bzero(head.data, head.len);
 	explicit_bzero(utf8, strlen(utf8));
 	explicit_bzero(body.data, body.len);
-	pfree(head.data);
+	if (result != CURLE_OK)
+		raise_failure(client, result);
+	(void) curl.easy_getinfo(client->easy, CURLINFO_RESPONSE_CODE,
+							 &client->status);
 }
 
 /* A field of etcd's JSON error as text; "" if it is missing */
@@ -592,8 +440,7 @@ raise_refusal(const EtcdClient *client, const char *text, size_t len)
 			 errmsg("etcd at \"%s\" port %s refused a request", client->host,
 					client->port),
 			 message[0] != '\0' ? errdetail("It says \"%s\".", message) :
-			 errdetail("It answered with HTTP status %d.",
-					   client->parser.status_code)));
+			 errdetail("It answered with HTTP status %ld.", client->status)));
 }
 
 /*
@@ -606,15 +453,14 @@ exchange(EtcdClient *client, const char *path, const ProtobufCMessage *request,
 {
 	StringInfoData body;
 
-	send_request(client, path, request);
-	read_answer(client);
+	transfer(client, path, request);
 	/* copy zero bytes too: the conversion reads all bytes, and refuses them */
 	initStringInfo(&body);
 	if (client->body_len > 0)
 		appendBinaryStringInfo(&body, client->body, (int) client->body_len);
 	*text = pg_any_to_server(body.data, body.len, PG_UTF8);
 	*len = strlen(*text);
-	if (client->parser.status_code == 200)
+	if (client->status == 200)
 		return true;
 	if (expected_refusal != NULL &&
 		strcmp(error_field(json_try_parse(*text, *len), "message"),
@@ -649,7 +495,7 @@ etcd_client_login(EtcdClient *client, const char *user, const char *password)
 		if ((unsigned char) *c <= ' ' || (unsigned char) *c >= 0x7f)
 			fail_connection(client, ERRCODE_PROTOCOL_VIOLATION,
 							"invalid authentication token in the response");
-	client->token = response->token;
+	add_header(client, psprintf("Authorization: %s", response->token));
 	return true;
 }
 

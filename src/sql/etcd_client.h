@@ -31,12 +31,11 @@ typedef struct EtcdEndpoint
 } EtcdEndpoint;
 
 /*
- * Connect to the endpoint.  The client is allocated in the current memory
- * context, and its connection is closed when that context is reset, also after
- * an error.  The strings of the endpoint must live as long as the client.
+ * Make a client, which connects at its first call.  It is allocated in the
+ * current memory context, and its connection is closed when that context is
+ * reset, also after an error.  It uses no HTTP proxy and follows no redirect.
  *
- * ERROR 22023 for an invalid URL, 08001 if the connection fails, 58030 if a
- * certificate or key file cannot be loaded.
+ * ERROR 22023 for an invalid URL, 58P01 if libcurl is not installed.
  */
 extern EtcdClient *etcd_client_open(const EtcdEndpoint *endpoint);
 
@@ -51,10 +50,11 @@ extern bool etcd_client_login(EtcdClient *client, const char *user,
  * Call a unary method.  path is relative to /v3, for example "/kv/range".  The
  * response is palloc'd.  The call can be cancelled.
  *
- * ERROR 08006 if the connection fails or the server is silent for a minute,
- * 08P01 if the response is malformed, 28P01 if the login is refused, 42501 for
- * missing permission, 55000 for any other refusal.  The error detail quotes
- * etcd's message.
+ * ERROR 08001 if no connection can be made, 58030 if a certificate or key file
+ * cannot be loaded, 08006 if the connection fails or the server is silent for a
+ * minute, 08P01 if the response is malformed, 28P01 if the login is refused,
+ * 42501 for missing permission, 55000 for any other refusal.  The error detail
+ * quotes etcd's message.
  */
 extern ProtobufCMessage *
 etcd_client_call(EtcdClient *client, const char *path,
