@@ -25,6 +25,7 @@
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
+#include "storage/fd.h"
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
@@ -114,7 +115,7 @@ close_connection(void *arg)
 {
 	Dial	   *dial = arg;
 
-	PQfinish(dial->conn);
+	dial_close(dial->conn);
 	dial->conn = NULL;
 }
 
@@ -197,6 +198,20 @@ list_servers(Dial *dial, const PQconninfoOption *options)
 	}
 }
 
+/* Let libpq begin with the options.  Returns why that has failed, or NULL. */
+static const char *
+open_connection(Dial *dial)
+{
+	if (!AcquireExternalFD())
+		return "too many open files; raise \"max_files_per_process\"";
+	dial->conn = PQconnectStartParams(dial->keywords, dial->values,
+									  dial->expand_dbname);
+	if (dial->conn != NULL)
+		return NULL;
+	ReleaseExternalFD();
+	return "out of memory";
+}
+
 /*
  * Find the servers that the options name, perhaps through a URI, a service file
  * or the environment.  libpq combines these only when it starts to connect.  An
@@ -206,16 +221,16 @@ static void
 find_servers(Dial *dial)
 {
 	PQconninfoOption *options;
+	const char *why;
 
 	dial->keywords[dial->noptions] = "sslmode";
 	dial->values[dial->noptions] = "invalid";
-	dial->conn = PQconnectStartParams(dial->keywords, dial->values,
-									  dial->expand_dbname);
+	why = open_connection(dial);
 	options = PQconninfo(dial->conn);
 	close_connection(dial);
 	if (options == NULL)
 	{
-		note_failure(dial, "out of memory");
+		note_failure(dial, why != NULL ? why : "out of memory");
 		return;
 	}
 	list_servers(dial, options);
@@ -284,6 +299,7 @@ start_address(Dial *dial, const Server *server)
 {
 	const char **keywords = dial->keywords + dial->noptions;
 	const char **values = dial->values + dial->noptions;
+	const char *why;
 
 	keywords[0] = "host";
 	values[0] = server->host;
@@ -291,13 +307,11 @@ start_address(Dial *dial, const Server *server)
 	values[1] = dial->addresses.text[dial->address];
 	keywords[2] = "port";
 	values[2] = server->port[0] != '\0' ? server->port : DEF_PGPORT_STR;
-	dial->conn = PQconnectStartParams(dial->keywords, dial->values,
-									  dial->expand_dbname);
+	why = open_connection(dial);
 	dial->polling = PGRES_POLLING_WRITING;
 	dial->since = clock_now();
 	if (PQstatus(dial->conn) == CONNECTION_BAD)
-		next_address(dial, dial->conn != NULL ? PQerrorMessage(dial->conn) :
-					 "out of memory");
+		next_address(dial, why != NULL ? why : PQerrorMessage(dial->conn));
 	else
 		(void) PQsetErrorVerbosity(dial->conn, PQERRORS_VERBOSE);
 }
@@ -457,4 +471,13 @@ dial_end(Dial *dial)
 	}
 	MemoryContextDelete(dial->context);
 	return conn;
+}
+
+void
+dial_close(PGconn *conn)
+{
+	if (conn == NULL)
+		return;
+	PQfinish(conn);
+	ReleaseExternalFD();
 }

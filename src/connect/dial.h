@@ -67,8 +67,11 @@ extern const DialFailure *dial_failure(const Dial *dial);
 
 /*
  * End and free the attempt.  After DIAL_CONNECTED, returns the connection, in
- * nonblocking mode, for the caller to close.  Otherwise returns NULL.
+ * nonblocking mode, for dial_close().  Otherwise returns NULL.
  */
 extern PGconn *dial_end(Dial *dial);
+
+/* PQfinish(), and the socket no longer counts as an open file; NULL is fine */
+extern void dial_close(PGconn *conn);
 
 #endif							/* PGQ_CONNECT_DIAL_H */

@@ -54,7 +54,7 @@ proxy_disconnect(void)
 	if (proxy_connection.conn == NULL)
 		return;
 	proxy_end_waits();
-	PQfinish(proxy_connection.conn);
+	dial_close(proxy_connection.conn);
 	proxy_connection.conn = NULL;
 	proxy_connection.in_doubt = false;
 	proxy_transaction_lost();

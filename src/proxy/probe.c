@@ -82,7 +82,7 @@ server_answers(const PGconn *conn)
 	Dial	   *dial = dial_start(keywords, values, true, 2 * PROBE_MS);
 	DialState	state = dial_wait(dial, PROBE_MS, proxy_wait_event());
 
-	PQfinish(dial_end(dial));
+	dial_close(dial_end(dial));
 	return state == DIAL_CONNECTED || state == DIAL_FAILED;
 }
 

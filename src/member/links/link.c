@@ -117,7 +117,7 @@ link_hang_up(Link *link)
 {
 	if (link->dial != NULL)
 		link->conn = dial_end(link->dial);
-	PQfinish(link->conn);
+	dial_close(link->conn);
 	link->dial = NULL;
 	link->conn = NULL;
 }

@@ -312,7 +312,7 @@ ask(Witness *witness, int64 revision, uint64 cluster_uid)
 			(void) wait_for_socket(conn, 0,
 								   clock_plus_ms(clock_now(), BEHIND_RETRY_MS));
 	}
-	PQfinish(conn);
+	dial_close(conn);
 }
 
 /*
