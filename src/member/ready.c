@@ -38,6 +38,7 @@
 #include "member/requests/generation.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
+#include "member/requests/rounds.h"
 #include "member/shared/shared.h"
 #include "member/shared/stats.h"
 #include "member/worker.h"
@@ -432,13 +433,11 @@ ready_run(void)
 		send_messages(&rd);
 		peers_flush();
 		for (i = 0; i < rd.n_reads; i++)
-			if (!questions_own_read(&rd.reads[i]) &&
-				!lessor_own_read(&rd.reads[i]))
-				requests_read_answer(&rd.reads[i]);
+			rounds_take_answer(&rd.reads[i]);
 		/* a write can take some time, and these reads do not depend on it */
 		if (rd.n_reads > 0 && rd.install == NULL)
 		{
-			requests_answer_reads();
+			reads_answer();
 			requests_wake_clients();
 		}
 		if (rd.has_write)

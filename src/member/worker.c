@@ -79,6 +79,7 @@
 #include "member/ready.h"
 #include "member/requests/queue.h"
 #include "member/requests/requests.h"
+#include "member/requests/rounds.h"
 #include "member/shared/failure.h"
 #include "member/shared/linger.h"
 #include "member/shared/wakeup.h"
@@ -366,6 +367,8 @@ start_raft(void)
 		boot_empty_core(tick_ms);
 	else
 		alone = boot_core(tick_ms);
+	rounds_create();
+	reads_create();
 	membership_start();
 	founding_start();
 	membership_set_peers();
@@ -732,9 +735,10 @@ run_turn(void)
 			waits = apply_may_wait();
 			if (!waits)
 				apply_run();
-			requests_complete_reads();
+			reads_answer();
 			questions_run();
 			lessor_run();
+			reads_start_round();
 			requests_wake_clients();
 			if (!raft_has_ready(worker->raft) &&
 				(waits || worker->applied >= worker->apply_to))
@@ -821,7 +825,7 @@ wait_for_work(void)
 	else
 	{
 		timeout = clock_ms_between(clock_now(), next_tick);
-		if (worker->holding || requests_collecting())
+		if (worker->holding)
 			timeout = Min(timeout, 1);
 		if (apply_delay_left() >= 0)
 			timeout = Min(timeout, apply_delay_left());
@@ -880,7 +884,7 @@ has_work(void)
 		return true;
 	return clock_now() >= next_tick || leave_has_begun() ||
 		raft_has_ready(worker->raft) || worker->flush_delegated ||
-		catchup_active() || ready_held_is_due() || requests_collecting() ||
+		catchup_active() || ready_held_is_due() ||
 		apply_delay_left() == 0 || compaction_delay_left() == 0;
 }
 

@@ -88,12 +88,6 @@
 /* Time in ms after which a revocation that the store refused is tried again */
 #define REVOKE_RETRY_MS			3000
 
-/*
- * Set in the context number of the lessor's read rounds.  Those of clients are
- * counted from 1, and those of questions have the highest bit set.
- */
-#define ROUND_CTX_BIT			(UINT64CONST(1) << 62)
-
 typedef enum LeaseState
 {
 	LEASE_HELD,					/* in the heap */
@@ -186,8 +180,7 @@ static int	changes_size;
 static bool store_replaced;
 
 /* the read round that precedes a batch of revocations */
-static bool round_under_way;
-static uint64 round_ctx;
+static ReadTicket ticket;
 static int64 round_time;
 /* leases that had expired by then may be revoked; 0 for none */
 static int64 confirmed_time;
@@ -399,7 +392,7 @@ end_term(void)
 	ndue = 0;
 	changes = NULL;
 	nchanges = changes_size = 0;
-	round_under_way = false;
+	ticket.round = 0;
 	confirmed_time = 0;
 	batch_last = 0;
 	last_checkpoint = 0;
@@ -908,31 +901,12 @@ collect_due(int64 now)
 }
 
 /*
- * lessor_own_read() -- take the result of a read round, if the lessor started
- * it.  Returns false otherwise.
- */
-bool
-lessor_own_read(const struct raft_read *read)
-{
-	if ((read->ctx & ROUND_CTX_BIT) == 0)
-		return false;
-	if (round_under_way && read->ctx == round_ctx)
-	{
-		round_under_way = false;
-		if (read->rc == RAFT_OK)
-			confirmed_time = round_time;
-	}
-	return true;
-}
-
-/*
  * lessor_run() -- expire and checkpoint leases.  In a turn, but not while a
  * batch is applied.
  */
 void
 lessor_run(void)
 {
-	static uint64 next_ctx = 1;
 	uint64		term = worker->role == MEMBER_LEADER ? worker->meta.term : 0;
 	int64		now;
 
@@ -952,6 +926,11 @@ lessor_run(void)
 	}
 	if (term == 0)
 		return;
+	if (ticket.round != 0 && rounds_confirmed(&ticket))
+	{
+		ticket.round = 0;
+		confirmed_time = round_time;
+	}
 	if (building && worker->applied_term == term)
 		build();
 	if (heap_count == 0 && ndue == 0 && batch_last == 0)
@@ -965,11 +944,10 @@ lessor_run(void)
 		return;
 	if (confirmed_time > 0 && batch_last == 0)
 		propose_revocations(now);
-	if (!round_under_way && confirmed_time == 0 && batch_wanted(now))
+	if (ticket.round == 0 && confirmed_time == 0 && batch_wanted(now))
 	{
-		round_ctx = ROUND_CTX_BIT | next_ctx++;
 		round_time = now;
-		round_under_way = raft_read(worker->raft, round_ctx) == RAFT_OK;
+		ticket = rounds_join();
 	}
 }
 

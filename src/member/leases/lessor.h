@@ -23,7 +23,6 @@ extern void lessor_run(void);
 extern void lessor_apply_begins(void);
 extern void lessor_applied(const Quorum__Command *command, StoreError error);
 extern void lessor_committed(void);
-extern bool lessor_own_read(const struct raft_read *read);
 
 /* Handlers for questions to the leader */
 extern bool lessor_is_certain(const Question *question);

@@ -44,9 +44,6 @@
 #define QUESTIONS_MAX			16384
 #define QUESTIONS_MAX_BYTES		((Size) 32 * 1024 * 1024)
 
-/* Set in the context number of read rounds for questions */
-#define ROUND_CTX_BIT			(UINT64CONST(1) << 63)
-
 /* A question of the worker itself that has no answer yet */
 typedef struct OwnQuestion
 {
@@ -59,17 +56,7 @@ typedef struct OwnQuestion
 
 static const QuestionType *question_types;
 
-/*
- * Questions on the leader.  They move from "waiting" (for the next read round)
- * to "confirming" (the round is in progress) to "ready" (the handler is called
- * when apply_index is applied).
- */
-static dlist_head waiting;
-static dlist_head confirming;
-static dlist_head ready;
-static bool round_under_way;
-static uint64 round_ctx;
-static uint64 round_term;
+static dlist_head accepted;		/* on the leader */
 static int	nquestions;
 static Size question_bytes;
 
@@ -86,11 +73,8 @@ void
 questions_start(const QuestionType *types)
 {
 	question_types = types;
-	dlist_init(&waiting);
-	dlist_init(&confirming);
-	dlist_init(&ready);
+	dlist_init(&accepted);
 	dlist_init(&own);
-	round_under_way = false;
 	nquestions = 0;
 	question_bytes = 0;
 	slots_ask = true;
@@ -204,7 +188,9 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 		memcpy(question->payload, payload, len);
 	nquestions++;
 	question_bytes += sizeof(Question) + len;
-	dlist_push_tail(needs_round(question) ? &waiting : &ready, &question->node);
+	if (needs_round(question))
+		question->ticket = rounds_next();
+	dlist_push_tail(&accepted, &question->node);
 }
 
 /*
@@ -227,64 +213,12 @@ questions_take(uint64 from, const Quorum__Question *question)
 						(char *) question->payload.data, question->payload.len);
 }
 
-/*
- * Answer "again" to all questions of other terms than this one.  They are then
- * sent to the new leader.
- */
-static void
-send_away(dlist_head *list, uint64 term)
+/* May the handler be called? */
+static bool
+is_ready(Question *question)
 {
-	dlist_mutable_iter iter;
-
-	dlist_foreach_modify(iter, list)
-	{
-		Question   *question = dlist_container(Question, node, iter.cur);
-
-		if (question->term != term)
-			question_answer(question, QUORUM__ANSWER__OUTCOME__AGAIN, NULL, 0);
-	}
-}
-
-static void
-start_round(uint64 term)
-{
-	static uint64 next_ctx = 1;
-
-	if (round_under_way || dlist_is_empty(&waiting))
-		return;
-	round_ctx = ROUND_CTX_BIT | next_ctx++;
-	if (raft_read(worker->raft, round_ctx) != RAFT_OK)
-		return;					/* tried again in the next turn */
-	round_under_way = true;
-	round_term = term;
-	while (!dlist_is_empty(&waiting))
-		dlist_push_tail(&confirming, dlist_pop_head_node(&waiting));
-}
-
-/*
- * questions_own_read() -- take the result of a read round, if it was started
- * here.  Returns false if it belongs to somebody else.
- */
-bool
-questions_own_read(const struct raft_read *read)
-{
-	if ((read->ctx & ROUND_CTX_BIT) == 0)
-		return false;
-	if (!round_under_way || read->ctx != round_ctx)
-		return true;
-	round_under_way = false;
-	while (!dlist_is_empty(&confirming))
-	{
-		dlist_node *node = dlist_pop_head_node(&confirming);
-		Question   *question = dlist_container(Question, node, node);
-
-		/*
-		 * questions_run() has cleared round_under_way if the term has changed.
-		 */
-		question->apply_index = read->index;
-		dlist_push_tail(read->rc == RAFT_OK ? &ready : &waiting, node);
-	}
-	return true;
+	return (question->ticket.round == 0 || rounds_passed(&question->ticket)) &&
+		question->apply_index <= worker->applied;
 }
 
 /*
@@ -301,21 +235,21 @@ questions_run(void)
 		return;
 	raft_status(worker->raft, &status);
 	term = status.role == RAFT_LEADER ? status.term : 0;
-	send_away(&waiting, term);
-	send_away(&confirming, term);
-	send_away(&ready, term);
-	if (round_under_way && round_term != term)
-		round_under_way = false;	/* a late answer is ignored */
-
-	dlist_foreach_modify(iter, &ready)
+	dlist_foreach_modify(iter, &accepted)
 	{
 		Question   *question = dlist_container(Question, node, iter.cur);
+		QuestionVerdict verdict = QUESTION_WAITS;
 		char	   *answer = NULL;
 		uint32		len = 0;
 
-		if (question->apply_index > worker->applied)
-			continue;
-		switch (question_types[question->kind].handler(question, &answer, &len))
+		if (question->term != term)
+			verdict = QUESTION_AGAIN;	/* it is then sent to the new leader */
+		else if (is_ready(question))
+			verdict = question_types[question->kind].handler(question, &answer,
+															 &len);
+		else if (question->ticket.round == rounds_next().round)
+			(void) rounds_join();
+		switch (verdict)
 		{
 			case QUESTION_ANSWERED:
 				question_answer(question, QUORUM__ANSWER__OUTCOME__ANSWERED,
@@ -329,8 +263,6 @@ questions_run(void)
 				break;
 		}
 	}
-	if (term != 0)
-		start_round(term);
 }
 
 /*
@@ -342,21 +274,15 @@ questions_run(void)
 int64
 questions_waiting_since(QuestionKind kind)
 {
-	dlist_head *lists[] = {&waiting, &confirming, &ready};
 	int64		since = PG_INT64_MAX;
 	dlist_iter	iter;
-	int			i;
 
-	for (i = 0; i < (int) lengthof(lists); i++)
+	dlist_foreach(iter, &accepted)
 	{
-		dlist_foreach(iter, lists[i])
-		{
-			Question   *question = dlist_container(Question, node, iter.cur);
+		Question   *question = dlist_container(Question, node, iter.cur);
 
-			if (question->kind == kind &&
-				(lists[i] != &ready || question->apply_index > worker->applied))
-				since = Min(since, question->came_at);
-		}
+		if (question->kind == kind && !is_ready(question))
+			since = Min(since, question->came_at);
 	}
 	return since;
 }

@@ -15,6 +15,7 @@
 
 #include "lib/ilist.h"
 
+#include "member/requests/rounds.h"
 #include "member/requests/slots.h"
 #include "peer.pb-c.h"
 #include "raft.h"
@@ -30,6 +31,7 @@ typedef struct Question
 	uint64		number;
 	uint64		term;			/* term in which it was asked */
 	QuestionKind kind;
+	ReadTicket	ticket;			/* none if it needs no read round */
 	/* call the handler when this index is applied */
 	uint64		apply_index;
 	int64		came_at;		/* clock_now_ms() */
@@ -84,7 +86,6 @@ extern void questions_take(uint64 from, const Quorum__Question *question);
 extern void questions_take_answer(const Quorum__Answer *answer);
 extern bool questions_is_of_gateway(const Question *question);
 extern int64 questions_waiting_since(QuestionKind kind);
-extern bool questions_own_read(const struct raft_read *read);
 /* in a turn, but not while a batch is applied */
 extern void questions_run(void);
 extern void questions_tick(void);

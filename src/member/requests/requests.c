@@ -11,13 +11,6 @@
  * be proposed again.  A change of leader costs the client time, but causes no
  * error, and no command is carried out twice.
  *
- * Linearizable reads (thesis, section 6.4) share read rounds.  One round is in
- * progress at a time; reads that arrive meanwhile wait for the next one.  A
- * round costs the same for one reader as for a hundred.  With many active
- * readers the next round therefore starts only when about half of them have
- * arrived, or after a millisecond: while one half waits for the quorum, the
- * other half runs.  Readers wake the worker only when it can start a round.
- *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -33,7 +26,6 @@
 
 #include "fault.h"
 #include "member/links/peers.h"
-#include "member/links/staleness.h"
 #include "member/requests/generation.h"
 #include "member/requests/pacing.h"
 #include "member/requests/questions.h"
@@ -46,36 +38,9 @@
 #include "settings/settings.h"
 #include "store/pbmem.h"
 
-/* How long a round waits for more readers, in ms */
-#define COLLECT_MS				1
-
 /* Workers that may fail while they handle a request, before it is given up */
 #define MAX_FAILURES			2
 
-/* A read round: the requests that wait for it, and its read index */
-typedef struct ReadRound
-{
-	uint64		ctx;
-	uint64		since;			/* when it started, by staleness_clock() */
-	bool		answered;
-	uint64		index;
-	uint64	   *numbers;
-	int			count;
-	int			size;
-	struct ReadRound *next;
-} ReadRound;
-
-/* in progress, or answered but not yet applied */
-static ReadRound *rounds;
-static ReadRound *collecting;	/* collects reads for the next round */
-static bool round_under_way;
-/* number of readers that the next round waits for */
-static int	round_target = 1;
-static ClockTime collecting_since;
-static bool no_leader;			/* the last attempt to start a round failed */
-/* has any round been answered since this worker started? */
-static bool round_answered;
-static uint64 next_ctx = 1;
 static bool gateway_to_tell;	/* some of its slots have been answered */
 /* the backends that have an answer but are not woken yet, and their groups */
 static uint32 backends_to_wake[WAKE_GROUPS];
@@ -365,8 +330,6 @@ requests_adopt(uint64 applied, uint64 applied_term)
 	int			i;
 
 	(void) member_dsa();		/* attach now: it must not fail later */
-	rounds = collecting = NULL;
-	round_under_way = round_answered = false;
 	aside_since = 0;
 	member_requests->building = 0;
 	pg_atomic_write_u32(&member_requests->reads_wanted, 0);
@@ -433,211 +396,6 @@ requests_worker_leaves(void)
 		pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
 	}
 	requests_wake_clients();
-}
-
-/* ---------- reads ---------- */
-
-static void
-begin_collecting(void)
-{
-	collecting = MemoryContextAllocZero(worker->context, sizeof(ReadRound));
-	collecting->size = 64;
-	collecting_since = clock_now();
-	collecting->numbers = MemoryContextAlloc(worker->context,
-											 64 * sizeof(uint64));
-}
-
-static void
-read_join_round(uint64 number)
-{
-	if (collecting == NULL)
-		begin_collecting();
-	if (collecting->count == collecting->size)
-	{
-		collecting->size *= 2;
-		collecting->numbers = repalloc(collecting->numbers,
-									   collecting->size * sizeof(uint64));
-	}
-	collecting->numbers[collecting->count++] = number;
-}
-
-static void
-round_free(ReadRound *round)
-{
-	pfree(round->numbers);
-	pfree(round);
-}
-
-/*
- * Set after how many queued reads a reader wakes the worker.  While a round is
- * in progress no reader does, since the answer to the round will wake the
- * worker.  Otherwise the first reader of a round does, and then the one that
- * completes it.
- */
-static void
-set_reads_wanted(void)
-{
-	uint32		wanted;
-
-	if (round_under_way)
-		wanted = PG_UINT32_MAX;
-	else if (collecting == NULL)
-		wanted = 0;
-	else
-		wanted = Max(round_target - collecting->count, 1);
-	pg_atomic_write_u32(&member_requests->reads_wanted, wanted);
-
-	/*
-	 * A reader that was answered a moment ago may have queued its next read
-	 * already, and not woken the worker because of the old value.
-	 */
-	pg_memory_barrier();
-	if (wanted != PG_UINT32_MAX && !queue_is_empty() &&
-		pg_atomic_read_u32(&member_requests->reads_queued) >= Max(wanted, 1))
-		wake_worker();
-}
-
-/*
- * Can a read round reach the leader?
- *
- * The core does not notice if its request to the leader is lost, and would wait
- * for an election timeout.  That would happen at almost every start, when the
- * leader has connected to this member before this member has connected to it.
- */
-static bool
-leader_is_reachable(void)
-{
-	struct raft_status status;
-	Peer	   *leader;
-
-	raft_status(worker->raft, &status);
-	if (status.role == RAFT_LEADER)
-		return true;
-	leader = peers_find(status.leader);
-	return leader != NULL && peers_connected(leader);
-}
-
-/*
- * Start the next round, unless one is in progress or it is worth waiting for
- * more readers.
- *
- * The first round after the start needs no readers: it shows when the store has
- * caught up (member_is_starting()).
- */
-static void
-read_start_round(void)
-{
-	ReadRound  *round;
-
-	if (collecting == NULL && !round_under_way && !round_answered)
-		begin_collecting();
-	round = collecting;
-	if (round != NULL && !round_under_way &&
-		(round->count >= round_target ||
-		 clock_exceeds(collecting_since, clock_now(), COLLECT_MS)))
-	{
-		round->ctx = next_ctx++;
-		round->since = staleness_clock();
-		/* without a leader, try again in the next turn */
-		no_leader = !leader_is_reachable() ||
-			raft_read(worker->raft, round->ctx) != RAFT_OK;
-		if (!no_leader)
-		{
-			collecting = NULL;
-			round_under_way = true;
-			stats_add(STAT_READ_ROUNDS, 1);
-			round->next = rounds;
-			rounds = round;
-		}
-	}
-	set_reads_wanted();
-}
-
-/*
- * Are there readers that wait for more readers before their round starts?
- * Then the worker must check again after a millisecond.
- */
-bool
-requests_collecting(void)
-{
-	return collecting != NULL && !round_under_way && !no_leader;
-}
-
-/*
- * Take the result of a read round from the core.  The readers of a failed
- * round join the next one.
- */
-void
-requests_read_answer(const struct raft_read *read)
-{
-	ReadRound **link;
-
-	round_under_way = false;
-	for (link = &rounds; *link != NULL; link = &(*link)->next)
-	{
-		ReadRound  *round = *link;
-
-		if (round->ctx != read->ctx)
-			continue;
-		if (read->rc == RAFT_OK)
-		{
-			round->answered = round_answered = true;
-			round->index = read->index;
-			staleness_note(round->index, round->since);
-		}
-		else
-		{
-			int			i;
-
-			*link = round->next;
-			for (i = 0; i < round->count; i++)
-				read_join_round(round->numbers[i]);
-			round_free(round);
-		}
-		break;
-	}
-}
-
-/*
- * Answer the readers of each round whose read index has been applied.
- */
-void
-requests_answer_reads(void)
-{
-	ReadRound **link = &rounds;
-
-	while (*link != NULL)
-	{
-		ReadRound  *round = *link;
-
-		if (round->answered && round->index <= worker->applied)
-		{
-			int			i;
-
-			round_target = Max(1, (round->count +
-								   (collecting ? collecting->count : 0)) / 2);
-			/*
-			 * Count them first: a client may read the counter after its answer.
-			 */
-			stats_add(STAT_READS, round->count);
-			for (i = 0; i < round->count; i++)
-				requests_complete(round->numbers[i], OUTCOME_RESULT, NULL, 0);
-			*link = round->next;
-			round_free(round);
-		}
-		else
-			link = &round->next;
-	}
-}
-
-/*
- * The same, and start the next round.
- */
-void
-requests_complete_reads(void)
-{
-	requests_answer_reads();
-	read_start_round();
 }
 
 /* ---------- commands ---------- */
@@ -806,7 +564,7 @@ requests_take(void)
 	if (queue_is_empty())
 	{
 		if (worker->raft != NULL && !worker->suspended)
-			read_start_round();
+			reads_start_round();
 		return way_out;
 	}
 
@@ -869,7 +627,7 @@ requests_take(void)
 			uint64		number = slot->number;
 
 			pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
-			read_join_round(number);
+			reads_add(number);
 		}
 		else if (slot->kind == SLOT_QUESTION)
 			questions_ask_slot(slot, copy_request(slot, &len), &status);
@@ -923,7 +681,7 @@ requests_take(void)
 	for (i = 0; i < nlater; i++)
 		queue_push(later[i]);
 	if (worker->raft != NULL && !worker->suspended)
-		read_start_round();
+		reads_start_round();
 	return way_out;
 }
 

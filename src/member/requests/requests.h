@@ -51,10 +51,12 @@ extern void requests_answer(uint64 number);
 
 extern void requests_lost_before(uint64 term);
 extern void requests_repeat_detached(void);
-extern void requests_read_answer(const struct raft_read *read);
-extern void requests_answer_reads(void);
-extern void requests_complete_reads(void);
-extern bool requests_collecting(void);
+
+/* Linearizable reads (reads.c) */
+extern void reads_create(void);
+extern void reads_add(uint64 number);
+extern void reads_answer(void);
+extern void reads_start_round(void);
 
 /* When the worker last found requests in the queue */
 extern ClockTime requests_taken_at(void);

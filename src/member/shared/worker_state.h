@@ -181,6 +181,8 @@ typedef struct Worker
 	/* leases/ */
 
 	/* requests/ */
+	struct Rounds *rounds;
+	struct Reads *reads;
 
 	/* links/ */
 } Worker;
