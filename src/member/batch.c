@@ -122,16 +122,14 @@ stop_diverged(uint64 from)
 	Peer	   *leader = peers_find(from);
 	char		reason[MEMBER_REASON_LEN];
 
-	if (worker->quarantine[0] != '\0')
-		return;
 	raft_status(worker->raft, &status);
 	snprintf(reason, sizeof(reason),
 			 "Log entry " UINT64_FORMAT " is committed here in term " UINT64_FORMAT
 			 ", but leader \"%s\" has one of term " UINT64_FORMAT
-			 MEMBER_REASON_DIVERGED,
+			 ": members have lost acknowledged writes.",
 			 status.diverged_index, status.diverged_ours,
 			 leader ? leader->name : "?", status.diverged_theirs);
-	worker_set_role(MEMBER_QUARANTINED, reason);
+	phase_quarantine(CAUSE_DIVERGED, reason);
 }
 
 /*
@@ -230,7 +228,8 @@ batch_take(const char *bytes, uint32 len)
 		report_malformed(head.from);
 		return;
 	}
-	if (trust == SENDER_UNPROVED || (worker->meta.keeps_store && head.to != 0))
+	if (trust == SENDER_UNPROVED ||
+		(worker->phase == PHASE_ASKING && head.to != 0))
 	{
 		if (batch->n_members > 0)
 			membership_take_members(batch);
@@ -242,7 +241,7 @@ batch_take(const char *bytes, uint32 len)
 	if (head.to != 0)
 	{
 		suspend_receive(head.from, batch);
-		if (worker->suspended)
+		if (worker->phase == PHASE_SUSPENDED)
 			return;
 	}
 	stats_add(STAT_MESSAGES_RECEIVED, batch->n_messages);
@@ -261,7 +260,7 @@ batch_take(const char *bytes, uint32 len)
 			joining_take_welcome(head.cluster_id, batch->welcome);
 		return;
 	}
-	if (worker->unfounded && !founding_take(head.from, batch))
+	if (worker->phase == PHASE_FOUNDING && !founding_take(head.from, batch))
 		return;
 	for (i = 0; i < batch->n_messages; i++)
 	{
@@ -284,8 +283,8 @@ batch_take(const char *bytes, uint32 len)
 		switch (ready_check_core(raft_step(worker->raft, &msg, entries)))
 		{
 			case RAFT_LOG_LOST:
-				worker_set_role(MEMBER_QUARANTINED,
-								"The leader holds acknowledgements of log entries that this member does not have: its data went back in time.");
+				phase_quarantine(CAUSE_LOST_STATE,
+								 "The leader holds acknowledgements of log entries that this member does not have: its data went back in time.");
 				break;
 			case RAFT_DIVERGED:
 				stop_diverged(head.from);
@@ -317,7 +316,7 @@ batch_take(const char *bytes, uint32 len)
 	if (batch->refused_claim != 0)
 		admission_refuse_claim(batch->refused_claim);
 	if (batch->removed)
-		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_REMOVED);
+		phase_quarantine(CAUSE_REMOVED, NULL);
 	if (batch->report != NULL)
 		catchup_report(head.from, batch->report);
 	/* the store cannot be replaced while a command is being applied */

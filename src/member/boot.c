@@ -64,8 +64,10 @@ boot_visit(const LogEntry *entry, void *arg)
 }
 
 static void
-configure(struct raft_config *cfg, int tick_ms)
+configure(struct raft_config *cfg)
 {
+	int			tick_ms = setting_heartbeat_interval;
+
 	raft_config_default(cfg);
 	cfg->id = worker->meta.member_id;
 	cfg->seed = worker->nonce;
@@ -90,13 +92,13 @@ configure(struct raft_config *cfg, int tick_ms)
  * keeps its old data (membership/joining.c).
  */
 void
-boot_empty_core(int tick_ms)
+boot_empty_core(void)
 {
 	struct raft_config cfg;
 	struct raft_boot boot;
 
 	memset(&boot, 0, sizeof(boot));
-	configure(&cfg, tick_ms);
+	configure(&cfg);
 	if (raft_new(&cfg, &boot, NULL, &worker->raft) != RAFT_OK)
 		elog(ERROR, "could not start the consensus core");
 	worker->role = MEMBER_FOLLOWER;
@@ -109,7 +111,7 @@ boot_empty_core(int tick_ms)
  * Returns whether this member is the only voter.
  */
 bool
-boot_core(int tick_ms)
+boot_core(void)
 {
 	struct raft_config cfg;
 	struct raft_boot boot;
@@ -151,7 +153,7 @@ boot_core(int tick_ms)
 	boot.conf_entries = log.conf;
 	boot.n_conf_entries = log.n_conf;
 
-	configure(&cfg, tick_ms);
+	configure(&cfg);
 	fault = raft_boot_check(&cfg, &boot);
 	if (fault != RAFT_BOOT_OK)
 		ereport(ERROR,
@@ -165,9 +167,6 @@ boot_core(int tick_ms)
 
 	worker->applied = worker->apply_to = boot.applied;
 	worker->applied_term = meta->applied_term;
-	worker->seq_written = worker->seq_durable = 0;
-	worker->lsn_written = InvalidXLogRecPtr;
-	worker->flush_delegated = false;
 	worker->role = MEMBER_FOLLOWER;
 	return boot.conf.n_voters == 1 && boot.conf.voters[0] == cfg.id;
 }

@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_BOOT_H
 #define PGQ_MEMBER_BOOT_H
 
-extern bool boot_core(int tick_ms);
-extern void boot_empty_core(int tick_ms);
+extern bool boot_core(void);
+extern void boot_empty_core(void);
 
 #endif							/* PGQ_MEMBER_BOOT_H */

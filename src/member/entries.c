@@ -26,62 +26,55 @@
 #define ENTRIES_KEEP_BYTES		((Size) 32 * 1024 * 1024)
 #define ENTRIES_KEEP_COUNT		65536
 
-static LogEntry *ring;
-static uint64 capacity;			/* a power of two */
-static uint64 first;			/* index of the oldest entry, if count > 0 */
-static uint64 count;
-static Size bytes;
-static MemoryContext data_context;
-
-void
-entries_init(void)
+typedef struct Entries
 {
-	capacity = 1024;
-	ring = MemoryContextAllocHuge(worker->context, capacity * sizeof(LogEntry));
-	data_context = AllocSetContextCreate(worker->context,
-										 "pg_quorum log entries",
-										 ALLOCSET_DEFAULT_SIZES);
-	first = count = 0;
-	bytes = 0;
-}
+	LogEntry   *ring;
+	uint64		capacity;		/* a power of two */
+	uint64		first;			/* index of the oldest entry, if count > 0 */
+	uint64		count;
+	Size		bytes;
+	MemoryContext data;
+} Entries;
 
-void
-entries_forget(void)
+Entries *
+entries_create(void)
 {
-	if (ring == NULL)
-		return;
-	MemoryContextDelete(data_context);
-	pfree(ring);
-	ring = NULL;
-	first = count = 0;
-	bytes = 0;
+	Entries    *cache = palloc0(sizeof(Entries));
+
+	cache->capacity = 1024;
+	cache->ring = palloc(cache->capacity * sizeof(LogEntry));
+	cache->data = AllocSetContextCreate(worker->context,
+										"pg_quorum log entries",
+										ALLOCSET_DEFAULT_SIZES);
+	return cache;
 }
 
 static inline LogEntry *
-at(uint64 index)
+at(Entries *cache, uint64 index)
 {
-	return &ring[index & (capacity - 1)];
+	return &cache->ring[index & (cache->capacity - 1)];
 }
 
 static void
-drop(LogEntry *entry)
+drop(Entries *cache, LogEntry *entry)
 {
-	bytes -= entry->size;
+	cache->bytes -= entry->size;
 	if (entry->data != NULL)
 		pfree(unconstify(char *, entry->data));
 }
 
 static void
-grow(void)
+grow(Entries *cache)
 {
-	uint64		old_capacity = capacity;
-	LogEntry   *old = ring;
+	uint64		old_capacity = cache->capacity;
+	LogEntry   *old = cache->ring;
 	uint64		i;
 
-	capacity *= 2;
-	ring = MemoryContextAllocHuge(worker->context, capacity * sizeof(LogEntry));
-	for (i = first; i < first + count; i++)
-		*at(i) = old[i & (old_capacity - 1)];
+	cache->capacity *= 2;
+	cache->ring = MemoryContextAllocHuge(worker->context,
+										 cache->capacity * sizeof(LogEntry));
+	for (i = cache->first; i < cache->first + cache->count; i++)
+		*at(cache, i) = old[i & (old_capacity - 1)];
 	pfree(old);
 }
 
@@ -94,21 +87,22 @@ void
 entries_append(uint64 index, uint64 term, uint8 type, const char *data,
 			   uint32 size)
 {
+	Entries    *cache = worker->entries;
 	LogEntry   *entry;
 
-	while (count > 0 && first + count > index)
+	while (cache->count > 0 && cache->first + cache->count > index)
 	{
-		drop(at(first + count - 1));
-		count--;
+		drop(cache, at(cache, cache->first + cache->count - 1));
+		cache->count--;
 	}
-	if (count > 0 && first + count < index)
+	if (cache->count > 0 && cache->first + cache->count < index)
 		entries_clear();
-	if (count == 0)
-		first = index;
-	if (count == capacity)
-		grow();
+	if (cache->count == 0)
+		cache->first = index;
+	if (cache->count == cache->capacity)
+		grow(cache);
 
-	entry = at(index);
+	entry = at(cache, index);
 	entry->index = index;
 	entry->term = term;
 	entry->type = type;
@@ -116,13 +110,13 @@ entries_append(uint64 index, uint64 term, uint8 type, const char *data,
 	entry->data = NULL;
 	if (size > 0)
 	{
-		char	   *copy = MemoryContextAlloc(data_context, size);
+		char	   *copy = MemoryContextAlloc(cache->data, size);
 
 		memcpy(copy, data, size);
 		entry->data = copy;
 	}
-	bytes += size;
-	count++;
+	cache->bytes += size;
+	cache->count++;
 }
 
 /*
@@ -132,18 +126,21 @@ entries_append(uint64 index, uint64 term, uint8 type, const char *data,
 const LogEntry *
 entries_get(uint64 index)
 {
-	if (count == 0 || index < first || index >= first + count)
+	Entries    *cache = worker->entries;
+
+	if (cache->count == 0 || index < cache->first ||
+		index >= cache->first + cache->count)
 		return NULL;
-	return at(index);
+	return at(cache, index);
 }
 
 /* Drop the oldest entry */
 static void
-drop_first(void)
+drop_first(Entries *cache)
 {
-	drop(at(first));
-	first++;
-	count--;
+	drop(cache, at(cache, cache->first));
+	cache->first++;
+	cache->count--;
 }
 
 /*
@@ -153,13 +150,18 @@ drop_first(void)
 void
 entries_trim(void)
 {
-	while (bytes > ENTRIES_KEEP_BYTES || count > ENTRIES_KEEP_COUNT)
-		drop_first();
+	Entries    *cache = worker->entries;
+
+	while (cache->bytes > ENTRIES_KEEP_BYTES ||
+		   cache->count > ENTRIES_KEEP_COUNT)
+		drop_first(cache);
 }
 
 void
 entries_clear(void)
 {
-	while (count > 0)
-		drop_first();
+	Entries    *cache = worker->entries;
+
+	while (cache->count > 0)
+		drop_first(cache);
 }

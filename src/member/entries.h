@@ -15,8 +15,7 @@
 
 #include "storage/storage.h"
 
-extern void entries_init(void);
-extern void entries_forget(void);	/* free the cache, until entries_init() */
+extern struct Entries *entries_create(void);
 extern void entries_append(uint64 index, uint64 term, uint8 type,
 						   const char *data, uint32 size);
 extern const LogEntry *entries_get(uint64 index);

@@ -40,54 +40,13 @@
 #include "member/leave.h"
 #include "member/links/peers.h"
 #include "member/links/streams.h"
-#include "member/ready.h"
 #include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
+#include "member/shared/timeouts.h"
 #include "compat.h"
-
-/*
- * Longest time from SIGTERM to the end, in ms.  DROP DATABASE waits five
- * seconds for the workers.
- */
-#define LEAVE_MS				3000
-
-/* Pause between counts of the client sessions, in ms */
-#define COUNT_EVERY_MS			100
 
 static ClockTime told_at;		/* when SIGTERM was noticed; 0: not yet */
 static bool server_stops;
-
-bool
-leave_has_begun(void)
-{
-	return ShutdownRequestPending || shutdown_is_known();
-}
-
-/*
- * leave_turn() -- if this member leads, tell another one to take over.
- *
- * Called in each turn, in case the first attempt fails or this member is
- * elected again.
- */
-void
-leave_turn(void)
-{
-	struct raft_status status;
-	Peer	   *chosen;
-	uint64		successor;
-
-	if (!leave_has_begun())
-		return;
-	raft_status(worker->raft, &status);
-	if (status.role != RAFT_LEADER)
-		return;
-	chosen = status.transferee != 0 ? peers_find(status.transferee) : NULL;
-	if (chosen != NULL && peers_connected(chosen))
-		return;					/* under way */
-	successor = peers_successor();
-	if (successor != 0)
-		(void) ready_check_core(raft_transfer(worker->raft, successor));
-}
 
 /*
  * Has this member something to do yet that the others or its clients wait for?
@@ -97,8 +56,7 @@ is_needed(void)
 {
 	struct raft_status status;
 
-	if (worker->raft == NULL || worker->role == MEMBER_QUARANTINED ||
-		worker->suspended || worker->locked_out[0] != '\0')
+	if (!phase_takes_part() || worker->locked_out)
 		return false;
 	raft_status(worker->raft, &status);
 	if (status.role == RAFT_LEADER && peers_successor() != 0)
@@ -146,7 +104,7 @@ leave_after_clients(void)
 	ClockTime	now = clock_now();
 
 	if (pg_atomic_read_u32(&member_shared->peers_dismissed) != 0 ||
-		!clock_exceeds(counted_at, now, COUNT_EVERY_MS))
+		!clock_exceeds(counted_at, now, RETRY_MS))
 		return;
 	counted_at = now;
 	if (is_needed() || has_clients())
@@ -158,7 +116,8 @@ leave_after_clients(void)
 void
 leave_if_done(void)
 {
-	if (!leave_has_begun())
+	worker->leaving = ShutdownRequestPending || shutdown_is_known();
+	if (!worker->leaving)
 		return;
 	if (!ShutdownRequestPending)
 	{
@@ -171,14 +130,6 @@ leave_if_done(void)
 		told_at = clock_now();
 		server_stops = shutdown_has_begun();
 	}
-	leave_if_overdue();
-	if (!is_needed())
-		proc_exit(1);
-}
-
-void
-leave_if_overdue(void)
-{
-	if (told_at != 0 && clock_exceeds(told_at, clock_now(), LEAVE_MS))
+	if (!is_needed() || clock_exceeds(told_at, clock_now(), LEAVE_MS))
 		proc_exit(1);
 }

@@ -12,8 +12,7 @@
  */
 #include "postgres.h"
 
-#include "utils/ps_status.h"
-
+#include "member/flush.h"
 #include "member/links/certificates.h"
 #include "member/links/peers.h"
 #include "member/links/reach.h"
@@ -21,26 +20,9 @@
 #include "member/membership/cluster_version.h"
 #include "member/publish.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
+#include "member/upkeep/suspend.h"
 #include "settings/audit.h"
-#include "settings/settings.h"
-
-#define PEERS_EVERY_MS			20
-
-static void
-show_in_title(const MemberStatus *status)
-{
-	static MemberRole shown_role = MEMBER_STOPPED;
-	static uint64 shown_term = 0;
-	char		title[64];
-
-	if (status->role == shown_role && status->term == shown_term)
-		return;
-	shown_role = status->role;
-	shown_term = status->term;
-	snprintf(title, sizeof(title), "%s term " UINT64_FORMAT,
-			 member_role_name(status->role), status->term);
-	set_ps_display(title);
-}
 
 /*
  * Publish what is known about the peers.
@@ -166,8 +148,7 @@ add_notice(MemberStatus *status)
 	else if (worker->disk != DISK_FINE)
 		strlcpy(status->reason, "The disk is almost full.",
 				sizeof(status->reason));
-	else if (worker->disk_slow_until != 0 &&
-			 clock_now() < worker->disk_slow_until)
+	else if (flush_is_slow())
 		strlcpy(status->reason, "The disk is slow.", sizeof(status->reason));
 	else
 	{
@@ -205,14 +186,25 @@ publish_applied(void)
 	SpinLockRelease(&member_shared->mutex);
 }
 
+static MemberRole
+role_to_show(void)
+{
+	if (worker->phase == PHASE_IDLE)
+		return MEMBER_IDLE;
+	if (worker->cause != CAUSE_NONE)
+		return MEMBER_QUARANTINED;
+	if (worker->meta.joining && worker->raft != NULL)
+		return MEMBER_JOINING;
+	return worker->role;
+}
+
 /*
  * publish_status() -- copy the member's status into shared memory.  The peers'
- * status is copied at most every PEERS_EVERY_MS.
+ * status is copied at most every UPKEEP_MS.
  */
 void
 publish_status(void)
 {
-	static ClockTime peers_published;
 	ClockTime	now = clock_now();
 	MemberShared *s = member_shared;
 	MemberStatus status;
@@ -223,20 +215,9 @@ publish_status(void)
 	status.member_id = worker->meta.member_id;
 	status.instance = worker->meta.instance;
 	strlcpy(status.name, setting_member_name, sizeof(status.name));
-	status.role = worker->role;
-	strlcpy(status.reason, worker->meta.reason, sizeof(status.reason));
-	if (worker->meta.joining && worker->raft != NULL &&
-		worker->role != MEMBER_QUARANTINED)
-	{
-		status.role = MEMBER_JOINING;
-		strlcpy(status.reason, worker->note, sizeof(status.reason));
-	}
-	else if (worker->unfounded && worker->raft != NULL)
-	{
-		if (worker->refused)
-			status.role = MEMBER_QUARANTINED;
-		strlcpy(status.reason, worker->note, sizeof(status.reason));
-	}
+	status.role = role_to_show();
+	status.cause = worker->cause;
+	strlcpy(status.reason, worker->reason, sizeof(status.reason));
 	status.term = worker->meta.term;
 	if (worker->raft != NULL)
 	{
@@ -264,13 +245,13 @@ publish_status(void)
 		status.compacted_revision = meta->compacted_revision;
 	}
 
-	if (worker->flush_hangs && status.reason[0] == '\0')
+	if (flush_hangs() && status.reason[0] == '\0')
 		strlcpy(status.reason, "A flush of the WAL takes too long.",
 				sizeof(status.reason));
-	if (worker->locked_out[0] != '\0')
+	if (worker->locked_out)
 	{
 		if (status.reason[0] == '\0')
-			strlcpy(status.reason, worker->locked_out, sizeof(status.reason));
+			strlcpy(status.reason, REASON_LOCKED_OUT, sizeof(status.reason));
 		if (status.role == MEMBER_LEADER && worker->npeers > 0)
 		{
 			/* it has handed leadership over, and does not know to whom */
@@ -279,14 +260,15 @@ publish_status(void)
 		}
 	}
 
-	if (worker->suspension[0] != '\0' && worker->raft != NULL &&
+	if (suspend_reason()[0] != '\0' && worker->raft != NULL &&
 		status.role != MEMBER_QUARANTINED)
 	{
 		/* the others treat an instance that has not joined differently */
 		if (status.role != MEMBER_JOINING)
 			status.role = MEMBER_SUSPENDED;
 		status.leader_id = 0;
-		strlcpy(status.reason, worker->suspension, sizeof(status.reason));
+		status.cause = CAUSE_DISK_FULL;
+		strlcpy(status.reason, suspend_reason(), sizeof(status.reason));
 	}
 	if (worker->raft != NULL && status.leader_id == 0 &&
 		status.reason[0] == '\0')
@@ -310,11 +292,9 @@ publish_status(void)
 	s->status = status;
 	SpinLockRelease(&s->mutex);
 
-	if (clock_exceeds(peers_published, now, PEERS_EVERY_MS))
+	if (clock_exceeds(worker->peers_published_at, now, UPKEEP_MS))
 	{
-		peers_published = now;
+		worker->peers_published_at = now;
 		publish_peers(status.role == MEMBER_LEADER && worker->raft != NULL);
 	}
-	show_in_title(&status);
 }
-

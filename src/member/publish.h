@@ -13,6 +13,9 @@
 #ifndef PGQ_MEMBER_PUBLISH_H
 #define PGQ_MEMBER_PUBLISH_H
 
+#define REASON_LOCKED_OUT \
+	"Another session has locked \"quorum.mvcc\" or \"quorum.raft_log\" exclusively."
+
 extern void publish_applied(void);
 extern void publish_status(void);
 

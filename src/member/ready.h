@@ -16,14 +16,10 @@
 #include "raft.h"
 
 extern enum raft_rc ready_check_core(enum raft_rc rc);
+extern void ready_require(enum raft_rc rc);
 extern void ready_run(void);	/* process all output of the core */
-/* make writes durable, here or by the flusher */
-extern void ready_flush(void);
 extern void ready_release_held(void);	/* send delayed commit indexes now */
-extern bool ready_held_is_due(void);
-/* outside of a turn: hand leadership over */
+/* hand leadership over, even if the relations are not open */
 extern void ready_hand_over(void);
-extern void apply_run(void);	/* apply a limited number of entries */
-extern void log_trim(void);
 
 #endif							/* PGQ_MEMBER_READY_H */

@@ -15,7 +15,4 @@
 
 PGDLLEXPORT extern void member_worker_main(Datum arg);
 
-/* Handle messages, ticks and the core's output, but do not apply */
-extern void worker_service(void);
-
 #endif							/* PGQ_MEMBER_WORKER_H */

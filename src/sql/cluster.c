@@ -151,9 +151,8 @@ quarantine_text(const MemberStatus *status)
 {
 	if (status->role != MEMBER_QUARANTINED)
 		return NULL;
-	if (strcmp(status->reason, MEMBER_REASON_REMOVED) == 0 ||
-		strcmp(status->reason, MEMBER_REASON_NOT_REPLACED) == 0 ||
-		strstr(status->reason, MEMBER_REASON_UNSAFE) != NULL)
+	if (status->cause == CAUSE_REMOVED || status->cause == CAUSE_NOT_REPLACED ||
+		status->cause == CAUSE_UNSAFE_SETTING)
 		return status->reason;
 	return psprintf("%s  Call quorum.rejoin() to join the cluster again as a fresh member.",
 					status->reason);
@@ -302,8 +301,7 @@ SQL_FUNCTION(quorum_get_status)
 	add_text(&row, status.name[0] != '\0' ? status.name : NULL);
 	if (RecoveryInProgress())
 		add_text(&row, "standby");
-	else if (status.role == MEMBER_QUARANTINED &&
-			 strcmp(status.reason, MEMBER_REASON_REMOVED) == 0)
+	else if (status.cause == CAUSE_REMOVED)
 		add_text(&row, "removed");
 	else
 		add_text(&row, member_role_name(status.role));

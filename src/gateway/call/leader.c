@@ -102,8 +102,7 @@ quarantine_error(void)
 	member_get_status(&status);
 	if (status.role != MEMBER_QUARANTINED)
 		return NULL;
-	return strstr(status.reason, MEMBER_REASON_DIVERGED) != NULL ?
-		&error_corrupt : &error_stopped;
+	return status.cause == CAUSE_DIVERGED ? &error_corrupt : &error_stopped;
 }
 
 /*

@@ -211,8 +211,7 @@ was_removed(void)
 	MemberStatus status;
 
 	member_get_status(&status);
-	return status.role == MEMBER_QUARANTINED &&
-		strcmp(status.reason, MEMBER_REASON_REMOVED) == 0;
+	return status.cause == CAUSE_REMOVED;
 }
 
 /* MemberCallDone */

@@ -275,7 +275,7 @@ instances_judge(const PeerHead *head)
 		}
 		return SENDER_IGNORED;
 	}
-	if (worker->unfounded && pin == NULL)
+	if (phase_is_unfounded() && pin == NULL)
 	{
 		/* the pins are stored all at once (membership/founding.c) */
 		if (peer != NULL)

@@ -315,11 +315,11 @@ link_refused(Link *link, const PGresult *res)
 		link->retry_ms = RETRY_REFUSED_MS;
 	}
 	else if (strcmp(sqlstate, PEER_TWIN) == 0)
-		worker_set_role(MEMBER_QUARANTINED,
-						"Another instance bears this member's identity: this one is a copy, or was restored from one.");
+		phase_quarantine(CAUSE_LOST_STATE,
+						 "Another instance bears this member's identity: this one is a copy, or was restored from one.");
 	else if (strcmp(sqlstate, PEER_REMOVED) == 0)
 	{
-		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_REMOVED);
+		phase_quarantine(CAUSE_REMOVED, NULL);
 		retry_ms = RETRY_REFUSED_MS;
 	}
 	else if (strcmp(sqlstate, PEER_NOT_YET) == 0)
@@ -561,7 +561,7 @@ link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 	char	   *bytes;
 	PeerHead	head;
 
-	if (worker->unfounded)
+	if (phase_is_unfounded())
 	{
 		batch->founders = worker->founders;
 		batch->founders_stored = worker->meta.npins > 0;

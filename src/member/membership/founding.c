@@ -49,19 +49,12 @@ founding_pending(void)
 		store_read_meta(worker->tree_rel)->secret.len == 0;
 }
 
-void
-founding_start(void)
-{
-	worker->unfounded = founding_pending();
-	worker->refused = false;
-	worker->founders = 0;
-}
-
 static void
 take_part(void)
 {
-	worker->unfounded = worker->refused = false;
-	worker->note[0] = '\0';
+	phase_enter(PHASE_RUNNING);
+	worker->cause = CAUSE_NONE;
+	worker->reason[0] = '\0';
 }
 
 /*
@@ -112,15 +105,15 @@ add_name(StringInfo names, const char *name)
 static void
 note_refusal(const Peer *peer)
 {
-	snprintf(worker->note, sizeof(worker->note),
+	snprintf(worker->reason, sizeof(worker->reason),
 			 "The cluster exists already, and this instance does not have its data: member \"%s\" refuses it.",
 			 peer->name);
-	if (!worker->refused)
+	if (worker->cause != CAUSE_CLUSTER_EXISTS)
 		ereport(LOG,
 				(errmsg("member does not take part, because its cluster exists already"),
-				 errdetail("%s", worker->note),
+				 errdetail("%s", worker->reason),
 				 errhint("Call quorum.rejoin() to join the cluster as a fresh member.")));
-	worker->refused = true;
+	worker->cause = CAUSE_CLUSTER_EXISTS;
 }
 
 /*
@@ -178,13 +171,13 @@ founding_tick(void)
 		note_refusal(refuses);
 		return;
 	}
-	worker->refused = false;
+	worker->cause = CAUSE_NONE;
 	if (missing.len > 0)
-		snprintf(worker->note, sizeof(worker->note),
+		snprintf(worker->reason, sizeof(worker->reason),
 				 "The cluster is not founded yet, because this member has no contact with: %s.  Start them, or leave them out of pg_quorum.initial_cluster on all members and add them later.",
 				 missing.data);
 	else if (behind.len > 0)
-		snprintf(worker->note, sizeof(worker->note),
+		snprintf(worker->reason, sizeof(worker->reason),
 				 "The cluster is not founded yet, because these members have no contact with all others: %s.",
 				 behind.data);
 	else if (stored)

@@ -25,9 +25,7 @@
 /* Does this founding member have no data of a founded cluster? */
 extern bool founding_pending(void);
 
-/* Called when the consensus core has been created */
-extern void founding_start(void);
-/* Instead of a tick of the core, while worker->unfounded is set */
+/* Instead of a tick of the core, in PHASE_FOUNDING */
 extern void founding_tick(void);
 /* Take a batch of a founding member; false: ignore the rest of it */
 extern bool founding_take(uint64 from, const Quorum__PeerBatch *batch);

@@ -42,20 +42,8 @@
 #include "member/shared/initial.h"
 #include "member/shared/shared.h"
 #include "member/shared/worker_state.h"
+#include "member/shared/world.h"
 #include "settings/settings.h"
-
-static uint64
-random_number(void)
-{
-	uint64		number;
-
-	do
-	{
-		if (!pg_strong_random(&number, sizeof(number)))
-			elog(ERROR, "could not generate a random number");
-	} while (number == 0);
-	return number;
-}
 
 /*
  * identity_draw_secret() -- add a new random secret of the cluster to a change,
@@ -66,8 +54,7 @@ identity_draw_secret(Quorum__MemberChange *change)
 {
 	change->secret.data = palloc(CLUSTER_SECRET_LEN);
 	change->secret.len = CLUSTER_SECRET_LEN;
-	if (!pg_strong_random(change->secret.data, CLUSTER_SECRET_LEN))
-		elog(ERROR, "could not generate a random number");
+	world_random(change->secret.data, CLUSTER_SECRET_LEN);
 }
 
 static uint64
@@ -126,8 +113,8 @@ static void
 stamp_instance(MemberMeta *meta)
 {
 	meta->format = MEMBER_META_FORMAT;
-	meta->system_identifier = GetSystemIdentifier();
-	meta->timeline = GetWALInsertionTimeLine();
+	meta->system_identifier = world_system_identifier();
+	meta->timeline = world_timeline();
 }
 
 /*
@@ -140,37 +127,46 @@ identity_write_meta(void)
 	XLogRecPtr	lsn = logring_write_meta(worker->log_rel, &worker->meta,
 										 sizeof(MemberMeta));
 
-	XLogFlush(lsn);
+	world_flush(lsn);
 }
 
 /*
- * identity_quarantine() -- stop taking part in the cluster, for this reason.
+ * identity_quarantine() -- the member has stopped taking part: log why, and
+ * store it in the log's meta page, so that it holds after a restart.
  *
- * The reason is stored in the log's meta page, so that the member is still
- * quarantined after a restart.
+ * An unsafe setting is not stored.  The member may take part again as soon as
+ * the setting is on, because it neither votes nor appends entries until then.
  */
 void
-identity_quarantine(const char *reason)
+identity_quarantine(void)
 {
-	if (strcmp(worker->meta.reason, reason) != 0)
+	if (worker->cause != CAUSE_UNSAFE_SETTING &&
+		worker->meta.cause == CAUSE_NONE)
 	{
-		strlcpy(worker->meta.reason, reason, sizeof(worker->meta.reason));
+		worker->meta.cause = worker->cause;
+		strlcpy(worker->meta.reason, worker->reason,
+				sizeof(worker->meta.reason));
 		identity_write_meta();
 	}
-	if (strcmp(reason, MEMBER_REASON_REMOVED) == 0)
+	if (worker->cause == CAUSE_UNSAFE_SETTING)
+		ereport(LOG,
+				(errmsg("member does not take part while %s is off",
+						worker->unsafe_setting),
+				 errhint("Set %s = on, or pg_quorum.allow_fsync_off = on if data may be lost.",
+						 worker->unsafe_setting)));
+	else if (worker->cause == CAUSE_REMOVED)
 		ereport(LOG,
 				(errmsg("this member was removed from the cluster: it neither votes nor appends"),
 				 errhint("To have it back, add it with quorum.member_add() on a member, and call quorum.rejoin() here.")));
-	else if (strcmp(reason, MEMBER_REASON_NOT_REPLACED) == 0)
+	else if (worker->cause == CAUSE_NOT_REPLACED)
 		ereport(LOG,
 				(errmsg("this instance cannot replace a running member"),
-				 errdetail("%s", reason)));
+				 errdetail("%s", worker->reason)));
 	else
 		ereport(LOG,
 				(errmsg("member is quarantined: it neither votes nor appends"),
-				 errdetail("%s", reason),
+				 errdetail("%s", worker->reason),
 				 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
-	worker->role = MEMBER_QUARANTINED;
 }
 
 /*
@@ -193,14 +189,7 @@ create(uint64 index, uint64 term, const Quorum__Configuration *conf,
 	if (!logring_is_formatted(worker->log_rel))
 		logring_format(worker->log_rel, index, term, &worker->meta,
 					   sizeof(MemberMeta));
-
-	/*
-	 * Flush up to the end of the last record, not up to the current insert
-	 * position.  At a page boundary, the insert position is after the header
-	 * of the next page.  That header has not been written yet, and flushing up
-	 * to there would be an error.
-	 */
-	XLogFlush(XactLastRecEnd);
+	world_flush_all();
 }
 
 /*
@@ -244,8 +233,8 @@ found(void)
 	stamp_instance(&worker->meta);
 	worker->meta.cluster_id = cluster_id_of(members);
 	worker->meta.member_id = own_id();
-	worker->meta.instance = random_number();
-	worker->meta.fence = random_number();
+	worker->meta.instance = world_random_number();
+	worker->meta.fence = world_random_number();
 	worker->meta.term = FOUNDING_TERM;
 
 	quorum__configuration__init(&conf);
@@ -273,8 +262,8 @@ await_place(void)
 
 	memset(&worker->meta, 0, sizeof(MemberMeta));
 	stamp_instance(&worker->meta);
-	worker->meta.member_id = worker->meta.instance = random_number();
-	worker->meta.fence = random_number();
+	worker->meta.member_id = worker->meta.instance = world_random_number();
+	worker->meta.fence = world_random_number();
 	worker->meta.joining = true;
 
 	quorum__configuration__init(&nobody);
@@ -300,7 +289,7 @@ identity_take_place(uint64 cluster_id, uint64 member_id)
 			(errmsg("member \"%s\" is let into cluster %016llx, id %016llx",
 					setting_member_name, (unsigned long long) cluster_id,
 					(unsigned long long) member_id)));
-	worker->start_over = START_OVER_SAME;
+	phase_enter_later(PHASE_STARTING_OVER);
 }
 
 /*
@@ -400,6 +389,7 @@ found_from_data(void)
 	worker->meta.founding = false;
 	worker->meta.replaces = 0;
 	worker->meta.reason[0] = '\0';
+	worker->meta.cause = CAUSE_NONE;
 	worker->meta.vote = 0;
 	fence_create(worker->meta.fence);
 	powerloss_forgive();
@@ -421,13 +411,11 @@ mismatch(void)
 	MemberMeta *meta = &worker->meta;
 	const char *why;
 
-	if (meta->reason[0] != '\0')
-		return pstrdup(meta->reason);
-	if (meta->system_identifier != GetSystemIdentifier())
+	if (meta->system_identifier != world_system_identifier())
 		return "The database system identifier is not the one this member ran with: the data was moved into another server, as by pg_upgrade.";
-	if (meta->timeline != (uint32) GetWALInsertionTimeLine())
+	if (meta->timeline != world_timeline())
 		return psprintf("The timeline is %u, this member last ran on %u: the server was restored, rewound or promoted.",
-						(unsigned) GetWALInsertionTimeLine(), meta->timeline);
+						world_timeline(), meta->timeline);
 	why = fence_check(meta->fence, meta->fence_before, &meta->fence_before);
 	return why != NULL ? why : powerloss_check();
 }
@@ -444,7 +432,7 @@ first_instance_number(const MemberMeta *meta)
 
 	if (self != NULL && self->claim != 0)
 		return self->claim;
-	return meta->joining ? meta->member_id : random_number();
+	return meta->joining ? meta->member_id : world_random_number();
 }
 
 /*
@@ -464,6 +452,10 @@ identity_load(void)
 
 	if (meta->instance == 0)
 		meta->instance = first_instance_number(meta);
+	if (meta->reason[0] == '\0')
+		meta->cause = CAUSE_NONE;
+	else if (meta->cause == CAUSE_NONE)
+		meta->cause = phase_cause_of(meta->reason);
 	return true;
 }
 
@@ -501,15 +493,15 @@ founds_otherwise(void)
  * identity_start() -- find out which member this is.  Must be called in a
  * turn.
  *
- * Sets worker->meta.  Sets worker->role to MEMBER_QUARANTINED if this instance
- * must not take part in the cluster.
+ * Sets worker->meta.  Returns false, and asks for the quarantine, if this
+ * instance must not take part in the cluster.
  */
-void
+bool
 identity_start(void)
 {
 	const char *why;
 
-	worker->nonce = random_number();
+	worker->nonce = world_random_number();
 	worker->unsafe_setting = identity_unsafe_setting();
 	if (logring_is_formatted(worker->log_rel) && !identity_load())
 		ereport(ERROR,
@@ -526,29 +518,16 @@ identity_start(void)
 	if (worker->meta.founding)
 		found_from_data();
 
-	why = mismatch();
-	if (why == NULL && worker->unsafe_setting != NULL)
-	{
-		/*
-		 * This reason is not stored.  The member may take part again as soon
-		 * as the setting is on, because it neither votes nor appends entries
-		 * until then.
-		 */
-		snprintf(worker->meta.reason, sizeof(worker->meta.reason),
-				 "%s" MEMBER_REASON_UNSAFE, worker->unsafe_setting);
-		ereport(LOG,
-				(errmsg("member does not take part while %s is off",
-						worker->unsafe_setting),
-				 errhint("Set %s = on, or pg_quorum.allow_fsync_off = on if data may be lost.",
-						 worker->unsafe_setting)));
-		worker->role = MEMBER_QUARANTINED;
-		return;
-	}
-	if (why != NULL)
-	{
-		identity_quarantine(why);
-		return;
-	}
+	if (worker->meta.cause != CAUSE_NONE)
+		phase_quarantine(worker->meta.cause, worker->meta.reason);
+	else if ((why = mismatch()) != NULL)
+		phase_quarantine(CAUSE_LOST_STATE, why);
+	else if (worker->unsafe_setting != NULL)
+		phase_quarantine(CAUSE_UNSAFE_SETTING,
+						 psprintf("%s is off: acknowledged writes and votes could be lost.",
+								  worker->unsafe_setting));
+	if (worker->next_phase == PHASE_QUARANTINED)
+		return false;
 
 	/*
 	 * Replace the file pg_quorum.identity by one with a new number.  Until that
@@ -557,12 +536,13 @@ identity_start(void)
 	worker->meta.incarnation++;
 	if (!worker->meta.joining)
 		worker->meta.address = address_hash();
-	worker->meta.fence = random_number();
+	worker->meta.fence = world_random_number();
 	identity_write_meta();
 	fence_create(worker->meta.fence);
 	worker->meta.fence_before = 0;
 	(void) logring_write_meta(worker->log_rel, &worker->meta,
 							  sizeof(MemberMeta));
+	return true;
 }
 
 /*
@@ -581,15 +561,16 @@ identity_begin_rejoin(void)
 	/* an earlier rejoin may have failed: its random number is no member */
 	if (!meta->joining || meta->replaces == 0)
 		meta->replaces = meta->member_id;
-	meta->member_id = meta->instance = random_number();
-	meta->fence = random_number();
+	meta->member_id = meta->instance = world_random_number();
+	meta->fence = world_random_number();
 	meta->fence_before = 0;
 	meta->vote = 0;
 	meta->npins = 0;
 	meta->founding = false;
 	meta->joining = meta->keeps_store = true;
-	meta->diverged |= strstr(meta->reason, MEMBER_REASON_DIVERGED) != NULL;
+	meta->diverged |= meta->cause == CAUSE_DIVERGED;
 	meta->reason[0] = '\0';
+	meta->cause = CAUSE_NONE;
 
 	/*
 	 * If the server crashes between these two steps, the file has the new
@@ -603,7 +584,7 @@ identity_begin_rejoin(void)
 			(errmsg("member \"%s\" gives up id %016llx and asks to join as %016llx",
 					setting_member_name, (unsigned long long) meta->replaces,
 					(unsigned long long) meta->member_id)));
-	worker->start_over = START_OVER_SAME;
+	phase_enter_later(PHASE_STARTING_OVER);
 }
 
 /*
@@ -627,12 +608,12 @@ identity_discard_store(void)
 	publish_store_left(meta->diverged);
 	meta->keeps_store = meta->diverged = false;
 	meta->term = 0;
-	XLogFlush(store_reset(worker->tree_rel, &empty, worker->log_rel, meta,
-						  sizeof(MemberMeta)));
+	world_flush(store_reset(worker->tree_rel, &empty, worker->log_rel, meta,
+							sizeof(MemberMeta)));
 	ereport(LOG,
 			(errmsg("member \"%s\" is taken in, and has discarded its old data",
 					setting_member_name)));
-	worker->start_over = START_OVER_OTHER;
+	phase_enter_later(PHASE_STORE_GONE);
 }
 
 /*
@@ -660,12 +641,12 @@ identity_begin_new_cluster(void)
 	worker->meta.founding = true;
 	if (!worker->meta.keeps_store)
 		worker->meta.replaces = worker->meta.member_id;
-	worker->meta.cluster_id = random_number();
-	worker->meta.member_id = worker->meta.instance = random_number();
+	worker->meta.cluster_id = world_random_number();
+	worker->meta.member_id = worker->meta.instance = world_random_number();
 	worker->meta.npins = 0;
-	worker->meta.fence = random_number();
+	worker->meta.fence = world_random_number();
 	worker->meta.joining = worker->meta.keeps_store = false;
 	worker->meta.diverged = false;
 	identity_write_meta();
-	worker->start_over = START_OVER_SAME;
+	phase_enter_later(PHASE_STARTING_OVER);
 }

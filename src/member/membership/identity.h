@@ -20,14 +20,14 @@
  */
 
 /* Find out which member this is, and set worker->meta */
-extern void identity_start(void);
+extern bool identity_start(void);
 /* Only read worker->meta; false if this instance was never a member */
 extern bool identity_load(void);
 
 extern const char *identity_unsafe_setting(void);
 extern void identity_write_meta(void);
 extern void identity_draw_secret(Quorum__MemberChange *change);
-extern void identity_quarantine(const char *reason);
+extern void identity_quarantine(void);
 extern void identity_joined(void);
 extern char *identity_configured_address(void);
 extern bool identity_address_is_unchanged(void);

@@ -32,26 +32,16 @@
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/shared/initial.h"
-#include "settings/settings.h"
-
-/* How long the status shows a refusal that is not repeated, in ms */
-#define REFUSAL_SHOWN_MS		10000
-
-static ClockTime refused_at;	/* 0: no member has refused this instance */
-static bool has_leader;
+#include "member/shared/timeouts.h"
 
 void
 joining_start(void)
 {
-	refused_at = 0;
-	has_leader = false;
-	worker->note[0] = '\0';
-	if (worker->meta.joining)
-		strlcpy(worker->note,
-				worker->meta.replaces == 0 ?
-				"This instance asks the members of pg_quorum.initial_cluster to be taken in." :
-				"This instance asks the members to be taken in.",
-				sizeof(worker->note));
+	strlcpy(worker->reason,
+			worker->meta.replaces == 0 ?
+			"This instance asks the members of pg_quorum.initial_cluster to be taken in." :
+			"This instance asks the members to be taken in.",
+			sizeof(worker->reason));
 }
 
 /*
@@ -138,12 +128,10 @@ joining_members_to_ask(void)
 static void
 report(const char *message, const char *detail)
 {
-	static ClockTime logged;
-
-	snprintf(worker->note, sizeof(worker->note),
+	snprintf(worker->reason, sizeof(worker->reason),
 			 "Not taken into the cluster: %s.%s%s",
 			 message, detail ? "  " : "", detail ? detail : "");
-	if (worker_may_log(&logged))
+	if (worker_may_log(&worker->join_logged_at))
 		ereport(LOG,
 				(errmsg("not taken into the cluster: %s", message),
 				 detail ? errdetail_internal("%s", detail) : 0));
@@ -172,7 +160,7 @@ explain_silence(void)
 			len += snprintf(errors + len, sizeof(errors) - len,
 							"  Member \"%s\": %s", peer->name, error);
 	}
-	snprintf(worker->note, sizeof(worker->note),
+	snprintf(worker->reason, sizeof(worker->reason),
 			 "Not taken into the cluster: %s.%s",
 			 failed == worker->npeers ? "no member can be reached" :
 			 "the members have no quorum, or their leader and this instance cannot reach each other",
@@ -196,13 +184,12 @@ joining_ask(void)
 	for (int i = 0; i < worker->npeers; i++)
 		(void) peers_send_join(&worker->peers[i], &join);
 
-	if (refused_at != 0 &&
-		!clock_exceeds(refused_at, clock_now(), REFUSAL_SHOWN_MS))
+	if (!clock_exceeds(worker->join_refused_at, clock_now(), SHOWN_MS))
 		return;
 	if (worker->meta.npins > 0 && !worker->meta.keeps_store)
-		strlcpy(worker->note,
+		strlcpy(worker->reason,
 				"This instance was taken in, and waits for the state of the cluster.",
-				sizeof(worker->note));
+				sizeof(worker->reason));
 	else if (worker->npeers == 0)
 		report("pg_quorum.initial_cluster names no other member", NULL);
 	else if (worker->meta.keeps_store)
@@ -213,7 +200,8 @@ void
 joining_end(void)
 {
 	identity_joined();
-	worker->note[0] = '\0';
+	phase_enter(PHASE_RUNNING);
+	worker->reason[0] = '\0';
 	ereport(LOG, (errmsg("joined the cluster")));
 }
 
@@ -223,13 +211,7 @@ joining_take_batch(const Quorum__PeerBatch *batch)
 	for (size_t i = 0; i < batch->n_messages; i++)
 		if (batch->messages[i]->type == RAFT_MSG_HEARTBEAT ||
 			batch->messages[i]->type == RAFT_MSG_APP)
-			has_leader = true;
-}
-
-bool
-joining_has_leader(void)
-{
-	return has_leader;
+			worker->join_has_leader = true;
 }
 
 /*
@@ -254,7 +236,7 @@ joining_not_admitted(const char *message, const char *detail)
 	/* the refusal of a request that this member has passed on */
 	if (!worker->meta.joining)
 		return;
-	refused_at = clock_now();
+	worker->join_refused_at = clock_now();
 	report(message, detail);
 }
 
@@ -267,5 +249,5 @@ void
 joining_not_replaced(void)
 {
 	if (worker->meta.joining && worker->meta.replaces != 0)
-		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_NOT_REPLACED);
+		phase_quarantine(CAUSE_NOT_REPLACED, NULL);
 }

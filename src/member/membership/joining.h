@@ -21,7 +21,7 @@
  * For the raft worker, in a turn.
  */
 
-/* The consensus core has been created */
+/* The instance begins to ask */
 extern void joining_start(void);
 
 /* Ask all peers to be taken in; repeated until joining_end() */
@@ -36,14 +36,11 @@ extern List *joining_members_to_ask(void);
 /* While the old store is kept: a member has sent this batch to the new id */
 extern void joining_take_batch(const Quorum__PeerBatch *batch);
 
-/* Is a leader ready to send its state, so that the old store can go? */
-extern bool joining_has_leader(void);
-
 extern void joining_take_welcome(uint64 cluster_id,
 								 const Quorum__Welcome *welcome);
 
 /*
- * Refusals, which arrive outside of a turn (PeerCallbacks).
+ * Refusals (PeerCallbacks).
  */
 extern void joining_not_admitted(const char *message, const char *detail);
 extern void joining_not_replaced(void);

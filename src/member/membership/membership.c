@@ -114,7 +114,6 @@ membership_start(void)
 	hint = NIL;
 	hint_index = 0;
 	next_look = 0;
-	joining_start();
 }
 
 /*
@@ -170,7 +169,7 @@ membership_set_peers(void)
 
 		if (member->id == worker->meta.member_id && member->claim != 0 &&
 			member->claim != worker->meta.instance && !worker->meta.joining)
-			worker_set_role(MEMBER_QUARANTINED, REASON_OTHER_INSTANCE);
+			phase_quarantine(CAUSE_LOST_STATE, REASON_OTHER_INSTANCE);
 	}
 	peers_set(address_use_configured(members));
 	if (worker->meta.keeps_store)
@@ -470,7 +469,7 @@ membership_tick(void)
 			joining_ask();
 	}
 	else if (!in_configuration(worker->meta.member_id, &learner))
-		worker_set_role(MEMBER_QUARANTINED, MEMBER_REASON_REMOVED);
+		phase_quarantine(CAUSE_REMOVED, NULL);
 	if (!worker->meta.joining)
 		requests_joined();
 	inform_members();

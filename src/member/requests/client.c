@@ -238,12 +238,12 @@ check_role(SlotKind kind)
 				 errmsg("this member does not take part in the cluster at present"),
 				 errdetail("%s", status.reason),
 				 errhint("Use another member meanwhile.")));
-	if (strcmp(status.reason, MEMBER_REASON_REMOVED) == 0)
+	if (status.cause == CAUSE_REMOVED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
 				 errmsg("this member was removed from the cluster"),
 				 errhint("To have it back, add it with quorum.member_add() on a member, and call quorum.rejoin() here.")));
-	if (strcmp(status.reason, MEMBER_REASON_NOT_REPLACED) == 0)
+	if (status.cause == CAUSE_NOT_REPLACED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
 				 errmsg("this instance cannot replace a running member"),

@@ -499,7 +499,8 @@ may_leave(SlotKind kind, const struct raft_status *status)
 		(!worker->meta.keeps_store ||
 		 store_read_meta(worker->tree_rel)->applied_index == 0))
 		return false;
-	if (worker->role == MEMBER_QUARANTINED || worker->refused)
+	if (worker->phase == PHASE_QUARANTINED ||
+		worker->cause == CAUSE_CLUSTER_EXISTS)
 		return true;
 	return kind == SLOT_NEW_CLUSTER && worker->raft != NULL &&
 		status->leader == 0;
@@ -563,7 +564,7 @@ requests_take(void)
 	take_back();
 	if (queue_is_empty())
 	{
-		if (worker->raft != NULL && !worker->suspended)
+		if (phase_takes_part())
 			reads_start_round();
 		return way_out;
 	}
@@ -603,13 +604,13 @@ requests_take(void)
 			else if (way_out == WAY_OUT_NONE)
 				way_out = way_out_of(slot);
 		}
-		else if (worker->role == MEMBER_QUARANTINED || worker->suspended ||
-				 generation_refuses(slot))
+		else if (worker->phase == PHASE_QUARANTINED ||
+				 worker->phase == PHASE_SUSPENDED || generation_refuses(slot))
 		{
 			/* this member may have been removed by that very change */
 			bool		unknown = slot->kind == SLOT_QUESTION &&
 				slot->question == QUESTION_MEMBER_CHANGE &&
-				strcmp(worker->meta.reason, MEMBER_REASON_REMOVED) == 0;
+				worker->cause == CAUSE_REMOVED;
 
 			pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
 			requests_complete(slot->number, unknown ? OUTCOME_REMOVED :
@@ -680,7 +681,7 @@ requests_take(void)
 	stats_add(STAT_FORWARDED, nforwarded);
 	for (i = 0; i < nlater; i++)
 		queue_push(later[i]);
-	if (worker->raft != NULL && !worker->suspended)
+	if (phase_takes_part())
 		reads_start_round();
 	return way_out;
 }

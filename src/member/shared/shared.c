@@ -12,12 +12,11 @@
  */
 #include "postgres.h"
 
-#include "storage/latch.h"
-#include "storage/proc.h"
 #include "storage/shmem.h"
 #include "utils/timestamp.h"
 
 #include "member/shared/shared.h"
+#include "member/shared/world.h"
 
 MemberShared *member_shared;
 
@@ -64,18 +63,10 @@ shared_shmem_init(void)
 	pg_atomic_init_u64(&member_shared->worker_seen, 0);
 	pg_atomic_init_u32(&member_shared->checker_runs, 0);
 	pg_atomic_init_u32(&member_shared->history_holds, 0);
-	if (!pg_strong_random(&member_shared->run_id, sizeof(uint64)))
-		elog(ERROR, "could not generate a random number");
+	member_shared->run_id = world_random_number();
 	/* request numbers must not repeat those of an earlier run of the server */
 	pg_atomic_init_u64(&member_shared->next_number,
 					   (uint64) GetCurrentTimestamp());
 	revision_init(&member_shared->revision);
 	member_shared->status.role = MEMBER_STOPPED;
-}
-
-void
-wake_procno(int procno)
-{
-	if (procno >= 0)
-		SetLatch(&ProcGlobal->allProcs[procno].procLatch);
 }

@@ -61,6 +61,7 @@ typedef struct MemberShared
 	uint8		secret[CLUSTER_SECRET_LEN];
 
 	RevisionState revision;
+	struct StatsShared *stats;
 
 	/*
 	 * The key for signing tokens (links/token_key.c).  The number is 0 if there

@@ -57,8 +57,6 @@ typedef struct StatsShared
 	TimestampTz since;
 } StatsShared;
 
-static StatsShared *member_stats;
-
 Size
 stats_shmem_size(void)
 {
@@ -87,7 +85,7 @@ stats_shmem_init(void)
 	int			k;
 
 	stats = ShmemInitStruct("pg_quorum counters", sizeof(StatsShared), &found);
-	member_stats = stats;
+	member_shared->stats = stats;
 	if (found)
 		return;
 	memset(stats, 0, sizeof(*stats));
@@ -121,7 +119,7 @@ count_up(pg_atomic_uint64 *counter, uint64 n)
 void
 stats_add(MemberCounter counter, uint64 n)
 {
-	count_up(&member_stats->counters[counter], n);
+	count_up(&member_shared->stats->counters[counter], n);
 }
 
 /*
@@ -134,7 +132,7 @@ stats_add(MemberCounter counter, uint64 n)
 static PeerSlot *
 free_slot(void)
 {
-	PeerSlot   *slot = member_stats->peers;
+	PeerSlot   *slot = member_shared->stats->peers;
 	int			i;
 	int			k;
 
@@ -142,7 +140,7 @@ free_slot(void)
 	{
 		uint64		id;
 
-		slot = &member_stats->peers[i];
+		slot = &member_shared->stats->peers[i];
 		id = pg_atomic_read_u64(&slot->id);
 		if (id == 0)
 			return slot;
@@ -157,13 +155,13 @@ free_slot(void)
 	for (k = 0; k <= STATS_BUCKETS; k++)
 		pg_atomic_write_u64(&slot->rtt.buckets[k], 0);
 	pg_atomic_write_u64(&slot->rtt.sum_usec, 0);
-	SpinLockAcquire(&member_stats->mutex);
+	SpinLockAcquire(&member_shared->stats->mutex);
 	for (k = 0; k < PEER_STAT_COUNT; k++)
 	{
 		pg_atomic_write_u64(&slot->counters[k], 0);
 		slot->before[k] = 0;
 	}
-	SpinLockRelease(&member_stats->mutex);
+	SpinLockRelease(&member_shared->stats->mutex);
 	return slot;
 }
 
@@ -173,15 +171,12 @@ free_slot(void)
 static PeerSlot *
 peer_slot(uint64 peer)
 {
-	static int	last;
-	PeerSlot   *slot = &member_stats->peers[last];
+	PeerSlot   *slot;
 	int			i;
 
-	if (pg_atomic_read_u64(&slot->id) == peer)
-		return slot;
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
 	{
-		slot = &member_stats->peers[i];
+		slot = &member_shared->stats->peers[i];
 		if (pg_atomic_read_u64(&slot->id) == peer)
 			break;
 	}
@@ -190,7 +185,6 @@ peer_slot(uint64 peer)
 		slot = free_slot();
 		pg_atomic_write_u64(&slot->id, peer);
 	}
-	last = slot - member_stats->peers;
 	return slot;
 }
 
@@ -218,7 +212,7 @@ observe(SharedHistogram *histogram, uint64 usec)
 void
 stats_observe(MemberHistogram which, uint64 usec)
 {
-	observe(&member_stats->histograms[which], usec);
+	observe(&member_shared->stats->histograms[which], usec);
 }
 
 /*
@@ -248,12 +242,12 @@ member_get_stats(MemberStats *stats)
 	int			i;
 
 	member_require_preload();
-	SpinLockAcquire(&member_stats->mutex);
-	memcpy(before, member_stats->before, sizeof(before));
-	stats->since = member_stats->since;
-	SpinLockRelease(&member_stats->mutex);
+	SpinLockAcquire(&member_shared->stats->mutex);
+	memcpy(before, member_shared->stats->before, sizeof(before));
+	stats->since = member_shared->stats->since;
+	SpinLockRelease(&member_shared->stats->mutex);
 	for (i = 0; i < STAT_COUNT; i++)
-		stats->counters[i] = pg_atomic_read_u64(&member_stats->counters[i]) -
+		stats->counters[i] = pg_atomic_read_u64(&member_shared->stats->counters[i]) -
 			before[i];
 }
 
@@ -275,7 +269,7 @@ void
 member_get_histogram(MemberHistogram which, StatsHistogram *histogram)
 {
 	member_require_preload();
-	read_histogram(&member_stats->histograms[which], histogram);
+	read_histogram(&member_shared->stats->histograms[which], histogram);
 }
 
 /*
@@ -295,14 +289,14 @@ member_get_peer_stats(PeerStats *stats, int max)
 	member_require_preload();
 	for (i = 0; i < MEMBER_MAX_PEERS && n < max; i++)
 	{
-		PeerSlot   *slot = &member_stats->peers[i];
+		PeerSlot   *slot = &member_shared->stats->peers[i];
 
 		stats[n].id = pg_atomic_read_u64(&slot->id);
 		if (stats[n].id == 0)
 			continue;
-		SpinLockAcquire(&member_stats->mutex);
+		SpinLockAcquire(&member_shared->stats->mutex);
 		memcpy(before, slot->before, sizeof(before));
-		SpinLockRelease(&member_stats->mutex);
+		SpinLockRelease(&member_shared->stats->mutex);
 		for (k = 0; k < PEER_STAT_COUNT; k++)
 			stats[n].counters[k] = pg_atomic_read_u64(&slot->counters[k]) -
 				before[k];
@@ -327,16 +321,16 @@ member_reset_stats(void)
 
 	member_require_preload();
 	for (i = 0; i < STAT_COUNT; i++)
-		counters[i] = pg_atomic_read_u64(&member_stats->counters[i]);
+		counters[i] = pg_atomic_read_u64(&member_shared->stats->counters[i]);
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
 		for (k = 0; k < PEER_STAT_COUNT; k++)
 			peers[i][k] =
-				pg_atomic_read_u64(&member_stats->peers[i].counters[k]);
+				pg_atomic_read_u64(&member_shared->stats->peers[i].counters[k]);
 
-	SpinLockAcquire(&member_stats->mutex);
-	memcpy(member_stats->before, counters, sizeof(counters));
+	SpinLockAcquire(&member_shared->stats->mutex);
+	memcpy(member_shared->stats->before, counters, sizeof(counters));
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
-		memcpy(member_stats->peers[i].before, peers[i], sizeof(peers[i]));
-	member_stats->since = now;
-	SpinLockRelease(&member_stats->mutex);
+		memcpy(member_shared->stats->peers[i].before, peers[i], sizeof(peers[i]));
+	member_shared->stats->since = now;
+	SpinLockRelease(&member_shared->stats->mutex);
 }

@@ -18,7 +18,7 @@
 
 #include "member/shared/shared.h"
 #include "member/shared/status.h"
-#include "settings/settings.h"
+#include "member/shared/timeouts.h"
 #include "compat.h"
 
 void
@@ -54,8 +54,8 @@ member_worker_hangs(void)
 	}
 	seen = (ClockTime) pg_atomic_read_u64(&member_shared->worker_seen);
 	now = clock_now();
-	return clock_exceeds(seen, now, 2 * Max(setting_election_timeout,
-											setting_heartbeat_interval)) ?
+	return clock_exceeds(seen, now, Max(ELECTION_OVER_MS,
+										2 * setting_heartbeat_interval)) ?
 		clock_ms_between(seen, now) : 0;
 }
 

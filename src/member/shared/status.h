@@ -23,30 +23,20 @@
 #define MEMBER_CONNINFO_LEN		1024
 
 /*
- * The quarantine reason of a member that was removed from the cluster.  This
- * quarantine ends only after the member has been added again.
+ * Why a member does not take part.  A sentence with the details goes with it.
+ * The numbers are stored on the log's meta page.
  */
-#define MEMBER_REASON_REMOVED	"This member was removed from the cluster."
-
-/*
- * The quarantine reason of an instance that has called quorum.rejoin() while
- * the member that it was to replace is running.
- */
-#define MEMBER_REASON_NOT_REPLACED \
-	"The member that this instance asked to replace is running, so this one is a copy of it.  Remove this instance, or stop the other one for good and call quorum.rejoin() here again."
-
-/*
- * The reason after the name of an unsafe setting.  This quarantine ends as soon
- * as the setting is on.
- */
-#define MEMBER_REASON_UNSAFE \
-	" is off: acknowledged writes and votes could be lost."
-
-/*
- * The end of the reason if a committed log entry differs from the leader's.
- * The store may then have other changes than those of the cluster.
- */
-#define MEMBER_REASON_DIVERGED	": members have lost acknowledged writes."
+typedef enum MemberCause
+{
+	CAUSE_NONE = 0,
+	CAUSE_LOST_STATE = 1,		/* it is a copy, or has gone back in time */
+	CAUSE_REMOVED = 2,			/* it must be added again */
+	CAUSE_NOT_REPLACED = 3,		/* rejoin() of a copy whose original runs */
+	CAUSE_DIVERGED = 4,			/* it has changes that the cluster has not */
+	CAUSE_UNSAFE_SETTING = 5,	/* until the setting is on */
+	CAUSE_CLUSTER_EXISTS = 6,	/* a founding member has lost its data */
+	CAUSE_DISK_FULL = 7
+} MemberCause;
 
 typedef enum MemberRole
 {
@@ -84,6 +74,7 @@ typedef struct MemberStatus
 	uint64		last_index;
 	int64		revision;
 	int64		compacted_revision;
+	MemberCause cause;
 	char		reason[MEMBER_REASON_LEN];	/* what is wrong with this member;
 											 * else empty */
 	bool		impaired;		/* it cannot serve requests for this reason */

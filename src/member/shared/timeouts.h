@@ -51,7 +51,22 @@
 #define STEP_DOWN_AFTER_MS		(setting_election_timeout * 3 / 4)
 #define ELECTION_OVER_MS		(setting_election_timeout * 2)
 
+/* A leader tries so often to hand over for a fault that the others may share */
+#define YIELD_EVERY_MS			60000
+
 /* ---------- start and end of the worker ---------- */
+
+/* A worker that ends within this time has failed */
+#define SETTLED_WORKER_MS		30000
+
+/* From SIGTERM to its end.  DROP DATABASE waits five seconds for it */
+#define LEAVE_MS				3000
+
+/* A turn begins no further round of work, since new requests may wait */
+#define TURN_MS					10
+
+/* The status shows a trouble that has not come again */
+#define SHOWN_MS				10000
 
 /* ---------- requests ---------- */
 
@@ -62,6 +77,14 @@
 /* ---------- membership ---------- */
 
 /* ---------- the disk ---------- */
+
+/*
+ * After a slow flush the flusher takes over, until the flushes are fast again.
+ * The status calls the disk slow if many flushes in a row take SLOW_DISK_MS.
+ */
+#define FAST_FLUSH_MS			5
+#define SLOW_FLUSH_MS			20
+#define SLOW_DISK_MS			200
 
 /* ---------- upkeep ---------- */
 

@@ -24,6 +24,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "storage/latch.h"
+#include "storage/proc.h"
+
 #include "member/shared/shared.h"
 #include "member/shared/wakeup.h"
 
@@ -74,6 +77,13 @@ wake_worker(void)
 		wake_procno(member_shared->worker_procno);
 }
 
+void
+wake_procno(int procno)
+{
+	if (procno >= 0)
+		SetLatch(&ProcGlobal->allProcs[procno].procLatch);
+}
+
 /* ---------- the worker ---------- */
 
 /*
@@ -105,12 +115,13 @@ wakeup_begin_sleep(void)
  * wakeup_end_sleep() -- the worker is awake.
  *
  * Called after the worker has slept, or when it decided not to sleep, but
- * always before it looks for work.
+ * always before it looks for work.  Returns whether there is some.
  */
-void
+bool
 wakeup_end_sleep(void)
 {
-	pg_atomic_exchange_u32(&member_shared->worker_sleeps, WORKER_AWAKE);
+	return pg_atomic_exchange_u32(&member_shared->worker_sleeps,
+								  WORKER_AWAKE) == WORKER_PENDING;
 }
 
 /*

@@ -22,7 +22,7 @@ extern void wake_worker(void);
 /* The rest is for the raft worker */
 extern int	wakeup_descriptor(void);
 extern bool wakeup_begin_sleep(void);
-extern void wakeup_end_sleep(void);
+extern bool wakeup_end_sleep(void);
 extern void wakeup_consume(void);
 
 #endif							/* PGQ_MEMBER_WAKEUP_H */

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 
 Worker	   *worker;
@@ -27,23 +28,8 @@ worker_may_log(ClockTime *last)
 {
 	ClockTime	now = clock_now();
 
-	if (*last != 0 && !clock_exceeds(*last, now, 60000))
+	if (*last != 0 && !clock_exceeds(*last, now, REPEAT_LOG_MS))
 		return false;
 	*last = now;
 	return true;
-}
-
-/*
- * worker_set_role() -- change the role of this member.
- *
- * Quarantine must be written to the log's meta page, which is possible only in
- * a turn.  So it takes effect in the next turn.
- */
-void
-worker_set_role(MemberRole role, const char *reason)
-{
-	if (role == MEMBER_QUARANTINED)
-		strlcpy(worker->quarantine, reason, sizeof(worker->quarantine));
-	else
-		worker->role = role;
 }

@@ -17,7 +17,7 @@
 #include "utils/relcache.h"
 
 #include "clock.h"
-#include "member/shared/status.h"
+#include "member/shared/phase.h"
 #include "raft.h"
 #include "storage/storage.h"
 #include "store/store.h"
@@ -73,18 +73,11 @@ typedef struct MemberMeta
 	bool		keeps_store;	/* while joining: store and log are still those
 								 * of the old id (membership/joining.c) */
 	bool		diverged;		/* and they differ from the cluster's */
+	uint8		cause;			/* the MemberCause that goes with the reason */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
 				 "MemberMeta does not fit on the log's meta page");
-
-/* Must the worker close everything and initialize itself again? */
-typedef enum StartOver
-{
-	START_OVER_NOT,
-	START_OVER_SAME,			/* with the same store, to use new settings */
-	START_OVER_OTHER			/* the store was dropped or replaced */
-} StartOver;
 
 /* How much room there is on a member's disks (upkeep/suspend.c) */
 typedef enum DiskRoom
@@ -98,25 +91,32 @@ typedef enum DiskRoom
 /* A "turn" is one iteration of the worker's event loop. */
 typedef struct Worker
 {
-	MemoryContext context;		/* lives as long as the worker */
+	MemoryContext context;		/* reset when the member starts over */
 	MemoryContext turn;			/* reset after every turn */
 
 	MemberMeta	meta;
 	uint64		nonce;			/* random number of this start */
-	MemberRole	role;
-	StartOver	start_over;
-	char		quarantine[MEMBER_REASON_LEN];	/* not empty: quarantine begins
-												 * in the next turn, for this
-												 * reason */
-	/* setting that keeps the member from taking part; NULL if there is none */
-	const char *unsafe_setting;
-	char		locked_out[MEMBER_REASON_LEN];	/* not empty: why the worker
-												 * cannot run a turn now */
 
+	Phase		phase;
+	Phase		last_phase;
+	MemberCause cause;			/* why it does not take part, */
+	char		reason[MEMBER_REASON_LEN];	/* and the same for people */
+	Phase		next_phase;		/* see phase_enter_later(); else PHASE_NEW */
+	MemberCause next_cause;
+	char		next_reason[MEMBER_REASON_LEN];
+
+	MemberRole	role;			/* in Raft; MEMBER_STOPPED without a core */
+	uint64		last_leader;	/* the last one that it has known */
+	bool		leaving;		/* the process is to end */
+	ClockTime	locked_since;	/* since when another session has locked the
+								 * relations; 0: they are free */
+	bool		locked_out;		/* for so long that others must lead */
 	DiskRoom	disk;			/* on this member */
-	/* not empty: the member refuses its clients for lack of disk space */
-	char		suspension[MEMBER_REASON_LEN];
-	bool		suspended;		/* and does nothing else either */
+
+	/* settings as they were at the start */
+	int			heartbeat_interval;
+	int			election_timeout;
+	const char *unsafe_setting; /* NULL if there is none */
 
 	struct raft *raft;
 	LogRing    *ring;
@@ -132,18 +132,14 @@ typedef struct Worker
 	raft_seq	seq_written;	/* written to WAL, which ends at lsn_written */
 	raft_seq	seq_durable;
 	XLogRecPtr	lsn_written;
-	bool		flush_delegated;	/* the flusher is flushing them */
-	/* the flusher has been busy for half an election timeout */
-	bool		flush_hangs;
 	uint64		flush_usec;		/* how long the last flush took */
-	ClockTime	disk_slow_until;	/* the status says so until then */
 
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
 								 * applied */
 	uint64		applied;
 	uint64		applied_term;
-	bool		applying;		/* worker_service() is running between two
+	bool		applying;		/* machine_service() is running between two
 								 * slices of applying entries */
 
 	/* from the secret of the cluster (links/proof.c); 0: not known yet */
@@ -153,30 +149,33 @@ typedef struct Worker
 	int			npeers;
 	bool		peers_changed;
 
-	char		note[MEMBER_REASON_LEN];	/* why a joining or founding
-											 * member does not take part yet */
-
-	/* founding the cluster (membership/founding.c) */
-	bool		unfounded;		/* this founding member does not know yet
-								 * whether a leader may be elected */
-	bool		refused;		/* a peer says that it has lost its data */
-	uint64		founders;		/* the set of the founding members' instances;
-								 * 0: not all of them are connected */
-
 	Timers		timers;			/* nothing else wakes it, but input */
 	Timer		again;			/* see worker_again() */
-
-	bool		holding;		/* a message with a new commit index is being
-								 * held back for some peer (ready.c) */
-	ClockTime	held_since;
+	Timer		tick;
+	ClockTime	next_tick;
 
 	/* the state of each part, which its PART_create() makes in the context */
 
 	/* ./ */
+	ClockTime	settled_at;		/* machine.c */
+	ClockTime	upkeep_at;
+	bool		upkeep_behind;
+	ClockTime	yielded_at;
+	ClockTime	peers_published_at; /* publish.c */
+	bool		holding;		/* ready.c: a new commit index is held back, */
+	Timer		held_until;		/* and until when */
+	struct Entries *entries;
+	struct Flush *flush;
 
 	/* upkeep/ */
+	struct Suspension *suspension;
 
 	/* membership/ */
+	uint64		founders;		/* founding.c: the set of the founding members'
+								 * instances; 0: not all are connected */
+	ClockTime	join_refused_at;	/* joining.c */
+	ClockTime	join_logged_at;
+	bool		join_has_leader;
 
 	/* leases/ */
 
@@ -188,8 +187,6 @@ typedef struct Worker
 } Worker;
 
 extern Worker *worker;
-
-extern void worker_set_role(MemberRole role, const char *reason);
 
 /*
  * Run a turn at this time.  The timer is cleared at the start of that turn, and

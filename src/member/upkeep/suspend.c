@@ -34,17 +34,8 @@
 #include "member/links/peers.h"
 #include "member/membership/reconfigure.h"
 #include "member/requests/requests.h"
+#include "member/shared/timeouts.h"
 #include "member/upkeep/suspend.h"
-#include "settings/settings.h"
-
-/* How often to compare the free space with the reserve, in ms */
-#define LOOK_EVERY_MS			20
-
-/* How often a suspended member tells the others about it, in ms */
-#define TELL_EVERY_MS			500
-
-/* How often to try to hand leadership over, in ms */
-#define HAND_OVER_EVERY_MS		5000
 
 /*
  * Leadership is handed over only to a voter that lacks at most this many
@@ -54,9 +45,27 @@
 
 #define MB						((uint64) 1024 * 1024)
 
-static ClockTime leaving_since; /* 0: the member is not about to be suspended */
-static ClockTime told_at;
-static ClockTime handed_over_at;
+typedef struct Suspension
+{
+	ClockTime	leaving_since;	/* 0: the member is not about to be suspended */
+	ClockTime	told_at;
+	ClockTime	handed_over_at;
+	ClockTime	looked;
+	ClockTime	logged;
+	char		reason[MEMBER_REASON_LEN];
+} Suspension;
+
+Suspension *
+suspend_create(void)
+{
+	return palloc0(sizeof(Suspension));
+}
+
+const char *
+suspend_reason(void)
+{
+	return worker->suspension->reason;
+}
 
 static uint64
 free_space(void)
@@ -90,7 +99,7 @@ must_suspend(void)
 static void
 describe(void)
 {
-	snprintf(worker->suspension, sizeof(worker->suspension),
+	snprintf(worker->suspension->reason, MEMBER_REASON_LEN,
 			 "The disk is almost full: %llu MB are free.  The member takes part again when %d MB are free (pg_quorum.disk_reserve).",
 			 (unsigned long long) (free_space() / MB), setting_disk_reserve);
 }
@@ -103,7 +112,7 @@ tell_all(ClockTime now)
 {
 	int			i;
 
-	told_at = now;
+	worker->suspension->told_at = now;
 	for (i = 0; i < worker->npeers; i++)
 		peers_greet(&worker->peers[i]);
 }
@@ -162,7 +171,8 @@ hand_over(ClockTime now)
 
 	raft_status(worker->raft, &status);
 	if (status.transferee != 0 ||
-		!clock_exceeds(handed_over_at, now, HAND_OVER_EVERY_MS))
+		!clock_exceeds(worker->suspension->handed_over_at, now,
+					   ELECTION_OVER_MS))
 		return;
 	for (i = 0; i < n; i++)
 	{
@@ -177,7 +187,7 @@ hand_over(ClockTime now)
 	}
 	if (best == NULL)
 		return;
-	handed_over_at = now;
+	worker->suspension->handed_over_at = now;
 	(void) raft_transfer(worker->raft, best->id);
 }
 
@@ -189,7 +199,6 @@ hand_over(ClockTime now)
 static void
 look_at_disk(ClockTime now)
 {
-	static ClockTime logged;
 	DiskRoom	room = free_space() >= reserve() ? DISK_FINE :
 		must_suspend() ? DISK_FULL : DISK_LOW;
 
@@ -197,10 +206,10 @@ look_at_disk(ClockTime now)
 		return;
 	if (worker->disk == DISK_FINE)
 		/* a leader hands over at once, whenever it did so before */
-		handed_over_at = 0;
+		worker->suspension->handed_over_at = 0;
 	worker->disk = room;
 	tell_all(now);
-	if (room == DISK_LOW && worker_may_log(&logged))
+	if (room == DISK_LOW && worker_may_log(&worker->suspension->logged))
 		ereport(LOG,
 				(errmsg("disk of this member is almost full"),
 				 errdetail("%llu MB are free, pg_quorum.disk_reserve is %d MB.",
@@ -210,10 +219,11 @@ look_at_disk(ClockTime now)
 }
 
 static void
-suspend(ClockTime now)
+suspend(ClockTime now, bool again)
 {
-	worker->suspended = true;
-	leaving_since = 0;
+	phase_enter(PHASE_SUSPENDED);
+	worker->disk = DISK_FULL;
+	worker->suspension->leaving_since = 0;
 	describe();
 	tell_all(now);
 	requests_suspended();
@@ -224,11 +234,12 @@ suspend(ClockTime now)
 	 * prolongs them.
 	 */
 	if (worker->role == MEMBER_LEADER)
-		worker->start_over = START_OVER_SAME;
-	ereport(LOG,
-			(errmsg("member does not take part while its disk is almost full"),
-			 errdetail("%s", worker->suspension),
-			 errhint("Make room on the disk.")));
+		phase_enter_later(PHASE_STARTING_OVER);
+	if (!again)
+		ereport(LOG,
+				(errmsg("member does not take part while its disk is almost full"),
+				 errdetail("%s", worker->suspension->reason),
+				 errhint("Make room on the disk.")));
 }
 
 /*
@@ -242,23 +253,24 @@ suspend(ClockTime now)
 static void
 leave(ClockTime now)
 {
-	if (leaving_since == 0)
+	if (worker->suspension->leaving_since == 0)
 	{
-		leaving_since = now;
+		worker->suspension->leaving_since = now;
 		describe();
 	}
 	if (raft_has_ready(worker->raft))
 		return;
-	if (clock_exceeds(leaving_since, now, 2 * setting_election_timeout) ||
+	if (clock_exceeds(worker->suspension->leaving_since, now,
+					  ELECTION_OVER_MS) ||
 		(worker->role != MEMBER_LEADER && !requests_under_way()))
-		suspend(now);
+		suspend(now, false);
 }
 
 static void
 resume(ClockTime now)
 {
-	worker->suspended = false;
-	worker->suspension[0] = '\0';
+	phase_enter(worker->last_phase);
+	worker->suspension->reason[0] = '\0';
 	worker->disk = DISK_FINE;
 	tell_all(now);
 	ereport(LOG, (errmsg("disk has room again: member takes part")));
@@ -267,23 +279,16 @@ resume(ClockTime now)
 /*
  * suspend_start() -- the consensus core was created.  In a turn.
  *
- * A member whose disk is almost full must not even begin to take part.
+ * A member whose disk is almost full must not even begin to take part.  The
+ * status tells whether it was suspended before it started over.
  */
 void
 suspend_start(void)
 {
-	bool		again = worker->suspended;
+	bool		again = member_shared->status.cause == CAUSE_DISK_FULL;
 
-	leaving_since = 0;
-	worker->suspended = must_suspend() ||
-		(again && free_space() < reserve() && !is_alone());
-	if (!worker->suspended)
-		worker->suspension[0] = '\0';
-	else if (!again)
-	{
-		worker->disk = DISK_FULL;
-		suspend(clock_now());
-	}
+	if (must_suspend() || (again && free_space() < reserve() && !is_alone()))
+		suspend(clock_now(), again);
 }
 
 /*
@@ -293,18 +298,17 @@ suspend_start(void)
 void
 suspend_turn(void)
 {
-	static ClockTime looked;
 	ClockTime	now = clock_now();
 
-	if (!clock_exceeds(looked, now, LOOK_EVERY_MS))
+	if (!clock_exceeds(worker->suspension->looked, now, UPKEEP_MS))
 		return;
-	looked = now;
+	worker->suspension->looked = now;
 
-	if (worker->suspended)
+	if (worker->phase == PHASE_SUSPENDED)
 	{
 		if (free_space() >= reserve())
 			resume(now);
-		else if (clock_exceeds(told_at, now, TELL_EVERY_MS))
+		else if (clock_exceeds(worker->suspension->told_at, now, RETRY_MS))
 		{
 			describe();
 			tell_all(now);
@@ -321,10 +325,10 @@ suspend_turn(void)
 	}
 	if (worker->disk == DISK_FULL)
 		leave(now);
-	else if (leaving_since != 0)
+	else if (worker->suspension->leaving_since != 0)
 	{
-		leaving_since = 0;
-		worker->suspension[0] = '\0';
+		worker->suspension->leaving_since = 0;
+		worker->suspension->reason[0] = '\0';
 	}
 }
 

@@ -16,6 +16,9 @@
 #include "peer.pb-c.h"
 
 /* Functions for the raft worker */
+extern struct Suspension *suspend_create(void);
+/* Not empty: the member refuses its clients for lack of disk space */
+extern const char *suspend_reason(void);
 extern void suspend_start(void);	/* the consensus core was created */
 extern void suspend_turn(void);
 /* Take over what another member says about disks */

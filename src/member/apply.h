@@ -1,0 +1,19 @@
+/*-------------------------------------------------------------------------
+ *
+ * apply.h
+ *	  Applying committed entries to the store.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/apply.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_APPLY_H
+#define PGQ_MEMBER_APPLY_H
+
+extern void apply_run(void);	/* apply a limited number of entries */
+extern void log_trim(void);
+
+#endif							/* PGQ_MEMBER_APPLY_H */

@@ -1,0 +1,745 @@
+/*-------------------------------------------------------------------------
+ *
+ * machine.c
+ *	  The member, as a state machine that its world drives.
+ *
+ * Each step is called a turn: receive messages and requests, run the consensus
+ * core, send, write, flush, apply, answer.  A turn never waits, but for a fast
+ * flush.  What it leaves for later has a timer.
+ *
+ * The member is crash-only.  All that it needs to continue is in the relations,
+ * or can be requested from the peers.  So an ERROR simply ends the raft worker.
+ * To start over without an error is the same, except that the process stays.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/machine.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "fault.h"
+#include "member/apply.h"
+#include "member/applydelay.h"
+#include "member/batch.h"
+#include "member/boot.h"
+#include "member/entries.h"
+#include "member/flush.h"
+#include "member/leases/keywait.h"
+#include "member/leases/lessor.h"
+#include "member/leases/released.h"
+#include "member/leases/session_keeper.h"
+#include "member/links/certificates.h"
+#include "member/links/inbox.h"
+#include "member/links/peers.h"
+#include "member/links/pieces.h"
+#include "member/links/reach.h"
+#include "member/links/staleness.h"
+#include "member/links/streams.h"
+#include "member/links/token_key.h"
+#include "member/machine.h"
+#include "member/membership/catchup.h"
+#include "member/membership/founding.h"
+#include "member/membership/identity.h"
+#include "member/membership/joining.h"
+#include "member/membership/membership.h"
+#include "member/membership/reconfigure.h"
+#include "member/publish.h"
+#include "member/ready.h"
+#include "member/requests/queue.h"
+#include "member/requests/requests.h"
+#include "member/requests/rounds.h"
+#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
+#include "member/upkeep/autocompact.h"
+#include "member/upkeep/compaction.h"
+#include "member/upkeep/corrupt.h"
+#include "member/upkeep/space.h"
+#include "member/upkeep/suspend.h"
+
+#define INBOX_BATCHES_PER_TURN	512
+#define GARBAGE_PAGES_PER_TURN	64
+#define READY_ROUNDS_PER_TURN	8
+
+/*
+ * After so many workers have failed in a row, the next one looks for a request
+ * to leave the cluster before it does anything that could fail again.  It then
+ * cannot check whether the member may leave.  So a single failure must not be
+ * enough: the member may be healthy, and rejoin() gives up its id.
+ */
+#define FAILURES_TO_LEAVE		3
+
+/* Handlers for the kinds of questions to the leader */
+static const QuestionType question_types[QUESTION_KINDS] = {
+	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive, lessor_is_certain},
+	[QUESTION_LEASE_TTL] = {true, lessor_ttl, NULL},
+	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL},
+	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL},
+	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL}
+};
+
+static const PeerCallbacks link_callbacks = {
+	.refused = requests_refused,
+	.state_lost = catchup_peer_lost,
+	.not_admitted = joining_not_admitted,
+	.not_replaced = joining_not_replaced
+};
+
+/* ---------- beginning and end ---------- */
+
+/*
+ * Give the worker the state in which a member begins.
+ */
+static void
+begin(MemoryContext context, MemoryContext turn)
+{
+	MemoryContext old = MemoryContextSwitchTo(context);
+
+	memset(worker, 0, sizeof(Worker));
+	worker->context = context;
+	worker->turn = turn;
+	worker->settled_at = clock_plus_ms(clock_now(), SETTLED_WORKER_MS);
+
+	worker->entries = entries_create();
+	worker->flush = flush_create();
+
+	/* upkeep/ */
+	worker->suspension = suspend_create();
+
+	/* membership/ */
+
+	/* leases/ */
+
+	/* requests/ */
+	rounds_create();
+	reads_create();
+
+	/* links/ */
+	peers_init(&link_callbacks);
+
+	MemoryContextSwitchTo(old);
+	worker_again();
+}
+
+void
+machine_create(MemoryContext context)
+{
+	MemoryContext own = AllocSetContextCreate(context, "pg_quorum worker",
+											  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext turn = AllocSetContextCreate(context, "pg_quorum turn",
+											   ALLOCSET_DEFAULT_SIZES);
+
+	worker = MemoryContextAlloc(context, sizeof(Worker));
+	begin(own, turn);
+
+	/* this worker counts as failed until it has settled */
+	member_shared->worker_failures++;
+}
+
+void
+machine_exit(void)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	if (member_shared->status.role != MEMBER_QUARANTINED)
+		member_shared->status.role = MEMBER_STOPPED;
+	if (member_shared->status.leader_id != 0)
+		member_shared->status.leader_lost_at = clock_now();
+	member_shared->status.leader_id = 0;
+	SpinLockRelease(&member_shared->mutex);
+	member_shared->worker_procno = -1;
+	pg_memory_barrier();
+	requests_worker_leaves();
+	streams_close_all();
+}
+
+/*
+ * Create the consensus core, and start all parts of the member that depend on
+ * it.
+ */
+static void
+start_core(void)
+{
+	bool		alone;
+
+	if (worker->meta.joining)
+		joining_start();
+	if (worker->meta.keeps_store)
+	{
+		phase_enter(PHASE_ASKING);
+		boot_empty_core();
+		membership_start();
+		membership_set_peers();
+		requests_adopt(0, 0);
+		return;
+	}
+	alone = boot_core();
+	phase_enter(worker->meta.joining ? PHASE_JOINING :
+				founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
+	membership_start();
+	membership_set_peers();
+	apply_delay_begin();
+	staleness_start();
+	lessor_start();
+	autocompact_start();
+	/*
+	 * Before clients are answered, as in apply_run().  The store of a joining
+	 * instance is empty until the leader has sent its contents.
+	 */
+	publish_revision(worker->applied == 0 ? 0 :
+					 store_meta(worker->store)->revision, ALL_KEY_GROUPS);
+	requests_adopt(worker->applied, worker->applied_term);
+	questions_start(question_types);
+	keywait_start();
+	suspend_start();
+
+	/* a single voter need not wait for the election timeout */
+	if (alone)
+		(void) ready_check_core(raft_campaign(worker->raft));
+}
+
+static void
+stop_core(void)
+{
+	peers_shutdown();
+	streams_close_all();
+	if (worker->raft != NULL)
+		raft_free(worker->raft);
+	worker->raft = NULL;
+	worker->role = MEMBER_STOPPED;
+}
+
+/*
+ * Carry out an operator's request to leave the cluster.  Returns false if
+ * there is none.
+ */
+static bool
+leave(WayOut way_out)
+{
+	switch (way_out)
+	{
+		case WAY_OUT_NONE:
+			return false;
+		case WAY_OUT_REJOIN:
+			identity_begin_rejoin();
+			break;
+		case WAY_OUT_NEW_CLUSTER:
+			requests_not_joined();
+			identity_begin_new_cluster();
+			break;
+	}
+	return true;
+}
+
+/*
+ * The first turn: start the member from what is in its relations.
+ */
+static void
+start(void)
+{
+	uint64		applied = 0;
+
+	worker->tree_oid = RelationGetRelid(worker->tree_rel);
+	worker->log_oid = RelationGetRelid(worker->log_rel);
+	worker->heartbeat_interval = setting_heartbeat_interval;
+	worker->election_timeout = setting_election_timeout;
+	worker->next_tick = clock_plus_ms(clock_now(), setting_heartbeat_interval);
+	worker_again();
+	if (member_shared->worker_failures > FAILURES_TO_LEAVE && identity_load() &&
+		leave(requests_take_way_out()))
+		return;
+	if (identity_start())
+	{
+		start_core();
+		return;
+	}
+
+	/* a quarantined member still serves what it has */
+	if (tree_is_formatted(worker->tree_rel))
+	{
+		const Quorum__StoreMeta *meta = store_read_meta(worker->tree_rel);
+
+		publish_revision(meta->revision, ALL_KEY_GROUPS);
+		applied = meta->applied_index;
+	}
+	requests_adopt(applied, 0);
+}
+
+static void
+quarantine(void)
+{
+	worker->cause = worker->next_cause;
+	strlcpy(worker->reason, worker->next_reason, sizeof(worker->reason));
+	identity_quarantine();
+
+	/* publish first: the gateway reads the cause there when it is notified */
+	publish_status();
+	if (worker->raft == NULL)
+		return;
+	if (worker->cause == CAUSE_REMOVED)
+		requests_abandon();
+	requests_not_joined();
+	stop_core();
+	worker_again();
+}
+
+/*
+ * Forget everything, as a restart of the raft worker would.
+ */
+static void
+start_over(void)
+{
+	bool		store_gone = worker->phase == PHASE_STORE_GONE;
+	uint32		len;
+
+	stop_core();
+	pieces_forget();
+	catchup_forget();
+	if (worker->store != NULL)
+		store_close(worker->store);
+	if (worker->ring != NULL)
+		logring_close(worker->ring);
+	if (store_gone)
+	{
+		while (inbox_take(&len) != NULL)
+			;					/* discard messages for the old store */
+		released_forget();
+		requests_store_gone();
+		requests_wake_clients();
+		publish_revision(0, ALL_KEY_GROUPS);
+	}
+	begin(worker->context, worker->turn);
+	if (store_gone)
+		publish_status();
+}
+
+/* ---------- leadership ---------- */
+
+/*
+ * A member that is to end hands over in each turn, in case the first attempt
+ * fails or it is elected again.
+ */
+static bool
+must_hand_over(ClockTime now)
+{
+	struct raft_status status;
+	Peer	   *chosen;
+
+	/*
+	 * A leader without a valid certificate keeps its quorum through the links
+	 * that are open.  But a healthy member that restarts could not reach it.
+	 */
+	if (!worker->leaving)
+		return certificates_problem()[0] != '\0' &&
+			clock_exceeds(worker->yielded_at, now, YIELD_EVERY_MS);
+	raft_status(worker->raft, &status);
+	chosen = peers_find(status.transferee);
+	return chosen == NULL || !peers_connected(chosen);
+}
+
+static void
+hand_over_if_unfit(ClockTime now)
+{
+	uint64		successor;
+
+	if (worker->role != MEMBER_LEADER || !must_hand_over(now) ||
+		(successor = peers_successor()) == 0)
+		return;
+	worker->yielded_at = now;
+	(void) ready_check_core(raft_transfer(worker->raft, successor));
+}
+
+/* ---------- the parts of a turn ---------- */
+
+static void
+deliver(const char *bytes, uint32 len)
+{
+	const char *batch;
+
+	if (worker->raft == NULL)
+		return;
+	batch = pieces_join(bytes, &len);
+	if (batch == NULL)
+		return;
+	batch_take(batch, len);
+	if (batch != bytes)
+		pfree((char *) batch);
+}
+
+static void
+take_inbox(void)
+{
+	char	   *bytes;
+	uint32		len;
+	int			n;
+
+	for (n = 0; n < INBOX_BATCHES_PER_TURN &&
+		 (bytes = inbox_take(&len)) != NULL; n++)
+		deliver(bytes, len);
+	if (n == INBOX_BATCHES_PER_TURN)
+		worker_again();
+	streams_adopt();
+	streams_take(deliver, worker->applying);
+}
+
+/*
+ * Process one tick if it is due.  After a pause, missed ticks are not made up
+ * for.
+ */
+static void
+take_tick(ClockTime now)
+{
+	if (now < worker->next_tick)
+		return;
+	if (now >= worker->settled_at)
+		member_shared->worker_failures = 0;
+	worker->next_tick = clock_plus_ms(worker->next_tick,
+									  worker->heartbeat_interval);
+	if (worker->next_tick < now)
+		worker->next_tick = clock_plus_ms(now, worker->heartbeat_interval);
+	if (worker->phase == PHASE_ASKING)
+		joining_ask();
+	if (!phase_takes_part())
+		return;
+	staleness_tick();
+	if (worker->phase == PHASE_FOUNDING)
+		founding_tick();
+	else
+	{
+		(void) ready_check_core(raft_tick(worker->raft));
+		reach_tick();
+	}
+	if (!worker->applying)
+	{
+		membership_tick();
+		autocompact_tick();
+		corrupt_tick();
+		certificates_tick();
+		requests_repeat_detached();
+	}
+	questions_tick();
+}
+
+/*
+ * machine_service() -- keep communicating while a long command is applied.
+ */
+void
+machine_service(void)
+{
+	MemoryContext old = MemoryContextSwitchTo(worker->turn);
+
+	CHECK_FOR_INTERRUPTS();
+	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) clock_now());
+	worker->applying = true;
+	peers_poll();
+	take_inbox();
+	take_tick(clock_now());
+	ready_run();
+	flush_run();
+	ready_run();
+	peers_flush();
+	requests_wake_clients();
+	worker->applying = false;
+	MemoryContextSwitchTo(old);
+}
+
+/*
+ * Background tasks: do a part of each from time to time, or at once if the last
+ * turn has left more to do.
+ */
+static void
+run_upkeep(void)
+{
+	ClockTime	now = clock_now();
+
+	catchup_run();
+	compaction_run(false);
+	if (!worker->upkeep_behind &&
+		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
+		return;
+	worker->upkeep_at = now;
+	compaction_run(true);
+	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
+												 GARBAGE_PAGES_PER_TURN);
+	if (worker->upkeep_behind)
+		worker_again();
+	log_trim();
+}
+
+static void
+update_peers(void)
+{
+	if (!worker->peers_changed)
+		return;
+	/* before the connections to members that leave are closed */
+	peers_flush();
+	worker->peers_changed = false;
+	membership_set_peers();
+}
+
+/*
+ * Send, write, flush, apply and answer, for as long as that leads to more.
+ */
+static void
+run_core(ClockTime began)
+{
+	bool		more = true;
+
+	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
+	{
+		bool		waits;
+
+		ready_run();
+		flush_run();
+		ready_run();
+		waits = apply_may_wait();
+		if (!waits)
+			apply_run();
+		reads_answer();
+		questions_run();
+		lessor_run();
+		reads_start_round();
+		requests_wake_clients();
+		more = raft_has_ready(worker->raft) ||
+			(!waits && worker->applied < worker->apply_to);
+		if (clock_exceeds(began, clock_now(), TURN_MS) ||
+			FAULT_WANTED("one_round"))
+			break;
+	}
+	if (!more)
+		return;
+
+	/*
+	 * The last round may have proposed entries.  The core does not copy their
+	 * data, which is in the memory of this turn.
+	 */
+	ready_run();
+	worker_again();
+}
+
+/*
+ * The rest of a turn of a member that takes part.
+ */
+static void
+take_part(ClockTime began)
+{
+	hand_over_if_unfit(began);
+	lessor_requests_taken();
+	sessions_run();
+	questions_run();
+	requests_wake_clients();
+	space_watch_store();
+	run_core(began);
+	staleness_turn();
+	token_key_turn();
+	if (!timer_is_set(&worker->held_until))
+		ready_release_held();
+	run_upkeep();
+	update_peers();
+	peers_flush();
+	suspend_turn();
+	if (!phase_takes_part())
+		return;
+	if (raft_has_ready(worker->raft))
+		worker_again();
+	{
+		long		left = RECHECK_MS;
+
+		if (apply_delay_left() >= 0)
+			left = Min(left, apply_delay_left());
+		if (compaction_delay_left() >= 0)
+			left = Min(left, compaction_delay_left());
+		if (left < RECHECK_MS && !timer_is_set(&worker->again))
+			worker_wake_at(&worker->again, clock_plus_ms(clock_now(), left));
+	}
+}
+
+static void
+run_phase(ClockTime began)
+{
+	take_inbox();
+	take_tick(clock_now());
+	if (leave(requests_take()))
+		return;
+	switch (worker->phase)
+	{
+		case PHASE_ASKING:
+			if (worker->join_has_leader)
+				identity_discard_store();
+			else
+				update_peers();
+			break;
+		case PHASE_SUSPENDED:
+			suspend_turn();
+			break;
+		case PHASE_QUARANTINED:
+			sessions_run();
+			break;
+		default:
+			Assert(phase_takes_part());
+			take_part(began);
+			break;
+	}
+}
+
+/* ---------- turns ---------- */
+
+static MemoryContext
+turn_begin(ClockTime now)
+{
+	/* other processes see that this one is not frozen (shared/status.c) */
+	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) now);
+	timers_fire(&worker->timers, now);
+	return MemoryContextSwitchTo(worker->turn);
+}
+
+static void
+turn_end(MemoryContext old)
+{
+	Phase		next = worker->next_phase;
+
+	/* the quarantine must be stored, so it waits for the relations */
+	if (next > PHASE_QUARANTINED ||
+		(next == PHASE_QUARANTINED && worker->log_rel != NULL))
+	{
+		worker->next_phase = PHASE_NEW;
+		phase_enter(next);
+		if (next == PHASE_QUARANTINED)
+			quarantine();
+		else
+			start_over();
+	}
+	requests_wake_clients();
+	if (worker->phase != PHASE_NEW || worker->locked_out)
+		publish_status();
+	worker->log_rel = worker->tree_rel = NULL;
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(worker->turn);
+}
+
+static void
+note_not_locked(void)
+{
+	if (worker->locked_out)
+		ereport(LOG, (errmsg("relations of the member are free again")));
+	worker->locked_out = false;
+	worker->locked_since = 0;
+}
+
+void
+machine_turn(Relation log, Relation tree)
+{
+	ClockTime	now = clock_now();
+	MemoryContext old = turn_begin(now);
+
+	note_not_locked();
+	if (worker->phase == PHASE_IDLE)
+	{
+		phase_enter(PHASE_NEW);
+		worker->reason[0] = '\0';
+	}
+	worker->log_rel = log;
+	worker->tree_rel = tree;
+	if (worker->phase == PHASE_NEW)
+		start();
+	else if (RelationGetRelid(tree) != worker->tree_oid ||
+			 RelationGetRelid(log) != worker->log_oid)
+	{
+		ereport(LOG, (errmsg("the extension was created anew")));
+		phase_enter_later(PHASE_STORE_GONE);
+	}
+	else
+	{
+		peers_poll();
+		if (worker->next_phase == PHASE_NEW)
+			run_phase(now);
+	}
+	worker_wake_at(&worker->tick, worker->next_tick);
+	turn_end(old);
+}
+
+/*
+ * Nothing can be written, so nothing can be promised to the peers.  A leader
+ * hands over before they miss it.
+ */
+void
+machine_locked_out(void)
+{
+	ClockTime	now = clock_now();
+	MemoryContext old = turn_begin(now);
+
+	peers_poll();
+	if (worker->locked_since == 0)
+		worker->locked_since = now;
+	if (!worker->locked_out &&
+		clock_exceeds(worker->locked_since, now, HAND_OVER_AFTER_MS))
+	{
+		worker->locked_out = true;
+		ereport(LOG,
+				(errmsg("member does nothing while its relations are locked"),
+				 errdetail("%s", REASON_LOCKED_OUT),
+				 errhint("pg_locks shows who it is.  The member goes on as soon as the lock is released.")));
+		if (worker->role == MEMBER_LEADER)
+			ready_hand_over();
+	}
+	worker_wake_at(&worker->again, clock_plus_ms(now, POLL_MS));
+	turn_end(old);
+}
+
+void
+machine_idle(const char *reason)
+{
+	ClockTime	now = clock_now();
+	MemoryContext old = turn_begin(now);
+
+	note_not_locked();
+	if (worker->phase > PHASE_IDLE)
+	{
+		ereport(LOG, (errmsg("the extension was dropped")));
+		phase_enter_later(PHASE_STORE_GONE);
+	}
+	else
+	{
+		phase_enter(PHASE_IDLE);
+		strlcpy(worker->reason, reason, sizeof(worker->reason));
+		worker_wake_at(&worker->again, clock_plus_ms(now, RETRY_MS));
+	}
+	turn_end(old);
+}
+
+ClockTime
+machine_next_turn(void)
+{
+	Assert(timers_next(&worker->timers) != CLOCK_NEVER);
+	return timers_next(&worker->timers);
+}
+
+void
+machine_reload(void)
+{
+	MemoryContext old = turn_begin(clock_now());
+
+	if (worker->raft != NULL &&
+		(setting_heartbeat_interval != worker->heartbeat_interval ||
+		 setting_election_timeout != worker->election_timeout))
+	{
+		ereport(LOG, (errmsg("member starts over to use its new timeouts")));
+		phase_enter_later(PHASE_STARTING_OVER);
+	}
+
+	/* identity_start() then decides whether the member may take part */
+	if (worker->phase > PHASE_IDLE &&
+		identity_unsafe_setting() != worker->unsafe_setting)
+	{
+		if (worker->role == MEMBER_LEADER)
+			ready_hand_over();
+		phase_enter_later(PHASE_STARTING_OVER);
+	}
+	worker_again();
+	turn_end(old);
+}
