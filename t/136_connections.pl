@@ -25,9 +25,7 @@ my $cluster = QuorumCluster->new('connections', conf => 'max_connections = ' . C
 	setup => 'CREATE ROLE app LOGIN')->start;
 
 # The sessions of a machine that fails without a word must not take places for long.
-my @ports = split(/\n/, $cluster->sql(1, "SELECT client_port FROM pg_stat_activity WHERE usename = 'quorum_peer'"));
-cmp_ok(scalar(@ports), '>=', 2, 'the other members have sessions');
-cmp_ok(QuorumCluster::checks_client_after($cluster->port(1), $_) // 7200, '<=', 5, 'one is checked soon after the last sign of life') for @ports;
+ok($cluster->checks_clients_soon(1, "usename = 'quorum_peer'"), 'the sessions of other members are checked soon after the last sign of life');
 
 # Start a client that has as many sessions on these members as they give it.
 sub start_client

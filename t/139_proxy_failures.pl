@@ -49,9 +49,7 @@ sub waits_for { my ($lock) = @_; return $cluster->wait_until("a session waits fo
 
 # If the machine of the proxy fails, its locks must become free.
 session();
-my @ports = split(/\n/, $cluster->sql(1, "SELECT client_port FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'"));
-cmp_ok(scalar(@ports), '>=', 1, 'the proxy has a session');
-cmp_ok(QuorumCluster::checks_client_after($cluster->port(1), $_) // 7200, '<=', 5, 'which is checked soon after its last sign of life') for @ports;
+ok($cluster->checks_clients_soon(1, "application_name = 'pg_quorum proxy'"), 'the sessions of a proxy are checked soon after the last sign of life');
 
 $cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM generate_series(1, 500) i");
 

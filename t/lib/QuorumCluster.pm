@@ -602,14 +602,22 @@ sub start_proxy
 
 sub send_to { my ($self, $session, $text) = @_; $session->{in} .= "$text\n"; $session->{run}->pump_nb; return }
 
-# After how many seconds does the kernel check whether a silent client still exists?  Both ports
-# are on this machine.
-sub checks_client_after
+# Does the kernel check within five seconds whether the silent clients of these sessions still
+# exist?  While a packet is not acknowledged, it shows another timer than that one.
+sub checks_clients_soon
 {
-	my ($port, $client_port) = @_;
-	my $ends = sprintf('0100007F:%04X 0100007F:%04X', $port, $client_port);
-	my ($timer, $ticks) = slurp_file('/proc/net/tcp') =~ /$ends \w+ \w+:\w+ (\w+):(\w+)/;
-	return $timer && $timer eq '02' ? hex($ticks) / 100 : undef;
+	my ($self, $n, $which) = @_;
+	my %checked;
+	return $self->wait_until("the sessions with $which are checked soon", sub {
+		my @ports = split(/\n/, $self->sql($n, "SELECT client_port FROM pg_stat_activity WHERE $which"));
+		my $sockets = slurp_file('/proc/net/tcp');
+		for my $port (@ports)
+		{
+			my $ends = sprintf('0100007F:%04X 0100007F:%04X', $self->port($n), $port);
+			$checked{$port} = 1 if $sockets =~ /$ends \w+ \w+:\w+ 02:(\w+)/ && hex($1) <= 500;
+		}
+		return @ports && !grep { !$checked{$_} } @ports;
+	});
 }
 
 # Wait for words in what a session says; true if they came.
