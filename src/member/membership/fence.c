@@ -55,6 +55,7 @@
 
 #include "clock.h"
 #include "member/membership/fence.h"
+#include "member/shared/timeouts.h"
 
 #define FENCE_FILE		"pg_quorum.identity"
 #define FENCE_TMP_FILE	"pg_quorum.identity.tmp"
@@ -67,7 +68,6 @@
 #define FENCE_LINES		"fence %016llx\ninode %020llu\nbirth %020llu\nlabel %08x\n"
 #define ADVANCE_OFFSET	92
 #define ADVANCE_LINE	"wal %016llx\n"
-#define ADVANCE_EVERY_MS	100
 
 #define REASON_RESTORED \
 	"The server has recovered from a backup or run as a standby: votes and acknowledged writes may be lost."
@@ -179,7 +179,7 @@ fence_advance(XLogRecPtr lsn)
 	int			len;
 	int			fd;
 
-	if (!clock_exceeds(advanced_at, now, ADVANCE_EVERY_MS))
+	if (!clock_exceeds(advanced_at, now, FENCE_EVERY_MS))
 		return;
 	advanced_at = now;
 	len = snprintf(line, sizeof(line), ADVANCE_LINE, (unsigned long long) lsn);

@@ -33,26 +33,14 @@
 
 #include "member/shared/database.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "settings/settings.h"
 
 #include "compat.h"
 
-/* How often a worker asks again, and how often it looks for the answer */
-#define ASK_EVERY_MS			1000
-#define ANSWER_POLL_MS			50
-
-/*
- * If there is no answer for this long, the flusher does not run: the worker
- * then tries to connect without asking.
- */
-#define NO_FLUSHER_MS			5000
-
-/* How often the flusher logs that the database does not exist */
-#define SAY_EVERY_MS			60000
-
 /*
  * Ask the flusher whether the database exists.  Returns true also if there is
- * no answer.
+ * no answer: the flusher does not run then.
  */
 static bool
 ask(void)
@@ -63,10 +51,10 @@ ask(void)
 
 	while (pg_atomic_read_u64(&member_shared->database_answered) < ticket)
 	{
-		if (clock_exceeds(since, clock_now(), NO_FLUSHER_MS))
+		if (clock_exceeds(since, clock_now(), START_MAX_MS))
 			return true;
 		wake_procno(member_shared->flusher_procno);
-		worker_pause(ANSWER_POLL_MS);
+		worker_pause(POLL_MS);
 	}
 	pg_read_barrier();
 	return member_shared->database_exists;
@@ -83,7 +71,7 @@ database_await(void)
 	if (setting_proxy_for[0] != '\0')
 		return;
 	while (!ask())
-		worker_pause(ASK_EVERY_MS);
+		worker_pause(RECHECK_MS);
 }
 
 /*
@@ -188,7 +176,7 @@ database_answer(void)
 	pg_atomic_write_u64(&member_shared->database_answered, asked);
 	if (exists)
 		said = 0;
-	else if (said == 0 || clock_exceeds(said, now, SAY_EVERY_MS))
+	else if (said == 0 || clock_exceeds(said, now, REPEAT_LOG_MS))
 	{
 		said = now;
 		ereport(LOG,

@@ -25,6 +25,7 @@
 
 #include "member/shared/failure.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/workers.h"
 
 /*
@@ -33,16 +34,6 @@
  */
 #define WANTED_MIN				((Size) 8 * 1024 * 1024)
 #define WANTED_MAX				((Size) 256 * 1024 * 1024)
-#define PROBE_EVERY_MS			250
-
-/*
- * After this time it tries anyway.  It may need less, or the limit may be one
- * that a new process does not inherit.
- */
-#define WAIT_MAX_MS				30000
-
-/* A worker that has run for this long ends a row of failures */
-#define ROW_ENDS_MS				30000
 
 static emit_log_hook_type previous_hook;
 static ClockTime runs_since;
@@ -120,7 +111,7 @@ worker_ends(int code, Datum number)
 	if (last_sqlstate != ERRCODE_OUT_OF_MEMORY)
 		*wanted = 0;
 	else if (*wanted == 0 ||
-			 clock_exceeds(runs_since, clock_now(), ROW_ENDS_MS))
+			 clock_exceeds(runs_since, clock_now(), SETTLED_WORKER_MS))
 		*wanted = WANTED_MIN;
 	else
 		*wanted = Min(*wanted * 2, WANTED_MAX);
@@ -144,6 +135,9 @@ has_memory(Size size)
 /*
  * failure_watch() -- wait for memory if the previous worker had none, and note
  * the errors of this one.
+ *
+ * In the end it tries anyway.  It may need less, or the limit may be one that a
+ * new process does not inherit.
  */
 void
 failure_watch(int number)
@@ -152,8 +146,8 @@ failure_watch(int number)
 	ClockTime	began = clock_now();
 
 	while (wanted > 0 && !has_memory(wanted) &&
-		   !clock_exceeds(began, clock_now(), WAIT_MAX_MS))
-		worker_pause(PROBE_EVERY_MS);
+		   !clock_exceeds(began, clock_now(), SETTLED_WORKER_MS))
+		worker_pause(RETRY_MS);
 
 	runs_since = clock_now();
 	previous_hook = emit_log_hook;

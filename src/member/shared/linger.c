@@ -22,17 +22,13 @@
 #include "postgres.h"
 
 #include "member/shared/linger.h"
+#include "member/shared/timeouts.h"
 
 /*
- * A worker is busy after BUSY_TURNS turns, each of which began within BUSY_USEC
- * of the one before, until no turn has begun for LINGER_MS.
+ * A worker is busy after BUSY_TURNS turns, each of which began within half of
+ * BATCH_MS after the one before, until no turn has begun for BATCH_MS.
  */
 #define BUSY_TURNS				8
-#define BUSY_USEC				500
-#define LINGER_MS				1
-
-/* A transaction ends at the next turn after this time */
-#define KEEP_OPEN_MS			5
 
 /*
  * linger_begin_turn() -- a turn begins.  Returns false if a transaction that is
@@ -43,7 +39,7 @@ linger_begin_turn(Linger *linger)
 {
 	ClockTime	now = clock_now();
 
-	linger->in_row = now - linger->last_turn < BUSY_USEC ?
+	linger->in_row = now - linger->last_turn < BATCH_MS * 1000 / 2 ?
 		linger->in_row + 1 : 0;
 	linger->last_turn = now;
 	return !clock_exceeds(linger->opened_at, now, KEEP_OPEN_MS);
@@ -66,8 +62,8 @@ bool
 linger_may_wait(const Linger *linger, long *timeout)
 {
 	if (linger->in_row < BUSY_TURNS ||
-		clock_exceeds(linger->last_turn, clock_now(), LINGER_MS))
+		clock_exceeds(linger->last_turn, clock_now(), BATCH_MS))
 		return false;
-	*timeout = *timeout < 0 ? LINGER_MS : Min(*timeout, LINGER_MS);
+	*timeout = *timeout < 0 ? BATCH_MS : Min(*timeout, BATCH_MS);
 	return true;
 }

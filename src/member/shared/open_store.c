@@ -20,11 +20,9 @@
 
 #include "member/shared/open_store.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "settings/settings.h"
 #include "storage/storage.h"
-
-/* How often to try again while the store is locked */
-#define LOCKED_RETRY_MS			10
 
 /*
  * member_open_store_if_any() -- open the relation quorum.mvcc for reading.
@@ -57,7 +55,7 @@ member_open_store_if_any(void)
 					 errhint("pg_locks shows who it is.")));
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 LOCKED_RETRY_MS, PG_WAIT_EXTENSION);
+						 POLL_MS, PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}

@@ -27,17 +27,9 @@
 #include "member/shared/revision.h"
 #include "member/shared/shared.h"
 #include "member/shared/status.h"
+#include "member/shared/timeouts.h"
 
 #include "../../compat.h"
-
-/*
- * Longest sleep without a look at interrupts.  A signal ends the sleep, unless
- * it arrives just before it.
- */
-#define LOOK_MS			1000
-
-/* Longest rest of a session that is woken by changes of other keys */
-#define MAX_REST_MS		3
 
 void
 revision_init(RevisionState *state)
@@ -176,7 +168,7 @@ wait_for_groups(KeyGroups groups, int64 *seen, int timeout_ms)
 		if (left <= 0 || member_is_quarantined())
 			return published;
 		pg_atomic_fetch_add_u32(&state->sleepers, 1);
-		park(&state->changes, changes, groups, Min(left, LOOK_MS),
+		park(&state->changes, changes, groups, Min(left, RECHECK_MS),
 			 pgq_wait_event(&wait_event, "QuorumRevision"));
 		pg_atomic_fetch_sub_u32(&state->sleepers, 1);
 	}

@@ -181,7 +181,7 @@ member_await_start(void)
 	began = clock_now();
 	while (member_is_starting() &&
 		   !clock_exceeds(began, clock_now(), START_MAX_MS))
-		(void) member_wait_revision(PG_INT64_MAX, START_POLL_MS);
+		(void) member_wait_revision(PG_INT64_MAX, POLL_MS);
 }
 
 void

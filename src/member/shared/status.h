@@ -147,10 +147,6 @@ extern bool member_lacks_leader(int64 ms);
  * before a crash, and it may not have found its leader yet.  It ends within
  * START_MAX_MS, also without a quorum.  Reads shared memory without a lock.
  */
-#define START_MAX_MS			5000
-
-/* How often a process that waits for it looks whether it has started */
-#define START_POLL_MS			10
 extern bool member_is_starting(void);
 
 /* Wait until it is not */

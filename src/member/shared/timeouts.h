@@ -54,7 +54,10 @@
 /* A leader tries so often to hand over for a fault that the others may share */
 #define YIELD_EVERY_MS			60000
 
-/* ---------- start and end of the worker ---------- */
+/* ---------- the worker ---------- */
+
+/* Reads wait for a member that starts, and workers for the flusher */
+#define START_MAX_MS			5000
 
 /* A worker that ends within this time has failed */
 #define SETTLED_WORKER_MS		30000
@@ -64,6 +67,12 @@
 
 /* A turn begins no further round of work, since new requests may wait */
 #define TURN_MS					10
+
+/* Turns share a transaction, for whose locks other sessions may wait */
+#define KEEP_OPEN_MS			5
+
+/* A session rests at most, when changes of other keys wake it in vain */
+#define MAX_REST_MS				3
 
 /* The status shows a trouble that has not come again */
 #define SHOWN_MS				10000
@@ -85,6 +94,9 @@
 #define FAST_FLUSH_MS			5
 #define SLOW_FLUSH_MS			20
 #define SLOW_DISK_MS			200
+
+/* The file pg_quorum.identity changes so often while the member writes */
+#define FENCE_EVERY_MS			100
 
 /* ---------- upkeep ---------- */
 

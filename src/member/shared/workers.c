@@ -31,12 +31,10 @@
 #include "member/shared/database.h"
 #include "member/shared/failure.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/workers.h"
 #include "settings/settings.h"
 #include "compat.h"
-
-/* The least time between two starts of a worker */
-#define BEGIN_EVERY_MS			1000
 
 /*
  * member_register_worker() -- register a background worker.
@@ -84,7 +82,7 @@ worker_pause(long ms)
 }
 
 /*
- * worker_begin() -- wait until BEGIN_EVERY_MS have passed since the last start
+ * worker_begin() -- wait until RECHECK_MS have passed since the last start
  * of this worker, and for memory if it had none.
  *
  * The worker must have set up its signal handlers before.
@@ -96,10 +94,10 @@ worker_begin(void)
 	ClockTime  *began = &member_shared->workers_began[number];
 	ClockTime	now = clock_now();
 
-	while (!clock_exceeds(*began, now, BEGIN_EVERY_MS))
+	while (!clock_exceeds(*began, now, RECHECK_MS))
 	{
 		worker_pause(clock_ms_between(now,
-									  clock_plus_ms(*began, BEGIN_EVERY_MS)));
+									  clock_plus_ms(*began, RECHECK_MS)));
 		now = clock_now();
 	}
 	*began = now;
