@@ -66,22 +66,67 @@ sub told
 	is(told($newcomer, 9), '9', 'and is served too');
 }
 
+# The next response of a client, as { field number => [ values ] }
+sub response
+{
+	my ($client) = @_;
+	my $at = $client->{taken} // 0;
+	my $await = sub { my ($end) = @_; $client->await(DATA, 1) // die 'no response' while length($client->{data}{1}) < $end };
+	$await->($at + 5);
+	my $end = $at + 5 + unpack('N', substr($client->{data}{1}, $at + 1, 4));
+	$await->($client->{taken} = $end);
+	my $bytes = substr($client->{data}{1}, $at + 5, $end - $at - 5);
+	my %fields;
+	$at = 0;
+	my $varint = sub {
+		my ($value, $shift, $byte) = (0, 0);
+		do { $byte = ord(substr($bytes, $at++, 1)); $value |= ($byte & 127) << $shift; $shift += 7 } while $byte & 128;
+		return $value;
+	};
+	while ($at < length($bytes))
+	{
+		my ($tag, $value) = ($varint->(), $varint->());
+		($value, $at) = (substr($bytes, $at, $value), $at + $value) if ($tag & 7) == 2;
+		push @{ $fields{ $tag >> 3 } }, $value;
+	}
+	return \%fields;
+}
+
 # A revision of 70 MB, with the previous values
 {
-	sql("SELECT quorum.put('large/', '<<old>>')");
+	sql("SELECT quorum.put('large/', '<<old>>'), quorum.put('large/z', '<<old>>')");
 	sql("SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
 	my $prev_kv = pack('CC', 6 << 3, 1);
 	my $all = watch('large/', 0, field(2, 'large0') . $prev_kv);
 	my $one = watch('large/', 0, $prev_kv);
+
+	# The stream of the large watch has two more: of the first key, and of the last.
+	$all->frame(DATA, 0, 1, message(field(1, field(1, $_)))) for 'large/', 'large/z';
+	response($all) for 1 .. 3;
 	sql("SELECT quorum.delete('large/', prefix => true)");
-	my $canceled = pack('CCCC', 4 << 3, 1, 5 << 3, sql('SELECT quorum.revision()') + 1);
-	$all->await(DATA, 1);
-	is(substr($all->data(1), -4), $canceled, 'a revision that is too large ends a watch like a compaction');
-	is(told($one, 'old'), 'old', 'a watch of one of its keys gets its event');
-	unlike($one->data(1), qr/\x38\x01\x5a/, 'and not as a fragment');
+	is(told($one, 'old'), 'old', 'a watch of one key of a very large revision does not wait for a client that does not read');
+	unlike($one->data(1), qr/\x38\x01\x5a/, 'and gets no fragment');
+	$all->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
+
+	my ($said, @keys) = ('');
+	my %complete;
+	while (keys %complete < 3)
+	{
+		my $r = response($all);
+		my $id = $r->{2}[0] // 0;
+		die "watch $id is canceled" if $r->{4};
+		$said .= $r->{7} ? "$id+ " : "$id ";
+		$complete{$id} = 1 unless $r->{7};
+		push @keys, map { m{(large/[0-9z]*)[\x10\x18]} } @{ $r->{11} } if $id == 0;
+	}
+	is_deeply(\@keys, [ sort map { "large/$_" } '', 'z', 1 .. 50 ], 'a revision of any size arrives, each event once');
+	like($said, qr/^([12] )*(0\+ )+0 ([12] )*$/, 'in fragments, with nothing between them');
+	sql("SELECT quorum.put('large/new', '<<new>>')");
+	like(response($all)->{11}[0], qr/<<new>>/, 'the watch goes on');
+	sql("SELECT quorum.delete('large/new')");
 
 	# 15 MB for each of several groups
-	my $deleted = sql('SELECT quorum.revision()');
+	my $deleted = sql('SELECT quorum.revision()') - 2;
 	my @late = map { watch('large/1', $deleted - $_, field(2, 'large/2') . $prev_kv . pack('CC', 5 << 3, 0)) } 0 .. 2;
 	is(scalar(grep { defined $_->await(DATA, 1) } @late), 3, 'groups that catch up all get through a large revision');
 }

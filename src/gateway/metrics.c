@@ -29,7 +29,7 @@
 #include "utils/timestamp.h"
 
 #include "gateway/call/stats.h"
-#include "gateway/hub/hub.h"
+#include "gateway/services/watch_hub.h"
 #include "gateway/metrics.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/stats.h"
@@ -494,7 +494,7 @@ service_metrics(StringInfo text)
 					method_stats(method)->handled[GRPC_OK]);
 	}
 	gauge(text, "etcd_debugging_mvcc_watcher_total", "Number of watches.",
-		  hub_watch_count());
+		  watch_hub_count());
 	method = method_by_path("/etcdserverpb.Watch/Watch",
 							strlen("/etcdserverpb.Watch/Watch"));
 	if (method != NULL)

@@ -45,7 +45,7 @@
 #include "gateway/call/run.h"
 #include "gateway/call/turn.h"
 #include "gateway/gateway.h"
-#include "gateway/hub/hub.h"
+#include "gateway/services/watch_hub.h"
 #include "gateway/pages.h"
 #include "gateway/services/services.h"
 #include "gateway/token/token.h"
@@ -128,7 +128,7 @@ gateway_register_worker(void)
 static void
 run_handlers(void)
 {
-	bool		works = calls_runnable() || hub_has_work() ||
+	bool		works = calls_runnable() || watch_hub_has_work() ||
 		gateway_now >= background_at;
 
 	if (!works)
@@ -139,8 +139,9 @@ run_handlers(void)
 	if (turn_open() && calls_run())
 	{
 		MemoryContextSwitchTo(handler_context);
-		if (hub_has_work())
-			more_work |= hub_turn(gateway_store);
+		if (watch_hub_has_work())
+			more_work |= watch_hub_turn();
+		watch_answer_progress();
 		background_at = clock_plus_ms(gateway_now, background_turn());
 		MemoryContextSwitchTo(gateway_context);
 		MemoryContextReset(handler_context);
@@ -222,7 +223,7 @@ wait_for_work(void)
 		timeout = sooner(timeout, store_retry_ms);
 	if (draining_since != 0)
 		timeout = sooner(timeout, 10);
-	if (!hub_prepare_wait(&timeout) || more_work)
+	if ((!watch_hub_prepare_wait() && store_retry_ms == 0) || more_work)
 		timeout = 0;
 	turn_prepare_wait(&timeout);
 	if (WaitEventSetWait(wait_set, timeout, &event, 1,

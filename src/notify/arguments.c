@@ -88,10 +88,7 @@ argument_watch_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 		converted_range(fcinfo, argno, range);
 	else
 		argument_range(fcinfo, argno, range);
-	if (range->end_len == 0 || (range->end_len == 1 && range->end[0] == '\0'))
-		return;
-	if (bytes_compare(range->key, range->key_len,
-					  range->end, range->end_len) >= 0)
+	if (watch_range_is_empty(range))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("range to watch is empty"),

@@ -18,12 +18,7 @@
 #include "port/atomics.h"
 #include "storage/lwlock.h"
 
-#include "store/store.h"
-
-/* The kinds of events that a watch wants; a bit mask */
-#define WATCH_PUT				0x01
-#define WATCH_DELETE			0x02
-#define WATCH_ALL				(WATCH_PUT | WATCH_DELETE)
+#include "watch/cursor.h"
 
 /* What the notifications of a watch contain */
 typedef enum WatchPayload
@@ -31,19 +26,6 @@ typedef enum WatchPayload
 	WATCH_PAYLOAD_EVENT,		/* one event */
 	WATCH_PAYLOAD_REVISION		/* last revision with an event */
 } WatchPayload;
-
-/*
- * A range of keys, as in etcd.  If end is empty, the range is the single key.
- * If end is "\0", the range is all keys from key on.  Otherwise it is [key,
- * end).
- */
-typedef struct WatchRange
-{
-	const char *key;
-	uint32		key_len;
-	const char *end;
-	uint32		end_len;
-} WatchRange;
 
 /*
  * On a proxy: which cluster a watch follows, and how far that has come at

@@ -27,7 +27,11 @@
 
 #include "store/read.h"
 
-/* A portion ends after this many events, bytes or changes. */
+/*
+ * A portion ends after this many events, bytes or changes.  The first ones
+ * have fewer events, since a reader may want only a few.
+ */
+#define FIRST_PORTION		16
 #define PORTION_EVENTS		256
 #define PORTION_BYTES		(1024 * 1024)
 #define PORTION_CHANGES		4096
@@ -36,8 +40,8 @@
 #define ENOUGH_EVENTS		16
 
 /*
- * When a caller may stop at any time, the versions of a single key are
- * collected for this many revisions at a time.
+ * The versions of a single key are collected for this many revisions at a
+ * time.  For a reader that never pauses, the number doubles each time.
  */
 #define KEY_WINDOW			4096
 
@@ -61,9 +65,6 @@ typedef struct EventScan
 	Relation	tree;
 	KeyRange	range;
 	int64		until;
-	bool		want_prev;
-	int64		max_events;
-	StoreEventVisit visit;		/* either visit or reader is set */
 	const StoreChangeReader *reader;
 	void	   *arg;
 
@@ -76,25 +77,13 @@ typedef struct EventScan
 	int			nevents;
 	Size		bytes;
 	int			nchanges;		/* examined for this portion */
-	int64		last_revision;	/* of the last event collected */
-	int64		ngathered;
+	int			max_events;		/* of this portion */
 
-	bool		stopped;		/* by visit(), max_events or enough() */
+	bool		stopped;		/* by visit() or enough() */
 	StoreError	error;
 
 	PendingEvent events[PORTION_EVENTS];	/* the first nevents are valid */
 } EventScan;
-
-/* The events array is large and mostly unused, so it is not zeroed. */
-static EventScan *
-new_scan(Relation tree)
-{
-	EventScan  *scan = palloc(sizeof(EventScan));
-
-	memset(scan, 0, offsetof(EventScan, events));
-	scan->tree = tree;
-	return scan;
-}
 
 static inline void
 move_to(EventScan *scan, int64 revision, int64 sub)
@@ -160,9 +149,7 @@ tell_portion(EventScan *scan)
 			event.prev_kv = &prev;
 		}
 		move_to(scan, pending->version.revision, pending->version.sub);
-		if (scan->reader != NULL ?
-			!scan->reader->visit(&event, pending->version.sub, scan->arg) :
-			!scan->visit(&event, scan->arg))
+		if (!scan->reader->visit(&event, pending->version.sub, scan->arg))
 			scan->stopped = true;
 		else
 			move_to(scan, pending->version.revision, pending->version.sub + 1);
@@ -172,12 +159,13 @@ tell_portion(EventScan *scan)
 	scan->nevents = 0;
 	scan->bytes = 0;
 	scan->nchanges = 0;
+	scan->max_events = Min(scan->max_events * 2, PORTION_EVENTS);
 }
 
 static bool
 has_enough(EventScan *scan)
 {
-	return scan->reader != NULL && scan->reader->enough(scan->arg);
+	return scan->reader->enough != NULL && scan->reader->enough(scan->arg);
 }
 
 /*
@@ -284,30 +272,12 @@ static bool
 take_change(EventScan *scan, const char *key, uint32 key_len,
 			const Change *change)
 {
-	bool		want_prev = scan->want_prev;
+	StoreWant	want = scan->reader->want(key, key_len, scan->arg);
 
-	if (scan->reader != NULL)
-	{
-		StoreWant	want = scan->reader->want(key, key_len, scan->arg);
-
-		if (want == STORE_SKIP)
-			return true;
-		want_prev = want == STORE_EVENT_WITH_PREV;
-	}
-	if (scan->max_events > 0 && scan->ngathered >= scan->max_events &&
-		change->revision > scan->last_revision)
-	{
-		tell_portion(scan);
-		if (scan->error == STORE_OK && !scan->stopped)
-			move_to(scan, change->revision, 0);
-		scan->stopped = true;
-		return false;
-	}
-
-	gather_event(scan, key, key_len, change, want_prev);
-	scan->ngathered++;
-	scan->last_revision = change->revision;
-	if (scan->nevents == PORTION_EVENTS || scan->bytes >= PORTION_BYTES ||
+	if (want == STORE_SKIP)
+		return true;
+	gather_event(scan, key, key_len, change, want == STORE_EVENT_WITH_PREV);
+	if (scan->nevents == scan->max_events || scan->bytes >= PORTION_BYTES ||
 		(scan->nevents % ENOUGH_EVENTS == 0 && has_enough(scan)))
 		pass(scan, change->revision, change->sub + 1);
 	return scan->error == STORE_OK && !scan->stopped;
@@ -358,12 +328,10 @@ scan_index(EventScan *scan)
 
 /*
  * Collect the versions of the key from the next revision to `until`, newest
- * first.  With max_events only the oldest ones are kept: at least max_events,
- * and all versions of a revision together.  *cut says whether newer ones were
- * left out.
+ * first.
  */
 static Change *
-gather_versions(EventScan *scan, int64 until, int64 *n, bool *cut)
+gather_versions(EventScan *scan, int64 until, int64 *n)
 {
 	const KeyRange *range = &scan->range;
 	TreeScan   *tree_scan = tree_scan_begin(scan->tree, TREE_MAIN);
@@ -374,7 +342,6 @@ gather_versions(EventScan *scan, int64 until, int64 *n, bool *cut)
 	KeyVersion	version;
 
 	*n = 0;
-	*cut = false;
 	version_tree_key(&seek_key, range->start, range->start_len, until,
 					 PG_INT64_MAX);
 	tree_seek(tree_scan, &seek_key);
@@ -385,20 +352,6 @@ gather_versions(EventScan *scan, int64 until, int64 *n, bool *cut)
 		   version.revision >= scan->next.revision)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (*n == max && scan->max_events > 0 && scan->max_events <= max / 2)
-		{
-			int64		first = *n - scan->max_events;
-
-			while (first > 0 &&
-				   changes[first - 1].revision == changes[first].revision)
-				first--;
-			if (first > 0)
-			{
-				*n -= first;
-				memmove(changes, changes + first, *n * sizeof(Change));
-				*cut = true;
-			}
-		}
 		if (*n == max)
 		{
 			max *= 2;
@@ -415,9 +368,8 @@ gather_versions(EventScan *scan, int64 until, int64 *n, bool *cut)
 static void
 scan_versions(EventScan *scan, int64 until)
 {
-	bool		cut;
 	int64		n;
-	Change	   *changes = gather_versions(scan, until, &n, &cut);
+	Change	   *changes = gather_versions(scan, until, &n);
 	StorePosition from = scan->next;
 	int64		i;
 
@@ -430,53 +382,25 @@ scan_versions(EventScan *scan, int64 until)
 						 &changes[i]))
 			break;
 	}
-	if (cut && scan->error == STORE_OK && !scan->stopped)
-	{
-		tell_portion(scan);
-		if (scan->error == STORE_OK && !scan->stopped)
-			move_to(scan, scan->last_revision + 1, 0);
-		scan->stopped = true;
-	}
 	pfree(changes);
 }
 
 static void
 scan_key(EventScan *scan)
 {
-	if (scan->reader == NULL)
-	{
-		scan_versions(scan, scan->until);
-		return;
-	}
+	int64		window = KEY_WINDOW;
 
 	while (scan->error == STORE_OK && !scan->stopped &&
 		   scan->next.revision <= scan->until)
 	{
-		int64		until = Min(scan->until,
-								scan->next.revision + KEY_WINDOW - 1);
+		int64		until = Min(scan->until, scan->next.revision + window - 1);
 
 		scan_versions(scan, until);
 		if (scan->error == STORE_OK && !scan->stopped)
 			pass(scan, until + 1, 0);
+		if (scan->reader->enough == NULL)
+			window *= 2;
 	}
-}
-
-/*
- * Determine where the scan begins and ends, as of the given meta.  Returns
- * false if there is nothing to report.
- */
-static bool
-begin_scan(EventScan *scan, const MetaHead *head, int64 until)
-{
-	scan->generation = head->generation;
-	scan->compacted = head->compacted_revision;
-	scan->until = until <= 0 || until > head->revision ? head->revision : until;
-	if (scan->next.revision < scan->compacted)
-	{
-		scan->error = STORE_COMPACTED;
-		return false;
-	}
-	return scan->next.revision <= scan->until;
 }
 
 static void
@@ -492,13 +416,73 @@ run_scan(EventScan *scan)
 		scan_index(scan);
 
 	if (scan->error == STORE_OK && !scan->stopped)
-	{
-		tell_portion(scan);
-		if (scan->error == STORE_OK && !scan->stopped)
-			move_to(scan, scan->until + 1, 0);
-	}
+		pass(scan, scan->until + 1, 0);
 	tree_scan_end(scan->versions);
 	MemoryContextDelete(scan->portion_context);
+}
+
+/*
+ * store_changes
+ *		Report the events of a range of keys from a position on; see store.h.
+ */
+StoreError
+store_changes(Relation tree, const char *key, uint32 key_len,
+			  const char *range_end, uint32 range_end_len,
+			  StorePosition *position, int64 until,
+			  const StoreChangeReader *reader, void *arg)
+{
+	EventScan  *scan = palloc(sizeof(EventScan));
+	StoreError	error;
+	MetaHead	head;
+
+	/* the events array is large and mostly unused */
+	memset(scan, 0, offsetof(EventScan, events));
+	read_head(tree, &head);
+	key_range_set(&scan->range, key, key_len, range_end, range_end_len);
+	scan->tree = tree;
+	scan->next = *position;
+	scan->reader = reader;
+	scan->arg = arg;
+	scan->max_events = FIRST_PORTION;
+	scan->generation = head.generation;
+	scan->compacted = head.compacted_revision;
+	scan->until = until <= 0 || until > head.revision ? head.revision : until;
+	if (scan->next.revision < scan->compacted)
+		scan->error = STORE_COMPACTED;
+	else if (scan->next.revision <= scan->until)
+		run_scan(scan);
+
+	error = scan->error;
+	*position = scan->next;
+	pfree(scan);
+	return error;
+}
+
+/* The arguments of store_events(), for its StoreChangeReader */
+typedef struct WholeRevisions
+{
+	StoreWant	want;
+	int64		room;			/* events that may still begin a revision */
+	StoreEventVisit visit;
+	void	   *arg;
+	int64		revision;		/* of the last event */
+} WholeRevisions;
+
+static StoreWant
+want_all(const char *key, uint32 key_len, void *arg)
+{
+	return ((WholeRevisions *) arg)->want;
+}
+
+static bool
+visit_whole(const Mvccpb__Event *event, int64 sub, void *arg)
+{
+	WholeRevisions *whole = arg;
+
+	if (whole->room-- <= 0 && event->kv->mod_revision != whole->revision)
+		return false;
+	whole->revision = event->kv->mod_revision;
+	return whole->visit(event, whole->arg);
 }
 
 /*
@@ -514,64 +498,23 @@ store_events(Relation tree, const StoreCaller *caller, const char *key,
 			 int64 after, int64 until, bool want_prev, int64 max_events,
 			 StoreEventVisit visit, void *arg, int64 *next_after)
 {
-	EventScan  *scan;
+	static const StoreChangeReader reader = {want_all, visit_whole, NULL};
+	WholeRevisions whole = {want_prev ? STORE_EVENT_WITH_PREV : STORE_EVENT,
+	max_events > 0 ? max_events : PG_INT64_MAX, visit, arg, 0};
+	StorePosition position = {Max(after, 0) + 1, 0};
 	StoreError	error;
 	MetaHead	head;
 
-	/*
-	 * The scan ends at the revision of this meta, so no event is newer than
-	 * the state in which the permission was checked.
-	 */
+	/* no event may be newer than the state in which the permission holds */
 	read_head(tree, &head);
+	if (until <= 0 || until > head.revision)
+		until = head.revision;
 	error = access_check(tree, caller, &head, STORE_READ, key, key_len,
 						 range_end, range_end_len);
-	if (error != STORE_OK)
-	{
-		*next_after = after;
-		return error;
-	}
-
-	scan = new_scan(tree);
-	key_range_set(&scan->range, key, key_len, range_end, range_end_len);
-	scan->next.revision = Max(after, 0) + 1;
-	scan->want_prev = want_prev;
-	scan->max_events = max_events;
-	scan->visit = visit;
-	scan->arg = arg;
-	if (begin_scan(scan, &head, until))
-		run_scan(scan);
-
-	error = scan->error;
-	*next_after = scan->next.revision - 1;
-	pfree(scan);
-	return error;
-}
-
-/*
- * store_changes
- *		Report the events of a range of keys from a position on; see store.h.
- */
-StoreError
-store_changes(Relation tree, const char *key, uint32 key_len,
-			  const char *range_end, uint32 range_end_len,
-			  StorePosition *position, int64 until,
-			  const StoreChangeReader *reader, void *arg)
-{
-	EventScan  *scan = new_scan(tree);
-	StoreError	error;
-	MetaHead	head;
-
-	read_head(tree, &head);
-	key_range_set(&scan->range, key, key_len, range_end, range_end_len);
-	scan->next = *position;
-	scan->reader = reader;
-	scan->arg = arg;
-	if (begin_scan(scan, &head, until))
-		run_scan(scan);
-
-	error = scan->error;
-	*position = scan->next;
-	pfree(scan);
+	if (error == STORE_OK)
+		error = store_changes(tree, key, key_len, range_end, range_end_len,
+							  &position, until, &reader, &whole);
+	*next_after = position.revision - 1;
 	return error;
 }
 

@@ -627,7 +627,7 @@ typedef struct StoreChangeReader
 	bool		(*visit) (const Mvccpb__Event *event, int64 sub, void *arg);
 	/*
 	 * Returns true to stop here.  Called from time to time, also while there
-	 * is nothing to report.
+	 * is nothing to report.  May be NULL.
 	 */
 	bool		(*enough) (void *arg);
 } StoreChangeReader;

@@ -14,11 +14,11 @@
  *	 calls_run()		   pass messages to methods, in a transaction with the
  *						   store open; an ERROR ends only the call that
  *						   raised it
- *	 hub_turn()			   send events to watches
+ *	 watch_hub_turn()	   send events to watches
  *	 conns_flush()		   write output
  *
  * A method must never wait.  It starts whatever takes time
- * (member/requests/calls.h, hub/hub.h) and continues in a callback.
+ * (member/requests/calls.h, watch/hub.h) and continues in a callback.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -41,7 +41,7 @@
 #include "bytes.h"
 #include "clock.h"
 #include "gateway/call/caller.h"
-#include "gateway/hub/hub.h"
+#include "gateway/services/watch_hub.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/lock_queue.h"
 #include "gateway/transport/timer.h"
@@ -336,7 +336,7 @@ look_later(Contender *contender)
  * again.
  */
 static void
-key_is_unknown(HubWatch *watch, int64 compact_revision, void *arg)
+key_is_unknown(HubWatch *watch, CursorStatus why, void *arg)
 {
 	Contender  *contender = arg;
 
@@ -348,7 +348,7 @@ key_is_unknown(HubWatch *watch, int64 compact_revision, void *arg)
 static void
 key_is_gone(HubWatch *watch, const HubEvents *events, void *arg)
 {
-	key_is_unknown(watch, 0, arg);
+	key_is_unknown(watch, CURSOR_OK, arg);
 	hub_unwatch(watch);
 }
 
@@ -356,16 +356,12 @@ static void
 watch_own_key(Contender *contender, int64 after)
 {
 	static const HubListener listener = {.events = key_is_gone,
-		.compacted = key_is_unknown};
+		.ended = key_is_unknown};
 	ProtobufCBinaryData key = contender->place.key;
-	HubRange	range = {0};
-	int64		next;
+	WatchCursor cursor = {.kinds = WATCH_DELETE};
 
-	range.key = (const char *) key.data;
-	range.key_len = (uint32) key.len;
-	range.deletes = true;
-	contender->own = hub_watch(call_store(), &range, after + 1, &listener,
-							   contender, &next);
+	cursor.range = watch_range_of(key, bytes_of(NULL, 0));
+	contender->own = watch_hub_add(&cursor, after + 1, &listener, contender);
 }
 
 /* QueueSeat.first */

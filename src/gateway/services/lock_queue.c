@@ -29,7 +29,7 @@
 #include "utils/memutils.h"
 
 #include "bytes.h"
-#include "gateway/hub/hub.h"
+#include "gateway/services/watch_hub.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/lock_queue.h"
@@ -307,7 +307,7 @@ begin_reading(LockQueue *queue)
  * HubListener.compacted: changes were missed, so read all keys again.
  */
 static void
-changes_were_lost(HubWatch *watch, int64 compact_revision, void *arg)
+changes_were_lost(HubWatch *watch, CursorStatus why, void *arg)
 {
 	LockQueue  *queue = arg;
 
@@ -325,7 +325,7 @@ keys_have_changed(HubWatch *watch, const HubEvents *events, void *arg)
 
 	for (i = 0; i < events->n; i++)
 	{
-		Mvccpb__Event *event = hub_event_unpack(events, i);
+		Mvccpb__Event *event = watch_event_unpack(events->items[i]);
 
 		if (event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE)
 			remove_key(queue, event->kv->key);
@@ -340,17 +340,14 @@ static void
 watch_changes(LockQueue *queue)
 {
 	static const HubListener listener = {.events = keys_have_changed,
-		.compacted = changes_were_lost};
-	HubRange	range = {0};
-	int64		next;
+		.ended = changes_were_lost};
+	WatchCursor cursor = {.kinds = WATCH_ALL};
 
-	range.key = (const char *) queue->request.key.data;
-	range.key_len = (uint32) queue->request.key.len;
-	range.end = (const char *) queue->request.range_end.data;
-	range.end_len = (uint32) queue->request.range_end.len;
-	range.puts = range.deletes = true;
-	queue->watch = hub_watch(call_store(), &range, queue->known + 1, &listener,
-							 queue, &next);
+	cursor.range.key = (const char *) queue->request.key.data;
+	cursor.range.key_len = (uint32) queue->request.key.len;
+	cursor.range.end = (const char *) queue->request.range_end.data;
+	cursor.range.end_len = (uint32) queue->request.range_end.len;
+	queue->watch = watch_hub_add(&cursor, queue->known + 1, &listener, queue);
 }
 
 /* StoreKvVisit */

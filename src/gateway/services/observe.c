@@ -20,13 +20,11 @@
  */
 #include "postgres.h"
 
-#include "gateway/call/caller.h"
 #include "gateway/call/header.h"
-#include "gateway/hub/hub.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/observe.h"
 #include "gateway/services/lock_queue.h"
-#include "gateway/services/watch_int.h"
+#include "gateway/services/watch_hub.h"
 
 #include "v3electionpb.pb-c.h"
 
@@ -42,8 +40,6 @@ typedef struct Observer
 	HubWatch   *watch;
 	bool		looking;		/* the leader is being read */
 	bool		has_leader;
-	/* value of watch_rights() at the last permission check */
-	uint64		permitted;
 	const char *user;			/* NULL if not known yet */
 } Observer;
 
@@ -51,32 +47,18 @@ static void look(Call *call, void *arg);
 
 /* Checks whether the caller may read the keys with this prefix. */
 static StoreError
-check_access(Call *call, Relation store, const char **user,
-			 ProtobufCBinaryData prefix)
+check_access(Call *call, const char **user, ProtobufCBinaryData prefix)
 {
-	ProtobufCBinaryData end = contend_prefix_end(prefix);
-	StoreCaller caller = {0};
-	StoreError	error = STORE_OK;
+	WatchRange	range = watch_range_of(prefix, contend_prefix_end(prefix));
 
-	if (user == NULL || *user == NULL)
-		error = caller_of_call(call, &caller);
-	else
-		caller.user = *user;	/* not by the token, which may have expired */
-	if (error == STORE_OK)
-		error = store_check_access(store, &caller, STORE_READ,
-								   (const char *) prefix.data,
-								   (uint32) prefix.len, (const char *) end.data,
-								   (uint32) end.len);
-	if (error == STORE_OK && user != NULL && *user == NULL &&
-		watch_rights(store) != 0)
-		*user = MemoryContextStrdup(call->context, caller.user);
-	return error;
+	return watch_check_access(call, user, false, &range);
 }
 
 bool
 observe_is_permitted(Call *call, ProtobufCBinaryData prefix)
 {
-	StoreError	error = check_access(call, call_store(), NULL, prefix);
+	const char *user = NULL;
+	StoreError	error = check_access(call, &user, prefix);
 
 	if (error == STORE_OK)
 		return true;
@@ -107,29 +89,19 @@ look_later(Observer *observer)
 	call_run_later(observer->call, look, NULL);
 }
 
-/* Checks the permission again if it may have changed; if lost, ends the call */
+/* HubListener.permitted */
 static bool
-is_still_permitted(Observer *observer)
+observe_permitted(HubWatch *watch, const WatchRange *range, void *arg)
 {
-	uint64		rights = watch_rights(hub_store());
-	StoreError	error;
+	Observer   *observer = arg;
 
-	if (rights == observer->permitted)
-		return true;
-	error = check_access(observer->call, hub_store(), &observer->user,
-						 observer->prefix);
-	if (error == STORE_OK)
-	{
-		observer->permitted = rights;
-		return true;
-	}
-	contend_fail_store(observer->call, error);
-	return false;
+	return check_access(observer->call, &observer->user,
+						observer->prefix) == STORE_OK;
 }
 
-/* HubListener.compacted: read the leader from the store again */
+/* HubListener.ended: check the permission, and read the leader again */
 static void
-observe_compacted(HubWatch *watch, int64 compact_revision, void *arg)
+observe_lost(HubWatch *watch, CursorStatus why, void *arg)
 {
 	Observer   *observer = arg;
 
@@ -148,7 +120,8 @@ static void observe_events(HubWatch *watch, const HubEvents *events, void *arg);
 
 static const HubListener observe_listener = {
 	.events = observe_events,
-	.compacted = observe_compacted,
+	.ended = observe_lost,
+	.permitted = observe_permitted,
 	.ready = observe_ready
 };
 
@@ -156,31 +129,18 @@ static const HubListener observe_listener = {
  * Watches the leader's key, or the prefix if there is no leader.
  */
 static void
-watch_from(Observer *observer, Relation store, ProtobufCBinaryData *leader,
-		   int64 revision)
+watch_from(Observer *observer, ProtobufCBinaryData *leader, int64 revision)
 {
-	HubRange	range = {0};
-	int64		next;
+	WatchCursor cursor = {.kinds = leader != NULL ? WATCH_ALL : WATCH_PUT};
 
 	observer->has_leader = leader != NULL;
 	if (leader != NULL)
-	{
-		range.key = (const char *) leader->data;
-		range.key_len = (uint32) leader->len;
-	}
+		cursor.range = watch_range_of(*leader, bytes_of(NULL, 0));
 	else
-	{
-		ProtobufCBinaryData end = contend_prefix_end(observer->prefix);
-
-		range.key = (const char *) observer->prefix.data;
-		range.key_len = (uint32) observer->prefix.len;
-		range.end = (const char *) end.data;
-		range.end_len = (uint32) end.len;
-	}
-	range.puts = true;
-	range.deletes = leader != NULL;
-	observer->watch = hub_watch(store, &range, revision, &observe_listener,
-								observer, &next);
+		cursor.range = watch_range_of(observer->prefix,
+									  contend_prefix_end(observer->prefix));
+	observer->watch = watch_hub_add(&cursor, revision, &observe_listener,
+									observer);
 }
 
 /* HubListener.events */
@@ -190,11 +150,9 @@ observe_events(HubWatch *watch, const HubEvents *events, void *arg)
 	Observer   *observer = arg;
 	int			i;
 
-	if (!is_still_permitted(observer))
-		return;
 	for (i = 0; i < events->n; i++)
 	{
-		Mvccpb__Event *event = hub_event_unpack(events, i);
+		Mvccpb__Event *event = watch_event_unpack(events->items[i]);
 
 		if (event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE)
 		{
@@ -210,8 +168,7 @@ observe_events(HubWatch *watch, const HubEvents *events, void *arg)
 		{
 			/* the first key to be created is the leader's */
 			hub_unwatch(watch);
-			watch_from(observer, hub_store(), &event->kv->key,
-					   event->kv->mod_revision + 1);
+			watch_from(observer, &event->kv->key, event->kv->mod_revision + 1);
 			return;
 		}
 	}
@@ -231,8 +188,7 @@ found_leader(Call *call, Mvccpb__KeyValue *kv, int64 revision)
 	observer->looking = false;
 	if (kv != NULL)
 		send_leader(observer, kv, revision);
-	watch_from(observer, call_store(), kv != NULL ? &kv->key : NULL,
-			   revision + 1);
+	watch_from(observer, kv != NULL ? &kv->key : NULL, revision + 1);
 }
 
 /* call_run_later(): reads the current leader from the store */
@@ -240,18 +196,16 @@ static void
 look(Call *call, void *arg)
 {
 	Observer   *observer = call->state;
-	Relation	store = call_store();
 	StoreError	error;
 
 	if (observer->watch != NULL || observer->looking)
 		return;
-	error = check_access(call, store, &observer->user, observer->prefix);
+	error = check_access(call, &observer->user, observer->prefix);
 	if (error != STORE_OK)
 	{
 		contend_fail_store(call, error);
 		return;
 	}
-	observer->permitted = watch_rights(store);
 	observer->looking = true;
 	lock_queue_read_first(call, observer->prefix, found_leader);
 }

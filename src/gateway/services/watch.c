@@ -17,6 +17,8 @@
  */
 #include "postgres.h"
 
+#include "utils/memutils.h"
+
 #include "gateway/services/services.h"
 #include "gateway/services/watch_int.h"
 #include "secret_hash.h"
@@ -43,9 +45,9 @@ typedef struct WatchId
 #define SH_DEFINE
 #include "lib/simplehash.h"
 
-dlist_head	watch_streams = DLIST_STATIC_INIT(watch_streams);
+static dlist_head watch_streams = DLIST_STATIC_INIT(watch_streams);
 
-ClientWatch *
+static ClientWatch *
 watch_find(WatchStream *stream, int64 id)
 {
 	WatchId    *entry = watch_ids_lookup(stream->ids, id);
@@ -61,9 +63,7 @@ watch_forget(ClientWatch *watch)
 {
 	WatchStream *stream = watch->stream;
 
-	call_hold(stream->call, -(ssize_t) hub_watch_space(watch->hub));
-	if (!hub_is_synced(watch->hub))
-		stream->nunsynced--;
+	call_hold(stream->call, -(ssize_t) GetMemoryChunkSpace(watch->hub));
 	if (watch->notified)
 		stream->nnotified--;
 	stream->nwatches--;
@@ -83,7 +83,6 @@ begin_stream(Call *call)
 	dlist_init(&stream->watches);
 	dlist_push_tail(&watch_streams, &stream->link);
 	call->state = stream;
-	watch_rights_begin();
 	return stream;
 }
 
@@ -92,27 +91,15 @@ begin_stream(Call *call)
  * ----------------------------------------------------------------
  */
 
-static bool
-has_filter(const Etcdserverpb__WatchCreateRequest *request,
-		   Etcdserverpb__WatchCreateRequest__FilterType filter)
-{
-	size_t		i;
-
-	for (i = 0; i < request->n_filters; i++)
-	{
-		if (request->filters[i] == filter)
-			return true;
-	}
-	return false;
-}
-
 /*
- * Sets the range of a request.  As in etcd, an empty key means the first
+ * Sets what a request wants.  As in etcd, an empty key means the first
  * possible key.
  */
 static void
-set_range(const Etcdserverpb__WatchCreateRequest *request, HubRange *range)
+set_cursor(const Etcdserverpb__WatchCreateRequest *request, WatchCursor *cursor)
 {
+	WatchRange *range = &cursor->range;
+
 	range->key = (const char *) request->key.data;
 	range->key_len = (uint32) request->key.len;
 	if (range->key_len == 0)
@@ -123,22 +110,17 @@ set_range(const Etcdserverpb__WatchCreateRequest *request, HubRange *range)
 	}
 	range->end = (const char *) request->range_end.data;
 	range->end_len = (uint32) request->range_end.len;
-	range->puts =
-		!has_filter(request,
-					ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT);
-	range->deletes =
-		!has_filter(request,
-					ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE);
-	range->prev_kv = request->prev_kv;
-}
-
-static bool
-is_empty(const HubRange *range)
-{
-	if (range->end_len == 0 || (range->end_len == 1 && range->end[0] == '\0'))
-		return false;
-	return bytes_compare(range->key, range->key_len, range->end,
-						 range->end_len) >= 0;
+	cursor->kinds = WATCH_ALL;
+	cursor->prev_kv = request->prev_kv;
+	for (size_t i = 0; i < request->n_filters; i++)
+	{
+		if (request->filters[i] ==
+			ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT)
+			cursor->kinds &= ~WATCH_PUT;
+		if (request->filters[i] ==
+			ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE)
+			cursor->kinds &= ~WATCH_DELETE;
+	}
 }
 
 /* Number of watches of all clients with the same address */
@@ -165,11 +147,28 @@ count_watches(const void *client)
 static bool
 may_watch(const WatchStream *stream)
 {
-	int64		unused = (int64) setting_max_client_watches - hub_watch_count();
+	int64		unused = (int64) setting_max_client_watches - watch_hub_count();
 
-	return share_allows(hub_watch_count(), unused, SHARE_MULTIPLE) ||
+	return share_allows(watch_hub_count(), unused, SHARE_MULTIPLE) ||
 		share_allows(count_watches(call_client(stream->call)), unused,
 					 SHARE_MULTIPLE);
+}
+
+/* The cancel_reason for a lack of permission, with etcd's texts */
+const char *
+watch_refusal_reason(StoreError error)
+{
+	switch (error)
+	{
+		case STORE_INVALID_AUTH_TOKEN:
+			return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
+		case STORE_AUTH_OLD_REVISION:
+			return "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old";
+		case STORE_USER_EMPTY:
+			return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+		default:
+			return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+	}
 }
 
 /*
@@ -179,15 +178,16 @@ may_watch(const WatchStream *stream)
 static const char *
 find_obstacle(WatchStream *stream,
 			  const Etcdserverpb__WatchCreateRequest *request,
-			  const HubRange *range)
+			  const WatchRange *range)
 {
-	const char *denied = watch_check_create(stream, range);
+	StoreError	error = watch_check_access(stream->call, &stream->user, true,
+										   range);
 
-	if (denied != NULL)
-		return denied;
+	if (error != STORE_OK)
+		return watch_refusal_reason(error);
 	if (request->start_revision < 0)
 		return "etcdserver: mvcc: required revision has been compacted";
-	if (is_empty(range))
+	if (watch_range_is_empty(range))
 		return "mvcc: watcher range is empty";
 	if (request->watch_id != 0 && watch_find(stream, request->watch_id) != NULL)
 		return "mvcc: duplicate watch ID provided on the WatchStream";
@@ -210,18 +210,14 @@ static void
 create_watch(WatchStream *stream,
 			 const Etcdserverpb__WatchCreateRequest *request)
 {
-	Relation	store = call_store();
+	int64		revision = watch_hub_look();
 	ClientWatch *watch;
-	HubRange	range;
+	WatchCursor cursor;
 	const char *obstacle;
-	int64		revision;
-	int64		compacted;
-	int64		next;
 	bool		found;
 
-	set_range(request, &range);
-	store_read_revisions(store, &revision, &compacted);
-	obstacle = find_obstacle(stream, request, &range);
+	set_cursor(request, &cursor);
+	obstacle = find_obstacle(stream, request, &cursor.range);
 	if (obstacle != NULL)
 	{
 		watch_send_created(stream, NO_WATCH_ID, revision, obstacle);
@@ -231,25 +227,21 @@ create_watch(WatchStream *stream,
 	watch = MemoryContextAllocZero(stream->call->context, sizeof(ClientWatch));
 	watch->stream = stream;
 	watch->id = choose_id(stream, request->watch_id);
-	watch->permitted = watch_rights(store);
+	watch->created = revision;
 	watch->fragment = request->fragment;
 	watch->notified = request->progress_notify;
 	watch_ids_insert(stream->ids, watch->id, &found)->watch = watch;
 	Assert(!found);
-	watch->hub = hub_watch(store, &range, request->start_revision,
-						   &watch_listener, watch, &next);
-	watch->live = next > revision;
-	call_hold(stream->call, (ssize_t) hub_watch_space(watch->hub));
-	dlist_push_tail(&stream->watches, &watch->link);
-	stream->nwatches++;
-	if (!hub_is_synced(watch->hub))
-		stream->nunsynced++;
-	if (watch->notified && stream->nnotified++ == 0)
-		watch_start_notifying(stream);
 
 	/* the first event comes after the revision in the response */
-	if (request->start_revision == 0)
-		revision = next - 1;
+	watch->hub = watch_hub_add(&cursor, request->start_revision > 0 ?
+							   request->start_revision : revision + 1,
+							   &watch_listener, watch);
+	call_hold(stream->call, (ssize_t) GetMemoryChunkSpace(watch->hub));
+	dlist_push_tail(&stream->watches, &watch->link);
+	stream->nwatches++;
+	if (watch->notified && stream->nnotified++ == 0)
+		watch_start_notifying(stream);
 	watch_send_created(stream, watch->id, revision, NULL);
 }
 
@@ -265,8 +257,6 @@ cancel_watch(WatchStream *stream, int64 id)
 	watch_forget(watch);
 	hub_unwatch(hub);
 	watch_send_canceled(stream, id, NULL);
-	/* progress may have been waiting for this watch */
-	watch_try_progress(stream);
 }
 
 /* ----------------------------------------------------------------
@@ -311,22 +301,34 @@ watch_message(Call *call, const ProtobufCMessage *message)
 	}
 }
 
-static void
-watch_drained(Call *call)
+/*
+ * watch_continue() -- go on with what had to wait for the client to read, or
+ * for the last fragment of a revision.
+ */
+void
+watch_continue(WatchStream *stream)
 {
-	WatchStream *stream = call->state;
 	dlist_iter	iter;
 
-	if (stream == NULL)
+	if (stream->open != NULL)
+	{
+		hub_resume(stream->open->hub);
 		return;
+	}
 	dlist_foreach(iter, &stream->watches)
 		hub_resume(dlist_container(ClientWatch, link, iter.cur)->hub);
-	watch_try_progress(stream);
 	if (stream->paused)
 	{
 		stream->paused = false;
-		call_resume(call);
+		call_resume(stream->call);
 	}
+}
+
+static void
+watch_drained(Call *call)
+{
+	if (call->state != NULL)
+		watch_continue(call->state);
 }
 
 static void
@@ -339,7 +341,8 @@ watch_ended(Call *call)
 		return;
 	dlist_foreach(iter, &stream->watches)
 		hub_unwatch(dlist_container(ClientWatch, link, iter.cur)->hub);
-	hub_await_no_more(&stream->progress_moment);
+	if (stream->progress_asked != 0)
+		dlist_delete(&stream->progress_link);
 	timer_clear(&stream->notify_timer);
 	dlist_delete(&stream->link);
 	call->state = NULL;

@@ -17,7 +17,7 @@
 
 #include "etcdserverpb.pb-c.h"
 #include "gateway/call/call.h"
-#include "gateway/hub/hub.h"
+#include "gateway/services/watch_hub.h"
 #include "gateway/transport/timer.h"
 #include "store/store.h"
 
@@ -36,15 +36,20 @@ struct watch_ids_hash;
 typedef struct WatchStream
 {
 	Call	   *call;
-	dlist_node	link;			/* in watch_streams */
+	dlist_node	link;			/* among all streams */
 	struct watch_ids_hash *ids; /* finds watches by their id */
 	dlist_head	watches;		/* in no particular order */
 	int			nwatches;
-	int			nunsynced;
 	int64		next_id;
 	/* take no requests until the client has read its queued messages */
 	bool		paused;
 	uint64		admitted;		/* last batch of events that it was ready for */
+
+	/*
+	 * The watch that has sent fragments of a revision, but not the last one.
+	 * etcd's client loses events if anything else comes between them.
+	 */
+	struct ClientWatch *open;
 
 	/* Progress notifications */
 	int			nnotified;		/* number of watches with progress_notify */
@@ -54,14 +59,10 @@ typedef struct WatchStream
 	 * answered; 0 if there is no such request.
 	 */
 	int64		progress_asked;
-	/* Highest revision that a watch was told; progress must not go below it. */
-	int64		told;
-	HubMoment	progress_moment;
+	dlist_node	progress_link;	/* among the streams with such a request */
 
 	/* The user; NULL if not known because authentication was off */
 	const char *user;
-	/* watches whose permission is still to be checked */
-	int			unlooked;
 } WatchStream;
 
 typedef struct ClientWatch
@@ -70,20 +71,18 @@ typedef struct ClientWatch
 	WatchStream *stream;
 	HubWatch   *hub;
 	int64		id;
-	/* watch_rights() at the last permission check */
-	uint64		permitted;
+	int64		created;		/* the revision at which it was made */
+	StoreError	refusal;		/* of the last check of its permission */
 	bool		fragment;
 	bool		notified;
 	/* events were sent since the last notification */
 	bool		told;
-	/* it gets each revision when it is made, and does not catch up */
-	bool		live;
 } ClientWatch;
 
 /* watch.c */
-extern dlist_head watch_streams;
-extern ClientWatch *watch_find(WatchStream *stream, int64 id);
 extern void watch_forget(ClientWatch *watch);
+extern void watch_continue(WatchStream *stream);
+extern const char *watch_refusal_reason(StoreError error);
 
 /* watch_tell.c: messages to the client */
 extern const HubListener watch_listener;
@@ -92,15 +91,6 @@ extern void watch_send_created(WatchStream *stream, int64 id, int64 revision,
 extern void watch_send_canceled(WatchStream *stream, int64 id,
 								const char *reason);
 extern void watch_ask_progress(WatchStream *stream);
-extern void watch_try_progress(WatchStream *stream);
 extern void watch_start_notifying(WatchStream *stream);
-
-/* watch_rights.c: permission to watch */
-extern uint64 watch_rights(Relation store);
-extern const char *watch_check_create(WatchStream *stream,
-									  const HubRange *range);
-extern const char *watch_check_rights(ClientWatch *watch, Relation store,
-									  uint64 rights);
-extern void watch_rights_begin(void);
 
 #endif							/* PGQ_GATEWAY_WATCH_INT_H */

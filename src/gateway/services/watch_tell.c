@@ -9,7 +9,8 @@
  *
  * As in etcd, a live watch gets one response for each revision, also if this
  * member has applied several at a time.  Clients may depend on that.  A watch
- * that catches up gets many revisions in a response.
+ * that catches up gets many revisions in a response.  A revision that the hub
+ * tells in parts is sent as fragments, whether the watch asked for them or not.
  *
  * A watch whose client does not read gets no more events.  When the client
  * has read, the watch continues from the history of revisions.  A progress
@@ -50,6 +51,9 @@
  * by this much.
  */
 #define FRAGMENT_OVERHEAD		(512 * 1024)
+
+/* The streams whose request for progress has not been answered */
+static dlist_head asking_streams = DLIST_STATIC_INIT(asking_streams);
 
 /* ----------------------------------------------------------------
  *	Responses
@@ -170,7 +174,7 @@ send_events(ClientWatch *watch, const HubEvents *events, int first, int n,
 	uint8		head[HEAD_MAX];
 	size_t		head_len = pack_head(head, revision, events->batch,
 									 watch->id, fragment);
-	SharedBytes *body = hub_events_packed(events, first, n);
+	SharedBytes *body = watch_events_joined(events, first, n);
 
 	if (body == NULL)
 	{
@@ -193,7 +197,7 @@ count_fitting(const HubEvents *events, int first, int end, size_t size)
 
 	while (first + n < end)
 	{
-		len += hub_event_size(events, first + n);
+		len += events->items[first + n]->len;
 		if (n > 0 && len >= size)
 			break;
 		n++;
@@ -202,47 +206,44 @@ count_fitting(const HubEvents *events, int first, int end, size_t size)
 }
 
 /*
- * Sends the events from number "first" to before "end".  If the watch asked for
- * fragments, no response is larger than the limit for requests, unless a single
- * event is.  Returns false if the stream has ended.
+ * Sends the events from number "first" to before "end" as one response, or as
+ * its fragments.  None of these is larger than the limit for requests, unless
+ * a single event is.  Returns false if the stream has ended.
  */
 static bool
-send_whole(ClientWatch *watch, const HubEvents *events, int first, int end,
-		   int64 revision)
+send_response(ClientWatch *watch, const HubEvents *events, int first, int end,
+			  int64 revision)
 {
 	size_t		size = (size_t) setting_max_request_bytes + FRAGMENT_OVERHEAD;
+	bool		open = events->open && end == events->n;
 
-	if (!watch->fragment)
+	if (!watch->fragment && !open)
 		return send_events(watch, events, first, end - first, revision, false);
 	while (first < end)
 	{
 		int			n = count_fitting(events, first, end, size);
 
-		if (!send_events(watch, events, first, n, revision, first + n < end))
+		if (!send_events(watch, events, first, n, revision,
+						 open || first + n < end))
 			return false;
 		first += n;
 	}
 	return true;
 }
 
-/*
- * Sends each revision in a response of its own.
- */
+/* Notes whether the stream belongs to one watch, for the rest of a revision */
 static void
-send_revisions(ClientWatch *watch, const HubEvents *events)
+set_open(WatchStream *stream, ClientWatch *watch)
 {
-	int			first = 0;
-
-	while (first < events->n)
+	if (stream->open == watch)
+		return;
+	stream->open = watch;
+	if (watch == NULL)
+		watch_continue(stream);
+	else
 	{
-		int64		revision = hub_event_revision(events, first);
-		int			end = first + 1;
-
-		while (end < events->n && hub_event_revision(events, end) == revision)
-			end++;
-		if (!send_whole(watch, events, first, end, revision))
-			return;
-		first = end;
+		stream->paused = true;
+		call_pause(stream->call);
 	}
 }
 
@@ -250,56 +251,68 @@ send_revisions(ClientWatch *watch, const HubEvents *events)
 static void
 tell_events(HubWatch *hub, const HubEvents *events, void *arg)
 {
-	static uint64 seen_batch = 0;
-	static uint64 rights;
 	ClientWatch *watch = arg;
-
-	/* use permissions that are not older than the events */
-	if (events->batch != seen_batch)
-	{
-		rights = watch_rights(hub_store());
-		seen_batch = events->batch;
-	}
-	if (rights != watch->permitted)
-	{
-		const char *denied = watch_check_rights(watch, hub_store(), rights);
-
-		if (denied != NULL)
-		{
-			WatchStream *stream = watch->stream;
-			int64		id = watch->id;
-
-			watch_forget(watch);
-			hub_unwatch(hub);
-			watch_send_canceled(stream, id, denied);
-			return;
-		}
-	}
+	HubEvent  **items = events->items;
+	bool		parts = events->open || watch->stream->open == watch;
+	int			end;
 
 	watch->told = true;
-	watch->stream->told = Max(watch->stream->told, events->revision);
-	if (watch->live)
-		send_revisions(watch, events);
+	set_open(watch->stream, events->open ? watch : NULL);
+	if (events->n == 0)
+		send_progress(watch->stream, watch->id, events->revision);
+	else if (!parts && !(hub_is_synced(hub) &&
+						 items[0]->position.revision > watch->created))
+		(void) send_response(watch, events, 0, events->n, events->revision);
 	else
-		(void) send_whole(watch, events, 0, events->n, events->revision);
+	{
+		for (int first = 0; first < events->n; first = end)
+		{
+			int64		revision = items[first]->position.revision;
+
+			for (end = first + 1; end < events->n; end++)
+			{
+				if (items[end]->position.revision != revision)
+					break;
+			}
+			if (!send_response(watch, events, first, end, revision))
+				return;
+		}
+	}
 }
 
-/* HubListener.compacted */
+/* HubListener.ended */
 static void
-tell_compacted(HubWatch *hub, int64 compact_revision, void *arg)
+tell_end(HubWatch *hub, CursorStatus why, void *arg)
 {
 	ClientWatch *watch = arg;
 	WatchStream *stream = watch->stream;
 	Etcdserverpb__WatchResponse response;
 	Etcdserverpb__ResponseHeader header;
 
-	/* as in etcd, the header has no revision */
-	init_response(&response, &header, 0, watch->id);
-	response.canceled = true;
-	response.compact_revision = compact_revision;
+	if (why == CURSOR_DENIED)
+		watch_send_canceled(stream, watch->id,
+							watch_refusal_reason(watch->refusal));
+	else
+	{
+		/* as in etcd, the header has no revision */
+		init_response(&response, &header, 0, watch->id);
+		response.canceled = true;
+		response.compact_revision = watch_hub_compacted();
+		call_send(stream->call, &response.base);
+	}
+	set_open(stream, NULL);
 	watch_forget(watch);
-	call_send(stream->call, &response.base);
-	watch_try_progress(stream);
+}
+
+/* HubListener.permitted */
+static bool
+is_permitted(HubWatch *hub, const WatchRange *range, void *arg)
+{
+	ClientWatch *watch = arg;
+
+	watch->refusal = watch_check_access(watch->stream->call,
+										&watch->stream->user, false, range);
+	return watch->refusal == STORE_OK;
 }
 
 /*
@@ -315,6 +328,10 @@ is_ready(HubWatch *hub, uint64 batch, void *arg)
 {
 	WatchStream *stream = ((ClientWatch *) arg)->stream;
 
+	if (stream->open != NULL && stream->open != arg)
+		return false;
+	if (batch == 0)
+		return true;
 	if (stream->admitted == batch &&
 		call_queued_bytes(stream->call) < ADMITTED_MAX)
 		return true;
@@ -324,27 +341,11 @@ is_ready(HubWatch *hub, uint64 batch, void *arg)
 	return true;
 }
 
-/* HubListener.synced */
-static void
-note_synced(HubWatch *hub, bool synced, void *arg)
-{
-	ClientWatch *watch = arg;
-	WatchStream *stream = watch->stream;
-
-	watch->live = synced;
-	stream->nunsynced += synced ? -1 : 1;
-	if (synced)
-		stream->told = Max(stream->told, hub_watch_told(hub));
-	Assert(stream->nunsynced >= 0 && stream->nunsynced <= stream->nwatches);
-	if (stream->nunsynced == 0)
-		watch_try_progress(stream);
-}
-
 const HubListener watch_listener = {
 	.events = tell_events,
-	.compacted = tell_compacted,
+	.ended = tell_end,
 	.ready = is_ready,
-	.synced = note_synced
+	.permitted = is_permitted
 };
 
 /* ----------------------------------------------------------------
@@ -352,46 +353,45 @@ const HubListener watch_listener = {
  * ----------------------------------------------------------------
  */
 
-static void
-progress_reached(HubMoment *moment)
+/*
+ * Has the watch been told everything that the hub has read, and no more?  One
+ * that begins in the future, or has just caught up, can be ahead.
+ */
+static bool
+is_level(const ClientWatch *watch)
 {
-	watch_try_progress((WatchStream *) ((char *) moment -
-										offsetof(WatchStream,
-												 progress_moment)));
+	return hub_is_synced(watch->hub) &&
+		hub_cursor(watch->hub).next.revision - 1 == watch_hub_revision();
 }
 
 /*
- * watch_try_progress() -- answer a request for progress, if that is possible
- * now.
+ * Answers a request for progress, if that is possible now.
  *
  * The response says that all events up to its revision have been sent.  So it
  * has to wait until all watches of the stream have been told everything up to
  * the revision at which the client asked.  It is sent after their events.
  */
-void
-watch_try_progress(WatchStream *stream)
+static void
+try_progress(WatchStream *stream)
 {
-	int64		revision = stream->progress_asked;
+	int64		revision = stream->nwatches > 0 ? watch_hub_revision() :
+		stream->progress_asked;
+	dlist_iter	iter;
 
-	if (revision == 0 || stream->nunsynced > 0 ||
+	if (revision < stream->progress_asked || stream->open != NULL ||
 		call_is_congested(stream->call))
 		return;
-	if (stream->nwatches > 0)
+	dlist_foreach(iter, &stream->watches)
 	{
-		/*
-		 * A watch that has just caught up may have been told more than the
-		 * others. Progress must not go back.
-		 */
-		revision = Max(revision, stream->told);
-		if (hub_revision() < revision)
+		if (!is_level(dlist_container(ClientWatch, link, iter.cur)))
 		{
-			hub_await(&stream->progress_moment, revision, progress_reached);
+			/* the next try need not look at the others */
+			dlist_move_head(&stream->watches, iter.cur);
 			return;
 		}
-		revision = hub_revision();
 	}
 	stream->progress_asked = 0;
-	hub_await_no_more(&stream->progress_moment);
+	dlist_delete(&stream->progress_link);
 	send_progress(stream, NO_WATCH_ID, revision);
 }
 
@@ -401,12 +401,22 @@ watch_try_progress(WatchStream *stream)
 void
 watch_ask_progress(WatchStream *stream)
 {
-	int64		revision;
-	int64		compacted;
+	if (stream->progress_asked == 0)
+		dlist_push_tail(&asking_streams, &stream->progress_link);
+	stream->progress_asked = Max(watch_hub_look(), 1);
+	try_progress(stream);
+}
 
-	store_read_revisions(call_store(), &revision, &compacted);
-	stream->progress_asked = Max(stream->progress_asked, revision);
-	watch_try_progress(stream);
+/*
+ * watch_answer_progress() -- see watch_hub.h.
+ */
+void
+watch_answer_progress(void)
+{
+	dlist_mutable_iter iter;
+
+	dlist_foreach_modify(iter, &asking_streams)
+		try_progress(dlist_container(WatchStream, progress_link, iter.cur));
 }
 
 static void notify_progress(Timer *timer);
@@ -441,9 +451,9 @@ notify_progress(Timer *timer)
 	{
 		ClientWatch *watch = dlist_container(ClientWatch, link, iter.cur);
 
-		if (watch->notified && !watch->told && hub_is_synced(watch->hub) &&
-			!call_is_congested(stream->call))
-			send_progress(stream, watch->id, hub_watch_told(watch->hub));
+		if (watch->notified && !watch->told && is_level(watch) &&
+			stream->open == NULL && !call_is_congested(stream->call))
+			send_progress(stream, watch->id, watch_hub_revision());
 		watch->told = false;
 	}
 	watch_start_notifying(stream);
