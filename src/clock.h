@@ -56,7 +56,24 @@ clock_now(void)
 		(int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
-/* The same in ms.  This is not a ClockTime */
+/*
+ * A monotonic clock, in microseconds, that also runs while the machine is
+ * suspended, if the system supports that.  This is not a ClockTime.
+ */
+static inline uint64
+staleness_clock(void)
+{
+	struct timespec now;
+
+#ifdef CLOCK_BOOTTIME
+	clock_gettime(CLOCK_BOOTTIME, &now);
+#else
+	clock_gettime(CLOCK_MONOTONIC, &now);
+#endif
+	return (uint64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+/* clock_now() in ms.  This is not a ClockTime */
 static inline int64
 clock_now_ms(void)
 {

@@ -214,7 +214,7 @@ like(substr(slurp_file($secure->node($leader)->logfile), $logged), qr/shutdown r
 	'a leader that is stopped hands over by TLS, too');
 $secure->agreed;
 
-# A refusal that is not logged does not keep the rest of the session out of the log.
+# A refusal that is not logged ends the session, so that nothing else stays out of the log.
 my ($socket, $theirs) = IO::Socket->socketpair(AF_UNIX, SOCK_STREAM, PF_UNSPEC);
 my $client = fork() // die "no process: $!";
 if ($client == 0)
@@ -229,7 +229,7 @@ my $join = "\x12" . pack('C', length($stranger)) . $stranger;    # JoinRequest: 
 syswrite($socket, frame('d', head(length => 2 + length($join)) . "\x32" . pack('C', length($join)) . $join));
 like(await($socket, 'E') // '', qr/no member "stranger"/, 'a stranger is refused');
 syswrite($socket, frame('Q', "SELECT 'level ' || current_setting('log_min_messages')\0"));
-like(await($socket, 'D') // '', qr/level warning/, 'and what it does then is logged');
+is(await($socket, 'D'), undef, 'and can run no statement after that');
 close($socket);
 kill('TERM', $client);
 waitpid($client, 0);

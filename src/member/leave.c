@@ -38,8 +38,8 @@
 #include "utils/backend_status.h"
 
 #include "member/leave.h"
+#include "member/links/network.h"
 #include "member/links/peers.h"
-#include "member/links/streams.h"
 #include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
 #include "member/shared/timeouts.h"
@@ -110,7 +110,7 @@ leave_after_clients(void)
 	if (is_needed() || has_clients())
 		return;
 	pg_atomic_write_u32(&member_shared->peers_dismissed, 1);
-	streams_close_all();
+	network_hang_up();
 }
 
 void

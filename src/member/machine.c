@@ -36,12 +36,10 @@
 #include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/certificates.h"
-#include "member/links/inbox.h"
+#include "member/links/network.h"
 #include "member/links/peers.h"
-#include "member/links/pieces.h"
 #include "member/links/reach.h"
 #include "member/links/staleness.h"
-#include "member/links/streams.h"
 #include "member/links/token_key.h"
 #include "member/machine.h"
 #include "member/membership/catchup.h"
@@ -63,7 +61,6 @@
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
 
-#define INBOX_BATCHES_PER_TURN	512
 #define GARBAGE_PAGES_PER_TURN	64
 #define READY_ROUNDS_PER_TURN	8
 
@@ -85,6 +82,7 @@ static const QuestionType question_types[QUESTION_KINDS] = {
 };
 
 static const PeerCallbacks link_callbacks = {
+	.take = batch_take,
 	.refused = requests_refused,
 	.state_lost = catchup_peer_lost,
 	.not_admitted = joining_not_admitted,
@@ -113,6 +111,8 @@ begin(MemoryContext context, MemoryContext turn)
 	worker->suspension = suspend_create();
 
 	/* membership/ */
+	membership_create();
+	catchup_create();
 
 	/* leases/ */
 
@@ -121,7 +121,7 @@ begin(MemoryContext context, MemoryContext turn)
 	reads_create();
 
 	/* links/ */
-	peers_init(&link_callbacks);
+	peers_create(&link_callbacks);
 
 	MemoryContextSwitchTo(old);
 	worker_again();
@@ -155,7 +155,7 @@ machine_exit(void)
 	member_shared->worker_procno = -1;
 	pg_memory_barrier();
 	requests_worker_leaves();
-	streams_close_all();
+	network_hang_up();
 }
 
 /*
@@ -173,7 +173,6 @@ start_core(void)
 	{
 		phase_enter(PHASE_ASKING);
 		boot_empty_core();
-		membership_start();
 		membership_set_peers();
 		requests_adopt(0, 0);
 		return;
@@ -181,10 +180,8 @@ start_core(void)
 	alone = boot_core();
 	phase_enter(worker->meta.joining ? PHASE_JOINING :
 				founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
-	membership_start();
 	membership_set_peers();
 	apply_delay_begin();
-	staleness_start();
 	lessor_start();
 	autocompact_start();
 	/*
@@ -207,7 +204,6 @@ static void
 stop_core(void)
 {
 	peers_shutdown();
-	streams_close_all();
 	if (worker->raft != NULL)
 		raft_free(worker->raft);
 	worker->raft = NULL;
@@ -295,19 +291,14 @@ static void
 start_over(void)
 {
 	bool		store_gone = worker->phase == PHASE_STORE_GONE;
-	uint32		len;
 
 	stop_core();
-	pieces_forget();
-	catchup_forget();
 	if (worker->store != NULL)
 		store_close(worker->store);
 	if (worker->ring != NULL)
 		logring_close(worker->ring);
 	if (store_gone)
 	{
-		while (inbox_take(&len) != NULL)
-			;					/* discard messages for the old store */
 		released_forget();
 		requests_store_gone();
 		requests_wake_clients();
@@ -355,37 +346,6 @@ hand_over_if_unfit(ClockTime now)
 }
 
 /* ---------- the parts of a turn ---------- */
-
-static void
-deliver(const char *bytes, uint32 len)
-{
-	const char *batch;
-
-	if (worker->raft == NULL)
-		return;
-	batch = pieces_join(bytes, &len);
-	if (batch == NULL)
-		return;
-	batch_take(batch, len);
-	if (batch != bytes)
-		pfree((char *) batch);
-}
-
-static void
-take_inbox(void)
-{
-	char	   *bytes;
-	uint32		len;
-	int			n;
-
-	for (n = 0; n < INBOX_BATCHES_PER_TURN &&
-		 (bytes = inbox_take(&len)) != NULL; n++)
-		deliver(bytes, len);
-	if (n == INBOX_BATCHES_PER_TURN)
-		worker_again();
-	streams_adopt();
-	streams_take(deliver, worker->applying);
-}
 
 /*
  * Process one tick if it is due.  After a pause, missed ticks are not made up
@@ -437,7 +397,7 @@ machine_service(void)
 	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) clock_now());
 	worker->applying = true;
 	peers_poll();
-	take_inbox();
+	peers_receive();
 	take_tick(clock_now());
 	ready_run();
 	flush_run();
@@ -562,7 +522,7 @@ take_part(ClockTime began)
 static void
 run_phase(ClockTime began)
 {
-	take_inbox();
+	peers_receive();
 	take_tick(clock_now());
 	if (leave(requests_take()))
 		return;

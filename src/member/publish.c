@@ -43,6 +43,7 @@ publish_peers(bool leading)
 	for (i = 0; i < npeers; i++)
 	{
 		peers[i].id = worker->peers[i].id;
+		peers[i].last_heard = worker->peers[i].last_heard;
 		/* an idle bulk link does not learn that the peer refuses messages */
 		peers[i].connected =
 			peers_connected_since(&worker->peers[i]) != CLOCK_NEVER;

@@ -38,22 +38,21 @@
 #include "utils/wait_event.h"
 
 #include "member/leave.h"
-#include "member/links/peers.h"
+#include "member/links/sockets.h"
 #include "member/links/streams.h"
 #include "member/machine.h"
 #include "member/membership/powerloss.h"
 #include "member/shared/failure.h"
 #include "member/shared/linger.h"
+#include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
-#include "member/shared/wakeup.h"
+#include "member/shared/worker_state.h"
 #include "member/worker.h"
 #include "settings/audit.h"
 #include "compat.h"
 
 typedef struct Process
 {
-	WaitEventSet *wait_set;
-	int			streams_from;	/* position of the first stream in it */
 	uint32		wait_event;
 	Linger		linger;
 	Relation	log_rel;		/* NULL outside of a transaction */
@@ -142,30 +141,6 @@ show_in_title(Process *process)
 
 /* ---------- waiting ---------- */
 
-static void
-rebuild_wait_set(Process *process)
-{
-	WaitEventSet *wait_set;
-
-	if (process->wait_set != NULL)
-		FreeWaitEventSet(process->wait_set);
-	wait_set = pgq_create_wait_event_set(3 + MEMBER_MAX_PEERS * LINK_COUNT +
-										 STREAMS_MAX);
-	AddWaitEventToSet(wait_set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
-	AddWaitEventToSet(wait_set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL,
-					  NULL);
-	process->streams_from = 2;
-	if (wakeup_descriptor() >= 0)
-	{
-		AddWaitEventToSet(wait_set, WL_SOCKET_READABLE, wakeup_descriptor(),
-						  NULL, wait_set);
-		process->streams_from++;
-	}
-	process->streams_from += peers_add_events(wait_set);
-	streams_add_events(wait_set);
-	process->wait_set = wait_set;
-}
-
 /*
  * Wait for input or for the member's next timer.  Returns whether a turn is
  * due; the wait also ends when a lingering transaction must be closed.
@@ -173,22 +148,15 @@ rebuild_wait_set(Process *process)
 static bool
 wait_for_turn(Process *process)
 {
-	WaitEvent	events[16];
 	uint32		wait_event = pgq_wait_event(&process->wait_event,
 											"QuorumWorkerMain");
 	long		timeout = clock_ms_between(clock_now(), machine_next_turn());
-	bool		woken;
-	int			n;
 
 	if (ShutdownRequestPending)
 		timeout = Min(timeout, POLL_MS);
-	if (process->wait_set == NULL || peers_events_stale() ||
-		streams_events_stale())
-		rebuild_wait_set(process);
-	peers_prepare_wait(process->wait_set);
 
 	/* the streams cannot be read now, and would end every wait at once */
-	if (worker->locked_since != 0 && streams_readable())
+	if (worker->locked_since != 0 && streams_have_input())
 	{
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT |
 						 WL_EXIT_ON_PM_DEATH, timeout, wait_event);
@@ -198,23 +166,8 @@ wait_for_turn(Process *process)
 
 	if (timeout > 0 && !linger_may_wait(&process->linger, &timeout))
 		close_relations(process);
-	if (timeout > 0 && !wakeup_begin_sleep())
-		timeout = 0;
-	n = WaitEventSetWait(process->wait_set, timeout, events, lengthof(events),
-						 wait_event);
-	woken = wakeup_end_sleep();
-	for (int i = 0; i < n; i++)
-	{
-		if (events[i].events & WL_LATCH_SET)
-			ResetLatch(MyLatch);
-		else if (events[i].user_data == process->wait_set)
-			wakeup_consume();
-		else if (events[i].pos >= process->streams_from)
-			streams_event(events[i].user_data);
-		else
-			peers_event(events[i].user_data, events[i].events);
-	}
-	return woken || n > 0 || machine_next_turn() <= clock_now();
+	return sockets_wait(timeout, wait_event) ||
+		machine_next_turn() <= clock_now();
 }
 
 /* ---------- the process ---------- */

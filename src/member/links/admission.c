@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * admission.c
- *	  Deciding whether unknown senders and joining instances are accepted.
+ *	  Deciding whether a message from another member is accepted.
  *
  * Each member decides by its own record of the members.  So an instance that
  * may not join is told so by any member, and the leader only has to deal with
@@ -17,32 +17,14 @@
  */
 #include "postgres.h"
 
-#include "utils/guc.h"
-
 #include "member/links/address.h"
 #include "member/links/admission.h"
+#include "member/links/instances.h"
+#include "member/links/link.h"
 #include "member/links/proof.h"
 #include "member/shared/initial.h"
-#include "member/shared/shared.h"
 #include "store/pbmem.h"
 #include "store/store.h"
-
-/*
- * admission_is_peer() -- is this the id of another current member?
- */
-bool
-admission_is_peer(uint64 id)
-{
-	MemberShared *s = member_shared;
-	bool		known = false;
-	int			i;
-
-	SpinLockAcquire(&s->mutex);
-	for (i = 0; i < s->npeers && !known; i++)
-		known = s->peers[i].id == id;
-	SpinLockRelease(&s->mutex);
-	return known;
-}
 
 /*
  * admission_refuse_claim() -- the leader has found that the member which this
@@ -51,35 +33,7 @@ admission_is_peer(uint64 id)
 void
 admission_refuse_claim(uint64 claim)
 {
-	SpinLockAcquire(&member_shared->mutex);
-	member_shared->refused_claim = claim;
-	SpinLockRelease(&member_shared->mutex);
-}
-
-static bool
-claim_is_refused(uint64 claim)
-{
-	bool		refused;
-
-	SpinLockAcquire(&member_shared->mutex);
-	refused = member_shared->refused_claim == claim;
-	SpinLockRelease(&member_shared->mutex);
-	return refused;
-}
-
-/*
- * Refuse a sender that was removed from the cluster.  Accept an unknown one:
- * it may be a new member that this one has not heard of yet.
- */
-static char *
-judge_stranger(Relation store, uint64 from)
-{
-	Quorum__Member *record = store_find_member(store, from);
-
-	if (record == NULL || !record->removed)
-		return NULL;
-	return psprintf(PEER_REMOVED " member %016llx was removed from the cluster",
-					(unsigned long long) from);
+	worker->links->refused_claim = claim;
 }
 
 /*
@@ -114,6 +68,28 @@ admission_find_place(List *members, const Quorum__Member *instance)
 	return NULL;
 }
 
+static PeerError *
+refuse(const char *sqlstate, const char *message, const char *detail)
+{
+	PeerError  *error = palloc(sizeof(PeerError));
+
+	*error = (PeerError) {sqlstate, message, detail, "", "", false};
+	return error;
+}
+
+/*
+ * A refusal that is no news here.  A joining instance, for example, repeats its
+ * request many times to members that have nothing to do with it.
+ */
+static PeerError *
+refuse_quietly(const char *sqlstate, const char *message, const char *detail)
+{
+	PeerError  *error = refuse(sqlstate, message, detail);
+
+	error->quiet = true;
+	return error;
+}
+
 /*
  * An instance asks to join: does a member record of its name exist, and has no
  * other instance taken it?
@@ -121,23 +97,26 @@ admission_find_place(List *members, const Quorum__Member *instance)
  * An instance that was a member before (old_id is set) may ask to replace an
  * existing member.  Only the leader can decide about that.
  */
-static char *
-judge_place(Relation store, const Quorum__JoinRequest *join)
+static PeerError *
+judge_place(const Quorum__JoinRequest *join)
 {
-	Quorum__Member *record = admission_find_place(store_read_members(store),
-												  join->member);
+	Quorum__Member *record =
+		admission_find_place(store_read_members(worker->tree_rel),
+							 join->member);
 	Quorum__Member *old = join->old_id != 0 ?
-		store_find_member(store, join->old_id) : NULL;
+		store_find_member(worker->tree_rel, join->old_id) : NULL;
 
 	if (record == NULL && (join->old_id == 0 || (old != NULL && old->removed)))
-		return psprintf(PEER_NOT_ADMITTED " the cluster has no member \"%s\"\n"
-						"Add it first with quorum.member_add(name, conninfo) on a member, or correct pg_quorum.member_name.",
-						join->member->name);
+		return refuse_quietly(PEER_NOT_ADMITTED,
+							  psprintf("the cluster has no member \"%s\"",
+									   join->member->name),
+							  "Add it first with quorum.member_add(name, conninfo) on a member, or correct pg_quorum.member_name.");
 	if (record != NULL && join->old_id == 0 && !record->awaited &&
 		record->claim != join->member->id && record->id != join->member->id)
-		return psprintf(PEER_NOT_ADMITTED " another instance is member \"%s\" already\n"
-						"If that one is lost, remove the member with quorum.member_remove(name), and add it again.",
-						join->member->name);
+		return refuse_quietly(PEER_NOT_ADMITTED,
+							  psprintf("another instance is member \"%s\" already",
+									   join->member->name),
+							  "If that one is lost, remove the member with quorum.member_remove(name), and add it again.");
 	return NULL;
 }
 
@@ -145,110 +124,154 @@ judge_place(Relation store, const Quorum__JoinRequest *join)
  * Check a batch that is addressed to member 0.  It is either a request to
  * join, or the leader's message that this instance has been accepted.
  */
-static char *
-judge_unaddressed(Relation store, const PeerHead *head, const char *bytes,
-				  uint32 len)
+static PeerError *
+judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 {
 	Quorum__PeerBatch *batch = (Quorum__PeerBatch *)
 		pb_unpack(&quorum__peer_batch__descriptor, bytes, len);
 	const Quorum__JoinRequest *join = batch != NULL ? batch->join : NULL;
-	MemberStatus status;
-	char	   *refusal;
+	PeerError  *refusal;
 
 	if (join == NULL || join->member == NULL)
-		return NULL;			/* no request to join: the worker checks it */
-	member_get_status(&status);
-	if (status.cluster_id == 0)
-		return pstrdup(PEER_NOT_ADMITTED " an instance that is named in pg_quorum.initial_cluster asks to join itself\n"
-					   "The first members of a cluster start with pg_quorum.initial_cluster_state = new.");
+		return NULL;			/* no request to join: it is checked later */
+	if (worker->meta.cluster_id == 0)
+		return refuse_quietly(PEER_NOT_ADMITTED,
+							  "an instance that is named in pg_quorum.initial_cluster asks to join itself",
+							  "The first members of a cluster start with pg_quorum.initial_cluster_state = new.");
 	if (join->token != 0 && join->token != initial_token())
-		return pstrdup(PEER_NOT_ADMITTED " the cluster has another token\n"
-					   "Set pg_quorum.initial_cluster_token as it is set on the members.");
+		return refuse_quietly(PEER_NOT_ADMITTED,
+							  "the cluster has another token",
+							  "Set pg_quorum.initial_cluster_token as it is set on the members.");
 	/* a member that has passed the request on is not the one to be refused */
-	if (head->from == join->member->id && claim_is_refused(head->from))
-		return pstrdup(PEER_NOT_REPLACED " the member to be replaced is running");
-	refusal = judge_place(store, join);
+	if (head->from == join->member->id &&
+		head->from == worker->links->refused_claim)
+		return refuse_quietly(PEER_NOT_REPLACED,
+							  "the member to be replaced is running", "");
+	refusal = judge_place(join);
 	if (refusal == NULL &&
 		Max(batch->newest_version, CLUSTER_VERSION_OLDEST) <
-		store_read_meta(store)->format)
-		refusal = pstrdup(PEER_NOT_ADMITTED " its pg_quorum is too old for the cluster\n"
-						  "Install the version of pg_quorum that the members have.");
+		store_read_meta(worker->tree_rel)->format)
+		refusal = refuse_quietly(PEER_NOT_ADMITTED,
+								 "its pg_quorum is too old for the cluster",
+								 "Install the version of pg_quorum that the members have.");
 	return refusal;
 }
 
 /*
- * admission_refusal() -- decide about a batch from an unknown sender, or one
- * that is addressed to member 0.
- *
- * The caller has checked the batch's PeerHead.  Returns NULL if the batch is
- * accepted.  Else returns the refusal, palloc'd, in the form that is described
- * at PEER_TWIN.  Must be called in a transaction, with the store open.
+ * Is the batch for this cluster and this instance, and can that take batches?
  */
-char *
-admission_refusal(Relation store, const PeerHead *head, const char *bytes,
-				  uint32 len)
+static PeerError *
+judge_receiver(const PeerHead *head)
 {
-	if (head->to != 0)
-		return judge_stranger(store, head->from);
-	return judge_unaddressed(store, head, bytes, len);
+	const MemberMeta *meta = &worker->meta;
+	PeerError  *error = NULL;
+
+	if (worker->next_phase > PHASE_QUARANTINED)
+		return refuse_quietly(PEER_NOT_READY,
+							  "member is not ready to receive messages", "");
+	/* until it has joined, it knows neither its cluster's id nor its own */
+	if (head->to != 0 && meta->joining && worker->raft != NULL &&
+		(meta->cluster_id == 0 || head->to != meta->member_id))
+		return refuse_quietly(PEER_NOT_YET,
+							  "member has not joined the cluster yet", "");
+	if (head->cluster_id != meta->cluster_id &&
+		!(head->to == 0 && (head->cluster_id == 0 || meta->cluster_id == 0)))
+	{
+		error = refuse(PEER_WRONG, "message from another cluster",
+					   psprintf("The message belongs to cluster %016llx, this member to %016llx.",
+								(unsigned long long) head->cluster_id,
+								(unsigned long long) meta->cluster_id));
+		error->hint = "Check pg_quorum.initial_cluster and pg_quorum.initial_cluster_token on both members.";
+	}
+	else if (head->to != 0 && head->cluster_uid != 0 &&
+			 worker->cluster_uid != 0 &&
+			 head->cluster_uid != worker->cluster_uid)
+	{
+		error = refuse(PEER_WRONG, "message from another cluster",
+					   "The two clusters have the same token and the same first members.");
+		error->hint = psprintf("Check the address of member %016llx in the other cluster.",
+							   (unsigned long long) head->to);
+	}
+	else if (head->to != 0 && head->to == meta->member_id &&
+			 head->to_instance != 0 && head->to_instance != meta->instance)
+		error = refuse(PEER_WRONG, "message for another instance",
+					   psprintf("The message is for member %016llx, but this is not the instance that the sender knows as this member.",
+								(unsigned long long) head->to));
+	else if (worker->raft == NULL || worker->cause != CAUSE_NONE)
+		error = refuse_quietly(PEER_WRONG, "member is quarantined", "");
+	return error;
 }
 
 /*
- * admission_too_old() -- the refusal of a message of release 0836451; NULL for
- * any other message.
- *
- * Its header is shorter than PeerHead, but begins with the same two fields.
- * After this SQLSTATE it waits five seconds before it connects again.
+ * Must the sender stop for good?  An unknown one is accepted: it may be a new
+ * member that this one has not heard of yet.
  */
-const char *
-admission_too_old(const char *message, uint32 len)
+static PeerError *
+judge_sender(const PeerHead *head)
 {
-	static const uint32 beginning[] = {PEER_MAGIC, 1};
+	const char *objection = instances_objection(head);
+	const Quorum__Member *record;
+	PeerError  *error;
 
-	if (len < sizeof(beginning) ||
-		memcmp(message, beginning, sizeof(beginning)) != 0)
+	if (objection != NULL)
+		error = refuse(PEER_TWIN,
+					   psprintf("identity of member %016llx is held by another instance",
+								(unsigned long long) head->from), objection);
+	else if (peers_find(head->from) == NULL &&
+			 (record = store_find_member(worker->tree_rel,
+										 head->from)) != NULL &&
+			 record->removed)
+		error = refuse(PEER_REMOVED,
+					   psprintf("member %016llx was removed from the cluster",
+								(unsigned long long) head->from), "");
+	else
 		return NULL;
-	return "55000 its pg_quorum is too new; restart all members with the new version";
+	error->proof = proof_make(error->sqlstate, head);
+	return error;
 }
 
 /*
- * admission_prove() -- within ereport(): prove that this refusal of a batch
- * with this header comes from a member (proof.c).
- *
- * The proof is in a field that the server does not log.
+ * admission_refusal() -- why a message must be refused; NULL if it is accepted.
+ * Then it begins with a PeerHead.  In a turn.
  */
-int
-admission_prove(const char *sqlstate, const PeerHead *head)
+const PeerError *
+admission_refusal(const char *message, uint32 len)
 {
-	char		proof[PROOF_LEN];
+	PeerHead	head = {0};
+	PeerError  *error;
 
-	return proof_make(sqlstate, head, proof) ?
-		err_generic_string(PG_DIAG_CONSTRAINT_NAME, proof) : 0;
-}
+	memcpy(&head, message, Min(len, sizeof(head)));
+	/* the header of release 0836451 is shorter, but begins in the same way */
+	if (head.magic == PEER_MAGIC && head.version == 1)
+		return refuse_quietly(PEER_WRONG,
+							  "its pg_quorum is too new; restart all members with the new version",
+							  "");
+	if (len < sizeof(head) || head.magic != PEER_MAGIC ||
+		head.version < PEER_VERSION(CLUSTER_VERSION_OLDEST) ||
+		head.version > PEER_VERSION(CLUSTER_VERSION_NEWEST))
+		return refuse(PEER_MALFORMED, "invalid message from another member",
+					  psprintf("It has %u bytes, magic number %08X and version %u, this member knows versions %u to %u.",
+							   len, head.magic, head.version,
+							   PEER_VERSION(CLUSTER_VERSION_OLDEST),
+							   PEER_VERSION(CLUSTER_VERSION_NEWEST)));
+	error = judge_receiver(&head);
+	if (error != NULL)
+		return error;
+	/* an instance that asks to join is no member yet */
+	if (head.to == 0)
+		return judge_unaddressed(&head, message + sizeof(head),
+								 len - sizeof(head));
 
-/*
- * admission_raise() -- raise a refusal as an ERROR; does not return.
- *
- * A joining instance repeats its request many times.  These errors would fill
- * the log of a member that has nothing to do with them, so they are sent to
- * the client only.  log_min_messages is changed as by SET LOCAL.  So it has its
- * old value again after the error has ended the transaction.
- */
-void
-admission_raise(const char *refusal, const PeerHead *head)
-{
-	const char *message = refusal + strlen(PEER_TWIN) + 1;
-	int			length = strcspn(message, "\n");
-
-	if (strncmp(refusal, PEER_REMOVED, strlen(PEER_REMOVED)) != 0)
-		(void) set_config_option("log_min_messages", "panic", PGC_SUSET,
-								 PGC_S_SESSION, GUC_ACTION_LOCAL, true, 0,
-								 false);
-	ereport(ERROR,
-			(errcode(MAKE_SQLSTATE(refusal[0], refusal[1], refusal[2],
-								   refusal[3], refusal[4])),
-			 errmsg_internal("%.*s", length, message),
-			 message[length] != '\0' ?
-			 errdetail_internal("%s", message + length + 1) : 0,
-			 admission_prove(refusal, head)));
+	/*
+	 * Look at the sender first.  The ids that it has for the other members may
+	 * all have been replaced while it was away, and it must still learn that it
+	 * is no member any more.
+	 */
+	error = judge_sender(&head);
+	if (error == NULL && head.to != worker->meta.member_id)
+		error = refuse(PEER_WRONG, "message for another member",
+					   psprintf("The message is for member %016llx, this member is %016llx.",
+								(unsigned long long) head.to,
+								(unsigned long long) worker->meta.member_id));
+	return error;
 }

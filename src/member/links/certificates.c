@@ -28,8 +28,7 @@
 #include "member/links/certificates.h"
 #include "member/links/connection.h"
 #include "member/links/peers.h"
-
-#define CHECK_EVERY_MS			1000
+#include "member/shared/timeouts.h"
 
 typedef struct CertificateFile
 {
@@ -206,7 +205,7 @@ certificates_tick(void)
 	ClockTime	now = clock_now();
 	char		found[sizeof(problem)] = "";
 
-	if (!clock_exceeds(checked_at, now, CHECK_EVERY_MS))
+	if (!clock_exceeds(checked_at, now, RECHECK_MS))
 		return;
 	checked_at = now;
 	if (worker->npeers > 0)

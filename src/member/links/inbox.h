@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * inbox.h
- *	  Messages from other members: checking the sender, and the ring buffer.
+ *	  The ring buffer for messages from other members that backends read.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,20 +13,23 @@
 #ifndef PGQ_MEMBER_INBOX_H
 #define PGQ_MEMBER_INBOX_H
 
-#include "member/links/peer_head.h"
+#include "member/links/streams.h"
+
+/* What precedes each message in the ring buffer */
+typedef struct InboxItem
+{
+	StreamId	stream;
+	uint32		len;
+	bool		first;			/* of its connection */
+} InboxItem;
 
 extern Size inbox_shmem_size(void);
 extern void inbox_shmem_init(void);
 
-/* For any process */
-extern void inbox_require_worker(void);
-extern void inbox_check_sender(const PeerHead *head);
-extern bool inbox_sender_is_welcome(const PeerHead *head,
-									bool *misdirected);
-extern void member_receive(const char *bytes, uint32 len);
+extern void inbox_put(const InboxItem *item, const char *bytes);
 
-/* For the worker: the next batch, palloc'd; NULL if there is none */
-extern char *inbox_take(uint32 *len);
+/* For the worker: the next message, palloc'd; NULL if there is none */
+extern char *inbox_take(InboxItem *item);
 extern bool inbox_empty(void);
 
 #endif							/* PGQ_MEMBER_INBOX_H */

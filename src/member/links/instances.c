@@ -43,12 +43,10 @@
  */
 #include "postgres.h"
 
-#include "access/xlog.h"
-
 #include "member/links/instances.h"
 #include "member/links/link.h"
 #include "member/links/reach.h"
-#include "member/shared/shared.h"
+#include "member/shared/world.h"
 
 static PeerPin *
 find_pin(uint64 id)
@@ -107,70 +105,29 @@ instances_known(const Peer *peer)
 	return instance;
 }
 
-/*
- * instances_publish() -- copy what is known about the peers to shared memory.
- */
-void
-instances_publish(void)
+const char *
+instances_objection(const PeerHead *head)
 {
-	MemberShared *s = member_shared;
-	PeerIdentity table[MEMBER_MAX_PEERS * 2];
-	int			n = 0;
-	int			i;
-	int			j;
+	Peer	   *peer = peers_find(head->from);
+	const PeerPin *pin = find_pin(head->from);
+	uint64		known = peer != NULL ? instances_pinned(peer) :
+		pin != NULL ? pin->instance : 0;
 
-	memset(table, 0, sizeof(table));
-	for (i = 0; i < (int) worker->meta.npins; i++)
-	{
-		const PeerPin *pin = &worker->meta.pins[i];
-
-		table[n].id = pin->id;
-		table[n].instance = pin->instance;
-		table[n].incarnation = pin->incarnation;
-		table[n++].nonce = pin->nonce;
-	}
-	for (i = 0; i < worker->npeers && i < MEMBER_MAX_PEERS; i++)
-	{
-		const Peer *peer = &worker->peers[i];
-
-		if (peer->claim == 0)
-			continue;
-		for (j = 0; j < n && table[j].id != peer->id; j++)
-			;
-		if (j < n && table[j].instance == peer->claim)
-			continue;
-		memset(&table[j], 0, sizeof(PeerIdentity));
-		table[j].id = peer->id;
-		table[j].instance = peer->claim;
-		n = Max(n, j + 1);
-	}
-
-	SpinLockAcquire(&s->mutex);
-	for (i = 0; i < n; i++)
-		for (j = 0; j < s->nidentities; j++)
-			if (s->identities[j].id == table[i].id)
-			{
-				table[i].last_heard = s->identities[j].last_heard;
-				table[i].copy = s->identities[j].copy;
-			}
-	memcpy(s->identities, table, n * sizeof(PeerIdentity));
-	s->nidentities = n;
-	SpinLockRelease(&s->mutex);
-}
-
-ClockTime
-instances_last_heard(uint64 id)
-{
-	MemberShared *s = member_shared;
-	ClockTime	heard = 0;
-	int			i;
-
-	SpinLockAcquire(&s->mutex);
-	for (i = 0; i < s->nidentities; i++)
-		if (s->identities[i].id == id)
-			heard = s->identities[i].last_heard;
-	SpinLockRelease(&s->mutex);
-	return heard;
+	if (known != 0 && known != head->from_instance)
+		return "This instance has lost the data of the member, or belongs to another cluster.";
+	/* instances_judge() decides about a start that is not known yet */
+	if (pin == NULL || pin->instance != known ||
+		head->incarnation > pin->incarnation)
+		return peer != NULL && peer->copy != 0 && peer->copy == head->nonce ?
+			"The member is running at its address, and this instance is a copy of it." :
+			NULL;
+	if (head->incarnation < pin->incarnation)
+		return "A later incarnation of this member has been seen.";
+	if (head->nonce != pin->nonce)
+		return "Another instance with the same incarnation has been seen.";
+	if (peer != NULL)
+		peer->last_heard = clock_now();
+	return NULL;
 }
 
 /*
@@ -179,24 +136,14 @@ instances_last_heard(uint64 id)
 static void
 pin_sender(PeerPin *pin, const PeerHead *head)
 {
-	MemberShared *s = member_shared;
-	int			i;
-
 	if (pin == NULL)
 		pin = new_pin();
 	pin->id = head->from;
 	pin->instance = head->from_instance;
 	pin->incarnation = head->incarnation;
 	pin->nonce = head->nonce;
-	XLogFlush(logring_write_meta(worker->log_rel, &worker->meta,
-								 sizeof(MemberMeta)));
-	instances_publish();
-
-	SpinLockAcquire(&s->mutex);
-	for (i = 0; i < s->nidentities; i++)
-		if (s->identities[i].id == head->from)
-			s->identities[i].last_heard = clock_now();
-	SpinLockRelease(&s->mutex);
+	world_flush(logring_write_meta(worker->log_rel, &worker->meta,
+								   sizeof(MemberMeta)));
 }
 
 /*
@@ -209,54 +156,40 @@ ask_who_is_there(Peer *peer, const PeerHead *head)
 	if (peer->newcomer != head->nonce)
 	{
 		peer->newcomer = head->nonce;
-		peer->newcomer_since = link_batches_sent();
+		peer->newcomer_since = worker->links->batches;
 	}
 	peers_greet(peer);
 }
 
 /*
  * The start of a member that is known has sent a batch.  If it has received one
- * that was sent after another start appeared, both are running: let all
- * processes refuse the other one.
+ * that was sent after another start appeared, both are running: refuse the
+ * other one from now on.
  */
 static void
 find_copy(Peer *peer, const PeerHead *head)
 {
-	MemberShared *s = member_shared;
-	int			i;
-
 	if (peer->newcomer == 0 || head->heard_nonce != worker->nonce ||
 		(int32) (head->heard_batch - peer->newcomer_since) <= 0)
 		return;
-	SpinLockAcquire(&s->mutex);
-	for (i = 0; i < s->nidentities; i++)
-		if (s->identities[i].id == peer->id)
-			s->identities[i].copy = peer->newcomer;
-	SpinLockRelease(&s->mutex);
+	peer->copy = peer->newcomer;
 	peer->newcomer = 0;
 }
 
 /*
  * instances_judge() -- may the worker act on a batch with this head?  In a
- * turn.
- *
- * The sender was checked before (inbox.c).  But that was perhaps some time ago,
- * and this member or the sender may have another identity now.
+ * turn.  admission_refusal() has just accepted it.
  */
 SenderTrust
 instances_judge(const PeerHead *head)
 {
 	Peer	   *peer = peers_find(head->from);
 	PeerPin    *pin = find_pin(head->from);
-	uint64		known = peer != NULL ? instances_pinned(peer) :
-		pin != NULL ? pin->instance : 0;
 
-	if (head->to != worker->meta.member_id ||
-		head->cluster_id != worker->meta.cluster_id ||
-		(head->to_instance != 0 &&
-		 head->to_instance != worker->meta.instance) ||
-		(known != 0 && known != head->from_instance))
-		return SENDER_IGNORED;
+	Assert(head->to == worker->meta.member_id);
+	Assert(head->cluster_id == worker->meta.cluster_id);
+	Assert(head->to_instance == 0 ||
+		   head->to_instance == worker->meta.instance);
 	if (peer != NULL)
 	{
 		peer->heard_nonce = head->nonce;
@@ -285,8 +218,8 @@ instances_judge(const PeerHead *head)
 	if (pin != NULL && pin->instance == head->from_instance &&
 		head->incarnation <= pin->incarnation)
 	{
-		if (head->incarnation < pin->incarnation || head->nonce != pin->nonce)
-			return SENDER_IGNORED;
+		Assert(head->incarnation == pin->incarnation &&
+			   head->nonce == pin->nonce);
 		if (peer != NULL)
 			find_copy(peer, head);
 		return SENDER_ACCEPTED;
@@ -300,5 +233,6 @@ instances_judge(const PeerHead *head)
 	}
 	peer->newcomer = 0;
 	pin_sender(pin, head);
+	peer->last_heard = clock_now();
 	return SENDER_ACCEPTED;
 }

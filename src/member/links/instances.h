@@ -33,10 +33,7 @@ typedef enum SenderTrust
 
 extern SenderTrust instances_judge(const PeerHead *head);
 
-/* Copy what is known to shared memory, where backends check senders */
-extern void instances_publish(void);
-
-/* When was this member last heard from?  0: not since the server was started */
-extern ClockTime instances_last_heard(uint64 id);
+/* Why the sender is not the member that it claims to be; NULL if it may be */
+extern const char *instances_objection(const PeerHead *head);
 
 #endif							/* PGQ_MEMBER_INSTANCES_H */

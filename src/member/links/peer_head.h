@@ -69,12 +69,10 @@ typedef struct PeerHead
  */
 #define PEER_BATCH_MAX			(2 * (size_t) SETTING_REQUEST_BYTES_MAX)
 
-/*
- * SQLSTATEs of the errors that tell a sender to stop, or to try again later.
- *
- * Inside the member, a refusal is passed on as a string: one of these
- * SQLSTATEs, a space, the message, and optionally a newline and a detail.
- */
+/* SQLSTATEs of the errors that tell a sender to stop, or to try again later */
+#define PEER_MALFORMED			"08P01"
+#define PEER_WRONG				"55000"	/* the receiver is not the one for it */
+#define PEER_NOT_READY			"57P03"
 #define PEER_TWIN				"PQ001"	/* another instance uses its member
 										 * id */
 #define PEER_REMOVED			"PQ002"	/* it was removed from the cluster */
@@ -83,6 +81,7 @@ typedef struct PeerHead
 #define PEER_NOT_ADMITTED		"PQ004"	/* it may not join the cluster (yet) */
 #define PEER_NOT_REPLACED		"PQ005"	/* the member that it asks to replace
 										 * is running */
-#define REFUSAL_LEN				256
+#define PEER_TOO_OLD			"PQ006"	/* the receiver is release 0836451; the
+										 * sender finds this out itself */
 
 #endif							/* PGQ_MEMBER_PEER_HEAD_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * peers.c
- *	  The other members, and the messages that are sent to them.
+ *	  The other members, and the messages to and from them.
  *
  * All messages that are queued for a link during a turn of the worker are sent
  * as one batch (link.c).
@@ -21,8 +21,10 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "member/links/admission.h"
 #include "member/links/link.h"
 #include "member/links/peers.h"
+#include "member/links/pieces.h"
 #include "member/links/staleness.h"
 #include "member/links/token_key.h"
 #include "member/links/token_uses.h"
@@ -33,31 +35,15 @@
  */
 #define BATCH_BYTES				((size_t) 1024 * 1024)
 
-/*
- * The most that may wait in libpq's output buffer; above it, messages are
- * dropped.
- */
+/* The most that may wait on a link; above it, messages are dropped */
 #define MAX_BYTES_WAITING		((uint64) 64 * 1024 * 1024)
 
-const PeerCallbacks *peer_callbacks;
-
-/*
- * peers_init() -- set the callbacks.  Called once, before there are any peers.
- */
 void
-peers_init(const PeerCallbacks *callbacks)
+peers_create(const PeerCallbacks *callbacks)
 {
-	peer_callbacks = callbacks;
-}
-
-static void
-link_forget_batch(Link *link)
-{
-	/* the arrays are in the turn's memory context, which frees them */
-	quorum__peer_batch__init(&link->batch);
-	link->messages_size = link->forwards_size = link->refused_size = 0;
-	link->questions_size = link->answers_size = 0;
-	link->batch_bytes = 0;
+	worker->links = MemoryContextAllocZero(worker->context, sizeof(Links));
+	worker->links->callbacks = callbacks;
+	worker->links->staleness = staleness_create();
 }
 
 /*
@@ -67,31 +53,48 @@ link_forget_batch(Link *link)
 void
 peers_poll(void)
 {
-	ClockTime	now = clock_now();
 	int			i;
 	int			k;
 
 	for (i = 0; i < worker->npeers; i++)
 		for (k = 0; k < LINK_COUNT; k++)
-			link_poll(worker->peers[i].links[k], now);
+			link_poll(worker->peers[i].links[k]);
 }
 
-/*
- * peers_came_back() -- a member has connected to this one, so it is available
- * again: connect to it without waiting for the end of the pause.
- *
- * This is called once for each incoming connection, when its first batch has
- * been accepted.  So a member that refuses our connections is not called more
- * often, even if we accept its messages.
- */
-void
-peers_came_back(uint64 id)
-{
-	Peer	   *peer = peers_find(id);
-	int			k;
+/* ---------- receiving ---------- */
 
-	for (k = 0; peer != NULL && k < LINK_COUNT; k++)
+/* A NetworkDeliver */
+static const PeerError *
+deliver(const char *bytes, uint32 len, bool first)
+{
+	const PeerError *refusal = admission_refusal(bytes, len);
+	PeerHead	head;
+	Peer	   *peer;
+
+	if (refusal != NULL)
+		return refusal;
+	memcpy(&head, bytes, sizeof(head));
+	peer = peers_find(head.from);
+
+	/*
+	 * A member that connects is available again.  This counts once for each
+	 * connection, so a member that refuses ours is not called more often.
+	 */
+	for (int k = 0; first && peer != NULL && k < LINK_COUNT; k++)
 		link_retry_now(peer->links[k]);
+
+	if (head.offset == 0 && head.length == len - sizeof(head))
+		worker->links->callbacks->take(bytes, len);
+	else if (peer != NULL && head.link < LINK_COUNT)
+		pieces_take(peer->links[head.link], &head, bytes + sizeof(head),
+					len - sizeof(head));
+	return NULL;
+}
+
+void
+peers_receive(void)
+{
+	network_receive(deliver);
 }
 
 /* ---------- sending ---------- */
@@ -101,21 +104,28 @@ static void link_send_batch(Link *link);
 static bool
 link_can_send(Link *link)
 {
-	return link->state == LINK_READY && link->bytes_waiting < MAX_BYTES_WAITING;
+	return link->ready && network_waiting(link->out) < MAX_BYTES_WAITING;
 }
 
 /*
- * Make space for one more element in an array in the turn's memory context.
+ * Add a message with so many bytes to one of the arrays of a link's batch.
+ * They are in the turn's memory context, and double when they are full.
  */
-static void *
-grow_array(void *array, size_t n, size_t *size, size_t element)
-{
-	if (n < *size)
-		return array;
-	*size = Max(*size * 2, 16);
-	return array == NULL ? palloc(*size * element) :
-		repalloc(array, *size * element);
-}
+#define QUEUE(link, field, message, bytes) \
+	do { \
+		size_t		n_ = (link)->batch.n_##field++; \
+		\
+		if (n_ == 0) \
+			(link)->batch.field = palloc(16 * sizeof(void *)); \
+		else if (n_ >= 16 && (n_ & (n_ - 1)) == 0) \
+			(link)->batch.field = repalloc((link)->batch.field, \
+										   2 * n_ * sizeof(void *)); \
+		(link)->batch.field[n_] = (message); \
+		(link)->queued = true; \
+		(link)->batch_bytes += (bytes); \
+		if ((link)->batch_bytes >= BATCH_BYTES) \
+			link_send_batch(link); \
+	} while (0)
 
 /*
  * The link to use for a message; NULL if it cannot be sent.  If the express
@@ -145,18 +155,14 @@ peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
 	bool		bulk = message->type == RAFT_MSG_APP ||
 		message->type == RAFT_MSG_PROP;
 	Link	   *link = link_for(peer, bulk ? LINK_BULK : LINK_EXPRESS);
+	size_t		bytes = 0;
 	size_t		i;
 
 	if (link == NULL || link_is_stalled(peer->links[LINK_BULK]))
 		return;
-	link->batch.messages = grow_array(link->batch.messages,
-									  link->batch.n_messages,
-									  &link->messages_size, sizeof(void *));
-	link->batch.messages[link->batch.n_messages++] = message;
 	for (i = 0; i < message->n_entries; i++)
-		link->batch_bytes += message->entries[i]->data.len;
-	if (link->batch_bytes >= BATCH_BYTES)
-		link_send_batch(link);
+		bytes += message->entries[i]->data.len;
+	QUEUE(link, messages, message, bytes);
 }
 
 /*
@@ -178,13 +184,7 @@ peers_queue_forward(Peer *peer, uint64 term, uint64 request,
 	forward->request = request;
 	forward->command.data = (uint8_t *) command;
 	forward->command.len = len;
-	link->batch.forwards = grow_array(link->batch.forwards,
-									  link->batch.n_forwards,
-									  &link->forwards_size, sizeof(void *));
-	link->batch.forwards[link->batch.n_forwards++] = forward;
-	link->batch_bytes += len;
-	if (link->batch_bytes >= BATCH_BYTES)
-		link_send_batch(link);
+	QUEUE(link, forwards, forward, len);
 	return true;
 }
 
@@ -205,9 +205,7 @@ peers_queue_refusal(Peer *peer, const Quorum__Forward *forward,
 	refusal->request = forward->request;
 	refusal->term = forward->term;
 	refusal->reason = reason;
-	link->batch.refused = grow_array(link->batch.refused, link->batch.n_refused,
-									 &link->refused_size, sizeof(void *));
-	link->batch.refused[link->batch.n_refused++] = refusal;
+	QUEUE(link, refused, refusal, 0);
 }
 
 /*
@@ -221,13 +219,7 @@ peers_queue_question(Peer *peer, Quorum__Question *question)
 
 	if (link == NULL)
 		return false;
-	link->batch.questions = grow_array(link->batch.questions,
-									   link->batch.n_questions,
-									   &link->questions_size, sizeof(void *));
-	link->batch.questions[link->batch.n_questions++] = question;
-	link->batch_bytes += question->payload.len;
-	if (link->batch_bytes >= BATCH_BYTES)
-		link_send_batch(link);
+	QUEUE(link, questions, question, question->payload.len);
 	return true;
 }
 
@@ -240,14 +232,8 @@ peers_queue_answer(Peer *peer, Quorum__Answer *answer)
 {
 	Link	   *link = link_for(peer, LINK_EXPRESS);
 
-	if (link == NULL)
-		return;
-	link->batch.answers = grow_array(link->batch.answers, link->batch.n_answers,
-									 &link->answers_size, sizeof(void *));
-	link->batch.answers[link->batch.n_answers++] = answer;
-	link->batch_bytes += answer->payload.len;
-	if (link->batch_bytes >= BATCH_BYTES)
-		link_send_batch(link);
+	if (link != NULL)
+		QUEUE(link, answers, answer, answer->payload.len);
 }
 
 static void
@@ -271,7 +257,7 @@ link_send_batch(Link *link)
 {
 	size_t		i;
 
-	if (link->state == LINK_READY)
+	if (link->ready)
 	{
 		if (link->kind == LINK_EXPRESS)
 		{
@@ -284,10 +270,12 @@ link_send_batch(Link *link)
 	}
 	else
 		for (i = 0; i < link->batch.n_forwards; i++)
-			peer_callbacks->refused(link->batch.forwards[i]->request,
-									link->batch.forwards[i]->term,
-									QUORUM__REFUSAL__REASON__NOT_NOW);
-	link_forget_batch(link);
+			worker->links->callbacks->refused(link->batch.forwards[i]->request,
+											  link->batch.forwards[i]->term,
+											  QUORUM__REFUSAL__REASON__NOT_NOW);
+	quorum__peer_batch__init(&link->batch);
+	link->queued = false;
+	link->batch_bytes = 0;
 }
 
 /*
@@ -306,12 +294,8 @@ peers_flush(void)
 		{
 			Link	   *link = worker->peers[i].links[k];
 
-			if (link->batch.n_messages > 0 || link->batch.n_forwards > 0 ||
-				link->batch.n_refused > 0 || link->batch.report != NULL ||
-				link->batch.n_questions > 0 || link->batch.n_answers > 0 ||
-				link->batch.n_members > 0 || link->batch.removed ||
-				link->batch.refused_claim != 0 ||
-				(link->kind == LINK_EXPRESS && link->state == LINK_READY &&
+			if (link->queued ||
+				(link->kind == LINK_EXPRESS && link->ready &&
 				 (link->peer->key_due || link->peer->probe_due ||
 				  token_uses_due(link->peer))))
 				link_send_batch(link);
@@ -320,106 +304,47 @@ peers_flush(void)
 }
 
 /*
- * Send a chunk of a snapshot, and open the link for it if necessary.  Returns
- * false if the chunk cannot be sent now.
+ * Send a chunk of a snapshot, a request to join or its answer, and open the
+ * link for it if necessary.  Returns false if it cannot be sent now.
+ *
+ * The last two are addressed to member 0, because an instance that joins does
+ * not know its id, and may not know which one is in use at the peer's address.
  */
 bool
 peers_send_state(Peer *peer, Quorum__PeerBatch *batch)
 {
 	Link	   *link = peer->links[LINK_STATE];
 
+	if (!link->wanted)
+		worker_again();
 	link->wanted = true;
-	if (link->state != LINK_READY || link->blocked)
+	if (!link->ready || network_waiting(link->out) > 0)
 		return false;
-	link_put(link, batch);
-	return link->state == LINK_READY;
+	if (batch->chunk != NULL)
+		link_put(link, batch);
+	else
+		link_put_to(link, 0, batch);
+	return link->ready;
 }
 
-/*
- * Send a request to join.  It is addressed to member 0, because this instance
- * may not know which member id is in use at the peer's address.
- */
 bool
 peers_send_join(Peer *peer, Quorum__JoinRequest *join)
 {
-	Link	   *link = peer->links[LINK_STATE];
-	Quorum__PeerBatch batch;
+	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
 
-	link->wanted = true;
-	if (link->state != LINK_READY || link->blocked)
-		return false;
-	quorum__peer_batch__init(&batch);
 	batch.join = join;
-	link_put_to(link, 0, &batch);
-	return link->state == LINK_READY;
+	return peers_send_state(peer, &batch);
 }
 
-/*
- * Tell an instance that has asked to join which member it is now.  Addressed
- * to member 0 for the same reason.
- */
-void
-peers_send_welcome(Peer *peer, Quorum__Welcome *welcome)
-{
-	Link	   *link = peer->links[LINK_STATE];
-	Quorum__PeerBatch batch;
-
-	link->wanted = true;
-	if (link->state != LINK_READY || link->blocked)
-		return;
-	quorum__peer_batch__init(&batch);
-	batch.welcome = welcome;
-	link_put_to(link, 0, &batch);
-}
-
-/*
- * Send a member the list of all members as of a configuration entry.  members
- * must stay valid until peers_flush().
- */
-void
-peers_queue_members(Peer *peer, Quorum__Member **members, int n, uint64 index)
+Quorum__PeerBatch *
+peers_batch(Peer *peer)
 {
 	Link	   *link = link_for(peer, LINK_EXPRESS);
 
 	if (link == NULL)
-		return;
-	link->batch.members = members;
-	link->batch.n_members = n;
-	link->batch.members_index = index;
-}
-
-/*
- * Tell a member that it was removed from the cluster.
- */
-void
-peers_queue_removed(Peer *peer)
-{
-	Link	   *link = link_for(peer, LINK_EXPRESS);
-
-	if (link != NULL)
-		link->batch.removed = true;
-}
-
-/*
- * Tell a member that has passed on the request of a joining instance to refuse
- * that instance (admission_refuse_claim()).
- */
-void
-peers_queue_refused_claim(Peer *peer, uint64 claim)
-{
-	Link	   *link = link_for(peer, LINK_EXPRESS);
-
-	if (link != NULL)
-		link->batch.refused_claim = claim;
-}
-
-void
-peers_send_report(Peer *peer, Quorum__StateReport *report)
-{
-	Link	   *link = link_for(peer, LINK_EXPRESS);
-
-	if (link != NULL)
-		link->batch.report = report;
+		return NULL;
+	link->queued = true;
+	return &link->batch;
 }
 
 void
@@ -435,8 +360,7 @@ peers_greet(Peer *peer)
 bool
 peers_connected(Peer *peer)
 {
-	return peer->links[LINK_EXPRESS]->state == LINK_READY ||
-		peer->links[LINK_BULK]->state == LINK_READY;
+	return peer->links[LINK_EXPRESS]->ready || peer->links[LINK_BULK]->ready;
 }
 
 bool
@@ -499,7 +423,7 @@ peers_connected_since(Peer *peer)
 {
 	Link	   *link = peer->links[LINK_EXPRESS];
 
-	return link->state == LINK_READY ? link->ready_at : CLOCK_NEVER;
+	return link->ready ? link->ready_at : CLOCK_NEVER;
 }
 
 /* ---------- the set of peers ---------- */
@@ -515,6 +439,27 @@ peers_find(uint64 id)
 	return NULL;
 }
 
+/*
+ * peers_progress() -- on the leader: what the core knows about a member.  False:
+ * it is none.
+ */
+bool
+peers_progress(uint64 id, struct raft_peer_status *progress)
+{
+	struct raft_peer_status all[RAFT_MAX_PEERS];
+	size_t		n = raft_peers(worker->raft, all, RAFT_MAX_PEERS);
+
+	for (size_t i = 0; i < n; i++)
+	{
+		if (all[i].id == id)
+		{
+			*progress = all[i];
+			return true;
+		}
+	}
+	return false;
+}
+
 static void
 peer_set(Peer *peer, const Quorum__Member *member)
 {
@@ -526,8 +471,8 @@ peer_set(Peer *peer, const Quorum__Member *member)
 			pfree(peer->conninfo);
 		peer->conninfo = MemoryContextStrdup(worker->context, member->conninfo);
 		for (k = 0; k < LINK_COUNT; k++)
-			if (peer->links[k]->state != LINK_DOWN)
-				link_close(peer->links[k], NULL);
+			if (peer->links[k]->out != NULL)
+				link_close(peer->links[k]);
 	}
 	if (peer->name == NULL || strcmp(peer->name, member->name) != 0)
 	{
@@ -571,6 +516,7 @@ peers_set(List *members)
 
 		if (member->id == worker->meta.member_id || member->conninfo[0] == '\0')
 			continue;
+		Assert(member->id != 0 && peers_find(member->id) == NULL);
 		peer = &worker->peers[worker->npeers++];
 		for (i = 0; i < nold; i++)
 		{
@@ -595,126 +541,21 @@ peers_set(List *members)
 		if (old[i].id == 0)
 			continue;
 		for (k = 0; k < LINK_COUNT; k++)
-		{
-			link_close(old[i].links[k], NULL);
-			if (old[i].links[k]->last_error != NULL)
-				pfree(old[i].links[k]->last_error);
-			pfree(old[i].links[k]);
-		}
+			link_free(old[i].links[k]);
 		pfree(old[i].name);
 		pfree(old[i].conninfo);
 	}
 	if (old != NULL)
 		pfree(old);
-	links_changed = true;
 }
 
 /*
- * peers_shutdown() -- close all links and empty the list of peers.
+ * peers_shutdown() -- close the connections to and from all peers, and forget
+ * the peers.
  */
 void
 peers_shutdown(void)
 {
-	Peer	   *peers = worker->peers;
-	int			n = worker->npeers;
-	int			i;
-	int			k;
-
-	worker->peers = NULL;
-	worker->npeers = 0;
-	for (i = 0; i < n; i++)
-	{
-		for (k = 0; k < LINK_COUNT; k++)
-			link_free(peers[i].links[k]);
-		pfree(peers[i].name);
-		pfree(peers[i].conninfo);
-	}
-	if (peers != NULL)
-		pfree(peers);
-	links_changed = true;
-}
-
-/* ---------- waiting ---------- */
-
-/*
- * Must the wait event set be built again, because a socket was opened, closed
- * or replaced?
- */
-bool
-peers_events_stale(void)
-{
-	return links_changed;
-}
-
-/*
- * Add all open sockets to a new wait event set.
- */
-int
-peers_add_events(WaitEventSet *set)
-{
-	int			n = 0;
-	int			i;
-	int			k;
-
-	for (i = 0; i < worker->npeers; i++)
-	{
-		for (k = 0; k < LINK_COUNT; k++)
-		{
-			Link	   *link = worker->peers[i].links[k];
-			pgsocket	socket = link_socket(link);
-
-			link->event_pos = -1;
-			if (socket == PGINVALID_SOCKET)
-				continue;
-			link->event_mask = link_events(link);
-			link->event_pos = AddWaitEventToSet(set, link->event_mask,
-												socket, NULL, link);
-			n++;
-		}
-	}
-	links_changed = false;
-	return n;
-}
-
-/*
- * Note an event on a socket; peers_poll() reacts to it.
- */
-void
-peers_event(void *link_ptr, uint32 events)
-{
-	Link	   *link = link_ptr;
-
-	if ((events & WL_SOCKET_READABLE) && link->state == LINK_READY)
-		link->has_input = true;
-	/* the peer has taken something, though there may be much more to send */
-	if ((events & WL_SOCKET_WRITEABLE) && link->blocked)
-		link->since = clock_now();
-}
-
-/*
- * Update the events that are waited for on each socket.
- */
-void
-peers_prepare_wait(WaitEventSet *set)
-{
-	int			i;
-	int			k;
-
-	for (i = 0; i < worker->npeers; i++)
-	{
-		for (k = 0; k < LINK_COUNT; k++)
-		{
-			Link	   *link = worker->peers[i].links[k];
-			uint32		mask;
-
-			if (link->event_pos < 0)
-				continue;
-			mask = link_events(link);
-			if (mask != link->event_mask)
-			{
-				link->event_mask = mask;
-				ModifyWaitEvent(set, link->event_pos, mask, NULL);
-			}
-		}
-	}
+	peers_set(NIL);
+	network_hang_up();
 }

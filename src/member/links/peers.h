@@ -13,14 +13,12 @@
 #ifndef PGQ_MEMBER_PEERS_H
 #define PGQ_MEMBER_PEERS_H
 
-#include "storage/latch.h"
-
 #include "clock.h"
 #include "member/shared/shared.h"
 #include "member/shared/worker_state.h"
 #include "peer.pb-c.h"
 
-/* The kinds of links.  Each link is one libpq connection to a peer. */
+/* The kinds of links.  Each link is one connection to a peer. */
 typedef enum LinkKind
 {
 	LINK_EXPRESS,				/* heartbeats, votes, acknowledgements, reads */
@@ -70,6 +68,8 @@ typedef struct Peer
 	 */
 	uint64		newcomer;
 	uint32		newcomer_since; /* batches sent before it was first heard */
+	uint64		copy;			/* a start that runs beside it; 0: none */
+	ClockTime	last_heard;		/* from the known start; 0: never */
 
 	/* while the cluster is being founded (membership/founding.c) */
 	uint64		met;			/* the instance that has named this one since
@@ -123,6 +123,9 @@ typedef struct Peer
 /* Functions that a link calls to inform other parts of the worker */
 typedef struct PeerCallbacks
 {
+	/* a batch has arrived; it begins with a PeerHead */
+	void		(*take) (const char *bytes, uint32 len);
+
 	/* a command that was queued for the leader of this term was not sent */
 	void		(*refused) (uint64 request, uint64 term,
 							Quorum__Refusal__Reason reason);
@@ -137,7 +140,7 @@ typedef struct PeerCallbacks
 	void		(*not_replaced) (void);
 } PeerCallbacks;
 
-extern void peers_init(const PeerCallbacks *callbacks);
+extern void peers_create(const PeerCallbacks *callbacks);
 
 /*
  * Replace the list of peers by these Quorum__Members; keeps the links to peers
@@ -146,12 +149,11 @@ extern void peers_init(const PeerCallbacks *callbacks);
 extern void peers_set(List *members);
 extern void peers_shutdown(void);
 extern Peer *peers_find(uint64 id);
+extern bool peers_progress(uint64 id, struct raft_peer_status *progress);
 extern bool peers_connected(Peer *peer);
 extern bool peers_any_connected(void);
 extern uint64 peers_successor(void);
 extern ClockTime peers_connected_since(Peer *peer);
-/* This member has connected to us: connect to it without delay */
-extern void peers_came_back(uint64 id);
 
 /*
  * Queue messages, which peers_flush() sends.  Everything that the arguments
@@ -164,27 +166,22 @@ extern void peers_queue_refusal(Peer *peer, const Quorum__Forward *forward,
 								Quorum__Refusal__Reason reason);
 extern bool peers_queue_question(Peer *peer, Quorum__Question *question);
 extern void peers_queue_answer(Peer *peer, Quorum__Answer *answer);
-extern void peers_queue_members(Peer *peer, Quorum__Member **members, int n,
-								uint64 index);
-extern void peers_queue_removed(Peer *peer);
-extern void peers_queue_refused_claim(Peer *peer, uint64 claim);
+
+/* The next batch on the express link, to set a field in it; NULL: it is down */
+extern Quorum__PeerBatch *peers_batch(Peer *peer);
 
 /* Send an empty batch, whose header says who we are */
 extern void peers_greet(Peer *peer);
-extern void peers_send_report(Peer *peer, Quorum__StateReport *report);
 extern void peers_flush(void);	/* send all that is queued */
 
 /* Send at once, without queueing.  False: the link is down or busy */
 extern bool peers_send_state(Peer *peer, Quorum__PeerBatch *batch);
 extern bool peers_send_join(Peer *peer, Quorum__JoinRequest *join);
-extern void peers_send_welcome(Peer *peer, Quorum__Welcome *welcome);
 
-/* For the worker's event loop */
-/* Connect, read answers, and notice failures */
+/* Connect, and notice failures */
 extern void peers_poll(void);
-extern int	peers_add_events(WaitEventSet *set);	/* returns their number */
-extern bool peers_events_stale(void);
-extern void peers_prepare_wait(WaitEventSet *set);
-extern void peers_event(void *link, uint32 events);
+
+/* Take or refuse the batches that have arrived.  In a turn. */
+extern void peers_receive(void);
 
 #endif							/* PGQ_MEMBER_PEERS_H */

@@ -13,7 +13,10 @@
 #ifndef PGQ_MEMBER_PIECES_H
 #define PGQ_MEMBER_PIECES_H
 
-extern const char *pieces_join(const char *message, uint32 *len);
-extern void pieces_forget(void);
+#include "member/links/link.h"
+
+/* Take a piece that has come on the peer's counterpart of this link */
+extern void pieces_take(Link *link, const PeerHead *head, const char *piece,
+						uint32 size);
 
 #endif							/* PGQ_MEMBER_PIECES_H */

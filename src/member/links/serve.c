@@ -14,7 +14,7 @@
  * backend then only waits for the end.  This saves two context switches and a
  * copy for each message.  If the connection is encrypted, or the worker cannot
  * be reached, the backend reads the messages and puts them into the worker's
- * ring buffer (inbox.c).
+ * ring buffer (inbox.c).  In both cases the worker checks the sender.
  *
  * When the server is shut down, the worker needs the messages of the other
  * members until it ends (leave.c).  So these sessions end after it.
@@ -39,31 +39,20 @@
 #include "storage/latch.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
+#include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
-#include "member/links/admission.h"
 #include "member/links/inbox.h"
+#include "member/links/peer_head.h"
 #include "member/links/serve.h"
 #include "member/links/streams.h"
 #include "member/shared/procedure.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
+#include "member/shared/timeouts.h"
 #include "compat.h"
-
-/*
- * After a refusal, input is read for this long, in ms, so that the sender
- * receives the error message.
- */
-#define DRAIN_MS				1000
-
-/*
- * How often to check whether the session must end, in ms: usually, and after
- * SIGTERM.  The worker ends most sessions by itself.
- */
-#define CHECK_END_MS			1000
-#define CHECK_SOON_MS			10
 
 /* Is a message being received? */
 static volatile sig_atomic_t within_message = false;
@@ -133,7 +122,7 @@ socket_is_plain(void)
 static bool
 send_descriptor(uint64 cookie)
 {
-	StreamOffer offer;
+	StreamId	offer;
 	struct iovec part = {&offer, sizeof(offer)};
 	union
 	{
@@ -179,7 +168,6 @@ hand_over(void)
 		before_shmem_exit(end_stream_at_exit, (Datum) 0);
 		exit_callback_registered = true;
 	}
-	slot->cookie = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
 	pg_atomic_exchange_u32(&slot->state, STREAM_OFFERED);
 	if (!send_descriptor(slot->cookie))
 	{
@@ -253,22 +241,28 @@ check_end(void)
  * The input that the client still sends is read and ignored for a moment.
  * Closing a socket with unread input would reset the connection, and the
  * client might not receive the error message.
+ *
+ * The proof is in a field that the server does not log.
  */
 static void
 refuse(const StreamSlot *slot)
 {
-	ClockTime	until = clock_plus_ms(clock_now(), DRAIN_MS);
+	ClockTime	until = clock_plus_ms(clock_now(), RECHECK_MS);
 	static uint32 wait_event = 0;
 	char		forgotten[8192];
 
+	if (slot->quiet)
+		SetConfigOption("log_min_messages", "panic", PGC_SUSET, PGC_S_SESSION);
 	PG_TRY();
 	{
-		if (slot->refusal[0] != '\0')
-			admission_raise(slot->refusal, &slot->head);
-		inbox_check_sender(&slot->head);
+		const char *s = slot->sqlstate;
+
 		ereport(ERROR,
-				(errcode(ERRCODE_PROTOCOL_VIOLATION),
-				 errmsg("invalid message from another member")));
+				(errcode(MAKE_SQLSTATE(s[0], s[1], s[2], s[3], s[4])),
+				 errmsg_internal("%s", slot->message),
+				 slot->detail[0] ? errdetail_internal("%s", slot->detail) : 0,
+				 slot->hint[0] ? errhint("%s", slot->hint) : 0,
+				 err_generic_string(PG_DIAG_CONSTRAINT_NAME, slot->proof)));
 	}
 	PG_CATCH();
 	{
@@ -325,7 +319,7 @@ wait_for_worker(void)
 		check_end();
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH |
 						 (ShutdownRequestPending ? WL_TIMEOUT : 0),
-						 CHECK_SOON_MS,
+						 POLL_MS,
 						 pgq_wait_event(&wait_event, "QuorumPeerStream"));
 		ResetLatch(MyLatch);
 	}
@@ -345,6 +339,8 @@ next_message(void)
 	for (;;)
 	{
 		check_end();
+		if (pg_atomic_read_u32(&my_stream()->state) == STREAM_REFUSED)
+			refuse(my_stream());
 		pq_startmsgread();
 		rc = pq_getbyte_if_available(&type);
 		if (rc > 0)
@@ -355,8 +351,8 @@ next_message(void)
 		ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_READABLE,
 						NULL);
 		if (WaitEventSetWait(FeBeWaitSet,
-							 ShutdownRequestPending ? CHECK_SOON_MS :
-							 CHECK_END_MS, &event, 1,
+							 ShutdownRequestPending ? POLL_MS :
+							 RECHECK_MS, &event, 1,
 							 pgq_wait_event(&wait_event,
 											"QuorumPeerRead")) == 0)
 			continue;
@@ -368,6 +364,20 @@ next_message(void)
 }
 
 /*
+ * Raise ERROR 57P03 unless the worker is running and takes messages.
+ */
+static void
+require_worker(void)
+{
+	MemberRole	role = member_shared->status.role;
+
+	if (role == MEMBER_STOPPED || role == MEMBER_IDLE)
+		ereport(ERROR,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errmsg("member is not ready to receive messages")));
+}
+
+/*
  * Read the messages in this backend and put them into the worker's ring
  * buffer, until the client ends COPY mode.
  */
@@ -375,8 +385,10 @@ static void
 read_here(void)
 {
 	StringInfoData data;
+	InboxItem	item = {{pgq_my_procno(), my_stream()->cookie}, 0, true};
 	bool		done = false;
 
+	pg_atomic_exchange_u32(&my_stream()->state, STREAM_ADOPTED);
 	initStringInfo(&data);
 	while (!done)
 	{
@@ -391,7 +403,10 @@ read_here(void)
 		switch (type)
 		{
 			case 'd':			/* CopyData */
-				member_receive(data.data, data.len);
+				require_worker();
+				item.len = data.len;
+				inbox_put(&item, data.data);
+				item.first = false;
 				break;
 			case 'c':			/* CopyDone */
 			case 'f':			/* CopyFail */
@@ -427,7 +442,7 @@ member_serve_peer(void)
 	StringInfoData answer;
 
 	member_require_preload();
-	inbox_require_worker();
+	require_worker();
 	if (whereToSendOutput != DestRemote || MyProcPort == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -444,6 +459,7 @@ member_serve_peer(void)
 	pq_flush();
 
 	count_in();
+	my_stream()->cookie = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
 	pqsignal(SIGTERM, note_sigterm);
 	PG_TRY();
 	{

@@ -34,22 +34,16 @@
  */
 #include "postgres.h"
 
-#include <time.h>
-
-#include "member/links/peers.h"
+#include "member/links/link.h"
 #include "member/links/staleness.h"
 #include "member/shared/shared.h"
+#include "member/shared/world.h"
 
 /*
  * The number of ticks whose times are remembered.  A leader that has had no
  * answer from a quorum for longer proves nothing.
  */
 #define TICK_TIMES			128
-
-static uint64 ticks;			/* counted since the worker started */
-static uint64 tick_times[TICK_TIMES];
-/* newest tick that was used to prove the leader's own state */
-static uint64 own_proved;
 
 /*
  * A time that can be published when the log has been applied up to an index.
@@ -62,50 +56,33 @@ typedef struct Evidence
 	uint64		since;			/* 0: none */
 } Evidence;
 
-static Evidence waiting;
-static Evidence newest;
-
-/*
- * Times in messages are counted from a random number, which is new at each
- * start.  So a time that was sent before a restart is recognized as invalid.
- */
-static uint64 wire_base;
-static uint64 started;
-
-/*
- * staleness_clock() -- a monotonic clock, in microseconds.
- *
- * Nobody can set this clock, and it is the same for all processes.  If the
- * system supports it, the clock also runs while the machine is suspended.
- */
-uint64
-staleness_clock(void)
+typedef struct Staleness
 {
-	struct timespec now;
+	uint64		ticks;			/* counted since the worker started */
+	uint64		tick_times[TICK_TIMES];
+	/* newest tick that was used to prove the leader's own state */
+	uint64		own_proved;
+	Evidence	waiting;
+	Evidence	newest;
 
-#ifdef CLOCK_BOOTTIME
-	clock_gettime(CLOCK_BOOTTIME, &now);
-#else
-	clock_gettime(CLOCK_MONOTONIC, &now);
-#endif
-	return (uint64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
+	/*
+	 * Times in messages are counted from a random number, which is new at each
+	 * start.  So a time that was sent before a restart is recognized as
+	 * invalid.
+	 */
+	uint64		wire_base;
+	uint64		started;
+} Staleness;
 
-/*
- * staleness_start() -- forget all times.  Called when the worker starts.
- */
-void
-staleness_start(void)
+Staleness *
+staleness_create(void)
 {
-	if (!pg_strong_random(&wire_base, sizeof(wire_base)))
-		elog(ERROR, "could not generate a random number");
-	started = staleness_clock();
-	ticks = 0;
-	own_proved = 0;
-	memset(tick_times, 0, sizeof(tick_times));
-	memset(&waiting, 0, sizeof(waiting));
-	memset(&newest, 0, sizeof(newest));
+	Staleness  *s = MemoryContextAllocZero(worker->context, sizeof(Staleness));
+
+	s->wire_base = world_random_number();
+	s->started = staleness_clock();
 	pg_atomic_write_u64(&member_shared->fresh_since, 0);
+	return s;
 }
 
 /*
@@ -117,8 +94,10 @@ staleness_start(void)
 void
 staleness_tick(void)
 {
-	ticks++;
-	tick_times[ticks % TICK_TIMES] = staleness_clock();
+	Staleness  *s = worker->links->staleness;
+
+	s->ticks++;
+	s->tick_times[s->ticks % TICK_TIMES] = staleness_clock();
 }
 
 static void
@@ -141,25 +120,28 @@ publish(uint64 since)
 void
 staleness_note(uint64 index, uint64 since)
 {
+	Staleness  *s = worker->links->staleness;
 	Evidence	evidence = {index, since};
 
 	if (index <= worker->applied)
 		publish(since);
-	else if (waiting.since == 0)
-		waiting = evidence;
-	else if (since > newest.since)
-		newest = evidence;
+	else if (s->waiting.since == 0)
+		s->waiting = evidence;
+	else if (since > s->newest.since)
+		s->newest = evidence;
 }
 
 /* Publish the times whose index has been applied meanwhile. */
 static void
 settle_evidence(void)
 {
-	while (waiting.since != 0 && waiting.index <= worker->applied)
+	Staleness  *s = worker->links->staleness;
+
+	while (s->waiting.since != 0 && s->waiting.index <= worker->applied)
 	{
-		publish(waiting.since);
-		waiting = newest;
-		newest.since = 0;
+		publish(s->waiting.since);
+		s->waiting = s->newest;
+		s->newest.since = 0;
 	}
 }
 
@@ -172,7 +154,8 @@ settle_evidence(void)
 static void
 prove_times(void)
 {
-	bool		wanted = own_proved < ticks;
+	Staleness  *s = worker->links->staleness;
+	bool		wanted = s->own_proved < s->ticks;
 	struct raft_status status;
 	struct raft_quorum_status quorum;
 	uint64		proved;
@@ -180,21 +163,21 @@ prove_times(void)
 
 	for (i = 0; i < worker->npeers && !wanted; i++)
 		wanted = worker->peers[i].asked_time != 0 &&
-			worker->peers[i].asked_tick < ticks;
+			worker->peers[i].asked_tick < s->ticks;
 	if (!wanted)
 		return;
 
 	raft_status(worker->raft, &status);
 	raft_quorum_status(worker->raft, &quorum);
 	if (!status.commit_in_term ||
-		quorum.echo_ticks >= Min(ticks, TICK_TIMES))
+		quorum.echo_ticks >= Min(s->ticks, TICK_TIMES))
 		return;
-	proved = ticks - quorum.echo_ticks;
+	proved = s->ticks - quorum.echo_ticks;
 
-	if (proved > own_proved)
+	if (proved > s->own_proved)
 	{
-		own_proved = proved;
-		staleness_note(status.commit, tick_times[proved % TICK_TIMES]);
+		s->own_proved = proved;
+		staleness_note(status.commit, s->tick_times[proved % TICK_TIMES]);
 	}
 	for (i = 0; i < worker->npeers; i++)
 	{
@@ -229,7 +212,9 @@ staleness_turn(void)
 void
 staleness_attach(Peer *peer, Quorum__PeerBatch *batch)
 {
-	batch->sent_time = wire_base + (staleness_clock() - started);
+	Staleness  *s = worker->links->staleness;
+
+	batch->sent_time = s->wire_base + (staleness_clock() - s->started);
 	if (worker->role == MEMBER_LEADER && peer->proved_time != 0)
 	{
 		batch->proved_time = peer->proved_time;
@@ -246,6 +231,7 @@ staleness_attach(Peer *peer, Quorum__PeerBatch *batch)
 void
 staleness_receive(uint64 from, const Quorum__PeerBatch *batch)
 {
+	Staleness  *s = worker->links->staleness;
 	Peer	   *peer = peers_find(from);
 
 	if (peer == NULL || batch->sent_time == 0)
@@ -255,20 +241,20 @@ staleness_receive(uint64 from, const Quorum__PeerBatch *batch)
 	else if (peer->asked_time == 0)
 	{
 		peer->asked_time = batch->sent_time;
-		peer->asked_tick = ticks;
+		peer->asked_tick = s->ticks;
 	}
 	else
 	{
 		peer->latest_time = batch->sent_time;
-		peer->latest_tick = ticks;
+		peer->latest_tick = s->ticks;
 	}
 
 	if (batch->proved_time != 0)
 	{
-		uint64		elapsed = batch->proved_time - wire_base;
+		uint64		elapsed = batch->proved_time - s->wire_base;
 
-		if (elapsed <= staleness_clock() - started)
-			staleness_note(batch->proved_commit, started + elapsed);
+		if (elapsed <= staleness_clock() - s->started)
+			staleness_note(batch->proved_commit, s->started + elapsed);
 	}
 }
 

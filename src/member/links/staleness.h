@@ -13,6 +13,7 @@
 #ifndef PGQ_MEMBER_STALENESS_H
 #define PGQ_MEMBER_STALENESS_H
 
+#include "clock.h"
 #include "peer.pb-c.h"
 
 /*
@@ -23,13 +24,10 @@
  */
 extern int64 member_staleness(void);
 
-/* A monotonic clock, in us */
-extern uint64 staleness_clock(void);
-
 /* For the raft worker */
 struct Peer;
 
-extern void staleness_start(void);
+extern struct Staleness *staleness_create(void);
 extern void staleness_tick(void);
 extern void staleness_turn(void);
 extern void staleness_note(uint64 index, uint64 since);

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * streams.c
- *	  Connections from other members that the raft worker reads itself.
+ *	  Connections from other members (network.h).
  *
- * Backends pass the sockets on (serve.c).  The input consists of messages of
- * PostgreSQL's protocol: CopyData messages with one batch each, and CopyDone
- * at the end.  The worker only reads.  The only thing to send is the reason
- * why a sender is refused, and the backend does that.
+ * Backends pass the sockets on (serve.c), or else the messages (inbox.c).  The
+ * input of a socket consists of messages of PostgreSQL's protocol: CopyData
+ * messages, and CopyDone at the end.  The worker only reads.  The only thing to
+ * send is the reason why a sender is refused, and the backend does that.
  *
  * A socket is read when the wait event set reports input, and only a limited
  * amount in each turn of the worker.  The rest stays in the kernel's buffers,
@@ -31,11 +31,21 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
-#include "member/links/admission.h"
 #include "member/links/inbox.h"
+#include "member/links/network.h"
+#include "member/links/peer_head.h"
+#include "member/links/peers.h"
+#include "member/links/sockets.h"
 #include "member/links/streams.h"
 #include "member/shared/shared.h"
 
+/*
+ * The maximum number of sockets: all links of each peer, twice, because new
+ * ones can arrive before the old ones are closed
+ */
+#define STREAMS_MAX				(MEMBER_MAX_PEERS * LINK_COUNT * 2)
+
+#define INBOX_MESSAGES_PER_TURN	512
 #define STREAM_BUFFER			((size_t) 64 * 1024)
 
 /*
@@ -50,9 +60,8 @@
 typedef struct PeerStream
 {
 	int			fd;				/* -1: closed; the entry will be removed */
-	int			procno;			/* of the backend that offered it */
-	uint64		cookie;
-	bool		readable;
+	StreamId	id;
+	WatchedSocket socket;
 	bool		heard;			/* has a batch been accepted? */
 	char	   *buffer;
 	size_t		size;
@@ -66,7 +75,6 @@ int			member_stream_sockets[2] = {-1, -1};
 static PeerStream *streams[STREAMS_MAX];
 static int	nstreams = 0;
 static uint32 offers_seen = 0;
-static bool events_stale = false;
 
 Size
 streams_shmem_size(void)
@@ -113,44 +121,48 @@ streams_preload(void)
 }
 
 /*
- * Tell the backend that its stream has ended, and why.
+ * Change the state of a slot, if it is the expected one and the slot still
+ * belongs to this stream.  A refusal, which may be NULL, is passed on.
  */
-static void
-set_state(const PeerStream *stream, StreamState state)
+static bool
+set_state(const StreamId *id, uint32 expected, StreamState state,
+		  const PeerError *refusal)
 {
-	StreamSlot *slot = &member_streams->slots[stream->procno];
-	uint32		expected = STREAM_ADOPTED;
+	StreamSlot *slot = &member_streams->slots[id->procno];
 
-	if (slot->cookie == stream->cookie &&
-		pg_atomic_compare_exchange_u32(&slot->state, &expected, state))
-		wake_procno(stream->procno);
-}
-
-static void
-stream_close(PeerStream *stream, StreamState state)
-{
-	if (stream->fd < 0)
-		return;
-	close(stream->fd);
-	ReleaseExternalFD();
-	stream->fd = -1;
-	stream->readable = false;
-	events_stale = true;
-	set_state(stream, state);
+	if (slot->cookie != id->cookie ||
+		pg_atomic_read_u32(&slot->state) != expected)
+		return false;
+	if (refusal != NULL)
+	{
+		strlcpy(slot->sqlstate, refusal->sqlstate, sizeof(slot->sqlstate));
+		strlcpy(slot->message, refusal->message, sizeof(slot->message));
+		strlcpy(slot->detail, refusal->detail, sizeof(slot->detail));
+		strlcpy(slot->hint, refusal->hint, sizeof(slot->hint));
+		strlcpy(slot->proof, refusal->proof, sizeof(slot->proof));
+		slot->quiet = refusal->quiet;
+	}
+	if (!pg_atomic_compare_exchange_u32(&slot->state, &expected, state))
+		return false;
+	if (state != STREAM_ADOPTED)
+		wake_procno(id->procno);
+	return true;
 }
 
 /*
- * Let the backend refuse the sender.  Without a refusal, it finds the reason in
- * the head.
+ * Stop reading, and let the backend end the session, or refuse the sender.
  */
 static void
-stream_refuse(PeerStream *stream, const PeerHead *head, const char *refusal)
+stream_close(PeerStream *stream, const PeerError *refusal)
 {
-	StreamSlot *slot = &member_streams->slots[stream->procno];
-
-	slot->head = *head;
-	strlcpy(slot->refusal, refusal != NULL ? refusal : "", REFUSAL_LEN);
-	stream_close(stream, STREAM_REFUSED);
+	if (stream->fd < 0)
+		return;
+	socket_watch(&stream->socket, PGINVALID_SOCKET, 0);
+	close(stream->fd);
+	ReleaseExternalFD();
+	stream->fd = -1;
+	(void) set_state(&stream->id, STREAM_ADOPTED,
+					 refusal != NULL ? STREAM_REFUSED : STREAM_CLOSED, refusal);
 }
 
 /*
@@ -159,7 +171,7 @@ stream_refuse(PeerStream *stream, const PeerHead *head, const char *refusal)
  * has too many open files.
  */
 static bool
-receive_offer(StreamOffer *offer, int *fd)
+receive_offer(StreamId *offer, int *fd)
 {
 	struct iovec part = {offer, sizeof(*offer)};
 	union
@@ -191,16 +203,16 @@ receive_offer(StreamOffer *offer, int *fd)
 }
 
 /*
- * streams_adopt() -- start to read the sockets that backends have offered.
+ * Start to read the sockets that backends have offered.
  *
  * An offer can be from before this worker was started, or its backend may have
  * ended.  Such offers are ignored.
  */
-void
-streams_adopt(void)
+static void
+adopt(void)
 {
 	uint32		offered = pg_atomic_read_u32(&member_streams->offered);
-	StreamOffer offer;
+	StreamId offer;
 	int			fd;
 
 	if (offered == offers_seen)
@@ -208,40 +220,25 @@ streams_adopt(void)
 	offers_seen = offered;
 	while (receive_offer(&offer, &fd))
 	{
-		StreamSlot *slot = &member_streams->slots[offer.procno];
-		uint32		expected = STREAM_OFFERED;
+		bool		possible = fd >= 0 && nstreams < STREAMS_MAX;
 		PeerStream *stream;
 
-		if (slot->cookie != offer.cookie)
+		if (!set_state(&offer, STREAM_OFFERED,
+					   possible ? STREAM_ADOPTED : STREAM_CLOSED, NULL) ||
+			!possible)
 		{
 			if (fd >= 0)
 				close(fd);
-			continue;
-		}
-		if (fd < 0 || nstreams == STREAMS_MAX || worker->raft == NULL)
-		{
-			if (fd >= 0)
-				close(fd);
-			if (pg_atomic_compare_exchange_u32(&slot->state, &expected,
-											   STREAM_CLOSED))
-				wake_procno(offer.procno);
-			continue;
-		}
-		if (!pg_atomic_compare_exchange_u32(&slot->state, &expected,
-											STREAM_ADOPTED))
-		{
-			close(fd);
 			continue;
 		}
 		ReserveExternalFD();
-		stream = MemoryContextAllocZero(worker->context, sizeof(PeerStream));
+		stream = MemoryContextAllocZero(TopMemoryContext, sizeof(PeerStream));
 		stream->fd = fd;
-		stream->procno = offer.procno;
-		stream->cookie = offer.cookie;
+		stream->id = offer;
 		stream->size = STREAM_BUFFER;
-		stream->buffer = MemoryContextAlloc(worker->context, stream->size);
+		stream->buffer = MemoryContextAlloc(TopMemoryContext, stream->size);
+		socket_watch(&stream->socket, fd, WL_SOCKET_READABLE);
 		streams[nstreams++] = stream;
-		events_stale = true;
 	}
 }
 
@@ -252,8 +249,12 @@ streams_adopt(void)
  * buffer must have for the next frame.
  */
 static bool
-take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
+take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 {
+	static const PeerError malformed = {
+		PEER_MALFORMED, "invalid message from another member", "", "", "",
+		false
+	};
 	size_t		at = 0;
 
 	*need = FRAME_HEAD;
@@ -261,22 +262,19 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 	{
 		char	   *frame = stream->buffer + at;
 		uint32		length;
-		PeerHead	head = {0};
-		bool		welcome;
-		bool		misdirected;
-		const char *refusal;
+		const PeerError *refusal;
 
 		memcpy(&length, frame + 1, sizeof(uint32));
 		length = pg_ntoh32(length);
 		if (frame[0] == 'c' || frame[0] == 'f' || frame[0] == 'X')
 		{
-			stream_close(stream, STREAM_CLOSED);
+			stream_close(stream, NULL);
 			return false;
 		}
 		if (frame[0] != 'd' || length < sizeof(uint32) ||
 			length - sizeof(uint32) > PEER_MESSAGE_MAX)
 		{
-			stream_refuse(stream, &head, NULL);
+			stream_close(stream, &malformed);
 			return false;
 		}
 		if (stream->len - at < 1 + (size_t) length)
@@ -284,34 +282,13 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 			*need = 1 + (size_t) length;
 			break;
 		}
-		refusal = admission_too_old(frame + FRAME_HEAD,
-									length - sizeof(uint32));
-		if (refusal != NULL || length < sizeof(uint32) + sizeof(PeerHead))
-		{
-			stream_refuse(stream, &head, refusal);
-			return false;
-		}
-		memcpy(&head, frame + FRAME_HEAD, sizeof(PeerHead));
-		welcome = inbox_sender_is_welcome(&head, &misdirected);
-		if ((welcome || misdirected) &&
-			(head.to == 0 || peers_find(head.from) == NULL))
-			refusal = admission_refusal(worker->tree_rel, &head,
-										frame + FRAME_HEAD + sizeof(PeerHead),
-										length - sizeof(uint32) -
-										sizeof(PeerHead));
-		if (!welcome || refusal != NULL)
-		{
-			stream_refuse(stream, &head, refusal);
-			return false;
-		}
-		if (!stream->heard)
-		{
-			stream->heard = true;
-			peers_came_back(head.from);
-		}
-		deliver(frame + FRAME_HEAD, length - sizeof(uint32));
+		refusal = deliver(frame + FRAME_HEAD, length - sizeof(uint32),
+						  !stream->heard);
+		stream->heard = true;
+		if (refusal != NULL)
+			stream_close(stream, refusal);
 		if (stream->fd < 0)
-			return false;		/* a message has caused it to be closed */
+			return false;
 		at += 1 + (size_t) length;
 	}
 	stream->len -= at;
@@ -321,7 +298,7 @@ take_frames(PeerStream *stream, StreamDeliver deliver, size_t *need)
 }
 
 static void
-read_stream(PeerStream *stream, StreamDeliver deliver)
+read_stream(PeerStream *stream, NetworkDeliver deliver)
 {
 	size_t		total = 0;
 
@@ -337,12 +314,12 @@ read_stream(PeerStream *stream, StreamDeliver deliver)
 			if (errno == EINTR)
 				continue;
 			if (errno != EAGAIN && errno != EWOULDBLOCK)
-				stream_close(stream, STREAM_CLOSED);
+				stream_close(stream, NULL);
 			return;
 		}
 		if (n == 0)
 		{
-			stream_close(stream, STREAM_CLOSED);
+			stream_close(stream, NULL);
 			return;
 		}
 		stream->len += n;
@@ -358,7 +335,7 @@ read_stream(PeerStream *stream, StreamDeliver deliver)
 		{
 			pfree(stream->buffer);
 			stream->size = STREAM_BUFFER;
-			stream->buffer = MemoryContextAlloc(worker->context, stream->size);
+			stream->buffer = MemoryContextAlloc(TopMemoryContext, stream->size);
 		}
 		if ((size_t) n < room)
 			return;				/* the socket is empty now */
@@ -366,25 +343,39 @@ read_stream(PeerStream *stream, StreamDeliver deliver)
 }
 
 /*
- * streams_take() -- read the streams, and call deliver() for each batch.
- *
- * Reads the streams for which the wait event set reported input.  If all is
- * true, tries all of them.  That is needed between the slices of a long
- * operation, when the worker has not called WaitEventSetWait().
+ * Reads the sockets for which the wait event set has reported input.  Between
+ * the slices of a long operation the worker has not waited, so it tries all.
  */
 void
-streams_take(StreamDeliver deliver, bool all)
+network_receive(NetworkDeliver deliver)
 {
+	InboxItem	item;
+	char	   *bytes;
 	int			i;
 	int			kept = 0;
 
+	for (i = 0; i < INBOX_MESSAGES_PER_TURN &&
+		 (bytes = inbox_take(&item)) != NULL; i++)
+	{
+		const PeerError *refusal = deliver(bytes, item.len, item.first);
+
+		if (refusal != NULL)
+			(void) set_state(&item.stream, STREAM_ADOPTED, STREAM_REFUSED,
+							 refusal);
+		pfree(bytes);
+	}
+	if (!inbox_empty())
+		worker_again();
+
+	adopt();
 	for (i = 0; i < nstreams; i++)
 	{
 		PeerStream *stream = streams[i];
 
-		if (stream->fd >= 0 && (stream->readable || all))
+		if (stream->fd >= 0 &&
+			(stream->socket.happened != 0 || worker->applying))
 		{
-			stream->readable = false;
+			stream->socket.happened = 0;
 			read_stream(stream, deliver);
 		}
 	}
@@ -401,65 +392,24 @@ streams_take(StreamDeliver deliver, bool all)
 	nstreams = kept;
 }
 
-/*
- * streams_close_all() -- close all streams, because the member stops receiving
- * messages or the worker ends.
- *
- * Must be safe in an exit callback.
- */
+/* A backend that reads the messages itself notices if the worker is gone */
 void
-streams_close_all(void)
+network_hang_up(void)
 {
 	int			i;
 
 	for (i = 0; i < nstreams; i++)
-		stream_close(streams[i], STREAM_CLOSED);
-}
-
-/* Has a backend offered a socket that the worker has not taken yet? */
-bool
-streams_offered(void)
-{
-	return pg_atomic_read_u32(&member_streams->offered) != offers_seen;
+		stream_close(streams[i], NULL);
 }
 
 bool
-streams_readable(void)
+streams_have_input(void)
 {
 	int			i;
 
 	for (i = 0; i < nstreams; i++)
-		if (streams[i]->readable)
+		if (streams[i]->socket.happened != 0)
 			return true;
-	return false;
-}
-
-bool
-streams_events_stale(void)
-{
-	return events_stale;
-}
-
-/*
- * Add all sockets to a new wait event set.
- */
-void
-streams_add_events(WaitEventSet *set)
-{
-	int			i;
-
-	for (i = 0; i < nstreams; i++)
-		if (streams[i]->fd >= 0)
-			AddWaitEventToSet(set, WL_SOCKET_READABLE, streams[i]->fd, NULL,
-							  streams[i]);
-	events_stale = false;
-}
-
-/*
- * Note that the wait event set has reported input on a stream.
- */
-void
-streams_event(void *stream)
-{
-	((PeerStream *) stream)->readable = true;
+	return !inbox_empty() ||
+		pg_atomic_read_u32(&member_streams->offered) != offers_seen;
 }

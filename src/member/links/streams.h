@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * streams.h
- *	  Connections from other members that the raft worker reads itself.
+ *	  Connections from other members (network.h).
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -14,20 +14,16 @@
 #define PGQ_MEMBER_STREAMS_H
 
 #include "port/atomics.h"
-#include "storage/latch.h"
-
-#include "member/shared/status.h"
-#include "member/links/peer_head.h"
-#include "member/links/peers.h"
 
 /*
- * A connection from another member whose socket the worker reads (serve.c,
- * streams.c).  Each backend has one slot.
+ * A connection from another member (serve.c, streams.c).  Each backend has one
+ * slot.
  *
  * The backend changes the state from NONE to OFFERED, and back to NONE when it
  * ends.  The worker changes it from OFFERED to ADOPTED, and then to CLOSED or
  * REFUSED.  It does so only if the cookie is still the one of the offer,
- * because the slot may belong to a new connection.
+ * because the slot may belong to a new connection.  A backend that reads the
+ * messages itself begins with ADOPTED.
  */
 typedef enum StreamState
 {
@@ -44,9 +40,14 @@ typedef struct StreamSlot
 {
 	pg_atomic_uint32 state;		/* StreamState */
 	uint64		cookie;
-	PeerHead	head;			/* if REFUSED: the head of the refused batch */
-	char		refusal[REFUSAL_LEN];	/* and the reason; empty if it is the
-										 * head */
+
+	/* if REFUSED: a PeerError */
+	char		sqlstate[6];
+	char		message[128];
+	char		detail[160];
+	char		hint[96];
+	char		proof[65];
+	bool		quiet;
 } StreamSlot;
 
 typedef struct StreamsShared
@@ -55,12 +56,12 @@ typedef struct StreamsShared
 	StreamSlot	slots[FLEXIBLE_ARRAY_MEMBER];
 } StreamsShared;
 
-/* The data that is sent to the worker with a descriptor */
-typedef struct StreamOffer
+/* Sent to the worker with a descriptor or a message */
+typedef struct StreamId
 {
 	int			procno;
 	uint64		cookie;
-} StreamOffer;
+} StreamId;
 
 extern StreamsShared *member_streams;
 
@@ -75,21 +76,7 @@ extern Size streams_shmem_size(void);
 extern void streams_shmem_init(void);
 extern void streams_preload(void);
 
-typedef void (*StreamDeliver) (const char *bytes, uint32 len);
-
-/*
- * The maximum number of streams: all links of each peer, twice, because new
- * ones can arrive before the old ones are closed
- */
-#define STREAMS_MAX				(MEMBER_MAX_PEERS * LINK_COUNT * 2)
-
-extern void streams_adopt(void);
-extern void streams_take(StreamDeliver deliver, bool all);
-extern bool streams_offered(void);
-extern bool streams_readable(void);
-extern bool streams_events_stale(void);
-extern void streams_add_events(WaitEventSet *set);
-extern void streams_event(void *stream);
-extern void streams_close_all(void);
+/* For the worker: has network_receive() something to do? */
+extern bool streams_have_input(void);
 
 #endif							/* PGQ_MEMBER_STREAMS_H */

@@ -25,14 +25,12 @@
 
 #include "utils/timestamp.h"
 
-#include "member/links/peers.h"
+#include "member/links/link.h"
 #include "member/links/time_of_day.h"
+#include "member/shared/timeouts.h"
 
 /* Smaller differences do not matter, in us */
 #define TOLERANCE				(10 * USECS_PER_SEC)
-
-/* How long a difference must last, in ms */
-#define LASTING_MS				3000
 
 /*
  * time_of_day_receive() -- compare the time in a batch with ours.
@@ -57,7 +55,6 @@ time_of_day_receive(uint64 from, const Quorum__PeerBatch *batch)
 void
 time_of_day_check(char *reason, size_t size)
 {
-	static ClockTime logged;
 	ClockTime	now = 0;
 	bool		leading = worker->role == MEMBER_LEADER;
 	struct raft_status status;
@@ -76,7 +73,7 @@ time_of_day_check(char *reason, size_t size)
 			now = clock_now();
 			raft_status(worker->raft, &status);
 		}
-		if (!clock_exceeds(peer->time_differs_since, now, LASTING_MS) ||
+		if (!clock_exceeds(peer->time_differs_since, now, 3 * RECHECK_MS) ||
 			(!leading && peer->id != status.leader))
 			continue;
 		differ++;
@@ -88,7 +85,7 @@ time_of_day_check(char *reason, size_t size)
 			 "The time of day is %lld s %s that of member %s.",
 			 (long long) (llabs(other->time_ahead) / USECS_PER_SEC),
 			 other->time_ahead > 0 ? "behind" : "ahead of", other->name);
-	if (worker_may_log(&logged))
+	if (worker_may_log(&worker->links->time_of_day_logged))
 		ereport(LOG,
 				(errmsg("time of day differs from that of other members"),
 				 errdetail("%s", reason),

@@ -40,17 +40,10 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "member/links/peers.h"
+#include "member/links/link.h"
 #include "member/links/token_key.h"
 #include "member/shared/shared.h"
-
-/*
- * The public key that is sent with each request, and its private key.  NULL:
- * this member does not ask.  X25519 keys, the secrets made from them and the
- * key for tokens all have TOKEN_KEY_BYTES.
- */
-static EVP_PKEY *request_key;
-static uint8 request_public[TOKEN_KEY_BYTES];
+#include "member/shared/world.h"
 
 /* ----------------------------------------------------------------
  *	Shared memory
@@ -102,31 +95,29 @@ set_key(uint64 number, const uint8 key[TOKEN_KEY_BYTES])
 static void
 log_failure(const char *what)
 {
-	static ClockTime logged;
-
 	ERR_clear_error();
-	if (worker_may_log(&logged))
+	if (worker_may_log(&worker->links->key_failure_logged))
 		ereport(LOG,
 				(errmsg("could not %s the key for signing tokens", what)));
 }
 
-/* A new pair of keys; NULL if OpenSSL fails */
-static EVP_PKEY *
-make_pair(uint8 public_key[TOKEN_KEY_BYTES])
+/*
+ * Draw a pair of keys; false if OpenSSL fails.  X25519 keys, the secrets made
+ * from them and the key for tokens all have TOKEN_KEY_BYTES.
+ */
+static bool
+make_pair(uint8 *private_key, uint8 *public_key)
 {
-	EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_id(EVP_PKEY_X25519, NULL);
-	EVP_PKEY   *pair = NULL;
 	size_t		len = TOKEN_KEY_BYTES;
+	EVP_PKEY   *pair;
+	bool		ok;
 
-	if (ctx == NULL || EVP_PKEY_keygen_init(ctx) != 1 ||
-		EVP_PKEY_keygen(ctx, &pair) != 1 ||
-		EVP_PKEY_get_raw_public_key(pair, public_key, &len) != 1)
-	{
-		EVP_PKEY_free(pair);
-		pair = NULL;
-	}
-	EVP_PKEY_CTX_free(ctx);
-	return pair;
+	world_random(private_key, len);
+	pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, private_key, len);
+	ok = pair != NULL &&
+		EVP_PKEY_get_raw_public_key(pair, public_key, &len) == 1;
+	EVP_PKEY_free(pair);
+	return ok;
 }
 
 /*
@@ -138,9 +129,12 @@ make_pair(uint8 public_key[TOKEN_KEY_BYTES])
  * The answer needs no signature, since it comes in a batch of a member.
  */
 static bool
-crypt_key(EVP_PKEY *own, const uint8 *other_public, const uint8 *asker,
-		  const uint8 *sender, const uint8 *in, uint8 *out)
+crypt_key(const uint8 *own_private, const uint8 *other_public,
+		  const uint8 *asker, const uint8 *sender, const uint8 *in, uint8 *out)
 {
+	EVP_PKEY   *own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
+												   own_private,
+												   TOKEN_KEY_BYTES);
 	EVP_PKEY   *other = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL,
 													other_public,
 													TOKEN_KEY_BYTES);
@@ -165,6 +159,7 @@ crypt_key(EVP_PKEY *own, const uint8 *other_public, const uint8 *asker,
 	OPENSSL_cleanse(pad, sizeof(pad));
 	EVP_PKEY_CTX_free(ctx);
 	EVP_PKEY_free(other);
+	EVP_PKEY_free(own);
 	return ok;
 }
 
@@ -176,37 +171,33 @@ crypt_key(EVP_PKEY *own, const uint8 *other_public, const uint8 *asker,
 static void
 ask(void)
 {
+	Links	   *links = worker->links;
 	int			i;
 
-	if (request_key != NULL)
+	if (links->asks_key)
 		return;
-	request_key = make_pair(request_public);
-	if (request_key == NULL)
+	links->asks_key = make_pair(links->request_private, links->request_public);
+	if (!links->asks_key)
 		log_failure("ask for");
-	for (i = 0; i < worker->npeers && request_key != NULL; i++)
+	for (i = 0; i < worker->npeers && links->asks_key; i++)
 		worker->peers[i].key_due = true;
 }
 
 static void
 stop_asking(void)
 {
-	EVP_PKEY_free(request_key);
-	request_key = NULL;
+	if (worker->links->asks_key)
+		explicit_bzero(worker->links->request_private, TOKEN_KEY_BYTES);
+	worker->links->asks_key = false;
 }
 
 static void
 draw(void)
 {
-	uint64		number;
 	uint8		key[TOKEN_KEY_BYTES];
 
-	do
-	{
-		if (!pg_strong_random(&number, sizeof(number)) ||
-			!pg_strong_random(key, sizeof(key)))
-			elog(ERROR, "could not generate a random number");
-	} while (number == 0);
-	set_key(number, key);
+	world_random(key, sizeof(key));
+	set_key(world_random_number(), key);
 	explicit_bzero(key, sizeof(key));
 }
 
@@ -217,12 +208,12 @@ seal_for(const Peer *peer)
 	Quorum__SealedTokenKey *answer = palloc(sizeof(*answer));
 	uint8	   *public_key = palloc(TOKEN_KEY_BYTES);
 	uint8	   *sealed = palloc(TOKEN_KEY_BYTES);
-	EVP_PKEY   *pair = make_pair(public_key);
-	bool		ok = pair != NULL &&
-		crypt_key(pair, peer->key_request, peer->key_request, public_key,
+	uint8		private_key[TOKEN_KEY_BYTES];
+	bool		ok = make_pair(private_key, public_key) &&
+		crypt_key(private_key, peer->key_request, peer->key_request, public_key,
 				  member_shared->token_key, sealed);
 
-	EVP_PKEY_free(pair);
+	explicit_bzero(private_key, sizeof(private_key));
 	if (!ok)
 	{
 		log_failure("send");
@@ -248,14 +239,15 @@ take_answer(const Quorum__SealedTokenKey *answer)
 {
 	uint8		key[TOKEN_KEY_BYTES];
 
-	if (request_key == NULL || answer->number == 0 ||
+	if (!worker->links->asks_key || answer->number == 0 ||
 		answer->number == member_token_key_number() ||
 		answer->enabled_at != store_meta(worker->store)->auth_enabled_at ||
 		answer->public_key.len != TOKEN_KEY_BYTES ||
 		answer->sealed.len != TOKEN_KEY_BYTES)
 		return;
-	if (!crypt_key(request_key, answer->public_key.data, request_public,
-				   answer->public_key.data, answer->sealed.data, key))
+	if (!crypt_key(worker->links->request_private, answer->public_key.data,
+				   worker->links->request_public, answer->public_key.data,
+				   answer->sealed.data, key))
 	{
 		log_failure("receive");
 		return;
@@ -311,9 +303,9 @@ token_key_attach(Peer *peer, Quorum__PeerBatch *batch)
 	uint64		number = member_token_key_number();
 
 	peer->key_due = false;
-	if (request_key != NULL)
+	if (worker->links->asks_key)
 	{
-		batch->token_key_request.data = request_public;
+		batch->token_key_request.data = worker->links->request_public;
 		batch->token_key_request.len = TOKEN_KEY_BYTES;
 	}
 	if (number == 0)
@@ -347,7 +339,7 @@ token_key_receive(uint64 from, const Quorum__PeerBatch *batch)
 			   TOKEN_KEY_BYTES);
 		peer->asks_key = true;
 		/* two members that ask each other must not do so without a pause */
-		peer->key_due = number != 0 && request_key == NULL;
+		peer->key_due = number != 0 && !worker->links->asks_key;
 	}
 	if (batch->token_key != NULL)
 		take_answer(batch->token_key);
@@ -355,12 +347,12 @@ token_key_receive(uint64 from, const Quorum__PeerBatch *batch)
 	/* compare the key with that of the leader */
 	number = member_token_key_number();
 	if (number == 0 || batch->token_key_number == 0 ||
-		(batch->token_key_number == number) == (request_key == NULL))
+		(batch->token_key_number == number) != worker->links->asks_key)
 		return;
 	raft_status(worker->raft, &status);
 	if (status.leader != from)
 		return;
-	if (request_key == NULL)
+	if (!worker->links->asks_key)
 		ask();
 	else
 		stop_asking();

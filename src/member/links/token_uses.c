@@ -42,9 +42,6 @@
 #define USES_PER_SET	8
 #define SETS			(TOKEN_USES_MAX / USES_PER_SET)
 
-/* Shortest time between two batches with new uses for a peer */
-#define SEND_MS			100
-
 /* In a batch: the digest, and the time in network byte order */
 #define RECORD_BYTES	(TOKEN_USE_DIGEST + sizeof(uint64))
 
@@ -69,8 +66,6 @@ typedef struct TokenUses
 	TokenUseSet sets[SETS];
 } TokenUses;
 
-static TokenUses *token_uses;
-
 Size
 token_uses_shmem_size(void)
 {
@@ -84,10 +79,11 @@ void
 token_uses_shmem_init(void)
 {
 	bool		found;
+	TokenUses  *token_uses = ShmemInitStruct("pg_quorum token uses",
+											 sizeof(TokenUses), &found);
 	int			i;
 
-	token_uses = ShmemInitStruct("pg_quorum token uses", sizeof(TokenUses),
-								 &found);
+	member_shared->token_uses = token_uses;
 	if (found)
 		return;
 	memset(token_uses, 0, sizeof(TokenUses));
@@ -105,7 +101,7 @@ set_of(const uint8 *digest)
 	uint32		hash;
 
 	memcpy(&hash, digest, sizeof(hash));
-	return &token_uses->sets[hash % SETS];
+	return &member_shared->token_uses->sets[hash % SETS];
 }
 
 /*
@@ -136,11 +132,12 @@ record_use(const uint8 *digest, TimestampTz used, bool own)
 	{
 		memcpy(entry->digest, digest, TOKEN_USE_DIGEST);
 		entry->used = used;
-		entry->number = !own ? 0 :
-			pg_atomic_add_fetch_u64(&token_uses->last_number, 1);
+		entry->number = own ?
+			pg_atomic_add_fetch_u64(&member_shared->token_uses->last_number, 1) :
+			0;
 	}
 	SpinLockRelease(&set->mutex);
-	pg_atomic_write_u32(&token_uses->any, 1);
+	pg_atomic_write_u32(&member_shared->token_uses->any, 1);
 }
 
 void
@@ -181,11 +178,14 @@ is_new_connection(const Peer *peer, ClockTime connected_since)
 bool
 token_uses_due(Peer *peer)
 {
-	if (pg_atomic_read_u32(&token_uses->any) == 0 || worker->meta.joining)
+	TokenUses  *uses = member_shared->token_uses;
+
+	if (pg_atomic_read_u32(&uses->any) == 0 || worker->meta.joining)
 		return false;
 	return is_new_connection(peer, peers_connected_since(peer)) ||
-		(peer->uses_sent != pg_atomic_read_u64(&token_uses->last_number) &&
-		 clock_exceeds(peer->uses_sent_at, clock_now(), SEND_MS));
+		(peer->uses_sent != pg_atomic_read_u64(&uses->last_number) &&
+		 clock_exceeds(peer->uses_sent_at, clock_now(),
+					   setting_heartbeat_interval));
 }
 
 /*
@@ -196,7 +196,8 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 {
 	ClockTime	connection = peers_connected_since(peer);
 	bool		all = is_new_connection(peer, connection);
-	uint64		last_number = pg_atomic_read_u64(&token_uses->last_number);
+	TokenUses  *uses = member_shared->token_uses;
+	uint64		last_number = pg_atomic_read_u64(&uses->last_number);
 	TimestampTz expired = GetCurrentTimestamp() -
 		(int64) setting_auth_token_ttl * USECS_PER_SEC;
 	uint8	   *records;
@@ -209,7 +210,7 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 	records = palloc(TOKEN_USES_MAX * RECORD_BYTES);
 	for (i = 0; i < SETS; i++)
 	{
-		TokenUseSet *set = &token_uses->sets[i];
+		TokenUseSet *set = &uses->sets[i];
 
 		SpinLockAcquire(&set->mutex);
 		for (k = 0; k < USES_PER_SET; k++)

@@ -30,7 +30,6 @@
 #include "postgres.h"
 
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 
 #include "member/leases/keywait.h"
 #include "member/leases/released.h"
@@ -40,22 +39,13 @@
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
 #include "member/shared/stats.h"
-#include "settings/settings.h"
+#include "member/shared/timeouts.h"
+#include "member/shared/world.h"
 
 #define CHUNK_BYTES				(256 * 1024)
 #define CHUNKS_PER_TURN			2
 
-/*
- * After the last chunk, the log is kept for the receiver for at most this
- * long.
- */
-#define LINGER_MS				60000
-
-/* Election timeouts for which the last chunk can count as still on its way */
-#define ARRIVAL_TIMEOUTS		10
-
-/* ---------- sender ---------- */
-
+/* A snapshot that is sent */
 typedef struct Stream
 {
 	uint64		peer_id;
@@ -76,24 +66,55 @@ typedef struct Stream
 	struct Stream *next;
 } Stream;
 
-static Stream *streams;
+/* A snapshot that is received */
+typedef struct Incoming
+{
+	bool		complete;		/* passed to the core, which may now ask to
+								 * install it */
+	uint64		from;
+	uint64		stream;
+	uint64		next_chunk;
+	struct raft_snap snap;		/* what the state's meta says */
+	StoreSnapshotWriter *writer;
+	MemoryContext context;
+} Incoming;
+
+typedef struct Catchup
+{
+	Stream	   *streams;
+	Incoming   *incoming;		/* NULL: none */
+	ClockTime	version_logged;
+} Catchup;
+
+void
+catchup_create(void)
+{
+	worker->catchup = MemoryContextAllocZero(worker->context, sizeof(Catchup));
+}
+
+/* ---------- sender ---------- */
 
 static void
 stream_end(Stream *stream)
 {
-	Stream	  **link;
+	Stream	  **link = &worker->catchup->streams;
 
-	for (link = &streams; *link != NULL; link = &(*link)->next)
-	{
-		if (*link == stream)
-		{
-			*link = stream->next;
-			break;
-		}
-	}
+	while (*link != stream)
+		link = &(*link)->next;
+	*link = stream->next;
 	if (stream->reader != NULL)
 		store_snapshot_end(stream->reader);
 	MemoryContextDelete(stream->context);
+}
+
+/* The receiver will not get this snapshot; the core asks for another one */
+static void
+stream_fail(Stream *stream)
+{
+	if (worker->raft != NULL)
+		(void) raft_report_snapshot(worker->raft, stream->peer_id,
+									RAFT_SNAP_FAILED);
+	stream_end(stream);
 }
 
 static Stream *
@@ -101,7 +122,7 @@ stream_to(uint64 peer_id)
 {
 	Stream	   *stream;
 
-	for (stream = streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
 		if (stream->peer_id == peer_id)
 			return stream;
 	return NULL;
@@ -117,8 +138,7 @@ static bool
 stream_may_arrive(const Stream *stream, uint64 term)
 {
 	return stream->done && !stream->link_lost && stream->term == term &&
-		!clock_exceeds(stream->done_at, clock_now(),
-					   ARRIVAL_TIMEOUTS * setting_election_timeout);
+		!clock_exceeds(stream->done_at, clock_now(), SNAPSHOT_ARRIVES_MS);
 }
 
 /*
@@ -150,14 +170,14 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	stream = palloc0(sizeof(Stream));
 	stream->context = context;
 	stream->peer_id = peer->id;
-	stream->number = (uint64) GetCurrentTimestamp();
+	stream->number = world_random_number();
 	stream->term = msg->term;
 	stream->reader = store_snapshot_begin(worker->tree_rel, &stream->meta);
 	stream->index = stream->meta->applied_index;
 	stream->index_term = stream->meta->applied_term;
 	MemoryContextSwitchTo(old);
-	stream->next = streams;
-	streams = stream;
+	stream->next = worker->catchup->streams;
+	worker->catchup->streams = stream;
 	ereport(LOG,
 			(errmsg("streaming the state at index " UINT64_FORMAT " to member \"%s\"",
 					stream->index, peer->name)));
@@ -237,15 +257,10 @@ stream_send(Stream *stream, Peer *peer)
 static bool
 stream_has_served(const Stream *stream)
 {
-	struct raft_peer_status progress[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, progress, RAFT_MAX_PEERS);
-	size_t		i;
+	struct raft_peer_status progress;
 
-	for (i = 0; i < n; i++)
-		if (progress[i].id == stream->peer_id)
-			return progress[i].state == RAFT_REPLICATE &&
-				progress[i].match >= stream->index;
-	return true;				/* it is not a member any more */
+	return !peers_progress(stream->peer_id, &progress) ||
+		(progress.state == RAFT_REPLICATE && progress.match >= stream->index);
 }
 
 /*
@@ -258,7 +273,7 @@ catchup_run(void)
 	Stream	   *stream;
 	Stream	   *next;
 
-	for (stream = streams; stream != NULL; stream = next)
+	for (stream = worker->catchup->streams; stream != NULL; stream = next)
 	{
 		Peer	   *peer = peers_find(stream->peer_id);
 		int			n;
@@ -267,20 +282,22 @@ catchup_run(void)
 		if (stream->done)
 		{
 			if (worker->role != MEMBER_LEADER || stream_has_served(stream) ||
-				clock_exceeds(stream->done_at, clock_now(), LINGER_MS))
+				clock_exceeds(stream->done_at, clock_now(),
+							  SNAPSHOT_KEEPS_LOG_MS))
 				stream_end(stream);
 			continue;
 		}
 		if (peer == NULL || worker->role != MEMBER_LEADER)
 		{
-			(void) raft_report_snapshot(worker->raft, stream->peer_id,
-										RAFT_SNAP_FAILED);
-			stream_end(stream);
+			stream_fail(stream);
 			continue;
 		}
 		for (n = 0; n < CHUNKS_PER_TURN && !stream->done &&
 			 stream_send(stream, peer); n++)
 			;
+		/* otherwise the link wakes the worker when it takes more */
+		if (n == CHUNKS_PER_TURN)
+			worker_again();
 	}
 }
 
@@ -293,7 +310,7 @@ catchup_active(void)
 {
 	Stream	   *stream;
 
-	for (stream = streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
 		if (!stream->done)
 			return true;
 	return false;
@@ -305,7 +322,7 @@ catchup_keeps_from(void)
 	uint64		index = PG_UINT64_MAX;
 	Stream	   *stream;
 
-	for (stream = streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
 		index = Min(index, stream->index + 1);
 	return index;
 }
@@ -318,10 +335,8 @@ catchup_report(uint64 from, const Quorum__StateReport *report)
 {
 	Stream	   *stream = stream_to(from);
 
-	if (stream == NULL || stream->number != report->stream || !report->failed)
-		return;
-	(void) raft_report_snapshot(worker->raft, from, RAFT_SNAP_FAILED);
-	stream_end(stream);
+	if (stream != NULL && stream->number == report->stream && report->failed)
+		stream_fail(stream);
 }
 
 /*
@@ -332,76 +347,47 @@ catchup_peer_lost(uint64 id)
 {
 	Stream	   *stream = stream_to(id);
 
-	if (stream == NULL)
-		return;
-	if (stream->done)
-	{
+	if (stream != NULL && stream->done)
 		stream->link_lost = true;
-		return;
-	}
-	if (worker->raft != NULL)
-		(void) raft_report_snapshot(worker->raft, id, RAFT_SNAP_FAILED);
-	stream_end(stream);
+	else if (stream != NULL)
+		stream_fail(stream);
 }
 
 /* ---------- receiver ---------- */
 
-static struct
-{
-	bool		active;
-	bool		complete;		/* passed to the core, which may now ask to
-								 * install it */
-	uint64		from;
-	uint64		stream;
-	uint64		next_chunk;
-	struct raft_snap snap;		/* what the state's meta says */
-	StoreSnapshotWriter *writer;
-	MemoryContext context;
-}			incoming;
-
 /*
  * catchup_discard() -- discard a snapshot that was received but not installed.
+ *
+ * If the worker ends instead, the next start does so.
  */
 void
 catchup_discard(void)
 {
-	if (!incoming.active)
+	Incoming   *in = worker->catchup->incoming;
+
+	if (in == NULL)
 		return;
-	store_install_abort(incoming.writer, worker->tree_rel);
-	MemoryContextDelete(incoming.context);
-	memset(&incoming, 0, sizeof(incoming));
+	store_install_abort(in->writer, worker->tree_rel);
+	MemoryContextDelete(in->context);
+	worker->catchup->incoming = NULL;
 }
 
-/*
- * catchup_forget() -- end all streams, because the store is being closed.
- *
- * An incomplete incoming snapshot stays in the relation until the next start,
- * which discards it.
- */
-void
-catchup_forget(void)
-{
-	while (streams != NULL)
-		stream_end(streams);
-	if (incoming.active)
-		MemoryContextDelete(incoming.context);
-	memset(&incoming, 0, sizeof(incoming));
-}
-
-static void
-incoming_fail(uint64 from, uint64 stream)
+/* Tell the sender of a chunk that its snapshot is of no use.  Returns false. */
+static bool
+incoming_fail(uint64 from, const Quorum__StateChunk *chunk)
 {
 	Peer	   *peer = peers_find(from);
-	Quorum__StateReport *report;
+	Quorum__PeerBatch *batch = peer != NULL ? peers_batch(peer) : NULL;
 
 	catchup_discard();
-	if (peer == NULL)
-		return;
-	report = palloc(sizeof(*report));
-	quorum__state_report__init(report);
-	report->stream = stream;
-	report->failed = true;
-	peers_send_report(peer, report);
+	if (batch != NULL)
+	{
+		batch->report = palloc(sizeof(Quorum__StateReport));
+		quorum__state_report__init(batch->report);
+		batch->report->stream = chunk->stream;
+		batch->report->failed = true;
+	}
+	return false;
 }
 
 /*
@@ -410,14 +396,12 @@ incoming_fail(uint64 from, uint64 stream)
 static bool
 describe_state(const Quorum__StoreMeta *meta, struct raft_snap *snap)
 {
-	static ClockTime logged;
-
 	if (meta == NULL)
 		return false;
 	if (meta->format < CLUSTER_VERSION_OLDEST ||
 		meta->format > CLUSTER_VERSION_NEWEST)
 	{
-		if (worker_may_log(&logged))
+		if (worker_may_log(&worker->catchup->version_logged))
 			ereport(LOG,
 					(errmsg("refused a state: the cluster version is %u, this pg_quorum knows versions %u to %u",
 							meta->format, CLUSTER_VERSION_OLDEST,
@@ -433,6 +417,30 @@ describe_state(const Quorum__StoreMeta *meta, struct raft_snap *snap)
 		decode_configuration(meta->configuration, &snap->conf);
 }
 
+/* The first chunk has arrived.  NULL: its state cannot be installed. */
+static Incoming *
+incoming_begin(uint64 from, const Quorum__StateChunk *chunk)
+{
+	struct raft_snap snap;
+	MemoryContext old;
+	Incoming   *in;
+
+	if (!describe_state(chunk->meta, &snap))
+		return NULL;
+	old = MemoryContextSwitchTo(AllocSetContextCreate(worker->context,
+													  "pg_quorum incoming state",
+													  ALLOCSET_DEFAULT_SIZES));
+	in = palloc0(sizeof(Incoming));
+	in->from = from;
+	in->stream = chunk->stream;
+	in->snap = snap;
+	in->writer = store_install_begin(worker->tree_rel, chunk->meta);
+	in->context = MemoryContextSwitchTo(old);
+	ereport(LOG, (errmsg("receiving the state at index " UINT64_FORMAT,
+						 snap.index)));
+	return in;
+}
+
 /*
  * catchup_receive() -- process a chunk of a snapshot.  Must be called in a
  * turn.
@@ -444,79 +452,51 @@ describe_state(const Quorum__StoreMeta *meta, struct raft_snap *snap)
 bool
 catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 {
-	MemoryContext old;
-	bool		fine;
+	Incoming   *in;
+	struct raft_msg msg = {0};
 
 	if (chunk->number == 0)
 	{
 		catchup_discard();
-		if (!describe_state(chunk->meta, &incoming.snap))
-		{
-			incoming_fail(from, chunk->stream);
-			return false;
-		}
-		incoming.context = AllocSetContextCreate(worker->context,
-												 "pg_quorum incoming state",
-												 ALLOCSET_DEFAULT_SIZES);
-		old = MemoryContextSwitchTo(incoming.context);
-		incoming.writer = store_install_begin(worker->tree_rel, chunk->meta);
-		MemoryContextSwitchTo(old);
-		incoming.active = true;
-		incoming.from = from;
-		incoming.stream = chunk->stream;
-		incoming.next_chunk = 0;
-		ereport(LOG, (errmsg("receiving the state at index " UINT64_FORMAT,
-							 chunk->meta->applied_index)));
+		worker->catchup->incoming = incoming_begin(from, chunk);
 	}
-	if (!incoming.active || incoming.from != from ||
-		incoming.stream != chunk->stream ||
-		incoming.complete || incoming.next_chunk != chunk->number)
-	{
-		if (!incoming.active || incoming.stream != chunk->stream)
-		{
-			incoming_fail(from, chunk->stream);
-			return false;
-		}
+	in = worker->catchup->incoming;
+	if (in == NULL || in->stream != chunk->stream)
+		return incoming_fail(from, chunk);
+	if (in->from != from || in->complete || in->next_chunk != chunk->number)
 		return false;
-	}
-	incoming.next_chunk++;
+	in->next_chunk++;
 
 	if (chunk->items.len > 0)
 	{
-		old = MemoryContextSwitchTo(incoming.context);
-		fine = store_install_chunk(incoming.writer, worker->tree_rel,
-								   (const char *) chunk->items.data,
-								   chunk->items.len);
+		MemoryContext old = MemoryContextSwitchTo(in->context);
+		bool		fine = store_install_chunk(in->writer, worker->tree_rel,
+											   (const char *) chunk->items.data,
+											   chunk->items.len);
+
 		MemoryContextSwitchTo(old);
 		if (!fine)
 		{
 			ereport(LOG,
 					(errmsg("chunk " UINT64_FORMAT " of the state is damaged",
 							chunk->number)));
-			incoming_fail(from, chunk->stream);
-			return false;
+			return incoming_fail(from, chunk);
 		}
 	}
-	if (chunk->last)
-	{
-		struct raft_msg msg;
+	if (!chunk->last)
+		return false;
+	if (!store_install_is_complete(in->writer))
+		return incoming_fail(from, chunk);
 
-		if (!store_install_is_complete(incoming.writer))
-		{
-			incoming_fail(from, chunk->stream);
-			return false;
-		}
-		memset(&msg, 0, sizeof(msg));
-		msg.type = RAFT_MSG_SNAP;
-		msg.from = from;
-		msg.to = worker->meta.member_id;
-		msg.term = chunk->term;
-		msg.snap = &incoming.snap;
-		incoming.complete = true;
-		if (raft_step(worker->raft, &msg, NULL) == RAFT_OK)
-			return true;
-		catchup_discard();
-	}
+	msg.type = RAFT_MSG_SNAP;
+	msg.from = from;
+	msg.to = worker->meta.member_id;
+	msg.term = chunk->term;
+	msg.snap = &in->snap;
+	in->complete = true;
+	if (raft_step(worker->raft, &msg, NULL) == RAFT_OK)
+		return true;
+	catchup_discard();
 	return false;
 }
 
@@ -529,17 +509,19 @@ catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 void
 catchup_install(const struct raft_snap *snap)
 {
+	Incoming   *in = worker->catchup->incoming;
 	MemoryContext old;
 
-	if (!incoming.active || !incoming.complete)
+	if (in == NULL || !in->complete)
 		elog(ERROR, "no state is there to be installed");
+	Assert(snap->index == in->snap.index && snap->index > worker->applied);
 	/* before the state is replaced: the worker may fail after that */
 	requests_overtaken();
 	worker->lsn_written =
-		store_install_finish(incoming.writer, worker->tree_rel, worker->log_rel,
+		store_install_finish(in->writer, worker->tree_rel, worker->log_rel,
 							 &worker->meta, sizeof(MemberMeta));
-	MemoryContextDelete(incoming.context);
-	memset(&incoming, 0, sizeof(incoming));
+	MemoryContextDelete(in->context);
+	worker->catchup->incoming = NULL;
 
 	old = MemoryContextSwitchTo(worker->context);
 	store_close(worker->store);

@@ -15,6 +15,8 @@
 
 #include "member/links/peers.h"
 
+extern void catchup_create(void);
+
 /* On the sender */
 extern void catchup_start(Peer *peer, const struct raft_msg *msg);
 /* Send a few more chunks */
@@ -30,8 +32,5 @@ extern uint64 catchup_keeps_from(void);
 extern bool catchup_receive(uint64 from, const Quorum__StateChunk *chunk);
 extern void catchup_install(const struct raft_snap *snap);
 extern void catchup_discard(void);
-
-/* On both sides, before the store is closed */
-extern void catchup_forget(void);
 
 #endif							/* PGQ_MEMBER_CATCHUP_H */

@@ -22,12 +22,10 @@
 #include "member/membership/change.h"
 #include "member/requests/client.h"
 #include "member/shared/status.h"
-#include "settings/settings.h"
+#include "member/shared/timeouts.h"
+#include "member/shared/world.h"
 #include "store/pbmem.h"
 #include "compat.h"
-
-/* How often a session checks the member's state while it waits for a change. */
-#define STATE_POLL_MS			5
 
 /*
  * member_change_pack() -- fill in request->number and pack the request,
@@ -44,11 +42,8 @@ member_change_pack(Quorum__MemberRequest *request, uint32 *len)
 	 * zeros.
 	 */
 	do
-	{
-		if (!pg_strong_random(&request->number, sizeof(request->number)))
-			elog(ERROR, "could not generate a random number");
-		request->number >>= 1;
-	} while ((request->number >> 60) == 0);
+		request->number = world_random_number() >> 1;
+	while ((request->number >> 60) == 0);
 
 	*len = quorum__member_request__get_packed_size(request);
 	packed = palloc(*len);
@@ -97,28 +92,31 @@ ask(QuestionKind kind, Quorum__MemberRequest *request)
 }
 
 /*
- * The leader has applied the change.  Wait until this member has applied it
- * too, so that the session sees the change.  If that takes too long, return
- * anyway, because the change has been made.
+ * Wait until this member has applied an index, if that is not 0, or else until
+ * it knows a leader.  Returns false if that takes too long or cannot happen.
  */
-static void
-wait_until_applied(uint64 index)
+static bool
+await(uint64 index, uint64 leader, int timeout_ms)
 {
-	static uint32 wait_event = 0;
-	ClockTime	deadline = clock_plus_ms(clock_now(), setting_request_timeout);
+	static uint32 wait_events[2];
+	uint32		wait_event = pgq_wait_event(&wait_events[index != 0],
+											index != 0 ? "QuorumApplied" :
+											"QuorumLeader");
+	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms);
 
 	for (;;)
 	{
 		MemberStatus status;
 
 		member_get_status(&status);
-		if (status.applied_index >= index ||
-			status.role == MEMBER_QUARANTINED || clock_now() >= deadline)
-			return;
+		if (index != 0 ? status.applied_index >= index :
+			status.leader_id == leader)
+			return true;
+		if (status.role == MEMBER_QUARANTINED || clock_now() >= deadline)
+			return false;
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 STATE_POLL_MS,
-						 pgq_wait_event(&wait_event, "QuorumApplied"));
+						 POLL_MS / 2, wait_event);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
@@ -146,8 +144,9 @@ member_change(Quorum__MemberRequest *request)
 	result = ask(QUESTION_MEMBER_CHANGE, request);
 	if (result != NULL)
 	{
+		/* the session should see the change, but it has been made anyway */
 		if (result->error == 0)
-			wait_until_applied(result->index);
+			(void) await(result->index, 0, setting_request_timeout);
 		return result;
 	}
 	if (request->kind != QUORUM__MEMBER_REQUEST__KIND__REMOVE ||
@@ -179,33 +178,13 @@ member_change(Quorum__MemberRequest *request)
 Quorum__Result *
 member_move_leader(Quorum__MemberRequest *request)
 {
-	static uint32 wait_event = 0;
-	Quorum__Result *result;
-	ClockTime	deadline;
+	Quorum__Result *result = ask(QUESTION_MOVE_LEADER, request);
 
-	result = ask(QUESTION_MOVE_LEADER, request);
-	if (result == NULL || result->error != 0)
-		return result;
-
-	deadline = clock_plus_ms(clock_now(),
-							 Max(3 * setting_election_timeout, 2000));
-	for (;;)
-	{
-		MemberStatus status;
-
-		member_get_status(&status);
-		if (status.leader_id == (uint64) result->number)
-			return result;
-		if (clock_now() >= deadline)
-			ereport(ERROR,
-					(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
-					 errmsg("leadership has not been handed over yet"),
-					 errdetail("The member did not win an election in time.  It may still do so.")));
-		(void) WaitLatch(MyLatch,
-						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 STATE_POLL_MS,
-						 pgq_wait_event(&wait_event, "QuorumLeader"));
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
-	}
+	if (result != NULL && result->error == 0 &&
+		!await(0, result->number, Max(3 * setting_election_timeout, 2000)))
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errmsg("leadership has not been handed over yet"),
+				 errdetail("The member did not win an election in time.  It may still do so.")));
+	return result;
 }

@@ -90,7 +90,6 @@ store_founders(void)
 		pin->instance = worker->peers[i].met;
 	}
 	identity_write_meta();
-	instances_publish();
 }
 
 static void

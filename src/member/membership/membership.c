@@ -50,7 +50,7 @@
 #include "member/membership/reconfigure.h"
 #include "member/requests/requests.h"
 #include "member/shared/initial.h"
-#include "settings/settings.h"
+#include "member/shared/timeouts.h"
 #include "store/pbmem.h"
 
 /*
@@ -66,22 +66,6 @@
 #define SILENT_TICKS			10
 
 /*
- * If a member is heard from this long after an instance has first asked to
- * replace it, both are running.  A message that the member sent before it
- * stopped arrives earlier.
- */
-#define BOTH_RUN_MS				2000
-
-/* The interval of the checks for joining and promoting. */
-#define MEMBERSHIP_PERIOD_MS	250
-
-/*
- * A joining instance repeats its request.  The log messages about it are
- * repeated at most this often.
- */
-#define REPEAT_LOG_MS			60000
-
-/*
  * The first members begin with a configuration of this index.  If the members
  * have been changed since, pg_quorum.initial_cluster is not valid any more.
  */
@@ -89,31 +73,30 @@
 
 #define REASON_OTHER_INSTANCE	"The log says that another instance is this member."
 
-static ClockTime next_look;
-static ClockTime refused_logged;
-
-/* On the leader: the instance that has last asked to replace a member */
-static uint64 replacing_claim;
-static ClockTime replacing_since;
-
-/* The members as a leader has sent them, if that is newer than our store */
-static MemoryContext hint_context;
-static List *hint;				/* list of Quorum__Member * */
-static uint64 hint_index;		/* index of their configuration entry */
-
-/*
- * membership_start() -- the consensus core has been created: forget the
- * members that an earlier leader has sent.
- */
-void
-membership_start(void)
+typedef struct Membership
 {
-	if (hint_context != NULL)
-		MemoryContextDelete(hint_context);
-	hint_context = NULL;
-	hint = NIL;
-	hint_index = 0;
-	next_look = 0;
+	ClockTime	next_look;		/* the next check for joining and promoting */
+	ClockTime	refused_logged;
+
+	/* on the leader: the instance that has last asked to replace a member */
+	uint64		replacing_claim;
+	ClockTime	replacing_since;
+
+	/* the members as a leader has sent them, if that is newer than our store */
+	MemoryContext hint_context;
+	List	   *hint;			/* list of Quorum__Member * */
+	uint64		hint_index;		/* index of their configuration entry */
+} Membership;
+
+void
+membership_create(void)
+{
+	Membership *m = MemoryContextAllocZero(worker->context, sizeof(Membership));
+
+	m->hint_context = AllocSetContextCreate(worker->context,
+											"pg_quorum told members",
+											ALLOCSET_SMALL_SIZES);
+	worker->membership = m;
 }
 
 /*
@@ -145,8 +128,8 @@ membership_set_peers(void)
 	List	   *members = NIL;
 	ListCell   *lc;
 
-	if (hint != NIL && hint_index > stored_index())
-		members = hint;
+	if (worker->membership->hint_index > stored_index())
+		members = worker->membership->hint;
 	else if (worker->meta.keeps_store)
 		members = joining_members_to_ask();
 	/* a cluster of release 0836451 has no secret, but may have other members */
@@ -176,7 +159,6 @@ membership_set_peers(void)
 		worker->cluster_uid = 0;
 	else
 		proof_take_secret();
-	instances_publish();
 }
 
 /*
@@ -195,10 +177,11 @@ tell_removed(const Quorum__MemberChange *wire)
 	for (i = 0; i < wire->n_steps; i++)
 	{
 		Peer	   *peer = peers_find(wire->steps[i]->id);
+		Quorum__PeerBatch *batch;
 
 		if (wire->steps[i]->kind == QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE &&
-			peer != NULL)
-			peers_queue_removed(peer);
+			peer != NULL && (batch = peers_batch(peer)) != NULL)
+			batch->removed = true;
 	}
 }
 
@@ -271,6 +254,27 @@ membership_apply(uint64 index, uint64 term, const Quorum__Command *command)
 		tell_removed(wire);
 }
 
+/*
+ * Send the list of members to a peer whose own record of them may be old or
+ * missing.  It could not reach the leader then.
+ */
+static void
+send_members(Peer *peer)
+{
+	Quorum__PeerBatch *batch = peers_batch(peer);
+	List	   *members;
+	ListCell   *lc;
+
+	if (batch == NULL)
+		return;
+	members = store_read_members(worker->tree_rel);
+	batch->members = palloc(sizeof(void *) * list_length(members));
+	batch->n_members = 0;
+	foreach(lc, members)
+		batch->members[batch->n_members++] = lfirst(lc);
+	batch->members_index = store_meta(worker->store)->configuration_index;
+}
+
 /* ---------- leading ---------- */
 
 /*
@@ -308,43 +312,24 @@ promote(Peer *peer)
 /*
  * On the leader: promote learners that have caught up, and send the list of
  * members to those that are behind.
- *
- * Those members need the list because their own record of the members may be
- * old or missing, and then they could not reach the leader to answer it.
  */
 static void
 lead_members(void)
 {
-	struct raft_peer_status progress[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, progress, RAFT_MAX_PEERS);
 	struct raft_status status;
-	Quorum__Member **array = NULL;
-	int			narray = 0;
-	size_t		i;
 
 	raft_status(worker->raft, &status);
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < worker->npeers; i++)
 	{
-		Peer	   *peer = peers_find(progress[i].id);
+		Peer	   *peer = &worker->peers[i];
+		struct raft_peer_status progress;
 
-		if (peer == NULL || peer->awaited)
+		if (peer->awaited || !peers_progress(peer->id, &progress))
 			continue;
-		if (progress[i].state != RAFT_REPLICATE)
-		{
-			if (array == NULL)
-			{
-				List	   *members = store_read_members(worker->tree_rel);
-				ListCell   *lc;
-
-				array = palloc(sizeof(void *) * Max(list_length(members), 1));
-				foreach(lc, members)
-					array[narray++] = lfirst(lc);
-			}
-			peers_queue_members(peer, array, narray,
-								store_meta(worker->store)->configuration_index);
-		}
+		if (progress.state != RAFT_REPLICATE)
+			send_members(peer);
 		if (peer->is_learner && peer->promote &&
-			has_caught_up(peer, &progress[i], status.commit))
+			has_caught_up(peer, &progress, status.commit))
 			promote(peer);
 	}
 }
@@ -391,36 +376,6 @@ record_identities(void)
 	(void) reconfigure_propose(change);
 }
 
-/*
- * Send the list of members to those that do not know which instance this one
- * is.  Their own record of the members may be too old to reach the leader.
- */
-static void
-inform_members(void)
-{
-	Quorum__Member **array = NULL;
-	int			n = 0;
-	int			i;
-
-	for (i = 0; i < worker->npeers; i++)
-	{
-		if (!worker->peers[i].asks)
-			continue;
-		worker->peers[i].asks = false;
-		if (array == NULL)
-		{
-			List	   *members = store_read_members(worker->tree_rel);
-			ListCell   *lc;
-
-			array = palloc(sizeof(void *) * Max(list_length(members), 1));
-			foreach(lc, members)
-				array[n++] = lfirst(lc);
-		}
-		peers_queue_members(&worker->peers[i], array, n,
-							store_meta(worker->store)->configuration_index);
-	}
-}
-
 static bool
 contains(const raft_id *ids, int n, uint64 id)
 {
@@ -457,9 +412,9 @@ membership_tick(void)
 	ClockTime	now = clock_now();
 	bool		learner;
 
-	if (now < next_look)
+	if (now < worker->membership->next_look)
 		return;
-	next_look = clock_plus_ms(now, MEMBERSHIP_PERIOD_MS);
+	worker->membership->next_look = clock_plus_ms(now, RETRY_MS);
 
 	if (worker->meta.joining)
 	{
@@ -472,7 +427,12 @@ membership_tick(void)
 		phase_quarantine(CAUSE_REMOVED, NULL);
 	if (!worker->meta.joining)
 		requests_joined();
-	inform_members();
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		if (worker->peers[i].asks)
+			send_members(&worker->peers[i]);
+		worker->peers[i].asks = false;
+	}
 	if (worker->role == MEMBER_LEADER)
 	{
 		record_identities();
@@ -511,32 +471,27 @@ members_are_valid(Quorum__Member **members, size_t n)
 void
 membership_take_members(const Quorum__PeerBatch *batch)
 {
-	MemoryContext context;
+	Membership *m = worker->membership;
 	MemoryContext old;
-	List	   *members = NIL;
 	size_t		i;
 
 	if (batch->members_index <= stored_index() ||
-		batch->members_index <= hint_index ||
+		batch->members_index <= m->hint_index ||
 		!members_are_valid(batch->members, batch->n_members))
 		return;
-	context = AllocSetContextCreate(worker->context, "pg_quorum told members",
-									ALLOCSET_SMALL_SIZES);
-	old = MemoryContextSwitchTo(context);
+	MemoryContextReset(m->hint_context);
+	m->hint = NIL;
+	old = MemoryContextSwitchTo(m->hint_context);
 	for (i = 0; i < batch->n_members; i++)
 	{
 		size_t		len;
 		char	   *packed = pb_pack(&batch->members[i]->base, &len);
 
-		members = lappend(members,
+		m->hint = lappend(m->hint,
 						  pb_unpack(&quorum__member__descriptor, packed, len));
 	}
 	MemoryContextSwitchTo(old);
-	if (hint_context != NULL)
-		MemoryContextDelete(hint_context);
-	hint_context = context;
-	hint = members;
-	hint_index = batch->members_index;
+	m->hint_index = batch->members_index;
 	worker->peers_changed = true;
 }
 
@@ -574,15 +529,10 @@ member_to_replace(const Quorum__JoinRequest *join)
 static void
 log_refusal(const Quorum__JoinRequest *join, const char *why)
 {
-	ClockTime	now = clock_now();
-
-	if (refused_logged != 0 &&
-		!clock_exceeds(refused_logged, now, REPEAT_LOG_MS))
-		return;
-	refused_logged = now;
-	ereport(LOG,
-			(errmsg("member \"%s\" may not join", join->member->name),
-			 errdetail_internal("%s", why)));
+	if (worker_may_log(&worker->membership->refused_logged))
+		ereport(LOG,
+				(errmsg("member \"%s\" may not join", join->member->name),
+				 errdetail_internal("%s", why)));
 }
 
 /*
@@ -597,7 +547,8 @@ give_place(Quorum__Member *record, Quorum__Member *instance)
 {
 	uint64		claim = instance->id;
 	Quorum__MemberChange *change;
-	Quorum__Welcome welcome;
+	Quorum__Welcome welcome = QUORUM__WELCOME__INIT;
+	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
 	Peer	   *peer = peers_find(record->id);
 
 	if (record->awaited)
@@ -613,10 +564,10 @@ give_place(Quorum__Member *record, Quorum__Member *instance)
 	}
 	if (record->claim != claim || peer == NULL)
 		return;
-	quorum__welcome__init(&welcome);
 	welcome.claim = claim;
 	welcome.id = record->id;
-	peers_send_welcome(peer, &welcome);
+	batch.welcome = &welcome;
+	(void) peers_send_state(peer, &batch);
 }
 
 /*
@@ -632,25 +583,21 @@ give_place(Quorum__Member *record, Quorum__Member *instance)
 static bool
 is_running(uint64 old_id, uint64 claim, bool *both)
 {
-	struct raft_peer_status progress[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, progress, RAFT_MAX_PEERS);
-	size_t		i;
+	Membership *m = worker->membership;
+	const Peer *old = peers_find(old_id);
+	struct raft_peer_status progress;
 
-	if (replacing_claim != claim)
+	if (m->replacing_claim != claim)
 	{
-		replacing_claim = claim;
-		replacing_since = clock_now();
+		m->replacing_claim = claim;
+		m->replacing_since = clock_now();
 	}
 	*both = old_id == worker->meta.member_id ||
-		clock_exceeds(replacing_since, instances_last_heard(old_id),
-					  BOTH_RUN_MS);
-	if (*both)
-		return true;
+		(old != NULL &&
+		 clock_exceeds(m->replacing_since, old->last_heard, BOTH_RUN_MS));
 	/* a new leader counts from its election */
-	for (i = 0; i < n; i++)
-		if (progress[i].id == old_id)
-			return progress[i].silent_ticks < SILENT_TICKS;
-	return false;
+	return *both || (peers_progress(old_id, &progress) &&
+					 progress.silent_ticks < SILENT_TICKS);
 }
 
 /*
@@ -677,13 +624,15 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
 	if (is_running(old_id, join->member->id, &both))
 	{
 		Peer	   *peer = peers_find(from);
+		Quorum__PeerBatch *batch;
 
 		if (!both)
 			return;				/* it asks again */
 		log_refusal(join, "The member it asks to replace is running.");
 		admission_refuse_claim(join->member->id);
-		if (peer != NULL)
-			peers_queue_refused_claim(peer, join->member->id);
+		/* the member that has passed the request on must refuse it too */
+		if (peer != NULL && (batch = peers_batch(peer)) != NULL)
+			batch->refused_claim = join->member->id;
 		return;
 	}
 

@@ -16,8 +16,7 @@
 #include "member/links/peers.h"
 #include "peer.pb-c.h"
 
-/* Called when the consensus core has been created */
-extern void membership_start(void);
+extern void membership_create(void);
 /* Update the list of peers; in a turn */
 extern void membership_set_peers(void);
 extern void membership_apply(uint64 index, uint64 term,

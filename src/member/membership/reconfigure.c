@@ -36,14 +36,8 @@
 #include "member/links/address.h"
 #include "member/links/codec.h"
 #include "member/membership/reconfigure.h"
-#include "settings/settings.h"
+#include "member/shared/timeouts.h"
 #include "store/pbmem.h"
-
-/*
- * Only voters that have been connected for this long count when a member is
- * added.
- */
-#define HEALTHY_MS				5000
 
 /*
  * The maximum number of learners.  Those that will be promoted automatically
@@ -62,24 +56,6 @@
 
 /* ---------- what the leader sees ---------- */
 
-static bool
-progress_of(uint64 id, struct raft_peer_status *progress)
-{
-	struct raft_peer_status all[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, all, RAFT_MAX_PEERS);
-	size_t		i;
-
-	for (i = 0; i < n; i++)
-	{
-		if (all[i].id == id)
-		{
-			*progress = all[i];
-			return true;
-		}
-	}
-	return false;
-}
-
 /*
  * reconfigure_peer_active() -- on the leader: is this member connected, and
  * was it heard from recently?
@@ -91,8 +67,8 @@ reconfigure_peer_active(Peer *peer)
 	uint32		limit = Max(5, setting_election_timeout /
 							setting_heartbeat_interval);
 
-	return progress_of(peer->id, &progress) && progress.silent_ticks < limit &&
-		peers_connected(peer);
+	return peers_progress(peer->id, &progress) &&
+		progress.silent_ticks < limit && peers_connected(peer);
 }
 
 static bool
@@ -195,9 +171,7 @@ propose(Quorum__MemberChange *wire, raft_index *index)
 	command.internal = true;
 	command.op_case = QUORUM__COMMAND__OP_MEMBER_CHANGE;
 	command.member_change = wire;
-	size = quorum__command__get_packed_size(&command);
-	packed = palloc(size);
-	quorum__command__pack(&command, (uint8_t *) packed);
+	packed = pb_pack(&command.base, &size);
 	return raft_propose_conf(worker->raft, &change, packed, size, index);
 }
 
@@ -344,7 +318,7 @@ plan_promote(Quorum__Member *target, Quorum__MemberChange **change)
 	if (!target->is_learner)
 		return STORE_NOT_A_LEARNER;
 	raft_status(worker->raft, &status);
-	if (!progress_of(target->id, &progress) || !is_active(target->id) ||
+	if (!peers_progress(target->id, &progress) || !is_active(target->id) ||
 		progress.state != RAFT_REPLICATE ||
 		progress.match * 100 < status.durable * PROMOTE_PERCENT)
 		return STORE_LEARNER_NOT_READY;

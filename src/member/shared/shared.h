@@ -25,21 +25,6 @@
 #define TOKEN_KEY_BYTES			32
 #define CLUSTER_SECRET_LEN		32
 
-/*
- * The instance that is a member, and its last start that was heard of; 0: not
- * known (links/instances.c)
- */
-typedef struct PeerIdentity
-{
-	uint64		id;
-	uint64		instance;
-	uint64		incarnation;
-	uint64		nonce;
-	uint64		copy;			/* the nonce of a start that runs beside it; 0:
-								 * none */
-	ClockTime	last_heard;
-} PeerIdentity;
-
 typedef struct MemberShared
 {
 	/* the member's state as other processes see it; under the mutex */
@@ -47,18 +32,6 @@ typedef struct MemberShared
 	MemberStatus status;
 	int			npeers;
 	MemberPeer	peers[MEMBER_MAX_PEERS];
-	int			nidentities;
-	PeerIdentity identities[MEMBER_MAX_PEERS * 2];
-
-	/*
-	 * the instance that was refused last because the member that it asks to
-	 * replace is running; 0: none (links/admission.c)
-	 */
-	uint64		refused_claim;
-
-	/* the secret of the cluster (links/proof.c) */
-	bool		has_secret;
-	uint8		secret[CLUSTER_SECRET_LEN];
 
 	RevisionState revision;
 	struct StatsShared *stats;
@@ -72,6 +45,7 @@ typedef struct MemberShared
 	uint64		token_key_cluster;	/* the cluster id, and */
 	uint64		token_key_enabled_at;	/* StoreMeta.auth_enabled_at, for which
 										 * the key was made */
+	struct TokenUses *token_uses;	/* links/token_uses.c */
 
 	/* why the gateway does not serve clients as configured; under the mutex */
 	char		gateway_problem[MEMBER_REASON_LEN];

@@ -199,17 +199,11 @@ int
 member_get_peers(MemberPeer *peers, int max)
 {
 	int			n;
-	int			i;
-	int			j;
 
 	member_require_preload();
 	SpinLockAcquire(&member_shared->mutex);
 	n = Min(member_shared->npeers, max);
 	memcpy(peers, member_shared->peers, n * sizeof(MemberPeer));
-	for (i = 0; i < n; i++)
-		for (j = 0; j < member_shared->nidentities; j++)
-			if (member_shared->identities[j].id == peers[i].id)
-				peers[i].last_heard = member_shared->identities[j].last_heard;
 	SpinLockRelease(&member_shared->mutex);
 	return n;
 }

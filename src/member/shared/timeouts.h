@@ -83,7 +83,38 @@
 
 /* ---------- links ---------- */
 
+/*
+ * A link pauses after a failure, each time twice as long, or at once for long
+ * if the peer has refused it.  The pause ends when the peer connects.
+ */
+#define LINK_PAUSE_MIN_MS		50
+#define LINK_PAUSE_MAX_MS		2000
+#define LINK_PAUSE_REFUSED_MS	LINK_TIMEOUT_MS
+
+/*
+ * Each step of connecting may take so long, and so may a receiver's wait for
+ * room.  Thus a receiver that is alive says why before the sender gives up.
+ */
+#define LINK_TIMEOUT_MS			5000
+#define LINK_BLOCKED_MS			(2 * LINK_TIMEOUT_MS)
+
 /* ---------- membership ---------- */
+
+/* Only voters that have been connected for so long count when one is added */
+#define HEALTHY_MS				5000
+
+/*
+ * If a member is heard from so long after an instance has first asked to
+ * replace it, both are running: what it sent before it stopped arrives earlier.
+ */
+#define BOTH_RUN_MS				2000
+
+/*
+ * The end of a snapshot counts as still on its way for so long, and the log is
+ * kept for its receiver for at most so long.
+ */
+#define SNAPSHOT_ARRIVES_MS		(setting_election_timeout * 10)
+#define SNAPSHOT_KEEPS_LOG_MS	60000
 
 /* ---------- the disk ---------- */
 

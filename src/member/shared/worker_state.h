@@ -176,6 +176,8 @@ typedef struct Worker
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
+	struct Membership *membership;
+	struct Catchup *catchup;
 
 	/* leases/ */
 
@@ -184,6 +186,7 @@ typedef struct Worker
 	struct Reads *reads;
 
 	/* links/ */
+	struct Links *links;
 } Worker;
 
 extern Worker *worker;

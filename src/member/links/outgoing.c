@@ -1,0 +1,325 @@
+/*-------------------------------------------------------------------------
+ *
+ * outgoing.c
+ *	  Connections to other members, with libpq (network.h).
+ *
+ * A member connects as any client does, checks that quorum.raft_stream() belongs
+ * to the extension, and calls it.  This puts the connection into COPY mode.
+ * After that, each message is a CopyData message.  If the peer sends anything,
+ * it is an error, and the connection ends.
+ *
+ * Data that the peer does not read stays in the socket buffer of the peer,
+ * then in that of this member, and then in libpq's output buffer.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/links/outgoing.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#ifdef __linux__
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#endif
+
+#include "utils/memutils.h"
+
+#include "clock.h"
+#include "connect/dial.h"
+#include "member/links/connection.h"
+#include "member/links/network.h"
+#include "member/links/peer_head.h"
+#include "member/links/sockets.h"
+#include "member/shared/timeouts.h"
+
+/*
+ * Also asks whether the library there is release 0836451, which would answer
+ * each batch with an error.  It can be told by a setting that it lacks.
+ */
+#define LINK_CHECK_QUERY \
+	"SELECT CASE WHEN pg_catalog.current_setting('pg_quorum.commit_mode', true) IS NULL" \
+	" THEN EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = 'pg_quorum.request_timeout') END" \
+	" FROM (" PEER_FUNCTIONS_QUERY ") AS functions"
+
+typedef enum Step
+{
+	STEP_DIALING,
+	STEP_CHECKING,				/* has sent LINK_CHECK_QUERY */
+	STEP_ENTERING,				/* has called quorum.raft_stream(), but is not
+								 * in COPY mode yet */
+	STEP_UP,
+	STEP_FAILED
+} Step;
+
+struct Outgoing
+{
+	MemoryContext context;
+	Step		step;
+	Dial	   *dial;			/* while dialing */
+	PGconn	   *conn;			/* after that */
+	WatchedSocket socket;
+	bool		withheld;		/* see PeerConnection */
+	ClockTime	since;			/* start of this step; if it is up: when the
+								 * socket last took something */
+	uint64		waiting;		/* see network_waiting() */
+	uint64		acked;			/* bytes that the peer's TCP has acknowledged */
+	ClockTime	acked_at;		/* when TCP last was seen to deliver */
+	PeerError	error;
+};
+
+static char *
+keep(Outgoing *out, const char *text)
+{
+	return MemoryContextStrdup(out->context, text != NULL ? text : "");
+}
+
+static void
+fail(Outgoing *out, const char *sqlstate, const char *message)
+{
+	char	   *line = keep(out, pchomp(message));
+
+	for (char *c = line; *c != '\0'; c++)
+		if (*c == '\n' || *c == '\t')
+			*c = ' ';
+	out->error = (PeerError) {keep(out, sqlstate), line, "", "", "", false};
+	out->step = STEP_FAILED;
+}
+
+/* Fail with libpq's message unless a call of libpq has worked */
+static bool
+worked(Outgoing *out, bool ok)
+{
+	if (!ok)
+		fail(out, "", PQerrorMessage(out->conn));
+	return ok;
+}
+
+/* The peer has refused the call, or ended the stream */
+static void
+fail_with_result(Outgoing *out, const PGresult *res)
+{
+	const char *message = PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY);
+
+	if (message == NULL)
+		message = PQresultErrorMessage(res);
+	fail(out, PQresultErrorField(res, PG_DIAG_SQLSTATE),
+		 message[0] != '\0' ? message : "connection closed");
+	out->error.detail = keep(out,
+							 PQresultErrorField(res, PG_DIAG_MESSAGE_DETAIL));
+	out->error.proof = keep(out,
+							PQresultErrorField(res, PG_DIAG_CONSTRAINT_NAME));
+}
+
+/*
+ * Write as much of libpq's output as the socket accepts.  added: the bytes that
+ * libpq has been given since the last call.
+ */
+static void
+flush(Outgoing *out, size_t added)
+{
+	int			rc = PQflush(out->conn);
+
+	if (!worked(out, rc >= 0))
+		return;
+	if (rc > 0 &&
+		(out->waiting == 0 || (out->socket.happened & WL_SOCKET_WRITEABLE)))
+		out->since = clock_now();
+	out->waiting = rc > 0 ? out->waiting + added : 0;
+	out->socket.happened &= ~WL_SOCKET_WRITEABLE;
+	out->socket.wanted = WL_SOCKET_READABLE |
+		(rc > 0 ? WL_SOCKET_WRITEABLE : 0);
+}
+
+/* Send a query, and wait for its result in this step */
+static void
+send_query(Outgoing *out, const char *query, Step step)
+{
+	out->step = step;
+	out->since = clock_now();
+	if (worked(out, PQsendQuery(out->conn, query) == 1))
+		flush(out, strlen(query));
+}
+
+/*
+ * No part of the conninfo may be logged, because it can contain a password.
+ */
+Outgoing *
+network_open(const char *member, const char *conninfo)
+{
+	MemoryContext context = AllocSetContextCreate(TopMemoryContext,
+												  "pg_quorum link",
+												  ALLOCSET_SMALL_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	Outgoing   *out = palloc0(sizeof(Outgoing));
+	PeerConnection params;
+
+	out->context = context;
+	if (peers_connection(member, conninfo, &params))
+	{
+		out->dial = dial_start(params.keywords, params.values, false,
+							   LINK_TIMEOUT_MS);
+		out->withheld = params.withheld;
+		socket_watch(&out->socket, dial_socket(out->dial),
+					 dial_events(out->dial));
+	}
+	else
+		fail(out, "", params.problem);
+	MemoryContextSwitchTo(old);
+	return out;
+}
+
+void
+network_close(Outgoing *out)
+{
+	socket_watch(&out->socket, PGINVALID_SOCKET, 0);
+	dial_close(out->dial != NULL ? dial_end(out->dial) : out->conn);
+	MemoryContextDelete(out->context);
+}
+
+/* Go on connecting.  Then check what quorum.raft_stream() is there. */
+static void
+go_on_dialing(Outgoing *out)
+{
+	const DialFailure *failure;
+
+	switch (dial_step(out->dial))
+	{
+		case DIAL_WAITING:
+			break;
+		case DIAL_ADVANCED:
+			socket_watch(&out->socket, dial_socket(out->dial),
+						 dial_events(out->dial));
+			break;
+		case DIAL_CONNECTED:
+			out->conn = dial_end(out->dial);
+			out->dial = NULL;
+			socket_watch(&out->socket, PQsocket(out->conn), WL_SOCKET_READABLE);
+			send_query(out, LINK_CHECK_QUERY, STEP_CHECKING);
+			break;
+		case DIAL_FAILED:
+			failure = dial_failure(out->dial);
+			fail(out, failure->sqlstate,
+				 out->withheld && failure->needs_password ?
+				 "it asks for a password, which is not sent to an address that pg_quorum.peer_conninfo does not name" :
+				 failure->message);
+			break;
+	}
+}
+
+/* A result of LINK_CHECK_QUERY, or NULL after the last one */
+static void
+take_check(Outgoing *out, const PGresult *res)
+{
+	if (res == NULL)
+		send_query(out, "CALL quorum.raft_stream()", STEP_ENTERING);
+	else if (!worked(out, PQresultStatus(res) == PGRES_TUPLES_OK))
+		return;
+	else if (PQntuples(res) != 1)
+		fail(out, "", "extension \"pg_quorum\" does not exist in its database");
+	else if (strcmp(PQgetvalue(res, 0, 0), "t") == 0)
+		fail(out, PEER_TOO_OLD,
+			 "its pg_quorum is too old; restart all members with the new version");
+}
+
+/* Take the results that have arrived */
+static void
+take_results(Outgoing *out)
+{
+	out->socket.happened &= ~WL_SOCKET_READABLE;
+	if (!worked(out, PQconsumeInput(out->conn) == 1))
+		return;
+	while (!PQisBusy(out->conn))
+	{
+		PGresult   *res = PQgetResult(out->conn);
+
+		if (out->step == STEP_CHECKING)
+			take_check(out, res);
+		else if (out->step == STEP_ENTERING &&
+				 PQresultStatus(res) == PGRES_COPY_IN)
+		{
+			out->step = STEP_UP;
+			out->acked_at = clock_now();
+		}
+		else
+			fail_with_result(out, res);
+		PQclear(res);
+		if (out->step >= STEP_UP)
+			return;
+	}
+}
+
+OutgoingState
+network_poll(Outgoing *out)
+{
+	if (out->step == STEP_DIALING)
+		go_on_dialing(out);
+	else if (out->step == STEP_UP &&
+			 (out->socket.happened & WL_SOCKET_READABLE))
+	{
+		/* libpq does not return an error before COPY mode has ended */
+		(void) PQputCopyEnd(out->conn, NULL);
+		take_results(out);
+		/* do not wait for the rest of an incomplete error */
+		if (out->step == STEP_UP)
+			fail(out, "", "connection closed");
+	}
+	else if (out->step != STEP_FAILED && out->waiting > 0)
+		flush(out, 0);
+
+	if (out->step == STEP_CHECKING || out->step == STEP_ENTERING)
+	{
+		take_results(out);
+		if (out->step < STEP_UP &&
+			clock_exceeds(out->since, clock_now(), LINK_TIMEOUT_MS))
+			fail(out, "", "no answer in time");
+	}
+	else if (out->step == STEP_UP && out->waiting > 0 &&
+			 clock_exceeds(out->since, clock_now(), LINK_BLOCKED_MS))
+		fail(out, "", "nothing was taken in time");
+	return out->step == STEP_UP ? OUTGOING_UP :
+		out->step == STEP_FAILED ? OUTGOING_FAILED : OUTGOING_OPENING;
+}
+
+bool
+network_put(Outgoing *out, const char *bytes, uint32 len)
+{
+	Assert(out->step == STEP_UP);
+	if (worked(out, PQputCopyData(out->conn, bytes, len) == 1))
+		flush(out, len);
+	return out->step == STEP_UP;
+}
+
+uint64
+network_waiting(const Outgoing *out)
+{
+	return out->waiting;
+}
+
+bool
+network_is_stalled(Outgoing *out)
+{
+#ifdef __linux__
+	struct tcp_info info = {0};
+	socklen_t	size = sizeof(info);
+	ClockTime	now = clock_now();
+
+	if (getsockopt(out->socket.fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
+	{
+		if (info.tcpi_lost == 0 || info.tcpi_bytes_acked != out->acked)
+			out->acked_at = now;
+		out->acked = info.tcpi_bytes_acked;
+		return clock_exceeds(out->acked_at, now, setting_election_timeout);
+	}
+#endif
+	return false;
+}
+
+const PeerError *
+network_error(const Outgoing *out)
+{
+	Assert(out->step == STEP_FAILED);
+	return &out->error;
+}
