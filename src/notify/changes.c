@@ -22,7 +22,7 @@
 #include "clock.h"
 #include "member/member.h"
 #include "notify/arguments.h"
-#include "notify/permit.h"
+#include "notify/session.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
@@ -30,37 +30,59 @@
 
 #define WAIT_MAX_MS				30000
 
-/* StoreEventVisit: add a row for each event; the store counts them */
-static bool
-add_event(const Mvccpb__Event *event, void *arg)
+typedef struct Changes
 {
+	WatchCursor cursor;
+	SqlRowSink	sink;
+	int64		max_rows;		/* 0: no limit */
+	int64		revision;		/* of the last row */
+	bool		full;
+} Changes;
+
+/* CursorVisit: add a row, unless there are enough and a revision begins */
+static bool
+add_event(const Mvccpb__Event *event, int64 sub, void *arg)
+{
+	Changes    *changes = arg;
+
 	CHECK_FOR_INTERRUPTS();
-	(void) sql_sink_event(event, arg);
+	changes->full = changes->max_rows > 0 &&
+		changes->sink.rows >= changes->max_rows &&
+		event->kv->mod_revision != changes->revision;
+	if (changes->full)
+		return false;
+	changes->revision = event->kv->mod_revision;
+	(void) sql_sink_event(event, &changes->sink);
 	return true;
 }
 
-/*
- * Add the events after a revision to the sink.  Returns the revision up to
- * which all events have been added.  ERROR if events after `since` have been
- * compacted.
- */
-static int64
-add_changes(Relation tree, const WatchRange *range, int64 since, int64 max_rows,
-			SqlRowSink *sink)
+/* Add the events after the cursor.  ERROR if it cannot go on. */
+static void
+add_changes(Changes *changes, WatchSource *source)
 {
-	int64		told = since;
-	StoreError	error;
-
-	error = store_events(tree, sql_caller(tree),
-						 range->key, range->key_len, range->end, range->end_len,
-						 since, 0, true, max_rows, add_event, sink, &told);
-	if (error != STORE_OK)
+	for (;;)
 	{
-		Quorum__StoreMeta *meta = store_read_meta(tree);
+		CursorStatus status = cursor_read(&changes->cursor, source,
+										  sql_caller(source->tree), 0,
+										  add_event, changes);
 
-		sql_raise(error, meta->revision, meta->compacted_revision);
+		if (status != CURSOR_OK)
+			sql_raise(status == CURSOR_DENIED ? STORE_PERMISSION_DENIED :
+					  STORE_COMPACTED, source->revision, source->compacted);
+		if (changes->full || cursor_at_end(&changes->cursor, source))
+			return;
+		watch_source_look(source, source->tree);	/* it was replaced */
 	}
-	return told;
+}
+
+/* Puts the cursor behind a revision.  ERROR 42501 if its range is denied. */
+static void
+begin_changes(Changes *changes, const WatchSource *source, int64 since)
+{
+	permit_require(source->tree, &changes->cursor.range);
+	changes->cursor.kinds = WATCH_ALL;
+	changes->cursor.prev_kv = true;
+	cursor_start(&changes->cursor, source, Min(since, PG_INT64_MAX - 1) + 1);
 }
 
 /*
@@ -73,27 +95,23 @@ add_changes(Relation tree, const WatchRange *range, int64 since, int64 max_rows,
 static Datum
 changes_form(FunctionCallInfo fcinfo, SqlForm form)
 {
-	WatchRange	range;
-	SqlRowSink	sink;
+	Changes		changes = {0};
+	WatchSource source;
 	int64		since;
-	int64		max_rows;
-	Relation	tree;
-	Quorum__StoreMeta *meta;
 
 	sql_require_argument(fcinfo, 0, "since");
 	since = sql_arg_count(fcinfo, 0, "since");
-	argument_range(fcinfo, 1, &range);
-	max_rows = sql_arg_count(fcinfo, 4, "max_rows");
+	argument_range(fcinfo, 1, &changes.cursor.range);
+	changes.max_rows = sql_arg_count(fcinfo, 4, "max_rows");
 
-	sql_sink_begin(&sink, fcinfo, form);
-	tree = sql_begin_read(false);
-	meta = store_read_meta(tree);
-	if (since > meta->revision)
-		sql_raise(STORE_FUTURE_REVISION, meta->revision,
-				  meta->compacted_revision);
-	(void) add_changes(tree, &range, since, max_rows, &sink);
-	sql_end_read(tree);
-	sql_sink_end(&sink);
+	sql_sink_begin(&changes.sink, fcinfo, form);
+	watch_source_look(&source, sql_begin_read(false));
+	if (since > source.revision)
+		sql_raise(STORE_FUTURE_REVISION, source.revision, source.compacted);
+	begin_changes(&changes, &source, since);
+	add_changes(&changes, &source);
+	sql_end_read(source.tree);
+	sql_sink_end(&changes.sink);
 	return (Datum) 0;
 }
 
@@ -123,16 +141,6 @@ wait_timeout(FunctionCallInfo fcinfo, int argno)
 	return timeout;
 }
 
-/* Check the permission before waiting: the wait may end without a read */
-static void
-require_permission(const WatchRange *range)
-{
-	Relation	tree = sql_begin_read(true);
-
-	permit_require(tree, range);
-	sql_end_read(tree);
-}
-
 /*
  * wait(key, range_end, prefix, since, timeout, max_rows)
  *
@@ -143,57 +151,49 @@ require_permission(const WatchRange *range)
 static Datum
 wait_form(FunctionCallInfo fcinfo, SqlForm form)
 {
-	WatchRange	range;
-	SqlRowSink	sink;
+	Changes		changes = {0};
+	WatchRange *range = &changes.cursor.range;
+	StorePosition *next = &changes.cursor.next;
+	WatchSource source;
 	int64		since;
-	int64		max_rows;
 	int			timeout;
 	int			rest = 0;
 	KeyGroups	groups;
 	ClockTime	deadline;
 
-	argument_range(fcinfo, 0, &range);
-	groups = key_groups_of_range(range.key, range.key_len, range.end,
-								 range.end_len);
+	argument_range(fcinfo, 0, range);
+	groups = key_groups_of_range(range->key, range->key_len, range->end,
+								 range->end_len);
 	since = sql_arg_count(fcinfo, 3, "since");
 	timeout = wait_timeout(fcinfo, 4);
-	max_rows = sql_arg_count(fcinfo, 5, "max_rows");
+	changes.max_rows = sql_arg_count(fcinfo, 5, "max_rows");
 
-	sql_sink_begin(&sink, fcinfo, form);
-	require_permission(&range);
+	sql_sink_begin(&changes.sink, fcinfo, form);
 	deadline = clock_plus_ms(clock_now(), timeout);
-	if (PG_ARGISNULL(3))
-	{
-		Relation	tree = sql_begin_read(false);
-		Quorum__StoreMeta *meta = store_read_meta(tree);
-
-		since = meta->revision;
-		sql_end_read(tree);
-	}
-
+	watch_source_look(&source, sql_begin_read(!PG_ARGISNULL(3)));
+	member_refuse_quarantined();
+	begin_changes(&changes, &source, PG_ARGISNULL(3) ? source.revision : since);
 	for (;;)
 	{
-		Relation	tree;
-		int64		revision;
-		int64		compacted;
 		long		left;
 
+		/* a revision that was compacted must cause its error */
+		if (next->revision > source.compacted)
+			next->revision = member_skip_unchanged(next->revision - 1,
+												   groups) + 1;
+		add_changes(&changes, &source);
+		sql_end_read(source.tree);
+		left = clock_ms_between(clock_now(), deadline);
+		if (changes.sink.rows > 0 || left <= 0)
+			break;
+		since = next->revision - 1;
+		member_wait_change(&since, groups, (int) left, &rest);
+		next->revision = since + 1;
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
-		tree = sql_begin_read(true);
-		store_read_revisions(tree, &revision, &compacted);
-		/* a revision that was compacted must cause its error */
-		if (since >= compacted)
-			since = member_skip_unchanged(since, groups);
-		if (since < revision)
-			since = add_changes(tree, &range, since, max_rows, &sink);
-		sql_end_read(tree);
-		left = clock_ms_between(clock_now(), deadline);
-		if (sink.rows > 0 || left <= 0)
-			break;
-		member_wait_change(&since, groups, (int) left, &rest);
+		watch_source_look(&source, sql_begin_read(true));
 	}
-	sql_sink_end(&sink);
+	sql_sink_end(&changes.sink);
 	return (Datum) 0;
 }
 

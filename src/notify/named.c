@@ -447,7 +447,6 @@ find_slot(const char *channel)
 static int
 make_slots(List *rows, Oid store, int64 progress)
 {
-	int64		revision = member_published_revision();
 	int			missing = 0;
 	int			i;
 	ListCell   *lc;
@@ -491,17 +490,6 @@ make_slots(List *rows, Oid store, int64 progress)
 		}
 		watch->role = named->role;
 		watch->state = named->state;
-
-		/*
-		 * A named watch does not begin in the future, so the store was
-		 * replaced by an older one before the server was restarted.  A proxy
-		 * has no store, and its revision is 0; the relay compares `seen`.
-		 */
-		if (revision > 0 && watch->told_revision > revision)
-		{
-			watch->told_revision = revision;
-			watch->outdated = true;
-		}
 	}
 	return missing;
 }
@@ -560,13 +548,15 @@ named_load(int64 *progress)
 /*
  * named_least_told() -- the revision up to which all named watches in the
  * registry have received their events; PG_INT64_MAX if there are none.
+ * *most is the highest revision of any.
  */
 int64
-named_least_told(void)
+named_least_told(int64 *most)
 {
 	int64		revision = PG_INT64_MAX;
 	int			i;
 
+	*most = 0;
 	registry_lock(LW_SHARED);
 	for (i = 0; i < watch_registry->high_water; i++)
 	{
@@ -574,7 +564,10 @@ named_least_told(void)
 
 		if (watch->named &&
 			(watch->state == WATCH_PENDING || watch->state == WATCH_ACTIVE))
-			revision = Min(revision, registry_told(watch));
+		{
+			revision = Min(revision, watch->told_revision);
+			*most = Max(*most, watch->told_revision);
+		}
 	}
 	registry_unlock();
 	return revision;
@@ -592,7 +585,8 @@ named_save_progress(int64 revision)
 {
 	Oid			types[1] = {INT8OID};
 	Datum		values[1];
-	int64		least_told = named_least_told();
+	int64		most;
+	int64		least_told = named_least_told(&most);
 
 	revision = Min(revision, least_told);
 	values[0] = Int64GetDatum(revision);

@@ -41,7 +41,7 @@ extern bool named_lock_tables(LOCKMODE mode);
  */
 extern uint64 named_load(int64 *progress);
 
-extern int64 named_least_told(void);
+extern int64 named_least_told(int64 *most);
 extern int64 named_save_progress(int64 revision);
 extern void named_go_back(int64 revision);
 extern void named_save_end(const char *channel, int64 revision,

@@ -3,17 +3,13 @@
  * notifier.c
  *	  The notifier: a worker that turns events into notifications.
  *
- * The notifier follows the store's revisions.  It sends the events of each
- * batch to the watches in one transaction.  pace.c decides when the next batch
- * is due.
+ * The notifier has the watches of the registry in a hub (src/watch/).  Each
+ * turn of the hub is a batch, which is sent in one transaction.  pace.c decides
+ * when the next one is due.
  *
- * The watches are in two groups.  The watches of the main group have received
- * all events up to the group's position, which is near the current revision.
- * A watch that starts in the past joins the lagging group.  That group starts
- * at the earliest position among its watches and sends one batch in each
- * iteration.  When it reaches the main group's position, its watches join the
- * main group.  So a watch that has many events to catch up on delays only
- * other lagging watches.
+ * The positions of the watches go into their slots after the commit.  So the
+ * registry always says what has been sent.  After a failure the notifier drops
+ * its hub and begins again from the slots, as a new notifier would.
  *
  * While the worker waits, it has no transaction, and so no snapshot, no
  * transaction id and no lock.  While there are no watches, it only waits for
@@ -30,6 +26,7 @@
 
 #include "access/relation.h"
 #include "access/xact.h"
+#include "commands/async.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
@@ -40,55 +37,75 @@
 #include "storage/proc.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
-#include "utils/hsearch.h"
 #include "utils/memutils.h"
-#include "utils/rel.h"
 #include "utils/ps_status.h"
+#include "utils/rel.h"
 
 #include "clock.h"
 #include "member/member.h"
-#include "notify/group.h"
 #include "notify/named.h"
 #include "notify/notify.h"
 #include "notify/pace.h"
-#include "notify/permit.h"
+#include "notify/payload.h"
 #include "notify/registry.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/sql.h"
 #include "storage/storage.h"
+#include "watch/hub.h"
 
 #include "compat.h"
 
 /* Shortest interval at which the progress of named watches is saved */
 #define SAVE_INTERVAL_MS		10000
 
-/* Longest wait before the worker checks again whether there is work */
-#define LOOK_AROUND_MS			1000
+/* A revision with more notifications is sent in several transactions */
+#define WHOLE_BYTES				(8 * 1024 * 1024)
+
+/* What a notification takes in the queue beside its payload, roughly */
+#define NOTIFICATION_BYTES		64
+
+/* The notifier's copy of the slot with the same number */
+typedef struct LocalWatch
+{
+	uint64		id;				/* 0: none */
+	HubWatch   *hub;			/* NULL if it has ended */
+	WatchState	end;			/* why it has */
+	bool		named;
+	bool		relayed;
+	bool		bare;			/* it receives only revisions */
+	Oid			role;
+	WatchCursor cursor;			/* where it began; owns the bytes */
+	char		channel[NAMEDATALEN];
+} LocalWatch;
+
+typedef struct Notification
+{
+	StorePosition position;		/* of its event */
+	const LocalWatch *watch;
+	const char *payload;
+} Notification;
 
 typedef struct Notifier
 {
-	WatchGroup	main;
-	WatchGroup	lagging;
-	int64		lagging_goal;	/* see may_go_back() */
-	bool		postponed;		/* new watches wait until it may */
-	Outbox		outbox;
-	HTAB	   *watches;		/* LocalWatch, by id */
-	MemoryContext context;		/* of the watches */
+	WatchSource source;
+	HubConfig	config;
+	MemoryContext context;		/* of the next two */
+	Hub		   *hub;
+	LocalWatch *watches;
+	int			nslots;			/* no watch from here on is used */
+	List	   *outbox;			/* of Notification, in this transaction */
+
 	Oid			store;			/* relation of the store */
+	int64		published;		/* the member's revision at the last look */
+	ClockTime	look_at;		/* when look_around() is due in any case */
 	uint64		generation;		/* of the registry when last read */
 	uint64		named_generation;
-	int			named_watches;
 	int64		saved_progress;
 	ClockTime	saved_at;
 	Pace		pace;
 	bool		warned_full;
-	bool		started;		/* has read the registry before */
-	uint32		store_went_back;	/* for member_store_went_back() */
-	bool		look;			/* call look_around() in the next iteration */
-	uint64		seen_index;		/* applied index at the last permission check */
-	/* permissions have changed since the last batch */
-	bool		recheck;
 } Notifier;
 
 static Notifier notifier;
@@ -113,359 +130,304 @@ notify_register_worker(void)
 }
 
 /* ----------------------------------------------------------------
- *	The registry
+ *	The source
  * ----------------------------------------------------------------
  */
 
 /*
- * May the lagging group go back for a new watch?  First it must reach the
- * position that the main group had when it went back the last time.  Otherwise
- * a session that starts watches in the past again and again would keep all
- * others from catching up.
+ * Look at the store, which stays open until close_source().  Returns false if
+ * that is not possible now.
  */
 static bool
-may_go_back(void)
+open_source(void)
 {
-	return notifier.lagging.watches == NIL ||
-		notifier.lagging.position.revision >= notifier.lagging_goal;
-}
+	Relation	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
 
-/* Is there a reason to stop waiting and to refresh the worker's state? */
-static bool
-notifier_called(void)
-{
-	return ShutdownRequestPending || ConfigReloadPending ||
-		(notifier.postponed && may_go_back()) ||
-		pg_atomic_read_u64(&watch_registry->generation) != notifier.generation;
-}
-
-/* Copy a watch from the registry */
-static LocalWatch *
-copy_watch(const SharedWatch *shared, int slot)
-{
-	LocalWatch *watch;
-	WatchRange	range;
-	char	   *bytes;
-
-	registry_range(shared, &range);
-	watch = hash_search(notifier.watches, &shared->id, HASH_ENTER, NULL);
-	bytes = MemoryContextAlloc(notifier.context,
-							   range.key_len + range.end_len + 1);
-	memcpy(bytes, range.key, range.key_len);
-	memcpy(bytes + range.key_len, range.end, range.end_len);
-
-	watch->slot = slot;
-	watch->present = true;
-	watch->ended = watch->denied = false;
-	watch->outdated = shared->outdated;
-	watch->role = shared->role;
-	watch->named = shared->named;
-	watch->relayed = shared->relayed;
-	watch->prev_value = shared->prev_value;
-	watch->kinds = shared->kinds;
-	watch->payload = shared->payload;
-	watch->after = shared->told_revision;
-	watch->matched = watch->told = 0;
-	watch->range.key = bytes;
-	watch->range.key_len = range.key_len;
-	watch->range.end = bytes + range.key_len;
-	watch->range.end_len = range.end_len;
-	strlcpy(watch->channel, shared->channel, NAMEDATALEN);
-	return watch;
-}
-
-/* Remove the watches of a group that are no longer in the registry. */
-static void
-drop_absent(WatchGroup *group)
-{
-	bool		changed = false;
-	ListCell   *lc;
-
-	foreach(lc, group->watches)
+	if (tree == NULL)
+		return false;
+	notifier.published = member_published_revision();
+	if (RelationGetRelid(tree) != notifier.store || notifier.published <= 0)
 	{
-		LocalWatch *watch = lfirst(lc);
-
-		if (watch->present)
-			continue;
-		group->watches = foreach_delete_current(group->watches, lc);
-		pfree((char *) watch->range.key);
-		hash_search(notifier.watches, &watch->id, HASH_REMOVE, NULL);
-		changed = true;
+		relation_close(tree, AccessShareLock);
+		return false;
 	}
-	if (changed)
-		group_changed(group);
+	watch_source_look(&notifier.source, tree);
+	return true;
 }
 
 static void
-add_to_group(WatchGroup *group, LocalWatch *watch)
+close_source(void)
+{
+	relation_close(notifier.source.tree, AccessShareLock);
+}
+
+/* HubListener.permitted; see also permit_require_payload() */
+static bool
+is_permitted(HubWatch *hub, const WatchRange *range, void *arg)
+{
+	LocalWatch *watch = arg;
+	Relation	tree = notifier.source.tree;
+
+	return (!watch->named || watch->bare) &&
+		store_check_access(tree, sql_caller_of_role(tree, watch->role),
+						   STORE_READ, range->key, range->key_len, range->end,
+						   range->end_len) == STORE_OK;
+}
+
+/* ----------------------------------------------------------------
+ *	Notifications
+ * ----------------------------------------------------------------
+ */
+
+/* HubConfig.encode */
+static void
+encode_event(HubEvent *to, const Mvccpb__Event *event, bool prev_kv)
+{
+	to->data = payload_event(event, prev_kv, NOTIFY_MAX_PAYLOAD);
+	to->len = strlen(to->data) + NOTIFICATION_BYTES;
+}
+
+static void
+add_notification(const LocalWatch *watch, StorePosition position,
+				 const char *payload)
+{
+	Notification *notification = palloc(sizeof(Notification));
+
+	*notification = (Notification) {position, watch, payload};
+	notifier.outbox = lappend(notifier.outbox, notification);
+}
+
+/* HubListener.events */
+static void
+tell_events(HubWatch *hub, const HubEvents *events, void *arg)
+{
+	for (int i = 0; i < events->n; i++)
+	{
+		HubEvent   *event = events->items[i];
+
+		/* the hub's batch ends before the transaction does */
+		if (event->shared == NULL)
+			event->shared = pstrdup(event->data);
+		add_notification(arg, event->position, event->shared);
+	}
+}
+
+/* HubListener.events, for a watch that receives only revisions */
+static void
+tell_revision(HubWatch *hub, const HubEvents *events, void *arg)
+{
+	StorePosition last;
+
+	if (events->n == 0)
+		return;
+	last = events->items[events->n - 1]->position;
+	add_notification(arg, last, payload_revision(last.revision));
+}
+
+static void begin_watch(LocalWatch *watch);
+
+/* HubListener.ended */
+static void
+tell_end(HubWatch *hub, CursorStatus why, void *arg)
+{
+	static const StorePosition last = {PG_INT64_MAX, 0};
+	const WatchSource *source = &notifier.source;
+	LocalWatch *watch = arg;
+
+	/* that there were events up to a revision is true all the same */
+	if (watch->bare && why != CURSOR_DENIED)
+	{
+		int64		revision = why == CURSOR_COMPACTED ? source->compacted :
+			source->revision;
+
+		add_notification(watch, last, payload_revision(revision));
+		cursor_start(&watch->cursor, source, revision + 1);
+		begin_watch(watch);
+		return;
+	}
+
+	add_notification(watch, last, payload_end(why, source));
+	watch->hub = NULL;
+	watch->end = why == CURSOR_DENIED ? WATCH_DENIED : WATCH_ENDED;
+	if (watch->named && why == CURSOR_DENIED)
+		named_save_end(watch->channel, hub_cursor(hub).next.revision - 1,
+					   "permission");
+	else if (watch->named)
+		named_save_end(watch->channel, Max(source->compacted, 1), "compaction");
+}
+
+static void
+begin_watch(LocalWatch *watch)
+{
+	static const HubListener listeners[] = {
+		{.events = tell_events,.ended = tell_end,.permitted = is_permitted},
+		{.events = tell_revision,.ended = tell_end,.permitted = is_permitted,
+		.bare = true}
+	};
+
+	watch->hub = hub_watch(notifier.hub, &watch->cursor,
+						   &listeners[watch->bare], watch);
+}
+
+/* ----------------------------------------------------------------
+ *	The registry
+ * ----------------------------------------------------------------
+ */
+
+/* Begin without any watch; look_around() makes them from the slots. */
+static void
+reset_watches(void)
 {
 	MemoryContext old = MemoryContextSwitchTo(notifier.context);
 
-	group->watches = lappend(group->watches, watch);
-	group->unpublished = true;
-	group->outdated |= watch->outdated;
+	MemoryContextReset(notifier.context);
+	notifier.hub = hub_create(&notifier.config);
+	notifier.watches = palloc_extended(watch_registry->nslots *
+									   sizeof(LocalWatch), MCXT_ALLOC_HUGE);
+	notifier.nslots = 0;
+	notifier.look_at = 0;
 	MemoryContextSwitchTo(old);
-	group_changed(group);
+}
+
+static void
+copy_watch(LocalWatch *watch, const SharedWatch *shared)
+{
+	const WatchSource *source = &notifier.source;
+	WatchCursor *cursor = &watch->cursor;
+	Size		len = shared->key_len + shared->end_len;
+	char	   *bytes = memcpy(MemoryContextAlloc(notifier.context, len),
+							   shared->bytes, len);
+
+	watch->id = shared->id;
+	watch->named = shared->named;
+	watch->relayed = shared->relayed;
+	watch->bare = shared->payload == WATCH_PAYLOAD_REVISION;
+	watch->role = shared->role;
+	strlcpy(watch->channel, shared->channel, NAMEDATALEN);
+	cursor->range = (WatchRange) {bytes, shared->key_len,
+	bytes + shared->key_len, shared->end_len};
+	cursor->kinds = shared->kinds;
+	cursor->prev_kv = shared->prev_value;
+	cursor->next = (StorePosition) {shared->told_revision + 1,
+	shared->told_changes};
+	cursor->history = shared->history.id != 0 ? shared->history :
+		source->history;
+	begin_watch(watch);
+
+	/*
+	 * A named watch does not begin in the future, so the store was replaced
+	 * by an older one before the server was restarted.
+	 */
+	if (watch->named && shared->told_revision > source->revision)
+		hub_move(watch->hub, CURSOR_OUTDATED);
 }
 
 /*
- * Put a new watch into a group: into the main group if it starts at or after
- * that group's position, otherwise into the lagging group.
+ * Make the hub agree with the slots.  Those from new_id on were made after the
+ * look at the source, and may know more than it.  Their commit calls again.
  */
 static void
-place_watch(LocalWatch *watch)
+read_registry(uint64 new_id)
 {
-	WatchGroup *lagging = &notifier.lagging;
-	ListCell   *lc;
+	for (; notifier.nslots < watch_registry->high_water; notifier.nslots++)
+		memset(&notifier.watches[notifier.nslots], 0, sizeof(LocalWatch));
+	for (int i = 0; i < notifier.nslots; i++)
+	{
+		SharedWatch *shared = &watch_registry->slots[i];
+		LocalWatch *watch = &notifier.watches[i];
+		bool		active = shared->state == WATCH_ACTIVE && shared->id < new_id;
 
-	if (watch->after >= notifier.main.position.revision &&
-		notifier.main.position.offset == 0)
-	{
-		add_to_group(&notifier.main, watch);
-		return;
-	}
-
-	if (lagging->watches == NIL)
-	{
-		lagging->position.revision = watch->after;
-		lagging->position.offset = 0;
-		notifier.lagging_goal = notifier.main.position.revision;
-	}
-	else if (watch->after < lagging->position.revision)
-	{
-		foreach(lc, lagging->watches)
+		if (watch->id != 0 && (!active || watch->id != shared->id))
 		{
-			LocalWatch *other = lfirst(lc);
-
-			other->after = group_told(lagging, other);
+			if (watch->hub != NULL)
+				hub_unwatch(watch->hub);
+			pfree((char *) watch->cursor.range.key);
+			memset(watch, 0, sizeof(LocalWatch));
 		}
-		lagging->position.revision = watch->after;
-		notifier.lagging_goal = notifier.main.position.revision;
-	}
-	add_to_group(lagging, watch);
-}
+		if (active && shared->store != notifier.store)
+			registry_free(shared);	/* its extension was dropped */
+		else if (active && watch->id == 0)
+			copy_watch(watch, shared);
 
-/*
- * Publish the position of a watch, or its end.  The registry's lock must be
- * held exclusively.
- */
-static void
-publish_watch(const WatchGroup *group, LocalWatch *watch)
-{
-	SharedWatch *shared = &watch_registry->slots[watch->slot];
-
-	if (shared->state != WATCH_ACTIVE || shared->id != watch->id)
-		return;					/* its session has ended it meanwhile */
-
-	if (watch->ended && !watch->named)
-	{
-		registry_free(shared);
-		return;
-	}
-	if (watch->ended)
-		shared->state = watch->denied ? WATCH_DENIED : WATCH_ENDED;
-	shared->outdated = watch->outdated;
-	shared->following = group == &notifier.main && !watch->ended;
-	shared->told_revision = shared->following ? watch->after :
-		group_told(group, watch);
-}
-
-/*
- * Publish the position of a group, and remove its watches that have ended.
- *
- * The slots of the main group's watches need no update after a batch, since
- * they refer to followed_revision.
- */
-static void
-publish_group(WatchGroup *group)
-{
-	bool		ended = false;
-	ListCell   *lc;
-
-	registry_lock(LW_EXCLUSIVE);
-	if (group == &notifier.main)
-	{
-		watch_registry->followed_revision = group->position.revision;
-		watch_registry->followed_offset = group->position.offset;
-	}
-	if (group->unpublished || group != &notifier.main)
-	{
-		foreach(lc, group->watches)
-		{
-			LocalWatch *watch = lfirst(lc);
-
-			publish_watch(group, watch);
-			if (watch->ended)
-			{
-				watch->present = false;
-				ended = true;
-			}
-		}
-		group->unpublished = false;
-	}
-	registry_unlock();
-
-	if (ended)
-		drop_absent(group);
-}
-
-/*
- * Read the registry: add new watches to the groups, and remove those that have
- * ended.
- *
- * While the position of a group is within a revision, the group must not take
- * new watches, since they have not received the first part of that revision.
- * The caller must not call this function then.
- */
-static void
-read_registry(void)
-{
-	WatchRegistry *registry = watch_registry;
-	HASH_SEQ_STATUS scan;
-	LocalWatch *watch;
-	List	   *arrived = NIL;
-	ListCell   *lc;
-	char		title[64];
-	int			i;
-
-	hash_seq_init(&scan, notifier.watches);
-	while ((watch = hash_seq_search(&scan)) != NULL)
-		watch->present = false;
-
-	registry_lock(LW_EXCLUSIVE);
-	notifier.generation = pg_atomic_read_u64(&registry->generation);
-	if (!notifier.started && OidIsValid(notifier.store))
-	{
 		/*
-		 * continue where the previous notifier stopped, if it had main watches
+		 * A quarantined member gets no events.  A named watch continues when
+		 * it is back.  A proxy moves its watches to another member by itself.
 		 */
-		for (i = 0; i < registry->high_water; i++)
-		{
-			if (registry->slots[i].state == WATCH_ACTIVE &&
-				registry->slots[i].following &&
-				registry->slots[i].store == notifier.store)
-			{
-				notifier.main.position.revision = registry->followed_revision;
-				notifier.main.position.offset = registry->followed_offset;
-				break;
-			}
-		}
+		if (watch->hub != NULL && !watch->named && !watch->relayed &&
+			member_is_quarantined())
+			hub_move(watch->hub, CURSOR_STRANDED);
 	}
-
-	notifier.named_watches = 0;
-	notifier.postponed = false;
-	for (i = 0; i < registry->high_water; i++)
-	{
-		SharedWatch *shared = &registry->slots[i];
-
-		if (shared->state != WATCH_ACTIVE)
-			continue;
-		if (shared->store != notifier.store)
-		{
-			/* the extension was dropped, so the revisions have no meaning */
-			registry_free(shared);
-			continue;
-		}
-		if (shared->named)
-			notifier.named_watches++;
-		watch = hash_search(notifier.watches, &shared->id, HASH_FIND, NULL);
-		if (watch != NULL)
-			watch->present = true;
-		else if (!shared->named && !may_go_back() &&
-				 shared->told_revision < notifier.lagging.position.revision)
-		{
-			/* not a named one: the saved progress would pass it */
-			notifier.postponed = true;
-		}
-		else
-		{
-			watch = copy_watch(shared, i);
-			if (!notifier.started && shared->following)
-				add_to_group(&notifier.main, watch);
-			else
-			{
-				shared->following = false;
-				arrived = lappend(arrived, watch);
-			}
-		}
-	}
-	registry_unlock();
-
-	drop_absent(&notifier.main);
-	drop_absent(&notifier.lagging);
-	if (notifier.main.watches == NIL)
-	{
-		/* no watch needs the position: continue at the current revision */
-		notifier.main.position.revision = member_published_revision();
-		notifier.main.position.offset = 0;
-	}
-	foreach(lc, arrived)
-		place_watch(lfirst(lc));
-	list_free(arrived);
-	if (notifier.main.unpublished)
-		publish_group(&notifier.main);
-	notifier.started = true;
-
-	snprintf(title, sizeof(title), "%ld watches",
-			 hash_get_num_entries(notifier.watches));
-	set_ps_display(title);
 }
 
-/*
- * Has quorum.rejoin() replaced the store by one that lacks some revisions?
- * Then put the groups back.  The next batches inform the watches that were
- * told these revisions.
- */
+/* Write the positions and the ends of the watches into their slots. */
 static void
-look_for_older_store(int64 revision)
+publish_watches(void)
 {
-	int64		kept;
-
-	/* if this notifier fails before that, the next one must do it */
-	if (!notifier.main.outdated && !notifier.lagging.outdated)
-		watch_registry->store_went_back = notifier.store_went_back;
-	if (member_store_went_back(&notifier.store_went_back, &kept))
+	for (int i = 0; i < notifier.nslots; i++)
 	{
-		group_go_back(&notifier.main, kept, revision);
-		group_go_back(&notifier.lagging, kept, revision);
+		SharedWatch *shared = &watch_registry->slots[i];
+		LocalWatch *watch = &notifier.watches[i];
+
+		if (shared->state != WATCH_ACTIVE || shared->id != watch->id)
+			continue;			/* its session has ended it meanwhile */
+		if (watch->hub != NULL)
+		{
+			WatchCursor cursor = hub_cursor(watch->hub);
+
+			shared->told_revision = cursor.next.revision - 1;
+			shared->told_changes = cursor.next.sub;
+			shared->history = cursor.history;
+			shared->following = hub_is_synced(watch->hub);
+		}
+		else if (watch->named)
+			shared->state = watch->end;
+		else
+			registry_free(shared);
 	}
 }
 
-/*
- * Refresh the worker's state: the store, the named watches and the registry.
- * While a group is within a revision, the last two have to wait.
- */
+/* Take up what has changed: the store, the named watches and the registry. */
 static void
 look_around(void)
 {
+	uint64		new_id;
 	Oid			store;
 	int64		progress;
+	char		title[64];
+
+	notifier.generation = pg_atomic_read_u64(&watch_registry->generation);
+	if (notifier.named_generation != watch_registry->named_generation)
+	{
+		notifier.named_generation = named_load(&progress);
+		notifier.saved_progress = Max(notifier.saved_progress, progress);
+	}
+	registry_lock(LW_SHARED);
+	new_id = watch_registry->next_id;
+	registry_unlock();
 
 	StartTransactionCommand();
 	store = named_find_store();
-	CommitTransactionCommand();
-
+	notifier.look_at = clock_plus_ms(clock_now(), WATCH_LOOK_MS);
 	if (store != notifier.store)
 	{
 		/* the store was dropped, and maybe created again: start from scratch */
 		notifier.store = store;
 		notifier.named_generation = 0;
 		notifier.saved_progress = 0;
-		notifier.main.position.offset = notifier.lagging.position.offset = 0;
+		reset_watches();
 	}
-	if (notifier.main.position.offset > 0 ||
-		notifier.lagging.position.offset > 0)
-		return;
-	notifier.look = false;
-	if (notifier.named_generation != watch_registry->named_generation)
+	else if (open_source())
 	{
-		notifier.named_generation = named_load(&progress);
-		notifier.saved_progress = Max(notifier.saved_progress, progress);
+		close_source();
+		registry_lock(LW_EXCLUSIVE);
+		read_registry(new_id);
+		publish_watches();
+		registry_unlock();
 	}
-	read_registry();
-	/* the watches that others were waiting for may just have ended */
-	if (notifier.postponed && may_go_back())
-		read_registry();
+	CommitTransactionCommand();
+
+	snprintf(title, sizeof(title), "%d watches", hub_watch_count(notifier.hub));
+	set_ps_display(title);
 }
 
 /* ----------------------------------------------------------------
@@ -473,48 +435,82 @@ look_around(void)
  * ----------------------------------------------------------------
  */
 
-/*
- * If the lagging group has reached the main group's position, move its watches
- * to the main group.
- */
-static void
-join_main(void)
+/* A session with several watches gets their events in the order of all. */
+static int
+compare_notifications(const ListCell *a, const ListCell *b)
 {
-	WatchGroup *main = &notifier.main;
-	WatchGroup *lagging = &notifier.lagging;
-	ListCell   *lc;
+	const Notification *x = lfirst(a);
+	const Notification *y = lfirst(b);
+	int			cmp = position_compare(&x->position, &y->position);
 
-	if (lagging->watches == NIL || lagging->position.offset > 0 ||
-		main->position.offset > 0 ||
-		lagging->position.revision < main->position.revision)
-		return;
-	foreach(lc, lagging->watches)
-	{
-		LocalWatch *watch = lfirst(lc);
-
-		watch->after = group_told(lagging, watch);
-		add_to_group(main, watch);
-	}
-	list_free(lagging->watches);
-	lagging->watches = NIL;
-	group_changed(lagging);
-	publish_group(main);
+	return cmp != 0 ? cmp : (int) (x->watch - y->watch);
 }
 
 /*
- * Send one batch to a group.  Errors are logged, and the batch is repeated
- * later.  Returns true if the batch was completed.
+ * Queue the notifications of one turn of the hub.  Returns false if that is
+ * not possible now.  A transaction without any gets no transaction id.
  */
 static bool
-try_send(WatchGroup *group, int64 until, GroupResult *result)
+queue_batch(void)
+{
+	ListCell   *lc;
+
+	notifier.outbox = NIL;
+	if (!open_source())
+		return false;
+	notifier.config.batch_told = pace_batch_bytes(&notifier.pace);
+	hub_turn(notifier.hub);
+	close_source();
+
+	if (notifier.outbox != NIL && pace_queue_full())
+	{
+		if (!notifier.warned_full)
+			ereport(WARNING,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg("notifications of watches are held back because the NOTIFY queue is nearly full"),
+					 errhint("A session that listens and stays in a transaction keeps the queue from being emptied.")));
+		notifier.warned_full = true;
+		return false;
+	}
+	notifier.warned_full = false;
+	list_sort(notifier.outbox, compare_notifications);
+	foreach(lc, notifier.outbox)
+	{
+		Notification *notification = lfirst(lc);
+
+		Async_Notify(notification->watch->channel, notification->payload);
+	}
+	return true;
+}
+
+/* Has the hub anything to do? */
+static bool
+has_work(void)
+{
+	return hub_has_work(notifier.hub) ||
+		(hub_watch_count(notifier.hub) > 0 &&
+		 notifier.published != member_published_revision());
+}
+
+/* Send one batch.  Errors are logged, and the batch is repeated later. */
+static void
+send_batch(void)
 {
 	MemoryContext context = CurrentMemoryContext;
-	volatile bool ok = false;
+	ClockTime	start = clock_now();
+	volatile bool committed = false;
 
+	pgstat_report_activity(STATE_RUNNING, "sending notifications");
 	PG_TRY();
 	{
-		*result = group_send(group, until, notifier.store, &notifier.outbox);
-		ok = true;
+		StartTransactionCommand();
+		if (queue_batch())
+		{
+			CommitTransactionCommand();
+			committed = true;
+		}
+		else
+			AbortCurrentTransaction();
 	}
 	PG_CATCH();
 	{
@@ -527,129 +523,44 @@ try_send(WatchGroup *group, int64 until, GroupResult *result)
 		RESUME_INTERRUPTS();
 	}
 	PG_END_TRY();
-
 	MemoryContextSwitchTo(context);
-	if (!ok)
+
+	if (committed)
 	{
-		group_forget_batch(group);
+		registry_lock(LW_EXCLUSIVE);
+		publish_watches();
+		registry_unlock();
+		pace_done(&notifier.pace, start, notifier.outbox != NIL,
+				  hub_has_work(notifier.hub), setting_notify_interval,
+				  hub_watch_count(notifier.hub));
+	}
+	else
+	{
+		reset_watches();
 		pace_failed(&notifier.pace);
-		return false;
 	}
-
-	switch (*result)
-	{
-		case GROUP_NO_STORE:
-			notifier.look = true;	/* the extension may have been dropped */
-			pace_failed(&notifier.pace);
-			return false;
-		case GROUP_FULL:
-			if (!notifier.warned_full)
-				ereport(WARNING,
-						(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-						 errmsg("notifications of watches are held back because the NOTIFY queue is nearly full"),
-						 errhint("A session that listens and stays in a transaction keeps the queue from being emptied.")));
-			notifier.warned_full = true;
-			pace_failed(&notifier.pace);
-			return false;
-		default:
-			notifier.warned_full = false;
-			return true;
-	}
-}
-
-/* Send one batch to each group that has events to receive. */
-static void
-send_batches(int64 revision)
-{
-	WatchGroup *main = &notifier.main;
-	WatchGroup *lagging = &notifier.lagging;
-	GroupResult result;
-	ClockTime	start = clock_now();
-	bool		sent = false;
-
-	pgstat_report_activity(STATE_RUNNING, "sending notifications");
-	notifier.outbox.batch_bytes = pace_batch_bytes(&notifier.pace);
-	if (lagging->watches != NIL)
-	{
-		int64		until = Min(main->position.revision, revision);
-
-		if (lagging->position.revision < until || lagging->outdated)
-		{
-			if (!try_send(lagging, until, &result))
-				goto done;
-			sent |= result != GROUP_QUIET;
-			publish_group(lagging);
-		}
-		join_main();
-	}
-	if (main->watches != NIL &&
-		(main->position.revision < revision || notifier.recheck ||
-		 main->outdated || group_is_stranded(main)))
-	{
-		if (!try_send(main, Max(main->position.revision, revision), &result))
-			goto done;
-		notifier.recheck = false;
-		sent |= result != GROUP_QUIET;
-		main->unpublished |= result == GROUP_ENDED;
-		publish_group(main);
-	}
-
-	pace_done(&notifier.pace, start, sent,
-			  main->watches != NIL && main->position.revision < revision,
-			  setting_notify_interval, hash_get_num_entries(notifier.watches));
-
-done:
 	pgstat_report_stat(false);
 	pgstat_report_activity(STATE_IDLE, NULL);
-}
-
-/*
- * The revision up to which all named watches have received their events; 0 if
- * there are no named watches.
- */
-static int64
-named_progress(void)
-{
-	int64		progress = PG_INT64_MAX;
-	WatchGroup *groups[2] = {&notifier.main, &notifier.lagging};
-	int			i;
-
-	if (notifier.named_watches == 0)
-		return 0;
-	for (i = 0; i < 2; i++)
-	{
-		ListCell   *lc;
-
-		foreach(lc, groups[i]->watches)
-		{
-			LocalWatch *watch = lfirst(lc);
-
-			if (watch->named)
-			{
-				progress = Min(progress, groups[i]->position.revision);
-				break;
-			}
-		}
-	}
-	return progress == PG_INT64_MAX ? 0 : progress;
 }
 
 /* Save the progress of the named watches if it has changed. */
 static void
 save_progress(void)
 {
-	int64		progress = named_progress();
-	int64		revision = member_published_revision();
+	int64		revision = notifier.source.revision;
+	int64		most;
+	int64		progress = named_least_told(&most);
+
 	/* the store was replaced by an older one, and all watches know it */
 	bool		back = revision > 0 && notifier.saved_progress > revision &&
-		!notifier.main.outdated && !notifier.lagging.outdated;
+		most <= revision;
 
-	if (back && progress == 0)
-		progress = revision;
-	if (progress <= notifier.saved_progress && !back)
+	if (back)
+		progress = Min(progress, revision);
+	else if (progress <= notifier.saved_progress || progress == PG_INT64_MAX)
 		return;
 	StartTransactionCommand();
-	if (named_find_store() == notifier.store &&
+	if (OidIsValid(notifier.store) && named_find_store() == notifier.store &&
 		named_lock_tables(RowExclusiveLock))
 	{
 		if (back)
@@ -676,8 +587,6 @@ notifier_exit(int code, Datum arg)
 static void
 notifier_start(void)
 {
-	HASHCTL		control = {0};
-
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGINT, PG_SIG_IGN);	/* there is no statement to cancel */
@@ -691,22 +600,18 @@ notifier_start(void)
 	notifier.context = AllocSetContextCreate(TopMemoryContext,
 											 "pg_quorum watches",
 											 ALLOCSET_DEFAULT_SIZES);
-	control.keysize = sizeof(uint64);
-	control.entrysize = sizeof(LocalWatch);
-	control.hcxt = notifier.context;
-	notifier.watches = hash_create("pg_quorum watches", 256, &control,
-								   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	group_init(&notifier.main, "main");
-	group_init(&notifier.lagging, "lagging");
-	outbox_init(&notifier.outbox, notifier.context);
+	notifier.config.source = &notifier.source;
+	notifier.config.encode = encode_event;
+	notifier.config.max_behind = 1;
+	notifier.config.whole_memory = (Size) 2 * WHOLE_BYTES;
+	notifier.config.whole_told = WHOLE_BYTES;
+	reset_watches();
 	pace_init(&notifier.pace);
-	MemoryContextSwitchTo(notifier.context);
 
 	notifier.saved_at = clock_now();
 	before_shmem_exit(notifier_exit, (Datum) 0);
 	registry_lock(LW_EXCLUSIVE);
 	watch_registry->notifier_procno = pgq_my_procno();
-	notifier.store_went_back = watch_registry->store_went_back;
 	registry_unlock();
 }
 
@@ -724,62 +629,18 @@ wait_for_call(long timeout_ms)
 	ResetLatch(MyLatch);
 }
 
-/*
- * Check whether permissions have changed since the main group's watches were
- * last checked.  Changes of users and roles have no revision, but they
- * increase the applied index.
- */
-static void
-look_at_rights(void)
-{
-	MemberStatus status;
-	Relation	tree;
-
-	if (notifier.recheck || notifier.main.watches == NIL)
-		return;
-	member_get_status(&status);
-	if (status.applied_index == notifier.seen_index)
-		return;
-	notifier.seen_index = status.applied_index;
-
-	StartTransactionCommand();
-	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL)
-	{
-		if (RelationGetRelid(tree) == notifier.store)
-			notifier.recheck = permit_state(tree) != notifier.main.permitted;
-		relation_close(tree, AccessShareLock);
-	}
-	CommitTransactionCommand();
-}
-
-/* Is there anything to send? */
-static bool
-has_work(int64 revision)
-{
-	if (notifier.lagging.watches != NIL ||
-		(notifier.main.watches != NIL &&
-		 (notifier.main.position.revision < revision ||
-		  notifier.main.outdated || group_is_stranded(&notifier.main))))
-		return true;
-	look_at_rights();
-	return notifier.recheck && notifier.main.watches != NIL;
-}
-
 /* Wait until there may be something to send. */
 static void
-wait_for_work(int64 revision)
+wait_for_work(void)
 {
-	if (revision <= 0)
-		wait_for_call(LOOK_AROUND_MS);	/* the member is not ready yet */
-	else if (hash_get_num_entries(notifier.watches) == 0)
+	if (watch_registry->nused == 0 && notifier.look_at != 0)
 		wait_for_call(-1);
 	else
 	{
-		member_listen(LISTENER_NOTIFIER);
-		if (member_published_revision() <= notifier.main.position.revision &&
-			!notifier_called())
-			wait_for_call(LOOK_AROUND_MS);
+		if (hub_watch_count(notifier.hub) > 0)
+			member_listen(LISTENER_NOTIFIER);
+		if (!has_work())
+			wait_for_call(clock_ms_between(clock_now(), notifier.look_at));
 	}
 }
 
@@ -793,7 +654,7 @@ notifier_main(Datum arg)
 
 	for (;;)
 	{
-		int64		revision;
+		long		wait_ms;
 
 		CHECK_FOR_INTERRUPTS();
 		if (ConfigReloadPending)
@@ -804,30 +665,23 @@ notifier_main(Datum arg)
 		if (ShutdownRequestPending)
 			break;
 
-		revision = member_published_revision();
-		if (revision > 0 && notifier.started)
-			look_for_older_store(revision);
-		if (revision > 0 &&
-			(notifier_called() || notifier.look ||
-			 revision < notifier.main.position.revision))
+		if (member_published_revision() <= 0)
+		{
+			wait_for_call(WATCH_LOOK_MS);	/* the member is not ready yet */
+			continue;
+		}
+		if (clock_now() >= notifier.look_at || notifier.generation !=
+			pg_atomic_read_u64(&watch_registry->generation))
 			look_around();
-
-		if ((notifier.named_watches > 0 ||
-			 (revision > 0 && notifier.saved_progress > revision)) &&
-			clock_exceeds(notifier.saved_at, clock_now(), SAVE_INTERVAL_MS))
+		if (clock_exceeds(notifier.saved_at, clock_now(), SAVE_INTERVAL_MS))
 			save_progress();
 
-		if (revision > 0 && has_work(revision))
-		{
-			long		wait_ms = pace_wait_ms(&notifier.pace);
-
-			if (wait_ms == 0)
-				send_batches(revision);
-			else
-				wait_for_call(Min(wait_ms, LOOK_AROUND_MS));
-		}
+		if (!has_work())
+			wait_for_work();
+		else if ((wait_ms = pace_wait_ms(&notifier.pace)) > 0)
+			wait_for_call(Min(wait_ms, WATCH_LOOK_MS));
 		else
-			wait_for_work(revision);
+			send_batch();
 	}
 
 	save_progress();

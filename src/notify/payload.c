@@ -278,6 +278,17 @@ payload_canceled(const char *reason)
 	return psprintf("{\"type\": \"CANCELED\", \"reason\": \"%s\"}", reason);
 }
 
+/* payload_end() -- the last payload of a watch whose cursor cannot go on. */
+char *
+payload_end(CursorStatus why, const WatchSource *source)
+{
+	if (why == CURSOR_DENIED)
+		return payload_canceled("permission denied");
+	if (why == CURSOR_STRANDED)
+		return payload_canceled("member has left the cluster");
+	return payload_compacted(Max(source->compacted, 1));
+}
+
 /*
  * payload_revision() -- the payload of a watch that receives only revisions:
  * there were events, the last one at this revision.

@@ -15,7 +15,7 @@
 #ifndef PGQ_NOTIFY_PAYLOAD_H
 #define PGQ_NOTIFY_PAYLOAD_H
 
-#include "mvccpb.pb-c.h"
+#include "watch/cursor.h"
 
 /* Longest payload that NOTIFY accepts, in bytes */
 #define NOTIFY_MAX_PAYLOAD		(BLCKSZ - NAMEDATALEN - 128 - 1)
@@ -25,6 +25,7 @@ extern char *payload_event(const Mvccpb__Event *event, bool prev_value,
 						   Size max_bytes);
 extern char *payload_compacted(int64 compact_revision);
 extern char *payload_canceled(const char *reason);
+extern char *payload_end(CursorStatus why, const WatchSource *source);
 extern char *payload_revision(int64 revision);
 extern char *payload_from_utf8(char *payload);
 

@@ -4,9 +4,8 @@
  *	  The registry: all watches of this instance, in shared memory.
  *
  * The registry is an array of slots under one lock.  Sessions add and remove
- * watches.  The notifier keeps a copy of the watches that it serves, and reads
- * the slots again only when the generation has changed.  Besides that, it
- * takes the lock once for each batch, to publish its position.
+ * watches.  The notifier keeps a copy of the watches that it serves.  It takes
+ * the lock once for each batch, to publish their positions.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -137,7 +136,6 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->relayed = !named && proxy_is_client();
 	watch->following = false;
 	watch->prev_value = spec->prev_value;
-	watch->outdated = false;
 	watch->kinds = spec->kinds;
 	watch->payload = spec->payload;
 	watch->key_len = spec->range.key_len;
@@ -148,6 +146,8 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->login = named ? InvalidOid : GetSessionUserId();
 	watch->pid = named ? 0 : MyProcPid;
 	watch->told_revision = spec->told_revision;
+	watch->told_changes = 0;
+	watch->history = spec->history;
 	watch->told_events = 0;
 	watch->seen = spec->seen;
 	strlcpy(watch->channel, channel, NAMEDATALEN);
@@ -244,20 +244,6 @@ registry_changed(void)
 	pg_atomic_fetch_add_u64(&watch_registry->generation, 1);
 	if (procno >= 0)
 		SetLatch(&ProcGlobal->allProcs[procno].procLatch);
-}
-
-/*
- * registry_told() -- the last revision whose events a watch has received
- * completely.
- *
- * The lock must be held.
- */
-int64
-registry_told(const SharedWatch *watch)
-{
-	if (watch->following)
-		return Max(watch->told_revision, watch_registry->followed_revision);
-	return watch->told_revision;
 }
 
 /* registry_range() -- the range of a watch.  The bytes point into its slot. */

@@ -46,6 +46,7 @@ typedef struct WatchSpec
 	bool		prev_value;
 	WatchPayload payload;
 	int64		told_revision;	/* it receives the events after this revision */
+	WatchHistory history;		/* of that; id 0 if it is not known */
 	ClusterMark seen;
 } WatchSpec;
 
@@ -81,10 +82,8 @@ typedef struct SharedWatch
 	WatchState	state;
 	bool		named;			/* false: it belongs to a session */
 	bool		relayed;		/* that session is one of a proxy */
-	bool		following;		/* has all events up to followed_revision */
+	bool		following;		/* it does not have to catch up */
 	bool		prev_value;
-	bool		outdated;		/* was told changes that the store does not have
-								 * any more, and does not know it yet */
 	uint8		kinds;
 	uint8		payload;		/* WatchPayload */
 	uint16		key_len;
@@ -94,7 +93,9 @@ typedef struct SharedWatch
 	Oid			role;			/* role that created it */
 	Oid			login;			/* role of its session; 0 if named */
 	int			pid;			/* process of the session; 0 if named */
-	int64		told_revision;	/* see registry_told() */
+	int64		told_revision;	/* it has received the events up to this, */
+	int64		told_changes;	/* and so many changes of the next revision */
+	WatchHistory history;
 	int64		told_events;	/* on a proxy: events that it has received of the
 								 * next revision that has any */
 	ClusterMark seen;
@@ -113,15 +114,8 @@ typedef struct WatchRegistry
 	uint64		named_generation;	/* changes with the named watches */
 	uint64		next_id;
 
-	/* for member_store_went_back(); only the notifier uses it */
-	uint32		store_went_back;
-
 	/* the last relay did not reach its database; only the relay uses it */
 	bool		relay_connecting;
-
-	/* position of the notifier's main group; see FeedPosition */
-	int64		followed_revision;
-	int64		followed_offset;
 
 	int			nslots;
 	int			high_water;		/* no slot from here on was ever used */
@@ -142,7 +136,6 @@ extern SharedWatch *registry_find(uint64 id);
 extern SharedWatch *registry_find_named(const char *channel);
 extern void registry_free(SharedWatch *watch);
 extern void registry_changed(void);
-extern int64 registry_told(const SharedWatch *watch);
 extern void registry_range(const SharedWatch *watch, WatchRange *range);
 
 #endif							/* PGQ_NOTIFY_REGISTRY_H */

@@ -44,7 +44,7 @@
 #include "notify/named.h"
 #include "notify/pace.h"
 #include "notify/payload.h"
-#include "notify/permit.h"
+#include "notify/session.h"
 #include "notify/relay.h"
 #include "proxy/connection.h"
 
@@ -928,7 +928,7 @@ check_cluster(void)
 static void
 save_progress(void)
 {
-	int64		progress = named_least_told();
+	int64		progress = named_least_told(&(int64) {0});
 
 	relay.saved_at = clock_now();
 	if (progress == PG_INT64_MAX || progress == relay.saved_progress)
@@ -1015,7 +1015,7 @@ keep_up(void)
 		end_forbidden();
 		save_progress();
 	}
-	else if (named_least_told() < relay.saved_progress)
+	else if (named_least_told(&(int64) {0}) < relay.saved_progress)
 		save_progress();		/* a crash would make watches skip events */
 }
 
@@ -1026,7 +1026,7 @@ keep_up(void)
 static void
 complete_revisions(void)
 {
-	if (!is_connected() || named_least_told() == PG_INT64_MAX)
+	if (!is_connected() || named_least_told(&(int64) {0}) == PG_INT64_MAX)
 		return;
 	relay.stopping = true;
 	ask_progress();

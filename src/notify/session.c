@@ -43,7 +43,6 @@
 #include "clock.h"
 #include "member/member.h"
 #include "notify/arguments.h"
-#include "notify/permit.h"
 #include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
@@ -452,6 +451,37 @@ session_drop_named(const char *channel)
 }
 
 /*
+ * permit_require() -- ERROR 42501 unless the current role may watch the range.
+ */
+void
+permit_require(Relation tree, const WatchRange *range)
+{
+	StoreError	error;
+
+	error = store_check_access(tree, sql_caller(tree), STORE_READ,
+							   range->key, range->key_len, range->end,
+							   range->end_len);
+	if (error != STORE_OK)
+		sql_raise(error, 0, 0);
+}
+
+/*
+ * permit_require_payload() -- ERROR 55000 if a named watch may not have this
+ * payload now.  Its channel can be guessed, and any session can listen to it.
+ */
+void
+permit_require_payload(bool auth_enabled, WatchPayload payload)
+{
+	if (payload == WATCH_PAYLOAD_REVISION || !auth_enabled)
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("a named watch cannot send events while authentication is enabled"),
+			 errdetail("Every session may listen to its channel."),
+			 errhint("Pass payload => 'revision', and read the changes with quorum.changes().")));
+}
+
+/*
  * session_watch_start() -- the revision after which a new watch receives
  * events.
  *
@@ -459,7 +489,7 @@ session_drop_named(const char *channel)
  * watch starts now.  "Now" is after a read barrier, so that the watch receives
  * no event of a write that had already returned, on any member.
  *
- * Also returns the relation of the store, and sets spec->seen.  Raises an error
+ * Also returns the relation of the store, and sets spec->history.  Raises an error
  * if the member is not ready, and ERROR 42501 if the current role may not watch
  * the range.
  */
@@ -468,8 +498,9 @@ session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 					Oid *store)
 {
 	Relation	tree;
-	int64		revision;
+	WatchSource source;
 
+	memset(&spec->history, 0, sizeof(WatchHistory));
 	memset(&spec->seen, 0, sizeof(ClusterMark));
 	if (proxy_is_on())
 		return relay_watch_start(start_revision, spec, named, store);
@@ -477,18 +508,12 @@ session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 	member_refuse_quarantined();
 	*store = RelationGetRelid(tree);
 	permit_require(tree, &spec->range);
+	watch_source_look(&source, tree);
 	if (named)
-		permit_require_payload(permit_state(tree) != 0, spec->payload);
-	if (start_revision != 0)
-		revision = start_revision - 1;
-	else
-	{
-		Quorum__StoreMeta *meta = store_read_meta(tree);
-
-		revision = meta->revision;
-	}
+		permit_require_payload(source.rights != 0, spec->payload);
+	spec->history = source.history;
 	sql_end_read(tree);
-	return revision;
+	return start_revision != 0 ? start_revision - 1 : source.revision;
 }
 
 /* ----------------------------------------------------------------

@@ -27,6 +27,9 @@ extern bool session_drop_watch(const char *channel);
 /* End a named watch when the transaction commits */
 extern void session_drop_named(const char *channel);
 
+extern void permit_require(Relation tree, const WatchRange *range);
+extern void permit_require_payload(bool auth_enabled, WatchPayload payload);
+
 /* The revision after which a new watch receives events, and the store */
 extern int64 session_watch_start(int64 start_revision, WatchSpec *spec,
 								 bool named, Oid *store);

@@ -36,166 +36,81 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/portal.h"
-#include "utils/rel.h"
 
 #include "bytes.h"
 #include "member/member.h"
 #include "notify/arguments.h"
-#include "notify/feed.h"
 #include "notify/payload.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
-#include "store/range_index.h"
 
 #include "compat.h"
 
-/* Interval at which connection and permission are checked, in ms */
-#define STREAM_CHECK_MS			1000
+/* The events that are read in one transaction */
+#define PART_BYTES				(1024 * 1024)
 
 typedef struct Stream
 {
-	WatchSpec	spec;
-	RangeNode	node;			/* the range, for range_node_contains() */
+	WatchCursor cursor;
 	const char *channel;
-	Oid			store;
-	FeedPosition position;
-	uint32		went_back;		/* for member_store_went_back() */
-	Outbox		outbox;
+	MemoryContext context;		/* of the payloads */
+	List	   *payloads;		/* to be sent after the commit */
 } Stream;
 
-/* FeedVisit: add the notification for an event */
-static void
-stream_event(const Mvccpb__Event *event, Outbox *outbox, void *arg)
+/* CursorVisit */
+static bool
+add_event(const Mvccpb__Event *event, int64 sub, void *arg)
 {
 	Stream	   *stream = arg;
-	int			kind = event->type == MVCCPB__EVENT__EVENT_TYPE__PUT ?
-		WATCH_PUT : WATCH_DELETE;
-	const ProtobufCBinaryData *key = &event->kv->key;
-	MemoryContext old;
-	char	   *payload;
+	MemoryContext old = MemoryContextSwitchTo(stream->context);
 
-	if ((stream->spec.kinds & kind) == 0 ||
-		event->kv->mod_revision <= stream->spec.told_revision ||
-		!range_node_contains(&stream->node, (const char *) key->data,
-							 (uint32) key->len))
-		return;
-
-	old = MemoryContextSwitchTo(outbox->context);
-	payload = payload_event(event, stream->spec.prev_value, 0);
-	outbox_add(outbox, stream->channel, payload);
+	stream->payloads = lappend(stream->payloads,
+							   payload_event(event, stream->cursor.prev_kv, 0));
 	MemoryContextSwitchTo(old);
+	return true;
 }
 
-/* Replace the contents of the outbox by the last notification */
-static void
-stream_end(Stream *stream, const char *payload)
-{
-	MemoryContext old;
-
-	outbox_reset(&stream->outbox);
-	old = MemoryContextSwitchTo(stream->outbox.context);
-	outbox_add(&stream->outbox, stream->channel, pstrdup(payload));
-	MemoryContextSwitchTo(old);
-}
-
-/*
- * Read the next batch into the outbox.  Returns false if the stream ends,
- * because events have been compacted or the permission was revoked.  The
- * permission is checked in each batch, after the current revision was read.
- * So no event is sent that is newer than the check.
- */
-static bool
-stream_read(Stream *stream)
-{
-	Relation	tree = member_open_store();
-	Quorum__StoreMeta *meta;
-	StoreError	error;
-	int64		kept;
-
-	if (RelationGetRelid(tree) != stream->store)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the extension was dropped and created again during the watch")));
-	meta = store_read_meta(tree);
-	error = store_check_access(tree, sql_caller(tree), STORE_READ,
-							   stream->spec.range.key,
-							   stream->spec.range.key_len,
-							   stream->spec.range.end,
-							   stream->spec.range.end_len);
-	if (error != STORE_OK)
-	{
-		relation_close(tree, AccessShareLock);
-		stream_end(stream, payload_canceled("permission denied"));
-		return false;
-	}
-	if (member_store_went_back(&stream->went_back, &kept) &&
-		stream->position.revision > kept)
-	{
-		/* it was told changes that the store does not have any more */
-		relation_close(tree, AccessShareLock);
-		stream_end(stream, payload_compacted(Max(meta->compacted_revision, 1)));
-		return false;
-	}
-	error = feed_read(tree, &stream->spec.range, stream->spec.prev_value,
-					  meta->revision,
-					  &stream->position, stream_event, stream, &stream->outbox);
-	if (error == STORE_COMPACTED)
-		meta = store_read_meta(tree);
-	relation_close(tree, AccessShareLock);
-
-	if (error == STORE_OK)
-		return true;
-	if (error != STORE_COMPACTED)
-		sql_raise(error, meta->revision, meta->compacted_revision);
-
-	stream_end(stream, payload_compacted(meta->compacted_revision));
-	return false;
-}
-
-static void
-stream_send(Stream *stream)
-{
-	int			i;
-
-	if (stream->outbox.n == 0)
-		return;
-	for (i = 0; i < stream->outbox.n; i++)
-	{
-		CHECK_FOR_INTERRUPTS();
-		NotifyMyFrontEnd(stream->outbox.items[i].channel,
-						 stream->outbox.items[i].payload, MyProcPid);
-	}
-	pq_flush();
-	outbox_reset(&stream->outbox);
-}
-
-/* Send events until an error or until stream_read() ends the stream. */
+/* Send events until an error, or until the cursor cannot go on. */
 static void
 stream_run(Stream *stream)
 {
-	for (;;)
+	WatchCursor *cursor = &stream->cursor;
+	CursorStatus status = CURSOR_OK;
+
+	while (status == CURSOR_OK)
 	{
-		bool		more;
-		int64		revision;
+		WatchSource source;
+		ListCell   *lc;
 
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
-		more = stream_read(stream);
+		watch_source_look(&source, member_open_store());
+		status = cursor_read(cursor, &source, sql_caller(source.tree),
+							 PART_BYTES, add_event, stream);
+		relation_close(source.tree, AccessShareLock);
+		if (status == CURSOR_DROPPED)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("the extension was dropped and created again during the watch")));
 		session_after_call();
 		procedure_commit();		/* release the snapshot and all locks */
-		stream_send(stream);
-		if (!more)
-			return;
 
-		/* within a large revision, the next part can be read immediately */
-		if (stream->position.offset > 0)
-			continue;
-		/* Also continue after a timeout, to check the permission */
-		revision = member_wait_revision(stream->position.revision,
-										STREAM_CHECK_MS);
-		CHECK_FOR_INTERRUPTS();
-		if (revision <= stream->position.revision)
+		foreach(lc, stream->payloads)
+		{
+			CHECK_FOR_INTERRUPTS();
+			NotifyMyFrontEnd(stream->channel, lfirst(lc), MyProcPid);
+		}
+		if (status != CURSOR_OK)
+			NotifyMyFrontEnd(stream->channel, payload_end(status, &source),
+							 MyProcPid);
+		pq_flush();
+		stream->payloads = NIL;
+		MemoryContextReset(stream->context);
+
+		if (status == CURSOR_OK && cursor_at_end(cursor, &source) &&
+			member_wait_revision(source.revision,
+								 WATCH_LOOK_MS) <= source.revision)
 			session_check_client();
 	}
 }
@@ -233,43 +148,37 @@ SQL_FUNCTION(quorum_watch_stream)
 {
 	MemoryContext context;
 	MemoryContext old;
-	Stream	   *stream;
-	WatchRange	range;
+	Stream		stream = {0};
+	WatchCursor *cursor = &stream.cursor;
+	WatchSpec	spec;
 	int64		start_revision;
-	int64		kept;
+	Oid			store;
 
 	/* the first commit may free the memory of the arguments: copy them */
 	context = AllocSetContextCreate(PortalContext, "pg_quorum stream",
 									ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(context);
-	stream = palloc0(sizeof(Stream));
-	argument_watch_range(fcinfo, 0, &range);
-	stream->spec.range.key =
-		(char *) bytes_copy(range.key, range.key_len).data;
-	stream->spec.range.key_len = range.key_len;
-	stream->spec.range.end =
-		(char *) bytes_copy(range.end, range.end_len).data;
-	stream->spec.range.end_len = range.end_len;
-	range_node_set(&stream->node, stream->spec.range.key, range.key_len,
-				   stream->spec.range.end, range.end_len);
+	argument_watch_range(fcinfo, 0, &spec.range);
+	cursor->range = watch_range_of(bytes_copy(spec.range.key,
+											  spec.range.key_len),
+								   bytes_copy(spec.range.end,
+											  spec.range.end_len));
 	start_revision = sql_arg_count(fcinfo, 3, "start_revision");
-	stream->spec.kinds = argument_kinds(fcinfo, 4);
-	stream->spec.prev_value = sql_arg_bool(fcinfo, 5);
-	stream->channel = argument_channel(fcinfo, 6);
-	outbox_init(&stream->outbox, context);
+	cursor->kinds = argument_kinds(fcinfo, 4);
+	cursor->prev_kv = sql_arg_bool(fcinfo, 5);
+	stream.channel = argument_channel(fcinfo, 6);
+	stream.context = AllocSetContextCreate(context, "pg_quorum notifications",
+										   ALLOCSET_DEFAULT_SIZES);
 
 	sql_require_member();
 	require_stream_possible(fcinfo);
-	(void) member_store_went_back(&stream->went_back, &kept);
-	stream->spec.told_revision = session_watch_start(start_revision,
-													 &stream->spec, false,
-													 &stream->store);
-	stream->position.revision = Min(stream->spec.told_revision,
-									member_published_revision());
+	cursor->next.revision = session_watch_start(start_revision, &spec, false,
+												&store) + 1;
+	cursor->history = spec.history;
 	MemoryContextSwitchTo(old);
 
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
-	stream_run(stream);
+	stream_run(&stream);
 	procedure_resume();
 	SPI_finish();
 	MemoryContextDelete(context);

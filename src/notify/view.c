@@ -78,7 +78,7 @@ state_name(const SharedWatch *watch)
 }
 
 static void
-add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch, int64 told_revision)
+add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch)
 {
 	Datum		values[WATCH_COLUMNS] = {0};
 	bool		isnull[WATCH_COLUMNS] = {false};
@@ -106,7 +106,7 @@ add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch, int64 told_revision)
 	values[7] = BoolGetDatum(watch->prev_value);
 	values[8] = CStringGetTextDatum(watch->payload == WATCH_PAYLOAD_REVISION ?
 									"revision" : "event");
-	values[9] = Int64GetDatum(told_revision);
+	values[9] = Int64GetDatum(watch->told_revision);
 	values[10] = CStringGetTextDatum(state_name(watch));
 	values[11] = Int64GetDatum((int64) watch->id);
 	tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, isnull);
@@ -135,17 +135,13 @@ quorum_scan_watches(PG_FUNCTION_ARGS)
 	registry_unlock();
 	for (i = 0; i < n; i++)
 	{
-		int64		told = 0;
-
 		CHECK_FOR_INTERRUPTS();
 		registry_lock(LW_SHARED);
 		memcpy(copy, &watch_registry->slots[i], sizeof(SharedWatch));
-		if (copy->state != WATCH_FREE)
-			told = registry_told(copy);
 		registry_unlock();
 		if (copy->state != WATCH_FREE &&
 			(sees_all || has_privs_of_role(GetUserId(), copy->role)))
-			add_row((ReturnSetInfo *) fcinfo->resultinfo, copy, told);
+			add_row((ReturnSetInfo *) fcinfo->resultinfo, copy);
 	}
 	return (Datum) 0;
 }

@@ -66,7 +66,8 @@ typedef enum CursorStatus
 	CURSOR_COMPACTED,			/* its next revision was compacted */
 	CURSOR_OUTDATED,			/* the store went back behind its position */
 	CURSOR_DROPPED,				/* the history has another id */
-	CURSOR_DENIED				/* its user may not read the range */
+	CURSOR_DENIED,				/* its user may not read the range */
+	CURSOR_STRANDED				/* the member will get no more events */
 } CursorStatus;
 
 /* Where events come from, as its owner has last seen it */

@@ -121,7 +121,6 @@ extern void group_drop_batch(HubGroup *group);
 extern void group_serve(HubGroup *group, int slice_us);
 
 /* hub.c */
-extern void hub_move(HubWatch *watch, CursorStatus status);
 extern bool hub_check_rights(HubWatch *watch);
 extern bool hub_check_ready(HubWatch *watch, uint64 batch);
 

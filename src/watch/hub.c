@@ -142,7 +142,6 @@ take_out(HubWatch *watch)
 	watch->parked = false;
 }
 
-/* hub_move() -- put a watch where its position and this status require. */
 void
 hub_move(HubWatch *watch, CursorStatus status)
 {

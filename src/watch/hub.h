@@ -104,6 +104,12 @@ extern HubWatch *hub_watch(Hub *hub, const WatchCursor *cursor,
 						   const HubListener *listener, void *arg);
 extern void hub_unwatch(HubWatch *watch);
 
+/*
+ * Ends a watch for a reason that only the hub's user knows; a turn will tell
+ * the listener.  With CURSOR_OK the watch only takes the place that fits.
+ */
+extern void hub_move(HubWatch *watch, CursorStatus status);
+
 /* Continues a watch whose listener was not ready */
 extern void hub_resume(HubWatch *watch);
 
