@@ -13,7 +13,9 @@
 #ifndef PGQ_MEMBER_APPLY_H
 #define PGQ_MEMBER_APPLY_H
 
-extern void apply_run(void);	/* apply a limited number of entries */
+extern struct Apply *apply_create(void);
+extern void apply_run(void);
+extern void apply_finish(void);
 extern void log_trim(void);
 
 #endif							/* PGQ_MEMBER_APPLY_H */

@@ -104,10 +104,13 @@ begin(MemoryContext context, MemoryContext turn)
 	worker->turn = turn;
 	worker->settled_at = clock_plus_ms(clock_now(), SETTLED_WORKER_MS);
 
+	worker->apply = apply_create();
 	worker->entries = entries_create();
 	worker->flush = flush_create();
 
 	/* upkeep/ */
+	worker->compaction = compaction_create();
+	worker->space = space_create();
 	worker->suspension = suspend_create();
 
 	/* membership/ */
@@ -182,8 +185,6 @@ start_core(void)
 				founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
 	membership_set_peers();
 	apply_delay_begin();
-	lessor_start();
-	autocompact_start();
 	/*
 	 * Before clients are answered, as in apply_run().  The store of a joining
 	 * instance is empty until the leader has sent its contents.
@@ -203,6 +204,8 @@ start_core(void)
 static void
 stop_core(void)
 {
+	Assert(!worker->applying);
+	lessor_stop();
 	peers_shutdown();
 	if (worker->raft != NULL)
 		raft_free(worker->raft);
@@ -217,6 +220,8 @@ stop_core(void)
 static bool
 leave(WayOut way_out)
 {
+	if (way_out != WAY_OUT_NONE)
+		apply_finish();
 	switch (way_out)
 	{
 		case WAY_OUT_NONE:
@@ -374,38 +379,14 @@ take_tick(ClockTime now)
 		(void) ready_check_core(raft_tick(worker->raft));
 		reach_tick();
 	}
+	membership_tick();
+	autocompact_tick();
+	corrupt_tick();
+	certificates_tick();
+	/* in a half applied batch, a slot may have its result, and no answer yet */
 	if (!worker->applying)
-	{
-		membership_tick();
-		autocompact_tick();
-		corrupt_tick();
-		certificates_tick();
 		requests_repeat_detached();
-	}
 	questions_tick();
-}
-
-/*
- * machine_service() -- keep communicating while a long command is applied.
- */
-void
-machine_service(void)
-{
-	MemoryContext old = MemoryContextSwitchTo(worker->turn);
-
-	CHECK_FOR_INTERRUPTS();
-	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) clock_now());
-	worker->applying = true;
-	peers_poll();
-	peers_receive();
-	take_tick(clock_now());
-	ready_run();
-	flush_run();
-	ready_run();
-	peers_flush();
-	requests_wake_clients();
-	worker->applying = false;
-	MemoryContextSwitchTo(old);
 }
 
 /*
@@ -418,12 +399,13 @@ run_upkeep(void)
 	ClockTime	now = clock_now();
 
 	catchup_run();
-	compaction_run(false);
+	if (worker->applying)
+		return;
+	compaction_run();
 	if (!worker->upkeep_behind &&
 		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
 		return;
 	worker->upkeep_at = now;
-	compaction_run(true);
 	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
 												 GARBAGE_PAGES_PER_TURN);
 	if (worker->upkeep_behind)
@@ -457,17 +439,17 @@ run_core(ClockTime began)
 		ready_run();
 		flush_run();
 		ready_run();
-		waits = apply_may_wait();
+		waits = !worker->applying && apply_may_wait();
 		if (!waits)
 			apply_run();
 		reads_answer();
 		questions_run();
-		lessor_run();
+		lessor_run(began);
 		reads_start_round();
 		requests_wake_clients();
 		more = raft_has_ready(worker->raft) ||
 			(!waits && worker->applied < worker->apply_to);
-		if (clock_exceeds(began, clock_now(), TURN_MS) ||
+		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
 			FAULT_WANTED("one_round"))
 			break;
 	}
@@ -489,7 +471,6 @@ static void
 take_part(ClockTime began)
 {
 	hand_over_if_unfit(began);
-	lessor_requests_taken();
 	sessions_run();
 	questions_run();
 	requests_wake_clients();
@@ -502,7 +483,8 @@ take_part(ClockTime began)
 	run_upkeep();
 	update_peers();
 	peers_flush();
-	suspend_turn();
+	if (!worker->applying)
+		suspend_turn();
 	if (!phase_takes_part())
 		return;
 	if (raft_has_ready(worker->raft))
@@ -512,8 +494,6 @@ take_part(ClockTime began)
 
 		if (apply_delay_left() >= 0)
 			left = Min(left, apply_delay_left());
-		if (compaction_delay_left() >= 0)
-			left = Min(left, compaction_delay_left());
 		if (left < RECHECK_MS && !timer_is_set(&worker->again))
 			worker_wake_at(&worker->again, clock_plus_ms(clock_now(), left));
 	}
@@ -535,6 +515,7 @@ run_phase(ClockTime began)
 				update_peers();
 			break;
 		case PHASE_SUSPENDED:
+			lessor_stop();		/* nobody can renew a lease now */
 			suspend_turn();
 			break;
 		case PHASE_QUARANTINED:
@@ -561,7 +542,12 @@ turn_begin(ClockTime now)
 static void
 turn_end(MemoryContext old)
 {
-	Phase		next = worker->next_phase;
+	Phase		next;
+
+	Assert(!worker->applying || worker->log_rel != NULL);
+	if (worker->next_phase != PHASE_NEW)
+		apply_finish();
+	next = worker->next_phase;
 
 	/* the quarantine must be stored, so it waits for the relations */
 	if (next > PHASE_QUARANTINED ||

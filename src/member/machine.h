@@ -26,7 +26,8 @@ extern void machine_exit(void);
 /*
  * When there is input, and at machine_next_turn(), call one of these three.
  * The relations are open, or another session has locked them, or the member has
- * none or cannot use them for this reason.
+ * none or cannot use them for this reason.  While worker->applying, the
+ * relations must stay open, and only machine_turn() may be called.
  */
 extern void machine_turn(Relation log, Relation tree);
 extern void machine_locked_out(void);
@@ -36,8 +37,5 @@ extern ClockTime machine_next_turn(void);
 
 /* Between turns: the settings have been read again */
 extern void machine_reload(void);
-
-/* Handle messages, ticks and the core's output, but do not apply */
-extern void machine_service(void);
 
 #endif							/* PGQ_MEMBER_MACHINE_H */

@@ -8,7 +8,7 @@
  * RowExclusiveLock on the extension's two relations.  The transaction has no
  * xid, no snapshot and no commit record.  Turns that follow each other at once
  * share a transaction, since starting and ending it takes as long as the rest
- * of a small turn.
+ * of a small turn.  So do all turns of a long apply.
  *
  * The relation locks are conditional: the worker does not wait for them.
  *
@@ -69,6 +69,7 @@ typedef struct Process
 static void
 close_relations(Process *process)
 {
+	Assert(!worker->applying);
 	if (process->log_rel != NULL)
 		relation_close(process->log_rel, RowExclusiveLock);
 	if (process->tree_rel != NULL)
@@ -105,7 +106,7 @@ extension_exists(void)
 static void
 run_turn(Process *process)
 {
-	if (!linger_begin_turn(&process->linger))
+	if (!linger_begin_turn(&process->linger) && !worker->applying)
 		close_relations(process);
 	if (worker->phase <= PHASE_IDLE && settings_member_obstacle()[0] != '\0')
 		machine_idle(settings_member_obstacle());
@@ -214,7 +215,7 @@ member_worker_main(Datum arg)
 		bool		due = wait_for_turn(&process);
 
 		CHECK_FOR_INTERRUPTS();
-		if (ConfigReloadPending)
+		if (ConfigReloadPending && !worker->applying)
 		{
 			ConfigReloadPending = false;
 			close_relations(&process);

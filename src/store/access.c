@@ -25,6 +25,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "compat.h"
 #include "store/auth.h"
 #include "store/pbmem.h"
 #include "store/read.h"
@@ -40,9 +41,9 @@
 typedef struct Finding
 {
 	MemoryContext context;		/* NULL: unused entry */
-	Oid			store;
+	PgqRelNode	file;			/* the store that it was read from */
+	uint32		generation;
 	uint64		auth_revision;
-	uint64		applied_index;	/* of the meta that was used */
 	/* user and role as the caller gave them, or NULL */
 	char	   *user;
 	char	   *role;
@@ -195,17 +196,13 @@ remembered(Relation tree, const StoreCaller *caller, const MetaHead *head)
 	{
 		Finding    *finding = &findings[i];
 
-		/* A lower applied index means that the state was replaced. */
 		if (finding->context != NULL &&
 			finding->auth_revision == head->auth_revision &&
-			finding->store == RelationGetRelid(tree) &&
-			finding->applied_index <= head->applied_index &&
+			PgqRelNodeEquals(finding->file, PgqRelationNode(tree)) &&
+			finding->generation == head->generation &&
 			same_name(finding->user, caller->user) &&
 			same_name(finding->role, caller->role))
-		{
-			finding->applied_index = head->applied_index;
 			return finding;
-		}
 	}
 	return NULL;
 }
@@ -247,9 +244,9 @@ find_out(Relation tree, const StoreCaller *caller, MetaHead *head)
 		read_head(tree, &after);
 		if (after.auth_revision == head->auth_revision)
 		{
-			finding->store = RelationGetRelid(tree);
+			finding->file = PgqRelationNode(tree);
+			finding->generation = head->generation;
 			finding->auth_revision = head->auth_revision;
-			finding->applied_index = head->applied_index;
 			finding->user = caller->user != NULL ? pstrdup(caller->user) : NULL;
 			finding->role = caller->role != NULL ? pstrdup(caller->role) : NULL;
 			finding->error = error;

@@ -255,12 +255,21 @@ store_on_delete(Store *store, StoreKeyGone gone, void *arg)
 
 /*
  * The state as of the last applied entry; valid until the next call on the
- * store
+ * store.  While the poll function runs, it is the published state.
  */
 const Quorum__StoreMeta *
 store_meta(Store *store)
 {
-	return store->meta;
+	if (!store->view.polling)
+		return store->meta;
+	if (store->published == NULL)
+	{
+		MemoryContext old_context = MemoryContextSwitchTo(store->edit_context);
+
+		store->published = store_read_meta(store->view.tree);
+		MemoryContextSwitchTo(old_context);
+	}
+	return store->published;
 }
 
 /* ----------------------------------------------------------------
@@ -814,8 +823,6 @@ store_begin(Store *store, Relation tree, StorePoll poll, void *poll_arg)
 	view->compacted = store->meta->compacted_revision;
 	view->poll = poll;
 	view->poll_arg = poll_arg;
-	if (poll != NULL)
-		INSTR_TIME_SET_CURRENT(view->last_poll);
 	store->nchanges = 0;
 	store->advanced = false;
 }
@@ -827,7 +834,7 @@ store_begin(Store *store, Relation tree, StorePoll poll, void *poll_arg)
 static void
 advance(Store *store, uint64 index, uint64 term)
 {
-	Assert(store->view.tree != NULL);
+	Assert(store->view.tree != NULL && !store->view.polling);
 	if (index != store->meta->applied_index + 1)
 		elog(ERROR, "log entry %llu applied after entry %llu",
 			 (unsigned long long) index,
@@ -983,6 +990,13 @@ store_force_configuration(Store *store, uint64 until,
 	store->advanced = true;
 }
 
+/* Call the poll function, between two entries of a batch */
+void
+store_poll(Store *store)
+{
+	view_poll(&store->view);
+}
+
 /* Number of changes that the batch has made so far */
 int
 store_pending_changes(Store *store)
@@ -1003,7 +1017,7 @@ store_commit(Store *store)
 	XLogRecPtr	lsn = InvalidXLogRecPtr;
 	MemoryContext old_context;
 
-	Assert(store->view.tree != NULL);
+	Assert(store->view.tree != NULL && !store->view.polling);
 	if (store->advanced)
 	{
 		old_context = MemoryContextSwitchTo(store->scratch);

@@ -184,7 +184,7 @@ store_command_cost(Store *store, Relation tree, const Quorum__Command *command)
 		return 0;
 	memset(&view, 0, sizeof(view));
 	view.tree = tree;
-	view.latest = view.current = store->meta->revision;
+	view.latest = view.current = store_meta(store)->revision;
 	view.limited = true;
 	view.items_left = MAX_ITEMS;
 	view.bytes_left = MAX_BYTES;

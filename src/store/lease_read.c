@@ -146,6 +146,7 @@ set_store_lease(StoreLease *lease, const LeaseVersion *version)
 	lease->id = version->id;
 	lease->ttl = version->ttl;
 	lease->remaining = version->remaining;
+	lease->index = version->index;
 }
 
 bool

@@ -467,8 +467,7 @@ store_range_slice(StoreRangeRead *read, Relation tree, int usec,
 	read->info.compacted_revision = view.compacted;
 	if (read->deferred != NULL)
 		view.changes = read->deferred->changes;
-	INSTR_TIME_SET_CURRENT(view.slice_began);
-	view.slice_usec = usec;
+	view.slice_ends = clock_now() + usec;
 	*state = STORE_RANGE_MORE;
 
 	if (read->revision == 0)

@@ -317,7 +317,8 @@ extern KeyGroups store_take_changed_groups(Store *store);
  * effect then, and store_apply() returns STORE_OK as on the other members.
  *
  * poll, if not NULL, is called between slices of a long command, every few
- * milliseconds, while no buffer lock is held.  It must not use the Store.
+ * milliseconds or more often, while no buffer is locked or pinned.  Until it
+ * returns, the published state may be read, but of the Store only store_meta().
  */
 typedef void (*StorePoll) (void *arg);
 extern void store_begin(Store *store, Relation tree, StorePoll poll,
@@ -341,6 +342,7 @@ extern void store_apply_configuration(Store *store, uint64 index, uint64 term,
 extern void store_force_configuration(Store *store, uint64 until,
 									  const Quorum__Configuration *configuration,
 									  const Quorum__MemberChange *change);
+extern void store_poll(Store *store);
 extern int	store_pending_changes(Store *store);	/* to limit a batch */
 extern XLogRecPtr store_commit(Store *store);
 
@@ -738,6 +740,7 @@ typedef struct StoreLease
 	int64		id;
 	int64		ttl;			/* as granted, in seconds */
 	int64		remaining;		/* at the last checkpoint; 0: all of ttl */
+	uint64		index;			/* of the entry that changed it last */
 } StoreLease;
 
 /* Return false to stop.  The memory is valid only during the call. */

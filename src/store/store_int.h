@@ -52,6 +52,7 @@ struct Store
 
 	/* The batch; view.tree is NULL outside of one */
 	StoreView	view;
+	Quorum__StoreMeta *published;	/* in edit_context; NULL until needed */
 	Overlay    *overlay;
 	List	   *member_edits;	/* of MemberEdit *, ordered by id */
 	LeaseEdits *lease_edits;	/* leases.c */

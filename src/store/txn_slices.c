@@ -263,20 +263,18 @@ StoreError
 store_txn_read_slice(StoreTxnRead *read, Relation tree, int usec,
 					 StoreRangeState *state)
 {
-	StoreView	clock = {0};
+	ClockTime	ends = clock_now() + usec;
 	bool		done = false;
 	StoreError	error = STORE_OK;
 
 	*state = STORE_RANGE_MORE;
-	INSTR_TIME_SET_CURRENT(clock.slice_began);
-	clock.slice_usec = usec;
 	read->stopped = false;
 	if (read->revision == 0)
 		error = begin_txn(read, tree);
 	while (error == STORE_OK && !done && !read->stopped)
 	{
 		error = read_on(read, tree, usec, &done);
-		if (view_slice_is_over(&clock))
+		if (clock_now() >= ends)
 			break;
 	}
 	if ((done || error != STORE_OK) && read->revision != 0 &&

@@ -39,9 +39,6 @@
 /* Number of items between two calls of view_poll() */
 #define VIEW_POLL_ITEMS			128
 
-/* Minimum time between two calls of the writer's poll function */
-#define VIEW_POLL_MICROSECONDS	2000
-
 struct ViewScan
 {
 	StoreView  *view;
@@ -75,26 +72,17 @@ void
 view_poll(StoreView *view)
 {
 	CHECK_FOR_INTERRUPTS();
-	if (view->poll == NULL)
+	if (view->poll != NULL)
+	{
+		view->polling = true;
+		view->poll(view->poll_arg);
+		view->polling = false;
+	}
+	else
 	{
 		FAULT_POINT("long_read");
 		while (FAULT_WANTED("hold_read"))
 			pg_usleep(10000L);
-	}
-
-	if (view->poll != NULL)
-	{
-		instr_time	now;
-		instr_time	elapsed;
-
-		INSTR_TIME_SET_CURRENT(now);
-		elapsed = now;
-		INSTR_TIME_SUBTRACT(elapsed, view->last_poll);
-		if (INSTR_TIME_GET_MICROSEC(elapsed) >= VIEW_POLL_MICROSECONDS)
-		{
-			view->poll(view->poll_arg);
-			INSTR_TIME_SET_CURRENT(view->last_poll);
-		}
 	}
 }
 
@@ -311,8 +299,7 @@ advance_tree(ViewScan *scan, bool want_value)
 		{
 			scan->items = 0;
 			view_poll(scan->view);
-			scan->stop_is_due = scan->view->slice_usec > 0 &&
-				view_slice_is_over(scan->view);
+			scan->stop_is_due = view_slice_is_over(scan->view);
 		}
 
 		if (!tree_next(scan->tree_scan, item) ||

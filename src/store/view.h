@@ -13,8 +13,7 @@
 #ifndef PGQ_STORE_VIEW_H
 #define PGQ_STORE_VIEW_H
 
-#include "portability/instr_time.h"
-
+#include "clock.h"
 #include "store/dead_keys.h"
 #include "store/overlay.h"
 
@@ -32,7 +31,7 @@ typedef struct StoreView
 	MetaHead	head;			/* for a reader: the meta of the view */
 	StorePoll	poll;			/* may be NULL */
 	void	   *poll_arg;
-	instr_time	last_poll;
+	bool		polling;		/* it is running */
 
 	/*
 	 * For a reader: of the revision that it reads at, only so many changes are
@@ -49,12 +48,8 @@ typedef struct StoreView
 	int64		items_left;
 	int64		bytes_left;		/* of values */
 
-	/*
-	 * For reads in slices: a scan stops when this time has passed since
-	 * slice_began.  0 means no limit.
-	 */
-	instr_time	slice_began;
-	uint64		slice_usec;
+	/* For reads in slices: a scan stops at this time.  0 means no limit. */
+	ClockTime	slice_ends;
 } StoreView;
 
 typedef struct ViewScan ViewScan;
@@ -87,11 +82,7 @@ view_may_read(StoreView *view, int n)
 static inline bool
 view_slice_is_over(const StoreView *view)
 {
-	instr_time	elapsed;
-
-	INSTR_TIME_SET_CURRENT(elapsed);
-	INSTR_TIME_SUBTRACT(elapsed, view->slice_began);
-	return (uint64) INSTR_TIME_GET_MICROSEC(elapsed) >= view->slice_usec;
+	return view->slice_ends != 0 && clock_now() >= view->slice_ends;
 }
 
 /* The parts of a range request that range_slices.c needs too */

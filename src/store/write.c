@@ -148,6 +148,7 @@ store_write(Store *store, bool finish)
 		flush_slice(&slice, meta, meta_encode(store->meta, meta));
 		auth_written(store);
 		store->member_edits = NIL;
+		store->published = NULL;
 		MemoryContextReset(store->edit_context);
 	}
 	else

@@ -646,7 +646,7 @@ sub make_clock
 
 # Let seconds pass at once on the clock of src/clock.h, in all servers of the test.  The time of
 # day, PostgreSQL's own timeouts and the clock of max_staleness stay.  To a member a jump looks
-# like a pause, after which leases get some grace.
+# like a pause, in which leases expire.
 sub advance_clock
 {
 	my ($self, $seconds) = @_;

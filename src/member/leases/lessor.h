@@ -16,13 +16,13 @@
 #include "member/requests/questions.h"
 #include "store/store.h"
 
-extern void lessor_start(void);
-extern void lessor_requests_taken(void);
-/* in a turn, but not while a batch is applied */
-extern void lessor_run(void);
-extern void lessor_apply_begins(void);
-extern void lessor_applied(const Quorum__Command *command, StoreError error);
-extern void lessor_committed(void);
+extern void lessor_run(ClockTime turn_began);
+extern void lessor_stop(void);
+
+/* The apply shows the lessor each committed command, and then its effect */
+extern bool lessor_wants_entries(uint64 *first, uint64 *last);
+extern void lessor_note(uint64 index, const Quorum__Command *command);
+extern void lessor_applied(int64 usec);
 
 /* Handlers for questions to the leader */
 extern bool lessor_is_certain(const Question *question);

@@ -27,13 +27,8 @@
 #include "member/leases/session_keeper.h"
 #include "member/requests/questions.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
-
-/* Time after which an unanswered question is repeated, in ms */
-#define RETRY_MS				300
-
-/* How often the table is checked, in ms */
-#define LOOK_MS					50
 
 /* The leases of one question */
 typedef struct Batch
@@ -43,8 +38,6 @@ typedef struct Batch
 	int64		ids[LEASES_PER_QUESTION];
 	SessionLease *leases[LEASES_PER_QUESTION];
 } Batch;
-
-static int64 next_look;
 
 /*
  * Callback for a question that renews leases.  Without an answer it is
@@ -87,13 +80,6 @@ renewed(bool answered, const char *answer, uint32 len, void *arg)
 	pfree(batch);
 }
 
-static void
-entry_free(SessionLease *lease)
-{
-	if (session_lease_move(lease, SESSION_LEASE_ENDING, SESSION_LEASE_FREE))
-		pg_atomic_fetch_sub_u32(&session_leases->used, 1);
-}
-
 /*
  * Callback for a question that ends leases: they are gone if it was answered.
  */
@@ -105,7 +91,8 @@ ended(bool answered, const char *answer, uint32 len, void *arg)
 
 	for (i = 0; answered && i < batch->n; i++)
 		if (batch->leases[i]->id == batch->ids[i])
-			entry_free(batch->leases[i]);
+			(void) session_lease_move(batch->leases[i], SESSION_LEASE_ENDING,
+									  SESSION_LEASE_FREE);
 	pfree(batch);
 }
 
@@ -122,6 +109,11 @@ send_batch(Batch **batch, QuestionKind kind)
 	*batch = NULL;
 	if (b == NULL)
 		return;
+	if (worker->raft == NULL)
+	{
+		pfree(b);
+		return;
+	}
 	payload = palloc(b->n * sizeof(int64));
 	for (i = 0; i < b->n; i++)
 		lease_put_word(payload, i, b->ids[i]);
@@ -132,6 +124,7 @@ send_batch(Batch **batch, QuestionKind kind)
 static void
 batch_add(Batch **batch, SessionLease *lease, int64 now, QuestionKind kind)
 {
+	pg_atomic_write_u64(&lease->next_try, now + RETRY_MS);
 	if (*batch == NULL)
 	{
 		*batch = MemoryContextAlloc(worker->context, sizeof(Batch));
@@ -140,40 +133,29 @@ batch_add(Batch **batch, SessionLease *lease, int64 now, QuestionKind kind)
 	}
 	(*batch)->ids[(*batch)->n] = lease->id;
 	(*batch)->leases[(*batch)->n++] = lease;
-	pg_atomic_write_u64(&lease->next_try, now + RETRY_MS);
 	if ((*batch)->n == LEASES_PER_QUESTION)
 		send_batch(batch, kind);
 }
 
 /*
- * Is any lease due for renewal?
+ * When the next lease is due to be renewed, or also to be ended; in ms.
  */
-static bool
-renewal_due(int64 now)
+static int64
+first_try(bool held_only)
 {
-	int			i;
+	SessionLeases *table = member_shared->session_leases;
+	int64		first = PG_INT64_MAX;
 
-	for (i = 0; i < session_leases->size; i++)
+	for (int i = 0; i < table->size; i++)
 	{
-		SessionLease *lease = &session_leases->entries[i];
+		SessionLease *lease = &table->entries[i];
+		uint32		state = pg_atomic_read_u32(&lease->state);
 
-		if (pg_atomic_read_u32(&lease->state) == SESSION_LEASE_HELD &&
-			(int64) pg_atomic_read_u64(&lease->next_try) <= now)
-			return true;
+		if (state == SESSION_LEASE_HELD ||
+			(state == SESSION_LEASE_ENDING && !held_only))
+			first = Min(first, (int64) pg_atomic_read_u64(&lease->next_try));
 	}
-	return false;
-}
-
-/*
- * Is it time to check the table?
- */
-bool
-sessions_due(void)
-{
-	if (pg_atomic_read_u32(&session_leases->used) == 0)
-		return false;
-	return pg_atomic_read_u32(&session_leases->changed) != 0 ||
-		clock_now_ms() >= next_look;
+	return first;
 }
 
 /*
@@ -182,22 +164,21 @@ sessions_due(void)
 void
 sessions_run(void)
 {
+	SessionLeases *table = member_shared->session_leases;
 	Batch	   *renew = NULL;
 	Batch	   *end = NULL;
 	int64		now;
 	bool		due;
-	int			i;
 
-	if (!sessions_due())
+	if (timer_is_set(&worker->sessions_due) &&
+		pg_atomic_read_u32(&table->changed) == 0)
 		return;
+	pg_atomic_exchange_u32(&table->changed, 0);
 	now = clock_now_ms();
-	next_look = now + LOOK_MS;
-	pg_atomic_exchange_u32(&session_leases->changed, 0);
-
-	due = worker->raft != NULL && renewal_due(now);
-	for (i = 0; i < session_leases->size; i++)
+	due = first_try(true) <= now;
+	for (int i = 0; i < table->size; i++)
 	{
-		SessionLease *lease = &session_leases->entries[i];
+		SessionLease *lease = &table->entries[i];
 		int64		next_try = (int64) pg_atomic_read_u64(&lease->next_try);
 
 		switch ((SessionLeaseState) pg_atomic_read_u32(&lease->state))
@@ -209,8 +190,9 @@ sessions_run(void)
 			case SESSION_LEASE_ENDING:
 				if (lease->id == 0 ||
 					now > (int64) pg_atomic_read_u64(&lease->known_until))
-					entry_free(lease);
-				else if (worker->raft != NULL && next_try <= now)
+					(void) session_lease_move(lease, SESSION_LEASE_ENDING,
+											  SESSION_LEASE_FREE);
+				else if (next_try <= now)
 					batch_add(&end, lease, now, QUESTION_LEASE_EXPIRE);
 				break;
 			default:
@@ -219,4 +201,6 @@ sessions_run(void)
 	}
 	send_batch(&renew, QUESTION_LEASE_KEEPALIVE);
 	send_batch(&end, QUESTION_LEASE_EXPIRE);
+	worker_wake_at(&worker->sessions_due,
+				   Min(first_try(false), CLOCK_NEVER / 1000) * 1000);
 }

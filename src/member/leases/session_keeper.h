@@ -55,20 +55,15 @@ typedef struct SessionLease
 
 typedef struct SessionLeases
 {
-	pg_atomic_uint32 used;		/* number of entries that are not FREE */
-	pg_atomic_uint32 changed;	/* a session has given up its entry */
+	pg_atomic_uint32 changed;	/* an entry has become HELD or ENDING */
 	int			size;
 	SessionLease entries[FLEXIBLE_ARRAY_MEMBER];
 } SessionLeases;
 
-extern SessionLeases *session_leases;
-
 extern Size session_leases_shmem_size(void);
 extern void session_leases_shmem_init(void);
 
-/* Functions for the raft worker */
-extern bool sessions_due(void);
-extern void sessions_run(void);	/* in a turn */
+extern void sessions_run(void); /* the raft worker, in a turn */
 
 static inline bool
 session_lease_move(SessionLease *lease, SessionLeaseState from,

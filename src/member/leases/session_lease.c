@@ -32,15 +32,15 @@
 #include "member/leases/session_lease.h"
 #include "member/requests/client.h"
 #include "member/shared/session.h"
+#include "member/shared/shared.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/status.h"
+#include "member/shared/world.h"
 #include "store/store.h"
 #include "compat.h"
 
 /* maximum TTL, as in etcd, in s */
 #define MAX_TTL					INT64CONST(9000000000)
-
-SessionLeases *session_leases;
 
 static SessionLease *own_lease;
 static uint64 ends;				/* how often the session has ended its lease */
@@ -67,24 +67,30 @@ void
 session_leases_shmem_init(void)
 {
 	bool		found;
-	int			i;
+	SessionLeases *table = ShmemInitStruct("pg_quorum session leases",
+										   session_leases_shmem_size(), &found);
 
-	session_leases = ShmemInitStruct("pg_quorum session leases",
-									 session_leases_shmem_size(), &found);
+	member_shared->session_leases = table;
 	if (found)
 		return;
-	pg_atomic_init_u32(&session_leases->used, 0);
-	pg_atomic_init_u32(&session_leases->changed, 0);
-	session_leases->size = table_size();
-	for (i = 0; i < session_leases->size; i++)
+	pg_atomic_init_u32(&table->changed, 0);
+	table->size = table_size();
+	for (int i = 0; i < table->size; i++)
 	{
-		SessionLease *lease = &session_leases->entries[i];
+		SessionLease *lease = &table->entries[i];
 
 		memset(lease, 0, sizeof(SessionLease));
 		pg_atomic_init_u32(&lease->state, SESSION_LEASE_FREE);
 		pg_atomic_init_u64(&lease->known_until, 0);
 		pg_atomic_init_u64(&lease->next_try, 0);
 	}
+}
+
+static void
+tell_worker(void)
+{
+	pg_atomic_write_u32(&member_shared->session_leases->changed, 1);
+	wake_worker();
 }
 
 /* ---------- the end ---------- */
@@ -109,8 +115,7 @@ give_up(void)
 							   SESSION_LEASE_ENDING) &&
 		   !session_lease_move(lease, SESSION_LEASE_LOST, SESSION_LEASE_ENDING))
 		;
-	pg_atomic_write_u32(&session_leases->changed, 1);
-	wake_worker();
+	tell_worker();
 }
 
 static void
@@ -156,20 +161,6 @@ member_install_session_lease(void)
 
 /* ---------- a session's lease ---------- */
 
-static int64
-random_lease_id(void)
-{
-	int64		id;
-
-	do
-	{
-		if (!pg_strong_random(&id, sizeof(id)))
-			elog(ERROR, "could not generate a random number");
-		id &= PG_INT64_MAX;
-	} while (id == 0);
-	return id;
-}
-
 /*
  * Find a free entry and claim it for this session.
  */
@@ -177,7 +168,8 @@ static void
 claim_entry(void)
 {
 	static bool registered = false;
-	int			start = pgq_my_procno() % session_leases->size;
+	SessionLeases *table = member_shared->session_leases;
+	int			start = pgq_my_procno() % table->size;
 	int			i;
 
 	if (!registered)
@@ -185,15 +177,13 @@ claim_entry(void)
 		before_shmem_exit(give_up_at_exit, (Datum) 0);
 		registered = true;
 	}
-	for (i = 0; i < session_leases->size; i++)
+	for (i = 0; i < table->size; i++)
 	{
-		SessionLease *lease =
-			&session_leases->entries[(start + i) % session_leases->size];
+		SessionLease *lease = &table->entries[(start + i) % table->size];
 
 		if (session_lease_move(lease, SESSION_LEASE_FREE,
 							   SESSION_LEASE_CLAIMED))
 		{
-			pg_atomic_fetch_add_u32(&session_leases->used, 1);
 			lease->procno = pgq_my_procno();
 			lease->id = 0;
 			own_lease = lease;
@@ -259,8 +249,8 @@ grant(int64 ttl)
 		int64		sent = clock_now_ms();
 		StoreError	error;
 
-		if (lease->id == 0)
-			lease->id = random_lease_id();
+		while (lease->id == 0)
+			lease->id = (int64) (world_random_number() >> 1);
 		/*
 		 * If the session ends now, the worker stops trying to revoke it at this
 		 * time.
@@ -297,6 +287,7 @@ grant(int64 ttl)
 		again = false;
 	}
 	(void) session_lease_move(lease, SESSION_LEASE_CLAIMED, SESSION_LEASE_HELD);
+	tell_worker();
 }
 
 /*

@@ -343,8 +343,7 @@ read_stream(PeerStream *stream, NetworkDeliver deliver)
 }
 
 /*
- * Reads the sockets for which the wait event set has reported input.  Between
- * the slices of a long operation the worker has not waited, so it tries all.
+ * Reads the sockets for which the wait event set has reported input.
  */
 void
 network_receive(NetworkDeliver deliver)
@@ -372,8 +371,7 @@ network_receive(NetworkDeliver deliver)
 	{
 		PeerStream *stream = streams[i];
 
-		if (stream->fd >= 0 &&
-			(stream->socket.happened != 0 || worker->applying))
+		if (stream->fd >= 0 && stream->socket.happened != 0)
 		{
 			stream->socket.happened = 0;
 			read_stream(stream, deliver);

@@ -16,9 +16,9 @@
  * leader that was cut off and replaced must not give them.  Questions of a
  * kind with "confirm" set therefore wait for a read round (thesis, section
  * 6.4) that begins after they arrived.  The round proves that this member was
- * still the leader after that moment, and gives the index up to which it must
- * have applied the log before it answers.  All questions that wait when a
- * round starts share it.  A kind can exempt some of its questions from this.
+ * still the leader after that moment, and gives the index as of which the
+ * handler must answer; that may not be applied yet.  All questions that wait
+ * when a round starts share it.  A kind can exempt some of its questions.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -182,7 +182,6 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 	question->number = number;
 	question->term = term;
 	question->kind = kind;
-	question->came_at = clock_now_ms();
 	question->len = len;
 	if (len > 0)
 		memcpy(question->payload, payload, len);
@@ -217,8 +216,8 @@ questions_take(uint64 from, const Quorum__Question *question)
 static bool
 is_ready(Question *question)
 {
-	return (question->ticket.round == 0 || rounds_passed(&question->ticket)) &&
-		question->apply_index <= worker->applied;
+	return question->apply_index <= worker->applied &&
+		(question->ticket.round == 0 || rounds_confirmed(&question->ticket));
 }
 
 /*
@@ -263,28 +262,6 @@ questions_run(void)
 				break;
 		}
 	}
-}
-
-/*
- * questions_waiting_since() -- when did the oldest question of this kind arrive
- * that its handler has not seen yet?
- *
- * In ms of clock_now_ms(); PG_INT64_MAX if there is none.
- */
-int64
-questions_waiting_since(QuestionKind kind)
-{
-	int64		since = PG_INT64_MAX;
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &accepted)
-	{
-		Question   *question = dlist_container(Question, node, iter.cur);
-
-		if (question->kind == kind && !is_ready(question))
-			since = Min(since, question->came_at);
-	}
-	return since;
 }
 
 /* ---------- the asking side ---------- */

@@ -34,7 +34,6 @@ typedef struct Question
 	ReadTicket	ticket;			/* none if it needs no read round */
 	/* call the handler when this index is applied */
 	uint64		apply_index;
-	int64		came_at;		/* clock_now_ms() */
 
 	/*
 	 * Private data of the handler, allocated in worker->context; freed with the
@@ -85,8 +84,6 @@ extern void questions_ask_self(QuestionKind kind, const char *payload,
 extern void questions_take(uint64 from, const Quorum__Question *question);
 extern void questions_take_answer(const Quorum__Answer *answer);
 extern bool questions_is_of_gateway(const Question *question);
-extern int64 questions_waiting_since(QuestionKind kind);
-/* in a turn, but not while a batch is applied */
 extern void questions_run(void);
 extern void questions_tick(void);
 

@@ -35,6 +35,7 @@ typedef struct MemberShared
 
 	RevisionState revision;
 	struct StatsShared *stats;
+	struct SessionLeases *session_leases;
 
 	/*
 	 * The key for signing tokens (links/token_key.c).  The number is 0 if there
@@ -95,7 +96,7 @@ typedef struct MemberShared
 	pg_atomic_uint64 flush_done;
 	pg_atomic_uint64 flush_usec;	/* duration of the last flush */
 	pg_atomic_uint64 writeback_asked;	/* number of requests
-										 * (upkeep/writeback.c) */
+										 * (upkeep/compaction.c) */
 
 	/* does the database of the store exist?  (database.c) */
 	pg_atomic_uint64 database_asked;

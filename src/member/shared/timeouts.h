@@ -25,6 +25,9 @@
 /* Work waits so long for more of its kind, to be done together */
 #define BATCH_MS				1
 
+/* Long work, an apply or a compaction, lets the loop run after this time */
+#define STEP_USEC				1500
+
 /* A process looks so often at something that cannot wake it */
 #define POLL_MS					10
 
@@ -81,6 +84,13 @@
 
 /* ---------- leases ---------- */
 
+/*
+ * Expired leases are revoked in batches, whose size follows from the time that
+ * they should take.  The rest of each period is left to other writes.
+ */
+#define REVOKE_FOR_MS			25
+#define REVOKE_EVERY_MS			90
+
 /* ---------- links ---------- */
 
 /*
@@ -130,5 +140,18 @@
 #define FENCE_EVERY_MS			100
 
 /* ---------- upkeep ---------- */
+
+/* The longest periods of automatic compaction, as in etcd */
+#define COMPACT_BY_TIME_MS		(60 * 60 * 1000)
+#define COMPACT_BY_NUMBER_MS	(5 * 60 * 1000)
+
+/*
+ * The physical compaction rests between its steps: in proportion to the last
+ * flush, up to a limit, and for each page that it has written.  It hardly rests
+ * if nothing has been applied for a while.
+ */
+#define COMPACT_FLUSH_USEC		50000
+#define COMPACT_PAGE_USEC		800
+#define COMPACT_ALONE_MS		200
 
 #endif							/* PGQ_MEMBER_TIMEOUTS_H */

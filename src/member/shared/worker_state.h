@@ -139,8 +139,7 @@ typedef struct Worker
 								 * applied */
 	uint64		applied;
 	uint64		applied_term;
-	bool		applying;		/* machine_service() is running between two
-								 * slices of applying entries */
+	bool		applying;		/* a batch is half applied; see apply.c */
 
 	/* from the secret of the cluster (links/proof.c); 0: not known yet */
 	uint64		cluster_uid;
@@ -164,11 +163,15 @@ typedef struct Worker
 	ClockTime	peers_published_at; /* publish.c */
 	bool		holding;		/* ready.c: a new commit index is held back, */
 	Timer		held_until;		/* and until when */
+	struct Apply *apply;
 	struct Entries *entries;
 	struct Flush *flush;
 
 	/* upkeep/ */
 	struct Suspension *suspension;
+	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
+	struct CompactionPace *compaction;
+	struct Space *space;
 
 	/* membership/ */
 	uint64		founders;		/* founding.c: the set of the founding members'
@@ -180,6 +183,8 @@ typedef struct Worker
 	struct Catchup *catchup;
 
 	/* leases/ */
+	struct Lessor *lessor;		/* NULL unless this member leads */
+	Timer		sessions_due;
 
 	/* requests/ */
 	struct Rounds *rounds;

@@ -28,153 +28,100 @@
 #include "utils/memutils.h"
 
 #include "member/requests/requests.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 #include "member/upkeep/autocompact.h"
-#include "settings/settings.h"
 
-#define HOUR_MS					(INT64CONST(3600) * 1000)
 #define SAMPLES_A_PERIOD		10
 
-/*
- * By number of revisions: the usual interval; and the interval and the number
- * of new revisions for an early compaction.
- */
-#define REVISION_PERIOD_MS		(INT64CONST(5) * 60 * 1000)
-#define REVISION_EARLY_MS		1000
+/* By number: so many new revisions at least are compacted early */
 #define REVISION_EARLY_COUNT	1000
 
-static struct
+typedef struct AutoCompaction
 {
 	int			mode;			/* the settings that the other fields are for */
-	int64		retention_ms;
-	int64	   *samples;		/* recorded revisions, oldest first */
-	int			nsamples;
-	int			max_samples;
-	ClockTime	next_sample;
-	/* when the last compaction was proposed, or recording began */
+	int64		keep_revisions;
+	int64		keep_ms;
+	/* when the last compaction was proposed, or the settings were read */
 	ClockTime	done_at;
-	int64		done_revision;
-	bool		first;			/* there was no compaction yet */
-}			state;
+	ClockTime	next_sample;
+	int64		nsamples;		/* recorded so far */
+	int64		max_samples;
+	int64		samples[FLEXIBLE_ARRAY_MEMBER]; /* a ring of revisions */
+} AutoCompaction;
 
-static bool
-propose_compaction(int64 revision)
+static int64
+period_ms(int64 keep_ms)
 {
-	Quorum__Command command;
-	Etcdserverpb__CompactionRequest request;
+	return Min(keep_ms, COMPACT_BY_TIME_MS);
+}
 
-	quorum__command__init(&command);
-	etcdserverpb__compaction_request__init(&request);
+static int64
+sample_ms(int64 keep_ms)
+{
+	return Max(period_ms(keep_ms) / SAMPLES_A_PERIOD, 1);
+}
+
+/*
+ * The state for the present settings.  It begins anew when they change.
+ */
+static AutoCompaction *
+follow_settings(ClockTime now)
+{
+	AutoCompaction *state = worker->autocompaction;
+	int			mode = setting_auto_compaction_mode;
+	int64		max_samples = 0;
+	int64		number;
+	int64		ms;
+
+	if (!settings_parse_retention(setting_auto_compaction_retention, &number,
+								  &ms))
+		number = ms = 0;
+	if (state != NULL && state->mode == mode && state->keep_ms == ms &&
+		state->keep_revisions == number)
+		return state;
+
+	if (ms > 0 && mode == AUTO_COMPACTION_PERIODIC)
+		max_samples = (ms - 1) / sample_ms(ms) + 2;
+	else if (ms > 0 && number < 0)
+		ereport(LOG,
+				(errmsg("automatic compaction is off: \"%s\" is no number of revisions",
+						setting_auto_compaction_retention),
+				 errhint("With pg_quorum.auto_compaction_mode = revision, set pg_quorum.auto_compaction_retention to a plain number.")));
+	if (state != NULL)
+		pfree(state);
+	state = MemoryContextAllocZero(worker->context, sizeof(AutoCompaction) +
+								   max_samples * sizeof(int64));
+	state->mode = mode;
+	state->keep_revisions = number;
+	state->keep_ms = ms;
+	state->max_samples = max_samples;
+	state->done_at = now;
+	return worker->autocompaction = state;
+}
+
+/*
+ * Compact to a revision, if this member leads and has not done so for a time.
+ */
+static void
+compact(AutoCompaction *state, int64 revision, int64 after_ms, ClockTime now)
+{
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Etcdserverpb__CompactionRequest request =
+		ETCDSERVERPB__COMPACTION_REQUEST__INIT;
+
+	if (worker->role != MEMBER_LEADER ||
+		revision <= Max(meta->compacted_revision, 0) ||
+		!clock_exceeds(state->done_at, now, after_ms) ||
+		store_alarm_active(meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT))
+		return;
 	command.internal = true;
 	command.op_case = QUORUM__COMMAND__OP_COMPACTION;
 	command.compaction = &request;
 	request.revision = revision;
-	return requests_propose(&command);
-}
-
-static int64
-period_ms(void)
-{
-	return Min(state.retention_ms, HOUR_MS);
-}
-
-/*
- * Start recording for new settings.
- */
-static void
-start_periodic(int64 retention_ms, ClockTime now)
-{
-	if (state.samples != NULL)
-		pfree(state.samples);
-	memset(&state, 0, sizeof(state));
-	state.mode = AUTO_COMPACTION_PERIODIC;
-	state.retention_ms = retention_ms;
-	state.max_samples = retention_ms * SAMPLES_A_PERIOD / period_ms() + 1;
-	state.samples = MemoryContextAlloc(worker->context,
-									   state.max_samples * sizeof(int64));
-	state.next_sample = now;
-	state.done_at = now;
-	state.first = true;
-}
-
-static void
-start_by_revision(ClockTime now)
-{
-	if (state.samples != NULL)
-		pfree(state.samples);
-	memset(&state, 0, sizeof(state));
-	state.mode = AUTO_COMPACTION_REVISION;
-	state.done_at = now;
-}
-
-/*
- * May this member compact to this revision now?
- */
-static bool
-may_compact(int64 revision)
-{
-	const Quorum__StoreMeta *meta = store_meta(worker->store);
-
-	return worker->role == MEMBER_LEADER &&
-		revision > meta->compacted_revision &&
-		!store_alarm_active(meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT);
-}
-
-static void
-run_periodic(ClockTime now)
-{
-	int64		wait_ms = state.first ? state.retention_ms : period_ms();
-	int64		revision;
-
-	if (now < state.next_sample)
-		return;
-	state.next_sample = clock_plus_ms(now,
-									  Max(period_ms() / SAMPLES_A_PERIOD, 1));
-	if (state.nsamples == state.max_samples)
-		memmove(state.samples, state.samples + 1,
-				--state.nsamples * sizeof(int64));
-	state.samples[state.nsamples++] = store_meta(worker->store)->revision;
-
-	/* the oldest record is from one retention time ago */
-	revision = state.samples[0];
-	if (state.nsamples < state.max_samples || revision == state.done_revision ||
-		!clock_exceeds(state.done_at, now, wait_ms) || !may_compact(revision))
-		return;
-	if (propose_compaction(revision))
-	{
-		state.done_at = now;
-		state.done_revision = revision;
-		state.first = false;
-	}
-}
-
-static void
-run_by_revision(int64 keep, ClockTime now)
-{
-	int64		revision = store_meta(worker->store)->revision - keep;
-	int64		fresh = revision -
-		Max(store_meta(worker->store)->compacted_revision, 0);
-	bool		early = fresh >= Max(keep, REVISION_EARLY_COUNT);
-
-	if (revision <= 0 || revision == state.done_revision ||
-		!clock_exceeds(state.done_at, now, early ? REVISION_EARLY_MS :
-					   REVISION_PERIOD_MS) || !may_compact(revision))
-		return;
-	if (propose_compaction(revision))
-	{
-		state.done_at = now;
-		state.done_revision = revision;
-	}
-}
-
-/*
- * autocompact_start() -- forget the recorded revisions, since the store may be
- * a different one.
- */
-void
-autocompact_start(void)
-{
-	state.mode = 0;
+	if (requests_propose(&command))
+		state->done_at = now;
 }
 
 /*
@@ -184,38 +131,26 @@ autocompact_start(void)
 void
 autocompact_tick(void)
 {
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	ClockTime	now = clock_now();
-	int64		number;
-	int64		ms;
+	AutoCompaction *state = follow_settings(now);
 
-	if (!settings_parse_retention(setting_auto_compaction_retention, &number,
-								  &ms) || ms == 0)
+	if (state->mode == AUTO_COMPACTION_REVISION && state->keep_revisions > 0)
 	{
-		state.mode = 0;
-		return;
-	}
-	if (setting_auto_compaction_mode == AUTO_COMPACTION_REVISION)
-	{
-		if (number < 0)
-		{
-			static bool warned = false;
+		int64		revision = meta->revision - state->keep_revisions;
+		bool		early = revision - Max(meta->compacted_revision, 0) >=
+			Max(state->keep_revisions, REVISION_EARLY_COUNT);
 
-			if (!warned)
-				ereport(LOG,
-						(errmsg("automatic compaction is off: \"%s\" is no number of revisions",
-								setting_auto_compaction_retention),
-						 errhint("With pg_quorum.auto_compaction_mode = revision, set pg_quorum.auto_compaction_retention to a plain number.")));
-			warned = true;
-			return;
-		}
-		if (state.mode != AUTO_COMPACTION_REVISION)
-			start_by_revision(now);
-		run_by_revision(number, now);
+		compact(state, revision, early ? RECHECK_MS : COMPACT_BY_NUMBER_MS,
+				now);
 	}
-	else
+	else if (state->max_samples > 0 && now >= state->next_sample)
 	{
-		if (state.mode != AUTO_COMPACTION_PERIODIC || state.retention_ms != ms)
-			start_periodic(ms, now);
-		run_periodic(now);
+		state->next_sample = clock_plus_ms(now, sample_ms(state->keep_ms));
+		state->samples[state->nsamples++ % state->max_samples] = meta->revision;
+
+		/* the oldest is from one retention time ago; 0 until then */
+		compact(state, state->samples[state->nsamples % state->max_samples],
+				period_ms(state->keep_ms), now);
 	}
 }

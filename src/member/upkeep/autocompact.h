@@ -13,7 +13,6 @@
 #ifndef PGQ_MEMBER_AUTOCOMPACT_H
 #define PGQ_MEMBER_AUTOCOMPACT_H
 
-extern void autocompact_start(void);
 extern void autocompact_tick(void); /* in a turn */
 
 #endif							/* PGQ_MEMBER_AUTOCOMPACT_H */

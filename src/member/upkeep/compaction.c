@@ -15,7 +15,7 @@
  *   compaction leaves them to the puts.
  * - When it has asked for pages to be prefetched, it pauses instead of waiting
  *   for them.
- * - The pages that it changes are written out steadily (writeback.c) and
+ * - The pages that it changes are written out steadily (flusher.c) and
  *   slowly.  A slice makes room in shared buffers by writing out older pages.
  *   They are scattered over the file, and a disk writes them one by one.  So
  *   the pause grows with their number.
@@ -38,40 +38,32 @@
 
 #include "member/membership/catchup.h"
 #include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/upkeep/compaction.h"
-#include "member/upkeep/writeback.h"
 #include "store/copy.h"
 
-/* Number of keys or items between two looks at the clock; length of a slice */
+/* Number of keys or items between two looks at the clock */
 #define REVISIONS_AT_ONCE		8
-#define SLICE_USEC				1500
 
 /* The pause is this many times as long as the slice or the last flush */
 #define REST_FACTOR				4
-#define MAX_FLUSH_USEC			50000	/* longer flushes count as this */
 
-/* If nothing was applied for this time in ms, no client is being served */
-#define ALONE_MS				200
+/* The flusher is woken after so many pages have left shared buffers */
+#define WRITEBACK_PAGES			16
 
-/* Time in ms after which a blocked compaction is tried again */
-#define BLOCKED_MS				20
-
-/* Minimum pause for each page that was written out of shared buffers */
-#define REST_PER_PAGE_USEC		800
-
-static bool compacting;			/* there are more revisions to remove */
-static ClockTime resume_at;	/* earliest time of the next slice */
-
-/*
- * compaction_delay_left() -- time in ms until the next slice is due; -1 if
- * there is nothing to remove, as far as is known.
- */
-long
-compaction_delay_left(void)
+typedef struct CompactionPace
 {
-	if (!compacting)
-		return -1;
-	return clock_ms_between(clock_now(), resume_at);
+	Timer		rest;			/* set if there is more to remove */
+	ClockTime	looked_at;		/* when nothing could be removed */
+	uint64		applied;
+	ClockTime	applied_at;		/* when that last changed */
+	int64		written;		/* pages since the flusher was woken */
+} CompactionPace;
+
+CompactionPace *
+compaction_create(void)
+{
+	return palloc0(sizeof(CompactionPace));
 }
 
 /*
@@ -96,66 +88,65 @@ may_remove(void)
 }
 
 static void
-run_slice(ClockTime now, bool hurry)
+run_slice(CompactionPace *pace, ClockTime now)
 {
+	bool		hurry = clock_exceeds(pace->applied_at, now, COMPACT_ALONE_MS) ||
+		store_compaction_overtaken(worker->store);
+	int64		written = -pgBufferUsage.shared_blks_written;
 	StoreCompaction state;
-	ClockTime	ended;
-	int64		took;
-	int64		rest = 0;
-	int64		written_before = pgBufferUsage.shared_blks_written;
-	int64		written;
+	int64		rest;
 
 	do
 	{
 		state = store_compact_slice(worker->store, worker->tree_rel,
 									REVISIONS_AT_ONCE);
-		ended = clock_now();
-		took = clock_work_usec(now, ended);
-	} while (state == COMPACTION_GOES_ON && took < SLICE_USEC);
-	written = pgBufferUsage.shared_blks_written - written_before;
-	writeback_ask(written);
-	compacting = state != COMPACTION_DONE;
-	if (compacting && hurry)
-		rest = took;
-	else if (compacting)
+		rest = clock_work_usec(now, clock_now());
+	} while (state == COMPACTION_GOES_ON && rest < STEP_USEC);
+
+	written += pgBufferUsage.shared_blks_written;
+	pace->written += written;
+	if (pace->written >= WRITEBACK_PAGES)
 	{
-		rest = REST_FACTOR *
-			Max(took, Min((int64) worker->flush_usec, MAX_FLUSH_USEC));
-		rest = Max(rest, REST_PER_PAGE_USEC * written);
+		pace->written = 0;
+		pg_atomic_fetch_add_u64(&member_shared->writeback_asked, 1);
+		wake_procno(member_shared->flusher_procno);
 	}
-	if (state == COMPACTION_BLOCKED)
-		rest = BLOCKED_MS * 1000;
-	resume_at = ended + rest;
+
+	if (!hurry)
+	{
+		rest = Max(rest, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
+		rest = Max(REST_FACTOR * rest, COMPACT_PAGE_USEC * written);
+	}
+	if (state == COMPACTION_DONE || state == COMPACTION_BLOCKED)
+		pace->looked_at = now;
+	else
+		worker_wake_at(&pace->rest, clock_now() + rest);
 }
 
 /*
  * compaction_run() -- run a slice if one is due.  In a turn, but not while a
- * batch is applied.
- *
- * If look is true, check whether there is anything to remove, even if nothing
- * is known.
+ * batch is half applied.
  */
 void
-compaction_run(bool look)
+compaction_run(void)
 {
-	static uint64 applied_before;
-	static ClockTime served_at;
+	CompactionPace *pace = worker->compaction;
 	ClockTime	now = clock_now();
 
-	if (worker->applied != applied_before)
+	if (worker->applied != pace->applied)
 	{
-		applied_before = worker->applied;
-		served_at = now;
+		pace->applied = worker->applied;
+		pace->applied_at = now;
 	}
-	if ((!compacting && !look) || now < resume_at)
+	if (timer_is_set(&pace->rest) ||
+		!clock_exceeds(pace->looked_at, now, UPKEEP_MS))
 		return;
 	if (!may_remove())
 	{
-		resume_at = clock_plus_ms(now, BLOCKED_MS);
+		pace->looked_at = now;
 		return;
 	}
-	run_slice(now, clock_exceeds(served_at, now, ALONE_MS) ||
-			  store_compaction_overtaken(worker->store));
+	run_slice(pace, now);
 	store_unblock_exports(worker->tree_rel);
 }
 

@@ -13,8 +13,8 @@
 #ifndef PGQ_MEMBER_COMPACTION_H
 #define PGQ_MEMBER_COMPACTION_H
 
-extern void compaction_run(bool look);	/* in a turn */
-extern long compaction_delay_left(void);
+extern struct CompactionPace *compaction_create(void);
+extern void compaction_run(void);	/* in a turn */
 
 /*
  * Keep this member from physically removing compacted revisions, until

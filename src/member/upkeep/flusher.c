@@ -10,9 +10,8 @@
  *
  * The flusher also
  *
- * - starts writing the store's changed pages to disk, when it is asked to
- *   (writeback.c);
- * - measures the free space on the disks (space.c);
+ * - starts writing the store's changed pages to disk, when it is asked to;
+ * - measures the free space on the disks (suspend.c says what follows);
  * - ensures that the postmaster restarts the raft worker after an error, and
  *   logs when it does not respond;
  * - notices that the server is being shut down (shared/shutdown.c);
@@ -27,12 +26,16 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "portability/instr_time.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
+#include "storage/fd.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/pmsignal.h"
@@ -46,24 +49,12 @@
 #include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
 #include "member/shared/stats.h"
+#include "member/shared/timeouts.h"
 #include "member/upkeep/flusher.h"
-#include "member/upkeep/space.h"
-#include "member/upkeep/writeback.h"
 #include "compat.h"
 
-/*
- * How often to check whether the raft worker is running, and whether the server
- * stops, in ms
- */
-#define WATCH_WORKER_MS			1000
-
-/* The same after SIGTERM */
-#define WATCH_LEAVING_MS		10
-
-/*
- * flusher_wanted() -- does the raft worker wait for a flush of WAL?
- */
-bool
+/* Does the raft worker wait for a flush of WAL? */
+static bool
 flusher_wanted(void)
 {
 	return pg_atomic_read_u64(&member_shared->flush_wanted) >
@@ -96,30 +87,72 @@ watch_worker(void)
 	hung = hangs > 0;
 }
 
+static void
+get_store_path(char *path)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	strlcpy(path, member_shared->store_path, MAXPGPATH);
+	SpinLockRelease(&member_shared->mutex);
+}
+
 /*
- * Look once a second whether the server has been told to stop, and tell the
- * workers that have something to do then.
+ * Record the least free space among the filesystems of the data directory, the
+ * WAL and the store.
  */
 static void
-watch_for_shutdown(void)
+watch_disks(void)
 {
-	static ClockTime looked_at;
-	ClockTime	now = clock_now();
+	char		store[MAXPGPATH];
+	const char *paths[] = {".", "pg_wal", store};
+	uint64		least = PG_UINT64_MAX;
+	struct statvfs fs;
 
-	if (shutdown_is_known() ||
-		!clock_exceeds(looked_at, now, WATCH_WORKER_MS))
-		return;
-	looked_at = now;
-	if (shutdown_has_begun())
+	get_store_path(store);
+	for (size_t i = 0; i < lengthof(paths); i++)
+		if (statvfs(paths[i], &fs) == 0 && fs.f_blocks > 0)
+			least = Min(least, (uint64) fs.f_bavail * fs.f_frsize);
+	pg_atomic_write_u64(&member_shared->disk_free, least);
+}
+
+/*
+ * Make the kernel start writing the store's changed pages (README.md).  Returns
+ * false if it has stopped early, because WAL is to be flushed.
+ *
+ * PostgreSQL's own way is backend_flush_after.  But the kernel may make the
+ * caller wait for other writes, page after page, and the raft worker must not.
+ *
+ * The file may have been removed or replaced meanwhile.  That is harmless: a
+ * missing file is skipped, and another file under its name is only written
+ * somewhat sooner.  If a call fails, the next one makes up for it.
+ */
+static bool
+write_back(void)
+{
+	char		path[MAXPGPATH + 16];
+	size_t		len;
+
+	get_store_path(path);
+	len = strlen(path);
+	for (int segment = 1; !flusher_wanted(); segment++)
 	{
-		wake_worker();
-		wake_procno(member_shared->caller_procno);
+		int			fd = BasicOpenFile(path, O_RDONLY | PG_BINARY);
+
+		if (fd < 0)
+			return true;
+		pg_flush_data(fd, 0, 0);
+		close(fd);
+		snprintf(path + len, sizeof(path) - len, ".%d", segment);
+		CHECK_FOR_INTERRUPTS();
 	}
+	return false;
 }
 
 void
 member_flusher_main(Datum arg)
 {
+	ClockTime	looked_at = 0;
+	uint64		written_back = 0;
+
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	BackgroundWorkerUnblockSignals();
@@ -137,6 +170,7 @@ member_flusher_main(Datum arg)
 	for (;;)
 	{
 		static uint32 wait_event = 0;
+		uint64		asked = pg_atomic_read_u64(&member_shared->writeback_asked);
 
 		CHECK_FOR_INTERRUPTS();
 		if (ShutdownRequestPending && !shutdown_must_stay())
@@ -148,40 +182,45 @@ member_flusher_main(Datum arg)
 		}
 
 		database_answer();
-		space_watch_disks();
+		if (clock_exceeds(looked_at, clock_now(), RECHECK_MS))
+		{
+			looked_at = clock_now();
+			watch_disks();
+			/* these two have something to do when the server is told to stop */
+			if (!shutdown_is_known() && shutdown_has_begun())
+			{
+				wake_worker();
+				wake_procno(member_shared->caller_procno);
+			}
+		}
 		watch_worker();
 		if (flusher_wanted())
 		{
 			uint64		wanted =
 				pg_atomic_read_u64(&member_shared->flush_wanted);
-			instr_time	start;
-			instr_time	end;
+			ClockTime	began = clock_now();
+			int64		usec;
 
-			INSTR_TIME_SET_CURRENT(start);
 			XLogFlush((XLogRecPtr) wanted);
 			fence_advance((XLogRecPtr) wanted);
-			INSTR_TIME_SET_CURRENT(end);
-			INSTR_TIME_SUBTRACT(end, start);
-			pg_atomic_write_u64(&member_shared->flush_usec,
-								INSTR_TIME_GET_MICROSEC(end));
+			usec = clock_now() - began;
+			pg_atomic_write_u64(&member_shared->flush_usec, usec);
 			stats_add(STAT_FLUSHER_FSYNCS, 1);
-			stats_add(STAT_FLUSHER_FSYNC_USEC, INSTR_TIME_GET_MICROSEC(end));
-			stats_observe(HISTOGRAM_FLUSHER_FSYNC,
-						  INSTR_TIME_GET_MICROSEC(end));
+			stats_add(STAT_FLUSHER_FSYNC_USEC, usec);
+			stats_observe(HISTOGRAM_FLUSHER_FSYNC, usec);
 			pg_write_barrier();
 			pg_atomic_write_u64(&member_shared->flush_done, wanted);
 			wake_worker();
 			continue;
 		}
-		writeback_run();
+		if (asked != written_back && write_back())
+			written_back = asked;
 
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 ShutdownRequestPending ? WATCH_LEAVING_MS :
-						 WATCH_WORKER_MS,
+						 ShutdownRequestPending ? POLL_MS : RECHECK_MS,
 						 pgq_wait_event(&wait_event, "QuorumFlusher"));
 		ResetLatch(MyLatch);
-		watch_for_shutdown();
 
 		/*
 		 * Before version 16 the postmaster can overlook for up to a minute that

@@ -13,7 +13,6 @@
 #ifndef PGQ_MEMBER_FLUSHER_H
 #define PGQ_MEMBER_FLUSHER_H
 
-extern bool flusher_wanted(void);
 PGDLLEXPORT extern void member_flusher_main(Datum arg);
 
 #endif							/* PGQ_MEMBER_FLUSHER_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * space.h
- *	  Monitoring the size of the store and the free space on the disks.
+ *	  Monitoring the size of the store.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_SPACE_H
 #define PGQ_MEMBER_SPACE_H
 
-extern void space_watch_store(void);	/* the raft worker, in a turn */
-extern void space_watch_disks(void);	/* the flusher */
+extern struct Space *space_create(void);
+extern void space_watch_store(void);	/* in a turn */
 
 #endif							/* PGQ_MEMBER_SPACE_H */

@@ -1,0 +1,179 @@
+/*-------------------------------------------------------------------------
+ *
+ * lease_answer.c
+ *	  The leader answers questions about leases.
+ *
+ * An answer holds as of the commit index that the question's read round has
+ * found.  It does not wait for the entries up to there to be applied, unless one
+ * of them names a lease of the question.  A handler that waits is called again
+ * in each turn.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/leases/lease_answer.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/leases/lease_table.h"
+#include "member/leases/lease_wire.h"
+#include "member/links/staleness.h"
+#include "settings/settings.h"
+
+/* The number of leases in a question */
+static int
+count_leases(const Question *question)
+{
+	return question->len / sizeof(int64);
+}
+
+/* Does the lessor of the question's term exist yet? */
+static bool
+lessor_knows(const Question *question)
+{
+	return worker->lessor != NULL && worker->lessor->term == question->term;
+}
+
+/* A lease of a question, or NULL.  Sets *wait if that may be outdated. */
+static Lease *
+find_lease(const Question *question, int i, bool *wait)
+{
+	bool		settled;
+	Lease	   *lease = lease_table_find(lease_get_word(question->payload, i),
+										 question->ticket.index, &settled);
+
+	*wait |= !settled;
+	return lease;
+}
+
+/*
+ * lessor_is_certain() -- can this renewal be answered without a read round?
+ *
+ * Yes, if a quorum has confirmed this leader a moment ago.  A later leader is
+ * elected after that moment, and adds an election timeout to every lease.  So
+ * it does not end the lease earlier than this answer promises.
+ *
+ * This relies on a clock that does not stand still, as etcd does.  So it is
+ * done only for etcd's clients.  Locks in SQL always get their round.
+ */
+bool
+lessor_is_certain(const Question *question)
+{
+	struct raft_status status;
+	struct raft_quorum_status quorum;
+	int64		moment = Min(2 * setting_heartbeat_interval,
+							 setting_election_timeout / 2);
+
+	if (!questions_is_of_gateway(question) ||
+		member_staleness() > moment * 1000)
+		return false;
+	raft_status(worker->raft, &status);
+	raft_quorum_status(worker->raft, &quorum);
+
+	/*
+	 * A grant or a revocation that was answered must be applied here.  A leader
+	 * that has begun to hand over cannot know that, and has no lease.
+	 */
+	return quorum.lease_ticks > 0 && status.commit_in_term &&
+		worker->applied >= status.commit;
+}
+
+/*
+ * lessor_keepalive() -- renew leases.
+ *
+ * While the answer waits, each call renews them again, so none expires.
+ */
+QuestionVerdict
+lessor_keepalive(Question *question, char **answer, uint32 *len)
+{
+	ClockTime	now = clock_now();
+	struct raft_status status;
+	List	   *recorded = NIL;
+	bool		wait = false;
+
+	if (!lessor_knows(question))
+		return QUESTION_WAITS;
+	raft_status(worker->raft, &status);
+	*len = count_leases(question) * sizeof(int64);
+	*answer = palloc(*len);
+	for (int i = 0; i < count_leases(question); i++)
+	{
+		Lease	   *lease = find_lease(question, i, &wait);
+
+		lease_put_word(*answer, i, lease != NULL ? lease->stored.ttl : 0);
+		if (lease == NULL)
+			continue;
+		if (lease->state == LEASE_GIVEN_UP || lease->state == LEASE_REVOKING)
+		{
+			wait = true;
+			continue;
+		}
+		lease->expiry = now + lease->stored.ttl * USECS_PER_SEC;
+		if (lease->state != LEASE_HELD)
+			lease_set_state(lease, LEASE_HELD);
+
+		/* the next leader must find the full TTL in its log */
+		if (lease->stored.remaining > 0)
+			recorded = lappend(recorded, lease);
+		wait |= lease->checkpointed > status.commit;
+	}
+	if (recorded != NIL)
+		return lessor_checkpoint(recorded, true) ? QUESTION_WAITS :
+			QUESTION_AGAIN;
+	return wait ? QUESTION_WAITS : QUESTION_ANSWERED;
+}
+
+/*
+ * lessor_ttl() -- get the remaining time and the granted TTL of leases.
+ */
+QuestionVerdict
+lessor_ttl(Question *question, char **answer, uint32 *len)
+{
+	ClockTime	now = clock_now();
+	int			n = Min(count_leases(question), LEASES_PER_QUESTION);
+	bool		wait = false;
+
+	if (!lessor_knows(question))
+		return QUESTION_WAITS;
+	*len = 2 * n * sizeof(int64);
+	*answer = palloc(*len);
+	for (int i = 0; i < n; i++)
+	{
+		Lease	   *lease = find_lease(question, i, &wait);
+
+		lease_put_word(*answer, 2 * i,
+					   lease != NULL ? Max(lease->expiry - now, 0) / 1000 : -1);
+		lease_put_word(*answer, 2 * i + 1,
+					   lease != NULL ? lease->stored.ttl : 0);
+	}
+	return wait ? QUESTION_WAITS : QUESTION_ANSWERED;
+}
+
+/*
+ * lessor_expire() -- revoke leases that their holder has given up.  Answered
+ * when they are gone.
+ */
+QuestionVerdict
+lessor_expire(Question *question, char **answer, uint32 *len)
+{
+	bool		wait = false;
+
+	if (!lessor_knows(question))
+		return QUESTION_WAITS;
+	for (int i = 0; i < count_leases(question); i++)
+	{
+		Lease	   *lease = find_lease(question, i, &wait);
+
+		if (lease == NULL)
+			continue;
+		wait = true;
+		if (lease->state != LEASE_GIVEN_UP && lease->state != LEASE_REVOKING)
+		{
+			lease->expiry = Min(lease->expiry, clock_now());
+			lease_set_state(lease, LEASE_GIVEN_UP);
+		}
+	}
+	return wait ? QUESTION_WAITS : QUESTION_ANSWERED;
+}

@@ -1,0 +1,85 @@
+/*-------------------------------------------------------------------------
+ *
+ * lease_table.h
+ *	  The state of the lessor.  Private to this folder.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/leases/lease_table.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_LEASE_TABLE_H
+#define PGQ_MEMBER_LEASE_TABLE_H
+
+#include "datatype/timestamp.h"
+
+#include "member/leases/lessor.h"
+#include "member/shared/worker_state.h"
+
+typedef enum LeaseState
+{
+	LEASE_ABSENT,				/* not in the store; an entry may grant it */
+	LEASE_HELD,					/* its timer is set */
+	LEASE_IDLE,					/* due for a checkpoint */
+	LEASE_EXPIRED,				/* can still be renewed */
+	LEASE_GIVEN_UP,				/* by its holder */
+	LEASE_REVOKING,				/* its revocation was proposed */
+	LEASE_STATES
+} LeaseState;
+
+typedef struct Lease
+{
+	/* as applied, except for a checkpoint that was proposed since */
+	StoreLease	stored;
+	ClockTime	expiry;
+	uint64		checkpointed;	/* the last entry proposed as its checkpoint */
+	uint64		changing;		/* the last that may grant, extend or end it */
+	LeaseState	state;
+	dlist_node	node;			/* in the list of its state */
+	Timer		timer;			/* may be early: a renewal does not move it */
+} Lease;
+
+/* Exists only while this member leads, and for one term */
+typedef struct Lessor
+{
+	MemoryContext context;
+	uint64		term;
+	ClockTime	now;			/* when this turn began */
+
+	/* lease_table.c */
+	MemoryContext slab;			/* of the leases */
+	struct lease_hash_hash *leases;
+	dlist_head	in_state[LEASE_STATES];
+	Timers		timers;
+	bool		loading;		/* the store may have leases that are not here */
+	int64		loaded;			/* but none up to this id */
+	uint64		noted;			/* the last entry that lessor_note() has seen */
+	uint64		wanted;			/* the last that a question waits for */
+	dlist_head	changes;		/* by the entries that are not applied yet */
+	uint64		importing;		/* the last of them that ends an import; or 0 */
+
+	/* lessor.c */
+	uint64		last_checkpoint;	/* index of its entry */
+	ClockTime	confirmed;		/* a round that began then has succeeded */
+	ReadTicket	round;			/* the one that is under way, or none */
+	ClockTime	round_began;
+	uint64		batch_first;	/* the revocations in progress; or 0 */
+	uint64		batch_last;
+	int64		batch_usec;		/* spent on applying them so far */
+	int			batch_limit;
+	Timer		batch_pause;
+} Lessor;
+
+/* lease_table.c */
+extern void lease_table_create(void);
+extern void lease_table_load(void);
+extern void lease_table_follow(void);
+extern Lease *lease_table_find(int64 id, uint64 index, bool *settled);
+extern void lease_set_state(Lease *lease, LeaseState state);
+
+/* lessor.c */
+extern bool lessor_checkpoint(List *leases, bool full);
+
+#endif							/* PGQ_MEMBER_LEASE_TABLE_H */
