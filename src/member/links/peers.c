@@ -547,6 +547,8 @@ peers_set(List *members)
 	}
 	if (old != NULL)
 		pfree(old);
+	/* to open the new links */
+	worker_again();
 }
 
 /*
