@@ -28,13 +28,13 @@
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "gateway/call/request.h"
 #include "gateway/call/stats.h"
 #include "gateway/services/watch_hub.h"
 #include "gateway/metrics.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/stats.h"
-#include "member/requests/calls.h"
-#include "member/requests/quota.h"
+#include "member/upkeep/space.h"
 #include "member/member.h"
 #include "member/shared/stats.h"
 #include "settings/settings.h"
@@ -164,10 +164,10 @@ member_metrics(StringInfo text, const MemberStatus *status)
 		  member_pending_commands());
 	counter(text, "etcd_server_proposals_failed_total",
 			"Commands of gateway clients not answered in time.",
-			member_call_failures.commands);
+			member_calls_count(gateway_requests).failed_commands);
 	counter(text, "etcd_server_read_indexes_failed_total",
 			"Linearizable reads of gateway clients not answered in time.",
-			member_call_failures.reads);
+			member_calls_count(gateway_requests).failed_reads);
 	counter(text, "etcd_server_slow_apply_total",
 			"Batches of entries that took long to apply.",
 			stats.counters[STAT_SLOW_APPLIES]);
@@ -298,7 +298,7 @@ store_metrics(StringInfo text, Relation store)
 	gauge(text, "pg_quorum_cluster_version",
 		  "The version of pg_quorum's formats that all members know.",
 		  meta->format);
-	limit = quota_size_limit(in_use, (uint64) stat.free_pages * BLCKSZ);
+	limit = space_size_limit(in_use, (uint64) stat.free_pages * BLCKSZ);
 	if (limit > 0)
 		gauge(text, "etcd_server_quota_backend_bytes",
 			  "Size limit of the store; without a quota, what fits on the disk.",

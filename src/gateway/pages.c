@@ -23,13 +23,13 @@
 
 #include "gateway/call/call.h"
 #include "gateway/call/errors.h"
+#include "gateway/call/request.h"
 #include "gateway/metrics.h"
 #include "gateway/pages.h"
 #include "gateway/services/health.h"
 #include "gateway/services/version.h"
 #include "gateway/vars.h"
 #include "member/member.h"
-#include "member/requests/calls.h"
 #include "settings/settings.h"
 #include "store/store.h"
 
@@ -300,7 +300,8 @@ static void
 begin_barrier(PageRequest *request)
 {
 	((PageState *) request->state)->barrier =
-		member_call_read(Min(setting_request_timeout, BARRIER_MS),
+		member_call_read(gateway_requests,
+						 Min(setting_request_timeout, BARRIER_MS),
 						 barrier_passed, request);
 }
 

@@ -24,9 +24,9 @@
 #include "clock.h"
 #include "gateway/advertise.h"
 #include "gateway/call/call.h"
+#include "gateway/call/request.h"
 #include "gateway/publish.h"
 #include "member/member.h"
-#include "member/requests/calls.h"
 #include "settings/audit.h"
 #include "store/pbmem.h"
 #include "store/store.h"
@@ -93,8 +93,9 @@ ask_leader(uint64 id, char **urls, size_t n)
 	request.client_urls = urls;
 	request.n_client_urls = n;
 	question = member_change_pack(&request, &len);
-	pending = member_call_ask_leader(NULL, QUESTION_MEMBER_CHANGE, question,
-									 len, -1, answered, NULL);
+	pending = member_call_ask_leader(gateway_requests, NULL,
+									 QUESTION_MEMBER_CHANGE, question, len, -1,
+									 answered, NULL);
 }
 
 long

@@ -42,6 +42,7 @@
 
 #include "clock.h"
 #include "gateway/background.h"
+#include "gateway/call/request.h"
 #include "gateway/call/run.h"
 #include "gateway/call/turn.h"
 #include "gateway/gateway.h"
@@ -57,7 +58,6 @@
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "member/member.h"
-#include "member/requests/calls.h"
 #include "member/shared/shutdown.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
@@ -160,7 +160,7 @@ static void
 hear_member(void)
 {
 	MemoryContextSwitchTo(handler_context);
-	member_calls_run();
+	member_calls_run(gateway_requests);
 	MemoryContextSwitchTo(gateway_context);
 	MemoryContextReset(handler_context);
 }
@@ -176,7 +176,7 @@ turn(void)
 	calls_reap();
 	run_handlers();
 	calls_reap();
-	member_calls_send();
+	(void) member_calls_send(gateway_requests);
 	conns_flush();
 	conns_reap();
 	calls_reap();
@@ -212,13 +212,13 @@ wait_for_work(void)
 	WaitEvent	event;
 	long		timeout = HOUSEKEEPING_MS;
 
+	more_work |= member_calls_send(gateway_requests);
 	if (more_work && !MyLatch->is_set)
 		return;					/* the next turn looks at the sockets itself */
 	timeout = sooner(timeout, clock_ms_between(gateway_now,
 											   timers_next(&gateway_timers)));
 	if (store_retry_ms == 0)
 		timeout = sooner(timeout, clock_ms_between(gateway_now, background_at));
-	timeout = sooner(timeout, member_calls_wait());
 	if (store_retry_ms > 0)
 		timeout = sooner(timeout, store_retry_ms);
 	if (draining_since != 0)
@@ -332,7 +332,7 @@ has_drained(void)
 	if (clock_exceeds(draining_since, now, shutdown_has_begun() ?
 					  DRAIN_SHUTDOWN_MS : DRAIN_MS))
 		return true;
-	if (!conns_drained() || !member_calls_idle())
+	if (!conns_drained() || member_calls_count(gateway_requests).under_way > 0)
 		return false;
 	if (drained_at == 0)
 		drained_at = now;
@@ -399,7 +399,7 @@ gateway_start(void)
 	MemoryContextSwitchTo(gateway_context);
 	gateway_now = kept_house_at = clock_now();
 	calls_init(services, &gateway_pages);
-	member_calls_attach();
+	gateway_requests = member_calls_attach(&gateway_timers);
 
 	poll_init();
 	wait_set = pgq_create_wait_event_set(3);

@@ -256,7 +256,7 @@ delete_place(const QueuePlace *place)
 	request.create_revision = place->token;
 	command.op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
 	command.leased_delete = &request;
-	result = sql_try_execute(&command, NULL);
+	result = sql_try_execute(&command);
 	if (result->error != STORE_OK && result->error != STORE_CONDITION_FAILED)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);

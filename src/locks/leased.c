@@ -179,7 +179,7 @@ leased_put(ProtobufCBinaryData key, ProtobufCBinaryData value, int64 lease,
 	put.expected = expected;
 	command.op_case = QUORUM__COMMAND__OP_LEASED_PUT;
 	command.leased_put = &put;
-	result = sql_try_execute(&command, NULL);
+	result = sql_try_execute(&command);
 	if (result->error == STORE_CONDITION_FAILED)
 		return 0;
 	if (result->error != STORE_OK)

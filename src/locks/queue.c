@@ -541,6 +541,7 @@ execute_enter(QueuePlace *place, ProtobufCBinaryData value, bool only_if_empty)
 	Etcdserverpb__RequestOp *puts[1] = {&op_put};
 	Etcdserverpb__RequestOp *gets[1] = {&op_get};
 	DeleteIf	undo;
+	Quorum__Result *result;
 
 	set_compare(&compare, place->key,
 				ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL, 0);
@@ -576,7 +577,19 @@ execute_enter(QueuePlace *place, ProtobufCBinaryData value, bool only_if_empty)
 	set_delete_if(&undo, place->key,
 				  ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER,
 				  queue_known_token(place->key));
-	return sql_try_execute(&command, &undo.command);
+	PG_TRY();
+	{
+		result = sql_try_execute(&command);
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() == ERRCODE_QUERY_CANCELED ||
+			geterrcode() == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN)
+			(void) member_execute_detached(&undo.command);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	return result;
 }
 
 void
@@ -658,8 +671,7 @@ static bool
 withdraw(const QueuePlace *place)
 {
 	Withdrawal	withdrawal;
-	Quorum__Result *result = sql_try_execute(set_withdrawal(&withdrawal, place),
-											 NULL);
+	Quorum__Result *result = sql_try_execute(set_withdrawal(&withdrawal, place));
 
 	return place->ttl == 0 || result->error != STORE_CONDITION_FAILED;
 }

@@ -39,7 +39,6 @@
 #include "member/publish.h"
 #include "member/ready.h"
 #include "member/requests/generation.h"
-#include "member/requests/queue.h"
 #include "member/requests/requests.h"
 #include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
@@ -252,7 +251,7 @@ announce_batch(Apply *apply)
 	}
 	/* a command in the queue may have waited for one of these, or this term */
 	if ((apply->nanswers > 0 || term > worker->applied_term) &&
-		!queue_is_empty())
+		!queue_is_empty(QUEUE_TO_WORKER))
 		worker_again();
 	if (term > worker->applied_term)
 	{

@@ -12,7 +12,7 @@
  *
  * The delay breaks no promise.  The follower acknowledges an entry when it is
  * in its log, not when it is applied, and a linearizable read makes it apply
- * at once.  This member's state is at most APPLY_WAIT_MS older than without
+ * at once.  This member's state is at most twice BATCH_MS older than without
  * the delay.
  *
  * Copyright (c) 2026, pg_quorum developers
@@ -24,43 +24,24 @@
  */
 #include "postgres.h"
 
-#include "storage/proclist.h"
-
 #include "member/applydelay.h"
 #include "member/leases/keywait.h"
 #include "member/requests/requests.h"
-#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 
-/* Limits for the delay: time in ms, and number of entries */
-#define APPLY_WAIT_MS			2
 #define APPLY_WAIT_ENTRIES		64
-
-/* For this time in ms after a client's request, another one is expected */
-#define SERVED_LATELY_MS		100
-
-static ClockTime waiting_since;	/* 0 if no entry is being delayed */
 
 /*
  * Does anybody on this member wait for entries to be applied?  These are
  * sessions and workers that follow the revision, backends that wait in queues
- * of keys, and clients with recent requests.
+ * of keys, and clients with requests since the last tick.
  */
 static bool
 somebody_waits(ClockTime now)
 {
-	return revision_is_awaited() ||
-		keywait_anybody() ||
-		!clock_exceeds(requests_taken_at(), now, SERVED_LATELY_MS);
-}
-
-/*
- * apply_delay_begin() -- reset the delay; called when the member starts.
- */
-void
-apply_delay_begin(void)
-{
-	waiting_since = 0;
+	return revision_is_awaited() || keywait_anybody() ||
+		!clock_exceeds(requests_taken_at(), now, setting_heartbeat_interval);
 }
 
 /*
@@ -70,34 +51,20 @@ apply_delay_begin(void)
 bool
 apply_may_wait(void)
 {
-	ClockTime	now;
-
-	if (worker->applied >= worker->apply_to || worker->role == MEMBER_LEADER ||
-		worker->apply_to - worker->applied > APPLY_WAIT_ENTRIES)
+	if (worker->applied < worker->apply_to && worker->role != MEMBER_LEADER &&
+		worker->apply_to - worker->applied <= APPLY_WAIT_ENTRIES)
 	{
-		waiting_since = 0;
-		return false;
-	}
-	now = clock_now();
-	if (waiting_since == 0)
-		waiting_since = now;
-	if (somebody_waits(now) || clock_exceeds(waiting_since, now, APPLY_WAIT_MS))
-	{
-		waiting_since = 0;
-		return false;
-	}
-	return true;
-}
+		ClockTime	now = clock_now();
 
-/*
- * apply_delay_left() -- time in ms after which delayed entries must be
- * applied; -1 if there are none.
- */
-long
-apply_delay_left(void)
-{
-	if (waiting_since == 0)
-		return -1;
-	return clock_ms_between(clock_now(),
-							clock_plus_ms(waiting_since, APPLY_WAIT_MS));
+		if (worker->apply_by == 0)
+			worker->apply_by = clock_plus_ms(now, 2 * BATCH_MS);
+		if (now < worker->apply_by && !somebody_waits(now))
+		{
+			worker_wake_at(&worker->apply_timer, worker->apply_by);
+			return true;
+		}
+	}
+	worker->apply_by = 0;
+	timer_clear(&worker->apply_timer);
+	return false;
 }

@@ -13,8 +13,6 @@
 #ifndef PGQ_MEMBER_APPLYDELAY_H
 #define PGQ_MEMBER_APPLYDELAY_H
 
-extern void apply_delay_begin(void);
 extern bool apply_may_wait(void);
-extern long apply_delay_left(void);
 
 #endif							/* PGQ_MEMBER_APPLYDELAY_H */

@@ -54,9 +54,7 @@ unpack_batch(const char *bytes, size_t len)
 static void
 report_malformed(uint64 from)
 {
-	static ClockTime logged;
-
-	if (worker_may_log(&logged))
+	if (worker_may_log(&worker->malformed_at))
 		ereport(LOG,
 				(errmsg("could not decode a message from member %016llx",
 						(unsigned long long) from)));

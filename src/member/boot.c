@@ -14,7 +14,6 @@
 
 #include "member/boot.h"
 #include "member/links/codec.h"
-#include "member/requests/history.h"
 #include "member/requests/slots.h"
 #include "member/shared/worker_state.h"
 #include "settings/settings.h"

@@ -50,9 +50,7 @@
 #include "member/membership/reconfigure.h"
 #include "member/publish.h"
 #include "member/ready.h"
-#include "member/requests/queue.h"
 #include "member/requests/requests.h"
-#include "member/requests/rounds.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
 #include "member/upkeep/autocompact.h"
@@ -120,8 +118,7 @@ begin(MemoryContext context, MemoryContext turn)
 	/* leases/ */
 
 	/* requests/ */
-	rounds_create();
-	reads_create();
+	requests_create(question_types);
 
 	/* links/ */
 	peers_create(&link_callbacks);
@@ -184,7 +181,6 @@ start_core(void)
 	phase_enter(worker->meta.joining ? PHASE_JOINING :
 				founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
 	membership_set_peers();
-	apply_delay_begin();
 	/*
 	 * Before clients are answered, as in apply_run().  The store of a joining
 	 * instance is empty until the leader has sent its contents.
@@ -192,7 +188,6 @@ start_core(void)
 	publish_revision(worker->applied == 0 ? 0 :
 					 store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	requests_adopt(worker->applied, worker->applied_term);
-	questions_start(question_types);
 	keywait_start();
 	suspend_start();
 
@@ -306,9 +301,9 @@ start_over(void)
 	{
 		released_forget();
 		requests_store_gone();
-		requests_wake_clients();
 		publish_revision(0, ALL_KEY_GROUPS);
 	}
+	requests_wake_clients();
 	begin(worker->context, worker->turn);
 	if (store_gone)
 		publish_status();
@@ -383,10 +378,6 @@ take_tick(ClockTime now)
 	autocompact_tick();
 	corrupt_tick();
 	certificates_tick();
-	/* in a half applied batch, a slot may have its result, and no answer yet */
-	if (!worker->applying)
-		requests_repeat_detached();
-	questions_tick();
 }
 
 /*
@@ -489,14 +480,6 @@ take_part(ClockTime began)
 		return;
 	if (raft_has_ready(worker->raft))
 		worker_again();
-	{
-		long		left = RECHECK_MS;
-
-		if (apply_delay_left() >= 0)
-			left = Min(left, apply_delay_left());
-		if (left < RECHECK_MS && !timer_is_set(&worker->again))
-			worker_wake_at(&worker->again, clock_plus_ms(clock_now(), left));
-	}
 }
 
 static void

@@ -25,7 +25,7 @@
 #include "member/links/token_uses.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
-#include "member/requests/queue.h"
+#include "member/requests/slots.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/shared.h"
 #include "member/shared/stats.h"

@@ -184,7 +184,7 @@ sql_end_read(Relation store)
  * caller.  The command is then sent once more, with its caller.
  */
 Quorum__Result *
-sql_try_execute(Quorum__Command *command, Quorum__Command *undo)
+sql_try_execute(Quorum__Command *command)
 {
 	Quorum__Result *result;
 	StoreError	error;
@@ -194,17 +194,17 @@ sql_try_execute(Quorum__Command *command, Quorum__Command *undo)
 	if (unlikely(error != STORE_OK))
 		sql_raise(error, 0, 0);
 	sql_name_caller(command);
-	result = member_execute_or_undo(command, undo);
+	result = member_execute(command);
 	if (unlikely(result->error == STORE_USER_EMPTY) &&
 		sql_name_caller_now(command))
-		result = member_execute_or_undo(command, undo);
+		result = member_execute(command);
 	return result;
 }
 
 Quorum__Result *
 sql_execute(Quorum__Command *command)
 {
-	Quorum__Result *result = sql_try_execute(command, NULL);
+	Quorum__Result *result = sql_try_execute(command);
 
 	if (unlikely(result->error != STORE_OK))
 		sql_raise((StoreError) result->error, result->revision,

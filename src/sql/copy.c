@@ -268,7 +268,7 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	}
 	command.op_case = QUORUM__COMMAND__OP_IMPORT;
 	command.import = &request;
-	result = sql_try_execute(&command, NULL);
+	result = sql_try_execute(&command);
 	if (result->error != STORE_OK)
 	{
 		if (result->error != STORE_IMPORT_OVERTAKEN)

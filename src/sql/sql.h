@@ -229,10 +229,9 @@ extern Quorum__Result *sql_execute(Quorum__Command *command);
 
 /*
  * Like sql_execute(), but a refusal of the state machine is returned in
- * result->error.  For undo (or NULL), see member_execute_or_undo().
+ * result->error.
  */
-extern Quorum__Result *sql_try_execute(Quorum__Command *command,
-									   Quorum__Command *undo);
+extern Quorum__Result *sql_try_execute(Quorum__Command *command);
 
 /* ----------------------------------------------------------------
  * The caller of a read or command (caller.c)

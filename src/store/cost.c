@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * cost.c
- *	  Estimating how long a command will take to apply.
+ *	  Estimating the time and the space that a command will take.
  *
  * A small command can concern very many keys, or copy long values.  Only the
  * store can tell, so the estimate looks at the beginning of each range.  It
@@ -18,9 +18,13 @@
 
 #include "store/store_int.h"
 
-/* Costs of changing a key, and bytes of a value that cost as much as a key */
-#define WRITE_COST			32
+/* Bytes that cost as much as a key: of a stored value, and of a command */
 #define BYTES_PER_COST		16
+#define COMMAND_BYTES_PER_COST	64
+
+/* Overhead that etcd counts for a put and for a lease, in bytes */
+#define PUT_OVERHEAD		256
+#define LEASE_OVERHEAD		64
 
 /* What an estimate may read.  A command that reads more counts as long. */
 #define MAX_ITEMS			2048
@@ -29,8 +33,8 @@
 
 typedef struct Estimate
 {
-	/* NULL: assume the worst of everything that depends on the store */
-	StoreView  *view;
+	StoreView  *view;			/* NULL: only the command is known */
+	bool		incomplete;		/* and that was not enough */
 	int64		cost;
 } Estimate;
 
@@ -38,12 +42,11 @@ typedef struct Estimate
 static bool
 must_read(Estimate *estimate)
 {
-	if (estimate->view == NULL)
-		estimate->cost = STORE_LONG_COST;
-	return estimate->cost < STORE_LONG_COST;
+	estimate->incomplete = estimate->view == NULL;
+	return !estimate->incomplete && estimate->cost < STORE_LONG_COST;
 }
 
-/* Add an operation that costs key_cost for each key; end can be NULL */
+/* Add key_cost for each key of an operation; end can be NULL */
 static void
 add_keys(Estimate *estimate, const ProtobufCBinaryData *key,
 		 const ProtobufCBinaryData *end, bool with_values, int key_cost)
@@ -55,7 +58,6 @@ add_keys(Estimate *estimate, const ProtobufCBinaryData *key,
 	KeyVersion	version;
 	int64		items_before;
 
-	estimate->cost += key_cost;
 	if ((single && !with_values) || !must_read(estimate))
 		return;
 	key_range_set(&range, (const char *) key->data, key->len,
@@ -72,18 +74,20 @@ add_keys(Estimate *estimate, const ProtobufCBinaryData *key,
 		items_before - view->items_left;
 }
 
-static void
+/* Returns by how much the store grows */
+static uint64
 add_put(Estimate *estimate, const Etcdserverpb__PutRequest *put)
 {
 	add_keys(estimate, &put->key, NULL, put->ignore_value || put->prev_kv,
-			 WRITE_COST);
+			 STORE_WRITE_COST);
+	return put->key.len + put->value.len + PUT_OVERHEAD;
 }
 
 static void
 add_delete(Estimate *estimate, const Etcdserverpb__DeleteRangeRequest *request)
 {
 	add_keys(estimate, &request->key, &request->range_end, request->prev_kv,
-			 WRITE_COST);
+			 STORE_WRITE_COST);
 }
 
 static void
@@ -97,18 +101,22 @@ add_lease(Estimate *estimate, int64 id)
 	n = lease_collect_keys(estimate->view, NULL, id, "", 0, keys,
 						   MAX_LEASE_KEYS);
 	estimate->cost += n == MAX_LEASE_KEYS || estimate->view->exceeded ?
-		STORE_LONG_COST : n * WRITE_COST;
+		STORE_LONG_COST : n * STORE_WRITE_COST;
 }
 
 /*
- * Add both branches of a transaction.  Its range requests do not count, since
- * the worker does not read them if they are large (deferred.c).
+ * Add both branches of a transaction, and return the larger growth.  The keys
+ * of its range requests do not count, since the worker does not read them if
+ * they are many (deferred.c).
  */
-static void
+static uint64
 add_txn(Estimate *estimate, const Etcdserverpb__TxnRequest *txn)
 {
+	uint64		growth[2] = {0, 0};
 	size_t		i;
 
+	estimate->cost += STORE_WRITE_COST *
+		(txn->n_compare + txn->n_success + txn->n_failure);
 	for (i = 0; i < txn->n_compare; i++)
 		add_keys(estimate, &txn->compare[i]->key, &txn->compare[i]->range_end,
 				 txn->compare[i]->target ==
@@ -121,72 +129,72 @@ add_txn(Estimate *estimate, const Etcdserverpb__TxnRequest *txn)
 		switch (op->request_case)
 		{
 			case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
-				add_put(estimate, op->request_put);
+				growth[i < txn->n_success] +=
+					add_put(estimate, op->request_put);
 				break;
 			case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
 				add_delete(estimate, op->request_delete_range);
 				break;
 			case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN:
-				add_txn(estimate, op->request_txn);
+				growth[i < txn->n_success] +=
+					add_txn(estimate, op->request_txn);
 				break;
 			default:
 				break;
 		}
 	}
+	return Max(growth[0], growth[1]);
 }
 
-static int
-estimate_command(StoreView *view, const Quorum__Command *command)
+/* Returns the growth.  len is the packed size of the command */
+static uint64
+add_command(Estimate *estimate, const Quorum__Command *command, Size len)
 {
-	Estimate	estimate = {view, 0};
-
 	switch (command->op_case)
 	{
 		case QUORUM__COMMAND__OP_PUT:
-			add_put(&estimate, command->put);
-			break;
-		case QUORUM__COMMAND__OP_DELETE_RANGE:
-			add_delete(&estimate, command->delete_range);
-			break;
+			return add_put(estimate, command->put);
 		case QUORUM__COMMAND__OP_TXN:
-			add_txn(&estimate, command->txn);
+			return add_txn(estimate, command->txn);
+		case QUORUM__COMMAND__OP_LEASE_GRANT:
+			return LEASE_OVERHEAD;
+		case QUORUM__COMMAND__OP_DELETE_RANGE:
+			add_delete(estimate, command->delete_range);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_REVOKE:
-			add_lease(&estimate, command->lease_revoke->id);
+			add_lease(estimate, command->lease_revoke->id);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
-			estimate.cost = command->leased_delete->n_before * WRITE_COST;
+			estimate->cost = command->leased_delete->n_before *
+				STORE_WRITE_COST;
 			break;
 		default:
 			break;
 	}
-	return (int) Min(estimate.cost, STORE_LONG_COST);
+	return store_command_grows(command) ? len + PUT_OVERHEAD : 0;
 }
 
-/*
- * store_command_may_be_long() -- see store.h.
- */
-bool
-store_command_may_be_long(const Quorum__Command *command)
+StoreCost
+store_command_cost(const Quorum__Command *command, Size len)
 {
-	return estimate_command(NULL, command) == STORE_LONG_COST;
+	Estimate	estimate = {0};
+	StoreCost	cost = {.growth = add_command(&estimate, command, len)};
+
+	cost.may_be_long = estimate.incomplete || estimate.cost >= STORE_LONG_COST;
+	cost.work = Max(estimate.cost, STORE_WRITE_COST) +
+		len / COMMAND_BYTES_PER_COST;
+	return cost;
 }
 
-/*
- * store_command_cost() -- see store.h.
- */
 int
-store_command_cost(Store *store, Relation tree, const Quorum__Command *command)
+store_command_estimate(Relation tree, int64 revision,
+					   const Quorum__Command *command)
 {
-	StoreView	view;
+	StoreView	view = {.tree = tree, .latest = revision, .current = revision,
+		.limited = true, .items_left = MAX_ITEMS, .bytes_left = MAX_BYTES};
+	Estimate	estimate = {.view = &view};
 
-	if (store_validate(command, 0, 0) != STORE_OK)
-		return 0;
-	memset(&view, 0, sizeof(view));
-	view.tree = tree;
-	view.latest = view.current = store_meta(store)->revision;
-	view.limited = true;
-	view.items_left = MAX_ITEMS;
-	view.bytes_left = MAX_BYTES;
-	return estimate_command(&view, command);
+	if (store_validate(command, 0, 0) == STORE_OK)
+		(void) add_command(&estimate, command, 0);
+	return (int) Min(estimate.cost, STORE_LONG_COST);
 }

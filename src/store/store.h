@@ -700,20 +700,28 @@ extern bool store_command_grows(const Quorum__Command *command);
 extern bool store_command_is_known(const Quorum__Command *command);
 
 /*
- * Can applying this command take very long, although it is small?  The command
- * must be valid.  Any process may call this.
+ * The unit of work is one key that a scan reads.  An operation counts as
+ * STORE_WRITE_COST, and STORE_LONG_COST stands for a few milliseconds or more.
  */
-extern bool store_command_may_be_long(const Quorum__Command *command);
+#define STORE_WRITE_COST		32
+#define STORE_LONG_COST			16384
+
+/* What can be told of a valid command of len bytes, without the store */
+typedef struct StoreCost
+{
+	int			work;			/* at least */
+	bool		may_be_long;	/* store_command_estimate() knows more */
+	uint64		growth;			/* in bytes, by etcd's rule */
+} StoreCost;
+
+extern StoreCost store_command_cost(const Quorum__Command *command, Size len);
 
 /*
- * writer, outside of a batch: estimate the work of applying a command now.  The
- * unit is one key that a scan reads.  The result is at most STORE_LONG_COST,
- * which stands for a few milliseconds or more.  Leaves garbage in the current
- * memory context.
+ * The work of applying it at the current revision, up to STORE_LONG_COST.
+ * Leaves garbage in the current memory context.
  */
-#define STORE_LONG_COST			16384
-extern int	store_command_cost(Store *store, Relation tree,
-							   const Quorum__Command *command);
+extern int	store_command_estimate(Relation tree, int64 revision,
+								   const Quorum__Command *command);
 
 /* Members and configuration */
 extern List *store_read_members(Relation tree);	/* of Quorum__Member *, by id */

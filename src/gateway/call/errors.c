@@ -189,17 +189,22 @@ errors_of_outcome(MemberCallOutcome outcome)
 	switch (outcome)
 	{
 		case MEMBER_CALL_NO_LEADER:
-		case MEMBER_CALL_UNKNOWN:
+		case MEMBER_CALL_TIMEOUT:
+		case MEMBER_CALL_REMOVED:
+		case MEMBER_CALL_STORE_GONE:
+		case MEMBER_CALL_NO_RESULT:
 			return &error_timeout;
 		case MEMBER_CALL_TOO_BIG:
 			return &error_too_large;
 		case MEMBER_CALL_NO_SPACE:
+		case MEMBER_CALL_DISKS_LOW:
 			return &error_no_space;
 		case MEMBER_CALL_OVERLOADED:
 			return &error_too_many_requests;
 		case MEMBER_CALL_UNSUPPORTED:
 			return &error_not_capable;
 		case MEMBER_CALL_STATE:
+		case MEMBER_CALL_POISON:
 			return &error_stopped;
 		case MEMBER_CALL_DONE:
 			Assert(false);

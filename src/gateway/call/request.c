@@ -25,6 +25,8 @@
  */
 #define SMALL_MESSAGE_BYTES		256
 
+MemberCalls *gateway_requests;
+
 void *
 request_new(Call *call, Size state_size)
 {
@@ -106,7 +108,8 @@ request_barrier(Call *call, void (*then) (Call *call))
 
 	Assert(request->pending == NULL);
 	request->then = then;
-	request->pending = member_call_read(-1, barrier_passed, call);
+	request->pending = member_call_read(gateway_requests, -1, barrier_passed,
+										call);
 }
 
 /* ----------------------------------------------------------------
@@ -153,9 +156,9 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 	/* the packed command is in memory until it is answered */
 	request_of(call)->held = quorum__command__get_packed_size(command);
 	call_hold(call, (ssize_t) request_of(call)->held);
-	request_of(call)->pending = member_call_execute(call_connection(call),
-													command, -1, executed,
-													call);
+	request_of(call)->pending =
+		member_call_execute(gateway_requests, call_connection(call), command,
+							-1, executed, call);
 }
 
 void
@@ -224,7 +227,7 @@ leader_answered(MemberCallOutcome outcome, Quorum__Result *result,
 	request_of(call)->pending = NULL;
 	if (outcome == MEMBER_CALL_DONE)
 		request_of(call)->answered(call, answer, answer_len);
-	else if (outcome == MEMBER_CALL_UNKNOWN && was_removed())
+	else if (member_call_is_unknown(outcome) && was_removed())
 		request_of(call)->answered(call, NULL, 0);
 	else
 		errors_finish_outcome(call, outcome);
@@ -240,9 +243,9 @@ request_ask_leader(Call *call, QuestionKind kind, const char *question,
 
 	Assert(request->pending == NULL);
 	request->answered = answered;
-	request->pending = member_call_ask_leader(call_connection(call), kind,
-											  question, len, -1,
-											  leader_answered, call);
+	request->pending =
+		member_call_ask_leader(gateway_requests, call_connection(call), kind,
+							   question, len, -1, leader_answered, call);
 }
 
 void

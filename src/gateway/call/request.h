@@ -19,6 +19,9 @@
 #include "member/member.h"
 #include "member/requests/calls.h"
 
+/* All requests of the gateway to the raft worker */
+extern MemberCalls *gateway_requests;
+
 /* Send the response for a command that succeeded.  Must not raise an ERROR */
 typedef void (*ReplyToResult) (Call *call, Quorum__Result *result);
 

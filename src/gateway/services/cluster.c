@@ -245,7 +245,7 @@ changed(Call *call, const char *answer, uint32 len)
 		if (change->removes != 0 && change->removes == status.member_id)
 			call_run_later(call, reply_changed, NULL);
 		else
-			errors_finish_outcome(call, MEMBER_CALL_UNKNOWN);
+			errors_finish_outcome(call, MEMBER_CALL_REMOVED);
 		return;
 	}
 	result = member_change_unpack(answer, len);
@@ -257,7 +257,8 @@ changed(Call *call, const char *answer, uint32 len)
 	else
 	{
 		change->subject = (uint64) result->number;
-		change->request.pending = member_call_read(-1, followed, call);
+		change->request.pending = member_call_read(gateway_requests, -1,
+												   followed, call);
 	}
 }
 

@@ -41,6 +41,7 @@
 #include "bytes.h"
 #include "clock.h"
 #include "gateway/call/caller.h"
+#include "gateway/call/request.h"
 #include "gateway/services/watch_hub.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/lock_queue.h"
@@ -138,7 +139,7 @@ left(MemberCallOutcome outcome, Quorum__Result *result,
 
 	contender->pending = NULL;
 	contender->late = true;
-	if ((outcome == MEMBER_CALL_NO_LEADER || outcome == MEMBER_CALL_UNKNOWN ||
+	if ((outcome == MEMBER_CALL_NO_LEADER || member_call_is_unknown(outcome) ||
 		 outcome == MEMBER_CALL_OVERLOADED) &&
 		contender->retries++ < MAX_RETRIES)
 		timer_set(&contender->timer, clock_plus_ms(gateway_now, RETRY_MS),
@@ -190,8 +191,9 @@ find_token(Contender *contender)
 	txn.op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	txn.op.request_range = &range;
 	txn.command.user = contender->user;
-	contender->pending = member_call_execute(NULL, &txn.command, -1,
-											 token_found, contender);
+	contender->pending = member_call_execute(gateway_requests, NULL,
+											 &txn.command, -1, token_found,
+											 contender);
 }
 
 /* Executes the deletion unless no key of the queue is older than the call's */
@@ -215,8 +217,8 @@ delete_if_waiting(Contender *contender, OwnedTxn *deletion)
 	txn.compare = compares;
 	txn.failure = ops;
 	command.txn = &txn;
-	contender->pending = member_call_execute(NULL, &command, -1, left,
-											 contender);
+	contender->pending = member_call_execute(gateway_requests, NULL, &command,
+											 -1, left, contender);
 }
 
 /* Has a quorum just answered, so that a command will hardly have to wait? */
@@ -260,8 +262,8 @@ leave(Contender *contender)
 		command.op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
 		command.lease_revoke = &revoke;
 		command.internal = true;
-		contender->pending = member_call_execute(NULL, &command, -1, left,
-												 contender);
+		contender->pending = member_call_execute(gateway_requests, NULL,
+												 &command, -1, left, contender);
 		return;
 	}
 	if (place->token == 0)
@@ -279,7 +281,8 @@ leave(Contender *contender)
 	if (contender->late || !has_quorum())
 		delete_if_waiting(contender, &txn);
 	else
-		contender->pending = member_call_execute(NULL, &txn.command, -1, left,
+		contender->pending = member_call_execute(gateway_requests, NULL,
+												 &txn.command, -1, left,
 												 contender);
 }
 
@@ -510,7 +513,8 @@ look(Call *call, void *arg)
 		return;
 	}
 	if (contender->waited)
-		contender->pending = member_call_read(-1, confirmed, contender);
+		contender->pending = member_call_read(gateway_requests, -1, confirmed,
+											  contender);
 	else
 		win(contender, contender->own != NULL &&
 			!contender->contest->sets_value ?
@@ -570,7 +574,7 @@ entered(MemberCallOutcome outcome, Quorum__Result *result,
 			contender->entered = true;
 			contender->place.token = result->revision;
 		}
-		if (contender->entered || outcome == MEMBER_CALL_UNKNOWN ||
+		if (contender->entered || member_call_is_unknown(outcome) ||
 			contender->own_lease)
 			leave(contender);
 		else
@@ -581,7 +585,7 @@ entered(MemberCallOutcome outcome, Quorum__Result *result,
 	if (!done || result->error != STORE_OK)
 	{
 		/* if the outcome is unknown, the key may have been created */
-		contender->entering = outcome == MEMBER_CALL_UNKNOWN;
+		contender->entering = member_call_is_unknown(outcome);
 		if (!done)
 			contend_fail_outcome(contender->call, outcome);
 		else
@@ -644,9 +648,9 @@ enter(Call *call, void *arg)
 	if (!contend_name_command(call, &txn.command))
 		return;
 	contender->entering = true;
-	contender->pending = member_call_execute(call_connection(call),
-											 &txn.command, -1, entered,
-											 contender);
+	contender->pending =
+		member_call_execute(gateway_requests, call_connection(call),
+							&txn.command, -1, entered, contender);
 }
 
 /* MemberCallDone: the result of set_value() */
@@ -686,9 +690,9 @@ set_value(Call *call, void *arg)
 	}
 	owned_txn_put(&txn, place->key, place->token, place->value, place->lease);
 	if (contend_name_command(call, &txn.command))
-		contender->pending = member_call_execute(call_connection(call),
-												 &txn.command, -1, value_set,
-												 contender);
+		contender->pending =
+			member_call_execute(gateway_requests, call_connection(call),
+								&txn.command, -1, value_set, contender);
 }
 
 /* ----------------------------------------------------------------
@@ -725,7 +729,8 @@ renew(Timer *timer)
 	if (contender->over)
 		return;
 	lease_put_word(question, 0, contender->place.lease);
-	(void) member_call_ask_leader(NULL, QUESTION_LEASE_KEEPALIVE, question,
+	(void) member_call_ask_leader(gateway_requests, NULL,
+								  QUESTION_LEASE_KEEPALIVE, question,
 								  sizeof(question), -1, renewed, NULL);
 	renew_later(contender);
 }
@@ -788,9 +793,9 @@ grant_lease(Contender *contender)
 	command.op_case = QUORUM__COMMAND__OP_LEASE_GRANT;
 	command.lease_grant = &grant;
 	if (contend_name_command(call, &command))
-		contender->pending = member_call_execute(call_connection(call),
-												 &command, -1, lease_granted,
-												 contender);
+		contender->pending =
+			member_call_execute(gateway_requests, call_connection(call),
+								&command, -1, lease_granted, contender);
 }
 
 /*

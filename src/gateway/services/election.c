@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "gateway/call/header.h"
+#include "gateway/call/request.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/observe.h"
 #include "gateway/services/lock_queue.h"
@@ -116,7 +117,8 @@ static void
 execute_change(Call *call, OwnedTxn *txn)
 {
 	if (contend_name_command(call, &txn->command))
-		call->state = member_call_execute(call_connection(call), &txn->command,
+		call->state = member_call_execute(gateway_requests,
+										  call_connection(call), &txn->command,
 										  -1, changed, call);
 }
 
@@ -222,7 +224,8 @@ leader_message(Call *call, const ProtobufCMessage *message)
 	state->prefix = contend_prefix(request->name);
 	MemoryContextSwitchTo(old);
 	call->state = state;
-	state->pending = member_call_read(-1, leader_barrier_passed, call);
+	state->pending = member_call_read(gateway_requests, -1,
+									  leader_barrier_passed, call);
 }
 
 static void

@@ -28,6 +28,7 @@
 
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
+#include "gateway/call/request.h"
 #include "gateway/services/lease.h"
 #include "member/leases/lease_wire.h"
 
@@ -179,7 +180,8 @@ ask(void)
 		dlist_push_tail(&asked, node);
 	}
 	asking = true;
-	(void) member_call_ask_leader(NULL, QUESTION_LEASE_KEEPALIVE, question,
+	(void) member_call_ask_leader(gateway_requests, NULL,
+								  QUESTION_LEASE_KEEPALIVE, question,
 								  n * sizeof(int64), -1, answered,
 								  (void *) (uintptr_t) n);
 }

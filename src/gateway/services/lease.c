@@ -184,10 +184,10 @@ ask_time_to_live(Call *call)
 	char		question[sizeof(int64)];
 
 	lease_put_word(question, 0, ttl->id);
-	ttl->request.pending = member_call_ask_leader(call_connection(call),
-												  QUESTION_LEASE_TTL, question,
-												  sizeof(question), -1,
-												  reply_time_to_live, call);
+	ttl->request.pending =
+		member_call_ask_leader(gateway_requests, call_connection(call),
+							   QUESTION_LEASE_TTL, question, sizeof(question),
+							   -1, reply_time_to_live, call);
 }
 
 /* StoreKeyVisit */
@@ -263,7 +263,8 @@ time_to_live_message(Call *call, const ProtobufCMessage *message)
 	ttl->body.call = call;
 	ttl->body.max = KEYS_MAX_BYTES;
 	if (request->keys)
-		ttl->request.pending = member_call_read(-1, keys_barrier_passed, call);
+		ttl->request.pending = member_call_read(gateway_requests, -1,
+												keys_barrier_passed, call);
 	else
 		ask_time_to_live(call);
 }

@@ -199,10 +199,10 @@ ask_times(Call *call)
 	}
 	for (i = 0; i < n; i++)
 		lease_put_word(question, i, list->leases[list->asked + i].id);
-	list->request.pending = member_call_ask_leader(call_connection(call),
-												   QUESTION_LEASE_TTL, question,
-												   n * sizeof(int64), -1,
-												   times_answered, call);
+	list->request.pending =
+		member_call_ask_leader(gateway_requests, call_connection(call),
+							   QUESTION_LEASE_TTL, question, n * sizeof(int64),
+							   -1, times_answered, call);
 }
 
 /* StoreLeaseVisit */

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "gateway/call/header.h"
+#include "gateway/call/request.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/services.h"
 #include "store/store.h"
@@ -82,7 +83,8 @@ unlock_message(Call *call, const ProtobufCMessage *message)
 	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
 	command.delete_range = &deletion;
 	if (contend_name_command(call, &command))
-		call->state = member_call_execute(call_connection(call), &command, -1,
+		call->state = member_call_execute(gateway_requests,
+										  call_connection(call), &command, -1,
 										  unlocked, call);
 }
 

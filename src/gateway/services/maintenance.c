@@ -23,7 +23,7 @@
 #include "gateway/services/services.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/timer.h"
-#include "member/requests/quota.h"
+#include "member/upkeep/space.h"
 #include "settings/settings.h"
 #include "storage/tree.h"
 #include "store/store.h"
@@ -208,7 +208,7 @@ status_message(Call *call, const ProtobufCMessage *message)
 		response.dbsizeinuse = (int64) (stat.pages - stat.free_pages) * BLCKSZ;
 		response.dbsize = response.dbsizeinuse;
 		response.dbsizequota =
-			(int64) quota_size_limit(response.dbsizeinuse,
+			(int64) space_size_limit(response.dbsizeinuse,
 									 (uint64) stat.free_pages * BLCKSZ);
 	}
 	fill_errors(&response, meta, status.reason);

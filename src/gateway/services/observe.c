@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "gateway/call/header.h"
+#include "gateway/call/request.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/observe.h"
 #include "gateway/services/lock_queue.h"
@@ -238,7 +239,8 @@ observe_message(Call *call, const ProtobufCMessage *message)
 	observer->prefix = contend_prefix(request->name);
 	MemoryContextSwitchTo(old);
 	call->state = observer;
-	observer->pending = member_call_read(-1, barrier_passed, observer);
+	observer->pending = member_call_read(gateway_requests, -1, barrier_passed,
+										 observer);
 }
 
 void

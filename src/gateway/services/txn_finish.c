@@ -23,7 +23,6 @@
 #include "gateway/call/errors.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/txn_finish.h"
-#include "member/requests/history.h"
 
 /* Tags: field number and wire type */
 #define TAG_RESPONSE_TXN		0x22	/* ResponseOp.response_txn */
@@ -42,7 +41,7 @@ struct TxnFinish
 {
 	const Quorum__Result *result;	/* a copy in the call's memory */
 	size_t		next;			/* position in result->deferred */
-	HistoryHold hold;
+	pairingheap_node hold;		/* in "holds" */
 	KvBody		body;			/* the responses */
 	StoreRangeRead *read;		/* the present range, or NULL */
 	KvBodyRange range;
@@ -50,6 +49,30 @@ struct TxnFinish
 	int			depth;
 	int			max_depth;
 };
+
+static int64
+history_of(const pairingheap_node *node)
+{
+	return pairingheap_const_container(TxnFinish, hold,
+									   node)->result->deferred_history;
+}
+
+/* A pairing heap returns its greatest element first */
+static int
+compare_holds(const pairingheap_node *a, const pairingheap_node *b, void *arg)
+{
+	return (history_of(a) < history_of(b)) - (history_of(a) > history_of(b));
+}
+
+static pairingheap holds = {.ph_compare = compare_holds};
+
+/* Have compaction keep what the oldest result needs */
+static void
+publish_holds(void)
+{
+	member_calls_hold_history(pairingheap_is_empty(&holds) ? 0 :
+							  history_of(pairingheap_first(&holds)));
+}
 
 /* StoreKvVisit */
 static bool
@@ -179,7 +202,7 @@ finish_slice(Call *call, void *arg)
 	else if (finish->depth > 0)
 		call_run_later(call, finish_slice, finish);
 	else if (store_generation(call_store()) != finish->result->deferred_generation)
-		errors_finish_outcome(call, MEMBER_CALL_UNKNOWN);
+		errors_finish_outcome(call, MEMBER_CALL_NO_RESULT);
 	else
 		txn_reply(call, finish->result->txn->header->revision,
 				  finish->result->txn->succeeded, &finish->body);
@@ -200,7 +223,8 @@ txn_finish_begin(Call *call, const Quorum__Result *result)
 	enter_txn(finish, finish->result->txn);
 	MemoryContextSwitchTo(old);
 
-	history_hold(&finish->hold, result->deferred_history);
+	pairingheap_add(&holds, &finish->hold);
+	publish_holds();
 	call_run_later(call, finish_slice, finish);
 	return finish;
 }
@@ -208,6 +232,7 @@ txn_finish_begin(Call *call, const Quorum__Result *result)
 void
 txn_finish_end(TxnFinish *finish)
 {
-	history_release(&finish->hold);
+	pairingheap_remove(&holds, &finish->hold);
+	publish_holds();
 	kv_body_drop(&finish->body);
 }

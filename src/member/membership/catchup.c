@@ -35,7 +35,6 @@
 #include "member/leases/released.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
-#include "member/requests/history.h"
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
 #include "member/shared/stats.h"

@@ -20,44 +20,20 @@
 #define PGQ_MEMBER_CALLS_H
 
 #include "member/requests/client.h"
+#include "member/requests/outcome.h"
+#include "timers.h"
 
-typedef enum MemberCallOutcome
-{
-	MEMBER_CALL_DONE,			/* answered; a command also has result->error */
-	/* no leader or no quorum in time; certainly not carried out */
-	MEMBER_CALL_NO_LEADER,
-	/*
-	 * timeout or failure after it was proposed, or carried out, but its result
-	 * is lost
-	 */
-	MEMBER_CALL_UNKNOWN,
-	MEMBER_CALL_TOO_BIG,		/* larger than the limits */
-	/* this member has reached its quota or disk reserve */
-	MEMBER_CALL_NO_SPACE,
-	/* too many calls wait, or shared memory is used up; not carried out */
-	MEMBER_CALL_OVERLOADED,
-	/* the leader does not know this kind of question */
-	MEMBER_CALL_UNSUPPORTED,
-
-	/*
-	 * This member cannot serve requests: it is quarantined, removed or joining,
-	 * its worker is not running, or there is no extension; not carried out.
-	 */
-	MEMBER_CALL_STATE
-} MemberCallOutcome;
-
+typedef struct MemberCalls MemberCalls;
 typedef struct MemberCall MemberCall;
 
 /*
- * Callback that receives the outcome of a call.  member_calls_run() calls it
- * exactly once, unless the call is abandoned.
+ * Callback that receives the outcome of a call.  member_calls_run() or a timer
+ * calls it exactly once, unless the call is abandoned.
  *
  * result is set for a command with MEMBER_CALL_DONE, answer for a question.
- * The result of a transaction may lack ranges (Quorum__Result.deferred).  A
- * function that reads them after it has returned calls history_hold() first.
- * Both live in the current memory context, which is reset after the function
- * returns.  The function may begin calls and abandon other calls; its own call
- * is already freed.  It must not raise an error.
+ * Both are valid until the function returns, and the current memory context is
+ * reset then.  The function may begin calls and abandon other calls, but not
+ * its own.  It must not raise an error.
  */
 typedef void (*MemberCallDone) (MemberCallOutcome outcome,
 								Quorum__Result *result,
@@ -65,81 +41,73 @@ typedef void (*MemberCallDone) (MemberCallOutcome outcome,
 								void *arg);
 
 /*
- * Take over the request slots of the previous gateway process.  Called once,
- * before any other function of this file.  Raises 55000 if the server was
- * started without slots for a gateway.
+ * Take over the gateway's request slots, in the current memory context.  Raises
+ * 55000 if the server was started without them.  The caller fires the timers.
  */
-extern void member_calls_attach(void);
+extern MemberCalls *member_calls_create(Timers *timers);
 
-/*
- * Give the slots back, as at the end of the process.  After that, no function of
- * this file may be called.
- */
+/* The same for the gateway's process, which is woken for answers until it ends */
+extern MemberCalls *member_calls_attach(Timers *timers);
+
+/* Give the slots back before that end.  The calls must not be used any more */
 extern void member_calls_detach(void);
-
-/* Have all calls ended? */
-extern bool member_calls_idle(void);
 
 /*
  * Begin a call: a command, a linearizable read, or a question to the leader.
  *
- * The request is copied before the function returns.  When all slots are in
- * use, calls wait in this process; this time counts towards the timeout.
- * timeout_ms < 0 means pg_quorum.request_timeout.  The callback is never called
- * before the next member_calls_run().
+ * The request is copied before the function returns, and the callback is called
+ * later.  The time for which a call waits for a slot counts towards its
+ * timeout.  timeout_ms < 0 means pg_quorum.request_timeout.
  *
  * client stands for the connection that the call is for, and is only compared.
  * Clients whose calls wait take turns, and the commands of each get their slots
  * in order.  NULL is the gateway itself, whose calls go first.  It must be used
  * for renewals of leases.
  */
-extern MemberCall *member_call_execute(const void *client,
+extern MemberCall *member_call_execute(MemberCalls *calls, const void *client,
 									   Quorum__Command *command, int timeout_ms,
 									   MemberCallDone done, void *arg);
-/* Reads that begin before the worker has taken an earlier one share its slot */
-extern MemberCall *member_call_read(int timeout_ms, MemberCallDone done,
-									void *arg);
-extern MemberCall *member_call_ask_leader(const void *client, QuestionKind kind,
+extern MemberCall *member_call_read(MemberCalls *calls, int timeout_ms,
+									MemberCallDone done, void *arg);
+extern MemberCall *member_call_ask_leader(MemberCalls *calls,
+										  const void *client, QuestionKind kind,
 										  const char *question, uint32 len,
 										  int timeout_ms, MemberCallDone done,
 										  void *arg);
-
-/*
- * Wake the raft worker if calls have begun since the last wake-up.  Called
- * once per iteration of the event loop, after the last call has begun.
- * member_calls_wait() does it too.
- */
-extern void member_calls_send(void);
 
 /* Does the call wait for a slot?  Then nothing of it has been carried out. */
 extern bool member_call_waits(const MemberCall *call);
 
 /*
  * Give up a call and free it; its callback is not called.  A command may still
- * be carried out.
+ * be carried out, but not after one that gets its slot later.
  */
 extern void member_call_abandon(MemberCall *call);
 
-/*
- * Call the callbacks of calls that were answered, refused or timed out.
- * Called after each wake-up by the latch, and when the time that
- * member_calls_wait() returned has passed.
- */
-extern void member_calls_run(void);
+/* After each wake-up: call the callbacks of the calls that were answered */
+extern void member_calls_run(MemberCalls *calls);
 
 /*
- * The time in ms after which member_calls_run() must be called even without a
- * wake-up; -1 if there is no such time.
+ * Before each wait: wake the raft worker once for all calls that have begun.
+ * Returns true if member_calls_run() has more to do at once.
  */
-extern long member_calls_wait(void);
+extern bool member_calls_send(MemberCalls *calls);
 
-/* Number of calls that ended with MEMBER_CALL_NO_LEADER or _UNKNOWN */
-typedef struct MemberCallFailures
+/*
+ * A result may lack ranges (Quorum__Result.deferred).  Compaction keeps what
+ * they need until its callback returns, and what is visible from the revision
+ * that was last given here.  0: none.
+ */
+extern void member_calls_hold_history(int64 revision);
+
+typedef struct MemberCallCounts
 {
-	uint64		commands;
-	uint64		reads;
-} MemberCallFailures;
+	int			under_way;
+	/* calls that ended with MEMBER_CALL_NO_LEADER or an unknown outcome */
+	uint64		failed_commands;
+	uint64		failed_reads;
+} MemberCallCounts;
 
-extern MemberCallFailures member_call_failures;
+extern MemberCallCounts member_calls_count(const MemberCalls *calls);
 
 #endif							/* PGQ_MEMBER_CALLS_H */

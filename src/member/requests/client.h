@@ -17,8 +17,7 @@
 
 /*
  * Propose a command and wait until this member has applied it.  The result is
- * palloc'd in the current context.  command->origin and command->request are
- * filled in here.
+ * palloc'd in the current context.
  *
  * A follower forwards the command to the leader.  If the leader changes and
  * the command is known not to be in the log, it is proposed again until the
@@ -35,29 +34,18 @@
 extern Quorum__Result *member_execute(Quorum__Command *command);
 
 /*
- * The same for a command whose effect must not remain if its client does not
- * learn of it, such as a place in a lock's queue.
- *
- * If the wait ends with an error (cancel, timeout), the worker carries out
- * undo as soon as the outcome of command is known, without a client that waits
- * for it.  If the process ends before that, undo is not carried out.  undo
- * must be correct for every outcome of command, and harmless if carried out
- * twice.  The session's next request waits until undo has been carried out.
- */
-extern Quorum__Result *member_execute_or_undo(Quorum__Command *command,
-											  Quorum__Command *undo);
-
-/*
- * Hand a command to the worker without waiting for its result.  Raises only
- * out-of-memory errors, so it can be called in an error handler.  The command
- * must be harmless if carried out twice.  Returns false if an earlier detached
- * command or undo is still in progress, or if shared memory is used up.
+ * Hand a command to the worker without waiting for its result.  Raises no
+ * error, so an error handler can call it to revert a command that has failed:
+ * that is earlier in the log, or not in it at all.  The worker repeats the
+ * command until it is applied, so it must be harmless if carried out twice.
+ * Returns false if an earlier one is still in progress, or if shared memory is
+ * used up.
  */
 extern bool member_execute_detached(Quorum__Command *command);
 
 /*
- * Wait until the worker has carried out this session's detached command or
- * undo.  Raises the same errors as member_execute().
+ * Wait until the worker has carried out this session's detached command, as its
+ * next request would.  Raises 57P03 after the timeout.
  */
 extern void member_await_detached(void);
 

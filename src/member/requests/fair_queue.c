@@ -25,13 +25,14 @@
 #include "utils/hsearch.h"
 
 #include "member/requests/fair_queue.h"
+#include "store/store.h"
 
 /* Bytes for all requests.  The minimum for each one limits their number. */
 #define QUEUE_ROOM			((Size) 256 * 1024 * 1024)
 #define MIN_ROOM			(QUEUE_ROOM / 65536)
 
 /* What a lane may spend in a round: about 30 small commands */
-#define ROUND_COST			(64 * 1024)
+#define ROUND_COST			(32 * STORE_WRITE_COST)
 
 typedef struct FairLane
 {
@@ -43,12 +44,13 @@ typedef struct FairLane
 	pairingheap_node room_node;
 } FairLane;
 
-static HTAB *lanes;
-static pairingheap *by_room;	/* all lanes, the largest first */
-static Size used_room;
-
-/* All lanes.  That of the client NULL is never charged, so it stays first. */
-static dlist_head turns = DLIST_STATIC_INIT(turns);
+struct FairQueue
+{
+	HTAB	   *lanes;
+	pairingheap by_room;		/* all lanes, the largest first */
+	dlist_head	turns;			/* that of NULL is never charged: it stays first */
+	Size		used_room;
+};
 
 static int
 compare_room(const pairingheap_node *a, const pairingheap_node *b, void *arg)
@@ -65,71 +67,59 @@ room_for(Size len)
 	return Max(len, MIN_ROOM);
 }
 
-/*
- * fair_queue_init() -- see fair_queue.h.
- */
-void
-fair_queue_init(MemoryContext context)
+FairQueue *
+fair_queue_create(void)
 {
-	MemoryContext old = MemoryContextSwitchTo(context);
-	HASHCTL		control = {0};
+	FairQueue  *queue = palloc0(sizeof(FairQueue));
+	HASHCTL		control = {.keysize = sizeof(const void *),
+		.entrysize = sizeof(FairLane), .hcxt = CurrentMemoryContext};
 
-	control.keysize = sizeof(const void *);
-	control.entrysize = sizeof(FairLane);
-	control.hcxt = context;
-	lanes = hash_create("pg_quorum lanes", 64, &control,
-						HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	by_room = pairingheap_allocate(compare_room, NULL);
-	MemoryContextSwitchTo(old);
+	queue->lanes = hash_create("pg_quorum lanes", 64, &control,
+							   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	queue->by_room.ph_compare = compare_room;
+	dlist_init(&queue->turns);
+	return queue;
 }
 
-/*
- * fair_queue_has_room() -- see fair_queue.h.
- */
 bool
-fair_queue_has_room(Size len)
+fair_queue_has_room(FairQueue *queue, Size len)
 {
-	return used_room + room_for(len) <= QUEUE_ROOM;
+	return queue->used_room + room_for(len) <= QUEUE_ROOM;
 }
 
-/*
- * fair_queue_victim() -- see fair_queue.h.
- */
 FairItem *
-fair_queue_victim(const void *client, Size len)
+fair_queue_victim(FairQueue *queue, const void *client, Size len)
 {
-	FairLane   *own = hash_search(lanes, &client, HASH_FIND, NULL);
+	FairLane   *own = hash_search(queue->lanes, &client, HASH_FIND, NULL);
 	FairLane   *largest;
 
-	if (pairingheap_is_empty(by_room))
+	if (pairingheap_is_empty(&queue->by_room))
 		return NULL;
 	largest = pairingheap_container(FairLane, room_node,
-									pairingheap_first(by_room));
+									pairingheap_first(&queue->by_room));
 	if (largest->room <= (own != NULL ? own->room : 0) + room_for(len))
 		return NULL;
 	return dlist_tail_element(FairItem, node, &largest->items);
 }
 
-/*
- * fair_queue_add() -- see fair_queue.h.
- */
 void
-fair_queue_add(FairItem *item, const void *client, Size len, bool in_front)
+fair_queue_add(FairQueue *queue, FairItem *item, const void *client, Size len,
+			   bool in_front)
 {
 	bool		found;
-	FairLane   *lane = hash_search(lanes, &client, HASH_ENTER, &found);
+	FairLane   *lane = hash_search(queue->lanes, &client, HASH_ENTER, &found);
 
 	if (found)
-		pairingheap_remove(by_room, &lane->room_node);
+		pairingheap_remove(&queue->by_room, &lane->room_node);
 	else
 	{
 		dlist_init(&lane->items);
 		lane->room = 0;
 		lane->credit = ROUND_COST;
 		if (client == NULL)
-			dlist_push_head(&turns, &lane->turn_node);
+			dlist_push_head(&queue->turns, &lane->turn_node);
 		else
-			dlist_push_tail(&turns, &lane->turn_node);
+			dlist_push_tail(&queue->turns, &lane->turn_node);
 	}
 	item->lane = lane;
 	item->room = room_for(len);
@@ -137,48 +127,44 @@ fair_queue_add(FairItem *item, const void *client, Size len, bool in_front)
 		dlist_push_head(&lane->items, &item->node);
 	else
 		dlist_push_tail(&lane->items, &item->node);
-	used_room += item->room;
+	queue->used_room += item->room;
 	lane->room += item->room;
-	pairingheap_add(by_room, &lane->room_node);
+	pairingheap_add(&queue->by_room, &lane->room_node);
 }
 
-/*
- * fair_queue_next() -- see fair_queue.h.
- */
 FairItem *
-fair_queue_next(void)
+fair_queue_next(FairQueue *queue)
 {
-	while (!dlist_is_empty(&turns))
+	while (!dlist_is_empty(&queue->turns))
 	{
-		FairLane   *lane = dlist_head_element(FairLane, turn_node, &turns);
+		FairLane   *lane = dlist_head_element(FairLane, turn_node,
+											  &queue->turns);
 
 		if (lane->credit > 0)
 			return dlist_head_element(FairItem, node, &lane->items);
 		lane->credit += ROUND_COST;
-		dlist_move_tail(&turns, &lane->turn_node);
+		dlist_move_tail(&queue->turns, &lane->turn_node);
 	}
 	return NULL;
 }
 
-/*
- * fair_queue_remove() -- see fair_queue.h.
- */
 void
-fair_queue_remove(FairItem *item, Size cost)
+fair_queue_remove(FairQueue *queue, FairItem *item, int cost)
 {
 	FairLane   *lane = item->lane;
 
+	item->lane = NULL;
 	dlist_delete(&item->node);
-	used_room -= item->room;
-	pairingheap_remove(by_room, &lane->room_node);
+	queue->used_room -= item->room;
+	pairingheap_remove(&queue->by_room, &lane->room_node);
 	if (dlist_is_empty(&lane->items))
 	{
 		dlist_delete(&lane->turn_node);
-		(void) hash_search(lanes, &lane->client, HASH_REMOVE, NULL);
+		(void) hash_search(queue->lanes, &lane->client, HASH_REMOVE, NULL);
 		return;
 	}
 	lane->room -= item->room;
-	pairingheap_add(by_room, &lane->room_node);
+	pairingheap_add(&queue->by_room, &lane->room_node);
 	if (lane->client != NULL)
-		lane->credit -= (int64) cost;
+		lane->credit -= cost;
 }

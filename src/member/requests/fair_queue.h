@@ -15,40 +15,43 @@
 
 #include "lib/ilist.h"
 
-/* Part of a request that waits.  The fields are private to fair_queue.c. */
+typedef struct FairQueue FairQueue;
+
+/* Part of a request that waits */
 typedef struct FairItem
 {
 	dlist_node	node;
-	struct FairLane *lane;
+	struct FairLane *lane;		/* NULL if it does not wait */
 	Size		room;
 } FairItem;
 
-/* Create the queue of this process, in this memory context */
-extern void fair_queue_init(MemoryContext context);
+/* In the current memory context */
+extern FairQueue *fair_queue_create(void);
 
 /* Is there room for a request of len bytes? */
-extern bool fair_queue_has_room(Size len);
+extern bool fair_queue_has_room(FairQueue *queue, Size len);
 
 /*
  * The item that has to make room for a request of len bytes.  NULL if no other
  * client has more in the queue than this one would have.
  */
-extern FairItem *fair_queue_victim(const void *client, Size len);
+extern FairItem *fair_queue_victim(FairQueue *queue, const void *client,
+								   Size len);
 
 /*
  * Add a request of len bytes, behind the others of its client or in front of
  * them.  client is only compared; the requests of NULL go before all others.
  */
-extern void fair_queue_add(FairItem *item, const void *client, Size len,
-						   bool in_front);
+extern void fair_queue_add(FairQueue *queue, FairItem *item, const void *client,
+						   Size len, bool in_front);
 
 /* The item whose turn it is, or NULL if there is none.  It is not removed. */
-extern FairItem *fair_queue_next(void);
+extern FairItem *fair_queue_next(FairQueue *queue);
 
 /*
- * Remove any item, and charge its client with cost, in bytes.  That is 0 for a
- * request that will not be carried out.
+ * Remove any item, and charge its client with cost (StoreCost.work).  That is 0
+ * for a request that will not be carried out.
  */
-extern void fair_queue_remove(FairItem *item, Size cost);
+extern void fair_queue_remove(FairQueue *queue, FairItem *item, int cost);
 
 #endif							/* PGQ_MEMBER_FAIR_QUEUE_H */

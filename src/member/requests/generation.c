@@ -45,14 +45,14 @@ typedef struct Proposal
 	uint64		generation;
 } Proposal;
 
-static struct
+typedef struct Generations
 {
 	uint64		term;
 	uint64		count;
 	uint64		newest;			/* highest index of all */
 	uint64		forgotten;		/* highest index of those not in the ring */
 	Proposal	ring[REMEMBERED];
-}			proposed;
+} Generations;
 
 static char *setting;
 
@@ -82,7 +82,7 @@ check_setting(char **value, void **extra, GucSource source)
 static void
 forget_sender(int code, Datum arg)
 {
-	member_slots[pgq_my_procno()].sender.session = 0;
+	slot_at(pgq_my_procno())->sender.session = 0;
 }
 
 static void
@@ -98,7 +98,7 @@ assign_setting(const char *value, void *extra)
 	if (!registered)
 		on_shmem_exit(forget_sender, (Datum) 0);
 	registered = true;
-	shared = &member_slots[pgq_my_procno()].sender;
+	shared = &slot_at(pgq_my_procno())->sender;
 	shared->generation = sender.generation;
 	shared->supersedes = sender.generation > 1;
 	shared->superseded = false;
@@ -120,12 +120,11 @@ generation_install(void)
 
 /* ---------- its member's worker ---------- */
 
-/* An undo is exempt: it only takes back what its own command has done */
+/* A detached command is exempt: it only takes back what its session has done */
 static bool
 has_sender(const RequestSlot *slot)
 {
-	return slot->sender.session != 0 && slot->kind == SLOT_COMMAND &&
-		!slot->detached;
+	return slot->sender.session != 0 && !slot->head.detached;
 }
 
 bool
@@ -175,7 +174,7 @@ generation_applied(const Quorum__Command *command)
 		return;
 	for (i = 0; i < MaxBackends; i++)
 	{
-		SlotSender *local = &member_slots[i].sender;
+		SlotSender *local = &slot_at(i)->sender;
 
 		if (local->session != command->sender->session)
 			continue;
@@ -194,24 +193,31 @@ generation_skipped_log(void)
 	int			i;
 
 	for (i = 0; i < MaxBackends; i++)
-		member_slots[i].sender.superseded = true;
+		slot_at(i)->sender.superseded = true;
 }
 
 /* ---------- the leader ---------- */
+
+void
+generation_create(void)
+{
+	worker->generations = palloc0(sizeof(Generations));
+}
 
 /* May a command have superseded the sender without its member knowing? */
 static bool
 may_be_superseded(const Quorum__Sender *sender, uint64 index)
 {
+	Generations *proposed = worker->generations;
 	uint64		i;
 
-	if (sender->applied >= Min(proposed.newest, index - 1))
+	if (sender->applied >= Min(proposed->newest, index - 1))
 		return false;
-	if (sender->applied < proposed.forgotten)
+	if (sender->applied < proposed->forgotten)
 		return true;
-	for (i = 0; i < Min(proposed.count, REMEMBERED); i++)
-		if (proposed.ring[i].session == sender->session &&
-			proposed.ring[i].generation > sender->generation)
+	for (i = 0; i < Min(proposed->count, REMEMBERED); i++)
+		if (proposed->ring[i].session == sender->session &&
+			proposed->ring[i].generation > sender->generation)
 			return true;
 	return false;
 }
@@ -219,23 +225,24 @@ may_be_superseded(const Quorum__Sender *sender, uint64 index)
 bool
 generation_admits(const Quorum__Command *command, uint64 term, uint64 index)
 {
+	Generations *proposed = worker->generations;
 	const Quorum__Sender *sender = command->sender;
 
 	if (sender == NULL)
 		return true;
-	if (proposed.term != term)
+	if (proposed->term != term)
 	{
-		memset(&proposed, 0, sizeof(proposed));
-		proposed.term = term;
+		memset(proposed, 0, sizeof(*proposed));
+		proposed->term = term;
 	}
 	if (may_be_superseded(sender, index))
 		return false;
 	if (sender->supersedes)
 	{
-		Proposal   *place = &proposed.ring[proposed.count++ % REMEMBERED];
+		Proposal   *place = &proposed->ring[proposed->count++ % REMEMBERED];
 
-		proposed.forgotten = Max(proposed.forgotten, place->index);
-		proposed.newest = Max(proposed.newest, index);
+		proposed->forgotten = Max(proposed->forgotten, place->index);
+		proposed->newest = Max(proposed->newest, index);
 		*place = (Proposal) {index, sender->session, sender->generation};
 	}
 	return true;

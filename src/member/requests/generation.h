@@ -24,7 +24,8 @@
 /* Called once, when the library is loaded */
 extern void generation_install(void);
 
-/* All others are for the raft worker.  First, for a slot that it is taking: */
+/* All others are for the raft worker; the next three for a command it takes */
+extern void generation_create(void);
 
 /* Must the request stay in the queue until more has been applied? */
 extern bool generation_must_wait(const RequestSlot *slot, uint64 term);

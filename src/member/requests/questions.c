@@ -9,8 +9,8 @@
  * A question is valid in one term.  A member that does not lead in that term
  * answers "again", and so does a leader that has too many questions.  A
  * backend's question without an answer is sent again when the term changes,
- * and after an election timeout.  The leader may therefore receive it twice,
- * and handlers must allow for that.
+ * and when it seems lost (pending.c).  The leader may therefore receive it
+ * twice, and handlers must allow for that.
  *
  * Some answers are promises, for example that a lease is still valid.  A
  * leader that was cut off and replaced must not give them.  Questions of a
@@ -29,13 +29,8 @@
  */
 #include "postgres.h"
 
-#include "miscadmin.h"
-#include "utils/memutils.h"
-
 #include "member/links/peers.h"
-#include "member/requests/questions.h"
-#include "member/requests/requests.h"
-#include "settings/settings.h"
+#include "member/requests/requests_int.h"
 
 /*
  * Limits for unanswered questions on the leader.  Beyond them the answer is
@@ -54,41 +49,25 @@ typedef struct OwnQuestion
 	void	   *arg;
 } OwnQuestion;
 
-static const QuestionType *question_types;
-
-static dlist_head accepted;		/* on the leader */
-static int	nquestions;
-static Size question_bytes;
-
-/* The side that asks */
-static dlist_head own;
-/* some slot may contain an unanswered question */
-static bool slots_ask;
-static ClockTime next_retry;
-
-/*
- * Discard all questions.  Called when the consensus core has been created.
- */
-void
-questions_start(const QuestionType *types)
+typedef struct Questions
 {
-	question_types = types;
-	dlist_init(&accepted);
-	dlist_init(&own);
-	nquestions = 0;
-	question_bytes = 0;
-	slots_ask = true;
+	const QuestionType *types;
+	dlist_head	accepted;		/* on the leader, not answered yet */
+	int			count;
+	Size		bytes;
+	dlist_head	own;			/* the oldest first */
+} Questions;
+
+void
+questions_create(const QuestionType *types)
+{
+	worker->questions = palloc0(sizeof(Questions));
+	worker->questions->types = types;
+	dlist_init(&worker->questions->accepted);
+	dlist_init(&worker->questions->own);
 }
 
 /* ---------- the leader's side ---------- */
-
-static const QuestionType *
-type_of(uint32 kind)
-{
-	if (kind >= QUESTION_KINDS || question_types[kind].handler == NULL)
-		return NULL;
-	return &question_types[kind];
-}
 
 /*
  * Send an answer to the member that asked.  bytes must remain valid until the
@@ -116,8 +95,8 @@ static void
 question_free(Question *question)
 {
 	dlist_delete(&question->node);
-	nquestions--;
-	question_bytes -= sizeof(Question) + question->len;
+	worker->questions->count--;
+	worker->questions->bytes -= sizeof(Question) + question->len;
 	if (question->state != NULL)
 		pfree(question->state);
 	pfree(question);
@@ -137,7 +116,7 @@ question_answer(Question *question, Quorum__Answer__Outcome outcome,
 static bool
 needs_round(const Question *question)
 {
-	const QuestionType *type = &question_types[question->kind];
+	const QuestionType *type = &worker->questions->types[question->kind];
 
 	return type->confirm && (type->exempt == NULL || !type->exempt(question));
 }
@@ -148,10 +127,10 @@ needs_round(const Question *question)
 bool
 questions_is_of_gateway(const Question *question)
 {
-	uint64		index = SLOT_INDEX(question->number);
+	int			index = SLOT_INDEX(question->number);
 
 	return question->from == worker->meta.member_id &&
-		index != QUESTION_OF_WORKER && slot_is_of_gateway(&member_slots[index]);
+		index != QUESTION_OF_WORKER && index >= MaxBackends;
 }
 
 /*
@@ -164,14 +143,15 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 {
 	Question   *question;
 
-	if (type_of(kind) == NULL)
+	if (kind >= QUESTION_KINDS || worker->questions->types[kind].handler == NULL)
 	{
 		give_answer(from, number, QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND, NULL,
 					0);
 		return;
 	}
-	if (len > QUESTION_MAX_BYTES || nquestions >= QUESTIONS_MAX ||
-		question_bytes >= QUESTIONS_MAX_BYTES)
+	if (len > QUESTION_MAX_BYTES ||
+		worker->questions->count >= QUESTIONS_MAX ||
+		worker->questions->bytes >= QUESTIONS_MAX_BYTES)
 	{
 		give_answer(from, number, QUORUM__ANSWER__OUTCOME__AGAIN, NULL, 0);
 		return;
@@ -185,11 +165,11 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 	question->len = len;
 	if (len > 0)
 		memcpy(question->payload, payload, len);
-	nquestions++;
-	question_bytes += sizeof(Question) + len;
+	worker->questions->count++;
+	worker->questions->bytes += sizeof(Question) + len;
 	if (needs_round(question))
 		question->ticket = rounds_next();
-	dlist_push_tail(&accepted, &question->node);
+	dlist_push_tail(&worker->questions->accepted, &question->node);
 }
 
 /*
@@ -226,15 +206,16 @@ is_ready(Question *question)
 void
 questions_run(void)
 {
+	const QuestionType *types = worker->questions->types;
 	struct raft_status status;
 	dlist_mutable_iter iter;
 	uint64		term;
 
-	if (nquestions == 0)
+	if (worker->questions->count == 0)
 		return;
 	raft_status(worker->raft, &status);
 	term = status.role == RAFT_LEADER ? status.term : 0;
-	dlist_foreach_modify(iter, &accepted)
+	dlist_foreach_modify(iter, &worker->questions->accepted)
 	{
 		Question   *question = dlist_container(Question, node, iter.cur);
 		QuestionVerdict verdict = QUESTION_WAITS;
@@ -244,8 +225,7 @@ questions_run(void)
 		if (question->term != term)
 			verdict = QUESTION_AGAIN;	/* it is then sent to the new leader */
 		else if (is_ready(question))
-			verdict = question_types[question->kind].handler(question, &answer,
-															 &len);
+			verdict = types[question->kind].handler(question, &answer, &len);
 		else if (question->ticket.round == rounds_next().round)
 			(void) rounds_join();
 		switch (verdict)
@@ -271,9 +251,9 @@ questions_run(void)
  * false if there is no leader that can be reached.  payload must remain valid
  * until the end of the turn.
  */
-static bool
-ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
-	const struct raft_status *status)
+bool
+questions_ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
+			  const struct raft_status *status)
 {
 	Peer	   *leader;
 	Quorum__Question *question;
@@ -296,84 +276,60 @@ ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
 	return peers_queue_question(leader, question);
 }
 
-/*
- * questions_ask_slot() -- send the question in a slot to the leader.
- *
- * The slot is TAKING on entry and PROPOSED afterwards, even if the question
- * could not be sent; questions_tick() then sends it again.
- */
-void
-questions_ask_slot(RequestSlot *slot, const char *payload,
-				   const struct raft_status *status)
+/* answer is NULL if there is none */
+static void
+own_end(OwnQuestion *question, const ProtobufCBinaryData *answer)
 {
-	uint64		number = slot->number;
-	QuestionKind kind = slot->question;
-	uint32		len = slot->len;
+	dlist_delete(&question->node);
+	question->callback(answer != NULL, answer ? (char *) answer->data : NULL,
+					   answer ? answer->len : 0, question->arg);
+	pfree(question);
+}
 
-	slots_ask = true;
-	/*
-	 * Set the state first, since the answer may come at once.  The slot may
-	 * belong to another request after that.
-	 */
-	slot->term = status->term;
-	pg_atomic_write_u32(&slot->state, SLOT_PROPOSED);
-	if (!ask(number, kind, payload, len, status))
-		requests_ask_again(number);
+/*
+ * The worker repeats its questions early.  But it must accept late answers for
+ * long, since a slow leader gives no others.
+ */
+static void
+own_expire(void)
+{
+	dlist_mutable_iter iter;
+
+	dlist_foreach_modify(iter, &worker->questions->own)
+	{
+		OwnQuestion *question = dlist_container(OwnQuestion, node, iter.cur);
+
+		if (!clock_exceeds(question->asked_at, clock_now(),
+						   Max(ELECTION_OVER_MS, DEFAULT_REQUEST_TIMEOUT)))
+			break;
+		own_end(question, NULL);
+	}
 }
 
 /*
  * questions_ask_self() -- ask the leader on behalf of the worker.
  *
- * The callback is called exactly once, possibly before this function returns.
- * answered is false if there was no answer.
+ * The callback is called once, possibly before this function returns.  answered
+ * is false if there was no answer; it may learn that only when a later question
+ * is asked.  It must not ask one itself.
  */
 void
 questions_ask_self(QuestionKind kind, const char *payload, uint32 len,
 				   QuestionCallback callback, void *arg)
 {
 	struct raft_status status;
-	OwnQuestion *question = MemoryContextAllocZero(worker->context,
-												   sizeof(OwnQuestion));
-	/* the answer to a question of an earlier worker may still arrive */
-	uint64		n = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
-	uint64		number = (n << SLOT_INDEX_BITS) | QUESTION_OF_WORKER;
+	OwnQuestion *question = MemoryContextAlloc(worker->context,
+											   sizeof(OwnQuestion));
 
-	question->number = number;
+	own_expire();
+	question->number = slot_new_number(QUESTION_OF_WORKER);
 	question->asked_at = clock_now();
 	question->callback = callback;
 	question->arg = arg;
-	dlist_push_tail(&own, &question->node);
-
+	dlist_push_tail(&worker->questions->own, &question->node);
 	raft_status(worker->raft, &status);
-	if (!ask(number, kind, payload, len, &status))
-	{
-		dlist_delete(&question->node);
-		pfree(question);
-		callback(false, NULL, 0, arg);
-	}
-}
-
-static void
-take_own_answer(const Quorum__Answer *answer)
-{
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &own)
-	{
-		OwnQuestion *question = dlist_container(OwnQuestion, node, iter.cur);
-
-		if (question->number == answer->number)
-		{
-			QuestionCallback callback = question->callback;
-			void	   *arg = question->arg;
-
-			dlist_delete(&question->node);
-			pfree(question);
-			callback(answer->outcome == QUORUM__ANSWER__OUTCOME__ANSWERED,
-					 (char *) answer->payload.data, answer->payload.len, arg);
-			return;
-		}
-	}
+	if (!questions_ask(question->number, kind, payload, len, &status))
+		own_end(question, NULL);
 }
 
 /*
@@ -382,56 +338,24 @@ take_own_answer(const Quorum__Answer *answer)
 void
 questions_take_answer(const Quorum__Answer *answer)
 {
-	if (SLOT_INDEX(answer->number) == QUESTION_OF_WORKER)
-		take_own_answer(answer);
-	else if (answer->outcome == QUORUM__ANSWER__OUTCOME__ANSWERED)
-		requests_complete(answer->number, OUTCOME_RESULT,
-						  (char *) answer->payload.data, answer->payload.len);
-	else if (answer->outcome == QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND)
-		requests_complete(answer->number, OUTCOME_UNKNOWN_KIND, NULL, 0);
-	else
-		requests_ask_again(answer->number);
-}
-
-/*
- * questions_tick() -- ask again the questions of slots that have no answer.
- *
- * That happens at the next tick if the term has changed or the answer was
- * "again", otherwise after an election timeout.  Questions of the worker
- * itself end without an answer after the default request timeout, or two
- * election timeouts if that is longer.  The worker repeats them much earlier.
- * But it must accept late answers, since a slow leader gives no others.
- */
-void
-questions_tick(void)
-{
-	ClockTime	now = clock_now();
-	struct raft_status status;
+	bool		answered = answer->outcome == QUORUM__ANSWER__OUTCOME__ANSWERED;
 	dlist_mutable_iter iter;
-	bool		overdue = now >= next_retry;
 
-	if (!slots_ask && dlist_is_empty(&own))
-		return;
-	raft_status(worker->raft, &status);
-	if (overdue)
-		next_retry = clock_plus_ms(now, setting_election_timeout);
-	if (slots_ask)
-		slots_ask = requests_retry_questions(status.term, overdue);
-
-	dlist_foreach_modify(iter, &own)
+	if (SLOT_INDEX(answer->number) == QUESTION_OF_WORKER)
 	{
-		OwnQuestion *question = dlist_container(OwnQuestion, node, iter.cur);
-
-		if (clock_exceeds(question->asked_at, now,
-						  Max(2 * setting_election_timeout,
-							  DEFAULT_REQUEST_TIMEOUT)))
+		dlist_foreach_modify(iter, &worker->questions->own)
 		{
-			QuestionCallback callback = question->callback;
-			void	   *arg = question->arg;
+			OwnQuestion *own = dlist_container(OwnQuestion, node, iter.cur);
 
-			dlist_delete(&question->node);
-			pfree(question);
-			callback(false, NULL, 0, arg);
+			if (own->number == answer->number)
+				own_end(own, answered ? &answer->payload : NULL);
 		}
 	}
+	else if (answered)
+		requests_complete(answer->number, MEMBER_CALL_DONE,
+						  (char *) answer->payload.data, answer->payload.len);
+	else if (answer->outcome == QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND)
+		requests_complete(answer->number, MEMBER_CALL_UNSUPPORTED, NULL, 0);
+	else
+		pending_ask_again(answer->number);
 }

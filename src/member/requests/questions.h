@@ -62,11 +62,9 @@ typedef struct QuestionType
 	bool		(*exempt) (const Question *question);
 } QuestionType;
 
-/* types is an array indexed by QuestionKind */
-extern void questions_start(const QuestionType *types);
-
-extern void questions_ask_slot(RequestSlot *slot, const char *payload,
-							   const struct raft_status *status);
+extern void questions_create(const QuestionType *types);
+extern bool questions_ask(uint64 number, QuestionKind kind, const char *payload,
+						  uint32 len, const struct raft_status *status);
 
 /*
  * Questions of the worker itself have this value in place of a slot's index.
@@ -85,6 +83,5 @@ extern void questions_take(uint64 from, const Quorum__Question *question);
 extern void questions_take_answer(const Quorum__Answer *answer);
 extern bool questions_is_of_gateway(const Question *question);
 extern void questions_run(void);
-extern void questions_tick(void);
 
 #endif							/* PGQ_MEMBER_QUESTIONS_H */

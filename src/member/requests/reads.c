@@ -17,13 +17,9 @@
  */
 #include "postgres.h"
 
-#include "member/requests/queue.h"
-#include "member/requests/requests.h"
-#include "member/requests/rounds.h"
+#include "member/requests/requests_int.h"
 #include "member/shared/stats.h"
-#include "member/shared/timeouts.h"
 #include "member/shared/wakeup.h"
-#include "member/shared/worker_state.h"
 
 typedef struct Read
 {
@@ -48,11 +44,10 @@ typedef struct Reads
 void
 reads_create(void)
 {
-	Reads	   *reads = MemoryContextAllocZero(worker->context, sizeof(Reads));
+	Reads	   *reads = palloc0(sizeof(Reads));
 
 	reads->size = 64;
-	reads->waiting = MemoryContextAlloc(worker->context,
-										reads->size * sizeof(Read));
+	reads->waiting = palloc(reads->size * sizeof(Read));
 	worker->reads = reads;
 }
 
@@ -102,7 +97,7 @@ reads_answer(void)
 	/* count them first: a client may read the counter after its answer */
 	stats_add(STAT_READS, n);
 	for (int i = 0; i < n; i++)
-		requests_complete(reads->waiting[i].number, OUTCOME_RESULT, NULL, 0);
+		requests_complete(reads->waiting[i].number, MEMBER_CALL_DONE, NULL, 0);
 	reads->count -= n;
 	memmove(reads->waiting, reads->waiting + n, reads->count * sizeof(Read));
 }
@@ -113,15 +108,15 @@ reads_answer(void)
 static void
 set_reads_wanted(uint32 wanted)
 {
-	pg_atomic_write_u32(&member_requests->reads_wanted, wanted);
+	pg_atomic_write_u32(&member_shared->requests->reads_wanted, wanted);
 
 	/*
 	 * A reader that was answered a moment ago may have queued its next read
 	 * already, and not woken the worker because of the old value.
 	 */
 	pg_memory_barrier();
-	if (!queue_is_empty() &&
-		pg_atomic_read_u32(&member_requests->reads_queued) >= wanted)
+	if (!queue_is_empty(QUEUE_TO_WORKER) &&
+		pg_atomic_read_u32(&member_shared->requests->reads_queued) >= wanted)
 		wake_worker();
 }
 

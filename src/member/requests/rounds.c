@@ -38,7 +38,7 @@ typedef struct Rounds
 void
 rounds_create(void)
 {
-	worker->rounds = MemoryContextAllocZero(worker->context, sizeof(Rounds));
+	worker->rounds = palloc0(sizeof(Rounds));
 	worker->rounds->wanted = 1;
 }
 

@@ -1,10 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * slots.c
- *	  Functions for request slots that all owners of slots use.
+ *	  Request slots in shared memory, and their queues.
  *
- * A backend owns one slot and waits for its answer (client.c).  The gateway
- * owns many slots and does not block (calls.c).
+ * A slot contains short requests and results itself.  Longer ones are in a
+ * dynamic shared memory area (DSA).  All of its memory is allocated at server
+ * start.  If it had to create further segments, an allocation could raise an
+ * ERROR when /dev/shm is full.  The operating system provides the memory only
+ * when it is first used.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,163 +18,180 @@
  */
 #include "postgres.h"
 
-#include "member/requests/queue.h"
-#include "member/requests/slots.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/shared.h"
+#include "storage/shmem.h"
+#include "utils/memutils.h"
 
-/*
- * slot_member_refuses() -- is this member in a state in which it refuses
- * requests, and waiting would not help?  *status is valid only if so.
- */
-bool
-slot_member_refuses(MemberStatus *status)
+#include "member/requests/slots.h"
+#include "member/shared/world.h"
+#include "settings/settings.h"
+
+/* Size of the DSA as a multiple of the queue size */
+#define DSA_FACTOR				8
+
+static int
+count_slots(void)
 {
-	/*
-	 * A single word, read without the lock: the common case costs nothing more.
-	 */
-	if (member_shared->status.role != MEMBER_QUARANTINED &&
-		member_shared->status.role != MEMBER_SUSPENDED &&
-		member_shared->status.role != MEMBER_JOINING)
-		return false;
-	member_get_status(status);
-	return status->role == MEMBER_QUARANTINED ||
-		status->role == MEMBER_SUSPENDED ||
-		(status->role == MEMBER_JOINING && status->cluster_id == 0);
+	bool		gateway = setting_listen_client_urls[0] != '\0';
+
+	return MaxBackends + (gateway ? CALL_SLOTS : 0);
+}
+
+static Size
+dsa_bytes(void)
+{
+	return mul_size((Size) setting_queue_size * 1024, DSA_FACTOR);
+}
+
+static dsa_area *
+requests_dsa(void)
+{
+	return world_dsa(slot_at(member_shared->requests->slot_count));
+}
+
+void
+slots_attach(void)
+{
+	(void) requests_dsa();
+}
+
+Size
+requests_shmem_size(void)
+{
+	return add_size(offsetof(RequestsShared, slots) +
+					count_slots() * sizeof(RequestSlot), dsa_bytes());
 }
 
 /*
- * slot_new_number() -- a number for a request in this slot.  Never reused.
+ * Called from the shared memory start-up hook with AddinShmemInitLock held.
  */
+void
+requests_shmem_init(void)
+{
+	bool		found;
+	RequestsShared *shared = ShmemInitStruct("pg_quorum requests",
+											 requests_shmem_size(), &found);
+
+	if (found)
+		return;
+	member_shared->requests = shared;
+	memset(shared, 0, (char *) slot_at(count_slots()) - (char *) shared);
+	shared->slot_count = count_slots();
+	for (int queue = 0; queue < SLOT_QUEUES; queue++)
+		pg_atomic_init_u32(&shared->pushed[queue], 0);
+	pg_atomic_init_u32(&shared->reads_queued, 0);
+	pg_atomic_init_u32(&shared->reads_wanted, 0);
+	for (int group = 0; group < WAKE_GROUPS; group++)
+		pg_atomic_init_u32(&shared->wakeups[group], 0);
+	pg_atomic_init_u64(&shared->calls_history, 0);
+	foreach_slot(slot)
+	{
+		slot->index = slot - shared->slots;
+		pg_atomic_init_u32(&slot->state, SLOT_FREE);
+		for (int queue = 0; queue < SLOT_QUEUES; queue++)
+			pg_atomic_init_u32(&slot->queued[queue], 0);
+		pg_atomic_init_u64(&slot->history, 0);
+	}
+	world_dsa_create(slot_at(shared->slot_count), dsa_bytes());
+}
+
+void
+queue_push(SlotQueue queue, RequestSlot *slot)
+{
+	pg_atomic_uint32 *pushed = &member_shared->requests->pushed[queue];
+
+	if (pg_atomic_exchange_u32(&slot->queued[queue], 1) == 1)
+		return;
+	slot->next[queue] = pg_atomic_read_u32(pushed);
+	while (!pg_atomic_compare_exchange_u32(pushed, &slot->next[queue],
+										   slot->index + 1))
+		;
+}
+
+/* The list is in shared memory, so a reader that fails loses no slot */
+void
+queue_collect(SlotQueue queue)
+{
+	RequestsShared *shared = member_shared->requests;
+	uint32		next = pg_atomic_exchange_u32(&shared->pushed[queue], 0);
+
+	while (next != 0)
+	{
+		RequestSlot *slot = slot_at(next - 1);
+
+		next = slot->next[queue];
+		slot->next[queue] = shared->collected[queue];
+		shared->collected[queue] = slot->index + 1;
+	}
+}
+
+RequestSlot *
+queue_pop(SlotQueue queue)
+{
+	uint32	   *first = &member_shared->requests->collected[queue];
+	RequestSlot *slot;
+
+	if (*first == 0)
+		return NULL;
+	slot = slot_at(*first - 1);
+	*first = slot->next[queue];
+	(void) pg_atomic_exchange_u32(&slot->queued[queue], 0);
+	return slot;
+}
+
+char *
+slot_bytes_reserve(SlotBytes *bytes, Size len)
+{
+	slot_bytes_free(bytes);
+	if (len > SLOT_INLINE_BYTES)
+	{
+		if (AllocSizeIsValid(len))
+			bytes->outside = dsa_allocate_extended(requests_dsa(), len,
+												   DSA_ALLOC_NO_OOM);
+		if (!DsaPointerIsValid(bytes->outside))
+			return NULL;
+	}
+	bytes->len = len;
+	return slot_bytes(bytes);
+}
+
+char *
+slot_bytes(SlotBytes *bytes)
+{
+	return DsaPointerIsValid(bytes->outside) ?
+		dsa_get_address(requests_dsa(), bytes->outside) : bytes->inside;
+}
+
+void
+slot_bytes_free(SlotBytes *bytes)
+{
+	if (!DsaPointerIsValid(bytes->outside))
+		return;
+	dsa_free(requests_dsa(), bytes->outside);
+	bytes->outside = InvalidDsaPointer;
+}
+
 uint64
-slot_new_number(const RequestSlot *slot)
+slot_new_number(uint32 index)
 {
 	uint64		n = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
 
-	return (n << SLOT_INDEX_BITS) | (uint64) (slot - member_slots);
+	return (n << SLOT_INDEX_BITS) | index;
 }
 
 /*
- * slot_command_size() -- set a command's origin and request number, and return
- * its packed size.  The caller checks it against COMMAND_MAX_BYTES.
+ * The gateway publishes what it holds before it releases a slot.  So whoever
+ * looks at the slots first cannot miss a revision that moves to the gateway.
  */
-size_t
-slot_command_size(Quorum__Command *command, uint64 number)
+int64
+history_needed(void)
 {
-	command->origin = member_shared->run_id;
-	command->request = number;
-	return quorum__command__get_packed_size(command);
-}
+	uint64		lowest = PG_INT64_MAX;
+	uint64		revision;
 
-/*
- * slot_room() -- the address to which a request of len bytes is to be written.
- *
- * The slot must be free.  Returns NULL if there is not enough shared memory.
- * slot_free_payloads() frees it.
- */
-char *
-slot_room(RequestSlot *slot, uint32 len)
-{
-	Assert(!DsaPointerIsValid(slot->payload));
-	if (len <= SLOT_INLINE_BYTES)
-		return slot->data;
-	slot->payload = dsa_allocate_extended(member_dsa(), len, DSA_ALLOC_NO_OOM);
-	return DsaPointerIsValid(slot->payload) ?
-		dsa_get_address(member_dsa(), slot->payload) : NULL;
-}
-
-/*
- * slot_submit() -- hand a request to the worker.  It has already been written
- * to slot_room().  Returns whether the caller must wake the worker.
- */
-bool
-slot_submit(RequestSlot *slot, SlotKind kind, QuestionKind question,
-			uint64 number, uint32 len)
-{
-	slot->number = number;
-	slot->kind = kind;
-	slot->question = question;
-	slot->term = 0;
-	slot->len = len;
-	slot->outcome = OUTCOME_RESULT;
-	slot->failures = 0;
-	slot->cost = -1;
-	pg_write_barrier();
-	pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
-	queue_push(slot - member_slots);
-	return kind != SLOT_READ ||
-		pg_atomic_add_fetch_u32(&member_requests->reads_queued, 1) >=
-		pg_atomic_read_u32(&member_requests->reads_wanted);
-}
-
-/*
- * slot_request() -- the request, slot->len bytes, valid while the worker keeps
- * the slot in SLOT_TAKING.
- */
-const char *
-slot_request(const RequestSlot *slot)
-{
-	return DsaPointerIsValid(slot->payload) ?
-		(const char *) dsa_get_address(member_dsa(), slot->payload) :
-		slot->data;
-}
-
-/*
- * slot_result() -- the result, slot->result_len bytes, valid until the slot is
- * released.
- */
-const char *
-slot_result(const RequestSlot *slot)
-{
-	return DsaPointerIsValid(slot->result) ?
-		(const char *) dsa_get_address(member_dsa(), slot->result) :
-		slot->result_data;
-}
-
-/*
- * slot_free_payloads() -- free the memory of a slot's request and result, and
- * what the result needs of the store.  Called by the slot's owner, after it has
- * taken the slot back.
- */
-void
-slot_free_payloads(RequestSlot *slot)
-{
-	if (unlikely(pg_atomic_read_u64(&slot->history) != 0))
-		pg_atomic_write_u64(&slot->history, 0);
-	if (DsaPointerIsValid(slot->payload))
-		dsa_free(member_dsa(), slot->payload);
-	if (DsaPointerIsValid(slot->result))
-		dsa_free(member_dsa(), slot->result);
-	slot->payload = slot->result = InvalidDsaPointer;
-}
-
-/*
- * slot_begin_undo() -- replace the request of a slot by its undo, and queue
- * it.  The outcome of the request must be known, or the slot must be free.
- */
-void
-slot_begin_undo(RequestSlot *slot)
-{
-	if (DsaPointerIsValid(slot->payload))
-		dsa_free(member_dsa(), slot->payload);
-	if (DsaPointerIsValid(slot->result))
-		dsa_free(member_dsa(), slot->result);
-	pg_atomic_write_u64(&slot->history, 0);
-	slot->payload = slot->undo_payload;
-	slot->result = InvalidDsaPointer;
-	slot->undo_payload = InvalidDsaPointer;
-	if (!DsaPointerIsValid(slot->payload))
-		memcpy(slot->data, slot->undo_data, slot->undo_len);
-	slot->number = slot->undo_number;
-	slot->kind = SLOT_COMMAND;
-	slot->term = 0;
-	slot->len = slot->undo_len;
-	slot->outcome = OUTCOME_RESULT;
-	slot->failures = 0;
-	slot->cost = -1;
-	slot->detached = true;
-	pg_write_barrier();
-	pg_atomic_write_u32(&slot->state, SLOT_QUEUED);
-	queue_push(slot - member_slots);
-	wake_worker();
+	foreach_slot(slot)
+		if ((revision = pg_atomic_read_u64(&slot->history)) != 0)
+			lowest = Min(lowest, revision);
+	pg_memory_barrier();
+	revision = pg_atomic_read_u64(&member_shared->requests->calls_history);
+	return (int64) (revision != 0 ? Min(lowest, revision) : lowest);
 }

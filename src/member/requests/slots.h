@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slots.h
- *	  Request slots.
+ *	  Request slots in shared memory, and their queues.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,29 +13,45 @@
 #ifndef PGQ_MEMBER_SLOTS_H
 #define PGQ_MEMBER_SLOTS_H
 
-#include "miscadmin.h"
 #include "port/atomics.h"
 #include "utils/dsa.h"
 
-#include "member/shared/status.h"
 #include "member/requests/client.h"
+#include "member/requests/outcome.h"
+#include "member/shared/shared.h"
+#include "store/store.h"
 
 /* Number of requests that the gateway can have in progress */
 #define CALL_SLOTS				1024
 
 /* Requests and results up to this size are stored in the slot, not the DSA */
 #define SLOT_INLINE_BYTES		1024
-#define SLOT_UNDO_BYTES			512
+
+/* What a packed command may have in addition to the longest request */
+#define COMMAND_BYTES_OVERHEAD	1024
+
+/* The low bits of a request's number are the index of its slot */
+#define SLOT_INDEX_BITS			20
+#define SLOT_INDEX(number) \
+	((uint32) ((number) & ((1U << SLOT_INDEX_BITS) - 1)))
 
 /*
- * States of a slot.
- *
- * The owner, a backend or the gateway, moves it from FREE to QUEUED, and from
- * QUEUED, PROPOSED or DONE back to FREE.  The worker moves it QUEUED -> TAKING
- * -> PROPOSED -> FILLING -> DONE, or back to QUEUED.  When it has applied a
- * command, it writes the result into the slot before the store publishes the
- * command's effects, and moves the slot back from FILLING to PROPOSED until
- * then.  Each move that could race with another process is a compare-and-swap.
+ * Backends that wait for an answer sleep in groups of 32, each for its own bit
+ * (parking.c).  If there are more backends than bits, some share a bit and are
+ * sometimes woken in vain.
+ */
+#define WAKE_GROUPS				64
+#define WAKE_GROUP(index)		((index) / 32 % WAKE_GROUPS)
+#define WAKE_BIT(index)			((uint32) 1 << (index) % 32)
+
+/*
+ * The owner of a slot, a backend or the gateway, moves it from FREE to QUEUED,
+ * and from QUEUED, PROPOSED or DONE back to FREE.  The worker moves it QUEUED
+ * -> TAKING -> PROPOSED -> FILLING -> DONE, or back to QUEUED.  When it has
+ * applied a command, it writes the result into the slot before the store
+ * publishes the command's effects, and moves the slot back from FILLING to
+ * PROPOSED until then.  Each move that could race with another process is a
+ * compare-and-swap.
  *
  * TAKING and FILLING last microseconds; an owner that wants the slot back waits
  * until they are over.  Nothing can fail in FILLING.  A worker that fails in
@@ -46,8 +62,7 @@ typedef enum SlotState
 	SLOT_FREE,
 	SLOT_QUEUED,				/* the worker is to take it (again) */
 	SLOT_TAKING,				/* the worker is reading the request */
-	/* proposed or forwarded, or a read or question in progress */
-	SLOT_PROPOSED,
+	SLOT_PROPOSED,				/* or forwarded; a read or question goes on */
 	SLOT_FILLING,				/* the worker is writing the answer */
 	SLOT_DONE
 } SlotState;
@@ -56,34 +71,26 @@ typedef enum SlotKind
 {
 	SLOT_COMMAND,				/* a packed Quorum__Command */
 	SLOT_READ,					/* a linearizable read */
-	/* a question to the leader, without a log entry */
-	SLOT_QUESTION,
+	SLOT_QUESTION,				/* to the leader, without a log entry */
 	SLOT_REJOIN,				/* leave quarantine as a fresh member */
 	SLOT_NEW_CLUSTER			/* found a new cluster with this data */
 } SlotKind;
 
-typedef enum SlotOutcome
+/* What the worker must know of a request without decoding it */
+typedef struct RequestHead
 {
-	/* success; a command or question has a result */
-	OUTCOME_RESULT,
-	OUTCOME_TOO_BIG,			/* the core refuses an entry of this size */
-	/* not carried out: the worker failed repeatedly while taking the request */
-	OUTCOME_POISON,
-	OUTCOME_REMOVED,			/* this member was removed from the cluster */
-	/* the extension was dropped, or the store was given up */
-	OUTCOME_STORE_GONE,
-	/* the leader does not know this kind of question */
-	OUTCOME_UNKNOWN_KIND,
-	OUTCOME_STATE,				/* not possible in the member's present state */
-	/* a question was answered, but there is no shared memory for the answer */
-	OUTCOME_NO_MEMORY,
+	SlotKind	kind;
+	QuestionKind question;		/* if SLOT_QUESTION */
+	bool		detached;		/* see member_execute_detached() */
+	StoreCost	cost;			/* if SLOT_COMMAND */
+} RequestHead;
 
-	/*
-	 * A command was carried out, but its result is lost: there is no shared
-	 * memory for it, or the worker failed repeatedly while it built it.
-	 */
-	OUTCOME_NO_RESULT
-} SlotOutcome;
+typedef struct SlotBytes
+{
+	uint32		len;
+	dsa_pointer outside;		/* if they are too many for "inside" */
+	char		inside[SLOT_INLINE_BYTES];
+} SlotBytes;
 
 /* The proxy's session for which a backend works; see generation.c */
 typedef struct SlotSender
@@ -94,88 +101,89 @@ typedef struct SlotSender
 	bool		superseded;		/* a later one may have written */
 } SlotSender;
 
+/* Each queue has one reader, which must check the state of what it finds */
+typedef enum SlotQueue
+{
+	QUEUE_TO_WORKER,			/* requests */
+	QUEUE_TO_GATEWAY,			/* its answered slots */
+	SLOT_QUEUES
+} SlotQueue;
+
 typedef struct RequestSlot
 {
-	/*
-	 * SlotState; a backend waits for a change of this word (shared/parking.c).
-	 */
-	pg_atomic_uint32 state;
-	pg_atomic_uint32 queued;	/* is it in the queue? */
-	/* gateway's slots: is it in the ring of answered slots? */
-	pg_atomic_uint32 announced;
-	/* never reused; its low bits are the slot's index */
-	uint64		number;
-	SlotKind	kind;
-	QuestionKind question;		/* if SLOT_QUESTION */
-	bool		may_be_long;	/* of a command; see pacing.c */
-	int			cost;			/* as the worker estimates it; -1: not yet */
-	uint32		len;			/* length of the request */
-	uint32		result_len;
-	/* the request if too long for data; freed by the owner */
-	dsa_pointer payload;
-	dsa_pointer result;			/* the result if too long for result_data */
-	SlotOutcome outcome;
+	pg_atomic_uint32 state;		/* SlotState */
+	uint32		index;
+	pg_atomic_uint32 queued[SLOT_QUEUES];
+	uint32		next[SLOT_QUEUES];
+
+	/* set by the owner */
+	uint64		number;			/* never reused */
+	RequestHead head;
+	bool		given_up;		/* it could not be released yet */
+	SlotSender	sender;			/* lasts from one request to the next */
+
+	/* set by the worker */
+	MemberCallOutcome outcome;
+	int			estimate;		/* see admission.c; -1: none yet */
+	uint32		failures;		/* of workers while they handled the request */
+	uint64		term;			/* in which it was proposed or asked, */
+	ClockTime	sent_at;		/* and when; 0: never */
 
 	/*
 	 * If not 0, the answer is in the slot.  It is valid as soon as the store
-	 * has applied the log up to this index.  Set by the worker.
+	 * has applied the log up to this index.
 	 */
 	uint64		applied_index;
 
-	/*
-	 * If not 0, the result lacks some ranges, and their owner reads them with
-	 * what is visible at this revision (history.c).  Set by the worker.
-	 */
+	/* if not 0, the revision at which the owner reads what the result lacks */
 	pg_atomic_uint64 history;
-	/* number of workers that failed while they handled this request */
-	uint32		failures;
-	/* term in which it was proposed or asked; set by the worker */
-	uint64		term;
-	SlotSender	sender;			/* lasts from one request to the next */
-	char		data[SLOT_INLINE_BYTES];
-	char		result_data[SLOT_INLINE_BYTES];
 
-	/*
-	 * The undo of the command in this slot (client.c).  undo is 1 while the
-	 * worker is to carry it out as soon as the outcome of the command is known.
-	 */
-	pg_atomic_uint32 undo;
-	/* no client waits, and carrying it out twice is harmless */
-	bool		detached;
-	uint64		undo_number;
-	uint32		undo_len;
-	dsa_pointer undo_payload;	/* if too long for undo_data */
-	char		undo_data[SLOT_UNDO_BYTES];
+	SlotBytes	request;
+	SlotBytes	result;
 } RequestSlot;
 
-#define SLOT_INDEX_BITS			20
-#define SLOT_INDEX(number) \
-	((uint32) ((number) & ((1U << SLOT_INDEX_BITS) - 1)))
+typedef struct RequestsShared
+{
+	/* lists of slots, by index + 1: the newest first, and the oldest first */
+	pg_atomic_uint32 pushed[SLOT_QUEUES];
+	uint32		collected[SLOT_QUEUES];
 
-extern RequestSlot *member_slots;
+	/*
+	 * A reader wakes the worker only if at least reads_wanted reads were queued
+	 * since the worker last looked (reads.c).
+	 */
+	pg_atomic_uint32 reads_queued;
+	pg_atomic_uint32 reads_wanted;
 
-extern bool slot_member_refuses(MemberStatus *status);
-extern uint64 slot_new_number(const RequestSlot *slot);
-extern size_t slot_command_size(Quorum__Command *command, uint64 number);
-extern char *slot_room(RequestSlot *slot, uint32 len);
-extern bool slot_submit(RequestSlot *slot, SlotKind kind, QuestionKind question,
-						uint64 number, uint32 len);
-extern const char *slot_request(const RequestSlot *slot);
-extern const char *slot_result(const RequestSlot *slot);
-extern void slot_free_payloads(RequestSlot *slot);
+	/* how often the worker has woken backends of each group */
+	pg_atomic_uint32 wakeups[WAKE_GROUPS];
 
-/*
- * Replace the request of a slot by its undo and queue it.  No other process
- * may be using the slot.
- */
-extern void slot_begin_undo(RequestSlot *slot);
+	/* see member_calls_hold_history() */
+	pg_atomic_uint64 calls_history;
 
-/*
- * Longest packed command: the longest request, and room for the other fields.
- */
-#define COMMAND_BYTES_OVERHEAD	1024
-#define COMMAND_MAX_BYTES \
-	((size_t) setting_max_request_bytes + COMMAND_BYTES_OVERHEAD)
+	/* the command whose result the worker is building, in case it fails; or 0 */
+	uint64		building;
+
+	/* one for each backend, followed by those of the gateway, and the DSA */
+	int			slot_count;
+	RequestSlot slots[FLEXIBLE_ARRAY_MEMBER];
+} RequestsShared;
+
+#define foreach_slot(slot) \
+	for (RequestSlot *slot = slot_at(0); \
+		 slot < slot_at(member_shared->requests->slot_count); slot++)
+
+static inline RequestSlot *
+slot_at(int index)
+{
+	return &member_shared->requests->slots[index];
+}
+
+static inline SlotState
+slot_state(RequestSlot *slot)
+{
+	return (SlotState) pg_atomic_read_u32(&slot->state);
+}
 
 static inline bool
 slot_move(RequestSlot *slot, SlotState from, SlotState to)
@@ -185,10 +193,54 @@ slot_move(RequestSlot *slot, SlotState from, SlotState to)
 	return pg_atomic_compare_exchange_u32(&slot->state, &expected, to);
 }
 
-static inline bool
-slot_is_of_gateway(const RequestSlot *slot)
+/* For the process that has the slot to itself: hand it on with its contents */
+static inline void
+slot_set(RequestSlot *slot, SlotState to)
 {
-	return slot - member_slots >= MaxBackends;
+	Assert(slot_state(slot) == SLOT_FREE || slot_state(slot) == SLOT_TAKING ||
+		   slot_state(slot) == SLOT_FILLING);
+	pg_write_barrier();
+	pg_atomic_write_u32(&slot->state, to);
 }
+
+/* Does it matter to the client whether the request was carried out? */
+static inline bool
+request_has_effect(const RequestHead *head)
+{
+	return head->kind == SLOT_QUESTION ?
+		head->question == QUESTION_MEMBER_CHANGE : head->kind != SLOT_READ;
+}
+
+/* Only the reader of the queue can rely on the answer "no" */
+static inline bool
+queue_is_empty(SlotQueue queue)
+{
+	return pg_atomic_read_u32(&member_shared->requests->pushed[queue]) == 0 &&
+		member_shared->requests->collected[queue] == 0;
+}
+
+extern Size requests_shmem_size(void);
+extern void requests_shmem_init(void);
+
+/* After this, no function of this file can fail in this process */
+extern void slots_attach(void);
+
+/* Does nothing if the slot is in the queue already */
+extern void queue_push(SlotQueue queue, RequestSlot *slot);
+
+/* queue_pop() returns the slots pushed before queue_collect(), then NULL */
+extern void queue_collect(SlotQueue queue);
+extern RequestSlot *queue_pop(SlotQueue queue);
+
+/* Room for len bytes in place of the present ones; NULL if there is none */
+extern char *slot_bytes_reserve(SlotBytes *bytes, Size len);
+extern char *slot_bytes(SlotBytes *bytes);
+extern void slot_bytes_free(SlotBytes *bytes);
+
+/* A request number that this member has never used */
+extern uint64 slot_new_number(uint32 index);
+
+/* StoreHistoryNeeded: the lowest revision that a result still needs */
+extern int64 history_needed(void);
 
 #endif							/* PGQ_MEMBER_SLOTS_H */

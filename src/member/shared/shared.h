@@ -34,6 +34,7 @@ typedef struct MemberShared
 	MemberPeer	peers[MEMBER_MAX_PEERS];
 
 	RevisionState revision;
+	struct RequestsShared *requests;
 	struct StatsShared *stats;
 	struct SessionLeases *session_leases;
 
@@ -112,8 +113,6 @@ typedef struct MemberShared
 	 */
 	pg_atomic_uint64 space_in_use;	/* bytes of the store; 0 without a quota */
 	pg_atomic_uint64 disk_free; /* bytes; PG_UINT64_MAX: not known */
-	pg_atomic_uint32 no_space_raised;	/* has this member raised the NOSPACE
-										 * alarm? */
 	/*
 	 * the leader says that no majority of the voters has enough disk space, so
 	 * the store must not grow (upkeep/suspend.c)

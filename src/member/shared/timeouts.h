@@ -82,6 +82,18 @@
 
 /* ---------- requests ---------- */
 
+/* A question or a detached command without an answer is sent again */
+#define REPEAT_REQUEST_MS		(setting_election_timeout / 2)
+
+/* A backend sleeps at most so long, since a signal may come just before */
+#define PARK_MS					100
+
+/* A session that ends waits for its detached command */
+#define SESSION_END_MS			1000
+
+/* The least that rejoin() waits, since the whole store must arrive */
+#define REJOIN_MS				30000
+
 /* ---------- leases ---------- */
 
 /*

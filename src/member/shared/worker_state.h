@@ -164,6 +164,9 @@ typedef struct Worker
 	bool		holding;		/* ready.c: a new commit index is held back, */
 	Timer		held_until;		/* and until when */
 	struct Apply *apply;
+	ClockTime	malformed_at;	/* batch.c: when that was last logged */
+	ClockTime	apply_by;		/* applydelay.c; 0: nothing is delayed */
+	Timer		apply_timer;
 	struct Entries *entries;
 	struct Flush *flush;
 
@@ -187,8 +190,12 @@ typedef struct Worker
 	Timer		sessions_due;
 
 	/* requests/ */
-	struct Rounds *rounds;
+	struct Requests *requests;
+	struct Admission *admission;
+	struct Generations *generations;
+	struct Questions *questions;
 	struct Reads *reads;
+	struct Rounds *rounds;
 
 	/* links/ */
 	struct Links *links;

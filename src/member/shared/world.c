@@ -13,8 +13,10 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "utils/memutils.h"
 
 #include "member/shared/world.h"
+#include "compat.h"
 
 #define LARGE_FLUSH_BYTES		((uint64) 8 * 1024 * 1024)
 
@@ -81,4 +83,31 @@ uint32
 world_timeline(void)
 {
 	return GetWALInsertionTimeLine();
+}
+
+void
+world_dsa_create(void *place, Size size)
+{
+	int			tranche = pgq_new_lock_tranche("pg_quorum requests");
+	dsa_area   *area = dsa_create_in_place(place, size, tranche, NULL);
+
+	dsa_pin(area);
+	dsa_set_size_limit(area, size);
+	dsa_detach(area);
+}
+
+dsa_area *
+world_dsa(void *place)
+{
+	static dsa_area *area = NULL;
+
+	if (area == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		area = dsa_attach_in_place(place, NULL);
+		dsa_pin_mapping(area);
+		MemoryContextSwitchTo(old);
+	}
+	return area;
 }

@@ -17,6 +17,7 @@
 #define PGQ_MEMBER_WORLD_H
 
 #include "access/xlogdefs.h"
+#include "utils/dsa.h"
 
 extern void world_random(void *bytes, size_t len);
 
@@ -36,5 +37,9 @@ extern bool world_flush_is_large(void);
 /* These change when the data is moved to another server, or is restored */
 extern uint64 world_system_identifier(void);
 extern uint32 world_timeline(void);
+
+/* The area in shared memory that has only this place; attaches at first use */
+extern void world_dsa_create(void *place, Size size);
+extern dsa_area *world_dsa(void *place);
 
 #endif							/* PGQ_MEMBER_WORLD_H */

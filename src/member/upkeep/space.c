@@ -22,8 +22,7 @@
 #include "common/relpath.h"
 #include "utils/rel.h"
 
-#include "member/requests/quota.h"
-#include "member/requests/requests.h"
+#include "member/requests/admission.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
@@ -36,7 +35,6 @@
 typedef struct Space
 {
 	ClockTime	looked_at;
-	ClockTime	raised_at;
 	PgqRelNode	file;			/* as the flusher knows it */
 	bool		nospace;		/* the alarms as they were logged */
 	bool		corrupt;
@@ -87,7 +85,6 @@ space_watch_store(void)
 	Space	   *space = worker->space;
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	ClockTime	now = clock_now();
-	bool		mine;
 
 	if (!clock_exceeds(space->looked_at, now, UPKEEP_MS))
 		return;
@@ -108,17 +105,18 @@ space_watch_store(void)
 		pg_atomic_write_u64(&member_shared->space_in_use,
 							(uint64) (stat.pages - stat.free_pages) * BLCKSZ);
 	}
+	admission_watch_quota();
+}
 
-	mine = store_alarm_raised(meta, worker->meta.member_id, NOSPACE);
-	pg_atomic_write_u32(&member_shared->no_space_raised, mine ? 1 : 0);
-	if (!mine && quota_reached(0) &&
-		clock_exceeds(space->raised_at, now, RECHECK_MS))
-	{
-		Quorum__Command command;
-		Etcdserverpb__AlarmRequest request;
+uint64
+space_size_limit(uint64 in_use, uint64 unused)
+{
+	uint64		disk_free = pg_atomic_read_u64(&member_shared->disk_free);
+	uint64		reserve = (uint64) setting_disk_reserve * 1024 * 1024;
 
-		space->raised_at = now;
-		quota_fill_alarm(&command, &request);
-		(void) requests_propose(&command);
-	}
+	if (setting_quota_bytes > 0)
+		return (uint64) setting_quota_bytes;
+	if (disk_free == PG_UINT64_MAX)
+		return 0;
+	return disk_free <= reserve ? in_use : in_use + unused + disk_free - reserve;
 }

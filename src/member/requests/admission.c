@@ -1,0 +1,190 @@
+/*-------------------------------------------------------------------------
+ *
+ * admission.c
+ *	  Whether and when a command of a client may go to the log.
+ *
+ * Space.  A command that makes the store grow is refused if it would reach the
+ * quota; upkeep/space.c measures the store only from time to time.  As in etcd,
+ * the NOSPACE alarm is raised before the client is told.  Such a command is also
+ * refused while the disks of most members are almost full (upkeep/suspend.c).
+ * That raises no alarm.
+ *
+ * Time.  A read waits for all commands that were committed when it arrived, and
+ * a write waits for those before it in the log.  So expensive commands wait for
+ * each other outside of the log, where others can pass them.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/admission.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/memutils.h"
+
+#include "member/requests/admission.h"
+#include "member/requests/generation.h"
+#include "member/requests/requests_int.h"
+#include "store/pbmem.h"
+
+/* A command that costs less never waits */
+#define SHORT_COST		(STORE_LONG_COST / 64)
+
+typedef struct Admission
+{
+	/* the other commands that were admitted, and are not carried out yet */
+	uint64		under_way[STORE_LONG_COST / SHORT_COST];
+	int			count;
+	int			cost;
+
+	ClockTime	alarm_proposed_at;
+	Timer		alarm_timer;
+} Admission;
+
+void
+admission_create(void)
+{
+	worker->admission = palloc0(sizeof(Admission));
+}
+
+/* ---------- space ---------- */
+
+static bool
+quota_reached(uint64 more)
+{
+	return setting_quota_bytes > 0 &&
+		pg_atomic_read_u64(&member_shared->space_in_use) + more >=
+		(uint64) setting_quota_bytes;
+}
+
+/* Returns whether this member's NOSPACE alarm is on; proposes it if not */
+static bool
+raise_alarm(void)
+{
+	Admission  *admission = worker->admission;
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
+
+	request.action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE;
+	request.memberid = worker->meta.member_id;
+	request.alarm = ETCDSERVERPB__ALARM_TYPE__NOSPACE;
+	if (store_alarm_raised(store_meta(worker->store), request.memberid,
+						   request.alarm))
+	{
+		admission->alarm_proposed_at = 0;
+		return true;
+	}
+	command.internal = true;
+	command.op_case = QUORUM__COMMAND__OP_ALARM;
+	command.alarm = &request;
+	if (clock_exceeds(admission->alarm_proposed_at, clock_now(), RECHECK_MS) &&
+		requests_propose(&command))
+		admission->alarm_proposed_at = clock_now();
+	return false;
+}
+
+void
+admission_watch_quota(void)
+{
+	if (quota_reached(0))
+		(void) raise_alarm();
+}
+
+/* ---------- time ---------- */
+
+/*
+ * A command can get lost on its way to the leader, and its client may wait for
+ * minutes.  The others must not.
+ */
+static bool
+seems_lost(const RequestSlot *slot)
+{
+	return worker->applied >= worker->apply_to &&
+		clock_exceeds(slot->sent_at, clock_now(), setting_election_timeout);
+}
+
+void
+admission_begin(void)
+{
+	Admission  *admission = worker->admission;
+
+	admission->cost = 0;
+	for (int i = admission->count - 1; i >= 0; i--)
+	{
+		RequestSlot *slot = slot_of(admission->under_way[i]);
+		int			estimate = slot != NULL ? slot->estimate : 0;
+
+		if (estimate >= SHORT_COST && slot_state(slot) == SLOT_PROPOSED &&
+			!seems_lost(slot))
+			admission->cost += estimate;
+		else
+			admission->under_way[i] = admission->under_way[--admission->count];
+	}
+}
+
+static int
+estimate_cost(RequestSlot *slot)
+{
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "pg_quorum estimate",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	Quorum__Command *command = (Quorum__Command *)
+		pb_unpack(&quorum__command__descriptor, slot_bytes(&slot->request),
+				  slot->request.len);
+	int			cost = command == NULL ? 0 :
+		store_command_estimate(worker->tree_rel,
+							   store_meta(worker->store)->revision, command);
+
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(context);
+	return cost;
+}
+
+/* If there is time for the command, it counts as under way */
+static bool
+has_time_for(RequestSlot *slot)
+{
+	Admission  *admission = worker->admission;
+
+	if (slot->estimate < 0)
+		slot->estimate = slot->head.cost.may_be_long ? estimate_cost(slot) : 0;
+	if (slot->estimate < SHORT_COST)
+		return true;
+	if (admission->cost >= STORE_LONG_COST)
+		return false;
+	Assert(admission->count < (int) lengthof(admission->under_way));
+	admission->under_way[admission->count++] = slot->number;
+	admission->cost += slot->estimate;
+	return true;
+}
+
+/* ---------- the decision ---------- */
+
+/* A detached command only takes something back, so it needs no space */
+bool
+admission_admits(RequestSlot *slot, uint64 term)
+{
+	uint64		growth = slot->head.detached ? 0 : slot->head.cost.growth;
+	bool		over_quota = growth > 0 && quota_reached(growth);
+
+	if (generation_refuses(slot))
+		slot_answer(slot, MEMBER_CALL_STATE);
+	else if (growth > 0 && pg_atomic_read_u32(&member_shared->most_disks_low))
+		slot_answer(slot, MEMBER_CALL_DISKS_LOW);
+	else if (over_quota && raise_alarm())
+		slot_answer(slot, MEMBER_CALL_NO_SPACE);
+	else if (over_quota)
+	{
+		worker_wake_at(&worker->admission->alarm_timer,
+					   clock_plus_ms(requests_taken_at(), POLL_MS));
+		slot_put_back(slot);
+	}
+	else if (generation_must_wait(slot, term) || !has_time_for(slot))
+		slot_put_back(slot);
+	else
+		return true;
+	return false;
+}

@@ -1,0 +1,38 @@
+/*-------------------------------------------------------------------------
+ *
+ * admission.h
+ *	  Whether and when a command of a client may go to the log.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/admission.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_ADMISSION_H
+#define PGQ_MEMBER_ADMISSION_H
+
+#include "member/requests/slots.h"
+
+/*
+ * How much work (StoreCost) the gateway puts on slots at a time.  That is enough
+ * to keep the worker busy.  The rest waits where the connections can take turns.
+ */
+#define ADMISSION_WINDOW		(STORE_LONG_COST / 2)
+
+extern void admission_create(void);
+
+/* Each time before the worker goes through its queue */
+extern void admission_begin(void);
+
+/*
+ * May the command of a slot that is TAKING be proposed now?  If not, it has
+ * been refused or put back into the queue.
+ */
+extern bool admission_admits(RequestSlot *slot, uint64 term);
+
+/* Raise this member's NOSPACE alarm if the store has reached its quota */
+extern void admission_watch_quota(void);
+
+#endif							/* PGQ_MEMBER_ADMISSION_H */

@@ -1,0 +1,181 @@
+/*-------------------------------------------------------------------------
+ *
+ * answers.c
+ *	  The raft worker writes answers into slots, and wakes their owners.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/answers.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "port/pg_bitutils.h"
+
+#include "fault.h"
+#include "member/requests/requests_int.h"
+#include "member/shared/parking.h"
+
+RequestSlot *
+slot_of(uint64 number)
+{
+	int			index = SLOT_INDEX(number);
+
+	return index < member_shared->requests->slot_count &&
+		slot_at(index)->number == number ? slot_at(index) : NULL;
+}
+
+/*
+ * Take a slot in order to write into it.  Returns NULL if the client has
+ * stopped waiting for this request.  Until the slot has left SLOT_FILLING, the
+ * caller must not do anything that can fail, since the client may wait for it.
+ */
+RequestSlot *
+slot_begin_filling(uint64 number)
+{
+	RequestSlot *slot = slot_of(number);
+
+	if (slot == NULL || !slot_move(slot, SLOT_PROPOSED, SLOT_FILLING))
+		return NULL;
+	if (slot->number == number)
+		return slot;
+	/* the slot was reused after the first check: leave it as it was */
+	slot_set(slot, SLOT_PROPOSED);
+	return NULL;
+}
+
+/*
+ * Hand a slot to its owner, who is woken later.  A backend that was woken at
+ * once would take the processor from the worker, which has more to answer.
+ */
+void
+slot_answer(RequestSlot *slot, MemberCallOutcome outcome)
+{
+	Requests   *requests = worker->requests;
+	int			index = slot->index;
+
+	slot->outcome = outcome;
+	slot_set(slot, SLOT_DONE);
+	if (index >= MaxBackends)
+	{
+		queue_push(QUEUE_TO_GATEWAY, slot);
+		requests->gateway_to_wake = true;
+		return;
+	}
+	requests->backends_to_wake[WAKE_GROUP(index)] |= WAKE_BIT(index);
+	requests->groups_to_wake |= UINT64CONST(1) << WAKE_GROUP(index);
+}
+
+/*
+ * Wake the backends and the gateway if their requests were answered.  Must be
+ * called before the worker waits for anything.
+ */
+void
+requests_wake_clients(void)
+{
+	Requests   *requests = worker->requests;
+
+	while (requests->groups_to_wake != 0)
+	{
+		int			group = pg_rightmost_one_pos64(requests->groups_to_wake);
+		pg_atomic_uint32 *wakeups = &member_shared->requests->wakeups[group];
+
+		pg_atomic_fetch_add_u32(wakeups, 1);
+		unpark(wakeups, requests->backends_to_wake[group]);
+		requests->backends_to_wake[group] = 0;
+		requests->groups_to_wake &= requests->groups_to_wake - 1;
+	}
+	if (requests->gateway_to_wake)
+		wake_procno(member_shared->caller_procno);
+	requests->gateway_to_wake = false;
+}
+
+/*
+ * Answer a request.  Does nothing if its client has stopped waiting.
+ */
+void
+requests_complete(uint64 number, MemberCallOutcome outcome, const char *result,
+				  uint32 len)
+{
+	RequestSlot *slot = slot_begin_filling(number);
+	char	   *room;
+
+	if (slot == NULL)
+		return;
+	room = slot_bytes_reserve(&slot->result, len);
+	if (room != NULL && len > 0)
+		memcpy(room, result, len);
+	slot_answer(slot, room != NULL ? outcome : MEMBER_CALL_OVERLOADED);
+}
+
+/*
+ * requests_result_wanted() -- is the result of this command to be built?
+ *
+ * Not if nobody waits for it, or if workers have failed while they built it.
+ * The command itself must be applied in any case, since it is in the log.
+ */
+bool
+requests_result_wanted(uint64 number)
+{
+	RequestSlot *slot = slot_of(number);
+
+	if (slot == NULL || slot_state(slot) != SLOT_PROPOSED ||
+		slot->head.detached || slot->failures >= MAX_FAILURES)
+		return false;
+	member_shared->requests->building = number;
+	return true;
+}
+
+/*
+ * requests_note_result() -- write the result of a command into its slot.  NULL
+ * if it was not wanted.  Returns its size.
+ *
+ * Called before the store is committed.  The client gets the result afterwards:
+ * from requests_answer(), or from the next worker if this one fails before it
+ * comes to that.
+ */
+Size
+requests_note_result(uint64 number, uint64 index, const Quorum__Result *result)
+{
+	RequestSlot *slot;
+	Size		len = 0;
+	char	   *room;
+
+	if (result != NULL)
+	{
+		FAULT_POINT("result");
+		len = quorum__result__get_packed_size(result);
+	}
+	member_shared->requests->building = 0;
+	slot = slot_begin_filling(number);
+	if (slot == NULL)
+		return 0;
+	/* only a detached command can be in the log twice */
+	Assert(slot->head.kind == SLOT_COMMAND && (slot->head.detached ||
+		   slot->applied_index == 0 || slot->applied_index == index));
+	room = result != NULL ? slot_bytes_reserve(&slot->result, len) : NULL;
+	if (room != NULL)
+		quorum__result__pack(result, (uint8_t *) room);
+	slot->outcome = room != NULL ? MEMBER_CALL_DONE : MEMBER_CALL_NO_RESULT;
+	pg_atomic_write_u64(&slot->history, room ? result->deferred_history : 0);
+	slot->applied_index = index;
+	slot_set(slot, SLOT_PROPOSED);
+	return len;
+}
+
+/*
+ * requests_answer() -- the store has published the effects of this command:
+ * hand the noted result to its client.
+ */
+void
+requests_answer(uint64 number)
+{
+	RequestSlot *slot = slot_begin_filling(number);
+
+	if (slot == NULL)
+		return;
+	Assert(slot->applied_index != 0 || slot->head.detached);
+	slot_answer(slot, slot->outcome);
+}

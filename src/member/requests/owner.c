@@ -1,0 +1,174 @@
+/*-------------------------------------------------------------------------
+ *
+ * owner.c
+ *	  The owner's side of a request slot, without blocking.
+ *
+ * An owner checks a request, submits it, and releases the slot when it has read
+ * the answer or gives up.  How it waits in between is its own affair: a backend
+ * sleeps (client.c), the gateway goes on with its loop (calls.c).
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/owner.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "fault.h"
+#include "member/requests/owner.h"
+#include "settings/settings.h"
+#include "store/pbmem.h"
+
+/* The most that origin and number add to a packed command */
+#define NUMBER_BYTES			24
+
+SlotRequest
+owner_command(Quorum__Command *command)
+{
+	SlotRequest request = {.head.kind = SLOT_COMMAND, .command = command};
+
+	command->origin = command->request = 0;
+	request.len = quorum__command__get_packed_size(command);
+	request.head.cost = store_command_cost(command, request.len);
+	return request;
+}
+
+bool
+owner_is_refused(MemberStatus *status)
+{
+	/* a single word, read without the lock: the common case costs no more */
+	MemberRole	role = member_shared->status.role;
+
+	if (role != MEMBER_QUARANTINED && role != MEMBER_SUSPENDED &&
+		role != MEMBER_JOINING)
+		return false;
+	member_get_status(status);
+	return status->role == MEMBER_QUARANTINED ||
+		status->role == MEMBER_SUSPENDED ||
+		(status->role == MEMBER_JOINING && status->cluster_id == 0);
+}
+
+MemberCallOutcome
+owner_check(const SlotRequest *request)
+{
+	SlotKind	kind = request->head.kind;
+	MemberStatus status;
+
+	if (kind != SLOT_REJOIN && kind != SLOT_NEW_CLUSTER &&
+		owner_is_refused(&status))
+		return MEMBER_CALL_STATE;
+	if (request->len > (kind == SLOT_QUESTION ? QUESTION_MAX_BYTES :
+						(Size) setting_max_request_bytes +
+						COMMAND_BYTES_OVERHEAD - NUMBER_BYTES))
+		return MEMBER_CALL_TOO_BIG;
+	return MEMBER_CALL_DONE;
+}
+
+/*
+ * A command that is packed already gets its origin and number as a message of
+ * their own in front of it: protobuf merges concatenated messages into one.
+ */
+static Size
+pack_command(const SlotRequest *request, uint64 number, char *room)
+{
+	static const Quorum__Command empty = QUORUM__COMMAND__INIT;
+	Quorum__Command command = request->command ? *request->command : empty;
+	Size		len;
+
+	command.origin = member_shared->run_id;
+	command.request = number;
+	len = quorum__command__pack(&command, (uint8_t *) room);
+	if (FAULT_WANTED("garble"))
+		room[0] = 0;
+	return len;
+}
+
+bool
+owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
+{
+	RequestsShared *shared = member_shared->requests;
+	SlotKind	kind = request->head.kind;
+	Size		len = 0;
+	char	   *room;
+
+	Assert(slot_state(slot) == SLOT_FREE);
+	room = slot_bytes_reserve(&slot->request, request->len + NUMBER_BYTES);
+	if (room == NULL)
+		return false;
+	slot->number = slot_new_number(slot->index);
+	if (kind == SLOT_COMMAND)
+		len = pack_command(request, slot->number, room);
+	if (request->bytes != NULL)
+	{
+		memcpy(room + len, request->bytes, request->len);
+		len += request->len;
+	}
+	Assert(len <= slot->request.len);
+	slot->request.len = len;
+	slot->head = request->head;
+	slot->given_up = false;
+	slot->estimate = -1;
+	slot->failures = 0;
+	slot->term = 0;
+	slot->sent_at = 0;
+	slot->applied_index = 0;
+	slot_set(slot, SLOT_QUEUED);
+	queue_push(QUEUE_TO_WORKER, slot);
+	*wake |= kind != SLOT_READ ||
+		pg_atomic_add_fetch_u32(&shared->reads_queued, 1) >=
+		pg_atomic_read_u32(&shared->reads_wanted);
+	return true;
+}
+
+Quorum__Result *
+owner_result(RequestSlot *slot)
+{
+	ProtobufCMessage *result = pb_unpack(&quorum__result__descriptor,
+										 slot_bytes(&slot->result),
+										 slot->result.len);
+
+	Assert(owner_has_answer(slot) && slot->outcome == MEMBER_CALL_DONE);
+	if (result == NULL)
+		elog(ERROR, "could not decode the result of a command");
+	return (Quorum__Result *) result;
+}
+
+bool
+owner_release(RequestSlot *slot, bool *sent)
+{
+	SlotState	state;
+
+	*sent = true;
+	do
+	{
+		state = slot_state(slot);
+		if (state == SLOT_TAKING || state == SLOT_FILLING)
+		{
+			slot->given_up = true;
+			return false;
+		}
+	} while (state != SLOT_FREE && !slot_move(slot, state, SLOT_FREE));
+
+	/* a command is queued again only if it is in no log; a question always */
+	if (state == SLOT_QUEUED)
+		*sent = slot->head.kind == SLOT_QUESTION && slot->sent_at != 0;
+	if (unlikely(pg_atomic_read_u64(&slot->history) != 0))
+		pg_atomic_write_u64(&slot->history, 0);
+	slot_bytes_free(&slot->request);
+	slot_bytes_free(&slot->result);
+	return true;
+}
+
+MemberCallOutcome
+owner_give_up(const RequestHead *head, bool sent)
+{
+	MemberStatus status;
+
+	if (sent && request_has_effect(head))
+		return MEMBER_CALL_TIMEOUT;
+	member_get_status(&status);
+	return status.role == MEMBER_STOPPED || status.role == MEMBER_IDLE ||
+		status.impaired ? MEMBER_CALL_STATE : MEMBER_CALL_NO_LEADER;
+}

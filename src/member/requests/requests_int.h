@@ -1,0 +1,82 @@
+/*-------------------------------------------------------------------------
+ *
+ * requests_int.h
+ *	  What the files of the raft worker's side share.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/requests_int.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_REQUESTS_INT_H
+#define PGQ_MEMBER_REQUESTS_INT_H
+
+#include "member/requests/requests.h"
+#include "member/shared/timeouts.h"
+#include "member/shared/worker_state.h"
+
+/* Workers that may fail while they handle a request, before it is given up */
+#define MAX_FAILURES			2
+
+/*
+ * Set in the term of a slot whose command a snapshot may include.  No term is
+ * later, so only a refusal can prove that the command was not carried out.
+ */
+#define TERM_OVERTAKEN	(UINT64CONST(1) << 63)
+
+typedef struct Requests
+{
+	ClockTime	taken_at;		/* when the queue last held anything */
+
+	/* propose.c: the leader's commands of this turn, whose slots are TAKING */
+	RequestSlot **batch;
+	struct raft_entry *entries;
+	int			nbatch;
+
+	/* answers.c: who has an answer, but is not woken yet */
+	bool		gateway_to_wake;
+	uint64		groups_to_wake;
+	uint32		backends_to_wake[WAKE_GROUPS];
+
+	/* pending.c: is there something to try again, and after which term? */
+	bool		retries;
+	uint64		retry_term;
+	Timer		retry_timer;
+} Requests;
+
+/*
+ * Go through the requests in progress that meet a condition.  Only the worker
+ * makes a slot PROPOSED, so it is still the same request when it is FILLING.
+ * The body must end that state.
+ */
+#define foreach_pending(slot, condition) \
+	foreach_slot(slot) \
+		if (slot_state(slot) == SLOT_PROPOSED && (condition) && \
+			slot_move(slot, SLOT_PROPOSED, SLOT_FILLING))
+
+/* These end the state SLOT_TAKING; the last two also end SLOT_FILLING */
+extern void slot_sent(RequestSlot *slot, uint64 term);
+extern void slot_put_back(RequestSlot *slot);
+extern void slot_answer(RequestSlot *slot, MemberCallOutcome outcome);
+
+/* The slot of a request; NULL if it serves another one by now */
+extern RequestSlot *slot_of(uint64 number);
+extern RequestSlot *slot_begin_filling(uint64 number);
+extern void requests_complete(uint64 number, MemberCallOutcome outcome,
+							  const char *result, uint32 len);
+
+extern void propose_slot(RequestSlot *slot, const struct raft_status *status);
+extern void propose_batch(uint64 term);
+
+extern void reads_create(void);
+extern void reads_add(uint64 number);
+
+extern void pending_retry_later(void);
+extern void pending_retry(void);
+extern void pending_ask_again(uint64 number);
+
+extern WayOut way_out_take(RequestSlot *slot, const struct raft_status *status);
+
+#endif							/* PGQ_MEMBER_REQUESTS_INT_H */

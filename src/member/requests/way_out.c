@@ -1,0 +1,105 @@
+/*-------------------------------------------------------------------------
+ *
+ * way_out.c
+ *	  An operator's requests that this member leave its cluster.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/requests/way_out.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/requests/requests_int.h"
+
+static WayOut
+way_out_of(SlotKind kind)
+{
+	return kind == SLOT_REJOIN ? WAY_OUT_REJOIN : WAY_OUT_NEW_CLUSTER;
+}
+
+/*
+ * May this member give up its place in its cluster?  A quarantined member may,
+ * and a founding member whose cluster exists already (founding.c).
+ * A member without a leader may found a new cluster, because the majority of
+ * its own may be lost.
+ */
+static bool
+may_leave(SlotKind kind, const struct raft_status *status)
+{
+	/* the data has been given up already */
+	if (kind == SLOT_NEW_CLUSTER && worker->meta.joining &&
+		(!worker->meta.keeps_store ||
+		 store_read_meta(worker->tree_rel)->applied_index == 0))
+		return false;
+	if (worker->phase == PHASE_QUARANTINED ||
+		worker->cause == CAUSE_CLUSTER_EXISTS)
+		return true;
+	return kind == SLOT_NEW_CLUSTER && worker->raft != NULL &&
+		status->leader == 0;
+}
+
+/* Refuse the request, or leave it to requests_joined() to answer it */
+WayOut
+way_out_take(RequestSlot *slot, const struct raft_status *status)
+{
+	SlotKind	kind = slot->head.kind;
+
+	/* a repeated rejoin() waits for the end of the first one */
+	bool		repeated = kind == SLOT_REJOIN && worker->raft != NULL &&
+		worker->meta.joining && worker->meta.replaces != 0;
+
+	if (!repeated && !may_leave(kind, status))
+	{
+		slot_answer(slot, MEMBER_CALL_STATE);
+		return WAY_OUT_NONE;
+	}
+	slot_sent(slot, 0);
+	return repeated ? WAY_OUT_NONE : way_out_of(kind);
+}
+
+/*
+ * requests_take_way_out() -- take only these requests, from the slots instead
+ * of the queue.
+ *
+ * For a worker whose predecessors have failed.  It calls this before it
+ * creates the consensus core, where it might fail again.
+ */
+WayOut
+requests_take_way_out(void)
+{
+	WayOut		first = WAY_OUT_NONE;
+
+	foreach_slot(slot)
+	{
+		SlotKind	kind = slot->head.kind;
+
+		if ((kind == SLOT_REJOIN || kind == SLOT_NEW_CLUSTER) &&
+			slot_move(slot, SLOT_QUEUED, SLOT_PROPOSED) && first == WAY_OUT_NONE)
+			first = way_out_of(kind);
+	}
+	return first;
+}
+
+/*
+ * This member belongs to a cluster: answer the requests to join one, and if it
+ * leads, those to found one.
+ */
+void
+requests_joined(void)
+{
+	foreach_pending(slot, slot->head.kind == SLOT_REJOIN ||
+					(slot->head.kind == SLOT_NEW_CLUSTER &&
+					 worker->role == MEMBER_LEADER))
+		slot_answer(slot, MEMBER_CALL_DONE);
+}
+
+/* This member is quarantined: the requests to join a cluster have failed */
+void
+requests_not_joined(void)
+{
+	foreach_pending(slot, slot->head.kind == SLOT_REJOIN)
+		slot_answer(slot, MEMBER_CALL_STATE);
+}
