@@ -6,7 +6,7 @@
  * Each member monitors its own store.  It raises the alarm NOSPACE if the pages
  * in use reach pg_quorum.quota_bytes.  Then all members refuse commands that
  * would make the store grow (store/alarms.c).  The size is also checked before
- * a client's command is proposed (requests/quota.c).
+ * a client's command is proposed (requests/admission.c).
  *
  * If the alarm is disarmed while its cause remains, it is raised again.
  *
