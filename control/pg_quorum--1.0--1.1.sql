@@ -667,3 +667,13 @@ END
 $$;
 COMMENT ON FUNCTION quorum.scan_keys()
 IS 'all live keys, as this member has applied them; quorum.keys reads only those that a query needs';
+
+CREATE FUNCTION quorum.pull(request bytea)
+RETURNS bytea
+AS 'MODULE_PATHNAME', 'quorum_pull'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.pull(bytea) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.pull(bytea)
+	TO quorum_reader, quorum_writer, quorum_admin;
+COMMENT ON FUNCTION quorum.pull(bytea)
+IS 'internal: events for the watches of a proxy';

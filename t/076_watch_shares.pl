@@ -82,7 +82,7 @@ like(watch_many('greedy', 49), qr/too many watches/, 'a single session gets no m
 is(watch_many('greedy', 48), 48, 'which it gets');
 
 # ---------------------------------------------------------------------------
-# On a proxy, whose watches belong to one session on the member
+# On a proxy, whose watches take no place on the member
 # ---------------------------------------------------------------------------
 
 my $proxy = PostgreSQL::Test::Cluster->new('proxy');
@@ -116,17 +116,17 @@ sub put_keys { return sql("SELECT count(quorum.put('many/' || n, 'x')) FROM gene
 my $greedy = watch_on_proxy('greedy', 36);
 my $modest = watch_on_proxy('modest', 3);
 put_keys();
-is(told($greedy, 36), '36 events, 0 ends', 'a role on a proxy has all watches that one session may have');
+is(told($greedy, 36), '36 events, 0 ends', 'a role on a proxy has many watches');
 is(told($modest, 3), '3 events, 0 ends', 'and another role receives its events too');
 $_->finish for $greedy, $modest;
-ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'the member has ended them');
+ok($proxy->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'they end with their sessions');
 
 # The member has few places left.
 my $local = Watchers->new(as('third'), 1, "SELECT quorum.watch('local/' || n) FROM generate_series(1, 40) n");
 $greedy = watch_on_proxy('greedy', 30);
 put_keys();
-is(told($greedy, 30), '18 events, 12 ends', 'watches that find no place on the member are told so');
-like(eval { watch_on_proxy('modest', 1); '' } // $@, qr/too many watches/, 'then watch() fails');
+is(told($greedy, 30), '30 events, 0 ends', 'the watches of a proxy need none of them');
+like(eval { watch_on_proxy('modest', PLACES); '' } // $@, qr/too many watches/, 'but the proxy has its own limit');
 $_->finish for $greedy, $local;
 
 $proxy->stop;

@@ -93,7 +93,7 @@ sub all_are_told
 $cluster->sql($member, "SELECT quorum.create_watch('named', 'key')");
 my $named = Watchers->new($cluster->conninfo($member), 1, 'LISTEN named');
 my $relayed = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('key')");
-ok($cluster->wait_until('the relay', sub { $cluster->sql($member, 'SELECT count(*) FROM quorum.watches') == 2 }), 'the member watches for a proxy');
+ok($cluster->wait_until('the relay', sub { $cluster->sql($member, "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.pull'") }), 'the member watches for a proxy');
 
 all_are_told('quarantined', sub { set_fsync('off') });
 $cluster->sql($leader, "SELECT quorum.put('key', 'meanwhile')");

@@ -118,8 +118,7 @@ ok($pulse->heard_until(sub { my @p = $pulse->events; @p && $p[-1]{revision} == $
 
 $watchers->finish;
 ok($proxy->poll_query_until('postgres', 'SELECT count(*) = 2 FROM quorum.watches'), 'watches end with their sessions');
-ok($cluster->wait_until('end on the members', sub { !grep { $cluster->sql($_, "SELECT count(*) FROM quorum.watches") > 2 } $cluster->members }),
-	'on the member too');
+is(join('', map { $cluster->sql($_, 'SELECT count(*) FROM quorum.watches') } $cluster->members), '000', 'none takes a place on a member');
 
 my $one = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true, start_revision => 2, prev_value => true, events => 'PUT')");
 sql("SELECT quorum.put('c/1', 'a'), quorum.put('c/1', 'b'), quorum.delete('c/1')");
@@ -165,7 +164,10 @@ for my $case (
 	$since = sql('SELECT quorum.revision()');
 	sql("SELECT quorum.put('m/0', 'x')");
 	is($moved->settles_at(1), 1, "$what: a watch");
-	my ($silent) = grep { $cluster->sql($_, "SELECT count(*) FROM quorum.watches WHERE key = 'm/'") ne '0' } $cluster->members;
+	my $silent;
+	$cluster->wait_until('the relay', sub {
+		($silent) = grep { $cluster->sql($_, "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.pull'") } $cluster->members;
+		$silent });
 	my $worker = $cluster->worker_pid($silent, 'pg_quorum raft');
 	($healthy) = grep { $_ != $silent } $cluster->members;
 	my $writer = $cluster->session($healthy);

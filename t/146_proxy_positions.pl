@@ -1,5 +1,5 @@
 # The positions of a proxy's watches: after restarts of the proxy and of the member,
-# after a connection that fails at once, and when the cluster is replaced by another.
+# and when the cluster is replaced by another.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -128,31 +128,6 @@ sql(q{SELECT quorum.put('odd'::bytea, '\x81'::bytea), quorum.put('odd'::bytea, '
 heard($watch, 2);
 is_deeply([ map { $_->{value_base64} // $_->{value} } $watch->events ], [ 'gQ==', "\x{20ac}" ],
 	'what the member cannot convert comes in base64');
-
-# This watch() sends an event before it returns.  The first time, its connection then fails.
-# The payloads differ, because NOTIFY drops equal ones within a transaction.
-sql(<<'SQL');
-CREATE SEQUENCE attempts;
-ALTER FUNCTION quorum.watch(bytea, bytea, boolean, bigint, text, boolean) RENAME TO real_watch;
-CREATE FUNCTION quorum.watch(key bytea, range_end bytea, start_revision bigint = 0, events text = NULL,
-	prev_value boolean = false, OUT channel text, OUT revision bigint) LANGUAGE plpgsql AS $$
-BEGIN
-	SELECT * INTO channel, revision FROM quorum.real_watch(key, range_end, false, start_revision, events, prev_value);
-	IF key = 'twice' AND start_revision > 0 THEN
-		PERFORM pg_notify(channel, jsonb_build_object('value', pg_backend_pid(), 'mod_revision', start_revision)::text);
-		PERFORM pg_notify(channel, E'\x81') WHERE nextval('public.attempts') = 1;
-	END IF;
-END $$;
-SQL
-$revision = put('other');
-SKIP:
-{
-	skip 'this minor version does not end a session whose notification fails', 1
-	  unless ($member->psql('postgres', "SET client_encoding = UTF8; LISTEN c; NOTIFY c, E'\\x81'"))[2] =~ /FATAL/;
-	$watch = listener("SELECT quorum.watch('twice', start_revision => $revision)");
-	$member->poll_query_until('postgres', 'SELECT last_value >= 3 FROM attempts') or die 'the relay does not watch again';
-	is(heard($watch, 1), $revision, 'an event comes once if the connection fails while the watch begins');
-}
 
 # ---------------------------------------------------------------------------
 # Other clusters

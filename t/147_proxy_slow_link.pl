@@ -89,7 +89,7 @@ my $writer = $cluster->session(1);
 $cluster->send_to($writer, "SELECT quorum.put('other', '') \\watch 1");
 $others->heard_until(sub { $others->payloads > 0 });
 my $relay = $proxy->safe_psql('postgres', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'");
-my $connection = "SELECT string_agg(DISTINCT pid::text, ' ') FROM quorum.watches";
+my $connection = "SELECT string_agg(pid::text, ' ' ORDER BY pid) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
 my $first = $cluster->sql(1, $connection) or die 'the relay has no session';
 kill('STOP', $relay);
 $cluster->sql(1, "SELECT quorum.put('other', '') FROM generate_series(1, 3)");
@@ -99,7 +99,7 @@ ok(hears_all(), 'a revision arrives that takes longer than a statement may');
 is($cluster->sql(1, $connection), $first, 'on the first connection');
 $cluster->close_session($writer);
 $others->finish;
-$cluster->wait_until('the end of the other watches', sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.watches') == 1 });
+$cluster->wait_until('the end of the other watches', sub { $proxy->safe_psql('postgres', 'SELECT count(*) FROM quorum.watches') == 1 });
 
 my $before = $written;
 write_revisions(100, EVENTS);
@@ -122,6 +122,68 @@ is(scalar(keys %{ { map { ($_ => 1) } @events } }), $written, 'each event has co
 is($listener->settles_at($written), $written, 'once');
 
 $listener->finish;
+
+sub cut_link
+{
+	my $sessions = "FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
+	set_mode('down');
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 60000) $sessions");
+	return;
+}
+
+sub kinds_heard { return join(' ', map { $_->{key} // $_->{type} } $_[0]->events) }
+
+# A watch with one event, and another with a backlog that outlasts many connections
+set_mode('fast');
+my $both = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('k/', prefix => true), quorum.watch('lone')");
+$cluster->sql(1, "SELECT quorum.put('lone', ''), quorum.put('k/0', '')");
+$both->settles_at(2);
+cut_link();
+write_revisions(3, EVENTS);
+$cluster->sql(1, "SELECT quorum.put('lone', '')");
+write_revisions(20, EVENTS);
+set_mode('break');
+$both->heard_until(sub { $both->payloads >= 3 + 23 * EVENTS }, 90);
+is((($both->events)[ 2 + 3 * EVENTS ])->{key}, 'lone', 'no watch waits for the later events of another');
+
+# A revision that is larger than what any connection carries
+my $had = $both->payloads;
+write_revisions(1, 10 * EVENTS);
+ok($both->heard_until(sub { $both->payloads >= $had + 10 * EVENTS }, 60), 'a revision arrives over several connections');
+$both->finish;
+
+# History is compacted while the link is down, but none that a watch lacks
+set_mode('fast');
+$both = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('busy'), quorum.watch('quiet')");
+$cluster->sql(1, "SELECT quorum.put('busy', '') FROM generate_series(1, 3)");
+$both->heard_until(sub { $both->payloads >= 3 });
+cut_link();
+$cluster->sql(1, "SELECT quorum.compact(quorum.revision())");
+$cluster->node(1)->restart;
+$cluster->leader;
+$cluster->sql(1, "SELECT quorum.put('quiet', '')");
+set_mode('fast');
+$both->settles_at(4);
+is(kinds_heard($both), 'busy busy busy quiet', 'a quiet watch is as far as a busy one');
+
+cut_link();
+$cluster->sql(1, "SELECT quorum.put('other', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
+set_mode('fast');
+my $current = $cluster->sql(1, 'SELECT quorum.revision()');
+$proxy->poll_query_until('postgres', "SELECT coalesce(min(told_revision) >= $current, true) FROM quorum.watches");
+$cluster->sql(1, "SELECT quorum.put('quiet', '')");
+$both->settles_at(5);
+is(kinds_heard($both), 'busy busy busy quiet quiet', 'watches outlast a compaction of changes to other keys');
+
+cut_link();
+$cluster->sql(1, "SELECT quorum.put('busy', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
+set_mode('fast');
+$both->heard_until(sub { $both->payloads >= 6 });
+$cluster->sql(1, "SELECT quorum.put('quiet', '')");
+$both->settles_at(7);
+is(kinds_heard($both), 'busy busy busy quiet quiet COMPACTED quiet', 'only a watch that has missed events ends');
+$both->finish;
+
 $proxy->stop;
 kill('TERM', $link_pid);
 $cluster->stop;

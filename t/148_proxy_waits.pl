@@ -102,10 +102,10 @@ $cluster->node($_)->stop('immediate') for $serving, $other;
 like(($proxy->psql('postgres', "SET pg_quorum.request_timeout = 123; SELECT quorum.get('a')"))[2], qr/within 123 ms/,
 	'the member uses the request_timeout of the session');
 
-$cluster->node($last)->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.read_barrier'");
+$cluster->node($last)->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.pull' AND wait_event_type = 'Extension' AND query_start < now() - interval '1s'");
 my $log_end = -s $cluster->node($last)->logfile;
 $proxy->stop('fast');
-my $attempts = () = slurp_file($cluster->node($last)->logfile, $log_end) =~ /LOG: .*SELECT quorum\.read_barrier/g;
+my $attempts = () = slurp_file($cluster->node($last)->logfile, $log_end) =~ /LOG: .*SELECT quorum\.pull/g;
 cmp_ok($attempts, '<=', 1, "the relay does not try each member again when the server shuts down ($attempts attempts)");
 
 $cluster->stop('immediate');

@@ -481,7 +481,6 @@ make_slots(List *rows, Oid store, int64 progress)
 		if (find_slot(named->channel) != NULL)
 			continue;
 		named->spec.told_revision = Max(named->spec.told_revision, progress);
-		named->spec.seen.revision = named->spec.told_revision;
 		watch = registry_add(&named->spec, named->channel, true, store);
 		if (watch == NULL)
 		{

@@ -11,6 +11,8 @@
  * registry always says what has been sent.  After a failure the notifier drops
  * its hub and begins again from the slots, as a new notifier would.
  *
+ * On a proxy the worker is called the relay, and relay.c is its source.
+ *
  * While the worker waits, it has no transaction, and so no snapshot, no
  * transaction id and no lock.  While there are no watches, it only waits for
  * its latch.
@@ -48,6 +50,7 @@
 #include "notify/pace.h"
 #include "notify/payload.h"
 #include "notify/registry.h"
+#include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
@@ -59,6 +62,9 @@
 
 /* Shortest interval at which the progress of named watches is saved */
 #define SAVE_INTERVAL_MS		10000
+
+/* Pause after a relay could not connect to its database */
+#define NO_DATABASE_MS			5000
 
 /* A revision with more notifications is sent in several transactions */
 #define WHOLE_BYTES				(8 * 1024 * 1024)
@@ -123,16 +129,21 @@ notify_register_worker(void)
 {
 	session_install_hook();
 
-	if (proxy_is_on())
-		member_register_worker("pg_quorum relay", "relay_main");
-	else
-		member_register_worker("pg_quorum notifier", "notifier_main");
+	member_register_worker(proxy_is_on() ? "pg_quorum relay" :
+						   "pg_quorum notifier", "notifier_main");
 }
 
 /* ----------------------------------------------------------------
  *	The source
  * ----------------------------------------------------------------
  */
+
+/* 0 while there is no source */
+static int64
+newest_revision(void)
+{
+	return proxy_is_on() ? relay_revision() : member_published_revision();
+}
 
 /*
  * Look at the store, which stays open until close_source().  Returns false if
@@ -141,8 +152,17 @@ notify_register_worker(void)
 static bool
 open_source(void)
 {
-	Relation	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
+	Relation	tree;
 
+	if (proxy_is_on())
+	{
+		if (watch_registry->nused == 0 ||
+			!relay_look(&notifier.source, notifier.store))
+			return false;
+		notifier.published = notifier.source.revision;
+		return true;
+	}
+	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
 	if (tree == NULL)
 		return false;
 	notifier.published = member_published_revision();
@@ -158,7 +178,8 @@ open_source(void)
 static void
 close_source(void)
 {
-	relation_close(notifier.source.tree, AccessShareLock);
+	if (!proxy_is_on())
+		relation_close(notifier.source.tree, AccessShareLock);
 }
 
 /* HubListener.permitted; see also permit_require_payload() */
@@ -168,10 +189,13 @@ is_permitted(HubWatch *hub, const WatchRange *range, void *arg)
 	LocalWatch *watch = arg;
 	Relation	tree = notifier.source.tree;
 
-	return (!watch->named || watch->bare) &&
-		store_check_access(tree, sql_caller_of_role(tree, watch->role),
-						   STORE_READ, range->key, range->key_len, range->end,
-						   range->end_len) == STORE_OK;
+	if (watch->named && !watch->bare)
+		return false;
+	if (proxy_is_on())
+		return relay_permitted(range);
+	return store_check_access(tree, sql_caller_of_role(tree, watch->role),
+							  STORE_READ, range->key, range->key_len,
+							  range->end, range->end_len) == STORE_OK;
 }
 
 /* ----------------------------------------------------------------
@@ -351,7 +375,7 @@ read_registry(uint64 new_id)
 
 		/*
 		 * A quarantined member gets no events.  A named watch continues when
-		 * it is back.  A proxy moves its watches to another member by itself.
+		 * it is back.  A proxy of ca28a80 moves its watches to another member.
 		 */
 		if (watch->hub != NULL && !watch->named && !watch->relayed &&
 			member_is_quarantined())
@@ -487,9 +511,11 @@ queue_batch(void)
 static bool
 has_work(void)
 {
-	return hub_has_work(notifier.hub) ||
-		(hub_watch_count(notifier.hub) > 0 &&
-		 notifier.published != member_published_revision());
+	int64		revision = newest_revision();
+
+	return revision > 0 &&
+		(hub_has_work(notifier.hub) ||
+		 (hub_watch_count(notifier.hub) > 0 && notifier.published != revision));
 }
 
 /* Send one batch.  Errors are logged, and the batch is repeated later. */
@@ -584,6 +610,38 @@ notifier_exit(int code, Datum arg)
 	registry_unlock();
 }
 
+/* Wait for the latch; timeout_ms -1: no timeout */
+static void
+wait_for_call(long timeout_ms)
+{
+	static uint32 wait_event = 0;
+	int			events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
+
+	if (timeout_ms >= 0)
+		events |= WL_TIMEOUT;
+	(void) WaitLatch(MyLatch, events, timeout_ms,
+					 pgq_wait_event(&wait_event, "QuorumNotifier"));
+	ResetLatch(MyLatch);
+}
+
+/*
+ * A relay ends with a FATAL error if the database does not exist.  Then the
+ * next one pauses, so that the errors do not fill the log.
+ */
+static void
+connect_database(void)
+{
+	if (watch_registry->relay_connecting)
+	{
+		ResetLatch(MyLatch);	/* it is set when a process starts */
+		if (!ShutdownRequestPending)
+			wait_for_call(NO_DATABASE_MS);
+	}
+	watch_registry->relay_connecting = proxy_is_on();
+	member_connect_worker();
+	watch_registry->relay_connecting = false;
+}
+
 static void
 notifier_start(void)
 {
@@ -591,7 +649,7 @@ notifier_start(void)
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGINT, PG_SIG_IGN);	/* there is no statement to cancel */
 	BackgroundWorkerUnblockSignals();
-	member_connect_worker();
+	connect_database();
 
 	/* A notification need not survive a crash or reach a standby */
 	SetConfigOption("synchronous_commit", "off", PGC_SUSET, PGC_S_OVERRIDE);
@@ -615,26 +673,21 @@ notifier_start(void)
 	registry_unlock();
 }
 
-/* Wait for the latch; timeout_ms -1: no timeout */
-static void
-wait_for_call(long timeout_ms)
-{
-	static uint32 wait_event = 0;
-	int			events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
-
-	if (timeout_ms >= 0)
-		events |= WL_TIMEOUT;
-	(void) WaitLatch(MyLatch, events, timeout_ms,
-					 pgq_wait_event(&wait_event, "QuorumNotifier"));
-	ResetLatch(MyLatch);
-}
-
 /* Wait until there may be something to send. */
 static void
 wait_for_work(void)
 {
 	if (watch_registry->nused == 0 && notifier.look_at != 0)
-		wait_for_call(-1);
+	{
+		if (proxy_is_on())
+			relay_rest();
+		if (hub_watch_count(notifier.hub) > 0)
+			reset_watches();
+		else
+			wait_for_call(-1);
+	}
+	else if (proxy_is_on() && hub_watch_count(notifier.hub) > 0)
+		wait_for_call(relay_wait());
 	else
 	{
 		if (hub_watch_count(notifier.hub) > 0)
@@ -665,7 +718,7 @@ notifier_main(Datum arg)
 		if (ShutdownRequestPending)
 			break;
 
-		if (member_published_revision() <= 0)
+		if (!proxy_is_on() && member_published_revision() <= 0)
 		{
 			wait_for_call(WATCH_LOOK_MS);	/* the member is not ready yet */
 			continue;
@@ -685,5 +738,7 @@ notifier_main(Datum arg)
 	}
 
 	save_progress();
+	if (proxy_is_on())
+		relay_rest();
 	proc_exit(1);				/* the exit code makes it restart */
 }

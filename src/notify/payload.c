@@ -14,8 +14,8 @@
  * omitted and "truncated" is true.  A key that would still be too long because
  * of its JSON escapes is then written in base64, which always fits.
  *
- * A proxy receives these payloads from a member, whose database can have
- * another encoding.
+ * On a proxy the events come from a member, whose database can have another
+ * encoding.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -27,8 +27,6 @@
 #include "postgres.h"
 
 #include "common/base64.h"
-#include "common/jsonapi.h"
-#include "common/string.h"
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
 
@@ -46,6 +44,15 @@
 StaticAssertDecl((STORE_MAX_KEY_BYTES + 2) / 3 * 4 +
 				 PAYLOAD_FRAME_BYTES <= NOTIFY_MAX_PAYLOAD,
 				 "the longest key must fit in a notification");
+
+/* On a proxy, the encoding of the member's database; otherwise -1 */
+static int	member_encoding = -1;
+
+void
+payload_set_encoding(int encoding)
+{
+	member_encoding = encoding;
+}
 
 /*
  * Does valid text have a character that UTF8 lacks, such as 0x81 in WIN1252?
@@ -85,6 +92,33 @@ payload_is_text(const char *bytes, Size len)
 				return false;
 	}
 	return pbjson_is_text(bytes, len) && !is_untranslatable(bytes, len);
+}
+
+/*
+ * Stored bytes as text of this database.  If they are none, returns false, with
+ * *text in UTF8 if they are text on the member.
+ */
+static bool
+convert_to_text(ProtobufCBinaryData bytes, ProtobufCBinaryData *text)
+{
+	int			encoding = GetDatabaseEncoding();
+	char	   *data = (char *) bytes.data;
+
+	*text = bytes;
+	if (member_encoding < 0 || member_encoding == encoding || bytes.len == 0)
+		return payload_is_text(data, bytes.len);
+	if (member_encoding != PG_UTF8)
+	{
+		data = recode(data, bytes.len, member_encoding, PG_UTF8);
+		if (data == NULL)
+			return false;
+		*text = bytes_of_string(data);
+	}
+	if (encoding != PG_UTF8)
+		data = recode(data, text->len, PG_UTF8, encoding);
+	if (data != NULL)
+		*text = bytes_of_string(data);
+	return data != NULL;
 }
 
 /* The length of the string that append_json_string() writes, without quotes. */
@@ -166,31 +200,34 @@ append_base64(StringInfo buf, const char *bytes, Size len)
 	appendStringInfoChar(buf, '"');
 }
 
-/* Append a member with bytes, as text or in base64. */
+/*
+ * Append a member with bytes, as text or in base64.  Text must not take more
+ * than max_text bytes; 0: no limit.
+ */
 static void
-append_bytes(StringInfo buf, const char *name, const ProtobufCBinaryData *bytes,
-			 bool as_text)
+append_bytes(StringInfo buf, const char *name, ProtobufCBinaryData bytes,
+			 Size max_text)
 {
-	const char *data = (const char *) bytes->data;
+	ProtobufCBinaryData text;
+	bool		is_text = convert_to_text(bytes, &text);
 
-	if (as_text)
+	if (max_text != 0 &&
+		(is_text ? json_length((const char *) text.data, text.len) :
+		 (Size) pg_b64_enc_len((int) text.len)) > max_text)
+	{
+		is_text = false;
+		text = bytes;
+	}
+	if (is_text)
 	{
 		appendStringInfo(buf, ", \"%s\": ", name);
-		append_json_string(buf, data, bytes->len);
+		append_json_string(buf, (const char *) text.data, text.len);
 	}
 	else
 	{
 		appendStringInfo(buf, ", \"%s_base64\": ", name);
-		append_base64(buf, data, bytes->len);
+		append_base64(buf, (const char *) text.data, text.len);
 	}
-}
-
-/* Can the key of a truncated payload be written as a string? */
-static bool
-key_fits(const ProtobufCBinaryData *key, Size max_bytes)
-{
-	return json_length((const char *) key->data, key->len) +
-		PAYLOAD_FRAME_BYTES <= max_bytes;
 }
 
 static void
@@ -217,8 +254,6 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 	const Mvccpb__KeyValue *kv = event->kv;
 	bool		put = event->type == MVCCPB__EVENT__EVENT_TYPE__PUT;
 	const char *head = put ? "{\"type\": \"PUT\"" : "{\"type\": \"DELETE\"";
-	bool		key_is_text = payload_is_text((const char *) kv->key.data,
-											  kv->key.len);
 	const Mvccpb__KeyValue *prev = prev_value ? event->prev_kv : NULL;
 	Size		bytes = kv->key.len + (put ? kv->value.len : 0) +
 		(prev ? prev->value.len : 0);
@@ -228,18 +263,14 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 	if (max_bytes == 0 || bytes <= max_bytes)
 	{
 		appendStringInfoString(&buf, head);
-		append_bytes(&buf, "key", &kv->key, key_is_text);
+		append_bytes(&buf, "key", kv->key, 0);
 		if (put)
-			append_bytes(&buf, "value", &kv->value,
-						 payload_is_text((const char *) kv->value.data,
-										 kv->value.len));
+			append_bytes(&buf, "value", kv->value, 0);
 		else
 			appendStringInfoString(&buf, ", \"value\": null");
 		append_numbers(&buf, kv);
 		if (prev != NULL)
-			append_bytes(&buf, "prev_value", &prev->value,
-						 payload_is_text((const char *) prev->value.data,
-										 prev->value.len));
+			append_bytes(&buf, "prev_value", prev->value, 0);
 		else if (prev_value)
 			appendStringInfoString(&buf, ", \"prev_value\": null");
 		appendStringInfoChar(&buf, '}');
@@ -249,44 +280,23 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 
 	resetStringInfo(&buf);
 	appendStringInfoString(&buf, head);
-	append_bytes(&buf, "key", &kv->key,
-				 key_is_text && key_fits(&kv->key, max_bytes));
+	append_bytes(&buf, "key", kv->key, max_bytes - PAYLOAD_FRAME_BYTES);
 	append_numbers(&buf, kv);
 	appendStringInfoString(&buf, ", \"truncated\": true}");
 	Assert((Size) buf.len <= max_bytes);
 	return buf.data;
 }
 
-/*
- * payload_compacted() -- the last payload of a watch that has missed events
- * because they were compacted.
- */
-char *
-payload_compacted(int64 compact_revision)
-{
-	return psprintf("{\"type\": \"COMPACTED\", \"compact_revision\": " INT64_FORMAT "}",
-					compact_revision);
-}
-
-/*
- * payload_canceled() -- the last payload of a watch that is no longer
- * permitted.
- */
-char *
-payload_canceled(const char *reason)
-{
-	return psprintf("{\"type\": \"CANCELED\", \"reason\": \"%s\"}", reason);
-}
-
 /* payload_end() -- the last payload of a watch whose cursor cannot go on. */
 char *
 payload_end(CursorStatus why, const WatchSource *source)
 {
-	if (why == CURSOR_DENIED)
-		return payload_canceled("permission denied");
-	if (why == CURSOR_STRANDED)
-		return payload_canceled("member has left the cluster");
-	return payload_compacted(Max(source->compacted, 1));
+	if (why == CURSOR_DENIED || why == CURSOR_STRANDED)
+		return psprintf("{\"type\": \"CANCELED\", \"reason\": \"%s\"}",
+						why == CURSOR_DENIED ? "permission denied" :
+						"member has left the cluster");
+	return psprintf("{\"type\": \"COMPACTED\", \"compact_revision\": " INT64_FORMAT "}",
+					Max(source->compacted, 1));
 }
 
 /*
@@ -297,124 +307,4 @@ char *
 payload_revision(int64 revision)
 {
 	return psprintf("{\"revision\": " INT64_FORMAT "}", revision);
-}
-
-/* ----------------------------------------------------------------
- *	Payloads of a member, on a proxy
- * ----------------------------------------------------------------
- */
-
-/* Convert to the database encoding; NULL if that lacks a character */
-static char *
-from_utf8(char *text)
-{
-	int			encoding = GetDatabaseEncoding();
-
-	return encoding == PG_UTF8 ? pstrdup(text) :
-		recode(text, strlen(text), PG_UTF8, encoding);
-}
-
-typedef struct Rewriting
-{
-	StringInfoData buf;
-	const char *name;			/* of the current member */
-	bool		truncate;
-} Rewriting;
-
-static PgqJsonAction
-enter_member(void *state, char *name, bool isnull)
-{
-	((Rewriting *) state)->name = name;
-	PGQ_JSON_ACTION_DONE;
-}
-
-static PgqJsonAction
-rewrite_member(void *state, char *token, JsonTokenType type)
-{
-	Rewriting  *rewriting = state;
-	const char *name = rewriting->name;
-
-	if (rewriting->truncate && (strncmp(name, "value", 5) == 0 ||
-								strncmp(name, "prev_value", 10) == 0 ||
-								strcmp(name, "truncated") == 0))
-		;						/* it is left out */
-	else if (type != JSON_TOKEN_STRING)
-		appendStringInfo(&rewriting->buf, ", \"%s\": %s", name, token);
-	else
-	{
-		char	   *text = from_utf8(token);
-		ProtobufCBinaryData bytes = bytes_of_string(text != NULL ? text : token);
-
-		if (text != NULL && rewriting->truncate &&
-			!key_fits(&bytes, NOTIFY_MAX_PAYLOAD))
-		{
-			text = NULL;
-			bytes = bytes_of_string(token);
-		}
-		append_bytes(&rewriting->buf, name, &bytes, text != NULL);
-	}
-	PGQ_JSON_ACTION_DONE;
-}
-
-/* Convert each member by itself. */
-static char *
-rewrite(char *payload, bool truncate)
-{
-	Rewriting	rewriting = {.truncate = truncate};
-	JsonSemAction actions = {0};
-	JsonLexContext *lex;
-
-	initStringInfo(&rewriting.buf);
-	actions.semstate = &rewriting;
-	actions.object_field_start = enter_member;
-	actions.scalar = rewrite_member;
-#if PG_VERSION_NUM >= 170000
-	lex = makeJsonLexContextCstringLen(NULL, payload, strlen(payload), PG_UTF8,
-									   true);
-#else
-	lex = makeJsonLexContextCstringLen(payload, (int) strlen(payload), PG_UTF8,
-									   true);
-#endif
-	if (pg_parse_json(lex, &actions) != JSON_SUCCESS)
-		elog(ERROR, "payload of a member is not valid JSON");
-	appendStringInfoString(&rewriting.buf,
-						   truncate ? ", \"truncated\": true}" : "}");
-	/* instead of the comma and the space before the first member */
-	rewriting.buf.data[1] = '{';
-	return rewriting.buf.data + 1;
-}
-
-/*
- * payload_from_utf8() -- a member's payload, converted from UTF8 to the
- * database encoding.
- *
- * What this encoding cannot express is written in base64.  A catalog is read,
- * so there must be a transaction.  The result is palloc'd.
- */
-char *
-payload_from_utf8(char *payload)
-{
-	char	   *converted = from_utf8(payload);
-
-	if (converted == NULL)
-		converted = rewrite(payload, false);
-	return strlen(converted) <= NOTIFY_MAX_PAYLOAD ? converted :
-		rewrite(payload, true);
-}
-
-/*
- * payload_number() -- see payload.h.
- *
- * A payload has no nested objects, and its strings have their quotes escaped.
- * So a quoted name with a colon can only be that of a field.  The first field
- * is always "type", so a space comes before any other.
- */
-int64
-payload_number(const char *payload, const char *field)
-{
-	char		name[NAMEDATALEN];
-	int			len = snprintf(name, sizeof(name), " \"%s\": ", field);
-	const char *found = strstr(payload, name);
-
-	return found == NULL ? 0 : strtoi64(found + len, NULL, 10);
 }

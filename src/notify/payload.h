@@ -23,16 +23,13 @@
 /* The results are palloc'd.  With max_bytes 0 the length is not limited. */
 extern char *payload_event(const Mvccpb__Event *event, bool prev_value,
 						   Size max_bytes);
-extern char *payload_compacted(int64 compact_revision);
-extern char *payload_canceled(const char *reason);
 extern char *payload_end(CursorStatus why, const WatchSource *source);
 extern char *payload_revision(int64 revision);
-extern char *payload_from_utf8(char *payload);
+
+/* On a proxy: events come from a database with this encoding */
+extern void payload_set_encoding(int encoding);
 
 /* Can these bytes be written as a JSON string in this database's encoding? */
 extern bool payload_is_text(const char *bytes, Size len);
-
-/* The number in this field of a payload; 0 if it has no such field */
-extern int64 payload_number(const char *payload, const char *field);
 
 #endif							/* PGQ_NOTIFY_PAYLOAD_H */

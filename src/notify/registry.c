@@ -63,13 +63,7 @@ notify_shmem_init(void)
 	pg_atomic_init_u64(&watch_registry->generation, 1);
 	watch_registry->named_generation = 1;
 	watch_registry->next_id = 1;
-
-	/*
-	 * The watches of a proxy are those of one session on a member, which gives
-	 * it this share.  With as many places, the roles of the proxy share them.
-	 */
-	watch_registry->nslots = !proxy_is_on() ? setting_max_watches :
-		setting_max_watches / (SHARE_MULTIPLE + 1) * SHARE_MULTIPLE;
+	watch_registry->nslots = setting_max_watches;
 }
 
 /*
@@ -148,8 +142,6 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->told_revision = spec->told_revision;
 	watch->told_changes = 0;
 	watch->history = spec->history;
-	watch->told_events = 0;
-	watch->seen = spec->seen;
 	strlcpy(watch->channel, channel, NAMEDATALEN);
 	memcpy(watch->bytes, spec->range.key, spec->range.key_len);
 	memcpy(watch->bytes + spec->range.key_len, spec->range.end,

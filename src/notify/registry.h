@@ -27,14 +27,13 @@ typedef enum WatchPayload
 	WATCH_PAYLOAD_REVISION		/* last revision with an event */
 } WatchPayload;
 
-/*
- * On a proxy: which cluster a watch follows, and how far that has come at
- * least.  A field is 0 if it is not known.
- */
+/* On a proxy: which cluster it follows, and how far that has come at least */
 typedef struct ClusterMark
 {
-	uint64		id;
-	int64		applied_index;
+	uint32		epoch;			/* see WatchHistory */
+	int64		kept;			/* see WatchSource */
+	uint64		id;				/* 0: none has been seen */
+	uint64		applied_index;
 	int64		revision;
 } ClusterMark;
 
@@ -47,7 +46,6 @@ typedef struct WatchSpec
 	WatchPayload payload;
 	int64		told_revision;	/* it receives the events after this revision */
 	WatchHistory history;		/* of that; id 0 if it is not known */
-	ClusterMark seen;
 } WatchSpec;
 
 /*
@@ -81,7 +79,7 @@ typedef struct SharedWatch
 {
 	WatchState	state;
 	bool		named;			/* false: it belongs to a session */
-	bool		relayed;		/* that session is one of a proxy */
+	bool		relayed;		/* that session is one of an old proxy */
 	bool		following;		/* it does not have to catch up */
 	bool		prev_value;
 	uint8		kinds;
@@ -96,9 +94,6 @@ typedef struct SharedWatch
 	int64		told_revision;	/* it has received the events up to this, */
 	int64		told_changes;	/* and so many changes of the next revision */
 	WatchHistory history;
-	int64		told_events;	/* on a proxy: events that it has received of the
-								 * next revision that has any */
-	ClusterMark seen;
 	char		channel[NAMEDATALEN];
 	char		bytes[2 * WATCH_MAX_KEY_BYTES]; /* key and end */
 } SharedWatch;
@@ -116,6 +111,7 @@ typedef struct WatchRegistry
 
 	/* the last relay did not reach its database; only the relay uses it */
 	bool		relay_connecting;
+	ClusterMark cluster;
 
 	int			nslots;
 	int			high_water;		/* no slot from here on was ever used */

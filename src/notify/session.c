@@ -43,6 +43,7 @@
 #include "clock.h"
 #include "member/member.h"
 #include "notify/arguments.h"
+#include "notify/named.h"
 #include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
@@ -497,22 +498,26 @@ int64
 session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 					Oid *store)
 {
-	Relation	tree;
 	WatchSource source;
 
-	memset(&spec->history, 0, sizeof(WatchHistory));
-	memset(&spec->seen, 0, sizeof(ClusterMark));
 	if (proxy_is_on())
-		return relay_watch_start(start_revision, spec, named, store);
-	tree = sql_begin_read(start_revision != 0);
-	member_refuse_quarantined();
-	*store = RelationGetRelid(tree);
-	permit_require(tree, &spec->range);
-	watch_source_look(&source, tree);
+	{
+		*store = named_find_store();
+		relay_look_now(&source, *store, &spec->range);
+	}
+	else
+	{
+		Relation	tree = sql_begin_read(start_revision != 0);
+
+		member_refuse_quarantined();
+		*store = RelationGetRelid(tree);
+		permit_require(tree, &spec->range);
+		watch_source_look(&source, tree);
+		sql_end_read(tree);
+	}
 	if (named)
 		permit_require_payload(source.rights != 0, spec->payload);
 	spec->history = source.history;
-	sql_end_read(tree);
 	return start_revision != 0 ? start_revision - 1 : source.revision;
 }
 

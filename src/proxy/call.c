@@ -496,7 +496,8 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 {
 	const char **texts = argument_texts(fcinfo, function);
 	ProxyRequest request = {function->sql, &function->prepared, fcinfo->nargs,
-		texts, kind, add_rows, rows, function->brief, function->awaited};
+		texts, kind, add_rows, rows, function->brief, function->awaited,
+		false};
 
 	/* "from now on" must mean the same if the call is repeated */
 	if (function->is_wait && texts[WAIT_SINCE] == NULL)

@@ -15,6 +15,8 @@
 
 #include "libpq-fe.h"
 
+#include "pull.pb-c.h"
+
 /* What a statement does, which decides how it is treated after a failure */
 typedef enum ProxyStatement
 {
@@ -27,10 +29,6 @@ typedef enum ProxyStatement
 								 * the connection */
 	PROXY_PROCEDURE				/* and begins no transaction before it */
 } ProxyStatement;
-
-/* Called for each notification that the member's session receives */
-typedef void (*ProxyNotificationVisit) (const char *channel,
-										const char *payload);
 
 /*
  * Called for each result, which belongs to the caller of the function.  NULL:
@@ -72,11 +70,8 @@ extern void proxy_execute_prepared(const char *sql, ProxyPrepared *prepared,
 								   ProxyStatement kind, ProxyResultVisit visit,
 								   void *arg);
 
-/*
- * Execute statements without results.  Raises no errors of the member; returns
- * false if it failed, and then the connection may be in any state.
- */
-extern bool proxy_execute_quietly(const char *sql);
+/* Call quorum.pull() as proxy_execute() would; the response is palloc'd */
+extern Quorum__PullResponse *proxy_pull(const Quorum__PullRequest *pull);
 
 /* Does the member's session have a transaction that ends with the local one? */
 extern bool proxy_in_transaction(void);
@@ -87,22 +82,8 @@ extern void proxy_session_init(void);
 /* Give up the connection, for example because it is in an unknown state */
 extern void proxy_disconnect(void);
 
-/*
- * For a worker that listens on the member.
- *
- * proxy_begin_worker() sets who receives notifications, by default the client
- * of this session, and the time after which a member that does not answer a
- * statement counts as lost.  proxy_postpone_limit() gives the member some more
- * seconds from now on, because it is still sending.
- *
- * proxy_listen() waits for notifications, the latch or the timeout.  It
- * returns false if there is no connection any more.  proxy_connection_number()
- * is different for each connection, and 0 if there is none.
- */
-extern void proxy_begin_worker(ProxyNotificationVisit visit, int limit_ms);
-extern void proxy_postpone_limit(void);
-extern bool proxy_listen(long timeout_ms);
-extern uint64 proxy_connection_number(void);
+/* Give it up; the next one is to another member */
+extern void proxy_leave_member(void);
 
 /* The encoding of the member's database.  Connects if necessary. */
 extern int	proxy_member_encoding(void);

@@ -35,9 +35,16 @@ typedef struct ProxyRequest
 	void	   *arg;
 	bool		brief;			/* the member's request timeout limits it */
 	const char *awaited;		/* see proxy_begin_waits() */
+	bool		binary;			/* the format of its rows, if it is prepared */
 } ProxyRequest;
 
 extern void proxy_run(const ProxyRequest *request);
+
+/*
+ * Execute statements without results.  Raises no errors of the member; returns
+ * false if it failed, and then the connection may be in any state.
+ */
+extern bool proxy_execute_quietly(const char *sql);
 
 /* Commit the member's transaction; raises its errors */
 extern void proxy_commit(void);
@@ -75,8 +82,8 @@ extern void proxy_connect(void);
 /* Give it up if it has ended since its last use.  Does not wait. */
 extern void proxy_check_connection(void);
 
-/* Give it up; the next one is to another member */
-extern void proxy_leave_member(void);
+/* Different for each connection, and 0 if there is none */
+extern uint64 proxy_connection_number(void);
 
 /* Is the member's session in a transaction? */
 extern bool proxy_is_open(void);

@@ -83,7 +83,7 @@ copy_message(const PGresult *result)
 	if (message.sqlstate == ERRCODE_UNDEFINED_FUNCTION ||
 		message.sqlstate == ERRCODE_UNDEFINED_COLUMN ||
 		message.sqlstate == ERRCODE_CANNOT_COERCE)
-		message.hint = "The member has another version of the extension.  Run ALTER EXTENSION pg_quorum UPDATE on all members.";
+		message.hint = "The member has another version of the extension.  Install this version, and run ALTER EXTENSION pg_quorum UPDATE on all members.";
 	return message;
 }
 

@@ -25,6 +25,7 @@
 #include "member/shared/session.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "store/pbmem.h"
 
 #include "compat.h"
 
@@ -317,7 +318,7 @@ send_statement(const ProxyRequest *request)
 	if (request->prepared != NULL)
 		sent = PQsendQueryPrepared(conn, request->prepared->name,
 								   request->nparams, request->values, NULL,
-								   NULL, 0);
+								   NULL, request->binary);
 	else
 		sent = PQsendQueryParams(conn, request->sql, request->nparams, NULL,
 								 request->values, NULL, NULL, 0);
@@ -463,9 +464,38 @@ proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
 					   ProxyResultVisit visit, void *arg)
 {
 	ProxyRequest request = {sql, prepared, nparams, values, kind, visit, arg,
-		false, NULL};
+		false, NULL, false};
 
 	proxy_run(&request);
+}
+
+/* ProxyResultVisit */
+static void
+take_pulled(const PGresult *result, void *arg)
+{
+	if (PQntuples(result) > 0)
+		*(ProtobufCMessage **) arg =
+			pb_unpack(&quorum__pull_response__descriptor,
+					  PQgetvalue(result, 0, 0), PQgetlength(result, 0, 0));
+}
+
+Quorum__PullResponse *
+proxy_pull(const Quorum__PullRequest *pull)
+{
+	static ProxyPrepared prepared;
+	ProtobufCMessage *response = NULL;
+	size_t		len;
+	const char *bytes = pb_pack(&pull->base, &len);
+	const char *value = proxy_bytea(bytes, len);
+	ProxyRequest request = {"SELECT quorum.pull($1::bytea)", &prepared, 1, &value,
+	PROXY_READ, take_pulled, &response, true, NULL, true};
+
+	proxy_run(&request);
+	if (response == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROTOCOL_VIOLATION),
+				 errmsg("result of quorum.pull() is malformed")));
+	return (Quorum__PullResponse *) response;
 }
 
 /*

@@ -40,34 +40,14 @@
 /* Time for which a worker still waits for members at shutdown, in ms */
 #define SHUTDOWN_MS				3000
 
-static void pass_to_client(const char *channel, const char *payload);
-
 static WaitEventSet *input_set = NULL;	/* see wait_for_input() */
 static const char *awaited = NULL;	/* see proxy_begin_waits() */
 static ClockTime next_check;	/* see check_session() */
-
-/* see proxy_begin_worker() */
-static ProxyNotificationVisit notification_visit = pass_to_client;
-static int	worker_limit_ms = 0;
-static ClockTime postponed_to = 0;
 
 /* ----------------------------------------------------------------
  *	Limits
  * ----------------------------------------------------------------
  */
-
-void
-proxy_begin_worker(ProxyNotificationVisit visit, int limit_ms)
-{
-	notification_visit = visit;
-	worker_limit_ms = limit_ms;
-}
-
-void
-proxy_postpone_limit(void)
-{
-	postponed_to = clock_plus_ms(clock_now(), PROXY_SHORT_MS);
-}
 
 ProxyLimit
 proxy_short_limit(void)
@@ -82,8 +62,6 @@ proxy_limit(bool brief)
 	int			timeout = setting_request_timeout != DEFAULT_REQUEST_TIMEOUT ?
 		setting_request_timeout : proxy_connection.own_timeout;
 
-	if (worker_limit_ms != 0)
-		return (ProxyLimit) {clock_plus_ms(clock_now(), worker_limit_ms), 0};
 	return (ProxyLimit) {CLOCK_NEVER, brief ? 2 * timeout + PROXY_SHORT_MS : 0};
 }
 
@@ -130,7 +108,6 @@ proxy_end_waits(void)
 	if (input_set != NULL)
 		FreeWaitEventSet(input_set);
 	input_set = NULL;
-	postponed_to = 0;
 }
 
 /*
@@ -224,15 +201,9 @@ proxy_await_connection(Dial *dial, char **problem)
  */
 
 /*
- * ProxyNotificationVisit: pass it on to the client of this session.  It comes
- * from watch_stream(); nothing else makes the member's session listen.
+ * Pass notifications on to the client of this session.  They come from
+ * watch_stream(); nothing else makes the member's session listen.
  */
-static void
-pass_to_client(const char *channel, const char *payload)
-{
-	NotifyMyFrontEnd(channel, payload, MyProcPid);
-}
-
 static void
 pass_notifications(void)
 {
@@ -241,27 +212,12 @@ pass_notifications(void)
 
 	while ((notify = PQnotifies(proxy_connection.conn)) != NULL)
 	{
-		notification_visit(notify->relname, notify->extra);
+		NotifyMyFrontEnd(notify->relname, notify->extra, MyProcPid);
 		PQfreemem(notify);
 		any = true;
 	}
-	if (any && notification_visit == pass_to_client)
+	if (any)
 		pq_flush();
-}
-
-bool
-proxy_listen(long timeout_ms)
-{
-	if (proxy_connection.conn == NULL)
-		return false;
-	(void) wait_once(false, timeout_ms);
-	if (!PQconsumeInput(proxy_connection.conn))
-	{
-		proxy_disconnect();
-		return false;
-	}
-	pass_notifications();
-	return true;
 }
 
 /* A call without a deadline has heard nothing since then: is that too long? */
@@ -292,7 +248,7 @@ proxy_next_result(ProxyLimit limit)
 		pass_notifications();
 		if (!PQisBusy(conn))
 			return PQgetResult(conn);
-		end = limit_at_shutdown(Max(limit.deadline, postponed_to));
+		end = limit_at_shutdown(limit.deadline);
 		left = clock_ms_between(clock_now(), end);
 		if (unsent < 0 || left == 0)
 			return NULL;

@@ -149,6 +149,7 @@ const char *const sql_declarations[] = {
 	"quorum_proclaim_any(bytea, jsonb) int8",
 	"quorum_proclaim_any(text, anyelement) int8",
 	"quorum_proclaim_any(text, jsonb) int8",
+	"quorum_pull(bytea) bytea",
 	"quorum_put_bytea(bytea, bytea, int8, bool, bool) int8",
 	"quorum_put_bytea(text, bytea, int8, bool, bool) int8",
 	"quorum_put_bytea_any(bytea, jsonb, int8, bool, bool) int8",

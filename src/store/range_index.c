@@ -30,6 +30,8 @@
 #include "store/encoding.h"
 #include "store/range_index.h"
 
+static uint64 versions = 0;
+
 /*
  * The end of a range.  For a single key it is the key followed by a zero byte.
  */
@@ -242,6 +244,7 @@ range_index_insert(RangeIndex *index, RangeNode *node)
 	node->left = node->right = NULL;
 	node->last = node;
 	index->root = insert_into(index->root, node);
+	index->version = ++versions;
 }
 
 /*
@@ -252,6 +255,7 @@ void
 range_index_delete(RangeIndex *index, RangeNode *node)
 {
 	index->root = delete_from(index->root, node);
+	index->version = ++versions;
 	node->left = node->right = NULL;
 	node->last = node;
 }

@@ -36,6 +36,8 @@ typedef struct RangeNode
 typedef struct RangeIndex
 {
 	RangeNode  *root;			/* NULL: the index is empty */
+	uint64		version;		/* rises with each change; no other index of
+								 * this process has the same */
 } RangeIndex;
 
 /* Set the range of a node that is not in an index */

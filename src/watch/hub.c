@@ -253,6 +253,21 @@ hub_cursor(const HubWatch *watch)
 }
 
 bool
+hub_is_bare(const HubWatch *watch)
+{
+	return watch->form == FORM_BARE;
+}
+
+/* A watch that asks for compacted revisions ends, whatever they contained. */
+void
+hub_skip(HubWatch *watch, int64 revision)
+{
+	if (hub_is_synced(watch) && watch->target == NULL && !watch->open &&
+		watch->next.revision < revision)
+		watch->next = (StorePosition) {revision, 0};
+}
+
+bool
 hub_is_synced(const HubWatch *watch)
 {
 	return watch->group == watch->hub->synced;
