@@ -219,6 +219,8 @@ SELECT query, regress_reads(query) FROM unnest(ARRAY[
 	$$EXPLAIN SELECT FROM regress_current$$,
 	$$UPDATE regress_current SET day = day$$,
 	$$UPDATE regress_orders SET day = day WHERE id < 9 AND quorum.get('current/order') <> ''$$,
+	$$UPDATE regress_orders SET day = day WHERE current_user IS NOT NULL AND id + 0 = quorum.get('current/order')::int$$,
+	$$UPDATE regress_orders SET day = day WHERE id < 9 AND (id < 0 OR quorum.get('current/order') <> '')$$,
 	$$MERGE INTO regress_orders USING (VALUES (0)) s (n) ON id + n = quorum.get('current/order')::int WHEN MATCHED THEN UPDATE SET day = day$$,
 	$$SELECT FROM regress_orders a LEFT JOIN regress_orders b ON b.id = a.id + quorum.get('current/order')::int WHERE b.day IS NULL$$,
 	$$SELECT FROM regress_orders a WHERE EXISTS (SELECT FROM regress_current c WHERE c.id = a.id)$$,

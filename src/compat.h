@@ -246,9 +246,24 @@ pgq_new_lock_tranche(const char *name)
 
 /* Where a query has the ON clause of MERGE; NULL: in its join tree */
 #if PG_VERSION_NUM >= 170000
+#include "nodes/parsenodes.h"
 #define pgq_merge_condition(query)	(&(query)->mergeJoinCondition)
+
+/* Does the query change rows that its ON clause does not match? */
+static inline bool
+pgq_merges_by_source(const Query *query)
+{
+	for (int i = 0; i < list_length(query->mergeActionList); i++)
+	{
+		if (list_nth_node(MergeAction, query->mergeActionList, i)->matchKind ==
+			MERGE_WHEN_NOT_MATCHED_BY_SOURCE)
+			return true;
+	}
+	return false;
+}
 #else
 #define pgq_merge_condition(query)	NULL
+#define pgq_merges_by_source(query)	false
 #endif
 
 /* 15 declares walkers with empty parentheses, which mean no arguments in C23 */

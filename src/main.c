@@ -18,20 +18,20 @@
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
 
+#include "declarations.h"
 #include "fault.h"
 #include "gateway/gateway.h"
+#include "hooks.h"
 #include "member/member.h"
 #include "member/requests/generation.h"
 #include "member/shmem.h"
 #include "notify/notify.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
-#include "sql/declarations.h"
 #include "sql/pending.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
 #include "store/store.h"
-#include "vacate.h"
 
 #ifdef PG_MODULE_MAGIC_EXT
 PG_MODULE_MAGIC_EXT(.name = "pg_quorum", .version = PGQ_VERSION);
@@ -77,7 +77,7 @@ shmem_startup(void)
 void
 _PG_init(void)
 {
-	sql_install_declaration_check();
+	declarations_install();
 	settings_define();
 	storage_register_rows(sql_raft_log_row, store_mvcc_row);
 	store_register_spaces();
@@ -86,20 +86,12 @@ _PG_init(void)
 		return;
 
 	fault_init();
-	storage_install_ddl_guard();
-	vacate_install();
-	sql_install_publication_hook();
-	sql_install_lock_hook();
-	sql_install_call_hint();
-	sql_install_keys_hook();
-	sql_install_planner_hook();
+	storage_note_preloaded();
+	hooks_install();
 	if (proxy_is_on())
 		proxy_init();
 	else
-	{
-		member_install_session_lease();
 		generation_install();
-	}
 	pending_init();
 	previous_shmem_request = shmem_request_hook;
 	shmem_request_hook = shmem_request;

@@ -31,12 +31,10 @@
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
-#include "libpq/auth.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "postmaster/bgworker.h"
 #include "storage/lmgr.h"
-#include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/backend_status.h"
 
@@ -45,9 +43,6 @@
 #include "settings/settings.h"
 #include "vacate.h"
 #include "compat.h"
-
-static ProcessUtility_hook_type previous_process_utility = NULL;
-static ClientAuthentication_hook_type previous_client_authentication = NULL;
 
 /* Is this one of our background workers, or a connection of another member? */
 static bool
@@ -133,41 +128,33 @@ vacate(LOCKMODE lock)
 	}
 }
 
-static void
-process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-				ProcessUtilityContext context, ParamListInfo params,
-				QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc)
+bool
+vacate_for(Node *stmt, bool top_level)
 {
 	LOCKMODE	lock;
-	const char *name = database_needed(pstmt->utilityStmt, &lock);
-	bool		rename = IsA(pstmt->utilityStmt, RenameStmt);
+	const char *name = database_needed(stmt, &lock);
+	bool		rename = IsA(stmt, RenameStmt);
 	bool		ours = name != NULL && strcmp(name, setting_database) == 0;
 
 	/* PostgreSQL refuses the others in a transaction block */
-	if (ours && (rename || (context == PROCESS_UTILITY_TOPLEVEL &&
-							!IsTransactionBlock())))
+	if (ours && (rename || (top_level && !IsTransactionBlock())))
 		vacate(lock);
-	if (previous_process_utility)
-		previous_process_utility(pstmt, query, read_only_tree, context, params,
-								 env, dest, qc);
-	else
-		standard_ProcessUtility(pstmt, query, read_only_tree, context, params,
-								env, dest, qc);
-	if (ours && rename)
-		ereport(WARNING,
-				(errmsg("this member does not take part in its cluster while database \"%s\" does not exist",
-						setting_database),
-				 errhint("Set pg_quorum.database to the new name and restart the server.")));
+	return ours && rename;
 }
 
-/* Called when a client has been authenticated, or has failed to be */
-static void
-client_authentication(Port *port, int status)
+void
+vacate_warn_of_rename(void)
 {
-	if (previous_client_authentication)
-		previous_client_authentication(port, status);
-	if (status == STATUS_OK &&
-		strcmp(port->database_name, setting_database) == 0 &&
+	ereport(WARNING,
+			(errmsg("this member does not take part in its cluster while database \"%s\" does not exist",
+					setting_database),
+			 errhint("Set pg_quorum.database to the new name and restart the server.")));
+}
+
+void
+vacate_check_login(const Port *port)
+{
+	if (strcmp(port->database_name, setting_database) == 0 &&
 		peer_role_is_member(get_role_oid(port->user_name, true),
 							port->application_name) &&
 		database_is_vacated())
@@ -175,17 +162,4 @@ client_authentication(Port *port, int status)
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("database \"%s\" is being moved, copied, renamed or dropped",
 						setting_database)));
-}
-
-/*
- * Install the hooks.  Called once, from _PG_init(), and only if the library is
- * preloaded.
- */
-void
-vacate_install(void)
-{
-	previous_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = process_utility;
-	previous_client_authentication = ClientAuthentication_hook;
-	ClientAuthentication_hook = client_authentication;
 }

@@ -54,8 +54,6 @@ my ($rc, $out, $err) = $proxy->psql('postgres', "\\set VERBOSITY verbose\nSELECT
 like($err, qr/42704: .*lease does not exist/, 'errors of the member are errors here');
 ($rc, $out, $err) = $proxy->psql('postgres', "\\set VERBOSITY verbose\nSELECT quorum.rejoin()");
 like($err, qr/55000: .*not possible on a proxy/, 'what only a member can do is refused');
-($rc, $out, $err) = $proxy->psql('postgres', 'SELECT quorum.session_lease(10)');
-like($err, qr/HINT: .*make_interval/, 'an argument of another type gets a hint');
 
 # A cancelled call ends on the member too, and the session goes on
 is(px(q{SET statement_timeout = '500ms';

@@ -105,6 +105,8 @@ $cluster->send_to($update, "SET enable_hashjoin = off; SET enable_mergejoin = of
 	UPDATE items i SET note = concat(note, value) FROM quorum.keys k WHERE k.key = i.key AND id <= 200
 	AND (current_setting('app.key', true) IS NULL OR note = quorum.get(current_setting('app.key', true)))
 	AND (id < -9 AND quorum.get('') = '') IS NOT TRUE
+	AND NOT EXISTS (SELECT FROM copy c WHERE c.key = i.key AND length(c.key) < 0 AND c.key || c.key || c.key = quorum.get(current_setting('app.key', true)))
+	AND (id, note) < (1000, quorum.get(''))
 	AND (quorum.get('pointer') IS NOT NULL AND note = quorum.get(quorum.get('pointer'))) IS NOT TRUE
 	AND (current_setting('app.key', true) IS NOT NULL AND note = quorum.get(current_setting('app.key', true))) IS NOT TRUE; SELECT 'updated';");
 $cluster->wait_until('the update waits', sub { px('SELECT count(*) FROM pg_locks WHERE NOT granted') == 1 });

@@ -25,28 +25,21 @@ my $sources = abs_path("$FindBin::RealBin/../test/drivers");
 my $cluster = QuorumCluster->new('drivers', members => 1)->start;
 my $pooler  = Pooler->start($cluster->port(1));
 
-# The hint of the error with which a statement fails
-sub hint_of
-{
-	my (undef, undef, $error) = $cluster->node(1)->psql('postgres', $_[0]);
-	die "no error: $_[0]" unless $error =~ /ERROR/;
-	return $error =~ /^HINT: +(.*)/m ? $1 : '';
-}
-
+# An argument of another type needs the cast that docs/poolers.md names.
 for my $case (
-	[ "SELECT quorum.session_lease(10)",                qr/make_interval/ ],
-	[ "SELECT quorum.lease_grant(1.5::float8)",         qr/make_interval/ ],
-	[ "CALL quorum.wait_lock('a', timeout => 5)",       qr/make_interval/ ],
-	[ "SELECT quorum.increment('a', by => 2::numeric)", qr/counts to bigint/ ],
-	[ 'DO $$ BEGIN PERFORM quorum.lock(7); END $$',     qr/holders to text/ ],
-	[ "SELECT quorum.txn('{}'::json)",                  qr/request to jsonb/ ],
-	[ "SELECT quorum.put('a'::bytea, 'b', lease => 7)", qr/convert_to/ ])
+	[ 'SELECT quorum.session_lease(%s)',           '10',         'make_interval(secs => 10)' ],
+	[ 'SELECT quorum.lease_grant(%s)',             '1.5::float8', 'make_interval(secs => 1.5::float8)' ],
+	[ "CALL quorum.wait_lock('a', timeout => %s)", '5',          'make_interval(secs => 5)' ],
+	[ "SELECT quorum.increment('a', by => %s)",    '2::numeric', '2::numeric::bigint' ],
+	[ 'SELECT quorum.lock(%s)',                    '7',          '7::text' ],
+	[ 'SELECT quorum.txn(%s)',                     "'{}'::json", "'{}'::json::jsonb" ],
+	[ "SELECT quorum.put('b'::bytea, %s)",         '7',          "convert_to(7::text, 'UTF8')" ])
 {
-	like(hint_of($case->[0]), $case->[1], "a hint: $case->[0]");
+	my ($call, $plain, $cast) = @$case;
+	my @errors = map { ($cluster->node(1)->psql('postgres', sprintf($call, $_)))[2] } $plain, $cast;
+	like($errors[0], qr/ERROR: .* does not exist/, "refused: $call with $plain");
+	is($errors[1], '', "accepted with $cast");
 }
-$cluster->sql(1, 'CREATE SCHEMA my_quorum');
-unlike(hint_of($_), qr/to bigint/, "the hint of PostgreSQL: $_")
-  for 'SELECT my_quorum.put(1)', "SELECT abs(quorum.get_kv('a'))", "SELECT quorum.get_kv('a') + 1", 'DROP FUNCTION quorum.put(int)';
 
 test_driver($cluster, $pooler, 'psycopg 3', '/usr/bin/python3', "$sources/python/driver.py", 'psycopg');
 test_driver($cluster, $pooler, 'psycopg2', '/usr/bin/python3', "$sources/python/driver.py", 'psycopg2');

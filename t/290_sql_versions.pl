@@ -96,7 +96,7 @@ sub same_objects
 	return is($difference . $errors, '', $name);
 }
 
-# Adds the declarations of a database to %declared, as lines of src/sql/declarations.c.
+# Adds the declarations of a database to %declared, as lines of src/declarations.c.
 my %declared;
 
 sub note_declarations
@@ -426,7 +426,7 @@ for my $release (releases())
 	$upgraded->stop;
 }
 
-my @listed = map { slurp_file("$top/src/sql/$_") =~ /^\t"(quorum_.*)",$/mg } 'declarations.c', 'first_release.c';
+my @listed = slurp_file("$top/src/declarations.c") =~ /^\t\{"(quorum_.*)", FN_/mg;
 my %listed = map { $_ => 1 } @listed;
 is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');
 SKIP:

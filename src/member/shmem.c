@@ -20,7 +20,6 @@
 #include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/inbox.h"
-#include "member/links/reserve.h"
 #include "member/links/streams.h"
 #include "member/links/token_uses.h"
 #include "member/membership/fence.h"
@@ -77,5 +76,4 @@ member_preload(void)
 	powerloss_preload();
 	streams_preload();
 	wakeup_preload();
-	reserve_install();
 }

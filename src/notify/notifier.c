@@ -121,14 +121,10 @@ PGDLLEXPORT void notifier_main(Datum arg);
 /*
  * notify_register_worker() -- register the notifier; called from _PG_init() if
  * the library is preloaded.
- *
- * Also installs the hook that ends watches after UNLISTEN and DISCARD ALL.
  */
 void
 notify_register_worker(void)
 {
-	session_install_hook();
-
 	member_register_worker(proxy_is_on() ? "pg_quorum relay" :
 						   "pg_quorum notifier", "notifier_main");
 }

@@ -18,4 +18,7 @@ extern Size notify_shmem_size(void);
 extern void notify_shmem_init(void);
 extern void notify_register_worker(void);
 
+/* After UNLISTEN: end the session's watches on a channel; NULL: on all */
+extern void notify_unlisten(const char *channel);
+
 #endif							/* PGQ_NOTIFY_H */

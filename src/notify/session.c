@@ -34,7 +34,6 @@
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
-#include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -44,6 +43,7 @@
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/named.h"
+#include "notify/notify.h"
 #include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
@@ -79,7 +79,6 @@ typedef struct SessionWatch
 
 static List *session_watches = NIL; /* of SessionWatch, in session_context */
 static MemoryContext session_context = NULL;
-static ProcessUtility_hook_type next_ProcessUtility = NULL;
 
 /* ----------------------------------------------------------------
  * End of transactions and of the session
@@ -526,42 +525,11 @@ session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
  * ----------------------------------------------------------------
  */
 
-/* ProcessUtility hook: end watches after UNLISTEN and DISCARD ALL. */
-static void
-session_ProcessUtility(PlannedStmt *pstmt, const char *queryString,
-					   bool readOnlyTree,
-					   ProcessUtilityContext context, ParamListInfo params,
-					   QueryEnvironment *queryEnv, DestReceiver *dest,
-					   QueryCompletion *qc)
+void
+notify_unlisten(const char *channel)
 {
-	Node	   *statement = pstmt->utilityStmt;
-	const char *channel = NULL;
-	bool		unlisten = false;
 	ListCell   *lc;
 
-	/* read the statement before it runs, since it may free its own tree */
-	if (session_watches != NIL)
-	{
-		if (IsA(statement, UnlistenStmt))
-		{
-			unlisten = true;
-			channel = ((UnlistenStmt *) statement)->conditionname;
-			if (channel != NULL)
-				channel = pstrdup(channel);
-		}
-		else if (IsA(statement, DiscardStmt))
-			unlisten = ((DiscardStmt *) statement)->target == DISCARD_ALL;
-	}
-
-	if (next_ProcessUtility != NULL)
-		next_ProcessUtility(pstmt, queryString, readOnlyTree, context, params,
-							queryEnv, dest, qc);
-	else
-		standard_ProcessUtility(pstmt, queryString, readOnlyTree, context,
-								params, queryEnv, dest, qc);
-
-	if (!unlisten)
-		return;
 	foreach(lc, session_watches)
 	{
 		SessionWatch *own = lfirst(lc);
@@ -570,14 +538,6 @@ session_ProcessUtility(PlannedStmt *pstmt, const char *queryString,
 			(channel == NULL || strcmp(own->channel, channel) == 0))
 			mark_dropped(own);
 	}
-}
-
-/* session_install_hook() -- install the hook; called once, if preloaded. */
-void
-session_install_hook(void)
-{
-	next_ProcessUtility = ProcessUtility_hook;
-	ProcessUtility_hook = session_ProcessUtility;
 }
 
 /* ----------------------------------------------------------------

@@ -34,6 +34,4 @@ extern void permit_require_payload(bool auth_enabled, WatchPayload payload);
 extern int64 session_watch_start(int64 start_revision, WatchSpec *spec,
 								 bool named, Oid *store);
 
-extern void session_install_hook(void);
-
 #endif							/* PGQ_NOTIFY_SESSION_H */

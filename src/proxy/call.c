@@ -39,6 +39,7 @@
 #include "utils/typcache.h"
 
 #include "as_text.h"
+#include "declarations.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_lease.h"
 #include "member/shared/procedure.h"
@@ -47,32 +48,6 @@
 #include "store/store.h"
 
 #include "compat.h"
-
-/* Functions that only read, and whose results do not count at the commit */
-static const char *const reads[] = {
-	"get", "get_kv", "range", "count", "history", "changes", "wait",
-	"revision", "compacted_revision", "read_barrier", "leader", "lease_ttl",
-	"wait_confirmed", "hash_kv", "auth_status", "get_status", "get_members",
-	"get_alarms", "get_stat", "get_stat_since", "get_stat_peers", "get_users",
-	"get_roles", "scan_locks", "scan_leases", "export", "user_check_password",
-	"scan_keys"
-};
-
-/* Functions after which the member's session has a lease or a lock */
-static const char *const session_functions[] = {
-	"session_lease", "lock", "try_lock", "unlock", "campaign", "proclaim",
-	"resign", "semaphore_acquire", "semaphore_release"
-};
-
-/*
- * Functions whose duration the request timeout does not limit, because they
- * wait or can read very much.  So it is with those of awaited_by() and with
- * procedures.
- */
-static const char *const long_functions[] = {
-	"range", "count", "history", "changes", "wait", "wait_confirmed", "hash_kv",
-	"scan_locks", "scan_leases", "export", "scan_keys"
-};
 
 /* The position of "since" among the arguments of wait() */
 #define WAIT_SINCE		3
@@ -87,14 +62,11 @@ typedef struct ProxyFunction
 	char	   *name;			/* for messages */
 	char	   *sql;
 	ProxyPrepared prepared;
+	int			traits;
 	ProxyStatement kind;
 	const char *awaited;		/* see ProxyRequest */
-	bool		brief;
-	bool		makes_lease;	/* of the session, if it has none */
-	bool		takes_ttl;		/* of that lease, as its first argument */
-	bool		ends_lease;
+	bool		brief;			/* the request timeout limits its duration */
 	FmgrInfo   *outputs;		/* of the arguments; empty for anyelement */
-	bool		is_wait;
 	bool		procedure;
 	bool		scalar;
 	Oid			result_type;
@@ -110,44 +82,29 @@ typedef struct ProxyFunctionEntry
 	ProxyFunction *function;	/* can be NULL */
 } ProxyFunctionEntry;
 
-static bool
-is_in(const char *name, const char *const *names, int n)
-{
-	int			i;
-
-	for (i = 0; i < n; i++)
-	{
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
 static ProxyStatement
-statement_kind(const char *name, bool procedure)
+statement_kind(int traits, bool procedure)
 {
-	if (strcmp(name, "watch_stream") == 0)
+	if (traits & FN_STREAM)
 		return PROXY_STREAM;
 	if (procedure)
 		return PROXY_PROCEDURE;
-	if (strcmp(name, "assert_token") == 0)
+	if (traits & FN_FENCE)
 		return PROXY_FENCE;
-	if (is_in(name, reads, lengthof(reads)))
+	if (traits & FN_READ)
 		return PROXY_READ;
-	if (is_in(name, session_functions, lengthof(session_functions)))
-		return PROXY_SESSION;
-	return PROXY_WRITE;
+	return traits & FN_SESSION ? PROXY_SESSION : PROXY_WRITE;
 }
 
 /* What a function waits for in a queue; NULL if it does not */
 static const char *
-awaited_by(const char *name)
+awaited_by(int traits)
 {
-	if (strcmp(name, "lock") == 0 || strcmp(name, "acquire") == 0)
+	if (traits & FN_AWAITS_LOCK)
 		return "lock";
-	if (strcmp(name, "campaign") == 0)
+	if (traits & FN_AWAITS_LEADERSHIP)
 		return "leadership";
-	if (strcmp(name, "semaphore_acquire") == 0)
+	if (traits & FN_AWAITS_SEMAPHORE)
 		return "semaphore";
 	return NULL;
 }
@@ -224,16 +181,11 @@ describe(FunctionCallInfo fcinfo, HeapTuple tuple)
 	function->xmin = HeapTupleHeaderGetRawXmin(tuple->t_data);
 	function->tid = tuple->t_self;
 	function->procedure = form->prokind == PROKIND_PROCEDURE;
-	function->kind = statement_kind(name, function->procedure);
-	function->awaited = awaited_by(name);
+	function->traits = function_traits(form->oid);
+	function->kind = statement_kind(function->traits, function->procedure);
+	function->awaited = awaited_by(function->traits);
 	function->brief = !function->procedure && function->awaited == NULL &&
-		!is_in(name, long_functions, lengthof(long_functions));
-	function->takes_ttl = strcmp(name, "session_lease") == 0;
-	function->makes_lease = function->takes_ttl ||
-		strcmp(name, "try_lock") == 0 || function->kind == PROXY_PROCEDURE ||
-		(function->kind == PROXY_SESSION && function->awaited != NULL);
-	function->ends_lease = strcmp(name, "end_session_lease") == 0;
-	function->is_wait = strcmp(name, "wait") == 0 && fcinfo->nargs > WAIT_SINCE;
+		!(function->traits & FN_LONG);
 	function->outputs = palloc0(fcinfo->nargs * sizeof(FmgrInfo));
 
 	initStringInfo(&call);
@@ -481,7 +433,7 @@ expect_lease(FunctionCallInfo fcinfo, const ProxyFunction *function)
 {
 	double		ttl = SESSION_LEASE_TTL;
 
-	if (function->takes_ttl && !PG_ARGISNULL(0))
+	if ((function->traits & FN_TAKES_TTL) && !PG_ARGISNULL(0))
 		ttl = DatumGetFloat8(DirectFunctionCall2(interval_part,
 												 CStringGetTextDatum("epoch"),
 												 PG_GETARG_DATUM(0)));
@@ -500,9 +452,10 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		false};
 
 	/* "from now on" must mean the same if the call is repeated */
-	if (function->is_wait && texts[WAIT_SINCE] == NULL)
+	if ((function->traits & FN_SINCE) && texts[WAIT_SINCE] == NULL)
 		texts[WAIT_SINCE] = revision_text();
-	client_watch_wait(function->awaited != NULL && !function->makes_lease);
+	client_watch_wait(function->awaited != NULL &&
+					  !(function->traits & FN_MAKES_LEASE));
 	PG_TRY();
 	{
 		proxy_run(&request);
@@ -570,13 +523,13 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 												 "pg_quorum proxy row",
 												 ALLOCSET_DEFAULT_SIZES);
 	}
-	if (function->makes_lease)
+	if (function->traits & FN_MAKES_LEASE)
 		expect_lease(fcinfo, function);
 	if (function->procedure)
 		call_procedure(fcinfo, function, &rows);
 	else
 		call_function(fcinfo, function, kind, &rows);
-	if (function->ends_lease)
+	if (function->traits & FN_ENDS_LEASE)
 		proxy_lease_ended();
 	if (rows.store != NULL)
 		return (Datum) 0;

@@ -83,8 +83,8 @@ proxy_check_connection(void)
 }
 
 /* DISCARD ALL: what belonged to the session ends, and nobody misses it */
-static void
-discard_all(void)
+void
+proxy_discard_all(void)
 {
 	proxy_disconnect();
 	proxy_lease_ended();
@@ -102,7 +102,6 @@ end_call(void)
 void
 proxy_session_init(void)
 {
-	session_at_discard(discard_all);
 	session_at_end_of_call(end_call);
 }
 

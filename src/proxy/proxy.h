@@ -41,6 +41,9 @@ extern bool proxy_is_client(void);
 /* Called once, when the library is loaded */
 extern void proxy_init(void);
 
+/* Called after DISCARD ALL */
+extern void proxy_discard_all(void);
+
 extern Size proxy_shmem_size(void);
 extern void proxy_shmem_init(void);
 

@@ -15,13 +15,10 @@
  */
 #include "postgres.h"
 
-#include "tcop/utility.h"
 #include "utils/guc.h"
 
 #include "settings/quantity.h"
 #include "settings/set_command.h"
-
-static ProcessUtility_hook_type previous_process_utility;
 
 static VariableSetStmt *
 assignment_in(Node *statement)
@@ -56,11 +53,8 @@ value_in(Node *statement)
 	return IsA(&constant->val, String) ? &constant->val.sval : NULL;
 }
 
-static void
-process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-				ProcessUtilityContext context, ParamListInfo params,
-				QueryEnvironment *environment, DestReceiver *dest,
-				QueryCompletion *completion)
+PlannedStmt *
+set_command_respell(PlannedStmt *pstmt)
 {
 	const String *value = value_in(pstmt->utilityStmt);
 	char	   *respelt = value == NULL ? NULL :
@@ -71,14 +65,5 @@ process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 		pstmt = copyObject(pstmt);
 		value_in(pstmt->utilityStmt)->sval = respelt;
 	}
-	(previous_process_utility != NULL ? previous_process_utility :
-	 standard_ProcessUtility) (pstmt, query, read_only_tree, context, params,
-							   environment, dest, completion);
-}
-
-void
-set_command_install(void)
-{
-	previous_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = process_utility;
+	return pstmt;
 }

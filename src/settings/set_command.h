@@ -13,6 +13,9 @@
 #ifndef PGQ_SETTINGS_SET_COMMAND_H
 #define PGQ_SETTINGS_SET_COMMAND_H
 
-extern void set_command_install(void);
+#include "nodes/plannodes.h"
+
+/* The statement itself, or a copy with the value as PostgreSQL spells it */
+extern PlannedStmt *set_command_respell(PlannedStmt *pstmt);
 
 #endif							/* PGQ_SETTINGS_SET_COMMAND_H */

@@ -23,7 +23,6 @@
 #include "settings/cluster_setting.h"
 #include "settings/conninfo.h"
 #include "settings/quantity.h"
-#include "settings/set_command.h"
 #include "settings/settings.h"
 #include "settings/token_setting.h"
 #include "settings/url.h"
@@ -334,10 +333,7 @@ settings_define(void)
 	PGC_POSTMASTER : PGC_SIGHUP;
 
 	if (process_shared_preload_libraries_in_progress)
-	{
 		audit_remember();
-		set_command_install();
-	}
 
 	DefineCustomStringVariable("pg_quorum.database",
 							   "Sets the database in which the extension is created.",

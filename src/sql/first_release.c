@@ -29,7 +29,6 @@
 
 #include "proxy/proxy.h"
 #include "sql.h"
-#include "sql/declarations.h"
 #include "sql/pending.h"
 
 #define FORMER_NAME(former, present) \
@@ -118,62 +117,3 @@ SQL_FUNCTION(quorum_scan_keys)
 	sql_sink_end(&keys.sink);
 	return (Datum) 0;
 }
-
-const char *const sql_first_declarations[] = {
-	"quorum_assert_token(bytea, int8, int8) void",
-	"quorum_assert_token(text, int8, int8) void",
-	"quorum_auth_disable() void",
-	"quorum_auth_enable() void",
-	"quorum_campaign_jsonb(bytea, jsonb, interval) int8",
-	"quorum_campaign_jsonb(text, jsonb, interval) int8",
-	"quorum_cas_bytea_jsonb(bytea, int8, jsonb, int8) bool",
-	"quorum_cas_text_jsonb(text, int8, jsonb, int8) bool",
-	"quorum_compact(int8, bool) void",
-	"quorum_drop_watch(name) void",
-	"quorum_export() setof bytea",
-	"quorum_get_status() (text, text, text, text, text, int8, int8, int8, int8, int8, int8, int8, int8, _text, text, text, text)",
-	"quorum_if_value_jsonb(bytea, text, jsonb, bytea, bool) quorum.compare",
-	"quorum_if_value_jsonb(text, text, jsonb, text, bool) quorum.compare",
-	"quorum_lease_revoke(int8) void",
-	"quorum_leave() void",
-	"quorum_member_promote_bigint(int8) void",
-	"quorum_member_promote_text(text) void",
-	"quorum_member_remove_bigint(int8) void",
-	"quorum_member_remove_text(text) void",
-	"quorum_member_update_bigint(int8, text) void",
-	"quorum_member_update_text(text, text) void",
-	"quorum_move_leader_bigint(int8) void",
-	"quorum_move_leader_text(text) void",
-	"quorum_new_cluster() void",
-	"quorum_op_put_jsonb(bytea, jsonb, int8, bool, bool, bool) quorum.op",
-	"quorum_op_put_jsonb(text, jsonb, int8, bool, bool, bool) quorum.op",
-	"quorum_peer_hash(int8) (int4, int8, int8)",
-	"quorum_proclaim(bytea, bytea) void",
-	"quorum_proclaim(text, text) void",
-	"quorum_proclaim_jsonb(bytea, jsonb) void",
-	"quorum_proclaim_jsonb(text, jsonb) void",
-	"quorum_put_bytea_jsonb(bytea, jsonb, int8, bool, bool) int8",
-	"quorum_put_if_absent_bytea_jsonb(bytea, jsonb, int8) bool",
-	"quorum_put_if_absent_text_jsonb(text, jsonb, int8) bool",
-	"quorum_put_sequential_bytea_jsonb(bytea, jsonb, int8) bytea",
-	"quorum_put_sequential_text_jsonb(text, jsonb, int8) text",
-	"quorum_put_text_jsonb(text, jsonb, int8, bool, bool) int8",
-	"quorum_rejoin() void",
-	"quorum_role_add(text) void",
-	"quorum_role_delete(text) void",
-	"quorum_role_grant_permission(text, text, bytea, bytea, bool) void",
-	"quorum_role_grant_permission(text, text, text, text, bool) void",
-	"quorum_role_revoke_permission(text, bytea, bytea, bool) void",
-	"quorum_role_revoke_permission(text, text, text, bool) void",
-	"quorum_scan_locks() setof (bytea, int8, int8, int8)",
-	"quorum_stat_reset() void",
-	"quorum_swap_bytea_jsonb(bytea, jsonb, int8) (bytea, bytea, int8, int8, int8, int8)",
-	"quorum_swap_text_jsonb(text, jsonb, int8) (text, text, int8, int8, int8, int8)",
-	"quorum_user_add(text, text) void",
-	"quorum_user_change_password(text, text) void",
-	"quorum_user_delete(text) void",
-	"quorum_user_grant_role(text, text) void",
-	"quorum_user_map(name, text) void",
-	"quorum_user_revoke_role(text, text) void",
-	NULL
-};

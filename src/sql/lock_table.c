@@ -35,15 +35,12 @@
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
 #include "rewrite/rewriteHandler.h"
-#include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "compat.h"
 #include "sql.h"
-
-static ProcessUtility_hook_type previous_process_utility = NULL;
 
 static void check_relation(Oid relid, List *views);
 
@@ -204,30 +201,11 @@ check_early_locks(Node *node)
 	}
 }
 
-static void
-process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-				ProcessUtilityContext context, ParamListInfo params,
-				QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc)
-{
-	if (IsA(pstmt->utilityStmt, LockStmt))
-		check_lock(castNode(LockStmt, pstmt->utilityStmt));
-	else
-		check_early_locks(pstmt->utilityStmt);
-	if (previous_process_utility)
-		previous_process_utility(pstmt, query, read_only_tree, context, params,
-								 env, dest, qc);
-	else
-		standard_ProcessUtility(pstmt, query, read_only_tree, context, params,
-								env, dest, qc);
-}
-
-/*
- * sql_install_lock_hook() -- called once, from _PG_init(), and only if the
- * library is preloaded.
- */
 void
-sql_install_lock_hook(void)
+sql_check_table_locks(Node *statement)
 {
-	previous_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = process_utility;
+	if (IsA(statement, LockStmt))
+		check_lock(castNode(LockStmt, statement));
+	else
+		check_early_locks(statement);
 }

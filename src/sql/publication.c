@@ -22,13 +22,9 @@
 
 #include "commands/extension.h"
 #include "commands/trigger.h"
-#include "nodes/parsenodes.h"
 #include "replication/logicalworker.h"
-#include "tcop/utility.h"
 
 #include "sql.h"
-
-static ProcessUtility_hook_type previous_process_utility = NULL;
 
 /*
  * skip_replicated_row(): trigger before each row.
@@ -53,34 +49,12 @@ quorum_skip_replicated_row(PG_FUNCTION_ARGS)
 						   trigger->tg_newtuple : trigger->tg_trigtuple);
 }
 
-static void
-process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-				ProcessUtilityContext context, ParamListInfo params,
-				QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc)
+void
+sql_note_publication(void)
 {
-	bool		publishes_ours = IsA(pstmt->utilityStmt, CreatePublicationStmt) &&
-		castNode(CreatePublicationStmt, pstmt->utilityStmt)->for_all_tables;
-
-	if (previous_process_utility)
-		previous_process_utility(pstmt, query, read_only_tree, context, params,
-								 env, dest, qc);
-	else
-		standard_ProcessUtility(pstmt, query, read_only_tree, context, params,
-								env, dest, qc);
-	if (publishes_ours && OidIsValid(get_extension_oid("pg_quorum", true)))
+	if (OidIsValid(get_extension_oid("pg_quorum", true)))
 		ereport(NOTICE,
 				(errmsg("publication includes the tables of the extension pg_quorum"),
 				 errdetail("Subscribers skip their rows, but the tables must exist there."),
 				 errhint("Create the extension in the subscriber's database too, or publish the schemas of your tables, with FOR TABLES IN SCHEMA.")));
-}
-
-/*
- * sql_install_publication_hook() -- called once, from _PG_init(), and only if
- * the library is preloaded.
- */
-void
-sql_install_publication_hook(void)
-{
-	previous_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = process_utility;
 }

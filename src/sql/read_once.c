@@ -16,8 +16,9 @@
  *
  * There is one exception.  To recheck a row that was updated concurrently,
  * PostgreSQL executes all InitPlans.  "$1 IS NULL OR v = quorum.get($1)" would
- * then fail.  So in a statement that can recheck rows, a read stays as it is if
- * another condition may guard it.
+ * then fail.  So a statement that can recheck rows gets an InitPlan only for a
+ * read without which no row is used: that has been executed before any recheck.
+ * Where this is not evident, the read stays as it is.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -28,44 +29,61 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/transam.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_language.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/optimizer.h"
-#include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
+#include "declarations.h"
 #include "sql/read_once.h"
 
 #include "compat.h"
 
-/* Without the extension, a user can own the schema, but write no C function */
-static bool
-is_read(Oid function)
+/* Where a node is, as far as rechecks are concerned */
+typedef enum Place
 {
-	static const char *const reads[] = {"get", "get_kv", "count", "revision"};
-	HeapTuple	tuple;
-	Form_pg_proc form;
-	bool		found = false;
-	size_t		i;
+	PLACE_NO_RECHECK,
+	PLACE_CONDITION,			/* true for every row that is used */
+	PLACE_OPERAND,				/* evaluated for every such row */
+	PLACE_OPTIONAL				/* a row may be used without it */
+} Place;
 
-	if (function < FirstNormalObjectId)
-		return false;
-	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	form = (Form_pg_proc) GETSTRUCT(tuple);
-	for (i = 0; i < lengthof(reads); i++)
-		found = found || strcmp(NameStr(form->proname), reads[i]) == 0;
-	found = found && form->prolang == ClanguageId &&
-		form->pronamespace == get_namespace_oid("quorum", true);
-	ReleaseSysCache(tuple);
-	return found;
+typedef struct Walk
+{
+	Place		place;
+	bool		may_scan_keys;
+} Walk;
+
+/*
+ * Does this node evaluate all its operands, and depend on nothing else?  A type
+ * that is missing here only leaves a read as it is.
+ */
+static bool
+is_plain(const Node *node)
+{
+	switch (nodeTag(node))
+	{
+		case T_ArrayExpr:
+		case T_CoerceViaIO:
+		case T_CollateExpr:
+		case T_Const:
+		case T_DistinctExpr:
+		case T_FieldSelect:
+		case T_FuncExpr:
+		case T_List:
+		case T_NamedArgExpr:
+		case T_NullIfExpr:
+		case T_NullTest:
+		case T_OpExpr:
+		case T_RelabelType:
+		case T_ScalarArrayOpExpr:
+		case T_SQLValueFunction:
+			return true;
+		default:
+			return false;
+	}
 }
 
 /* check_function_callback */
@@ -73,7 +91,7 @@ static bool
 is_volatile_except_read(Oid function, void *arg)
 {
 	return func_volatile(function) == PROVOLATILE_VOLATILE &&
-		!is_read(function);
+		!(function_traits(function) & FN_ONCE);
 }
 
 /* Can this expression differ from row to row?  In doubt it can. */
@@ -82,44 +100,42 @@ varies(Node *node, void *arg)
 {
 	if (node == NULL)
 		return false;
-	switch (nodeTag(node))
-	{
-		case T_Param:
-			return ((Param *) node)->paramkind != PARAM_EXTERN;
-		case T_CoalesceExpr:
-		case T_CoerceViaIO:
-		case T_CollateExpr:
-		case T_Const:
-		case T_FieldSelect:
-		case T_FuncExpr:
-		case T_List:
-		case T_NamedArgExpr:
-		case T_NullIfExpr:
-		case T_OpExpr:
-		case T_RelabelType:
-		case T_SQLValueFunction:
-			if (check_functions_in_node(node, is_volatile_except_read, arg))
-				return true;
-			return expression_tree_walker(node, pgq_walker(varies), arg);
-		default:
-			return true;
-	}
+	if (IsA(node, Param))
+		return ((Param *) node)->paramkind != PARAM_EXTERN;
+	return !(is_plain(node) || IsA(node, CoalesceExpr)) ||
+		check_functions_in_node(node, is_volatile_except_read, arg) ||
+		expression_tree_walker(node, pgq_walker(varies), arg);
 }
 
 bool
 is_fixed_read(Node *node)
 {
-	return IsA(node, FuncExpr) && is_read(((FuncExpr *) node)->funcid) &&
+	return IsA(node, FuncExpr) &&
+		(function_traits(((FuncExpr *) node)->funcid) & FN_ONCE) &&
 		!varies(node, NULL);
 }
 
-/* Does not look into subqueries */
+/*
+ * Does not look into subqueries.  Every statement comes here, so the usual
+ * nodes do without PostgreSQL's walker.
+ */
 static bool
 contains_fixed_read(Node *node, void *arg)
 {
-	return node != NULL &&
-		(is_fixed_read(node) ||
-		 expression_tree_walker(node, pgq_walker(contains_fixed_read), arg));
+	ListCell   *cell;
+
+	if (node == NULL || IsA(node, Var) || IsA(node, Const))
+		return false;
+	if (!IsA(node, OpExpr))
+		return is_fixed_read(node) ||
+			expression_tree_walker(node, pgq_walker(contains_fixed_read), arg);
+	check_stack_depth();
+	foreach(cell, ((OpExpr *) node)->args)
+	{
+		if (contains_fixed_read(lfirst(cell), arg))
+			return true;
+	}
+	return false;
 }
 
 /* (SELECT call) */
@@ -139,82 +155,116 @@ as_subquery(Node *call)
 	return (Node *) link;
 }
 
-/*
- * Can this node leave a read unevaluated for a row that the statement uses?  An
- * AND can, below an outer join.  But most conditions have an AND, so it counts
- * only with a part like "$1 IS NOT NULL", and a read in another part.
- */
-static bool
-can_guard(Node *node)
+/* The place of a node's children */
+static Place
+place_below(const Node *node, Place place)
 {
-	List	   *parts;
-	ListCell   *cell;
-
-	if (!is_andclause(node))
-		return IsA(node, BoolExpr) || IsA(node, CaseExpr) ||
-			IsA(node, CoalesceExpr) || IsA(node, BooleanTest);
-	parts = ((BoolExpr *) node)->args;
-	foreach(cell, parts)
-	{
-		Node	   *part = lfirst(cell);
-
-		if (!contain_var_clause(part) && !checkExprHasSubLink(part) &&
-			contains_fixed_read((Node *) list_delete_ptr(list_copy(parts),
-														 part), NULL))
-			return true;
-	}
-	return false;
+	if (place == PLACE_NO_RECHECK || place == PLACE_OPTIONAL)
+		return place;
+	if (place == PLACE_CONDITION &&
+		(IsA(node, List) || IsA(node, JoinExpr) || IsA(node, FromExpr) ||
+		 is_andclause(node) ||
+		 (IsA(node, SubLink) &&
+		  ((const SubLink *) node)->subLinkType == ANY_SUBLINK)))
+		return PLACE_CONDITION;
+	return is_plain(node) ? PLACE_OPERAND : PLACE_OPTIONAL;
 }
 
-/* rechecks points to a bool: can the statement recheck rows? */
 static Node *
-replace_fixed_reads(Node *node, void *rechecks)
+replace_fixed_reads(Node *node, void *place)
 {
-	if (node == NULL || (*(bool *) rechecks && can_guard(node)))
+	Place		below;
+
+	if (node == NULL || *(Place *) place == PLACE_OPTIONAL)
 		return node;
 	if (is_fixed_read(node))
 		return as_subquery(node);
+	below = place_below(node, *(Place *) place);
 	return expression_tree_mutator(node, pgq_mutator(replace_fixed_reads),
-								   rechecks);
+								   &below);
 }
 
 /* Replace the reads in a part of the query */
-static Node *
-replace_in_query(Query *query, Node *part, bool rechecks)
+static void
+replace_in_query(Query *query, Node **part, Place place)
 {
-	if (!contains_fixed_read(part, NULL))
-		return part;
+	if (*part == NULL || !contains_fixed_read(*part, NULL))
+		return;
 	query->hasSubLinks = true;
-	return replace_fixed_reads(part, &rechecks);
+	*part = replace_fixed_reads(*part, &place);
 }
 
-static bool
-visit_queries(Node *node, void *outer_rechecks)
-{
-	Query	   *query = (Query *) node;
-	Node	  **merge;
-	bool		rechecks;
+static void visit_query(Query *query, Place place, Walk *walk);
 
-	if (node == NULL)
+/* Visit the subqueries in an expression */
+static bool
+visit_sublinks(Node *node, void *arg)
+{
+	Walk	   *walk = arg;
+	Place		place = walk->place;
+
+	if (node == NULL || IsA(node, Var) || IsA(node, Const))
 		return false;
-	if (!IsA(node, Query))
-		return expression_tree_walker(node, pgq_walker(visit_queries),
-									  outer_rechecks);
-	rechecks = *(bool *) outer_rechecks || query->rowMarks != NIL ||
-		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT);
-	(void) query_tree_walker(query, pgq_walker(visit_queries), &rechecks, 0);
-	query->jointree = (FromExpr *)
-		replace_in_query(query, (Node *) query->jointree, rechecks);
-	merge = pgq_merge_condition(query);
-	if (merge != NULL)
-		*merge = replace_in_query(query, *merge, rechecks);
+	if (IsA(node, Query))
+		visit_query((Query *) node, place, walk);
+	else
+	{
+		/* the planner makes an outer join of NOT EXISTS */
+		if (place == PLACE_CONDITION && is_notclause(node))
+			walk->place = PLACE_OPTIONAL;
+		(void) expression_tree_walker(node, pgq_walker(visit_sublinks), walk);
+	}
+	walk->place = place;
 	return false;
 }
 
-void
+/* The planner can merge a subquery into its parent, whose place it has then */
+static void
+visit_query(Query *query, Place place, Walk *walk)
+{
+	Node	  **merge = pgq_merge_condition(query);
+	bool		has_subqueries = query->hasSubLinks || query->cteList != NIL;
+	bool		has_outer_join = pgq_merges_by_source(query);
+	Place		in_joins;
+	ListCell   *cell;
+
+	foreach(cell, query->rtable)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		has_subqueries |= entry->subquery != NULL;
+		has_outer_join |= entry->jointype != JOIN_INNER;
+		/* a function in FROM can be inlined */
+		walk->may_scan_keys |= entry->relkind == RELKIND_FOREIGN_TABLE ||
+			entry->rtekind == RTE_FUNCTION;
+	}
+	if (query->rowMarks != NIL ||
+		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT))
+		place = PLACE_CONDITION;
+	in_joins = place == PLACE_CONDITION && has_outer_join ?
+		PLACE_OPTIONAL : place;
+
+	if (has_subqueries)
+	{
+		walk->place = in_joins;
+		(void) query_tree_walker(query, pgq_walker(visit_sublinks), walk,
+								 QTW_IGNORE_JOINALIASES);
+	}
+	replace_in_query(query, &query->jointree->quals, place);
+	foreach(cell, query->jointree->fromlist)
+	{
+		if (!IsA(lfirst(cell), RangeTblRef))
+			replace_in_query(query, (Node **) &lfirst(cell), in_joins);
+	}
+	if (merge != NULL)
+		replace_in_query(query, merge, in_joins);
+}
+
+bool
 read_once_in_conditions(Query *query)
 {
-	bool		rechecks = false;
+	Walk		walk = {PLACE_NO_RECHECK, false};
 
-	(void) visit_queries((Node *) query, &rechecks);
+	visit_query(query, PLACE_NO_RECHECK, &walk);
+	return walk.may_scan_keys;
 }

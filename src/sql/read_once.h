@@ -18,13 +18,14 @@
 /*
  * In the WHERE and ON clauses of a query and its subqueries, turn each read
  * whose arguments are the same for all rows into a subquery.  Changes the
- * query in place, before it is planned.
+ * query in place, before it is planned.  Returns false if the walk has shown
+ * that the query cannot scan quorum.keys.
  */
-extern void read_once_in_conditions(Query *query);
+extern bool read_once_in_conditions(Query *query);
 
 /*
- * Is this a call of get(), get_kv(), count() or revision() whose arguments are
- * the same for all rows?
+ * Is this a call of a function with FN_ONCE whose arguments are the same for
+ * all rows?
  */
 extern bool is_fixed_read(Node *node);
 

@@ -18,11 +18,9 @@
 #include "utils/jsonb.h"
 
 #include "command.pb-c.h"
+#include "declarations.h"
 #include "storage/storage.h"
 #include "store/store.h"
-
-/* Version of the SQL interface, as in control/pg_quorum.control */
-#define SQL_VERSION		"1.1"
 
 /* SQL types of keys and values */
 typedef enum SqlForm
@@ -318,30 +316,19 @@ extern void sql_require_peer(void);
  * ----------------------------------------------------------------
  */
 
-/* Called from _PG_init() */
-extern void sql_install_publication_hook(void);
+/* After CREATE PUBLICATION ... FOR ALL TABLES */
+extern void sql_note_publication(void);
 
 /* ----------------------------------------------------------------
  *	Locks on the extension's tables (lock_table.c)
  * ----------------------------------------------------------------
  */
 
-/* Called from _PG_init() */
-extern void sql_install_lock_hook(void);
+/* ERROR 42501 if this utility statement would lock them without the right */
+extern void sql_check_table_locks(Node *statement);
 
 /* keys_plan.c: tell the planner that the keys of quorum.keys are unique */
 extern void sql_install_keys_hook(void);
-
-/* planner.c: reads in conditions, and the joins of a proxy */
-extern void sql_install_planner_hook(void);
-
-/* ----------------------------------------------------------------
- *	The hint for arguments of other types (call_hint.c)
- * ----------------------------------------------------------------
- */
-
-/* Called from _PG_init() */
-extern void sql_install_call_hint(void);
 
 /* ----------------------------------------------------------------
  *	Operation (operation.c)

@@ -25,20 +25,24 @@
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
-#include "tcop/utility.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "am.h"
 
-static ProcessUtility_hook_type previous_process_utility = NULL;
-static bool installed = false;
+static bool preloaded = false;
+
+void
+storage_note_preloaded(void)
+{
+	preloaded = true;
+}
 
 /* Was the library loaded by shared_preload_libraries? */
 bool
 storage_preloaded(void)
 {
-	return installed;
+	return preloaded;
 }
 
 /*
@@ -159,43 +163,17 @@ check_set_schema(AlterObjectSchemaStmt *stmt)
 		storage_refuse("set the schema of", stmt->relation->relname);
 }
 
-static void
-guard_process_utility(PlannedStmt *pstmt, const char *query_string,
-					  bool read_only_tree, ProcessUtilityContext context,
-					  ParamListInfo params, QueryEnvironment *query_env,
-					  DestReceiver *dest, QueryCompletion *qc)
-{
-	Node	   *stmt = pstmt->utilityStmt;
-
-	if (!creating_extension && !IsBinaryUpgrade)
-	{
-		if (IsA(stmt, AlterTableStmt))
-			check_alter_table((AlterTableStmt *) stmt);
-		else if (IsA(stmt, TruncateStmt))
-			check_truncate((TruncateStmt *) stmt);
-		else if (IsA(stmt, RenameStmt))
-			check_rename((RenameStmt *) stmt);
-		else if (IsA(stmt, AlterObjectSchemaStmt))
-			check_set_schema((AlterObjectSchemaStmt *) stmt);
-	}
-	if (previous_process_utility != NULL)
-		previous_process_utility(pstmt, query_string, read_only_tree, context,
-								 params, query_env, dest, qc);
-	else
-		standard_ProcessUtility(pstmt, query_string, read_only_tree, context,
-								params, query_env, dest, qc);
-}
-
-/*
- * Install the hook.  Called once, from _PG_init() when the library is
- * preloaded.
- */
 void
-storage_install_ddl_guard(void)
+storage_check_ddl(Node *stmt)
 {
-	if (installed)
+	if (creating_extension || IsBinaryUpgrade)
 		return;
-	installed = true;
-	previous_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = guard_process_utility;
+	if (IsA(stmt, AlterTableStmt))
+		check_alter_table((AlterTableStmt *) stmt);
+	else if (IsA(stmt, TruncateStmt))
+		check_truncate((TruncateStmt *) stmt);
+	else if (IsA(stmt, RenameStmt))
+		check_rename((RenameStmt *) stmt);
+	else if (IsA(stmt, AlterObjectSchemaStmt))
+		check_set_schema((AlterObjectSchemaStmt *) stmt);
 }

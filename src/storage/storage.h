@@ -89,11 +89,13 @@ typedef void (*StorageReport) (const char *relation, BlockNumber block,
 extern void storage_check(Relation rel, StorageKind kind, StorageReport report,
 						  void *arg);
 
+/* Called from _PG_init() if the library is preloaded */
+extern void storage_note_preloaded(void);
+
 /*
- * Install the hook that refuses DDL which no access method callback can
- * prevent (SET ACCESS METHOD, SET UNLOGGED ...). Call it once, from _PG_init()
- * when the library is preloaded.
+ * Before a utility statement: refuse the DDL on our tables that no callback of
+ * an access method can prevent (SET ACCESS METHOD, SET UNLOGGED ...).
  */
-extern void storage_install_ddl_guard(void);
+extern void storage_check_ddl(Node *stmt);
 
 #endif							/* PGQ_STORAGE_H */

@@ -18,6 +18,7 @@
 #include "fmgr.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
 #include "utils/tuplestore.h"
@@ -68,12 +69,25 @@ tree_row(TupleDesc desc, const TreeItem *item, Datum *values, bool *isnull)
 	return true;
 }
 
+static void
+process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
+				ProcessUtilityContext context, ParamListInfo params,
+				QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc)
+{
+	storage_check_ddl(pstmt->utilityStmt);
+	standard_ProcessUtility(pstmt, query, read_only_tree, context, params, env,
+							dest, qc);
+}
+
 void
 _PG_init(void)
 {
 	storage_register_rows(log_row, tree_row);
 	if (process_shared_preload_libraries_in_progress)
-		storage_install_ddl_guard();
+	{
+		storage_note_preloaded();
+		ProcessUtility_hook = process_utility;
+	}
 }
 
 /* splitmix64 */

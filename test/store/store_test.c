@@ -39,7 +39,7 @@ _PG_init(void)
 	storage_register_rows(NULL, store_mvcc_row);
 	store_register_spaces();
 	if (process_shared_preload_libraries_in_progress)
-		storage_install_ddl_guard();
+		storage_note_preloaded();
 }
 
 /* A memory context for one test, deleted at its end */

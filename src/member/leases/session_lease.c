@@ -124,19 +124,13 @@ give_up_at_exit(int code, Datum arg)
 	give_up();
 }
 
-static void
-end_lease(void)
-{
-	ends++;
-	give_up();
-}
-
 bool
 member_end_session_lease(void)
 {
 	bool		had = own_lease != NULL;
 
-	end_lease();
+	ends++;
+	give_up();
 	return had;
 }
 
@@ -151,12 +145,6 @@ member_lose_session_lease(int64 id)
 {
 	if (own_lease != NULL && own_lease->id == id)
 		give_up();
-}
-
-void
-member_install_session_lease(void)
-{
-	session_at_discard(end_lease);
 }
 
 /* ---------- a session's lease ---------- */

@@ -58,7 +58,4 @@ extern uint64 member_session_lease_ends(void);
  */
 extern void member_lose_session_lease(int64 id);
 
-/* called when the library is loaded: DISCARD ALL ends the lease */
-extern void member_install_session_lease(void);
-
 #endif							/* PGQ_MEMBER_SESSION_LEASE_H */

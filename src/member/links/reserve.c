@@ -23,7 +23,6 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
-#include "libpq/auth.h"
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
 #include "replication/walsender.h"
@@ -36,8 +35,6 @@
 #include "member/shared/initial.h"
 #include "member/shared/shared.h"
 #include "compat.h"
-
-static ClientAuthentication_hook_type previous_client_authentication = NULL;
 
 /*
  * How many connections do the other members still need here?
@@ -70,16 +67,13 @@ may_use_reserve(Oid role)
 	return superuser_arg(role) || pgq_may_use_reserved_connections(role);
 }
 
-/* Called when a client has been authenticated, or has failed to be */
-static void
-client_authentication(Port *port, int status)
+void
+reserve_check_login(const Port *port)
 {
 	int			missing;
 	Oid			role;
 
-	if (previous_client_authentication)
-		previous_client_authentication(port, status);
-	if (status != STATUS_OK || am_walsender)
+	if (am_walsender)
 		return;
 	missing = connections_missing();
 	if (missing <= 0 ||
@@ -92,14 +86,4 @@ client_authentication(Port *port, int status)
 		ereport(FATAL,
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				 errmsg("remaining connection slots are reserved for other members of the cluster")));
-}
-
-/*
- * reserve_install() -- install the hook.  Called once, in the postmaster.
- */
-void
-reserve_install(void)
-{
-	previous_client_authentication = ClientAuthentication_hook;
-	ClientAuthentication_hook = client_authentication;
 }

@@ -13,6 +13,9 @@
 #ifndef PGQ_MEMBER_RESERVE_H
 #define PGQ_MEMBER_RESERVE_H
 
-extern void reserve_install(void);
+#include "libpq/libpq-be.h"
+
+/* FATAL for a client that would take a connection which a member needs */
+extern void reserve_check_login(const Port *port);
 
 #endif							/* PGQ_MEMBER_RESERVE_H */

@@ -27,12 +27,6 @@ extern void session_check_client(void);
 extern void session_refuse_parallel_worker(void);
 
 /*
- * Have a function called after each DISCARD ALL, which connection poolers use
- * to reset a session.  Called when the library is loaded, for one function.
- */
-extern void session_at_discard(void (*callback) (void));
-
-/*
  * Have one function called whenever an SQL function of the extension has
  * succeeded.  It warns the client of locks that the session has lost.
  */

@@ -10,13 +10,13 @@
  *
  * The function manager asks needs_fmgr_hook about each function that a
  * statement prepares to call, before it looks for the C symbol.  The check is
- * made there, so it costs a statement one lookup in a hash table for each
+ * made there, so it costs a statement one lookup in an array for each
  * function, and the calls nothing.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/declaration_check.c
+ *	  src/declaration_check.c
  *
  *-------------------------------------------------------------------------
  */
@@ -36,24 +36,24 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/hsearch.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/regproc.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "sql.h"
-#include "sql/declarations.h"
+#include "declarations.h"
 
 /* A function that has passed the check */
 typedef struct CheckedFunction
 {
-	Oid			oid;			/* hash key */
+	Oid			oid;
+	int			traits;
 	uint64		catalog_changes;	/* before the check */
 } CheckedFunction;
 
-static HTAB *checked_functions;
+/* By OID.  Ours are nearly consecutive, so they do not displace each other. */
+static CheckedFunction checked_functions[2048];
 static uint64 catalog_changes;
 static needs_fmgr_hook_type previous_needs_hook;
 static fmgr_hook_type previous_hook;
@@ -228,7 +228,7 @@ errhint_remedy(const char *installed)
 	if (ahead > 0)
 		return errhint("The extension has version %s in this database.  Install the newer library that belongs to it, and restart the server.",
 					   installed);
-	return errhint("Declare the function as the scripts of the extension do.  A new declaration needs a line in src/sql/declarations.c.");
+	return errhint("Declare the function as the scripts of the extension do.  A new declaration needs a line in src/declarations.c.");
 }
 
 static void
@@ -264,46 +264,44 @@ is_in_library(HeapTuple tuple)
 		strcmp(file, "pg_quorum" DLSUFFIX) == 0;
 }
 
-static bool
-is_listed(const char *declaration, const char *const *list)
-{
-	while (*list != NULL && strcmp(*list, declaration) != 0)
-		list++;
-	return *list != NULL;
-}
-
-static void
+/* Returns the traits */
+static int
 check_declaration(Oid function)
 {
 	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	const char *line;
 
 	if (!HeapTupleIsValid(tuple))
-		return;
-	if (is_in_library(tuple))
-	{
-		const char *declaration = declaration_of(tuple);
-
-		if (!is_listed(declaration, sql_declarations) &&
-			!is_listed(declaration, sql_first_declarations))
-			refuse(function, declaration);
-	}
+		return 0;
+	line = is_in_library(tuple) ? declaration_of(tuple) : NULL;
 	ReleaseSysCache(tuple);
+	if (line == NULL)
+		return 0;
+	for (const Declaration *known = declarations; known->line != NULL; known++)
+	{
+		if (strcmp(known->line, line) == 0)
+			return known->traits;
+	}
+	refuse(function, line);
+	return 0;
 }
 
-static void
-check_once(Oid function)
+int
+function_traits(Oid function)
 {
 	uint64		changes = catalog_changes;
-	CheckedFunction *checked;
+	CheckedFunction *checked =
+		&checked_functions[function % lengthof(checked_functions)];
 
 	if (function < FirstNormalObjectId)
-		return;
-	checked = hash_search(checked_functions, &function, HASH_FIND, NULL);
-	if (checked != NULL && checked->catalog_changes == changes)
-		return;
-	check_declaration(function);
-	checked = hash_search(checked_functions, &function, HASH_ENTER, NULL);
-	checked->catalog_changes = changes;
+		return 0;
+	if (checked->oid != function || checked->catalog_changes != changes)
+	{
+		checked->traits = check_declaration(function);
+		checked->oid = function;
+		checked->catalog_changes = changes;
+	}
+	return checked->traits;
 }
 
 /* SyscacheCallbackFunction */
@@ -317,7 +315,7 @@ count_change(Datum arg, int cache, uint32 hash)
 static bool
 check_at_lookup(Oid function)
 {
-	check_once(function);
+	(void) function_traits(function);
 	return previous_needs_hook != NULL && previous_needs_hook(function);
 }
 
@@ -329,7 +327,7 @@ static void
 check_at_call(FmgrHookEventType event, FmgrInfo *flinfo, Datum *arg)
 {
 	if (event == FHET_START)
-		check_once(flinfo->fn_oid);
+		(void) function_traits(flinfo->fn_oid);
 	if (previous_hook != NULL)
 		previous_hook(event, flinfo, arg);
 }
@@ -348,19 +346,17 @@ check_all(void)
 	scan = systable_beginscan(catalog, ProcedureOidIndexId, true, NULL, 1,
 							  &key);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
-		check_declaration(((Form_pg_proc) GETSTRUCT(tuple))->oid);
+		(void) check_declaration(((Form_pg_proc) GETSTRUCT(tuple))->oid);
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 }
 
 /*
- * sql_install_declaration_check() -- see declarations.h.
+ * declarations_install() -- see declarations.h.
  */
 void
-sql_install_declaration_check(void)
+declarations_install(void)
 {
-	HASHCTL		control = {0};
-
 	/*
 	 * A library that is not preloaded is loaded for some function, which is
 	 * past the hook already.
@@ -368,10 +364,6 @@ sql_install_declaration_check(void)
 	if (IsTransactionState() && OidIsValid(MyDatabaseId))
 		check_all();
 
-	control.keysize = sizeof(Oid);
-	control.entrysize = sizeof(CheckedFunction);
-	checked_functions = hash_create("pg_quorum checked functions", 64, &control,
-									HASH_ELEM | HASH_BLOBS);
 	CacheRegisterSyscacheCallback(PROCOID, count_change, (Datum) 0);
 	CacheRegisterSyscacheCallback(ATTNUM, count_change, (Datum) 0);
 	previous_needs_hook = needs_fmgr_hook;
