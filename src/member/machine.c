@@ -20,13 +20,10 @@
  */
 #include "postgres.h"
 
-#include "miscadmin.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "fault.h"
 #include "member/apply.h"
-#include "member/applydelay.h"
 #include "member/batch.h"
 #include "member/boot.h"
 #include "member/entries.h"
@@ -35,12 +32,8 @@
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
-#include "member/links/certificates.h"
 #include "member/links/network.h"
 #include "member/links/peers.h"
-#include "member/links/reach.h"
-#include "member/links/staleness.h"
-#include "member/links/token_key.h"
 #include "member/machine.h"
 #include "member/membership/catchup.h"
 #include "member/membership/founding.h"
@@ -53,14 +46,10 @@
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
-#include "member/upkeep/autocompact.h"
+#include "member/turn.h"
 #include "member/upkeep/compaction.h"
-#include "member/upkeep/corrupt.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
-
-#define GARBAGE_PAGES_PER_TURN	64
-#define READY_ROUNDS_PER_TURN	8
 
 /*
  * After so many workers have failed in a row, the next one looks for a request
@@ -179,7 +168,7 @@ start_core(void)
 	}
 	alone = boot_core();
 	phase_enter(worker->meta.joining ? PHASE_JOINING :
-				founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
+				!alone && founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
 	membership_set_peers();
 	/*
 	 * Before clients are answered, as in apply_run().  The store of a joining
@@ -293,10 +282,6 @@ start_over(void)
 	bool		store_gone = worker->phase == PHASE_STORE_GONE;
 
 	stop_core();
-	if (worker->store != NULL)
-		store_close(worker->store);
-	if (worker->ring != NULL)
-		logring_close(worker->ring);
 	if (store_gone)
 	{
 		released_forget();
@@ -304,189 +289,19 @@ start_over(void)
 		publish_revision(0, ALL_KEY_GROUPS);
 	}
 	requests_wake_clients();
+	MemoryContextReset(worker->context);
 	begin(worker->context, worker->turn);
 	if (store_gone)
 		publish_status();
 }
 
-/* ---------- leadership ---------- */
-
-/*
- * A member that is to end hands over in each turn, in case the first attempt
- * fails or it is elected again.
- */
-static bool
-must_hand_over(ClockTime now)
-{
-	struct raft_status status;
-	Peer	   *chosen;
-
-	/*
-	 * A leader without a valid certificate keeps its quorum through the links
-	 * that are open.  But a healthy member that restarts could not reach it.
-	 */
-	if (!worker->leaving)
-		return certificates_problem()[0] != '\0' &&
-			clock_exceeds(worker->yielded_at, now, YIELD_EVERY_MS);
-	raft_status(worker->raft, &status);
-	chosen = peers_find(status.transferee);
-	return chosen == NULL || !peers_connected(chosen);
-}
-
-static void
-hand_over_if_unfit(ClockTime now)
-{
-	uint64		successor;
-
-	if (worker->role != MEMBER_LEADER || !must_hand_over(now) ||
-		(successor = peers_successor()) == 0)
-		return;
-	worker->yielded_at = now;
-	(void) ready_check_core(raft_transfer(worker->raft, successor));
-}
-
-/* ---------- the parts of a turn ---------- */
-
-/*
- * Process one tick if it is due.  After a pause, missed ticks are not made up
- * for.
- */
-static void
-take_tick(ClockTime now)
-{
-	if (now < worker->next_tick)
-		return;
-	if (now >= worker->settled_at)
-		member_shared->worker_failures = 0;
-	worker->next_tick = clock_plus_ms(worker->next_tick,
-									  worker->heartbeat_interval);
-	if (worker->next_tick < now)
-		worker->next_tick = clock_plus_ms(now, worker->heartbeat_interval);
-	if (worker->phase == PHASE_ASKING)
-		joining_ask();
-	if (!phase_takes_part())
-		return;
-	staleness_tick();
-	if (worker->phase == PHASE_FOUNDING)
-		founding_tick();
-	else
-	{
-		(void) ready_check_core(raft_tick(worker->raft));
-		reach_tick();
-	}
-	membership_tick();
-	autocompact_tick();
-	corrupt_tick();
-	certificates_tick();
-}
-
-/*
- * Background tasks: do a part of each from time to time, or at once if the last
- * turn has left more to do.
- */
-static void
-run_upkeep(void)
-{
-	ClockTime	now = clock_now();
-
-	catchup_run();
-	if (worker->applying)
-		return;
-	compaction_run();
-	if (!worker->upkeep_behind &&
-		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
-		return;
-	worker->upkeep_at = now;
-	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
-												 GARBAGE_PAGES_PER_TURN);
-	if (worker->upkeep_behind)
-		worker_again();
-	log_trim();
-}
-
-static void
-update_peers(void)
-{
-	if (!worker->peers_changed)
-		return;
-	/* before the connections to members that leave are closed */
-	peers_flush();
-	worker->peers_changed = false;
-	membership_set_peers();
-}
-
-/*
- * Send, write, flush, apply and answer, for as long as that leads to more.
- */
-static void
-run_core(ClockTime began)
-{
-	bool		more = true;
-
-	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
-	{
-		bool		waits;
-
-		ready_run();
-		flush_run();
-		ready_run();
-		waits = !worker->applying && apply_may_wait();
-		if (!waits)
-			apply_run();
-		reads_answer();
-		questions_run();
-		lessor_run(began);
-		reads_start_round();
-		requests_wake_clients();
-		more = raft_has_ready(worker->raft) ||
-			(!waits && worker->applied < worker->apply_to);
-		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
-			FAULT_WANTED("one_round"))
-			break;
-	}
-	if (!more)
-		return;
-
-	/*
-	 * The last round may have proposed entries.  The core does not copy their
-	 * data, which is in the memory of this turn.
-	 */
-	ready_run();
-	worker_again();
-}
-
-/*
- * The rest of a turn of a member that takes part.
- */
-static void
-take_part(ClockTime began)
-{
-	hand_over_if_unfit(began);
-	sessions_run();
-	questions_run();
-	requests_wake_clients();
-	space_watch_store();
-	run_core(began);
-	staleness_turn();
-	token_key_turn();
-	if (!timer_is_set(&worker->held_until))
-		ready_release_held();
-	run_upkeep();
-	update_peers();
-	peers_flush();
-	if (!worker->applying)
-		suspend_turn();
-	if (!phase_takes_part())
-		return;
-	if (raft_has_ready(worker->raft))
-		worker_again();
-}
+/* ---------- turns ---------- */
 
 static void
 run_phase(ClockTime began)
 {
 	peers_receive();
-	take_tick(clock_now());
+	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;
 	switch (worker->phase)
@@ -495,7 +310,7 @@ run_phase(ClockTime began)
 			if (worker->join_has_leader)
 				identity_discard_store();
 			else
-				update_peers();
+				turn_update_peers();
 			break;
 		case PHASE_SUSPENDED:
 			lessor_stop();		/* nobody can renew a lease now */
@@ -506,15 +321,41 @@ run_phase(ClockTime began)
 			break;
 		default:
 			Assert(phase_takes_part());
-			take_part(began);
+			turn_take_part(began);
 			break;
 	}
 }
 
-/* ---------- turns ---------- */
+/*
+ * What is true between any two turns.
+ */
+static void
+check_invariants(void)
+{
+#ifdef USE_ASSERT_CHECKING
+	struct raft_status status;
+
+	Assert((worker->raft != NULL) ==
+		   (worker->phase >= PHASE_ASKING && worker->phase <= PHASE_SUSPENDED));
+	Assert((worker->raft != NULL) == (worker->role != MEMBER_STOPPED));
+	Assert(worker->phase != PHASE_QUARANTINED || worker->cause != CAUSE_NONE);
+	Assert(!worker->applying || phase_takes_part());
+	if (!phase_takes_part())
+		return;
+	raft_status(worker->raft, &status);
+	Assert(worker->meta.joining == (worker->phase == PHASE_JOINING));
+	Assert(!worker->meta.keeps_store && worker->meta.cause == CAUSE_NONE);
+	Assert(worker->phase != PHASE_FOUNDING || status.role != RAFT_LEADER);
+	Assert(worker->seq_durable <= worker->seq_written);
+	Assert(worker->meta.term <= status.term);
+	Assert(worker->applied == store_meta(worker->store)->applied_index);
+	Assert(worker->applied <= worker->apply_to);
+	Assert(worker->apply_to <= status.commit && status.commit <= status.last);
+#endif
+}
 
 static MemoryContext
-turn_begin(ClockTime now)
+begin_turn(ClockTime now)
 {
 	/* other processes see that this one is not frozen (shared/status.c) */
 	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) now);
@@ -523,7 +364,7 @@ turn_begin(ClockTime now)
 }
 
 static void
-turn_end(MemoryContext old)
+end_turn(MemoryContext old)
 {
 	Phase		next;
 
@@ -546,6 +387,7 @@ turn_end(MemoryContext old)
 	requests_wake_clients();
 	if (worker->phase != PHASE_NEW || worker->locked_out)
 		publish_status();
+	check_invariants();
 	worker->log_rel = worker->tree_rel = NULL;
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(worker->turn);
@@ -564,7 +406,7 @@ void
 machine_turn(Relation log, Relation tree)
 {
 	ClockTime	now = clock_now();
-	MemoryContext old = turn_begin(now);
+	MemoryContext old = begin_turn(now);
 
 	note_not_locked();
 	if (worker->phase == PHASE_IDLE)
@@ -589,7 +431,7 @@ machine_turn(Relation log, Relation tree)
 			run_phase(now);
 	}
 	worker_wake_at(&worker->tick, worker->next_tick);
-	turn_end(old);
+	end_turn(old);
 }
 
 /*
@@ -600,7 +442,7 @@ void
 machine_locked_out(void)
 {
 	ClockTime	now = clock_now();
-	MemoryContext old = turn_begin(now);
+	MemoryContext old = begin_turn(now);
 
 	peers_poll();
 	if (worker->locked_since == 0)
@@ -617,14 +459,14 @@ machine_locked_out(void)
 			ready_hand_over();
 	}
 	worker_wake_at(&worker->again, clock_plus_ms(now, POLL_MS));
-	turn_end(old);
+	end_turn(old);
 }
 
 void
 machine_idle(const char *reason)
 {
 	ClockTime	now = clock_now();
-	MemoryContext old = turn_begin(now);
+	MemoryContext old = begin_turn(now);
 
 	note_not_locked();
 	if (worker->phase > PHASE_IDLE)
@@ -638,7 +480,7 @@ machine_idle(const char *reason)
 		strlcpy(worker->reason, reason, sizeof(worker->reason));
 		worker_wake_at(&worker->again, clock_plus_ms(now, RETRY_MS));
 	}
-	turn_end(old);
+	end_turn(old);
 }
 
 ClockTime
@@ -651,7 +493,7 @@ machine_next_turn(void)
 void
 machine_reload(void)
 {
-	MemoryContext old = turn_begin(clock_now());
+	MemoryContext old = begin_turn(clock_now());
 
 	if (worker->raft != NULL &&
 		(setting_heartbeat_interval != worker->heartbeat_interval ||
@@ -670,5 +512,5 @@ machine_reload(void)
 		phase_enter_later(PHASE_STARTING_OVER);
 	}
 	worker_again();
-	turn_end(old);
+	end_turn(old);
 }

@@ -39,6 +39,7 @@
 #include "storage/lwlock.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
+#include "utils/memutils.h"
 #include "utils/wait_event.h"
 
 #include "member/leases/keywait.h"
@@ -292,7 +293,7 @@ key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 	uint32		i;
 
 	if (gone == NULL)
-		gone = MemoryContextAlloc(worker->context,
+		gone = MemoryContextAlloc(TopMemoryContext,
 								  KEYWAIT_MAX_GONE * sizeof(GoneKey));
 	for (i = 0; i < key_len && !gone_overflow; i++)
 	{

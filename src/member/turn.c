@@ -1,0 +1,215 @@
+/*-------------------------------------------------------------------------
+ *
+ * turn.c
+ *	  What a member that takes part does in a turn.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/turn.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "fault.h"
+#include "member/apply.h"
+#include "member/applydelay.h"
+#include "member/flush.h"
+#include "member/leases/lessor.h"
+#include "member/leases/session_keeper.h"
+#include "member/links/certificates.h"
+#include "member/links/peers.h"
+#include "member/links/reach.h"
+#include "member/links/staleness.h"
+#include "member/links/token_key.h"
+#include "member/membership/catchup.h"
+#include "member/membership/founding.h"
+#include "member/membership/joining.h"
+#include "member/membership/membership.h"
+#include "member/ready.h"
+#include "member/requests/requests.h"
+#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
+#include "member/turn.h"
+#include "member/upkeep/autocompact.h"
+#include "member/upkeep/compaction.h"
+#include "member/upkeep/corrupt.h"
+#include "member/upkeep/space.h"
+#include "member/upkeep/suspend.h"
+
+#define GARBAGE_PAGES_PER_TURN	64
+#define READY_ROUNDS_PER_TURN	8
+
+/* ---------- leadership ---------- */
+
+/*
+ * A member that is to end hands over in each turn, in case the first attempt
+ * fails or it is elected again.
+ */
+static bool
+must_hand_over(ClockTime now)
+{
+	struct raft_status status;
+	Peer	   *chosen;
+
+	/*
+	 * A leader without a valid certificate keeps its quorum through the links
+	 * that are open.  But a healthy member that restarts could not reach it.
+	 */
+	if (!worker->leaving)
+		return certificates_problem()[0] != '\0' &&
+			clock_exceeds(worker->yielded_at, now, YIELD_EVERY_MS);
+	raft_status(worker->raft, &status);
+	chosen = peers_find(status.transferee);
+	return chosen == NULL || !peers_connected(chosen);
+}
+
+static void
+hand_over_if_unfit(ClockTime now)
+{
+	uint64		successor;
+
+	if (worker->role != MEMBER_LEADER || !must_hand_over(now) ||
+		(successor = peers_successor()) == 0)
+		return;
+	worker->yielded_at = now;
+	(void) ready_check_core(raft_transfer(worker->raft, successor));
+}
+
+/* ---------- the parts of a turn ---------- */
+
+/*
+ * Process one tick if it is due.  After a pause, missed ticks are not made up
+ * for.
+ */
+void
+turn_tick(ClockTime now)
+{
+	if (now < worker->next_tick)
+		return;
+	if (now >= worker->settled_at)
+		member_shared->worker_failures = 0;
+	worker->next_tick = clock_plus_ms(worker->next_tick,
+									  worker->heartbeat_interval);
+	if (worker->next_tick < now)
+		worker->next_tick = clock_plus_ms(now, worker->heartbeat_interval);
+	if (worker->phase == PHASE_ASKING)
+		joining_ask();
+	if (!phase_takes_part())
+		return;
+	staleness_tick();
+	if (worker->phase == PHASE_FOUNDING)
+		founding_tick();
+	else
+	{
+		(void) ready_check_core(raft_tick(worker->raft));
+		reach_tick();
+	}
+	membership_tick();
+	autocompact_tick();
+	corrupt_tick();
+	certificates_tick();
+}
+
+/*
+ * Background tasks: do a part of each from time to time, or at once if the last
+ * turn has left more to do.
+ */
+static void
+run_upkeep(void)
+{
+	ClockTime	now = clock_now();
+
+	catchup_run();
+	if (worker->applying)
+		return;
+	compaction_run();
+	if (!worker->upkeep_behind &&
+		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
+		return;
+	worker->upkeep_at = now;
+	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
+												 GARBAGE_PAGES_PER_TURN);
+	if (worker->upkeep_behind)
+		worker_again();
+	log_trim();
+}
+
+void
+turn_update_peers(void)
+{
+	if (!worker->peers_changed)
+		return;
+	/* before the connections to members that leave are closed */
+	peers_flush();
+	worker->peers_changed = false;
+	membership_set_peers();
+}
+
+/*
+ * Send, write, flush, apply and answer, for as long as that leads to more.
+ */
+static void
+run_core(ClockTime began)
+{
+	bool		more = true;
+
+	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
+	{
+		bool		waits;
+
+		ready_run();
+		flush_run();
+		ready_run();
+		waits = !worker->applying && apply_may_wait();
+		if (!waits)
+			apply_run();
+		reads_answer();
+		questions_run();
+		lessor_run(began);
+		reads_start_round();
+		requests_wake_clients();
+		more = raft_has_ready(worker->raft) ||
+			(!waits && worker->applied < worker->apply_to);
+		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
+			FAULT_WANTED("one_round"))
+			break;
+	}
+	if (!more)
+		return;
+
+	/*
+	 * The last round may have proposed entries.  The core does not copy their
+	 * data, which is in the memory of this turn.
+	 */
+	ready_run();
+	worker_again();
+}
+
+/*
+ * The rest of a turn of a member that takes part.
+ */
+void
+turn_take_part(ClockTime began)
+{
+	hand_over_if_unfit(began);
+	sessions_run();
+	questions_run();
+	requests_wake_clients();
+	space_watch_store();
+	run_core(began);
+	staleness_turn();
+	token_key_turn();
+	if (!timer_is_set(&worker->held_until))
+		ready_release_held();
+	run_upkeep();
+	turn_update_peers();
+	peers_flush();
+	if (!worker->applying)
+		suspend_turn();
+	if (!phase_takes_part())
+		return;
+	if (raft_has_ready(worker->raft))
+		worker_again();
+}
