@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use EtcdConsole;
 use HTTP::Tiny;
 use IO::Socket::INET;
 use JSON::XS;
@@ -101,7 +102,37 @@ for my $user ('reader', 'owner')
 	ok($cluster->wait_until('the deletion', sub { !$exists->($leader, 'q') }), 'the member gives up a place that still waits');
 	sleep(2);
 	ok($exists->($leader, $_), "$_: the first call does not take the lock away") for 'waited', 'unknown';
+
+	# A call ends just before its turn, and is not repeated.
+	$cluster->sql($leader, "SELECT quorum.put('abandoned/first', '')");
+	my $call = $begin->('abandoned');
+	$cluster->wait_until('it waits', sub { $exists->($i, 'abandoned') }) or die 'no place';
+	$cluster->set_links('freeze', $cluster->links_between([$i], [ $leader, $other ]));
+	close($call);
+	$cluster->sql($leader, "SELECT quorum.delete('abandoned/first')");
+	ok(!call($i, '/kv/range', { key => 'eA==' }, $token{$i})->{header}, 'its member is still cut off');
+	$cluster->heal;
+	ok($cluster->wait_until('the deletion', sub { !$exists->($leader, 'abandoned') }), 'a late deletion takes a first key that no other call knows');
 }
 
 $cluster->stop;
+
+# A call for a free lock is cancelled while its command is on its way.
+{
+	my $alone = QuorumCluster->new('late_enter', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '10min'")->start;
+	my $console = EtcdConsole->new;
+	my $served = sub { $console->call($alone->endpoint(1), 'KV/Range', { key => $console->bytes('x'), serializable => JSON::XS::true }) };
+	$alone->sql(1, 'SELECT quorum.lease_grant(3600, 1911)');
+	my $worker = $alone->worker_pid(1, 'pg_quorum raft');
+	kill('STOP', $worker);
+	my $call = $console->begin($alone->endpoint(1), 'Lock/Lock', { name => $console->bytes('free'), lease => 1911 });
+	$alone->wait_until('its command', sub { HTTP::Tiny->new->get('http://' . $alone->endpoint(1) . '/metrics')->{content} =~ /^etcd_server_proposals_pending 1$/m });
+	$call->cancel;
+	$served->() for 1 .. 2;
+	kill('CONT', $worker);
+	ok($alone->wait_until('the deletion', sub { $alone->sql(1, "SELECT quorum.read_barrier() IS NULL; SELECT count(*) FROM quorum.history('free/777')") =~ /^2$/m }),
+		'a call that enters after its end leaves nothing behind');
+	$alone->stop;
+}
+
 done_testing();

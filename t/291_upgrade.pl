@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use EtcdConsole;
 use IPC::Run;
 use Lockers;
 use PostgreSQL::Test::Cluster;
@@ -21,19 +22,14 @@ use Test::More;
 
 use constant ELECTION_TIMEOUT => 2;
 
-plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
-$ENV{PGQ_FAULTS} = 1;
-
 my $cluster;
 
 # Restart a member with another library: that of a release, if one is given.
 sub restart
 {
 	my ($i, $release) = @_;
-	my $file = $cluster->node($i)->data_dir . '/fault.next_version';
 	$cluster->node($i)->stop;
 	use_release($cluster->node($i), $release);
-	$release ? unlink($file) : append_to_file($file, '');
 	$cluster->start_member($i);
 	return;
 }
@@ -50,6 +46,37 @@ sub install
 
 sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
 sub problem { return $cluster->sql($_[0], 'SELECT reason FROM quorum.status') }
+
+# Each kind of call gives up its place on this member, in commands that the older members know.
+sub gives_up_places
+{
+	my ($i) = @_;
+	my $console = EtcdConsole->new;
+	my $has = sub { my ($n) = @_; return $cluster->wait_until("$n places", sub { $cluster->sql($i, "SELECT quorum.count('mixed/', prefix => true)") == $n }) };
+	my $lease = $cluster->sql($i, "SELECT quorum.lease_grant('10min')");
+	$cluster->sql($i, "SELECT quorum.acquire('mixed', 'holder ' || n, '10min', 2) FROM generate_series(1, 2) n");
+	is($cluster->sql($i, "SELECT quorum.acquire('mixed', 'late', '10min', 2, '100ms'), quorum.count('mixed/', prefix => true)"), '|2', 'mixed: acquire() times out');
+	for my $call ("acquire('mixed', 'late', '10min', 2, '30s')", "lock('mixed')")
+	{
+		my $session = $cluster->session($i);
+		$cluster->send_to($session, "SELECT quorum.$call;");
+		$has->(3);
+		my $pid = $cluster->sql($i, "SELECT pid FROM pg_stat_activity WHERE query = \$\$SELECT quorum.$call;\$\$");
+		$cluster->sql($i, 'SELECT quorum.read_barrier()');
+		$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
+		$cluster->sql($i, "SELECT pg_cancel_backend($pid)");
+		ok($has->(2), "mixed: $call is cancelled");
+		$cluster->close_session($session);
+	}
+	for my $id ($lease, 0)
+	{
+		my $call = $console->begin($cluster->endpoint($i), 'Lock/Lock', { name => $console->bytes('mixed'), lease => $id });
+		$has->(3);
+		$call->cancel;
+		ok($has->(2), "mixed: Lock with the lease $id is cancelled");
+	}
+	return;
+}
 
 for my $release (grep { $_->{rolling} } releases())
 {
@@ -86,6 +113,7 @@ for my $release (grep { $_->{rolling} } releases())
 		install($b, undef);
 		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
 		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 1\.$/, "n$b names the older ones");
+		gives_up_places($b);
 		install($b, $release);
 		pass("n$b has gone back");
 		install($b, undef);

@@ -32,6 +32,7 @@
 #include "member/member.h"
 
 #define ACQUIRE_TTL				15	/* s */
+#define MAX_CAPACITY			1000
 #define ONCE_KEEP				(7 * SECS_PER_DAY)
 
 /* A place that was renewed within this time, in ms, is not renewed again */
@@ -47,7 +48,7 @@
  * up after the renewal.
  */
 static bool
-renew_place(QueuePlace *place, int64 ttl, bool shorten)
+renew_place(Contender *place, int64 ttl, bool shorten)
 {
 	int64		granted;
 
@@ -74,13 +75,13 @@ renew_place(QueuePlace *place, int64 ttl, bool shorten)
  * to a renewal may have been on its way for longer than the TTL.
  */
 static int64
-time_left(const QueuePlace *place)
+time_left(const Contender *place)
 {
 	return place->ttl * 1000 - clock_ms_between(place->renewed, clock_now());
 }
 
 static void
-report_overwritten(const QueuePlace *place)
+report_overwritten(const Contender *place)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -90,40 +91,34 @@ report_overwritten(const QueuePlace *place)
 }
 
 /*
- * Renew the holder's place, or else enter the queue.  Returns false if the
- * holder has no place, and may not wait for one.
+ * Renew the holder's place if it has one.  Otherwise the token is 0, and the
+ * place is ready to be entered.
  */
-static bool
-take_place(QueuePlace *place, const QueueRule *rule, int64 ttl, bool may_wait)
+static void
+find_place(Contender *place, int64 ttl)
 {
 	for (;;)
 	{
-		QueuePlace	found;
+		Mvccpb__KeyValue *own;
 
 		member_read_barrier(-1);
-		place->token = queue_known_token(place->key);
-		if (place->token != 0)
-		{
-			if (!queue_find_token(place->prefix, place->token, &found))
-				continue;
-			if (found.lease != place->lease)
-				report_overwritten(place);
-			/* the value changes with the capacity */
-			if (renew_place(place, ttl, false) &&
-				(bytes_same(found.value, place->value) ||
-				 leased_put(place->key, place->value, place->lease, place->ttl,
-							place->token) != 0))
-				return true;
-			continue;
-		}
-		if (!may_wait && !queue_has_room(place->prefix, rule))
-			return false;
+		own = queue_get(place->key);
+		place->token = own != NULL ? own->create_revision : 0;
 		place->renewed = clock_now();
 		place->ttl = ttl;
-		place->token = leased_put(place->key, place->value, place->lease, ttl,
-								  0);
-		if (place->token != 0)
-			return true;
+		if (own == NULL)
+			return;
+		/* a caller that may not read the queue must not renew the place */
+		if (queue_find_token(place->prefix, place->token) == NULL)
+			continue;
+		if (own->lease != place->lease)
+			report_overwritten(place);
+		/* the value changes with the capacity */
+		if (renew_place(place, ttl, false) &&
+			(bytes_same(own->value, place->value) ||
+			 leased_put(place->key, place->value, place->lease, place->ttl,
+						place->token) != 0))
+			return;
 	}
 }
 
@@ -132,7 +127,7 @@ take_place(QueuePlace *place, const QueueRule *rule, int64 ttl, bool may_wait)
  * its whole TTL, and at least half of it.  Returns false if it was lost.
  */
 static bool
-refresh_place(QueuePlace *place, int64 ttl)
+refresh_place(Contender *place, int64 ttl)
 {
 	if (!clock_exceeds(place->renewed, clock_now(), FRESH_MS))
 		return true;
@@ -148,9 +143,9 @@ refresh_place(QueuePlace *place, int64 ttl)
 SQL_FUNCTION(quorum_acquire)
 {
 	ProtobufCBinaryData prefix;
-	QueuePlace	place;
-	QueueRule	rule = queue_lock;
+	Contender	place;
 	const char *holder;
+	int64		capacity;
 	int64		ttl;
 	int			timeout;
 	ClockTime	deadline;
@@ -159,32 +154,39 @@ SQL_FUNCTION(quorum_acquire)
 	prefix = queue_arg_prefix(fcinfo, 0);
 	holder = leased_arg_name(fcinfo, 1, "holder");
 	ttl = sql_arg_ttl(fcinfo, 2, ACQUIRE_TTL);
-	rule.capacity = PG_ARGISNULL(3) ? 1 : PG_GETARG_INT64(3);
-	if (rule.capacity <= 0)
+	capacity = PG_ARGISNULL(3) ? 1 : PG_GETARG_INT64(3);
+	if (capacity <= 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("capacity must be positive")));
-	if (rule.capacity > WITNESSES_MAX_CAPACITY)
+	if (capacity > MAX_CAPACITY)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("capacity is too large"),
-				 errdetail("The limit is %d.", WITNESSES_MAX_CAPACITY)));
-	rule.exclusive = rule.capacity == 1;
-	rule.permits = 1;
+				 errdetail("The limit is %d.", MAX_CAPACITY)));
 	timeout = leased_arg_timeout(fcinfo, 4);
 	deadline = clock_plus_ms(clock_now(), Max(timeout, 0));
 
-	queue_set_place(prefix, leased_id(prefix, holder), &place);
-	place.value = leased_value(holder, rule.capacity);
-	place.capacity = rule.capacity;
-	while (take_place(&place, &rule, ttl, timeout > 0))
+	contender_init(&place, prefix, leased_id(prefix, holder));
+	place.value = leased_value(holder, capacity);
+	place.capacity = capacity;
+	place.shared = true;
+	for (;;)
 	{
-		QueueOutcome outcome = queue_wait_leased(&place, &rule, deadline);
+		ContenderStep step;
 
-		if (outcome == QUEUE_ADMITTED && refresh_place(&place, ttl))
+		find_place(&place, ttl);
+		if (place.token == 0 && timeout <= 0 &&
+			!queue_has_room(prefix, capacity))
+			break;
+		step = queue_contend(&place, "lock", deadline, false);
+		if (step == CONTENDER_HELD && refresh_place(&place, ttl))
 			PG_RETURN_INT64(place.token);
+		/* another call of the holder has entered first */
+		if (step == CONTENDER_REFUSED)
+			continue;
 		/* if the place was lost, a later call may have released it */
-		if (outcome == QUEUE_TIMED_OUT || clock_now() >= deadline)
+		if (step == CONTENDER_LEFT || clock_now() >= deadline)
 			break;
 	}
 	PG_RETURN_NULL();
@@ -196,18 +198,23 @@ SQL_FUNCTION(quorum_acquire)
  * set.  The state in which it was found may be old.
  */
 static bool
-find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
+find_held(FunctionCallInfo fcinfo, const char *function, Contender *place)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
-	QueuePlace	of_lease;
+	Mvccpb__KeyValue *kv;
 
 	sql_require_argument(fcinfo, 1, "token");
-	if (!queue_find_token(prefix, PG_GETARG_INT64(1), place))
+	kv = queue_find_token(prefix, PG_GETARG_INT64(1));
+	if (kv == NULL)
 	{
 		member_read_barrier(-1);
-		if (!queue_find_token(prefix, PG_GETARG_INT64(1), place))
-			return false;
+		kv = queue_find_token(prefix, PG_GETARG_INT64(1));
 	}
+	contender_init(place, prefix, kv != NULL ? kv->lease : 0);
+	place->token = PG_GETARG_INT64(1);
+	if (kv == NULL)
+		return false;
+	place->value = kv->value;
 	if (!leased_is_value(place->value))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -215,8 +222,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
 				 errhint("quorum.%s() is for what quorum.acquire() has returned.",
 						 function)));
 	/* a key is named after its own lease; any other belongs to somebody else */
-	queue_set_place(prefix, place->lease, &of_lease);
-	if (!bytes_same(of_lease.key, place->key))
+	if (!bytes_same(kv->key, place->key))
 		report_overwritten(place);
 	return true;
 }
@@ -224,7 +230,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, QueuePlace *place)
 /* renew(name, token, ttl) */
 SQL_FUNCTION(quorum_renew)
 {
-	QueuePlace	place;
+	Contender	place;
 	Interval   *left;
 	int64		left_ms;
 	int64		ttl;
@@ -245,7 +251,7 @@ SQL_FUNCTION(quorum_renew)
 
 /* Delete a place with its lease.  Returns false if it was gone already. */
 static bool
-delete_place(const QueuePlace *place)
+delete_place(const Contender *place)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__LeasedDeleteRequest request = QUORUM__LEASED_DELETE_REQUEST__INIT;
@@ -271,7 +277,7 @@ delete_place(const QueuePlace *place)
  */
 SQL_FUNCTION(quorum_release)
 {
-	QueuePlace	place;
+	Contender	place;
 
 	sql_require_writable("release");
 	if (find_held(fcinfo, "release", &place) && delete_place(&place))

@@ -146,14 +146,11 @@ scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan)
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	StoreRangeInfo info = {0};
 	Relation	store;
-	uint32		len;
 	StoreError	error;
 
 	scan->prefix_len = prefix.len;
 	request.key = prefix;
-	request.range_end.data = (uint8_t *)
-		store_prefix_end((const char *) prefix.data, prefix.len, &len);
-	request.range_end.len = len;
+	request.range_end = queue_end(prefix);
 	store = sql_begin_read(true);
 	do
 	{

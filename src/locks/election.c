@@ -39,7 +39,7 @@ report_not_leader(void)
 static Datum
 campaign_form(FunctionCallInfo fcinfo, SqlForm value_form)
 {
-	QueuePlace	place;
+	Contender	place;
 	ProtobufCBinaryData prefix;
 	ProtobufCBinaryData value;
 	ClockTime	deadline;
@@ -49,12 +49,9 @@ campaign_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	value = sql_arg_value(fcinfo, 1, value_form);
 	deadline = queue_arg_deadline(fcinfo, 2);
 	queue_find_place(prefix, &place);
-	queue_enter(&place, value, false);
-	if (!place.entered && !bytes_same(place.value, value) &&
-		!queue_set_value(&place, value))
-		report_not_leader();
-	queue_wait(fcinfo, &place, &queue_election, deadline);
-	PG_RETURN_INT64(place.token);
+	place.value = value;
+	place.sets_value = true;
+	PG_RETURN_INT64(queue_wait(fcinfo, &place, "leadership", deadline));
 }
 
 SQL_FUNCTION(quorum_campaign)
@@ -89,9 +86,10 @@ SQL_FUNCTION(quorum_wait_leadership_any)
 static Datum
 proclaim_form(FunctionCallInfo fcinfo, SqlForm value_form)
 {
-	QueuePlace	place;
+	Contender	place;
 	ProtobufCBinaryData prefix;
 	ProtobufCBinaryData value;
+	KeyTxn		txn;
 
 	sql_require_writable("proclaim");
 	prefix = queue_arg_prefix(fcinfo, 0);
@@ -99,8 +97,9 @@ proclaim_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	if (!queue_find_own_place(prefix, &place))
 		report_not_leader();
 	place.token = queue_known_token(place.key);
-	if (place.token == 0 || !queue_is_let_in(&place, &queue_election) ||
-		!queue_set_value(&place, value))
+	key_txn_put(&txn, place.key, place.token, value, place.lease);
+	if (place.token == 0 || !queue_admits(prefix, place.token, 1, 1) ||
+		!sql_execute(&txn.command)->txn->succeeded)
 		report_not_leader();
 	PG_RETURN_INT64(place.token);
 }
@@ -120,10 +119,10 @@ static Datum
 leader_form(FunctionCallInfo fcinfo, SqlForm form)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
-	Relation	store = sql_begin_read(false);
-	Mvccpb__KeyValue *kv = queue_first(store, prefix);
+	Mvccpb__KeyValue *kv;
 
-	sql_end_read(store);
+	sql_end_read(sql_begin_read(false));
+	kv = queue_first(prefix);
 	if (kv == NULL)
 		PG_RETURN_NULL();
 	return sql_kv_datum(fcinfo, kv, form);

@@ -47,7 +47,7 @@ static uint64 lease_ends;		/* member_session_lease_ends() of these keys */
 static void warn_of_loss(void);
 
 static HeldKey *
-held_find(const QueuePlace *place)
+held_find(const Contender *place)
 {
 	ListCell   *lc;
 
@@ -63,7 +63,7 @@ held_find(const QueuePlace *place)
 }
 
 void
-held_add(const QueuePlace *place)
+held_add(const Contender *place)
 {
 	HeldKey    *own = held_find(place);
 	MemoryContext old;
@@ -86,7 +86,7 @@ held_add(const QueuePlace *place)
 }
 
 void
-held_remove(const QueuePlace *place)
+held_remove(const Contender *place)
 {
 	HeldKey    *own = held_find(place);
 

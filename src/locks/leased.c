@@ -146,18 +146,16 @@ leased_is_value(ProtobufCBinaryData value)
 }
 
 int64
-leased_capacity(const QueuePlace *place)
+leased_capacity(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
 {
-	QueuePlace	own;
 	const char *found;
 
 	/* a longer key belongs to a lock whose name is below this one */
-	queue_set_place(place->prefix, place->lease, &own);
-	if (place->lease >= 0 || place->key.len != own.key.len ||
-		!leased_is_value(place->value))
+	if (kv->lease >= 0 || kv->key.len != queue_key(prefix, kv->lease).len ||
+		!leased_is_value(kv->value))
 		return 0;
 	/* the holder's name cannot contain this, since its quotes are escaped */
-	found = strstr(pnstrdup((char *) place->value.data, place->value.len),
+	found = strstr(pnstrdup((char *) kv->value.data, kv->value.len),
 				   BEFORE_CAPACITY);
 	if (found == NULL)
 		return 0;

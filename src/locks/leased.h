@@ -33,8 +33,9 @@ extern int64 leased_id(ProtobufCBinaryData prefix, const char *caller);
 extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity);
 extern bool leased_is_value(ProtobufCBinaryData value);
 
-/* The capacity that the value of a place names; 0 if it names none */
-extern int64 leased_capacity(const QueuePlace *place);
+/* The capacity that the value of a key in this queue names; 0 if it names none */
+extern int64 leased_capacity(ProtobufCBinaryData prefix,
+							 const Mvccpb__KeyValue *kv);
 
 /*
  * Put a key and grant or renew its lease; see LeasedPutRequest.  Returns the

@@ -20,13 +20,10 @@
 
 #include "compat.h"
 
-/* As with etcd's clients, the key of a lock has an empty value */
-static const ProtobufCBinaryData no_value = {0, NULL};
-
 /* lock(name, timeout), for text and bytea */
 SQL_FUNCTION(quorum_lock)
 {
-	QueuePlace	place;
+	Contender	place;
 	ProtobufCBinaryData prefix;
 	ClockTime	deadline;
 
@@ -34,9 +31,7 @@ SQL_FUNCTION(quorum_lock)
 	prefix = queue_arg_prefix(fcinfo, 0);
 	deadline = queue_arg_deadline(fcinfo, 1);
 	queue_find_place(prefix, &place);
-	queue_enter(&place, no_value, false);
-	queue_wait(fcinfo, &place, &queue_lock, deadline);
-	PG_RETURN_INT64(place.token);
+	PG_RETURN_INT64(queue_wait(fcinfo, &place, "lock", deadline));
 }
 
 /* CALL wait_lock(name, timeout, token) */
@@ -48,17 +43,17 @@ SQL_FUNCTION(quorum_wait_lock)
 /* try_lock(name), for text and bytea */
 SQL_FUNCTION(quorum_try_lock)
 {
-	QueuePlace	place;
+	Contender	place;
 	ProtobufCBinaryData prefix;
 
 	sql_require_writable("try_lock");
 	prefix = queue_arg_prefix(fcinfo, 0);
 	queue_find_place(prefix, &place);
-	queue_enter(&place, no_value, true);
-	if (place.token == 0 ||
-		(!place.entered && !queue_is_let_in(&place, &queue_lock)))
+	place.only_if_empty = true;
+	if (queue_contend(&place, "lock", clock_now(), false) != CONTENDER_HELD)
 	{
-		queue_require_leases(&place, &queue_lock);
+		/* for its error, if the key in the way is no lock */
+		(void) queue_has_room(prefix, 1);
 		PG_RETURN_NULL();
 	}
 	held_add(&place);
@@ -71,8 +66,21 @@ SQL_FUNCTION(quorum_try_lock)
  */
 SQL_FUNCTION(quorum_unlock)
 {
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Etcdserverpb__DeleteRangeRequest request =
+		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	Contender	place;
+	bool		was_there;
+
 	sql_require_writable("unlock");
-	PG_RETURN_BOOL(queue_leave(queue_arg_prefix(fcinfo, 0)));
+	if (!queue_find_own_place(queue_arg_prefix(fcinfo, 0), &place))
+		PG_RETURN_BOOL(false);
+	request.key = place.key;
+	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
+	command.delete_range = &request;
+	was_there = sql_execute(&command)->delete_range->deleted > 0;
+	held_remove(&place);
+	PG_RETURN_BOOL(was_there);
 }
 
 static void
@@ -96,18 +104,6 @@ report_not_first(int64 token)
 			 errhint("For a semaphore, pass its capacity.")));
 }
 
-/* Does the key with this token have its permits in this member's state? */
-static bool
-is_admitted(ProtobufCBinaryData prefix, int64 token, int64 capacity)
-{
-	QueueRule	rule = {.exclusive = capacity == 0, .capacity = capacity};
-	Relation	store = sql_begin_read(true);
-	bool		admitted = queue_token_is_let_in(store, prefix, token, &rule);
-
-	sql_end_read(store);
-	return admitted;
-}
-
 /*
  * ERROR 40001 unless the key with this token holds the lock or leads the
  * election, or has its permits of a semaphore.  Only a key of acquire() tells
@@ -117,8 +113,9 @@ PROXY_FUNCTION(static, check_token)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
 	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
+	int64		permits = 1;
 	int64		token;
-	QueuePlace	place;
+	Mvccpb__KeyValue *kv;
 
 	sql_require_argument(fcinfo, 1, "token");
 	token = PG_GETARG_INT64(1);
@@ -128,18 +125,21 @@ PROXY_FUNCTION(static, check_token)
 				 errmsg("capacity must be positive")));
 
 	sql_end_read(sql_begin_read(false));
-	if (!queue_find_token(prefix, token, &place))
+	kv = queue_find_token(prefix, token);
+	if (kv == NULL)
 		report_lost_token(token);
 	if (capacity == 0)
-		capacity = leased_capacity(&place);
-	if (!is_admitted(prefix, token, capacity))
+		capacity = leased_capacity(prefix, kv);
+	if (capacity != 0)
+		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
+	if (!queue_admits(prefix, token, permits, Max(capacity, 1)))
 	{
-		if (capacity == 0 && queue_known_token(place.key) == token)
+		if (capacity == 0 && queue_known_token(kv->key) == token)
 			report_not_first(token);
 		report_lost_token(token);
 	}
 	/* nobody else is admitted in its place as long as its key exists */
-	pending_require(place.key, token);
+	pending_require(kv->key, token);
 	PG_RETURN_INT64(token);
 }
 

@@ -45,38 +45,39 @@ positive_argument(FunctionCallInfo fcinfo, int argno, const char *name,
 /* semaphore_acquire(name, capacity, permits, timeout) */
 SQL_FUNCTION(quorum_semaphore_acquire)
 {
-	QueueRule	rule = {.what = "semaphore"};
-	QueuePlace	place;
+	Contender	place;
 	ProtobufCBinaryData prefix;
-	ProtobufCBinaryData value;
+	Mvccpb__KeyValue *own;
+	int64		capacity;
+	int64		permits;
+	int64		held;
 	ClockTime	deadline;
-	char		number[32];
 
 	sql_require_writable("semaphore_acquire");
 	prefix = queue_arg_prefix(fcinfo, 0);
 	sql_require_argument(fcinfo, 1, "capacity");
-	rule.capacity = positive_argument(fcinfo, 1, "capacity", 0);
-	rule.permits = positive_argument(fcinfo, 2, "permits", 1);
-	if (rule.permits > rule.capacity)
+	capacity = positive_argument(fcinfo, 1, "capacity", 0);
+	permits = positive_argument(fcinfo, 2, "permits", 1);
+	if (permits > capacity)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("permits must not be more than capacity")));
 	deadline = queue_arg_deadline(fcinfo, 3);
 
-	value.len = snprintf(number, sizeof(number), "%lld",
-						 (long long) rule.permits);
-	value.data = (uint8_t *) number;
 	queue_find_place(prefix, &place);
-	queue_enter(&place, value, false);
-	if (!place.entered && queue_permits(place.value) != rule.permits)
+	own = queue_get(place.key);
+	held = own == NULL ? permits :
+		store_queue_permits((char *) own->value.data, own->value.len);
+	if (held != permits)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("session has acquired this semaphore with another number of permits"),
-				 errdetail("It has %lld.",
-						   (long long) queue_permits(place.value)),
+				 errdetail("It has %lld.", (long long) held),
 				 errhint("Call quorum.semaphore_release() first.")));
-	queue_wait(fcinfo, &place, &rule, deadline);
-	PG_RETURN_INT64(place.token);
+	place.value = bytes_of_string(psprintf(INT64_FORMAT, permits));
+	place.capacity = capacity;
+	place.permits = permits;
+	PG_RETURN_INT64(queue_wait(fcinfo, &place, "semaphore", deadline));
 }
 
 /* CALL wait_semaphore(name, capacity, permits, timeout, token) */

@@ -105,6 +105,7 @@ begin(MemoryContext context, MemoryContext turn)
 	catchup_create();
 
 	/* leases/ */
+	worker->gone_keys = keywait_create();
 
 	/* requests/ */
 	requests_create(question_types);

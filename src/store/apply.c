@@ -113,7 +113,9 @@ store_format(Relation tree, uint64 index, uint64 term,
 		n++;
 	}
 
-	meta.format = CLUSTER_VERSION_OLDEST;
+	/* other founders may know less */
+	meta.format = nmembers == 1 ? CLUSTER_VERSION_NEWEST :
+		CLUSTER_VERSION_OLDEST;
 	meta.applied_index = index;
 	meta.applied_term = term;
 	meta.revision = 1;
@@ -605,6 +607,7 @@ apply_txn(Store *store, const Etcdserverpb__TxnRequest *request,
 	}
 	error = txn_run(&store->view, &store->txn_writer, request,
 					&store->result, response);
+	queue_note_txn(store, request);
 	if (error == STORE_OK && response != NULL)
 	{
 		response->header = make_header(store->result.context,

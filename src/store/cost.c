@@ -16,7 +16,7 @@
  */
 #include "postgres.h"
 
-#include "store/store_int.h"
+#include "store/leased_key.h"
 
 /* Bytes that cost as much as a key: of a stored value, and of a command */
 #define BYTES_PER_COST		16
@@ -146,6 +146,20 @@ add_txn(Estimate *estimate, const Etcdserverpb__TxnRequest *txn)
 	return Max(growth[0], growth[1]);
 }
 
+static void
+add_leased_delete(Estimate *estimate,
+				  const Quorum__LeasedDeleteRequest *request)
+{
+	ProtobufCBinaryData prefix;
+	ProtobufCBinaryData end;
+
+	estimate->cost = request->n_before * STORE_WRITE_COST;
+	if (request->leave == NULL || request->capacity == 0)
+		return;
+	prefix = queue_prefix_of(request->key, &end);
+	add_keys(estimate, &prefix, &end, request->capacity > 1, 1);
+}
+
 /* Returns the growth.  len is the packed size of the command */
 static uint64
 add_command(Estimate *estimate, const Quorum__Command *command, Size len)
@@ -165,8 +179,7 @@ add_command(Estimate *estimate, const Quorum__Command *command, Size len)
 			add_lease(estimate, command->lease_revoke->id);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
-			estimate->cost = command->leased_delete->n_before *
-				STORE_WRITE_COST;
+			add_leased_delete(estimate, command->leased_delete);
 			break;
 		default:
 			break;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * leased_key.c
- *	  Keys that have a lease of their own.
+ *	  Keys that have a lease of their own, and leaving the queue of a lock.
  *
  * A client that keeps no session cannot keep a session's lease either.  So each
  * of its keys has its own lease, and one command creates both, or deletes both.
@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "store/leased_key.h"
 
 static StoreError
@@ -52,7 +53,7 @@ validate_leased_put(const Quorum__LeasedPutRequest *request)
 StoreError
 validate_leased_delete(const Quorum__LeasedDeleteRequest *request)
 {
-	if (request->lease == 0)
+	if (request->lease == 0 && request->leave == NULL)
 		return STORE_INVALID_REQUEST;
 	return validate_key(&request->key);
 }
@@ -122,33 +123,111 @@ store_queue_permits(const char *value, uint32 len)
 	return len == 0 || len > 10 || permits == 0 ? 1 : permits;
 }
 
-/* Do the named keys that are older than this one leave no room for it? */
-static bool
-must_wait(Store *store, const Quorum__LeasedDeleteRequest *request)
+bool
+store_queue_key_is_of(ProtobufCBinaryData key, int64 lease)
 {
-	int64		permits = 1;	/* its own */
-	size_t		prefix_len = request->key.len;
-	uint8_t		buffer[STORE_MAX_KEY_BYTES];
-	size_t		i;
+	char		digits[32];
+	size_t		n = snprintf(digits, sizeof(digits), "/%llx",
+							 (unsigned long long) lease);
 
-	while (prefix_len > 0 && request->key.data[prefix_len - 1] != '/')
-		prefix_len--;
-	memcpy(buffer, request->key.data, prefix_len);
-	for (i = 0; i < request->n_before && permits <= request->capacity; i++)
+	return key.len >= n && memcmp(key.data + key.len - n, digits, n) == 0;
+}
+
+/*
+ * queue_note_txn
+ *		After a transaction: if it was to enter a queue and has found its key,
+ *		a second call knows that key now.
+ *
+ * etcd's clients enter with the same transaction as this extension does.
+ */
+void
+queue_note_txn(Store *store, const Etcdserverpb__TxnRequest *txn)
+{
+	const Etcdserverpb__PutRequest *put;
+	KeyVersion	found;
+
+	if (txn->n_success != 1 || txn->n_failure == 0 ||
+		txn->success[0]->request_case !=
+		ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT ||
+		store->meta->format < CLUSTER_VERSION_LEAVE)
+		return;
+	put = txn->success[0]->request_put;
+	if (put->lease != 0 && store_queue_key_is_of(put->key, put->lease) &&
+		find_key(store, &put->key, false, &found) &&
+		found.create_revision <= store->meta->revision)
+		store->meta->found_token = Max(store->meta->found_token,
+									   found.create_revision);
+}
+
+ProtobufCBinaryData
+queue_prefix_of(ProtobufCBinaryData key, ProtobufCBinaryData *end)
+{
+	uint32		end_len;
+
+	while (key.len > 0 && key.data[key.len - 1] != '/')
+		key.len--;
+	end->data = (uint8 *) store_prefix_end((char *) key.data, key.len,
+										   &end_len);
+	end->len = end_len;
+	return key;
+}
+
+/* Do the keys that are older than this token leave no room for one permit? */
+static bool
+must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
+{
+	ProtobufCBinaryData end;
+	ProtobufCBinaryData prefix = queue_prefix_of(request->key, &end);
+	bool		weigh = request->capacity > 1;
+	int64		room = request->capacity;
+	KeyVersion	other;
+	KeyRange	range;
+	ViewScan   *scan;
+
+	if (request->leave == NULL)
 	{
-		const ProtobufCBinaryData *name = &request->before[i];
-		ProtobufCBinaryData key = {prefix_len + name->len, buffer};
-		KeyVersion	other;
+		for (size_t i = 0; i < request->n_before && room > 0; i++)
+		{
+			ProtobufCBinaryData key = bytes_concat(prefix,
+												   request->before[i].data,
+												   request->before[i].len);
 
-		if (key.len == 0 || key.len > sizeof(buffer))
-			continue;
-		memcpy(buffer + prefix_len, name->data, name->len);
-		if (find_key(store, &key, request->capacity > 1, &other) &&
-			other.create_revision < request->create_revision)
-			permits += request->capacity == 1 ? 1 :
-				store_queue_permits(other.value, other.value_len);
+			if (validate_key(&key) == STORE_OK &&
+				find_key(store, &key, weigh, &other) &&
+				other.create_revision < token)
+				room -= weigh ?
+					store_queue_permits(other.value, other.value_len) : 1;
+			pfree(key.data);
+		}
+		return room <= 0;
 	}
-	return permits > request->capacity;
+	key_range_set(&range, (char *) prefix.data, prefix.len, (char *) end.data,
+				  end.len);
+	scan = view_scan_begin(&store->view, &range, store->view.latest);
+	while (room > 0 && view_scan_next(scan, weigh, &other))
+	{
+		if (other.create_revision < token)
+			room -= weigh ?
+				store_queue_permits(other.value, other.value_len) : 1;
+	}
+	view_scan_end(scan);
+	return room <= 0;
+}
+
+/* Does the request apply to its key, which has this create revision? */
+static bool
+may_delete(Store *store, const Quorum__LeasedDeleteRequest *request,
+		   int64 token)
+{
+	const Quorum__QueueLeave *leave = request->leave;
+
+	if (leave != NULL && request->create_revision == 0 ?
+		token <= leave->created_after : token != request->create_revision)
+		return false;
+	if (leave != NULL && leave->unless_found &&
+		token > store->meta->found_token)
+		return true;
+	return request->capacity <= 0 || must_wait(store, request, token);
 }
 
 /*
@@ -169,18 +248,16 @@ apply_leased_delete(Store *store, const Quorum__LeasedDeleteRequest *request)
 	KeyVersion	found;
 
 	if (!find_key(store, &request->key, false, &found) ||
-		found.create_revision != request->create_revision)
+		!may_delete(store, request, found.create_revision))
 		return STORE_CONDITION_FAILED;
-	if (request->capacity > 0 &&
-		!must_wait(store, request))
-		return STORE_CONDITION_FAILED;
-	if (found.lease != request->lease)
+	if (found.lease != request->lease || request->lease == 0)
 	{
 		delete_range.key = request->key;
 		store->txn_writer.delete_range(store->txn_writer.arg, &delete_range,
 									   NULL);
 	}
 	revoke.id = request->lease;
-	(void) apply_lease_revoke(store, &revoke, 0);
+	if (revoke.id != 0)
+		(void) apply_lease_revoke(store, &revoke, 0);
 	return STORE_OK;
 }

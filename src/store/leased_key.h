@@ -22,5 +22,10 @@ extern StoreError apply_leased_put(Store *store,
 								   Quorum__Result *result);
 extern StoreError apply_leased_delete(Store *store,
 									  const Quorum__LeasedDeleteRequest *request);
+extern void queue_note_txn(Store *store, const Etcdserverpb__TxnRequest *txn);
+
+/* The range of the queue that a key is in; *end is palloc'd */
+extern ProtobufCBinaryData queue_prefix_of(ProtobufCBinaryData key,
+										   ProtobufCBinaryData *end);
 
 #endif							/* PGQ_STORE_LEASED_KEY_H */

@@ -44,9 +44,11 @@
  * one, which knows one version more.
  *
  * 1: the first one
+ * 2: QueueLeave, and StoreMeta.found_token
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
-#define CLUSTER_VERSION_NEWEST	((uint32) 1 + FAULT_WANTED("next_version"))
+#define CLUSTER_VERSION_LEAVE	((uint32) 2)
+#define CLUSTER_VERSION_NEWEST	((uint32) 2 + FAULT_WANTED("next_version"))
 
 /* Maximum length of a key, in bytes */
 #define STORE_MAX_KEY_BYTES		2048
@@ -817,6 +819,9 @@ extern char *store_prefix_end(const char *prefix, uint32 len, uint32 *end_len);
 
 /* The permits that a key in a queue of locks wants, according to its value */
 extern int64 store_queue_permits(const char *value, uint32 len);
+
+/* Does the key end with a slash and the id of this lease, as one in a queue? */
+extern bool store_queue_key_is_of(ProtobufCBinaryData key, int64 lease);
 
 /* ----------------------------------------------------------------
  *	Streaming the state (snapshot.c)

@@ -451,6 +451,17 @@ gen_leased_key(Gen *gen, Quorum__Command *command, int64 revision)
 		request->before = palloc(4 * sizeof(*request->before));
 		while (request->n_before < 4 && gen_chance(gen, 60))
 			request->before[request->n_before++] = gen_key(gen);
+		if (gen_chance(gen, 50))
+		{
+			request->leave = palloc(sizeof(*request->leave));
+			quorum__queue_leave__init(request->leave);
+			request->leave->created_after = gen_create_revision(gen, revision);
+			request->leave->unless_found = gen_chance(gen, 10);
+			if (gen_chance(gen, 70))
+				request->create_revision = 0;
+			if (gen_chance(gen, 50))
+				request->lease = 0;
+		}
 		command->op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
 		command->leased_delete = request;
 	}

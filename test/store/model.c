@@ -1265,14 +1265,32 @@ sibling(ProtobufCBinaryData key, ProtobufCBinaryData name)
 	return result;
 }
 
+/* The permits of a key if it exists and is older than the token */
+static int64
+permits_before(ModelTxn *txn, ProtobufCBinaryData key, int64 token,
+			   int64 capacity)
+{
+	ModelChange *other = live_version(txn->model, find_key(txn->model, key),
+									  txn->begin);
+
+	if (other == NULL || other->create_revision >= token)
+		return 0;
+	return capacity == 1 ? 1 :
+		store_queue_permits(other->value, other->value_len);
+}
+
+/* No generated key is named after its lease, so none is ever found again. */
 static StoreError
 run_leased_delete(ModelTxn *txn, const Quorum__LeasedDeleteRequest *request)
 {
+	const Quorum__QueueLeave *leave = request->leave;
+	ProtobufCBinaryData prefix = sibling(request->key,
+										 (ProtobufCBinaryData) {0, NULL});
 	ModelChange *found;
 	int64		permits = 1;
 	size_t		i;
 
-	if (request->lease == 0)
+	if (request->lease == 0 && leave == NULL)
 		return STORE_INVALID_REQUEST;
 	if (request->key.len == 0)
 		return STORE_EMPTY_KEY;
@@ -1280,24 +1298,33 @@ run_leased_delete(ModelTxn *txn, const Quorum__LeasedDeleteRequest *request)
 		return STORE_KEY_TOO_LARGE;
 	found = live_version(txn->model, find_key(txn->model, request->key),
 						 txn->begin);
-	if (found == NULL || found->create_revision != request->create_revision)
+	if (found == NULL)
 		return STORE_CONDITION_FAILED;
-	for (i = 0; i < request->n_before; i++)
+	if (leave != NULL && request->create_revision == 0 ?
+		found->create_revision <= leave->created_after :
+		found->create_revision != request->create_revision)
+		return STORE_CONDITION_FAILED;
+	for (i = 0; leave == NULL && i < request->n_before; i++)
+		permits += permits_before(txn,
+								  sibling(request->key, request->before[i]),
+								  found->create_revision, request->capacity);
+	for (i = 0; leave != NULL && i < (size_t) txn->model->nkeys; i++)
 	{
-		ProtobufCBinaryData key = sibling(request->key, request->before[i]);
-		ModelChange *other = live_version(txn->model,
-										  find_key(txn->model, key),
-										  txn->begin);
+		ProtobufCBinaryData key = {txn->model->keys[i].len,
+		(uint8 *) txn->model->keys[i].data};
 
-		if (other != NULL && other->create_revision < request->create_revision)
-			permits += request->capacity == 1 ? 1 :
-				store_queue_permits(other->value, other->value_len);
+		if (key.len >= prefix.len &&
+			memcmp(key.data, prefix.data, prefix.len) == 0)
+			permits += permits_before(txn, key, found->create_revision,
+									  request->capacity);
 	}
-	if (request->capacity > 0 && permits <= request->capacity)
+	if (request->capacity > 0 && permits <= request->capacity &&
+		(leave == NULL || !leave->unless_found))
 		return STORE_CONDITION_FAILED;
-	if (found->lease != request->lease)
+	if (request->lease == 0 || found->lease != request->lease)
 		model_add_change(txn, request->key)->deleted = true;
-	(void) run_revoke(txn, request->lease, 0);
+	if (request->lease != 0)
+		(void) run_revoke(txn, request->lease, 0);
 	return STORE_OK;
 }
 

@@ -15,18 +15,7 @@
 
 #include "gateway/call/call.h"
 #include "member/requests/calls.h"
-
-/* A place in a queue, as the service sees it */
-typedef struct Place
-{
-	ProtobufCBinaryData name;
-	/* the name and a slash; the key begins with it */
-	ProtobufCBinaryData prefix;
-	ProtobufCBinaryData key;
-	ProtobufCBinaryData value;
-	int64		lease;
-	int64		token;			/* create revision of the key */
-} Place;
+#include "queue/contender.h"
 
 /*
  * How a service differs.  won() is called once, with the store open, when the
@@ -38,7 +27,7 @@ typedef struct Contest
 	/* error text if the key is deleted before its turn */
 	const char *lost;
 	bool		sets_value;		/* if the key exists already, set its value */
-	void		(*won) (Call *call, const Place *place, int64 revision);
+	void		(*won) (Call *call, const Contender *place, int64 revision);
 } Contest;
 
 /*
@@ -77,30 +66,13 @@ extern bool contend_name_command(Call *call, Quorum__Command *command);
 /* Returns the name and a slash, in the current memory context */
 extern ProtobufCBinaryData contend_prefix(ProtobufCBinaryData name);
 
-/* Returns the range_end of a prefix, in the current memory context */
-extern ProtobufCBinaryData contend_prefix_end(ProtobufCBinaryData prefix);
-
 /*
- * A transaction with one put or delete of a key, on a condition about the
- * key's create revision.
+ * Read the key of a queue that was created first, in slices.  found() gets
+ * NULL if the queue is empty, and the revision that was read.  Called with the
+ * store open; the prefix must stay valid.
  */
-typedef struct OwnedTxn
-{
-	Quorum__Command command;
-	Etcdserverpb__TxnRequest txn;
-	Etcdserverpb__Compare compare;
-	Etcdserverpb__Compare *compares[1];
-	Etcdserverpb__RequestOp op;
-	Etcdserverpb__RequestOp *ops[1];
-	Etcdserverpb__PutRequest put;
-	Etcdserverpb__DeleteRangeRequest deletion;
-} OwnedTxn;
-
-extern void owned_txn_put(OwnedTxn *txn, ProtobufCBinaryData key,
-						  int64 create_revision,
-						  ProtobufCBinaryData value, int64 lease);
-extern void owned_txn_delete(OwnedTxn *txn, ProtobufCBinaryData key,
-							 Etcdserverpb__Compare__CompareResult result,
-							 int64 create_revision);
+extern void contend_read_first(Call *call, ProtobufCBinaryData prefix,
+							   void (*found) (Call *call, Mvccpb__KeyValue *kv,
+											  int64 revision));
 
 #endif							/* PGQ_GATEWAY_CONTEND_H */

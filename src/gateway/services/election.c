@@ -18,7 +18,6 @@
 #include "gateway/call/request.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/observe.h"
-#include "gateway/services/lock_queue.h"
 #include "gateway/services/services.h"
 #include "store/store.h"
 
@@ -35,7 +34,7 @@
 
 /* Contest.won: replies to Campaign */
 static void
-reply_elected(Call *call, const Place *place, int64 revision)
+reply_elected(Call *call, const Contender *place, int64 revision)
 {
 	V3electionpb__CampaignResponse response =
 		V3ELECTIONPB__CAMPAIGN_RESPONSE__INIT;
@@ -43,7 +42,7 @@ reply_elected(Call *call, const Place *place, int64 revision)
 	Etcdserverpb__ResponseHeader header;
 
 	header_fill(&header, revision);
-	leader.name = place->name;
+	leader.name = bytes_of(place->prefix.data, place->prefix.len - 1);
 	leader.key = place->key;
 	leader.rev = place->token;
 	leader.lease = place->lease;
@@ -114,7 +113,7 @@ changed(MemberCallOutcome outcome, Quorum__Result *result,
 }
 
 static void
-execute_change(Call *call, OwnedTxn *txn)
+execute_change(Call *call, KeyTxn *txn)
 {
 	if (contend_name_command(call, &txn->command))
 		call->state = member_call_execute(gateway_requests,
@@ -127,15 +126,15 @@ proclaim_message(Call *call, const ProtobufCMessage *message)
 {
 	const V3electionpb__ProclaimRequest *request =
 		(const V3electionpb__ProclaimRequest *) message;
-	OwnedTxn	txn;
+	KeyTxn		txn;
 
 	if (request->leader == NULL)
 	{
 		contend_fail(call, TEXT_NO_LEADER_FIELD);
 		return;
 	}
-	owned_txn_put(&txn, request->leader->key, request->leader->rev,
-				  request->value, request->leader->lease);
+	key_txn_put(&txn, request->leader->key, request->leader->rev,
+				request->value, request->leader->lease);
 	execute_change(call, &txn);
 }
 
@@ -144,16 +143,14 @@ resign_message(Call *call, const ProtobufCMessage *message)
 {
 	const V3electionpb__ResignRequest *request =
 		(const V3electionpb__ResignRequest *) message;
-	OwnedTxn	txn;
+	KeyTxn		txn;
 
 	if (request->leader == NULL)
 	{
 		contend_fail(call, TEXT_NO_LEADER_FIELD);
 		return;
 	}
-	owned_txn_delete(&txn, request->leader->key,
-					 ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL,
-					 request->leader->rev);
+	key_txn_delete(&txn, request->leader->key, request->leader->rev);
 	execute_change(call, &txn);
 }
 
@@ -162,7 +159,7 @@ resign_message(Call *call, const ProtobufCMessage *message)
  * ----------------------------------------------------------------
  */
 
-/* lock_queue_read_first(): replies to Leader */
+/* contend_read_first(): replies to Leader */
 static void
 reply_leader(Call *call, Mvccpb__KeyValue *kv, int64 revision)
 {
@@ -187,7 +184,7 @@ find_leader(Call *call, void *arg)
 	ProtobufCBinaryData prefix = *(ProtobufCBinaryData *) arg;
 
 	if (observe_is_permitted(call, prefix))
-		lock_queue_read_first(call, prefix, reply_leader);
+		contend_read_first(call, prefix, reply_leader);
 }
 
 typedef struct LeaderCall

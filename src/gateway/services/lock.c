@@ -22,7 +22,7 @@
 
 /* Contest.won */
 static void
-reply_locked(Call *call, const Place *place, int64 revision)
+reply_locked(Call *call, const Contender *place, int64 revision)
 {
 	V3lockpb__LockResponse response = V3LOCKPB__LOCK_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header;

@@ -24,7 +24,6 @@
 #include "gateway/call/request.h"
 #include "gateway/services/contend.h"
 #include "gateway/services/observe.h"
-#include "gateway/services/lock_queue.h"
 #include "gateway/services/watch_hub.h"
 
 #include "v3electionpb.pb-c.h"
@@ -50,7 +49,7 @@ static void look(Call *call, void *arg);
 static StoreError
 check_access(Call *call, const char **user, ProtobufCBinaryData prefix)
 {
-	WatchRange	range = watch_range_of(prefix, contend_prefix_end(prefix));
+	WatchRange	range = watch_range_of(prefix, queue_end(prefix));
 
 	return watch_check_access(call, user, false, &range);
 }
@@ -139,7 +138,7 @@ watch_from(Observer *observer, ProtobufCBinaryData *leader, int64 revision)
 		cursor.range = watch_range_of(*leader, bytes_of(NULL, 0));
 	else
 		cursor.range = watch_range_of(observer->prefix,
-									  contend_prefix_end(observer->prefix));
+									  queue_end(observer->prefix));
 	observer->watch = watch_hub_add(&cursor, revision, &observe_listener,
 									observer);
 }
@@ -180,7 +179,7 @@ observe_events(HubWatch *watch, const HubEvents *events, void *arg)
  * ----------------------------------------------------------------
  */
 
-/* lock_queue_read_first() */
+/* contend_read_first() */
 static void
 found_leader(Call *call, Mvccpb__KeyValue *kv, int64 revision)
 {
@@ -208,7 +207,7 @@ look(Call *call, void *arg)
 		return;
 	}
 	observer->looking = true;
-	lock_queue_read_first(call, observer->prefix, found_leader);
+	contend_read_first(call, observer->prefix, found_leader);
 }
 
 /* MemberCallDone */

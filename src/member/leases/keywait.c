@@ -12,13 +12,13 @@
  * of other waiters.  The worker does one look-up in a hash table for each
  * deleted key and prefix, and only while somebody waits.
  *
- * No deletion is missed.  A backend joins the queue, resets its count
- * (member_queue_rearm()), reads the store, and then sets the number that it
- * waits for and sleeps.  The worker makes a batch visible before it looks for
- * waiters.  If it does not find the backend yet, the backend will see the
- * batch when it reads the store.  A deletion that the backend both sees and
- * has counted wakes it too early, which is harmless.  So is a deletion whose
- * create revision is not known: it counts as one ahead of every waiter.
+ * No deletion is missed.  A backend joins the queue, reads the store, and then
+ * sets the number that it waits for and sleeps.  The worker makes a batch
+ * visible before it looks for waiters.  If it does not find the backend yet,
+ * the backend will see the batch when it reads the store.  A deletion that the
+ * backend both sees and has counted wakes it too early, which is harmless.  So
+ * is a deletion whose create revision is not known: it counts as one ahead of
+ * every waiter.
  *
  * Keys and prefixes are compared by 64-bit hashes.  A collision can also wake
  * a waiter too early.  A waiter must therefore always decide by what is in the
@@ -34,7 +34,6 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "storage/proc.h"
@@ -65,7 +64,7 @@ typedef struct KeyWaiter
 	uint64		prefix;			/* hash of the prefix */
 	uint64		key;			/* hash of the backend's own key */
 	int64		create_revision;	/* create revision of its own key */
-	/* deleted keys ahead of it since member_queue_rearm() */
+	/* deleted keys ahead of it since it has joined */
 	pg_atomic_uint32 departures;
 	/* wake it when departures reaches this number */
 	pg_atomic_uint32 wanted;
@@ -89,15 +88,19 @@ typedef struct GoneKey
 	int64		create_revision;	/* 0 if not known */
 } GoneKey;
 
-static KeyWaitShared *queues;
+/* The deletions of the batch that the worker is applying */
+typedef struct GoneKeys
+{
+	int			count;
+	bool		overflow;
+	GoneKey		keys[KEYWAIT_MAX_GONE];
+} GoneKeys;
 
-/* used by the worker */
-static GoneKey *gone;
-static int	ngone;
-static bool gone_overflow;
-
-/* used by backends */
-static bool exit_callback_registered = false;
+GoneKeys *
+keywait_create(void)
+{
+	return palloc0(sizeof(GoneKeys));
+}
 
 Size
 keywait_shmem_size(void)
@@ -112,10 +115,12 @@ keywait_shmem_size(void)
 void
 keywait_shmem_init(void)
 {
+	KeyWaitShared *queues;
 	bool		found;
 	int			i;
 
 	queues = ShmemInitStruct("pg_quorum queues", keywait_shmem_size(), &found);
+	member_shared->queues = queues;
 	if (!found)
 	{
 		memset(queues, 0, keywait_shmem_size());
@@ -155,7 +160,8 @@ hash_bytes_on(uint64 hash, const char *bytes, uint32 len)
 static inline int *
 bucket_of(uint64 prefix)
 {
-	return &queues->buckets[(prefix ^ (prefix >> 32)) % KEYWAIT_BUCKETS];
+	prefix ^= prefix >> 32;
+	return &member_shared->queues->buckets[prefix % KEYWAIT_BUCKETS];
 }
 
 /* ---------- the backend's side ---------- */
@@ -163,7 +169,7 @@ bucket_of(uint64 prefix)
 static KeyWaiter *
 my_waiter(void)
 {
-	return &queues->waiters[pgq_my_procno()];
+	return &member_shared->queues->waiters[pgq_my_procno()];
 }
 
 /*
@@ -172,11 +178,9 @@ my_waiter(void)
 void
 member_queue_leave(void)
 {
-	KeyWaiter  *w;
+	KeyWaitShared *queues = member_shared->queues;
+	KeyWaiter  *w = my_waiter();
 
-	if (queues == NULL)
-		return;
-	w = my_waiter();
 	if (!w->joined)
 		return;
 	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
@@ -191,12 +195,6 @@ member_queue_leave(void)
 	LWLockRelease(&queues->lock);
 }
 
-static void
-leave_at_exit(int code, Datum arg)
-{
-	member_queue_leave();
-}
-
 /*
  * member_queue_join() -- see keywait.h.
  */
@@ -204,25 +202,22 @@ void
 member_queue_join(const char *key, uint32 key_len, uint32 prefix_len,
 				  int64 create_revision)
 {
+	KeyWaitShared *queues = member_shared->queues;
 	KeyWaiter  *w;
 	int		   *bucket;
 
 	Assert(prefix_len > 0 && prefix_len <= key_len &&
 		   key[prefix_len - 1] == '/');
-	member_require_preload();
-	if (!exit_callback_registered)
-	{
-		before_shmem_exit(leave_at_exit, (Datum) 0);
-		exit_callback_registered = true;
-	}
-	member_queue_leave();		/* left over from a wait that failed */
+	member_queue_leave();
 
 	w = my_waiter();
 	w->prefix = hash_bytes_on(HASH_START, key, prefix_len);
 	w->key = hash_bytes_on(w->prefix, key + prefix_len, key_len - prefix_len);
 	w->create_revision = create_revision;
 	bucket = bucket_of(w->prefix);
-	member_queue_rearm();
+	pg_atomic_write_u32(&w->wanted, PG_UINT32_MAX);
+	pg_atomic_write_u32(&w->look, 0);
+	pg_atomic_write_u32(&w->departures, 0);
 
 	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
 	w->previous = -1;
@@ -233,20 +228,6 @@ member_queue_join(const char *key, uint32 key_len, uint32 prefix_len,
 	w->joined = true;
 	pg_atomic_fetch_add_u32(&queues->count, 1);
 	LWLockRelease(&queues->lock);
-}
-
-/*
- * member_queue_rearm() -- see keywait.h.
- */
-void
-member_queue_rearm(void)
-{
-	KeyWaiter  *w = my_waiter();
-
-	pg_atomic_write_u32(&w->wanted, PG_UINT32_MAX);
-	pg_atomic_write_u32(&w->look, 0);
-	pg_atomic_write_u32(&w->departures, 0);
-	pg_memory_barrier();
 }
 
 /*
@@ -288,35 +269,33 @@ member_queue_wait(uint32 departures, int timeout_ms)
 static void
 key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 {
+	GoneKeys   *gone = worker->gone_keys;
 	uint64		hash = HASH_START;
-	int			first = ngone;
+	int			first = gone->count;
 	uint32		i;
 
-	if (gone == NULL)
-		gone = MemoryContextAlloc(TopMemoryContext,
-								  KEYWAIT_MAX_GONE * sizeof(GoneKey));
-	for (i = 0; i < key_len && !gone_overflow; i++)
+	for (i = 0; i < key_len && !gone->overflow; i++)
 	{
 		hash = hash_byte(hash, key[i]);
 		if (key[i] != '/')
 			continue;
-		if (ngone == KEYWAIT_MAX_GONE)
-			gone_overflow = true;
+		if (gone->count == KEYWAIT_MAX_GONE)
+			gone->overflow = true;
 		else
 		{
-			gone[ngone].prefix = hash;
-			gone[ngone].create_revision = create_revision;
-			ngone++;
+			gone->keys[gone->count].prefix = hash;
+			gone->keys[gone->count].create_revision = create_revision;
+			gone->count++;
 		}
 	}
-	for (; first < ngone; first++)
-		gone[first].key = hash;
+	for (; first < gone->count; first++)
+		gone->keys[first].key = hash;
 }
 
 static void
 tell_to_look(int procno)
 {
-	pg_atomic_write_u32(&queues->waiters[procno].look, 1);
+	pg_atomic_write_u32(&member_shared->queues->waiters[procno].look, 1);
 	wake_procno(procno);
 }
 
@@ -326,10 +305,12 @@ tell_to_look(int procno)
 static void
 signal_all(void)
 {
+	KeyWaitShared *queues = member_shared->queues;
+	GoneKeys   *gone = worker->gone_keys;
 	int			i;
 
-	ngone = 0;
-	gone_overflow = false;
+	gone->count = 0;
+	gone->overflow = false;
 	pg_memory_barrier();
 	if (pg_atomic_read_u32(&queues->count) == 0)
 		return;
@@ -350,7 +331,7 @@ count_departure(const GoneKey *key)
 
 	while (procno >= 0)
 	{
-		KeyWaiter  *w = &queues->waiters[procno];
+		KeyWaiter  *w = &member_shared->queues->waiters[procno];
 
 		if (w->prefix == key->prefix)
 		{
@@ -372,24 +353,26 @@ count_departure(const GoneKey *key)
 void
 keywait_signal(void)
 {
+	KeyWaitShared *queues = member_shared->queues;
+	GoneKeys   *gone = worker->gone_keys;
 	int			i;
 
-	if (gone_overflow)
+	if (gone->overflow)
 	{
 		signal_all();
 		return;
 	}
-	if (ngone == 0)
+	if (gone->count == 0)
 		return;
 	pg_memory_barrier();
 	if (pg_atomic_read_u32(&queues->count) > 0)
 	{
 		LWLockAcquire(&queues->lock, LW_SHARED);
-		for (i = 0; i < ngone; i++)
-			count_departure(&gone[i]);
+		for (i = 0; i < gone->count; i++)
+			count_departure(&gone->keys[i]);
 		LWLockRelease(&queues->lock);
 	}
-	ngone = 0;
+	gone->count = 0;
 }
 
 /*
@@ -398,7 +381,7 @@ keywait_signal(void)
 bool
 keywait_anybody(void)
 {
-	return pg_atomic_read_u32(&queues->count) > 0;
+	return pg_atomic_read_u32(&member_shared->queues->count) > 0;
 }
 
 /*

@@ -17,9 +17,9 @@
  * The keys under a prefix that ends in a slash form a queue, ordered by create
  * revision.  Locks, elections and semaphores use it.
  *
- * A backend calls member_queue_join(), then repeatedly member_queue_rearm(),
- * reads the store, and member_queue_wait(); finally member_queue_leave(), also
- * after an error.  It can be in one queue at a time.
+ * A backend repeatedly calls member_queue_join(), reads the store, and calls
+ * member_queue_wait(); finally member_queue_leave(), also after an error and at
+ * its exit.  It can be in one queue at a time.
  */
 
 /*
@@ -30,14 +30,8 @@ extern void member_queue_join(const char *key, uint32 key_len,
 							  uint32 prefix_len, int64 create_revision);
 
 /*
- * Set the number of deleted keys to 0.  Must be called before the store is
- * read.
- */
-extern void member_queue_rearm(void);
-
-/*
  * Wait until that many keys ahead of the own key were deleted since
- * member_queue_rearm(), or the own key was deleted, or the store was replaced.
+ * member_queue_join(), or the own key was deleted, or the store was replaced.
  * Returns true if the caller should read the store again, false after
  * timeout_ms.  May return true too early, but never misses a deletion.
  */
@@ -48,6 +42,7 @@ extern Size keywait_shmem_size(void);
 extern void keywait_shmem_init(void);
 
 /* Functions for the raft worker */
+extern struct GoneKeys *keywait_create(void);
 extern void keywait_start(void);	/* the store has been opened */
 extern void keywait_signal(void);	/* after a batch has been published */
 extern bool keywait_anybody(void);

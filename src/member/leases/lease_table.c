@@ -272,7 +272,8 @@ lessor_note(uint64 index, const Quorum__Command *command)
 			note_change(command->leased_put->lease, false);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
-			note_change(command->leased_delete->lease, false);
+			if (command->leased_delete->lease != 0)
+				note_change(command->leased_delete->lease, false);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_CHECKPOINT:
 			for (size_t i = 0; i < command->lease_checkpoint->n_checkpoints;

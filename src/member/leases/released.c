@@ -27,6 +27,7 @@
 #include "storage/shmem.h"
 
 #include "member/leases/released.h"
+#include "member/shared/shared.h"
 
 /* docs/locks.md names this number */
 #define REMEMBERED				50000
@@ -37,8 +38,6 @@ typedef struct Released
 	pg_atomic_uint64 holds[REMEMBERED]; /* hash_hold(), or 0 */
 } Released;
 
-static Released *released;
-
 Size
 released_shmem_size(void)
 {
@@ -48,10 +47,12 @@ released_shmem_size(void)
 void
 released_shmem_init(void)
 {
+	Released   *released;
 	bool		found;
 	int			i;
 
 	released = ShmemInitStruct("pg_quorum releases", sizeof(Released), &found);
+	member_shared->released = released;
 	if (found)
 		return;
 	released->next = 0;
@@ -73,7 +74,7 @@ member_was_released(ProtobufCBinaryData prefix, int64 token)
 
 	for (i = 0; i < REMEMBERED; i++)
 	{
-		if (pg_atomic_read_u64(&released->holds[i]) == hold)
+		if (pg_atomic_read_u64(&member_shared->released->holds[i]) == hold)
 			return true;
 	}
 	return false;
@@ -82,6 +83,7 @@ member_was_released(ProtobufCBinaryData prefix, int64 token)
 static void
 remember(const Quorum__LeasedDeleteRequest *request)
 {
+	Released   *released = member_shared->released;
 	ProtobufCBinaryData prefix = request->key;
 
 	while (prefix.len > 0 && prefix.data[prefix.len - 1] != '/')
@@ -96,9 +98,10 @@ released_applied(const Quorum__Command *command, StoreError error)
 {
 	if (command == NULL || error != STORE_OK)
 		return;
-	/* with a capacity, the command gives up a place that only waits */
+	/* with a capacity or as a leave, it gives up a place that holds nothing */
 	if (command->op_case == QUORUM__COMMAND__OP_LEASED_DELETE &&
-		command->leased_delete->capacity == 0)
+		command->leased_delete->capacity == 0 &&
+		command->leased_delete->leave == NULL)
 		remember(command->leased_delete);
 	else if (command->op_case == QUORUM__COMMAND__OP_IMPORT &&
 			 command->import->last)
@@ -111,5 +114,5 @@ released_forget(void)
 	int			i;
 
 	for (i = 0; i < REMEMBERED; i++)
-		pg_atomic_write_u64(&released->holds[i], 0);
+		pg_atomic_write_u64(&member_shared->released->holds[i], 0);
 }

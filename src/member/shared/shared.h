@@ -132,6 +132,9 @@ typedef struct MemberShared
 	pg_atomic_uint64 next_number;	/* unique, even after a restart */
 	uint64		run_id;			/* random; the origin of commands that are
 								 * proposed during this run of the server */
+
+	struct KeyWaitShared *queues;	/* leases/keywait.c */
+	struct Released *released;	/* leases/released.c */
 } MemberShared;
 
 extern MemberShared *member_shared;

@@ -188,6 +188,7 @@ typedef struct Worker
 	/* leases/ */
 	struct Lessor *lessor;		/* NULL unless this member leads */
 	Timer		sessions_due;
+	struct GoneKeys *gone_keys; /* keywait.c */
 
 	/* requests/ */
 	struct Requests *requests;
