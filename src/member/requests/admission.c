@@ -5,9 +5,9 @@
  *
  * Space.  A command that makes the store grow is refused if it would reach the
  * quota; upkeep/space.c measures the store only from time to time.  As in etcd,
- * the NOSPACE alarm is raised before the client is told.  Such a command is also
- * refused while the disks of most members are almost full (upkeep/suspend.c).
- * That raises no alarm.
+ * the NOSPACE alarm is raised before the client is told.  Such a command is
+ * also refused, without an alarm, while the disks of most members are almost
+ * full (upkeep/suspend.c).
  *
  * Time.  A read waits for all commands that were committed when it arrived, and
  * a write waits for those before it in the log.  So expensive commands wait for

@@ -16,8 +16,8 @@
 #include "member/requests/slots.h"
 
 /*
- * How much work (StoreCost) the gateway puts on slots at a time.  That is enough
- * to keep the worker busy.  The rest waits where the connections can take turns.
+ * How much work (StoreCost) the gateway puts on slots at a time: enough to keep
+ * the worker busy.  The rest waits where the connections can take turns.
  */
 #define ADMISSION_WINDOW		(STORE_LONG_COST / 2)
 

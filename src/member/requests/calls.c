@@ -7,8 +7,8 @@
  * has been refused.  Its timer ends it if no answer does.
  *
  * A client can have thousands of writes under way.  So that they do not delay
- * the reads of others, nor the renewals of their leases, some slots are reserved
- * for these, and they do not wait behind other calls.
+ * the reads of others, nor the renewals of their leases, some slots are
+ * reserved for these, and they do not wait behind other calls.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -357,22 +357,22 @@ member_call_abandon(MemberCall *call)
 }
 
 /*
- * End a call, with the answer in its slot if it has one.
+ * End a call.  slot has its answer, or is NULL.
  */
 static void
-call_end(MemberCall *call, MemberCallOutcome outcome)
+call_end(MemberCall *call, MemberCallOutcome outcome, RequestSlot *slot)
 {
 	MemberCalls *calls = call->calls;
 	MemoryContext old = MemoryContextSwitchTo(calls->answer_context);
 	SlotKind	kind = call->request.head.kind;
-	RequestSlot *slot = outcome == MEMBER_CALL_DONE ? call->slot->shared : NULL;
 
 	if (outcome == MEMBER_CALL_NO_LEADER || member_call_is_unknown(outcome))
 	{
 		calls->counts.failed_commands += kind == SLOT_COMMAND;
 		calls->counts.failed_reads += kind == SLOT_READ;
 	}
-	if (slot == NULL || kind == SLOT_READ)
+	Assert(slot != NULL || outcome != MEMBER_CALL_DONE);
+	if (outcome != MEMBER_CALL_DONE || slot == NULL || kind == SLOT_READ)
 		call->done(outcome, NULL, NULL, 0, call->arg);
 	else if (kind == SLOT_COMMAND)
 		call->done(outcome, owner_result(slot), NULL, 0, call->arg);
@@ -390,11 +390,12 @@ call_expires(Timer *timer)
 	MemberCall *call = (MemberCall *) timer;
 
 	if (call->refusal != MEMBER_CALL_DONE)
-		call_end(call, call->refusal);
+		call_end(call, call->refusal, NULL);
 	else if (call->slot != NULL && owner_has_answer(call->slot->shared))
-		call_end(call, call->slot->shared->outcome);
+		call_end(call, call->slot->shared->outcome, call->slot->shared);
 	else
-		call_end(call, owner_give_up(&call->request.head, withdraw(call)));
+		call_end(call, owner_give_up(&call->request.head, withdraw(call)),
+				 NULL);
 }
 
 /* A slot in the queue may have been abandoned or reused since its answer */
@@ -411,7 +412,7 @@ member_calls_run(MemberCalls *calls)
 
 		while (!dlist_is_empty(&slot->users) && owner_has_answer(shared))
 			call_end(dlist_head_element(MemberCall, node, &slot->users),
-					 shared->outcome);
+					 shared->outcome, shared);
 	}
 	(void) member_calls_send(calls);
 }

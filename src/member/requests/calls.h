@@ -46,7 +46,7 @@ typedef void (*MemberCallDone) (MemberCallOutcome outcome,
  */
 extern MemberCalls *member_calls_create(Timers *timers);
 
-/* The same for the gateway's process, which is woken for answers until it ends */
+/* The same for the gateway's process, which is woken until it ends */
 extern MemberCalls *member_calls_attach(Timers *timers);
 
 /* Give the slots back before that end.  The calls must not be used any more */

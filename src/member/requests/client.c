@@ -208,7 +208,8 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 	ereport(ERROR,
 			(errcode(errors[outcome].sqlstate),
 			 errmsg("%s", errors[outcome].message),
-			 errors[outcome].detail ? errdetail("%s", errors[outcome].detail) : 0,
+			 errors[outcome].detail ?
+			 errdetail("%s", errors[outcome].detail) : 0,
 			 errors[outcome].hint ? errhint("%s", errors[outcome].hint) : 0));
 }
 

@@ -48,7 +48,7 @@ struct FairQueue
 {
 	HTAB	   *lanes;
 	pairingheap by_room;		/* all lanes, the largest first */
-	dlist_head	turns;			/* that of NULL is never charged: it stays first */
+	dlist_head	turns;			/* NULL's is never charged, and stays first */
 	Size		used_room;
 };
 

@@ -92,25 +92,16 @@ give_answer(uint64 to, uint64 number, Quorum__Answer__Outcome outcome,
 }
 
 static void
-question_free(Question *question)
+question_answer(Question *question, Quorum__Answer__Outcome outcome,
+				const char *bytes, uint32 len)
 {
+	give_answer(question->from, question->number, outcome, bytes, len);
 	dlist_delete(&question->node);
 	worker->questions->count--;
 	worker->questions->bytes -= sizeof(Question) + question->len;
 	if (question->state != NULL)
 		pfree(question->state);
 	pfree(question);
-}
-
-static void
-question_answer(Question *question, Quorum__Answer__Outcome outcome,
-				const char *bytes, uint32 len)
-{
-	uint64		from = question->from;
-	uint64		number = question->number;
-
-	question_free(question);
-	give_answer(from, number, outcome, bytes, len);
 }
 
 static bool
@@ -143,7 +134,8 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 {
 	Question   *question;
 
-	if (kind >= QUESTION_KINDS || worker->questions->types[kind].handler == NULL)
+	if (kind >= QUESTION_KINDS ||
+		worker->questions->types[kind].handler == NULL)
 	{
 		give_answer(from, number, QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND, NULL,
 					0);
@@ -174,9 +166,6 @@ question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
 
 /*
  * questions_take() -- receive a question from another member.
- *
- * It is only stored here, since messages are also received while a batch is
- * being applied.  questions_run() answers it.
  */
 void
 questions_take(uint64 from, const Quorum__Question *question)

@@ -161,7 +161,7 @@ typedef struct RequestsShared
 	/* see member_calls_hold_history() */
 	pg_atomic_uint64 calls_history;
 
-	/* the command whose result the worker is building, in case it fails; or 0 */
+	/* the command whose result is being built, in case the worker fails */
 	uint64		building;
 
 	/* one for each backend, followed by those of the gateway, and the DSA */
@@ -170,8 +170,8 @@ typedef struct RequestsShared
 } RequestsShared;
 
 #define foreach_slot(slot) \
-	for (RequestSlot *slot = slot_at(0); \
-		 slot < slot_at(member_shared->requests->slot_count); slot++)
+	for (RequestSlot *(slot) = slot_at(0); \
+		 (slot) < slot_at(member_shared->requests->slot_count); (slot)++)
 
 static inline RequestSlot *
 slot_at(int index)

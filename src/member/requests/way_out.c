@@ -77,7 +77,8 @@ requests_take_way_out(void)
 		SlotKind	kind = slot->head.kind;
 
 		if ((kind == SLOT_REJOIN || kind == SLOT_NEW_CLUSTER) &&
-			slot_move(slot, SLOT_QUEUED, SLOT_PROPOSED) && first == WAY_OUT_NONE)
+			slot_move(slot, SLOT_QUEUED, SLOT_PROPOSED) &&
+			first == WAY_OUT_NONE)
 			first = way_out_of(kind);
 	}
 	return first;
