@@ -98,6 +98,7 @@ sub response
 	sql("SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
 	my $prev_kv = pack('CC', 6 << 3, 1);
 	my $all = watch('large/', 0, field(2, 'large0') . $prev_kv);
+	my $exact = watch('large/1', 0, field(2, 'large/8') . $prev_kv);
 	my $one = watch('large/', 0, $prev_kv);
 
 	# The stream of the large watch has two more: of the first key, and of the last.
@@ -125,10 +126,26 @@ sub response
 	like(response($all)->{11}[0], qr/<<new>>/, 'the watch goes on');
 	sql("SELECT quorum.delete('large/new')");
 
+	# The events of this watch end where the first part does: 48 values are just over 64 MB.
+	$exact->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
+	my ($events, $r) = (0);
+	do { $r = response($exact); $events += @{ $r->{11} // [] } } while $r->{3} || $r->{7};
+	is($events . ($r->{11} ? '' : ', then none'), '48, then none', 'the last fragment comes also if no event is left for it');
+
+	my $large = sql('SELECT quorum.revision()') - 2;
+	my $stopped = watch('large/', $large, field(2, 'large0') . $prev_kv);
+	$stopped->await(DATA, 1);
+
 	# 15 MB for each of several groups
-	my $deleted = sql('SELECT quorum.revision()') - 2;
-	my @late = map { watch('large/1', $deleted - $_, field(2, 'large/2') . $prev_kv . pack('CC', 5 << 3, 0)) } 0 .. 2;
+	my @late = map { watch('large/1', $large - $_, field(2, 'large/2') . $prev_kv . pack('CC', 5 << 3, 0)) } 0 .. 2;
 	is(scalar(grep { defined $_->await(DATA, 1) } @late), 3, 'groups that catch up all get through a large revision');
+
+	sql('SELECT quorum.compact(quorum.revision())');
+	$stopped->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
+	do { $r = response($stopped) } while $r->{3} || $r->{7};
+	is($r->{5}[0], $large + 2, 'a compaction between two fragments ends the watch');
+	$stopped->frame(DATA, 0, 1, message(field(3, '')));
+	ok(response($stopped)->{2}, 'its stream takes requests again');
 }
 
 # The store is locked for longer than a request may take.
