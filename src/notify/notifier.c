@@ -577,10 +577,10 @@ save_progress(void)
 	bool		back = revision > 0 && notifier.saved_progress > revision &&
 		most <= revision;
 
-	if (back)
-		progress = Min(progress, revision);
-	else if (progress <= notifier.saved_progress || progress == PG_INT64_MAX)
+	if (!back && (progress == PG_INT64_MAX ||
+				  Min(progress, revision) <= notifier.saved_progress))
 		return;
+	progress = Min(progress, revision);
 	StartTransactionCommand();
 	if (OidIsValid(notifier.store) && named_find_store() == notifier.store &&
 		named_lock_tables(RowExclusiveLock))

@@ -33,11 +33,11 @@
 typedef struct Joined
 {
 	dlist_node	link;			/* in all_joined */
-	SharedBytes *bytes;			/* NULL if they have been given up */
+	SharedBytes *bytes;
 	MemoryContextCallback batch_ends;
 	struct Joined *next;		/* another one with the same first event */
-	int			n;
-	HubEvent   *events[FLEXIBLE_ARRAY_MEMBER];
+	int			n;				/* 0 if it has been given up */
+	HubEvent  **events;
 } Joined;
 
 static void pack_event(HubEvent *to, const Mvccpb__Event *event, bool prev_kv);
@@ -105,12 +105,13 @@ give_up(void *arg)
 {
 	Joined	   *joined = arg;
 
-	if (joined->bytes == NULL)
+	if (joined->n == 0)
 		return;
 	joined_memory -= joined->bytes->len;
 	dlist_delete(&joined->link);
 	shared_bytes_release(joined->bytes);
-	joined->bytes = NULL;
+	pfree(joined->events);
+	joined->n = 0;
 }
 
 SharedBytes *
@@ -118,40 +119,38 @@ watch_events_joined(const HubEvents *events, int first, int n)
 {
 	HubEvent  **items = events->items + first;
 	Size		size = n * sizeof(HubEvent *);
-	Joined	   *joined = items[0]->shared;
+	Joined	   *joined;
 	size_t		len = 0;
 
-	while (joined != NULL &&
-		   (joined->n != n || memcmp(joined->events, items, size) != 0))
-		joined = joined->next;
-	if (joined == NULL)
+	for (joined = items[0]->shared; joined != NULL; joined = joined->next)
 	{
-		joined = MemoryContextAllocZero(events->context, sizeof(Joined) + size);
-		joined->n = n;
-		memcpy(joined->events, items, size);
-		joined->next = items[0]->shared;
-		items[0]->shared = joined;
-		joined->batch_ends.func = give_up;
-		joined->batch_ends.arg = joined;
-		MemoryContextRegisterResetCallback(events->context,
-										   &joined->batch_ends);
+		if (joined->n == n && memcmp(joined->events, items, size) == 0)
+			return joined->bytes;
 	}
-	if (joined->bytes != NULL)
-		return joined->bytes;
 
 	/* they count towards client_memory, and may keep a quarter of it */
 	while (joined_memory > (Size) setting_client_memory * 1024 / 4)
 		give_up(dlist_head_element(Joined, link, &all_joined));
 	for (int i = 0; i < n; i++)
 		len += items[i]->len;
+	joined = MemoryContextAlloc(events->context, sizeof(Joined));
 	joined->bytes = shared_bytes_new(len);
 	if (joined->bytes == NULL)
 		return NULL;
-	joined_memory += len;
-	dlist_push_tail(&all_joined, &joined->link);
 	len = 0;
 	for (int i = 0; i < n; len += items[i++]->len)
 		memcpy(joined->bytes->data + len, items[i]->data, items[i]->len);
+
+	joined->n = n;
+	joined->events = MemoryContextAlloc(events->context, size);
+	memcpy(joined->events, items, size);
+	joined->next = items[0]->shared;
+	items[0]->shared = joined;
+	joined_memory += len;
+	dlist_push_tail(&all_joined, &joined->link);
+	joined->batch_ends.func = give_up;
+	joined->batch_ends.arg = joined;
+	MemoryContextRegisterResetCallback(events->context, &joined->batch_ends);
 	return joined->bytes;
 }
 
