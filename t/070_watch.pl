@@ -233,7 +233,16 @@ $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('big/%d/', prefix =
 sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s/%s', n % 3, n, repeat('k', 1000)), 'v')), NULL)).succeeded
 	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
 is($watchers->settles_at(4000, $_), 4000, "session $_ heard of all puts") for 0, 1;
+
+# The notifier ends between two parts, and the next one goes on there.
+sql("ALTER SYSTEM SET pg_quorum.notify_interval = '10s'; SELECT pg_reload_conf()");
+$node->poll_query_until('postgres', 'SHOW pg_quorum.notify_interval', '10s') or die 'no reload';
 $rev = sql("SELECT quorum.delete('big/', prefix => true) \\g /dev/null\nSELECT quorum.revision()");
+$watchers->heard_until(sub { $watchers->payloads(0) > 4000 }) or die 'no first part';
+$pid = notifier();
+sql("SELECT pg_terminate_backend($pid, 60000)");
+sql('ALTER SYSTEM RESET pg_quorum.notify_interval; SELECT pg_reload_conf()');
+$cluster->worker_came_back(1, 'pg_quorum notifier', $pid) or die 'no notifier';
 for my $s (0, 1)
 {
 	is($watchers->settles_at(8000, $s), 8000, 'and of all deletions of one huge revision');

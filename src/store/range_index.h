@@ -66,8 +66,4 @@ extern void range_index_search(const RangeIndex *index, const char *key,
  */
 extern void range_index_hull(const RangeIndex *index, RangeNode *hull);
 
-/* Does the range of the node contain the key? */
-extern bool range_node_contains(const RangeNode *node, const char *key,
-								uint32 key_len);
-
 #endif							/* PGQ_STORE_RANGE_INDEX_H */

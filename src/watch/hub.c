@@ -73,7 +73,7 @@ nearest_behind(Hub *hub, const StorePosition *position, const HubGroup *except)
 	{
 		HubGroup   *group = dlist_container(HubGroup, link, iter.cur);
 
-		if (group != except &&
+		if ((except == NULL || group != except) &&
 			position_compare(group_front(group), position) <= 0 &&
 			(nearest == NULL ||
 			 position_compare(group_front(group), group_front(nearest)) > 0))
