@@ -99,13 +99,6 @@ before_end(const char *key, uint32 key_len, const RangeNode *node)
 	return end.zero ? cmp <= 0 : cmp < 0;
 }
 
-bool
-range_node_contains(const RangeNode *node, const char *key, uint32 key_len)
-{
-	return bytes_compare(node->key, node->key_len, key, key_len) <= 0 &&
-		before_end(key, key_len, node);
-}
-
 /*
  * range_node_set
  *		Set the range of a node.  See range_index.h.
