@@ -41,6 +41,10 @@ CORE_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard raft/*.c)))
 HOST_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c) $(wildcard src/*/*.c) $(wildcard src/*/*/*.c)))
 OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS)
 
+include llhttp.mk
+LLHTTP_CFLAGS = $(CFLAGS)
+PG_CPPFLAGS += $(LLHTTP_CPPFLAGS)
+
 ifneq ($(strip $(HOST_OBJS)),)
 MODULE_big = pg_quorum
 endif
@@ -74,7 +78,7 @@ ifneq ($(strip $(PROTO)),)
 SHLIB_LINK += -lprotobuf-c
 endif
 ifneq ($(wildcard src/gateway/*.c),)
-SHLIB_LINK += -lnghttp2 -lhttp_parser -lwslay -lssl -lcrypto
+SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto
 endif
 
 # scripts/instrument.sh provides the servers for SANITIZE and COVERAGE.
@@ -126,7 +130,8 @@ proto/build/%.pb-c.c proto/build/%.pb-c.h: proto/%.proto
 	@$(MKDIR_P) proto/build
 	protoc-c --proto_path=proto --c_out=proto/build $<
 
-$(OBJS): build/flags | $(PROTO_H)
+$(OBJS) $(LLHTTP_OBJS): build/flags | $(PROTO_H)
+$(shlib): $(LLHTTP_OBJS)
 
 # Changed flags rebuild everything, as changed headers do.
 build/flags: FORCE

@@ -17,11 +17,11 @@ URL:            https://pgxn.org/dist/pg_quorum/
 Source0:        pg_quorum-%{version}.zip
 
 BuildRequires:  gcc
-BuildRequires:  http-parser-devel
 BuildRequires:  krb5-devel
 BuildRequires:  libcurl-devel
 BuildRequires:  libnghttp2-devel
 BuildRequires:  libxcrypt-devel
+BuildRequires:  llhttp-devel
 BuildRequires:  make
 BuildRequires:  openssl-devel
 BuildRequires:  postgresql%{pgmajorversion}-devel

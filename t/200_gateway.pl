@@ -257,6 +257,22 @@ subtest 'HTTP/1.1: connections' => sub {
 	$client->send('X-' . ('x' x 500) . ': ' . ('y' x 500) . "\r\n") for 1 .. 200;
 	$client->send("\r\n");
 	like($client->read_all // '', qr/^HTTP\/1\.1 431 /, 'a head without end');
+	my $chunked = "POST /v3/kv/range HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+	for my $case (
+		[ 200, 'lines that end with LF alone',  "POST /v3/kv/range HTTP/1.1\nContent-Length: " . length($get_foo) . "\n\n$get_foo" ],
+		[ 200, 'empty headers',                 "GET /version HTTP/1.1\r\nA:\r\nB: \r\n\r\n" ],
+		[ 200, 'an absolute URL',               "GET http://host:1/version HTTP/1.1\r\n\r\n" ],
+		[ 200, 'a chunk extension and trailer', $chunked . sprintf("%x;a=b\r\n%s\r\n0\r\nA: b\r\n\r\n", length($get_foo), $get_foo) ],
+		[ 400, 'a control character',           "GET /version HTTP/1.1\r\nA: b\001\r\n\r\n" ],
+		[ 400, 'CR alone',                      "GET /version HTTP/1.1\r\nA: b\rC: d\r\n\r\n" ],
+		[ 400, 'LF alone between chunks',       "${chunked}2\n{}\n0\n\n" ],
+		[ 431, 'a name without end',            "GET /version HTTP/1.1\r\n" . 'x' x 200_000 ],
+		[ 400, 'a trailer without end',         "${chunked}0\r\nA: " . 'x' x 200_000 ])
+	{
+		$client = RawClient->new($endpoint);
+		$client->send($case->[2]);
+		is((response($client))[0], $case->[0], $case->[1]);
+	}
 	is((http('GET /' . 'x' x 5000))[0], 431, 'a long path');
 	my ($status) = http("GET /version HTTP/1.1\r\n" . join('', map { "X-$_: 1\r\n" } 1 .. 500) . 'X: 1');
 	is($status, 431, 'many headers');

@@ -21,6 +21,9 @@ RUNS ?= 20000
 SEED ?= 1
 
 TOP = ../..
+include $(TOP)/llhttp.mk
+LLHTTP_CFLAGS = -O1 -g $(SANITIZE)
+
 TARGETS = http1 http2 grpc message json websocket bolt
 GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
@@ -30,15 +33,15 @@ TRANSPORT = $(GATEWAY)/../timers.c \
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
 EVERY = build/every.pb-c.c
 SOURCES = $(EVERY) bolt.c fuzz.c json.c json_make.c jsonb.c numeric.c postgres.c services.c $(TRANSPORT) \
-	$(wildcard $(TOP)/src/json/*.c $(TOP)/src/bolt/*.c) $(TOP)/src/store/pbmem.c $(PROTO)
+	$(wildcard $(TOP)/src/json/*.c $(TOP)/src/bolt/*.c) $(TOP)/src/store/pbmem.c $(PROTO) $(LLHTTP_OBJS)
 HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*.h $(TOP)/src/*/*.h $(GATEWAY)/*/*.h $(TOP)/proto/build/*.h)
 
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \
-	-Wno-missing-field-initializers -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv \
+	-Wno-missing-field-initializers -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(LLHTTP_CPPFLAGS) \
 	-I"$$($(PG_CONFIG) --includedir-server)" -I"$$($(PG_CONFIG) --includedir)/internal" -I. -Ibuild -idirafter $(TOP)/src -idirafter $(TOP)/raft -idirafter $(TOP)/proto/build
 # PostgreSQL's own JSON parser comes from its library for client programs.
-LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 -lhttp_parser -lwslay -lcrypto -lprotobuf-c \
+LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 $(LLHTTP_LIBS) -lwslay -lcrypto -lprotobuf-c \
 	-Wl,--wrap=clock_gettime
 
 all: build/fuzz

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * http1.c
- *	  HTTP/1.1: requests, parsed by http-parser.
+ *	  HTTP/1.1: requests, parsed by llhttp.
  *
  * A connection handles one request at a time.  After each request the parser
  * is paused until the answer has been produced.  Requests that a client sends
@@ -25,6 +25,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "clock.h"
 #include "gateway/transport/http1_int.h"
 
@@ -42,7 +43,13 @@
 #define DISCARD_BYTES		(64 * 1024)
 
 /*
- * Result of on_headers_complete that tells http-parser to stop, because
+ * Limit for a head, and for what is between the chunks of a body or after them.
+ * llhttp has none.
+ */
+#define FRAMING_BYTES		(80 * 1024)
+
+/*
+ * Result of on_headers_complete that tells llhttp to stop, because
  * another protocol follows.
  */
 #define HEAD_UPGRADES		2
@@ -52,15 +59,22 @@ free_http1(Conn *conn, Http1 *http1)
 {
 	handshake_reset(conn, &http1->handshake);
 	conn_free(conn, http1->rest);
-	conn_free(conn, http1->value);
-	conn_free(conn, http1->url);
+	conn_free(conn, http1->text);
 	conn_free(conn, http1);
 }
 
 static inline Conn *
-conn_of(http_parser *parser)
+conn_of(llhttp_t *parser)
 {
 	return (Conn *) parser->data;
+}
+
+/* The result of a callback that has no memory: no answer will be tried */
+static int
+no_memory(Http1 *http1)
+{
+	http1->broken = true;
+	return -1;
 }
 
 static void parse(Conn *conn, const uint8 *data, size_t len);
@@ -81,8 +95,22 @@ set_timer(Conn *conn, int ms)
 	timer_set(&conn->timer, clock_plus_ms(gateway_now, ms), timer_fires);
 }
 
+/*
+ * Scripts often end the lines of a head with LF alone, and etcd accepts that.
+ * In a body it would let a proxy see other requests than we do.
+ */
+static void
+accept_bare_lf(llhttp_t *parser, bool accept)
+{
+#if LLHTTP_VERSION_MAJOR >= 9
+	llhttp_set_lenient_optional_cr_before_lf(parser, accept);
+#else
+	llhttp_set_lenient_headers(parser, accept);
+#endif
+}
+
 static int
-on_begin(http_parser *parser)
+on_begin(llhttp_t *parser)
 {
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
@@ -90,126 +118,117 @@ on_begin(http_parser *parser)
 	Assert(http1->stream == NULL);
 	http1->stream = stream_new(conn, 0);
 	if (http1->stream == NULL)
-		return -1;
-	http1->name_len = http1->value_len = http1->url_len = 0;
-	http1->in_value = http1->url_too_long = http1->head_complete = false;
+		return no_memory(http1);
+	http1->name_len = http1->text_len = 0;
+	http1->head_complete = false;
 	http1->expects_continue = http1->complete = http1->answered = false;
 	http1->chunked = false;
 	http1->chunk_left = 0;
 	handshake_reset(conn, &http1->handshake);
+	accept_bare_lf(parser, true);
 	set_timer(conn, HEAD_MS);
 	return 0;
 }
 
+/* A part of the URL or of a header's value */
 static int
-on_url(http_parser *parser, const char *at, size_t len)
+on_text(llhttp_t *parser, const char *at, size_t len)
 {
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
-	char	   *grown;
-
-	if (http1->url_too_long || http1->url_len + len > PATH_MAX_BYTES)
-	{
-		http1->url_too_long = true;
-		return 0;
-	}
-	grown = conn_realloc(conn, http1->url, http1->url_len + len + 1);
-	if (grown == NULL)
-		return -1;
-	memcpy(grown + http1->url_len, at, len);
-	http1->url = grown;
-	http1->url_len += len;
-	http1->url[http1->url_len] = '\0';
-	return 0;
-}
-
-/*
- * Process the header that has been collected.  It is complete when the next
- * one begins, or the head ends.  False: no memory.
- */
-static bool
-finish_header(Conn *conn)
-{
-	Http1	   *http1 = http1_of(conn);
-	const char *value = http1->value != NULL ? http1->value : "";
-
-	if (!http1->in_value)
-		return true;
-	http1->in_value = false;
-	if (http1->name_len < HEADER_NAME_MAX)
-	{
-		stream_header(http1->stream, http1->name, http1->name_len, value,
-					  http1->value_len);
-		if (!handshake_header(conn, &http1->handshake, http1->name,
-							  http1->name_len, value, http1->value_len))
-			return false;
-		if (http1->name_len == 6 && memcmp(http1->name, "expect", 6) == 0 &&
-			http1->value_len == 12 &&
-			pg_strncasecmp(value, "100-continue", 12) == 0)
-			http1->expects_continue = true;
-	}
-	else
-		stream_header(http1->stream, "", 0, "", http1->value_len);
-	http1->name_len = http1->value_len = 0;
-	return true;
-}
-
-static int
-on_header_name(http_parser *parser, const char *at, size_t len)
-{
-	Conn	   *conn = conn_of(parser);
-	Http1	   *http1 = http1_of(conn);
-	size_t		i;
 
 	if (http1->head_complete)
 		return 0;				/* a trailer after the body; ignored */
-	if (!finish_header(conn))
-		return -1;
-	if (http1->name_len + len >= HEADER_NAME_MAX)
+
+	/* llhttp 8 leaves this check out while it accepts LF alone */
+	for (size_t i = 0; i < len; i++)
 	{
-		http1->name_len = HEADER_NAME_MAX;
-		return 0;
+		if (((uint8) at[i] < ' ' && at[i] != '\t') || at[i] == 0x7f)
+			return -1;
 	}
-	for (i = 0; i < len; i++)
+	if (http1->text_len + len > HEADERS_MAX_BYTES)
+		http1->stream->head_too_large = true;
+	if (http1->stream->head_too_large || len == 0)
+		return 0;
+	if (http1->text_len + len > http1->text_size)
+	{
+		uint32		size = Min(Max(256, 2 * (http1->text_len + len)),
+							   HEADERS_MAX_BYTES);
+		char	   *grown = conn_realloc(conn, http1->text, size);
+
+		if (grown == NULL)
+			return no_memory(http1);
+		http1->text = grown;
+		http1->text_size = size;
+	}
+	memcpy(http1->text + http1->text_len, at, len);
+	http1->text_len += len;
+	return 0;
+}
+
+static int
+on_url_complete(llhttp_t *parser)
+{
+	Http1	   *http1 = http1_of(conn_of(parser));
+	const char *path = http1->text;
+	size_t		len = http1->text_len;
+	int			slashes;
+
+	http1->text_len = 0;
+	if (len > PATH_MAX_BYTES)
+		http1->stream->head_too_large = true;
+	if (http1->stream->head_too_large || len == 0)
+		return 0;
+
+	/* the absolute form, used for proxies, begins with "scheme://host" */
+	for (slashes = *path == '/' ? 2 : 0; len > 0; path++, len--)
+	{
+		if (*path == '/' && ++slashes == 3)
+		{
+			stream_handler->header(http1->stream, ":path", strlen(":path"),
+								   path, len);
+			break;
+		}
+	}
+	return 0;
+}
+
+static int
+on_header_name(llhttp_t *parser, const char *at, size_t len)
+{
+	Http1	   *http1 = http1_of(conn_of(parser));
+
+	for (size_t i = 0; i < len && http1->name_len < HEADER_NAME_MAX; i++)
 		http1->name[http1->name_len++] =
 			pg_ascii_tolower((unsigned char) at[i]);
 	return 0;
 }
 
 static int
-on_header_value(http_parser *parser, const char *at, size_t len)
+on_header_complete(llhttp_t *parser)
 {
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
+	const char *value = http1->text != NULL ? http1->text : "";
+	size_t		len = http1->text_len;
+	size_t		name_len = http1->name_len < HEADER_NAME_MAX ?
+		http1->name_len : 0;
 
+	http1->name_len = http1->text_len = 0;
 	if (http1->head_complete)
 		return 0;
-	http1->in_value = true;
-	if (http1->stream->head_too_large ||
-		http1->value_len + len > HEADERS_MAX_BYTES)
-	{
-		http1->stream->head_too_large = true;
-		return 0;
-	}
-	if (http1->value_len + len > http1->value_size)
-	{
-		uint32		size = Min(Max(256, 2 * (http1->value_len + len)),
-							   HEADERS_MAX_BYTES);
-		char	   *grown = conn_realloc(conn, http1->value, size);
-
-		if (grown == NULL)
-			return -1;
-		http1->value = grown;
-		http1->value_size = size;
-	}
-	if (len > 0)
-		memcpy(http1->value + http1->value_len, at, len);
-	http1->value_len += len;
+	stream_header(http1->stream, http1->name, name_len, value, len);
+	if (!handshake_header(conn, &http1->handshake, http1->name, name_len, value,
+						  len))
+		return no_memory(http1);
+	if (bytes_are(http1->name, name_len, "expect") && len == 12 &&
+		pg_strncasecmp(value, "100-continue", 12) == 0)
+		http1->expects_continue = true;
 	return 0;
 }
 
 static HttpMethod
-method_of(const http_parser *parser)
+method_of(const llhttp_t *parser)
 {
 	switch (parser->method)
 	{
@@ -224,25 +243,6 @@ method_of(const http_parser *parser)
 		default:
 			return HTTP_METHOD_OTHER;
 	}
-}
-
-static void
-set_path(Http1 *http1)
-{
-	char	   *path = http1->url;
-
-	if (path == NULL)
-		return;
-	/* the absolute form, used for proxies, begins with scheme and host */
-	if (*path != '/')
-	{
-		char	   *slashes = strstr(path, "://");
-
-		path = slashes == NULL ? NULL : strchr(slashes + 3, '/');
-	}
-	if (path != NULL)
-		stream_handler->header(http1->stream, ":path", strlen(":path"),
-							   path, strlen(path));
 }
 
 static bool
@@ -261,16 +261,14 @@ asks_for_websocket(const Http1 *http1)
 static bool
 shake_hands(Http1 *http1)
 {
-	http_parser *parser = &http1->parser;
+	llhttp_t   *parser = &http1->parser;
 	Handshake  *handshake = &http1->handshake;
 	Stream	   *stream = http1->stream;
-	bool		has_length = parser->content_length != 0 &&
-		parser->content_length != (uint64_t) -1;
 	int			refusal = handshake_refusal(handshake,
 											parser->method == HTTP_GET,
 											http1->old ||
 											parser->http_major > 1,
-											has_length ||
+											parser->content_length > 0 ||
 											(parser->flags & F_CHUNKED) != 0);
 	char		text[64];
 
@@ -293,29 +291,24 @@ shake_hands(Http1 *http1)
 }
 
 static int
-on_head_complete(http_parser *parser)
+on_head_complete(llhttp_t *parser)
 {
 	static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
 	Stream	   *stream = http1->stream;
-	bool		has_length = parser->content_length != (uint64_t) -1;
 
-	if (!finish_header(conn))
-		return -1;
+	accept_bare_lf(parser, false);
+	http1->framing = 0;
 	http1->head_complete = true;
-	http1->keep_alive = http_should_keep_alive(parser) &&
+	http1->keep_alive = llhttp_should_keep_alive(parser) &&
 		parser->method != HTTP_CONNECT;
 	http1->old = parser->http_major < 1 ||
 		(parser->http_major == 1 && parser->http_minor == 0);
 	stream->http_method = method_of(parser);
-	set_path(http1);
-	conn_free(conn, http1->value);
-	conn_free(conn, http1->url);
-	http1->value = http1->url = NULL;
-	http1->value_size = http1->value_len = http1->url_len = 0;
-	if (http1->url_too_long)
-		stream->head_too_large = true;
+	conn_free(conn, http1->text);
+	http1->text = NULL;
+	http1->text_size = 0;
 	set_timer(conn, BODY_SILENCE_MS);
 
 	if (asks_for_websocket(http1) && shake_hands(http1))
@@ -331,7 +324,7 @@ on_head_complete(http_parser *parser)
 	if (stream->status != 0)
 	{
 		/* refused: close the connection unless the rest is short */
-		if (has_length ? parser->content_length > DISCARD_BYTES :
+		if (parser->content_length > DISCARD_BYTES ||
 			(parser->flags & F_CHUNKED) != 0)
 			http1->keep_alive = false;
 		if (http1->expects_continue)
@@ -340,7 +333,7 @@ on_head_complete(http_parser *parser)
 	else if (http1->expects_continue && !http1->old)
 	{
 		if (!http1_put(conn, go_on, sizeof(go_on) - 1))
-			return -1;
+			return no_memory(http1);
 		conn_touch(conn);
 	}
 	return 0;
@@ -349,11 +342,12 @@ on_head_complete(http_parser *parser)
 /* ---------- the body ---------- */
 
 static int
-on_body(http_parser *parser, const char *at, size_t len)
+on_body(llhttp_t *parser, const char *at, size_t len)
 {
 	Conn	   *conn = conn_of(parser);
 	Stream	   *stream = http1_of(conn)->stream;
 
+	http1_of(conn)->framing = 0;
 	stream_handler->body(stream, (const uint8 *) at, len);
 	if (stream->in_bytes > QUEUE_HIGH_BYTES)
 		conn->read_off = true;
@@ -361,7 +355,7 @@ on_body(http_parser *parser, const char *at, size_t len)
 }
 
 static int
-on_complete(http_parser *parser)
+on_complete(llhttp_t *parser)
 {
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
@@ -373,15 +367,16 @@ on_complete(http_parser *parser)
 	stream_body_end(http1->stream);
 	if (conn->hung_up)
 		set_timer(conn, HUNG_UP_MS);
-	http_parser_pause(parser, 1);	/* until the answer is produced */
-	return 0;
+	return HPE_PAUSED;			/* until the answer is produced */
 }
 
-static const http_parser_settings settings = {
+static const llhttp_settings_t settings = {
 	.on_message_begin = on_begin,
-	.on_url = on_url,
+	.on_url = on_text,
+	.on_url_complete = on_url_complete,
 	.on_header_field = on_header_name,
-	.on_header_value = on_header_value,
+	.on_header_value = on_text,
+	.on_header_value_complete = on_header_complete,
 	.on_headers_complete = on_head_complete,
 	.on_body = on_body,
 	.on_message_complete = on_complete
@@ -411,7 +406,8 @@ http1_next_request(Conn *conn)
 	}
 	http1->rest = NULL;
 	http1->rest_len = 0;
-	http_parser_pause(&http1->parser, 0);
+	http1->framing = 0;
+	llhttp_reset(&http1->parser);
 	conn_read_on(conn);
 	if (rest != NULL)
 		parse(conn, rest, len);
@@ -498,42 +494,30 @@ static void
 parse(Conn *conn, const uint8 *data, size_t len)
 {
 	Http1	   *http1 = http1_of(conn);
-	size_t		n;
+	const uint8 *rest = data + len;
+	llhttp_errno_t result;
 
-	while (len > 0 && conn->state == CONN_OPEN)
+	if (len == 0 || conn->state != CONN_OPEN)
+		return;
+	http1->framing += len;
+	result = llhttp_execute(&http1->parser, (const char *) data, len);
+	if (result == HPE_PAUSED || result == HPE_PAUSED_UPGRADE)
+		rest = (const uint8 *) llhttp_get_error_pos(&http1->parser);
+	len -= rest - data;
+
+	if (http1->handshake.accepted)
+		become_websocket(conn, rest, len);
+	else if (result == HPE_PAUSED)
 	{
-		n = http_parser_execute(&http1->parser, &settings, (const char *) data,
-								len);
-		data += n;
-		len -= n;
-		if (http1->handshake.accepted)
-		{
-			become_websocket(conn, data, len);
-			return;
-		}
-		switch (HTTP_PARSER_ERRNO(&http1->parser))
-		{
-			case HPE_OK:
-				break;
-			case HPE_PAUSED:
-				if (keep_rest(conn, data, len) && http1->answered)
-					http1_next_request(conn);
-				return;
-			case HPE_HEADER_OVERFLOW:
-				refuse(conn, 431, "Request Header Fields Too Large\n");
-				return;
-			case HPE_CB_message_begin:
-			case HPE_CB_url:
-			case HPE_CB_header_field:
-			case HPE_CB_header_value:
-			case HPE_CB_headers_complete:
-				conn_abort(conn);	/* no memory */
-				return;
-			default:
-				refuse(conn, 400, "400 Bad Request");
-				return;
-		}
+		if (keep_rest(conn, rest, len) && http1->answered)
+			http1_next_request(conn);
 	}
+	else if (http1->broken)
+		conn_abort(conn);		/* no memory */
+	else if (result != HPE_OK)
+		refuse(conn, 400, "400 Bad Request");
+	else if (http1->framing > FRAMING_BYTES)
+		refuse(conn, 431, "Request Header Fields Too Large\n");
 }
 
 /* ---------- life ---------- */
@@ -546,7 +530,7 @@ http1_begin(Conn *conn)
 	if (http1 == NULL)
 		return false;
 	memset(http1, 0, sizeof(Http1));
-	http_parser_init(&http1->parser, HTTP_REQUEST);
+	llhttp_init(&http1->parser, HTTP_REQUEST, &settings);
 	http1->parser.data = conn;
 	conn->session = http1;
 	set_timer(conn, HEAD_MS);	/* the first request must come in time */
@@ -597,7 +581,7 @@ http1_waiting(Conn *conn)
 {
 	Http1	   *http1 = http1_of(conn);
 
-	return http1->rest_len + http1->value_size + http1->url_len;
+	return http1->rest_len + http1->text_size;
 }
 
 static void

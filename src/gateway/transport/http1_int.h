@@ -13,7 +13,7 @@
 #ifndef PGQ_GATEWAY_HTTP1_INT_H
 #define PGQ_GATEWAY_HTTP1_INT_H
 
-#include <http_parser.h>
+#include <llhttp.h>
 
 #include "gateway/transport/conn.h"
 #include "gateway/transport/http1.h"
@@ -24,18 +24,15 @@
 
 typedef struct Http1
 {
-	http_parser parser;
+	llhttp_t	parser;
 	Stream	   *stream;			/* NULL between requests */
 	char		name[HEADER_NAME_MAX];
 	uint32		name_len;		/* HEADER_NAME_MAX: the name is too long, and
 								 * the header is ignored */
-	char	   *value;
-	uint32		value_len;
-	uint32		value_size;
-	bool		in_value;
-	char	   *url;
-	uint32		url_len;
-	bool		url_too_long;
+	char	   *text;			/* the URL or the value of a header, so far */
+	uint32		text_len;
+	uint32		text_size;
+	size_t		framing;		/* bytes since the last that were of a body */
 	bool		head_complete;
 	bool		expects_continue;
 	bool		complete;		/* the request has been read completely */

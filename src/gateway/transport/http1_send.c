@@ -23,8 +23,37 @@
 const char *
 http_status_text(int status)
 {
-	return status == 499 ? "Client Closed Request" :
-		http_status_str((enum http_status) status);
+	static const struct
+	{
+		int			status;
+		const char *text;
+	}			texts[] = {
+		{200, "OK"},
+		{204, "No Content"},
+		{304, "Not Modified"},
+		{400, "Bad Request"},
+		{401, "Unauthorized"},
+		{403, "Forbidden"},
+		{404, "Not Found"},
+		{405, "Method Not Allowed"},
+		{409, "Conflict"},
+		{426, "Upgrade Required"},
+		{429, "Too Many Requests"},
+		{431, "Request Header Fields Too Large"},
+		{499, "Client Closed Request"},
+		{500, "Internal Server Error"},
+		{501, "Not Implemented"},
+		{503, "Service Unavailable"},
+		{504, "Gateway Timeout"},
+		{505, "HTTP Version Not Supported"},
+	};
+
+	for (size_t i = 0; i < lengthof(texts); i++)
+	{
+		if (texts[i].status == status)
+			return texts[i].text;
+	}
+	return "";
 }
 
 static bool

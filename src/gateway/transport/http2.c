@@ -52,6 +52,11 @@
 static nghttp2_session_callbacks *callbacks;
 static nghttp2_option *options;
 
+/* NULL unless the library that is loaded has it: nghttp2 after 1.70 */
+extern void nghttp2_option_set_max_outbound_queue_size(nghttp2_option *option,
+													   size_t val)
+			__attribute__((weak));
+
 /* ---------- what comes ---------- */
 
 /*
@@ -297,6 +302,10 @@ make_callbacks(void)
 	nghttp2_option_set_no_closed_streams(options, 1);
 	nghttp2_option_set_stream_reset_rate_limit(options, RESET_BURST,
 											   RESETS_PER_SECOND);
+
+	/* nghttp2 would end a connection where QUEUE_HIGH only stops reading it */
+	if (nghttp2_option_set_max_outbound_queue_size != NULL)
+		nghttp2_option_set_max_outbound_queue_size(options, SIZE_MAX);
 	return true;
 }
 
