@@ -17,10 +17,10 @@ use Test::More;
 use Watchers;
 
 my $cluster = QuorumCluster->new('pulled', members => 1)->start;
-sub sql { return $cluster->sql(1, $_[0]) }
+sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sql('CREATE ROLE app LOGIN IN ROLE quorum_reader; CREATE ROLE stranger');
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=app'");
-sub listener { return Watchers->new($proxy->connstr('postgres'), 1, $_[0]) }
+sub listener { my ($sql) = @_; return Watchers->new($proxy->connstr('postgres'), 1, $sql) }
 
 sub heard
 {
@@ -61,7 +61,12 @@ is(heard($first, 3), 'a/1 again CANCELED', 'a watch without events notices it to
 $_->finish for $first, $third;
 
 # A request for the puts of one key from revision 1 on, with their values
-sub request_for { return "'\\x2801" . sprintf('32%02x0a%02x%s', length($_[0]) + 6, length($_[0]), unpack('H*', $_[0])) . "180128013801'" }
+sub request_for
+{
+	my ($key) = @_;
+	return sprintf("'\\x280132%02x0a%02x%s180128013801'", length($key) + 6, length($key), unpack('H*', $key));
+}
+
 my $has_secret = "SELECT position('secret' IN quorum.pull(" . request_for('c/1') . ')) > 0';
 is(sql($has_secret),                  't', 'pull() returns a value to root');
 is(sql("SET ROLE app; $has_secret"), 'f', 'but not to a user without the permission');

@@ -43,7 +43,7 @@ sub old_proxy
 	return $proxy;
 }
 
-sub put { return $cluster->sql(1, "SELECT quorum.put('key', '$_[0]')") }
+sub put { my ($value) = @_; return $cluster->sql(1, "SELECT quorum.put('key', '$value')") }
 
 sub heard
 {

@@ -86,9 +86,12 @@ unpack_request(ProtobufCBinaryData bytes)
 static WatchRange
 range_of(const Quorum__PullRange *from)
 {
-	WatchRange	range = {(const char *) from->key.data, (uint32) from->key.len,
-		from->range_end.len > 0 ? (const char *) from->range_end.data : "",
-	(uint32) from->range_end.len};
+	WatchRange	range = {
+		.key = (const char *) from->key.data,
+		.key_len = (uint32) from->key.len,
+		.end = from->range_end.len > 0 ? (char *) from->range_end.data : "",
+		.end_len = (uint32) from->range_end.len
+	};
 
 	if (range.key_len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
@@ -151,8 +154,8 @@ check_range(const Quorum__PullRange *from, const WatchSource *source)
 {
 	WatchRange	range = range_of(from);
 
-	return store_check_access(source->tree, sql_caller(source->tree), STORE_READ,
-							  range.key, range.key_len, range.end,
+	return store_check_access(source->tree, sql_caller(source->tree),
+							  STORE_READ, range.key, range.key_len, range.end,
 							  range.end_len);
 }
 
@@ -278,7 +281,8 @@ note_unchanged(const PullSet *set, int64 since, Quorum__PullResponse *response)
 	response->unchanged = palloc(response->n_unchanged *
 								 sizeof(protobuf_c_boolean));
 	/* the store shows a revision a moment before it is published */
-	(void) member_wait_revision(response->compacted_revision - 1, WATCH_LOOK_MS);
+	(void) member_wait_revision(response->compacted_revision - 1,
+								WATCH_LOOK_MS);
 	for (size_t i = 0; i < set->request->n_ranges; i++)
 	{
 		WatchRange	range = range_of(set->request->ranges[i]);

@@ -153,8 +153,8 @@ ask(Quorum__PullRequest *request)
 
 /*
  * ask() for the notifier, whose hub must not be left by an ERROR.  Returns NULL
- * after one, and for ASK_AGAIN_MS.  It is logged unless the last one was the same:
- * a member that is down causes one each second.
+ * after one, and for ASK_AGAIN_MS.  It is logged unless the last one was the
+ * same: a member that is down causes one each second.
  */
 static Quorum__PullResponse *
 try_ask(Quorum__PullRequest *request)
@@ -292,8 +292,8 @@ fetch_page(const RangeIndex *ranges, const StorePosition *position)
  * that is left for the next batch.
  */
 static bool
-read_page(RelayPage *page, StorePosition *position, const StoreChangeReader *reader,
-		  void *arg)
+read_page(RelayPage *page, StorePosition *position,
+		  const StoreChangeReader *reader, void *arg)
 {
 	const Quorum__PullResponse *response = page->response;
 
@@ -319,8 +319,9 @@ static void
 skip_unchanged(const RangeIndex *ranges, const Quorum__PullResponse *response)
 {
 	List	   *watches = list_watches(NIL, ranges->root);
+	int			n = Min(list_length(watches), (int) response->n_unchanged);
 
-	for (int i = 0; i < Min(list_length(watches), (int) response->n_unchanged); i++)
+	for (int i = 0; i < n; i++)
 	{
 		if (response->unchanged[i])
 			hub_skip(list_nth(watches, i), response->compacted_revision);

@@ -213,12 +213,13 @@ static void
 parse_url(EtcdClient *client, const char *text)
 {
 	CURLU	   *url = allocated(curl.url());
-	bool		valid = curl.url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
+	bool		valid;
+
+	valid = curl.url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
 		(pg_strncasecmp(text, "http://", 7) == 0 ||
 		 pg_strncasecmp(text, "https://", 8) == 0) &&
 		strpbrk(text, "@?#") == NULL &&
 		strcmp(url_part(url, CURLUPART_PATH), "/") == 0;
-
 	if (url_part(url, CURLUPART_PORT)[0] == '\0')
 		(void) curl.url_set(url, CURLUPART_PORT, "2379", 0);
 	client->url = url_part(url, CURLUPART_URL);
