@@ -288,6 +288,14 @@ $cluster->sql($leader, "SELECT quorum.import_from_etcd('https://127.0.0.1:$gatew
 is($cluster->sql($leader, q{SELECT quorum.count('from/', prefix => true)}), '500', 'and a good one taken: a cluster of ours copies another');
 is($cluster->sql($leader, 'SELECT enabled FROM quorum.auth_status()'), 'f', 'with authentication off, as it is there');
 
+$secure->node(1)->append_conf('postgresql.conf', "pg_quorum.client_cert_auth = on\npg_quorum.trusted_ca_file = '$folder/server.crt'");
+$secure->node(1)->restart;
+$secure->leader;
+my $again = "'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, revision => 'bump'";
+ok($cluster->wait_until('the gateway', sub { $cluster->try_sql($leader, "SELECT quorum.import_from_etcd($again, cert_file => '$folder/server.crt', key_file => '$folder/server.key')") }),
+	'an endpoint that asks for a certificate gets it');
+is((import_it($again))[0], '08006', 'and refuses a client without one');
+
 $secure->stop;
 $cluster->stop;
 $etcd->stop;
