@@ -116,6 +116,12 @@ typedef struct Method
 
 	/* The method reports changes of the store as they happen */
 	bool		follows_store;
+
+	/*
+	 * Refusals have the code UNKNOWN.  In etcd such a method is a client within
+	 * the server, and passes on only the texts of its errors.
+	 */
+	bool		hides_codes;
 } Method;
 
 extern const Method *method_by_path(const char *path, size_t len);

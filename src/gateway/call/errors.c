@@ -244,14 +244,21 @@ errors_of_sqlstate(int sqlstate)
 	}
 }
 
+static void
+refuse(Call *call, const CallError *error)
+{
+	call_finish(call, call->method->hides_codes ? GRPC_UNKNOWN : error->code,
+				error->text);
+}
+
 void
 errors_finish(Call *call, StoreError error)
 {
-	errors_finish_with(call, errors_of_store(error));
+	refuse(call, errors_of_store(error));
 }
 
 void
 errors_finish_outcome(Call *call, MemberCallOutcome outcome)
 {
-	errors_finish_with(call, errors_of_outcome(outcome));
+	refuse(call, errors_of_outcome(outcome));
 }

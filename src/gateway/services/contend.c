@@ -25,7 +25,6 @@
 #include "gateway/call/errors.h"
 #include "gateway/call/request.h"
 #include "gateway/services/contend.h"
-#include "gateway/services/kv.h"
 #include "gateway/services/watch_hub.h"
 #include "gateway/transport/timer.h"
 #include "member/leases/lease_wire.h"
@@ -56,29 +55,6 @@ typedef struct Driver
 static void drive(Call *call, void *arg);
 static void leave(Timer *timer);
 
-/* ----------------------------------------------------------------
- *	Shared by the services
- * ----------------------------------------------------------------
- */
-
-void
-contend_fail(Call *call, const char *text)
-{
-	call_finish(call, GRPC_UNKNOWN, text);
-}
-
-void
-contend_fail_store(Call *call, int error)
-{
-	contend_fail(call, errors_of_store((StoreError) error)->text);
-}
-
-void
-contend_fail_outcome(Call *call, MemberCallOutcome outcome)
-{
-	contend_fail(call, errors_of_outcome(outcome)->text);
-}
-
 bool
 contend_name_command(Call *call, Quorum__Command *command)
 {
@@ -89,58 +65,8 @@ contend_name_command(Call *call, Quorum__Command *command)
 							   setting_max_txn_ops);
 	if (error == STORE_OK)
 		return true;
-	contend_fail_store(call, error);
+	errors_finish(call, error);
 	return false;
-}
-
-ProtobufCBinaryData
-contend_prefix(ProtobufCBinaryData name)
-{
-	return bytes_concat(name, "/", 1);
-}
-
-typedef struct FirstRead
-{
-	QueueScan	scan;
-	void		(*found) (Call *call, Mvccpb__KeyValue *kv, int64 revision);
-} FirstRead;
-
-/* call_run_later() */
-static void
-read_first_slice(Call *call, void *arg)
-{
-	FirstRead  *first = arg;
-	MemoryContext context = first->scan.context;
-	Mvccpb__KeyValue *kv;
-	StoreError	error = queue_scan_first(&first->scan, call_store(), NULL,
-										 KV_SLICE_USEC, &kv);
-
-	if (error != STORE_OK)
-		contend_fail_store(call, error);
-	else if (!first->scan.seen.done)
-		call_run_later(call, read_first_slice, first);
-	else
-	{
-		first->found(call, kv, first->scan.seen.revision);
-		MemoryContextDelete(context);
-	}
-}
-
-void
-contend_read_first(Call *call, ProtobufCBinaryData prefix,
-				   void (*found) (Call *call, Mvccpb__KeyValue *kv,
-								  int64 revision))
-{
-	MemoryContext old =
-		MemoryContextSwitchTo(AllocSetContextCreate(call->context,
-													"pg_quorum queue",
-													ALLOCSET_SMALL_SIZES));
-	FirstRead  *first = palloc(sizeof(FirstRead));
-
-	queue_scan_init(&first->scan, prefix, QUEUE_END, 1);
-	first->found = found;
-	MemoryContextSwitchTo(old);
-	read_first_slice(call, first);
 }
 
 /* ----------------------------------------------------------------
@@ -252,9 +178,9 @@ answered(MemberCallOutcome outcome, Quorum__Result *result,
 	if (driver->call == NULL)
 		leave(&driver->timer);
 	else if (outcome != MEMBER_CALL_DONE)
-		contend_fail_outcome(driver->call, outcome);
+		errors_finish_outcome(driver->call, outcome);
 	else if (error != STORE_OK)
-		contend_fail_store(driver->call, error);
+		errors_finish(driver->call, error);
 	else
 		call_run_later(driver->call, drive, NULL);
 }
@@ -322,7 +248,7 @@ drive(Call *call, void *arg)
 		error = contender_read(place, call_store(), NULL, LOOK_USEC);
 	if (error != STORE_OK)
 	{
-		contend_fail_store(call, error);
+		errors_finish(call, error);
 		return;
 	}
 	switch (place->step)
@@ -350,7 +276,7 @@ drive(Call *call, void *arg)
 			contender_hand_over(place);
 			break;
 		default:
-			contend_fail(call, driver->contest->lost);
+			call_finish(call, GRPC_UNKNOWN, driver->contest->lost);
 			break;
 	}
 }
@@ -432,7 +358,7 @@ contend(Call *call, const Contest *contest, ProtobufCBinaryData name,
 	driver->context = context;
 	driver->call = call;
 	driver->contest = contest;
-	contender_init(place, contend_prefix(name),
+	contender_init(place, bytes_concat(name, "/", 1),
 				   lease != 0 ? lease : new_lease_id());
 	place->value = bytes_copy(value.data, value.len);
 	place->sets_value = contest->sets_value;
@@ -445,7 +371,7 @@ contend(Call *call, const Contest *contest, ProtobufCBinaryData name,
 	error = check_access(call, place);
 	if (error != STORE_OK)
 	{
-		contend_fail_store(call, error);
+		errors_finish(call, error);
 		return;
 	}
 	MemoryContextSetParent(context, TopMemoryContext);

@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * election.c
- *	  The service Election: Campaign, Proclaim, Resign and Leader.
+ *	  The service Election: Campaign, Proclaim and Resign.
  *
- * Observe is in observe.c.
+ * Leader and Observe are in observe.c.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -25,7 +25,6 @@
 
 #define TEXT_NO_LEADER_FIELD	"\"leader\" field must be provided"
 #define TEXT_NOT_LEADER			"election: not leader"
-#define TEXT_NO_LEADER			"election: no leader"
 
 /* ----------------------------------------------------------------
  *	Campaign
@@ -72,53 +71,18 @@ campaign_message(Call *call, const ProtobufCMessage *message)
  * ----------------------------------------------------------------
  */
 
-/* The responses of Proclaim and Resign have only a header */
-static void
-reply_header(Call *call, int64 revision)
-{
-	V3electionpb__ProclaimResponse proclaimed =
-		V3ELECTIONPB__PROCLAIM_RESPONSE__INIT;
-	V3electionpb__ResignResponse resigned = V3ELECTIONPB__RESIGN_RESPONSE__INIT;
-	Etcdserverpb__ResponseHeader header;
-
-	header_fill(&header, revision);
-	proclaimed.header = resigned.header = &header;
-	if (call->method->response == &v3electionpb__proclaim_response__descriptor)
-		call_reply(call, &proclaimed.base);
-	else
-		call_reply(call, &resigned.base);
-}
-
 /*
- * MemberCallDone.  Proclaim fails if the caller is not the leader; Resign
+ * ReplyToResult.  Proclaim fails if the caller is not the leader; Resign
  * succeeds in any case.
  */
 static void
-changed(MemberCallOutcome outcome, Quorum__Result *result,
-		const char *answer, uint32 answer_len, void *arg)
+reply_changed(Call *call, Quorum__Result *result)
 {
-	Call	   *call = arg;
-
-	call->state = NULL;
-	if (outcome != MEMBER_CALL_DONE)
-		contend_fail_outcome(call, outcome);
-	else if (result->error != STORE_OK)
-		contend_fail_store(call, result->error);
-	else if (!result->txn->succeeded &&
-			 call->method->response ==
-			 &v3electionpb__proclaim_response__descriptor)
-		contend_fail(call, TEXT_NOT_LEADER);
+	if (!result->txn->succeeded &&
+		call->method->response == &v3electionpb__proclaim_response__descriptor)
+		call_finish(call, GRPC_UNKNOWN, TEXT_NOT_LEADER);
 	else
-		reply_header(call, result->revision);
-}
-
-static void
-execute_change(Call *call, KeyTxn *txn)
-{
-	if (contend_name_command(call, &txn->command))
-		call->state = member_call_execute(gateway_requests,
-										  call_connection(call), &txn->command,
-										  -1, changed, call);
+		request_reply_header(call, result->revision);
 }
 
 static void
@@ -130,12 +94,13 @@ proclaim_message(Call *call, const ProtobufCMessage *message)
 
 	if (request->leader == NULL)
 	{
-		contend_fail(call, TEXT_NO_LEADER_FIELD);
+		call_finish(call, GRPC_UNKNOWN, TEXT_NO_LEADER_FIELD);
 		return;
 	}
 	key_txn_put(&txn, request->leader->key, request->leader->rev,
 				request->value, request->leader->lease);
-	execute_change(call, &txn);
+	if (contend_name_command(call, &txn.command))
+		request_execute(call, &txn.command, reply_changed);
 }
 
 static void
@@ -147,99 +112,12 @@ resign_message(Call *call, const ProtobufCMessage *message)
 
 	if (request->leader == NULL)
 	{
-		contend_fail(call, TEXT_NO_LEADER_FIELD);
+		call_finish(call, GRPC_UNKNOWN, TEXT_NO_LEADER_FIELD);
 		return;
 	}
 	key_txn_delete(&txn, request->leader->key, request->leader->rev);
-	execute_change(call, &txn);
-}
-
-/* ----------------------------------------------------------------
- *	Leader
- * ----------------------------------------------------------------
- */
-
-/* contend_read_first(): replies to Leader */
-static void
-reply_leader(Call *call, Mvccpb__KeyValue *kv, int64 revision)
-{
-	V3electionpb__LeaderResponse response = V3ELECTIONPB__LEADER_RESPONSE__INIT;
-	Etcdserverpb__ResponseHeader header;
-
-	if (kv == NULL)
-	{
-		contend_fail(call, TEXT_NO_LEADER);
-		return;
-	}
-	header_fill(&header, revision);
-	response.header = &header;
-	response.kv = kv;
-	call_reply(call, &response.base);
-}
-
-/* call_run_later() */
-static void
-find_leader(Call *call, void *arg)
-{
-	ProtobufCBinaryData prefix = *(ProtobufCBinaryData *) arg;
-
-	if (observe_is_permitted(call, prefix))
-		contend_read_first(call, prefix, reply_leader);
-}
-
-typedef struct LeaderCall
-{
-	MemberCall *pending;
-	ProtobufCBinaryData prefix;
-} LeaderCall;
-
-/* MemberCallDone */
-static void
-leader_barrier_passed(MemberCallOutcome outcome, Quorum__Result *result,
-					  const char *answer, uint32 answer_len, void *arg)
-{
-	Call	   *call = arg;
-	LeaderCall *state = call->state;
-
-	state->pending = NULL;
-	if (outcome != MEMBER_CALL_DONE)
-		contend_fail_outcome(call, outcome);
-	else
-		call_run_later(call, find_leader, &state->prefix);
-}
-
-static void
-leader_message(Call *call, const ProtobufCMessage *message)
-{
-	const V3electionpb__LeaderRequest *request =
-		(const V3electionpb__LeaderRequest *) message;
-	MemoryContext old;
-	LeaderCall *state;
-
-	old = MemoryContextSwitchTo(call->context);
-	state = palloc0(sizeof(LeaderCall));
-	state->prefix = contend_prefix(request->name);
-	MemoryContextSwitchTo(old);
-	call->state = state;
-	state->pending = member_call_read(gateway_requests, -1,
-									  leader_barrier_passed, call);
-}
-
-static void
-leader_ended(Call *call)
-{
-	LeaderCall *state = call->state;
-
-	if (state != NULL && state->pending != NULL)
-		member_call_abandon(state->pending);
-}
-
-static void
-change_ended(Call *call)
-{
-	if (call->state != NULL)
-		member_call_abandon(call->state);
-	call->state = NULL;
+	if (contend_name_command(call, &txn.command))
+		request_execute(call, &txn.command, reply_changed);
 }
 
 const Method election_methods[] = {
@@ -250,7 +128,8 @@ const Method election_methods[] = {
 		.response = &v3electionpb__campaign_response__descriptor,
 		.message = campaign_message,
 		.ended = contend_ended,
-		.waits_for_others = true
+		.waits_for_others = true,
+		.hides_codes = true
 	},
 	{
 		.path = "/v3electionpb.Election/Proclaim",
@@ -258,15 +137,17 @@ const Method election_methods[] = {
 		.request = &v3electionpb__proclaim_request__descriptor,
 		.response = &v3electionpb__proclaim_response__descriptor,
 		.message = proclaim_message,
-		.ended = change_ended
+		.ended = request_ended,
+		.hides_codes = true
 	},
 	{
 		.path = "/v3electionpb.Election/Leader",
 		.json_paths = {"/election/leader"},
 		.request = &v3electionpb__leader_request__descriptor,
 		.response = &v3electionpb__leader_response__descriptor,
-		.message = leader_message,
-		.ended = leader_ended
+		.message = observe_message,
+		.ended = observe_ended,
+		.hides_codes = true
 	},
 	{
 		.path = "/v3electionpb.Election/Observe",
@@ -277,7 +158,8 @@ const Method election_methods[] = {
 		.message = observe_message,
 		.drained = observe_drained,
 		.ended = observe_ended,
-		.follows_store = true
+		.follows_store = true,
+		.hides_codes = true
 	},
 	{
 		.path = "/v3electionpb.Election/Resign",
@@ -285,7 +167,8 @@ const Method election_methods[] = {
 		.request = &v3electionpb__resign_request__descriptor,
 		.response = &v3electionpb__resign_response__descriptor,
 		.message = resign_message,
-		.ended = change_ended
+		.ended = request_ended,
+		.hides_codes = true
 	},
 	{.path = NULL}
 };

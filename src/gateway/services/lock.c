@@ -48,26 +48,11 @@ lock_message(Call *call, const ProtobufCMessage *message)
 	contend(call, &lock_contest, request->name, request->lease, no_value);
 }
 
-/* MemberCallDone */
+/* ReplyToResult */
 static void
-unlocked(MemberCallOutcome outcome, Quorum__Result *result,
-		 const char *answer, uint32 answer_len, void *arg)
+reply_unlocked(Call *call, Quorum__Result *result)
 {
-	Call	   *call = arg;
-	V3lockpb__UnlockResponse response = V3LOCKPB__UNLOCK_RESPONSE__INIT;
-	Etcdserverpb__ResponseHeader header;
-
-	call->state = NULL;
-	if (outcome != MEMBER_CALL_DONE)
-		contend_fail_outcome(call, outcome);
-	else if (result->error != STORE_OK)
-		contend_fail_store(call, result->error);
-	else
-	{
-		header_fill(&header, result->revision);
-		response.header = &header;
-		call_reply(call, &response.base);
-	}
+	request_reply_header(call, result->revision);
 }
 
 static void
@@ -83,17 +68,7 @@ unlock_message(Call *call, const ProtobufCMessage *message)
 	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
 	command.delete_range = &deletion;
 	if (contend_name_command(call, &command))
-		call->state = member_call_execute(gateway_requests,
-										  call_connection(call), &command, -1,
-										  unlocked, call);
-}
-
-static void
-unlock_ended(Call *call)
-{
-	if (call->state != NULL)
-		member_call_abandon(call->state);
-	call->state = NULL;
+		request_execute(call, &command, reply_unlocked);
 }
 
 const Method lock_methods[] = {
@@ -104,7 +79,8 @@ const Method lock_methods[] = {
 		.response = &v3lockpb__lock_response__descriptor,
 		.message = lock_message,
 		.ended = contend_ended,
-		.waits_for_others = true
+		.waits_for_others = true,
+		.hides_codes = true
 	},
 	{
 		.path = "/v3lockpb.Lock/Unlock",
@@ -112,7 +88,8 @@ const Method lock_methods[] = {
 		.request = &v3lockpb__unlock_request__descriptor,
 		.response = &v3lockpb__unlock_response__descriptor,
 		.message = unlock_message,
-		.ended = unlock_ended
+		.ended = request_ended,
+		.hides_codes = true
 	},
 	{.path = NULL}
 };

@@ -20,50 +20,46 @@
  */
 #include "postgres.h"
 
+#include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
-#include "gateway/services/contend.h"
+#include "gateway/services/kv.h"
 #include "gateway/services/observe.h"
 #include "gateway/services/watch_hub.h"
+#include "queue/scan.h"
 
 #include "v3electionpb.pb-c.h"
 
 typedef struct Observer
 {
+	Request		request;
 	Call	   *call;
-	MemberCall *pending;
-	ProtobufCBinaryData prefix;
+	QueueScan	scan;			/* of the election's keys */
 	/*
 	 * The watch of the leader's key, or of the prefix if there is no leader.
 	 * NULL if the leader has to be read from the store.
 	 */
 	HubWatch   *watch;
-	bool		looking;		/* the leader is being read */
 	bool		has_leader;
 	const char *user;			/* NULL if not known yet */
 } Observer;
 
 static void look(Call *call, void *arg);
 
-/* Checks whether the caller may read the keys with this prefix. */
-static StoreError
-check_access(Call *call, const char **user, ProtobufCBinaryData prefix)
+static WatchRange
+queue_range(const Observer *observer)
 {
-	WatchRange	range = watch_range_of(prefix, queue_end(prefix));
-
-	return watch_check_access(call, user, false, &range);
+	return watch_range_of(observer->scan.request.key,
+						  observer->scan.request.range_end);
 }
 
-bool
-observe_is_permitted(Call *call, ProtobufCBinaryData prefix)
+/* Checks whether the caller may read the keys of the election. */
+static StoreError
+check_access(Observer *observer)
 {
-	const char *user = NULL;
-	StoreError	error = check_access(call, &user, prefix);
+	WatchRange	range = queue_range(observer);
 
-	if (error == STORE_OK)
-		return true;
-	contend_fail_store(call, error);
-	return false;
+	return watch_check_access(observer->call, &observer->user, false, &range);
 }
 
 /* ----------------------------------------------------------------
@@ -80,23 +76,23 @@ send_leader(Observer *observer, Mvccpb__KeyValue *kv, int64 revision)
 	header_fill(&header, revision);
 	response.header = &header;
 	response.kv = kv;
-	call_send(observer->call, &response.base);
+	if (observer->call->method->server_streams)
+		call_send(observer->call, &response.base);
+	else
+		call_reply(observer->call, &response.base);
 }
 
 static void
-look_later(Observer *observer)
+look_later(Call *call)
 {
-	call_run_later(observer->call, look, NULL);
+	call_run_later(call, look, NULL);
 }
 
 /* HubListener.permitted */
 static bool
 observe_permitted(HubWatch *watch, const WatchRange *range, void *arg)
 {
-	Observer   *observer = arg;
-
-	return check_access(observer->call, &observer->user,
-						observer->prefix) == STORE_OK;
+	return check_access(arg) == STORE_OK;
 }
 
 /* HubListener.ended: check the permission, and read the leader again */
@@ -106,7 +102,7 @@ observe_lost(HubWatch *watch, CursorStatus why, void *arg)
 	Observer   *observer = arg;
 
 	observer->watch = NULL;
-	look_later(observer);
+	look_later(observer->call);
 }
 
 /* HubListener.ready */
@@ -137,8 +133,7 @@ watch_from(Observer *observer, ProtobufCBinaryData *leader, int64 revision)
 	if (leader != NULL)
 		cursor.range = watch_range_of(*leader, bytes_of(NULL, 0));
 	else
-		cursor.range = watch_range_of(observer->prefix,
-									  queue_end(observer->prefix));
+		cursor.range = queue_range(observer);
 	observer->watch = watch_hub_add(&cursor, revision, &observe_listener,
 									observer);
 }
@@ -158,7 +153,7 @@ observe_events(HubWatch *watch, const HubEvents *events, void *arg)
 		{
 			hub_unwatch(watch);
 			observer->watch = NULL;
-			look_later(observer);
+			look_later(observer->call);
 			return;
 		}
 		send_leader(observer, event->kv,
@@ -179,49 +174,33 @@ observe_events(HubWatch *watch, const HubEvents *events, void *arg)
  * ----------------------------------------------------------------
  */
 
-/* contend_read_first() */
-static void
-found_leader(Call *call, Mvccpb__KeyValue *kv, int64 revision)
-{
-	Observer   *observer = call->state;
-
-	observer->looking = false;
-	if (kv != NULL)
-		send_leader(observer, kv, revision);
-	watch_from(observer, kv != NULL ? &kv->key : NULL, revision + 1);
-}
-
-/* call_run_later(): reads the current leader from the store */
+/* call_run_later(): reads a slice of the queue, to find the current leader */
 static void
 look(Call *call, void *arg)
 {
 	Observer   *observer = call->state;
-	StoreError	error;
+	const QueueSight *seen = &observer->scan.seen;
+	Mvccpb__KeyValue *kv = NULL;
+	StoreError	error = check_access(observer);
 
-	if (observer->watch != NULL || observer->looking)
-		return;
-	error = check_access(call, &observer->user, observer->prefix);
+	Assert(observer->watch == NULL);
+	if (error == STORE_OK)
+		error = queue_scan_first(&observer->scan, call_store(), NULL,
+								 KV_SLICE_USEC, &kv);
 	if (error != STORE_OK)
-	{
-		contend_fail_store(call, error);
-		return;
-	}
-	observer->looking = true;
-	contend_read_first(call, observer->prefix, found_leader);
-}
-
-/* MemberCallDone */
-static void
-barrier_passed(MemberCallOutcome outcome, Quorum__Result *result,
-			   const char *answer, uint32 answer_len, void *arg)
-{
-	Observer   *observer = arg;
-
-	observer->pending = NULL;
-	if (outcome != MEMBER_CALL_DONE)
-		contend_fail_outcome(observer->call, outcome);
+		errors_finish(call, error);
+	else if (!seen->done)
+		look_later(call);
 	else
-		look_later(observer);
+	{
+		if (kv != NULL)
+			send_leader(observer, kv, seen->revision);
+		if (call->method->server_streams)
+			watch_from(observer, kv != NULL ? &kv->key : NULL,
+					   seen->revision + 1);
+		else if (kv == NULL)
+			call_finish(call, GRPC_UNKNOWN, "election: no leader");
+	}
 }
 
 void
@@ -229,17 +208,14 @@ observe_message(Call *call, const ProtobufCMessage *message)
 {
 	const V3electionpb__LeaderRequest *request =
 		(const V3electionpb__LeaderRequest *) message;
-	MemoryContext old;
-	Observer   *observer;
+	Observer   *observer = request_new(call, sizeof(Observer));
+	MemoryContext old = MemoryContextSwitchTo(call->context);
 
-	old = MemoryContextSwitchTo(call->context);
-	observer = palloc0(sizeof(Observer));
 	observer->call = call;
-	observer->prefix = contend_prefix(request->name);
+	queue_scan_init(&observer->scan, bytes_concat(request->name, "/", 1),
+					QUEUE_END, 1);
 	MemoryContextSwitchTo(old);
-	call->state = observer;
-	observer->pending = member_call_read(gateway_requests, -1, barrier_passed,
-										 observer);
+	request_barrier(call, look_later);
 }
 
 void
@@ -256,11 +232,8 @@ observe_ended(Call *call)
 {
 	Observer   *observer = call->state;
 
-	if (observer == NULL)
-		return;
-	if (observer->pending != NULL)
-		member_call_abandon(observer->pending);
-	if (observer->watch != NULL)
+	request_ended(call);
+	if (observer != NULL && observer->watch != NULL)
 		hub_unwatch(observer->watch);
 	call->state = NULL;
 }

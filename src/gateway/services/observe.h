@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * observe.h
- *	  Election.Observe, and the permission to read an election's keys.
+ *	  Election.Leader and Election.Observe.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,9 +15,7 @@
 
 #include "gateway/call/call.h"
 
-/* May the caller read the keys with this prefix?  If not, ends the call */
-extern bool observe_is_permitted(Call *call, ProtobufCBinaryData prefix);
-
+/* Leader is an Observe that ends with its first answer */
 extern void observe_message(Call *call, const ProtobufCMessage *message);
 extern void observe_drained(Call *call);
 extern void observe_ended(Call *call);
