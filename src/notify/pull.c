@@ -277,9 +277,9 @@ is_long_enough(void *arg)
 static void
 note_unchanged(const PullSet *set, int64 since, Quorum__PullResponse *response)
 {
-	response->n_unchanged = set->request->n_ranges;
-	response->unchanged = palloc(response->n_unchanged *
-								 sizeof(protobuf_c_boolean));
+	response->n_intact_ranges = set->request->n_ranges;
+	response->intact_ranges = palloc(response->n_intact_ranges *
+									 sizeof(protobuf_c_boolean));
 	/* the store shows a revision a moment before it is published */
 	(void) member_wait_revision(response->compacted_revision - 1,
 								WATCH_LOOK_MS);
@@ -289,7 +289,7 @@ note_unchanged(const PullSet *set, int64 since, Quorum__PullResponse *response)
 		KeyGroups	groups = key_groups_of_range(range.key, range.key_len,
 												 range.end, range.end_len);
 
-		response->unchanged[i] = member_skip_unchanged(since, groups) >=
+		response->intact_ranges[i] = member_skip_unchanged(since, groups) >=
 			response->compacted_revision;
 	}
 }

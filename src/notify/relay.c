@@ -319,11 +319,11 @@ static void
 skip_unchanged(const RangeIndex *ranges, const Quorum__PullResponse *response)
 {
 	List	   *watches = list_watches(NIL, ranges->root);
-	int			n = Min(list_length(watches), (int) response->n_unchanged);
+	int			n = Min(list_length(watches), (int) response->n_intact_ranges);
 
 	for (int i = 0; i < n; i++)
 	{
-		if (response->unchanged[i])
+		if (response->intact_ranges[i])
 			hub_skip(list_nth(watches, i), response->compacted_revision);
 	}
 	list_free(watches);
