@@ -17,12 +17,11 @@
  */
 #include "postgres.h"
 
+#include <openssl/evp.h>
+
 #include "utils/memutils.h"
 
 #include "base64.h"
-
-static const char alphabet[] =
-"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /*
  * base64_append() -- see base64.h.
@@ -30,40 +29,15 @@ static const char alphabet[] =
 void
 base64_append(StringInfo buf, const void *data, size_t len)
 {
-	const uint8 *src = data;
-	char	   *dst;
 	size_t		encoded = (len + 2) / 3 * 4;
-	size_t		i;
 
 	if (encoded >= MaxAllocSize)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("value is too large for a JSON form")));
 	enlargeStringInfo(buf, (int) encoded);
-	dst = buf->data + buf->len;
-
-	for (i = 0; i + 2 < len; i += 3)
-	{
-		uint32		group = src[i] << 16 | src[i + 1] << 8 | src[i + 2];
-
-		*dst++ = alphabet[group >> 18];
-		*dst++ = alphabet[(group >> 12) & 63];
-		*dst++ = alphabet[(group >> 6) & 63];
-		*dst++ = alphabet[group & 63];
-	}
-	if (i < len)
-	{
-		uint32		group = src[i] << 16;
-
-		if (i + 1 < len)
-			group |= src[i + 1] << 8;
-		*dst++ = alphabet[group >> 18];
-		*dst++ = alphabet[(group >> 12) & 63];
-		*dst++ = i + 1 < len ? alphabet[(group >> 6) & 63] : '=';
-		*dst++ = '=';
-	}
-	*dst = '\0';
-	buf->len += (int) encoded;
+	buf->len += EVP_EncodeBlock((unsigned char *) buf->data + buf->len, data,
+								(int) len);
 }
 
 /*

@@ -35,20 +35,19 @@
 void
 argument_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 {
-	SqlRange	argument;
+	ProtobufCBinaryData key;
+	ProtobufCBinaryData end;
 
-	sql_arg_range(fcinfo, argno, argno + 1, &argument);
-	if (argument.key.len == 0)
+	sql_arg_range(fcinfo, argno, argno + 1, &key, &end);
+	if (key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
-	if (argument.key.len > WATCH_MAX_KEY_BYTES ||
-		argument.range_end.len > WATCH_MAX_KEY_BYTES)
+	if (key.len > WATCH_MAX_KEY_BYTES || end.len > WATCH_MAX_KEY_BYTES)
 		sql_raise(STORE_KEY_TOO_LARGE, 0, 0);
 
-	range->key = (const char *) argument.key.data;
-	range->key_len = (uint32) argument.key.len;
-	range->end = argument.range_end.len > 0 ?
-		(const char *) argument.range_end.data : "";
-	range->end_len = (uint32) argument.range_end.len;
+	range->key = (const char *) key.data;
+	range->key_len = (uint32) key.len;
+	range->end = end.len > 0 ? (const char *) end.data : "";
+	range->end_len = (uint32) end.len;
 }
 
 /*

@@ -86,26 +86,27 @@ static const struct config_enum_entry initial_cluster_states[] = {
 	{NULL, 0, false}
 };
 
+const char *
+member_name_problem(const char *name)
+{
+	if (name[0] == '\0' || strlen(name) >= NAMEDATALEN)
+		return psprintf("A member name has 1 to %d bytes.", NAMEDATALEN - 1);
+	for (; *name != '\0'; name++)
+	{
+		if (*name == '=' || *name == ';' || (unsigned char) *name < ' ')
+			return "A member name has no control characters, \"=\" or \";\".";
+	}
+	return NULL;
+}
+
 static bool
 check_member_name(char **newval, void **extra, GucSource source)
 {
-	const char *c;
+	const char *problem = member_name_problem(*newval);
 
-	if (strlen(*newval) == 0 || strlen(*newval) >= NAMEDATALEN)
-	{
-		GUC_check_errdetail("A member name has 1 to %d bytes.",
-							NAMEDATALEN - 1);
-		return false;
-	}
-	for (c = *newval; *c; c++)
-	{
-		if (*c == '=' || *c == ';' || (unsigned char) *c < ' ')
-		{
-			GUC_check_errdetail("A member name has no control characters, \"=\" or \";\".");
-			return false;
-		}
-	}
-	return true;
+	if (problem != NULL)
+		GUC_check_errdetail("%s", problem);
+	return problem == NULL;
 }
 
 /*

@@ -104,6 +104,9 @@ typedef enum InitialClusterState
 } InitialClusterState;
 
 extern void settings_define(void);
+
+/* What is wrong with the name of a member, as a sentence; or NULL */
+extern const char *member_name_problem(const char *name);
 extern bool settings_is_of_gateway(const char *name);
 extern const char *settings_conflict(void);
 

@@ -211,3 +211,30 @@ sql_execute(Quorum__Command *command)
 				  result->compacted_revision);
 	return result;
 }
+
+Relation
+sql_open_store_if_any(bool nowait)
+{
+	Relation	store = nowait ?
+		storage_open(STORAGE_TREE, AccessShareLock, true) :
+		member_open_store_if_any();
+
+	if (store == NULL || store_is_formatted(store))
+		return store;
+	sql_end_read(store);
+	return NULL;
+}
+
+Quorum__Command *
+sql_command(ProtobufCMessage *request)
+{
+	const ProtobufCFieldDescriptor *field = quorum__command__descriptor.fields;
+	Quorum__Command *command = palloc(sizeof(Quorum__Command));
+
+	while (field->descriptor != request->descriptor)
+		field++;
+	quorum__command__init(command);
+	command->op_case = field->id;
+	*(ProtobufCMessage **) ((char *) command + field->offset) = request;
+	return command;
+}

@@ -77,27 +77,21 @@ sql_arg_count(FunctionCallInfo fcinfo, int argno, const char *name)
 	return value;
 }
 
-/*
- * Every key: from one zero byte, the smallest key, to a range_end of one zero
- * byte, which in etcd means "no upper end"
- */
-static void
-set_all_keys(SqlRange *range)
+char *
+sql_arg_string(FunctionCallInfo fcinfo, int argno)
 {
-	range->key.data = (uint8_t *) pstrdup("");
-	range->key.len = 1;
-	range->range_end = range->key;
+	return PG_ARGISNULL(argno) ? NULL :
+		text_to_cstring(PG_GETARG_TEXT_PP(argno));
 }
 
 void
 sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
-			  SqlRange *range)
+			  ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
 {
 	bool		prefix = sql_arg_bool(fcinfo, end_argno + 1);
 
-	range->key = sql_arg_key(fcinfo, key_argno);
-	range->range_end.data = NULL;
-	range->range_end.len = 0;
+	*key = sql_arg_key(fcinfo, key_argno);
+	*range_end = bytes_of(NULL, 0);
 
 	if (!PG_ARGISNULL(end_argno))
 	{
@@ -105,38 +99,44 @@ sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end and prefix cannot be given together")));
-		range->range_end = bytes_of_datum(PG_GETARG_DATUM(end_argno));
-		if (range->range_end.len == 0)
+		*range_end = bytes_of_datum(PG_GETARG_DATUM(end_argno));
+		if (range_end->len == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end must not be empty"),
 					 errhint("Leave range_end out for the key alone; in the bytea form '\\x00' is a range without end.")));
 	}
-	else if (prefix && range->key.len == 0)
-		set_all_keys(range);
+	else if (prefix && key->len == 0)
+	{
+		/* a zero byte is the smallest key, and as range_end means "no end" */
+		*key = *range_end = bytes_copy("", 1);
+	}
 	else if (prefix)
 	{
 		uint32		len;
 
-		range->range_end.data = (uint8_t *)
-			store_prefix_end((const char *) range->key.data,
-							 (uint32) range->key.len, &len);
-		range->range_end.len = len;
+		range_end->data = (uint8_t *)
+			store_prefix_end((const char *) key->data, (uint32) key->len, &len);
+		range_end->len = len;
 	}
+}
+
+static double
+interval_usec(const Interval *interval)
+{
+	return interval->time +
+		(interval->day + interval->month * (double) DAYS_PER_MONTH) *
+		USECS_PER_DAY;
 }
 
 int
 sql_arg_timeout(FunctionCallInfo fcinfo, int argno)
 {
-	Interval   *interval;
 	double		ms;
 
 	if (PG_ARGISNULL(argno))
 		return -1;
-	interval = PG_GETARG_INTERVAL_P(argno);
-	ms = interval->time / 1000.0 +
-		(interval->day + interval->month * (double) DAYS_PER_MONTH) *
-			SECS_PER_DAY * 1000.0;
+	ms = interval_usec(PG_GETARG_INTERVAL_P(argno)) / 1000;
 	if (ms < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -147,9 +147,7 @@ sql_arg_timeout(FunctionCallInfo fcinfo, int argno)
 int64
 sql_interval_seconds(const Interval *interval)
 {
-	double		seconds = interval->time / (double) USECS_PER_SEC +
-		(interval->day + interval->month * (double) DAYS_PER_MONTH) *
-			SECS_PER_DAY;
+	double		seconds = interval_usec(interval) / USECS_PER_SEC;
 
 	/* limit to just above the maximum, to avoid an overflow of int64 */
 	return (int64) ceil(Max(Min(seconds, STORE_MAX_LEASE_TTL + 1.0), -1.0));
@@ -173,7 +171,6 @@ sql_arg_ttl(FunctionCallInfo fcinfo, int argno, int64 default_ttl)
 int64
 sql_arg_max_staleness(FunctionCallInfo fcinfo, int argno, bool serializable)
 {
-	Interval   *interval;
 	double		us;
 
 	if (PG_ARGISNULL(argno))
@@ -183,10 +180,7 @@ sql_arg_max_staleness(FunctionCallInfo fcinfo, int argno, bool serializable)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("serializable and max_staleness cannot be given together"),
 				 errdetail("A serializable read takes this member's state however old it is.")));
-	interval = PG_GETARG_INTERVAL_P(argno);
-	us = interval->time +
-		(interval->day + interval->month * (double) DAYS_PER_MONTH) *
-			USECS_PER_DAY;
+	us = interval_usec(PG_GETARG_INTERVAL_P(argno));
 	if (us < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

@@ -29,12 +29,10 @@
 
 #include "bytes.h"
 #include "json/pbjson.h"
+#include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "sql.h"
 #include "store/password.h"
-
-#define USER_COLUMNS		4
-#define ROLE_COLUMNS		5
 
 /* ----------------------------------------------------------------
  *	Arguments
@@ -75,11 +73,11 @@ sql_call_with_secret(PGFunction body, FunctionCallInfo fcinfo,
 	return result;
 }
 
-static void
-execute(Quorum__Command *command, Quorum__Command__OpCase op_case)
+static Datum
+execute(ProtobufCMessage *request)
 {
-	command->op_case = op_case;
-	(void) sql_execute(command);
+	(void) sql_execute(sql_command(request));
+	PG_RETURN_BOOL(true);
 }
 
 /* ----------------------------------------------------------------
@@ -95,50 +93,39 @@ execute(Quorum__Command *command, Quorum__Command__OpCase op_case)
  */
 SQL_FUNCTION_WITH_SECRET(quorum_user_add, "SELECT quorum.user_add(...)")
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthUserAddRequest request =
 		ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
 
 	sql_require_writable("user_add");
 	request.name = argument_name(fcinfo, 0, "name");
 	if (!PG_ARGISNULL(1))
-		request.hashedpassword =
-			password_verifier(text_to_cstring(PG_GETARG_TEXT_PP(1)));
-	command.auth_user_add = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_USER_ADD);
-	PG_RETURN_BOOL(true);
+		request.hashedpassword = password_verifier(sql_arg_string(fcinfo, 1));
+	return execute(&request.base);
 }
 
 /* user_delete(name) */
 SQL_FUNCTION(quorum_user_delete)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthUserDeleteRequest request =
 		ETCDSERVERPB__AUTH_USER_DELETE_REQUEST__INIT;
 
 	sql_require_writable("user_delete");
 	request.name = argument_name(fcinfo, 0, "name");
-	command.auth_user_delete = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_USER_DELETE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* user_change_password(name, password): NULL removes the password */
 SQL_FUNCTION_WITH_SECRET(quorum_user_change_password,
 						 "SELECT quorum.user_change_password(...)")
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthUserChangePasswordRequest request =
 		ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
 
 	sql_require_writable("user_change_password");
 	request.name = argument_name(fcinfo, 0, "name");
 	if (!PG_ARGISNULL(1))
-		request.hashedpassword =
-			password_verifier(text_to_cstring(PG_GETARG_TEXT_PP(1)));
-	command.auth_user_change_password = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD);
-	PG_RETURN_BOOL(true);
+		request.hashedpassword = password_verifier(sql_arg_string(fcinfo, 1));
+	return execute(&request.base);
 }
 
 /* user_check_password(name, password) */
@@ -167,37 +154,30 @@ SQL_FUNCTION_WITH_SECRET(quorum_user_check_password,
 /* user_grant_role(name, role) */
 SQL_FUNCTION(quorum_user_grant_role)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthUserGrantRoleRequest request =
 		ETCDSERVERPB__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
 
 	sql_require_writable("user_grant_role");
 	request.user = argument_name(fcinfo, 0, "name");
 	request.role = argument_name(fcinfo, 1, "role");
-	command.auth_user_grant_role = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_USER_GRANT_ROLE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* user_revoke_role(name, role) */
 SQL_FUNCTION(quorum_user_revoke_role)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthUserRevokeRoleRequest request =
 		ETCDSERVERPB__AUTH_USER_REVOKE_ROLE_REQUEST__INIT;
 
 	sql_require_writable("user_revoke_role");
 	request.name = argument_name(fcinfo, 0, "name");
 	request.role = argument_name(fcinfo, 1, "role");
-	command.auth_user_revoke_role = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_USER_REVOKE_ROLE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* user_map(role_name, user_name): a NULL user_name removes the mapping */
 SQL_FUNCTION(quorum_user_map)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__UserMapRequest request = QUORUM__USER_MAP_REQUEST__INIT;
 
 	sql_require_writable("user_map");
@@ -209,9 +189,7 @@ SQL_FUNCTION(quorum_user_map)
 				 errmsg("%s must not be empty", "role_name")));
 	if (!PG_ARGISNULL(1))
 		request.user_name = argument_name(fcinfo, 1, "user_name");
-	command.user_map = &request;
-	execute(&command, QUORUM__COMMAND__OP_USER_MAP);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* ----------------------------------------------------------------
@@ -222,29 +200,23 @@ SQL_FUNCTION(quorum_user_map)
 /* role_add(name) */
 SQL_FUNCTION(quorum_role_add)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthRoleAddRequest request =
 		ETCDSERVERPB__AUTH_ROLE_ADD_REQUEST__INIT;
 
 	sql_require_writable("role_add");
 	request.name = argument_name(fcinfo, 0, "name");
-	command.auth_role_add = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_ROLE_ADD);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* role_delete(name) */
 SQL_FUNCTION(quorum_role_delete)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthRoleDeleteRequest request =
 		ETCDSERVERPB__AUTH_ROLE_DELETE_REQUEST__INIT;
 
 	sql_require_writable("role_delete");
 	request.role = argument_name(fcinfo, 0, "name");
-	command.auth_role_delete = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_ROLE_DELETE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 static Authpb__Permission__Type
@@ -267,14 +239,14 @@ argument_permission(FunctionCallInfo fcinfo, int argno)
 
 /* Read a key range for a permission; ERROR if the range contains no key */
 static void
-argument_permission_range(FunctionCallInfo fcinfo, int argno, SqlRange *range)
+argument_permission_range(FunctionCallInfo fcinfo, int argno,
+						  ProtobufCBinaryData *key, ProtobufCBinaryData *end)
 {
-	sql_arg_range(fcinfo, argno, argno + 1, range);
-	if (range->key.len == 0)
+	sql_arg_range(fcinfo, argno, argno + 1, key, end);
+	if (key->len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
-	if (range->range_end.len > 0 &&
-		!(range->range_end.len == 1 && range->range_end.data[0] == 0) &&
-		bytes_order(range->key, range->range_end) >= 0)
+	if (end->len > 0 && !(end->len == 1 && end->data[0] == 0) &&
+		bytes_order(*key, *end) >= 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("range of a permission is empty"),
@@ -284,40 +256,30 @@ argument_permission_range(FunctionCallInfo fcinfo, int argno, SqlRange *range)
 /* role_grant_permission(role, permission, key, range_end, prefix) */
 SQL_FUNCTION(quorum_role_grant_permission)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthRoleGrantPermissionRequest request =
 		ETCDSERVERPB__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
 	Authpb__Permission permission = AUTHPB__PERMISSION__INIT;
-	SqlRange	range;
 
 	sql_require_writable("role_grant_permission");
 	request.name = argument_name(fcinfo, 0, "role");
 	permission.permtype = argument_permission(fcinfo, 1);
-	argument_permission_range(fcinfo, 2, &range);
-	permission.key = range.key;
-	permission.range_end = range.range_end;
+	argument_permission_range(fcinfo, 2, &permission.key,
+							  &permission.range_end);
 	request.perm = &permission;
-	command.auth_role_grant_permission = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_ROLE_GRANT_PERMISSION);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* role_revoke_permission(role, key, range_end, prefix) */
 SQL_FUNCTION(quorum_role_revoke_permission)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthRoleRevokePermissionRequest request =
 		ETCDSERVERPB__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT;
-	SqlRange	range;
 
 	sql_require_writable("role_revoke_permission");
 	request.role = argument_name(fcinfo, 0, "role");
-	argument_permission_range(fcinfo, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
-	command.auth_role_revoke_permission = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_ROLE_REVOKE_PERMISSION);
-	PG_RETURN_BOOL(true);
+	argument_permission_range(fcinfo, 1, &request.key,
+							  &request.range_end);
+	return execute(&request.base);
 }
 
 /* ----------------------------------------------------------------
@@ -327,26 +289,20 @@ SQL_FUNCTION(quorum_role_revoke_permission)
 
 SQL_FUNCTION(quorum_auth_enable)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthEnableRequest request =
 		ETCDSERVERPB__AUTH_ENABLE_REQUEST__INIT;
 
 	sql_require_writable("auth_enable");
-	command.auth_enable = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_ENABLE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 SQL_FUNCTION(quorum_auth_disable)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__AuthDisableRequest request =
 		ETCDSERVERPB__AUTH_DISABLE_REQUEST__INIT;
 
 	sql_require_writable("auth_disable");
-	command.auth_disable = &request;
-	execute(&command, QUORUM__COMMAND__OP_AUTH_DISABLE);
-	PG_RETURN_BOOL(true);
+	return execute(&request.base);
 }
 
 /* auth_status(): (enabled, auth_revision) in this member's state */
@@ -354,15 +310,12 @@ SQL_FUNCTION(quorum_auth_status)
 {
 	Relation	store = sql_begin_read(true);
 	uint64		auth_revision;
-	bool		enabled = store_auth_enabled(store, &auth_revision);
-	Datum		values[2];
-	bool		isnull[2] = {false, false};
+	SqlRow		row = {0};
 
+	row_add(&row, BoolGetDatum(store_auth_enabled(store, &auth_revision)));
+	row_add_int64(&row, auth_revision);
 	sql_end_read(store);
-	values[0] = BoolGetDatum(enabled);
-	values[1] = Int64GetDatum((int64) auth_revision);
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	return row_result(fcinfo, &row);
 }
 
 /* ----------------------------------------------------------------
@@ -381,60 +334,34 @@ read_auth(StoreAuthList *list)
 		sql_raise(error, 0, 0);
 }
 
-static Datum
-text_array(Datum *elements, int n)
-{
-	return PointerGetDatum(construct_array(elements, n, TEXTOID, -1, false,
-										   TYPALIGN_INT));
-}
-
 /*
  * A name as text.  A name that is not valid in the database encoding is shown
  * as hexadecimal bytes, as in bytea output.
  */
-static Datum
-name_datum(const char *name, size_t len)
+static char *
+shown_name(ProtobufCBinaryData name)
 {
-	static const char digits[] = "0123456789abcdef";
-	char	   *hex;
-	size_t		i;
-
-	if (pbjson_is_text(name, len))
-		return PointerGetDatum(cstring_to_text_with_len(name, len));
-	hex = palloc(2 * len + 3);
-	strcpy(hex, "\\x");
-	for (i = 0; i < len; i++)
-	{
-		hex[2 + 2 * i] = digits[(uint8) name[i] >> 4];
-		hex[3 + 2 * i] = digits[(uint8) name[i] & 15];
-	}
-	hex[2 + 2 * len] = '\0';
-	return CStringGetTextDatum(hex);
-}
-
-static Datum
-user_name_datum(const Authpb__User *user)
-{
-	return name_datum((const char *) user->name.data, user->name.len);
+	return pbjson_is_text(name.data, name.len) ?
+		(char *) bytes_copy(name.data, name.len).data :
+		unconstify(char *, proxy_bytea(name.data, name.len));
 }
 
 /* The PostgreSQL roles that the user map assigns to this user */
 static Datum
 mapped_roles(const StoreAuthList *list, const Authpb__User *user)
 {
-	Datum	   *elements = palloc((list_length(list->map) + 1) * sizeof(Datum));
+	List	   *roles = NIL;
 	ListCell   *lc;
-	int			n = 0;
 
 	foreach(lc, list->map)
 	{
 		const Quorum__UserMapRequest *entry = lfirst(lc);
 
 		if (bytes_are(user->name.data, user->name.len, entry->user_name))
-			elements[n++] = name_datum(entry->role_name,
-									   strlen(entry->role_name));
+			roles = lappend(roles,
+							shown_name(bytes_of_string(entry->role_name)));
 	}
-	return text_array(elements, n);
+	return sql_text_array(roles);
 }
 
 /* get_users(): the rows of quorum.users */
@@ -449,18 +376,16 @@ SQL_FUNCTION(quorum_get_users)
 	foreach(lc, list.users)
 	{
 		const Authpb__User *user = lfirst(lc);
-		Datum	   *roles = palloc((user->n_roles + 1) * sizeof(Datum));
-		Datum		values[USER_COLUMNS];
-		bool		isnull[USER_COLUMNS] = {false};
-		size_t		i;
+		List	   *roles = NIL;
+		SqlRow		row = {0};
 
-		for (i = 0; i < user->n_roles; i++)
-			roles[i] = name_datum(user->roles[i], strlen(user->roles[i]));
-		values[0] = user_name_datum(user);
-		values[1] = text_array(roles, (int) user->n_roles);
-		values[2] = BoolGetDatum(user->password.len > 0);
-		values[3] = mapped_roles(&list, user);
-		sql_sink_row(&sink, values, isnull);
+		for (size_t i = 0; i < user->n_roles; i++)
+			roles = lappend(roles, shown_name(bytes_of_string(user->roles[i])));
+		row_add_text(&row, shown_name(user->name));
+		row_add(&row, sql_text_array(roles));
+		row_add(&row, BoolGetDatum(user->password.len > 0));
+		row_add(&row, mapped_roles(&list, user));
+		sql_sink_row(&sink, row.values, row.isnull);
 	}
 	sql_sink_end(&sink);
 	return (Datum) 0;
@@ -481,25 +406,22 @@ permission_name(Authpb__Permission__Type type)
 }
 
 static Datum
-users_with_role(const StoreAuthList *list, const char *role)
+users_with_role(const StoreAuthList *list, ProtobufCBinaryData role)
 {
-	Datum	   *elements = palloc((list_length(list->users) + 1) *
-								  sizeof(Datum));
+	List	   *users = NIL;
 	ListCell   *lc;
-	int			n = 0;
 
 	foreach(lc, list->users)
 	{
 		const Authpb__User *user = lfirst(lc);
-		size_t		i;
 
-		for (i = 0; i < user->n_roles; i++)
+		for (size_t i = 0; i < user->n_roles; i++)
 		{
-			if (strcmp(user->roles[i], role) == 0)
-				elements[n++] = user_name_datum(user);
+			if (bytes_are(role.data, role.len, user->roles[i]))
+				users = lappend(users, shown_name(user->name));
 		}
 	}
-	return text_array(elements, n);
+	return sql_text_array(users);
 }
 
 /*
@@ -517,30 +439,22 @@ SQL_FUNCTION(quorum_get_roles)
 	foreach(lc, list.roles)
 	{
 		const Authpb__Role *role = lfirst(lc);
-		char	   *name = pnstrdup((const char *) role->name.data,
-									role->name.len);
 		size_t		i = 0;
 
 		do
 		{
-			Datum		values[ROLE_COLUMNS] = {0};
-			bool		isnull[ROLE_COLUMNS] = {false, true, true, true, false};
+			static const Authpb__Permission none = AUTHPB__PERMISSION__INIT;
+			bool		any = role->n_keypermission > 0;
+			const Authpb__Permission *p = any ? role->keypermission[i] : &none;
+			SqlRow		row = {0};
 
-			values[0] = name_datum((const char *) role->name.data,
-								   role->name.len);
-			if (i < role->n_keypermission)
-			{
-				const Authpb__Permission *permission = role->keypermission[i];
-
-				values[1] =
-					CStringGetTextDatum(permission_name(permission->permtype));
-				values[2] = sql_bytes_datum(&permission->key, SQL_BYTES);
-				values[3] = sql_bytes_datum(&permission->range_end, SQL_BYTES);
-				isnull[1] = isnull[2] = false;
-				isnull[3] = permission->range_end.len == 0;
-			}
-			values[4] = users_with_role(&list, name);
-			sql_sink_row(&sink, values, isnull);
+			row_add_text(&row, shown_name(role->name));
+			row_add_text(&row, any ? permission_name(p->permtype) : NULL);
+			row_add_if(&row, any, sql_bytes_datum(&p->key, SQL_BYTES));
+			row_add_if(&row, p->range_end.len > 0,
+					   sql_bytes_datum(&p->range_end, SQL_BYTES));
+			row_add(&row, users_with_role(&list, role->name));
+			sql_sink_row(&sink, row.values, row.isnull);
 		} while (++i < role->n_keypermission);
 	}
 	sql_sink_end(&sink);

@@ -88,20 +88,6 @@ is_named(const Quorum__Command *command)
 		command->role[0] != '\0';
 }
 
-/* Open the store; NULL if it does not exist or is not yet formatted */
-static Relation
-open_store(void)
-{
-	Relation	store = member_open_store_if_any();
-
-	if (store != NULL && !store_is_formatted(store))
-	{
-		relation_close(store, AccessShareLock);
-		store = NULL;
-	}
-	return store;
-}
-
 /*
  * sql_name_caller() -- see sql.h.
  */
@@ -113,7 +99,7 @@ sql_name_caller(Quorum__Command *command)
 
 	if (likely(auth_seen == AUTH_OFF) || is_named(command))
 		return;
-	store = open_store();
+	store = sql_open_store_if_any(false);
 	if (store == NULL)
 		return;
 	auth_seen = store_auth_enabled(store, &auth_revision) ? AUTH_ON : AUTH_OFF;
@@ -145,7 +131,7 @@ sql_name_caller_now(Quorum__Command *command)
 void
 sql_require_admin(void)
 {
-	Relation	store = open_store();
+	Relation	store = sql_open_store_if_any(false);
 	StoreError	error;
 
 	if (store == NULL)
@@ -159,7 +145,7 @@ sql_require_admin(void)
 void
 sql_require_user(void)
 {
-	Relation	store = open_store();
+	Relation	store = sql_open_store_if_any(false);
 	StorePermissions *permissions;
 	StoreError	error;
 
@@ -174,7 +160,7 @@ sql_require_user(void)
 void
 sql_require_leases(const int64 *ids, int n)
 {
-	Relation	store = open_store();
+	Relation	store = sql_open_store_if_any(false);
 	const StoreCaller *caller;
 	StoreError	error = STORE_OK;
 	int			i;

@@ -39,110 +39,26 @@
 
 #include "compat.h"
 
-#define STATUS_COLUMNS	19
-#define MEMBER_COLUMNS	11
-
 /* ----------------------------------------------------------------
  *	quorum.status and quorum.members
  * ----------------------------------------------------------------
  */
 
-/* The next column of a row that is being filled */
-typedef struct RowBuilder
-{
-	Datum	   *values;
-	bool	   *isnull;
-	int			n;
-} RowBuilder;
-
-static void
-add_null(RowBuilder *row)
-{
-	row->values[row->n] = (Datum) 0;
-	row->isnull[row->n++] = true;
-}
-
-static void
-add_datum(RowBuilder *row, Datum value)
-{
-	row->values[row->n] = value;
-	row->isnull[row->n++] = false;
-}
-
-static void
-add_text(RowBuilder *row, const char *text)
-{
-	if (text == NULL)
-		add_null(row);
-	else
-		add_datum(row, CStringGetTextDatum(text));
-}
-
-/* An id in 16 hexadecimal digits, as etcd prints it; null if 0 */
-static void
-add_id(RowBuilder *row, uint64 id)
-{
-	add_text(row, id == 0 ? NULL :
-			 psprintf("%016llx", (unsigned long long) id));
-}
-
 /* A number for which 0 means "not known"; shown as null */
 static void
-add_known(RowBuilder *row, uint64 value)
+add_known(SqlRow *row, uint64 value)
 {
-	if (value == 0)
-		add_null(row);
-	else
-		add_datum(row, Int64GetDatum((int64) value));
-}
-
-/*
- * Open the store; NULL if it does not exist or is not yet formatted.  With
- * nowait, also NULL if it is locked.  The caller closes it with
- * sql_end_read().
- */
-static Relation
-open_store_if_any(bool nowait)
-{
-	Relation	store = nowait ? storage_open(STORAGE_TREE, AccessShareLock,
-											  true) :
-		member_open_store_if_any();
-
-	if (store != NULL && !tree_is_formatted(store))
-	{
-		relation_close(store, AccessShareLock);
-		store = NULL;
-	}
-	return store;
-}
-
-static const Quorum__Member *
-find_member(List *members, uint64 id)
-{
-	ListCell   *lc;
-
-	foreach(lc, members)
-	{
-		const Quorum__Member *member = lfirst(lc);
-
-		if (member->id == id)
-			return member;
-	}
-	return NULL;
+	row_add_if(row, value != 0, Int64GetDatum((int64) value));
 }
 
 /* The leader's name; its id if the name is not known; NULL without a leader */
-static char *
+static const char *
 leader_name(const MemberStatus *status, List *members)
 {
-	const Quorum__Member *leader;
+	const char *name = sql_member_name(members, status->leader_id);
 
-	if (status->leader_id == 0)
-		return NULL;
-	leader = find_member(members, status->leader_id);
-	if (leader != NULL && leader->name[0] != '\0')
-		return leader->name;
-	return psprintf("%016llx", (unsigned long long) status->leader_id);
+	return name != NULL && name[0] != '\0' ? name :
+		sql_id_text(status->leader_id);
 }
 
 /* Why the member is quarantined, and the way out; NULL if it is not */
@@ -178,19 +94,15 @@ reason_text(const MemberStatus *status)
 static Datum
 alarm_array(const Quorum__StoreMeta *meta)
 {
-	static const int kinds[] = {ETCDSERVERPB__ALARM_TYPE__NOSPACE,
-		ETCDSERVERPB__ALARM_TYPE__CORRUPT};
-	Datum		elements[lengthof(kinds)];
-	int			n = 0;
-	int			i;
+	List	   *names = NIL;
 
-	for (i = 0; i < (int) lengthof(kinds); i++)
+	for (int kind = ETCDSERVERPB__ALARM_TYPE__NOSPACE;
+		 meta != NULL && kind <= ETCDSERVERPB__ALARM_TYPE__CORRUPT; kind++)
 	{
-		if (meta != NULL && store_alarm_active(meta, kinds[i]))
-			elements[n++] = CStringGetTextDatum(sql_alarm_name(kinds[i]));
+		if (store_alarm_active(meta, kind))
+			names = lappend(names, pstrdup(sql_alarm_name(kind)));
 	}
-	return PointerGetDatum(construct_array(elements, n, TEXTOID, -1, false,
-										   TYPALIGN_INT));
+	return sql_text_array(names);
 }
 
 typedef void (*PageReader) (Relation rel, void *arg);
@@ -256,7 +168,7 @@ read_last_entry(Relation log, void *arg)
  * log does not exist, is locked or is damaged at its end.
  */
 static void
-add_last_entry(RowBuilder *row)
+add_last_entry(SqlRow *row)
 {
 	LogPosition last = {0};
 	Relation	log = storage_open(STORAGE_LOG, AccessShareLock, true);
@@ -275,9 +187,7 @@ add_last_entry(RowBuilder *row)
 /* get_status(): the row of quorum.status */
 SQL_FUNCTION(quorum_get_status)
 {
-	Datum		values[STATUS_COLUMNS];
-	bool		isnull[STATUS_COLUMNS];
-	RowBuilder	row = {values, isnull, 0};
+	SqlRow		row = {0};
 	MemberStatus status;
 	Relation	store;
 	Quorum__StoreMeta *meta = NULL;
@@ -287,7 +197,7 @@ SQL_FUNCTION(quorum_get_status)
 	sql_require_member();
 	member_get_status(&status);
 	/* the status must also be shown while the store is locked */
-	store = open_store_if_any(true);
+	store = sql_open_store_if_any(true);
 	if (store != NULL)
 	{
 		meta = store_read_meta(store);
@@ -296,54 +206,35 @@ SQL_FUNCTION(quorum_get_status)
 		sql_end_read(store);
 	}
 
-	add_id(&row, status.cluster_id);
-	add_id(&row, status.member_id);
-	add_text(&row, status.name[0] != '\0' ? status.name : NULL);
+	row_add_text(&row, sql_id_text(status.cluster_id));
+	row_add_text(&row, sql_id_text(status.member_id));
+	row_add_text(&row, status.name[0] != '\0' ? status.name : NULL);
 	if (RecoveryInProgress())
-		add_text(&row, "standby");
+		row_add_text(&row, "standby");
 	else if (status.cause == CAUSE_REMOVED)
-		add_text(&row, "removed");
+		row_add_text(&row, "removed");
 	else
-		add_text(&row, member_role_name(status.role));
-	add_text(&row, leader_name(&status, members));
+		row_add_text(&row, member_role_name(status.role));
+	row_add_text(&row, leader_name(&status, members));
 	add_known(&row, status.term);
 	add_known(&row, status.commit_index);
 	if (meta != NULL)
 	{
-		add_datum(&row, Int64GetDatum((int64) meta->applied_index));
-		add_datum(&row, Int64GetDatum(meta->revision));
-		add_datum(&row, Int64GetDatum(meta->compacted_revision));
-		add_datum(&row, Int64GetDatum(meta->live_keys));
-		add_datum(&row, Int64GetDatum((int64) stat.pages * BLCKSZ));
-		add_datum(&row, Int64GetDatum((int64) (stat.pages - stat.free_pages) *
-									  BLCKSZ));
+		row_add_int64(&row, meta->applied_index);
+		row_add_int64(&row, meta->revision);
+		row_add_int64(&row, meta->compacted_revision);
+		row_add_int64(&row, meta->live_keys);
+		row_add_int64(&row, (int64) stat.pages * BLCKSZ);
+		row_add_int64(&row, (int64) (stat.pages - stat.free_pages) * BLCKSZ);
 	}
-	else
-	{
-		while (row.n < 13)
-			add_null(&row);
-	}
-	add_datum(&row, alarm_array(meta));
-	add_text(&row, quarantine_text(&status));
-	add_text(&row, SQL_VERSION);
-	add_text(&row, reason_text(&status));
+	while (row.n < 13)
+		row_add_if(&row, false, 0);
+	row_add(&row, alarm_array(meta));
+	row_add_text(&row, quarantine_text(&status));
+	row_add_text(&row, SQL_VERSION);
+	row_add_text(&row, reason_text(&status));
 	add_last_entry(&row);
-	Assert(row.n == STATUS_COLUMNS);
-
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
-}
-
-static Datum
-text_array(char **strings, size_t n)
-{
-	Datum	   *elements = palloc(n * sizeof(Datum) + 1);
-	size_t		i;
-
-	for (i = 0; i < n; i++)
-		elements[i] = CStringGetTextDatum(strings[i]);
-	return PointerGetDatum(construct_array(elements, (int) n, TEXTOID, -1,
-										   false, TYPALIGN_INT));
+	return row_result(fcinfo, &row);
 }
 
 static const MemberPeer *
@@ -375,41 +266,37 @@ static void
 add_member_row(SqlRowSink *sink, const Quorum__Member *member,
 			   const MemberStatus *status, const MemberPeer *peer)
 {
-	Datum		values[MEMBER_COLUMNS];
-	bool		isnull[MEMBER_COLUMNS];
-	RowBuilder	row = {values, isnull, 0};
+	SqlRow		row = {0};
 	bool		is_self = member->id == status->member_id;
 	bool		is_leader = member->id == status->leader_id;
 	uint64		match_index = 0;
+	List	   *urls = NIL;
 
 	if (is_self)
 		match_index = status->last_index;
 	else if (peer != NULL)
 		match_index = peer->match_index;
+	for (size_t i = 0; i < member->n_client_urls; i++)
+		urls = lappend(urls, member->client_urls[i]);
 
-	add_id(&row, member->id);
-	add_text(&row, member->name);
-	add_text(&row, sql_conninfo_public(member->conninfo));
-	add_datum(&row, text_array(member->client_urls, member->n_client_urls));
-	add_datum(&row, BoolGetDatum(member->is_learner));
-	add_datum(&row, BoolGetDatum(is_leader));
-	add_datum(&row, BoolGetDatum(is_self));
+	row_add_text(&row, sql_id_text(member->id));
+	row_add_text(&row, member->name);
+	row_add_text(&row, sql_conninfo_public(member->conninfo));
+	row_add(&row, sql_text_array(urls));
+	row_add(&row, BoolGetDatum(member->is_learner));
+	row_add(&row, BoolGetDatum(is_leader));
+	row_add(&row, BoolGetDatum(is_self));
 	add_known(&row, match_index);
-	if (status->role == MEMBER_LEADER && match_index != 0)
-		add_datum(&row,
-				  Int64GetDatum((int64) (status->last_index - match_index)));
-	else
-		add_null(&row);
-	add_text(&row, is_self ? member_role_name(status->role) :
-			 peer_state(member, peer));
+	row_add_if(&row, status->role == MEMBER_LEADER && match_index != 0,
+			   Int64GetDatum((int64) (status->last_index - match_index)));
+	row_add_text(&row, is_self ? member_role_name(status->role) :
+				 peer_state(member, peer));
 	if (!is_self && peer != NULL && peer->last_heard != 0)
-		add_datum(&row, TimestampTzGetDatum(GetCurrentTimestamp() -
-											(clock_now() - peer->last_heard)));
+		row_add(&row, TimestampTzGetDatum(GetCurrentTimestamp() -
+										  (clock_now() - peer->last_heard)));
 	else
-		add_null(&row);
-	Assert(row.n == MEMBER_COLUMNS);
-
-	sql_sink_row(sink, values, isnull);
+		row_add_if(&row, false, 0);
+	sql_sink_row(sink, row.values, row.isnull);
 }
 
 /* get_members(): the rows of quorum.members */
@@ -425,7 +312,7 @@ SQL_FUNCTION(quorum_get_members)
 
 	sql_require_member();
 	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
-	store = open_store_if_any(false);
+	store = sql_open_store_if_any(false);
 	if (store == NULL)
 		return (Datum) 0;
 	members = address_use_configured(store_read_members(store));
@@ -459,8 +346,7 @@ SQL_FUNCTION(quorum_hash_kv)
 	Quorum__StoreMeta *meta;
 	StoreError	error;
 	Relation	store;
-	Datum		values[3];
-	bool		isnull[3] = {false, false, false};
+	SqlRow		row = {0};
 
 	store = sql_begin_read(true);
 	error = store_hash_kv(store, sql_caller(store), revision,
@@ -470,11 +356,10 @@ SQL_FUNCTION(quorum_hash_kv)
 	if (error != STORE_OK)
 		sql_raise(error, meta->revision, meta->compacted_revision);
 
-	values[0] = Int64GetDatum((int64) hash);
-	values[1] = Int64GetDatum(hash_revision);
-	values[2] = Int64GetDatum(compacted_revision);
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	row_add_int64(&row, hash);
+	row_add_int64(&row, hash_revision);
+	row_add_int64(&row, compacted_revision);
+	return row_result(fcinfo, &row);
 }
 
 static void
@@ -482,16 +367,12 @@ report_finding(const char *relation, BlockNumber block, const char *finding,
 			   void *arg)
 {
 	SqlRowSink *sink = arg;
-	Datum		values[3];
-	bool		isnull[3] = {false, false, false};
+	SqlRow		row = {0};
 
-	values[0] = CStringGetTextDatum(relation);
-	if (block == InvalidBlockNumber)
-		isnull[1] = true;
-	else
-		values[1] = Int64GetDatum((int64) block);
-	values[2] = CStringGetTextDatum(finding);
-	sql_sink_row(sink, values, isnull);
+	row_add_text(&row, relation);
+	row_add_if(&row, block != InvalidBlockNumber, Int64GetDatum(block));
+	row_add_text(&row, finding);
+	sql_sink_row(sink, row.values, row.isnull);
 }
 
 static void
@@ -607,7 +488,7 @@ refuse_with_leader(void)
 {
 	MemberStatus status;
 	Relation	store;
-	char	   *leader;
+	const char *leader;
 
 	member_get_status(&status);
 	if (status.leader_id == 0)

@@ -19,16 +19,13 @@
 /* increment(key, by) */
 SQL_FUNCTION(quorum_increment)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__IncrementRequest increment = QUORUM__INCREMENT_REQUEST__INIT;
 
 	sql_require_writable("increment");
 	increment.key = sql_arg_key(fcinfo, 0);
 	increment.by = PG_ARGISNULL(1) ? 1 : PG_GETARG_INT64(1);
-	command.op_case = QUORUM__COMMAND__OP_INCREMENT;
-	command.increment = &increment;
 
-	PG_RETURN_INT64(sql_write(&command)->number);
+	PG_RETURN_INT64(sql_write(sql_command(&increment.base))->number);
 }
 
 /* put_sequential(prefix, value, lease) */
@@ -36,7 +33,6 @@ static Datum
 put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 					SqlForm value_form)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__PutSequentialRequest put = QUORUM__PUT_SEQUENTIAL_REQUEST__INIT;
 
 	sql_require_writable("put_sequential");
@@ -44,28 +40,7 @@ put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 	put.prefix = sql_arg_key(fcinfo, 0);
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
-	command.op_case = QUORUM__COMMAND__OP_PUT_SEQUENTIAL;
-	command.put_sequential = &put;
 
-	return sql_bytes_datum(&sql_write(&command)->key, key_form);
+	return sql_bytes_datum(&sql_write(sql_command(&put.base))->key, key_form);
 }
-
-SQL_FUNCTION(quorum_put_sequential_text)
-{
-	return put_sequential_form(fcinfo, SQL_TEXT, SQL_TEXT);
-}
-
-SQL_FUNCTION(quorum_put_sequential_text_any)
-{
-	return put_sequential_form(fcinfo, SQL_TEXT, SQL_ANY);
-}
-
-SQL_FUNCTION(quorum_put_sequential_bytea)
-{
-	return put_sequential_form(fcinfo, SQL_BYTES, SQL_BYTES);
-}
-
-SQL_FUNCTION(quorum_put_sequential_bytea_any)
-{
-	return put_sequential_form(fcinfo, SQL_BYTES, SQL_ANY);
-}
+KEY_VALUE_FORMS(put_sequential)

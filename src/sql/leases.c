@@ -70,7 +70,6 @@ seconds_datum(int64 seconds)
 static Datum
 lease_grant(FunctionCallInfo fcinfo, int64 ttl)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__LeaseGrantRequest grant =
 		ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
 
@@ -90,10 +89,8 @@ lease_grant(FunctionCallInfo fcinfo, int64 ttl)
 		grant.id &= PG_INT64_MAX;
 	}
 	grant.ttl = Max(ttl, member_min_lease_ttl());
-	command.op_case = QUORUM__COMMAND__OP_LEASE_GRANT;
-	command.lease_grant = &grant;
 
-	PG_RETURN_INT64(sql_execute(&command)->lease_grant->id);
+	PG_RETURN_INT64(sql_execute(sql_command(&grant.base))->lease_grant->id);
 }
 
 SQL_FUNCTION(quorum_lease_grant_interval)
@@ -148,15 +145,12 @@ SQL_FUNCTION(quorum_lease_keepalive)
 
 SQL_FUNCTION(quorum_lease_revoke)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__LeaseRevokeRequest revoke =
 		ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
 
 	sql_require_writable("lease_revoke");
 	revoke.id = lease_arg(fcinfo, 0);
-	command.op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
-	command.lease_revoke = &revoke;
-	(void) sql_execute(&command);
+	(void) sql_execute(sql_command(&revoke.base));
 	PG_RETURN_BOOL(true);
 }
 
@@ -188,8 +182,7 @@ SQL_FUNCTION(quorum_lease_ttl)
 	Relation	store;
 	ArrayBuildState *keys = NULL;
 	StoreError	error;
-	Datum		values[4];
-	bool		isnull[4] = {false, false, false, false};
+	SqlRow		row = {0};
 
 	sql_require_member();
 	id = lease_arg(fcinfo, 0);
@@ -202,13 +195,12 @@ SQL_FUNCTION(quorum_lease_ttl)
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
 
-	values[0] = Int64GetDatum(id);
-	values[1] = microseconds_datum(remaining * 1000);
-	values[2] = seconds_datum(granted);
-	values[3] = keys != NULL ? makeArrayResult(keys, CurrentMemoryContext) :
-		PointerGetDatum(construct_empty_array(TEXTOID));
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	row_add_int64(&row, id);
+	row_add(&row, microseconds_datum(remaining * 1000));
+	row_add(&row, seconds_datum(granted));
+	row_add(&row, keys != NULL ? makeArrayResult(keys, CurrentMemoryContext) :
+			sql_text_array(NIL));
+	return row_result(fcinfo, &row);
 }
 
 /* ----------------------------------------------------------------

@@ -38,25 +38,14 @@ typedef enum TargetForm
 static char *
 arg_name(FunctionCallInfo fcinfo, int argno)
 {
-	char	   *name;
-	const char *c;
+	char	   *name = sql_arg_string(fcinfo, argno);
 
 	sql_require_argument(fcinfo, argno, "name");
-	name = text_to_cstring(PG_GETARG_TEXT_PP(argno));
-	if (name[0] == '\0' || strlen(name) >= MEMBER_NAME_LEN)
+	if (member_name_problem(name) != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid name of a member"),
-				 errdetail("A member name has 1 to %d bytes.",
-						   MEMBER_NAME_LEN - 1)));
-	for (c = name; *c != '\0'; c++)
-	{
-		if (*c == '=' || *c == ';' || (unsigned char) *c < ' ')
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("invalid name of a member"),
-					 errdetail("A member name has no control characters, \"=\" or \";\".")));
-	}
+				 errdetail("%s", member_name_problem(name))));
 	return name;
 }
 
@@ -143,76 +132,45 @@ SQL_FUNCTION_WITH_SECRET(quorum_member_add, "SELECT quorum.member_add(...)")
 	PG_RETURN_INT64((int64) change(&request));
 }
 
+/* A function whose first argument is a present member */
 static Datum
-remove_member(FunctionCallInfo fcinfo, TargetForm form)
+change_member(FunctionCallInfo fcinfo, TargetForm form, const char *function,
+			  Quorum__MemberRequest__Kind kind)
 {
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
 
-	sql_require_writable("member_remove");
-	request.kind = QUORUM__MEMBER_REQUEST__KIND__REMOVE;
+	sql_require_writable(function);
+	request.kind = kind;
 	arg_target(fcinfo, 0, form, &request);
-	(void) change(&request);
-	PG_RETURN_BOOL(true);
-}
-
-static Datum
-promote_member(FunctionCallInfo fcinfo, TargetForm form)
-{
-	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
-
-	sql_require_writable("member_promote");
-	request.kind = QUORUM__MEMBER_REQUEST__KIND__PROMOTE;
-	arg_target(fcinfo, 0, form, &request);
-	(void) change(&request);
-	PG_RETURN_BOOL(true);
-}
-
-static Datum
-update_member(FunctionCallInfo fcinfo, TargetForm form)
-{
-	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
-
-	sql_require_writable("member_update");
-	request.kind = QUORUM__MEMBER_REQUEST__KIND__UPDATE;
-	arg_target(fcinfo, 0, form, &request);
-	request.conninfo = arg_conninfo(fcinfo, 1);
-	(void) change(&request);
-	PG_RETURN_BOOL(true);
-}
-
-static Datum
-move_leader(FunctionCallInfo fcinfo, TargetForm form)
-{
-	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
-
-	sql_require_writable("move_leader");
-	request.kind = QUORUM__MEMBER_REQUEST__KIND__MOVE_LEADER;
-	arg_target(fcinfo, 0, form, &request);
+	if (kind == QUORUM__MEMBER_REQUEST__KIND__UPDATE)
+		request.conninfo = arg_conninfo(fcinfo, 1);
 	(void) change(&request);
 	PG_RETURN_BOOL(true);
 }
 
 /* define the entry points of a function: member given by name, or by id */
-#define TARGET_FORMS(name, function) \
+#define TARGET_FORMS(name, kind) \
 SQL_FUNCTION(quorum_##name##_text) \
-{ return function(fcinfo, BY_NAME); } \
+{ return change_member(fcinfo, BY_NAME, #name, kind); } \
 SQL_FUNCTION(quorum_##name##_bigint) \
-{ return function(fcinfo, BY_ID); }
+{ return change_member(fcinfo, BY_ID, #name, kind); }
 
-TARGET_FORMS(member_remove, remove_member)
-TARGET_FORMS(member_promote, promote_member)
-TARGET_FORMS(move_leader, move_leader)
+TARGET_FORMS(member_remove, QUORUM__MEMBER_REQUEST__KIND__REMOVE)
+TARGET_FORMS(member_promote, QUORUM__MEMBER_REQUEST__KIND__PROMOTE)
+TARGET_FORMS(move_leader, QUORUM__MEMBER_REQUEST__KIND__MOVE_LEADER)
 
 SQL_FUNCTION_WITH_SECRET(quorum_member_update_text,
 						 "SELECT quorum.member_update(...)")
 {
-	return update_member(fcinfo, BY_NAME);
+	return change_member(fcinfo, BY_NAME, "member_update",
+						 QUORUM__MEMBER_REQUEST__KIND__UPDATE);
 }
 
 SQL_FUNCTION_WITH_SECRET(quorum_member_update_bigint,
 						 "SELECT quorum.member_update(...)")
 {
-	return update_member(fcinfo, BY_ID);
+	return change_member(fcinfo, BY_ID, "member_update",
+						 QUORUM__MEMBER_REQUEST__KIND__UPDATE);
 }
 
 /* leave(): remove the member that this session is connected to */

@@ -27,21 +27,6 @@
 
 #include "compat.h"
 
-#define STAT_COLUMNS		17
-#define PEER_STAT_COLUMNS	9
-
-static Datum
-hex_datum(uint64 id)
-{
-	return CStringGetTextDatum(psprintf("%016llx", (unsigned long long) id));
-}
-
-static Datum
-count_datum(uint64 count)
-{
-	return Int64GetDatum((int64) count);
-}
-
 /* Milliseconds, the unit of PostgreSQL's own statistics */
 static Datum
 time_datum(uint64 usec)
@@ -71,8 +56,8 @@ sql_alarm_name(int alarm)
 	}
 }
 
-static const char *
-member_name(List *members, uint64 id)
+const char *
+sql_member_name(List *members, uint64 id)
 {
 	ListCell   *lc;
 
@@ -90,17 +75,14 @@ member_name(List *members, uint64 id)
 static Quorum__StoreMeta *
 read_alarms(List **members)
 {
-	Relation	store = member_open_store_if_any();
-	Quorum__StoreMeta *meta = NULL;
+	Relation	store = sql_open_store_if_any(false);
+	Quorum__StoreMeta *meta;
 
 	*members = NIL;
 	if (store == NULL)
 		return NULL;
-	if (store_is_formatted(store))
-	{
-		meta = store_read_meta(store);
-		*members = store_read_members(store);
-	}
+	meta = store_read_meta(store);
+	*members = store_read_members(store);
 	sql_end_read(store);
 	return meta;
 }
@@ -119,54 +101,35 @@ SQL_FUNCTION(quorum_get_alarms)
 	for (i = 0; meta != NULL && i < meta->n_alarms; i++)
 	{
 		uint64		id = meta->alarms[i]->memberid;
-		const char *name = member_name(members, id);
-		Datum		values[3];
-		bool		isnull[3] = {false, false, false};
+		SqlRow		row = {0};
 
-		isnull[0] = id == 0;
-		if (id != 0)
-			values[0] = hex_datum(id);
-		isnull[1] = name == NULL;
-		if (name != NULL)
-			values[1] = CStringGetTextDatum(name);
-		values[2] = CStringGetTextDatum(sql_alarm_name(meta->alarms[i]->alarm));
-		sql_sink_row(&sink, values, isnull);
+		row_add_text(&row, sql_id_text(id));
+		row_add_text(&row, sql_member_name(members, id));
+		row_add_text(&row, sql_alarm_name(meta->alarms[i]->alarm));
+		sql_sink_row(&sink, row.values, row.isnull);
 	}
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }
 
-/*
- * Was the alarm raised by this member, given by name or id?  NULL matches any
- * member.
- */
+/* Is this text the name or the id of the member with this id? */
 static bool
-is_alarm_of(const Etcdserverpb__AlarmMember *alarm, List *members,
-			const char *member)
+names_member(const char *text, List *members, uint64 id)
 {
-	const char *name;
+	const char *name = sql_member_name(members, id);
 
-	if (member == NULL)
-		return true;
-	if (strcmp(member,
-			   psprintf("%016llx", (unsigned long long) alarm->memberid)) == 0)
-		return true;
-	name = member_name(members, alarm->memberid);
-	return name != NULL && strcmp(name, member) == 0;
+	return (name != NULL && strcmp(name, text) == 0) ||
+		(id != 0 && strcmp(sql_id_text(id), text) == 0);
 }
 
 static bool
-member_exists(List *members, const char *member)
+member_exists(List *members, const char *text)
 {
 	ListCell   *lc;
 
 	foreach(lc, members)
 	{
-		const Quorum__Member *m = lfirst(lc);
-
-		if (strcmp(m->name, member) == 0 ||
-			strcmp(member,
-				   psprintf("%016llx", (unsigned long long) m->id)) == 0)
+		if (names_member(text, members, ((Quorum__Member *) lfirst(lc))->id))
 			return true;
 	}
 	return false;
@@ -175,18 +138,13 @@ member_exists(List *members, const char *member)
 static bool
 disarm(const Etcdserverpb__AlarmMember *alarm)
 {
-	Quorum__Command command;
-	Etcdserverpb__AlarmRequest request;
+	Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
 	Quorum__Result *result;
 
-	quorum__command__init(&command);
-	etcdserverpb__alarm_request__init(&request);
-	command.op_case = QUORUM__COMMAND__OP_ALARM;
-	command.alarm = &request;
 	request.action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE;
 	request.memberid = alarm->memberid;
 	request.alarm = alarm->alarm;
-	result = sql_execute(&command);
+	result = sql_execute(sql_command(&request.base));
 	return result->alarm != NULL && result->alarm->n_alarms > 0;
 }
 
@@ -198,10 +156,8 @@ disarm(const Etcdserverpb__AlarmMember *alarm)
  */
 SQL_FUNCTION(quorum_alarm_disarm)
 {
-	char	   *member = PG_ARGISNULL(0) ? NULL :
-		text_to_cstring(PG_GETARG_TEXT_PP(0));
-	char	   *name = PG_ARGISNULL(1) ? NULL :
-		text_to_cstring(PG_GETARG_TEXT_PP(1));
+	char	   *member = sql_arg_string(fcinfo, 0);
+	char	   *name = sql_arg_string(fcinfo, 1);
 	int			wanted = ETCDSERVERPB__ALARM_TYPE__NONE;
 	List	   *members;
 	Quorum__StoreMeta *meta;
@@ -232,7 +188,8 @@ SQL_FUNCTION(quorum_alarm_disarm)
 
 		if ((wanted == ETCDSERVERPB__ALARM_TYPE__NONE ||
 			 wanted == (int) alarm->alarm) &&
-			is_alarm_of(alarm, members, member) && disarm(alarm))
+			(member == NULL ||
+			 names_member(member, members, alarm->memberid)) && disarm(alarm))
 			disarmed++;
 	}
 	PG_RETURN_INT64(disarmed);
@@ -260,8 +217,7 @@ quorum_peer_hash(PG_FUNCTION_ARGS)
 	int64		compacted = 0;
 	StoreError	error;
 	Relation	store;
-	Datum		values[3];
-	bool		isnull[3] = {false, false, false};
+	SqlRow		row = {0};
 
 	sql_require_peer();
 	/* the caller turns all other timeouts off when it connects */
@@ -280,12 +236,10 @@ quorum_peer_hash(PG_FUNCTION_ARGS)
 		sql_end_read(store);
 	}
 
-	values[0] = Int32GetDatum((int32) error);
-	isnull[1] = error != STORE_OK;
-	values[1] = Int64GetDatum((int64) hash);
-	values[2] = Int64GetDatum(compacted);
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	row_add(&row, Int32GetDatum((int32) error));
+	row_add_if(&row, error == STORE_OK, Int64GetDatum(hash));
+	row_add_int64(&row, compacted);
+	return row_result(fcinfo, &row);
 }
 
 /* ----------------------------------------------------------------
@@ -298,32 +252,28 @@ SQL_FUNCTION(quorum_get_stat)
 {
 	MemberStats stats;
 	const uint64 *c = stats.counters;
-	Datum		values[STAT_COLUMNS];
-	bool		isnull[STAT_COLUMNS] = {false};
-	int			n = 0;
+	SqlRow		row = {0};
 
 	sql_require_member();
 	member_get_stats(&stats);
-	values[n++] = count_datum(c[STAT_PROPOSALS]);
-	values[n++] = count_datum(c[STAT_FORWARDED]);
-	values[n++] = count_datum(c[STAT_COMMITS]);
-	values[n++] = count_datum(c[STAT_APPLIES]);
-	values[n++] = time_datum(c[STAT_APPLY_USEC]);
-	values[n++] = count_datum(c[STAT_SLOW_APPLIES]);
-	values[n++] = count_datum(c[STAT_READS]);
-	values[n++] = count_datum(c[STAT_READ_ROUNDS]);
-	values[n++] = count_datum(c[STAT_FSYNCS] + c[STAT_FLUSHER_FSYNCS]);
-	values[n++] = time_datum(c[STAT_FSYNC_USEC] + c[STAT_FLUSHER_FSYNC_USEC]);
-	values[n++] = count_datum(c[STAT_MESSAGES_SENT]);
-	values[n++] = count_datum(c[STAT_MESSAGES_RECEIVED]);
-	values[n++] = count_datum(c[STAT_BYTES_SENT]);
-	values[n++] = count_datum(c[STAT_BYTES_RECEIVED]);
-	values[n++] = count_datum(c[STAT_SNAPSHOTS_SENT]);
-	values[n++] = count_datum(c[STAT_SNAPSHOTS_RECEIVED]);
-	values[n++] = count_datum(c[STAT_LEADER_CHANGES]);
-	Assert(n == STAT_COLUMNS);
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	row_add_int64(&row, c[STAT_PROPOSALS]);
+	row_add_int64(&row, c[STAT_FORWARDED]);
+	row_add_int64(&row, c[STAT_COMMITS]);
+	row_add_int64(&row, c[STAT_APPLIES]);
+	row_add(&row, time_datum(c[STAT_APPLY_USEC]));
+	row_add_int64(&row, c[STAT_SLOW_APPLIES]);
+	row_add_int64(&row, c[STAT_READS]);
+	row_add_int64(&row, c[STAT_READ_ROUNDS]);
+	row_add_int64(&row, c[STAT_FSYNCS] + c[STAT_FLUSHER_FSYNCS]);
+	row_add(&row, time_datum(c[STAT_FSYNC_USEC] + c[STAT_FLUSHER_FSYNC_USEC]));
+	row_add_int64(&row, c[STAT_MESSAGES_SENT]);
+	row_add_int64(&row, c[STAT_MESSAGES_RECEIVED]);
+	row_add_int64(&row, c[STAT_BYTES_SENT]);
+	row_add_int64(&row, c[STAT_BYTES_RECEIVED]);
+	row_add_int64(&row, c[STAT_SNAPSHOTS_SENT]);
+	row_add_int64(&row, c[STAT_SNAPSHOTS_RECEIVED]);
+	row_add_int64(&row, c[STAT_LEADER_CHANGES]);
+	return row_result(fcinfo, &row);
 }
 
 /* get_stat_since(): when the counters were last reset */
@@ -351,26 +301,21 @@ SQL_FUNCTION(quorum_get_stat_peers)
 	(void) read_alarms(&members);
 	for (i = 0; i < n; i++)
 	{
-		const char *name = member_name(members, peers[i].id);
-		Datum		values[PEER_STAT_COLUMNS];
-		bool		isnull[PEER_STAT_COLUMNS] = {false};
-		int			k = 0;
+		const char *name = sql_member_name(members, peers[i].id);
+		SqlRow		row = {0};
 
 		if (name == NULL)
 			continue;			/* not a member any more */
-		values[k++] = hex_datum(peers[i].id);
-		values[k++] = CStringGetTextDatum(name);
-		values[k++] = count_datum(peers[i].counters[PEER_STAT_MESSAGES_SENT]);
-		values[k++] =
-			count_datum(peers[i].counters[PEER_STAT_MESSAGES_RECEIVED]);
-		values[k++] = count_datum(peers[i].counters[PEER_STAT_BYTES_SENT]);
-		values[k++] = count_datum(peers[i].counters[PEER_STAT_BYTES_RECEIVED]);
-		isnull[k] = peers[i].rtt_usec == 0;
-		values[k++] = time_datum(peers[i].rtt_usec);
-		values[k++] = count_datum(peers[i].counters[PEER_STAT_CONNECTS]);
-		values[k++] = count_datum(peers[i].counters[PEER_STAT_FAILURES]);
-		Assert(k == PEER_STAT_COLUMNS);
-		sql_sink_row(&sink, values, isnull);
+		row_add_text(&row, sql_id_text(peers[i].id));
+		row_add_text(&row, name);
+		row_add_int64(&row, peers[i].counters[PEER_STAT_MESSAGES_SENT]);
+		row_add_int64(&row, peers[i].counters[PEER_STAT_MESSAGES_RECEIVED]);
+		row_add_int64(&row, peers[i].counters[PEER_STAT_BYTES_SENT]);
+		row_add_int64(&row, peers[i].counters[PEER_STAT_BYTES_RECEIVED]);
+		row_add_if(&row, peers[i].rtt_usec != 0, time_datum(peers[i].rtt_usec));
+		row_add_int64(&row, peers[i].counters[PEER_STAT_CONNECTS]);
+		row_add_int64(&row, peers[i].counters[PEER_STAT_FAILURES]);
+		sql_sink_row(&sink, row.values, row.isnull);
 	}
 	sql_sink_end(&sink);
 	return (Datum) 0;

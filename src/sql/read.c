@@ -25,13 +25,6 @@
 
 #include "compat.h"
 
-/* define the text and bytea entry points of a function */
-#define KEY_FORMS(name) \
-SQL_FUNCTION(quorum_##name##_text) \
-{ return name##_form(fcinfo, SQL_TEXT); } \
-SQL_FUNCTION(quorum_##name##_bytea) \
-{ return name##_form(fcinfo, SQL_BYTES); }
-
 /* Read one key for get() and get_kv(); NULL if it does not exist */
 static Mvccpb__KeyValue *
 get_one(FunctionCallInfo fcinfo)
@@ -76,6 +69,26 @@ get_kv_form(FunctionCallInfo fcinfo, SqlForm form)
 }
 KEY_FORMS(get_kv)
 
+/* Execute a request of range() or count(); visit can be NULL */
+static int64
+read_range(FunctionCallInfo fcinfo, const Etcdserverpb__RangeRequest *request,
+		   int staleness_argno, StoreKvVisit visit, void *arg)
+{
+	int64		max_staleness = sql_arg_max_staleness(fcinfo, staleness_argno,
+													  request->serializable);
+	StoreError	error = store_validate_range(request);
+	StoreRangeInfo info = {0};
+	Relation	store;
+
+	sql_check(error, &info);
+	store = sql_begin_bounded_read(request->serializable, max_staleness);
+	error = pending_range(store, sql_caller(store), request,
+						  request->count_only, visit, arg, &info);
+	sql_end_read(store);
+	sql_check(error, &info);
+	return info.count;
+}
+
 /*
  * range(key, range_end, prefix, revision, max_rows, sort_by, descending,
  * keys_only, min_mod_revision, max_mod_revision, min_create_revision,
@@ -85,29 +98,13 @@ static Datum
 range_form(FunctionCallInfo fcinfo, SqlForm form)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	StoreRangeInfo info = {0};
 	SqlRowSink	sink;
-	SqlRange	range;
-	int64		max_staleness;
-	StoreError	error;
-	Relation	store;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	sql_arg_range_options(fcinfo, 3, &request);
-	max_staleness = sql_arg_max_staleness(fcinfo, 13, request.serializable);
-	error = store_validate_range(&request);
-	if (error != STORE_OK)
-		sql_raise(error, 0, 0);
-
 	sql_sink_begin(&sink, fcinfo, form);
 	sink.keys_only = request.keys_only;
-	store = sql_begin_bounded_read(request.serializable, max_staleness);
-	error = pending_range(store, sql_caller(store), &request, false,
-						  sql_sink_kv, &sink, &info);
-	sql_end_read(store);
-	sql_check(error, &info);
+	(void) read_range(fcinfo, &request, 13, sql_sink_kv, &sink);
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }
@@ -117,29 +114,12 @@ KEY_FORMS(range)
 SQL_FUNCTION(quorum_count)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	StoreRangeInfo info = {0};
-	SqlRange	range;
-	int64		max_staleness;
-	StoreError	error;
-	Relation	store;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	request.revision = sql_arg_count(fcinfo, 3, "revision");
 	request.serializable = sql_arg_bool(fcinfo, 4);
-	max_staleness = sql_arg_max_staleness(fcinfo, 5, request.serializable);
 	request.count_only = true;
-	error = store_validate_range(&request);
-	if (error != STORE_OK)
-		sql_raise(error, 0, 0);
-
-	store = sql_begin_bounded_read(request.serializable, max_staleness);
-	error = pending_range(store, sql_caller(store), &request, true, NULL,
-						  NULL, &info);
-	sql_end_read(store);
-	sql_check(error, &info);
-	PG_RETURN_INT64(info.count);
+	PG_RETURN_INT64(read_range(fcinfo, &request, 5, NULL, NULL));
 }
 
 /* history(key, range_end, prefix, since, until, max_rows, serializable) */
@@ -147,7 +127,8 @@ static Datum
 history_form(FunctionCallInfo fcinfo, SqlForm form)
 {
 	SqlRowSink	sink;
-	SqlRange	range;
+	ProtobufCBinaryData key;
+	ProtobufCBinaryData end;
 	int64		since;
 	int64		until;
 	int64		next_after;
@@ -155,8 +136,8 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 	StoreError	error = STORE_OK;
 	Relation	store;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	if (range.key.len == 0)
+	sql_arg_range(fcinfo, 0, 1, &key, &end);
+	if (key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	since = sql_arg_count(fcinfo, 3, "since");
 	until = sql_arg_count(fcinfo, 4, "until");
@@ -171,10 +152,8 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 		error = STORE_FUTURE_REVISION;
 	else
 		error = store_events(store, sql_caller(store),
-							 (const char *) range.key.data,
-							 (uint32) range.key.len,
-							 (const char *) range.range_end.data,
-							 (uint32) range.range_end.len,
+							 (const char *) key.data, (uint32) key.len,
+							 (const char *) end.data, (uint32) end.len,
 							 since, until, true, 0, sql_sink_event, &sink,
 							 &next_after);
 	sql_end_read(store);
@@ -185,39 +164,36 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 }
 KEY_FORMS(history)
 
-/* revision(serializable) */
-SQL_FUNCTION(quorum_revision)
+static Quorum__StoreMeta *
+read_meta(bool serializable)
 {
-	Relation	store = sql_begin_read(sql_arg_bool(fcinfo, 0));
+	Relation	store = sql_begin_read(serializable);
 	Quorum__StoreMeta *meta = store_read_meta(store);
 
 	sql_end_read(store);
-	PG_RETURN_INT64(meta->revision);
+	return meta;
+}
+
+/* revision(serializable) */
+SQL_FUNCTION(quorum_revision)
+{
+	PG_RETURN_INT64(read_meta(sql_arg_bool(fcinfo, 0))->revision);
 }
 
 /* compacted_revision(serializable) */
 SQL_FUNCTION(quorum_compacted_revision)
 {
-	Relation	store = sql_begin_read(sql_arg_bool(fcinfo, 0));
-	Quorum__StoreMeta *meta = store_read_meta(store);
-
-	sql_end_read(store);
-	PG_RETURN_INT64(meta->compacted_revision);
+	PG_RETURN_INT64(read_meta(sql_arg_bool(fcinfo, 0))->compacted_revision);
 }
 
 /* read_barrier(timeout): later reads see at least the returned revision */
 SQL_FUNCTION(quorum_read_barrier)
 {
 	int			timeout = sql_arg_timeout(fcinfo, 0);
-	Relation	store;
-	Quorum__StoreMeta *meta;
 
 	sql_require_member();
 	member_read_barrier(timeout);
-	store = sql_begin_read(true);
-	meta = store_read_meta(store);
-	sql_end_read(store);
-	PG_RETURN_INT64(meta->revision);
+	PG_RETURN_INT64(read_meta(true)->revision);
 }
 
 /* as_text(bytea): NULL if the bytes are not text in the database encoding */

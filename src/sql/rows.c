@@ -13,6 +13,8 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/pg_type.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
@@ -60,18 +62,52 @@ sql_result_desc(FunctionCallInfo fcinfo)
 }
 
 void
+row_add_if(SqlRow *row, bool known, Datum value)
+{
+	Assert(row->n < (int) lengthof(row->values));
+	row->values[row->n] = value;
+	row->isnull[row->n++] = !known;
+}
+
+void
+row_add_text(SqlRow *row, const char *text)
+{
+	row_add_if(row, text != NULL, text != NULL ? CStringGetTextDatum(text) : 0);
+}
+
+Datum
+row_result(FunctionCallInfo fcinfo, SqlRow *row)
+{
+	Assert(sql_result_desc(fcinfo)->natts <= row->n);
+	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo),
+											 row->values, row->isnull));
+}
+
+Datum
+sql_text_array(const List *texts)
+{
+	Datum	   *elements = palloc(list_length(texts) * sizeof(Datum));
+
+	for (int i = 0; i < list_length(texts); i++)
+		elements[i] = CStringGetTextDatum(list_nth(texts, i));
+	return PointerGetDatum(construct_array(elements, list_length(texts),
+										   TEXTOID, -1, false, TYPALIGN_INT));
+}
+
+char *
+sql_id_text(uint64 id)
+{
+	return id == 0 ? NULL : psprintf("%016llx", (unsigned long long) id);
+}
+
+void
 sql_kv_values(const Mvccpb__KeyValue *kv, SqlForm form, bool keys_only,
 			  Datum *values, bool *isnull)
 {
 	memset(isnull, 0, SQL_KV_COLUMNS * sizeof(bool));
 	values[0] = sql_bytes_datum(&kv->key, form);
-	if (keys_only)
-	{
-		values[1] = (Datum) 0;
-		isnull[1] = true;
-	}
-	else
-		values[1] = sql_bytes_datum(&kv->value, form);
+	isnull[1] = keys_only;
+	values[1] = keys_only ? 0 : sql_bytes_datum(&kv->value, form);
 	values[2] = Int64GetDatum(kv->create_revision);
 	values[3] = Int64GetDatum(kv->mod_revision);
 	values[4] = Int64GetDatum(kv->version);
@@ -99,24 +135,14 @@ sql_event_values(const Mvccpb__Event *event, SqlForm form, Datum *values,
 	memset(isnull, 0, SQL_EVENT_COLUMNS * sizeof(bool));
 	values[0] = CStringGetTextDatum(is_delete ? "DELETE" : "PUT");
 	values[1] = sql_bytes_datum(&kv->key, form);
-	if (is_delete)
-	{
-		values[2] = (Datum) 0;
-		isnull[2] = true;
-	}
-	else
-		values[2] = sql_bytes_datum(&kv->value, form);
+	isnull[2] = is_delete;
+	values[2] = is_delete ? 0 : sql_bytes_datum(&kv->value, form);
 	values[3] = Int64GetDatum(kv->create_revision);
 	values[4] = Int64GetDatum(kv->mod_revision);
 	values[5] = Int64GetDatum(kv->version);
 	values[6] = Int64GetDatum(kv->lease);
-	if (event->prev_kv == NULL)
-	{
-		values[7] = (Datum) 0;
-		isnull[7] = true;
-	}
-	else
-		values[7] = sql_bytes_datum(&event->prev_kv->value, form);
+	isnull[7] = event->prev_kv == NULL;
+	values[7] = isnull[7] ? 0 : sql_bytes_datum(&event->prev_kv->value, form);
 }
 
 static void

@@ -30,15 +30,23 @@ typedef enum SqlForm
 	SQL_ANY						/* any type, as text; only for values to write */
 } SqlForm;
 
-/*
- * A range of keys as in etcd: an empty range_end means the key alone.  The
- * bytes belong to the function's arguments, or are palloc'd.
- */
-typedef struct SqlRange
-{
-	ProtobufCBinaryData key;
-	ProtobufCBinaryData range_end;
-} SqlRange;
+/* Define the entry points of a function for text and bytea keys */
+#define KEY_FORMS(name) \
+SQL_FUNCTION(quorum_##name##_text) \
+{ return name##_form(fcinfo, SQL_TEXT); } \
+SQL_FUNCTION(quorum_##name##_bytea) \
+{ return name##_form(fcinfo, SQL_BYTES); }
+
+/* The same for one that also takes a value of any type */
+#define KEY_VALUE_FORMS(name) \
+SQL_FUNCTION(quorum_##name##_text) \
+{ return name##_form(fcinfo, SQL_TEXT, SQL_TEXT); } \
+SQL_FUNCTION(quorum_##name##_text_any) \
+{ return name##_form(fcinfo, SQL_TEXT, SQL_ANY); } \
+SQL_FUNCTION(quorum_##name##_bytea) \
+{ return name##_form(fcinfo, SQL_BYTES, SQL_BYTES); } \
+SQL_FUNCTION(quorum_##name##_bytea_any) \
+{ return name##_form(fcinfo, SQL_BYTES, SQL_ANY); }
 
 /* ----------------------------------------------------------------
  *	Arguments (arguments.c)
@@ -62,9 +70,16 @@ extern int64 sql_arg_int64(FunctionCallInfo fcinfo, int argno);
 extern int64 sql_arg_count(FunctionCallInfo fcinfo, int argno,
 						   const char *name);
 
-/* key at key_argno, range_end at end_argno, prefix at end_argno + 1 */
+/* palloc'd; NULL if the argument is */
+extern char *sql_arg_string(FunctionCallInfo fcinfo, int argno);
+
+/*
+ * A range as in etcd, where an empty range_end means the key alone: key at
+ * key_argno, range_end at end_argno, prefix at end_argno + 1
+ */
 extern void sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
-						  SqlRange *range);
+						  ProtobufCBinaryData *key,
+						  ProtobufCBinaryData *range_end);
 
 /* an interval in milliseconds, -1 if NULL; ERROR 22023 if negative */
 extern int	sql_arg_timeout(FunctionCallInfo fcinfo, int argno);
@@ -104,6 +119,32 @@ extern Datum sql_bytes_datum(const ProtobufCBinaryData *bytes, SqlForm form);
 
 /* the composite type that the function returns, cached in its FmgrInfo */
 extern TupleDesc sql_result_desc(FunctionCallInfo fcinfo);
+
+/* A row that is filled column by column; begins as {0} */
+typedef struct SqlRow
+{
+	int			n;
+	Datum		values[20];
+	bool		isnull[20];
+} SqlRow;
+
+/* Null unless the value is known */
+extern void row_add_if(SqlRow *row, bool known, Datum value);
+
+#define row_add(row, value)		row_add_if(row, true, value)
+#define row_add_int64(row, n)	row_add(row, Int64GetDatum((int64) (n)))
+
+/* Null for NULL */
+extern void row_add_text(SqlRow *row, const char *text);
+
+/* The row as the function's result */
+extern Datum row_result(FunctionCallInfo fcinfo, SqlRow *row);
+
+/* An array of the texts in a list of char * */
+extern Datum sql_text_array(const List *texts);
+
+/* An id in 16 hexadecimal digits, as etcd prints it; NULL for 0 */
+extern char *sql_id_text(uint64 id);
 
 /* Columns of quorum.kv and quorum.kv_bytes */
 #define SQL_KV_COLUMNS		6
@@ -197,6 +238,15 @@ sql_check(StoreError error, const StoreRangeInfo *info)
 extern void sql_require_member(void);
 
 /*
+ * Open the store; NULL if it does not exist or is not yet formatted.  With
+ * nowait, also NULL if it is locked.  Close it with sql_end_read().
+ */
+extern Relation sql_open_store_if_any(bool nowait);
+
+/* The command for a request of a type that only one kind of command has */
+extern Quorum__Command *sql_command(ProtobufCMessage *request);
+
+/*
  * sql_require_member(), and ERROR 25006 in a read-only transaction or on a
  * standby.  function is the SQL function's name without its schema.
  */
@@ -283,6 +333,11 @@ extern bool sql_scan_permits(void *access, const TreeItem *item);
 extern Etcdserverpb__Compare__CompareResult
 sql_compare_operator(const char *name);
 
+/* Let a comparison be about a number: any target but VALUE */
+extern void sql_compare_number(Etcdserverpb__Compare *compare,
+							   Etcdserverpb__Compare__CompareTarget target,
+							   int64 number);
+
 /*
  * Execute a transaction: on this member's store if it only reads, otherwise
  * through the log, or as pending.h describes.  ERROR if it is refused.
@@ -337,6 +392,9 @@ extern void sql_install_keys_hook(void);
 
 /* The name of an Etcdserverpb__AlarmType */
 extern const char *sql_alarm_name(int alarm);
+
+/* The name of a member in a list of Quorum__Member; NULL if it is not there */
+extern const char *sql_member_name(List *members, uint64 id);
 
 /* ----------------------------------------------------------------
  *	Connection strings (conninfo.c)

@@ -103,15 +103,13 @@ reads_pending(void)
 Quorum__Result *
 sql_run_txn(Etcdserverpb__TxnRequest *request)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__Command *command = sql_command(&request->base);
 
-	command.op_case = QUORUM__COMMAND__OP_TXN;
-	command.txn = request;
 	if (store_txn_is_read_only(request))
-		return reads_pending() ? pending_execute(&command) :
-			run_read_only(&command);
+		return reads_pending() ? pending_execute(command) :
+			run_read_only(command);
 	sql_require_writable("txn");
-	return sql_write(&command);
+	return sql_write(command);
 }
 
 /* ----------------------------------------------------------------
@@ -232,8 +230,7 @@ quorum_txn(PG_FUNCTION_ARGS)
 	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Quorum__Result *result;
 	StringInfoData buf;
-	Datum		values[3];
-	bool		isnull[3] = {false, false, false};
+	SqlRow		row = {0};
 
 	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
@@ -243,11 +240,10 @@ quorum_txn(PG_FUNCTION_ARGS)
 
 	initStringInfo(&buf);
 	append_responses(&buf, &request, result->txn);
-	values[0] = BoolGetDatum(result->txn->succeeded);
-	values[1] = Int64GetDatum(result->revision);
-	values[2] = DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data));
-	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), values,
-											 isnull));
+	row_add(&row, BoolGetDatum(result->txn->succeeded));
+	row_add(&row, Int64GetDatum(result->revision));
+	row_add(&row, DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data)));
+	return row_result(fcinfo, &row);
 }
 
 /* ----------------------------------------------------------------

@@ -108,61 +108,23 @@ message_recv(FunctionCallInfo fcinfo,
 	return message_datum(decode(descriptor, kind, bytes, len));
 }
 
-PG_FUNCTION_INFO_V1(quorum_compare_in);
-Datum
-quorum_compare_in(PG_FUNCTION_ARGS)
-{
-	return message_in(fcinfo, COMPARE_DESCRIPTOR);
-}
+/* Define the functions for input and output of a type */
+#define MESSAGE_TYPE(name, descriptor) \
+PG_FUNCTION_INFO_V1(quorum_##name##_in); \
+Datum quorum_##name##_in(PG_FUNCTION_ARGS) \
+{ return message_in(fcinfo, descriptor); } \
+PG_FUNCTION_INFO_V1(quorum_##name##_out); \
+Datum quorum_##name##_out(PG_FUNCTION_ARGS) \
+{ return message_out(fcinfo, descriptor, #name); } \
+PG_FUNCTION_INFO_V1(quorum_##name##_recv); \
+Datum quorum_##name##_recv(PG_FUNCTION_ARGS) \
+{ return message_recv(fcinfo, descriptor, #name); } \
+PG_FUNCTION_INFO_V1(quorum_##name##_send); \
+Datum quorum_##name##_send(PG_FUNCTION_ARGS) \
+{ return byteasend(fcinfo); }
 
-PG_FUNCTION_INFO_V1(quorum_compare_out);
-Datum
-quorum_compare_out(PG_FUNCTION_ARGS)
-{
-	return message_out(fcinfo, COMPARE_DESCRIPTOR, "compare");
-}
-
-PG_FUNCTION_INFO_V1(quorum_compare_recv);
-Datum
-quorum_compare_recv(PG_FUNCTION_ARGS)
-{
-	return message_recv(fcinfo, COMPARE_DESCRIPTOR, "compare");
-}
-
-PG_FUNCTION_INFO_V1(quorum_compare_send);
-Datum
-quorum_compare_send(PG_FUNCTION_ARGS)
-{
-	PG_RETURN_BYTEA_P(PG_GETARG_BYTEA_P_COPY(0));
-}
-
-PG_FUNCTION_INFO_V1(quorum_op_in);
-Datum
-quorum_op_in(PG_FUNCTION_ARGS)
-{
-	return message_in(fcinfo, OP_DESCRIPTOR);
-}
-
-PG_FUNCTION_INFO_V1(quorum_op_out);
-Datum
-quorum_op_out(PG_FUNCTION_ARGS)
-{
-	return message_out(fcinfo, OP_DESCRIPTOR, "op");
-}
-
-PG_FUNCTION_INFO_V1(quorum_op_recv);
-Datum
-quorum_op_recv(PG_FUNCTION_ARGS)
-{
-	return message_recv(fcinfo, OP_DESCRIPTOR, "op");
-}
-
-PG_FUNCTION_INFO_V1(quorum_op_send);
-Datum
-quorum_op_send(PG_FUNCTION_ARGS)
-{
-	PG_RETURN_BYTEA_P(PG_GETARG_BYTEA_P_COPY(0));
-}
+MESSAGE_TYPE(compare, COMPARE_DESCRIPTOR)
+MESSAGE_TYPE(op, OP_DESCRIPTOR)
 
 /* ----------------------------------------------------------------
  *	Comparisons
@@ -205,13 +167,9 @@ static void
 compare_arguments(FunctionCallInfo fcinfo, const char *operand,
 				  Etcdserverpb__Compare *compare)
 {
-	SqlRange	range;
-
-	sql_arg_range(fcinfo, 0, 3, &range);
-	if (range.key.len == 0)
+	sql_arg_range(fcinfo, 0, 3, &compare->key, &compare->range_end);
+	if (compare->key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
-	compare->key = range.key;
-	compare->range_end = range.range_end;
 
 	sql_require_argument(fcinfo, 1, "operator");
 	compare->result =
@@ -247,59 +205,34 @@ quorum_if_value_any(PG_FUNCTION_ARGS)
 	return if_value_form(fcinfo, SQL_ANY);
 }
 
-PG_FUNCTION_INFO_V1(quorum_if_version);
-Datum
-quorum_if_version(PG_FUNCTION_ARGS)
+void
+sql_compare_number(Etcdserverpb__Compare *compare,
+				   Etcdserverpb__Compare__CompareTarget target, int64 number)
 {
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-
-	compare_arguments(fcinfo, "version", &compare);
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION;
-	compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-	compare.version = PG_GETARG_INT64(2);
-	return message_datum(&compare.base);
+	/* the members of the union are in the order of the targets */
+	compare->target = target;
+	compare->target_union_case =
+		ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION + target;
+	compare->version = number;
 }
 
-PG_FUNCTION_INFO_V1(quorum_if_create_revision);
-Datum
-quorum_if_create_revision(PG_FUNCTION_ARGS)
-{
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-
-	compare_arguments(fcinfo, "create_revision", &compare);
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
-	compare.target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-	compare.create_revision = PG_GETARG_INT64(2);
-	return message_datum(&compare.base);
+/* Define if_version(key, operator, number, range_end, prefix) and its like */
+#define IF_NUMBER(operand, target) \
+PG_FUNCTION_INFO_V1(quorum_if_##operand); \
+Datum \
+quorum_if_##operand(PG_FUNCTION_ARGS) \
+{ \
+	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT; \
+\
+	compare_arguments(fcinfo, #operand, &compare); \
+	sql_compare_number(&compare, target, PG_GETARG_INT64(2)); \
+	return message_datum(&compare.base); \
 }
 
-PG_FUNCTION_INFO_V1(quorum_if_mod_revision);
-Datum
-quorum_if_mod_revision(PG_FUNCTION_ARGS)
-{
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-
-	compare_arguments(fcinfo, "mod_revision", &compare);
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
-	compare.target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-	compare.mod_revision = PG_GETARG_INT64(2);
-	return message_datum(&compare.base);
-}
-
-PG_FUNCTION_INFO_V1(quorum_if_lease);
-Datum
-quorum_if_lease(PG_FUNCTION_ARGS)
-{
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-
-	compare_arguments(fcinfo, "lease", &compare);
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE;
-	compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_LEASE;
-	compare.lease = PG_GETARG_INT64(2);
-	return message_datum(&compare.base);
-}
+IF_NUMBER(version, ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION)
+IF_NUMBER(create_revision, ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
+IF_NUMBER(mod_revision, ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD)
+IF_NUMBER(lease, ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE)
 
 /* A key that does not exist has create_revision 0 */
 static Datum
@@ -312,10 +245,8 @@ compare_existence(FunctionCallInfo fcinfo,
 	if (compare.key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	compare.result = result;
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
-	compare.target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-	compare.create_revision = 0;
+	sql_compare_number(&compare, ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
+					   0);
 	return message_datum(&compare.base);
 }
 
@@ -381,11 +312,8 @@ quorum_op_delete(PG_FUNCTION_ARGS)
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
 	Etcdserverpb__DeleteRangeRequest request =
 		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-	SqlRange	range;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	request.prev_kv = sql_arg_bool(fcinfo, 3);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
 	op.request_delete_range = &request;
@@ -403,11 +331,8 @@ quorum_op_range(PG_FUNCTION_ARGS)
 {
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	SqlRange	range;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	sql_arg_range_options(fcinfo, 3, &request);
 	request.count_only = sql_arg_bool(fcinfo, 13);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;

@@ -40,17 +40,6 @@
 /* Interval at which a session checks the progress of compaction, in ms */
 #define COMPACTION_POLL_MS	20
 
-/* define the entry points of a function, one for each form */
-#define KEY_VALUE_FORMS(name) \
-SQL_FUNCTION(quorum_##name##_text) \
-{ return name##_form(fcinfo, SQL_TEXT, SQL_TEXT); } \
-SQL_FUNCTION(quorum_##name##_text_any) \
-{ return name##_form(fcinfo, SQL_TEXT, SQL_ANY); } \
-SQL_FUNCTION(quorum_##name##_bytea) \
-{ return name##_form(fcinfo, SQL_BYTES, SQL_BYTES); } \
-SQL_FUNCTION(quorum_##name##_bytea_any) \
-{ return name##_form(fcinfo, SQL_BYTES, SQL_ANY); }
-
 /*
  * Raise an error if a previous key or value must be returned as text but is
  * not valid text.  The write has been made by then.
@@ -78,7 +67,6 @@ require_text_answer(const Mvccpb__KeyValue *kv, SqlForm form, int64 revision)
 static Datum
 put_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 	int64		revision;
 
@@ -88,10 +76,8 @@ put_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.lease = sql_arg_int64(fcinfo, 2);
 	put.ignore_value = sql_arg_bool(fcinfo, 3);
 	put.ignore_lease = sql_arg_bool(fcinfo, 4);
-	command.op_case = QUORUM__COMMAND__OP_PUT;
-	command.put = &put;
 
-	revision = sql_write(&command)->revision;
+	revision = sql_write(sql_command(&put.base))->revision;
 	if (revision == 0)
 		PG_RETURN_NULL();
 	PG_RETURN_INT64(revision);
@@ -102,7 +88,6 @@ KEY_VALUE_FORMS(put)
 static Datum
 swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 	Quorum__Result *result;
 	const Mvccpb__KeyValue *previous;
@@ -112,10 +97,8 @@ swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
 	put.prev_kv = true;
-	command.op_case = QUORUM__COMMAND__OP_PUT;
-	command.put = &put;
 
-	result = sql_write(&command);
+	result = sql_write(sql_command(&put.base));
 	previous = result->response_case == QUORUM__RESULT__RESPONSE_PUT ?
 		result->put->prev_kv : NULL;
 	if (previous == NULL)
@@ -125,29 +108,28 @@ swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 }
 KEY_VALUE_FORMS(swap)
 
-/* Put a key if a comparison on it holds; returns whether it held */
+/* Put a key if one of its revisions is as expected; returns whether it was */
 static bool
-put_if(Etcdserverpb__Compare *compare, Etcdserverpb__PutRequest *put)
+put_if(Etcdserverpb__Compare__CompareTarget target, int64 revision,
+	   Etcdserverpb__PutRequest *put)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__RequestOp *ops[1];
-	Etcdserverpb__Compare *compares[1];
+	Etcdserverpb__RequestOp *ops[] = {&op};
+	Etcdserverpb__Compare *compares[] = {&compare};
 
-	compare->key = put->key;
-	compares[0] = compare;
+	compare.key = put->key;
+	compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
+	sql_compare_number(&compare, target, revision);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
 	op.request_put = put;
-	ops[0] = &op;
 
 	txn.n_compare = 1;
 	txn.compare = compares;
 	txn.n_success = 1;
 	txn.success = ops;
-	command.op_case = QUORUM__COMMAND__OP_TXN;
-	command.txn = &txn;
-	return sql_write(&command)->txn->succeeded;
+	return sql_write(sql_command(&txn.base))->txn->succeeded;
 }
 
 /* put_if_absent(key, value, lease) */
@@ -155,20 +137,14 @@ static Datum
 put_if_absent_form(FunctionCallInfo fcinfo, SqlForm key_form,
 				   SqlForm value_form)
 {
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 
 	sql_require_writable("put_if_absent");
 	put.key = sql_arg_key(fcinfo, 0);
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
-
-	compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
-	compare.target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-	compare.create_revision = 0;
-	PG_RETURN_BOOL(put_if(&compare, &put));
+	PG_RETURN_BOOL(put_if(ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE, 0,
+						  &put));
 }
 KEY_VALUE_FORMS(put_if_absent)
 
@@ -176,7 +152,6 @@ KEY_VALUE_FORMS(put_if_absent)
 static Datum
 cas_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 {
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 
 	sql_require_writable("cas");
@@ -184,13 +159,8 @@ cas_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	sql_require_argument(fcinfo, 1, "mod_revision");
 	put.value = sql_arg_value(fcinfo, 2, value_form);
 	put.lease = sql_arg_int64(fcinfo, 3);
-
-	compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
-	compare.target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-	compare.mod_revision = sql_arg_count(fcinfo, 1, "mod_revision");
-	PG_RETURN_BOOL(put_if(&compare, &put));
+	PG_RETURN_BOOL(put_if(ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
+						  sql_arg_count(fcinfo, 1, "mod_revision"), &put));
 }
 KEY_VALUE_FORMS(cas)
 
@@ -198,18 +168,12 @@ KEY_VALUE_FORMS(cas)
 static Quorum__Result *
 delete_range(FunctionCallInfo fcinfo, bool prev_kv)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__DeleteRangeRequest request =
 		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-	SqlRange	range;
 
-	sql_arg_range(fcinfo, 0, 1, &range);
-	request.key = range.key;
-	request.range_end = range.range_end;
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	request.prev_kv = prev_kv;
-	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
-	command.delete_range = &request;
-	return sql_write(&command);
+	return sql_write(sql_command(&request.base));
 }
 
 /* delete(key, range_end, prefix) */
@@ -239,16 +203,7 @@ delete_returning_form(FunctionCallInfo fcinfo, SqlForm form)
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }
-
-SQL_FUNCTION(quorum_delete_returning_text)
-{
-	return delete_returning_form(fcinfo, SQL_TEXT);
-}
-
-SQL_FUNCTION(quorum_delete_returning_bytea)
-{
-	return delete_returning_form(fcinfo, SQL_BYTES);
-}
+KEY_FORMS(delete_returning)
 
 /* Has this member removed all data that was compacted up to this revision? */
 static bool
@@ -294,7 +249,6 @@ wait_for_compaction(int64 revision)
 /* compact(revision, physical) */
 SQL_FUNCTION(quorum_compact)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__CompactionRequest request =
 		ETCDSERVERPB__COMPACTION_REQUEST__INIT;
 
@@ -302,9 +256,7 @@ SQL_FUNCTION(quorum_compact)
 	sql_require_argument(fcinfo, 0, "revision");
 	request.revision = sql_arg_count(fcinfo, 0, "revision");
 	request.physical = sql_arg_bool(fcinfo, 1);
-	command.op_case = QUORUM__COMMAND__OP_COMPACTION;
-	command.compaction = &request;
-	(void) sql_execute(&command);
+	(void) sql_execute(sql_command(&request.base));
 
 	if (request.physical)
 		wait_for_compaction(request.revision);

@@ -227,24 +227,6 @@ on_header_complete(llhttp_t *parser)
 	return 0;
 }
 
-static HttpMethod
-method_of(const llhttp_t *parser)
-{
-	switch (parser->method)
-	{
-		case HTTP_GET:
-			return HTTP_METHOD_GET;
-		case HTTP_HEAD:
-			return HTTP_METHOD_HEAD;
-		case HTTP_POST:
-			return HTTP_METHOD_POST;
-		case HTTP_OPTIONS:
-			return HTTP_METHOD_OPTIONS;
-		default:
-			return HTTP_METHOD_OTHER;
-	}
-}
-
 static bool
 asks_for_websocket(const Http1 *http1)
 {
@@ -297,6 +279,7 @@ on_head_complete(llhttp_t *parser)
 	Conn	   *conn = conn_of(parser);
 	Http1	   *http1 = http1_of(conn);
 	Stream	   *stream = http1->stream;
+	const char *method = llhttp_method_name(parser->method);
 
 	accept_bare_lf(parser, false);
 	http1->framing = 0;
@@ -305,7 +288,7 @@ on_head_complete(llhttp_t *parser)
 		parser->method != HTTP_CONNECT;
 	http1->old = parser->http_major < 1 ||
 		(parser->http_major == 1 && parser->http_minor == 0);
-	stream->http_method = method_of(parser);
+	stream->http_method = http_method_of(method, strlen(method));
 	conn_free(conn, http1->text);
 	http1->text = NULL;
 	http1->text_size = 0;

@@ -19,6 +19,7 @@
  */
 #include "postgres.h"
 
+#include "bytes.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stream.h"
 
@@ -153,8 +154,8 @@ stream_client(const Stream *stream)
 
 /* ---------- the request ---------- */
 
-static HttpMethod
-method_of(const char *value, size_t len)
+HttpMethod
+http_method_of(const char *value, size_t len)
 {
 	static const struct
 	{
@@ -168,8 +169,7 @@ method_of(const char *value, size_t len)
 
 	for (i = 0; i < lengthof(methods); i++)
 	{
-		if (strlen(methods[i].name) == len &&
-			memcmp(value, methods[i].name, len) == 0)
+		if (bytes_are(value, len, methods[i].name))
 			return methods[i].method;
 	}
 	return HTTP_METHOD_OTHER;
@@ -186,7 +186,7 @@ stream_header(Stream *stream, const char *name, size_t name_len,
 		stream->header_count > HEADERS_MAX_NUMBER)
 		stream->head_too_large = true;
 	else if (name_len == 7 && memcmp(name, ":method", 7) == 0)
-		stream->http_method = method_of(value, value_len);
+		stream->http_method = http_method_of(value, value_len);
 	else
 		stream_handler->header(stream, name, name_len, value, value_len);
 }

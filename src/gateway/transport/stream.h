@@ -37,6 +37,8 @@ typedef enum HttpMethod
 	HTTP_METHOD_OPTIONS
 } HttpMethod;
 
+extern HttpMethod http_method_of(const char *value, size_t len);
+
 /* A complete message from the client, not decoded yet */
 typedef struct InMessage
 {
