@@ -334,6 +334,28 @@ submit(RequestSlot *slot, const SlotRequest *request)
 	return true;
 }
 
+/* await_answer(), but an interrupt gives the request up */
+static void
+await_or_release(RequestSlot *slot, int timeout_ms)
+{
+	PG_TRY();
+	{
+		(void) await_answer(slot, timeout_ms);
+	}
+	PG_CATCH();
+	{
+		ErrorData  *edata;
+
+		if (!release(slot) || slot->head.kind != SLOT_COMMAND)
+			PG_RE_THROW();
+		edata = take_error();
+		if (edata->detail == NULL)
+			edata->detail = pstrdup("The request was proposed before; it may still be carried out.");
+		ReThrowError(edata);
+	}
+	PG_END_TRY();
+}
+
 /*
  * Submit a request and wait for its answer.  Returns the slot, which the caller
  * releases, or raises the error for any other outcome than MEMBER_CALL_DONE.
@@ -358,24 +380,7 @@ exchange(const SlotRequest *request, int timeout_ms)
 	await_detached(slot, kind, timeout_ms);
 	if (!submit(slot, request))
 		report_outcome(MEMBER_CALL_OVERLOADED, kind);
-
-	PG_TRY();
-	{
-		(void) await_answer(slot, timeout_ms);
-	}
-	PG_CATCH();
-	{
-		ErrorData  *edata;
-
-		if (!release(slot) || kind != SLOT_COMMAND)
-			PG_RE_THROW();
-		edata = take_error();
-		if (edata->detail == NULL)
-			edata->detail = pstrdup("The request was proposed before; it may still be carried out.");
-		ReThrowError(edata);
-	}
-	PG_END_TRY();
-
+	await_or_release(slot, timeout_ms);
 	if (!owner_has_answer(slot))
 		report_timeout(owner_give_up(&request->head, release(slot)), kind,
 					   timeout_ms);
