@@ -41,6 +41,7 @@ lessor_create(void)
 	worker->lessor->term = worker->meta.term;
 	worker->lessor->batch_limit = REVOKE_BATCH_FIRST;
 	lease_table_create();
+	worker_again();				/* questions may have waited for it */
 }
 
 /*
