@@ -145,6 +145,7 @@ turn_update_peers(void)
 	peers_flush();
 	worker->peers_changed = false;
 	membership_set_peers();
+	worker_again();				/* requests may have waited for a new peer */
 }
 
 /*
