@@ -7,6 +7,7 @@
 #   make installcheck     pg_regress (sql/, expected/), then TAP (t/), each on
 #                         servers of their own; not as root
 #   make tools            build the load generator and other tools of the tests
+#   make sim              build the simulator of the member (test/sim/README.md)
 #   make dist             make the archive for PGXN, from the last commit
 #   make coverage         run the tests (or TESTS), and report lines and branches
 #   make compile_commands.json   for clangd and clang-tidy
@@ -141,6 +142,8 @@ build/flags: FORCE
 	@rm -f build/flags.new
 
 -include $(wildcard $(OBJS:.o=.d))
+
+include test/sim/sim.mk
 
 tmp_check:
 	$(MKDIR_P) $@

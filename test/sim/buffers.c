@@ -1,0 +1,275 @@
+/*-------------------------------------------------------------------------
+ *
+ * buffers.c
+ *	  Relations and their pages, in the place of PostgreSQL's buffer manager.
+ *
+ * Each page has a buffer of its own.  They are numbered like local buffers,
+ * for which BufferGetPage() looks into an array of pointers.
+ *
+ * Reading takes time, so other processes run meanwhile.  That is how readers
+ * meet the writer, and how a crash comes between two WAL records.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/buffers.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "storage/bufmgr.h"
+#include "storage/smgr.h"
+#include "utils/builtins.h"
+
+#include "compat.h"
+#include "disk.h"
+#include "storage/recent.h"
+#include "storage/tree.h"
+#include "store/copy.h"
+
+#define MAX_BUFFERS		65536
+
+typedef struct Tag
+{
+	SimFile    *file;
+	BlockNumber block;
+} Tag;
+
+static Block pages[MAX_BUFFERS];
+static Tag tags[MAX_BUFFERS];
+static int	free_buffers[MAX_BUFFERS];
+static int	nfree;
+static int	nused;
+
+/* Content locks.  A process that holds one is not interrupted. */
+static int	locks_held;
+
+int			NLocBuffer = MAX_BUFFERS;
+Block	   *LocalBufferBlockPointers = pages;
+
+/* ---------- files ---------- */
+
+/* Each has a new number, so that no cache of src/ takes it for another one */
+SimFile *
+file_create(SimServer *server, StorageKind kind)
+{
+	static Oid	next_oid = 100000;
+	SimFile    *file = MemoryContextAllocZero(sim.memory, sizeof(SimFile));
+
+	file->server = server;
+	file->kind = kind;
+	file->buffers = MemoryContextAlloc(sim.memory, sizeof(Buffer));
+	namestrcpy(&file->class.relname, kind == STORAGE_LOG ? "raft_log" : "mvcc");
+	file->class.relpersistence = RELPERSISTENCE_PERMANENT;
+	file->relation.rd_rel = &file->class;
+	file->relation.rd_id = next_oid++;
+	file->relation.rd_smgr = (SMgrRelation) file;
+#if PG_VERSION_NUM >= 160000
+	file->relation.rd_locator.relNumber = file->relation.rd_id;
+#else
+	file->relation.rd_node.relNode = file->relation.rd_id;
+#endif
+	return file;
+}
+
+void
+file_free(SimFile *file)
+{
+	for (BlockNumber block = 0; block < file->nblocks; block++)
+	{
+		int			i = -file->buffers[block] - 1;
+
+		if (file->buffers[block] == InvalidBuffer)
+			continue;
+		free(pages[i]);
+		pages[i] = NULL;
+		free_buffers[nfree++] = i;
+	}
+	file->nblocks = 0;
+}
+
+static void
+extend(SimFile *file, BlockNumber nblocks)
+{
+	if (nblocks <= file->nblocks)
+		return;
+	file->buffers = repalloc(file->buffers, nblocks * sizeof(Buffer));
+	while (file->nblocks < nblocks)
+		file->buffers[file->nblocks++] = InvalidBuffer;
+}
+
+static Buffer
+buffer_of(SimFile *file, BlockNumber block)
+{
+	int			i;
+
+	sim_check(block < file->nblocks, "block %u is beyond the end of \"%s\"",
+			  block, NameStr(file->class.relname));
+	if (file->buffers[block] != InvalidBuffer)
+		return file->buffers[block];
+	sim_check(nfree > 0 || nused < MAX_BUFFERS, "the relations are too large");
+	i = nfree > 0 ? free_buffers[--nfree] : nused++;
+	pages[i] = calloc(1, BLCKSZ);
+	tags[i].file = file;
+	tags[i].block = block;
+	return file->buffers[block] = -i - 1;
+}
+
+char *
+file_page(SimFile *file, BlockNumber block)
+{
+	extend(file, block + 1);
+	return pages[-buffer_of(file, block) - 1];
+}
+
+SimFile *
+buffer_file(Buffer buffer)
+{
+	return tags[-buffer - 1].file;
+}
+
+/* ---------- time ---------- */
+
+static void
+take_time(void)
+{
+	if (sim.process != NULL && locks_held == 0 && !sim.checking &&
+		InterruptHoldoffCount == 0)
+		sim_work(sim.server->work_time);
+}
+
+extern bool __real_tree_next(TreeScan *scan, TreeItem *item);
+extern bool __wrap_tree_next(TreeScan *scan, TreeItem *item);
+
+bool
+__wrap_tree_next(TreeScan *scan, TreeItem *item)
+{
+	take_time();
+	return __real_tree_next(scan, item);
+}
+
+/* ---------- what src/storage calls ---------- */
+
+Relation
+storage_open(StorageKind kind, LOCKMODE lockmode, bool nowait)
+{
+	return &sim.server->disk->files[kind]->relation;
+}
+
+void
+relation_close(Relation relation, LOCKMODE lockmode)
+{
+}
+
+BlockNumber
+RelationGetNumberOfBlocksInFork(Relation relation, ForkNumber fork)
+{
+	return ((SimFile *) relation)->nblocks;
+}
+
+#if PG_VERSION_NUM >= 160000
+void
+smgrzeroextend(SMgrRelation file, ForkNumber fork, BlockNumber block,
+			   int nblocks, bool skip_fsync)
+{
+	extend((SimFile *) file, block + nblocks);
+}
+#else
+void
+smgrextend(SMgrRelation file, ForkNumber fork, BlockNumber block, char *page,
+		   bool skip_fsync)
+{
+	extend((SimFile *) file, block + 1);
+}
+#endif
+
+/*
+ * The meta page takes no time: read_head() keeps what it finds there in static
+ * variables, which all simulated processes share.
+ */
+Buffer
+ReadBuffer(Relation relation, BlockNumber block)
+{
+	if (block != 0)
+		take_time();
+	return buffer_of((SimFile *) relation, block);
+}
+
+Buffer
+recent_read(Relation relation, BlockNumber block)
+{
+	return ReadBuffer(relation, block);
+}
+
+Buffer
+ReadBufferExtended(Relation relation, ForkNumber fork, BlockNumber block,
+				   ReadBufferMode mode, BufferAccessStrategy strategy)
+{
+	Buffer		buffer = ReadBuffer(relation, block);
+
+	if (mode == RBM_ZERO_AND_LOCK)
+		locks_held++;
+	return buffer;
+}
+
+PrefetchBufferResult
+PrefetchBuffer(Relation relation, ForkNumber fork, BlockNumber block)
+{
+	return (PrefetchBufferResult) {InvalidBuffer, false};
+}
+
+#if PG_VERSION_NUM >= 190000
+void
+LockBufferInternal(Buffer buffer, BufferLockMode mode)
+{
+	locks_held++;
+}
+
+void
+UnlockBuffer(Buffer buffer)
+{
+	locks_held--;
+}
+#else
+void
+LockBuffer(Buffer buffer, int mode)
+{
+	locks_held += mode == BUFFER_LOCK_UNLOCK ? -1 : 1;
+}
+#endif
+
+void
+UnlockReleaseBuffer(Buffer buffer)
+{
+	locks_held--;
+}
+
+void
+ReleaseBuffer(Buffer buffer)
+{
+}
+
+void
+MarkBufferDirty(Buffer buffer)
+{
+}
+
+BlockNumber
+BufferGetBlockNumber(Buffer buffer)
+{
+	return tags[-buffer - 1].block;
+}
+
+/* Nothing exports the store, so its compaction needs no lock */
+bool
+store_block_exports(Relation tree)
+{
+	return true;
+}
+
+void
+store_unblock_exports(Relation tree)
+{
+}

@@ -1,0 +1,22 @@
+/*-------------------------------------------------------------------------
+ *
+ * faults.h
+ *	  The faults of servers.  Those of the network are in network.c.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/faults.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SIM_FAULTS_H
+#define PGQ_SIM_FAULTS_H
+
+extern void faults_begin(void);
+extern void faults_heal(void);
+
+/* A client has just been promised something: the best moment for a fault */
+extern void faults_after_promise(void);
+
+#endif							/* PGQ_SIM_FAULTS_H */

@@ -1,0 +1,217 @@
+/*-------------------------------------------------------------------------
+ *
+ * raft_worker.c
+ *	  The process that drives the member, as src/member/worker.c does.
+ *
+ * The member gets a turn only after input, or when its timers say so.  So a
+ * wake-up that it forgets is lost here as in a real server.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/raft_worker.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/memutils.h"
+
+#include "disk.h"
+#include "member/machine.h"
+#include "network.h"
+#include "server.h"
+#include "workload.h"
+
+/* A worker that has run so many turns without sleeping will never sleep */
+#define MAX_TURNS_IN_A_ROW	20000
+
+/* What a turn takes, besides its reads and flushes */
+#define TURN_TIME			20
+
+static int	probe_one_in;
+
+/* The last term in which a leader was seen, and which one */
+static uint64 led_term;
+static uint64 led_by;
+
+/* The highest index that any member has applied, and its term */
+static uint64 applied_index;
+static uint64 applied_term;
+
+/* The highest commit index on which a member may have acted */
+static uint64 committed;
+
+static bool probing;
+
+void
+raft_worker_begin(void)
+{
+	probe_one_in = sim_swarm(2, 20);
+}
+
+/* ---------- checks ---------- */
+
+static void
+check_leader(void)
+{
+	if (worker->role != MEMBER_LEADER || worker->meta.term < led_term)
+		return;
+	sim_check(worker->meta.term > led_term || worker->meta.member_id == led_by,
+			  "term " UINT64_FORMAT " has two leaders", led_term);
+	if (worker->meta.term > led_term)
+		sim_count("leaders elected");
+	led_term = worker->meta.term;
+	led_by = worker->meta.member_id;
+}
+
+static void
+check_applied(void)
+{
+	if (worker->applied <= applied_index)
+		return;
+	sim_check(worker->applied_term >= applied_term,
+			  "entry " UINT64_FORMAT " has an older term than one before it",
+			  worker->applied);
+	applied_index = worker->applied;
+	applied_term = worker->applied_term;
+	if (applied_index >= committed)
+		workloads_applied();
+}
+
+void
+raft_worker_note_output(void)
+{
+	struct raft_status status;
+
+	sim_check(!probing, "the member has gone to sleep, but had to send or answer");
+	if (worker == NULL || worker->raft == NULL)
+		return;
+	raft_status(worker->raft, &status);
+	committed = Max(committed, status.commit);
+}
+
+extern void __real_publish_revision(int64 revision, KeyGroups changed);
+extern void __wrap_publish_revision(int64 revision, KeyGroups changed);
+
+/* The history has each revision before any client hears of it */
+void
+__wrap_publish_revision(int64 revision, KeyGroups changed)
+{
+	history_look();
+	__real_publish_revision(revision, changed);
+}
+
+static uint64
+last_index(void)
+{
+	struct raft_status status;
+
+	raft_status(worker->raft, &status);
+	return status.last;
+}
+
+/*
+ * The member says that it has nothing to do, and neither input has come nor
+ * time has passed.  If a turn does something all the same, it has forgotten to
+ * ask for that turn.  In a real server the next tick would hide that.
+ */
+static void
+probe_for_lost_wakeup(void)
+{
+	uint64		last = last_index();
+	uint64		applied = worker->applied;
+	const char *work;
+
+	probing = sim.checking = true;
+	machine_turn(SIM_LOG, SIM_TREE);
+	probing = sim.checking = false;
+	work = worker->raft == NULL ? "stop its core" :
+		worker->applied != applied ? "apply" :
+		last_index() != last ? "propose" : NULL;
+	sim_check(work == NULL, "the member has gone to sleep, but had to %s", work);
+}
+
+/* ---------- the process ---------- */
+
+static bool
+wants_turn(void)
+{
+	return sim_is_woken() || machine_next_turn() <= clock_now();
+}
+
+static void
+run_turn(void)
+{
+	uint64		steps = sim.steps;
+
+	if (sim.server->reload && !worker->applying)
+	{
+		sim.server->reload = false;
+		machine_reload();
+	}
+	if (sim.now < sim.server->locked_until && !worker->applying)
+	{
+		machine_locked_out();
+		return;
+	}
+	machine_turn(SIM_LOG, SIM_TREE);
+	if (worker->raft == NULL)
+		return;
+	sim.checking = true;
+	check_leader();
+	check_applied();
+	sim.checking = false;
+	if (sim.steps == steps && !wants_turn() && sim_one_in(probe_one_in))
+		probe_for_lost_wakeup();
+}
+
+static void
+worker_main(void *arg)
+{
+	int			in_a_row = 0;
+
+	machine_create(CurrentMemoryContext);
+	sim.server->worker = worker;
+	member_shared->worker_procno = server_procno(sim.process);
+	for (;;)
+	{
+		in_a_row = wants_turn() ? in_a_row + 1 : 0;
+		sim_check(in_a_row < MAX_TURNS_IN_A_ROW, "the member never sleeps");
+		(void) server_wait_until(machine_next_turn());
+		sim_work(TURN_TIME);
+		run_turn();
+	}
+}
+
+void
+raft_worker_start(SimServer *server)
+{
+	server->worker_process = sim_spawn(server, "worker", worker_main, NULL);
+}
+
+/* In the place of the postmaster */
+static void
+start_again(void *arg)
+{
+	sim_sleep(sim_spread(MS, 2 * SECOND));
+	raft_worker_start(sim.server);
+}
+
+void
+raft_worker_fail(SimServer *server)
+{
+	SimServer  *old;
+
+	if (server->worker == NULL)
+		return;
+	old = sim_enter(server);
+	sim_trace("worker fails");
+	machine_exit();
+	network_worker_ends(server, false);
+	sim_kill(server->worker_process);
+	server->worker = NULL;
+	server->worker_process = NULL;
+	(void) sim_spawn(server, "postmaster", start_again, NULL);
+	sim_enter(old);
+}

@@ -1,0 +1,35 @@
+# sim.mk - "make sim" builds the simulator; included by the main Makefile.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   test/sim/sim.mk
+
+SIM_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard test/sim/*.c)))
+
+# The library has all objects of the extension.  Of two functions with one name
+# the first counts, which is the simulator's.  SIM_FIRST is for planted bugs.
+SIM_LINK = $(CC) $(CFLAGS) -shared $(SIM_OBJS) $(SIM_FIRST) $(OBJS) $(LDFLAGS) $(SHLIB_LINK) \
+	-Wl,--allow-multiple-definition,--wrap=tree_next,--wrap=publish_revision
+
+sim: build/sim/sim.so
+
+build/sim/sim.so: $(SIM_OBJS) $(OBJS)
+	@$(MKDIR_P) $(@D)
+	$(SIM_LINK) -o $@
+
+# For test/sim/plant.  It has written a changed copy of a file of PLANTED_IN.
+sim-planted: SIM_FIRST = build/sim/planted.o
+sim-planted:
+	$(CC) $(CFLAGS) -O0 -g0 -w -U_FORTIFY_SOURCE $(CPPFLAGS) -iquote $(PLANTED_IN) \
+		-c -o $(SIM_FIRST) build/sim/planted.c
+	$(SIM_LINK) -Wl,--strip-debug -o build/sim/planted.so
+
+$(SIM_OBJS): build/flags | $(PROTO_H)
+-include $(wildcard $(SIM_OBJS:.o=.d))
+
+clean: clean-sim
+clean-sim:
+	rm -f test/sim/*.o test/sim/*.d test/sim/*.gcno
+
+.PHONY: sim sim-planted clean-sim

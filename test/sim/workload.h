@@ -1,0 +1,54 @@
+/*-------------------------------------------------------------------------
+ *
+ * workload.h
+ *	  The kinds of simulated clients, and what each has to provide.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/workload.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SIM_WORKLOAD_H
+#define PGQ_SIM_WORKLOAD_H
+
+#include "history.h"
+
+/*
+ * Clients are processes of a server, and end with it.  What they were promised
+ * is in sim.memory, and the clients of other servers go on with it.
+ */
+typedef struct Workload
+{
+	/* Choose its options; returns false if the run leaves it out */
+	bool		(*begin) (void);
+
+	/* A server has started: spawn its clients */
+	void		(*start) (SimServer *server);
+
+	/* The history has a new change; may be NULL */
+	void		(*changed) (const Change *change);
+
+	/* A member has applied all that is known to be committed; may be NULL */
+	void		(*applied) (void);
+
+	/*
+	 * After the faults, when the clients come to an end: what has not happened
+	 * yet?  NULL if everything has.
+	 */
+	const char *(*missing) (void);
+} Workload;
+
+extern const Workload key_workload;
+extern const Workload bulk_workload;
+extern const Workload lease_workload;
+extern const Workload lock_workload;
+extern const Workload watch_workload;
+
+/* The same for all workloads of the run (run.c) */
+extern void workloads_start(SimServer *server);
+extern void workloads_changed(const Change *change);
+extern void workloads_applied(void);
+
+#endif							/* PGQ_SIM_WORKLOAD_H */

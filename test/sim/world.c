@@ -1,0 +1,212 @@
+/*-------------------------------------------------------------------------
+ *
+ * world.c
+ *	  What a member needs from its server, besides pages and the network.
+ *
+ * Each function here takes the place of one in src/, PostgreSQL or libc.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/world.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/dsa.h"
+#include "utils/timestamp.h"
+
+#include "disk.h"
+#include "member/membership/fence.h"
+#include "member/membership/powerloss.h"
+#include "member/shared/wakeup.h"
+#include "member/shared/world.h"
+#include "server.h"
+
+/* ---------- time and chance ---------- */
+
+int
+clock_gettime(clockid_t clock, struct timespec *time)
+{
+	ClockTime	now = sim.now +
+		(sim.server == NULL ? 0 : sim.server->clock_offset);
+
+	time->tv_sec = now / SECOND;
+	time->tv_nsec = now % SECOND * 1000;
+	return 0;
+}
+
+TimestampTz
+GetCurrentTimestamp(void)
+{
+	return SECS_PER_YEAR * SECOND + sim.now;
+}
+
+void
+world_random(void *bytes, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		((uint8 *) bytes)[i] = (uint8) sim_random();
+}
+
+uint64
+world_random_number(void)
+{
+	return sim_between(1, PG_INT64_MAX) | sim_random() << 63;
+}
+
+/* For the keys of hash functions */
+bool
+pg_strong_random(void *bytes, size_t len)
+{
+	world_random(bytes, len);
+	return true;
+}
+
+/* ---------- memory for long requests and results ---------- */
+
+void
+world_dsa_create(void *place, Size size)
+{
+}
+
+dsa_area *
+world_dsa(void *place)
+{
+	return place;
+}
+
+dsa_pointer
+dsa_allocate_extended(dsa_area *area, size_t size, int flags)
+{
+	Assert(flags & DSA_ALLOC_NO_OOM);
+	if (!sim.calm && !sim.healed && sim_one_in(20))
+		return InvalidDsaPointer;
+	return (dsa_pointer) MemoryContextAlloc(sim.server->memory, size);
+}
+
+void *
+dsa_get_address(dsa_area *area, dsa_pointer pointer)
+{
+	return (void *) pointer;
+}
+
+void
+dsa_free(dsa_area *area, dsa_pointer pointer)
+{
+	pfree((void *) pointer);
+}
+
+/* ---------- the WAL ---------- */
+
+void
+world_flush(XLogRecPtr lsn)
+{
+	disk_flush(lsn);
+}
+
+void
+world_flush_all(void)
+{
+	disk_flush(disk_wal_end(sim.server->disk));
+}
+
+XLogRecPtr
+world_flushed(void)
+{
+	return sim.server->disk->flushed;
+}
+
+bool
+world_flush_is_large(void)
+{
+	return sim_one_in(30);
+}
+
+/* As src/member/upkeep/flusher.c */
+static void
+flusher_main(void *arg)
+{
+	member_shared->flusher_procno = server_procno(sim.process);
+	for (;;)
+	{
+		XLogRecPtr	wanted = pg_atomic_read_u64(&member_shared->flush_wanted);
+		ClockTime	began = sim.now;
+
+		pg_atomic_write_u64(&member_shared->disk_free,
+							sim.server->disk->free_bytes);
+		if (wanted <= pg_atomic_read_u64(&member_shared->flush_done))
+		{
+			(void) sim_wait(SECOND);
+			continue;
+		}
+		disk_flush(wanted);
+		pg_atomic_write_u64(&member_shared->flush_usec, sim.now - began);
+		pg_atomic_write_u64(&member_shared->flush_done, wanted);
+		wake_worker();
+	}
+}
+
+void
+flusher_start(SimServer *server)
+{
+	(void) sim_spawn(server, "flusher", flusher_main, NULL);
+}
+
+/* ---------- the identity of the server ---------- */
+
+uint64
+world_system_identifier(void)
+{
+	return (uint64) sim.server->name[1];	/* a clone has the same */
+}
+
+uint32
+world_timeline(void)
+{
+	return 1;
+}
+
+void
+fence_create(uint64 fence)
+{
+	sim.server->disk->fence = fence;
+	sim.server->disk->is_copy = false;
+	sim_sleep(sim.server->disk->flush_time);
+}
+
+void
+fence_advance(XLogRecPtr lsn)
+{
+}
+
+const char *
+fence_check(uint64 fence, uint64 fence_before, uint64 *found)
+{
+	SimDisk    *disk = sim.server->disk;
+
+	if (disk->is_copy)
+		return "This data directory is a copy.";
+	if (disk->fence != fence && disk->fence != fence_before)
+		return "The file pg_quorum.identity has another number.";
+	*found = disk->fence;
+	return NULL;
+}
+
+const char *
+powerloss_unsafe_setting(void)
+{
+	return NULL;
+}
+
+const char *
+powerloss_check(void)
+{
+	return NULL;
+}
+
+void
+powerloss_forgive(void)
+{
+}
