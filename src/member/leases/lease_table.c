@@ -214,6 +214,8 @@ lease_table_find(int64 id, uint64 index, bool *settled)
 	entry = lease_hash_lookup(lessor->leases, id);
 	lease = entry != NULL ? entry->lease : NULL;
 	lessor->wanted = Max(lessor->wanted, index);
+	if (index > lessor->noted)
+		worker_again();			/* see lessor_wants_entries() */
 	*settled = index <= worker->applied ||
 		(index <= lessor->noted &&
 		 (lease != NULL ? lease->changing : lessor->importing) <=
