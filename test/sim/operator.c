@@ -50,15 +50,17 @@ typedef struct Listing
 typedef struct Ids
 {
 	int			n;
-	uint64		ids[256];
+	uint64		ids[1024];
 } Ids;
 
 static bool wanted[CANDIDATES];
-static bool settled;			/* is all as it is wanted? */
+static bool settled;			/* was all as it is wanted, at the last look? */
+static bool complete;			/* was it so since the last wish or loss? */
 static ClockTime idle_time;		/* between two wishes, at most; 0: no wishes */
 static Ids	lost;				/* members whose data is gone */
-static Ids	removed;			/* the leader has confirmed it */
-static uint64 added;			/* the same, since the last listing */
+static Ids	absent;				/* the leader has removed them, or refused to
+								 * add them */
+static uint64 added;			/* by the leader, since the last listing */
 
 static void
 ids_add(Ids *ids, uint64 id)
@@ -159,10 +161,10 @@ start_clone(const SimServer *original)
 bool
 operator_allows_loss(SimServer *server)
 {
-	if (!settled || server == CLONE || server->worker == NULL ||
+	if (!complete || server == CLONE || server->worker == NULL ||
 		server->worker->raft == NULL)
 		return false;
-	settled = false;
+	settled = complete = false;
 	ids_add(&lost, server->worker->meta.member_id);
 
 	/* a founder may keep its settings, if they still name another member */
@@ -199,8 +201,8 @@ list_members(void *arg)
 		Record	   *record = &listing->records[atoi(member->name + 1)];
 
 		sim_check(record->id == 0, "two members are called %s", member->name);
-		sim_check(!ids_contain(&removed, member->id),
-				  "member %s is back after its removal", member->name);
+		sim_check(!ids_contain(&absent, member->id),
+				  "member %s was removed or refused", member->name);
 		*record = (Record) {member->id, member->is_learner, member->promote};
 		if (member->id == added)
 			added = 0;
@@ -236,10 +238,14 @@ ask_leader(void *arg)
 	result = member_change_unpack(answer, len);
 	sim_trace("operator gets error %d", result->error);
 	if (result->error != STORE_OK)
+	{
+		if (request->kind == QUORUM__MEMBER_REQUEST__KIND__ADD)
+			ids_add(&absent, request->number);
 		return;
+	}
 	sim_count(done[request->kind]);
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__REMOVE)
-		ids_add(&removed, request->id);
+		ids_add(&absent, request->id);
 	else if (request->kind == QUORUM__MEMBER_REQUEST__KIND__ADD)
 		added = result->number;
 }
@@ -347,7 +353,7 @@ wish(const Listing *listing)
 		if (wanted[i] ? voters == MIN_VOTERS : voters == MAX_VOTERS)
 			return;
 		wanted[i] = !wanted[i];
-		settled = false;
+		settled = complete = false;
 		sim_trace("operator %s %s", wanted[i] ? "wants" : "gives up",
 				  server->name);
 	}
@@ -378,6 +384,7 @@ operator_main(void *arg)
 		if (!visit_any(list_members, &listing) || !listing.valid)
 			continue;
 		settled = !mend(&listing) && lost.n == losses;
+		complete |= settled;
 		if (!settled || idle_time == 0)
 			continue;
 		sim_sleep(sim_between(0, idle_time));
