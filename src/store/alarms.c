@@ -86,25 +86,14 @@ store_alarm_raised(const Quorum__StoreMeta *meta, uint64 member, int kind)
 static bool
 txn_has_put(const Etcdserverpb__TxnRequest *txn)
 {
-	int			branch;
-
-	for (branch = 0; branch < 2; branch++)
+	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		Etcdserverpb__RequestOp *const *ops = branch == 0 ? txn->success :
-			txn->failure;
-		size_t		nops = branch == 0 ? txn->n_success : txn->n_failure;
-		size_t		i;
+		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
 
-		for (i = 0; i < nops; i++)
-		{
-			if (ops[i]->request_case ==
-				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
-				return true;
-			if (ops[i]->request_case ==
-				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
-				txn_has_put(ops[i]->request_txn))
-				return true;
-		}
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT ||
+			(op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
+			 txn_has_put(op->request_txn)))
+			return true;
 	}
 	return false;
 }

@@ -687,28 +687,18 @@ apply_cluster_version(Store *store, uint32 version)
 static bool
 has_unknown_op(const Etcdserverpb__TxnRequest *txn, int depth)
 {
-	size_t		i;
-	int			branch;
-
 	if (depth > STORE_MAX_TXN_DEPTH)
 		return false;
-	for (branch = 0; branch < 2; branch++)
+	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		Etcdserverpb__RequestOp *const *ops = branch == 0 ? txn->success :
-			txn->failure;
-		size_t		nops = branch == 0 ? txn->n_success : txn->n_failure;
+		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
 
-		for (i = 0; i < nops; i++)
-		{
-			if (ops[i]->request_case ==
-				ETCDSERVERPB__REQUEST_OP__REQUEST__NOT_SET &&
-				ops[i]->base.n_unknown_fields > 0)
-				return true;
-			if (ops[i]->request_case ==
-				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
-				has_unknown_op(ops[i]->request_txn, depth + 1))
-				return true;
-		}
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST__NOT_SET &&
+			op->base.n_unknown_fields > 0)
+			return true;
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
+			has_unknown_op(op->request_txn, depth + 1))
+			return true;
 	}
 	return false;
 }

@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * range_slices.c
- *	  A range read in slices, for a process that must not block for long.
+ *	  Range requests: at once, or in slices.
  *
- * store_range() runs until the whole range is read.  A process with many
+ * view_range() reads the whole range in a single slice.  A process with many
  * clients, such as the gateway worker, reads for a short time, serves other
  * clients, and then continues after the last key, at the revision of the first
  * slice.  Nothing is locked between two slices.  After each slice the reader
@@ -52,7 +52,6 @@ typedef struct SortItem
 
 struct StoreRangeRead
 {
-	MemoryContext context;
 	const StoreCaller *caller;	/* NULL: the member itself */
 	const Etcdserverpb__RangeRequest *request;
 	const Quorum__DeferredRange *deferred;	/* NULL: an ordinary range */
@@ -64,7 +63,6 @@ struct StoreRangeRead
 	int64		revision;		/* 0 before the first slice */
 	uint32		generation;		/* of the store in the first slice */
 	bool		behind;			/* continue at next, not at the start */
-	char		next[STORE_MAX_KEY_BYTES + 1];
 	uint32		next_len;
 	int64		matched;
 	StoreRangeInfo info;
@@ -78,15 +76,121 @@ struct StoreRangeRead
 	pairingheap *heap;
 	int64		nitems;			/* in the heap */
 	Size		memory;
+	Size		max_memory;		/* the scan gives up beyond it */
 	SortItem  **items;			/* from the second phase on */
 	/* second phase: items still in the heap; third: items shown */
 	int64		position;
+
+	char		next[STORE_MAX_KEY_BYTES + 1];	/* last, to stay uninitialized */
 };
+
+static bool
+view_has_filters(const Etcdserverpb__RangeRequest *request)
+{
+	return request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
+		request->min_create_revision != 0 || request->max_create_revision != 0;
+}
+
+static bool
+view_passes_filters(const Etcdserverpb__RangeRequest *request,
+					const KeyVersion *version)
+{
+	if (request->min_mod_revision != 0 &&
+		version->revision < request->min_mod_revision)
+		return false;
+	if (request->max_mod_revision != 0 &&
+		version->revision > request->max_mod_revision)
+		return false;
+	if (request->min_create_revision != 0 &&
+		version->create_revision < request->min_create_revision)
+		return false;
+	if (request->max_create_revision != 0 &&
+		version->create_revision > request->max_create_revision)
+		return false;
+	return true;
+}
+
+static bool
+view_visit_version(const Etcdserverpb__RangeRequest *request,
+				   const KeyVersion *version, StoreKvVisit visit, void *arg)
+{
+	Mvccpb__KeyValue kv;
+
+	version_to_kv(version, &kv);
+	if (request->keys_only)
+	{
+		kv.value.data = NULL;
+		kv.value.len = 0;
+	}
+	return visit(&kv, arg);
+}
+
+static int
+compare_numbers(int64 a, int64 b)
+{
+	return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/* Compare in the requested order; equal versions are ordered by key */
+static int
+view_compare(const Etcdserverpb__RangeRequest *request, const KeyVersion *x,
+			 const KeyVersion *y)
+{
+	int			cmp = 0;
+
+	switch (request->sort_target)
+	{
+		case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VERSION:
+			cmp = compare_numbers(x->version, y->version);
+			break;
+		case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__CREATE:
+			cmp = compare_numbers(x->create_revision, y->create_revision);
+			break;
+		case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__MOD:
+			cmp = compare_numbers(x->revision, y->revision);
+			break;
+		case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE:
+			cmp = bytes_compare(x->value, x->value_len, y->value, y->value_len);
+			break;
+		default:
+			cmp = bytes_compare(x->key, x->key_len, y->key, y->key_len);
+			break;
+	}
+	if (cmp != 0)
+		return request->sort_order ==
+			ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND ? -cmp : cmp;
+	return bytes_compare(x->key, x->key_len, y->key, y->key_len);
+}
+
+/* Does the range request ask for an order other than key order? */
+static bool
+view_needs_sort(const Etcdserverpb__RangeRequest *request,
+				const KeyRange *range)
+{
+	if (request->count_only || range->kind == KEY_RANGE_POINT)
+		return false;
+	return request->sort_target !=
+		ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY ||
+		request->sort_order == ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND;
+}
+
+/*
+ * Is the limit applied before the sort?
+ *
+ * As in etcd this is so if the request has a sort target but the sort order
+ * NONE.  The first limit + 1 keys are sorted, and the last of them is dropped.
+ */
+static bool
+view_cuts_first(const Etcdserverpb__RangeRequest *request)
+{
+	return request->limit > 0 && !view_has_filters(request) &&
+		request->sort_order == ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__NONE;
+}
 
 /* Counts the work since the last check of the clock */
 typedef struct SliceClock
 {
-	const StoreView *view;
+	StoreView  *view;
 	int			items;
 	Size		bytes;
 } SliceClock;
@@ -147,18 +251,14 @@ caller_copy(const StoreCaller *caller)
 	return copy;
 }
 
-StoreRangeRead *
-store_range_begin(const StoreCaller *caller,
-				  const Etcdserverpb__RangeRequest *request, bool need_count,
-				  bool again_allowed)
+static void
+init_read(StoreRangeRead *read, const Etcdserverpb__RangeRequest *request,
+		  bool need_count)
 {
-	StoreRangeRead *read = palloc0(sizeof(StoreRangeRead));
-
-	read->context = CurrentMemoryContext;
-	read->caller = caller != NULL ? caller_copy(caller) : NULL;
+	memset(read, 0, offsetof(StoreRangeRead, next));
 	read->request = request;
 	read->need_count = need_count;
-	read->agains_left = again_allowed && request->revision <= 0 ? MAX_AGAIN : 0;
+	read->max_memory = SIZE_MAX;
 	key_range_set(&read->range, (const char *) request->key.data,
 				  request->key.len,
 				  (const char *) request->range_end.data,
@@ -172,10 +272,23 @@ store_range_begin(const StoreCaller *caller,
 				ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
 		if (request->limit > 0)
 			read->keep = request->limit < PG_INT64_MAX ? request->limit + 1 : 0;
-		read->sort_context = AllocSetContextCreate(read->context, "quorum sort",
+		read->sort_context = AllocSetContextCreate(CurrentMemoryContext,
+												   "quorum sort",
 												   ALLOCSET_DEFAULT_SIZES);
 	}
 	begin_anew(read);
+}
+
+StoreRangeRead *
+store_range_begin(const StoreCaller *caller,
+				  const Etcdserverpb__RangeRequest *request, bool need_count,
+				  bool again_allowed)
+{
+	StoreRangeRead *read = palloc(sizeof(StoreRangeRead));
+
+	init_read(read, request, need_count);
+	read->caller = caller != NULL ? caller_copy(caller) : NULL;
+	read->agains_left = again_allowed && request->revision <= 0 ? MAX_AGAIN : 0;
 	return read;
 }
 
@@ -289,9 +402,37 @@ begin_unload(StoreRangeRead *read)
 	read->info.more = limit > 0 && read->matched > limit;
 }
 
+static int
+compare_pointers(const void *a, const void *b, void *arg)
+{
+	return view_compare(arg, &(*(SortItem *const *) a)->version,
+						&(*(SortItem *const *) b)->version);
+}
+
+/* If there is time for it, quicksort is faster than emptying the heap */
+static void
+unload_at_once(StoreRangeRead *read)
+{
+	pairingheap_node *node = read->heap->ph_root;
+	int64		n = 0;
+
+	for (int64 i = 0; i < read->nitems; i++)
+	{
+		for (; node != NULL; node = node->next_sibling)
+			read->items[n++] = pairingheap_container(SortItem, node, node);
+		node = read->items[i]->node.first_child;
+	}
+	Assert(n == read->nitems);
+	qsort_arg(read->items, n, sizeof(SortItem *), compare_pointers,
+			  (void *) read->request);
+	read->position = 0;
+}
+
 static void
 unload_slice(StoreRangeRead *read, SliceClock *clock)
 {
+	if (clock->view->slice_ends == 0)
+		unload_at_once(read);
 	while (read->position > 0)
 	{
 		SortItem   *item =
@@ -316,6 +457,8 @@ show_slice(StoreRangeRead *read, SliceClock *clock, StoreKvVisit visit,
 		SortItem   *item = read->items[read->position++];
 		Size		bytes = item->version.value_len;
 
+		if (read->position % VIEW_POLL_ITEMS == 0)
+			view_poll(clock->view);
 		if (!view_visit_version(read->request, &item->version, visit, arg) ||
 			time_is_up(clock, bytes))
 			return;
@@ -359,6 +502,7 @@ take_version(StoreRangeRead *read, const KeyVersion *version,
 	{
 		read->matched++;
 		collect(read, version);
+		*enough = read->memory > read->max_memory;
 		return true;
 	}
 	if (request->limit > 0 && read->matched == request->limit)
@@ -421,7 +565,7 @@ scan_slice(StoreRangeRead *read, StoreView *view, SliceClock *clock,
 	else
 		read->phase = RANGE_END;
 	view_scan_end(scan);
-	if (read->sorted)
+	if (read->sorted && view->slice_ends != 0)
 		settle_heap(read);
 }
 
@@ -501,4 +645,43 @@ store_range_slice(StoreRangeRead *read, Relation tree, int usec,
 	if (read->phase == RANGE_END)
 		*state = STORE_RANGE_DONE;
 	return STORE_OK;
+}
+
+/*
+ * view_range
+ *		Evaluate a range request.  Its revision must have been checked.
+ *
+ * Calls visit for each key of the result in order, until visit returns false;
+ * *count and *more are then undefined.  With need_count false, *count may be
+ * too low if the limit is reached.
+ *
+ * Returns false, without a call of visit, if what must be sorted has far more
+ * than max_sort_bytes (0: no limit).
+ */
+bool
+view_range(StoreView *view, const Etcdserverpb__RangeRequest *request,
+		   bool need_count, Size max_sort_bytes,
+		   StoreKvVisit visit, void *arg, int64 *count, bool *more)
+{
+	StoreRangeRead read;
+	SliceClock	clock = {view, 0, 0};
+	bool		fits;
+
+	Assert(view->slice_ends == 0);
+	init_read(&read, request, need_count);
+	read.revision = request->revision > 0 ? request->revision : view->latest;
+	if (max_sort_bytes > 0)
+		read.max_memory = 2 * max_sort_bytes;
+	scan_slice(&read, view, &clock, visit, arg);
+	fits = read.memory <= read.max_memory;
+	if (read.sorted && fits)
+	{
+		unload_slice(&read, &clock);
+		show_slice(&read, &clock, visit, arg);
+	}
+	if (read.sorted)
+		MemoryContextDelete(read.sort_context);
+	*count = read.info.count;
+	*more = read.info.more;
+	return fits;
 }

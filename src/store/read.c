@@ -274,25 +274,16 @@ store_estimate(Relation tree, const StoreCaller *caller,
  * ----------------------------------------------------------------
  */
 
-static bool
-only_ranges(Etcdserverpb__RequestOp *const *ops, size_t nops)
+bool
+store_txn_is_read_only(const Etcdserverpb__TxnRequest *txn)
 {
-	size_t		i;
-
-	for (i = 0; i < nops; i++)
+	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		if (ops[i]->request_case !=
+		if (txn_op(txn, i)->request_case !=
 			ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
 			return false;
 	}
 	return true;
-}
-
-bool
-store_txn_is_read_only(const Etcdserverpb__TxnRequest *txn)
-{
-	return only_ranges(txn->success, txn->n_success) &&
-		only_ranges(txn->failure, txn->n_failure);
 }
 
 /*
@@ -303,27 +294,17 @@ int64
 read_lowest_revision(const Etcdserverpb__TxnRequest *txn, int64 latest)
 {
 	int64		lowest = latest;
-	int			branch;
 
-	for (branch = 0; branch < 2; branch++)
+	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		Etcdserverpb__RequestOp *const *ops = branch == 0 ? txn->success :
-			txn->failure;
-		size_t		nops = branch == 0 ? txn->n_success : txn->n_failure;
-		size_t		i;
+		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
 
-		for (i = 0; i < nops; i++)
-		{
-			const Etcdserverpb__RequestOp *op = ops[i];
-
-			if (op->request_case ==
-				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
-				lowest = read_lowest_revision(op->request_txn, lowest);
-			else if (op->request_case ==
-					 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
-					 op->request_range->revision > 0)
-				lowest = Min(lowest, op->request_range->revision);
-		}
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
+			lowest = read_lowest_revision(op->request_txn, lowest);
+		else if (op->request_case ==
+				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
+				 op->request_range->revision > 0)
+			lowest = Min(lowest, op->request_range->revision);
 	}
 	return lowest;
 }
@@ -336,7 +317,6 @@ read_check_txn_access(Relation tree, const StoreCaller *caller,
 					  const MetaHead *head, const Etcdserverpb__TxnRequest *txn)
 {
 	StoreError	error = STORE_OK;
-	int			branch;
 	size_t		i;
 
 	if (!head->auth_enabled)
@@ -350,21 +330,14 @@ read_check_txn_access(Relation tree, const StoreCaller *caller,
 							 (const char *) compare->range_end.data,
 							 compare->range_end.len);
 	}
-	for (branch = 0; branch < 2; branch++)
+	for (i = 0; i < txn_count_ops(txn) && error == STORE_OK; i++)
 	{
-		Etcdserverpb__RequestOp *const *ops = branch == 0 ? txn->success :
-			txn->failure;
-		size_t		nops = branch == 0 ? txn->n_success : txn->n_failure;
+		const Etcdserverpb__RangeRequest *range = txn_op(txn, i)->request_range;
 
-		for (i = 0; i < nops && error == STORE_OK; i++)
-		{
-			const Etcdserverpb__RangeRequest *range = ops[i]->request_range;
-
-			error = access_check(tree, caller, head, STORE_READ,
-								 (const char *) range->key.data, range->key.len,
-								 (const char *) range->range_end.data,
-								 range->range_end.len);
-		}
+		error = access_check(tree, caller, head, STORE_READ,
+							 (const char *) range->key.data, range->key.len,
+							 (const char *) range->range_end.data,
+							 range->range_end.len);
 	}
 	return error;
 }

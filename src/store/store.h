@@ -520,6 +520,20 @@ extern StoreError store_estimate(Relation tree, const StoreCaller *caller,
 								 const Etcdserverpb__RangeRequest *request,
 								 double *versions);
 
+/* The operations of both branches of a transaction, as one list */
+static inline size_t
+txn_count_ops(const Etcdserverpb__TxnRequest *txn)
+{
+	return txn->n_success + txn->n_failure;
+}
+
+static inline Etcdserverpb__RequestOp *
+txn_op(const Etcdserverpb__TxnRequest *txn, size_t i)
+{
+	return i < txn->n_success ? txn->success[i] :
+		txn->failure[i - txn->n_success];
+}
+
 /*
  * Does the transaction only read?  Every operation must be a range, not a
  * nested transaction.  Compares are allowed.

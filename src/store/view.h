@@ -54,6 +54,9 @@ typedef struct StoreView
 
 typedef struct ViewScan ViewScan;
 
+/* Number of items between two calls of view_poll() */
+#define VIEW_POLL_ITEMS			128
+
 extern void view_poll(StoreView *view);
 
 extern bool view_lookup(StoreView *view, const char *key, uint32 key_len,
@@ -85,20 +88,9 @@ view_slice_is_over(const StoreView *view)
 	return view->slice_ends != 0 && clock_now() >= view->slice_ends;
 }
 
-/* The parts of a range request that range_slices.c needs too */
-extern bool view_has_filters(const Etcdserverpb__RangeRequest *request);
-extern bool view_passes_filters(const Etcdserverpb__RangeRequest *request,
-								const KeyVersion *version);
-extern bool view_needs_sort(const Etcdserverpb__RangeRequest *request,
-							const KeyRange *range);
-extern bool view_cuts_first(const Etcdserverpb__RangeRequest *request);
-extern int	view_compare(const Etcdserverpb__RangeRequest *request,
-						 const KeyVersion *x, const KeyVersion *y);
-extern bool view_visit_version(const Etcdserverpb__RangeRequest *request,
-							   const KeyVersion *version, StoreKvVisit visit,
-							   void *arg);
-
 extern StoreError view_check_revision(const StoreView *view, int64 revision);
+
+/* range_slices.c */
 extern bool view_range(StoreView *view,
 					   const Etcdserverpb__RangeRequest *request,
 					   bool need_count, Size max_sort_bytes,
