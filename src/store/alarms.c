@@ -88,7 +88,7 @@ txn_has_put(const Etcdserverpb__TxnRequest *txn)
 {
 	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
+		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
 
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT ||
 			(op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&

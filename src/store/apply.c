@@ -691,7 +691,7 @@ has_unknown_op(const Etcdserverpb__TxnRequest *txn, int depth)
 		return false;
 	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
+		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
 
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST__NOT_SET &&
 			op->base.n_unknown_fields > 0)

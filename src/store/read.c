@@ -279,7 +279,7 @@ store_txn_is_read_only(const Etcdserverpb__TxnRequest *txn)
 {
 	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		if (txn_op(txn, i)->request_case !=
+		if (txn_nth_op(txn, i)->request_case !=
 			ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
 			return false;
 	}
@@ -297,7 +297,7 @@ read_lowest_revision(const Etcdserverpb__TxnRequest *txn, int64 latest)
 
 	for (size_t i = 0; i < txn_count_ops(txn); i++)
 	{
-		const Etcdserverpb__RequestOp *op = txn_op(txn, i);
+		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
 
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
 			lowest = read_lowest_revision(op->request_txn, lowest);
@@ -332,7 +332,8 @@ read_check_txn_access(Relation tree, const StoreCaller *caller,
 	}
 	for (i = 0; i < txn_count_ops(txn) && error == STORE_OK; i++)
 	{
-		const Etcdserverpb__RangeRequest *range = txn_op(txn, i)->request_range;
+		const Etcdserverpb__RangeRequest *range =
+			txn_nth_op(txn, i)->request_range;
 
 		error = access_check(tree, caller, head, STORE_READ,
 							 (const char *) range->key.data, range->key.len,

@@ -528,7 +528,7 @@ txn_count_ops(const Etcdserverpb__TxnRequest *txn)
 }
 
 static inline Etcdserverpb__RequestOp *
-txn_op(const Etcdserverpb__TxnRequest *txn, size_t i)
+txn_nth_op(const Etcdserverpb__TxnRequest *txn, size_t i)
 {
 	return i < txn->n_success ? txn->success[i] :
 		txn->failure[i - txn->n_success];
