@@ -18,13 +18,15 @@
  */
 #include "postgres.h"
 
+#include "utils/hsearch.h"
 #include "utils/memutils.h"
 
 #include "member/leases/lease_table.h"
+#include "member/shared/timeouts.h"
 #include "secret_hash.h"
-#include "settings/settings.h"
 
-#define LOAD_PER_TURN			1000	/* leases read from the store */
+/* So many are read from the store in a turn, and so many come due */
+#define LEASES_PER_TURN			1000
 
 typedef struct LeaseHashEntry
 {
@@ -43,6 +45,17 @@ typedef struct LeaseHashEntry
 #define SH_DEFINE
 #define SH_DECLARE
 #include "lib/simplehash.h"
+
+/*
+ * The leases that are due at about the same time share a timer.  So the heap
+ * stays small, however many leases there are.
+ */
+typedef struct Slot
+{
+	ClockTime	at;				/* a multiple of UPKEEP_MS */
+	Timer		timer;
+	dlist_head	leases;
+} Slot;
 
 /* A committed entry names a lease */
 typedef struct Change
@@ -71,29 +84,64 @@ due_at(const Lease *lease)
 			0);
 }
 
-static void
-timer_fired(Timer *timer)
+/* The first slot after a time */
+static Slot *
+slot_after(ClockTime time)
 {
-	Lease	   *lease = (Lease *) ((char *) timer - offsetof(Lease, timer));
-	ClockTime	now = worker->lessor->now;
+	ClockTime	at = clock_plus_ms(time - time % clock_plus_ms(0, UPKEEP_MS),
+								   UPKEEP_MS);
+	bool		found;
+	Slot	   *slot = hash_search(worker->lessor->slots, &at, HASH_ENTER,
+								   &found);
 
-	Assert(lease->state == LEASE_HELD);
-	lease_set_state(lease, due_at(lease) > now ? LEASE_HELD :
-					lease->expiry > now ? LEASE_IDLE : LEASE_EXPIRED);
+	if (!found)
+	{
+		*slot = (Slot) {.at = at};
+		timers_add(&worker->lessor->timers, &slot->timer, at, NULL);
+	}
+	return slot;
 }
 
 void
 lease_set_state(Lease *lease, LeaseState state)
 {
-	Lessor	   *lessor = worker->lessor;
-
 	lease->state = state;
 	dlist_delete(&lease->node);
-	dlist_push_tail(&lessor->in_state[state], &lease->node);
-	if (state == LEASE_HELD)
-		timers_add(&lessor->timers, &lease->timer, due_at(lease), timer_fired);
-	else
-		timer_clear(&lease->timer);
+	dlist_push_tail(state == LEASE_HELD ? &slot_after(due_at(lease))->leases :
+					&worker->lessor->in_state[state], &lease->node);
+}
+
+/*
+ * lease_table_advance() -- move the leases that are due by lessor->now to their
+ * next state, or to a later slot if they have been renewed.
+ */
+void
+lease_table_advance(void)
+{
+	Lessor	   *lessor = worker->lessor;
+
+	for (int n = 0; n < LEASES_PER_TURN; n++)
+	{
+		ClockTime	at = timers_next(&lessor->timers);
+		Slot	   *slot;
+		Lease	   *lease;
+
+		if (at > lessor->now)
+			return;
+		slot = hash_search(lessor->slots, &at, HASH_FIND, NULL);
+		if (dlist_is_empty(&slot->leases))
+		{
+			timer_clear(&slot->timer);
+			(void) hash_search(lessor->slots, &at, HASH_REMOVE, NULL);
+			continue;
+		}
+		lease = dlist_head_element(Lease, node, &slot->leases);
+		Assert(lease->state == LEASE_HELD);
+		lease_set_state(lease, due_at(lease) > lessor->now ? LEASE_HELD :
+						lease->expiry > lessor->now ? LEASE_IDLE :
+						LEASE_EXPIRED);
+	}
+	worker_again();
 }
 
 /* Find a lease, or add it as absent */
@@ -110,6 +158,16 @@ enter(int64 id)
 		dlist_push_tail(&lessor->in_state[LEASE_ABSENT], &entry->lease->node);
 	}
 	return entry->lease;
+}
+
+/* Has the lease last been changed before this term, or too long ago to tell? */
+static bool
+is_inherited(const StoreLease *stored)
+{
+	raft_term	term;
+
+	return raft_term_of(worker->raft, stored->index, &term) != RAFT_OK ||
+		term != worker->lessor->term;
 }
 
 /* Take over what the store says of a lease */
@@ -129,7 +187,7 @@ adopt(Lease *lease, const StoreLease *stored)
 	if (renewed)
 		lease->expiry = clock_now() + recorded_time(stored) * USECS_PER_SEC;
 	/* nobody could renew it during the election; as in etcd */
-	if (absent && worker->lessor->loading)
+	if (absent && is_inherited(stored))
 		lease->expiry = clock_plus_ms(lease->expiry, setting_election_timeout);
 	if (renewed || lease->state == LEASE_HELD)
 		lease_set_state(lease, LEASE_HELD);
@@ -160,7 +218,11 @@ void
 lease_table_create(void)
 {
 	Lessor	   *lessor = worker->lessor;
+	HASHCTL		slots = {.keysize = sizeof(ClockTime),
+	.entrysize = sizeof(Slot), .hcxt = lessor->context};
 
+	lessor->slots = hash_create("pg_quorum lease timers", 64, &slots,
+								HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	lessor->slab = SlabContextCreate(lessor->context, "pg_quorum leases",
 									 SLAB_DEFAULT_BLOCK_SIZE, sizeof(Lease));
 	lessor->leases = lease_hash_create(lessor->context, 64, NULL);
@@ -185,7 +247,7 @@ void
 lease_table_load(void)
 {
 	Lessor	   *lessor = worker->lessor;
-	int			left = LOAD_PER_TURN;
+	int			left = LEASES_PER_TURN;
 
 	if (!lessor->loading)
 		return;

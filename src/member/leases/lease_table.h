@@ -21,7 +21,7 @@
 typedef enum LeaseState
 {
 	LEASE_ABSENT,				/* not in the store; an entry may grant it */
-	LEASE_HELD,					/* its timer is set */
+	LEASE_HELD,					/* in a slot, which a renewal makes too early */
 	LEASE_IDLE,					/* due for a checkpoint */
 	LEASE_EXPIRED,				/* can still be renewed */
 	LEASE_GIVEN_UP,				/* by its holder */
@@ -37,8 +37,7 @@ typedef struct Lease
 	uint64		checkpointed;	/* the last entry proposed as its checkpoint */
 	uint64		changing;		/* the last that may grant, extend or end it */
 	LeaseState	state;
-	dlist_node	node;			/* in the list of its state */
-	Timer		timer;			/* may be early: a renewal does not move it */
+	dlist_node	node;			/* in its slot, or in the list of its state */
 } Lease;
 
 /* Exists only while this member leads, and for one term */
@@ -52,7 +51,8 @@ typedef struct Lessor
 	MemoryContext slab;			/* of the leases */
 	struct lease_hash_hash *leases;
 	dlist_head	in_state[LEASE_STATES];
-	Timers		timers;
+	struct HTAB *slots;
+	Timers		timers;			/* of the slots */
 	bool		loading;		/* the store may have leases that are not here */
 	int64		loaded;			/* but none up to this id */
 	uint64		noted;			/* the last entry that lessor_note() has seen */
@@ -75,6 +75,7 @@ typedef struct Lessor
 /* lease_table.c */
 extern void lease_table_create(void);
 extern void lease_table_load(void);
+extern void lease_table_advance(void);
 extern void lease_table_follow(void);
 extern Lease *lease_table_find(int64 id, uint64 index, bool *settled);
 extern void lease_set_state(Lease *lease, LeaseState state);

@@ -271,9 +271,7 @@ lessor_run(ClockTime turn_began)
 	Assert(lessor->noted >= worker->applied);
 	lessor->now = turn_began;
 	lease_table_load();
-	timers_fire(&lessor->timers, turn_began);
-	if (timers_next(&lessor->timers) <= turn_began)
-		worker_again();
+	lease_table_advance();
 	if (first_lease(LEASE_IDLE) != NULL &&
 		worker->applied >= lessor->last_checkpoint)
 		(void) lessor_checkpoint(take_leases(NIL, CHECKPOINTS_PER_ENTRY,
