@@ -23,6 +23,7 @@
 
 #include "bolt/page.h"
 #include "bolt/reader.h"
+#include "bytes.h"
 
 #define MIN_PAGE_BYTES		1024
 #define MAX_PAGE_BYTES		(64 * 1024)
@@ -173,14 +174,9 @@ element_bytes(BoltReader *reader, const LoadedPage *page, Size element_at,
 static bool
 accept_key(BoltReader *reader, const uint8 *key, uint32 len)
 {
-	if (reader->have_last)
-	{
-		int			cmp = memcmp(reader->last_key, key,
-								 Min(reader->last_len, len));
-
-		if (cmp > 0 || (cmp == 0 && reader->last_len >= len))
-			return fail(reader, "Its keys are not in order.");
-	}
+	if (reader->have_last &&
+		bytes_compare(reader->last_key, reader->last_len, key, len) >= 0)
+		return fail(reader, "Its keys are not in order.");
 	reserve(reader->context, &reader->last_key, &reader->last_allocated, len);
 	memcpy(reader->last_key, key, len);
 	reader->last_len = len;

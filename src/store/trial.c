@@ -113,8 +113,8 @@ has_condition(const StoreTrial *trial, const void *key, size_t len)
 	{
 		const Etcdserverpb__Compare *compare = trial->conditions[i];
 
-		if (compare->key.len == len && compare->range_end.len == 0 &&
-			memcmp(compare->key.data, key, len) == 0)
+		if (compare->range_end.len == 0 &&
+			bytes_same(compare->key, bytes_of(key, len)))
 			return true;
 	}
 	return false;

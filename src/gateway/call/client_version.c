@@ -17,6 +17,7 @@
 
 #include <ctype.h>
 
+#include "bytes.h"
 #include "gateway/call/stats.h"
 
 /* The first entry is for clients that name no version */
@@ -53,8 +54,7 @@ client_version_find(const char *value, size_t len)
 		return &versions[0];
 	for (i = 1; i < nversions; i++)
 	{
-		if (strlen(versions[i].name) == len &&
-			memcmp(versions[i].name, value, len) == 0)
+		if (bytes_are(value, len, versions[i].name))
 			return &versions[i];
 	}
 	if (nversions == CLIENT_VERSIONS_MAX)

@@ -15,6 +15,7 @@
 #include "common/hashfn.h"
 #include "utils/memutils.h"
 
+#include "bytes.h"
 #include "gateway/call/server_call.h"
 
 /*
@@ -49,8 +50,7 @@ find_slot(Slot *slots, const char *path, size_t len)
 	{
 		Slot	   *slot = &slots[i & (SLOTS - 1)];
 
-		if (slot->path == NULL ||
-			(strlen(slot->path) == len && memcmp(slot->path, path, len) == 0))
+		if (slot->path == NULL || bytes_are(path, len, slot->path))
 			return slot;
 	}
 }

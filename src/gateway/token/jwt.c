@@ -39,6 +39,7 @@
 #include "utils/numeric.h"
 #include "utils/timestamp.h"
 
+#include "bytes.h"
 #include "gateway/token/jwt.h"
 #include "gateway/token/token.h"
 #include "json/base64.h"
@@ -428,8 +429,8 @@ header_fits(Jsonb *header)
 {
 	JsonbValue *alg = find_field(header, "alg", jbvString);
 
-	return alg != NULL && alg->val.string.len == (int) strlen(method->name) &&
-		memcmp(alg->val.string.val, method->name, alg->val.string.len) == 0;
+	return alg != NULL &&
+		bytes_are(alg->val.string.val, alg->val.string.len, method->name);
 }
 
 static bool

@@ -185,7 +185,7 @@ stream_header(Stream *stream, const char *name, size_t name_len,
 	if (stream->header_bytes > HEADERS_MAX_BYTES ||
 		stream->header_count > HEADERS_MAX_NUMBER)
 		stream->head_too_large = true;
-	else if (name_len == 7 && memcmp(name, ":method", 7) == 0)
+	else if (bytes_are(name, name_len, ":method"))
 		stream->http_method = http_method_of(value, value_len);
 	else
 		stream_handler->header(stream, name, name_len, value, value_len);

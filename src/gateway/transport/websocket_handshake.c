@@ -160,19 +160,19 @@ handshake_header(Conn *conn, Handshake *handshake, const char *name,
 	static const char websocket[] = "sec-websocket-";
 
 	trim(&value, &value_len);
-	if (name_len == 7 && memcmp(name, "upgrade", 7) == 0)
+	if (bytes_are(name, name_len, "upgrade"))
 		handshake->wanted |= list_contains(value, value_len, "websocket");
-	else if (name_len == 6 && memcmp(name, "cookie", 6) == 0)
+	else if (bytes_are(name, name_len, "cookie"))
 		return take_cookies(conn, handshake, value, value_len);
 	if (!bytes_begin_with(name, name_len, websocket))
 		return true;
 	name += sizeof(websocket) - 1;
 	name_len -= sizeof(websocket) - 1;
-	if (name_len == 3 && memcmp(name, "key", 3) == 0)
+	if (bytes_are(name, name_len, "key"))
 		take_key(handshake, value, value_len);
-	else if (name_len == 7 && memcmp(name, "version", 7) == 0)
+	else if (bytes_are(name, name_len, "version"))
 		handshake->version_right |= list_contains(value, value_len, "13");
-	else if (name_len == 8 && memcmp(name, "protocol", 8) == 0)
+	else if (bytes_are(name, name_len, "protocol"))
 		return take_protocol(conn, handshake, value, value_len);
 	return true;
 }
