@@ -45,7 +45,9 @@ value_in(Node *statement)
 	VariableSetStmt *set = assignment_in(statement);
 	A_Const    *constant;
 
+	/* the first letter spares most statements the call */
 	if (set == NULL || set->kind != VAR_SET_VALUE ||
+		(set->name[0] != 'p' && set->name[0] != 'P') ||
 		pg_strncasecmp(set->name, "pg_quorum.", strlen("pg_quorum.")) != 0 ||
 		list_length(set->args) != 1 || !IsA(linitial(set->args), A_Const))
 		return NULL;

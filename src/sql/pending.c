@@ -363,12 +363,12 @@ end_unchecked(XactEvent event)
 				 errhint("Set the mode to \"on_commit\" before you call assert_token().")));
 }
 
-static void
-on_transaction(XactEvent event, void *arg)
+static pg_noinline void
+end_transaction(XactEvent event)
 {
-	if (unlikely(unchecked_in != InvalidSubTransactionId))
+	if (unchecked_in != InvalidSubTransactionId)
 		end_unchecked(event);
-	if (likely(trial == NULL))
+	if (trial == NULL)
 		return;
 	switch (event)
 	{
@@ -391,6 +391,14 @@ on_transaction(XactEvent event, void *arg)
 		default:
 			break;
 	}
+}
+
+/* Every transaction of every session comes here */
+static void
+on_transaction(XactEvent event, void *arg)
+{
+	if (unlikely(trial != NULL || unchecked_in != InvalidSubTransactionId))
+		end_transaction(event);
 }
 
 static void

@@ -29,6 +29,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
@@ -194,6 +195,17 @@ replace_in_query(Query *query, Node **part, Place place)
 	*part = replace_fixed_reads(*part, &place);
 }
 
+/* The planner can inline such a function in FROM, with the tables it reads */
+static bool
+is_function_of_user(const RangeTblEntry *entry)
+{
+	Node	   *call =
+		linitial_node(RangeTblFunction, entry->functions)->funcexpr;
+
+	return IsA(call, FuncExpr) &&
+		((FuncExpr *) call)->funcid >= FirstNormalObjectId;
+}
+
 static void visit_query(Query *query, Place place, Walk *walk);
 
 /* Visit the subqueries in an expression */
@@ -234,9 +246,9 @@ visit_query(Query *query, Place place, Walk *walk)
 
 		has_subqueries |= entry->subquery != NULL;
 		has_outer_join |= entry->jointype != JOIN_INNER;
-		/* a function in FROM can be inlined */
-		walk->may_scan_keys |= entry->relkind == RELKIND_FOREIGN_TABLE ||
-			entry->rtekind == RTE_FUNCTION;
+		if (entry->relkind == RELKIND_FOREIGN_TABLE ||
+			(entry->rtekind == RTE_FUNCTION && is_function_of_user(entry)))
+			walk->may_scan_keys = true;
 	}
 	if (query->rowMarks != NIL ||
 		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT))
