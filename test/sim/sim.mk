@@ -8,22 +8,22 @@
 SIM_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard test/sim/*.c)))
 
 # The library has all objects of the extension.  Of two functions with one name
-# the first counts, which is the simulator's.  SIM_FIRST is for planted bugs.
-SIM_LINK = $(CC) $(CFLAGS) -shared $(SIM_OBJS) $(SIM_FIRST) $(OBJS) $(LDFLAGS) $(SHLIB_LINK) \
+# the first counts, which is the simulator's.
+SIM_LINK = $(CC) $(CFLAGS) -shared $(SIM_OBJS) $(PLANTED) $(OBJS) $(LDFLAGS) $(SHLIB_LINK) \
 	-Wl,--allow-multiple-definition,--wrap=tree_next,--wrap=publish_revision
 
 sim: build/sim/sim.so
 
-build/sim/sim.so: $(SIM_OBJS) $(OBJS)
+build/sim/sim.so: $(SIM_OBJS) $(shlib)
 	@$(MKDIR_P) $(@D)
 	$(SIM_LINK) -o $@
 
-# For test/sim/plant.  It has written a changed copy of a file of PLANTED_IN.
-sim-planted: SIM_FIRST = build/sim/planted.o
-sim-planted:
-	$(CC) $(CFLAGS) -O0 -g0 -w -U_FORTIFY_SOURCE $(CPPFLAGS) -iquote $(PLANTED_IN) \
-		-c -o $(SIM_FIRST) build/sim/planted.c
+# For test/sim/plant, which writes changed copies of source files.
+sim-planted: $(PLANTED)
 	$(SIM_LINK) -Wl,--strip-debug -o build/sim/planted.so
+
+build/sim/planted/%.o: build/sim/planted/%.c FORCE
+	$(CC) $(CFLAGS) -O0 -g0 -w $(CPPFLAGS) -iquote $(dir $*) -c -o $@ $<
 
 $(SIM_OBJS): build/flags | $(PROTO_H)
 -include $(wildcard $(SIM_OBJS:.o=.d))
