@@ -9,6 +9,7 @@
 
 use strict;
 use warnings;
+use File::Path qw(remove_tree);
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
@@ -43,6 +44,8 @@ $cluster->make_member(4, "pg_quorum.initial_cluster_state = existing\n");
 says(4, 'joining', qr/has no member "n4"/, 'not added');
 is(($cluster->sql_error(4, "SELECT quorum.put('from', 'joining')"))[0], '57P03', 'it takes no put');
 $cluster->node(4)->stop('fast');
+my $early = $cluster->node(4)->data_dir . '.early';
+system_or_bail('cp', '-a', $cluster->node(4)->data_dir, $early);
 is($cluster->change_members($followers[0], "quorum.member_add('n4', '${conninfo}" . $cluster->port(4) . "') > 0"), 't', 'n4 is added');
 is($cluster->current_sql($leader, "SELECT is_learner, state FROM quorum.members WHERE name = 'n4'"), 't|awaited', 'it is awaited');
 is(($cluster->sql_error($leader, "SELECT quorum.member_add('n4', 'host=127.0.0.1 port=1')"))[0], '42710', 'not added twice');
@@ -102,6 +105,18 @@ $cluster->sql($leader, "SELECT quorum.move_leader('n4')");
 $cluster->add_members(4, 5);
 is(status_of(5, 'leader'), 'n4', 'but it joins while n4 leads');
 is($cluster->differences, '', 'and is equal');
+
+# ---- restored from a backup that is older than its membership, so that it does not know the cluster
+
+$cluster->node(4)->stop('fast');
+remove_tree($cluster->node(4)->data_dir);
+rename($early, $cluster->node(4)->data_dir) or die "could not restore the backup: $!";
+$cluster->start_member(4);
+says(4, 'quarantined', qr/cop/, 'restored');
+$cluster->try_sql(4, 'SELECT quorum.rejoin()');
+ok($cluster->wait_until('n4 votes', sub { ($cluster->try_sql(4, 'SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' }),
+	'it rejoins');
+is($cluster->differences, '', 'and is equal again');
 
 is($cluster->findings, '', 'all pages are sound');
 

@@ -253,7 +253,7 @@ batch_take(const char *bytes, uint32 len)
 	if (head.to == 0)
 	{
 		if (batch->join != NULL)
-			membership_take_join(batch->join, head.from);
+			membership_take_join(batch->join, &head);
 		if (batch->welcome != NULL)
 			joining_take_welcome(head.cluster_id, batch->welcome);
 		return;

@@ -536,6 +536,24 @@ log_refusal(const Quorum__JoinRequest *join, const char *why)
 }
 
 /*
+ * Tell an instance which member of which cluster it is, if the log has given it
+ * this place.  peer may be NULL.
+ */
+static void
+send_welcome(Peer *peer, uint64 claim)
+{
+	Quorum__Welcome welcome = QUORUM__WELCOME__INIT;
+	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
+
+	if (peer == NULL || peer->claim != claim)
+		return;
+	welcome.claim = claim;
+	welcome.id = peer->id;
+	batch.welcome = &welcome;
+	(void) peers_send_state(peer, &batch);
+}
+
+/*
  * An instance asks to join as a member that was added.
  *
  * The leader first writes the claim into the log, and confirms it only after
@@ -547,9 +565,6 @@ give_place(Quorum__Member *record, Quorum__Member *instance)
 {
 	uint64		claim = instance->id;
 	Quorum__MemberChange *change;
-	Quorum__Welcome welcome = QUORUM__WELCOME__INIT;
-	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
-	Peer	   *peer = peers_find(record->id);
 
 	if (record->awaited)
 	{
@@ -560,14 +575,9 @@ give_place(Quorum__Member *record, Quorum__Member *instance)
 		change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
 								  record->id, record);
 		(void) reconfigure_propose(change);
-		return;
 	}
-	if (record->claim != claim || peer == NULL)
-		return;
-	welcome.claim = claim;
-	welcome.id = record->id;
-	batch.welcome = &welcome;
-	(void) peers_send_state(peer, &batch);
+	else
+		send_welcome(peers_find(record->id), claim);
 }
 
 /*
@@ -661,8 +671,7 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
 }
 
 /*
- * membership_take_join() -- an instance asks to join.  from is the sender of
- * the message.
+ * membership_take_join() -- an instance asks to join.
  *
  * Must be called in a turn, but not while entries are being applied.  The
  * instance asks only the members that its configuration names, and the leader
@@ -673,8 +682,9 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
  * instance asks again.
  */
 void
-membership_take_join(Quorum__JoinRequest *join, uint64 from)
+membership_take_join(Quorum__JoinRequest *join, const PeerHead *head)
 {
+	uint64		from = head->from;
 	Quorum__Member *record;
 	struct raft_status status;
 	bool		learner;
@@ -683,6 +693,13 @@ membership_take_join(Quorum__JoinRequest *join, uint64 from)
 		strlen(join->member->name) >= MEMBER_NAME_LEN ||
 		strlen(join->member->conninfo) > MEMBER_CONNINFO_LEN)
 		return;
+
+	/*
+	 * An instance that has replaced a member knows its id.  But if its data is
+	 * from before it first joined, it does not know its cluster.
+	 */
+	if (head->cluster_id == 0 && worker->meta.cluster_id != 0)
+		send_welcome(peers_find(from), from);
 	raft_status(worker->raft, &status);
 	if (worker->role != MEMBER_LEADER)
 	{

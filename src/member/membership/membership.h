@@ -13,6 +13,7 @@
 #ifndef PGQ_MEMBER_MEMBERSHIP_H
 #define PGQ_MEMBER_MEMBERSHIP_H
 
+#include "member/links/peer_head.h"
 #include "member/links/peers.h"
 #include "peer.pb-c.h"
 
@@ -22,7 +23,8 @@ extern void membership_set_peers(void);
 extern void membership_apply(uint64 index, uint64 term,
 							 const Quorum__Command *command);
 extern void membership_tick(void);
-extern void membership_take_join(Quorum__JoinRequest *join, uint64 from);
+extern void membership_take_join(Quorum__JoinRequest *join,
+								 const PeerHead *head);
 extern void membership_take_members(const Quorum__PeerBatch *batch);
 
 #endif							/* PGQ_MEMBER_MEMBERSHIP_H */
