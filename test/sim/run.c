@@ -27,7 +27,8 @@
 #define PROGRESS_WITHIN		(120 * SECOND)
 
 static const Workload *const all_workloads[] = {
-	&key_workload, &bulk_workload, &lease_workload, &watch_workload
+	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
+	&watch_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];
