@@ -483,12 +483,7 @@ read_auth_items(Relation tree, const Quorum__StoreMeta *meta, int *nitems)
 			if (item.value_len == 0)
 				continue;
 
-			if (n == max)
-			{
-				max = Max(max * 2, 16);
-				items = items == NULL ? palloc(max * sizeof(*items)) :
-					repalloc_huge(items, max * sizeof(*items));
-			}
+			items = array_grow(items, n, &max, sizeof(*items));
 			copy = &items[n++];
 			copy->key = item.key;
 			copy->key.data = memcpy(palloc(name_len + 1), name, name_len);

@@ -130,15 +130,8 @@ enter_item(AuthState *auth, AuthTable *table, const char *name, uint32 len)
 	memcpy(item->name, name, len);
 	item->name[len] = '\0';
 	item->name_len = len;
-	if (table->n == table->max)
-	{
-		table->max = Max(table->max * 2, 16);
-		if (table->items == NULL)
-			table->items = palloc(table->max * sizeof(AuthItem *));
-		else
-			table->items = repalloc_huge(table->items,
-										 table->max * sizeof(AuthItem *));
-	}
+	table->items = array_grow(table->items, table->n, &table->max,
+							  sizeof(AuthItem *));
 	MemoryContextSwitchTo(old_context);
 
 	memmove(&table->items[i + 1], &table->items[i],

@@ -276,13 +276,8 @@ name_lease(NamedLeases *leases, int64 lease)
 {
 	if (lease == 0 || (leases->n > 0 && leases->ids[leases->n - 1] == lease))
 		return;
-	if (leases->n == leases->max)
-	{
-		leases->max = Max(leases->max * 2, 16);
-		leases->ids = leases->ids == NULL ?
-			palloc(leases->max * sizeof(int64)) :
-			repalloc_huge(leases->ids, leases->max * sizeof(int64));
-	}
+	leases->ids = array_grow(leases->ids, leases->n, &leases->max,
+							 sizeof(int64));
 	leases->ids[leases->n++] = lease;
 }
 

@@ -184,4 +184,15 @@ extern Quorum__StoreMeta *meta_decode(const char *meta, uint32 len);
 extern void require_cluster_version(uint32 version);
 extern uint32 meta_encode(const Quorum__StoreMeta *meta, char *buffer);
 
+/* Return an array, which may be NULL, with room for one more than n elements */
+static inline void *
+array_grow(void *array, int n, int *max, Size element)
+{
+	if (n < *max)
+		return array;
+	*max = Max(*max * 2, 16);
+	return array == NULL ? palloc(*max * element) :
+		repalloc_huge(array, *max * element);
+}
+
 #endif							/* PGQ_STORE_ENCODING_H */

@@ -168,16 +168,6 @@ store_export_begin(Relation tree, uint64 cluster_id, const char *version)
 	return copy;
 }
 
-static void *
-grow_list(void *list, size_t n, size_t *max)
-{
-	if (n < *max)
-		return list;
-	*max = Max(*max * 2, 256);
-	return list == NULL ? palloc(*max * sizeof(void *)) :
-		repalloc_huge(list, *max * sizeof(void *));
-}
-
 static void
 fill_header(StoreExport *copy, Quorum__CopyChunk *chunk)
 {
@@ -197,7 +187,7 @@ static void
 fill_auth(StoreExport *copy, Quorum__CopyChunk *chunk)
 {
 	Size		bytes = 0;
-	size_t		max = 0;
+	int			max = 0;
 
 	while (copy->auth_done < copy->nauth && bytes < (Size) store_export_bytes)
 	{
@@ -213,7 +203,8 @@ fill_auth(StoreExport *copy, Quorum__CopyChunk *chunk)
 		auth->name.len = item->key.len;
 		auth->value.data = (uint8_t *) item->value;
 		auth->value.len = item->value_len;
-		chunk->auth = grow_list(chunk->auth, chunk->n_auth, &max);
+		chunk->auth = array_grow(chunk->auth, chunk->n_auth, &max,
+								 sizeof(void *));
 		chunk->auth[chunk->n_auth++] = auth;
 		bytes += auth->name.len + auth->value.len + ITEM_BYTES;
 	}
@@ -226,7 +217,7 @@ typedef struct LeaseFill
 {
 	StoreExport *copy;
 	Quorum__CopyChunk *chunk;
-	size_t		max;
+	int			max;
 	Size		bytes;
 } LeaseFill;
 
@@ -246,7 +237,8 @@ add_lease(const StoreLease *found, void *arg)
 	quorum__copy_lease__init(lease);
 	lease->id = found->id;
 	lease->ttl = found->ttl;
-	chunk->leases = grow_list(chunk->leases, chunk->n_leases, &fill->max);
+	chunk->leases = array_grow(chunk->leases, chunk->n_leases, &fill->max,
+							   sizeof(void *));
 	chunk->leases[chunk->n_leases++] = lease;
 	fill->copy->leases++;
 	fill->bytes += ITEM_BYTES;
@@ -271,7 +263,7 @@ fill_keys(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 	KeyVersion	version;
 	ViewScan   *scan;
 	Size		bytes = 0;
-	size_t		max = 0;
+	int			max = 0;
 
 	memset(&view, 0, sizeof(view));
 	view.tree = tree;
@@ -300,7 +292,8 @@ fill_keys(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 		key->mod_revision = version.revision;
 		key->version = version.version;
 		key->lease = version.lease;
-		chunk->keys = grow_list(chunk->keys, chunk->n_keys, &max);
+		chunk->keys = array_grow(chunk->keys, chunk->n_keys, &max,
+								 sizeof(void *));
 		chunk->keys[chunk->n_keys++] = key;
 		copy->keys++;
 		bytes += version.key_len + version.value_len + ITEM_BYTES;

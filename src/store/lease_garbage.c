@@ -67,15 +67,8 @@ add_removal(Removals *removals, const TreeKey *key)
 {
 	TreeChange *change;
 
-	if (removals->n == removals->max)
-	{
-		removals->max = Max(removals->max * 2, 64);
-		if (removals->changes == NULL)
-			removals->changes = palloc(removals->max * sizeof(TreeChange));
-		else
-			removals->changes = repalloc(removals->changes,
-										 removals->max * sizeof(TreeChange));
-	}
+	removals->changes = array_grow(removals->changes, removals->n,
+								   &removals->max, sizeof(TreeChange));
 	change = &removals->changes[removals->n++];
 	memset(change, 0, sizeof(TreeChange));
 	change->key = *key;

@@ -36,6 +36,7 @@ typedef struct LeaseReader
 	Relation	tree;
 	TreeScan   *scan;
 	uint64		applied;		/* as last read from the meta */
+	bool		fixed;			/* or as given, and not read again */
 	bool		pending;		/* next is the version to continue with */
 	LeaseVersion next;
 } LeaseReader;
@@ -43,7 +44,7 @@ typedef struct LeaseReader
 static bool
 is_published(LeaseReader *reader, uint64 index)
 {
-	if (index > reader->applied)
+	if (index > reader->applied && !reader->fixed)
 	{
 		MetaHead	head;
 
@@ -135,12 +136,6 @@ next_lease(LeaseReader *reader, LeaseVersion *lease)
 }
 
 static void
-end_reader(LeaseReader *reader)
-{
-	tree_scan_end(reader->scan);
-}
-
-static void
 set_store_lease(StoreLease *lease, const LeaseVersion *version)
 {
 	lease->id = version->id;
@@ -159,10 +154,27 @@ store_get_lease(Relation tree, int64 id, StoreLease *lease)
 	begin_reader(&reader, tree, id);
 	found = next_lease(&reader, &version) && version.id == id &&
 		!version.revoked;
-	end_reader(&reader);
+	tree_scan_end(reader.scan);
 	if (found)
 		set_store_lease(lease, &version);
 	return found;
+}
+
+/* Visit the leases, and end the reader.  Returns false if visit has done so. */
+static bool
+visit_leases(LeaseReader *reader, StoreLeaseVisit visit, void *arg)
+{
+	LeaseVersion version;
+	StoreLease	lease;
+	bool		more = true;
+
+	while (more && next_lease(reader, &version))
+	{
+		set_store_lease(&lease, &version);
+		more = version.revoked || visit(&lease, arg);
+	}
+	tree_scan_end(reader->scan);
+	return more;
 }
 
 void
@@ -171,20 +183,9 @@ store_scan_leases(Relation tree, int64 after_id, StoreLeaseVisit visit,
 {
 	uint32		generation = tree_generation(tree);
 	LeaseReader reader;
-	LeaseVersion version;
 
 	begin_reader(&reader, tree, (int64) ((uint64) after_id + 1));
-	while (next_lease(&reader, &version))
-	{
-		StoreLease	lease;
-
-		if (version.revoked)
-			continue;
-		set_store_lease(&lease, &version);
-		if (!visit(&lease, arg))
-			break;
-	}
-	end_reader(&reader);
+	(void) visit_leases(&reader, visit, arg);
 	tree_require_generation(tree, generation);
 }
 
@@ -193,33 +194,12 @@ bool
 store_scan_leases_at(Relation tree, uint64 index, uint64 from,
 					 StoreLeaseVisit visit, void *arg)
 {
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
-	bool		more = true;
-	bool		seen = false;
-	int64		seen_id = 0;
-	TreeKey		seek_key;
-	TreeItem	item;
+	LeaseReader reader;
 
-	lease_tree_key(&seek_key, (int64) from, PG_UINT64_MAX);
-	tree_seek(scan, &seek_key);
-	while (more && tree_next(scan, &item) && item.key.space == SPACE_LEASE)
-	{
-		LeaseVersion version;
-		StoreLease	lease;
-
-		CHECK_FOR_INTERRUPTS();
-		decode_lease(&item, &version);
-		if (version.index > index || (seen && version.id == seen_id))
-			continue;
-		seen = true;
-		seen_id = version.id;
-		if (version.revoked)
-			continue;
-		set_store_lease(&lease, &version);
-		more = visit(&lease, arg);
-	}
-	tree_scan_end(scan);
-	return more;
+	begin_reader(&reader, tree, (int64) from);
+	reader.applied = index;
+	reader.fixed = true;
+	return visit_leases(&reader, visit, arg);
 }
 
 /*

@@ -194,13 +194,8 @@ add_change(Store *store, int64 id, const char *key, uint32 key_len)
 	LeaseChange change;
 	ChangeEdit *edit;
 
-	if (edits->nchanges == edits->max_changes)
-	{
-		edits->max_changes *= 2;
-		edits->changes = repalloc_huge(edits->changes,
-									   (Size) edits->max_changes *
-									   sizeof(ChangeEdit));
-	}
+	edits->changes = array_grow(edits->changes, edits->nchanges,
+								&edits->max_changes, sizeof(ChangeEdit));
 	edits->last_number = edits->last_index == index ? edits->last_number + 1 :
 		0;
 	edits->last_index = index;

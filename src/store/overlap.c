@@ -127,12 +127,8 @@ add_write(Overlap *overlap, Chain *chain, const Etcdserverpb__RequestOp *op)
 	Chain		part = {overlap->nwrites, overlap->nwrites};
 	Write	   *write;
 
-	if (overlap->nwrites == overlap->max_writes)
-	{
-		overlap->max_writes *= 2;
-		overlap->writes = repalloc_huge(overlap->writes,
-										overlap->max_writes * sizeof(Write));
-	}
+	overlap->writes = array_grow(overlap->writes, overlap->nwrites,
+								 &overlap->max_writes, sizeof(Write));
 	write = &overlap->writes[overlap->nwrites++];
 	write->op = op;
 	write->next = NO_WRITE;

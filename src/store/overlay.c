@@ -108,13 +108,6 @@ overlay_reset(Overlay *overlay)
 	overlay->bytes = 0;
 }
 
-static void *
-grow_array(void *array, int *max, size_t element)
-{
-	*max *= 2;
-	return repalloc_huge(array, (Size) *max * element);
-}
-
 static int
 version_order(const void *a, const void *b)
 {
@@ -192,18 +185,16 @@ overlay_add(Overlay *overlay, const KeyVersion *version)
 		key->key_len = version->key_len;
 		key->newest = NULL;
 		slot->key = key;
-		if (overlay->nkeys == overlay->max_keys)
-			overlay->keys = grow_array(overlay->keys, &overlay->max_keys,
-									   sizeof(OverlayKey *));
+		overlay->keys = array_grow(overlay->keys, overlay->nkeys,
+								   &overlay->max_keys, sizeof(OverlayKey *));
 		overlay->keys[overlay->nkeys++] = key;
 	}
 
 	entry->older = slot->key->newest;
 	((OverlayKey *) slot->key)->newest = entry;
-	if (overlay->nversions == overlay->max_versions)
-		overlay->versions = grow_array(overlay->versions,
-									   &overlay->max_versions,
-									   sizeof(OverlayVersion *));
+	overlay->versions = array_grow(overlay->versions, overlay->nversions,
+								   &overlay->max_versions,
+								   sizeof(OverlayVersion *));
 	if (overlay->nversions > 0 &&
 		version_order(&overlay->versions[overlay->nversions - 1], &entry) > 0)
 		overlay->unordered = true;

@@ -589,14 +589,9 @@ first_slice(StoreRangeRead *read, StoreView *view)
 	error = store_validate_range(request);
 	if (error != STORE_OK)
 		return error;
-	read->info.revision = view->current;
-	error = access_check(view->tree, read->caller, &view->head, STORE_READ,
-						 (const char *) request->key.data, request->key.len,
-						 (const char *) request->range_end.data,
-						 request->range_end.len);
-	if (error == STORE_OK)
-		error = read_resolve_revision(view, request->revision, &read->revision);
-	return error;
+	return read_check_range(view, read->caller, request->key,
+							request->range_end, request->revision,
+							&read->revision, &read->info);
 }
 
 StoreError

@@ -122,7 +122,6 @@ typedef struct VisitWatch
 	StoreKvVisit visit;
 	void	   *arg;
 	bool		visited;
-	bool		stopped;
 } VisitWatch;
 
 static bool
@@ -131,20 +130,27 @@ watch_visit(const Mvccpb__KeyValue *kv, void *arg)
 	VisitWatch *watch = arg;
 
 	watch->visited = true;
-	if (watch->visit(kv, watch->arg))
-		return true;
-	watch->stopped = true;
-	return false;
+	return watch->visit(kv, watch->arg);
 }
 
 /*
- * Check the revision of a range request and determine the revision to read at.
- * As in etcd, any revision below 1 means the latest; in a transaction this is
- * different, see view_check_revision().
+ * Check the permission for a range and its revision, and determine the revision
+ * to read at.  As in etcd, any revision below 1 means the latest; in a
+ * transaction this is different, see view_check_revision().
  */
 StoreError
-read_resolve_revision(const StoreView *view, int64 wanted, int64 *revision)
+read_check_range(const StoreView *view, const StoreCaller *caller,
+				 ProtobufCBinaryData key, ProtobufCBinaryData end, int64 wanted,
+				 int64 *revision, StoreRangeInfo *info)
 {
+	StoreError	error = access_check(view->tree, caller, &view->head,
+									 STORE_READ, (const char *) key.data,
+									 key.len, (const char *) end.data, end.len);
+
+	info->revision = view->current;
+	info->compacted_revision = view->compacted;
+	if (error != STORE_OK)
+		return error;
 	if (unlikely(view->corrupt))
 		return STORE_CORRUPT;
 	if (wanted > view->current)
@@ -159,16 +165,11 @@ store_range(Relation tree, const StoreCaller *caller,
 			StoreKvVisit visit, void *arg, StoreRangeInfo *info)
 {
 	StoreError	error = store_validate_range(request);
-	VisitWatch	watch;
+	VisitWatch	watch = {visit, arg, false};
 
 	memset(info, 0, sizeof(*info));
 	if (error != STORE_OK)
 		return error;
-
-	watch.visit = visit;
-	watch.arg = arg;
-	watch.visited = false;
-	watch.stopped = false;
 
 	for (;;)
 	{
@@ -176,14 +177,9 @@ store_range(Relation tree, const StoreCaller *caller,
 		int64		revision;
 
 		read_view(&view, tree);
-		info->revision = view.current;
-		info->compacted_revision = view.compacted;
-		error = access_check(tree, caller, &view.head, STORE_READ,
-							 (const char *) request->key.data, request->key.len,
-							 (const char *) request->range_end.data,
-							 request->range_end.len);
-		if (error == STORE_OK)
-			error = read_resolve_revision(&view, request->revision, &revision);
+		error = read_check_range(&view, caller, request->key,
+								 request->range_end, request->revision,
+								 &revision, info);
 		if (error != STORE_OK)
 			return error;
 
@@ -191,8 +187,7 @@ store_range(Relation tree, const StoreCaller *caller,
 						  &info->count, &info->more);
 		error = read_verify(tree, view.head.generation, revision,
 							&info->compacted_revision);
-		if (error != STORE_COMPACTED || request->revision > 0 ||
-			watch.visited || watch.stopped)
+		if (error != STORE_COMPACTED || request->revision > 0 || watch.visited)
 			return error;
 		CHECK_FOR_INTERRUPTS();
 	}
@@ -217,12 +212,8 @@ store_get(Relation tree, const StoreCaller *caller,
 		bool		exists;
 
 		read_view(&view, tree);
-		info->revision = view.current;
-		info->compacted_revision = view.compacted;
-		error = access_check(tree, caller, &view.head, STORE_READ, key, key_len,
-							 NULL, 0);
-		if (error == STORE_OK)
-			error = read_resolve_revision(&view, revision, &at);
+		error = read_check_range(&view, caller, bytes_of(key, key_len),
+								 bytes_of(NULL, 0), revision, &at, info);
 		if (error != STORE_OK)
 			return error;
 

@@ -34,8 +34,11 @@ extern StoreError read_check_txn_access(Relation tree,
 /* range_slices.c: a copy in the current memory context */
 extern StoreCaller *caller_copy(const StoreCaller *caller);
 
-extern StoreError read_resolve_revision(const StoreView *view, int64 wanted,
-										int64 *revision);
+extern StoreError read_check_range(const StoreView *view,
+								   const StoreCaller *caller,
+								   ProtobufCBinaryData key,
+								   ProtobufCBinaryData end, int64 wanted,
+								   int64 *revision, StoreRangeInfo *info);
 extern StoreError read_verify(Relation tree, uint32 generation, int64 revision,
 							  int64 *compacted);
 extern int64 read_lowest_revision(const Etcdserverpb__TxnRequest *txn,

@@ -93,12 +93,8 @@ add_condition(StoreTrial *trial, const void *key, size_t len,
 	compare->key = bytes_copy(key, len);
 	if (range_end != NULL)
 		compare->range_end = bytes_copy(range_end->data, range_end->len);
-	if (trial->nconditions == trial->max_conditions)
-	{
-		trial->max_conditions *= 2;
-		trial->conditions = repalloc(trial->conditions, trial->max_conditions *
-									 sizeof(Etcdserverpb__Compare *));
-	}
+	trial->conditions = array_grow(trial->conditions, trial->nconditions,
+								   &trial->max_conditions, sizeof(void *));
 	trial->conditions[trial->nconditions++] = compare;
 	MemoryContextSwitchTo(old_context);
 	return compare;
@@ -693,9 +689,8 @@ store_trial_range_at(StoreTrial *trial, Relation tree,
 
 	read_view(&view, tree);
 	memset(info, 0, sizeof(*info));
-	info->revision = view.current;
-	info->compacted_revision = view.compacted;
-	error = read_resolve_revision(&view, request->revision, &view.tree_latest);
+	error = read_check_range(&view, NULL, request->key, request->range_end,
+							 request->revision, &view.tree_latest, info);
 	if (error != STORE_OK)
 		return error;
 

@@ -314,12 +314,8 @@ choose_path(TxnRun *run, const Etcdserverpb__TxnRequest *request)
 	for (i = 0; succeeded && i < request->n_compare; i++)
 		succeeded = evaluate_compare(run, request->compare[i]);
 
-	if (path->n == path->max)
-	{
-		path->max *= 2;
-		path->succeeded = repalloc_huge(path->succeeded,
-										path->max * sizeof(bool));
-	}
+	path->succeeded = array_grow(path->succeeded, path->n, &path->max,
+								 sizeof(bool));
 	path->succeeded[path->n++] = succeeded;
 
 	branch_of(request, succeeded, &ops, &nops);

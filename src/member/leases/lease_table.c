@@ -303,8 +303,11 @@ static void
 note_change(int64 id, bool checkpoint)
 {
 	Lessor	   *lessor = worker->lessor;
-	Change	   *change = MemoryContextAlloc(lessor->context, sizeof(Change));
+	Change	   *change;
 
+	if (id == 0)
+		return;
+	change = MemoryContextAlloc(lessor->context, sizeof(Change));
 	change->index = lessor->noted;
 	change->id = id;
 	dlist_push_tail(&lessor->changes, &change->node);
