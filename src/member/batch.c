@@ -308,7 +308,7 @@ batch_take(const char *bytes, uint32 len)
 	for (i = 0; i < batch->n_questions; i++)
 		questions_take(head.from, batch->questions[i]);
 	for (i = 0; i < batch->n_answers; i++)
-		questions_take_answer(batch->answers[i]);
+		questions_take_answer(head.from, batch->answers[i]);
 	if (batch->n_members > 0)
 		membership_take_members(batch);
 	if (batch->refused_claim != 0)

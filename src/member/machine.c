@@ -102,6 +102,7 @@ begin(MemoryContext context, MemoryContext turn)
 
 	/* membership/ */
 	membership_create();
+	reconfigure_create();
 	catchup_create();
 
 	/* leases/ */

@@ -11,7 +11,9 @@
  * The same request can arrive again, with the same random number, from the
  * same member or at the next leader.  The number is stored in the record that
  * was changed, and an added member has it as its id.  So the leader recognizes
- * a request that was carried out before, and does nothing twice.
+ * a request that was carried out before, and does nothing twice.  It also
+ * remembers the numbers that it has refused last, since the first answer may
+ * still be on its way when it could grant the request.
  *
  * Like etcd's strict reconfiguration check, the leader refuses a change after
  * which the members that it hears from would not be a majority.  When a member
@@ -53,6 +55,21 @@
  * leader's log.
  */
 #define PROMOTE_PERCENT			90
+
+#define REFUSALS_KEPT			64
+
+typedef struct Reconfigure
+{
+	uint32		nrefused;		/* so far; the last ones are kept */
+	uint64		numbers[REFUSALS_KEPT];
+	StoreError	errors[REFUSALS_KEPT];
+} Reconfigure;
+
+void
+reconfigure_create(void)
+{
+	worker->reconfigure = palloc0(sizeof(Reconfigure));
+}
 
 /* ---------- what the leader sees ---------- */
 
@@ -397,6 +414,17 @@ give(StoreError error, uint64 id, char **answer, uint32 *len)
 	return QUESTION_ANSWERED;
 }
 
+static QuestionVerdict
+refuse(const Quorum__MemberRequest *request, StoreError error, char **answer,
+	   uint32 *len)
+{
+	int			i = worker->reconfigure->nrefused++ % REFUSALS_KEPT;
+
+	worker->reconfigure->numbers[i] = request->number;
+	worker->reconfigure->errors[i] = error;
+	return give(error, 0, answer, len);
+}
+
 /*
  * Transfer the leadership.  The answer only says that the transfer has
  * started.  The session that has asked for it waits until the leader has
@@ -482,7 +510,7 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 	else
 		error = store_check_admin(worker->tree_rel, &caller);
 	if (error != STORE_OK)
-		return give(error, 0, answer, len);
+		return refuse(request, error, answer, len);
 	members = store_read_members(worker->tree_rel);
 	target = find_target(members, request);
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__MOVE_LEADER)
@@ -493,8 +521,11 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 		store_find_member_change(worker->tree_rel, request->number);
 	if (done != NULL)
 		return give(STORE_OK, done->id, answer, len);
+	for (int i = 0; i < REFUSALS_KEPT; i++)
+		if (worker->reconfigure->numbers[i] == request->number)
+			return give(worker->reconfigure->errors[i], 0, answer, len);
 	if (target == NULL && request->kind != QUORUM__MEMBER_REQUEST__KIND__ADD)
-		return give(STORE_MEMBER_NOT_FOUND, 0, answer, len);
+		return refuse(request, STORE_MEMBER_NOT_FOUND, answer, len);
 
 	switch (request->kind)
 	{
@@ -517,8 +548,10 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = STORE_INVALID_REQUEST;
 			break;
 	}
-	if (error != STORE_OK || change == NULL)
-		return give(error, 0, answer, len);
+	if (error != STORE_OK)
+		return refuse(request, error, answer, len);
+	if (change == NULL)
+		return give(STORE_OK, 0, answer, len);
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__REMOVE &&
 		target->id == worker->meta.member_id && hand_over_first(question))
 		return QUESTION_WAITS;

@@ -16,6 +16,8 @@
 #include "member/links/peers.h"
 #include "member/requests/questions.h"
 
+extern void reconfigure_create(void);
+
 /* On the leader: is this member connected, and was it heard from recently? */
 extern bool reconfigure_peer_active(Peer *peer);
 extern bool reconfigure_keeps_quorum(const Quorum__MemberChange *wire);

@@ -86,7 +86,7 @@ give_answer(uint64 to, uint64 number, Quorum__Answer__Outcome outcome,
 	answer->payload.data = (uint8_t *) bytes;
 	answer->payload.len = len;
 	if (to == worker->meta.member_id)
-		questions_take_answer(answer);
+		questions_take_answer(to, answer);
 	else if ((peer = peers_find(to)) != NULL)
 		peers_queue_answer(peer, answer);
 }
@@ -322,10 +322,26 @@ questions_ask_self(QuestionKind kind, const char *payload, uint32 len,
 }
 
 /*
+ * Only the present leader's answer about a change of the membership counts.  It
+ * is asked again, and may grant what an earlier one has refused.
+ */
+static bool
+is_overtaken(uint64 from, uint64 number)
+{
+	const RequestSlot *slot = slot_of(number);
+	struct raft_status status;
+
+	if (slot == NULL || slot->head.question != QUESTION_MEMBER_CHANGE)
+		return false;
+	raft_status(worker->raft, &status);
+	return from != status.leader;
+}
+
+/*
  * questions_take_answer() -- receive the answer to a question.
  */
 void
-questions_take_answer(const Quorum__Answer *answer)
+questions_take_answer(uint64 from, const Quorum__Answer *answer)
 {
 	bool		answered = answer->outcome == QUORUM__ANSWER__OUTCOME__ANSWERED;
 	dlist_mutable_iter iter;
@@ -340,7 +356,7 @@ questions_take_answer(const Quorum__Answer *answer)
 				own_end(own, answered ? &answer->payload : NULL);
 		}
 	}
-	else if (answered)
+	else if (answered && !is_overtaken(from, answer->number))
 		requests_complete(answer->number, MEMBER_CALL_DONE,
 						  (char *) answer->payload.data, answer->payload.len);
 	else if (answer->outcome == QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND)

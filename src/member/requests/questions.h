@@ -80,7 +80,7 @@ extern void questions_ask_self(QuestionKind kind, const char *payload,
 							   void *arg);
 
 extern void questions_take(uint64 from, const Quorum__Question *question);
-extern void questions_take_answer(const Quorum__Answer *answer);
+extern void questions_take_answer(uint64 from, const Quorum__Answer *answer);
 extern bool questions_is_of_gateway(const Question *question);
 extern void questions_run(void);
 

@@ -183,6 +183,7 @@ typedef struct Worker
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
 	struct Membership *membership;
+	struct Reconfigure *reconfigure;
 	struct Catchup *catchup;
 
 	/* leases/ */
