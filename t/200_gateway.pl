@@ -260,6 +260,7 @@ subtest 'HTTP/1.1: connections' => sub {
 	my $chunked = "POST /v3/kv/range HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
 	for my $case (
 		[ 200, 'lines that end with LF alone',  "POST /v3/kv/range HTTP/1.1\nContent-Length: " . length($get_foo) . "\n\n$get_foo" ],
+		[ 200, 'the same without headers',      "GET /version HTTP/1.0\n\n" ],
 		[ 200, 'empty headers',                 "GET /version HTTP/1.1\r\nA:\r\nB: \r\n\r\n" ],
 		[ 200, 'an absolute URL',               "GET http://host:1/version HTTP/1.1\r\n\r\n" ],
 		[ 200, 'a chunk extension and trailer', $chunked . sprintf("%x;a=b\r\n%s\r\n0\r\nA: b\r\n\r\n", length($get_foo), $get_foo) ],

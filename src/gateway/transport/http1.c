@@ -95,20 +95,6 @@ set_timer(Conn *conn, int ms)
 	timer_set(&conn->timer, clock_plus_ms(gateway_now, ms), timer_fires);
 }
 
-/*
- * Scripts often end the lines of a head with LF alone, and etcd accepts that.
- * In a body it would let a proxy see other requests than we do.
- */
-static void
-accept_bare_lf(llhttp_t *parser, bool accept)
-{
-#if LLHTTP_VERSION_MAJOR >= 9
-	llhttp_set_lenient_optional_cr_before_lf(parser, accept);
-#else
-	llhttp_set_lenient_headers(parser, accept);
-#endif
-}
-
 static int
 on_begin(llhttp_t *parser)
 {
@@ -125,7 +111,6 @@ on_begin(llhttp_t *parser)
 	http1->chunked = false;
 	http1->chunk_left = 0;
 	handshake_reset(conn, &http1->handshake);
-	accept_bare_lf(parser, true);
 	set_timer(conn, HEAD_MS);
 	return 0;
 }
@@ -140,12 +125,6 @@ on_text(llhttp_t *parser, const char *at, size_t len)
 	if (http1->head_complete)
 		return 0;				/* a trailer after the body; ignored */
 
-	/* llhttp 8 leaves this check out while it accepts LF alone */
-	for (size_t i = 0; i < len; i++)
-	{
-		if (((uint8) at[i] < ' ' && at[i] != '\t') || at[i] == 0x7f)
-			return -1;
-	}
 	if (http1->text_len + len > HEADERS_MAX_BYTES)
 		http1->stream->head_too_large = true;
 	if (http1->stream->head_too_large || len == 0)
@@ -281,7 +260,6 @@ on_head_complete(llhttp_t *parser)
 	Stream	   *stream = http1->stream;
 	const char *method = llhttp_method_name(parser->method);
 
-	accept_bare_lf(parser, false);
 	http1->framing = 0;
 	http1->head_complete = true;
 	http1->keep_alive = llhttp_should_keep_alive(parser) &&
@@ -390,6 +368,7 @@ http1_next_request(Conn *conn)
 	http1->rest = NULL;
 	http1->rest_len = 0;
 	http1->framing = 0;
+	http1->after_cr = false;
 	llhttp_reset(&http1->parser);
 	conn_read_on(conn);
 	if (rest != NULL)
@@ -473,6 +452,38 @@ become_websocket(Conn *conn, const uint8 *data, size_t len)
 		(void) conn->protocol->feed(conn, data, len);
 }
 
+/*
+ * Scripts often end the lines of a head with LF alone, and etcd accepts that.
+ * So the CR is supplied here: llhttp's lenient modes accept more, and differ
+ * between its versions.
+ */
+static llhttp_errno_t
+execute(Http1 *http1, const char *data, size_t len)
+{
+	const char *end = data + len;
+	bool		after_cr = http1->after_cr;
+
+	http1->after_cr = end[-1] == '\r';
+	while (http1->stream == NULL || !http1->head_complete)
+	{
+		const char *lf = memchr(data, '\n', end - data);
+		llhttp_errno_t result;
+
+		if (lf == NULL)
+			break;
+		result = llhttp_execute(&http1->parser, data, lf - data);
+		if (result == HPE_OK && !(lf > data ? lf[-1] == '\r' : after_cr))
+			result = llhttp_execute(&http1->parser, "\r", 1);
+		if (result == HPE_OK)
+			result = llhttp_execute(&http1->parser, lf, 1);
+		if (result != HPE_OK)
+			return result;
+		data = lf + 1;
+		after_cr = false;
+	}
+	return llhttp_execute(&http1->parser, data, end - data);
+}
+
 static void
 parse(Conn *conn, const uint8 *data, size_t len)
 {
@@ -483,7 +494,7 @@ parse(Conn *conn, const uint8 *data, size_t len)
 	if (len == 0 || conn->state != CONN_OPEN)
 		return;
 	http1->framing += len;
-	result = llhttp_execute(&http1->parser, (const char *) data, len);
+	result = execute(http1, (const char *) data, len);
 	if (result == HPE_PAUSED || result == HPE_PAUSED_UPGRADE)
 		rest = (const uint8 *) llhttp_get_error_pos(&http1->parser);
 	len -= rest - data;

@@ -33,6 +33,7 @@ typedef struct Http1
 	uint32		text_len;
 	uint32		text_size;
 	size_t		framing;		/* bytes since the last that were of a body */
+	bool		after_cr;		/* the last byte that was parsed is CR */
 	bool		head_complete;
 	bool		expects_continue;
 	bool		complete;		/* the request has been read completely */
