@@ -70,6 +70,8 @@ hand_over_if_unfit(ClockTime now)
 {
 	uint64		successor;
 
+	if (certificates_problem()[0] == '\0')
+		worker->yielded_at = 0;
 	if (worker->role != MEMBER_LEADER || !must_hand_over(now) ||
 		(successor = peers_successor()) == 0)
 		return;
