@@ -26,7 +26,7 @@ static bool
 bulk_begin(void)
 {
 	ntxns = (int) sim_spread(2, 15);
-	return sim.calm || sim_one_in(6);
+	return sim_one_in(6);
 }
 
 static void

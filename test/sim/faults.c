@@ -23,6 +23,9 @@
 #include "server.h"
 #include "settings/settings.h"
 
+/* A step of a long apply; more than a real one, so that there are fewer */
+#define LONG_STEP		(10 * MS)
+
 typedef struct Fault
 {
 	const char *name;
@@ -128,6 +131,12 @@ change_speed(SimServer *server)
 }
 
 static void
+hold_applies(SimServer *server)
+{
+	server->held_until = sim.now + sim_between(100 * MS, 5 * SECOND);
+}
+
+static void
 lock_relations(SimServer *server)
 {
 	server->locked_until = sim.now + choose_duration();
@@ -172,7 +181,9 @@ back_up_or_restore(SimServer *server)
 	}
 }
 
+/* Calm runs have only the first */
 static const Fault kinds[] = {
+	{"fault: long applies", hold_applies},
 	{"fault: crash", crash},
 	{"fault: crash of all servers", crash_all},
 	{"fault: error of the worker", raft_worker_fail},
@@ -248,31 +259,31 @@ fault_point(const char *name)
 bool
 fault_wanted(const char *name)
 {
-	if (strcmp(name, "hold_apply") == 0)
+	if (strcmp(name, "hold_apply") != 0)
+		return strcmp(name, "one_round") == 0 && sim_one_in(one_round_one_in);
+	if (sim.now >= sim.server->held_until || sim.checking)
 		return !sim.healed && sim_one_in(hold_apply_one_in);
-	return strcmp(name, "one_round") == 0 && sim_one_in(one_round_one_in);
+	sim_work(LONG_STEP);
+	return true;
 }
 
 void
 faults_begin(void)
 {
+	interval = sim.calm ? 2 * SECOND : sim_spread(SECOND, 10 * SECOND);
+	sim_after(sim_between(1, 2 * interval), strike_repeatedly, NULL);
+	total_weight = weights[0] = sim.calm ? 1 : sim_swarm(4, 30);
 	if (sim.calm)
-	{
-		for (int i = 0; i < sim.nservers; i++)
-			sim.servers[i].work_time = sim_spread(100, 2 * MS);
 		return;
-	}
-	for (size_t i = 0; i < lengthof(kinds); i++)
+	for (size_t i = 1; i < lengthof(kinds); i++)
 	{
 		weights[i] = sim_swarm(1, 10);
 		total_weight += weights[i];
 	}
-	interval = sim_spread(SECOND, 10 * SECOND);
 	after_promise_one_in = sim_swarm(10, 100);
 	at_point_one_in = sim_swarm(100, 2000);
 	hold_apply_one_in = sim_swarm(2, 20);
 	one_round_one_in = sim_swarm(1, 10);
-	sim_after(sim_between(1, 2 * interval), strike_repeatedly, NULL);
 }
 
 /* What lasts for a time ends by itself */

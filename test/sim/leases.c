@@ -243,7 +243,10 @@ revoke_lease(Lease *lease)
 static void
 plan_renewal(Lease *lease)
 {
-	lease->renew_at = sim.now + lease->ttl * sim_between(100, 1100) * MS;
+	if (sim_one_in(4))
+		lease->renew_at = sim.now + lease->ttl * SECOND + sim_spread(MS, 300 * MS);
+	else
+		lease->renew_at = sim.now + lease->ttl * sim_between(100, 1000) * MS;
 }
 
 static void
@@ -267,8 +270,11 @@ begin_lease(void)
 static void
 tend_lease(Lease *lease)
 {
+	ClockTime	at = lease->renew_at;
 	bool		kept = false;
 
+	lease->renew_at += SECOND;	/* in case this server crashes */
+	sim_sleep(Max(at - sim.now, 0));
 	plan_renewal(lease);
 	if (sim_one_in(20))
 		revoke_lease(lease);
@@ -288,7 +294,7 @@ leases_step(void *arg)
 		return false;
 	foreach(cell, held)
 	{
-		if (((Lease *) lfirst(cell))->renew_at > sim.now)
+		if (((Lease *) lfirst(cell))->renew_at > sim.now + 400 * MS)
 			continue;
 		tend_lease(lfirst(cell));
 		return true;

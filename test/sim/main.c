@@ -108,7 +108,7 @@ print_counts(void)
 	qsort(report->counts, REPORT_MAX_COUNTS, sizeof(Count), compare_counts);
 	for (int i = 0; i < REPORT_MAX_COUNTS; i++)
 		if (report->counts[i].literal != NULL)
-			printf("%10" INT64_MODIFIER "u %s\n", report->counts[i].times,
+			printf("%10llu %s\n", (unsigned long long) report->counts[i].times,
 				   report->counts[i].literal);
 }
 

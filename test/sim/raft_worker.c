@@ -102,6 +102,19 @@ __wrap_publish_revision(int64 revision, KeyGroups changed)
 	__real_publish_revision(revision, changed);
 }
 
+extern enum raft_rc __real_raft_persisted(struct raft *raft, raft_seq seq);
+extern enum raft_rc __wrap_raft_persisted(struct raft *raft, raft_seq seq);
+
+/* This would do harm only if a quorum crashed at the same moment */
+enum raft_rc
+__wrap_raft_persisted(struct raft *raft, raft_seq seq)
+{
+	sim_check(seq < worker->seq_written ||
+			  worker->lsn_written <= sim.server->disk->flushed,
+			  "a write that is not flushed counts as durable");
+	return __real_raft_persisted(raft, seq);
+}
+
 static uint64
 last_index(void)
 {

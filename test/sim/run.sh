@@ -42,6 +42,5 @@ ${SIM_PREFIX:-} "$bin/postgres" --single -D "$data" -c shared_preload_libraries=
 CREATE FUNCTION pg_temp.simulate(int8, int8, text) RETURNS void LANGUAGE C AS '$library', 'simulate'
 SELECT pg_temp.simulate($first, $last, '$options')
 SQL
-	awk '/^(backend> |PostgreSQL stand-alone|\t|$)/ {next}
-		{print; fflush(); last = $0}
-		END {exit last !~ /^[1-9][0-9]* passed, 0 failed$/}'
+	perl -ne 'BEGIN { $| = 1 } next if /^(backend> |PostgreSQL stand-alone|\t|$)/; print; $last = $_;
+		END { exit($last !~ /^[1-9]\d* passed, 0 failed$/) }'

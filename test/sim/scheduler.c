@@ -120,7 +120,8 @@ suspend(void)
 {
 	SimServer  *server = sim.server;
 
-	sim_check(!sim.checking, "time passes in a check");
+	sim_check(!sim.checking,
+			  "a check, or a turn that nothing has asked for, has to wait");
 	coroutine_pause(sim.process->coroutine);
 	sim_enter(server);
 }

@@ -50,6 +50,7 @@ typedef struct SimServer
 	ClockTime	clock_offset;	/* clock_now() minus sim.now */
 	ClockTime	work_time;		/* for reading a page or an item */
 	ClockTime	paused_until;	/* none of its processes runs until then */
+	ClockTime	held_until;		/* a batch that it applies lasts until then */
 	ClockTime	locked_until;	/* a session has locked its relations */
 
 	struct SimDisk *disk;
@@ -62,7 +63,7 @@ typedef struct Sim
 	MemoryContext memory;		/* deleted at the end of the run */
 	ClockTime	now;			/* since the run began */
 	uint64		steps;			/* events so far */
-	bool		calm;			/* a run without faults, but with slow work */
+	bool		calm;			/* a run without faults, but with long applies */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
 	bool		checking;		/* a check reads a store, which takes no time */

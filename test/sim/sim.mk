@@ -10,7 +10,7 @@ SIM_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard test/sim/*.c)))
 # The library has all objects of the extension.  Of two functions with one name
 # the first counts, which is the simulator's.
 SIM_LINK = $(CC) $(CFLAGS) -shared $(SIM_OBJS) $(PLANTED) $(OBJS) $(LDFLAGS) $(SHLIB_LINK) \
-	-Wl,--allow-multiple-definition,--wrap=tree_next,--wrap=publish_revision
+	-Wl,--allow-multiple-definition,--wrap=tree_next,--wrap=publish_revision,--wrap=raft_persisted
 
 sim: build/sim/sim.so
 
