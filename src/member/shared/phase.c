@@ -44,6 +44,7 @@ phase_enter(Phase phase)
 		   phase == worker->last_phase);
 	worker->last_phase = worker->phase;
 	worker->phase = phase;
+	worker_again();				/* for the requests that wait in the queue */
 }
 
 void

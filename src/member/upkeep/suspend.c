@@ -273,7 +273,6 @@ resume(ClockTime now)
 	worker->suspension->reason[0] = '\0';
 	worker->disk = DISK_FINE;
 	tell_all(now);
-	worker_again();
 	ereport(LOG, (errmsg("disk has room again: member takes part")));
 }
 
