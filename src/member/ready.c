@@ -90,6 +90,8 @@ write_log(const struct raft_ready *rd)
 		rd->vote != worker->meta.vote;
 	XLogRecPtr	lsn = InvalidXLogRecPtr;
 
+	if (rd->term != worker->meta.term)
+		worker_again();			/* requests are tried again in a new term */
 	worker->meta.term = rd->term;
 	worker->meta.vote = rd->vote;
 
