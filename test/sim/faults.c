@@ -34,6 +34,7 @@ typedef struct Fault
 
 static ClockTime interval;
 static int	after_promise_one_in;
+static int	after_renewal_one_in;
 static int	at_point_one_in;
 static int	one_round_one_in;
 static int	hold_apply_one_in;
@@ -238,6 +239,20 @@ faults_after_promise(void)
 }
 
 static void
+crash_leader(void *arg)
+{
+	if (!sim.healed && server_leader() != NULL)
+		crash(server_leader());
+}
+
+void
+faults_after_renewal(void)
+{
+	if (sim_one_in(after_renewal_one_in))
+		sim_after(0, crash_leader, NULL);
+}
+
+static void
 fail_worker(void *arg)
 {
 	if (!sim.healed && ((SimServer *) arg)->up)
@@ -281,6 +296,7 @@ faults_begin(void)
 		total_weight += weights[i];
 	}
 	after_promise_one_in = sim_swarm(10, 100);
+	after_renewal_one_in = sim_one_in(4) ? (int) sim_between(3, 10) : 0;
 	at_point_one_in = sim_swarm(100, 2000);
 	hold_apply_one_in = sim_swarm(2, 20);
 	one_round_one_in = sim_swarm(1, 10);

@@ -19,4 +19,7 @@ extern void faults_heal(void);
 /* A client has just been promised something: the best moment for a fault */
 extern void faults_after_promise(void);
 
+/* The same for a promise that only the leader knows to be committed */
+extern void faults_after_renewal(void);
+
 #endif							/* PGQ_SIM_FAULTS_H */

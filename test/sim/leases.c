@@ -148,6 +148,7 @@ renew(Lease *lease)
 	if (ttl > 0)
 	{
 		promise(lease, sent, ttl);
+		faults_after_renewal();
 		sim_count("leases renewed");
 	}
 	else if (ttl == 0)
