@@ -140,8 +140,10 @@ take_time(void)
 		sim_work(sim.server->work_time);
 }
 
+/* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern bool __real_tree_next(TreeScan *scan, TreeItem *item);
 extern bool __wrap_tree_next(TreeScan *scan, TreeItem *item);
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 bool
 __wrap_tree_next(TreeScan *scan, TreeItem *item)

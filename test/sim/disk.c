@@ -39,8 +39,8 @@ typedef struct PageChange
 /* The record that is being made */
 static struct
 {
-	Buffer		buffer;
 	const char *fragments;		/* NULL: an image */
+	Buffer		buffer;
 	uint16		size;
 }			registered[PAGELOG_MAX_PAGES];
 static int	nregistered;

@@ -191,7 +191,7 @@ history_check_read(char letter, int64 revision)
 				  "a read at revision " INT64_FORMAT " has found \"%s\" of "
 				  INT64_FORMAT, revision, change->key, change->revision);
 	}
-	for (int i = letter; i <= (letter == 0 ? 255 : letter); i++)
+	for (int i = (uint8) letter; i <= (letter == 0 ? 255 : (uint8) letter); i++)
 		count += count_keys(i, revision);
 	sim_check(list_length(found) == count,
 			  "a read at revision " INT64_FORMAT " has found %d of %d keys",

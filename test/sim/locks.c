@@ -77,6 +77,9 @@ locks_begin(void)
 static Place *
 find_place(const Queue *queue, int64 token)
 {
+	/* a reader can see a revision before the worker has announced it */
+	if (token > history_revision())
+		history_look();
 	for (int i = list_length(queue->places) - 1; i >= 0; i--)
 		if (((Place *) list_nth(queue->places, i))->token == token)
 			return list_nth(queue->places, i);

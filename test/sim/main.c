@@ -37,7 +37,7 @@
 /* One of so many seeds is run twice */
 #define REPEAT_EVERY		16
 
-PGDLLEXPORT void _PG_init(void);
+PGDLLEXPORT void _PG_init(void);	/* NOLINT(bugprone-reserved-identifier) */
 
 PG_FUNCTION_INFO_V1(simulate);
 

@@ -408,7 +408,7 @@ refuse(Outgoing *out, const PeerError *refusal)
 static void
 receive_from(Outgoing *out, NetworkDeliver deliver)
 {
-	while (out->first != out->flying)
+	while (out->first != NULL && out->first != out->flying)
 	{
 		Message    *message = out->first;
 		const PeerError *refusal;

@@ -150,7 +150,7 @@ start_clone(const SimServer *original)
 {
 	sim_trace("operator starts a clone of %s", original->name);
 	sim_count("clones started");
-	strcpy(CLONE->name, original->name);
+	strlcpy(CLONE->name, original->name, sizeof(CLONE->name));
 	CLONE->initial_cluster = original->initial_cluster;
 	CLONE->initial_cluster_state = original->initial_cluster_state;
 	CLONE->disk = disk_copy(original->disk);
@@ -289,7 +289,7 @@ bring_in(SimServer *server, const Record *record, uint64 index)
 		start_new(server);
 	else if (record->id == 0)
 		ask(QUORUM__MEMBER_REQUEST__KIND__ADD, server, 0);
-	else if (server->worker == NULL)
+	else if (status == NULL || server->worker == NULL)
 		return true;
 	else if (status->role == MEMBER_QUARANTINED)
 	{

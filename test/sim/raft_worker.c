@@ -91,8 +91,10 @@ raft_worker_note_output(void)
 	committed = Max(committed, status.commit);
 }
 
+/* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern void __real_publish_revision(int64 revision, KeyGroups changed);
 extern void __wrap_publish_revision(int64 revision, KeyGroups changed);
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 /* The history has each revision before any client hears of it */
 void
@@ -102,8 +104,10 @@ __wrap_publish_revision(int64 revision, KeyGroups changed)
 	__real_publish_revision(revision, changed);
 }
 
+/* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern enum raft_rc __real_raft_persisted(struct raft *raft, raft_seq seq);
 extern enum raft_rc __wrap_raft_persisted(struct raft *raft, raft_seq seq);
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 /* This would do harm only if a quorum crashed at the same moment */
 enum raft_rc

@@ -33,9 +33,9 @@ typedef struct Watch
 	/* where it is served; with a crash it is free for another server */
 	SimServer  *server;
 	int			starts;
+	bool		resting;
 	HubWatch   *in_hub;			/* NULL: it reads by itself */
 	WatchCursor cursor;
-	bool		resting;
 } Watch;
 
 /* The process that serves the watches of a server */
