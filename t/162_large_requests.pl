@@ -60,9 +60,11 @@ for my $leader (1, 3)
 		# The queue of n1 has 16 MB, and that of n3 has 4.
 		my $size   = ($leader == $member ? 5 : $leader == 1 ? 60 : 6) * $mb + $leader + $member;
 		my $before = $sent->($member, $leader) if $member != $leader;
+		my $term   = $cluster->sql($member, 'SELECT term FROM quorum.status');
 		$cluster->sql($member, $put->($size));
+		my $terms = 1 + $cluster->sql($member, 'SELECT term FROM quorum.status') - $term;
 		is($lengths->(), "$size $size $size", "a put of $size bytes through n$member while n$leader leads");
-		cmp_ok($sent->($member, $leader) - $before, '<', 1.5 * $size, '... is sent to the leader once') if $member != $leader;
+		cmp_ok($sent->($member, $leader) - $before, '<', ($terms + 0.5) * $size, '... is sent to the leader once in a term') if $member != $leader;
 	}
 }
 my $grpc = Grpc->new($cluster->endpoint(2));

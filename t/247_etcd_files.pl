@@ -22,12 +22,12 @@ my $folder  = PostgreSQL::Test::Utils::tempdir();
 my $restore = "$FindBin::RealBin/../scripts/restore";
 my $json    = JSON::XS->new->canonical;
 
-# Events since a revision, as one line a change
+# Events since a revision, as one line a change, up to the one that puts this value
 sub events
 {
-	my ($endpoints, $from, @login) = @_;
+	my ($endpoints, $from, $last, @login) = @_;
 	my $run = Etcd::etcdctl_start($endpoints, @login, 'watch', '', '--prefix', "--rev=$from");
-	$run->{run}->pump until $run->{out} =~ /the-end\n\n?$/ || !$run->{run}->pumpable;
+	$run->{run}->pump until $run->{out} =~ /^the-end\n$last\n/m || !$run->{run}->pumpable;
 	Etcd::etcdctl_stop($run);
 	return $run->{out};
 }
@@ -51,7 +51,7 @@ is($status->{totalSize}, (-s $saved) - 32, 'and the size');
 my $etcd = Etcd->new(snapshot => $saved)->start;
 same_history("Debian's etcd", $etcd->endpoints, $cluster->endpoint($one), \@revisions);
 is(contents($etcd->endpoints, $compacted - 1), 'required revision has been compacted', 'it is compacted there too');
-is(events($etcd->endpoints, $compacted + 1), events($cluster->endpoint($one), $compacted + 1), 'watches get the same events');
+is(events($etcd->endpoints, $compacted + 1, 'the-end'), events($cluster->endpoint($one), $compacted + 1, 'the-end'), 'watches get the same events');
 is(scalar(() = etcdctl($etcd->endpoints, 'lease', 'list')->{out} =~ /^[0-9a-f]{16}$/mg), 500, 'it has the leases');
 my ($lease, $ttl, $attached) = split(/\|/, $cluster->sql($one, 'SELECT id, extract(epoch FROM granted)::int, keys FROM quorum.leases ORDER BY keys DESC LIMIT 1'));
 my $told = $json->decode(etcdctl($etcd->endpoints, 'lease', 'timetolive', sprintf('%016x', $lease), '--keys', '-w', 'json')->{out});
@@ -71,7 +71,7 @@ is(($cluster->sql_error($one, "SELECT quorum.export(format => 'none')"))[0], '22
 
 etcdctl($etcd->endpoints, 'put', 'from/etcd', $_) for 1 .. 20;
 etcdctl($etcd->endpoints, 'del', 'the-end');
-etcdctl($etcd->endpoints, 'put', 'the-end', 'the-end');
+etcdctl($etcd->endpoints, 'put', 'the-end', 'again');
 etcdctl($etcd->endpoints, 'user', 'add', 'bob:of-bob');
 etcdctl($etcd->endpoints, 'user', 'grant-role', 'bob', 'reader');
 etcdctl($etcd->endpoints, 'auth', 'enable');
@@ -86,7 +86,7 @@ my $newest = $revision + 22;
 like(output_of($restore, $from_etcd, $target->conninfo($t)), qr/the store is at revision $newest$/, 'it is imported, with its revisions');
 $target->sql($_, 'SELECT quorum.read_barrier()') for $target->members;
 same_history('this store', $target->endpoint($t), $etcd->endpoints, [ @revisions, $newest - 5 ], @root);
-is(events($target->endpoint($t), $compacted + 1, @root), events($etcd->endpoints, $compacted + 1, @root), 'watches get the same events');
+is(events($target->endpoint($t), $compacted + 1, 'again', @root), events($etcd->endpoints, $compacted + 1, 'again', @root), 'watches get the same events');
 is($target->sql($t, 'SELECT count(*), sum(keys) FROM quorum.leases'), $cluster->sql($one, 'SELECT count(*), sum(keys) FROM quorum.leases'), 'it has the leases');
 is(etcdctl($target->endpoint($t), "--user=$_:of-$_", 'get', 'k/399')->{code}, 0, "$_ logs in with the password from etcd") for qw(alice bob root);
 like(etcdctl($target->endpoint($t), '--user=bob:other', 'get', 'k/399')->{err}, qr/invalid user ID or password/, 'and with no other');
