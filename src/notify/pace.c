@@ -24,12 +24,14 @@
  * A listener that is inside a transaction does not read, and the queue's tail
  * stays where that listener is.  It must not delay the others.  So the wait
  * has a limit.  After it, batches are sent without regard to the tail, until
- * it moves again.  They have the smallest size.  But the tail also stands still
- * while listeners evict each other's pages, and the two cases look alike.  So
- * each batch is then followed by the time that every session needs to read it
- * without any help from the buffers.  That lets such listeners catch up.  The
- * time does not depend on an earlier measurement, because a wrong one could
- * not be corrected meanwhile.
+ * it moves again.  They have the smallest size, and their interval is long
+ * enough to wake every session of the database.  The interval does not depend
+ * on an earlier measurement, because a wrong one could not be corrected
+ * meanwhile.
+ *
+ * The tail also stands still while listeners evict each other's pages.  More
+ * batches would keep them doing so.  These listeners wait for the locks of the
+ * buffers, and that tells the two cases apart.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -41,9 +43,11 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
+#include "utils/wait_event.h"
 
 #include "clock.h"
 #include "notify/pace.h"
@@ -65,9 +69,8 @@
 #define MAX_STUCK_MS			500
 #define STUCK_MS_PER_SESSION	2
 
-/* Time to read a page that is in no buffer, and the longest wait for that */
-#define MISS_US					40
-#define MAX_MISS_MS				2000
+/* Longest wait for listeners that compete for the queue */
+#define MAX_CONTENDED_MS		2000
 
 /*
  * A batch counts as read if at most this many pages are unread.  PostgreSQL
@@ -138,11 +141,44 @@ pace_queue_full(void)
 	return queue_usage() > QUEUE_USAGE_LIMIT;
 }
 
+/*
+ * Does a session wait for a buffer of the queue?  The locks differ between
+ * versions of PostgreSQL, but their names do not.
+ */
+static bool
+queue_is_contended(void)
+{
+	int			i;
+
+	for (i = 0; i < MaxBackends; i++)
+	{
+		uint32		event = *(volatile uint32 *)
+			&GetPGProcByNumber(i)->wait_event_info;
+		const char *name;
+
+		if (event < PG_WAIT_LWLOCK ||
+			event >= PG_WAIT_LWLOCK + LWTRANCHE_FIRST_USER_DEFINED)
+			continue;
+		name = pgstat_get_wait_event(event);
+		if (strcmp(name, "NotifySLRU") == 0 ||
+			strcmp(name, "NotifyBuffer") == 0)
+			return true;
+	}
+	return false;
+}
+
 /* PostgreSQL does not tell how many sessions listen, so all count */
 static long
 count_sessions(void)
 {
 	return Max(CountDBBackends(MyDatabaseId), 1);
+}
+
+/* The time that this many listeners get to wake up and read a batch */
+static long
+rest_ms(long listeners)
+{
+	return Min(listeners * WAKE_US / 1000, MAX_REST_MS);
 }
 
 /*
@@ -161,20 +197,18 @@ note_read(Pace *pace)
 }
 
 /*
- * Some listener has not read the last batch after elapsed_ms, and so many
- * pages are unread.  Returns the time to wait in ms; 0 if the next batch may be
- * sent nevertheless.
+ * Some listener has not read the last batch after elapsed_ms.  Returns the time
+ * to wait in ms; 0 if the next batch may be sent nevertheless.
  */
 static long
-wait_for_listeners(Pace *pace, long elapsed_ms, int64 pages)
+wait_for_listeners(Pace *pace, long elapsed_ms)
 {
 	long		sessions = count_sessions();
-	int64		read_us = WAKE_US + Max(pages - pace->pages, 0) * MISS_US;
-	int64		limit_ms = pace->stuck ?
-		Min(sessions * read_us / 1000, MAX_MISS_MS) :
+	long		limit_ms = pace->stuck ? rest_ms(sessions) :
 		Min(MIN_STUCK_MS + sessions * STUCK_MS_PER_SESSION, MAX_STUCK_MS);
 
-	if (elapsed_ms < limit_ms)
+	if (elapsed_ms < limit_ms ||
+		(elapsed_ms < MAX_CONTENDED_MS && queue_is_contended()))
 	{
 		pace->waited = true;
 		return Max(elapsed_ms / 8, 1);
@@ -182,7 +216,6 @@ wait_for_listeners(Pace *pace, long elapsed_ms, int64 pages)
 	if (!pace->stuck)
 		elog(DEBUG1, "notifier no longer waits for the slowest listener");
 	pace->stuck = true;
-	pace->pages = pages;
 	pace->unread = false;
 	pace->batch_bytes = MIN_BATCH_BYTES;
 	return 0;
@@ -198,16 +231,13 @@ pace_wait_ms(Pace *pace)
 {
 	ClockTime	now = clock_now();
 	long		left_ms = clock_ms_between(now, pace->next);
-	int64		pages;
 
 	if (left_ms > 0)
 		return left_ms;
 	if (!pace->unread)
 		return 0;
-	pages = queue_pages();
-	if (pages > READ_PAGES)
-		return wait_for_listeners(pace, clock_ms_between(pace->sent_at, now),
-								  pages);
+	if (queue_pages() > READ_PAGES)
+		return wait_for_listeners(pace, clock_ms_between(pace->sent_at, now));
 	note_read(pace);
 	return 0;
 }
@@ -237,8 +267,7 @@ pace_done(Pace *pace, ClockTime start, bool sent, bool more, int interval_ms,
 		pace->unread = true;
 		pace->waited = false;
 		if (!more)
-			interval_ms = Max(interval_ms,
-							  Min(watches * WAKE_US / 1000, MAX_REST_MS));
+			interval_ms = Max(interval_ms, rest_ms(watches));
 	}
 	pace->next = clock_plus_ms(start, interval_ms);
 }

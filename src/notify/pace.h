@@ -27,7 +27,6 @@ typedef struct Pace
 	bool		unread;			/* some listener may not have read it */
 	bool		waited;			/* the next batch was due, but had to wait */
 	bool		stuck;			/* some listener does not read at all */
-	int64		pages;			/* if so: those unread before the batch */
 
 	/* failures */
 	int			retry_ms;		/* delay after the last failure; 0: none */
