@@ -103,7 +103,7 @@ note_cluster(ClusterMark *seen, const Quorum__PullResponse *now)
 	if (current)
 	{
 		/* each session hears of it, but it must count once */
-		if (now->went_back && IsBackgroundWorker &&
+		if (now->went_back && MyBackendType == B_BG_WORKER &&
 			relay.heard.history.epoch == seen->epoch)
 			*mark = (ClusterMark) {.epoch = seen->epoch + 1,.kept = now->kept};
 		else if (now->barrier && !is_same_cluster(seen, now))
