@@ -17,12 +17,12 @@ my $top    = "$FindBin::RealBin/..";
 my $bed    = Hosts->new;
 my $host   = $bed->add('laptop');
 my $folder = '/srv/quickstart';
+my %env    = (PGQ_INSTALLED => 1, PGQ_BUILD_DIR => '/srv/build', PG_CONFIG => Hosts::Member::bin() . '/pg_config');
 
 sub quickstart
 {
 	my (@words) = @_;
-	my ($status, $output, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @words ],
-		env => { PGQ_INSTALLED => 1, PGQ_BUILD_DIR => '/srv/build', PG_CONFIG => Hosts::Member::bin() . '/pg_config' });
+	my ($status, $output, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @words ], env => \%env);
 	is("$status $errors", '0 ', "quickstart @words");
 	return $output;
 }
@@ -37,6 +37,10 @@ quickstart('stop');
 like(quickstart('start'), qr/leader/, 'the cluster works again');
 is(on_port(5443, "SELECT quorum.get('app/color')"), 'green', 'with its keys');
 like(quickstart('status'), qr/n3/, 'the status names the members');
+my ($postmaster) = split(/\n/, read_file($host->path("$folder/n1/data/postmaster.pid")));
+$host->run([ 'sh', '-c', "kill -INT $postmaster; while [ -e $folder/n1/data/postmaster.pid ]; do sleep 0.1; done" ]);
+my (undef, $status) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
+like($status, qr/n3/, 'also while the first one is stopped');
 quickstart('destroy');
 ok(!-e $host->path($folder), 'nothing is left');
 

@@ -121,7 +121,7 @@ print_speed(int runs, ClockTime simulated)
 	getrusage(RUSAGE_CHILDREN, &usage);
 	seconds = (double) (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
 		(double) (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
-	printf("%.1f s of one processor; in each, %.0f simulated seconds and %.1f seeds\n",
+	printf("%.1f s of one processor; %.0f simulated seconds and %.1f seeds a second\n",
 		   seconds, (double) simulated / SECOND / seconds, runs / seconds);
 }
 

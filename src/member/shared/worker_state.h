@@ -171,6 +171,8 @@ typedef struct Worker
 	struct Flush *flush;
 
 	/* upkeep/ */
+	ClockTime	checker_began_at;	/* corrupt.c */
+	ClockTime	checker_logged_at;
 	struct Suspension *suspension;
 	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
 	struct CompactionPace *compaction;

@@ -116,10 +116,8 @@ launch_checker(void)
 	pg_atomic_write_u32(&member_shared->checker_runs, 1);
 	if (!RegisterDynamicBackgroundWorker(&w, NULL))
 	{
-		static ClockTime logged;
-
 		pg_atomic_write_u32(&member_shared->checker_runs, 0);
-		if (worker_may_log(&logged))
+		if (worker_may_log(&worker->checker_logged_at))
 			ereport(LOG,
 					(errmsg("could not start a worker to compare the members' contents"),
 					 errhint("Set max_worker_processes higher.")));
@@ -132,21 +130,21 @@ launch_checker(void)
 void
 corrupt_tick(void)
 {
-	static ClockTime last;
+	ClockTime  *last = &worker->checker_began_at;
 	ClockTime	now = clock_now();
 
 	if (setting_corrupt_check_interval == 0 || worker->role != MEMBER_LEADER ||
-		worker->npeers == 0)
+		worker->npeers == 0 || *last == 0)
 	{
-		last = now;
+		*last = now;
 		return;
 	}
-	if (!clock_exceeds(last, now, setting_corrupt_check_interval * 1000) ||
+	if (!clock_exceeds(*last, now, setting_corrupt_check_interval * 1000) ||
 		(pg_atomic_read_u32(&member_shared->checker_runs) != 0 &&
-		 !clock_exceeds(last, now, PATIENCE_MS)) ||
+		 !clock_exceeds(*last, now, PATIENCE_MS)) ||
 		store_alarm_active(store_meta(worker->store), CORRUPT))
 		return;
-	last = now;
+	*last = now;
 	launch_checker();
 }
 
