@@ -108,6 +108,7 @@ worker_ends(int code, Datum number)
 {
 	Size	   *wanted = &member_shared->memory_wanted[DatumGetInt32(number)];
 
+	member_shared->workers_due[DatumGetInt32(number)] = code != 0;
 	if (last_sqlstate != ERRCODE_OUT_OF_MEMORY)
 		*wanted = 0;
 	else if (*wanted == 0 ||

@@ -76,6 +76,7 @@ typedef struct MemberShared
 	int			caller_procno;	/* the gateway (requests/calls.c) */
 
 	ClockTime	workers_began[MEMBER_WORKERS];	/* last start (workers.c) */
+	bool		workers_due[MEMBER_WORKERS];	/* has ended, and is not back */
 	ClockTime	first_began;	/* first start of any of them; 0: none yet */
 
 	/* bytes that each worker waits for at its next start (failure.c) */

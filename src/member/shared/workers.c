@@ -94,6 +94,7 @@ worker_begin(void)
 	ClockTime  *began = &member_shared->workers_began[number];
 	ClockTime	now = clock_now();
 
+	member_shared->workers_due[number] = false;
 	while (!clock_exceeds(*began, now, RECHECK_MS))
 	{
 		worker_pause(clock_ms_between(now,

@@ -12,8 +12,8 @@
  *
  * - starts writing the store's changed pages to disk, when it is asked to;
  * - measures the free space on the disks (suspend.c says what follows);
- * - ensures that the postmaster restarts the raft worker after an error, and
- *   logs when it does not respond;
+ * - ensures that the postmaster restarts each worker after an error, and logs
+ *   when the raft worker does not respond;
  * - notices that the server is being shut down (shared/shutdown.c);
  * - answers whether the configured database exists (shared/database.c).
  *
@@ -227,7 +227,8 @@ member_flusher_main(Datum arg)
 		 * a worker is due to be restarted, if the child dies between the
 		 * postmaster's look at the time and its sleep.
 		 */
-		if (member_shared->worker_procno < 0)
-			SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE);
+		for (int i = 0; i < MEMBER_WORKERS; i++)
+			if (member_shared->workers_due[i])
+				SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE);
 	}
 }
