@@ -85,7 +85,9 @@ bytes_concat(ProtobufCBinaryData head, const void *tail, size_t len)
 	return bytes_of(both, head.len + len);
 }
 
-/* The order of keys: a string sorts before any longer one that begins with it */
+/*
+ * The order of keys: a string sorts before any longer one that begins with it
+ */
 static inline int
 bytes_compare(const void *a, size_t a_len, const void *b, size_t b_len)
 {

@@ -26,7 +26,9 @@
 
 #include "coroutine.h"
 
-/* As much as Linux gives a process.  Only the pages that are used cost memory */
+/*
+ * As much as Linux gives a process.  Only the pages that are used cost memory
+ */
 #define STACK_BYTES		((size_t) 8 * 1024 * 1024)
 
 /* Its lowest part cannot be accessed, so an overflow destroys nothing */

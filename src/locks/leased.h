@@ -33,7 +33,9 @@ extern int64 leased_id(ProtobufCBinaryData prefix, const char *caller);
 extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity);
 extern bool leased_is_value(ProtobufCBinaryData value);
 
-/* The capacity that the value of a key in this queue names; 0 if it names none */
+/*
+ * The capacity that the value of a key in this queue names; 0 if it names none
+ */
 extern int64 leased_capacity(ProtobufCBinaryData prefix,
 							 const Mvccpb__KeyValue *kv);
 

@@ -16,7 +16,7 @@
 #include "queue/contender.h"
 #include "sql/sql.h"
 
-/* ---------- arguments, and reads of this member's state (queue.c) ---------- */
+/* ---------- arguments, and reads of the local state (queue.c) ---------- */
 
 /*
  * The prefix of a queue's keys, from an argument with its name; ERROR if NULL,

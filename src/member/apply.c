@@ -132,7 +132,9 @@ read_next(Reader *reader)
 
 /* ---------- the coroutine ---------- */
 
-/* The store's poll function.  A test can hold a batch for any number of turns */
+/*
+ * The store's poll function.  A test can hold a batch for any number of turns
+ */
 static void
 pause_if_due(void *arg)
 {

@@ -355,7 +355,8 @@ read_registry(uint64 new_id)
 	{
 		SharedWatch *shared = &watch_registry->slots[i];
 		LocalWatch *watch = &notifier.watches[i];
-		bool		active = shared->state == WATCH_ACTIVE && shared->id < new_id;
+		bool		active = shared->state == WATCH_ACTIVE &&
+			shared->id < new_id;
 
 		if (watch->id != 0 && (!active || watch->id != shared->id))
 		{

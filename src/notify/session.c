@@ -489,9 +489,9 @@ permit_require_payload(bool auth_enabled, WatchPayload payload)
  * watch starts now.  "Now" is after a read barrier, so that the watch receives
  * no event of a write that had already returned, on any member.
  *
- * Also returns the relation of the store, and sets spec->history.  Raises an error
- * if the member is not ready, and ERROR 42501 if the current role may not watch
- * the range.
+ * Also returns the relation of the store, and sets spec->history.  Raises an
+ * error if the member is not ready, and ERROR 42501 if the current role may not
+ * watch the range.
  */
 int64
 session_watch_start(int64 start_revision, WatchSpec *spec, bool named,

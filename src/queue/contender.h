@@ -3,8 +3,8 @@
  * contender.h
  *	  One call that wants a place in a queue, and waits to be admitted.
  *
- * A contender sends nothing, never waits, and has no clock.  Its driver looks at
- * "step", does what that says, and tells the contender the outcome.
+ * A contender sends nothing, never waits, and has no clock.  Its driver looks
+ * at "step", does what that says, and tells the contender the outcome.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -88,7 +88,8 @@ typedef struct Contender
 	uint32		departures;		/* for CONTENDER_WAIT */
 	QueueScan	scan;
 	uint32		cluster_version;	/* when it began */
-	int64		entered_at;		/* revision after the entry; until then before */
+	int64		entered_at;		/* revision after the entry; until then
+								 * before */
 	int64		revision;		/* of its last read */
 	bool		owns;			/* to give up means to leave */
 	bool		has_value;		/* the key needs no other value */

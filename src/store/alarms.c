@@ -91,7 +91,8 @@ txn_has_put(const Etcdserverpb__TxnRequest *txn)
 		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
 
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT ||
-			(op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
+			(op->request_case ==
+			 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
 			 txn_has_put(op->request_txn)))
 			return true;
 	}

@@ -81,7 +81,8 @@ struct StoreRangeRead
 	/* second phase: items still in the heap; third: items shown */
 	int64		position;
 
-	char		next[STORE_MAX_KEY_BYTES + 1];	/* last, to stay uninitialized */
+	char		next[STORE_MAX_KEY_BYTES + 1];	/* last, to stay
+												 * uninitialized */
 };
 
 static bool

@@ -78,7 +78,8 @@ cursor_check_history(WatchHistory *history, const StorePosition *next,
 		return CURSOR_OK;
 
 	/* what an older epoch shares with this one is not known */
-	if (begun > (history->epoch + 1 == source->history.epoch ? source->kept : 0))
+	if (begun >
+		(history->epoch + 1 == source->history.epoch ? source->kept : 0))
 		return CURSOR_OUTDATED;
 	*history = source->history;
 	return CURSOR_OK;
@@ -113,7 +114,8 @@ cursor_read(WatchCursor *cursor, WatchSource *source, const StoreCaller *caller,
 {
 	static const StoreChangeReader reader = {want_change, take_event, NULL};
 	const WatchRange *range = &cursor->range;
-	CursorRead	read = {cursor, max_bytes > 0 ? max_bytes : SIZE_MAX, visit, arg};
+	CursorRead	read = {cursor, max_bytes > 0 ? max_bytes : SIZE_MAX, visit,
+		arg};
 	CursorStatus status = cursor_check_history(&cursor->history, &cursor->next,
 											   source);
 	RangeIndex	index = {NULL};

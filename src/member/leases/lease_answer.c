@@ -4,9 +4,9 @@
  *	  The leader answers questions about leases.
  *
  * An answer holds as of the commit index that the question's read round has
- * found.  It does not wait for the entries up to there to be applied, unless one
- * of them names a lease of the question.  A handler that waits is called again
- * in each turn.
+ * found.  It does not wait for the entries up to there to be applied, unless
+ * one of them names a lease of the question.  A handler that waits is called
+ * again in each turn.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

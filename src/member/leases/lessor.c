@@ -3,8 +3,8 @@
  * lessor.c
  *	  The lessor: the leader expires leases, and records their remaining time.
  *
- * README.md has the rules.  lease_table.c keeps the leases with their times, and
- * lease_answer.c renews them.
+ * README.md has the rules.  lease_table.c keeps the leases with their times,
+ * and lease_answer.c renews them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -4,11 +4,11 @@
  *	  The network, as the member sees it.
  *
  * A connection carries messages in one direction and in order.  When it breaks,
- * the last ones may be lost.  Nothing comes back but the error that ends it.  No
- * function waits.
+ * the last ones may be lost.  Nothing comes back but the error that ends it.
+ * No function waits.
  *
- * outgoing.c and streams.c implement this with libpq and sockets.  The simulator
- * links its own functions in their place.
+ * outgoing.c and streams.c implement this with libpq and sockets.  The
+ * simulator links its own functions in their place.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -54,7 +54,9 @@ extern OutgoingState network_poll(Outgoing *out);
 /* Send a copy of a message, if it is up.  False: it has failed now. */
 extern bool network_put(Outgoing *out, const char *bytes, uint32 len);
 
-/* 0, unless it is blocked: then the bytes that were put since it last was not */
+/*
+ * 0, unless it is blocked: then the bytes that were put since it last was not
+ */
 extern uint64 network_waiting(const Outgoing *out);
 
 /*

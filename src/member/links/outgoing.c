@@ -3,10 +3,10 @@
  * outgoing.c
  *	  Connections to other members, with libpq (network.h).
  *
- * A member connects as any client does, checks that quorum.raft_stream() belongs
- * to the extension, and calls it.  This puts the connection into COPY mode.
- * After that, each message is a CopyData message.  If the peer sends anything,
- * it is an error, and the connection ends.
+ * A member connects as any client does, checks that quorum.raft_stream()
+ * belongs to the extension, and calls it.  This puts the connection into COPY
+ * mode.  After that, each message is a CopyData message.  If the peer sends
+ * anything, it is an error, and the connection ends.
  *
  * Data that the peer does not read stays in the socket buffer of the peer,
  * then in that of this member, and then in libpq's output buffer.

@@ -440,8 +440,8 @@ peers_find(uint64 id)
 }
 
 /*
- * peers_progress() -- on the leader: what the core knows about a member.  False:
- * it is none.
+ * peers_progress() -- on the leader: what the core knows about a member.
+ * False: it is none.
  */
 bool
 peers_progress(uint64 id, struct raft_peer_status *progress)

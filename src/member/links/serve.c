@@ -459,7 +459,8 @@ member_serve_peer(void)
 	pq_flush();
 
 	count_in();
-	my_stream()->cookie = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
+	my_stream()->cookie =
+		pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
 	pqsignal(SIGTERM, note_sigterm);
 	PG_TRY();
 	{

@@ -113,7 +113,8 @@ make_pair(uint8 *private_key, uint8 *public_key)
 	bool		ok;
 
 	world_random(private_key, len);
-	pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, private_key, len);
+	pair =
+		EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, private_key, len);
 	ok = pair != NULL &&
 		EVP_PKEY_get_raw_public_key(pair, public_key, &len) == 1;
 	EVP_PKEY_free(pair);

@@ -133,7 +133,8 @@ record_use(const uint8 *digest, TimestampTz used, bool own)
 		memcpy(entry->digest, digest, TOKEN_USE_DIGEST);
 		entry->used = used;
 		entry->number = own ?
-			pg_atomic_add_fetch_u64(&member_shared->token_uses->last_number, 1) :
+			pg_atomic_add_fetch_u64(&member_shared->token_uses->last_number,
+									1) :
 			0;
 	}
 	SpinLockRelease(&set->mutex);

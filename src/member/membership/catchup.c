@@ -121,7 +121,8 @@ stream_to(uint64 peer_id)
 {
 	Stream	   *stream;
 
-	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL;
+		 stream = stream->next)
 		if (stream->peer_id == peer_id)
 			return stream;
 	return NULL;
@@ -309,7 +310,8 @@ catchup_active(void)
 {
 	Stream	   *stream;
 
-	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL;
+		 stream = stream->next)
 		if (!stream->done)
 			return true;
 	return false;
@@ -321,7 +323,8 @@ catchup_keeps_from(void)
 	uint64		index = PG_UINT64_MAX;
 	Stream	   *stream;
 
-	for (stream = worker->catchup->streams; stream != NULL; stream = stream->next)
+	for (stream = worker->catchup->streams; stream != NULL;
+		 stream = stream->next)
 		index = Min(index, stream->index + 1);
 	return index;
 }

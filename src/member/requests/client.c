@@ -223,7 +223,8 @@ report_too_big(const SlotRequest *request)
 			 errmsg("request is too large"),
 			 errdetail("The request has %zu bytes, the limit is %d.",
 					   request->len,
-					   command ? setting_max_request_bytes : QUESTION_MAX_BYTES),
+					   command ? setting_max_request_bytes :
+					   QUESTION_MAX_BYTES),
 			 command ?
 			 errhint("The limit is set by pg_quorum.max_request_bytes.") : 0));
 }

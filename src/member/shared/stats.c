@@ -247,7 +247,8 @@ member_get_stats(MemberStats *stats)
 	stats->since = member_shared->stats->since;
 	SpinLockRelease(&member_shared->stats->mutex);
 	for (i = 0; i < STAT_COUNT; i++)
-		stats->counters[i] = pg_atomic_read_u64(&member_shared->stats->counters[i]) -
+		stats->counters[i] =
+			pg_atomic_read_u64(&member_shared->stats->counters[i]) -
 			before[i];
 }
 
@@ -330,7 +331,8 @@ member_reset_stats(void)
 	SpinLockAcquire(&member_shared->stats->mutex);
 	memcpy(member_shared->stats->before, counters, sizeof(counters));
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
-		memcpy(member_shared->stats->peers[i].before, peers[i], sizeof(peers[i]));
+		memcpy(member_shared->stats->peers[i].before, peers[i],
+			   sizeof(peers[i]));
 	member_shared->stats->since = now;
 	SpinLockRelease(&member_shared->stats->mutex);
 }

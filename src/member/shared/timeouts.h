@@ -5,8 +5,8 @@
  *
  * Whatever concerns the failure of a member follows from two settings, the
  * heartbeat interval and the election timeout.  The constants concern costs
- * and messages to people.  No invariant depends on any of them.  All are in ms,
- * unless their name says otherwise.
+ * and messages to people, except those of the membership, which guard against
+ * an operator's mistakes.  All are in ms, unless their name says otherwise.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -24,7 +24,9 @@ extern void world_random(void *bytes, size_t len);
 /* Never 0 */
 extern uint64 world_random_number(void);
 
-/* Make the WAL durable up to a position, or all that this process has written */
+/*
+ * Make the WAL durable up to a position, or all that this process has written
+ */
 extern void world_flush(XLogRecPtr lsn);
 extern void world_flush_all(void);
 

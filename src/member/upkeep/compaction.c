@@ -90,7 +90,8 @@ may_remove(void)
 static void
 run_slice(CompactionPace *pace, ClockTime now)
 {
-	bool		hurry = clock_exceeds(pace->applied_at, now, COMPACT_ALONE_MS) ||
+	bool		hurry =
+		clock_exceeds(pace->applied_at, now, COMPACT_ALONE_MS) ||
 		store_compaction_overtaken(worker->store);
 	int64		written = -pgBufferUsage.shared_blks_written;
 	StoreCompaction state;

@@ -118,5 +118,6 @@ space_size_limit(uint64 in_use, uint64 unused)
 		return (uint64) setting_quota_bytes;
 	if (disk_free == PG_UINT64_MAX)
 		return 0;
-	return disk_free <= reserve ? in_use : in_use + unused + disk_free - reserve;
+	return disk_free <= reserve ?
+		in_use : in_use + unused + disk_free - reserve;
 }
