@@ -182,11 +182,11 @@ is($cluster->differences, '', 'all members are equal');
 $cluster->stop;
 
 # ---------------------------------------------------------------------------
-# TLS: the backends read
+# TLS
 # ---------------------------------------------------------------------------
 
 my $secure = QuorumCluster->new('secure', members => 3,
-	conf => "max_wal_size = '2GB'\npg_quorum.request_timeout = '60s'\npg_quorum.max_request_bytes = '32MB'\npg_quorum.queue_size = '4MB'")->start;
+	conf => "max_wal_size = '2GB'\npg_quorum.request_timeout = '60s'\npg_quorum.max_request_bytes = '32MB'")->start;
 ok($secure->node(1)->poll_query_until('postgres',
 	"SELECT count(*) >= 4 AND bool_and(s.ssl) FROM pg_stat_activity a JOIN pg_stat_ssl s USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
 	'members talk by TLS');
@@ -197,7 +197,7 @@ is($secure->sql(3, "SELECT length(quorum.get('large'))"), 1000000, 'large ones t
 my ($from) = $secure->followers;
 $secure->sql($from, "SELECT quorum.put('larger', repeat('v', 20000000))");
 is(join(' ', map { $secure->sql($_, "SELECT length(quorum.get('larger'))") } 1 .. 3), join(' ', (20000000) x 3),
-	'and those that do not fit into the queue between processes');
+	'and those that are sent in pieces');
 $secure->under_load('a leader that dies, by TLS', sub {
 	my $old = $secure->leader;
 	$secure->kill_postmaster($old);

@@ -19,7 +19,6 @@
 #include "member/leases/keywait.h"
 #include "member/leases/released.h"
 #include "member/leases/session_keeper.h"
-#include "member/links/inbox.h"
 #include "member/links/streams.h"
 #include "member/links/token_uses.h"
 #include "member/membership/fence.h"
@@ -36,7 +35,6 @@ member_shmem_size(void)
 	Size		size = shared_shmem_size();
 
 	size = add_size(size, stats_shmem_size());
-	size = add_size(size, inbox_shmem_size());
 	size = add_size(size, streams_shmem_size());
 	size = add_size(size, resolve_shmem_size());
 	size = add_size(size, token_uses_shmem_size());
@@ -55,7 +53,6 @@ member_shmem_init(void)
 {
 	shared_shmem_init();
 	stats_shmem_init();
-	inbox_shmem_init();
 	streams_shmem_init();
 	resolve_shmem_init();
 	token_uses_shmem_init();

@@ -446,7 +446,7 @@ settings_define(void)
 							INT_MAX / 1000,
 							PGC_SIGHUP, GUC_UNIT_S, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.queue_size",
-							"Sets the shared memory for messages from other members.",
+							"Sets an eighth of the shared memory for long requests and results.",
 							NULL, &setting_queue_size, 16 * 1024, 4 * 1024,
 							1024 * 1024, fixed, GUC_UNIT_KB, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.max_watches",

@@ -19,7 +19,7 @@ extern char *setting_member_name;
 extern char *setting_initial_cluster;
 extern char *setting_initial_cluster_token;
 extern int	setting_initial_cluster_state;	/* InitialClusterState */
-extern int	setting_queue_size;	/* KB; for messages from other members */
+extern int	setting_queue_size;	/* KB; for long requests and results */
 extern int	setting_max_watches;
 extern char *setting_listen_client_urls;	/* empty: no gateway */
 /* empty: those of listen_client_urls.  A reload is enough */

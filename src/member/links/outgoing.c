@@ -8,8 +8,11 @@
  * mode.  After that, each message is a CopyData message.  If the peer sends
  * anything, it is an error, and the connection ends.
  *
+ * With TLS, the messages are sent in the workers' own session if the peer
+ * offers that (wire.c).  Its error still arrives through libpq.
+ *
  * Data that the peer does not read stays in the socket buffer of the peer,
- * then in that of this member, and then in libpq's output buffer.
+ * then in that of this member, and then in an output buffer.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -20,11 +23,13 @@
  */
 #include "postgres.h"
 
+#include <sys/socket.h>
 #ifdef __linux__
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #endif
 
+#include "nodes/pg_list.h"
 #include "utils/memutils.h"
 
 #include "clock.h"
@@ -33,6 +38,7 @@
 #include "member/links/network.h"
 #include "member/links/peer_head.h"
 #include "member/links/sockets.h"
+#include "member/links/wire.h"
 #include "member/shared/timeouts.h"
 
 /*
@@ -50,6 +56,7 @@ typedef enum Step
 	STEP_CHECKING,				/* has sent LINK_CHECK_QUERY */
 	STEP_ENTERING,				/* has called quorum.raft_stream(), but is not
 								 * in COPY mode yet */
+	STEP_SWITCHING,				/* in the handshake of the workers */
 	STEP_UP,
 	STEP_FAILED
 } Step;
@@ -60,6 +67,9 @@ struct Outgoing
 	Step		step;
 	Dial	   *dial;			/* while dialing */
 	PGconn	   *conn;			/* after that */
+	Wire	   *wire;			/* NULL: libpq sends the messages */
+	char	   *member;
+	bool		may_switch;
 	WatchedSocket socket;
 	bool		withheld;		/* see PeerConnection */
 	ClockTime	since;			/* start of this step; if it is up: when the
@@ -69,6 +79,38 @@ struct Outgoing
 	ClockTime	acked_at;		/* when TCP last was seen to deliver */
 	PeerError	error;
 };
+
+/*
+ * The name of the member for each handshake that has failed.  A firewall may
+ * not tolerate a second one on a connection, so the next attempt does without.
+ */
+static List *failed_switches = NIL;
+
+static void
+note_failed_switch(const char *member)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+	failed_switches = lappend(failed_switches, pstrdup(member));
+	MemoryContextSwitchTo(old);
+}
+
+static bool
+take_failed_switch(const char *member)
+{
+	ListCell   *lc;
+
+	foreach(lc, failed_switches)
+	{
+		if (strcmp(lfirst(lc), member) == 0)
+		{
+			pfree(lfirst(lc));
+			failed_switches = list_delete_cell(failed_switches, lc);
+			return true;
+		}
+	}
+	return false;
+}
 
 static char *
 keep(Outgoing *out, const char *text)
@@ -113,15 +155,37 @@ fail_with_result(Outgoing *out, const PGresult *res)
 							PQresultErrorField(res, PG_DIAG_CONSTRAINT_NAME));
 }
 
+static void take_results(Outgoing *out);
+
+/* The connection was up and has ended: fail with the peer's error, if any */
+static void
+take_end(Outgoing *out)
+{
+	/* libpq does not return an error before COPY mode has ended */
+	if (out->wire == NULL)
+		(void) PQputCopyEnd(out->conn, NULL);
+	take_results(out);
+	/* do not wait for the rest of an incomplete error */
+	if (out->step == STEP_UP)
+		fail(out, "", out->wire != NULL ? wire_problem(out->wire) :
+			 "connection closed");
+}
+
 /*
- * Write as much of libpq's output as the socket accepts.  added: the bytes that
- * libpq has been given since the last call.
+ * Write as much of the output as the socket accepts.  added: the bytes that
+ * were put since the last call.
  */
 static void
 flush(Outgoing *out, size_t added)
 {
-	int			rc = PQflush(out->conn);
+	int			rc = out->wire != NULL ? wire_flush(out->wire) :
+		PQflush(out->conn);
 
+	if (rc < 0 && out->wire != NULL)
+	{
+		take_end(out);
+		return;
+	}
 	if (!worked(out, rc >= 0))
 		return;
 	if (rc > 0 &&
@@ -157,6 +221,8 @@ network_open(const char *member, const char *conninfo)
 	PeerConnection params;
 
 	out->context = context;
+	out->member = pstrdup(member);
+	out->may_switch = !take_failed_switch(member);
 	if (peers_connection(member, conninfo, &params))
 	{
 		out->dial = dial_start(params.keywords, params.values, false,
@@ -175,6 +241,12 @@ void
 network_close(Outgoing *out)
 {
 	socket_watch(&out->socket, PGINVALID_SOCKET, 0);
+	if (out->wire != NULL)
+	{
+		/* the peer could not decrypt what libpq sends at the end */
+		(void) shutdown(PQsocket(out->conn), SHUT_WR);
+		wire_free(out->wire);
+	}
 	dial_close(out->dial != NULL ? dial_end(out->dial) : out->conn);
 	MemoryContextDelete(out->context);
 }
@@ -224,6 +296,55 @@ take_check(Outgoing *out, const PGresult *res)
 			 "its pg_quorum is too old; restart all members with the new version");
 }
 
+static void
+come_up(Outgoing *out)
+{
+	out->step = STEP_UP;
+	out->acked_at = clock_now();
+}
+
+/*
+ * COPY mode has begun.  Switch if the peer has named the TLS session that this
+ * end has too, and not another one beyond a proxy.
+ */
+static void
+take_offer(Outgoing *out)
+{
+	const char *offer = PQparameterStatus(out->conn, WIRE_OFFER);
+	WireKey		key;
+
+	if (offer == NULL || !out->may_switch ||
+		!wire_derive_key(PQsslStruct(out->conn, "OpenSSL"), &key) ||
+		strcmp(offer, key.name) != 0)
+		come_up(out);
+	else if (worked(out, PQputCopyEnd(out->conn, WIRE_SWITCH) == 1 &&
+					PQflush(out->conn) == 0))
+	{
+		MemoryContext old = MemoryContextSwitchTo(out->context);
+
+		out->wire = wire_for_sender(PQsocket(out->conn), &key);
+		MemoryContextSwitchTo(old);
+		out->step = STEP_SWITCHING;
+		out->since = clock_now();
+	}
+	explicit_bzero(&key, sizeof(key));
+}
+
+static void
+go_on_switching(Outgoing *out)
+{
+	out->socket.happened &= ~WL_SOCKET_READABLE;
+	wire_poll(out->wire, PEER_MESSAGE_MAX);
+	if (wire_state(out->wire) == WIRE_OPEN)
+		come_up(out);
+	else if (wire_state(out->wire) != WIRE_OPENING)
+	{
+		note_failed_switch(out->member);
+		fail(out, "", psprintf("TLS handshake between the raft workers failed: %s",
+							   wire_problem(out->wire)));
+	}
+}
+
 /* Take the results that have arrived */
 static void
 take_results(Outgoing *out)
@@ -239,14 +360,11 @@ take_results(Outgoing *out)
 			take_check(out, res);
 		else if (out->step == STEP_ENTERING &&
 				 PQresultStatus(res) == PGRES_COPY_IN)
-		{
-			out->step = STEP_UP;
-			out->acked_at = clock_now();
-		}
+			take_offer(out);
 		else
 			fail_with_result(out, res);
 		PQclear(res);
-		if (out->step >= STEP_UP)
+		if (out->step > STEP_ENTERING)
 			return;
 	}
 }
@@ -258,24 +376,18 @@ network_poll(Outgoing *out)
 		go_on_dialing(out);
 	else if (out->step == STEP_UP &&
 			 (out->socket.happened & WL_SOCKET_READABLE))
-	{
-		/* libpq does not return an error before COPY mode has ended */
-		(void) PQputCopyEnd(out->conn, NULL);
-		take_results(out);
-		/* do not wait for the rest of an incomplete error */
-		if (out->step == STEP_UP)
-			fail(out, "", "connection closed");
-	}
+		take_end(out);
 	else if (out->step != STEP_FAILED && out->waiting > 0)
 		flush(out, 0);
 
 	if (out->step == STEP_CHECKING || out->step == STEP_ENTERING)
-	{
 		take_results(out);
-		if (out->step < STEP_UP &&
-			clock_exceeds(out->since, clock_now(), LINK_TIMEOUT_MS))
-			fail(out, "", "no answer in time");
-	}
+	else if (out->step == STEP_SWITCHING)
+		go_on_switching(out);
+
+	if (out->step > STEP_DIALING && out->step < STEP_UP &&
+		clock_exceeds(out->since, clock_now(), LINK_TIMEOUT_MS))
+		fail(out, "", "no answer in time");
 	else if (out->step == STEP_UP && out->waiting > 0 &&
 			 clock_exceeds(out->since, clock_now(), LINK_BLOCKED_MS))
 		fail(out, "", "nothing was taken in time");
@@ -287,8 +399,11 @@ bool
 network_put(Outgoing *out, const char *bytes, uint32 len)
 {
 	Assert(out->step == STEP_UP);
-	if (worked(out, PQputCopyData(out->conn, bytes, len) == 1))
-		flush(out, len);
+	if (out->wire != NULL)
+		wire_put(out->wire, bytes, len);
+	else if (!worked(out, PQputCopyData(out->conn, bytes, len) == 1))
+		return false;
+	flush(out, len);
 	return out->step == STEP_UP;
 }
 

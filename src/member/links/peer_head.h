@@ -56,10 +56,7 @@ typedef struct PeerHead
 	uint32		offset;			/* position of this piece in the batch */
 } PeerHead;
 
-/*
- * Largest piece of a batch, and largest message.  A message must fit into the
- * smallest ring buffer that pg_quorum.queue_size allows.
- */
+/* Largest piece of a batch, and largest message that any release takes */
 #define PEER_PIECE_BYTES		((size_t) 2 * 1024 * 1024)
 #define PEER_MESSAGE_MAX		(sizeof(PeerHead) + PEER_PIECE_BYTES)
 

@@ -3,11 +3,11 @@
  * pieces.c
  *	  Joining batches that were sent in pieces.
  *
- * A message between members has a limited size, so that it fits into the
- * receiver's ring buffer (inbox.c).  A log entry can be larger than that, and
- * the receiver must be able to take every entry that the cluster has
- * committed, whatever its own settings are.  So the sender divides a long
- * batch (link.c), and the raft worker joins the pieces here.
+ * A message between members has a limited size, which bounds the receiver's
+ * buffer for a connection.  A log entry can be larger than that, and the
+ * receiver must be able to take every entry that the cluster has committed,
+ * whatever its own settings are.  So the sender divides a long batch (link.c),
+ * and the raft worker joins the pieces here.
  *
  * A link sends the pieces of a batch one after the other.  If a connection
  * breaks, the rest of a batch never comes.  Its pieces are forgotten when the

@@ -9,12 +9,12 @@
  * Each CopyData message contains one batch of messages.  The backend sends
  * nothing back except an error.
  *
- * If the connection is not encrypted, the backend passes the descriptor of its
- * socket to the raft worker, which reads the socket itself (streams.c).  The
- * backend then only waits for the end.  This saves two context switches and a
- * copy for each message.  If the connection is encrypted, or the worker cannot
- * be reached, the backend reads the messages and puts them into the worker's
- * ring buffer (inbox.c).  In both cases the worker checks the sender.
+ * The backend passes the descriptor of its socket to the raft worker, which
+ * reads the socket itself (streams.c) and checks the sender.  The backend then
+ * only waits for the end.  This saves two context switches and a copy for each
+ * message.  With TLS, the workers begin a session of their own for that
+ * (wire.c).  If they cannot, the backend decrypts the input and relays it to a
+ * socket pair, whose other end the worker reads like any other socket.
  *
  * When the server is shut down, the worker needs the messages of the other
  * members until it ends (leave.c).  So these sessions end after it.
@@ -29,6 +29,7 @@
 #include "postgres.h"
 
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "executor/spi.h"
 #include "libpq/libpq.h"
@@ -43,8 +44,6 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
-#include "member/links/inbox.h"
-#include "member/links/peer_head.h"
 #include "member/links/serve.h"
 #include "member/links/streams.h"
 #include "member/shared/procedure.h"
@@ -54,11 +53,7 @@
 #include "member/shared/timeouts.h"
 #include "compat.h"
 
-/* Is a message being received? */
-static volatile sig_atomic_t within_message = false;
-
-/* Is this session counted in peer_sessions? */
-static bool counted = false;
+#define RELAY_BYTES				((size_t) 64 * 1024)
 
 static StreamSlot *
 my_stream(void)
@@ -76,32 +71,7 @@ end_stream_at_exit(int code, Datum arg)
 {
 	if (pg_atomic_exchange_u32(&my_stream()->state, STREAM_NONE) != STREAM_NONE)
 		(void) shutdown(MyProcPort->sock, SHUT_RDWR);
-}
-
-static void
-count_off(void)
-{
-	if (counted)
-		pg_atomic_fetch_sub_u32(&member_shared->peer_sessions, 1);
-	counted = false;
-}
-
-static void
-count_off_at_exit(int code, Datum arg)
-{
-	count_off();
-}
-
-static void
-count_in(void)
-{
-	static bool registered = false;
-
-	if (!registered)
-		before_shmem_exit(count_off_at_exit, (Datum) 0);
-	registered = true;
-	pg_atomic_fetch_add_u32(&member_shared->peer_sessions, 1);
-	counted = true;
+	pg_atomic_fetch_sub_u32(&member_shared->peer_sessions, 1);
 }
 
 static bool
@@ -117,12 +87,25 @@ socket_is_plain(void)
 }
 
 /*
- * Send the descriptor of this backend's socket to the worker.
+ * Derive the key for the workers from the TLS session of this connection.
  */
 static bool
-send_descriptor(uint64 cookie)
+derive_key(WireKey *key)
 {
-	StreamId	offer;
+#ifdef USE_OPENSSL
+	return wire_derive_key(MyProcPort->ssl, key);
+#else
+	return wire_derive_key(NULL, key);
+#endif
+}
+
+/*
+ * Send a descriptor to the worker, and the key if it must begin a TLS session.
+ */
+static bool
+send_descriptor(int descriptor, bool with_key)
+{
+	StreamOffer offer;
 	struct iovec part = {&offer, sizeof(offer)};
 	union
 	{
@@ -130,11 +113,12 @@ send_descriptor(uint64 cookie)
 		char		bytes[CMSG_SPACE(sizeof(int))];
 	}			control;
 	struct msghdr message;
-	int			descriptor = MyProcPort->sock;
+	bool		sent;
 
 	memset(&offer, 0, sizeof(offer));
-	offer.procno = pgq_my_procno();
-	offer.cookie = cookie;
+	offer.id.procno = pgq_my_procno();
+	offer.id.cookie = my_stream()->cookie;
+	offer.has_key = with_key;
 	memset(&control, 0, sizeof(control));
 	memset(&message, 0, sizeof(message));
 	message.msg_iov = &part;
@@ -145,42 +129,11 @@ send_descriptor(uint64 cookie)
 	control.head.cmsg_type = SCM_RIGHTS;
 	control.head.cmsg_len = CMSG_LEN(sizeof(int));
 	memcpy(CMSG_DATA(&control.head), &descriptor, sizeof(int));
-	return sendmsg(member_stream_sockets[0], &message,
-				   MSG_DONTWAIT) == sizeof(offer);
-}
-
-/*
- * Offer this backend's socket to the worker.  Returns false if the worker
- * cannot take it.
- */
-static bool
-hand_over(void)
-{
-	static bool exit_callback_registered = false;
-	StreamSlot *slot = my_stream();
-	uint32		expected = STREAM_OFFERED;
-
-	if (member_stream_sockets[0] < 0 || !socket_is_plain() ||
-		member_shared->worker_procno < 0)
-		return false;
-	if (!exit_callback_registered)
-	{
-		before_shmem_exit(end_stream_at_exit, (Datum) 0);
-		exit_callback_registered = true;
-	}
-	pg_atomic_exchange_u32(&slot->state, STREAM_OFFERED);
-	if (!send_descriptor(slot->cookie))
-	{
-		pg_atomic_exchange_u32(&slot->state, STREAM_NONE);
-		return false;
-	}
-	pg_atomic_fetch_add_u32(&member_streams->offered, 1);
-	/* if the worker ended meanwhile, it may not have seen the offer */
-	if (member_shared->worker_procno < 0 &&
-		pg_atomic_compare_exchange_u32(&slot->state, &expected, STREAM_NONE))
-		return false;
-	wake_worker();
-	return true;
+	sent = (!with_key || derive_key(&offer.key)) &&
+		sendmsg(member_stream_sockets[0], &message,
+				MSG_DONTWAIT) == sizeof(offer);
+	explicit_bzero(&offer, sizeof(offer));
+	return sent;
 }
 
 /*
@@ -192,21 +145,6 @@ end_session(void)
 {
 	whereToSendOutput = DestNone;
 	proc_exit(0);
-}
-
-/*
- * Signal handler for SIGTERM.
- *
- * Within a message the session ends at once, because the rest of the message
- * may never come.
- */
-static void
-note_sigterm(SIGNAL_ARGS)
-{
-	if (within_message)
-		die(PGQ_PASSED_SIGNAL_ARGS);
-	else
-		SignalHandlerForShutdownRequest(PGQ_PASSED_SIGNAL_ARGS);
 }
 
 /* What die() does, outside of a signal handler */
@@ -293,74 +231,52 @@ refuse(const StreamSlot *slot)
 }
 
 /*
- * The worker reads this backend's socket: wait until it stops.
+ * End the session if it has to end, or if the worker has closed its stream.
  */
 static void
-wait_for_worker(void)
+check_stream(void)
 {
-	static uint32 wait_event = 0;
 	StreamSlot *slot = my_stream();
+	uint32		state = pg_atomic_read_u32(&slot->state);
 
-	for (;;)
-	{
-		switch ((StreamState) pg_atomic_read_u32(&slot->state))
-		{
-			case STREAM_OFFERED:
-			case STREAM_ADOPTED:
-				break;
-			case STREAM_REFUSED:
-				refuse(slot);
-				break;
-			case STREAM_NONE:
-			case STREAM_CLOSED:
-				end_session();
-				break;
-		}
-		check_end();
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH |
-						 (ShutdownRequestPending ? WL_TIMEOUT : 0),
-						 POLL_MS,
-						 pgq_wait_event(&wait_event, "QuorumPeerStream"));
-		ResetLatch(MyLatch);
-	}
+	if (state == STREAM_REFUSED)
+		refuse(slot);
+	if (state == STREAM_CLOSED)
+		end_session();
+	check_end();
 }
 
 /*
- * Wait for the next message, and return its type.
+ * Wait for the latch, and for these events of a socket unless they are 0.
+ * Returns whether one of them has happened.
  */
-static int
-next_message(void)
+static bool
+wait_for(pgsocket socket, int events, uint32 wait_event)
+{
+	int			wanted = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | events |
+		(ShutdownRequestPending ? WL_TIMEOUT : 0);
+	int			rc = WaitLatchOrSocket(MyLatch, wanted, socket, POLL_MS,
+									   wait_event);
+
+	ResetLatch(MyLatch);
+	return (rc & events) != 0;
+}
+
+static bool
+wait_for_worker(pgsocket socket, int events)
 {
 	static uint32 wait_event = 0;
-	WaitEvent	event;
-	unsigned char type;
-	int			rc;
 
-	for (;;)
-	{
-		check_end();
-		if (pg_atomic_read_u32(&my_stream()->state) == STREAM_REFUSED)
-			refuse(my_stream());
-		pq_startmsgread();
-		rc = pq_getbyte_if_available(&type);
-		if (rc > 0)
-			return type;
-		if (rc < 0)
-			end_session();
-		pq_endmsgread();
-		ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_READABLE,
-						NULL);
-		if (WaitEventSetWait(FeBeWaitSet,
-							 ShutdownRequestPending ? POLL_MS :
-							 RECHECK_MS, &event, 1,
-							 pgq_wait_event(&wait_event,
-											"QuorumPeerRead")) == 0)
-			continue;
-		if (event.events & WL_POSTMASTER_DEATH)
-			proc_exit(1);
-		if (event.events & WL_LATCH_SET)
-			ResetLatch(MyLatch);
-	}
+	return wait_for(socket, events,
+					pgq_wait_event(&wait_event, "QuorumPeerStream"));
+}
+
+static void
+report_not_ready(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errmsg("member is not ready to receive messages")));
 }
 
 /*
@@ -372,60 +288,163 @@ require_worker(void)
 	MemberRole	role = member_shared->status.role;
 
 	if (role == MEMBER_STOPPED || role == MEMBER_IDLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
-				 errmsg("member is not ready to receive messages")));
+		report_not_ready();
 }
 
 /*
- * Read the messages in this backend and put them into the worker's ring
- * buffer, until the client ends COPY mode.
+ * Pass a socket to the worker, and wait until it has taken it.  Raises ERROR
+ * 57P03 if it cannot.
  */
 static void
-read_here(void)
+hand_over(int descriptor, bool with_key)
 {
-	StringInfoData data;
-	InboxItem	item = {{pgq_my_procno(), my_stream()->cookie}, 0, true};
-	bool		done = false;
+	StreamSlot *slot = my_stream();
+	uint32		expected = STREAM_OFFERED;
+	bool		sent;
 
-	pg_atomic_exchange_u32(&my_stream()->state, STREAM_ADOPTED);
-	initStringInfo(&data);
-	while (!done)
+	pg_atomic_exchange_u32(&slot->state, STREAM_OFFERED);
+	sent = send_descriptor(descriptor, with_key);
+	pg_atomic_fetch_add_u32(&member_streams->offered, 1);
+	/* if the worker ended meanwhile, it may not have seen the offer */
+	if ((!sent || member_shared->worker_procno < 0) &&
+		pg_atomic_compare_exchange_u32(&slot->state, &expected, STREAM_NONE))
+		report_not_ready();
+	wake_worker();
+
+	/* while the worker hangs, the sender's attempts must not pile up */
+	while (pg_atomic_read_u32(&slot->state) == STREAM_OFFERED)
 	{
-		int			type = next_message();
-
-		HOLD_CANCEL_INTERRUPTS();
-		within_message = true;
-		if (pq_getmessage(&data, sizeof(uint32) + PEER_MESSAGE_MAX))
+		check_end();
+		if (wait_for_worker(MyProcPort->sock, WL_SOCKET_CLOSED) &&
+			pg_atomic_read_u32(&slot->state) == STREAM_OFFERED)
 			end_session();
-		RESUME_CANCEL_INTERRUPTS();
-
-		switch (type)
-		{
-			case 'd':			/* CopyData */
-				require_worker();
-				item.len = data.len;
-				inbox_put(&item, data.data);
-				item.first = false;
-				break;
-			case 'c':			/* CopyDone */
-			case 'f':			/* CopyFail */
-				done = true;
-				break;
-			case 'H':			/* Flush */
-			case 'S':			/* Sync */
-				break;
-			case 'X':			/* Terminate */
-				end_session();
-				break;
-			default:
-				ereport(FATAL,
-						(errcode(ERRCODE_PROTOCOL_VIOLATION),
-						 errmsg("unexpected message of type 0x%02X from another member", type)));
-		}
-		within_message = false;
 	}
-	pfree(data.data);
+}
+
+/*
+ * Wait for input from the client, and decrypt it.  Returns 0 at its end.
+ */
+static size_t
+read_client(char *bytes)
+{
+	static uint32 wait_event = 0;
+
+	for (;;)
+	{
+		ssize_t		n;
+
+		check_stream();
+		MyProcPort->noblock = true;
+		n = secure_read(MyProcPort, bytes, RELAY_BYTES);
+		if (n >= 0 || (errno != EAGAIN && errno != EINTR))
+			return Max(n, 0);
+		(void) wait_for(MyProcPort->sock, WL_SOCKET_READABLE,
+						pgq_wait_event(&wait_event, "QuorumPeerRead"));
+	}
+}
+
+/*
+ * Is this input the CopyFail message with which the sender takes the offer?  It
+ * comes in one record of TLS, and nothing follows it.
+ */
+static bool
+is_switch(const char *bytes, size_t len)
+{
+	return len == WIRE_FRAME_HEAD + sizeof(WIRE_SWITCH) && bytes[0] == 'f' &&
+		memcmp(bytes + WIRE_FRAME_HEAD, WIRE_SWITCH, sizeof(WIRE_SWITCH)) == 0;
+}
+
+/*
+ * Write to the socket pair.  Returns false if the worker has closed its end.
+ */
+static bool
+write_worker(int socket, const char *bytes, size_t len)
+{
+	while (len > 0)
+	{
+		ssize_t		n = send(socket, bytes, len, MSG_NOSIGNAL);
+
+		if (n >= 0)
+		{
+			bytes += n;
+			len -= n;
+		}
+		else if (errno != EAGAIN && errno != EINTR)
+			return false;
+		else
+		{
+			check_stream();
+			(void) wait_for_worker(socket, WL_SOCKET_WRITEABLE);
+		}
+	}
+	return true;
+}
+
+/*
+ * Pass the input on to the worker until one of the two ends.  bytes has its
+ * beginning.
+ */
+static void
+relay(char *bytes, size_t len)
+{
+	int			pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0,
+				   pair) != 0)
+		ereport(ERROR,
+				(errcode_for_socket_access(),
+				 errmsg("could not create a socket pair: %m")));
+	hand_over(pair[1], false);
+	close(pair[1]);
+	while (len > 0 && write_worker(pair[0], bytes, len))
+		len = read_client(bytes);
+	close(pair[0]);
+}
+
+/*
+ * Let the worker receive the input of the client, until the session ends.
+ */
+static void
+serve(void)
+{
+	if (socket_is_plain())
+		hand_over(MyProcPort->sock, false);
+	else
+	{
+		char	   *bytes = palloc(RELAY_BYTES);
+		size_t		len = read_client(bytes);
+
+		if (len == 0)
+			end_session();
+		if (is_switch(bytes, len))
+			hand_over(MyProcPort->sock, true);
+		else
+			relay(bytes, len);
+	}
+	for (;;)
+	{
+		check_stream();
+		(void) wait_for_worker(PGINVALID_SOCKET, 0);
+	}
+}
+
+/*
+ * Name this TLS session to the client.  If it has the same one, it may switch.
+ */
+static void
+offer_switch(void)
+{
+	StringInfoData message;
+	WireKey		key;
+	bool		derived = derive_key(&key);
+
+	explicit_bzero(key.secret, sizeof(key.secret));
+	if (!derived)
+		return;
+	pq_beginmessage(&message, 'S');
+	pq_sendstring(&message, WIRE_OFFER);
+	pq_sendstring(&message, key.name);
+	pq_endmessage(&message);
 }
 
 /*
@@ -434,7 +453,8 @@ read_here(void)
  *
  * The caller has checked the privileges.  It must be a procedure that may
  * commit, because no snapshot, lock or xid may be held while this waits.
- * Raises ERROR 57P03 if the worker is not running.
+ * Raises ERROR 57P03 if the worker is not running.  Otherwise it ends the
+ * session, and does not return.
  */
 void
 member_serve_peer(void)
@@ -451,6 +471,7 @@ member_serve_peer(void)
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
 	procedure_commit();
 
+	offer_switch();
 	/* CopyInResponse: binary, no columns */
 	pq_beginmessage(&answer, 'G');
 	pq_sendbyte(&answer, 1);
@@ -458,24 +479,23 @@ member_serve_peer(void)
 	pq_endmessage(&answer);
 	pq_flush();
 
-	count_in();
+	pg_atomic_fetch_add_u32(&member_shared->peer_sessions, 1);
+	before_shmem_exit(end_stream_at_exit, (Datum) 0);
 	my_stream()->cookie =
 		pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
-	pqsignal(SIGTERM, note_sigterm);
+	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+
+	/* after an error too, the rest of the input is not for this backend */
 	PG_TRY();
 	{
-		if (hand_over())
-			wait_for_worker();
-		read_here();
+		serve();
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
-		within_message = false;
-		count_off();
-		pqsignal(SIGTERM, die);
-		if (ShutdownRequestPending)
-			ProcDiePending = InterruptPending = true;
+		HOLD_INTERRUPTS();
+		EmitErrorReport();
+		FlushErrorState();
 	}
 	PG_END_TRY();
-	SPI_finish();
+	end_session();
 }

@@ -3,10 +3,11 @@
  * streams.c
  *	  Connections from other members (network.h).
  *
- * Backends pass the sockets on (serve.c), or else the messages (inbox.c).  The
- * input of a socket consists of messages of PostgreSQL's protocol: CopyData
- * messages, and CopyDone at the end.  The worker only reads.  The only thing to
- * send is the reason why a sender is refused, and the backend does that.
+ * Backends pass the sockets on (serve.c).  The input of a socket (wire.c)
+ * consists of messages of PostgreSQL's protocol: CopyData messages, and
+ * CopyDone at the end.  After the handshake of TLS, the worker only reads.  The
+ * only thing to send is the reason why a sender is refused, and the backend
+ * does that.
  *
  * A socket is read when the wait event set reports input, and only a limited
  * amount in each turn of the worker.  The rest stays in the kernel's buffers,
@@ -31,7 +32,6 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
-#include "member/links/inbox.h"
 #include "member/links/network.h"
 #include "member/links/peer_head.h"
 #include "member/links/peers.h"
@@ -45,23 +45,17 @@
  */
 #define STREAMS_MAX				(MEMBER_MAX_PEERS * LINK_COUNT * 2)
 
-#define INBOX_MESSAGES_PER_TURN	512
 #define STREAM_BUFFER			((size_t) 64 * 1024)
 
-/*
- * How much is read from one stream in a turn.  A frame that has been started
- * is read to its end.
- */
+/* How much is read from one stream in a turn */
 #define STREAM_TURN_BYTES		((size_t) 2 * 1024 * 1024)
-
-#define FRAME_HEAD				5	/* message type, and a length that includes
-									 * itself */
 
 typedef struct PeerStream
 {
 	int			fd;				/* -1: closed; the entry will be removed */
 	StreamId	id;
 	WatchedSocket socket;
+	Wire	   *wire;
 	bool		heard;			/* has a batch been accepted? */
 	char	   *buffer;
 	size_t		size;
@@ -105,19 +99,16 @@ streams_shmem_init(void)
 /*
  * streams_preload() -- create the socket pair that all processes inherit.
  *
- * Called in the postmaster.  If this fails, backends read the messages of
- * peers themselves.
+ * Called in the postmaster.
  */
 void
 streams_preload(void)
 {
 	if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0,
 				   member_stream_sockets) != 0)
-	{
-		ereport(LOG,
-				(errmsg("could not create a socket pair: %m")));
-		member_stream_sockets[0] = member_stream_sockets[1] = -1;
-	}
+		ereport(ERROR,
+				(errcode_for_socket_access(),
+				 errmsg("could not create a socket pair: %m")));
 }
 
 /*
@@ -144,8 +135,7 @@ set_state(const StreamId *id, uint32 expected, StreamState state,
 	}
 	if (!pg_atomic_compare_exchange_u32(&slot->state, &expected, state))
 		return false;
-	if (state != STREAM_ADOPTED)
-		wake_procno(id->procno);
+	wake_procno(id->procno);
 	return true;
 }
 
@@ -171,7 +161,7 @@ stream_close(PeerStream *stream, const PeerError *refusal)
  * has too many open files.
  */
 static bool
-receive_offer(StreamId *offer, int *fd)
+receive_offer(StreamOffer *offer, int *fd)
 {
 	struct iovec part = {offer, sizeof(*offer)};
 	union
@@ -212,7 +202,7 @@ static void
 adopt(void)
 {
 	uint32		offered = pg_atomic_read_u32(&member_streams->offered);
-	StreamId offer;
+	StreamOffer offer;
 	int			fd;
 
 	if (offered == offers_seen)
@@ -222,8 +212,9 @@ adopt(void)
 	{
 		bool		possible = fd >= 0 && nstreams < STREAMS_MAX;
 		PeerStream *stream;
+		MemoryContext old;
 
-		if (!set_state(&offer, STREAM_OFFERED,
+		if (!set_state(&offer.id, STREAM_OFFERED,
 					   possible ? STREAM_ADOPTED : STREAM_CLOSED, NULL) ||
 			!possible)
 		{
@@ -234,12 +225,18 @@ adopt(void)
 		ReserveExternalFD();
 		stream = MemoryContextAllocZero(TopMemoryContext, sizeof(PeerStream));
 		stream->fd = fd;
-		stream->id = offer;
+		stream->id = offer.id;
 		stream->size = STREAM_BUFFER;
 		stream->buffer = MemoryContextAlloc(TopMemoryContext, stream->size);
+		old = MemoryContextSwitchTo(TopMemoryContext);
+		stream->wire = wire_for_receiver(fd, offer.has_key ? &offer.key : NULL);
+		MemoryContextSwitchTo(old);
 		socket_watch(&stream->socket, fd, WL_SOCKET_READABLE);
+		/* the receiver begins the handshake */
+		stream->socket.happened = WL_SOCKET_READABLE;
 		streams[nstreams++] = stream;
 	}
+	explicit_bzero(&offer, sizeof(offer));
 }
 
 /*
@@ -257,8 +254,8 @@ take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 	};
 	size_t		at = 0;
 
-	*need = FRAME_HEAD;
-	while (stream->len - at >= FRAME_HEAD)
+	*need = WIRE_FRAME_HEAD;
+	while (stream->len - at >= WIRE_FRAME_HEAD)
 	{
 		char	   *frame = stream->buffer + at;
 		uint32		length;
@@ -282,7 +279,7 @@ take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 			*need = 1 + (size_t) length;
 			break;
 		}
-		refusal = deliver(frame + FRAME_HEAD, length - sizeof(uint32),
+		refusal = deliver(frame + WIRE_FRAME_HEAD, length - sizeof(uint32),
 						  !stream->heard);
 		stream->heard = true;
 		if (refusal != NULL)
@@ -300,30 +297,15 @@ take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 static void
 read_stream(PeerStream *stream, NetworkDeliver deliver)
 {
-	size_t		total = 0;
+	size_t		n;
 
-	while (total < STREAM_TURN_BYTES)
+	wire_poll(stream->wire, STREAM_TURN_BYTES);
+	while ((n = wire_read(stream->wire, stream->buffer + stream->len,
+						  stream->size - stream->len)) > 0)
 	{
-		ssize_t		n = recv(stream->fd, stream->buffer + stream->len,
-							 stream->size - stream->len, MSG_DONTWAIT);
-		size_t		room = stream->size - stream->len;
 		size_t		need;
 
-		if (n < 0)
-		{
-			if (errno == EINTR)
-				continue;
-			if (errno != EAGAIN && errno != EWOULDBLOCK)
-				stream_close(stream, NULL);
-			return;
-		}
-		if (n == 0)
-		{
-			stream_close(stream, NULL);
-			return;
-		}
 		stream->len += n;
-		total += n;
 		if (!take_frames(stream, deliver, &need))
 			return;
 		if (need > stream->size)
@@ -337,9 +319,17 @@ read_stream(PeerStream *stream, NetworkDeliver deliver)
 			stream->size = STREAM_BUFFER;
 			stream->buffer = MemoryContextAlloc(TopMemoryContext, stream->size);
 		}
-		if ((size_t) n < room)
-			return;				/* the socket is empty now */
 	}
+	if (wire_state(stream->wire) == WIRE_BROKEN)
+	{
+		PeerError	broken = {PEER_MALFORMED, "", "", "", "", false};
+
+		broken.message = psprintf("TLS error on a link between members: %s",
+								  wire_problem(stream->wire));
+		stream_close(stream, &broken);
+	}
+	else if (wire_state(stream->wire) == WIRE_CLOSED)
+		stream_close(stream, NULL);
 }
 
 /*
@@ -348,23 +338,8 @@ read_stream(PeerStream *stream, NetworkDeliver deliver)
 void
 network_receive(NetworkDeliver deliver)
 {
-	InboxItem	item;
-	char	   *bytes;
 	int			i;
 	int			kept = 0;
-
-	for (i = 0; i < INBOX_MESSAGES_PER_TURN &&
-		 (bytes = inbox_take(&item)) != NULL; i++)
-	{
-		const PeerError *refusal = deliver(bytes, item.len, item.first);
-
-		if (refusal != NULL)
-			(void) set_state(&item.stream, STREAM_ADOPTED, STREAM_REFUSED,
-							 refusal);
-		pfree(bytes);
-	}
-	if (!inbox_empty())
-		worker_again();
 
 	adopt();
 	for (i = 0; i < nstreams; i++)
@@ -383,6 +358,7 @@ network_receive(NetworkDeliver deliver)
 			streams[kept++] = streams[i];
 		else
 		{
+			wire_free(streams[i]->wire);
 			pfree(streams[i]->buffer);
 			pfree(streams[i]);
 		}
@@ -390,7 +366,6 @@ network_receive(NetworkDeliver deliver)
 	nstreams = kept;
 }
 
-/* A backend that reads the messages itself notices if the worker is gone */
 void
 network_hang_up(void)
 {
@@ -408,6 +383,5 @@ streams_have_input(void)
 	for (i = 0; i < nstreams; i++)
 		if (streams[i]->socket.happened != 0)
 			return true;
-	return !inbox_empty() ||
-		pg_atomic_read_u32(&member_streams->offered) != offers_seen;
+	return pg_atomic_read_u32(&member_streams->offered) != offers_seen;
 }

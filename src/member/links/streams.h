@@ -15,6 +15,8 @@
 
 #include "port/atomics.h"
 
+#include "member/links/wire.h"
+
 /*
  * A connection from another member (serve.c, streams.c).  Each backend has one
  * slot.
@@ -22,8 +24,7 @@
  * The backend changes the state from NONE to OFFERED, and back to NONE when it
  * ends.  The worker changes it from OFFERED to ADOPTED, and then to CLOSED or
  * REFUSED.  It does so only if the cookie is still the one of the offer,
- * because the slot may belong to a new connection.  A backend that reads the
- * messages itself begins with ADOPTED.
+ * because the slot may belong to a new connection.
  */
 typedef enum StreamState
 {
@@ -56,19 +57,26 @@ typedef struct StreamsShared
 	StreamSlot	slots[FLEXIBLE_ARRAY_MEMBER];
 } StreamsShared;
 
-/* Sent to the worker with a descriptor or a message */
 typedef struct StreamId
 {
 	int			procno;
 	uint64		cookie;
 } StreamId;
 
+/* Sent to the worker with a descriptor.  It must not be in shared memory. */
+typedef struct StreamOffer
+{
+	StreamId	id;
+	bool		has_key;		/* must the worker begin a TLS session? */
+	WireKey		key;
+} StreamOffer;
+
 extern StreamsShared *member_streams;
 
 /*
  * The socket pair that passes descriptors to the worker.  Backends write to
  * [0], and the worker reads from [1].  The postmaster creates it and all
- * processes inherit it.  -1: it could not be created.
+ * processes inherit it.
  */
 extern int	member_stream_sockets[2];
 
