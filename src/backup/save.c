@@ -491,7 +491,8 @@ scan_keys(Save *save, Relation tree)
 	KeyVersion	version;
 
 	tree_seek(scan, &save->next);
-	while (tree_next(scan, &item) && decode_version_key(&item.key, &version))
+	while (tree_next(scan, &item) &&
+		   decode_version_key(&item.key, save->meta->key_set, &version))
 	{
 		if (step_is_over(save))
 		{
@@ -515,7 +516,7 @@ scan_keys(Save *save, Relation tree)
 
 /* Look up a long version, and pack it as a KeyValue of the expected size */
 static char *
-read_version(TreeScan *scan, const SortRecord *record, uint32 size)
+read_version(TreeScan *scan, KeySet set, const SortRecord *record, uint32 size)
 {
 	const char *key = record->data + RECORD_LONG_HEAD;
 	uint32		key_len = record->len - RECORD_LONG_HEAD;
@@ -525,7 +526,8 @@ read_version(TreeScan *scan, const SortRecord *record, uint32 size)
 	TreeItem	item;
 	char	   *value;
 
-	version_tree_key(&tree_key, key, key_len, record->major, record->minor);
+	version_tree_key(&tree_key, set, key, key_len, record->major,
+					 record->minor);
 	if (!tree_scan_find(scan, &tree_key, &item) ||
 		(item.value == NULL && !tree_scan_value(scan, &item)))
 		missing_version();
@@ -556,7 +558,7 @@ put_key(Save *save, TreeScan *scan)
 	{
 		memcpy(&size, record.data + 1, sizeof(size));
 		value = save->phase == SAVE_WRITE ?
-			read_version(scan, &record, size) : NULL;
+			read_version(scan, save->meta->key_set, &record, size) : NULL;
 	}
 	key_len = encode_revision(key, record.major, record.minor,
 							  record.data[0] & RECORD_TOMBSTONE);
@@ -716,9 +718,10 @@ save_begin(Relation tree, SaveOutput output, void *arg)
 		EVP_DigestInit_ex(save->digest, EVP_sha256(), NULL) != 1)
 		elog(ERROR, "could not compute the digest of a snapshot");
 	save->sorter = sorter_create();
-	number_tree_key(&save->next, SPACE_KEY, 0, 0);
 
 	save->meta = store_read_state(tree, &auth_items, &nauth);
+	number_tree_key(&save->next, space_in_set(SPACE_KEY, save->meta->key_set),
+					0, 0);
 	add_auth(save, auth_items, nauth);
 	foreach(cell, store_read_member_records(tree))
 		add_member(save, lfirst(cell));

@@ -219,7 +219,7 @@ next_tree_row(StorageScan *scan, TupleTableSlot *slot)
 			continue;
 		memset(slot->tts_isnull, true,
 			   slot->tts_tupleDescriptor->natts * sizeof(bool));
-		if (tree_row_decoder(slot->tts_tupleDescriptor, &item,
+		if (tree_row_decoder(scan->base.rs_rd, &item,
 							 slot->tts_values, slot->tts_isnull))
 			return true;
 	}

@@ -36,7 +36,7 @@ typedef enum StorageKind
  */
 typedef bool (*StorageLogRow) (TupleDesc desc, const LogEntry *entry,
 							   Datum *values, bool *isnull);
-typedef bool (*StorageTreeRow) (TupleDesc desc, const TreeItem *item,
+typedef bool (*StorageTreeRow) (Relation rel, const TreeItem *item,
 								Datum *values, bool *isnull);
 extern void storage_register_rows(StorageLogRow log_row,
 								  StorageTreeRow tree_row);

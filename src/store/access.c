@@ -422,10 +422,8 @@ store_permissions(Relation tree, const StoreCaller *caller,
 bool
 store_item_permitted(const TreeItem *item, const StorePermissions *permissions)
 {
-	KeyVersion	version;
-
-	return decode_version_key(&item->key, &version) &&
-		store_permits(permissions, STORE_READ, version.key, version.key_len,
+	return space_letter(item->key.space) == SPACE_KEY &&
+		store_permits(permissions, STORE_READ, item->key.data, item->key.len,
 					  NULL, 0);
 }
 

@@ -808,6 +808,7 @@ store_begin(Store *store, Relation tree, StorePoll poll, void *poll_arg)
 
 	Assert(view->tree == NULL);
 	view->tree = tree;
+	view->set = store->meta->key_set;
 	view->overlay = store->overlay;
 	if (view->dead_keys != NULL)
 		dead_keys_reset(view->dead_keys);

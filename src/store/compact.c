@@ -130,6 +130,8 @@ typedef enum RoundPhase
 struct Compaction
 {
 	MemoryContext context;
+	KeySet		set;
+	uint8		index_space;	/* of that set */
 	int64		target;			/* the revision to compact to */
 
 	/* the changes read ahead, and the next position in the index */
@@ -208,6 +210,8 @@ begin_compaction(Store *store, int64 target)
 	Compaction *compaction = palloc0(sizeof(Compaction));
 
 	compaction->context = context;
+	compaction->set = store->meta->key_set;
+	compaction->index_space = space_in_set(SPACE_REVISION, compaction->set);
 	compaction->target = target;
 	compaction->ahead_context = AllocSetContextCreate(context,
 													  "quorum compaction ahead",
@@ -245,9 +249,9 @@ ask_for_versions(Relation tree, Compaction *compaction, KnownKey key)
 	TreeKey		from;
 	TreeKey		to;
 
-	version_tree_key(&from, key.key, key.key_len, compaction->target,
-					 PG_INT64_MAX);
-	key_end_tree_key(&to, key.key, key.key_len);
+	version_tree_key(&from, compaction->set, key.key, key.key_len,
+					 compaction->target, PG_INT64_MAX);
+	key_end_tree_key(&to, compaction->set, key.key, key.key_len);
 	return tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
 }
 
@@ -269,7 +273,7 @@ look_ahead(Relation tree, Compaction *compaction)
 	MemoryContextReset(compaction->ahead_context);
 	old_context = MemoryContextSwitchTo(compaction->ahead_context);
 	compaction->n_ahead = compaction->ahead_done = 0;
-	number_tree_key(&position, SPACE_REVISION, compaction->revision,
+	number_tree_key(&position, compaction->index_space, compaction->revision,
 					compaction->sub);
 	tree_seek(scan, &position);
 	while (compaction->n_ahead < AHEAD_CHANGES && pages < AHEAD_PAGES)
@@ -279,7 +283,7 @@ look_ahead(Relation tree, Compaction *compaction)
 		char	   *key;
 
 		CHECK_FOR_INTERRUPTS();
-		if (!tree_next(scan, &item) || item.key.space != SPACE_REVISION ||
+		if (!tree_next(scan, &item) || item.key.space != position.space ||
 			item.key.major > (uint64) compaction->target)
 		{
 			compaction->index_ended = true;
@@ -307,9 +311,9 @@ look_ahead(Relation tree, Compaction *compaction)
 
 	if (!compaction->index_ended)
 	{
-		number_tree_key(&position, SPACE_REVISION, compaction->revision,
+		number_tree_key(&position, compaction->index_space, compaction->revision,
 						compaction->sub);
-		number_tree_key(&end, SPACE_REVISION, compaction->target,
+		number_tree_key(&end, compaction->index_space, compaction->target,
 						PG_UINT64_MAX);
 		pages += tree_prefetch(tree, TREE_MAIN, &position, &end,
 							   AHEAD_INDEX_PAGES);
@@ -334,10 +338,10 @@ add_superseded(TreeScan *versions, Compaction *compaction, KnownKey key)
 	TreeItem	item;
 	bool		newest = true;
 
-	version_tree_key(&tree_key, key.key, key.key_len, compaction->target,
-					 PG_INT64_MAX);
+	version_tree_key(&tree_key, compaction->set, key.key, key.key_len,
+					 compaction->target, PG_INT64_MAX);
 	tree_seek(versions, &tree_key);
-	while (tree_next(versions, &item) && item.key.space == SPACE_KEY &&
+	while (tree_next(versions, &item) && item.key.space == tree_key.space &&
 		   bytes_equal(item.key.data, item.key.len, key.key, key.key_len))
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -403,14 +407,14 @@ examine_change(TreeScan *versions, Compaction *compaction,
 			return false;
 		if (change->tombstone && !stays)
 		{
-			version_tree_key(&tree_key, key.key, key.key_len, change->revision,
-							 change->sub);
+			version_tree_key(&tree_key, compaction->set, key.key, key.key_len,
+							 change->revision, change->sub);
 			add_removal(&compaction->tombstones, &tree_key);
 		}
 	}
 	if (!stays)
 	{
-		number_tree_key(&tree_key, SPACE_REVISION, change->revision,
+		number_tree_key(&tree_key, compaction->index_space, change->revision,
 						change->sub);
 		add_removal(&compaction->indexes, &tree_key);
 	}
@@ -532,6 +536,12 @@ compact_versions(Store *store, Relation tree, int max_revisions)
 	Compaction *compaction = store->compaction;
 	StoreView	view;
 
+	/* an import has replaced the keys that it works on */
+	if (compaction != NULL && compaction->set != meta->key_set)
+	{
+		MemoryContextDelete(compaction->context);
+		compaction = store->compaction = NULL;
+	}
 	if (compaction == NULL &&
 		meta->compact_done_revision >= meta->compacted_revision)
 		return COMPACTION_DONE;

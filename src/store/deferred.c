@@ -44,6 +44,7 @@ read_deferred(DeferredReader *reader, Etcdserverpb__RangeResponse *response)
 	deferred = reader->result->deferred[reader->next++];
 	memset(&view, 0, sizeof(view));
 	view.tree = reader->tree;
+	view.set = deferred->key_set;
 	view.latest = view.current = deferred->range->revision;
 	view.changes = deferred->changes;
 	if (txn_read_range(&view, deferred->range, &reader->space, response))

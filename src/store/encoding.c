@@ -33,6 +33,7 @@
 #define META_AUTH_ENABLED		10
 #define META_AUTH_REVISION		11
 #define META_ALARMS				12
+#define META_KEY_SET			19
 
 /* Field number in AlarmMember */
 #define ALARM_KIND				2
@@ -49,7 +50,8 @@
 void
 store_register_spaces(void)
 {
-	tree_reserve_room(SPACE_KEY, KEY_ROOM_PERCENT);
+	for (KeySet set = 0; set < KEY_SETS; set++)
+		tree_reserve_room(space_in_set(SPACE_KEY, set), KEY_ROOM_PERCENT);
 }
 
 static void
@@ -152,9 +154,9 @@ store_prefix_end(const char *prefix, uint32 len, uint32 *end_len)
  * key lies between them and the whole.
  */
 static inline void
-set_key_bytes(TreeKey *tree_key, const char *key, uint32 key_len)
+set_key_bytes(TreeKey *tree_key, KeySet set, const char *key, uint32 key_len)
 {
-	tree_key->space = SPACE_KEY;
+	tree_key->space = space_in_set(SPACE_KEY, set);
 	tree_key->len = (uint16) Min(key_len, TREE_MAX_KEY_BYTES);
 	tree_key->data = key;
 }
@@ -164,19 +166,19 @@ set_key_bytes(TreeKey *tree_key, const char *key, uint32 key_len)
  * that is not after (revision, sub).
  */
 void
-version_tree_key(TreeKey *tree_key, const char *key, uint32 key_len,
-				 int64 revision, int64 sub)
+version_tree_key(TreeKey *tree_key, KeySet set, const char *key,
+				 uint32 key_len, int64 revision, int64 sub)
 {
-	set_key_bytes(tree_key, key, key_len);
+	set_key_bytes(tree_key, set, key, key_len);
 	tree_key->major = ~(uint64) revision;
 	tree_key->minor = ~(uint64) sub;
 }
 
 /* A position after all versions of the key and before the next key */
 void
-key_end_tree_key(TreeKey *tree_key, const char *key, uint32 key_len)
+key_end_tree_key(TreeKey *tree_key, KeySet set, const char *key, uint32 key_len)
 {
-	set_key_bytes(tree_key, key, key_len);
+	set_key_bytes(tree_key, set, key, key_len);
 	tree_key->major = PG_UINT64_MAX;
 	tree_key->minor = PG_UINT64_MAX;
 }
@@ -226,11 +228,11 @@ encode_version_header(char *buffer, const KeyVersion *version)
 	return p - buffer;
 }
 
-/* Decode the tree key of a version; false if it is not in SPACE_KEY */
+/* Decode the tree key of a version; false if it is none of this set */
 bool
-decode_version_key(const TreeKey *tree_key, KeyVersion *version)
+decode_version_key(const TreeKey *tree_key, KeySet set, KeyVersion *version)
 {
-	if (tree_key->space != SPACE_KEY)
+	if (tree_key->space != space_in_set(SPACE_KEY, set))
 		return false;
 	version->key = tree_key->data;
 	version->key_len = tree_key->len;
@@ -252,7 +254,8 @@ decode_version(const TreeItem *item, KeyVersion *version)
 	uint64		distance;
 	uint64		number = 0;
 
-	if (!decode_version_key(&item->key, version) || p >= end)
+	if (!decode_version_key(&item->key, space_set(item->key.space), version) ||
+		p >= end)
 		corrupted("version of a key");
 
 	flags = (uint8) *p++;
@@ -301,7 +304,7 @@ encode_index_flags(bool tombstone)
 void
 decode_index(const TreeItem *item, KeyVersion *version)
 {
-	if (item->key.space != SPACE_REVISION || item->value == NULL ||
+	if (space_letter(item->key.space) != SPACE_REVISION || item->value == NULL ||
 		item->value_len < 1 || ((uint8) item->value[0] & ~ITEM_TOMBSTONE))
 		corrupted("item of the revision index");
 
@@ -422,21 +425,22 @@ encode_attachment_bytes(char *buffer, int64 id, const char *key, uint32 key_len)
  * The tree key of an attachment, from the result of encode_attachment_bytes()
  */
 void
-attachment_tree_key(TreeKey *tree_key, const char *bytes, uint32 len)
+attachment_tree_key(TreeKey *tree_key, KeySet set, const char *bytes,
+					uint32 len)
 {
-	number_tree_key(tree_key, SPACE_ATTACHMENT, 0, 0);
+	number_tree_key(tree_key, space_in_set(SPACE_ATTACHMENT, set), 0, 0);
 	tree_key->data = bytes;
 	tree_key->len = (uint16) len;
 }
 
 /*
- * Decode the tree key of an attachment; false if it is not in SPACE_ATTACHMENT
+ * Decode the tree key of an attachment; false if it is none of this set
  */
 bool
-decode_attachment_key(const TreeKey *tree_key, int64 *id, const char **key,
-					  uint32 *key_len)
+decode_attachment_key(const TreeKey *tree_key, KeySet set, int64 *id,
+					  const char **key, uint32 *key_len)
 {
-	if (tree_key->space != SPACE_ATTACHMENT)
+	if (tree_key->space != space_in_set(SPACE_ATTACHMENT, set))
 		return false;
 	if (tree_key->len <= ATTACHMENT_ID_BYTES)
 		corrupted("attachment of a lease");
@@ -556,6 +560,9 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 						break;
 					case META_COMPACTED_REVISION:
 						head->compacted_revision = (int64) value;
+						break;
+					case META_KEY_SET:
+						head->set = (KeySet) value;
 						break;
 					case META_AUTH_ENABLED:
 						head->auth_enabled = value != 0;

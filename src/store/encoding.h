@@ -34,6 +34,10 @@
  * version without its item in 'i' or 'c', so store_open() can find everything
  * that it must remove.
  *
+ * The keyspaces from 'i' to 'k', and 't', exist in several sets.  The meta says
+ * which set contains the keys.  An import fills another one and then switches
+ * to it (import.c).  Set 0 has the letters, the others have numbers from 128.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -59,6 +63,42 @@
 #define SPACE_ATTACHMENT	't'
 #define SPACE_USER		'u'
 #define SPACE_USER_MAP	'x'
+
+typedef uint8 KeySet;
+
+#define KEY_SETS		32
+#define SET_SPACES		4		/* keyspaces in a set */
+#define SPACE_OF_SET_1	128
+
+/* The keyspace that stands for one of set 0 in another set */
+static inline uint8
+space_in_set(uint8 space, KeySet set)
+{
+	if (set == 0)
+		return space;
+	return SPACE_OF_SET_1 + (set - 1) * SET_SPACES +
+		(space == SPACE_ATTACHMENT ? SET_SPACES - 1 : space - SPACE_REVISION);
+}
+
+/* The opposite: the letter of any keyspace */
+static inline uint8
+space_letter(uint8 space)
+{
+	if (space < SPACE_OF_SET_1)
+		return space;
+	return space % SET_SPACES == SET_SPACES - 1 ? SPACE_ATTACHMENT :
+		SPACE_REVISION + space % SET_SPACES;
+}
+
+/* The set of a keyspace; -1 if there is only one of its kind */
+static inline int
+space_set(uint8 space)
+{
+	if (space >= SPACE_OF_SET_1)
+		return 1 + (space - SPACE_OF_SET_1) / SET_SPACES;
+	return (space >= SPACE_REVISION && space <= SPACE_KEY) ||
+		space == SPACE_ATTACHMENT ? 0 : -1;
+}
 
 /* Length of the lease id at the start of an attachment's tree key */
 #define ATTACHMENT_ID_BYTES		8
@@ -138,16 +178,17 @@ extern bool key_range_contains(const KeyRange *range, const char *key,
 extern bool key_range_ends_before(const KeyRange *range, const char *key,
 								  uint32 key_len);
 
-extern void version_tree_key(TreeKey *tree_key, const char *key, uint32 key_len,
-							 int64 revision, int64 sub);
-extern void key_end_tree_key(TreeKey *tree_key, const char *key,
+extern void version_tree_key(TreeKey *tree_key, KeySet set, const char *key,
+							 uint32 key_len, int64 revision, int64 sub);
+extern void key_end_tree_key(TreeKey *tree_key, KeySet set, const char *key,
 							 uint32 key_len);
 extern void number_tree_key(TreeKey *tree_key, uint8 space, uint64 major,
 							uint64 minor);
 
 extern uint32 encode_version_header(char *buffer, const KeyVersion *version);
 extern void decode_version(const TreeItem *item, KeyVersion *version);
-extern bool decode_version_key(const TreeKey *tree_key, KeyVersion *version);
+extern bool decode_version_key(const TreeKey *tree_key, KeySet set,
+							   KeyVersion *version);
 
 extern uint8 encode_index_flags(bool tombstone);
 extern void decode_index(const TreeItem *item, KeyVersion *version);
@@ -160,10 +201,11 @@ extern uint32 encode_lease_change(char *buffer, const LeaseChange *change);
 extern void decode_lease_change(const TreeItem *item, LeaseChange *change);
 extern uint32 encode_attachment_bytes(char *buffer, int64 id, const char *key,
 									  uint32 key_len);
-extern void attachment_tree_key(TreeKey *tree_key, const char *bytes,
-								uint32 len);
-extern bool decode_attachment_key(const TreeKey *tree_key, int64 *id,
-								  const char **key, uint32 *key_len);
+extern void attachment_tree_key(TreeKey *tree_key, KeySet set,
+								const char *bytes, uint32 len);
+extern bool decode_attachment_key(const TreeKey *tree_key, KeySet set,
+								  int64 *id, const char **key,
+								  uint32 *key_len);
 
 extern void version_to_kv(const KeyVersion *version, Mvccpb__KeyValue *kv);
 
@@ -175,6 +217,7 @@ typedef struct MetaHead
 	int64		compacted_revision;
 	bool		auth_enabled;
 	uint64		auth_revision;
+	KeySet		set;			/* that contains the keys */
 	bool		corrupt;		/* is the CORRUPT alarm active? */
 	uint32		generation;		/* see tree_generation() */
 } MetaHead;

@@ -63,6 +63,7 @@ typedef struct PendingEvent
 typedef struct EventScan
 {
 	Relation	tree;
+	KeySet		set;
 	KeyRange	range;
 	int64		until;
 	const StoreChangeReader *reader;
@@ -203,7 +204,7 @@ read_previous(EventScan *scan, const KeyVersion *version, KeyVersion *previous)
 	TreeItem	item;
 
 	while (tree_next(scan->versions, &item) &&
-		   decode_version_key(&item.key, previous) &&
+		   decode_version_key(&item.key, scan->set, previous) &&
 		   bytes_equal(previous->key, previous->key_len, version->key,
 					   version->key_len))
 	{
@@ -227,7 +228,8 @@ gather_event(EventScan *scan, const char *key, uint32 key_len,
 	TreeKey		tree_key;
 	TreeItem	item;
 
-	version_tree_key(&tree_key, key, key_len, change->revision, change->sub);
+	version_tree_key(&tree_key, scan->set, key, key_len, change->revision,
+					 change->sub);
 	pending->missing = !tree_scan_find(scan->versions, &tree_key, &item) ||
 		!keep_version(scan, &item, version);
 	pending->has_prev = false;
@@ -295,10 +297,10 @@ scan_index(EventScan *scan)
 	TreeKey		seek_key;
 	TreeItem	item;
 
-	number_tree_key(&seek_key, SPACE_REVISION, scan->next.revision,
-					scan->next.sub);
+	number_tree_key(&seek_key, space_in_set(SPACE_REVISION, scan->set),
+					scan->next.revision, scan->next.sub);
 	tree_seek(tree_scan, &seek_key);
-	while (tree_next(tree_scan, &item) && item.key.space == SPACE_REVISION &&
+	while (tree_next(tree_scan, &item) && item.key.space == seek_key.space &&
 		   item.key.major <= (uint64) scan->until)
 	{
 		KeyVersion	version;
@@ -342,11 +344,11 @@ gather_versions(EventScan *scan, int64 until, int64 *n)
 	KeyVersion	version;
 
 	*n = 0;
-	version_tree_key(&seek_key, range->start, range->start_len, until,
-					 PG_INT64_MAX);
+	version_tree_key(&seek_key, scan->set, range->start, range->start_len,
+					 until, PG_INT64_MAX);
 	tree_seek(tree_scan, &seek_key);
 	while (tree_next(tree_scan, &item) &&
-		   decode_version_key(&item.key, &version) &&
+		   decode_version_key(&item.key, scan->set, &version) &&
 		   bytes_equal(version.key, version.key_len, range->start,
 					   range->start_len) &&
 		   version.revision >= scan->next.revision)
@@ -440,6 +442,7 @@ store_changes(Relation tree, const char *key, uint32 key_len,
 	read_head(tree, &head);
 	key_range_set(&scan->range, key, key_len, range_end, range_end_len);
 	scan->tree = tree;
+	scan->set = head.set;
 	scan->next = *position;
 	scan->reader = reader;
 	scan->arg = arg;

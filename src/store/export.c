@@ -267,6 +267,7 @@ fill_keys(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 
 	memset(&view, 0, sizeof(view));
 	view.tree = tree;
+	view.set = copy->meta->key_set;
 	view.latest = view.current = copy->meta->revision;
 	key_range_set(&range, copy->next_key, copy->next_key_len, "", 1);
 	scan = view_scan_begin(&view, &range, copy->meta->revision);

@@ -74,6 +74,7 @@ struct StoreHash
 	int64		revision;
 	int64		compacted;
 	uint32		generation;		/* of the store */
+	KeySet		set;
 	/* of the versions up to here, only the newest of each key is hashed */
 	int64		floor;
 	/* false: the next step starts from the beginning */
@@ -118,6 +119,7 @@ begin_hash(StoreHash *hash, Relation tree)
 
 	read_head(tree, &head);
 	hash->generation = head.generation;
+	hash->set = head.set;
 	hash->compacted = head.compacted_revision;
 	hash->revision = hash->wanted > 0 ? hash->wanted : head.revision;
 	if (hash->wanted > head.revision)
@@ -129,7 +131,7 @@ begin_hash(StoreHash *hash, Relation tree)
 	COMP_CRC32C(hash->crc, HASH_PREFIX, strlen(HASH_PREFIX));
 	hash->key_len = 0;
 	hash->old_seen = false;
-	number_tree_key(&hash->next, SPACE_KEY, 0, 0);
+	number_tree_key(&hash->next, space_in_set(SPACE_KEY, hash->set), 0, 0);
 	hash->running = true;
 	return STORE_OK;
 }
@@ -177,7 +179,7 @@ hash_item(StoreHash *hash, TreeScan *scan, TreeItem *item,
 		if (!have_value)
 			return;				/* compacted: store_hash_step() will notice */
 	}
-	(void) decode_version_key(&item->key, &version);
+	(void) decode_version_key(&item->key, hash->set, &version);
 	decode_version(item, &version);
 	if (!version.tombstone || version.revision > hash->floor)
 		hash_version(&hash->crc, &version);
@@ -202,7 +204,8 @@ hash_some(StoreHash *hash, Relation tree, int64 usec)
 	KeyVersion	version;
 
 	tree_seek(scan, &hash->next);
-	while (tree_next(scan, &item) && decode_version_key(&item.key, &version))
+	while (tree_next(scan, &item) &&
+		   decode_version_key(&item.key, hash->set, &version))
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (usec > 0 && ++n % CLOCK_EVERY == 0 && clock_now() - began >= usec)

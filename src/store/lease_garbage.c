@@ -56,6 +56,7 @@ typedef struct Removals
 typedef struct Garbage
 {
 	Relation	tree;
+	KeySet		set;
 	Removals	attachments;
 	Removals	superseded;
 	Removals	revoked;
@@ -88,7 +89,7 @@ add_attachment(Garbage *garbage, int64 id, const char *key, uint32 key_len)
 	char	   *bytes = palloc(ATTACHMENT_ID_BYTES + key_len);
 	TreeKey		tree_key;
 
-	attachment_tree_key(&tree_key, bytes,
+	attachment_tree_key(&tree_key, garbage->set, bytes,
 						encode_attachment_bytes(bytes, id, key, key_len));
 	add_removal(&garbage->attachments, &tree_key);
 }
@@ -105,7 +106,7 @@ add_attachments_of_lease(Garbage *garbage, int64 id, int max)
 	TreeItem	item;
 	bool		complete = true;
 
-	attachment_tree_key(&seek_key, bytes,
+	attachment_tree_key(&seek_key, garbage->set, bytes,
 						encode_attachment_bytes(bytes, id, "", 0));
 	tree_seek(scan, &seek_key);
 	while (tree_next(scan, &item))
@@ -114,8 +115,8 @@ add_attachments_of_lease(Garbage *garbage, int64 id, int max)
 		const char *key;
 		uint32		key_len;
 
-		if (!decode_attachment_key(&item.key, &found_id, &key, &key_len) ||
-			found_id != id)
+		if (!decode_attachment_key(&item.key, garbage->set, &found_id, &key,
+								   &key_len) || found_id != id)
 			break;
 		if (max-- <= 0)
 		{
@@ -237,6 +238,7 @@ run_slice(StoreView *view, uint64 from_index, int max_items,
 
 	memset(&garbage, 0, sizeof(garbage));
 	garbage.tree = view->tree;
+	garbage.set = view->set;
 	number_tree_key(&tree_key, SPACE_LEASE_CHANGE, from_index, 0);
 	tree_seek(scan, &tree_key);
 	while (tree_next(scan, &item) && item.key.space == SPACE_LEASE_CHANGE)
@@ -284,6 +286,7 @@ lease_collect_garbage(Store *store, Relation tree, int max_items)
 		return false;
 	memset(&view, 0, sizeof(view));
 	view.tree = tree;
+	view.set = store->meta->key_set;
 	view.latest = store->meta->revision;
 	store->lease_garbage = run_slice(&view, 0, max_items, examine_change);
 	return store->lease_garbage;
@@ -327,6 +330,7 @@ lease_purge_unpublished(Store *store, Relation tree)
 
 	memset(&view, 0, sizeof(view));
 	view.tree = tree;
+	view.set = store->meta->key_set;
 	while (run_slice(&view, store->meta->applied_index + 1, STORE_WRITE_SLICE,
 					 examine_unpublished))
 		;

@@ -40,14 +40,14 @@ lease_has_key(StoreView *view, int64 id, const char *key, uint32 key_len,
 
 /* The next attachment to the lease in the tree; NULL if there is none */
 static const char *
-next_in_tree(TreeScan *scan, int64 id, uint32 *key_len)
+next_in_tree(TreeScan *scan, KeySet set, int64 id, uint32 *key_len)
 {
 	TreeItem	item;
 	int64		found_id;
 	const char *key;
 
 	if (!tree_next(scan, &item) ||
-		!decode_attachment_key(&item.key, &found_id, &key, key_len) ||
+		!decode_attachment_key(&item.key, set, &found_id, &key, key_len) ||
 		found_id != id)
 		return NULL;
 	return key;
@@ -74,12 +74,12 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 	if (edits != NULL)
 		batch = lease_edits_attachments(edits, id, start, start_len, &nbatch);
 	seek_bytes = palloc(ATTACHMENT_ID_BYTES + start_len);
-	attachment_tree_key(&seek_key, seek_bytes,
+	attachment_tree_key(&seek_key, view->set, seek_bytes,
 						encode_attachment_bytes(seek_bytes, id, start,
 												start_len));
 	scan = tree_scan_begin(view->tree, TREE_MAIN);
 	tree_seek(scan, &seek_key);
-	tree_key = next_in_tree(scan, id, &tree_key_len);
+	tree_key = next_in_tree(scan, view->set, id, &tree_key_len);
 	lookup_context = AllocSetContextCreate(CurrentMemoryContext,
 										   "quorum attachments",
 										   ALLOCSET_SMALL_SIZES);
@@ -111,7 +111,7 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 		next->key = palloc(next->key_len);
 		memcpy(next->key, cmp <= 0 ? tree_key : batch_key, next->key_len);
 		if (cmp <= 0)
-			tree_key = next_in_tree(scan, id, &tree_key_len);
+			tree_key = next_in_tree(scan, view->set, id, &tree_key_len);
 		if (cmp >= 0)
 			batch_position++;
 

@@ -592,7 +592,8 @@ lease_write_attachments(ChangeSlice *slice)
 	{
 		TreeChange *change = next_change(slice);
 
-		attachment_tree_key(&change->key, array[i]->bytes, array[i]->len);
+		attachment_tree_key(&change->key, slice->store->view.set,
+							array[i]->bytes, array[i]->len);
 		change->remove = false;
 		change->value = "";
 		change->value_len = 0;

@@ -606,7 +606,10 @@ store_range_slice(StoreRangeRead *read, Relation tree, int usec,
 	read_view(&view, tree);
 	read->info.compacted_revision = view.compacted;
 	if (read->deferred != NULL)
+	{
+		view.set = read->deferred->key_set;
 		view.changes = read->deferred->changes;
+	}
 	view.slice_ends = clock_now() + usec;
 	*state = STORE_RANGE_MORE;
 

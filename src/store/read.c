@@ -79,6 +79,7 @@ read_view(StoreView *view, Relation tree)
 	read_head(tree, &head);
 	memset(view, 0, sizeof(*view));
 	view->tree = tree;
+	view->set = head.set;
 	view->current = view->latest = head.revision;
 	view->compacted = head.compacted_revision;
 	view->corrupt = head.corrupt;
@@ -241,6 +242,7 @@ store_estimate(Relation tree, const StoreCaller *caller,
 {
 	const char *key = (const char *) request->key.data;
 	const char *end = (const char *) request->range_end.data;
+	MetaHead	head;
 	KeyRange	range;
 	TreeKey		from;
 	TreeKey		to;
@@ -251,11 +253,14 @@ store_estimate(Relation tree, const StoreCaller *caller,
 	if (error != STORE_OK)
 		return error;
 	key_range_set(&range, key, request->key.len, end, request->range_end.len);
-	version_tree_key(&from, range.start, range.start_len, PG_INT64_MAX, 0);
+	read_head(tree, &head);
+	version_tree_key(&from, head.set, range.start, range.start_len,
+					 PG_INT64_MAX, 0);
 	if (range.kind == KEY_RANGE_OPEN)
-		number_tree_key(&to, SPACE_KEY + 1, 0, 0);
+		number_tree_key(&to, from.space + 1, 0, 0);
 	else
-		version_tree_key(&to, range.end, range.end_len, PG_INT64_MAX, 0);
+		version_tree_key(&to, head.set, range.end, range.end_len,
+						 PG_INT64_MAX, 0);
 	*versions = tree_estimate(tree, TREE_MAIN, &from, &to);
 	return STORE_OK;
 }
@@ -409,12 +414,17 @@ store_read_txn(Relation tree, const StoreCaller *caller,
  *		create_revision, version, lease, deleted, value.
  */
 bool
-store_mvcc_row(TupleDesc desc, const TreeItem *item, Datum *values,
+store_mvcc_row(Relation tree, const TreeItem *item, Datum *values,
 			   bool *isnull)
 {
+	TupleDesc	desc = RelationGetDescr(tree);
 	KeyVersion	version;
+	MetaHead	head;
 
-	if (item->key.space != SPACE_KEY || item->value == NULL)
+	if (space_letter(item->key.space) != SPACE_KEY || item->value == NULL)
+		return false;
+	read_head(tree, &head);
+	if (space_set(item->key.space) != head.set)
 		return false;
 	if (desc->natts != 8)
 		ereport(ERROR,

@@ -78,7 +78,9 @@ typedef struct Position
 
 struct StoreSnapshotReader
 {
-	int64		revision;
+	/* the last revision that is sent of each set; 0: nothing of it is */
+	int64		revisions[KEY_SETS];
+	uint32		generation;
 	uint64		applied_index;
 	uint32		sequence;
 	bool		finished;
@@ -140,7 +142,11 @@ store_snapshot_begin(Relation tree, Quorum__StoreMeta **meta)
 		read_head(tree, &head);
 	} while (head.auth_revision != (*meta)->auth_revision);
 
-	reader->revision = (*meta)->revision;
+	reader->revisions[(*meta)->key_set] = (*meta)->revision;
+	if ((*meta)->import != NULL && (*meta)->import->key_set != 0)
+		reader->revisions[(*meta)->import->key_set] =
+			(*meta)->import->revision + (*meta)->import->shift;
+	reader->generation = head.generation;
 	reader->applied_index = (*meta)->applied_index;
 	number_tree_key(&first, 0, 0, 0);
 	position_set(&reader->next, &first);
@@ -158,15 +164,18 @@ store_snapshot_end(StoreSnapshotReader *reader)
 static bool
 item_belongs(const StoreSnapshotReader *reader, const TreeKey *key)
 {
+	int			set = space_set(key->space);
 	KeyVersion	version;
 	LeaseVersion lease;
 
-	if (key->space == SPACE_REVISION)
-		return key->major <= (uint64) reader->revision;
+	if (set >= 0 && reader->revisions[set] == 0)
+		return false;
+	if (space_letter(key->space) == SPACE_REVISION)
+		return key->major <= (uint64) reader->revisions[set];
 	if (key->space == SPACE_LEASE_CHANGE)
 		return key->major <= reader->applied_index;
-	if (decode_version_key(key, &version))
-		return version.revision <= reader->revision;
+	if (set >= 0 && decode_version_key(key, set, &version))
+		return version.revision <= reader->revisions[set];
 	if (decode_lease_key(key, &lease))
 		return lease.index <= reader->applied_index;
 	return !auth_is_space(key->space);
@@ -191,8 +200,11 @@ set_next(StoreSnapshotReader *reader, const TreeKey *key)
 static void
 skip_to(StoreSnapshotReader *reader, const TreeKey *key)
 {
-	if (key->space == SPACE_REVISION || key->space == SPACE_LEASE_CHANGE ||
-		auth_is_space(key->space))
+	int			set = space_set(key->space);
+
+	if (space_letter(key->space) == SPACE_REVISION ||
+		key->space == SPACE_LEASE_CHANGE || auth_is_space(key->space) ||
+		(set >= 0 && reader->revisions[set] == 0))
 	{
 		TreeKey		next_space;
 
@@ -209,7 +221,7 @@ skip_to(StoreSnapshotReader *reader, const TreeKey *key)
 		return;
 	}
 	position_set(&reader->next, key);
-	reader->next.key.major = ~(uint64) reader->revision;
+	reader->next.key.major = ~(uint64) reader->revisions[set];
 	reader->next.key.minor = 0;
 }
 
@@ -354,6 +366,7 @@ store_snapshot_next(StoreSnapshotReader *reader, Relation tree,
 			break;
 	}
 	tree_scan_end(scan);
+	tree_require_generation(tree, reader->generation);
 
 	seal_chunk(&buffer, reader->sequence++, flags, nitems);
 	*chunk = buffer.data;

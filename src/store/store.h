@@ -814,7 +814,7 @@ struct TreeItem;
  * bigint, create_revision bigint, version bigint, lease bigint, deleted
  * boolean, value bytea)
  */
-extern bool store_mvcc_row(TupleDesc desc, const struct TreeItem *item,
+extern bool store_mvcc_row(Relation tree, const struct TreeItem *item,
 						   Datum *values, bool *isnull);
 
 /*

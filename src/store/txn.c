@@ -431,6 +431,7 @@ defer_range(TxnRun *run, const Etcdserverpb__RangeRequest *request)
 		return;
 	quorum__deferred_range__init(&part->deferred);
 	part->deferred.range = &part->range;
+	part->deferred.key_set = run->view->set;
 	part->deferred.header_revision = run->view->latest;
 	part->deferred.changes = is_past ? 0 : *run->writer->changes;
 	part->range = *request;

@@ -146,11 +146,11 @@ view_lookup(StoreView *view, const char *key, uint32 key_len, int64 revision,
 		}
 	}
 
-	version_tree_key(&tree_key, key, key_len, tree_revision(view, revision),
-					 last_visible_sub(view));
+	version_tree_key(&tree_key, view->set, key, key_len,
+					 tree_revision(view, revision), last_visible_sub(view));
 	if (!tree_lookup_head(view->tree, TREE_MAIN, &tree_key,
 						  value_bytes(view, want_value),
-						  &item) || item.key.space != SPACE_KEY ||
+						  &item) || item.key.space != tree_key.space ||
 		!bytes_equal(item.key.data, item.key.len, key, key_len))
 		return false;
 	decode_version(&item, version);
@@ -257,6 +257,7 @@ read_value(ViewScan *scan, bool want_value)
 static void
 advance_tree(ViewScan *scan, bool want_value)
 {
+	KeySet		set = scan->view->set;
 	TreeKey		seek_key;
 	bool		have_key = scan->tree_started;
 	int			steps = 0;
@@ -274,8 +275,8 @@ advance_tree(ViewScan *scan, bool want_value)
 	if (!scan->tree_started)
 	{
 		scan->tree_scan = tree_scan_begin(scan->view->tree, TREE_MAIN);
-		version_tree_key(&seek_key, scan->range.start, scan->range.start_len,
-						 revision, last_sub);
+		version_tree_key(&seek_key, set, scan->range.start,
+						 scan->range.start_len, revision, last_sub);
 		tree_seek(scan->tree_scan, &seek_key);
 		(void) view_may_read(scan->view, VIEW_MAX_STEPS);
 		scan->tree_started = true;
@@ -300,7 +301,7 @@ advance_tree(ViewScan *scan, bool want_value)
 		}
 
 		if (!tree_next(scan->tree_scan, item) ||
-			!decode_version_key(&item->key, version) ||
+			!decode_version_key(&item->key, set, version) ||
 			key_range_ends_before(&scan->range, version->key, version->key_len))
 		{
 			scan->tree_ended = true;
@@ -314,7 +315,7 @@ advance_tree(ViewScan *scan, bool want_value)
 		{
 			if (++steps >= VIEW_MAX_STEPS)
 			{
-				key_end_tree_key(&seek_key, scan->key, scan->key_len);
+				key_end_tree_key(&seek_key, set, scan->key, scan->key_len);
 				tree_seek(scan->tree_scan, &seek_key);
 				steps = 0;
 			}
@@ -338,7 +339,7 @@ advance_tree(ViewScan *scan, bool want_value)
 				char		key[TREE_MAX_KEY_BYTES];
 
 				memcpy(key, version->key, version->key_len);
-				version_tree_key(&seek_key, key, version->key_len,
+				version_tree_key(&seek_key, set, key, version->key_len,
 								 revision, last_sub);
 				tree_seek(scan->tree_scan, &seek_key);
 				steps = 0;
@@ -371,7 +372,7 @@ advance_tree(ViewScan *scan, bool want_value)
 			if (dead_keys_add(dead_keys, first_dead, first_dead_len, scan->key,
 							  &scan->key_len))
 			{
-				key_end_tree_key(&seek_key, scan->key, scan->key_len);
+				key_end_tree_key(&seek_key, set, scan->key, scan->key_len);
 				tree_seek(scan->tree_scan, &seek_key);
 			}
 			/* the next stretch begins with this key, so they are merged */

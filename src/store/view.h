@@ -20,6 +20,7 @@
 typedef struct StoreView
 {
 	Relation	tree;
+	KeySet		set;			/* that contains the keys */
 	Overlay    *overlay;		/* NULL for a reader */
 	DeadKeys   *dead_keys;		/* NULL for a reader */
 	int64		latest;			/* the revision that 0 stands for */

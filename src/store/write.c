@@ -33,14 +33,26 @@
 static void
 flush_slice(ChangeSlice *slice, const char *meta, uint32 meta_len)
 {
-	XLogRecPtr	lsn;
+	const TreeChange *changes = slice->changes;
+	int			left = slice->n;
 
-	if (slice->n == 0 && meta == NULL)
+	if (left == 0 && meta == NULL)
 		return;
-	lsn = tree_apply(slice->store->view.tree, TREE_MAIN, slice->changes,
-					 slice->n, meta, meta_len);
-	if (!XLogRecPtrIsInvalid(lsn))
-		slice->lsn = lsn;
+	do
+	{
+		int			n = Min(left, 1);
+		XLogRecPtr	lsn;
+
+		/* keyspaces are written in the order of their letters, in any set */
+		while (n < left && changes[n].key.space >= changes[n - 1].key.space)
+			n++;
+		left -= n;
+		lsn = tree_apply(slice->store->view.tree, TREE_MAIN, changes, n,
+						 left == 0 ? meta : NULL, meta_len);
+		if (!XLogRecPtrIsInvalid(lsn))
+			slice->lsn = lsn;
+		changes += n;
+	} while (left > 0);
 	slice->n = 0;
 	slice->bytes = 0;
 }
@@ -74,6 +86,7 @@ XLogRecPtr
 store_write(Store *store, bool finish)
 {
 	Overlay    *overlay = store->overlay;
+	KeySet		set = store->view.set;
 	ChangeSlice slice;
 	TreeChange *change;
 	ListCell   *cell;
@@ -96,8 +109,8 @@ store_write(Store *store, bool finish)
 		const OverlayVersion *version = overlay->versions[i];
 
 		change = next_change(&slice);
-		number_tree_key(&change->key, SPACE_REVISION, version->version.revision,
-						version->version.sub);
+		number_tree_key(&change->key, space_in_set(SPACE_REVISION, set),
+						version->version.revision, version->version.sub);
 		change->remove = false;
 		change->value = version->index_value;
 		change->value_len = version->index_value_len;
@@ -112,7 +125,7 @@ store_write(Store *store, bool finish)
 			 version->older)
 		{
 			change = next_change(&slice);
-			version_tree_key(&change->key, version->version.key,
+			version_tree_key(&change->key, set, version->version.key,
 							 version->version.key_len,
 							 version->version.revision, version->version.sub);
 			change->remove = false;
@@ -200,17 +213,11 @@ remove_items(StoreView *view, const TreeChange *changes, int n)
 	}
 }
 
-/*
- * store_purge_unpublished
- *		Remove everything above the published revision.
- *
- * Applying the log again would write most of it again.  But the next entries
- * can be different ones, if an operator founds a new cluster on this member's
- * data.
- */
-void
-store_purge_unpublished(Store *store, Relation tree)
+/* Remove the versions of a set that are above a revision */
+static void
+purge_above(Relation tree, KeySet set, int64 revision)
 {
+	uint8		index_space = space_in_set(SPACE_REVISION, set);
 	StoreView	view;
 	MemoryContext context;
 	MemoryContext old_context;
@@ -230,12 +237,11 @@ store_purge_unpublished(Store *store, Relation tree)
 		TreeKey		seek_key;
 		TreeItem	item;
 
-		number_tree_key(&seek_key, SPACE_REVISION, store->meta->revision + 1,
-						0);
+		number_tree_key(&seek_key, index_space, revision + 1, 0);
 		tree_seek(scan, &seek_key);
 		n = 0;
 		while (n < STORE_WRITE_SLICE && tree_next(scan, &item) &&
-			   item.key.space == SPACE_REVISION)
+			   item.key.space == index_space)
 		{
 			KeyVersion	version;
 			char	   *key;
@@ -246,11 +252,11 @@ store_purge_unpublished(Store *store, Relation tree)
 			key = palloc(version.key_len);
 			memcpy(key, version.key, version.key_len);
 			memset(&versions[n], 0, sizeof(TreeChange));
-			version_tree_key(&versions[n].key, key, version.key_len,
+			version_tree_key(&versions[n].key, set, key, version.key_len,
 							 version.revision, version.sub);
 			versions[n].remove = true;
 			memset(&indexes[n], 0, sizeof(TreeChange));
-			number_tree_key(&indexes[n].key, SPACE_REVISION, version.revision,
+			number_tree_key(&indexes[n].key, index_space, version.revision,
 							version.sub);
 			indexes[n].remove = true;
 			n++;
@@ -264,4 +270,23 @@ store_purge_unpublished(Store *store, Relation tree)
 
 	MemoryContextSwitchTo(old_context);
 	MemoryContextDelete(context);
+}
+
+/*
+ * store_purge_unpublished
+ *		Remove everything above the published revision.
+ *
+ * Applying the log again would write most of it again.  But the next entries
+ * can be different ones, if an operator founds a new cluster on this member's
+ * data.
+ */
+void
+store_purge_unpublished(Store *store, Relation tree)
+{
+	const Quorum__ImportState *import = store->meta->import;
+
+	purge_above(tree, store->meta->key_set, store->meta->revision);
+	/* the batch may have ended an import, and gone on in its set */
+	if (import != NULL && import->key_set != 0)
+		purge_above(tree, import->key_set, import->revision + import->shift);
 }

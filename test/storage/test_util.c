@@ -58,7 +58,7 @@ log_row(TupleDesc desc, const LogEntry *entry, Datum *values, bool *isnull)
 }
 
 static bool
-tree_row(TupleDesc desc, const TreeItem *item, Datum *values, bool *isnull)
+tree_row(Relation rel, const TreeItem *item, Datum *values, bool *isnull)
 {
 	values[0] = Int32GetDatum(item->key.space);
 	values[1] = PointerGetDatum(make_bytea(item->key.data, item->key.len));

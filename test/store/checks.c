@@ -853,6 +853,7 @@ world_check_items(World *world)
 	MemoryContext old_context = MemoryContextSwitchTo(world->step_context);
 	Model	   *model = world->model;
 	TreeScan   *scan = tree_scan_begin(world->tree, TREE_MAIN);
+	KeySet		set = store_meta(world->store)->key_set;
 	TreeKey		first;
 	TreeItem	item;
 	int			versions = 0;
@@ -874,13 +875,13 @@ world_check_items(World *world)
 		const char *key;
 		uint32		key_len;
 
-		versions += item.key.space == SPACE_KEY;
-		indexes += item.key.space == SPACE_REVISION;
+		versions += item.key.space == space_in_set(SPACE_KEY, set);
+		indexes += item.key.space == space_in_set(SPACE_REVISION, set);
 		leases += item.key.space == SPACE_LEASE;
 		portions += item.key.space == SPACE_IMPORT;
 		if (item.key.space == SPACE_LEASE_CHANGE)
 			fail(world, "a change of a lease is left");
-		if (decode_attachment_key(&item.key, &id, &key, &key_len))
+		if (decode_attachment_key(&item.key, set, &id, &key, &key_len))
 		{
 			ModelLease *lease = model_lease(model, id);
 
