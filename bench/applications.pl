@@ -14,7 +14,7 @@ use Bench::Etcd;
 use Bench::Quorum;
 use Getopt::Long;
 use IO::Socket::INET;
-use List::Util qw(sum);
+use List::Util qw(max sum);
 
 my %option = (rounds => 3, seconds => 3, clients => '1,16', keys => 1_000_000, port => 5601);
 GetOptions(\%option, 'rounds=i', 'seconds=f', 'clients=s', 'keys=i', 'port=i', 'only=s', 'dir=s', 'bin=s', 'etcd=s') or exit 2;
@@ -27,9 +27,9 @@ sub folder { my ($name) = @_; mkdir("$option{dir}/$name"); return "$option{dir}/
 my $etcd = Bench::Etcd->new(
 	dir        => folder('etcd'),
 	port       => $option{port} + 10,
-	program    => $option{etcd},
-	grpc_tools => "$FindBin::RealBin/tools");
-my $cluster = Bench::Quorum->new(dir => folder('members'), port => $option{port}, bin => $option{bin});
+	program    => $option{etcd});
+my $cluster = Bench::Quorum->new(dir => folder('members'), port => $option{port}, bin => $option{bin},
+	options => [ Bench::Quorum::room_for(120 + 2 * max(@clients)) ]);
 $etcd->start;
 $cluster->start;
 my $leader = $cluster->leader;
@@ -41,7 +41,7 @@ my $proxy = Bench::Quorum->new(
 	port    => $option{port} + 5,
 	bin     => $option{bin},
 	members => 1,
-	options => ["pg_quorum.proxy_for = 'host=127.0.0.1 port=$leader_port user=postgres dbname=postgres'"]);
+	options => ["pg_quorum.proxy_for = 'host=127.0.0.1 port=$leader_port user=postgres dbname=postgres sslmode=disable'"]);
 $proxy->start;
 
 my $pooler_port = $option{port} + 6;
@@ -117,7 +117,7 @@ my @groups = (
 	[ 'a lock is taken and given up',
 		[ 'acquire, release', $cluster, $acquire ],
 		[ 'acquire, release, through PgBouncer', $cluster, $acquire, %pooled ],
-		[ 'lock, unlock (of a session)', $cluster, 'lock' ],
+		[ 'lock, unlock (of a session)', $cluster, "SELECT quorum.lock('locked/' || :client_id);\nSELECT quorum.unlock('locked/' || :client_id);\n" ],
 		[ 'advisory lock of one server', $cluster, "SELECT pg_advisory_lock(:client_id);\nSELECT pg_advisory_unlock(:client_id);\n" ],
 		[ 'etcd: Lock, Unlock', $etcd, 'lock' ] ],
 	[ 'a lock is renewed',
@@ -137,7 +137,7 @@ my @groups = (
 		[ 'on the member', $cluster, $get ],
 		[ 'through a proxy', $cluster, $get, %proxied ],
 		[ 'through PgBouncer', $cluster, $get, %pooled ],
-		[ 'SELECT 1 on the member', $cluster, 'select' ] ]);
+		[ 'SELECT 1 on the member', $cluster, "SELECT 1;\n" ] ]);
 
 # Subscribers that confirm each change of a key, and a publisher that waits for them.
 my $subscriber = <<'SQL';
@@ -194,7 +194,9 @@ for my $group (@groups)
 		{
 			my ($name, $side, $workload, %how) = @$row;
 			next if ($how{port} // 0) == $pooler_port && !$pgbouncer;
-			push @{ $results{$name} }, $side->run($workload, $clients, $option{seconds}, %how);
+			push @{ $results{$name} }, $side == $etcd
+			  ? $etcd->measure(workload => $workload, clients => $clients, seconds => $option{seconds})
+			  : $cluster->run($workload, $clients, $option{seconds}, %how);
 		}
 		print_medians($_, $clients, @{ $results{$_} }) for grep { $results{$_} } map { $_->[0] } @rows;
 	}

@@ -10,7 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(run_all wait_until);
+use Bench::Common qw(run_all tool wait_until);
 use Bench::Quorum;
 use Getopt::Long;
 use IO::Socket::INET;
@@ -51,6 +51,17 @@ $| = 1;
 
 # ---------- requests ----------
 
+sub varint
+{
+	my ($n) = @_;
+	my $varint = '';
+	for (; $n >= 128; $n >>= 7) { $varint .= chr($n & 127 | 128) }
+	return $varint . chr($n);
+}
+
+sub field { my ($number, $bytes) = @_; return varint($number << 3 | 2) . varint(length $bytes) . $bytes }
+sub number { my ($number, $value) = @_; return varint($number << 3) . varint($value) }
+
 sub b64 { return encode_base64($_[0], '') }
 
 my %json_range = (key => b64(PREFIX), range_end => b64('queue0'));
@@ -64,26 +75,26 @@ sub json_txn
 sub grpc_range
 {
 	my ($fields) = @_;
-	return Bench::Grpc::field(1, PREFIX) . Bench::Grpc::field(2, 'queue0') . $fields;
+	return field(1, PREFIX) . field(2, 'queue0') . $fields;
 }
 
-my $serializable = Bench::Grpc::number(7, 1);
-my $keys_only    = Bench::Grpc::number(8, 1);
-my $count_only   = Bench::Grpc::number(9, 1);
-my $by_value     = Bench::Grpc::number(5, 2) . Bench::Grpc::number(6, 4);
-my $put          = Bench::Grpc::field(2, Bench::Grpc::field(2, Bench::Grpc::field(1, 'two')));
+my $serializable = number(7, 1);
+my $keys_only    = number(8, 1);
+my $count_only   = number(9, 1);
+my $by_value     = number(5, 2) . number(6, 4);
+my $put          = field(2, field(2, field(1, 'two')));
 
 sub grpc_txn
 {
 	my ($fields, $n) = @_;
-	return join('', map { Bench::Grpc::field(2, Bench::Grpc::field(1, grpc_range($fields))) } 1 .. $n // OPS);
+	return join('', map { field(2, field(1, grpc_range($fields))) } 1 .. $n // OPS);
 }
 
 # Comparisons of a range: each reads all keys, as all fulfil it (VERSION > 0).
 sub grpc_compares
 {
 	my ($n) = @_;
-	return join('', map { Bench::Grpc::field(1, Bench::Grpc::number(1, 1) . Bench::Grpc::field(3, PREFIX) . Bench::Grpc::field(64, 'queue0')) } 1 .. $n);
+	return join('', map { field(1, number(1, 1) . field(3, PREFIX) . field(64, 'queue0')) } 1 .. $n);
 }
 
 # A client of one connection that repeats a request.  JSON: path and body, one
@@ -105,12 +116,12 @@ my @worst = (
 	[ 'gRPC: a put, and a comparison of all keys', 'etcdserverpb.KV/Txn', grpc_compares(1) . $put ],
 	[ 'gRPC: a put, and all keys ' . (OPS - 1) . ' times', 'etcdserverpb.KV/Txn', $put . grpc_txn($keys_only, OPS - 1) ],
 	[ 'gRPC: ' . OPS . ' puts', 'etcdserverpb.KV/Txn',
-		join('', map { Bench::Grpc::field(2, Bench::Grpc::field(2, Bench::Grpc::field(1, "put$_"))) } 1 .. OPS) ],
+		join('', map { field(2, field(2, field(1, "put$_"))) } 1 .. OPS) ],
 	[ 'gRPC: a request of many small parts', 'etcdserverpb.KV/Txn', "\x0a\x00" x 900_000 ],
-	[ 'gRPC: the leader of a long queue', 'v3electionpb.Election/Leader', Bench::Grpc::field(1, 'queue') ],
-	[ 'gRPC: waiters in a long queue', 'v3lockpb.Lock/Lock', Bench::Grpc::field(1, 'queue'), header => 'grpc-timeout: 500m' ],
-	[ 'gRPC: puts, ' . MANY_CALLS . ' at a time', 'etcdserverpb.KV/Put', Bench::Grpc::field(1, 'two'), calls => MANY_CALLS ],
-	[ 'gRPC: puts of a megabyte', 'etcdserverpb.KV/Put', Bench::Grpc::field(1, 'two') . Bench::Grpc::field(2, 'v' x 1_000_000) ]);
+	[ 'gRPC: the leader of a long queue', 'v3electionpb.Election/Leader', field(1, 'queue') ],
+	[ 'gRPC: waiters in a long queue', 'v3lockpb.Lock/Lock', field(1, 'queue'), timeout => '500m' ],
+	[ 'gRPC: puts, ' . MANY_CALLS . ' at a time', 'etcdserverpb.KV/Put', field(1, 'two'), calls => MANY_CALLS ],
+	[ 'gRPC: puts of a megabyte', 'etcdserverpb.KV/Put', field(1, 'two') . field(2, 'v' x 1_000_000) ]);
 
 # ---------- clients ----------
 
@@ -178,14 +189,13 @@ sub start_worst
 	{
 		my $file = "$option{dir}/worst.body";
 		open(my $fh, '>:raw', $file) or die "could not write $file: $!\n";
-		print $fh "\0" . pack('N', length $body) . $body;
+		print $fh $body;
 		close($fh);
-		my @command = ('h2load', '-c', 1, '-m', $with{calls} // CALLS, '-t', 1, '-w', 24, '-W', 24, '-D', 600, '-d', $file,
-			'-H', 'content-type: application/grpc', '-H', 'te: trailers', ($with{header} ? ('-H', $with{header}) : ()),
-			'http://127.0.0.1:' . $cluster->client_port(1) . "/$path");
+		my @command = (tool('grpcload'), '--workload', 'repeat', '--port', $cluster->client_port(1), '--seconds', 600,
+			'--connections', 1, '--clients', $with{calls} // CALLS, '--method', "/$path", '--body', $file,
+			($with{timeout} ? ('--timeout', $with{timeout}) : ()));
 		return start_process(sub {
 				open(STDOUT, '>', "$option{dir}/worst.out");
-				open(STDERR, '>&', \*STDOUT);
 				exec(@command);
 			});
 	}

@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use Bench::Common;
 use Bench::Quorum;
 use Getopt::Long;
+use List::Util qw(max);
 
 my %option = (members => 3, seconds => 5, sessions => '1,16,128', port => 5501);
 GetOptions(\%option, 'members=i', 'seconds=f', 'sessions=s', 'port=i', 'dir=s', 'bin=s')
@@ -21,7 +22,8 @@ my $cluster = Bench::Quorum->new(
 	dir     => $option{dir},
 	port    => $option{port},
 	bin     => $option{bin},
-	members => $option{members});
+	members => $option{members},
+	options => [ Bench::Quorum::room_for(max(split(/,/, $option{sessions}))) ]);
 
 my @workloads = (
 	[ 'each its own lock', 'SELECT quorum.lock(:client_id::text); SELECT quorum.unlock(:client_id::text);' ],

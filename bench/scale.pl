@@ -9,7 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(median wait_until key_name KEY_BASE);
+use Bench::Common qw(wait_until KEY_BASE);
 use Bench::Quorum;
 use Getopt::Long;
 use Time::HiRes qw(time sleep);
@@ -18,10 +18,11 @@ my %option = (
 	small   => 10_000,
 	keys    => 10_000_000,
 	members => 3,
-	seconds => 10,
-	clients => 16,
+	seconds => 30,
+	clients => 64,
+	'value-bytes' => 256,
 	port    => 5481);
-GetOptions(\%option, 'small=i', 'keys=i', 'members=i', 'seconds=f', 'clients=i', 'port=i', 'dir=s', 'bin=s')
+GetOptions(\%option, 'small=i', 'keys=i', 'members=i', 'seconds=f', 'clients=i', 'value-bytes=i', 'port=i', 'dir=s', 'bin=s')
   or exit 2;
 die "--small must be at least 1000 and less than --keys\n"
   unless $option{small} >= 1000 && $option{small} < $option{keys};
@@ -30,20 +31,27 @@ my $cluster = Bench::Quorum->new(
 	dir     => $option{dir},
 	port    => $option{port},
 	bin     => $option{bin},
-	members => $option{members});
+	grpc_port => $option{port} + $option{members},
+	members => $option{members},
+	options => [ Bench::Quorum::room_for($option{clients}) ]);
 
 $| = 1;
 
-# Restart all members; returns the time until a put succeeds again.
+# Restart all members.  Returns the time until the first can read its store, and until
+# a put succeeds again, which needs an election.
 sub restart
 {
 	my ($mode) = @_;
 	$cluster->sql($_, 'CHECKPOINT') for 1 .. $option{members};
 	$cluster->stop($mode);
 	my $from = time();
-	$cluster->start_member($_) for 1 .. $option{members};
+	$cluster->start_member(1);
+	wait_until(120, 'a get after the restart',
+		sub { $cluster->sql(1, "SELECT length(quorum.get('${\KEY_BASE}'::bytea, serializable => true)) IS NOT NULL") eq 't' });
+	my $readable = time() - $from;
+	$cluster->start_member($_) for 2 .. $option{members};
 	wait_until(120, 'a put after the restart', sub { $cluster->sql(1, "SELECT quorum.put('restart', 'x')") });
-	return time() - $from;
+	return ($readable, time() - $from);
 }
 
 # Private memory of one of the leader's background workers, in MB.
@@ -61,32 +69,22 @@ sub private_memory
 sub measure
 {
 	my ($keys) = @_;
-	my $last = KEY_BASE + $keys - 1;
+	my %load = (keys => $keys, size => $option{'value-bytes'}, clients => $option{clients}, seconds => $option{seconds});
 	my %result;
 
 	# Puts on random existing keys, so that they change pages everywhere.
-	my $puts = $cluster->run(
-		'\set k random(' . KEY_BASE . ", $last)\n" . "SELECT quorum.put(:k::text, :value::text);\n",
-		$option{clients}, $option{seconds});
-	$result{puts} = $puts->{ops};
-	$result{put_p99} = $puts->{p99};
+	my $puts = $cluster->measure(%load, workload => 'put');
+	@result{qw(puts put_p99 put_cpu checkpoints)} = @$puts{qw(ops p99 cpu checkpoints)};
+	$result{put_disk} = $puts->{disk} / 1e3;
+	$result{size}     = $puts->{store} / 1e6;
 
-	# A thousand keys have all but the last three digits in common.
-	my $thousands = int($keys / 1000) - 1;
-	my $ranges = $cluster->run(
-		"\\set t random(0, $thousands)\n"
-		  . 'SELECT count(*) FROM quorum.range((' . KEY_BASE / 1000 . " + :t)::text, prefix => true);\n",
-		1, $option{seconds} / 2);
-	$result{range_p50} = $ranges->{p50};
-	my $gets = $cluster->run(
-		'\set k random(' . KEY_BASE . ", $last)\n" . "SELECT quorum.get(:k::text, serializable => true);\n",
-		$option{clients}, $option{seconds} / 2);
-	$result{gets} = $gets->{ops};
+	$load{seconds} /= 6;
+	$result{range_p50} = $cluster->measure(%load, workload => 'range', clients => 1)->{p50};
+	$result{gets}      = $cluster->measure(%load, workload => 'serializable_get')->{ops};
 	$result{memory} = private_memory('pg_quorum raft') + private_memory('pg_quorum flusher')
 	  + private_memory('pg_quorum notifier');
-	$result{size} = $cluster->sql($cluster->leader, "SELECT pg_relation_size('quorum.mvcc') / 1048576.0");
-	$result{restart} = restart('fast');
-	$result{crash} = restart('immediate');
+	@result{qw(start restart)} = restart('fast');
+	(undef, $result{crash}) = restart('immediate');
 	return \%result;
 }
 
@@ -97,7 +95,7 @@ my @results;
 for my $keys ($option{small}, $option{keys})
 {
 	my $from = time();
-	$cluster->load_keys($keys - $have, $have, 4);
+	$cluster->fill(first => $have, keys => $keys, size => $option{'value-bytes'});
 	printf "%d keys written in %.0f s\n", $keys, time() - $from;
 	$have = $keys;
 	push @results, measure($keys);
@@ -109,10 +107,14 @@ my ($small, $large) = @results;
 my $missed = 0;
 printf "\n%-34s %12s %12s %8s\n", '', "$option{small} keys", "$option{keys} keys", 'ratio';
 for (
-	[ "puts/s ($option{clients} clients)",  'puts',      2.0, 'rate' ],
+	[ "puts/s ($option{clients} clients)",  'puts',      1.25, 'rate' ],
 	[ 'put p99, ms',                        'put_p99',   undef ],
+	[ 'processor time of a put, us',        'put_cpu',   undef ],
+	[ 'written to the disk for a put, kB',  'put_disk',  undef ],
+	[ 'checkpoints during the puts',        'checkpoints', undef ],
 	[ "serializable gets/s ($option{clients} clients)", 'gets', undef, 'rate' ],
 	[ 'range of 1,000 keys, p50, ms',       'range_p50', 1.5 ],
+	[ 'start of one member, s',             'start',     1.5 ],
 	[ 'restart after a clean stop, s',      'restart',   1.5 ],
 	[ 'restart after a crash, s',           'crash',     1.5 ],
 	[ "workers' own memory, MB",            'memory',    1.5 ],
@@ -123,7 +125,7 @@ for (
 	my $cost = $rate ? ($ratio ? 1 / $ratio : 9**9) : $ratio;
 	# Ignore differences that occur between any two runs: a second, or the
 	# memory in which the worker keeps a limited number of recent entries.
-	my $slack = $what =~ /restart|crash/ ? 1 : $what eq 'memory' ? 64 : 0;
+	my $slack = $what =~ /start|crash/ ? 1 : $what eq 'memory' ? 64 : 0;
 	my $over = defined $limit && $cost > $limit && abs($large->{$what} - $small->{$what}) > $slack;
 	$missed++ if $over;
 	printf "%-34s %12.2f %12.2f %7.2fx%s\n", $title, $small->{$what}, $large->{$what}, $ratio,

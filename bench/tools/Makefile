@@ -1,17 +1,26 @@
-# Builds the benchmark's own client; called by bench/run.
+# Builds the load generators; called by bench/common.sh.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
 #   bench/tools/Makefile
 
+PG_CONFIG ?= pg_config
 CFLAGS ?= -O2
-CFLAGS += -Wall -Wextra -Wno-unused-parameter
+CFLAGS += -D_GNU_SOURCE -Wall -Wextra -Wno-unused-parameter
 
-grpcload: grpcload.c
-	$(CC) $(CFLAGS) -o $@ $< -lnghttp2
+all: grpcload sqlload
+
+grpcload: grpcload.o watches.o kubernetes.o grpc.o protobuf.o load.o
+	$(CC) $(CFLAGS) -o $@ $^ -lnghttp2
+
+sqlload: sqlload.o load.o
+	$(CC) $(CFLAGS) -o $@ $^ -L"$$($(PG_CONFIG) --libdir)" -lpq
+
+%.o: %.c $(wildcard *.h) Makefile
+	$(CC) $(CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -c -o $@ $<
 
 clean:
-	rm -f grpcload
+	rm -f grpcload sqlload *.o
 
-.PHONY: clean
+.PHONY: all clean

@@ -11,29 +11,16 @@ package Bench::Common;
 use strict;
 use warnings;
 use Exporter 'import';
+use FindBin;
 use POSIX ':sys_wait_h';
 use Time::HiRes qw(time sleep);
 
-our @EXPORT_OK = qw(median summarize summary_of spawn run_all run_clients stop_child capture last_line
-  wait_until key_name warm_up KEYS KEY_BASE VALUE WATCHED_RATE FAN_OUT_RATE LEASE_TTL);
+our @EXPORT_OK = qw(median summarize spawn run_all run_clients stop_child capture last_line
+  wait_until warm_up tool file_content KEY_BASE VALUE);
 
-# Reads use this many keys, which are written first.  A key is a number of 16
-# digits, so that pgbench's random() can generate it.
-use constant KEYS     => 10_000;
+# A key is a number of 16 digits, so that pgbench's random() can generate it.
 use constant KEY_BASE => 1_000_000_000_000_000;
 use constant VALUE    => 'v' x 256;
-
-# Rate of the puts that are watched, per second.
-use constant WATCHED_RATE => 5000;
-
-# TTL of leases in seconds.  They outlive the benchmark, because the end of many
-# leases delays what is measured at that time.  (An etcd 3.7 then answers
-# linearizable reads only after seconds.)
-use constant LEASE_TTL => 86400;
-
-# Rate of the puts that all watchers receive, per second: more than either side
-# can process.
-use constant FAN_OUT_RATE => 10000;
 
 # Requests at the start of a run are not counted, because new backends first
 # fill their caches.  With more clients this takes longer.
@@ -41,7 +28,17 @@ sub warm_up { my ($clients) = @_; return 0.3 + $clients / 200 }
 
 my %children;
 
-sub key_name { return KEY_BASE + $_[0] }
+sub tool { my ($name) = @_; return "$FindBin::RealBin/tools/$name" }
+
+# The text of a file; empty if it is gone, like that of a process that has ended.
+sub file_content
+{
+	my ($file) = @_;
+	open(my $fh, '<', $file) or return '';
+	my $text = do { local $/ = undef; <$fh> };
+	close($fh);
+	return $text // '';
+}
 
 sub median
 {
@@ -70,26 +67,6 @@ sub summarize
 		cpu => 1e6 * $processor->between($from, $from + $seconds) / @took,
 		p50 => $took[ int($#took * 0.50) ],
 		p99 => $took[ int($#took * 0.99) ] };
-}
-
-# Read the output of a client that computes its own statistics: the number of
-# operations, their latencies, and the time of the first and the last one.
-sub summary_of
-{
-	my ($fh, $seconds, $processor) = @_;
-	my $text = do { local $/; <$fh> };
-	my ($count) = $text =~ /(?:events|cycles) (\d+)/;
-	my ($p50, $p99) = $text =~ /^delay_us\s+p50 (\d+)\s+p99 (\d+)/m;
-	my ($from, $to) = $text =~ /^period_us (\d+) (\d+)/m;
-	die "a client measured nothing: $text\n" unless $count && defined $p99 && defined $to;
-	# late operations count with the time that they took
-	my ($us) = $text =~ /events \d+ in (\d+) us/;
-	$seconds = $us / 1e6 if $us && $us > 1e6 * $seconds;
-	return {
-		ops => $count / $seconds,
-		cpu => 1e6 * $processor->between($from / 1e6, $to / 1e6) / $count,
-		p50 => $p50 / 1e3,
-		p99 => $p99 / 1e3 };
 }
 
 # Start a command with its output in a file; returns its process id.
@@ -130,7 +107,7 @@ sub run_clients
 			delete $log_of{$pid};
 		}
 		last unless %log_of;
-		$processor->read if $processor;
+		$processor->sample if $processor;
 		if (time() > $deadline)
 		{
 			stop_child($_) for keys %log_of;

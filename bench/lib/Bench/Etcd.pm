@@ -1,4 +1,4 @@
-# Bench::Etcd - a cluster of three etcd members, measured by gRPC (Bench::Grpc).
+# Bench::Etcd - a cluster of three etcd members, with TLS between them.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,12 +9,11 @@ package Bench::Etcd;
 
 use strict;
 use warnings;
-use parent 'Bench::Grpc';
-use Bench::Common qw(spawn stop_child capture last_line wait_until key_name KEYS VALUE);
-use Bench::ProcessorTime;
+use parent 'Bench::Cluster';
+use Bench::Common qw(spawn stop_child capture last_line wait_until);
 use HTTP::Tiny;
-use MIME::Base64;
 use POSIX ':sys_wait_h';
+use Time::HiRes qw(sleep);
 
 sub new
 {
@@ -23,7 +22,7 @@ sub new
 		dir   => $args{dir},
 		port  => $args{port},
 		program => $args{program},
-		grpc_tools => $args{grpc_tools},
+		quota => $args{quota},
 		pids  => [],
 		http  => HTTP::Tiny->new(timeout => 20) }, $class;
 	return $self;
@@ -45,11 +44,11 @@ sub peer_port   { return $_[0]{port} + 2 * ($_[1] - 1) + 1 }
 sub start
 {
 	my ($self) = @_;
-	my $cluster = join(',', map { "m$_=http://127.0.0.1:" . $self->peer_port($_) } 1 .. 3);
+	my $cluster = join(',', map { "m$_=https://127.0.0.1:" . $self->peer_port($_) } 1 .. 3);
 	for my $i (1 .. 3)
 	{
 		my $client = "http://127.0.0.1:" . $self->client_port($i);
-		my $peer   = "http://127.0.0.1:" . $self->peer_port($i);
+		my $peer   = "https://127.0.0.1:" . $self->peer_port($i);
 		push @{ $self->{pids} },
 		  spawn(
 			"$self->{dir}/m$i.log", $self->{program},
@@ -60,7 +59,8 @@ sub start
 			'--listen-peer-urls', $peer,
 			'--initial-advertise-peer-urls', $peer,
 			'--initial-cluster', $cluster,
-			'--quota-backend-bytes', 8 * 1024**3,
+			'--peer-auto-tls',
+			($self->{quota} ? ('--quota-backend-bytes', $self->{quota}) : ()),
 			'--logger', 'zap', '--log-level', 'error');
 	}
 	my $failure;
@@ -90,7 +90,12 @@ sub stop
 	return;
 }
 
-sub processor { my ($self) = @_; return Bench::ProcessorTime->new(@{ $self->{pids} }) }
+sub pids { my ($self) = @_; return map { ($_ => $self->{pids}[ $_ - 1 ]) } 1 .. 3 }
+
+# etcd commits its backend every 100 ms.
+sub flush { sleep(0.25); return }
+
+sub checkpoints { return 0 }
 
 # The number of the leader, 0 if there is none.
 sub leader
@@ -102,40 +107,6 @@ sub leader
 		return $i if $status->{leader} && $status->{leader} eq $status->{header}{member_id};
 	}
 	return 0;
-}
-
-# Write the keys for the read workloads.
-sub preload
-{
-	my ($self) = @_;
-	my $leader = $self->leader;
-	for (my $i = 0; $i < KEYS; $i += 100)
-	{
-		$self->post(
-			$leader,
-			'kv/txn',
-			{
-				success => [
-					map {
-						{
-							request_put => {
-								key   => encode_base64(key_name($_), ''),
-								value => encode_base64(VALUE,        '') }
-						}
-					} $i .. $i + 99
-				] });
-	}
-	my $range = $self->post($leader, 'kv/range', { key => encode_base64(key_name(KEYS - 1), '') });
-	die "etcd: the keys to read are not there\n" unless ($range->{count} // 0) == 1;
-	return;
-}
-
-# Run one workload; returns the same as Bench::Common::summarize.  etcd is
-# always measured by gRPC, also when pg_quorum is measured by SQL.
-sub run
-{
-	my ($self, $workload, @rest) = @_;
-	return $self->run_grpc($workload =~ s/^grpc_//r, @rest);
 }
 
 1;

@@ -1,5 +1,5 @@
-# Bench::Quorum - a cluster of pg_quorum members.  It is measured with pgbench
-# and test/watchers, and by gRPC (Bench::Grpc) for workloads named grpc_*.
+# Bench::Quorum - a cluster of pg_quorum members, as the command pg_quorum makes
+# them.  run() measures scripts of pgbench; see also Bench::Cluster.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,26 +10,18 @@ package Bench::Quorum;
 
 use strict;
 use warnings;
-use parent 'Bench::Grpc';
+use parent 'Bench::Cluster';
+use File::Basename qw(basename dirname);
+use File::Path qw(make_path);
+use FindBin;
 use POSIX ();
-use Time::HiRes qw(sleep time);
-use Bench::Common qw(summarize summary_of spawn run_all run_clients capture wait_until
-  key_name warm_up KEYS KEY_BASE VALUE WATCHED_RATE LEASE_TTL);
-use Bench::ProcessorTime;
+use Bench::Common qw(summarize run_all run_clients capture wait_until warm_up file_content KEY_BASE VALUE);
 
 my @clusters;
 
-my $any_key = '\set k random(' . KEY_BASE . ', ' . (KEY_BASE + KEYS - 1) . ")\n";
-my %script = (
-	select => "SELECT 1;\n",
-	put => '\set k random(1000000000000000, 9999999999999999)' . "\n"
-	  . 'SELECT quorum.put(:k::text, :value::text);' . "\n",
-	function         => $any_key . "SELECT repeat(:k::text, 16);\n",
-	table            => $any_key . "SELECT value FROM plain WHERE key = :k::text;\n",
-	get              => $any_key . "SELECT quorum.get(:k::text);\n",
-	serializable_get => $any_key . "SELECT quorum.get(:k::text, serializable => true);\n",
-	lease => 'SELECT quorum.lease_grant(' . LEASE_TTL . "::bigint);\n",
-	lock  => "SELECT quorum.lock('locked/' || :client_id);\nSELECT quorum.unlock('locked/' || :client_id);\n");
+# Clients in SQL use TCP without TLS, as those of etcd do.
+$ENV{PGSSLMODE} = 'disable';
+use constant CLIENT_RULE => "host all postgres 127.0.0.1/32 trust\n";
 
 sub new
 {
@@ -38,13 +30,10 @@ sub new
 		dir     => $args{dir},
 		port    => $args{port},
 		bin     => $args{bin},
-		tools   => $args{tools},
-		grpc_tools => $args{grpc_tools},
 		# first port of the gateways; not set: no gateways
 		grpc_port  => $args{grpc_port},
 		members => $args{members} // 3,
 		options => $args{options} // [],
-		connections => $args{connections} // 400,
 		running => {} }, $class;
 	push @clusters, $self;
 	return $self;
@@ -71,53 +60,95 @@ sub version
 }
 
 sub data { return "$_[0]{dir}/m$_[1]" }
+sub log_file { return $_[0]->data($_[1]) . '/server.log' }
 sub port { return $_[0]{port} + $_[1] - 1 }
 sub client_port { return $_[0]{grpc_port} + $_[1] - 1 }
 
-# Run initdb, start all members, create the extension, and wait for a leader.
+# The setting that so many sessions need, if the default is too low
+sub room_for { my ($sessions) = @_; return $sessions > 80 ? 'max_connections = ' . ($sessions + 20) : () }
+
+sub write_file
+{
+	my ($file, @lines) = @_;
+	open(my $fh, '>', $file) or die "could not write $file: $!\n";
+	print $fh @lines;
+	close($fh) or die "could not write $file: $!\n";
+	return;
+}
+
+# Make a member with "pg_quorum create" or "join"; returns the command's output.
+sub make_member
+{
+	my ($self, $i, $action, @arguments) = @_;
+	local $ENV{PG_QUORUM_HOME} = "$self->{dir}/home";
+	delete local $ENV{PGSSLMODE};
+	$self->{running}{$i} = 1;
+	my $output = capture("$FindBin::RealBin/../cli/pg_quorum", $action, '--name', "m$i",
+		'--address', '127.0.0.1', '--port', $self->port($i), '--bin', $self->{bin}, '--data', $self->data($i),
+		($self->{grpc_port} ? ('--client-url', 'http://127.0.0.1:' . $self->client_port($i)) : ()), @arguments);
+	my $rules = $self->data($i) . '/pg_hba.conf';
+	write_file($rules, CLIENT_RULE, file_content($rules));
+	kill('HUP', { $self->pids }->{$i});
+	return $output;
+}
+
+sub make_cluster
+{
+	my ($self) = @_;
+	local ($ENV{PG_QUORUM_TOKEN}) = $self->make_member(1, 'create') =~ /token:\n\s*(\S+)/;
+	$self->make_member($_, 'join', '127.0.0.1:' . $self->port(1)) for 2 .. $self->{members};
+	$self->{settings} = '';
+	return;
+}
+
+sub spare { my ($self) = @_; return "$FindBin::RealBin/../../spares/" . join(q{-}, basename($self->{dir}), @$self{qw(port members)}) }
+
+# Making members takes a while, so it can be done ahead, for one start().  They are
+# moved, since a member that was copied puts itself in quarantine.
+sub make_spare
+{
+	my ($self) = @_;
+	return if -d $self->spare;
+	$self->make_cluster;
+	$self->stop('fast');
+	make_path(dirname($self->spare));
+	rename($self->{dir}, $self->spare) or die "could not move $self->{dir}: $!\n";
+	return;
+}
+
 sub start
 {
 	my ($self) = @_;
-	my $cluster = join(';',
-		map { "m$_=host=127.0.0.1 port=" . $self->port($_) . ' user=postgres dbname=postgres' }
-		  1 .. $self->{members});
-	run_all(120,
-		map {
-			[
-				"$self->{dir}/initdb$_.log", "$self->{bin}/initdb", '-D', $self->data($_),
-				'-U', 'postgres', '-A', 'trust', '--no-locale', '-E', 'UTF8', '--no-sync' ]
-		} 1 .. $self->{members});
-	for my $i (1 .. $self->{members})
+	rename($self->spare, $self->{dir}) or $self->make_cluster;
+	$self->configure(@{ $self->{options} });
+	return;
+}
+
+# Let these settings, and no others, differ from the command's.  A change restarts the members.
+sub configure
+{
+	my ($self, @settings) = @_;
+	my $text = join('', map { "$_\n" } @settings);
+	return if %{ $self->{running} } && $text eq $self->{settings};
+	my @members = 1 .. $self->{members};
+	$self->{settings} = $text;
+	$self->stop('fast');
+	write_file($self->data($_) . '/postgresql.auto.conf', $text) for @members;
+	$self->start_member($_) for @members;
+	for my $i (@members)
 	{
-		open(my $conf, '>>', $self->data($i) . '/postgresql.conf') or die "postgresql.conf: $!\n";
-		print $conf join("\n",
-			"listen_addresses = '127.0.0.1'",
-			"port = " . $self->port($i),
-			"unix_socket_directories = ''",
-			"max_connections = $self->{connections}",
-			"shared_buffers = '256MB'",
-			"max_wal_size = '8GB'",
-			"wal_compression = lz4",
-			"checkpoint_timeout = '30min'",
-			"shared_preload_libraries = 'pg_quorum'",
-			"pg_quorum.member_name = 'm$i'",
-			"pg_quorum.initial_cluster = '$cluster'",
-			($self->{grpc_port} ? "pg_quorum.listen_client_urls = 'http://127.0.0.1:" . $self->client_port($i) . "'" : ()),
-			@{ $self->{options} }, '');
-		close($conf);
+		wait_until(60, "a leader for member $i", sub { $self->sql($i, 'SELECT leader IS NOT NULL FROM quorum.status') eq 't' });
 	}
-	$self->start_member($_) for 1 .. $self->{members};
-	$self->sql($_, 'CREATE EXTENSION pg_quorum') for 1 .. $self->{members};
-	wait_until(30, 'the election of a leader', sub { $self->leader });
 	return;
 }
 
 sub start_member
 {
 	my ($self, $i) = @_;
-	system("$self->{bin}/pg_ctl", '-D', $self->data($i), '-l', "$self->{dir}/m$i.log",
+	delete local $ENV{PGSSLMODE};
+	system("$self->{bin}/pg_ctl", '-D', $self->data($i), '-l', $self->log_file($i),
 		'-w', '-t', 120, '-s', 'start') == 0
-	  or die "member $i did not start: see $self->{dir}/m$i.log\n";
+	  or die "member $i did not start:\n", (split(/^/, file_content($self->log_file($i))))[ -3 .. -1 ];
 	$self->{running}{$i} = 1;
 	return;
 }
@@ -125,7 +156,7 @@ sub start_member
 sub stop_member
 {
 	my ($self, $i, $mode) = @_;
-	return unless delete $self->{running}{$i};
+	return unless delete($self->{running}{$i}) && -e $self->data($i) . '/postmaster.pid';
 	system("$self->{bin}/pg_ctl", '-D', $self->data($i), '-m', $mode // 'fast',
 		'-w', '-t', 120, '-s', 'stop');
 	return;
@@ -138,20 +169,45 @@ sub stop
 	return;
 }
 
+sub psql
+{
+	my ($self, $i, $query) = @_;
+	return ("$self->{bin}/psql", '-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1',
+		'-h', '127.0.0.1', '-p', $self->port($i), '-U', 'postgres', '-d', 'postgres', '-c', $query);
+}
+
 sub sql
 {
 	my ($self, $i, $query) = @_;
-	my $result = capture("$self->{bin}/psql", '-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1',
-		'-h', '127.0.0.1', '-p', $self->port($i), '-U', 'postgres', '-d', 'postgres', '-c', $query);
+	my $result = capture($self->psql($i, $query));
 	chomp $result;
 	return $result;
 }
 
-sub processor
+sub pids
 {
 	my ($self) = @_;
-	return Bench::ProcessorTime->new(
-		map { capture('head', '-n', 1, $self->data($_) . '/postmaster.pid') + 0 } sort keys %{ $self->{running} });
+	return map { ($_ => file_content($self->data($_) . '/postmaster.pid') =~ /^(\d+)/) } keys %{ $self->{running} };
+}
+
+sub flush
+{
+	my ($self) = @_;
+	run_all(600, map { [ "$self->{dir}/checkpoint$_.log", $self->psql($_, 'CHECKPOINT') ] } keys %{ $self->{running} });
+	return;
+}
+
+# The number of checkpoints that a member has begun by itself
+sub checkpoints
+{
+	my ($self, $i) = @_;
+	return scalar(() = file_content($self->log_file($i)) =~ /checkpoint starting: (?:wal|time)/g);
+}
+
+sub generator
+{
+	my ($self, $i, $by_sql) = @_;
+	return $by_sql ? ('sqlload', port => $self->port($i)) : $self->SUPER::generator($i);
 }
 
 sub leader
@@ -205,77 +261,27 @@ sub load_table
 {
 	my ($self, $i, $count) = @_;
 	$self->sql($i,
-		"CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text AS key, '${\VALUE}'::text AS value
+		"SET client_min_messages = warning; DROP TABLE IF EXISTS plain;
+		 CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text AS key, '${\VALUE}'::text AS value
 		   FROM generate_series(0, $count - 1) i;
 		 ALTER TABLE plain ADD PRIMARY KEY (key)");
 	$self->sql($i, 'VACUUM ANALYZE plain');
 	return;
 }
 
-sub preload
-{
-	my ($self) = @_;
-	$self->load_keys(KEYS);
-	$self->load_table($_, KEYS) for 1 .. $self->{members};
-	my $length = $self->sql($self->leader, "SELECT length(quorum.get('" . key_name(KEYS - 1) . "'))");
-	die "the keys to read are not there\n" unless $length eq length(VALUE);
-	return;
-}
-
-# Sessions that each watch a prefix, and puts at a constant rate.  The values
-# contain the time of the put.
-sub run_watch
-{
-	my ($self, $watchers, $seconds) = @_;
-	$seconds = POSIX::ceil($seconds);
-	my $port = $self->port($self->leader);
-	my $heard = "$self->{dir}/watchers.out";
-	open(my $in, '|-', 'sh', '-c', 'out=$1; shift; exec "$@" >"$out" 2>&1', 'sh', $heard,
-		"$self->{tools}/watchers", '--count', '--sessions', $watchers,
-		'--conninfo', "host=127.0.0.1 port=$port user=postgres dbname=postgres",
-		"SELECT quorum.watch('watched/%d/', prefix => true)")
-	  or die "could not start the watchers: $!\n";
-	my $file = "$self->{dir}/watched.sql";
-	open(my $fh, '>', $file) or die "could not write $file: $!\n";
-	print $fh '\set w random(0, ' . ($watchers - 1) . ")\n"
-	  . "SELECT quorum.put('watched/' || :w || '/key', 'sent ' || (extract(epoch FROM clock_timestamp()) * 1000000)::bigint);\n";
-	close($fh);
-	wait_until(60, 'the start of all watches', sub { open(my $o, '<', $heard) or return 0; return grep { /^ready/ } <$o> });
-	my $processor = $self->processor;
-	my $from = time();
-	run_clients($processor, $seconds + 120,
-		[
-			"$file.out", "$self->{bin}/pgbench", '-n', '-M', 'prepared', '-f', $file,
-			'-c', 32, '-j', 2, '-R', WATCHED_RATE, '-T', $seconds,
-			'-h', '127.0.0.1', '-p', $port, '-U', 'postgres', 'postgres' ]);
-	sleep(2);
-	$processor->read;
-	my $to = time();
-	close($in);
-	my $events = 0;
-	open($fh, '<', $heard) or die "the watchers left no output: $!\n";
-	my $text = do { local $/; <$fh> };
-	$events += $1 while $text =~ /^\d+\t(\d+)$/mg;
-	$text = sprintf("events %d\nperiod_us %.0f %.0f\n%s", $events, $from * 1e6, $to * 1e6, $text);
-	open($fh, '<', \$text) or die;
-	return summary_of($fh, $seconds, $processor);
-}
-
-# Run one workload, given by name or as a pgbench script; returns the same as
-# Bench::Common::summarize.  Options: port (of the leader), settings of the sessions,
-# variables of the script, protocol (prepared), rate (calls a second; no limit).
+# Run a script of pgbench; returns the same as Bench::Common::summarize.  Options: port
+# (of the leader), settings of the sessions, variables of the script, protocol
+# (prepared), rate (calls a second; no limit).
 sub run
 {
-	my ($self, $workload, $clients, $seconds, %options) = @_;
+	my ($self, $script, $clients, $seconds, %options) = @_;
 	local $ENV{PGOPTIONS} = join(' ', map { "-c $_" } @{ $options{settings} // [] });
-	return $self->run_watch($clients, $seconds) if $workload eq 'watch';
-	return $self->run_grpc($1, $clients, $seconds) if $workload =~ /^grpc_(\w+)/;
 	my $file = "$self->{dir}/pgbench";
 	unlink(glob("$file.requests*"));
 	open(my $fh, '>', "$file.sql") or die "could not write $file.sql: $!\n";
-	print $fh $script{$workload} // $workload;
+	print $fh $script;
 	close($fh);
-	my $processor = $self->processor;
+	my $processor = $self->usage;
 	run_clients($processor, $seconds + 120,
 		[
 			"$file.out", "$self->{bin}/pgbench", '-n', '-M', $options{protocol} // 'prepared', '-f', "$file.sql",

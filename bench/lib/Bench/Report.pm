@@ -1,0 +1,126 @@
+# Bench::Report - the results of bench/run, as Markdown and as tab-separated values.
+#
+# A row has {title}, {clients}, and in {results}{SIDE} what Bench::Cluster::measure
+# has returned in each round.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   bench/lib/Bench/Report.pm
+
+package Bench::Report;
+
+use strict;
+use warnings;
+use Bench::Common qw(median);
+use List::Util qw(uniq);
+
+# The median of the rounds; undef if it was not measured.
+sub value
+{
+	my ($row, $side, $what) = @_;
+	my @rounds = @{ $row->{results}{$side} // [] };
+	return @rounds ? median(map { $_->{$what} // 0 } @rounds) : undef;
+}
+
+sub ratio
+{
+	my ($row, $what) = @_;
+	my ($theirs, $ours) = map { scalar value($row, $_, $what) } qw(etcd pg_quorum);
+	return $theirs && defined $ours ? $ours / $theirs : undef;
+}
+
+# A number with at least three digits, or two after the point, and commas
+sub figure
+{
+	my ($number) = @_;
+	return '-' unless defined $number;
+	return '0' if abs($number) < 0.005;
+	my $text = sprintf('%.*f', abs($number) >= 100 ? 0 : abs($number) >= 10 ? 1 : 2, $number);
+	return $text =~ s/(?<=\d)(?=(?:\d{3})+\z)/,/gr;
+}
+
+sub pair
+{
+	my ($row, $what, $unit) = @_;
+	return join('; ', map { figure(defined $_ ? $_ / $unit : undef) } map { scalar value($row, $_, $what) } qw(etcd pg_quorum));
+}
+
+# Print a table.  A column is a heading, and a function that makes a cell from a row.
+sub table
+{
+	my ($rows, @columns) = @_;
+	unshift @columns, [ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ];
+	print "\n| ", join(' | ', map { $_->[0] } @columns), " |\n", '|---' x @columns, "|\n";
+	for (@$rows)
+	{
+		my @cells;
+		for my $column (@columns) { push @cells, $column->[1]->() }
+		print '| ', join(' | ', @cells), " |\n";
+	}
+	return;
+}
+
+sub print_tables
+{
+	my (@rows) = @_;
+	table(\@rows,
+		[ 'etcd, a second',      sub { figure(value($_, 'etcd',      'ops')) } ],
+		[ 'pg_quorum, a second', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
+		[ 'ratio',               sub { figure(ratio($_, 'ops')) } ],
+		[ 'p50, ms',             sub { pair($_, 'p50', 1) } ],
+		[ 'p99, ms',             sub { pair($_, 'p99', 1) } ],
+		[ 'rounds',              sub { "$_->{rounds} of $_->{seconds} s" } ]);
+	table(\@rows,
+		[ 'CPU, us',     sub { pair($_, 'cpu', 1) } ],
+		[ 'CPU, ratio',  sub { figure(ratio($_, 'cpu')) } ],
+		[ 'disk, kB',    sub { pair($_, 'disk',   1e3) } ],
+		[ 'memory, MB',  sub { pair($_, 'memory', 1e6) } ],
+		[ 'store, MB',   sub { pair($_, 'store',  1e6) } ],
+		[ 'growth, kB',  sub { pair($_, 'growth', 1e3) } ],
+		[ 'checkpoints', sub { join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0' } ]);
+	print "\nA pair of figures is etcd's, then pg_quorum's. CPU, disk and growth are for one operation.\n";
+	return;
+}
+
+sub print_processes
+{
+	my (@rows) = @_;
+	@rows = grep { $_->{results}{pg_quorum} } @rows;
+	my @kinds = sort { $a cmp $b } uniq map { /^(?:leader|followers) (\w+)/ } map { keys %$_ } map { @{ $_->{results}{pg_quorum} } } @rows;
+	my $column = sub {
+		my ($kind) = @_;
+		return [ $kind, sub { figure(value($_, 'pg_quorum', "leader $kind")) . '; ' . figure(value($_, 'pg_quorum', "followers $kind") / 2) } ];
+	};
+	table(\@rows, map { $column->($_) } @kinds);
+	print "\nProcessor time of pg_quorum for one operation, in us: on the leader, then on one follower.\n";
+	return;
+}
+
+sub write_tsv
+{
+	my ($file, $peer, @rows) = @_;
+	my %name = (ops => 'ops/s', cpu => 'CPU');
+	my $pair = sub {
+		my ($what) = @_;
+		my $name = $name{$what} // $what;
+		return ([ "peer $name", sub { value($_, 'etcd', $what) } ], [ "our $name", sub { value($_, 'pg_quorum', $what) } ]);
+	};
+	my @columns = (
+		[ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ],
+		$pair->('ops'), [ 'ratio', sub { ratio($_, 'ops') } ], (map { $pair->($_) } qw(p50 p99 cpu)),
+		[ 'peer', sub { $peer } ], map { $pair->($_) } qw(disk memory store growth));
+	my @lines = join("\t", map { $_->[0] } @columns);
+	for (@rows)
+	{
+		my @cells;
+		for my $column (@columns) { push @cells, $column->[1]->() // '' }
+		push @lines, join("\t", map { /^-?[\d.]+(e-?\d+)?\z/ && $_ != int($_) ? sprintf('%.3f', $_) : $_ } @cells);
+	}
+	open(my $fh, '>', $file) or die "could not write $file: $!\n";
+	print $fh "$_\n" for @lines;
+	close($fh) or die "could not write $file: $!\n";
+	return;
+}
+
+1;

@@ -1,0 +1,352 @@
+/*-------------------------------------------------------------------------
+ *
+ * grpc.c
+ *	  A client of gRPC over cleartext HTTP/2.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  bench/tools/grpc.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include <nghttp2/nghttp2.h>
+
+#include "grpc.h"
+
+#define WINDOW			(64 * 1024 * 1024)
+#define MAX_CONNECTIONS 10016
+
+/* Before each message: a flag for compression, and the length */
+#define PREFIX_SIZE		5
+
+struct Connection
+{
+	int			fd;
+	nghttp2_session *session;
+	Bytes		unsent;
+};
+
+typedef enum CallKind
+{
+	UNARY,
+	UNCHECKED,					/* unary; answer and status are dropped */
+	STREAM						/* must not end */
+} CallKind;
+
+typedef struct Call
+{
+	CallKind	kind;
+	const char *method;
+	Bytes		out;
+	size_t		sent;
+	Bytes		in;
+	bool		is_ok;
+	char		error[200];
+	TakeAnswer	take;
+	void	   *arg;
+} Call;
+
+static Connection connections[MAX_CONNECTIONS];
+static int	nconnections;
+static int	in_flight;
+
+/* The messages for the next call, and where the last of them begins */
+static Bytes request;
+static size_t request_start;
+
+static void
+begin_message(void)
+{
+	request_start = request.len;
+	append(&request, "\0\0\0\0", PREFIX_SIZE);
+}
+
+static void
+end_message(void)
+{
+	uint32_t	len = htonl(request.len - request_start - PREFIX_SIZE);
+
+	memcpy(request.data + request_start + 1, &len, sizeof(len));
+}
+
+Bytes *
+new_request(void)
+{
+	request.len = 0;
+	begin_message();
+	return &request;
+}
+
+/* Begin a further message for the same stream. */
+void
+next_request(void)
+{
+	end_message();
+	begin_message();
+}
+
+/* Take the first message, if all of it is there. */
+static bool
+next_message(Slice *rest, Slice *message)
+{
+	uint32_t	len;
+
+	if (rest->len < PREFIX_SIZE)
+		return false;
+	memcpy(&len, rest->data + 1, sizeof(len));
+	*message = (Slice) {rest->data + PREFIX_SIZE, ntohl(len)};
+	if (rest->len - PREFIX_SIZE < message->len)
+		return false;
+	rest->data += PREFIX_SIZE + message->len;
+	rest->len -= PREFIX_SIZE + message->len;
+	return true;
+}
+
+static int
+on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
+		const uint8_t *data, size_t len, void *arg)
+{
+	Call	   *c = nghttp2_session_get_stream_user_data(session, stream);
+	Slice		rest;
+	Slice		message;
+
+	if (c->kind != UNCHECKED)
+		append(&c->in, data, len);
+	if (c->kind != STREAM)
+		return 0;
+	rest = (Slice) {c->in.data, c->in.len};
+	while (next_message(&rest, &message))
+		c->take(c->arg, message);
+	if (rest.len < c->in.len)
+		memmove(c->in.data, rest.data, rest.len);
+	c->in.len = rest.len;
+	return 0;
+}
+
+static int
+on_header(nghttp2_session *session, const nghttp2_frame *frame,
+		  const uint8_t *name, size_t name_len,
+		  const uint8_t *value, size_t value_len, uint8_t flags, void *arg)
+{
+	Call	   *c = nghttp2_session_get_stream_user_data(session,
+														 frame->hd.stream_id);
+
+	if (strcmp((const char *) name, "grpc-status") == 0)
+		c->is_ok = strcmp((const char *) value, "0") == 0;
+	else if (strcmp((const char *) name, "grpc-message") == 0 && value_len > 0)
+		snprintf(c->error, sizeof(c->error), "%s", (const char *) value);
+	return 0;
+}
+
+static int
+on_close(nghttp2_session *session, int32_t stream, uint32_t error, void *arg)
+{
+	Call	   *c = nghttp2_session_get_stream_user_data(session, stream);
+	Slice		rest = {c->in.data, c->in.len};
+	Slice		answer = {NULL, 0};
+
+	if (c->kind == STREAM ||
+		(c->kind == UNARY && !(c->is_ok && next_message(&rest, &answer))))
+		fail(c->method, c->error[0] != '\0' ? c->error : "the call has ended");
+	in_flight--;
+	c->take(c->arg, answer);
+	free(c->out.data);
+	free(c->in.data);
+	free(c);
+	return 0;
+}
+
+static ssize_t
+on_read(nghttp2_session *session, int32_t stream, uint8_t *to, size_t size,
+		uint32_t *flags, nghttp2_data_source *source, void *arg)
+{
+	Call	   *c = source->ptr;
+	size_t		n = c->out.len - c->sent < size ? c->out.len - c->sent : size;
+
+	if (n == 0)
+		return NGHTTP2_ERR_DEFERRED;
+	memcpy(to, c->out.data + c->sent, n);
+	c->sent += n;
+	if (c->sent == c->out.len && c->kind != STREAM)
+		*flags |= NGHTTP2_DATA_FLAG_EOF;
+	return (ssize_t) n;
+}
+
+static nghttp2_nv
+header(const char *name, const char *value)
+{
+	return (nghttp2_nv) {(uint8_t *) name, (uint8_t *) value,
+		strlen(name), strlen(value), NGHTTP2_NV_FLAG_NONE};
+}
+
+static void
+start_call(Connection *connection, CallKind kind, const char *method,
+		   TakeAnswer take, void *arg)
+{
+	Call	   *c = allocate(1, sizeof(Call));
+	nghttp2_data_provider body = {.source.ptr = c, .read_callback = on_read};
+	nghttp2_nv	headers[7] = {
+		header(":method", "POST"), header(":scheme", "http"),
+		header(":path", method), header(":authority", "127.0.0.1"),
+		header("content-type", "application/grpc"), header("te", "trailers")
+	};
+	size_t		nheaders = 6;
+
+	if (options.timeout != NULL)
+		headers[nheaders++] = header("grpc-timeout", options.timeout);
+	end_message();
+	*c = (Call) {.kind = kind, .method = method, .out = request,
+		.take = take, .arg = arg};
+	request = (Bytes) {0};
+	if (nghttp2_submit_request(connection->session, NULL, headers, nheaders,
+							   &body, c) < 0)
+		fail(method, "the call could not be started");
+	in_flight += kind != STREAM;
+}
+
+/* Any status but OK ends the program. */
+void
+call(Connection *connection, const char *method, TakeAnswer take, void *arg)
+{
+	start_call(connection, UNARY, method, take, arg);
+}
+
+void
+call_unchecked(Connection *connection, const char *method, TakeAnswer take,
+			   void *arg)
+{
+	start_call(connection, UNCHECKED, method, take, arg);
+}
+
+void
+open_stream(Connection *connection, const char *method, TakeAnswer take,
+			void *arg)
+{
+	start_call(connection, STREAM, method, take, arg);
+}
+
+Connection *
+open_connection(void)
+{
+	Connection *connection = &connections[nconnections++];
+	struct sockaddr_in address = {.sin_family = AF_INET,
+		.sin_port = htons(options.port),
+	.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+	WINDOW};
+	nghttp2_session_callbacks *callbacks;
+	int			one = 1;
+
+	connection->fd = socket(AF_INET, SOCK_STREAM, 0);
+	if (connection->fd < 0 ||
+		connect(connection->fd, (struct sockaddr *) &address,
+				sizeof(address)) != 0)
+		fail("could not connect", strerror(errno));
+	setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+
+	nghttp2_session_callbacks_new(&callbacks);
+	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks,
+															  on_data);
+	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_close);
+	nghttp2_session_client_new(&connection->session, callbacks, NULL);
+	nghttp2_session_callbacks_del(callbacks);
+	nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, &window, 1);
+	nghttp2_session_set_local_window_size(connection->session,
+										  NGHTTP2_FLAG_NONE, 0, WINDOW);
+	return connection;
+}
+
+/* Clients share the first connections. */
+Connection *
+connection_of_client(int number)
+{
+	while (nconnections < options.connections)
+		open_connection();
+	return &connections[number % options.connections];
+}
+
+int
+calls_in_flight(void)
+{
+	return in_flight;
+}
+
+/* Send all frames that are ready with one system call, as gRPC's clients do. */
+static void
+flush(Connection *connection)
+{
+	Bytes	   *unsent = &connection->unsent;
+	const uint8_t *frame;
+	ssize_t		n;
+
+	while ((n = nghttp2_session_mem_send(connection->session, &frame)) > 0)
+		append(unsent, frame, n);
+	if (n < 0)
+		fail("connection", nghttp2_strerror((int) n));
+	if (unsent->len == 0)
+		return;
+	n = send(connection->fd, unsent->data, unsent->len,
+			 MSG_NOSIGNAL | MSG_DONTWAIT);
+	if (n < 0 && errno != EAGAIN)
+		fail("could not send", strerror(errno));
+	if (n > 0)
+	{
+		unsent->len -= n;
+		memmove(unsent->data, unsent->data + n, unsent->len);
+	}
+}
+
+static void
+receive(Connection *connection)
+{
+	static uint8_t buffer[256 * 1024];
+	ssize_t		n = recv(connection->fd, buffer, sizeof(buffer), 0);
+
+	if (n <= 0)
+		fail("connection", n == 0 ? "closed" : strerror(errno));
+	n = nghttp2_session_mem_recv(connection->session, buffer, n);
+	if (n < 0)
+		fail("connection", nghttp2_strerror((int) n));
+}
+
+/* Send, wait for at most timeout_ms, and take the answers that have come. */
+void
+pump(int timeout_ms)
+{
+	static struct pollfd polls[MAX_CONNECTIONS];
+	int			n = nconnections;
+
+	for (int i = 0; i < n; i++)
+	{
+		flush(&connections[i]);
+		polls[i].fd = connections[i].fd;
+		polls[i].events = POLLIN | (connections[i].unsent.len > 0 ? POLLOUT : 0);
+	}
+	if (poll(polls, n, timeout_ms) <= 0)
+	{
+		check_not_stuck();
+		return;
+	}
+	for (int i = 0; i < n; i++)
+		if (polls[i].revents & ~POLLOUT)
+			receive(&connections[i]);
+}
+
+void
+finish_calls(void)
+{
+	while (in_flight > 0)
+		pump(1000);
+}

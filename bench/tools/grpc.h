@@ -1,0 +1,53 @@
+/*-------------------------------------------------------------------------
+ *
+ * grpc.h
+ *	  A client of gRPC, and the workloads that use it.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  bench/tools/grpc.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef GRPC_H
+#define GRPC_H
+
+#include "load.h"
+#include "protobuf.h"
+
+#define KV_PUT			"/etcdserverpb.KV/Put"
+#define KV_RANGE		"/etcdserverpb.KV/Range"
+#define KV_TXN			"/etcdserverpb.KV/Txn"
+#define LEASE_GRANT		"/etcdserverpb.Lease/LeaseGrant"
+#define WATCH			"/etcdserverpb.Watch/Watch"
+
+typedef struct Connection Connection;
+
+/* The answer is valid until the function returns. */
+typedef void (*TakeAnswer) (void *arg, Slice answer);
+
+extern Connection *open_connection(void);
+extern Connection *connection_of_client(int number);
+
+/* Begin a message; each call sends the one that was begun last. */
+extern Bytes *new_request(void);
+extern void next_request(void);
+
+extern void call(Connection *connection, const char *method, TakeAnswer take,
+				 void *arg);
+extern void call_unchecked(Connection *connection, const char *method,
+						   TakeAnswer take, void *arg);
+extern void open_stream(Connection *connection, const char *method,
+						TakeAnswer take, void *arg);
+
+extern int	calls_in_flight(void);
+extern void pump(int timeout_ms);
+extern void finish_calls(void);
+
+/* watches.c, kubernetes.c */
+extern void run_watches(bool one_key);
+extern void fill_kubernetes(void);
+extern void run_kubernetes(void);
+
+#endif							/* GRPC_H */
