@@ -49,6 +49,7 @@
 #include "store/copy.h"
 #include "store/password.h"
 #include "store/pbmem.h"
+#include "store/values.h"
 
 /* A step ends after this many bytes of output */
 #define STEP_BYTES		(256 * 1024)
@@ -449,6 +450,7 @@ sort_version(Save *save, TreeScan *scan, TreeItem *item)
 		missing_version();
 	decode_version(item, &version);
 	version.value_len += stored_len - item->value_len;
+	is_long |= version.apart;
 	if (version.tombstone &&
 		version.revision < save->meta->compacted_revision)
 		return;
@@ -516,7 +518,8 @@ scan_keys(Save *save, Relation tree)
 
 /* Look up a long version, and pack it as a KeyValue of the expected size */
 static char *
-read_version(TreeScan *scan, KeySet set, const SortRecord *record, uint32 size)
+read_version(Relation tree, TreeScan *scan, KeySet set,
+			 const SortRecord *record, uint32 size)
 {
 	const char *key = record->data + RECORD_LONG_HEAD;
 	uint32		key_len = record->len - RECORD_LONG_HEAD;
@@ -532,6 +535,8 @@ read_version(TreeScan *scan, KeySet set, const SortRecord *record, uint32 size)
 		(item.value == NULL && !tree_scan_value(scan, &item)))
 		missing_version();
 	decode_version(&item, &version);
+	if (!value_read(tree, &version, PG_UINT32_MAX))
+		missing_version();
 	set_kv(&version, &kv);
 	if (mvccpb__key_value__get_packed_size(&kv) != size)
 		missing_version();
@@ -542,7 +547,7 @@ read_version(TreeScan *scan, KeySet set, const SortRecord *record, uint32 size)
 
 /* Add the next change to the database; false if there is none */
 static bool
-put_key(Save *save, TreeScan *scan)
+put_key(Save *save, Relation tree, TreeScan *scan)
 {
 	char		key[TOMBSTONE_BYTES];
 	SortRecord	record;
@@ -558,7 +563,7 @@ put_key(Save *save, TreeScan *scan)
 	{
 		memcpy(&size, record.data + 1, sizeof(size));
 		value = save->phase == SAVE_WRITE ?
-			read_version(scan, save->meta->key_set, &record, size) : NULL;
+			read_version(tree, scan, save->meta->key_set, &record, size) : NULL;
 	}
 	key_len = encode_revision(key, record.major, record.minor,
 							  record.data[0] & RECORD_TOMBSTONE);
@@ -576,7 +581,7 @@ put_keys(Save *save, Relation tree)
 
 	do
 	{
-		more = put_key(save, scan);
+		more = put_key(save, tree, scan);
 		MemoryContextReset(save->item_context);
 	} while (more && !step_is_over(save));
 	MemoryContextSwitchTo(old_context);

@@ -70,7 +70,7 @@
  * If the fragments of a page would take more than this, the whole page is
  * logged
  */
-#define MAX_DELTA			(BLCKSZ / 2)
+#define MAX_DELTA			(BLCKSZ - 256)
 
 typedef struct Delta
 {

@@ -517,6 +517,15 @@ ascending_split_point(Page page, const TreeKey *incoming, TreeKey *separator)
 
 	if (found || slot == 0)
 		return -1;
+
+	/* a keyspace that grows at its end gets a last leaf of its own */
+	if (tree_is_leaf(page) && slot < count &&
+		tree_tuple(page, slot - 1)->space == incoming->space &&
+		tree_tuple(page, slot)->space != incoming->space)
+	{
+		separator_at(page, slot, separator);
+		return slot;
+	}
 	pattern = HINT_RUN(hint) >= ASCENDING_RUN && HINT_SLOT(hint) == slot - 1;
 	if (slot == count)
 	{

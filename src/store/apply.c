@@ -810,6 +810,7 @@ store_begin(Store *store, Relation tree, StorePoll poll, void *poll_arg)
 	view->tree = tree;
 	view->set = store->meta->key_set;
 	view->overlay = store->overlay;
+	view->overlay->values_apart = store->meta->format >= CLUSTER_VERSION_APART;
 	if (view->dead_keys != NULL)
 		dead_keys_reset(view->dead_keys);
 	view->latest = store->meta->revision;

@@ -21,6 +21,11 @@
  * rest of the store.  A store larger than the buffer cache would then be
  * written as many times.
  *
+ * Values that are stored apart lie in the order of revisions.  So the walk
+ * removes a value when it passes its change, and whole leaves become free.
+ * Only the value of a version that has no index item goes with the version,
+ * and before it, since nothing else could find the value.
+ *
  * The changes of revision c itself, including tombstones, stay in the index
  * until the next compaction, because a watch may begin at the compacted
  * revision and must report them.  That is why the walk begins at d and not at
@@ -70,6 +75,7 @@
 
 #include "store/import.h"
 #include "store/known_keys.h"
+#include "store/values.h"
 
 /*
  * A round stops examining changes after this many changes, or when it holds
@@ -112,9 +118,7 @@ typedef struct Removals
 typedef struct AheadChange
 {
 	KnownKey	key;
-	int64		revision;
-	int64		sub;
-	bool		tombstone;
+	KeyVersion	version;		/* without the key */
 	bool		known;			/* its key's old versions are already removed */
 } AheadChange;
 
@@ -142,6 +146,7 @@ struct Compaction
 	int64		revision;
 	int64		sub;
 	bool		index_ended;
+	StorePosition first;		/* of the index; older versions have no item */
 
 	/* keys whose old versions have been removed, or will be in this round */
 	KnownKeys  *known;
@@ -159,7 +164,8 @@ struct Compaction
 static void
 init_removals(Removals *removals)
 {
-	removals->changes = palloc(ROUND_CHANGES * sizeof(TreeChange));
+	removals->changes = palloc((ROUND_CHANGES + VALUE_MAX_PIECES) *
+							   sizeof(TreeChange));
 	removals->n = 0;
 	removals->done = 0;
 }
@@ -237,6 +243,16 @@ add_removal(Removals *removals, const TreeKey *key)
 	change->remove = true;
 }
 
+/* Add the removal of a value, if it is stored apart */
+static void
+add_value(Relation tree, Removals *removals, const KeyVersion *version)
+{
+	for (int piece = 0; piece < value_pieces(version); piece++)
+		value_piece(version, piece, &removals->changes[removals->n++]);
+	if (version->apart)
+		value_prefetch(tree, version);
+}
+
 /* ----------------------------------------------------------------
  *	Reading ahead
  * ----------------------------------------------------------------
@@ -279,6 +295,7 @@ look_ahead(Relation tree, Compaction *compaction)
 	while (compaction->n_ahead < AHEAD_CHANGES && pages < AHEAD_PAGES)
 	{
 		AheadChange *ahead = &compaction->ahead[compaction->n_ahead];
+		const KnownKey *known;
 		KeyVersion	change;
 		char	   *key;
 
@@ -296,11 +313,17 @@ look_ahead(Relation tree, Compaction *compaction)
 		memcpy(key, change.key, change.key_len);
 		ahead->key.key = key;
 		ahead->key.key_len = change.key_len;
-		ahead->revision = change.revision;
-		ahead->sub = change.sub;
-		ahead->tombstone = change.tombstone;
-		ahead->known = known_keys_find(compaction->known, ahead->key) != NULL;
-		if (!ahead->known)
+		ahead->version = change;
+		if (compaction->first.revision == 0)
+			compaction->first = (StorePosition) {change.revision, change.sub};
+		known = known_keys_find(compaction->known, ahead->key);
+		ahead->known = known != NULL;
+		if (ahead->known)
+		{
+			ahead->key.kept_revision = known->kept_revision;
+			ahead->key.kept_sub = known->kept_sub;
+		}
+		else
 			pages += ask_for_versions(tree, compaction, ahead->key);
 		compaction->n_ahead++;
 		compaction->revision = change.revision;
@@ -329,30 +352,47 @@ look_ahead(Relation tree, Compaction *compaction)
 /*
  * Add the removal of all versions of a key that are superseded as of the
  * target revision.  Returns false if there is not enough room for them in this
- * round; those that fit have been added.
+ * round; those that fit have been added.  Notes in *key which version is kept.
  */
 static bool
-add_superseded(TreeScan *versions, Compaction *compaction, KnownKey key)
+add_superseded(Relation tree, TreeScan *versions, Compaction *compaction,
+			   KnownKey *key)
 {
+	StorePosition first = compaction->first;
 	TreeKey		tree_key;
 	TreeItem	item;
+	KeyVersion	version;
 	bool		newest = true;
 
-	version_tree_key(&tree_key, compaction->set, key.key, key.key_len,
+	key->kept_revision = key->kept_sub = 0;
+	version_tree_key(&tree_key, compaction->set, key->key, key->key_len,
 					 compaction->target, PG_INT64_MAX);
 	tree_seek(versions, &tree_key);
-	while (tree_next(versions, &item) && item.key.space == tree_key.space &&
-		   bytes_equal(item.key.data, item.key.len, key.key, key.key_len))
+	while (tree_next(versions, &item) &&
+		   decode_version_key(&item.key, compaction->set, &version) &&
+		   bytes_equal(version.key, version.key_len, key->key, key->key_len))
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!newest)
+		if (newest)
 		{
-			if (compaction->superseded.n == ROUND_CHANGES)
+			key->kept_revision = version.revision;
+			key->kept_sub = version.sub;
+		}
+		else
+		{
+			if (compaction->superseded.n >= ROUND_CHANGES)
 				return false;
 			tree_scan_prefetch_value(versions);
 			tree_key = item.key;
-			tree_key.data = key.key;
+			tree_key.data = key->key;
 			add_removal(&compaction->superseded, &tree_key);
+			if (item.value != NULL &&
+				(version.revision < first.revision ||
+				 (version.revision == first.revision && version.sub < first.sub)))
+			{
+				decode_version(&item, &version);
+				add_value(tree, &compaction->superseded, &version);
+			}
 		}
 		newest = false;
 	}
@@ -366,18 +406,19 @@ add_superseded(TreeScan *versions, Compaction *compaction, KnownKey key)
  * round.
  */
 static bool
-examine_key(TreeScan *versions, Compaction *compaction, KnownKey *key)
+examine_key(Relation tree, TreeScan *versions, Compaction *compaction,
+			KnownKey *key)
 {
-	const char *bytes = known_keys_find(compaction->known, *key);
+	const KnownKey *known = known_keys_find(compaction->known, *key);
 
-	if (bytes != NULL)
+	if (known != NULL)
 	{
-		key->key = bytes;
+		*key = *known;
 		return true;
 	}
 	*key = known_keys_copy(compaction->known, *key);
 	compaction->bytes += key->key_len;
-	if (!add_superseded(versions, compaction, *key))
+	if (!add_superseded(tree, versions, compaction, key))
 		return false;
 	known_keys_add(compaction->known, *key);
 	compaction->looked_up++;
@@ -389,9 +430,11 @@ examine_key(TreeScan *versions, Compaction *compaction, KnownKey *key)
  * not fit into the round; the next round then begins with this change.
  */
 static bool
-examine_change(TreeScan *versions, Compaction *compaction,
-			   const AheadChange *change)
+examine_change(Relation tree, TreeScan *versions, Compaction *compaction,
+			   const AheadChange *ahead)
 {
+	const KeyVersion *change = &ahead->version;
+	KnownKey	key = ahead->key;
 	bool		stays = change->revision >= compaction->target;
 	TreeKey		tree_key;
 
@@ -399,11 +442,9 @@ examine_change(TreeScan *versions, Compaction *compaction,
 	 * The lookup in the set of known keys, which is large, takes more time
 	 * than the rest of this function.  So it is avoided where possible.
 	 */
-	if (!change->known || (change->tombstone && !stays))
+	if (!ahead->known || (change->tombstone && !stays))
 	{
-		KnownKey	key = change->key;
-
-		if (!examine_key(versions, compaction, &key))
+		if (!examine_key(tree, versions, compaction, &key))
 			return false;
 		if (change->tombstone && !stays)
 		{
@@ -411,6 +452,13 @@ examine_change(TreeScan *versions, Compaction *compaction,
 							 change->revision, change->sub);
 			add_removal(&compaction->tombstones, &tree_key);
 		}
+	}
+	if (change->apart &&
+		(change->revision != key.kept_revision || change->sub != key.kept_sub))
+	{
+		if (compaction->superseded.n >= ROUND_CHANGES)
+			return false;
+		add_value(tree, &compaction->superseded, change);
 	}
 	if (!stays)
 	{
@@ -437,7 +485,7 @@ examine_some(Relation tree, Compaction *compaction, int max)
 		int64		looked_up = compaction->looked_up;
 
 		CHECK_FOR_INTERRUPTS();
-		if (!examine_change(versions, compaction,
+		if (!examine_change(tree, versions, compaction,
 							&compaction->ahead[compaction->ahead_done]))
 		{
 			compaction->phase = ROUND_SUPERSEDED;
@@ -477,8 +525,9 @@ portion(const TreeChange *changes, int n, int max)
 		const TreeKey *last = i > 0 ? &changes[i - 1].key : NULL;
 
 		left -= last != NULL &&
-			bytes_equal(key->data, key->len, last->data, last->len) ? 1 :
-			NEIGHBOURS_PER_STEP;
+			bytes_equal(key->data, key->len, last->data, last->len) &&
+			(space_letter(key->space) != SPACE_VALUE ||
+			 key->major - last->major <= 1) ? 1 : NEIGHBOURS_PER_STEP;
 	}
 	return i;
 }

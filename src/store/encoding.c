@@ -23,7 +23,8 @@
 /* Flags byte of a version and of an index item */
 #define ITEM_TOMBSTONE	0x01
 #define ITEM_LEASE		0x02
-#define ITEM_FLAGS		(ITEM_TOMBSTONE | ITEM_LEASE)
+#define ITEM_APART		0x04
+#define ITEM_FLAGS		(ITEM_TOMBSTONE | ITEM_LEASE | ITEM_APART)
 
 /* Field numbers of StoreMeta that meta_head() reads */
 #define META_FORMAT				1
@@ -214,7 +215,8 @@ encode_version_header(char *buffer, const KeyVersion *version)
 	}
 
 	Assert(version->create_revision <= version->revision);
-	*p++ = version->lease != 0 ? ITEM_LEASE : 0;
+	*p++ = (version->lease != 0 ? ITEM_LEASE : 0) |
+		(version->apart ? ITEM_APART : 0);
 	p += varint_put(p, version->revision - version->create_revision);
 	p += varint_put(p, version->version);
 	if (version->lease != 0)
@@ -225,7 +227,23 @@ encode_version_header(char *buffer, const KeyVersion *version)
 		for (i = 0; i < 8; i++)
 			*p++ = (char) (lease >> (8 * i));
 	}
+	if (version->apart)
+		p += varint_put(p, version->value_len);
 	return p - buffer;
+}
+
+/* Decode the length of a value that is stored apart; returns what follows */
+static const char *
+decode_apart(const char *p, const char *end, KeyVersion *version)
+{
+	uint64		len;
+
+	p = varint_get(p, end, &len);
+	if (p == NULL || len == 0 || len > TREE_MAX_VALUE_BYTES)
+		corrupted("length of a value");
+	version->value = NULL;
+	version->value_len = (uint32) len;
+	return p;
 }
 
 /* Decode the tree key of a version; false if it is none of this set */
@@ -234,6 +252,7 @@ decode_version_key(const TreeKey *tree_key, KeySet set, KeyVersion *version)
 {
 	if (tree_key->space != space_in_set(SPACE_KEY, set))
 		return false;
+	version->set = set;
 	version->key = tree_key->data;
 	version->key_len = tree_key->len;
 	version->revision = (int64) ~tree_key->major;
@@ -243,7 +262,7 @@ decode_version_key(const TreeKey *tree_key, KeySet set, KeyVersion *version)
 
 /*
  * Decode an item of SPACE_KEY.  item->value must have been read.  The results
- * point into the item.
+ * point into the item.  A value that is stored apart is left to value_read().
  */
 void
 decode_version(const TreeItem *item, KeyVersion *version)
@@ -260,6 +279,7 @@ decode_version(const TreeItem *item, KeyVersion *version)
 
 	flags = (uint8) *p++;
 	version->tombstone = (flags & ITEM_TOMBSTONE) != 0;
+	version->apart = (flags & ITEM_APART) != 0;
 	version->create_revision = 0;
 	version->version = 0;
 	version->lease = 0;
@@ -292,24 +312,37 @@ decode_version(const TreeItem *item, KeyVersion *version)
 
 	version->value = p;
 	version->value_len = end - p;
+	if (version->apart)
+		(void) decode_apart(p, end, version);
 }
 
-uint8
-encode_index_flags(bool tombstone)
+/* Write the part of an index item that precedes the key */
+uint32
+encode_index_header(char *buffer, const KeyVersion *version)
 {
-	return tombstone ? ITEM_TOMBSTONE : 0;
+	buffer[0] = version->tombstone ? ITEM_TOMBSTONE :
+		version->apart ? ITEM_APART : 0;
+	return 1 + (version->apart ? varint_put(buffer + 1, version->value_len) : 0);
 }
 
-/* Decode an item of SPACE_REVISION: key, tombstone, revision and sub */
+/*
+ * Decode an item of SPACE_REVISION: key, tombstone, revision and sub, and the
+ * length of a value that is stored apart
+ */
 void
 decode_index(const TreeItem *item, KeyVersion *version)
 {
+	const char *end;
+
 	if (space_letter(item->key.space) != SPACE_REVISION || item->value == NULL ||
-		item->value_len < 1 || ((uint8) item->value[0] & ~ITEM_TOMBSTONE))
+		item->value_len < 1 ||
+		((uint8) item->value[0] & ~(ITEM_TOMBSTONE | ITEM_APART)))
 		corrupted("item of the revision index");
 
+	end = item->value + item->value_len;
+	version->set = space_set(item->key.space);
 	version->key = item->value + 1;
-	version->key_len = item->value_len - 1;
+	version->apart = ((uint8) item->value[0] & ITEM_APART) != 0;
 	version->tombstone = ((uint8) item->value[0] & ITEM_TOMBSTONE) != 0;
 	version->revision = (int64) item->key.major;
 	version->sub = (int64) item->key.minor;
@@ -318,6 +351,9 @@ decode_index(const TreeItem *item, KeyVersion *version)
 	version->lease = 0;
 	version->value = NULL;
 	version->value_len = 0;
+	if (version->apart)
+		version->key = decode_apart(version->key, end, version);
+	version->key_len = end - version->key;
 }
 
 /* ----------------------------------------------------------------

@@ -7,12 +7,16 @@
  * minor are two 64-bit numbers.  The keyspaces are:
  *
  *	'i'  The revision index: one item for each change, at (revision, sub).
- *		 Value: a flags byte and the user key.
+ *		 Value: a flags byte; the length of the user's value, if that is stored
+ *		 apart; the user key.
+ *	'j'  Values that are stored apart, in pieces, at (revision, 64 * sub +
+ *		 number of the piece); see values.c.
  *	'k'  The versions of the user keys.  bytes is the user key, the numbers are
  *		 the complements of revision and sub.  So the newest version of a key
  *		 comes first, and a read as of a revision is one forward seek.  Value:
  *		 a flags byte; for a put also the create revision (as the distance
- *		 from the revision), the version and the lease; then the user's value.
+ *		 from the revision), the version and the lease; then the user's value,
+ *		 or its length if it is stored apart.
  *	'c'  Changes of leases that still need cleanup: one item for each, at
  *		 (log index, number).  Value: the lease id, followed by the user key if
  *		 the change is that this key has lost the lease.
@@ -29,10 +33,10 @@
  *	't'  Attachments.  bytes is a lease id (big-endian) and a user key.  No
  *		 value.
  *
- * A batch is written in key order.  It matters that 'i' sorts before 'k', 'c'
- * before 'l', and 'l' before 't': a crash during the write then never leaves a
- * version without its item in 'i' or 'c', so store_open() can find everything
- * that it must remove.
+ * A batch is written in key order.  It matters that 'i' sorts before 'j' and
+ * 'k', 'c' before 'l', and 'l' before 't': a crash during the write then never
+ * leaves a version or a value without its item in 'i' or 'c', so store_open()
+ * can find everything that it must remove.
  *
  * The keyspaces from 'i' to 'k', and 't', exist in several sets.  The meta says
  * which set contains the keys.  An import fills another one and then switches
@@ -54,6 +58,7 @@
 #include "store/store.h"
 
 #define SPACE_REVISION	'i'
+#define SPACE_VALUE		'j'
 #define SPACE_KEY		'k'
 #define SPACE_LEASE_CHANGE	'c'
 #define SPACE_LEASE		'l'
@@ -107,18 +112,24 @@ space_set(uint8 space)
 #define LEASE_VALUE_MAX		24
 
 /* Maximum number of bytes that encode_version_header() writes */
-#define VERSION_HEADER_MAX	32
+#define VERSION_HEADER_MAX	40
+
+/* The same for encode_index_header() */
+#define INDEX_HEADER_MAX	6
 
 /*
  * One version of a user key: a value, or a tombstone if the key was deleted.
  * The struct does not own key and value.  value is NULL if it has not been
- * read, and value_len is then undefined; it is never NULL for an empty value.
+ * read; it is never NULL for an empty value.  value_len is then defined only if
+ * the value is stored apart.
  */
 typedef struct KeyVersion
 {
 	const char *key;
 	uint32		key_len;
 	bool		tombstone;
+	bool		apart;			/* the value is in SPACE_VALUE */
+	KeySet		set;			/* of the items that it was decoded from */
 	int64		revision;		/* at which the version was made */
 	int64		sub;
 	int64		create_revision;	/* 0 in a tombstone, like version, lease */
@@ -190,7 +201,7 @@ extern void decode_version(const TreeItem *item, KeyVersion *version);
 extern bool decode_version_key(const TreeKey *tree_key, KeySet set,
 							   KeyVersion *version);
 
-extern uint8 encode_index_flags(bool tombstone);
+extern uint32 encode_index_header(char *buffer, const KeyVersion *version);
 extern void decode_index(const TreeItem *item, KeyVersion *version);
 
 extern void lease_tree_key(TreeKey *tree_key, int64 id, uint64 index);

@@ -26,6 +26,7 @@
 #include "utils/memutils.h"
 
 #include "store/read.h"
+#include "store/values.h"
 
 /*
  * A portion ends after this many events, bytes or changes.  The first ones
@@ -190,7 +191,7 @@ keep_version(EventScan *scan, TreeItem *item, KeyVersion *version)
 		item->value = copy + item->key.len;
 	}
 	decode_version(item, version);
-	return true;
+	return value_read(scan->tree, version, PG_UINT32_MAX);
 }
 
 /*

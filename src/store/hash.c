@@ -32,6 +32,7 @@
 
 #include "clock.h"
 #include "store/read.h"
+#include "store/values.h"
 
 static void
 hash_number(pg_crc32c *crc, uint64 number)
@@ -162,26 +163,16 @@ is_counted(StoreHash *hash, const KeyVersion *version)
 
 /* Add an item to the hash.  It has passed is_counted(). */
 static void
-hash_item(StoreHash *hash, TreeScan *scan, TreeItem *item,
-		  MemoryContext value_context)
+hash_item(StoreHash *hash, Relation tree, TreeScan *scan, TreeItem *item)
 {
 	KeyVersion	version;
 
-	if (item->value == NULL)
-	{
-		MemoryContext old_context;
-		bool		have_value;
-
-		MemoryContextReset(value_context);
-		old_context = MemoryContextSwitchTo(value_context);
-		have_value = tree_scan_value(scan, item);
-		MemoryContextSwitchTo(old_context);
-		if (!have_value)
-			return;				/* compacted: store_hash_step() will notice */
-	}
-	(void) decode_version_key(&item->key, hash->set, &version);
+	/* what has vanished was compacted: store_hash_step() will notice */
+	if (item->value == NULL && !tree_scan_value(scan, item))
+		return;
 	decode_version(item, &version);
-	if (!version.tombstone || version.revision > hash->floor)
+	if (value_read(tree, &version, PG_UINT32_MAX) &&
+		(!version.tombstone || version.revision > hash->floor))
 		hash_version(&hash->crc, &version);
 }
 
@@ -198,6 +189,7 @@ hash_some(StoreHash *hash, Relation tree, int64 usec)
 	MemoryContext value_context = AllocSetContextCreate(CurrentMemoryContext,
 														"quorum hash value",
 														ALLOCSET_SMALL_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(value_context);
 	bool		at_end = true;
 	int			n = 0;
 	TreeItem	item;
@@ -217,8 +209,10 @@ hash_some(StoreHash *hash, Relation tree, int64 usec)
 			break;
 		}
 		if (is_counted(hash, &version))
-			hash_item(hash, scan, &item, value_context);
+			hash_item(hash, tree, scan, &item);
+		MemoryContextReset(value_context);
 	}
+	MemoryContextSwitchTo(old_context);
 	tree_scan_end(scan);
 	MemoryContextDelete(value_context);
 	return at_end;

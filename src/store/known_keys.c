@@ -97,7 +97,7 @@ known_keys_create(void)
 	return keys;
 }
 
-const char *
+const KnownKey *
 known_keys_find(const KnownKeys *keys, KnownKey key)
 {
 	uint32		hash = hash_key(key);
@@ -105,7 +105,7 @@ known_keys_find(const KnownKeys *keys, KnownKey key)
 	KnownEntry *entry = table == NULL ? NULL :
 		known_lookup_hash(table, key, hash);
 
-	return entry == NULL ? NULL : entry->key.key;
+	return entry == NULL ? NULL : &entry->key;
 }
 
 KnownKey

@@ -17,6 +17,8 @@ typedef struct KnownKey
 {
 	const char *key;
 	uint32		key_len;
+	int64		kept_revision;	/* of its newest version as of the target */
+	int64		kept_sub;
 } KnownKey;
 
 typedef struct KnownKeys KnownKeys;
@@ -25,10 +27,9 @@ typedef struct KnownKeys KnownKeys;
 extern KnownKeys *known_keys_create(void);
 
 /*
- * Find a key.  Returns the set's copy of its bytes, or NULL if it is not in
- * the set.
+ * Find a key.  Returns the set's copy, or NULL if it is not in the set.
  */
-extern const char *known_keys_find(const KnownKeys *keys, KnownKey key);
+extern const KnownKey *known_keys_find(const KnownKeys *keys, KnownKey key);
 
 /*
  * Add a key that is not in the set.  Its bytes must come from

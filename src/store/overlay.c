@@ -28,6 +28,7 @@
 
 #include "secret_hash.h"
 #include "store/overlay.h"
+#include "store/values.h"
 
 #define OVERLAY_TABLE_SIZE		512
 #define OVERLAY_BLOCK_SIZE		(256 * 1024)
@@ -144,31 +145,30 @@ overlay_add(Overlay *overlay, const KeyVersion *version)
 	OverlaySlot *slot;
 	OverlayVersion *entry;
 	bool		found;
-	char		header[VERSION_HEADER_MAX];
-	uint32		header_len;
 	Size		size;
 	char	   *p;
 
-	header_len = encode_version_header(header, version);
-	size = MAXALIGN(sizeof(OverlayVersion)) + 1 + version->key_len +
-		header_len + version->value_len;
+	size = MAXALIGN(sizeof(OverlayVersion)) + INDEX_HEADER_MAX +
+		version->key_len + VERSION_HEADER_MAX + version->value_len;
 	entry = MemoryContextAllocHuge(overlay->context, size);
+	entry->version = *version;
+	entry->version.apart = overlay->values_apart && !version->tombstone &&
+		version->value_len > VALUE_MAX_INLINE;
 
 	/* the value of the index item, which contains the key */
 	p = (char *) entry + MAXALIGN(sizeof(OverlayVersion));
 	entry->index_value = p;
-	entry->index_value_len = 1 + version->key_len;
-	*p++ = (char) encode_index_flags(version->tombstone);
+	p += encode_index_header(p, &entry->version);
 	memcpy(p, version->key, version->key_len);
-	entry->version = *version;
 	entry->version.key = p;
 	p += version->key_len;
+	entry->index_value_len = p - entry->index_value;
 
 	/* the value of the version item */
 	entry->tree_value = p;
-	entry->tree_value_len = header_len + version->value_len;
-	memcpy(p, header, header_len);
-	p += header_len;
+	p += encode_version_header(p, &entry->version);
+	entry->tree_value_len = p - entry->tree_value +
+		(entry->version.apart ? 0 : version->value_len);
 	if (version->value_len > 0)
 		memcpy(p, version->value, version->value_len);
 	entry->version.value = p;

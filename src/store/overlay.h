@@ -50,6 +50,7 @@ typedef struct Overlay
 	int			max_versions;
 	bool		unordered;		/* versions is not ordered by revision */
 
+	bool		values_apart;	/* the cluster version allows it */
 	Size		bytes;			/* approximate memory used by the versions */
 } Overlay;
 

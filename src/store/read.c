@@ -25,6 +25,7 @@
 
 #include "bytes.h"
 #include "store/read.h"
+#include "store/values.h"
 #include "../compat.h"
 
 /*
@@ -432,6 +433,8 @@ store_mvcc_row(Relation tree, const TreeItem *item, Datum *values,
 				 errmsg("a relation of key versions must have 8 columns, not %d", desc->natts)));
 
 	decode_version(item, &version);
+	if (!value_read(tree, &version, PG_UINT32_MAX))
+		return false;
 	memset(isnull, 0, 8 * sizeof(bool));
 	values[0] = bytes_datum(version.key, version.key_len);
 	values[1] = Int64GetDatum(version.revision);

@@ -170,7 +170,8 @@ item_belongs(const StoreSnapshotReader *reader, const TreeKey *key)
 
 	if (set >= 0 && reader->revisions[set] == 0)
 		return false;
-	if (space_letter(key->space) == SPACE_REVISION)
+	if (space_letter(key->space) == SPACE_REVISION ||
+		space_letter(key->space) == SPACE_VALUE)
 		return key->major <= (uint64) reader->revisions[set];
 	if (key->space == SPACE_LEASE_CHANGE)
 		return key->major <= reader->applied_index;
@@ -203,6 +204,7 @@ skip_to(StoreSnapshotReader *reader, const TreeKey *key)
 	int			set = space_set(key->space);
 
 	if (space_letter(key->space) == SPACE_REVISION ||
+		space_letter(key->space) == SPACE_VALUE ||
 		key->space == SPACE_LEASE_CHANGE || auth_is_space(key->space) ||
 		(set >= 0 && reader->revisions[set] == 0))
 	{

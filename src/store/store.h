@@ -44,10 +44,11 @@
  * one, which knows one version more.
  *
  * 1: the first one
- * 2: QueueLeave, and StoreMeta.found_token
+ * 2: QueueLeave, StoreMeta.found_token, and values that are stored apart
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
+#define CLUSTER_VERSION_APART	((uint32) 2)
 #define CLUSTER_VERSION_NEWEST	((uint32) 2 + FAULT_WANTED("next_version"))
 
 /* Maximum length of a key, in bytes */

@@ -31,6 +31,7 @@
 #include "utils/memutils.h"
 
 #include "fault.h"
+#include "store/values.h"
 #include "store/view.h"
 
 /* After this many steps within one key, seek to the next position */
@@ -49,7 +50,7 @@ struct ViewScan
 	bool		tree_pending;	/* tree_version is set but not returned yet */
 	TreeItem	tree_item;
 	KeyVersion	tree_version;
-	/* for a single key, and for values from overflow pages; may be NULL */
+	/* for a single key, and for values that are not on the leaf; may be NULL */
 	MemoryContext value_context;
 
 	int			overlay_position;
@@ -154,7 +155,9 @@ view_lookup(StoreView *view, const char *key, uint32 key_len, int64 revision,
 		!bytes_equal(item.key.data, item.key.len, key, key_len))
 		return false;
 	decode_version(&item, version);
-	return !version->tombstone;
+	return !version->tombstone &&
+		value_read(view->tree, version,
+				   want_value ? value_bytes(view, true) : 0);
 }
 
 /* ----------------------------------------------------------------
@@ -223,18 +226,24 @@ scan_point(ViewScan *scan, bool want_value, KeyVersion *version)
 }
 
 /*
- * Read the value of the current item if it has not been read yet; with
- * want_value false, only the beginning of it.  Returns false if the item has
- * vanished.  Only a compaction beyond the scan's revision can cause that.
+ * Decode the current item, with its value if want_value is set.  Returns false
+ * if the item has vanished.  Only a compaction beyond the scan's revision can
+ * cause that.
  */
 static bool
-read_value(ViewScan *scan, bool want_value)
+read_version(ViewScan *scan, bool want_value)
 {
+	KeyVersion *version = &scan->tree_version;
+	uint32		max_bytes = value_bytes(scan->view, want_value);
 	MemoryContext old_context;
 	bool		found;
 
 	if (scan->tree_item.value != NULL)
-		return true;
+	{
+		decode_version(&scan->tree_item, version);
+		if (!version->apart || !want_value)
+			return value_read(scan->view->tree, version, 0);
+	}
 
 	if (scan->value_context == NULL)
 		scan->value_context = AllocSetContextCreate(CurrentMemoryContext,
@@ -243,9 +252,11 @@ read_value(ViewScan *scan, bool want_value)
 	else
 		MemoryContextReset(scan->value_context);
 	old_context = MemoryContextSwitchTo(scan->value_context);
-	found = tree_scan_head(scan->tree_scan,
-						   value_bytes(scan->view, want_value),
-						   &scan->tree_item);
+	if (scan->tree_item.value != NULL)
+		found = value_read(scan->view->tree, version, max_bytes);
+	else if ((found = tree_scan_head(scan->tree_scan, max_bytes,
+									 &scan->tree_item)))
+		decode_version(&scan->tree_item, version);
 	MemoryContextSwitchTo(old_context);
 	return found;
 }
@@ -351,9 +362,8 @@ advance_tree(ViewScan *scan, bool want_value)
 		scan->key_len = version->key_len;
 		have_key = true;
 		steps = 0;
-		if (!read_value(scan, want_value))
+		if (!read_version(scan, want_value))
 			continue;
-		decode_version(item, version);
 		if (!version->tombstone)
 		{
 			scan->tree_pending = true;

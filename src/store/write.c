@@ -4,16 +4,16 @@
  *	  Writes a batch to the tree, and removes what was never published.
  *
  * The order of the writes makes a crash harmless.  A batch is written in key
- * order: first lease changes and items of the revision index, then versions of
- * keys and leases, then members, roles, attachments and users.  The meta is
- * written with the last record or after it.  Until then everything in the
- * batch has a revision, log index or auth revision above the published one, so
- * readers ignore it.
+ * order: first lease changes and items of the revision index, then values, then
+ * versions of keys and leases, then members, roles, attachments and users.  The
+ * meta is written with the last record or after it.  Until then everything in
+ * the batch has a revision, log index or auth revision above the published one,
+ * so readers ignore it.
  *
  * An interrupted batch leaves some index items and some of their versions, but
  * never a version without its index item.  So everything can be found through
- * the index.  It is removed in the opposite order: versions first, then the
- * index items.
+ * the index.  It is removed in the opposite order: versions and values first,
+ * then the index items.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -28,6 +28,7 @@
 
 #include "store/auth.h"
 #include "store/import.h"
+#include "store/values.h"
 
 /* Write the collected changes, and the meta if it is given */
 static void
@@ -114,6 +115,14 @@ store_write(Store *store, bool finish)
 		change->remove = false;
 		change->value = version->index_value;
 		change->value_len = version->index_value_len;
+	}
+	for (i = 0; i < overlay->nversions; i++)
+	{
+		KeyVersion *version = &overlay->versions[i]->version;
+
+		version->set = set;
+		for (int piece = 0; piece < value_pieces(version); piece++)
+			value_piece(version, piece, next_change(&slice));
 	}
 
 	overlay_sort(overlay);
@@ -232,7 +241,9 @@ purge_above(Relation tree, KeySet set, int64 revision)
 	do
 	{
 		TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
-		TreeChange *versions = palloc(STORE_WRITE_SLICE * sizeof(TreeChange));
+		TreeChange *versions = palloc(STORE_WRITE_SLICE * sizeof(TreeChange) *
+									  (1 + VALUE_MAX_PIECES));
+		int			nversions = 0;
 		TreeChange *indexes = palloc(STORE_WRITE_SLICE * sizeof(TreeChange));
 		TreeKey		seek_key;
 		TreeItem	item;
@@ -251,10 +262,12 @@ purge_above(Relation tree, KeySet set, int64 revision)
 			decode_index(&item, &version);
 			key = palloc(version.key_len);
 			memcpy(key, version.key, version.key_len);
-			memset(&versions[n], 0, sizeof(TreeChange));
-			version_tree_key(&versions[n].key, set, key, version.key_len,
-							 version.revision, version.sub);
-			versions[n].remove = true;
+			memset(&versions[nversions], 0, sizeof(TreeChange));
+			version_tree_key(&versions[nversions].key, set, key,
+							 version.key_len, version.revision, version.sub);
+			versions[nversions++].remove = true;
+			for (int piece = 0; piece < value_pieces(&version); piece++)
+				value_piece(&version, piece, &versions[nversions++]);
 			memset(&indexes[n], 0, sizeof(TreeChange));
 			number_tree_key(&indexes[n].key, index_space, version.revision,
 							version.sub);
@@ -263,7 +276,7 @@ purge_above(Relation tree, KeySet set, int64 revision)
 		}
 		tree_scan_end(scan);
 
-		remove_items(&view, versions, sort_removals(versions, n));
+		remove_items(&view, versions, sort_removals(versions, nversions));
 		remove_items(&view, indexes, n);
 		MemoryContextReset(context);
 	} while (n > 0);

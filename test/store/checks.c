@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 
 #include "store/encoding.h"
+#include "store/values.h"
 #include "store/pbmem.h"
 #include "world.h"
 
@@ -861,6 +862,7 @@ world_check_items(World *world)
 	int			leases = 0;
 	int			attachments = 0;
 	int			portions = 0;
+	int			pieces = 0;
 	int			expected_versions = 0;
 	int			expected_indexes = 0;
 	int			expected_leases = 0;
@@ -877,6 +879,14 @@ world_check_items(World *world)
 
 		versions += item.key.space == space_in_set(SPACE_KEY, set);
 		indexes += item.key.space == space_in_set(SPACE_REVISION, set);
+		pieces += space_letter(item.key.space) == SPACE_VALUE;
+		if (space_letter(item.key.space) == SPACE_KEY && item.value != NULL)
+		{
+			KeyVersion	version;
+
+			decode_version(&item, &version);
+			pieces -= value_pieces(&version);
+		}
 		leases += item.key.space == SPACE_LEASE;
 		portions += item.key.space == SPACE_IMPORT;
 		if (item.key.space == SPACE_LEASE_CHANGE)
@@ -893,6 +903,8 @@ world_check_items(World *world)
 	}
 	tree_scan_end(scan);
 
+	if (pieces != 0)
+		fail(world, "%d pieces of values belong to no version", pieces);
 	if (portions != (model->import.copy != 0 ? model->import.nchunks : 0))
 		fail(world, "%d portions of imports are left", portions);
 

@@ -46,6 +46,11 @@ extern void test_deferred_ranges(void);
 extern void test_deleted_keys_in_txn(void);
 extern void test_configuration(void);
 
+/* test_values.c */
+extern void test_values_of_both_forms(void);
+extern void test_values_fill_pages(void);
+extern void test_value_missing(void);
+
 /* test_validation.c */
 extern void test_overlaps(void);
 extern void test_validation_time(void);

@@ -140,14 +140,19 @@ gen_value(Gen *gen)
 
 		return bytes(number, strlen(number));
 	}
-	if (kind < 96)
+	if (kind < 85)
 	{
 		value = bytes("vvvvvvvvvvvvvvvvvvvv", 1 + gen_number(gen, 3));
 		value.data[0] = 'v' + gen_number(gen, 2);
 		return value;
 	}
-	len = 1500 + gen_number(gen, 16000);
-	return long_bytes('v' + gen_number(gen, 2), len);
+	len = kind < 96 ? 60 + gen_number(gen, 1000) :
+		gen_number(gen, 20) > 0 ? 1500 + gen_number(gen, 16000) :
+		63300 + gen_number(gen, 100);
+	value = long_bytes('v' + gen_number(gen, 2), len);
+	for (uint32 i = 100; i < len; i += 100)
+		value.data[i] = (uint8) (i / 100);
+	return value;
 }
 
 /*

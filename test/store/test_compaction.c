@@ -278,7 +278,8 @@ test_compaction_overtaken(void)
 static KnownKey
 numbered_key(char *buffer, int number)
 {
-	KnownKey	key = {buffer, sprintf(buffer, "some/key/%d", number)};
+	KnownKey	key = {.key = buffer,
+	.key_len = sprintf(buffer, "some/key/%d", number)};
 
 	return key;
 }
@@ -306,7 +307,8 @@ test_known_keys(void)
 	for (number = 0; number < MANY_KEYS; number++)
 	{
 		KnownKey	key = numbered_key(buffer, number);
-		const char *bytes = known_keys_find(keys, key);
+		const KnownKey *known = known_keys_find(keys, key);
+		const char *bytes = known != NULL ? known->key : NULL;
 
 		expect((bytes != NULL) == (number % 2 == 0));
 		expect(bytes == NULL ||

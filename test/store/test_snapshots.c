@@ -99,7 +99,8 @@ expect_nothing_newer(Relation tree)
 			   item.key.major <= meta->applied_index);
 		expect(!decode_lease_key(&item.key, &lease) ||
 			   lease.index <= meta->applied_index);
-		expect(item.key.space != space_in_set(SPACE_REVISION, meta->key_set) ||
+		expect((item.key.space != space_in_set(SPACE_REVISION, meta->key_set) &&
+				item.key.space != space_in_set(SPACE_VALUE, meta->key_set)) ||
 			   item.key.major <= (uint64) revision);
 		expect(!decode_version_key(&item.key, meta->key_set, &version) ||
 			   version.revision <= revision);
