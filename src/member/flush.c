@@ -17,11 +17,13 @@
 #include "postgres.h"
 
 #include "member/flush.h"
-#include "member/links/peers.h"
 #include "member/membership/fence.h"
 #include "member/ready.h"
+#include "member/shared/shared.h"
 #include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
+#include "member/shared/wakeup.h"
+#include "member/shared/worker_state.h"
 #include "member/shared/world.h"
 
 /* So many flushes in a row show that the disk is fast again, or slow */
@@ -52,6 +54,21 @@ bool
 flush_hangs(void)
 {
 	return worker->flush->hangs;
+}
+
+/*
+ * Does it hang, while the others commit entries?  If their disks are as slow,
+ * or if there are no others, a change of leader would not help.
+ */
+bool
+flush_hangs_alone(void)
+{
+	struct raft_status status;
+
+	if (!flush_hangs())
+		return false;
+	raft_status(worker->raft, &status);
+	return status.commit > status.durable;
 }
 
 bool
@@ -112,16 +129,13 @@ flusher_is_done(Flush *flush)
  * not notice.  They commit new entries without this member, but it can apply
  * nothing: its clients wait, and it answers no renewal of a lease.
  *
- * After half an election timeout leadership is handed over; after another
- * quarter the leader steps down if nobody has taken over.  This is done only if
- * the others have committed entries that are not durable here: if their disks
- * are as slow, or if there are no others, a change of leader would not help.
+ * After half an election timeout leadership is handed over (turn.c); after
+ * another quarter the leader steps down if nobody has taken over.
  */
 static void
 watch_flusher(Flush *flush)
 {
 	ClockTime	now = clock_now();
-	struct raft_status status;
 
 	if (!clock_exceeds(flush->since, now, HAND_OVER_AFTER_MS))
 		return;
@@ -136,13 +150,9 @@ watch_flusher(Flush *flush)
 							   HAND_OVER_AFTER_MS),
 					 errhint("Check the disk that holds the WAL.")));
 	}
-	raft_status(worker->raft, &status);
-	if (status.role != RAFT_LEADER || status.commit <= status.durable)
-		return;
-	if (clock_exceeds(flush->since, now, STEP_DOWN_AFTER_MS))
+	if (worker->role == MEMBER_LEADER && flush_hangs_alone() &&
+		clock_exceeds(flush->since, now, STEP_DOWN_AFTER_MS))
 		ready_require(raft_persist_failed(worker->raft, flush->seq));
-	else if (status.transferee == 0)
-		(void) raft_transfer(worker->raft, peers_successor());
 }
 
 static void

@@ -20,6 +20,7 @@ extern void flush_run(void);
 
 /* For the status */
 extern bool flush_hangs(void);
+extern bool flush_hangs_alone(void);
 extern bool flush_is_slow(void);
 
 #endif							/* PGQ_MEMBER_FLUSH_H */

@@ -40,6 +40,7 @@
 #include "member/leave.h"
 #include "member/links/network.h"
 #include "member/links/peers.h"
+#include "member/membership/handover.h"
 #include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
 #include "member/shared/timeouts.h"
@@ -59,7 +60,7 @@ is_needed(void)
 	if (!phase_takes_part() || worker->locked_out)
 		return false;
 	raft_status(worker->raft, &status);
-	if (status.role == RAFT_LEADER && peers_successor() != 0)
+	if (status.role == RAFT_LEADER && handover_successor(HANDOVER_SHUTDOWN) != 0)
 		return true;
 	/* the successor may need this member's vote */
 	if (status.leader == 0 && peers_any_connected())

@@ -37,6 +37,7 @@
 #include "member/machine.h"
 #include "member/membership/catchup.h"
 #include "member/membership/founding.h"
+#include "member/membership/handover.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
@@ -104,6 +105,7 @@ begin(MemoryContext context, MemoryContext turn)
 	membership_create();
 	reconfigure_create();
 	catchup_create();
+	worker->handover = handover_create();
 
 	/* leases/ */
 	worker->gone_keys = keywait_create();
@@ -458,7 +460,7 @@ machine_locked_out(void)
 				 errdetail("%s", REASON_LOCKED_OUT),
 				 errhint("pg_locks shows who it is.  The member goes on as soon as the lock is released.")));
 		if (worker->role == MEMBER_LEADER)
-			ready_hand_over();
+			ready_hand_over(HANDOVER_LOCKED_OUT);
 	}
 	worker_wake_at(&worker->again, clock_plus_ms(now, POLL_MS));
 	end_turn(old);
@@ -510,7 +512,7 @@ machine_reload(void)
 		identity_unsafe_setting() != worker->unsafe_setting)
 	{
 		if (worker->role == MEMBER_LEADER)
-			ready_hand_over();
+			ready_hand_over(HANDOVER_SETTING);
 		phase_enter_later(PHASE_STARTING_OVER);
 	}
 	worker_again();

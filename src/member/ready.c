@@ -390,22 +390,21 @@ ready_run(void)
 }
 
 /*
- * ready_hand_over() -- this leader cannot run its loop for a while: tell the
- * most up-to-date voter to campaign at once.
+ * ready_hand_over() -- hand_over() for a leader that will run no further turn
+ * for a while.
  *
  * The relations need not be open, so nothing can be written.  That is no
  * problem: the core has no other output pending, and handing over takes a
- * single message if that voter has the whole log.  If it has not, nothing is
- * sent, and the other members elect a leader after the election timeout.
+ * single message if the successor has the whole log.  If it has not, nothing
+ * is sent, and the other members elect a leader after the election timeout.
  */
 void
-ready_hand_over(void)
+ready_hand_over(HandoverReason reason)
 {
 	struct raft_ready rd;
 	size_t		i;
 
-	if (raft_has_ready(worker->raft) ||
-		raft_transfer(worker->raft, peers_successor()) != RAFT_OK ||
+	if (raft_has_ready(worker->raft) || !hand_over(reason) ||
 		!raft_has_ready(worker->raft))
 		return;
 	ready_require(raft_ready(worker->raft, &rd));

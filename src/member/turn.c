@@ -25,6 +25,7 @@
 #include "member/links/token_key.h"
 #include "member/membership/catchup.h"
 #include "member/membership/founding.h"
+#include "member/membership/handover.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/ready.h"
@@ -41,45 +42,25 @@
 #define GARBAGE_PAGES_PER_TURN	64
 #define READY_ROUNDS_PER_TURN	8
 
-/* ---------- leadership ---------- */
-
-/*
- * A member that is to end hands over in each turn, in case the first attempt
- * fails or it is elected again.
- */
-static bool
-must_hand_over(ClockTime now)
+/* Why another member should lead, if this one does; the gravest reason */
+static HandoverReason
+why_unfit(void)
 {
-	struct raft_status status;
-	Peer	   *chosen;
+	if (worker->leaving)
+		return HANDOVER_SHUTDOWN;
+	if (flush_hangs_alone())
+		return HANDOVER_DISK_HANGS;
+	if (worker->disk == DISK_FULL)
+		return HANDOVER_DISK_FULL;
 
 	/*
 	 * A leader without a valid certificate keeps its quorum through the links
 	 * that are open.  But a healthy member that restarts could not reach it.
 	 */
-	if (!worker->leaving)
-		return certificates_problem()[0] != '\0' &&
-			clock_exceeds(worker->yielded_at, now, YIELD_EVERY_MS);
-	raft_status(worker->raft, &status);
-	chosen = peers_find(status.transferee);
-	return chosen == NULL || !peers_connected(chosen);
+	if (certificates_problem()[0] != '\0')
+		return HANDOVER_CERTIFICATE;
+	return worker->disk == DISK_LOW ? HANDOVER_DISK_LOW : HANDOVER_NONE;
 }
-
-static void
-hand_over_if_unfit(ClockTime now)
-{
-	uint64		successor;
-
-	if (certificates_problem()[0] == '\0')
-		worker->yielded_at = 0;
-	if (worker->role != MEMBER_LEADER || !must_hand_over(now) ||
-		(successor = peers_successor()) == 0)
-		return;
-	worker->yielded_at = now;
-	(void) ready_check_core(raft_transfer(worker->raft, successor));
-}
-
-/* ---------- the parts of a turn ---------- */
 
 /*
  * Process one tick if it is due.  After a pause, missed ticks are not made up
@@ -196,7 +177,6 @@ run_core(ClockTime began)
 void
 turn_take_part(ClockTime began)
 {
-	hand_over_if_unfit(began);
 	sessions_run();
 	questions_run();
 	requests_wake_clients();
@@ -213,6 +193,7 @@ turn_take_part(ClockTime began)
 		suspend_turn();
 	if (!phase_takes_part())
 		return;
+	(void) hand_over(why_unfit());
 	if (raft_has_ready(worker->raft))
 		worker_again();
 }

@@ -375,47 +375,6 @@ peers_any_connected(void)
 }
 
 /*
- * A member that was heard from comes first, because one that is frozen stays
- * connected for a while.  It cannot be a condition: right after the core has
- * checked for a quorum, no member has been heard from since.
- */
-static bool
-is_better_successor(const struct raft_peer_status *peer,
-					const struct raft_peer_status *best)
-{
-	if (peer->recent_active != best->recent_active)
-		return peer->recent_active;
-	return peer->match > best->match;
-}
-
-/*
- * peers_successor() -- the member that should lead in place of this leader: the
- * connected voter with the most complete log.  0: there is none.
- *
- * The core's own choice can be a member that was stopped a moment ago, because
- * the core knows nothing about connections.
- */
-uint64
-peers_successor(void)
-{
-	struct raft_peer_status progress[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, progress, RAFT_MAX_PEERS);
-	const struct raft_peer_status *best = NULL;
-	size_t		i;
-
-	for (i = 0; i < n; i++)
-	{
-		Peer	   *peer = peers_find(progress[i].id);
-
-		if (peer != NULL && peers_connected(peer) && progress[i].voter &&
-			!progress[i].learner && peer->disk != DISK_FULL &&
-			(best == NULL || is_better_successor(&progress[i], best)))
-			best = &progress[i];
-	}
-	return best != NULL ? best->id : 0;
-}
-
-/*
  * Since when has the express link been ready?  CLOCK_NEVER: it is not ready.
  */
 ClockTime

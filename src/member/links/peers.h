@@ -152,7 +152,6 @@ extern Peer *peers_find(uint64 id);
 extern bool peers_progress(uint64 id, struct raft_peer_status *progress);
 extern bool peers_connected(Peer *peer);
 extern bool peers_any_connected(void);
-extern uint64 peers_successor(void);
 extern ClockTime peers_connected_since(Peer *peer);
 
 /*

@@ -37,6 +37,7 @@
 
 #include "member/links/address.h"
 #include "member/links/codec.h"
+#include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
 #include "member/shared/timeouts.h"
 #include "store/pbmem.h"
@@ -455,11 +456,7 @@ move_leader(const Quorum__Member *target, char **answer, uint32 *len)
 static bool
 hand_over_first(Question *question)
 {
-	struct raft_conf conf;
-
-	raft_current_conf(worker->raft, &conf);
-	if (question->state != NULL || conf.n_voters < 2 ||
-		raft_transfer(worker->raft, peers_successor()) != RAFT_OK)
+	if (question->state != NULL || !hand_over(HANDOVER_REMOVAL))
 		return false;
 	question->state = MemoryContextAlloc(worker->context, 1);
 	return true;

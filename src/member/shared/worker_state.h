@@ -159,7 +159,6 @@ typedef struct Worker
 	ClockTime	settled_at;		/* machine.c */
 	ClockTime	upkeep_at;
 	bool		upkeep_behind;
-	ClockTime	yielded_at;
 	ClockTime	peers_published_at; /* publish.c */
 	bool		holding;		/* ready.c: a new commit index is held back, */
 	Timer		held_until;		/* and until when */
@@ -187,6 +186,7 @@ typedef struct Worker
 	struct Membership *membership;
 	struct Reconfigure *reconfigure;
 	struct Catchup *catchup;
+	struct Handover *handover;
 
 	/* leases/ */
 	struct Lessor *lessor;		/* NULL unless this member leads */

@@ -32,16 +32,9 @@
 #include "postgres.h"
 
 #include "member/links/peers.h"
-#include "member/membership/reconfigure.h"
 #include "member/requests/requests.h"
 #include "member/shared/timeouts.h"
 #include "member/upkeep/suspend.h"
-
-/*
- * Leadership is handed over only to a voter that lacks at most this many
- * entries, because writes have to wait until it has them.
- */
-#define HAND_OVER_LAG			1000
 
 #define MB						((uint64) 1024 * 1024)
 
@@ -49,7 +42,6 @@ typedef struct Suspension
 {
 	ClockTime	leaving_since;	/* 0: the member is not about to be suspended */
 	ClockTime	told_at;
-	ClockTime	handed_over_at;
 	ClockTime	looked;
 	ClockTime	logged;
 	char		reason[MEMBER_REASON_LEN];
@@ -156,41 +148,6 @@ judge_disks(void)
 	pg_atomic_write_u32(&member_shared->most_disks_low, low);
 }
 
-/*
- * The disk of this leader is almost full: hand leadership over to the most
- * up-to-date voter with more room, if there is one.
- */
-static void
-hand_over(ClockTime now)
-{
-	struct raft_peer_status peers[RAFT_MAX_PEERS];
-	size_t		n = raft_peers(worker->raft, peers, RAFT_MAX_PEERS);
-	struct raft_status status;
-	const struct raft_peer_status *best = NULL;
-	size_t		i;
-
-	raft_status(worker->raft, &status);
-	if (status.transferee != 0 ||
-		!clock_exceeds(worker->suspension->handed_over_at, now,
-					   ELECTION_OVER_MS))
-		return;
-	for (i = 0; i < n; i++)
-	{
-		Peer	   *peer = peers_find(peers[i].id);
-
-		if (peer != NULL && peers[i].voter && peer->disk < worker->disk &&
-			peers[i].state == RAFT_REPLICATE &&
-			peers[i].match + HAND_OVER_LAG >= status.last &&
-			reconfigure_peer_active(peer) &&
-			(best == NULL || peers[i].match > best->match))
-			best = &peers[i];
-	}
-	if (best == NULL)
-		return;
-	worker->suspension->handed_over_at = now;
-	(void) raft_transfer(worker->raft, best->id);
-}
-
 /* ---------- every member ---------- */
 
 /*
@@ -204,9 +161,6 @@ look_at_disk(ClockTime now)
 
 	if (room == worker->disk)
 		return;
-	if (worker->disk == DISK_FINE)
-		/* a leader hands over at once, whenever it did so before */
-		worker->suspension->handed_over_at = 0;
 	worker->disk = room;
 	tell_all(now);
 	if (room == DISK_LOW && worker_may_log(&worker->suspension->logged))
@@ -318,11 +272,7 @@ suspend_turn(void)
 
 	look_at_disk(now);
 	if (worker->role == MEMBER_LEADER)
-	{
 		judge_disks();
-		if (worker->disk != DISK_FINE)
-			hand_over(now);
-	}
 	if (worker->disk == DISK_FULL)
 		leave(now);
 	else if (worker->suspension->leaving_since != 0)

@@ -1,0 +1,140 @@
+/*-------------------------------------------------------------------------
+ *
+ * handover.c
+ *	  A leader hands its leadership over.
+ *
+ * The successor is a voter that is connected, answers, and is not suspended:
+ * the one with the most room on its disk, and then with the longest log.  The
+ * core's own choice can be a member that was stopped a moment ago.
+ *
+ * An attempt lasts until the core gives it up after an election timeout, or
+ * until the successor is lost.  Then the next one begins.
+ *
+ * Writes wait during an attempt.  So a leader that could go on hands over only
+ * to a member that is up to date, and pauses between its attempts.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/handover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/links/peers.h"
+#include "member/membership/handover.h"
+#include "member/membership/reconfigure.h"
+#include "member/shared/timeouts.h"
+
+/* A member that lacks at most so many entries is up to date */
+#define MAX_LAG					1000
+
+typedef struct Handover
+{
+	HandoverReason reason;
+	ClockTime	not_before;		/* of the next attempt for this reason */
+} Handover;
+
+static const char *const details[] = {
+	[HANDOVER_DISK_LOW] = "The disk of this member is almost full.",
+	[HANDOVER_CERTIFICATE] = "The certificate of this member is not valid.",
+	[HANDOVER_DISK_FULL] = "The disk of this member is almost full.",
+	[HANDOVER_DISK_HANGS] = "The disk of this member hangs.",
+	[HANDOVER_LOCKED_OUT] = "The relations of this member are locked.",
+	[HANDOVER_SETTING] = "A setting of this member is unsafe.",
+	[HANDOVER_REMOVAL] = "This member is to be removed.",
+	[HANDOVER_SHUTDOWN] = "This member is being stopped."
+};
+
+Handover *
+handover_create(void)
+{
+	return palloc0(sizeof(Handover));
+}
+
+/* The successor's certificate may be no better, and it would hand back */
+static int
+pause_ms(HandoverReason reason)
+{
+	return reason == HANDOVER_CERTIFICATE ? YIELD_EVERY_MS :
+		reason == HANDOVER_DISK_LOW ? ELECTION_OVER_MS : 0;
+}
+
+static bool
+may_succeed(const struct raft_peer_status *progress, HandoverReason reason,
+			raft_index last)
+{
+	Peer	   *peer = peers_find(progress->id);
+
+	if (peer == NULL || !progress->voter || !reconfigure_peer_active(peer) ||
+		peer->disk == DISK_FULL)
+		return false;
+	if (reason >= HANDOVER_DISK_FULL)
+		return true;
+	return progress->state == RAFT_REPLICATE &&
+		progress->match + MAX_LAG >= last &&
+		(reason != HANDOVER_DISK_LOW || peer->disk == DISK_FINE);
+}
+
+static bool
+is_better(const struct raft_peer_status *a, const struct raft_peer_status *b)
+{
+	DiskRoom	disk_a = peers_find(a->id)->disk;
+	DiskRoom	disk_b = peers_find(b->id)->disk;
+
+	if (disk_a != disk_b)
+		return disk_a < disk_b;
+	if (a->match != b->match)
+		return a->match > b->match;
+	/* a member that is frozen stays connected for a while */
+	return a->silent_ticks < b->silent_ticks;
+}
+
+uint64
+handover_successor(HandoverReason reason)
+{
+	struct raft_peer_status peers[RAFT_MAX_PEERS];
+	size_t		n = raft_peers(worker->raft, peers, lengthof(peers));
+	const struct raft_peer_status *best = NULL;
+	struct raft_status status;
+
+	raft_status(worker->raft, &status);
+	for (size_t i = 0; i < n; i++)
+	{
+		if (!may_succeed(&peers[i], reason, status.last))
+			continue;
+		if (peers[i].id == status.transferee)
+			return peers[i].id;
+		if (best == NULL || is_better(&peers[i], best))
+			best = &peers[i];
+	}
+	return best != NULL ? best->id : 0;
+}
+
+bool
+hand_over(HandoverReason reason)
+{
+	Handover   *handover = worker->handover;
+	struct raft_status status;
+	uint64		successor;
+
+	if (reason != handover->reason)
+		*handover = (Handover) {.reason = reason};
+	if (reason == HANDOVER_NONE)
+		return false;
+	raft_status(worker->raft, &status);
+	if (status.role != RAFT_LEADER)
+		return false;
+	successor = handover_successor(reason);
+	if (successor == 0 || successor == status.transferee ||
+		clock_now() < handover->not_before)
+		return status.transferee != 0;
+
+	handover->not_before = clock_plus_ms(clock_now(), pause_ms(reason));
+	ereport(LOG,
+			(errmsg("handing leadership over to member \"%s\"",
+					peers_find(successor)->name),
+			 errdetail("%s", details[reason])));
+	return raft_transfer(worker->raft, successor) == RAFT_OK;
+}

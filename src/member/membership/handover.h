@@ -1,0 +1,45 @@
+/*-------------------------------------------------------------------------
+ *
+ * handover.h
+ *	  A leader hands its leadership over.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/handover.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_HANDOVER_H
+#define PGQ_MEMBER_HANDOVER_H
+
+typedef enum HandoverReason
+{
+	HANDOVER_NONE,
+
+	/* the leader could go on */
+	HANDOVER_DISK_LOW,
+	HANDOVER_CERTIFICATE,
+
+	/* it cannot */
+	HANDOVER_DISK_FULL,
+	HANDOVER_DISK_HANGS,
+	HANDOVER_LOCKED_OUT,
+	HANDOVER_SETTING,
+	HANDOVER_REMOVAL,
+	HANDOVER_SHUTDOWN
+} HandoverReason;
+
+extern struct Handover *handover_create(void);
+
+/* The member to which this leader would hand over; 0: there is none */
+extern uint64 handover_successor(HandoverReason reason);
+
+/*
+ * If this member leads, begin a transfer of its leadership, unless one is under
+ * way or it is too early for another.  Returns whether one is under way then.
+ * Call it for as long as the reason lasts, and then with HANDOVER_NONE.
+ */
+extern bool hand_over(HandoverReason reason);
+
+#endif							/* PGQ_MEMBER_HANDOVER_H */
