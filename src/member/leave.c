@@ -33,8 +33,6 @@
 
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "postmaster/interrupt.h"
-#include "storage/ipc.h"
 #include "utils/backend_status.h"
 
 #include "member/leave.h"
@@ -46,14 +44,11 @@
 #include "member/shared/timeouts.h"
 #include "compat.h"
 
-static ClockTime told_at;		/* when SIGTERM was noticed; 0: not yet */
-static bool server_stops;
-
 /*
  * Has this member something to do yet that the others or its clients wait for?
  */
 static bool
-is_needed(void)
+is_needed(const Leave *leave)
 {
 	struct raft_status status;
 
@@ -65,7 +60,7 @@ is_needed(void)
 	/* the successor may need this member's vote */
 	if (status.leader == 0 && peers_any_connected())
 		return true;
-	return server_stops && member_shared->caller_procno >= 0;
+	return leave->server_stops && member_shared->caller_procno >= 0;
 }
 
 /*
@@ -99,38 +94,37 @@ has_clients(void)
  * The server has been told to stop when its clients have disconnected.
  */
 static void
-leave_after_clients(void)
+leave_after_clients(Leave *leave)
 {
-	static ClockTime counted_at;
 	ClockTime	now = clock_now();
 
 	if (pg_atomic_read_u32(&member_shared->peers_dismissed) != 0 ||
-		!clock_exceeds(counted_at, now, RETRY_MS))
+		!clock_exceeds(leave->counted_at, now, RETRY_MS))
 		return;
-	counted_at = now;
-	if (is_needed() || has_clients())
+	leave->counted_at = now;
+	if (is_needed(leave) || has_clients())
 		return;
 	pg_atomic_write_u32(&member_shared->peers_dismissed, 1);
 	network_hang_up();
 }
 
-void
-leave_if_done(void)
+bool
+leave_is_done(Leave *leave, bool terminated)
 {
-	worker->leaving = ShutdownRequestPending || shutdown_is_known();
+	worker->leaving = terminated || shutdown_is_known();
 	if (!worker->leaving)
-		return;
-	if (!ShutdownRequestPending)
+		return false;
+	if (!terminated)
 	{
-		server_stops = true;
-		leave_after_clients();
-		return;
+		leave->server_stops = true;
+		leave_after_clients(leave);
+		return false;
 	}
-	if (told_at == 0)
+	if (leave->told_at == 0)
 	{
-		told_at = clock_now();
-		server_stops = shutdown_has_begun();
+		leave->told_at = clock_now();
+		leave->server_stops = shutdown_has_begun();
 	}
-	if (!is_needed() || clock_exceeds(told_at, clock_now(), LEAVE_MS))
-		proc_exit(1);
+	return !is_needed(leave) ||
+		clock_exceeds(leave->told_at, clock_now(), LEAVE_MS);
 }

@@ -55,6 +55,7 @@ typedef struct Process
 {
 	uint32		wait_event;
 	Linger		linger;
+	Leave		leave;
 	Relation	log_rel;		/* NULL outside of a transaction */
 	Relation	tree_rel;
 	MemberRole	shown_role;		/* in the title of the process */
@@ -223,7 +224,8 @@ member_worker_main(Datum arg)
 			check_settings();
 			machine_reload();
 		}
-		leave_if_done();
+		if (leave_is_done(&process.leave, ShutdownRequestPending))
+			proc_exit(1);
 		if (due)
 			run_turn(&process);
 		show_in_title(&process);

@@ -17,8 +17,12 @@
 #include "backend.h"
 #include "bytes.h"
 #include "client.h"
+#include "member/shared/shutdown.h"
 #include "server.h"
 #include "store/pbmem.h"
+
+/* How long a gateway goes on with its calls when the server stops */
+#define DRAIN_TIME		(2 * SECOND)
 
 typedef struct SimGateway
 {
@@ -68,7 +72,29 @@ client_start_gateway(SimServer *server)
 	MemoryContextSwitchTo(old);
 }
 
+void
+client_stop_gateway(void)
+{
+	SimGateway *gateway = sim.server->gateway;
+	ClockTime	deadline = sim.now + DRAIN_TIME;
+
+	while (member_calls_count(gateway->calls).under_way > 0 &&
+		   sim.now < deadline)
+		sim_sleep(MS);
+	sim_kill(gateway->process);
+	member_calls_detach();
+}
+
 /* ---------- calls ---------- */
+
+/* A server that stops takes no new calls; the client ends with it */
+static MemberCalls *
+gateway_calls(void)
+{
+	while (shutdown_is_known())
+		(void) sim_wait(CLOCK_NEVER);
+	return sim.server->gateway->calls;
+}
 
 static void
 call_done(MemberCallOutcome outcome, Quorum__Result *result, const char *answer,
@@ -115,7 +141,7 @@ gateway_execute(Quorum__Command *command, Quorum__Result **result)
 {
 	Waiter		waiter = {.process = sim.process, .memory = CurrentMemoryContext};
 
-	(void) member_call_execute(sim.server->gateway->calls, sim.process, command,
+	(void) member_call_execute(gateway_calls(), sim.process, command,
 							   choose_timeout(), call_done, &waiter);
 	if (await(&waiter))
 	{
@@ -164,6 +190,8 @@ client_execute(Quorum__Command *command, Quorum__Result **result)
 	Outcome		outcome = sim_one_in(2) ? gateway_execute(command, result) :
 		backend_execute(command, result);
 
+	sim_check(outcome == OUTCOME_DONE || !sim.calm,
+			  "a command has failed, without any fault");
 	sim_count(names[outcome]);
 	return outcome;
 }
@@ -181,7 +209,7 @@ client_read_barrier(void)
 
 	if (sim_one_in(2))
 		return backend_call(read_in_backend, NULL) == 0;
-	(void) member_call_read(sim.server->gateway->calls, choose_timeout(),
+	(void) member_call_read(gateway_calls(), choose_timeout(),
 							call_done, &waiter);
 	return await(&waiter);
 }
@@ -192,7 +220,7 @@ client_ask(QuestionKind kind, const void *question, uint32 len,
 {
 	Waiter		waiter = {.process = sim.process, .memory = CurrentMemoryContext};
 
-	(void) member_call_ask_leader(sim.server->gateway->calls, NULL, kind,
+	(void) member_call_ask_leader(gateway_calls(), NULL, kind,
 								  question, len, -1, call_done, &waiter);
 	if (!await(&waiter))
 		return NULL;

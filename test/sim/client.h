@@ -29,6 +29,9 @@ typedef enum Outcome
 /* Start the process that takes the answers, when a server starts */
 extern void client_start_gateway(SimServer *server);
 
+/* In a process of a server that stops: let its gateway finish, and end it */
+extern void client_stop_gateway(void);
+
 extern Outcome client_execute(Quorum__Command *command,
 							  Quorum__Result **result);
 

@@ -16,8 +16,10 @@
  */
 #include "postgres.h"
 
+#include "client.h"
 #include "disk.h"
 #include "faults.h"
+#include "member/shared/shutdown.h"
 #include "network.h"
 #include "operator.h"
 #include "server.h"
@@ -26,6 +28,9 @@
 /* A step of a long apply; more than a real one, so that there are fewer */
 #define LONG_STEP		(10 * MS)
 
+/* In a calm run, so long after a start the members are connected again */
+#define SETTLE_TIME		(4 * SECOND)
+
 typedef struct Fault
 {
 	const char *name;
@@ -33,6 +38,7 @@ typedef struct Fault
 } Fault;
 
 static ClockTime interval;
+static ClockTime started_at;	/* of the last server */
 static int	after_promise_one_in;
 static int	after_renewal_one_in;
 static int	at_point_one_in;
@@ -64,8 +70,10 @@ restart(void *arg)
 {
 	SimServer  *server = arg;
 
-	if (server->in_service && !server->up)
-		sim_server_start(server);
+	if (!server->in_service || server->up)
+		return;
+	sim_server_start(server);
+	started_at = sim.now;
 }
 
 static void
@@ -80,6 +88,48 @@ crash_all(SimServer *server)
 {
 	while ((server = sim_any_server()) != NULL)
 		crash(server);
+}
+
+static void
+switch_off(void *arg)
+{
+	SimServer  *server = arg;
+
+	if (!server->up)
+		return;
+	server->disk->flushed = disk_wal_end(server->disk);
+	crash(server);
+}
+
+/* What the postmaster does at a fast shutdown */
+static void
+shutdown_main(void *arg)
+{
+	if (shutdown_is_known())
+		return;
+	pg_atomic_write_u32(&member_shared->shutting_down, 1);
+	raft_worker_terminate(sim.server);
+	client_stop_gateway();
+	while (sim.server->worker != NULL)
+		sim_sleep(MS);
+	sim_after(0, switch_off, sim.server);
+}
+
+/* A careful operator restarts one member at a time */
+static bool
+all_are_settled(void)
+{
+	for (SimServer *s = sim.servers; s < sim.servers + sim.nservers; s++)
+		if (s->in_service && (s->worker == NULL || s->terminated))
+			return false;
+	return sim.now > started_at + SETTLE_TIME;
+}
+
+static void
+shut_down(SimServer *server)
+{
+	if (!sim.calm || all_are_settled())
+		(void) sim_spawn(server, "postmaster", shutdown_main, NULL);
 }
 
 static void
@@ -182,9 +232,11 @@ back_up_or_restore(SimServer *server)
 	}
 }
 
-/* Calm runs have only the first */
+/* Calm runs have only one of the first two */
 static const Fault kinds[] = {
 	{"fault: long applies", hold_applies},
+	{"fault: planned restart", shut_down},
+	{"fault: termination of the worker", raft_worker_terminate},
 	{"fault: crash", crash},
 	{"fault: crash of all servers", crash_all},
 	{"fault: error of the worker", raft_worker_fail},
@@ -287,9 +339,12 @@ faults_begin(void)
 {
 	interval = sim.calm ? 2 * SECOND : sim_spread(SECOND, 10 * SECOND);
 	sim_after(sim_between(1, 2 * interval), strike_repeatedly, NULL);
-	total_weight = weights[0] = sim.calm ? 1 : sim_swarm(4, 30);
 	if (sim.calm)
+	{
+		total_weight = weights[sim_between(0, 1)] = 1;
 		return;
+	}
+	total_weight = weights[0] = sim_swarm(4, 30);
 	for (size_t i = 1; i < lengthof(kinds); i++)
 	{
 		weights[i] = sim_swarm(1, 10);

@@ -18,7 +18,10 @@
 #include "utils/memutils.h"
 
 #include "disk.h"
+#include "member/leave.h"
 #include "member/machine.h"
+#include "member/shared/shutdown.h"
+#include "member/shared/timeouts.h"
 #include "network.h"
 #include "server.h"
 #include "workload.h"
@@ -183,22 +186,61 @@ run_turn(void)
 		probe_for_lost_wakeup();
 }
 
+/* Without a fault, nobody has to wait for an election timeout */
+static void
+check_planned_end(const Leave *leave)
+{
+	SimServer  *leader = server_leader();
+
+	sim_check(leader != NULL && leader != sim.server,
+			  "the worker ends, and no other member leads");
+	sim_check(!clock_exceeds(leave->told_at, clock_now(),
+							 setting_election_timeout),
+			  "the worker has taken an election timeout to end");
+	sim_check(member_shared->caller_procno < 0,
+			  "the worker ends before the gateway");
+}
+
+static void
+end_worker(void *arg)
+{
+	SimServer  *server = arg;
+
+	if (server->terminated)
+		raft_worker_fail(server);
+}
+
 static void
 worker_main(void *arg)
 {
+	Leave		leave = {0};
 	int			in_a_row = 0;
 
+	sim.server->terminated = false;
 	machine_create(CurrentMemoryContext);
 	sim.server->worker = worker;
 	member_shared->worker_procno = server_procno(sim.process);
 	for (;;)
 	{
+		ClockTime	until = machine_next_turn();
+		bool		due;
+
 		in_a_row = wants_turn() ? in_a_row + 1 : 0;
 		sim_check(in_a_row < MAX_TURNS_IN_A_ROW, "the member never sleeps");
-		(void) server_wait_until(machine_next_turn());
+		if (sim.server->terminated)
+			until = Min(until, clock_plus_ms(clock_now(), POLL_MS));
+		due = server_wait_until(until) || machine_next_turn() <= clock_now();
 		sim_work(TURN_TIME);
-		run_turn();
+		if (leave_is_done(&leave, sim.server->terminated))
+			break;
+		if (due)
+			run_turn();
 	}
+	if (sim.calm)
+		check_planned_end(&leave);
+	sim_count("workers that end as planned");
+	sim_after(0, end_worker, sim.server);
+	sim_sleep(SECOND);
 }
 
 void
@@ -212,7 +254,8 @@ static void
 start_again(void *arg)
 {
 	sim_sleep(sim_spread(MS, 2 * SECOND));
-	raft_worker_start(sim.server);
+	if (!shutdown_is_known())
+		raft_worker_start(sim.server);
 }
 
 void
@@ -223,7 +266,7 @@ raft_worker_fail(SimServer *server)
 	if (server->worker == NULL)
 		return;
 	old = sim_enter(server);
-	sim_trace("worker fails");
+	sim_trace("worker ends");
 	machine_exit();
 	network_worker_ends(server, false);
 	sim_kill(server->worker_process);
@@ -231,4 +274,11 @@ raft_worker_fail(SimServer *server)
 	server->worker_process = NULL;
 	(void) sim_spawn(server, "postmaster", start_again, NULL);
 	sim_enter(old);
+}
+
+void
+raft_worker_terminate(SimServer *server)
+{
+	server->terminated = true;
+	sim_wake(server->worker_process);
 }

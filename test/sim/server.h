@@ -36,6 +36,9 @@ extern void raft_worker_start(SimServer *server);
 /* End it as an ERROR would; it is started again soon.  In an event. */
 extern void raft_worker_fail(SimServer *server);
 
+/* SIGTERM: the same, when it has handed over */
+extern void raft_worker_terminate(SimServer *server);
+
 /* A member sends a message, or wakes a process */
 extern void raft_worker_note_output(void);
 

@@ -45,6 +45,7 @@ typedef struct SimServer
 	Worker	   *worker;			/* NULL while no raft worker runs */
 	SimProcess *worker_process;
 	bool		reload;			/* its worker is to read the settings again */
+	bool		terminated;		/* its worker has got SIGTERM */
 	struct SimGateway *gateway; /* client.c */
 
 	ClockTime	clock_offset;	/* clock_now() minus sim.now */
@@ -63,7 +64,8 @@ typedef struct Sim
 	MemoryContext memory;		/* deleted at the end of the run */
 	ClockTime	now;			/* since the run began */
 	uint64		steps;			/* events so far */
-	bool		calm;			/* a run without faults, but with long applies */
+	bool		calm;			/* a run with long applies or planned restarts,
+								 * and no other faults */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
 	bool		checking;		/* a check reads a store, which takes no time */
