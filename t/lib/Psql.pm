@@ -83,6 +83,9 @@ sub start
 	{
 		POSIX::setpgid(0, 0);
 		POSIX::dup2(fileno($ends[$_]), $_) for 0 .. 2;
+
+		# The pipes of IPC::Run outlast an exec.  Their readers would see no end while this psql lives.
+		POSIX::close($_) for grep { $_ > 2 } map { m{(\d+)$} } glob('/dev/fd/*');
 		exec(@{ $self->{command} }, '-XAtqw', '-d', $self->{conninfo}, '-f', '-') or POSIX::_exit(127);
 	}
 	return;
