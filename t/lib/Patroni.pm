@@ -17,11 +17,14 @@ package Patroni;
 
 use strict;
 use warnings;
+use Cwd 'abs_path';
+use File::Basename 'basename';
 use File::Path 'rmtree';
 use File::Temp 'tempdir';
 use HTTP::Tiny;
 use IPC::Run;
 use JSON::XS;
+use List::Util 'tail';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -36,8 +39,9 @@ sub new
 	my ($class, %args) = @_;
 	my $self = bless {
 		%args,
+		prefix => basename($0, '.pl'),
 		user   => scalar getpwuid($<),
-		folder => tempdir('pgq_patroni_XXXXXX', TMPDIR => 1),
+		folder => tempdir('patroni_XXXXXX', DIR => abs_path($PostgreSQL::Test::Utils::tmp_check)),
 		bindir => (split(/\n/, `pg_config --bindir`))[0],
 		http   => HTTP::Tiny->new(timeout => 10) }, $class;
 	for my $name ($self->names)
@@ -53,6 +57,7 @@ sub new
 
 sub names { return qw(p1 p2) }
 sub data_dir { my ($self, $name) = @_; return $self->{node}{$name}{data} }
+sub log_file { my ($self, $name) = @_; return "$PostgreSQL::Test::Utils::log_path/$self->{prefix}_$name.log" }
 
 sub write_configuration
 {
@@ -116,11 +121,13 @@ YAML
 # Start and stop
 # ---------------------------------------------------------------------------
 
+# The input must not be a pipe.  A backend that waits for the standby when its postmaster dies goes on to
+# read the standard input, and no new server can start until it has ended.
 sub start
 {
 	my ($self, $name) = @_;
 	$self->{node}{$name}{run} = IPC::Run::start([ "$self->{programs}/patroni", "$self->{folder}/$name.yml" ],
-		'<', \undef, '>>', "$self->{folder}/$name.log", '2>&1');
+		'<', '/dev/null', '>>', $self->log_file($name), '2>&1');
 	return;
 }
 
@@ -187,16 +194,22 @@ sub patronictl
 	return $output;
 }
 
-# What Patroni says of its cluster: name to {role, state, lag, timeline}.
+# What the Patroni of a node says of its cluster: name to {role, state, lag, timeline}, or undef.
+sub view
+{
+	my ($self, $name) = @_;
+	my $answer = $self->{http}->get("http://127.0.0.1:$self->{node}{$name}{rest}/cluster");
+	my $told   = $answer->{success} && eval { decode_json($answer->{content}) };
+	return $told ? { map { $_->{name} => $_ } @{ $told->{members} } } : undef;
+}
+
+# The same from the first one that answers
 sub state
 {
 	my ($self) = @_;
-	for my $node (grep { $_->{run} } map { $self->{node}{$_} } $self->names)
+	for my $name (grep { $self->{node}{$_}{run} } $self->names)
 	{
-		my $answer = $self->{http}->get("http://127.0.0.1:$node->{rest}/cluster");
-		next unless $answer->{success};
-		my $told = eval { decode_json($answer->{content}) } or next;
-		return { map { $_->{name} => $_ } @{ $told->{members} } };
+		return $self->view($name) // next;
 	}
 	return {};
 }
@@ -267,27 +280,66 @@ sub lost_writes
 # Tests
 # ---------------------------------------------------------------------------
 
-# Wait for a condition, as a test; returns whether it came true.
+# Wait for a condition, as a test.  If it does not come true, the file ends.
 sub await
 {
 	my ($self, $what, $condition) = @_;
 	my $started = time();
 	my $done = 0;
 	sleep(0.5) until ($done = $condition->()) || time() - $started > LIMIT;
-	ok($done, $what) or $self->show_logs;
+	if (!ok($done, $what))
+	{
+		$self->explain_state;
+		done_testing();
+		exit(1);
+	}
 	note(sprintf('%s: %.1f s', $what, time() - $started));
-	return $done;
+	return;
 }
 
-sub show_logs
+# Each Patroni follows the store by a watch, and patronictl reads it.  So if their views differ, the
+# fault is ours.
+sub explain_state
 {
 	my ($self) = @_;
+	my $listed = $self->patronictl(qw(list --format json demo));
+	my ($members) = $listed =~ /^(\[.*\])$/m;
+	diag('the store has: ', $members ? describe(map { [ @$_{qw(Member Role State TL)} ] } @{ decode_json($members) }) : $listed =~ /(.*)$/);
 	for my $name ($self->names)
 	{
-		my @lines = -e "$self->{folder}/$name.log" ? split(/^/m, slurp_file("$self->{folder}/$name.log")) : ();
-		diag("$name: ", splice(@lines, @lines > 30 ? -30 : 0));
+		my $view = $self->view($name);
+		diag("$name sees: ", $view ? describe(map { [ @{ $view->{$_} }{qw(name role state timeline)} ] } sort keys %$view) : 'no answer');
+	}
+	for my $name ($self->names)
+	{
+		diag("$name: $_") for last_messages($self->log_file($name));
 	}
 	return;
+}
+
+sub describe
+{
+	my (@members) = @_;
+	return join('; ', map { sprintf('%s %s, %s, timeline %s', map { $_ // '?' } @$_) } @members);
+}
+
+# The last errors of Patroni and PostgreSQL in a log, and its last other messages.  Those that differ
+# only in numbers count as one.
+sub last_messages
+{
+	my ($file) = @_;
+	my (%count, %latest);
+	my @lines = grep { /^\d{4}-/ && !/STATEMENT:|Lock owner:|in a read-only transaction/ } split(/\n/, -e $file ? slurp_file($file) : '');
+	for my $i (0 .. $#lines)
+	{
+		my $kind = $lines[$i] =~ s/\b(?:0x)?[\dA-Fa-f]*\d[\dA-Fa-f]*//gr;
+		$count{$kind}++;
+		$latest{$kind} = $i;
+	}
+	my @kinds = sort { $latest{$a} <=> $latest{$b} } keys %latest;
+	my $error = qr/ERROR|FATAL|PANIC|CRITICAL/;
+	my @shown = (tail(3, grep { /$error/ } @kinds), tail(3, grep { !/$error/ } @kinds));
+	return map { "$count{$_} x " . substr($lines[ $latest{$_} ], length('YYYY-MM-DD ')) } sort { $latest{$a} <=> $latest{$b} } @shown;
 }
 
 # A row written on one node comes to the other.  Returns the number of rows.

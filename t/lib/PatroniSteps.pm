@@ -13,7 +13,6 @@ package PatroniSteps;
 
 use strict;
 use warnings;
-use Carp;
 use Exporter 'import';
 use Patroni;
 use Test::More;
@@ -28,7 +27,7 @@ sub use_patroni
 
 	# Bootstrap, replication
 	$patroni->start('p1');
-	$patroni->await('p1 is bootstrapped and leads', sub { $patroni->leads('p1') }) or croak 'Patroni does not work';
+	$patroni->await('p1 is bootstrapped and leads', sub { $patroni->leads('p1') });
 	$patroni->start('p2');
 	$patroni->await('p2 is cloned and replicates', sub { $patroni->replicates('p2') });
 	ok(defined $patroni->value('p1', 'CREATE TABLE rows (n int PRIMARY KEY)'), 'a table is made');
@@ -63,7 +62,7 @@ sub use_patroni
 	my $rounds = sub { return $cluster->try_sql(($cluster->running)[0], "SELECT version FROM quorum.range('/service/demo/status', prefix => true)") };
 	my $so_far = $cluster->wait_until('the position of the primary', $rounds);
 	$patroni->await('Patroni goes on', sub { ($rounds->() || 0) >= $so_far + 3 });
-	is($patroni->value('p2', $timeline), $before, 'the death of a member of ours demotes nobody') or $patroni->show_logs;
+	is($patroni->value('p2', $timeline), $before, 'the death of a member of ours demotes nobody') or $patroni->explain_state;
 	$rows = $patroni->rows_arrive('p2', 'p1');
 
 	# Now the primary dies, too.
