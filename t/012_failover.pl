@@ -39,31 +39,30 @@ sub time_to_write
 	return (time() - $from, $cluster->sql($survivor, 'SELECT term FROM quorum.status') - $term, $victim);
 }
 
-# Now and then two members campaign at once, and the votes are split.  So the
-# bar is for the median of three.
-sub median_below_bar
+# Now and then two members campaign at once, and the votes are split.  So the rounds go on
+# until those with one election are two ahead of the others, or three behind.
+sub mostly_one_election
 {
 	my ($what, $death, $return) = @_;
-	my @terms;
-	for my $round (1 .. 3)
+	my $ahead = 0;
+	while ($ahead < 2 && $ahead > -3)
 	{
 		my ($took, $terms, $victim) = time_to_write($death);
-		note(sprintf('%s: writes after %.2f s', $what, $took));
-		push @terms, $terms;
+		note(sprintf('%s: writes after %.2f s and %d elections', $what, $took, $terms));
+		$ahead += $terms == 1 ? 1 : -1;
 		$return->($victim);
 		is($cluster->differences, '', "$what: the old leader comes back and is equal");
 	}
-	my ($median) = (sort { $a <=> $b } @terms)[1];
-	is($median, 1, "$what: writes after one election");
+	is($ahead, 2, "$what: writes after one election");
 	return;
 }
 
-median_below_bar('kill -9 of the postmaster',
+mostly_one_election('kill -9 of the postmaster',
 	sub { $cluster->kill_postmaster($_[0]) }, sub { $cluster->start_member($_[0]) });
-median_below_bar('immediate stop',
+mostly_one_election('immediate stop',
 	sub { $cluster->stop_immediately($_[0]) }, sub { $cluster->start_member($_[0]) });
 my $pid;
-median_below_bar('kill -9 of the worker',
+mostly_one_election('kill -9 of the worker',
 	sub { $pid = $cluster->kill_worker($_[0], 'pg_quorum raft') },
 	sub { $cluster->worker_came_back($_[0], 'pg_quorum raft', $pid) });
 

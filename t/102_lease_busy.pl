@@ -14,43 +14,45 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(time);
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('busy', members => 1, conf => "pg_quorum.request_timeout = '15s'")->start;
+my $cluster = QuorumCluster->new('busy', members => 1, conf => "pg_quorum.request_timeout = '10min'")->start;
 my $fault = $cluster->node(1)->data_dir . '/fault.applied';
 
 sub leased
 {
 	my ($key, $ttl) = @_;
-	my $id = $cluster->sql(1, "SELECT quorum.lease_grant('@{[ $ttl // 2 ]}s')");
-	$cluster->sql(1, "SELECT quorum.put('$key', 'x', lease => $id)");
-	return $id;
+	return $cluster->sql(1, "SELECT id FROM quorum.lease_grant('${ttl}s') AS id, quorum.put('$key', 'x', lease => id)");
 }
 
 # without a pause
-my $early = leased('early');
+my $early = leased('early', 2);
 cmp_ok($cluster->sql(1, "SELECT coalesce(max(extract(epoch FROM remaining)), 0) FROM quorum.lease_ttl($early)"), '<=', 2, 'a lease gets no more than its TTL');
 ok($cluster->wait_until('the end of a lease', sub { $cluster->sql(1, "SELECT quorum.count('early')") eq '0' }), 'and ends');
 
-my $renewed = leased('renewed');
-leased('given up');
-append_to_file($fault, 'pause');
+my $renewed = leased('renewed', 59);
+leased('given up', 59);
+my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
+append_to_file("$fault.new", 'stop');
+rename("$fault.new", $fault) or die "rename: $!\n";
 
-# a single step of the apply that takes four seconds
+# a single step of the apply that takes longer than the TTL
 my $writer = $cluster->session(1);
 $cluster->send_to($writer, "SELECT 'put=' || quorum.put('long', 'x');");
-ok($cluster->wait_until('the pause', sub { !-e $fault }), 'the worker is busy');
+ok($cluster->wait_until('the stop', sub { slurp_file("/proc/$worker/stat") =~ /\) T / }), 'the worker is busy');
 
 # a renewal in time
-my $began = time();
 my $holder = $cluster->session(1);
 $cluster->send_to($holder, "SELECT 'ttl=' || coalesce(quorum.lease_keepalive($renewed)::text, 'none');");
+ok( $cluster->wait_until('the renewal', sub {
+			$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE query ^@ 'SELECT ''ttl=' AND wait_event_type = 'Extension'") }),
+	'a renewal waits for it');
+$cluster->advance_clock(70);
+kill('CONT', $worker);
 ok($cluster->hear($writer, qr/put=\d/), 'the command has been carried out');
-ok($cluster->hear($holder, qr/ttl=/), 'the renewal is answered');
-cmp_ok(time() - $began, '>', 2, 'after the lease would have ended');
-like($holder->{out}, qr/ttl=00:00:02/, 'the lease was renewed');
+ok($cluster->hear($holder, qr/ttl=.*\n/), 'the renewal is answered, after the lease would have ended');
+like($holder->{out}, qr/ttl=00:00:59/, 'the lease was renewed');
 is($cluster->sql(1, "SELECT quorum.get('renewed')"), 'x', 'its key is there');
 ok($cluster->wait_until('the end of the other lease', sub { $cluster->sql(1, "SELECT quorum.count('given up')") eq '0' }),
 	'a lease that nobody renews ends');

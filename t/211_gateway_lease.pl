@@ -146,7 +146,9 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 # ---------------------------------------------------------------------------
 
 {
-	my $from = time();
+	# Before the grants, because new sessions can take as long as their TTL.
+	my $victim = $cluster->leader;
+	my $from   = time();
 	grant(TTL => 3, ID => 50);
 	grant(TTL => 3, ID => 51);
 	put('e/dies',  50);
@@ -163,7 +165,6 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	is(ttl(50)->{TTL}, -1, 'nothing is left of the other');
 
 	# renewals go on while the leader dies
-	my $victim = $cluster->leader;
 	my ($other) = grep { $_ != $victim } @members;
 	delete $grpc{$victim};
 	@members = grep { $_ != $victim } @members;
