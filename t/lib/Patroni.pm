@@ -287,6 +287,7 @@ sub await
 	my $started = time();
 	my $done = 0;
 	sleep(0.5) until ($done = $condition->()) || time() - $started > LIMIT;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	if (!ok($done, $what))
 	{
 		$self->explain_state;
