@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # common.sh - what the benchmarks do before and after measuring; sourced by bash.
 #
 # Copyright (c) 2026, pg_quorum developers

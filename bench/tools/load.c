@@ -17,11 +17,12 @@
  *	--body FILE		its request message,
  *	--timeout T		and its grpc-timeout
  *
- * The result is one line of names and numbers, with times in microseconds:
- * "operations" that ended between "from" and "to", their latencies "p50" and
- * "p99", and "all" operations, with those before and after.  The first answer
- * that is wrong ends the program with status 1.  If its input is a pipe, it
- * stays connected until that is closed, so that memory can be measured.
+ * It prints names and numbers, with times in microseconds.  The first line
+ * announces the measured time, "from" and "to".  The second has the
+ * "operations" that ended in it, their latencies "p50" and "p99", and "all"
+ * operations, with those before and after.  The first answer that is wrong
+ * ends the program with status 1.  If its input is a pipe, it stays connected
+ * until that is closed, so that memory can be measured.
  *
  * Connects only to 127.0.0.1.
  *
@@ -157,6 +158,8 @@ start_measuring(int64_t warm_up)
 	started = last_progress = now_us();
 	measure_from = started + warm_up;
 	measure_to = measure_from + (int64_t) (options.seconds * SECOND);
+	printf("from %" PRId64 " to %" PRId64 "\n", measure_from, measure_to);
+	fflush(stdout);
 }
 
 bool
@@ -210,9 +213,8 @@ print_result(void)
 	int64_t		n = measured < MAX_SAMPLES ? measured : MAX_SAMPLES;
 
 	qsort(latencies, n, sizeof(int64_t), compare_latencies);
-	printf("operations %" PRId64 " from %" PRId64 " to %" PRId64
-		   " p50 %" PRId64 " p99 %" PRId64 " all %" PRId64 "\n",
-		   measured, measure_from, measure_to,
+	printf("operations %" PRId64 " p50 %" PRId64 " p99 %" PRId64
+		   " all %" PRId64 "\n", measured,
 		   latencies[n / 2], latencies[n * 99 / 100], all_operations);
 }
 

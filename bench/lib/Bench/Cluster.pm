@@ -20,7 +20,7 @@ use IO::Select;
 use IPC::Open3;
 use JSON::PP;
 use List::Util qw(max sum0);
-use Time::HiRes qw(time);
+use Time::HiRes qw(sleep time);
 
 # Seconds between two readings of the memory, which disturb the servers a little
 use constant MEMORY_INTERVAL => 10;
@@ -79,21 +79,28 @@ sub generate
 {
 	my ($usage, @command) = @_;
 	my $pid = open3(my $input, my $output, undef, @command);
-	my ($memory, $next_reading) = (0, time() + MEMORY_INTERVAL);
-	until (IO::Select->new($output)->can_read(Bench::Usage::INTERVAL))
-	{
-		$usage->sample_now;
-		next if time() < $next_reading;
-		($memory, $next_reading) = (max($memory, $usage->memory), time() + MEMORY_INTERVAL);
-	}
+	my $read = sub {
+		my $line = <$output> // "$command[0] has ended without a result\n";
+		return split(' ', $line) if $line =~ /^(from|operations) /;
+		waitpid($pid, 0);
+		die $line;
+	};
+	my %run = $read->();
+	my ($from, $to) = map { $_ / 1e6 } @run{qw(from to)};
+	my @memory;
+	sleep(max(0, $from - time()));
 	$usage->sample_now;
-	my $line = <$output> // "$command[0] has ended without a result\n";
-	$memory = max($memory, $usage->memory);
+	while ($to - time() > MEMORY_INTERVAL && !IO::Select->new($output)->can_read(MEMORY_INTERVAL))
+	{
+		push @memory, $usage->memory;
+	}
+	IO::Select->new($output)->can_read(max(0, $to - time()));
+	$usage->sample_now;
+	%run = (%run, $read->(), memory => max(@memory, $usage->memory));
 	close($input);
 	waitpid($pid, 0);
-	die $line if $? != 0 || $line !~ /^operations/;
-	die "no operation ended in the measured time\n" if $line =~ /^operations 0 /;
-	return (split(' ', $line), memory => $memory);
+	die "no operation ended in the measured time\n" unless $run{operations};
+	return %run;
 }
 
 # The generator for a workload, and its port on a member
@@ -101,7 +108,7 @@ sub generator { my ($self, $member) = @_; return ('grpcload', port => $self->cli
 
 # Measure once.  The options are those of the generators, and "follower" and "sql".
 # Returns ops (a second), p50 and p99 (ms), memory and store (bytes), checkpoints, and
-# for one operation: cpu and each of the kinds of processes (us), disk and growth (bytes).
+# for one operation: cpu and each kind of process (us), disk, dirtied and growth (bytes).
 sub measure
 {
 	my ($self, %options) = @_;
@@ -109,7 +116,8 @@ sub measure
 	$self->settle;
 	my $leader = $self->leader or die "there is no leader\n";
 	my $usage = $self->usage;
-	my ($written, $size, $checkpoints) = ($usage->written, $self->store_size($leader), $self->checkpoints($leader));
+	my $written = Bench::Usage::written_to_device($self->{dir});
+	my ($dirtied, $size, $checkpoints) = ($usage->dirtied, $self->store_size($leader), $self->checkpoints($leader));
 	my %run = generate($usage, command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options));
 	die "the leader has changed\n" if $self->leader != $leader;
 	$checkpoints = $self->checkpoints($leader) - $checkpoints;
@@ -127,7 +135,8 @@ sub measure
 		p50         => $run{p50} / 1e3,
 		p99         => $run{p99} / 1e3,
 		cpu         => sum0(values %cpu),
-		disk        => ($usage->written - $written) / $run{all},
+		disk        => (Bench::Usage::written_to_device($self->{dir}) - $written) / $run{all},
+		dirtied     => ($usage->dirtied - $dirtied) / $run{all},
 		memory      => $run{memory},
 		store       => $store,
 		growth      => ($store - $size) / $run{all},

@@ -75,11 +75,12 @@ sub print_tables
 		[ 'CPU, us',     sub { pair($_, 'cpu', 1) } ],
 		[ 'CPU, ratio',  sub { figure(ratio($_, 'cpu')) } ],
 		[ 'disk, kB',    sub { pair($_, 'disk',   1e3) } ],
+		[ 'dirtied, kB', sub { pair($_, 'dirtied', 1e3) } ],
 		[ 'memory, MB',  sub { pair($_, 'memory', 1e6) } ],
 		[ 'store, MB',   sub { pair($_, 'store',  1e6) } ],
 		[ 'growth, kB',  sub { pair($_, 'growth', 1e3) } ],
 		[ 'checkpoints', sub { join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0' } ]);
-	print "\nA pair of figures is etcd's, then pg_quorum's. CPU, disk and growth are for one operation.\n";
+	print "\nA pair of figures is etcd's, then pg_quorum's. CPU, disk, dirtied and growth are for one operation.\n";
 	return;
 }
 
@@ -109,7 +110,7 @@ sub write_tsv
 	my @columns = (
 		[ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ],
 		$pair->('ops'), [ 'ratio', sub { ratio($_, 'ops') } ], (map { $pair->($_) } qw(p50 p99 cpu)),
-		[ 'peer', sub { $peer } ], map { $pair->($_) } qw(disk memory store growth));
+		[ 'peer', sub { $peer } ], map { $pair->($_) } qw(disk dirtied memory store growth));
 	my @lines = join("\t", map { $_->[0] } @columns);
 	for (@rows)
 	{

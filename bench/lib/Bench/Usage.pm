@@ -5,7 +5,7 @@
 # adds their time and their writes to those of the parent.
 #
 #   my $usage = Bench::Usage->new($pid => 'leader', ...);
-#   $usage->sample;                      # often, while clients are at work
+#   $usage->sample;                      # near both moments, or often
 #   $usage->between($from, $to);         # processor time in seconds
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -122,9 +122,19 @@ sub by_kind
 
 sub between { my ($self, $from, $to) = @_; return sum0(values %{ $self->by_kind($from, $to) }) }
 
-# Bytes that the servers have sent towards the disk until now.  The kernel counts a
-# page when it becomes dirty, whenever it writes it.
-sub written
+# Bytes that anybody has written to the device of a folder until now; 0 if the file
+# system has no device of its own.
+sub written_to_device
+{
+	my ($folder) = @_;
+	my $device = (stat($folder))[0];
+	my ($major, $minor) = ($device >> 8 & 0xfff, $device & 0xff | $device >> 12 & 0xfff00);
+	return 512 * ((split(' ', file_content("/sys/dev/block/$major:$minor/stat")))[6] // 0);
+}
+
+# Bytes of files that the servers have made dirty until now, whenever the kernel
+# writes them.
+sub dirtied
 {
 	my ($self) = @_;
 	my (@processes, $bytes);
