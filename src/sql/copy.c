@@ -261,6 +261,8 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	request.items.data = (uint8_t *) bytes;
 	request.items.len = len;
 	request.last = chunk->trailer != NULL;
+	if (chunk->header != NULL)
+		request.planned_revision = run->planned;
 	if (request.last)
 	{
 		request.revision = run->revision;
@@ -516,19 +518,21 @@ import_start(ImportRun *run)
  * import_check() -- see import.h.
  */
 void
-import_check(const ImportRun *run)
+import_check(ImportRun *run)
 {
 	Relation	store = sql_begin_read(false);
 	Quorum__StoreMeta *meta = store_read_meta(store);
 	StoreError	error = store_check_admin(store, sql_caller(store));
-	int64		revision;
+	int64		least = run->state.least_revision;
 
 	sql_end_read(store);
+	/* keys that were not read yet can have the first revision of a write */
+	if (!run->state.complete && run->revision == IMPORT_BUMP)
+		least = Min(2, run->state.revision);
 	if (error == STORE_OK)
 		error = store_plan_import(meta, meta->live_keys > 0,
-								  run->state.revision,
-								  run->state.least_revision, run->revision,
-								  run->replace, &revision);
+								  run->state.revision, least, run->revision,
+								  run->replace, &run->planned);
 	if (error != STORE_OK)
 		sql_raise(error, meta->revision, meta->compacted_revision);
 }

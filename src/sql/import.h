@@ -28,6 +28,7 @@ typedef struct ImportRun
 	uint64		import;			/* random id of the import; 0: only check */
 	uint64		source;			/* id of the copy that import_give() makes */
 	int64		revision;		/* IMPORT_KEEP, IMPORT_BUMP or a number */
+	int64		planned;		/* the revision that this stands for */
 	bool		replace;		/* argument: replace a non-empty store */
 	int64		result;			/* the store's revision after the import */
 } ImportRun;
@@ -43,9 +44,9 @@ extern void import_start(ImportRun *run);
 
 /*
  * Raise the error with which the state machine would refuse the import, as far
- * as that is known before any chunk is sent
+ * as that is known before any chunk is sent.  Plans the store's revision.
  */
-extern void import_check(const ImportRun *run);
+extern void import_check(ImportRun *run);
 
 /*
  * Process the next chunk; ERROR 22P03 if it is damaged or out of order.

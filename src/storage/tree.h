@@ -126,6 +126,9 @@ extern uint32 tree_read_meta(Relation rel, void *meta, uint32 max,
  */
 extern uint32 tree_generation(Relation rel);
 
+/* writer: change this number, so that reads in progress are not valid */
+extern void tree_next_generation(Relation rel);
+
 /* reader: raise ERROR 40001 if the generation is another one now */
 extern void tree_require_generation(Relation rel, uint32 generation);
 

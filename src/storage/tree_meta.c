@@ -318,6 +318,20 @@ tree_forget_incoming(Relation rel)
 	tree_writer_end(&w);
 }
 
+/* writer: see tree.h */
+void
+tree_next_generation(Relation rel)
+{
+	TreeWriter	w;
+	PageLog		log;
+
+	tree_writer_begin(&w, rel, TREE_MAIN);
+	pagelog_begin(&log, rel);
+	tree_change_meta(&w, &log)->generation++;
+	(void) pagelog_finish(&log);
+	tree_writer_end(&w);
+}
+
 /* writer: discard TREE_INCOMING, if there is one */
 void
 tree_discard_incoming(Relation rel)

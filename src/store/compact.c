@@ -665,7 +665,12 @@ store_compact_slice(Store *store, Relation tree, int max_revisions)
 							  max_revisions * LEASE_ITEMS_PER_REVISION) &&
 		result == COMPACTION_DONE)
 		result = COMPACTION_GOES_ON;
-	if (import_collect_garbage(store, tree) && result == COMPACTION_DONE)
+	/* the keys that an import has replaced may still be read */
+	if (store->import_garbage &&
+		next_target(store) == store->meta->compacted_revision &&
+		import_collect_garbage(store, tree,
+							   max_revisions * NEIGHBOURS_PER_STEP) &&
+		result == COMPACTION_DONE)
 		result = COMPACTION_GOES_ON;
 	return result;
 }

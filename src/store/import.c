@@ -4,14 +4,17 @@
  *	  Import of logical copies: chunks are stored where nobody reads them, and
  *	  become visible all at once.
  *
- * The chunks of a copy come in commands, one after another.  They are stored
- * unchanged in a keyspace that readers do not look at.  A stored chunk is
- * called a portion, to distinguish it from the chunk in a command.  The
- * command with the last chunk, the trailer, puts everything that they contain
- * into the store.  Like any command it becomes visible with the meta of its
- * batch, completely or not at all.  The number of keys does not matter, since
- * a large overlay is written to the tree ahead of the meta.  So neither
- * readers nor watches ever see half an import, not even after a crash.
+ * The chunks of a copy come in commands, one after another.  Their keys are
+ * written to a set of keyspaces that nobody reads (encoding.h).  The rest of a
+ * chunk, such as leases and users, is stored as a "portion".  The command with
+ * the last chunk, the trailer, puts the leases and users into the store, and
+ * makes the set that of the store.  Like any command it becomes visible with
+ * the meta of its batch, completely or not at all.  So neither readers nor
+ * watches ever see half an import, not even after a crash.  Readers that have
+ * begun earlier go on in the old set, which is removed like compacted versions.
+ *
+ * With cluster version 1, an import has no set.  Then the portions contain the
+ * keys too, and the trailer deletes the old keys and puts the new ones.
  *
  * Revisions: nothing may be written at or below the published revision,
  * because readers may be reading there.  So all revisions of the copy are
@@ -21,7 +24,8 @@
  * low enough, as in a new cluster.  Most copies have no history, so the store
  * is compacted at its new revision.  Watches that began earlier are told that
  * their revision is compacted; otherwise they would see revisions go back, or
- * changes that nobody made.
+ * changes that nobody made.  An import with a set needs the shift from the
+ * beginning, so the sender chooses it, and the trailer checks it.
  *
  * A copy with history, from a file of etcd, contains the versions of a key in
  * their order, as if the changes were made again.  If the revisions are kept,
@@ -29,15 +33,15 @@
  * clients that know the old ones must read everything again, so the store is
  * compacted at its new revision too.
  *
- * Repeated application: a portion is stored under its number, so applying the
- * entry again writes the same item.  The meta says which import is in progress
- * and how many of its portions are valid.  Portions left by an interrupted
- * batch are overwritten or removed as garbage.  The portions of an import are
- * removed only after a meta has been written that says that the import has
- * ended.  The removal follows this meta in the WAL, so no entry that is
- * applied again can need them.  When a state is streamed to another member,
- * the stream contains the portions that exist when it reaches them, and the
- * later entries add the rest.
+ * Repeated application: a portion is stored under its number and a key under
+ * its revision, so applying the entry again writes the same items.  The meta
+ * says which import is in progress and how many of its portions are valid.
+ * What an interrupted batch has left is overwritten or removed as garbage.
+ * The items of an import are removed only after a meta has been written that
+ * says that the import has ended.  The removal follows this meta in the WAL,
+ * so no entry that is applied again can need them.  When a state is streamed
+ * to another member, the stream contains the items that exist when it reaches
+ * them, and the later entries add the rest.
  *
  * An import that was abandoned is discarded when the next one begins, or by a
  * command.
@@ -53,9 +57,11 @@
 
 #include "utils/memutils.h"
 
+#include "fault.h"
 #include "store/auth.h"
 #include "store/copy.h"
 #include "store/import.h"
+#include "store/key_sets.h"
 #include "store/pbmem.h"
 
 /*
@@ -110,19 +116,42 @@ validate_import(const Quorum__ImportRequest *request)
  */
 
 static void
-keep_portion(Store *store, const Quorum__ImportRequest *request)
+keep_portion(Store *store, uint64 number, const void *data, uint32 len)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(store->edit_context);
 	PortionEdit *edit = palloc(sizeof(PortionEdit));
 
-	edit->copy = request->copy;
-	edit->number = request->number;
-	edit->len = (uint32) request->items.len;
+	edit->copy = store->meta->import->copy;
+	edit->number = number;
+	edit->len = len;
 	edit->data = MemoryContextAllocHuge(store->edit_context, edit->len);
-	memcpy(edit->data, request->items.data, edit->len);
+	memcpy(edit->data, data, len);
 	store->import_edits = lappend(store->import_edits, edit);
 	MemoryContextSwitchTo(old_context);
 	store->nchanges++;
+}
+
+/*
+ * Keep a chunk without its keys.  The last key so far stays, without its value,
+ * for the check of their order.
+ */
+static void
+keep_without_keys(Store *store, const Quorum__CopyChunk *chunk,
+				  CopyState *state)
+{
+	Quorum__CopyChunk rest = *chunk;
+	Quorum__CopyKey last = QUORUM__COPY_KEY__INIT;
+	Quorum__CopyKey *keys = &last;
+	char	   *bytes;
+	uint32		len;
+
+	last.key = bytes_of(state->last_key, state->last_len);
+	last.mod_revision = state->last_revision;
+	last.sub = state->last_sub;
+	rest.keys = &keys;
+	rest.n_keys = state->last_len > 0 ? 1 : 0;
+	bytes = copy_pack(&rest, &len);
+	keep_portion(store, chunk->number, bytes, len);
 }
 
 static int
@@ -195,21 +224,38 @@ forget_import(Store *store)
 		return;
 	quorum__import_state__free_unpacked(store->meta->import, &pb_allocator);
 	store->meta->import = NULL;
+	if (store->import_leases != NULL)
+		pfree(store->import_leases);
+	store->import_leases = NULL;
 	store->import_garbage = true;
 }
 
-static void
-begin_import(Store *store, uint64 copy)
+static StoreError
+begin_import(Store *store, const Quorum__ImportRequest *request,
+			 const CopyState *state)
 {
+	int64		planned = store->meta->format >= CLUSTER_VERSION_KEY_SETS ?
+		request->planned_revision : 0;
 	MemoryContext old_context;
+
+	if (planned > MAX_REVISION)
+		return STORE_NUMBER_OUT_OF_RANGE;
+	if (planned != 0 && planned < state->revision)
+		return STORE_IMPORT_REVISION;
 
 	forget_import(store);
 	store->import_garbage = true;
 	old_context = MemoryContextSwitchTo(store->context);
 	store->meta->import = palloc(sizeof(Quorum__ImportState));
 	quorum__import_state__init(store->meta->import);
-	store->meta->import->copy = copy;
+	store->meta->import->copy = request->copy;
 	MemoryContextSwitchTo(old_context);
+	if (planned != 0)
+	{
+		store->meta->import->key_set = key_set_find_empty(store);
+		store->meta->import->shift = planned - state->revision;
+	}
+	return STORE_OK;
 }
 
 /* Restore the state of copy_accept() from the meta */
@@ -251,25 +297,158 @@ save_state(Store *store, const CopyState *state)
 }
 
 /* ----------------------------------------------------------------
+ *	Keys
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Without history, the key's place in the copy is its number within the
+ * revision (sub).  So no two keys get the same number, whatever revisions the
+ * copy claims.  With history, the numbers are those of the copy, in which they
+ * are in order.
+ */
+static void
+make_version(Store *store, const Quorum__CopyKey *key, int64 shift,
+			 int64 place, KeyVersion *version)
+{
+	memset(version, 0, sizeof(*version));
+	version->key = (const char *) key->key.data;
+	version->key_len = (uint32) key->key.len;
+	version->revision = key->mod_revision + shift;
+	version->sub = store->meta->import->history ? key->sub : place;
+	version->tombstone = key->deleted;
+	if (key->deleted)
+		return;
+	version->value = (const char *) key->value.data;
+	version->value_len = (uint32) key->value.len;
+	version->create_revision = key->create_revision + shift;
+	version->version = key->version;
+	version->lease = key->lease;
+}
+
+static int
+id_cmp(const void *a, const void *b)
+{
+	int64		x = *(const int64 *) a;
+	int64		y = *(const int64 *) b;
+
+	return x < y ? -1 : x > y;
+}
+
+/* Does the copy contain this lease?  All of its leases must have arrived. */
+static bool
+copy_has_lease(Store *store, int64 id)
+{
+	uint64		count = store->meta->import->leases;
+
+	if (store->import_leases == NULL)
+	{
+		int64	   *ids = MemoryContextAllocHuge(store->context,
+												 count * sizeof(int64));
+		uint64		n = 0;
+
+		for (uint64 number = 0; n < count; number++)
+		{
+			Quorum__CopyChunk *chunk = read_portion(store, number);
+
+			for (size_t i = 0; i < chunk->n_leases && n < count; i++)
+				ids[n++] = chunk->leases[i]->id;
+			quorum__copy_chunk__free_unpacked(chunk, &pb_allocator);
+			view_poll(&store->view);
+		}
+		qsort(ids, count, sizeof(int64), id_cmp);
+		store->import_leases = ids;
+	}
+	return bsearch(&id, store->import_leases, count, sizeof(int64),
+				   id_cmp) != NULL;
+}
+
+/*
+ * Did the key exist just before this change?  If the entry is applied again,
+ * the tree may contain this change and later ones already.
+ */
+static bool
+existed_before(const StoreView *view, const KeyVersion *change)
+{
+	StoreView	before = *view;
+	KeyVersion	previous;
+
+	before.changes = change->sub;
+	return view_lookup(&before, change->key, change->key_len,
+					   change->revision - (change->sub == 0 ? 1 : 0), false,
+					   &previous);
+}
+
+/*
+ * Write the keys of a chunk to the set of the import.  The overlay is of one
+ * set at a time.
+ *
+ * A key that loses its lease in the history keeps the attachment, which is only
+ * a hint.  A copy without history leaves nothing to compact, so the index needs
+ * only its last revision, where a watch may begin.
+ */
+static void
+write_keys(Store *store, const Quorum__CopyChunk *chunk)
+{
+	Quorum__ImportState *import = store->meta->import;
+	uint64		place = import->keys - chunk->n_keys;
+
+	store_write(store, false);
+	store->view.set = import->key_set;
+	store->index_from = import->history ? 0 : import->revision + import->shift;
+	for (size_t i = 0; i < chunk->n_keys; i++)
+	{
+		KeyVersion	version;
+
+		make_version(store, chunk->keys[i], import->shift, place++, &version);
+		if (version.lease != 0 && !copy_has_lease(store, version.lease))
+			version.lease = 0;
+		if (import->history && existed_before(&store->view, &version))
+			import->live_keys--;
+		if (!version.tombstone)
+			import->live_keys++;
+		overlay_add(store->overlay, &version);
+		store->nchanges++;
+		lease_key_changed(store, version.key, version.key_len, 0,
+						  version.lease);
+		if (place % POLL_KEYS == 0)
+		{
+			store_spill_if_large(store);
+			view_poll(&store->view);
+		}
+	}
+	store_write(store, false);
+	store->view.set = store->meta->key_set;
+	store->index_from = 0;
+	FAULT_POINT("import_keys");
+}
+
+/* ----------------------------------------------------------------
  *	The last command of an import
  * ----------------------------------------------------------------
  */
+
+/*
+ * The lowest revision that an imported key may have.  Existing keys are deleted
+ * at the revision before.
+ */
+static int64
+least_new_revision(const Quorum__StoreMeta *meta)
+{
+	return meta->revision + (meta->live_keys > 0 ? 2 : 1);
+}
 
 StoreError
 store_plan_import(const Quorum__StoreMeta *meta, bool occupied,
 				  int64 copy_revision, int64 least_revision,
 				  int64 wanted, bool replace, int64 *revision)
 {
-	/* the lowest revision that an imported key may have */
-	int64		least = meta->revision + 1;
+	int64		least = least_new_revision(meta);
 	int64		highest = wanted > 0 ? MAX_CHOSEN_REVISION : MAX_REVISION;
 	int64		shift;
 
 	if (occupied && !replace)
 		return STORE_IMPORT_NOT_EMPTY;
-	if (meta->live_keys > 0)
-		/* existing keys are deleted at the revision before */
-		least++;
 	if (least_revision == 0)
 		least_revision = copy_revision; /* no keys */
 
@@ -306,17 +485,22 @@ has_auth_items(Store *store)
 }
 
 static void
-remove_everything(Store *store)
+remove_keys(Store *store)
 {
 	static uint8_t all_keys[] = {0};
 	Etcdserverpb__DeleteRangeRequest request =
 		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-	int			table;
-	int			i;
 
 	request.key.data = request.range_end.data = all_keys;
 	request.key.len = request.range_end.len = sizeof(all_keys);
 	store->txn_writer.delete_range(store->txn_writer.arg, &request, NULL);
+}
+
+static void
+remove_auth(Store *store)
+{
+	int			table;
+	int			i;
 
 	for (table = 0; table < AUTH_TABLES; table++)
 	{
@@ -359,37 +543,19 @@ put_lease(Store *store, const Quorum__CopyLease *lease)
 	(void) apply_lease_grant(store, &request, NULL);
 }
 
-/*
- * Without history, the key's place in the copy is its number within the
- * revision (sub).  So no two keys get the same number, whatever revisions the
- * copy claims.  With history, the numbers are those of the copy, in which they
- * are in order.
- */
+/* Put a key of an import that has no set */
 static void
 put_key(Store *store, const Quorum__CopyKey *key, int64 shift, int64 place)
 {
-	bool		history = store->meta->import->history;
 	bool		existed = false;
 	LeaseVersion lease;
 	KeyVersion	previous;
 	KeyVersion	version;
 
-	memset(&version, 0, sizeof(version));
-	version.key = (const char *) key->key.data;
-	version.key_len = (uint32) key->key.len;
-	version.revision = key->mod_revision + shift;
-	version.sub = history ? key->sub : place;
-	version.tombstone = key->deleted;
-	if (!key->deleted)
-	{
-		version.value = (const char *) key->value.data;
-		version.value_len = (uint32) key->value.len;
-		version.create_revision = key->create_revision + shift;
-		version.version = key->version;
-		if (key->lease != 0 && lease_find(store, key->lease, &lease))
-			version.lease = key->lease;
-	}
-	if (history)
+	make_version(store, key, shift, place, &version);
+	if (version.lease != 0 && !lease_find(store, version.lease, &lease))
+		version.lease = 0;
+	if (store->meta->import->history)
 		existed = view_lookup(&store->view, version.key, version.key_len,
 							  version.revision, false, &previous);
 
@@ -419,6 +585,8 @@ put_portions(Store *store, int64 shift)
 			put_auth(store, chunk->auth[i]);
 		for (i = 0; i < chunk->n_leases; i++)
 			put_lease(store, chunk->leases[i]);
+		if (chunk->n_keys > 0 && store->meta->import->key_set != 0)
+			break;
 		for (i = 0; i < chunk->n_keys; i++)
 		{
 			put_key(store, chunk->keys[i], shift, place++);
@@ -433,6 +601,28 @@ put_portions(Store *store, int64 shift)
 	MemoryContextDelete(context);
 }
 
+/*
+ * Make the set of the import that of the store.  Whoever reads or watches the
+ * old set must find that it is compacted, unless it has never had a key.
+ */
+static void
+use_set(Store *store)
+{
+	Quorum__StoreMeta *meta = store->meta;
+	const Quorum__ImportState *import = meta->import;
+
+	store_write(store, false);
+	if (meta->revision > 1)
+		meta->compacted_revision = least_new_revision(meta);
+	if (!import->history)
+		meta->compact_done_revision = import->revision + import->shift;
+	store->view.set = meta->key_set = import->key_set;
+	meta->live_keys = import->live_keys;
+	if (store->key_gone != NULL)
+		store->key_gone(NULL, 0, 0, store->key_gone_arg);
+	FAULT_POINT("import_switch");
+}
+
 static StoreError
 switch_over(Store *store, const Quorum__ImportRequest *request)
 {
@@ -440,17 +630,24 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	const Quorum__ImportState *import = meta->import;
 	bool		has_auth = has_auth_items(store);
 	bool		occupied = meta->live_keys > 0 || has_auth;
+	bool		has_set = import->key_set != 0;
 	int64		revision;
 	StoreError	error;
 
-	error = store_plan_import(meta, occupied, import->revision,
-							  import->least_revision,
-							  request->revision, request->replace, &revision);
+	/* the revisions in a set are raised already */
+	error = store_plan_import(meta, occupied, import->revision + import->shift,
+							  import->keys == 0 ? 0 :
+							  import->least_revision + import->shift,
+							  has_set ? IMPORT_KEEP : request->revision,
+							  request->replace, &revision);
 	if (error != STORE_OK)
 		return error;
 
-	if (occupied)
-		remove_everything(store);
+	if (has_set)
+		use_set(store);
+	else if (occupied)
+		remove_keys(store);
+	remove_auth(store);
 	put_portions(store, revision - import->revision);
 	if (import->auth_enabled != (bool) meta->auth_enabled || has_auth ||
 		has_auth_items(store))
@@ -468,7 +665,8 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	store->changed_groups = ALL_KEY_GROUPS;
 	if (!import->history || revision != import->revision)
 		meta->compacted_revision = revision;
-	else if (import->compacted_revision > 0)
+	else if (import->compacted_revision >
+			 (has_set ? Max(meta->compacted_revision, 0) : 0))
 		meta->compacted_revision = import->compacted_revision;
 	forget_import(store);
 	return STORE_OK;
@@ -510,29 +708,39 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 		return switch_over(store, request);
 
 	if (request->number == 0)
-		begin_import(store, request->copy);
+	{
+		StoreError	error = begin_import(store, request, &state);
+
+		if (error != STORE_OK)
+			return error;
+		import = store->meta->import;
+	}
+	/* somebody may still read the set at a revision that the store has had */
+	else if (import->key_set != 0 && state.keys > 0 &&
+			 state.least_revision + import->shift <= store->meta->revision)
+		return STORE_IMPORT_REVISION;
+
 	save_state(store, &state);
-	keep_portion(store, request);
+	if (import->key_set == 0)
+		keep_portion(store, request->number, request->items.data,
+					 (uint32) request->items.len);
+	else
+	{
+		keep_without_keys(store, chunk, &state);
+		write_keys(store, chunk);
+	}
 	return STORE_OK;
 }
 
-/*
- * import_collect_garbage
- *		Remove some portions of imports that have ended.
- *
- * Must be called outside a batch.  Returns true while there may be more.
- */
-bool
-import_collect_garbage(Store *store, Relation tree)
+/* Remove some portions of imports that have ended; false if there is none */
+static bool
+remove_portions(Store *store, Relation tree)
 {
 	TreeChange	removals[GARBAGE_PORTIONS];
 	TreeScan   *scan;
 	TreeKey		seek_key;
 	TreeItem	item;
 	int			n = 0;
-
-	if (!store->import_garbage)
-		return false;
 
 	scan = tree_scan_begin(tree, TREE_MAIN);
 	number_tree_key(&seek_key, SPACE_IMPORT, 0, 0);
@@ -559,7 +767,19 @@ import_collect_garbage(Store *store, Relation tree)
 
 	if (n > 0)
 		tree_apply(tree, TREE_MAIN, removals, n, NULL, 0);
-	else
-		store->import_garbage = false;
 	return n > 0;
+}
+
+/*
+ * import_collect_garbage
+ *		Remove some of what imports that have ended have left or replaced.
+ *
+ * Must be called outside a batch.  Returns true while there may be more.
+ */
+bool
+import_collect_garbage(Store *store, Relation tree, int max_items)
+{
+	store->import_garbage = remove_portions(store, tree) ||
+		key_sets_collect_garbage(store, tree, max_items);
+	return store->import_garbage;
 }

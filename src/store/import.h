@@ -19,6 +19,6 @@ extern StoreError validate_import(const Quorum__ImportRequest *request);
 extern StoreError apply_import(Store *store,
 							   const Quorum__ImportRequest *request);
 extern void import_write(Store *store, ChangeSlice *slice);
-extern bool import_collect_garbage(Store *store, Relation tree);
+extern bool import_collect_garbage(Store *store, Relation tree, int max_items);
 
 #endif							/* PGQ_STORE_IMPORT_H */

@@ -44,11 +44,13 @@
  * one, which knows one version more.
  *
  * 1: the first one
- * 2: QueueLeave, StoreMeta.found_token, and values that are stored apart
+ * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, and
+ *	  StoreMeta.key_set
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
 #define CLUSTER_VERSION_APART	((uint32) 2)
+#define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
 #define CLUSTER_VERSION_NEWEST	((uint32) 2 + FAULT_WANTED("next_version"))
 
 /* Maximum length of a key, in bytes */
@@ -353,8 +355,9 @@ extern XLogRecPtr store_commit(Store *store);
  * writer: register a function that is called for each key that a command
  * deletes.  The call comes when the deletion is added to the batch; readers
  * see the deletion only after store_commit().  create_revision is that of the
- * deleted key, 0 if it is not known.  The function must not use the Store.
- * The registration lasts until store_close().
+ * deleted key, 0 if it is not known.  key is NULL if an import has replaced all
+ * keys.  The function must not use the Store.  The registration lasts until
+ * store_close().
  */
 typedef void (*StoreKeyGone) (const char *key, uint32 key_len,
 							  int64 create_revision, void *arg);

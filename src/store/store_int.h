@@ -57,6 +57,7 @@ struct Store
 	List	   *member_edits;	/* of MemberEdit *, ordered by id */
 	LeaseEdits *lease_edits;	/* leases.c */
 	List	   *import_edits;	/* portions of a copy (import.c) */
+	int64		index_from;		/* older versions get no index item */
 	struct AuthState *auth;		/* auth.c */
 	int			nchanges;		/* made by the batch, written or not */
 	KeyGroups	changed_groups; /* since store_take_changed_groups() */
@@ -76,7 +77,8 @@ struct Store
 	Compaction *compaction;		/* compact.c; NULL if none is running */
 	StoreHistoryNeeded history_needed;	/* may be NULL */
 	bool		lease_garbage;	/* there may be leases to clean up after */
-	bool		import_garbage; /* there may be import portions to remove */
+	bool		import_garbage; /* imports may have left something */
+	int64	   *import_leases;	/* sorted ids of its copy; NULL until needed */
 	bool		old_entries;	/* see store_expect_old_entries() */
 };
 

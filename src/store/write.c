@@ -109,6 +109,8 @@ store_write(Store *store, bool finish)
 	{
 		const OverlayVersion *version = overlay->versions[i];
 
+		if (version->version.revision < store->index_from)
+			continue;
 		change = next_change(&slice);
 		number_tree_key(&change->key, space_in_set(SPACE_REVISION, set),
 						version->version.revision, version->version.sub);

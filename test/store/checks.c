@@ -855,6 +855,7 @@ world_check_items(World *world)
 	Model	   *model = world->model;
 	TreeScan   *scan = tree_scan_begin(world->tree, TREE_MAIN);
 	KeySet		set = store_meta(world->store)->key_set;
+	const Quorum__ImportState *import = store_meta(world->store)->import;
 	TreeKey		first;
 	TreeItem	item;
 	int			versions = 0;
@@ -877,6 +878,11 @@ world_check_items(World *world)
 		const char *key;
 		uint32		key_len;
 
+		if (space_set(item.key.space) >= 0 &&
+			space_set(item.key.space) != set &&
+			(import == NULL || import->key_set == 0 ||
+			 space_set(item.key.space) != (int) import->key_set))
+			fail(world, "an item of keyspace %d is left", item.key.space);
 		versions += item.key.space == space_in_set(SPACE_KEY, set);
 		indexes += item.key.space == space_in_set(SPACE_REVISION, set);
 		pieces += space_letter(item.key.space) == SPACE_VALUE;

@@ -73,6 +73,11 @@ extern void test_import_keeps_revisions(void);
 extern void test_import_crashes(void);
 extern void test_import_history(void);
 extern void test_import_history_crashes(void);
+extern void test_import_ahead_last_step(void);
+extern void test_import_ahead_refusals(void);
+extern void test_import_ahead_history(void);
+extern void test_import_ahead_crashes(void);
+extern void test_import_ahead_readers(void);
 
 /* test_deletions.c */
 extern void test_deletions_told(void);
@@ -144,6 +149,7 @@ extern void test_known_keys(void);
 /* test_snapshots.c */
 extern void test_snapshot_copy(void);
 extern void test_snapshot_while_writing(void);
+extern void test_snapshot_during_import(void);
 extern void test_snapshot_interrupted(void);
 extern void test_snapshot_damaged(void);
 extern void test_snapshot_incomplete(void);

@@ -60,6 +60,7 @@ typedef struct ModelImport
 	uint64		copy;			/* 0: no import */
 	Quorum__CopyChunk *chunks[4096];
 	int			nchunks;
+	int64		planned;		/* revision afterwards; 0: not known yet */
 } ModelImport;
 
 typedef struct Model

@@ -53,6 +53,35 @@ keys_ascend(const ModelImport *import, const Quorum__CopyChunk *chunk)
 	return true;
 }
 
+static bool
+has_lease(const ModelImport *import, int64 id)
+{
+	for (int i = 0; i < import->nchunks; i++)
+	{
+		for (size_t j = 0; j < import->chunks[i]->n_leases; j++)
+		{
+			if (import->chunks[i]->leases[j]->id == id)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Has the store reached the revision that a key is planned to get? */
+static bool
+is_overtaken(const Model *model, const Quorum__CopyChunk *chunk)
+{
+	const ModelImport *import = &model->import;
+	int64		shift = import->planned - import->chunks[0]->header->revision;
+
+	for (size_t j = 0; j < chunk->n_keys; j++)
+	{
+		if (chunk->keys[j]->mod_revision + shift <= model->revision)
+			return true;
+	}
+	return false;
+}
+
 /* Apply all chunks, if the store accepts the import */
 static StoreError
 switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
@@ -78,17 +107,23 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 		for (j = 0; j < import->chunks[i]->n_keys; j++)
 			least = Min(least, import->chunks[i]->keys[j]->mod_revision);
 	}
-	if (request->revision == 0)
+	if (import->planned != 0)
+		shift = import->planned - copied;
+	else if (request->revision == 0)
 		shift = 0;
 	else if (request->revision == -1)
 		shift = 1000000000 + Max(model->revision + 1 + occupied - least, 0);
 	else
 		shift = request->revision - copied;
-	if (copied + shift > PG_INT64_MAX / (request->revision > 0 ? 4 : 2))
+	if (copied + shift > PG_INT64_MAX /
+		(request->revision > 0 && import->planned == 0 ? 4 : 2))
 		return STORE_NUMBER_OUT_OF_RANGE;
 	if (shift < 0 || least + shift <= model->revision + occupied)
 		return STORE_IMPORT_REVISION;
 
+	/* the old history ends, with the deletion of its keys */
+	if (import->planned != 0 && model->revision > 1)
+		model->compacted = model->revision + 1 + (model_live_keys(model) > 0);
 	all.key.data = all.range_end.data = zero;
 	all.key.len = all.range_end.len = 1;
 	(void) model_run_delete(txn, &all);
@@ -123,13 +158,20 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 			change->create_revision = key->create_revision + shift;
 			change->version = key->version;
 			change->lease = lease != NULL && lease->exists ? key->lease : 0;
+			if (import->planned != 0 && !has_lease(import, key->lease))
+				change->lease = 0;
+			/* the attachments of old versions stay as long as the lease */
+			if (import->planned != 0 && header->history && change->lease != 0)
+				lease->granted++;
 			change->value = (char *) key->value.data;
 			change->value_len = key->value.len;
 		}
 	}
 	if (!header->history || shift > 0)
 		model->compacted = copied + shift;
-	else if (header->compacted_revision > 0)
+	else if (header->compacted_revision > 0 &&
+			 (import->planned == 0 ||
+			  header->compacted_revision > model->compacted))
 		model->compacted = header->compacted_revision;
 	txn->begin = copied + shift - 1;
 	txn->sub = 1;
@@ -172,8 +214,21 @@ model_run_import(ModelTxn *txn, const Quorum__ImportRequest *request)
 	if (request->last)
 		return switch_over(txn, request);
 
+	if (request->number > 0 && import->planned != 0)
+	{
+		for (int i = 0; i <= import->nchunks; i++)
+		{
+			if (is_overtaken(txn->model,
+							 i < import->nchunks ? import->chunks[i] : chunk))
+				return STORE_IMPORT_REVISION;
+		}
+	}
 	if (request->number == 0)
 	{
+		if (request->planned_revision != 0 &&
+			request->planned_revision < chunk->header->revision)
+			return STORE_IMPORT_REVISION;
+		import->planned = request->planned_revision;
 		import->copy = request->copy;
 		import->nchunks = 0;
 	}

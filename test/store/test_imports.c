@@ -12,6 +12,8 @@
  */
 #include "postgres.h"
 
+#include "executor/instrument.h"
+
 #include "build_requests.h"
 #include "directed.h"
 #include "store/copy.h"
@@ -480,5 +482,237 @@ test_import_history_crashes(void)
 		world_destroy(target);
 	}
 	store_spill_versions = 8192;
+	world_destroy(source);
+}
+
+/* ---------- imports that write their keys as they arrive ---------- */
+
+/* The commands that replace what a store has, and leave it at a revision */
+static Quorum__Command **
+ahead_commands(World *source, uint64 import, int64 revision, int *n)
+{
+	Quorum__Command **copy = world_export(source, import, revision, true, n);
+
+	copy[0]->import->planned_revision = revision;
+	return copy;
+}
+
+static void
+apply_all(World *world, Quorum__Command **commands, int n)
+{
+	for (int i = 0; i < n; i++)
+		expect_error(world, commands[i], STORE_OK);
+}
+
+/* The pages that the last command uses, if it replaces n keys by as many */
+static int64
+last_step_pages(int nkeys)
+{
+	World	   *world = make_source(nkeys);
+	int			n;
+	Quorum__Command **copy = ahead_commands(world, 1, 100000, &n);
+	int64		pages;
+
+	apply_all(world, copy, n - 1);
+	world_add_command(world, copy[n - 1]);
+	pages = -pgBufferUsage.shared_blks_hit - pgBufferUsage.shared_blks_read;
+	world_apply_pending(world);
+	pages += pgBufferUsage.shared_blks_hit + pgBufferUsage.shared_blks_read;
+	(void) model_apply(world->model, copy[n - 1]);
+	expect(store_meta(world->store)->revision == 100000);
+	check_imported(world);
+	world_destroy(world);
+	return pages;
+}
+
+/* The work of the last command does not grow with the keys, old or new. */
+void
+test_import_ahead_last_step(void)
+{
+	int64		few = last_step_pages(200);
+
+	expect(few > 0 && last_step_pages(2000) < 2 * few);
+}
+
+/* Other writes go on, and may use up the revisions that were planned. */
+void
+test_import_ahead_refusals(void)
+{
+	World	   *source = make_source(60);
+	World	   *target = world_create("target of a copy", TARGET, 0);
+	int64		revision = store_meta(source->store)->revision;
+	Quorum__Command **copy;
+	int			n;
+
+	copy = ahead_commands(source, 1, revision - 1, &n);
+	expect_error(target, copy[0], STORE_IMPORT_REVISION);
+
+	/* writes at the same revisions as the keys of the import */
+	copy = ahead_commands(source, 2, revision, &n);
+	apply_all(target, copy, n - 2);
+	for (int i = 0; i < 20; i++)
+		world_apply(target, put_command(psprintf("k%04d", i * 2), "mine"));
+	expect(get_key(target, "k0003") == NULL);
+	check_imported(target);
+	expect_error(target, copy[n - 2], STORE_IMPORT_REVISION);
+
+	copy = ahead_commands(source, 3, revision + 30, &n);
+	apply_all(target, copy, n - 1);
+	copy[n - 1]->import->replace = false;
+	expect_error(target, copy[n - 1], STORE_IMPORT_NOT_EMPTY);
+	copy[n - 1]->import->replace = true;
+	for (int i = 0; i < 30; i++)
+		world_apply(target, put_command("mine", "x"));
+	expect_error(target, copy[n - 1], STORE_IMPORT_REVISION);
+	expect_error(target, discard_command(3), STORE_OK);
+	check_imported(target);
+
+	/* a lease of the copy is granted and revoked in the middle */
+	copy = ahead_commands(source, 4, 1000, &n);
+	apply_all(target, copy, n - 1);
+	world_apply(target, grant_command(7, 5));
+	world_apply(target, put_lease_command("leased", 7));
+	world_apply(target, revoke_command(7));
+	world_compact_all(target);
+	expect_error(target, copy[n - 1], STORE_OK);
+	expect(get_key(target, "mine") == NULL &&
+		   get_key(target, "leased")->lease == 7);
+	world_apply(target, revoke_command(7));
+	expect(get_key(target, "leased") == NULL);
+	check_imported(target);
+	world_destroy(target);
+	world_destroy(source);
+}
+
+/* The history stays, but not that of the store before. */
+void
+test_import_ahead_history(void)
+{
+	World	   *source = make_history();
+	World	   *target = world_create("target of a copy", TARGET, 0);
+	int			n;
+	Quorum__Command **copy = history_commands(source, &n);
+
+	copy[0]->import->planned_revision = source->model->revision;
+	apply_all(target, copy, n);
+	expect(store_meta(target->store)->compacted_revision == 30);
+	expect(store_meta(target->store)->live_keys ==
+		   store_meta(source->store)->live_keys);
+	check_imported(target);
+
+	copy[0]->import->planned_revision = 1000;
+	copy[n - 1]->import->replace = true;
+	apply_all(target, copy, n);
+	expect(store_meta(target->store)->compacted_revision == 1000);
+	check_imported(target);
+	world_destroy(target);
+	world_destroy(source);
+}
+
+/*
+ * A batch with the second half of an import and a later write is interrupted at
+ * any point.  Returns whether it was.
+ */
+static bool
+interrupt_import(Quorum__Command **copy, int n, bool occupied, int step)
+{
+	World	   *target = world_create("target of a copy", TARGET, 0);
+	Quorum__Command *later = delete_command("k0000", "k0020");
+	bool		interrupted;
+
+	for (int i = 0; occupied && i < 10; i++)
+		world_apply(target, put_command(psprintf("k%04d", i * 2), "old"));
+	apply_all(target, copy, n / 2);
+	for (int i = n / 2; i < n; i++)
+		world_add_command(target, copy[i]);
+	world_add_command(target, later);
+	fuse = step;
+	interrupted = !attempt(apply_pending, target);
+	if (interrupted)
+	{
+		world_reopen(target);
+		expect(store_meta(target->store)->revision == (occupied ? 11 : 1));
+		expect((get_key(target, "k0002") != NULL) == occupied);
+		expect(get_key(target, "k0003") == NULL);
+		world_compact_all(target);
+		world_replay(target);
+	}
+	for (int i = n / 2; i < n; i++)
+		(void) model_apply(target->model, copy[i]);
+	(void) model_apply(target->model, later);
+	expect(get_key(target, "leased")->lease == 7);
+	check_imported(target);
+	world_destroy(target);
+	return interrupted;
+}
+
+void
+test_import_ahead_crashes(void)
+{
+	World	   *source = make_history();
+	int			n;
+	Quorum__Command **copy = ahead_commands(source, 1, 500, &n);
+	int			step;
+
+	store_spill_versions = 8;
+	for (step = 0; interrupt_import(copy, n, true, step); step += 3)
+		;
+	expect(step > 0);
+	copy = history_commands(source, &n);
+	copy[0]->import->planned_revision = source->model->revision;
+	for (step = 0; interrupt_import(copy, n, false, step); step += 5)
+		;
+	expect(step > 0);
+	store_spill_versions = 8192;
+	world_destroy(source);
+}
+
+/* The number of keys in the rest of an export */
+static int64
+count_rest(World *world, StoreExport *export)
+{
+	int64		keys = 0;
+	char	   *bytes;
+	uint32		len;
+
+	while ((bytes = store_export_next(export, world->tree, &len)) != NULL)
+		keys += copy_unpack(bytes, len)->n_keys;
+	return keys;
+}
+
+/*
+ * An export that has begun goes on with the keys that were replaced.  If their
+ * set is needed for another import, the generation tells of it.
+ */
+void
+test_import_ahead_readers(void)
+{
+	World	   *source = make_source(5);
+	World	   *target = world_create("target of a copy", TARGET, 0);
+	uint32		generation = store_generation(target->tree);
+	StoreExport *export = NULL;
+	int64		keys = 0;
+
+	for (int i = 1; i <= KEY_SETS + 3; i++)
+	{
+		int			n;
+		Quorum__Command **copy = ahead_commands(source, i, i * 1000, &n);
+
+		apply_all(target, copy, n);
+		world_apply(target, put_command(psprintf("only %d", i), "x"));
+		world_apply(source, put_command(psprintf("from %d", i), "x"));
+		if (i == 1)
+		{
+			keys = store_meta(target->store)->live_keys;
+			export = store_export_begin(target->tree, 1, "test");
+		}
+		if (i == KEY_SETS - 1)
+			expect(count_rest(target, export) == keys);
+		expect((store_generation(target->tree) != generation) ==
+			   (i >= KEY_SETS));
+		world_check_state(target);
+	}
+	check_imported(target);
+	world_destroy(target);
 	world_destroy(source);
 }

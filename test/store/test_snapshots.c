@@ -21,6 +21,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/copy.h"
 #include "store/encoding.h"
 
 #define TABLE		"store_test_table"
@@ -249,6 +250,44 @@ test_snapshot_while_writing(void)
 		expect(store_hash_kv(receiver.tree, NULL, 0, &hash_received, &revision,
 							 &compacted) == STORE_OK);
 		expect(hash == hash_received && revision == stream.meta->revision);
+		check_received(world, &receiver);
+		drop_receiver(&receiver);
+		drop_sender(world);
+	}
+}
+
+/*
+ * The stream begins in the middle of an import.  The sender goes on with it
+ * meanwhile, or only the receiver does afterwards.
+ */
+void
+test_snapshot_during_import(void)
+{
+	for (uint64 seed = 21; seed <= 24; seed++)
+	{
+		World	   *world = world_create("snapshot", TABLE, seed);
+		Receiver	receiver;
+		Stream		stream = {world, &receiver, seed % 2 == 0, 0, NULL};
+
+		make_receiver(&receiver);
+		/* random commands begin no other import */
+		world->gen.simple = true;
+		world_apply(world, grant_command(7, 100));
+		for (int i = 0; i < 100; i++)
+			world_apply(world,
+						put_lease_command(psprintf("k%04d", i), i % 2 * 7));
+		store_export_bytes = 500;
+		world->imports = world_export(world, 1, IMPORT_BUMP, true,
+									  &world->nimports);
+		world->imports[0]->import->planned_revision = 100000;
+		while (world->next_import < world->nimports / 2)
+			expect_error(world, world->imports[world->next_import++], STORE_OK);
+
+		run_stream(&stream);
+		expect(stream.meta->import->live_keys > 0);
+		while (world->next_import < world->nimports)
+			expect_error(world, world->imports[world->next_import++], STORE_OK);
+		expect(store_meta(world->store)->revision >= 100000);
 		check_received(world, &receiver);
 		drop_receiver(&receiver);
 		drop_sender(world);

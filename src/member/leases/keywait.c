@@ -274,6 +274,8 @@ key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 	int			first = gone->count;
 	uint32		i;
 
+	if (key == NULL)
+		gone->overflow = true;
 	for (i = 0; i < key_len && !gone->overflow; i++)
 	{
 		hash = hash_byte(hash, key[i]);
