@@ -176,6 +176,12 @@ for my $damage (@damages)
 load_file($target, $t, $file);
 my ($state, $message) = $target->sql_error($t, q{SELECT quorum.import('SELECT chunk FROM copy ORDER BY n DESC', 'bump', true)});
 is($state, '22P03', 'out of order: refused');
+# a header with history, and a key that is change number 2^58 of its revision
+($state, $message) = $target->sql_error($t, <<'SQL');
+SELECT quorum.import($$VALUES ('\x504751430108011a0410023001'::bytea),
+	('\x50475143010801100132130a016118022002280138808080808080808004')$$, 'bump', true)
+SQL
+like("$state $message", qr/^22P03 .*too many changes/s, 'a change with an impossible number: refused');
 ($state) = $target->sql_error($t, "$import)");
 is($state, '55000', 'not over what is there');
 is($target->sql($t, $contents), $before, 'and nothing has changed');

@@ -298,6 +298,12 @@ import_take(ImportRun *run, char *bytes, size_t len)
 	wrong = copy_accept(&next, chunk);
 	if (wrong != NULL)
 		refuse_copy(run, wrong);
+	/* not in copy_accept(), whose rules for log entries must not change */
+	for (size_t i = 0; i < chunk->n_keys; i++)
+	{
+		if (chunk->keys[i]->sub > COPY_MAX_SUB)
+			refuse_copy(run, "A revision in it has too many changes.");
+	}
 	if (chunk->trailer == NULL)
 		copy_digest(run->digest, bytes, len);
 	else if (chunk->trailer->digest.len != sizeof(run->digest) ||

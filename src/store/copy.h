@@ -25,6 +25,9 @@
 #define COPY_MAGIC			"PGQC\001"
 #define COPY_MAGIC_BYTES	5
 
+/* The highest number of a change; values.c multiplies it */
+#define COPY_MAX_SUB		((int64) PG_UINT32_MAX)
+
 /* State of a reader of a copy */
 typedef struct CopyState
 {
