@@ -140,7 +140,7 @@ $steady->{run}->finish;
 note($steady->{out});
 my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
 cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events progress);
-is($count{failed}, 0, 'no call failed twice, and no stream ended for good') or diag($steady->{out}, $steady->{err});
+is($count{failed}, 0, 'no call failed twice, and no stream ended for good') or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
 is($count{missed}, 0, 'no watch missed an event');
 is($cluster->differences, '', 'all members are equal');
 

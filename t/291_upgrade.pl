@@ -147,7 +147,7 @@ for my $release (grep { $_->{rolling} } releases())
 	note($steady->{out});
 	my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
 	cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events);
-	is("$count{failed} $count{missed}", '0 0', 'no call failed twice, and no watch missed an event') or diag($steady->{out}, $steady->{err});
+	is("$count{failed} $count{missed}", '0 0', 'no call failed twice, and no watch missed an event') or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
 	cmp_ok($count{worst_ms}, '<', 2000 * ELECTION_TIMEOUT, 'no call took longer than an election');
 
 	# ---------------------------------------------------------------------------
