@@ -116,6 +116,8 @@ fault_point(const char *name)
 		return;
 	words = fscanf(file, "%15s %15s", action, always);
 	fclose(file);
+	if (words < 1)
+		return;					/* the test is still writing it */
 	if (words < 2 && unlink(path) != 0)
 		return;					/* another process fails here */
 
