@@ -22,7 +22,7 @@ use Time::HiRes qw(sleep time);
 my ($old, $follower, $new) = (1, 2, 3);
 my $commands = 5;
 my $cluster = QuorumCluster->new('refusal', proxies => 1,
-	conf => "pg_quorum.election_timeout = '20s'\npg_quorum.heartbeat_interval = '100ms'\npg_quorum.max_request_bytes = '1500kB'");
+	conf => "pg_quorum.election_timeout = '50s'\npg_quorum.heartbeat_interval = '100ms'\npg_quorum.max_request_bytes = '1500kB'");
 {
 	# one of them is quick, so that a first leader is there soon
 	my $configure = \&QuorumCluster::configure;
@@ -50,6 +50,10 @@ my $connected = sub {
 };
 my $revision = $cluster->sql($follower, 'SELECT quorum.revision()');
 my $begun = time();
+
+# However long the restart takes, n3 must not campaign before the commands are under way.
+my $held = $cluster->worker_pid($new, 'pg_quorum raft');
+kill('STOP', $held);
 $cluster->stop_immediately($old);
 $cluster->start_member($old);
 # heartbeats of the new leader will be heard; those of n1 are what counts here
@@ -72,6 +76,7 @@ for my $n (1 .. $commands)
 	push @sessions, $session;
 }
 is($cluster->sql($follower, 'SELECT term FROM quorum.status'), $term, 'n2 still takes n1 for the leader');
+kill('CONT', $held);
 ok($cluster->wait_until('n3 leads', sub { ($cluster->try_sql($follower, "SELECT leader FROM quorum.status WHERE term > $term") // '') eq "n$new" }, 60),
 	'n2 follows n3');
 # now n2 forwards again, which takes more than a second

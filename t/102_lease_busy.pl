@@ -34,8 +34,7 @@ ok($cluster->wait_until('the end of a lease', sub { $cluster->sql(1, "SELECT quo
 my $renewed = leased('renewed', 59);
 leased('given up', 59);
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
-append_to_file("$fault.new", 'stop');
-rename("$fault.new", $fault) or die "rename: $!\n";
+append_to_file($fault, 'stop');
 
 # a single step of the apply that takes longer than the TTL
 my $writer = $cluster->session(1);
