@@ -10,6 +10,8 @@
  *	--count			do not print the notifications. At the end, print how many
  *					notifications each session received, and the delay of those
  *					that contain "sent NUMBER", the time in microseconds since 1970.
+ *	--stream		the SQL does not end, like CALL quorum.watch_stream().  A
+ *					session is ready when pg_stat_activity shows that it waits.
  *
  * Every session executes the SQL once.  Each %d in it is replaced by the
  * number of the session, from 0.  Then "ready" is printed, followed by a line
@@ -25,12 +27,12 @@
  *-------------------------------------------------------------------------
  */
 #include <getopt.h>
-#include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -38,8 +40,10 @@
 #include "libpq-fe.h"
 
 #define MAX_SAMPLES		2000000
+#define MAX_READY		256
 
 static bool count_only = false;
+static bool stream = false;
 static long *heard;
 static int64_t *delays;
 static long ndelays = 0;
@@ -111,6 +115,8 @@ hear(PGconn *conn, int session)
 		take_notification(session, notification->extra);
 		PQfreemem(notification);
 	}
+	if (stream && !PQisBusy(conn))
+		fail(session, "the statement has ended", PQerrorMessage(conn));
 }
 
 static PGconn *
@@ -123,6 +129,13 @@ start_session(const char *conninfo, const char *sql, int session)
 	if (PQstatus(conn) != CONNECTION_OK)
 		fail(session, "could not connect", PQerrorMessage(conn));
 	own = session_sql(sql, session);
+	if (stream)
+	{
+		if (!PQsendQuery(conn, own))
+			fail(session, own, PQerrorMessage(conn));
+		free(own);
+		return conn;
+	}
 	result = PQexec(conn, own);
 	if (PQresultStatus(result) != PGRES_TUPLES_OK &&
 		PQresultStatus(result) != PGRES_COMMAND_OK)
@@ -130,6 +143,74 @@ start_session(const char *conninfo, const char *sql, int session)
 	PQclear(result);
 	free(own);
 	return conn;
+}
+
+/* Wait until each stream has begun: it is idle then, within its statement. */
+static void
+await_streams(const char *conninfo, PGconn **conns, int sessions)
+{
+	PGconn	   *conn = PQconnectdb(conninfo);
+	char	   *sql = malloc(256 + (size_t) sessions * 12);
+	char	   *to = sql;
+
+	to += sprintf(to, "SELECT FROM pg_stat_activity WHERE state = 'idle' "
+				  "AND query <> '' AND pid = ANY('{0");
+	for (int i = 0; i < sessions; i++)
+		to += sprintf(to, ",%d", PQbackendPID(conns[i]));
+	sprintf(to, "}')");
+	for (;;)
+	{
+		PGresult   *result = PQexec(conn, sql);
+		int			begun = PQntuples(result);
+
+		if (PQresultStatus(result) != PGRES_TUPLES_OK)
+			fail(sessions, "could not look at the streams",
+				 PQerrorMessage(conn));
+		PQclear(result);
+		if (begun == sessions)
+			break;
+		usleep(20000);
+	}
+	free(sql);
+	PQfinish(conn);
+}
+
+/* Hear the sessions until the end of the input. */
+static void
+hear_all(PGconn **conns, int sessions)
+{
+	int			set = epoll_create1(0);
+	struct epoll_event ready[MAX_READY];
+	char		input[64];
+
+	for (int i = 0; i <= sessions; i++)
+	{
+		struct epoll_event event = {.events = EPOLLIN,.data.u32 = i};
+
+		/* an input that is a file cannot be waited for, and ends at once */
+		if (epoll_ctl(set, EPOLL_CTL_ADD,
+					  i < sessions ? PQsocket(conns[i]) : STDIN_FILENO,
+					  &event) != 0)
+			return;
+
+		/* what arrived with a result does not make the socket readable */
+		if (i < sessions)
+			hear(conns[i], i);
+	}
+	for (;;)
+	{
+		int			n = epoll_wait(set, ready, MAX_READY, -1);
+
+		for (int i = 0; i < n; i++)
+		{
+			int			session = (int) ready[i].data.u32;
+
+			if (session < sessions)
+				hear(conns[session], session);
+			else if (read(STDIN_FILENO, input, sizeof(input)) <= 0)
+				return;
+		}
+	}
 }
 
 static int
@@ -165,12 +246,12 @@ main(int argc, char **argv)
 		{"conninfo", required_argument, NULL, 'c'},
 		{"sessions", required_argument, NULL, 's'},
 		{"count", no_argument, NULL, 'n'},
+		{"stream", no_argument, NULL, 'm'},
 		{NULL, 0, NULL, 0}
 	};
 	const char *conninfo = "";
 	int			sessions = 1;
 	struct rlimit files;
-	struct pollfd *polls;
 	PGconn	  **conns;
 	int			option;
 	int			i;
@@ -188,6 +269,9 @@ main(int argc, char **argv)
 			case 'n':
 				count_only = true;
 				break;
+			case 'm':
+				stream = true;
+				break;
 			default:
 				return 1;
 		}
@@ -195,7 +279,7 @@ main(int argc, char **argv)
 	if (optind != argc - 1 || sessions < 1)
 	{
 		fprintf(stderr,
-				"usage: watchers [--conninfo C] [--sessions N] [--count] SQL\n");
+				"usage: watchers [--conninfo C] [--sessions N] [--count] [--stream] SQL\n");
 		return 1;
 	}
 
@@ -208,37 +292,12 @@ main(int argc, char **argv)
 	heard = calloc(sessions, sizeof(long));
 	delays = calloc(MAX_SAMPLES, sizeof(int64_t));
 	conns = calloc(sessions, sizeof(PGconn *));
-	polls = calloc(sessions + 1, sizeof(struct pollfd));
 	for (i = 0; i < sessions; i++)
-	{
 		conns[i] = start_session(conninfo, argv[optind], i);
-		polls[i].fd = PQsocket(conns[i]);
-		polls[i].events = POLLIN;
-	}
-	polls[sessions].fd = STDIN_FILENO;
-	polls[sessions].events = POLLIN;
+	if (stream)
+		await_streams(conninfo, conns, sessions);
 	printf("ready\n");
-
-	/*
-	 * notifications that arrived with a result do not make the socket readable
-	 */
-	for (i = 0; i < sessions; i++)
-		hear(conns[i], i);
-	while (poll(polls, sessions + 1, -1) >= 0)
-	{
-		for (i = 0; i < sessions; i++)
-		{
-			if (polls[i].revents != 0)
-				hear(conns[i], i);
-		}
-		if (polls[sessions].revents != 0)
-		{
-			char		input[64];
-
-			if (read(STDIN_FILENO, input, sizeof(input)) <= 0)
-				break;
-		}
-	}
+	hear_all(conns, sessions);
 	if (count_only)
 		print_counts(sessions);
 	for (i = 0; i < sessions; i++)

@@ -11,6 +11,8 @@
  * registry always says what has been sent.  After a failure the notifier drops
  * its hub and begins again from the slots, as a new notifier would.
  *
+ * Between batches, dispatch.c serves the sessions in watch_stream().
+ *
  * On a proxy the worker is called the relay, and relay.c is its source.
  *
  * While the worker waits, it has no transaction, and so no snapshot, no
@@ -45,6 +47,7 @@
 
 #include "clock.h"
 #include "member/member.h"
+#include "notify/dispatch.h"
 #include "notify/named.h"
 #include "notify/notify.h"
 #include "notify/pace.h"
@@ -167,7 +170,7 @@ open_source(void)
 		relation_close(tree, AccessShareLock);
 		return false;
 	}
-	watch_source_look(&notifier.source, tree);
+	permit_look(&notifier.source, tree);
 	return true;
 }
 
@@ -189,9 +192,7 @@ is_permitted(HubWatch *hub, const WatchRange *range, void *arg)
 		return false;
 	if (proxy_is_on())
 		return relay_permitted(range);
-	return store_check_access(tree, sql_caller_of_role(tree, watch->role),
-							  STORE_READ, range->key, range->key_len,
-							  range->end, range->end_len) == STORE_OK;
+	return permit_role(tree, watch->role, range);
 }
 
 /* ----------------------------------------------------------------
@@ -614,6 +615,7 @@ wait_for_call(long timeout_ms)
 	static uint32 wait_event = 0;
 	int			events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
 
+	timeout_ms = dispatch_before_sleep(timeout_ms);
 	if (timeout_ms >= 0)
 		events |= WL_TIMEOUT;
 	(void) WaitLatch(MyLatch, events, timeout_ms,
@@ -662,6 +664,8 @@ notifier_start(void)
 	notifier.config.whole_told = WHOLE_BYTES;
 	reset_watches();
 	pace_init(&notifier.pace);
+	if (!proxy_is_on())
+		dispatch_start();
 
 	notifier.saved_at = clock_now();
 	before_shmem_exit(notifier_exit, (Datum) 0);
@@ -725,6 +729,7 @@ notifier_main(Datum arg)
 			look_around();
 		if (clock_exceeds(notifier.saved_at, clock_now(), SAVE_INTERVAL_MS))
 			save_progress();
+		dispatch_run();
 
 		if (!has_work())
 			wait_for_work();

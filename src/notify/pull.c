@@ -22,6 +22,7 @@
 
 #include "member/member.h"
 #include "notify/payload.h"
+#include "notify/session.h"
 #include "pull.pb-c.h"
 #include "sql/sql.h"
 #include "store/pbmem.h"
@@ -340,7 +341,7 @@ look(bool barrier, WatchSource *source, Quorum__PullResponse *response)
 
 	barrier |= history.id == 0 ||
 		clock_exceeds(barrier_at, clock_now(), WATCH_LOOK_MS);
-	watch_source_look(source, sql_begin_read(!barrier));
+	permit_look(source, sql_begin_read(!barrier));
 	member_get_status(&status);
 	response->went_back = history.id != 0 &&
 		(history.id != source->history.id ||

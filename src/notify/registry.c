@@ -21,6 +21,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "notify/mailbox.h"
 #include "notify/notify.h"
 #include "notify/registry.h"
 #include "proxy/proxy.h"
@@ -30,16 +31,22 @@
 
 WatchRegistry *watch_registry = NULL;
 
-/* notify_shmem_size() -- size of the registry in shared memory, in bytes. */
-Size
-notify_shmem_size(void)
+static Size
+registry_size(void)
 {
 	return add_size(offsetof(WatchRegistry, slots),
 					mul_size(setting_max_watches, sizeof(SharedWatch)));
 }
 
+/* notify_shmem_size() -- size of the registry and the mailboxes, in bytes. */
+Size
+notify_shmem_size(void)
+{
+	return add_size(registry_size(), mailbox_shmem_size());
+}
+
 /*
- * notify_shmem_init() -- create the registry, or attach to it.
+ * notify_shmem_init() -- create both, or attach to them.
  *
  * Called from the shared memory startup hook with AddinShmemInitLock held.
  * Only the fields before the slots are initialized.  New shared memory is
@@ -51,7 +58,8 @@ notify_shmem_init(void)
 {
 	bool		found;
 
-	watch_registry = ShmemInitStruct("pg_quorum watches", notify_shmem_size(),
+	mailbox_shmem_init();
+	watch_registry = ShmemInitStruct("pg_quorum watches", registry_size(),
 									 &found);
 	if (found)
 		return;
@@ -231,9 +239,16 @@ registry_free(SharedWatch *watch)
 void
 registry_changed(void)
 {
-	int			procno = watch_registry->notifier_procno;
-
 	pg_atomic_fetch_add_u64(&watch_registry->generation, 1);
+	registry_wake_notifier();
+}
+
+/* registry_wake_notifier() -- set its latch, if it runs.  Needs no lock. */
+void
+registry_wake_notifier(void)
+{
+	int			procno = *(volatile int *) &watch_registry->notifier_procno;
+
 	if (procno >= 0)
 		SetLatch(&ProcGlobal->allProcs[procno].procLatch);
 }

@@ -132,6 +132,7 @@ extern SharedWatch *registry_find(uint64 id);
 extern SharedWatch *registry_find_named(const char *channel);
 extern void registry_free(SharedWatch *watch);
 extern void registry_changed(void);
+extern void registry_wake_notifier(void);
 extern void registry_range(const SharedWatch *watch, WatchRange *range);
 
 #endif							/* PGQ_NOTIFY_REGISTRY_H */

@@ -35,8 +35,10 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 #include "utils/wait_event.h"
 
 #include "clock.h"
@@ -79,6 +81,9 @@ typedef struct SessionWatch
 
 static List *session_watches = NIL; /* of SessionWatch, in session_context */
 static MemoryContext session_context = NULL;
+
+/* How often this process has heard of a change of PostgreSQL's roles */
+static uint64 role_changes = 0;
 
 /* ----------------------------------------------------------------
  * End of transactions and of the session
@@ -463,6 +468,44 @@ permit_require(Relation tree, const WatchRange *range)
 							   range->end_len);
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
+}
+
+/* permit_role() -- may a role watch the range? */
+bool
+permit_role(Relation tree, Oid role, const WatchRange *range)
+{
+	return store_check_access(tree, sql_caller_of_role(tree, role), STORE_READ,
+							  range->key, range->key_len, range->end,
+							  range->end_len) == STORE_OK;
+}
+
+static void
+count_role_change(Datum arg, int cache, uint32 hash)
+{
+	role_changes++;
+}
+
+/*
+ * permit_look() -- watch_source_look() for a hub that asks permit_role().
+ *
+ * The answer also depends on PostgreSQL's catalogs: on the name of the role,
+ * and on whether it is a superuser or has the privileges of the owner.
+ */
+void
+permit_look(WatchSource *source, Relation tree)
+{
+	static bool registered = false;
+
+	if (!registered)
+	{
+		CacheRegisterSyscacheCallback(AUTHOID, count_role_change, (Datum) 0);
+		CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, count_role_change,
+									  (Datum) 0);
+		registered = true;
+	}
+	watch_source_look(source, tree);
+	if (source->rights != 0)
+		source->rights += role_changes;
 }
 
 /*

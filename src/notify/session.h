@@ -28,6 +28,8 @@ extern bool session_drop_watch(const char *channel);
 extern void session_drop_named(const char *channel);
 
 extern void permit_require(Relation tree, const WatchRange *range);
+extern bool permit_role(Relation tree, Oid role, const WatchRange *range);
+extern void permit_look(WatchSource *source, Relation tree);
 extern void permit_require_payload(bool auth_enabled, WatchPayload payload);
 
 /* The revision after which a new watch receives events, and the store */

@@ -13,6 +13,10 @@
  * a payload is not limited, no other session is woken, and a client that does
  * not read blocks only its own backend.
  *
+ * A stream reads the store only until it has caught up.  Then it sleeps on its
+ * mailbox, which the notifier fills, until that is closed.  So the changes of
+ * other keys cost it nothing.
+ *
  * A lost connection is detected within a second, even if there is nothing to
  * send.
  *
@@ -31,6 +35,7 @@
 #include "executor/spi.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
+#include "storage/ipc.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
@@ -40,6 +45,7 @@
 #include "bytes.h"
 #include "member/member.h"
 #include "notify/arguments.h"
+#include "notify/mailbox.h"
 #include "notify/payload.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
@@ -69,6 +75,52 @@ add_event(const Mvccpb__Event *event, int64 sub, void *arg)
 							   payload_event(event, stream->cursor.prev_kv, 0));
 	MemoryContextSwitchTo(old);
 	return true;
+}
+
+/* Send what comes in the open mailbox, until it is closed. */
+static void
+send_mail(Stream *stream)
+{
+	char	   *payloads = MemoryContextAlloc(stream->context, MAILBOX_BYTES);
+	bool		more = true;
+
+	while (more)
+	{
+		Size		len;
+
+		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
+		if (!mailbox_wait())
+			session_check_client();
+		more = mailbox_take(payloads, &len, &stream->cursor);
+		for (Size at = 0; at < len; at += strlen(payloads + at) + 1)
+			NotifyMyFrontEnd(stream->channel, payloads + at, MyProcPid);
+		pq_flush();
+	}
+	pfree(payloads);
+}
+
+static void
+close_mailbox(int code, Datum arg)
+{
+	mailbox_close();
+}
+
+/* The stream has all events up to a revision.  Return when it must read on. */
+static void
+stream_follow(Stream *stream, int64 revision)
+{
+	PG_ENSURE_ERROR_CLEANUP(close_mailbox, (Datum) 0);
+	{
+		if (mailbox_open(&stream->cursor))
+			send_mail(stream);
+		else
+		{
+			(void) member_wait_revision(revision, WATCH_LOOK_MS);
+			session_check_client();
+		}
+	}
+	PG_END_ENSURE_ERROR_CLEANUP(close_mailbox, (Datum) 0);
 }
 
 /* Send events until an error, or until the cursor cannot go on. */
@@ -108,10 +160,8 @@ stream_run(Stream *stream)
 		stream->payloads = NIL;
 		MemoryContextReset(stream->context);
 
-		if (status == CURSOR_OK && cursor_at_end(cursor, &source) &&
-			member_wait_revision(source.revision,
-								 WATCH_LOOK_MS) <= source.revision)
-			session_check_client();
+		if (status == CURSOR_OK && cursor_at_end(cursor, &source))
+			stream_follow(stream, source.revision);
 	}
 }
 

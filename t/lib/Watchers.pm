@@ -5,6 +5,8 @@
 #   $w->events(3);        # of session 3: hashes made of the payloads, in order
 #   $w->finish;
 #
+# The statement may also be CALL quorum.watch_stream(), on a member.
+#
 # A thin cover for test/watchers.c, which writes what it hears into a file: a pipe
 # through IPC::Run is slower than notifications can come.
 #
@@ -35,7 +37,7 @@ sub new
 	my $self = bless { in => '', partial => '', err => '', record => $record,
 		payloads => [ map { [] } 1 .. $sessions ] }, $class;
 	$self->{run} = IPC::Run::start(
-		[ $tool, '--conninfo', $conninfo, '--sessions', $sessions, $sql ],
+		[ $tool, '--conninfo', $conninfo, '--sessions', $sessions, ($sql =~ /\bCALL quorum\.watch_stream/ ? '--stream' : ()), $sql ],
 		'<', \$self->{in}, '>', $record->filename, '2>', \$self->{err}, IPC::Run::timeout(300));
 	my $deadline = time() + 60;
 	until ($self->{ready})
