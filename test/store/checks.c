@@ -885,7 +885,7 @@ world_check_items(World *world)
 			fail(world, "an item of keyspace %d is left", item.key.space);
 		versions += item.key.space == space_in_set(SPACE_KEY, set);
 		indexes += item.key.space == space_in_set(SPACE_REVISION, set);
-		pieces += item.key.space == space_in_set(SPACE_VALUE, set);
+		pieces += space_letter(item.key.space) == SPACE_VALUE;
 		if (space_letter(item.key.space) == SPACE_KEY && item.value != NULL)
 		{
 			KeyVersion	version;
