@@ -1,10 +1,11 @@
-# shellcheck shell=bash
 # common.sh - what the benchmarks do before and after measuring; sourced by bash.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
 #   bench/common.sh
+
+# shellcheck shell=bash
 
 # shellcheck source=scripts/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../scripts/common.sh"

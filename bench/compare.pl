@@ -106,19 +106,25 @@ sub measure_row
 	return;
 }
 
-for my $store (uniq map { $_->{store} } @rows)
+sub measure_store
 {
+	my ($store) = @_;
+
 	# in this order, the members restart least often
 	my @shared = sort { "@{ $a->{settings} }" cmp "@{ $b->{settings} }" } grep { $_->{store} eq $store } @rows;
 	my @sides = start_sides(@shared);
 	measure_row($_, @sides) for @shared;
 	$_->stop for @sides;
 	remove_tree("$option{dir}/etcd", "$option{dir}/pg_quorum");
+	return;
 }
 
-@rows = grep { $_->{results} } @rows;
+# What was measured is printed even if later clusters fail.
+my $failure = eval { measure_store($_) for uniq map { $_->{store} } @rows; 1 } ? '' : $@;
+@rows = grep { $_->{results} } @rows or die $failure || "nothing was measured\n";
 print join('; ', (map { "$_: $version{$_}" } sort keys %version), @settings), ". Rows without \"gRPC\" call pg_quorum through SQL.\n";
 Bench::Report::print_tables(@rows);
 Bench::Report::print_processes(@rows) if $option{processes};
 Bench::Report::write_tsv("$option{dir}/result.tsv", $version{etcd} ? "etcd $version{etcd}" : '', @rows);
+die $failure if $failure;
 die "$missing measurements failed three times and are not in the table\n" if $missing;

@@ -21,7 +21,7 @@ use List::Util qw(first);
 #   quota      etcd would outgrow its default
 #   writers    sessions besides the clients
 my %main   = (rounds => 3, seconds => 15);
-my %writes = (seconds => 12);
+my %writes = (seconds => 10);
 my %reads  = (store => 'filled', fill => 'fill');
 my %small  = (store => 'small');
 my @workloads = (
