@@ -456,6 +456,8 @@ sort_version(Save *save, TreeScan *scan, TreeItem *item)
 		return;
 
 	set_kv(&version, &kv);
+	if (version.apart)
+		kv.value.len = version.value_len;
 	size = mvccpb__key_value__get_packed_size(&kv);
 	record.major = version.revision;
 	record.minor = version.sub;
