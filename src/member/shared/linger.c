@@ -25,8 +25,8 @@
 #include "member/shared/timeouts.h"
 
 /*
- * A worker is busy after BUSY_TURNS turns, each of which began within half of
- * BATCH_MS after the one before, until no turn has begun for BATCH_MS.
+ * A worker is busy after BUSY_TURNS turns, each of which began within
+ * KEEP_OPEN_MS after the one before, until no turn has begun for so long.
  */
 #define BUSY_TURNS				8
 
@@ -39,8 +39,8 @@ linger_begin_turn(Linger *linger)
 {
 	ClockTime	now = clock_now();
 
-	linger->in_row = now - linger->last_turn < BATCH_MS * 1000 / 2 ?
-		linger->in_row + 1 : 0;
+	linger->in_row = clock_exceeds(linger->last_turn, now, KEEP_OPEN_MS) ? 0 :
+		Min(linger->in_row + 1, BUSY_TURNS);
 	linger->last_turn = now;
 	return !clock_exceeds(linger->opened_at, now, KEEP_OPEN_MS);
 }
@@ -62,8 +62,8 @@ bool
 linger_may_wait(const Linger *linger, long *timeout)
 {
 	if (linger->in_row < BUSY_TURNS ||
-		clock_exceeds(linger->last_turn, clock_now(), BATCH_MS))
+		clock_exceeds(linger->last_turn, clock_now(), KEEP_OPEN_MS))
 		return false;
-	*timeout = *timeout < 0 ? BATCH_MS : Min(*timeout, BATCH_MS);
+	*timeout = *timeout < 0 ? KEEP_OPEN_MS : Min(*timeout, KEEP_OPEN_MS);
 	return true;
 }
