@@ -26,6 +26,12 @@
 #define ENTRIES_KEEP_BYTES		((Size) 32 * 1024 * 1024)
 #define ENTRIES_KEEP_COUNT		65536
 
+/* Above this, those that are applied.  Only a slow follower needs them. */
+#define ENTRIES_APPLIED_BYTES	((Size) 2 * 1024 * 1024)
+
+/* Entries are freed in their order, so whole blocks become free */
+#define BLOCK_BYTES				((Size) 64 * 1024)
+
 typedef struct Entries
 {
 	LogEntry   *ring;
@@ -43,9 +49,9 @@ entries_create(void)
 
 	cache->capacity = 1024;
 	cache->ring = palloc(cache->capacity * sizeof(LogEntry));
-	cache->data = AllocSetContextCreate(worker->context,
-										"pg_quorum log entries",
-										ALLOCSET_DEFAULT_SIZES);
+	cache->data = GenerationContextCreate(worker->context,
+										  "pg_quorum log entries", 0,
+										  BLOCK_BYTES, BLOCK_BYTES);
 	return cache;
 }
 
@@ -144,8 +150,8 @@ drop_first(Entries *cache)
 }
 
 /*
- * Drop the oldest entries until the cache is within its limits, whether they
- * are applied or not.  All entries must have been written to the log.
+ * Drop the oldest entries until the cache is within its limits.  All entries
+ * must have been written to the log.
  */
 void
 entries_trim(void)
@@ -153,7 +159,9 @@ entries_trim(void)
 	Entries    *cache = worker->entries;
 
 	while (cache->bytes > ENTRIES_KEEP_BYTES ||
-		   cache->count > ENTRIES_KEEP_COUNT)
+		   cache->count > ENTRIES_KEEP_COUNT ||
+		   (cache->bytes > ENTRIES_APPLIED_BYTES &&
+			cache->first <= worker->applied))
 		drop_first(cache);
 }
 
