@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "member/entries.h"
+#include "member/heartbeats.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/ready.h"
@@ -238,17 +239,6 @@ ready_release_held(void)
 	}
 }
 
-/*
- * Is the round-trip time to a peer being measured?  A heartbeat without an
- * answer after a second counts as lost.
- */
-static bool
-heartbeat_under_way(const Peer *peer)
-{
-	return peer->heartbeat_at != 0 &&
-		!clock_exceeds(peer->heartbeat_at, clock_now(), RECHECK_MS);
-}
-
 static void
 send_messages(const struct raft_ready *rd)
 {
@@ -280,8 +270,11 @@ send_messages(const struct raft_ready *rd)
 			catchup_start(peer, msg);
 			continue;
 		}
-		if (msg->type == RAFT_MSG_HEARTBEAT && !heartbeat_under_way(peer))
-			peer->heartbeat_at = clock_now();
+		if (msg->type == RAFT_MSG_HEARTBEAT)
+		{
+			heartbeats_send(peer, msg);
+			continue;
+		}
 		if (msg->type == RAFT_MSG_READ_INDEX_RESP)
 			ready_release_held();	/* the reader waits for that commit index */
 		if (msg->type == RAFT_MSG_APP)
