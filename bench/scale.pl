@@ -9,7 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(wait_until KEY_BASE);
+use Bench::Common qw(wait_until);
 use Bench::Quorum;
 use Getopt::Long;
 use Time::HiRes qw(time sleep);
@@ -37,8 +37,8 @@ my $cluster = Bench::Quorum->new(
 
 $| = 1;
 
-# Restart all members.  Returns the time until the first can read its store, and until
-# a put succeeds again, which needs an election.
+# Restart all members.  Returns the time until the first one's raft worker is ready, and
+# until a put succeeds again, which needs an election.
 sub restart
 {
 	my ($mode) = @_;
@@ -46,12 +46,11 @@ sub restart
 	$cluster->stop($mode);
 	my $from = time();
 	$cluster->start_member(1);
-	wait_until(120, 'a get after the restart',
-		sub { $cluster->sql(1, "SELECT length(quorum.get('${\KEY_BASE}'::bytea, serializable => true)) IS NOT NULL") eq 't' });
-	my $readable = time() - $from;
+	wait_until(120, 'the start of the raft worker', sub { $cluster->sql(1, 'SELECT role FROM quorum.status') ne 'stopped' });
+	my $ready = time() - $from;
 	$cluster->start_member($_) for 2 .. $option{members};
 	wait_until(120, 'a put after the restart', sub { $cluster->sql(1, "SELECT quorum.put('restart', 'x')") });
-	return ($readable, time() - $from);
+	return ($ready, time() - $from);
 }
 
 # Private memory of one of the leader's background workers, in MB.
