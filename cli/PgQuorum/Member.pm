@@ -23,15 +23,13 @@ use JSON::PP;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Sizes;
 
 use constant DEFAULT_PORT => 5440;
 
 # Settings for an instance that does nothing else.
 my %settings = (
 	shared_preload_libraries => 'pg_quorum',
-	shared_buffers           => '32MB',
-	max_wal_size             => '512MB',
-	wal_compression          => 'on',
 	authentication_timeout   => '10s',
 	autovacuum_naptime       => '5min',
 	jit                      => 'off',
@@ -247,7 +245,7 @@ sub configure
 	my ($self, %own) = @_;
 	my $folder = $self->config_folder;
 	my %all = (
-		%settings, %own,
+		%settings, PgQuorum::Sizes::settings($self), %own,
 		port             => $self->{port},
 		listen_addresses => '*',
 		unix_socket_directories => $self->socket_folder,

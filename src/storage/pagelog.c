@@ -222,11 +222,19 @@ Page
 pagelog_new_page(PageLog *log, Relation rel, BlockNumber block,
 				 Size special_size)
 {
+	return pagelog_ring_page(log, rel, block, special_size, NULL);
+}
+
+/* The same, with a buffer of this ring unless it is NULL */
+Page
+pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
+				  Size special_size, BufferAccessStrategy ring)
+{
 	Buffer		buffer;
 	Page		page;
 
 	buffer = ReadBufferExtended(rel, MAIN_FORKNUM, block, RBM_ZERO_AND_LOCK,
-								NULL);
+								ring);
 	page = add_page(log, buffer, true, true);
 	PageInit(page, BLCKSZ, special_size);
 	return page;
@@ -364,6 +372,27 @@ copy_image(char *page, const char *image)
 	memcpy(page + upper, image + upper, BLCKSZ - upper);
 }
 
+/* The same for a page of which only these fragments differ */
+static void
+copy_fragments(char *page, const Delta *delta)
+{
+	PageHeader	header = (PageHeader) page;
+	int			old_lower = header->pd_lower;
+	int			old_upper = header->pd_upper;
+	const char *p = delta->data;
+
+	while (p < delta->data + delta->size)
+	{
+		uint16		fragment[2];
+
+		memcpy(fragment, p, FRAGMENT_HEADER);
+		memcpy(page + fragment[0], p + FRAGMENT_HEADER, fragment[1]);
+		p += FRAGMENT_HEADER + fragment[1];
+	}
+	if (header->pd_lower < old_lower || header->pd_upper > old_upper)
+		memset(page + header->pd_lower, 0, header->pd_upper - header->pd_lower);
+}
+
 static void
 release(PageLog *log)
 {
@@ -403,7 +432,10 @@ pagelog_finish(PageLog *log)
 	START_CRIT_SECTION();
 	for (int i = 0; i < log->npages; i++)
 	{
-		copy_image(BufferGetPage(log->buffers[i]), images[i].data);
+		if (log->logged && !log->whole[i])
+			copy_fragments(BufferGetPage(log->buffers[i]), &deltas[i]);
+		else
+			copy_image(BufferGetPage(log->buffers[i]), images[i].data);
 		MarkBufferDirty(log->buffers[i]);
 		if (!log->logged)
 			continue;

@@ -47,6 +47,8 @@ extern Page pagelog_overwrite(PageLog *log, Buffer buffer, Size special_size);
 extern Page pagelog_reuse_page(PageLog *log, Buffer buffer, Size special_size);
 extern Page pagelog_new_page(PageLog *log, Relation rel, BlockNumber block,
 							 Size special_size);
+extern Page pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
+							  Size special_size, BufferAccessStrategy ring);
 extern XLogRecPtr pagelog_finish(PageLog *log);
 extern void pagelog_abort(PageLog *log);
 

@@ -150,6 +150,13 @@ extern bool tree_read_new_meta(Relation rel, XLogRecPtr *lsn, void *meta,
 extern void tree_reserve_room(uint8 space, int percent);
 
 /*
+ * The leaves of this keyspace are written one after the other, and seldom read.
+ * The writer then uses a ring of buffers for them, as COPY does, so that they
+ * neither displace other pages nor fill shared buffers.  Set like the above.
+ */
+extern void tree_use_ring(uint8 space);
+
+/*
  * writer: carry out a batch of changes, which must be in strictly ascending
  * order of keys.  Removing an item that does not exist is not an error.
  *

@@ -96,7 +96,8 @@ take_free(TreeWriter *w, PageLog *log, TreeMeta *meta, Page *page)
 		if (block < TREE_FIRST_BLOCK || block >= meta->end)
 			pagelog_corrupted(w->rel, meta->free_head,
 							  "a page on the free list names an invalid block");
-		*page = pagelog_new_page(log, w->rel, block, TREE_OPAQUE_SIZE);
+		*page = pagelog_ring_page(log, w->rel, block, TREE_OPAQUE_SIZE,
+								  w->ring);
 		return block;
 	}
 
@@ -134,7 +135,8 @@ tree_allocate(TreeWriter *w, PageLog *log, uint16 flags, uint16 level,
 		if (ref.block >= w->file_blocks)
 			w->file_blocks = pagelog_extend(w->rel, ref.block + 1);
 		meta->end++;
-		*page = pagelog_new_page(log, w->rel, ref.block, TREE_OPAQUE_SIZE);
+		*page = pagelog_ring_page(log, w->rel, ref.block, TREE_OPAQUE_SIZE,
+								  w->ring);
 	}
 	ref.incarnation = incarnation != 0 ? incarnation : ++meta->last_incarnation;
 	tree_page_init(*page, flags, level, ref.incarnation);

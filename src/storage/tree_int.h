@@ -13,7 +13,7 @@
 #ifndef PGQ_TREE_INT_H
 #define PGQ_TREE_INT_H
 
-#include "storage/buf.h"
+#include "storage/bufmgr.h"
 
 #include "pagelog.h"
 #include "tree.h"
@@ -87,10 +87,18 @@ typedef struct TreeWriter
 	Buffer		meta_buffer;	/* pinned */
 	BlockNumber file_blocks;	/* length of the file, as far as known */
 	XLogRecPtr	lsn;			/* LSN of the last record */
+	BufferAccessStrategy ring;	/* for the leaves of the current change */
 	bool		have_chain;		/* the overflow chain for the current change
 								 * has been written */
 	OverflowRef chain;
 } TreeWriter;
+
+static inline Buffer
+tree_writer_read(TreeWriter *w, BlockNumber block, uint16 level)
+{
+	return ReadBufferExtended(w->rel, MAIN_FORKNUM, block, RBM_NORMAL,
+							  level == 0 ? w->ring : NULL);
+}
 
 /* tree_meta.c */
 extern Buffer tree_read_meta_page(Relation rel, int lock);

@@ -41,7 +41,8 @@ static Buffer
 read_child(TreeWriter *w, Page parent, int slot)
 {
 	PageRef		ref = tree_child(parent, slot);
-	Buffer		buffer = ReadBuffer(w->rel, ref.block);
+	Buffer		buffer = tree_writer_read(w, ref.block,
+										  tree_opaque(parent)->level - 1);
 
 	if (!tree_page_is(w->rel, BufferGetPage(buffer), ref))
 		pagelog_corrupted(w->rel, ref.block,

@@ -55,6 +55,7 @@ tree_writer_begin(TreeWriter *w, Relation rel, TreeId tree)
 	w->meta_buffer = tree_read_meta_page(rel, BUFFER_LOCK_UNLOCK);
 	w->file_blocks = 0;
 	w->lsn = InvalidXLogRecPtr;
+	w->ring = NULL;
 	w->have_chain = false;
 }
 
@@ -179,7 +180,7 @@ tree_ensure_root(TreeWriter *w)
 void
 tree_format(Relation rel, const void *host, uint32 host_len)
 {
-	TreeWriter	w;
+	TreeWriter	w = {0};
 	PageLog		log;
 	Page		page;
 	TreeMeta   *meta;

@@ -107,13 +107,14 @@ Buffer
 tree_writer_find(TreeWriter *w, const TreeKey *key, uint16 level)
 {
 	TreeRoot   *root = &tree_writer_meta(w)->roots[w->tree];
+	uint16		at = root->level;
 	PageRef		ref;
 
 	ref.block = root->block;
 	ref.incarnation = root->incarnation;
 	for (;;)
 	{
-		Buffer		buffer = ReadBuffer(w->rel, ref.block);
+		Buffer		buffer = tree_writer_read(w, ref.block, at);
 		Page		page = BufferGetPage(buffer);
 		TreeTuple  *high;
 
@@ -129,6 +130,7 @@ tree_writer_find(TreeWriter *w, const TreeKey *key, uint16 level)
 			ReleaseBuffer(buffer);
 			ref.block = root->block;
 			ref.incarnation = root->incarnation;
+			at = root->level;
 			continue;
 		}
 		high = tree_high(page);
@@ -137,7 +139,10 @@ tree_writer_find(TreeWriter *w, const TreeKey *key, uint16 level)
 		else if (tree_opaque(page)->level == level)
 			return buffer;
 		else
+		{
 			ref = tree_child(page, tree_find_child(page, key));
+			at--;
+		}
 		ReleaseBuffer(buffer);
 	}
 }

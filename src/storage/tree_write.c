@@ -24,6 +24,7 @@
 
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "tree_int.h"
@@ -70,7 +71,7 @@ find_by_hint(TreeWriter *w, const TreeKey *key)
 		hint->identity != tree_writer_meta(w)->roots[w->tree].identity ||
 		!PgqRelNodeEquals(hint->node, PgqRelationNode(w->rel)))
 		return InvalidBuffer;
-	buffer = ReadBuffer(w->rel, hint->leaf.block);
+	buffer = tree_writer_read(w, hint->leaf.block, 0);
 	page = BufferGetPage(buffer);
 	if (tree_page_is(w->rel, page, hint->leaf) &&
 		(tree_opaque(page)->flags &
@@ -99,6 +100,30 @@ static void
 forget_append(uint8 space)
 {
 	append_hints[space % APPEND_SLOTS].identity = 0;
+}
+
+static bool uses_ring[256];
+
+/* See tree.h. */
+void
+tree_use_ring(uint8 space)
+{
+	uses_ring[space] = true;
+}
+
+static BufferAccessStrategy
+ring_for(uint8 space)
+{
+	static BufferAccessStrategy ring;
+
+	if (ring == NULL && uses_ring[space])
+	{
+		MemoryContext old_context = MemoryContextSwitchTo(TopMemoryContext);
+
+		ring = GetAccessStrategy(BAS_BULKWRITE);
+		MemoryContextSwitchTo(old_context);
+	}
+	return uses_ring[space] ? ring : NULL;
 }
 
 static bool
@@ -297,6 +322,7 @@ tree_apply(Relation rel, TreeId tree, const TreeChange *changes, int nchanges,
 		Run			run;
 
 		CHECK_FOR_INTERRUPTS();
+		w.ring = ring_for(change->key.space);
 		if (is_long(change) && !w.have_chain)
 			tree_chain_write(&w, change->value, change->value_len);
 		leaf = find_by_hint(&w, &change->key);

@@ -52,7 +52,11 @@ void
 store_register_spaces(void)
 {
 	for (KeySet set = 0; set < KEY_SETS; set++)
+	{
 		tree_reserve_room(space_in_set(SPACE_KEY, set), KEY_ROOM_PERCENT);
+		tree_use_ring(space_in_set(SPACE_REVISION, set));
+		tree_use_ring(space_in_set(SPACE_VALUE, set));
+	}
 }
 
 static void

@@ -216,6 +216,12 @@ ReadBufferExtended(Relation relation, ForkNumber fork, BlockNumber block,
 	return buffer;
 }
 
+BufferAccessStrategy
+GetAccessStrategy(BufferAccessStrategyType type)
+{
+	return NULL;
+}
+
 PrefetchBufferResult
 PrefetchBuffer(Relation relation, ForkNumber fork, BlockNumber block)
 {
