@@ -241,6 +241,16 @@ for my $release (releases())
 	$cluster->sql(2, 'SELECT quorum.alarm_disarm()');
 	is($cluster->sql(2, 'SELECT quorum.discard_import()'), 't', "$name: the unfinished import can be discarded");
 	is($cluster->sql(3, "SELECT quorum.put('new', 'x', lease => 7) > 0"), 't', "$name: the cluster takes writes");
+
+	# New values are stored in another form, beside the old ones and then in their place.
+	my $values = q{SELECT md5(string_agg(value, ',' ORDER BY key)) FROM quorum.range('many/', prefix => true, revision => %d)};
+	my $at     = $cluster->sql(1, 'SELECT quorum.revision()');
+	my $before = $cluster->sql(1, sprintf($values, $at));
+	$cluster->sql(1, q{SELECT count(quorum.put(key, value)) FROM quorum.range('many/', prefix => true)});
+	is($cluster->sql(2, sprintf($values, $at)), $before, "$name: old values are read beside new ones");
+	$cluster->sql(1, 'SELECT quorum.compact(quorum.revision(), physical => true)');
+	is($cluster->sql(1, sprintf($values, 0)), $before, "$name: new values have replaced them");
+	is($cluster->differences . $cluster->findings, '', "$name: all members are still equal and sound");
 	$cluster->stop('immediate');
 
 	restores("${name}_export", sub {
