@@ -281,21 +281,13 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	run->result = result->revision;
 }
 
-/*
- * import_take() -- see import.h.
- */
-void
-import_take(ImportRun *run, char *bytes, size_t len)
+/* Check the next chunk, and advance the state; ERROR if it is damaged */
+static void
+accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 {
-	MemoryContext old_context = MemoryContextSwitchTo(run->chunk_context);
-	Quorum__CopyChunk *chunk = copy_unpack(bytes, len);
 	CopyState	next = run->state;
-	const char *wrong;
+	const char *wrong = copy_accept(&next, chunk);
 
-	if (chunk == NULL)
-		refuse_copy(run,
-					"It is not a chunk of a copy, or its format is not supported.");
-	wrong = copy_accept(&next, chunk);
 	if (wrong != NULL)
 		refuse_copy(run, wrong);
 	/* not in copy_accept(), whose rules for log entries must not change */
@@ -304,14 +296,29 @@ import_take(ImportRun *run, char *bytes, size_t len)
 		if (chunk->keys[i]->sub > COPY_MAX_SUB)
 			refuse_copy(run, "A revision in it has too many changes.");
 	}
-	if (chunk->trailer == NULL)
-		copy_digest(run->digest, bytes, len);
-	else if (chunk->trailer->digest.len != sizeof(run->digest) ||
-			 memcmp(chunk->trailer->digest.data, run->digest,
-					sizeof(run->digest)) != 0)
+	if (chunk->trailer != NULL && run->source == 0 &&
+		(chunk->trailer->digest.len != sizeof(run->digest) ||
+		 memcmp(chunk->trailer->digest.data, run->digest,
+				sizeof(run->digest)) != 0))
 		refuse_copy(run, "The digest does not match.");
 	run->state = next;
+}
 
+/*
+ * import_take() -- see import.h.
+ */
+void
+import_take(ImportRun *run, char *bytes, size_t len)
+{
+	MemoryContext old_context = MemoryContextSwitchTo(run->chunk_context);
+	Quorum__CopyChunk *chunk = copy_unpack(bytes, len);
+
+	if (chunk == NULL)
+		refuse_copy(run,
+					"It is not a chunk of a copy, or its format is not supported.");
+	accept_chunk(run, chunk);
+	if (chunk->trailer == NULL)
+		copy_digest(run->digest, bytes, len);
 	if (run->import != 0)
 		send_chunk(run, chunk, bytes, len);
 	MemoryContextSwitchTo(old_context);
@@ -325,8 +332,6 @@ void
 import_give(ImportRun *run, Quorum__CopyChunk *chunk)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(run->chunk_context);
-	uint32		len;
-	char	   *bytes;
 
 	if (run->source == 0)
 	{
@@ -342,12 +347,17 @@ import_give(ImportRun *run, Quorum__CopyChunk *chunk)
 	{
 		chunk->trailer->keys = run->state.keys;
 		chunk->trailer->leases = run->state.leases;
-		chunk->trailer->digest.data = run->digest;
-		chunk->trailer->digest.len = sizeof(run->digest);
 	}
-	bytes = copy_pack(chunk, &len);
+	accept_chunk(run, chunk);
+	if (run->import != 0)
+	{
+		uint32		len;
+		char	   *bytes = copy_pack(chunk, &len);
+
+		send_chunk(run, chunk, bytes, len);
+	}
 	MemoryContextSwitchTo(old_context);
-	import_take(run, bytes, len);
+	MemoryContextReset(run->chunk_context);
 }
 
 /* Process the contents of a file of etcd; ERROR if it is damaged */

@@ -55,8 +55,8 @@ extern void import_check(ImportRun *run);
 extern void import_take(ImportRun *run, char *bytes, size_t len);
 
 /*
- * Number and pack a chunk, and process it as import_take() does.  The trailer
- * is filled in.
+ * Number a chunk, and process it as import_take() does.  The trailer is filled
+ * in.  It needs no digest, since these chunks were never stored.
  */
 extern void import_give(ImportRun *run, Quorum__CopyChunk *chunk);
 
