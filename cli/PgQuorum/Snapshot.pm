@@ -26,7 +26,7 @@ my $CHUNK_BYTES  = 128 * 1024;
 # A snapshot of release 0836451 begins with this, and always has a digest.
 my $FRAMED_MAGIC = "PGQSNAP\001";
 
-# The last step of an import takes longer than other calls may, with many keys.
+# With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
 my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
 
 # In the catalog of the first release, quorum.export() has no argument "format".
