@@ -289,7 +289,8 @@ enum raft_msg_type
  *	SNAP			term snap
  *	TIMEOUT_NOW		term
  *	PROP			n_entries entries; term is 0
- *	READ_INDEX		ctx(request number of the sender); term is 0
+ *	READ_INDEX		ctx(request number of the sender) echo(its term, or 0);
+ *					term is 0
  *	READ_INDEX_RESP	term index(read index) ctx
  *	TRANSFER		term target
  *	DIVERGED		term index log_term(of the sender's entry)

@@ -540,6 +540,7 @@ extern void raft_switch_conf(struct raft *r, const struct raft_changer *c);
 extern void raft_maybe_auto_leave(struct raft *r);
 
 /* read.c */
+extern enum raft_rc raft_handle_read(struct raft *r, const struct raft_msg *m);
 extern enum raft_rc raft_read_request(struct raft *r, raft_id from,
 									  uint64_t ctx);
 extern void raft_reads_advance(struct raft *r);

@@ -30,6 +30,10 @@
  * that the host's ctx need not be unique.  It gives up after an election
  * timeout.  Every raft_read() that was accepted is answered exactly once.
  *
+ * A forwarded read names the follower's term.  It was sent after the read had
+ * begun, so it says as much as the response to a heartbeat.  If the leader and
+ * this follower are a quorum, the leader answers without a round.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -172,6 +176,25 @@ raft_reads_advance(struct raft *r)
 	memmove(READS(r), READS(r) + n, r->reads.n * sizeof(READS(r)[0]));
 }
 
+static bool
+is_in_pair(const void *arg, raft_id id, uint64_t *value)
+{
+	const raft_id *pair = arg;
+
+	*value = id == pair[0] || id == pair[1];
+	return true;
+}
+
+/* Does this read from a follower, which names this term, confirm itself? */
+static bool
+confirms_itself(const struct raft *r, raft_id from, raft_term term)
+{
+	const raft_id pair[2] = {r->cfg.id, from};
+
+	return term == r->term && raft_committed_in_term(r) &&
+		raft_joint_vote(&r->conf, is_in_pair, pair) == RAFT_VOTE_WON;
+}
+
 /*
  * Accept a read on a leader that knows the commit index: answer it from the
  * lease, or add it to the next round.
@@ -246,6 +269,7 @@ forward(struct raft *r, uint64_t ctx)
 	m.type = RAFT_MSG_READ_INDEX;
 	m.to = r->leader;
 	m.ctx = f->wire_ctx;
+	m.echo = r->term;
 	raft_send(r, &m);
 }
 
@@ -278,6 +302,18 @@ raft_read_request(struct raft *r, raft_id from, uint64_t ctx)
 		POSTPONED(r)[r->postponed.n++] = read;
 	else
 		accept(r, &read);
+	return RAFT_OK;
+}
+
+/* Handle the read of a follower on the leader. */
+enum raft_rc
+raft_handle_read(struct raft *r, const struct raft_msg *m)
+{
+	const struct raft_pending_read read = {.ctx = m->ctx,.from = m->from};
+
+	if (!confirms_itself(r, m->from, m->echo))
+		return raft_read_request(r, m->from, m->ctx);
+	answer(r, &read, r->commit);
 	return RAFT_OK;
 }
 

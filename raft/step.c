@@ -120,7 +120,7 @@ step_leader(struct raft *r, const struct raft_msg *m)
 	switch (m->type)
 	{
 		case RAFT_MSG_READ_INDEX:
-			return raft_read_request(r, m->from, m->ctx);
+			return raft_handle_read(r, m);
 		case RAFT_MSG_TRANSFER:
 			return raft_transfer_request(r, m->target);
 		default:

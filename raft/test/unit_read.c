@@ -276,6 +276,48 @@ follower_asks_the_leader(void)
 	CHECK_EQ(host_status(net->h[0]).pending_reads, 0);
 }
 
+/* Does the leader answer at once when this member asks and names this term? */
+static bool
+answers_at_once(struct host *h, raft_id from, raft_term term)
+{
+	struct raft_msg m = {.type = RAFT_MSG_READ_INDEX,.from = from,.ctx = 5,
+	.echo = term};
+
+	host_clear(h);
+	(void) host_msg(h, &m);
+	return host_sent(h, RAFT_MSG_READ_INDEX_RESP, from) != NULL;
+}
+
+static void
+follower_of_this_term_confirms_its_own_read(void)
+{
+	struct host *h = reader(false);
+	raft_term	term;
+
+	host_elect(h);
+	term = host_status(h).term;
+	CHECK(!answers_at_once(h, 2, term));	/* nothing is committed yet */
+	(void) host_ack(h, 2, 2);
+	CHECK(answers_at_once(h, 3, term));
+	CHECK_EQ(host_sent(h, RAFT_MSG_READ_INDEX_RESP, 3)->index, 2);
+	CHECK_EQ(host_count(h, RAFT_MSG_HEARTBEAT, 0), 0);
+	CHECK(!answers_at_once(h, 3, 0));
+	CHECK(!answers_at_once(h, 3, term + 1));
+	CHECK(!answers_at_once(h, 4, term));	/* not a voter */
+}
+
+static void
+two_of_four_voters_confirm_no_read(void)
+{
+	struct host *h = host_new(1, 4);
+
+	host_elect(h);
+	(void) host_ack(h, 2, 2);
+	(void) host_ack(h, 3, 2);
+	CHECK(!answers_at_once(h, 2, host_status(h).term));
+	CHECK_EQ(host_count(h, RAFT_MSG_HEARTBEAT, 0), 3);
+}
+
 static void
 unanswered_read_of_a_follower_is_given_up(void)
 {
@@ -286,6 +328,7 @@ unanswered_read_of_a_follower_is_given_up(void)
 	CHECK_EQ(raft_read(h->r, 8), RAFT_OK);
 	host_pump(h);
 	CHECK(host_sent(h, RAFT_MSG_READ_INDEX, 2) != NULL);
+	CHECK_EQ(host_sent(h, RAFT_MSG_READ_INDEX, 2)->echo, 2);
 	for (i = 0; i < 9; i++)
 	{
 		host_tick(h, 1);
@@ -485,6 +528,10 @@ const struct unit_test unit_read[] = {
 	{"read/deposed_leader_fails_its_reads", deposed_leader_fails_its_reads},
 	{"read/reads_are_bounded", reads_are_bounded},
 	{"read/follower_asks_the_leader", follower_asks_the_leader},
+	{"read/follower_of_this_term_confirms_its_own_read",
+		follower_of_this_term_confirms_its_own_read},
+	{"read/two_of_four_voters_confirm_no_read",
+		two_of_four_voters_confirm_no_read},
 	{"read/unanswered_read_of_a_follower_is_given_up",
 		unanswered_read_of_a_follower_is_given_up},
 	{"read/follower_fails_reads_when_the_leader_changes",

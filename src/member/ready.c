@@ -242,6 +242,7 @@ ready_release_held(void)
 static void
 send_messages(const struct raft_ready *rd)
 {
+	bool		reader_waits = false;
 	size_t		i;
 
 	for (i = 0; i < rd->n_msgs; i++)
@@ -276,7 +277,7 @@ send_messages(const struct raft_ready *rd)
 			continue;
 		}
 		if (msg->type == RAFT_MSG_READ_INDEX_RESP)
-			ready_release_held();	/* the reader waits for that commit index */
+			reader_waits = true;	/* for the commit index too */
 		if (msg->type == RAFT_MSG_APP)
 		{
 			if (hold_commit_news(peer, msg))
@@ -297,6 +298,8 @@ send_messages(const struct raft_ready *rd)
 		}
 		peers_queue_message(peer, out);
 	}
+	if (reader_waits)
+		ready_release_held();
 }
 
 /* ---------- state changes ---------- */
