@@ -421,6 +421,9 @@ network_is_stalled(Outgoing *out)
 	socklen_t	size = sizeof(info);
 	ClockTime	now = clock_now();
 
+	/* spare each message the system call */
+	if (!clock_exceeds(out->acked_at, now, POLL_MS))
+		return false;
 	if (getsockopt(out->socket.fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
 	{
 		if (info.tcpi_lost == 0 || info.tcpi_bytes_acked != out->acked)

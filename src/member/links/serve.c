@@ -251,24 +251,37 @@ check_stream(void)
  * Returns whether one of them has happened.
  */
 static bool
-wait_for(pgsocket socket, int events, uint32 wait_event)
+wait_for_worker(pgsocket socket, int events)
 {
-	int			wanted = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | events |
-		(ShutdownRequestPending ? WL_TIMEOUT : 0);
-	int			rc = WaitLatchOrSocket(MyLatch, wanted, socket, POLL_MS,
-									   wait_event);
+	static uint32 wait_event = 0;
+	int			rc;
 
+	rc = WaitLatchOrSocket(MyLatch,
+						   WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | events |
+						   (ShutdownRequestPending ? WL_TIMEOUT : 0),
+						   socket, POLL_MS,
+						   pgq_wait_event(&wait_event, "QuorumPeerStream"));
 	ResetLatch(MyLatch);
 	return (rc & events) != 0;
 }
 
-static bool
-wait_for_worker(pgsocket socket, int events)
+static void
+wait_for_client(void)
 {
 	static uint32 wait_event = 0;
+	WaitEvent	event;
 
-	return wait_for(socket, events,
-					pgq_wait_event(&wait_event, "QuorumPeerStream"));
+	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_READABLE,
+					NULL);
+	if (WaitEventSetWait(FeBeWaitSet,
+						 ShutdownRequestPending ? POLL_MS : RECHECK_MS,
+						 &event, 1,
+						 pgq_wait_event(&wait_event, "QuorumPeerRead")) == 0)
+		return;
+	if (event.events & WL_POSTMASTER_DEATH)
+		proc_exit(1);
+	if (event.events & WL_LATCH_SET)
+		ResetLatch(MyLatch);
 }
 
 static void
@@ -327,8 +340,6 @@ hand_over(int descriptor, bool with_key)
 static size_t
 read_client(char *bytes)
 {
-	static uint32 wait_event = 0;
-
 	for (;;)
 	{
 		ssize_t		n;
@@ -338,8 +349,7 @@ read_client(char *bytes)
 		n = secure_read(MyProcPort, bytes, RELAY_BYTES);
 		if (n >= 0 || (errno != EAGAIN && errno != EINTR))
 			return Max(n, 0);
-		(void) wait_for(MyProcPort->sock, WL_SOCKET_READABLE,
-						pgq_wait_event(&wait_event, "QuorumPeerRead"));
+		wait_for_client();
 	}
 }
 

@@ -113,10 +113,7 @@
 #define LINK_PAUSE_MAX_MS		2000
 #define LINK_PAUSE_REFUSED_MS	LINK_TIMEOUT_MS
 
-/*
- * Each step of connecting may take so long, and so may a receiver's wait for
- * room.  Thus a receiver that is alive says why before the sender gives up.
- */
+/* Each step of connecting may take so long; a blocked link twice as long */
 #define LINK_TIMEOUT_MS			5000
 #define LINK_BLOCKED_MS			(2 * LINK_TIMEOUT_MS)
 
