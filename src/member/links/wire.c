@@ -20,6 +20,8 @@
  */
 #include "postgres.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <openssl/ssl.h>
@@ -41,6 +43,9 @@
 /* The most that one system call reads for OpenSSL */
 #define INPUT_BYTES				((size_t) 128 * 1024)
 
+/* See delay_acks() */
+#define READS_PER_DELAY			16
+
 /* An output buffer that has grown beyond this is freed when it is empty */
 #define OUTPUT_KEEP_BYTES		(1024 * 1024)
 
@@ -50,6 +55,7 @@ struct Wire
 	WireState	state;
 	const char *problem;
 	size_t		may_read;		/* from the socket, until the next poll */
+	uint32		reads;
 	SSL		   *ssl;			/* NULL: the bytes are plain */
 	SSL_SESSION *key;			/* during the handshake */
 	StringInfoData output;		/* sent up to its cursor */
@@ -85,6 +91,23 @@ wire_derive_key(void *session, WireKey *key)
 
 /* ---------- the socket ---------- */
 
+/*
+ * Linux acknowledges each small message at once if no data flows back, and only
+ * every second one otherwise.  Ask for the latter.  That lapses when the link
+ * is idle, so it is repeated.  It has no effect on other sockets than TCP's.
+ */
+static void
+delay_acks(Wire *wire)
+{
+#ifdef TCP_QUICKACK
+	int			off = 0;
+
+	if (++wire->reads % READS_PER_DELAY == 0)
+		(void) setsockopt(wire->fd, IPPROTO_TCP, TCP_QUICKACK, &off,
+						  sizeof(off));
+#endif
+}
+
 static size_t
 read_socket(Wire *wire, char *bytes, size_t size)
 {
@@ -92,6 +115,7 @@ read_socket(Wire *wire, char *bytes, size_t size)
 
 	if (wire->may_read == 0)
 		return 0;
+	delay_acks(wire);
 	n = recv(wire->fd, bytes, size, MSG_DONTWAIT);
 	if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
 		wire->state = WIRE_CLOSED;
