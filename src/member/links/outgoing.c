@@ -37,6 +37,7 @@
 #include "member/links/connection.h"
 #include "member/links/network.h"
 #include "member/links/peer_head.h"
+#include "member/links/peers.h"
 #include "member/links/sockets.h"
 #include "member/links/wire.h"
 #include "member/shared/timeouts.h"
@@ -68,8 +69,7 @@ struct Outgoing
 	Dial	   *dial;			/* while dialing */
 	PGconn	   *conn;			/* after that */
 	Wire	   *wire;			/* NULL: libpq sends the messages */
-	char	   *member;
-	bool		may_switch;
+	struct FailedSwitches *failed;
 	WatchedSocket socket;
 	bool		withheld;		/* see PeerConnection */
 	ClockTime	since;			/* start of this step; if it is up: when the
@@ -81,35 +81,38 @@ struct Outgoing
 };
 
 /*
- * The name of the member for each handshake that has failed.  A firewall may
- * not tolerate a second one on a connection, so the next attempt does without.
+ * The handshakes with a member that have failed in a row.  A firewall may not
+ * tolerate a second one on a connection, so an attempt does without if there
+ * are more than a restart of the member can cause.
  */
-static List *failed_switches = NIL;
+#define FAILED_SWITCHES_MAX		LINK_COUNT
 
-static void
-note_failed_switch(const char *member)
+typedef struct FailedSwitches
 {
-	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+	int			count;
+	char		member[FLEXIBLE_ARRAY_MEMBER];
+} FailedSwitches;
 
-	failed_switches = lappend(failed_switches, pstrdup(member));
-	MemoryContextSwitchTo(old);
-}
-
-static bool
-take_failed_switch(const char *member)
+static FailedSwitches *
+failed_switches(const char *member)
 {
+	static List *all = NIL;
+	FailedSwitches *failed;
+	MemoryContext old;
 	ListCell   *lc;
 
-	foreach(lc, failed_switches)
+	foreach(lc, all)
 	{
-		if (strcmp(lfirst(lc), member) == 0)
-		{
-			pfree(lfirst(lc));
-			failed_switches = list_delete_cell(failed_switches, lc);
-			return true;
-		}
+		failed = lfirst(lc);
+		if (strcmp(failed->member, member) == 0)
+			return failed;
 	}
-	return false;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	failed = palloc0(sizeof(FailedSwitches) + strlen(member) + 1);
+	memcpy(failed->member, member, strlen(member));
+	all = lappend(all, failed);
+	MemoryContextSwitchTo(old);
+	return failed;
 }
 
 static char *
@@ -221,8 +224,7 @@ network_open(const char *member, const char *conninfo)
 	PeerConnection params;
 
 	out->context = context;
-	out->member = pstrdup(member);
-	out->may_switch = !take_failed_switch(member);
+	out->failed = failed_switches(member);
 	if (peers_connection(member, conninfo, &params))
 	{
 		out->dial = dial_start(params.keywords, params.values, false,
@@ -313,10 +315,16 @@ take_offer(Outgoing *out)
 	const char *offer = PQparameterStatus(out->conn, WIRE_OFFER);
 	WireKey		key;
 
-	if (offer == NULL || !out->may_switch ||
+	if (offer == NULL ||
 		!wire_derive_key(PQsslStruct(out->conn, "OpenSSL"), &key) ||
 		strcmp(offer, key.name) != 0)
 		come_up(out);
+	else if (out->failed->count > FAILED_SWITCHES_MAX)
+	{
+		/* the next attempt tries again */
+		out->failed->count--;
+		come_up(out);
+	}
 	else if (worked(out, PQputCopyEnd(out->conn, WIRE_SWITCH) == 1 &&
 					PQflush(out->conn) == 0))
 	{
@@ -336,10 +344,13 @@ go_on_switching(Outgoing *out)
 	out->socket.happened &= ~WL_SOCKET_READABLE;
 	wire_poll(out->wire, PEER_MESSAGE_MAX);
 	if (wire_state(out->wire) == WIRE_OPEN)
+	{
+		out->failed->count = 0;
 		come_up(out);
+	}
 	else if (wire_state(out->wire) != WIRE_OPENING)
 	{
-		note_failed_switch(out->member);
+		out->failed->count++;
 		fail(out, "", psprintf("TLS handshake between the raft workers failed: %s",
 							   wire_problem(out->wire)));
 	}
