@@ -135,6 +135,10 @@ process_utility(UTILITY_PARAMETERS)
 			pstmt = set_command_respell(pstmt);
 			next_utility(UTILITY_ARGUMENTS);
 			break;
+		case T_ListenStmt:
+			notify_listen(((ListenStmt *) pstmt->utilityStmt)->conditionname);
+			next_utility(UTILITY_ARGUMENTS);
+			break;
 		case T_UnlistenStmt:
 			run_unlisten(UTILITY_ARGUMENTS);
 			break;
@@ -146,7 +150,6 @@ process_utility(UTILITY_PARAMETERS)
 		case T_DeallocateStmt:
 		case T_ExecuteStmt:
 		case T_FetchStmt:
-		case T_ListenStmt:
 		case T_NotifyStmt:
 		case T_TransactionStmt:
 		case T_VariableShowStmt:

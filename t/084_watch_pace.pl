@@ -23,7 +23,7 @@ my $node = $cluster->node(1);
 my $notifier = $cluster->worker_pid(1, 'pg_quorum notifier');
 
 sub put_pages { return $cluster->sql(1, "SELECT quorum.put('k/' || n, repeat('v', 7000)) FROM generate_series(1, $_[0]) n") }
-sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifier no longer waits/g) }
+sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifier goes on without/g) }
 
 # PostgreSQL wakes a listener of another database only when it is four pages behind.
 $cluster->sql(1, 'CREATE DATABASE other');
@@ -60,7 +60,24 @@ for my $slow (
 	$cluster->close_session($session);
 	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
 }
-cmp_ok(times_not_waited(), '>', 0, 'the log tells when the notifier stops waiting');
+
+# The notifier knows who listens, and who has read.  The others have all read when an event is put.
+$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+my @sessions = map {
+	my $session = $cluster->session(1);
+	$cluster->send_to($session, "$_;\nBEGIN;\nSELECT 'begun';");
+	$cluster->hear($session, qr/begun/);
+	$session;
+} 'LISTEN a; LISTEN b; UNLISTEN a', "SELECT quorum.watch('x')", 'LISTEN a; LISTEN a; UNLISTEN a',
+  "SELECT quorum.unwatch(channel) FROM quorum.watch('x')", "LISTEN a;\nDISCARD ALL";
+put_pages(EVENTS);
+$watchers->settles_at(EVENTS, $_) for 0 .. SESSIONS - 1;
+my $offset = -s $node->logfile;
+put_pages(1);
+$watchers->settles_at(EVENTS + 1);
+like(slurp_file($node->logfile, $offset), qr/notifier goes on without 2 of 6 listeners/, 'only those in a transaction are behind');
+$watchers->finish;
+$cluster->close_session($_) for @sessions;
 
 $cluster->stop;
 done_testing();

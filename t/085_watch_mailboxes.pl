@@ -21,7 +21,7 @@ my $cluster = QuorumCluster->new('mailboxes', members => 1)->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
 
-sub sql { return $cluster->sql(1, $_[0]) }
+sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sub notifier { return $cluster->worker_pid(1, 'pg_quorum notifier') }
 
 my $watchers = Watchers->new($conninfo, SESSIONS, "CALL quorum.watch_stream('s/%d/', prefix => true, prev_value => true)");

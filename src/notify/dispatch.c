@@ -248,6 +248,7 @@ dispatch_before_sleep(long timeout_ms)
 	if (hub_watch_count(dispatcher.hub) == 0)
 		return has_work() ? 0 : timeout_ms;
 	member_listen(LISTENER_NOTIFIER);
-	look_ms = has_work() ? 0 : clock_ms_between(clock_now(), dispatcher.look_at);
+	look_ms = has_work() ? 0 :
+		clock_ms_between(clock_now(), dispatcher.look_at);
 	return timeout_ms < 0 ? look_ms : Min(timeout_ms, look_ms);
 }

@@ -40,7 +40,7 @@ typedef struct Mailbox
 {
 	LWLock		lock;
 	pg_atomic_uint32 serial;	/* counts openings and closings; odd: open */
-	pg_atomic_uint32 news;		/* 1: payloads, or closed; the backend's futex */
+	pg_atomic_uint32 news;		/* 1: payloads, or closed; a futex */
 	Oid			role;
 	WatchCursor cursor;
 	char	   *bytes;			/* key, end, payloads */

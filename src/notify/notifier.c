@@ -48,6 +48,7 @@
 #include "clock.h"
 #include "member/member.h"
 #include "notify/dispatch.h"
+#include "notify/listeners.h"
 #include "notify/named.h"
 #include "notify/notify.h"
 #include "notify/pace.h"
@@ -71,9 +72,6 @@
 
 /* A revision with more notifications is sent in several transactions */
 #define WHOLE_BYTES				(8 * 1024 * 1024)
-
-/* What a notification takes in the queue beside its payload, roughly */
-#define NOTIFICATION_BYTES		64
 
 /* The notifier's copy of the slot with the same number */
 typedef struct LocalWatch
@@ -105,6 +103,7 @@ typedef struct Notifier
 	LocalWatch *watches;
 	int			nslots;			/* no watch from here on is used */
 	List	   *outbox;			/* of Notification, in this transaction */
+	Size		queued;			/* their size in PostgreSQL's queue */
 
 	Oid			store;			/* relation of the store */
 	int64		published;		/* the member's revision at the last look */
@@ -205,7 +204,7 @@ static void
 encode_event(HubEvent *to, const Mvccpb__Event *event, bool prev_kv)
 {
 	to->data = payload_event(event, prev_kv, NOTIFY_MAX_PAYLOAD);
-	to->len = strlen(to->data) + NOTIFICATION_BYTES;
+	to->len = pace_queue_bytes(strlen(to->data));
 }
 
 static void
@@ -478,9 +477,10 @@ queue_batch(void)
 	ListCell   *lc;
 
 	notifier.outbox = NIL;
+	notifier.queued = 0;
 	if (!open_source())
 		return false;
-	notifier.config.batch_told = pace_batch_bytes(&notifier.pace);
+	notifier.config.batch_told = notifier.pace.batch_bytes;
 	hub_turn(notifier.hub);
 	close_source();
 
@@ -501,7 +501,10 @@ queue_batch(void)
 		Notification *notification = lfirst(lc);
 
 		Async_Notify(notification->watch->channel, notification->payload);
+		notifier.queued += pace_queue_bytes(strlen(notification->payload));
 	}
+	if (notifier.outbox != NIL)
+		listeners_note_batch();
 	return true;
 }
 
@@ -554,7 +557,7 @@ send_batch(void)
 		registry_lock(LW_EXCLUSIVE);
 		publish_watches();
 		registry_unlock();
-		pace_done(&notifier.pace, start, notifier.outbox != NIL,
+		pace_done(&notifier.pace, start, notifier.queued,
 				  hub_has_work(notifier.hub), setting_notify_interval,
 				  hub_watch_count(notifier.hub));
 	}
@@ -663,7 +666,6 @@ notifier_start(void)
 	notifier.config.whole_memory = (Size) 2 * WHOLE_BYTES;
 	notifier.config.whole_told = WHOLE_BYTES;
 	reset_watches();
-	pace_init(&notifier.pace);
 	if (!proxy_is_on())
 		dispatch_start();
 

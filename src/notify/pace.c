@@ -7,31 +7,24 @@
  * at intervals of at least pg_quorum.notify_interval.  With few listeners,
  * nothing else matters.
  *
- * With many listeners, reading the notifications takes most of the time:
+ * With many listeners, reading the notifications takes most of the time.  Every
+ * listener is woken for every batch, so the interval grows with the number of
+ * watches.  And every listener reads every page of PostgreSQL's notification
+ * queue, which has only a few page buffers (8 up to PostgreSQL 16).  As long as
+ * all unread pages fit into these buffers, a thousand listeners read them in
+ * some tens of milliseconds.  Beyond that, they evict each other's pages,
+ * and can take seconds.
  *
- * - Every listener is woken for every batch.  So the interval grows with the
- *   number of watches.
- * - Every listener reads every page of PostgreSQL's notification queue, which
- *   has only a few page buffers (8 up to PostgreSQL 16).  As long as all
- *   unread pages fit into these buffers, a thousand listeners read a batch in
- *   some tens of milliseconds.  Beyond that, they evict each other's pages,
- *   and a batch takes seconds, during which the next, larger batch
- *   accumulates.  So a batch waits until nearly everything before it has been
- *   read.  The distance between the queue's tail and head shows this.  A batch
- *   is also no larger than the buffers, unless there are few sessions and the
- *   previous batch had been read before this one was due.
+ * So the unread pages have a limit, the window, and a batch takes only what is
+ * free of it.  The distance between the queue's tail and head shows what is
+ * unread.
  *
- * A listener that is inside a transaction does not read, and the queue's tail
- * stays where that listener is.  It must not delay the others.  So the wait
- * has a limit.  After it, batches are sent without regard to the tail, until
- * it moves again.  They have the smallest size, and their interval is long
- * enough to wake every session of the database.  The interval does not depend
- * on an earlier measurement, because a wrong one could not be corrected
- * meanwhile.
- *
- * The tail also stands still while listeners evict each other's pages.  More
- * batches would keep them doing so.  These listeners wait for the locks of the
- * buffers, and that tells the two cases apart.
+ * A listener that is inside a transaction does not read, and the tail stays
+ * where that listener is.  It must not delay the others.  So the wait for the
+ * tail has a limit: the time in which the listeners that are still behind would
+ * read the last batch even if they evicted each other's pages.  That is short
+ * when only a few are left.  And whatever holds them up, batches never come
+ * faster than they can be read in the worst case, so every backlog ends.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -42,42 +35,36 @@
  */
 #include "postgres.h"
 
+#include "commands/async.h"
 #include "miscadmin.h"
-#include "storage/proc.h"
-#include "storage/procarray.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
-#include "utils/wait_event.h"
 
 #include "clock.h"
+#include "notify/listeners.h"
 #include "notify/pace.h"
 
 /*
- * Range of the batch size.  The smallest batch fits into the queue's buffers.
+ * Buffers that the window leaves free: for the page on which the first unread
+ * notification begins, and for the event that takes a batch beyond its size
  */
-#define MIN_BATCH_BYTES			(6 * BLCKSZ)
-#define MAX_BATCH_BYTES			(1024 * 1024)
-
-/* Limit for a larger batch, multiplied by the sessions that may read it */
-#define MAX_READ_BYTES			(16 * MAX_BATCH_BYTES)
+#define SPARE_BUFFERS			2
 
 /*
- * If a batch is unread after this time, some listener is considered stuck.
- * The time grows with the number of sessions, since any of them may listen.
+ * Few listeners get through pages that do not fit into the buffers quickly
+ * enough.  Their window is this many pages for all together, and has a limit.
  */
-#define MIN_STUCK_MS			100
-#define MAX_STUCK_MS			500
-#define STUCK_MS_PER_SESSION	2
+#define SHARED_PAGES			2048
+#define MAX_WINDOW_PAGES		128
 
-/* Longest wait for listeners that compete for the queue */
-#define MAX_CONTENDED_MS		2000
+/* What a notification takes in the queue beside its payload, roughly */
+#define NOTIFICATION_BYTES		64
 
 /*
- * A batch counts as read if at most this many pages are unread.  PostgreSQL
- * does not wake a listener of another database for so few (QUEUE_CLEANUP_DELAY
- * in async.c).
+ * Time for one listener to read one page that is not in a buffer.  With a
+ * thousand listeners on two busy cores it takes about a third of this.
  */
-#define READ_PAGES				3
+#define EVICTED_PAGE_US			400
 
 /* Time to wake one listener, and the longest interval that results from it */
 #define WAKE_US					100
@@ -94,13 +81,15 @@
 #define QUEUE_USAGE_LIMIT		0.75
 
 /*
- * pace_init() -- see pace.h.
+ * pace_queue_bytes() -- see pace.h.
+ *
+ * A notification does not continue on the next page, so it also takes its
+ * share of the rest of its page.
  */
-void
-pace_init(Pace *pace)
+Size
+pace_queue_bytes(Size payload_len)
 {
-	memset(pace, 0, sizeof(*pace));
-	pace->batch_bytes = MIN_BATCH_BYTES;
+	return BLCKSZ / Max(BLCKSZ / (payload_len + NOTIFICATION_BYTES), 1);
 }
 
 /*
@@ -141,39 +130,6 @@ pace_queue_full(void)
 	return queue_usage() > QUEUE_USAGE_LIMIT;
 }
 
-/*
- * Does a session wait for a buffer of the queue?  The locks differ between
- * versions of PostgreSQL, but their names do not.
- */
-static bool
-queue_is_contended(void)
-{
-	int			i;
-
-	for (i = 0; i < MaxBackends; i++)
-	{
-		uint32		event = *(volatile uint32 *)
-			&GetPGProcByNumber(i)->wait_event_info;
-		const char *name;
-
-		if (event < PG_WAIT_LWLOCK ||
-			event >= PG_WAIT_LWLOCK + LWTRANCHE_FIRST_USER_DEFINED)
-			continue;
-		name = pgstat_get_wait_event(event);
-		if (strcmp(name, "NotifySLRU") == 0 ||
-			strcmp(name, "NotifyBuffer") == 0)
-			return true;
-	}
-	return false;
-}
-
-/* PostgreSQL does not tell how many sessions listen, so all count */
-static long
-count_sessions(void)
-{
-	return Max(CountDBBackends(MyDatabaseId), 1);
-}
-
 /* The time that this many listeners get to wake up and read a batch */
 static long
 rest_ms(long listeners)
@@ -181,44 +137,15 @@ rest_ms(long listeners)
 	return Min(listeners * WAKE_US / 1000, MAX_REST_MS);
 }
 
-/*
- * All listeners have read the last batch.  If the next batch had to wait for
- * that, make batches smaller, otherwise larger.
- */
-static void
-note_read(Pace *pace)
-{
-	pace->stuck = false;
-	pace->unread = false;
-	if (pace->waited)
-		pace->batch_bytes = Max(pace->batch_bytes / 2, MIN_BATCH_BYTES);
-	else
-		pace->batch_bytes = Min(pace->batch_bytes * 2, MAX_BATCH_BYTES);
-}
-
-/*
- * Some listener has not read the last batch after elapsed_ms.  Returns the time
- * to wait in ms; 0 if the next batch may be sent nevertheless.
- */
+/* The unread pages that fit into the buffers of the queue */
 static long
-wait_for_listeners(Pace *pace, long elapsed_ms)
+buffered_pages(void)
 {
-	long		sessions = count_sessions();
-	long		limit_ms = pace->stuck ? rest_ms(sessions) :
-		Min(MIN_STUCK_MS + sessions * STUCK_MS_PER_SESSION, MAX_STUCK_MS);
-
-	if (elapsed_ms < limit_ms ||
-		(elapsed_ms < MAX_CONTENDED_MS && queue_is_contended()))
-	{
-		pace->waited = true;
-		return Max(elapsed_ms / 8, 1);
-	}
-	if (!pace->stuck)
-		elog(DEBUG1, "notifier no longer waits for the slowest listener");
-	pace->stuck = true;
-	pace->unread = false;
-	pace->batch_bytes = MIN_BATCH_BYTES;
-	return 0;
+#if PG_VERSION_NUM >= 170000
+	return Min(notify_buffers - SPARE_BUFFERS, MAX_WINDOW_PAGES);
+#else
+	return NUM_NOTIFY_BUFFERS - SPARE_BUFFERS;
+#endif
 }
 
 /*
@@ -231,41 +158,51 @@ pace_wait_ms(Pace *pace)
 {
 	ClockTime	now = clock_now();
 	long		left_ms = clock_ms_between(now, pace->next);
+	long		elapsed_ms = clock_ms_between(pace->sent_at, now);
+	ListenerCount listeners;
+	long		window;
+	int64		room;
 
 	if (left_ms > 0)
 		return left_ms;
-	if (!pace->unread)
+	listeners = listeners_count();
+	window = Max(Min(SHARED_PAGES / Max(listeners.all, 1), MAX_WINDOW_PAGES),
+				 buffered_pages());
+	room = window - queue_pages();
+
+	/*
+	 * Half the window is at least 3 pages.  So many may stay unread, because
+	 * PostgreSQL does not wake a listener of another database for them
+	 * (QUEUE_CLEANUP_DELAY in async.c).
+	 */
+	if (room >= window / 2)
+	{
+		pace->batch_bytes = room * BLCKSZ;
 		return 0;
-	if (queue_pages() > READ_PAGES)
-		return wait_for_listeners(pace, clock_ms_between(pace->sent_at, now));
-	note_read(pace);
+	}
+
+	left_ms = listeners.behind * pace->sent_pages * EVICTED_PAGE_US / 1000 -
+		elapsed_ms;
+	if (left_ms > 0)
+		return Max(Min(left_ms, elapsed_ms) / 8, 1);
+	elog(DEBUG1, "notifier goes on without %ld of %ld listeners",
+		 listeners.behind, listeners.all);
+	pace->batch_bytes = buffered_pages() * BLCKSZ;
 	return 0;
-}
-
-/*
- * pace_batch_bytes() -- see pace.h.
- */
-Size
-pace_batch_bytes(const Pace *pace)
-{
-	Size		limit = Max(MAX_READ_BYTES / count_sessions(), MIN_BATCH_BYTES);
-
-	return Min(pace->batch_bytes, limit);
 }
 
 /*
  * pace_done() -- see pace.h.
  */
 void
-pace_done(Pace *pace, ClockTime start, bool sent, bool more, int interval_ms,
+pace_done(Pace *pace, ClockTime start, Size sent, bool more, int interval_ms,
 		  long watches)
 {
 	pace->retry_ms = 0;
-	if (sent)
+	if (sent > 0)
 	{
 		pace->sent_at = clock_now();
-		pace->unread = true;
-		pace->waited = false;
+		pace->sent_pages = (long) ((sent + BLCKSZ - 1) / BLCKSZ);
 		if (!more)
 			interval_ms = Max(interval_ms, rest_ms(watches));
 	}

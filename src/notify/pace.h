@@ -17,35 +17,29 @@
 
 #include "clock.h"
 
+/* All zero at first */
 typedef struct Pace
 {
-	Size		batch_bytes;	/* what listeners have kept up with */
+	Size		batch_bytes;	/* size limit of a batch that may be sent now */
 	ClockTime	next;			/* earliest time of the next batch */
-
-	/* the last batch sent */
-	ClockTime	sent_at;
-	bool		unread;			/* some listener may not have read it */
-	bool		waited;			/* the next batch was due, but had to wait */
-	bool		stuck;			/* some listener does not read at all */
+	ClockTime	sent_at;		/* of the last batch with notifications */
+	long		sent_pages;		/* its size in the queue */
 
 	/* failures */
 	int			retry_ms;		/* delay after the last failure; 0: none */
 } Pace;
 
-/* Initialize */
-extern void pace_init(Pace *pace);
+/* What a notification counts in the size of a batch */
+extern Size pace_queue_bytes(Size payload_len);
 
-/* Milliseconds until a batch may be sent; 0: now */
+/* Milliseconds until a batch may be sent; with 0, batch_bytes has been set */
 extern long pace_wait_ms(Pace *pace);
 
-/* The size limit of a batch that is sent now */
-extern Size pace_batch_bytes(const Pace *pace);
-
 /*
- * An iteration that began at `start` has ended.  sent: it sent notifications;
- * more: there are events left; watches: the number of watches.
+ * An iteration that began at `start` has ended.  sent: the size of its
+ * notifications; more: there are events left; watches: the number of watches.
  */
-extern void pace_done(Pace *pace, ClockTime start, bool sent, bool more,
+extern void pace_done(Pace *pace, ClockTime start, Size sent, bool more,
 					  int interval_ms, long watches);
 
 /* A batch failed and will be sent again after a delay */

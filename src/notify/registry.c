@@ -21,6 +21,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "notify/listeners.h"
 #include "notify/mailbox.h"
 #include "notify/notify.h"
 #include "notify/registry.h"
@@ -38,15 +39,16 @@ registry_size(void)
 					mul_size(setting_max_watches, sizeof(SharedWatch)));
 }
 
-/* notify_shmem_size() -- size of the registry and the mailboxes, in bytes. */
+/* notify_shmem_size() -- shared memory of this folder, in bytes. */
 Size
 notify_shmem_size(void)
 {
-	return add_size(registry_size(), mailbox_shmem_size());
+	return add_size(registry_size(),
+					add_size(listeners_shmem_size(), mailbox_shmem_size()));
 }
 
 /*
- * notify_shmem_init() -- create both, or attach to them.
+ * notify_shmem_init() -- create it, or attach to it.
  *
  * Called from the shared memory startup hook with AddinShmemInitLock held.
  * Only the fields before the slots are initialized.  New shared memory is
@@ -58,6 +60,7 @@ notify_shmem_init(void)
 {
 	bool		found;
 
+	listeners_shmem_init();
 	mailbox_shmem_init();
 	watch_registry = ShmemInitStruct("pg_quorum watches", registry_size(),
 									 &found);

@@ -44,6 +44,7 @@
 #include "clock.h"
 #include "member/member.h"
 #include "notify/arguments.h"
+#include "notify/listeners.h"
 #include "notify/named.h"
 #include "notify/notify.h"
 #include "notify/relay.h"
@@ -573,6 +574,7 @@ notify_unlisten(const char *channel)
 {
 	ListCell   *lc;
 
+	listeners_remove(channel);
 	foreach(lc, session_watches)
 	{
 		SessionWatch *own = lfirst(lc);
@@ -643,6 +645,7 @@ quorum_watch(PG_FUNCTION_ARGS)
 											 &store);
 	channel = random_channel();
 	Async_Listen(channel);
+	notify_listen(channel);
 	session_add_watch(&spec, channel, false, store);
 	session_after_call();
 
@@ -666,5 +669,6 @@ quorum_unwatch(PG_FUNCTION_ARGS)
 	if (!session_drop_watch(channel))
 		PG_RETURN_BOOL(false);
 	Async_Unlisten(channel);
+	listeners_remove(channel);
 	PG_RETURN_BOOL(true);
 }
