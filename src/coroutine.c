@@ -14,6 +14,10 @@
  *
  *-------------------------------------------------------------------------
  */
+
+/* its siglongjmp() refuses to go to another stack */
+#undef _FORTIFY_SOURCE
+
 #include "postgres.h"
 
 #include <sys/mman.h>
@@ -37,6 +41,8 @@
 typedef struct Stack
 {
 	ucontext_t	registers;
+	sigjmp_buf	left_at;
+	bool		was_left;
 	const void *bottom;
 	size_t		size;
 } Stack;
@@ -53,6 +59,21 @@ struct Coroutine
 
 /* makecontext() cannot pass a pointer */
 static Coroutine *starting;
+
+#ifndef __SANITIZE_ADDRESS__
+/* swapcontext() would make a system call each time, for the signal mask */
+static pg_noinline void
+jump(Stack *from, Stack *to)
+{
+	from->was_left = true;
+	if (sigsetjmp(from->left_at, 0) != 0)
+		return;
+	if (to->was_left)
+		siglongjmp(to->left_at, 1);
+	(void) setcontext(&to->registers);
+	elog(FATAL, "could not switch stacks: %m");
+}
+#endif
 
 static void
 switch_stacks(Stack *from, Stack *to)
@@ -76,8 +97,7 @@ switch_stacks(Stack *from, Stack *to)
 	}
 	__sanitizer_finish_switch_fiber(frames, &to->bottom, &to->size);
 #else
-	if (swapcontext(&from->registers, &to->registers) != 0)
-		elog(FATAL, "could not switch stacks: %m");
+	jump(from, to);
 #endif
 	restore_stack_base(base);
 	MemoryContextSwitchTo(memory);
