@@ -280,7 +280,7 @@ report_lost(const Contender *place)
 static void
 report_timeout(const Contender *place, const char *what)
 {
-	Mvccpb__KeyValue *first = queue_first(place->prefix);
+	Mvccpb__KeyValue *first = queue_first(place->prefix, true);
 
 	ereport(ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),

@@ -98,7 +98,7 @@ proclaim_form(FunctionCallInfo fcinfo, SqlForm value_form)
 		report_not_leader();
 	place.token = queue_known_token(place.key);
 	key_txn_put(&txn, place.key, place.token, value, place.lease);
-	if (place.token == 0 || !queue_admits(prefix, place.token, 1, 1) ||
+	if (place.token == 0 || !queue_is_first(prefix, place.token) ||
 		!sql_execute(&txn.command)->txn->succeeded)
 		report_not_leader();
 	PG_RETURN_INT64(place.token);
@@ -119,10 +119,8 @@ static Datum
 leader_form(FunctionCallInfo fcinfo, SqlForm form)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
-	Mvccpb__KeyValue *kv;
+	Mvccpb__KeyValue *kv = queue_first(prefix, false);
 
-	sql_end_read(sql_begin_read(false));
-	kv = queue_first(prefix);
 	if (kv == NULL)
 		PG_RETURN_NULL();
 	return sql_kv_datum(fcinfo, kv, form);

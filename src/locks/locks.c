@@ -115,7 +115,8 @@ PROXY_FUNCTION(static, check_token)
 	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
 	int64		permits = 1;
 	int64		token;
-	Mvccpb__KeyValue *kv;
+	QueueScan	scan;
+	Mvccpb__KeyValue *kv = &scan.seen.own;
 
 	sql_require_argument(fcinfo, 1, "token");
 	token = PG_GETARG_INT64(1);
@@ -124,17 +125,17 @@ PROXY_FUNCTION(static, check_token)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("capacity must be positive")));
 
-	sql_end_read(sql_begin_read(false));
-	kv = queue_find_token(prefix, token);
-	if (kv == NULL)
+	queue_read_place(&scan, prefix, token);
+	if (!scan.seen.present)
 		report_lost_token(token);
 	if (capacity == 0)
 		capacity = leased_capacity(prefix, kv);
 	if (capacity != 0)
 		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
-	if (!queue_admits(prefix, token, permits, Max(capacity, 1)))
+	scan.capacity = Max(capacity, 1);
+	if (queue_must_go(&scan, permits) > 0)
 	{
-		if (capacity == 0 && queue_known_token(kv->key) == token)
+		if (capacity == 0)
 			report_not_first(token);
 		report_lost_token(token);
 	}

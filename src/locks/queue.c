@@ -3,8 +3,8 @@
  * queue.c
  *	  The queue behind a lock, an election or a semaphore: names and reads.
  *
- * All reads are of this member's state, which contains the session's own
- * writes.
+ * Unless they are said to be linearizable, reads are of this member's state,
+ * which contains the session's own writes.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -174,9 +174,9 @@ queue_find_token(ProtobufCBinaryData prefix, int64 token)
 
 /* Read the whole queue, and its first key unless first is NULL */
 static void
-read_queue(QueueScan *scan, Mvccpb__KeyValue **first)
+read_queue(QueueScan *scan, bool serializable, Mvccpb__KeyValue **first)
 {
-	Relation	store = sql_begin_read(true);
+	Relation	store = sql_begin_read(serializable);
 	const StoreCaller *caller = sql_caller(store);
 
 	while (!scan->seen.done)
@@ -188,25 +188,32 @@ read_queue(QueueScan *scan, Mvccpb__KeyValue **first)
 }
 
 Mvccpb__KeyValue *
-queue_first(ProtobufCBinaryData prefix)
+queue_first(ProtobufCBinaryData prefix, bool serializable)
 {
 	Mvccpb__KeyValue *first = NULL;
 	QueueScan	scan;
 
 	queue_scan_init(&scan, prefix, QUEUE_END, 1);
-	read_queue(&scan, &first);
+	read_queue(&scan, serializable, &first);
 	return first;
 }
 
+void
+queue_read_place(QueueScan *scan, ProtobufCBinaryData prefix, int64 token)
+{
+	queue_scan_init(scan, prefix, token, PG_INT64_MAX);
+	scan->own_wanted = true;
+	read_queue(scan, false, NULL);
+}
+
 bool
-queue_admits(ProtobufCBinaryData prefix, int64 token, int64 permits,
-			 int64 capacity)
+queue_is_first(ProtobufCBinaryData prefix, int64 token)
 {
 	QueueScan	scan;
 
-	queue_scan_init(&scan, prefix, token, capacity);
-	read_queue(&scan, NULL);
-	return scan.seen.present && queue_must_go(&scan, permits) == 0;
+	queue_scan_init(&scan, prefix, token, 1);
+	read_queue(&scan, true, NULL);
+	return scan.seen.present && queue_must_go(&scan, 1) == 0;
 }
 
 bool
@@ -215,7 +222,7 @@ queue_has_room(ProtobufCBinaryData prefix, int64 capacity)
 	QueueScan	scan;
 
 	queue_scan_init(&scan, prefix, QUEUE_END, capacity);
-	read_queue(&scan, NULL);
+	read_queue(&scan, true, NULL);
 	queue_require_leases(&scan.seen, "lock");
 	return queue_must_go(&scan, 1) == 0;
 }

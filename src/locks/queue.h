@@ -16,7 +16,7 @@
 #include "queue/contender.h"
 #include "sql/sql.h"
 
-/* ---------- arguments, and reads of the local state (queue.c) ---------- */
+/* ---------- arguments, and reads (queue.c) ---------- */
 
 /*
  * The prefix of a queue's keys, from an argument with its name; ERROR if NULL,
@@ -47,11 +47,18 @@ extern Mvccpb__KeyValue *queue_find_token(ProtobufCBinaryData prefix,
 										  int64 token);
 
 /* The key with the lowest create revision; NULL if the queue is empty */
-extern Mvccpb__KeyValue *queue_first(ProtobufCBinaryData prefix);
+extern Mvccpb__KeyValue *queue_first(ProtobufCBinaryData prefix,
+									 bool serializable);
 
-/* Is there a key with this token, and room for these permits of it? */
-extern bool queue_admits(ProtobufCBinaryData prefix, int64 token,
-						 int64 permits, int64 capacity);
+/*
+ * Linearizable: the key with this token, and the permits before it.  The caller
+ * sets the capacity afterwards, since it may be in that key.
+ */
+extern void queue_read_place(QueueScan *scan, ProtobufCBinaryData prefix,
+							 int64 token);
+
+/* Is there a key with this token, and none before it? */
+extern bool queue_is_first(ProtobufCBinaryData prefix, int64 token);
 
 /*
  * Would a key for one permit be admitted at once, if it entered now?  Raises

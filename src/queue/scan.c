@@ -87,8 +87,16 @@ see_key(const Mvccpb__KeyValue *kv, void *arg)
 	int64		permits = scan->capacity == 1 ? 1 :
 		store_queue_permits((char *) kv->value.data, kv->value.len);
 
-	if (kv->create_revision == scan->token)
+	if (kv->create_revision == scan->token && !seen->present)
+	{
 		seen->present = true;
+		if (scan->own_wanted)
+		{
+			seen->own.lease = kv->lease;
+			keep_key(scan, &seen->own.key, kv->key);
+			keep_key(scan, &seen->own.value, kv->value);
+		}
+	}
 	if (kv->create_revision >= scan->token)
 		return true;
 	seen->permits += permits;
@@ -117,6 +125,8 @@ see_key(const Mvccpb__KeyValue *kv, void *arg)
 static void
 forget_sight(QueueSight *seen)
 {
+	forget_key(&seen->own.key);
+	forget_key(&seen->own.value);
 	forget_key(&seen->first);
 	forget_key(&seen->last);
 	forget_key(&seen->unleased);

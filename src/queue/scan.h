@@ -30,6 +30,7 @@ typedef struct QueueSight
 	int64		revision;		/* of the store that was read */
 	bool		done;			/* all keys were seen */
 	bool		present;		/* one of them has the token */
+	Mvccpb__KeyValue own;		/* its key, lease and value, if wanted */
 
 	/* The rest is about the keys that are older than the token. */
 	int64		permits;
@@ -51,6 +52,7 @@ typedef struct QueueScan
 	int64		capacity;		/* 1: each key counts as one permit */
 	/* so many keys are listed, as ProtobufCBinaryData without the prefix */
 	int64		names_wanted;
+	bool		own_wanted;
 	StoreRangeRead *read;		/* NULL: the next slice begins anew */
 	QueueSight	seen;
 } QueueScan;
