@@ -24,23 +24,33 @@
 #include "common/hashfn.h"
 #include "common/pg_prng.h"
 
-/* The hash of some bytes.  Raises no error. */
-static inline uint32
-secret_hash(const void *bytes, size_t len)
+static inline uint64
+hash_secret(void)
 {
 	static uint64 secret = 0;
 
 	/* PostgreSQL seeds this generator from a strong source in each process */
 	if (unlikely(secret == 0))
 		secret = pg_prng_uint64(&pg_global_prng_state) | 1;
-	return (uint32) hash_bytes_extended(bytes, (int) len, secret);
+	return secret;
 }
 
-/* The same for the id of a lease or a watch */
+/* The hash of some bytes.  Raises no error. */
+static inline uint32
+secret_hash(const void *bytes, size_t len)
+{
+	return (uint32) hash_bytes_extended(bytes, (int) len, hash_secret());
+}
+
+/*
+ * The same for the id of a lease or a watch, in a few instructions.  The
+ * multiplication by a secret odd number lets no chosen pair of ids collide more
+ * often than by chance; the rest scatters consecutive ids.
+ */
 static inline uint32
 secret_hash_id(int64 id)
 {
-	return secret_hash(&id, sizeof(id));
+	return murmurhash32((uint32) (((uint64) id * hash_secret()) >> 32));
 }
 
 #endif							/* PGQ_SECRET_HASH_H */
