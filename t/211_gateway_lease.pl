@@ -212,6 +212,17 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$grpc{1} = Grpc->new($cluster->endpoint(1));
 	is($grpc{1}->done('Lease/LeaseKeepAlive', [ { ID => 60 } ])->{TTL}, 600, 'and renews');
 
+	$cluster->agreed;
+	ok( $cluster->wait_until(
+			'a renewal without a round',
+			sub {
+				my ($leader, $follower) = ($cluster->leader, $cluster->followers);
+				my $rounds = sub { $cluster->sql($leader, 'SELECT read_rounds FROM quorum.pg_stat_quorum') };
+				my $so_far = $rounds->();
+				return $grpc{$follower}->done('Lease/LeaseKeepAlive', [ { ID => 60 } ])->{TTL} == 600 && $rounds->() == $so_far;
+			}),
+		'a renewal through a follower needs no read round');
+
 	# A leader that was paused has counted no ticks, and believes that a quorum has just
 	# answered.  The others could have replaced it meanwhile.
 	$cluster->agreed;

@@ -31,6 +31,7 @@
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
+#include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/network.h"
 #include "member/links/peers.h"
@@ -363,6 +364,7 @@ begin_turn(ClockTime now)
 {
 	/* other processes see that this one is not frozen (shared/status.c) */
 	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) now);
+	renewals_take();
 	timers_fire(&worker->timers, now);
 	return MemoryContextSwitchTo(worker->turn);
 }
@@ -392,6 +394,7 @@ end_turn(MemoryContext old)
 	if (worker->phase != PHASE_NEW || worker->locked_out)
 		publish_status();
 	check_invariants();
+	renewals_allow();
 	worker->log_rel = worker->tree_rel = NULL;
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(worker->turn);

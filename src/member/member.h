@@ -31,6 +31,7 @@
 #include "member/leases/keywait.h"
 #include "member/leases/lease_ask.h"
 #include "member/leases/released.h"
+#include "member/leases/renewals.h"
 #include "member/leases/session_lease.h"
 #include "member/links/address.h"
 #include "member/links/serve.h"

@@ -18,6 +18,7 @@
 #include "connect/resolve.h"
 #include "member/leases/keywait.h"
 #include "member/leases/released.h"
+#include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/streams.h"
 #include "member/links/token_uses.h"
@@ -41,6 +42,7 @@ member_shmem_size(void)
 	size = add_size(size, requests_shmem_size());
 	size = add_size(size, keywait_shmem_size());
 	size = add_size(size, released_shmem_size());
+	size = add_size(size, renewals_shmem_size());
 	size = add_size(size, session_leases_shmem_size());
 	return size;
 }
@@ -59,6 +61,7 @@ member_shmem_init(void)
 	requests_shmem_init();
 	keywait_shmem_init();
 	released_shmem_init();
+	renewals_shmem_init();
 	session_leases_shmem_init();
 }
 

@@ -24,6 +24,7 @@
 #include "disk.h"
 #include "faults.h"
 #include "member/leases/lease_wire.h"
+#include "member/leases/renewals.h"
 #include "workload.h"
 
 /* Without faults, a renewal is in time if it is sent so long before the end */
@@ -143,8 +144,13 @@ renew(Lease *lease)
 {
 	ClockTime	sent = sim.now;
 	ClockTime	promised = lease->promised;
-	int64		ttl = ask(QUESTION_LEASE_KEEPALIVE, lease, -1);
+	int64		ttl = sim_one_in(2) ? 0 :
+		member_lease_renew_at_once(SIM_TREE, lease->id);
 
+	if (ttl > 0)
+		sim_count("leases renewed at once");
+	else
+		ttl = ask(QUESTION_LEASE_KEEPALIVE, lease, -1);
 	if (ttl > 0)
 	{
 		promise(lease, sent, ttl);

@@ -6,7 +6,8 @@
  * Only the leader renews leases.  A question to it costs about the same for
  * one renewal as for a thousand.  So only one question is under way at a
  * time; the renewals that arrive on all streams in the meantime are collected
- * for the next one.  If they are too many, the streams take turns.
+ * for the next one.  If they are too many, the streams take turns.  While none
+ * is under way, the leader's gateway can often answer a renewal itself.
  *
  * As in etcd, a renewal needs write permission for all keys of the lease, and a
  * refused one ends the stream.
@@ -31,6 +32,7 @@
 #include "gateway/call/request.h"
 #include "gateway/services/lease.h"
 #include "member/leases/lease_wire.h"
+#include "member/leases/renewals.h"
 
 /*
  * The gateway stops reading from a stream with this many unanswered renewals.
@@ -111,19 +113,26 @@ stream_answered(KeepAlive *stream)
 }
 
 static void
-answer(Renewal *renewal, const Etcdserverpb__ResponseHeader *header, int64 ttl)
+respond(Call *call, int64 id, int64 ttl)
 {
 	Etcdserverpb__LeaseKeepAliveResponse response =
 		ETCDSERVERPB__LEASE_KEEP_ALIVE_RESPONSE__INIT;
+	Etcdserverpb__ResponseHeader header;
+
+	header_fill(&header, header_revision());
+	response.header = &header;
+	response.id = id;
+	response.ttl = ttl;
+	call_send(call, &response.base);
+}
+
+static void
+answer(Renewal *renewal, int64 ttl)
+{
 	KeepAlive  *stream = renewal->stream;
 
 	if (stream != NULL)
-	{
-		response.header = (Etcdserverpb__ResponseHeader *) header;
-		response.id = renewal->id;
-		response.ttl = ttl;
-		call_send(stream->call, &response.base);
-	}
+		respond(stream->call, renewal->id, ttl);
 	renewal_free(renewal);
 	if (stream != NULL)
 		stream_answered(stream);
@@ -135,18 +144,16 @@ answered(MemberCallOutcome outcome, Quorum__Result *result,
 		 const char *bytes, uint32 len, void *arg)
 {
 	uint32		n = (uint32) (uintptr_t) arg;
-	Etcdserverpb__ResponseHeader header;
 	uint32		i;
 
 	asking = false;
-	header_fill(&header, header_revision());
 	for (i = 0; i < n; i++)
 	{
 		Renewal    *renewal = dlist_container(Renewal, node,
 											  dlist_pop_head_node(&asked));
 
 		if (outcome == MEMBER_CALL_DONE && len == n * sizeof(int64))
-			answer(renewal, &header, lease_get_word(bytes, i));
+			answer(renewal, lease_get_word(bytes, i));
 		else
 		{
 			if (renewal->stream != NULL)
@@ -195,6 +202,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 	Renewal    *renewal;
 	StoreCaller caller;
 	StoreError	error;
+	int64		ttl;
 
 	if (stream == NULL)
 	{
@@ -211,6 +219,12 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 	if (error != STORE_OK)
 	{
 		errors_finish(call, error);
+		return;
+	}
+	if (!asking &&
+		(ttl = member_lease_renew_at_once(call_store(), request->id)) > 0)
+	{
+		respond(call, request->id, ttl);
 		return;
 	}
 	renewal = renewal_new(stream, request->id);

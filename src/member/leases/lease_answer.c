@@ -48,6 +48,33 @@ find_lease(const Question *question, int i, bool *wait)
 	return lease;
 }
 
+/* Has a quorum confirmed the leader a moment ago?  In any process. */
+bool
+lessor_is_confirmed(void)
+{
+	int64		moment = Min(2 * setting_heartbeat_interval,
+							 setting_election_timeout / 2);
+
+	return member_staleness() <= moment * 1000;
+}
+
+/*
+ * Is each grant or revocation that was answered applied here?  A leader that
+ * has begun to hand over cannot know that, and has no lease.
+ */
+bool
+lessor_is_current(void)
+{
+	struct raft_status status;
+	struct raft_quorum_status quorum;
+
+	raft_status(worker->raft, &status);
+	if (!status.commit_in_term || worker->applied < status.commit)
+		return false;
+	raft_quorum_status(worker->raft, &quorum);
+	return quorum.lease_ticks > 0;
+}
+
 /*
  * lessor_is_certain() -- can this renewal be answered without a read round?
  *
@@ -61,23 +88,7 @@ find_lease(const Question *question, int i, bool *wait)
 bool
 lessor_is_certain(const Question *question)
 {
-	struct raft_status status;
-	struct raft_quorum_status quorum;
-	int64		moment = Min(2 * setting_heartbeat_interval,
-							 setting_election_timeout / 2);
-
-	if (!questions_is_of_gateway(question) ||
-		member_staleness() > moment * 1000)
-		return false;
-	raft_status(worker->raft, &status);
-	raft_quorum_status(worker->raft, &quorum);
-
-	/*
-	 * A grant or a revocation that was answered must be applied here.  A leader
-	 * that has begun to hand over cannot know that, and has no lease.
-	 */
-	return quorum.lease_ticks > 0 && status.commit_in_term &&
-		worker->applied >= status.commit;
+	return question->of_gateway && lessor_is_confirmed() && lessor_is_current();
 }
 
 /*
@@ -110,9 +121,7 @@ lessor_keepalive(Question *question, char **answer, uint32 *len)
 			wait = true;
 			continue;
 		}
-		lease->expiry = now + lease->stored.ttl * USECS_PER_SEC;
-		if (lease->state != LEASE_HELD)
-			lease_set_state(lease, LEASE_HELD);
+		lease_renew(lease, now);
 
 		/* the next leader must find the full TTL in its log */
 		if (lease->stored.remaining > 0)

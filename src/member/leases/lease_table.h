@@ -84,4 +84,17 @@ extern void lease_set_state(Lease *lease, LeaseState state);
 /* lessor.c */
 extern bool lessor_checkpoint(List *leases, bool full);
 
+/* lease_answer.c */
+extern bool lessor_is_confirmed(void);
+extern bool lessor_is_current(void);
+
+static inline void
+lease_renew(Lease *lease, ClockTime at)
+{
+	Assert(lease->state != LEASE_GIVEN_UP && lease->state != LEASE_REVOKING);
+	lease->expiry = at + lease->stored.ttl * USECS_PER_SEC;
+	if (lease->state != LEASE_HELD)
+		lease_set_state(lease, LEASE_HELD);
+}
+
 #endif							/* PGQ_MEMBER_LEASE_TABLE_H */

@@ -113,50 +113,40 @@ needs_round(const Question *question)
 }
 
 /*
- * questions_is_of_gateway() -- has the gateway of this member asked this?
- */
-bool
-questions_is_of_gateway(const Question *question)
-{
-	int			index = SLOT_INDEX(question->number);
-
-	return question->from == worker->meta.member_id &&
-		index != QUESTION_OF_WORKER && index >= MaxBackends;
-}
-
-/*
  * Accept a question as the leader: store it until questions_run() can answer
  * it.
  */
 static void
-question_accept(uint64 from, uint64 number, uint64 term, uint32 kind,
-				const char *payload, uint32 len)
+question_accept(uint64 from, const Quorum__Question *asked)
 {
+	uint32		len = asked->payload.len;
 	Question   *question;
 
-	if (kind >= QUESTION_KINDS ||
-		worker->questions->types[kind].handler == NULL)
+	if (asked->kind >= QUESTION_KINDS ||
+		worker->questions->types[asked->kind].handler == NULL)
 	{
-		give_answer(from, number, QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND, NULL,
-					0);
+		give_answer(from, asked->number, QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND,
+					NULL, 0);
 		return;
 	}
 	if (len > QUESTION_MAX_BYTES ||
 		worker->questions->count >= QUESTIONS_MAX ||
 		worker->questions->bytes >= QUESTIONS_MAX_BYTES)
 	{
-		give_answer(from, number, QUORUM__ANSWER__OUTCOME__AGAIN, NULL, 0);
+		give_answer(from, asked->number, QUORUM__ANSWER__OUTCOME__AGAIN, NULL,
+					0);
 		return;
 	}
 	question = MemoryContextAlloc(worker->context, sizeof(Question) + len);
 	memset(question, 0, sizeof(Question));
 	question->from = from;
-	question->number = number;
-	question->term = term;
-	question->kind = kind;
+	question->number = asked->number;
+	question->term = asked->term;
+	question->kind = asked->kind;
+	question->of_gateway = asked->of_gateway;
 	question->len = len;
 	if (len > 0)
-		memcpy(question->payload, payload, len);
+		memcpy(question->payload, asked->payload.data, len);
 	worker->questions->count++;
 	worker->questions->bytes += sizeof(Question) + len;
 	if (needs_round(question))
@@ -177,8 +167,7 @@ questions_take(uint64 from, const Quorum__Question *question)
 		give_answer(from, question->number, QUORUM__ANSWER__OUTCOME__AGAIN,
 					NULL, 0);
 	else
-		question_accept(from, question->number, question->term, question->kind,
-						(char *) question->payload.data, question->payload.len);
+		question_accept(from, question);
 }
 
 /* May the handler be called? */
@@ -244,24 +233,24 @@ bool
 questions_ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
 			  const struct raft_status *status)
 {
+	Quorum__Question *question = palloc(sizeof(*question));
+	int			index = SLOT_INDEX(number);
 	Peer	   *leader;
-	Quorum__Question *question;
 
-	if (status->role == RAFT_LEADER)
-	{
-		question_accept(worker->meta.member_id, number, status->term, kind,
-						payload, len);
-		return true;
-	}
-	if (status->leader == 0 || (leader = peers_find(status->leader)) == NULL)
-		return false;
-	question = palloc(sizeof(*question));
 	quorum__question__init(question);
 	question->term = status->term;
 	question->number = number;
 	question->kind = kind;
+	question->of_gateway = index != QUESTION_OF_WORKER && index >= MaxBackends;
 	question->payload.data = (uint8_t *) payload;
 	question->payload.len = len;
+	if (status->role == RAFT_LEADER)
+	{
+		question_accept(worker->meta.member_id, question);
+		return true;
+	}
+	if (status->leader == 0 || (leader = peers_find(status->leader)) == NULL)
+		return false;
 	return peers_queue_question(leader, question);
 }
 

@@ -31,6 +31,7 @@ typedef struct Question
 	uint64		number;
 	uint64		term;			/* term in which it was asked */
 	QuestionKind kind;
+	bool		of_gateway;		/* asked for a client of etcd's API */
 	ReadTicket	ticket;			/* none if it needs no read round */
 	/* call the handler when this index is applied */
 	uint64		apply_index;
@@ -81,7 +82,6 @@ extern void questions_ask_self(QuestionKind kind, const char *payload,
 
 extern void questions_take(uint64 from, const Quorum__Question *question);
 extern void questions_take_answer(uint64 from, const Quorum__Answer *answer);
-extern bool questions_is_of_gateway(const Question *question);
 extern void questions_run(void);
 
 #endif							/* PGQ_MEMBER_QUESTIONS_H */

@@ -136,6 +136,7 @@ typedef struct MemberShared
 
 	struct KeyWaitShared *queues;	/* leases/keywait.c */
 	struct Released *released;	/* leases/released.c */
+	struct Renewals *renewals;	/* leases/renewals.c */
 } MemberShared;
 
 extern MemberShared *member_shared;
