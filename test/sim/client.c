@@ -81,6 +81,7 @@ client_stop_gateway(void)
 	while (member_calls_count(gateway->calls).under_way > 0 &&
 		   sim.now < deadline)
 		sim_sleep(MS);
+	sim_sleep(sim_spread(MS, 200 * MS));	/* for the clients to disconnect */
 	sim_kill(gateway->process);
 	member_calls_detach();
 }

@@ -341,7 +341,8 @@ faults_begin(void)
 	sim_after(sim_between(1, 2 * interval), strike_repeatedly, NULL);
 	if (sim.calm)
 	{
-		total_weight = weights[sim_between(0, 1)] = 1;
+		/* in turns, so that a few seeds have both kinds */
+		total_weight = weights[sim.seed % 16 == 4] = 1;
 		return;
 	}
 	total_weight = weights[0] = sim_swarm(4, 30);

@@ -166,7 +166,7 @@ sim_run(uint64 seed, bool tracing)
 	PG_TRY();
 	{
 		sim_seed_random(seed);
-		sim.calm = sim_one_in(8);
+		sim.calm = seed % 8 == 4;
 		choose_settings();
 		sim_scheduler_begin();
 		history_begin();
