@@ -649,8 +649,6 @@ struct raft_status
 								 * proposed before this index is applied */
 	uint64_t	uncommitted_bytes;
 	size_t		pending_reads;
-	uint64_t	reads_confirmed;	/* leader: a heartbeat whose ctx is not
-									 * higher needs no more answers */
 	uint32_t	election_elapsed;	/* ticks */
 	uint32_t	election_timeout;	/* randomized, ticks */
 

@@ -41,7 +41,6 @@ raft_status(const struct raft *r, struct raft_status *st)
 	st->pending_conf = r->pending_conf;
 	st->uncommitted_bytes = r->uncommitted;
 	st->pending_reads = raft_reads_waiting(r);
-	st->reads_confirmed = r->reads_confirmed;
 	st->election_elapsed = r->election_elapsed;
 	st->election_timeout = r->election_timeout;
 	st->commit_in_term = r->role == RAFT_LEADER && raft_committed_in_term(r);

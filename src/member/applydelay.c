@@ -10,13 +10,10 @@
  * them together.  That saves a good part of its work, at a time when the
  * leader, possibly on the same machine, is busy with the next command.
  *
- * It waits only while its log has entries that are not committed yet.  Then the
- * next message of the leader is certain to come, so no timer is needed, and the
- * last write of a series is applied as soon as it is known to be committed.
- *
  * The delay breaks no promise.  The follower acknowledges an entry when it is
  * in its log, not when it is applied, and a linearizable read makes it apply
- * at once.  The delay ends with the first turn after POLL_MS.
+ * at once.  This member's state is at most twice BATCH_MS older than without
+ * the delay.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -58,15 +55,16 @@ apply_may_wait(void)
 		worker->apply_to - worker->applied <= APPLY_WAIT_ENTRIES)
 	{
 		ClockTime	now = clock_now();
-		struct raft_status status;
 
-		raft_status(worker->raft, &status);
 		if (worker->apply_by == 0)
-			worker->apply_by = clock_plus_ms(now, POLL_MS);
-		if (status.last > status.commit && now < worker->apply_by &&
-			!somebody_waits(now))
+			worker->apply_by = clock_plus_ms(now, 2 * BATCH_MS);
+		if (now < worker->apply_by && !somebody_waits(now))
+		{
+			worker_wake_at(&worker->apply_timer, worker->apply_by);
 			return true;
+		}
 	}
 	worker->apply_by = 0;
+	timer_clear(&worker->apply_timer);
 	return false;
 }

@@ -16,7 +16,6 @@
 #include "postgres.h"
 
 #include "member/batch.h"
-#include "member/heartbeats.h"
 #include "member/links/admission.h"
 #include "member/links/codec.h"
 #include "member/links/instances.h"
@@ -94,6 +93,20 @@ entries_are_valid(const struct raft_entry *entries, size_t n)
 		if (!entry_is_valid(&entries[i]))
 			return false;
 	return true;
+}
+
+/*
+ * Record the round-trip time of an answered heartbeat.
+ */
+static void
+note_round_trip(uint64 from)
+{
+	Peer	   *peer = peers_find(from);
+
+	if (peer == NULL || peer->heartbeat_at == 0)
+		return;
+	stats_peer_rtt(from, clock_now() - peer->heartbeat_at);
+	peer->heartbeat_at = 0;
 }
 
 /*
@@ -264,7 +277,7 @@ batch_take(const char *bytes, uint32 len)
 			continue;
 		}
 		if (msg.type == RAFT_MSG_HEARTBEAT_RESP)
-			heartbeats_answered(&msg);
+			note_round_trip(head.from);
 		switch (ready_check_core(raft_step(worker->raft, &msg, entries)))
 		{
 			case RAFT_LOG_LOST:

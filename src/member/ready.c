@@ -21,7 +21,6 @@
 #include "postgres.h"
 
 #include "member/entries.h"
-#include "member/heartbeats.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/ready.h"
@@ -239,6 +238,17 @@ ready_release_held(void)
 	}
 }
 
+/*
+ * Is the round-trip time to a peer being measured?  A heartbeat without an
+ * answer after a second counts as lost.
+ */
+static bool
+heartbeat_under_way(const Peer *peer)
+{
+	return peer->heartbeat_at != 0 &&
+		!clock_exceeds(peer->heartbeat_at, clock_now(), RECHECK_MS);
+}
+
 static void
 send_messages(const struct raft_ready *rd)
 {
@@ -271,11 +281,8 @@ send_messages(const struct raft_ready *rd)
 			catchup_start(peer, msg);
 			continue;
 		}
-		if (msg->type == RAFT_MSG_HEARTBEAT)
-		{
-			heartbeats_send(peer, msg);
-			continue;
-		}
+		if (msg->type == RAFT_MSG_HEARTBEAT && !heartbeat_under_way(peer))
+			peer->heartbeat_at = clock_now();
 		if (msg->type == RAFT_MSG_READ_INDEX_RESP)
 			reader_waits = true;	/* for the commit index too */
 		if (msg->type == RAFT_MSG_APP)

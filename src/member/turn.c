@@ -16,7 +16,6 @@
 #include "member/apply.h"
 #include "member/applydelay.h"
 #include "member/flush.h"
-#include "member/heartbeats.h"
 #include "member/leases/lessor.h"
 #include "member/leases/session_keeper.h"
 #include "member/links/certificates.h"
@@ -183,7 +182,6 @@ turn_take_part(ClockTime began)
 	requests_wake_clients();
 	space_watch_store();
 	run_core(began);
-	heartbeats_turn();
 	staleness_turn();
 	token_key_turn();
 	if (!timer_is_set(&worker->held_until))

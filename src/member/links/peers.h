@@ -116,10 +116,6 @@ typedef struct Peer
 	uint64		uses_sent;		/* the number of the last one */
 	ClockTime	uses_sent_at;
 
-	/* heartbeats.c */
-	bool		spare;			/* read rounds do not need its answers */
-	struct raft_msg heartbeat;	/* the latest one for it, */
-	ClockTime	heartbeat_due;	/* and when to send it; 0: not any more */
 	ClockTime	heartbeat_at;	/* when the heartbeat was sent that is not
 								 * answered yet; 0: none */
 } Peer;

@@ -165,7 +165,7 @@ typedef struct Worker
 	struct Apply *apply;
 	ClockTime	malformed_at;	/* batch.c: when that was last logged */
 	ClockTime	apply_by;		/* applydelay.c; 0: nothing is delayed */
-	Timer		heartbeat_timer;	/* heartbeats.c */
+	Timer		apply_timer;
 	struct Entries *entries;
 	struct Flush *flush;
 
