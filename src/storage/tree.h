@@ -120,9 +120,10 @@ extern uint32 tree_read_meta(Relation rel, void *meta, uint32 max,
 							 uint32 *generation);
 
 /*
- * reader: this number changes when storage_install() replaces the main tree.  A
- * reader that returns to the tree after that finds other contents.  So a read
- * of several pages is valid only if the number is the same before and after it.
+ * reader: this number changes when storage_install() replaces the main tree,
+ * and by tree_next_generation().  A reader that returns to the tree after that
+ * finds other contents.  So a read of several pages is valid only if the number
+ * is the same before and after it.
  */
 extern uint32 tree_generation(Relation rel);
 

@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "store/leased_key.h"
+#include "store/read.h"
 
 /* Bytes that cost as much as a key: of a stored value, and of a command */
 #define BYTES_PER_COST		16
@@ -207,6 +208,8 @@ store_command_estimate(Relation tree, int64 revision,
 		.limited = true, .items_left = MAX_ITEMS, .bytes_left = MAX_BYTES};
 	Estimate	estimate = {.view = &view};
 
+	read_head(tree, &view.head);
+	view.set = view.head.set;
 	if (store_validate(command, 0, 0) == STORE_OK)
 		(void) add_command(&estimate, command, 0);
 	return (int) Min(estimate.cost, STORE_LONG_COST);

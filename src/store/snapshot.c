@@ -11,7 +11,8 @@
  * begins, and sent in their place in the key order.  Members have no versions.
  * They are sent as they are when the walk reaches them, and may be newer than
  * the rest.  This is harmless: the receiver applies the entries after the
- * snapshot's index, which leads to the same records.
+ * snapshot's index, which leads to the same records.  The same holds for the
+ * keys of an unfinished import.
  *
  * Between two chunks the sender keeps only the next key.
  *

@@ -558,6 +558,7 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	/* the conditions must describe the very state that the command sees */
 	published->current = published->latest = store->view.current;
 	published->compacted = store->view.compacted;
+	published->set = store->view.set;
 	FAULT_POINT("trial");
 	if (trial->auth_revision == 0)
 	{

@@ -98,21 +98,26 @@ read_pieces(Relation tree, const KeyVersion *version, uint32 size)
 	return done >= size ? value : NULL;
 }
 
-/* Is the version in the tree, and out of the reach of compaction? */
+/* Is the version in the tree in this form, and out of compaction's reach? */
 static bool
 is_kept(Relation tree, const KeyVersion *version, int64 compacted)
 {
 	TreeKey		own;
 	TreeKey		newest;
 	TreeItem	item;
+	KeyVersion	found;
 
 	version_tree_key(&own, version->set, version->key, version->key_len,
 					 version->revision, version->sub);
 	version_tree_key(&newest, version->set, version->key, version->key_len,
 					 compacted, PG_INT64_MAX);
-	return tree_lookup(tree, TREE_MAIN,
-					   version->revision > compacted ? &own : &newest, false,
-					   &item) && tree_key_compare(&item.key, &own) == 0;
+	if (!tree_lookup_head(tree, TREE_MAIN,
+						  version->revision > compacted ? &own : &newest,
+						  VERSION_HEADER_MAX, &item) ||
+		tree_key_compare(&item.key, &own) != 0)
+		return false;
+	decode_version(&item, &found);
+	return found.apart;
 }
 
 /*

@@ -521,6 +521,12 @@ last_step_pages(int nkeys)
 	(void) model_apply(world->model, copy[n - 1]);
 	expect(store_meta(world->store)->revision == 100000);
 	check_imported(world);
+
+	/* estimates count the new keys, when the old ones are gone */
+	while (store_compact_slice(world->store, world->tree, 50))
+		;
+	expect(store_command_estimate(world->tree, 100000,
+								  delete_all_command()) >= nkeys / 2);
 	world_destroy(world);
 	return pages;
 }

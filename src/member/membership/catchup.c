@@ -54,6 +54,7 @@ typedef struct Stream
 	uint64		index_term;
 	Quorum__StoreMeta *meta;
 	StoreSnapshotReader *reader;
+	uint32		generation;		/* of the store, when it began */
 	MemoryContext context;
 	uint64		next_chunk;
 	char	   *pending;		/* a chunk that could not be sent yet */
@@ -173,6 +174,7 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	stream->number = world_random_number();
 	stream->term = msg->term;
 	stream->reader = store_snapshot_begin(worker->tree_rel, &stream->meta);
+	stream->generation = store_generation(worker->tree_rel);
 	stream->index = stream->meta->applied_index;
 	stream->index_term = stream->meta->applied_term;
 	MemoryContextSwitchTo(old);
@@ -287,7 +289,8 @@ catchup_run(void)
 				stream_end(stream);
 			continue;
 		}
-		if (peer == NULL || worker->role != MEMBER_LEADER)
+		if (peer == NULL || worker->role != MEMBER_LEADER ||
+			stream->generation != store_generation(worker->tree_rel))
 		{
 			stream_fail(stream);
 			continue;
