@@ -22,6 +22,7 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "clock.h"
 #include "member/member.h"
@@ -217,17 +218,20 @@ dispatch_run(void)
 
 	StartTransactionCommand();
 	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL)
+	if (tree != NULL &&
+		(RelationGetRelid(tree) == dispatcher.source.history.id ||
+		 tree_is_formatted(tree)))
 	{
 		permit_look(&dispatcher.source, tree);
 		if (generation != dispatcher.generation)
 			read_mailboxes(tree);
 		hub_turn(dispatcher.hub);
 		mailbox_note_progress(dispatcher.published);
-		relation_close(tree, AccessShareLock);
 	}
 	else
 		give_up_all();
+	if (tree != NULL)
+		relation_close(tree, AccessShareLock);
 	CommitTransactionCommand();
 
 	dispatcher.generation = generation;

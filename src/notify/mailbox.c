@@ -40,6 +40,7 @@ typedef struct Mailbox
 {
 	LWLock		lock;
 	pg_atomic_uint32 serial;	/* counts openings and closings; odd: open */
+	pg_atomic_uint32 seen;		/* the serial that the notifier knows */
 	pg_atomic_uint32 news;		/* 1: payloads, or closed; a futex */
 	Oid			role;
 	WatchCursor cursor;
@@ -85,6 +86,7 @@ mailbox_shmem_init(void)
 
 		LWLockInitialize(&box->lock, tranche);
 		pg_atomic_init_u32(&box->serial, 0);
+		pg_atomic_init_u32(&box->seen, 0);
 		pg_atomic_init_u32(&box->news, 0);
 		box->bytes = (char *) &mailboxes->of[MaxBackends] +
 			(Size) i * MAILBOX_BYTES;
@@ -192,11 +194,12 @@ mailbox_wait(void)
 		return true;
 
 	/*
-	 * The notifier has had the whole sleep to reach that revision.  It may
-	 * wait for another session's NOTIFY, for example.  Without a revision it
-	 * does nothing at all.
+	 * The notifier has had the whole sleep to see this mailbox and to reach
+	 * that revision.  It may wait for another session's NOTIFY, for example.
+	 * Without a revision it does nothing at all.
 	 */
 	if (published <= 0 ||
+		pg_atomic_read_u32(&box->seen) != pg_atomic_read_u32(&box->serial) ||
 		(int64) pg_atomic_read_u64(&mailboxes->progress) < published)
 		mailbox_close();
 	return false;
@@ -231,6 +234,7 @@ mailbox_renew(MailboxRef *ref, WatchCursor *cursor, Oid *role)
 
 	LWLockAcquire(&box->lock, LW_SHARED);
 	ref->serial = pg_atomic_read_u32(&box->serial);
+	pg_atomic_write_u32(&box->seen, ref->serial);
 	opened = is_open(box);
 	if (opened)
 	{

@@ -496,6 +496,7 @@ void
 permit_look(WatchSource *source, Relation tree)
 {
 	static bool registered = false;
+	static Oid	owner = InvalidOid;
 
 	if (!registered)
 	{
@@ -505,8 +506,15 @@ permit_look(WatchSource *source, Relation tree)
 		registered = true;
 	}
 	watch_source_look(source, tree);
-	if (source->rights != 0)
-		source->rights += role_changes;
+	if (source->rights == 0)
+		return;
+
+	/* the catalogs must be at least as new as the events */
+	AcceptInvalidationMessages();
+	if (owner != tree->rd_rel->relowner)
+		role_changes++;
+	owner = tree->rd_rel->relowner;
+	source->rights += role_changes;
 }
 
 /*

@@ -87,6 +87,9 @@ struct Outgoing
  */
 #define FAILED_SWITCHES_MAX		LINK_COUNT
 
+/* One without an answer counts less, since the peer may only have hung */
+#define REFUSED_SWITCH_WEIGHT	8
+
 typedef struct FailedSwitches
 {
 	int			count;
@@ -319,10 +322,10 @@ take_offer(Outgoing *out)
 		!wire_derive_key(PQsslStruct(out->conn, "OpenSSL"), &key) ||
 		strcmp(offer, key.name) != 0)
 		come_up(out);
-	else if (out->failed->count > FAILED_SWITCHES_MAX)
+	else if (out->failed->count > FAILED_SWITCHES_MAX * REFUSED_SWITCH_WEIGHT)
 	{
 		/* the next attempt tries again */
-		out->failed->count--;
+		out->failed->count -= REFUSED_SWITCH_WEIGHT;
 		come_up(out);
 	}
 	else if (worked(out, PQputCopyEnd(out->conn, WIRE_SWITCH) == 1 &&
@@ -350,7 +353,7 @@ go_on_switching(Outgoing *out)
 	}
 	else if (wire_state(out->wire) != WIRE_OPENING)
 	{
-		out->failed->count++;
+		out->failed->count += REFUSED_SWITCH_WEIGHT;
 		fail(out, "", psprintf("TLS handshake between the raft workers failed: %s",
 							   wire_problem(out->wire)));
 	}
@@ -398,7 +401,11 @@ network_poll(Outgoing *out)
 
 	if (out->step > STEP_DIALING && out->step < STEP_UP &&
 		clock_exceeds(out->since, clock_now(), LINK_TIMEOUT_MS))
+	{
+		if (out->step == STEP_SWITCHING)
+			out->failed->count++;
 		fail(out, "", "no answer in time");
+	}
 	else if (out->step == STEP_UP && out->waiting > 0 &&
 			 clock_exceeds(out->since, clock_now(), LINK_BLOCKED_MS))
 		fail(out, "", "nothing was taken in time");
