@@ -562,6 +562,10 @@ ascending_split_point(Page page, const TreeKey *incoming, TreeKey *separator)
 			return -1;
 		separator_at(page, slot, separator);
 	}
+
+	/* a page that is full to its last bytes gives up an item for the high key */
+	if (!high_key_fits(page, slot, separator) && slot > 1)
+		separator_at(page, --slot, separator);
 	return high_key_fits(page, slot, separator) ? slot : -1;
 }
 

@@ -98,6 +98,26 @@ read_pieces(Relation tree, const KeyVersion *version, uint32 size)
 	return done >= size ? value : NULL;
 }
 
+/*
+ * Read a short value that is probably on the leaf of the scan's last item, or
+ * near it.  It is valid until the scan moves.  False: use value_read().
+ */
+bool
+value_read_near(TreeScan *scan, KeyVersion *version)
+{
+	TreeChange	piece;
+	TreeItem	item;
+
+	if (version->value_len > PIECE_BYTES)
+		return false;
+	value_piece(version, 0, &piece);
+	if (!tree_scan_find(scan, &piece.key, &item) ||
+		item.value_len != version->value_len)
+		return false;
+	version->value = item.value;
+	return true;
+}
+
 /* Is the version in the tree in this form, and out of compaction's reach? */
 static bool
 is_kept(Relation tree, const KeyVersion *version, int64 compacted)

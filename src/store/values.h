@@ -25,5 +25,6 @@ extern void value_piece(const KeyVersion *version, int number,
 						TreeChange *change);
 extern void value_prefetch(Relation tree, const KeyVersion *version);
 extern bool value_read(Relation tree, KeyVersion *version, uint32 max_bytes);
+extern bool value_read_near(TreeScan *scan, KeyVersion *version);
 
 #endif							/* PGQ_STORE_VALUES_H */

@@ -37,6 +37,9 @@
 /* After this many steps within one key, seek to the next position */
 #define VIEW_MAX_STEPS			8
 
+/* Values whose revisions differ by less than this may share a leaf */
+#define VIEW_NEAR_REVISIONS		16
+
 struct ViewScan
 {
 	StoreView  *view;
@@ -52,6 +55,8 @@ struct ViewScan
 	KeyVersion	tree_version;
 	/* for a single key, and for values that are not on the leaf; may be NULL */
 	MemoryContext value_context;
+	TreeScan   *value_scan;		/* for keys that were written in their order */
+	int64		value_revision; /* of the last value that was stored apart */
 
 	int			overlay_position;
 
@@ -183,6 +188,8 @@ view_scan_begin(StoreView *view, const KeyRange *range, int64 revision)
 	scan->tree_ended = false;
 	scan->tree_pending = false;
 	scan->value_context = NULL;
+	scan->value_scan = NULL;
+	scan->value_revision = 0;
 	scan->overlay_position = -1;
 	scan->items = 0;
 	scan->stop_is_due = false;
@@ -195,6 +202,8 @@ view_scan_end(ViewScan *scan)
 {
 	if (scan->tree_scan != NULL)
 		tree_scan_end(scan->tree_scan);
+	if (scan->value_scan != NULL)
+		tree_scan_end(scan->value_scan);
 	if (scan->value_context != NULL)
 		MemoryContextDelete(scan->value_context);
 	pfree(scan);
@@ -225,6 +234,20 @@ scan_point(ViewScan *scan, bool want_value, KeyVersion *version)
 	return found;
 }
 
+/* Try to spare the descent to a value that is stored apart */
+static bool
+read_near_value(ViewScan *scan, KeyVersion *version)
+{
+	int64		distance = version->revision - scan->value_revision;
+
+	scan->value_revision = version->revision;
+	if (distance >= VIEW_NEAR_REVISIONS || distance <= -VIEW_NEAR_REVISIONS)
+		return false;
+	if (scan->value_scan == NULL)
+		scan->value_scan = tree_scan_begin(scan->view->tree, TREE_MAIN);
+	return value_read_near(scan->value_scan, version);
+}
+
 /*
  * Decode the current item, with its value if want_value is set.  Returns false
  * if the item has vanished.  Only a compaction beyond the scan's revision can
@@ -243,6 +266,8 @@ read_version(ViewScan *scan, bool want_value)
 		decode_version(&scan->tree_item, version);
 		if (!version->apart || !want_value)
 			return value_read(scan->view->tree, version, 0);
+		if (read_near_value(scan, version))
+			return true;
 	}
 
 	if (scan->value_context == NULL)

@@ -105,7 +105,8 @@ test_values_of_both_forms(void)
 void
 test_values_fill_pages(void)
 {
-	for (int len = 1000; len <= 9000; len += 1600)
+	/* some of the short ones fill a page to its last bytes */
+	for (int len = 256; len <= 9000; len += len < 270 ? 2 : 1700)
 	{
 		World	   *world = world_create("values fill pages", TABLE, 0);
 		char	   *value = make_value(len, 0);
@@ -116,7 +117,7 @@ test_values_fill_pages(void)
 				  true);
 		tree_stat(world->tree, &stat);
 		expect((double) (stat.pages - stat.free_pages) * BLCKSZ <
-			   2000 * (len * 1.15 + 300));
+			   2000 * (len * 1.15 + 110));
 		world_destroy(world);
 	}
 }
