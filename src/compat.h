@@ -181,6 +181,7 @@ typedef struct VacuumParams PgqVacuumParams;
  * pg_stat_activity.  Call it in the postmaster: its children inherit the name.
  */
 #if PG_VERSION_NUM >= 190000
+#include "storage/lwlock.h"
 #define pgq_new_lock_tranche(name)	LWLockNewTrancheId(name)
 #else
 #include "storage/lwlock.h"
