@@ -117,7 +117,7 @@ test_values_fill_pages(void)
 				  true);
 		tree_stat(world->tree, &stat);
 		expect((double) (stat.pages - stat.free_pages) * BLCKSZ <
-			   2000 * (len * 1.15 + 110));
+			   2000 * (len * 1.2 + 80));
 		world_destroy(world);
 	}
 }
