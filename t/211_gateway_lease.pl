@@ -94,7 +94,8 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 {
 	for my $lease (@{ $grpc{1}->done('Lease/LeaseLeases')->{leases} })
 	{
-		$grpc{1}->done('Lease/LeaseRevoke', { ID => $lease->{ID} });
+		# one of two seconds may have expired since
+		$grpc{1}->call('Lease/LeaseRevoke', { ID => $lease->{ID} });
 	}
 	grant(TTL => 300, ID => 1);
 	grant(TTL => 100, ID => 2);
