@@ -46,6 +46,7 @@ it does not change any PostgreSQL instance.
 Summary:        Command and documentation of pg_quorum
 BuildArch:      noarch
 Requires:       openssl
+Requires:       perl(YAML::XS)
 
 %description -n pg_quorum-common
 This package contains the command pg_quorum, which creates the members of a

@@ -1,0 +1,111 @@
+# PgQuorum::Etcd::ConfigFile - reads flags from etcd's configuration file, in YAML or JSON.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Etcd/ConfigFile.pm
+
+package PgQuorum::Etcd::ConfigFile;
+
+use strict;
+use warnings;
+use PgQuorum::Common;
+use PgQuorum::Etcd::Flags;
+use PgQuorum::Etcd::Sources;
+use PgQuorum::Etcd::Values qw(shown);
+
+# The flags whose keys are in sections.  The key of any other flag is its name.
+my %flag_at = (
+	(map { ("client-transport-security.$_" => $_, "peer-transport-security.$_" => "peer-$_") }
+		qw(cert-file key-file client-cert-file client-key-file client-cert-auth trusted-ca-file auto-tls)),
+	'client-transport-security.allowed-hostname'           => 'client-cert-allowed-hostname',
+	'peer-transport-security.allowed-hostname'             => 'peer-cert-allowed-hostname',
+	'peer-transport-security.allowed-cn'                   => 'peer-cert-allowed-cn',
+	'peer-transport-security.skip-client-san-verification' => 'peer-skip-client-san-verification',
+	(map { ("socket-options.$_" => "socket-$_") } qw(reuse-port reuse-address)),
+	'discovery-config.token' => 'discovery-token',
+	(map { ("discovery-config.client.$_" => "discovery-$_") } qw(endpoints request-timeout dial-timeout keepalive-time keepalive-timeout)),
+	(map { ("discovery-config.client.secure.$_" => "discovery-$_") } qw(cert key cacert insecure-transport insecure-skip-tls-verify)),
+	'discovery-config.client.auth.username' => 'discovery-user',
+	'discovery-config.client.auth.password' => 'discovery-password');
+my %key_of = reverse %flag_at;
+
+sub is_section { my ($key) = @_; return scalar grep { index($_, "$key.") == 0 } keys %flag_at }
+
+# Returns what is given, as Sources.pm describes it, and lines for the log.
+sub flags_in
+{
+	my ($file) = @_;
+	my %entries = entries(load($file), '');
+	my (%given, @lines);
+	for my $key (sort keys %entries)
+	{
+		my $value    = $entries{$key};
+		my $label    = shown($key) . ' in ' . shown($file);
+		my $spelling = $flag_at{$key} // $key;
+		my $flag     = PgQuorum::Etcd::Flags::find($spelling);
+		next if !defined $value || $value eq '' || ref $value eq 'ARRAY' && !@$value;
+		fail("$label is not a section", 'Its keys follow in the next lines, indented.') if is_section($key);
+		if (!$flag || $key_of{$key})
+		{
+			# etcd passes over these in silence, and the user believes that they protect him
+			my $meant = PgQuorum::Etcd::Flags::find($key =~ s/.*\.//sr);
+			fail("$label has no effect in etcd, and concerns security", 'Remove it' . ($key_of{$key} ? ", or make it \"$key_of{$key}\"." : '.'))
+			  if ($key =~ /-transport-security\./ || $meant && $meant->{security}) && $value !~ /\A(?:0|false)\z/i;
+			push @lines, [ warn => "$label is ignored: etcd has no such key" ];
+			next;
+		}
+		PgQuorum::Etcd::Sources::give(\%given, $spelling, as_text($flag, $value, $label), $label, \&fail);
+	}
+	return (\%given, @lines);
+}
+
+# The first document of the file
+sub load
+{
+	my ($file) = @_;
+	fail('configuration file ' . shown($file) . ' is a folder') if -d $file;
+	my $text = read_file($file);
+	eval { require YAML::XS; 1 } or fail('--config-file needs the Perl module YAML::XS', 'Install the package libyaml-libyaml-perl or perl-YAML-LibYAML.');
+	no warnings 'once';    ## no critic (ProhibitNoWarnings)
+	local $YAML::XS::Boolean     = 'JSON::PP';
+	local $YAML::XS::LoadBlessed = 0;
+	local $YAML::XS::LoadCode    = 0;
+	my ($document) = eval { YAML::XS::Load($text) };
+	fail('configuration file ' . shown($file) . ' is not valid YAML', $@ =~ s/\A.*?The problem:\s*| at \S+ line \d+\.\s*\z//gsr =~ s/\s+/ /gr =~ s/ \z//r) if $@;
+	fail('configuration file ' . shown($file) . ' does not consist of lines like "name: infra1"') if defined $document && ref $document ne 'HASH';
+	return $document // {};
+}
+
+# The keys and values of a mapping and of its sections, with keys like "section.key".  As in
+# etcd, the case of keys does not matter, and "<<" merges other mappings.
+sub entries
+{
+	my ($mapping, $prefix, @within) = @_;
+	return if grep { $_ == $mapping } @within;
+	my $merged  = $mapping->{'<<'};
+	my @entries = map { entries($_, $prefix, $mapping, @within) } grep { ref eq 'HASH' } reverse(ref $merged eq 'ARRAY' ? @$merged : $merged);
+	for my $name (grep { $_ ne '<<' } sort keys %$mapping)
+	{
+		my ($key, $value) = ($prefix . bytes(lc $name), $mapping->{$name});
+		push @entries, ref $value eq 'HASH' && is_section($key) ? entries($value, "$key.", $mapping, @within) : ($key => $value);
+	}
+	return @entries;
+}
+
+sub bytes { my ($text) = @_; utf8::encode($text); return $text }
+
+# A value as it would be written on the command line
+sub as_text
+{
+	my ($flag, $value, $label) = @_;
+	my @items = ref $value eq 'ARRAY' && $flag->{type} =~ /list|urls|gates/ ? @$value : $value;
+	fail("$label has a list or a section where a value is expected") if grep { ref && ref ne 'JSON::PP::Boolean' } @items;
+	my $text = join(',', map { ref ? ($_ ? 'true' : 'false') : bytes($_ // '') } @items);
+	return 'true'  if $flag->{type} eq 'bool' && $text =~ /\A(?:y|yes|on)\z/i;
+	return 'false' if $flag->{type} eq 'bool' && $text =~ /\A(?:n|no|off)\z/i;
+	$text = sprintf('%.0f', $text) if $flag->{type} =~ /integer|unsigned|duration/ && $text =~ /\A-?\d+(?=[.e])(?:\.\d*)?(?:e\+?\d+)?\z/ai && $text == int($text);
+	return $flag->{type} eq 'duration' && $text =~ /\A-?[\d_]+\z/a ? $text =~ tr/_//dr . 'ns' : $text;
+}
+
+1;

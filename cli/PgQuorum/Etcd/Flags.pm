@@ -1,0 +1,200 @@
+# PgQuorum::Etcd::Flags - every flag of etcd 3.5 to 3.7, and what becomes of it here.
+#
+# docs/etcd.md has the same table; t/385_etcd_flags.pl compares them.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Etcd/Flags.pm
+
+package PgQuorum::Etcd::Flags;
+
+use strict;
+use warnings;
+
+# A row is a name, a type of Values.pm, etcd's default, and:
+#
+#   setting => NAME   the value becomes pg_quorum.NAME, within "limits" and in "unit"s of it
+#   does    => TEXT   it is honoured in another way
+#   ignored => WHY    it has no effect, and one line of the log says so
+#   refused => WHY    no value but the default is accepted
+#
+#   experimental      etcd 3.5 or 3.6 has it as --experimental-NAME
+#   zero              what 0 stands for
+my @general = (
+	[ 'name',        'text', 'default', setting => 'member_name' ],
+	[ 'data-dir',    'path', '',        does    => 'has the PostgreSQL instance in its folder pg_quorum; NAME.etcd if it is empty' ],
+	[ 'wal-dir',     'path', '',        does    => 'is where the WAL of an etcd is found that is taken over' ],
+	[ 'config-file', 'path', '',        does    => 'is read in place of all other flags and variables' ],
+	[ 'version',     'bool', 'false',   does    => 'prints the version of etcd whose behaviour is reproduced' ],
+
+	[ 'listen-peer-urls',            'urls', 'http://localhost:2380',         does => 'sets the port and the addresses of PostgreSQL; all URLs need the same scheme and port' ],
+	[ 'initial-advertise-peer-urls', 'urls', 'http://localhost:2380',         does => 'must agree with --initial-cluster at the first start' ],
+	[ 'initial-cluster',             'text', 'default=http://localhost:2380', setting => 'initial_cluster' ],
+	[ 'initial-cluster-state', 'new|existing', 'new',          setting => 'initial_cluster_state' ],
+	[ 'initial-cluster-token', 'text',         'etcd-cluster', setting => 'initial_cluster_token' ],
+	[ 'force-new-cluster',     'bool',         'false',        setting => 'force_new_cluster' ],
+	[ 'strict-reconfig-check', 'bool',         'true',         setting => 'strict_reconfig_check' ],
+	[ 'heartbeat-interval',    'unsigned',     '100',          setting => 'heartbeat_interval', limits => [ 5,  10_000 ] ],
+	[ 'election-timeout',      'unsigned',     '1000',         setting => 'election_timeout',   limits => [ 25, 50_000 ] ],
+	[ 'snapshot-catchup-entries', 'unsigned', '5000', setting => 'catchup_entries', limits => [ 10, 10_000_000 ], zero => 5000, experimental => 1 ],
+	[ 'unsafe-no-fsync', 'bool',    'false', does    => 'turns fsync off' ],
+	[ 'max-learners',    'integer', '1',     refused => 'a cluster has at most one learner' ],
+
+	[ 'listen-client-urls',      'urls', 'http://localhost:2379', setting => 'listen_client_urls' ],
+	[ 'listen-client-http-urls', 'urls', '',                      setting => 'listen_client_http_urls' ],
+	[ 'listen-metrics-urls',     'urls', '',                      setting => 'listen_metrics_urls' ],
+	[ 'advertise-client-urls',   'urls', 'http://localhost:2379', setting => 'advertise_client_urls' ],
+	[ 'max-txn-ops',            'unsigned', '128',     setting => 'max_txn_ops',            limits => [ 1,    100_000 ] ],
+	[ 'max-request-bytes',      'unsigned', '1572864', setting => 'max_request_bytes',      limits => [ 1024, 64 * 1024**2 ] ],
+	[ 'max-concurrent-streams', 'unsigned', '0',       setting => 'max_concurrent_streams', limits => [ 1,    1_000_000 ], zero => 1_000_000 ],
+	[ 'grpc-keepalive-min-time', 'duration', '5s',  setting => 'grpc_keepalive_min_time', limits => [ 0, 2_000_000_000 ] ],
+	[ 'grpc-keepalive-interval', 'duration', '2h',  setting => 'grpc_keepalive_interval', limits => [ 0, 2_000_000_000 ], unit => 1000 ],
+	[ 'grpc-keepalive-timeout',  'duration', '20s', setting => 'grpc_keepalive_timeout',  limits => [ 1, 2_000_000_000 ], unit => 1000, zero => 20_000 ],
+	[ 'watch-progress-notify-interval', 'duration', '10m', setting => 'watch_progress_notify_interval', limits => [ 100, 86_400_000 ], zero => 600_000, experimental => 1 ],
+
+	[ 'quota-backend-bytes',       'integer',           '0',        setting => 'quota_bytes', limits => [ 0, 10**15 ], zero => 2 * 1024**3 ],
+	[ 'auto-compaction-mode',      'text',              'periodic', setting => 'auto_compaction_mode' ],
+	[ 'auto-compaction-retention', 'text',              '0',        setting => 'auto_compaction_retention' ],
+	[ 'corrupt-check-time', 'duration', '0s', setting => 'corrupt_check_interval', limits => [ 0, 24 * 86_400_000 ], unit => 1000, experimental => 1 ],
+
+	[ 'log-level',           'text', 'info',    does    => 'sets log_min_messages' ],
+	[ 'log-outputs',         'list', 'default', does    => 'writes the log to stderr, to stdout, or to files' ],
+	[ 'enable-log-rotation', 'bool', 'false',   refused => 'log files are not rotated; log to stderr, or use logrotate with copytruncate' ],
+	[ 'feature-gates',       'gates', '',       does    => 'takes the feature gates of etcd 3.6 and 3.7' ],
+
+	[ 'enable-v2',                'bool', 'false', refused => 'the v2 API is not served' ],
+	[ 'experimental-enable-v2v3', 'text', '',      refused => 'the v2 API is not served' ],
+	[ 'proxy',                    'text', 'off',   refused => 'the v2 API is not served' ],
+	rows(refused => 'there is no discovery; list the members in --initial-cluster',
+		text => [qw(discovery discovery-srv discovery-srv-name discovery-endpoints)]),
+
+	rows(ignored => 'there is no discovery',
+		text     => [qw(discovery-fallback discovery-proxy)],
+		duration => [qw(discovery-dial-timeout discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout)]),
+	rows(ignored => 'the v2 API is not served',
+		text     => ['v2-deprecation'],
+		unsigned => [qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout)]),
+	rows(ignored => 'the Raft log is in PostgreSQL, and is cut to --snapshot-catchup-entries',
+		unsigned => [qw(snapshot-count max-snapshots max-wals)]),
+	rows(ignored => 'the store is in PostgreSQL, not in bbolt',
+		text     => ['backend-bbolt-freelist-type'],
+		duration => ['backend-batch-interval'],
+		integer  => ['backend-batch-limit'],
+		unsigned => ['[experimental-]bootstrap-defrag-threshold-megabytes'],
+		bool     => [qw([experimental-]memory-mlock experimental-txn-mode-write-with-shared-buffer)],
+		gate     => ['TxnModeWriteWithSharedBuffer']),
+	rows(ignored => 'there is nothing to defragment',
+		bool => ['experimental-stop-grpc-service-on-defrag'],
+		gate => ['StopGRPCServiceOnDefrag']),
+	rows(ignored => 'compaction sets its own pace',
+		integer  => ['[experimental-]compaction-batch-limit'],
+		duration => ['[experimental-]compaction-sleep-interval']),
+	rows(ignored => 'pages have checksums, and --corrupt-check-time compares the members',
+		bool     => [qw(experimental-initial-corrupt-check experimental-compact-hash-check-enabled)],
+		duration => ['[experimental-]compact-hash-check-time'],
+		gate     => [qw(InitialCorruptCheck CompactHashCheck)]),
+	rows(ignored => 'the remaining time of leases is always recorded',
+		bool => [qw(experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist)],
+		gate => [qw(LeaseCheckpoint LeaseCheckpointPersist)]),
+	rows(ignored => 'it tunes the code of etcd',
+		bool => ['initial-election-tick-advance'],
+		gate => [qw(FastLeaseKeepAlive PriorityRequest AllAlpha AllBeta)]),
+	rows(ignored => 'elections always have a pre-vote', bool => ['pre-vote']),
+	rows(ignored => 'the timeouts of connections to peers follow from --election-timeout', duration => [qw(raft-read-timeout raft-write-timeout)]),
+	rows(ignored => 'the kernel chooses the source address of connections to peers', gate => ['SetMemberLocalAddr']),
+	rows(ignored => 'listening sockets always have SO_REUSEADDR, and never SO_REUSEPORT', bool => [qw(socket-reuse-address socket-reuse-port)]),
+	rows(ignored => 'there is no call Downgrade', duration => ['[experimental-]downgrade-check-time']),
+	rows(ignored => 'all metrics are always there', text => ['metrics']),
+	rows(ignored => 'this is no Go program', bool => ['enable-pprof']),
+	rows(ignored => 'the log is that of PostgreSQL',
+		text     => [qw(logger log-format log-rotation-config-json)],
+		duration => [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]),
+	rows(ignored => 'no traces are sent',
+		bool    => ['[experimental-]enable-distributed-tracing'],
+		text    => [ map { "[experimental-]distributed-tracing-$_" } qw(address service-name instance-id) ],
+		integer => ['[experimental-]distributed-tracing-sampling-rate']),
+	rows(ignored => 'etcd ignores it too',
+		anything => [qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
+			  peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv test.coverprofile test.outputdir)]));
+
+# None of these is ever ignored.
+my @security = (
+	[ 'cert-file',                    'path',  '',       setting => 'cert_file' ],
+	[ 'key-file',                     'path',  '',       setting => 'key_file' ],
+	[ 'trusted-ca-file',              'path',  '',       setting => 'trusted_ca_file' ],
+	[ 'client-crl-file',              'path',  '',       setting => 'client_crl_file' ],
+	[ 'client-cert-auth',             'bool',  'false',  setting => 'client_cert_auth' ],
+	[ 'client-cert-allowed-hostname', 'list',  '',       setting => 'client_cert_allowed_hostname' ],
+	[ 'auto-tls',                     'bool',  'false',  does    => 'serves clients with a self-signed certificate' ],
+	[ 'self-signed-cert-validity',    'unsigned', '1',   does    => 'is the number of years for which a self-signed certificate is made' ],
+	[ 'tls-min-version',              'text',  'TLS1.2', setting => 'tls_min_version' ],
+	[ 'tls-max-version',              'text',  '',       setting => 'tls_max_version' ],
+	[ 'cipher-suites',                'list',  '',       setting => 'cipher_suites' ],
+	[ 'cors',                         'list',  '*',      setting => 'cors' ],
+	[ 'host-whitelist',               'list',  '*',      setting => 'host_whitelist' ],
+	[ 'auth-token',                   'text',  'simple', setting => 'auth_token' ],
+	[ 'auth-token-ttl',               'unsigned', '300', setting => 'auth_token_ttl', limits => [ 1, 86_400 ], zero => 300 ],
+
+	[ 'peer-cert-file',             'path', '',      does    => 'sets ssl_cert_file, and is shown to other members' ],
+	[ 'peer-key-file',              'path', '',      does    => 'sets ssl_key_file' ],
+	[ 'peer-client-cert-file',      'path', '',      does    => 'is shown when this member connects to another' ],
+	[ 'peer-client-key-file',       'path', '',      does    => 'is the key of --peer-client-cert-file' ],
+	[ 'peer-trusted-ca-file',       'path', '',      does    => 'verifies the other members, in both directions' ],
+	[ 'peer-client-cert-auth',      'bool', 'false', does    => 'demands a certificate of whoever connects to the peer port' ],
+	[ 'peer-auto-tls',              'bool', 'false', does    => 'encrypts between members with self-signed certificates, which are not verified' ],
+	[ 'peer-crl-file',              'path', '',      setting => 'peer_crl_file' ],
+	[ 'peer-cert-allowed-cn',       'list', '',      setting => 'peer_cert_allowed_cn' ],
+	[ 'peer-cert-allowed-hostname', 'list', '',      setting => 'peer_cert_allowed_hostname' ],
+	[ 'peer-skip-client-san-verification', 'bool', 'false', does => 'turns pg_quorum.peer_verify_client_san off', experimental => 1 ],
+
+	[ 'enable-grpc-gateway', 'bool',     'true', refused => 'the JSON API cannot be turned off' ],
+	[ 'bcrypt-cost',         'unsigned', '10',   refused => 'passwords are also kept as SCRAM verifiers, which another cost would not change' ],
+	rows(refused => 'a member does not connect to itself as a client', path => [qw(client-cert-file client-key-file)]),
+	rows(refused => 'there is no discovery',
+		text => [qw(discovery-token discovery-user discovery-password discovery-cert discovery-key discovery-cacert)],
+		bool => ['discovery-insecure-skip-tls-verify']),
+	[ 'discovery-insecure-transport', 'bool', 'true', refused => 'there is no discovery' ]);
+
+# Rows with the same treatment and no default, from pairs of a type and names
+sub rows
+{
+	my ($treatment, $why, @groups) = @_;
+	my @rows;
+	while (my ($type, $names) = splice(@groups, 0, 2))
+	{
+		push @rows, map { [ s/^\[experimental-\]//r, $type, $type eq 'bool' ? 'false' : '', $treatment => $why, experimental => scalar(/^\[/) ] } @$names;
+	}
+	return @rows;
+}
+
+sub from_row
+{
+	my ($row, @more) = @_;
+	my ($name, $type, $default, %rest) = @$row;
+	return { name => $name, type => $type, default => $default, %rest, @more };
+}
+
+my @all = ((map { from_row($_) } @general), (map { from_row($_, security => 1) } @security));
+my %by_spelling;
+for my $flag (flags()) { $by_spelling{$_} = $flag for spellings($flag) }
+
+sub flags { return grep { $_->{type} ne 'gate' } @all }
+sub gates { return grep { $_->{type} eq 'gate' } @all }
+sub spellings { my ($flag) = @_; return ($flag->{name}, $flag->{experimental} ? "experimental-$flag->{name}" : ()) }
+
+# The flag with this spelling, without dashes in front; undef if there is none.
+sub find { my ($spelling) = @_; return $by_spelling{$spelling} }
+
+sub find_gate { my ($name) = @_; return (grep { $_->{name} eq $name } gates())[0] }
+
+# What becomes of a flag, for --help and the manual
+sub treatment
+{
+	my ($flag) = @_;
+	return "ignored: $flag->{ignored}" if $flag->{ignored};
+	return 'refused' . ($flag->{default} eq '' ? '' : " unless it is $flag->{default}") . ": $flag->{refused}" if $flag->{refused};
+	return $flag->{does} // "sets pg_quorum.$flag->{setting}";
+}
+
+1;
