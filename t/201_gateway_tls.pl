@@ -156,9 +156,9 @@ like(reload(), qr/gateway could not load/, 'nor a key that does not fit');
 like(ask(), qr/200 OK/, 'which disturbs nobody');
 unlink("$folder/server.crt");
 like(reload(), qr/could not load certificate file .*: No such file or directory/, 'the log says what is wrong with a file');
-install('first');
 ok($cluster->wait_until('the status', sub { reason() =~ /^etcd clients: .*new certificate files could not be loaded; the previous ones are in use$/ }),
 	'quorum.status says so');
+install('first');
 
 # A certificate that expires.  Those for these tests come from a small authority with a database, which can
 # also revoke them.

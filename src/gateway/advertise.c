@@ -100,6 +100,25 @@ add_interfaces(ClientUrl *urls, int n, ClientUrl *url, int family)
 	return urls_add(urls, n, url);
 }
 
+/*
+ * The URLs on which clients are served; their number.  Unix sockets are left
+ * out if there are others, because clients of all machines get the list.
+ */
+static int
+listen_urls(ClientUrl *urls)
+{
+	const char *problem;
+	int			all = urls_parse(setting_listen_client_urls, urls, &problem);
+	int			n = 0;
+
+	for (int i = 0; i < all; i++)
+	{
+		if (!urls[i].is_unix)
+			urls[n++] = urls[i];
+	}
+	return n > 0 ? n : all;
+}
+
 int
 advertised_urls(const char *conninfo, ClientUrl *urls)
 {
@@ -113,7 +132,7 @@ advertised_urls(const char *conninfo, ClientUrl *urls)
 	int			i;
 
 	if (n_given == 0)
-		n_given = urls_parse(setting_listen_client_urls, given, &problem);
+		n_given = listen_urls(given);
 	has_host = address_read(conninfo, &own) && own.host != NULL &&
 		conninfo_host_is_valid(own.host);
 	for (i = 0; i < n_given; i++)

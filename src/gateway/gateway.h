@@ -15,8 +15,7 @@
 
 /*
  * Registers the gateway worker.  Called from _PG_init() when the library is
- * in shared_preload_libraries. Does nothing if pg_quorum.listen_client_urls
- * is empty.
+ * in shared_preload_libraries. Does nothing if there is no URL to listen on.
  */
 extern void gateway_register_worker(void);
 

@@ -100,11 +100,17 @@ checks_of_path(const char *path)
 }
 
 static bool
+page_is_for_monitoring(const char *path)
+{
+	return strcmp(path, "/health") == 0 || strcmp(path, "/metrics") == 0 ||
+		checks_of_path(path) != 0;
+}
+
+static bool
 page_exists(const char *path)
 {
-	return strcmp(path, "/version") == 0 || strcmp(path, "/health") == 0 ||
-		strcmp(path, "/metrics") == 0 || strcmp(path, "/debug/vars") == 0 ||
-		checks_of_path(path) != 0;
+	return strcmp(path, "/version") == 0 || strcmp(path, "/debug/vars") == 0 ||
+		page_is_for_monitoring(path);
 }
 
 /*
@@ -433,6 +439,7 @@ page_ended(PageRequest *request)
 
 const PageService gateway_pages = {
 	.exists = page_exists,
+	.is_for_monitoring = page_is_for_monitoring,
 	.get = page_get,
 	.ended = page_ended
 };

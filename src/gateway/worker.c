@@ -111,7 +111,7 @@ PGDLLEXPORT void gateway_worker_main(Datum arg);
 void
 gateway_register_worker(void)
 {
-	if (setting_listen_client_urls[0] == '\0')
+	if (!settings_want_gateway())
 		return;
 	member_register_worker("pg_quorum gateway", "gateway_worker_main");
 }
@@ -283,6 +283,20 @@ show_state(void)
 }
 
 /*
+ * Loads certificates and keys whose files have changed.
+ */
+static void
+follow_files(void)
+{
+	MemoryContextSwitchTo(handler_context);
+	if (listen_wants_tls() && tls_follow_files())
+		listen_open();
+	token_follow_files();
+	MemoryContextSwitchTo(gateway_context);
+	MemoryContextReset(handler_context);
+}
+
+/*
  * Does what is due once a second.
  */
 static void
@@ -293,6 +307,7 @@ keep_house(void)
 	kept_house_at = gateway_now;
 	if (!PostmasterIsAlive())
 		proc_exit(1);
+	follow_files();
 	show_state();
 	turn_end_transaction();		/* statistics are reported outside of one */
 	(void) pgstat_report_stat(false);

@@ -14,12 +14,14 @@
 
 #include <limits.h>
 #include <math.h>
+#include <openssl/tls1.h>
 
 #include "libpq-fe.h"
 #include "miscadmin.h"
 #include "utils/guc.h"
 
 #include "settings/audit.h"
+#include "settings/cipher_suites.h"
 #include "settings/cluster_setting.h"
 #include "settings/conninfo.h"
 #include "settings/quantity.h"
@@ -36,12 +38,18 @@ int			setting_initial_cluster_state = CLUSTER_NEW;
 int			setting_queue_size;
 int			setting_max_watches;
 char	   *setting_listen_client_urls;
+char	   *setting_listen_client_http_urls;
+char	   *setting_listen_metrics_urls;
 char	   *setting_advertise_client_urls;
 char	   *setting_cert_file;
 char	   *setting_key_file;
 char	   *setting_trusted_ca_file;
 char	   *setting_client_crl_file;
 bool		setting_client_cert_auth;
+char	   *setting_client_cert_allowed_hostname;
+int			setting_tls_min_version = TLS1_2_VERSION;
+int			setting_tls_max_version;
+char	   *setting_cipher_suites;
 bool		setting_allow_plain_listen;
 int			setting_max_client_connections;
 int			setting_max_concurrent_streams;
@@ -77,6 +85,13 @@ char	   *setting_proxy_for = "";
 static const struct config_enum_entry commit_modes[] = {
 	{"immediate", COMMIT_IMMEDIATE, false},
 	{"on_commit", COMMIT_ON_COMMIT, false},
+	{NULL, 0, false}
+};
+
+static const struct config_enum_entry tls_versions[] = {
+	{"", 0, false},
+	{"TLS1.2", TLS1_2_VERSION, false},
+	{"TLS1.3", TLS1_3_VERSION, false},
 	{NULL, 0, false}
 };
 
@@ -290,10 +305,44 @@ check_listen_urls(char **newval, void **extra, GucSource source)
 }
 
 static bool
+check_http_urls(char **newval, void **extra, GucSource source)
+{
+	return accept_unless(urls_problem(*newval, true),
+						 "pg_quorum.listen_client_http_urls");
+}
+
+static bool
+check_metrics_urls(char **newval, void **extra, GucSource source)
+{
+	return accept_unless(urls_problem(*newval, true),
+						 "pg_quorum.listen_metrics_urls");
+}
+
+static bool
+check_cipher_suites(char **newval, void **extra, GucSource source)
+{
+	char		ciphers[CIPHER_LIST_BYTES];
+
+	return accept_unless(cipher_suites_parse(*newval, ciphers),
+						 "pg_quorum.cipher_suites");
+}
+
+static bool
 check_advertise_urls(char **newval, void **extra, GucSource source)
 {
 	return accept_unless(urls_problem(*newval, false),
 						 "pg_quorum.advertise_client_urls");
+}
+
+/*
+ * settings_want_gateway() -- is there a URL to listen on?
+ */
+bool
+settings_want_gateway(void)
+{
+	return setting_listen_client_urls[0] != '\0' ||
+		setting_listen_client_http_urls[0] != '\0' ||
+		setting_listen_metrics_urls[0] != '\0';
 }
 
 /*
@@ -309,7 +358,9 @@ settings_is_of_gateway(const char *name)
 		"allow_plain_listen", "max_client_connections",
 		"max_concurrent_streams", "client_memory", "grpc_keepalive_min_time",
 		"grpc_keepalive_interval", "grpc_keepalive_timeout", "auth_token",
-		"auth_token_ttl", "watch_progress_notify_interval", "max_client_watches"
+		"auth_token_ttl", "watch_progress_notify_interval", "max_client_watches",
+		"listen_client_http_urls", "listen_metrics_urls", "tls_min_version",
+		"tls_max_version", "cipher_suites"
 	};
 	size_t		i;
 
@@ -371,6 +422,16 @@ settings_define(void)
 							   "Empty for none.",
 							   &setting_listen_client_urls, "",
 							   fixed, 0, check_listen_urls, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.listen_client_http_urls",
+							   "Sets the URLs on which everything but gRPC is served, separated by commas.",
+							   "If it is set, those of pg_quorum.listen_client_urls serve only gRPC.",
+							   &setting_listen_client_http_urls, "",
+							   fixed, 0, check_http_urls, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.listen_metrics_urls",
+							   "Sets the URLs on which only metrics and health checks are served, separated by commas.",
+							   "Empty for none.",
+							   &setting_listen_metrics_urls, "",
+							   fixed, 0, check_metrics_urls, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.advertise_client_urls",
 							   "Sets the URLs of this member that are published to clients, separated by commas.",
 							   "Empty for those of pg_quorum.listen_client_urls.",
@@ -399,6 +460,26 @@ settings_define(void)
 							 "Needs pg_quorum.trusted_ca_file.",
 							 &setting_client_cert_auth, false,
 							 PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.client_cert_allowed_hostname",
+							   "Sets the host names or addresses of which a client's certificate must have one, separated by commas.",
+							   "Empty allows all.  Needs pg_quorum.trusted_ca_file.",
+							   &setting_client_cert_allowed_hostname, "",
+							   PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("pg_quorum.tls_min_version",
+							 "Sets the oldest version of TLS that the gateway accepts.",
+							 "Empty means TLS1.2.",
+							 &setting_tls_min_version, TLS1_2_VERSION,
+							 tls_versions, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("pg_quorum.tls_max_version",
+							 "Sets the newest version of TLS that the gateway accepts.",
+							 "Empty for no limit.",
+							 &setting_tls_max_version, 0,
+							 tls_versions, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.cipher_suites",
+							   "Sets the cipher suites of TLS 1.2 that the gateway accepts, separated by commas.",
+							   "The names are those of Go and etcd.  Empty for the default of OpenSSL.",
+							   &setting_cipher_suites, "",
+							   PGC_SIGHUP, 0, check_cipher_suites, NULL, NULL);
 	DefineCustomBoolVariable("pg_quorum.allow_plain_listen",
 							 "Allows clients of other machines to be served without TLS.",
 							 "Without it, URLs of http are served on the loopback interface only.",

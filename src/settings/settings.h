@@ -21,7 +21,9 @@ extern char *setting_initial_cluster_token;
 extern int	setting_initial_cluster_state;	/* InitialClusterState */
 extern int	setting_queue_size;	/* KB; for long requests and results */
 extern int	setting_max_watches;
-extern char *setting_listen_client_urls;	/* empty: no gateway */
+extern char *setting_listen_client_urls;
+extern char *setting_listen_client_http_urls;
+extern char *setting_listen_metrics_urls;
 /* empty: those of listen_client_urls.  A reload is enough */
 extern char *setting_advertise_client_urls;
 
@@ -46,6 +48,10 @@ extern char *setting_key_file;
 extern char *setting_trusted_ca_file;
 extern char *setting_client_crl_file;
 extern bool setting_client_cert_auth;
+extern char *setting_client_cert_allowed_hostname;	/* a list with commas */
+extern int	setting_tls_min_version;	/* OpenSSL's number */
+extern int	setting_tls_max_version;	/* the same; 0: no limit */
+extern char *setting_cipher_suites;
 extern bool setting_allow_plain_listen;
 extern int	setting_max_client_connections;
 extern int	setting_max_concurrent_streams; /* for each connection */
@@ -107,6 +113,7 @@ extern void settings_define(void);
 
 /* What is wrong with the name of a member, as a sentence; or NULL */
 extern const char *member_name_problem(const char *name);
+extern bool settings_want_gateway(void);
 extern bool settings_is_of_gateway(const char *name);
 extern const char *settings_conflict(void);
 

@@ -14,6 +14,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <sys/un.h>
 
 #include "settings/conninfo.h"
 #include "settings/url.h"
@@ -47,6 +48,22 @@ parse_host(const char *text, const char *end, char *host)
 	return stop + (*stop == ']' ? 1 : 0);
 }
 
+/* As in etcd, all that follows the scheme is the path of the socket */
+static const char *
+parse_unix(const char *path, const char *end, bool tls, ClientUrl *url)
+{
+	if (path == end)
+		return "The URL of a Unix socket has a path, as in \"unix:///run/etcd.sock\".";
+	if ((size_t) (end - path) >= sizeof(((struct sockaddr_un *) NULL)->sun_path))
+		return "The path of a Unix socket is too long.";
+	url->tls = tls;
+	url->is_unix = true;
+	memcpy(url->host, path, end - path);
+	snprintf(url->text, sizeof(url->text), "%s://%s", tls ? "unixs" : "unix",
+			 url->host);
+	return NULL;
+}
+
 static const char *
 parse_one(const char *text, const char *end, ClientUrl *url)
 {
@@ -58,6 +75,10 @@ parse_one(const char *text, const char *end, ClientUrl *url)
 	memset(url, 0, sizeof(*url));
 	if (end - text >= URL_MAX_BYTES)
 		return "A URL is too long.";
+	if (pg_strncasecmp(text, "unix://", 7) == 0)
+		return parse_unix(text + 7, end, false, url);
+	if (pg_strncasecmp(text, "unixs://", 8) == 0)
+		return parse_unix(text + 8, end, true, url);
 	if (pg_strncasecmp(text, "http://", 7) == 0)
 		at += 7;
 	else if (pg_strncasecmp(text, "https://", 8) == 0)
@@ -66,7 +87,7 @@ parse_one(const char *text, const char *end, ClientUrl *url)
 		at += 8;
 	}
 	else
-		return "A URL begins with \"http://\" or \"https://\".";
+		return "A URL begins with \"http://\" or \"https://\", or for a Unix socket with \"unix://\" or \"unixs://\".";
 	at = parse_host(at, end, host);
 	if (at == NULL || !conninfo_host_is_valid(host))
 		return "A URL has a host, an IPv6 address being in brackets.";
@@ -166,6 +187,16 @@ int
 url_addresses(const ClientUrl *url, struct sockaddr_storage *addresses,
 			  socklen_t *lengths, int max)
 {
+	if (url->is_unix)
+	{
+		struct sockaddr_un *local = (struct sockaddr_un *) addresses;
+
+		memset(addresses, 0, sizeof(*addresses));
+		local->sun_family = AF_UNIX;
+		strlcpy(local->sun_path, url->host, sizeof(local->sun_path));
+		lengths[0] = sizeof(*local);
+		return 1;
+	}
 	if (strcmp(url->host, "localhost") == 0 && max >= 2)
 	{
 		(void) parse_address("127.0.0.1", url->port, &addresses[0],
@@ -183,8 +214,9 @@ address_is_loopback(const struct sockaddr_storage *address)
 	if (address->ss_family == AF_INET)
 		return (ntohl(((const struct sockaddr_in *)
 					   address)->sin_addr.s_addr) >> 24) == 127;
-	return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)
-								  address)->sin6_addr);
+	return address->ss_family == AF_UNIX ||
+		IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)
+							   address)->sin6_addr);
 }
 
 bool
@@ -193,6 +225,7 @@ address_is_wildcard(const struct sockaddr_storage *address)
 	if (address->ss_family == AF_INET)
 		return ((const struct sockaddr_in *) address)->sin_addr.s_addr ==
 			htonl(INADDR_ANY);
-	return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)
-									 address)->sin6_addr);
+	return address->ss_family == AF_INET6 &&
+		IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)
+								  address)->sin6_addr);
 }

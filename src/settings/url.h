@@ -22,6 +22,7 @@ typedef struct ClientUrl
 {
 	char		text[URL_MAX_BYTES];	/* in the usual spelling */
 	bool		tls;
+	bool		is_unix;		/* a Unix socket, whose path is in host */
 	char		host[URL_MAX_BYTES];	/* without brackets */
 	int			port;
 } ClientUrl;
@@ -40,9 +41,9 @@ extern int	urls_add(ClientUrl *urls, int n, const ClientUrl *url);
 extern void url_set_host(ClientUrl *url, const char *host);
 
 /*
- * Get the addresses of a URL whose host is an IP address or "localhost".
- * Names are not looked up.  Returns the number of addresses; 0 for any other
- * name.
+ * Get the addresses of a Unix socket, or of a URL whose host is an IP address
+ * or "localhost".  Names are not looked up.  Returns the number of addresses; 0
+ * for any other name.
  */
 extern int	url_addresses(const ClientUrl *url,
 						  struct sockaddr_storage *addresses,

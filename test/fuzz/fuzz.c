@@ -93,7 +93,7 @@ begin(const uint8 *data, size_t len)
 {
 	fuzz_stack_begins();
 	fuzz_services_seed(data + len / 2, len - len / 2);
-	conn = conn_new(-1, TLS_NEVER, NULL);
+	conn = conn_new(-1, TLS_NEVER, PURPOSE_ALL, NULL);
 	turn();
 }
 

@@ -155,6 +155,7 @@ page_ended(PageRequest *request)
 
 static const PageService pages = {
 	.exists = page_exists,
+	.is_for_monitoring = page_exists,
 	.get = page_get,
 	.ended = page_ended
 };

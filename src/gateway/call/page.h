@@ -34,6 +34,9 @@ typedef struct PageService
 	/* Is there a page with this path?  If not, the client gets status 404 */
 	bool		(*exists) (const char *path);
 
+	/* Is it one of the metrics and health checks? */
+	bool		(*is_for_monitoring) (const char *path);
+
 	/*
 	 * Produce the page, and call page_reply() now or later.  Runs in a
 	 * transaction, and may raise an ERROR (the client then gets status 500).

@@ -158,12 +158,15 @@ set_encoding(ServerCall *sc, const char *value, size_t len)
 
 /*
  * Note whether the request may be served.  A host name is checked only without
- * TLS, as in etcd: with TLS, the certificate proves the name.
+ * TLS, as in etcd: with TLS, the certificate proves the name.  A URL for
+ * metrics accepts all names, as there.
  */
 static void
 set_host(ServerCall *sc, const char *value, size_t len)
 {
-	if (!stream_is_encrypted(&sc->stream) && !host_is_allowed(value, len))
+	if (!stream_is_encrypted(&sc->stream) &&
+		stream_purpose(&sc->stream) != PURPOSE_METRICS &&
+		!host_is_allowed(value, len))
 		sc->foreign = true;
 }
 
@@ -342,6 +345,15 @@ json_path(const char *path)
 	return NULL;
 }
 
+/* Does the client's URL serve this protocol, PURPOSE_GRPC or PURPOSE_HTTP? */
+static bool
+serves(const ServerCall *sc, Purpose protocol)
+{
+	Purpose		purpose = stream_purpose(&sc->stream);
+
+	return purpose == PURPOSE_ALL || purpose == protocol;
+}
+
 /*
  * StreamHandler.websocket.
  *
@@ -353,7 +365,8 @@ route_websocket(Stream *stream, const char *token)
 {
 	ServerCall *sc = server_call_of_stream(stream);
 
-	if (sc->foreign || sc->path == NULL || json_path(sc->path) == NULL)
+	if (sc->foreign || !serves(sc, PURPOSE_HTTP) || sc->path == NULL ||
+		json_path(sc->path) == NULL)
 		return false;
 	if (token != NULL)
 	{
@@ -419,13 +432,18 @@ route_head_complete(Stream *stream)
 		answer_text(sc, 403, "Forbidden: see pg_quorum.cors and pg_quorum.host_whitelist\n");
 		return;
 	}
-	if (sc->is_grpc && stream_has_trailers(stream))
+	if (sc->is_grpc && stream_has_trailers(stream) && serves(sc, PURPOSE_GRPC))
 	{
 		route_grpc(sc);
 		return;
 	}
 	/* not a gRPC call, although the path is a gRPC method's */
 	sc->call.method = NULL;
+	if (stream_purpose(stream) == PURPOSE_GRPC)
+	{
+		answer_text(sc, 404, "Not Found: see pg_quorum.listen_client_http_urls\n");
+		return;
+	}
 	if (sc->stream.http_method == HTTP_METHOD_OPTIONS)
 	{
 		stream_answer(&sc->stream, 200, NULL, "", 0);
@@ -444,9 +462,10 @@ route_head_complete(Stream *stream)
 		*mark = '\0';
 	}
 	below = json_path(sc->path);
-	if (below != NULL)
+	if (below != NULL && serves(sc, PURPOSE_HTTP))
 		route_json(sc, below);
-	else if (page_service->exists(sc->path))
+	else if (serves(sc, PURPOSE_HTTP) ? page_service->exists(sc->path) :
+			 page_service->is_for_monitoring(sc->path))
 		route_page(sc, query);
 	else
 		answer_text(sc, 404, "404 page not found\n");

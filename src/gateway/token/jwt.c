@@ -164,59 +164,82 @@ drop_keys(void)
 	method = NULL;
 }
 
+/* The caller frees the keys, also if they are wrong */
 static const char *
-load_pair(const TokenSetting *setting)
+read_pair(const TokenSetting *setting, EVP_PKEY **private, EVP_PKEY **public)
 {
 	if (setting->private_key[0] != '\0')
 	{
-		private_key = read_key(setting->private_key, true);
-		if (private_key == NULL || !key_fits(private_key, setting->method))
+		*private = read_key(setting->private_key, true);
+		if (*private == NULL || !key_fits(*private, setting->method))
 			return psprintf("File \"%s\" has no private key, without a passphrase, for %s.",
 							setting->private_key, setting->method->name);
 	}
-	if (setting->public_key[0] != '\0')
+	if (setting->public_key[0] == '\0')
 	{
-		public_key = read_key(setting->public_key, false);
-		if (public_key == NULL || !key_fits(public_key, setting->method))
-			return psprintf("File \"%s\" has no public key for %s.",
-							setting->public_key, setting->method->name);
+		*public = *private;
+		EVP_PKEY_up_ref(*private);
+		return NULL;
 	}
-	else
+	*public = read_key(setting->public_key, false);
+	if (*public == NULL || !key_fits(*public, setting->method))
+		return psprintf("File \"%s\" has no public key for %s.",
+						setting->public_key, setting->method->name);
+	if (*private != NULL && EVP_PKEY_cmp(*private, *public) != 1)
+		return psprintf("The public key in file \"%s\" does not belong to the private key in file \"%s\".",
+						setting->public_key, setting->private_key);
+	return NULL;
+}
+
+static const char *
+load_pair(const TokenSetting *setting)
+{
+	EVP_PKEY   *private = NULL;
+	EVP_PKEY   *public = NULL;
+	const char *wrong = read_pair(setting, &private, &public);
+
+	if (wrong != NULL)
 	{
-		public_key = private_key;
-		EVP_PKEY_up_ref(private_key);
+		EVP_PKEY_free(private);
+		EVP_PKEY_free(public);
+		ERR_clear_error();
+		return wrong;
 	}
+	drop_keys();
+	private_key = private;
+	public_key = public;
 	return NULL;
 }
 
 static const char *
 load_secret(const TokenSetting *setting)
 {
-	char	   *bytes = read_key_file(setting->private_key, &secret_len);
+	int			len;
+	char	   *bytes = read_key_file(setting->private_key, &len);
 
 	if (bytes == NULL)
 		return psprintf("File \"%s\" cannot be read, is empty or too large.",
 						setting->private_key);
-	secret = MemoryContextAlloc(TopMemoryContext, secret_len);
-	memcpy(secret, bytes, secret_len);
-	OPENSSL_cleanse(bytes, secret_len);
+	drop_keys();
+	secret = MemoryContextAlloc(TopMemoryContext, len);
+	secret_len = len;
+	memcpy(secret, bytes, len);
+	OPENSSL_cleanse(bytes, len);
 	pfree(bytes);
 	return NULL;
 }
 
 const char *
-jwt_load(const TokenSetting *setting)
+jwt_load(const TokenSetting *setting, bool keep)
 {
 	const char *wrong;
 
-	drop_keys();
+	if (!keep)
+		drop_keys();
 	wrong = setting->method->family == JWT_HMAC ? load_secret(setting) :
 		load_pair(setting);
 	if (wrong != NULL)
-	{
-		drop_keys();
 		return wrong;
-	}
 	method = setting->method;
 	ttl = setting->ttl;
 	return NULL;

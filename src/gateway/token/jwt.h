@@ -26,9 +26,10 @@ typedef struct JwtClaims
 
 /*
  * Read the keys that the setting names.  Returns NULL, or an error text
- * (palloc'd); then no token is issued or accepted.
+ * (palloc'd); then no token is issued or accepted, unless "keep" is set and
+ * there are previous keys.
  */
-extern const char *jwt_load(const TokenSetting *setting);
+extern const char *jwt_load(const TokenSetting *setting, bool keep);
 
 /*
  * Check the signature and the claims of a token.  The claims are allocated in

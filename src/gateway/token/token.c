@@ -38,6 +38,7 @@
 #include "gateway/token/jwt.h"
 #include "gateway/token/simple.h"
 #include "gateway/token/token.h"
+#include "gateway/transport/file_stamp.h"
 #include "json/base64.h"
 #include "member/member.h"
 #include "settings/settings.h"
@@ -65,6 +66,7 @@ typedef struct Accepted
 } Accepted;
 
 static bool unusable;			/* could the keys not be loaded? */
+static bool outdated;			/* or only those of the changed files? */
 static TokenSetting setting;	/* method is NULL at first */
 
 static MemoryContext token_context;
@@ -87,6 +89,17 @@ forget_all(void)
 	dlist_init(&recently_used);
 }
 
+/* Has a key file changed since the last call? */
+static bool
+files_have_changed(void)
+{
+	static FileStamp private_stamp;
+	static FileStamp public_stamp;
+	bool		changed = file_stamp_renew(&private_stamp, setting.private_key);
+
+	return file_stamp_renew(&public_stamp, setting.public_key) || changed;
+}
+
 /*
  * Read the settings and keys.  Forget all accepted tokens, unless tokens were
  * and are simple.
@@ -100,8 +113,12 @@ token_reload(void)
 	if (!were_simple || setting.method != NULL)
 		forget_all();
 	if (wrong == NULL && setting.method != NULL)
-		wrong = jwt_load(&setting);
+	{
+		(void) files_have_changed();
+		wrong = jwt_load(&setting, false);
+	}
 	unusable = wrong != NULL;
+	outdated = false;
 	if (unusable)
 		ereport(LOG,
 				(errcode(ERRCODE_CONFIG_FILE_ERROR),
@@ -110,11 +127,38 @@ token_reload(void)
 				 errdetail_internal("%s", wrong)));
 }
 
+void
+token_follow_files(void)
+{
+	const char *wrong;
+
+	if (setting.method == NULL || !files_have_changed())
+		return;
+	wrong = jwt_load(&setting, true);
+	outdated = wrong != NULL;
+	if (outdated)
+	{
+		ereport(LOG,
+				(errcode(ERRCODE_CONFIG_FILE_ERROR),
+				 errmsg("gateway could not load the changed key files of \"%s\"",
+						"pg_quorum.auth_token"),
+				 errdetail_internal("%s", wrong)));
+		return;
+	}
+	unusable = false;
+	forget_all();
+	ereport(LOG,
+			(errmsg("gateway has loaded the changed key files of \"%s\"",
+					"pg_quorum.auth_token")));
+}
+
 const char *
 token_problem(void)
 {
-	return unusable ?
-		"nobody can authenticate: a key file of pg_quorum.auth_token cannot be read, or does not fit its sign-method" : "";
+	if (unusable)
+		return "nobody can authenticate: a key file of pg_quorum.auth_token cannot be read, or does not fit its sign-method or the other key";
+	return outdated ?
+		"new key files of pg_quorum.auth_token could not be loaded; the previous ones are in use" : "";
 }
 
 /* ----------------------------------------------------------------

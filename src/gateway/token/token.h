@@ -52,7 +52,13 @@ extern char *token_issue(const char *user, const char *verifier,
 /* Read the settings and the files that they name, at the start and later */
 extern void token_reload(void);
 
-/* Why no client can authenticate, or "" */
+/*
+ * Read the key files again if they have changed.  If they are wrong, as they
+ * are when only one of two has been replaced, the previous keys stay in use.
+ */
+extern void token_follow_files(void);
+
+/* What is wrong with the keys, or "" */
 extern const char *token_problem(void);
 
 #endif							/* PGQ_GATEWAY_TOKEN_H */

@@ -257,7 +257,8 @@ conn_begin(Conn *conn, bool tls)
 }
 
 Conn *
-conn_new(int fd, TlsUse tls, const struct sockaddr_storage *address)
+conn_new(int fd, TlsUse tls, Purpose purpose,
+		 const struct sockaddr_storage *address)
 {
 	Conn	   *conn = calloc(1, sizeof(Conn));
 
@@ -273,6 +274,7 @@ conn_new(int fd, TlsUse tls, const struct sockaddr_storage *address)
 	conn->poll.fd = fd;
 	conn->poll.ready = conn_ready;
 	conn->state = CONN_UNKNOWN;
+	conn->purpose = purpose;
 	conn->last_read = conn->progress_at = gateway_now;
 	dlist_init(&conn->streams);
 	dlist_init(&conn->scheduled);

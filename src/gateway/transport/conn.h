@@ -24,6 +24,7 @@
 #include "gateway/transport/client_address.h"
 #include "gateway/transport/poll.h"
 #include "gateway/transport/protocol.h"
+#include "gateway/transport/stream.h"
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 
@@ -63,6 +64,7 @@ struct Conn
 {
 	Pollable	poll;			/* first */
 	ConnState	state;
+	Purpose		purpose;
 	const Protocol *protocol;	/* NULL until known */
 	void	   *session;		/* the protocol's state */
 	Tls		   *tls;			/* NULL: no TLS */
@@ -116,7 +118,7 @@ extern dlist_head conns_alive;
  * over the socket in every case.  Returns NULL if there is no memory or the
  * socket cannot be watched.
  */
-extern Conn *conn_new(int fd, TlsUse tls,
+extern Conn *conn_new(int fd, TlsUse tls, Purpose purpose,
 					  const struct sockaddr_storage *address);
 
 /*

@@ -5,7 +5,7 @@
  *
  * There is one listener for each URL.  As in etcd, an address can have a URL of
  * http and one of https.  These two share a socket, and each client decides
- * whether it uses TLS.
+ * whether it uses TLS.  URLs with different purposes never share a socket.
  *
  * If a socket cannot be opened, the gateway tries again every second.  It logs
  * one line when the problem begins, and one when it ends.
@@ -23,6 +23,8 @@
 #include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -33,7 +35,8 @@
 #include "settings/settings.h"
 #include "settings/url.h"
 
-#define LISTENERS_MAX		(2 * URLS_MAX)
+/* Three settings, and two addresses for "localhost" */
+#define LISTENERS_MAX		(3 * 2 * URLS_MAX)
 #define BACKLOG				1024
 #define RETRY_MS			1000
 
@@ -58,6 +61,7 @@ typedef struct Listener
 	bool		allowed;		/* do the settings allow it? */
 	bool		open;			/* are clients served at this URL? */
 	bool		tls;
+	Purpose		purpose;
 	bool		optional;		/* the second address of "localhost" */
 	char		url[URL_MAX_BYTES];
 	struct sockaddr_storage address;
@@ -173,13 +177,43 @@ listener_ready(Pollable *pollable, uint32 events)
 		}
 		transport_stats.accepted++;
 		if (conns_admit(&address))
-			(void) conn_new(fd, tls, &address);
+			(void) conn_new(fd, tls, listener->purpose, &address);
 		else
 			refuse_connection(fd);
 	}
 }
 
 /* ---------- opening ---------- */
+
+/* The file of a Unix socket; NULL for TCP */
+static const char *
+socket_file(const Listener *listener)
+{
+	return listener->address.ss_family != AF_UNIX ? NULL :
+		((const struct sockaddr_un *) &listener->address)->sun_path;
+}
+
+/*
+ * Remove the Unix socket that a crash has left behind.  Any other file stays,
+ * and so does a socket on which somebody listens; then bind() fails.
+ */
+static void
+remove_stale_socket(const Listener *listener)
+{
+	const char *file = socket_file(listener);
+	struct stat st;
+	int			fd;
+
+	if (file == NULL || lstat(file, &st) != 0 || !S_ISSOCK(st.st_mode))
+		return;
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return;
+	if (connect(fd, (const struct sockaddr *) &listener->address,
+				listener->address_len) != 0 && errno == ECONNREFUSED)
+		(void) unlink(file);
+	close(fd);
+}
 
 static bool
 open_socket(Listener *listener, char *problem, size_t size)
@@ -188,6 +222,7 @@ open_socket(Listener *listener, char *problem, size_t size)
 	int			on = 1;
 	const char *step = "create socket";
 
+	remove_stale_socket(listener);
 	fd = socket(listener->address.ss_family,
 				SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd >= 0)
@@ -222,6 +257,8 @@ close_listener(Listener *listener)
 {
 	if (listener->poll.fd < 0)
 		return;
+	if (socket_file(listener) != NULL)
+		(void) unlink(socket_file(listener));
 	poll_forget(&listener->poll);
 	close(listener->poll.fd);
 	listener->poll.fd = -1;
@@ -244,6 +281,7 @@ obstacle(const Listener *listener)
 	if (listener->tls && !tls_is_loaded())
 		return "its certificate could not be loaded";
 	if (!listener->tls && !setting_allow_plain_listen &&
+		listener->purpose != PURPOSE_METRICS &&
 		!address_is_loopback(&listener->address))
 		return "it would be reachable from other machines without TLS";
 	return NULL;
@@ -328,6 +366,7 @@ find_owner(const Listener *listener)
 	{
 		if (listeners[i].owner == &listeners[i] &&
 			listeners[i].tls != listener->tls &&
+			listeners[i].purpose == listener->purpose &&
 			listeners[i].address_len == listener->address_len &&
 			memcmp(&listeners[i].address, &listener->address,
 				   listener->address_len) == 0)
@@ -337,7 +376,7 @@ find_owner(const Listener *listener)
 }
 
 static void
-add_listeners(const ClientUrl *url)
+add_listeners(const ClientUrl *url, Purpose purpose)
 {
 	struct sockaddr_storage addresses[2];
 	socklen_t	lengths[2];
@@ -351,6 +390,7 @@ add_listeners(const ClientUrl *url)
 		memset(listener, 0, sizeof(*listener));
 		listener->poll.fd = -1;
 		listener->tls = url->tls;
+		listener->purpose = purpose;
 		listener->optional = i > 0;
 		strlcpy(listener->url, url->text, sizeof(listener->url));
 		listener->address = addresses[i];
@@ -362,19 +402,32 @@ add_listeners(const ClientUrl *url)
 	}
 }
 
+/* Add the listeners for a setting; the number of its URLs */
+static int
+add_setting(const char *setting, Purpose purpose)
+{
+	ClientUrl	urls[URLS_MAX];
+	const char *problem;
+	int			n = urls_parse(setting, urls, &problem);
+	int			i;
+
+	for (i = 0; i < n; i++)
+		add_listeners(&urls[i], purpose);
+	return n;
+}
+
 /*
- * Read pg_quorum.listen_client_urls.  Called once in a process.
+ * Read the settings with URLs.  Called once in a process.
  */
 void
 listen_init(void)
 {
-	ClientUrl	urls[URLS_MAX];
-	const char *problem;
-	int			n = urls_parse(setting_listen_client_urls, urls, &problem);
-	int			i;
+	bool		split = add_setting(setting_listen_client_http_urls,
+									PURPOSE_HTTP) > 0;
 
-	for (i = 0; i < n; i++)
-		add_listeners(&urls[i]);
+	(void) add_setting(setting_listen_client_urls,
+					   split ? PURPOSE_GRPC : PURPOSE_ALL);
+	(void) add_setting(setting_listen_metrics_urls, PURPOSE_METRICS);
 }
 
 /*

@@ -140,6 +140,12 @@ stream_is_encrypted(const Stream *stream)
 	return stream->conn->tls != NULL;
 }
 
+Purpose
+stream_purpose(const Stream *stream)
+{
+	return stream->conn->purpose;
+}
+
 const char *
 stream_peer_user(const Stream *stream)
 {

@@ -37,6 +37,15 @@ typedef enum HttpMethod
 	HTTP_METHOD_OPTIONS
 } HttpMethod;
 
+/* What is served at the URL to which a client has connected */
+typedef enum Purpose
+{
+	PURPOSE_ALL,
+	PURPOSE_GRPC,
+	PURPOSE_HTTP,				/* all but gRPC */
+	PURPOSE_METRICS				/* only metrics and health checks */
+} Purpose;
+
 extern HttpMethod http_method_of(const char *value, size_t len);
 
 /* A complete message from the client, not decoded yet */
@@ -252,6 +261,7 @@ extern void stream_wait(Stream *stream, ssize_t n);
 /* Can the answer end with trailers? */
 extern bool stream_has_trailers(const Stream *stream);
 extern bool stream_is_encrypted(const Stream *stream);
+extern Purpose stream_purpose(const Stream *stream);
 
 /*
  * Common name of the client's verified certificate, or NULL.  Belongs to the

@@ -3,9 +3,9 @@
  * tls.c
  *	  TLS for client connections.
  *
- * Certificates are loaded when the worker starts, and again when the
- * configuration is reloaded.  Existing connections keep the certificate that
- * they started with.
+ * Certificates are loaded when the worker starts, and again when their files
+ * change or the configuration is reloaded.  Existing connections keep the
+ * certificate that they started with.
  *
  * As in etcd, if pg_quorum.trusted_ca_file is set, clients must present a
  * certificate signed by one of these authorities, which is not in the list of
@@ -24,14 +24,21 @@
  */
 #include "postgres.h"
 
+#include <arpa/inet.h>
+#include <netinet/in.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
+#include "gateway/transport/file_stamp.h"
+#include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
+#include "settings/cipher_suites.h"
 #include "settings/settings.h"
+#include "settings/url.h"
 #include "ssl_reason.h"
 
 /*
@@ -48,6 +55,11 @@
 
 /* Longest common name, in bytes */
 #define COMMON_NAME_MAX		256
+
+#define SEPARATORS			",; \t\r\n"
+
+/* So many causes of failed handshakes are logged in a minute, each once */
+#define CAUSES_PER_MINUTE	8
 
 static SSL_CTX *context;
 static bool load_failed;		/* do the settings name files that could not be
@@ -80,6 +92,15 @@ complain(const char *setting, const char *what, const char *file,
 	snprintf(load_cause, sizeof(load_cause), "pg_quorum.%s: %s", setting, why);
 	ereport(LOG,
 			(errmsg("gateway could not load %s \"%s\": %s", what, file, why)));
+	return false;
+}
+
+/* Settings that are valid, but not together */
+static bool
+contradict(const char *why)
+{
+	strlcpy(load_cause, why, sizeof(load_cause));
+	ereport(LOG, (errmsg("gateway could not set up TLS: %s", why)));
 	return false;
 }
 
@@ -129,25 +150,81 @@ choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_len,
 }
 
 /*
- * Verification callback while there is a revocation list.  As in etcd, a list
- * whose time for the next update has passed still counts.  The authorities
- * above the one that has signed the client's certificate need no lists.
+ * Is the certificate for one of pg_quorum.client_cert_allowed_hostname?  As in
+ * etcd, only its alternative names count.
+ */
+static bool
+has_allowed_host(X509 *certificate)
+{
+	const char *list = setting_client_cert_allowed_hostname;
+
+	if (*list == '\0')
+		return true;
+	while (*list != '\0')
+	{
+		size_t		len = strcspn(list, SEPARATORS);
+		char		host[URL_MAX_BYTES];
+
+		/* for OpenSSL, a leading dot would mean all names of the domain */
+		if (len > 0 && len < sizeof(host) && *list != '.')
+		{
+			int			rc;
+
+			strlcpy(host, list, len + 1);
+			rc = X509_check_ip_asc(certificate, host, 0);
+			if (rc == -2)		/* not an address */
+				rc = X509_check_host(certificate, host, len,
+									 X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
+									 X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL);
+			if (rc == 1)
+				return true;
+		}
+		list += len;
+		list += strspn(list, SEPARATORS);
+	}
+	return false;
+}
+
+/*
+ * Verification callback for the chain of a client's certificate.
  */
 static int
-judge_by_crl(int ok, X509_STORE_CTX *ctx)
+judge_chain(int ok, X509_STORE_CTX *ctx)
 {
-	int			error = X509_STORE_CTX_get_error(ctx);
+	int			depth = X509_STORE_CTX_get_error_depth(ctx);
 
 	if (ok)
-		return ok;
-	if (error == X509_V_ERR_CRL_HAS_EXPIRED ||
-		(error == X509_V_ERR_UNABLE_TO_GET_CRL &&
-		 X509_STORE_CTX_get_error_depth(ctx) > 0))
 	{
-		X509_STORE_CTX_set_error(ctx, X509_V_OK);
-		return 1;
+		if (depth > 0 || has_allowed_host(X509_STORE_CTX_get0_cert(ctx)))
+			return 1;
+		X509_STORE_CTX_set_error(ctx, X509_V_ERR_HOSTNAME_MISMATCH);
+		return 0;
 	}
-	return 0;
+	switch (X509_STORE_CTX_get_error(ctx))
+	{
+		case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+
+			/*
+			 * The chain ends at a trusted authority that is no root, which is
+			 * enough, as in etcd.  With this flag from the beginning, it would
+			 * end there even if the root is trusted too, and the root could
+			 * not revoke the authority.
+			 */
+			X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
+			break;
+		case X509_V_ERR_CRL_HAS_EXPIRED:
+			/* as in etcd, the list still counts */
+			break;
+		case X509_V_ERR_UNABLE_TO_GET_CRL:
+			/* only the authority that has signed for the client needs one */
+			if (depth == 0)
+				return 0;
+			break;
+		default:
+			return 0;
+	}
+	X509_STORE_CTX_set_error(ctx, X509_V_OK);
+	return 1;
 }
 
 /*
@@ -204,6 +281,8 @@ load_files(SSL_CTX *ctx)
 
 	if (setting_trusted_ca_file[0] == '\0')
 	{
+		if (setting_client_cert_allowed_hostname[0] != '\0')
+			return contradict("pg_quorum.client_cert_allowed_hostname needs pg_quorum.trusted_ca_file");
 		if (!setting_client_cert_auth && !has_crl)
 			return true;
 		ereport(LOG,
@@ -220,7 +299,7 @@ load_files(SSL_CTX *ctx)
 	SSL_CTX_set_client_CA_list(ctx,
 							   SSL_load_client_CA_file(setting_trusted_ca_file));
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-					   has_crl ? judge_by_crl : NULL);
+					   judge_chain);
 
 	/*
 	 * OpenSSL does not verify the certificate of a resumed session, and issues
@@ -231,18 +310,62 @@ load_files(SSL_CTX *ctx)
 	return !has_crl || load_crl(ctx);
 }
 
+static bool
+set_versions_and_ciphers(SSL_CTX *ctx)
+{
+	int			min = Max(setting_tls_min_version, TLS1_2_VERSION);
+	int			max = setting_tls_max_version;
+	char		ciphers[CIPHER_LIST_BYTES];
+
+	if (max != 0 && min > max)
+		return contradict("pg_quorum.tls_min_version is above pg_quorum.tls_max_version");
+	if (setting_cipher_suites[0] != '\0')
+	{
+		if (min > TLS1_2_VERSION)
+			return contradict("pg_quorum.cipher_suites is for TLS 1.2, which pg_quorum.tls_min_version excludes");
+		(void) cipher_suites_parse(setting_cipher_suites, ciphers);
+		if (SSL_CTX_set_cipher_list(ctx, ciphers) != 1)
+		{
+			ERR_clear_error();
+			if (max == TLS1_2_VERSION)
+				return contradict("pg_quorum.cipher_suites has no suite of TLS 1.2 that OpenSSL offers");
+			min = TLS1_3_VERSION;
+		}
+	}
+	if (SSL_CTX_set_min_proto_version(ctx, min) != 1 ||
+		SSL_CTX_set_max_proto_version(ctx, max) != 1)
+		return contradict("OpenSSL does not offer these versions of TLS");
+	return true;
+}
+
+/* Has one of the files changed since the last call? */
+static bool
+files_have_changed(void)
+{
+	const char *files[] = {
+		setting_cert_file, setting_key_file, setting_trusted_ca_file,
+		setting_client_crl_file
+	};
+	static FileStamp stamps[lengthof(files)];
+	bool		changed = false;
+
+	for (size_t i = 0; i < lengthof(files); i++)
+		changed |= file_stamp_renew(&stamps[i], files[i]);
+	return changed;
+}
+
 bool
 tls_load(void)
 {
 	static const unsigned char session_id[] = "pg_quorum gateway";
 	SSL_CTX    *ctx;
 
+	(void) files_have_changed();
 	ERR_clear_error();
 	ctx = SSL_CTX_new(TLS_server_method());
 	if (ctx == NULL)
 		return complain("cert_file", "library", "OpenSSL", ssl_error());
 	SSL_CTX_set_default_passwd_cb(ctx, no_passphrase);
-	SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
 	SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
 						SSL_OP_CIPHER_SERVER_PREFERENCE);
 	SSL_CTX_set_mode(ctx,
@@ -254,7 +377,7 @@ tls_load(void)
 	SSL_CTX_set_session_id_context(ctx, session_id, sizeof(session_id) - 1);
 	SSL_CTX_set_num_tickets(ctx, 1);
 	SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, NULL);
-	load_failed = !load_files(ctx);
+	load_failed = !set_versions_and_ciphers(ctx) || !load_files(ctx);
 	if (load_failed)
 	{
 		SSL_CTX_free(ctx);
@@ -263,6 +386,15 @@ tls_load(void)
 	if (context != NULL)
 		SSL_CTX_free(context);	/* existing connections hold references to it */
 	context = ctx;
+	return true;
+}
+
+bool
+tls_follow_files(void)
+{
+	if (!files_have_changed() || !tls_load())
+		return false;
+	ereport(LOG, (errmsg("gateway has loaded its changed certificate files")));
 	return true;
 }
 
@@ -294,7 +426,7 @@ tls_problem(void)
 			ereport(LOG,
 					(errmsg("%s", problem),
 					 errdetail("Clients that use TLS refuse to connect."),
-					 errhint("Replace the files of pg_quorum.cert_file and pg_quorum.key_file, and reload the configuration.")));
+					 errhint("Replace the files of pg_quorum.cert_file and pg_quorum.key_file.")));
 	}
 	if (problem[0] == '\0' && load_failed)
 	{
@@ -311,8 +443,11 @@ tls_problem(void)
 Tls *
 tls_new(int fd)
 {
-	SSL		   *ssl = context == NULL ? NULL : SSL_new(context);
+	SSL		   *ssl;
 
+	/* a few calls of stat() cost little beside a handshake */
+	(void) tls_follow_files();
+	ssl = context == NULL ? NULL : SSL_new(context);
 	if (ssl == NULL)
 		return NULL;
 	if (SSL_set_fd(ssl, fd) != 1)
@@ -349,6 +484,63 @@ result_of(SSL *ssl, int rc)
 	}
 }
 
+/* May this cause be logged now?  Strangers must not be able to fill the log */
+static bool
+is_news(const char *cause)
+{
+	static const char *logged[CAUSES_PER_MINUTE];
+	static int	n_logged;
+	static ClockTime since;
+
+	if (n_logged == 0 || clock_exceeds(since, gateway_now, 60000))
+	{
+		n_logged = 0;
+		since = gateway_now;
+	}
+	for (int i = 0; i < n_logged; i++)
+	{
+		if (logged[i] == cause)
+			return false;
+	}
+	if (n_logged == CAUSES_PER_MINUTE)
+		return false;
+	logged[n_logged++] = cause;
+	return true;
+}
+
+/* Log why a handshake has failed, unless the client has only gone away */
+static void
+report_handshake(SSL *ssl)
+{
+	long		verdict = SSL_get_verify_result(ssl);
+	unsigned long error = ERR_peek_error();
+	const char *cause = verdict != X509_V_OK ?
+		X509_verify_cert_error_string(verdict) : ERR_reason_error_string(error);
+	struct sockaddr_storage address = {0};
+	socklen_t	len = sizeof(address);
+	char		host[INET6_ADDRSTRLEN] = "[local]";
+
+#ifdef SSL_R_UNEXPECTED_EOF_WHILE_READING
+	if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
+		return;
+#endif
+	if (cause == NULL || !is_news(cause))
+		return;
+	if (getpeername(SSL_get_fd(ssl), (struct sockaddr *) &address, &len) != 0)
+		strlcpy(host, "[unknown]", sizeof(host));
+	else if (address.ss_family == AF_INET)
+		(void) inet_ntop(AF_INET, &((struct sockaddr_in *) &address)->sin_addr,
+						 host, sizeof(host));
+	else if (address.ss_family == AF_INET6)
+		(void) inet_ntop(AF_INET6,
+						 &((struct sockaddr_in6 *) &address)->sin6_addr,
+						 host, sizeof(host));
+	ereport(LOG,
+			(errmsg("TLS handshake of gateway client %s failed: %s", host, cause),
+			 verdict != X509_V_OK ?
+			 errhint("Certificates of clients are checked against pg_quorum.trusted_ca_file, pg_quorum.client_crl_file and pg_quorum.client_cert_allowed_hostname.") : 0));
+}
+
 TlsResult
 tls_handshake(Tls *tls)
 {
@@ -356,6 +548,12 @@ tls_handshake(Tls *tls)
 
 	ERR_clear_error();
 	rc = SSL_do_handshake(ssl_of(tls));
+	if (rc != 1 && SSL_get_error(ssl_of(tls), rc) == SSL_ERROR_SSL)
+	{
+		report_handshake(ssl_of(tls));
+		ERR_clear_error();
+		return TLS_FAILED;
+	}
 	return rc == 1 ? TLS_DONE : result_of(ssl_of(tls), rc);
 }
 

@@ -31,6 +31,9 @@ typedef enum TlsResult
 extern bool tls_load(void);
 extern bool tls_is_loaded(void);
 
+/* The same if one of the files has changed since.  True if they were loaded */
+extern bool tls_follow_files(void);
+
 /*
  * Why clients may refuse the certificate, or "".  Logs a line when that
  * changes.  Call it from time to time, because certificates expire.

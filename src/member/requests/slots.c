@@ -31,9 +31,7 @@
 static int
 count_slots(void)
 {
-	bool		gateway = setting_listen_client_urls[0] != '\0';
-
-	return MaxBackends + (gateway ? CALL_SLOTS : 0);
+	return MaxBackends + (settings_want_gateway() ? CALL_SLOTS : 0);
 }
 
 static Size
