@@ -275,6 +275,8 @@ try_read(void)
 
 	if (call_store() == NULL || !health_is_serving())
 		return error_timeout.text;
+	if (member_awaits_contents(call_store()))
+		return errors_of_store(STORE_NOT_LOADED)->text;
 	error = store_get(call_store(), NULL, "health", strlen("health"), 0, &kv,
 					  &info);
 	return error == STORE_OK ? NULL : errors_of_store(error)->text;

@@ -258,7 +258,7 @@ batch_take(const char *bytes, uint32 len)
 			joining_take_welcome(head.cluster_id, batch->welcome);
 		return;
 	}
-	if (worker->phase == PHASE_FOUNDING && !founding_take(head.from, batch))
+	if (!founding_take(head.from, batch))
 		return;
 	for (i = 0; i < batch->n_messages; i++)
 	{

@@ -136,6 +136,19 @@ name_unreachable(MemberStatus *status)
 }
 
 /*
+ * Say so if the store awaits its contents.
+ */
+static void
+name_awaited(MemberStatus *status)
+{
+	if (worker->store == NULL || !store_meta(worker->store)->awaits_contents)
+		return;
+	strlcpy(status->reason,
+			"The cluster serves no client until quorum.import() has filled it.",
+			sizeof(status->reason));
+}
+
+/*
  * This member works.  Say what is wrong all the same.
  */
 static void
@@ -277,6 +290,8 @@ publish_status(void)
 	if (worker->raft != NULL && status.reason[0] == '\0' &&
 		certificates_problem()[0] != '\0' && !reaches_leader(&status))
 		strlcpy(status.reason, certificates_problem(), sizeof(status.reason));
+	if (worker->raft != NULL && status.reason[0] == '\0')
+		name_awaited(&status);
 	status.impaired = status.reason[0] != '\0';
 	if (!status.impaired && worker->raft != NULL)
 	{

@@ -35,6 +35,9 @@ char	   *setting_initial_cluster;
 char	   *setting_initial_cluster_token;
 char	   *setting_peer_conninfo;
 int			setting_initial_cluster_state = CLUSTER_NEW;
+int			setting_founding_quorum = FOUNDING_ALL;
+bool		setting_force_new_cluster;
+char	   *setting_etcd_data_dir;
 int			setting_queue_size;
 int			setting_max_watches;
 char	   *setting_listen_client_urls;
@@ -98,6 +101,13 @@ static const struct config_enum_entry tls_versions[] = {
 static const struct config_enum_entry initial_cluster_states[] = {
 	{"new", CLUSTER_NEW, false},
 	{"existing", CLUSTER_EXISTING, false},
+	{"restore", CLUSTER_RESTORE, false},
+	{NULL, 0, false}
+};
+
+static const struct config_enum_entry founding_quorums[] = {
+	{"all", FOUNDING_ALL, false},
+	{"majority", FOUNDING_MAJORITY, false},
 	{NULL, 0, false}
 };
 
@@ -417,6 +427,21 @@ settings_define(void)
 							 &setting_initial_cluster_state, CLUSTER_NEW,
 							 initial_cluster_states,
 							 fixed, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("pg_quorum.founding_quorum",
+							 "Sets which of the first members must run to found a cluster.",
+							 "Must be the same on all of them.",
+							 &setting_founding_quorum, FOUNDING_ALL,
+							 founding_quorums, fixed, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.force_new_cluster",
+							 "Removes all other members when the server starts.",
+							 "The cluster and this member keep their ids.",
+							 &setting_force_new_cluster, false,
+							 fixed, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.etcd_data_dir",
+							   "Sets the data directory of a stopped etcd that this member takes over.",
+							   "Has no effect once the cluster serves clients.",
+							   &setting_etcd_data_dir, "",
+							   fixed, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.listen_client_urls",
 							   "Sets the URLs on which clients of etcd's protocols are served, separated by commas.",
 							   "Empty for none.",

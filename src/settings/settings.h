@@ -19,6 +19,9 @@ extern char *setting_member_name;
 extern char *setting_initial_cluster;
 extern char *setting_initial_cluster_token;
 extern int	setting_initial_cluster_state;	/* InitialClusterState */
+extern int	setting_founding_quorum;	/* FoundingQuorum */
+extern bool setting_force_new_cluster;
+extern char *setting_etcd_data_dir;
 extern int	setting_queue_size;	/* KB; for long requests and results */
 extern int	setting_max_watches;
 extern char *setting_listen_client_urls;
@@ -106,8 +109,16 @@ extern char *setting_proxy_for;
 typedef enum InitialClusterState
 {
 	CLUSTER_NEW,				/* this instance is one of the first members */
-	CLUSTER_EXISTING			/* it was added to an existing cluster */
+	CLUSTER_EXISTING,			/* it was added to an existing cluster */
+	CLUSTER_RESTORE				/* like new, but an import precedes all clients */
 } InitialClusterState;
+
+/* Which of the first members must run to found a cluster */
+typedef enum FoundingQuorum
+{
+	FOUNDING_ALL,
+	FOUNDING_MAJORITY
+} FoundingQuorum;
 
 extern void settings_define(void);
 

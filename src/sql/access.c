@@ -101,7 +101,7 @@ sql_require_writable(const char *function)
 }
 
 /*
- * sql_begin_read() -- see sql.h.
+ * sql_begin_import_read() -- see sql.h.
  *
  * A standby replicates the PostgreSQL instance, but is not a member of the
  * cluster.  It cannot run a read barrier, so it serves only serializable
@@ -112,7 +112,7 @@ sql_require_writable(const char *function)
  * But it refuses a proxy, which would otherwise read this old state for ever.
  */
 Relation
-sql_begin_read(bool serializable)
+sql_begin_import_read(bool serializable)
 {
 	sql_require_member();
 	settings_require_right();
@@ -133,6 +133,20 @@ sql_begin_read(bool serializable)
 			member_refuse_quarantined();
 	}
 	return member_open_store();
+}
+
+static Relation
+require_contents(Relation store)
+{
+	if (unlikely(member_awaits_contents(store)))
+		sql_raise(STORE_NOT_LOADED, 0, 0);
+	return store;
+}
+
+Relation
+sql_begin_read(bool serializable)
+{
+	return require_contents(sql_begin_import_read(serializable));
 }
 
 /*
@@ -168,7 +182,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 				 errdetail("It is known to contain what was committed until %lld ms ago.",
 						   (long long) (age / 1000)),
 				 errhint("Leave max_staleness out for a read that asks the quorum, or pass serializable => true for this member's state however old it is.")));
-	return member_open_store();
+	return require_contents(member_open_store());
 }
 
 void

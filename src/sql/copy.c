@@ -536,7 +536,7 @@ import_start(ImportRun *run)
 void
 import_check(ImportRun *run)
 {
-	Relation	store = sql_begin_read(false);
+	Relation	store = sql_begin_import_read(false);
 	Quorum__StoreMeta *meta = store_read_meta(store);
 	StoreError	error = store_check_admin(store, sql_caller(store));
 	int64		least = run->state.least_revision;
@@ -613,7 +613,7 @@ quorum_discard_import(PG_FUNCTION_ARGS)
 	Relation	store;
 
 	sql_require_writable("discard_import");
-	store = sql_begin_read(false);
+	store = sql_begin_import_read(false);
 	meta = store_read_meta(store);
 	sql_end_read(store);
 	if (meta->import == NULL)

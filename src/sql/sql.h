@@ -262,6 +262,9 @@ extern void sql_require_local_write(const char *function);
  */
 extern Relation sql_begin_read(bool serializable);
 
+/* The same, but also for a store that awaits its contents */
+extern Relation sql_begin_import_read(bool serializable);
+
 /*
  * Like sql_begin_read(), with a bound on staleness in microseconds (-1: none).
  * With a bound it does not wait: ERROR 57P03 if the state may be older.

@@ -78,7 +78,8 @@ static void txn_delete_range(void *arg,
 void
 store_format(Relation tree, uint64 index, uint64 term,
 			 const Quorum__Configuration *configuration,
-			 Quorum__Member *const *members, int nmembers)
+			 Quorum__Member *const *members, int nmembers,
+			 Quorum__Origin *origin)
 {
 	Quorum__StoreMeta meta = QUORUM__STORE_META__INIT;
 	char		buffer[TREE_MAX_META_BYTES];
@@ -113,9 +114,12 @@ store_format(Relation tree, uint64 index, uint64 term,
 		n++;
 	}
 
-	/* other founders may know less */
-	meta.format = nmembers == 1 ? CLUSTER_VERSION_NEWEST :
+	/* other founders may know less, unless they must have the same origin */
+	meta.format = nmembers == 1 || origin != NULL ? CLUSTER_VERSION_NEWEST :
 		CLUSTER_VERSION_OLDEST;
+	meta.origin = origin;
+	meta.awaits_contents = origin != NULL &&
+		(origin->restore || origin->etcd_cluster != 0);
 	meta.applied_index = index;
 	meta.applied_term = term;
 	meta.revision = 1;
@@ -743,7 +747,9 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		auth_permit(store, command);
 	if (error != STORE_OK)
 		return error;
-	error = alarms_forbid(store->meta, command);
+	error = unlikely(store->meta->awaits_contents) ?
+		import_comes_first(store->meta, command) :
+		alarms_forbid(store->meta, command);
 	if (error != STORE_OK)
 		return error;
 

@@ -58,6 +58,7 @@
 #include "utils/memutils.h"
 
 #include "fault.h"
+#include "store/alarms.h"
 #include "store/auth.h"
 #include "store/copy.h"
 #include "store/import.h"
@@ -430,11 +431,13 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 
 /*
  * The lowest revision that an imported key may have.  Existing keys are deleted
- * at the revision before.
+ * at the revision before.  Nobody has read a store that awaits its contents.
  */
 static int64
 least_new_revision(const Quorum__StoreMeta *meta)
 {
+	if (meta->awaits_contents)
+		return meta->revision;
 	return meta->revision + (meta->live_keys > 0 ? 2 : 1);
 }
 
@@ -668,6 +671,7 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	else if (import->compacted_revision >
 			 (has_set ? Max(meta->compacted_revision, 0) : 0))
 		meta->compacted_revision = import->compacted_revision;
+	meta->awaits_contents = false;
 	forget_import(store);
 	return STORE_OK;
 }
@@ -676,6 +680,29 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
  *	The command
  * ----------------------------------------------------------------
  */
+
+/*
+ * The error with which a store that awaits its contents refuses a command, or
+ * STORE_OK.  No alarm stops a takeover, since no client could disarm it.
+ */
+StoreError
+import_comes_first(const Quorum__StoreMeta *meta,
+				   const Quorum__Command *command)
+{
+	switch (command->op_case)
+	{
+		case QUORUM__COMMAND__OP_IMPORT:
+			if (meta->origin->restore)
+				return alarms_forbid(meta, command);
+			return command->import->takeover ? STORE_OK : STORE_NOT_LOADED;
+		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
+		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
+		case QUORUM__COMMAND__OP_ALARM:
+			return STORE_OK;
+		default:
+			return STORE_NOT_LOADED;
+	}
+}
 
 StoreError
 apply_import(Store *store, const Quorum__ImportRequest *request)
@@ -691,7 +718,8 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 			forget_import(store);
 		return STORE_OK;
 	}
-	if (request->number > 0 && (!mine || import->next != request->number))
+	if ((request->number > 0 && (!mine || import->next != request->number)) ||
+		(request->takeover && !store->meta->awaits_contents))
 		return STORE_IMPORT_OVERTAKEN;
 
 	chunk = copy_unpack((const char *) request->items.data, request->items.len);

@@ -18,6 +18,8 @@
 extern StoreError validate_import(const Quorum__ImportRequest *request);
 extern StoreError apply_import(Store *store,
 							   const Quorum__ImportRequest *request);
+extern StoreError import_comes_first(const Quorum__StoreMeta *meta,
+									 const Quorum__Command *command);
 extern void import_write(Store *store, ChangeSlice *slice);
 extern bool import_collect_garbage(Store *store, Relation tree, int max_items);
 

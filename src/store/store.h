@@ -44,8 +44,8 @@
  * one, which knows one version more.
  *
  * 1: the first one
- * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, and
- *	  StoreMeta.key_set
+ * 2: QueueLeave, StoreMeta.found_token, values that are stored apart,
+ *	  StoreMeta.key_set, origin and awaits_contents
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
@@ -144,6 +144,7 @@ typedef enum StoreError
 	STORE_IMPORT_REVISION = 61, /* not above the store's revision */
 	STORE_IMPORT_OVERTAKEN = 62,	/* another import has begun */
 	STORE_IMPORT_DAMAGED = 63,
+	STORE_NOT_LOADED = 64,		/* StoreMeta.awaits_contents */
 	/* members, continued */
 	STORE_TOO_MANY_MEMBERS = 70,
 	STORE_NO_CONNINFO = 71,		/* a cluster of one without an address */
@@ -280,11 +281,12 @@ extern bool store_is_formatted(Relation tree);
 
 /*
  * writer: make an empty store at revision 1, with this applied index, term and
- * configuration, and with these members
+ * configuration, and with these members.  origin may be NULL.
  */
 extern void store_format(Relation tree, uint64 index, uint64 term,
 						 const Quorum__Configuration *configuration,
-						 Quorum__Member *const *members, int nmembers);
+						 Quorum__Member *const *members, int nmembers,
+						 Quorum__Origin *origin);
 
 /*
  * writer: read the state from the meta page and allocate the Store in the

@@ -590,7 +590,7 @@ sqlstate_of_format(Relation tree)
 	MemoryContextSwitchTo(context);
 	PG_TRY();
 	{
-		store_format(tree, 7, 3, &configuration, list, 3);
+		store_format(tree, 7, 3, &configuration, list, 3, NULL);
 		ReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();

@@ -242,7 +242,7 @@ world_create(const char *what, const char *name, uint64 seed)
 	member.name = "n1";
 	member.conninfo = "port=1";
 	members[0] = &member;
-	store_format(world->tree, 0, 0, &configuration, members, 1);
+	store_format(world->tree, 0, 0, &configuration, members, 1, NULL);
 	model_record_member(world->model, &member);
 	compacted_world = world;
 	world_reopen(world);

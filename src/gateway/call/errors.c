@@ -159,6 +159,8 @@ static const StoreText store_texts[] = {
 		"etcdserver: response is too large, ask for less at a time"}},
 	{STORE_DONE_RESULT_TOO_LARGE, {GRPC_RESOURCE_EXHAUSTED,
 		"etcdserver: request was applied, but its response is too large"}},
+	{STORE_NOT_LOADED, {GRPC_UNAVAILABLE,
+		"etcdserver: the contents of the store are not loaded yet"}},
 	{STORE_REPLACED, {GRPC_UNAVAILABLE,
 		"etcdserver: store was replaced while it was read"}},
 	{STORE_TXN_TOO_LONG, {GRPC_RESOURCE_EXHAUSTED,

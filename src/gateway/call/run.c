@@ -31,6 +31,7 @@
 #include "gateway/call/server_call.h"
 #include "gateway/call/turn.h"
 #include "gateway/token/token.h"
+#include "member/shared/open_store.h"
 #include "member/shared/status.h"
 #include "settings/settings.h"
 
@@ -133,6 +134,7 @@ end_wait(dlist_head *waiting)
  *
  * - While the member starts, its store may be older than what its clients have
  *   read before a crash.
+ * - A cluster that takes etcd over, or is restored, has no contents at first.
  * - A call that requires a leader waits during an election.
  * - A member that has just started gets the key for signing tokens from another
  *   one within a heartbeat or so.  Until then it cannot tell valid tokens from
@@ -144,6 +146,8 @@ must_wait(const ServerCall *sc)
 	if (sc->is_page || sc->finished)
 		return false;
 	if (!sc->started && (member_is_starting() || leader_is_awaited(&sc->call)))
+		return true;
+	if (gateway_store != NULL && member_awaits_contents(gateway_store))
 		return true;
 	return gateway_store != NULL &&
 		(sc->call.token != NULL || sc->call.method->issues_tokens) &&

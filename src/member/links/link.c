@@ -267,6 +267,10 @@ link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 		batch->founders = worker->founders;
 		batch->founders_stored = worker->meta.npins > 0;
 	}
+	batch->founding = phase_is_unfounded();
+	if (worker->store != NULL)
+		batch->origin = store_meta(worker->store)->origin;
+	batch->etcd_position = worker->etcd_position;
 	batch->newest_version = CLUSTER_VERSION_NEWEST;
 	size = quorum__peer_batch__get_packed_size(batch);
 	bytes = MemoryContextAllocHuge(CurrentMemoryContext,

@@ -398,6 +398,12 @@ peers_find(uint64 id)
 	return NULL;
 }
 
+const char *
+peers_last_error(Peer *peer)
+{
+	return peer->links[LINK_EXPRESS]->last_error;
+}
+
 /*
  * peers_progress() -- on the leader: what the core knows about a member.
  * False: it is none.

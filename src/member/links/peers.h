@@ -76,6 +76,11 @@ typedef struct Peer
 								 * the express link was opened */
 	uint64		founders;		/* the set of instances that it knows, or 0 */
 	bool		founders_stored;	/* it has stored them */
+	bool		founding;		/* it takes no part yet */
+	const char *disagrees;		/* how its origin differs; NULL: it does not */
+
+	/* of its directory of etcd; zeros: not known (membership/takeover.c) */
+	Quorum__EtcdPosition etcd_position;
 
 	uint64		round_target;	/* leader: the commit index when this learner
 								 * was last checked (membership.c) */
@@ -153,6 +158,9 @@ extern bool peers_progress(uint64 id, struct raft_peer_status *progress);
 extern bool peers_connected(Peer *peer);
 extern bool peers_any_connected(void);
 extern ClockTime peers_connected_since(Peer *peer);
+
+/* Why the express link has last failed; NULL if it has not, or long ago */
+extern const char *peers_last_error(Peer *peer);
 
 /*
  * Queue messages, which peers_flush() sends.  Everything that the arguments

@@ -18,6 +18,10 @@
  * Until step 2 nothing is stored, and an instance can be replaced by another
  * one.
  *
+ * With pg_quorum.founding_quorum = majority there are no such steps.  A member
+ * takes part when it has tried all others, a majority has answered, and none
+ * has refused it.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -45,8 +49,38 @@ bool
 founding_pending(void)
 {
 	return !worker->meta.joining && !worker->meta.founding &&
-		worker->meta.term <= FOUNDING_TERM &&
+		worker->meta.term <= Max(FOUNDING_TERM, worker->meta.etcd_term) &&
 		store_read_meta(worker->tree_rel)->secret.len == 0;
+}
+
+const char *
+founding_difference(const Quorum__Origin *own, const Quorum__Origin *other)
+{
+	static const Quorum__Origin plain = QUORUM__ORIGIN__INIT;
+
+	own = own != NULL ? own : &plain;
+	other = other != NULL ? other : &plain;
+	if (own->etcd_cluster != other->etcd_cluster)
+		return "they do not have directories of the same cluster of etcd";
+	if (own->etcd_members != other->etcd_members)
+		return "their directories of etcd list different members, so run etcd again until all have caught up";
+	if (own->restore != other->restore)
+		return "they differ in pg_quorum.initial_cluster_state";
+	if (own->majority != other->majority)
+		return "they differ in pg_quorum.founding_quorum";
+	return NULL;
+}
+
+static const Quorum__Origin *
+origin(void)
+{
+	return store_meta(worker->store)->origin;
+}
+
+static bool
+needs_all(void)
+{
+	return origin() == NULL || !origin()->majority;
 }
 
 static void
@@ -83,8 +117,11 @@ store_founders(void)
 		return;
 	for (i = 0; i < worker->npeers; i++)
 	{
-		PeerPin    *pin = &worker->meta.pins[worker->meta.npins++];
+		PeerPin    *pin;
 
+		if (worker->peers[i].awaited)
+			continue;
+		pin = &worker->meta.pins[worker->meta.npins++];
 		memset(pin, 0, sizeof(PeerPin));
 		pin->id = worker->peers[i].id;
 		pin->instance = worker->peers[i].met;
@@ -99,14 +136,19 @@ add_name(StringInfo names, const char *name)
 }
 
 /*
- * A peer refuses this instance.
+ * A peer refuses this instance, or has founded the cluster in another way.
  */
 static void
 note_refusal(const Peer *peer)
 {
-	snprintf(worker->reason, sizeof(worker->reason),
-			 "The cluster exists already, and this instance does not have its data: member \"%s\" refuses it.",
-			 peer->name);
+	if (peer->refuses)
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster exists already, and this instance does not have its data: member \"%s\" refuses it.",
+				 peer->name);
+	else
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster exists already, and this instance does not fit member \"%s\": %s.",
+				 peer->name, peer->disagrees);
 	if (worker->cause != CAUSE_CLUSTER_EXISTS)
 		ereport(LOG,
 				(errmsg("member does not take part, because its cluster exists already"),
@@ -115,20 +157,25 @@ note_refusal(const Peer *peer)
 	worker->cause = CAUSE_CLUSTER_EXISTS;
 }
 
+/* Does a member of another cluster answer at this peer's address? */
+static bool
+is_stranger(Peer *peer)
+{
+	const char *error = peers_last_error(peer);
+
+	return peer->met == 0 && error != NULL &&
+		strstr(error, "another cluster") != NULL;
+}
+
 /*
- * founding_tick() -- take the next step of the founding, if that is possible,
- * and tell the other members.
- *
- * Members also need these messages to learn that the sender knows their
- * instance.
+ * The three steps.  Returns whether they are done, or else sets the reason.
  */
-void
-founding_tick(void)
+static bool
+found_with_all(void)
 {
 	struct raft_conf conf;
 	StringInfoData missing;
 	StringInfoData behind;
-	const Peer *refuses = NULL;
 	uint64		founders = worker->meta.instance;
 	bool		stored = true;
 	int			i;
@@ -145,43 +192,132 @@ founding_tick(void)
 
 		/* the numbers are random, so this is a hash of the set */
 		founders ^= instance;
-		if (instance == 0)
+		if (!peer->awaited && (instance == 0 || peer->disagrees != NULL))
 			add_name(&missing, peer->name);
-		if (peer->refuses)
-			refuses = peer;
 	}
 	worker->founders = missing.len == 0 ? founders : 0;
 	for (i = 0; i < worker->npeers; i++)
 	{
 		const Peer *peer = &worker->peers[i];
 
+		if (peer->awaited)
+			continue;
 		if (peer->founders != founders)
 			add_name(&behind, peer->name);
 		stored = stored && peer->founders_stored;
 	}
-	if (missing.len == 0 && behind.len == 0)
+	if (missing.len > 0)
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster is not founded yet, because this member has no contact with: %s.  Start them, or %s.",
+				 missing.data,
+				 origin() != NULL && origin()->etcd_cluster != 0 ?
+				 "set pg_quorum.founding_quorum = majority on all members" :
+				 "leave them out of pg_quorum.initial_cluster on all members and add them later");
+	else if (behind.len > 0)
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster is not founded yet, because these members have no contact with all others: %s.",
+				 behind.data);
+	else
+	{
 		store_founders();
-	for (i = 0; i < worker->npeers; i++)
-		if (instance_of(&worker->peers[i]) != 0)
-			peers_greet(&worker->peers[i]);
+		return stored;
+	}
+	return false;
+}
 
+/*
+ * May this member take part, if a majority is enough?  If not, sets the reason.
+ *
+ * A member that can be reached must have answered, because it may know that
+ * this one has lost its data.  A stranger may have etcd's data, and then the
+ * members without it must not found an empty cluster.
+ */
+static bool
+found_with_majority(void)
+{
+	struct raft_conf conf;
+	struct raft_status status;
+	StringInfoData missing;
+	bool		waits = false;
+	size_t		voters;
+
+	initStringInfo(&missing);
+	raft_current_conf(worker->raft, &conf);
+	raft_status(worker->raft, &status);
+	voters = status.learner ? 0 : 1;
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+		bool		connected = peers_connected_since(peer) != CLOCK_NEVER;
+
+		if (connected && instance_of(peer) != 0 && peer->version != 0)
+			voters += !peer->is_learner && peer->disagrees == NULL;
+		else if (!peer->awaited)
+		{
+			add_name(&missing, peer->name);
+			waits |= connected || peers_last_error(peer) == NULL ||
+				(is_stranger(peer) && origin()->etcd_cluster == 0);
+		}
+	}
+	snprintf(worker->reason, sizeof(worker->reason),
+			 "The cluster is not founded yet, because this member has no contact with: %s.",
+			 missing.data);
+	return !waits && voters > conf.n_voters / 2;
+}
+
+/*
+ * If a member that runs does not fit this one, give that as the reason.
+ */
+static void
+name_misfit(Peer *peer)
+{
+	if (peer->disagrees != NULL)
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster is not founded yet, because this member does not fit member \"%s\": %s.",
+				 peer->name, peer->disagrees);
+	else if (is_stranger(peer))
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "The cluster is not founded yet, because member \"%s\" belongs to another cluster.  %s",
+				 peer->name,
+				 origin() != NULL && origin()->etcd_cluster != 0 ?
+				 "It has no data directory of etcd, or that of another cluster." :
+				 "It has another pg_quorum.initial_cluster or pg_quorum.initial_cluster_token, or a data directory of etcd, which this member lacks.");
+}
+
+/*
+ * founding_tick() -- take the next step of the founding, if that is possible,
+ * and tell the other members.
+ *
+ * Members also need these messages to learn that the sender knows their
+ * instance.
+ */
+void
+founding_tick(void)
+{
+	bool		done = needs_all() ? found_with_all() : found_with_majority();
+	const Peer *refuses = NULL;
+
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+
+		if (instance_of(peer) != 0)
+			peers_greet(peer);
+		if (peer->refuses || (peer->disagrees != NULL && !peer->founding))
+			refuses = peer;
+		name_misfit(peer);
+	}
 	if (refuses != NULL)
 	{
 		note_refusal(refuses);
 		return;
 	}
 	worker->cause = CAUSE_NONE;
-	if (missing.len > 0)
-		snprintf(worker->reason, sizeof(worker->reason),
-				 "The cluster is not founded yet, because this member has no contact with: %s.  Start them, or leave them out of pg_quorum.initial_cluster on all members and add them later.",
-				 missing.data);
-	else if (behind.len > 0)
-		snprintf(worker->reason, sizeof(worker->reason),
-				 "The cluster is not founded yet, because these members have no contact with all others: %s.",
-				 behind.data);
-	else if (stored)
+	if (done)
 	{
-		ereport(LOG, (errmsg("all founding members know each other")));
+		ereport(LOG,
+				(needs_all() ? errmsg("all founding members know each other") :
+				 errmsg("a majority of the founding members know each other")));
 		take_part();
 	}
 }
@@ -194,11 +330,21 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 {
 	Peer	   *peer = peers_find(from);
 
+	if (peer != NULL)
+		peer->founding = batch->founding;
+	if (worker->phase != PHASE_FOUNDING)
+	{
+		/* it has come late, and waits for an answer */
+		if (peer != NULL && batch->founding && !needs_all())
+			peers_greet(peer);
+		return true;
+	}
 	if (peer == NULL)
 		return false;
 	peer->founders = batch->founders;
 	peer->founders_stored = batch->founders_stored;
-	if (batch->n_messages == 0 || instances_pinned(peer) == 0)
+	peer->disagrees = founding_difference(origin(), batch->origin);
+	if (!needs_all() || batch->n_messages == 0 || instances_pinned(peer) == 0)
 		return false;
 	take_part();
 	return true;

@@ -176,7 +176,7 @@ identity_quarantine(void)
  */
 static void
 create(uint64 index, uint64 term, const Quorum__Configuration *conf,
-	   Quorum__Member **members, int n)
+	   Quorum__Member **members, int n, Quorum__Origin *origin)
 {
 	fence_create(worker->meta.fence);
 	powerloss_forgive();
@@ -184,12 +184,40 @@ create(uint64 index, uint64 term, const Quorum__Configuration *conf,
 		(void) storage_install(worker->tree_rel, "", 0, worker->log_rel, index,
 							   term, &worker->meta, sizeof(MemberMeta));
 	if (!store_is_formatted(worker->tree_rel))
-		store_format(worker->tree_rel, index, term, conf, members, n);
+		store_format(worker->tree_rel, index, term, conf, members, n, origin);
 	/* format the log last: the member exists only when the log is formatted */
 	if (!logring_is_formatted(worker->log_rel))
 		logring_format(worker->log_rel, index, term, &worker->meta,
 					   sizeof(MemberMeta));
 	world_flush_all();
+}
+
+/*
+ * How this instance would found a cluster, or NULL if it would join one.
+ */
+static Founding *
+plan_founding(void)
+{
+	Founding   *plan = palloc(sizeof(Founding));
+
+	quorum__origin__init(&plan->origin);
+	plan->origin.majority = setting_founding_quorum == FOUNDING_MAJORITY;
+	if (setting_initial_cluster_state == CLUSTER_EXISTING)
+		return NULL;
+	plan->origin.restore = setting_initial_cluster_state == CLUSTER_RESTORE;
+	plan->members = address_initial_members();
+	plan->cluster_id = cluster_id_of(plan->members);
+	plan->member_id = own_id();
+	return plan;
+}
+
+static int
+member_by_id(const ListCell *a, const ListCell *b)
+{
+	uint64		x = ((Quorum__Member *) lfirst(a))->id;
+	uint64		y = ((Quorum__Member *) lfirst(b))->id;
+
+	return x < y ? -1 : x > y;
 }
 
 /*
@@ -199,29 +227,29 @@ create(uint64 index, uint64 term, const Quorum__Configuration *conf,
  * same configuration.  So they need not agree on anything first.
  */
 static void
-found(void)
+found(Founding *plan)
 {
-	List	   *members = address_initial_members();
-	int			n = list_length(members);
+	int			n = list_length(plan->members);
 	Quorum__Member **array = palloc(sizeof(Quorum__Member *) * n);
-	Quorum__Configuration conf;
-	uint64	   *ids = palloc(sizeof(uint64) * n);
+	Quorum__Configuration conf = QUORUM__CONFIGURATION__INIT;
 	bool		present = false;
 	ListCell   *lc;
-	int			i = 0;
-	int			j;
 
-	foreach(lc, members)
+	/* the core requires ascending ids */
+	list_sort(plan->members, member_by_id);
+	conf.voters = palloc(sizeof(uint64) * n);
+	conf.learners = palloc(sizeof(uint64) * n);
+	foreach(lc, plan->members)
 	{
 		Quorum__Member *member = lfirst(lc);
 
-		if (strcmp(member->name, setting_member_name) == 0)
+		if (member->id == plan->member_id)
 			present = true;
-		/* the core requires ascending ids */
-		for (j = i; j > 0 && ids[j - 1] > member->id; j--)
-			ids[j] = ids[j - 1];
-		ids[j] = member->id;
-		array[i++] = member;
+		if (member->is_learner)
+			conf.learners[conf.n_learners++] = member->id;
+		else
+			conf.voters[conf.n_voters++] = member->id;
+		array[foreach_current_index(lc)] = member;
 	}
 	if (!present)
 		ereport(ERROR,
@@ -231,17 +259,15 @@ found(void)
 
 	memset(&worker->meta, 0, sizeof(MemberMeta));
 	stamp_instance(&worker->meta);
-	worker->meta.cluster_id = cluster_id_of(members);
-	worker->meta.member_id = own_id();
+	worker->meta.cluster_id = plan->cluster_id;
+	worker->meta.member_id = plan->member_id;
 	worker->meta.instance = world_random_number();
 	worker->meta.fence = world_random_number();
 	worker->meta.term = FOUNDING_TERM;
 
-	quorum__configuration__init(&conf);
-	conf.n_voters = n;
-	conf.voters = ids;
-
-	create(1, FOUNDING_TERM, &conf, array, n);
+	create(1, FOUNDING_TERM, &conf, array, n,
+		   founding_difference(&plan->origin, NULL) != NULL ? &plan->origin :
+		   NULL);
 	ereport(LOG,
 			(errmsg("member \"%s\" is to found a cluster, id %016llx, cluster %016llx of %d",
 					setting_member_name,
@@ -267,7 +293,7 @@ await_place(void)
 	worker->meta.joining = true;
 
 	quorum__configuration__init(&nobody);
-	create(0, 0, &nobody, NULL, 0);
+	create(0, 0, &nobody, NULL, 0, NULL);
 	ereport(LOG,
 			(errmsg("instance asks to join a cluster as member \"%s\"",
 					setting_member_name)));
@@ -480,13 +506,18 @@ identity_unsafe_setting(void)
 static bool
 founds_otherwise(void)
 {
+	const Founding *plan;
+
 	/* create() was interrupted */
 	if (!store_is_formatted(worker->tree_rel))
 		return true;
-	return founding_pending() &&
-		(setting_initial_cluster_state == CLUSTER_EXISTING ||
-		 worker->meta.member_id != own_id() ||
-		 worker->meta.cluster_id != cluster_id_of(address_initial_members()));
+	if (!founding_pending())
+		return false;
+	plan = plan_founding();
+	return plan == NULL || worker->meta.member_id != plan->member_id ||
+		worker->meta.cluster_id != plan->cluster_id ||
+		founding_difference(store_read_meta(worker->tree_rel)->origin,
+							&plan->origin) != NULL;
 }
 
 /*
@@ -509,10 +540,12 @@ identity_start(void)
 				 errmsg("relation \"quorum.raft_log\" has a member state of another version")));
 	if (!logring_is_formatted(worker->log_rel) || founds_otherwise())
 	{
-		if (setting_initial_cluster_state == CLUSTER_EXISTING)
+		Founding   *plan = plan_founding();
+
+		if (plan == NULL)
 			await_place();
 		else
-			found();
+			found(plan);
 	}
 
 	if (worker->meta.founding)

@@ -337,7 +337,8 @@ lead_members(void)
 /*
  * On the first leader: record in the log the secret of the cluster, and which
  * instances the members are.  Every founding member knows that by now
- * (founding.c).
+ * (founding.c), unless a majority was enough.  Then those that come late are
+ * recorded by the leader that meets them.
  */
 static void
 record_identities(void)
@@ -346,15 +347,21 @@ record_identities(void)
 	Quorum__MemberChange *change;
 	List	   *members;
 	ListCell   *lc;
+	bool		due = worker->cluster_uid == 0;
 
 	raft_status(worker->raft, &status);
-	if (worker->cluster_uid != 0 || !status.commit_in_term ||
+	for (int i = 0; i < worker->npeers; i++)
+		due |= worker->peers[i].claim == 0 && !worker->peers[i].awaited &&
+			instances_pinned(&worker->peers[i]) != 0 &&
+			store_meta(worker->store)->origin != NULL;
+	if (!due || !status.commit_in_term || status.joint ||
 		status.pending_conf > worker->applied)
 		return;
 
 	change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
 							  worker->meta.member_id, NULL);
-	identity_draw_secret(change);
+	if (worker->cluster_uid == 0)
+		identity_draw_secret(change);
 	members = store_read_members(worker->tree_rel);
 	change->instances = palloc(sizeof(void *) * Max(list_length(members), 1));
 	foreach(lc, members)

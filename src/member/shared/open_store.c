@@ -23,6 +23,7 @@
 #include "member/shared/timeouts.h"
 #include "settings/settings.h"
 #include "storage/storage.h"
+#include "store/store.h"
 
 /*
  * member_open_store_if_any() -- open the relation quorum.mvcc for reading.
@@ -92,4 +93,18 @@ member_open_store(void)
 				 errdetail("The member has not started."),
 				 errhint("Load pg_quorum via shared_preload_libraries, create the extension in the database that pg_quorum.database names, and try again in a moment.")));
 	return rel;
+}
+
+bool
+member_awaits_contents(Relation store)
+{
+	const Quorum__StoreMeta *meta;
+
+	if (likely(member_published_revision() > 1) || !store_is_formatted(store))
+		return false;
+	meta = store_read_meta(store);
+
+	/* a founding member that comes late has no entry of the cluster's log */
+	return meta->awaits_contents ||
+		(meta->origin != NULL && meta->applied_index <= 1);
 }

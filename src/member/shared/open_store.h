@@ -24,4 +24,10 @@ extern Relation member_open_store(void);
  */
 extern Relation member_open_store_if_any(void);
 
+/*
+ * Is this store still without the contents with which its cluster begins?  Then
+ * no client may read it.
+ */
+extern bool member_awaits_contents(Relation store);
+
 #endif							/* PGQ_MEMBER_OPEN_STORE_H */

@@ -124,6 +124,9 @@ typedef struct MemberShared
 	pg_atomic_uint32 checker_runs;	/* is the worker of upkeep/corrupt.c
 									 * running? */
 
+	/* only for the raft worker (membership/takeover.c) */
+	char		takeover_refusal[MEMBER_REASON_LEN];
+
 	/*
 	 * while this is above 0, compaction removes no old revisions from the
 	 * store (member_hold_history())

@@ -74,6 +74,10 @@ typedef struct MemberMeta
 								 * of the old id (membership/joining.c) */
 	bool		diverged;		/* and they differ from the cluster's */
 	uint8		cause;			/* the MemberCause that goes with the reason */
+	uint64		etcd_term;		/* the term with which it began, if that was
+								 * etcd's; else 0 */
+	TimestampTz forced_at;		/* the last start of the server at which
+								 * pg_quorum.force_new_cluster took effect */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -180,6 +184,8 @@ typedef struct Worker
 	/* membership/ */
 	uint64		founders;		/* founding.c: the set of the founding members'
 								 * instances; 0: not all are connected */
+	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
+	struct Quorum__EtcdPosition *etcd_position; /* likewise */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
