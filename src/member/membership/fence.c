@@ -267,7 +267,7 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 		return "The file pg_quorum.identity and the log belong to different members: this data directory was rewound or restored in part.";
 	/* file systems can learn to tell the creation time with a new kernel */
 	if (inode != own_inode || (birth != own_birth && birth != 0))
-		return "The file pg_quorum.identity is a copy: this data directory was copied or restored from a backup.";
+		return FENCE_IS_COPY;
 	*found = number;
 	return NULL;
 }

@@ -24,6 +24,10 @@ extern void fence_advance(XLogRecPtr lsn);
 /* In the postmaster: look for the marks that recovery removes */
 extern void fence_preload(void);
 
+/* The reason if nothing else is wrong, as after a move to another disk */
+#define FENCE_IS_COPY \
+	"The file pg_quorum.identity is a copy: this data directory was copied or restored from a backup."
+
 /* Check the file; returns NULL if it is valid, else the reason */
 extern const char *fence_check(uint64 fence, uint64 fence_before,
 							   uint64 *found);

@@ -20,6 +20,7 @@
  * member may have forgotten what it promised under it.
  * quorum.new_cluster() makes a new cluster from the data, with this member
  * only and with new ids.  A member that has lost its leader may do that too.
+ * pg_quorum.force_new_cluster does the same, but keeps the ids.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -33,6 +34,7 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "utils/timestamp.h"
 
 #include "member/links/address.h"
 #include "member/membership/fence.h"
@@ -521,6 +523,81 @@ founds_otherwise(void)
 }
 
 /*
+ * Have found_from_data() make a cluster with these ids.  It gets another secret
+ * and this member is another instance, so the old members count for nothing.
+ */
+static void
+request_new_cluster(uint64 cluster_id, uint64 member_id)
+{
+	MemberMeta *meta = &worker->meta;
+
+	meta->founding = true;
+	if (!meta->keeps_store)
+		meta->replaces = meta->member_id;
+	meta->cluster_id = cluster_id;
+	meta->member_id = member_id;
+	meta->instance = world_random_number();
+	meta->npins = 0;
+	meta->fence = world_random_number();
+	meta->joining = meta->keeps_store = meta->diverged = false;
+	identity_write_meta();
+}
+
+static bool
+is_only_member(void)
+{
+	const Quorum__Configuration *conf =
+		store_read_meta(worker->tree_rel)->configuration;
+
+	return !worker->meta.joining && conf != NULL && conf->n_voters == 1 &&
+		conf->voters[0] == worker->meta.member_id &&
+		conf->n_learners + conf->n_outgoing == 0;
+}
+
+/*
+ * pg_quorum.force_new_cluster acts once for each start of the server, so that a
+ * restart of the worker does not remove the members that were added since.  As
+ * in etcd, it needs data from before this start.
+ */
+static void
+force_new_cluster(bool had_data)
+{
+	MemberMeta *meta = &worker->meta;
+
+	if (!setting_force_new_cluster || meta->forced_at == PgStartTime)
+		return;
+	meta->forced_at = PgStartTime;
+	if (!had_data || meta->founding || meta->cluster_id == 0 ||
+		store_read_meta(worker->tree_rel)->applied_index == 0)
+		return;
+	ereport(LOG,
+			(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
+			 errhint("Turn it off before you add members.")));
+	request_new_cluster(meta->cluster_id, meta->keeps_store ? meta->replaces :
+						meta->member_id);
+}
+
+/*
+ * The only member has promised nothing to others, so its data directory may be
+ * moved.  But this may be an old copy, and the cluster may have grown since.
+ * So it becomes a new cluster with the same ids.
+ */
+static void
+accept_move(void)
+{
+	const char *why;
+
+	if (worker->meta.founding || worker->meta.cause != CAUSE_NONE ||
+		!is_only_member() || (why = mismatch()) == NULL ||
+		strcmp(why, FENCE_IS_COPY) != 0 || powerloss_check() != NULL)
+		return;
+	ereport(LOG,
+			(errmsg("data directory of the only member was moved or copied"),
+			 errhint("Make sure that the original does not run.")));
+	request_new_cluster(worker->meta.cluster_id, worker->meta.member_id);
+}
+
+/*
  * identity_start() -- find out which member this is.  Must be called in a
  * turn.
  *
@@ -530,15 +607,16 @@ founds_otherwise(void)
 bool
 identity_start(void)
 {
+	bool		had_data = logring_is_formatted(worker->log_rel);
 	const char *why;
 
 	worker->nonce = world_random_number();
 	worker->unsafe_setting = identity_unsafe_setting();
-	if (logring_is_formatted(worker->log_rel) && !identity_load())
+	if (had_data && !identity_load())
 		ereport(ERROR,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("relation \"quorum.raft_log\" has a member state of another version")));
-	if (!logring_is_formatted(worker->log_rel) || founds_otherwise())
+	if (!had_data || founds_otherwise())
 	{
 		Founding   *plan = plan_founding();
 
@@ -548,6 +626,8 @@ identity_start(void)
 			found(plan);
 	}
 
+	force_new_cluster(had_data);
+	accept_move();
 	if (worker->meta.founding)
 		found_from_data();
 
@@ -671,15 +751,8 @@ identity_joined(void)
 void
 identity_begin_new_cluster(void)
 {
-	worker->meta.founding = true;
-	if (!worker->meta.keeps_store)
-		worker->meta.replaces = worker->meta.member_id;
-	worker->meta.cluster_id = world_random_number();
-	worker->meta.member_id = worker->meta.instance = world_random_number();
-	worker->meta.npins = 0;
-	worker->meta.fence = world_random_number();
-	worker->meta.joining = worker->meta.keeps_store = false;
-	worker->meta.diverged = false;
-	identity_write_meta();
+	uint64		cluster_id = world_random_number();
+
+	request_new_cluster(cluster_id, world_random_number());
 	phase_enter_later(PHASE_STARTING_OVER);
 }
