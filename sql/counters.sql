@@ -28,7 +28,7 @@ SELECT quorum.increment('counters/w');
 -- arguments
 SELECT quorum.increment(NULL::text);
 SELECT quorum.increment('');
-SELECT quorum.increment(repeat('k', 2049));
+SELECT quorum.increment(repeat('k', 2657));
 
 -- a new key, its number the revision that made it
 SELECT quorum.put_sequential('queue/', 'first') AS first \gset
@@ -55,7 +55,7 @@ SELECT quorum.put_sequential('queue/', 'last') > :'fourth' AS grows;
 SELECT quorum.put_sequential(NULL::text, 'x');
 SELECT quorum.put_sequential('', 'x');
 SELECT quorum.put_sequential('queue/', NULL::text);
-SELECT quorum.put_sequential(repeat('k', 2030), 'x');
+SELECT quorum.put_sequential(repeat('k', 2638), 'x');
 SELECT quorum.put_sequential('queue/', 'x', lease => 4711);
 SET default_transaction_read_only = on;
 SELECT quorum.increment('counters/n');

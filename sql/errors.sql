@@ -61,9 +61,9 @@ SELECT c.command, e.* FROM (VALUES
 	($$quorum.if_absent('')$$),
 	($$quorum.txn('{}', ARRAY[quorum.op_put('', 'x')])$$),
 	($$quorum.txn('{}', ARRAY[quorum.op_range('')])$$),
-	($$quorum.put(repeat('k', 2048), 'x') > 0$$),
-	($$quorum.put(repeat('k', 2049), 'x')$$),
-	($$quorum.get(repeat('k', 2049))$$),
+	($$quorum.put(repeat('k', 2656), 'x') > 0$$),
+	($$quorum.put(repeat('k', 2657), 'x')$$),
+	($$quorum.get(repeat('k', 2657))$$),
 	-- ranges
 	($$quorum.range('a', '')$$),
 	($$quorum.range('a', 'b', true)$$),

@@ -24,7 +24,7 @@ SELECT c.command, e.* FROM (VALUES
 	($$SELECT quorum.lock(NULL::bytea)$$),
 	($$SELECT quorum.lock('')$$),
 	($$SELECT quorum.lock(''::bytea)$$),
-	($$SELECT quorum.lock(repeat('x', 2032))$$),
+	($$SELECT quorum.lock(repeat('x', 2640))$$),
 	($$SELECT quorum.lock('a', timeout => '-1s')$$),
 	($$SELECT quorum.try_lock(NULL)$$),
 	($$SELECT quorum.try_lock('')$$),
@@ -159,7 +159,7 @@ SELECT quorum.unlock('n'), quorum.unlock('n2'), quorum.unlock('n/'), quorum.unlo
 SELECT quorum.lock('\xff00'::bytea) > 0 AS locked;
 SELECT name, name_bytes, waiters FROM quorum.locks;
 SELECT quorum.unlock('\xff00'::bytea);
-SELECT quorum.lock(repeat('x', 2031)) > 0 AS locked, quorum.unlock(repeat('x', 2031));
+SELECT quorum.lock(repeat('x', 2639)) > 0 AS locked, quorum.unlock(repeat('x', 2639));
 
 -- Elections
 SELECT quorum.campaign('e', 'one') AS e \gset

@@ -170,7 +170,7 @@ refused('129 operations', $text{ops}, 'KV/Txn', { success => [ map { op_put("k$_
 refused('one key twice', $text{duplicate}, 'KV/Txn', { success => [ op_put('k', '1'), op_put('k', '2') ] });
 refused('a read at a revision to come', $text{future}, 'KV/Txn', { success => [ op_get('a', revision => 1_000_000) ] });
 refused('a put of 2 MB', $text{large}, 'KV/Put', key_of('a', value => b64('x' x 1_600_000)));
-refused('a key of 2,049 bytes', '3 etcdserver: key is too long', 'KV/Put', key_of('k' x 2049));
+refused('a key of 2,657 bytes', '3 etcdserver: key is too long, the limit is 2656 bytes', 'KV/Put', key_of('k' x 2657));
 refused('a stream that is sorted', '12 etcdserver: range stream supports no sort order and no filter',
 	'KV/RangeStream', key_of('a', sort_target => 'VALUE'));
 is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod_revision}, 'a put of 1.5 MB');

@@ -107,6 +107,7 @@ for my $release (grep { $_->{rolling} } releases())
 	# ---------------------------------------------------------------------------
 
 	my ($b, $c);
+	my $long_put = "SELECT quorum.put(repeat('k', 2656), 'long') > 0";
 	$cluster->under_load('upgrade', sub {
 		my $leader = $cluster->leader;
 		($b, $c) = $cluster->followers;
@@ -114,6 +115,7 @@ for my $release (grep { $_->{rolling} } releases())
 		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
 		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 1\.$/, "n$b names the older ones");
 		gives_up_places($b);
+		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse");
 		install($b, $release);
 		pass("n$b has gone back");
 		install($b, undef);
@@ -124,6 +126,7 @@ for my $release (grep { $_->{rolling} } releases())
 		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from 1 to 2/ }), "n$_ has the new cluster version")
 		  for $cluster->members;
 	}, rate => 20);
+	is($cluster->sql($b, $long_put), 't', 'keys can be longer now');
 
 	is($cluster->sql(2, "SELECT quorum.acquire('held', 'other') IS NULL"), 't', 'the lock that was held is held');
 	is($cluster->sql(3, "SELECT quorum.release('held', $token)"), 't', 'by its holder');

@@ -286,8 +286,14 @@ static void
 accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 {
 	CopyState	next = run->state;
-	const char *wrong = copy_accept(&next, chunk);
+	const char *wrong;
 
+	for (size_t i = 0; i < chunk->n_keys; i++)
+	{
+		if (chunk->keys[i]->key.len > STORE_MAX_KEY_BYTES)
+			sql_raise(STORE_KEY_TOO_LARGE, 0, 0);
+	}
+	wrong = copy_accept(&next, chunk, STORE_MAX_KEY_BYTES);
 	if (wrong != NULL)
 		refuse_copy(run, wrong);
 	/* not in copy_accept(), whose rules for log entries must not change */

@@ -34,7 +34,7 @@
  * Maximum length of a key's byte string; three items of this size fit on a
  * page.
  */
-#define TREE_MAX_KEY_BYTES		2304
+#define TREE_MAX_KEY_BYTES		2668
 
 /*
  * Maximum length of a value.  Values longer than a quarter page are stored on

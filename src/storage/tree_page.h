@@ -127,6 +127,10 @@ typedef struct OverflowRef
 	uint32		incarnation[2]; /* the same for all pages of the chain */
 } OverflowRef;
 
+StaticAssertDecl(TREE_TUPLE_HEADER + 2 * sizeof(uint64) + TREE_MAX_KEY_BYTES +
+				 sizeof(OverflowRef) <= TREE_MAX_TUPLE,
+				 "an item with the longest key must fit in a tuple");
+
 static inline uint64
 incarnation_get(const uint32 *parts)
 {

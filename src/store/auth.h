@@ -84,7 +84,8 @@ extern void auth_write(Store *store, int table, ChangeSlice *slice);
 extern void auth_written(Store *store);
 
 /* auth_apply.c: commands, and permission checks for commands */
-extern StoreError auth_validate(const Quorum__Command *command);
+extern StoreError auth_validate(const Quorum__Command *command,
+								size_t max_name);
 extern StoreError auth_permit(Store *store, const Quorum__Command *command);
 extern StoreError auth_permit_trial(Store *store,
 									const Quorum__Command *command);

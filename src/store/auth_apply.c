@@ -68,11 +68,11 @@ validate_permission(const Authpb__Permission *permission)
 }
 
 static StoreError
-validate_new_name(const char *name, StoreError if_empty)
+validate_new_name(const char *name, size_t max_name, StoreError if_empty)
 {
 	if (name[0] == '\0')
 		return if_empty;
-	return strlen(name) > AUTH_MAX_NAME_BYTES ? STORE_KEY_TOO_LARGE : STORE_OK;
+	return strlen(name) > max_name ? STORE_KEY_TOO_LARGE : STORE_OK;
 }
 
 /*
@@ -80,14 +80,14 @@ validate_new_name(const char *name, StoreError if_empty)
  *		The part of store_validate() for commands about users and roles.
  */
 StoreError
-auth_validate(const Quorum__Command *command)
+auth_validate(const Quorum__Command *command, size_t max_name)
 {
 	StoreError	error;
 
 	switch (command->op_case)
 	{
 		case QUORUM__COMMAND__OP_AUTH_USER_ADD:
-			error = validate_new_name(command->auth_user_add->name,
+			error = validate_new_name(command->auth_user_add->name, max_name,
 									  STORE_USER_EMPTY);
 			if (error != STORE_OK)
 				return error;
@@ -97,12 +97,12 @@ auth_validate(const Quorum__Command *command)
 			return validate_password(command->auth_user_change_password->password,
 									 command->auth_user_change_password->hashedpassword);
 		case QUORUM__COMMAND__OP_AUTH_ROLE_ADD:
-			return validate_new_name(command->auth_role_add->name,
+			return validate_new_name(command->auth_role_add->name, max_name,
 									 STORE_ROLE_EMPTY);
 		case QUORUM__COMMAND__OP_AUTH_ROLE_GRANT_PERMISSION:
 			return validate_permission(command->auth_role_grant_permission->perm);
 		case QUORUM__COMMAND__OP_USER_MAP:
-			return validate_new_name(command->user_map->role_name,
+			return validate_new_name(command->user_map->role_name, max_name,
 									 STORE_INVALID_REQUEST);
 		default:
 			return STORE_OK;

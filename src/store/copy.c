@@ -76,12 +76,12 @@ check_password(const ProtobufCBinaryData *verifier)
 }
 
 static const char *
-check_auth(const Quorum__CopyAuth *auth)
+check_auth(const Quorum__CopyAuth *auth, size_t max_key)
 {
 	const ProtobufCMessageDescriptor *descriptor = NULL;
 	const char *wrong = NULL;
 
-	if (auth->name.len == 0 || auth->name.len > AUTH_MAX_NAME_BYTES ||
+	if (auth->name.len == 0 || auth->name.len > max_key ||
 		auth->value.len == 0)
 		return "A user or role in it is not valid.";
 	switch (auth->kind)
@@ -122,9 +122,9 @@ is_later(const CopyState *state, const Quorum__CopyKey *key)
 }
 
 static const char *
-check_key(const CopyState *state, const Quorum__CopyKey *key)
+check_key(const CopyState *state, const Quorum__CopyKey *key, size_t max_key)
 {
-	if (key->key.len == 0 || key->key.len > STORE_MAX_KEY_BYTES ||
+	if (key->key.len == 0 || key->key.len > max_key ||
 		key->value.len > TREE_MAX_VALUE_BYTES - VERSION_HEADER_MAX)
 		return "A key or value in it is too long.";
 	if (key->mod_revision < 1 || key->mod_revision > state->revision ||
@@ -183,7 +183,7 @@ accept_header(CopyState *state, const Quorum__CopyChunk *chunk)
 }
 
 const char *
-copy_accept(CopyState *state, const Quorum__CopyChunk *chunk)
+copy_accept(CopyState *state, const Quorum__CopyChunk *chunk, size_t max_key)
 {
 	const char *wrong = NULL;
 	size_t		i;
@@ -207,7 +207,7 @@ copy_accept(CopyState *state, const Quorum__CopyChunk *chunk)
 		state->complete = true;
 	}
 	for (i = 0; wrong == NULL && i < chunk->n_auth; i++)
-		wrong = check_auth(chunk->auth[i]);
+		wrong = check_auth(chunk->auth[i], max_key);
 	for (i = 0; wrong == NULL && i < chunk->n_leases; i++)
 	{
 		if (chunk->leases[i]->id == 0 || chunk->leases[i]->ttl < 1 ||
@@ -222,7 +222,7 @@ copy_accept(CopyState *state, const Quorum__CopyChunk *chunk)
 	{
 		const Quorum__CopyKey *key = chunk->keys[i];
 
-		wrong = check_key(state, key);
+		wrong = check_key(state, key, max_key);
 		if (wrong != NULL)
 			break;
 		note_key(state, key);

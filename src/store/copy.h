@@ -65,7 +65,7 @@ extern char *copy_pack(const Quorum__CopyChunk *chunk, uint32 *len);
  * checked here, except the digest.
  */
 extern const char *copy_accept(CopyState *state,
-							   const Quorum__CopyChunk *chunk);
+							   const Quorum__CopyChunk *chunk, size_t max_key);
 
 /*
  * Set the last key, which copy_accept() needs to check the order of keys, from

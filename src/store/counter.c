@@ -70,16 +70,6 @@ parse_number(const char *data, uint32 len, int64 *number)
 	return STORE_OK;
 }
 
-StoreError
-validate_increment(const Quorum__IncrementRequest *request)
-{
-	if (request->key.len == 0)
-		return STORE_EMPTY_KEY;
-	if (request->key.len > STORE_MAX_KEY_BYTES)
-		return STORE_KEY_TOO_LARGE;
-	return STORE_OK;
-}
-
 /*
  * apply_increment
  *		Add to a key whose value is a number.  A key that does not exist
@@ -126,11 +116,12 @@ apply_increment(Store *store, const Quorum__IncrementRequest *request,
 }
 
 StoreError
-validate_put_sequential(const Quorum__PutSequentialRequest *request)
+validate_put_sequential(const Quorum__PutSequentialRequest *request,
+						size_t max_key)
 {
 	if (request->prefix.len == 0)
 		return STORE_EMPTY_KEY;
-	if (request->prefix.len > STORE_MAX_PREFIX_BYTES)
+	if (request->prefix.len > max_key - SEQUENTIAL_DIGITS)
 		return STORE_KEY_TOO_LARGE;
 	if (request->value.len > TREE_MAX_VALUE_BYTES - VERSION_HEADER_MAX)
 		return STORE_REQUEST_TOO_LARGE;

@@ -15,15 +15,11 @@
 
 #include "store/store_int.h"
 
-/*
- * Maximum number of digits of a revision, and the maximum length of a prefix
- * that leaves room for them in the key
- */
+/* Maximum number of digits of a revision */
 #define SEQUENTIAL_DIGITS		19
-#define STORE_MAX_PREFIX_BYTES	(STORE_MAX_KEY_BYTES - SEQUENTIAL_DIGITS)
 
-extern StoreError validate_increment(const Quorum__IncrementRequest *request);
-extern StoreError validate_put_sequential(const Quorum__PutSequentialRequest *request);
+extern StoreError validate_put_sequential(const Quorum__PutSequentialRequest *request,
+										  size_t max_key);
 extern StoreError apply_increment(Store *store,
 								  const Quorum__IncrementRequest *request,
 								  Quorum__Result *result);

@@ -729,7 +729,7 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 		load_state(store, &state);
 	else
 		memset(&state, 0, sizeof(state));
-	if (copy_accept(&state, chunk) != NULL ||
+	if (copy_accept(&state, chunk, STORE_KEY_LIMIT(store->meta->format)) ||
 		state.complete != (bool) request->last)
 		return STORE_IMPORT_DAMAGED;
 	if (state.complete)

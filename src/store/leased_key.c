@@ -24,23 +24,9 @@
 #include "bytes.h"
 #include "store/leased_key.h"
 
-static StoreError
-validate_key(const ProtobufCBinaryData *key)
-{
-	if (key->len == 0)
-		return STORE_EMPTY_KEY;
-	if (key->len > STORE_MAX_KEY_BYTES)
-		return STORE_KEY_TOO_LARGE;
-	return STORE_OK;
-}
-
 StoreError
 validate_leased_put(const Quorum__LeasedPutRequest *request)
 {
-	StoreError	error = validate_key(&request->key);
-
-	if (error != STORE_OK)
-		return error;
 	if (request->value.len > TREE_MAX_VALUE_BYTES - VERSION_HEADER_MAX)
 		return STORE_REQUEST_TOO_LARGE;
 	if (request->lease == 0 || request->ttl <= 0)
@@ -55,7 +41,7 @@ validate_leased_delete(const Quorum__LeasedDeleteRequest *request)
 {
 	if (request->lease == 0 && request->leave == NULL)
 		return STORE_INVALID_REQUEST;
-	return validate_key(&request->key);
+	return STORE_OK;
 }
 
 static bool
@@ -192,7 +178,7 @@ must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
 												   request->before[i].data,
 												   request->before[i].len);
 
-			if (validate_key(&key) == STORE_OK &&
+			if (key.len > 0 && key.len <= STORE_MAX_KEY_BYTES &&
 				find_key(store, &key, weigh, &other) &&
 				other.create_revision < token)
 				room -= weigh ?

@@ -44,8 +44,8 @@
  * one, which knows one version more.
  *
  * 1: the first one
- * 2: QueueLeave, StoreMeta.found_token, values that are stored apart,
- *	  StoreMeta.key_set, origin and awaits_contents
+ * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, keys of
+ *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
@@ -53,8 +53,14 @@
 #define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
 #define CLUSTER_VERSION_NEWEST	((uint32) 2 + FAULT_WANTED("next_version"))
 
-/* Maximum length of a key, in bytes */
-#define STORE_MAX_KEY_BYTES		2048
+/*
+ * Maximum length of a key, in bytes.  The tree must take it with a lease id
+ * before it and a zero byte after it.
+ */
+#define STORE_MAX_KEY_BYTES		2656
+
+/* The same for the entries of a cluster version */
+#define STORE_KEY_LIMIT(version) ((version) < 2 ? 2048 : STORE_MAX_KEY_BYTES)
 
 /*
  * Maximum size of the result of a command or of a transaction of reads, in

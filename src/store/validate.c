@@ -38,7 +38,8 @@ typedef struct TxnLimits
 {
 	int64		parts_left;
 	int64		ranges_left;
-	bool		old;			/* see store_entry_is_old() */
+	size_t		max_key;
+	size_t		max_bound;		/* of a range */
 } TxnLimits;
 
 static StoreError validate_txn(const Etcdserverpb__TxnRequest *txn,
@@ -49,6 +50,14 @@ static StoreError validate_txn(const Etcdserverpb__TxnRequest *txn,
  * ----------------------------------------------------------------
  */
 
+static StoreError
+validate_key(const ProtobufCBinaryData *key, size_t max_key)
+{
+	if (key->len == 0)
+		return STORE_EMPTY_KEY;
+	return key->len > max_key ? STORE_KEY_TOO_LARGE : STORE_OK;
+}
+
 /*
  * The ends of a range may be one byte longer than a key: the string after the
  * longest key is that key and a zero byte.  The limit also bounds the memory
@@ -56,19 +65,20 @@ static StoreError validate_txn(const Etcdserverpb__TxnRequest *txn,
  */
 static StoreError
 validate_bounds(const ProtobufCBinaryData *key,
-				const ProtobufCBinaryData *range_end, bool old)
+				const ProtobufCBinaryData *range_end, size_t max_bound)
 {
 	if (key->len == 0)
 		return STORE_EMPTY_KEY;
-	if (!old && Max(key->len, range_end->len) > STORE_MAX_KEY_BYTES + 1)
+	if (Max(key->len, range_end->len) > max_bound)
 		return STORE_KEY_TOO_LARGE;
 	return STORE_OK;
 }
 
 static StoreError
-validate_range(const Etcdserverpb__RangeRequest *range, bool old)
+validate_range(const Etcdserverpb__RangeRequest *range, size_t max_bound)
 {
-	StoreError	error = validate_bounds(&range->key, &range->range_end, old);
+	StoreError	error = validate_bounds(&range->key, &range->range_end,
+										max_bound);
 
 	if (error != STORE_OK)
 		return error;
@@ -84,16 +94,16 @@ validate_range(const Etcdserverpb__RangeRequest *range, bool old)
 StoreError
 store_validate_range(const Etcdserverpb__RangeRequest *range)
 {
-	return validate_range(range, false);
+	return validate_range(range, STORE_MAX_KEY_BYTES + 1);
 }
 
 static StoreError
-validate_put(const Etcdserverpb__PutRequest *put)
+validate_put(const Etcdserverpb__PutRequest *put, size_t max_key)
 {
-	if (put->key.len == 0)
-		return STORE_EMPTY_KEY;
-	if (put->key.len > STORE_MAX_KEY_BYTES)
-		return STORE_KEY_TOO_LARGE;
+	StoreError	error = validate_key(&put->key, max_key);
+
+	if (error != STORE_OK)
+		return error;
 	if (put->ignore_value && put->value.len != 0)
 		return STORE_VALUE_PROVIDED;
 	if (put->ignore_lease && put->lease != 0)
@@ -119,10 +129,10 @@ validate_lease_grant(const Etcdserverpb__LeaseGrantRequest *grant, bool old)
 }
 
 static StoreError
-validate_compare(const Etcdserverpb__Compare *compare, bool old)
+validate_compare(const Etcdserverpb__Compare *compare, size_t max_bound)
 {
 	StoreError	error = validate_bounds(&compare->key, &compare->range_end,
-										old);
+										max_bound);
 
 	if (error != STORE_OK)
 		return error;
@@ -151,14 +161,14 @@ validate_op(const Etcdserverpb__RequestOp *op, int64 budget, int depth,
 	{
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
 			count_range(limits, &op->request_range->range_end);
-			return validate_range(op->request_range, limits->old);
+			return validate_range(op->request_range, limits->max_bound);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
-			return validate_put(op->request_put);
+			return validate_put(op->request_put, limits->max_key);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
 			count_range(limits, &op->request_delete_range->range_end);
 			return validate_bounds(&op->request_delete_range->key,
 								   &op->request_delete_range->range_end,
-								   limits->old);
+								   limits->max_bound);
 		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN:
 			return validate_txn(op->request_txn, budget, depth + 1, limits);
 		default:
@@ -192,7 +202,7 @@ validate_txn(const Etcdserverpb__TxnRequest *txn, int64 budget, int depth,
 	for (i = 0; i < txn->n_compare; i++)
 	{
 		count_range(limits, &txn->compare[i]->range_end);
-		error = validate_compare(txn->compare[i], limits->old);
+		error = validate_compare(txn->compare[i], limits->max_bound);
 		if (error != STORE_OK)
 			return error;
 	}
@@ -216,22 +226,27 @@ validate_txn(const Etcdserverpb__TxnRequest *txn, int64 budget, int depth,
  * ----------------------------------------------------------------
  */
 
-/* view is polled if a check takes long; it may be NULL */
+/*
+ * view is polled if a check takes long; it may be NULL.  For old, see
+ * store_entry_is_old().
+ */
 static StoreError
 validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
-		 int max_ops, bool old)
+		 int max_ops, size_t max_key, bool old)
 {
 	StoreError	error = STORE_OK;
-	TxnLimits	limits = {PG_INT64_MAX, PG_INT64_MAX, old};
+	TxnLimits	limits = {PG_INT64_MAX, PG_INT64_MAX, max_key,
+	old ? SIZE_MAX : max_key + 1};
 
 	switch (command->op_case)
 	{
 		case QUORUM__COMMAND__OP_PUT:
-			error = validate_put(command->put);
+			error = validate_put(command->put, max_key);
 			break;
 		case QUORUM__COMMAND__OP_DELETE_RANGE:
 			error = validate_bounds(&command->delete_range->key,
-									&command->delete_range->range_end, old);
+									&command->delete_range->range_end,
+									limits.max_bound);
 			break;
 		case QUORUM__COMMAND__OP_TXN:
 			if (max_ops > 0)
@@ -245,21 +260,25 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 				error = STORE_DUPLICATE_KEY;
 			break;
 		case QUORUM__COMMAND__OP_INCREMENT:
-			error = validate_increment(command->increment);
+			error = validate_key(&command->increment->key, max_key);
 			break;
 		case QUORUM__COMMAND__OP_IMPORT:
 			error = validate_import(command->import);
 			break;
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
-			error = validate_put_sequential(command->put_sequential);
+			error = validate_put_sequential(command->put_sequential, max_key);
 			if (error == STORE_OK && command->put_sequential->lease < 0 && !old)
 				error = STORE_LEASE_NOT_FOUND;
 			break;
 		case QUORUM__COMMAND__OP_LEASED_PUT:
-			error = validate_leased_put(command->leased_put);
+			error = validate_key(&command->leased_put->key, max_key);
+			if (error == STORE_OK)
+				error = validate_leased_put(command->leased_put);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 			error = validate_leased_delete(command->leased_delete);
+			if (error == STORE_OK)
+				error = validate_key(&command->leased_delete->key, max_key);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
 			error = validate_lease_grant(command->lease_grant, old);
@@ -285,7 +304,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_AUTH_ROLE_GRANT_PERMISSION:
 		case QUORUM__COMMAND__OP_AUTH_ROLE_REVOKE_PERMISSION:
 		case QUORUM__COMMAND__OP_USER_MAP:
-			error = auth_validate(command);
+			error = auth_validate(command, max_key);
 			break;
 		default:
 			error = STORE_INVALID_REQUEST;
@@ -307,7 +326,8 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 StoreError
 store_validate(const Quorum__Command *command, uint64 max_bytes, int max_ops)
 {
-	return validate(NULL, command, max_bytes, max_ops, false);
+	return validate(NULL, command, max_bytes, max_ops, STORE_MAX_KEY_BYTES,
+					false);
 }
 
 /*
@@ -317,7 +337,9 @@ store_validate(const Quorum__Command *command, uint64 max_bytes, int max_ops)
 StoreError
 validate_entry(Store *store, const Quorum__Command *command)
 {
-	return validate(&store->view, command, 0, 0, store_entry_is_old(store));
+	return validate(&store->view, command, 0, 0,
+					STORE_KEY_LIMIT(store->meta->format),
+					store_entry_is_old(store));
 }
 
 void

@@ -99,6 +99,9 @@ my @first = (
 		from      => qr/^keys \| v.*\n|\d+ rows/m });
 
 my @both = (
+	(map {
+		{ reason => 'keys may be longer', program => 1, from => qr/(?:repeat\('[kx]', |The limit is )\K$_\b/, to => $_ + 608 }
+	} 2030, 2031, 2032, 2048, 2049),
 	{ reason => 'the library has a new version', file => 'relations', statement => qr/version, reason/, from => qr/\| \d+\.\d+ \|$/m },
 	{ reason => 'until the update, the catalog has another', file => 'relations', statement => qr/SELECT extversion =/, from => qr/^[tf]$/m },
 	{ reason => 'a session is warned when it loses a lock', file => 'locks', from => qr/^WARNING: this session has lost .*\n.*\n.*\n/m },

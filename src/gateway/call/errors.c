@@ -58,7 +58,8 @@ static const StoreText store_texts[] = {
 	{STORE_EMPTY_KEY, {GRPC_INVALID_ARGUMENT,
 		"etcdserver: key is not provided"}},
 	{STORE_KEY_TOO_LARGE, {GRPC_INVALID_ARGUMENT,
-		"etcdserver: key is too long"}},
+		"etcdserver: key is too long, the limit is "
+	CppAsString2(STORE_MAX_KEY_BYTES) " bytes"}},
 	{STORE_REQUEST_TOO_LARGE, {GRPC_INVALID_ARGUMENT,
 		"etcdserver: request is too large"}},
 	{STORE_TOO_MANY_OPS, {GRPC_INVALID_ARGUMENT,
