@@ -90,6 +90,8 @@ put_all(map { [ "plain/$_", "value $_" ] } 1 .. 2500);
 put_all(map { [ "plain/$_", "again $_" ] } 1 .. 300);
 put_all(map { [ "bytes/$_", join('', @bytes) ] } @bytes);
 put_all([ 'empty', '' ], [ 'large/1', 'x' x 700_000 ], [ 'large/2', 'y' x 700_000 ], [ "\0", 'first' ], [ "\xff\xff", 'last' ]);
+# together, these two would be too large for one log entry
+put_all($_) for [ 'longest/1', 'x' x 200_000 ], [ 'longest/2', 'y' x 1_450_000 ];
 call('/kv/deleterange', { key => b64('plain/17') });
 my $lease  = call('/lease/grant', { TTL => 1000, ID => 777 })->{ID};
 my $unused = call('/lease/grant', { TTL => 2000, ID => 888 })->{ID};

@@ -26,6 +26,9 @@ my $CHUNK_BYTES  = 128 * 1024;
 # A snapshot of release 0836451 begins with this, and always has a digest.
 my $FRAMED_MAGIC = "PGQSNAP\001";
 
+# What comes before a segment of etcd's WAL, see src/backup/replay.h
+my $SEGMENT_MAGIC = "PGQWAL\001";
+
 # With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
 my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
 
@@ -119,12 +122,38 @@ sub save
 	return;
 }
 
+# The last two segments of the WAL in the data folder of etcd, as quorum.import() takes them.
+# They have 64 MB of writes or more.  If the database is further behind, the import says so.
+sub wal_segments
+{
+	my ($folder) = @_;
+	my $wal  = "$folder/member/wal";
+	my $hint = "If etcd has --wal-dir, make \"$wal\" a link to it. To load the database without the last writes, name \"$folder/member/snap/db\".";
+	opendir(my $listing, $wal) or fail("could not read \"$wal\": $!", $hint);
+	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } readdir($listing);
+	fail("\"$wal\" has no WAL of etcd", $hint) unless @names;
+	my @segments;
+	for my $name (@names > 2 ? @names[ -2, -1 ] : @names)
+	{
+		open(my $in, '<:raw', "$wal/$name") or fail("could not open \"$wal/$name\": $!");
+		my ($size, $bytes, $zeros) = (-s $in, '', 0);
+		each_chunk({ name => "$wal/$name", in => $in }, $size, sub {
+				return $zeros += length($_[0]) if $_[0] eq "\0" x length($_[0]);
+				$bytes .= "\0" x $zeros . $_[0];
+				$zeros = 0;
+			});
+		push @segments, $SEGMENT_MAGIC . pack('N', $size) . $bytes;
+	}
+	return @segments;
+}
+
 # Load a file into a running cluster.  For $revision and $replace see quorum.import().
 sub load
 {
 	my ($name, $revision, $replace, @psql) = @_;
 	my $file = open_file($name);
 	check($file);
+	my @segments = -d $name ? wal_segments($name) : ();
 	local $SIG{PIPE} = 'IGNORE';    # psql reports its error itself
 	my ($in, $out);
 	my $pid = eval { open2($in, $out, @psql, '-q', '-A', '-t') } // fail("could not run \"$psql[0]\": $!");
@@ -132,7 +161,9 @@ sub load
 	  "CREATE TEMP TABLE snapshot (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);\n",
 	  "ALTER TABLE snapshot ALTER chunk SET STORAGE EXTERNAL;\n",
 	  "COPY snapshot (chunk) FROM STDIN;\n";
-	each_chunk($file, $file->{size}, sub { print $out '\\\\x', unpack('H*', $_[0]), "\n" });
+	my $send = sub { print $out '\\\\x', unpack('H*', $_[0]), "\n" };
+	$send->($_) for @segments;
+	each_chunk($file, $file->{size}, $send);
 	print $out "\\.\n\\echo begins\n\\set ON_ERROR_STOP off\n",
 	  "SELECT 'the store is at revision ' || quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', ",
 	  "revision => '$revision', replace => ", $replace ? 'true' : 'false', ");\n\\echo :SQLSTATE\n";

@@ -57,6 +57,7 @@ typedef enum LoadPhase
 	LOAD_ROLES,
 	LOAD_USERS,
 	LOAD_LEASES,
+	LOAD_REQUESTS,
 	LOAD_KEYS,
 	LOAD_TRAILER
 } LoadPhase;
@@ -77,6 +78,9 @@ struct Load
 	bool		have_item;
 	BoltItem	item;
 	int			lost_passwords;
+	List	   *requests;		/* packed commands, ProtobufCBinaryData * */
+	int			next_request;
+	int			lost_in_requests;	/* passwords */
 };
 
 /* ----------------------------------------------------------------
@@ -102,6 +106,15 @@ load_begin(const void *bytes, size_t len)
 	if (load->hash == NULL || pg_cryptohash_init(load->hash) < 0)
 		elog(ERROR, "could not compute SHA-256");
 	return load;
+}
+
+Load *
+load_open(uint64 size, BoltInput input, void *arg, const char **wrong)
+{
+	Load	   *load = palloc0(sizeof(Load));
+
+	load->reader = bolt_reader_open(size, input, arg, wrong);
+	return load->reader != NULL ? load : NULL;
 }
 
 static void
@@ -180,6 +193,7 @@ load_start(Load *load)
 	load->in_bucket = false;
 	load->have_item = false;
 	load->lost_passwords = 0;
+	load->next_request = 0;
 	return wrong;
 }
 
@@ -197,7 +211,34 @@ load_end(Load *load)
 int
 load_lost_passwords(const Load *load)
 {
-	return load->lost_passwords;
+	return load->lost_passwords + load->lost_in_requests;
+}
+
+void
+load_lose_password(Load *load)
+{
+	load->lost_in_requests++;
+}
+
+void
+load_add_request(Load *load, const Quorum__Command *command)
+{
+	ProtobufCBinaryData *packed = palloc(sizeof(*packed));
+
+	packed->data = (uint8_t *) pb_pack(&command->base, &packed->len);
+	load->requests = lappend(load->requests, packed);
+}
+
+int
+load_count_requests(const Load *load)
+{
+	return list_length(load->requests);
+}
+
+BoltReader *
+load_reader(Load *load)
+{
+	return load->reader;
 }
 
 bool
@@ -250,6 +291,22 @@ read_revision(Load *load, const char *key)
 	return revision;
 }
 
+uint64
+load_number(Load *load, const char *bucket, const char *key)
+{
+	BoltItem	item;
+	uint64		number = 0;
+
+	bolt_reader_bucket(load->reader, bucket);
+	while (bolt_reader_next(load->reader, &item))
+	{
+		if (bytes_are(item.key, item.key_len, key) &&
+			item.value_len == sizeof(number))
+			memcpy(&number, item.value, sizeof(number));
+	}
+	return pg_ntoh64(number);
+}
+
 static bool
 is_auth_enabled(Load *load)
 {
@@ -291,6 +348,18 @@ fill_header(Load *load, Quorum__CopyChunk *chunk)
 	header->revision = Max(revision, header->compacted_revision);
 	chunk->header = header;
 	return NULL;
+}
+
+const char *
+load_revision(Load *load, int64 *revision)
+{
+	Quorum__CopyChunk chunk;
+	const char *wrong = fill_header(load, &chunk);
+
+	if (wrong != NULL)
+		return wrong;
+	*revision = chunk.header->revision;
+	return bolt_reader_wrong(load->reader);
 }
 
 /* ----------------------------------------------------------------
@@ -430,6 +499,28 @@ fill(Load *load, Quorum__CopyChunk *chunk, const char *bucket, AddItem add)
 	return bolt_reader_wrong(load->reader);
 }
 
+/* Add requests until the chunk is full, or there are no more */
+static void
+fill_requests(Load *load, Quorum__CopyChunk *chunk)
+{
+	Size		bytes = 0;
+
+	chunk->requests = palloc(CHUNK_ITEMS * sizeof(ProtobufCBinaryData));
+	while (load->next_request < list_length(load->requests))
+	{
+		ProtobufCBinaryData *request = list_nth(load->requests,
+												load->next_request);
+
+		bytes += request->len + ITEM_BYTES;
+		if (chunk->n_requests > 0 &&
+			(bytes > CHUNK_BYTES || chunk->n_requests == CHUNK_ITEMS))
+			return;
+		chunk->requests[chunk->n_requests++] = *request;
+		load->next_request++;
+	}
+	load->phase++;
+}
+
 const char *
 load_next(Load *load, Quorum__CopyChunk *chunk)
 {
@@ -446,7 +537,8 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 	chunk->leases = palloc(CHUNK_ITEMS * sizeof(void *));
 	chunk->keys = palloc(CHUNK_ITEMS * sizeof(void *));
 	while (wrong == NULL && chunk->trailer == NULL &&
-		   chunk->n_auth + chunk->n_leases + chunk->n_keys == 0)
+		   chunk->n_auth + chunk->n_leases + chunk->n_requests +
+		   chunk->n_keys == 0)
 	{
 		CHECK_FOR_INTERRUPTS();
 		switch (load->phase)
@@ -459,6 +551,9 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 				break;
 			case LOAD_LEASES:
 				wrong = fill(load, chunk, BUCKET_LEASE, add_lease);
+				break;
+			case LOAD_REQUESTS:
+				fill_requests(load, chunk);
 				break;
 			case LOAD_KEYS:
 				wrong = fill(load, chunk, BUCKET_KEY, add_key);

@@ -16,6 +16,8 @@
 #ifndef PGQ_BACKUP_LOAD_H
 #define PGQ_BACKUP_LOAD_H
 
+#include "bolt/reader.h"
+#include "command.pb-c.h"
 #include "copy.pb-c.h"
 
 typedef struct Load Load;
@@ -27,6 +29,13 @@ typedef struct Load Load;
  * load_end().
  */
 extern Load *load_begin(const void *bytes, size_t len);
+
+/*
+ * Read a database where it is.  Returns NULL and sets *wrong if it is damaged.
+ * It ends with the current memory context, and needs no load_end().
+ */
+extern Load *load_open(uint64 size, BoltInput input, void *arg,
+					   const char **wrong);
 
 /* Add the next bytes of the file */
 extern void load_add(Load *load, const void *bytes, size_t len);
@@ -52,6 +61,19 @@ extern const char *load_next(Load *load, Quorum__CopyChunk *chunk);
  */
 extern bool load_is_framed(const Load *load);
 extern const char *load_next_frame(Load *load, char **bytes, size_t *len);
+
+/*
+ * For those who read more of a database, after load_open() or load_start() and
+ * before load_next().  load_number() returns 0 for a key that is missing.
+ */
+extern BoltReader *load_reader(Load *load);
+extern uint64 load_number(Load *load, const char *bucket, const char *key);
+extern const char *load_revision(Load *load, int64 *revision);
+
+/* Add a request to the copy (proto/copy.proto), or a user without a password */
+extern void load_add_request(Load *load, const Quorum__Command *command);
+extern int	load_count_requests(const Load *load);
+extern void load_lose_password(Load *load);
 
 /* Number of users whose password is missing, or not accepted by this store */
 extern int	load_lost_passwords(const Load *load);

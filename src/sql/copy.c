@@ -35,7 +35,9 @@
 #include "utils/memutils.h"
 
 #include "backup/load.h"
+#include "backup/replay.h"
 #include "backup/save.h"
+#include "bytes.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql.h"
@@ -281,6 +283,22 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	run->result = result->revision;
 }
 
+/* With cluster version 1, the members would ignore the requests of a copy. */
+static void
+require_requests(void)
+{
+	Relation	store = member_open_store();
+	uint32		version = store_read_meta(store)->format;
+
+	sql_end_read(store);
+	if (version < CLUSTER_VERSION_KEY_SETS)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("writes in the WAL of etcd cannot be imported with cluster version %u",
+						version),
+				 errhint("Upgrade all members, and import again.")));
+}
+
 /* Check the next chunk, and advance the state; ERROR if it is damaged */
 static void
 accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
@@ -293,15 +311,11 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 		if (chunk->keys[i]->key.len > STORE_MAX_KEY_BYTES)
 			sql_raise(STORE_KEY_TOO_LARGE, 0, 0);
 	}
-	wrong = copy_accept(&next, chunk, STORE_MAX_KEY_BYTES);
+	wrong = copy_admit(&next, chunk);
 	if (wrong != NULL)
 		refuse_copy(run, wrong);
-	/* not in copy_accept(), whose rules for log entries must not change */
-	for (size_t i = 0; i < chunk->n_keys; i++)
-	{
-		if (chunk->keys[i]->sub > COPY_MAX_SUB)
-			refuse_copy(run, "A revision in it has too many changes.");
-	}
+	if (chunk->n_requests > 0 && run->import != 0)
+		require_requests();
 	if (chunk->trailer != NULL && run->source == 0 &&
 		(chunk->trailer->digest.len != sizeof(run->digest) ||
 		 memcmp(chunk->trailer->digest.data, run->digest,
@@ -347,13 +361,7 @@ import_give(ImportRun *run, Quorum__CopyChunk *chunk)
 					 errmsg("could not generate a random number")));
 		run->source |= 1;		/* not 0 */
 	}
-	chunk->copy = run->source;
-	chunk->number = run->state.next;
-	if (chunk->trailer != NULL)
-	{
-		chunk->trailer->keys = run->state.keys;
-		chunk->trailer->leases = run->state.leases;
-	}
+	copy_number(&run->state, run->source, chunk);
 	accept_chunk(run, chunk);
 	if (run->import != 0)
 	{
@@ -394,7 +402,8 @@ give_file(ImportRun *run, Load *load)
 
 /*
  * Process a row of the query.  The first one tells whether they are chunks of a
- * copy, or the bytes of a file of etcd, which are added to *load.
+ * copy, or the bytes of a file of etcd, which are added to *load.  Segments of
+ * etcd's WAL can come before those.
  */
 static void
 take_row(ImportRun *run, Datum datum, Load **load)
@@ -406,7 +415,20 @@ take_row(ImportRun *run, Datum datum, Load **load)
 
 	MemoryContextSwitchTo(old_context);
 	if (*load == NULL && run->state.next == 0 && run->import == 0)
+	{
+		if (bytes_begin_with(bytes, len, REPLAY_SEGMENT_MAGIC))
+		{
+			ProtobufCBinaryData *segment = palloc(sizeof(*segment));
+
+			*segment = bytes_copy(bytes, len);
+			run->segments = lappend(run->segments, segment);
+			MemoryContextReset(run->chunk_context);
+			return;
+		}
 		*load = load_begin(bytes, len);
+	}
+	if (run->segments != NIL && (*load == NULL || load_is_framed(*load)))
+		refuse_copy(run, "A database of etcd must follow the segments of its WAL.");
 	if (*load == NULL)
 		import_take(run, bytes, len);
 	else
@@ -580,6 +602,22 @@ import_file(ImportRun *run, Load *load)
 				 errhint("Set them with quorum.user_change_password().")));
 }
 
+/* Add the writes that only the segments of etcd's WAL have to its database */
+static void
+add_wal(ImportRun *run, Load *load)
+{
+	const char *wrong = load_start(load);
+
+	if (wrong != NULL)
+		refuse_file(load, wrong);
+	wrong = replay_segments(load, run->segments);
+	if (wrong != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+				 errmsg("data directory of etcd cannot be imported"),
+				 errdetail_internal("%s", wrong)));
+}
+
 /* import(query, revision, replace) */
 PG_FUNCTION_INFO_V1(quorum_import);
 Datum
@@ -596,6 +634,8 @@ quorum_import(PG_FUNCTION_ARGS)
 	run = import_create(fcinfo, 1);
 
 	load = run_query(run, query);
+	if (load != NULL && run->segments != NIL)
+		add_wal(run, load);
 	if (load != NULL)
 		give_file(run, load);
 	import_check(run);

@@ -332,11 +332,15 @@ send_page(EtcdCopy *copy, const Etcdserverpb__RangeResponse *page)
 		Size		bytes = 0;
 
 		chunk.keys = &list[i];
-		for (; i < page->n_kvs && bytes < CHUNK_BYTES; i++)
+		for (; i < page->n_kvs; i++)
 		{
 			const Mvccpb__KeyValue *kv = page->kvs[i];
 			Quorum__CopyKey *key = &keys[i];
+			Size		size = kv->key.len + kv->value.len + 64;
 
+			/* a long value gets a chunk of its own */
+			if (bytes > 0 && bytes + size > CHUNK_BYTES)
+				break;
 			if (kv->key.len > STORE_MAX_KEY_BYTES)
 				ereport(ERROR,
 						(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -358,7 +362,7 @@ send_page(EtcdCopy *copy, const Etcdserverpb__RangeResponse *page)
 			key->lease = kv->lease;
 			list[i] = key;
 			chunk.n_keys++;
-			bytes += kv->key.len + kv->value.len + 64;
+			bytes += size;
 		}
 		import_give(copy->run, &chunk);
 		total += bytes;

@@ -31,6 +31,7 @@ typedef struct ImportRun
 	int64		planned;		/* the revision that this stands for */
 	bool		replace;		/* argument: replace a non-empty store */
 	int64		result;			/* the store's revision after the import */
+	List	   *segments;		/* of etcd's WAL, see replay_segments() */
 } ImportRun;
 
 /*

@@ -792,6 +792,34 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 	}
 }
 
+/* Make the revision of the command that was just applied the current one */
+static void
+end_command(Store *store)
+{
+	if (store->sub > 0)
+		store->meta->revision = store_next_revision(store);
+	Assert(store->view.latest == store->meta->revision);
+	store->view.current = store->meta->revision;
+	store->view.compacted = store->meta->compacted_revision;
+}
+
+/*
+ * store_apply_next
+ *		Within a command, end its revision, and apply another one as if it were
+ *		the next in the log.  Its refusal is no refusal of the first.
+ */
+void
+store_apply_next(Store *store, const Quorum__Command *command)
+{
+	end_command(store);
+	store->sub = 0;
+	store->skipped = 0;
+	store_spill_if_large(store);
+	/* an operation that this version does not know would raise an error */
+	if (store_command_is_known(command))
+		(void) apply_command(store, store->meta->applied_index, command, NULL);
+}
+
 /* ----------------------------------------------------------------
  *	Batches
  * ----------------------------------------------------------------
@@ -883,12 +911,8 @@ store_apply(Store *store, uint64 index, uint64 term,
 	MemoryContextSwitchTo(old_context);
 	MemoryContextReset(store->scratch);
 
-	if (store->sub > 0)
-		store->meta->revision = store_next_revision(store);
-	Assert(store->view.latest == store->meta->revision);
 	Assert(error == STORE_OK || store->sub == 0);
-	store->view.current = store->meta->revision;
-	store->view.compacted = store->meta->compacted_revision;
+	end_command(store);
 
 	if (answer != NULL)
 	{

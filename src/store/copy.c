@@ -235,6 +235,39 @@ copy_accept(CopyState *state, const Quorum__CopyChunk *chunk, size_t max_key)
 	return wrong;
 }
 
+const char *
+copy_admit(CopyState *state, const Quorum__CopyChunk *chunk)
+{
+	const char *wrong;
+
+	for (size_t i = 0; i < chunk->n_keys; i++)
+	{
+		if (chunk->keys[i]->sub > COPY_MAX_SUB)
+			return "A revision in it has too many changes.";
+		if (chunk->keys[i]->key.len > STORE_MAX_KEY_BYTES)
+			return psprintf("A key in it is too long: it has %zu bytes, the limit is %d.  Delete it, and compact the history.",
+							chunk->keys[i]->key.len, STORE_MAX_KEY_BYTES);
+	}
+	wrong = copy_accept(state, chunk, STORE_MAX_KEY_BYTES);
+	if (wrong == NULL && chunk->n_requests > 0 &&
+		(!state->history || chunk->header != NULL || state->keys > 0 ||
+		 state->complete))
+		wrong = "Its parts are out of order.";
+	return wrong;
+}
+
+void
+copy_number(const CopyState *state, uint64 copy, Quorum__CopyChunk *chunk)
+{
+	chunk->copy = copy;
+	chunk->number = state->next;
+	if (chunk->trailer != NULL)
+	{
+		chunk->trailer->keys = state->keys;
+		chunk->trailer->leases = state->leases;
+	}
+}
+
 void
 copy_digest(uint8 digest[PG_SHA256_DIGEST_LENGTH], const char *bytes,
 			size_t len)

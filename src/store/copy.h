@@ -68,6 +68,16 @@ extern const char *copy_accept(CopyState *state,
 							   const Quorum__CopyChunk *chunk, size_t max_key);
 
 /*
+ * The same for the sender of an import, with further checks.  They are not in
+ * copy_accept(), whose rules for log entries must not change.
+ */
+extern const char *copy_admit(CopyState *state, const Quorum__CopyChunk *chunk);
+
+/* Give the next chunk of a new copy its numbers, and fill in the trailer */
+extern void copy_number(const CopyState *state, uint64 copy,
+						Quorum__CopyChunk *chunk);
+
+/*
  * Set the last key, which copy_accept() needs to check the order of keys, from
  * the previous chunk.  For a reader whose state was restored.
  */

@@ -33,6 +33,10 @@
  * clients that know the old ones must read everything again, so the store is
  * compacted at its new revision too.
  *
+ * A copy of etcd's data directory can have requests: the writes that etcd's WAL
+ * has and its database lacks.  The trailer applies them on top of the copy, so
+ * they become visible with it.
+ *
  * Repeated application: a portion is stored under its number and a key under
  * its revision, so applying the entry again writes the same items.  The meta
  * says which import is in progress and how many of its portions are valid.
@@ -64,6 +68,7 @@
 #include "store/import.h"
 #include "store/key_sets.h"
 #include "store/pbmem.h"
+#include "store/txn.h"
 
 /*
  * IMPORT_BUMP adds this to the revisions.  It is meant to be more than watches
@@ -626,6 +631,104 @@ use_set(Store *store)
 	FAULT_POINT("import_switch");
 }
 
+/* Raise a revision that a request names.  0 and less name none. */
+static void
+raise_revision(int64_t *revision, int64 shift)
+{
+	if (*revision > 0 && *revision <= MAX_REVISION)
+		*revision += shift;
+}
+
+static void
+raise_revisions(Etcdserverpb__TxnRequest *txn, int64 shift)
+{
+	for (size_t i = 0; i < txn->n_compare; i++)
+	{
+		Etcdserverpb__Compare *compare = txn->compare[i];
+
+		if (compare->target_union_case ==
+			ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION)
+			raise_revision(&compare->create_revision, shift);
+		else if (compare->target_union_case ==
+				 ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION)
+			raise_revision(&compare->mod_revision, shift);
+	}
+	for (size_t i = 0; i < txn_count_ops(txn); i++)
+	{
+		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
+
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
+			raise_revision(&op->request_range->revision, shift);
+		else if (op->request_case ==
+				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
+			raise_revisions(op->request_txn, shift);
+	}
+}
+
+/*
+ * Apply a request of the copy, whose users have this auth revision here.  What
+ * etcd's WAL cannot have is skipped, as a copy can contain anything.
+ */
+static void
+apply_request(Store *store, ProtobufCBinaryData packed, uint64 auth_revision)
+{
+	Quorum__Command *command = (Quorum__Command *)
+		pb_unpack_known(&quorum__command__descriptor, packed.data, packed.len);
+	int64		shift = store->meta->import->shift;
+
+	if (command == NULL)
+		return;
+	switch (command->op_case)
+	{
+		case QUORUM__COMMAND__OP_TXN:
+			raise_revisions(command->txn, shift);
+			break;
+		case QUORUM__COMMAND__OP_COMPACTION:
+			raise_revision(&command->compaction->revision, shift);
+			break;
+		case QUORUM__COMMAND__OP_PUT:
+		case QUORUM__COMMAND__OP_DELETE_RANGE:
+		case QUORUM__COMMAND__OP_LEASE_GRANT:
+		case QUORUM__COMMAND__OP_LEASE_REVOKE:
+			break;
+		default:
+			if (command->op_case < QUORUM__COMMAND__OP_AUTH_ENABLE ||
+				command->op_case > QUORUM__COMMAND__OP_AUTH_ROLE_REVOKE_PERMISSION)
+				return;
+			break;
+	}
+	if (command->auth_revision != 0)
+		command->auth_revision += auth_revision - 1;
+	store_apply_next(store, command);
+}
+
+/* Apply the requests of the copy, which is in the store now */
+static void
+apply_requests(Store *store)
+{
+	MemoryContext context = AllocSetContextCreate(store->scratch,
+												  "quorum import",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(context);
+	uint64		auth_revision = store->meta->auth_revision;
+
+	for (uint64 number = 1; number < store->meta->import->next; number++)
+	{
+		const Quorum__CopyChunk *chunk = read_portion(store, number);
+
+		if (chunk->n_keys > 0)
+			break;
+		for (size_t i = 0; i < chunk->n_requests; i++)
+		{
+			apply_request(store, chunk->requests[i], auth_revision);
+			view_poll(&store->view);
+		}
+		MemoryContextReset(context);
+	}
+	MemoryContextSwitchTo(old_context);
+	MemoryContextDelete(context);
+}
+
 static StoreError
 switch_over(Store *store, const Quorum__ImportRequest *request)
 {
@@ -666,12 +769,15 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	store->sub = Max(store->sub, 1);
 	store->view.latest = revision;
 	store->changed_groups = ALL_KEY_GROUPS;
-	if (!import->history || revision != import->revision)
-		meta->compacted_revision = revision;
-	else if (import->compacted_revision >
-			 (has_set ? Max(meta->compacted_revision, 0) : 0))
-		meta->compacted_revision = import->compacted_revision;
+	if (import->history && import->compacted_revision > 0 &&
+		import->compacted_revision + import->shift >
+		(has_set ? meta->compacted_revision : 0))
+		meta->compacted_revision = import->compacted_revision + import->shift;
 	meta->awaits_contents = false;
+	if (has_set && import->history)
+		apply_requests(store);
+	if (!import->history || revision != import->revision)
+		meta->compacted_revision = store->view.latest;
 	forget_import(store);
 	return STORE_OK;
 }

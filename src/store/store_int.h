@@ -110,6 +110,7 @@ extern void store_refresh_trial(Store *store, Relation tree, int64 revision);
 /* apply.c: for commands that are implemented in other files */
 extern void store_add_version(Store *store, KeyVersion *version);
 extern void store_spill_if_large(Store *store);
+extern void store_apply_next(Store *store, const Quorum__Command *command);
 
 /* validate.c */
 extern StoreError validate_entry(Store *store, const Quorum__Command *command);

@@ -1,0 +1,44 @@
+/*-------------------------------------------------------------------------
+ *
+ * replay.h
+ *	  Turns the entries in etcd's WAL into commands of the store.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/backup/replay.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_BACKUP_REPLAY_H
+#define PGQ_BACKUP_REPLAY_H
+
+#include "backup/load.h"
+#include "backup/wal.h"
+
+/*
+ * Unpack the request in an entry; NULL if it has none, or one of etcd's API v2.
+ * Returns false if it is not known what the entry has.
+ */
+extern bool replay_unpack(const Etcdwal__Entry *entry,
+						  Etcdwal__Request **request);
+
+/* Begin to read the WAL that belongs to a database */
+extern EtcdWal *replay_begin(Load *load);
+
+/*
+ * Add the writes that only the WAL has to the contents of a database.  Returns
+ * NULL, or sentences that say why that cannot be done, and what to do.
+ */
+extern const char *replay_wal(Load *load, const EtcdWal *wal);
+
+/*
+ * The same for segments that a client has sent, ProtobufCBinaryData * in their
+ * order.  Each has this magic, the size of the file in four big-endian bytes,
+ * and the file without the zeros at its end.
+ */
+#define REPLAY_SEGMENT_MAGIC	"PGQWAL\001"
+
+extern const char *replay_segments(Load *load, List *segments);
+
+#endif							/* PGQ_BACKUP_REPLAY_H */

@@ -1,0 +1,248 @@
+/*-------------------------------------------------------------------------
+ *
+ * wal.c
+ *	  Reads etcd's WAL: the part of its Raft log that its database lacks.
+ *
+ * A segment is a sequence of frames: a length in eight little-endian bytes, a
+ * Record (proto/etcdwal.proto), and padding.  A length of zero ends it, since
+ * segments are allocated in advance.  Each record has the CRC-32C of the data
+ * of all records up to it, those of earlier segments too.
+ *
+ * The WAL is only appended to.  An entry replaces those with its index and all
+ * higher ones.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/backup/wal.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "port/pg_crc32c.h"
+#include "utils/memutils.h"
+
+#include "backup/wal.h"
+#include "bolt/page.h"
+#include "store/pbmem.h"
+
+#define LENGTH_BYTES	8
+
+/* What a disk writes completely or not at all */
+#define SECTOR_BYTES	512
+
+#define UNPACK(name, bytes) \
+	((void *) pb_unpack(&etcdwal__##name##__descriptor, (bytes).data, \
+						(bytes).len))
+
+EtcdWal *
+wal_begin(uint64 applied_index, uint64 applied_term)
+{
+	EtcdWal    *wal = palloc0(sizeof(EtcdWal));
+
+	wal->applied_index = applied_index;
+	wal->applied_term = applied_term;
+	wal->max_length = 1024;
+	wal->terms = palloc(wal->max_length * sizeof(uint64));
+	return wal;
+}
+
+/* The term of an entry; 0 if the log does not have it */
+static uint64
+term_at(const EtcdWal *wal, uint64 index)
+{
+	return index - wal->first_index < wal->length ?
+		wal->terms[index - wal->first_index] : 0;
+}
+
+/* Make this the last entry.  After a gap, the log begins with it. */
+static void
+end_log_with(EtcdWal *wal, uint64 index, uint64 term)
+{
+	if (index - wal->first_index > wal->length)
+		wal->first_index = index;
+	wal->length = index - wal->first_index;
+	while (wal->entries != NIL &&
+		   (wal->length == 0 ||
+			((Etcdwal__Entry *) llast(wal->entries))->index >= index))
+	{
+		protobuf_c_message_free_unpacked(llast(wal->entries), &pb_allocator);
+		wal->entries = list_delete_last(wal->entries);
+	}
+	if (wal->length == wal->max_length)
+	{
+		wal->max_length *= 2;
+		wal->terms = repalloc_huge(wal->terms,
+								   wal->max_length * sizeof(uint64));
+	}
+	wal->terms[wal->length++] = term;
+}
+
+static bool
+take_entry(EtcdWal *wal, Etcdwal__Entry *entry)
+{
+	if (entry == NULL || entry->index == 0 || entry->term == 0)
+		return false;
+	end_log_with(wal, entry->index, entry->term);
+	if (entry->index > wal->applied_index)
+		wal->entries = lappend(wal->entries, entry);
+	else
+		protobuf_c_message_free_unpacked(&entry->base, &pb_allocator);
+	return true;
+}
+
+/*
+ * A snapshot that does not match the log has come from the leader, and replaces
+ * the log.  But etcd writes this record first, and may have crashed before it
+ * replaced the database.
+ */
+static bool
+take_snapshot(EtcdWal *wal, const Etcdwal__Snapshot *snapshot)
+{
+	if (snapshot == NULL)
+		return false;
+	if (snapshot->index <= wal->applied_index &&
+		snapshot->index >= wal->first_index &&
+		term_at(wal, snapshot->index) != snapshot->term)
+		end_log_with(wal, snapshot->index, snapshot->term);
+	return true;
+}
+
+static bool
+take_state(EtcdWal *wal, Etcdwal__HardState *state)
+{
+	if (state == NULL)
+		return false;
+	wal->term = state->term;
+	wal->commit_index = state->commit;
+	protobuf_c_message_free_unpacked(&state->base, &pb_allocator);
+	return true;
+}
+
+/* Each segment repeats the ids. */
+static bool
+take_metadata(EtcdWal *wal, const Etcdwal__Metadata *metadata)
+{
+	if (metadata == NULL ||
+		(wal->member_id != 0 && (metadata->member_id != wal->member_id ||
+								 metadata->cluster_id != wal->cluster_id)))
+		return false;
+	wal->member_id = metadata->member_id;
+	wal->cluster_id = metadata->cluster_id;
+	return true;
+}
+
+static bool
+take_record(EtcdWal *wal, const Etcdwal__Record *record)
+{
+	switch (record->type)
+	{
+		case WAL_RECORD_METADATA:
+			return take_metadata(wal, UNPACK(metadata, record->data));
+		case WAL_RECORD_ENTRY:
+			return take_entry(wal, UNPACK(entry, record->data));
+		case WAL_RECORD_STATE:
+			return take_state(wal, UNPACK(hard_state, record->data));
+		case WAL_RECORD_SNAPSHOT:
+			return take_snapshot(wal, UNPACK(snapshot, record->data));
+		case WAL_RECORD_CRC:
+			return true;
+		default:
+			return false;
+	}
+}
+
+/* The first record that is read gives the checksum of what came before. */
+static bool
+check_crc(EtcdWal *wal, const Etcdwal__Record *record)
+{
+	pg_crc32c	crc = wal->have_crc ? wal->crc : record->crc;
+
+	if (!wal->have_crc && record->type != WAL_RECORD_CRC)
+		return false;
+	/* finishing is its own inverse */
+	FIN_CRC32C(crc);
+	COMP_CRC32C(crc, record->data.data, record->data.len);
+	FIN_CRC32C(crc);
+	wal->crc = crc;
+	wal->have_crc = true;
+	return crc == record->crc;
+}
+
+/* Was the part of a frame that lies in one of its sectors never written? */
+static bool
+is_torn(const uint8 *segment, size_t from, size_t end)
+{
+	static const uint8 zeros[SECTOR_BYTES] = {0};
+
+	while (from < end)
+	{
+		size_t		len = Min(SECTOR_BYTES - from % SECTOR_BYTES, end - from);
+
+		if (memcmp(segment + from, zeros, len) == 0)
+			return true;
+		from += len;
+	}
+	return false;
+}
+
+static const char *
+damaged(size_t frame, const char *how)
+{
+	return psprintf("The record at byte %zu %s.", frame, how);
+}
+
+/*
+ * wal_read_segment() -- see wal.h.
+ *
+ * etcd acknowledges nothing before it is flushed, so nothing is lost with a
+ * torn write.
+ */
+const char *
+wal_read_segment(EtcdWal *wal, const uint8 *bytes, size_t len, bool last)
+{
+	size_t		frame = 0;
+
+	while (len - frame >= LENGTH_BYTES && bolt_get64(bytes + frame) != 0)
+	{
+		/* if the highest bit is set, the highest byte has the padding */
+		uint64		field = bolt_get64(bytes + frame);
+		uint64		size = field & (PG_UINT64_MAX >> 8);
+		uint64		padded = size + (field >> 63 ? (field >> 56) & 7 : 0);
+		size_t		start = frame + LENGTH_BYTES;
+		Etcdwal__Record *record;
+
+		if (padded > len - start)
+			return last && frame > 0 ? NULL : damaged(frame, "is not complete");
+		record = (Etcdwal__Record *)
+			pb_unpack(&etcdwal__record__descriptor, bytes + start, size);
+		if (record == NULL || !check_crc(wal, record))
+			return last && frame > 0 && is_torn(bytes, start, start + padded) ?
+				NULL : damaged(frame, "has a wrong checksum");
+		if (!take_record(wal, record))
+			return damaged(frame, "is not valid");
+		protobuf_c_message_free_unpacked(&record->base, &pb_allocator);
+		frame = start + padded;
+	}
+	return frame == 0 || wal->member_id == 0 ? "It has no ids." : NULL;
+}
+
+void
+wal_last(const EtcdWal *wal, uint64 *index, uint64 *term)
+{
+	*index = wal->applied_index;
+	if (wal->entries != NIL)
+		*index = ((Etcdwal__Entry *) llast(wal->entries))->index;
+	*term = term_at(wal, *index);
+	/* a follower may apply an entry before it has written it */
+	if (*term == 0)
+		*term = wal->applied_term;
+}
+
+bool
+wal_is_complete(const EtcdWal *wal)
+{
+	return wal->commit_index <= wal->applied_index + list_length(wal->entries) &&
+		(wal->entries == NIL || wal->first_index <= wal->applied_index + 1);
+}

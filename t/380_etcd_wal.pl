@@ -1,0 +1,95 @@
+# A data directory of etcd whose WAL is ahead of its database: no write is dropped, and none that etcd
+# has refused is carried out.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/380_etcd_wal.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
+use Etcd;
+use EtcdFiles qw(output_of);
+use EtcdWal qw(all_of copy_folder etcd_ahead);
+use File::Path 'rmtree';
+use QuorumCluster;
+use Test::More;
+
+my $etcd    = Etcd->new;
+my $crashed = etcd_ahead($etcd);
+my ($history, $keys) = map { all_of($etcd->endpoint(1), $_) } undef, 0;
+my ($revision) = $keys =~ /^(\d+)/;
+$etcd->stop;
+EtcdWal->new($crashed);    # makes the segment short
+
+my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1)->start;
+
+sub restore
+{
+	my (@arguments) = @_;
+	return output_of("$FindBin::RealBin/../scripts/restore", @arguments, $cluster->conninfo(1));
+}
+
+is(restore($crashed), "the store is at revision $revision\n", 'the directory is restored up to the last write');
+is(all_of($cluster->endpoint(1)), $history, 'with the keys, history, leases and users that etcd had');
+is($cluster->sql(1, 'SELECT id, keys FROM quorum.leases'), '2|1', 'the lease of the WAL has its key');
+
+my ($raised) = restore('--replace', '--revision', 'bump', $crashed) =~ /revision (\d+)/;
+is(all_of($cluster->endpoint(1), $raised - $revision), $keys, 'with raised revisions, the transactions have the same outcome');
+is($cluster->sql(1, 'SELECT compacted_revision = revision FROM quorum.status'), 't', 'and there is no history');
+
+# Add to the WAL of a copy, and restore that.  Returns the keys that begin with "x", or the error.
+sub with_wal
+{
+	my ($write) = @_;
+	my $folder = copy_folder($crashed);
+	my $wal    = EtcdWal->new($folder);
+	$write->($wal, @$wal{qw(index term)});
+	my $output = restore('--replace', '--revision', 'bump', $folder);
+	return $output =~ /^failed/ ? $output : $cluster->sql(1, "SELECT string_agg(key, ' ' ORDER BY mod_revision) FROM quorum.range('x', prefix => true)");
+}
+
+is(with_wal(sub {
+			my ($wal, $index, $term) = @_;
+			$wal->put($index + $_, $term, "x$_", 1) for 1 .. 3;
+			$wal->cut($index + 4);
+			$wal->put($index + 2, $term + 1, 'x-instead', 1);
+			$wal->put($index + 3, $term + 1, 'x-old-token', 1, 2);
+			$wal->put($index + 4, $term + 1, 'x-torn', 'v' x 2000);
+			$wal->write_at(1024, "\0" x 512);
+		}),
+	'x1 x-instead', 'entries above the commit index count, but not those that are replaced, torn, or have an old token');
+is(with_wal(sub { $_[0]->put($_[1] + $_, $_[2], "x$_", 'v' x 100) for 1, 2; truncate($_[0]{file}, $_[0]{offset} - 50) }),
+	'x1', 'the file may end within the last record');
+
+my $before  = $cluster->sql(1, 'SELECT quorum.revision()');
+my @refused = (
+	[ 'a changed byte', qr/record at byte \d+ has a wrong checksum/, sub { $_[0]->write_at($_[0]{offset} - 100_000, '?') } ],
+	[ 'a torn record before the last segment', qr/wrong checksum/, sub {
+			$_[0]->write_at($_[0]{offset} - 100_000, "\0" x 1024);
+			$_[0]->cut($_[1] + 1);
+		} ],
+	[ 'a missing segment', qr/record at byte 0 has a wrong checksum/, sub {
+			my ($wal, $index, $term) = @_;
+			$wal->cut($index + 1);
+			$wal->put($index + 1, $term, 'x', 1);
+			my $middle = $wal->{file};
+			$wal->cut($index + 2);
+			unlink($middle);
+		} ],
+	[ 'missing entries', qr/WAL lacks some.*etcdctl snapshot save/, sub { $_[0]->put($_[1] + 2, $_[2], 'x', 1) } ],
+	[ 'a commit index beyond the log', qr/WAL lacks some/, sub { $_[0]->append(3, EtcdWal::number(3, $_[1] + 1)) } ],
+	[ 'a key that is too long', qr/has a key of more than \d+ bytes/, sub { $_[0]->put($_[1] + 1, $_[2], 'x' x 10_000, 1) } ],
+	[ 'a request of a later etcd', qr/does not know.*etcdctl snapshot save/, sub { $_[0]->request($_[1] + 1, $_[2], EtcdWal::string(77, '')) } ],
+	[ 'the alarm CORRUPT', qr/alarm CORRUPT/, sub {
+			$_[0]->request($_[1] + 1, $_[2], EtcdWal::string(10, EtcdWal::number(1, 1) . EtcdWal::number(3, 2)));
+		} ],
+	[ 'no WAL', qr{could not read.*--wal-dir.*member/snap/db}s, sub { rmtree($_[0]{folder}) } ]);
+like(with_wal($_->[2]), $_->[1], "refused: $_->[0]") for @refused;
+is($cluster->sql(1, 'SELECT quorum.revision()'), $before, 'the refusals have changed nothing');
+is($cluster->findings, '', 'the pages are sound');
+
+$cluster->stop;
+done_testing();
