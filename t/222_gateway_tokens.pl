@@ -22,6 +22,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Waits 'make_leader';
 
 my $cluster = QuorumCluster->new('tokens', gateway => 1, proxies => 1)->start;
 my @members = $cluster->members;
@@ -83,6 +84,7 @@ $cluster_id = $cluster_id =~ /^[0-9a-f]{16}$/ ? pack('H16', $cluster_id) : pack(
 
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 my $token = login(2, 'root', 'secret-of-root');
+my $issued = time();
 like($token, qr/^[a-z]{16}\./, 'a token directly after authentication was enabled');
 is(read_with($_, $token), 'value', "it is good on n$_") for @members;
 
@@ -263,6 +265,19 @@ sub keep_using
 	return join(' ', sort keys %said);
 }
 
+# Restarts need a long TTL.  With its age as the TTL, the first token still lives only by its uses.
+set_ttl('SET pg_quorum.auth_token_ttl = ' . int(time() - $issued));
+is(read_with(2, $token), 'value', 'a token that is older than its TTL is used on n2');
+$cluster->node(2)->restart;
+$cluster->await_gateways;
+is(read_with(2, $token), 'value', 'and goes on there after a restart');
+my $killed = $cluster->kill_worker(2, 'pg_quorum gateway');
+$cluster->worker_came_back(2, 'pg_quorum gateway', $killed);
+$cluster->await_gateways;
+is(read_with(2, $token), 'value', 'and after a crash');
+
+# An election after the cut of n3 would take a part of the short TTL.
+make_leader($cluster, 1);
 $cluster->sql(1, "SELECT quorum.user_add('worker', 'secret-of-worker')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('worker', 'root')");
 set_ttl('SET pg_quorum.auth_token_ttl = ' . TTL);
@@ -274,23 +289,17 @@ is(read_with($_, $used), 'value', "then on n$_") for @members;
 is(read_with($_, $unused), INVALID, "one that nobody used has expired on n$_") for @members;
 
 is(keep_using(2, $used, $worker), 'value', 'they are used on n2');
-$cluster->node(2)->restart;
-$cluster->await_gateways;
-is(read_with(2, $used), 'value', 'and go on there after a restart');
-my $killed = $cluster->kill_worker(2, 'pg_quorum gateway');
-$cluster->worker_came_back(2, 'pg_quorum gateway', $killed);
-$cluster->await_gateways;
-is(read_with(2, $used), 'value', 'and after a crash');
 
-# Nobody has used the second token during the restarts.  An election would take a part of the TTL.
-$worker = login(1, 'worker', 'secret-of-worker');
-$cluster->sql(1, "SELECT quorum.move_leader('n1')");
 $cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));
 is(keep_using(1, $used, $worker), 'value', 'they are used while n3 is cut off');
 $cluster->heal;
-ok($cluster->wait_until('n3', sub { defined $cluster->try_sql(3, 'SELECT quorum.read_barrier()') }), 'which comes back');
+my $while_in_use = sub {
+	my ($what, $condition) = @_;
+	return $cluster->wait_until($what, sub { read_with(1, $_) for $used, $worker; $condition->() });
+};
+ok($while_in_use->('n3', sub { defined $cluster->try_sql(3, "SELECT quorum.read_barrier(timeout => '500ms')") }), 'which comes back');
 # The uses come on the express link, which can be the last one to connect.
-ok($cluster->wait_until('the uses', sub { read_with(3, $used) eq 'value' }, TTL), 'and then knows that they are in use');
+ok($while_in_use->('the uses', sub { read_with(3, $used) eq 'value' }), 'and then knows that they are in use');
 
 $cluster->sql(3, "SELECT quorum.user_change_password('worker', 'new-secret')");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
