@@ -83,9 +83,11 @@ subtest 'idle connections' => sub {
 		'HTTP/2 without a call'       => sub { RawClient->http2($endpoint, from => $there) },
 		'unfinished requests'         => sub { my $c = RawClient->new($endpoint, from => $there); $c->send("GET /version HTTP/1.1\r\nHost: "); $c },
 		'connections after a request' => sub { my $c = RawClient->http2($endpoint, from => $there); status_of($c); $c });
+	my $pacer = RawClient->http2($endpoint, from => $here);
 	for my $kind (sort keys %idle)
 	{
-		my @idle = map { $idle{$kind}->() } 1 .. LIMIT + 20;
+		# A gateway that lags would accept many at once, and read from them in another order.
+		my @idle = map { my $client = $idle{$kind}->(); status_of($pacer); $client } 1 .. LIMIT + 20;
 		my $new = served($here, "$kind: a new client is served");
 		my $own = served($there, "$kind: so is one with the same address");
 		ok(is_open($quiet), "$kind: an idle client with another address is still connected");
