@@ -20,7 +20,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('gwatch', gateway => 1, proxies => 1,
-	conf => "pg_quorum.watch_progress_notify_interval = '300ms'\npg_quorum.catchup_entries = 50")->start;
+	conf => "pg_quorum.watch_progress_notify_interval = '300ms'")->start;
 my $console  = EtcdConsole->new;
 my $endpoint = $cluster->endpoint(1);
 
@@ -144,7 +144,8 @@ my @parts = @{ $back->{responses} };
 shift @parts;    # the put
 is(join(' ', map { $_->{fragment} ? 1 : 0 } @parts), join(' ', (1) x ($#parts), 0), 'all fragments but the last say that they are one');
 cmp_ok(scalar @parts, '>=', 2, 'three and a half megabytes take several');
-is(show($large->response), '0 ' . join(' ', map {"DELETE large/$_="} 1 .. 5), 'small events need none');
+my ($asked) = grep { !$_->{watch_id} } map { $large->response // () } 1 .. 2;
+is(show($asked), '0 ' . join(' ', map {"DELETE large/$_="} 1 .. 5), 'small events need none');
 
 # ---------------------------------------------------------------------------
 # The future, and the past that is gone.
@@ -175,7 +176,11 @@ is(show($over), "0 canceled compacted $compacted", 'and over at once');
 ok(!$over->{header}{revision}, 'its header is of no revision');
 create($old, 'c', start_revision => $compacted);
 says($old, '1 created', 'from the compacted revision itself');
-says($old, '1 PUT c=3 PUT c=4 PUT c=5', 'all is told that is there');
+
+# A turn that takes too long ends the response after any revision.
+my $past = $old->response;
+push @{ $past->{events} }, @{ ($old->response // die 'no events')->{events} } while @{ $past->{events} } < 3;
+is(show($past), '1 PUT c=3 PUT c=4 PUT c=5', 'all is told that is there');
 
 # ---------------------------------------------------------------------------
 # Progress
@@ -293,6 +298,8 @@ $cluster->close_session($_) for @sessions;
 # A member that is cut off.
 # ---------------------------------------------------------------------------
 
+# Only now, since a member that gets a snapshot tells many revisions in a response.
+$cluster->sql($_, 'ALTER SYSTEM SET pg_quorum.catchup_entries = 50; SELECT pg_reload_conf()') for $cluster->members;
 my $leader   = $cluster->leader;
 my $follower = (grep { $_ != $leader } $cluster->members)[0];
 my $wants = watch($follower, 'hasleader=true');
