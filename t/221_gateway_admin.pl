@@ -155,6 +155,9 @@ my $moved = done('a member is moved', 1, '/cluster/member/update', { ID => $adde
 my ($four) = grep { $_->{ID} eq $added->{member}{ID} } @{ $moved->{members} };
 is($four->{peerURLs}[0], 'http://localhost:' . $cluster->port(4), 'to its new address');
 is($cluster->sql(1, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), 'http://localhost:' . $cluster->port(4), 'as SQL shows it too');
+
+# n4 refuses the call until it has applied its promotion, and has new links.
+$cluster->wait_until('n4 is up to date', sub { defined $cluster->try_sql(4, 'SELECT quorum.read_barrier()') });
 my $left = done('a member removes itself', 4, '/cluster/member/remove', { ID => $added->{member}{ID} });
 is(scalar(@{ $left->{members} }), 3, 'three are left');
 $cluster->node(4)->stop('fast');
@@ -316,6 +319,7 @@ is_deeply(done('leadership moves', $leader, '/maintenance/transfer-leadership', 
 is($cluster->leader, $follower, 'to whom it was to go');
 is(etcdctl($cluster->endpoints, 'move-leader', sprintf('%x', $id{$leader}))->{code}, 0, 'etcdctl moves it back');
 is($cluster->leader, $leader, 'to where it was');
+$cluster->agreed;
 
 # ---------------------------------------------------------------------------
 # Pages
@@ -392,7 +396,10 @@ is(scalar(() = $metrics =~ /^grpc_server_handled_total\{grpc_method="Status",[^}
 	$cluster->sql(1, 'SELECT pg_reload_conf()');
 	ok($cluster->wait_until('the quota', sub { done('status', 1, '/maintenance/status')->{dbSizeQuota} == 1024 ** 3 }), 'with one it is the limit');
 	is($value->('etcd_server_quota_backend_bytes'), 1024 ** 3, 'in the metrics, too');
-	is($value->('etcd_mvcc_db_total_size_in_bytes'), $cluster->sql(1, 'SELECT size_in_use FROM quorum.status'), 'free pages do not count');
+
+	# The last compaction may still be freeing pages.
+	ok($cluster->wait_until('equal sizes', sub { $value->('etcd_mvcc_db_total_size_in_bytes') == $cluster->sql(1, 'SELECT size_in_use FROM quorum.status') }),
+		'free pages do not count');
 	$cluster->sql(1, 'ALTER SYSTEM RESET pg_quorum.quota_bytes');
 	$cluster->sql(1, 'SELECT pg_reload_conf()');
 }
