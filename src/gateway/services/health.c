@@ -84,6 +84,24 @@ check_message(Call *call, const ProtobufCMessage *message)
 }
 
 static void
+list_message(Call *call, const ProtobufCMessage *message)
+{
+	Grpc__Health__V1__HealthCheckResponse server =
+		GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
+	Grpc__Health__V1__HealthListResponse__StatusesEntry entry =
+		GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__STATUSES_ENTRY__INIT;
+	Grpc__Health__V1__HealthListResponse__StatusesEntry *entries = &entry;
+	Grpc__Health__V1__HealthListResponse response =
+		GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__INIT;
+
+	server.status = present_status();
+	entry.value = &server;
+	response.statuses = &entries;
+	response.n_statuses = 1;
+	call_reply(call, &response.base);
+}
+
+static void
 check_ended(Call *call)
 {
 }
@@ -158,6 +176,13 @@ const Method health_methods[] = {
 		.response = &grpc__health__v1__health_check_response__descriptor,
 		.message = check_message,
 		.ended = check_ended,
+		.without_store = true
+	},
+	{
+		.path = "/grpc.health.v1.Health/List",
+		.request = &grpc__health__v1__health_list_request__descriptor,
+		.response = &grpc__health__v1__health_list_response__descriptor,
+		.message = list_message,
 		.without_store = true
 	},
 	{
