@@ -79,7 +79,7 @@ ifneq ($(strip $(PROTO)),)
 SHLIB_LINK += -lprotobuf-c
 endif
 ifneq ($(wildcard src/gateway/*.c),)
-SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto
+SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto -lz
 endif
 
 # scripts/instrument.sh provides the servers for SANITIZE and COVERAGE.

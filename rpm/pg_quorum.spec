@@ -29,6 +29,7 @@ BuildRequires:  protobuf-c-compiler
 BuildRequires:  protobuf-c-devel
 BuildRequires:  unzip
 BuildRequires:  wslay-devel
+BuildRequires:  zlib-devel
 Requires:       libcurl
 Requires:       postgresql%{pgmajorversion}-server
 Recommends:     pg_quorum-common

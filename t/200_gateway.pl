@@ -333,8 +333,8 @@ subtest 'gRPC: framing' => sub {
 	$client->frame(DATA, END_STREAM, 7, "\1" . substr(message(field(1, 'foo')), 1));
 	is($client->status(7), 13, 'a compressed message of no known encoding');
 	my $packer = RawClient->http2($endpoint);
-	$packer->call(1, $range, field(1, 'foo'), 'grpc-encoding', 'gzip');
-	is($packer->status(1), 12, 'a call that may have compressed ones');
+	$packer->call(1, $range, field(1, 'foo'), 'grpc-encoding', 'snappy');
+	is($packer->status(1), 12, 'a call with an unknown encoding');
 	$packer->call(3, $range, field(1, 'foo'), 'grpc-encoding', 'identity');
 	is($packer->status(3), 0, 'identity is no compression');
 	$packer->call(5, $range, field(1, 'foo'), 'grpc-encoding', '"%' . 'x' x 100);

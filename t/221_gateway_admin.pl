@@ -284,7 +284,7 @@ isnt($? >> 8, 0, 'and fails');
 {
 	$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
 		FROM (SELECT array_agg(quorum.op_put('long/' || i, repeat(i::text, 2000))) AS ops FROM generate_series(1, 2000) i GROUP BY i / 100) t");
-	my $ended = sub { return join(' ', page(1, '/metrics') =~ /^grpc_server_handled_total\{grpc_method="Snapshot".* (\d+)$/mg) || die 'no metric' };
+	my $ended = sub { return join(' ', page(1, '/metrics') =~ /^grpc_server_handled_total\{grpc_code="\w+",grpc_method="Snapshot".* (\d+)$/mg) || die 'no metric' };
 	my $ended_before = $ended->();
 	my $slow = IO::Socket::INET->new(PeerAddr => $cluster->endpoint(1), Timeout => 10) or die "could not connect: $!";
 	print $slow "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}";
@@ -362,12 +362,12 @@ $types{$_}++ for $metrics =~ /^# TYPE (\w+) /mg;
 is(join(' ', grep { $types{$_} > 1 } keys %types), '', 'each is described once');
 like($metrics, qr/^etcd_cluster_version\{cluster_version="\d+\.\d+"\} 1$/m, 'the version of the cluster has two numbers');
 like($metrics, qr/^etcd_server_range_duration_seconds_count\{success="true"\} [1-9]/m, 'times of ranges');
-is(scalar(() = $metrics =~ /^grpc_server_handled_total\{grpc_method="Status",[^}]*\} \d+$/mg), 17, 'every status of a call is there from the beginning');
+is(scalar(() = $metrics =~ /^grpc_server_handled_total\{grpc_code="\w+",grpc_method="Status",[^}]*\} \d+$/mg), 17, 'every status of a call is there from the beginning');
 
 # Clients say which version of the API they use.
 {
 	my $console = EtcdConsole->new;
-	my $requests = sub { my ($version) = @_; return (page(1, '/metrics') =~ /^etcd_server_client_requests_total\{type="unary",client_api_version="\Q$version\E"\} (\d+)$/m)[0] // 0 };
+	my $requests = sub { my ($version) = @_; return (page(1, '/metrics') =~ /^etcd_server_client_requests_total\{client_api_version="\Q$version\E",type="unary"\} (\d+)$/m)[0] // 0 };
 	my %before = map { $_ => $requests->($_) } '3.7', 'unknown';
 	$console->call($cluster->endpoint(1), 'KV/Range', { key => $console->bytes('a') }, 'client-api-version=3.7') for 1 .. 3;
 	$console->call($cluster->endpoint(1), 'KV/Range', { key => $console->bytes('a') }, 'client-api-version="}');
@@ -403,7 +403,7 @@ is(scalar(() = $metrics =~ /^grpc_server_handled_total\{grpc_method="Status",[^}
 	$cluster->sql(1, 'ALTER SYSTEM RESET pg_quorum.quota_bytes');
 	$cluster->sql(1, 'SELECT pg_reload_conf()');
 }
-like($metrics, qr/grpc_server_handled_total\{grpc_method="Status",grpc_service="etcdserverpb.Maintenance",grpc_type="unary",grpc_code="OK"\} [1-9]/, 'calls are counted');
+like($metrics, qr/grpc_server_handled_total\{grpc_code="OK",grpc_method="Status",grpc_service="etcdserverpb.Maintenance",grpc_type="unary"\} [1-9]/, 'calls are counted');
 
 # ---------------------------------------------------------------------------
 # Without a quorum

@@ -9,6 +9,8 @@
  * The process_* metrics describe the gateway worker only, which is one of
  * several processes of a member.
  *
+ * Labels are in alphabetical order, as in etcd: scripts match whole lines.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -168,6 +170,20 @@ member_metrics(StringInfo text, const MemberStatus *status)
 	counter(text, "etcd_server_read_indexes_failed_total",
 			"Linearizable reads of gateway clients not answered in time.",
 			member_calls_count(gateway_requests).failed_reads);
+	counter(text, "etcd_server_slow_read_indexes_total",
+			"Requests for a read index that failed or took long.",
+			stats.counters[STAT_SLOW_ROUNDS]);
+	counter(text, "etcd_server_heartbeat_send_failures_total",
+			"Heartbeats that this member sent late as the leader.",
+			stats.counters[STAT_LATE_HEARTBEATS]);
+	counter(text, "etcd_debugging_server_lease_expired_total",
+			"Leases that expired while this member led.",
+			stats.counters[STAT_EXPIRED_LEASES]);
+	counter(text, "etcd_mvcc_put_total", "Puts that this member has applied.",
+			stats.counters[STAT_KEYS_PUT]);
+	counter(text, "etcd_mvcc_delete_total",
+			"Deletions of keys that this member has applied.",
+			stats.counters[STAT_KEYS_DELETED]);
 	counter(text, "etcd_server_slow_apply_total",
 			"Batches of entries that took long to apply.",
 			stats.counters[STAT_SLOW_APPLIES]);
@@ -199,7 +215,7 @@ duration_metrics(StringInfo text)
 	begin(text, "etcd_server_apply_duration_seconds", "histogram",
 		  "Time taken to apply a batch of entries.");
 	histogram_samples(text, "etcd_server_apply_duration_seconds",
-					  "version=\"v3\",op=\"batch\",success=\"true\"", &other);
+					  "op=\"batch\",success=\"true\",version=\"v3\"", &other);
 
 	begin(text, "etcd_server_range_duration_seconds", "histogram",
 		  "Time taken to read a range for a client.");
@@ -263,7 +279,7 @@ peer_metrics(StringInfo text, uint64 self)
 							 stats[i].counters[counters[k].which]);
 	}
 	begin(text, "etcd_network_peer_round_trip_time_seconds", "histogram",
-		  "Time from a heartbeat to its answer.");
+		  "Time from a heartbeat or a probe to its answer.");
 	for (i = 0; i < nstats; i++)
 	{
 		snprintf(labels, sizeof(labels), "To=\"%llx\"",
@@ -395,8 +411,86 @@ handled_counter(StringInfo text)
 		method_labels(method_at(i), labels, sizeof(labels));
 		for (code = 0; code < GRPC_CODES; code++)
 			appendStringInfo(text,
-							 "grpc_server_handled_total{%s,grpc_code=\"%s\"} " UINT64_FORMAT "\n",
-							 labels, codes[code], stats->handled[code]);
+							 "grpc_server_handled_total{grpc_code=\"%s\",%s} " UINT64_FORMAT "\n",
+							 codes[code], labels, stats->handled[code]);
+	}
+}
+
+/* To keep the page short, a method is listed when it has been called */
+static void
+handling_times(StringInfo text)
+{
+	begin(text, "grpc_server_handling_seconds", "histogram",
+		  "Time from the beginning of a call to its end.");
+	for (int i = 0; i < method_count(); i++)
+	{
+		const MethodStats *stats = method_stats(method_at(i));
+		StatsHistogram all = {0};
+		char		labels[METHOD_LABELS_BYTES];
+
+		if (stats->started == 0)
+			continue;
+		for (int reads = 0; reads < 2; reads++)
+		{
+			add_histogram(&all, &stats->times[reads][false]);
+			add_histogram(&all, &stats->times[reads][true]);
+		}
+		method_labels(method_at(i), labels, sizeof(labels));
+		histogram_samples(text, "grpc_server_handling_seconds", labels, &all);
+	}
+}
+
+/* etcd's name for the requests of a method; NULL if it does not time them */
+static const char *
+request_type(const Method *method)
+{
+	static const char auth[] = "/etcdserverpb.Auth/";
+	static const char *const same[] = {
+		"Range", "Put", "DeleteRange", "Txn", "LeaseGrant", "LeaseRevoke",
+		"Alarm", "Authenticate", "AuthEnable", "AuthDisable", "AuthStatus"
+	};
+	const char *name = strrchr(method->path, '/') + 1;
+
+	for (size_t i = 0; i < lengthof(same); i++)
+	{
+		if (strcmp(name, same[i]) == 0)
+			return name;
+	}
+	if (strncmp(method->path, auth, strlen(auth)) == 0)
+		return psprintf("Auth%s", name);
+	return strcmp(name, "Compact") == 0 ? "Compaction" : NULL;
+}
+
+static void
+request_samples(StringInfo text, const char *type,
+				const StatsHistogram times[2])
+{
+	static const StatsHistogram empty;
+
+	for (int success = 0; success < 2; success++)
+	{
+		if (memcmp(&times[success], &empty, sizeof(empty)) != 0)
+			histogram_samples(text, "etcd_server_request_duration_seconds",
+							  psprintf("success=\"%s\",type=\"%s\"",
+									   success ? "true" : "false", type),
+							  &times[success]);
+	}
+}
+
+static void
+request_times(StringInfo text)
+{
+	begin(text, "etcd_server_request_duration_seconds", "histogram",
+		  "Time taken to answer a request, by its type.");
+	for (int i = 0; i < method_count(); i++)
+	{
+		const MethodStats *stats = method_stats(method_at(i));
+		const char *type = request_type(method_at(i));
+
+		if (type == NULL)
+			continue;
+		request_samples(text, type, stats->times[false]);
+		request_samples(text, "ReadonlyTxn", stats->times[true]);
 	}
 }
 
@@ -422,6 +516,8 @@ client_metrics(StringInfo text)
 	method_counter(text, "grpc_server_started_total", "Calls that have begun.",
 				   METHOD_STARTED);
 	handled_counter(text);
+	handling_times(text);
+	request_times(text);
 	method_counter(text, "grpc_server_msg_received_total",
 				   "Messages from clients.", METHOD_RECEIVED);
 	method_counter(text, "grpc_server_msg_sent_total", "Messages to clients.",
@@ -431,8 +527,8 @@ client_metrics(StringInfo text)
 		  "Calls of clients, by the version of the API that they use.");
 	for (i = 0; (version = client_version_at(i)) != NULL; i++)
 		appendStringInfo(text,
-						 "etcd_server_client_requests_total{type=\"unary\",client_api_version=\"%s\"} " UINT64_FORMAT "\n"
-						 "etcd_server_client_requests_total{type=\"stream\",client_api_version=\"%s\"} " UINT64_FORMAT "\n",
+						 "etcd_server_client_requests_total{client_api_version=\"%s\",type=\"unary\"} " UINT64_FORMAT "\n"
+						 "etcd_server_client_requests_total{client_api_version=\"%s\",type=\"stream\"} " UINT64_FORMAT "\n",
 						 version->name, version->unary, version->name,
 						 version->streams);
 	counter(text, "etcd_network_client_grpc_received_bytes_total",
@@ -467,9 +563,6 @@ service_metrics(StringInfo text)
 	}			metrics[] = {
 		{"/etcdserverpb.KV/Range", "etcd_mvcc_range_total",
 			"Ranges read for clients."},
-		{"/etcdserverpb.KV/Put", "etcd_mvcc_put_total", "Puts of clients."},
-		{"/etcdserverpb.KV/DeleteRange", "etcd_mvcc_delete_total",
-			"Deletes of clients."},
 		{"/etcdserverpb.KV/Txn", "etcd_mvcc_txn_total",
 			"Transactions of clients."},
 		{"/etcdserverpb.Lease/LeaseGrant", "etcd_debugging_lease_granted_total",
@@ -495,6 +588,9 @@ service_metrics(StringInfo text)
 	}
 	gauge(text, "etcd_debugging_mvcc_watcher_total", "Number of watches.",
 		  watch_hub_count());
+	gauge(text, "etcd_debugging_mvcc_slow_watcher_total",
+		  "Watches that catch up, or whose client does not read.",
+		  watch_hub_slow_count());
 	method = method_by_path("/etcdserverpb.Watch/Watch",
 							strlen("/etcdserverpb.Watch/Watch"));
 	if (method != NULL)

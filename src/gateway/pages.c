@@ -414,7 +414,7 @@ page_get(PageRequest *request)
 	else if (strcmp(request->path, "/metrics") == 0)
 	{
 		text = metrics_text();
-		page_reply(request, HTTP_OK, TYPE_METRICS, text, strlen(text));
+		page_reply_compressed(request, TYPE_METRICS, text, strlen(text));
 	}
 	else if (strcmp(request->path, "/debug/vars") == 0)
 	{

@@ -232,7 +232,10 @@ announce_batch(Apply *apply)
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	int64		usec = clock_now() - apply->began;
 	uint64		term = meta->applied_term;
+	StoreChanges changes = store_take_changes(worker->store);
 
+	stats_add(STAT_KEYS_PUT, changes.puts);
+	stats_add(STAT_KEYS_DELETED, changes.deletions);
 	stats_add(STAT_APPLIES, meta->applied_index - worker->applied);
 	stats_add(STAT_APPLY_USEC, usec);
 	stats_observe(HISTOGRAM_APPLY, usec);

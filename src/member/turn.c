@@ -31,6 +31,7 @@
 #include "member/ready.h"
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
+#include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
 #include "member/turn.h"
 #include "member/upkeep/autocompact.h"
@@ -76,7 +77,11 @@ turn_tick(ClockTime now)
 	worker->next_tick = clock_plus_ms(worker->next_tick,
 									  worker->heartbeat_interval);
 	if (worker->next_tick < now)
+	{
 		worker->next_tick = clock_plus_ms(now, worker->heartbeat_interval);
+		if (worker->role == MEMBER_LEADER)
+			stats_add(STAT_LATE_HEARTBEATS, worker->npeers);
+	}
 	if (worker->phase == PHASE_ASKING)
 		joining_ask();
 	if (!phase_takes_part())

@@ -315,6 +315,8 @@ store_add_version(Store *store, KeyVersion *version)
 	version->sub = store->sub++;
 	overlay_add(store->overlay, version);
 	store->changed_groups |= key_groups_of_key(version->key, version->key_len);
+	store->changes.puts += !version->tombstone;
+	store->changes.deletions += version->tombstone;
 	store->nchanges++;
 	store->view.latest = version->revision;
 }
@@ -832,6 +834,15 @@ store_take_changed_groups(Store *store)
 
 	store->changed_groups = 0;
 	return groups;
+}
+
+StoreChanges
+store_take_changes(Store *store)
+{
+	StoreChanges changes = store->changes;
+
+	store->changes = (StoreChanges) {0};
+	return changes;
 }
 
 /* Begin a batch.  The relation must stay open until store_commit(). */

@@ -305,6 +305,15 @@ extern const Quorum__StoreMeta *store_meta(Store *store);
 /* writer: the groups of all keys that were changed since the last call */
 extern KeyGroups store_take_changed_groups(Store *store);
 
+/* How many keys commands have changed since the last call */
+typedef struct StoreChanges
+{
+	uint64		puts;
+	uint64		deletions;
+} StoreChanges;
+
+extern StoreChanges store_take_changes(Store *store);
+
 /*
  * writer: apply one batch of entries.  Call store_begin() with the relation
  * open, then store_apply() or store_apply_configuration() for each entry in

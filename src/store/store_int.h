@@ -61,6 +61,7 @@ struct Store
 	struct AuthState *auth;		/* auth.c */
 	int			nchanges;		/* made by the batch, written or not */
 	KeyGroups	changed_groups; /* since store_take_changed_groups() */
+	StoreChanges changes;		/* since store_take_changes() */
 	bool		advanced;		/* the meta has changed */
 	int64		sub;			/* changes of the current command so far */
 	int64		skipped;		/* revisions that the current command skips */

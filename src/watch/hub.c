@@ -285,6 +285,28 @@ hub_watch_count(const Hub *hub)
 	return hub->nwatches;
 }
 
+static int
+count_nodes(dlist_head *list)
+{
+	dlist_iter	iter;
+	int			n = 0;
+
+	dlist_foreach(iter, list)
+		n++;
+	return n;
+}
+
+int
+hub_slow_count(Hub *hub)
+{
+	dlist_iter	iter;
+	int			n = count_nodes(&hub->parked);
+
+	dlist_foreach(iter, &hub->behind)
+		n += count_nodes(&dlist_container(HubGroup, link, iter.cur)->watches);
+	return n;
+}
+
 /* ----------------------------------------------------------------
  *	Turns
  * ----------------------------------------------------------------

@@ -129,6 +129,9 @@ extern bool hub_is_synced(const HubWatch *watch);
 extern int64 hub_revision(const Hub *hub);
 extern int	hub_watch_count(const Hub *hub);
 
+/* The watches that catch up, or wait for their listener.  Counts them */
+extern int	hub_slow_count(Hub *hub);
+
 /* Reads from the source, as it was last seen, and tells the watches */
 extern void hub_turn(Hub *hub);
 

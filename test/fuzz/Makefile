@@ -29,7 +29,7 @@ GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
 TRANSPORT = $(GATEWAY)/../timers.c \
 	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) \
-	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c json.c method.c origin.c route.c run.c server_call.c)
+	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c gzip.c json.c method.c origin.c route.c run.c server_call.c)
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
 EVERY = build/every.pb-c.c
 SOURCES = $(EVERY) bolt.c fuzz.c json.c json_make.c jsonb.c numeric.c postgres.c services.c $(TRANSPORT) \
@@ -41,7 +41,7 @@ PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra
 	-Wno-missing-field-initializers -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(LLHTTP_CPPFLAGS) \
 	-I"$$($(PG_CONFIG) --includedir-server)" -I"$$($(PG_CONFIG) --includedir)/internal" -I. -Ibuild -idirafter $(TOP)/src -idirafter $(TOP)/raft -idirafter $(TOP)/proto/build
 # PostgreSQL's own JSON parser comes from its library for client programs.
-LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 $(LLHTTP_LIBS) -lwslay -lcrypto -lprotobuf-c \
+LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 $(LLHTTP_LIBS) -lwslay -lz -lcrypto -lprotobuf-c \
 	-Wl,--wrap=clock_gettime
 
 all: build/fuzz

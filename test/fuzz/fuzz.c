@@ -233,6 +233,10 @@ target_grpc(const uint8 *data, size_t len)
 					size += put_header(payload + size, "grpc-timeout", (const char *) at, Min(n, 9));
 				if (detail & 0x20)
 					size += put_text(payload + size, "hasleader", "true");
+				if (detail & 0x10)
+					size += put_text(payload + size, "grpc-encoding", "gzip");
+				if (detail & 0x08)
+					size += put_header(payload + size, "accept-encoding", (const char *) at, n);
 				send_frame(1, 4 | (what & 0x10 ? 1 : 0), opened, payload, size);
 				opened += 2;
 				break;

@@ -134,6 +134,7 @@ struct Call
 	const Method *method;
 	MemoryContext context;		/* lives as long as the call */
 	void	   *state;			/* belongs to the service */
+	bool		only_reads;		/* a Txn without writes, for the metrics */
 
 	/* What the client sent in metadata or headers; NULL if missing */
 	const char *token;			/* "token", or else "authorization",

@@ -287,11 +287,11 @@ begin_answer(ServerCall *sc, int status)
 }
 
 /* An answer that is written in steps */
-struct JsonText
+typedef struct JsonText
 {
 	PbJsonSteps *steps;
 	SharedBytes *body;
-};
+} JsonText;
 
 static void
 queue_text(ServerCall *sc, const char *before, const char *text, size_t len,
@@ -356,17 +356,29 @@ write_later(ServerCall *sc, const uint8 *head, size_t head_len,
 	body->references++;
 	stream_hold_shared(&sc->stream, body->len);
 	stream_wait(&sc->stream, body->len);
-	sc->text = text;
+	sc->unwritten = text;
 	MemoryContextSwitchTo(old);
 	begin_answer(sc, 200);
+}
+
+static void
+json_drop_text(ServerCall *sc)
+{
+	JsonText   *text = sc->unwritten;
+
+	stream_wait(&sc->stream, -(ssize_t) text->body->len);
+	shared_bytes_release(text->body);
+	stream_hold_shared(&sc->stream, 0);
+	sc->unwritten = NULL;		/* its memory belongs to the call */
 }
 
 /*
  * Write an answer in steps for a while.  Raises an ERROR if there is no memory.
  */
-void
+static void
 json_write_on(ServerCall *sc)
 {
+	JsonText   *answer = sc->unwritten;
 	ClockTime	until = clock_now() + STEPS_USEC;
 	bool		done = false;
 	StringInfoData buf;
@@ -379,7 +391,7 @@ json_write_on(ServerCall *sc)
 		Segment    *segment;
 
 		resetStringInfo(&buf);
-		done = pbjson_step(sc->text->steps, &buf, STEP_BYTES);
+		done = pbjson_step(answer->steps, &buf, STEP_BYTES);
 		text = pg_server_to_any(buf.data, buf.len, PG_UTF8);
 		len = text == buf.data ? (size_t) buf.len : strlen(text);
 		segment = segment_new(len);
@@ -392,17 +404,6 @@ json_write_on(ServerCall *sc)
 	}
 	if (done)
 		json_drop_text(sc);
-}
-
-void
-json_drop_text(ServerCall *sc)
-{
-	if (sc->text == NULL)
-		return;
-	stream_wait(&sc->stream, -(ssize_t) sc->text->body->len);
-	shared_bytes_release(sc->text->body);
-	stream_hold_shared(&sc->stream, 0);
-	sc->text = NULL;			/* its memory belongs to the call */
 }
 
 static void
@@ -616,5 +617,7 @@ const Codec json_codec = {
 	.decode_error = GRPC_INVALID_ARGUMENT,
 	.send = json_send,
 	.send_packed = json_send_packed,
+	.write_on = json_write_on,
+	.drop_unwritten = json_drop_text,
 	.finish = json_finish
 };

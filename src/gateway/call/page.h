@@ -53,4 +53,9 @@ typedef struct PageService
 extern void page_reply(PageRequest *request, int status,
 					   const char *content_type, const char *body, size_t len);
 
+/* The same with status 200, and compressed if the client accepts that */
+extern void page_reply_compressed(PageRequest *request,
+								  const char *content_type, const char *body,
+								  size_t len);
+
 #endif							/* PGQ_GATEWAY_PAGE_H */

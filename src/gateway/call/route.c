@@ -17,6 +17,7 @@
 #include "datatype/timestamp.h"
 
 #include "bytes.h"
+#include "gateway/call/gzip.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"
 
@@ -140,7 +141,7 @@ strip_metadata_prefix(const char **name, size_t *len)
 }
 
 /*
- * Store grpc-encoding.  It is needed only for the error text.
+ * Store grpc-encoding, in a form that is fit for an error text.
  */
 static void
 set_encoding(ServerCall *sc, const char *value, size_t len)
@@ -232,6 +233,10 @@ route_header(Stream *stream, const char *name, size_t name_len,
 			else if (bytes_are(name, name_len, "grpc-encoding"))
 				set_encoding(sc, value, value_len);
 			break;
+		case 15:
+			if (bytes_are(name, name_len, "accept-encoding"))
+				sc->accepts_gzip |= gzip_is_accepted(value, value_len);
+			break;
 		case 18:
 			if (bytes_are(name, name_len, "client-api-version"))
 				sc->version = client_version_find(value, value_len);
@@ -291,7 +296,7 @@ refuse_unknown(ServerCall *sc)
 }
 
 /*
- * Like etcd, we have no decompressor, and refuse calls that may need one.
+ * Like etcd, we know only gzip, and refuse calls that may need something else.
  */
 static void
 refuse_encoding(ServerCall *sc)
@@ -315,10 +320,11 @@ route_grpc(ServerCall *sc)
 		return;
 	}
 	sc->stream.trailers = true;
+	sc->stream.gzip = strcmp(sc->encoding, "gzip") == 0;
 	server_call_begin(sc, method, &grpc_codec);
 	if (method == NULL)
 		refuse_unknown(sc);
-	else if (sc->encoding[0] != '\0')
+	else if (sc->encoding[0] != '\0' && !sc->stream.gzip)
 		refuse_encoding(sc);
 	else if (sc->has_timeout && sc->timeout_us == 0)
 		server_call_finish(sc, GRPC_DEADLINE_EXCEEDED,

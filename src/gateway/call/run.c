@@ -63,7 +63,7 @@ static dlist_head over = DLIST_STATIC_INIT(over);
 void
 server_call_make_runnable(ServerCall *sc)
 {
-	if ((!sc->finished || sc->text != NULL) && !sc->waiting)
+	if ((!sc->finished || sc->unwritten != NULL) && !sc->waiting)
 		stream_schedule(&sc->stream);
 }
 
@@ -196,6 +196,18 @@ count_context(ServerCall *sc)
 }
 
 static void
+count_call(const ServerCall *sc)
+{
+	StatsHistogram *times =
+		&sc->stats->times[sc->call.only_reads][sc->code == GRPC_OK];
+	uint64		usec = clock_now() - sc->began;
+
+	sc->stats->handled[sc->code]++;
+	times->buckets[stats_bucket(usec)]++;
+	times->sum_usec += usec;
+}
+
+static void
 reap(ServerCall *sc)
 {
 	Call	   *call = &sc->call;
@@ -203,7 +215,8 @@ reap(ServerCall *sc)
 
 	make_not_runnable(sc);
 	free_later(sc);
-	json_drop_text(sc);
+	if (sc->unwritten != NULL)
+		sc->codec->drop_unwritten(sc);
 	stream_drop_input(&sc->stream);
 	if (sc->is_page)
 	{
@@ -219,7 +232,7 @@ reap(ServerCall *sc)
 		if (sc->started && call->method->ended != NULL)
 			call->method->ended(call);
 		if (sc->stats != NULL)
-			sc->stats->handled[sc->code]++;
+			count_call(sc);
 		call_stats.calls--;
 	}
 	if (context != NULL)
@@ -283,8 +296,8 @@ run_message(ServerCall *sc)
 static void
 write_answer(ServerCall *sc)
 {
-	json_write_on(sc);
-	if (sc->text != NULL)
+	sc->codec->write_on(sc);
+	if (sc->unwritten != NULL)
 		return;
 	sc->stream.out_done = true;
 	stream_wake(&sc->stream);
@@ -302,7 +315,7 @@ run_one(ServerCall *sc)
 
 	if (sc->finished)
 	{
-		if (sc->text != NULL)
+		if (sc->unwritten != NULL)
 			write_answer(sc);
 		return;
 	}
@@ -360,7 +373,7 @@ run_one(ServerCall *sc)
 static bool
 has_more(const ServerCall *sc)
 {
-	if (sc->text != NULL)
+	if (sc->unwritten != NULL)
 		return !call_is_congested(&sc->call);	/* else drained() continues */
 	if (sc->finished || sc->is_page)
 		return false;

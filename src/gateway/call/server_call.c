@@ -16,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "gateway/call/gzip.h"
 #include "gateway/call/run.h"
 #include "gateway/call/server_call.h"
 #include "settings/settings.h"
@@ -67,6 +68,7 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 	call->method = method;
 	call->peer_user = stream_peer_user(&sc->stream);
 	sc->codec = codec;
+	sc->began = gateway_now;
 	if (method != NULL)
 	{
 		sc->stream.endless_body = method->client_streams;
@@ -116,7 +118,7 @@ server_call_finish(ServerCall *sc, GrpcCode code, const char *message)
 	if (message != NULL && code != GRPC_OK)
 		keep_error(sc, message);
 	stream_drop_input(&sc->stream);
-	if (sc->text != NULL && sc->stream.conn != NULL)
+	if (sc->unwritten != NULL && sc->stream.conn != NULL)
 	{
 		/* run.c writes the rest of the answer, and then ends the call */
 		server_call_make_runnable(sc);
@@ -199,6 +201,12 @@ server_call_refuse_fields(ServerCall *sc)
 
 /* ---------- pages ---------- */
 
+static ServerCall *
+server_call_of_page(PageRequest *request)
+{
+	return (ServerCall *) ((char *) request - offsetof(ServerCall, page));
+}
+
 /*
  * Answer a request for a page; see page.h.
  */
@@ -206,13 +214,31 @@ void
 page_reply(PageRequest *request, int status, const char *content_type,
 		   const char *body, size_t len)
 {
-	ServerCall *sc = (ServerCall *) ((char *) request -
-									 offsetof(ServerCall, page));
+	ServerCall *sc = server_call_of_page(request);
 
 	if (request->ended || sc->finished)
 		return;
 	stream_answer(&sc->stream, status, content_type, body, len);
 	server_call_end(sc, GRPC_OK);
+}
+
+void
+page_reply_compressed(PageRequest *request, const char *content_type,
+					  const char *body, size_t len)
+{
+	ServerCall *sc = server_call_of_page(request);
+	SharedBytes *packed = sc->accepts_gzip ?
+		gzip_at_once((const uint8 *) body, len, NULL) : NULL;
+
+	if (packed == NULL)
+	{
+		page_reply(request, 200, content_type, body, len);
+		return;
+	}
+	sc->stream.gzip = true;
+	page_reply(request, 200, content_type, (const char *) packed->data,
+			   packed->len);
+	shared_bytes_release(packed);
 }
 
 /* ---------- what happens to a stream ---------- */

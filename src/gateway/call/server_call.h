@@ -52,6 +52,13 @@ typedef struct Codec
 	void		(*send_packed) (ServerCall *sc, const uint8 *head,
 								size_t head_len, SharedBytes *body);
 
+	/*
+	 * Write more of sc->unwritten, which is NULL after the end of the answer;
+	 * may raise an ERROR.  And give it up.
+	 */
+	void		(*write_on) (ServerCall *sc);
+	void		(*drop_unwritten) (ServerCall *sc);
+
 	/* The call has ended: put sc->code and sc->error into the answer */
 	void		(*finish) (ServerCall *sc);
 } Codec;
@@ -66,8 +73,6 @@ typedef struct LaterCall
 	void		(*function) (Call *call, void *arg);
 	void	   *arg;
 } LaterCall;
-
-typedef struct JsonText JsonText;
 
 struct ServerCall
 {
@@ -86,10 +91,12 @@ struct ServerCall
 	ClientVersion *version;		/* of the client; NULL: not named */
 	char		encoding[16];	/* beginning of grpc-encoding; empty:
 								 * identity */
+	bool		accepts_gzip;	/* Accept-Encoding */
 
 	/* The call */
 	const Codec *codec;			/* NULL: a page, or not routed yet */
 	MethodStats *stats;			/* NULL: unknown method */
+	ClockTime	began;
 	bool		started;		/* message() was called, so ended() must be
 								 * called */
 	bool		half_closed_told;
@@ -118,8 +125,11 @@ struct ServerCall
 
 	Size		context_bytes;	/* memory of call.context that is counted */
 
-	/* The call has ended, but its answer is still being written; else NULL */
-	JsonText   *text;
+	/*
+	 * The call has ended, but its codec is still writing the answer: the state
+	 * of that.  Else NULL
+	 */
+	void	   *unwritten;
 
 	/* State of the codec */
 	uint8		prefix[5];		/* length prefix of a gRPC message */
@@ -186,13 +196,6 @@ extern void server_call_add_over(ServerCall *sc);
 /* ---- json.c ---- */
 
 extern void json_init(void);
-
-/*
- * Write more of sc->text, which is NULL after the end of the answer.  May raise
- * an ERROR.
- */
-extern void json_write_on(ServerCall *sc);
-extern void json_drop_text(ServerCall *sc);
 
 /* The largest request that is accepted, in bytes of JSON */
 extern size_t json_max_request(void);

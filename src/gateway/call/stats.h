@@ -17,6 +17,7 @@
 #define PGQ_GATEWAY_CALL_STATS_H
 
 #include "gateway/call/call.h"
+#include "member/shared/stats.h"
 
 #define GRPC_CODES		17
 
@@ -37,6 +38,7 @@ typedef struct MethodStats
 	uint64		messages_in;
 	uint64		messages_out;
 	uint64		handled[GRPC_CODES];	/* ended calls, by status code */
+	StatsHistogram times[2][2]; /* of these, by Call.only_reads and success */
 } MethodStats;
 
 /* Calls of clients that use the same version of the API */

@@ -182,6 +182,7 @@ read_txn(Call *call, const Etcdserverpb__TxnRequest *request)
 {
 	TxnCall    *txn = call->state;
 
+	call->only_reads = true;
 	txn->body.call = call;
 	txn->body.max = STORE_MAX_RESULT_BYTES;
 	txn->request =

@@ -193,6 +193,12 @@ watch_hub_count(void)
 	return hub != NULL ? hub_watch_count(hub) : 0;
 }
 
+int
+watch_hub_slow_count(void)
+{
+	return hub != NULL ? hub_slow_count(hub) : 0;
+}
+
 int64
 watch_hub_revision(void)
 {

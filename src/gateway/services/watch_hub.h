@@ -27,6 +27,7 @@ extern HubWatch *watch_hub_add(WatchCursor *cursor, int64 revision,
 							   const HubListener *listener, void *arg);
 
 extern int	watch_hub_count(void);
+extern int	watch_hub_slow_count(void);
 
 /* All synced watches have been told everything up to this revision */
 extern int64 watch_hub_revision(void);

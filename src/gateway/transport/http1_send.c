@@ -72,6 +72,8 @@ write_head(Http1 *http1, const Stream *stream, char *text, size_t size)
 	if (stream->content_type != NULL)
 		n += snprintf(text + n, size - n, "Content-Type: %s\r\n",
 					  stream->content_type);
+	if (stream->gzip)
+		n += snprintf(text + n, size - n, "Content-Encoding: gzip\r\n");
 	if (stream->grpc_metadata)
 		n += snprintf(text + n, size - n,
 					  "Grpc-Metadata-Content-Type: application/grpc\r\n");

@@ -181,6 +181,13 @@ submit_head(Stream *stream)
 		type.valuelen = strlen(stream->content_type);
 		nv[n++] = type;
 	}
+	if (stream->gzip && body)
+	{
+		const nghttp2_nv of_messages = NV_CONST("grpc-encoding", "gzip");
+		const nghttp2_nv of_body = NV_CONST("content-encoding", "gzip");
+
+		nv[n++] = stream->trailers ? of_messages : of_body;
+	}
 	if (!stream->trailers && stream->allow_origin != NULL)
 	{
 		nghttp2_nv	cors[] = {

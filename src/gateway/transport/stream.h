@@ -55,6 +55,7 @@ typedef struct InMessage
 	size_t		len;
 	size_t		wire_len;		/* bytes that it used of the flow control
 								 * window */
+	bool		compressed;
 	uint8		data[FLEXIBLE_ARRAY_MEMBER];
 } InMessage;
 
@@ -112,6 +113,8 @@ struct Stream
 	/* The answer's head */
 	int			status;			/* HTTP status; 0: not known yet */
 	const char *content_type;
+	bool		gzip;			/* the body is compressed; with trailers, its
+								 * messages may be */
 	const char *allow;			/* value of the header Allow, or NULL */
 	char	   *allow_origin;	/* for a web page: its origin; else NULL.
 								 * Belongs to the handler */

@@ -134,6 +134,7 @@ stream_add_message(Stream *stream, size_t wire_len)
 	message->next = NULL;
 	message->len = stream->partial_len;
 	message->wire_len = wire_len;
+	message->compressed = false;
 	stream->partial = NULL;
 	stream->partial_len = stream->partial_size = stream->partial_want = 0;
 	stream->partial_early = 0;

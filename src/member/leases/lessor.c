@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "member/leases/lease_table.h"
+#include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
 #include "store/pbmem.h"
 
@@ -204,7 +205,12 @@ revoke_batch(Lessor *lessor)
 	if (raft_propose(worker->raft, entries, n, &first) != RAFT_OK)
 		return;
 	for (int i = 0; i < n; i++)
-		lease_set_state(list_nth(leases, i), LEASE_REVOKING);
+	{
+		Lease	   *lease = list_nth(leases, i);
+
+		stats_add(STAT_EXPIRED_LEASES, lease->state == LEASE_EXPIRED);
+		lease_set_state(lease, LEASE_REVOKING);
+	}
 	lessor->batch_first = first;
 	lessor->batch_last = first + n - 1;
 	lessor->batch_usec = 0;

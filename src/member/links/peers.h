@@ -123,6 +123,11 @@ typedef struct Peer
 
 	ClockTime	heartbeat_at;	/* when the heartbeat was sent that is not
 								 * answered yet; 0: none */
+
+	/* round-trip times of a member that does not lead (reach.c) */
+	ClockTime	timed_at;		/* when the last probe was sent */
+	uint32		timed_after;	/* the number of the batch before it */
+	bool		timing;			/* it is not answered yet */
 } Peer;
 
 /* Functions that a link calls to inform other parts of the worker */

@@ -20,7 +20,26 @@
 
 #include "member/links/link.h"
 #include "member/links/reach.h"
+#include "member/shared/stats.h"
 #include "settings/settings.h"
+
+/* Time between two probes for the round-trip time */
+#define TIME_TRIP_MS		5000
+
+/* The leader has its heartbeats for this */
+static void
+time_round_trip(Peer *peer)
+{
+	if (worker->role == MEMBER_LEADER || !peer->links[LINK_EXPRESS]->ready)
+		peer->timing = false;
+	else if (peer->timed_at == 0 ||
+			 clock_exceeds(peer->timed_at, clock_now(), TIME_TRIP_MS))
+	{
+		peer->timed_at = clock_now();
+		peer->timed_after = worker->links->batches;
+		peer->timing = peer->probe_due = true;
+	}
+}
 
 void
 reach_tick(void)
@@ -33,6 +52,8 @@ reach_tick(void)
 	{
 		Peer	   *peer = &worker->peers[i];
 
+		if (!worker->meta.joining)
+			time_round_trip(peer);
 		if (status.leader != 0 || worker->meta.joining)
 			peer->unanswered_since = 0;
 		else
@@ -52,6 +73,11 @@ reach_note_batch(Peer *peer, const PeerHead *head)
 		return;
 	peer->answered_batch = head->heard_batch;
 	peer->unanswered_since = 0;
+	if (peer->timing && (int32) (head->heard_batch - peer->timed_after) > 0)
+	{
+		stats_peer_rtt(peer->id, clock_now() - peer->timed_at);
+		peer->timing = false;
+	}
 }
 
 static bool

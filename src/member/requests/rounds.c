@@ -84,6 +84,9 @@ rounds_take_answer(const struct raft_read *read)
 
 	Assert(read->ctx == rounds->started && read->ctx > rounds->answered);
 	rounds->answered = read->ctx;
+	if (read->rc != RAFT_OK ||
+		staleness_clock() - rounds->since > STATS_SLOW_ROUND_MS * UINT64CONST(1000))
+		stats_add(STAT_SLOW_ROUNDS, 1);
 	if (read->rc != RAFT_OK)
 		return;
 	rounds->confirmed = read->ctx;

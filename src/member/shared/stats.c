@@ -197,11 +197,7 @@ stats_add_peer(uint64 peer, PeerCounter counter, uint64 n)
 static void
 observe(SharedHistogram *histogram, uint64 usec)
 {
-	int			i = 0;
-
-	while (i < STATS_BUCKETS && usec > STATS_BUCKET_USEC(i))
-		i++;
-	count_up(&histogram->buckets[i], 1);
+	count_up(&histogram->buckets[stats_bucket(usec)], 1);
 	count_up(&histogram->sum_usec, usec);
 }
 

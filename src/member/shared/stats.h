@@ -42,10 +42,17 @@ typedef enum MemberCounter
 	STAT_SNAPSHOTS_SENT,
 	STAT_SNAPSHOTS_RECEIVED,
 	STAT_LEADER_CHANGES,
+	/* read rounds that failed, or took longer than STATS_SLOW_ROUND_MS */
+	STAT_SLOW_ROUNDS,
+	STAT_LATE_HEARTBEATS,		/* by more than their interval */
+	STAT_EXPIRED_LEASES,
+	STAT_KEYS_PUT,				/* by the entries that were applied */
+	STAT_KEYS_DELETED,
 	STAT_COUNT
 } MemberCounter;
 
 #define STATS_SLOW_APPLY_MS		100
+#define STATS_SLOW_ROUND_MS		500
 
 /* Counters for each other member; the raft worker writes them. */
 typedef enum PeerCounter
@@ -85,6 +92,16 @@ typedef struct StatsHistogram
 	uint64		buckets[STATS_BUCKETS + 1];
 	uint64		sum_usec;
 } StatsHistogram;
+
+static inline int
+stats_bucket(uint64 usec)
+{
+	int			i = 0;
+
+	while (i < STATS_BUCKETS && usec > STATS_BUCKET_USEC(i))
+		i++;
+	return i;
+}
 
 typedef struct MemberStats
 {
