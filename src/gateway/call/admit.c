@@ -25,6 +25,7 @@ static const char *const learner_paths[] = {
 	"/etcdserverpb.Maintenance/Status",
 	"/etcdserverpb.Maintenance/Snapshot",
 	"/grpc.health.v1.Health/Check",
+	"/grpc.health.v1.Health/List",
 	"/grpc.health.v1.Health/Watch",
 };
 
