@@ -25,7 +25,7 @@ sub check
 	my ($options) = @_;
 	fail('--name ' . shown($options->{name}) . ' cannot be used', 'A name has 1 to 253 bytes, and no control characters, "=", "," or ";".')
 	  if $options->{name} !~ /\A[^\0-\x1f=,;]{1,253}\z/;
-	check_choice($options, 'log-level', 'debug|info|warn|error|dpanic|panic|fatal');
+	check_choice($options, 'log-level', 'debug|info|warn|error|panic|fatal');
 	check_urls($options);
 	check_times($options);
 	check_compaction($options);

@@ -48,7 +48,7 @@ sub flags_in
 		fail("$label is not a section", 'Its keys follow in the next lines, indented.') if is_section($key);
 		if (!$flag || $key_of{$key})
 		{
-			# etcd passes over these in silence, and the user believes that they protect him
+			# etcd passes over these in silence, and they look like a protection
 			my $meant = PgQuorum::Etcd::Flags::find($key =~ s/.*\.//sr);
 			fail("$label has no effect in etcd, and concerns security", 'Remove it' . ($key_of{$key} ? ", or make it \"$key_of{$key}\"." : '.'))
 			  if ($key =~ /-transport-security\./ || $meant && $meant->{security}) && $value !~ /\A(?:0|false)\z/i;
@@ -72,9 +72,17 @@ sub load
 	local $YAML::XS::LoadBlessed = 0;
 	local $YAML::XS::LoadCode    = 0;
 	my ($document) = eval { YAML::XS::Load($text) };
-	fail('configuration file ' . shown($file) . ' is not valid YAML', $@ =~ s/\A.*?The problem:\s*| at \S+ line \d+\.\s*\z//gsr =~ s/\s+/ /gr =~ s/ \z//r) if $@;
+	fail('configuration file ' . shown($file) . ' is not valid YAML', problem($@)) if $@;
 	fail('configuration file ' . shown($file) . ' does not consist of lines like "name: infra1"') if defined $document && ref $document ne 'HASH';
 	return $document // {};
+}
+
+# An error of YAML::XS in one line
+sub problem
+{
+	my ($error) = @_;
+	my ($what, $where) = $error =~ /The problem:\s*(.*)\s*was found at document: \d+(?:, (line.*))?/ or return $error =~ s/\s+/ /gr;
+	return ucfirst($what) . ($where ? " ($where)." : '.');
 }
 
 # The keys and values of a mapping and of its sections, with keys like "section.key".  As in

@@ -12,6 +12,8 @@ package PgQuorum::Etcd::Flags;
 use strict;
 use warnings;
 
+use constant NO_DISCOVERY => 'there is no discovery; list the members in --initial-cluster';
+
 # A row is a name, a type of Values.pm, etcd's default, and:
 #
 #   setting => NAME   the value becomes pg_quorum.NAME, within "limits" and in "unit"s of it
@@ -21,10 +23,12 @@ use warnings;
 #
 #   experimental      etcd 3.5 or 3.6 has it as --experimental-NAME
 #   zero              what 0 stands for
+#
+# Discovery only finds the first members.  So its flags are refused only at a first start.
 my @general = (
 	[ 'name',        'text', 'default', setting => 'member_name' ],
-	[ 'data-dir',    'path', '',        does    => 'has the PostgreSQL instance in its folder pg_quorum; NAME.etcd if it is empty' ],
-	[ 'wal-dir',     'path', '',        does    => 'is where the WAL of an etcd is found that is taken over' ],
+	[ 'data-dir',    'path', '',        does    => 'holds the PostgreSQL instance; the default is NAME.etcd' ],
+	[ 'wal-dir',     'path', '',        does    => 'is read at a takeover; the WAL of PostgreSQL is in --data-dir' ],
 	[ 'config-file', 'path', '',        does    => 'is read in place of all other flags and variables' ],
 	[ 'version',     'bool', 'false',   does    => 'prints the version of etcd whose behaviour is reproduced' ],
 
@@ -53,9 +57,9 @@ my @general = (
 	[ 'grpc-keepalive-timeout',  'duration', '20s', setting => 'grpc_keepalive_timeout',  limits => [ 1, 2_000_000_000 ], unit => 1000, zero => 20_000 ],
 	[ 'watch-progress-notify-interval', 'duration', '10m', setting => 'watch_progress_notify_interval', limits => [ 100, 86_400_000 ], zero => 600_000, experimental => 1 ],
 
-	[ 'quota-backend-bytes',       'integer',           '0',        setting => 'quota_bytes', limits => [ 0, 10**15 ], zero => 2 * 1024**3 ],
-	[ 'auto-compaction-mode',      'text',              'periodic', setting => 'auto_compaction_mode' ],
-	[ 'auto-compaction-retention', 'text',              '0',        setting => 'auto_compaction_retention' ],
+	[ 'quota-backend-bytes',       'integer', '0',        setting => 'quota_bytes', limits => [ 0, 10**15 ], zero => 2 * 1024**3 ],
+	[ 'auto-compaction-mode',      'text',    'periodic', setting => 'auto_compaction_mode' ],
+	[ 'auto-compaction-retention', 'text',    '0',        setting => 'auto_compaction_retention' ],
 	[ 'corrupt-check-time', 'duration', '0s', setting => 'corrupt_check_interval', limits => [ 0, 24 * 86_400_000 ], unit => 1000, experimental => 1 ],
 
 	[ 'log-level',           'text', 'info',    does    => 'sets log_min_messages' ],
@@ -66,8 +70,7 @@ my @general = (
 	[ 'enable-v2',                'bool', 'false', refused => 'the v2 API is not served' ],
 	[ 'experimental-enable-v2v3', 'text', '',      refused => 'the v2 API is not served' ],
 	[ 'proxy',                    'text', 'off',   refused => 'the v2 API is not served' ],
-	rows(refused => 'there is no discovery; list the members in --initial-cluster',
-		text => [qw(discovery discovery-srv discovery-srv-name discovery-endpoints)]),
+	rows(refused => NO_DISCOVERY, text => [qw(discovery discovery-srv discovery-srv-name discovery-endpoints)]),
 
 	rows(ignored => 'there is no discovery',
 		text     => [qw(discovery-fallback discovery-proxy)],
@@ -151,10 +154,10 @@ my @security = (
 	[ 'enable-grpc-gateway', 'bool',     'true', refused => 'the JSON API cannot be turned off' ],
 	[ 'bcrypt-cost',         'unsigned', '10',   refused => 'passwords are also kept as SCRAM verifiers, which another cost would not change' ],
 	rows(refused => 'a member does not connect to itself as a client', path => [qw(client-cert-file client-key-file)]),
-	rows(refused => 'there is no discovery',
+	rows(refused => NO_DISCOVERY,
 		text => [qw(discovery-token discovery-user discovery-password discovery-cert discovery-key discovery-cacert)],
 		bool => ['discovery-insecure-skip-tls-verify']),
-	[ 'discovery-insecure-transport', 'bool', 'true', refused => 'there is no discovery' ]);
+	[ 'discovery-insecure-transport', 'bool', 'true', refused => NO_DISCOVERY ]);
 
 # Rows with the same treatment and no default, from pairs of a type and names
 sub rows
@@ -188,13 +191,16 @@ sub find { my ($spelling) = @_; return $by_spelling{$spelling} }
 
 sub find_gate { my ($name) = @_; return (grep { $_->{name} eq $name } gates())[0] }
 
+sub is_for_first_start { my ($flag) = @_; return $flag->{refused} eq NO_DISCOVERY }
+
 # What becomes of a flag, for --help and the manual
 sub treatment
 {
 	my ($flag) = @_;
 	return "ignored: $flag->{ignored}" if $flag->{ignored};
-	return 'refused' . ($flag->{default} eq '' ? '' : " unless it is $flag->{default}") . ": $flag->{refused}" if $flag->{refused};
-	return $flag->{does} // "sets pg_quorum.$flag->{setting}";
+	return $flag->{does} // "sets pg_quorum.$flag->{setting}" if !$flag->{refused};
+	return "refused at a first start: $flag->{refused}" if is_for_first_start($flag);
+	return 'refused' . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}") . ": $flag->{refused}";
 }
 
 1;

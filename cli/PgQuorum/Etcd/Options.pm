@@ -53,7 +53,19 @@ sub parse
 }
 
 # What etcd checks only while it has no data
-sub check_first_start { my ($options) = @_; return PgQuorum::Etcd::Checks::check_initial_cluster($options) }
+sub check_first_start
+{
+	my ($options) = @_;
+	refuse($options->{refused_at_first_start}) if $options->{refused_at_first_start};
+	return PgQuorum::Etcd::Checks::check_initial_cluster($options);
+}
+
+sub refuse
+{
+	my ($given) = @_;
+	my $flag = $given->{flag};
+	return fail("$given->{label} is not supported: $flag->{refused}", 'Remove it' . ($flag->{default} eq '' ? '.' : ", or set it to $flag->{default}."));
+}
 
 sub print_and_exit { my ($text) = @_; print $text; exit 0 }
 
@@ -108,9 +120,10 @@ sub take
 	return [ info => "$label is ignored: $flag->{ignored}" ] if $flag->{ignored};
 	if ($flag->{refused})
 	{
-		fail("$label is not supported: $flag->{refused}", 'Remove it' . ($flag->{default} eq '' ? '.' : ", or set it to $flag->{default}."))
-		  if !same($value, default_of($flag));
-		return;
+		return if same($value, default_of($flag));
+		refuse($given) if !PgQuorum::Etcd::Flags::is_for_first_start($flag);
+		$options->{refused_at_first_start} //= $given;
+		return [ info => "$label counts only at a first start" ];
 	}
 	$options->{ $flag->{name} } = $value if ref $value ne 'ARRAY' || @$value;
 	return ref $value eq 'HASH' ? map { take($options, { flag => PgQuorum::Etcd::Flags::find_gate($_), label => "feature gate $_" }) } sort keys %$value : ();
@@ -135,6 +148,7 @@ sub complete
 	  if !$is_default->('name') && $is_default->('initial-cluster');
 	$options->{'data-dir'} ||= value_of(path => "$options->{name}.etcd");
 	$options->{$_} ||= PgQuorum::Etcd::Flags::find($_)->{default} for qw(auto-compaction-mode auto-compaction-retention tls-min-version log-level);
+	$options->{'log-level'} =~ s/\Adpanic\z/panic/;
 	$options->{'log-outputs'} = [ map { m{\A(?:default|systemd/journal)\z} ? 'stderr' : /\Astd(?:err|out)\z/ ? $_ : value_of(path => $_) } @{ $options->{'log-outputs'} } ];
 	# as in etcd, either of them turns pings off
 	$options->{'grpc-keepalive-interval'} = 0 if $options->{'grpc-keepalive-timeout'} <= 0;
