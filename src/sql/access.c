@@ -143,6 +143,13 @@ require_contents(Relation store)
 	return store;
 }
 
+void
+sql_require_contents(void)
+{
+	if (unlikely(member_published_revision() <= 1))
+		sql_end_read(require_contents(member_open_store()));
+}
+
 Relation
 sql_begin_read(bool serializable)
 {

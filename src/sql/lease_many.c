@@ -52,6 +52,7 @@ SQL_FUNCTION(quorum_lease_keepalive_many)
 	ttls = palloc(n * sizeof(int64));
 	for (i = 0; i < n; i++)
 		ids[i] = nulls[i] ? 0 : DatumGetInt64(values[i]);
+	sql_require_contents();
 	sql_require_leases(ids, n);
 	member_lease_keepalive_many(ids, n, ttls);
 	for (i = 0; i < n; i++)

@@ -136,6 +136,7 @@ SQL_FUNCTION(quorum_lease_keepalive)
 
 	sql_require_writable("lease_keepalive");
 	id = lease_arg(fcinfo, 0);
+	sql_require_contents();
 	sql_require_leases(&id, 1);
 	ttl = member_lease_keepalive(id);
 	if (ttl <= 0)
@@ -186,6 +187,7 @@ SQL_FUNCTION(quorum_lease_ttl)
 
 	sql_require_member();
 	id = lease_arg(fcinfo, 0);
+	sql_require_contents();
 	if (!member_lease_ttl(id, &remaining, &granted))
 		sql_raise(STORE_LEASE_NOT_FOUND, 0, 0);
 

@@ -265,6 +265,9 @@ extern Relation sql_begin_read(bool serializable);
 /* The same, but also for a store that awaits its contents */
 extern Relation sql_begin_import_read(bool serializable);
 
+/* ERROR 57P03 if it does; for calls that only ask the leader */
+extern void sql_require_contents(void);
+
 /*
  * Like sql_begin_read(), with a bound on staleness in microseconds (-1: none).
  * With a bound it does not wait: ERROR 57P03 if the state may be older.
