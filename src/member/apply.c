@@ -36,6 +36,7 @@
 #include "member/leases/released.h"
 #include "member/membership/catchup.h"
 #include "member/membership/membership.h"
+#include "member/membership/takeover.h"
 #include "member/publish.h"
 #include "member/ready.h"
 #include "member/requests/generation.h"
@@ -168,6 +169,7 @@ apply_command(Apply *apply, Reader *reader)
 	MemoryContextSwitchTo(worker->turn);
 	released_applied(command, error);
 	generation_applied(command);
+	takeover_applied(command, error);
 	if (result != NULL && result->n_deferred > 0)
 		result->deferred_generation = store_generation(worker->tree_rel);
 	if (mine)

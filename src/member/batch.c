@@ -28,6 +28,7 @@
 #include "member/membership/founding.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
+#include "member/membership/takeover.h"
 #include "member/ready.h"
 #include "member/requests/questions.h"
 #include "member/requests/requests.h"
@@ -258,6 +259,7 @@ batch_take(const char *bytes, uint32 len)
 			joining_take_welcome(head.cluster_id, batch->welcome);
 		return;
 	}
+	takeover_receive(head.from, batch);
 	if (!founding_take(head.from, batch))
 		return;
 	for (i = 0; i < batch->n_messages; i++)

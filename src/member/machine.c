@@ -43,6 +43,7 @@
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/reconfigure.h"
+#include "member/membership/takeover.h"
 #include "member/publish.h"
 #include "member/ready.h"
 #include "member/requests/requests.h"
@@ -172,6 +173,11 @@ start_core(void)
 		return;
 	}
 	alone = boot_core();
+
+	/* learners that were taken over from etcd are founding members too */
+	if (alone && founding_pending() &&
+		store_meta(worker->store)->configuration->n_learners > 0)
+		alone = false;
 	phase_enter(worker->meta.joining ? PHASE_JOINING :
 				!alone && founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
 	membership_set_peers();
@@ -243,6 +249,12 @@ start(void)
 	if (member_shared->worker_failures > FAILURES_TO_LEAVE && identity_load() &&
 		leave(requests_take_way_out()))
 		return;
+	if (!takeover_open())
+	{
+		phase_enter(PHASE_IDLE);
+		strlcpy(worker->reason, takeover_refusal(), sizeof(worker->reason));
+		return;
+	}
 	if (identity_start())
 	{
 		start_core();

@@ -18,6 +18,7 @@
 #include "member/links/reach.h"
 #include "member/links/time_of_day.h"
 #include "member/membership/cluster_version.h"
+#include "member/membership/takeover.h"
 #include "member/publish.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
@@ -144,7 +145,9 @@ name_awaited(MemberStatus *status)
 	if (worker->store == NULL || !store_meta(worker->store)->awaits_contents)
 		return;
 	strlcpy(status->reason,
-			"The cluster serves no client until quorum.import() has filled it.",
+			store_meta(worker->store)->origin->restore ?
+			"The cluster serves no client until quorum.import() has filled it." :
+			takeover_progress(),
 			sizeof(status->reason));
 }
 

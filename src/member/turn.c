@@ -28,6 +28,7 @@
 #include "member/membership/handover.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
+#include "member/membership/takeover.h"
 #include "member/ready.h"
 #include "member/requests/requests.h"
 #include "member/shared/shared.h"
@@ -95,6 +96,7 @@ turn_tick(ClockTime now)
 		reach_tick();
 	}
 	membership_tick();
+	takeover_tick();
 	autocompact_tick();
 	corrupt_tick();
 	certificates_tick();
@@ -186,6 +188,7 @@ turn_take_part(ClockTime began)
 	questions_run();
 	requests_wake_clients();
 	space_watch_store();
+	takeover_run();
 	run_core(began);
 	staleness_turn();
 	token_key_turn();

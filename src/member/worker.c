@@ -42,6 +42,7 @@
 #include "member/links/streams.h"
 #include "member/machine.h"
 #include "member/membership/powerloss.h"
+#include "member/membership/takeover.h"
 #include "member/shared/failure.h"
 #include "member/shared/linger.h"
 #include "member/shared/shared.h"
@@ -111,6 +112,8 @@ run_turn(Process *process)
 		close_relations(process);
 	if (worker->phase <= PHASE_IDLE && settings_member_obstacle()[0] != '\0')
 		machine_idle(settings_member_obstacle());
+	else if (worker->phase <= PHASE_IDLE && takeover_refusal()[0] != '\0')
+		machine_idle(takeover_refusal());
 	else if (process->log_rel != NULL || open_relations(process))
 		machine_turn(process->log_rel, process->tree_rel);
 	else

@@ -41,6 +41,7 @@
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
 #include "member/membership/powerloss.h"
+#include "member/membership/takeover.h"
 #include "member/shared/initial.h"
 #include "member/shared/shared.h"
 #include "member/shared/worker_state.h"
@@ -204,6 +205,8 @@ plan_founding(void)
 
 	quorum__origin__init(&plan->origin);
 	plan->origin.majority = setting_founding_quorum == FOUNDING_MAJORITY;
+	if (takeover_plan(plan))
+		return plan;
 	if (setting_initial_cluster_state == CLUSTER_EXISTING)
 		return NULL;
 	plan->origin.restore = setting_initial_cluster_state == CLUSTER_RESTORE;
@@ -523,6 +526,24 @@ founds_otherwise(void)
 }
 
 /*
+ * Clients such as Patroni refuse a member whose term is lower than one that
+ * they have seen in its cluster.  The vote makes sure that this member stores a
+ * higher term before it elects a leader, which founding_pending() relies on.
+ */
+static void
+continue_term_of_etcd(void)
+{
+	MemberMeta *meta = &worker->meta;
+
+	if (meta->joining || takeover_term() <= meta->term)
+		return;
+	if (founding_pending())
+		meta->etcd_term = takeover_term();
+	meta->term = takeover_term();
+	meta->vote = meta->member_id;
+}
+
+/*
  * Have found_from_data() make a cluster with these ids.  It gets another secret
  * and this member is another instance, so the old members count for nothing.
  */
@@ -626,7 +647,8 @@ identity_start(void)
 			found(plan);
 	}
 
-	force_new_cluster(had_data);
+	continue_term_of_etcd();
+	force_new_cluster(had_data || takeover_term() != 0);
 	accept_move();
 	if (worker->meta.founding)
 		found_from_data();

@@ -110,6 +110,15 @@ stored_index(void)
 		store_meta(worker->store)->configuration_index;
 }
 
+/* Then pg_quorum.initial_cluster has never been valid */
+static bool
+members_are_from_etcd(void)
+{
+	const Quorum__Origin *origin = store_meta(worker->store)->origin;
+
+	return origin != NULL && origin->etcd_cluster != 0;
+}
+
 /*
  * membership_set_peers() -- update the list of peers.  Must be called in a
  * turn.
@@ -134,7 +143,8 @@ membership_set_peers(void)
 		members = joining_members_to_ask();
 	/* a cluster of release 0836451 has no secret, but may have other members */
 	else if (store_meta(worker->store)->secret.len > 0 ||
-			 store_meta(worker->store)->configuration_index > FOUNDING_INDEX)
+			 store_meta(worker->store)->configuration_index > FOUNDING_INDEX ||
+			 members_are_from_etcd())
 		members = store_read_members(worker->tree_rel);
 	if (members == NIL)
 	{
@@ -246,7 +256,8 @@ membership_apply(uint64 index, uint64 term, const Quorum__Command *command)
 		elog(ERROR, "could not apply configuration: %s", raft_rc_name(rc));
 	if (wire != NULL && wire->secret.len > 0 &&
 		store_meta(worker->store)->secret.len == 0 &&
-		store_meta(worker->store)->configuration_index == FOUNDING_INDEX)
+		store_meta(worker->store)->configuration_index == FOUNDING_INDEX &&
+		!members_are_from_etcd())
 		record_configured(command->member_change);
 	store_apply_configuration(worker->store, index, term,
 							  encode_configuration(&conf), wire);

@@ -43,6 +43,9 @@
 /* A message about a lasting condition is logged again */
 #define REPEAT_LOG_MS			60000
 
+/* Long work logs its progress at this interval */
+#define LOG_PROGRESS_MS			2000
+
 /* ---------- a leader that cannot work ---------- */
 
 /*

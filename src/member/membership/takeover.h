@@ -1,0 +1,48 @@
+/*-------------------------------------------------------------------------
+ *
+ * takeover.h
+ *	  Founding a cluster from the data directories of etcd.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/takeover.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_TAKEOVER_H
+#define PGQ_MEMBER_TAKEOVER_H
+
+#include "member/membership/founding.h"
+#include "store/store.h"
+
+/*
+ * All functions are for the raft worker; the last one also outside of a turn.
+ */
+
+/*
+ * At the start: open pg_quorum.etcd_data_dir, unless its time has passed.
+ * Returns false if the takeover is refused.
+ */
+extern bool takeover_open(void);
+
+/* If the directory is open, fill in what it says and return true */
+extern bool takeover_plan(Founding *plan);
+
+/* The term that etcd has reached; 0 if the directory is not open */
+extern uint64 takeover_term(void);
+
+extern void takeover_receive(uint64 from, const Quorum__PeerBatch *batch);
+extern void takeover_tick(void);
+
+/* On the leader: propose the next part of the contents */
+extern void takeover_run(void);
+extern void takeover_applied(const Quorum__Command *command, StoreError error);
+
+/* What a cluster without its contents is waiting for, palloc'd */
+extern const char *takeover_progress(void);
+
+/* Why the member stays idle until the server is restarted; else "" */
+extern const char *takeover_refusal(void);
+
+#endif							/* PGQ_MEMBER_TAKEOVER_H */
