@@ -23,7 +23,7 @@ SELECT call, pg_temp.attempt(call) AS outcome FROM (VALUES
 	($$quorum.member_add(NULL, 'host=127.0.0.1 port=1')$$),
 	($$quorum.member_add('n2', NULL)$$),
 	($$quorum.member_add('', 'host=127.0.0.1 port=1')$$),
-	($$quorum.member_add(repeat('n', 64), 'host=127.0.0.1 port=1')$$),
+	($$quorum.member_add(repeat('n', 254), 'host=127.0.0.1 port=1')$$),
 	($$quorum.member_add('n=2', 'host=127.0.0.1 port=1')$$),
 	($$quorum.member_add('n;2', 'host=127.0.0.1 port=1')$$),
 	($$quorum.member_add(E'n\t2', 'host=127.0.0.1 port=1')$$),

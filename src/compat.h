@@ -283,4 +283,13 @@ pgq_merges_by_source(const Query *query)
 #define pgq_guc_variables(n)	(*(n) = GetNumConfigOptions(), get_guc_variables())
 #endif
 
+/* Run a portal to its end, as a top-level statement */
+#if PG_VERSION_NUM >= 180000
+#define pgq_run_portal(portal, dest, completion) \
+	PortalRun(portal, FETCH_ALL, true, dest, dest, completion)
+#else
+#define pgq_run_portal(portal, dest, completion) \
+	PortalRun(portal, FETCH_ALL, true, true, dest, dest, completion)
+#endif
+
 #endif							/* PGQ_COMPAT_H */

@@ -21,6 +21,8 @@
 
 #include "hooks.h"
 #include "member/leases/session_lease.h"
+#include "member/links/confine.h"
+#include "member/links/peer_certificate.h"
 #include "member/links/reserve.h"
 #include "notify/notify.h"
 #include "proxy/proxy.h"
@@ -52,6 +54,8 @@ client_authentication(Port *port, int status)
 		next_authentication(port, status);
 	if (status != STATUS_OK)
 		return;
+	peer_certificate_check_login(port);
+	confine_login(port);
 	vacate_check_login(port);
 	if (!proxy_is_on())
 		reserve_check_login(port);

@@ -129,7 +129,7 @@ $cluster->wait_until('the members are healthy', sub {
 is(scalar(@{ $added->{members} }), 4, 'a member is added');
 is($added->{member}{peerURLs}[0], $new_url, 'at its address');
 ok(!exists $added->{member}{name}, 'without a name');
-ok($added->{member}{isLearner}, 'it begins as a learner');
+ok(!$added->{member}{isLearner}, 'not as a learner');
 my ($sql_name) = split(/\|/, $cluster->current_sql(2, "SELECT name, state FROM quorum.members WHERE state = 'awaited'"));
 is($sql_name, '', 'SQL knows it, too');
 refused('an address twice', 9, 'Peer URLs already exists', 2, '/cluster/member/add', { peerURLs => [$new_url] });

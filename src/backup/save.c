@@ -286,9 +286,8 @@ static void
 add_member(Save *save, const Quorum__Member *member)
 {
 	char	   *id = psprintf("%llx", (unsigned long long) member->id);
-	char	   *url = member->conninfo[0] != '\0' ?
-		address_to_url(member->conninfo) : NULL;
 	StringInfoData json;
+	ListCell   *lc;
 	size_t		i;
 
 	if (member->removed)
@@ -300,10 +299,14 @@ add_member(Save *save, const Quorum__Member *member)
 	initStringInfo(&json);
 	appendStringInfo(&json, "{\"id\":" UINT64_FORMAT ",\"peerURLs\":[",
 					 member->id);
-	if (url != NULL)
-		escape_json(&json, url);
+	foreach(lc, address_to_urls(member->conninfo))
+	{
+		if (foreach_current_index(lc) > 0)
+			appendStringInfoChar(&json, ',');
+		escape_json(&json, lfirst(lc));
+	}
 	appendStringInfoChar(&json, ']');
-	if (member->is_learner)
+	if (member->is_learner && !member->promote)
 		appendStringInfoString(&json, ",\"isLearner\":true");
 	appendStringInfoString(&json, ",\"name\":");
 	escape_json(&json, member->name);

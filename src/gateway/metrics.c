@@ -153,7 +153,7 @@ member_metrics(StringInfo text, const MemberStatus *status)
 	gauge(text, "etcd_server_is_leader", "Whether this member leads.",
 		  status->role == MEMBER_LEADER);
 	gauge(text, "etcd_server_is_learner", "Whether this member is a learner.",
-		  status->role == MEMBER_LEARNER);
+		  status->stays_learner);
 	counter(text, "etcd_server_leader_changes_seen_total",
 			"Changes of the leader seen.",
 			stats.counters[STAT_LEADER_CHANGES]);

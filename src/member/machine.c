@@ -321,6 +321,8 @@ run_phase(ClockTime began)
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;
+	if (joining_is_due() && leave(WAY_OUT_REJOIN))
+		return;
 	switch (worker->phase)
 	{
 		case PHASE_ASKING:

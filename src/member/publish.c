@@ -18,6 +18,7 @@
 #include "member/links/reach.h"
 #include "member/links/time_of_day.h"
 #include "member/membership/cluster_version.h"
+#include "member/membership/membership.h"
 #include "member/membership/takeover.h"
 #include "member/publish.h"
 #include "member/shared/shared.h"
@@ -295,6 +296,8 @@ publish_status(void)
 		strlcpy(status.reason, certificates_problem(), sizeof(status.reason));
 	if (worker->raft != NULL && status.reason[0] == '\0')
 		name_awaited(&status);
+	status.stays_learner = status.role == MEMBER_LEARNER &&
+		membership_stays_learner();
 	status.impaired = status.reason[0] != '\0';
 	if (!status.impaired && worker->raft != NULL)
 	{

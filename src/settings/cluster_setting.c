@@ -7,6 +7,8 @@
  * semicolon or, as in etcd, a comma.  A conninfo can have commas of its own,
  * so a comma counts only if the next member visibly begins after it.
  *
+ * As in etcd, a member with several URLs is written once for each of them.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -18,9 +20,13 @@
 
 #include "settings/cluster_setting.h"
 #include "settings/conninfo.h"
+#include "settings/settings.h"
 #include "settings/trim.h"
 
 #define MEMBERS_MAX		16
+
+/* Of all URLs of a member, which must fit into its record */
+#define URLS_BYTES_MAX	1024
 
 /* The text after "word =", or NULL if it does not begin like that */
 static const char *
@@ -76,6 +82,36 @@ read_member(const char *start, const char *end)
 	return member;
 }
 
+static bool
+has_url(const ListedMember *member)
+{
+	return member->conninfo != NULL && conninfo_is_url(member->conninfo);
+}
+
+static List *
+add_member(List *members, ListedMember *member)
+{
+	ListCell   *lc;
+
+	if (!has_url(member))
+		return lappend(members, member);
+	/* "etcdctl member add" prints those that have not joined without a name */
+	if (member->name[0] == '\0')
+		return members;
+	foreach(lc, members)
+	{
+		ListedMember *same = lfirst(lc);
+
+		if (strcmp(same->name, member->name) == 0 && has_url(same))
+		{
+			same->conninfo = psprintf("%s,%s", same->conninfo,
+									  member->conninfo);
+			return members;
+		}
+	}
+	return lappend(members, member);
+}
+
 List *
 cluster_setting_members(const char *text)
 {
@@ -89,7 +125,7 @@ cluster_setting_members(const char *text)
 		if (*text == '\0')
 			return members;
 		end = member_end(text);
-		members = lappend(members, read_member(text, end));
+		members = add_member(members, read_member(text, end));
 		text = end;
 	}
 }
@@ -101,8 +137,11 @@ member_problem(const ListedMember *member, List *earlier)
 
 	if (member->conninfo == NULL || member->name[0] == '\0')
 		return "Each member is written as name=conninfo or name=URL, with a semicolon between members.";
-	if (strlen(member->name) >= NAMEDATALEN)
-		return psprintf("A member name has at most %d bytes.", NAMEDATALEN - 1);
+	if (strlen(member->name) > MEMBER_NAME_MAX)
+		return psprintf("A member name has at most %d bytes.", MEMBER_NAME_MAX);
+	if (has_url(member) && strlen(member->conninfo) > URLS_BYTES_MAX)
+		return psprintf("The URLs of a member have at most %d bytes together.",
+						URLS_BYTES_MAX);
 	foreach(lc, earlier)
 	{
 		if (strcmp(((ListedMember *) lfirst(lc))->name, member->name) == 0)

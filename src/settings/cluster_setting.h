@@ -18,7 +18,7 @@
 typedef struct ListedMember
 {
 	char	   *name;
-	char	   *conninfo;		/* or a URL; may be empty */
+	char	   *conninfo;		/* or URLs; may be empty */
 } ListedMember;
 
 /* The ListedMembers in a valid value, palloc'd, in the order of the text */

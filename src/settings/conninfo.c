@@ -17,6 +17,8 @@
 
 #include <arpa/inet.h>
 
+#include "lib/stringinfo.h"
+
 #include "settings/conninfo.h"
 #include "settings/trim.h"
 
@@ -38,18 +40,33 @@ conninfo_is_url(const char *text)
 		pg_strncasecmp(text, "https://", 8) == 0;
 }
 
+List *
+conninfo_split(const char *text)
+{
+	List	   *parts = NIL;
+	bool		urls = conninfo_is_url(text);
+
+	for (;;)
+	{
+		size_t		len = urls ? strcspn(text, ",") : strlen(text);
+
+		parts = lappend(parts, pnstrdup(text, len));
+		if (text[len] == '\0')
+			return parts;
+		text += len + 1;
+	}
+}
+
 /*
- * Convert a URL to a conninfo, palloc'd.
+ * Append the host and the port of a URL to libpq's lists.
  *
  * The URL must have the form scheme://host[:port][/], where an IPv6 address is
- * in brackets.  Returns NULL if it has another form.  With https, the conninfo
- * requires TLS and a certificate that matches the host (sslmode=verify-full).
+ * in brackets.  Returns false if it has another form.
  */
-static char *
-conninfo_from_url(const char *url)
+static bool
+append_url(StringInfo hosts, StringInfo ports, const char *url)
 {
-	bool		tls = url[4] != ':';
-	const char *host = url + (tls ? 8 : 7);
+	const char *host = strstr(url, "://") + 3;
 	bool		bracketed = *host == '[';
 	const char *rest;
 	size_t		host_len;
@@ -60,17 +77,47 @@ conninfo_from_url(const char *url)
 	rest = host + host_len;
 	if (host_len == 0 || strspn(host, HOST_CHARS) < host_len ||
 		(bracketed && *rest++ != ']'))
-		return NULL;
+		return false;
 	if (*rest == ':')
 	{
 		port_len = strspn(++rest, DIGITS);
 		if (port_len == 0)
-			return NULL;
+			return false;
 	}
-	if (rest[port_len] != '\0' && strcmp(rest + port_len, "/") != 0)
-		return NULL;
-	return psprintf("host='%.*s'%s%.*s%s", (int) host_len, host,
-					port_len > 0 ? " port=" : "", (int) port_len, rest,
+	if (hosts->len > 0)
+	{
+		appendStringInfoChar(hosts, ',');
+		appendStringInfoChar(ports, ',');
+	}
+	appendBinaryStringInfo(hosts, host, (int) host_len);
+	appendBinaryStringInfo(ports, rest, (int) port_len);
+	return rest[port_len] == '\0' || strcmp(rest + port_len, "/") == 0;
+}
+
+/*
+ * Convert URLs to a conninfo, palloc'd; NULL if one is invalid.  If one has
+ * https, the conninfo requires TLS and a certificate that matches the host.
+ */
+static char *
+conninfo_from_urls(const char *text)
+{
+	StringInfoData hosts;
+	StringInfoData ports;
+	bool		tls = false;
+	ListCell   *lc;
+
+	initStringInfo(&hosts);
+	initStringInfo(&ports);
+	foreach(lc, conninfo_split(text))
+	{
+		const char *url = lfirst(lc);
+
+		if (!conninfo_is_url(url) || !append_url(&hosts, &ports, url))
+			return NULL;
+		tls |= url[4] != ':';
+	}
+	return psprintf("host='%s'%s%s%s", hosts.data,
+					ports.len > 0 ? " port=" : "", ports.data,
 					tls ? " sslmode=verify-full" : "");
 }
 
@@ -78,7 +125,7 @@ PQconninfoOption *
 conninfo_parse(const char *text)
 {
 	if (conninfo_is_url(text))
-		text = conninfo_from_url(text);
+		text = conninfo_from_urls(text);
 	return text == NULL ? NULL : PQconninfoParse(text, NULL);
 }
 

@@ -14,12 +14,19 @@
 #define PGQ_SETTINGS_CONNINFO_H
 
 #include "libpq-fe.h"
+#include "nodes/pg_list.h"
 
 /* Does the text begin with http:// or https://, in upper or lower case? */
 extern bool conninfo_is_url(const char *text);
 
 /*
- * Parse a conninfo or URL; NULL if it is invalid.  The caller must free the
+ * A member can have several URLs, with commas between them.  Returns each of
+ * them, or the conninfo if the text is one; palloc'd.
+ */
+extern List *conninfo_split(const char *text);
+
+/*
+ * Parse a conninfo or URLs; NULL if it is invalid.  The caller must free the
  * result with PQconninfoFree().
  */
 extern PQconninfoOption *conninfo_parse(const char *text);

@@ -34,6 +34,12 @@ char	   *setting_member_name;
 char	   *setting_initial_cluster;
 char	   *setting_initial_cluster_token;
 char	   *setting_peer_conninfo;
+char	   *setting_peer_cert_allowed_cn;
+char	   *setting_peer_cert_allowed_hostname;
+char	   *setting_peer_crl_file;
+bool		setting_peer_verify_client_san;
+bool		setting_auto_rejoin;
+int			setting_max_learners;
 int			setting_initial_cluster_state = CLUSTER_NEW;
 int			setting_founding_quorum = FOUNDING_ALL;
 bool		setting_force_new_cluster;
@@ -114,8 +120,8 @@ static const struct config_enum_entry founding_quorums[] = {
 const char *
 member_name_problem(const char *name)
 {
-	if (name[0] == '\0' || strlen(name) >= NAMEDATALEN)
-		return psprintf("A member name has 1 to %d bytes.", NAMEDATALEN - 1);
+	if (name[0] == '\0' || strlen(name) > MEMBER_NAME_MAX)
+		return psprintf("A member name has 1 to %d bytes.", MEMBER_NAME_MAX);
 	for (; *name != '\0'; name++)
 	{
 		if (*name == '=' || *name == ';' || (unsigned char) *name < ' ')
@@ -417,6 +423,28 @@ settings_define(void)
 							   &setting_peer_conninfo, "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   check_peer_conninfo, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.peer_cert_allowed_cn",
+							   "Sets the common names that certificates of other members may have, separated by commas.",
+							   "Empty for all.",
+							   &setting_peer_cert_allowed_cn, "",
+							   PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.peer_cert_allowed_hostname",
+							   "Sets the hosts of which certificates of other members must name one, separated by commas.",
+							   "Empty for all.",
+							   &setting_peer_cert_allowed_hostname, "",
+							   PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.peer_crl_file",
+							   "Sets the file of revoked certificates of other members.",
+							   NULL, &setting_peer_crl_file, "",
+							   PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.peer_verify_client_san",
+							 "Refuses a member that logs in from an address that its certificate does not name.",
+							 NULL, &setting_peer_verify_client_san, false,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.auto_rejoin",
+							 "Lets a member that has lost its state join again without a call of quorum.rejoin().",
+							 NULL, &setting_auto_rejoin, false,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.initial_cluster_token",
 							   "Sets a text that distinguishes this cluster from others with the same member names.",
 							   NULL, &setting_initial_cluster_token,
@@ -626,6 +654,11 @@ settings_define(void)
 							 "The setting of the leader counts.",
 							 &setting_strict_reconfig_check, true,
 							 PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("pg_quorum.max_learners",
+							"Sets the number of members that can be learners until they are promoted.",
+							"The setting of the leader counts.",
+							&setting_max_learners, 1, 0, INT_MAX,
+							PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.auth_token",
 							   "Sets the kind of token that the gateway issues to clients.",
 							   "\"simple\", or \"jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m\".",

@@ -33,6 +33,13 @@ extern char *setting_advertise_client_urls;
 /* Changes need a reload of the configuration */
 /* how to log in to other members; without secrets; may be empty */
 extern char *setting_peer_conninfo;
+/* what a peer's certificate must fulfil; see links/peer_certificate.c */
+extern char *setting_peer_cert_allowed_cn;
+extern char *setting_peer_cert_allowed_hostname;
+extern char *setting_peer_crl_file;
+extern bool setting_peer_verify_client_san;
+extern bool setting_auto_rejoin;
+extern int	setting_max_learners;
 extern int	setting_heartbeat_interval; /* ms */
 extern int	setting_election_timeout;	/* ms */
 extern int	setting_catchup_entries;
@@ -121,6 +128,9 @@ typedef enum FoundingQuorum
 } FoundingQuorum;
 
 extern void settings_define(void);
+
+/* As long as a host name can be */
+#define MEMBER_NAME_MAX			253
 
 /* What is wrong with the name of a member, as a sentence; or NULL */
 extern const char *member_name_problem(const char *name);

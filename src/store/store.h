@@ -154,6 +154,7 @@ typedef enum StoreError
 	/* members, continued */
 	STORE_TOO_MANY_MEMBERS = 70,
 	STORE_NO_CONNINFO = 71,		/* a cluster of one without an address */
+	STORE_URLS_TOO_NEW = 78,	/* several URLs need cluster version 2 */
 	/* results larger than STORE_MAX_RESULT_BYTES */
 	STORE_RESULT_TOO_LARGE = 80,	/* of a read */
 	/* of a command, which was carried out */

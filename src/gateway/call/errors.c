@@ -156,6 +156,8 @@ static const StoreText store_texts[] = {
 		"etcdserver: too many members in cluster"}},
 	{STORE_NO_CONNINFO, {GRPC_FAILED_PRECONDITION,
 		"etcdserver: member has no peer URL"}},
+	{STORE_URLS_TOO_NEW, {GRPC_FAILED_PRECONDITION,
+		"etcdserver: several peer URLs need all members to be upgraded"}},
 	{STORE_RESULT_TOO_LARGE, {GRPC_RESOURCE_EXHAUSTED,
 		"etcdserver: response is too large, ask for less at a time"}},
 	{STORE_DONE_RESULT_TOO_LARGE, {GRPC_RESOURCE_EXHAUSTED,

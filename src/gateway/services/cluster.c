@@ -6,7 +6,8 @@
  * The leader makes the changes (src/member/membership/), and decides who may
  * request them, as for the SQL functions.  Only the form of the request
  * differs. etcd's requests give the address of a member as a URL, and a new
- * member has no name until it joins.
+ * member has no name until it joins.  A member that was added as a voter is not
+ * shown as a learner while it catches up.
  *
  * As in etcd, the response headers of this service have no revision.
  *
@@ -45,38 +46,35 @@ typedef struct Change
  */
 
 /*
- * Returns the URL of a member.  In a cluster of one member, its address may
+ * Returns the URLs of a member.  In a cluster of one member, its address may
  * not be known; then the URL is localhost with PostgreSQL's port.
  */
-static char *
-peer_url(const Quorum__Member *record, uint64 self)
+static List *
+peer_urls(const Quorum__Member *record, uint64 self)
 {
-	char	   *url = record->conninfo[0] != '\0' ?
-		address_to_url(record->conninfo) : NULL;
+	List	   *urls = address_to_urls(record->conninfo);
 
-	if (url == NULL && record->id == self)
-		url = psprintf("http://localhost:%d", PostPortNumber);
-	return url;
+	if (urls == NIL && record->id == self)
+		urls = list_make1(psprintf("http://localhost:%d", PostPortNumber));
+	return urls;
 }
 
 static Etcdserverpb__Member *
 make_member(const Quorum__Member *record, uint64 self)
 {
 	Etcdserverpb__Member *member = palloc(sizeof(*member));
-	char	   *url = peer_url(record, self);
+	List	   *urls = peer_urls(record, self);
+	ListCell   *lc;
 
 	etcdserverpb__member__init(member);
 	member->id = record->id;
 	member->name = record->name;
-	if (url != NULL)
-	{
-		member->peerurls = palloc(sizeof(char *));
-		member->peerurls[0] = url;
-		member->n_peerurls = 1;
-	}
+	member->peerurls = palloc(list_length(urls) * sizeof(char *));
+	foreach(lc, urls)
+		member->peerurls[member->n_peerurls++] = lfirst(lc);
 	member->clienturls = record->client_urls;
 	member->n_clienturls = record->n_client_urls;
-	member->islearner = record->is_learner;
+	member->islearner = record->is_learner && !record->promote;
 	return member;
 }
 
@@ -289,26 +287,37 @@ ask_for(Call *call, Quorum__MemberRequest *request)
 	request_ask_leader(call, QUESTION_MEMBER_CHANGE, question, len, changed);
 }
 
-/*
- * Returns the only URL of a request.  As in etcd, it must have a port and no
- * path. If it is not valid, ends the call and returns NULL.
- */
-static const char *
-take_url(Call *call, char *const *urls, size_t n)
+/* As in etcd, a URL must have a port and no path */
+static bool
+url_is_valid(const char *url)
 {
 	const char *authority;
 	const char *host_end;
-	char	   *option;
 
-	if (n == 1 && conninfo_is_url(urls[0]) &&
-		address_is_valid(urls[0], &option))
-	{
-		authority = strstr(urls[0], "://") + 3;
-		host_end = strchr(authority, ']');
-		if (strchr(authority, '/') == NULL &&
-			strchr(host_end != NULL ? host_end : authority, ':') != NULL)
-			return address_normalize(urls[0]);
-	}
+	if (!conninfo_is_url(url))
+		return false;
+	authority = strstr(url, "://") + 3;
+	host_end = strchr(authority, ']');
+	return strpbrk(authority, "/,") == NULL &&
+		strchr(host_end != NULL ? host_end : authority, ':') != NULL;
+}
+
+/*
+ * Returns the URLs of a request as an address.  If they are not valid, ends the
+ * call and returns NULL.
+ */
+static const char *
+take_urls(Call *call, char *const *urls, size_t n)
+{
+	StringInfoData address;
+	char	   *option;
+	size_t		i;
+
+	initStringInfo(&address);
+	for (i = 0; i < n && url_is_valid(urls[i]); i++)
+		appendStringInfo(&address, "%s%s", i > 0 ? "," : "", urls[i]);
+	if (i == n && address_is_valid(address.data, &option))
+		return address_normalize(address.data);
 	call_finish(call, GRPC_INVALID_ARGUMENT,
 					   "etcdserver: given member URLs are invalid");
 	return NULL;
@@ -320,7 +329,7 @@ member_add(Call *call, const ProtobufCMessage *message)
 	const Etcdserverpb__MemberAddRequest *wanted =
 		(const Etcdserverpb__MemberAddRequest *) message;
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
-	const char *url = take_url(call, wanted->peerurls, wanted->n_peerurls);
+	const char *url = take_urls(call, wanted->peerurls, wanted->n_peerurls);
 
 	if (url == NULL)
 		return;
@@ -336,7 +345,7 @@ member_update(Call *call, const ProtobufCMessage *message)
 	const Etcdserverpb__MemberUpdateRequest *wanted =
 		(const Etcdserverpb__MemberUpdateRequest *) message;
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
-	const char *url = take_url(call, wanted->peerurls, wanted->n_peerurls);
+	const char *url = take_urls(call, wanted->peerurls, wanted->n_peerurls);
 
 	if (url == NULL)
 		return;
@@ -363,6 +372,7 @@ member_promote(Call *call, const ProtobufCMessage *message)
 
 	request.kind = QUORUM__MEMBER_REQUEST__KIND__PROMOTE;
 	request.id = ((const Etcdserverpb__MemberPromoteRequest *) message)->id;
+	request.learner = true;
 	ask_for(call, &request);
 }
 

@@ -199,7 +199,7 @@ status_message(Call *call, const ProtobufCMessage *message)
 	response.raftterm = status.term;
 	response.raftindex = status.commit_index;
 	response.raftappliedindex = status.applied_index;
-	response.islearner = status.role == MEMBER_LEARNER;
+	response.islearner = status.stays_learner;
 	response.downgradeinfo = &downgrade;
 	if (meta != NULL)
 	{

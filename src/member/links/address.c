@@ -49,10 +49,15 @@ char *
 address_normalize(const char *conninfo)
 {
 	char	   *copy = pstrdup(conninfo);
-	char	   *c;
+	char	   *c = copy;
 
-	for (c = copy; conninfo_is_url(conninfo) && *c != ':'; c++)
-		*c = (char) pg_ascii_tolower((unsigned char) *c);
+	while (conninfo_is_url(c))
+	{
+		for (; *c != ':'; c++)
+			*c = (char) pg_ascii_tolower((unsigned char) *c);
+		c += strcspn(c, ",");
+		c += *c == ',';
+	}
 	return copy;
 }
 
@@ -222,28 +227,15 @@ value_is_valid(const char *keyword, const char *value)
 	return conninfo_sslmode_rank(value) >= 0;
 }
 
-/*
- * address_is_valid() -- may a user give this address to a member?
- *
- * It must name one host, and may have a port and an sslmode.  hostaddr is
- * refused, because it would send to one machine what is meant for another.
- * Socket directories are refused, because there the operating system vouches
- * for the caller.
- *
- * If the address has an option that is not allowed, *option is its keyword,
- * palloc'd.  Else *option is NULL.
- */
-bool
-address_is_valid(const char *conninfo, char **option)
+/* address_is_valid() for a conninfo or one URL */
+static bool
+part_is_valid(const char *conninfo, char **option)
 {
-	PQconninfoOption *options = NULL;
+	PQconninfoOption *options = address_parse(conninfo);
 	PQconninfoOption *o;
 	bool		has_host = false;
 	bool		valid = true;
 
-	*option = NULL;
-	if (strlen(conninfo) <= MEMBER_CONNINFO_LEN)
-		options = address_parse(conninfo);
 	for (o = options; o != NULL && o->keyword != NULL && *option == NULL; o++)
 	{
 		Address		unused;
@@ -262,6 +254,34 @@ address_is_valid(const char *conninfo, char **option)
 	return has_host && valid && *option == NULL;
 }
 
+/*
+ * address_is_valid() -- may a user give this address to a member?
+ *
+ * It must name one host, and may have a port and an sslmode; or it consists of
+ * URLs.  hostaddr is refused, because it would send to one machine what is
+ * meant for another.  Socket directories are refused, because there the
+ * operating system vouches for the caller.
+ *
+ * If the address has an option that is not allowed, *option is its keyword,
+ * palloc'd.  Else *option is NULL.
+ */
+bool
+address_is_valid(const char *conninfo, char **option)
+{
+	ListCell   *lc;
+
+	*option = NULL;
+	if (strlen(conninfo) > MEMBER_CONNINFO_LEN)
+		return false;
+	foreach(lc, conninfo_split(conninfo))
+	{
+		if ((conninfo_is_url(conninfo) && !conninfo_is_url(lfirst(lc))) ||
+			!part_is_valid(lfirst(lc), option))
+			return false;
+	}
+	return true;
+}
+
 static const char *
 host_of(const Address *address)
 {
@@ -275,15 +295,15 @@ port_of(const Address *address)
 }
 
 /*
- * address_to_url() -- convert a conninfo to a URL, as etcd would write it.
+ * Convert a conninfo to a URL, as etcd would write it.
  *
  * The result is scheme://host:port, palloc'd.  The scheme is https if the
  * conninfo requires TLS.  For a socket directory it is unix://, followed by
  * the path of the socket.  Returns NULL if the conninfo is invalid or names no
  * host.
  */
-char *
-address_to_url(const char *conninfo)
+static char *
+part_to_url(const char *conninfo)
 {
 	Address		address;
 	const char *host;
@@ -305,6 +325,26 @@ address_to_url(const char *conninfo)
 					scheme, host, port);
 }
 
+/*
+ * address_to_urls() -- a member's peer URLs for etcd's clients, palloc'd; NIL
+ * if the conninfo names no host.
+ */
+List *
+address_to_urls(const char *conninfo)
+{
+	List	   *urls = NIL;
+	ListCell   *lc;
+
+	foreach(lc, conninfo_split(conninfo))
+	{
+		char	   *url = part_to_url(lfirst(lc));
+
+		if (url != NULL)
+			urls = lappend(urls, url);
+	}
+	return urls;
+}
+
 /* Names have no case, and an IPv6 address has many spellings */
 static bool
 hosts_equal(const char *a, const char *b)
@@ -319,13 +359,13 @@ hosts_equal(const char *a, const char *b)
 }
 
 /*
- * address_equals() -- do two conninfos or URLs name the same host and port?
+ * Do two conninfos or URLs name the same host and port?
  *
  * If both have a hostaddr, these must be equal too, because several machines
  * can use the same host name in order to share a certificate.
  */
-bool
-address_equals(const char *a, const char *b)
+static bool
+parts_equal(const char *a, const char *b)
 {
 	Address		x;
 	Address		y;
@@ -337,4 +377,25 @@ address_equals(const char *a, const char *b)
 		strcmp(port_of(&x), port_of(&y)) == 0 &&
 		(x.hostaddr == NULL || y.hostaddr == NULL ||
 		 hosts_equal(x.hostaddr, y.hostaddr));
+}
+
+/*
+ * address_equals() -- have two addresses a host and port in common?
+ */
+bool
+address_equals(const char *a, const char *b)
+{
+	List	   *others = conninfo_split(b);
+	ListCell   *lc;
+	ListCell   *lc2;
+
+	foreach(lc, conninfo_split(a))
+	{
+		foreach(lc2, others)
+		{
+			if (parts_equal(lfirst(lc), lfirst(lc2)))
+				return true;
+		}
+	}
+	return false;
 }

@@ -47,10 +47,10 @@ extern List *address_use_configured(List *members);
 /* May a user give this address to a member?  Else *option may say why */
 extern bool address_is_valid(const char *conninfo, char **option);
 
-/* Convert a conninfo to a URL, palloc'd; NULL if it names no host */
-extern char *address_to_url(const char *conninfo);
+/* Convert a conninfo to URLs, palloc'd; NIL if it names no host */
+extern List *address_to_urls(const char *conninfo);
 
-/* Do both conninfos or URLs name the same host and port? */
+/* Have both conninfos or lists of URLs a host and port in common? */
 extern bool address_equals(const char *a, const char *b);
 
 /* The stricter of two values of sslmode; both may be NULL */

@@ -22,7 +22,6 @@
 #include "member/links/instances.h"
 #include "member/links/link.h"
 #include "member/links/proof.h"
-#include "member/shared/initial.h"
 #include "store/pbmem.h"
 #include "store/store.h"
 
@@ -138,10 +137,6 @@ judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 		return refuse_quietly(PEER_NOT_ADMITTED,
 							  "an instance that is named in pg_quorum.initial_cluster asks to join itself",
 							  "The first members of a cluster start with pg_quorum.initial_cluster_state = new.");
-	if (join->token != 0 && join->token != initial_token())
-		return refuse_quietly(PEER_NOT_ADMITTED,
-							  "the cluster has another token",
-							  "Set pg_quorum.initial_cluster_token as it is set on the members.");
 	/* a member that has passed the request on is not the one to be refused */
 	if (head->from == join->member->id &&
 		head->from == worker->links->refused_claim)
@@ -254,6 +249,9 @@ admission_refusal(const char *message, uint32 len)
 							   len, head.magic, head.version,
 							   PEER_VERSION(CLUSTER_VERSION_OLDEST),
 							   PEER_VERSION(CLUSTER_VERSION_NEWEST)));
+	if (worker->cause != CAUSE_NONE && head.to != 0 &&
+		head.cluster_id == worker->meta.cluster_id)
+		worker->links->called_as = head.to;
 	error = judge_receiver(&head);
 	if (error != NULL)
 		return error;

@@ -30,6 +30,7 @@
 #include "member/links/connection.h"
 #include "member/links/peer_role.h"
 #include "member/shared/initial.h"
+#include "settings/conninfo.h"
 #include "settings/settings.h"
 
 /* The maximum number of options that are taken from the configuration */
@@ -137,6 +138,7 @@ is_configured(const Address *address, const char *hosts, const char *ports)
 {
 	const char *port = address->port != NULL ? address->port : DEF_PGPORT_STR;
 	ListCell   *lc;
+	ListCell   *part;
 
 	if (address->host != NULL && address->hostaddr == NULL && hosts != NULL &&
 		lists_contain(hosts, or_empty(ports), address->host, port))
@@ -144,21 +146,25 @@ is_configured(const Address *address, const char *hosts, const char *ports)
 	foreach(lc, initial_conninfos())
 	{
 		const Quorum__Member *initial = lfirst(lc);
-		Address		known;
 
-		if (initial->conninfo[0] != '\0' &&
-			address_read(initial->conninfo, &known) &&
-			strcmp(or_empty(known.host), or_empty(address->host)) == 0 &&
-			strcmp(or_empty(known.hostaddr),
-				   or_empty(address->hostaddr)) == 0 &&
-			strcmp(known.port != NULL ? known.port : DEF_PGPORT_STR,
-				   port) == 0)
-			return true;
+		foreach(part, conninfo_split(initial->conninfo))
+		{
+			Address		known;
+
+			if (initial->conninfo[0] != '\0' &&
+				address_read(lfirst(part), &known) &&
+				strcmp(or_empty(known.host), or_empty(address->host)) == 0 &&
+				strcmp(or_empty(known.hostaddr),
+					   or_empty(address->hostaddr)) == 0 &&
+				strcmp(known.port != NULL ? known.port : DEF_PGPORT_STR,
+					   port) == 0)
+				return true;
+		}
 	}
 	return false;
 }
 
-static const char *
+static char *
 option_value(const PQconninfoOption *options, const char *keyword)
 {
 	for (; options->keyword != NULL; options++)
@@ -215,6 +221,47 @@ add_login(PeerConnection *params, const PQconninfoOption *login,
 }
 
 /*
+ * Is the whole address configured?  It may consist of several URLs.
+ */
+static bool
+all_configured(const char *conninfo, const PQconninfoOption *login)
+{
+	ListCell   *lc;
+
+	foreach(lc, conninfo_split(conninfo))
+	{
+		Address		address;
+
+		if (!address_read(lfirst(lc), &address) ||
+			!is_configured(&address, option_value(login, "host"),
+						   option_value(login, "port")))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Complete the address that was read from URLs: all of them are tried.  https
+ * means a verified certificate, unless the login requires TLS and has nothing
+ * to verify with.
+ */
+static void
+take_urls(Address *address, const char *urls, const PQconninfoOption *login)
+{
+	PQconninfoOption *lists = address_parse(urls);
+
+	if (lists != NULL)
+	{
+		address->host = option_value(lists, "host");
+		address->port = option_value(lists, "port");
+		PQconninfoFree(lists);
+	}
+	if (strcmp(or_empty(option_value(login, "sslmode")), "require") == 0 &&
+		option_value(login, "sslrootcert") == NULL)
+		address->sslmode = NULL;
+}
+
+/*
  * Add the address of the member.  The sslmode is that of the address or that of
  * the login, whichever is stricter, so that nobody can turn off TLS by changing
  * the address.
@@ -263,8 +310,7 @@ peers_connection(const char *member, const char *conninfo,
 		params->problem = "invalid conninfo in the configuration of this instance";
 		return false;
 	}
-	configured = is_configured(&address, option_value(login, "host"),
-							   option_value(login, "port"));
+	configured = all_configured(conninfo, login);
 	if (!configured && address.hostaddr == NULL &&
 		(address.host == NULL || address.host[0] == '/' ||
 		 address.host[0] == '@'))
@@ -273,17 +319,15 @@ peers_connection(const char *member, const char *conninfo,
 		params->problem = "its address is a socket directory that pg_quorum.initial_cluster does not name";
 		return false;
 	}
+	if (conninfo_is_url(conninfo))
+		take_urls(&address, conninfo, login);
 	add_login(params, login, configured);
 	add_address(params, &address, option_value(login, "sslmode"));
 	PQconninfoFree(login);
 
 	peers_connection_add(params, "application_name",
 						 psprintf(PEER_APPLICATION "%s", setting_member_name));
-	peers_connection_add(params, "options",
-						 "-c search_path= -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0"
-						 " -c idle_in_transaction_session_timeout=0 -c client_min_messages=error -c jit=off"
-						 /* if this machine fails, its sessions must not take the places of new ones */
-						 " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3");
+	peers_connection_add(params, "options", PEER_OPTIONS);
 	peers_connection_add(params, "client_encoding", "UTF8");
 	peers_connection_add(params, "keepalives", "1");
 	peers_connection_add(params, "keepalives_idle", "5");

@@ -29,6 +29,12 @@ typedef struct Links
 	 */
 	uint64		refused_claim;
 
+	/*
+	 * the member for which the cluster has last sent a message to this
+	 * instance, since its quarantine; 0: none (admission.c)
+	 */
+	uint64		called_as;
+
 	struct Staleness *staleness;
 	ClockTime	time_of_day_logged;
 

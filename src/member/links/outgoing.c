@@ -36,20 +36,12 @@
 #include "connect/dial.h"
 #include "member/links/connection.h"
 #include "member/links/network.h"
+#include "member/links/peer_certificate.h"
 #include "member/links/peer_head.h"
 #include "member/links/peers.h"
 #include "member/links/sockets.h"
 #include "member/links/wire.h"
 #include "member/shared/timeouts.h"
-
-/*
- * Also asks whether the library there is release 0836451, which would answer
- * each batch with an error.  It can be told by a setting that it lacks.
- */
-#define LINK_CHECK_QUERY \
-	"SELECT CASE WHEN pg_catalog.current_setting('pg_quorum.commit_mode', true) IS NULL" \
-	" THEN EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = 'pg_quorum.request_timeout') END" \
-	" FROM (" PEER_FUNCTIONS_QUERY ") AS functions"
 
 typedef enum Step
 {
@@ -261,6 +253,7 @@ static void
 go_on_dialing(Outgoing *out)
 {
 	const DialFailure *failure;
+	const char *problem;
 
 	switch (dial_step(out->dial))
 	{
@@ -274,7 +267,11 @@ go_on_dialing(Outgoing *out)
 			out->conn = dial_end(out->dial);
 			out->dial = NULL;
 			socket_watch(&out->socket, PQsocket(out->conn), WL_SOCKET_READABLE);
-			send_query(out, LINK_CHECK_QUERY, STEP_CHECKING);
+			problem = peer_certificate_of_server(out->conn);
+			if (problem != NULL)
+				fail(out, "", problem);
+			else
+				send_query(out, LINK_CHECK_QUERY, STEP_CHECKING);
 			break;
 		case DIAL_FAILED:
 			failure = dial_failure(out->dial);
@@ -291,7 +288,7 @@ static void
 take_check(Outgoing *out, const PGresult *res)
 {
 	if (res == NULL)
-		send_query(out, "CALL quorum.raft_stream()", STEP_ENTERING);
+		send_query(out, PEER_STREAM_CALL, STEP_ENTERING);
 	else if (!worked(out, PQresultStatus(res) == PGRES_TUPLES_OK))
 		return;
 	else if (PQntuples(res) != 1)

@@ -80,6 +80,42 @@ old_members(void)
 }
 
 /*
+ * An instance that has lost its state rejoins by itself only when its cluster
+ * has sent it a message.  So it is at the member's address, and is no copy
+ * beside an original that is merely cut off or being restarted.  A member that
+ * has diverged may have the only copy of acknowledged writes, and waits for an
+ * operator.
+ */
+bool
+joining_is_due(void)
+{
+	uint64		id = worker->links->called_as;
+	ListCell   *lc;
+
+	worker->links->called_as = 0;
+	if (!setting_auto_rejoin || id == 0 ||
+		(worker->cause != CAUSE_LOST_STATE &&
+		 worker->cause != CAUSE_CLUSTER_EXISTS))
+		return false;
+
+	/*
+	 * The data may be older than the member's id.  But with the data of
+	 * another member, this instance would ask to replace that one.
+	 */
+	foreach(lc, old_members())
+	{
+		const Quorum__Member *member = lfirst(lc);
+		bool		has_own_name = strcmp(member->name,
+										  setting_member_name) == 0;
+
+		if ((member->id == id || member->id == worker->meta.member_id) &&
+			!has_own_name)
+			return false;
+	}
+	return true;
+}
+
+/*
  * Add a member to those that are asked, unless it is this one or its address is
  * there already.
  */
@@ -180,7 +216,6 @@ joining_ask(void)
 	self.configured = identity_address_is_unchanged();
 	join.old_id = worker->meta.replaces;
 	join.member = &self;
-	join.token = initial_token();
 	for (int i = 0; i < worker->npeers; i++)
 		(void) peers_send_join(&worker->peers[i], &join);
 

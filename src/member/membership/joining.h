@@ -21,6 +21,9 @@
  * For the raft worker, in a turn.
  */
 
+/* Is it time to do what quorum.rejoin() does, for pg_quorum.auto_rejoin? */
+extern bool joining_is_due(void);
+
 /* The instance begins to ask */
 extern void joining_start(void);
 

@@ -51,6 +51,7 @@
 #include "member/requests/requests.h"
 #include "member/shared/initial.h"
 #include "member/shared/timeouts.h"
+#include "settings/conninfo.h"
 #include "store/pbmem.h"
 
 /*
@@ -77,6 +78,7 @@ typedef struct Membership
 {
 	ClockTime	next_look;		/* the next check for joining and promoting */
 	ClockTime	refused_logged;
+	bool		stays_learner;	/* says the record of this member */
 
 	/* on the leader: the instance that has last asked to replace a member */
 	uint64		replacing_claim;
@@ -160,8 +162,12 @@ membership_set_peers(void)
 	{
 		Quorum__Member *member = lfirst(lc);
 
-		if (member->id == worker->meta.member_id && member->claim != 0 &&
-			member->claim != worker->meta.instance && !worker->meta.joining)
+		if (member->id != worker->meta.member_id)
+			continue;
+		worker->membership->stays_learner = member->is_learner &&
+			!member->promote;
+		if (member->claim != 0 && member->claim != worker->meta.instance &&
+			!worker->meta.joining)
 			phase_quarantine(CAUSE_LOST_STATE, REASON_OTHER_INSTANCE);
 	}
 	peers_set(address_use_configured(members));
@@ -169,6 +175,12 @@ membership_set_peers(void)
 		worker->cluster_uid = 0;
 	else
 		proof_take_secret();
+}
+
+bool
+membership_stays_learner(void)
+{
+	return worker->membership->stays_learner;
 }
 
 /*
@@ -674,6 +686,8 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
 		(record->conninfo[0] == '\0' ||
 		 (join->member->configured && !old_record->configured)))
 		record->conninfo = old_record->conninfo;
+	if (!reconfigure_may_record(record->conninfo))
+		record->conninfo = linitial(conninfo_split(record->conninfo));
 	record->is_learner = true;
 	record->promote = !learner || (old_record != NULL && old_record->promote);
 

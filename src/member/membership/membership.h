@@ -20,6 +20,10 @@
 extern void membership_create(void);
 /* Update the list of peers; in a turn */
 extern void membership_set_peers(void);
+
+/* Was this member added as a learner, and has not been promoted? */
+extern bool membership_stays_learner(void);
+
 extern void membership_apply(uint64 index, uint64 term,
 							 const Quorum__Command *command);
 extern void membership_tick(void);

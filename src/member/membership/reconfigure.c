@@ -40,13 +40,8 @@
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
 #include "member/shared/timeouts.h"
+#include "settings/conninfo.h"
 #include "store/pbmem.h"
-
-/*
- * The maximum number of learners.  Those that will be promoted automatically
- * are not counted.
- */
-#define MAX_LEARNERS			1
 
 /* The maximum number of URLs that a member may publish for its gateway. */
 #define MAX_CLIENT_URLS			16
@@ -96,6 +91,33 @@ is_active(uint64 id)
 
 	return id == worker->meta.member_id ||
 		(peer != NULL && reconfigure_peer_active(peer));
+}
+
+/*
+ * Is this a learner that is about to be promoted?  Whoever has added it as a
+ * voter and has seen it serve need not wait for that.
+ */
+static bool
+votes_soon(const Quorum__Member *member)
+{
+	struct raft_peer_status progress;
+
+	return member->is_learner && member->promote && is_active(member->id) &&
+		peers_progress(member->id, &progress) &&
+		progress.state == RAFT_REPLICATE;
+}
+
+static bool
+any_votes_soon(List *members)
+{
+	ListCell   *lc;
+
+	foreach(lc, members)
+	{
+		if (votes_soon(lfirst(lc)))
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -268,6 +290,17 @@ conninfo_is_taken(List *members, const char *conninfo, uint64 but_by)
 	return false;
 }
 
+/*
+ * reconfigure_may_record() -- do all members understand this address?  Those of
+ * the first cluster version know no list of URLs.
+ */
+bool
+reconfigure_may_record(const char *conninfo)
+{
+	return store_meta(worker->store)->format > CLUSTER_VERSION_OLDEST ||
+		list_length(conninfo_split(conninfo)) == 1;
+}
+
 static StoreError
 plan_add(List *members, const Quorum__MemberRequest *request,
 		 Quorum__MemberChange **change)
@@ -284,6 +317,8 @@ plan_add(List *members, const Quorum__MemberRequest *request,
 	if (strlen(request->name) >= MEMBER_NAME_LEN ||
 		!address_is_valid(request->conninfo, &option))
 		return STORE_INVALID_REQUEST;
+	if (!reconfigure_may_record(request->conninfo))
+		return STORE_URLS_TOO_NEW;
 	foreach(lc, members)
 	{
 		Quorum__Member *member = lfirst(lc);
@@ -299,7 +334,7 @@ plan_add(List *members, const Quorum__MemberRequest *request,
 		return STORE_PEER_URL_EXISTS;
 	if (list_length(members) >= RAFT_MAX_MEMBERS)
 		return STORE_TOO_MANY_MEMBERS;
-	if (request->learner && learners >= MAX_LEARNERS)
+	if (request->learner && learners >= setting_max_learners)
 		return STORE_TOO_MANY_LEARNERS;
 	if (setting_strict_reconfig_check && !may_grow())
 		return STORE_UNHEALTHY;
@@ -328,12 +363,14 @@ plan_remove(Quorum__Member *target, Quorum__MemberChange **change)
 }
 
 static StoreError
-plan_promote(Quorum__Member *target, Quorum__MemberChange **change)
+plan_promote(Quorum__Member *target, const Quorum__MemberRequest *request,
+			 Quorum__MemberChange **change)
 {
 	struct raft_peer_status progress;
 	struct raft_status status;
 
-	if (!target->is_learner)
+	/* for etcd's API, only a member that was added as a learner is one */
+	if (!target->is_learner || (request->learner && target->promote))
 		return STORE_NOT_A_LEARNER;
 	raft_status(worker->raft, &status);
 	if (!peers_progress(target->id, &progress) || !is_active(target->id) ||
@@ -356,6 +393,8 @@ plan_update(List *members, Quorum__Member *target,
 
 	if (!address_is_valid(request->conninfo, &option))
 		return STORE_INVALID_REQUEST;
+	if (!reconfigure_may_record(request->conninfo))
+		return STORE_URLS_TOO_NEW;
 	if (conninfo_is_taken(members, request->conninfo, target->id))
 		return STORE_PEER_URL_EXISTS;
 	target->conninfo = request->conninfo;
@@ -434,6 +473,8 @@ refuse(const Quorum__MemberRequest *request, StoreError error, char **answer,
 static QuestionVerdict
 move_leader(const Quorum__Member *target, char **answer, uint32 *len)
 {
+	if (target != NULL && votes_soon(target))
+		return QUESTION_WAITS;
 	if (target == NULL || target->is_learner)
 		return give(STORE_BAD_TRANSFEREE, 0, answer, len);
 	if (target->id != worker->meta.member_id)
@@ -533,7 +574,7 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = plan_remove(target, &change);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PROMOTE:
-			error = plan_promote(target, &change);
+			error = plan_promote(target, request, &change);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__UPDATE:
 			error = plan_update(members, target, request, &change);
@@ -545,6 +586,8 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = STORE_INVALID_REQUEST;
 			break;
 	}
+	if (error == STORE_NOT_ENOUGH_STARTED && any_votes_soon(members))
+		return QUESTION_WAITS;
 	if (error != STORE_OK)
 		return refuse(request, error, answer, len);
 	if (change == NULL)

@@ -20,6 +20,7 @@ extern void reconfigure_create(void);
 
 /* On the leader: is this member connected, and was it heard from recently? */
 extern bool reconfigure_peer_active(Peer *peer);
+extern bool reconfigure_may_record(const char *conninfo);
 extern bool reconfigure_keeps_quorum(const Quorum__MemberChange *wire);
 extern enum raft_rc reconfigure_propose(Quorum__MemberChange *wire);
 extern Quorum__MemberChange *

@@ -123,15 +123,3 @@ initial_members(void)
 	}
 	return members;
 }
-
-/*
- * initial_token() -- a hash of the cluster's token.
- *
- * An instance sends it when it asks to join a cluster, and the members compare
- * it with theirs.
- */
-uint64
-initial_token(void)
-{
-	return initial_hash(setting_initial_cluster_token, "token");
-}

@@ -22,6 +22,5 @@ extern Quorum__Member *initial_member(const char *name, const char *conninfo);
 /* lists of Quorum__Member *; the first without ids */
 extern List *initial_conninfos(void);
 extern List *initial_members(void);
-extern uint64 initial_token(void);
 
 #endif							/* PGQ_MEMBER_INITIAL_H */

@@ -121,7 +121,7 @@ member_takes_part(uint64 member_id, uint64 cluster_uid)
 bool
 member_is_learner(void)
 {
-	return member_shared->status.role == MEMBER_LEARNER;
+	return member_shared->status.stays_learner;
 }
 
 bool

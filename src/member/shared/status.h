@@ -17,7 +17,7 @@
 
 #include "clock.h"
 
-#define MEMBER_NAME_LEN			64
+#define MEMBER_NAME_LEN			254 /* MEMBER_NAME_MAX, and a zero byte */
 #define MEMBER_MAX_PEERS		32
 #define MEMBER_REASON_LEN		512
 #define MEMBER_CONNINFO_LEN		1024
@@ -64,6 +64,7 @@ typedef struct MemberStatus
 	uint64		instance;
 	char		name[MEMBER_NAME_LEN];
 	MemberRole	role;
+	bool		stays_learner;	/* a learner, until an operator promotes it */
 	uint64		leader_id;		/* 0: none known */
 	ClockTime	leader_lost_at; /* 0: a leader is known, or none has been since
 								 * the start */
@@ -130,7 +131,10 @@ extern bool member_most_disks_low(void);
 /* Is this instance that member of that cluster, and not quarantined? */
 extern bool member_takes_part(uint64 member_id, uint64 cluster_uid);
 
-/* Reads shared memory without a lock */
+/*
+ * Is this member a learner for etcd's API?  One that was added as a voter is
+ * none while it catches up.  Reads shared memory without a lock.
+ */
 extern bool member_is_learner(void);
 
 /*

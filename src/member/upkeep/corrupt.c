@@ -42,6 +42,7 @@
 
 #include "connect/dial.h"
 #include "member/links/connection.h"
+#include "member/links/peer_certificate.h"
 #include "member/requests/client.h"
 #include "member/shared/open_store.h"
 #include "member/shared/shared.h"
@@ -230,10 +231,6 @@ run_query(PGconn *conn, const char *query)
 	}
 }
 
-/* In the catalog of the first release, peer_hash() takes only the revision */
-#define FIRST_PEER_HASH_QUERY \
-	"SELECT WHERE pg_catalog.to_regprocedure('quorum.peer_hash(bigint)') IS NOT NULL"
-
 /* Does the query return one row? */
 static bool
 has_row(PGconn *conn, const char *query)
@@ -290,14 +287,14 @@ ask(Witness *witness, int64 revision, uint64 cluster_uid)
 
 	if (conn == NULL)
 		return;
-	behind = has_row(conn, PEER_FUNCTIONS_QUERY);
+	behind = peer_certificate_of_server(conn) == NULL &&
+		has_row(conn, PEER_FUNCTIONS_QUERY);
 	if (behind && !has_row(conn, FIRST_PEER_HASH_QUERY))
 		snprintf(identity, sizeof(identity),
 				 ", '" INT64_FORMAT "', '" INT64_FORMAT "'",
 				 (int64) witness->id, (int64) cluster_uid);
-	snprintf(query, sizeof(query),
-			 "SELECT error, hash, compacted_revision FROM quorum.peer_hash("
-			 INT64_FORMAT "%s)", revision, identity);
+	snprintf(query, sizeof(query), PEER_HASH_QUERY INT64_FORMAT "%s)",
+			 revision, identity);
 	for (i = 0; i < BEHIND_RETRIES && behind; i++)
 	{
 		PGresult   *res = run_query(conn, query);
