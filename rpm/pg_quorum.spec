@@ -48,6 +48,8 @@ Summary:        Command and documentation of pg_quorum
 BuildArch:      noarch
 Requires:       openssl
 Requires:       perl(YAML::XS)
+Requires:       util-linux
+Recommends:     nss_wrapper
 
 %description -n pg_quorum-common
 This package contains the command pg_quorum, which creates the members of a
@@ -64,7 +66,7 @@ scripts/manual-page >pg_quorum.1
 %install
 %{__make} install DESTDIR=%{buildroot} PG_CONFIG=%{pginstdir}/bin/pg_config WERROR=
 install -D -m 755 cli/pg_quorum %{buildroot}%{_bindir}/pg_quorum
-install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/PgQuorum cli/PgQuorum/*.pm
+(cd cli && find PgQuorum -name '*.pm' -exec install -D -m 644 {} %{buildroot}%{_datadir}/pg_quorum/{} ';')
 install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/monitoring monitoring/*
 install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
 

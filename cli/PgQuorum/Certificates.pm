@@ -70,6 +70,12 @@ sub issue
 	return openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate), VALID_FROM, '-days', DAYS, @signing);
 }
 
+sub alternative_names
+{
+	my (@hosts) = @_;
+	return join(', ', uniq map { (PgQuorum::Address::is_ip($_) ? 'IP:' : 'DNS:') . $_ } @hosts, qw(localhost 127.0.0.1 ::1));
+}
+
 # Make the certificate with which a member answers, and logs in to the others.
 #
 #   authority   make a new authority first
@@ -79,8 +85,7 @@ sub make
 {
 	my ($member, %with) = @_;
 	my ($tls, $user) = (folder($member), $member->{user});
-	my $names = join(', ', uniq map { (PgQuorum::Address::is_ip($_) ? 'IP:' : 'DNS:') . $_ }
-		  @{ $with{hosts} // [ $member->{address} ] }, PgQuorum::Address::hosts_of_urls($with{urls} // ''), qw(localhost 127.0.0.1 ::1));
+	my $names = alternative_names(@{ $with{hosts} // [ $member->{address} ] }, PgQuorum::Address::hosts_of_urls($with{urls} // ''));
 	install($member);
 	run($user, "${CONFIG}subjectAltName = $names\n", 'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"', "$tls/work");
 
@@ -97,6 +102,22 @@ sub make
 	sync_paths($tls);
 	install($member);
 	return;
+}
+
+# The files of etcd's --auto-tls, in a folder of this user: a certificate that nobody has
+# signed, and its key.  They are made anew when they have expired.  Returns their paths.
+sub self_signed
+{
+	my ($folder, $days, @hosts) = @_;
+	my ($certificate, $key) = ("$folder/cert.pem", "$folder/key.pem");
+	return ($certificate, $key) if (capture(undef, undef, qw(openssl x509 -checkend 0 -noout -in), $certificate))[0] == 0;
+	make_folder($folder, oct(700));
+	remove_file($certificate);
+	my $pem = run(undef, undef, qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=etcd),
+		'-days', $days, '-keyout', $key, '-addext', 'subjectAltName = ' . alternative_names(@hosts));
+	sync_paths($key);
+	write_file($certificate, $pem, oct(644));
+	return ($certificate, $key);
 }
 
 # Put the files that are ready in their places.

@@ -19,7 +19,7 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Terminal;
 
 our @EXPORT = qw(say_line warning fail as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in
-  remove_file wait_for REQUIRE_EXTENSION);
+  remove_file wait_for user_name REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
 # whoever may create schemas can give its names to code that a superuser would then run.
@@ -46,8 +46,23 @@ sub fail
 	exit 1;
 }
 
-sub is_other { my ($user) = @_; return defined $user && $user ne getpwuid($>) }
-sub runuser { my ($user, @options) = @_; return ('runuser', @options, '-u', $user, '--') }
+# In a container, a user may have only a number.
+sub user_name { my ($uid) = @_; return scalar(getpwuid($uid)) // $uid }
+sub has_name { my ($user) = @_; return defined getpwnam($user) }
+
+# The ids of a user and of its group, which is "nogroup" for a user without a name
+sub ids_of { my ($user) = @_; return has_name($user) ? (getpwnam($user))[ 2, 3 ] : ($user, 65_534) }
+
+sub is_other { my ($user) = @_; return defined $user && $user ne user_name($>) }
+
+# The options with which setpriv becomes a user
+sub setpriv_options { my ($user) = @_; return is_other($user) ? (split(' ', sprintf('--reuid=%d --regid=%d', ids_of($user))), '--clear-groups') : () }
+
+sub runuser
+{
+	my ($user, @options) = @_;
+	return has_name($user) ? ('runuser', @options, '-u', $user, '--') : ('setpriv', setpriv_options($user), '--');
+}
 
 # The command as another user and without the terminal, unless the user is this one or undef
 sub as_user
@@ -61,7 +76,7 @@ sub as_user
 sub exec_interactive
 {
 	my ($user, @command) = @_;
-	my $own_terminal = is_other($user) && -t STDIN && -t STDOUT && -t STDERR;
+	my $own_terminal = is_other($user) && has_name($user) && -t STDIN && -t STDOUT && -t STDERR;
 	PgQuorum::Terminal::become($own_terminal ? (runuser($user, '--pty'), @command) : as_user($user, @command));
 }
 

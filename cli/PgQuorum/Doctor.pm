@@ -22,7 +22,7 @@ use constant UNREACHABLE => q{(state = 'disconnected'
 sub show_members
 {
 	my ($member) = @_;
-	fail("member \"$member->{name}\" is not running", 'Start it with "pg_quorum start".') unless $member->is_running;
+	fail("member \"$member->{name}\" is not running", 'Start it with "' . $member->start_command . '".') unless $member->is_running;
 	my ($status, $output) = $member->execute(<<'SQL', '-P', 'footer=off', '-P', 'null=');
 SELECT name, conninfo AS address, CASE WHEN is_leader THEN 'leader' WHEN is_learner THEN 'learner' ELSE 'voter' END AS role,
        state, lag AS "entries behind" FROM quorum.members ORDER BY name;
@@ -74,6 +74,7 @@ my @checks = (
 	},
 	sub {
 		my ($member) = @_;
+		return () if $member->is_launched;    # it would have ended
 		return map { "\"pg_quorum.listen_client_urls\" names $_, which is not an address of this machine. Correct it with \"pg_quorum renew --client-url\"." }
 		  grep { !PgQuorum::Address::is_here($_) } PgQuorum::Address::hosts_of_urls($member->sql('SHOW pg_quorum.listen_client_urls'));
 	},
@@ -96,7 +97,8 @@ my @checks = (
 		return () if @rows < 2;
 		my @local = grep { PgQuorum::Address::is_loopback($_->{host} // '') } @rows;
 		return 'All members run on this machine. If it fails, nothing works.' if @local == @rows || all { $_->{host} && PgQuorum::Address::is_here($_->{host}) } @rows;
-		return map { "Member \"$_->{name}\" tells the others that its address is $_->{conninfo}, which leads them to themselves. Run \"pg_quorum renew --address\" there." } @local;
+		my $advice = $member->is_launched ? 'Run "etcdctl member update".' : 'Run "pg_quorum renew --address" there.';
+		return map { "Member \"$_->{name}\" tells the others that its address is $_->{conninfo}, which leads them to themselves. $advice" } @local;
 	},
 	sub {
 		my ($member) = @_;
@@ -131,7 +133,7 @@ sub check_server
 {
 	my ($member) = @_;
 	return "A command for member \"$member->{name}\" was interrupted. Repeat it." if $member->stage && $member->stage ne 'start';
-	return "Member \"$member->{name}\" is not running. Start it with \"pg_quorum start\"." unless $member->is_running;
+	return "Member \"$member->{name}\" is not running. Start it with \"" . $member->start_command . '".' unless $member->is_running;
 	my ($status, $output) = $member->execute('SELECT FROM quorum.status');
 	return $status == 0 ? () : "Member \"$member->{name}\" does not answer: " . $output =~ s/\n.*//sr;
 }
@@ -143,7 +145,7 @@ sub examine
 	my @found = check_server($member);
 	my $answers = !@found;
 	push(@found, map { $_->($member) } @checks) if $answers;
-	push(@found, check_address($member, $answers), check_certificates($member)) if $member->is_made;
+	push(@found, check_address($member, $answers), check_certificates($member)) if $member->is_made && !$member->is_launched;
 	say_line("- $_") for @found;
 	say_line('Nothing is wrong.') unless @found;
 	return scalar @found;

@@ -35,7 +35,10 @@ my %settings = (
 	jit                      => 'off',
 	ssl                      => 'on');
 
-sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? '/etc/pg_quorum' : (getpwuid($>))[7] . '/.pg_quorum') }
+# With temporary tables, every role could take all of the member's shared buffers.
+use constant SETUP => 'CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN; REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC';
+
+sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? '/etc/pg_quorum' : ((getpwuid($>))[7] // '') . '/.pg_quorum') }
 sub names { return sort map { m{([^/]+)/member$} } glob(home() . '/*/member') }
 
 # The member with this name, or the only one.
@@ -66,7 +69,7 @@ sub describe
 	my ($class, %what) = @_;
 	my $self = bless {%what}, $class;
 	$self->{bin} //= newest_postgres();
-	($self->{version}) = run(undef, undef, "$self->{bin}/postgres", '--version') =~ /\) (\d+)/;
+	$self->{version} = version_of($self->{bin});
 	if ($> == 0)
 	{
 		$self->{user} = 'postgres';
@@ -81,14 +84,21 @@ sub describe
 	return $self;
 }
 
-sub newest_postgres
+sub version_of { my ($bin) = @_; return (run(undef, undef, "$bin/postgres", '--version') =~ /\) (\d+)/)[0] }
+
+# The folders with the programs of each PostgreSQL that may have pg_quorum, the best first
+sub all_postgres
 {
 	my @found = sort { ($b =~ m{(\d+)/bin$})[0] <=> ($a =~ m{(\d+)/bin$})[0] }
 	  grep { has_extension($_) } map { m{(.*)/postgres$} } glob('/usr/lib/postgresql/*/bin/postgres /usr/pgsql-*/bin/postgres');
 	my ($path) = grep { -x "$_/postgres" } split(/:/, $ENV{PATH});
-	fail('no PostgreSQL with pg_quorum was found', 'Install the package postgresql-NN-quorum, or name the folder of its programs with --bin.')
-	  unless @found || $path;
-	return $found[0] // $path;
+	return (@found, $path // ());
+}
+
+sub newest_postgres
+{
+	return (all_postgres())[0]
+	  // fail('no PostgreSQL with pg_quorum was found', 'Install the package postgresql-NN-quorum, or name the folder of its programs with --bin.');
 }
 
 sub has_extension
@@ -99,6 +109,10 @@ sub has_extension
 	chomp $folder;
 	return -e "$folder/pg_quorum.so";
 }
+
+# Does "pg_quorum etcd" run it?  See Launcher/Instance.pm.
+sub is_launched { return 0 }
+sub start_command { return 'pg_quorum start' }
 
 sub file { my ($self, $name) = @_; return home() . "/$self->{name}/$name" }
 
@@ -137,6 +151,13 @@ sub has_debris
 	return $self->stage eq 'initdb' && !grep { !/^(?:PG_VERSION|base|global|server\.log|pg_(?!quorum)[\w.]+|post(?:gresql|master)\.[\w.]+)\z/ } files_in($self->{data});
 }
 
+# PostgreSQL does not tell: it starts if it can use one of several addresses.  Sets $!.
+sub can_listen
+{
+	my ($self, $host) = @_;
+	return !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0);
+}
+
 # Save the description of a member that is going to be made.  From then on its data
 # folder belongs to it, so that must not have other contents.
 sub reserve
@@ -145,10 +166,10 @@ sub reserve
 	return if $self->exists;
 	fail("member \"$self->{name}\" is partly removed", "Run \"pg_quorum destroy --name $self->{name}\" again.") if $self->stage eq 'destroy';
 	$self->remove_instance if $self->has_debris;
-	# PostgreSQL starts if it can use one of several addresses.  A machine need not have IPv6.
+	# A machine need not have IPv6.
 	for my $any ('0.0.0.0', '::')
 	{
-		IO::Socket::IP->new(LocalHost => $any, LocalPort => $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0)
+		$self->can_listen($any)
 		  or $any eq '::' && !$!{EADDRINUSE}
 		  or fail("port $self->{port} cannot be used: $!", 'Choose another one with --port.');
 	}
@@ -204,11 +225,18 @@ sub initdb
 	else
 	{
 		make_folder($self->{data}, 0700, $self->{user});
-		run($self->{user}, undef, "$self->{bin}/initdb", '-D', $self->{data}, '-U', 'postgres', '--no-locale', '--encoding=UTF8',
-			'--data-checksums', '--auth=peer');
+		run($self->{user}, undef, $self->initdb_command($self->{data}));
 	}
 	return;
 }
+
+sub initdb_command
+{
+	my ($self, $folder) = @_;
+	return ("$self->{bin}/initdb", '-D', $folder, '-U', 'postgres', '--no-locale', '--encoding=UTF8', '--data-checksums', '--auth=peer');
+}
+
+sub basic_settings { my ($self) = @_; return (%settings, PgQuorum::Sizes::settings($self), unix_socket_directories => $self->socket_folder) }
 
 sub unit { my ($self) = @_; return "pg_quorum-$self->{name}.service" }
 
@@ -245,10 +273,9 @@ sub configure
 	my ($self, %own) = @_;
 	my $folder = $self->config_folder;
 	my %all = (
-		%settings, PgQuorum::Sizes::settings($self), %own,
+		$self->basic_settings, %own,
 		port             => $self->{port},
 		listen_addresses => '*',
-		unix_socket_directories => $self->socket_folder,
 		ssl_ca_file      => $self->file('tls/ca.crt'),
 		ssl_cert_file    => $self->file('tls/member.crt'),
 		ssl_key_file     => $self->file('tls/member.key'),
@@ -387,13 +414,11 @@ sub sql
 	return $output;
 }
 
-# Create the extension, and wait until the member takes part in its cluster.  With
-# temporary tables, every role could take all of the member's shared buffers.
+# Create the extension, and wait until the member takes part in its cluster.
 sub settle
 {
 	my ($self) = @_;
-	$self->sql('CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN;
-		REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC');
+	$self->sql(SETUP);
 	$self->await_leader(60);
 	return;
 }

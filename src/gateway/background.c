@@ -18,6 +18,7 @@
 #include "gateway/background.h"
 #include "gateway/call/run.h"
 #include "gateway/publish.h"
+#include "gateway/ready.h"
 #include "gateway/services/authenticate.h"
 #include "gateway/services/health.h"
 #include "gateway/services/maintenance.h"
@@ -44,6 +45,7 @@ background_turn(void)
 	want(&wait, snapshot_turn());
 	want(&wait, health_turn());
 	want(&wait, publish_turn());
+	want(&wait, ready_turn());
 	return wait;
 }
 

@@ -33,13 +33,28 @@
 
 /*
  * Milliseconds between comparisons: while this member has no record, or one that
- * differs, and otherwise
+ * differs, and otherwise.  A member that starts is not ready before its URLs are
+ * published, so it looks more often.
  */
+#define LOOK_AT_START_MS	10
 #define LOOK_SOON_MS		250
 #define LOOK_LATER_MS		5000
 
 static MemberCall *pending;
 static ClockTime look_at = 0;
+static ClockTime ask_at = 0;
+static ClockTime began = 0;
+static bool published;
+
+static long
+look_soon(void)
+{
+	long		ms = clock_exceeds(began, gateway_now, LOOK_LATER_MS) ?
+		LOOK_SOON_MS : LOOK_AT_START_MS;
+
+	look_at = clock_plus_ms(gateway_now, ms);
+	return ms;
+}
 
 /* The URLs that this member's record should have, palloc'd; their number */
 static size_t
@@ -70,7 +85,7 @@ is_published(const Quorum__Member *record, char *const *urls, size_t n)
 }
 
 /*
- * MemberCallDone.  The outcome only decides when to compare again: the next
+ * MemberCallDone.  The outcome only decides when to ask again: the next
  * comparison shows whether the record was changed.
  */
 static void
@@ -78,7 +93,7 @@ answered(MemberCallOutcome outcome, Quorum__Result *result,
 		 const char *answer, uint32 answer_len, void *arg)
 {
 	pending = NULL;
-	look_at = clock_plus_ms(gateway_now, LOOK_SOON_MS);
+	ask_at = clock_plus_ms(gateway_now, LOOK_SOON_MS);
 }
 
 static void
@@ -106,8 +121,10 @@ publish_turn(void)
 	MemberStatus status;
 	size_t		n;
 
+	if (began == 0)
+		began = gateway_now;
 	if (pending != NULL)
-		return LOOK_SOON_MS;
+		return look_soon();
 	if (gateway_now < look_at)
 		return (look_at - gateway_now) / 1000 + 1;
 
@@ -118,15 +135,22 @@ publish_turn(void)
 	member_get_status(&status);
 	record = store_find_member(call_store(), status.member_id);
 	n = record != NULL ? wanted_urls(record, urls) : 0;
-	if (record != NULL && (record->removed || is_published(record, urls, n)))
+	published = record != NULL && !record->removed &&
+		is_published(record, urls, n);
+	if (published || (record != NULL && record->removed))
 	{
 		look_at = clock_plus_ms(gateway_now, LOOK_LATER_MS);
 		return LOOK_LATER_MS;
 	}
-	look_at = clock_plus_ms(gateway_now, LOOK_SOON_MS);
-	if (record != NULL && status.leader_id != 0)
+	if (record != NULL && status.leader_id != 0 && gateway_now >= ask_at)
 		ask_leader(status.member_id, urls, n);
-	return LOOK_SOON_MS;
+	return look_soon();
+}
+
+bool
+publish_is_done(void)
+{
+	return published;
 }
 
 void

@@ -21,6 +21,9 @@
  */
 extern long publish_turn(void);
 
+/* Did the last comparison find the URLs published? */
+extern bool publish_is_done(void);
+
 /* Makes the next publish_turn() compare again; called after a reload */
 extern void publish_reload(void);
 

@@ -48,6 +48,7 @@
 #include "gateway/gateway.h"
 #include "gateway/services/watch_hub.h"
 #include "gateway/pages.h"
+#include "gateway/ready.h"
 #include "gateway/services/services.h"
 #include "gateway/token/token.h"
 #include "gateway/transport/conn.h"
@@ -309,6 +310,7 @@ keep_house(void)
 		proc_exit(1);
 	follow_files();
 	show_state();
+	ready_check_member();
 	turn_end_transaction();		/* statistics are reported outside of one */
 	(void) pgstat_report_stat(false);
 }
@@ -426,6 +428,7 @@ gateway_start(void)
 	listen_init();
 	apply_settings();
 	show_state();
+	ready_check_gateway();
 	pgstat_report_appname("pg_quorum gateway");
 }
 

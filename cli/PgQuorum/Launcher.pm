@@ -1,0 +1,173 @@
+# PgQuorum::Launcher - "pg_quorum etcd": a member in the foreground, with etcd's command line.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Launcher.pm
+
+package PgQuorum::Launcher;
+
+use strict;
+use warnings;
+use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
+use PgQuorum::Address;
+use PgQuorum::Certificates;
+use PgQuorum::Common;
+use PgQuorum::Etcd::Options;
+use PgQuorum::Etcd::Settings;
+use PgQuorum::Launcher::Copies;
+use PgQuorum::Launcher::Instance;
+use PgQuorum::Launcher::Log;
+use PgQuorum::Launcher::Process;
+use PgQuorum::Launcher::Takeover;
+
+# etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
+my %AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
+
+sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
+
+# As sd_notify(3)
+sub tell_systemd
+{
+	my ($state) = @_;
+	my $path = $ENV{NOTIFY_SOCKET} or return;
+	my $socket;
+	socket($socket, AF_UNIX, SOCK_DGRAM, 0) and send($socket, $state, 0, pack_sockaddr_un($path =~ s/\A@/\0/r))
+	  or log_line(warn => "could not notify systemd: $!");
+	return;
+}
+
+sub check_peer_addresses
+{
+	my ($instance, $addresses) = @_;
+	for my $host (split(/\s*,\s*/, $addresses))
+	{
+		$instance->can_listen($host eq '*' ? '0.0.0.0' : $host)
+		  or fail('could not listen for peers on ' . PgQuorum::Address::with_port($host, $instance->{port}) . ': ' . ($@ || $!));
+	}
+	return;
+}
+
+# The server's user may not be able to make a Unix socket where the flags say.  So that place gets a link.
+sub link_sockets
+{
+	my ($instance, $settings) = @_;
+	my $count = 0;
+	my $link = sub {
+		my ($path) = @_;
+		my $name = 'data/.s.client.' . ++$count;
+		unlink($path) if -l $path || -S $path;
+		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
+		return $instance->file($name);
+	};
+	s{\bunixs?://\K([^,]+)}{$link->("$1")}ge for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
+	return;
+}
+
+# The settings that the flags ask for
+sub settings_of
+{
+	my ($options, $instance, $copies) = @_;
+	return PgQuorum::Etcd::Settings::settings($options,
+		file => sub { $copies->add(@_) },
+		self_signed => sub {
+			my ($side, @hosts) = @_;
+			my @paths = PgQuorum::Certificates::self_signed($instance->file("$side-tls"), 365 * $options->{'self-signed-cert-validity'}, @hosts);
+			return ($copies->add($paths[0], 'certificate', 'auto-tls'), $copies->add($paths[1], 'key', 'auto-tls'));
+		});
+}
+
+# Run the server until it ends.  Returns its status, whether it has been ready, and the word and
+# the cause with which it has asked to be stopped.
+sub serve
+{
+	my ($instance, $copies, $takeover) = @_;
+	my %outcome;
+	my $look_at = 0;
+	$outcome{status} = $instance->serve(
+		hear => sub {
+			my ($word, $cause) = split(/ /, $_[0], 2);
+			return if PgQuorum::Launcher::Process::must_stop();
+			if ($word ne 'ready')
+			{
+				@outcome{qw(word cause)} = ($word, $cause);
+				return PgQuorum::Launcher::Process::stop();
+			}
+			return if $outcome{ready}++;
+			tell_systemd('READY=1');
+			$takeover->finish($instance);
+		},
+		tick => sub {
+			my ($pid) = @_;
+			return if clock_gettime(CLOCK_MONOTONIC) < $look_at;
+			$look_at = clock_gettime(CLOCK_MONOTONIC) + PgQuorum::Launcher::Process::TICK;
+			my @changed = $copies->refresh or return;
+			log_line(info => "file \"$_\" has changed") for @changed;
+			kill('HUP', $pid);
+		});
+	return \%outcome;
+}
+
+# End as etcd does.  It has the status 0 for a removed member too, so that nobody starts that again.
+sub conclude
+{
+	my ($instance, $outcome) = @_;
+	my ($word, $cause, $status) = @$outcome{qw(word cause status)};
+	if (($word // '') eq 'removed')
+	{
+		log_line(warn => 'the member has been permanently removed from the cluster; to add it again, first remove "' . $instance->{data_dir} . '"');
+		return;
+	}
+	fail("the member cannot serve: $cause") if $word;
+	return if PgQuorum::Launcher::Process::must_stop() && ($status == 0 || !$outcome->{ready});
+	fail('the server has ended ' . ($status & 127 ? 'by signal ' . ($status & 127) : 'with status ' . ($status >> 8)), 'Its log gives the cause.');
+	return;
+}
+
+sub launch
+{
+	my (@arguments) = @_;
+	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
+	PgQuorum::Launcher::Log::open_outputs($options->{'log-level'}, @{ $options->{'log-outputs'} });
+	log_line(@$_) for @lines;
+
+	my $takeover = PgQuorum::Launcher::Takeover->new(@$options{qw(data-dir wal-dir)});
+	my $instance = PgQuorum::Launcher::Instance->take($options->{'data-dir'});
+	# a container may have no other place to write
+	local $ENV{TMPDIR} = $instance->config_folder;
+	my $is_new = !$instance->is_made;
+	PgQuorum::Etcd::Options::check_first_start($options) if $is_new && !$takeover->has_files;
+	$takeover->check($instance) if !$is_new;
+	$instance->choose_postgres;
+
+	my $copies = PgQuorum::Launcher::Copies->new($instance);
+	my $settings = settings_of($options, $instance, $copies);
+	@$instance{qw(name port)} = ($options->{name}, $settings->{port});
+	check_peer_addresses($instance, $settings->{listen_addresses});
+	link_sockets($instance, $settings) if PgQuorum::Common::is_other($instance->{user});
+	if ($is_new)
+	{
+		log_line(info => 'making a PostgreSQL instance in "' . $instance->shown . '"');
+		$takeover->begin($instance);
+		$instance->make;
+	}
+	$instance->configure(
+		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %$settings, $takeover->settings($instance)),
+		PgQuorum::Etcd::Settings::peer_rule($options));
+
+	my $outcome = serve($instance, $copies, $takeover);
+	$copies->remove;
+	# so that the next start sees etcd's files as they are then
+	$instance->discard if $is_new && !$outcome->{ready} && ($outcome->{word} // '') eq 'idle';
+	return conclude($instance, $outcome);
+}
+
+sub main
+{
+	my (@arguments) = @_;
+	umask(oct(22));
+	return PgQuorum::Launcher::Process::with_signals(sub { launch(@arguments) });
+}
+
+1;

@@ -1,0 +1,73 @@
+# PgQuorum::Launcher::Copies - the server's copies of certificates and keys.
+#
+# The server's user may not be able to read the originals, and PostgreSQL refuses keys that
+# others can read.  etcd reads the files at each handshake, so the copies follow the originals.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Launcher/Copies.pm
+
+package PgQuorum::Launcher::Copies;
+
+use strict;
+use warnings;
+use Fcntl qw(O_RDONLY O_NONBLOCK);
+use File::Basename 'basename';
+use MIME::Base64;
+use PgQuorum::Common;
+
+# In DER: the certificate is trusted for servers and for clients
+my $TRUST = pack('H*', '3016301406082b0601050507030106082b06010505070302');
+
+sub new { my ($class, $instance) = @_; return bless { instance => $instance, files => {} }, $class }
+
+# The contents of a file; undef and $! if it cannot be read
+sub contents
+{
+	my ($path) = @_;
+	sysopen(my $in, $path, O_RDONLY | O_NONBLOCK) or return;
+	local $/ = undef;
+	return scalar <$in>;
+}
+
+# etcd ends a chain at any authority of its file.  OpenSSL ends it at one that is not self-signed
+# only if that is marked as trusted, and PostgreSQL needs the plain form too.
+sub as_anchors
+{
+	my ($pem) = @_;
+	my @trusted = map { encode_base64(decode_base64($_) . $TRUST) } $pem =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/gs;
+	return join('', map { "-----BEGIN TRUSTED CERTIFICATE-----\n$_-----END TRUSTED CERTIFICATE-----\n" } @trusted) . $pem;
+}
+
+sub text_of { my ($file, $original) = @_; return $file->{kind} eq 'authority' ? as_anchors($original) : $original }
+
+# Copy the file of a flag.  Returns the path for the server, which names the original in its messages.
+sub add
+{
+	my ($self, $path, $kind, $flag) = @_;
+	my $number = 1 + keys %{ $self->{files} };
+	my $file = $self->{files}{"$kind $path"} //= { path => $path, kind => $kind, name => "$number-" . basename($path) =~ s/[^\w.-]/_/agr };
+	$file->{original} = contents($path) // fail("could not read \"$path\" of --" . $flag =~ s/^--//r . ": $!");
+	return $self->{instance}->must_put($file->{name}, text_of($file, $file->{original}));
+}
+
+# Copy the files that have changed; returns their paths.  One that is missing may be just being replaced.
+sub refresh
+{
+	my ($self) = @_;
+	my @changed;
+	for my $file (values %{ $self->{files} })
+	{
+		my $original = contents($file->{path}) // next;
+		next if $original eq $file->{original} || !$self->{instance}->put($file->{name}, text_of($file, $original));
+		$file->{original} = $original;
+		push @changed, $file->{path};
+	}
+	return @changed;
+}
+
+# No key stays in the data directory.
+sub remove { my ($self) = @_; unlink(map { $self->{instance}->file("run/$_->{name}") } values %{ $self->{files} }); return }
+
+1;
