@@ -98,10 +98,15 @@ SELECT state, message, detail, hint FROM error_of($$SELECT quorum.lock('b', time
 SELECT state, message FROM error_of($$SELECT quorum.lock('b', timeout => '0')$$);
 SELECT state, message FROM error_of($$SELECT quorum.campaign('b', 'v', timeout => '20ms')$$);
 SELECT state, message FROM error_of($$SELECT quorum.semaphore_acquire('b', 1, timeout => '20ms')$$);
+-- A call that is cancelled while it enters the queue has a detail, and may make no revisions.
+SELECT quorum.revision() + 4 AS due \gset
+\set VERBOSITY terse
 SET statement_timeout = '50ms';
 SELECT quorum.lock('b');
 SELECT quorum.campaign('b', 'v');
 RESET statement_timeout;
+\set VERBOSITY default
+SELECT count(quorum.put('b/other', 'x', lease => :lease)) AS made_up FROM generate_series(quorum.revision() + 1, :due) \gset
 SELECT quorum.assert_token('b', :other);
 -- nobody was left in the queue
 SELECT key FROM quorum.range('b/', prefix => true);
