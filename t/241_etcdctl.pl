@@ -46,11 +46,11 @@ sub plain
 		s/^\{"level":"info".*\n//mg;
 		s/127\.0\.0\.1:\d+/ADDRESS/g;
 		s/host=\S+ port=\d+[^"|,]*(?=["|,])/http:\/\/ADDRESS/g;
-		# etcdctl pads an id that begins with a zero
-		s/ *\b[0-9a-f]{10,16}\b/ ID/g;
 		s/"(?:raft_term|raftTerm|RaftTerm)" ?: ?\d+/"term":TERM/g;
 		s/"(cluster_id|member_id|ID|leader|lease)":\d{6,20}/"$1":ID/g;
 		s/^("(?:ClusterID|MemberID|ID|Lease|Leader)" :) \d{6,20}/$1 ID/mg;
+		# After the decimal ids, of which small ones look the same.  etcdctl pads an id that begins with a zero.
+		s/ *\b[0-9a-f]{10,16}\b/ ID/g;
 		s/took = [\d.]+\S+/took = TIME/g;
 		s/"took":"[^"]*"/"took":"TIME"/g;
 		s/\d+ B\b|[\d.]+ [kM]B\b/SIZE/g;
