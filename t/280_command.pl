@@ -225,7 +225,7 @@ for my $end ('pg_cancel_backend', 'pg_terminate_backend')
 {
 	$report = '';
 	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
-	until (sql(3, "SELECT $end(pid) FROM pg_stat_activity WHERE query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") eq 't') { select(undef, undef, undef, 0.1) }
+	until (sql(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") eq 't') { select(undef, undef, undef, 0.1) }
 	$restore->finish;
 	like($report, qr/it is not known whether the store was restored/, "a restore says so after $end()");
 }
