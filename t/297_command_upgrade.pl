@@ -71,7 +71,12 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
 	works('a certificate is renewed', $present, 'renew', '--name', 'n2');
-	like((run_command([ $present, 'doctor', '--name', 'n1' ]))[0], qr/\A- All members run on this machine.*\z/, 'the doctor finds nothing else');
+
+	# "renew" does not wait until the others reach the member again.
+	my ($report, $expected) = ('', qr/\A- All members run on this machine.*\z/);
+	my $deadline = time() + 60;
+	($report) = run_command([ $present, 'doctor', '--name', 'n1' ]) while $report !~ $expected && time() < $deadline;
+	like($report, $expected, 'the doctor finds nothing else');
 
 	works('the backup is restored', $present, 'restore', '--name', 'n2', '--replace', $backup);
 	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|', 'with the keys of that time');

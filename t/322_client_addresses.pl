@@ -113,6 +113,7 @@ is(imported('etcd.test'), 'b', 'and from a name whose IPv6 address does not answ
 $other->append_conf("pg_quorum.quota_bytes = 'lots'");
 $other->pg_quorum('stop');
 $other->run('pg_quorum start');
+$bed->wait_until('its worker', sub { $other->try_sql("SELECT role FROM quorum.status WHERE role <> 'stopped'") });
 my ($status, $output, $errors) = $other->run('pg_quorum doctor');
 isnt($status, 0, 'doctor finds a wrong setting');
 like("$output$errors", qr/"pg_quorum.quota_bytes" is wrong.*"lots"/, 'and names it');
