@@ -117,6 +117,9 @@ my $expected = join(' ', sort 'queue', keys %survivors);
 $bed->wait_until('the locks are free', sub { names($member) eq $expected });
 note(sprintf('free after %.1f s', time() - $died));
 is(names($member), $expected, 'only what belongs to living clients is left');
+
+# Each session is found dead by itself.  The limit is well below the timeout of the waits.
+$bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 }, 5);
 is($member->sql($waiters), 0, 'and no place in a queue');
 ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instance needs no setting for that');
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
