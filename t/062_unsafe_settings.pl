@@ -78,6 +78,7 @@ for my $setting ('fsync', 'full_page_writes')
 		"loss of power after $setting was off: it may have lost writes");
 	$cluster->sql($member, 'SELECT quorum.rejoin()');
 	comes_back($member, 'rejoin');
+	$cluster->await_vote($member);
 
 	# A clean shutdown writes everything.
 	set_by_reload($member, "$setting = off");

@@ -352,12 +352,17 @@ sub add_members
 	$self->change_members($through, "quorum.member_add('n$_', '" . $self->peer_conninfo($through, $_) . "')") for @new;
 	$self->make_member($_, "pg_quorum.initial_cluster_state = existing\n") for @new;
 	$self->{size} += @new;
-	for my $i (@new)
-	{
-		$self->wait_until("n$i votes", sub {
-				($self->try_sql($i, "SELECT NOT is_learner FROM quorum.members WHERE is_self") // '') eq 't' })
-		  or croak "n$i did not become a voter";
-	}
+	$self->await_vote($_) for @new;
+	return;
+}
+
+# Until a learner knows that it is a voter.  quorum.rejoin() returns before that.
+sub await_vote
+{
+	my ($self, $i) = @_;
+	$self->wait_until("n$i votes", sub {
+			($self->try_sql($i, "SELECT NOT is_learner FROM quorum.members WHERE is_self") // '') eq 't' })
+	  or croak "n$i did not become a voter";
 	return;
 }
 
