@@ -327,8 +327,8 @@ sub make_member
 	return;
 }
 
-# Call a function that changes the membership, until the members have been
-# connected for long enough: a change is refused within five seconds of another.
+# Call a function that changes the membership, until the members are connected, and
+# have been for long enough: a change is refused within five seconds of another.
 sub change_members
 {
 	my ($self, $i, $call) = @_;
@@ -338,6 +338,7 @@ sub change_members
 		sub {
 			my $rc = $self->node($i)->psql('postgres', "SELECT $call", stdout => \$result, stderr => \$message);
 			return 1 if $rc == 0;
+			return 0 if $message =~ /without a running quorum/;
 			croak "$call: $message" unless $message =~ /connected for long enough/;
 			$self->advance_clock(1) if $ENV{FAULT_POINTS};
 			return 0;
