@@ -62,7 +62,7 @@ ok($stopped, 'the processes are stopped');
 $cluster->sql($leader, "SELECT count(pg_logical_emit_message(false, 'bulk', repeat('x', 1000000))) FROM generate_series(1, 12)");
 my $from = time();
 my $put = $cluster->session($leader);
-$cluster->send_to($put, "SELECT 'put=' || quorum.put('during', '1');");
+$cluster->send_to($put, "SET pg_quorum.request_timeout = '2min'; SELECT 'put=' || quorum.put('during', '1');");
 my $new = $cluster->leader(among => \@others);
 note(sprintf('another leader after %.2f s', time() - $from));
 isnt($new, $leader, 'another member leads');

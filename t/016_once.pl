@@ -50,8 +50,10 @@ sub fault_file { my ($i, $name) = @_; return $cluster->node($i)->data_dir . "/fa
 # the same time, so that there are several commands in a batch.
 sub start_sessions
 {
-	my @sessions = map { @{ $sessions_on{$_} } } @_;
-	my $input = sprintf("SELECT pg_sleep(%f - extract(epoch FROM clock_timestamp())) \\g /dev/null\n", time() + 0.3)
+	my ($timeout, @members) = @_;
+	my @sessions = map { @{ $sessions_on{$_} } } @members;
+	my $input = "SET pg_quorum.request_timeout = '$timeout';\n"
+	  . sprintf("SELECT pg_sleep(%f - extract(epoch FROM clock_timestamp())) \\g /dev/null\n", time() + 0.3)
 	  . "SELECT quorum.increment('counter');\n" x INCREMENTS . '\echo END';
 	for my $session (@sessions)
 	{
@@ -92,7 +94,9 @@ sub fail_under_increments
 	my $before = counter($bystander);
 
 	place_fault($victim, $name, $action);
-	my @sessions = start_sessions($victim, $bystander);
+
+	# Calls wait for any number of elections.  What a follower has lost is answered by the timeout.
+	my @sessions = start_sessions($role eq 'leader' ? '60s' : '5s', $victim, $bystander);
 	my %count = finish_sessions(@sessions);
 	ok(!-e fault_file($victim, $name), "$what: the worker failed");
 
@@ -116,7 +120,7 @@ is($cluster->differences, '', 'the members are equal');
 $cluster->stop;
 
 # A member alone, so that every command is proposed and answered here.
-$cluster = QuorumCluster->new('alone', members => 1, conf => "pg_quorum.queue_size = '4MB'")->start;
+$cluster = QuorumCluster->new('alone', members => 1, conf => "pg_quorum.queue_size = '4MB'\npg_quorum.request_timeout = '60s'")->start;
 
 place_fault(1, 'taking', 'error always');
 my ($state, $message) = $cluster->sql_error(1, "SET pg_quorum.request_timeout = '60s'; SELECT quorum.increment('counter')");

@@ -18,7 +18,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('oncommit3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
+my $cluster = QuorumCluster->new('oncommit3', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 # ---------------------------------------------------------------------------
 # Writers on all members move amounts between keys; each notes it in a table
@@ -142,6 +142,7 @@ my @others = grep { $_ != $away } $cluster->members;
 my $session = $cluster->session($away);
 $cluster->send_to($session, <<'SQL');
 SET pg_quorum.commit_mode = on_commit;
+SET pg_quorum.request_timeout = '3s';
 CREATE TABLE lost (x int);
 BEGIN;
 INSERT INTO lost VALUES (1);

@@ -36,7 +36,7 @@ sub lease_with_key
 sub keepalive
 {
 	my ($member, @ids) = @_;
-	return $cluster->try_sql($member, 'SELECT quorum.lease_keepalive_many(ARRAY[' . join(',', @ids) . ']::bigint[])') // 'error';
+	return eval { $cluster->sql($member, 'SELECT quorum.lease_keepalive_many(ARRAY[' . join(',', @ids) . ']::bigint[])') } // 'error';
 }
 
 sub has { my ($member, $key) = @_; return ($cluster->try_sql($member, "SELECT quorum.count('$key')") // -1) > 0 }

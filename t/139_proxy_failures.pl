@@ -253,7 +253,8 @@ my $postmaster = $cluster->node(1)->{_pid};
 my @processes = ($postmaster, split(/\s+/, `pgrep -P $postmaster`));
 kill('STOP', @processes);
 $cluster->leader;
-request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a'); SELECT 'next ' || quorum.get('news');");
+request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a');
+	SET statement_timeout = '2900ms'; SELECT 'next ' || quorum.get('news');");    # less than an attempt to connect to n1
 request($large, "SET statement_timeout = '1s'; SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");
 request($terminated, "SELECT quorum.get('a');");
 like(answer($timed), qr/57014.*next x/s, 'statement_timeout ends a call, and the next one uses another member');

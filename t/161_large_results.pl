@@ -16,7 +16,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('large', members => 3, gateway => 1, conf => "max_wal_size = '4GB'")->start;
+my $cluster = QuorumCluster->new('large', members => 3, gateway => 1, conf => "max_wal_size = '4GB'\npg_quorum.request_timeout = '60s'")->start;
 my @members = $cluster->members;
 my %worker = map { $_ => $cluster->worker_pid($_, 'pg_quorum raft') } @members;
 

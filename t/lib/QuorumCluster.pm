@@ -407,11 +407,13 @@ sub running    { my ($self) = @_; return grep { $self->is_running($_) } $self->m
 # Questions
 # ---------------------------------------------------------------------------
 
-# The result of a query; dies where it fails.
+# The result of a query; dies where it fails.  A request timeout of a few seconds is meant for
+# calls that must fail.  These wait longer, for a repeated election or a slow apply.
 sub sql
 {
 	my ($self, $i, $query) = @_;
 	my ($stdout, $stderr) = ('', '');
+	$query = "SET pg_quorum.request_timeout = '@{[ SOON ]}s'; $query" if $self->{conf} !~ /request_timeout = '(?!\ds)/;
 	$self->node($i)->psql('postgres', $query, stdout => \$stdout, stderr => \$stderr,
 		on_error_die => 1, on_error_stop => 1, timeout => LONGEST);
 	return $stdout;
