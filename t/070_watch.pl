@@ -259,7 +259,7 @@ sql("SELECT quorum.create_watch('named_c', 'c/', prefix => true)");
 sql("SELECT quorum.create_watch('named_r', 'c/', prefix => true, payload => 'revision')");
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true); LISTEN named_c; LISTEN named_r");
 $pid = notifier();
-kill('STOP', $pid);
+$cluster->stop_asleep(1, $pid);
 sql("SELECT quorum.put('c/1', n::text) FROM generate_series(1, 10) n");
 my $compacted = sql('SELECT quorum.revision()');
 sql("SELECT quorum.compact($compacted)");

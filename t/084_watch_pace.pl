@@ -49,7 +49,7 @@ for my $slow (
 	$cluster->send_to($session, "LISTEN anything;\n$sql");
 	$cluster->hear($session, qr/begun/);
 
-	kill('STOP', $notifier);
+	$cluster->stop_asleep(1, $notifier);
 	put_pages(EVENTS);
 	$cluster->advance_clock(60);
 	kill('CONT', $notifier);

@@ -75,27 +75,14 @@ sql("SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n");
 sql("SELECT quorum.delete('s/', prefix => true)");
 all_heard('a revision that is larger than a mailbox');
 
-# Stops a process while it sleeps, and so holds no lock.
-sub stop_asleep
-{
-	my ($pid) = @_;
-	return $cluster->wait_until("process $pid", sub {
-		kill('STOP', $pid);
-		$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
-		return 1 if sql("SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") eq 'Extension';
-		kill('CONT', $pid);
-		return 0;
-	});
-}
-
 my @backends = split(/\n/, sql("SELECT pid $streams"));
-stop_asleep($_) for @backends;
+$cluster->stop_asleep(1, $_) for @backends;
 put_many(300, 1000);
 kill('CONT', @backends);
 all_heard('mailboxes that overflow');
 
 my $notifier = notifier();
-stop_asleep($notifier);
+$cluster->stop_asleep(1, $notifier);
 put_many(20, 1);
 all_heard('a notifier that has stalled');
 kill('CONT', $notifier);

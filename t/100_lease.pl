@@ -270,7 +270,7 @@ my $renewed_lease = lease_with_key(1, 'renewed', '60s');
 pass_time(20);
 await_checkpoint(1, $renewed_lease, 42);
 my $walwriter = $cluster->worker_pid(1, 'walwriter');
-kill('STOP', $walwriter);
+$cluster->stop_asleep(1, $walwriter);
 $from = time();
 is(keepalive(1, $renewed_lease), '{60}', 'a lease is renewed');
 $cluster->kill_postmaster(1);

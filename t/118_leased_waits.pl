@@ -73,7 +73,7 @@ ok(has_places('left', 1), 'nor one whose client has gone');
 fill('again', 1);
 $waiter = calling("quorum.acquire('again', 'w', '1h', timeout => '3s')");
 $cluster->wait_until('its sleep', sub { sql("SELECT quorum.count('again/', prefix => true) = 2 OR state = 'idle' AND query ~ 'acquire' FROM pg_stat_activity WHERE pid = $waiter->{pid}") eq 't' });
-kill('STOP', $waiter->{pid});
+$cluster->stop_asleep(1, $waiter->{pid});
 is(sql("SELECT quorum.acquire('again', 'w', '1h'), quorum.count('again/', prefix => true)"), '|1', 'a repeated call that returns NULL leaves no place');
 sql("SELECT quorum.delete('again/1')");
 $cluster->advance_clock(3);

@@ -100,7 +100,7 @@ my $notifier = $cluster->worker_pid(1, 'pg_quorum notifier');
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('behind/', prefix => true)");
 sql("SELECT quorum.put('behind/1', 'heard')");
 is($watchers->settles_at(1), 1, 'etcd 17529: a watcher');
-kill('STOP', $notifier);
+$cluster->stop_asleep(1, $notifier);
 sql("SELECT quorum.put('behind/' || n, 'x') FROM generate_series(1, 50) n");
 sql('SELECT quorum.compact(quorum.revision(), physical => true)');
 kill('CONT', $notifier);
@@ -158,7 +158,7 @@ $watchers->finish;
 # Watchers that catch up stalled writes.
 # While the notifier is stopped, they stay behind.
 $cluster->wait_until('an idle notifier', sub { sql("SELECT count(*) = 0 FROM quorum.watches") eq 't' });
-kill('STOP', $notifier);
+$cluster->stop_asleep(1, $notifier);
 $watchers = Watchers->new($conninfo, 50, "SELECT quorum.watch('slow/1%d', prefix => true, start_revision => quorum.compacted_revision())");
 is(puts(), PUTS, 'etcd 22264: writes do not wait for 50 watchers that are behind');
 kill('CONT', $notifier);

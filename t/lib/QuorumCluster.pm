@@ -690,6 +690,20 @@ sub kill_worker
 	return $pid;
 }
 
+# Stop a process of a member while it sleeps, and so holds no lock that others need.
+sub stop_asleep
+{
+	my ($self, $i, $pid) = @_;
+	$self->wait_until("the sleep of process $pid", sub {
+			kill('STOP', $pid);
+			$self->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
+			return 1 if ($self->try_sql($i, "SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") // '') =~ /^(?:Extension|Activity|Client)$/;
+			kill('CONT', $pid);
+			return 0;
+		}) or croak "process $pid does not sleep";
+	return;
+}
+
 # Wait until a worker runs under another pid than before.
 sub worker_came_back
 {
