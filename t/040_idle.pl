@@ -14,6 +14,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Watchers;
 use Time::HiRes qw(sleep time);
 
 use constant REST => 20;
@@ -30,10 +31,10 @@ $cluster->sql($_, "SELECT quorum.put('at/$_', 'rest')") for $cluster->members;
 
 # Clients that wait: one that listens, one that streams.
 my $leader = $cluster->leader;
-my %client = map { ($_ => $cluster->session($leader)) } qw(listen stream);
+my %client = (listen => $cluster->session($leader));
 $cluster->send_to($client{listen}, "SELECT channel <> '' AS watching FROM quorum.watch('at/', prefix => true);\n\\echo ready");
 ok($cluster->hear($client{listen}, qr/ready/), 'a client listens');
-$cluster->send_to($client{stream}, "CALL quorum.watch_stream('at/', prefix => true);");
+$client{stream} = Watchers->new($cluster->conninfo($leader), 1, "CALL quorum.watch_stream('at/', prefix => true)");
 ok( $cluster->wait_until('the stream',
 		sub { $cluster->sql($leader, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%' AND wait_event_type = 'Extension'") == 1 }),
 	'a client streams');
@@ -110,9 +111,8 @@ ok( $cluster->wait_until('the notification',
 	'NOTIFY brings it')
   or diag($client{listen}{out});
 
-# psql shows notifications only after its command: end it.
-$cluster->sql($leader, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%' AND pid <> pg_backend_pid()");
-ok($cluster->hear($client{stream}, qr/at\/last/, 10), 'the stream brings it');
+ok($client{stream}->heard_until(sub { grep { /at\/last/ } $client{stream}->payloads }), 'the stream brings it');
+$client{stream}->finish;
 
 # Sessions that wait for other keys than the one that was written last use no processor.
 my @waiting = map { $cluster->session($leader) } 1 .. 12;

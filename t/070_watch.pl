@@ -143,6 +143,7 @@ is($watchers->settles_at(1), 1, 'rolled back watches are none, a rolled back end
 is(($watchers->events)[0]{key}, 'kept', 'the other one is told');
 is(sql('SELECT count(*) FROM quorum.watches'), 1, 'and is the only one registered');
 $watchers->finish;
+$node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches') or die 'a watch stays';
 
 for my $end ('UNLISTEN *', 'DISCARD ALL', 'SELECT quorum.unwatch(channel) FROM quorum.watches',
 	'DO $$ DECLARE c text; BEGIN SELECT channel INTO c FROM quorum.watches; EXECUTE format(\'UNLISTEN %I\', c); END $$')
@@ -301,8 +302,10 @@ sql("SELECT quorum.put('t/' || n, 'x') FROM generate_series(1, 100) n");
 $cluster->advance_clock(10);
 is($watchers->settles_at(100), 100, 'a hundred puts in a window');
 cmp_ok(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())') - $xid, '<=', 4, 'cost few transactions');
+$rev = sql('SELECT quorum.revision()');
+$revisions->heard_until(sub { grep { $_->{revision} == $rev } $revisions->events });
 cmp_ok(scalar $revisions->payloads, '<=', 3, 'and few notifications of the revision alone');
-is(($revisions->events)[-1]{revision}, sql('SELECT quorum.revision()'), 'which name the last one');
+is(($revisions->events)[-1]{revision}, $rev, 'which name the last one');
 sql('ALTER SYSTEM RESET pg_quorum.notify_interval');
 sql('SELECT pg_reload_conf()');
 $_->finish for $watchers, $revisions;

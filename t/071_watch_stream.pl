@@ -40,9 +40,8 @@ sub stream
 	my $file = "$PostgreSQL::Test::Utils::tmp_check/stream.out";
 	my $run = IPC::Run::start([ 'psql', '-X', '-q', '-d', $conninfo, '-c', "CALL quorum.watch_stream($call)" ],
 		'>', $file, '2>&1', IPC::Run::timeout(120));
-	$node->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND wait_event_type = 'Extension'")
+	$node->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'idle'")
 	  or die 'no stream';
-	sleep(0.2);
 	$during->();
 	sleep(0.5);
 
@@ -102,14 +101,16 @@ is("$events[0]{channel} $events[0]{value}", 'mine before', 'on a channel of choi
 is(join(' ', map { $_->{mod_revision} - $rev } @events), join(' ', 100 .. 103), 'from one in the future');
 
 # A revision that is larger than a batch: more than 10,000 events, and more than 8 MB
-my @payloads;
-($words, @payloads) = stream("'many/', prefix => true", sub {
-	sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s/%s', n, repeat('k', 700)), 'v')), NULL)).succeeded
-		FROM generate_series(1, 12000) n GROUP BY n / 100) t");
-	sql("SELECT quorum.delete('many/', prefix => true)");
-});
-is((scalar grep { $_->[1] =~ /"type": "PUT"/ } @payloads), 12000, 'many puts');
-my %deleted = map { $_ => 1 } map { $_->[1] =~ /"DELETE", "key": "([^"]*)"/ ? $1 : () } @payloads;
+my $many = Watchers->new($conninfo, 1, "CALL quorum.watch_stream('many/', prefix => true)");
+sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s/%s', n, repeat('k', 700)), 'v')), NULL)).succeeded
+	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
+sql("SELECT quorum.delete('many/', prefix => true)");
+$many->settles_at(24000);
+$many->finish;
+$cluster->wait_until('the end of the stream', sub { streams() eq '' });
+my @payloads = $many->payloads;
+is((scalar grep { /"type": "PUT"/ } @payloads), 12000, 'many puts');
+my %deleted = map { $_ => 1 } map { /"DELETE", "key": "([^"]*)"/ ? $1 : () } @payloads;
 is(scalar keys %deleted, 12000, 'and their deletion in one revision');
 is(scalar @payloads, 24000, 'each once');
 
@@ -218,6 +219,7 @@ for (1 .. 12)
 is(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())'), $before, 'no xid while nothing happens');
 my $wal = '';
 my $end = sql('SELECT pg_current_wal_insert_lsn()');
+sql("SELECT pg_logical_emit_message(true, 'test', '')");    # its commit writes all before it to the file
 IPC::Run::run([ 'pg_waldump', '-p', $node->data_dir . '/pg_wal', '-s', $lsn, '-e', $end ], '>', \$wal, '2>&1') if $lsn ne $end;
 $wal =~ s/^rmgr: (?:Standby|XLOG) .*\n//mg;    # of PostgreSQL's own background
 $wal =~ s{^rmgr: Heap2 .* PRUNE.* rel \d+/\d+/\d{4} .*\n}{}mg;    # the sessions above prune system catalogs

@@ -104,7 +104,7 @@ for my $i (@members)
 my $watchers = Watchers->new(conninfo_as(1, 'app'), 2, "SELECT quorum.watch('app/', prefix => true)");
 my $stream = $cluster->session(2);
 $cluster->send_to($stream, "SET ROLE app;\nCALL quorum.watch_stream('app/', prefix => true);");
-ok($cluster->wait_until('the stream', sub { $cluster->sql(2, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND wait_event_type = 'Extension'") }),
+ok($cluster->wait_until('the stream', sub { $cluster->sql(2, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'idle'") }),
 	'a stream runs');
 $cluster->sql(3, "SELECT quorum.put('app/heard', '1')");
 ok($watchers->heard_until(sub { grep { /app\/heard/ } $watchers->payloads(1) }), 'a watch hears what may be read');
