@@ -16,6 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Waits qw(await_trim);
 
 {
 	package OwnAddresses;
@@ -58,7 +59,9 @@ for my $i (1 .. 3)
 my ($behind) = $cluster->followers;
 my $leader = $cluster->leader;
 $cluster->node($behind)->stop('fast');
+my $index = $cluster->sql($leader, 'SELECT max(index) FROM quorum.raft_log');
 $cluster->sql($leader, "SELECT quorum.put('key' || i, 'x') FROM generate_series(1, 400) i");
+await_trim($cluster, $leader, $index);
 $cluster->node($behind)->start;
 works('after a snapshot');
 like(slurp_file($cluster->node($behind)->logfile), qr/state at index \d+ installed/, 'there was one');

@@ -16,6 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Waits qw(await_trim);
 use Time::HiRes qw(time);
 
 my $mb      = 1024 * 1024;
@@ -93,8 +94,10 @@ ok($leads->(1), 'n1 leads');
 is($cluster->differences . $cluster->findings, '', 'all members are equal and sound with these values');
 $cluster->sql(1, 'SELECT quorum.compact(quorum.revision())');
 $cluster->node(3)->stop('fast');
+my $index = $cluster->sql(1, 'SELECT max(index) FROM quorum.raft_log');
 $cluster->sql(2, $put->(10 * $mb));
 $cluster->sql(1, "SELECT count(quorum.put('k' || i, 'v')) FROM generate_series(1, 100) i");
+await_trim($cluster, 1, $index);
 $cluster->start_member(3);
 is($cluster->sql(3, "SELECT length(quorum.get('large'))"), 10 * $mb, 'a member that was away gets a value that is larger than its queue');
 is($cluster->sql(3, "SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum"), 't', '... with a snapshot');

@@ -2,6 +2,7 @@
 #
 #   await_writes($cluster, $member, 20);
 #   await_failed_read($cluster, $member);
+#   await_trim($cluster, $leader, $index);
 #   make_leader($cluster, $member);
 #
 # They die if the condition does not come true.
@@ -18,7 +19,7 @@ use warnings;
 use Carp;
 use Exporter 'import';
 
-our @EXPORT_OK = qw(await_writes await_failed_read make_leader);
+our @EXPORT_OK = qw(await_writes await_failed_read await_trim make_leader);
 
 # Until a member has applied so many more revisions.  One session asks, because a new one for
 # each question would cost more than the writes.
@@ -46,6 +47,16 @@ sub await_failed_read
 	my ($cluster, $i) = @_;
 	$cluster->wait_until("a failed read on n$i", sub { ($cluster->sql_error($i, 'SELECT quorum.revision()'))[0] eq '57P03' })
 	  or croak "n$i still has a quorum";
+	return;
+}
+
+# Until a follower whose log ends at this index needs a snapshot.  The leader keeps more for a
+# follower until it misses it.
+sub await_trim
+{
+	my ($cluster, $leader, $index) = @_;
+	$cluster->wait_until("a shorter log on n$leader", sub { $cluster->sql($leader, "SELECT min(index) > $index + 1 FROM quorum.raft_log") eq 't' })
+	  or croak "n$leader keeps its log";
 	return;
 }
 
