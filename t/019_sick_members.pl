@@ -179,11 +179,12 @@ set_reserve(undef, $sick[1]);
 all_back('two members have disk space again');
 
 # All three, for longer than the TTL of a lease that nobody can renew meanwhile
-my $short = $cluster->sql(1, "SELECT quorum.lease_grant('5s')");
+my $ttl = $ENV{FAULT_POINTS} ? 30 : 5;
+my $short = $cluster->sql(1, "SELECT quorum.lease_grant('${ttl}s')");
 $cluster->sql(1, "SELECT quorum.put('leased', 'held', lease => $short)");
 set_reserve('1000TB', @all);
 ok(says($_, $said), "without disk space on all members, n$_ says so") for @all;
-$cluster->advance_clock(6);
+$cluster->advance_clock($ttl + 1);
 set_reserve(undef, @all);
 ok($cluster->wait_until('renewal', sub { ($cluster->try_sql(1, "SELECT quorum.lease_keepalive($short)") // '') ne '' }),
 	'a lease outlives the time without a leader');

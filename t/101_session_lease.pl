@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use List::Util qw(max sum0);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -169,7 +170,10 @@ $leader = $cluster->leader;
 $cluster->sql($one, "ALTER SYSTEM SET log_min_messages = debug1");
 $cluster->sql($one, 'SELECT pg_reload_conf()');
 my $script = PostgreSQL::Test::Utils::tempdir() . '/sessions.sql';
-append_to_file($script, "SELECT quorum.put('many/' || :client_id, 'x', lease => quorum.session_lease('3s'));\n\\sleep 100 s\n");
+my $period = $ENV{FAULT_POINTS} ? 10 : 1;    # of the renewals, a third of the TTL
+append_to_file($script, "SET pg_quorum.request_timeout = '60s';\n"
+	  . "SELECT quorum.put('many/' || :client_id, 'x', lease => quorum.session_lease('@{[ 3 * $period ]}s'));\n\\sleep 100 s\n");
+my $started = time();
 my ($out, $err) = ('', '');
 my $bench = IPC::Run::start(
 	[ 'pgbench', '-n', '-c', MANY, '-t', 1, '-f', $script, '-h', $cluster->node($one)->host, '-p', $cluster->port($one), 'postgres' ],
@@ -180,12 +184,22 @@ ok($cluster->wait_until('leases of all sessions', sub { many() == MANY }, 60), M
 $from = time();
 my $log = -s $cluster->node($one)->logfile;
 my $commit = $cluster->sql($leader, 'SELECT commit_index FROM quorum.status');
-sleep(6);
+
+# The first renewals become due one by one, as the leases were granted.
+my $skipped = 0;
+for my $round (1 .. 6)
+{
+	my $renewed = sum0(@{ renewals($log) });
+	my $step = $round == 1 ? max(0, $started + $period - time()) : $period;
+	$cluster->advance_clock($step);
+	$skipped += $step if $ENV{FAULT_POINTS};
+	$cluster->wait_until('renewals', sub { sum0(@{ renewals($log) }) >= $renewed + MANY });
+}
 is($cluster->sql($leader, 'SELECT commit_index FROM quorum.status'), $commit, 'renewals leave nothing in the log');
 my $renewals = renewals($log);
-note("renewals in 6 s: @$renewals");
-cmp_ok(scalar(@$renewals), '>=', 3, 'leases of 3 s are renewed about every second');
-cmp_ok(scalar(@$renewals), '<=', 2 + 2 * (time() - $from), 'and together: ' . scalar(@$renewals) . ' messages in 6 s');
+note("renewals in two TTLs: @$renewals");
+cmp_ok(scalar(@$renewals), '>=', 3, 'leases are renewed several times in their TTL');
+cmp_ok(scalar(@$renewals), '<=', 2 + 2 * (time() - $from + $skipped) / $period, 'and together: ' . scalar(@$renewals) . ' messages');
 is(many(), MANY, 'all live after several TTLs');
 $from = time();
 $bench->signal('KILL');

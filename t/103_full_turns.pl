@@ -21,7 +21,8 @@ append_to_file($cluster->node(1)->data_dir . '/fault.one_round', 'wanted');
 
 # The worker revokes these leases.  Meanwhile, requests use the memory of its turns.
 $cluster->sql(1, "SELECT count(quorum.lease_grant('2s')) FROM generate_series(1, 3000)");
-for (1 .. 40)
+my $deadline = time() + 60;
+while (time() < $deadline)
 {
 	$cluster->try_sql(1, "SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");
 	last if ($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases') // '0') eq '0';
