@@ -22,7 +22,8 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('lost')->start;
+# Autovacuum would let the reset of the WAL damage PostgreSQL's own catalogs.
+my $cluster = QuorumCluster->new('lost', conf => 'autovacuum = off')->start;
 my $node = $cluster->node(3);
 my $data = $node->data_dir;
 my $saved = $node->basedir . '/saved';
