@@ -54,7 +54,9 @@ sub pump
 {
 	my ($self) = @_;
 	my $any = 0;
-	eval { $self->{run}->pump_nb };
+
+	# IPC::Run would start the program again after finish().
+	eval { $self->{run}->pump_nb } if $self->{run}->pumpable;
 	while (sysread($self->{record}, my $block, 1024 * 1024))
 	{
 		$any = 1;
