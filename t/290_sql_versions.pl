@@ -313,11 +313,14 @@ sub update_one_of_two
 		conf => "pg_quorum.corrupt_check_interval = '1s'\ntrack_functions = all\n");
 	$pair->make_member($_) for $pair->members;
 	$pair->agreed or die 'no leader';
-	$pair->node($_)->stop for $pair->members;
+	$pair->node($_)->stop for $release->{rolling} ? () : $pair->members;
 	for my $i ($pair->members)
 	{
+		$pair->node($i)->stop;
 		use_release($pair->node($i), undef);
 		$pair->start_member($i);
+		ok($pair->wait_until('a write', sub { $pair->try_sql($i, "SELECT quorum.lease_grant(3600)") }), "$name: members that log in by trust work with a new n$i")
+		  if $release->{rolling};
 	}
 	$pair->agreed or die 'no leader';
 	$pair->sql($_, 'SELECT pg_stat_reset()') for $pair->members;
