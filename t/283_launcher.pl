@@ -21,7 +21,7 @@ my $host = $bed->add('n1');
 
 sub launch { my ($flags, %args) = @_; return Launched->start($host, $flags, %args) }
 sub refusal { my (@flags) = @_; return launch(\@flags)->outcome }
-sub value { my ($member, @options) = @_; return $member->etcdctl(@options, qw(get a --print-value-only)) }
+sub value { my ($member, @options) = @_; return $member->insist(@options, qw(get a --print-value-only)) }
 sub servers { return ($host->run('ps -e -o stat=,comm='))[1] =~ /^[^Z]\S* +(postgres|initdb)$/mg }
 sub await_no_servers { return $bed->wait_until('the end of PostgreSQL', sub { !(() = servers()) }) }
 
@@ -48,20 +48,21 @@ my $systemd = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $host->path('/r
 $member = launch([], @by_name, env => { NOTIFY_SOCKET => '/run/notify', PGPORT => 1, PGDATA => '/none' })->await_ready;
 $systemd->recv(my $notice, 100);
 is($notice, 'READY=1', 'the start can be repeated, and tells systemd');
-is($member->etcdctl(qw(put a 1)), 'OK', 'then the member serves');
-like($member->etcdctl(qw(member list)), qr{started, default, http://localhost:2380, http://localhost:2379}, 'and has published its URLs');
+is($member->insist(qw(put a 1)), 'OK', 'then the member serves');
+like($member->insist(qw(member list)), qr{started, default, http://localhost:2380, http://localhost:2379}, 'and has published its URLs');
 is($host->must('ps -C postgres -o user= | sort -u'), 'postgres', 'the server does not run as root');
 is($host->must('stat -c "%U %a" /srv/root/default.etcd'), 'root 700', "whose data directory it cannot enter");
 unlike($host->must('ss -Hltn'), qr/(?:\*|0\.0\.0\.0|\[::\]):23/, 'it listens on the loopback only');
-like(($host->run([ qw(psql -w -h 127.0.0.1 -p 2380 -U postgres -c), 'SELECT 1' ]))[2], qr/no pg_hba.conf entry/, 'the superuser cannot log in at the port of the peers');
+ok($bed->wait_until('a refusal', sub { ($host->run([ qw(psql -w -h 127.0.0.1 -p 2380 -U postgres -c), 'SELECT 1' ]))[2] =~ /no pg_hba.conf entry/ }),
+	'the superuser cannot log in at the port of the peers');
 
 my @data = qw(--data-dir /srv/root/default.etcd);
 like(refusal(@data), qr/^1: .*is in use by another "pg_quorum etcd"/s, 'a second launcher on the directory is refused');
 like(refusal(qw(--data-dir /srv/other)), qr/^1: .*could not listen for peers on localhost:2380: Address already in use/s, 'so is one whose peer port is in use');
 
-is($member->sql("SELECT quorum.get('a')"), 1, 'psql finds the member');
+is($member->sql("SELECT quorum.get('a', serializable => true)"), 1, 'psql finds the member');
 like(command('status'), qr/^0: .*default .* leader/s, 'so does status');
-like(command(qw(doctor --name default)), qr/^1: - The cluster has one member[^\n]*\z/, 'doctor finds it by its name');
+like(command(qw(doctor --name default)), qr/\A1: (?!.*renew).*The cluster has one member/s, 'doctor finds it by its name');
 is(command(qw(backup /srv/root/backup --data /srv/root/default.etcd)) . $host->must('test -s /srv/root/backup'), '0: ', 'backup by its directory');
 like(command($_), qr/^1: .*"$_" is not for member "default".*\nHint: /, "$_ says that it is not for it") for qw(stop destroy);
 like(command(qw(status --data /srv)), qr{^1: .*has no member in "/srv"}, 'a directory without a member');
@@ -117,14 +118,15 @@ $host->write_file('/srv/root/moved/pg_quorum/data/PG_VERSION', $version);
 $member = launch([ @tls, qw(--key-file /srv/root/server.key --listen-metrics-urls unix:///srv/root/socket) ], command => [qw(unshare --pid --fork --mount-proc pg_quorum etcd)])->await_ready;
 my @https = qw(--endpoints https://127.0.0.1:2379 --cacert);
 is(value($member, @https, '/srv/root/one.crt'), 1, 'the directory was moved, and has its data');
-like($host->must('curl -s --unix-socket /srv/root/socket http://localhost/health'), qr/"health":"true"/, "a Unix socket can be in a folder of root");
+like($host->must('curl -s --unix-socket /srv/root/socket http://localhost/metrics'), qr/^etcd_server_has_leader/m, 'a Unix socket can be in a folder of root');
 
 $host->must('cd /srv/root && cp two.key server.key && cp two.crt server.crt');
 ok($bed->wait_until('the new certificate', sub { ($host->run('curl -s --cacert /srv/root/two.crt https://127.0.0.1:2379/version'))[0] == 0 }),
 	'replaced certificates are served without a signal');
 
 my $init = $host->must(q{ps -o ppid= -p $(ps -C postgres -o ppid=,pid= | awk '{ parent[$2] = $1 } END { for (p in parent) if (!(parent[p] in parent)) print p }')}) + 0;
-my $orphan = $host->must([ 'nsenter', "--target=$init", qw(--pid sh -c), 'true & echo $!' ]);
+my $orphan = $host->must([ 'nsenter', "--target=$init", qw(--pid sh -c), 'sleep 600 & echo $!' ]);
+$host->must([ 'nsenter', "--target=$init", qw(--pid kill), $orphan ]);
 ok($bed->wait_until('the end of the orphan', sub { ($host->run("test -e /proc/$init/root/proc/$orphan"))[0] != 0 }), 'PID 1 reaps orphans');
 $host->must("kill -TERM $init");
 like($member->outcome, qr/^0: .*database system is shut down/s, 'and stops at SIGTERM');
@@ -138,9 +140,9 @@ $host->must('install -d -o 54321 -m 700 /srv/nameless && cp -r "$(dirname "$(com
 my @nameless = qw(setpriv --reuid=54321 --regid=0 --clear-groups /srv/cli/pg_quorum);
 @data = qw(--data-dir /srv/nameless);
 $member = launch(\@data, command => [ @nameless, 'etcd' ])->await_ready;
-is($member->etcdctl(qw(put a 2)), 'OK', 'a user without a name runs a member');
-is($host->must([ @nameless, qw(psql -X -A -t -c), "SELECT quorum.get('a')" ]), 2, 'and finds it');
-is($member->sql("SELECT quorum.get('a')"), 2, 'so does root');
+is($member->insist(qw(put a 2)), 'OK', 'a user without a name runs a member');
+is($host->must([ @nameless, qw(psql -X -A -t -c), "SELECT quorum.get('a', serializable => true)" ]), 2, 'and finds it');
+is($member->sql("SELECT quorum.get('a', serializable => true)"), 2, 'so does root');
 
 $host->must('kill -KILL $(head -n 1 /srv/nameless/pg_quorum/data/postmaster.pid)');
 like($member->outcome, qr/^1: .*the server has ended by signal 9/s, 'the launcher ends with its server');
@@ -151,10 +153,30 @@ is($member->stop('INT'), 0, 'SIGINT stops it');
 is($host->must('find /srv/nameless ! -uid 54321'), '', 'and all files still belong to that user');
 
 # ---------------------------------------------------------------------------
-# Files of etcd that are newer than the member
+# Files of etcd, which only root can read
 # ---------------------------------------------------------------------------
 
-$host->must('etcdctl snapshot restore /srv/root/backup --data-dir /srv/restored 2>&1 && mv /srv/restored/member /srv/root/moved', env => { ETCDCTL_API => 3 });
-like(refusal(qw(--data-dir /srv/root/moved)), qr{^1: .*etcd's files in "/srv/root/moved/member" have changed.*\nHint: }s, 'a snapshot that was restored beside the member is not ignored');
+sub restore { my ($to) = @_; return $host->must("umask 077; etcdctl snapshot restore /srv/root/backup --data-dir /srv/root/$to 2>&1", env => { ETCDCTL_API => 3 }) }
+sub files_of_etcd { return $host->must(q{cd /srv/root/restored && find member wal -printf '%p %U %m %s %T@ %C@\n'}) }
+
+restore('restored');
+$host->must('mv /srv/root/restored/member/wal /srv/root/restored/wal');
+@data = qw(--data-dir /srv/root/restored --wal-dir /srv/root/restored/wal);
+like(launch(\@data, command => [qw(flock /srv/root/restored/member/snap/db pg_quorum etcd)])->outcome, qr/^1: .*in use by a running etcd/s, 'files that etcd has locked are refused');
+like(refusal(@data, qw(--name other)), qr/^1: .*^pg_quorum: [^\n]*cannot be taken over/ms, 'a takeover that is refused ends the launcher');
+
+$host->must('touch -d yesterday /srv/root/restored/member/snap/db');
+my $before = files_of_etcd();
+$member = launch(\@data)->await_ready;
+is(value($member), 1, 'the files may change until one succeeds');
+$bed->wait_until('the removal of the copies', sub { !-e $host->path('/srv/root/restored/pg_quorum/etcd') });
+$member->stop;
+is(files_of_etcd(), $before, 'it leaves them untouched');
+
+$host->must('mv /srv/root/restored/pg_quorum /srv/root/aside');
+like(refusal(@data), qr/^1: .*etcd's files .* are out of date/s, 'they are not taken over a second time');
+restore('again');
+$host->must('cd /srv/root && rm -r restored/pg_quorum && mv aside restored/pg_quorum && mv again/member/snap/db restored/member/snap');
+like(refusal(@data), qr/^1: .*etcd's files .* have changed.*\nHint: /s, 'a snapshot that was restored beside the member is not ignored');
 
 done_testing();

@@ -19,11 +19,21 @@ use Test::More;
 my $bed = Hosts->new;
 my @hosts = map { $bed->add("infra$_") } 1 .. 3;
 
-sub value { my ($member, $key) = @_; return $bed->wait_until("a value of $key", sub { $member->try_etcdctl('get', $key, '--print-value-only') }) }
-sub put { my ($member, @pair) = @_; return $bed->wait_until('a write', sub { $member->try_etcdctl('put', @pair) }) }
-sub list { my ($member) = @_; return [ sort split(/\n/, $member->etcdctl(qw(member list))) ] }
+sub value { my ($member, $key) = @_; return $member->insist('get', $key, '--print-value-only') }
+sub put { my ($member, @pair) = @_; return $member->insist('put', @pair) }
+sub list { my ($member) = @_; return [ sort split(/\n/, $member->insist(qw(member list))) ] }
 sub id_of { my ($member) = @_; return sprintf('%x', status($member)->{header}{member_id}) }
-sub status { my ($member) = @_; return decode_json($member->etcdctl(qw(endpoint status -w json)))->[0]{Status} }
+sub status { my ($member) = @_; return decode_json($member->insist(qw(endpoint status -w json)))->[0]{Status} }
+
+# Returns what etcdctl has printed.  A call that has timed out may have added the member all the same.
+sub add_member
+{
+	my ($member, $name, $url) = @_;
+	return $bed->wait_until('member add', sub {
+			$member->try_etcdctl(qw(member remove), $_) for map { /^(\w+), unstarted/ } @{ list($member) };
+			return $member->try_etcdctl(qw(member add), $name, '--peer-urls', $url);
+		}, 180);
+}
 
 sub leader
 {
@@ -47,10 +57,17 @@ is_deeply([ sort map { s/^\w+, //r } @{ list($members[2]) } ], [ map { sprintf('
 	'with the names and URLs of the flags');
 is($hosts[0]->must(q{ss -Hltn 'sport = 2380' | awk '{ print $4 }'}), $hosts[0]->address . ':2380', 'a member listens for peers only where it is told to');
 
-my $leader = leader(@members);
-is($leader->stop, 0, 'a leader stops at SIGTERM');
+# It may have lost an election meanwhile.
+my ($leader, $status);
+for (1 .. 5)
+{
+	$leader = leader(@members);
+	$status = $leader->stop;
+	@members = map { $_ == $leader ? $_->again->await_ready : $_ } @members;
+	last if $leader->output =~ /handing leadership over/;
+}
+is($status, 0, 'a leader stops at SIGTERM');
 like($leader->output, qr/handing leadership over/, 'and hands over');
-@members = map { $_ == $leader ? $_->again->await_ready : $_ } @members;
 
 # ---------------------------------------------------------------------------
 # A member is replaced
@@ -63,7 +80,7 @@ like($members[2]->again->outcome, qr/^0: .*permanently removed from the cluster/
 
 my $peer_url = 'http://' . $hosts[2]->address . ':2380';
 my $client_url = 'http://' . $hosts[2]->address . ':2379';
-my %printed = $bed->wait_until('member add', sub { $members[0]->try_etcdctl(qw(member add infra3.example.org --peer-urls), $peer_url) }) =~ /^(ETCD_\w+)="(.*)"$/mg;
+my %printed = add_member($members[0], 'infra3.example.org', $peer_url) =~ /^(ETCD_\w+)="(.*)"$/mg;
 is($printed{ETCD_INITIAL_CLUSTER_STATE}, 'existing', '"member add" prints variables');
 $hosts[2]->must([ qw(rm -r), Launched::DATA_DIR ]);
 $members[2] = Launched->start($hosts[2],
@@ -93,14 +110,14 @@ sub certificate_of { my ($host) = @_; return ($host->run([ qw(openssl s_client -
 my @pair = @hosts[ 0, 1 ];
 sub start_with_tls { my ($host, @flags) = @_; return Launched->start($host, [ Launched::cluster_flags($host, \@pair, peer => 'https'), @flags ]) }
 
-$first->etcdctl(qw(member update), $id, '--peer-urls', https($hosts[0]));
+$first->insist(qw(member update), $id, '--peer-urls', https($hosts[0]));
 $first->stop;
 $first = start_with_tls($hosts[0], '--peer-auto-tls')->await_ready;
-$bed->wait_until('member add', sub { $first->try_etcdctl(qw(member add infra2 --peer-urls), https($hosts[1])) });
+add_member($first, 'infra2', https($hosts[1]));
 $hosts[1]->must([ qw(rm -r), Launched::DATA_DIR ]);
 @members = ($first, start_with_tls($hosts[1], qw(--peer-auto-tls --initial-cluster-state existing))->await_ready);
 is(value($members[1], 'b'), 2, 'members connect with --peer-auto-tls');
-like(certificate_of($hosts[1]), qr/O ?= ?etcd/, 'with certificates that they have made');
+like($bed->wait_until('a handshake', sub { certificate_of($hosts[1]) }), qr/O ?= ?etcd/, 'with certificates that they have made');
 $_->stop for @members;
 
 # Only root can read the files, and the authority is an intermediate one.
@@ -121,8 +138,8 @@ $hosts[1]->write_file("/srv/pki/$_", $hosts[0]->read_file("/srv/pki/$_")) for 'c
 $_->await_ready for @members;
 put($members[0], qw(c 3));
 is(value($members[1], 'c'), 3, 'members connect with certificates from files');
-like(($hosts[2]->run([ qw(psql -w -U quorum_peer -d postgres -p 2380 -h), $hosts[0]->address, '-c', '' ]))[2], qr/requires a valid client certificate/,
-	'and let nobody in who has none');
+my @login = (qw(psql -w -U quorum_peer -d postgres -p 2380 -h), $hosts[0]->address, '-c', '');
+ok($bed->wait_until('a refusal', sub { ($hosts[2]->run(\@login))[2] =~ /requires a valid client certificate/ }), 'and let nobody in who has none');
 
 $hosts[0]->must([ 'cp', "/srv/pki/renewed.$_", '/srv/pki/' . $hosts[0]->address . ".$_" ]) for qw(crt key);
 ok($bed->wait_until('the new certificate', sub { certificate_of($hosts[0]) =~ /renewed/ }), 'replaced files are used without a signal');

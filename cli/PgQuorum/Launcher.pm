@@ -9,6 +9,7 @@ package PgQuorum::Launcher;
 
 use strict;
 use warnings;
+use Errno 'EADDRINUSE';
 use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
@@ -43,8 +44,12 @@ sub check_peer_addresses
 	my ($instance, $addresses) = @_;
 	for my $host (split(/\s*,\s*/, $addresses))
 	{
-		$instance->can_listen($host eq '*' ? '0.0.0.0' : $host)
-		  or fail('could not listen for peers on ' . PgQuorum::Address::with_port($host, $instance->{port}) . ': ' . ($@ || $!));
+		my ($ips, $problem) = $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
+		# a machine need not have IPv6
+		my @errors = map { $instance->can_listen($_) ? () : $! } @$ips;
+		my ($in_use) = grep { $_ == EADDRINUSE } @errors;
+		fail('could not listen for peers on ' . PgQuorum::Address::with_port($host, $instance->{port}) . ': ' . ($problem // $in_use // $errors[0]))
+		  if $in_use || @errors == @$ips;
 	}
 	return;
 }
@@ -136,9 +141,9 @@ sub launch
 	my $instance = PgQuorum::Launcher::Instance->take($options->{'data-dir'});
 	# a container may have no other place to write
 	local $ENV{TMPDIR} = $instance->config_folder;
-	my $is_new = !$instance->is_made;
-	PgQuorum::Etcd::Options::check_first_start($options) if $is_new && !$takeover->has_files;
-	$takeover->check($instance) if !$is_new;
+	my $is_first = $takeover->is_open($instance);
+	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$takeover->has_files;
+	$is_first ? $takeover->begin($instance) : $takeover->check($instance);
 	$instance->choose_postgres;
 
 	my $copies = PgQuorum::Launcher::Copies->new($instance);
@@ -146,10 +151,9 @@ sub launch
 	@$instance{qw(name port)} = ($options->{name}, $settings->{port});
 	check_peer_addresses($instance, $settings->{listen_addresses});
 	link_sockets($instance, $settings) if PgQuorum::Common::is_other($instance->{user});
-	if ($is_new)
+	if (!$instance->is_made)
 	{
 		log_line(info => 'making a PostgreSQL instance in "' . $instance->shown . '"');
-		$takeover->begin($instance);
 		$instance->make;
 	}
 	$instance->configure(
@@ -158,8 +162,7 @@ sub launch
 
 	my $outcome = serve($instance, $copies, $takeover);
 	$copies->remove;
-	# so that the next start sees etcd's files as they are then
-	$instance->discard if $is_new && !$outcome->{ready} && ($outcome->{word} // '') eq 'idle';
+	$takeover->reopen($instance) if ($outcome->{word} // '') eq 'refused' && $takeover->has_files;
 	return conclude($instance, $outcome);
 }
 

@@ -29,6 +29,7 @@
 #include "gateway/transport/listen.h"
 #include "gateway/transport/tls.h"
 #include "member/member.h"
+#include "member/membership/takeover.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
 #include "settings/audit.h"
@@ -102,7 +103,8 @@ ready_check_member(void)
 
 	member_get_status(&status);
 	if (status.role == MEMBER_IDLE)
-		tell_launcher("idle", status.reason);
+		tell_launcher(takeover_refusal()[0] != '\0' ? "refused" : "failed",
+					  status.reason);
 	else if (status.cause == CAUSE_REMOVED)
 		tell_launcher("removed", status.reason);
 	else if (status.cause == CAUSE_NOT_REPLACED ||

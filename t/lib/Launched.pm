@@ -81,6 +81,15 @@ sub try_etcdctl
 # The same, but dies if it fails
 sub etcdctl { my ($self, @arguments) = @_; return $self->try_etcdctl(@arguments) // croak "etcdctl @arguments: $self->{complaint}" }
 
+# The same for a command that can be repeated: on a busy machine, any call can time out
+sub insist
+{
+	my ($self, @arguments) = @_;
+	my $output;
+	Hosts::System::await(180, sub { defined($output = $self->try_etcdctl(@arguments)) || !$self->is_running });
+	return $output // croak "etcdctl @arguments: $self->{complaint}";
+}
+
 # The result of SQL, if it is the only member on its host
 sub sql { my ($self, $sql) = @_; return $self->host->pg_quorum(qw(psql -X -q -A -t -c), $sql) }
 

@@ -230,17 +230,7 @@ sub make
 		arguments => [ $new, "$self->{bin}/postgres", PgQuorum::Member::SETUP, $self->initdb_command($new) ]);
 	exit 0 if PgQuorum::Launcher::Process::must_stop();
 	fail('could not make a PostgreSQL instance in "' . $self->shown . '"') if $status != 0;
-	$self->move($new, $self->{data});
-	return;
-}
-
-# Give up an instance that has never taken part in a cluster.  The next make() removes its files.
-sub discard { my ($self) = @_; return $self->move($self->{data}, $self->file('data.new')) }
-
-sub move
-{
-	my ($self, $from, $to) = @_;
-	rename($from, $to) or fail('could not rename a folder in "' . $self->shown . "\": $!");
+	rename($new, $self->{data}) or fail('could not rename a folder in "' . $self->shown . "\": $!");
 	sync_paths($self->{folder});
 	return;
 }

@@ -2,7 +2,8 @@
 #
 # An instance that is made beside them takes their data over (pg_quorum.etcd_data_dir).  The folder
 # "etcd" gives the server access to them until the member has been ready once.  The file "etcd.seen"
-# says how they looked then, so that it is noticed if they are newer than the instance.
+# says how they looked then, so that it is noticed if they are newer than the instance.  Its copy
+# outside of the instance's folder shows that they are out of date, also if that folder is removed.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -43,10 +44,21 @@ sub new
 
 sub has_files { my ($self) = @_; return $self->{mark} ne '' }
 
-# Note the files for an instance that is going to be made.
+# Is the instance free to begin with whatever files there are now?
+sub is_open { my ($self, $instance) = @_; return !$instance->is_made || !-e $instance->file('etcd.seen') }
+
+# The server has refused the files, so it has nothing of them.  They may be mended.
+sub reopen { my ($self, $instance) = @_; return remove_file($instance->file('etcd.seen')) }
+
+sub receipt { my ($instance) = @_; return $instance->shown . '.taken_over' }
+
+# Note the files with which the instance begins.
 sub begin
 {
 	my ($self, $instance) = @_;
+	fail("etcd's files in \"$self->{member}\" are out of date: they were taken over by a member in \"" . $instance->shown . '", which is gone',
+		"Move \"$self->{member}\" away.  To go back to their data all the same, remove \"" . receipt($instance) . '".')
+	  if $self->has_files && -f receipt($instance) && read_file(receipt($instance)) eq $self->{mark};
 	remove_tree($instance->file('etcd'));
 	make_folder($instance->file('etcd'), oct(755)) if $self->has_files;
 	write_file($instance->file('etcd.seen'), $self->{mark}, oct(644));
@@ -57,9 +69,9 @@ sub begin
 sub check
 {
 	my ($self, $instance) = @_;
-	return if !$self->has_files || $self->{mark} eq read_file($instance->file('etcd.seen'));
 	fail("etcd's files in \"$self->{member}\" have changed since the member in \"" . $instance->shown . '" was made: etcd has run on them, or they were restored or copied',
-		'To go on with the data of etcd, move "' . $instance->shown . "\" away, on all machines.  To go on with that of pg_quorum, move \"$self->{member}\" away.");
+		'To go on with the data of etcd, move "' . $instance->shown . "\" away, on all machines.  To go on with that of pg_quorum, move \"$self->{member}\" away.")
+	  if $self->has_files && $self->{mark} ne read_file($instance->file('etcd.seen'));
 	return;
 }
 
@@ -95,6 +107,18 @@ sub settings
 	return ('pg_quorum.etcd_data_dir' => $instance->file('etcd'));
 }
 
-sub finish { my ($self, $instance) = @_; remove_tree($instance->file('etcd')); return }
+# The member is ready.  The data directory may belong to another user, so root follows no link there.
+sub finish
+{
+	my ($self, $instance) = @_;
+	return if !-d $instance->file('etcd');
+	my ($path, $out) = receipt($instance);
+	unlink($path);
+	sysopen($out, $path, O_WRONLY | O_CREAT | O_EXCL, oct(644)) and syswrite($out, read_file($instance->file('etcd.seen'))) and $out->sync
+	  or return PgQuorum::Launcher::Log::line(warn => "could not write \"$path\": $!");
+	sync_paths($instance->{data_dir});
+	remove_tree($instance->file('etcd'));
+	return;
+}
 
 1;
