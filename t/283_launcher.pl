@@ -156,27 +156,29 @@ is($host->must('find /srv/nameless ! -uid 54321'), '', 'and all files still belo
 # Files of etcd, which only root can read
 # ---------------------------------------------------------------------------
 
-sub restore { my ($to) = @_; return $host->must("umask 077; etcdctl snapshot restore /srv/root/backup --data-dir /srv/root/$to 2>&1", env => { ETCDCTL_API => 3 }) }
-sub files_of_etcd { return $host->must(q{cd /srv/root/restored && find member wal -printf '%p %U %m %s %T@ %C@\n'}) }
+@data = qw(--data-dir /srv/root/old --wal-dir /srv/root/wal);
+sub run_etcd { return launch(\@data, command => ['etcd'])->await_ready }
+sub files_of_etcd { return $host->must(q{cd /srv/root && find old/member wal -printf '%p %U %m %s %T@ %C@\n'}) }
 
-restore('restored');
-$host->must('mv /srv/root/restored/member/wal /srv/root/restored/wal');
-@data = qw(--data-dir /srv/root/restored --wal-dir /srv/root/restored/wal);
-like(launch(\@data, command => [qw(flock /srv/root/restored/member/snap/db pg_quorum etcd)])->outcome, qr/^1: .*in use by a running etcd/s, 'files that etcd has locked are refused');
-like(refusal(@data, qw(--name other)), qr/^1: .*^pg_quorum: [^\n]*cannot be taken over/ms, 'a takeover that is refused ends the launcher');
+my $etcd = run_etcd();
+like(refusal(@data), qr/^1: .*in use by a running etcd/s, 'the directory of a running etcd is refused');
+$etcd->stop;
+like(refusal(@data, qw(--name other)), qr/^1: .*^pg_quorum: [^\n]*cannot be taken over.*belongs to member "default"/ms, 'a takeover that is refused ends the launcher');
 
-$host->must('touch -d yesterday /srv/root/restored/member/snap/db');
+$etcd = run_etcd();
+$etcd->insist(qw(put a 3));
+$etcd->stop;
 my $before = files_of_etcd();
 $member = launch(\@data)->await_ready;
-is(value($member), 1, 'the files may change until one succeeds');
-$bed->wait_until('the removal of the copies', sub { !-e $host->path('/srv/root/restored/pg_quorum/etcd') });
+is(value($member), 3, 'etcd may run again until one succeeds');
+$bed->wait_until('the removal of the copies', sub { !-e $host->path('/srv/root/old/pg_quorum/etcd') });
 $member->stop;
-is(files_of_etcd(), $before, 'it leaves them untouched');
+is(files_of_etcd(), $before, "it leaves etcd's files untouched");
 
-$host->must('mv /srv/root/restored/pg_quorum /srv/root/aside');
+$host->must('mv /srv/root/old/pg_quorum /srv/root/aside');
 like(refusal(@data), qr/^1: .*etcd's files .* are out of date/s, 'they are not taken over a second time');
-restore('again');
-$host->must('cd /srv/root && rm -r restored/pg_quorum && mv aside restored/pg_quorum && mv again/member/snap/db restored/member/snap');
-like(refusal(@data), qr/^1: .*etcd's files .* have changed.*\nHint: /s, 'a snapshot that was restored beside the member is not ignored');
+$host->must('mv -T --backup /srv/root/aside /srv/root/old/pg_quorum');
+run_etcd()->stop;
+like(refusal(@data), qr/^1: .*etcd's files .* have changed.*\nHint: /s, 'an etcd that has run on them again is not ignored');
 
 done_testing();
