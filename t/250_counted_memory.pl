@@ -97,7 +97,7 @@ for my $kind (@kinds)
 	$make->();
 	my ($taken, $counted) = (taken(), counted());
 	my @clients = map { $make->() } 1 .. CLIENTS;
-	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * CLIENTS }, 8), "$what: its memory is counted");
+	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * CLIENTS }), "$what: its memory is counted");
 	my $last = -1;
 	$cluster->wait_until("$what: no more", sub { my $same = $last == counted(); $last = counted(); sleep(0.2); $same }, 20);
 	($taken, $counted) = (taken() - $taken, counted() - $counted);
