@@ -124,7 +124,7 @@ $cluster->stop;
 	my $served = sub { $console->call($alone->endpoint(1), 'KV/Range', { key => $console->bytes('x'), serializable => JSON::XS::true }) };
 	$alone->sql(1, 'SELECT quorum.lease_grant(3600, 1911)');
 	my $worker = $alone->worker_pid(1, 'pg_quorum raft');
-	kill('STOP', $worker);
+	$alone->stop_asleep(1, $worker);
 	my $call = $console->begin($alone->endpoint(1), 'Lock/Lock', { name => $console->bytes('free'), lease => 1911 });
 	$alone->wait_until('its command', sub { HTTP::Tiny->new->get('http://' . $alone->endpoint(1) . '/metrics')->{content} =~ /^etcd_server_proposals_pending 1$/m });
 	$call->cancel;

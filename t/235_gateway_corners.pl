@@ -36,7 +36,7 @@ sub while_stopped
 {
 	my ($code) = @_;
 	my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
-	kill('STOP', $pid);
+	$cluster->stop_asleep(1, $pid);
 	my $ok = eval { $code->(); 1 };
 	kill('CONT', $pid);
 	die $@ unless $ok;

@@ -68,7 +68,7 @@ for my $node ($cluster->node(1), $proxy)
 my $session = session($cluster->node(1));
 ask($session, "SELECT quorum.session_lease('2s'), quorum.lock('doubt')");
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
-kill('STOP', $worker);
+$cluster->stop_asleep(1, $worker);
 like(ask($session, "SELECT pg_sleep(2), quorum.get('a', serializable => true)"), qr/may have lost its locks/, 'a lease that may have expired');
 kill('CONT', $worker);
 $cluster->close_session($session);
