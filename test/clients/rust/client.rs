@@ -184,7 +184,12 @@ async fn leases(mut c: Client) -> Done {
     c.put("l/a", "1", Some(PutOptions::new().with_lease(lease))).await?;
     let info = c.lease_time_to_live(lease, Some(LeaseTimeToLiveOptions::new().with_keys())).await?;
     equal("a lease with its key", (info.granted_ttl(), info.ttl() > 500, text(&info.keys()[0])), (600, true, "l/a".into()));
-    ok("in the list of leases", c.leases().await?.leases().iter().any(|one| one.id() == lease), "");
+    /* The list is that of any member, which may not have the lease yet. */
+    let listed = until(|| {
+        let mut c = c.clone();
+        async move { c.leases().await.is_ok_and(|list| list.leases().iter().any(|one| one.id() == lease)) }
+    });
+    ok("in the list of leases", listed.await, "");
     c.lease_revoke(lease).await?;
     equal("revoked with its key", c.get("l/a", None).await?.count(), 0);
     equal("time to live of a revoked lease", c.lease_time_to_live(lease, None).await?.ttl(), -1);
