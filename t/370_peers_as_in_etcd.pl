@@ -128,7 +128,9 @@ is($cluster->sql(1, 'SET ROLE quorum_peer; SELECT 1'), 1, 'other sessions are no
 # member remove
 # ---------------------------------------------------------------------------
 
-$newcomer->done('Cluster/MemberRemove', { ID => listed($first)->{ $name{1} }{ID} });
+my $founder = listed($first)->{ $name{1} }{ID};
+ok($cluster->wait_until('the removal', sub { $newcomer->refusal('Cluster/MemberRemove', { ID => $founder }) =~ /^0 |member not found/ }),
+	'the founder is removed');
 ok($cluster->wait_until('a put', sub { $newcomer->call('KV/Put', key_of('k', value => b64('w')))->{code} == 0 }), 'the new member goes on alone');
 
 $cluster->stop;

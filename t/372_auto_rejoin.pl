@@ -20,6 +20,16 @@ $cluster->sql($cluster->leader, "SELECT quorum.put('key', 'value')");
 sub status { my ($i, $columns) = @_; return $cluster->try_sql($i, "SELECT $columns FROM quorum.status") // '' }
 sub log_of { my ($node) = @_; return slurp_file($node->logfile) }
 
+sub starts_and_refuses
+{
+	my ($what) = @_;
+	my @logged = map { length(log_of($cluster->node($_))) } 1, 2;
+	$cluster->start_member(3);
+	ok($cluster->wait_until('a message to n3', sub { grep { substr(log_of($cluster->node($_)), $logged[ $_ - 1 ]) =~ /member is quarantined/ } 1, 2 }, 120),
+		"$what refuses messages");
+	return;
+}
+
 sub is_back
 {
 	my ($i, $old, $what) = @_;
@@ -47,10 +57,7 @@ ok($copy->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.
 # ---------------------------------------------------------------------------
 
 $cluster->node(3)->append_conf('postgresql.conf', 'full_page_writes = off');
-my @logged = map { length(log_of($cluster->node($_))) } 1, 2;
-$cluster->start_member(3);
-ok($cluster->wait_until('a message to n3', sub { grep { substr(log_of($cluster->node($_)), $logged[ $_ - 1 ]) =~ /member is quarantined/ } 1, 2 }, 120),
-	'a member with an unsafe setting refuses messages');
+starts_and_refuses('a member with an unsafe setting');
 $cluster->node(3)->append_conf('postgresql.conf', 'full_page_writes = on');
 $cluster->node(3)->reload;
 ok($cluster->agreed(120), 'and takes part again');
@@ -67,9 +74,21 @@ unlink($cluster->node(3)->data_dir . '/pg_quorum.identity') or BAIL_OUT("unlink:
 $cluster->start_member(3);
 is_back(3, $id, 'a member that may have been restored gets a fresh copy');
 
-# The founding id, with which it starts again, is not that of the member any more.
+# It would ask to replace n2.
 $id = status(3, 'member_id');
+my $data = $cluster->node(3)->data_dir;
+$cluster->node($_)->stop('fast') for 3, 2;
+rename("$data/postgresql.conf", "$data.conf") or BAIL_OUT("rename: $!");
+system_or_bail('rm', '-r', $data);
+system_or_bail('cp', '-a', $cluster->node(2)->data_dir, $data);
+rename("$data.conf", "$data/postgresql.conf") or BAIL_OUT("rename: $!");
+$cluster->start_member(2);
+my $before = length(log_of($cluster->node(3)));
+starts_and_refuses('an instance with the data of another member');
 $cluster->node(3)->stop('fast');
+unlike(substr(log_of($cluster->node(3)), $before), qr/gives up id/, 'and does not rejoin');
+
+# The founding id, with which it starts again, is not that of the member any more.
 system_or_bail('rm', '-r', $cluster->node(3)->data_dir, $cluster->node(3)->backup_dir, $cluster->node(3)->archive_dir);
 $cluster->make_member(3);
 is_back(3, $id, 'and so does a founding member with an empty disk');

@@ -60,7 +60,7 @@ sub of_record
 {
 	my ($conninfo) = @_;
 	my %part = $conninfo =~ /(\w+)\s*=\s*'?([^'\s]+)/g;
-	my ($host, $port) = parse($conninfo =~ m{\A\w+://([^/]+)} ? $1 : $part{host} // '') or return;
+	my ($host, $port) = parse($conninfo =~ m{\A\w+://([^/,]+)} ? $1 : $part{host} // '') or return;
 	return ($host, $port // $part{port} // 5432);
 }
 

@@ -306,7 +306,7 @@ add_member(Save *save, const Quorum__Member *member)
 		escape_json(&json, lfirst(lc));
 	}
 	appendStringInfoChar(&json, ']');
-	if (member->is_learner && !member->promote)
+	if (member->is_learner)
 		appendStringInfoString(&json, ",\"isLearner\":true");
 	appendStringInfoString(&json, ",\"name\":");
 	escape_json(&json, member->name);

@@ -28,7 +28,6 @@
 #include "gateway/call/request.h"
 #include "gateway/services/services.h"
 #include "member/links/address.h"
-#include "settings/conninfo.h"
 #include "store/store.h"
 
 /* The state of a call that changes the membership */
@@ -287,21 +286,6 @@ ask_for(Call *call, Quorum__MemberRequest *request)
 	request_ask_leader(call, QUESTION_MEMBER_CHANGE, question, len, changed);
 }
 
-/* As in etcd, a URL must have a port and no path */
-static bool
-url_is_valid(const char *url)
-{
-	const char *authority;
-	const char *host_end;
-
-	if (!conninfo_is_url(url))
-		return false;
-	authority = strstr(url, "://") + 3;
-	host_end = strchr(authority, ']');
-	return strpbrk(authority, "/,") == NULL &&
-		strchr(host_end != NULL ? host_end : authority, ':') != NULL;
-}
-
 /*
  * Returns the URLs of a request as an address.  If they are not valid, ends the
  * call and returns NULL.
@@ -309,18 +293,12 @@ url_is_valid(const char *url)
 static const char *
 take_urls(Call *call, char *const *urls, size_t n)
 {
-	StringInfoData address;
-	char	   *option;
-	size_t		i;
+	const char *address = address_from_urls(urls, n);
 
-	initStringInfo(&address);
-	for (i = 0; i < n && url_is_valid(urls[i]); i++)
-		appendStringInfo(&address, "%s%s", i > 0 ? "," : "", urls[i]);
-	if (i == n && address_is_valid(address.data, &option))
-		return address_normalize(address.data);
-	call_finish(call, GRPC_INVALID_ARGUMENT,
-					   "etcdserver: given member URLs are invalid");
-	return NULL;
+	if (address == NULL)
+		call_finish(call, GRPC_INVALID_ARGUMENT,
+					"etcdserver: given member URLs are invalid");
+	return address;
 }
 
 static void

@@ -282,6 +282,35 @@ address_is_valid(const char *conninfo, char **option)
 	return true;
 }
 
+/* As in etcd, a URL must have a port and no path */
+static bool
+is_peer_url(const char *url)
+{
+	const char *authority;
+	const char *host_end;
+
+	if (!conninfo_is_url(url))
+		return false;
+	authority = strstr(url, "://") + 3;
+	host_end = strchr(authority, ']');
+	return strpbrk(authority, "/,") == NULL &&
+		strchr(host_end != NULL ? host_end : authority, ':') != NULL;
+}
+
+char *
+address_from_urls(char *const *urls, size_t n)
+{
+	StringInfoData address;
+	char	   *option;
+	size_t		i;
+
+	initStringInfo(&address);
+	for (i = 0; i < n && is_peer_url(urls[i]); i++)
+		appendStringInfo(&address, "%s%s", i > 0 ? "," : "", urls[i]);
+	return i == n && address_is_valid(address.data, &option) ?
+		address_normalize(address.data) : NULL;
+}
+
 static const char *
 host_of(const Address *address)
 {

@@ -47,6 +47,9 @@ extern List *address_use_configured(List *members);
 /* May a user give this address to a member?  Else *option may say why */
 extern bool address_is_valid(const char *conninfo, char **option);
 
+/* The address with these peer URLs of etcd, palloc'd; NULL if it is invalid */
+extern char *address_from_urls(char *const *urls, size_t n);
+
 /* Convert a conninfo to URLs, palloc'd; NIL if it names no host */
 extern List *address_to_urls(const char *conninfo);
 

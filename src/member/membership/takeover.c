@@ -87,9 +87,8 @@ check_members(const EtcdDir *dir)
 		if (strlen(member->name) >= MEMBER_NAME_LEN)
 			return psprintf("The name of member \"%s\" is too long.",
 							member->name);
-		if (member->n_peerurls == 0 ||
-			address_of(member->peerurls[0])[0] == '\0')
-			return psprintf("Member \"%s\" has no peer URL with a host and a port.  Change it in etcd.",
+		if (address_from_urls(member->peerurls, member->n_peerurls) == NULL)
+			return psprintf("Member \"%s\" has a peer URL that is not http or https with a host and a port.  Change it in etcd.",
 							member->name);
 	}
 	if (self == NULL)
@@ -191,7 +190,7 @@ record_of(const Etcdserverpb__Member *member)
 	quorum__member__init(record);
 	record->id = member->id;
 	record->name = member->name;
-	record->conninfo = address_of(member->peerurls[0]);
+	record->conninfo = address_from_urls(member->peerurls, member->n_peerurls);
 	record->n_client_urls = member->n_clienturls;
 	record->client_urls = member->clienturls;
 	record->awaited = member->name[0] == '\0';
