@@ -48,9 +48,9 @@ sub flags_in
 		fail("$label is not a section", 'Its keys follow in the next lines, indented.') if is_section($key);
 		if (!$flag || $key_of{$key})
 		{
-			# etcd passes over these in silence, and they look like a protection
+			# etcd passes over most of these in silence, and they look like a protection
 			my $meant = PgQuorum::Etcd::Flags::find($key =~ s/.*\.//sr);
-			fail("$label has no effect in etcd, and concerns security", 'Remove it' . ($key_of{$key} ? ", or make it \"$key_of{$key}\"." : '.'))
+			fail("$label would have no effect, and concerns security", 'Remove it' . ($key_of{$key} ? ", or make it \"$key_of{$key}\"." : '.'))
 			  if ($key =~ /-transport-security\./ || $meant && $meant->{security}) && $value !~ /\A(?:0|false)\z/i;
 			push @lines, [ warn => "$label is ignored: etcd has no such key" ];
 			next;

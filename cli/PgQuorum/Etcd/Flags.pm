@@ -43,7 +43,7 @@ my @general = (
 	[ 'election-timeout',      'unsigned',     '1000',         setting => 'election_timeout',   limits => [ 25, 50_000 ] ],
 	[ 'snapshot-catchup-entries', 'unsigned', '5000', setting => 'catchup_entries', limits => [ 10, 10_000_000 ], zero => 5000, experimental => 1 ],
 	[ 'unsafe-no-fsync', 'bool',    'false', does    => 'turns fsync off' ],
-	[ 'max-learners',    'integer', '1',     refused => 'a cluster has at most one learner' ],
+	[ 'max-learners',    'integer', '1',     setting => 'max_learners', limits => [ 0, 2_000_000_000 ] ],
 
 	[ 'listen-client-urls',      'urls', 'http://localhost:2379', setting => 'listen_client_urls' ],
 	[ 'listen-client-http-urls', 'urls', '',                      setting => 'listen_client_http_urls' ],

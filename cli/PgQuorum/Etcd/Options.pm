@@ -9,6 +9,8 @@ package PgQuorum::Etcd::Options;
 
 use strict;
 use warnings;
+use File::Spec;
+use List::Util 'uniq';
 use Socket qw(AF_INET SOCK_DGRAM inet_ntoa);
 use PgQuorum::Address;
 use PgQuorum::Common;
@@ -49,6 +51,7 @@ sub parse
 	}
 	push @lines, complete(\%options), PgQuorum::Etcd::Checks::check(\%options);
 	push @lines, map { limit(\%options, $_) } grep { $_->{limits} } PgQuorum::Etcd::Flags::flags();
+	make_absolute(\%options);
 	return (\%options, @lines);
 }
 
@@ -146,13 +149,26 @@ sub complete
 	}
 	$options->{'initial-cluster'} = join(',', map { "$options->{name}=$_" } @{ $options->{'initial-advertise-peer-urls'} })
 	  if !$is_default->('name') && $is_default->('initial-cluster');
-	$options->{'data-dir'} ||= value_of(path => "$options->{name}.etcd");
+	$options->{'data-dir'} ||= File::Spec->rel2abs("$options->{name}.etcd");
 	$options->{$_} ||= PgQuorum::Etcd::Flags::find($_)->{default} for qw(auto-compaction-mode auto-compaction-retention tls-min-version log-level);
 	$options->{'log-level'} =~ s/\Adpanic\z/panic/;
-	$options->{'log-outputs'} = [ map { m{\A(?:default|systemd/journal)\z} ? 'stderr' : /\Astd(?:err|out)\z/ ? $_ : value_of(path => $_) } @{ $options->{'log-outputs'} } ];
 	# as in etcd, either of them turns pings off
 	$options->{'grpc-keepalive-interval'} = 0 if $options->{'grpc-keepalive-timeout'} <= 0;
 	return @lines;
+}
+
+# The paths within values.  The launcher and its server run in other directories.
+sub make_absolute
+{
+	my ($options) = @_;
+	my $absolute = sub { return File::Spec->rel2abs($_[0]) };
+	for my $urls (@$options{qw(listen-client-urls listen-client-http-urls listen-metrics-urls)})
+	{
+		s{\A(unixs?):(?://)?(.+)}{"$1://" . $absolute->("$2")}se for @$urls;
+	}
+	$options->{'auth-token'} =~ s/,\s*(pub-key|priv-key)\s*=\s*([^,]+)/",$1=" . $absolute->("$2")/ge;
+	$options->{'log-outputs'} = [ uniq map { m{\A(?:default|systemd/journal)\z} ? 'stderr' : /\Astd(?:err|out)\z/ ? $_ : $absolute->($_) } @{ $options->{'log-outputs'} } ];
+	return;
 }
 
 # The IPv4 address of the interface that has the default route; undef if there is none.

@@ -9,7 +9,6 @@ package PgQuorum::Etcd::Settings;
 
 use strict;
 use warnings;
-use File::Spec;
 use IO::Socket::IP;
 use List::Util qw(any min uniq);
 use POSIX qw(ceil);
@@ -76,7 +75,7 @@ sub setting_of
 
 sub is_wildcard { my ($host) = @_; return $host eq '0.0.0.0' || $host eq '::' }
 
-# To Go, each wildcard stands for IPv4 and IPv6, and a Unix socket may have a relative path.
+# To Go, each wildcard stands for IPv4 and IPv6.
 sub listen_urls
 {
 	my (@urls) = @_;
@@ -84,10 +83,7 @@ sub listen_urls
 	for my $url (@urls)
 	{
 		my ($scheme, $host, $port) = url_parts($url);
-		push @all,
-		    !$port              ? "$scheme://" . File::Spec->rel2abs($host)
-		  : !is_wildcard($host) ? $url
-		  :                       map { "$scheme://$_:$port" } '0.0.0.0', has_ipv6() ? '[::]' : ();
+		push @all, is_wildcard($host) ? map { "$scheme://$_:$port" } '0.0.0.0', has_ipv6() ? '[::]' : () : $url;
 	}
 	return join(',', uniq @all);
 }
@@ -102,9 +98,9 @@ sub auth_token
 		# the message has no path, since people put the secret itself there
 		fail("could not read the file that is named as $option in --auth-token: $!") if !-r $path;
 		my $kind = $option eq 'pub-key' ? 'certificate' : $text =~ /sign-method=HS/ ? 'secret' : 'key';
-		return $server->{file}->(File::Spec->rel2abs($path), $kind, '--auth-token');
+		return $server->{file}->($path, $kind, '--auth-token');
 	};
-	return $text =~ s/,\s*\K(pub-key|priv-key)\s*=\s*([^,]+)/"$1=" . $file->("$1", "$2")/ger;
+	return $text =~ s/,\K(pub-key|priv-key)=([^,]+)/"$1=" . $file->("$1", "$2")/ger;
 }
 
 # In the mode "revision" etcd reads a time as so many revisions as it has nanoseconds.
