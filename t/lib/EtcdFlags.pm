@@ -37,21 +37,25 @@ sub read_flags
 	my (@words) = @_;
 	unlink("$folder/result");
 	my $pid = open(my $from_child, '-|') // die "could not fork: $!";
-	if ($pid == 0)
-	{
-		open(STDERR, '>&', \*STDOUT) or die "could not redirect: $!";
-		my ($options, @lines) = PgQuorum::Etcd::Options::parse(split_words(@words));
-		PgQuorum::Etcd::Options::check_first_start($options);
-		my $settings = PgQuorum::Etcd::Settings::settings($options,
-			file        => sub { return "/$_[1]$_[0]" },
-			self_signed => sub { return map { "@_.$_" } qw(crt key) });
-		store({ options => $options, settings => $settings, log => join('', map { "@$_\n" } @lines), rule => PgQuorum::Etcd::Settings::peer_rule($options) },
-			"$folder/result");
-		POSIX::_exit(0);
-	}
+	read_in_child(@words) if $pid == 0;
 	my $output = do { local $/; <$from_child> };
 	close($from_child);
 	return { status => $? >> 8, output => $output, -e "$folder/result" ? %{ retrieve("$folder/result") } : () };
+}
+
+sub read_in_child
+{
+	my (@words) = @_;
+	open(STDERR, '>&', \*STDOUT) or die "could not redirect: $!";
+	my ($options, @lines) = PgQuorum::Etcd::Options::parse(split_words(@words));
+	chdir('/');    # as the launcher does
+	PgQuorum::Etcd::Options::check_first_start($options);
+	my $settings = PgQuorum::Etcd::Settings::settings($options,
+		file        => sub { return "/$_[1]$_[0]" },
+		self_signed => sub { return map { "@_.$_" } qw(crt key) });
+	store({ options => $options, settings => $settings, log => join('', map { "@$_\n" } @lines), rule => PgQuorum::Etcd::Settings::peer_rule($options) },
+		"$folder/result");
+	return POSIX::_exit(0);
 }
 
 # The arguments for a configuration file with this text
