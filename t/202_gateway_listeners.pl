@@ -110,6 +110,8 @@ my @read = ('-d', '{"key": "YQ=="}');
 like(curl('--unix-socket', "$folder/plain", 'http://localhost/v3/kv/range', @read), qr/c2VjcmV0/, 'a Unix socket takes the place of a dead one');
 like(curl('--unix-socket', "$folder/tls", '--cacert', "$folder/crt", 'https://localhost/v3/kv/range', @read), qr/c2VjcmV0/, 'one with TLS');
 is(curl('--unix-socket', "$folder/tls", 'http://localhost/version'), '', '... only');
+like(join('', run_command([ qw(env ETCDCTL_API=3 etcdctl --command-timeout=3m --dial-timeout=3m get a), "--endpoints=unix://$folder/plain" ])), qr/^a\nsecret/,
+	'etcdctl uses a socket');
 is((stat "$folder/plain")[2] & oct(22), 0, 'other users cannot connect');
 is(slurp_file("$folder/file"), 'precious', 'another file is not replaced');
 like(slurp_file($node->logfile), qr/does not listen on unix:\/\/\Q$folder\E\/$_\n.*could not bind/, "the log says why there is no socket '$_'") for 'file', 'taken';

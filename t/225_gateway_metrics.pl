@@ -51,7 +51,7 @@ cmp_ok(value(1, "grpc_server_handling_seconds_sum{$txn}"), '>', 0, 'and take tim
 is(join(' ', page(1) =~ /^etcd_server_request_duration_seconds_count(.*)$/mg),
 	'{success="false",type="Range"} 1 {success="true",type="Txn"} 2 {success="true",type="ReadonlyTxn"} 1 {success="true",type="AuthUserList"} 1',
 	'also by their type and success');
-my @unsorted = grep { my @names = grep { $_ ne 'le' } /(\w+)="/g; "@names" ne join(' ', sort @names) } split(/\n/, page(1));
+my @unsorted = grep { my @names = grep { $_ ne 'le' } m/(\w+)="/g; "@names" ne join(' ', sort @names) } split(/\n/, page(1));
 is("@unsorted", '', "labels are in etcd's order");
 
 for my $i ($cluster->members)

@@ -38,7 +38,7 @@ HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*.h $(TOP)/src/*/*.h $(GATEWA
 
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \
-	-Wno-missing-field-initializers -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(LLHTTP_CPPFLAGS) \
+	-Wno-missing-field-initializers -Wno-missing-braces -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(LLHTTP_CPPFLAGS) \
 	-I"$$($(PG_CONFIG) --includedir-server)" -I"$$($(PG_CONFIG) --includedir)/internal" -I. -Ibuild -idirafter $(TOP)/src -idirafter $(TOP)/raft -idirafter $(TOP)/proto/build
 # PostgreSQL's own JSON parser comes from its library for client programs.
 LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 $(LLHTTP_LIBS) -lwslay -lz -lcrypto -lprotobuf-c \

@@ -125,11 +125,15 @@ expand(ServerCall *sc, const InMessage *message, uint8 **data, size_t *len)
 	size_t		max = server_call_max_message();
 	GunzipResult result = gzip_expand(message->data, message->len, max, data,
 									  len);
+	char		text[128];
 
 	if (result == GUNZIP_TOO_LARGE)
-		server_call_finish(sc, GRPC_RESOURCE_EXHAUSTED,
-						   psprintf("grpc: received message after decompression larger than max %zu",
-									max));
+	{
+		snprintf(text, sizeof(text),
+				 "grpc: received message after decompression larger than max %zu",
+				 max);
+		server_call_finish(sc, GRPC_RESOURCE_EXHAUSTED, text);
+	}
 	else if (result == GUNZIP_INVALID)
 		server_call_finish(sc, GRPC_INTERNAL,
 						   "grpc: failed to decompress the received message");

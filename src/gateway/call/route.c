@@ -160,12 +160,13 @@ set_encoding(ServerCall *sc, const char *value, size_t len)
 /*
  * Note whether the request may be served.  A host name is checked only without
  * TLS, as in etcd: with TLS, the certificate proves the name.  A URL for
- * metrics accepts all names, as there.
+ * metrics accepts all names, as there.  So does a Unix socket, which has no
+ * name, and which no web page can reach.
  */
 static void
 set_host(ServerCall *sc, const char *value, size_t len)
 {
-	if (!stream_is_encrypted(&sc->stream) &&
+	if (!stream_is_encrypted(&sc->stream) && !stream_is_unix(&sc->stream) &&
 		stream_purpose(&sc->stream) != PURPOSE_METRICS &&
 		!host_is_allowed(value, len))
 		sc->foreign = true;

@@ -275,6 +275,7 @@ conn_new(int fd, TlsUse tls, Purpose purpose,
 	conn->poll.ready = conn_ready;
 	conn->state = CONN_UNKNOWN;
 	conn->purpose = purpose;
+	conn->is_unix = address != NULL && address->ss_family == AF_UNIX;
 	conn->last_read = conn->progress_at = gateway_now;
 	dlist_init(&conn->streams);
 	dlist_init(&conn->scheduled);

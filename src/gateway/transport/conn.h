@@ -65,6 +65,7 @@ struct Conn
 	Pollable	poll;			/* first */
 	ConnState	state;
 	Purpose		purpose;
+	bool		is_unix;		/* of a Unix socket */
 	const Protocol *protocol;	/* NULL until known */
 	void	   *session;		/* the protocol's state */
 	Tls		   *tls;			/* NULL: no TLS */

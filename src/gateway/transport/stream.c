@@ -140,6 +140,12 @@ stream_is_encrypted(const Stream *stream)
 	return stream->conn->tls != NULL;
 }
 
+bool
+stream_is_unix(const Stream *stream)
+{
+	return stream->conn->is_unix;
+}
+
 Purpose
 stream_purpose(const Stream *stream)
 {

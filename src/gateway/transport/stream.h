@@ -264,6 +264,7 @@ extern void stream_wait(Stream *stream, ssize_t n);
 /* Can the answer end with trailers? */
 extern bool stream_has_trailers(const Stream *stream);
 extern bool stream_is_encrypted(const Stream *stream);
+extern bool stream_is_unix(const Stream *stream);
 extern Purpose stream_purpose(const Stream *stream);
 
 /*

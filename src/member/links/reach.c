@@ -9,6 +9,9 @@
  * answer at each tick.  A peer is reached if its batches name new ones of this
  * member.
  *
+ * The same question, every few seconds, gives the round-trip times of a member
+ * that does not lead.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
