@@ -32,6 +32,7 @@
 #include "gateway/transport/poll.h"
 #include "gateway/transport/tls.h"
 #include "health.pb-c.h"
+#include "member/shared/open_store.h"
 #include "member/shared/status.h"
 #include "settings/settings.h"
 #include "store/pbmem.h"
@@ -185,6 +186,12 @@ bool
 admit_call(Call *call, const ProtobufCMessage *message)
 {
 	return true;
+}
+
+bool
+member_awaits_contents(Relation store)
+{
+	return false;
 }
 
 /* There is always a leader. */
