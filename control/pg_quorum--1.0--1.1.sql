@@ -608,7 +608,7 @@ BEGIN
 	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.messages_received IS 'Raft messages received from the member';
 	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.bytes_sent IS 'bytes sent to the member';
 	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.bytes_received IS 'bytes received from the member';
-	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.rtt IS 'milliseconds from a heartbeat or a probe to its answer, smoothed; null before the first answer';
+	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.rtt IS 'milliseconds from a heartbeat to its answer, smoothed; null if this member has never been the leader';
 	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.connects IS 'connections that were opened to the member';
 	COMMENT ON COLUMN quorum.pg_stat_quorum_peers.failures IS 'connections to the member that failed or were lost';
 	COMMENT ON VIEW quorum.users IS 'users of the store; only root sees other users';
@@ -677,3 +677,6 @@ GRANT EXECUTE ON FUNCTION quorum.pull(bytea)
 	TO quorum_reader, quorum_writer, quorum_admin;
 COMMENT ON FUNCTION quorum.pull(bytea)
 IS 'internal: events for the watches of a proxy';
+
+COMMENT ON COLUMN quorum.pg_stat_quorum_peers.rtt
+IS 'milliseconds from a heartbeat or a probe to its answer, smoothed; null before the first answer';
