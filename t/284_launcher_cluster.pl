@@ -143,6 +143,14 @@ ok($bed->wait_until('a refusal', sub { ($hosts[2]->run(\@login))[2] =~ /requires
 
 $hosts[0]->must([ 'cp', "/srv/pki/renewed.$_", '/srv/pki/' . $hosts[0]->address . ".$_" ]) for qw(crt key);
 ok($bed->wait_until('the new certificate', sub { certificate_of($hosts[0]) =~ /renewed/ }), 'replaced files are used without a signal');
-$_->stop for @members;
+
+# The power fails soon after a first start.
+$hosts[2]->must([ qw(rm -r), Launched::DATA_DIR ]);
+my $single = Launched->start($hosts[2], [ '--data-dir', Launched::DATA_DIR ])->await_ready;
+put($single, qw(d 4));
+$hosts[2]->power_cut;
+$hosts[2]->power_on;
+$single = $single->again->await_ready;
+is(value($single, 'd'), 4, 'a new instance is on the disk before it serves');
 
 done_testing();

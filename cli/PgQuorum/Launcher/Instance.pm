@@ -211,9 +211,9 @@ trap 'kill -KILL 0' INT QUIT
 	find "$data" -mindepth 1 -delete
 	"$@" --no-sync >/dev/null
 	rm "$data/postgresql.conf" "$data/pg_hba.conf" "$data/pg_ident.conf"
-	find "$data" -print0 | xargs -0 -P 32 -n 32 sync
-	echo "$setup" | "$postgres" --single -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
+	echo "$setup" | "$postgres" --single -F -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
 		-c exit_on_error=on -c log_checkpoints=off postgres >/dev/null
+	find "$data" -print0 | xargs -0 -P 32 -n 32 sync
 ) &
 wait $!
 SH

@@ -206,6 +206,15 @@ is_restored(const ControlFileData *control)
 }
 
 /*
+ * fence_exists() -- has a member been started in this data directory?
+ */
+bool
+fence_exists(void)
+{
+	return access(FENCE_FILE, F_OK) == 0;
+}
+
+/*
  * fence_preload() -- if the WAL was reset or a backup was restored since the
  * server last ran, note that in the file.
  *
@@ -217,7 +226,7 @@ fence_preload(void)
 	ControlFileData *control;
 	bool		crc_ok;
 
-	if (access(FENCE_FILE, F_OK) != 0)
+	if (!fence_exists())
 		return;
 	control = get_controlfile(DataDir, &crc_ok);
 	if (crc_ok && control->wal_level == WAL_LEVEL_MINIMAL &&

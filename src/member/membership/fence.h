@@ -17,6 +17,7 @@
 
 /* Create or replace the file for this number */
 extern void fence_create(uint64 fence);
+extern bool fence_exists(void);
 
 /* Called by the process that has flushed the member's log */
 extern void fence_advance(XLogRecPtr lsn);

@@ -44,6 +44,7 @@
 #include "storage/ipc.h"
 
 #include "fault.h"
+#include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
 
 #define UNSAFE_FILE		"pg_quorum.unsafe"
@@ -293,6 +294,9 @@ server_has_ended(int code, Datum arg)
 void
 powerloss_preload(void)
 {
+	/* a new instance is set up in single-user mode, and has promised nothing */
+	if (!IsPostmasterEnvironment && !fence_exists())
+		return;
 	powerloss_note();
 	on_proc_exit(server_has_ended, (Datum) 0);
 }
