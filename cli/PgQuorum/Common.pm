@@ -48,7 +48,7 @@ sub fail
 
 # In a container, a user may have only a number.
 sub user_name { my ($uid) = @_; return scalar(getpwuid($uid)) // $uid }
-sub has_name { my ($user) = @_; return defined getpwnam($user) }
+sub has_name { my ($user) = @_; return $user =~ /\D/ || defined getpwnam($user) }
 
 # The ids of a user and of its group, which is "nogroup" for a user without a name
 sub ids_of { my ($user) = @_; return has_name($user) ? (getpwnam($user))[ 2, 3 ] : ($user, 65_534) }
