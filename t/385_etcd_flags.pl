@@ -69,6 +69,7 @@ subtest 'spellings' => sub {
 	gives('URLs', [ '--listen-client-urls', 'HTTP://127.0.0.1:1, http://[::1]:1,unix://localhost:2,unix:/run/a', '--advertise-client-urls=http://a.test:1',
 			'--listen-peer-urls=http://127.0.0.1:7,http://[::1]:7' ],
 		listen_client_urls => "http://127.0.0.1:1,http://[::1]:1,unix://$here/localhost:2,unix:///run/a", port => 7, listen_addresses => '127.0.0.1,::1');
+	gives('members as a template writes them', ["--initial-cluster=default=http://localhost:2380,\n b=http://b:1,"], initial_cluster => 'default=http://localhost:2380,b=http://b:1');
 	gives('variables', [qw(ETCD_NAME=a ETCD_DATA_DIR= ETCD_UNSAFE_NO_FSYNC=1 ETCD_VERSION=v3.5.0 ETCDCTL_API=3 --max-txn-ops=7)],
 		member_name => 'a', 'data-dir' => "$here/a.etcd", fsync => 'off', allow_fsync_off => 'on', max_txn_ops => 7,
 		log => qr/\Awarn unrecognized environment variable "ETCD_VERSION"\n\z/);

@@ -41,6 +41,7 @@ sub settings
 		fsync                       => $options->{'unsafe-no-fsync'} ? 'off' : 'on',
 		'pg_quorum.allow_fsync_off' => $options->{'unsafe-no-fsync'} ? 'on'  : 'off',
 		'pg_quorum.auth_token'      => auth_token($options->{'auth-token'}, \%server),
+		'pg_quorum.initial_cluster' => join(',', @{ value_of(list => $options->{'initial-cluster'}) }),
 		'pg_quorum.auto_compaction_retention' => retention($options),
 
 		# what etcd does without a flag
