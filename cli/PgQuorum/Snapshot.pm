@@ -178,4 +178,20 @@ sub load
 	return;
 }
 
+# Load a file into the first member of a cluster, which serves no client until then.  $name is undef
+# if the cluster is to be empty.  Can be repeated if it was interrupted.
+sub fill_new
+{
+	my ($member, $name, $revision) = @_;
+	my $is_for_file = $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
+	fail("member \"$member->{name}\" was begun " . ($is_for_file ? 'with' : 'without') . ' --restore',
+		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.") if $is_for_file xor defined $name;
+	return unless $is_for_file;
+	my ($status, $output) = $member->execute('SELECT quorum.revision()');
+	return if $status == 0;
+	fail('the member is not ready for the restore', $output =~ s/\s+\z//r) if $output !~ /not loaded yet/;
+	load($name, $revision, 0, as_user($member->{user}, $member->psql));
+	return;
+}
+
 1;

@@ -5,7 +5,7 @@
 #   $kubernetes->kubectl(qw(create namespace shop));
 #
 # programs is the folder of kube-apiserver, kube-controller-manager and kubectl; etcd are the options about
-# the store.  Everything ends with the test, whose folder of logs has those of the programs.
+# the store; without_controllers leaves these out.  Everything ends with the test, whose folder of logs has those of the programs.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -62,6 +62,7 @@ sub start
 		'--service-account-issuer=https://test', "--service-account-key-file=$folder/key.pem",
 		"--service-account-signing-key-file=$folder/key.pem", @options);
 	$self->await('the API server is ready', sub { $self->kubectl(qw(get --raw /readyz)) eq 'ok' });
+	return if $self->{without_controllers};
 	$self->start_program('kube-controller-manager', '--secure-port=0', "--kubeconfig=$folder/config",
 		"--service-account-private-key-file=$folder/key.pem");
 	return;
