@@ -24,7 +24,7 @@ my ($revision) = $keys =~ /^(\d+)/;
 $etcd->stop;
 EtcdWal->new($crashed);    # makes the segment short
 
-my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1)->start;
+my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1, conf => "pg_quorum.etcd_data_dir = '$crashed'\n")->start;
 
 sub restore
 {
@@ -32,8 +32,8 @@ sub restore
 	return output_of("$FindBin::RealBin/../scripts/restore", @arguments, $cluster->conninfo(1));
 }
 
-is(restore($crashed), "the store is at revision $revision\n", 'the directory is restored up to the last write');
-is(all_of($cluster->endpoint(1)), $history, 'with the keys, history, leases and users that etcd had');
+$cluster->wait_until('the takeover', sub { defined $cluster->try_sql(1, 'SELECT quorum.revision()') });
+is(all_of($cluster->endpoint(1)), $history, 'a takeover has the keys, history, leases and users that etcd had');
 is($cluster->sql(1, 'SELECT id, keys FROM quorum.leases'), '2|1', 'the lease of the WAL has its key');
 
 my ($raised) = restore('--replace', '--revision', 'bump', $crashed) =~ /revision (\d+)/;

@@ -21,7 +21,7 @@ use constant LONG => 300;
 
 etcd_tool($_) or plan(skip_all => "no $_: scripts/etcd-tools installs it") for qw(etcd etcdutl patroni/bin/patroni);
 my $bed   = Hosts->new;
-my $store = Takeover->new($bed, etcd_tool('etcd'), '--bcrypt-cost' => 4);
+my $store = Takeover->new($bed, etcd_tool('etcd'));
 my $app   = $bed->add('app');
 my ($primary, $replica) = $store->hosts;
 my $endpoints = join(',', $store->endpoints);
@@ -73,7 +73,7 @@ sub database { my ($host, $sql) = @_; return $app->try_sql($sql, on => 'host=' .
 my @patroni = start_patroni($primary);
 await('Patroni has a primary', sub { etcdctl(qw(get --print-value-only /service/demo/leader)) eq 'n1' });
 push @patroni, start_patroni($replica);
-await('and a replica', sub { database($primary, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") eq '1' });
+await('and a replica', sub { etcdctl(qw(get /service/demo/members/n2)) =~ /"replication_state":"streaming"/ });
 
 # A demotion restarts the server, and a promotion ends its recovery.
 sub reigns { return join("\n", map { database($_, 'SELECT pg_postmaster_start_time(), pg_is_in_recovery()') } $primary, $replica) }

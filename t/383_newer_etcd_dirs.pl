@@ -101,6 +101,11 @@ for my $version (@versions)
 	is(all_of($endpoint, 0), $keys =~ s/^(\d+)/$1 + 1_000_000/er, 'with the same keys, at the higher revision');
 	is($cluster->sql(1, 'SELECT compacted_revision = revision FROM quorum.status'), 't', 'and without history');
 	is($cluster->findings, '', 'the pages are sound');
+
+	next if $version ne '-3.5';
+	my $old = Etcd->new(snapshot => $snapshot);
+	is(take_over($old->data_folder(1)), '', "so is a directory that Debian's etcdctl has restored");
+	is(all_of($endpoint), $history, 'with its history');
 }
 
 $cluster->stop;

@@ -198,11 +198,10 @@ set_attributes(EtcdDir *dir, const Etcdwal__SetAttributes *request)
 	member->n_clienturls = request->attributes->n_client_urls;
 }
 
-const char *
-roster_read(EtcdDir *dir, BoltReader *reader, const EtcdWal *wal)
+static const char *
+read_buckets(EtcdDir *dir, BoltReader *reader)
 {
 	BoltItem	item;
-	ListCell   *cell;
 
 	bolt_reader_bucket(reader, BUCKET_MEMBERS);
 	while (bolt_reader_next(reader, &item))
@@ -218,8 +217,15 @@ roster_read(EtcdDir *dir, BoltReader *reader, const EtcdWal *wal)
 	bolt_reader_bucket(reader, BUCKET_REMOVED);
 	while (bolt_reader_next(reader, &item))
 		remove_member(dir, parse_id(&item));
+	return NULL;
+}
 
-	foreach(cell, wal->entries)
+static const char *
+read_entries(EtcdDir *dir, List *entries)
+{
+	ListCell   *cell;
+
+	foreach(cell, entries)
 	{
 		const Etcdwal__Entry *entry = lfirst(cell);
 		Etcdwal__Request *request;
@@ -233,5 +239,23 @@ roster_read(EtcdDir *dir, BoltReader *reader, const EtcdWal *wal)
 			request->op_case == ETCDWAL__REQUEST__OP_SET_ATTRIBUTES)
 			set_attributes(dir, request->set_attributes);
 	}
-	return bolt_reader_wrong(reader);
+	return NULL;
+}
+
+/*
+ * roster_read() -- see roster.h.
+ *
+ * A restored directory has only the entries that add its members.  etcd 3.4
+ * leaves those of the old cluster in the database.
+ */
+const char *
+roster_read(EtcdDir *dir, BoltReader *reader, const EtcdWal *wal)
+{
+	const char *wrong = wal->founders != NIL &&
+		(uint64) list_length(wal->founders) == wal->applied_index ?
+		read_entries(dir, wal->founders) : read_buckets(dir, reader);
+
+	if (wrong == NULL)
+		wrong = read_entries(dir, wal->entries);
+	return wrong != NULL ? wrong : bolt_reader_wrong(reader);
 }

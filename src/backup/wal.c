@@ -87,6 +87,8 @@ take_entry(EtcdWal *wal, Etcdwal__Entry *entry)
 	end_log_with(wal, entry->index, entry->term);
 	if (entry->index > wal->applied_index)
 		wal->entries = lappend(wal->entries, entry);
+	else if (entry->type == WAL_ENTRY_CONF_CHANGE && entry->term == 1)
+		wal->founders = lappend(wal->founders, entry);
 	else
 		protobuf_c_message_free_unpacked(&entry->base, &pb_allocator);
 	return true;

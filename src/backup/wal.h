@@ -49,6 +49,7 @@ typedef struct EtcdWal
 	uint64	   *terms;
 	uint64		max_length;
 	List	   *entries;		/* Etcdwal__Entry *, after applied_index */
+	List	   *founders;		/* the others that add the first members */
 
 	bool		have_crc;
 	uint32		crc;			/* of the data of all records so far */

@@ -16,11 +16,10 @@ use strict;
 use warnings;
 use Launched;
 
-# The flags are for etcd and pg_quorum, besides those of etcd's guide.
 sub new
 {
-	my ($class, $bed, $etcd, @flags) = @_;
-	my $self = bless { etcd => $etcd, flags => \@flags, hosts => [ map { $bed->add("n$_") } 1 .. 3 ] }, $class;
+	my ($class, $bed, $etcd) = @_;
+	my $self = bless { etcd => $etcd, hosts => [ map { $bed->add("n$_") } 1 .. 3 ] }, $class;
 	$self->start_etcd;
 	return $self;
 }
@@ -33,7 +32,7 @@ sub launch
 {
 	my ($self, $command, @flags) = @_;
 	$self->{members} = [
-		map { Launched->start($_, [ Launched::cluster_flags($_, $self->{hosts}), @{ $self->{flags} }, @flags ], command => $command) } $self->hosts ];
+		map { Launched->start($_, [ Launched::cluster_flags($_, $self->{hosts}), @flags ], command => $command) } $self->hosts ];
 	return;
 }
 
