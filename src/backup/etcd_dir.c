@@ -55,7 +55,7 @@ cannot_read(const char *path)
 static const char *
 damaged(const char *path, const char *how)
 {
-	return psprintf("\"%s\" is damaged.  %s  Start etcd on the other members again, save a snapshot with \"etcdctl snapshot save\", and restore that.",
+	return psprintf("\"%s\" is damaged.  %s  Replace this member, or restore a snapshot.",
 					path, how);
 }
 
