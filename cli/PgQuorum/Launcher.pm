@@ -170,6 +170,8 @@ sub main
 {
 	my (@arguments) = @_;
 	umask(oct(22));
+	# etcd needs no PATH
+	local $ENV{PATH} = join(':', $ENV{PATH} || (), qw(/usr/sbin /usr/bin /sbin /bin));
 	return PgQuorum::Launcher::Process::with_signals(sub { launch(@arguments) });
 }
 
