@@ -46,6 +46,7 @@ it does not change any PostgreSQL instance.
 %package -n pg_quorum-common
 Summary:        Command and documentation of pg_quorum
 BuildArch:      noarch
+Requires:       findutils
 Requires:       openssl
 Requires:       perl(YAML::XS)
 Requires:       util-linux

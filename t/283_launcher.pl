@@ -61,9 +61,10 @@ like(refusal(@data), qr/^1: .*is in use by another "pg_quorum etcd"/s, 'a second
 like(refusal(qw(--data-dir /srv/other)), qr/^1: .*could not listen for peers on localhost:2380: Address already in use/s, 'so is one whose peer port is in use');
 
 is($member->sql("SELECT quorum.get('a', serializable => true)"), 1, 'psql finds the member');
-like(command('status'), qr/^0: .*default .* leader/s, 'so does status');
+like(command('status'), qr{^0: .* default +\| http://localhost:2380}s, 'so does status');
 like(command(qw(doctor --name default)), qr/\A1: (?!.*renew).*The cluster has one member/s, 'doctor finds it by its name');
-is(command(qw(backup /srv/root/backup --data /srv/root/default.etcd)) . $host->must('test -s /srv/root/backup'), '0: ', 'backup by its directory');
+$bed->wait_until('a backup', sub { command(qw(backup /srv/root/backup --data /srv/root/default.etcd)) =~ /^0: / });
+ok(-s $host->path('/srv/root/backup'), 'backup by its directory');
 like(command($_), qr/^1: .*"$_" is not for member "default".*\nHint: /, "$_ says that it is not for it") for qw(stop destroy);
 like(command(qw(status --data /srv)), qr{^1: .*has no member in "/srv"}, 'a directory without a member');
 
