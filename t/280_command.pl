@@ -132,6 +132,8 @@ refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*d
 sql(1, "SELECT quorum.member_add('x\\075host\\075a\\073evil', 'host=127.0.0.8 port=1')");
 my ($status, $stdout, $stderr) = command("$token\n", 'join', new_member(2), @first);
 is($status, 0, 'n2 joins, and takes the token from its input') or diag($stdout, $stderr);
+isnt(sql(1, 'SELECT member_id FROM quorum.status'), sql(1, q{SELECT encode(substr(sha256('pg-quorum\000n1\000'), 1, 8), 'hex')}),
+	'n1 has not the id that the first n1 of any cluster would have');
 is(sql(2, 'SHOW pg_quorum.initial_cluster'), "n1=host=127.0.0.1 port=$ports[0]", 'it knows n1 only');
 sql(1, "SELECT quorum.member_remove(id) FROM quorum.members WHERE state = 'awaited'");
 # a server can have more to say than the answer: PostgreSQL 19 warns of passwords that expire soon

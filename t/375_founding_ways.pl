@@ -55,7 +55,16 @@ like(($cluster->sql_error(1, "SELECT quorum.get('k', serializable => true)"))[1]
 	'nobody reads the store before the founding');
 restart(2, 'founding_quorum = majority');
 put(1, 'of two');
-$cluster->make_member(3);
+$cluster->make_member(3, 'pg_quorum.initial_cluster_state = existing');
+says(3, qr/Not taken into the cluster/, 'an instance cannot join in the place of a founder');
+like(($cluster->sql_error(3, "SELECT quorum.get('k', serializable => true)"))[1], qr/57P03.*not loaded yet/,
+	'nobody reads its empty store');
+$cluster->await_gateways;
+like(Grpc->new($cluster->endpoint(3))->call('KV/Range', key_of('k', serializable => \1))->{message}, qr/not loaded yet/,
+	'nor through the gateway');
+$cluster->sql(3, 'DROP EXTENSION pg_quorum');
+restart(3, 'initial_cluster_state = new');
+$cluster->sql(3, 'CREATE EXTENSION pg_quorum');
 has(3, 'of two', 'the third comes later');
 
 $cluster->sql(3, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');

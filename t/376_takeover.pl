@@ -65,8 +65,15 @@ sub restart
 	return;
 }
 
-# Member 1 misses the last write.  The large values make a load of several commands.
+# A member is added that never runs.
 my $old = $etcd->endpoint(2);
+my $fourth = 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port();
+$cluster->wait_until('a fourth member', sub {
+		etcdctl($old, qw(member add n4 --learner), "--peer-urls=$fourth");
+		members($etcd->endpoint(1)) =~ /\Q$fourth\E/ }, 120)
+  or die 'etcd has not added a member';
+
+# Member 1 misses the last write.  The large values make a load of several commands.
 my ($lease) = ctl($old, qw(lease grant 36000)) =~ /lease (\w+)/;
 ctl($old, qw(put a), $_, "--lease=$lease") for qw(first second);
 my $early = header($old)->{revision} - 1;

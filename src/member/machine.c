@@ -42,6 +42,7 @@
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
+#include "member/membership/new_cluster.h"
 #include "member/membership/reconfigure.h"
 #include "member/membership/takeover.h"
 #include "member/publish.h"
@@ -226,7 +227,7 @@ leave(WayOut way_out)
 			break;
 		case WAY_OUT_NEW_CLUSTER:
 			requests_not_joined();
-			identity_begin_new_cluster();
+			new_cluster_request();
 			break;
 	}
 	return true;

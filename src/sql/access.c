@@ -138,7 +138,7 @@ sql_begin_import_read(bool serializable)
 static Relation
 require_contents(Relation store)
 {
-	if (unlikely(member_awaits_contents(store)))
+	if (unlikely(member_awaits_contents(store) || member_awaits_copy(store)))
 		sql_raise(STORE_NOT_LOADED, 0, 0);
 	return store;
 }

@@ -45,12 +45,25 @@ learner_serves(const Call *call, const ProtobufCMessage *message)
 	return false;
 }
 
+/* These may be serializable, and then need no other member */
+static bool
+reads_keys(const ProtobufCMessage *message)
+{
+	return message->descriptor == &etcdserverpb__range_request__descriptor ||
+		message->descriptor == &etcdserverpb__txn_request__descriptor;
+}
+
 bool
 admit_call(Call *call, const ProtobufCMessage *message)
 {
 	if (unlikely(member_is_learner()) && !learner_serves(call, message))
 	{
 		errors_finish_with(call, &error_learner);
+		return false;
+	}
+	if (reads_keys(message) && member_awaits_copy(call_store()))
+	{
+		errors_finish_with(call, errors_of_store(STORE_NOT_LOADED));
 		return false;
 	}
 	return leader_check(call);

@@ -172,7 +172,7 @@ judge_receiver(const PeerHead *head)
 	if (head->cluster_id != meta->cluster_id &&
 		!(head->to == 0 && (head->cluster_id == 0 || meta->cluster_id == 0)))
 	{
-		error = refuse(PEER_WRONG, "message from another cluster",
+		error = refuse(PEER_STRANGER, "message from another cluster",
 					   psprintf("The message belongs to cluster %016llx, this member to %016llx.",
 								(unsigned long long) head->cluster_id,
 								(unsigned long long) meta->cluster_id));

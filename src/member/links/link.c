@@ -118,8 +118,9 @@ take_refusal(Link *link, const PeerError *error)
 			return true;
 		}
 	}
-	/* the second is a server without memory, which logs many lines each time */
-	else if (is(error, PEER_WRONG) || is(error, "53200"))
+	/* the last is a server without memory, which logs many lines each time */
+	else if (is(error, PEER_WRONG) || is(error, PEER_STRANGER) ||
+			 is(error, "53200"))
 		link->pause_ms = LINK_PAUSE_REFUSED_MS;
 	/* others may wait for a free connection too, so try often to get it */
 	else if (is(error, "53300"))
@@ -153,6 +154,8 @@ link_failed(Link *link)
 	const PeerError *error = network_error(link->out);
 
 	link->too_old = is(error, PEER_TOO_OLD);
+	if (link->kind == LINK_EXPRESS)
+		link->peer->stranger = is(error, PEER_STRANGER);
 	if (!take_refusal(link, error))
 	{
 		if (link->last_error == NULL ||

@@ -398,10 +398,12 @@ peers_find(uint64 id)
 	return NULL;
 }
 
-const char *
-peers_last_error(Peer *peer)
+bool
+peers_unreachable(Peer *peer)
 {
-	return peer->links[LINK_EXPRESS]->last_error;
+	const Link *link = peer->links[LINK_EXPRESS];
+
+	return !link->ready && link->last_error != NULL;
 }
 
 /*

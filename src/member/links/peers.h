@@ -77,6 +77,7 @@ typedef struct Peer
 	uint64		founders;		/* the set of instances that it knows, or 0 */
 	bool		founders_stored;	/* it has stored them */
 	bool		founding;		/* it takes no part yet */
+	bool		stranger;		/* another cluster has last answered there */
 	const char *disagrees;		/* how its origin differs; NULL: it does not */
 
 	/* of its directory of etcd; zeros: not known (membership/takeover.c) */
@@ -164,8 +165,8 @@ extern bool peers_connected(Peer *peer);
 extern bool peers_any_connected(void);
 extern ClockTime peers_connected_since(Peer *peer);
 
-/* Why the express link has last failed; NULL if it has not, or long ago */
-extern const char *peers_last_error(Peer *peer);
+/* Is the express link down after an attempt that has failed? */
+extern bool peers_unreachable(Peer *peer);
 
 /*
  * Queue messages, which peers_flush() sends.  Everything that the arguments

@@ -157,16 +157,6 @@ note_refusal(const Peer *peer)
 	worker->cause = CAUSE_CLUSTER_EXISTS;
 }
 
-/* Does a member of another cluster answer at this peer's address? */
-static bool
-is_stranger(Peer *peer)
-{
-	const char *error = peers_last_error(peer);
-
-	return peer->met == 0 && error != NULL &&
-		strstr(error, "another cluster") != NULL;
-}
-
 /*
  * The three steps.  Returns whether they are done, or else sets the reason.
  */
@@ -255,8 +245,8 @@ found_with_majority(void)
 		else if (!peer->awaited)
 		{
 			add_name(&missing, peer->name);
-			waits |= connected || peers_last_error(peer) == NULL ||
-				(is_stranger(peer) && origin()->etcd_cluster == 0);
+			waits |= !peers_unreachable(peer) ||
+				(peer->stranger && origin()->etcd_cluster == 0);
 		}
 	}
 	snprintf(worker->reason, sizeof(worker->reason),
@@ -269,13 +259,13 @@ found_with_majority(void)
  * If a member that runs does not fit this one, give that as the reason.
  */
 static void
-name_misfit(Peer *peer)
+name_misfit(const Peer *peer)
 {
 	if (peer->disagrees != NULL)
 		snprintf(worker->reason, sizeof(worker->reason),
 				 "The cluster is not founded yet, because this member does not fit member \"%s\": %s.",
 				 peer->name, peer->disagrees);
-	else if (is_stranger(peer))
+	else if (peer->stranger)
 		snprintf(worker->reason, sizeof(worker->reason),
 				 "The cluster is not founded yet, because member \"%s\" belongs to another cluster.  %s",
 				 peer->name,
@@ -331,7 +321,10 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 	Peer	   *peer = peers_find(from);
 
 	if (peer != NULL)
+	{
 		peer->founding = batch->founding;
+		peer->stranger = false;
+	}
 	if (worker->phase != PHASE_FOUNDING)
 	{
 		/* it has come late, and waits for an answer */

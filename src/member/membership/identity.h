@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_IDENTITY_H
 #define PGQ_MEMBER_IDENTITY_H
 
-#include "command.pb-c.h"
+#include "member/shared/worker_state.h"
 
 /*
  * All functions are for the raft worker, in a turn.
@@ -25,6 +25,8 @@ extern bool identity_start(void);
 extern bool identity_load(void);
 
 extern const char *identity_unsafe_setting(void);
+extern const char *identity_mismatch(void);
+extern void identity_stamp(MemberMeta *meta);
 extern void identity_write_meta(void);
 extern void identity_draw_secret(Quorum__MemberChange *change);
 extern void identity_quarantine(void);
@@ -35,7 +37,6 @@ extern bool identity_address_is_unchanged(void);
 /* After each of these the worker must initialize itself again */
 extern void identity_begin_rejoin(void);
 extern void identity_discard_store(void);
-extern void identity_begin_new_cluster(void);
 extern void identity_take_place(uint64 cluster_id, uint64 member_id);
 
 #endif							/* PGQ_MEMBER_IDENTITY_H */

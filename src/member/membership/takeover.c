@@ -76,8 +76,8 @@ check_members(const EtcdDir *dir)
 	const Etcdserverpb__Member *self = NULL;
 	ListCell   *lc;
 
-	if (list_length(dir->members) > MEMBER_MAX_PEERS)
-		return psprintf("It has more than %d members.", MEMBER_MAX_PEERS);
+	if (list_length(dir->members) > RAFT_MAX_MEMBERS)
+		return psprintf("It has more than %d members.", RAFT_MAX_MEMBERS);
 	foreach(lc, dir->members)
 	{
 		const Etcdserverpb__Member *member = lfirst(lc);
@@ -327,6 +327,21 @@ give_up(const char *why)
 	phase_enter_later(PHASE_STARTING_OVER);
 }
 
+/* Why the store has refused a command of the load */
+static const char *
+explain(StoreError error)
+{
+	switch (error)
+	{
+		case STORE_REQUEST_TOO_LARGE:
+			return "A value in it is too large.";
+		case STORE_NUMBER_OUT_OF_RANGE:
+			return "Its revision is too high.";
+		default:
+			return "Its keys, leases or users do not fit together.";
+	}
+}
+
 /* Begin the load if this leader is the one to do it.  t may be NULL. */
 static bool
 begin_load(Takeover *t, uint64 term)
@@ -342,7 +357,7 @@ begin_load(Takeover *t, uint64 term)
 		(void) raft_transfer(worker->raft, others.newer->id);
 		return false;
 	}
-	if (!others.enough)
+	if (t == NULL || !others.enough)
 		return false;
 	if (t->dir->unloadable != NULL)
 	{
@@ -421,8 +436,7 @@ takeover_run(void)
 	if ((t == NULL || t->term != status.term) && !begin_load(t, status.term))
 		return;
 	if (t->error != STORE_OK)
-		give_up(psprintf("The store has refused its contents with error %d.",
-						 (int) t->error));
+		give_up(explain(t->error));
 	else if (!t->proposed && status.last - worker->applied < LOAD_WINDOW &&
 			 !(FAULT_WANTED("hold_takeover") && t->dir->keys > 0))
 		propose_next(t);

@@ -108,3 +108,10 @@ member_awaits_contents(Relation store)
 	return meta->awaits_contents ||
 		(meta->origin != NULL && meta->applied_index <= 1);
 }
+
+bool
+member_awaits_copy(Relation store)
+{
+	return member_published_revision() == 0 && store_is_formatted(store) &&
+		store_read_meta(store)->applied_index == 0;
+}

@@ -30,4 +30,7 @@ extern Relation member_open_store_if_any(void);
  */
 extern bool member_awaits_contents(Relation store);
 
+/* Is it the empty store of an instance that joins? */
+extern bool member_awaits_copy(Relation store);
+
 #endif							/* PGQ_MEMBER_OPEN_STORE_H */

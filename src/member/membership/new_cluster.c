@@ -1,0 +1,226 @@
+/*-------------------------------------------------------------------------
+ *
+ * new_cluster.c
+ *	  Making a cluster of one member from this member's data.
+ *
+ * quorum.new_cluster() does so with new ids.  pg_quorum.force_new_cluster keeps
+ * the ids, and so does the only member when its data directory was moved.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/new_cluster.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "member/membership/fence.h"
+#include "member/membership/identity.h"
+#include "member/membership/new_cluster.h"
+#include "member/membership/powerloss.h"
+#include "member/shared/initial.h"
+#include "member/shared/world.h"
+#include "settings/settings.h"
+
+/*
+ * This member's record for its new cluster.  It keeps the address and the
+ * client URLs that it had under its old id.
+ */
+static Quorum__Member *
+own_new_record(List *members)
+{
+	Quorum__Member *self = initial_member(setting_member_name, "");
+	const Quorum__Member *old = NULL;
+	ListCell   *lc;
+
+	foreach(lc, members)
+	{
+		const Quorum__Member *member = lfirst(lc);
+
+		if (member->id == worker->meta.replaces ||
+			(old == NULL && strcmp(member->name, setting_member_name) == 0))
+			old = member;
+	}
+	if (old != NULL)
+		*self = *old;
+	self->id = worker->meta.member_id;
+	self->claim = worker->meta.instance;
+	self->is_learner = self->promote = self->awaited = false;
+	return self;
+}
+
+/*
+ * Make a new cluster from the existing data, as was requested.
+ *
+ * The log is kept as it is.  It can contain entries that were committed, and
+ * acknowledged to clients, without this member having learned it.  As the only
+ * voter it now commits all of them.  Only the configuration entries among them
+ * are void, because they are changes of the old cluster.
+ *
+ * Until the log's meta page says that this is done, each start repeats it.  So
+ * it does not matter at which point the server crashes.
+ */
+static void
+found_from_data(void)
+{
+	List	   *members = store_read_members(worker->tree_rel);
+	Quorum__Member *self = own_new_record(members);
+	Quorum__Configuration conf;
+	Quorum__MemberChange change;
+	LogRing    *ring = logring_open(worker->log_rel);
+	LogBounds	bounds;
+	Store	   *store = store_open(worker->tree_rel);
+	ListCell   *lc;
+
+	logring_bounds(ring, &bounds);
+	logring_close(ring);
+
+	/*
+	 * Write the new record before the old one is dropped.  A batch can be cut
+	 * off by a crash, and the old record has this member's address.
+	 */
+	quorum__member_change__init(&change);
+	change.n_record = 1;
+	change.record = &self;
+	store_begin(store, worker->tree_rel, NULL, NULL);
+	store_force_configuration(store, store_meta(store)->configuration_index,
+							  store_meta(store)->configuration, &change);
+	(void) store_commit(store);
+
+	quorum__member_change__init(&change);
+	change.steps = palloc(sizeof(void *) * Max(list_length(members), 1));
+	foreach(lc, members)
+	{
+		Quorum__Member *member = lfirst(lc);
+		Quorum__MemberChange__Step *step;
+
+		if (member->id == worker->meta.member_id)
+			continue;
+		step = palloc(sizeof(*step));
+		quorum__member_change__step__init(step);
+		step->kind = QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE;
+		step->id = member->id;
+		change.steps[change.n_steps++] = step;
+	}
+
+	identity_draw_secret(&change);
+	quorum__configuration__init(&conf);
+	conf.n_voters = 1;
+	conf.voters = &self->id;
+	store_begin(store, worker->tree_rel, NULL, NULL);
+	store_force_configuration(store, Max(bounds.last_index,
+										 store_meta(store)->applied_index),
+							  &conf, &change);
+	(void) store_commit(store);
+	store_close(store);
+
+	identity_stamp(&worker->meta);
+	worker->meta.founding = false;
+	worker->meta.replaces = 0;
+	worker->meta.reason[0] = '\0';
+	worker->meta.cause = CAUSE_NONE;
+	worker->meta.vote = 0;
+	fence_create(worker->meta.fence);
+	powerloss_forgive();
+	identity_write_meta();
+	ereport(LOG,
+			(errmsg("new cluster %016llx of member \"%s\" founded from existing data",
+					(unsigned long long) worker->meta.cluster_id,
+					setting_member_name)));
+}
+
+/*
+ * Have found_from_data() make a cluster with these ids.  It gets another secret
+ * and this member is another instance, so the old members count for nothing.
+ */
+static void
+request_new_cluster(uint64 cluster_id, uint64 member_id)
+{
+	MemberMeta *meta = &worker->meta;
+
+	meta->founding = true;
+	if (!meta->keeps_store)
+		meta->replaces = meta->member_id;
+	meta->cluster_id = cluster_id;
+	meta->member_id = member_id;
+	meta->instance = world_random_number();
+	meta->npins = 0;
+	meta->fence = world_random_number();
+	meta->joining = meta->keeps_store = meta->diverged = false;
+	identity_write_meta();
+}
+
+static bool
+is_only_member(void)
+{
+	const Quorum__Configuration *conf =
+		store_read_meta(worker->tree_rel)->configuration;
+
+	return !worker->meta.joining && conf != NULL && conf->n_voters == 1 &&
+		conf->voters[0] == worker->meta.member_id &&
+		conf->n_learners + conf->n_outgoing == 0;
+}
+
+/*
+ * pg_quorum.force_new_cluster acts once for each start of the server, so that a
+ * restart of the worker does not remove the members that were added since.  As
+ * in etcd, it needs data from before this start.
+ */
+static void
+force_new_cluster(bool had_data)
+{
+	MemberMeta *meta = &worker->meta;
+
+	if (!setting_force_new_cluster || meta->forced_at == PgStartTime)
+		return;
+	meta->forced_at = PgStartTime;
+	if (!had_data || meta->founding || meta->cluster_id == 0 ||
+		store_read_meta(worker->tree_rel)->applied_index == 0)
+		return;
+	ereport(LOG,
+			(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
+			 errhint("Turn it off before you add members.")));
+	request_new_cluster(meta->cluster_id, meta->keeps_store ? meta->replaces :
+						meta->member_id);
+}
+
+/*
+ * The only member has promised nothing to others, so its data directory may be
+ * moved.  But this may be an old copy, and the cluster may have grown since.
+ * So it becomes a new cluster with the same ids.
+ */
+static void
+accept_move(void)
+{
+	const char *why;
+
+	if (worker->meta.founding || worker->meta.cause != CAUSE_NONE ||
+		!is_only_member() || (why = identity_mismatch()) == NULL ||
+		strcmp(why, FENCE_IS_COPY) != 0 || powerloss_check() != NULL)
+		return;
+	ereport(LOG,
+			(errmsg("data directory of the only member was moved or copied"),
+			 errhint("Make sure that the original does not run.")));
+	request_new_cluster(worker->meta.cluster_id, worker->meta.member_id);
+}
+
+void
+new_cluster_start(bool had_data)
+{
+	force_new_cluster(had_data);
+	accept_move();
+	if (worker->meta.founding)
+		found_from_data();
+}
+
+void
+new_cluster_request(void)
+{
+	uint64		cluster_id = world_random_number();
+
+	request_new_cluster(cluster_id, world_random_number());
+	phase_enter_later(PHASE_STARTING_OVER);
+}
