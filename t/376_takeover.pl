@@ -20,7 +20,7 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
-$ENV{PGQ_FAULTS} = 1;
+local $ENV{PGQ_FAULTS} = 1;
 Psql::keep_all_sessions();
 
 # Only the directories say who the members are.
@@ -50,12 +50,16 @@ sub shows
 }
 
 sub says      { my ($i, @rest) = @_; return shows($i, 'SELECT reason FROM quorum.status', @rest) }
-sub directory { return "pg_quorum.etcd_data_dir = '$_[0]'" }
-sub hold      { return $cluster->node($_[0])->data_dir . '/fault.hold_takeover' }
-sub header    { return decode_json(ctl($_[0], qw(get a -w json)))->{header} }
+sub directory { my ($path) = @_; return "pg_quorum.etcd_data_dir = '$path'" }
+sub hold      { my ($i) = @_; return $cluster->node($i)->data_dir . '/fault.hold_takeover' }
+sub header    { my ($endpoint) = @_; return decode_json(ctl($endpoint, qw(get a -w json)))->{header} }
 
 # The ids, names and peer URLs
-sub members { return join("\n", sort map { join(',', (split(/, /))[ 0, 2, 3 ]) } split(/\n/, ctl($_[0], qw(member list)))) }
+sub members
+{
+	my ($endpoint) = @_;
+	return join("\n", sort map { join(',', (split(/, /))[ 0, 2, 3 ]) } split(/\n/, ctl($endpoint, qw(member list))));
+}
 
 sub restart
 {
