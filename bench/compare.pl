@@ -64,7 +64,7 @@ sub start_sides
 		$side->start;
 		progress($side->name . ' has started');
 		next unless $filled;
-		$side->fill(workload => $filled->{fill}, keys => $filled->{keys}, $filled->{fill} eq 'fill' ? () : (clients => 64));
+		$side->fill(workload => $filled->{fill}, keys => $filled->{keys}, $filled->{fill} eq 'fill_kubernetes' ? (clients => 64) : ());
 		progress($side->name . " has $filled->{keys} keys");
 	}
 	return @sides;

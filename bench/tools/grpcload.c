@@ -26,6 +26,9 @@
 #define FILL_PUTS		100
 #define FILL_BYTES		(1024 * 1024)
 
+/* A prime, so that its multiples reach each key once */
+#define FILL_STRIDE		INT64_C(2654435761)
+
 typedef struct Client
 {
 	Connection *connection;
@@ -56,7 +59,7 @@ end_operation(void *arg, Slice answer)
 	Client	   *client = arg;
 
 	count_operation(client->began, now_us());
-	if (!time_is_up() || is_workload("fill"))
+	if (!time_is_up() || strncmp(workload->name, "fill", 4) == 0)
 		start_operation(client);
 }
 
@@ -141,18 +144,20 @@ start_txn(Client *client)
 	call(client->connection, KV_TXN, take_txn, client);
 }
 
-/* Write each key once, in their order. */
+/* Write each key once: in their order, or each far from the one before. */
 static void
 start_fill(Client *client)
 {
 	static int64_t written = 0;
 	Bytes	   *txn = new_request();
+	int64_t		count = options.keys - options.first;
+	int64_t		stride = is_workload("fill") ? 1 : FILL_STRIDE;
 	int			n = 0;
 
-	while (options.first + written < options.keys && n < FILL_PUTS &&
+	while (written < count && n < FILL_PUTS &&
 		   (n == 0 || txn->len + options.size < FILL_BYTES))
 	{
-		add_put_on_success(txn, options.first + written++);
+		add_put_on_success(txn, options.first + written++ * stride % count);
 		n++;
 	}
 	if (n > 0)
@@ -291,6 +296,7 @@ static const Workload workloads[] = {
 	{"ten_puts", start_ten_puts, false},
 	{"txn", start_txn, false},
 	{"fill", start_fill, false},
+	{"fill_scattered", start_fill, false},
 	{"get", start_get, false},
 	{"serializable_get", start_get, false},
 	{"range", start_range, false},

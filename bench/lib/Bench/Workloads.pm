@@ -22,7 +22,7 @@ use List::Util qw(first);
 #   writers    sessions besides the clients
 my %main   = (rounds => 3, seconds => 15);
 my %writes = (seconds => 10);
-my %reads  = (store => 'filled', fill => 'fill');
+my %reads  = (store => 'filled', fill => 'fill_scattered');
 my %small  = (store => 'small');
 my @workloads = (
 	[ grpc_put      => 'puts', [ 1, 200 ], %main ],
