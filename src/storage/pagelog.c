@@ -66,6 +66,9 @@
  */
 #define WORD				sizeof(uint64)
 
+/* Unchanged parts are skipped in steps of this size */
+#define STRIDE				512
+
 /*
  * If the fragments of a page would take more than this, the whole page is
  * logged
@@ -281,24 +284,9 @@ words_differ(const char *a, const char *b)
 static int
 skip_same(const char *old, const char *new, int i, int end)
 {
-	/*
-	 * several words at a time, so that the compiler can use vector
-	 * instructions
-	 */
-	while (i + 8 * (int) WORD <= end)
-	{
-		uint64		x[8];
-		uint64		y[8];
-		uint64		difference = 0;
-
-		memcpy(x, old + i, sizeof(x));
-		memcpy(y, new + i, sizeof(y));
-		for (int k = 0; k < 8; k++)
-			difference |= x[k] ^ y[k];
-		if (difference != 0)
-			break;
-		i += sizeof(x);
-	}
+	/* memcmp() has the widest vector instructions of this machine */
+	while (i + STRIDE <= end && memcmp(old + i, new + i, STRIDE) == 0)
+		i += STRIDE;
 	while (i + (int) WORD <= end && !words_differ(old + i, new + i))
 		i += WORD;
 	return i;

@@ -17,6 +17,7 @@
 
 #include "pagelog.h"
 #include "tree.h"
+#include "recent.h"
 #include "tree_page.h"
 
 #define TREE_MAGIC				0x74517071
@@ -96,8 +97,9 @@ typedef struct TreeWriter
 static inline Buffer
 tree_writer_read(TreeWriter *w, BlockNumber block, uint16 level)
 {
-	return ReadBufferExtended(w->rel, MAIN_FORKNUM, block, RBM_NORMAL,
-							  level == 0 ? w->ring : NULL);
+	if (level > 0)
+		return recent_read(w->rel, block);
+	return ReadBufferExtended(w->rel, MAIN_FORKNUM, block, RBM_NORMAL, w->ring);
 }
 
 /* tree_meta.c */
