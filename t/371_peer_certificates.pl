@@ -52,9 +52,9 @@ append_to_file("$tls/trusted.crt",
 
 my $cluster = QuorumCluster->new('peer_tls', members => 2, urls => 1, login => 'user=quorum_peer sslmode=require',
 	hba  => "local all all trust\nhostssl all quorum_peer all trust\n",
-	conf => "ssl_ca_file = ''\nssl_cert_file = '$tls/self.crt'\nssl_key_file = '$tls/self.key'\n")->start;
+	conf => "pg_quorum.peer_verify_server = off\nssl_ca_file = ''\nssl_cert_file = '$tls/self.crt'\nssl_key_file = '$tls/self.key'\n")->start;
 is($cluster->sql(1, "SELECT bool_and(ssl) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE usename = 'quorum_peer'"),
-	't', 'https with sslmode=require is TLS with any certificate');
+	't', 'without verification, https is TLS with any certificate');
 
 # ---------------------------------------------------------------------------
 # Verified
@@ -87,6 +87,8 @@ sub logs
 	return $cluster->wait_until("$pattern", sub { end_links(3 - $i); slurp_file($cluster->node($i)->logfile) =~ $pattern });
 }
 
+configure($_, 'pg_quorum.peer_verify_server' => 'on') for 1, 2;
+ok(logs(1, qr/root certificate file/), 'by default, sslmode=require does not turn the verification off');
 configure(1, 'pg_quorum.peer_conninfo' => login('host1') . ' sslmode=require');
 ok(logs(1, qr/certificate verify failed/), 'with an authority, the certificate is verified');
 

@@ -144,7 +144,7 @@ subtest 'TLS' => sub {
 	my @files = (@auto, qw(--cert-file=/c --key-file=/k --peer-cert-file=/pc --peer-key-file=/pk --peer-trusted-ca-file=/ca));
 	my $login = 'user=quorum_peer gssencmode=disable';
 	gives('self-signed', \@auto,
-		cert_file => 'client 127.0.0.1.crt', ssl_key_file => 'peer 127.0.0.1.key', ssl_ca_file => undef,
+		cert_file => 'client 127.0.0.1.crt', ssl_key_file => 'peer 127.0.0.1.key', ssl_ca_file => undef, peer_verify_server => 'off',
 		peer_conninfo => "$login sslmode=require ssl_min_protocol_version=TLSv1.2", rule => "hostssl postgres quorum_peer all trust\n");
 	gives('files', [ @files, '--peer-client-cert-file=/it\'s', '--peer-client-key-file=/ck', '--peer-crl-file=/r', '--tls-min-version=TLS1.3' ],
 		cert_file => '/certificate/c', trusted_ca_file => '', ssl_cert_file => '/certificate/pc', ssl_ca_file => '/authority/ca', peer_crl_file => '/crl/r',

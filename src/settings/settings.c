@@ -38,6 +38,7 @@ char	   *setting_peer_cert_allowed_cn;
 char	   *setting_peer_cert_allowed_hostname;
 char	   *setting_peer_crl_file;
 bool		setting_peer_verify_client_san;
+bool		setting_peer_verify_server;
 bool		setting_auto_rejoin;
 int			setting_max_learners;
 int			setting_initial_cluster_state = CLUSTER_NEW;
@@ -440,6 +441,10 @@ settings_define(void)
 	DefineCustomBoolVariable("pg_quorum.peer_verify_client_san",
 							 "Refuses a member that logs in from an address that its certificate does not name.",
 							 NULL, &setting_peer_verify_client_san, false,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.peer_verify_server",
+							 "Verifies the certificate of a member whose address begins with https://.",
+							 NULL, &setting_peer_verify_server, true,
 							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("pg_quorum.auto_rejoin",
 							 "Lets a member that has lost its state join again without a call of quorum.rejoin().",

@@ -38,6 +38,7 @@ extern char *setting_peer_cert_allowed_cn;
 extern char *setting_peer_cert_allowed_hostname;
 extern char *setting_peer_crl_file;
 extern bool setting_peer_verify_client_san;
+extern bool setting_peer_verify_server;
 extern bool setting_auto_rejoin;
 extern int	setting_max_learners;
 extern int	setting_heartbeat_interval; /* ms */

@@ -104,6 +104,7 @@ sub peer_settings
 
 	@settings{qw(ssl_cert_file ssl_key_file)} =
 	  $options->{'peer-cert-file'} ? pair($options, $server, 'peer-') : $server->{self_signed}->('peer', hosts(@{ $options->{'listen-peer-urls'} }));
+	$settings{'pg_quorum.peer_verify_server'} = 'off' if !$options->{'peer-cert-file'};
 	return %settings if !peers_show_certificates($options);
 	return (
 		%settings,

@@ -240,13 +240,9 @@ all_configured(const char *conninfo, const PQconninfoOption *login)
 	return true;
 }
 
-/*
- * Complete the address that was read from URLs: all of them are tried.  https
- * means a verified certificate, unless the login requires TLS and has nothing
- * to verify with.
- */
+/* Complete the address that was read from URLs: all of them are tried */
 static void
-take_urls(Address *address, const char *urls, const PQconninfoOption *login)
+take_urls(Address *address, const char *urls)
 {
 	PQconninfoOption *lists = address_parse(urls);
 
@@ -256,9 +252,8 @@ take_urls(Address *address, const char *urls, const PQconninfoOption *login)
 		address->port = option_value(lists, "port");
 		PQconninfoFree(lists);
 	}
-	if (strcmp(or_empty(option_value(login, "sslmode")), "require") == 0 &&
-		option_value(login, "sslrootcert") == NULL)
-		address->sslmode = NULL;
+	if (address->sslmode != NULL && !setting_peer_verify_server)
+		address->sslmode = pstrdup("require");
 }
 
 /*
@@ -320,7 +315,7 @@ peers_connection(const char *member, const char *conninfo,
 		return false;
 	}
 	if (conninfo_is_url(conninfo))
-		take_urls(&address, conninfo, login);
+		take_urls(&address, conninfo);
 	add_login(params, login, configured);
 	add_address(params, &address, option_value(login, "sslmode"));
 	PQconninfoFree(login);
