@@ -14,6 +14,7 @@ use Etcd;
 use EtcdFiles qw(output_of);
 use EtcdWal qw(all_of copy_folder etcd_ahead);
 use File::Path 'rmtree';
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
@@ -24,7 +25,10 @@ my ($revision) = $keys =~ /^(\d+)/;
 $etcd->stop;
 EtcdWal->new($crashed);    # makes the segment short
 
-my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1, conf => "pg_quorum.etcd_data_dir = '$crashed'\n")->start;
+# The limit for requests is below the size of a chunk.
+local $ENV{PGQ_FAULTS} = 1;
+my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1,
+	conf => "pg_quorum.etcd_data_dir = '$crashed'\npg_quorum.max_request_bytes = '100kB'\n")->start;
 
 sub restore
 {
@@ -63,6 +67,25 @@ is(with_wal(sub {
 	'x1 x-instead', 'entries above the commit index count, but not those that are replaced, torn, or have an old token');
 is(with_wal(sub { $_[0]->put($_[1] + $_, $_[2], "x$_", 'v' x 100) for 1, 2; truncate($_[0]{file}, $_[0]{offset} - 50) }),
 	'x1', 'the file may end within the last record');
+
+# So many changes are written to the tree before the batch ends, and the worker fails after that.
+SKIP:
+{
+	skip('needs a build with FAULT_POINTS=1', 2) unless $ENV{FAULT_POINTS};
+	my $fault = $cluster->node(1)->data_dir . '/fault.import_requests';
+	append_to_file($fault, 'error');
+	with_wal(sub {
+			my ($wal, $index, $term) = @_;
+			my $puts = join('', map { EtcdWal::string(2, EtcdWal::string(2, EtcdWal::string(1, "y$_"))) } 1 .. 9000);
+			$wal->request($index + $_, $term, EtcdWal::string(6, $puts)) for 1, 2;
+			$wal->put($index + 3, $term, 'y1', 1);
+		});
+	ok(!-e $fault, 'the worker fails in the last command');
+	my $versions = "SELECT string_agg(n || ' x ' || version, ', ' ORDER BY version)
+		FROM (SELECT version, count(*) AS n FROM quorum.range('y', 'ye') GROUP BY 1) v";
+	$cluster->wait_until('its return', sub { $cluster->try_sql(1, $versions) });
+	is($cluster->sql(1, $versions), '8999 x 2, 1 x 3', 'and applies each request once');
+}
 
 my $before  = $cluster->sql(1, 'SELECT quorum.revision()');
 my @refused = (

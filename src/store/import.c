@@ -727,6 +727,7 @@ apply_requests(Store *store)
 	}
 	MemoryContextSwitchTo(old_context);
 	MemoryContextDelete(context);
+	FAULT_POINT("import_requests");
 }
 
 static StoreError

@@ -24,6 +24,9 @@
 /* The most that origin and number add to a packed command */
 #define NUMBER_BYTES			24
 
+/* A chunk of an import has so much besides its longest item */
+#define CHUNK_BYTES				(256 * 1024)
+
 SlotRequest
 owner_command(Quorum__Command *command)
 {
@@ -54,6 +57,8 @@ MemberCallOutcome
 owner_check(const SlotRequest *request)
 {
 	SlotKind	kind = request->head.kind;
+	bool		chunk = request->command != NULL &&
+		request->command->op_case == QUORUM__COMMAND__OP_IMPORT;
 	MemberStatus status;
 
 	if (kind != SLOT_REJOIN && kind != SLOT_NEW_CLUSTER &&
@@ -61,6 +66,7 @@ owner_check(const SlotRequest *request)
 		return MEMBER_CALL_STATE;
 	if (request->len > (kind == SLOT_QUESTION ? QUESTION_MAX_BYTES :
 						(Size) setting_max_request_bytes +
+						(chunk ? CHUNK_BYTES : 0) +
 						COMMAND_BYTES_OVERHEAD - NUMBER_BYTES))
 		return MEMBER_CALL_TOO_BIG;
 	return MEMBER_CALL_DONE;
