@@ -76,7 +76,8 @@ shows(1, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner', qr/^3$/, 'a
 
 put(1, 'of three');
 my $before = $cluster->sql(1, $ids);
-$cluster->stop_immediately($_) for 2, 3;
+has($_, 'of three', "n$_ has caught up") for 2, 3;
+$cluster->node($_)->stop for 2, 3;
 restart(1, 'force_new_cluster = on');
 has(1, 'of three', 'one member goes on alone');
 is($cluster->sql(1, $ids), $before, 'with the same ids');
@@ -88,7 +89,7 @@ $cluster->start_member($_) for 2, 3;
 put(2, 'of the old');
 $cluster->node(2)->wait_for_log(qr/could not talk to member "n1": message from another cluster/, $logged);
 has(1, 'of one', 'the old members have no effect on it');
-$cluster->node($_)->stop for 2, 3;
+$cluster->sql($_, 'DROP EXTENSION pg_quorum') for 2, 3;
 
 restart(1);
 has(1, 'of one', 'a second start with the setting does no harm');
@@ -111,6 +112,18 @@ rmtree("$data.old");
 $cluster->start_member(1);
 has(1, 'last', 'the only member serves after a move');
 is($cluster->sql(1, $ids), $before, 'with the same ids');
+
+# --- Empty founders leave a quarantined member's data alone
+
+unlink("$data/pg_quorum.identity");
+restart(1, 'auto_rejoin = on');
+says(1, qr/identity is missing/, 'a member is quarantined with the only data');
+$cluster->sql($_, 'CREATE EXTENSION pg_quorum') for 2, 3;
+says($_, qr/founds no cluster, because member "n1" has the data/, "n$_ founds no empty cluster") for 2, 3;
+is($cluster->sql(1, "SELECT role, quorum.get('k', serializable => true) FROM quorum.status"), 'quarantined|last',
+	'and their messages do not make it rejoin');
+$cluster->node($_)->stop for 2, 3;
+shows(1, 'SELECT quorum.new_cluster()', qr/t/, 'it founds a new cluster');
 
 # --- A cluster that is to be restored
 

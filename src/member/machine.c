@@ -35,6 +35,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/links/network.h"
 #include "member/links/peers.h"
+#include "member/links/proof.h"
 #include "member/machine.h"
 #include "member/membership/catchup.h"
 #include "member/membership/founding.h"
@@ -269,6 +270,7 @@ start(void)
 
 		publish_revision(meta->revision, ALL_KEY_GROUPS);
 		applied = meta->applied_index;
+		proof_take_secret(meta);
 	}
 	requests_adopt(applied, 0);
 }

@@ -193,7 +193,9 @@ judge_receiver(const PeerHead *head)
 					   psprintf("The message is for member %016llx, but this is not the instance that the sender knows as this member.",
 								(unsigned long long) head->to));
 	else if (worker->raft == NULL || worker->cause != CAUSE_NONE)
-		error = refuse_quietly(PEER_WRONG, "member is quarantined", "");
+		error = refuse_quietly(head->cluster_uid == 0 &&
+							   worker->cluster_uid != 0 ? PEER_HAS_DATA :
+							   PEER_WRONG, "member is quarantined", "");
 	return error;
 }
 
@@ -250,7 +252,8 @@ admission_refusal(const char *message, uint32 len)
 							   PEER_VERSION(CLUSTER_VERSION_OLDEST),
 							   PEER_VERSION(CLUSTER_VERSION_NEWEST)));
 	if (worker->cause != CAUSE_NONE && head.to != 0 &&
-		head.cluster_id == worker->meta.cluster_id)
+		head.cluster_id == worker->meta.cluster_id &&
+		(worker->cluster_uid == 0 || head.cluster_uid == worker->cluster_uid))
 		worker->links->called_as = head.to;
 	error = judge_receiver(&head);
 	if (error != NULL)

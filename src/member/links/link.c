@@ -120,7 +120,7 @@ take_refusal(Link *link, const PeerError *error)
 	}
 	/* the last is a server without memory, which logs many lines each time */
 	else if (is(error, PEER_WRONG) || is(error, PEER_STRANGER) ||
-			 is(error, "53200"))
+			 is(error, PEER_HAS_DATA) || is(error, "53200"))
 		link->pause_ms = LINK_PAUSE_REFUSED_MS;
 	/* others may wait for a free connection too, so try often to get it */
 	else if (is(error, "53300"))
@@ -154,8 +154,8 @@ link_failed(Link *link)
 	const PeerError *error = network_error(link->out);
 
 	link->too_old = is(error, PEER_TOO_OLD);
-	if (link->kind == LINK_EXPRESS)
-		link->peer->stranger = is(error, PEER_STRANGER);
+	link->peer->stranger |= is(error, PEER_STRANGER);
+	link->peer->has_data |= is(error, PEER_HAS_DATA);
 	if (!take_refusal(link, error))
 	{
 		if (link->last_error == NULL ||

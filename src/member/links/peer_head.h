@@ -79,6 +79,8 @@ typedef struct PeerHead
 #define PEER_NOT_REPLACED		"PQ005"	/* the member that it asks to replace
 										 * is running */
 #define PEER_STRANGER			"PQ007"	/* the receiver has another cluster id */
+#define PEER_HAS_DATA			"PQ008"	/* the receiver is quarantined, and the
+										 * sender knows of no founding */
 #define PEER_TOO_OLD			"PQ006"	/* the receiver is release 0836451; the
 										 * sender finds this out itself */
 

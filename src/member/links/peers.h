@@ -77,8 +77,11 @@ typedef struct Peer
 	uint64		founders;		/* the set of instances that it knows, or 0 */
 	bool		founders_stored;	/* it has stored them */
 	bool		founding;		/* it takes no part yet */
-	bool		stranger;		/* another cluster has last answered there */
 	const char *disagrees;		/* how its origin differs; NULL: it does not */
+
+	/* since its last batch, it has answered PEER_STRANGER or PEER_HAS_DATA */
+	bool		stranger;
+	bool		has_data;
 
 	/* of its directory of etcd; zeros: not known (membership/takeover.c) */
 	Quorum__EtcdPosition etcd_position;

@@ -33,9 +33,9 @@
 #include "member/shared/worker_state.h"
 
 void
-proof_take_secret(void)
+proof_take_secret(const Quorum__StoreMeta *meta)
 {
-	const ProtobufCBinaryData *secret = &store_meta(worker->store)->secret;
+	const ProtobufCBinaryData *secret = &meta->secret;
 	uint8		digest[SHA256_DIGEST_LENGTH];
 
 	worker->cluster_uid = 0;

@@ -17,7 +17,7 @@
 #include "member/links/peer_head.h"
 
 /* Compute the number of the cluster from the secret in the store */
-extern void proof_take_secret(void);
+extern void proof_take_secret(const Quorum__StoreMeta *meta);
 
 /* Has a member refused this start of ours with this error? */
 extern bool proof_is_valid(const PeerError *error);

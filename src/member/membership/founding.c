@@ -219,8 +219,9 @@ found_with_all(void)
  * May this member take part, if a majority is enough?  If not, sets the reason.
  *
  * A member that can be reached must have answered, because it may know that
- * this one has lost its data.  A stranger may have etcd's data, and then the
- * members without it must not found an empty cluster.
+ * this one has lost its data.  A stranger may have etcd's data, and a
+ * quarantined member the cluster's.  Then the others must not found an empty
+ * cluster, not even while that member is being restarted.
  */
 static bool
 found_with_majority(void)
@@ -228,6 +229,8 @@ found_with_majority(void)
 	struct raft_conf conf;
 	struct raft_status status;
 	StringInfoData missing;
+	const Peer *has_data = NULL;
+	bool		founded = false;
 	bool		waits = false;
 	size_t		voters;
 
@@ -241,13 +244,25 @@ found_with_majority(void)
 		bool		connected = peers_connected_since(peer) != CLOCK_NEVER;
 
 		if (connected && instance_of(peer) != 0 && peer->version != 0)
+		{
 			voters += !peer->is_learner && peer->disagrees == NULL;
+			founded |= !peer->founding;
+		}
 		else if (!peer->awaited)
 		{
 			add_name(&missing, peer->name);
 			waits |= !peers_unreachable(peer) ||
 				(peer->stranger && origin()->etcd_cluster == 0);
+			if (peer->has_data)
+				has_data = peer;
 		}
+	}
+	if (has_data != NULL && !founded)
+	{
+		snprintf(worker->reason, sizeof(worker->reason),
+				 "This member founds no cluster, because member \"%s\" has the data of one, and is quarantined.  Make a new cluster of that member, and add the others to it.",
+				 has_data->name);
+		return false;
 	}
 	snprintf(worker->reason, sizeof(worker->reason),
 			 "The cluster is not founded yet, because this member has no contact with: %s.",
@@ -323,7 +338,7 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 	if (peer != NULL)
 	{
 		peer->founding = batch->founding;
-		peer->stranger = false;
+		peer->stranger = peer->has_data = false;
 	}
 	if (worker->phase != PHASE_FOUNDING)
 	{

@@ -174,7 +174,7 @@ membership_set_peers(void)
 	if (worker->meta.keeps_store)
 		worker->cluster_uid = 0;
 	else
-		proof_take_secret();
+		proof_take_secret(store_meta(worker->store));
 }
 
 bool
