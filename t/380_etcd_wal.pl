@@ -68,6 +68,26 @@ is(with_wal(sub {
 is(with_wal(sub { $_[0]->put($_[1] + $_, $_[2], "x$_", 'v' x 100) for 1, 2; truncate($_[0]{file}, $_[0]{offset} - 50) }),
 	'x1', 'the file may end within the last record');
 
+# The WAL has three changes of users and roles.  The database has five, after auth revision 1.
+is(with_wal(sub {
+			my ($wal, $index, $term) = @_;
+			my $permission = EtcdWal::number(1, 2) . EtcdWal::string(2, 'own/') . EtcdWal::string(3, 'own0');
+			$wal->put($index + 1, $term, 'x-before', 1, 9);
+			$wal->request($index + 2, $term, EtcdWal::string(1203, EtcdWal::string(1, 'writer') . EtcdWal::string(2, $permission)));
+			$wal->put($index + 3, $term, 'x-old-token', 1, 9);
+			$wal->put($index + 4, $term, 'x-after', 1, 10);
+		}),
+	'x-before x-after', 'a permission that is granted again makes tokens old, as in etcd');
+
+# Lease 2 has a key that alice may not write.
+with_wal(sub {
+		my ($wal, $index, $term) = @_;
+		my $txn = sub { EtcdWal::string(6, EtcdWal::string(2, EtcdWal::string(2, EtcdWal::string(1, $_[0]) . EtcdWal::number(3, 2)))) };
+		$wal->request(++$index, $term, $txn->($_), undef, 'alice') for 'own/leased', 'foreign/leased';
+	});
+is($cluster->sql(1, "SELECT string_agg(key, ' ') FROM quorum.range('', prefix => true, keys_only => true) WHERE key ~ '/leased'"),
+	'own/leased', 'a put in a transaction needs the permission for its key only, as in earlier releases of etcd');
+
 # So many changes are written to the tree before the batch ends, and the worker fails after that.
 SKIP:
 {
@@ -113,6 +133,22 @@ my @refused = (
 like(with_wal($_->[2]), $_->[1], "refused: $_->[0]") for @refused;
 is($cluster->sql(1, 'SELECT quorum.revision()'), $before, 'the refusals have changed nothing');
 is($cluster->findings, '', 'the pages are sound');
+
+SKIP:
+{
+	skip('needs a build with FAULT_POINTS=1', 2) unless $ENV{FAULT_POINTS};
+	my $node = $cluster->node(1);
+	append_to_file(my $hold = $node->data_dir . '/fault.hold_takeover', '');
+	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
+	$node->append_conf('postgresql.conf', 'pg_quorum.quota_bytes = 1');
+	$node->restart;
+	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');
+	ok($cluster->wait_until('the alarm', sub { slurp_file($node->logfile) =~ /alarm NOSPACE is on/ }), 'the quota is exceeded during a takeover');
+	unlink($hold);
+	$cluster->wait_until('the takeover', sub { defined $cluster->try_sql(1, 'SELECT quorum.revision()') });
+	$cluster->await_gateways;
+	is(all_of($cluster->endpoint(1)), $history, 'which drops no write of the WAL');
+}
 
 $cluster->stop;
 done_testing();

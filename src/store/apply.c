@@ -752,7 +752,7 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 	error = unlikely(store->meta->awaits_contents) ?
 		import_comes_first(store->meta, command) :
 		alarms_forbid(store->meta, command);
-	if (error != STORE_OK)
+	if (error != STORE_OK && !store->replaying)
 		return error;
 
 	switch (command->op_case)
@@ -809,17 +809,25 @@ end_command(Store *store)
  * store_apply_next
  *		Within a command, end its revision, and apply another one as if it were
  *		the next in the log.  Its refusal is no refusal of the first.
+ *
+ * It is a request from etcd's WAL, so the alarms of this store do not count.
  */
-void
+StoreError
 store_apply_next(Store *store, const Quorum__Command *command)
 {
+	StoreError	error;
+
 	end_command(store);
 	store->sub = 0;
 	store->skipped = 0;
 	store_spill_if_large(store);
 	/* an operation that this version does not know would raise an error */
-	if (store_command_is_known(command))
-		(void) apply_command(store, store->meta->applied_index, command, NULL);
+	if (!store_command_is_known(command))
+		return STORE_INVALID_REQUEST;
+	store->replaying = true;
+	error = apply_command(store, store->meta->applied_index, command, NULL);
+	store->replaying = false;
+	return error;
 }
 
 /* ----------------------------------------------------------------

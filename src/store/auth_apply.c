@@ -448,8 +448,10 @@ permit_command(Store *store, const StorePermissions *permissions,
 											 command->delete_range);
 			break;
 		case QUORUM__COMMAND__OP_TXN:
+			/* earlier releases of etcd do not check the leases here */
 			permitted = permits_txn(permissions, command->txn, &leases) &&
-				permits_leases(store, permissions, &leases);
+				(store->replaying ||
+				 permits_leases(store, permissions, &leases));
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
 			permitted = true;

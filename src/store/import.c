@@ -639,8 +639,12 @@ raise_revision(int64_t *revision, int64 shift)
 		*revision += shift;
 }
 
+/*
+ * Raise the revisions in a transaction.  Nobody gets the previous values of its
+ * puts, for which earlier releases of etcd ask no permission.
+ */
 static void
-raise_revisions(Etcdserverpb__TxnRequest *txn, int64 shift)
+adapt_txn(Etcdserverpb__TxnRequest *txn, int64 shift)
 {
 	for (size_t i = 0; i < txn->n_compare; i++)
 	{
@@ -660,8 +664,11 @@ raise_revisions(Etcdserverpb__TxnRequest *txn, int64 shift)
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
 			raise_revision(&op->request_range->revision, shift);
 		else if (op->request_case ==
+				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
+			op->request_put->prev_kv = false;
+		else if (op->request_case ==
 				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
-			raise_revisions(op->request_txn, shift);
+			adapt_txn(op->request_txn, shift);
 	}
 }
 
@@ -675,13 +682,14 @@ apply_request(Store *store, ProtobufCBinaryData packed, uint64 auth_revision)
 	Quorum__Command *command = (Quorum__Command *)
 		pb_unpack_known(&quorum__command__descriptor, packed.data, packed.len);
 	int64		shift = store->meta->import->shift;
+	uint64		before = store->meta->auth_revision;
 
 	if (command == NULL)
 		return;
 	switch (command->op_case)
 	{
 		case QUORUM__COMMAND__OP_TXN:
-			raise_revisions(command->txn, shift);
+			adapt_txn(command->txn, shift);
 			break;
 		case QUORUM__COMMAND__OP_COMPACTION:
 			raise_revision(&command->compaction->revision, shift);
@@ -699,7 +707,11 @@ apply_request(Store *store, ProtobufCBinaryData packed, uint64 auth_revision)
 	}
 	if (command->auth_revision != 0)
 		command->auth_revision += auth_revision - 1;
-	store_apply_next(store, command);
+	/* etcd also counts the grant of a permission that the role has already */
+	if (store_apply_next(store, command) == STORE_OK &&
+		command->op_case == QUORUM__COMMAND__OP_AUTH_ROLE_GRANT_PERMISSION &&
+		store->meta->auth_revision == before)
+		auth_revise(store);
 }
 
 /* Apply the requests of the copy, which is in the store now */

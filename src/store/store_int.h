@@ -80,6 +80,7 @@ struct Store
 	bool		lease_garbage;	/* there may be leases to clean up after */
 	bool		import_garbage; /* imports may have left something */
 	int64	   *import_leases;	/* sorted ids of its copy; NULL until needed */
+	bool		replaying;		/* see store_apply_next() */
 	bool		old_entries;	/* see store_expect_old_entries() */
 };
 
@@ -111,7 +112,8 @@ extern void store_refresh_trial(Store *store, Relation tree, int64 revision);
 /* apply.c: for commands that are implemented in other files */
 extern void store_add_version(Store *store, KeyVersion *version);
 extern void store_spill_if_large(Store *store);
-extern void store_apply_next(Store *store, const Quorum__Command *command);
+extern StoreError store_apply_next(Store *store,
+								   const Quorum__Command *command);
 
 /* validate.c */
 extern StoreError validate_entry(Store *store, const Quorum__Command *command);

@@ -195,11 +195,11 @@ sub append
 	return;
 }
 
-# An entry with a request of root, who has a token of this auth revision
+# An entry with a request of root or another user, who has a token of this auth revision
 sub request
 {
-	my ($self, $index, $term, $request, $auth_revision) = @_;
-	$self->append(2, number(2, $term) . number(3, $index) . string(4, $request . string(100, string(2, 'root') . number(3, $auth_revision // 1000))));
+	my ($self, $index, $term, $request, $auth_revision, $user) = @_;
+	$self->append(2, number(2, $term) . number(3, $index) . string(4, $request . string(100, string(2, $user // 'root') . number(3, $auth_revision // 1000))));
 	return;
 }
 
