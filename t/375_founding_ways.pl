@@ -70,6 +70,7 @@ has(3, 'of two', 'the third comes later');
 $cluster->sql(3, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 says(3, qr/cluster exists already/, 'without its data it is refused');
 shows(3, 'SELECT quorum.rejoin()', qr/t/, 'and joins again');
+$cluster->await_vote(3);
 shows(1, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner', qr/^3$/, 'as a voter');
 
 # --- force_new_cluster
