@@ -45,7 +45,8 @@
  *
  * 1: the first one
  * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, keys of
- *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents
+ *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
+ *	  CopyChunk.requests
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)

@@ -105,11 +105,12 @@ store_next_revision(const Store *store)
  */
 extern int	store_spill_versions;
 
-/* apply.c: for trial.c */
+/* open.c: for trial.c */
 extern Store *store_open_trial(Relation tree);
 extern void store_refresh_trial(Store *store, Relation tree, int64 revision);
 
 /* apply.c: for commands that are implemented in other files */
+extern void store_init_txn_writer(Store *store);
 extern void store_add_version(Store *store, KeyVersion *version);
 extern void store_spill_if_large(Store *store);
 extern StoreError store_apply_next(Store *store,

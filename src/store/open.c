@@ -1,0 +1,225 @@
+/*-------------------------------------------------------------------------
+ *
+ * open.c
+ *	  Creates an empty store, and the state of its writer or of a trial.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/store/open.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/memutils.h"
+
+#include "store/auth.h"
+#include "store/pbmem.h"
+#include "store/store_int.h"
+
+/*
+ * store_format
+ *		Create an empty store.
+ *
+ * The relation is new, or an earlier attempt was interrupted.  The store does
+ * not exist until its meta is written; see store_is_formatted().
+ */
+void
+store_format(Relation tree, uint64 index, uint64 term,
+			 const Quorum__Configuration *configuration,
+			 Quorum__Member *const *members, int nmembers,
+			 Quorum__Origin *origin)
+{
+	Quorum__StoreMeta meta = QUORUM__STORE_META__INIT;
+	char		buffer[TREE_MAX_META_BYTES];
+	TreeChange *changes = palloc0(Max(nmembers, 1) * sizeof(TreeChange));
+	int			n = 0;
+	int			i;
+
+	if (store_is_formatted(tree))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the key-value store is already initialized")));
+	if (!tree_is_formatted(tree))
+		tree_format(tree, NULL, 0);
+
+	for (i = 0; i < nmembers; i++)
+	{
+		size_t		len;
+		int			at = n;
+
+		/* keep the changes ordered by id */
+		while (at > 0 && changes[at - 1].key.major >= members[i]->id)
+			at--;
+		if (at < n && changes[at].key.major == members[i]->id)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("two members have the same identifier")));
+		memmove(&changes[at + 1], &changes[at], (n - at) * sizeof(TreeChange));
+		number_tree_key(&changes[at].key, SPACE_MEMBER, members[i]->id, 0);
+		changes[at].remove = false;
+		changes[at].value = pb_pack(&members[i]->base, &len);
+		changes[at].value_len = len;
+		n++;
+	}
+
+	/* other founders may know less, unless they must have the same origin */
+	meta.format = nmembers == 1 || origin != NULL ? CLUSTER_VERSION_NEWEST :
+		CLUSTER_VERSION_OLDEST;
+	meta.origin = origin;
+	meta.awaits_contents = origin != NULL &&
+		(origin->restore || origin->etcd_cluster != 0);
+	meta.applied_index = index;
+	meta.applied_term = term;
+	meta.revision = 1;
+	meta.compacted_revision = -1;
+	meta.compact_done_revision = -1;
+	meta.auth_revision = 1;
+	meta.configuration = (Quorum__Configuration *) configuration;
+	meta.configuration_index = index;
+	tree_apply(tree, TREE_MAIN, changes, n, buffer, meta_encode(&meta, buffer));
+	pfree(changes);
+}
+
+/* Does the relation contain a store? */
+bool
+store_is_formatted(Relation tree)
+{
+	char		buffer[TREE_MAX_META_BYTES];
+
+	return tree_is_formatted(tree) &&
+		tree_read_meta(tree, buffer, sizeof(buffer), NULL) > 0;
+}
+
+/* Create a Store in a memory context below the current one, without a meta */
+static Store *
+create_store(void)
+{
+	MemoryContext context;
+	MemoryContext old_context;
+	Store	   *store;
+
+	context = AllocSetContextCreate(CurrentMemoryContext, "quorum store",
+									ALLOCSET_DEFAULT_SIZES);
+	old_context = MemoryContextSwitchTo(context);
+
+	store = palloc0(sizeof(Store));
+	store->context = context;
+	store->scratch = AllocSetContextCreate(context, "quorum command",
+										   0, 64 * 1024,
+										   ALLOCSET_DEFAULT_MAXSIZE);
+	store->edit_context = AllocSetContextCreate(context, "quorum members",
+												ALLOCSET_SMALL_SIZES);
+	store->overlay = overlay_create();
+	store->lease_edits = lease_edits_create();
+	store_init_txn_writer(store);
+	MemoryContextSwitchTo(old_context);
+	return store;
+}
+
+/* Read the published meta */
+static void
+load_meta(Store *store, Relation tree)
+{
+	MemoryContext old_context = MemoryContextSwitchTo(store->context);
+	char		buffer[TREE_MAX_META_BYTES];
+	uint32		len = tree_read_meta(tree, buffer, sizeof(buffer), NULL);
+
+	store->meta = meta_decode(buffer, len);
+	MemoryContextSwitchTo(old_context);
+}
+
+/*
+ * store_open_trial
+ *		Create the state for a trial, see trial.c.
+ */
+Store *
+store_open_trial(Relation tree)
+{
+	Store	   *store = create_store();
+
+	store->trial = true;
+	load_meta(store, tree);
+	return store;
+}
+
+/*
+ * store_refresh_trial
+ *		Begin a batch of a trial on top of what is published now.  The
+ *		trial's last revision is the given one.  The caller ends the batch by
+ *		setting view.tree to NULL.
+ */
+void
+store_refresh_trial(Store *store, Relation tree, int64 revision)
+{
+	Quorum__StoreMeta *old = store->meta;
+	int64		published;
+
+	/* in this order, because the trial outlives an error in a savepoint */
+	load_meta(store, tree);
+	quorum__store_meta__free_unpacked(old, &pb_allocator);
+	published = store->meta->revision;
+	store->meta->revision = revision;
+	store->view.tree = NULL;
+	store_begin(store, tree, NULL, NULL);
+	store->view.tree_latest = store->view.current = published;
+}
+
+/*
+ * store_open
+ *		Create the writer's state, in a memory context below the current one.
+ *
+ * Removes from the tree what an unfinished batch has left there.
+ */
+Store *
+store_open(Relation tree)
+{
+	Store	   *store = create_store();
+	MemoryContext old_context = MemoryContextSwitchTo(store->context);
+
+	store->view.dead_keys = dead_keys_create();
+	store->lease_garbage = true;
+	store->import_garbage = true;
+	load_meta(store, tree);
+	MemoryContextSwitchTo(store->scratch);
+	store_purge_unpublished(store, tree);
+	lease_purge_unpublished(store, tree);
+	store->auth = auth_load(store, tree);
+
+	MemoryContextSwitchTo(old_context);
+	MemoryContextReset(store->scratch);
+	return store;
+}
+
+void
+store_close(Store *store)
+{
+	MemoryContextDelete(store->context);
+}
+
+void
+store_on_delete(Store *store, StoreKeyGone gone, void *arg)
+{
+	store->key_gone = gone;
+	store->key_gone_arg = arg;
+}
+
+/*
+ * The state as of the last applied entry; valid until the next call on the
+ * store.  While the poll function runs, it is the published state.
+ */
+const Quorum__StoreMeta *
+store_meta(Store *store)
+{
+	if (!store->view.polling)
+		return store->meta;
+	if (store->published == NULL)
+	{
+		MemoryContext old_context = MemoryContextSwitchTo(store->edit_context);
+
+		store->published = store_read_meta(store->view.tree);
+		MemoryContextSwitchTo(old_context);
+	}
+	return store->published;
+}
