@@ -54,4 +54,8 @@ destroy();
 like(output_of(@create, '--restore', "$folder/snapshot", '--bump'), qr/^the store is at revision 1\d{9}$/m, '--bump raises the revisions of a snapshot');
 is(sql("SELECT quorum.get('last')"), "1\n", 'which has the keys');
 
+rename("$damaged/member/wal", "$damaged/wal") or BAIL_OUT("could not move the WAL: $!");
+like(join("\n", run_command([ $program, qw(restore --replace), $damaged ])), qr/^the store is at revision .*has no WAL/s,
+	'a folder without a WAL is loaded, with a warning');
+
 done_testing();

@@ -128,10 +128,10 @@ sub wal_segments
 {
 	my ($folder) = @_;
 	my $wal  = "$folder/member/wal";
-	my $hint = "If etcd has --wal-dir, make \"$wal\" a link to it. To load the database without the last writes, name \"$folder/member/snap/db\".";
-	opendir(my $listing, $wal) or fail("could not read \"$wal\": $!", $hint);
-	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } readdir($listing);
-	fail("\"$wal\" has no WAL of etcd", $hint) unless @names;
+	my $listing;
+	opendir($listing, $wal) or $!{ENOENT} or fail("could not read \"$wal\": $!");
+	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } -d $wal ? readdir($listing) : ();
+	warning("\"$wal\" has no WAL, so the last writes are missing if etcd has crashed; if etcd has --wal-dir, make a link to that") unless @names;
 	my @segments;
 	for my $name (@names > 2 ? @names[ -2, -1 ] : @names)
 	{
