@@ -32,14 +32,15 @@ sub await
 	return ok($bed->wait_until($what, $condition, LONG), $what) || die "the logs of Patroni are in $bed->{logs}\n";
 }
 
-sub etcdctl { my (@arguments) = @_; return ($store->members)[0]->etcdctl('--user=root:secret', @arguments) }
+# Only for calls that can be repeated
+sub etcdctl { my (@arguments) = @_; return ($store->members)[0]->insist('--user=root:secret', @arguments) }
 sub ask     { my (@arguments) = @_; return decode_json(etcdctl(@arguments, qw(-w json))) }
 
 ($store->members)[0]->etcdctl(split(' ')) for 'role add patroni', 'role grant-permission patroni --prefix=true readwrite /service/demo/',
   'user add patroni:secret', 'user grant-role patroni patroni', 'user add root:secret', 'user grant-role root root', 'auth enable';
 my ($lease) = etcdctl(qw(lease grant 36000)) =~ /lease (\w+)/;
 etcdctl('put', 'fixed/a', $_, "--lease=$lease") for qw(first second);
-my $early = ask(qw(get fixed/a))->{header}{revision} - 1;
+my $early = ask(qw(get fixed/a))->{kvs}[0]{create_revision};
 
 # ----- Patroni, whose limits of time are so long that no slow machine reaches them
 
