@@ -74,7 +74,9 @@ $busy->hear(qr/busy/);
 $member->stop('KILL');
 ok(await_no_servers(), 'no process outlives a launcher that is killed');
 $busy->finish;
-like(command(qw(status --data /srv/root/default.etcd)), qr/^1: .*is not running\nHint: Start it with "pg_quorum etcd"/, 'status says so');
+like(command(@$_, qw(--data /srv/root/default.etcd)), qr/^1: .*is not running\nHint: Start it with "pg_quorum etcd"/, "$_->[0] says so")
+  for ['status'], [qw(backup /srv/root/backup)], [qw(restore /srv/root/backup)];
+like(command('status'), qr/^1: .*no member on this machine\nHint: .*--data/, 'without the directory, the hint asks for it');
 
 # ---------------------------------------------------------------------------
 # Causes to end
@@ -84,7 +86,7 @@ $host->must('mv /srv/root/default.etcd /srv/root/moved');
 @data = qw(--data-dir /srv/root/moved);
 {
 	my $taken = $host->from_here(sub { IO::Socket::IP->new(LocalHost => '127.0.0.1', LocalPort => 2379, Listen => 1, ReuseAddr => 1) });
-	like(refusal(@data), qr/^1: .*^pg_quorum: [^\n]*2379[^\n]*Address already in use/ms, 'it ends if the client port is in use');
+	like(refusal(@data), qr/^1: .*^pg_quorum: [^\n]*could not listen on http:\S*2379[^\n]*Address already in use/ms, 'it ends if the client port is in use');
 	is_deeply([ servers() ], [], 'after its server');
 }
 
@@ -97,8 +99,10 @@ cp one.crt server.crt && cp one.key server.key
 SH
 my @tls = (@data, qw(--listen-client-urls https://127.0.0.1:2379 --advertise-client-urls https://127.0.0.1:2379 --cert-file /srv/root/server.crt));
 like(refusal(@tls, qw(--key-file /srv/root/none)), qr{^1: .*could not read "/srv/root/none" of --key-file}s, 'or if a file is missing');
-like(refusal(@tls, qw(--key-file /srv/root/two.key)), qr/^1: .*^pg_quorum: [^\n]*key_file/ms, 'or if the key is not that of the certificate');
-like(refusal(@data, '--auth-token', 'jwt,priv-key=/srv/root/one.key,sign-method=RS256'), qr/^1: .*^pg_quorum: [^\n]*auth_token/ms, 'or if it cannot sign tokens');
+my $mismatch = refusal(@tls, qw(--key-file /srv/root/two.key));
+like($mismatch, qr{^1: .*"/srv/root/two\.key".*^pg_quorum: [^\n]*--key-file}ms, 'or if the key is not that of the certificate');
+unlike($mismatch, qr{/proc/self|pg_quorum\.key_file}, 'the log names only what the operator has given');
+like(refusal(@data, '--auth-token', 'jwt,priv-key=/srv/root/one.key,sign-method=RS256'), qr/^1: .*^pg_quorum: [^\n]*--auth-token/ms, 'or if it cannot sign tokens');
 
 SKIP:
 {
@@ -116,9 +120,10 @@ $host->write_file('/srv/root/moved/pg_quorum/data/PG_VERSION', $version);
 # As PID 1, with keys that only root can read
 # ---------------------------------------------------------------------------
 
-$member = launch([ @tls, qw(--key-file /srv/root/server.key --listen-metrics-urls unix:///srv/root/socket) ], command => [qw(unshare --pid --fork --mount-proc pg_quorum etcd)])->await_ready;
+$member = launch([ @tls, qw(--name other --key-file /srv/root/server.key --listen-metrics-urls unix:///srv/root/socket) ], command => [qw(unshare --pid --fork --mount-proc pg_quorum etcd)])->await_ready;
 my @https = qw(--endpoints https://127.0.0.1:2379 --cacert);
 is(value($member, @https, '/srv/root/one.crt'), 1, 'the directory was moved, and has its data');
+like($member->output, qr/WARNING:  --name is "other", but the data is that of member "default"/, 'another name is accepted with a warning');
 like($host->must('curl -s --unix-socket /srv/root/socket http://localhost/metrics'), qr/^etcd_server_has_leader/m, 'a Unix socket can be in a folder of root');
 
 $host->must('cd /srv/root && cp two.key server.key && cp two.crt server.crt');

@@ -66,7 +66,7 @@ FILE
 # As "systemctl start --no-block"
 sub start_unit
 {
-	my ($host) = @_;
+	my ($host, %further) = @_;
 	my %key = $unit =~ /^(\w+)=-?(.*)$/mg;
 	my %env = (map({ s/%H/$host->name/er } $unit =~ /^Environment=(\w+)=(.*)$/mg), $host->read_file($key{EnvironmentFile}) =~ /^(\w+)="(.*)"$/mg);
 	my ($program, @arguments) = map { /^\$(\w+)/ ? split(' ', $env{$1}) : $_ } split(' ', $key{ExecStart});
@@ -74,7 +74,7 @@ sub start_unit
 	unlink($path);
 	my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $path) or die "could not make a socket: $!";
 	chmod(oct(777), $path);
-	my $member = Launched->start($host, \@arguments, command => [$program], user => $key{User}, env => { %env, NOTIFY_SOCKET => '/run/notify' });
+	my $member = Launched->start($host, \@arguments, command => [$program], user => $key{User}, env => { %env, %further, NOTIFY_SOCKET => '/run/notify' });
 	$member->{notify} = $socket;
 	return $member;
 }
@@ -135,6 +135,20 @@ is($hosts[0]->must('ps -o args= -u etcd || true'), '', 'and leaves no process');
 @members = map { start_unit($_) } @hosts;
 is(notification($_), 'READY=1', $_->host->name . ' starts again') for @members;
 is(eventually($members[0], qw(get b --print-value-only)), 2, 'with its data');
+
+# The cluster has etcd's id, so a member with an empty disk cannot be recognized.
+stop_unit($members[1]);
+$hosts[1]->must('rm -r /var/lib/etcd/default');
+like(start_unit($hosts[1])->outcome, qr/\A1: .*^pg_quorum: [^\n]*founded already: member "node1"[^\n]*\nHint: [^\n]*member remove.*member add.*--initial-cluster-state existing/ms,
+	'a member that has lost its directory ends, and names the remedy');
+stop_unit($members[0]);
+@members = start_unit($hosts[0], ETCD_FORCE_NEW_CLUSTER => 'true')->await_ready;
+$bed->wait_until('member add', sub {
+	$members[0]->try_etcdctl(qw(member add node2 --peer-urls), 'http://' . $hosts[1]->dns_name . ':2380');
+	return eventually($members[0], qw(member list)) =~ /unstarted/;
+}, 180);
+push @members, start_unit($hosts[1], ETCD_INITIAL_CLUSTER_STATE => 'existing')->await_ready;
+is(eventually($members[1], qw(get b --print-value-only)), 2, 'it joins when it has been added again');
 stop_unit($_) for @members;
 
 # ---------------------------------------------------------------------------

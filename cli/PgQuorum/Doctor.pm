@@ -22,7 +22,7 @@ use constant UNREACHABLE => q{(state = 'disconnected'
 sub show_members
 {
 	my ($member) = @_;
-	fail("member \"$member->{name}\" is not running", 'Start it with "' . $member->start_command . '".') unless $member->is_running;
+	$member->must_run;
 	my ($status, $output) = $member->execute(<<'SQL', '-P', 'footer=off', '-P', 'null=');
 SELECT name, conninfo AS address, CASE WHEN is_leader THEN 'leader' WHEN is_learner THEN 'learner' ELSE 'voter' END AS role,
        state, lag AS "entries behind" FROM quorum.members ORDER BY name;

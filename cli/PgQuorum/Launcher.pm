@@ -22,9 +22,14 @@ use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Takeover;
+use PgQuorum::Launcher::Wording;
 
 # etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
 my %AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
+
+# By the word with which the server asks to be stopped
+my %HINT = (outsider => 'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, and start it with --initial-cluster-state existing.'
+	  . '  Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
 
 sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
 
@@ -90,13 +95,15 @@ sub serve
 	my ($instance, $copies, $takeover) = @_;
 	my %outcome;
 	my $look_at = 0;
+	my $reword = PgQuorum::Launcher::Wording::translator($instance, $copies);
 	$outcome{status} = $instance->serve(
+		reword => $reword,
 		hear => sub {
 			my ($word, $cause) = split(/ /, $_[0], 2);
 			return if PgQuorum::Launcher::Process::must_stop();
 			if ($word ne 'ready')
 			{
-				@outcome{qw(word cause)} = ($word, $cause);
+				@outcome{qw(word cause)} = ($word, $reword->($cause));
 				return PgQuorum::Launcher::Process::stop();
 			}
 			return if $outcome{ready}++;
@@ -124,7 +131,7 @@ sub conclude
 		log_line(warn => 'the member has been permanently removed from the cluster; to add it again, first remove "' . $instance->{data_dir} . '"');
 		return;
 	}
-	fail("the member cannot serve: $cause") if $word;
+	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word}) if $word;
 	return if PgQuorum::Launcher::Process::must_stop() && ($status == 0 || !$outcome->{ready});
 	fail('the server has ended ' . ($status & 127 ? 'by signal ' . ($status & 127) : 'with status ' . ($status >> 8)), 'Its log gives the cause.');
 	return;

@@ -41,6 +41,13 @@ use constant SETUP => 'CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quor
 sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? '/etc/pg_quorum' : ((getpwuid($>))[7] // '') . '/.pg_quorum') }
 sub names { return sort map { m{([^/]+)/member$} } glob(home() . '/*/member') }
 
+sub must_run
+{
+	my ($self) = @_;
+	fail("member \"$self->{name}\" is not running", 'Start it with "' . $self->start_command . '".') unless $self->is_running;
+	return $self;
+}
+
 # The member with this name, or the only one.
 sub find
 {
@@ -48,7 +55,7 @@ sub find
 	my @names = names();
 	if (!defined $name)
 	{
-		fail('there is no member on this machine', 'Create one with "pg_quorum create" or "pg_quorum join".') unless @names;
+		fail('there is no member on this machine', 'Create one with "pg_quorum create" or "pg_quorum join".  If "pg_quorum etcd" has one that is stopped, name its directory with --data.') unless @names;
 		fail('there are several members on this machine: ' . join(', ', @names), 'Choose one with --name.') if @names > 1;
 		$name = $names[0];
 	}

@@ -113,6 +113,20 @@ ask_leader(uint64 id, char **urls, size_t n)
 									 answered, NULL);
 }
 
+/* Another name is no obstacle, as in etcd, but it is likely to be a mistake */
+static void
+mention_other_name(const Quorum__Member *record, const char *name)
+{
+	static bool mentioned = false;
+
+	if (mentioned || record->name[0] == '\0' || strcmp(record->name, name) == 0)
+		return;
+	mentioned = true;
+	ereport(WARNING,
+			(errmsg("pg_quorum.member_name is \"%s\", but the data is that of member \"%s\", which keeps its name",
+					name, record->name)));
+}
+
 long
 publish_turn(void)
 {
@@ -134,6 +148,8 @@ publish_turn(void)
 
 	member_get_status(&status);
 	record = store_find_member(call_store(), status.member_id);
+	if (record != NULL)
+		mention_other_name(record, status.name);
 	n = record != NULL ? wanted_urls(record, urls) : 0;
 	published = record != NULL && !record->removed &&
 		is_published(record, urls, n);

@@ -42,7 +42,7 @@ sub as_anchors
 
 sub text_of { my ($file, $original) = @_; return $file->{kind} eq 'authority' ? as_anchors($original) : $original }
 
-# Copy the file of a flag.  Returns the path for the server, which names the original in its messages.
+# Copy the file of a flag.  Returns the path for the server.
 sub add
 {
 	my ($self, $path, $kind, $flag) = @_;
@@ -66,6 +66,9 @@ sub refresh
 	}
 	return @changed;
 }
+
+# The path of each copy, and that of its original
+sub originals { my ($self) = @_; return map { ($self->{instance}->file("run/$_->{name}") => $_->{path}) } values %{ $self->{files} } }
 
 # No key stays in the data directory.
 sub remove { my ($self) = @_; unlink(map { $self->{instance}->file("run/$_->{name}") } values %{ $self->{files} }); return }

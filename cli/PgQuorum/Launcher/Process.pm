@@ -74,6 +74,7 @@ sub start
 # Run a shell script until all its processes have ended.  Returns its status, as in $?.
 #
 #   user, script, arguments, env
+#   reword  is called with each line of the output, and returns it for the log
 #   hear    is called with each line that src/gateway/ready.c sends
 #   tick    is called with the process id, at least every TICK
 sub supervise
@@ -87,7 +88,8 @@ sub supervise
 	close($_) for $output_end, $news_end;
 
 	my $pipes = IO::Select->new($output, $news);
-	my ($heard, $status) = ('');
+	my ($heard, $said, $status) = ('', '');
+	my $reword = $program{reword} // sub { $_[0] };
 	while (1)
 	{
 		# PID 1 is also the parent of all orphans
@@ -100,9 +102,11 @@ sub supervise
 		{
 			my $length = sysread($pipe, my $bytes, 65_536) // next;
 			if    ($length == 0)     { $pipes->remove($pipe) }
-			elsif ($pipe == $output) { PgQuorum::Launcher::Log::pass_on($bytes) }
+			elsif ($pipe == $output) { $said .= $bytes }
 			else                     { $heard .= $bytes }
 		}
+		my $lines = substr($said, 0, $pipes->exists($output) ? rindex($said, "\n") + 1 : length($said), '');
+		PgQuorum::Launcher::Log::pass_on(join('', map { $reword->($_) } split(/^/, $lines))) if $lines ne '';
 		while ($heard =~ s/\A(.*)\n//) { $program{hear}->("$1") }
 	}
 	$runs = 0;

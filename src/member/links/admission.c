@@ -177,6 +177,9 @@ judge_receiver(const PeerHead *head)
 								(unsigned long long) head->cluster_id,
 								(unsigned long long) meta->cluster_id));
 		error->hint = "Check pg_quorum.initial_cluster and pg_quorum.initial_cluster_token on both members.";
+		/* no stranger can check it, but it shows that this cluster is founded */
+		if (worker->store != NULL && !store_meta(worker->store)->awaits_contents)
+			error->proof = proof_make(error->sqlstate, head);
 	}
 	else if (head->to != 0 && head->cluster_uid != 0 &&
 			 worker->cluster_uid != 0 &&

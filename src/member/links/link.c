@@ -155,7 +155,8 @@ link_failed(Link *link)
 
 	link->too_old = is(error, PEER_TOO_OLD);
 	link->peer->stranger |= is(error, PEER_STRANGER);
-	link->peer->has_data |= is(error, PEER_HAS_DATA);
+	link->peer->has_data |= is(error, PEER_HAS_DATA) ||
+		(is(error, PEER_STRANGER) && error->proof[0] != '\0');
 	if (!take_refusal(link, error))
 	{
 		if (link->last_error == NULL ||

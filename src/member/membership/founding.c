@@ -36,6 +36,7 @@
 #include "member/links/instances.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
+#include "settings/settings.h"
 #include "store/store.h"
 
 /*
@@ -153,6 +154,8 @@ note_refusal(const Peer *peer)
 		ereport(LOG,
 				(errmsg("member does not take part, because its cluster exists already"),
 				 errdetail("%s", worker->reason),
+				 setting_auto_rejoin ?
+				 errhint("It joins as a fresh member by itself, when the cluster contacts it.") :
 				 errhint("Call quorum.rejoin() to join the cluster as a fresh member.")));
 	worker->cause = CAUSE_CLUSTER_EXISTS;
 }
@@ -290,6 +293,19 @@ name_misfit(const Peer *peer)
 }
 
 /*
+ * A peer runs a cluster that is founded and is not this member's.  After a
+ * takeover, that is what a member with an empty disk finds: the cluster has
+ * etcd's id, which does not follow from the settings.
+ */
+static void
+name_founded_stranger(const Peer *peer)
+{
+	snprintf(worker->reason, sizeof(worker->reason),
+			 REASON_FOUNDED_WITHOUT ": member \"%s\" belongs to another cluster than the one that this instance would found.",
+			 peer->name);
+}
+
+/*
  * founding_tick() -- take the next step of the founding, if that is possible,
  * and tell the other members.
  *
@@ -301,6 +317,7 @@ founding_tick(void)
 {
 	bool		done = needs_all() ? found_with_all() : found_with_majority();
 	const Peer *refuses = NULL;
+	const Peer *founded = NULL;
 
 	for (int i = 0; i < worker->npeers; i++)
 	{
@@ -310,6 +327,8 @@ founding_tick(void)
 			peers_greet(peer);
 		if (peer->refuses || (peer->disagrees != NULL && !peer->founding))
 			refuses = peer;
+		if (peer->stranger && peer->has_data)
+			founded = peer;
 		name_misfit(peer);
 	}
 	if (refuses != NULL)
@@ -325,6 +344,8 @@ founding_tick(void)
 				 errmsg("a majority of the founding members know each other")));
 		take_part();
 	}
+	else if (founded != NULL)
+		name_founded_stranger(founded);
 }
 
 /*

@@ -168,6 +168,8 @@ identity_quarantine(void)
 		ereport(LOG,
 				(errmsg("member is quarantined: it neither votes nor appends"),
 				 errdetail("%s", worker->reason),
+				 setting_auto_rejoin && worker->cause == CAUSE_LOST_STATE ?
+				 errhint("It joins again as a fresh member by itself, when its cluster contacts it.  If the cluster is lost, call quorum.new_cluster() to found a new one from this data.") :
 				 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
 }
 

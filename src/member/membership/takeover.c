@@ -64,7 +64,7 @@ refuse(const char *why)
 	ereport(LOG,
 			(errmsg("could not take over the data directory of etcd"),
 			 errdetail_internal("%s", why),
-			 errhint("Restart the server to try again.")));
+			 errhint("Correct pg_quorum.member_name or the directory, as the cause requires, and start the server again.")));
 }
 
 /* ---------- the directory ---------- */
