@@ -46,7 +46,7 @@ sub leader
 # ---------------------------------------------------------------------------
 
 my @members = Launched->start($hosts[0], [ Launched::cluster_flags($hosts[0], \@hosts) ]);
-$members[0]->hear(qr/gateway listens on/, 180);
+$members[0]->hear(qr{gateway listens on http://127\.0\.0\.1:2379}, 180);
 $hosts[0]->must('curl -s http://127.0.0.1:2379/version');
 unlike($members[0]->output, qr/ready to serve/, 'one member of three is not ready');
 push @members, map { Launched->start($_, [ Launched::cluster_flags($_, \@hosts) ]) } @hosts[ 1, 2 ];
