@@ -12,7 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use Hosts;
 use Test::More;
 
-# A member notices this by itself, so one is enough.
+# A member notices this by itself, so only one runs.
 my $bed = Hosts->new;
 my ($host) = $bed->cluster(1);
 my ($data, $port, $bin) = ($host->data_dir, $host->port, Hosts::Member::bin());
@@ -40,6 +40,8 @@ sub is_quarantined
 sub check_tool
 {
 	my ($name, %tool) = @_;
+	# the only member of a cluster may be copied
+	$host->sql("SELECT quorum.member_add('absent', 'host=127.0.0.1 port=1', learner => true)");
 	shell('rm -rf backup; mkdir -m 700 backup');
 	$tool{backup}->();
 	$host->sql("SELECT quorum.put('after', '$name')");

@@ -76,11 +76,14 @@ sub use_patroni
 	# Another member dies, and the last one has no quorum.  A primary that cannot renew its key must not take
 	# writes, because a replica could have been promoted.
 	my ($second) = $cluster->running;
+	my $demoted = hex($patroni->value('p1', $timeline));
 	$cluster->kill_postmaster($second);
 	$patroni->await('without a quorum the primary is demoted', sub { ($patroni->value('p1', 'SELECT pg_is_in_recovery()') // '') eq 't' });
 	$cluster->start_member($_) for $leader, $second;
 	my $primary;
-	$patroni->await('with one there is a primary again', sub { ($primary) = grep { $patroni->leads($_) } $patroni->names });
+	# until a promotion, the store shows the roles from before the demotion
+	$patroni->await('with one there is a primary again',
+		sub { ($primary) = grep { $patroni->leads($_) && ($patroni->state->{$_}{timeline} // 0) > $demoted } $patroni->names });
 	my ($replica) = grep { $_ ne $primary } $patroni->names;
 	$patroni->await('and a replica', sub { $patroni->replicates($replica) });
 	is($patroni->value($primary, 'SELECT count(*) FROM rows'), $rows, 'no row is lost');

@@ -99,6 +99,8 @@ my @first = (
 		from      => qr/^keys \| v.*\n|\d+ rows/m });
 
 my @both = (
+	{ reason => 'names may be longer', file => 'members', program => 1, from => qr/repeat\('n', \K64\b/, to => 254 },
+	{ reason => 'the error says so', file => 'members', from => qr/name has 1 to \K\d+/ },
 	(map {
 		{ reason => 'keys may be longer', program => 1, from => qr/(?:repeat\('[kx]', |The limit is )\K$_\b/, to => $_ + 608 }
 	} 2030, 2031, 2032, 2048, 2049),
