@@ -22,7 +22,6 @@ sub settings
 	return (
 		shared_buffers  => share(memory() / 32, 32, 512),
 		wal_buffers     => '4MB',
-		wal_init_zero   => 'off',
 		max_wal_size    => share(disk($member) / 32, 512, 1024),
 		wal_compression => has_lz4($member) ? 'lz4' : 'off');
 }
