@@ -82,6 +82,7 @@ sub measure
 	{
 		my $result = eval { $side->measure(workload => $workload, %$row{qw(sql follower clients seconds keys size rate)}) };
 		progress($result ? sprintf('%s: %.0f a second', $what, $result->{ops}) : "$what, attempt $attempt: " . $@ =~ s/\s+\z//r);
+		print STDERR $side->last_words if !$result && $side->can('last_words');
 		next unless $result;
 		push @{ $row->{results}{ $side->name } }, $result;
 		return;

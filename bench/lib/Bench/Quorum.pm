@@ -197,6 +197,14 @@ sub flush
 	return;
 }
 
+# The last lines that the members have logged
+sub last_words
+{
+	my ($self) = @_;
+	my @logs = map { file_content($self->log_file($_)) } 1 .. $self->{members};
+	return join("\n", map { join('', grep { defined } (split(/^/))[ -10 .. -1 ]) } @logs);
+}
+
 # The number of checkpoints that a member has begun by itself
 sub checkpoints
 {

@@ -20,15 +20,15 @@ use List::Util qw(first);
 #   fill       the workload that writes all keys first
 #   quota      etcd would outgrow its default
 #   writers    sessions besides the clients
-my %main   = (rounds => 3, seconds => 15);
+my %long   = (seconds => 40);    # enough for a checkpoint
 my %writes = (seconds => 10);
-my %reads  = (store => 'filled', fill => 'fill_scattered');
+my %reads  = (store => 'filled', fill => 'fill_scattered', seconds => 7);
 my %small  = (store => 'small');
 my @workloads = (
-	[ grpc_put      => 'puts', [ 1, 200 ], %main ],
-	[ grpc_put_4k   => 'puts of 4 kB', [64], %main, load => 'put', size => 4096, keys => 50_000, quota => 1 ],
-	[ grpc_ten_puts => 'transactions of ten puts', [64], %main, quota => 1 ],
-	[ grpc_get      => 'linearizable gets', [ 1, 200 ], %reads, %main, seconds => 4 ],
+	[ grpc_put      => 'puts', [ 1, 200 ], %long ],
+	[ grpc_put_4k   => 'puts of 4 kB', [64], %long, load => 'put', size => 4096, keys => 50_000, quota => 1 ],
+	[ grpc_ten_puts => 'transactions of ten puts', [64], %long, quota => 1 ],
+	[ grpc_get      => 'linearizable gets', [ 1, 200 ], %reads ],
 	[ grpc_kubernetes => 'Kubernetes', [64], seconds => 60, keys => 20_000, fill => 'fill_kubernetes', quota => 1 ],
 	[ grpc_txn                => 'transactions',                 [64], %writes, store => 'put' ],
 	[ grpc_serializable_get   => 'serializable gets',            [64], %reads ],
