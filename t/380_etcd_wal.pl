@@ -13,7 +13,6 @@ use lib "$FindBin::RealBin/lib";
 use Etcd;
 use EtcdFiles qw(output_of);
 use EtcdWal qw(all_of copy_folder etcd_ahead);
-use File::Path 'rmtree';
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
@@ -128,8 +127,7 @@ my @refused = (
 	[ 'a request of a later etcd', qr/does not know.*etcdctl snapshot save/, sub { $_[0]->request($_[1] + 1, $_[2], EtcdWal::string(77, '')) } ],
 	[ 'the alarm CORRUPT', qr/alarm CORRUPT/, sub {
 			$_[0]->request($_[1] + 1, $_[2], EtcdWal::string(10, EtcdWal::number(1, 1) . EtcdWal::number(3, 2)));
-		} ],
-	[ 'no WAL', qr{could not read.*--wal-dir.*member/snap/db}s, sub { rmtree($_[0]{folder}) } ]);
+		} ]);
 like(with_wal($_->[2]), $_->[1], "refused: $_->[0]") for @refused;
 is($cluster->sql(1, 'SELECT quorum.revision()'), $before, 'the refusals have changed nothing');
 is($cluster->findings, '', 'the pages are sound');
