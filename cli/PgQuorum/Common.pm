@@ -18,8 +18,9 @@ use POSIX ();
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line warning fail as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in
-  remove_file wait_for user_name REQUIRE_EXTENSION);
+our @EXPORT = qw(say_line warning fail plan confirm progress summary keep_stdout_for_data
+  as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file
+  wait_for user_name REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
 # whoever may create schemas can give its names to code that a superuser would then run.
@@ -31,20 +32,85 @@ DO $$ BEGIN
 END $$;
 SQL
 
-sub say_line { print "@_\n"; return }
-
 our $PROGRAM = 'pg_quorum';     # for messages
 
-sub warning { print STDERR "$PROGRAM: warning: @_\n"; return }
+my $messages = \*STDOUT;
+
+# The line of progress: its text if it is shown, and when it was drawn
+my ($shown, $drawn) = (undef, 0);
+
+sub now { return clock_gettime(CLOCK_MONOTONIC) }
+
+# When the command began its work
+my $begun = now();
+
+# From now on, all messages go to the standard error.
+sub keep_stdout_for_data { $messages = \*STDERR; return }
+
+sub clear_progress
+{
+	print STDERR "\r\e[K" if defined $shown;
+	undef $shown;
+	return;
+}
+
+sub say_line { clear_progress(); $messages->printflush("@_\n"); return }
+
+sub warning { clear_progress(); print STDERR "$PROGRAM: warning: @_\n"; return }
 
 # End the program with a message, and with a hint in a second line.
 sub fail
 {
 	my ($message, $hint) = @_;
+	clear_progress();
 	print STDERR "$PROGRAM: $message\n";
 	print STDERR "Hint: $hint\n" if defined $hint;
 	exit 1;
 }
+
+# Say what the command is going to do, in whole sentences.
+sub plan { my (@sentences) = @_; say_line($_) for @sentences; return }
+
+# After plan(): ask before data is discarded, unless the options have --yes.  Returns only if the
+# command may go on.
+#
+#   name       the member's name, if the person must type that in place of "yes"
+#   from_pipe  take the answer from the standard input even if that is no terminal
+#   otherwise  the message if the command may not go on
+sub confirm
+{
+	my ($option, %how) = @_;
+	return if $option->{yes};
+	my $refusal = $how{otherwise} // 'nothing was changed';
+	my $is_asked = -t STDIN;
+	print STDERR defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ' if $is_asked;
+	my $answer = ($is_asked || $how{from_pipe} ? <STDIN> // '' : '') =~ s/^\s+|\s+\z//gr;
+	fail("$refusal: there is no terminal to ask at", 'Add --yes to go on without the question.') if !$is_asked && $answer eq '';
+	fail($refusal) unless defined $how{name} ? $answer eq $how{name} : $answer =~ /\Ay(?:es)?\z/i;
+	$begun = now();
+	return;
+}
+
+sub duration { my ($seconds) = @_; return $seconds < 60 ? sprintf('%.1f s', $seconds) : sprintf('%d min %d s', $seconds / 60, $seconds % 60) }
+
+# On a terminal, show in one line what is being done, and how much of it if that is known.  It
+# can be called as often as one likes.  The next message removes the line.
+sub progress
+{
+	my ($what, $done, $total) = @_;
+	return if !-t STDERR || ($ENV{TERM} // '') eq 'dumb';
+	my $is_new = !defined $shown || $shown->[0] ne $what;
+	$shown = [ $what, $done, $total ];
+	return if !$is_new && now() - $drawn < 0.1;
+	$drawn = now();
+	my $amount = $total ? sprintf(': %d%%', 100 * $done / $total) : defined $done ? ": $done" : '';
+	# a line that wraps could not be removed
+	print STDERR "\r", substr("$what$amount (" . duration($drawn - $begun) . ')', 0, 79), "\e[K";
+	return;
+}
+
+# The last line of long work: a sentence, and how long it took
+sub summary { my ($sentence) = @_; say_line("$sentence It took " . duration(now() - $begun) . '.'); return }
 
 # In a container, a user may have only a number.
 sub user_name { my ($uid) = @_; return scalar(getpwuid($uid)) // $uid }
@@ -189,10 +255,11 @@ sub files_in
 sub wait_for
 {
 	my ($seconds, $condition) = @_;
-	my $end = clock_gettime(CLOCK_MONOTONIC) + $seconds;
+	my $end = now() + $seconds;
 	until ($condition->())
 	{
-		return 0 if clock_gettime(CLOCK_MONOTONIC) > $end;
+		return 0 if now() > $end;
+		progress(@$shown) if $shown;
 		select(undef, undef, undef, 0.1);
 	}
 	return 1;

@@ -1,0 +1,196 @@
+# PgQuorum::Actions - the commands that make, start, stop and remove the member of this machine.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Actions.pm
+
+package PgQuorum::Actions;
+
+use strict;
+use warnings;
+use PgQuorum::Address;
+use PgQuorum::Certificates;
+use PgQuorum::Common;
+use PgQuorum::Doctor;
+use PgQuorum::Member;
+use PgQuorum::Move;
+use PgQuorum::Restart;
+use PgQuorum::Snapshot;
+use PgQuorum::Trust;
+
+sub invite
+{
+	my ($member) = @_;
+	my $token = PgQuorum::Trust::make_token($member, 60);
+	my $address = $member->{port} == PgQuorum::Member::DEFAULT_PORT ? $member->{address} : PgQuorum::Address::with_port(@$member{qw(address port)});
+	# brackets are a pattern for the shell
+	$address = "'$address'" if $address =~ /\[/;
+	say_line('Run this on the other machines within an hour, each with its own name and address:');
+	say_line("  pg_quorum join --name NAME --address ADDRESS $address");
+	say_line('It asks for this token:');
+	say_line("  $token");
+	return;
+}
+
+# The token is no argument: every user of the machine can see those.
+sub ask_token
+{
+	my $token = delete $ENV{PG_QUORUM_TOKEN};    # the server must not inherit it
+	if (!defined $token)
+	{
+		print STDERR 'Token: ' if -t STDIN;
+		$token = <STDIN> // '';
+	}
+	$token =~ s/^\s+|\s+$//g;
+	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $token eq '';
+	return $token;
+}
+
+sub create
+{
+	my ($member, $option) = @_;
+	fail('--bump needs --restore') if $option->{bump} && !defined $option->{restore};
+	if (!$member->is_made)
+	{
+		PgQuorum::Snapshot::check(PgQuorum::Snapshot::open_file($option->{restore})) if defined $option->{restore};
+		$member->reserve;
+		PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
+		# the ids are hashes of the token and the name
+		$member->make('pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo, $member->gateway_settings($option->{'client-url'}),
+			'pg_quorum.initial_cluster_token' => PgQuorum::Trust::random_word(),
+			defined $option->{restore} ? ('pg_quorum.initial_cluster_state' => 'restore') : ());
+	}
+	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".') unless $member->stage;
+	$member->start;
+	$member->settle;
+	PgQuorum::Snapshot::fill_new($member, $option->{restore}, $option->{bump} ? 'bump' : 'keep');
+	PgQuorum::Move::serve_others($member);
+	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
+	invite($member);
+	STDOUT->flush;
+	$member->set_stage('');
+	return;
+}
+
+sub join_cluster
+{
+	my ($member, $option, $other) = @_;
+	if (!$member->is_made)
+	{
+		my ($host, $port) = PgQuorum::Address::parse_argument($other // fail('the address of a running member is missing'));
+		my $token = ask_token();
+		$member->reserve;
+		my $others = PgQuorum::Trust::ask_admission($member, $host, $port // PgQuorum::Member::DEFAULT_PORT, $token);
+		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
+		$member->make('pg_quorum.initial_cluster' => $others, 'pg_quorum.initial_cluster_state' => 'existing',
+			$member->gateway_settings($option->{'client-url'}));
+	}
+	delete $ENV{PG_QUORUM_TOKEN};
+	$member->set_stage('');
+	$member->start;
+	$member->settle;
+	PgQuorum::Move::serve_others($member);
+	say_line("Member \"$member->{name}\" has joined the cluster"
+		  . ($member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
+	PgQuorum::Doctor::show_members($member);
+	return;
+}
+
+sub status
+{
+	my ($member) = @_;
+	PgQuorum::Doctor::show_members($member);
+	return;
+}
+
+sub doctor
+{
+	my ($member) = @_;
+	exit(PgQuorum::Doctor::examine($member) ? 1 : 0);
+}
+
+sub psql
+{
+	my ($member, undef, @arguments) = @_;
+	exec_interactive($member->{user}, $member->interactive_psql(@arguments));
+	return;
+}
+
+sub start
+{
+	my ($member) = @_;
+	$member->start;
+	return;
+}
+
+sub stop
+{
+	my ($member) = @_;
+	$member->stop;
+	return;
+}
+
+sub restart
+{
+	my ($member) = @_;
+	PgQuorum::Restart::restart($member);
+	# an earlier release may have made the member
+	PgQuorum::Move::serve_others($member);
+	return;
+}
+
+sub backup
+{
+	my ($member, undef, $file) = @_;
+	$member->must_run;
+	PgQuorum::Snapshot::save($file, as_user($member->{user}, $member->psql));
+	return;
+}
+
+sub restore
+{
+	my ($member, $option, $file) = @_;
+	$member->must_run;
+	PgQuorum::Snapshot::load($file, $option->{replace} || $option->{bump} ? 'bump' : 'keep', $option->{replace}, as_user($member->{user}, $member->psql));
+	return;
+}
+
+sub renew
+{
+	my ($member, $option) = @_;
+	warning("\"renew\" does not change the port; the member keeps $member->{port}") if ($option->{port} // $member->{port}) != $member->{port};
+	PgQuorum::Move::renew($member, %$option);
+	say_line('Copy ca.crt and ca.key from ' . $member->file('tls') . ' to the same folder of each other member, and run "pg_quorum renew" there.')
+	  if $option->{authority};
+	return;
+}
+
+sub leave
+{
+	my ($member) = @_;
+	$member->start;
+	# it may have left before an interruption, and learn of that only now
+	my $has_left = sub { $member->role eq 'removed' };
+	my ($status, $output) = $has_left->() ? 0 : $member->execute('SELECT quorum.leave()');
+	fail('the member has not left the cluster', $output =~ s/\s+\z//r) if $status != 0 && !$has_left->();
+	$member->stop;
+	# the machine keeps nothing with which it could log in to the others
+	PgQuorum::Certificates::make($member, authority => 1);
+	say_line("Member \"$member->{name}\" has left the cluster. Its data is still there; \"pg_quorum destroy\" removes it.");
+	return;
+}
+
+sub destroy
+{
+	my ($member, $option) = @_;
+	my $others = $member->try_sql("SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'") // 0;
+	plan("Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
+		$others ? 'It still belongs to a cluster, whose other members will count it until it is removed there.' : ());
+	confirm($option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed');
+	$member->remove;
+	say_line("Member \"$member->{name}\" is removed from this machine.");
+	return;
+}
+
+1;

@@ -1,0 +1,64 @@
+# PgQuorum::Choose - the member that the options of a command mean.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Choose.pm
+
+package PgQuorum::Choose;
+
+use strict;
+use warnings;
+use File::Spec;
+use PgQuorum::Address;
+use PgQuorum::Common;
+use PgQuorum::Launcher::Instance;
+use PgQuorum::Member;
+
+# The member of "pg_quorum etcd" that is meant, if any.  Those that this command has made come first.
+sub launched
+{
+	my ($option) = @_;
+	my @made = grep { $_ eq ($option->{name} // $_) } PgQuorum::Member::names();
+	if (defined $option->{data})
+	{
+		my $member = PgQuorum::Launcher::Instance->described(File::Spec->rel2abs($option->{data}));
+		fail("the member in \"$option->{data}\" has the name \"$member->{name}\"") if $member && $member->{name} ne ($option->{name} // $member->{name});
+		return $member if $member;
+		fail("\"pg_quorum etcd\" has no member in \"$option->{data}\", or this user may not read it") unless @made;
+		warning("--data is not used: it has no member of \"pg_quorum etcd\"");
+	}
+	my @running = @made ? () : grep { $_->{name} eq ($option->{name} // $_->{name}) } PgQuorum::Launcher::Instance->running;
+	fail('there are several members on this machine: ' . join(', ', map { "$_->{name} in $_->{data_dir}" } @running), 'Choose one with --name or --data.') if @running > 1;
+	return $running[0];
+}
+
+sub member { my ($option) = @_; return launched($option) // PgQuorum::Member->find($option->{name}) }
+
+# The member that this command makes, or has begun to make.
+sub new_member
+{
+	my ($option) = @_;
+	my $name = $option->{name} // fail('the member needs a name', 'Add --name, for example --name n1.');
+	# it becomes a part of file names
+	fail("\"$name\" cannot be the name of a member", 'Use at most 200 letters, digits, dots, hyphens and underscores.') unless $name =~ /^\w[\w.-]{0,199}\z/;
+	if (grep { $_ eq $name } PgQuorum::Member::names())
+	{
+		my $member = PgQuorum::Member->find($name);
+		my $changed = defined $option->{address} && !PgQuorum::Address::same($option->{address}, $member->{address}) ? 'address' :
+		  defined $option->{port} && $option->{port} != $member->{port} ? 'port' : undef;
+		fail("member \"$name\" has the $changed $member->{$changed}", $changed eq 'address' && $member->is_made ?
+			  'To move it, run "pg_quorum renew --address".' : "To begin anew, run \"pg_quorum destroy --name $name\" first.") if $changed;
+		warning("--$_ is not used: member \"$name\" has \"$member->{$_}\"")
+		  for grep { $option->{$_} && File::Spec->rel2abs($option->{$_}) ne File::Spec->rel2abs($member->{$_}) } qw(bin data);
+		warning("--client-url is not used: member \"$name\" has its settings; \"pg_quorum renew --client-url\" changes them")
+		  if $option->{'client-url'} && $member->is_made
+		  && index(read_file($member->config_folder . '/pg_quorum.conf', $member->{user}), "'$option->{'client-url'}'") < 0;
+		return $member;
+	}
+	fail('the member needs an address that the others can reach', 'Add --address, for example --address 10.0.1.10.') unless $option->{address};
+	return PgQuorum::Member->describe(name => $name, address => $option->{address},
+		port => $option->{port} // PgQuorum::Member::DEFAULT_PORT, map { ($_ => $option->{$_}) } grep { $option->{$_} } qw(bin data));
+}
+
+1;

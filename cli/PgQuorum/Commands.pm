@@ -1,0 +1,179 @@
+# PgQuorum::Commands - the table of the commands and their options.
+#
+# The help, the manual page, the shell's completion and the checks of a command line all
+# come from here.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Commands.pm
+
+package PgQuorum::Commands;
+
+use strict;
+use warnings;
+
+# An option means the same to every command that has it.
+#
+#   value      what the help calls its value; without it, the option is a switch.
+#              The shell completes FILE, FOLDER and MEMBER.
+#   choices    the only values that it takes
+#   help       what it does
+our %OPTIONS = (
+	name         => { value => 'MEMBER', help => 'the member, if this machine has several' },
+	data         => { value => 'FOLDER', help => 'the --data-dir of the member of "pg_quorum etcd" that is meant' },
+	address      => { value => 'HOST',   help => 'host name or IP address for the other members and clients; with a port as HOST:PORT, or [HOST]:PORT for IPv6' },
+	port         => { value => 'PORT',   help => 'port of PostgreSQL (5440)' },
+	'client-url' => { value => 'URL',    help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
+	bin          => { value => 'FOLDER', help => 'programs of the PostgreSQL to use (the newest with pg_quorum)' },
+	authority    => { help => 'make a new authority too, for all members' },
+	yes          => { help => 'do not ask' },
+
+	restore => { value => 'FILE', help => 'load this backup, or data directory of etcd, before any client is served' },
+	bump    => { help => 'raise the revisions above all that clients have seen' },
+	replace => { help => 'replace what the cluster has' },
+
+	json => { help => 'print JSON' },
+);
+
+my %for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
+my $as_etcd        = 'Start and stop that process as you would etcd.';
+
+# The commands, in the order of the help
+#
+#   name       the word after "pg_quorum"
+#   summary    one line
+#   about      more, for "pg_quorum help COMMAND" and the manual page
+#   arguments  their names; an optional one is in brackets, and "..." allows any number
+#   options    those besides --name and --data, which every command has
+#   help       texts for options, in place of the general ones
+#   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
+#   member     "new" if the command makes one, "none" if it needs none or chooses it itself
+#   not_etcd   if it is not for a member of "pg_quorum etcd": what to do in its place
+#   raw        the command line after --name and --data is another program's
+#   run        the function, below PgQuorum::.  It gets the member (or undef), a hash of the
+#              options, and the arguments.  Its module is loaded when it is needed.
+our @COMMANDS = (
+	{
+		name    => 'create',
+		summary => 'make the first member of a cluster',
+		about   => 'Prints what the other machines have to run.',
+		options => [qw(address port client-url bin restore bump)],
+		help    => \%for_new_member,
+		member  => 'new',
+		run     => 'Actions::create',
+	},
+	{
+		name      => 'join',
+		summary   => 'make a member that joins the cluster of the one at ADDRESS',
+		about     => 'Asks for the token that "create" or "token" has printed, or takes it from PG_QUORUM_TOKEN.',
+		arguments => ['[ADDRESS]'],
+		options   => [qw(address port client-url bin)],
+		help      => \%for_new_member,
+		member    => 'new',
+		run       => 'Actions::join_cluster',
+	},
+	{
+		name     => 'token',
+		summary  => 'let other machines join within an hour',
+		not_etcd => 'Add a member with "etcdctl member add".',
+		run      => 'Actions::invite',
+	},
+	{
+		name    => 'status',
+		summary => 'show the cluster',
+		run     => 'Actions::status',
+	},
+	{
+		name     => 'doctor',
+		summary  => 'find mistakes in the setup',
+		statuses => { 0 => 'nothing was found', 1 => 'there is a finding, or the command could not run' },
+		run      => 'Actions::doctor',
+	},
+	{
+		name      => 'psql',
+		summary   => 'open a session, as superuser',
+		about     => 'What follows --name and --data is passed to psql.',
+		arguments => ['[ARG...]'],
+		raw       => 1,
+		run       => 'Actions::psql',
+	},
+	{
+		name     => 'start',
+		summary  => 'start the member',
+		not_etcd => $as_etcd,
+		run      => 'Actions::start',
+	},
+	{
+		name     => 'stop',
+		summary  => 'stop the member',
+		not_etcd => $as_etcd,
+		run      => 'Actions::stop',
+	},
+	{
+		name     => 'restart',
+		summary  => 'restart the member, for example after an upgrade',
+		about    => 'Members take turns, and a leader hands over first.',
+		not_etcd => $as_etcd,
+		run      => 'Actions::restart',
+	},
+	{
+		name      => 'backup',
+		summary   => 'save the store as a snapshot file of etcd',
+		arguments => ['FILE'],
+		run       => 'Actions::backup',
+	},
+	{
+		name      => 'restore',
+		summary   => 'load a backup into a running cluster',
+		arguments => ['FILE'],
+		options   => [qw(replace bump)],
+		run       => 'Actions::restore',
+	},
+	{
+		name     => 'renew',
+		summary  => 'make a new certificate for the member, and restart it',
+		options  => [qw(address port client-url authority yes)],
+		help     => { address => 'move the member to this address', port => 'the port that the member has', yes => 'move even if that stops the cluster' },
+		not_etcd => 'Replace its certificate files, or change its address with "etcdctl member update".',
+		run      => 'Actions::renew',
+	},
+	{
+		name     => 'leave',
+		summary  => 'take the member out of the cluster, and stop it',
+		not_etcd => 'Remove it with "etcdctl member remove".',
+		run      => 'Actions::leave',
+	},
+	{
+		name     => 'destroy',
+		summary  => 'remove the member and its data from this machine',
+		options  => ['yes'],
+		not_etcd => 'Stop it, and remove its data directory.',
+		run      => 'Actions::destroy',
+	},
+	{
+		name    => 'etcd',
+		summary => "run a member in the foreground, in etcd's place",
+		about   => "It takes etcd's flags, variables and data directory; see \"pg_quorum etcd --help\". "
+		  . 'So does the command if it is called by the name etcd.',
+		arguments => ['[FLAG...]'],
+		member    => 'none',
+	},
+	{
+		name      => 'help',
+		summary   => 'list the commands, or explain one',
+		arguments => ['[COMMAND]'],
+		member    => 'none',
+		run       => 'Help::show',
+	},
+);
+
+sub named { my ($name) = @_; return (grep { $_->{name} eq $name } @COMMANDS)[0] }
+
+sub options_of
+{
+	my ($command) = @_;
+	return $command->{name} =~ /\A(?:etcd|help)\z/ ? () : ('name', @{ $command->{options} // [] }, 'data');
+}
+
+1;
