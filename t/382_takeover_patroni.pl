@@ -101,12 +101,18 @@ PYTHON
 
 sub written { my @lines = $writer->output =~ /^(load\/\d+ \d+)\n/mg; return @lines }
 
+# Patroni abandons a lease of 30 s at its start, when it has read the cluster's TTL.
+sub long_leases
+{
+	return [ sort grep { ask(qw(lease timetolive), sprintf('%x', $_))->{'granted-ttl'} >= 3600 } map { $_->{id} } @{ ask(qw(lease list))->{leases} } ];
+}
+
 # What must not change: keys, history, leases, users
 sub fixed
 {
 	return JSON::XS->new->canonical->pretty->encode([
 			ask(qw(get --prefix fixed/))->{kvs}, ask(qw(get fixed/a), "--rev=$early")->{kvs}, ask(qw(get /service/demo/leader))->{kvs},
-			[ sort map { $_->{id} } @{ ask(qw(lease list))->{leases} } ], @{ ask(qw(lease timetolive --keys), $lease) }{qw(granted-ttl keys)},
+			long_leases(), @{ ask(qw(lease timetolive --keys), $lease) }{qw(granted-ttl keys)},
 			etcdctl(qw(user list)), etcdctl(qw(role get patroni)) ]);
 }
 
@@ -150,6 +156,7 @@ sub watch_resumes
 
 clients_go_on('with etcd');
 my ($fixed, $ids) = (fixed(), ids());
+is(scalar @{ long_leases() }, 3, 'each Patroni has a lease, and so has the test');
 
 # ----- There
 
