@@ -680,3 +680,13 @@ IS 'internal: events for the watches of a proxy';
 
 COMMENT ON COLUMN quorum.pg_stat_quorum_peers.rtt
 IS 'milliseconds from a heartbeat or a probe to its answer, smoothed; null before the first answer';
+
+CREATE FUNCTION quorum.diagnose()
+RETURNS jsonb
+AS 'MODULE_PATHNAME', 'quorum_diagnose'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.diagnose() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.diagnose()
+	TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
+COMMENT ON FUNCTION quorum.diagnose()
+IS 'whether the cluster works, what is wrong, and which command mends it';

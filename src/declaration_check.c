@@ -179,9 +179,8 @@ declaration_of(HeapTuple tuple)
  * ----------------------------------------------------------------
  */
 
-/* The version of the extension in this database, or NULL */
-static char *
-installed_version(void)
+char *
+declarations_installed_version(void)
 {
 	Relation	catalog = table_open(ExtensionRelationId, AccessShareLock);
 	char	   *version = NULL;
@@ -235,7 +234,7 @@ static void
 refuse(Oid function, const char *declaration)
 {
 	const char *name = format_procedure_qualified(function);
-	const char *installed = installed_version();
+	const char *installed = declarations_installed_version();
 
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

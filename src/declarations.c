@@ -60,6 +60,7 @@ const Declaration declarations[] = {
 	{"quorum_delete(text, text, bool) int8", FN_WRITE},
 	{"quorum_delete_returning_bytea(bytea, bytea, bool) setof (bytea, bytea, int8, int8, int8, int8)", FN_WRITE},
 	{"quorum_delete_returning_text(text, text, bool) setof (text, text, int8, int8, int8, int8)", FN_WRITE},
+	{"quorum_diagnose() jsonb", FN_READ},
 	{"quorum_discard_import() bool", FN_LOCAL},
 	{"quorum_drop_watch(name) bool", FN_LOCAL},
 	{"quorum_end_session_lease() bool", FN_WRITE | FN_ENDS_LEASE},

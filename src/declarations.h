@@ -57,4 +57,7 @@ extern int	function_traits(Oid function);
  */
 extern void declarations_install(void);
 
+/* The version of the extension in this database, or NULL */
+extern char *declarations_installed_version(void);
+
 #endif							/* PGQ_DECLARATIONS_H */

@@ -19,6 +19,7 @@
 #include "member/links/admission.h"
 #include "member/links/codec.h"
 #include "member/links/instances.h"
+#include "member/links/reports.h"
 #include "member/links/staleness.h"
 #include "member/links/time_of_day.h"
 #include "member/links/token_key.h"
@@ -300,6 +301,7 @@ batch_take(const char *bytes, uint32 len)
 	}
 	staleness_receive(head.from, batch);
 	time_of_day_receive(head.from, batch);
+	reports_receive(head.from, batch);
 	/* before the key, with which the gateway begins to accept tokens */
 	token_uses_receive(batch);
 	token_key_receive(head.from, batch);

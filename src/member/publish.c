@@ -12,10 +12,13 @@
  */
 #include "postgres.h"
 
+#include "utils/timestamp.h"
+
 #include "member/flush.h"
 #include "member/links/certificates.h"
 #include "member/links/peers.h"
 #include "member/links/reach.h"
+#include "member/links/reports.h"
 #include "member/links/time_of_day.h"
 #include "member/membership/cluster_version.h"
 #include "member/membership/membership.h"
@@ -34,6 +37,7 @@ publish_peers(bool leading)
 {
 	MemberShared *s = member_shared;
 	MemberPeer	peers[MEMBER_MAX_PEERS];
+	MemberReport report;
 	struct raft_peer_status progress[RAFT_MAX_PEERS];
 	size_t		nprogress = leading ?
 		raft_peers(worker->raft, progress, RAFT_MAX_PEERS) : 0;
@@ -41,11 +45,16 @@ publish_peers(bool leading)
 	int			i;
 	size_t		j;
 
-	memset(peers, 0, sizeof(peers));
+	reports_get(NULL, &report);
+	memset(peers, 0, sizeof(MemberPeer) * npeers);
 	for (i = 0; i < npeers; i++)
 	{
 		peers[i].id = worker->peers[i].id;
 		peers[i].last_heard = worker->peers[i].last_heard;
+		peers[i].older = worker->peers[i].version != 0 &&
+			worker->peers[i].version < CLUSTER_VERSION_NEWEST;
+		peers[i].disk_low = worker->peers[i].disk != DISK_FINE;
+		reports_get(&worker->peers[i], &peers[i].report);
 		/* an idle bulk link does not learn that the peer refuses messages */
 		peers[i].connected =
 			peers_connected_since(&worker->peers[i]) != CLOCK_NEVER;
@@ -63,9 +72,45 @@ publish_peers(bool leading)
 	}
 
 	SpinLockAcquire(&s->mutex);
+	s->report = report;
 	s->npeers = npeers;
 	memcpy(s->peers, peers, sizeof(MemberPeer) * npeers);
 	SpinLockRelease(&s->mutex);
+}
+
+/* Note a new leader, or a new term of the same one */
+static void
+note_leader(const MemberStatus *status)
+{
+	MemberShared *s = member_shared;
+	LeaderChange change = {.term = status->term};
+	Peer	   *leader;
+
+	if (status->leader_id == 0 ||
+		(s->nleader_changes > 0 &&
+		 s->leader_changes[s->nleader_changes - 1].term == status->term))
+		return;
+	leader = peers_find(status->leader_id);
+	if (leader == NULL && status->leader_id != status->member_id)
+		return;
+	change.time = GetCurrentTimestamp();
+	strlcpy(change.name, leader != NULL ? leader->name : status->name,
+			sizeof(change.name));
+
+	SpinLockAcquire(&s->mutex);
+	if (s->nleader_changes == MEMBER_LEADER_CHANGES)
+		memmove(s->leader_changes, s->leader_changes + 1,
+				--s->nleader_changes * sizeof(LeaderChange));
+	s->leader_changes[s->nleader_changes++] = change;
+	SpinLockRelease(&s->mutex);
+}
+
+/* Name the subject of the reason, unless it is empty or has one already */
+static void
+name_trouble(MemberStatus *status, MemberTrouble trouble)
+{
+	if (status->reason[0] != '\0' && status->trouble == TROUBLE_OTHER)
+		status->trouble = trouble;
 }
 
 /*
@@ -150,6 +195,7 @@ name_awaited(MemberStatus *status)
 			"The cluster serves no client until quorum.import() has filled it." :
 			takeover_progress(),
 			sizeof(status->reason));
+	name_trouble(status, TROUBLE_CONTENTS);
 }
 
 /*
@@ -166,19 +212,22 @@ add_notice(MemberStatus *status)
 	else if (worker->disk != DISK_FINE)
 		strlcpy(status->reason, "The disk is almost full.",
 				sizeof(status->reason));
-	else if (flush_is_slow())
+	name_trouble(status, TROUBLE_DISKS);
+	if (status->reason[0] == '\0' && flush_is_slow())
 		strlcpy(status->reason, "The disk is slow.", sizeof(status->reason));
-	else
-	{
+	name_trouble(status, TROUBLE_SLOW_DISK);
+	if (status->reason[0] == '\0')
 		time_of_day_check(status->reason, sizeof(status->reason));
-		if (status->reason[0] == '\0')
-			strlcpy(status->reason, certificates_problem(),
-					sizeof(status->reason));
-		if (status->reason[0] == '\0')
-			cluster_version_check(status->reason, sizeof(status->reason));
-		if (status->reason[0] == '\0')
-			name_refusing(status->reason, sizeof(status->reason));
-	}
+	name_trouble(status, TROUBLE_TIME_OF_DAY);
+	if (status->reason[0] == '\0')
+		strlcpy(status->reason, certificates_problem(), sizeof(status->reason));
+	name_trouble(status, TROUBLE_CERTIFICATE);
+	if (status->reason[0] == '\0')
+		cluster_version_check(status->reason, sizeof(status->reason));
+	name_trouble(status, TROUBLE_OLDER_MEMBERS);
+	if (status->reason[0] == '\0')
+		name_refusing(status->reason, sizeof(status->reason));
+	name_trouble(status, TROUBLE_REFUSED);
 	if (status->reason[0] != '\0' && settings_problem()[0] != '\0')
 		strlcat(status->reason, "  ", sizeof(status->reason));
 	strlcat(status->reason, settings_problem(), sizeof(status->reason));
@@ -236,6 +285,8 @@ publish_status(void)
 	status.role = role_to_show();
 	status.cause = worker->cause;
 	strlcpy(status.reason, worker->reason, sizeof(status.reason));
+	if (phase_is_unfounded())
+		status.trouble = TROUBLE_FOUNDING;
 	status.term = worker->meta.term;
 	if (worker->raft != NULL)
 	{
@@ -290,10 +341,16 @@ publish_status(void)
 	}
 	if (worker->raft != NULL && status.leader_id == 0 &&
 		status.reason[0] == '\0')
+	{
 		name_suspended(status.reason, sizeof(status.reason));
+		name_trouble(&status, TROUBLE_DISKS);
+	}
 	if (worker->raft != NULL && status.reason[0] == '\0' &&
 		certificates_problem()[0] != '\0' && !reaches_leader(&status))
+	{
 		strlcpy(status.reason, certificates_problem(), sizeof(status.reason));
+		name_trouble(&status, TROUBLE_CERTIFICATE);
+	}
 	if (worker->raft != NULL && status.reason[0] == '\0')
 		name_awaited(&status);
 	status.stays_learner = status.role == MEMBER_LEARNER &&
@@ -309,6 +366,7 @@ publish_status(void)
 	if (status.leader_id == 0)
 		status.leader_lost_at = s->status.leader_id != 0 ? now :
 			s->status.leader_lost_at;
+	note_leader(&status);
 
 	SpinLockAcquire(&s->mutex);
 	s->status = status;

@@ -28,6 +28,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/memutils.h"
 
+#include "diagnosis.pb-c.h"
 #include "gateway/call/server_call.h"
 #include "gateway/call/turn.h"
 #include "gateway/transport/http1.h"
@@ -439,6 +440,15 @@ write_any(ServerCall *sc, const ProtobufCMessage *message)
 		protobuf_c_message_get_packed_size(message);
 	SharedBytes *body;
 
+	if (message->descriptor == &quorum__document__descriptor)
+	{
+		const char *text = ((const Quorum__Document *) message)->json;
+
+		begin_answer(sc, 200);
+		call_stats.bytes_out += strlen(text);
+		queue_text(sc, "", text, strlen(text), "");
+		return;
+	}
 	if (len <= AT_ONCE_BYTES)
 	{
 		write_message(sc, message);

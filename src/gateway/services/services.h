@@ -25,5 +25,6 @@ extern const Method auth_methods[];
 extern const Method lock_methods[];
 extern const Method election_methods[];
 extern const Method health_methods[];
+extern const Method diagnose_methods[];
 
 #endif							/* PGQ_GATEWAY_SERVICES_H */

@@ -38,6 +38,10 @@ typedef struct Links
 	struct Staleness *staleness;
 	ClockTime	time_of_day_logged;
 
+	/* of this member, as in MemberReport (reports.c) */
+	uint64		lag;
+	uint64		lag_term;
+
 	/* the request for the key for tokens (token_key.c) */
 	bool		asks_key;
 	uint8		request_private[TOKEN_KEY_BYTES];

@@ -25,6 +25,7 @@
 #include "member/links/link.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
+#include "member/links/reports.h"
 #include "member/links/staleness.h"
 #include "member/links/token_key.h"
 #include "member/links/token_uses.h"
@@ -265,6 +266,7 @@ link_send_batch(Link *link)
 			token_key_attach(link->peer, &link->batch);
 			link->batch.time_of_day = (uint64) GetCurrentTimestamp();
 			token_uses_attach(link->peer, &link->batch);
+			reports_attach(link->peer, &link->batch);
 		}
 		link_put(link, &link->batch);
 	}

@@ -132,6 +132,9 @@ typedef struct Peer
 	ClockTime	timed_at;		/* when the last probe was sent */
 	uint32		timed_after;	/* the number of the batch before it */
 	bool		timing;			/* it is not answered yet */
+
+	MemberReport report;		/* reports.c */
+	ClockTime	reported_at;	/* when reports were last sent to it */
 } Peer;
 
 /* Functions that a link calls to inform other parts of the worker */

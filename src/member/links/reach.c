@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reach.c
- *	  Which members this one can reach while it has no leader.
+ *	  Which members this one can reach.
  *
  * An open link proves little: the other machine may be frozen, or packets may
  * pass in one direction only.  And members that do not campaign have nothing to
@@ -9,8 +9,8 @@
  * answer at each tick.  A peer is reached if its batches name new ones of this
  * member.
  *
- * The same question, every few seconds, gives the round-trip times of a member
- * that does not lead.
+ * A follower asks the same every few seconds, which also gives its round-trip
+ * times.  A leader has its heartbeats.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -57,13 +57,14 @@ reach_tick(void)
 
 		if (!worker->meta.joining)
 			time_round_trip(peer);
-		if (status.leader != 0 || worker->meta.joining)
+		if (worker->meta.joining ||
+			(status.leader != 0 && status.role != RAFT_LEADER && !peer->timing))
 			peer->unanswered_since = 0;
 		else
 		{
 			if (peer->unanswered_since == 0)
 				peer->unanswered_since = clock_now();
-			peer->probe_due = true;
+			peer->probe_due |= status.leader == 0;
 		}
 	}
 }
@@ -83,8 +84,8 @@ reach_note_batch(Peer *peer, const PeerHead *head)
 	}
 }
 
-static bool
-is_reached(Peer *peer)
+bool
+reach_is_reached(Peer *peer)
 {
 	return peers_connected(peer) &&
 		(peer->unanswered_since == 0 ||
@@ -101,7 +102,7 @@ reach_explain(char *reason, size_t size)
 	strlcpy(reason, "There is no leader.", size);
 	for (i = 0; i < worker->npeers; i++)
 	{
-		if (is_reached(&worker->peers[i]))
+		if (reach_is_reached(&worker->peers[i]))
 			continue;
 		strlcat(reason, any ? ", " : "  These members cannot be reached: ",
 				size);

@@ -22,6 +22,9 @@ extern void reach_tick(void);
 /* For each batch of a peer */
 extern void reach_note_batch(Peer *peer, const PeerHead *head);
 
+/* Is the link open, and is no answer of the peer overdue? */
+extern bool reach_is_reached(Peer *peer);
+
 /* Say that there is no leader, and name the members that cannot be reached */
 extern void reach_explain(char *reason, size_t size);
 

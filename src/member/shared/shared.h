@@ -32,6 +32,9 @@ typedef struct MemberShared
 	MemberStatus status;
 	int			npeers;
 	MemberPeer	peers[MEMBER_MAX_PEERS];
+	MemberReport report;
+	int			nleader_changes;
+	LeaderChange leader_changes[MEMBER_LEADER_CHANGES];
 
 	RevisionState revision;
 	struct RequestsShared *requests;
@@ -112,7 +115,7 @@ typedef struct MemberShared
 	 * disk space (upkeep/space.c): written by the raft worker, except for
 	 * disk_free, which the flusher writes
 	 */
-	pg_atomic_uint64 space_in_use;	/* bytes of the store; 0 without a quota */
+	pg_atomic_uint64 space_in_use;	/* bytes of the store */
 	pg_atomic_uint64 disk_free; /* bytes; PG_UINT64_MAX: not known */
 	/*
 	 * the leader says that no majority of the voters has enough disk space, so

@@ -208,6 +208,27 @@ member_get_peers(MemberPeer *peers, int max)
 	return n;
 }
 
+void
+member_get_report(MemberReport *report)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	*report = member_shared->report;
+	SpinLockRelease(&member_shared->mutex);
+}
+
+int
+member_get_leader_changes(LeaderChange *changes)
+{
+	MemberShared *s = member_shared;
+	int			n;
+
+	SpinLockAcquire(&s->mutex);
+	n = s->nleader_changes;
+	memcpy(changes, s->leader_changes, n * sizeof(LeaderChange));
+	SpinLockRelease(&s->mutex);
+	return n;
+}
+
 const char *
 member_role_name(MemberRole role)
 {

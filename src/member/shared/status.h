@@ -56,6 +56,20 @@ typedef enum MemberRole
 								 * first state */
 } MemberRole;
 
+/* What the reason in the status is about, if no MemberCause tells */
+typedef enum MemberTrouble
+{
+	TROUBLE_OTHER = 0,
+	TROUBLE_FOUNDING,			/* it waits for the other first members */
+	TROUBLE_CONTENTS,			/* the store is not filled yet */
+	TROUBLE_DISKS,				/* of this member or others are almost full */
+	TROUBLE_SLOW_DISK,
+	TROUBLE_TIME_OF_DAY,
+	TROUBLE_CERTIFICATE,
+	TROUBLE_OLDER_MEMBERS,
+	TROUBLE_REFUSED
+} MemberTrouble;
+
 typedef struct MemberStatus
 {
 	uint64		cluster_id;
@@ -79,6 +93,7 @@ typedef struct MemberStatus
 	char		reason[MEMBER_REASON_LEN];	/* what is wrong with this member;
 											 * else empty */
 	bool		impaired;		/* it cannot serve requests for this reason */
+	MemberTrouble trouble;
 
 	/*
 	 * That there is no leader, and who cannot be reached; else empty.  Not a
@@ -86,6 +101,28 @@ typedef struct MemberStatus
 	 */
 	char		no_leader[MEMBER_REASON_LEN];
 } MemberStatus;
+
+/* What a member says of its health (links/reports.c) */
+typedef struct MemberReport
+{
+	char		version[32];	/* empty: only the lag is known */
+	uint64		size;			/* bytes of the store that are in use */
+	uint64		disk_free;		/* bytes; PG_UINT64_MAX: not known */
+	int			nunreached;
+	uint64		unreached[MEMBER_MAX_PEERS];	/* do not answer it */
+	uint64		lag;			/* entries of the leader that it lacks */
+	uint64		lag_term;		/* of that leader; 0: the lag is not known */
+} MemberReport;
+
+/* A leader that this member has come to know */
+typedef struct LeaderChange
+{
+	TimestampTz time;
+	uint64		term;
+	char		name[MEMBER_NAME_LEN];
+} LeaderChange;
+
+#define MEMBER_LEADER_CHANGES	32
 
 /*
  * Another member.  Only the leader knows match_index and state, except that
@@ -99,6 +136,9 @@ typedef struct MemberPeer
 	char		state[16];		/* probe, replicate, snapshot, ...; empty if
 								 * this member is not the leader */
 	ClockTime	last_heard;		/* 0: never */
+	bool		older;			/* it knows only an older cluster version */
+	bool		disk_low;		/* it has less than its reserve */
+	MemberReport report;
 } MemberPeer;
 
 /* Raise ERROR 55000, with a hint, unless the library was preloaded */
@@ -156,6 +196,10 @@ extern bool member_is_starting(void);
 /* Wait until it is not */
 extern void member_await_start(void);
 extern int	member_get_peers(MemberPeer *peers, int max);
+extern void member_get_report(MemberReport *report);	/* its own */
+
+/* The last changes since the start of the server, the oldest first */
+extern int	member_get_leader_changes(LeaderChange *changes);
 extern const char *member_role_name(MemberRole role);	/* "leader", ... */
 
 /*

@@ -85,6 +85,7 @@ space_watch_store(void)
 	Space	   *space = worker->space;
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	ClockTime	now = clock_now();
+	TreeStat	stat;
 
 	if (!clock_exceeds(space->looked_at, now, UPKEEP_MS))
 		return;
@@ -97,14 +98,9 @@ space_watch_store(void)
 			  "alarm CORRUPT is on: reads and writes are refused",
 			  "alarm CORRUPT is off");
 
-	if (setting_quota_bytes > 0)
-	{
-		TreeStat	stat;
-
-		tree_stat(worker->tree_rel, &stat);
-		pg_atomic_write_u64(&member_shared->space_in_use,
-							(uint64) (stat.pages - stat.free_pages) * BLCKSZ);
-	}
+	tree_stat(worker->tree_rel, &stat);
+	pg_atomic_write_u64(&member_shared->space_in_use,
+						(uint64) (stat.pages - stat.free_pages) * BLCKSZ);
 	admission_watch_quota();
 }
 

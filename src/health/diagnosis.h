@@ -1,0 +1,134 @@
+/*-------------------------------------------------------------------------
+ *
+ * diagnosis.h
+ *	  The parts of a diagnosis, for the files of this folder.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/diagnosis.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_HEALTH_DIAGNOSIS_H
+#define PGQ_HEALTH_DIAGNOSIS_H
+
+#include "nodes/pg_list.h"
+
+#include "member/shared/status.h"
+#include "store/store.h"
+
+typedef enum Answer
+{
+	ANSWER_UNKNOWN,
+	ANSWER_NO,
+	ANSWER_YES
+} Answer;
+
+/* With what this member is operated, and so which commands mend it */
+typedef enum Tool
+{
+	TOOL_SQL,
+	TOOL_COMMAND,				/* "pg_quorum create" or "join" has made it */
+	TOOL_ETCD					/* "pg_quorum etcd" runs it */
+} Tool;
+
+typedef enum Severity
+{
+	SEVERITY_CRITICAL,			/* clients fail */
+	SEVERITY_WARNING,			/* something has failed, or will */
+	SEVERITY_ADVICE
+} Severity;
+
+typedef struct Finding
+{
+	const char *id;
+	Severity	severity;
+	const char *text;
+	const char *command;		/* NULL: no command mends it */
+	const char *run_on;			/* name of a member; NULL: any */
+} Finding;
+
+/* A member, as far as this one knows it */
+typedef struct Known
+{
+	const Quorum__Member *record;
+	const char *host;			/* NULL: it has no address */
+	bool		is_self;
+	Answer		reachable;
+	bool		suspended;
+	bool		disk_low;
+	bool		older;
+	MemberReport report;
+	uint64		rtt_usec;		/* 0: not known */
+} Known;
+
+typedef struct Diagnosis
+{
+	/* facts.c */
+	Tool		tool;
+	MemberStatus status;
+	bool		starting;
+	bool		takes_part;		/* it hears the others, if they run */
+	const Quorum__StoreMeta *meta;	/* NULL without a store */
+	bool		nospace;		/* the alarms */
+	bool		corrupt;
+	Known	   *members;		/* sorted by name */
+	int			nmembers;
+	const Known *leader;		/* NULL: none is known */
+	int			voters;
+	int			working;		/* voters that are reached and not suspended */
+
+	/* verdict.c */
+	const char *sentence;
+	Answer		works;
+	int			survives;		/* -1: not known */
+
+	List	   *findings;
+} Diagnosis;
+
+/* facts.c */
+extern void facts_gather(Diagnosis *d, Relation store);
+extern bool facts_cannot_reach(const Known *from, const Known *to);
+
+/* verdict.c */
+extern void verdict_reach(Diagnosis *d);
+
+static inline int
+majority_of(const Diagnosis *d)
+{
+	return d->voters / 2 + 1;
+}
+
+/* Does the member count for a majority now? */
+static inline bool
+is_working_voter(const Known *member)
+{
+	return !member->record->is_learner && member->reachable == ANSWER_YES &&
+		!member->suspended;
+}
+
+/* finding.c */
+extern Finding *finding_add(Diagnosis *d, const char *id, Severity severity,
+							const char *format,...) pg_attribute_printf(4, 5);
+
+/* Set the command of a finding, for each Tool.  NULL: there is none. */
+extern void finding_mend(const Diagnosis *d, Finding *finding, const char *sql,
+						 const char *command, const char *etcd);
+
+/* The same for a command that must run on this member */
+extern void finding_mend_here(const Diagnosis *d, Finding *finding,
+							  const char *sql, const char *command,
+							  const char *etcd);
+
+/* A word of a shell command, quoted if necessary */
+extern const char *shell_word(const char *word);
+
+/* The findings about this member, the others, the store, and the setup */
+extern void examine_self(Diagnosis *d);
+extern void examine_members(Diagnosis *d);
+extern void examine_store(Diagnosis *d);
+extern void examine_setup(Diagnosis *d);
+extern void examine_certificates(Diagnosis *d);
+
+#endif							/* PGQ_HEALTH_DIAGNOSIS_H */

@@ -1,0 +1,267 @@
+/*-------------------------------------------------------------------------
+ *
+ * document.c
+ *	  Makes the diagnosis, and writes it as JSON.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/document.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "utils/json.h"
+#include "utils/timestamp.h"
+
+#include "health/diagnosis.h"
+#include "health/health.h"
+#include "json/pbjson.h"
+#include "member/links/address.h"
+#include "settings/conninfo.h"
+
+/* Begin a value: a field of an object, or with NULL an element of an array */
+static void
+begin(StringInfo out, const char *name)
+{
+	if (out->len > 0 && strchr("{[", out->data[out->len - 1]) == NULL)
+		appendStringInfoChar(out, ',');
+	if (name != NULL)
+		appendStringInfo(out, "\"%s\":", name);
+}
+
+static void
+put_raw(StringInfo out, const char *name, const char *json)
+{
+	begin(out, name);
+	appendStringInfoString(out, json);
+}
+
+/* A name may have another encoding, and a reason may end within a character */
+static void
+put_text(StringInfo out, const char *name, const char *text)
+{
+	char	   *valid;
+
+	if (text == NULL || text[0] == '\0')
+	{
+		put_raw(out, name, "null");
+		return;
+	}
+	valid = pstrdup(text);
+	if (!pbjson_is_text(valid, strlen(valid)))
+		for (char *c = valid; *c != '\0'; c++)
+			if (IS_HIGHBIT_SET(*c))
+				*c = '?';
+	begin(out, name);
+	escape_json(out, valid);
+}
+
+static void
+put_number(StringInfo out, const char *name, bool known, uint64 number)
+{
+	put_raw(out, name,
+			known ? psprintf("%llu", (unsigned long long) number) : "null");
+}
+
+static void
+put_answer(StringInfo out, const char *name, Answer answer)
+{
+	put_raw(out, name, answer == ANSWER_UNKNOWN ? "null" :
+			answer == ANSWER_YES ? "true" : "false");
+}
+
+static void
+put_id(StringInfo out, const char *name, uint64 id)
+{
+	put_text(out, name,
+			 id != 0 ? psprintf("%016llx", (unsigned long long) id) : NULL);
+}
+
+static void
+put_findings(StringInfo out, const Diagnosis *d)
+{
+	static const char *const severities[] = {"critical", "warning", "advice"};
+	ListCell   *lc;
+
+	put_raw(out, "findings", "[");
+	for (size_t severity = 0; severity < lengthof(severities); severity++)
+	{
+		foreach(lc, d->findings)
+		{
+			const Finding *finding = lfirst(lc);
+
+			if ((size_t) finding->severity != severity)
+				continue;
+			put_raw(out, NULL, "{");
+			put_text(out, "id", finding->id);
+			put_text(out, "severity", severities[severity]);
+			put_text(out, "text", finding->text);
+			put_text(out, "command", finding->command);
+			put_text(out, "run_on", finding->run_on);
+			appendStringInfoChar(out, '}');
+		}
+	}
+	appendStringInfoChar(out, ']');
+}
+
+/* It is made anew from host and port, so that no secret can be in it */
+static const char *
+public_address(const Known *member)
+{
+	const char *conninfo = member->record->conninfo;
+	StringInfoData text;
+	Address		address;
+	ListCell   *lc;
+
+	initStringInfo(&text);
+	if (conninfo_is_url(conninfo))
+	{
+		foreach(lc, address_to_urls(conninfo))
+			appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "",
+							 (char *) lfirst(lc));
+	}
+	else if (member->host != NULL && address_read(conninfo, &address))
+	{
+		appendStringInfo(&text, "host=%s", member->host);
+		if (address.port != NULL)
+			appendStringInfo(&text, " port=%s", address.port);
+	}
+	return text.data;
+}
+
+static const char *
+own_role(const Diagnosis *d)
+{
+	if (RecoveryInProgress())
+		return "standby";
+	return d->status.cause == CAUSE_REMOVED ? "removed" :
+		member_role_name(d->status.role);
+}
+
+static const char *
+role_of(const Diagnosis *d, const Known *member)
+{
+	if (member->is_self)
+		return own_role(d);
+	if (member->record->awaited)
+		return "awaited";
+	if (member->suspended && member->reachable == ANSWER_YES)
+		return "suspended";
+	if (member == d->leader)
+		return "leader";
+	return member->record->is_learner ? "learner" : "follower";
+}
+
+static void
+put_member(StringInfo out, const Diagnosis *d, const Known *member)
+{
+	const MemberReport *report = &member->report;
+
+	/* what a silent member has said earlier may be wrong by now */
+	bool		heard = member->reachable == ANSWER_YES && d->takes_part;
+	bool		reported = heard && report->version[0] != '\0';
+
+	put_raw(out, NULL, "{");
+	put_id(out, "id", member->record->id);
+	put_text(out, "name", member->record->name);
+	put_text(out, "address", public_address(member));
+	put_text(out, "role", role_of(d, member));
+	put_answer(out, "reachable", member->reachable);
+	put_answer(out, "is_self", member->is_self ? ANSWER_YES : ANSWER_NO);
+	put_number(out, "lag",
+			   heard && d->leader != NULL && report->lag_term == d->status.term,
+			   report->lag);
+	put_raw(out, "round_trip_ms", heard && member->rtt_usec != 0 ?
+			psprintf("%.3f", (double) member->rtt_usec / 1000) : "null");
+	put_text(out, "version", member->is_self ? PGQ_VERSION :
+			 reported ? report->version : NULL);
+	put_number(out, "size", reported && report->size != 0, report->size);
+	put_number(out, "disk_free",
+			   reported && report->disk_free != PG_UINT64_MAX,
+			   report->disk_free);
+	put_raw(out, "cannot_reach", reported ? "[" : "null");
+	for (int i = 0; reported && i < d->nmembers; i++)
+		if (facts_cannot_reach(member, &d->members[i]))
+			put_text(out, NULL, d->members[i].record->name);
+	appendStringInfoString(out, reported ? "]}" : "}");
+}
+
+static void
+put_leader_changes(StringInfo out)
+{
+	LeaderChange *changes = palloc(MEMBER_LEADER_CHANGES * sizeof(*changes));
+	int			n = member_get_leader_changes(changes);
+
+	put_raw(out, "leader_changes", "[");
+	for (int i = 0; i < n; i++)
+	{
+		struct pg_tm tm;
+		fsec_t		usec;
+
+		if (timestamp2tm(changes[i].time, NULL, &tm, &usec, NULL, NULL) != 0)
+			continue;
+		put_raw(out, NULL, "{");
+		put_text(out, "time",
+				 psprintf("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year,
+						  tm.tm_mon, tm.tm_mday, tm.tm_hour, tm.tm_min,
+						  tm.tm_sec, (int) (usec / 1000)));
+		put_number(out, "term", true, changes[i].term);
+		put_text(out, "leader", changes[i].name);
+		appendStringInfoChar(out, '}');
+	}
+	appendStringInfoChar(out, ']');
+}
+
+static char *
+write_document(const Diagnosis *d)
+{
+	bool		has_contents = d->meta != NULL && d->meta->applied_index != 0;
+	StringInfoData out;
+
+	initStringInfo(&out);
+	put_raw(&out, NULL, "{");
+	put_text(&out, "sentence", d->sentence);
+	put_answer(&out, "works", d->works);
+	put_number(&out, "survives", d->survives >= 0, d->survives);
+	put_id(&out, "cluster", d->status.cluster_id);
+	put_text(&out, "member", d->status.name);
+	put_text(&out, "role", own_role(d));
+	put_text(&out, "leader",
+			 d->leader != NULL ? d->leader->record->name : NULL);
+	put_number(&out, "revision", has_contents,
+			   has_contents ? d->meta->revision : 0);
+	put_number(&out, "keys", has_contents,
+			   has_contents ? d->meta->live_keys : 0);
+	put_raw(&out, "alarms", "[");
+	if (d->nospace)
+		put_text(&out, NULL, "NOSPACE");
+	if (d->corrupt)
+		put_text(&out, NULL, "CORRUPT");
+	appendStringInfoChar(&out, ']');
+	put_findings(&out, d);
+	put_raw(&out, "members", "[");
+	for (int i = 0; i < d->nmembers; i++)
+		put_member(&out, d, &d->members[i]);
+	appendStringInfoChar(&out, ']');
+	put_leader_changes(&out);
+	appendStringInfoChar(&out, '}');
+	return out.data;
+}
+
+char *
+health_diagnose(Relation store, bool with_setup)
+{
+	Diagnosis  *d = palloc0(sizeof(Diagnosis));
+
+	facts_gather(d, store);
+	verdict_reach(d);
+	examine_self(d);
+	examine_store(d);
+	examine_members(d);
+	if (with_setup)
+		examine_setup(d);
+	return write_document(d);
+}

@@ -1,0 +1,152 @@
+/*-------------------------------------------------------------------------
+ *
+ * facts.c
+ *	  What this member knows about its cluster.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/facts.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "common/string.h"
+#include "utils/guc.h"
+
+#include "health/diagnosis.h"
+#include "member/links/address.h"
+#include "member/shared/stats.h"
+
+/* Each of the two commands gives its servers files that no other one has */
+static Tool
+find_tool(void)
+{
+	const char *certificate = GetConfigOption("ssl_cert_file", true, false);
+
+	if (strncmp(ConfigFileName, "/proc/self/fd/", 14) == 0)
+		return TOOL_ETCD;
+	if (certificate != NULL && pg_str_endswith(certificate, "/tls/member.crt"))
+		return TOOL_COMMAND;
+	return TOOL_SQL;
+}
+
+static int
+compare_names(const ListCell *a, const ListCell *b)
+{
+	return strcmp(((const Quorum__Member *) lfirst(a))->name,
+				  ((const Quorum__Member *) lfirst(b))->name);
+}
+
+/* Does the report of a member say that the other one does not answer it? */
+bool
+facts_cannot_reach(const Known *from, const Known *to)
+{
+	if (from->report.version[0] == '\0')
+		return false;
+	for (int i = 0; i < from->report.nunreached; i++)
+		if (from->report.unreached[i] == to->record->id)
+			return true;
+	return false;
+}
+
+static void
+add_peer_facts(Known *member, const MemberPeer *peers, int npeers,
+			   const PeerStats *stats, int nstats)
+{
+	for (int i = 0; i < npeers; i++)
+	{
+		if (peers[i].id != member->record->id)
+			continue;
+		member->report = peers[i].report;
+		member->older = peers[i].older;
+		member->disk_low = peers[i].disk_low;
+		member->suspended =
+			strcmp(peers[i].state, member_role_name(MEMBER_SUSPENDED)) == 0;
+	}
+	for (int i = 0; i < nstats; i++)
+		if (stats[i].id == member->record->id)
+			member->rtt_usec = stats[i].rtt_usec;
+}
+
+static void
+list_members(Diagnosis *d, Relation store)
+{
+	List	   *records = address_use_configured(store_read_members(store));
+	MemberPeer *peers = palloc(MEMBER_MAX_PEERS * sizeof(MemberPeer));
+	PeerStats  *stats = palloc(MEMBER_MAX_PEERS * sizeof(PeerStats));
+	int			npeers = member_get_peers(peers, MEMBER_MAX_PEERS);
+	int			nstats = member_get_peer_stats(stats, MEMBER_MAX_PEERS);
+	ListCell   *lc;
+
+	list_sort(records, compare_names);
+	d->members = palloc0(list_length(records) * sizeof(Known));
+	foreach(lc, records)
+	{
+		Known	   *member = &d->members[d->nmembers++];
+		Address		address;
+
+		member->record = lfirst(lc);
+		member->is_self = member->record->id == d->status.member_id;
+		if (address_read(member->record->conninfo, &address))
+			member->host = address.host != NULL ? address.host :
+				address.hostaddr;
+		if (member->is_self)
+			member_get_report(&member->report);
+		else if (d->takes_part)
+			add_peer_facts(member, peers, npeers, stats, nstats);
+		if (member->record->id == d->status.leader_id)
+			d->leader = member;
+	}
+}
+
+/*
+ * What counts is whom the leader reaches.  Without a leader, or with one that
+ * sends no reports, this member has only its own links to go by.
+ */
+static void
+judge_reach(Diagnosis *d)
+{
+	const Known *witness = NULL;
+
+	for (int i = 0; i < d->nmembers; i++)
+		if (d->members[i].is_self && d->takes_part)
+			witness = &d->members[i];
+	if (witness != NULL && d->leader != NULL &&
+		d->leader->report.lag_term == d->status.term)
+		witness = d->leader;
+
+	for (int i = 0; i < d->nmembers; i++)
+	{
+		Known	   *member = &d->members[i];
+
+		if (member->is_self)
+			member->reachable = ANSWER_YES;
+		else if (witness != NULL)
+			member->reachable = member != d->leader &&
+				facts_cannot_reach(witness, member) ? ANSWER_NO : ANSWER_YES;
+		d->voters += !member->record->is_learner;
+		d->working += is_working_voter(member);
+	}
+}
+
+void
+facts_gather(Diagnosis *d, Relation store)
+{
+	MemberRole	role;
+
+	d->tool = find_tool();
+	member_get_status(&d->status);
+	role = d->status.role;
+	d->starting = d->status.leader_id == 0 && member_is_starting();
+	d->takes_part = role == MEMBER_LEADER || role == MEMBER_FOLLOWER ||
+		role == MEMBER_CANDIDATE || role == MEMBER_LEARNER;
+	if (store == NULL)
+		return;
+	d->meta = store_read_meta(store);
+	d->nospace = store_alarm_active(d->meta, ETCDSERVERPB__ALARM_TYPE__NOSPACE);
+	d->corrupt = store_alarm_active(d->meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT);
+	list_members(d, store);
+	judge_reach(d);
+}

@@ -1,0 +1,144 @@
+/*-------------------------------------------------------------------------
+ *
+ * self.c
+ *	  Findings about this member.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/self.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+
+#include "health/diagnosis.h"
+
+#define REJOIN_SQL		"SELECT quorum.rejoin()"
+#define REJOIN_ETCD		"pg_quorum psql -c '" REJOIN_SQL "'"
+
+static void
+examine_quarantine(Diagnosis *d)
+{
+	const MemberStatus *status = &d->status;
+	Finding    *finding;
+
+	if (status->cause == CAUSE_UNSAFE_SETTING)
+		finding_add(d, "unsafe-setting", SEVERITY_CRITICAL, "%s",
+					status->reason);
+	else if (status->cause == CAUSE_NOT_REPLACED)
+		finding_add(d, "copy", SEVERITY_CRITICAL, "%s", status->reason);
+	else if (status->cause == CAUSE_REMOVED)
+	{
+		finding = finding_add(d, "removed", SEVERITY_CRITICAL,
+							  "%s  Delete it, or %s, which replaces its data.",
+							  status->reason,
+							  d->tool == TOOL_COMMAND ? "let it join again" :
+							  "add it on another member and let it join again");
+		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
+						  REJOIN_ETCD);
+	}
+	else if (d->nmembers == 1)
+	{
+		finding = finding_add(d, "quarantined", SEVERITY_CRITICAL,
+							  "This member is quarantined.  %s  Found a new cluster with its data.",
+							  status->reason);
+		finding_mend_here(d, finding, "SELECT quorum.new_cluster()",
+						  "pg_quorum recover",
+						  "pg_quorum psql -c 'SELECT quorum.new_cluster()'");
+	}
+	else
+	{
+		finding = finding_add(d, "quarantined", SEVERITY_CRITICAL,
+							  "This member is quarantined.  %s  %s, which replaces its data.",
+							  status->reason,
+							  status->cause == CAUSE_DIVERGED ?
+							  "It may have the only copy of these writes: save its data before it joins again" :
+							  "Let it join again");
+		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
+						  REJOIN_ETCD);
+	}
+}
+
+/* The reason in the status of a member that is not quarantined */
+static void
+examine_reason(Diagnosis *d)
+{
+	static const char *const ids[] = {
+		[TROUBLE_OTHER] = "trouble",
+		[TROUBLE_FOUNDING] = "founding",
+		[TROUBLE_CONTENTS] = "awaits-contents",
+		[TROUBLE_DISKS] = "disk",
+		[TROUBLE_SLOW_DISK] = "slow-disk",
+		[TROUBLE_TIME_OF_DAY] = "time-of-day",
+		[TROUBLE_CERTIFICATE] = "invalid-certificate",
+		[TROUBLE_OLDER_MEMBERS] = "older-members",
+		[TROUBLE_REFUSED] = "refused"
+	};
+	const MemberStatus *status = &d->status;
+	const char *id = ids[status->trouble];
+	Finding    *finding;
+
+	if (status->cause == CAUSE_DISK_FULL)
+		id = "disk";
+	else if (status->role == MEMBER_JOINING)
+		id = "joining";
+	finding = finding_add(d, id,
+						  status->impaired || member_most_disks_low() ?
+						  SEVERITY_CRITICAL : SEVERITY_WARNING,
+						  "%s", status->reason);
+	if (status->trouble == TROUBLE_CERTIFICATE)
+		finding_mend_here(d, finding, NULL,
+						  strstr(status->reason, "authority") != NULL ?
+						  "pg_quorum renew --authority" : "pg_quorum renew",
+						  NULL);
+	else if (status->trouble == TROUBLE_CONTENTS && d->meta != NULL &&
+			 d->meta->origin != NULL && d->meta->origin->restore)
+		finding_mend(d, finding, NULL, "pg_quorum restore FILE",
+					 "pg_quorum restore FILE");
+	else if (status->trouble == TROUBLE_OLDER_MEMBERS)
+	{
+		finding->text = psprintf("%s  Install the new version there, and restart one after the other.",
+								 finding->text);
+		finding_mend(d, finding, NULL, "pg_quorum restart", NULL);
+		for (int i = d->nmembers - 1; i >= 0; i--)
+			if (d->members[i].older && finding->command != NULL)
+				finding->run_on = d->members[i].record->name;
+	}
+}
+
+void
+examine_self(Diagnosis *d)
+{
+	const MemberStatus *status = &d->status;
+	char		problem[MEMBER_REASON_LEN];
+
+	if (RecoveryInProgress())
+		return;
+	if (d->starting)
+		finding_add(d, "starting", SEVERITY_WARNING,
+					"This member has only just started.  Ask again in a moment.");
+	if (status->role == MEMBER_QUARANTINED)
+		examine_quarantine(d);
+	else if (status->reason[0] != '\0')
+		examine_reason(d);
+	else if (status->role == MEMBER_JOINING)
+		finding_add(d, "joining", SEVERITY_ADVICE,
+					"This member serves clients when it has received all data.");
+	else if (!d->takes_part && !d->starting)
+		finding_add(d, "trouble", SEVERITY_CRITICAL,
+					"The raft worker does not work.  The server log says why.");
+
+	if (status->leader_id != 0 && status->no_leader[0] != '\0')
+		finding_add(d, "leader-unreachable", SEVERITY_CRITICAL,
+					"%s  The server log has the error of the connection.",
+					status->no_leader);
+
+	member_get_gateway_problem(problem);
+	if (problem[0] != '\0' && strstr(status->reason, problem) == NULL)
+		finding_add(d, "gateway", SEVERITY_WARNING,
+					"Clients of etcd's API are not served as configured: %s",
+					problem);
+}

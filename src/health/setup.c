@@ -1,0 +1,152 @@
+/*-------------------------------------------------------------------------
+ *
+ * setup.c
+ *	  Findings about the settings and the installation of this server.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/setup.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "utils/guc.h"
+#include "utils/timestamp.h"
+
+#include "declarations.h"
+#include "health/diagnosis.h"
+#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
+#include "settings/settings.h"
+
+#define UPDATE_SQL		"ALTER EXTENSION pg_quorum UPDATE"
+
+/* With more revisions, a client that once compacted seems to have stopped */
+#define LONG_HISTORY	100000
+
+static void
+examine_history(Diagnosis *d)
+{
+	int64		compacted = d->meta->compacted_revision;
+	int64		number;
+	int64		ms;
+	Finding    *finding;
+
+	if (settings_parse_retention(setting_auto_compaction_retention, &number,
+								 &ms) && (number > 0 || ms > 0))
+		return;
+	/* some clients compact by themselves, as Kubernetes does */
+	if (compacted > 0 && d->meta->revision - compacted < LONG_HISTORY)
+		return;
+	finding = finding_add(d, "history", SEVERITY_ADVICE,
+						  "Old revisions are kept for ever, so the store grows with each write.  %s",
+						  d->tool == TOOL_ETCD ?
+						  "Unless a client compacts them, restart each member with its flags and this one." :
+						  "Choose how long all members keep them.");
+	finding_mend(d, finding,
+				 "ALTER SYSTEM SET pg_quorum.auto_compaction_retention = '1h'; SELECT pg_reload_conf()",
+				 "pg_quorum history 1h",
+				 "pg_quorum etcd --auto-compaction-retention 1h");
+	if (d->tool != TOOL_COMMAND &&
+		setting_auto_compaction_mode == AUTO_COMPACTION_REVISION)
+		finding_mend(d, finding,
+					 "ALTER SYSTEM SET pg_quorum.auto_compaction_retention = 10000; SELECT pg_reload_conf()",
+					 NULL, "pg_quorum etcd --auto-compaction-retention 10000");
+}
+
+static void
+examine_extension(Diagnosis *d)
+{
+	const char *installed = declarations_installed_version();
+	bool		older = false;
+
+	if (installed == NULL || strcmp(installed, SQL_VERSION) == 0)
+		return;
+	for (int i = 0; i < d->nmembers; i++)
+		older |= d->members[i].older;
+	finding_mend_here(d,
+					  finding_add(d, "extension",
+								  older ? SEVERITY_ADVICE : SEVERITY_WARNING,
+								  "The extension has version %s, the library %s.  Update it%s.",
+								  installed, SQL_VERSION,
+								  older ? " when all members have this library" : ""),
+					  UPDATE_SQL, "pg_quorum psql -c '" UPDATE_SQL "'",
+					  "pg_quorum psql -c '" UPDATE_SQL "'");
+}
+
+static void
+examine_durability(Diagnosis *d, const char *setting, bool is_on)
+{
+	Finding    *finding;
+
+	if (is_on)
+		return;
+	finding = finding_add(d, "durability", SEVERITY_WARNING,
+						  "\"%s\" is off.  A crash of the machine can lose acknowledged writes.  %s.",
+						  setting,
+						  d->tool == TOOL_ETCD ?
+						  "Start the member without --unsafe-no-fsync" :
+						  "Turn it on");
+	finding_mend_here(d, finding,
+					  psprintf("ALTER SYSTEM SET %s = on; SELECT pg_reload_conf()",
+							   setting),
+					  psprintf("pg_quorum psql -c 'ALTER SYSTEM SET %s = on' -c 'SELECT pg_reload_conf()'",
+							   setting),
+					  NULL);
+}
+
+/* PostgreSQL starts without the workers for which it has no room */
+static void
+examine_workers(Diagnosis *d)
+{
+	int			needed = MEMBER_WORKERS - (settings_want_gateway() ? 0 : 1);
+	int			begun = 0;
+	const char *sql;
+
+	for (int i = 0; i < MEMBER_WORKERS; i++)
+		begun += member_shared->workers_began[i] != 0;
+	if (begun >= needed || RecoveryInProgress() ||
+		!TimestampDifferenceExceeds(PgStartTime, GetCurrentTimestamp(),
+									START_MAX_MS))
+		return;
+	sql = psprintf("ALTER SYSTEM SET max_worker_processes = %d",
+				   max_worker_processes + needed - begun);
+	finding_mend_here(d,
+					  finding_add(d, "workers", SEVERITY_CRITICAL,
+								  "Only %d of the %d background workers run.  Raise \"max_worker_processes\", and restart the member.",
+								  begun, needed),
+					  sql,
+					  psprintf("pg_quorum psql -c '%s' && pg_quorum restart",
+							   sql),
+					  NULL);
+}
+
+static void
+examine_manager(Diagnosis *d, const char *manager, bool is_there)
+{
+	if (is_there)
+		finding_add(d, "manager", SEVERITY_WARNING,
+					"%s manages this PostgreSQL instance.  It may rewind or restore it, and then the member is quarantined.  Use an instance of its own for the member.",
+					manager);
+}
+
+void
+examine_setup(Diagnosis *d)
+{
+	examine_workers(d);
+	examine_durability(d, "fsync", enableFsync);
+	examine_durability(d, "full_page_writes", fullPageWrites);
+	examine_manager(d, "Patroni", access("patroni.dynamic.json", F_OK) == 0);
+	examine_manager(d, "repmgr",
+					strstr(shared_preload_libraries_string, "repmgr") != NULL);
+	examine_certificates(d);
+	examine_extension(d);
+	if (d->meta != NULL && d->leader != NULL)
+		examine_history(d);
+}

@@ -1,0 +1,115 @@
+/*-------------------------------------------------------------------------
+ *
+ * store.c
+ *	  Findings about the store: alarms and quota.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/store.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "health/diagnosis.h"
+#include "member/shared/shared.h"
+#include "settings/settings.h"
+
+#define COMPACT_SQL	"SELECT quorum.compact(quorum.revision(), physical => true)"
+#define DISARM_SQL	"SELECT quorum.alarm_disarm(alarm => 'NOSPACE')"
+
+/* The part of the quota from which there is a warning */
+#define NEARLY_FULL		0.8
+
+static void
+examine_corruption(Diagnosis *d)
+{
+	Finding    *finding;
+	bool		named = false;
+
+	for (size_t i = 0; i < d->meta->n_alarms; i++)
+	{
+		for (int j = 0; j < d->nmembers; j++)
+		{
+			const Quorum__Member *record = d->members[j].record;
+
+			if (d->meta->alarms[i]->alarm != ETCDSERVERPB__ALARM_TYPE__CORRUPT ||
+				d->meta->alarms[i]->memberid != record->id)
+				continue;
+			named = true;
+			finding = finding_add(d, "corrupt", SEVERITY_CRITICAL,
+								  "The contents of member \"%s\" differ from those of the others (alarm CORRUPT).  Stop it, check its disk, and replace it by an empty one.",
+								  record->name);
+			finding_mend(d, finding,
+						 psprintf("SELECT quorum.member_remove('%016llx')",
+								  (unsigned long long) record->id),
+						 psprintf("pg_quorum replace %s",
+								  shell_word(record->name)),
+						 psprintf("etcdctl member remove %llx",
+								  (unsigned long long) record->id));
+		}
+	}
+	if (named)
+		return;
+	finding = finding_add(d, "corrupt", SEVERITY_CRITICAL,
+						  "The alarm CORRUPT names no present member.  Compare quorum.hash_kv() on all members, replace those that differ, and then disarm it.");
+	finding_mend(d, finding, "SELECT quorum.alarm_disarm()",
+				 "pg_quorum psql -c 'SELECT quorum.alarm_disarm()'",
+				 "etcdctl alarm disarm");
+}
+
+static void
+examine_quota(Diagnosis *d)
+{
+	double		size = (double) pg_atomic_read_u64(&member_shared->space_in_use);
+	bool		full = setting_quota_bytes > 0 &&
+		size > NEARLY_FULL * setting_quota_bytes;
+	bool		has_history = d->meta->compacted_revision < d->meta->revision;
+	const char *compact = psprintf("etcdctl compaction --physical %lld",
+								   (long long) d->meta->revision);
+	const char *quota = d->tool == TOOL_ETCD ? "--quota-backend-bytes" :
+		"pg_quorum.quota_bytes";
+	Finding    *finding;
+
+	if (d->nospace && full && has_history)
+	{
+		finding = finding_add(d, "no-space", SEVERITY_CRITICAL,
+							  "The store has reached its quota (alarm NOSPACE).  Discard its history and disarm the alarm.  If that is not enough, delete keys or raise %s.",
+							  quota);
+		finding_mend(d, finding, COMPACT_SQL "; " DISARM_SQL,
+					 "pg_quorum psql -c \"" COMPACT_SQL "\" -c \"" DISARM_SQL "\"",
+					 psprintf("%s && etcdctl alarm disarm", compact));
+	}
+	else if (d->nospace)
+	{
+		finding = finding_add(d, "no-space", SEVERITY_CRITICAL,
+							  "The alarm NOSPACE is on.  %s",
+							  full ? psprintf("Delete keys or raise %s, and then disarm it.", quota) :
+							  "The store is below this member's quota, so disarm it.");
+		finding_mend(d, finding, DISARM_SQL,
+					 "pg_quorum psql -c \"" DISARM_SQL "\"",
+					 "etcdctl alarm disarm");
+	}
+	else if (full)
+	{
+		finding = finding_add(d, "quota", SEVERITY_WARNING,
+							  "The store has reached %d %% of its quota.  %s keys, or raise %s.",
+							  (int) Min(100 * size / setting_quota_bytes, 100),
+							  has_history ? "Discard its history, delete" : "Delete",
+							  quota);
+		if (has_history)
+			finding_mend(d, finding, COMPACT_SQL,
+						 "pg_quorum psql -c \"" COMPACT_SQL "\"", compact);
+	}
+}
+
+void
+examine_store(Diagnosis *d)
+{
+	if (d->meta == NULL || !d->takes_part)
+		return;
+	if (d->corrupt)
+		examine_corruption(d);
+	examine_quota(d);
+}

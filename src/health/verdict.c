@@ -1,0 +1,158 @@
+/*-------------------------------------------------------------------------
+ *
+ * verdict.c
+ *	  Does the cluster work, and how many more failures does it survive?
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/health/verdict.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "port/pg_bitutils.h"
+
+#include "health/diagnosis.h"
+
+/* A cluster has no more members, and all their subsets are tried */
+#define MAX_VOTERS		16
+
+static int
+count_of(uint32 set)
+{
+	return pg_popcount32(set);
+}
+
+/*
+ * How many of the working voters may fail, whichever they are, so that one of
+ * the rest still has links with a majority and can lead them?
+ */
+static int
+count_spare(const Diagnosis *d)
+{
+	const Known *voters[MAX_VOTERS];
+	uint32		linked[MAX_VOTERS] = {0};
+	int			n = 0;
+	int			largest_loser = 0;
+
+	for (int i = 0; i < d->nmembers && n < MAX_VOTERS; i++)
+		if (is_working_voter(&d->members[i]))
+			voters[n++] = &d->members[i];
+	for (int i = 0; i < n; i++)
+		for (int j = 0; j < n; j++)
+			if (!facts_cannot_reach(voters[i], voters[j]) &&
+				!facts_cannot_reach(voters[j], voters[i]))
+				linked[i] |= 1U << j;
+
+	for (uint32 rest = 1; rest < 1U << n; rest++)
+	{
+		bool		elects = false;
+
+		for (int i = 0; i < n && !elects; i++)
+			elects = (rest & 1U << i) != 0 &&
+				count_of(rest & linked[i]) >= majority_of(d);
+		if (!elects)
+			largest_loser = Max(largest_loser, count_of(rest));
+	}
+	return Max(n - largest_loser - 1, 0);
+}
+
+static void
+say(Diagnosis *d, Answer works, const char *sentence)
+{
+	d->works = works;
+	d->sentence = sentence;
+}
+
+/* What keeps this member from knowing the state of its cluster, or NULL */
+static const char *
+handicap(const Diagnosis *d)
+{
+	const MemberStatus *status = &d->status;
+
+	if (RecoveryInProgress())
+		return "is a standby";
+	if (status->cause == CAUSE_REMOVED)
+		return "was removed";
+	if (status->role == MEMBER_QUARANTINED)
+		return "is quarantined";
+	if (status->role == MEMBER_JOINING)
+		return "has not joined yet";
+	if (d->starting)
+		return "is starting";
+	if (!d->takes_part)
+		return "takes no part";
+	if (d->meta == NULL)
+		return "cannot read its store";
+	return NULL;
+}
+
+static void
+judge_without_leader(Diagnosis *d)
+{
+	if (d->working >= majority_of(d))
+		say(d, ANSWER_NO, "The cluster does not work: it has no leader.");
+	else
+		say(d, ANSWER_NO,
+			psprintf("The cluster does not work, or this member is cut off from it: it finds %d of %d voters working, and %d are needed.",
+					 d->working, d->voters, majority_of(d)));
+}
+
+static void
+judge_with_leader(Diagnosis *d)
+{
+	d->survives = count_spare(d);
+	if (d->corrupt)
+		say(d, ANSWER_NO,
+			"The cluster does not work: its members have different contents.");
+	else if (d->nospace)
+		say(d, ANSWER_NO,
+			"The cluster refuses writes: the store has reached its quota.");
+	else if (member_most_disks_low())
+		say(d, ANSWER_NO,
+			"The cluster refuses writes: most of its disks are almost full.");
+	else if (d->survives == 0)
+		say(d, ANSWER_YES,
+			"The cluster works, but does not survive another failure.");
+	else
+		say(d, ANSWER_YES,
+			psprintf("The cluster works, and survives the failure of %d more %s.",
+					 d->survives, d->survives == 1 ? "member" : "members"));
+}
+
+void
+verdict_reach(Diagnosis *d)
+{
+	const MemberStatus *status = &d->status;
+	const char *why = handicap(d);
+	bool		alone = d->nmembers == 1 && d->members[0].is_self &&
+		!d->starting && !RecoveryInProgress();
+
+	d->survives = -1;
+	if (status->role == MEMBER_JOINING && status->leader_id != 0)
+		say(d, ANSWER_YES,
+			"The cluster works, and this member receives its data.");
+	else if (why != NULL && alone)
+		say(d, ANSWER_NO,
+			psprintf("The cluster does not work: its only member %s.", why));
+	else if (why != NULL)
+		say(d, ANSWER_UNKNOWN,
+			psprintf("This member %s, and cannot tell whether the cluster works.",
+					 why));
+	else if (status->trouble == TROUBLE_FOUNDING)
+		say(d, ANSWER_NO,
+			"The cluster does not work yet: it waits for its first members.");
+	else if (status->trouble == TROUBLE_CONTENTS)
+		say(d, ANSWER_NO,
+			"The cluster does not work yet: it waits for its contents.");
+	else if (status->leader_id == 0)
+		judge_without_leader(d);
+	else if (status->impaired || status->no_leader[0] != '\0')
+		say(d, ANSWER_UNKNOWN,
+			"This member hears a leader but serves no clients, and cannot tell whether the cluster works.");
+	else
+		judge_with_leader(d);
+}
