@@ -27,6 +27,7 @@ static const char *const learner_paths[] = {
 	"/grpc.health.v1.Health/Check",
 	"/grpc.health.v1.Health/List",
 	"/grpc.health.v1.Health/Watch",
+	"/quorum.Health/Diagnose",
 };
 
 static bool
