@@ -690,3 +690,21 @@ GRANT EXECUTE ON FUNCTION quorum.diagnose()
 	TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
 COMMENT ON FUNCTION quorum.diagnose()
 IS 'whether the cluster works, what is wrong, and which command mends it';
+
+CREATE FUNCTION quorum.new_cluster(skip_revisions bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_new_cluster'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.new_cluster(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.new_cluster(bigint) TO quorum_admin;
+COMMENT ON FUNCTION quorum.new_cluster(bigint)
+IS 'found a new cluster from the data of this member, and leave out revisions that lost writes may have had';
+
+CREATE FUNCTION quorum.rejoin(any_cluster boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_rejoin'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.rejoin(boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.rejoin(boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.rejoin(boolean)
+IS 'discard the data of this member and join the cluster that the other members are in now';

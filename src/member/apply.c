@@ -167,6 +167,8 @@ apply_command(Apply *apply, Reader *reader)
 	error = store_apply(worker->store, reader->index, reader->entry.term,
 						command, wanted, wanted ? &result : NULL);
 	MemoryContextSwitchTo(worker->turn);
+	if (unlikely(reader->index == worker->meta.skip_index))
+		store_skip_revisions(worker->store, worker->meta.skip_revisions);
 	released_applied(command, error);
 	generation_applied(command);
 	takeover_applied(command, error);

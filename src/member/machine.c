@@ -224,11 +224,12 @@ leave(WayOut way_out)
 		case WAY_OUT_NONE:
 			return false;
 		case WAY_OUT_REJOIN:
-			identity_begin_rejoin();
+		case WAY_OUT_JOIN_ANY:
+			identity_begin_rejoin(way_out == WAY_OUT_JOIN_ANY);
 			break;
 		case WAY_OUT_NEW_CLUSTER:
 			requests_not_joined();
-			new_cluster_request();
+			new_cluster_request(worker->skip_requested);
 			break;
 	}
 	return true;

@@ -469,22 +469,15 @@ quorum_check(PG_FUNCTION_ARGS)
  * ----------------------------------------------------------------
  */
 
-PG_FUNCTION_INFO_V1(quorum_rejoin);
-Datum
-quorum_rejoin(PG_FUNCTION_ARGS)
-{
-	sql_require_writable("rejoin");
-	sql_require_admin();
-	member_rejoin();
-	PG_RETURN_BOOL(true);
-}
+/* Thousands of such skips leave the revision far from the greatest number */
+#define MAX_SKIP_REVISIONS		INT64CONST(1000000000000)
 
 /*
  * Raise an error if this member follows or is a leader.  The raft worker checks
  * that again, but does not say who leads.
  */
 static void
-refuse_with_leader(void)
+refuse_with_leader(const char *detail)
 {
 	MemberStatus status;
 	Relation	store;
@@ -499,7 +492,21 @@ refuse_with_leader(void)
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("the cluster has a leader, member \"%s\"", leader),
-			 errdetail("Only a member that is quarantined or has no leader can found a new cluster.")));
+			 errdetail_internal("%s", detail)));
+}
+
+PG_FUNCTION_INFO_V1(quorum_rejoin);
+Datum
+quorum_rejoin(PG_FUNCTION_ARGS)
+{
+	bool		any_cluster = PG_NARGS() > 0 && sql_arg_bool(fcinfo, 0);
+
+	sql_require_writable("rejoin");
+	sql_require_admin();
+	if (any_cluster)
+		refuse_with_leader("Only a member that is quarantined or has no leader can join another cluster.");
+	member_rejoin(any_cluster);
+	PG_RETURN_BOOL(true);
 }
 
 static bool
@@ -540,11 +547,19 @@ PG_FUNCTION_INFO_V1(quorum_new_cluster);
 Datum
 quorum_new_cluster(PG_FUNCTION_ARGS)
 {
+	int64		skip = PG_NARGS() > 0 ?
+		sql_arg_count(fcinfo, 0, "skip_revisions") : 0;
+
+	if (skip > MAX_SKIP_REVISIONS)
+		ereport(ERROR,
+				(errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
+				 errmsg("skip_revisions must not be greater than %lld",
+						(long long) MAX_SKIP_REVISIONS)));
 	sql_require_writable("new_cluster");
 	sql_require_admin();
-	refuse_with_leader();
+	refuse_with_leader("Only a member that is quarantined or has no leader can found a new cluster.");
 	refuse_if_damaged();
-	member_new_cluster();
+	member_new_cluster(skip);
 	PG_RETURN_BOOL(true);
 }
 

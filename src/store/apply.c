@@ -821,6 +821,24 @@ store_force_configuration(Store *store, uint64 until,
 	store->advanced = true;
 }
 
+/*
+ * store_skip_revisions
+ *		Between two entries of a batch, raise the revision, and compact there.
+ *
+ * Clients may have seen other changes under the revisions that are left out.
+ * The compaction makes them read the keys again.
+ */
+void
+store_skip_revisions(Store *store, int64 count)
+{
+	Quorum__StoreMeta *meta = store->meta;
+
+	meta->compacted_revision = meta->revision += count;
+	store->view.latest = store->view.current = meta->revision;
+	store->view.compacted = meta->revision;
+	store->changed_groups = ALL_KEY_GROUPS;
+}
+
 /* Call the poll function, between two entries of a batch */
 void
 store_poll(Store *store)

@@ -366,6 +366,7 @@ extern void store_apply_configuration(Store *store, uint64 index, uint64 term,
 extern void store_force_configuration(Store *store, uint64 until,
 									  const Quorum__Configuration *configuration,
 									  const Quorum__MemberChange *change);
+extern void store_skip_revisions(Store *store, int64 count);
 extern void store_poll(Store *store);
 extern int	store_pending_changes(Store *store);	/* to limit a batch */
 extern XLogRecPtr store_commit(Store *store);

@@ -232,7 +232,7 @@ client_ask(QuestionKind kind, const void *question, uint32 len,
 static void
 rejoin_in_backend(void *arg)
 {
-	member_rejoin();
+	member_rejoin(false);
 }
 
 void

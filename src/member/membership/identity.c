@@ -498,12 +498,13 @@ identity_start(void)
 /*
  * identity_begin_rejoin() -- give up the member id, and ask to join as a new
  * member.  The data stays until identity_discard_store(), and with it the term
- * of its log.
+ * of its log.  With any_cluster it gives up the id of its cluster too, and
+ * learns one from the leader that takes it in, as a new instance does.
  *
  * Must be called in a turn.  The worker then initializes itself again.
  */
 void
-identity_begin_rejoin(void)
+identity_begin_rejoin(bool any_cluster)
 {
 	MemberMeta *meta = &worker->meta;
 
@@ -518,7 +519,9 @@ identity_begin_rejoin(void)
 	meta->npins = 0;
 	meta->founding = false;
 	meta->joining = meta->keeps_store = true;
-	meta->diverged |= meta->cause == CAUSE_DIVERGED;
+	meta->diverged |= any_cluster || meta->cause == CAUSE_DIVERGED;
+	if (any_cluster)
+		meta->cluster_id = 0;
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;
 
@@ -558,6 +561,7 @@ identity_discard_store(void)
 	publish_store_left(meta->diverged);
 	meta->keeps_store = meta->diverged = false;
 	meta->term = 0;
+	meta->skip_revisions = meta->skip_index = 0;
 	world_flush(store_reset(worker->tree_rel, &empty, worker->log_rel, meta,
 							sizeof(MemberMeta)));
 	ereport(LOG,

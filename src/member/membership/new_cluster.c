@@ -60,6 +60,11 @@ own_new_record(List *members)
  * voter it now commits all of them.  Only the configuration entries among them
  * are void, because they are changes of the old cluster.
  *
+ * Revisions are skipped at the first entry of the new leader.  The entries
+ * before it get the revisions that their clients have seen, and no client of
+ * the new cluster is served before it.  No other member applies that entry:
+ * all begin with a later snapshot.
+ *
  * Until the log's meta page says that this is done, each start repeats it.  So
  * it does not matter at which point the server crashes.
  */
@@ -115,6 +120,8 @@ found_from_data(void)
 										 store_meta(store)->applied_index),
 							  &conf, &change);
 	(void) store_commit(store);
+	if (worker->meta.skip_revisions > 0 && worker->meta.skip_index == 0)
+		worker->meta.skip_index = store_meta(store)->configuration_index + 1;
 	store_close(store);
 
 	identity_stamp(&worker->meta);
@@ -217,10 +224,15 @@ new_cluster_start(bool had_data)
 }
 
 void
-new_cluster_request(void)
+new_cluster_request(int64 skip_revisions)
 {
 	uint64		cluster_id = world_random_number();
 
+	if (skip_revisions > 0)
+	{
+		worker->meta.skip_revisions = skip_revisions;
+		worker->meta.skip_index = 0;
+	}
 	request_new_cluster(cluster_id, world_random_number());
 	phase_enter_later(PHASE_STARTING_OVER);
 }

@@ -24,6 +24,6 @@
 extern void new_cluster_start(bool had_data);
 
 /* For quorum.new_cluster(): the worker starts over, and then makes it */
-extern void new_cluster_request(void);
+extern void new_cluster_request(int64 skip_revisions);
 
 #endif							/* PGQ_MEMBER_NEW_CLUSTER_H */

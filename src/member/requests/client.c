@@ -536,9 +536,9 @@ member_pending_commands(void)
 
 /* Submit a request that changes this member's own status, not the store */
 static void
-administer(SlotKind kind, int timeout_ms)
+administer(RequestHead head, int timeout_ms)
 {
-	SlotRequest request = {.head.kind = kind};
+	SlotRequest request = {.head = head};
 
 	member_require_preload();
 	if (RecoveryInProgress())
@@ -549,13 +549,18 @@ administer(SlotKind kind, int timeout_ms)
 }
 
 void
-member_rejoin(void)
+member_rejoin(bool any_cluster)
 {
-	administer(SLOT_REJOIN, Max(setting_request_timeout, REJOIN_MS));
+	RequestHead head = {.kind = SLOT_REJOIN, .any_cluster = any_cluster};
+
+	administer(head, Max(setting_request_timeout, REJOIN_MS));
 }
 
 void
-member_new_cluster(void)
+member_new_cluster(int64 skip_revisions)
 {
-	administer(SLOT_NEW_CLUSTER, -1);
+	RequestHead head = {.kind = SLOT_NEW_CLUSTER,
+						.skip_revisions = skip_revisions};
+
+	administer(head, -1);
 }

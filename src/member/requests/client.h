@@ -107,8 +107,8 @@ extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);
 
 /* Implementation of quorum.rejoin() and quorum.new_cluster() */
-extern void member_rejoin(void);
-extern void member_new_cluster(void);
+extern void member_rejoin(bool any_cluster);
+extern void member_new_cluster(int64 skip_revisions);
 
 /*
  * A session's first request registers an exit callback.  That must not happen

@@ -20,6 +20,7 @@ typedef enum WayOut
 {
 	WAY_OUT_NONE,
 	WAY_OUT_REJOIN,				/* join the cluster as a fresh member */
+	WAY_OUT_JOIN_ANY,			/* the same, whichever cluster answers */
 	WAY_OUT_NEW_CLUSTER			/* found a new cluster with its data */
 } WayOut;
 

@@ -82,7 +82,9 @@ typedef struct RequestHead
 	SlotKind	kind;
 	QuestionKind question;		/* if SLOT_QUESTION */
 	bool		detached;		/* see member_execute_detached() */
+	bool		any_cluster;	/* if SLOT_REJOIN */
 	StoreCost	cost;			/* if SLOT_COMMAND */
+	int64		skip_revisions; /* if SLOT_NEW_CLUSTER */
 } RequestHead;
 
 typedef struct SlotBytes

@@ -15,20 +15,25 @@
 #include "member/requests/requests_int.h"
 
 static WayOut
-way_out_of(SlotKind kind)
+way_out_of(const RequestHead *head)
 {
-	return kind == SLOT_REJOIN ? WAY_OUT_REJOIN : WAY_OUT_NEW_CLUSTER;
+	if (head->kind == SLOT_REJOIN)
+		return head->any_cluster ? WAY_OUT_JOIN_ANY : WAY_OUT_REJOIN;
+	worker->skip_requested = Max(worker->skip_requested, head->skip_revisions);
+	return WAY_OUT_NEW_CLUSTER;
 }
 
 /*
  * May this member give up its place in its cluster?  A quarantined member may,
  * and a founding member whose cluster exists already (founding.c).
- * A member without a leader may found a new cluster, because the majority of
- * its own may be lost.
+ * A member without a leader may found a new cluster or join another, because
+ * the majority of its own may be lost.
  */
 static bool
-may_leave(SlotKind kind, const struct raft_status *status)
+may_leave(const RequestHead *head, const struct raft_status *status)
 {
+	SlotKind	kind = head->kind;
+
 	/* the data has been given up already */
 	if (kind == SLOT_NEW_CLUSTER && worker->meta.joining &&
 		(!worker->meta.keeps_store ||
@@ -37,8 +42,8 @@ may_leave(SlotKind kind, const struct raft_status *status)
 	if (worker->phase == PHASE_QUARANTINED ||
 		worker->cause == CAUSE_CLUSTER_EXISTS)
 		return true;
-	return kind == SLOT_NEW_CLUSTER && worker->raft != NULL &&
-		status->leader == 0;
+	return (kind == SLOT_NEW_CLUSTER || head->any_cluster) &&
+		worker->raft != NULL && status->leader == 0;
 }
 
 /* Refuse the request, or leave it to requests_joined() to answer it */
@@ -49,15 +54,16 @@ way_out_take(RequestSlot *slot, const struct raft_status *status)
 
 	/* a repeated rejoin() waits for the end of the first one */
 	bool		repeated = kind == SLOT_REJOIN && worker->raft != NULL &&
-		worker->meta.joining && worker->meta.replaces != 0;
+		worker->meta.joining && worker->meta.replaces != 0 &&
+		(!slot->head.any_cluster || worker->meta.cluster_id == 0);
 
-	if (!repeated && !may_leave(kind, status))
+	if (!repeated && !may_leave(&slot->head, status))
 	{
 		slot_answer(slot, MEMBER_CALL_STATE);
 		return WAY_OUT_NONE;
 	}
 	slot_sent(slot, 0);
-	return repeated ? WAY_OUT_NONE : way_out_of(kind);
+	return repeated ? WAY_OUT_NONE : way_out_of(&slot->head);
 }
 
 /*
@@ -79,7 +85,7 @@ requests_take_way_out(void)
 		if ((kind == SLOT_REJOIN || kind == SLOT_NEW_CLUSTER) &&
 			slot_move(slot, SLOT_QUEUED, SLOT_PROPOSED) &&
 			first == WAY_OUT_NONE)
-			first = way_out_of(kind);
+			first = way_out_of(&slot->head);
 	}
 	return first;
 }

@@ -78,6 +78,8 @@ typedef struct MemberMeta
 								 * etcd's; else 0 */
 	TimestampTz forced_at;		/* the last start of the server at which
 								 * pg_quorum.force_new_cluster took effect */
+	int64		skip_revisions; /* so many revisions are skipped at the log */
+	uint64		skip_index;		/* entry with this index (new_cluster.c) */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -99,6 +101,7 @@ typedef struct Worker
 	MemoryContext turn;			/* reset after every turn */
 
 	MemberMeta	meta;
+	int64		skip_requested; /* goes with WAY_OUT_NEW_CLUSTER */
 	uint64		nonce;			/* random number of this start */
 
 	Phase		phase;
