@@ -14,20 +14,22 @@ use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Doctor;
 use PgQuorum::Member;
-use PgQuorum::Move;
+use PgQuorum::Peers;
 use PgQuorum::Restart;
 use PgQuorum::Snapshot;
 use PgQuorum::Trust;
 
+# With a name, the invitation is for the one machine that is to have it.
 sub invite
 {
-	my ($member) = @_;
+	my ($member, undef, $name) = @_;
 	my $token = PgQuorum::Trust::make_token($member, 60);
 	my $address = $member->{port} == PgQuorum::Member::DEFAULT_PORT ? $member->{address} : PgQuorum::Address::with_port(@$member{qw(address port)});
 	# brackets are a pattern for the shell
 	$address = "'$address'" if $address =~ /\[/;
-	say_line('Run this on the other machines within an hour, each with its own name and address:');
-	say_line("  pg_quorum join --name NAME --address ADDRESS $address");
+	say_line(defined $name ? 'Run this on the new machine within an hour, with its address:' :
+		  'Run this on the other machines within an hour, each with its own name and address:');
+	say_line('  pg_quorum join --name ' . ($name // 'NAME') . " --address ADDRESS $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
 	return;
@@ -65,7 +67,7 @@ sub create
 	$member->start;
 	$member->settle;
 	PgQuorum::Snapshot::fill_new($member, $option->{restore}, $option->{bump} ? 'bump' : 'keep');
-	PgQuorum::Move::serve_others($member);
+	PgQuorum::Peers::serve($member);
 	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
 	invite($member);
 	STDOUT->flush;
@@ -81,7 +83,8 @@ sub join_cluster
 		my ($host, $port) = PgQuorum::Address::parse_argument($other // fail('the address of a running member is missing'));
 		my $token = ask_token();
 		$member->reserve;
-		my $others = PgQuorum::Trust::ask_admission($member, $host, $port // PgQuorum::Member::DEFAULT_PORT, $token);
+		my $others = PgQuorum::Trust::ask_admission($member, $host, $port // PgQuorum::Member::DEFAULT_PORT,
+			{ token => $token, learner => $option->{learner} });
 		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
 		$member->make('pg_quorum.initial_cluster' => $others, 'pg_quorum.initial_cluster_state' => 'existing',
 			$member->gateway_settings($option->{'client-url'}));
@@ -90,9 +93,10 @@ sub join_cluster
 	$member->set_stage('');
 	$member->start;
 	$member->settle;
-	PgQuorum::Move::serve_others($member);
+	PgQuorum::Peers::serve($member);
 	say_line("Member \"$member->{name}\" has joined the cluster"
-		  . ($member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
+		  . ($option->{learner} && $member->role eq 'learner' ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
+			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
 	PgQuorum::Doctor::show_members($member);
 	return;
 }
@@ -136,7 +140,7 @@ sub restart
 	my ($member) = @_;
 	PgQuorum::Restart::restart($member);
 	# an earlier release may have made the member
-	PgQuorum::Move::serve_others($member);
+	PgQuorum::Peers::serve($member);
 	return;
 }
 
@@ -153,31 +157,6 @@ sub restore
 	my ($member, $option, $file) = @_;
 	$member->must_run;
 	PgQuorum::Snapshot::load($file, $option->{replace} || $option->{bump} ? 'bump' : 'keep', $option->{replace}, as_user($member->{user}, $member->psql));
-	return;
-}
-
-sub renew
-{
-	my ($member, $option) = @_;
-	warning("\"renew\" does not change the port; the member keeps $member->{port}") if ($option->{port} // $member->{port}) != $member->{port};
-	PgQuorum::Move::renew($member, %$option);
-	say_line('Copy ca.crt and ca.key from ' . $member->file('tls') . ' to the same folder of each other member, and run "pg_quorum renew" there.')
-	  if $option->{authority};
-	return;
-}
-
-sub leave
-{
-	my ($member) = @_;
-	$member->start;
-	# it may have left before an interruption, and learn of that only now
-	my $has_left = sub { $member->role eq 'removed' };
-	my ($status, $output) = $has_left->() ? 0 : $member->execute('SELECT quorum.leave()');
-	fail('the member has not left the cluster', $output =~ s/\s+\z//r) if $status != 0 && !$has_left->();
-	$member->stop;
-	# the machine keeps nothing with which it could log in to the others
-	PgQuorum::Certificates::make($member, authority => 1);
-	say_line("Member \"$member->{name}\" has left the cluster. Its data is still there; \"pg_quorum destroy\" removes it.");
 	return;
 }
 

@@ -16,62 +16,28 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
-use PgQuorum::Doctor;
 use PgQuorum::Member;
-use PgQuorum::Remote;
+use PgQuorum::Peers;
 use PgQuorum::Trust;
 
 # How long the cluster has to accept the address, and the member to take part there, in seconds
 use constant PATIENCE => 45;
-
-# Let the other members ask this one to change their records.  A member that is still heard
-# at its old address is refused: the one who asks is a copy of its machine.  The schema goes
-# whoever has made it: its owner could replace the function.
-sub serve_others
-{
-	my ($member) = @_;
-	my ($require, $unreachable) = (REQUIRE_EXTENSION =~ s/\ADO \$\$|\$\$(?=;\n\z)//gr, PgQuorum::Doctor::UNREACHABLE);
-	$member->sql(<<"SQL");
-BEGIN;
-DROP SCHEMA IF EXISTS quorum_move CASCADE;
-CREATE SCHEMA quorum_move;
-CREATE FUNCTION quorum_move.announce(member text, address text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$announce\$
-BEGIN
-	$require
-	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
-		RETURN;
-	ELSIF EXISTS (SELECT FROM quorum.members WHERE id = member AND NOT $unreachable) THEN
-		RAISE EXCEPTION 'the member still answers at its old address';
-	END IF;
-	PERFORM quorum.member_update(member, address);
-END \$announce\$;
-REVOKE ALL ON FUNCTION quorum_move.announce FROM PUBLIC;
-GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
-GRANT EXECUTE ON FUNCTION quorum_move.announce TO quorum_peer;
-COMMIT;
-SQL
-	return;
-}
 
 # Change the member's record to this conninfo.  Returns nothing if that is done, else what
 # each member has answered.
 sub tell_cluster
 {
 	my ($member, $conninfo) = @_;
-	my $arguments = join(', ', map { PgQuorum::Member::quote($_) } $member->sql('SELECT member_id FROM quorum.status'), $conninfo);
+	my @arguments = ($member->sql('SELECT member_id FROM quorum.status'), $conninfo);
+	my $arguments = join(', ', map { PgQuorum::Member::quote($_) } @arguments);
 	my ($status, $answer) = $member->has_leader ? $member->execute("SELECT quorum.member_update($arguments)") : (1, 'it has no leader');
 	return if $status == 0;
 	my @answers = ("$member->{name}: $answer");
 
-	my ($authority) = PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}));
-	for my $other (grep { !$_->{is_self} && $_->{host} } $member->records)
+	for my $other (map { PgQuorum::Peers->at($member, $_) } grep { !$_->{is_self} && $_->{host} } $member->records)
 	{
-		(my $server, $answer) = PgQuorum::Remote->find($other->{host}, $other->{port}, sub { $_[0] eq $authority });
-		($status, $answer) = $server->execute($member, $member->peer_login, "SELECT quorum_move.announce($arguments)") if $server;
-		return if $status == 0;
-		$answer = 'an older pg_quorum has set it up; run "pg_quorum restart" there' if $answer =~ /"quorum_move" does not exist/;
-		push(@answers, "$other->{name}: $answer");
+		return if defined $other->call('announce', @arguments);
+		push(@answers, "$other->{name}: $other->{problem}");
 	}
 	return map { /(.*)/ } @answers;
 }
@@ -101,8 +67,26 @@ sub move_settings
 	return;
 }
 
-# Make a new certificate, and restart the member.  The options are those of "pg_quorum renew".
+sub move
+{
+	my ($member, $option) = @_;
+	fail('the new address is missing', 'Add --address, for example --address 10.0.1.15.') if !defined $option->{address};
+	plan("Member \"$member->{name}\" will get the address $option->{address} in the cluster, its certificate and its settings, and restart. It keeps its data.");
+	return renew($member, $option);
+}
+
 sub renew
+{
+	my ($member, $option) = @_;
+	warning("the port cannot be changed; the member keeps $member->{port}") if ($option->{port} // $member->{port}) != $member->{port};
+	certify($member, %$option);
+	say_line('Copy ca.crt and ca.key from ' . $member->file('tls') . ' to the same folder of each other member, and run "pg_quorum renew" there.')
+	  if $option->{authority};
+	return;
+}
+
+# Make a new certificate, and restart the member.  The options are those of "pg_quorum renew".
+sub certify
 {
 	my ($member, %option) = @_;
 	my $address = $option{address} // $member->{address};

@@ -79,7 +79,7 @@ SQL
 	$member->sql(<<"SQL");
 BEGIN;
 CREATE SCHEMA quorum_join;
-CREATE FUNCTION quorum_join.admit(member text, address text) RETURNS jsonb
+CREATE FUNCTION quorum_join.admit(member text, address text, learner boolean DEFAULT false) RETURNS jsonb
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$admit\$
 DECLARE
 	known record;
@@ -96,10 +96,10 @@ BEGIN
 	END IF;
 	SELECT conninfo, state INTO known FROM quorum.members WHERE name = member;
 	IF NOT FOUND THEN
-		PERFORM quorum.member_add(member, address);
+		PERFORM quorum.member_add(member, address, learner);
 	ELSIF known.state <> 'awaited' THEN
 		RAISE EXCEPTION 'another instance is member "%" already', member
-			USING HINT = 'Choose another name, or remove that member first with quorum.member_remove().';
+			USING HINT = 'Choose another name, or run "pg_quorum replace ' || member || '" on a member if that one is dead.';
 	ELSIF known.conninfo <> address THEN
 		PERFORM quorum.member_update(member, address);
 	END IF;
@@ -130,11 +130,12 @@ SQL
 }
 
 # Take what a new member needs from a running one at this host and port: the authority,
-# and the list of the members, which is returned.  Can be repeated.
+# and the list of the members, which is returned.  Can be repeated.  The request has the
+# token, and says whether the member is to stay a learner.
 sub ask_admission
 {
-	my ($member, $host, $port, $token) = @_;
-	my ($fingerprint, $password) = $token =~ /^([\w-]{43})\.([\w-]{24})$/
+	my ($member, $host, $port, $request) = @_;
+	my ($fingerprint, $password) = $request->{token} =~ /^([\w-]{43})\.([\w-]{24})$/
 	  or fail('the token is not valid', 'Copy it as a whole, or make a new one with "pg_quorum token" on a member.');
 	my $tls = PgQuorum::Certificates::folder($member);
 	my ($server, $problem) = PgQuorum::Remote->find($host, $port, sub { fingerprint($_[0]) eq $fingerprint });
@@ -147,7 +148,8 @@ sub ask_admission
 	write_file("$tls/ca.crt", certificate_text($server->{authority}), 0600, $member->{user});
 
 	local $ENV{PGPASSWORD} = $password;
-	my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } $member->{name}, $member->conninfo) . ')';
+	my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } $member->{name}, $member->conninfo)
+	  . ($request->{learner} ? ', true)' : ')');
 	my ($status, $answer);
 	# the cluster takes in one member after the other
 	wait_for(60, sub {
@@ -156,6 +158,7 @@ sub ask_admission
 		});
 	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
 	  if $status != 0 && $answer =~ /password authentication failed/;
+	$answer = 'An older pg_quorum has made the token, and knows no learners. Make a new one.' if $status != 0 && $answer =~ /admit\(.*boolean\) does not exist/;
 	$answer .= "\nIts certificate has expired, or is not yet valid by the clock of this machine. Compare the clocks, and run \"pg_quorum doctor\" there."
 	  if $status != 0 && $answer =~ /certificate verify failed/;
 	fail('the member at ' . PgQuorum::Address::with_port($host, $port) . ' did not admit this one', $answer) if $status != 0;

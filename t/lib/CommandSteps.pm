@@ -33,7 +33,7 @@ sub step
 sub only_reads
 {
 	my ($input, @command) = @_;
-	return ($input // '') =~ /^SELECT (?!quorum)[^;]*\z/m && $input !~ /COMMIT/ if "@command" =~ /psql /;
+	return ($input // '') =~ /^SELECT (?!quorum|\* FROM quorum_move\.(?!report|has_))[^;]*\z/m && $input !~ /COMMIT/ if "@command" =~ /psql /;
 	return scalar("@command" =~ /^cat |status\z|--version|pg_config|s_client|pid=/);
 }
 

@@ -1,0 +1,235 @@
+# PgQuorum::Peers - what the command on one machine may ask of the member on another.
+#
+# It logs in as the members do, as quorum_peer, and calls the functions of the schema
+# quorum_move.  That needs no majority, and no login to the other machine.
+#
+# A peer is a member as the command sees it:
+#
+#   name, conninfo, host, port   where it was looked for
+#   server    the PgQuorum::Remote, if a server with the cluster's authority is there
+#   report    its row of quorum.status and more, if it has answered; see report() below
+#   problem   why it has not
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Peers.pm
+
+package PgQuorum::Peers;
+
+use strict;
+use warnings;
+use JSON::PP;
+use POSIX ();
+use PgQuorum::Address;
+use PgQuorum::Common;
+use PgQuorum::Doctor;
+use PgQuorum::Member;
+use PgQuorum::Remote;
+
+# A function that quorum_peer runs as the superuser
+sub function
+{
+	my ($head, $body) = @_;
+	my $require = REQUIRE_EXTENSION =~ s/\ADO \$\$|\$\$(?=;\n\z)//gr;
+	return "CREATE FUNCTION quorum_move.$head LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp\n"
+	  . "AS \$body\$ BEGIN\n$require$body END \$body\$;\n";
+}
+
+# Install the functions.  The schema goes whoever has made it: its owner could replace them.
+sub serve
+{
+	my ($member) = @_;
+	my $unreachable = PgQuorum::Doctor::UNREACHABLE;
+
+	# What was decided about a log is carried out only while it is the same, as its mark shows.
+	my $mark = q{concat_ws('/', cluster_id, last_log_term, last_log_index)};
+	my $require_mark = "IF seen <> (SELECT $mark FROM quorum.status) THEN RAISE EXCEPTION 'its log has changed since it was asked'; END IF;";
+	$member->sql(join('',
+		"BEGIN; DROP SCHEMA IF EXISTS quorum_move CASCADE; CREATE SCHEMA quorum_move;\n",
+		function('report() RETURNS jsonb', <<"SQL"),
+	RETURN (SELECT to_jsonb(s) || jsonb_build_object('mark', $mark,
+		'is_current', to_regprocedure('quorum.rejoin(boolean)') IS NOT NULL,
+		'members', (SELECT coalesce(jsonb_agg(m ORDER BY name), '[]') FROM
+			(SELECT id, name, conninfo, is_learner, state, NOT $unreachable AND state NOT IN ('awaited', 'unknown', 'diverged') AS is_heard
+			 FROM quorum.members) m))
+		FROM quorum.status s);
+SQL
+		function('has_pending_change() RETURNS boolean', <<'SQL'),
+	RETURN EXISTS (SELECT FROM quorum.raft_log WHERE type = 'configuration' AND index > (SELECT applied_index FROM quorum.status));
+SQL
+		# a member that is still heard at its old address is refused: the one who asks is a copy of its machine
+		function('announce(member text, address text) RETURNS void', <<"SQL"),
+	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
+		RETURN;
+	ELSIF EXISTS (SELECT FROM quorum.members WHERE id = member AND NOT $unreachable AND state <> 'awaited') THEN
+		RAISE EXCEPTION 'the member still answers at its old address';
+	END IF;
+	PERFORM quorum.member_update(member, address);
+SQL
+		function('readmit(member text, address text, learner boolean) RETURNS void', <<'SQL'),
+	IF NOT EXISTS (SELECT FROM quorum.members WHERE name = member) THEN
+		PERFORM quorum.member_add(member, address, learner);
+	END IF;
+SQL
+		function('found(seen text, skip bigint) RETURNS void', "$require_mark PERFORM quorum.new_cluster(skip);"),
+		function('follow(seen text) RETURNS void',             "$require_mark PERFORM quorum.rejoin(any_cluster => true);"),
+		<<'SQL'));
+REVOKE ALL ON ALL FUNCTIONS IN SCHEMA quorum_move FROM PUBLIC;
+GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
+GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum_move TO quorum_peer;
+COMMIT;
+SQL
+	return;
+}
+
+# The peer at a member's record.  It has not been looked for yet.
+sub at
+{
+	my ($class, $member, $known) = @_;
+	my $self = bless { member => $member, name => $known->{name}, conninfo => $known->{conninfo} // '' }, $class;
+	@$self{qw(host port)} = PgQuorum::Address::of_record($self->{conninfo});
+	return $self;
+}
+
+# The member of this machine, with its report
+sub own
+{
+	my ($class, $member) = @_;
+	my $self = $class->at($member, { name => $member->{name}, conninfo => $member->conninfo });
+	$self->{is_local} = 1;
+	$member->role;    # waits for its worker
+	serve($member);
+	$self->ask;
+	return $self;
+}
+
+sub is_at
+{
+	my ($self, $conninfo) = @_;
+	my ($host, $port) = PgQuorum::Address::of_record($conninfo // '');
+	return $host && $self->{host} && $port == $self->{port} && PgQuorum::Address::same($host, $self->{host});
+}
+
+sub look_for
+{
+	my ($self) = @_;
+	my $member = $self->{member};
+	my ($authority) = PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}));
+	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, sub { $_[0] eq $authority }) : (undef, 'it has no address');
+	return $self->{server};
+}
+
+# Call one of the functions there.  Returns its result, or undef with the cause in "problem".
+sub call
+{
+	my ($self, $function, @arguments) = @_;
+	my $member = $self->{member};
+	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
+	my $sql = "SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')';
+	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $member->peer_login, $sql);
+	return $answer =~ s/\s+\z//r if $status == 0;
+	$self->{problem} = $answer =~ /"quorum_move" does not exist|function quorum_move\..* does not exist/ ?
+	  'an older pg_quorum has set it up; run "pg_quorum restart" there' : cause($answer);
+	return;
+}
+
+# An error of psql in one line, without the hints for SQL
+sub cause
+{
+	my ($output) = @_;
+	return join(': ', map { s/\s+\z//r } $output =~ /^(?:.*ERROR|DETAIL): +(.*)/mg) || $output =~ s/\s+/ /gr =~ s/ \z//r;
+}
+
+# Get a new report.  Returns it, or undef.
+sub ask
+{
+	my ($self) = @_;
+	my $answer = $self->call('report');
+	return $self->{report} = defined $answer ? JSON::PP->new->decode($answer) : undef;
+}
+
+# Ask several peers at the same time, since each dead machine takes its time.
+sub ask_all
+{
+	my (@peers) = @_;
+	my $json = JSON::PP->new;
+	my @pipes = map { start_asking($_, $json) } @peers;
+	for my $peer (@peers)
+	{
+		my $pipe = shift(@pipes);
+		my $text = do { local $/ = undef; <$pipe> };
+		close($pipe) or fail("could not ask member \"$peer->{name}\"");
+		(my $server, @$peer{qw(report problem)}) = @{ $json->decode($text) };
+		$peer->{server} = $server && bless($server, 'PgQuorum::Remote');
+	}
+	return @peers;
+}
+
+sub start_asking
+{
+	my ($peer, $json) = @_;
+	my $pid = open(my $pipe, '-|') // fail("could not start a process: $!");
+	return $pipe if $pid != 0;
+	$peer->ask;
+	STDOUT->printflush($json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem)} ]));
+	return POSIX::_exit(0);
+}
+
+# Ask at these records, and at all others that the answers name: a list of members can be out
+# of date.  Returns the peers other than this one.
+sub survey
+{
+	my ($self, @records) = @_;
+	my @peers = ($self);
+	progress('asking the other members');
+	while (@records)
+	{
+		my $asked = @peers;
+		for my $known (splice(@records))
+		{
+			push(@peers, ref($self)->at($self->{member}, $known)) if $known->{conninfo} && !grep { $_->is_at($known->{conninfo}) } @peers;
+		}
+		@records = map { $_->members } ask_all(@peers[ $asked .. $#peers ]);
+	}
+
+	# a member can answer at two addresses, and another one at that of a record
+	my %seen;
+	my $is_repeated = sub { my ($report) = @_; return $report && $seen{ join('/', map { $_ // '' } @$report{qw(name member_id)}) }++ };
+	$is_repeated->($self->{report});
+	@peers = grep { !$is_repeated->($_->{report}) } @peers[ 1 .. $#peers ];
+	$_->{name} = $_->{report}{name} // $_->{name} for grep { $_->{report} } @peers;
+	return @peers;
+}
+
+# A column of its report; empty if that is not known
+sub says { my ($self, $column) = @_; return ($self->{report} // {})->{$column} // '' }
+
+sub members { my ($self) = @_; return @{ $self->says('members') || [] } }
+sub record_of { my ($self, $name) = @_; return (grep { $_->{name} eq $name } $self->members)[0] }
+sub takes_part { my ($self) = @_; return scalar($self->says('role') =~ /\A(?:leader|follower|candidate|learner)\z/) }
+
+# The extension must have the functions that found() and follow() call.
+sub require_current
+{
+	my ($self) = @_;
+	fail("member \"$self->{name}\" has an older version of the extension",
+		'Run "pg_quorum stop", "pg_quorum start" and "pg_quorum psql -c \'ALTER EXTENSION pg_quorum UPDATE\'" there.')
+	  if !$self->says('is_current');
+	return;
+}
+
+# Have the cluster of this peer await another one.  Returns false if it refuses.
+sub readmit
+{
+	my ($self, $other, $is_learner) = @_;
+	my $is_done;
+	# the cluster takes in one member after the other
+	wait_for(60, sub {
+			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)}, $is_learner ? 'true' : 'false');
+			return $is_done || $self->{problem} !~ /too few members have been connected/;
+		});
+	return $is_done;
+}
+
+1;

@@ -1,0 +1,249 @@
+# PgQuorum::Recover - a new cluster from the newest survivor, when the majority is lost.
+#
+# The founder forgets the old members.  So the plan is written to the file "recovery" before
+# the founding, and a repeated command goes on from there.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Recover.pm
+
+package PgQuorum::Recover;
+
+use strict;
+use warnings;
+use JSON::PP;
+use List::Util qw(any first);
+use PgQuorum::Common;
+use PgQuorum::Peers;
+
+# More revisions than the lost writes can have had; the same number as for "restore --bump"
+use constant SKIP => 1_000_000_000;
+
+# How long a leader may outlive its majority, and a survivor take to get its vote, in seconds
+use constant PATIENCE => 30;
+
+sub names { my (@named) = @_; return join(', ', map { $_->{name} } @named) }
+sub number { my ($peer, $column) = @_; return $peer->says($column) || 0 }
+
+# Raft's order of logs.  Among equals the name decides, so that commands that run on several
+# machines at once choose the same.
+sub newest_first
+{
+	my (@peers) = @_;
+	my @sorted = sort {
+		number($b, 'last_log_term') <=> number($a, 'last_log_term') || number($b, 'last_log_index') <=> number($a, 'last_log_index')
+		  || $b->takes_part <=> $a->takes_part || $a->{name} cmp $b->{name}
+	} @peers;
+	return @sorted;
+}
+
+# The peers that have answered and are in the cluster of this member, which comes first.
+# Refuses if one of the others has gone on to a later cluster.
+sub of_same_cluster
+{
+	my ($own, @others) = @_;
+	my @answered = grep { $_->{report} } @others;
+	# one that asks to join any cluster names none
+	my $cluster = first { $_ } map { $_->says('cluster_id') } $own, newest_first(@answered);
+	my @same;
+	for my $peer (@answered)
+	{
+		if (($peer->says('cluster_id') || $cluster // '') eq ($cluster // '')) { push(@same, $peer); next }
+		my $is_left_behind = $peer->says('role') eq 'quarantined' || ($own->record_of($peer->{name}) // { state => '' })->{state} eq 'awaited';
+		next if $is_left_behind && number($peer, 'last_log_term') < number($own, 'last_log_term');
+		fail("the cluster was recovered already: member \"$peer->{name}\" is in the new one, and a second recovery would make two clusters",
+			$peer->says('leader') ? 'Run "pg_quorum rejoin" here.' : 'That has no leader either. Run "pg_quorum recover" there, and then "pg_quorum rejoin" here.');
+	}
+	return ($own, @same);
+}
+
+sub voters { my ($peer) = @_; return grep { !$_->{is_learner} } $peer->members }
+
+# How many of the newest survivor's voters are among these peers
+sub count_voters
+{
+	my ($newest, @peers) = @_;
+	my %is_here = map { ($_->says('member_id') => 1) } @peers;
+	return scalar grep { $is_here{ $_->{id} } } voters($newest);
+}
+
+sub refuse_if_it_works
+{
+	my ($own, $newest, @survivors) = @_;
+	my @running = grep { $_->takes_part } @survivors;
+	my $has_majority = count_voters($newest, @running) > voters($newest) / 2;
+	my $led = sub { first { $_->says('leader') } @survivors };
+	wait_for(PATIENCE, sub { !$led->() || do { $_->ask for grep { $_->says('leader') } @survivors; 0 } }) if !$has_majority;
+	fail('the cluster works, and a recovery would make a second one: its leader is member "' . $led->()->says('leader') . '"',
+		$own->takes_part ? 'See "pg_quorum doctor". For a dead member, run "pg_quorum replace NAME".' : 'To get this member back into it, run "pg_quorum rejoin".')
+	  if $led->();
+	fail('a majority of the voters runs, so nothing is lost: ' . names(@running),
+		'They elect a leader when they reach each other. If they do not, run "pg_quorum doctor" on each.')
+	  if $has_majority;
+	return;
+}
+
+# Each acknowledged write is on a majority.  So none is lost if the missing voters are no
+# majority, and cannot have changed who the voters are.  A quarantined member may have forgotten.
+sub has_all_writes
+{
+	my ($newest, @survivors) = @_;
+	my $missing = voters($newest) - count_voters($newest, grep { $_->takes_part } @survivors);
+	return $missing <= voters($newest) / 2 && ($newest->call('has_pending_change') // '') eq 'f';
+}
+
+# Ask the members, and decide.  Returns the plan, and the sentences that describe it.
+sub decide
+{
+	my ($own) = @_;
+	$own->ask or fail("this member cannot tell what it has: $own->{problem}", 'Stop it, and run "pg_quorum recover" on another survivor.');
+	fail('this member was removed from its cluster', 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.') if $own->says('role') eq 'removed';
+	my @others    = $own->survey($own->members);
+	my @survivors = newest_first(of_same_cluster($own, @others));
+	my $newest    = $survivors[0];
+	refuse_if_it_works($own, $newest, @survivors);
+	if (my $mute = first { $_->{server} && !$_->says('role') } @others)
+	{
+		fail("member \"$mute->{name}\" runs, but does not tell what it has: $mute->{problem}",
+			'Run "pg_quorum recover" there. To go on without its data, run "pg_quorum stop" there, and repeat this command.');
+	}
+	fail('no member that has answered has any data', 'Run "pg_quorum recover" on a member that has, or make a cluster from a backup with "pg_quorum create --restore".')
+	  if !$newest->members || !number($newest, 'last_log_index');
+	$newest->require_current;
+
+	my @followers = grep { $_ != $newest && $_->says('role') ne 'removed' && $_->is_at(($newest->record_of($_->{name}) // {})->{conninfo}) } @survivors;
+	my @missing   = grep { my $name = $_->{name}; !any { $_->{name} eq $name } $newest, @followers } $newest->members;
+
+	# Two recoveries that know nothing of each other must not use the same revisions either.
+	my $place = grep { $_->{name} le $newest->{name} } $newest->members;
+	my $skip  = has_all_writes($newest, @survivors) ? 0 : SKIP * ($place || 1);
+	my $note  = sub { my ($peer) = @_; return { %$peer{qw(name conninfo)}, map { ($_ => $peer->says($_)) } qw(mark cluster_id role) } };
+	my %plan  = (founder => $note->($newest), followers => [ map { $note->($_) } @followers ], missing => [ map { $_->{name} } @missing ], skip => $skip);
+	return (\%plan, (map { describe_survivor($_) } @survivors), (map { describe_missing($_, @others) } @missing), describe(\%plan));
+}
+
+sub describe_survivor
+{
+	my ($peer) = @_;
+	return "  $peer->{name} has answered: " . ($peer->takes_part ? '' : 'it is ' . $peer->says('role') . '; ')
+	  . (number($peer, 'last_log_index') ? 'its log ends at entry ' . $peer->says('last_log_index') . ' of term ' . $peer->says('last_log_term') : 'it has no log');
+}
+
+sub describe_missing
+{
+	my ($known, @others) = @_;
+	my $peer = first { !$_->{report} && $_->is_at($known->{conninfo}) } @others;
+	return "  $known->{name} has not answered" . ($peer ? ": $peer->{problem}" =~ s/no member answers at //r : ' as this member of this cluster');
+}
+
+sub describe
+{
+	my ($plan) = @_;
+	my ($founder, $missing, $followers) = ($plan->{founder}{name}, join(', ', @{ $plan->{missing} }), names(@{ $plan->{followers} }));
+	return (
+		"Member \"$founder\" has the newest data, and will found a new cluster with it.",
+		$followers ? "These members will join it, and replace their data by a copy: $followers." : (),
+		$missing ? "These will be left out: $missing. If they can be started, start them instead. If they still run and are only cut off, "
+		  . 'stop them first, or there may be two clusters.' : (),
+		$plan->{skip} ? (
+			"Acknowledged writes that have not reached \"$founder\" will be lost. Whoever has got a lock by such a write may still act as its holder.",
+			"So that no revision and no token of a lock is given out twice, the revision will rise by $plan->{skip}. "
+			  . 'That discards the history of the keys, and watches must read them again.') :
+		  'No acknowledged write will be lost: each majority had one of the members that have answered.');
+}
+
+sub peer_of
+{
+	my ($own, $note) = @_;
+	return $own->is_at($note->{conninfo}) ? $own : PgQuorum::Peers->at($own->{member}, $note);
+}
+
+sub has_founded
+{
+	my ($founder, $plan) = @_;
+	return $founder->ask && $founder->says('cluster_id') && $founder->says('cluster_id') ne $plan->{founder}{cluster_id};
+}
+
+# The plan of an interrupted command, if its cluster was founded
+sub interrupted_plan
+{
+	my ($own, $file) = @_;
+	return if !-e $file;
+	my $plan    = JSON::PP->new->decode(read_file($file));
+	my $founder = peer_of($own, $plan->{founder});
+	return $plan if has_founded($founder, $plan) && wait_for(PATIENCE, sub { $founder->ask && $founder->says('leader') });
+	warning("an interrupted recovery has chosen member \"$founder->{name}\", which may have founded a cluster, and does not answer now") if !$founder->{report};
+	return;
+}
+
+# Let the other survivors join.  Returns a sentence for each that has not.
+sub gather
+{
+	my ($own, $founder, @notes) = @_;
+	my $is_in = sub { $_[0]->says('cluster_id') eq $founder->says('cluster_id') };
+	my (@awaited, @left_out);
+
+	# All are added first: only a cluster of one voter takes members without delay.
+	for my $note (@notes)
+	{
+		my $peer = peer_of($own, $note);
+		my $problem = !$peer->ask ? $peer->{problem} :
+		  $is_in->($peer) ? undef :
+		  $peer->says('cluster_id') && $peer->says('mark') ne $note->{mark} ? 'its log has changed since it was asked' :
+		  $founder->readmit($peer, $note->{role} eq 'learner') ? undef : $founder->{problem};
+		push(@{ defined $problem ? \@left_out : \@awaited }, [ $peer, $problem ]);
+	}
+	for my $peer (grep { !$is_in->($_) } map { $_->[0] } @awaited)
+	{
+		progress("member $peer->{name} joins");
+		next if defined $peer->call('follow', $peer->says('mark'));
+		# a large store takes longer than the call waits
+		my $problem = $peer->{problem};
+		push(@left_out, [ $peer, $problem ]) if !($peer->ask && $is_in->($peer));
+	}
+	return map { "Member \"$_->[0]{name}\" has not joined ($_->[1]). Run \"pg_quorum rejoin\" there." } @left_out;
+}
+
+sub recover
+{
+	my ($member, $option) = @_;
+	my $file = $member->file('recovery');
+	$member->start;
+	my $own  = PgQuorum::Peers->own($member);
+	my $plan = interrupted_plan($own, $file);
+	my $is_founded = defined $plan;
+	plan("An interrupted recovery has founded a cluster on member \"$plan->{founder}{name}\". It will be finished.") if $is_founded;
+	if (!$is_founded)
+	{
+		($plan, my @sentences) = decide($own);
+		plan('The cluster has lost its majority.', @sentences);
+		confirm($option);
+		my $json = JSON::PP->new->canonical;
+		# a person takes time to answer
+		my $decided = sub { my ($of) = @_; $json->encode([ @$of{qw(missing skip)}, map { @$_{qw(name mark)} } $of->{founder}, @{ $of->{followers} } ]) };
+		fail('the members have changed since they were asked; nothing was changed', 'Repeat this command.')
+		  if !$option->{yes} && $decided->((decide($own))[0]) ne $decided->($plan);
+		write_file($file, $json->encode($plan) . "\n", oct(644));
+	}
+
+	my $founder = peer_of($own, $plan->{founder});
+	progress("member $founder->{name} founds the cluster");
+	my $problem = $is_founded || defined $founder->call('found', $plan->{founder}{mark}, $plan->{skip}) ? 'it does not answer any more' : $founder->{problem};
+	has_founded($founder, $plan) or fail("member \"$founder->{name}\" has not founded the cluster: $problem", 'Repeat this command.');
+
+	my @left_out = gather($own, $founder, @{ $plan->{followers} });
+	my @voters   = grep { $_->{role} ne 'learner' } @{ $plan->{followers} };
+	progress('the members get their votes');
+	wait_for(@left_out ? 0 : PATIENCE, sub { $founder->ask && voters($founder) > @voters });
+	summary('The cluster works again. Its voters are: ' . names(voters($founder)) . '.');
+	say_line("Member \"$_->{name}\" is a learner, as before. \"pg_quorum promote $_->{name}\" gives it a vote.") for grep { $_->{role} eq 'learner' } @{ $plan->{followers} };
+	say_line($_) for @left_out;
+	say_line('If one of ' . join(', ', @{ $plan->{missing} }) . ' comes back, run "pg_quorum rejoin" there. To add new machines, run "pg_quorum token".')
+	  if @{ $plan->{missing} };
+	remove_file($file);
+	exit 1 if @left_out;
+	return;
+}
+
+1;
