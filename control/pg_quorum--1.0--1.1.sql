@@ -708,3 +708,7 @@ REVOKE ALL ON FUNCTION quorum.rejoin(boolean) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION quorum.rejoin(boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.rejoin(boolean)
 IS 'discard the data of this member and join the cluster that the other members are in now';
+
+ALTER TABLE quorum.named_watch ADD COLUMN prefix_length integer NOT NULL DEFAULT 0;
+COMMENT ON COLUMN quorum.named_watch.prefix_length
+IS 'how many bytes of key are quorum.prefix, which notifications omit';

@@ -34,7 +34,8 @@ typedef enum FunctionTrait
 	FN_MAKES_LEASE = 1 << 10,	/* of the session, if it has none */
 	FN_TAKES_TTL = 1 << 11,		/* of that lease, as its first argument */
 	FN_ENDS_LEASE = 1 << 12,
-	FN_SINCE = 1 << 13			/* has the argument "since" of wait() */
+	FN_EVENTS = 1 << 13,		/* returns events, as a watch does */
+	FN_SINCE = 1 << 14			/* has the argument "since" of wait() */
 } FunctionTrait;
 
 typedef struct Declaration

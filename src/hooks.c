@@ -59,6 +59,7 @@ client_authentication(Port *port, int status)
 	vacate_check_login(port);
 	if (!proxy_is_on())
 		reserve_check_login(port);
+	proxy_note_database(port->database_name);
 }
 
 static PlannedStmt *

@@ -25,6 +25,7 @@
 #include "locks/queue.h"
 #include "member/leases/client_watch.h"
 #include "member/member.h"
+#include "settings/prefix.h"
 
 #include "compat.h"
 
@@ -339,14 +340,18 @@ queue_call(FunctionCallInfo fcinfo, PGFunction function)
 {
 	Datum		token;
 	bool		isnull = false;
+	ProtobufCBinaryData prefix;
 
 	procedure_require_nonatomic(fcinfo);
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
 	copy_arguments(fcinfo);
+	prefix = prefix_current();
 	SPI_commit();
+	prefix_require_same(prefix);
 	/* the conversion of a value to text can need a snapshot */
 	EnsurePortalSnapshotExists();
 	token = function(fcinfo);
+	procedure_resume();
 	SPI_finish();
 	return HeapTupleGetDatum(heap_form_tuple(sql_result_desc(fcinfo), &token,
 											 &isnull));

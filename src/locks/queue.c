@@ -20,32 +20,29 @@
 
 #include "locks/queue.h"
 #include "member/member.h"
+#include "settings/prefix.h"
 
 ProtobufCBinaryData
 queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
 {
-	struct varlena *name;
-	ProtobufCBinaryData prefix;
+	ProtobufCBinaryData name;
 
 	sql_require_argument(fcinfo, argno, "name");
-	name = PG_GETARG_VARLENA_PP(argno);
-	if (VARSIZE_ANY_EXHDR(name) == 0)
+	name = sql_arg_key(fcinfo, argno);
+	if (name.len == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("name must not be empty")));
 	/* the key is the name, a slash and up to 16 digits of the lease's id */
-	if (VARSIZE_ANY_EXHDR(name) + 17 > STORE_MAX_KEY_BYTES)
+	if (name.len + 17 > STORE_MAX_KEY_BYTES)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("name is too long"),
 				 errdetail("The limit is %d bytes.",
-						   STORE_MAX_KEY_BYTES - 17)));
+						   STORE_MAX_KEY_BYTES - 17 -
+						   (int) prefix_current().len)));
 
-	prefix.len = VARSIZE_ANY_EXHDR(name) + 1;
-	prefix.data = palloc(prefix.len);
-	memcpy(prefix.data, VARDATA_ANY(name), prefix.len - 1);
-	prefix.data[prefix.len - 1] = '/';
-	return prefix;
+	return bytes_concat(name, "/", 1);
 }
 
 ClockTime
@@ -78,6 +75,7 @@ queue_key_for_message(ProtobufCBinaryData key)
 {
 	text	   *bytes;
 
+	key = prefix_remove(prefix_current(), key);
 	if (pg_verifymbstr((char *) key.data, (int) key.len, true))
 		return pnstrdup((char *) key.data, key.len);
 	bytes = cstring_to_text_with_len((char *) key.data, (int) key.len);

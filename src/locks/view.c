@@ -21,6 +21,7 @@
 #include "bytes.h"
 #include "locks/queue.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 
 #include "compat.h"
 
@@ -42,6 +43,7 @@ typedef struct LockEntry
 typedef struct LockScan
 {
 	Relation	store;
+	ProtobufCBinaryData prefix; /* of the session */
 	int64		lease;			/* lease whose keys are visited */
 	char		suffix[32];		/* slash and id of that lease */
 	uint32		suffix_len;
@@ -80,7 +82,8 @@ add_key(const char *key, uint32 key_len, void *arg)
 
 	if (key_len <= scan->suffix_len ||
 		memcmp(key + key_len - scan->suffix_len, scan->suffix,
-			   scan->suffix_len) != 0)
+			   scan->suffix_len) != 0 ||
+		!prefix_covers(scan->prefix, bytes_of(key, key_len - scan->suffix_len)))
 		return true;
 	/* the key may have been changed since the lease was read */
 	sql_check(store_get(scan->store, NULL, key, key_len, 0, &kv, &info), &info);
@@ -141,6 +144,7 @@ SQL_FUNCTION(quorum_scan_locks)
 	Size		next;
 
 	memset(&scan, 0, sizeof(scan));
+	scan.prefix = prefix_current();
 	scan.max_leases = scan.max_entries = 64;
 	scan.leases = palloc(scan.max_leases * sizeof(int64));
 	scan.entries = palloc(scan.max_entries * sizeof(LockEntry));
@@ -162,6 +166,7 @@ SQL_FUNCTION(quorum_scan_locks)
 	for (i = 0; i < scan.nentries; i = next)
 	{
 		const LockEntry *first = &scan.entries[i];
+		ProtobufCBinaryData name = prefix_remove(scan.prefix, first->name);
 		Datum		values[LOCK_COLUMNS];
 		bool		isnull[LOCK_COLUMNS] = {false};
 
@@ -170,7 +175,7 @@ SQL_FUNCTION(quorum_scan_locks)
 				break;
 		if (!may_see(scan.store, first->name))
 			continue;
-		values[0] = sql_bytes_datum(&first->name, SQL_BYTES);
+		values[0] = sql_bytes_datum(&name, SQL_BYTES);
 		values[1] = Int64GetDatum(first->lease);
 		values[2] = Int64GetDatum(first->token);
 		values[3] = Int64GetDatum((int64) (next - i - 1));

@@ -20,6 +20,7 @@
 #include "miscadmin.h"
 
 #include "clock.h"
+#include "local_commit.h"
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/session.h"
@@ -85,6 +86,14 @@ begin_changes(Changes *changes, const WatchSource *source, int64 since)
 	cursor_start(&changes->cursor, source, Min(since, PG_INT64_MAX - 1) + 1);
 }
 
+static void
+end_changes(Changes *changes)
+{
+	if (changes->sink.rows > 0)
+		local_commit_await();
+	sql_sink_end(&changes->sink);
+}
+
 /*
  * changes(since, key, range_end, prefix, max_rows)
  *
@@ -111,7 +120,7 @@ changes_form(FunctionCallInfo fcinfo, SqlForm form)
 	begin_changes(&changes, &source, since);
 	add_changes(&changes, &source);
 	sql_end_read(source.tree);
-	sql_sink_end(&changes.sink);
+	end_changes(&changes);
 	return (Datum) 0;
 }
 
@@ -193,7 +202,7 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 		member_refuse_quarantined();
 		watch_source_look(&source, sql_begin_read(true));
 	}
-	sql_sink_end(&changes.sink);
+	end_changes(&changes);
 	return (Datum) 0;
 }
 

@@ -48,6 +48,7 @@
 #include "notify/arguments.h"
 #include "notify/named.h"
 #include "notify/session.h"
+#include "settings/prefix.h"
 #include "sql/sql.h"
 
 #include "compat.h"
@@ -180,6 +181,30 @@ execute_as_owner(const char *query, int nargs, Oid *types, Datum *values,
  * ----------------------------------------------------------------
  */
 
+/* SQL 1.0 lacks the column */
+static bool
+stores_prefixes(void)
+{
+	return get_attnum(find_relation("named_watch"), "prefix_length") !=
+		InvalidAttrNumber;
+}
+
+static void
+save_prefix(Datum channel, int prefix_len)
+{
+	Oid			types[2] = {NAMEOID, INT4OID};
+	Datum		values[2] = {channel, Int32GetDatum(prefix_len)};
+
+	if (!stores_prefixes())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a named watch cannot have a prefix in this version of the extension"),
+				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
+	execute_as_owner("UPDATE quorum.named_watch SET prefix_length = $2"
+					 " WHERE channel OPERATOR(pg_catalog.=) $1",
+					 2, types, values, NULL);
+}
+
 /* Read the argument payload: 'event' (default) or 'revision' */
 static WatchPayload
 argument_payload(FunctionCallInfo fcinfo, int argno)
@@ -255,6 +280,8 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_DUPLICATE_OBJECT),
 				 errmsg("watch \"%s\" already exists", channel)));
+	if (spec.prefix_len > 0)
+		save_prefix(values[0], spec.prefix_len);
 
 	session_add_watch(&spec, channel, true, store);
 	UnlockRelationOid(progress, ShareLock);
@@ -269,17 +296,20 @@ PG_FUNCTION_INFO_V1(quorum_drop_watch);
 Datum
 quorum_drop_watch(PG_FUNCTION_ARGS)
 {
-	Oid			types[1] = {NAMEOID};
-	Datum		values[1];
+	Oid			types[2] = {NAMEOID, BYTEAOID};
+	Datum		values[2];
+	ProtobufCBinaryData prefix = prefix_current();
 	char	   *channel;
 
 	sql_require_argument(fcinfo, 0, "channel");
 	channel = NameStr(*PG_GETARG_NAME(0));
 	values[0] = PointerGetDatum(PG_GETARG_NAME(0));
+	values[1] = bytes_datum(prefix.data, prefix.len);
 	sql_require_local_write("drop_watch");
 	if (execute_as_owner("DELETE FROM quorum.named_watch"
-						 " WHERE channel OPERATOR(pg_catalog.=) $1",
-						 1, types, values, NULL) == 0)
+						 " WHERE channel OPERATOR(pg_catalog.=) $1"
+						 " AND pg_catalog.position(key, $2) OPERATOR(pg_catalog.=) 1",
+						 2, types, values, NULL) == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("watch \"%s\" does not exist", channel),
@@ -336,7 +366,30 @@ make_named_watch(HeapTuple tuple, TupleDesc desc)
 		named->state = WATCH_DENIED;
 	else
 		named->state = WATCH_ENDED;
+	named->spec.prefix_len = DatumGetInt32(SPI_getbinval(tuple, desc, 12,
+														 &isnull));
 	return named;
+}
+
+/* Is it a prefix, and do all keys of the range have it? */
+static bool
+has_valid_prefix(const WatchSpec *spec)
+{
+	const WatchRange *range = &spec->range;
+	ProtobufCBinaryData prefix = bytes_of(range->key, spec->prefix_len);
+	ProtobufCBinaryData first = bytes_of("", 1);
+	ProtobufCBinaryData last = first;
+
+	if (spec->prefix_len == 0)
+		return true;
+	if (spec->prefix_len < 0 || prefix.len >= range->key_len ||
+		memchr(range->key, 0, prefix.len) != NULL ||
+		!prefix_is_valid(pnstrdup(range->key, prefix.len)))
+		return false;
+	prefix_add_to_range(prefix, &first, &last);
+	return range->end_len == 0 ||
+		prefix_covers(prefix, bytes_of(range->end, range->end_len)) ||
+		bytes_equal(range->end, range->end_len, last.data, last.len);
 }
 
 /*
@@ -349,7 +402,7 @@ is_valid(const NamedWatch *named)
 	return named->channel[0] != '\0' &&
 		named->spec.range.key_len <= WATCH_MAX_KEY_BYTES &&
 		named->spec.range.end_len <= WATCH_MAX_KEY_BYTES &&
-		named->spec.told_revision >= 0;
+		named->spec.told_revision >= 0 && has_valid_prefix(&named->spec);
 }
 
 /*
@@ -379,11 +432,13 @@ read_table(MemoryContext context, Oid *store, int64 *progress)
 	if (OidIsValid(*store) && OidIsValid(find_relation("named_watch")))
 	{
 		SPI_connect();
-		if (SPI_execute("SELECT channel, key, range_end, puts, deletes,"
-						" payload OPERATOR(pg_catalog.=) 'revision', prev_value,"
-						" start_revision, created_by, ended_revision IS NOT NULL,"
-						" ended_by IS NOT DISTINCT FROM 'permission'::pg_catalog.text"
-						" FROM quorum.named_watch", true, 0) != SPI_OK_SELECT)
+		if (SPI_execute(psprintf("SELECT channel, key, range_end, puts, deletes,"
+								 " payload OPERATOR(pg_catalog.=) 'revision', prev_value,"
+								 " start_revision, created_by, ended_revision IS NOT NULL,"
+								 " ended_by IS NOT DISTINCT FROM 'permission'::pg_catalog.text,"
+								 " %s FROM quorum.named_watch",
+								 stores_prefixes() ? "prefix_length" : "0"),
+						true, 0) != SPI_OK_SELECT)
 			elog(ERROR, "could not read the named watches");
 		old = MemoryContextSwitchTo(context);
 		for (i = 0; i < SPI_processed; i++)

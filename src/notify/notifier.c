@@ -46,6 +46,7 @@
 #include "utils/rel.h"
 
 #include "clock.h"
+#include "local_commit.h"
 #include "member/member.h"
 #include "notify/dispatch.h"
 #include "notify/listeners.h"
@@ -82,6 +83,7 @@ typedef struct LocalWatch
 	bool		named;
 	bool		relayed;
 	bool		bare;			/* it receives only revisions */
+	int			prefix_len;
 	Oid			role;
 	WatchCursor cursor;			/* where it began; owns the bytes */
 	char		channel[NAMEDATALEN];
@@ -221,6 +223,8 @@ add_notification(const LocalWatch *watch, StorePosition position,
 static void
 tell_events(HubWatch *hub, const HubEvents *events, void *arg)
 {
+	const LocalWatch *watch = arg;
+
 	for (int i = 0; i < events->n; i++)
 	{
 		HubEvent   *event = events->items[i];
@@ -228,7 +232,9 @@ tell_events(HubWatch *hub, const HubEvents *events, void *arg)
 		/* the hub's batch ends before the transaction does */
 		if (event->shared == NULL)
 			event->shared = pstrdup(event->data);
-		add_notification(arg, event->position, event->shared);
+		add_notification(watch, event->position,
+						 payload_without_prefix(event->shared,
+												watch->prefix_len));
 	}
 }
 
@@ -322,6 +328,7 @@ copy_watch(LocalWatch *watch, const SharedWatch *shared)
 	watch->named = shared->named;
 	watch->relayed = shared->relayed;
 	watch->bare = shared->payload == WATCH_PAYLOAD_REVISION;
+	watch->prefix_len = shared->prefix_len;
 	watch->role = shared->role;
 	strlcpy(watch->channel, shared->channel, NAMEDATALEN);
 	cursor->range = (WatchRange) {bytes, shared->key_len,
@@ -495,6 +502,8 @@ queue_batch(void)
 		return false;
 	}
 	notifier.warned_full = false;
+	if (notifier.outbox != NIL)
+		local_commit_await();
 	list_sort(notifier.outbox, compare_notifications);
 	foreach(lc, notifier.outbox)
 	{

@@ -287,6 +287,43 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 	return buf.data;
 }
 
+/*
+ * payload_without_prefix() -- see payload.h.
+ *
+ * All watches share the payload of an event, whatever their prefix.  The key is
+ * its second member, and a prefix has no characters that are escaped.
+ */
+const char *
+payload_without_prefix(const char *payload, Size prefix_len)
+{
+	const char *name;
+	const char *key;
+	StringInfoData buf;
+
+	if (prefix_len == 0)
+		return payload;
+	name = strstr(payload, "\"key");
+	key = strstr(name, ": \"") + strlen(": \"");
+	initStringInfo(&buf);
+	if (name[strlen("\"key")] == '"')
+	{
+		appendBinaryStringInfo(&buf, payload, (int) (key - payload));
+		appendStringInfoString(&buf, key + prefix_len);
+	}
+	else
+	{
+		int			len = (int) strcspn(key, "\"");
+		char	   *bytes = palloc(len);
+		int			decoded = pg_b64_decode(key, len, (void *) bytes, len);
+
+		appendBinaryStringInfo(&buf, payload, (int) (key - payload) - 1);
+		append_base64(&buf, bytes + prefix_len, decoded - prefix_len);
+		appendStringInfoString(&buf, key + len + 1);
+		pfree(bytes);
+	}
+	return buf.data;
+}
+
 /* payload_end() -- the last payload of a watch whose cursor cannot go on. */
 char *
 payload_end(CursorStatus why, const WatchSource *source)

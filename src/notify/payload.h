@@ -23,6 +23,10 @@
 /* The results are palloc'd.  With max_bytes 0 the length is not limited. */
 extern char *payload_event(const Mvccpb__Event *event, bool prev_value,
 						   Size max_bytes);
+
+/* The payload of an event without the first bytes of its key, a prefix */
+extern const char *payload_without_prefix(const char *payload, Size prefix_len);
+
 extern char *payload_end(CursorStatus why, const WatchSource *source);
 extern char *payload_revision(int64 revision);
 

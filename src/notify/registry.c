@@ -145,6 +145,7 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->payload = spec->payload;
 	watch->key_len = spec->range.key_len;
 	watch->end_len = spec->range.end_len;
+	watch->prefix_len = spec->prefix_len;
 	watch->id = watch_registry->next_id++;
 	watch->store = store;
 	watch->role = GetUserId();

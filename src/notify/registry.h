@@ -41,6 +41,7 @@ typedef struct ClusterMark
 typedef struct WatchSpec
 {
 	WatchRange	range;
+	int			prefix_len;		/* of its keys; notifications omit the prefix */
 	int			kinds;			/* bit mask */
 	bool		prev_value;
 	WatchPayload payload;
@@ -86,6 +87,7 @@ typedef struct SharedWatch
 	uint8		payload;		/* WatchPayload */
 	uint16		key_len;
 	uint16		end_len;
+	uint16		prefix_len;
 	uint64		id;				/* unique until the server restarts */
 	Oid			store;			/* relation of the store */
 	Oid			role;			/* role that created it */

@@ -50,6 +50,7 @@
 #include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "settings/settings.h"
 #include "share.h"
 #include "sql/sql.h"
@@ -541,9 +542,9 @@ permit_require_payload(bool auth_enabled, WatchPayload payload)
  * watch starts now.  "Now" is after a read barrier, so that the watch receives
  * no event of a write that had already returned, on any member.
  *
- * Also returns the relation of the store, and sets spec->history.  Raises an
- * error if the member is not ready, and ERROR 42501 if the current role may not
- * watch the range.
+ * Also returns the relation of the store, and sets spec->history and
+ * spec->prefix_len.  Raises an error if the member is not ready, and ERROR 42501
+ * if the current role may not watch the range.
  */
 int64
 session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
@@ -569,6 +570,7 @@ session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 	if (named)
 		permit_require_payload(source.rights != 0, spec->payload);
 	spec->history = source.history;
+	spec->prefix_len = (int) prefix_current().len;
 	return start_revision != 0 ? start_revision - 1 : source.revision;
 }
 

@@ -43,6 +43,8 @@
 #include "utils/portal.h"
 
 #include "bytes.h"
+#include "fault.h"
+#include "local_commit.h"
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/mailbox.h"
@@ -60,6 +62,7 @@ typedef struct Stream
 {
 	WatchCursor cursor;
 	const char *channel;
+	int			prefix_len;
 	MemoryContext context;		/* of the payloads */
 	List	   *payloads;		/* to be sent after the commit */
 } Stream;
@@ -75,6 +78,16 @@ add_event(const Mvccpb__Event *event, int64 sub, void *arg)
 							   payload_event(event, stream->cursor.prev_kv, 0));
 	MemoryContextSwitchTo(old);
 	return true;
+}
+
+static void
+send_event(const Stream *stream, const char *payload)
+{
+	const char *own = payload_without_prefix(payload, stream->prefix_len);
+
+	NotifyMyFrontEnd(stream->channel, own, MyProcPid);
+	if (own != payload)
+		pfree(unconstify(char *, own));
 }
 
 /* Send what comes in the open mailbox, until it is closed. */
@@ -93,8 +106,10 @@ send_mail(Stream *stream)
 		if (!mailbox_wait())
 			session_check_client();
 		more = mailbox_take(payloads, &len, &stream->cursor);
+		if (len > 0)
+			local_commit_await();
 		for (Size at = 0; at < len; at += strlen(payloads + at) + 1)
-			NotifyMyFrontEnd(stream->channel, payloads + at, MyProcPid);
+			send_event(stream, payloads + at);
 		pq_flush();
 	}
 	pfree(payloads);
@@ -137,6 +152,7 @@ stream_run(Stream *stream)
 
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
+		FAULT_POINT("stream_reads");
 		watch_source_look(&source, member_open_store());
 		status = cursor_read(cursor, &source, sql_caller(source.tree),
 							 PART_BYTES, add_event, stream);
@@ -148,10 +164,12 @@ stream_run(Stream *stream)
 		session_after_call();
 		procedure_commit();		/* release the snapshot and all locks */
 
+		if (stream->payloads != NIL)
+			local_commit_await();
 		foreach(lc, stream->payloads)
 		{
 			CHECK_FOR_INTERRUPTS();
-			NotifyMyFrontEnd(stream->channel, lfirst(lc), MyProcPid);
+			send_event(stream, lfirst(lc));
 		}
 		if (status != CURSOR_OK)
 			NotifyMyFrontEnd(stream->channel, payload_end(status, &source),
@@ -225,6 +243,7 @@ SQL_FUNCTION(quorum_watch_stream)
 	cursor->next.revision = session_watch_start(start_revision, &spec, false,
 												&store) + 1;
 	cursor->history = spec.history;
+	stream.prefix_len = spec.prefix_len;
 	MemoryContextSwitchTo(old);
 
 	SPI_connect_ext(SPI_OPT_NONATOMIC);

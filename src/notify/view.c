@@ -21,6 +21,7 @@
 
 #include "bytes.h"
 #include "notify/registry.h"
+#include "settings/prefix.h"
 #include "sql/sql.h"
 
 #include "compat.h"
@@ -77,6 +78,23 @@ state_name(const SharedWatch *watch)
 	return NULL;
 }
 
+/* Change a range to how this session names it; false if it begins elsewhere */
+static bool
+see_with_prefix(WatchRange *range)
+{
+	ProtobufCBinaryData prefix = prefix_current();
+	ProtobufCBinaryData key = bytes_of(range->key, range->key_len);
+	ProtobufCBinaryData end = bytes_of(range->end, range->end_len);
+
+	if (!prefix_covers(prefix, key))
+		return false;
+	if (end.len > 0 && !prefix_covers(prefix, end))
+		end = bytes_of("", 1);
+	*range = watch_range_of(prefix_remove(prefix, key),
+							prefix_remove(prefix, end));
+	return true;
+}
+
 static void
 add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch)
 {
@@ -85,6 +103,8 @@ add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch)
 	WatchRange	range;
 
 	registry_range(watch, &range);
+	if (!see_with_prefix(&range))
+		return;
 	if (may_see_channel(watch))
 		values[0] = CStringGetTextDatum(watch->channel);
 	else

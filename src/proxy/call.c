@@ -40,11 +40,13 @@
 
 #include "as_text.h"
 #include "declarations.h"
+#include "local_commit.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_lease.h"
 #include "member/shared/procedure.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "store/store.h"
 
 #include "compat.h"
@@ -449,7 +451,7 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	const char **texts = argument_texts(fcinfo, function);
 	ProxyRequest request = {function->sql, &function->prepared, fcinfo->nargs,
 		texts, kind, add_rows, rows, function->brief, function->awaited,
-		false};
+		false, false};
 
 	/* "from now on" must mean the same if the call is repeated */
 	if ((function->traits & FN_SINCE) && texts[WAIT_SINCE] == NULL)
@@ -478,10 +480,13 @@ call_procedure(FunctionCallInfo fcinfo, ProxyFunction *function,
 			   ProxyRows *rows)
 {
 	const char **texts;
+	ProtobufCBinaryData prefix;
 
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
 	texts = argument_texts(fcinfo, function);
+	prefix = prefix_current();
 	procedure_commit();
+	prefix_require_same(prefix);
 	proxy_execute(function->sql, fcinfo->nargs, texts, function->kind, add_rows,
 				  rows);
 	procedure_resume();
@@ -529,6 +534,8 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 		call_procedure(fcinfo, function, &rows);
 	else
 		call_function(fcinfo, function, kind, &rows);
+	if ((function->traits & FN_EVENTS) && tuplestore_tuple_count(rows.store) > 0)
+		local_commit_await();
 	if (function->traits & FN_ENDS_LEASE)
 		proxy_lease_ended();
 	if (rows.store != NULL)
@@ -540,6 +547,8 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 void
 proxy_refuse(void)
 {
+	if (unlikely(proxy_loopback))
+		proxy_refuse_database();
 	if (unlikely(proxy_is_on()))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -30,6 +30,7 @@
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/audit.h"
+#include "settings/prefix.h"
 
 #include "compat.h"
 
@@ -122,7 +123,13 @@ proxy_members(void)
 
 	if (known != NIL)
 		return known;
+	text = proxy_loopback ? proxy_loopback_conninfo() : NULL;
 	old = MemoryContextSwitchTo(TopMemoryContext);
+	if (text != NULL)
+	{
+		conninfos = list_make1(pstrdup(text));
+		proxy_init();			/* most sessions there never need it */
+	}
 	for (text = pstrdup(setting_proxy_for); text != NULL; text = next)
 	{
 		next = strchr(text, ';');
@@ -181,13 +188,16 @@ name_generation(void)
 }
 
 /*
- * The request timeout in ms, if the server has the extension.  Otherwise
- * whoever may create schemas there can give its names to code of his own, which
- * this login would run.
+ * The request timeout in ms and the prefix, if the server has the extension.
+ * Otherwise whoever may create schemas there can give its names to code of his
+ * own, which this login would run.  An older member accepts a prefix as a
+ * placeholder, which has no effect, and which SHOW ALL omits.
  */
 static const char *const find_extension =
 "SELECT (1000 * extract(epoch FROM"
-" current_setting('pg_quorum.request_timeout', true)::interval))::int"
+" current_setting('pg_quorum.request_timeout', true)::interval))::int,"
+" CASE WHEN 'NO_SHOW_ALL' <> ALL (pg_settings_get_flags('" PREFIX_SETTING "'))"
+" THEN current_setting('" PREFIX_SETTING "') END"
 " FROM pg_extension WHERE extname = 'pg_quorum'";
 
 /* Prepare the member's session.  Returns false if it cannot be used. */
@@ -207,8 +217,12 @@ set_up_session(char **problem)
 	}
 	found = PQntuples(result) > 0;
 	if (found)
+	{
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 0), NULL, 10);
+		proxy_session_begins(PQgetisnull(result, 0, 1) ? NULL :
+							 PQgetvalue(result, 0, 1));
+	}
 	PQclear(result);
 	if (!found)
 		ereport(LOG_SERVER_ONLY,
@@ -314,6 +328,8 @@ connect_to_any(void)
 			 problem == NULL || problem[0] == '\0' ? 0 :
 	/* it contains what only superusers may see of the setting */
 			 errdetail_log("The last one said: %s", problem),
+			 proxy_loopback ?
+			 errhint("This database reaches the store over the server's Unix socket, as the bootstrap superuser.  Check pg_hba.conf.  The server log has the cause.") :
 			 errhint("Check \"pg_quorum.proxy_for\".  The server log has the cause.")));
 }
 
@@ -326,6 +342,8 @@ proxy_connect(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),
 				 errhint("Name members of the cluster there.")));
+	if (proxy_loopback && !prefix_is_set())
+		proxy_refuse_database();
 	settings_require_right();
 	if (proxy_connection.conn == NULL)
 		connect_to_any();

@@ -36,6 +36,7 @@ typedef struct ProxyRequest
 	bool		brief;			/* the member's request timeout limits it */
 	const char *awaited;		/* see proxy_begin_waits() */
 	bool		binary;			/* the format of its rows, if it is prepared */
+	bool		store_keys;		/* the prefix does not apply to it */
 } ProxyRequest;
 
 extern void proxy_run(const ProxyRequest *request);
@@ -55,7 +56,7 @@ extern void proxy_commit(void);
  * In a transaction with commit_mode on_commit, begin one on the member too,
  * unless that has been done
  */
-extern void proxy_join_transaction(void);
+extern void proxy_join_transaction(bool writes);
 
 /* Must be called when the connection is given up */
 extern void proxy_transaction_lost(void);
@@ -87,6 +88,23 @@ extern uint64 proxy_connection_number(void);
 
 /* Is the member's session in a transaction? */
 extern bool proxy_is_open(void);
+
+/* ---------- loopback.c ---------- */
+
+/* How a member's other database reaches that of the store; palloc'd */
+extern char *proxy_loopback_conninfo(void);
+
+/* ---------- session.c ---------- */
+
+/* A new connection has this prefix; NULL if the member knows no prefixes */
+extern void proxy_session_begins(const char *prefix);
+
+/*
+ * The statements that the member must execute before a call; NULL if there are
+ * none.  Call proxy_session_changed() when they have succeeded.
+ */
+extern char *proxy_session_change(void);
+extern void proxy_session_changed(void);
 
 /* ---------- lease.c ---------- */
 

@@ -15,6 +15,7 @@
 #include "miscadmin.h"
 
 #include "proxy/internal.h"
+#include "proxy/proxy.h"
 
 /* Its strings are palloc'd, and can be NULL */
 typedef struct Message
@@ -78,7 +79,9 @@ copy_message(const PGresult *result)
 		message.text = "unknown error of a member";
 	if (message.sqlstate == ERRCODE_INSUFFICIENT_PRIVILEGE &&
 		message.hint == NULL)
-		message.hint = "The member checks the privileges of the user in \"pg_quorum.proxy_for\".";
+		message.hint = proxy_loopback ?
+			"The role needs the privilege in the database of the store too." :
+			"The member checks the privileges of the user in \"pg_quorum.proxy_for\".";
 	/* the statements fit this instance's catalog, so the member has another */
 	if (message.sqlstate == ERRCODE_UNDEFINED_FUNCTION ||
 		message.sqlstate == ERRCODE_UNDEFINED_COLUMN ||

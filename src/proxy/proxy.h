@@ -18,11 +18,23 @@
 #include "member/shared/session.h"
 #include "settings/settings.h"
 
-/* Is this instance a proxy?  Fixed when the server starts */
+/* See loopback.c */
+extern bool proxy_loopback;
+
+/* Called at a login, with the name of the database */
+extern void proxy_note_database(const char *database);
+
+/* ERROR 55000: pg_quorum does not serve this database */
+extern void proxy_refuse_database(void);
+
+/*
+ * Does a member execute the calls of this process?  So it is on a proxy, and in
+ * a member's other databases.  Fixed from the login on.
+ */
 static inline bool
 proxy_is_on(void)
 {
-	return setting_proxy_for[0] != '\0';
+	return setting_proxy_for[0] != '\0' || proxy_loopback;
 }
 
 /*

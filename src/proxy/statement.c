@@ -344,22 +344,48 @@ send_request_timeout(void)
 										  setting_request_timeout));
 }
 
+/* Pass on the prefix.  Returns false if another member must be tried. */
+static bool
+send_prefix(const ProxyRequest *request)
+{
+	char	   *sql = request->store_keys ? NULL : proxy_session_change();
+	Outcome		outcome = NOT_DONE;
+
+	if (likely(sql == NULL))
+		return true;
+	/* to stop halfway would cost the connection, and the locks with it */
+	HOLD_CANCEL_INTERRUPTS();
+	if (PQsendQuery(proxy_connection.conn, sql))
+		outcome = read_results(proxy_short_limit(), true, NULL, NULL);
+	RESUME_CANCEL_INTERRUPTS();
+	if (InterruptPending)
+		SetLatch(MyLatch);
+	if (outcome == DONE)
+		proxy_session_changed();
+	return outcome == DONE;
+}
+
 /*
  * Make the member's session ready for a statement.  Returns false if another
  * member must be tried.
  */
 static bool
-ready_session(ProxyStatement kind)
+ready_session(const ProxyRequest *request)
 {
+	ProxyStatement kind = request->kind;
+
 	/* a stream cannot move to another member once it was sent */
 	if (kind == PROXY_STREAM)
 		proxy_connection.in_doubt = true;
 	if (!clear_doubt() || !send_request_timeout())
 		return false;
+	/* before a transaction, so that it lasts; within one, after its savepoint */
+	if (!proxy_in_transaction() && !send_prefix(request))
+		return false;
 	if (kind == PROXY_FENCE || kind == PROXY_WRITE || kind == PROXY_SESSION ||
 		proxy_in_transaction())
-		proxy_join_transaction();
-	return true;
+		proxy_join_transaction(kind == PROXY_WRITE);
+	return send_prefix(request);
 }
 
 /* Can the statement change the store before the transaction commits? */
@@ -380,7 +406,7 @@ try_request(const ProxyRequest *request, bool last_try)
 
 	PG_TRY();
 	{
-		joined = ready_session(request->kind);
+		joined = ready_session(request);
 		if (joined && try_prepare(request, last_try))
 		{
 			CHECK_FOR_INTERRUPTS();
@@ -464,7 +490,7 @@ proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
 					   ProxyResultVisit visit, void *arg)
 {
 	ProxyRequest request = {sql, prepared, nparams, values, kind, visit, arg,
-		false, NULL, false};
+		false, NULL, false, false};
 
 	proxy_run(&request);
 }
@@ -488,7 +514,7 @@ proxy_pull(const Quorum__PullRequest *pull)
 	const char *bytes = pb_pack(&pull->base, &len);
 	const char *value = proxy_bytea(bytes, len);
 	ProxyRequest request = {"SELECT quorum.pull($1::bytea)", &prepared, 1, &value,
-	PROXY_READ, take_pulled, &response, true, NULL, true};
+	PROXY_READ, take_pulled, &response, true, NULL, true, true};
 
 	proxy_run(&request);
 	if (response == NULL)

@@ -24,12 +24,15 @@
 #include "access/xact.h"
 #include "storage/predicate.h"
 
+#include "fault.h"
+#include "local_commit.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 
 static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */
 static bool lost = false;		/* its connection has failed */
+static bool wrote = false;		/* it may have collected writes */
 static int	mode;				/* commit_mode there; -1: unknown */
 
 void
@@ -83,7 +86,7 @@ proxy_in_transaction(void)
 }
 
 void
-proxy_join_transaction(void)
+proxy_join_transaction(bool writes)
 {
 	if (setting_commit_mode == COMMIT_IMMEDIATE && depth == 0)
 		return;
@@ -91,10 +94,12 @@ proxy_join_transaction(void)
 	if (depth == 0)
 	{
 		depth = 1;
+		wrote = false;
 		unreleased = false;
 		mode = COMMIT_ON_COMMIT;
 		execute("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit");
 	}
+	wrote |= writes;
 	while (depth < GetCurrentTransactionNestLevel())
 		add_savepoint();
 	if (mode != setting_commit_mode)
@@ -118,7 +123,10 @@ on_transaction(XactEvent event, void *arg)
 			require_transaction();
 			/* PostgreSQL would do it when the member has committed */
 			PreCommit_CheckForSerializationFailure();
+			if (wrote)
+				local_commit_begin();
 			proxy_commit();
+			FAULT_POINT("member_committed");
 			break;
 		case XACT_EVENT_PRE_PREPARE:
 			ereport(ERROR,

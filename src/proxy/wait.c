@@ -24,6 +24,7 @@
 #include "utils/wait_event.h"
 
 #include "connect/dial.h"
+#include "local_commit.h"
 #include "member/shared/procedure.h"
 #include "member/shared/session.h"
 #include "proxy/internal.h"
@@ -208,16 +209,24 @@ static void
 pass_notifications(void)
 {
 	PGnotify   *notify;
-	bool		any = false;
+	List	   *came = NIL;		/* channel, payload, channel, ... */
 
 	while ((notify = PQnotifies(proxy_connection.conn)) != NULL)
 	{
-		NotifyMyFrontEnd(notify->relname, notify->extra, MyProcPid);
+		came = lappend(came, pstrdup(notify->relname));
+		came = lappend(came, pstrdup(notify->extra));
 		PQfreemem(notify);
-		any = true;
 	}
-	if (any)
+	/* a stream that is being cancelled must not wait, so it ends earlier */
+	if (came != NIL && InterruptHoldoffCount == 0)
+	{
+		local_commit_await();
+		for (int i = 0; i < list_length(came); i += 2)
+			NotifyMyFrontEnd(list_nth(came, i), list_nth(came, i + 1),
+							 MyProcPid);
 		pq_flush();
+	}
+	list_free_deep(came);
 }
 
 /* A call without a deadline has heard nothing since then: is that too long? */

@@ -36,6 +36,7 @@
 #include "utils/varlena.h"
 
 #include "settings/audit.h"
+#include "settings/prefix.h"
 #include "settings/quantity.h"
 #include "settings/settings.h"
 
@@ -84,7 +85,8 @@ is_ours(const char *name)
 	const char *dot = strchr(name, '.');
 	int			len = dot != NULL ? (int) (dot - name) : 0;
 
-	if (pg_strncasecmp(name, PREFIX ".", strlen(PREFIX ".")) == 0)
+	if (pg_strncasecmp(name, PREFIX ".", strlen(PREFIX ".")) == 0 ||
+		pg_strcasecmp(name, PREFIX_SETTING) == 0)
 		return true;
 	if (dot == NULL || find_setting(name) != NULL ||
 		find_setting(psprintf(PREFIX "%s", dot)) == NULL)

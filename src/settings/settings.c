@@ -24,6 +24,7 @@
 #include "settings/cipher_suites.h"
 #include "settings/cluster_setting.h"
 #include "settings/conninfo.h"
+#include "settings/prefix.h"
 #include "settings/quantity.h"
 #include "settings/settings.h"
 #include "settings/token_setting.h"
@@ -705,6 +706,8 @@ settings_define(void)
 							   &setting_keys_snapshot, "", PGC_USERSET,
 							   GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE |
 							   GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
+
+	prefix_define();
 
 	MarkGUCPrefixReserved("pg_quorum");
 	audit_start();

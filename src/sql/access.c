@@ -53,11 +53,7 @@ sql_require_database(void)
 	session_refuse_parallel_worker();
 	name = get_database_name(MyDatabaseId);
 	if (name == NULL || strcmp(name, setting_database) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("pg_quorum does not serve this database"),
-				 errdetail("It serves the database \"%s\".", setting_database),
-				 errhint("Connect to that database, or change \"pg_quorum.database\" and restart the server.")));
+		proxy_refuse_database();
 	pfree(name);
 	checked = true;
 }

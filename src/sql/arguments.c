@@ -25,6 +25,7 @@
 #include "bytes.h"
 #include "member/member.h"
 #include "sql.h"
+#include "sql/prefixed.h"
 
 #include "compat.h"
 
@@ -38,10 +39,16 @@ sql_require_argument(FunctionCallInfo fcinfo, int argno, const char *name)
 }
 
 ProtobufCBinaryData
-sql_arg_key(FunctionCallInfo fcinfo, int argno)
+sql_arg_plain_key(FunctionCallInfo fcinfo, int argno)
 {
 	sql_require_argument(fcinfo, argno, "key");
 	return bytes_of_datum(PG_GETARG_DATUM(argno));
+}
+
+ProtobufCBinaryData
+sql_arg_key(FunctionCallInfo fcinfo, int argno)
+{
+	return prefix_add(prefix_current(), sql_arg_plain_key(fcinfo, argno));
 }
 
 ProtobufCBinaryData
@@ -85,12 +92,12 @@ sql_arg_string(FunctionCallInfo fcinfo, int argno)
 }
 
 void
-sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
-			  ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
+sql_arg_plain_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
+					ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
 {
 	bool		prefix = sql_arg_bool(fcinfo, end_argno + 1);
 
-	*key = sql_arg_key(fcinfo, key_argno);
+	*key = sql_arg_plain_key(fcinfo, key_argno);
 	*range_end = bytes_of(NULL, 0);
 
 	if (!PG_ARGISNULL(end_argno))
@@ -119,6 +126,15 @@ sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			store_prefix_end((const char *) key->data, (uint32) key->len, &len);
 		range_end->len = len;
 	}
+}
+
+void
+sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
+			  ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
+{
+	sql_arg_plain_range(fcinfo, key_argno, end_argno, key, range_end);
+	if (prefix_is_set())
+		prefix_add_to_range(prefix_current(), key, range_end);
 }
 
 static double

@@ -32,6 +32,7 @@
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "sql.h"
+#include "sql/prefixed.h"
 #include "store/password.h"
 
 /* ----------------------------------------------------------------
@@ -242,7 +243,7 @@ static void
 argument_permission_range(FunctionCallInfo fcinfo, int argno,
 						  ProtobufCBinaryData *key, ProtobufCBinaryData *end)
 {
-	sql_arg_range(fcinfo, argno, argno + 1, key, end);
+	sql_arg_plain_range(fcinfo, argno, argno + 1, key, end);
 	if (key->len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	if (end->len > 0 && !(end->len == 1 && end->data[0] == 0) &&

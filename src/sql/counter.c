@@ -15,6 +15,7 @@
 #include "proxy/proxy.h"
 #include "sql.h"
 #include "sql/pending.h"
+#include "settings/prefix.h"
 
 /* increment(key, by) */
 SQL_FUNCTION(quorum_increment)
@@ -34,6 +35,7 @@ put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 					SqlForm value_form)
 {
 	Quorum__PutSequentialRequest put = QUORUM__PUT_SEQUENTIAL_REQUEST__INIT;
+	ProtobufCBinaryData key;
 
 	sql_require_writable("put_sequential");
 	sql_require_argument(fcinfo, 0, "prefix");
@@ -41,6 +43,8 @@ put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
 
-	return sql_bytes_datum(&sql_write(sql_command(&put.base))->key, key_form);
+	key = prefix_remove(prefix_current(),
+						sql_write(sql_command(&put.base))->key);
+	return sql_bytes_datum(&key, key_form);
 }
 KEY_VALUE_FORMS(put_sequential)

@@ -28,6 +28,7 @@
 #include "utils/lsyscache.h"
 
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "sql.h"
 #include "sql/pending.h"
 
@@ -105,6 +106,7 @@ SQL_FUNCTION(quorum_scan_keys)
 	refuse_snapshot(fcinfo);
 	request.key.data = request.range_end.data = all_keys;
 	request.key.len = request.range_end.len = sizeof(all_keys);
+	prefix_add_to_range(prefix_current(), &request.key, &request.range_end);
 
 	sql_sink_begin(&keys.sink, fcinfo, SQL_BYTES);
 	store = sql_begin_read(true);

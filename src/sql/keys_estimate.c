@@ -18,6 +18,7 @@
 
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "sql.h"
 #include "sql/keys.h"
 
@@ -50,9 +51,13 @@ estimate_on_member(const Etcdserverpb__RangeRequest *range, bool look)
 	double		all_keys = (double) store_read_meta(store)->live_keys;
 	double		keys = guess(range, all_keys);
 	double		versions;
+	Etcdserverpb__RangeRequest stored = *range;
 
-	if (look && !is_everything(range) &&
-		store_estimate(store, sql_caller(store), range, &versions) == STORE_OK)
+	prefix_add_to_range(prefix_current(), &stored.key, &stored.range_end);
+	if (look && !is_everything(&stored) &&
+		store_validate_range(&stored) == STORE_OK &&
+		store_estimate(store, sql_caller(store), &stored,
+					   &versions) == STORE_OK)
 		keys = Min(versions, all_keys);
 	sql_end_read(store);
 	return keys;

@@ -25,6 +25,7 @@
 
 #include "proxy/connection.h"
 #include "recode.h"
+#include "settings/prefix.h"
 #include "sql/keys_scan.h"
 
 #define FETCH_GROWTH			8
@@ -191,6 +192,7 @@ fetch_rows(Fetch *fetch)
 	StringInfoData sql;
 	int			n = 0;
 
+	prefix_require_same(scan->prefix);
 	initStringInfo(&sql);
 	values[n++] = keys_snapshot_text(scan->snapshot);
 	appendStringInfo(&sql,

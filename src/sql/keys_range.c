@@ -20,6 +20,7 @@
 
 #include "bytes.h"
 #include "recode.h"
+#include "settings/prefix.h"
 #include "sql/keys_scan.h"
 
 #include "compat.h"
@@ -294,4 +295,17 @@ keys_set_range(ForeignScanState *node, KeysScan *scan)
 		scan->keys[0] = key;
 		scan->nkeys = 1;
 	}
+}
+
+/* On a member: turn the range or the list into keys of the store */
+void
+keys_add_prefix(KeysScan *scan)
+{
+	Etcdserverpb__RangeRequest *request = &scan->request;
+
+	for (int i = 0; i < scan->nkeys; i++)
+		scan->keys[i] = prefix_add(scan->prefix, scan->keys[i]);
+	prefix_add_to_range(scan->prefix, &request->key, &request->range_end);
+	request->key = cut_bound(request->key);
+	request->range_end = cut_bound(request->range_end);
 }

@@ -17,7 +17,9 @@
 #include "utils/memutils.h"
 
 #include "json/pbjson.h"
+#include "proxy/proxy.h"
 #include "recode.h"
+#include "settings/prefix.h"
 #include "sql/keys_scan.h"
 
 /* Convert text in place; false if that is not possible */
@@ -60,9 +62,13 @@ static void
 set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
 {
 	ProtobufCBinaryData value = kv->value;
+	ProtobufCBinaryData key = kv->key;
 
 	memset(row->isnull, true, sizeof(row->isnull));
-	set_string(scan, kv->key, row, KEYS_KEY, KEYS_KEY_BYTES);
+	/* for a proxy, the member has done so */
+	if (scan->prefix.len > 0 && !proxy_is_on())
+		key = prefix_remove(scan->prefix, key);
+	set_string(scan, key, row, KEYS_KEY, KEYS_KEY_BYTES);
 	set_string(scan, value, row, KEYS_VALUE, KEYS_VALUE_BYTES);
 	if (scan->needed[KEYS_VALUE_JSON] &&
 		(!scan->converts ||

@@ -34,6 +34,7 @@
 #include "utils/rel.h"
 
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "sql/keys_scan.h"
 
 #include "compat.h"
@@ -53,6 +54,7 @@ keys_begin(ForeignScanState *node, int eflags)
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	node->fdw_state = scan = palloc0(sizeof(KeysScan));
+	scan->prefix = prefix_current();
 	scan->snapshot = keys_snapshot_of(estate);
 	if (upcoming >= 0)
 		scan->prefetch =
@@ -158,6 +160,8 @@ keys_iterate(ForeignScanState *node)
 		else
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
 		keys_set_range(node, scan);
+		if (scan->prefix.len > 0 && !proxy_is_on() && !scan->finished)
+			keys_add_prefix(scan);
 		MemoryContextSwitchTo(old);
 		scan->started = true;
 	}

@@ -42,6 +42,7 @@ typedef struct KeysScan
 	bool		needed[KEYS_COLUMNS + 1];
 	bool		keys_only;
 
+	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
 
@@ -99,6 +100,7 @@ extern int	keys_of_array(KeysScan *scan, ArrayType *array,
 						  ProtobufCBinaryData **keys);
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
 extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
+extern void keys_add_prefix(KeysScan *scan);
 
 /* keys_read.c */
 extern void keys_read_batch(KeysScan *scan);

@@ -18,6 +18,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql.h"
+#include "sql/prefixed.h"
 
 /*
  * lease_keepalive_many(ids): the TTL of each lease in seconds, null for a
@@ -53,6 +54,8 @@ SQL_FUNCTION(quorum_lease_keepalive_many)
 	for (i = 0; i < n; i++)
 		ids[i] = nulls[i] ? 0 : DatumGetInt64(values[i]);
 	sql_require_contents();
+	for (i = 0; i < n && prefix_is_set(); i++)
+		ids[i] = prefix_hides_lease(ids[i]) ? 0 : ids[i];
 	sql_require_leases(ids, n);
 	member_lease_keepalive_many(ids, n, ttls);
 	for (i = 0; i < n; i++)

@@ -28,6 +28,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql.h"
+#include "sql/prefixed.h"
 
 #include "compat.h"
 
@@ -78,6 +79,13 @@ lease_grant(FunctionCallInfo fcinfo, int64 ttl)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("ttl must be positive")));
 	grant.id = sql_arg_count(fcinfo, 1, "id");
+	if (grant.id != 0 && prefix_is_set())
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot choose the id of a lease while \"%s\" is set",
+						PREFIX_SETTING),
+				 errdetail("All prefixes share the ids of leases."),
+				 errhint("Leave id out, and use the id that is returned.")));
 
 	/* 63 random bits: two leases practically never get the same id */
 	while (grant.id == 0)
@@ -138,7 +146,7 @@ SQL_FUNCTION(quorum_lease_keepalive)
 	id = lease_arg(fcinfo, 0);
 	sql_require_contents();
 	sql_require_leases(&id, 1);
-	ttl = member_lease_keepalive(id);
+	ttl = prefix_hides_lease(id) ? 0 : member_lease_keepalive(id);
 	if (ttl <= 0)
 		sql_raise(STORE_LEASE_NOT_FOUND, 0, 0);
 	return seconds_datum(ttl);
@@ -151,6 +159,7 @@ SQL_FUNCTION(quorum_lease_revoke)
 
 	sql_require_writable("lease_revoke");
 	revoke.id = lease_arg(fcinfo, 0);
+	prefix_require_whole_lease(revoke.id);
 	(void) sql_execute(sql_command(&revoke.base));
 	PG_RETURN_BOOL(true);
 }
@@ -165,8 +174,13 @@ static bool
 add_key(const char *key, uint32 key_len, void *arg)
 {
 	ArrayBuildState **keys = arg;
+	ProtobufCBinaryData prefix = prefix_current();
 	bool		is_text = pbjson_is_text((const uint8_t *) key, key_len);
 
+	if (!prefix_covers(prefix, bytes_of(key, key_len)))
+		return true;
+	key += prefix.len;
+	key_len -= prefix.len;
 	*keys = accumArrayResult(
 		*keys,
 		is_text ? PointerGetDatum(cstring_to_text_with_len(key, key_len)) :
@@ -194,6 +208,8 @@ SQL_FUNCTION(quorum_lease_ttl)
 	store = sql_begin_read(false);
 	error = store_lease_keys(store, sql_caller(store), id, add_key, &keys);
 	sql_end_read(store);
+	if (error == STORE_OK && prefix_hides_lease(id))
+		error = STORE_LEASE_NOT_FOUND;
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
 
@@ -227,11 +243,19 @@ add_lease(const StoreLease *lease, void *arg)
 	return list->n < LEASES_AT_A_TIME;
 }
 
-/* StoreKeyVisit: count the keys of a lease */
+typedef struct KeyCount
+{
+	ProtobufCBinaryData prefix;
+	int64		n;
+} KeyCount;
+
+/* StoreKeyVisit: count the keys of a lease that have the prefix */
 static bool
 count_key(const char *key, uint32 key_len, void *arg)
 {
-	(*(int64 *) arg)++;
+	KeyCount   *count = arg;
+
+	count->n += prefix_covers(count->prefix, bytes_of(key, key_len));
 	return true;
 }
 
@@ -259,6 +283,7 @@ SQL_FUNCTION(quorum_scan_leases)
 {
 	SqlRowSink	sink;
 	LeaseList	list;
+	KeyCount	count = {prefix_current(), 0};
 	int64	   *ids;
 	int64	   *keys;
 	MemberLeaseTime *times;
@@ -299,9 +324,10 @@ SQL_FUNCTION(quorum_scan_leases)
 				continue;
 			list.leases[n] = lease;
 			ids[n] = lease.id;
-			keys[n] = 0;
-			(void) store_lease_keys(store, NULL, lease.id, count_key, &keys[n]);
-			if (keys[n] > 0 || permissions == NULL)
+			count.n = 0;
+			(void) store_lease_keys(store, NULL, lease.id, count_key, &count);
+			keys[n] = count.n;
+			if (keys[n] > 0 || (permissions == NULL && !prefix_is_set()))
 				n++;
 		}
 		sql_end_read(store);

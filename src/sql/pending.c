@@ -33,6 +33,8 @@
 #include "utils/memutils.h"
 
 #include "bytes.h"
+#include "fault.h"
+#include "local_commit.h"
 #include "member/member.h"
 #include "proxy/connection.h"
 #include "settings/settings.h"
@@ -275,7 +277,7 @@ require_success(const Quorum__Result *result)
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("could not commit, because keys that this transaction relied on have changed"),
 				 errdetail("A key that it has read was changed, or a lock whose token it has asserted was lost."),
-				 errhint("Run the transaction again.")));
+				 errhint("Run the transaction again.  If a lock was lost, get it again first, and use its new token.")));
 }
 
 /*
@@ -323,6 +325,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 		(size_t) setting_max_request_bytes)
 		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
 
+	local_commit_begin();
 	/* an ERROR ends the transaction, and the next one sets this again */
 	XactReadOnly = false;
 	result = member_execute(&command);
@@ -375,6 +378,7 @@ end_transaction(XactEvent event)
 		case XACT_EVENT_PRE_COMMIT:
 			PreCommit_CheckForSerializationFailure();
 			settle();
+			FAULT_POINT("keys_committed");
 			break;
 		case XACT_EVENT_PRE_PREPARE:
 			ereport(ERROR,

@@ -21,6 +21,7 @@
 
 #include "bytes.h"
 #include "json/pbjson.h"
+#include "settings/prefix.h"
 #include "sql.h"
 
 #include "compat.h"
@@ -100,12 +101,20 @@ sql_id_text(uint64 id)
 	return id == 0 ? NULL : psprintf("%016llx", (unsigned long long) id);
 }
 
+/* A key of the store by the name that it has in this session */
+static Datum
+key_datum(ProtobufCBinaryData key, SqlForm form)
+{
+	key = prefix_remove(prefix_current(), key);
+	return sql_bytes_datum(&key, form);
+}
+
 void
 sql_kv_values(const Mvccpb__KeyValue *kv, SqlForm form, bool keys_only,
 			  Datum *values, bool *isnull)
 {
 	memset(isnull, 0, SQL_KV_COLUMNS * sizeof(bool));
-	values[0] = sql_bytes_datum(&kv->key, form);
+	values[0] = key_datum(kv->key, form);
 	isnull[1] = keys_only;
 	values[1] = keys_only ? 0 : sql_bytes_datum(&kv->value, form);
 	values[2] = Int64GetDatum(kv->create_revision);
@@ -134,7 +143,7 @@ sql_event_values(const Mvccpb__Event *event, SqlForm form, Datum *values,
 
 	memset(isnull, 0, SQL_EVENT_COLUMNS * sizeof(bool));
 	values[0] = CStringGetTextDatum(is_delete ? "DELETE" : "PUT");
-	values[1] = sql_bytes_datum(&kv->key, form);
+	values[1] = key_datum(kv->key, form);
 	isnull[2] = is_delete;
 	values[2] = is_delete ? 0 : sql_bytes_datum(&kv->value, form);
 	values[3] = Int64GetDatum(kv->create_revision);

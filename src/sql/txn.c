@@ -28,6 +28,7 @@
 #include "settings/settings.h"
 #include "sql.h"
 #include "sql/pending.h"
+#include "sql/prefixed.h"
 
 static void append_responses(StringInfo buf,
 							 const Etcdserverpb__TxnRequest *request,
@@ -97,11 +98,8 @@ reads_pending(void)
 		(setting_commit_mode == COMMIT_ON_COMMIT && !RecoveryInProgress());
 }
 
-/*
- * sql_run_txn() -- see sql.h.
- */
-Quorum__Result *
-sql_run_txn(Etcdserverpb__TxnRequest *request)
+static Quorum__Result *
+run_txn(Etcdserverpb__TxnRequest *request)
 {
 	Quorum__Command *command = sql_command(&request->base);
 
@@ -110,6 +108,24 @@ sql_run_txn(Etcdserverpb__TxnRequest *request)
 			run_read_only(command);
 	sql_require_writable("txn");
 	return sql_write(command);
+}
+
+/*
+ * sql_run_txn() -- see sql.h.  The request has the keys of the session, and so
+ * has the response.
+ */
+Quorum__Result *
+sql_run_txn(Etcdserverpb__TxnRequest *request)
+{
+	ProtobufCBinaryData prefix = prefix_current();
+	Quorum__Result *result;
+
+	if (prefix.len == 0)
+		return run_txn(request);
+	prefix_add_to_txn(prefix, request);
+	result = run_txn(request);
+	prefix_remove_from_txn(prefix, result->txn);
+	return result;
 }
 
 /* ----------------------------------------------------------------

@@ -27,6 +27,7 @@
 
 #include "json/pbjson.h"
 #include "sql.h"
+#include "sql/prefixed.h"
 #include "store/pbmem.h"
 
 #include "compat.h"
@@ -167,7 +168,7 @@ static void
 compare_arguments(FunctionCallInfo fcinfo, const char *operand,
 				  Etcdserverpb__Compare *compare)
 {
-	sql_arg_range(fcinfo, 0, 3, &compare->key, &compare->range_end);
+	sql_arg_plain_range(fcinfo, 0, 3, &compare->key, &compare->range_end);
 	if (compare->key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 
@@ -241,7 +242,7 @@ compare_existence(FunctionCallInfo fcinfo,
 {
 	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
 
-	compare.key = sql_arg_key(fcinfo, 0);
+	compare.key = sql_arg_plain_key(fcinfo, 0);
 	if (compare.key.len == 0)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	compare.result = result;
@@ -278,7 +279,7 @@ op_put_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 
-	put.key = sql_arg_key(fcinfo, 0);
+	put.key = sql_arg_plain_key(fcinfo, 0);
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
 	put.ignore_value = sql_arg_bool(fcinfo, 3);
@@ -313,7 +314,7 @@ quorum_op_delete(PG_FUNCTION_ARGS)
 	Etcdserverpb__DeleteRangeRequest request =
 		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
 
-	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	sql_arg_plain_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	request.prev_kv = sql_arg_bool(fcinfo, 3);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
 	op.request_delete_range = &request;
@@ -332,7 +333,7 @@ quorum_op_range(PG_FUNCTION_ARGS)
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 
-	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	sql_arg_plain_range(fcinfo, 0, 1, &request.key, &request.range_end);
 	sql_arg_range_options(fcinfo, 3, &request);
 	request.count_only = sql_arg_bool(fcinfo, 13);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;

@@ -1,0 +1,83 @@
+/*-------------------------------------------------------------------------
+ *
+ * loopback.c
+ *	  A member's other databases are proxies of their own server.
+ *
+ * The store is a relation of one database.  A session in another one, such as a
+ * test database, reaches it over the server's Unix socket.  That is allowed only
+ * with a prefix, so that a copy of a database does not use the original's keys.
+ *
+ * The connection logs in as the bootstrap superuser, whom pg_hba.conf usually
+ * admits for the server's own account.  Each statement then runs as the current
+ * role of this session (session.c), so nobody gains a privilege.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/proxy/loopback.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "catalog/pg_authid.h"
+#include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "postmaster/postmaster.h"
+#include "utils/varlena.h"
+
+#include "proxy/internal.h"
+#include "proxy/proxy.h"
+
+bool		proxy_loopback = false;
+
+void
+proxy_note_database(const char *database)
+{
+	proxy_loopback = setting_proxy_for[0] == '\0' &&
+		strcmp(database, setting_database) != 0;
+}
+
+void
+proxy_refuse_database(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("pg_quorum does not serve this database"),
+			 errdetail("It serves the database \"%s\".", setting_database),
+			 errhint("Connect to that database, or change \"pg_quorum.database\" and restart the server.  With \"quorum.prefix\", other databases can use keys, locks and leases.")));
+}
+
+static void
+add_parameter(StringInfo conninfo, const char *name, const char *value)
+{
+	appendStringInfo(conninfo, " %s='", name);
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '\'' || *value == '\\')
+			appendStringInfoChar(conninfo, '\\');
+		appendStringInfoChar(conninfo, *value);
+	}
+	appendStringInfoChar(conninfo, '\'');
+}
+
+char *
+proxy_loopback_conninfo(void)
+{
+	StringInfoData conninfo;
+	List	   *folders;
+
+	if (!SplitDirectoriesString(pstrdup(Unix_socket_directories), ',',
+								&folders) || folders == NIL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this database cannot reach the store, because the server has no Unix socket"),
+				 errhint("Set \"unix_socket_directories\".")));
+	initStringInfo(&conninfo);
+	appendStringInfo(&conninfo, "port=%d", PostPortNumber);
+	add_parameter(&conninfo, "host", linitial(folders));
+	add_parameter(&conninfo, "dbname", setting_database);
+	add_parameter(&conninfo, "user",
+				  GetUserNameFromId(BOOTSTRAP_SUPERUSERID, false));
+	return conninfo.data;
+}

@@ -1,0 +1,89 @@
+/*-------------------------------------------------------------------------
+ *
+ * session.c
+ *	  Gives the member's session the prefix of this one, and its role.
+ *
+ * The member adds and removes the prefix, as for a session of its own.  Only
+ * quorum.pull() takes the keys of the store, since it serves all watches.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/proxy/session.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/memutils.h"
+
+#include "proxy/internal.h"
+#include "proxy/proxy.h"
+#include "settings/prefix.h"
+
+static bool has_setting;		/* the member knows prefixes */
+static bool login_has_prefix;	/* there, before this session has set any */
+
+/* What the member's session has; NULL if that is not known */
+static char *prefix_there = NULL;
+static Oid	role_there;
+
+static void
+note_prefix(const char *prefix)
+{
+	if (prefix_there != NULL)
+		pfree(prefix_there);
+	prefix_there = NULL;
+	if (prefix != NULL)
+		prefix_there = MemoryContextStrdup(TopMemoryContext, prefix);
+}
+
+void
+proxy_session_begins(const char *prefix)
+{
+	has_setting = prefix != NULL;
+	login_has_prefix = has_setting && prefix[0] != '\0';
+	note_prefix(has_setting ? prefix : "");
+	role_there = InvalidOid;
+}
+
+char *
+proxy_session_change(void)
+{
+	const char *prefix = (const char *) prefix_current().data;
+	char	   *set;
+
+	if (likely(prefix_there != NULL && strcmp(prefix_there, prefix) == 0 &&
+			   (!proxy_loopback || role_there == GetUserId())))
+		return NULL;
+	if (!has_setting)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the member does not know \"%s\"", PREFIX_SETTING),
+				 errhint("Install this version of pg_quorum on all members.")));
+	/* to remove it would let this session out of the keys that it was given */
+	if (login_has_prefix && prefix[0] == '\0')
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the login of this proxy has a prefix on the member, but this session has none"),
+				 errhint("Set \"%s\" on the proxy, not on the members.",
+						 PREFIX_SETTING)));
+	note_prefix(NULL);
+	set = psprintf("SET " PREFIX_SETTING " = %s", quote_literal_cstr(prefix));
+	if (!proxy_loopback)
+		return set;
+	/* the role "none" cannot exist */
+	return psprintf("SET ROLE NONE; %s; SET ROLE %s", set,
+					quote_literal_cstr(GetUserNameFromId(GetUserId(), false)));
+}
+
+void
+proxy_session_changed(void)
+{
+	/* a rollback would undo it */
+	if (!proxy_is_open())
+		note_prefix((const char *) prefix_current().data);
+	role_there = GetUserId();
+}

@@ -1,0 +1,166 @@
+/*-------------------------------------------------------------------------
+ *
+ * prefix.c
+ *	  The setting quorum.prefix: where the keys of a session are in the store.
+ *
+ * To set it takes a privilege.  Otherwise the caller of a SECURITY DEFINER
+ * function, a view or a policy could choose the keys that it reads and writes.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/settings/prefix.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "commands/dbcommands.h"
+#include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+#include "settings/prefix.h"
+
+#define PLACEHOLDER				"{database}"
+
+/* With the longest name of a database in place of each placeholder */
+#define MAX_PREFIX_BYTES		512
+#define MAX_DATABASE_BYTES		(3 * (NAMEDATALEN - 1))
+
+char	   *setting_prefix = "";
+
+static bool
+is_placeholder(const char *text)
+{
+	return strncmp(text, PLACEHOLDER, strlen(PLACEHOLDER)) == 0;
+}
+
+/*
+ * ASCII means the same in all encodings.  Without a separator at the end, "app"
+ * would contain the keys of "app2".
+ */
+static const char *
+problem_of(const char *prefix)
+{
+	size_t		len = 0;
+	const char *p = prefix;
+
+	while (*p != '\0')
+	{
+		if (is_placeholder(p))
+		{
+			p += strlen(PLACEHOLDER);
+			len += MAX_DATABASE_BYTES;
+			continue;
+		}
+		if (*p == '{' || *p == '}')
+			return "The only placeholder is " PLACEHOLDER ".";
+		if (*p <= ' ' || *p > '~' || *p == '"' || *p == '\\')
+			return "A prefix consists of visible ASCII characters, without double quotes and backslashes.";
+		p++;
+		len++;
+	}
+	if (len > MAX_PREFIX_BYTES)
+		return "The prefix is too long.";
+	if (len > 0 && p[-1] != '/' && p[-1] != ':')
+		return "A prefix must end with \"/\" or \":\".";
+	return NULL;
+}
+
+bool
+prefix_is_valid(const char *prefix)
+{
+	return problem_of(prefix) == NULL;
+}
+
+static bool
+check_prefix(char **newval, void **extra, GucSource source)
+{
+	const char *problem = problem_of(*newval);
+
+	if (problem != NULL)
+		GUC_check_errdetail("%s", problem);
+	return problem == NULL;
+}
+
+void
+prefix_define(void)
+{
+	DefineCustomStringVariable(PREFIX_SETTING,
+							   "Sets the prefix that all keys of a session have in the store.",
+							   PLACEHOLDER " stands for the name of the database.",
+							   &setting_prefix, "", PGC_SUSET, 0,
+							   check_prefix, NULL, NULL);
+}
+
+/*
+ * The name of the database, percent-encoded so that it contains no separator.
+ * A database cannot be renamed while it has sessions.
+ */
+static const char *
+database_name(void)
+{
+	static char encoded[MAX_DATABASE_BYTES + 1];
+	char	   *to = encoded;
+
+	if (encoded[0] != '\0')
+		return encoded;
+	for (const char *p = get_database_name(MyDatabaseId); *p != '\0'; p++)
+	{
+		if ((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') ||
+			strchr("0123456789_-.", *p) != NULL)
+			*to++ = *p;
+		else
+			to += snprintf(to, 4, "%%%02X", (unsigned char) *p);
+	}
+	return encoded;
+}
+
+ProtobufCBinaryData
+prefix_expand(void)
+{
+	char		prefix[MAX_PREFIX_BYTES + 1];
+	size_t		len = 0;
+
+	for (const char *p = setting_prefix; *p != '\0';)
+	{
+		if (*p == '{')
+		{
+			len += strlcpy(prefix + len, database_name(), sizeof(prefix) - len);
+			p += strlen(PLACEHOLDER);
+		}
+		else
+			prefix[len++] = *p++;
+	}
+	return bytes_copy(prefix, len);
+}
+
+void
+prefix_add_to_range(ProtobufCBinaryData prefix, ProtobufCBinaryData *key,
+					ProtobufCBinaryData *range_end)
+{
+	if (prefix.len == 0)
+		return;
+	*key = prefix_add(prefix, *key);
+	if (range_end->len == 1 && range_end->data[0] == 0)
+	{
+		*range_end = bytes_copy(prefix.data, prefix.len);
+		range_end->data[prefix.len - 1]++;
+	}
+	else
+		*range_end = prefix_add(prefix, *range_end);
+}
+
+void
+prefix_require_same(ProtobufCBinaryData prefix)
+{
+	if (!bytes_same(prefix, prefix_current()))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("\"%s\" has changed during the statement",
+						PREFIX_SETTING),
+				 errhint("Keep the prefix while a cursor is open.  A procedure that waits commits first, which ends SET LOCAL.")));
+}
