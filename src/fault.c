@@ -7,6 +7,7 @@
  * next process fail that reaches FAULT_POINT("name"), it creates the file
  * fault.name in the data directory, with one of these words as its content:
  *
+ *	  note		do nothing; the file is gone, which shows that a process came by
  *	  error		raise an ERROR
  *	  terminate	end the process as pg_terminate_backend() does
  *	  kill		end the process as kill -9 does
@@ -121,6 +122,8 @@ fault_point(const char *name)
 	if (words < 2 && unlink(path) != 0)
 		return;					/* another process fails here */
 
+	if (strcmp(action, "note") == 0)
+		return;
 	if (strcmp(action, "pause") == 0)
 	{
 		pg_usleep(FAULT_PAUSE_MS * 1000L);

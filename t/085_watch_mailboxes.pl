@@ -17,6 +17,8 @@ use Watchers;
 
 use constant SESSIONS => 4;
 
+$ENV{PGQ_FAULTS} = 1;
+
 my $cluster = QuorumCluster->new('mailboxes', members => 1)->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
@@ -53,17 +55,17 @@ sub put_many
 
 all_heard('each stream gets its own events');
 
-# A stream that reads the store commits, and so gets a new virtual transaction id.  It does
-# that after a second in which the notifier was starved, so one round without is enough.
-sub transactions { return sql("SELECT string_agg(virtualxid, ' ' ORDER BY pid) FROM pg_locks WHERE pid IN (SELECT pid $streams)") }
+# A stream that reads the store takes this file away.  It does that after a second in which
+# the notifier was starved, so one round without is enough.
+my $unread = $cluster->node(1)->data_dir . '/fault.stream_reads';
 
 sub by_mail
 {
-	return $cluster->wait_until('events without a transaction', sub {
-		my $before = transactions();
+	return $cluster->wait_until('events without a read', sub {
+		PostgreSQL::Test::Utils::append_to_file($unread, 'note') unless -e $unread;
 		my $count = $watchers->payloads(0);
 		sql("SELECT quorum.put('other', ''), quorum.put('s/0/mail', '')");
-		return $watchers->heard_until(sub { $watchers->payloads(0) > $count }) && transactions() eq $before;
+		return $watchers->heard_until(sub { $watchers->payloads(0) > $count }) && unlink($unread);
 	});
 }
 ok(by_mail(), 'no stream reads the store, for its own events or those of others');

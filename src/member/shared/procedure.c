@@ -29,6 +29,9 @@
 #include "member/shared/procedure.h"
 #include "compat.h"
 
+/* The transaction that has given up the lock on its virtual id */
+static VirtualTransactionId resting;
+
 /*
  * procedure_is_called() -- has CALL invoked this function?
  */
@@ -60,11 +63,17 @@ procedure_require_nonatomic(FunctionCallInfo fcinfo)
  * pg_stat_activity then shows the session as idle and without a transaction,
  * and transaction_timeout does not end it.  The caller has connected to SPI
  * with SPI_OPT_NONATOMIC.
+ *
+ * PostgreSQL begins the next transaction at once.  pg_repack waits for all that
+ * pg_locks shows, so this one gives up the lock on its virtual id.  Until
+ * procedure_resume() it must use no tables but the store.
  */
 void
 procedure_commit(void)
 {
 	SPI_commit();
+	GET_VXID_FROM_PGPROC(resting, *MyProc);
+	VirtualXactLockTableCleanup();
 	pgq_stop_transaction_timeout();
 	pgstat_report_xact_timestamp(0);
 	if (MyBEEntry->st_state != STATE_IDLE)
@@ -78,6 +87,12 @@ procedure_commit(void)
 void
 procedure_resume(void)
 {
+	VirtualTransactionId vxid;
+
+	GET_VXID_FROM_PGPROC(vxid, *MyProc);
+	if (VirtualTransactionIdEquals(vxid, resting))
+		VirtualXactLockTableInsert(vxid);
+	SetInvalidVirtualTransactionId(resting);
 	if (MyBEEntry->st_state == STATE_IDLE)
 		pgstat_report_activity(STATE_RUNNING, NULL);
 }
