@@ -62,6 +62,8 @@ put('a');
 like(($early->psql('postgres', "SELECT quorum.watch('key')"))[2], $cure, 'a proxy that is upgraded first refuses a watch, and names the cure');
 ok($cluster->wait_until('the error', sub { slurp_file($early->logfile) =~ /$cure.*\n(?!.*STATEMENT)/ }), 'its log does so for named watches');
 is($early->safe_psql('postgres', "SELECT quorum.get('key')"), 'a', 'its other calls work');
+like(($early->psql('postgres', "SET quorum.prefix = 'test/'; SELECT quorum.put('key', 'test')"))[2], qr/the member does not know "quorum.prefix"/,
+	'except with a prefix, which the member would ignore');
 
 restart_with($member, undef);
 $cluster->leader;
