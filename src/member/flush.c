@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include "executor/instrument.h"
+
 #include "member/flush.h"
 #include "member/membership/fence.h"
 #include "member/ready.h"
@@ -28,6 +30,9 @@
 
 /* So many flushes in a row show that the disk is fast again, or slow */
 #define IN_A_ROW		10
+
+/* The flusher is woken after so many pages have left shared buffers */
+#define WRITEBACK_PAGES	16
 
 typedef struct Flush
 {
@@ -42,6 +47,8 @@ typedef struct Flush
 	int			slow;			/* in a row */
 	ClockTime	slow_at;		/* the last one of a full row */
 	ClockTime	slow_logged_at;
+
+	int64		pages_written;	/* when the flusher was last woken for them */
 } Flush;
 
 Flush *
@@ -178,6 +185,22 @@ delegate(Flush *flush)
 	flush->lsn = worker->lsn_written;
 	flush->since = clock_now();
 	pg_atomic_write_u64(&member_shared->flush_wanted, flush->lsn);
+	wake_procno(member_shared->flusher_procno);
+}
+
+/*
+ * Pages that the worker has evicted would lie in the kernel until a checkpoint
+ * syncs them all at once, and flushes of the WAL would wait behind that.
+ */
+void
+flush_write_back(void)
+{
+	int64		written = pgBufferUsage.shared_blks_written;
+
+	if (written - worker->flush->pages_written < WRITEBACK_PAGES)
+		return;
+	worker->flush->pages_written = written;
+	pg_atomic_fetch_add_u64(&member_shared->writeback_asked, 1);
 	wake_procno(member_shared->flusher_procno);
 }
 

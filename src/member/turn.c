@@ -195,6 +195,7 @@ turn_take_part(ClockTime began)
 	if (!timer_is_set(&worker->held_until))
 		ready_release_held();
 	run_upkeep();
+	flush_write_back();
 	turn_update_peers();
 	peers_flush();
 	if (!worker->applying)

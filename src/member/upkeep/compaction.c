@@ -48,16 +48,12 @@
 /* The pause is this many times as long as the slice or the last flush */
 #define REST_FACTOR				4
 
-/* The flusher is woken after so many pages have left shared buffers */
-#define WRITEBACK_PAGES			16
-
 typedef struct CompactionPace
 {
 	Timer		rest;			/* set if there is more to remove */
 	ClockTime	looked_at;		/* when nothing could be removed */
 	uint64		applied;
 	ClockTime	applied_at;		/* when that last changed */
-	int64		written;		/* pages since the flusher was woken */
 } CompactionPace;
 
 CompactionPace *
@@ -105,13 +101,6 @@ run_slice(CompactionPace *pace, ClockTime now)
 	} while (state == COMPACTION_GOES_ON && rest < STEP_USEC);
 
 	written += pgBufferUsage.shared_blks_written;
-	pace->written += written;
-	if (pace->written >= WRITEBACK_PAGES)
-	{
-		pace->written = 0;
-		pg_atomic_fetch_add_u64(&member_shared->writeback_asked, 1);
-		wake_procno(member_shared->flusher_procno);
-	}
 
 	if (!hurry)
 	{
