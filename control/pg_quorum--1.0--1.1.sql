@@ -712,3 +712,40 @@ IS 'discard the data of this member and join the cluster that the other members 
 ALTER TABLE quorum.named_watch ADD COLUMN prefix_length integer NOT NULL DEFAULT 0;
 COMMENT ON COLUMN quorum.named_watch.prefix_length
 IS 'how many bytes of key are quorum.prefix, which notifications omit';
+
+CREATE FUNCTION quorum.write_keys(request bytea, skip_existing boolean)
+RETURNS bytea
+AS 'MODULE_PATHNAME', 'quorum_write_keys'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.write_keys(bytea, boolean) FROM PUBLIC;
+COMMENT ON FUNCTION quorum.write_keys(bytea, boolean)
+IS 'internal: the changes of a statement on quorum.keys';
+
+/*
+ * The roles that write get to change quorum.keys, unless the administrator has
+ * taken reading or writing from them.  GRANT would record all privileges on
+ * the table as the extension's own, so the two lists are changed directly.
+ */
+DO $$
+DECLARE
+	writer name;
+	owner_name CONSTANT text := relowner::regrole FROM pg_class WHERE oid = 'quorum.keys'::regclass;
+	reads aclitem;
+	writes aclitem;
+BEGIN
+	FOREACH writer IN ARRAY '{quorum_writer,quorum_admin}'::name[]
+	LOOP
+		CONTINUE WHEN EXISTS (
+			SELECT FROM pg_proc
+			WHERE pronamespace = 'quorum'::regnamespace AND proname IN ('put', 'delete')
+				AND NOT has_function_privilege(writer, oid, 'EXECUTE'));
+		EXECUTE format('GRANT EXECUTE ON FUNCTION quorum.write_keys(bytea, boolean) TO %I', writer);
+		reads := format('%s=r/%s', writer, owner_name);
+		writes := format('%s=arwd/%s', writer, owner_name);
+		UPDATE pg_class SET relacl = array_replace(relacl, reads, writes)
+		WHERE oid = 'quorum.keys'::regclass;
+		UPDATE pg_init_privs SET initprivs = array_replace(initprivs, reads, writes)
+		WHERE (classoid, objoid, objsubid) = ('pg_class'::regclass::oid, 'quorum.keys'::regclass::oid, 0);
+	END LOOP;
+END
+$$;

@@ -173,7 +173,6 @@ SELECT quorum.delete('many/01', prefix => true);
 MOVE 1998 FROM c;
 FETCH ALL FROM c;
 COMMIT;
-INSERT INTO quorum.keys (key, value) VALUES ('a', 'b');
 -- another table of the server could have other columns
 CREATE FOREIGN TABLE other_keys (a int, b text) SERVER pg_quorum;
 SELECT a FROM other_keys LIMIT 1;

@@ -267,6 +267,27 @@ pgq_merges_by_source(const Query *query)
 #define pgq_merges_by_source(query)	false
 #endif
 
+/*
+ * Since PostgreSQL 18, RETURNING can name the old and the new row.  Either slot
+ * can be NULL.
+ */
+#if PG_VERSION_NUM >= 180000
+#define pgq_set_old_and_new(target, old_slot, new_slot) \
+	do { \
+		ExprState  *state_ = &(target)->ri_projectReturning->pi_state; \
+		ExprContext *context_ = (target)->ri_projectReturning->pi_exprContext; \
+		TupleTableSlot *none_ = ExecGetAllNullSlot(context_->ecxt_estate, (target)); \
+\
+		context_->ecxt_oldtuple = (old_slot) != NULL ? (old_slot) : none_; \
+		context_->ecxt_newtuple = (new_slot) != NULL ? (new_slot) : none_; \
+		state_->flags &= ~(EEO_FLAG_OLD_IS_NULL | EEO_FLAG_NEW_IS_NULL); \
+		state_->flags |= ((old_slot) == NULL ? EEO_FLAG_OLD_IS_NULL : 0) | \
+			((new_slot) == NULL ? EEO_FLAG_NEW_IS_NULL : 0); \
+	} while (0)
+#else
+#define pgq_set_old_and_new(target, old_slot, new_slot)	((void) 0)
+#endif
+
 /* 15 declares walkers with empty parentheses, which mean no arguments in C23 */
 #if PG_VERSION_NUM >= 160000
 #define pgq_walker(function)	(function)

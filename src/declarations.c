@@ -234,6 +234,7 @@ const Declaration declarations[] = {
 	{"quorum_watch(text, text, bool, int8, text, bool) (text, int8)", FN_LOCAL},
 	{"quorum_watch_stream(bytea, bytea, bool, int8, text, bool, text) void procedure", FN_STREAM},
 	{"quorum_watch_stream(text, text, bool, int8, text, bool, text) void procedure", FN_STREAM},
+	{"quorum_write_keys(bytea, bool) bytea", FN_WRITE},
 
 	/* only in the first release; see sql/first_release.c */
 	{"quorum_assert_token(bytea, int8, int8) void", FN_FENCE},

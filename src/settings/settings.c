@@ -90,12 +90,19 @@ int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
+int			setting_keys_consistency = KEYS_SERIALIZABLE;
 char	   *setting_keys_snapshot = "";
 char	   *setting_proxy_for = "";
 
 static const struct config_enum_entry commit_modes[] = {
 	{"immediate", COMMIT_IMMEDIATE, false},
 	{"on_commit", COMMIT_ON_COMMIT, false},
+	{NULL, 0, false}
+};
+
+static const struct config_enum_entry keys_consistencies[] = {
+	{"serializable", KEYS_SERIALIZABLE, false},
+	{"linearizable", KEYS_LINEARIZABLE, false},
 	{NULL, 0, false}
 };
 
@@ -699,6 +706,11 @@ settings_define(void)
 							 "Sets whether writes are sent at once or when the transaction commits.",
 							 NULL, &setting_commit_mode, COMMIT_IMMEDIATE,
 							 commit_modes,
+							 PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("pg_quorum.keys_consistency",
+							 "Sets whether a query on quorum.keys includes all acknowledged writes.",
+							 NULL, &setting_keys_consistency, KEYS_SERIALIZABLE,
+							 keys_consistencies,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.keys_snapshot",
 							   "Sets the state of quorum.keys that a proxy reads.",

@@ -87,6 +87,13 @@ typedef enum CommitMode
 	COMMIT_ON_COMMIT
 } CommitMode;
 
+/* Which state of the store a query on quorum.keys reads */
+typedef enum KeysConsistency
+{
+	KEYS_SERIALIZABLE,
+	KEYS_LINEARIZABLE
+} KeysConsistency;
+
 typedef enum AutoCompactionMode
 {
 	AUTO_COMPACTION_PERIODIC = 1,
@@ -111,6 +118,7 @@ extern int	setting_max_client_watches;
 #define DEFAULT_REQUEST_TIMEOUT	7000
 extern int	setting_request_timeout;	/* ms */
 extern int	setting_commit_mode;	/* CommitMode */
+extern int	setting_keys_consistency;	/* KeysConsistency */
 extern char *setting_keys_snapshot; /* see sql/keys_snapshot.c */
 extern char *setting_proxy_for;
 

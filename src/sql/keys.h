@@ -70,6 +70,7 @@ typedef struct KeysSnapshot
 	int64		revision;		/* of the first read; 0 before */
 	int64		writes;			/* how many pending writes are visible */
 	bool		of_proxy;		/* on a member: a proxy has sent it */
+	bool		for_change;		/* the query changes quorum.keys */
 } KeysSnapshot;
 
 /* The setting in which a proxy and its member exchange a snapshot */
@@ -82,6 +83,7 @@ typedef struct KeysSnapshot
 /* keys_snapshot.c */
 extern KeysSnapshot *keys_snapshot_of(EState *estate);
 extern void keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node);
+extern bool keys_snapshot_needs_barrier(const KeysSnapshot *snapshot);
 extern void keys_snapshot_fix(KeysSnapshot *snapshot, int64 revision);
 extern char *keys_snapshot_text(const KeysSnapshot *snapshot);
 extern KeysSnapshot keys_snapshot_parse(const char *text);
@@ -96,7 +98,15 @@ extern KeysSnapshot keys_snapshot_parse(const char *text);
  */
 extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
 
+/*
+ * keys_modify.c: call it for a query with ON CONFLICT before it is planned.
+ * The planner would look for a unique index of quorum.keys.
+ */
+extern void keys_prepare_on_conflict(Query *query);
+
 /* keys_plan.c */
+extern bool keys_is_table(Oid table);
+extern void keys_require_table(Oid table);
 extern bool keys_is_bytes(const Expr *value);
 extern void keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table);
 extern void keys_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid table);

@@ -154,7 +154,10 @@ take_member_rows(const PGresult *result, void *arg)
 
 		if (PQgetisnull(result, row, 0))
 		{
-			*scan->snapshot = keys_snapshot_parse(PQgetvalue(result, row, 6));
+			KeysSnapshot sent = keys_snapshot_parse(PQgetvalue(result, row, 6));
+
+			scan->snapshot->revision = sent.revision;
+			scan->snapshot->writes = sent.writes;
 			continue;
 		}
 		kv.key.data = PQunescapeBytea((unsigned char *)
@@ -196,8 +199,10 @@ fetch_rows(Fetch *fetch)
 	initStringInfo(&sql);
 	values[n++] = keys_snapshot_text(scan->snapshot);
 	appendStringInfo(&sql,
-					 KEYS_SNAPSHOT_ROW "set_config('%s', $1, true) UNION ALL ",
-					 KEYS_SNAPSHOT_SETTING);
+					 KEYS_SNAPSHOT_ROW "set_config('%s', $1, true)%s UNION ALL ",
+					 KEYS_SNAPSHOT_SETTING,
+					 keys_snapshot_needs_barrier(scan->snapshot) ?
+					 " FROM quorum.read_barrier()" : "");
 	appendStringInfo(&sql, "(SELECT key_bytes, %s, create_revision, mod_revision, version, lease, NULL::text FROM quorum.keys WHERE ",
 					 scan->keys_only ? "''::bytea" : "value_bytes");
 	if (fetch->nkeys == 1)

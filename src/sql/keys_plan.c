@@ -405,25 +405,36 @@ keys_in_bounds(PlannerInfo *root, const RelOptInfo *rel, Oid table,
 	return keys_estimate(&range, may_look(root, rel, table));
 }
 
+bool
+keys_is_table(Oid table)
+{
+	return get_rel_relkind(table) == RELKIND_FOREIGN_TABLE &&
+		table == get_relname_relid("keys", get_namespace_oid("quorum", true));
+}
+
+/* No other foreign table can use the server: it could have other columns */
+void
+keys_require_table(Oid table)
+{
+	if (!keys_is_table(table))
+		ereport(ERROR,
+				(errcode(ERRCODE_FDW_ERROR),
+				 errmsg("the server \"pg_quorum\" can only be used by quorum.keys")));
+}
+
 /*
  * GetForeignRelSize
  *
  * The planner takes the range for the whole table.  A join usually implies the
  * range that the query names, and the planner would otherwise apply both
  * selectivities.  Too few rows cause worse plans than too many.
- *
- * A scan returns the columns of quorum.keys, so no other foreign table can use
- * the server: its columns could have other types.
  */
 void
 keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 {
 	List	   *others = NIL;
 
-	if (table != get_relname_relid("keys", get_namespace_oid("quorum", false)))
-		ereport(ERROR,
-				(errcode(ERRCODE_FDW_ERROR),
-				 errmsg("the server \"pg_quorum\" can only be used by quorum.keys")));
+	keys_require_table(table);
 	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));
 	rel->tuples = Max(rel->tuples, MIN_KEYS);
 	set_baserel_size_estimates(root, rel);

@@ -136,7 +136,7 @@ void
 keys_read_batch(KeysScan *scan)
 {
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
-	Relation	store = sql_begin_read(true);
+	Relation	store = sql_begin_read(!keys_snapshot_needs_barrier(scan->snapshot));
 	StoreRangeInfo info = {0};
 	StoreError	error = STORE_OK;
 

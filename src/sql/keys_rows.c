@@ -58,8 +58,8 @@ set_string(const KeysScan *scan, ProtobufCBinaryData string, KeysRow *row,
 }
 
 /* Fill a row with the columns that are needed */
-static void
-set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
+void
+keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
 {
 	ProtobufCBinaryData value = kv->value;
 	ProtobufCBinaryData key = kv->key;
@@ -110,7 +110,7 @@ keys_add_row(const Mvccpb__KeyValue *kv, void *arg)
 	scan->nread++;
 	scan->bytes += kv->key.len + kv->value.len;
 	old = MemoryContextSwitchTo(scan->batch_context);
-	set_row(scan, kv, row);
+	keys_set_row(scan, kv, row);
 	MemoryContextSwitchTo(old);
 	if (!scan->byte_order && scan->needed[KEYS_KEY] &&
 		row->isnull[KEYS_KEY - 1])

@@ -35,7 +35,7 @@
 
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
-#include "sql/keys_scan.h"
+#include "sql/keys_modify.h"
 
 #include "compat.h"
 
@@ -241,5 +241,6 @@ quorum_keys_handler(PG_FUNCTION_ARGS)
 	routine->ReScanForeignScan = keys_rescan;
 	routine->EndForeignScan = keys_end;
 	routine->ExplainForeignScan = keys_explain;
+	keys_add_modify_routines(routine);
 	PG_RETURN_POINTER(routine);
 }

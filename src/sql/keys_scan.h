@@ -84,6 +84,8 @@ typedef struct KeysScan
 
 /* keys_rows.c */
 extern bool keys_convert(ProtobufCBinaryData *text, int from, int to);
+extern void keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv,
+						 KeysRow *row);
 extern bool keys_have_room(const KeysScan *scan);
 extern bool keys_add_row(const Mvccpb__KeyValue *kv, void *arg);
 extern void keys_forget_rows(KeysScan *scan);

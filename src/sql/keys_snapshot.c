@@ -164,6 +164,17 @@ keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node)
 	snapshot->writes = Min(snapshot->writes, sent.writes);
 }
 
+/*
+ * Must the next read wait for a read barrier?  A change that read an old state
+ * would miss keys.  A proxy decides for itself.
+ */
+bool
+keys_snapshot_needs_barrier(const KeysSnapshot *snapshot)
+{
+	return snapshot->revision == 0 && !snapshot->of_proxy &&
+		(snapshot->for_change || setting_keys_consistency == KEYS_LINEARIZABLE);
+}
+
 /* After a read of a member: if it was the first, keep its revision */
 void
 keys_snapshot_fix(KeysSnapshot *snapshot, int64 revision)

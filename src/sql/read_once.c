@@ -38,6 +38,7 @@
 #include "utils/lsyscache.h"
 
 #include "declarations.h"
+#include "sql/keys.h"
 #include "sql/read_once.h"
 
 #include "compat.h"
@@ -250,6 +251,8 @@ visit_query(Query *query, Place place, Walk *walk)
 			(entry->rtekind == RTE_FUNCTION && is_function_of_user(entry)))
 			walk->may_scan_keys = true;
 	}
+	if (query->onConflict != NULL)
+		keys_prepare_on_conflict(query);
 	if (query->rowMarks != NIL ||
 		(query->commandType != CMD_SELECT && query->commandType != CMD_INSERT))
 		place = PLACE_CONDITION;
