@@ -172,7 +172,7 @@ func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 func (h *Held) release() error {
 	lost, held := h.Check(), true
 	h.end("it was released")
-	err := h.client.retry(context.WithoutCancel(h.life), 0, func(ctx context.Context) error {
+	err := h.client.retry(context.WithoutCancel(h.life), min(h.left(), h.client.Timeout), func(ctx context.Context) error {
 		return h.client.call(ctx, reply, into(&held), releaseSQL, []byte(h.name), h.Token)
 	})
 	if err != nil {

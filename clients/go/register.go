@@ -52,7 +52,7 @@ func (c *Client) Register(ctx context.Context, service, address string, opts ...
 	}()
 	return func() {
 		cancel()
-		if err := c.retry(c.life, 0, remove); err != nil {
+		if err := c.retry(c.life, min(o.ttl, c.Timeout), remove); err != nil {
 			c.Logger.Warn("instance stays listed until it expires", "service", service, "error", err)
 		}
 	}, nil

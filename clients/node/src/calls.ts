@@ -171,9 +171,10 @@ export class Caller {
         }
     }
 
-    /** A statement that may be repeated, for so many milliseconds */
-    insist(patience: number, text: string, values: unknown[]): Promise<Rows> {
+    /** A statement that may be repeated, for at most so many milliseconds */
+    insist(text: string, values: unknown[], most = Infinity): Promise<Rows> {
+        const until = performance.now() + Math.min(most, this.patience);
         const { signal } = this.closing;
-        return this.retry(signal, performance.now() + patience, () => this.call(signal, text, values));
+        return this.retry(signal, until, () => this.call(signal, text, values));
     }
 }

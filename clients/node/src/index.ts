@@ -73,7 +73,7 @@ export class Quorum {
     /** Return true to one caller, and false to all others until `keepMs` (seven days) is over. */
     async once(key: string, { keepMs = KEEP }: { keepMs?: number } = {}): Promise<boolean> {
         const args = [Buffer.from(key), interval(duration('keepMs', keepMs)), this.caller.uniqueName()];
-        const [[first]] = await this.caller.insist(this.caller.patience, ONCE, args);
+        const [[first]] = await this.caller.insist(ONCE, args);
         return first === 't';
     }
 

@@ -173,7 +173,7 @@ export class Hold {
         let lost = this.lost.signal.reason as Error | undefined;
         this.end('it was released');
         try {
-            const [[held]] = await this.caller.insist(0, RELEASE, this.args);
+            const [[held]] = await this.caller.insist(RELEASE, this.args, this.deadline - performance.now());
             if (held === 'f')
                 lost ??= new LockLost(this.name, 'it has expired or was revoked');
         } catch (error) {

@@ -66,7 +66,7 @@ export async function register(
     return {
         async close() {
             closing.abort();
-            await caller.insist(0, WITHDRAW, [key]).catch((cause: unknown) =>
+            await caller.insist(WITHDRAW, [key], ttlMs).catch((cause: unknown) =>
                 caller.warn(new Error(`${address} stays listed until it expires`, { cause })));
         },
     };

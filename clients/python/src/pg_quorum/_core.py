@@ -77,8 +77,8 @@ class Client(Caller):
             task.cancel()
         await asyncio.gather(*self.tasks, return_exceptions=True)
 
-    async def insist(self, sql: str, *args: object) -> Rows:
-        return await self.retry(lambda: self.call(sql, *args), monotonic() + self.patience)
+    async def insist(self, sql: str, *args: object, until: float = inf) -> Rows:
+        return await self.retry(lambda: self.call(sql, *args), min(until, monotonic() + self.patience))
 
     async def once(self, key: str, keep: timedelta) -> bool:
         seconds("keep", keep)
@@ -178,7 +178,7 @@ class Hold:
         self.end("it was released")
         self.keeper.cancel()
         try:
-            [[held]] = await self.client.retry(lambda: self.client.call(RELEASE, self.name.encode(), self.token), 0)
+            [[held]] = await self.client.insist(RELEASE, self.name.encode(), self.token, until=self.deadline)
             if not held and not lost:
                 lost = self.ended = "it has expired or was revoked"
         except QuorumError as error:
@@ -231,7 +231,7 @@ class Follower:
             values = dict(self.snapshot) if since else {}
             for _, key, value in rows if first_key is not None else ():
                 with suppress(UnicodeDecodeError):
-                    name = key[len(self.prefix):].decode()
+                    name = key.removeprefix(self.prefix).decode()
                     values.pop(name, None)
                     if value is not None:
                         values[name] = value.decode()
@@ -339,6 +339,6 @@ class Registration:
         self.task.cancel()
         await asyncio.wait([self.task])
         try:
-            await self.client.retry(lambda: self.client.call(WITHDRAW, self.key), 0)
+            await self.client.insist(WITHDRAW, self.key, until=monotonic() + self.ttl.total_seconds())
         except QuorumError as error:
             log.warning("%r stays until it expires: %s", self.key.decode(), error)
