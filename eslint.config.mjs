@@ -1,0 +1,17 @@
+// The rules of scripts/lint for JavaScript and TypeScript.  scripts/lint-tools has the packages.
+
+import js from '@eslint/js';
+import { defineConfig } from 'eslint/config';
+import globals from 'globals';
+import typescript from 'typescript-eslint';
+
+export default defineConfig(
+    js.configs.recommended,
+    { ignores: ['console/**'], languageOptions: { globals: globals.node } },
+    { files: ['console/**', 'test/clients/console/**'], languageOptions: { globals: globals.browser } },
+    {
+        files: ['**/*.ts'],
+        extends: [typescript.configs.recommendedTypeChecked],
+        languageOptions: { parserOptions: { projectService: true } },
+    },
+);
