@@ -21,7 +21,7 @@ my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
 my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
-my ($cli) = Hosts::Member::folders();
+my ($cli, $bin) = Hosts::Member::folders();
 
 sub command { my ($host, @arguments) = @_; my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]); return "$status: $output\n$errors" }
 
@@ -62,11 +62,13 @@ sub for_steps
 	return;
 }
 
-my @hosts = $bed->cluster(4);
-my ($n1, $n2, $n3, $n4, $n5) = (@hosts, $bed->add('n5'));
-push(@hosts, $n5);
+# Programs at another place than Debian's are started without its tools, which is quicker.
+my @hosts = my ($n1, $n2, $n3, $n4, $n5) = map { $bed->add("n$_") } 1 .. 5;
+my @bin   = qw(--bin /srv/bin);
+$_->must("ln -s $bin /srv/bin && sync /srv") for @hosts;
+$bed->cluster(4, @bin);
 
-like($n5->join_cluster($n1, '--learner'), qr/has joined the cluster as a learner/, 'a member joins as a learner');
+like($n5->join_cluster($n1, @bin, '--learner'), qr/has joined the cluster as a learner/, 'a member joins as a learner');
 like(command($n1, qw(transfer n5)), qr/^1: .*is a learner.*pg_quorum promote n5/s, 'it cannot lead');
 like(command($n2, qw(promote n5)), qr/^0: .*will get a vote.*has a vote\./s, 'it is promoted');
 like(command($n5, qw(promote n5)), qr/^0: .*has a vote already/, 'that can be repeated');
@@ -145,7 +147,7 @@ for_steps(replace => 7, sub {
 		ok($token, '"replace" is repeated') or diag($output);
 		return if !$all && await_voters($n2, $n4);
 		$n1->pg_quorum(qw(destroy --yes));
-		$n1->must([ 'pg_quorum', 'join', $n1->own_options, $address ], stdin => $token);
+		$n1->must([ 'pg_quorum', 'join', $n1->own_options, @bin, $address ], stdin => $token);
 		ok(await_voters($n1, $n2, $n4), 'a new member joins with the name');
 		return $what;
 	});

@@ -95,7 +95,7 @@ sub join_cluster
 	$member->settle;
 	PgQuorum::Peers::serve($member);
 	say_line("Member \"$member->{name}\" has joined the cluster"
-		  . ($option->{learner} && $member->role eq 'learner' ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
+		  . ($option->{learner} ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
 			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
 	PgQuorum::Doctor::show_members($member);
 	return;

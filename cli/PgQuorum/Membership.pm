@@ -20,7 +20,7 @@ use PgQuorum::Common;
 use PgQuorum::Peers;
 
 # How long the leader may take to notice that a member is dead, and a learner to catch up, in seconds
-use constant PATIENCE => 15;
+use constant PATIENCE => 30;
 
 # The members, as of now.  Ends the command if the cluster can make no change.
 sub current_members
@@ -84,7 +84,7 @@ sub require_dead
 	fail("member \"$target->{name}\" is alive", $hint) if $is_there && $old->takes_part;
 
 	$witness = PgQuorum::Peers->own($member) if !$witness->{report};
-	wait_for(PATIENCE, sub { $witness->ask && !($witness->record_of($target->{name}) // {})->{is_heard} })
+	$witness->await(PATIENCE, sub { !($witness->record_of($target->{name}) // {})->{is_heard} })
 	  or fail("member \"$target->{name}\" is alive: member \"$witness->{name}\" hears from it", $hint);
 	return $is_there ? 'is ' . $old->says('role') . ' ("pg_quorum rejoin" on its machine may bring it back)' : 'does not answer';
 }

@@ -21,6 +21,7 @@ use strict;
 use warnings;
 use JSON::PP;
 use POSIX ();
+use Time::HiRes ();
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Doctor;
@@ -149,6 +150,17 @@ sub ask
 	return $self->{report} = defined $answer ? JSON::PP->new->decode($answer) : undef;
 }
 
+# Ask until a condition holds for its report; false after so many seconds.  Each time is a login.
+sub await
+{
+	my ($self, $seconds, $condition) = @_;
+	return wait_for($seconds, sub { $self->ask && $condition->() || pause() });
+}
+
+sub await_leader { my ($self, $seconds) = @_; return $self->await($seconds, sub { $self->says('leader') }) }
+
+sub pause { Time::HiRes::sleep(0.4); return 0 }
+
 # Ask several peers at the same time, since each dead machine takes its time.
 sub ask_all
 {
@@ -227,7 +239,7 @@ sub readmit
 	# the cluster takes in one member after the other
 	wait_for(60, sub {
 			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)}, $is_learner ? 'true' : 'false');
-			return $is_done || $self->{problem} !~ /too few members have been connected/;
+			return $is_done || $self->{problem} !~ /too few members have been connected/ || pause();
 		});
 	return $is_done;
 }

@@ -70,11 +70,15 @@ sub count_voters
 
 sub refuse_if_it_works
 {
-	my ($own, $newest, @survivors) = @_;
+	my ($own, @survivors) = @_;
+	my $newest  = $survivors[0];
 	my @running = grep { $_->takes_part } @survivors;
 	my $has_majority = count_voters($newest, @running) > voters($newest) / 2;
 	my $led = sub { first { $_->says('leader') } @survivors };
-	wait_for(PATIENCE, sub { !$led->() || do { $_->ask for grep { $_->says('leader') } @survivors; 0 } }) if !$has_majority;
+	for my $peer (grep { !$has_majority && $_->says('leader') } @survivors)
+	{
+		$peer->await(PATIENCE, sub { !$peer->says('leader') }) or last;
+	}
 	fail('the cluster works, and a recovery would make a second one: its leader is member "' . $led->()->says('leader') . '"',
 		$own->takes_part ? 'See "pg_quorum doctor". For a dead member, run "pg_quorum replace NAME".' : 'To get this member back into it, run "pg_quorum rejoin".')
 	  if $led->();
@@ -101,11 +105,14 @@ sub decide
 	fail('this member was removed from its cluster', 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.') if $own->says('role') eq 'removed';
 	my @others    = $own->survey($own->members);
 	my @survivors = newest_first(of_same_cluster($own, @others));
-	my $newest    = $survivors[0];
-	refuse_if_it_works($own, $newest, @survivors);
+	refuse_if_it_works($own, @survivors);
+
+	# logs have grown if there was a leader
+	@survivors = newest_first(grep { $_->{report} } @survivors);
+	my $newest = $survivors[0] // $own;
 	if (my $mute = first { $_->{server} && !$_->says('role') } @others)
 	{
-		fail("member \"$mute->{name}\" runs, but does not tell what it has: $mute->{problem}",
+		fail("member \"$mute->{name}\" runs, but does not tell what it has: " . ($mute->{problem} // 'it has not started') =~ s/; run .*//r,
 			'Run "pg_quorum recover" there. To go on without its data, run "pg_quorum stop" there, and repeat this command.');
 	}
 	fail('no member that has answered has any data', 'Run "pg_quorum recover" on a member that has, or make a cluster from a backup with "pg_quorum create --restore".')
@@ -172,7 +179,7 @@ sub interrupted_plan
 	return if !-e $file;
 	my $plan    = JSON::PP->new->decode(read_file($file));
 	my $founder = peer_of($own, $plan->{founder});
-	return $plan if has_founded($founder, $plan) && wait_for(PATIENCE, sub { $founder->ask && $founder->says('leader') });
+	return $plan if has_founded($founder, $plan) && $founder->await_leader(PATIENCE);
 	warning("an interrupted recovery has chosen member \"$founder->{name}\", which may have founded a cluster, and does not answer now") if !$founder->{report};
 	return;
 }
@@ -235,7 +242,7 @@ sub recover
 	my @left_out = gather($own, $founder, @{ $plan->{followers} });
 	my @voters   = grep { $_->{role} ne 'learner' } @{ $plan->{followers} };
 	progress('the members get their votes');
-	wait_for(@left_out ? 0 : PATIENCE, sub { $founder->ask && voters($founder) > @voters });
+	$founder->await(@left_out ? 0 : PATIENCE, sub { voters($founder) > @voters });
 	summary('The cluster works again. Its voters are: ' . names(voters($founder)) . '.');
 	say_line("Member \"$_->{name}\" is a learner, as before. \"pg_quorum promote $_->{name}\" gives it a vote.") for grep { $_->{role} eq 'learner' } @{ $plan->{followers} };
 	say_line($_) for @left_out;

@@ -35,8 +35,16 @@ sub find_cluster
 	my ($own, @known) = @_;
 	my @others = $own->survey(@known);
 	my @running = grep { $_->takes_part } @others;
-	my $has_majority = sub { my ($peer) = @_; 2 * (grep { $_->says('cluster_id') eq $peer->says('cluster_id') } @running) > grep { !$_->{is_learner} } $peer->members };
-	wait_for(PATIENCE, sub { (any { $_->says('leader') } @running) || do { $_->ask for @running; 0 } }) if any { $has_majority->($_) } @running;
+
+	# a majority that runs is about to elect one
+	for my $peer (@running)
+	{
+		last if any { $_->says('leader') } @running;
+		my $together = grep { $_->takes_part && $_->says('cluster_id') eq $peer->says('cluster_id') } $own, @running;
+		next if 2 * $together <= grep { !$_->{is_learner} } $peer->members;
+		$peer->await_leader(PATIENCE);
+		last;
+	}
 	my @led = grep { $_->says('leader') } @running;
 	my %clusters = map { ($_->says('cluster_id') => $_->{name}) } @led;
 	fail('there are several clusters, with the members ' . join(' and ', sort values %clusters), 'Stop the members of the one that you give up, and repeat this command.')
@@ -88,19 +96,16 @@ sub introduce
 	return;
 }
 
-sub has_joined { my ($own) = @_; return $own->ask && $own->takes_part && $own->says('leader') }
+sub is_in { my ($own) = @_; return $own->takes_part && $own->says('leader') }
+sub say_is_in { my ($own) = @_; return say_line("Member \"$own->{name}\" takes part in its cluster, and needs no new data.") }
 
 sub finish
 {
 	my ($own, $is_learner) = @_;
 	progress('receiving the data');
 	# as long as a leader sends it
-	until (has_joined($own))
-	{
-		wait_for(PATIENCE, sub { $own->ask && $own->says('leader') })
-		  or fail('the member has lost contact with the leader', $own->says('reason') || 'Repeat this command.');
-		sleep(1);
-	}
+	sleep(1) while $own->await_leader(PATIENCE) && $own->says('role') eq 'joining';
+	fail('the member was taken in, but does not take part', $own->says('reason') || 'Repeat this command.') if !is_in($own);
 	summary("Member \"$own->{name}\" has joined the cluster"
 		  . ($is_learner ? ' as a learner.' : $own->{member}->has_vote ? '.' : '. It has no vote yet; see "pg_quorum status".'));
 	return;
@@ -112,19 +117,23 @@ sub rejoin
 	my ($host, $port) = defined $address ? PgQuorum::Address::parse_argument($address) : ();
 	$member->start;
 	my $own = PgQuorum::Peers->own($member);
-	return say_line("Member \"$own->{name}\" takes part in its cluster, and needs no new data.") if $own->takes_part && $own->says('leader');
+	return say_is_in($own) if is_in($own);
 	# an interrupted command has got this far
-	return finish($own) if $own->says('role') eq 'joining' && $own->says('cluster_id') && !$own->members && wait_for(PATIENCE, sub { $own->ask && $own->says('leader') });
+	return finish($own) if $own->says('role') eq 'joining' && $own->says('cluster_id') && !$own->members && $own->await_leader(PATIENCE);
 
 	my $cluster = find_cluster($own, known_members($own),
 		$host ? { name => $address, conninfo => "host=$host port=" . ($port // PgQuorum::Member::DEFAULT_PORT) } : ());
-	return finish($own, $own->says('role') eq 'learner') if has_joined($own);
 	my $known = $cluster->record_of($own->{name});
+
+	# one that has just been started has yet to hear the leader
+	my $has_place = $known && $known->{id} eq $own->says('member_id');
+	$own->await($has_place ? PATIENCE : 0, sub { $own->says('leader') || !$own->takes_part });
+	return say_is_in($own) if is_in($own);
 	check_place($own, $cluster, $known);
 
 	# a member whose store is damaged has no report
 	my $any_cluster = $own->{report} && ($own->takes_part || $own->says('cluster_id') ne $cluster->says('cluster_id'));
-	my $is_learner  = $own->says('role') eq 'learner' || $known && $known->{is_learner} && $known->{id} eq $own->says('member_id');
+	my $is_learner  = $own->says('role') eq 'learner' || $has_place && $known->{is_learner} && $own->says('role') ne 'joining';
 	$own->require_current if $any_cluster;
 	plan(describe($own, $cluster));
 	confirm($option);
