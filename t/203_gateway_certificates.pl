@@ -94,6 +94,19 @@ sub reason_is
 }
 
 reason_is(qr/cert_file: No such file/, 'there is no certificate yet');
+openssl(qw(x509 -in first.crt -outform DER -out binary.crt));
+openssl(qw(pkey -in first.key -outform DER -out binary.key));
+openssl(qw(pkey -in first.key -aes128 -passout pass:secret -out locked.key));
+install('server.crt', 'binary.crt');
+reason_is(qr/cert_file: it is binary \(DER/, 'a certificate in DER is named');
+install('server.key', 'locked.key');
+install('server.crt', 'first.crt');
+reason_is(qr/key_file: it is encrypted with a passphrase/, 'so is an encrypted key');
+install('server.key', 'binary.key');
+reason_is(qr/key_file: it is binary \(DER/, 'and a key in DER');
+chmod(0644, "$folder/first.key") && rename("$folder/first.key", "$folder/server.key") or croak "could not replace the key: $!";
+reason_is(qr/key_file: it has group or world access; run "chmod 600"/, 'and a key that all can read');
+install('first.key', 'server.key');
 install("server.$_", "first.$_") for qw(key crt);
 reason_is(qr/^$/, 'the gateway listens when there is one');
 

@@ -95,10 +95,12 @@ cd /srv/root && umask 077
 for name in one two; do
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -addext subjectAltName=IP:127.0.0.1 -keyout $name.key -out $name.crt 2>/dev/null
 done
+openssl pkey -in one.key -aes128 -passout pass:secret -out locked.key
 cp one.crt server.crt && cp one.key server.key
 SH
 my @tls = (@data, qw(--listen-client-urls https://127.0.0.1:2379 --advertise-client-urls https://127.0.0.1:2379 --cert-file /srv/root/server.crt));
 like(refusal(@tls, qw(--key-file /srv/root/none)), qr{^1: .*could not read "/srv/root/none" of --key-file}s, 'or if a file is missing');
+like(refusal(@tls, qw(--key-file /srv/root/locked.key)), qr{^1: .*of --key-file: it is encrypted}s, 'or if the key has a passphrase');
 my $mismatch = refusal(@tls, qw(--key-file /srv/root/two.key));
 like($mismatch, qr{^1: .*"/srv/root/two\.key".*^pg_quorum: [^\n]*--key-file}ms, 'or if the key is not that of the certificate');
 unlike($mismatch, qr{/proc/self|pg_quorum\.key_file}, 'the log names only what the operator has given');

@@ -42,6 +42,14 @@ sub as_anchors
 
 sub text_of { my ($file, $original) = @_; return $file->{kind} eq 'authority' ? as_anchors($original) : $original }
 
+# PostgreSQL would ask for a passphrase, or say "no start line".
+sub pem_problem
+{
+	my ($text) = @_;
+	return 'it is encrypted with a passphrase; remove that with "openssl pkey"' if $text =~ /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
+	return $text eq '' || $text =~ /-----BEGIN / ? '' : 'it is not in PEM format; convert it if it is DER or PKCS #12';
+}
+
 # Copy the file of a flag.  Returns the path for the server.
 sub add
 {
@@ -49,6 +57,8 @@ sub add
 	my $number = 1 + keys %{ $self->{files} };
 	my $file = $self->{files}{"$kind $path"} //= { path => $path, kind => $kind, name => "$number-" . basename($path) =~ s/[^\w.-]/_/agr };
 	$file->{original} = contents($path) // fail("could not read \"$path\" of --" . $flag =~ s/^--//r . ": $!");
+	my $problem = $kind =~ /certificate|key|authority/ && pem_problem($file->{original});
+	fail("could not use \"$path\" of --" . $flag =~ s/^--//r . ": $problem") if $problem;
 	return $self->{instance}->must_put($file->{name}, text_of($file, $file->{original}));
 }
 

@@ -34,6 +34,7 @@
 #include <openssl/x509v3.h>
 
 #include "gateway/transport/file_stamp.h"
+#include "gateway/transport/pem.h"
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "settings/cipher_suites.h"
@@ -95,6 +96,16 @@ complain(const char *setting, const char *what, const char *file,
 	return false;
 }
 
+/* After OpenSSL has refused a file in PEM format */
+static bool
+complain_of_pem(const char *setting, const char *what, const char *file)
+{
+	const char *reason = ssl_error();
+	const char *problem = pem_problem(file);
+
+	return complain(setting, what, file, problem != NULL ? problem : reason);
+}
+
 /* Settings that are valid, but not together */
 static bool
 contradict(const char *why)
@@ -125,7 +136,7 @@ key_is_private(const char *file)
 	if ((st.st_uid == geteuid() && st.st_mode & (S_IRWXG | S_IRWXO)) ||
 		(st.st_uid == 0 && st.st_mode & (S_IWGRP | S_IXGRP | S_IRWXO)))
 		return complain("key_file", "private key file", file,
-						"it has group or world access");
+						"it has group or world access; run \"chmod 600\" on it");
 	return true;
 }
 
@@ -267,14 +278,14 @@ load_files(SSL_CTX *ctx)
 		return false;
 	}
 	if (SSL_CTX_use_certificate_chain_file(ctx, setting_cert_file) != 1)
-		return complain("cert_file", "certificate file", setting_cert_file,
-						ssl_error());
+		return complain_of_pem("cert_file", "certificate file",
+							   setting_cert_file);
 	if (!key_is_private(setting_key_file))
 		return false;
 	if (SSL_CTX_use_PrivateKey_file(ctx, setting_key_file,
 									SSL_FILETYPE_PEM) != 1)
-		return complain("key_file", "private key file", setting_key_file,
-						ssl_error());
+		return complain_of_pem("key_file", "private key file",
+							   setting_key_file);
 	if (SSL_CTX_check_private_key(ctx) != 1)
 		return complain("key_file", "private key file", setting_key_file,
 						ssl_error());
@@ -294,8 +305,8 @@ load_files(SSL_CTX *ctx)
 		return false;
 	}
 	if (SSL_CTX_load_verify_locations(ctx, setting_trusted_ca_file, NULL) != 1)
-		return complain("trusted_ca_file", "file of trusted authorities",
-						setting_trusted_ca_file, ssl_error());
+		return complain_of_pem("trusted_ca_file", "file of trusted authorities",
+							   setting_trusted_ca_file);
 	SSL_CTX_set_client_CA_list(ctx,
 							   SSL_load_client_CA_file(setting_trusted_ca_file));
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
