@@ -391,8 +391,7 @@ drain(void)
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
-	/* status 1: restart the worker if the server continues */
-	proc_exit(1);
+	worker_exit();
 }
 
 static void

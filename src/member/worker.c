@@ -228,7 +228,7 @@ member_worker_main(Datum arg)
 			machine_reload();
 		}
 		if (leave_is_done(&process.leave, ShutdownRequestPending))
-			proc_exit(1);
+			worker_exit();
 		if (due)
 			run_turn(&process);
 		show_in_title(&process);

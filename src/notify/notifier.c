@@ -753,5 +753,5 @@ notifier_main(Datum arg)
 	save_progress();
 	if (proxy_is_on())
 		relay_rest();
-	proc_exit(1);				/* the exit code makes it restart */
+	worker_exit();
 }

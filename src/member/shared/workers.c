@@ -31,6 +31,7 @@
 #include "member/shared/database.h"
 #include "member/shared/failure.h"
 #include "member/shared/shared.h"
+#include "member/shared/shutdown.h"
 #include "member/shared/timeouts.h"
 #include "member/shared/workers.h"
 #include "settings/settings.h"
@@ -63,6 +64,18 @@ member_register_worker(const char *name, const char *function)
 }
 
 /*
+ * worker_exit() -- end the process after SIGTERM.
+ *
+ * The postmaster starts a worker again only after status 1, which it logs like
+ * a failure.
+ */
+void
+worker_exit(void)
+{
+	proc_exit(shutdown_has_begun() ? 0 : 1);
+}
+
+/*
  * worker_pause() -- sleep for at most ms.
  *
  * For workers that are still starting.  Ends the process if a shutdown was
@@ -78,7 +91,7 @@ worker_pause(long ms)
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
 	if (ShutdownRequestPending)
-		proc_exit(1);
+		worker_exit();
 }
 
 /*

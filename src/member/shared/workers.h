@@ -30,4 +30,7 @@ extern void worker_begin(void);
 /* Sleep for up to ms; for workers that are still starting */
 extern void worker_pause(long ms);
 
+/* End after SIGTERM, to be started again unless the server stops */
+extern void worker_exit(void);
+
 #endif							/* PGQ_MEMBER_WORKERS_H */

@@ -174,7 +174,7 @@ member_flusher_main(Datum arg)
 
 		CHECK_FOR_INTERRUPTS();
 		if (ShutdownRequestPending && !shutdown_must_stay())
-			proc_exit(1);
+			worker_exit();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;
