@@ -96,7 +96,16 @@ BEGIN
 	END IF;
 	SELECT conninfo, state INTO known FROM quorum.members WHERE name = member;
 	IF NOT FOUND THEN
-		PERFORM quorum.member_add(member, address, learner);
+		-- The cluster takes in one member after the other.  Waiting here keeps errors out of the log.
+		FOR attempt IN REVERSE 80..0 LOOP
+			BEGIN
+				PERFORM quorum.member_add(member, address, learner);
+				EXIT;
+			EXCEPTION WHEN object_not_in_prerequisite_state THEN
+				IF attempt = 0 OR SQLERRM NOT LIKE 'too few members%' THEN RAISE; END IF;
+			END;
+			PERFORM pg_sleep(0.25);
+		END LOOP;
 	ELSIF known.state <> 'awaited' THEN
 		RAISE EXCEPTION 'another instance is member "%" already', member
 			USING HINT = 'Choose another name, or run "pg_quorum replace ' || member || '" on a member if that one is dead.';
