@@ -2,7 +2,6 @@
 
 FROM debian:trixie-slim AS packages
 COPY . /pg_quorum
-RUN apt-get update && apt-get install -y --no-install-recommends postgresql-17 postgresql-server-dev-17
 RUN PGQ_PACKAGE_DIR=/packages /pg_quorum/scripts/package
 
 FROM debian:trixie-slim
