@@ -8,6 +8,9 @@
 %{!?pgmajorversion:%global pgmajorversion 17}
 %{!?pginstdir:%global pginstdir /usr/pgsql-%{pgmajorversion}}
 
+# What the command uses.  These systems split Perl's library into many packages.
+%global command_modules perl(constant) perl(lib) perl(parent) perl(Digest::SHA) perl(Errno) perl(Exporter) perl(Fcntl) perl(File::Basename) perl(File::Path) perl(File::Spec) perl(File::Temp) perl(FindBin) perl(Getopt::Long) perl(IO::File) perl(IO::Handle) perl(IO::Select) perl(IO::Socket::IP) perl(IPC::Open2) perl(JSON::PP) perl(List::Util) perl(MIME::Base64) perl(POSIX) perl(Socket) perl(Text::Wrap) perl(Time::HiRes) perl(YAML::XS) perl(File::Find) perl(IPC::Open3)
+
 Name:           pg_quorum_%{pgmajorversion}
 Version:        1.0.0
 Release:        1%{?dist}
@@ -24,6 +27,8 @@ BuildRequires:  libxcrypt-devel
 BuildRequires:  llhttp-devel
 BuildRequires:  make
 BuildRequires:  openssl-devel
+BuildRequires:  perl-interpreter
+BuildRequires:  %{command_modules}
 BuildRequires:  postgresql%{pgmajorversion}-devel
 BuildRequires:  protobuf-c-compiler
 BuildRequires:  protobuf-c-devel
@@ -48,7 +53,8 @@ Summary:        Command and documentation of pg_quorum
 BuildArch:      noarch
 Requires:       findutils
 Requires:       openssl
-Requires:       perl(YAML::XS)
+Requires:       perl-interpreter
+Requires:       %{command_modules}
 Requires:       util-linux
 Recommends:     nss_wrapper
 
@@ -63,6 +69,7 @@ cluster, and the documentation.
 # Compilers newer than the source may have new warnings.
 %{__make} %{?_smp_mflags} PG_CONFIG=%{pginstdir}/bin/pg_config WERROR=
 scripts/manual-page >pg_quorum.1
+cli/pg_quorum completion >pg_quorum.bash
 
 %install
 %{__make} install DESTDIR=%{buildroot} PG_CONFIG=%{pginstdir}/bin/pg_config WERROR=
@@ -70,6 +77,7 @@ install -D -m 755 cli/pg_quorum %{buildroot}%{_bindir}/pg_quorum
 (cd cli && find PgQuorum -name '*.pm' -exec install -D -m 644 {} %{buildroot}%{_datadir}/pg_quorum/{} ';')
 install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/monitoring monitoring/*
 install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
+install -D -m 644 pg_quorum.bash %{buildroot}%{_datadir}/bash-completion/completions/pg_quorum
 
 %files
 %license LICENSE
@@ -81,6 +89,7 @@ install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
 %doc README.md docs
 %{_bindir}/pg_quorum
 %{_datadir}/pg_quorum
+%{_datadir}/bash-completion/completions/pg_quorum
 %{_mandir}/man1/pg_quorum.1*
 
 %changelog

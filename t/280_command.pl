@@ -110,7 +110,6 @@ for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 	local $ENV{PG_QUORUM_TOKEN} = $wrong;
 	refused($what, $message, 'join', new_member(2), @first);
 }
-refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*destroy/, 'join', new_member(2), '--address', '127.0.0.2', @first);
 
 # Somebody between the machines sends his own authority along with the right one.
 # "openssl s_client" prints whatever a server sends, as this program does.
@@ -146,6 +145,7 @@ $ENV{PG_QUORUM_TOKEN} = $token;
 	local $ENV{PATH} = "$folder/full:$ENV{PATH}";
 	refused('a join that fails after initdb', qr/no space/, 'join', new_member(3), @first);
 }
+refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*destroy/, 'join', new_member(3), '--address', '127.0.0.2', @first);
 works('n3 joins, and takes the token from its environment', 'join', new_member(3), @first);
 works('to join again changes nothing', 'join', new_member(3), @first);
 $ENV{PG_QUORUM_HOME} = "$folder/other";
@@ -155,6 +155,7 @@ $ENV{PG_QUORUM_HOME} = "$folder/home";
 delete $ENV{PG_QUORUM_TOKEN};
 
 is(sql(3, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner'), 3, 'all three vote');
+unlike(slurp_file("$folder/home/n1/data/server.log"), qr/(?:ERROR: +too few members.*){3}/s, 'their waits have not filled the log');
 cmp_ok(sql(2, "SELECT quorum.put('a', '1')"), '>', 0, 'a write');
 is(sql(3, "SELECT quorum.get('a')"), 1, 'is read elsewhere');
 is(sql(1, "SELECT string_agg(DISTINCT ssl::text || client_dn, ',') FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE usename = 'quorum_peer'"),

@@ -45,6 +45,13 @@ sub new_member
 	if (grep { $_ eq $name } PgQuorum::Member::names())
 	{
 		my $member = PgQuorum::Member->find($name);
+		# an attempt that has ended before the instance was begun binds nobody
+		if (!$member->exists && !$member->stage && !files_in($member->{data}))
+		{
+			my %earlier = map { ($_ => $member->{$_}) } qw(address port bin data);
+			delete $earlier{data} if $option->{bin} && $member->{cluster} && $earlier{data} eq "/var/lib/postgresql/$member->{version}/$member->{cluster}";
+			return describe({ %earlier, %$option });
+		}
 		my $changed = defined $option->{address} && !PgQuorum::Address::same($option->{address}, $member->{address}) ? 'address' :
 		  defined $option->{port} && $option->{port} != $member->{port} ? 'port' : undef;
 		fail("member \"$name\" has the $changed $member->{$changed}", $changed eq 'address' && $member->is_made ?
@@ -56,8 +63,17 @@ sub new_member
 		  && index(read_file($member->config_folder . '/pg_quorum.conf', $member->{user}), "'$option->{'client-url'}'") < 0;
 		return $member;
 	}
-	fail('the member needs an address that the others can reach', 'Add --address, for example --address 10.0.1.10.') unless $option->{address};
-	return PgQuorum::Member->describe(name => $name, address => $option->{address},
+	return describe($option);
+}
+
+sub describe
+{
+	my ($option) = @_;
+	my $address = $option->{address} || fail('the member needs an address that the others can reach', 'Add --address, for example --address 10.0.1.10.');
+	# it is right behind NAT, and where the address or the name comes later
+	warning("$address is not an address of this machine; the others must reach the member there, or \"pg_quorum renew --address\" must correct it")
+	  if !PgQuorum::Address::is_here($address);
+	return PgQuorum::Member->describe(name => $option->{name}, address => $address,
 		port => $option->{port} // PgQuorum::Member::DEFAULT_PORT, map { ($_ => $option->{$_}) } grep { $option->{$_} } qw(bin data));
 }
 

@@ -13,6 +13,8 @@ package PgQuorum::Commands;
 use strict;
 use warnings;
 
+use constant VERSION_OF_RELEASE => '1.0.0';
+
 # An option means the same to every command that has it.
 #
 #   value      what the help calls its value; without it, the option is a switch.
@@ -50,7 +52,8 @@ my $as_etcd        = 'Start and stop that process as you would etcd.';
 #   help       texts for options, in place of the general ones
 #   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
 #   member     "new" if the command makes one, "none" if it needs none or chooses it itself
-#   not_etcd   if it is not for a member of "pg_quorum etcd": what to do in its place
+#   not_etcd   if it is not for a member of "pg_quorum etcd": what to do in its place.  Such a
+#              command changes the machine, so only root can run it for a member of root.
 #   raw        the command line after --name and --data is another program's
 #   run        the function, below PgQuorum::.  It gets the member (or undef), a hash of the
 #              options, and the arguments.  Its module is loaded when it is needed.
@@ -224,6 +227,19 @@ our @COMMANDS = (
 		member    => 'none',
 		run       => 'Help::show',
 	},
+	{
+		name    => 'version',
+		summary => 'print the version of the command, as --version does',
+		member  => 'none',
+		run     => 'Help::show_version',
+	},
+	{
+		name    => 'completion',
+		summary => 'print the script with which bash completes commands and options',
+		about   => 'The packages install it. Otherwise add "source <(pg_quorum completion)" to ~/.bashrc.',
+		member  => 'none',
+		run     => 'Completion::show',
+	},
 );
 
 sub named { my ($name) = @_; return (grep { $_->{name} eq $name } @COMMANDS)[0] }
@@ -231,7 +247,7 @@ sub named { my ($name) = @_; return (grep { $_->{name} eq $name } @COMMANDS)[0] 
 sub options_of
 {
 	my ($command) = @_;
-	return $command->{name} =~ /\A(?:etcd|help)\z/ ? () : ('name', @{ $command->{options} // [] }, 'data');
+	return $command->{name} =~ /\A(?:etcd|help|version|completion)\z/ ? () : ('name', @{ $command->{options} // [] }, 'data');
 }
 
 1;

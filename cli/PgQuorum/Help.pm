@@ -21,6 +21,8 @@ sub command_named
 
 sub synopsis { my ($command) = @_; return join(' ', $command->{name}, @{ $command->{arguments} // [] }) }
 
+sub description { my ($command) = @_; return join(' ', ucfirst($command->{summary}) . '.', $command->{about} // ()) }
+
 # For each option of a command, how it is written and what it does
 sub option_rows
 {
@@ -61,7 +63,7 @@ sub overview
 sub of_command
 {
 	my ($command) = @_;
-	return 'Usage: pg_quorum ', synopsis($command), "\n\n", wrap('', join(' ', ucfirst($command->{summary}) . '.', $command->{about} // ())),
+	return 'Usage: pg_quorum ', synopsis($command), "\n\n", wrap('', description($command)),
 	  section('Options', option_rows($command)), section('Exit status', status_rows($command));
 }
 
@@ -71,5 +73,7 @@ sub show
 	print defined $name ? of_command(command_named($name)) : overview();
 	return;
 }
+
+sub show_version { say_line('pg_quorum ' . PgQuorum::Commands::VERSION_OF_RELEASE); return }
 
 1;

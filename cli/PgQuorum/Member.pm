@@ -17,15 +17,16 @@ use warnings;
 use File::Basename 'dirname';
 use File::Path 'remove_tree';
 use File::Spec;
-use FindBin;
 use IO::Socket::IP;
 use JSON::PP;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Sizes;
+use PgQuorum::Unit;
 
 use constant DEFAULT_PORT => 5440;
+use constant ROOTS_HOME   => '/etc/pg_quorum';
 
 # Settings for an instance that does nothing else.
 my %settings = (
@@ -33,13 +34,21 @@ my %settings = (
 	authentication_timeout   => '10s',
 	autovacuum_naptime       => '5min',
 	jit                      => 'off',
-	ssl                      => 'on');
+	ssl                      => 'on',
+	# its launcher would log "exit code 1" at each stop
+	max_logical_replication_workers => 0);
 
 # With temporary tables, every role could take all of the member's shared buffers.
 use constant SETUP => 'CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN; REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC';
 
-sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? '/etc/pg_quorum' : ((getpwuid($>))[7] // '') . '/.pg_quorum') }
-sub names { return sort map { m{([^/]+)/member$} } glob(home() . '/*/member') }
+sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? ROOTS_HOME : ((getpwuid($>))[7] // '') . '/.pg_quorum') }
+sub names { my ($home) = @_; $home //= home(); return sort grep { -e "$home/$_/member" } -d $home ? files_in($home) : () }
+
+# The folder that has the member's own
+sub folder { my ($self) = @_; return $self->{home} // home() }
+
+# Has root made it, while another user runs this command?
+sub is_foreign { my ($self) = @_; return $self->folder ne home() }
 
 sub must_run
 {
@@ -48,26 +57,37 @@ sub must_run
 	return $self;
 }
 
-# The member with this name, or the only one.
+# The member with this name, or the only one.  A user who has no such member means one of root.
 sub find
 {
 	my ($class, $name) = @_;
-	my @names = names();
+	my $has_it = sub { grep { $_ eq ($name // $_) } names($_[0]) };
+	my $home = !$has_it->(home()) && !defined $ENV{PG_QUORUM_HOME} && -r ROOTS_HOME && $has_it->(ROOTS_HOME) ? ROOTS_HOME : home();
+	my @names = names($home);
 	if (!defined $name)
 	{
 		fail('there is no member on this machine', 'Create one with "pg_quorum create" or "pg_quorum join".  If "pg_quorum etcd" has one that is stopped, name its directory with --data.') unless @names;
 		fail('there are several members on this machine: ' . join(', ', @names), 'Choose one with --name.') if @names > 1;
 		$name = $names[0];
 	}
-	fail("there is no member \"$name\" on this machine") unless grep { $_ eq $name } @names;
-	my $self = bless { name => $name }, $class;
-	for (split(/\n/, read_file($self->file('member'))))
-	{
-		$self->{$1} = $2 if /^(\w+) = (.*)$/;
-	}
-	my ($missing) = grep { !defined $self->{$_} } qw(port bin user data);
-	fail('"' . $self->file('member') . "\" has no line \"$missing = ...\"", 'Write the file again after the example of another member.') if $missing;
+	fail("there is no member \"$name\" on this machine", @names ? 'It has: ' . join(', ', @names) . '.' : undef) unless grep { $_ eq $name } @names;
+	my $self = bless { read_description("$home/$name/member"), name => $name, home => $home }, $class;
+	fail("member \"$name\" belongs to root, and runs as $self->{user}", "Run the command as root, or as $self->{user}.")
+	  if $self->is_foreign && $self->{user} ne user_name($>);
 	return $self;
+}
+
+# The lines of the file "member", also after an editor or another system has saved it
+sub read_description
+{
+	my ($file) = @_;
+	my $hint = 'Write the file again after the example of another member.';
+	my $text = read_file($file) =~ s/\A\xEF\xBB\xBF//r;
+	fail("\"$file\" is not plain text", 'Save it as UTF-8, not as UTF-16.') if $text =~ /\0/;
+	my %line = map { /^\s*(\w+)\s*=\s*(?|'(.*)'|"(.*)"|(.*?))\s*\z/a ? (lc($1) => $2) : () } split(/[\r\n]/, $text);
+	fail("\"$file\" has no line \"$_ = ...\"", $hint) for grep { ($line{$_} // '') eq '' } qw(port bin user data), $line{cluster} ? 'version' : ();
+	fail("\"$file\" has the port \"$line{port}\", which is no number", $hint) if $line{port} !~ /\A\d+\z/a;
+	return %line;
 }
 
 # The description of a new member.  Nothing is written before save().
@@ -75,7 +95,8 @@ sub describe
 {
 	my ($class, %what) = @_;
 	my $self = bless {%what}, $class;
-	$self->{bin} //= newest_postgres();
+	$self->{bin} = File::Spec->rel2abs($self->{bin} // newest_postgres());
+	fail("folder \"$self->{bin}\" has no program postgres", 'For --bin, give what "pg_config --bindir" prints.') if !-x "$self->{bin}/postgres";
 	$self->{version} = version_of($self->{bin});
 	if ($> == 0)
 	{
@@ -121,7 +142,7 @@ sub has_extension
 sub is_launched { return 0 }
 sub start_command { return 'pg_quorum start' }
 
-sub file { my ($self, $name) = @_; return home() . "/$self->{name}/$name" }
+sub file { my ($self, $name) = @_; return $self->folder . "/$self->{name}/$name" }
 
 sub save
 {
@@ -212,7 +233,7 @@ sub make
 	$self->exists ? $self->stop : $self->initdb;
 	$self->set_stage('settings');
 	$self->configure(%own);
-	$self->start_with_machine if !$self->{cluster} && $> == 0 && -d '/run/systemd/system';
+	PgQuorum::Unit::install($self);
 	$self->set_stage('start');
 	return;
 }
@@ -244,35 +265,6 @@ sub initdb_command
 }
 
 sub basic_settings { my ($self) = @_; return (%settings, PgQuorum::Sizes::settings($self), unix_socket_directories => $self->socket_folder) }
-
-sub unit { my ($self) = @_; return "pg_quorum-$self->{name}.service" }
-
-# Let systemd start and stop the member.  Debian's clusters have units already.
-sub start_with_machine
-{
-	my ($self) = @_;
-	my $program = "$FindBin::RealBin/$FindBin::Script";
-	write_file('/etc/systemd/system/' . $self->unit, <<"UNIT", 0644);
-[Unit]
-Description=Member $self->{name} of a pg_quorum cluster
-After=network-online.target
-Wants=network-online.target
-
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=$program start --name $self->{name}
-ExecStop=$program stop --name $self->{name}
-
-[Install]
-WantedBy=multi-user.target
-UNIT
-	run(undef, undef, 'systemctl', 'enable', $self->unit);
-	sync_paths(grep { -d } '/etc/systemd/system/multi-user.target.wants', '/etc/systemd/system');
-	# systemd stops only what it has started.  If this fails, start() says why.
-	capture(undef, undef, 'systemctl', 'start', $self->unit);
-	return;
-}
 
 # Write the settings and the rules for logins.
 sub configure
@@ -355,15 +347,23 @@ sub has_stale_lock
 sub is_running
 {
 	my ($self) = @_;
+	fail("member \"$self->{name}\" needs the program \"$self->{bin}/pg_ctl\", which is missing", 'Install that PostgreSQL again, or correct "' . $self->file('member') . '".')
+	  if !-e "$self->{bin}/pg_ctl" && -e "$self->{data}/postmaster.pid";
 	return (capture($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, 'status'))[0] == 0 && !$self->has_stale_lock;
 }
 
+sub log_file
+{
+	my ($self) = @_;
+	return $self->{cluster} ? "/var/log/postgresql/postgresql-$self->{version}-$self->{cluster}.log" : "$self->{data}/server.log";
+}
+
+# The user and the command that start or stop the server, for run() and capture()
 sub control
 {
 	my ($self, $action) = @_;
-	# options for pg_ctl would make it bypass systemd
-	return run(undef, undef, 'pg_ctlcluster', $self->{version}, $self->{cluster}, $action) if $self->{cluster};
-	return run($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', "$self->{data}/server.log", '-w', '-m', 'fast', $action);
+	return (undef, undef, 'pg_ctlcluster', $self->{version}, $self->{cluster}, $action) if $self->{cluster};
+	return ($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', $self->log_file, '-w', '-m', 'fast', $action);
 }
 
 sub start
@@ -373,13 +373,23 @@ sub start
 	return if $self->is_running;
 	fail("member \"$self->{name}\" is not complete", 'Repeat the command that was interrupted.') if $self->stage =~ /initdb|destroy/;
 	run($self->{user}, undef, 'rm', '-f', $self->socket_folder . "/.s.PGSQL.$self->{port}.lock", "$self->{data}/postmaster.pid") if $self->has_stale_lock;
-	$self->control('start');
+	my $logged = -s $self->log_file || 0;
+	my ($status, $output) = PgQuorum::Unit::is_in_charge($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
 	# Debian's unit ignores the exit status of the program that starts the server
-	$self->is_running or fail("member \"$self->{name}\" has not started", 'See the log of its server.');
+	return if $status == 0 && $self->is_running;
+	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);
+	my $cause = join('', $log =~ /\b(FATAL: .*\n(?:.*\b(?:DETAIL|HINT): .*\n)*)/) || $output;
+	fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . $self->log_file . '".');
 	return;
 }
 
-sub stop { my ($self) = @_; $self->control('stop') if $self->is_running; return }
+sub stop
+{
+	my ($self) = @_;
+	PgQuorum::Unit::stop($self) if PgQuorum::Unit::is_in_charge($self);
+	run($self->control('stop')) if $self->is_running;
+	return;
+}
 
 # psql as the superuser, for a person
 sub interactive_psql
@@ -499,11 +509,7 @@ sub remove
 		$self->remove_instance;
 	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
-	if (!$self->{cluster} && $> == 0 && -e '/etc/systemd/system/' . $self->unit)
-	{
-		run(undef, undef, 'systemctl', 'disable', $self->unit);
-		remove_file('/etc/systemd/system/' . $self->unit);
-	}
+	PgQuorum::Unit::remove($self);
 	remove_tree(map { $self->file($_) } grep { $_ ne 'member' } files_in($self->file('')));
 	sync_paths($self->file(''));
 	remove_tree($self->file(''));
