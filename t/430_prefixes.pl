@@ -197,15 +197,29 @@ $cluster->wait_until('the event', sub { $cluster->send_to($listener, 'SELECT;');
 like($listener->{out}, qr/"key": "really last"/, 'a named watch has its prefix after a restart');
 $cluster->close_session($listener);
 
+my $outposts = q{FROM pg_stat_activity WHERE backend_type = 'pg_quorum outpost'};
 for my $place (@places)
 {
 	my ($node, $database, $prefix) = @$place;
 	my $first = store("SELECT quorum.put('${prefix}w0', '')");
 	my $stream = Watchers->new(as_app($node, $database), 1, "CALL quorum.watch_stream('w', prefix => true, start_revision => $first)");
+	my $watches = Watchers->new(as_app($node, $database), 2, "SELECT quorum.watch('w', prefix => true, start_revision => $first)");
 	write_events($prefix);
-	$stream->heard_until(sub { $stream->payloads >= 5 });
-	is(join(' ', map { $_->{key} // $_->{key_base64} } $stream->events), 'w0 w d/8= wide wlast', "$prefix: a stream");
-	$stream->finish;
+	for my $case ([ 'a stream', $stream, 0 ], [ 'a watch', $watches, 0 ], [ 'another one', $watches, 1 ])
+	{
+		my ($name, $watchers, $n) = @$case;
+		$watchers->heard_until(sub { $watchers->payloads($n) >= 5 });
+		is(join(' ', map { $_->{key} // $_->{key_base64} } $watchers->events($n)), 'w0 w d/8= wide wlast', "$prefix: $name");
+	}
+	if ($database ne 'postgres')
+	{
+		is(on($node, 'postgres', "SELECT pg_terminate_backend(pid) $outposts"), 't', "$prefix: one worker serves both");
+		store("SELECT quorum.put('${prefix}w', 'again')");
+		$watches->heard_until(sub { $watches->payloads >= 6 });
+		is(join(' ', map { $_->{value} } splice(@{ [ $watches->events ] }, 5)), 'again', "$prefix: the next one goes on where that has ended");
+	}
+	$_->finish for $stream, $watches;
+	ok($node->poll_query_until('postgres', "SELECT count(*) = 0 $outposts"), "$prefix: no worker stays for the database");
 }
 
 # ---------------------------------------------------------------------------
@@ -241,7 +255,9 @@ like(on($member, 'postgres', "SET quorum.prefix = '$_'"), qr/invalid value for p
   for 'app', '{user}/', '{database}', 'a b/', 'a"/', "\xc3\xa4/", 'a' x 600 . '/';
 like(on($member, 'postgres', "SET ROLE plain; SET quorum.prefix = 'a/'"), qr/permission denied to set/, 'a role cannot choose its prefix');
 like(on($member, 'test/app', "SELECT quorum.put('a', 'test')"), qr/does not serve this database/, 'another database needs a prefix');
-like(on($member, 'test/app', "SET quorum.prefix = 'a/'; SELECT quorum.watch('a')"), qr/does not serve this database/, 'and has no NOTIFY');
+like(on($member, 'test/app', "SELECT quorum.watch('a')"), qr/does not serve this database/, 'also for a watch');
+like(on($_, 'test/app', "SET quorum.prefix = 'a/'; SELECT quorum.create_watch('a', 'a')"), qr/only in the database "postgres"/,
+	'it has no named watches') for $member, $proxy;
 
 store(q{SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'),
 	quorum.user_add('plain', 'secret'), quorum.role_add('a'), quorum.user_grant_role('plain', 'a'), quorum.user_map('plain', 'plain');
@@ -249,6 +265,14 @@ store(q{SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quoru
 like(on($member, 'test/app', q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.put('k', 'v') > 0;
 	RESET ROLE; SET quorum.prefix = 'b/'; SELECT quorum.put('k', 'v') > 0; SET ROLE plain; SELECT quorum.get('k')}),
 	qr/^t\nt\npermission denied/, 'there, the permissions of the current role apply to the whole keys');
+like(on($member, 'test/app', q{SET quorum.prefix = 'b/'; SET ROLE plain; SELECT quorum.watch('k')}), qr/^permission denied/, 'also to a watch');
+my $revoked = Watchers->new($member->connstr('test/app'), 1, q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.watch('k')});
+store("SELECT quorum.put('a/k', 'v')");
+$revoked->heard_until(sub { $revoked->payloads >= 1 });
+store("SELECT quorum.role_revoke_permission('a', 'a/', prefix => true), quorum.put('a/k', 'v')");
+$revoked->heard_until(sub { $revoked->payloads >= 2 });
+is(join(' ', map { $_->{type} } $revoked->events), 'PUT CANCELED', 'which ends when they are revoked');
+$revoked->finish;
 store('SELECT quorum.auth_disable()');
 
 $proxy->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=plain'");

@@ -44,15 +44,14 @@ for my $place (@places)
 {
 	my ($name, $node, $database, $point) = @$place;
 	my $conninfo = $node->connstr($database);
-	my $notifies = $database eq 'postgres';
+	my $named = $database eq 'postgres';
 	$node->safe_psql($database, 'CREATE TABLE flag (state text)');
 	my $since = $node->safe_psql($database, 'SELECT quorum.revision()');
 	my $stream = "CALL quorum.watch_stream('flag', start_revision => $since + 1)";
-	my %watchers = (watch_stream => Watchers->new($conninfo, 1, $stream));
-	if ($notifies)
+	my %watchers = (watch_stream => Watchers->new($conninfo, 1, $stream), watch => Watchers->new($conninfo, 1, "SELECT quorum.watch('flag')"));
+	if ($named)
 	{
 		$node->safe_psql($database, "SELECT quorum.create_watch('named', 'flag')");
-		$watchers{watch} = Watchers->new($conninfo, 1, "SELECT quorum.watch('flag')");
 		$watchers{create_watch} = Watchers->new($conninfo, 1, 'LISTEN named');
 	}
 
@@ -65,9 +64,8 @@ for my $place (@places)
 	my %readers = (
 		wait => session($node, $database, "SELECT type FROM quorum.wait('flag', since => $since);\nTABLE flag;\n\\echo END"),
 		changes => session($node, $database, "SELECT type FROM quorum.changes($since, 'flag');\nTABLE flag;\n\\echo END"));
-	my $waiters = $notifies ? 4 : 3;
 	ok($cluster->wait_until('the waits', sub {
-			$node->safe_psql($database, "SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))") == $waiters }),
+			$node->safe_psql($database, "SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))") == 4 }),
 		"$name: all who have the event wait for the transaction");
 	is(join(' ', grep { $watchers{$_}->payloads } sort keys %watchers), '', "$name: no watcher has heard of it");
 	is($node->safe_psql($database, "SELECT count(*) FROM quorum.changes($since, 'unrelated')"), 0, "$name: a call without events does not wait");
@@ -102,7 +100,7 @@ SQL
 
 	$cluster->send_to($waiter, "SELECT quorum.unlock('l');\n\\echo END");
 	$cluster->hear($waiter, qr/END/);
-	$node->safe_psql($database, "SELECT quorum.drop_watch('named')") if $notifies;
+	$node->safe_psql($database, "SELECT quorum.drop_watch('named')") if $named;
 	$_->finish for values %watchers;
 	$cluster->close_session($_) for $writer, $holder, $waiter, values %readers;
 }

@@ -47,8 +47,10 @@
 #include "member/member.h"
 #include "notify/arguments.h"
 #include "notify/named.h"
+#include "notify/outpost.h"
 #include "notify/session.h"
 #include "settings/prefix.h"
+#include "settings/settings.h"
 #include "sql/sql.h"
 
 #include "compat.h"
@@ -181,6 +183,19 @@ execute_as_owner(const char *query, int nargs, Oid *types, Datum *values,
  * ----------------------------------------------------------------
  */
 
+/* A worker that served them for ever would keep a database from being dropped */
+static void
+require_writable(const char *function)
+{
+	if (outpost_is_needed())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("named watches are possible only in the database \"%s\"",
+						setting_database),
+				 errhint("Use quorum.watch(), or change \"pg_quorum.database\" and restart the server.")));
+	sql_require_local_write(function);
+}
+
 /* SQL 1.0 lacks the column */
 static bool
 stores_prefixes(void)
@@ -259,7 +274,7 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 	spec.kinds = argument_kinds(fcinfo, 4);
 	spec.payload = argument_payload(fcinfo, 5);
 	spec.prev_value = sql_arg_bool(fcinfo, 6);
-	sql_require_local_write("create_watch");
+	require_writable("create_watch");
 
 	/* until the watch has a slot, named_save_progress() could pass its start */
 	LockRelationOid(progress, ShareLock);
@@ -305,7 +320,7 @@ quorum_drop_watch(PG_FUNCTION_ARGS)
 	channel = NameStr(*PG_GETARG_NAME(0));
 	values[0] = PointerGetDatum(PG_GETARG_NAME(0));
 	values[1] = bytes_datum(prefix.data, prefix.len);
-	sql_require_local_write("drop_watch");
+	require_writable("drop_watch");
 	if (execute_as_owner("DELETE FROM quorum.named_watch"
 						 " WHERE channel OPERATOR(pg_catalog.=) $1"
 						 " AND pg_catalog.position(key, $2) OPERATOR(pg_catalog.=) 1",

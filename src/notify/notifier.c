@@ -52,6 +52,7 @@
 #include "notify/listeners.h"
 #include "notify/named.h"
 #include "notify/notify.h"
+#include "notify/outpost.h"
 #include "notify/pace.h"
 #include "notify/payload.h"
 #include "notify/registry.h"
@@ -70,6 +71,9 @@
 
 /* Pause after a relay could not connect to its database */
 #define NO_DATABASE_MS			5000
+
+/* Nobody wakes an outpost, so it looks this often for the commit of a watch */
+#define OUTPOST_LOOK_MS			50
 
 /* A revision with more notifications is sent in several transactions */
 #define WHOLE_BYTES				(8 * 1024 * 1024)
@@ -98,6 +102,7 @@ typedef struct Notification
 
 typedef struct Notifier
 {
+	uint64		outpost;		/* its number, if this worker is one */
 	WatchSource source;
 	HubConfig	config;
 	MemoryContext context;		/* of the next two */
@@ -121,6 +126,7 @@ typedef struct Notifier
 static Notifier notifier;
 
 PGDLLEXPORT void notifier_main(Datum arg);
+PGDLLEXPORT void outpost_main(Datum arg);
 
 /*
  * notify_register_worker() -- register the notifier; called from _PG_init() if
@@ -363,7 +369,7 @@ read_registry(uint64 new_id)
 		SharedWatch *shared = &watch_registry->slots[i];
 		LocalWatch *watch = &notifier.watches[i];
 		bool		active = shared->state == WATCH_ACTIVE &&
-			shared->id < new_id;
+			shared->outpost == notifier.outpost && shared->id < new_id;
 
 		if (watch->id != 0 && (!active || watch->id != shared->id))
 		{
@@ -424,7 +430,9 @@ look_around(void)
 	char		title[64];
 
 	notifier.generation = pg_atomic_read_u64(&watch_registry->generation);
-	if (notifier.named_generation != watch_registry->named_generation)
+	if (notifier.outpost != 0)
+		outpost_end_if_idle(notifier.outpost);
+	else if (notifier.named_generation != watch_registry->named_generation)
 	{
 		notifier.named_generation = named_load(&progress);
 		notifier.saved_progress = Max(notifier.saved_progress, progress);
@@ -512,7 +520,7 @@ queue_batch(void)
 		Async_Notify(notification->watch->channel, notification->payload);
 		notifier.queued += pace_queue_bytes(strlen(notification->payload));
 	}
-	if (notifier.outbox != NIL)
+	if (notifier.outbox != NIL && notifier.outpost == 0)
 		listeners_note_batch();
 	return true;
 }
@@ -591,6 +599,8 @@ save_progress(void)
 	bool		back = revision > 0 && notifier.saved_progress > revision &&
 		most <= revision;
 
+	if (notifier.outpost != 0)
+		return;
 	if (!back && (progress == PG_INT64_MAX ||
 				  Min(progress, revision) <= notifier.saved_progress))
 		return;
@@ -654,13 +664,16 @@ connect_database(void)
 }
 
 static void
-notifier_start(void)
+notifier_start(bool outpost)
 {
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGINT, PG_SIG_IGN);	/* there is no statement to cancel */
 	BackgroundWorkerUnblockSignals();
-	connect_database();
+	if (outpost)
+		notifier.outpost = outpost_connect();
+	else
+		connect_database();
 
 	/* A notification need not survive a crash or reach a standby */
 	SetConfigOption("synchronous_commit", "off", PGC_SUSET, PGC_S_OVERRIDE);
@@ -679,6 +692,8 @@ notifier_start(void)
 		dispatch_start();
 
 	notifier.saved_at = clock_now();
+	if (outpost)
+		return;
 	before_shmem_exit(notifier_exit, (Datum) 0);
 	registry_lock(LW_EXCLUSIVE);
 	watch_registry->notifier_procno = pgq_my_procno();
@@ -689,7 +704,10 @@ notifier_start(void)
 static void
 wait_for_work(void)
 {
-	if (watch_registry->nused == 0 && notifier.look_at != 0)
+	if (notifier.outpost != 0 && hub_watch_count(notifier.hub) == 0)
+		wait_for_call(OUTPOST_LOOK_MS);
+	else if (watch_registry->nused == 0 && notifier.look_at != 0 &&
+			 notifier.outpost == 0)
 	{
 		if (proxy_is_on())
 			relay_rest();
@@ -709,14 +727,9 @@ wait_for_work(void)
 	}
 }
 
-/*
- * notifier_main() -- entry point of the worker.
- */
-void
-notifier_main(Datum arg)
+static void
+notifier_run(void)
 {
-	notifier_start();
-
 	for (;;)
 	{
 		long		wait_ms;
@@ -754,4 +767,22 @@ notifier_main(Datum arg)
 	if (proxy_is_on())
 		relay_rest();
 	worker_exit();
+}
+
+/*
+ * notifier_main() -- entry point of the worker.
+ */
+void
+notifier_main(Datum arg)
+{
+	notifier_start(false);
+	notifier_run();
+}
+
+/* outpost_main() -- the same for another database; see outpost.c. */
+void
+outpost_main(Datum arg)
+{
+	notifier_start(true);
+	notifier_run();
 }

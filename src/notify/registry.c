@@ -147,6 +147,8 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->end_len = spec->range.end_len;
 	watch->prefix_len = spec->prefix_len;
 	watch->id = watch_registry->next_id++;
+	watch->outpost = 0;
+	watch->database = MyDatabaseId;
 	watch->store = store;
 	watch->role = GetUserId();
 	watch->login = named ? InvalidOid : GetSessionUserId();

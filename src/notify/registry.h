@@ -89,6 +89,8 @@ typedef struct SharedWatch
 	uint16		end_len;
 	uint16		prefix_len;
 	uint64		id;				/* unique until the server restarts */
+	uint64		outpost;		/* that serves it; 0: the notifier does */
+	Oid			database;
 	Oid			store;			/* relation of the store */
 	Oid			role;			/* role that created it */
 	Oid			login;			/* role of its session; 0 if named */

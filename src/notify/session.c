@@ -47,6 +47,7 @@
 #include "notify/listeners.h"
 #include "notify/named.h"
 #include "notify/notify.h"
+#include "notify/outpost.h"
 #include "notify/relay.h"
 #include "notify/session.h"
 #include "proxy/proxy.h"
@@ -363,10 +364,13 @@ session_add_watch(const WatchSpec *spec, const char *channel, bool named,
 	SharedWatch *watch = NULL;
 	bool		first;
 	bool		full;
+	bool		elsewhere = outpost_is_needed();
+	bool		served = true;
 	int			held = 0;
 
 	registry_attach();
-	require_notifier();
+	if (!elsewhere)
+		require_notifier();
 	session_prepare();
 	first = !session_watches_already();
 
@@ -380,9 +384,17 @@ session_add_watch(const WatchSpec *spec, const char *channel, bool named,
 		own->id = watch->id;
 		own->created = true;
 		own->created_subid = GetCurrentSubTransactionId();
+		served = !elsewhere || outpost_assign(watch);
+		if (!served)
+			registry_free(watch);
 	}
 	registry_unlock();
 
+	if (!served)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errmsg("no background worker is free for the watches of this database"),
+				 errhint("Raise \"max_worker_processes\", or use quorum.watch_stream().")));
 	if (watch == NULL)
 	{
 		session_watches = list_delete_ptr(session_watches, own);

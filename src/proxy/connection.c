@@ -21,6 +21,7 @@
 #include <poll.h>
 
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -342,7 +343,7 @@ proxy_connect(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),
 				 errhint("Name members of the cluster there.")));
-	if (proxy_loopback && !prefix_is_set())
+	if (proxy_loopback && !prefix_is_set() && MyBackendType != B_BG_WORKER)
 		proxy_refuse_database();
 	settings_require_right();
 	if (proxy_connection.conn == NULL)

@@ -79,6 +79,12 @@ extern bool proxy_in_transaction(void);
 /* Called once, when the library is loaded */
 extern void proxy_session_init(void);
 
+/*
+ * Let a worker of a member be a proxy of its own server, with the privileges
+ * of a role.  Needs a transaction.
+ */
+extern void proxy_loopback_as(Oid role);
+
 /* Give up the connection, for example because it is in an unknown state */
 extern void proxy_disconnect(void);
 

@@ -36,7 +36,7 @@ typedef struct ProxyRequest
 	bool		brief;			/* the member's request timeout limits it */
 	const char *awaited;		/* see proxy_begin_waits() */
 	bool		binary;			/* the format of its rows, if it is prepared */
-	bool		store_keys;		/* the prefix does not apply to it */
+	bool		of_relay;		/* it serves sessions with any prefix */
 } ProxyRequest;
 
 extern void proxy_run(const ProxyRequest *request);

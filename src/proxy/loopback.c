@@ -31,11 +31,22 @@
 
 bool		proxy_loopback = false;
 
+/* Of a worker, whose connections have it from the start */
+static Oid	fixed_role = InvalidOid;
+
 void
 proxy_note_database(const char *database)
 {
 	proxy_loopback = setting_proxy_for[0] == '\0' &&
 		strcmp(database, setting_database) != 0;
+}
+
+void
+proxy_loopback_as(Oid role)
+{
+	proxy_loopback = true;
+	fixed_role = role;
+	(void) proxy_members();		/* that reads the catalogs once */
 }
 
 void
@@ -61,6 +72,19 @@ add_parameter(StringInfo conninfo, const char *name, const char *value)
 	appendStringInfoChar(conninfo, '\'');
 }
 
+/* The server splits its options at spaces */
+static char *
+role_option(Oid role)
+{
+	StringInfoData option;
+
+	initStringInfo(&option);
+	appendStringInfoString(&option, "-c role=");
+	for (const char *p = GetUserNameFromId(role, false); *p != '\0'; p++)
+		appendStringInfo(&option, "\\%c", *p);
+	return option.data;
+}
+
 char *
 proxy_loopback_conninfo(void)
 {
@@ -79,5 +103,7 @@ proxy_loopback_conninfo(void)
 	add_parameter(&conninfo, "dbname", setting_database);
 	add_parameter(&conninfo, "user",
 				  GetUserNameFromId(BOOTSTRAP_SUPERUSERID, false));
+	if (OidIsValid(fixed_role))
+		add_parameter(&conninfo, "options", role_option(fixed_role));
 	return conninfo.data;
 }

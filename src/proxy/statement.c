@@ -348,7 +348,7 @@ send_request_timeout(void)
 static bool
 send_prefix(const ProxyRequest *request)
 {
-	char	   *sql = request->store_keys ? NULL : proxy_session_change();
+	char	   *sql = request->of_relay ? NULL : proxy_session_change();
 	Outcome		outcome = NOT_DONE;
 
 	if (likely(sql == NULL))
@@ -514,7 +514,8 @@ proxy_pull(const Quorum__PullRequest *pull)
 	const char *bytes = pb_pack(&pull->base, &len);
 	const char *value = proxy_bytea(bytes, len);
 	ProxyRequest request = {"SELECT quorum.pull($1::bytea)", &prepared, 1, &value,
-	PROXY_READ, take_pulled, &response, true, NULL, true, true};
+	PROXY_READ, take_pulled, &response, true, NULL, true,
+	MyBackendType == B_BG_WORKER};
 
 	proxy_run(&request);
 	if (response == NULL)

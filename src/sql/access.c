@@ -74,7 +74,8 @@ sql_require_member(void)
 void
 sql_require_local_write(const char *function)
 {
-	sql_require_database();
+	if (!proxy_is_on())
+		sql_require_database();
 	settings_require_right();
 	if (unlikely(XactReadOnly || RecoveryInProgress()))
 	{
