@@ -79,6 +79,9 @@ BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit;
 SELECT quorum.put('p', '7'), quorum.increment('n'), quorum.get('p'), quorum.count('', prefix => true);
 SELECT key FROM quorum.keys WHERE key BETWEEN 'n' AND 'p' ORDER BY key;
 COMMIT;
+INSERT INTO quorum.keys (key, value) VALUES ('i', '1'), ('j', '2') RETURNING key;
+UPDATE quorum.keys SET value = '3' WHERE key = 'i' RETURNING key, value;
+DELETE FROM quorum.keys WHERE key BETWEEN 'j' AND 'k' RETURNING key;
 SELECT quorum.lease_grant(3600) AS l \gset
 SELECT quorum.put('leased', 'v', :l) > 0, quorum.lease_keepalive(:l), quorum.lease_keepalive_many(ARRAY[:l]), (quorum.lease_ttl(:l)).keys;
 SELECT id = :l, keys FROM quorum.leases;

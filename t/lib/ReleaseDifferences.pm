@@ -118,6 +118,7 @@ my @both = (
 		to      => "\\set VERBOSITY default\nSELECT count(quorum.put('b/other', 'x', ignore_lease => true)) AS made_up "
 		  . "FROM generate_series(quorum.revision() + 1, :due) \\gset\n" },
 	{ reason => 'a session is warned when it loses a lock', file => 'locks', from => qr/^WARNING: this session has lost .*\n.*\n.*\n/m },
+	{ reason => 'the hint names a further way', file => 'errors', from => qr/ With "quorum\.prefix", other databases can use .*/ },
 	{   reason    => 'there are more functions',
 		updated   => 1,
 		file      => 'install',
@@ -125,9 +126,13 @@ my @both = (
 		from      => qr/\d+ rows/,
 		grows     => 1 });
 
+# Only the later release has the file
+my @second = ({ reason => 'the hint says what to do about a lost token', file => 'on_commit', from => qr/ If a lock was lost, get it again .*/ });
+
 sub release_differences
 {
-	return (map { +{ %$_, releases => ['0836451'] } } @first), (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both);
+	return (map { +{ %$_, releases => ['0836451'] } } @first), (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both),
+	  (map { +{ %$_, releases => ['ca28a80'] } } @second);
 }
 
 1;
