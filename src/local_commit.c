@@ -21,6 +21,7 @@
 #include "access/xact.h"
 #include "catalog/pg_extension.h"
 #include "storage/lmgr.h"
+#include "storage/lock.h"
 
 #include "local_commit.h"
 
