@@ -749,3 +749,60 @@ BEGIN
 	END LOOP;
 END
 $$;
+
+CREATE FUNCTION quorum.set_retention(amount text)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_set_retention'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.set_retention(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.set_retention(text)
+	TO quorum_admin;
+COMMENT ON FUNCTION quorum.set_retention(text)
+IS 'choose how much history the cluster keeps';
+
+CREATE FUNCTION quorum.retention()
+RETURNS text
+AS 'MODULE_PATHNAME', 'quorum_retention'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.retention() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.retention()
+	TO quorum_reader, quorum_writer, quorum_admin;
+COMMENT ON FUNCTION quorum.retention()
+IS 'how much history the cluster keeps; null if that was never chosen';
+
+CREATE FUNCTION quorum.login_set(
+	name name,
+	privileges text DEFAULT NULL,
+	verifier text DEFAULT NULL,
+	certificate boolean DEFAULT false
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_set'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.login_set(name, text, text, boolean) FROM PUBLIC;
+COMMENT ON FUNCTION quorum.login_set(name, text, text, boolean)
+IS 'make or change a PostgreSQL role on all members, return whether it is new';
+
+CREATE FUNCTION quorum.login_drop(name name)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_drop'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.login_drop(name) FROM PUBLIC;
+COMMENT ON FUNCTION quorum.login_drop(name)
+IS 'drop a PostgreSQL role on all members, return false if the cluster has no such login';
+
+CREATE FUNCTION quorum.logins(OUT name text, OUT privileges text, OUT method text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_logins'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.logins() FROM PUBLIC;
+COMMENT ON FUNCTION quorum.logins()
+IS 'the PostgreSQL roles that all members have';
+
+CREATE FUNCTION quorum.apply_logins()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_apply_logins'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.apply_logins() FROM PUBLIC;
+COMMENT ON FUNCTION quorum.apply_logins()
+IS 'make the roles of this member follow the logins now, return whether all do';

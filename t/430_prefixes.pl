@@ -109,6 +109,7 @@ my $keyless = join('|', qw(
 	alarm_disarm as_jsonb as_text auth_\w+ check compact compacted_revision compare_\w+ diagnose discard_import export
 	get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler leave member_\w+ move_leader new_cluster
 	op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier rejoin role_\w+ skip_replicated_row stat_reset user_\w+
+	apply_logins login_\w+ logins retention set_retention
 	alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
 
 # Behind a view or a table, or tested further down

@@ -38,6 +38,7 @@
 #include "bytes.h"
 #include "store/password.h"
 #include "store/pbmem.h"
+#include "store/policy.h"
 
 #include "compat.h"
 
@@ -56,6 +57,7 @@ typedef enum LoadPhase
 	LOAD_HEADER,
 	LOAD_ROLES,
 	LOAD_USERS,
+	LOAD_USER_MAP,
 	LOAD_LEASES,
 	LOAD_REQUESTS,
 	LOAD_KEYS,
@@ -307,6 +309,30 @@ load_number(Load *load, const char *bucket, const char *key)
 	return pg_ntoh64(number);
 }
 
+const char *
+load_policy(Load *load, List **commands)
+{
+	BoltItem	item;
+
+	*commands = NIL;
+	if (load->framed)
+		return NULL;
+	bolt_reader_bucket(load->reader, BUCKET_META);
+	while (bolt_reader_next(load->reader, &item))
+	{
+		Quorum__Command *command;
+
+		if (!bytes_begin_with((const char *) item.key, item.key_len, KEY_POLICY))
+			continue;
+		command = (Quorum__Command *)
+			pb_unpack(&quorum__command__descriptor, item.value, item.value_len);
+		if (command == NULL || !policy_is_valid(command))
+			return "A login or the retention in it is not valid.";
+		*commands = lappend(*commands, command);
+	}
+	return bolt_reader_wrong(load->reader);
+}
+
 static bool
 is_auth_enabled(Load *load)
 {
@@ -380,15 +406,36 @@ add_role(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	return NULL;
 }
 
+static Quorum__UserExtras *
+unpack_extras(const BoltItem *item)
+{
+	return (Quorum__UserExtras *)
+		pb_unpack(&quorum__user_extras__descriptor, item->value,
+				  item->value_len);
+}
+
 static const char *
 add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 {
 	Quorum__CopyAuth *auth = palloc(sizeof(*auth));
 	Authpb__User *user = (Authpb__User *)
 		pb_unpack(&authpb__user__descriptor, item->value, item->value_len);
+	Quorum__UserExtras *extras = unpack_extras(item);
 
-	if (user == NULL)
+	if (user == NULL || extras == NULL)
 		return "A user in it is not valid.";
+	user->base.n_unknown_fields = 0;
+	if (extras->verifier.len > 0)
+	{
+		size_t		len;
+		const char *hash = password_bcrypt_part((char *) extras->verifier.data,
+												extras->verifier.len, &len);
+
+		/* unless etcd has changed the password since */
+		if (len > 0 && bytes_equal(hash, len, (char *) user->password.data,
+								   user->password.len))
+			user->password = extras->verifier;
+	}
 	if (!password_verifier_is_valid((char *) user->password.data,
 									user->password.len))
 	{
@@ -401,6 +448,29 @@ add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	auth->name = bytes_copy(item->key, item->key_len);
 	auth->value.data = (uint8_t *) pb_pack(&user->base, &auth->value.len);
 	chunk->auth[chunk->n_auth++] = auth;
+	return NULL;
+}
+
+static const char *
+add_mapped_roles(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
+{
+	Quorum__UserExtras *extras = unpack_extras(item);
+
+	if (extras == NULL)
+		return "A user in it is not valid.";
+	if (chunk->n_auth + extras->n_mapped_roles > CHUNK_ITEMS)
+		chunk->auth = repalloc(chunk->auth, sizeof(void *) *
+							   (chunk->n_auth + extras->n_mapped_roles));
+	for (size_t i = 0; i < extras->n_mapped_roles; i++)
+	{
+		Quorum__CopyAuth *auth = palloc(sizeof(*auth));
+
+		quorum__copy_auth__init(auth);
+		auth->kind = QUORUM__COPY_AUTH__KIND__USER_MAP;
+		auth->name = extras->mapped_roles[i];
+		auth->value = bytes_copy(item->key, item->key_len);
+		chunk->auth[chunk->n_auth++] = auth;
+	}
 	return NULL;
 }
 
@@ -548,6 +618,9 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 				break;
 			case LOAD_USERS:
 				wrong = fill(load, chunk, BUCKET_USERS, add_user);
+				break;
+			case LOAD_USER_MAP:
+				wrong = fill(load, chunk, BUCKET_USERS, add_mapped_roles);
 				break;
 			case LOAD_LEASES:
 				wrong = fill(load, chunk, BUCKET_LEASE, add_lease);

@@ -19,6 +19,7 @@
 #include "bolt/reader.h"
 #include "command.pb-c.h"
 #include "copy.pb-c.h"
+#include "nodes/pg_list.h"
 
 typedef struct Load Load;
 
@@ -69,6 +70,12 @@ extern const char *load_next_frame(Load *load, char **bytes, size_t *len);
 extern BoltReader *load_reader(Load *load);
 extern uint64 load_number(Load *load, const char *bucket, const char *key);
 extern const char *load_revision(Load *load, int64 *revision);
+
+/*
+ * The retention and the logins of the cluster that made the file, as a list of
+ * valid Quorum__Command *.  Returns NULL, or what is wrong.
+ */
+extern const char *load_policy(Load *load, List **commands);
 
 /* Add a request to the copy (proto/copy.proto), or a user without a password */
 extern void load_add_request(Load *load, const Quorum__Command *command);

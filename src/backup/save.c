@@ -49,6 +49,7 @@
 #include "store/copy.h"
 #include "store/password.h"
 #include "store/pbmem.h"
+#include "store/policy.h"
 #include "store/values.h"
 
 /* A step ends after this many bytes of output */
@@ -202,28 +203,52 @@ compare_items(const void *a, const void *b)
 	return bytes_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
+/* Find the PostgreSQL roles that the user map assigns to a user */
+static void
+find_mapped_roles(Quorum__UserExtras *extras, const TreeKey *user,
+				  const StoreAuthItem *map, int nmap)
+{
+	extras->mapped_roles = palloc(nmap * sizeof(ProtobufCBinaryData));
+	for (int i = 0; i < nmap; i++)
+	{
+		if (bytes_equal(map[i].value, map[i].value_len, user->data, user->len))
+			extras->mapped_roles[extras->n_mapped_roles++] =
+				bytes_copy(map[i].key.data, map[i].key.len);
+	}
+}
+
 /*
  * etcd knows bcrypt hashes only.  A user who has none keeps the SCRAM-SHA-256
  * verifier, which pg_quorum accepts and in etcd matches no password.  Returns
  * whether this is such a user.
  */
 static bool
-add_user(Save *save, const StoreAuthItem *item)
+add_user(Save *save, const StoreAuthItem *item, const StoreAuthItem *map,
+		 int nmap)
 {
 	Authpb__User *user = (Authpb__User *)
 		auth_unpack(&authpb__user__descriptor, item->value, item->value_len);
 	size_t		hash_len;
 	const char *hash = password_bcrypt_part((char *) user->password.data,
 											user->password.len, &hash_len);
-	char	   *value;
+	Quorum__UserExtras extras = QUORUM__USER_EXTRAS__INIT;
+	uint8_t    *value;
 	size_t		len;
 
-	if (hash_len > 0)
+	if (hash_len > 0 && hash_len < user->password.len)
 	{
+		extras.verifier = user->password;
 		user->password.data = (uint8_t *) hash;
 		user->password.len = hash_len;
 	}
-	value = pb_pack(&user->base, &len);
+	find_mapped_roles(&extras, &item->key, map, nmap);
+	/* an earlier release keeps the extras of a file that it imports */
+	user->base.n_unknown_fields = 0;
+	value = palloc(authpb__user__get_packed_size(user) +
+				   quorum__user_extras__get_packed_size(&extras));
+	len = authpb__user__pack(user, value);
+	len += quorum__user_extras__pack(&extras, value + len);
+	pfree(extras.mapped_roles);
 	add_small(save, IN_USERS, item->key.data, item->key.len, value, len);
 	return hash_len == 0 && user->password.len > 0;
 }
@@ -253,8 +278,12 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 	char	   *enabled = palloc(1);
 	StringInfoData names;
 	int			unhashed = 0;
+	int			map = n;
 	int			i;
 
+	/* the user map comes last */
+	while (map > 0 && items[map - 1].key.space == SPACE_USER_MAP)
+		map--;
 	initStringInfo(&names);
 	*enabled = save->meta->auth_enabled ? 1 : 0;
 	add_small(save, IN_AUTH, KEY_AUTH_ENABLED, strlen(KEY_AUTH_ENABLED),
@@ -264,7 +293,8 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 	{
 		if (items[i].key.space == SPACE_USER)
 		{
-			if (add_user(save, &items[i]) && unhashed++ < NAMED_USERS)
+			if (add_user(save, &items[i], items + map, n - map) &&
+				unhashed++ < NAMED_USERS)
 				append_name(&names, &items[i].key);
 		}
 		else if (items[i].key.space == SPACE_ROLE)
@@ -383,6 +413,37 @@ add_meta(Save *save)
 		char	   *alarm = pb_pack(&meta->alarms[i]->base, &len);
 
 		add_small(save, IN_ALARM, alarm, len, "", 0);
+	}
+}
+
+static void
+add_command(Save *save, const char *key, const Quorum__Command *command)
+{
+	size_t		len;
+	char	   *value = pb_pack(&command->base, &len);
+
+	add_small(save, IN_META, key, strlen(key), value, len);
+}
+
+static void
+add_policy(Save *save, List *logins)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__Retention retention = QUORUM__RETENTION__INIT;
+	ListCell   *cell;
+
+	retention.amount = save->meta->retention;
+	command.op_case = QUORUM__COMMAND__OP_RETENTION;
+	command.retention = &retention;
+	if (retention.amount[0] != '\0')
+		add_command(save, KEY_RETENTION, &command);
+	command.op_case = QUORUM__COMMAND__OP_LOGIN;
+	foreach(cell, logins)
+	{
+		command.login = lfirst(cell);
+		if (command.login->privileges != QUORUM__LOGIN__PRIVILEGES__DROPPED)
+			add_command(save, psprintf(KEY_LOGIN "%s", command.login->name),
+						&command);
 	}
 }
 
@@ -701,7 +762,7 @@ free_digest(void *arg)
 }
 
 Save *
-save_begin(Relation tree, SaveOutput output, void *arg)
+save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 {
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
 												  "quorum snapshot",
@@ -736,6 +797,7 @@ save_begin(Relation tree, SaveOutput output, void *arg)
 	foreach(cell, store_read_member_records(tree))
 		add_member(save, lfirst(cell));
 	add_meta(save);
+	add_policy(save, with_logins ? policy_read_logins(tree) : NIL);
 	for (i = 0; i < BUCKETS; i++)
 		qsort(save->small[i].items, save->small[i].n, sizeof(SmallItem),
 			  compare_items);

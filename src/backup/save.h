@@ -26,7 +26,8 @@ typedef struct Save Save;
  * caller must prevent their removal (store_hold_exports() or
  * member_hold_history()).
  */
-extern Save *save_begin(Relation tree, SaveOutput output, void *arg);
+extern Save *save_begin(Relation tree, bool with_logins, SaveOutput output,
+						void *arg);
 
 /*
  * Continue for about usec microseconds.  The relation may be closed and opened

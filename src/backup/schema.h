@@ -53,6 +53,11 @@
 #define KEY_COMPACT_SCHEDULED	"scheduledCompactRev"
 #define KEY_COMPACT_FINISHED	"finishedCompactRev"
 
+/* Keys of "meta" that etcd ignores.  Each value is a packed Command. */
+#define KEY_POLICY				"pg_quorum/"
+#define KEY_RETENTION			KEY_POLICY "retention"
+#define KEY_LOGIN				KEY_POLICY "login/"
+
 /*
  * A snapshot is a database followed by its SHA-256 digest.  A database consists
  * of whole blocks, so the size tells whether there is a digest.

@@ -24,6 +24,7 @@
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
 #include "settings/settings.h"
+#include "store/policy.h"
 
 #define UPDATE_SQL		"ALTER EXTENSION pg_quorum UPDATE"
 
@@ -36,10 +37,14 @@ examine_history(Diagnosis *d)
 	int64		compacted = d->meta->compacted_revision;
 	int64		number;
 	int64		ms;
+	Retention	common;
 	Finding    *finding;
 
 	if (settings_parse_retention(setting_auto_compaction_retention, &number,
 								 &ms) && (number > 0 || ms > 0))
+		return;
+	if (policy_parse_retention(d->meta->retention, &common) &&
+		(common.revisions > 0 || common.ms > 0))
 		return;
 	/* some clients compact by themselves, as Kubernetes does */
 	if (compacted > 0 && d->meta->revision - compacted < LONG_HISTORY)

@@ -38,6 +38,7 @@
 #include "member/upkeep/autocompact.h"
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/corrupt.h"
+#include "member/upkeep/logins.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
 
@@ -99,6 +100,7 @@ turn_tick(ClockTime now)
 	takeover_tick();
 	autocompact_tick();
 	corrupt_tick();
+	logins_tick();
 	certificates_tick();
 }
 

@@ -38,6 +38,7 @@
 #include "backup/replay.h"
 #include "backup/save.h"
 #include "bytes.h"
+#include "fault.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql.h"
@@ -110,7 +111,7 @@ begin_export(bool serializable, bool etcd)
 	if (etcd)
 	{
 		initStringInfo(&run->bytes);
-		run->save = save_begin(store, collect_bytes, run);
+		run->save = save_begin(store, superuser(), collect_bytes, run);
 	}
 	else
 		run->copy = store_export_begin(store, status.cluster_id, SQL_VERSION);
@@ -258,6 +259,7 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	Quorum__ImportRequest request = QUORUM__IMPORT_REQUEST__INIT;
 	Quorum__Result *result;
 
+	FAULT_POINT("import_chunk");
 	request.copy = run->import;
 	request.number = chunk->number;
 	request.items.data = (uint8_t *) bytes;
@@ -322,6 +324,16 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 				sizeof(run->digest)) != 0))
 		refuse_copy(run, "The digest does not match.");
 	run->state = next;
+
+	/* cli/PgQuorum/Import.pm reads these, which come before the chunk is sent */
+	if (run->import == 0)
+		ereport(DEBUG1, (errmsg_internal("import checks chunk " UINT64_FORMAT,
+										 (uint64) next.next)));
+	else
+		ereport(DEBUG1,
+				(errmsg_internal("import sends chunk " UINT64_FORMAT " of "
+								 UINT64_FORMAT, (uint64) next.next,
+								 run->chunks)));
 }
 
 /*
@@ -549,6 +561,7 @@ import_create(FunctionCallInfo fcinfo, int argno)
 void
 import_start(ImportRun *run)
 {
+	run->chunks = run->state.next;
 	memset(&run->state, 0, sizeof(run->state));
 	memset(run->digest, 0, sizeof(run->digest));
 	if (!pg_strong_random(&run->import, sizeof(run->import)))
@@ -618,6 +631,16 @@ add_wal(ImportRun *run, Load *load)
 				 errdetail_internal("%s", wrong)));
 }
 
+static bool
+awaits_contents(void)
+{
+	Relation	store = member_open_store();
+	bool		awaits = store_read_meta(store)->awaits_contents;
+
+	sql_end_read(store);
+	return awaits;
+}
+
 /* import(query, revision, replace) */
 PG_FUNCTION_INFO_V1(quorum_import);
 Datum
@@ -626,6 +649,7 @@ quorum_import(PG_FUNCTION_ARGS)
 	ImportRun  *run;
 	Load	   *load;
 	char	   *query;
+	List	   *policy = NIL;
 
 	sql_require_writable("import");
 	sql_require_admin();
@@ -637,8 +661,21 @@ quorum_import(PG_FUNCTION_ARGS)
 	if (load != NULL && run->segments != NIL)
 		add_wal(run, load);
 	if (load != NULL)
+	{
+		const char *wrong;
+
 		give_file(run, load);
+		wrong = load_policy(load, &policy);
+		if (wrong != NULL)
+			refuse_file(load, wrong);
+	}
 	import_check(run);
+	/* an import that has ended is not repeated, so a new cluster does it now */
+	if (policy != NIL && awaits_contents())
+	{
+		import_policy(policy);
+		policy = NIL;
+	}
 	import_start(run);
 	if (load != NULL)
 	{
@@ -647,6 +684,8 @@ quorum_import(PG_FUNCTION_ARGS)
 	}
 	else
 		(void) run_query(run, query);
+	if (policy != NIL)
+		import_policy(policy);
 	PG_RETURN_INT64(run->result);
 }
 

@@ -31,6 +31,7 @@ typedef struct ImportRun
 	int64		planned;		/* the revision that this stands for */
 	bool		replace;		/* argument: replace a non-empty store */
 	int64		result;			/* the store's revision after the import */
+	uint64		chunks;			/* how many the check has found */
 	List	   *segments;		/* of etcd's WAL, see replay_segments() */
 } ImportRun;
 
@@ -39,6 +40,12 @@ typedef struct ImportRun
  * replace are read from argno and argno + 1.
  */
 extern ImportRun *import_create(FunctionCallInfo fcinfo, int argno);
+
+/*
+ * Adopt what load_policy() has returned (policy.c): the logins whose names the
+ * cluster has never had, and the retention if it is made for this import.
+ */
+extern void import_policy(List *commands);
 
 /* Start over, and from now on also send the chunks to the state machine */
 extern void import_start(ImportRun *run);

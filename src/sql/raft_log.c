@@ -79,6 +79,8 @@ static const ShownFields shown_fields[] = {
 	{&quorum__member__descriptor,
 		{"id", "name", "conninfo", "is_learner", "client_urls", "promote",
 	"awaited", "removed", "change", "claim"}},
+	{&quorum__retention__descriptor, {"amount"}},
+	{&quorum__login__descriptor, {"name", "privileges"}},
 	/* users and roles */
 	{&etcdserverpb__auth_user_add_request__descriptor, {"name"}},
 	{&authpb__user_add_options__descriptor, {"no_password"}},

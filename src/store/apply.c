@@ -36,6 +36,7 @@
 #include "store/import.h"
 #include "store/leased_key.h"
 #include "store/pbmem.h"
+#include "store/policy_apply.h"
 #include "store/store_int.h"
 
 /*
@@ -566,6 +567,9 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_leased_delete(store, command->leased_delete);
 		case QUORUM__COMMAND__OP_IMPORT:
 			return apply_import(store, command->import);
+		case QUORUM__COMMAND__OP_RETENTION:
+		case QUORUM__COMMAND__OP_LOGIN:
+			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_ALARM:
 			return alarms_apply(store, command->alarm, result);
 		case QUORUM__COMMAND__OP_LEASE_GRANT:

@@ -24,6 +24,7 @@
  *		 that the newest comes first.  Value: a flags byte, the time to live,
  *		 and the time that was left at the last checkpoint.
  *	'm'  Members, at (id, 0).  Value: a packed Member.
+ *	'n'  Logins.  bytes is the name.  Value: a packed Login.
  *	'p'  Stored chunks ("portions") of a copy that is being imported, at
  *		 (import, number).
  *	'r', 'u', 'x'  Roles, users, and the user map.  bytes is the name, the first
@@ -63,6 +64,7 @@
 #define SPACE_LEASE_CHANGE	'c'
 #define SPACE_LEASE		'l'
 #define SPACE_MEMBER	'm'
+#define SPACE_LOGIN		'n'
 #define SPACE_IMPORT	'p'
 #define SPACE_ROLE		'r'
 #define SPACE_ATTACHMENT	't'

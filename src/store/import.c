@@ -817,6 +817,8 @@ import_comes_first(const Quorum__StoreMeta *meta,
 		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
 		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
 		case QUORUM__COMMAND__OP_ALARM:
+		case QUORUM__COMMAND__OP_RETENTION:
+		case QUORUM__COMMAND__OP_LOGIN:
 			return STORE_OK;
 		default:
 			return STORE_NOT_LOADED;

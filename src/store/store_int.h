@@ -55,6 +55,7 @@ struct Store
 	Quorum__StoreMeta *published;	/* in edit_context; NULL until needed */
 	Overlay    *overlay;
 	List	   *member_edits;	/* of MemberEdit *, ordered by id */
+	List	   *login_edits;	/* policy.c */
 	LeaseEdits *lease_edits;	/* leases.c */
 	List	   *import_edits;	/* portions of a copy (import.c) */
 	int64		index_from;		/* older versions get no index item */

@@ -24,6 +24,7 @@
 #include "store/encoding.h"
 #include "store/import.h"
 #include "store/leased_key.h"
+#include "store/policy.h"
 #include "store/txn.h"
 
 /*
@@ -288,6 +289,10 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
 		case QUORUM__COMMAND__OP_LEASE_REVOKE:
 		case QUORUM__COMMAND__OP_LEASE_CHECKPOINT:
+			break;
+		case QUORUM__COMMAND__OP_RETENTION:
+		case QUORUM__COMMAND__OP_LOGIN:
+			error = policy_is_valid(command) ? STORE_OK : STORE_INVALID_REQUEST;
 			break;
 		case QUORUM__COMMAND__OP_ALARM:
 			error = alarms_validate(command->alarm);

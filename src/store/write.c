@@ -28,6 +28,7 @@
 
 #include "store/auth.h"
 #include "store/import.h"
+#include "store/policy_apply.h"
 #include "store/values.h"
 
 /* Write the collected changes, and the meta if it is given */
@@ -158,6 +159,7 @@ store_write(Store *store, bool finish)
 			change->value = edit->data;
 			change->value_len = edit->len;
 		}
+		policy_write(store, &slice);
 		import_write(store, &slice);
 		auth_write(store, AUTH_ROLES, &slice);
 	}
@@ -172,6 +174,7 @@ store_write(Store *store, bool finish)
 		flush_slice(&slice, meta, meta_encode(store->meta, meta));
 		auth_written(store);
 		store->member_edits = NIL;
+		store->login_edits = NIL;
 		store->published = NULL;
 		MemoryContextReset(store->edit_context);
 	}

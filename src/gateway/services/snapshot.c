@@ -125,7 +125,7 @@ begin_file(Snapshot *snapshot)
 		return false;
 	snapshot->generation = store_generation(call_store());
 	old_context = MemoryContextSwitchTo(snapshot->call->context);
-	snapshot->save = save_begin(call_store(), add_bytes, snapshot);
+	snapshot->save = save_begin(call_store(), false, add_bytes, snapshot);
 	MemoryContextSwitchTo(old_context);
 	return true;
 }

@@ -16,6 +16,8 @@
  *
  * If nothing was written, nothing is compacted.
  *
+ * A member whose settings name no retention follows that of the cluster.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -31,6 +33,7 @@
 #include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 #include "member/upkeep/autocompact.h"
+#include "store/policy.h"
 
 #define SAMPLES_A_PERIOD		10
 
@@ -73,10 +76,18 @@ follow_settings(ClockTime now)
 	int64		max_samples = 0;
 	int64		number;
 	int64		ms;
+	Retention	common;
 
 	if (!settings_parse_retention(setting_auto_compaction_retention, &number,
 								  &ms))
 		number = ms = 0;
+	if (ms == 0 &&
+		policy_parse_retention(store_meta(worker->store)->retention, &common))
+	{
+		number = common.revisions;
+		ms = common.ms;
+		mode = ms > 0 ? AUTO_COMPACTION_PERIODIC : AUTO_COMPACTION_REVISION;
+	}
 	if (state != NULL && state->mode == mode && state->keep_ms == ms &&
 		state->keep_revisions == number)
 		return state;

@@ -1,0 +1,45 @@
+/*-------------------------------------------------------------------------
+ *
+ * policy.h
+ *	  What the operator has decided for all members: retention and logins.
+ *
+ * Both are replicated, so that they reach members that are down or join later.
+ * They belong to the cluster, like its members: an import does not replace them.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/store/policy.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_STORE_POLICY_H
+#define PGQ_STORE_POLICY_H
+
+#include "store/store.h"
+
+#define CLUSTER_VERSION_POLICY	((uint32) 2)
+
+/* How much history to keep.  At most one field is not 0; none for "all". */
+typedef struct Retention
+{
+	int64		revisions;
+	int64		ms;
+} Retention;
+
+/*
+ * Parse "all", "N revisions", or a number followed by s, m, h or d, of at most
+ * a year.  False if it is none of these.
+ */
+extern bool policy_parse_retention(const char *amount, Retention *retention);
+
+/* Is this a Retention or a Login that can be applied? */
+extern bool policy_is_valid(const Quorum__Command *command);
+
+/*
+ * All logins, also the dropped ones, as a list of Quorum__Login * ordered by
+ * name, in the current memory context
+ */
+extern List *policy_read_logins(Relation tree);
+
+#endif							/* PGQ_STORE_POLICY_H */
