@@ -10,13 +10,16 @@ package PgQuorum::Actions;
 use strict;
 use warnings;
 use PgQuorum::Address;
+use PgQuorum::Backup;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Doctor;
+use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
-use PgQuorum::Snapshot;
+use PgQuorum::Roles;
+use PgQuorum::Serve;
 use PgQuorum::Trust;
 
 # With a name, the invitation is for the one machine that is to have it.
@@ -52,23 +55,25 @@ sub ask_token
 sub create
 {
 	my ($member, $option) = @_;
-	fail('--bump needs --restore') if $option->{bump} && !defined $option->{restore};
+	PgQuorum::Backup::check_for_new($option);
 	if (!$member->is_made)
 	{
-		PgQuorum::Snapshot::check(PgQuorum::Snapshot::open_file($option->{restore})) if defined $option->{restore};
+		PgQuorum::Backup::checked($option->{restore}) if defined $option->{restore};
 		$member->reserve;
 		PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
 		# the ids are hashes of the token and the name
-		$member->make('pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo, $member->gateway_settings($option->{'client-url'}),
+		$member->make('pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo, $member->gateway_settings(@$option{qw(client-url anonymous)}),
 			'pg_quorum.initial_cluster_token' => PgQuorum::Trust::random_word(),
 			defined $option->{restore} ? ('pg_quorum.initial_cluster_state' => 'restore') : ());
 	}
 	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".') unless $member->stage;
 	$member->start;
 	$member->settle;
-	PgQuorum::Snapshot::fill_new($member, $option->{restore}, $option->{bump} ? 'bump' : 'keep');
+	PgQuorum::Backup::fill_new($member, $option);
 	PgQuorum::Peers::serve($member);
 	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
+	PgQuorum::Serve::describe($member);
+	PgQuorum::History::begin($member);
 	invite($member);
 	STDOUT->flush;
 	$member->set_stage('');
@@ -87,7 +92,7 @@ sub join_cluster
 			{ token => $token, learner => $option->{learner} });
 		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
 		$member->make('pg_quorum.initial_cluster' => $others, 'pg_quorum.initial_cluster_state' => 'existing',
-			$member->gateway_settings($option->{'client-url'}));
+			$member->gateway_settings(@$option{qw(client-url anonymous)}));
 	}
 	delete $ENV{PG_QUORUM_TOKEN};
 	$member->set_stage('');
@@ -138,25 +143,11 @@ sub stop
 sub restart
 {
 	my ($member) = @_;
-	PgQuorum::Restart::restart($member);
 	# an earlier release may have made the member
+	PgQuorum::Roles::allow_certificates($member);
+	PgQuorum::Restart::restart($member);
+	$member->try_sql('SELECT quorum.apply_logins()');
 	PgQuorum::Peers::serve($member);
-	return;
-}
-
-sub backup
-{
-	my ($member, undef, $file) = @_;
-	$member->must_run;
-	PgQuorum::Snapshot::save($file, as_user($member->{user}, $member->psql));
-	return;
-}
-
-sub restore
-{
-	my ($member, $option, $file) = @_;
-	$member->must_run;
-	PgQuorum::Snapshot::load($file, $option->{replace} || $option->{bump} ? 'bump' : 'keep', $option->{replace}, as_user($member->{user}, $member->psql));
 	return;
 }
 

@@ -39,6 +39,12 @@ commonName = supplied
 basicConstraints = critical, CA:true
 keyUsage = critical, keyCertSign
 subjectKeyIdentifier = hash
+[client]
+basicConstraints = critical, CA:false
+keyUsage = critical, digitalSignature
+extendedKeyUsage = critical, clientAuth
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid
 [member]
 extendedKeyUsage = serverAuth, clientAuth
 subjectKeyIdentifier = hash
@@ -102,6 +108,37 @@ sub make
 	sync_paths($tls);
 	install($member);
 	return;
+}
+
+# Returns a new certificate for a client, and its key.  A member logs in as quorum_peer, and
+# answers with a certificate for servers that names its host.  This one can do neither.
+sub for_client
+{
+	my ($member, $name, $days) = @_;
+	fail("the name \"$name\" is not one for a client") if $name !~ /\A(?!quorum_)[\w.@-]+\z/ai;
+	install($member);
+	# not in "work", which another command may be using
+	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days);
+set -e
+work=$(mktemp -d "$0/client.XXXXXX")
+trap 'rm -r "$work"' EXIT
+cd "$work"
+cat >config
+: >index
+openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -out request -keyout key
+openssl ca -batch -notext -config config -rand_serial -in request -startdate "$2" -days "$3" -extensions client -cert ../ca.crt -keyfile ../ca.key
+cat key
+SHELL
+	return $output =~ /^(-----BEGIN .*?^-----END .*?\n)/msg;
+}
+
+# Is the member's certificate valid for this host?
+sub names_host
+{
+	my ($member, $host) = @_;
+	my (undef, $output) = capture($member->{user}, undef, qw(openssl x509 -noout -in), $member->file('tls/member.crt'),
+		PgQuorum::Address::is_ip($host) ? '-checkip' : '-checkhost', $host);
+	return scalar($output =~ /does match/);
 }
 
 # The files of etcd's --auto-tls, in a folder of this user: a certificate that nobody has

@@ -18,7 +18,7 @@ use POSIX ();
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line warning fail plan confirm progress summary keep_stdout_for_data
+our @EXPORT = qw(say_line warning relay fail plan confirm progress summary keep_stdout_for_data
   as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file
   wait_for user_name REQUIRE_EXTENSION);
 
@@ -55,6 +55,9 @@ sub clear_progress
 }
 
 sub say_line { clear_progress(); $messages->printflush("@_\n"); return }
+
+# Show the messages of another program.
+sub relay { my ($text) = @_; clear_progress(); print STDERR $text; return }
 
 sub warning { clear_progress(); print STDERR "$PROGRAM: warning: @_\n"; return }
 

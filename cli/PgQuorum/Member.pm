@@ -38,6 +38,11 @@ my %settings = (
 	# its launcher would log "exit code 1" at each stop
 	max_logical_replication_workers => 0);
 
+use constant CERTIFICATE_LOGINS => 'hostssl  all       +quorum_certificate  all  cert';
+
+# With these roles, the member takes the roles of "pg_quorum role" from its cluster.
+use constant MANAGED_ROLES => join('', map { "DO \$\$ BEGIN CREATE ROLE quorum_$_; EXCEPTION WHEN duplicate_object THEN NULL; END \$\$;" } qw(certificate managed));
+
 # With temporary tables, every role could take all of the member's shared buffers.
 use constant SETUP => 'CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN; REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC';
 
@@ -296,6 +301,7 @@ hostssl  all       quorum_peer  all      cert
 # new members, by the token that "pg_quorum token" has made
 hostssl  postgres  quorum_join  all      scram-sha-256
 # applications
+@{[ CERTIFICATE_LOGINS ]}
 hostssl  all       all          all      scram-sha-256
 HBA
 	return;
@@ -326,13 +332,16 @@ sub set_own_settings
 	return;
 }
 
-# The settings with which etcd's API is served at these URLs; none for undef.
+# The settings with which etcd's API is served at these URLs; none for undef.  With TLS, clients
+# need a certificate of the cluster's authority, unless they may be anonymous.
 sub gateway_settings
 {
-	my ($self, $urls) = @_;
+	my ($self, $urls, $anonymous) = @_;
 	return () unless defined $urls;
-	return ('pg_quorum.listen_client_urls' => $urls,
-		$urls =~ /https:/i ? ('pg_quorum.cert_file' => $self->file('tls/member.crt'), 'pg_quorum.key_file' => $self->file('tls/member.key')) : ());
+	my %tls = (cert_file => $self->file('tls/member.crt'), key_file => $self->file('tls/member.key'),
+		trusted_ca_file => $anonymous ? '' : $self->file('tls/ca.crt'), client_cert_auth => $anonymous ? 'off' : 'on');
+	my %all = (listen_client_urls => $urls, allow_plain_listen => $anonymous && $urls =~ /http:/i ? 'on' : 'off', $urls =~ /https:/i ? %tls : ());
+	return map { ("pg_quorum.$_" => $all{$_}) } keys %all;
 }
 
 # After a loss of power, postmaster.pid can be empty, or name a process of the same user that is
@@ -431,11 +440,23 @@ sub sql
 	return $output;
 }
 
+# The same for SQL that a person has asked for, who is told the outcome and the cause of a failure
+sub change
+{
+	my ($self, $outcome, $sql) = @_;
+	my ($status, $output) = $self->execute($sql, '-A', '-t');
+	return $output =~ s/\n\z//r if $status == 0;
+	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
+	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);
+	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.') if $output =~ /function quorum\.\S+.* does not exist/;
+	return fail("$outcome: " . ($cause // $output =~ s/\s+\z//r), $hint || undef);
+}
+
 # Create the extension, and wait until the member takes part in its cluster.
 sub settle
 {
 	my ($self) = @_;
-	$self->sql(SETUP);
+	$self->sql(MANAGED_ROLES . SETUP);
 	$self->await_leader(60);
 	return;
 }

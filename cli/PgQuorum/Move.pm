@@ -121,7 +121,7 @@ sub certify
 		$member->{address} = $address;
 		$member->save;
 	}
-	$member->set_own_settings($member->gateway_settings($option{'client-url'}));
+	$member->set_own_settings($member->gateway_settings(@option{qw(client-url anonymous)}));
 	$member->start;
 	warning('--client-url has no effect: postgresql.conf or ALTER SYSTEM sets "pg_quorum.listen_client_urls"')
 	  if defined $option{'client-url'} && $member->sql('SHOW pg_quorum.listen_client_urls') ne $urls;

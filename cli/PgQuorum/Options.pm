@@ -114,7 +114,7 @@ sub check_values
 		my @address = $url =~ m{^\s*https?://([^/\s]+)/?\s*\z}i ? PgQuorum::Address::parse($1) : ();
 		fail("\"$url\" is not a URL for etcd's API", 'Write it as http://127.0.0.1:2379 or http://[::1]:2379.') if !@address || $url =~ m{//[^[]*:.*:};
 		warning("whoever reaches $url can read and write the store, unless authentication is enabled")
-		  if $url =~ /https:/i && !PgQuorum::Address::is_loopback($address[0]);
+		  if $option->{anonymous} && !PgQuorum::Address::is_loopback($address[0]);
 	}
 	return;
 }

@@ -1,4 +1,4 @@
-# PgQuorum::Snapshot - etcd's snapshot files: save one, check one, load one.
+# PgQuorum::Snapshot - backups as files: open one, check one, save one.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,8 +13,9 @@ use Digest::SHA;
 use Fcntl qw(:DEFAULT :flock);
 use File::Basename 'dirname';
 use IO::Handle;
-use IPC::Open2;
 use PgQuorum::Common;
+use PgQuorum::Copy;
+use PgQuorum::Unpack;
 
 # A bbolt database has this number at this offset, and consists of whole blocks.
 my $MAGIC        = pack('V', 0xED0CDAED);
@@ -29,8 +30,7 @@ my $FRAMED_MAGIC = "PGQSNAP\001";
 # What comes before a segment of etcd's WAL, see src/backup/replay.h
 my $SEGMENT_MAGIC = "PGQWAL\001";
 
-# With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
-my $SETTINGS = 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION . "SET pg_quorum.request_timeout = '10min'";
+use constant PROLOGUE => 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION;
 
 # In the catalog of the first release, quorum.export() has no argument "format".
 my $REQUIRE_FORMAT = <<'SQL';
@@ -41,16 +41,74 @@ DO $$ BEGIN
 END $$;
 SQL
 
-# Open a snapshot file, or the database in the data folder of a stopped etcd.
+# A backup is wanted most when the majority is lost.
+my $CHOOSE_STATE = <<'SQL';
+SET pg_quorum.request_timeout = '5s';
+SET backup.serializable = off;
+DO $$ DECLARE
+  own bigint;
+BEGIN
+  PERFORM quorum.revision();
+EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
+  own := quorum.revision(serializable => true);
+  SET backup.serializable = on;
+  RAISE WARNING 'this member reaches no majority, so the backup has its own state, of revision %', own
+    USING DETAIL = format('Other members may have later writes.  The cause: %s.', SQLERRM),
+      HINT = 'If several members have survived, keep the backup with the highest revision.';
+END $$;
+SET pg_quorum.request_timeout = '10min';
+SQL
+
+# The folder "member" of etcd, given that or the data folder
+sub member_folder
+{
+	my ($folder) = @_;
+	return (grep { -e "$_/snap/db" } "$folder/member", $folder)[0] // "$folder/member";
+}
+
+sub open_folder
+{
+	my ($folder) = @_;
+	my $member = member_folder($folder);
+	fail("\"$folder\" is not a data folder of etcd: it has no member/snap/db", -d "$folder/pg_quorum" ? 'Save its member with "pg_quorum backup".' : ())
+	  if !-e "$member/snap/db" && $!{ENOENT};
+	return { %{ open_file("$member/snap/db") }, wal => "$member/wal" };
+}
+
+sub open_archive
+{
+	my ($name, $in) = @_;
+	my ($folder, @files) = PgQuorum::Unpack::extract($name, $in);
+	my @members = map { m{(.*)/snap/db\z}s } @files;
+	fail("\"$name\" must contain one backup, or one data folder of etcd") if @members != 1 && @files != 1;
+	return { %{ @members ? open_folder($members[0]) : open_file($files[0]) }, name => $name, extracted => $folder };
+}
+
+# Rows are the chunks of a copy, or the pieces of a snapshot file.
+sub open_rows
+{
+	my ($file, $head) = @_;
+	return { %$file, is_copy => 1 } if $head =~ /\A(?:PGCOPY.{19}PGQC|\\+x50475143)/s;
+	my $in = PgQuorum::Unpack::collect($file->{name}, sub { PgQuorum::Copy::each_row($file, @_) });
+	return { %$file, in => $in, size => -s $in };
+}
+
+# Open a backup of any kind.  Returns its name, handle and size; for the data folder of a stopped
+# etcd those of its database, and the folder of its WAL.
 sub open_file
 {
-	my ($file) = @_;
-	$file = "$file/member/snap/db" if -d $file;
-	open(my $in, '<:raw', $file) or fail("could not open \"$file\": $!");
+	my ($name) = @_;
+	return open_folder($name) if $name ne '-' && -d $name;
+	my $in = PgQuorum::Unpack::contents($name);
 	# a running etcd has locked its database
-	flock($in, LOCK_SH | LOCK_NB) or fail("\"$file\" is in use by a running etcd", 'Use "etcdctl snapshot save".');
-	return { name => $file, in => $in, size => -s $in };
+	flock($in, LOCK_SH | LOCK_NB) or fail("\"$name\" is in use by a running etcd", 'Use "etcdctl snapshot save".');
+	my $head = PgQuorum::Unpack::head_of($name, $in);
+	my $file = { name => $name, in => $in, size => -s $in };
+	return open_rows($file, $head) if PgQuorum::Copy::has_rows($head);
+	return PgQuorum::Unpack::is_archive($head) && !is_snapshot($head) ? open_archive($name, $in) : $file;
 }
+
+sub is_snapshot { my ($head) = @_; return $head =~ /\A(?:\Q$FRAMED_MAGIC\E|.{$MAGIC_AT}\Q$MAGIC\E)/s }
 
 # Call a function for each piece of the first bytes of the file.
 sub each_chunk
@@ -73,7 +131,6 @@ sub needed_bytes
 {
 	my ($file, $head) = @_;
 	return $file->{size} - $file->{size} % $BLOCK_BYTES + $DIGEST_BYTES if substr($head, 0, length($FRAMED_MAGIC)) eq $FRAMED_MAGIC;
-	fail("\"$file->{name}\" is not a snapshot of etcd") unless substr($head, $MAGIC_AT, length($MAGIC)) eq $MAGIC;
 	# the first meta page has the size of a page, and their number
 	return unpack('x24 V', $head) * unpack('x56 Q<', $head);
 }
@@ -83,6 +140,9 @@ sub needed_bytes
 sub check
 {
 	my ($file) = @_;
+	return PgQuorum::Copy::check($file) if $file->{is_copy};
+	fail("\"$file->{name}\" is not a snapshot of etcd, nor a copy of quorum.export()")
+	  if $file->{size} >= $MAGIC_AT + length($MAGIC) && !is_snapshot(PgQuorum::Unpack::head_of(@$file{qw(name in)}));
 	my $needed;
 	my $sha  = Digest::SHA->new(256);
 	my $rest = $file->{size} % $BLOCK_BYTES;
@@ -91,6 +151,7 @@ sub check
 	each_chunk($file, $file->{size} - $rest, sub {
 			$needed //= needed_bytes($file, $_[0]);
 			$sha->add($_[0]) if $rest;
+			progress('checking', tell($file->{in}), $file->{size});
 		});
 	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} of $needed bytes") if $rest == 0 && $file->{size} < $needed;
 	return 'has no digest' if $rest == 0;
@@ -99,35 +160,67 @@ sub check
 	return 'is whole';
 }
 
-# Save the store in a file.  The command is psql with its options.  Only the owner may
-# read the file: it has all values, and the hashes of the passwords.
-sub save
+# Write the store to a handle, and return the number of bytes.  The command is psql with its options.
+sub stream
 {
-	my ($name, @psql) = @_;
-	unlink("$name.new");            # of an interrupted backup
-	sysopen(my $out, "$name.new", O_WRONLY | O_CREAT | O_EXCL, 0600) or fail("could not create \"$name.new\": $!");
-	binmode($out);
-	open(my $in, '-|', @psql, '-q', '-c', $SETTINGS, '-c', $REQUIRE_FORMAT, '-c', q{COPY (SELECT encode(chunk, 'hex') FROM quorum.export(format => 'etcd') AS chunk) TO STDOUT})
+	my ($name, $out, @psql) = @_;
+	my $export = q{quorum.export(serializable => current_setting('backup.serializable')::boolean, format => 'etcd')};
+	my ($sha, $tail, $bytes) = (Digest::SHA->new(256), '', 0);
+	open(my $in, '-|', @psql, '-q', map { ('-c', $_) } PROLOGUE, $REQUIRE_FORMAT, $CHOOSE_STATE, "COPY (SELECT encode($export, 'hex')) TO STDOUT")
 	  or fail("could not run \"$psql[0]\": $!");
+	binmode($out);
 	while (my $line = <$in>)
 	{
 		chomp $line;
-		print $out pack('H*', $line);
+		my $piece = pack('H*', $line);
+		print {$out} $piece or fail("could not write \"$name\": $!");
+		$tail .= $piece;
+		$sha->add(substr($tail, 0, -$DIGEST_BYTES, ''));
+		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
 	}
-	close($in) or fail('nothing was saved');
-	$out->flush && $out->sync && close($out) or fail("could not write \"$name.new\": $!");
-	check(open_file("$name.new"));
+	close($in) or fail($bytes ? 'the backup is not complete' : 'nothing was saved');
+	fail('the backup is damaged: its digest does not match its contents') if $sha->digest ne $tail;
+	$out->flush or fail("could not write \"$name\": $!");
+	return $bytes;
+}
+
+# The file that is not whole yet
+my $unfinished;
+END { unlink($unfinished) if defined $unfinished }
+
+# Save the store in a file, a pipe, or the standard output for "-".  Only the owner may read a
+# new file: it has all values, and the hashes of the passwords.
+sub save
+{
+	my ($name, @psql) = @_;
+	if ($name eq '-' || $name eq '/dev/stdout')
+	{
+		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if -t 1;
+		keep_stdout_for_data();
+		return stream($name, \*STDOUT, @psql);
+	}
+	fail("\"$name\" is a folder", 'Name a file in it.') if -d $name;
+	# a pipe or a device must not be replaced
+	if (-e $name && !-f $name || $name =~ m{\A/dev/fd/})
+	{
+		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
+		return stream($name, $pipe, @psql);
+	}
+	unlink("$name.new");            # of an interrupted backup
+	sysopen(my $out, "$name.new", O_WRONLY | O_CREAT | O_EXCL, 0600) or fail("could not create \"$name.new\": $!");
+	my $bytes = stream($unfinished = "$name.new", $out, @psql);
+	$out->sync && close($out) or fail("could not write \"$name.new\": $!");
 	rename("$name.new", $name) or fail("could not rename \"$name.new\": $!");
+	undef $unfinished;
 	sync_paths(dirname($name));
-	return;
+	return $bytes;
 }
 
 # The last two segments of the WAL in the data folder of etcd, as quorum.import() takes them.
 # They have 64 MB of writes or more.  If the database is further behind, the import says so.
 sub wal_segments
 {
-	my ($folder) = @_;
-	my $wal  = "$folder/member/wal";
+	my ($wal) = @_;
 	my $listing;
 	opendir($listing, $wal) or $!{ENOENT} or fail("could not read \"$wal\": $!");
 	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } -d $wal ? readdir($listing) : ();
@@ -147,51 +240,13 @@ sub wal_segments
 	return @segments;
 }
 
-# Load a file into a running cluster.  For $revision and $replace see quorum.import().
-sub load
+# Call a function for each row that quorum.import() is to get.
+sub each_row
 {
-	my ($name, $revision, $replace, @psql) = @_;
-	my $file = open_file($name);
-	check($file);
-	my @segments = -d $name ? wal_segments($name) : ();
-	local $SIG{PIPE} = 'IGNORE';    # psql reports its error itself
-	my ($in, $out);
-	my $pid = eval { open2($in, $out, @psql, '-q', '-A', '-t') } // fail("could not run \"$psql[0]\": $!");
-	print $out "$SETTINGS;\n",
-	  "CREATE TEMP TABLE snapshot (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);\n",
-	  "ALTER TABLE snapshot ALTER chunk SET STORAGE EXTERNAL;\n",
-	  "COPY snapshot (chunk) FROM STDIN;\n";
-	my $send = sub { print $out '\\\\x', unpack('H*', $_[0]), "\n" };
-	$send->($_) for @segments;
-	each_chunk($file, $file->{size}, $send);
-	print $out "\\.\n\\echo begins\n\\set ON_ERROR_STOP off\n",
-	  "SELECT 'the store is at revision ' || quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', ",
-	  "revision => '$revision', replace => ", $replace ? 'true' : 'false', ");\n\\echo :SQLSTATE\n";
-	close($out);
-	my ($begins, @answer) = <$in>;
-	waitpid($pid, 0);
-	chomp(my $state = pop(@answer) // '08006');    # the connection was lost
-	# a cancel or a shutdown can come after the last command was proposed
-	fail('it is not known whether the store was restored', 'Look at its revision and keys.') if $begins && $state =~ /^(08|57(?!P03))/;
-	fail('nothing was restored') unless $begins && $state eq '00000';
-	print @answer;
-	return;
-}
-
-# Load a file into the first member of a cluster, which serves no client until then.  $name is undef
-# if the cluster is to be empty.  Can be repeated if it was interrupted.
-sub fill_new
-{
-	my ($member, $name, $revision) = @_;
-	my $is_for_file = $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
-	fail("member \"$member->{name}\" was begun " . ($is_for_file ? 'with' : 'without') . ' --restore',
-		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.") if $is_for_file xor defined $name;
-	return unless $is_for_file;
-	my ($status, $output) = $member->execute('SELECT quorum.revision()');
-	return if $status == 0;
-	fail('the member is not ready for the restore', $output =~ s/\s+\z//r) if $output !~ /not loaded yet/;
-	load($name, $revision, 0, as_user($member->{user}, $member->psql));
-	return;
+	my ($file, $take) = @_;
+	return PgQuorum::Copy::each_row($file, $take) if $file->{is_copy};
+	$take->($_) for defined $file->{wal} ? wal_segments($file->{wal}) : ();
+	return each_chunk($file, $file->{size}, $take);
 }
 
 1;

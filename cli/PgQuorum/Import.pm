@@ -1,0 +1,99 @@
+# PgQuorum::Import - gives a backup to quorum.import(), and tells what has come of it.
+#
+# The server reports each chunk before it sends it to the members.  That shows the progress,
+# and whether the last step may have been taken.  And when this process is killed, the next
+# report ends psql, and with it the import.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Import.pm
+
+package PgQuorum::Import;
+
+use strict;
+use warnings;
+use IPC::Open3;
+use PgQuorum::Common;
+use PgQuorum::Snapshot;
+
+my @SIGNALS = qw(INT TERM HUP);
+
+# The server's hints name the arguments of import(), not the options of a command.
+my %HINT_FOR = (
+	'Pass replace => true'    => 'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
+	q{Pass revision => 'bump'} => 'Add "--revision bump", or a greater revision, to restore them as later ones.',
+	'Nothing was imported'    => 'Take another backup.');
+
+# With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
+my $BEFORE = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
+SET pg_quorum.request_timeout = '10min';
+SET client_connection_check_interval = '100ms';
+CREATE TEMP TABLE snapshot (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
+ALTER TABLE snapshot ALTER chunk SET STORAGE EXTERNAL;
+COPY snapshot (chunk) FROM STDIN;
+SQL
+
+sub send_file
+{
+	my ($run, $out, $file, $arguments) = @_;
+	print {$out} $BEFORE;
+	PgQuorum::Snapshot::each_row($file, sub {
+			print {$out} '\\\\x', unpack('H*', $_[0]), "\n" if !$run->{interrupted};
+			progress('sending', tell($file->{in}), $file->{size});
+		});
+	print {$out} "\\.\nSET client_min_messages = debug1;\n\\warn begins\n\\set ON_ERROR_STOP off\n",
+	  "SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset\n",
+	  "\\warn ends :SQLSTATE :revision\n" if !$run->{interrupted};
+	close($out);
+	return;
+}
+
+# Take in a line of psql.
+sub hear
+{
+	my ($run, $line) = @_;
+	return $run->{has_begun} = 1 if $line eq "begins\n";
+	return @$run{qw(state revision)} = ($1, $2) if $line =~ /\Aends (\w+) (\S+)/;
+	$line =~ s/\Apsql:<stdin>:\d+: //;
+	if (my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/)
+	{
+		$run->{is_early} = !defined $total || $number < $total;
+		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number, $total);
+	}
+	my ($known) = grep { index($line, "HINT:  $_") == 0 } keys %HINT_FOR;
+	return $run->{hint} = $HINT_FOR{$known} if $known;
+	$run->{has_failed_early} = 1 if $run->{is_early} && $line =~ /\A(?:ERROR|FATAL):/;
+	$run->{said} .= $line if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;
+	return;
+}
+
+# Load an open file into a running cluster, and print its revision.  For $revision and $replace see
+# quorum.import().  The command is psql with its options.
+sub load
+{
+	my ($file, $revision, $replace, @psql) = @_;
+	my ($in, $out);
+	my $run = { said => '', state => '08006' };    # until it is known, the connection counts as lost
+	local $SIG{PIPE} = 'DEFAULT';    # for psql, whatever this process has inherited
+	my $pid = eval { open3($out, $in, undef, @psql, '-q', '-v', 'VERBOSITY=default') } // fail("could not run \"$psql[0]\": $!");
+	local $SIG{PIPE} = 'IGNORE';     # psql reports its error itself
+	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; kill('INT', $pid) }) x @SIGNALS;
+	send_file($run, $out, $file, "revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
+	while (my $line = readline($in))
+	{
+		hear($run, $line);
+		# psql ignores a signal between two statements
+		kill('INT', $pid) if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
+	}
+	waitpid($pid, 0);
+	relay($run->{said});
+	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
+
+	# a cancel or a shutdown can come after the last command was proposed
+	fail('it is not known whether the store was restored', 'Look at its revision and keys.')
+	  if $run->{has_begun} && !$run->{has_failed_early} && $run->{state} =~ /^(?:08|57(?!P03))/;
+	return fail('nothing was restored', $run->{hint});
+}
+
+1;

@@ -1,0 +1,141 @@
+# PgQuorum::Roles - PostgreSQL roles for applications, on all members.
+#
+# The cluster stores a login for each, and every member makes its role follow that
+# (src/member/upkeep/logins.c).
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Roles.pm
+
+package PgQuorum::Roles;
+
+use strict;
+use warnings;
+use POSIX qw(ECHO TCSANOW);
+use PgQuorum::Common;
+use PgQuorum::Member;
+use PgQuorum::Trust;
+
+my %MAY = (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
+
+# Let a member that an earlier release has made ask roles for their certificates
+sub allow_certificates
+{
+	my ($member) = @_;
+	my $line = PgQuorum::Member::CERTIFICATE_LOGINS;
+	$member->edit_settings(sub { $_[0] =~ /\+quorum_certificate/ ? $_[0] : $_[0] =~ s/^(?=hostssl\s+all\s+all\s)/$line\n/mr },
+		$member->config_folder . '/pg_hba.conf');
+	return;
+}
+
+# Names are the same for roles and certificates, and become a part of file names.
+sub check_name
+{
+	my ($name) = @_;
+	fail("\"$name\" cannot be used as a name", 'Use at most 63 letters, digits, dots, hyphens, underscores and "@".') if $name !~ /\A\w[\w.@-]{0,62}\z/a;
+	fail("the name \"$name\" is reserved", 'Names that begin with "quorum_" or "pg_" belong to the members.') if $name =~ /\A(?:quorum|pg)_/i;
+	return;
+}
+
+sub ask_unseen
+{
+	my ($prompt) = @_;
+	my $terminal = POSIX::Termios->new;
+	$terminal->getattr(0);
+	my $flags = $terminal->getlflag;
+	my $show  = sub { $terminal->setlflag($flags); $terminal->setattr(0, TCSANOW); print STDERR "\n" };
+	local @SIG{qw(INT TERM)} = (sub { $show->(); fail('nothing was changed') }) x 2;
+	$terminal->setlflag($flags & ~ECHO);
+	$terminal->setattr(0, TCSANOW);
+	print STDERR $prompt;
+	my $answer = readline(STDIN);
+	$show->();
+	return $answer // '';
+}
+
+# The password is no argument: every user of the machine can see those.
+sub ask_password
+{
+	my $password = -t 0 ? ask_unseen('Password: ') : readline(STDIN) // '';
+	fail('the passwords differ') if -t 0 && ask_unseen('Again: ') ne $password;
+	$password =~ s/\r?\n\z//;
+	fail('the password is missing', 'Pass it on the standard input, or add --new-password to get a random one.') if $password eq '';
+	# clients normalize other characters in ways that the verifier would have to match
+	fail('the password has characters other than printable ASCII') if $password =~ /[^ -~]/;
+	return $password;
+}
+
+# The logins of the cluster, as far as this member knows: name => [ privileges, method ]
+sub logins
+{
+	my ($member) = @_;
+	my $rows = $member->change('the roles are not known', q{SELECT concat_ws(' ', privileges, method, name) FROM quorum.logins()});
+	return map { /(\w+) (\w+) (.*)/ ? ($3 => [ $1, $2 ]) : () } split(/\n/, $rows);
+}
+
+sub in_words { my ($name, $privileges, $method) = @_; return "Role \"$name\" may $MAY{$privileges} the store, and logs in with a $method." }
+
+# Do not wait for the member's own worker, which could only tell the log what goes wrong.
+sub apply_here
+{
+	my ($member, $name) = @_;
+	my (undef, $output) = capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', 'sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
+	fail('the cluster has the change, but not this member', $1) if $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/;
+	return;
+}
+
+sub drop
+{
+	my ($member, $option, $name) = @_;
+	my %logins = logins($member);
+	if ($logins{$name})
+	{
+		plan("Role \"$name\" will be dropped on all members, and its sessions will end.");
+		confirm($option);
+	}
+	my $dropped = $member->change('the role was not dropped', "SELECT quorum.login_drop('$name')") eq 't';
+	apply_here($member, $name);
+	say_line($dropped ? "Role \"$name\" is dropped." : "The cluster has no role \"$name\".");
+	return;
+}
+
+sub define
+{
+	my ($member, $option, $name) = @_;
+	$member->change('nothing was changed', 'SELECT quorum.revision()');
+	my %logins = logins($member);
+	my $is_random = $option->{'new-password'} || !$logins{$name} && !$option->{password} && !$option->{certificate};
+	my $password = $option->{password} ? ask_password() : $is_random ? PgQuorum::Trust::random_word() : undef;
+	plan("Role \"$name\" will be " . ($logins{$name} ? 'kept' : 'made') . ' on all members, also on those that are down or join later.');
+	my @arguments = map { defined $_ ? "'$_'" : 'NULL' } $name, $option->{privileges},
+	  defined $password ? PgQuorum::Trust::verifier($password) : undef, $option->{certificate};
+	$member->change('the role was not changed',
+		    'SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;'
+		  . 'SELECT quorum.login_set(' . join(', ', @arguments) . ')');
+	say_line("Its password is shown only now:\n  $password") if $is_random;
+	apply_here($member, $name);
+	%logins = logins($member);
+	say_line(in_words($name, @{ $logins{$name} }));
+	if    ($logins{$name}[1] eq 'certificate') { say_line("\"pg_quorum client-certificate $name\" makes one.") }
+	elsif (!defined $password)                 { say_line('It keeps its password; --new-password makes another one.') }
+	return;
+}
+
+sub command
+{
+	my ($member, $option, $name) = @_;
+	my @ways = grep { $option->{$_} } qw(password new-password certificate drop);
+	push(@ways, 'privileges') if $option->{privileges} && ($option->{drop} || !defined $name);
+	fail("--$ways[0] needs the name of a role") if @ways && !defined $name;
+	fail("--$ways[0] and --$ways[1] do not go together") if @ways > 1;
+	check_name($name) if defined $name;
+	$member->must_run;
+	return $option->{drop} ? drop($member, $option, $name) : define($member, $option, $name) if defined $name;
+	my %logins = logins($member);
+	say_line(in_words($_, @{ $logins{$_} })) for sort keys %logins;
+	say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.') if !%logins;
+	return;
+}
+
+1;

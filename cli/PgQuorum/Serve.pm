@@ -1,0 +1,132 @@
+# PgQuorum::Serve - etcd's API on a member, and the certificates of its clients.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Serve.pm
+
+package PgQuorum::Serve;
+
+use strict;
+use warnings;
+use File::Spec;
+use IO::Socket::IP;
+use PgQuorum::Address;
+use PgQuorum::Certificates;
+use PgQuorum::Common;
+use PgQuorum::Options;
+use PgQuorum::Restart;
+use PgQuorum::Roles;
+
+sub running_settings
+{
+	my ($member) = @_;
+	return map { /([^=]+)=(.*)/ } split(/\n/, $member->sql(q{SELECT name || '=' || setting FROM pg_settings WHERE name LIKE 'pg_quorum.%'}));
+}
+
+# The host and the port of each URL
+sub addresses_of { my ($urls) = @_; return map { [ PgQuorum::Address::parse($_) ] } $urls =~ m{://([^/,\s]+)}g }
+
+# Say who is served, if anybody is.
+sub describe
+{
+	my ($member) = @_;
+	my %has  = running_settings($member);
+	my @urls = split(/\s*,\s*/, $has{'pg_quorum.listen_client_urls'});
+	for my $url (@urls)
+	{
+		my $who =
+		    $url =~ /https:/i && $has{'pg_quorum.trusted_ca_file'} ne '' ? 'clients with a certificate; "pg_quorum client-certificate NAME" makes one'
+		  : PgQuorum::Address::is_loopback((addresses_of($url))[0][0])   ? 'all programs on this machine'
+		  :                                                                'whoever reaches it';
+		say_line("etcd's API at $url is for $who.");
+	}
+	return scalar @urls;
+}
+
+# The URLs as the setting takes them; refuses those that could not be served
+sub checked_urls
+{
+	my ($member, $option, $urls) = @_;
+	return '' if $urls eq 'off';
+	fail('the URL is empty', 'To serve nothing, write "off".') if $urls !~ /[^\s,]/;
+	my %as_option = ('client-url' => $urls, anonymous => $option->{anonymous});
+	PgQuorum::Options::check_values(\%as_option);
+	my %has      = running_settings($member);
+	my %is_own   = map { ($_->[1] // '' => 1) } addresses_of($has{'pg_quorum.listen_client_urls'});
+	my @accepted = split(/\s*,\s*/, $as_option{'client-url'} =~ s/\A\s+|\s+\z//gr);
+	for my $url (@accepted)
+	{
+		my ($host, $port) = @{ (addresses_of($url))[0] };
+		fail("\"$url\" has no port", "etcd's usual one is 2379.") if !$port;
+		fail("$url would let other machines write without a login", 'Use https, or add --anonymous if you want that.')
+		  if $url !~ /https:/i && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host);
+		# a member with a wrong URL would restart, and serve nothing
+		IO::Socket::IP->new(LocalHost => $host, LocalPort => $port, Listen => 1, ReuseAddr => 1, GetAddrInfoFlags => 0)
+		  or $!{EADDRINUSE} && $is_own{$port}
+		  or fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.');
+		fail("only root could serve $url", 'Choose a port above 1023.') if $port < 1024 && $> == 0;
+	}
+	return join(',', @accepted);
+}
+
+sub await_listeners
+{
+	my ($member, $urls) = @_;
+	for my $address (addresses_of($urls))
+	{
+		wait_for(60, sub { IO::Socket::IP->new(PeerHost => $address->[0], PeerPort => $address->[1], Timeout => 5, GetAddrInfoFlags => 0) })
+		  or fail('the member does not serve ' . PgQuorum::Address::with_port(@$address),
+			$member->try_sql('SELECT reason FROM quorum.status') || 'See the log of its server.');
+	}
+	return;
+}
+
+sub serve
+{
+	my ($member, $option, $given) = @_;
+	$member->must_run;
+	return describe($member) || say_line("This member does not serve etcd's API.") if !defined $given;
+	my $urls    = checked_urls($member, $option, $given);
+	my %wanted  = $member->gateway_settings($urls, $option->{anonymous});
+	my $differs = sub { my %has = running_settings($member); return grep { $has{$_} ne $wanted{$_} } sort keys %wanted };
+	my $needs_names  = $urls =~ /https:/i && grep { !PgQuorum::Certificates::names_host($member, $_) } PgQuorum::Address::hosts_of_urls($urls);
+	my $must_restart = $differs->() || $needs_names;
+	plan("Member \"$member->{name}\" will restart, and " . ($urls eq '' ? "no longer serve etcd's API." : "serve etcd's API at $urls.")) if $must_restart;
+	PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;
+	$member->set_own_settings(%wanted);
+	# this also ends the connections that earlier settings have let in
+	PgQuorum::Restart::restart($member) if $must_restart;
+	my ($overridden) = $differs->();
+	fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise", 'Remove that setting, and repeat this command.') if $overridden;
+	await_listeners($member, $urls);
+	return describe($member) || say_line("This member does not serve etcd's API.");
+}
+
+sub client_certificate
+{
+	my ($member, $option, $name) = @_;
+	my $days = $option->{days} // PgQuorum::Certificates::DAYS;
+	PgQuorum::Roles::check_name($name);
+	fail('--days is a number from 1 to 36500') if $days !~ /\A[1-9]\d{0,4}\z/a || $days > 36_500;
+	my $folder    = File::Spec->rel2abs($option->{out} // $name);
+	my $authority = read_file($member->file('tls/ca.crt'), $member->{user});
+	fail("\"$folder\" has the certificate of another authority", 'Name another folder with --out.')
+	  if -e "$folder/ca.crt" && read_file("$folder/ca.crt") ne $authority;
+	fail("\"$folder\" belongs to the member", 'Name another folder with --out.') if -e "$folder/ca.key";
+	plan("A certificate for \"$name\" will be made in $folder, valid for $days days.");
+	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days);
+	make_folder($folder, oct(700));
+	write_file("$folder/ca.crt",    $authority,   oct(644));
+	write_file("$folder/$name.key", $key,         oct(600));
+	write_file("$folder/$name.crt", $certificate, oct(644));
+	my %has = $member->is_running ? running_settings($member) : ();
+	my ($url) = ($has{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
+	$url = ($url // 'URL') =~ s{//\K(?:0\.0\.0\.0|\[::\])}{PgQuorum::Address::in_url($member->{address})}er;
+	say_line("Give the client ca.crt, $name.crt and $name.key:");
+	say_line("  etcdctl --endpoints $url --cacert ca.crt --cert $name.crt --key $name.key endpoint health");
+	say_line("Through etcd's API it may do everything, or what the user \"$name\" may if authentication is enabled.");
+	return;
+}
+
+1;

@@ -1,0 +1,104 @@
+# PgQuorum::Unpack - gets at a backup that is in a pipe, compressed, or in an archive.
+#
+# A backup is checked before it is loaded, so it is read twice.  What cannot be is kept in
+# a temporary file.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Unpack.pm
+
+package PgQuorum::Unpack;
+
+use strict;
+use warnings;
+use File::Find;
+use File::Temp;
+use PgQuorum::Common;
+
+my $PIECE_BYTES = 128 * 1024;
+
+# How their output begins; that of pzstd with a frame to skip
+my %MAGIC_OF = (gzip => qr/\A\x1f\x8b/, zstd => qr/\A(?:\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18)/, xz => qr/\A\xfd7zXZ\0/, bzip2 => qr/\ABZh/);
+
+# Not /tmp, which is often in memory
+sub temporary_place { return $ENV{TMPDIR} || (-w '/var/tmp' ? '/var/tmp' : '/tmp') }
+
+# A temporary file with what a function passes to its argument.  It has no name, so that it
+# ends with this process.
+sub collect
+{
+	my ($name, $produce) = @_;
+	my $place   = temporary_place();
+	my $no_room = sub { fail("could not keep \"$name\" in \"$place\": $!", 'Name another folder in the variable TMPDIR.') };
+	my $file    = eval { File::Temp::tempfile(DIR => $place) } or $no_room->();
+	binmode($file);
+	$produce->(sub { print {$file} $_[0] or $no_room->(); progress('reading, megabytes', tell($file) >> 20) });
+	$file->flush or $no_room->();
+	return $file;
+}
+
+sub keep_pipe
+{
+	my ($name, $pipe) = @_;
+	return collect($name, sub {
+			my ($add) = @_;
+			my $piece;
+			$add->($piece) while read($pipe, $piece, $PIECE_BYTES) // fail("could not read \"$name\": $!");
+		});
+}
+
+sub head_of
+{
+	my ($name, $in) = @_;
+	my $head;
+	seek($in, 0, 0) and defined read($in, $head, 512) or fail("could not read \"$name\": $!");
+	return $head;
+}
+
+# Give the file to a program, and return a file with its output.
+sub filter
+{
+	my ($name, $in, @command) = @_;
+	fail("\"$name\" needs the program $command[0], which is not installed") if !grep { -x "$_/$command[0]" } split(/:/, $ENV{PATH});
+	my $pid = open(my $out, '-|') // fail("could not start a process: $!");
+	if ($pid == 0)
+	{
+		open(STDIN, '<&', $in) and sysseek(STDIN, 0, 0) and exec(@command);
+		POSIX::_exit(127);
+	}
+	my $file = keep_pipe($name, $out);
+	close($out) or fail("\"$name\" could not be unpacked with $command[0]");
+	return $file;
+}
+
+# The contents of a file, or of the standard input for "-", as a handle that can seek
+sub contents
+{
+	my ($name) = @_;
+	fail('the standard input is a terminal', 'Name a file, or use a pipe.') if $name eq '-' && -t 0;
+	my $opened = $name eq '-' ? open(my $stdin, '<&', \*STDIN) : open(my $named, '<', $name);
+	$opened or fail("could not open \"$name\": $!");
+	my $in = $stdin // $named;
+	binmode($in);
+	$in = keep_pipe($name, $in) if !-f $in;
+	my $head = head_of($name, $in);
+	my ($program) = grep { $head =~ $MAGIC_OF{$_} } keys %MAGIC_OF;
+	return $program ? filter($name, $in, $program, '-dc') : $in;
+}
+
+sub is_archive { my ($head) = @_; return $head =~ /\A.{257}ustar/s }
+
+# Extract an archive of tar.  Returns its folder, which lasts as long as that object does, and
+# the plain files in it.
+sub extract
+{
+	my ($name, $in) = @_;
+	my $folder = File::Temp->newdir(DIR => temporary_place());
+	my @files;
+	filter($name, $in, qw(tar -x -f - --no-same-owner --no-same-permissions -C), "$folder");
+	find({ wanted => sub { -l $_ ? unlink($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
+	return ($folder, @files);
+}
+
+1;
