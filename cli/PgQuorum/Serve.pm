@@ -50,7 +50,7 @@ sub checked_urls
 	my ($member, $option, $urls) = @_;
 	return '' if $urls eq 'off';
 	fail('the URL is empty', 'To serve nothing, write "off".') if $urls !~ /[^\s,]/;
-	my %as_option = ('client-url' => $urls, anonymous => $option->{anonymous});
+	my %as_option = ('client-url' => $urls, anonymous => $option->{anonymous} // 0);
 	PgQuorum::Options::check_values(\%as_option);
 	my %has      = running_settings($member);
 	my %is_own   = map { ($_->[1] // '' => 1) } addresses_of($has{'pg_quorum.listen_client_urls'});
