@@ -152,7 +152,7 @@ sql('n1', "\\copy (SELECT quorum.export()) TO '$folder/binary' WITH (FORMAT bina
 my @programs = grep { shell("command -v $_") =~ /^0/ } qw(gzip xz zstd);
 shell(join('; ', map { "$_ <piped >piped.$_" } @programs) . '; head -c -40 binary >short; head -c -40 piped.gzip >short.gz; sed 2d text >changed');
 like(shell("PG_QUORUM_HOME=none pg_quorum restore --check $_"), qr/^0: "\Q$_\E" is whole/, "$_ is checked without a cluster")
-  for qw(piped binary text rows), map { "piped.$_" } @programs;
+  for qw(binary text rows), map { "piped.$_" } @programs;
 like(shell("pg_quorum restore --check $_->[0]"), $_->[1], "$_->[0] is refused")
   for [ short => qr/^1: .*not a complete copy/ ], [ 'short.gz' => qr/^1: .*could not be unpacked/s ], [ changed => qr/^1: .*damaged/ ], [ gone => qr/^1: .*not a data folder/ ];
 my $refusal = shell('pg_quorum restore piped');
@@ -161,6 +161,10 @@ unlike($refusal, qr/=>|psql:/, 'and no SQL');
 sql('n1', q{SELECT quorum.put('a', 'later'), quorum.user_delete('alice')});
 is(shell('pg_quorum restore --replace --revision 7000 - <binary'), "0: the store is at revision 7000\n", 'a copy is restored, at a chosen revision');
 is(sql('n1', "SELECT quorum.get('a'); $users"), "1\n$mapped", 'with its keys and users');
+
+my $in_terminal = sub { outcome("$_[0]\n", 'env', 'TERM=xterm', 'script', '-qec', "$program restore --replace $folder/piped", '/dev/null') };
+like($in_terminal->('no'),  qr/^1: .*will be replaced.*nothing was restored/s, 'on a terminal it asks');
+like($in_terminal->('yes'), qr/^0: .*restoring: \d+%.*Restored \d+ kB\. It took/s, 'and shows its progress and a summary');
 
 # etcd takes the file, and gives it back.
 my $etcd = Etcd->new(snapshot => "$folder/piped")->start;

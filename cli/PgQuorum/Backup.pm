@@ -9,13 +9,14 @@ package PgQuorum::Backup;
 
 use strict;
 use warnings;
+use POSIX 'isatty';
 use PgQuorum::Choose;
 use PgQuorum::Common;
 use PgQuorum::Import;
 use PgQuorum::Snapshot;
 
 # Scripts and cron take any output for a problem.
-sub sum_up { my ($sentence) = @_; summary($sentence) if -t 2; return }
+sub sum_up { my ($sentence) = @_; summary($sentence) if isatty(2); return }
 
 sub size_in_words { my ($bytes) = @_; return $bytes < 1e6 ? sprintf('%.0f kB', $bytes / 1e3) : sprintf('%.1f MB', $bytes / 1e6) }
 
@@ -68,7 +69,7 @@ sub restore
 	my $file   = checked($name);
 	return say_line("\"$file->{name}\" $file->{verdict}: $file->{size} bytes") if $option->{check};
 	# a script may have the terminal as its input without anybody to answer
-	if ($option->{replace} && -t 0 && -t 1 && -t 2)
+	if ($option->{replace} && isatty(0) && isatty(1) && isatty(2))
 	{
 		plan("All keys, users and roles of the store will be replaced by those in \"$name\", on all members.");
 		confirm($option, otherwise => 'nothing was restored');

@@ -12,7 +12,7 @@ package PgQuorum::Roles;
 
 use strict;
 use warnings;
-use POSIX qw(ECHO TCSANOW);
+use POSIX qw(ECHO TCSANOW isatty);
 use PgQuorum::Common;
 use PgQuorum::Member;
 use PgQuorum::Trust;
@@ -57,8 +57,8 @@ sub ask_unseen
 # The password is no argument: every user of the machine can see those.
 sub ask_password
 {
-	my $password = -t 0 ? ask_unseen('Password: ') : readline(STDIN) // '';
-	fail('the passwords differ') if -t 0 && ask_unseen('Again: ') ne $password;
+	my $password = isatty(0) ? ask_unseen('Password: ') : readline(STDIN) // '';
+	fail('the passwords differ') if isatty(0) && ask_unseen('Again: ') ne $password;
 	$password =~ s/\r?\n\z//;
 	fail('the password is missing', 'Pass it on the standard input, or add --new-password to get a random one.') if $password eq '';
 	# clients normalize other characters in ways that the verifier would have to match

@@ -38,7 +38,8 @@ sub describe
 		my $who =
 		    $url =~ /https:/i && $has{'pg_quorum.trusted_ca_file'} ne '' ? 'clients with a certificate; "pg_quorum client-certificate NAME" makes one'
 		  : PgQuorum::Address::is_loopback((addresses_of($url))[0][0])   ? 'all programs on this machine'
-		  :                                                                'whoever reaches it';
+		  : $url =~ /https:/i || $has{'pg_quorum.allow_plain_listen'} eq 'on' ? 'whoever reaches it'
+		  :   'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
 		say_line("etcd's API at $url is for $who.");
 	}
 	return scalar @urls;
@@ -62,9 +63,8 @@ sub checked_urls
 		fail("$url would let other machines write without a login", 'Use https, or add --anonymous if you want that.')
 		  if $url !~ /https:/i && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host);
 		# a member with a wrong URL would restart, and serve nothing
-		IO::Socket::IP->new(LocalHost => $host, LocalPort => $port, Listen => 1, ReuseAddr => 1, GetAddrInfoFlags => 0)
-		  or $!{EADDRINUSE} && $is_own{$port}
-		  or fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.');
+		my $is_free = !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $port, Listen => 1, ReuseAddr => 1, GetAddrInfoFlags => 0);
+		fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.') if !$is_free && !($!{EADDRINUSE} && $is_own{$port});
 		fail("only root could serve $url", 'Choose a port above 1023.') if $port < 1024 && $> == 0;
 	}
 	return join(',', @accepted);

@@ -14,6 +14,8 @@ use strict;
 use warnings;
 use File::Find;
 use File::Temp;
+use IO::File;
+use POSIX 'isatty';
 use PgQuorum::Common;
 
 my $PIECE_BYTES = 128 * 1024;
@@ -76,10 +78,9 @@ sub filter
 sub contents
 {
 	my ($name) = @_;
-	fail('the standard input is a terminal', 'Name a file, or use a pipe.') if $name eq '-' && -t 0;
-	my $opened = $name eq '-' ? open(my $stdin, '<&', \*STDIN) : open(my $named, '<', $name);
-	$opened or fail("could not open \"$name\": $!");
-	my $in = $stdin // $named;
+	fail('the standard input is a terminal', 'Name a file, or use a pipe.') if $name eq '-' && isatty(0);
+	my $in = $name eq '-' ? IO::File->new_from_fd(\*STDIN, '<') : IO::File->new($name, O_RDONLY);
+	$in or fail("could not open \"$name\": $!");
 	binmode($in);
 	$in = keep_pipe($name, $in) if !-f $in;
 	my $head = head_of($name, $in);

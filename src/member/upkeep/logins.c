@@ -39,7 +39,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "member/member.h"
+#include "member/shared/open_store.h"
 #include "member/shared/worker_state.h"
 #include "member/shared/workers.h"
 #include "member/upkeep/logins.h"
