@@ -16,7 +16,7 @@ use Test::More;
 use Watchers;
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
-$ENV{PGQ_FAULTS} = 1;
+local $ENV{PGQ_FAULTS} = 1;
 
 my $cluster = QuorumCluster->new('rows', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
