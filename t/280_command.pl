@@ -162,8 +162,14 @@ is(sql(1, "SELECT string_agg(DISTINCT ssl::text || client_dn, ',') FROM pg_stat_
 	'true/CN=quorum_peer', 'the members use TLS, and log in with certificates');
 is(sql($_, "SELECT has_database_privilege('quorum_reader', 'postgres', 'TEMPORARY')"), 'f',
 	"n$_: a role without privileges cannot make temporary tables") for 1 .. 3;
-($status, $stdout) = command('', 'doctor', '--name', 'n1');
-is($stdout, "- All members run on this machine. If it fails, nothing works.\n", 'the doctor finds the one mistake');
+for (1 .. 60)
+{
+	($status, $stdout) = command('', 'doctor', '--name', 'n1');
+	last if $status == 0 && $stdout =~ /failure of 1 more/;
+	sleep(1);
+}
+like("$status: $stdout", qr/\A0: The cluster works, and survives the failure of 1 more member\.\n\nadvice: All members run on this machine/,
+	'the doctor has only advice');
 
 # The role of the token can do nothing else.
 my $token_sql = sub {
@@ -244,7 +250,7 @@ for my $i (1, 2)
 {
 	my $found = '';
 	for (1 .. 60) { last if ($found = (command('', 'doctor', '--name', "n$i"))[1]) =~ /"n3" cannot/; sleep(1) }
-	like($found, qr/Member "n3" cannot be reached/, "the doctor on n$i names the member that is down");
+	like($found, qr/Member "n3" cannot be reached.*\n +pg_quorum start --name n3 /, "the doctor on n$i names the member that is down");
 }
 refused('a restart that would cost the majority', qr/no majority/, 'restart', '--name', 'n1');
 works('a member that is down restarts', 'restart', '--name', 'n3');
@@ -279,7 +285,7 @@ is($log_in->(1, "$folder/stolen"), "quorum_peer\n", 'the files of a member are a
 like($token_sql->('SELECT session_user'), qr/^quorum_join$/m, 'it is valid');
 my $tls = "$folder/home/n1/tls";
 system_or_bail(qw(openssl x509 -days 1 -in), "$folder/stolen/ca.crt", '-signkey', "$tls/ca.key", '-out', "$tls/ca.crt");
-like((command('', 'doctor', '--name', 'n1'))[1], qr/authority .* within 30 days.*renew --authority/, 'the doctor warns before the authority expires');
+like((command('', 'doctor', '--name', 'n1'))[1], qr/authority .* within \d days?.*\n +pg_quorum renew --name n1 --authority/, 'the doctor warns before the authority expires');
 works('a new authority', 'renew', '--name', 'n1', '--authority');
 like($token_sql->('SELECT session_user'), qr/authentication failed/, 'the old token gives nobody the new keys');
 for my $i (2, 3)

@@ -62,7 +62,7 @@ like(refusal(qw(--data-dir /srv/other)), qr/^1: .*could not listen for peers on 
 
 is($member->sql("SELECT quorum.get('a', serializable => true)"), 1, 'psql finds the member');
 like(command('status'), qr{^0: .* default +\| http://localhost:2380}s, 'so does status');
-like(command(qw(doctor --name default)), qr/\A1: (?!.*renew).*The cluster has one member/s, 'doctor finds it by its name');
+like(command(qw(doctor --name default)), qr/\A[01]: (?!.*renew).*The cluster has one member.*etcdctl member add/s, 'doctor finds it by its name');
 $bed->wait_until('a backup', sub { command(qw(backup /srv/root/backup --data /srv/root/default.etcd)) =~ /^0: / });
 ok(-s $host->path('/srv/root/backup'), 'backup by its directory');
 like(command($_), qr/^1: .*"$_" is not for member "default".*\nHint: /, "$_ says that it is not for it") for qw(stop destroy);
@@ -75,7 +75,8 @@ $member->stop('KILL');
 ok(await_no_servers(), 'no process outlives a launcher that is killed');
 $busy->finish;
 like(command(@$_, qw(--data /srv/root/default.etcd)), qr/^1: .*is not running\nHint: Start it with "pg_quorum etcd"/, "$_->[0] says so")
-  for ['status'], [qw(backup /srv/root/backup)], [qw(restore /srv/root/backup)];
+  for [qw(backup /srv/root/backup)], [qw(restore /srv/root/backup)];
+like(command(qw(status --data /srv/root/default.etcd)), qr/^3: .*is not running.*\n +pg_quorum etcd$/s, 'status says so');
 like(command('status'), qr/^1: .*no member on this machine\nHint: .*--data/, 'without the directory, the hint asks for it');
 
 # ---------------------------------------------------------------------------

@@ -66,6 +66,8 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	works('the status of members that still run the release', $present, 'status', '--name', 'n1');
 	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
+	like((run_command([ $present, 'doctor', '--name', 'n1' ]))[0], qr/^ +pg_quorum psql --name n1 -c 'ALTER EXTENSION pg_quorum UPDATE'$/m,
+		'the doctor works before the extension is updated, and advises that');
 	sql($present, $_, 'ALTER EXTENSION pg_quorum UPDATE') for qw(n1 n2);
 
 	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
@@ -73,7 +75,7 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	works('a certificate is renewed', $present, 'renew', '--name', 'n2');
 
 	# "renew" does not wait until the others reach the member again.
-	my ($report, $expected) = ('', qr/\A- All members run on this machine.*\z/);
+	my ($report, $expected) = ('', qr/\AThe cluster works, and survives(?!.*^(?:warning|critical):).*^advice: All members run on this machine/ms);
 	my $deadline = time() + 60;
 	($report) = run_command([ $present, 'doctor', '--name', 'n1' ]) while $report !~ $expected && time() < $deadline;
 	like($report, $expected, 'the doctor finds nothing else');

@@ -63,7 +63,7 @@ sub address_of { my ($host) = @_; return $n3->sql("SELECT conninfo FROM quorum.m
 $n1->sql("SELECT quorum.member_update('n1', '" . (address_of($n1) . ' sslmode=verify-ca') . "')");
 my $address = $bed->wait_until('the new address', sub { address_of($n1) =~ /(.*verify-ca.*)/ && $1 });
 move_data($n1);
-like(($n1->run('pg_quorum doctor'))[1], qr/quorum\.rejoin\(\)/, 'doctor names the way out');
+like(($n1->run('pg_quorum doctor'))[1], qr/^ +pg_quorum rejoin$/m, 'doctor names the way out');
 my ($follower) = $bed->followers($n2, $n3);
 ok($bed->wait_until('a refusal', sub { $follower->sql("SELECT state FROM quorum.members WHERE name = 'n1'") eq 'disconnected' }),
 	'a follower does not count on it');

@@ -33,7 +33,7 @@ $n1->append_conf("pg_quorum.advertise_client_urls = 'https://" . $n1->address . 
 $n1->sql("SELECT quorum.put('a', 'before')");
 my $old = $n1->address;
 my $new = $n1->new_address;
-like(command($n1, 'doctor'), qr/^1: .*listen_client_urls" names \Q$old\E.*does not have the member's address/s, 'the doctor notices a lost address');
+like(command($n1, 'doctor'), qr/^1: .*does not have the member's address.*move --address \Q$new\E\n.*listen_client_urls" names \Q$old\E/s, 'the doctor notices a lost address');
 like(move($n1), qr/^0: Member "n1" has moved/, 'the only member moves');
 has_moved($n1, 'with its data');
 is($n1->sql('SHOW pg_quorum.initial_cluster; SHOW pg_quorum.listen_client_urls; SHOW pg_quorum.advertise_client_urls'),
@@ -51,7 +51,7 @@ $n3->join_cluster($n1);
 
 $n1->new_address;
 $bed->wait_until('no leader', sub { $n1->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
-like(command($n1, 'doctor'), qr/^1: .*has no leader.*does not have the member's address/s, 'the doctor notices a member that is cut off');
+like(command($n1, 'doctor'), qr/^2: .*does not have the member's address.*has no leader/s, 'the doctor notices a member that is cut off');
 like(move($n1), qr/^0: Member "n1" has moved/, 'the first member moves after its machine');
 has_moved($n1, 'another member has changed its record');
 is(move($n1), '0: ', 'that can be repeated');
@@ -68,7 +68,7 @@ like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*has moved/s, 'it ca
 $n3->{number} = 100;
 $n3->set_addresses;
 has_moved($n3, 'a member moves before its machine');
-ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') eq '0: Nothing is wrong.' }), 'the doctor finds nothing');
+ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') =~ /^0: The cluster works, and survives/ }), 'the doctor finds no fault');
 
 like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum.members WHERE is_self"))[2],
 	qr/still answers at its old address/, 'the record of a member that is heard is not changed for another machine');

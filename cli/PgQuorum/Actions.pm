@@ -106,19 +106,6 @@ sub join_cluster
 	return;
 }
 
-sub status
-{
-	my ($member) = @_;
-	PgQuorum::Doctor::show_members($member);
-	return;
-}
-
-sub doctor
-{
-	my ($member) = @_;
-	exit(PgQuorum::Doctor::examine($member) ? 1 : 0);
-}
-
 sub psql
 {
 	my ($member, undef, @arguments) = @_;

@@ -95,15 +95,24 @@ our @COMMANDS = (
 		run      => 'Actions::invite',
 	},
 	{
-		name    => 'status',
-		summary => 'show the cluster',
-		run     => 'Actions::status',
+		name     => 'status',
+		summary  => 'say whether the cluster works, and show its members',
+		options  => ['json'],
+		statuses => { 0 => 'the cluster works', 1 => 'the command could not run', 2 => 'the cluster does not work', 3 => 'this member cannot tell' },
+		run      => 'Doctor::status',
 	},
 	{
 		name     => 'doctor',
-		summary  => 'find mistakes in the setup',
-		statuses => { 0 => 'nothing was found', 1 => 'there is a finding, or the command could not run' },
-		run      => 'Actions::doctor',
+		summary  => 'say what is wrong, and which command mends it',
+		options  => ['json'],
+		statuses => {
+			0 => 'the cluster works; there is advice at most',
+			1 => 'it works, but something has failed or will',
+			2 => 'it does not work',
+			3 => 'this member cannot tell, or there is none'
+		},
+		member => 'none',
+		run    => 'Doctor::doctor',
 	},
 	{
 		name      => 'psql',

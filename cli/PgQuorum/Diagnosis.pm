@@ -1,0 +1,210 @@
+# PgQuorum::Diagnosis - the diagnosis of a member's server, and what only its machine knows.
+#
+# The extension makes the diagnosis (src/health), and docs/monitoring.md describes it.  A check
+# belongs here only if the server cannot make it.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Diagnosis.pm
+
+package PgQuorum::Diagnosis;
+
+use strict;
+use warnings;
+use IO::Socket::IP;
+use JSON::PP;
+use List::Util qw(all any first);
+use PgQuorum::Address;
+use PgQuorum::Certificates;
+use PgQuorum::Common;
+
+# How many seconds a start or an election may take before it is reported
+use constant PATIENCE => 10;
+
+# The library has the function even if the extension has not been updated.  Only a superuser can
+# have declared one in C.
+use constant ASK => <<'SQL';
+SET statement_timeout = '30s';
+SELECT NOT EXISTS (SELECT FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+	WHERE p.oid = to_regprocedure('quorum.diagnose()') AND lanname = 'c') AS is_missing \gset
+\if :is_missing
+	SELECT probin FROM pg_proc WHERE prosrc = 'quorum_get_status' AND probin IS NOT NULL LIMIT 1 \gset
+	BEGIN READ WRITE;
+	CREATE FUNCTION pg_temp.diagnose() RETURNS jsonb AS :'probin', 'quorum_diagnose' LANGUAGE C;
+	SELECT pg_temp.diagnose();
+	ROLLBACK;
+\else
+	SELECT quorum.diagnose();
+\endif
+SQL
+
+# What the library of a release knows
+use constant ASK_RELEASE => <<'SQL';
+SET statement_timeout = '30s';
+SELECT json_build_object('status', s, 'members', (SELECT coalesce(json_agg(m ORDER BY name), '[]') FROM quorum.members m)) FROM quorum.status s
+SQL
+
+sub finding
+{
+	my ($id, $severity, $text, $command, $run_on) = @_;
+	return { id => $id, severity => $severity, text => $text, command => $command, run_on => $run_on };
+}
+
+# A diagnosis in which nothing is known
+sub blank
+{
+	my ($member, $sentence, @findings) = @_;
+	return {
+		(map { ($_ => undef) } qw(works survives cluster role leader revision keys)),
+		(map { ($_ => []) } qw(alarms members leader_changes)),
+		sentence => $sentence, member => $member->{name}, findings => \@findings };
+}
+
+sub cannot_tell
+{
+	my ($member, $why, @findings) = @_;
+	return blank($member, "Member \"$member->{name}\" $why, so this machine cannot tell whether the cluster works.", @findings);
+}
+
+sub member_of_release
+{
+	my ($row) = @_;
+	return {
+		(map { ($_ => undef) } qw(reachable lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
+		address => $row->{conninfo}, role => $row->{is_leader} ? 'leader' : $row->{is_learner} ? 'learner' : 'follower' };
+}
+
+# The server still runs the library that it had before an upgrade.
+sub of_release
+{
+	my ($member, $views) = @_;
+	my $status  = $views->{status};
+	my $problem = $status->{quarantined} // $status->{reason} // (@{ $status->{alarms} } ? "Alarms are on: @{ $status->{alarms} }." : undef);
+	my $works   = defined $status->{leader} && !@{ $status->{alarms} };
+	my @found   = (
+		defined $problem ? finding('trouble', $works ? 'warning' : 'critical', $problem) : (),
+		finding('old-library', 'warning', 'This member still runs an older pg_quorum, which can tell no more. Restart it.',
+			$member->is_launched ? () : ('pg_quorum restart', $member->{name})));
+	my $diagnosis = $status->{role} =~ /\A(?:leader|follower|candidate|learner)\z/
+	  ? { %{ blank($member, $works ? 'The cluster works.' : 'The cluster does not work, or this member is cut off from it.', @found) },
+		works => $works ? JSON::PP::true : JSON::PP::false }
+	  : cannot_tell($member, "is $status->{role}", @found);
+	return {
+		%$diagnosis, %$status{qw(role leader revision keys alarms)},
+		cluster => $status->{cluster_id}, members => [ map { member_of_release($_) } @{ $views->{members} } ] };
+}
+
+sub ask
+{
+	my ($member) = @_;
+	my ($status, $output) = $member->execute(ASK, '-A', '-t');
+	return JSON::PP->new->decode($output) if $status == 0;
+	return cannot_tell($member, 'is not running',
+		finding('stopped', 'critical', 'Start the member' . ($member->is_launched ? ', with the flags that it had.' : '.'), $member->start_command, $member->{name}))
+	  if !$member->is_running;
+	if ($output =~ /"quorum_diagnose"/)
+	{
+		($status, $output) = $member->execute(ASK_RELEASE, '-A', '-t');
+		return of_release($member, JSON::PP->new->decode($output)) if $status == 0;
+	}
+	return cannot_tell($member, 'does not answer', finding('no-answer', 'critical', $output =~ s/\n.*//sr =~ s/\Apsql:\S* +//r));
+}
+
+sub has_finding { my ($diagnosis, $ids) = @_; return any { $_->{id} =~ /\A(?:$ids)\z/ } @{ $diagnosis->{findings} } }
+
+# The server's diagnosis.  A script may ask right after a start, and must not fail for that.
+sub of_server
+{
+	my ($member) = @_;
+	my $diagnosis;
+	wait_for(PATIENCE, sub { !has_finding($diagnosis = ask($member), 'starting|election|leader-unreachable') });
+	return $diagnosis;
+}
+
+# The address from which this machine would send to one of these hosts.  Nothing is sent.
+sub own_address
+{
+	my (@hosts) = @_;
+	my $socket = first { defined } map { IO::Socket::IP->new(PeerHost => $_, PeerPort => 9, Proto => 'udp', GetAddrInfoFlags => 0) }
+	  grep { PgQuorum::Address::is_ip($_) && !PgQuorum::Address::is_loopback($_) } @hosts;
+	return $socket && $socket->sockhost;
+}
+
+sub host_of { my ($record) = @_; return (PgQuorum::Address::of_record($record->{address} // ''))[0] // () }
+
+# Does the member's address lead to this machine?  If the member has a leader among others
+# and the cluster has this address for it, it does, perhaps through NAT.
+sub check_address
+{
+	my ($member, $diagnosis) = @_;
+	my $address    = $member->{address};
+	my @records    = @{ $diagnosis->{members} };
+	my ($recorded) = map { host_of($_) } grep { $_->{is_self} } @records;
+	my $move       = sub {
+		my ($text, $to) = @_;
+		return finding('address', $diagnosis->{leader} ? 'warning' : 'critical', $text, 'pg_quorum move --address ' . ($to // 'ADDRESS'), $member->{name});
+	};
+	return $move->("The cluster has the address $recorded for this member, but it was set up for $address. Move it to the right one.",
+		first { PgQuorum::Address::is_here($_) } $recorded, $address)
+	  if $recorded && !PgQuorum::Address::same($recorded, $address);
+	my ($ips, $problem) = PgQuorum::Address::look_up($address);
+	return finding('address', 'warning', ucfirst("$problem. It is the address of this member.")) if !@$ips;
+	return () if (any { PgQuorum::Address::is_here($_) } @$ips) || @records > 1 && $diagnosis->{leader};
+	return $move->("This machine does not have the member's address, $address. If it has got another one for good, move the member there.",
+		own_address((map { host_of($_) } @records), @$ips));
+}
+
+sub check_client_urls
+{
+	my ($member) = @_;
+	return map {
+		finding('client-url', 'warning', "\"pg_quorum.listen_client_urls\" names $_, which is not an address of this machine.",
+			'pg_quorum renew --client-url URL', $member->{name})
+	  }
+	  grep { !PgQuorum::Address::is_here($_) } PgQuorum::Address::hosts_of_urls($member->try_sql('SHOW pg_quorum.listen_client_urls') // '');
+}
+
+sub check_certificate
+{
+	my ($member, $diagnosis) = @_;
+	return () if has_finding($diagnosis, 'authority|certificate|invalid-certificate');
+	my $flaw = PgQuorum::Certificates::flaw($member) or return ();
+	return finding('invalid-certificate', 'warning', "The certificate of this member is not valid for $member->{address}: $flaw.",
+		'pg_quorum renew' . (PgQuorum::Certificates::expires_soon($member, 'ca.crt') ? ' --authority' : ''), $member->{name});
+}
+
+# The server sees that only if the members have the same address.
+sub check_one_machine
+{
+	my ($diagnosis) = @_;
+	my @hosts = map { host_of($_) } @{ $diagnosis->{members} };
+	return () if @hosts < 2 || has_finding($diagnosis, 'one-machine') || !all { PgQuorum::Address::is_ip($_) && PgQuorum::Address::is_here($_) } @hosts;
+	return finding('one-machine', 'advice', 'All members run on this machine. If it fails, nothing works.');
+}
+
+# The same as of_server(), with the findings of this machine.  These come first, as they may be
+# the cause of the others.
+sub with_machine
+{
+	my ($member) = @_;
+	my $interrupted = $member->stage && $member->stage ne 'start';
+	my $diagnosis = $interrupted
+	  ? cannot_tell($member, 'is not complete', finding('interrupted', 'critical', 'A command for this member was interrupted. Repeat it.'))
+	  : of_server($member);
+	my @found = check_one_machine($diagnosis);
+	if ($member->is_made && !$member->is_launched)
+	{
+		my @address = check_address($member, $diagnosis);
+		push(@found, @address, check_certificate($member, $diagnosis), $diagnosis->{role} ? check_client_urls($member) : ());
+
+		# the others are not lost: this member is
+		@{ $diagnosis->{findings} } = grep { $_->{id} !~ /\A(?:lost-majority|unreachable)\z/ } @{ $diagnosis->{findings} }
+		  if any { $_->{severity} eq 'critical' } @address;
+	}
+	push(@found, @{ $diagnosis->{findings} });
+	$diagnosis->{findings} = [ map { my $severity = $_; grep { $_->{severity} eq $severity } @found } qw(critical warning advice) ];
+	return $diagnosis;
+}
+
+1;
