@@ -47,6 +47,15 @@ sub install
 sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
 sub problem { return $cluster->sql($_[0], 'SELECT reason FROM quorum.status') }
 
+# The diagnosis is right, although only some members report.  The extension is not updated yet.
+sub diagnoses
+{
+	my ($i, $upgraded) = @_;
+	my $query = q{CREATE OR REPLACE FUNCTION pg_temp.diagnose() RETURNS jsonb AS '$libdir/pg_quorum', 'quorum_diagnose' LANGUAGE C;
+		SELECT d->>'survives', jsonb_array_length(jsonb_path_query_array(d, '$.members[*] ? (@.version != null)')) FROM pg_temp.diagnose() d};
+	return ok($cluster->wait_until('a diagnosis', sub { $cluster->sql($i, $query) eq "1|$upgraded" }), "n$i: one member may fail, and $upgraded have told their version");
+}
+
 # Each kind of call gives up its place on this member, in commands that the older members know.
 sub gives_up_places
 {
@@ -114,6 +123,7 @@ for my $release (grep { $_->{rolling} } releases())
 		install($b, undef);
 		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
 		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 1\.$/, "n$b names the older ones");
+		diagnoses($b, 1);
 		gives_up_places($b);
 		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse");
 		install($b, $release);
@@ -122,6 +132,7 @@ for my $release (grep { $_->{rolling} } releases())
 		install($c, undef);
 		ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
 		unlike(log_of($_), qr/cluster version raised/, "n$_ works as the oldest member does") for $b, $c;
+		diagnoses($c, 2);
 		install($leader, undef);
 		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from 1 to 2/ }), "n$_ has the new cluster version")
 		  for $cluster->members;

@@ -10,10 +10,13 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use IPC::Run;
+use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use QuorumCluster;
 use Releases;
 use Test::More;
+use Time::HiRes 'time';
 
 my $present = "$FindBin::RealBin/../cli/pg_quorum";
 my $folder  = PostgreSQL::Test::Utils::tempdir_short();
@@ -31,6 +34,22 @@ sub sql
 {
 	my ($program, $member, $sql) = @_;
 	return works($sql, $program, 'psql', '--name', $member, '-XAtc', $sql) =~ s/\s+\z//r;
+}
+
+# Run the command of one of the doctor's findings, which must then go away.
+sub follow_advice
+{
+	my ($member, $id) = @_;
+	my $finding;
+	my $find = sub {
+		($finding) = grep { $_->{id} eq $id } @{ decode_json((run_command([ $present, 'doctor', '--json', '--name', $member ]))[0])->{findings} };
+	};
+	ok(QuorumCluster::poll("the finding $id", $find), "$member: the doctor finds \"$id\"") or return;
+	my ($command, $began) = ($finding->{command}, time());
+	works($command, 'sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $present);
+	ok(QuorumCluster::poll("the end of $id", sub { !$find->() }), 'that mends it');
+	note(sprintf('%s: %.1f s from the doctor to a clean report, by: %s', $id, time() - $began, $command));
+	return;
 }
 
 sub token_in { my ($text) = @_; return ($text =~ /^\s*([\w-]{43}\.[\w-]{24})$/m)[0] }
@@ -63,12 +82,11 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 
 	unlink($installed);
 	symlink($bin, $installed) or die "symlink: $!";
-	works('the status of members that still run the release', $present, 'status', '--name', 'n1');
+	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
+		qr/\AThe cluster works\..*^ n2 .*^ +pg_quorum restart --name n1$/ms, 'it advises a restart');
 	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
-	like((run_command([ $present, 'doctor', '--name', 'n1' ]))[0], qr/^ +pg_quorum psql --name n1 -c 'ALTER EXTENSION pg_quorum UPDATE'$/m,
-		'the doctor works before the extension is updated, and advises that');
-	sql($present, $_, 'ALTER EXTENSION pg_quorum UPDATE') for qw(n1 n2);
+	follow_advice($_, 'extension') for qw(n1 n2);
 
 	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');

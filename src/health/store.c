@@ -39,12 +39,15 @@ examine_corruption(Diagnosis *d)
 				continue;
 			named = true;
 			finding = finding_add(d, "corrupt", SEVERITY_CRITICAL,
-								  "The contents of member \"%s\" differ from those of the others (alarm CORRUPT).  Stop it, check its disk, and replace it by an empty one.",
-								  record->name);
+								  "The contents of member \"%s\" differ from those of the others (alarm CORRUPT).  Check its disk, remove it, and %s.",
+								  record->name,
+								  d->tool == TOOL_COMMAND ?
+								  "run \"pg_quorum rejoin\" there" :
+								  "add it again with an empty data directory");
 			finding_mend(d, finding,
 						 psprintf("SELECT quorum.member_remove('%016llx')",
 								  (unsigned long long) record->id),
-						 psprintf("pg_quorum replace %s",
+						 psprintf("pg_quorum remove %s",
 								  shell_word(record->name)),
 						 psprintf("etcdctl member remove %llx",
 								  (unsigned long long) record->id));
