@@ -44,7 +44,7 @@ sub follow_advice
 	my $find = sub {
 		($finding) = grep { $_->{id} eq $id } @{ decode_json((run_command([ $present, 'doctor', '--json', '--name', $member ]))[0])->{findings} };
 	};
-	ok(QuorumCluster::poll("the finding $id", $find), "$member: the doctor finds \"$id\"") or return;
+	ok(QuorumCluster::poll("the finding $id", sub { $find->() && $finding->{command} }), "$member: the doctor finds \"$id\"") or return;
 	my ($command, $began) = ($finding->{command}, time());
 	works($command, 'sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $present);
 	ok(QuorumCluster::poll("the end of $id", sub { !$find->() }), 'that mends it');
@@ -87,6 +87,7 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
 	follow_advice($_, 'extension') for qw(n1 n2);
+	follow_advice('n1', 'history');
 
 	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');

@@ -83,6 +83,7 @@ is_deeply([ sort keys %{ by_gateway(3) } ], [ sort keys %$diagnosis ], 'the gate
 
 $cluster->sql(3, finding($diagnosis, 'history')->{command});
 says(3, 'true 1', 'the advice about history helps', sub { !finding($_[0], 'history') });
+$cluster->sql(3, "SELECT quorum.set_retention('all')");
 
 # The two followers need each other when the leader fails.
 $cluster->set_links('cut', $cluster->links_between([2], [3]));

@@ -50,19 +50,11 @@ examine_history(Diagnosis *d)
 	if (compacted > 0 && d->meta->revision - compacted < LONG_HISTORY)
 		return;
 	finding = finding_add(d, "history", SEVERITY_ADVICE,
-						  "Old revisions are kept for ever, so the store grows with each write.  %s",
-						  d->tool == TOOL_ETCD ?
-						  "Unless a client compacts them, restart each member with its flags and this one." :
-						  "Choose how long all members keep them.");
-	finding_mend(d, finding,
-				 "ALTER SYSTEM SET pg_quorum.auto_compaction_retention = '1h'; SELECT pg_reload_conf()",
-				 "pg_quorum history 1h",
-				 "pg_quorum etcd --auto-compaction-retention 1h");
-	if (d->tool != TOOL_COMMAND &&
-		setting_auto_compaction_mode == AUTO_COMPACTION_REVISION)
-		finding_mend(d, finding,
-					 "ALTER SYSTEM SET pg_quorum.auto_compaction_retention = 10000; SELECT pg_reload_conf()",
-					 NULL, "pg_quorum etcd --auto-compaction-retention 10000");
+						  "Old revisions are kept for ever, so the store grows with each write.  Unless a client compacts them, choose how long the cluster keeps them.");
+	/* until all members are upgraded, the cluster cannot store the choice */
+	if (d->meta->format >= CLUSTER_VERSION_POLICY)
+		finding_mend(d, finding, "SELECT quorum.set_retention('1d')",
+					 "pg_quorum history 1d", "pg_quorum history 1d");
 }
 
 static void
