@@ -25,6 +25,16 @@ sub list { my ($member) = @_; return [ sort split(/\n/, $member->insist(qw(membe
 sub id_of { my ($member) = @_; return sprintf('%x', status($member)->{header}{member_id}) }
 sub status { my ($member) = @_; return decode_json($member->insist(qw(endpoint status -w json)))->[0]{Status} }
 
+# The command of a finding on the first host, once the doctor has it only once
+sub advice
+{
+	my ($id) = @_;
+	return $bed->wait_until($id, sub {
+			my @found = grep { $_->{id} eq $id } @{ decode_json(($hosts[0]->run('pg_quorum doctor --json'))[1])->{findings} };
+			@found == 1 && $found[0]{command};
+		});
+}
+
 # Returns what etcdctl has printed.  A call that has timed out may have added the member all the same.
 sub add_member
 {
@@ -94,8 +104,13 @@ ok($bed->wait_until('its vote', sub { $members[2]->sql('SELECT count(*) FROM quo
 # ---------------------------------------------------------------------------
 
 put($members[0], qw(b 2));
+$id = id_of($members[2]);
+$members[2]->stop('KILL');
+is(advice('lost-member'), "etcdctl member remove $id", 'the doctor names the command of etcd for a lost member');
 $id = id_of($members[0]);
-$_->stop('KILL') for @members;
+$members[1]->stop('KILL');
+is(advice('lost-majority'), 'pg_quorum etcd --force-new-cluster', 'and its flag for a lost majority');
+$members[0]->stop('KILL');
 my $first = $members[0]->again('--force-new-cluster')->await_ready;
 is(value($first, 'b'), 2, '--force-new-cluster keeps the data');
 like(join("\n", @{ list($first) }), qr/\A0*$id, started, infra1,[^\n]*\z/, 'and only this member, with its id');

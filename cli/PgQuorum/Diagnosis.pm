@@ -14,13 +14,15 @@ use strict;
 use warnings;
 use IO::Socket::IP;
 use JSON::PP;
-use List::Util qw(all any first);
+use List::Util qw(all any first sum);
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 
-# How many seconds a start or an election may take before it is reported
-use constant PATIENCE => 10;
+# How many seconds these findings may last before they are reported.  A script may ask right after
+# a start, or during an election, and must not fail for that.
+my %patience = ('no-quorum' => 2, map { ($_ => 10) } qw(starting election leader-unreachable worker-hangs));
 
 # The library has the function even if the extension has not been updated.  Only a superuser can
 # have declared one in C.
@@ -84,6 +86,7 @@ sub of_release
 	my $works   = defined $status->{leader} && !@{ $status->{alarms} };
 	my @found   = (
 		defined $problem ? finding('trouble', $works ? 'warning' : 'critical', $problem) : (),
+		!defined $status->{leader} && !defined $problem ? finding('election', 'critical', 'This member has no leader.') : (),
 		finding('old-library', 'warning', 'This member still runs an older pg_quorum, which can tell no more. Restart it.',
 			$member->is_launched ? () : ('pg_quorum restart', $member->{name})));
 	my $diagnosis = $status->{role} =~ /\A(?:leader|follower|candidate|learner)\z/
@@ -113,12 +116,15 @@ sub ask
 
 sub has_finding { my ($diagnosis, $ids) = @_; return any { $_->{id} =~ /\A(?:$ids)\z/ } @{ $diagnosis->{findings} } }
 
-# The server's diagnosis.  A script may ask right after a start, and must not fail for that.
 sub of_server
 {
 	my ($member) = @_;
-	my $diagnosis;
-	wait_for(PATIENCE, sub { !has_finding($diagnosis = ask($member), 'starting|election|leader-unreachable') });
+	my ($diagnosis, %since);
+	wait_for(sum(values %patience), sub {
+			$diagnosis = ask($member);
+			my $now = clock_gettime(CLOCK_MONOTONIC);
+			all { $now - ($since{$_} //= $now) >= $patience{$_} } grep { $patience{$_} } map { $_->{id} } @{ $diagnosis->{findings} };
+		});
 	return $diagnosis;
 }
 

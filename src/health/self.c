@@ -85,6 +85,8 @@ examine_reason(Diagnosis *d)
 		id = "disk";
 	else if (status->role == MEMBER_JOINING)
 		id = "joining";
+	else if (status->role == MEMBER_SUSPENDED)
+		id = "worker-hangs";
 	finding = finding_add(d, id,
 						  status->impaired || member_most_disks_low() ?
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
