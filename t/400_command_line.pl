@@ -117,14 +117,15 @@ my $file = "$folder/home/$name/member";
 my $text = slurp_file($file);
 my %saved = (
 	'CRLF and a BOM'      => "\xEF\xBB\xBF" . $text =~ s/\n/\r\n/gr,
-	'other spaces'        => $text =~ s/^(\w+) = (.*)/  $1=\t$2 /mgr,
-	'quotes and comments' => "# port = 1\n\n" . $text =~ s/= (.*)/= '$1'/gr =~ s/\n\z//r);
+	'other spaces'        => $text =~ s/^(\w+) = (.*)/  $1=\t\xC2\xA0$2 /mgr,
+	'quotes and comments' => "# port = 1\n\n" . $text =~ s/= (.*)/= '$1'  # checked/gr =~ s/\n\z//r);
 for my $how (sort keys %saved)
 {
 	save($file, $saved{$how});
 	is(command(qw(psql -XAtc), 'SELECT 1') . command('start'), "0: 1\n0: ", "the member's file may have $how");
 }
-for ([ encode('UTF-16', $text), qr/not as UTF-16/ ], [ $text =~ s/port = /port = x/r, qr/which is no number/ ], [ $text =~ s/^bin = .*/bin = \/none/mr, qr{"/none/pg_ctl", which is missing} ])
+for ([ encode('UTF-16', $text), qr/not as UTF-16/ ], [ $text =~ s/port = /port = x/r, qr/which is no number/ ],
+	[ $text =~ s/^user = .*/user = Postgres./mr, qr/could not find out whether.*"user"/s ], [ $text =~ s/^bin = .*/bin = \/none/mr, qr{could not find out whether.*/none/pg_ctl} ])
 {
 	save($file, $_->[0]);
 	like(command('stop'), qr/^1: .*$_->[1]/s, 'a file that cannot be used is not taken for a stopped member');

@@ -41,12 +41,7 @@ sub invite
 # The token is no argument: every user of the machine can see those.
 sub ask_token
 {
-	my $token = delete $ENV{PG_QUORUM_TOKEN};    # the server must not inherit it
-	if (!defined $token)
-	{
-		print STDERR 'Token: ' if -t STDIN;
-		$token = <STDIN> // '';
-	}
+	my $token = delete $ENV{PG_QUORUM_TOKEN} // read_answer('Token: ');    # the server must not inherit it
 	$token =~ s/^\s+|\s+$//g;
 	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $token eq '';
 	return $token;

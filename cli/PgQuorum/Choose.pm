@@ -55,7 +55,7 @@ sub new_member
 		my $changed = defined $option->{address} && !PgQuorum::Address::same($option->{address}, $member->{address}) ? 'address' :
 		  defined $option->{port} && $option->{port} != $member->{port} ? 'port' : undef;
 		fail("member \"$name\" has the $changed $member->{$changed}", $changed eq 'address' && $member->is_made ?
-			  'To move it, run "pg_quorum renew --address".' : "To begin anew, run \"pg_quorum destroy --name $name\" first.") if $changed;
+			  'To move it, run "pg_quorum move --address".' : "To begin anew, run \"pg_quorum destroy --name $name\" first.") if $changed;
 		warning("--$_ is not used: member \"$name\" has \"$member->{$_}\"")
 		  for grep { $option->{$_} && File::Spec->rel2abs($option->{$_}) ne File::Spec->rel2abs($member->{$_}) } qw(bin data);
 		warning("--client-url is not used: member \"$name\" has its settings; \"pg_quorum renew --client-url\" changes them")
@@ -71,7 +71,7 @@ sub describe
 	my ($option) = @_;
 	my $address = $option->{address} || fail('the member needs an address that the others can reach', 'Add --address, for example --address 10.0.1.10.');
 	# it is right behind NAT, and where the address or the name comes later
-	warning("$address is not an address of this machine; the others must reach the member there, or \"pg_quorum renew --address\" must correct it")
+	warning("$address is not an address of this machine; the others must reach the member there, or \"pg_quorum move --address\" must correct it")
 	  if !PgQuorum::Address::is_here($address);
 	return PgQuorum::Member->describe(name => $option->{name}, address => $address,
 		port => $option->{port} // PgQuorum::Member::DEFAULT_PORT, map { ($_ => $option->{$_}) } grep { $option->{$_} } qw(bin data));

@@ -18,7 +18,7 @@ use POSIX ();
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line warning relay fail plan confirm progress summary keep_stdout_for_data
+our @EXPORT = qw(say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data
   as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file
   wait_for user_name REQUIRE_EXTENSION);
 
@@ -74,6 +74,15 @@ sub fail
 # Say what the command is going to do, in whole sentences.
 sub plan { my (@sentences) = @_; say_line($_) for @sentences; return }
 
+# A line of the standard input, without spaces around it.  Only a terminal gets the question.
+sub read_answer
+{
+	my ($question) = @_;
+	clear_progress();
+	print STDERR $question if -t STDIN;
+	return (<STDIN> // '') =~ s/^\s+|\s+\z//gr;
+}
+
 # After plan(): ask before data is discarded, unless the options have --yes.  Returns only if the
 # command may go on.
 #
@@ -86,8 +95,7 @@ sub confirm
 	return if $option->{yes};
 	my $refusal = $how{otherwise} // 'nothing was changed';
 	my $is_asked = -t STDIN;
-	print STDERR defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ' if $is_asked;
-	my $answer = ($is_asked || $how{from_pipe} ? <STDIN> // '' : '') =~ s/^\s+|\s+\z//gr;
+	my $answer = $is_asked || $how{from_pipe} ? read_answer(defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ') : '';
 	fail("$refusal: there is no terminal to ask at", 'Add --yes to go on without the question.') if !$is_asked && $answer eq '';
 	fail($refusal) unless defined $how{name} ? $answer eq $how{name} : $answer =~ /\Ay(?:es)?\z/i;
 	$begun = now();

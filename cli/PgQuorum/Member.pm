@@ -89,7 +89,15 @@ sub read_description
 	my $hint = 'Write the file again after the example of another member.';
 	my $text = read_file($file) =~ s/\A\xEF\xBB\xBF//r;
 	fail("\"$file\" is not plain text", 'Save it as UTF-8, not as UTF-16.') if $text =~ /\0/;
-	my %line = map { /^\s*(\w+)\s*=\s*(?|'(.*)'|"(.*)"|(.*?))\s*\z/a ? (lc($1) => $2) : () } split(/[\r\n]/, $text);
+	my $space = qr/[ \t]|\xC2\xA0/;
+	my %line;
+	for (split(/[\r\n]/, $text))
+	{
+		my ($key, $value) = /\A$space*(\w+)$space*=$space*(.*?)$space*\z/a or next;
+		# a path can look as if it had a comment
+		$value =~ s/$space+#.*// if !-e $value;
+		$line{ lc($key) } = $value =~ s/\A(['"])(.*)\1\z/$2/r;
+	}
 	fail("\"$file\" has no line \"$_ = ...\"", $hint) for grep { ($line{$_} // '') eq '' } qw(port bin user data), $line{cluster} ? 'version' : ();
 	fail("\"$file\" has the port \"$line{port}\", which is no number", $hint) if $line{port} !~ /\A\d+\z/a;
 	return %line;
@@ -356,9 +364,11 @@ sub has_stale_lock
 sub is_running
 {
 	my ($self) = @_;
-	fail("member \"$self->{name}\" needs the program \"$self->{bin}/pg_ctl\", which is missing", 'Install that PostgreSQL again, or correct "' . $self->file('member') . '".')
-	  if !-e "$self->{bin}/pg_ctl" && -e "$self->{data}/postmaster.pid";
-	return (capture($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, 'status'))[0] == 0 && !$self->has_stale_lock;
+	my ($status, $output) = capture($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, 'status');
+	# it is no answer if pg_ctl has not even run
+	fail("could not find out whether member \"$self->{name}\" runs: " . $output =~ s/\s+\z//r, 'Check "bin" and "user" in "' . $self->file('member') . '".')
+	  if $status != 0 && $output !~ /^pg_ctl/m && -e "$self->{data}/postmaster.pid";
+	return $status == 0 && !$self->has_stale_lock;
 }
 
 sub log_file
