@@ -64,7 +64,7 @@ SKIP:
 }
 like(command(@$_), qr/^0: Usage: pg_quorum join .*--address HOST/s, "@$_") for [qw(help join)], [qw(join --help)], [qw(join -h)];
 like(command(qw(help nothing)), qr/^1: .*unknown command "nothing"/, 'there is no help for an unknown command');
-like(command(), qr/^2: .*Commands:/s, 'no command gets the list');
+like(command(), qr/^2: .*^  create /ms, 'no command gets the list');
 my ($version) = slurp_file("$tree/META.json") =~ /^   "version": "(.*)"/m;
 is(command('--version'), "0: pg_quorum $version\n", 'the version is that of META.json');
 

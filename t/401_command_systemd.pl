@@ -80,6 +80,7 @@ follows($unit, 'which outlives the agent');
 survives_kill($unit);
 
 # Other users
+$bed->wait_until('the cluster', sub { ($host->run([qw(pg_quorum status)]))[0] == 0 });
 like($host->must([qw(pg_quorum status)], user => 'postgres'), qr/\bn1\b/, "the server's user sees the member");
 like(($host->run([qw(pg_quorum stop)], user => 'postgres'))[2], qr/only root can run "stop"/, 'but leaves it to root to stop it');
 like(($host->run([qw(pg_quorum status)], user => 'nobody'))[2], qr/belongs to root.*\n.*as postgres/, 'others are told whose it is');

@@ -56,6 +56,7 @@ my $as_etcd        = 'Start and stop that process as you would etcd.';
 # The commands, in the order of the help
 #
 #   name       the word after "pg_quorum"
+#   heading    it begins a group of commands in the help
 #   summary    one line
 #   about      more, for "pg_quorum help COMMAND" and the manual page
 #   arguments  their names; an optional one is in brackets, and "..." allows any number
@@ -71,6 +72,7 @@ my $as_etcd        = 'Start and stop that process as you would etcd.';
 our @COMMANDS = (
 	{
 		name    => 'create',
+		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
 		about   => 'Prints what the other machines have to run.',
 		options => [qw(address port client-url anonymous bin restore bump revision)],
@@ -96,6 +98,7 @@ our @COMMANDS = (
 	},
 	{
 		name     => 'status',
+		heading  => 'Look at it',
 		summary  => 'say whether the cluster works, and show its members',
 		options  => ['json'],
 		statuses => { 0 => 'the cluster works', 1 => 'the command could not run', 2 => 'the cluster does not work', 3 => 'this member cannot tell' },
@@ -124,6 +127,7 @@ our @COMMANDS = (
 	},
 	{
 		name     => 'start',
+		heading  => 'Run the member',
 		summary  => 'start the member',
 		not_etcd => $as_etcd,
 		run      => 'Actions::start',
@@ -143,6 +147,7 @@ our @COMMANDS = (
 	},
 	{
 		name      => 'backup',
+		heading   => 'Its data',
 		summary   => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
 		about     => 'FILE can be "-" for the standard output. A member that reaches no majority saves its own state, with a warning.',
@@ -167,6 +172,7 @@ our @COMMANDS = (
 	},
 	{
 		name    => 'role',
+		heading => 'Its clients',
 		summary => 'make, change or drop a PostgreSQL role for applications, on all members',
 		about   => 'Also on those that are down, or join later. A new role gets a random password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
@@ -196,6 +202,7 @@ our @COMMANDS = (
 	},
 	{
 		name     => 'renew',
+		heading  => 'Its members',
 		summary  => 'make a new certificate for the member, and restart it',
 		options  => [qw(address port client-url anonymous authority yes)],
 		help     => { address => 'move the member to this address', port => 'the port that the member has', yes => 'move even if that stops the cluster' },
@@ -274,6 +281,7 @@ our @COMMANDS = (
 	},
 	{
 		name    => 'etcd',
+		heading => 'Other commands',
 		summary => "run a member in the foreground, in etcd's place",
 		about   => "It takes etcd's flags, variables and data directory; see \"pg_quorum etcd --help\". "
 		  . 'So does the command if it is called by the name etcd.',

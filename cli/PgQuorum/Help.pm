@@ -55,8 +55,14 @@ sub section
 
 sub overview
 {
+	my @groups;
+	for my $command (@PgQuorum::Commands::COMMANDS)
+	{
+		push @groups, [ $command->{heading} ] if $command->{heading};
+		push @{ $groups[-1] }, [ synopsis($command), $command->{summary} ];
+	}
 	return "pg_quorum creates the members of a cluster, and looks after them.\n\nUsage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
-	  section('Commands', map { [ synopsis($_), $_->{summary} ] } @PgQuorum::Commands::COMMANDS),
+	  (map { section(@$_) } @groups),
 	  "\n\"pg_quorum help COMMAND\" lists the options of a command.\n";
 }
 
