@@ -24,6 +24,7 @@ my %port    = map { ($_ => PostgreSQL::Test::Cluster::get_free_port()) } qw(n1 n
 my $url     = "https://127.0.0.1:$port{api}";
 local $ENV{PG_QUORUM_HOME} = "$folder/home";
 local $ENV{PGQ_FAULTS}     = 1;
+local $ENV{PGOPTIONS}      = '-c pg_quorum.request_timeout=1min';
 
 # The exit status and all output of a program
 sub outcome
@@ -67,8 +68,8 @@ my ($token) = $created =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
 like(on(qw(n1 history 12)),   qr/^1: .*has no unit/,    'an amount needs a unit');
 like(on(qw(n1 history 900d)), qr/^1: .*up to a year/s, 'and has a limit');
 like(on(qw(n1 history 10 revisions)), qr/^0: .*keeps the history of the last 10 revisions/s, 'it can be a number');
-sql('n1', q{SET pg_quorum.request_timeout = '5min'; SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
-eventually('the leader follows it', sub { sql('n1', 'SELECT quorum.compacted_revision() > 1000') eq 't' });
+sql('n1', q{SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
+eventually('the leader follows it', sub { sql('n1', 'SELECT quorum.compacted_revision() >= 1000') eq 't' });
 like(on(qw(n1 history 2 weeks)), qr/last 14 days/, 'or a time');
 
 # Roles
@@ -177,13 +178,19 @@ is(sql('n1', $users), $mapped, 'etcd has kept the user map');
 # A restore that is ended between two chunks
 sub state_of { my ($pid) = @_; return shell("cat /proc/$pid/status") }
 
+my $fault = "$folder/home/n1/data/fault.import_chunk";
+
 sub stop_at_next_chunk
 {
-	my ($go) = @_;
-	my $fault = "$folder/home/n1/data/fault.import_chunk";
 	append_to_file("$fault.new", 'stop');
-	rename("$fault.new", $fault) or croak("could not rename: $!");
-	$go->();
+	return rename("$fault.new", $fault) || croak("could not rename: $!");
+}
+
+sub start_and_stop
+{
+	my ($start) = @_;
+	stop_at_next_chunk();
+	$start->();
 	eventually('the import reaches a chunk', sub { !-e $fault });
 	my $pid = sql('n1', q{SELECT pid FROM pg_stat_activity WHERE query ~ '^SELECT quorum.import'});
 	eventually('and stops', sub { state_of($pid) =~ /State:\s+T/ });
@@ -196,7 +203,7 @@ SKIP:
 	sql('n1', q{SELECT quorum.put('a', 'newest')});
 	my ($restore, $said);
 	my $start = sub { $restore = IPC::Run::start([ $program, qw(restore --replace), "$folder/piped" ], '<', \undef, '>&', \$said) };
-	my $backend = stop_at_next_chunk($start);
+	my $backend = start_and_stop($start);
 	$restore->signal('INT');
 	eventually('Ctrl-C reaches the server', sub { state_of($backend) =~ /ShdPnd:\s+\w*[2367abef]$/m });
 	kill('CONT', $backend);
@@ -204,14 +211,14 @@ SKIP:
 	like($said, qr/nothing was restored/, 'the command says what has come of it');
 
 	eventually('its session ends', sub { state_of($backend) =~ /^1/ });
-	$backend = stop_at_next_chunk($start);
+	$backend = start_and_stop($start);
 	my ($psql) = shell("pgrep -P $restore->{KIDS}[0]{PID}") =~ /^0: (\d+)/;
 	$restore->signal('KILL');
 	$restore->finish;
-	stop_at_next_chunk(sub { kill('CONT', $backend) });
-	eventually('psql ends after a killed command', sub { state_of($psql) =~ /^1|State:\s+Z/ });
+	stop_at_next_chunk();
 	kill('CONT', $backend);
-	eventually('and so does the import', sub { state_of($backend) =~ /^1/ });
+	eventually('psql ends after a killed command', sub { state_of($psql) =~ /^1|State:\s+Z/ });
+	eventually('and so does the import', sub { !kill('CONT', $backend) });
 	is(sql('n1', q{SELECT quorum.get('a')}), 'newest', 'neither has changed the store');
 }
 

@@ -454,7 +454,7 @@ sub sql
 sub change
 {
 	my ($self, $outcome, $sql) = @_;
-	my ($status, $output) = $self->execute($sql, '-A', '-t');
+	my ($status, $output) = $self->execute("SET pg_quorum.request_timeout = '30s'; $sql", '-A', '-t');
 	return $output =~ s/\n\z//r if $status == 0;
 	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
 	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);

@@ -46,14 +46,23 @@ my $CHOOSE_STATE = <<'SQL';
 SET pg_quorum.request_timeout = '5s';
 SET backup.serializable = off;
 DO $$ DECLARE
+  cause text;
   own bigint;
 BEGIN
-  PERFORM quorum.revision();
-EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
+  FOR attempt IN 1 .. 12 LOOP
+    BEGIN
+      PERFORM quorum.revision();
+      RETURN;
+    EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
+      cause := SQLERRM;
+    END;
+    -- with a leader, the cluster is only slow
+    EXIT WHEN (SELECT leader IS NULL FROM quorum.status);
+  END LOOP;
   own := quorum.revision(serializable => true);
   SET backup.serializable = on;
   RAISE WARNING 'this member reaches no majority, so the backup has its own state, of revision %', own
-    USING DETAIL = format('Other members may have later writes.  The cause: %s.', SQLERRM),
+    USING DETAIL = format('Other members may have later writes.  The cause: %s.', cause),
       HINT = 'If several members have survived, keep the backup with the highest revision.';
 END $$;
 SET pg_quorum.request_timeout = '10min';
