@@ -86,7 +86,7 @@ like(($n2->psql('SELECT quorum.new_cluster(skip_revisions => -1)'))[2], qr/22023
 like(($n2->psql('SELECT quorum.new_cluster(skip_revisions => 9223372036854775807)'))[2], qr/22003/, 'nor to their end');
 ok(await_voters(@hosts), 'nothing has changed');
 
-for_steps(rejoin => 4, sub {
+for_steps(rejoin => 5, sub {
 		my ($step) = @_;
 		$n2->pg_quorum(qw(remove n5 --yes));
 		result($n5, "SELECT true FROM quorum.status WHERE role = 'removed'");
@@ -113,9 +113,12 @@ sub lose_majority
 my $round = 0;
 for my $host ($all ? ($n2, $n4) : ($n2, $n4)[ rand(2) ])
 {
-	for_steps('recover on ' . $host->name => 9, sub {
+	for_steps('recover on ' . $host->name => 7, sub {
 			my ($step) = @_;
 			my ($revision, $token) = lose_majority(++$round);
+			$n4->sql('DROP SCHEMA quorum_move CASCADE');
+			like(command($n2, qw(recover --yes)), qr/^1: .*"n4" runs, but does not tell.*older pg_quorum/s, 'a survivor that an earlier release has set up is not passed over');
+			command($n4, 'recover');
 			my $answers = qr/n4 has answered.*n2 has answered.*n1 has not answered.*n3 has not.*n5 has not/s;
 			like(command($n2, 'recover'), qr/^1: .*$answers.*"n4" has the newest.*will be lost.*Add --yes/s, '"recover" chooses the newest survivor, says what may be lost, and asks');
 			my ($what, $output) = cut($host, $step, 'recover');
@@ -157,6 +160,11 @@ $n1->pg_quorum('leave') if $all;
 my $revision = result($n2, "SELECT quorum.put('last', 'write')");
 $n4->pg_quorum('stop');
 like(command($n2, qw(recover --yes)), qr/^0: .*No acknowledged write will be lost.*works again/s, 'one of two recovers without loss');
-is(result($n2, "SELECT value, quorum.compacted_revision() < $revision FROM quorum.get_kv('last')"), 'write|t', 'and keeps its history');
+
+$n2->new_address;
+like(command($n2, qw(move --address), $n2->address), qr/^0: .*will get the address.*has moved/s, 'a member moves');
+like(command($n4, qw(rejoin --yes)), qr/^1: .*no member with a leader.*rejoin ADDRESS/s, 'one that knows only its old address finds no cluster');
+like(command($n4, qw(rejoin --yes), $n2->address), qr/^0: .*has joined/s, 'until it is given the new one');
+is(result($n4, "SELECT mod_revision FROM quorum.get_kv('last')"), $revision, 'it has the last write');
 
 done_testing();

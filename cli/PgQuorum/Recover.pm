@@ -122,11 +122,12 @@ sub decide
 	my @followers = grep { $_ != $newest && $_->says('role') ne 'removed' && $_->is_at(($newest->record_of($_->{name}) // {})->{conninfo}) } @survivors;
 	my @missing   = grep { my $name = $_->{name}; !any { $_->{name} eq $name } $newest, @followers } $newest->members;
 
-	# Two recoveries that know nothing of each other must not use the same revisions either.
+	# The missing members may have had a recovery of their own.  So revisions are always skipped,
+	# and each founder skips to other ones.
 	my $place = grep { $_->{name} le $newest->{name} } $newest->members;
-	my $skip  = has_all_writes($newest, @survivors) ? 0 : SKIP * ($place || 1);
 	my $note  = sub { my ($peer) = @_; return { %$peer{qw(name conninfo)}, map { ($_ => $peer->says($_)) } qw(mark cluster_id role) } };
-	my %plan  = (founder => $note->($newest), followers => [ map { $note->($_) } @followers ], missing => [ map { $_->{name} } @missing ], skip => $skip);
+	my %plan  = (founder => $note->($newest), followers => [ map { $note->($_) } @followers ], missing => [ map { $_->{name} } @missing ],
+		skip => SKIP * ($place || 1), has_all => has_all_writes($newest, @survivors) ? 1 : 0);
 	return (\%plan, (map { describe_survivor($_) } @survivors), (map { describe_missing($_, @others) } @missing), describe(\%plan));
 }
 
@@ -153,11 +154,10 @@ sub describe
 		$followers ? "These members will join it, and replace their data by a copy: $followers." : (),
 		$missing ? "These will be left out: $missing. If they can be started, start them instead. If they still run and are only cut off, "
 		  . 'stop them first, or there may be two clusters.' : (),
-		$plan->{skip} ? (
-			"Acknowledged writes that have not reached \"$founder\" will be lost. Whoever has got a lock by such a write may still act as its holder.",
-			"So that no revision and no token of a lock is given out twice, the revision will rise by $plan->{skip}. "
-			  . 'That discards the history of the keys, and watches must read them again.') :
-		  'No acknowledged write will be lost: each majority had one of the members that have answered.');
+		$plan->{has_all} ? 'No acknowledged write will be lost, unless the missing members have had a recovery of their own: each majority had one of those that have answered.' :
+		  "Acknowledged writes that have not reached \"$founder\" will be lost. Whoever has got a lock by such a write may still act as its holder.",
+		"So that no revision and no token of a lock is given out twice, the revision will rise by $plan->{skip}. "
+		  . 'That discards the history of the keys, and watches must read them again.');
 }
 
 sub peer_of
@@ -228,7 +228,7 @@ sub recover
 		confirm($option);
 		my $json = JSON::PP->new->canonical;
 		# a person takes time to answer
-		my $decided = sub { my ($of) = @_; $json->encode([ @$of{qw(missing skip)}, map { @$_{qw(name mark)} } $of->{founder}, @{ $of->{followers} } ]) };
+		my $decided = sub { my ($of) = @_; $json->encode([ @$of{qw(missing has_all)}, map { @$_{qw(name mark)} } $of->{founder}, @{ $of->{followers} } ]) };
 		fail('the members have changed since they were asked; nothing was changed', 'Repeat this command.')
 		  if !$option->{yes} && $decided->((decide($own))[0]) ne $decided->($plan);
 		write_file($file, $json->encode($plan) . "\n", oct(644));
