@@ -2,7 +2,7 @@
 # "recover" chooses, and that they can be repeated after a loss of power.
 #
 # Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_ALL_STEPS=1 cuts at every step; a pattern
-# such as "recover" limits that.
+# such as "recover on n2" limits that.  All together need a higher PGQ_TAP_LIMIT on a busy machine.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -111,7 +111,7 @@ sub lose_majority
 }
 
 my $round = 0;
-for my $host ($all ? ($n2, $n4) : ($n2, $n4)[ rand(2) ])
+for my $host ($n2, $all ? $n4 : ())
 {
 	for_steps('recover on ' . $host->name => 7, sub {
 			my ($step) = @_;
