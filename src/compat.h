@@ -245,6 +245,30 @@ pgq_new_lock_tranche(const char *name)
 #define pgq_array_length(root, node)	estimate_array_length(node)
 #endif
 
+#if PG_VERSION_NUM >= 180000
+#define pgq_pathkey_direction(pathkey)	((pathkey)->pk_cmptype)
+#else
+#define pgq_pathkey_direction(pathkey)	((pathkey)->pk_strategy)
+#endif
+
+/* The last parameter of post_parse_analyze_hook points to this */
+#if PG_VERSION_NUM >= 190000
+#define PgqJumbleState			const JumbleState
+#else
+#define PgqJumbleState			JumbleState
+#endif
+
+/* Record that a table has no older ids than these; see vac_update_relstats() */
+#if PG_VERSION_NUM >= 180000
+#define pgq_update_frozen_ids(rel, xid, multi) \
+	vac_update_relstats((rel), (rel)->rd_rel->relpages, (rel)->rd_rel->reltuples, \
+						0, 0, false, (xid), (multi), NULL, NULL, false)
+#else
+#define pgq_update_frozen_ids(rel, xid, multi) \
+	vac_update_relstats((rel), (rel)->rd_rel->relpages, (rel)->rd_rel->reltuples, \
+						0, false, (xid), (multi), NULL, NULL, false)
+#endif
+
 /* Where a query has the ON clause of MERGE; NULL: in its join tree */
 #if PG_VERSION_NUM >= 170000
 #include "nodes/parsenodes.h"

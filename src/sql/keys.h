@@ -47,6 +47,7 @@ typedef enum KeysCondition
 	KEYS_GREATER,
 	KEYS_STARTS_WITH,
 	KEYS_LIKE,
+	KEYS_REGEX,
 	KEYS_ANY
 } KeysCondition;
 
@@ -61,7 +62,8 @@ enum
 	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
 	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
 	KEYS_PRIVATE_FIRST_FETCH,	/* rows that a proxy fetches first; 0: all */
-	KEYS_PRIVATE_UPCOMING		/* parameter of keys_readahead.c, or -1 */
+	KEYS_PRIVATE_UPCOMING,		/* parameter of keys_readahead.c, or -1 */
+	KEYS_PRIVATE_DESCENDING
 };
 
 /* The state of the store that all scans of one query read */

@@ -21,8 +21,10 @@
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/tuplesort.h"
 
+#include "bytes.h"
 #include "proxy/connection.h"
 #include "recode.h"
 #include "settings/prefix.h"
@@ -52,6 +54,14 @@ forget_fetched(KeysScan *scan)
 	scan->unsorted = false;
 }
 
+static bool
+was_fetched(const KeysScan *scan, const ProtobufCBinaryData *key)
+{
+	int			order = keys_compare(key, &scan->fetched);
+
+	return scan->fetched.len > 0 && (scan->descending ? order >= 0 : order <= 0);
+}
+
 /*
  * KeysFetchVisit: add a row of the member to the tuplestore.
  *
@@ -64,7 +74,7 @@ spool_row(KeysScan *scan, const Mvccpb__KeyValue *kv)
 	if (kv == NULL && scan->began == 0)
 		forget_fetched(scan);
 	if (kv == NULL || kv->key.len > STORE_MAX_KEY_BYTES ||
-		keys_compare(&kv->key, &scan->fetched) <= 0)
+		was_fetched(scan, &kv->key))
 		return;
 	memcpy(scan->fetched.data, kv->key.data, kv->key.len);
 	scan->fetched.len = kv->key.len;
@@ -85,7 +95,8 @@ static void
 sort_spool(KeysScan *scan)
 {
 	AttrNumber	column = KEYS_KEY;
-	Oid			less = TextLessOperator;
+	Oid			less = scan->descending ? get_commutator(TextLessOperator) :
+		TextLessOperator;
 	Oid			collation = C_COLLATION_OID;
 	bool		nulls_first = false;
 	Tuplesortstate *sort;
@@ -229,6 +240,8 @@ fetch_rows(Fetch *fetch)
 		}
 	}
 	appendStringInfoString(&sql, " ORDER BY key_bytes");
+	if (scan->descending && fetch->nkeys != 1)
+		appendStringInfoString(&sql, " DESC");
 	if (fetch->limit > 0)
 		appendStringInfo(&sql, " LIMIT " INT64_FORMAT, fetch->limit);
 	appendStringInfoChar(&sql, ')');
@@ -257,7 +270,10 @@ fetch_batch(KeysScan *scan, int64 limit)
 {
 	Fetch		fetch = {scan, scan->keys, scan->nkeys, limit, spool_row, 0};
 
-	if (scan->fetched.len > 0)
+	if (scan->fetched.len > 0 && scan->descending)
+		scan->request.range_end = bytes_copy(scan->fetched.data,
+											 scan->fetched.len);
+	else if (scan->fetched.len > 0)
 		scan->request.key = keys_after(scan->fetched);
 	fetch_rows(&fetch);
 	if (scan->began == 0)

@@ -57,6 +57,9 @@
 /* Cost of finding one key, in units of cpu_tuple_cost */
 #define FIND_COST				50
 
+/* The same for each key of a descending scan */
+#define LOOKUP_COST				2
+
 /* On a proxy, the costs of a row and of a round trip, in the same units */
 #define SEND_COST				5
 #define ROUND_TRIP_COST			2000
@@ -163,6 +166,9 @@ operator_condition(Oid operator, Oid collation, KeysCondition *condition)
 	}
 	if (operator == OID_TEXT_LIKE_OP || operator == OID_BYTEA_LIKE_OP)
 		*condition = KEYS_LIKE;
+	/* in another collation, other letters can differ only in their case */
+	else if (operator == OID_TEXT_REGEXEQ_OP && collation == C_COLLATION_OID)
+		*condition = KEYS_REGEX;
 	else if (get_opcode(operator) == F_STARTS_WITH)
 		*condition = KEYS_STARTS_WITH;
 	else
@@ -464,11 +470,11 @@ can_read_ahead(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 
 /*
  * Add a path.  fdw_private tells the order of the rows: that of key_bytes, or
- * that of key.
+ * that of key; and whether it is descending.
  */
 static void
 add_keys_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys,
-			  bool byte_order, Relids outer)
+			  bool byte_order, bool descending, Relids outer)
 {
 	ParamPathInfo *param = outer == NULL ? NULL :
 		get_baserel_parampathinfo(root, rel, outer);
@@ -491,6 +497,9 @@ add_keys_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys,
 	total = startup +
 		read * (2 * cpu_tuple_cost + rel->baserestrictcost.per_tuple);
 
+	if (descending)
+		total += read * LOOKUP_COST * cpu_tuple_cost;
+
 	/* without an order, keys that are not text need not be put off */
 	if (pathkeys == NIL)
 		byte_order = true;
@@ -499,7 +508,8 @@ add_keys_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys,
 	add_path(rel, (Path *)
 			 pgq_foreignscan_path(root, rel, Max(rows, 1), startup, total,
 								  pathkeys, outer,
-								  list_make1(makeInteger(byte_order))));
+								  list_make2(makeInteger(byte_order),
+											 makeInteger(descending))));
 }
 
 /* The order of the rows by a column, if something in the query needs it */
@@ -560,20 +570,77 @@ add_join_paths(PlannerInfo *root, RelOptInfo *rel)
 		if (known || bms_is_empty(outer))
 			continue;
 		done = lappend(done, outer);
-		add_keys_path(root, rel, NIL, false, outer);
+		add_keys_path(root, rel, NIL, false, false, outer);
 	}
+}
+
+/* Do the table's own clauses exclude the keys that are not text? */
+static bool
+has_only_text(const RelOptInfo *rel)
+{
+	ListCell   *cell;
+
+	foreach(cell, rel->baserestrictinfo)
+	{
+		Node	   *clause = (Node *) lfirst_node(RestrictInfo, cell)->clause;
+		ListCell   *var;
+
+		if (IsA(clause, NullTest) &&
+			((NullTest *) clause)->nulltesttype == IS_NOT_NULL)
+			clause = (Node *) list_make1(((NullTest *) clause)->arg);
+		else if (IsA(clause, OpExpr) && op_strict(((OpExpr *) clause)->opno))
+			clause = (Node *) ((OpExpr *) clause)->args;
+		else if (IsA(clause, FuncExpr) &&
+				 func_strict(((FuncExpr *) clause)->funcid))
+			clause = (Node *) ((FuncExpr *) clause)->args;
+		else
+			continue;
+		foreach(var, (List *) clause)
+		{
+			if (is_key(lfirst(var), rel->relid) &&
+				!keys_is_bytes((Expr *) strip_relabel(lfirst(var))))
+				return true;
+		}
+	}
+	return false;
+}
+
+/*
+ * Add the path for the order that the query asks for, if that is the reverse of
+ * a column's.  Keys that are not text cannot come first: to find them, all
+ * keys must be read.
+ */
+static void
+add_descending_path(PlannerInfo *root, RelOptInfo *rel, List *ascending,
+					bool byte_order)
+{
+	PathKey    *wanted;
+	const PathKey *own;
+
+	if (ascending == NIL || root->query_pathkeys == NIL)
+		return;
+	wanted = linitial(root->query_pathkeys);
+	own = linitial(ascending);
+	if (wanted->pk_eclass == own->pk_eclass &&
+		wanted->pk_opfamily == own->pk_opfamily &&
+		pgq_pathkey_direction(wanted) != pgq_pathkey_direction(own) &&
+		(byte_order || !wanted->pk_nulls_first || has_only_text(rel)))
+		add_keys_path(root, rel, list_make1(wanted), byte_order, true,
+					  rel->lateral_relids);
 }
 
 /* GetForeignPaths */
 void
 keys_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid table)
 {
+	List	   *text_order = column_order(root, rel, KEYS_KEY);
 	List	   *byte_order = column_order(root, rel, KEYS_KEY_BYTES);
 
-	add_keys_path(root, rel, column_order(root, rel, KEYS_KEY), false,
-				  rel->lateral_relids);
+	add_keys_path(root, rel, text_order, false, false, rel->lateral_relids);
 	if (byte_order != NIL)
-		add_keys_path(root, rel, byte_order, true, rel->lateral_relids);
+		add_keys_path(root, rel, byte_order, true, false, rel->lateral_relids);
+	add_descending_path(root, rel, text_order, false);
+	add_descending_path(root, rel, byte_order, true);
 	add_join_paths(root, rel);
 }
 
@@ -629,7 +696,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 			  List *tlist, List *clauses, Plan *outer_plan)
 {
 	static const char *const names[] = {"<", "<=", "=", ">=", ">", "^@", "~~",
-	"= ANY"};
+	"~", "= ANY"};
 	List	   *conditions = NIL;
 	List	   *values = NIL;
 	List	   *columns = NIL;
@@ -677,6 +744,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 						 makeString(text.data),
 						 makeInteger(first_fetch(root, path)));
 	private = lappend(private, makeInteger(-1));
+	private = lappend(private, lsecond(path->fdw_private));
 	return make_foreignscan(tlist, filters, rel->relid, values, private, NIL,
 							rechecks, outer_plan);
 }

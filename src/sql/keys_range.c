@@ -12,10 +12,12 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "lib/qunique.h"
 #include "mb/pg_wchar.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "bytes.h"
@@ -162,6 +164,14 @@ operand_bytes(KeysCondition condition, Datum operand)
 {
 	ProtobufCBinaryData value = bytes_of_datum(operand);
 
+	if (condition == KEYS_REGEX)
+	{
+		bool		exact;
+		const char *prefix = regexp_fixed_prefix(DatumGetTextPP(operand), false,
+												 C_COLLATION_OID, &exact);
+
+		return bytes_of_string(prefix != NULL ? prefix : "");
+	}
 	return condition == KEYS_LIKE ? pattern_prefix(value) : value;
 }
 
@@ -193,6 +203,7 @@ narrow(Etcdserverpb__RangeRequest *range, KeysCondition condition,
 			break;
 		case KEYS_STARTS_WITH:
 		case KEYS_LIKE:
+		case KEYS_REGEX:
 			set_prefix(range, value);
 			break;
 		case KEYS_ANY:

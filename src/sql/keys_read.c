@@ -13,9 +13,12 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/memutils.h"
 
+#include "bytes.h"
 #include "sql/keys_scan.h"
 #include "sql/pending.h"
+#include "store/stretch.h"
 
 /* Time for which a slice of the store may be read, in us; no limit here */
 #define SLICE_US				PG_INT32_MAX
@@ -131,6 +134,90 @@ read_pending_range(KeysScan *scan, Relation store, StoreRangeInfo *info)
 	return STORE_OK;
 }
 
+/* StoreKvVisit: put a copy of the key at the end of a List */
+static bool
+list_key(const Mvccpb__KeyValue *kv, void *arg)
+{
+	ProtobufCBinaryData *key = palloc(sizeof(*key));
+
+	*key = bytes_copy(kv->key.data, kv->key.len);
+	*(List **) arg = lappend(*(List **) arg, key);
+	return true;
+}
+
+/*
+ * The store scans only forwards.  So a descending scan lists the keys of the
+ * last stretch that it has not read, and then looks them up in reverse.
+ */
+static StoreError
+list_last_stretch(KeysScan *scan, Relation store, StoreRangeInfo *info)
+{
+	Etcdserverpb__RangeRequest stretch = scan->unlisted;
+	MemoryContext previous = scan->list_context;
+	MemoryContext old;
+	List	   *keys = NIL;
+	StoreError	error;
+
+	/* the previous context has the end of this stretch */
+	scan->list_context = AllocSetContextCreate(scan->context, "quorum.keys list",
+											   ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(scan->list_context);
+	stretch.key = store_last_stretch(store, &scan->unlisted);
+	stretch.revision = scan->snapshot->revision;
+	stretch.keys_only = true;
+	if (scan->snapshot->writes > 0)
+		error = pending_range_at(store, &stretch, scan->snapshot->writes,
+								 list_key, &keys, info);
+	else
+		error = store_range(store, NULL, &stretch, false, list_key, &keys, info);
+	scan->nkeys = list_length(keys);
+	scan->next_key = 0;
+	scan->keys = palloc((scan->nkeys + 1) * sizeof(ProtobufCBinaryData));
+	for (int i = 0; i < scan->nkeys; i++)
+		scan->keys[scan->nkeys - 1 - i] = *(ProtobufCBinaryData *) list_nth(keys, i);
+	MemoryContextSwitchTo(old);
+	if (previous != NULL)
+		MemoryContextDelete(previous);
+
+	scan->unlisted.range_end = stretch.key;
+	if (bytes_same(stretch.key, scan->unlisted.key))
+		scan->unlisted.key.len = 0;
+	if (error == STORE_OK)
+		keys_snapshot_fix(scan->snapshot, info->revision);
+	return error;
+}
+
+static void
+begin_descending(KeysScan *scan)
+{
+	scan->list_context = NULL;
+	scan->unlisted = scan->request;
+	if (scan->keys != NULL)
+		scan->unlisted.key.len = 0;
+	for (int i = 0, j = scan->nkeys - 1; scan->keys != NULL && i < j; i++, j--)
+	{
+		ProtobufCBinaryData key = scan->keys[i];
+
+		scan->keys[i] = scan->keys[j];
+		scan->keys[j] = key;
+	}
+}
+
+static StoreError
+read_descending(KeysScan *scan, Relation store, StoreRangeInfo *info)
+{
+	StoreError	error = STORE_OK;
+
+	CHECK_FOR_INTERRUPTS();
+	if (scan->next_key == scan->nkeys && scan->unlisted.key.len > 0)
+		error = list_last_stretch(scan, store, info);
+	if (error == STORE_OK)
+		error = read_keys(scan, store, info);
+	if (scan->unlisted.key.len > 0)
+		scan->finished = false;
+	return error;
+}
+
 /* Read the next batch.  It can be empty before the end. */
 void
 keys_read_batch(KeysScan *scan)
@@ -144,12 +231,16 @@ keys_read_batch(KeysScan *scan)
 	if (scan->began == 0)
 	{
 		scan->began = clock_now();
+		if (scan->descending)
+			begin_descending(scan);
 		error = store_permissions(store, sql_caller(store),
 								  &scan->permissions);
 	}
 	if (error == STORE_OK)
 	{
-		if (scan->keys != NULL)
+		if (scan->descending)
+			error = read_descending(scan, store, &info);
+		else if (scan->keys != NULL)
 			error = read_keys(scan, store, &info);
 		else if (scan->snapshot->writes > 0)
 			error = read_pending_range(scan, store, &info);

@@ -63,6 +63,8 @@ keys_begin(ForeignScanState *node, int eflags)
 	scan->values = ExecInitExprList(plan->fdw_exprs, (PlanState *) node);
 	scan->byte_order = intVal(list_nth(plan->fdw_private,
 									   KEYS_PRIVATE_BYTE_ORDER)) != 0;
+	scan->descending = intVal(list_nth(plan->fdw_private,
+									   KEYS_PRIVATE_DESCENDING)) != 0;
 	scan->first_fetch = intVal(list_nth(plan->fdw_private,
 										KEYS_PRIVATE_FIRST_FETCH));
 	foreach(cell, (List *) list_nth(plan->fdw_private, KEYS_PRIVATE_COLUMNS))
@@ -220,6 +222,8 @@ keys_explain(ForeignScanState *node, struct ExplainState *es)
 
 	if (text[0] != '\0')
 		ExplainPropertyText("Key Cond", text, es);
+	if (intVal(list_nth(plan->fdw_private, KEYS_PRIVATE_DESCENDING)) != 0)
+		ExplainPropertyText("Key Order", "descending", es);
 	if (scan != NULL)
 		ExplainPropertyInteger("Keys Read", NULL, scan->keys_read, es);
 	if (scan != NULL && proxy_is_on())

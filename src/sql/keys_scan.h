@@ -39,6 +39,7 @@ typedef struct KeysScan
 	List	   *conditions;		/* KeysCondition */
 	List	   *values;			/* ExprState */
 	bool		byte_order;
+	bool		descending;
 	bool		needed[KEYS_COLUMNS + 1];
 	bool		keys_only;
 
@@ -64,6 +65,10 @@ typedef struct KeysScan
 	int			nkeys;
 	int			next_key;
 	StorePermissions *permissions;
+
+	/* on a member, a descending range becomes one list after the other */
+	Etcdserverpb__RangeRequest unlisted;	/* the rest; no key: none */
+	MemoryContext list_context;
 
 	/* the rows that have been read and not been returned yet */
 	StoreRangeRead *read;
