@@ -29,10 +29,12 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/hsearch.h"
 #include "utils/memutils.h"
 
 #include "bytes.h"
 #include "fault.h"
+#include "secret_hash.h"
 #include "store/auth.h"
 #include "store/read.h"
 #include "store/store_int.h"
@@ -49,7 +51,8 @@ struct StoreTrial
 	MemoryContext context;
 	Store	   *store;
 	int64		revision;		/* last one that was made up */
-	Etcdserverpb__Compare **conditions;
+	HTAB	   *distinct;		/* has the conditions; NULL before the first */
+	Etcdserverpb__Compare **conditions; /* in the order of their addition */
 	int			nconditions;
 	int			max_conditions;
 	/* when the first command was permitted; the revision is 0 before */
@@ -81,23 +84,98 @@ store_trial_create(Relation tree)
  * ----------------------------------------------------------------
  */
 
-/* A condition on a key, or on a range if range_end is not NULL */
-static Etcdserverpb__Compare *
-add_condition(StoreTrial *trial, const void *key, size_t len,
-			  const ProtobufCBinaryData *range_end)
+static int64
+number_of(const Etcdserverpb__Compare *compare)
 {
-	MemoryContext old_context = MemoryContextSwitchTo(trial->context);
-	Etcdserverpb__Compare *compare = palloc(sizeof(*compare));
+	if (compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
+		return compare->create_revision;
+	return compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD ?
+		compare->mod_revision : compare->version;
+}
 
-	etcdserverpb__compare__init(compare);
-	compare->key = bytes_copy(key, len);
-	if (range_end != NULL)
-		compare->range_end = bytes_copy(range_end->data, range_end->len);
-	trial->conditions = array_grow(trial->conditions, trial->nconditions,
-								   &trial->max_conditions, sizeof(void *));
-	trial->conditions[trial->nconditions++] = compare;
+static uint32
+hash_condition(const void *key, Size size)
+{
+	const Etcdserverpb__Compare *compare = key;
+
+	return secret_hash(compare->key.data, compare->key.len);
+}
+
+static int
+match_conditions(const void *left, const void *right, Size size)
+{
+	const Etcdserverpb__Compare *a = left;
+	const Etcdserverpb__Compare *b = right;
+
+	return a->target != b->target || number_of(a) != number_of(b) ||
+		!bytes_same(a->key, b->key) || !bytes_same(a->range_end, b->range_end);
+}
+
+/*
+ * Add a condition, unless the trial has it.  A single key must have this
+ * number; all keys of a range must have smaller ones.
+ */
+static void
+add_condition(StoreTrial *trial, ProtobufCBinaryData key,
+			  ProtobufCBinaryData range_end,
+			  Etcdserverpb__Compare__CompareTarget target, int64 number)
+{
+	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
+	MemoryContext old_context;
+
+	compare.key = key;
+	compare.range_end = range_end;
+	compare.result = range_end.len > 0 ?
+		ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS :
+		ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
+	compare.target = target;
+	if (target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
+	{
+		compare.target_union_case =
+			ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
+		compare.create_revision = number;
+	}
+	else if (target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD)
+	{
+		compare.target_union_case =
+			ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
+		compare.mod_revision = number;
+	}
+	else
+	{
+		compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
+		compare.version = number;
+	}
+
+	old_context = MemoryContextSwitchTo(trial->context);
+	if (trial->distinct == NULL)
+	{
+		HASHCTL		control = {.keysize = sizeof(compare),
+			.entrysize = sizeof(compare), .hash = hash_condition,
+		.match = match_conditions, .hcxt = trial->context};
+
+		trial->distinct = hash_create("quorum trial conditions", 8, &control,
+									  HASH_ELEM | HASH_FUNCTION | HASH_COMPARE |
+									  HASH_CONTEXT);
+	}
+	if (hash_search(trial->distinct, &compare, HASH_FIND, NULL) == NULL)
+	{
+		compare.key = bytes_copy(key.data, key.len);
+		compare.range_end = bytes_copy(range_end.data, range_end.len);
+		trial->conditions = array_grow(trial->conditions, trial->nconditions,
+									   &trial->max_conditions, sizeof(void *));
+		trial->conditions[trial->nconditions] =
+			hash_search(trial->distinct, &compare, HASH_ENTER, NULL);
+		trial->nconditions++;
+	}
 	MemoryContextSwitchTo(old_context);
-	return compare;
+}
+
+static void
+add_key_condition(StoreTrial *trial, const void *key, size_t len,
+				  Etcdserverpb__Compare__CompareTarget target, int64 number)
+{
+	add_condition(trial, bytes_of(key, len), bytes_of("", 0), target, number);
 }
 
 static bool
@@ -127,26 +205,21 @@ static void
 require_own_key(StoreTrial *trial, const OverlayKey *own)
 {
 	const OverlayVersion *first = own->newest;
-	Etcdserverpb__Compare *compare;
+	bool		is_new;
 
 	while (first->older != NULL)
 		first = first->older;
 	if (first->version.tombstone ||
 		has_condition(trial, own->key, own->key_len))
 		return;
-	compare = add_condition(trial, own->key, own->key_len, NULL);
-	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
-	compare->target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-	if (first->version.create_revision >= TRIAL_FIRST_REVISION)
-		return;					/* 0: the key must not exist */
-	compare->create_revision = first->version.create_revision;
-	compare = add_condition(trial, own->key, own->key_len, NULL);
-	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION;
-	compare->target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-	compare->version = first->version.version - 1;
+	is_new = first->version.create_revision >= TRIAL_FIRST_REVISION;
+	add_key_condition(trial, own->key, own->key_len,
+					  ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
+					  is_new ? 0 : first->version.create_revision);
+	if (!is_new)
+		add_key_condition(trial, own->key, own->key_len,
+						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION,
+						  first->version.version - 1);
 }
 
 /* The key must have this modification revision; 0: it must not exist */
@@ -154,33 +227,22 @@ static void
 require_key(StoreTrial *trial, const void *key, size_t len, int64 mod_revision)
 {
 	const OverlayKey *own = overlay_find(trial->store->overlay, key, len);
-	Etcdserverpb__Compare *compare;
 
 	if (own != NULL)
-	{
 		require_own_key(trial, own);
-		return;
-	}
-	compare = add_condition(trial, key, len, NULL);
-	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
-	compare->target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-	compare->mod_revision = mod_revision;
+	else
+		add_key_condition(trial, key, len,
+						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
+						  mod_revision);
 }
 
 void
 store_trial_require(StoreTrial *trial, ProtobufCBinaryData key,
 					int64 create_revision)
 {
-	Etcdserverpb__Compare *compare = add_condition(trial, key.data, key.len,
-												   NULL);
-
-	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
-	compare->target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-	compare->create_revision = create_revision;
+	add_key_condition(trial, key.data, key.len,
+					  ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
+					  create_revision);
 }
 
 /* Add the conditions for a range that a command reads */
@@ -189,7 +251,6 @@ require_range(StoreTrial *trial, StoreView *published,
 			  const ProtobufCBinaryData *key,
 			  const ProtobufCBinaryData *range_end)
 {
-	Etcdserverpb__Compare *compare;
 	KeyRange	range;
 	KeyVersion	version;
 	ViewScan   *scan;
@@ -217,12 +278,9 @@ require_range(StoreTrial *trial, StoreView *published,
 	if (n > MAX_KEYS_OF_RANGE)
 		return STORE_TXN_TOO_LONG;
 
-	compare = add_condition(trial, key->data, key->len, range_end);
-	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS;
-	compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
-	compare->target_union_case =
-		ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-	compare->mod_revision = published->latest + 1;
+	add_condition(trial, *key, *range_end,
+				  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
+				  published->latest + 1);
 	return STORE_OK;
 }
 
@@ -734,7 +792,10 @@ store_trial_rewind(StoreTrial *trial, StoreTrialMark mark)
 	}
 	overlay_destroy(old);
 	lease_edits_reset(store->lease_edits);
-	trial->nconditions = mark.conditions;
+	while (trial->nconditions > mark.conditions)
+		(void) hash_search(trial->distinct,
+						   trial->conditions[--trial->nconditions], HASH_REMOVE,
+						   NULL);
 	MemoryContextSwitchTo(old_context);
 }
 
