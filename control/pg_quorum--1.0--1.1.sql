@@ -806,3 +806,167 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.apply_logins() FROM PUBLIC;
 COMMENT ON FUNCTION quorum.apply_logins()
 IS 'make the roles of this member follow the logins now, return whether all do';
+
+/*
+ * Of the forms of count(), only one that takes "any" may be callable with one
+ * argument; src/sql/count_forms.c says why.  Stored queries refer to the forms
+ * of version 1.0 and to their defaults, so those stay under another name.
+ */
+ALTER FUNCTION quorum.count(text, text, boolean, bigint, boolean, interval) RENAME TO count_keys;
+ALTER FUNCTION quorum.count(bytea, bytea, boolean, bigint, boolean, interval) RENAME TO count_keys;
+
+CREATE FUNCTION quorum.count(
+	key text,
+	range_end text,
+	prefix boolean DEFAULT false,
+	revision bigint DEFAULT 0,
+	serializable boolean DEFAULT false,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key bytea,
+	range_end bytea,
+	prefix boolean DEFAULT false,
+	revision bigint DEFAULT 0,
+	serializable boolean DEFAULT false,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key "any",
+	prefix boolean DEFAULT false,
+	revision bigint DEFAULT 0,
+	serializable boolean DEFAULT false,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count_short'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key text,
+	prefix boolean,
+	revision bigint DEFAULT 0,
+	serializable boolean DEFAULT false,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count_short'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key text,
+	revision bigint,
+	serializable boolean DEFAULT false,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count_short'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key text,
+	serializable boolean,
+	max_staleness interval DEFAULT NULL
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count_short'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.count(
+	key text,
+	max_staleness interval
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_count_short'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+
+CREATE FUNCTION quorum.recode(bytes bytea)
+RETURNS bytea
+AS 'MODULE_PATHNAME', 'quorum_recode'
+LANGUAGE C STABLE STRICT PARALLEL UNSAFE COST 1;
+COMMENT ON FUNCTION quorum.recode(bytea)
+IS 'internal: text of the store in the encoding of this database, null if it has no such form';
+
+CREATE OR REPLACE VIEW quorum.locks AS
+SELECT
+	quorum.as_text(quorum.recode(l.name)) AS name,
+	l.holder,
+	l.token,
+	l.waiters,
+	l.name AS name_bytes,
+	quorum.as_jsonb(quorum.recode(l.value)) ->> 'holder' AS holder_name
+FROM quorum.scan_locks() AS l;
+
+CREATE OR REPLACE VIEW quorum.roles AS
+SELECT
+	r.name,
+	r.permission,
+	quorum.as_text(quorum.recode(r.key)) AS key,
+	quorum.as_text(quorum.recode(r.range_end)) AS range_end,
+	r.users,
+	r.key AS key_bytes,
+	r.range_end AS range_end_bytes
+FROM quorum.get_roles() AS r;
+
+/* These functions get the owner and the privileges that their models have now */
+DO $$
+DECLARE
+	db CONSTANT oid := oid FROM pg_database WHERE datname = current_database();
+	entry record;
+BEGIN
+	FOR entry IN
+		SELECT n.oid::regprocedure AS form, n.proname, p.oid AS model, p.proacl, p.proowner
+		FROM pg_proc n
+			JOIN pg_proc p ON p.pronamespace = n.pronamespace
+				AND (n.proname, p.proname) IN (('count', 'count_keys'), ('recode', 'as_text'))
+				AND (p.proargtypes[0] = 'bytea'::regtype) = (n.proargtypes[0] = 'bytea'::regtype)
+		WHERE n.pronamespace = 'quorum'::regnamespace
+	LOOP
+		IF entry.proname = 'count' THEN
+			EXECUTE format('COMMENT ON FUNCTION %s IS %L', entry.form, 'number of keys in a range');
+		END IF;
+		EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', entry.form);
+		EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO quorum_reader, quorum_writer, quorum_admin%s',
+			entry.form, CASE entry.proname WHEN 'recode' THEN ', pg_monitor' END);
+		UPDATE pg_proc SET proacl = entry.proacl, proowner = entry.proowner WHERE oid = entry.form;
+		DELETE FROM pg_shdepend
+		WHERE (dbid, classid, objid) = (db, 'pg_proc'::regclass::oid, entry.form::oid)
+			AND deptype IN ('a', 'o');
+		INSERT INTO pg_shdepend
+		SELECT dbid, classid, entry.form, objsubid, refclassid, refobjid, deptype FROM pg_shdepend
+		WHERE (dbid, classid, objid) = (db, 'pg_proc'::regclass::oid, entry.model)
+			AND deptype IN ('a', 'o');
+	END LOOP;
+END
+$$;
+
+/*
+ * vacuumdb names each table of a database, which its owner may vacuum.  The two
+ * lists are changed directly, as for quorum.keys.
+ */
+DO $$
+DECLARE
+	uses CONSTANT aclitem := format('pg_database_owner=U/%s', nspowner::regrole)
+		FROM pg_namespace WHERE nspname = 'quorum';
+BEGIN
+	UPDATE pg_namespace SET nspacl = nspacl || uses
+	WHERE nspname = 'quorum'
+		AND NOT EXISTS (SELECT FROM aclexplode(nspacl) WHERE grantee = 'pg_database_owner'::regrole);
+	UPDATE pg_init_privs SET initprivs = initprivs || uses
+	WHERE (classoid, objoid) = ('pg_namespace'::regclass::oid, 'quorum'::regnamespace::oid);
+END
+$$;
+
+/* Monitoring takes a table without these ids for one that is about to wrap around */
+UPDATE pg_class SET
+	relfrozenxid = pg_current_xact_id()::xid,
+	relminmxid = (SELECT datminmxid FROM pg_database WHERE datname = current_database())
+WHERE oid IN ('quorum.mvcc'::regclass, 'quorum.raft_log'::regclass);

@@ -178,4 +178,5 @@ hooks_install(void)
 		standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	sql_install_keys_hook();
+	sql_install_count_hook();
 }

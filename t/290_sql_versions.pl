@@ -211,6 +211,7 @@ CREATE VIEW pairs AS SELECT s.key, count(*) FROM settings s JOIN quorum.keys k U
 CREATE VIEW sorted AS SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key IN ('a', 'c');
 CREATE VIEW state AS SELECT s.name, g.role, (SELECT count(*) FROM quorum.locks) AS locks,
 	(SELECT count(l) FROM quorum.scan_locks() AS l) AS scanned FROM quorum.status s, quorum.get_status() AS g;
+CREATE VIEW counted AS SELECT quorum.count('a') AS one, quorum.count('', prefix => true) AS three;
 CREATE VIEW backup AS SELECT count(*) > 0 AS saved FROM quorum.export();
 CREATE MATERIALIZED VIEW copied AS SELECT key, mod_revision FROM quorum.keys;
 CREATE UNIQUE INDEX ON copied (mod_revision);
@@ -222,6 +223,7 @@ ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
 CREATE POLICY listed ON guarded USING (name IN (SELECT key FROM quorum.keys));
 GRANT SELECT ON guarded, settings TO app, writer;
 GRANT USAGE ON SCHEMA quorum TO app;
+GRANT EXECUTE ON FUNCTION quorum.count(text, text, boolean, bigint, boolean, interval) TO app;
 GRANT SELECT (key) ON quorum.keys TO app;
 GRANT EXECUTE ON FUNCTION quorum.lease_revoke TO app WITH GRANT OPTION;
 SELECT format('GRANT EXECUTE ON FUNCTION %s TO app', oid::regprocedure) FROM pg_proc
@@ -243,10 +245,11 @@ SQL
 sub users_objects_work
 {
 	my ($node, $name) = @_;
-	is(output($node, <<"SQL"), "1\n3|3\na c\nleader|0|0\nt\n3\n2\n\nt\nt|f|t|f|f|f\nt\na", "$name: the objects and privileges of users");
+	is(output($node, <<"SQL"), "1\n3|3\na c\n1|3\nleader|0|0\nt\n3\n2\n\nt\nt|f|t|f|f|f\n1\nt\na", "$name: the objects and privileges of users");
 SELECT value FROM settings WHERE key = 'a';
 SELECT count(*), sum(count) FROM pairs;
 TABLE sorted;
+TABLE counted;
 SELECT role, locks, scanned FROM state;
 TABLE backup;
 REFRESH MATERIALIZED VIEW CONCURRENTLY copied;
@@ -256,6 +259,7 @@ SELECT revoke_new();
 SELECT put_json();
 $privileges
 SET ROLE app;
+SELECT quorum.count('a');
 SELECT quorum.put('c', '\\xff'::bytea) > 0;
 SET ROLE writer;
 TABLE guarded;

@@ -17,7 +17,7 @@ use Test::More;
 
 my $cluster = QuorumCluster->new('table', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
-sql('CREATE ROLE app LOGIN IN ROLE quorum_writer; CREATE ROLE looker IN ROLE quorum_reader');
+sql('CREATE ROLE app LOGIN IN ROLE quorum_writer; CREATE ROLE looker IN ROLE quorum_reader; GRANT SET ON PARAMETER quorum.prefix TO app');
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=app'");
 $proxy->safe_psql('postgres', 'CREATE ROLE app IN ROLE quorum_writer; CREATE ROLE looker IN ROLE quorum_reader');
 
@@ -68,7 +68,7 @@ sub plain_statements
 	check('a lease stays, and goes', "SELECT quorum.lease_grant('1h') AS id \\gset
 		UPDATE quorum.keys SET lease = :id; UPDATE quorum.keys SET value = 'x' RETURNING lease = :id;
 		UPDATE quorum.keys SET lease = NULL WHERE key = 'b'; SELECT quorum.lease_revoke(:id)", 't t t', 'b=x +4');
-	check('a prefix', "SET quorum.prefix = 'p/'; $insert VALUES ('a', 'x'), ('p/b', 'y') RETURNING key; $insert VALUES ('a', 'x');
+	check('a prefix', "RESET ROLE; SET quorum.prefix = 'p/'; $insert VALUES ('a', 'x'), ('p/b', 'y') RETURNING key; $insert VALUES ('a', 'x');
 		$insert VALUES ('a', 'x'), ('c', 'z') ON CONFLICT DO NOTHING; UPDATE quorum.keys SET value = upper(value);
 		DELETE FROM quorum.keys WHERE key < 'b' RETURNING key", 'a p/b a 23505', 'a=1 b=2 p/c=Z p/p/b=Y +4');
 	check('more keys than txn() takes', "$insert SELECT 'k' || i, i FROM generate_series(1, 5001) i;

@@ -108,12 +108,12 @@ SQL
 my $keyless = join('|', qw(
 	alarm_disarm as_jsonb as_text auth_\w+ check compact compacted_revision compare_\w+ diagnose discard_import export
 	get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler leave member_\w+ move_leader new_cluster
-	op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier rejoin role_\w+ skip_replicated_row stat_reset user_\w+
+	op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
 	apply_logins login_\w+ logins retention set_retention
 	alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
 
 # Behind a view or a table, or tested further down
-my $elsewhere = 'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys';
+my $elsewhere = 'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|count_keys';
 my @names = split(/\n/, store(q{SELECT proname FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace
 	UNION SELECT relname FROM pg_class WHERE relnamespace = 'quorum'::regnamespace AND relkind IN ('r', 'v', 'f')}));
 is(join(' ', sort grep { !/^(?:$keyless|$elsewhere)$/ && $application !~ /quorum\.$_\b/ } @names), '',

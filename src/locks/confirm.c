@@ -116,6 +116,7 @@ typedef struct LateScan
 	int64		revision;
 	size_t		prefix_len;
 	bool		late;
+	bool		subscribed;		/* there was any subscriber */
 } LateScan;
 
 static bool
@@ -127,6 +128,7 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 	bool		isnull = false;
 
 	CHECK_FOR_INTERRUPTS();
+	scan->subscribed = true;
 	if (confirmed_revision(&kv->value) >= scan->revision)
 		return true;
 	scan->late = true;
@@ -209,6 +211,12 @@ SQL_FUNCTION(quorum_wait_confirmed)
 		scan.sink = &sink;
 		(void) scan_subscribers(prefix, &scan);
 	}
+	if (!scan.subscribed)
+		ereport(WARNING,
+				(errcode(ERRCODE_WARNING),
+				 errmsg("topic has no subscribers"),
+				 errdetail("The result is empty although nobody has confirmed the revision."),
+				 errhint("Check the name of the topic.  A subscriber exists from its first confirm() until its TTL ends.")));
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }

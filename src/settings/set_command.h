@@ -15,7 +15,10 @@
 
 #include "nodes/plannodes.h"
 
-/* The statement itself, or a copy with the value as PostgreSQL spells it */
+/* The statement itself, or a copy as PostgreSQL needs its name and value */
 extern PlannedStmt *set_command_respell(PlannedStmt *pstmt);
+
+/* Define the short names; called once, when the library is loaded */
+extern void set_command_define(void);
 
 #endif							/* PGQ_SETTINGS_SET_COMMAND_H */

@@ -26,6 +26,7 @@
 #include "settings/conninfo.h"
 #include "settings/prefix.h"
 #include "settings/quantity.h"
+#include "settings/set_command.h"
 #include "settings/settings.h"
 #include "settings/token_setting.h"
 #include "settings/url.h"
@@ -720,6 +721,7 @@ settings_define(void)
 							   GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
 
 	prefix_define();
+	set_command_define();
 
 	MarkGUCPrefixReserved("pg_quorum");
 	audit_start();

@@ -15,11 +15,15 @@
  */
 #include "postgres.h"
 
+#include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "bytes.h"
 #include "json/pbjson.h"
 #include "member/member.h"
+#include "proxy/connection.h"
 #include "proxy/proxy.h"
+#include "recode.h"
 #include "sql.h"
 #include "sql/pending.h"
 
@@ -194,6 +198,24 @@ SQL_FUNCTION(quorum_read_barrier)
 	sql_require_member();
 	member_read_barrier(timeout);
 	PG_RETURN_INT64(read_meta(true)->revision);
+}
+
+/* recode(bytea): for the text columns that a view makes of a member's bytes */
+PG_FUNCTION_INFO_V1(quorum_recode);
+Datum
+quorum_recode(PG_FUNCTION_ARGS)
+{
+	ProtobufCBinaryData bytes = bytes_of_datum(PG_GETARG_DATUM(0));
+	int			own = GetDatabaseEncoding();
+	int			stored = proxy_is_on() ? proxy_member_encoding() : own;
+	const char *text;
+
+	if (stored == own || stored == PG_SQL_ASCII || own == PG_SQL_ASCII)
+		return PG_GETARG_DATUM(0);
+	text = recode(bytes.data, bytes.len, stored, own);
+	if (text == NULL)
+		PG_RETURN_NULL();
+	return bytes_datum(text, strlen(text));
 }
 
 /* as_text(bytea): NULL if the bytes are not text in the database encoding */

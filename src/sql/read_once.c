@@ -38,6 +38,7 @@
 #include "utils/lsyscache.h"
 
 #include "declarations.h"
+#include "sql/expand_once.h"
 #include "sql/keys.h"
 #include "sql/read_once.h"
 
@@ -236,11 +237,13 @@ static void
 visit_query(Query *query, Place place, Walk *walk)
 {
 	Node	  **merge = pgq_merge_condition(query);
-	bool		has_subqueries = query->hasSubLinks || query->cteList != NIL;
+	bool		has_subqueries;
 	bool		has_outer_join = pgq_merges_by_source(query);
 	Place		in_joins;
 	ListCell   *cell;
 
+	expand_once(query);
+	has_subqueries = query->hasSubLinks || query->cteList != NIL;
 	foreach(cell, query->rtable)
 	{
 		const RangeTblEntry *entry = lfirst(cell);

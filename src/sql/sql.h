@@ -388,6 +388,9 @@ extern void sql_note_publication(void);
 /* ERROR 42501 if this utility statement would lock them without the right */
 extern void sql_check_table_locks(Node *statement);
 
+/* count_forms.c: give a type to the parameter in count($1) */
+extern void sql_install_count_hook(void);
+
 /* keys_plan.c: tell the planner that the keys of quorum.keys are unique */
 extern void sql_install_keys_hook(void);
 

@@ -35,6 +35,7 @@
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "storage/lock.h"
+#include "storage/procarray.h"
 #include "storage/smgr.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -348,8 +349,11 @@ relation_copy_for_cluster(Relation from, Relation to, Relation index,
 						  double *num_tuples, double *tups_vacuumed,
 						  double *tups_recently_dead)
 {
-	*xid_cutoff = InvalidTransactionId;
-	*multi_cutoff = InvalidMultiXactId;
+	if (!TransactionIdIsValid(from->rd_rel->relfrozenxid))
+	{
+		*xid_cutoff = InvalidTransactionId;
+		*multi_cutoff = InvalidMultiXactId;
+	}
 	*num_tuples = Max(from->rd_rel->reltuples, 0);
 	*tups_vacuumed = 0;
 	*tups_recently_dead = 0;
@@ -359,11 +363,17 @@ relation_copy_for_cluster(Relation from, Relation to, Relation index,
 						MAIN_FORKNUM, to->rd_rel->relpersistence);
 }
 
-/* VACUUM: nothing to do, since free pages are reused at once */
+/*
+ * VACUUM: free pages are reused at once, and nothing must be frozen.  Since SQL
+ * version 1.1 the relations have an age all the same, which begins anew here.
+ */
 static void
 relation_vacuum(Relation rel, PgqVacuumParams *params,
 				BufferAccessStrategy bstrategy)
 {
+	if (TransactionIdIsValid(rel->rd_rel->relfrozenxid))
+		pgq_update_frozen_ids(rel, GetOldestNonRemovableTransactionId(rel),
+							  GetOldestMultiXactId());
 }
 
 static bool
