@@ -126,8 +126,14 @@ my @both = (
 		from      => qr/\d+ rows/,
 		grows     => 1 });
 
-# Only the later release has the file
-my @second = ({ reason => 'the hint says what to do about a lost token', file => 'on_commit', from => qr/ If a lock was lost, get it again .*/ });
+# Only the later release has these statements
+my @second = (
+	{ reason => 'the hint says what to do about a lost token', file => 'on_commit', from => qr/ If a lock was lost, get it again .*/ },
+	{ reason => 'a topic without subscribers gives a warning', file => 'acquire', from => qr/^WARNING: topic has no subscribers\n.*\n.*\n/m },
+	{   reason  => 'INSERT INTO quorum.keys is no error any more',
+		file    => 'range',
+		program => 1,
+		from    => qr/^INSERT INTO quorum\.keys .*\n(?:ERROR: .*\n)?/m });
 
 sub release_differences
 {
