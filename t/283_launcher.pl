@@ -78,6 +78,7 @@ like(command(@$_, qw(--data /srv/root/default.etcd)), qr/^1: .*is not running\nH
   for [qw(backup /srv/root/backup)], [qw(restore /srv/root/backup)];
 like(command(qw(status --data /srv/root/default.etcd)), qr/^3: .*is not running.*\n +pg_quorum etcd$/s, 'status says so');
 like(command('status'), qr/^1: .*no member on this machine\nHint: .*--data/, 'without the directory, the hint asks for it');
+like(command('doctor'), qr/^3: .*no member on this machine/, 'the doctor cannot tell then');
 
 # ---------------------------------------------------------------------------
 # Causes to end
