@@ -40,7 +40,8 @@ PROTO_OBJS = $(PROTO_C:.c=.o)
 # The wildcards tolerate empty folders, so that a partial tree still builds.
 CORE_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard raft/*.c)))
 HOST_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c) $(wildcard src/*/*.c) $(wildcard src/*/*/*.c)))
-OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS)
+OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS) build/console_files.o
+CONSOLE = $(sort $(wildcard $(addprefix console/,*.html *.css *.svg *.js views/*.js)))
 
 include llhttp.mk
 LLHTTP_CFLAGS = $(CFLAGS)
@@ -130,6 +131,11 @@ $(PROTO_OBJS): private CFLAGS += -w
 proto/build/%.pb-c.c proto/build/%.pb-c.h: proto/%.proto
 	@$(MKDIR_P) proto/build
 	protoc-c --proto_path=proto --c_out=proto/build $<
+
+# The console is part of the library.  A folder changes when a file is removed.
+build/console_files.c: scripts/embed-console console/. console/views/. $(CONSOLE)
+	@$(MKDIR_P) build
+	$(SHELL) scripts/embed-console $(CONSOLE) >$@.new && mv $@.new $@
 
 $(OBJS) $(LLHTTP_OBJS): build/flags | $(PROTO_H)
 $(shlib): $(LLHTTP_OBJS)

@@ -231,6 +231,7 @@ prepare_tap()
 		build-releases:^use Releases
 		etcd-tools:etcd_tool\(
 		etcd-tools kubernetes:^use Kubernetes
+		install-deps --browser:clients/console
 		client-programs:test_client\(|missing\(
 	NEEDS
 }

@@ -29,7 +29,16 @@ sub quickstart
 
 sub on_port { my ($port, $sql) = @_; return $host->sql($sql, on => "host=127.0.0.1 port=$port user=postgres") }
 
-like(quickstart('up'), qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');
+my $shown = quickstart('up');
+like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');
+my ($console) = $shown =~ m{(http://\S+/console/)};
+like(($host->run([ 'curl', '-s', $console ]))[1], qr/<title>pg_quorum/, 'and the address of the console');
+
+my @console = (qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder", "$top/cli/pg_quorum", qw(console --name n2));
+like(($host->run([ @console, qw(--mode off) ]))[1], qr/is off/, 'the command switches the console off');
+like(join(' ', $host->run(\@console)), qr/\A1 .*Hint: .*console --mode read/s, 'and then says how to switch it on');
+is(($host->run([ @console, qw(--mode read) ]))[1] =~ s/\n//r, 'http://127.0.0.1:22379/console/', 'which prints the address');
+
 my ($example) = read_file("$top/README.md") =~ /^```sql\n(.*?)^```/ms;
 like(on_port(5441, $example), qr/\A\d+\ngreen\n[\d:.]+\nt\z/, 'the example writes, reads, and renews and releases a lock');
 

@@ -47,6 +47,8 @@ our %OPTIONS = (
 	certificate    => { help => 'log in with a certificate of "client-certificate" in place of a password' },
 	drop           => { help => 'drop the role, and end its sessions' },
 
+	mode => { value => 'MODE', choices => [qw(off read edit)], help => 'switch the console off, on to read, or on to edit keys too' },
+
 	json => { help => 'print JSON' },
 );
 
@@ -116,6 +118,13 @@ our @COMMANDS = (
 		},
 		member => 'none',
 		run    => 'Doctor::doctor',
+	},
+	{
+		name    => 'console',
+		summary => "print the address of the member's web page",
+		about   => 'The console shows the cluster, keys, events, locks and users. It is off until --mode switches it on, for this member.',
+		options => ['mode'],
+		run     => 'Console::show',
 	},
 	{
 		name      => 'psql',

@@ -24,6 +24,7 @@
 #include "gateway/call/call.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/request.h"
+#include "gateway/console.h"
 #include "gateway/metrics.h"
 #include "gateway/pages.h"
 #include "gateway/services/health.h"
@@ -110,7 +111,7 @@ static bool
 page_exists(const char *path)
 {
 	return strcmp(path, "/version") == 0 || strcmp(path, "/debug/vars") == 0 ||
-		page_is_for_monitoring(path);
+		page_is_for_monitoring(path) || console_has_page(path);
 }
 
 /*
@@ -423,8 +424,10 @@ page_get(PageRequest *request)
 	}
 	else if (strcmp(request->path, "/health") == 0)
 		get_health(request);
-	else
+	else if (checks_of_path(request->path) != 0)
 		get_checks(request, checks_of_path(request->path));
+	else
+		console_get(request);
 }
 
 static void

@@ -67,6 +67,7 @@ int			setting_max_client_connections;
 int			setting_max_concurrent_streams;
 int			setting_client_memory;
 char	   *setting_cors;
+int			setting_console;
 char	   *setting_host_whitelist;
 int			setting_grpc_keepalive_min_time;
 int			setting_grpc_keepalive_interval;
@@ -118,6 +119,13 @@ static const struct config_enum_entry initial_cluster_states[] = {
 	{"new", CLUSTER_NEW, false},
 	{"existing", CLUSTER_EXISTING, false},
 	{"restore", CLUSTER_RESTORE, false},
+	{NULL, 0, false}
+};
+
+static const struct config_enum_entry console_modes[] = {
+	{"off", CONSOLE_OFF, false},
+	{"read", CONSOLE_READ, false},
+	{"edit", CONSOLE_EDIT, false},
 	{NULL, 0, false}
 };
 
@@ -386,7 +394,7 @@ settings_is_of_gateway(const char *name)
 		"grpc_keepalive_interval", "grpc_keepalive_timeout", "auth_token",
 		"auth_token_ttl", "watch_progress_notify_interval", "max_client_watches",
 		"listen_client_http_urls", "listen_metrics_urls", "tls_min_version",
-		"tls_max_version", "cipher_suites"
+		"tls_max_version", "cipher_suites", "console"
 	};
 	size_t		i;
 
@@ -572,6 +580,11 @@ settings_define(void)
 							   "\"*\" allows all.  Empty refuses every request that a browser sends for a page.",
 							   &setting_cors, "",
 							   PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("pg_quorum.console",
+							 "Sets whether the gateway serves the console, and whether that may edit keys.",
+							 "The console is the web page /console/.",
+							 &setting_console, CONSOLE_OFF, console_modes,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.host_whitelist",
 							   "Sets the host names that requests without TLS may be addressed to, separated by commas.",
 							   "\"*\" allows all.",

@@ -70,6 +70,16 @@ extern int	setting_client_memory;	/* KB, for all clients together */
 /* lists with commas, or "*": origins of web pages, and host names */
 extern char *setting_cors;
 extern char *setting_host_whitelist;
+
+typedef enum ConsoleMode
+{
+	CONSOLE_OFF,
+	CONSOLE_READ,
+	CONSOLE_EDIT
+} ConsoleMode;
+
+extern int	setting_console;	/* a ConsoleMode */
+
 extern int	setting_grpc_keepalive_min_time;	/* ms */
 extern int	setting_grpc_keepalive_interval;	/* s; 0: none */
 extern int	setting_grpc_keepalive_timeout; /* s */

@@ -44,8 +44,12 @@
 /* ---------- settings ---------- */
 
 int			setting_client_memory = 64 * 1024;
+char	   *setting_advertise_client_urls = "http://x:2379";
+int			setting_console = CONSOLE_READ;
 char	   *setting_cors = "http://tools.example";
 char	   *setting_host_whitelist = "x,localhost";
+char	   *setting_listen_client_urls = "";
+char	   *setting_listen_client_http_urls = "";
 int			setting_grpc_keepalive_interval = 7200;
 int			setting_grpc_keepalive_min_time = 5;
 int			setting_grpc_keepalive_timeout = 20;

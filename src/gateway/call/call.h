@@ -143,6 +143,8 @@ struct Call
 								 * certificate */
 	bool		json;			/* the client uses JSON, not gRPC */
 	bool		has_leader;		/* the client requires a leader */
+	bool		for_console;	/* the client says that it is the console, and
+								 * that is on; this proves nothing */
 	ClockTime	deadline;		/* 0: none */
 };
 

@@ -25,4 +25,10 @@ extern bool origin_is_allowed(const char *origin, size_t len);
  */
 extern bool host_is_allowed(const char *host, size_t len);
 
+/* Where the console's files are served */
+#define CONSOLE_PATH	"/console/"
+
+extern bool origin_is_own(const char *origin, const char *host, bool encrypted);
+extern bool console_may_request(const char *path);
+
 #endif							/* PGQ_GATEWAY_ORIGIN_H */

@@ -25,6 +25,8 @@ typedef struct PageRequest
 								 * none */
 	MemoryContext context;		/* lives as long as the request */
 	void	   *state;			/* belongs to the PageService */
+	const char *const *headers; /* for the answer, as in Stream; may be set by
+								 * the PageService */
 	bool		ended;			/* the request has ended; page_reply() does
 								 * nothing */
 } PageRequest;

@@ -15,6 +15,7 @@
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
+#include "gateway/call/leader.h"
 #include "gateway/call/request.h"
 #include "settings/settings.h"
 #include "store/store.h"
@@ -110,6 +111,20 @@ request_barrier(Call *call, void (*then) (Call *call))
 	request->then = then;
 	request->pending = member_call_read(gateway_requests, -1, barrier_passed,
 										call);
+}
+
+/*
+ * The console must work without a quorum, and has to know for that who its
+ * user is.  It then gets the users and roles that this member has, by which
+ * serializable reads are judged anyway.
+ */
+void
+request_auth_barrier(Call *call, void (*then) (Call *call))
+{
+	if (call->for_console && !leader_is_known())
+		then(call);
+	else
+		request_barrier(call, then);
 }
 
 /* ----------------------------------------------------------------

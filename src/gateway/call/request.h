@@ -47,6 +47,9 @@ extern void *request_new(Call *call, Size state_size);
  */
 extern void request_barrier(Call *call, void (*then) (Call *call));
 
+/* The same before users or roles are read; the console may go without it */
+extern void request_auth_barrier(Call *call, void (*then) (Call *call));
+
 /*
  * Propose a command on behalf of the caller, whose name is written into it
  * here.  Only its size is checked here; the service has checked the rest.

@@ -20,6 +20,7 @@
 #include "gateway/call/gzip.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"
+#include "settings/settings.h"
 
 #define TEXT_PLAIN	"text/plain; charset=utf-8"
 
@@ -170,16 +171,21 @@ set_host(ServerCall *sc, const char *value, size_t len)
 		stream_purpose(&sc->stream) != PURPOSE_METRICS &&
 		!host_is_allowed(value, len))
 		sc->foreign = true;
+	else if (setting_console != CONSOLE_OFF && sc->call.method == NULL &&
+			 sc->host == NULL && len <= ORIGIN_MAX_BYTES)
+		sc->host = keep(sc, value, len);
 }
 
 static void
 set_origin(ServerCall *sc, const char *value, size_t len)
 {
 	if (len > ORIGIN_MAX_BYTES || sc->stream.allow_origin != NULL ||
-		!origin_is_allowed(value, len))
+		sc->origin != NULL)
 		sc->foreign = true;
-	else
+	else if (origin_is_allowed(value, len))
 		sc->stream.allow_origin = keep(sc, value, len);
+	else
+		sc->origin = keep(sc, value, len);
 }
 
 /*
@@ -237,6 +243,10 @@ route_header(Stream *stream, const char *name, size_t name_len,
 		case 15:
 			if (bytes_are(name, name_len, "accept-encoding"))
 				sc->accepts_gzip |= gzip_is_accepted(value, value_len);
+			break;
+		case 17:
+			if (bytes_are(name, name_len, "pg-quorum-console"))
+				sc->call.for_console = setting_console != CONSOLE_OFF;
 			break;
 		case 18:
 			if (bytes_are(name, name_len, "client-api-version"))
@@ -372,8 +382,8 @@ route_websocket(Stream *stream, const char *token)
 {
 	ServerCall *sc = server_call_of_stream(stream);
 
-	if (sc->foreign || !serves(sc, PURPOSE_HTTP) || sc->path == NULL ||
-		json_path(sc->path) == NULL)
+	if (sc->foreign || sc->origin != NULL || !serves(sc, PURPOSE_HTTP) ||
+		sc->path == NULL || json_path(sc->path) == NULL)
 		return false;
 	if (token != NULL)
 	{
@@ -418,6 +428,20 @@ route_page(ServerCall *sc, const char *query)
 }
 
 /*
+ * A page whose site is not listed gets an answer only if it is the console.
+ */
+static bool
+is_foreign(const ServerCall *sc)
+{
+	if (sc->foreign || sc->origin == NULL)
+		return sc->foreign;
+	return sc->host == NULL || sc->path == NULL ||
+		!origin_is_own(sc->origin, sc->host,
+					   stream_is_encrypted(&sc->stream)) ||
+		!console_may_request(sc->path);
+}
+
+/*
  * StreamHandler.head_complete.
  */
 void
@@ -434,7 +458,7 @@ route_head_complete(Stream *stream)
 		answer_text(sc, 431, "Request Header Fields Too Large\n");
 		return;
 	}
-	if (sc->foreign)
+	if (is_foreign(sc))
 	{
 		answer_text(sc, 403, "Forbidden: see pg_quorum.cors and pg_quorum.host_whitelist\n");
 		return;

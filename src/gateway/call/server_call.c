@@ -140,6 +140,8 @@ server_call_free(ServerCall *sc)
 	timer_clear(&sc->deadline);
 	free(sc->path);
 	free((char *) sc->call.token);
+	free(sc->host);
+	free(sc->origin);
 	free(sc->stream.allow_origin);
 	free(sc->error);
 	stream_free(&sc->stream);
@@ -218,6 +220,7 @@ page_reply(PageRequest *request, int status, const char *content_type,
 
 	if (request->ended || sc->finished)
 		return;
+	sc->stream.headers = request->headers;
 	stream_answer(&sc->stream, status, content_type, body, len);
 	server_call_end(sc, GRPC_OK);
 }

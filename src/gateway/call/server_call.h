@@ -84,6 +84,9 @@ struct ServerCall
 	bool		is_grpc;		/* content-type application/grpc */
 	bool		foreign;		/* of a web page or for a host name that is
 								 * not allowed */
+	char	   *host;			/* malloc'd; kept only while the console is on */
+	char	   *origin;			/* malloc'd; one that pg_quorum.cors does not
+								 * list, and that may be the console's */
 	bool		is_token;		/* call.token is from "token", which takes
 								 * precedence over "authorization" */
 	bool		has_timeout;

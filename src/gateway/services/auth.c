@@ -206,7 +206,7 @@ ask(Call *call, const char *name, void (*then) (Call *call))
 	NameQuestion *question = request_new(call, sizeof(NameQuestion));
 
 	question->name = MemoryContextStrdup(call->context, name);
-	request_barrier(call, then);
+	request_auth_barrier(call, then);
 }
 
 static const char *

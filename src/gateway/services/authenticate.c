@@ -271,5 +271,5 @@ authenticate_message(Call *call, const ProtobufCMessage *message)
 		(const Etcdserverpb__AuthenticateRequest *) message;
 
 	(void) hash_job_new(call, request->name, request->password);
-	request_barrier(call, queue_check);
+	request_auth_barrier(call, queue_check);
 }

@@ -188,7 +188,9 @@ read_slice(Call *call, void *arg)
 		{
 			MemoryContext old = MemoryContextSwitchTo(call->context);
 
-			range->read = store_range_begin(&caller, &range->request, true,
+			/* the console pages through ranges, and never needs their size */
+			range->read = store_range_begin(&caller, &range->request,
+											!call->for_console,
 											!range->streams);
 			MemoryContextSwitchTo(old);
 		}

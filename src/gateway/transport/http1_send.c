@@ -18,7 +18,7 @@
 #include "gateway/transport/http1_int.h"
 
 /* Room for the head of an answer */
-#define HEAD_OUT_BYTES		1024
+#define HEAD_OUT_BYTES		(1024 + OWN_HEADERS_MAX_BYTES)
 
 const char *
 http_status_text(int status)
@@ -30,6 +30,7 @@ http_status_text(int status)
 	}			texts[] = {
 		{200, "OK"},
 		{204, "No Content"},
+		{302, "Found"},
 		{304, "Not Modified"},
 		{400, "Bad Request"},
 		{401, "Unauthorized"},
@@ -85,6 +86,8 @@ write_head(Http1 *http1, const Stream *stream, char *text, size_t size)
 					  "Vary: Origin\r\n", stream->allow_origin);
 	if (stream->allow != NULL)
 		n += snprintf(text + n, size - n, "Allow: %s\r\n", stream->allow);
+	for (const char *const *h = stream->headers; h && *h; h += 2)
+		n += snprintf(text + n, size - n, "%s: %s\r\n", h[0], h[1]);
 	if (http1->handshake.refused)
 		n += snprintf(text + n, size - n, "Sec-WebSocket-Version: 13\r\n");
 	if (stream->status == 426)

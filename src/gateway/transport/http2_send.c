@@ -151,7 +151,7 @@ submit_head(Stream *stream)
 	Http2	   *http2 = http2_of(stream->conn);
 	nghttp2_data_provider provider = {.source.ptr = stream,
 		.read_callback = read_data};
-	nghttp2_nv	nv[12];
+	nghttp2_nv	nv[12 + OWN_HEADERS_MAX_NUMBER];
 	char		status[16];
 	char		length[32];
 	char		number[16];
@@ -218,6 +218,9 @@ submit_head(Stream *stream)
 			allow.valuelen = strlen(stream->allow);
 			nv[n++] = allow;
 		}
+		for (const char *const *h = stream->headers; h && *h; h += 2)
+			nv[n++] = (nghttp2_nv) {(uint8_t *) h[0], (uint8_t *) h[1],
+				strlen(h[0]), strlen(h[1]), NGHTTP2_NV_FLAG_NONE};
 		if (stream->content_length >= 0)
 		{
 			nghttp2_nv	len = NV("content-length", length, 0,

@@ -28,6 +28,10 @@
 #define HEADERS_MAX_BYTES	(64 * 1024)
 #define HEADERS_MAX_NUMBER	256
 
+/* Limit of Stream.headers: their number, and their bytes in HTTP/1.1 */
+#define OWN_HEADERS_MAX_NUMBER	8
+#define OWN_HEADERS_MAX_BYTES	768
+
 typedef enum HttpMethod
 {
 	HTTP_METHOD_OTHER,
@@ -118,6 +122,8 @@ struct Stream
 	const char *allow;			/* value of the header Allow, or NULL */
 	char	   *allow_origin;	/* for a web page: its origin; else NULL.
 								 * Belongs to the handler */
+	const char *const *headers; /* further headers: a name in lower case, its
+								 * value, ..., NULL.  Constant; may be NULL */
 	bool		grpc_metadata;	/* send the header Grpc-Metadata-Content-Type */
 	int64		content_length; /* -1: not known */
 	bool		head_sent;

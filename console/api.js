@@ -1,0 +1,278 @@
+// The gateway's JSON API.  Revisions and leases have 64 bits, so they are bigints.
+
+import { NO_END, keyRange, prefixRange } from './bytes.js';
+
+/**
+ * @typedef {import('./bytes.js').Bytes} Bytes
+ * @typedef {import('./bytes.js').Range} Range
+ * @typedef {{key: Bytes, value: Bytes, created: bigint, modified: bigint, version: bigint, lease: bigint}} Pair
+ * @typedef {{deleted: boolean, pair: Pair}} Change
+ * @typedef {{range: Range, read: boolean, write: boolean}} Permission
+ * @typedef {{revision?: string}} Header
+ * @typedef {Partial<Record<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease', string>>} WirePair
+ */
+
+/**
+ * @typedef {object} Member
+ * @property {string} id
+ * @property {string | null} name
+ * @property {string | null} address
+ * @property {string | null} role
+ * @property {boolean | null} reachable
+ * @property {boolean} is_self
+ * @property {number | null} lag
+ * @property {number | null} round_trip_ms
+ * @property {string | null} version
+ * @property {number | null} size
+ * @property {number | null} disk_free
+ * @property {string[] | null} cannot_reach
+ */
+
+/**
+ * What quorum.diagnose() returns.
+ * @typedef {object} Diagnosis
+ * @property {string} sentence
+ * @property {boolean | null} works
+ * @property {number | null} survives
+ * @property {string | null} member
+ * @property {string | null} leader
+ * @property {number | string | null} revision
+ * @property {string[]} alarms
+ * @property {{id: string, severity: string, text: string, command: string | null, run_on: string | null}[]} findings
+ * @property {Member[]} members
+ * @property {{time: string, term: number | string, leader: string | null}[]} leader_changes
+ */
+
+// Longer than the gateway usually waits for a leader, so that its own error arrives first
+const TIMEOUT_MS = 30000;
+
+/** @type {[RegExp, string, string][]} */
+const REFUSALS = [
+  [/user name is empty|invalid auth token|revision of auth store is old/, 'login', 'You are not logged in.'],
+  [/authentication failed/, 'password', 'The user or the password is wrong.'],
+  [/permission denied/, 'denied', 'Your user has no permission for this.'],
+  [/has been compacted/, 'compacted', 'This revision has been compacted.'],
+  [/future revision/, 'future', 'This member does not have this revision yet.'],
+];
+
+export class ApiError extends Error {
+  /** @param {string} kind one of REFUSALS, "unreachable" or "other" @param {string} message */
+  constructor(kind, message) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/** @param {unknown} error @param {string} kind */
+export const isError = (error, kind) => error instanceof ApiError && error.kind === kind;
+
+/** @param {string} text what the gateway has said */
+function refusal(text) {
+  const known = REFUSALS.find(([pattern]) => pattern.test(text));
+  return known ? new ApiError(known[1], known[2]) : new ApiError('other', `The member says: ${text.replace(/^etcdserver: /, '')}`);
+}
+
+/** @returns {never} */
+function unreachable() {
+  throw new ApiError('unreachable', 'The member does not answer.');
+}
+
+// The token is in no cookie, so no other page can have the browser send it.  It ends with the tab.
+export const userName = () => sessionStorage.getItem('user');
+export const logOut = () => sessionStorage.clear();
+
+/** @param {string} path @param {object} request @param {AbortSignal} signal */
+async function post(path, request, signal) {
+  const token = sessionStorage.getItem('token');
+  const response = await fetch(`../v3/${path}`, {
+    method: 'POST',
+    headers: { 'pg-quorum-console': '1', ...token === null ? {} : { authorization: token } },
+    body: JSON.stringify(request, (_, value) => typeof value === 'bigint' ? String(value) : value),
+    signal,
+  }).catch(unreachable);
+  if (response.ok) return response;
+  const text = await response.text().catch(unreachable);
+  if (response.headers.get('content-type') !== 'application/json') throw refusal(text);
+  /** @type {{message?: string, error: {message: string}}} */
+  const answer = JSON.parse(text);
+  throw refusal(answer.message ?? answer.error.message);
+}
+
+/** @template T @param {string} path @param {object} request @returns {Promise<T>} */
+async function call(path, request = {}, timeout = TIMEOUT_MS) {
+  const response = await post(path, request, AbortSignal.timeout(timeout));
+  return JSON.parse(await response.text().catch(unreachable));
+}
+
+/** The text of a page that needs no login, whatever its status. @param {string} path */
+export const page = path => fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(response => response.text()).catch(unreachable);
+
+/** @param {number} timeout @returns {Promise<Diagnosis>} */
+export async function diagnose(timeout) {
+  const response = await post('pg_quorum/diagnose', {}, AbortSignal.timeout(timeout));
+  const text = await response.text().catch(unreachable);
+  // A double would round numbers with so many digits, so they become strings.
+  return JSON.parse(text.replace(/"(?:[^"\\]|\\.)*"|[-+.\de]+/g, token => /^-?\d{16,}$/.test(token) ? `"${token}"` : token));
+}
+
+/** What the member says of itself to anybody; empty if it is well. */
+export async function whyUnhealthy() {
+  /** @type {{reason: string}} */
+  const { reason } = JSON.parse(await page('../health'));
+  return reason;
+}
+
+export async function clientUrls() {
+  /** @type {{members?: {name?: string, clientURLs?: string[]}[]}} */
+  const { members = [] } = await call('cluster/member/list');
+  return members.map(({ name = '', clientURLs = [] }) => ({ name, url: clientURLs.find(url => /^https?:\/\//.test(url)) }));
+}
+
+// ---------- keys ----------
+
+/** @param {WirePair} kv @returns {Pair} */
+const toPair = kv => ({
+  key: atob(kv.key ?? ''),
+  value: atob(kv.value ?? ''),
+  created: BigInt(kv.create_revision ?? 0),
+  modified: BigInt(kv.mod_revision ?? 0),
+  version: BigInt(kv.version ?? 0),
+  lease: BigInt(kv.lease ?? 0),
+});
+
+/** @param {Range} range */
+const toWire = ({ start, end }) => ({ key: btoa(start || '\0'), range_end: btoa(end === NO_END ? '\0' : end) });
+
+/**
+ * Reads from this member's own copy, which needs no quorum.  Revision 0 is the latest.
+ * @param {Range} keys @param {{limit: number, revision?: bigint, keys_only?: boolean}} options
+ */
+export async function range(keys, options) {
+  /** @type {{kvs?: WirePair[], more?: boolean}} */
+  const { kvs = [], more = false } = await call('kv/range', { ...toWire(keys), ...options, serializable: true });
+  return { pairs: kvs.map(toPair), more };
+}
+
+/** @param {Bytes} key @param {bigint} revision */
+export const get = async (key, revision, keys_only = false) => (await range(keyRange(key), { limit: 1, revision, keys_only })).pairs[0];
+
+/**
+ * Writes a key, or with the value null deletes it, if it is still as it was read.  It keeps its lease.
+ * @param {Bytes} key @param {Pair | undefined} old @param {Bytes | null} value
+ */
+export async function swap(key, old, value) {
+  const named = { key: btoa(key) };
+  /** @type {{succeeded?: boolean}} */
+  const { succeeded = false } = await call('kv/txn', {
+    compare: [{ ...named, target: 'MOD', result: 'EQUAL', mod_revision: old?.modified ?? 0n }],
+    success: [value === null
+      ? { request_delete_range: named }
+      : { request_put: { ...named, value: btoa(value), ignore_lease: old !== undefined } }],
+  });
+  return succeeded;
+}
+
+/** @param {Response} response */
+async function* lines(response) {
+  const reader = (response.body ?? unreachable()).pipeThrough(new TextDecoderStream()).getReader();
+  let begun = '';
+  for (;;) {
+    const { value = unreachable() } = await reader.read().catch(unreachable);
+    const parts = value.split('\n');
+    parts[0] = begun + parts[0];
+    begun = parts.pop() ?? '';
+    yield* parts;
+  }
+}
+
+/**
+ * Yields the changes of whole revisions from `start` on, or with 0 from now on, until it fails.  `next` is where
+ * another watch would continue.  If a compaction has removed `start`, it ends with `lost`.
+ * @param {Range} keys @param {bigint} start @param {AbortSignal} signal
+ * @returns {AsyncGenerator<{changes: Change[], next: bigint, lost?: boolean}>}
+ */
+export async function* watch(keys, start, signal) {
+  const response = await post('watch', { create_request: { ...toWire(keys), start_revision: start } }, signal);
+  /** @type {Change[]} */
+  let changes = [];
+  for await (const line of lines(response)) {
+    /**
+     * @type {{error?: {message: string}, result: {header: Header, canceled?: boolean, cancel_reason?: string,
+     *   compact_revision?: string, fragment?: boolean, events?: {type?: string, kv: WirePair}[]}}}
+     */
+    const { error, result } = JSON.parse(line);
+    if (error) throw new ApiError('unreachable', error.message);
+    if (BigInt(result.compact_revision ?? 0) > 0n) {
+      yield { changes: [], next: BigInt(result.compact_revision ?? 0), lost: true };
+      return;
+    }
+    if (result.canceled) throw refusal(result.cancel_reason ?? 'the watch has ended');
+    changes = changes.concat((result.events ?? []).map(({ type, kv }) => ({ deleted: type === 'DELETE', pair: toPair(kv) })));
+    if (result.fragment) continue;
+    const last = changes.at(-1);
+    yield { changes, next: last ? last.pair.modified + 1n : start || BigInt(result.header.revision ?? 0) + 1n };
+    changes = [];
+  }
+}
+
+// ---------- leases ----------
+
+/** Those that end first come first. */
+export async function leases() {
+  /** @type {{leases?: {ID: string}[]}} */
+  const answer = await call('lease/leases');
+  return (answer.leases ?? []).map(({ ID }) => BigInt(ID));
+}
+
+/** Asks the leader.  `left` is negative if the lease has ended. @param {bigint} id @param {boolean} withKeys */
+export async function timeToLive(id, withKeys) {
+  /** @type {{TTL?: string, grantedTTL?: string, keys?: string[]}} */
+  const { TTL = '0', grantedTTL = '0', keys = [] } = await call('lease/timetolive', { ID: id, keys: withKeys });
+  return { left: Number(TTL), granted: Number(grantedTTL), keys: keys.map(key => atob(key)) };
+}
+
+// ---------- users and roles ----------
+
+/** @param {string} name @param {string} password */
+export async function logIn(name, password) {
+  logOut();
+  /** @type {{token: string}} */
+  const { token } = await call('auth/authenticate', { name, password });
+  sessionStorage.setItem('token', token);
+  sessionStorage.setItem('user', name);
+}
+
+export async function authIsOn() {
+  /** @type {{enabled?: boolean}} */
+  const { enabled = false } = await call('auth/status');
+  return enabled;
+}
+
+/** @param {string} path @param {'users' | 'roles'} list */
+async function names(path, list, request = {}) {
+  /** @type {{users?: string[], roles?: string[]}} */
+  const answer = await call(path, request);
+  return answer[list] ?? [];
+}
+
+export const users = () => names('auth/user/list', 'users');
+export const roles = () => names('auth/role/list', 'roles');
+
+/** @param {string} name */
+export const rolesOf = name => names('auth/user/get', 'roles', { name });
+
+/** @param {string} role @returns {Promise<Permission[]>} */
+export async function permissionsOf(role) {
+  // The role root may do everything, and need not exist.
+  if (role === 'root') return [{ range: prefixRange(''), read: true, write: true }];
+  /** @type {{perm?: {permType?: string, key?: string, range_end?: string}[]}} */
+  const { perm = [] } = await call('auth/role/get', { role });
+  return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
+    const [start, end] = [atob(key), atob(range_end)];
+    return {
+      range: end === '' ? keyRange(start) : { start: start === '\0' ? '' : start, end: end === '\0' ? NO_END : end },
+      read: permType !== 'WRITE',
+      write: permType !== 'READ',
+    };
+  });
+}

@@ -1,0 +1,118 @@
+// The frame of the page: asks the member for news, and shows the login or the view that the address names.
+
+import * as api from './api.js';
+import { badge, button, failure, fill, h, patch } from './dom.js';
+import { takeSample } from './plots.js';
+import { readRights, repeat, state, updates } from './state.js';
+import { name } from './value.js';
+import { accessView } from './views/access.js';
+import { clusterView } from './views/cluster.js';
+import { keysView } from './views/keys.js';
+import { liveView } from './views/live.js';
+import { locksView } from './views/locks.js';
+import { loginView } from './views/login.js';
+
+const POLL_MS = 2000;
+const SILENCE_MS = 10000;
+
+const HOME = { id: 'cluster', title: 'Cluster', show: clusterView };
+const VIEWS = [
+  HOME,
+  { id: 'keys', title: 'Keys', show: keysView },
+  { id: 'live', title: 'Live', show: liveView },
+  { id: 'locks', title: 'Locks and leases', show: locksView },
+  { id: 'access', title: 'Access', show: accessView },
+];
+
+/** @param {string} selector */
+const part = selector => /** @type {HTMLElement} */ (document.querySelector(selector));
+
+/** @type {'starting' | 'login' | 'views'} */
+let phase = 'starting';
+let shown = new AbortController();
+/** @type {Awaited<ReturnType<typeof api.clientUrls>>} */
+let consoles = [];
+
+/** @param {string} title */
+function clear(title) {
+  shown.abort();
+  shown = new AbortController();
+  document.title = `${title} · ${state.diagnosis?.member ?? location.host} · pg_quorum`;
+  const root = h('div');
+  fill(part('main'), h('h1', {}, title), root);
+  return root;
+}
+
+function showView() {
+  if (phase !== 'views') return;
+  const [, id, query] = /^#([^?]*)(.*)/.exec(location.hash) ?? [];
+  const view = VIEWS.find(candidate => candidate.id === id) ?? HOME;
+  patch(part('nav'), ...VIEWS.map(other => h('a', { href: `#${other.id}`, 'aria-current': other === view && 'page' }, other.title)));
+  const root = clear(view.title);
+  view.show(root, new URLSearchParams(query), shown.signal);
+  if (document.activeElement === document.body) part('main').focus({ preventScroll: true });
+  showBanner();
+}
+
+function showLogin() {
+  if (phase === 'login') return;
+  const expired = api.userName() !== null;
+  phase = 'login';
+  api.logOut();
+  for (const selector of ['nav', '#who', '#banner']) fill(part(selector));
+  loginView(clear('Log in'), expired, () => location.reload());
+}
+
+function showBanner() {
+  const { diagnosis, trouble } = state;
+  const member = diagnosis?.member ?? 'this member';
+  const others = consoles.flatMap(other => other.url === undefined || other.name === member
+    ? [] : [' ', h('a', { href: `${other.url}/console/` }, name(other.name))]);
+  patch(part('#banner'), trouble !== null
+    ? h('p', { class: 'critical' }, h('strong', {}, trouble), ' What you see is out of date.', others.length > 0 && ' Other members:', ...others)
+    : diagnosis?.leader === null && h('p', { class: 'warning' }, h('strong', {}, 'No quorum at the moment.'),
+      ' You see the data that ', name(member), ' has, which may be out of date. Nothing can be changed.'));
+}
+
+function showWho() {
+  const user = api.userName();
+  patch(part('#who'),
+    h('span', {}, 'on ', h('strong', {}, name(state.diagnosis?.member ?? location.host))),
+    badge(state.edit ? 'editing on' : 'read only'),
+    user !== null && h('span', {}, name(user)),
+    user !== null && button('Log out', () => { api.logOut(); location.reload(); }));
+}
+
+async function poll() {
+  if (phase === 'login') return;
+  try {
+    const [diagnosis, mode] = await Promise.all([api.diagnose(SILENCE_MS), api.page('mode')]);
+    Object.assign(state, { diagnosis, edit: mode === 'edit', trouble: null });
+    if (phase === 'starting') {
+      // A learner tells nobody's rights.  The page then tries everything.
+      await readRights().catch(error => { if (!api.isError(error, 'other')) throw error; });
+      phase = 'views';
+      showWho();
+      showView();
+    }
+    await takeSample();
+    consoles = await api.clientUrls().catch(() => consoles);
+  } catch (error) {
+    if (api.isError(error, 'login')) {
+      showLogin();
+      return;
+    }
+    state.trouble = error instanceof Error ? error.message : String(error);
+    if (phase === 'starting') {
+      fill(part('main'), failure(error), h('p', {}, await api.whyUnhealthy().catch(() => '')));
+      return;
+    }
+  }
+  showWho();
+  showBanner();
+  updates.dispatchEvent(new Event('news'));
+}
+
+fill(part('main'));
+addEventListener('hashchange', showView);
+void repeat(POLL_MS, new AbortController().signal, poll);
