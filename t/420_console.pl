@@ -87,6 +87,16 @@ is(from("http://n1.example:$port", "n1.example:$port"), 200, 'an advertised URL 
 my %upgrade = (Connection => 'Upgrade, close', Upgrade => 'websocket', 'Sec-WebSocket-Version' => 13, 'Sec-WebSocket-Key' => encode_base64('x' x 16, ''));
 is(status('/v3/watch', undef, %upgrade, Origin => 'http://other.example'), 403, 'another page gets no WebSocket');
 
+my $folder = PostgreSQL::Test::Utils::tempdir();
+my $secure = $cluster->serve_tls(1, $folder);
+for my $case ([ "https://tls.example:1", 200 ], [ "http://tls.example:1", 403 ], [ 'https://other.example:1', 403 ])
+{
+	my ($origin, $expected) = @$case;
+	my @headers = ('-H', 'Host: tls.example:1', '-H', "Origin: $origin");
+	my ($answer) = run_command([ qw(curl -si --noproxy * --cacert), "$folder/cert.pem", @headers, '-d', $all, "https://$secure/v3/kv/range" ]);
+	like($answer, qr{\AHTTP/\S+ $expected}, "with TLS every name is trusted for itself: $origin gets $expected");
+}
+
 # ---------- read and edit ----------
 
 is(request('/console/mode')->{body}, 'read', 'the page learns that it only reads');

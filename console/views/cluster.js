@@ -48,7 +48,7 @@ function linked(a, b) {
 /** This member is at the top.  Only its links have a round trip. @param {Member[]} members */
 function picture(members) {
   const ordered = members.toSorted((a, b) => Number(b.is_self) - Number(a.is_self));
-  const [width, height] = [320, ordered.length > 3 ? 290 : 215];
+  const [width, height] = [320, ordered.length > 3 ? 290 : ordered.length > 1 ? 215 : 72];
   const places = ordered.map((member, i) => {
     const angle = 2 * Math.PI * i / ordered.length;
     const reach = ordered.length === 3 ? 96 : ordered.length === 1 ? 0 : height / 2 - 36;
@@ -81,13 +81,14 @@ function membersCard(members) {
 }
 
 /** One lane for each member, with a bar for each time that it has led. @param {Diagnosis} diagnosis */
-function leadersCard({ leader_changes, members }) {
+function leadersCard({ leader_changes, members, leader: present }) {
   const changes = leader_changes.map(change => ({ ...change, at: Date.parse(change.time) })).sort((a, b) => a.at - b.at);
   const [first, last] = [changes[0], changes.at(-1)];
   if (first === undefined || last === undefined) return card('Changes of leader', note('This member has seen no leader since it started.'));
   // The browser's clock may be behind the member's.
   const now = Math.max(Date.now(), last.at + 1000);
-  const terms = changes.map((change, i) => ({ ...change, until: changes[i + 1]?.at ?? now }));
+  // The member does not record when it lost its last leader.
+  const terms = changes.map((change, i) => ({ ...change, until: changes[i + 1]?.at ?? now, known: change !== last || present !== null }));
   /** @param {number} ms */
   const share = ms => `${(100 * ms / (now - first.at)).toFixed(2)}%`;
   const lanes = new Set([...members.map(nameOf), ...changes.flatMap(({ leader }) => leader ?? [])]);
@@ -95,10 +96,10 @@ function leadersCard({ leader_changes, members }) {
   return card('Changes of leader', h('div', { class: 'leaders' },
     h('div', { class: 'lanes', 'aria-hidden': 'true' },
       ...[...lanes].flatMap(lane => [name(lane), svg('svg', {}, ...terms.filter(({ leader }) => leader === lane)
-        .map(({ at, until }) => svg('rect', { x: share(at - first.at), width: share(until - at), height: '100%' })))]),
+        .map(({ at, until, known }) => svg('rect', { opacity: known ? 1 : 0.25, x: share(at - first.at), width: share(until - at), height: '100%' })))]),
       h('small', {}, h('span', {}, clock(new Date(first.at))), h('span', {}, 'now'))),
-    table(['Since', 'Leader', 'Term', 'For'], terms.slice(-LISTED_CHANGES).reverse().map(({ at, until, leader, term }) =>
-      [clock(new Date(at)), name(leader ?? 'none'), String(term), duration((until - at) / 1000)]))));
+    table(['Since', 'Leader', 'Term', 'For'], terms.slice(-LISTED_CHANGES).reverse().map(({ at, until, known, leader, term }) =>
+      [clock(new Date(at)), name(leader ?? 'none'), String(term), duration(known ? (until - at) / 1000 : null)]))));
 }
 
 /** @type {import('../state.js').View} */
