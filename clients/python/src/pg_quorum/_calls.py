@@ -81,11 +81,11 @@ class Caller:
         try:
             async with asyncio.timeout(limit):
                 return await self.sources[index].query(sql, args, sending)
-        except (TypeError, ValueError):
-            raise
         except Exception as error:
             state = sqlstate(error)
-            transient = state is None or state.startswith(TRANSIENT)
+            # A bad certificate is a ValueError too, but may be that of one member.
+            mistake = isinstance(error, TypeError | ValueError) and not isinstance(error, OSError)
+            transient = not mistake and (state is None or state.startswith(TRANSIENT))
             if transient and index == self.current:
                 self.sources[index].close_idle()
                 self.current = (index + 1) % len(self.sources)
