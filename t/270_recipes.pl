@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use IPC::Run;
 use PostgreSQL::Test::Utils;
 use Recipes ':all';
 use Test::More;
@@ -24,6 +25,14 @@ sub status
 	$cluster->wait_until('the end of a program', sub { $run->reap_nb; !kill(0, $run->{KIDS}[0]{PID}) }) or return 'running';
 	$run->finish;
 	return $run->full_result(0) >> 8;
+}
+
+# What the Python program of a page prints
+sub python
+{
+	my ($page) = @_;
+	IPC::Run::run([ '/usr/bin/python3', program($page, 'python') ], '<', \undef, '>', \my $output);
+	return $output;
 }
 
 # A limited job with a child that ignores SIGTERM, once that runs
@@ -46,8 +55,8 @@ sub child_ends
 # ---------------------------------------------------------------------------
 
 my $first = psql("SELECT quorum.acquire('reports', 'test', ttl => '1h')");
-my %candidates = map { $_ => start('/usr/bin/python3', program('leader-election', 'python'), $_) } 'python1', 'python2';
-my %clients = (%candidates, flags => start('/usr/bin/python3', program('feature-flags', 'python'), 'process1'));
+my %candidates = map { $_ => start('/usr/bin/python3', program('leader-election', 'python')) } 'python1', 'python2';
+my %clients = (%candidates, flags => start('/usr/bin/python3', program('feature-flags', 'python')));
 await_clients(scalar keys %clients);
 prints($clients{flags}, qr/new checkout: None/, 'a process without flags');
 my $places = "SELECT quorum.count('exports/', prefix => true)";
@@ -80,6 +89,7 @@ prints($clients{once}, qr/^done$/m, 'a job that runs once outlasts an outage');
 my @jobs = map { start('bash', program('run-once', 'bash'), $_, 'echo', $_) } ('nightly') x 3, 'other';
 status($_) for @jobs;
 is(join(' ', map { output($_) =~ /^(\w+)$/mg } @jobs), 'nightly other', 'each job runs once');
+is(python('run-once') . python('run-once'), "sending the report\n", 'also in Python');
 like(psql("SELECT quorum.acquire('nightly', 'test')"), qr/^\d+$/, 'and blocks no lock of its name');
 {
 	mkdir "$folder/lossy";
@@ -114,6 +124,7 @@ child_ends($killed,     'also after SIGKILL to the process group');
 status($job);
 like(output($job), qr/^input$/m, 'a job has the input of the script');
 ok($cluster->wait_until('free places', sub { psql($places) eq '0' }), 'all places are free again');
+is(python('limited-jobs'), "exporting orders\nexporting customers\n", 'a limited job in Python');
 
 # ---------------------------------------------------------------------------
 # Feature flags
@@ -122,16 +133,16 @@ ok($cluster->wait_until('free places', sub { psql($places) eq '0' }), 'all place
 my ($change, $change_several) = code('feature-flags', 'sql');
 psql("SELECT quorum.put('flags/new-checkout', 'off')");
 # This application shows all flags.
-append_to_file("$folder/all-flags", (code('feature-flags', 'python'))[0] =~ s/flush=True/flags, flush=True/r);
-my @processes = ($clients{flags}, start('/usr/bin/python3', "$folder/all-flags", 'process2'));
+append_to_file("$folder/all-flags", (code('feature-flags', 'python'))[0] =~ s/flush=True/dict(flags), flush=True/r);
+my @processes = ($clients{flags}, start('/usr/bin/python3', "$folder/all-flags"));
 prints($processes[1], qr/new checkout: off/, 'a new process has the flags');
 unlike(output($processes[1]), qr/None/, 'from its start');
 $cluster->wait_until('both processes', sub { psql("SELECT quorum.count('flags-seen/', prefix => true)") eq '2' });
 psql(q{SELECT quorum.put('flags/binary'::bytea, '\xff'::bytea)});
 ok($cluster->wait_until('confirmation', sub { psql($change) eq '' }), 'all processes confirm a change, beside a value that is not text');
 prints($_, qr/new checkout: on/, 'and have it') for @processes;
-ok($cluster->wait_until('confirmation', sub { psql($change_several) !~ /process|ERROR/ }), 'they confirm a transaction');
-prints($processes[1], qr/None \{'flags\/checkout': 'v2'\}/, 'a deleted flag is gone');
+ok($cluster->wait_until('confirmation', sub { psql($change_several) !~ /:\d|ERROR/ }), 'they confirm a transaction');
+prints($processes[1], qr/None \{'checkout': 'v2'\}/, 'a deleted flag is gone');
 stop($_) for @processes;
 
 # ---------------------------------------------------------------------------
@@ -150,6 +161,7 @@ unlink "$folder/web/health";
 ok($cluster->wait_until('its end', sub { psql($instances) eq '' }), 'an unhealthy one is not');
 append_to_file("$folder/web/health", 'ok');
 ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'it comes back');
+is(python('service-discovery'), "instances: smtp://10.0.1.20\n", 'an instance in Python');
 stop($instance);    # its lease expires during the next tests
 
 # ---------------------------------------------------------------------------
@@ -166,6 +178,9 @@ is(psql('SELECT balance FROM account'), '90', 'nothing has changed');
 psql($resource, token => $next);
 psql($resource =~ s/'on'/'wrong'/r, token => $token);
 is(psql('SELECT state, token FROM device'), "on|$next", 'another resource refuses the old token');
+psql("SELECT quorum.release('account/1', $next)");
+python('fencing');
+is(psql('SELECT balance FROM account'), '80', 'a holder in Python changes the table');
 
 # ---------------------------------------------------------------------------
 # Reboots of two machines, with a systemctl that only takes notes

@@ -13,19 +13,18 @@ use ClientPrograms;
 use Recipes ':all';
 use Test::More;
 
-my %reason = map { $_ => scalar missing("drivers/$_") } qw(go java node);
+my %reason = (java => scalar missing('drivers/java'), map { $_ => scalar missing("libraries/$_") } qw(go node));
 plan(skip_all => "node: $reason{node}") unless grep { !$_ } values %reason;
 
 my ($cluster, undef, $pooler) = start_servers();
-my $built = "$program_folder/drivers";
 local $ENV{JDBC_URL}  = "jdbc:postgresql://127.0.0.1:$ENV{PGPORT}/postgres?user=$ENV{PGUSER}&prepareThreshold=0";
-local $ENV{NODE_PATH} = "$built/node/node_modules";
+local $ENV{NODE_PATH} = "$program_folder/libraries/node/package/node_modules";
 
 # A server that hangs.  All candidates go on after that, and each leads once.
 my %command = (
 	node => [ 'node', program('leader-election', 'js') ],
-	go   => ["$built/go/leader/leader"],
-	java => [ 'java', '-XX:TieredStopAtLevel=1', '-cp', "$built/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
+	go   => ["$program_folder/libraries/go/package/leader"],
+	java => [ 'java', '-XX:TieredStopAtLevel=1', '-cp', "$program_folder/drivers/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
 my %candidates;
 my $first = psql("SELECT quorum.acquire('reports', 'test', ttl => '1h')");
 for my $language (sort keys %command)
@@ -33,7 +32,7 @@ for my $language (sort keys %command)
   SKIP:
 	{
 		skip("$language: $reason{$language}", 1) if $reason{$language};
-		$candidates{$language} = start(@{ $command{$language} }, $language);
+		$candidates{$language} = start(@{ $command{$language} });
 	}
 }
 my %clients = %candidates;

@@ -49,6 +49,7 @@ sub start_servers
 
 	## no critic (RequireLocalizedPunctuationVars): for the rest of the test
 	@ENV{qw(PGHOST PGPORT PGUSER PGDATABASE)} = ('127.0.0.1', $pooler->port, 'app', 'postgres');
+	@ENV{qw(PYTHONPATH PYTHONDONTWRITEBYTECODE)} = ("$pages/../../clients/python/src", 1);
 	## use critic
 	return ($cluster, $proxy, $pooler, $folder);
 }
@@ -125,7 +126,7 @@ sub report_hang
 {
 	my (%clients) = @_;
 	my $silent = sub { join ' ', grep { output($clients{$_}) !~ /timeout|timed out|closed|I\/O error|attempt failed/i } sort keys %clients };
-	$cluster->wait_until('their errors', sub { $silent->() eq '' });
+	$cluster->wait_until('their errors', sub { $silent->() eq '' }, 120);
 	is($silent->(), '', 'all programs report a server that hangs');
 	$pooler->signal('CONT');
 	$pooler->restart;
@@ -141,11 +142,11 @@ sub each_leads
 	my $previous = 0;
 	while (%candidates)
 	{
-		my ($leader, $process, $token);
-		$cluster->wait_until('a leader', sub { ($leader, $process, $token) = psql($who_leads) =~ /^(\w+)(.*)\|(\d+)$/; $leader && $candidates{$leader} })
+		my $leader;
+		$cluster->wait_until('a leader', sub { ($leader) = grep { output($candidates{$_}) =~ /^leads.*\n/m } keys %candidates; $leader }, 120)
 			or croak 'no leader';
-		like($process, qr/^:\d+$/, 'the holder is a process, not a host');
-		prints($candidates{$leader}, qr/^$leader$process leads with token $token$/m, "$leader leads");
+		my ($token) = output($candidates{$leader}) =~ /^leads with token (\d+)$/m;
+		like(psql($who_leads), qr/\b$candidates{$leader}{run}{KIDS}[0]{PID}#.*\|$token$/, "$leader leads, as a process and not as a host");
 		cmp_ok($token, '>', $previous, 'with a greater token than the leader before');
 		my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;
 		is("@others", '', 'no other one does');

@@ -1,0 +1,119 @@
+"""What only the Python library has, for t/436_library_examples.pl.  Prints TAP."""
+
+import os
+import threading
+import traceback
+from contextlib import contextmanager
+from datetime import timedelta
+
+import sqlalchemy
+from django.conf import settings
+from django.db import connection, transaction
+from pg_quorum import LockLost, Quorum, QuorumError
+from sqlalchemy.orm import Session
+
+HOUR = timedelta(hours=1)
+settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}})
+engine = sqlalchemy.create_engine("postgresql+psycopg://")
+quorum = Quorum(engine, timeout=HOUR)
+
+
+@contextmanager
+def raises(kind, words):
+    try:
+        yield
+    except kind as error:
+        assert words in str(error), error
+    else:
+        raise AssertionError(f"no {kind}")
+
+
+@contextmanager
+def django_cursor():
+    with transaction.atomic(), connection.cursor() as cursor:
+        yield cursor
+
+
+@contextmanager
+def session():
+    with Session(engine) as opened, opened.begin():
+        yield opened
+
+
+def test_fences_of_django_and_sqlalchemy():
+    for begin in django_cursor, session, engine.begin:
+        with quorum.lock("a", ttl=HOUR) as held, begin() as target:
+            held.fence(target)
+        with raises(LockLost, "no longer held"), begin() as target:
+            held.fence(target)
+
+
+def test_the_engine_gets_its_connections_back_unchanged():
+    quorum.once("b")
+    with raises(QuorumError, "must not be empty"):
+        quorum.once("")
+    assert engine.pool.checkedout() == 0
+    with engine.connect() as lent:
+        assert not lent.connection.driver_connection.autocommit
+
+
+def test_an_error_of_the_work_ends_the_leader_and_frees_the_lock():
+    with raises(ZeroDivisionError, "zero"):
+        quorum.leader("c", lambda held: 1 / 0, ttl=HOUR)
+    assert quorum.leader("c", lambda held: "result", ttl=HOUR) == "result"
+
+
+def test_a_loss_that_only_the_release_finds():
+    with raises(LockLost, "revoked"), quorum.lock("d", ttl=HOUR), django_cursor() as cursor:
+        cursor.execute("SELECT quorum.lease_revoke(holder) FROM quorum.locks WHERE name = 'd'")
+
+
+def test_wrong_arguments():
+    with raises(TypeError, "timedelta"), quorum.lock("e", ttl=15000):
+        pass
+    with raises(ValueError, "slash"):
+        quorum.discover("a/b")
+    with raises(ValueError, "empty"):
+        Quorum([])
+    with raises(TypeError, "not int"):
+        Quorum(5432)
+
+
+def test_close_ends_waits_and_holds():
+    client, errors = Quorum(timeout=HOUR), []
+
+    def wait():
+        with raises(QuorumError, "closed"), client.lock("f", ttl=HOUR):
+            pass
+        errors.append("closed")
+
+    with raises(LockLost, "closed"), client.lock("f", ttl=HOUR) as held:
+        waiter = threading.Thread(target=wait)
+        waiter.start()
+        client.close()
+        assert held.lost.is_set()
+    waiter.join()
+    assert errors == ["closed"]
+
+
+def test_a_child_process_gets_an_error_and_does_not_hang():
+    if (child := os.fork()) == 0:
+        status = 1
+        try:
+            with raises(QuorumError, "fork"):
+                quorum.once("g")
+            status = 0
+        finally:
+            os._exit(status)
+    assert os.waitpid(child, 0)[1] == 0
+
+
+tests = [test for name, test in list(globals().items()) if name.startswith("test_")]
+for number, test in enumerate(tests, 1):
+    try:
+        test()
+        print("ok", end=" ")
+    except Exception:
+        print(traceback.format_exc() + "not ok", end=" ")
+    print(number, "-", test.__name__.removeprefix("test_").replace("_", " "), flush=True)
+print(f"1..{len(tests)}")
