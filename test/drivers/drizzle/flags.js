@@ -1,0 +1,1 @@
+../../../examples/drizzle/flags.js
