@@ -132,8 +132,10 @@ for ([ encode('UTF-16', $text), qr/not as UTF-16/ ], [ $text =~ s/port = /port =
 }
 save($file, $text);
 
+is(command(qw(psql -XAtc), q{SELECT source FROM pg_settings WHERE name = 'max_logical_replication_workers'}), "0: default\n", 'subscriptions get their workers');
 is(command('stop'), '0: ', 'the member stops');
-unlike(slurp_file("$folder/home/$name/data/server.log"), qr/exit code/, 'and its log has nothing that looks like a failure');
+# PostgreSQL says that of its own launcher at each stop
+unlike(slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr, qr/exit code/, 'and its log has nothing that looks like a failure');
 like(command('destroy'), qr/^1: .*no terminal to ask at\nHint: Add --yes/, 'nothing is discarded without a question');
 like(command(qw(destroy --yes)), qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/, 'unless with --yes');
 

@@ -34,9 +34,7 @@ my %settings = (
 	authentication_timeout   => '10s',
 	autovacuum_naptime       => '5min',
 	jit                      => 'off',
-	ssl                      => 'on',
-	# its launcher would log "exit code 1" at each stop
-	max_logical_replication_workers => 0);
+	ssl                      => 'on');
 
 use constant CERTIFICATE_LOGINS => 'hostssl  all       +quorum_certificate  all  cert';
 
