@@ -105,6 +105,7 @@ sub put_by_api
 my @certificate = ('--cert', "$folder/gone/gone.crt", '--key', "$folder/gone/gone.key");
 eventually('the URL of "create" serves a client with a certificate', sub { put_by_api($url, @certificate) });
 ok(!put_by_api($url), 'and none without');
+is(sql('n1', q{SELECT source FROM pg_settings WHERE name = 'pg_quorum.allow_plain_listen'}), 'default', 'a file that is read earlier can still allow plain HTTP');
 like(on('n1', 'serve', "http://0.0.0.0:$port{api}"),  qr/^1: .*without a login.*--anonymous/s, 'plain HTTP for other machines must be asked for');
 like(on('n1', 'serve', "https://127.0.0.1:$port{n2}"), qr/^1: .*cannot be served/, 'a port that is in use is refused');
 like(on('n1', 'serve', $url), qr/\A0: etcd's API at \S+ is for clients with a certificate/, 'what is served already needs no restart');
@@ -145,6 +146,9 @@ is(sql('n1', "SELECT quorum.auth_enable(); SELECT quorum.user_check_password('al
 like(on('n1', 'serve', "https://127.0.0.2:$port{api}", '--anonymous'), qr/^0: .*will restart.*is for all programs/s, 'it begins to serve');
 like(outcome('', qw(curl -sS --noproxy * --cacert), "$folder/home/n1/tls/ca.crt", "https://127.0.0.2:$port{api}/version"), qr/etcdserver/,
 	'anonymous clients, with a certificate for that address');
+like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL');
+like(on(qw(n1 serve)), qr/^0: etcd's API at \Q$url\E is for all programs/, 'and keeps its rules for clients');
+eventually('it has a leader again', sub { sql('n1', 'SELECT quorum.revision()') =~ /\A\d+\z/ });
 
 # Forms of a backup
 is(shell('pg_quorum backup - 2>warnings | cat >piped; test ! -e ./-'), '0: ', 'a backup goes into a pipe');

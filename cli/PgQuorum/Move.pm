@@ -85,6 +85,12 @@ sub renew
 	return;
 }
 
+sub serves_tls
+{
+	my ($member) = @_;
+	return $member->sql(q{SELECT current_setting('pg_quorum.listen_client_urls') ~* 'https:' AND current_setting('pg_quorum.cert_file') <> ''}) eq 't';
+}
+
 # Make a new certificate, and restart the member.  The options are those of "pg_quorum renew".
 sub certify
 {
@@ -111,6 +117,9 @@ sub certify
 		@refusals = tell_cluster($member, $member->conninfo($address));
 	}
 	my $urls = $option{'client-url'} // PgQuorum::Address::replace_in_urls($member->sql('SHOW pg_quorum.listen_client_urls'), $member->{address}, $address);
+	my %gateway = $member->gateway_settings(@option{qw(client-url anonymous)});
+	# the clients that it serves with TLS must not be locked out
+	%gateway = %gateway{'pg_quorum.listen_client_urls'} if %gateway && !$option{anonymous} && serves_tls($member);
 	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, @refusals ? $recorded // () : () ]);
 
 	# a restart ends the sessions that began with other certificates
@@ -121,7 +130,7 @@ sub certify
 		$member->{address} = $address;
 		$member->save;
 	}
-	$member->set_own_settings($member->gateway_settings(@option{qw(client-url anonymous)}));
+	$member->set_own_settings(%gateway);
 	$member->start;
 	warning('--client-url has no effect: postgresql.conf or ALTER SYSTEM sets "pg_quorum.listen_client_urls"')
 	  if defined $option{'client-url'} && $member->sql('SHOW pg_quorum.listen_client_urls') ne $urls;

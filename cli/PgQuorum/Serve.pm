@@ -88,7 +88,7 @@ sub serve
 	$member->must_run;
 	return describe($member) || say_line("This member does not serve etcd's API.") if !defined $given;
 	my $urls    = checked_urls($member, $option, $given);
-	my %wanted  = $member->gateway_settings($urls, $option->{anonymous});
+	my %wanted  = ('pg_quorum.allow_plain_listen' => 'off', $member->gateway_settings($urls, $option->{anonymous}));
 	my $differs = sub { my %has = running_settings($member); return grep { $has{$_} ne $wanted{$_} } sort keys %wanted };
 	my $needs_names  = $urls =~ /https:/i && grep { !PgQuorum::Certificates::names_host($member, $_) } PgQuorum::Address::hosts_of_urls($urls);
 	my $must_restart = $differs->() || $needs_names;
