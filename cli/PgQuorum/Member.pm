@@ -36,8 +36,6 @@ my %settings = (
 	jit                      => 'off',
 	ssl                      => 'on');
 
-use constant CERTIFICATE_LOGINS => 'hostssl  all       +quorum_certificate  all  cert';
-
 # With these roles, the member takes the roles of "pg_quorum role" from its cluster.
 use constant MANAGED_ROLES => join('', map { "DO \$\$ BEGIN CREATE ROLE quorum_$_; EXCEPTION WHEN duplicate_object THEN NULL; END \$\$;" } qw(certificate managed));
 
@@ -307,7 +305,7 @@ hostssl  all       quorum_peer  all      cert
 # new members, by the token that "pg_quorum token" has made
 hostssl  postgres  quorum_join  all      scram-sha-256
 # applications
-@{[ CERTIFICATE_LOGINS ]}
+hostssl  all       +quorum_certificate  all  cert
 hostssl  all       all          all      scram-sha-256
 HBA
 	return;

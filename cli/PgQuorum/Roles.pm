@@ -19,12 +19,13 @@ use PgQuorum::Trust;
 
 my %MAY = (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
 
-# Let a member that an earlier release has made ask roles for their certificates
+# Let a member that an earlier release has made ask roles for their certificates.  They may
+# come from where those with passwords may: the operator may have narrowed that.
 sub allow_certificates
 {
 	my ($member) = @_;
-	my $line = PgQuorum::Member::CERTIFICATE_LOGINS;
-	$member->edit_settings(sub { $_[0] =~ /\+quorum_certificate/ ? $_[0] : $_[0] =~ s/^(?=hostssl\s+all\s+all\s)/$line\n/mr },
+	my $passwords = qr/^(?=hostssl\h+all\h+all\h+([^#\n]+?)\h+scram-sha-256\b)/m;
+	$member->edit_settings(sub { $_[0] =~ /\+quorum_certificate/ ? $_[0] : $_[0] =~ s/$passwords/hostssl  all       +quorum_certificate  $1  cert\n/gr },
 		$member->config_folder . '/pg_hba.conf');
 	return;
 }
