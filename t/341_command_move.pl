@@ -31,6 +31,8 @@ sub has_moved
 $n1->create('--client-url', 'https://' . $n1->address . ':2379,http://127.0.0.1:2379');
 $n1->append_conf("pg_quorum.advertise_client_urls = 'https://" . $n1->address . ":2379'");
 $n1->sql("SELECT quorum.put('a', 'before')");
+$n1->must('mkdir -m 1777 /srv/all && mkfifo /srv/all/backup && chown postgres /srv/all/backup');
+like(command($n1, qw(backup /srv/all/backup)), qr/^1: .*belongs to another user/, 'no backup goes into a pipe that anybody may have made');
 my $old = $n1->address;
 my $new = $n1->new_address;
 like(command($n1, 'doctor'), qr/^1: .*does not have the member's address.*move --address \Q$new\E\n.*listen_client_urls" names \Q$old\E/s, 'the doctor notices a lost address');

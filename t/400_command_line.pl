@@ -14,6 +14,7 @@ use Encode 'encode';
 use IPC::Run;
 use PgQuorum::Commands;
 use PgQuorum::Help;
+use PgQuorum::Unpack;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -88,6 +89,14 @@ like(command(qw(create --name n1 --port), $_), qr/^1: .*$_ is not a port/, "and 
 like(command(qw(--yes destroy)), qr/^1: .*the command must come before "--yes"/, 'and a wrong order');
 like(command('restore'), qr/^1: .*argument FILE is missing/, 'and a missing argument');
 like(command(qw(create --name n1 --address 127.0.0.1 --bin), $folder), qr/^1: .*has no program postgres/, 'and a folder without PostgreSQL');
+
+outcome('sh', '-c', 'cd "$0" && mkdir -m 755 open && echo secret >open/file && tar -cf open.tar -C open .', $folder);
+{
+	my $mask = umask(oct(22));
+	my ($extracted, @files) = PgQuorum::Unpack::extract('open.tar', IO::File->new("$folder/open.tar", '<'));
+	umask($mask);
+	is(sprintf('%o %s', (stat("$extracted"))[2] & oct(777), map { slurp_file($_) } @files), "700 secret\n", 'no other user reads an archive that is being restored');
+}
 
 # ---------------------------------------------------------------------------
 # A member

@@ -10,7 +10,7 @@ package PgQuorum::Snapshot;
 use strict;
 use warnings;
 use Digest::SHA;
-use Fcntl qw(:DEFAULT :flock);
+use Fcntl qw(:DEFAULT :flock S_IWOTH);
 use File::Basename 'dirname';
 use IO::Handle;
 use PgQuorum::Common;
@@ -212,6 +212,10 @@ sub save
 	# a pipe or a device must not be replaced
 	if (-e $name && !-f $name || $name =~ m{\A/dev/fd/})
 	{
+		# anybody may have put it into a folder such as /tmp, to get the backup
+		my $owner = (lstat($name))[4] // -1;
+		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
+		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
 		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
 		return stream($name, $pipe, @psql);
 	}

@@ -97,7 +97,9 @@ sub extract
 	my ($name, $in) = @_;
 	my $folder = File::Temp->newdir(DIR => temporary_place());
 	my @files;
-	filter($name, $in, qw(tar -x -f - --no-same-owner --no-same-permissions -C), "$folder");
+	# an archive can set the mode of the folder that it is extracted in
+	mkdir("$folder/files") or fail("could not create a folder in \"$folder\": $!");
+	filter($name, $in, qw(tar -x -f - --no-same-owner --no-same-permissions -C), "$folder/files");
 	find({ wanted => sub { -l $_ ? unlink($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
 	return ($folder, @files);
 }
