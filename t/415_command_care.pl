@@ -224,6 +224,10 @@ SKIP:
 	eventually('psql ends after a killed command', sub { state_of($psql) =~ /^1|State:\s+Z/ });
 	eventually('and so does the import', sub { !kill('CONT', $backend) });
 	is(sql('n1', q{SELECT quorum.get('a')}), 'newest', 'neither has changed the store');
+
+	append_to_file("$folder/home/n1/data/fault.import_policy", 'error');
+	like(shell('pg_quorum restore --replace piped'), qr/^1: .*the store was restored, but roles/s, 'a failure after the last chunk is told apart');
+	is(sql('n1', q{SELECT quorum.get('a')}), '1', 'since it has changed the store');
 }
 
 done_testing();

@@ -56,6 +56,7 @@ sub hear
 	return $run->{has_begun} = 1 if $line eq "begins\n";
 	return @$run{qw(state revision)} = ($1, $2) if $line =~ /\Aends (\w+) (\S+)/;
 	$line =~ s/\Apsql:<stdin>:\d+: //;
+	return $run->{is_replaced} = 1 if $line =~ /import has replaced the store$/;
 	if (my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/)
 	{
 		$run->{is_early} = !defined $total || $number < $total;
@@ -89,6 +90,7 @@ sub load
 	waitpid($pid, 0);
 	relay($run->{said});
 	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
+	fail('the store was restored, but roles for applications may be missing', '"pg_quorum role" lists them.') if $run->{is_replaced};
 
 	# a cancel or a shutdown can come after the last command was proposed
 	fail('it is not known whether the store was restored', 'Look at its revision and keys.')

@@ -685,7 +685,12 @@ quorum_import(PG_FUNCTION_ARGS)
 	else
 		(void) run_query(run, query);
 	if (policy != NIL)
+	{
+		/* for cli/PgQuorum/Import.pm: an error from here on undoes nothing */
+		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
+		FAULT_POINT("import_policy");
 		import_policy(policy);
+	}
 	PG_RETURN_INT64(run->result);
 }
 
