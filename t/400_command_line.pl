@@ -14,6 +14,7 @@ use Encode 'encode';
 use IPC::Run;
 use PgQuorum::Commands;
 use PgQuorum::Help;
+use PgQuorum::Roles;
 use PgQuorum::Unpack;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -145,8 +146,9 @@ save($file, $text);
 my $rules = "$folder/home/$name/data/pg_hba.conf";
 save($rules, slurp_file($rules) =~ s/^.*quorum_certificate.*\n.*\n//mr
 	  . join('', map { "hostssl all all $_\n" } '10.0.0.9/32 reject', '10.0.0.0/24 scram-sha-256', '10.0.1.0 255.255.255.0 scram-sha-256'));
-is(command('restart') . command(qw(psql -XAtc), q{SELECT concat_ws(' ', address, auth_method) FROM pg_hba_file_rules WHERE address <> 'all' OR user_name::text ~ 'certificate'}),
-	"0: 0: 10.0.0.9 reject\n10.0.0.0 cert\n10.0.0.0 scram-sha-256\n10.0.1.0 cert\n10.0.1.0 scram-sha-256\n", 'a restart allows certificates only from where passwords are allowed');
+PgQuorum::Roles::allow_certificates(PgQuorum::Member->find($name));
+is(command(qw(psql -XAtc), q{SELECT concat_ws(' ', address, auth_method) FROM pg_hba_file_rules WHERE address <> 'all' OR user_name::text ~ 'certificate'}),
+	"0: 10.0.0.9 reject\n10.0.0.0 cert\n10.0.0.0 scram-sha-256\n10.0.1.0 cert\n10.0.1.0 scram-sha-256\n", 'certificates are allowed only from where passwords are');
 
 is(command(qw(psql -XAtc), q{SELECT source FROM pg_settings WHERE name = 'max_logical_replication_workers'}), "0: default\n", 'subscriptions get their workers');
 is(command('stop'), '0: ', 'the member stops');

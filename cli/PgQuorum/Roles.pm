@@ -24,7 +24,7 @@ my %MAY = (reader => 'read', writer => 'read and write', admin => 'read, write a
 sub allow_certificates
 {
 	my ($member) = @_;
-	my $passwords = qr/^(?=hostssl\h+all\h+all\h+([^#\n]+?)\h+scram-sha-256\b)/m;
+	my $passwords = qr/^(?=hostssl\h+all\h+all\h+([^#\n]+?)\h+(?:scram-sha-256|md5|password)\b)/m;
 	$member->edit_settings(sub { $_[0] =~ /\+quorum_certificate/ ? $_[0] : $_[0] =~ s/$passwords/hostssl  all       +quorum_certificate  $1  cert\n/gr },
 		$member->config_folder . '/pg_hba.conf');
 	return;
