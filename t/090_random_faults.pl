@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -18,7 +19,7 @@ use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
+my $seed = fault_seed();
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 12;
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");

@@ -20,6 +20,7 @@ use lib "$FindBin::RealBin/lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
+use FaultSeed 'fault_seed';
 use Lockers;
 use POSIX 'strftime';
 use Psql;
@@ -29,7 +30,7 @@ use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
+my $seed = fault_seed();
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 15;
 my $members = $ENV{PGQ_FAULT_MEMBERS} // 3;
 my $longest = $seconds + 400;    # an episode is always ended

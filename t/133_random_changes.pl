@@ -9,13 +9,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
+my $seed = fault_seed();
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 20;
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");

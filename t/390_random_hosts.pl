@@ -16,6 +16,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Damage;
+use FaultSeed 'fault_seed';
 use HostCluster;
 use List::Util 'shuffle';
 use Lockers;
@@ -24,7 +25,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 use Watchers;
 
-my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
+my $seed = fault_seed();
 my $seconds = $ENV{PGQ_FAULT_SECONDS} // 30;
 my $size = $ENV{PGQ_FAULT_MEMBERS} // 3;
 my $longest = $seconds + 600;    # an episode is always ended

@@ -13,11 +13,12 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
+use FaultSeed 'fault_seed';
 use Hosts;
 use Test::More;
 
 my $bed  = Hosts->new;
-my $seed = $ENV{PGQ_FAULT_SEED} // int(rand(1_000_000));
+my $seed = fault_seed();
 my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
