@@ -169,9 +169,13 @@ sub take_over
 sub have
 {
 	my ($words, $name, @some) = @_;
-	my $has = sub { (latest($_[0], 'has') // '') =~ s/^\d+ ?//r };
-	await($name, sub { all { $has->($_) eq $words } @some });
-	is($has->($_), $words, $_->{name} . $name) for @some;
+	for my $job (@some)
+	{
+		# An instance with a short TTL may be gone at a second look.
+		my $has;
+		await($name, sub { ($has = (latest($job, 'has') // '') =~ s/^\d+ ?//r) eq $words });
+		is($has, $words, $job->{name} . $name);
+	}
 	return;
 }
 

@@ -27,6 +27,9 @@ sub sql { my ($sql) = @_; return $host->sql($sql, on => 'host=127.0.0.1 port=544
 
 my $workers = $host->start([$run], merge => 1);
 
+# Each run creates the tables, and two at once would collide.
+ok($workers->hear(qr/a report as text$/m, LONG), 'a worker leads') or die $workers->output;
+
 # The process and the token of the latest report, once there is one in this format
 sub report_as
 {
@@ -45,10 +48,10 @@ isnt($next, $leader, 'another worker leads');
 cmp_ok($next_token, '>', $token, 'with a greater token');
 
 # The tables are on n1, so the victim is another member, and it leads the cluster.
-$bed->wait_until('n2 leads', sub {
-	$host->try_sql(q{SELECT quorum.transfer_leadership('n2')}, on => 'host=127.0.0.1 port=5441 user=postgres');
-	sql(q{SELECT name FROM quorum.members WHERE is_leader}) eq 'n2';
-}, LONG);
+ok($bed->wait_until('n2 leads', sub {
+	$host->try_sql(q{SELECT quorum.move_leader('n2')}, on => 'host=127.0.0.1 port=5441 user=postgres');
+	sql(q{SELECT count(*), max(name) FILTER (WHERE is_leader) FROM quorum.members WHERE NOT is_learner}) eq '3|n2';
+}, LONG), 'n2 leads three voters');
 $host->must('kill -KILL $(head -n 1 /srv/quickstart/n2/data/postmaster.pid)');
 report_as('html');
 

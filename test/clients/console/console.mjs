@@ -98,7 +98,7 @@ await test('the plots follow the load', async () => {
 await test('the tree skips the keys within folders, and has pages', async () => {
   await client.putAll(Array.from({ length: 1500 }, (_, i) => `many/${'abc'[i % 3]}/${String(i).padStart(4, '0')}`));
   const counted = [];
-  const note = response => { if (response.url().endsWith('/kv/range')) counted.push(response.json().then(answer => Number(answer.count))); };
+  const note = response => { if (response.url().endsWith('/kv/range')) counted.push(response.json().then(answer => Number(answer.count ?? 0))); };
   page.on('response', note);
   await open('keys');
   await settles(names, ['config/', 'flags/', 'jobs/', 'locks/', 'many/', 'services/']);
@@ -277,9 +277,9 @@ const lockRow = async name => (await region('Locks').locator('tr', { hasText: na
 await test('locks have holder, token, waiters and time left', async () => {
   await open('locks');
   await settles(async () => (await lockRow('nightly-export')).slice(0, 3), ['worker-2', sample.token, 'worker-1']);
-  const [holder, token, waiters, left] = await lockRow('from-sql');
-  assert.deepEqual([holder, token, waiters], ['worker <b>7</b>', sqlToken, 'none']);
-  assert.match(left, /\d+ min\sof 60 min/);
+  await settles(async () => (await lockRow('from-sql')).slice(0, 3), ['worker <b>7</b>', sqlToken, 'none']);
+  // Only a leader knows the time left.
+  await until(async () => /\d+ min\sof 60 min/.test((await lockRow('from-sql'))[3]));
   await region('Leases').getByRole('link', { name: 'services/api/api-2' }).waitFor();
   await client.call('lease/revoke', { ID: '9007199254740993123' }).catch(error => assert.match(error.message, /not found/));
   await settles(async () => (await lockRow('nightly-export'))[0], 'worker-1');
