@@ -17,8 +17,11 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('diagnosis', members => 4, founders => 3, gateway => 1, proxies => 1)->start;
-my $json    = JSON::XS->new->canonical->utf8->allow_nonref;
+my $cluster = QuorumCluster->new('diagnosis', members => 4, founders => 3, gateway => 1, proxies => 1, conf => <<'CONF')->start;
+pg_quorum.request_timeout = '25s'
+pg_quorum.auth_token_ttl = '1h'
+CONF
+my $json = JSON::XS->new->canonical->utf8->allow_nonref;
 
 sub diagnose { my ($i) = @_; return $json->decode($cluster->sql($i, 'SELECT quorum.diagnose()')) }
 
@@ -178,6 +181,7 @@ is(by_gateway(1, $token{app})->{sentence}, $diagnosis->{sentence}, 'the gateway 
 
 my $session = $cluster->session(1);
 $cluster->send_to($session, "BEGIN; LOCK TABLE quorum.mvcc; SELECT 'locked';");
+$cluster->hear($session, qr/locked/);
 says(1, 'null null trouble', 'a locked store delays no diagnosis', sub { finding($_[0], 'trouble')->{text} =~ /lock/ });
 $cluster->close_session($session);
 

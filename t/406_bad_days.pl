@@ -20,7 +20,11 @@ use Time::HiRes 'time';
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
 my %machine = (n1 => $n1, n2 => $n2, n3 => $n3);
-$n1->sql("SELECT quorum.put('kept', 'yes')");
+
+# SQL that must outlast an election
+sub patiently { my ($sql) = @_; return $n1->sql("SET pg_quorum.request_timeout = '60s'; $sql") }
+
+patiently("SELECT quorum.put('kept', 'yes')");
 
 sub doctor
 {
@@ -30,7 +34,11 @@ sub doctor
 	return { %$diagnosis, status => $status };
 }
 
-sub finding { my ($diagnosis, $id) = @_; return first { $_->{id} eq $id } @{ $diagnosis->{findings} } }
+sub finding
+{
+	my ($diagnosis, $id, $about) = @_;
+	return first { $_->{id} eq $id && (!$about || $_->{text} =~ /"$about"/) } @{ $diagnosis->{findings} };
+}
 
 # Asking the server takes less processor time than the command does.
 sub await_server
@@ -60,16 +68,23 @@ sub is_healthy
 
 # Wait until the doctor on a host has a finding and this exit status, and follow its advice.
 #
+#   about  the member that the finding names; another one may be silent for a moment
 #   then   what a person does next; it gets the output of the command
 sub bad_day
 {
 	my ($what, $host, $id, $status, %how) = @_;
 	my ($diagnosis, $finding);
-	ok($bed->wait_until($what, sub { ($finding = finding($diagnosis = doctor($host), $id)) && $diagnosis->{status} == $status }),
+	ok($bed->wait_until($what, sub { ($finding = finding($diagnosis = doctor($host), $id, $how{about})) && $diagnosis->{status} == $status }),
 		"$what: the doctor finds it, and ends with $status") or die explain($diagnosis);
 	my $began   = time();
 	my $command = $finding->{command} =~ s/\Apg_quorum (?:replace|recover|rejoin)\b.*\K/ --yes/r;
-	my ($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command, timeout => 300);
+	my ($failed, $output, $errors);
+
+	# The leader refuses a removal while another voter is silent.
+	$bed->wait_until($command, sub {
+			($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command, timeout => 300);
+			!$failed || $errors !~ /could not remove member/;
+		});
 	is($failed, 0, "$what: $command") or diag($output, $errors);
 	$how{then}->($output) if $how{then};
 	ok(is_healthy($id), "$what: the cluster is healthy") or die "\n";
@@ -85,7 +100,7 @@ await_server($n1, "d->>'survives' = '0'");
 like($bed->wait_until('a status', sub { my ($status, $output) = $n1->run('pg_quorum status'); $status == 0 && $output }),
 	qr/\AThe cluster works, but does not survive another failure\.\n.*^ n3 .*\| unreachable \| +\|/ms,
 	'elsewhere it ends with 0, and shows no lag for that member');
-bad_day('a stopped member', $n1, 'unreachable', 1);
+bad_day('a stopped member', $n1, 'unreachable', 1, about => 'n3');
 
 my $data = $n2->data_dir;
 $n2->pg_quorum('stop');
@@ -101,20 +116,21 @@ $n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key
 	  . ' -addext subjectAltName=IP:' . $n3->address);
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 
-$n1->sql("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
-$n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'");
+patiently("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
+$n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; ALTER SYSTEM SET pg_quorum.request_timeout = '60s'");
 $n1->sql('SELECT pg_reload_conf()');
 bad_day('a full store', $n1, 'no-space', 2);
+$n1->sql('ALTER SYSTEM RESET pg_quorum.request_timeout; SELECT pg_reload_conf()');
 
 $n3->power_cut;
 $machine{n3} = $bed->add('spare');
 await_server($n1, "d->>'survives' = '0'");
-bad_day('a dead machine', $n1, 'lost-member', 1, then => sub {
+bad_day('a dead machine', $n1, 'lost-member', 1, about => 'n3', then => sub {
 		my ($token) = $_[0] =~ /(\S+)\s*\z/;
 		$machine{n3}->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ], stdin => $token);
 	});
 
-$n1->sql('SELECT quorum.read_barrier()');
+patiently('SELECT quorum.read_barrier()');
 delete($machine{$_})->power_cut for qw(n2 n3);
 await_server($n1, "d @> '{\"findings\": [{\"id\": \"lost-majority\"}]}'");
 like(join(': ', $n1->run('pg_quorum status')), qr/\A2: The cluster does not work/, 'status says that the cluster is down');

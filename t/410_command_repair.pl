@@ -22,9 +22,24 @@ my $seed = fault_seed();
 my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
+
+# Drawn at once, because the names of temporary files use up random numbers
+my %dice = map { ($_ => rand()) } qw(rejoin recover replace);
 my ($cli, $bin) = Hosts::Member::folders();
 
-sub command { my ($host, @arguments) = @_; my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]); return "$status: $output\n$errors" }
+# The status and the output of a command.  It is repeated if it has met an election or a member
+# that was silent for a moment.
+sub command
+{
+	my ($host, @arguments) = @_;
+	my $passing = qr/could not (?:remove|promote) member|electing a leader|what it has: it has not started/;
+	my ($status, $output, $errors);
+	$bed->wait_until("pg_quorum @arguments", sub {
+			($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]);
+			$status == 0 || $errors !~ $passing;
+		});
+	return "$status: $output\n$errors";
+}
 
 # The result of SQL, once there is a leader to serve it
 sub result { my ($host, $sql) = @_; return $bed->wait_until($sql, sub { $host->try_sql($sql) }) }
@@ -56,7 +71,7 @@ sub cut
 sub for_steps
 {
 	my ($name, $steps, $case) = @_;
-	my $step = 1 + int(rand($steps));
+	my $step = 1 + int($steps * $dice{ $name =~ s/ .*//r });
 	return $case->($step) if !$all || $name !~ /$all/;
 	$step = 1;
 	$step++ while defined $case->($step);
@@ -89,7 +104,7 @@ ok(await_voters(@hosts), 'nothing has changed');
 
 for_steps(rejoin => 5, sub {
 		my ($step) = @_;
-		$n2->pg_quorum(qw(remove n5 --yes));
+		like(command($n2, qw(remove n5 --yes)), qr/^0: /, 'a member is removed');
 		result($n5, "SELECT true FROM quorum.status WHERE role = 'removed'");
 		like(command($n5, 'rejoin'), qr/^1: .*will be replaced by a copy.*Add --yes/s, 'a removed member asks before it rejoins');
 		my ($what, $output) = cut($n5, $step, 'rejoin');
@@ -127,7 +142,7 @@ for my $host ($n2, $all ? $n4 : ())
 			ok(await_voters($n2, $n4), 'the survivors are a cluster');
 			is(result($n2, "SELECT value, mod_revision FROM quorum.get_kv('newer')"), "$round|$revision", 'with the newest write, at its revision');
 			cmp_ok(result($n2, "SELECT quorum.lock('lost $round')"), '>', $token + 1_000_000, 'no token is given out again');
-			like(($n2->psql("SELECT quorum.changes($token, 'newer')"))[2], qr/compacted/, 'a watch that has seen the lost write is told');
+			ok($bed->wait_until('a refusal', sub { ($n2->psql("SELECT quorum.changes($token, 'newer')"))[2] =~ /compacted/ }), 'a watch that has seen the lost write is told');
 
 			$n1->pg_quorum('start');
 			like(command($n1, qw(recover --yes)), qr/^1: .*recovered already.*pg_quorum rejoin/s, 'a member that comes back makes no second cluster');
@@ -141,7 +156,7 @@ for my $host ($n2, $all ? $n4 : ())
 }
 $_->pg_quorum('leave') for $all ? ($n3, $n5) : ();
 ok(await_voters($n1, $n2, $n4), 'three members are together');
-is($bed->wait_until('equal hashes', sub { my %hashes = map { ($_->sql('SELECT quorum.hash_kv()') => 1) } $n1, $n2, $n4; keys %hashes == 1 }), 1, 'with the same store');
+is($bed->wait_until('equal hashes', sub { my %hashes = map { (($_->try_sql('SELECT quorum.hash_kv()') // $_->name) => 1) } $n1, $n2, $n4; keys %hashes == 1 }), 1, 'with the same store');
 
 for_steps(replace => 7, sub {
 		my ($step) = @_;

@@ -30,7 +30,7 @@ my @examples = (
 	[ go     => 'from a copy',     "$built/go/package/example" ],
 	[ go     => 'from git',        "$built/go/git/example" ]);
 
-my $cluster = QuorumCluster->new('examples', members => 1)->start;
+my $cluster = QuorumCluster->new('examples', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 $cluster->sql(1, "CREATE ROLE app LOGIN IN ROLE quorum_writer; ALTER ROLE app SET search_path = ''; SELECT quorum.put('flags/new-checkout', 'on')");
 local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE)} = ('127.0.0.1', $cluster->port(1), 'app', 'postgres');
 

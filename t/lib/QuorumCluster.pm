@@ -338,7 +338,7 @@ sub change_members
 		sub {
 			my $rc = $self->node($i)->psql('postgres', "SELECT $call", stdout => \$result, stderr => \$message);
 			return 1 if $rc == 0;
-			return 0 if $message =~ /without a running quorum/;
+			return 0 if $message =~ /without a running quorum|has not caught up/;
 			croak "$call: $message" unless $message =~ /connected for long enough/;
 			$self->advance_clock(1) if $ENV{FAULT_POINTS};
 			return 0;
