@@ -22,6 +22,7 @@
 #include "catalog/pg_extension.h"
 #include "storage/lmgr.h"
 #include "storage/lock.h"
+#include "storage/proc.h"
 
 #include "local_commit.h"
 
@@ -48,8 +49,20 @@ local_commit_begin(void)
 	ForceSyncCommit();
 }
 
+/* The watcher has asked for no lock, so its lock_timeout must not end it */
 void
 local_commit_await(void)
 {
-	WaitForLockers(commit_tag(), ShareLock, false);
+	int			lock_timeout = LockTimeout;
+
+	PG_TRY();
+	{
+		LockTimeout = 0;
+		WaitForLockers(commit_tag(), ShareLock, false);
+	}
+	PG_FINALLY();
+	{
+		LockTimeout = lock_timeout;
+	}
+	PG_END_TRY();
 }
