@@ -287,5 +287,17 @@ store('GRANT SET ON PARAMETER quorum.prefix TO plain');
 is(on($proxy, 'postgres', $read), 'v', 'and works with it');
 store("ALTER ROLE plain SET quorum.prefix = 'b/'");
 like(on($proxy, 'postgres', "SELECT quorum.get('k')"), qr/has a prefix on the member/, 'a prefix on the member alone is refused');
+$proxy->stop;
+
+# The second connection of another database logs in as a superuser
+store(q{CREATE DATABASE latin TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'});
+is(on($member, 'latin', q{CREATE EXTENSION pg_quorum; CREATE ROLE U&"r\00f4le" IN ROLE quorum_reader;
+	SET quorum.prefix = 'a/'; SET ROLE U&"r\00f4le"; SELECT quorum.get('k')}),
+	'v', 'it finds the role whatever the encodings are');
+$member->append_conf('postgresql.conf', "max_connections = 60\nsuperuser_reserved_connections = 59");
+$member->restart;
+ok($member->poll_query_until('test/app', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')", 'v'), 'it takes a reserved slot for a superuser');
+like(on($member, 'test/app', "SET quorum.prefix = 'a/'; SET SESSION AUTHORIZATION plain; SELECT quorum.get('k')"),
+	qr/slots are reserved/, 'but not for another role');
 
 done_testing();

@@ -63,7 +63,7 @@ for my $place (@places)
 
 	my %readers = (
 		wait => session($node, $database, "SELECT type FROM quorum.wait('flag', since => $since);\nTABLE flag;\n\\echo END"),
-		changes => session($node, $database, "SELECT type FROM quorum.changes($since, 'flag');\nTABLE flag;\n\\echo END"));
+		changes => session($node, $database, "SET lock_timeout = 1;\nSELECT type FROM quorum.changes($since, 'flag');\nRESET lock_timeout;\nTABLE flag;\n\\echo END"));
 	ok($cluster->wait_until('the waits', sub {
 			$node->safe_psql($database, "SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))") == 4 }),
 		"$name: all who have the event wait for the transaction");
@@ -103,6 +103,22 @@ SQL
 	$node->safe_psql($database, "SELECT quorum.drop_watch('named')") if $named;
 	$_->finish for values %watchers;
 	$cluster->close_session($_) for $writer, $holder, $waiter, values %readers;
+}
+
+SKIP:
+{
+	skip('needs postgres_fdw', 2) unless $member->safe_psql('other', "SELECT count(*) FROM pg_available_extensions WHERE name = 'postgres_fdw'");
+	$member->safe_psql('other', sprintf(<<'SQL', $member->host, $member->port));
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER own FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '%s', port '%d', dbname 'other');
+CREATE USER MAPPING FOR CURRENT_USER SERVER own;
+CREATE TABLE once (n int UNIQUE INITIALLY DEFERRED);
+CREATE FOREIGN TABLE remote (n int) SERVER own OPTIONS (table_name 'once');
+SQL
+	my (undef, undef, $error) = $member->psql('other',
+		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; INSERT INTO remote VALUES (1), (1); SELECT quorum.put('remote', 'v'); COMMIT");
+	like($error, qr/duplicate key/, 'other database: the commit of a foreign table fails');
+	is($member->safe_psql('other', "SELECT quorum.count('remote')"), 0, 'before the keys are sent');
 }
 
 # Only the WAL writer would write an asynchronous commit.  Its death is a crash of the server.

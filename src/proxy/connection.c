@@ -127,10 +127,7 @@ proxy_members(void)
 	text = proxy_loopback ? proxy_loopback_conninfo() : NULL;
 	old = MemoryContextSwitchTo(TopMemoryContext);
 	if (text != NULL)
-	{
 		conninfos = list_make1(pstrdup(text));
-		proxy_init();			/* most sessions there never need it */
-	}
 	for (text = pstrdup(setting_proxy_for); text != NULL; text = next)
 	{
 		next = strchr(text, ';');
@@ -246,6 +243,8 @@ connect_to(const char *conninfo, char **problem)
 	proxy_connection.conn = proxy_await_connection(dial, problem);
 	if (proxy_connection.conn == NULL)
 		return false;
+	if (proxy_loopback)
+		proxy_loopback_admit();
 	connections++;
 	proxy_connection.timeout = DEFAULT_REQUEST_TIMEOUT;
 	(void) PQsetNoticeReceiver(proxy_connection.conn, proxy_pass_notice, NULL);

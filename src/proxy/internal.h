@@ -94,6 +94,9 @@ extern bool proxy_is_open(void);
 /* How a member's other database reaches that of the store; palloc'd */
 extern char *proxy_loopback_conninfo(void);
 
+/* ERROR 53300 if that connection, just opened, has taken a reserved slot */
+extern void proxy_loopback_admit(void);
+
 /* ---------- session.c ---------- */
 
 /* A new connection has this prefix; NULL if the member knows no prefixes */

@@ -26,6 +26,7 @@
 #include "postmaster/postmaster.h"
 #include "utils/varlena.h"
 
+#include "member/links/reserve.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 
@@ -39,6 +40,10 @@ proxy_note_database(const char *database)
 {
 	proxy_loopback = setting_proxy_for[0] == '\0' &&
 		strcmp(database, setting_database) != 0;
+
+	/* now, so that libraries which the session loads commit before the keys */
+	if (proxy_loopback)
+		proxy_init();
 }
 
 void
@@ -47,6 +52,14 @@ proxy_loopback_as(Oid role)
 	proxy_loopback = true;
 	fixed_role = role;
 	(void) proxy_members();		/* that reads the catalogs once */
+}
+
+/* A worker connects outside of transactions */
+void
+proxy_loopback_admit(void)
+{
+	reserve_check_on_behalf(OidIsValid(fixed_role) ? InvalidOid :
+							GetSessionUserId());
 }
 
 void

@@ -50,7 +50,7 @@ extern void proxy_refuse(void);
 /* Has a proxy opened this session? */
 extern bool proxy_is_client(void);
 
-/* Called once, when the library is loaded */
+/* Called once: when the library is loaded, or by proxy_note_database() */
 extern void proxy_init(void);
 
 /* Called after DISCARD ALL */

@@ -87,3 +87,18 @@ reserve_check_login(const Port *port)
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				 errmsg("remaining connection slots are reserved for other members of the cluster")));
 }
+
+void
+reserve_check_on_behalf(Oid role)
+{
+	int			missing = connections_missing();
+	int			kept = pgq_reserved_connections() + Max(missing, 0);
+
+	if (kept == 0 || pgq_have_free_procs(kept) ||
+		(OidIsValid(role) && may_use_reserve(role)))
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+			 errmsg("remaining connection slots are reserved"),
+			 errdetail("This database needs a second connection to reach the store.")));
+}
