@@ -108,6 +108,7 @@ sub client_certificate
 	my ($member, $option, $name) = @_;
 	my $days = $option->{days} // PgQuorum::Certificates::DAYS;
 	PgQuorum::Roles::check_name($name);
+	fail("a certificate for \"$name\" would overwrite the authority's, ca.crt", 'Choose another name.') if $name eq 'ca';
 	fail('--days is a number from 1 to 36500') if $days !~ /\A[1-9]\d{0,4}\z/a || $days > 36_500;
 	my $folder    = File::Spec->rel2abs($option->{out} // $name);
 	my $authority = read_file($member->file('tls/ca.crt'), $member->{user});
