@@ -875,6 +875,10 @@ sub judge
 	my ($self, $load) = @_;
 	my @running = $self->running;
 	my ($out, $err);
+	for my $n (@running)
+	{
+		$self->wait_until("a read on n$n", sub { defined $self->try_sql($n, 'SELECT quorum.read_barrier()') });
+	}
 	my @tell = (
 		"$tools/load",
 		(map { ('--member', "n$_=" . $self->conninfo($_)) } @running),

@@ -152,6 +152,7 @@ static void
 link_failed(Link *link)
 {
 	const PeerError *error = network_error(link->out);
+	Link	   *bulk = link->peer->links[LINK_BULK];
 
 	link->too_old = is(error, PEER_TOO_OLD);
 	link->peer->stranger |= is(error, PEER_STRANGER);
@@ -167,6 +168,13 @@ link_failed(Link *link)
 		set_last_error(link, error->message);
 		stats_add_peer(link->peer->id, PEER_STAT_FAILURES, 1);
 	}
+
+	/*
+	 * An idle bulk link is probably broken too, and would take another timeout
+	 * to show it, during which it would count as stalled.
+	 */
+	if (link->kind == LINK_EXPRESS && link->ready && bulk->ready)
+		link_close(bulk);
 	link_close(link);
 }
 
