@@ -27,7 +27,6 @@ sub sql { my ($sql) = @_; return $host->sql($sql, on => 'host=127.0.0.1 port=544
 
 my $workers = $host->start([$run], merge => 1);
 
-# Each run creates the tables, and two at once would collide.
 ok($workers->hear(qr/a report as text$/m, LONG), 'a worker leads') or die $workers->output;
 
 # The process and the token of the latest report, once there is one in this format
