@@ -77,7 +77,7 @@ ok($verifier, 'an export contains the verifier of root');
 my ($hash) = $verifier =~ /($bcrypt_format)/;
 my $saved = slurp_file("$folder/snapshot");
 like($saved, qr/\Q$hash\E/, 'the snapshot contains its bcrypt hash');
-unlike($saved, qr/SCRAM/, 'and nothing else of it');
+ok(index($saved, $verifier) >= 0, 'and the whole verifier, so that a restore loses nothing');
 
 my $cluster_id = $cluster->sql(1, 'SELECT cluster_id FROM quorum.status');
 $cluster_id = $cluster_id =~ /^[0-9a-f]{16}$/ ? pack('H16', $cluster_id) : pack('q>', $cluster_id);

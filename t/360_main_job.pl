@@ -36,8 +36,8 @@ sub await
 
 # ----- The store: README.md, docs/command.md, docs/etcd.md
 
-$primary->create('--client-url', client_url($primary));
-$_->join_cluster($primary, '--client-url', client_url($_)) for @others;
+$primary->create('--client-url', client_url($primary), '--anonymous');
+$_->join_cluster($primary, '--client-url', client_url($_), '--anonymous') for @others;
 await('all members serve clients of etcd', sub {
 	($primary->try_sql(q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'}) // 0) == 3 });
 
