@@ -17,7 +17,7 @@ use Watchers;
 
 use constant SESSIONS => 4;
 
-$ENV{PGQ_FAULTS} = 1;
+local $ENV{PGQ_FAULTS} = 1;
 
 my $cluster = QuorumCluster->new('mailboxes', members => 1)->start;
 my $conninfo = $cluster->conninfo(1);
