@@ -109,6 +109,8 @@ sub replace
 		$name = $target->{name};
 	}
 	say_line("Member \"$name\" is removed. If its machine is used again, run \"pg_quorum destroy\" there first.");
+	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
+	say_line("This member serves etcd's API at $urls. The new one serves it only if its \"join\" has --client-url.") if $urls ne '';
 	PgQuorum::Actions::invite($member, $option, $name);
 	return;
 }
