@@ -60,9 +60,11 @@ local_commit_await(void)
 		LockTimeout = 0;
 		WaitForLockers(commit_tag(), ShareLock, false);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		LockTimeout = lock_timeout;
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	LockTimeout = lock_timeout;
 }

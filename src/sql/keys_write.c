@@ -153,11 +153,13 @@ write_many(Etcdserverpb__TxnRequest *txn)
 		setting_max_txn_ops = MAX_KEYS + 1;
 		result = sql_run_txn(txn);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		setting_max_txn_ops = max_ops;
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	setting_max_txn_ops = max_ops;
 	return result;
 }
 
