@@ -258,9 +258,24 @@ SQL
 my %meaning = ('57P03' => 'failed 57P03', '08007' => 'unknown 08007', 42501 => 'failed 42501', hang => 'unknown -');
 for my $key (sort keys %meaning)
 {
-	gives($meaning{$key}, "$key means $meaning{$key}", map { [ $_, 'probe', url($n2) =~ s/postgres$/mock/r, $key ] } @direct);
+	gives($meaning{$key}, "$key means $meaning{$key}", map { [ $_, 'probe', $key, 0, url($n2) =~ s/postgres$/mock/r ] } @direct);
 }
-gives('failed -', 'a call without a connection is not executed', map { [ $_, 'probe', url($n2, 1), 'key' ] } @direct);
+gives('failed -', 'a call without a connection is not executed', map { [ $_, 'probe', 'key', 0, url($n2, 1) ] } @direct);
+
+# Logins that are refused.  These clients would outlast the test if they tried on.
+$n2->sql("CREATE ROLE outsider LOGIN PASSWORD 'tester'; CREATE ROLE nologin PASSWORD 'tester'; REVOKE CONNECT ON DATABASE mock FROM PUBLIC");
+my @refusals = (
+	[ '28P01', 'a wrong password', map { url($_) =~ s/:tester/:wrong/r } $n1, $n2 ],
+	[ '28P01', 'no password', url($n2) =~ s/:tester//r ],
+	[ '28000', 'a role without LOGIN', url($n2) =~ s/tester/nologin/r ],
+	[ '3D000', 'no such database', url($n2) =~ s/postgres$/none/r ],
+	[ '42501', 'no CONNECT', url($n2) =~ s/tester/outsider/r =~ s/postgres$/mock/r ]);
+for my $refusal (@refusals)
+{
+	my ($state, $name, @urls) = @$refusal;
+	ends("failed $state", "gives up with $name", map { start($_, 'probe', 'key', LONG, @urls) } @direct);
+}
+ends('ok', 'but not while another member admits it', map { start($_, 'probe', 'key', LONG, $refusals[0][2], url($n3)) } @direct);
 ends('failed 22023', 'a wrong argument is not tried again', map { start($_, 'lock', 'none', 0, LONG) } @workers);
 
 # Configuration

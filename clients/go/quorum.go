@@ -38,6 +38,7 @@ var (
 	ErrClosed = errors.New("closed")
 
 	transientStates = regexp.MustCompile("^($|08|57|25006|40001|40P01|53300)")
+	refusalStates   = regexp.MustCompile("^(28|3D000|42501)") // of a login
 	unknownStates   = regexp.MustCompile("^($|08|57|XX)")
 )
 
@@ -48,6 +49,8 @@ type Error struct {
 	// SQLState is empty if the server has not answered.
 	SQLState string
 	Err      error
+
+	refusedBy *pgxpool.Pool // the member that has refused the login
 }
 
 func (e *Error) Error() string { return "pg_quorum: " + e.Err.Error() }
@@ -219,6 +222,10 @@ func (c *Client) call(ctx context.Context, limit time.Duration, scan func(pgx.Ro
 		_ = conn.Conn().Close(attempt)
 	}
 	state := sqlState(err)
+	var refusedBy *pgxpool.Pool
+	if conn == nil && refusalStates.MatchString(state) {
+		refusedBy = c.pools[index]
+	}
 	switch {
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
@@ -226,19 +233,21 @@ func (c *Client) call(ctx context.Context, limit time.Duration, scan func(pgx.Ro
 		// not DeadlineExceeded, which would blame the caller's context
 		err = fmt.Errorf("timeout: no reply in %v", limit)
 		fallthrough
-	case transientStates.MatchString(state):
+	case refusedBy != nil || transientStates.MatchString(state):
 		if c.current.CompareAndSwap(index, (index+1)%int32(len(c.pools))) && c.ownsPools {
 			c.pools[index].Reset()
 		}
 	}
-	return &Error{conn != nil && unknownStates.MatchString(state) && state != "57P03", state, err}
+	return &Error{conn != nil && unknownStates.MatchString(state) && state != "57P03", state, err, refusedBy}
 }
 
 // retry repeats after transient errors for some time, and until each member has had its turn.
+// One member may lack a role for a while, so a refused login is final only when all have refused it.
 func (c *Client) retry(ctx context.Context, patience time.Duration, attempt func(context.Context) error) error {
 	ctx, cancel := within(ctx, c.life)
 	defer cancel()
 	start, maybeExecuted := time.Now(), false
+	refusers := map[*pgxpool.Pool]bool{}
 	for failures := 1; ; failures++ {
 		var failure *Error
 		err := attempt(ctx)
@@ -247,8 +256,12 @@ func (c *Client) retry(ctx context.Context, patience time.Duration, attempt func
 		}
 		maybeExecuted = maybeExecuted || failure.MaybeExecuted
 		failure.MaybeExecuted = maybeExecuted
-		if ctx.Err() != nil || !transientStates.MatchString(failure.SQLState) ||
-			time.Since(start) >= patience && failures > len(c.pools) {
+		transient := transientStates.MatchString(failure.SQLState)
+		if failure.refusedBy != nil {
+			refusers[failure.refusedBy] = true
+			transient = len(refusers) < len(c.pools)
+		}
+		if ctx.Err() != nil || !transient || time.Since(start) >= patience && failures > len(c.pools) {
 			return err
 		}
 		c.Logger.Warn("trying again", "error", err)

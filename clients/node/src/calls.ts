@@ -16,6 +16,8 @@ export class QuorumError extends Error {
     sqlstate?: string;
     /** @internal */
     transient = false;
+    /** @internal The member that has refused the login */
+    refusedBy?: number;
 }
 
 /** Another holder may have the lock. */
@@ -139,8 +141,11 @@ export class Caller {
                 throw cause;
             const { message, code } = cause as NodeJS.ErrnoException;
             const error = new QuorumError(message || code, { cause });
-            const state = error.sqlstate = sqlstate(cause);
-            error.transient = !state || /^(08|57|25006|40001|40P01|53300)/.test(state);
+            // Without a password, the driver gives up before the server can refuse.
+            const state = error.sqlstate = sqlstate(cause) ?? (/client password must be/.test(message) ? '28P01' : undefined);
+            const refused = !client && /^(28|3D000|42501)/.test(state ?? '');
+            error.refusedBy = refused ? index : undefined;
+            error.transient = !state || refused || /^(08|57|25006|40001|40P01|53300)/.test(state);
             error.maybeExecuted = !!client && (!state || /^(08|XX|57(?!P03))/.test(state));
             if (error.transient && index === this.current)
                 this.current = (index + 1) % this.pools.length;
@@ -153,8 +158,12 @@ export class Caller {
         }
     }
 
-    /** Repeat after transient errors until that time, and until each member has had its turn. */
+    /**
+     * Repeat after transient errors until that time, and until each member has had its turn.
+     * One member may lack a role for a while, so a refused login is final only when all have refused it.
+     */
     async retry<T>(signal: AbortSignal, until: number, attempt: () => Promise<T>): Promise<T> {
+        const refusers = new Set<number>();
         let maybeExecuted = false;
         for (let failures = 1; ; failures++) {
             try {
@@ -163,6 +172,8 @@ export class Caller {
                 if (!(error instanceof QuorumError) || signal.aborted)
                     throw error;
                 maybeExecuted = error.maybeExecuted ||= maybeExecuted;
+                if (error.refusedBy !== undefined)
+                    error.transient = refusers.add(error.refusedBy).size < this.pools.length;
                 if (!error.transient || (performance.now() >= until && failures > this.pools.length))
                     throw error;
                 this.warn(error);

@@ -133,13 +133,13 @@ func (j *job) run(ctx context.Context, command string, args []string) error {
 		}
 		return err
 	case "probe":
-		impatient, err := pgquorum.Open(args[0])
+		client, err := pgquorum.Open(args[2:]...)
 		if err != nil {
 			return err
 		}
-		defer impatient.Close()
-		impatient.Timeout = 0
-		_, err = impatient.Once(ctx, args[1])
+		defer client.Close()
+		client.Timeout = seconds(args[1])
+		_, err = client.Once(ctx, args[0])
 		return err
 	case "config":
 		config, err := quorum.Config(ctx, args[0], pgquorum.Confirm(strings.Join(args[1:], "")))

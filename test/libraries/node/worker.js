@@ -59,9 +59,9 @@ const commands = {
         }
     },
     once: async (job, key) => say(job, await quorum.once(key) ? 'first' : 'later'),
-    async probe(job, member, key) {
-        const impatient = new Quorum(member, { timeoutMs: 0 });
-        await impatient.once(key).finally(() => impatient.close());
+    async probe(job, key, timeout, ...urls) {
+        const client = new Quorum(urls, { timeoutMs: timeout * 1000 });
+        await client.once(key).finally(() => client.close());
     },
     config: async (job, prefix, confirm) => show(job, await quorum.config(prefix, { confirm }), pair => pair.join('=')),
     discover: async (job, service) => show(job, await quorum.discover(service), pair => pair[1]),

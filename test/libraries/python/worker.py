@@ -58,9 +58,9 @@ def once(job, key):
     say(job, "first" if quorum.once(key) else "later")
 
 
-def probe(job, member, key):
-    with Quorum(member, timeout=timedelta(0)) as impatient:
-        impatient.once(key)
+def probe(job, key, timeout, *urls):
+    with Quorum(urls, timeout=timedelta(seconds=int(timeout))) as client:
+        client.once(key)
 
 
 def show(job, config, words):

@@ -67,9 +67,9 @@ async def once(job, key):
     say(job, "first" if await quorum.once(key) else "later")
 
 
-async def probe(job, member, key):
-    async with Quorum(member, timeout=timedelta(0)) as impatient:
-        await impatient.once(key)
+async def probe(job, key, timeout, *urls):
+    async with Quorum(urls, timeout=timedelta(seconds=int(timeout))) as client:
+        await client.once(key)
 
 
 async def show(job, config, words):

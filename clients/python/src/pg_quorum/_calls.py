@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import random
+import re
 from collections.abc import Awaitable, Callable, Sequence
 from time import monotonic
 from typing import Any, Protocol, TypeVar
@@ -12,12 +13,23 @@ Rows = Sequence[Sequence[Any]]
 
 REPLY = 5.0  # seconds for the reply to a statement that does not wait
 TRANSIENT = ("08", "57", "25006", "40001", "40P01", "53300")
+REFUSALS = ("28", "3D000", "42501")  # of a login
+
+# libpq drops the SQLSTATE of a login that has failed.
+LOGIN_MESSAGES = {
+    "28P01": r"password authentication failed for user|no password supplied",
+    "28000": r'authentication failed for user|pg_hba\.conf|role ".*" (does not exist|is not permitted to log in)',
+    "3D000": r'database ".*" does not exist',
+    "42501": r"permission denied for database",
+}
 
 log = logging.getLogger("pg_quorum")
 
 
 class QuorumError(Exception):
     """A call has failed.  Unless maybe_executed is true, it had no effect and will have none."""
+
+    _refused_by: int | None = None  # the member that has refused the login
 
     def __init__(
         self, message: str, *, sqlstate: str | None = None, maybe_executed: bool = False, transient: bool = False
@@ -45,6 +57,12 @@ def sqlstate(error: BaseException | None) -> str | None:
             return str(state)
         error = error.__cause__
     return None
+
+
+def login_sqlstate(error: BaseException) -> str | None:
+    """Further lines can be about a second attempt without TLS, whose refusal means nothing."""
+    line = str(error).partition("\n")[0]
+    return next((state for state, words in LOGIN_MESSAGES.items() if re.search(words, line)), None)
 
 
 def conninfo(member: str) -> str:
@@ -82,29 +100,39 @@ class Caller:
             async with asyncio.timeout(limit):
                 return await self.sources[index].query(sql, args, sending)
         except Exception as error:
-            state = sqlstate(error)
+            state = sqlstate(error) or (None if sent else login_sqlstate(error))
+            refused = not sent and state is not None and state.startswith(REFUSALS)
             # A bad certificate is a ValueError too, but may be that of one member.
             mistake = isinstance(error, TypeError | ValueError) and not isinstance(error, OSError)
-            transient = not mistake and (state is None or state.startswith(TRANSIENT))
+            transient = not mistake and (state is None or refused or state.startswith(TRANSIENT))
             if transient and index == self.current:
                 self.sources[index].close_idle()
                 self.current = (index + 1) % len(self.sources)
             unknown = state is None or (state.startswith(("08", "57", "XX")) and state != "57P03")
             message = str(error) or f"timeout: no reply in {limit:g} s"
-            raise QuorumError(message, sqlstate=state, maybe_executed=sent and unknown, transient=transient) from error
+            failure = QuorumError(message, sqlstate=state, maybe_executed=sent and unknown, transient=transient)
+            failure._refused_by = index if refused else None
+            raise failure from error
         finally:
             if self.closed:
                 self.sources[index].close_idle()
 
     async def retry(self, attempt: Callable[[], Awaitable[T]], until: float) -> T:
-        """Repeat after transient errors until that time, and until each member has had its turn."""
+        """Repeat after transient errors until that time, and until each member has had its turn.
+
+        One member may lack a role for a while, so a refused login is final only when all have refused it.
+        """
         failures, maybe_executed = 0, False
+        refusers: set[int] = set()
         while True:
             try:
                 return await attempt()
             except QuorumError as error:
                 failures += 1
                 maybe_executed = error.maybe_executed = maybe_executed or error.maybe_executed
+                if error._refused_by is not None:
+                    refusers.add(error._refused_by)
+                    error.transient = len(refusers) < len(self.sources)
                 if not error.transient or (monotonic() >= until and failures > len(self.sources)):
                     raise
                 log.warning("trying again after: %s", error)
