@@ -273,11 +273,23 @@ like(on($member, 'test/app', q{SET quorum.prefix = 'b/'; SET ROLE plain; SELECT 
 my $revoked = Watchers->new($member->connstr('test/app'), 1, q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.watch('k')});
 store("SELECT quorum.put('a/k', 'v')");
 $revoked->heard_until(sub { $revoked->payloads >= 1 });
+store('CREATE ROLE other IN ROLE quorum_reader');
+is(on($member, 'test/app', join('', map { "SET ROLE $_; SELECT string_agg(key, ' ') FROM quorum.watches;" } qw(plain other app))),
+	"a/k\n\na/k", 'a role sees there neither the watches of others, nor those of other databases');
 store("SELECT quorum.role_revoke_permission('a', 'a/', prefix => true), quorum.put('a/k', 'v')");
 $revoked->heard_until(sub { $revoked->payloads >= 2 });
 is(join(' ', map { $_->{type} } $revoked->events), 'PUT CANCELED', 'which ends when they are revoked');
 $revoked->finish;
 store('SELECT quorum.auth_disable()');
+
+store(q{REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; REVOKE EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) FROM quorum_writer});
+my $as_plain = "SET quorum.prefix = 'a/'; SET SESSION AUTHORIZATION plain;";
+is(on($member, 'test/app', "$as_plain SELECT quorum.put('k', 'no'); SELECT quorum.watch('k'); TABLE quorum.keys"),
+	join("\n", ('permission denied for database "postgres"') x 3), 'the login needs CONNECT on the database of the store');
+store('GRANT CONNECT ON DATABASE postgres TO plain');
+is(on($member, 'test/app', "$as_plain SELECT value FROM quorum.get_kv('k'); SELECT quorum.get('k')"),
+	"v\npermission denied for function get", 'and the role needs its privileges there');
+store('GRANT EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) TO quorum_writer');
 
 $proxy->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=plain'");
 $proxy->restart;

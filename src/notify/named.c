@@ -192,7 +192,8 @@ require_writable(const char *function)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("named watches are possible only in the database \"%s\"",
 						setting_database),
-				 errhint("Use quorum.watch(), or change \"pg_quorum.database\" and restart the server.")));
+				 errdetail("A worker would have to stay connected to this database, which could then not be dropped."),
+				 errhint("Use quorum.watch() or quorum.watch_stream(), which end with their session.")));
 	sql_require_local_write(function);
 }
 

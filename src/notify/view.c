@@ -21,6 +21,7 @@
 
 #include "bytes.h"
 #include "notify/registry.h"
+#include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/sql.h"
 
@@ -57,6 +58,18 @@ sees_all_watches(void)
 		result = store_check_admin(tree, sql_caller(tree)) == STORE_OK;
 	relation_close(tree, AccessShareLock);
 	return result;
+}
+
+/*
+ * The registry belongs to the whole server.  A member's other databases have no
+ * store that could say who is root, and their privileges are not the store's.
+ */
+static bool
+may_see_watch(const SharedWatch *watch, bool sees_all)
+{
+	if (proxy_loopback && watch->database != MyDatabaseId)
+		return false;
+	return sees_all || has_privs_of_role(GetUserId(), watch->role);
 }
 
 static const char *
@@ -147,7 +160,7 @@ quorum_scan_watches(PG_FUNCTION_ARGS)
 	int			i;
 
 	registry_attach();
-	sees_all = sees_all_watches();
+	sees_all = !proxy_loopback && sees_all_watches();
 	InitMaterializedSRF(fcinfo, 0);
 
 	registry_lock(LW_SHARED);
@@ -159,8 +172,7 @@ quorum_scan_watches(PG_FUNCTION_ARGS)
 		registry_lock(LW_SHARED);
 		memcpy(copy, &watch_registry->slots[i], sizeof(SharedWatch));
 		registry_unlock();
-		if (copy->state != WATCH_FREE &&
-			(sees_all || has_privs_of_role(GetUserId(), copy->role)))
+		if (copy->state != WATCH_FREE && may_see_watch(copy, sees_all))
 			add_row((ReturnSetInfo *) fcinfo->resultinfo, copy);
 	}
 	return (Datum) 0;

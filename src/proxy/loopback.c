@@ -9,7 +9,8 @@
  *
  * The connection logs in as the bootstrap superuser, whom pg_hba.conf usually
  * admits for the server's own account.  Each statement then runs as the current
- * role of this session (session.c), so nobody gains a privilege.
+ * role of this session (session.c), so nobody gains a privilege.  What the
+ * server checks only at a login is checked here, for the login of this session.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -24,6 +25,7 @@
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
+#include "utils/builtins.h"
 #include "utils/varlena.h"
 
 #include "member/links/reserve.h"
@@ -54,12 +56,33 @@ proxy_loopback_as(Oid role)
 	(void) proxy_members();		/* that reads the catalogs once */
 }
 
-/* A worker connects outside of transactions */
+static void
+require_connect(Oid login)
+{
+	if (!DatumGetBool(DirectFunctionCall3(has_database_privilege_id_name,
+										  ObjectIdGetDatum(login),
+										  CStringGetTextDatum(setting_database),
+										  CStringGetTextDatum("CONNECT"))))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for database \"%s\"",
+						setting_database),
+				 errdetail("The store is in that database, and role \"%s\" does not have the CONNECT privilege.",
+						   GetUserNameFromId(login, false))));
+}
+
+/*
+ * A worker connects outside of transactions.  It serves only the watches of
+ * sessions that were admitted.
+ */
 void
 proxy_loopback_admit(void)
 {
-	reserve_check_on_behalf(OidIsValid(fixed_role) ? InvalidOid :
-							GetSessionUserId());
+	Oid			login = OidIsValid(fixed_role) ? InvalidOid : GetSessionUserId();
+
+	if (OidIsValid(login))
+		require_connect(login);
+	reserve_check_on_behalf(login);
 }
 
 void
