@@ -916,6 +916,25 @@ SELECT
 	r.range_end AS range_end_bytes
 FROM quorum.get_roles() AS r;
 
+CREATE OR REPLACE VIEW quorum.watches AS
+SELECT
+	w.channel,
+	w.named,
+	w.pid,
+	r.rolname AS role,
+	quorum.as_text(quorum.recode(w.key)) AS key,
+	quorum.as_text(quorum.recode(w.range_end)) AS range_end,
+	w.events,
+	w.prev_value,
+	w.payload,
+	w.told_revision,
+	w.state,
+	w.key AS key_bytes,
+	w.range_end AS range_end_bytes
+FROM quorum.scan_watches() AS w
+	LEFT JOIN pg_catalog.pg_roles AS r ON r.oid OPERATOR(pg_catalog.=) w.role
+ORDER BY w.id;
+
 /* These functions get the owner and the privileges that their models have now */
 DO $$
 DECLARE

@@ -192,8 +192,10 @@ SELECT quorum.acquire('@', '@', '1h') AS t \gset
 SELECT name, holder_name FROM quorum.locks;
 SELECT quorum.release('@', :t), quorum.confirm('t', 'a', 1, '1h'), quorum.confirm('t', 'B', 1, '1h'), quorum.confirm('t', '@', 1, '1h');
 SELECT quorum.wait_confirmed('t', 2, '0');
+SELECT quorum.watch('@', '@@') \g /dev/null
+SELECT key, range_end FROM quorum.watches WHERE pid OPERATOR(pg_catalog.=) pg_catalog.pg_backend_pid();
 SQL
-my $expected = ('1 "@"  2 3 @|5|3|1 B a a-c ab @ B a a-c ab @ @ ab a-c B|@ @ ab a-c a @|@@|2 B t|@@ {a,a-c,ab,@} @|@ t|t|t|t B a @')
+my $expected = ('1 "@"  2 3 @|5|3|1 B a a-c ab @ B a a-c ab @ @ ab a-c B|@ @ ab a-c a @|@@|2 B t|@@ {a,a-c,ab,@} @|@ t|t|t|t B a @ @|@@')
   =~ s/@/\xc3\xa9/gr;
 
 my $latin = QuorumNode->new('latin');
@@ -209,6 +211,12 @@ is(run($program), $expected, 'a program on a member');
 is(run($program, 'other'), $expected, 'on its proxy with another encoding and collation');
 is(run($program, 'postgres', $latin), $expected, 'on a member with those, and with another search path');
 is(run($program, 'other', $latin), $expected, 'and on its proxy');
+my $watcher = $cluster->session_on($member->connstr('other'));
+$cluster->send_to($watcher, "SELECT quorum.watch(U&'w\\00e9');\n\\echo ready");
+$cluster->hear($watcher, qr/ready/);
+is(run("SET quorum.prefix = ''; SELECT key FROM quorum.watches WHERE key ^@ 'other/w'", 'other'), "other/w\xc3\xa9",
+	'quorum.watches converts keys also in a session that cannot reach a member');
+$cluster->close_session($watcher);
 is(run("SELECT quorum.create_watch('\xc3\xa9', 'k') \\g /dev/null\nSELECT channel FROM quorum.watches; SELECT quorum.drop_watch('\xc3\xa9')", 'postgres', $latin),
 	"\xc3\xa9 t", 'a named watch, which is stored with SQL');
 

@@ -22,6 +22,7 @@
 
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "storage/shmem.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -44,6 +45,27 @@
 ProxyConnection proxy_connection;
 
 static uint64 connections = 0;	/* made by this session */
+
+/* In shared memory: that of the member to which any process connected last */
+static int *last_encoding;
+
+Size
+proxy_shmem_size(void)
+{
+	return proxy_probes_size() + sizeof(*last_encoding);
+}
+
+void
+proxy_shmem_init(void)
+{
+	bool		found;
+
+	proxy_probes_init();
+	last_encoding = ShmemInitStruct("pg_quorum member encoding",
+									sizeof(*last_encoding), &found);
+	if (!found)
+		*last_encoding = -1;
+}
 
 /* ----------------------------------------------------------------
  *	The end of a connection
@@ -218,6 +240,7 @@ set_up_session(char **problem)
 	{
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 0), NULL, 10);
+		*last_encoding = proxy_known_encoding();
 		proxy_session_begins(PQgetisnull(result, 0, 1) ? NULL :
 							 PQgetvalue(result, 0, 1));
 	}
@@ -380,9 +403,17 @@ proxy_connection_number(void)
 int
 proxy_member_encoding(void)
 {
+	proxy_connect();
+	return proxy_known_encoding();
+}
+
+int
+proxy_known_encoding(void)
+{
 	int			encoding;
 
-	proxy_connect();
+	if (proxy_connection.conn == NULL)
+		return *last_encoding;
 	encoding = pg_char_to_encoding(PQparameterStatus(proxy_connection.conn,
 													 "server_encoding"));
 	return encoding >= 0 ? encoding : GetDatabaseEncoding();

@@ -94,7 +94,10 @@ extern bool proxy_is_open(void);
 /* How a member's other database reaches that of the store; palloc'd */
 extern char *proxy_loopback_conninfo(void);
 
-/* ERROR 53300 if that connection, just opened, has taken a reserved slot */
+/*
+ * After that connection was opened: ERROR 42501 if the session's login may not
+ * connect to that database, and 53300 if it has taken a slot reserved for others
+ */
 extern void proxy_loopback_admit(void);
 
 /* ---------- session.c ---------- */
@@ -172,6 +175,10 @@ extern uint32 proxy_wait_event(void);
 
 /* A call has heard nothing since then.  Does the member hang?  Can wait. */
 extern bool proxy_member_hangs(ClockTime silent_since);
+
+/* Their part of proxy_shmem_size() and proxy_shmem_init() */
+extern Size proxy_probes_size(void);
+extern void proxy_probes_init(void);
 
 /* ---------- cancel.c ---------- */
 

@@ -45,21 +45,21 @@ typedef struct Probes
 static Probes *places;
 
 Size
-proxy_shmem_size(void)
+proxy_probes_size(void)
 {
 	return PLACES * sizeof(Probes);
 }
 
 void
-proxy_shmem_init(void)
+proxy_probes_init(void)
 {
 	bool		found;
 	int			i;
 
-	places = ShmemInitStruct("pg_quorum probes", proxy_shmem_size(), &found);
+	places = ShmemInitStruct("pg_quorum probes", proxy_probes_size(), &found);
 	if (found)
 		return;
-	memset(places, 0, proxy_shmem_size());
+	memset(places, 0, proxy_probes_size());
 	for (i = 0; i < PLACES; i++)
 		SpinLockInit(&places[i].mutex);
 }

@@ -200,18 +200,24 @@ SQL_FUNCTION(quorum_read_barrier)
 	PG_RETURN_INT64(read_meta(true)->revision);
 }
 
-/* recode(bytea): for the text columns that a view makes of a member's bytes */
+/*
+ * recode(bytea): for the text columns that a view makes of a member's bytes
+ *
+ * It does not connect, since quorum.watches must work while no member does.
+ */
 PG_FUNCTION_INFO_V1(quorum_recode);
 Datum
 quorum_recode(PG_FUNCTION_ARGS)
 {
 	ProtobufCBinaryData bytes = bytes_of_datum(PG_GETARG_DATUM(0));
 	int			own = GetDatabaseEncoding();
-	int			stored = proxy_is_on() ? proxy_member_encoding() : own;
+	int			stored = proxy_is_on() ? proxy_known_encoding() : own;
 	const char *text;
 
 	if (stored == own || stored == PG_SQL_ASCII || own == PG_SQL_ASCII)
 		return PG_GETARG_DATUM(0);
+	if (stored < 0 && recode_ascii_length(bytes.data, bytes.len) < bytes.len)
+		PG_RETURN_NULL();
 	text = recode(bytes.data, bytes.len, stored, own);
 	if (text == NULL)
 		PG_RETURN_NULL();
