@@ -245,6 +245,17 @@ my @restarts = map { IPC::Run::start([ $program, 'restart', '--name', "n$_" ], '
 ok($_->finish, 'a member restarts, on all machines at once') for @restarts;
 my @steps = sort map { slurp_file("$folder/home/n$_/data/server.log") =~ /^(.*(?:fast shutdown|ready to accept))/mg } 1 .. 3;
 is(join(' ', map { /(\w+)$/ } @steps), join(' ', ('shutdown accept') x 3), 'the members take turns');
+my $silent = sql(3, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
+kill('STOP', $silent);
+my $follower;
+for (1 .. 120)
+{
+	($follower) = grep { (command('', 'status', '--json', '--name', "n$_"))[1] =~ /"survives" *: *0/ && sql($_, 'SELECT role FROM quorum.status') eq 'follower' } 1, 2;
+	last if $follower;
+	sleep(1);
+}
+refused('a restart beside a silent member', qr/no majority/, 'restart', '--name', "n$follower");
+kill('CONT', $silent);
 works('n3 stops', 'stop', '--name', 'n3');
 for my $i (1, 2)
 {

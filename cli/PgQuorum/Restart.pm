@@ -13,6 +13,7 @@ package PgQuorum::Restart;
 use strict;
 use warnings;
 use PgQuorum::Common;
+use PgQuorum::Diagnosis;
 use PgQuorum::Doctor;
 
 # The id of the lease ("restart" in ASCII), and its TTL in seconds
@@ -47,7 +48,11 @@ sub end_turn { my ($member) = @_; $member->try_sql('SELECT quorum.lease_revoke('
 sub can_be_spared
 {
 	my ($member) = @_;
-	my $works = "state IN ('connected', 'replicate') AND NOT " . PgQuorum::Doctor::UNREACHABLE;
+
+	# A follower's own connection does not show that another member has gone silent.
+	my @gone  = grep { !($_->{reachable} // 1) } @{ PgQuorum::Diagnosis::ask($member)->{members} };
+	my $works = join(' AND ', "state IN ('connected', 'replicate')", 'NOT ' . PgQuorum::Doctor::UNREACHABLE,
+		map { 'id <> ' . PgQuorum::Member::quote($_->{id}) } @gone);
 	return $member->try_sql("SELECT true FROM quorum.members WHERE NOT is_learner
 		HAVING count(*) < 3 OR count(*) FILTER (WHERE $works) > count(*) / 2");
 }

@@ -63,6 +63,9 @@ publish_peers(bool leading)
 			if (progress[j].id != peers[i].id)
 				continue;
 			peers[i].match_index = progress[j].match;
+			/* its last answer can arrive after the link to it has broken */
+			if (progress[j].state == RAFT_REPLICATE && !peers[i].connected)
+				progress[j].state = RAFT_PROBE;
 			strlcpy(peers[i].state, raft_peer_state_name(progress[j].state),
 					sizeof(peers[i].state));
 		}
