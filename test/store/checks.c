@@ -815,7 +815,11 @@ world_check_state(World *world)
 	}
 
 	world_check_auth(world);
-	if (list_length(members) != model->nmembers)
+
+	/* members have no versions, so those of an interrupted batch are visible */
+	if (world->interrupted)
+		members = NIL;
+	else if (list_length(members) != model->nmembers)
 		fail(world, "%d members, the model has %d", list_length(members),
 			 model->nmembers);
 	foreach(cell, members)

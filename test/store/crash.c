@@ -30,6 +30,7 @@
 
 #define CRASH_TABLE		"store_test_crash"
 #define CRASH_SEED		77
+#define MAX_BATCH		100
 
 PG_FUNCTION_INFO_V1(store_test_crash_setup);
 PG_FUNCTION_INFO_V1(store_test_crash_work);
@@ -91,6 +92,19 @@ attach_world(void)
 	return world;
 }
 
+static XLogRecPtr
+apply_batch(World *world, int entries)
+{
+	store_begin(world->store, world->tree, NULL, NULL);
+	while (entries-- > 0)
+	{
+		Quorum__Command *command = next_command(world);
+
+		store_apply(world->store, world->nentries, 1, command, false, NULL);
+	}
+	return store_commit(world->store);
+}
+
 Datum
 store_test_crash_work(PG_FUNCTION_ARGS)
 {
@@ -103,17 +117,9 @@ store_test_crash_work(PG_FUNCTION_ARGS)
 	gen_init(&batch_gen, PG_GETARG_INT64(0));
 	for (i = 0; i < batches; i++)
 	{
-		int			entries = 1 + gen_number(&batch_gen, 100);
-		XLogRecPtr	lsn;
+		int			entries = 1 + gen_number(&batch_gen, MAX_BATCH);
+		XLogRecPtr	lsn = apply_batch(world, entries);
 
-		store_begin(world->store, world->tree, NULL, NULL);
-		while (entries-- > 0)
-		{
-			Quorum__Command *command = next_command(world);
-
-			store_apply(world->store, world->nentries, 1, command, false, NULL);
-		}
-		lsn = store_commit(world->store);
 		if (gen_chance(&batch_gen, 20))
 			XLogFlush(lsn);
 		if (gen_chance(&batch_gen, 20))
@@ -131,11 +137,18 @@ Datum
 store_test_crash_check(PG_FUNCTION_ARGS)
 {
 	World	   *world = attach_world();
+	Gen			commands = world->gen;	/* the checks draw numbers too */
 
 	if (world->nentries == 0)
 		fail(world, "nothing has been written");
+	world->interrupted = true;
 	world_check_state(world);
 	world_check_reads(world, 30);
+
+	/* as a member does, apply the entries of the interrupted batch again */
+	world->gen = commands;
+	(void) apply_batch(world, MAX_BATCH);
+	world->interrupted = false;
 	world_compact_all(world);
 	world_check_state(world);
 	world_check_items(world);

@@ -124,8 +124,11 @@ fi
 # its log and be undamaged.
 sql "SELECT store_test_crash_setup()" >/dev/null
 for round in 1 2 3 4; do
+	before=$(sql "SELECT pg_current_wal_insert_lsn()")
 	sql "SELECT store_test_crash_work($round, 100000)" >/dev/null 2>&1 &
-	sleep 1
+	while kill -0 $! 2>/dev/null && [ "$(sql "SELECT pg_current_wal_flush_lsn() - '$before' > 1e6")" = f ]; do
+		sleep 0.05
+	done
 	"$bin/pg_ctl" -D "$folder/data" -m immediate stop >/dev/null 2>&1
 	wait $!
 	start_server

@@ -49,6 +49,7 @@ typedef struct World
 	uint64		nentries;
 	uint64		max_entries;
 	int			crashes;
+	bool		interrupted;	/* the tree may contain a part of a batch */
 	Quorum__Command **imports;	/* commands of an import, not all applied yet */
 	int			nimports;
 	int			next_import;
