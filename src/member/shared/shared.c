@@ -59,6 +59,7 @@ shared_shmem_init(void)
 	pg_atomic_init_u64(&member_shared->space_in_use, 0);
 	pg_atomic_init_u64(&member_shared->disk_free, PG_UINT64_MAX);
 	pg_atomic_init_u32(&member_shared->most_disks_low, 0);
+	pg_atomic_init_u32(&member_shared->logins_done, 0);
 	pg_atomic_init_u64(&member_shared->worker_seen, 0);
 	pg_atomic_init_u32(&member_shared->checker_runs, 0);
 	pg_atomic_init_u32(&member_shared->history_holds, 0);

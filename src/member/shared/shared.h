@@ -126,6 +126,8 @@ typedef struct MemberShared
 
 	pg_atomic_uint32 checker_runs;	/* is the worker of upkeep/corrupt.c
 									 * running? */
+	pg_atomic_uint32 logins_done;	/* the last run of upkeep/logins.c that
+									 * has come to its end */
 
 	/* only for the raft worker (membership/takeover.c) */
 	char		takeover_refusal[MEMBER_REASON_LEN];

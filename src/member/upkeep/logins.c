@@ -4,7 +4,9 @@
  *	  Makes the PostgreSQL roles of this instance follow the cluster's logins.
  *
  * The raft worker must not wait for locks on catalogs.  So it starts a worker
- * when the logins have changed, and after each of its own starts.
+ * when the logins have changed, and after each of its own starts.  It starts
+ * another one if that has not come to its end.  The postmaster could do that,
+ * but would go on when the store or its database is gone.
  *
  * Whoever can act as a member can write any login.  That must give no access to
  * an instance which has not asked for it, nor to a role which is not meant.  So
@@ -40,8 +42,11 @@
 #include "utils/syscache.h"
 
 #include "member/shared/open_store.h"
+#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 #include "member/shared/workers.h"
+#include "member/shared/world.h"
 #include "member/upkeep/logins.h"
 
 #define MANAGED_ROLE		"quorum_managed"
@@ -243,6 +248,7 @@ member_logins_main(Datum arg)
 	(void) logins_apply();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	pg_atomic_write_u32(&member_shared->logins_done, DatumGetUInt32(arg));
 	proc_exit(0);
 }
 
@@ -250,6 +256,8 @@ void
 logins_tick(void)
 {
 	static uint64 begun_index = 0;
+	static ClockTime begun_at = 0;
+	static uint32 run = 0;
 	static BackgroundWorkerHandle *handle = NULL;
 	static ClockTime logged_at = 0;
 	uint64		index = store_meta(worker->store)->logins_index;
@@ -257,7 +265,11 @@ logins_tick(void)
 	MemoryContext old_context;
 	pid_t		pid;
 
-	if (index == 0 || index == begun_index)
+	if (index == 0)
+		return;
+	if (index == begun_index &&
+		(pg_atomic_read_u32(&member_shared->logins_done) == run ||
+		 !clock_exceeds(begun_at, clock_now(), RECHECK_MS)))
 		return;
 	if (handle != NULL)
 	{
@@ -266,6 +278,9 @@ logins_tick(void)
 		pfree(handle);
 		handle = NULL;
 	}
+	/* a number that no worker of an earlier raft worker has */
+	run = (uint32) world_random_number() | 1;
+	task.bgw_main_arg = UInt32GetDatum(run);
 	task.bgw_flags = BGWORKER_SHMEM_ACCESS |
 		BGWORKER_BACKEND_DATABASE_CONNECTION;
 	task.bgw_start_time = BgWorkerStart_RecoveryFinished;
@@ -277,7 +292,10 @@ logins_tick(void)
 	strlcpy(task.bgw_type, "pg_quorum logins", sizeof(task.bgw_type));
 	old_context = MemoryContextSwitchTo(TopMemoryContext);
 	if (RegisterDynamicBackgroundWorker(&task, &handle))
+	{
 		begun_index = index;
+		begun_at = clock_now();
+	}
 	else if (worker_may_log(&logged_at))
 		ereport(LOG,
 				(errmsg("could not start a worker to update the roles"),
