@@ -32,7 +32,7 @@ my ($cli, $bin) = Hosts::Member::folders();
 sub command
 {
 	my ($host, @arguments) = @_;
-	my $passing = qr/could not (?:remove|promote) member|electing a leader|what it has: it has not started/;
+	my $passing = qr/could not (?:remove|promote) member|reaches no majority|electing a leader|what it has: it has not started/;
 	my ($status, $output, $errors);
 	$bed->wait_until("pg_quorum @arguments", sub {
 			($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]);
@@ -106,6 +106,7 @@ for_steps(rejoin => 5, sub {
 		my ($step) = @_;
 		like(command($n2, qw(remove n5 --yes)), qr/^0: /, 'a member is removed');
 		result($n5, "SELECT true FROM quorum.status WHERE role = 'removed'");
+		like(command($n5, qw(join --name n5), $n2->address), qr/^1: .*was removed.*Run "pg_quorum rejoin"/s, '"join" refuses its data, and names the way out');
 		like(command($n5, 'rejoin'), qr/^1: .*will be replaced by a copy.*Add --yes/s, 'a removed member asks before it rejoins');
 		my ($what, $output) = cut($n5, $step, 'rejoin');
 		like($output, qr/^0: /, '"rejoin" is repeated');

@@ -66,7 +66,7 @@ my $created = on('n1', 'create', new_member('n1'), '--client-url', $url);
 like($created, qr/^0: .*keeps the history of the last day/s, 'a new cluster compacts, and says so');
 my ($token) = $created =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
 like(on(qw(n1 history 12)),   qr/^1: .*has no unit/,    'an amount needs a unit');
-like(on(qw(n1 history 900d)), qr/^1: .*up to a year/s, 'and has a limit');
+like(on(qw(n1 history 900d)), qr/\A1: pg_quorum: .*up to a year/s, 'and has a limit, which is checked before the plan');
 like(on(qw(n1 history 10 revisions)), qr/^0: .*keeps the history of the last 10 revisions/s, 'it can be a number');
 sql('n1', q{SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
 eventually('the leader follows it', sub { sql('n1', 'SELECT quorum.compacted_revision() >= 1000') eq 't' });
@@ -76,11 +76,11 @@ like(on(qw(n1 history 2 weeks)), qr/last 14 days/, 'or a time');
 my ($password) = on(qw(n1 role app)) =~ /^0: .*^  (\S+)\nRole "app" may read and write/ms;
 like(as_role('n1', "user=app password=$password", q{SELECT quorum.put('a', '1')}), qr/^0: \d+/, 'a new role writes');
 like(on(qw(n1 role app)), qr/^0: .*keeps its password/s, 'the command can be repeated');
-like(on(qw(n1 role gone --certificate)), qr/^0: .*with a certificate/s, 'a role with a certificate');
+like(on(qw(n1 role gone --certificate)), qr/^0: .*with a certificate.* sslcert=gone.crt sslkey=gone.key /s, 'a role with a certificate');
 sql('n1', 'CREATE ROLE manual LOGIN');
-like(on(qw(n1 role manual)),      qr/^1: .*made by hand.*GRANT quorum_managed/s, 'a role that was made by hand is left alone');
-like(on(qw(n1 role postgres)),    qr/^1: .*is a superuser/s,                     'and a superuser');
-like(on(qw(n1 role quorum_peer)), qr/^1: .*reserved/,                            'and the role of the members');
+like(on(qw(n1 role manual)),      qr/\A1: pg_quorum: .*made by hand.*GRANT quorum_managed/s, 'a role that was made by hand is left alone');
+like(on(qw(n1 role postgres)),    qr/\A1: pg_quorum: .*is a superuser/, 'and a superuser, before any plan');
+like(on(qw(n1 role quorum_peer)), qr/^1: .*reserved/, 'and the role of the members');
 like(sql('n1', q{SELECT quorum.login_set('x', verifier => 'plain')}), qr/must be one of SCRAM/, 'a password is no verifier');
 
 like(outcome("$token\n", $program, qw(join --name n2), new_member('n2'), "127.0.0.1:$port{n1}"), qr/^0: /, 'a member joins');
@@ -116,13 +116,37 @@ sql('n1', q{SELECT quorum.user_add('root', 'secret'), quorum.user_grant_role('ro
 	quorum.user_map('one', 'alice'), quorum.user_map('two', 'alice'), quorum.user_map('three', 'bob')});
 on(qw(n2 stop));
 like(on('n1', 'backup', "$folder/survivor"), qr/^0: WARNING: .*reaches no majority.*revision \d+/, 'a survivor saves its state, and says so');
+like(on('n1', @$_), qr/\A1: pg_quorum: .*reaches no majority\nHint: .*pg_quorum doctor/, "$_->[0] says that there is no majority")
+  for [qw(role app)], [qw(history 1d)], [qw(replace n2 --yes)];
 on(qw(n2 start));
 eventually('the majority is back', sub { sql('n1', 'SELECT quorum.revision()') =~ /\A\d+\z/ });
 like(outcome("$token\n", $program, qw(join --name n3), new_member('n3'), "127.0.0.1:$port{n1}"), qr/^0: /, 'a third member joins');
 eventually('it gets the roles', sub { as_role('n3', "user=gone $files") eq "0: gone\n" });
+eventually('and a vote', sub { sql('n1', 'SELECT count(*) FROM quorum.members WHERE NOT is_learner') eq '3' });
+
+# From here on, a pause of one member does not look like the loss of the majority.
+sql($_, q{ALTER SYSTEM SET pg_quorum.election_timeout = '4s'; SELECT pg_reload_conf()}) for qw(n1 n2 n3);
 on(qw(n3 stop));
 eventually('the others go on', sub { sql('n1', q{SELECT quorum.put('a', '1')}) =~ /\A\d+\z/ });
-like(outcome("two words\n", $program, qw(role app --name n1 --password --privileges reader)), qr/^0: .*may read the store/s, 'a role is changed');
+
+# This session keeps the worker of n2 waiting.
+my ($to_holder, $from_holder) = ("BEGIN; SELECT quorum.apply_logins(); SELECT 'held';\n", '');
+my $holder = IPC::Run::start([ local_psql('n2') ], '<', \$to_holder, '>&', \$from_holder, IPC::Run::timeout(600));
+$holder->pump until $from_holder =~ /held/;
+my $changed = outcome("two words\n", $program, qw(role app --name n1 --password --privileges reader));
+like($changed, qr/^0: .*may read the store/s, 'a role is changed');
+unlike($changed, qr/two words|password=/, 'its password is not shown');
+my ($authority, $conninfo) = $changed =~ /a copy of (\S+):\n  (host=127.0.0.1,127.0.0.1,127.0.0.1 port=$port{n1},$port{n2},$port{n3} .*)/;
+like(shell("cp $authority .; PGPASSWORD='two words' $bin/psql -XAtw -c 'SELECT current_user' '$conninfo connect_timeout=60 tcp_user_timeout=0'"),
+	qr/^0: app$/, 'its connection string names all members, and works');
+
+eventually('the worker of n2 is terminated', sub {
+		sql('n2', q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum logins' AND wait_event_type = 'Lock'
+			AND EXISTS (SELECT FROM quorum.logins() WHERE name = 'app' AND privileges = 'reader')}) eq 't';
+	}) for 1, 2;
+$holder->finish;
+eventually('another one does its work', sub { sql('n2', q{SELECT pg_has_role('app', 'quorum_writer', 'member')}) eq 'f' });
+
 like(on(qw(n1 role gone --drop)), qr/^1: .*--yes/s, 'to drop one needs an answer');
 like(on(qw(n1 role gone --drop --yes)), qr/^0: .*is dropped/s, 'one is dropped');
 on(qw(n3 start));
@@ -130,6 +154,18 @@ eventually('the member that was down follows', sub { sql('n3', q{SELECT to_regro
 like(as_role('n3', q{user=app password='two words'}, q{SELECT quorum.put('a', '2')}), qr/permission denied for function/, 'with the new password and privileges');
 unlike(join('', sql('n1', 'SELECT * FROM quorum.raft_log'), map { slurp_file($_) } glob("$folder/home/*/data/server.log")),
 	qr/\Q$password\E|two words|SCRAM-SHA-256\$/, 'no log shows a secret');
+
+# The leader dies while "remove" asks.  No call with the member's own timeout would outlast the election.
+eventually('n3 leads', sub { sql('n1', q{SELECT quorum.move_leader('n3')}) eq 't' });
+sql('n1', q{ALTER SYSTEM SET pg_quorum.request_timeout = '10ms'; SELECT pg_reload_conf()});
+my ($typed, $screen) = ('', '');
+my $removal = IPC::Run::start([ 'script', '-qec', "$program remove n3 --name n1", '/dev/null' ], '<', \$typed, '>&', \$screen, IPC::Run::timeout(300));
+$removal->pump until $screen =~ /Type "yes"/;
+outcome('', "$bin/pg_ctl", qw(stop -m immediate -D), "$folder/home/n3/data");
+$typed = "yes\n";
+$removal->pump while $removal->pumpable && $screen !~ /is removed|pg_quorum: /;
+$removal->finish;
+like($screen, qr/"n3" is removed/, 'a removal outlasts a change of leader');
 outcome('', "$bin/pg_ctl", qw(stop -m immediate -D), $_) for glob("$folder/home/*/data");
 
 # A new cluster from the survivor's backup

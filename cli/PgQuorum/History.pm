@@ -10,6 +10,7 @@ package PgQuorum::History;
 use strict;
 use warnings;
 use PgQuorum::Common;
+use PgQuorum::Majority;
 
 # For new clusters
 use constant DEFAULT => '1d';
@@ -44,7 +45,16 @@ sub in_words
 sub choose
 {
 	my ($member, $amount) = @_;
-	$member->change('the amount of history was not changed', 'SELECT quorum.set_retention(' . PgQuorum::Member::quote($amount) . ')');
+	PgQuorum::Majority::change($member, 'the amount of history was not changed', 'SELECT quorum.set_retention(' . PgQuorum::Member::quote($amount) . ')');
+	return;
+}
+
+# Refuse what choose() would.  The function looks at the amount before it looks at the transaction.
+sub check
+{
+	my ($member, $amount) = @_;
+	PgQuorum::Majority::change($member, 'the amount of history was not changed',
+		"BEGIN READ ONLY; DO \$\$ BEGIN PERFORM quorum.set_retention('$amount'); EXCEPTION WHEN read_only_sql_transaction THEN NULL; END \$\$; ROLLBACK");
 	return;
 }
 
@@ -65,10 +75,11 @@ sub command
 	$member->must_run;
 	if (defined $amount)
 	{
+		check($member, $amount);
 		plan('Older versions of keys will be removed for good, on all members. The keys themselves stay.') if $amount ne 'all';
 		choose($member, $amount);
 	}
-	say_line('The cluster keeps ' . in_words($member->change('the amount of history is not known', 'SELECT quorum.retention()')) . '.');
+	say_line('The cluster keeps ' . in_words($member->answer('the amount of history is not known', 'SELECT quorum.retention()')) . '.');
 	my $own = $member->sql('SHOW pg_quorum.auto_compaction_retention');
 	warning("while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead") if $own =~ /[1-9]/;
 	return;

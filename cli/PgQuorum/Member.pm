@@ -42,6 +42,9 @@ use constant MANAGED_ROLES => join('', map { "DO \$\$ BEGIN CREATE ROLE quorum_$
 # With temporary tables, every role could take all of the member's shared buffers.
 use constant SETUP => 'CREATE EXTENSION IF NOT EXISTS pg_quorum; ALTER ROLE quorum_peer LOGIN; REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC';
 
+# "leave" removes the keys with which "rejoin" would log in.
+use constant AFTER_LEAVE => 'After "pg_quorum leave", or for another cluster, run "pg_quorum destroy" and then "pg_quorum join".';
+
 sub home { return $ENV{PG_QUORUM_HOME} // ($> == 0 ? ROOTS_HOME : ((getpwuid($>))[7] // '') . '/.pg_quorum') }
 sub names { my ($home) = @_; $home //= home(); return sort grep { -e "$home/$_/member" } -d $home ? files_in($home) : () }
 
@@ -447,10 +450,11 @@ sub sql
 }
 
 # The same for SQL that a person has asked for, who is told the outcome and the cause of a failure
-sub change
+sub answer { my ($self, $outcome, $sql) = @_; return $self->result($outcome, $self->execute($sql, '-A', '-t')) }
+
+sub result
 {
-	my ($self, $outcome, $sql) = @_;
-	my ($status, $output) = $self->execute("SET pg_quorum.request_timeout = '30s'; $sql", '-A', '-t');
+	my (undef, $outcome, $status, $output) = @_;
 	return $output =~ s/\n\z//r if $status == 0;
 	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
 	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);
@@ -478,16 +482,27 @@ sub role
 
 sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
 
-# The reason, if a setting keeps the member from taking part
-sub wrong_setting { my ($self) = @_; return $self->try_sql("SELECT reason FROM quorum.status WHERE role = 'idle' AND reason ~ 'takes no part'") }
+# A message and a hint, if the member takes no part until a person does something
+sub obstacle
+{
+	my ($self) = @_;
+	my ($role, $reason) = split(/\|/, $self->try_sql(<<'SQL') // '', 2);
+SELECT role, coalesce(quarantined, reason) FROM quorum.status
+WHERE role = 'removed' OR role = 'idle' AND reason ~ 'takes no part' OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
+SQL
+	return if !$role;
+	return ($reason, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".') if $role eq 'idle';
+	return ("member \"$self->{name}\" is quarantined: $reason", 'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".') if $role eq 'quarantined';
+	return ("member \"$self->{name}\" was removed from its cluster, and still has its old data", 'Run "pg_quorum rejoin", which replaces the data. ' . AFTER_LEAVE);
+}
 
 sub await_leader
 {
 	my ($self, $seconds) = @_;
-	my $wrong;
-	wait_for($seconds, sub { $self->has_leader || ($wrong = $self->wrong_setting) })
-	  or fail("the member has not found a leader within $seconds seconds", $self->try_sql('SELECT reason FROM quorum.status') || 'Run "pg_quorum doctor".');
-	fail($wrong, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".') if $wrong;
+	my @obstacle;
+	wait_for($seconds, sub { $self->has_leader || (@obstacle = $self->obstacle) })
+	  or fail("the member has not found a leader within $seconds seconds", join(' ', $self->try_sql('SELECT reason FROM quorum.status') || (), 'Run "pg_quorum doctor".'));
+	fail(@obstacle) if @obstacle;
 	return;
 }
 

@@ -17,6 +17,7 @@ use List::Util 'first';
 use PgQuorum::Actions;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Majority;
 use PgQuorum::Peers;
 
 # How long the leader may take to notice that a member is dead, and a learner to catch up, in seconds
@@ -28,11 +29,7 @@ sub current_members
 	my ($member) = @_;
 	my $role = $member->must_run->role;
 	fail("this member is $role, and cannot change the cluster", 'Run this command on another member.') if $role !~ /\A(?:leader|follower|candidate|learner)\z/;
-	# the read brings this member up to date
-	wait_for(PATIENCE, sub { $member->has_leader && defined $member->try_sql('SELECT quorum.revision()') })
-	  or fail('this member reaches no majority, without which the members cannot be changed',
-		'Start the other members' . ($member->is_launched ? '.' : '. If most are lost for good, run "pg_quorum recover".'));
-	return @{ JSON::PP->new->decode($member->sql('SELECT json_agg(m ORDER BY name) FROM quorum.members m')) };
+	return @{ JSON::PP->new->decode(PgQuorum::Majority::change($member, 'nothing was changed', 'SELECT json_agg(m ORDER BY name) FROM quorum.members m')) };
 }
 
 sub named
@@ -46,7 +43,7 @@ sub named
 sub try_change
 {
 	my ($member, $function, $target) = @_;
-	my ($status, $output) = $member->execute("SELECT quorum.$function('$target->{id}'::text)");
+	my ($status, $output) = PgQuorum::Majority::execute($member, 'the cluster has not confirmed the change', "SELECT quorum.$function('$target->{id}'::text)");
 	return $status == 0 ? '' : PgQuorum::Peers::cause($output);
 }
 
@@ -54,7 +51,8 @@ sub take_out
 {
 	my ($member, $target) = @_;
 	my $problem = try_change($member, 'member_remove', $target);
-	fail("could not remove member \"$target->{name}\": $problem", 'See "pg_quorum doctor".') if $problem;
+	# an attempt whose answer was lost may have removed it
+	fail("could not remove member \"$target->{name}\": $problem", 'See "pg_quorum doctor".') if $problem && $problem !~ /member does not exist/;
 	return;
 }
 
@@ -74,17 +72,29 @@ sub remove
 	return;
 }
 
+# The present leader with its report, or this member if the leader gives none
+sub witness
+{
+	my ($member) = @_;
+	my ($leader) = map { PgQuorum::Peers->at($member, $_) } grep { $_->{is_leader} } current_members($member);
+	return $leader && $leader->ask ? $leader : PgQuorum::Peers->own($member);
+}
+
 # Refuse if this machine or the leader hears from the member.  Returns what is known of its end.
 sub require_dead
 {
-	my ($member, $target, $leader) = @_;
-	my ($old, $witness) = PgQuorum::Peers::ask_all(map { PgQuorum::Peers->at($member, $_) } $target, $leader);
+	my ($member, $target) = @_;
+	my $old = PgQuorum::Peers->at($member, $target);
+	$old->ask;
 	my $is_there = $old->says('member_id') eq $target->{id};
 	my $hint = "To take it out all the same, run \"pg_quorum remove $target->{name}\", and add another with \"pg_quorum token\".";
 	fail("member \"$target->{name}\" is alive", $hint) if $is_there && $old->takes_part;
 
-	$witness = PgQuorum::Peers->own($member) if !$witness->{report};
-	$witness->await(PATIENCE, sub { !($witness->record_of($target->{name}) // {})->{is_heard} })
+	my $witness;
+	wait_for(PATIENCE, sub {
+			$witness = witness($member) if !($witness && $witness->ask && $witness->says('role') eq 'leader');
+			return $witness->{report} && !($witness->record_of($target->{name}) // {})->{is_heard} || PgQuorum::Peers::pause();
+		})
 	  or fail("member \"$target->{name}\" is alive: member \"$witness->{name}\" hears from it", $hint);
 	return $is_there ? 'is ' . $old->says('role') . ' ("pg_quorum rejoin" on its machine may bring it back)' : 'does not answer';
 }
@@ -101,7 +111,7 @@ sub replace
 		my $target = named($name, @members);
 		fail("member \"$name\" is alive: it is the one on this machine", 'To take it out, run "pg_quorum leave".') if $target->{is_self};
 		progress("asking member $name");
-		my $end = require_dead($member, $target, (first { $_->{is_leader} } @members) // first { $_->{is_self} } @members);
+		my $end = require_dead($member, $target);
 		plan("Member \"$name\" $end. It will be removed from the cluster, so that a new one can join with its name.");
 		confirm($option);
 		write_file($file, "$name\n", oct(644));
@@ -122,7 +132,7 @@ sub leave
 	plan("Member \"$member->{name}\" will leave the cluster, and stop.");
 	# it may have left before an interruption, and learn of that only now
 	my $has_left = sub { $member->role eq 'removed' };
-	my ($status, $output) = $has_left->() ? 0 : $member->execute('SELECT quorum.leave()');
+	my ($status, $output) = $has_left->() ? 0 : PgQuorum::Majority::execute($member, 'the member has not left the cluster', 'SELECT quorum.leave()');
 	fail('the member has not left the cluster', $output =~ s/\s+\z//r) if $status != 0 && !$has_left->();
 	$member->stop;
 	# the machine keeps nothing with which it could log in to the others
@@ -146,8 +156,9 @@ sub promote
 sub transfer
 {
 	my ($member, undef, $name) = @_;
-	my @members = current_members($member);
-	my $leader  = (first { $_->{is_leader} } @members) // fail('the members are electing a leader', 'Repeat this command.');
+	my (@members, $leader);
+	wait_for(PATIENCE, sub { $leader = first { $_->{is_leader} } @members = current_members($member) })
+	  or fail('the members are electing a leader', 'See "pg_quorum doctor".');
 	my @targets = defined $name ? named($name, @members) :
 	  !$leader->{is_self} ? $leader :
 	  sort { ($b->{match_index} // 0) <=> ($a->{match_index} // 0) } grep { !$_->{is_learner} && !$_->{is_self} } @members;

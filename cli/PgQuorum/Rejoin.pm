@@ -51,7 +51,8 @@ sub find_cluster
 	  if keys %clusters > 1;
 	return (first { $_->says('role') eq 'leader' } @led) // $led[0] // fail(
 		join("\n  ", 'no member with a leader has answered, so there is no cluster to join', map { "$_->{name}: " . ($_->{report} ? 'it has no leader' : $_->{problem}) } @others),
-		'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". If most are lost, run "pg_quorum recover".');
+		'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". If most are lost, run "pg_quorum recover".'
+		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : ''));
 }
 
 # Refuse if the member needs no new data, or its place belongs to another instance.

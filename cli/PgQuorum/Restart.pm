@@ -32,6 +32,7 @@ sub take_turn
 	while ($member->is_running && time() - $worked < PATIENCE)
 	{
 		return 1 if defined $member->try_sql('SELECT quorum.lease_grant(' . TTL . ', ' . TURN . ')');
+		return 0 if $member->obstacle;
 		if ($member->try_sql('SELECT true FROM quorum.revision(), quorum.leases WHERE id = ' . TURN))
 		{
 			say_line('Waiting for the restart of another member. If that has failed, its turn ends after ' . TTL / 60 . ' minutes.') unless $told++;

@@ -12,8 +12,10 @@ package PgQuorum::Roles;
 
 use strict;
 use warnings;
+use List::Util 'uniq';
 use POSIX qw(ECHO TCSANOW isatty);
 use PgQuorum::Common;
+use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Trust;
 
@@ -71,7 +73,7 @@ sub ask_password
 sub logins
 {
 	my ($member) = @_;
-	my $rows = $member->change('the roles are not known', q{SELECT concat_ws(' ', privileges, method, name) FROM quorum.logins()});
+	my $rows = $member->answer('the roles are not known', q{SELECT concat_ws(' ', privileges, method, name) FROM quorum.logins()});
 	return map { /(\w+) (\w+) (.*)/ ? ($3 => [ $1, $2 ]) : () } split(/\n/, $rows);
 }
 
@@ -89,29 +91,52 @@ sub apply_here
 sub drop
 {
 	my ($member, $option, $name) = @_;
+	PgQuorum::Majority::change($member, 'nothing was changed', '');
 	my %logins = logins($member);
 	if ($logins{$name})
 	{
 		plan("Role \"$name\" will be dropped on all members, and its sessions will end.");
 		confirm($option);
 	}
-	my $dropped = $member->change('the role was not dropped', "SELECT quorum.login_drop('$name')") eq 't';
+	PgQuorum::Majority::change($member, 'the role was not dropped', "SELECT quorum.login_drop('$name')") if $logins{$name};
 	apply_here($member, $name);
-	say_line($dropped ? "Role \"$name\" is dropped." : "The cluster has no role \"$name\".");
+	say_line($logins{$name} ? "Role \"$name\" is dropped." : "The cluster has no role \"$name\".");
 	return;
+}
+
+# Refuse a role that the cluster would not take.  login_set() looks at the role first, and then
+# refuses these arguments.
+sub check_role
+{
+	my ($member, $name) = @_;
+	PgQuorum::Majority::change($member, 'nothing was changed',
+		"DO \$\$ BEGIN PERFORM quorum.login_set('$name', verifier => '', certificate => true); EXCEPTION WHEN invalid_parameter_value THEN NULL; END \$\$");
+	return;
+}
+
+# It names all voters, and has timeouts, so that a client gets past a machine that is dead.
+sub connection_string
+{
+	my ($member, $name, $method) = @_;
+	my @servers = grep { $_->{host} && (!$_->{is_learner} || $_->{is_self}) } $member->records;
+	@servers = { host => $member->{address}, port => $member->{port} } if !@servers;
+	my @ports = map { $_->{port} } @servers;
+	return join(' ', 'host=' . join(',', map { $_->{host} } @servers), 'port=' . join(',', uniq(@ports) == 1 ? $ports[0] : @ports),
+		"dbname=postgres user=$name sslmode=verify-full sslrootcert=ca.crt", $method eq 'certificate' ? "sslcert=$name.crt sslkey=$name.key" : (),
+		'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1');
 }
 
 sub define
 {
 	my ($member, $option, $name) = @_;
-	$member->change('nothing was changed', 'SELECT quorum.revision()');
+	check_role($member, $name);
 	my %logins = logins($member);
 	my $is_random = $option->{'new-password'} || !$logins{$name} && !$option->{password} && !$option->{certificate};
 	my $password = $option->{password} ? ask_password() : $is_random ? PgQuorum::Trust::random_word() : undef;
 	plan("Role \"$name\" will be " . ($logins{$name} ? 'kept' : 'made') . ' on all members, also on those that are down or join later.');
 	my @arguments = map { defined $_ ? "'$_'" : 'NULL' } $name, $option->{privileges},
 	  defined $password ? PgQuorum::Trust::verifier($password) : undef, $option->{certificate};
-	$member->change('the role was not changed',
+	PgQuorum::Majority::change($member, 'the role was not changed',
 		    'SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;'
 		  . 'SELECT quorum.login_set(' . join(', ', @arguments) . ')');
 	say_line("Its password is shown only now:\n  $password") if $is_random;
@@ -120,6 +145,8 @@ sub define
 	say_line(in_words($name, @{ $logins{$name} }));
 	if    ($logins{$name}[1] eq 'certificate') { say_line("\"pg_quorum client-certificate $name\" makes one.") }
 	elsif (!defined $password)                 { say_line('It keeps its password; --new-password makes another one.') }
+	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
+	say_line('  ' . connection_string($member, $name, $logins{$name}[1]));
 	return;
 }
 
