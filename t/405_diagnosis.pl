@@ -1,5 +1,5 @@
 # The diagnosis, in SQL and through the gateway: on a leader, followers, a learner, a joining and a
-# removed member; with a broken link, without a quorum, at the quota; and who may see what.
+# removed member; with a broken link or a full disk, without a quorum, at the quota; and who may see what.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -57,8 +57,8 @@ sub says
 
 sub configure
 {
-	my ($setting, $value) = @_;
-	$cluster->sql($_, "ALTER SYSTEM SET $setting = '$value'; SELECT pg_reload_conf()") for $cluster->running;
+	my ($setting, $value, @members) = @_;
+	$cluster->sql($_, "ALTER SYSTEM SET $setting = '$value'; SELECT pg_reload_conf()") for @members ? @members : $cluster->running;
 	return;
 }
 
@@ -100,6 +100,42 @@ for my $i (1 .. 3)
 $cluster->heal;
 says(1, 'true 1', 'the link is back');
 
+$cluster->set_links('cut', $cluster->links_from([2], [1]));
+ok( $cluster->wait_until('a link that is broken one way', sub {
+			$cluster->try_sql(3, "SELECT quorum.move_leader('n1') FROM quorum.status WHERE leader <> 'n1'");
+			finding($diagnosis = diagnose(2), 'leader-unreachable');
+		}, 90), 'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
+$cluster->heal;
+says(2, 'true 1', 'it reaches the leader again');
+
+# ---------------------------------------------------------------------------
+# Troubles of one machine
+# ---------------------------------------------------------------------------
+
+configure('pg_quorum.disk_reserve', '1000TB', 3);
+says(3, 'null null disk', 'its disk is full');
+says(1, 'true 0 disk', 'the disk of another member is full', sub { finding($_[0], 'disk')->{text} =~ /"n3".*takes no part/ });
+configure('pg_quorum.disk_reserve', 0, 3);
+says(3, 'true 1', 'room on the disk helps');
+
+configure('full_page_writes', 'off', 3);
+$diagnosis = says(3, 'null null unsafe-setting', 'a setting is unsafe', sub { finding($_[0], 'durability') });
+$cluster->sql(3, finding($diagnosis, 'durability')->{command});
+says(3, 'true 1', 'the advised one helps', sub { !finding($_[0], 'durability') });
+
+my $worker = $cluster->worker_pid(3, 'pg_quorum raft');
+$cluster->stop_asleep(3, $worker);
+says(3, 'null null worker-hangs', 'its raft worker hangs');
+kill('CONT', $worker);
+says(3, 'true 1', 'and goes on');
+
+my $folder = PostgreSQL::Test::Utils::tempdir();
+QuorumCluster::make_certificate($folder, 'gateway');
+configure('pg_quorum.cert_file', "$folder/cert.pem", 3);
+says(3, 'true 1 gateway-certificate', 'its certificate for clients expires soon');
+configure('pg_quorum.cert_file', '', 3);
+says(3, 'true 1', 'until it is taken away');
+
 # ---------------------------------------------------------------------------
 # The quota
 # ---------------------------------------------------------------------------
@@ -107,7 +143,8 @@ says(1, 'true 1', 'the link is back');
 $cluster->sql(1, "SELECT count(quorum.put('large', repeat(i::text, 300000))) FROM generate_series(1, 9) i");
 my $size = $cluster->sql(1, 'SELECT size_in_use FROM quorum.status');
 configure('pg_quorum.quota_bytes', int($size * 1.15));
-says(1, 'true 1 quota', 'the store is near its quota');
+$diagnosis = says(1, 'true 1 quota', 'the store is near its quota');
+my $compact = finding($diagnosis, 'quota')->{command};
 configure('pg_quorum.quota_bytes', int($size * 0.7));
 $diagnosis = says(1, 'false 1 no-space', 'and above it');
 is_deeply($diagnosis->{alarms}, ['NOSPACE'], 'the alarm');
@@ -117,21 +154,32 @@ ok( $cluster->wait_until('writes', sub {
 			$cluster->sql(1, finding($diagnosis, 'no-space')->{command});
 			all { defined $cluster->try_sql($_, "SELECT quorum.put('small', '1')") } 1 .. 3;
 		}), 'it is disarmed as advised');
+configure('pg_quorum.quota_bytes', int($size * 1.15), 1);
+says(1, 'true 1 quota', 'the store is still near its former quota');
+$cluster->sql(1, $compact);
+says(1, 'true 1', 'the advised compaction helps');
+configure('pg_quorum.quota_bytes', 0, 1);
 
 # ---------------------------------------------------------------------------
 # A member comes and goes
 # ---------------------------------------------------------------------------
 
-$cluster->make_member(4, "pg_quorum.initial_cluster_state = existing\n");
-$diagnosis = says(4, 'null null joining', 'a joining member cannot tell', sub { finding($_[0], 'joining')->{text} =~ /has no member "n4"/ });
+$cluster->make_member(4, "pg_quorum.initial_cluster_state = existing\nmax_worker_processes = 4\n");
+$diagnosis = says(4, 'null null joining workers', 'a joining member cannot tell, and lacks a worker', sub { finding($_[0], 'joining')->{text} =~ /has no member "n4"/ });
 is($diagnosis->{sentence}, 'This member has not joined yet, and cannot tell whether the cluster works.', 'and says so');
 is_deeply([ @$diagnosis{qw(revision members)} ], [ undef, [] ], 'it knows no revision and no member');
+$cluster->sql(4, finding($diagnosis, 'workers')->{command});
 $cluster->node(4)->stop;
 $cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninfo(1, 4) . "', learner => true)");
-says(2, 'true 1 awaited', 'a member that has not come');
+$diagnosis = says(2, 'true 1 awaited', 'a member that has not come');
+$cluster->sql(2, finding($diagnosis, 'awaited')->{command});
+says(2, 'true 1', 'it is removed as advised');
+$cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninfo(1, 4) . "', learner => true)");
 $cluster->start_member(4);
 $diagnosis = says(4, 'true 1', 'a learner knows as much, and does not count', \&knows_all);
 ok($cluster->wait_until('its gateway', sub { (by_gateway(4)->{role} // '') eq 'learner' }), 'its gateway answers');
+is($cluster->sql(4, q{SELECT current_setting('max_worker_processes')::int - count(*) >= 2 FROM pg_stat_activity
+	WHERE backend_type ~ '^pg_quorum (raft|flusher|notifier|gateway)|^logical'}), 't', 'the advice leaves room for the workers that run at times');
 $cluster->change_members(1, "quorum.member_promote('n4')");
 says(4, 'true 1 even-voters', 'four voters survive no more than three');
 $cluster->change_members(1, "quorum.member_remove('n4')");
@@ -155,9 +203,12 @@ for my $user (qw(root app))
 {
 	$token{$user} = $cluster->wait_until('a token', sub { post(1, '/auth/authenticate', { name => $user, password => 'secret' })->{token} });
 }
-ok($cluster->wait_until('the findings', sub { finding(by_gateway(1, $token{root}), 'history') }), 'root sees findings about settings');
+my $patroni = $cluster->node(1)->data_dir . '/patroni.dynamic.json';
+append_to_file($patroni, '{}');
+ok($cluster->wait_until('the findings', sub { finding(by_gateway(1, $token{root}), 'manager') }), 'root sees findings about the setup');
 $diagnosis = by_gateway(1, $token{app});
-ok($diagnosis->{sentence} && !finding($diagnosis, 'history'), 'another user sees the cluster, but not these');
+ok($diagnosis->{sentence} && !finding($diagnosis, 'manager'), 'another user sees the cluster, but not these');
+unlink($patroni) or die "could not remove $patroni: $!\n";
 
 # ---------------------------------------------------------------------------
 # Members fail

@@ -47,6 +47,10 @@ sub await_server
 	return $bed->wait_until($condition, sub { ($host->try_sql("SELECT $condition FROM quorum.diagnose() d") // '') eq 't' });
 }
 
+sub has { my ($id) = @_; return qq{d @> '{"findings": [{"id": "$id"}]}'} }
+
+sub configure_all { my ($change) = @_; $_->sql("ALTER SYSTEM $change; SELECT pg_reload_conf()") for values %machine; return }
+
 sub is_healthy
 {
 	my ($id) = @_;
@@ -68,8 +72,9 @@ sub is_healthy
 
 # Wait until the doctor on a host has a finding and this exit status, and follow its advice.
 #
-#   about  the member that the finding names; another one may be silent for a moment
-#   then   what a person does next; it gets the output of the command
+#   about    the member that the finding names; another one may be silent for a moment
+#   address  what a person writes for ADDRESS
+#   then     what a person does next; it gets the output of the command
 sub bad_day
 {
 	my ($what, $host, $id, $status, %how) = @_;
@@ -77,13 +82,13 @@ sub bad_day
 	ok($bed->wait_until($what, sub { ($finding = finding($diagnosis = doctor($host), $id, $how{about})) && $diagnosis->{status} == $status }),
 		"$what: the doctor finds it, and ends with $status") or die explain($diagnosis);
 	my $began   = time();
-	my $command = $finding->{command} =~ s/\Apg_quorum (?:replace|recover|rejoin)\b.*\K/ --yes/r;
+	my $command = $finding->{command} =~ s/\Apg_quorum (?:replace|remove|recover|rejoin)\b.*\K/ --yes/r =~ s/ADDRESS/$how{address}/r;
 	my ($failed, $output, $errors);
 
 	# The leader refuses a removal while another voter is silent.
 	$bed->wait_until($command, sub {
 			($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command, timeout => 300);
-			!$failed || $errors !~ /could not remove member/;
+			!$failed || $errors !~ /could not remove member|reaches no majority/;
 		});
 	is($failed, 0, "$what: $command") or diag($output, $errors);
 	$how{then}->($output) if $how{then};
@@ -106,6 +111,8 @@ my $data = $n2->data_dir;
 $n2->pg_quorum('stop');
 $n2->must("cp -a $data $data.new && rm -r $data && mv $data.new $data");
 $n2->pg_quorum('start');
+await_server($n2, "d->>'role' = 'quarantined'");
+like(($n2->run('pg_quorum join --name n2'))[2], qr/is quarantined.*pg_quorum rejoin/s, '"join" names the way out of a quarantine');
 bad_day('a quarantined member', $n2, 'quarantined', 3);
 
 $n2->new_address;
@@ -122,6 +129,31 @@ $n1->sql('SELECT pg_reload_conf()');
 bad_day('a full store', $n1, 'no-space', 2);
 $n1->sql('ALTER SYSTEM RESET pg_quorum.request_timeout; SELECT pg_reload_conf()');
 
+# A value changes on the disk of n3.
+patiently("SELECT quorum.put('victim', 'the-true-value')");
+$bed->wait_until('the value on n3', sub { $n3->try_sql("SELECT quorum.get('victim')") });
+my $store = $n3->data_dir . '/' . $n3->sql("SELECT pg_relation_filepath('quorum.mvcc')");
+$n3->sql('ALTER SYSTEM SET ignore_checksum_failure = on');
+$n3->pg_quorum('stop');
+$n3->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/the-true/the-lies/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
+$n3->pg_quorum('start');
+configure_all("SET pg_quorum.corrupt_check_interval = '1s'");
+
+# While a third member is silent, the alarm names nobody.
+$bed->wait_until('the alarm', sub {
+		($n1->try_sql("SELECT coalesce(name, quorum.alarm_disarm()::text) FROM quorum.alarms WHERE alarm = 'CORRUPT'") // '') eq 'n3';
+	});
+configure_all('RESET pg_quorum.corrupt_check_interval');
+bad_day('a member with other contents', $n1, 'corrupt', 2, about => 'n3', then => sub {
+		await_server($n3, has('removed'));
+		ok($bed->wait_until('the rejoin', sub { ($n3->run([qw(pg_quorum rejoin --yes)]))[0] == 0 }), 'it rejoins, as the finding says');
+	});
+is($bed->wait_until('a read', sub { $n3->try_sql("SELECT quorum.get('victim')") }), 'the-true-value', 'it has the true value again');
+
+$bed->wait_until('a wrong address', sub { $n1->try_sql("SELECT quorum.member_update('n3', 'host=127.0.0.1 port=5440')") });
+await_server($n1, has('loopback') . " AND d->>'works' = 'true'");
+bad_day('an address of the loopback', $n1, 'loopback', 1, address => $n3->address);
+
 $n3->power_cut;
 $machine{n3} = $bed->add('spare');
 await_server($n1, "d->>'survives' = '0'");
@@ -132,7 +164,7 @@ bad_day('a dead machine', $n1, 'lost-member', 1, about => 'n3', then => sub {
 
 patiently('SELECT quorum.read_barrier()');
 delete($machine{$_})->power_cut for qw(n2 n3);
-await_server($n1, "d @> '{\"findings\": [{\"id\": \"lost-majority\"}]}'");
+await_server($n1, has('lost-majority'));
 like(join(': ', $n1->run('pg_quorum status')), qr/\A2: The cluster does not work/, 'status says that the cluster is down');
 bad_day('a lost majority', $n1, 'lost-majority', 2);
 

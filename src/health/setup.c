@@ -31,6 +31,9 @@
 /* With more revisions, a client that once compacted seems to have stopped */
 #define LONG_HISTORY	100000
 
+/* The checker and the worker for logins need room too, when they run */
+#define PASSING_WORKERS	2
+
 static void
 examine_history(Diagnosis *d)
 {
@@ -113,7 +116,7 @@ examine_workers(Diagnosis *d)
 									START_MAX_MS))
 		return;
 	sql = psprintf("ALTER SYSTEM SET max_worker_processes = %d",
-				   max_worker_processes + needed - begun);
+				   max_worker_processes + needed - begun + PASSING_WORKERS);
 	finding_mend_here(d,
 					  finding_add(d, "workers", SEVERITY_CRITICAL,
 								  "Only %d of the %d background workers run.  Raise \"max_worker_processes\", and restart the member.",
