@@ -55,9 +55,7 @@ value_in(Node *statement)
 	VariableSetStmt *set = assignment_in(statement);
 	A_Const    *constant;
 
-	/* the first letter spares most statements the call */
-	if (set == NULL || set->kind != VAR_SET_VALUE ||
-		(set->name[0] != 'p' && set->name[0] != 'P') ||
+	if (set->kind != VAR_SET_VALUE ||
 		pg_strncasecmp(set->name, "pg_quorum.", strlen("pg_quorum.")) != 0 ||
 		list_length(set->args) != 1 || !IsA(linitial(set->args), A_Const))
 		return NULL;
@@ -70,9 +68,6 @@ with_full_name(PlannedStmt *pstmt)
 {
 	const VariableSetStmt *set = assignment_in(pstmt->utilityStmt);
 
-	if (set == NULL || set->name == NULL ||
-		(set->name[0] != 'q' && set->name[0] != 'Q'))
-		return pstmt;
 	for (int i = 0; i < (int) lengthof(session_settings); i++)
 	{
 		if (pg_strcasecmp(set->name, SHORT_NAME(session_settings[i])) != 0)
@@ -127,8 +122,8 @@ set_command_define(void)
 								   check_short_name, NULL, show[i]);
 }
 
-PlannedStmt *
-set_command_respell(PlannedStmt *pstmt)
+static pg_noinline PlannedStmt *
+respell(PlannedStmt *pstmt)
 {
 	const String *value;
 	char	   *respelt;
@@ -143,5 +138,17 @@ set_command_respell(PlannedStmt *pstmt)
 		pstmt = copyObject(pstmt);
 		value_in(pstmt->utilityStmt)->sval = respelt;
 	}
+	return pstmt;
+}
+
+PlannedStmt *
+set_command_respell(PlannedStmt *pstmt)
+{
+	const VariableSetStmt *set = assignment_in(pstmt->utilityStmt);
+	char		first = set != NULL && set->name != NULL ? set->name[0] : '\0';
+
+	/* the first letter spares most statements the rest */
+	if (first == 'p' || first == 'q' || first == 'P' || first == 'Q')
+		return respell(pstmt);
 	return pstmt;
 }

@@ -125,13 +125,22 @@ mentions_count(const char *text)
 	return false;
 }
 
+static pg_noinline void
+after_parameters(ParseState *parser, Query *query, PgqJumbleState *jumble)
+{
+	if (parser->p_sourcetext != NULL && mentions_count(parser->p_sourcetext))
+		(void) resolve_parameters((Node *) query, parser);
+	if (previous_hook != NULL)
+		previous_hook(parser, query, jumble);
+}
+
+/* Every statement passes here, so it only makes tail calls */
 static void
 after_analysis(ParseState *parser, Query *query, PgqJumbleState *jumble)
 {
-	if (parser->p_coerce_param_hook != NULL && parser->p_sourcetext != NULL &&
-		mentions_count(parser->p_sourcetext))
-		(void) resolve_parameters((Node *) query, parser);
-	if (previous_hook != NULL)
+	if (parser->p_coerce_param_hook != NULL)
+		after_parameters(parser, query, jumble);
+	else if (previous_hook != NULL)
 		previous_hook(parser, query, jumble);
 }
 
