@@ -77,6 +77,20 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 	return statement;
 }
 
+static pg_noinline void
+run_set(UTILITY_PARAMETERS)
+{
+	pstmt = set_command_respell(pstmt);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
+static pg_noinline void
+run_listen(UTILITY_PARAMETERS)
+{
+	notify_listen(((ListenStmt *) pstmt->utilityStmt)->conditionname);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
 /*
  * The next three functions read a statement before it runs, since it may free
  * its own tree.
@@ -128,6 +142,7 @@ run_checked(UTILITY_PARAMETERS)
 		sql_note_publication();
 }
 
+/* Each case is one tail call, so that no statement pays for a stack frame */
 static void
 process_utility(UTILITY_PARAMETERS)
 {
@@ -137,12 +152,10 @@ process_utility(UTILITY_PARAMETERS)
 		case T_AlterRoleSetStmt:
 		case T_AlterSystemStmt:
 		case T_VariableSetStmt:
-			pstmt = set_command_respell(pstmt);
-			next_utility(UTILITY_ARGUMENTS);
+			run_set(UTILITY_ARGUMENTS);
 			break;
 		case T_ListenStmt:
-			notify_listen(((ListenStmt *) pstmt->utilityStmt)->conditionname);
-			next_utility(UTILITY_ARGUMENTS);
+			run_listen(UTILITY_ARGUMENTS);
 			break;
 		case T_UnlistenStmt:
 			run_unlisten(UTILITY_ARGUMENTS);
