@@ -268,9 +268,26 @@ sub keep_using
 # Restarts need a long TTL.  With its age as the TTL, the first token still lives only by its uses.
 set_ttl('SET pg_quorum.auth_token_ttl = ' . int(time() - $issued));
 is(read_with(2, $token), 'value', 'a token that is older than its TTL is used on n2');
-$cluster->node(2)->restart;
+
+# A member ignores the first messages of those that have restarted while it was down.
+$cluster->node(2)->stop;
+for my $i (1, 3)
+{
+	$cluster->node($i)->restart;
+	$cluster->leader(among => [ 1, 3 ]);
+	$cluster->await_gateways;
+	is(read_with($i, $token), 'value', "and on n$i after a restart");
+}
+$cluster->set_links('cut', $cluster->links_from([2], [ 1, 3 ]));
+$cluster->start_member(2);
+for my $i (1, 3)
+{
+	$cluster->wait_until("the links of n$i", sub { $cluster->try_sql($i, "SELECT 1 FROM quorum.pg_stat_quorum_peers WHERE name = 'n2' AND connects >= 2") });
+}
+$cluster->heal;
+$cluster->agreed;
 $cluster->await_gateways;
-is(read_with(2, $token), 'value', 'and goes on there after a restart');
+is(read_with(2, $token), 'value', 'and on n2, which was down meanwhile');
 my $killed = $cluster->kill_worker(2, 'pg_quorum gateway');
 $cluster->worker_came_back(2, 'pg_quorum gateway', $killed);
 $cluster->await_gateways;

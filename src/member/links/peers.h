@@ -122,6 +122,7 @@ typedef struct Peer
 	/* uses of tokens (token_uses.c) */
 	ClockTime	uses_connection;	/* since when the connection exists on which
 									 * they were last sent */
+	uint64		uses_nonce;		/* heard_nonce at that time */
 	uint64		uses_sent;		/* the number of the last one */
 	ClockTime	uses_sent_at;
 

@@ -166,11 +166,15 @@ member_token_last_use(const uint8 *digest)
 
 /* ---------- between the members ---------- */
 
-/* Has the express link been opened since uses were last sent on it? */
+/*
+ * Can the peer have missed uses that were sent?  The express link may have been
+ * opened since.  And it may ignore batches without its nonce (instances.c).
+ */
 static bool
-is_new_connection(const Peer *peer, ClockTime connected_since)
+needs_all(Peer *peer)
 {
-	return peer->uses_connection != connected_since;
+	return peer->uses_connection != peers_connected_since(peer) ||
+		peer->uses_nonce != peer->heard_nonce;
 }
 
 /*
@@ -183,7 +187,7 @@ token_uses_due(Peer *peer)
 
 	if (pg_atomic_read_u32(&uses->any) == 0 || worker->meta.joining)
 		return false;
-	return is_new_connection(peer, peers_connected_since(peer)) ||
+	return needs_all(peer) ||
 		(peer->uses_sent != pg_atomic_read_u64(&uses->last_number) &&
 		 clock_exceeds(peer->uses_sent_at, clock_now(),
 					   setting_heartbeat_interval));
@@ -195,8 +199,7 @@ token_uses_due(Peer *peer)
 void
 token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 {
-	ClockTime	connection = peers_connected_since(peer);
-	bool		all = is_new_connection(peer, connection);
+	bool		all = needs_all(peer);
 	TokenUses  *uses = member_shared->token_uses;
 	uint64		last_number = pg_atomic_read_u64(&uses->last_number);
 	TimestampTz expired = GetCurrentTimestamp() -
@@ -230,7 +233,8 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 	}
 	batch->token_uses.data = records;
 	batch->token_uses.len = len;
-	peer->uses_connection = connection;
+	peer->uses_connection = peers_connected_since(peer);
+	peer->uses_nonce = peer->heard_nonce;
 	peer->uses_sent = last_number;
 	peer->uses_sent_at = clock_now();
 }
