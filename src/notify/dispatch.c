@@ -218,9 +218,7 @@ dispatch_run(void)
 
 	StartTransactionCommand();
 	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL &&
-		(RelationGetRelid(tree) == dispatcher.source.history.id ||
-		 tree_is_formatted(tree)))
+	if (tree != NULL && watch_source_may_look(&dispatcher.source, tree))
 	{
 		permit_look(&dispatcher.source, tree);
 		if (generation != dispatcher.generation)

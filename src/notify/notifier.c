@@ -172,7 +172,8 @@ open_source(void)
 	if (tree == NULL)
 		return false;
 	notifier.published = member_published_revision();
-	if (RelationGetRelid(tree) != notifier.store || notifier.published <= 0)
+	if (RelationGetRelid(tree) != notifier.store || notifier.published <= 0 ||
+		!watch_source_may_look(&notifier.source, tree))
 	{
 		relation_close(tree, AccessShareLock);
 		return false;
