@@ -260,7 +260,7 @@ works('n3 stops', 'stop', '--name', 'n3');
 for my $i (1, 2)
 {
 	my $found = '';
-	for (1 .. 60) { last if ($found = (command('', 'doctor', '--name', "n$i"))[1]) =~ /"n3" cannot/; sleep(1) }
+	for (1 .. 60) { last if ($found = (command('', 'doctor', '--name', "n$i"))[1]) =~ /Member "n3" cannot be reached/; sleep(1) }
 	like($found, qr/Member "n3" cannot be reached.*\n +pg_quorum start --name n3 /, "the doctor on n$i names the member that is down");
 }
 refused('a restart that would cost the majority', qr/no majority/, 'restart', '--name', 'n1');
