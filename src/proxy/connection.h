@@ -94,7 +94,7 @@ extern void proxy_leave_member(void);
 /* The encoding of the member's database.  Connects if necessary. */
 extern int	proxy_member_encoding(void);
 
-/* The same without connecting; -1 if this server has not reached a member yet */
+/* The same without connecting; -1 until this server has reached a member */
 extern int	proxy_known_encoding(void);
 
 #endif							/* PGQ_PROXY_CONNECTION_H */

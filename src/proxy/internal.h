@@ -96,7 +96,7 @@ extern char *proxy_loopback_conninfo(void);
 
 /*
  * After that connection was opened: ERROR 42501 if the session's login may not
- * connect to that database, and 53300 if it has taken a slot reserved for others
+ * connect to that database, and 53300 if it has taken a reserved slot
  */
 extern void proxy_loopback_admit(void);
 

@@ -78,7 +78,8 @@ require_connect(Oid login)
 void
 proxy_loopback_admit(void)
 {
-	Oid			login = OidIsValid(fixed_role) ? InvalidOid : GetSessionUserId();
+	Oid			login = OidIsValid(fixed_role) ? InvalidOid :
+		GetSessionUserId();
 
 	if (OidIsValid(login))
 		require_connect(login);

@@ -15,10 +15,11 @@
  * for the longest time is replaced.
  *
  * A member sends the uses that it has seen itself.  When a connection has been
- * opened, it sends everything that it knows, because the peer may have
- * restarted or may have been cut off.  The uses are in the same batch as the
- * key for signing tokens (token_key.c), or in an earlier one.  So a member that
- * has restarted knows them when it begins to accept tokens.
+ * opened, or it has learnt a new nonce of the peer, it sends everything that it
+ * knows, because the peer may have restarted or may have been cut off.  The
+ * uses are in the same batch as the key for signing tokens (token_key.c), or in
+ * an earlier one.  So a member that has restarted knows them when it begins to
+ * accept tokens.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
