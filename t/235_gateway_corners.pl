@@ -56,6 +56,17 @@ sub while_stopped
 	is($cluster->sql(1, 'SELECT max(version) FROM quorum.mvcc'), '2', 'only another value is written');
 }
 
+# Answers that come before the end of their requests
+{
+	my $client = RawClient->http2($endpoint);
+	$client->frame(HEADERS, END_HEADERS, 1, header_block(':method', 'POST', ':scheme', 'http', ':path', '/nothing', ':authority', 'x'));
+	like($client->await(DATA, 1), qr/^404/, 'a wrong path is refused before the body');
+	$client->open_stream(3, '/etcdserverpb.KV/Nothing');
+	my ($type, $stream);
+	do { ($type, undef, $stream) = $client->next_frame or die 'no reset' } until $type == RST_STREAM;
+	is($stream, 3, 'only a call of gRPC is then reset');
+}
+
 # One renewal after 30,000 of other streams
 {
 	my $path   = '/etcdserverpb.Lease/LeaseKeepAlive';

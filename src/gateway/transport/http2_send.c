@@ -254,19 +254,25 @@ http2_wake(Stream *stream)
 }
 
 /*
- * Called when a frame has been sent.  If the answer is complete before the
- * request is, reset the stream, so that the client stops sending.
+ * Called when a frame has been sent.  If a gRPC call has ended before its
+ * request has, reset the stream, so that the client stops sending.  The rest of
+ * another request is read and dropped, because curl 7 loses an answer that a
+ * reset follows.
  */
 int
 http2_on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
 {
 	Conn	   *conn = arg;
+	Stream	   *stream;
 
 	if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
 		return 0;
 	http2_of(conn)->sent_since_ping = true;
-	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) &&
-		nghttp2_session_get_stream_remote_close(ng, frame->hd.stream_id) == 0)
+	if (!(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
+		return 0;
+	stream = nghttp2_session_get_stream_user_data(ng, frame->hd.stream_id);
+	if (stream != NULL && !stream->half_closed &&
+		(stream->trailers || http2_of(conn)->going))
 		(void) nghttp2_submit_rst_stream(ng, NGHTTP2_FLAG_NONE,
 										 frame->hd.stream_id, NGHTTP2_NO_ERROR);
 	return 0;
