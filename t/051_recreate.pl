@@ -56,6 +56,19 @@ ok($cluster->hear($client, qr/^revision 2$/m), 'a waiting put is done on the new
 is($cluster->findings(1), '', 'the pages are sound');
 is($cluster->worker_pid(1, 'pg_quorum raft'), $pid, 'the worker is the same');
 
+# Until the raft worker notices the new extension, the published revision is that of the old one.
+$cluster->sql(1, "SELECT quorum.watch('key')");
+$cluster->wait_until('a stop without locks', sub {
+	kill('CONT', $pid);
+	$cluster->stop_asleep(1, $pid);
+	!$cluster->sql(1, "SELECT count(*) FROM pg_locks WHERE pid = $pid AND locktype = 'relation'") })
+  or die "the raft worker keeps its locks\n";
+$cluster->sql(1, 'BEGIN; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum; COMMIT');
+like(($cluster->sql_error(1, "SELECT quorum.get('waiting', serializable => true)"))[1],
+	qr/55000: the store does not exist yet/, 'a read finds that there is no store yet');
+kill('CONT', $pid);
+is($cluster->sql(1, "SELECT quorum.put('after', 'that')"), 2, 'and then there is one');
+
 # While it is gone the member says so, and it takes no restart to come back.
 $cluster->sql(1, 'DROP EXTENSION pg_quorum');
 $cluster->wait_until('the member to notice', sub { $node->log_contains(qr/the extension was dropped/) });

@@ -169,7 +169,7 @@ mark_lost(int *count)
 	if (member_published_revision() == 0 ||
 		(store = storage_open(STORAGE_TREE, AccessShareLock, true)) == NULL)
 		return NULL;
-	if (finds_loss(store))
+	if (member_store_is_formatted(store) && finds_loss(store))
 	{
 		foreach(lc, held)
 		{

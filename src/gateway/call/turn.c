@@ -27,7 +27,6 @@
 #include "member/member.h"
 #include "member/shared/linger.h"
 #include "storage/storage.h"
-#include "storage/tree.h"
 
 /*
  * Pause in ms before the next attempt to open the store: if it exists, and if
@@ -62,22 +61,12 @@ call_store(void)
 	return gateway_store;
 }
 
-/*
- * Has the store been created?  If this member has published a revision, it
- * has, and its file need not be read.
- */
-static bool
-store_is_made(Relation rel)
-{
-	return member_published_revision() > 0 || tree_is_formatted(rel);
-}
-
 /* Open the store in a new transaction, if that is possible now */
 static void
 open_in_transaction(void)
 {
 	open_store = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (open_store != NULL && !store_is_made(open_store))
+	if (open_store != NULL && !member_store_is_formatted(open_store))
 	{
 		relation_close(open_store, AccessShareLock);
 		open_store = NULL;

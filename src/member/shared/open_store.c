@@ -16,6 +16,7 @@
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/wait_event.h"
 
 #include "member/shared/open_store.h"
@@ -64,6 +65,20 @@ member_open_store_if_any(void)
 }
 
 /*
+ * A relation stays formatted, so its file is read only until it is.  The
+ * published revision does not tell: it can be that of a dropped extension.
+ */
+bool
+member_store_is_formatted(Relation store)
+{
+	static Oid	formatted = InvalidOid;
+
+	if (RelationGetRelid(store) != formatted && tree_is_formatted(store))
+		formatted = RelationGetRelid(store);
+	return RelationGetRelid(store) == formatted;
+}
+
+/*
  * member_open_store() -- open the store for reading.
  *
  * Returns quorum.mvcc with AccessShareLock held.  Raises ERROR 55000 with a
@@ -80,13 +95,7 @@ member_open_store(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("relation \"quorum.mvcc\" does not exist"),
 				 errhint("Run CREATE EXTENSION pg_quorum.")));
-	/*
-	 * once a revision has been published, the store is known to be formatted,
-	 * so that reads need not look at the file
-	 */
-	if ((member_shared == NULL ||
-		 member_published_revision() == 0) &&
-		!tree_is_formatted(rel))
+	if (!member_store_is_formatted(rel))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the store does not exist yet"),

@@ -24,6 +24,9 @@ extern Relation member_open_store(void);
  */
 extern Relation member_open_store_if_any(void);
 
+/* That check; cheap enough for every read */
+extern bool member_store_is_formatted(Relation store);
+
 /*
  * Is this store still without the contents with which its cluster begins?  Then
  * no client may read it.
