@@ -19,8 +19,8 @@ SELECT quorum.acquire('report', 'w1') AS t1 \gset
 SELECT :t1 > 0 AS acquired, quorum.acquire('report', 'w1') = :t1 AS same, quorum.acquire('report', 'w2');
 SELECT quorum.acquire('report', 'w2', timeout => '0.1s');
 SELECT name, token = :t1 AS token, waiters, holder_name FROM quorum.locks;
-SELECT ceil(extract(epoch FROM left_over)) AS seconds
-FROM (VALUES (1, quorum.renew('report', :t1)), (2, quorum.renew('report', :t1, ttl => '40s')), (3, quorum.renew('report', :t1))) r (i, left_over) ORDER BY i;
+SELECT seconds, extract(epoch FROM left_over) BETWEEN seconds - 1 - extract(epoch FROM clock_timestamp() - statement_timestamp()) AND seconds AS promised
+FROM (VALUES (1, 15, quorum.renew('report', :t1)), (2, 40, quorum.renew('report', :t1, ttl => '40s')), (3, 40, quorum.renew('report', :t1))) r (i, seconds, left_over) ORDER BY i;
 SELECT quorum.assert_token('report', :t1) = :t1 AS valid;
 SELECT quorum.release('report', :t1), quorum.release('report', :t1), quorum.renew('report', :t1);
 SELECT count(*) FROM quorum.locks;
@@ -123,7 +123,7 @@ SELECT quorum.role_grant_permission('jobs', 'read', 'look/', prefix => true);
 SELECT quorum.auth_enable();
 SET SESSION AUTHORIZATION regress_acquire;
 SELECT quorum.acquire('jobs', 'w1') AS jobs \gset
-SELECT quorum.renew('jobs', :jobs) > '14s' AS renewed, quorum.release('jobs', :jobs);
+SELECT quorum.renew('jobs', :jobs) > '14s' - (clock_timestamp() - statement_timestamp()) AS renewed, quorum.release('jobs', :jobs);
 SELECT state, message FROM error_of($$SELECT quorum.acquire('admin', 'w1')$$);
 SELECT state, message FROM error_of($$SELECT quorum.acquire('look', 'w1')$$);
 SELECT state, message FROM error_of($$SELECT quorum.confirm('look', 'w1', 1)$$);

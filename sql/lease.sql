@@ -63,8 +63,10 @@ SELECT keys FROM quorum.lease_ttl(12);
 SELECT key, lease FROM quorum.range('l/', range_end => 'l/g', keys_only => true);
 
 -- keepalive
+SELECT clock_timestamp() AS asked \gset
 SELECT quorum.lease_keepalive(12);
-SELECT remaining > interval '89 s' AND remaining <= granted AS renewed FROM quorum.lease_ttl(12);
+SELECT remaining > interval '89 s' - (clock_timestamp() - :'asked') AND remaining <= granted AS renewed
+FROM quorum.lease_ttl(12);
 
 -- the end: all keys in one revision, in their order
 SELECT quorum.revision() AS before \gset

@@ -17,11 +17,11 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 
 Psql::keep_all_sessions();
 
-use constant TTL              => 3;
+use constant TTL              => $ENV{FAULT_POINTS} ? 30 : 3;
 use constant ELECTION_TIMEOUT => 1;
 
 my $cluster = QuorumCluster->new('hung', gateway => 1,
@@ -62,7 +62,7 @@ ok($stopped, 'the processes are stopped');
 $cluster->sql($leader, "SELECT count(pg_logical_emit_message(false, 'bulk', repeat('x', 1000000))) FROM generate_series(1, 12)");
 my $from = time();
 my $put = $cluster->session($leader);
-$cluster->send_to($put, "SET pg_quorum.request_timeout = '2min'; SELECT 'put=' || quorum.put('during', '1');");
+$cluster->send_to($put, "SET pg_quorum.request_timeout = '1h'; SELECT 'put=' || quorum.put('during', '1');");
 my $new = $cluster->leader(among => \@others);
 note(sprintf('another leader after %.2f s', time() - $from));
 isnt($new, $leader, 'another member leads');
@@ -75,12 +75,16 @@ for my $member (@others)
 }
 
 # The holder of this lease renews it all the time, as a client of etcd does.
-my $until = time() + 3 * TTL;
+# Three TTLs pass, in steps after each of which the sessions renew theirs.
 my $renewed = 1;
-while (time() < $until)
+for (1 .. 9)
 {
-	$renewed &&= ($cluster->try_sql($others[0], "SELECT quorum.lease_keepalive($granted) IS NOT NULL") // '') eq 't';
-	sleep(0.3);
+	$cluster->advance_clock(TTL / 3);
+	$cluster->wait_until('renewals', sub {
+			$renewed &&= ($cluster->try_sql($others[0], "SELECT quorum.lease_keepalive($granted) IS NOT NULL") // '') eq 't';
+			return $cluster->sql($new, 'SELECT bool_and(t.remaining > 0.7 * t.granted) FROM quorum.leases l, quorum.lease_ttl(l.id) t') eq 't';
+		}) or $renewed = 0;
+	last unless $renewed;
 }
 ok($renewed, 'a lease is renewed all the time');
 is($cluster->sql($new, "SELECT quorum.count('leased')"), 1, 'and keeps its key');

@@ -129,12 +129,12 @@ is(exists_key('kept'), 1, 'a lease of another instance lives on');
 $cluster->wait_until('return of the member', sub { defined $cluster->try_sql($one, "SELECT quorum.get('kept')") });
 
 # kill -9 of the postmaster.
-($victim) = holder($one, 'postmaster', '3s');
 $from = time();
+($victim) = holder($one, 'postmaster', '3s');
 $cluster->kill_postmaster($one);
 $took = gone_after('postmaster', $from);
 ok(defined $took, sprintf('kill -9 of the postmaster: expired after %.2f s', $took // 99));
-cmp_ok($took // 0, '>', 1, 'but not before its time');
+cmp_ok($took // 0, '>=', 3, 'but not before its time');
 $cluster->close_session($victim);
 $cluster->start_member($one);
 $cluster->agreed;

@@ -259,12 +259,14 @@ $cluster->close_session($_) for @sem;
 
 my ($away) = $cluster->followers;
 my @others = grep { $_ != $away } $cluster->members;
+my $ttl = $ENV{FAULT_POINTS} ? 30 : 2;
 my $old = open_session($away);
-ask($old, 'lease', "quorum.session_lease('2s')");
+ask($old, 'lease', "quorum.session_lease('${ttl}s')");
 answer($old, 'lease');
 ask($old, 'elected', "quorum.campaign('boss', 'old')");
 my $old_token = answer($old, 'elected');
 my $new = open_session($others[0]);
+$cluster->send_to($new, "SET pg_quorum.request_timeout = '1h'; SELECT quorum.session_lease('1h');");
 ask($new, 'elected', "quorum.campaign('boss', 'new')");
 wait_for_keys('boss', 2);
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'old', 'the old leader leads');
@@ -273,7 +275,7 @@ $cluster->sql($away, "SELECT quorum.assert_token('boss', $old_token)");
 # in flight without a quorum: cancelled at once, and undone when the quorum is back
 my $stuck = open_session($away);
 $cluster->send_to($stuck, "SET pg_quorum.request_timeout = '1h';");
-ask($stuck, 'lease', 'quorum.session_lease()');
+ask($stuck, 'lease', "quorum.session_lease('1h')");
 answer($stuck, 'lease');
 $cluster->set_links('cut', $cluster->links_between([$away], \@others));
 ask($stuck, 'stuck', "quorum.lock('stuck')");
@@ -283,6 +285,7 @@ ok($cluster->wait_until('the call', sub {
 $cluster->sql($away, "SELECT pg_cancel_backend($stuck->{pid})");
 ok($cluster->hear($stuck, qr/canceling statement/), 'it can be cancelled, long before its timeout');
 
+$cluster->advance_clock($ttl);
 my $new_token = answer($new, 'elected', 40) // 0;
 cmp_ok($new_token, '>', $old_token, 'the lease of the leader that was cut off expires, and the next is elected');
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'new', 'everybody sees it');

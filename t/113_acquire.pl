@@ -110,13 +110,18 @@ call("quorum.release('c', $token)");
 cmp_ok(finish($second), '>', $token, 'and gets the lock');
 
 # A longer TTL counts at once, also for the next leader
-$token = call("quorum.acquire('d', 'w1', ttl => '3s')");
-ok(renews_for("'d', $token, ttl => '40s'", 40), 'renewed with a longer TTL');
-mark('first TTL', 4);
+my $ttl = $ENV{FAULT_POINTS} ? 20 : 3;
+$token = call("quorum.acquire('d', 'w1', ttl => '${ttl}s')");
+ok(renews_for("'d', $token, ttl => '400s'", 400), 'renewed with a longer TTL');
+mark('first TTL', $ttl + 1);
 my ($successor) = $cluster->followers;
 $cluster->sql($successor, "SELECT quorum.move_leader('n$successor')");
+
+# The new leader answers this once it has begun to count the time of leases.
+call("remaining FROM quorum.get_kv('first TTL') k, quorum.lease_ttl(k.lease)");
+$cluster->advance_clock($ttl + 1);
 expiry_of('first TTL');
-ok(renews_for("'d', $token", 40), 'still held, after a change of the leader');
+ok(renews_for("'d', $token", 400), 'still held, after a change of the leader');
 ok(renews_for("'d', $token, ttl => '2s'", 2), 'renewed with a shorter TTL');
 ok($cluster->wait_until('expiry', sub { call("quorum.renew('d', $token, ttl => NULL) IS NULL OR pg_sleep(3) IS NULL") eq 't' }),
 	'it expires after the shorter TTL');

@@ -149,19 +149,18 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 {
 	# Before the grants, because new sessions can take as long as their TTL.
 	my $victim = $cluster->leader;
-	my $from   = time();
-	grant(TTL => 3, ID => 50);
-	grant(TTL => 3, ID => 51);
+	my $ttl    = $ENV{FAULT_POINTS} ? 45 : 6;
+	grant(TTL => $ttl, ID => $_) for 51, 50;
 	put('e/dies',  50);
 	put('e/lives', 51);
-	my $renewals = 0;
-	until (count('e/dies') == 0 || time() - $from > 60)
+	for (1 .. 2)
 	{
-		$renewals += renew(51)->{TTL} // 0;
-		sleep(0.5);
+		$cluster->advance_clock($ttl / 3);
+		renew(51);
 	}
-	my $took = time() - $from;
-	ok($took > 2 && count('e/dies') == 0, sprintf('a lease expires, and its key with it, after %.1f s', $took));
+	is(count('e/dies'), 1, 'a lease does not expire before its time');
+	$cluster->advance_clock($ttl / 3);
+	ok($cluster->wait_until('expiry', sub { renew(51); count('e/dies') == 0 }, 60), 'a lease expires, and its key with it');
 	is(count('e/lives'), 1, 'one that is renewed does not');
 	is(ttl(50)->{TTL}, -1, 'nothing is left of the other');
 
@@ -170,13 +169,17 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	delete $grpc{$victim};
 	@members = grep { $_ != $victim } @members;
 	$cluster->kill_postmaster($victim);
-	$from = time();
 	my $lost = 0;
-	while (time() - $from < 8)
-	{
+	my $answered = sub {
 		my $answer = $grpc{$other}->call('Lease/LeaseKeepAlive', [ { ID => 51 } ]);
 		$lost++ if $answer->{code} == 0 && !$answer->{responses}[0]{TTL};
-		sleep(0.2);
+		return $answer->{code} == 0;
+	};
+	$cluster->wait_until('a renewal', $answered);
+	for (1 .. 4)
+	{
+		$cluster->advance_clock($ttl / 3);
+		$cluster->wait_until('a renewal', $answered);
 	}
 	is($lost, 0, 'no renewal is told that the lease is gone');
 	is(count('e/lives'), 1, 'a lease outlives its leader while it is renewed');
@@ -185,7 +188,8 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$cluster->await_gateways;
 	@members = $cluster->members;
 	$grpc{$victim} = Grpc->new($cluster->endpoint($victim));
-	my $gone = $cluster->wait_until('expiry', sub { count('e/lives') == 0 });
+	$cluster->advance_clock($ttl);
+	my $gone = $cluster->wait_until('expiry', sub { count('e/lives') == 0 }, 60);
 	ok($gone, 'and ends when it is renewed no more');
 }
 
