@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use IO::Socket::INET;
 use IPC::Run;
+use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -55,6 +56,8 @@ sub sql
 	my ($i, $sql) = @_;
 	$login{$i} ||= (command("\\echo host=:HOST port=:PORT user=:USER dbname=:DBNAME\n", 'psql', '--name', "n$i", '-X'))[1];
 	my ($stdout, $stderr) = ('', '');
+	# "renew" returns before the links are up again and a leader is elected
+	local $ENV{PGOPTIONS} = '-c pg_quorum.request_timeout=60s';
 	ok(IPC::Run::run([ 'psql', '-X', '-A', '-t', '-d', $login{$i}, '-c', $sql ], '<', \undef, '>', \$stdout, '2>', \$stderr, IPC::Run::timeout(180)), $sql)
 	  or diag($stdout, $stderr);
 	return $stdout =~ s/\s+\z//r;
@@ -247,10 +250,17 @@ my @steps = sort map { slurp_file("$folder/home/n$_/data/server.log") =~ /^(.*(?
 is(join(' ', map { /(\w+)$/ } @steps), join(' ', ('shutdown accept') x 3), 'the members take turns');
 my $silent = sql(3, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
 kill('STOP', $silent);
+
+# A link that is not up again after the restarts also leaves no failure to survive.
+my $misses_n3 = sub {
+	my ($i) = @_;
+	my $report = eval { decode_json((command('', 'status', '--json', '--name', "n$i"))[1]) } // {};
+	return ($report->{survives} // 1) == 0 && grep { $_->{name} eq 'n3' && !($_->{reachable} // 1) } @{ $report->{members} };
+};
 my $follower;
 for (1 .. 120)
 {
-	($follower) = grep { (command('', 'status', '--json', '--name', "n$_"))[1] =~ /"survives" *: *0/ && sql($_, 'SELECT role FROM quorum.status') eq 'follower' } 1, 2;
+	($follower) = grep { $misses_n3->($_) && sql($_, 'SELECT role FROM quorum.status') eq 'follower' } 1, 2;
 	last if $follower;
 	sleep(1);
 }
@@ -317,5 +327,6 @@ isnt($status, 0, 'nothing is removed without the right answer');
 ($status) = command("n1\n", 'destroy', '--name', 'n1');
 is($status, 0, 'with it, the member is removed');
 ok(!-e "$folder/home/n1", 'nothing is left of it');
+sql(2, 'SELECT quorum.read_barrier()');
 is(sql(2, 'SELECT count(*) FROM quorum.members'), 2, 'the others go on');
 done_testing();

@@ -78,7 +78,8 @@ sub contents
 {
 	my ($node, @parts) = @_;
 	@parts = sort keys %PARTS unless @parts;
-	my $rows = $node->safe_psql('postgres', join(";\n", 'SELECT FROM quorum.read_barrier()', map { "SELECT '$_', r FROM ($PARTS{$_}) r ORDER BY r::text" } @parts));
+	my $barrier = "SET pg_quorum.request_timeout = '60s'; SELECT FROM quorum.read_barrier()";
+	my $rows = $node->safe_psql('postgres', join(";\n", $barrier, map { "SELECT '$_', r FROM ($PARTS{$_}) r ORDER BY r::text" } @parts));
 	return { map { $_ => join("\n", $rows =~ /^$_\|(.*)/mg) } @parts };
 }
 

@@ -80,6 +80,7 @@ restart_with($late, undef);
 $late->safe_psql('postgres', $update);
 my $new = Watchers->new($late->connstr('postgres'), 1, 'LISTEN named');
 put('d');
+$new->heard_until(sub { grep { ($_->{value} // '') eq 'd' } $new->events });
 like(heard($new, 1), qr/\bd\z/, 'the named watch of a proxy that is upgraded last goes on');
 $new->finish;
 
