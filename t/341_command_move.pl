@@ -58,7 +58,8 @@ like(move($n1), qr/^0: Member "n1" has moved/, 'the first member moves after its
 has_moved($n1, 'another member has changed its record');
 is(move($n1), '0: ', 'that can be repeated');
 
-$n1->sql("SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')");
+# n1 has just been restarted, and may have no leader yet.
+$n1->sql("SET pg_quorum.request_timeout = '60s'; SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')");
 $n2->pg_quorum('stop');
 $n2->{number} = 50;
 $n2->set_addresses;
