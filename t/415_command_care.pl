@@ -261,6 +261,8 @@ SKIP:
 	eventually('and so does the import', sub { !kill('CONT', $backend) });
 	is(sql('n1', q{SELECT quorum.get('a')}), 'newest', 'neither has changed the store');
 
+	# The import may have missed its client before it reached that chunk.
+	unlink($fault);
 	append_to_file("$folder/home/n1/data/fault.import_policy", 'error');
 	like(shell('pg_quorum restore --replace piped'), qr/^1: .*the store was restored, but roles/s, 'a failure after the last chunk is told apart');
 	is(sql('n1', q{SELECT quorum.get('a')}), '1', 'since it has changed the store');
