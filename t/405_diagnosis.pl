@@ -84,7 +84,8 @@ is($cluster->sql(3, "SELECT (quorum.diagnose() #>> '{leader_changes,0,time}')::t
 ok(finding($diagnosis, 'one-machine'), 'all members are on one machine');
 is_deeply([ sort keys %{ by_gateway(3) } ], [ sort keys %$diagnosis ], 'the gateway has the same document');
 
-$cluster->sql(3, finding($diagnosis, 'history')->{command});
+# The advice has its command when the leader has raised the cluster version.
+$cluster->sql(3, $cluster->wait_until('the advice about history', sub { (finding(diagnose(3), 'history') // {})->{command} }));
 says(3, 'true 1', 'the advice about history helps', sub { !finding($_[0], 'history') });
 $cluster->sql(3, "SELECT quorum.set_retention('all')");
 
@@ -102,7 +103,8 @@ says(1, 'true 1', 'the link is back');
 
 $cluster->set_links('cut', $cluster->links_from([2], [1]));
 ok( $cluster->wait_until('a link that is broken one way', sub {
-			$cluster->try_sql(3, "SELECT quorum.move_leader('n1') FROM quorum.status WHERE leader <> 'n1'");
+			# n2 could not hand the leadership to n1.
+			$cluster->try_sql(3, "SELECT quorum.move_leader(CASE leader WHEN 'n2' THEN 'n3' ELSE 'n1' END) FROM quorum.status WHERE leader <> 'n1'");
 			finding($diagnosis = diagnose(2), 'leader-unreachable');
 		}, 90), 'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
 $cluster->heal;
