@@ -217,7 +217,7 @@ $cluster->hear($watcher, qr/ready/);
 is(run("SET quorum.prefix = ''; SELECT key FROM quorum.watches WHERE key ^@ 'other/w'", 'other'), "other/w\xc3\xa9",
 	'quorum.watches converts keys also in a session that cannot reach a member');
 $cluster->close_session($watcher);
-is(run("SELECT quorum.create_watch('\xc3\xa9', 'k') \\g /dev/null\nSELECT channel FROM quorum.watches; SELECT quorum.drop_watch('\xc3\xa9')", 'postgres', $latin),
+is(run("SELECT quorum.create_watch('\xc3\xa9', 'k') \\g /dev/null\nSELECT channel FROM quorum.watches WHERE named; SELECT quorum.drop_watch('\xc3\xa9')", 'postgres', $latin),
 	"\xc3\xa9 t", 'a named watch, which is stored with SQL');
 
 $latin->stop;
