@@ -339,7 +339,8 @@ await test('a leader dies while one looks at another member', async () => {
 
 await test('the member of the page dies, and Live goes on where it was', async () => {
   await until(async () => (await client.call('cluster/member/list')).members.every(member => member.clientURLs));
-  await Promise.all([open('live?prefix=live/'), page.waitForResponse(/member\/list/)]);
+  // The page before, which may be another member's, asks for the list too.
+  await Promise.all([open('live?prefix=live/'), page.waitForResponse(`${client.url}/v3/cluster/member/list`)]);
   await see('Watching');
   await ask('stop 1');
   await see('does not answer', '#banner');
