@@ -57,7 +57,7 @@ is($cluster->findings(1), '', 'the pages are sound');
 is($cluster->worker_pid(1, 'pg_quorum raft'), $pid, 'the worker is the same');
 
 # Until the raft worker notices the new extension, the published revision is that of the old one.
-$cluster->sql(1, "SELECT quorum.watch('key')");
+$cluster->sql(1, "SELECT quorum.watch('key')");    # starts the notifier, which must not fail either
 $cluster->wait_until('a stop without locks', sub {
 	kill('CONT', $pid);
 	$cluster->stop_asleep(1, $pid);

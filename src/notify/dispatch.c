@@ -218,7 +218,7 @@ dispatch_run(void)
 
 	StartTransactionCommand();
 	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL && watch_source_may_look(&dispatcher.source, tree))
+	if (tree != NULL && member_store_is_formatted(tree))
 	{
 		permit_look(&dispatcher.source, tree);
 		if (generation != dispatcher.generation)

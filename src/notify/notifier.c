@@ -173,7 +173,7 @@ open_source(void)
 		return false;
 	notifier.published = member_published_revision();
 	if (RelationGetRelid(tree) != notifier.store || notifier.published <= 0 ||
-		!watch_source_may_look(&notifier.source, tree))
+		!member_store_is_formatted(tree))
 	{
 		relation_close(tree, AccessShareLock);
 		return false;

@@ -57,13 +57,6 @@ watch_source_look(WatchSource *source, Relation tree)
 	(void) member_store_went_back(&source->history.epoch, &source->kept);
 }
 
-bool
-watch_source_may_look(const WatchSource *source, Relation tree)
-{
-	return RelationGetRelid(tree) == source->history.id ||
-		store_is_formatted(tree);
-}
-
 void
 cursor_start(WatchCursor *cursor, const WatchSource *source, int64 revision)
 {

@@ -100,12 +100,6 @@ typedef struct WatchSource
 extern void watch_source_look(WatchSource *source, Relation tree);
 
 /*
- * Has the relation a store yet?  A published revision does not tell: it can be
- * that of an extension that has just been dropped.
- */
-extern bool watch_source_may_look(const WatchSource *source, Relation tree);
-
-/*
  * Puts the cursor before a revision of the source's history.  0 means the one
  * after the source's revision.
  */

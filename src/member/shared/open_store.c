@@ -73,7 +73,7 @@ member_store_is_formatted(Relation store)
 {
 	static Oid	formatted = InvalidOid;
 
-	if (RelationGetRelid(store) != formatted && tree_is_formatted(store))
+	if (RelationGetRelid(store) != formatted && store_is_formatted(store))
 		formatted = RelationGetRelid(store);
 	return RelationGetRelid(store) == formatted;
 }

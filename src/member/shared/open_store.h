@@ -24,7 +24,7 @@ extern Relation member_open_store(void);
  */
 extern Relation member_open_store_if_any(void);
 
-/* That check; cheap enough for every read */
+/* Does quorum.mvcc contain a store yet?  Cheap enough for every read. */
 extern bool member_store_is_formatted(Relation store);
 
 /*
