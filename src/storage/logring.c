@@ -25,6 +25,7 @@
 #include "storage/bufmgr.h"
 #include "utils/rel.h"
 
+#include "extend.h"
 #include "log_int.h"
 #include "../compat.h"
 
@@ -138,7 +139,7 @@ logring_format(Relation rel, uint64 base_index, uint64 base_term,
 		elog(ERROR, "relation \"%s\" is initialized already",
 			 RelationGetRelationName(rel));
 
-	pagelog_extend(rel, LOG_FIRST_BLOCK + 1);
+	extend_relation(rel, LOG_FIRST_BLOCK + 1);
 	pagelog_begin(&log, rel);
 	page = pagelog_new_page(&log, rel, LOG_META_BLOCK, LOG_OPAQUE_SIZE);
 	init_page(page, LOG_META_ID);
@@ -378,7 +379,7 @@ run_next_page(Relation rel, LogRing *ring, LogRun *run, uint64 first_index,
 	if (number % LOG_SEGMENT_PAGES == 0)
 		block = log_block(begin_segment(rel, run, number), number);
 	if (block >= ring->file_blocks)
-		ring->file_blocks = pagelog_extend(rel, block + 1);
+		ring->file_blocks = extend_relation(rel, block + 1);
 	run->page = pagelog_new_page(&run->log, rel, block, LOG_OPAQUE_SIZE);
 	init_log_page(run->page, number, ring->epoch, first_index, carry);
 	ring->tail_number = number;

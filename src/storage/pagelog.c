@@ -47,15 +47,10 @@
 #include "access/xloginsert.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
-#include "storage/smgr.h"
 #include "utils/rel.h"
 
 #include "pagelog.h"
 #include "../compat.h"
-
-/* A file grows by an eighth of its size, within these limits (in pages) */
-#define EXTEND_MIN_PAGES	4
-#define EXTEND_MAX_PAGES	128
 
 /* Size of a fragment's header: its offset and its length */
 #define FRAGMENT_HEADER		(2 * sizeof(uint16))
@@ -219,7 +214,7 @@ pagelog_reuse_page(PageLog *log, Buffer buffer, Size special_size)
  * The same, for a block whose old contents are not even read.  After an error
  * the page may be left zeroed in its buffer, so the old contents must not be
  * needed in that case either.  The block must be within the file; see
- * pagelog_extend().
+ * extend_relation().
  */
 Page
 pagelog_new_page(PageLog *log, Relation rel, BlockNumber block,
@@ -453,46 +448,6 @@ void
 pagelog_abort(PageLog *log)
 {
 	release(log);
-}
-
-/*
- * Extend the file to at least need blocks.  It gets a few more, so that this
- * is rarely necessary.  The new pages contain zeroes.  Returns the new length
- * of the file.
- *
- * PostgreSQL's lock for extending a relation is not needed, since there is only
- * one writer.  It would need an entry in the shared lock table, which every
- * session can fill.
- */
-BlockNumber
-pagelog_extend(Relation rel, BlockNumber need)
-{
-	BlockNumber nblocks;
-	BlockNumber target;
-
-	nblocks = RelationGetNumberOfBlocks(rel);
-	if (nblocks < need)
-	{
-		target = Max(nblocks / 8, EXTEND_MIN_PAGES);
-		target = need - 1 + Min(target, EXTEND_MAX_PAGES);
-		if (target < need)
-			target = need;
-#if PG_VERSION_NUM >= 160000
-		smgrzeroextend(RelationGetSmgr(rel), MAIN_FORKNUM, nblocks,
-					   (int) (target - nblocks), false);
-		nblocks = target;
-#else
-		{
-			PGAlignedBlock zeroes;
-
-			memset(zeroes.data, 0, BLCKSZ);
-			for (; nblocks < target; nblocks++)
-				smgrextend(RelationGetSmgr(rel), MAIN_FORKNUM, nblocks,
-						   zeroes.data, false);
-		}
-#endif
-	}
-	return nblocks;
 }
 
 /*

@@ -52,7 +52,6 @@ extern Page pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
 extern XLogRecPtr pagelog_finish(PageLog *log);
 extern void pagelog_abort(PageLog *log);
 
-extern BlockNumber pagelog_extend(Relation rel, BlockNumber need);
 extern void pagelog_corrupted(Relation rel, BlockNumber block, const char *what)
 #if defined(__GNUC__)
 			__attribute__((noreturn))

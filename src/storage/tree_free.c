@@ -133,7 +133,7 @@ tree_allocate(TreeWriter *w, PageLog *log, uint16 flags, uint16 level,
 		if (ref.block >= w->file_blocks)
 			w->file_blocks = RelationGetNumberOfBlocks(w->rel);
 		if (ref.block >= w->file_blocks)
-			w->file_blocks = pagelog_extend(w->rel, ref.block + 1);
+			w->file_blocks = extend_relation(w->rel, ref.block + 1);
 		meta->end++;
 		*page = pagelog_ring_page(log, w->rel, ref.block, TREE_OPAQUE_SIZE,
 								  w->ring);

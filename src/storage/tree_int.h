@@ -15,6 +15,7 @@
 
 #include "storage/bufmgr.h"
 
+#include "extend.h"
 #include "pagelog.h"
 #include "tree.h"
 #include "recent.h"

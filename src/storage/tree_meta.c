@@ -193,7 +193,7 @@ tree_format(Relation rel, const void *host, uint32 host_len)
 	w.tree = TREE_MAIN;
 	w.lsn = InvalidXLogRecPtr;
 	w.have_chain = false;
-	w.file_blocks = pagelog_extend(rel, TREE_FIRST_BLOCK + 1);
+	w.file_blocks = extend_relation(rel, TREE_FIRST_BLOCK + 1);
 	w.meta_buffer = ReadBuffer(rel, TREE_META_BLOCK);
 
 	pagelog_begin(&log, rel);

@@ -20,11 +20,11 @@
 
 #include "access/relation.h"
 #include "storage/bufmgr.h"
-#include "storage/smgr.h"
 #include "utils/builtins.h"
 
 #include "compat.h"
 #include "disk.h"
+#include "storage/extend.h"
 #include "storage/recent.h"
 #include "storage/tree.h"
 #include "store/copy.h"
@@ -65,7 +65,6 @@ file_create(SimServer *server, StorageKind kind)
 	file->class.relpersistence = RELPERSISTENCE_PERMANENT;
 	file->relation.rd_rel = &file->class;
 	file->relation.rd_id = next_oid++;
-	file->relation.rd_smgr = (SMgrRelation) file;
 #if PG_VERSION_NUM >= 160000
 	file->relation.rd_locator.relNumber = file->relation.rd_id;
 #else
@@ -171,21 +170,12 @@ RelationGetNumberOfBlocksInFork(Relation relation, ForkNumber fork)
 	return ((SimFile *) relation)->nblocks;
 }
 
-#if PG_VERSION_NUM >= 160000
-void
-smgrzeroextend(SMgrRelation file, ForkNumber fork, BlockNumber block,
-			   int nblocks, bool skip_fsync)
+BlockNumber
+extend_relation(Relation relation, BlockNumber need)
 {
-	extend((SimFile *) file, block + nblocks);
+	extend((SimFile *) relation, need);
+	return ((SimFile *) relation)->nblocks;
 }
-#else
-void
-smgrextend(SMgrRelation file, ForkNumber fork, BlockNumber block, char *page,
-		   bool skip_fsync)
-{
-	extend((SimFile *) file, block + 1);
-}
-#endif
 
 /*
  * The meta page takes no time: read_head() keeps what it finds there in static

@@ -62,6 +62,10 @@ CREATE FUNCTION quorum.tree_fill(n int4, size int4, room int4) RETURNS float8
 CREATE FUNCTION quorum.tree_prefetch(first int8, last int8, most int4) RETURNS int4
 	AS 'MODULE_PATHNAME', 'test_tree_prefetch' LANGUAGE C STRICT;
 
+-- returns the new length of the file
+CREATE FUNCTION quorum.tree_extend(blocks int4) RETURNS int8
+	AS 'MODULE_PATHNAME', 'test_tree_extend' LANGUAGE C STRICT;
+
 -- removal of many items at once
 CREATE FUNCTION quorum.tree_remove(first int8, last int8, keep int4, OUT freed int8, OUT changed int8)
 	AS 'MODULE_PATHNAME', 'test_tree_remove' LANGUAGE C STRICT;

@@ -29,7 +29,7 @@ base=${STORAGE_TEST_DIR:-$(mktemp -d "${TMPDIR:-/tmp}/storage-test.XXXXXX")}
 port=${STORAGE_TEST_PORT:-6290}
 seeds=${STORAGE_TEST_SEEDS:-4}
 crashes=${STORAGE_TEST_CRASHES:-8}
-all="models prefetch removal interrupts readers crashes prefixes standby minimal ddl upgrade"
+all="models extension prefetch removal interrupts readers crashes prefixes standby minimal ddl upgrade"
 tests=${*:-$all}
 
 if [ "$(id -u)" -eq 0 ]; then
@@ -194,6 +194,25 @@ test_models()
 	done
 	expect "relations are sound after the models" sound "$port"
 	stop_server primary
+}
+
+# A file grows into its second segment
+test_extension()
+{
+	local file blocks written="SELECT substring(pg_read_file('/proc/self/io') FROM 'wchar: (\d+)')::int8"
+	fresh_primary >"$base/out" 2>&1 || { fail "extension: cannot start"; return; }
+	file=$base/primary/$(sql "$port" "SELECT pg_relation_filepath('quorum.mvcc')")
+	blocks=$(sql "$port" "SELECT setting::int + 1000 FROM pg_settings WHERE name = 'segment_size'")
+	expect "new pages are not written" gives $'t\nt' "$port" \
+		"SELECT quorum.tree_extend($blocks) >= $blocks" "$written < 1000000"
+	expect "the file has the length that is reported" gives t "$port" \
+		"SELECT quorum.tree_extend(1) * current_setting('block_size')::int = pg_relation_size('quorum.mvcc')"
+	expect "both segments have their space" awk '$1 * $2 >= $3 { whole++ } END { exit whole != 2 }' \
+		<(stat -c '%b %B %s' "$file" "$file.1")
+	expect "the new pages can be used" sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)"
+	expect "and the tree is sound" sound "$port"
+	stop_server primary
+	rm -rf "$base/primary"
 }
 
 # tree_prefetch() requests the leaves with the given keys that are not in shared

@@ -1,0 +1,113 @@
+/*-------------------------------------------------------------------------
+ *
+ * extend.c
+ *	  Making the file of a relation longer.
+ *
+ * The space is reserved, not written.  Pages of zeroes would reach the disk
+ * before their contents do, so each new page would be written twice.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/storage/extend.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+
+#include "storage/bufmgr.h"
+#include "storage/fd.h"
+#include "storage/smgr.h"
+#include "utils/rel.h"
+
+#include "extend.h"
+#include "../compat.h"
+
+/* A file grows by an eighth of its size, within these limits (in pages) */
+#define EXTEND_MIN_PAGES	4
+#define EXTEND_MAX_PAGES	128
+
+#if PG_VERSION_NUM >= 160000
+
+static void
+add_blocks(Relation rel, BlockNumber first, BlockNumber end)
+{
+	smgrzeroextend(RelationGetSmgr(rel), MAIN_FORKNUM, first,
+				   (int) (end - first), false);
+}
+
+#else
+
+/* Reserve blocks in a segment that exists.  False if that fails. */
+static bool
+reserve_blocks(Relation rel, BlockNumber first, BlockNumber end)
+{
+	char	   *base = relpath(RelationGetSmgr(rel)->smgr_rnode, MAIN_FORKNUM);
+	char		path[MAXPGPATH];
+	bool		reserved;
+	int			fd;
+
+	if (first < RELSEG_SIZE)
+		strlcpy(path, base, sizeof(path));
+	else
+		snprintf(path, sizeof(path), "%s.%u", base, first / RELSEG_SIZE);
+	pfree(base);
+
+	fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
+	if (fd < 0)
+		return false;
+	reserved = posix_fallocate(fd, (off_t) (first % RELSEG_SIZE) * BLCKSZ,
+							   (off_t) (end - first) * BLCKSZ) == 0;
+	CloseTransientFile(fd);
+	return reserved;
+}
+
+/*
+ * PostgreSQL 15 has no smgrzeroextend().  smgrextend() creates the segment, has
+ * it synced at the next checkpoint, and reports a full disk.
+ */
+static void
+add_blocks(Relation rel, BlockNumber first, BlockNumber end)
+{
+	static PGAlignedBlock zeroes;
+	BlockNumber block = first;
+
+	while (block < end)
+	{
+		BlockNumber stop = Min(end, (block / RELSEG_SIZE + 1) * RELSEG_SIZE);
+
+		smgrextend(RelationGetSmgr(rel), MAIN_FORKNUM, block++, zeroes.data,
+				   false);
+		if (block < stop && reserve_blocks(rel, block, stop))
+			block = stop;
+	}
+}
+
+#endif
+
+/*
+ * Extend the file to at least need blocks.  It gets a few more, so that this
+ * is rarely necessary.  The new pages contain zeroes.  Returns the new length
+ * of the file.
+ *
+ * PostgreSQL's lock for extending a relation is not needed, since there is only
+ * one writer.  It would need an entry in the shared lock table, which every
+ * session can fill.
+ */
+BlockNumber
+extend_relation(Relation rel, BlockNumber need)
+{
+	BlockNumber nblocks = RelationGetNumberOfBlocks(rel);
+	BlockNumber target;
+
+	if (nblocks >= need)
+		return nblocks;
+	target = Max(nblocks / 8, EXTEND_MIN_PAGES);
+	target = need - 1 + Min(target, EXTEND_MAX_PAGES);
+	if (target < need)
+		target = need;
+	add_blocks(rel, nblocks, target);
+	return target;
+}

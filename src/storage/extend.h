@@ -1,0 +1,21 @@
+/*-------------------------------------------------------------------------
+ *
+ * extend.h
+ *	  Making the file of a relation longer.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/storage/extend.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_EXTEND_H
+#define PGQ_EXTEND_H
+
+#include "storage/block.h"
+#include "utils/relcache.h"
+
+extern BlockNumber extend_relation(Relation rel, BlockNumber need);
+
+#endif							/* PGQ_EXTEND_H */
