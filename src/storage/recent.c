@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "pgstat.h"
+#include "storage/buf_internals.h"
 #include "storage/bufmgr.h"
 #include "utils/rel.h"
 
@@ -26,22 +27,31 @@
 #include "../compat.h"
 
 /* Number of pages that are remembered, a power of two */
-#define RECENT_PAGES			512
+#define RECENT_PAGES			65536
+
+static Buffer recent[RECENT_PAGES];
 
 /*
- * ReadRecentBuffer() does not count as a use of the buffer, and PostgreSQL
- * evicts buffers that are not used.  So one of so many reads is an ordinary
- * one.
+ * ReadRecentBuffer() may not count as a use of the buffer, and PostgreSQL
+ * evicts buffers that are not used.  That makes no difference while the usage
+ * count is at its limit.  The state is read without a lock, and without a
+ * function for atomics, since its width depends on the version.
  */
-#define ORDINARY_READ_EVERY		8
-
-typedef struct RecentPage
+static bool
+is_much_used(Buffer buffer)
 {
-	BlockNumber block;
-	Buffer		buffer;			/* 0: the entry is not in use */
-} RecentPage;
+	return BUF_STATE_GET_USAGECOUNT(GetBufferDescriptor(buffer - 1)->state.value) ==
+		BM_MAX_USAGE_COUNT;
+}
 
-static RecentPage recent[RECENT_PAGES];
+/* Let the processor load both ends of the page while the buffer is pinned */
+static void
+prefetch_ends(const char *page)
+{
+	for (int offset = 0; offset < 256; offset += 64)
+		__builtin_prefetch(page + offset);
+	__builtin_prefetch(page + BLCKSZ - 1);
+}
 
 /*
  * recent_read() -- the same as ReadBuffer(), but faster for pages that this
@@ -50,19 +60,19 @@ static RecentPage recent[RECENT_PAGES];
 Buffer
 recent_read(Relation rel, BlockNumber block)
 {
-	static uint32 reads;
-	RecentPage *page = &recent[block % RECENT_PAGES];
+	Buffer	   *buffer = &recent[block % RECENT_PAGES];
 
-	if (page->block == block && page->buffer != InvalidBuffer &&
-		++reads % ORDINARY_READ_EVERY != 0 &&
-		ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block,
-						 page->buffer))
+	if (*buffer != InvalidBuffer && !BufferIsLocal(*buffer))
 	{
-		pgstat_count_buffer_read(rel);
-		pgstat_count_buffer_hit(rel);
-		return page->buffer;
+		prefetch_ends(BufferGetPage(*buffer));
+		if (is_much_used(*buffer) &&
+			ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block, *buffer))
+		{
+			pgstat_count_buffer_read(rel);
+			pgstat_count_buffer_hit(rel);
+			return *buffer;
+		}
 	}
-	page->block = block;
-	page->buffer = ReadBuffer(rel, block);
-	return page->buffer;
+	*buffer = ReadBuffer(rel, block);
+	return *buffer;
 }

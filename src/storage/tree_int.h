@@ -98,7 +98,7 @@ typedef struct TreeWriter
 static inline Buffer
 tree_writer_read(TreeWriter *w, BlockNumber block, uint16 level)
 {
-	if (level > 0)
+	if (level > 0 || w->ring == NULL)
 		return recent_read(w->rel, block);
 	return ReadBufferExtended(w->rel, MAIN_FORKNUM, block, RBM_NORMAL, w->ring);
 }

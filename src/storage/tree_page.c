@@ -109,8 +109,12 @@ tree_find(Page page, const TreeKey *key, int from, bool *found)
 	while (low < high)
 	{
 		int			middle = (low + high) / 2;
-		int			result = compare_tuple(key, tree_tuple(page, middle));
+		int			result;
 
+		/* one of these is compared next, and a leaf is seldom in the cache */
+		__builtin_prefetch(tree_tuple(page, (low + middle) / 2));
+		__builtin_prefetch(tree_tuple(page, (middle + high) / 2));
+		result = compare_tuple(key, tree_tuple(page, middle));
 		if (result > 0)
 			low = middle + 1;
 		else
