@@ -18,7 +18,8 @@
 #include "member/shared/world.h"
 #include "compat.h"
 
-#define LARGE_FLUSH_BYTES		((uint64) 8 * 1024 * 1024)
+/* To write so much takes longer than to wake the flusher, and be woken by it */
+#define LARGE_FLUSH_BYTES		((uint64) 64 * 1024)
 
 void
 world_random(void *bytes, size_t len)
