@@ -46,6 +46,15 @@ sub pair
 	return join('; ', map { figure(defined $_ ? $_ / $unit : undef) } map { scalar value($row, $_, $what) } qw(etcd pg_quorum));
 }
 
+# The ratio of each round, in their order
+sub by_round
+{
+	my ($row, $what) = @_;
+	my ($theirs, $ours) = map { $row->{results}{$_} // [] } qw(etcd pg_quorum);
+	return '-' if @$theirs != @$ours;
+	return join(', ', map { figure($theirs->[$_]{$what} ? $ours->[$_]{$what} / $theirs->[$_]{$what} : undef) } 0 .. $#$ours);
+}
+
 # Print a table.  A column is a heading, and a function that makes a cell from a row.
 sub table
 {
@@ -68,6 +77,7 @@ sub print_tables
 		[ 'etcd, a second',      sub { figure(value($_, 'etcd',      'ops')) } ],
 		[ 'pg_quorum, a second', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
 		[ 'ratio',               sub { figure(ratio($_, 'ops')) } ],
+		[ 'by round',            sub { by_round($_, 'ops') } ],
 		[ 'p50, ms',             sub { pair($_, 'p50', 1) } ],
 		[ 'p99, ms',             sub { pair($_, 'p99', 1) } ],
 		[ 'rounds',              sub { "$_->{rounds} of $_->{seconds} s" } ]);
@@ -75,6 +85,7 @@ sub print_tables
 		[ 'CPU, us',     sub { pair($_, 'cpu', 1) } ],
 		[ 'CPU, ratio',  sub { figure(ratio($_, 'cpu')) } ],
 		[ 'disk, kB',    sub { pair($_, 'disk',   1e3) } ],
+		[ 'disk, ratio by round', sub { by_round($_, 'disk') } ],
 		[ 'dirtied, kB', sub { pair($_, 'dirtied', 1e3) } ],
 		[ 'memory, MB',  sub { pair($_, 'memory', 1e6) } ],
 		[ 'store, MB',   sub { pair($_, 'store',  1e6) } ],

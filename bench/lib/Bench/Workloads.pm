@@ -20,7 +20,7 @@ use List::Util qw(first);
 #   fill       the workload that writes all keys first
 #   quota      etcd would outgrow its default
 #   writers    sessions besides the clients
-my %long   = (seconds => 40);    # enough for a checkpoint
+my %long   = (seconds => 30, rounds => 3);    # the first round makes the WAL files
 my %writes = (seconds => 10);
 my %reads  = (store => 'filled', fill => 'fill_scattered', seconds => 7);
 my %small  = (store => 'small');
@@ -28,8 +28,8 @@ my @workloads = (
 	[ grpc_put      => 'puts', [ 1, 200 ], %long ],
 	[ grpc_put_4k   => 'puts of 4 kB', [64], %long, load => 'put', size => 4096, keys => 50_000, quota => 1 ],
 	[ grpc_ten_puts => 'transactions of ten puts', [64], %long, quota => 1 ],
-	[ grpc_get      => 'linearizable gets', [ 1, 200 ], %reads ],
-	[ grpc_kubernetes => 'Kubernetes', [64], seconds => 60, keys => 20_000, fill => 'fill_kubernetes', quota => 1 ],
+	[ grpc_get      => 'linearizable gets', [ 1, 200 ], %reads, rounds => 3 ],
+	[ grpc_kubernetes => 'Kubernetes', [64], %long, seconds => 60, keys => 20_000, fill => 'fill_kubernetes', quota => 1 ],
 	[ grpc_txn                => 'transactions',                 [64], %writes, store => 'put' ],
 	[ grpc_serializable_get   => 'serializable gets',            [64], %reads ],
 	[ grpc_range              => 'ranges of 1,000 keys',         [ 1, 16 ], %reads ],
