@@ -5,8 +5,8 @@
  *
  * XLogFlush() waits for all WAL of the instance before its LSN.  During a bulk
  * load by somebody else that can take seconds.  While flushes are fast the
- * raft worker does them itself.  When they are slow it leaves them to the
- * flusher, so that heartbeats and elections continue.
+ * raft worker does them itself.  When they are slow or large it leaves them to
+ * the flusher, so that heartbeats, elections and the apply continue.
  *
  * The flusher also
  *
