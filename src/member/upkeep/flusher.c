@@ -10,7 +10,7 @@
  *
  * The flusher also
  *
- * - starts writing the store's changed pages to disk, when it is asked to;
+ * - starts writing the store's changed pages to disk (writeback.c);
  * - measures the free space on the disks (suspend.c says what follows);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
@@ -26,16 +26,13 @@
  */
 #include "postgres.h"
 
-#include <fcntl.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
-#include "storage/fd.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/pmsignal.h"
@@ -51,6 +48,7 @@
 #include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
 #include "member/upkeep/flusher.h"
+#include "member/upkeep/writeback.h"
 #include "compat.h"
 
 /* Does the raft worker wait for a flush of WAL? */
@@ -114,44 +112,25 @@ watch_disks(void)
 	pg_atomic_write_u64(&member_shared->disk_free, least);
 }
 
-/*
- * Make the kernel start writing the store's changed pages (README.md).  Returns
- * false if it has stopped early, because WAL is to be flushed.
- *
- * PostgreSQL's own way is backend_flush_after.  But the kernel may make the
- * caller wait for other writes, page after page, and the raft worker must not.
- *
- * The file may have been removed or replaced meanwhile.  That is harmless: a
- * missing file is skipped, and another file under its name is only written
- * somewhat sooner.  If a call fails, the next one makes up for it.
- */
-static bool
+/* Pass on the raft worker's requests, as one */
+static void
 write_back(void)
 {
-	char		path[MAXPGPATH + 16];
-	size_t		len;
+	static uint64 begun = 0;
+	uint64		asked = pg_atomic_read_u64(&member_shared->writeback_asked);
+	char		path[MAXPGPATH];
 
+	if (asked == begun)
+		return;
 	get_store_path(path);
-	len = strlen(path);
-	for (int segment = 1; !flusher_wanted(); segment++)
-	{
-		int			fd = BasicOpenFile(path, O_RDONLY | PG_BINARY);
-
-		if (fd < 0)
-			return true;
-		pg_flush_data(fd, 0, 0);
-		close(fd);
-		snprintf(path + len, sizeof(path) - len, ".%d", segment);
-		CHECK_FOR_INTERRUPTS();
-	}
-	return false;
+	if (writeback_start(path))
+		begun = asked;
 }
 
 void
 member_flusher_main(Datum arg)
 {
 	ClockTime	looked_at = 0;
-	uint64		written_back = 0;
 
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
@@ -170,7 +149,6 @@ member_flusher_main(Datum arg)
 	for (;;)
 	{
 		static uint32 wait_event = 0;
-		uint64		asked = pg_atomic_read_u64(&member_shared->writeback_asked);
 
 		CHECK_FOR_INTERRUPTS();
 		if (ShutdownRequestPending && !shutdown_must_stay())
@@ -194,6 +172,7 @@ member_flusher_main(Datum arg)
 			}
 		}
 		watch_worker();
+		write_back();
 		if (flusher_wanted())
 		{
 			uint64		wanted =
@@ -213,8 +192,6 @@ member_flusher_main(Datum arg)
 			wake_worker();
 			continue;
 		}
-		if (asked != written_back && write_back())
-			written_back = asked;
 
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,

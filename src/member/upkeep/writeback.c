@@ -1,0 +1,74 @@
+/*-------------------------------------------------------------------------
+ *
+ * writeback.c
+ *	  Making the kernel write the store's changed pages.
+ *
+ * PostgreSQL's own way is backend_flush_after.  But the kernel may make the
+ * caller wait for other writes, and neither the raft worker nor a flush of the
+ * WAL must wait for that.  So a thread of the flusher does it, which calls
+ * nothing of PostgreSQL.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/writeback.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "miscadmin.h"
+#include "port/atomics.h"
+
+#include "member/upkeep/writeback.h"
+#include "thread.h"
+
+/* While this is 1, first_segment belongs to the thread */
+static pg_atomic_uint32 running;
+static char first_segment[MAXPGPATH];
+
+/*
+ * The file may have been removed or replaced meanwhile.  That is harmless: a
+ * missing file is skipped, and another file under its name is only written
+ * somewhat sooner.  Errors are left to the next checkpoint, which syncs it.
+ */
+static void *
+writeback_main(void *arg)
+{
+	char		path[MAXPGPATH + 16];
+	int			segment = 0;
+	int			fd;
+
+	strlcpy(path, first_segment, sizeof(path));
+	while ((fd = open(path, O_RDONLY | O_CLOEXEC)) >= 0)
+	{
+		(void) sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+		close(fd);
+		snprintf(path, sizeof(path), "%s.%d", first_segment, ++segment);
+	}
+	(void) pg_atomic_exchange_u32(&running, 0);
+	return NULL;
+}
+
+/*
+ * writeback_start() -- begin with all segments of the relation file at path.
+ *
+ * Returns false if that is not possible now, above all because the last call
+ * is still at work.
+ */
+bool
+writeback_start(const char *path)
+{
+	if (!enableFsync)
+		return true;
+	if (pg_atomic_exchange_u32(&running, 1) == 1)
+		return false;
+	strlcpy(first_segment, path, sizeof(first_segment));
+	if (thread_start(writeback_main, NULL))
+		return true;
+	pg_atomic_write_u32(&running, 0);
+	return false;
+}
