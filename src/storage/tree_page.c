@@ -113,7 +113,7 @@ tree_find(Page page, const TreeKey *key, int from, bool *found)
 
 		/* one of these is compared next, and a leaf is seldom in the cache */
 		__builtin_prefetch(tree_tuple(page, (low + middle) / 2));
-		__builtin_prefetch(tree_tuple(page, (middle + high) / 2));
+		__builtin_prefetch(tree_tuple(page, Min((middle + 1 + high) / 2, high - 1)));
 		result = compare_tuple(key, tree_tuple(page, middle));
 		if (result > 0)
 			low = middle + 1;
