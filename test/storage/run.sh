@@ -203,10 +203,10 @@ test_extension()
 	fresh_primary >"$base/out" 2>&1 || { fail "extension: cannot start"; return; }
 	file=$base/primary/$(sql "$port" "SELECT pg_relation_filepath('quorum.mvcc')")
 	blocks=$(sql "$port" "SELECT setting::int + 1000 FROM pg_settings WHERE name = 'segment_size'")
-	expect "new pages are not written" gives $'t\nt' "$port" \
-		"SELECT quorum.tree_extend($blocks) >= $blocks" "$written < 1000000"
-	expect "the file has the length that is reported" gives t "$port" \
-		"SELECT quorum.tree_extend(1) * current_setting('block_size')::int = pg_relation_size('quorum.mvcc')"
+	expect "the file gets the length that is reported, and little is written" gives $'t\nt' "$port" \
+		"CREATE TEMP TABLE extended AS SELECT quorum.tree_extend($blocks) AS n" \
+		"SELECT n >= $blocks AND n * current_setting('block_size')::int = pg_relation_size('quorum.mvcc') FROM extended" \
+		"$written < 1000000"
 	expect "both segments have their space" awk '$1 * $2 >= $3 { whole++ } END { exit whole != 2 }' \
 		<(stat -c '%b %B %s' "$file" "$file.1")
 	expect "the new pages can be used" sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)"
