@@ -4,8 +4,8 @@
  *	  Making the log's writes durable.
  *
  * The worker flushes by itself while that is fast, which saves two switches
- * between processes.  If the disk is slow or there is much to write, the flusher
- * does it (upkeep/flusher.c), and the worker goes on.
+ * between processes.  If the disk is slow or there is much to write, the
+ * flusher does it (upkeep/flusher.c), and the worker goes on.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

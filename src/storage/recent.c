@@ -40,11 +40,12 @@ static Buffer recent[RECENT_PAGES];
 static bool
 is_much_used(Buffer buffer)
 {
-	return BUF_STATE_GET_USAGECOUNT(GetBufferDescriptor(buffer - 1)->state.value) ==
-		BM_MAX_USAGE_COUNT;
+	BufferDesc *desc = GetBufferDescriptor(buffer - 1);
+
+	return BUF_STATE_GET_USAGECOUNT(desc->state.value) == BM_MAX_USAGE_COUNT;
 }
 
-/* Let the processor load both ends of the page while the buffer is pinned */
+/* A search begins with the header, the slots and the special space */
 static void
 prefetch_ends(const char *page)
 {
@@ -66,7 +67,8 @@ recent_read(Relation rel, BlockNumber block)
 	{
 		prefetch_ends(BufferGetPage(*buffer));
 		if (is_much_used(*buffer) &&
-			ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block, *buffer))
+			ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block,
+							 *buffer))
 		{
 			pgstat_count_buffer_read(rel);
 			pgstat_count_buffer_hit(rel);

@@ -109,11 +109,12 @@ tree_find(Page page, const TreeKey *key, int from, bool *found)
 	while (low < high)
 	{
 		int			middle = (low + high) / 2;
+		int			right = Min((middle + 1 + high) / 2, high - 1);
 		int			result;
 
 		/* one of these is compared next, and a leaf is seldom in the cache */
 		__builtin_prefetch(tree_tuple(page, (low + middle) / 2));
-		__builtin_prefetch(tree_tuple(page, Min((middle + 1 + high) / 2, high - 1)));
+		__builtin_prefetch(tree_tuple(page, right));
 		result = compare_tuple(key, tree_tuple(page, middle));
 		if (result > 0)
 			low = middle + 1;
