@@ -96,13 +96,14 @@ void
 queue_push(SlotQueue queue, RequestSlot *slot)
 {
 	pg_atomic_uint32 *pushed = &member_shared->requests->pushed[queue];
+	uint32		first;
 
 	if (pg_atomic_exchange_u32(&slot->queued[queue], 1) == 1)
 		return;
-	slot->next[queue] = pg_atomic_read_u32(pushed);
-	while (!pg_atomic_compare_exchange_u32(pushed, &slot->next[queue],
-										   slot->index + 1))
-		;
+	first = pg_atomic_read_u32(pushed);
+	do
+		slot->next[queue] = first;
+	while (!pg_atomic_compare_exchange_u32(pushed, &first, slot->index + 1));
 }
 
 /* The list is in shared memory, so a reader that fails loses no slot */
