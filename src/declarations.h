@@ -14,7 +14,7 @@
 #define PGQ_DECLARATIONS_H
 
 /* Version of the SQL interface, as in control/pg_quorum.control */
-#define SQL_VERSION		"1.1"
+#define SQL_VERSION		"1.2"
 
 /* What a function is: one of the first six, and any of the others */
 typedef enum FunctionTrait
