@@ -23,7 +23,7 @@ local $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('import', conf => 'pg_quorum.catchup_entries = 100')->start;
 my $home = $cluster->leader;
 my ($away, $other) = $cluster->followers;
-$cluster->wait_until('cluster version 2', sub { slurp_file($cluster->node($home)->logfile) =~ /cluster version raised/ });
+$cluster->wait_until('the present cluster version', sub { slurp_file($cluster->node($home)->logfile) =~ /cluster version raised/ });
 
 # A copy of a dozen chunks.  An import reads it twice; gate() holds the second run.
 $cluster->sql($home, <<"SQL");

@@ -134,7 +134,7 @@ for my $release (grep { $_->{rolling} } releases())
 		unlike(log_of($_), qr/cluster version raised/, "n$_ works as the oldest member does") for $b, $c;
 		diagnoses($c, 2);
 		install($leader, undef);
-		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from 1 to 2/ }), "n$_ has the new cluster version")
+		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from \d to 3/ }), "n$_ has the new cluster version")
 		  for $cluster->members;
 	}, rate => 20);
 	is($cluster->sql($b, $long_put), 't', 'keys can be longer now');
@@ -172,7 +172,7 @@ for my $release (grep { $_->{rolling} } releases())
 	is($cluster->sql($b, "SELECT quorum.put('updated', 'yes') > 0"), 't', 'the extension is updated');
 
 	restart($b, $release);
-	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 2, this pg_quorum knows versions 1 to 1/ }), 'the release refuses to take part, and says why');
+	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 3, this pg_quorum knows versions 1 to [12]/ }), 'the release refuses to take part, and says why');
 	is($cluster->sql($c, "SELECT quorum.put('without', 'it') > 0"), 't', 'the others work');
 	install($b, undef);
 	is($cluster->differences, '', 'with the new version it takes part again');

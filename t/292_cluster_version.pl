@@ -37,13 +37,13 @@ sub problem { return $cluster->try_sql($_[0], 'SELECT reason FROM quorum.status'
 sub has_version { my ($i, $version) = @_; return $cluster->wait_until("version $version on n$i", sub { log_of($i) =~ /cluster version raised from \d to $version/ }) }
 sub can_write { my ($i) = @_; return $cluster->sql($i, "SELECT quorum.put('written', 'by n$i') > 0") eq 't' }
 
-ok(has_version($_, 2), "n$_ of a new cluster has the present version") for @founders;
+ok(has_version($_, 3), "n$_ of a new cluster has the present version") for @founders;
 
 my ($a, $b) = $cluster->followers;
 install($a, 1);
 $cluster->agreed;
 ok(can_write($_), "n$_ can write in a mixed cluster") for @founders;
-ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 2\.$/ }),
+ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 3\.$/ }),
 	'the newer member names the older ones');
 install($a, 0);
 $cluster->agreed;
@@ -52,16 +52,16 @@ is(problem($a), '', 'and has no problem');
 
 for my $i (@founders)
 {
-	unlike(log_of($_), qr/raised from 2 to 3/, "n$_ keeps the version while n$i is old") for @founders;
+	unlike(log_of($_), qr/raised from 3 to 4/, "n$_ keeps the version while n$i is old") for @founders;
 	install($i, 1);
 	$cluster->agreed;
 }
-ok(has_version($_, 3), "n$_ has the next version") for @founders;
+ok(has_version($_, 4), "n$_ has the next version") for @founders;
 ok(can_write($_), "n$_ can write") for @founders;
 
 # Too old
 install($b, 0);
-my $refusal = qr/the cluster version is 3, this pg_quorum knows versions 1 to 2/;
+my $refusal = qr/the cluster version is 4, this pg_quorum knows versions 1 to 3/;
 ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /ERROR:  $refusal/ }), 'then nobody can go back');
 like(($cluster->sql_error($b, $_))[1], $refusal, "$_ says why") for 'SELECT * FROM quorum.status', "SELECT quorum.get('written', serializable => true)";
 ok(can_write($a), 'the others work');

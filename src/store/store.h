@@ -47,12 +47,13 @@
  * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, keys of
  *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
  *	  CopyChunk.requests
+ * 3: the prefixes of roles
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
 #define CLUSTER_VERSION_APART	((uint32) 2)
 #define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
-#define CLUSTER_VERSION_NEWEST	((uint32) 2 + FAULT_WANTED("next_version"))
+#define CLUSTER_VERSION_NEWEST	((uint32) 3 + FAULT_WANTED("next_version"))
 
 /*
  * Maximum length of a key, in bytes.  The tree must take it with a lease id
