@@ -69,6 +69,8 @@ like(command(qw(help nothing)), qr/^1: .*unknown command "nothing"/, 'there is n
 like(command(), qr/^2: .*^  create /ms, 'no command gets the list');
 my ($version) = slurp_file("$tree/META.json") =~ /^   "version": "(.*)"/m;
 is(command('--version'), "0: pg_quorum $version\n", 'the version is that of META.json');
+command_ok([ "$tree/scripts/version", '--check' ], 'as is that of the packages and libraries');
+is((slurp_file("$tree/CHANGELOG.md") =~ /^## (.*)/m)[0], $version, 'and of the newest changes');
 
 my %used = map { ($_ => 1) } map { slurp_file($_) =~ /^\s*(?:use|require) (?!PgQuorum)([A-Z][\w:]*)/mg } $program, glob("$tree/cli/PgQuorum/{,*/}*.pm");
 my $spec = slurp_file("$tree/rpm/pg_quorum.spec");
