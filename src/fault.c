@@ -14,6 +14,10 @@
  *	  pause		do nothing for FAULT_PAUSE_MS, then go on
  *	  block		wait for FAULT_PAUSE_MS as libpq does, which blocking.c forbids
  *	  stop		do nothing until the test sends SIGCONT
+ *	  loop		compute for ever, but check for interrupts
+ *	  spin		compute for ever
+ *	  sleep		sleep for ever
+ *	  deadlock	take WALWriteLock, and then wait for it
  *
  * The file is removed first, so that only one process fails.  If the word
  * "always" follows, the file stays, and every process fails there until the
@@ -40,6 +44,7 @@
 #include <unistd.h>
 
 #include "miscadmin.h"
+#include "storage/lwlock.h"
 
 #include "clock.h"
 #include "fault.h"
@@ -142,6 +147,14 @@ fault_point(const char *name)
 		(void) raise(SIGSTOP);
 		return;
 	}
+	while (strcmp(action, "loop") == 0)
+		CHECK_FOR_INTERRUPTS();
+	while (strcmp(action, "spin") == 0)
+		(void) clock_now();
+	while (strcmp(action, "sleep") == 0)
+		(void) pause();
+	while (strcmp(action, "deadlock") == 0)
+		(void) LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	if (strcmp(action, "kill") == 0)
 		(void) raise(SIGKILL);
 	if (strcmp(action, "terminate") == 0)

@@ -25,7 +25,9 @@
 #include "member/member.h"
 #include "member/requests/generation.h"
 #include "member/shmem.h"
+#include "member/upkeep/watchdog.h"
 #include "notify/notify.h"
+#include "progress.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/pending.h"
@@ -52,6 +54,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(member_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
+	RequestAddinShmemSpace(progress_shmem_size());
 }
 
 static void
@@ -63,6 +66,7 @@ shmem_startup(void)
 	member_shmem_init();
 	notify_shmem_init();
 	proxy_shmem_init();
+	progress_shmem_init();
 	LWLockRelease(AddinShmemInitLock);
 }
 
@@ -102,6 +106,7 @@ _PG_init(void)
 	if (proxy_is_on())
 	{
 		notify_register_worker();
+		watchdog_register();
 		return;
 	}
 	member_preload();
@@ -109,4 +114,5 @@ _PG_init(void)
 	member_register_worker("pg_quorum flusher", "member_flusher_main");
 	notify_register_worker();
 	gateway_register_worker();
+	watchdog_register();
 }

@@ -180,8 +180,8 @@ $cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninf
 $cluster->start_member(4);
 $diagnosis = says(4, 'true 1', 'a learner knows as much, and does not count', \&knows_all);
 ok($cluster->wait_until('its gateway', sub { (by_gateway(4)->{role} // '') eq 'learner' }), 'its gateway answers');
-is($cluster->sql(4, q{SELECT current_setting('max_worker_processes')::int - count(*) >= 2 FROM pg_stat_activity
-	WHERE backend_type ~ '^pg_quorum (raft|flusher|notifier|gateway)|^logical'}), 't', 'the advice leaves room for the workers that run at times');
+is($cluster->sql(4, q{SELECT current_setting('max_worker_processes')::int - count(*) >= 3 FROM pg_stat_activity
+	WHERE backend_type ~ '^pg_quorum (raft|flusher|notifier|gateway)|^logical'}), 't', 'the advice leaves room for the watchdog and the workers that run at times');
 $cluster->change_members(1, "quorum.member_promote('n4')");
 says(4, 'true 1 even-voters', 'four voters survive no more than three');
 $cluster->change_members(1, "quorum.member_remove('n4')");

@@ -49,11 +49,18 @@ start(void)
 static void
 wait_for_disk(void)
 {
-	int64_t		ms = delay == NULL ? 0 : *delay;
-	struct timespec left = {ms / 1000, ms % 1000 * 1000000};
+	int64_t		waited = 0;
+	int64_t		ms;
 
-	while (ms > 0 && nanosleep(&left, &left) != 0 && errno == EINTR)
-		;
+	/* in parts, so that a test can end a long delay */
+	while (delay != NULL && (ms = *delay - waited) > 0)
+	{
+		struct timespec left = {ms >= 1000, ms >= 1000 ? 0 : ms * 1000000};
+
+		waited += ms >= 1000 ? 1000 : ms;
+		while (nanosleep(&left, &left) != 0 && errno == EINTR)
+			;
+	}
 }
 
 int

@@ -28,6 +28,7 @@
 #include "backup/etcd_dir.h"
 #include "backup/replay.h"
 #include "backup/roster.h"
+#include "progress.h"
 #include "store/copy.h"
 
 /* "%016x-%016x.wal" */
@@ -63,6 +64,7 @@ damaged(const char *path, const char *how)
 static bool
 read_at(int fd, uint64 offset, char *bytes, size_t len)
 {
+	progress_note();
 	while (len > 0)
 	{
 		ssize_t		n = pread(fd, bytes, len, (off_t) offset);

@@ -31,6 +31,7 @@
 
 #include "connect/dial.h"
 #include "connect/resolve.h"
+#include "progress.h"
 
 /* How often dial_wait() looks whether a lookup has ended, in ms */
 #define LOOKUP_POLL_MS			2
@@ -442,6 +443,7 @@ dial_wait(Dial *dial, long max_ms, uint32 wait_event)
 
 		if (state == DIAL_CONNECTED || state == DIAL_FAILED || now >= end)
 			return state;
+		progress_sleep(max_ms);
 		(void) WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT |
 								 WL_EXIT_ON_PM_DEATH | dial_events(dial),
 								 dial_socket(dial),

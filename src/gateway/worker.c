@@ -41,6 +41,7 @@
 #include "utils/ps_status.h"
 
 #include "clock.h"
+#include "fault.h"
 #include "gateway/background.h"
 #include "gateway/call/request.h"
 #include "gateway/call/run.h"
@@ -60,6 +61,7 @@
 #include "gateway/transport/tls.h"
 #include "member/member.h"
 #include "member/shared/shutdown.h"
+#include "progress.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
 
@@ -386,6 +388,7 @@ drain(void)
 	member_calls_detach();
 	while (!ShutdownRequestPending)
 	{
+		progress_sleep(-1);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH, -1,
 						 pgq_wait_event(&wait_event, "QuorumGatewayEnd"));
 		ResetLatch(MyLatch);
@@ -446,6 +449,8 @@ gateway_worker_main(Datum arg)
 			reload_settings();
 		if (ShutdownRequestPending || shutdown_is_known())
 			drain();
+		progress_note();
+		FAULT_POINT("gateway_turn");
 		turn();
 		keep_house();
 		wait_for_work();

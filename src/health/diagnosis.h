@@ -16,6 +16,7 @@
 #include "nodes/pg_list.h"
 
 #include "member/shared/status.h"
+#include "settings/tool.h"
 #include "store/store.h"
 
 typedef enum Answer
@@ -24,14 +25,6 @@ typedef enum Answer
 	ANSWER_NO,
 	ANSWER_YES
 } Answer;
-
-/* With what this member is operated, and so which commands mend it */
-typedef enum Tool
-{
-	TOOL_SQL,
-	TOOL_COMMAND,				/* "pg_quorum create" or "join" has made it */
-	TOOL_ETCD					/* "pg_quorum etcd" runs it */
-} Tool;
 
 typedef enum Severity
 {
@@ -130,5 +123,8 @@ extern void examine_members(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
+
+/* Those about stalled workers; returns whether there are any */
+extern bool examine_stalls(Diagnosis *d);
 
 #endif							/* PGQ_HEALTH_DIAGNOSIS_H */

@@ -12,25 +12,9 @@
  */
 #include "postgres.h"
 
-#include "common/string.h"
-#include "utils/guc.h"
-
 #include "health/diagnosis.h"
 #include "member/links/address.h"
 #include "member/shared/stats.h"
-
-/* Each of the two commands gives its servers files that no other one has */
-static Tool
-find_tool(void)
-{
-	const char *certificate = GetConfigOption("ssl_cert_file", true, false);
-
-	if (strncmp(ConfigFileName, "/proc/self/fd/", 14) == 0)
-		return TOOL_ETCD;
-	if (certificate != NULL && pg_str_endswith(certificate, "/tls/member.crt"))
-		return TOOL_COMMAND;
-	return TOOL_SQL;
-}
 
 static int
 compare_names(const ListCell *a, const ListCell *b)
@@ -136,7 +120,7 @@ facts_gather(Diagnosis *d, Relation store)
 {
 	MemberRole	role;
 
-	d->tool = find_tool();
+	d->tool = tool_find();
 	member_get_status(&d->status);
 	role = d->status.role;
 	d->starting = d->status.leader_id == 0 && member_is_starting();

@@ -64,7 +64,7 @@ examine_quarantine(Diagnosis *d)
 
 /* The reason in the status of a member that is not quarantined */
 static void
-examine_reason(Diagnosis *d)
+examine_reason(Diagnosis *d, bool stalls)
 {
 	static const char *const ids[] = {
 		[TROUBLE_OTHER] = "trouble",
@@ -85,6 +85,8 @@ examine_reason(Diagnosis *d)
 		id = "disk";
 	else if (status->role == MEMBER_JOINING)
 		id = "joining";
+	else if (status->role == MEMBER_SUSPENDED && stalls)
+		return;					/* their findings say more */
 	else if (status->role == MEMBER_SUSPENDED)
 		id = "worker-hangs";
 	finding = finding_add(d, id,
@@ -116,6 +118,7 @@ examine_self(Diagnosis *d)
 {
 	const MemberStatus *status = &d->status;
 	char		problem[MEMBER_REASON_LEN];
+	bool		stalls = examine_stalls(d);
 
 	if (RecoveryInProgress())
 		return;
@@ -125,7 +128,7 @@ examine_self(Diagnosis *d)
 	if (status->role == MEMBER_QUARANTINED)
 		examine_quarantine(d);
 	else if (status->reason[0] != '\0')
-		examine_reason(d);
+		examine_reason(d, stalls);
 	else if (status->role == MEMBER_JOINING)
 		finding_add(d, "joining", SEVERITY_ADVICE,
 					"This member serves clients when it has received all data.");

@@ -107,6 +107,7 @@ examine_workers(Diagnosis *d)
 {
 	int			needed = MEMBER_WORKERS - (settings_want_gateway() ? 0 : 1);
 	int			begun = 0;
+	Severity	severity;
 	const char *sql;
 
 	for (int i = 0; i < MEMBER_WORKERS; i++)
@@ -115,10 +116,12 @@ examine_workers(Diagnosis *d)
 		!TimestampDifferenceExceeds(PgStartTime, GetCurrentTimestamp(),
 									START_MAX_MS))
 		return;
+	/* the last one is the watchdog, without which clients are served */
+	severity = begun == needed - 1 ? SEVERITY_ADVICE : SEVERITY_CRITICAL;
 	sql = psprintf("ALTER SYSTEM SET max_worker_processes = %d",
 				   max_worker_processes + needed - begun + PASSING_WORKERS);
 	finding_mend_here(d,
-					  finding_add(d, "workers", SEVERITY_CRITICAL,
+					  finding_add(d, "workers", severity,
 								  "Only %d of the %d background workers run.  Raise \"max_worker_processes\", and restart the member.",
 								  begun, needed),
 					  sql,

@@ -43,6 +43,7 @@
 #include "member/requests/requests.h"
 #include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
+#include "progress.h"
 #include "store/pbmem.h"
 
 /* Limits for one batch */
@@ -141,6 +142,7 @@ pause_if_due(void *arg)
 {
 	Apply	   *apply = arg;
 
+	progress_note();
 	if (clock_now() >= apply->step_ends)
 		coroutine_pause(apply->coroutine);
 	while (apply->step_ends != CLOCK_NEVER && FAULT_WANTED("hold_apply"))

@@ -49,6 +49,7 @@
 #include "member/shared/timeouts.h"
 #include "member/shared/worker_state.h"
 #include "member/worker.h"
+#include "progress.h"
 #include "settings/audit.h"
 #include "compat.h"
 
@@ -159,6 +160,7 @@ wait_for_turn(Process *process)
 
 	if (ShutdownRequestPending)
 		timeout = Min(timeout, POLL_MS);
+	progress_sleep(timeout);
 
 	/* the streams cannot be read now, and would end every wait at once */
 	if (worker->locked_since != 0 && streams_have_input())

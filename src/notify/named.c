@@ -49,6 +49,7 @@
 #include "notify/named.h"
 #include "notify/outpost.h"
 #include "notify/session.h"
+#include "progress.h"
 #include "settings/prefix.h"
 #include "settings/settings.h"
 #include "sql/sql.h"
@@ -439,6 +440,7 @@ read_table(MemoryContext context, Oid *store, int64 *progress)
 		   !named_lock_tables(AccessShareLock))
 	{
 		CommitTransactionCommand();
+		progress_note();
 		pg_usleep(LOCK_EVERY_USEC);
 		CHECK_FOR_INTERRUPTS();
 		StartTransactionCommand();

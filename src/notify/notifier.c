@@ -46,8 +46,10 @@
 #include "utils/rel.h"
 
 #include "clock.h"
+#include "fault.h"
 #include "local_commit.h"
 #include "member/member.h"
+#include "member/upkeep/watchdog.h"
 #include "notify/dispatch.h"
 #include "notify/listeners.h"
 #include "notify/named.h"
@@ -58,6 +60,7 @@
 #include "notify/registry.h"
 #include "notify/relay.h"
 #include "notify/session.h"
+#include "progress.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/sql.h"
@@ -641,6 +644,7 @@ wait_for_call(long timeout_ms)
 	timeout_ms = dispatch_before_sleep(timeout_ms);
 	if (timeout_ms >= 0)
 		events |= WL_TIMEOUT;
+	progress_sleep(timeout_ms);
 	(void) WaitLatch(MyLatch, events, timeout_ms,
 					 pgq_wait_event(&wait_event, "QuorumNotifier"));
 	ResetLatch(MyLatch);
@@ -743,6 +747,10 @@ notifier_run(void)
 		}
 		if (ShutdownRequestPending)
 			break;
+		progress_note();
+		FAULT_POINT("notifier_turn");
+		if (proxy_is_on() && notifier.outpost == 0)
+			watchdog_watch();
 
 		if (!proxy_is_on() && member_published_revision() <= 0)
 		{
@@ -784,6 +792,7 @@ notifier_main(Datum arg)
 void
 outpost_main(Datum arg)
 {
+	progress_begin();
 	notifier_start(true);
 	notifier_run();
 }

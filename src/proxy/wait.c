@@ -27,6 +27,7 @@
 #include "local_commit.h"
 #include "member/shared/procedure.h"
 #include "member/shared/session.h"
+#include "progress.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 
@@ -162,6 +163,7 @@ wait_once(bool to_write, long timeout_ms)
 	int			rc;
 
 	timeout_ms = Min(timeout_ms, SLEEP_MS);
+	progress_note();
 	if (!to_write)
 		rc = wait_for_input(timeout_ms);
 	else

@@ -42,6 +42,8 @@ char	   *setting_peer_crl_file;
 bool		setting_peer_verify_client_san;
 bool		setting_peer_verify_server;
 bool		setting_auto_rejoin;
+int			setting_stall_timeout;
+int			setting_restart_after_stall;
 int			setting_max_learners;
 int			setting_initial_cluster_state = CLUSTER_NEW;
 int			setting_founding_quorum = FOUNDING_ALL;
@@ -126,6 +128,19 @@ static const struct config_enum_entry console_modes[] = {
 	{"off", CONSOLE_OFF, false},
 	{"read", CONSOLE_READ, false},
 	{"edit", CONSOLE_EDIT, false},
+	{NULL, 0, false}
+};
+
+static const struct config_enum_entry stall_restarts[] = {
+	{"auto", STALL_RESTART_AUTO, false},
+	{"on", STALL_RESTART_ON, false},
+	{"off", STALL_RESTART_OFF, false},
+	{"true", STALL_RESTART_ON, true},
+	{"false", STALL_RESTART_OFF, true},
+	{"yes", STALL_RESTART_ON, true},
+	{"no", STALL_RESTART_OFF, true},
+	{"1", STALL_RESTART_ON, true},
+	{"0", STALL_RESTART_OFF, true},
 	{NULL, 0, false}
 };
 
@@ -238,6 +253,16 @@ check_proxy_for(char **newval, void **extra, GucSource source)
  * worker must remember the revisions of that time.
  */
 #define RETENTION_MAX_MS	(INT64CONST(10000) * 3600 * 1000)
+
+static bool
+check_stall_timeout(int *value, void **extra, GucSource source)
+{
+	if (*value == 0 || *value >= MIN_STALL_TIMEOUT)
+		return true;
+	GUC_check_errdetail("It must be 0, or at least %d seconds.",
+						MIN_STALL_TIMEOUT);
+	return false;
+}
 
 static const struct config_enum_entry auto_compaction_modes[] = {
 	{"periodic", AUTO_COMPACTION_PERIODIC, false},
@@ -623,6 +648,17 @@ settings_define(void)
 							"The effective value is at least five times pg_quorum.heartbeat_interval.",
 							&setting_election_timeout, 1000, 25, 50000,
 							PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL, NULL);
+	DefineCustomIntVariable("pg_quorum.stall_timeout",
+							"Sets the time without progress after which a worker is replaced.",
+							"0 turns this off.",
+							&setting_stall_timeout, 60, 0, 86400,
+							PGC_SIGHUP, GUC_UNIT_S, check_stall_timeout, NULL,
+							NULL);
+	DefineCustomEnumVariable("pg_quorum.restart_after_stall",
+							 "Restarts the server if a stalled worker does not end.",
+							 "\"auto\" does so if the command pg_quorum has made the instance.",
+							 &setting_restart_after_stall, STALL_RESTART_AUTO,
+							 stall_restarts, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.catchup_entries",
 							"Sets the number of log entries kept behind the applied index.",
 							NULL, &setting_catchup_entries, 5000, 10, 10000000,

@@ -44,6 +44,20 @@ extern int	setting_max_learners;
 extern int	setting_heartbeat_interval; /* ms */
 extern int	setting_election_timeout;	/* ms */
 extern int	setting_catchup_entries;
+
+typedef enum StallRestart
+{
+	STALL_RESTART_AUTO,
+	STALL_RESTART_ON,
+	STALL_RESTART_OFF
+} StallRestart;
+
+/* A sound worker can show no progress for a few seconds */
+#define MIN_STALL_TIMEOUT		5
+
+extern int	setting_stall_timeout;	/* s; 0: none */
+extern int	setting_restart_after_stall;	/* a StallRestart */
+
 extern int	setting_lease_checkpoint_interval;	/* s */
 extern int	setting_max_request_bytes;	/* bytes */
 #define SETTING_REQUEST_BYTES_MAX	(64 * 1024 * 1024)

@@ -52,6 +52,7 @@
 #include "miscadmin.h"
 #include "port/pg_crc32c.h"
 #include "storage/fd.h"
+#include "utils/wait_event.h"
 
 #include "clock.h"
 #include "member/membership/fence.h"
@@ -151,7 +152,9 @@ write_file(uint64 fence)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not close file \"%s\": %m", FENCE_TMP_FILE)));
+	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_SYNC);
 	(void) durable_rename(FENCE_TMP_FILE, FENCE_FILE, ERROR);
+	pgstat_report_wait_end();
 }
 
 /*

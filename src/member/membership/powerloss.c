@@ -42,6 +42,7 @@
 #include "nodes/pg_list.h"
 #include "storage/fd.h"
 #include "storage/ipc.h"
+#include "utils/wait_event.h"
 
 #include "fault.h"
 #include "member/membership/fence.h"
@@ -141,8 +142,10 @@ sync_always(const char *path)
 
 	if (fd < 0)
 		fail("open", path);
+	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_SYNC);
 	if (fsync(fd) != 0)
 		fail("fsync", path);
+	pgstat_report_wait_end();
 	CloseTransientFile(fd);
 }
 

@@ -22,6 +22,7 @@
 #include "member/shared/open_store.h"
 #include "member/shared/shared.h"
 #include "member/shared/timeouts.h"
+#include "progress.h"
 #include "settings/settings.h"
 #include "storage/storage.h"
 #include "store/store.h"
@@ -55,6 +56,7 @@ member_open_store_if_any(void)
 					 errdetail("Another session has locked \"quorum.mvcc\" exclusively for %d ms.",
 							   setting_request_timeout),
 					 errhint("pg_locks shows who it is.")));
+		progress_note();
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
 						 POLL_MS, PG_WAIT_EXTENSION);

@@ -34,6 +34,7 @@
 #include "member/shared/shutdown.h"
 #include "member/shared/timeouts.h"
 #include "member/shared/workers.h"
+#include "progress.h"
 #include "settings/settings.h"
 #include "compat.h"
 
@@ -86,6 +87,7 @@ worker_pause(long ms)
 {
 	static uint32 wait_event = 0;
 
+	progress_sleep(ms);
 	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
 					 ms, pgq_wait_event(&wait_event, "QuorumWorkerStart"));
 	ResetLatch(MyLatch);
@@ -108,6 +110,7 @@ worker_begin(void)
 	ClockTime	now = clock_now();
 
 	member_shared->workers_due[number] = false;
+	progress_begin();
 	while (!clock_exceeds(*began, now, RECHECK_MS))
 	{
 		worker_pause(clock_ms_between(now,

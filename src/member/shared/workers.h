@@ -13,8 +13,8 @@
 #ifndef PGQ_MEMBER_WORKERS_H
 #define PGQ_MEMBER_WORKERS_H
 
-/* The background workers: raft, flusher, notifier, gateway */
-#define MEMBER_WORKERS			4
+/* The background workers: raft, flusher, notifier, gateway, watchdog */
+#define MEMBER_WORKERS			5
 
 /* Only in _PG_init() of a preloaded library */
 extern void member_register_worker(const char *name, const char *function);

@@ -14,6 +14,7 @@
  * - measures the free space on the disks (suspend.c says what follows);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
+ * - watches the watchdog (watchdog.c);
  * - notices that the server is being shut down (shared/shutdown.c);
  * - answers whether the configured database exists (shared/database.c).
  *
@@ -48,7 +49,9 @@
 #include "member/shared/stats.h"
 #include "member/shared/timeouts.h"
 #include "member/upkeep/flusher.h"
+#include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
+#include "progress.h"
 #include "compat.h"
 
 /* Does the raft worker wait for a flush of WAL? */
@@ -172,6 +175,8 @@ member_flusher_main(Datum arg)
 			}
 		}
 		watch_worker();
+		watchdog_watch();
+		progress_note();
 		write_back();
 		if (flusher_wanted())
 		{

@@ -1,0 +1,27 @@
+/*-------------------------------------------------------------------------
+ *
+ * stall.h
+ *	  Why a worker shows no progress.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/stall.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_STALL_H
+#define PGQ_MEMBER_STALL_H
+
+#include "progress.h"
+
+/*
+ * What the worker with this process number does now.  STALL_NONE if it has an
+ * excuse.  *ticks is its processor time at the last call, and is updated.
+ */
+extern Stall stall_examine(int procno, uint64 *ticks);
+
+/* As a sentence */
+extern const char *stall_describe(Stall stall);
+
+#endif							/* PGQ_MEMBER_STALL_H */

@@ -1,0 +1,188 @@
+/*-------------------------------------------------------------------------
+ *
+ * watchdog.c
+ *	  The watchdog, which replaces workers that make no progress.
+ *
+ * Once a second it looks whether each worker has made a step (progress.c), and
+ * if not, whether it has an excuse (stall.c).  It counts these looks and not
+ * the time, so a pause of the machine counts as one second at most.
+ *
+ * After pg_quorum.stall_timeout the worker is told to end, and the postmaster
+ * starts another.  One that does not end can only be killed.  It may leave
+ * shared memory in any state, so PostgreSQL then restarts all its processes.
+ *
+ * The watchdog is a process of its own, because every other worker takes locks
+ * that the stalled one may hold.  It connects to no database.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/watchdog.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "miscadmin.h"
+#include "postmaster/interrupt.h"
+#include "postmaster/postmaster.h"
+#include "storage/latch.h"
+#include "storage/pmsignal.h"
+#include "utils/guc.h"
+#include "utils/wait_event.h"
+
+#include "clock.h"
+#include "member/shared/shutdown.h"
+#include "member/shared/timeouts.h"
+#include "member/shared/workers.h"
+#include "member/upkeep/stall.h"
+#include "member/upkeep/watchdog.h"
+#include "settings/tool.h"
+#include "compat.h"
+
+#define WATCHDOG_NAME			"pg_quorum watchdog"
+#define LOOK_MS					1000
+
+/* The looks for which a worker may stay after it was told to end */
+#define GRACE_LOOKS				5
+
+void
+watchdog_register(void)
+{
+	member_register_worker(WATCHDOG_NAME, "watchdog_main");
+}
+
+bool
+watchdog_may_restart(void)
+{
+	if (setting_restart_after_stall == STALL_RESTART_AUTO)
+		return restart_after_crash && tool_owns_instance();
+	return setting_restart_after_stall == STALL_RESTART_ON;
+}
+
+static void
+tell_to_end(Progress *worker, int pid)
+{
+	ereport(LOG,
+			(errmsg("replacing worker \"%s\" (PID %d), which has made no progress for %d s",
+					worker->name, pid, worker->stalled_for),
+			 errdetail("%s", stall_describe(worker->stall))));
+	worker->told_at = worker->stalled_for;
+	if (worker->pid == pid)		/* writing to the log can take long */
+		progress_interrupt(pid);
+}
+
+static void
+force_to_end(Progress *worker, int pid)
+{
+	if (watchdog_may_restart())
+	{
+		ereport(LOG,
+				(errmsg("restarting the server, because worker \"%s\" (PID %d) does not end",
+						worker->name, pid),
+				 errdetail("%s", stall_describe(worker->stall))));
+		if (worker->pid == pid)
+			(void) kill(pid, SIGKILL);
+	}
+	else if (!worker->stays)
+		ereport(LOG,
+				(errmsg("worker \"%s\" (PID %d) does not end",
+						worker->name, pid),
+				 errdetail("%s", stall_describe(worker->stall)),
+				 errhint("Restart the server with \"pg_ctl restart -m immediate\", or turn \"pg_quorum.restart_after_stall\" on.")));
+	worker->stays = true;
+}
+
+static void
+look_at(int procno)
+{
+	Progress   *worker = &all_progress[procno];
+	int			pid = worker->pid;
+
+	if (pid == 0 || worker->steps != worker->seen_steps)
+	{
+		/* before version 16 it can overlook the restart; see flusher.c */
+		if (worker->told_at != 0)
+			SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE);
+		worker->stalled_for = worker->told_at = 0;
+		worker->stays = false;
+		worker->seen_steps = worker->steps;
+		return;
+	}
+	worker->stall = stall_examine(procno, &worker->seen_ticks);
+	if (worker->stall == STALL_NONE)
+		return;
+	worker->stalled_for++;
+	if (setting_stall_timeout == 0 ||
+		worker->stalled_for < setting_stall_timeout)
+		return;
+	if (worker->told_at == 0)
+		tell_to_end(worker, pid);
+	else if (worker->stalled_for >= worker->told_at + GRACE_LOOKS)
+		force_to_end(worker, pid);
+}
+
+/* Look at the watchdog or at the others, if due.  Returns the ms to wait. */
+static long
+look(bool at_watchdog)
+{
+	static ClockTime due = 0;
+	ClockTime	now = clock_now();
+
+	if (now >= due)
+	{
+		due = clock_plus_ms(now, LOOK_MS);
+		for (int i = 0; i < MaxBackends; i++)
+			if ((strcmp(all_progress[i].name, WATCHDOG_NAME) == 0) ==
+				at_watchdog)
+				look_at(i);
+	}
+	return clock_ms_between(now, due);
+}
+
+void
+watchdog_watch(void)
+{
+	(void) look(true);
+}
+
+/* A stalled worker would keep the server from shutting down */
+static bool
+must_stay(void)
+{
+	for (int i = 0; i < MaxBackends; i++)
+		if (all_progress[i].pid != 0 && all_progress[i].pid != MyProcPid)
+			return shutdown_has_begun();
+	return false;
+}
+
+void
+watchdog_main(Datum arg)
+{
+	pqsignal(SIGHUP, SignalHandlerForConfigReload);
+	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	pqsignal(SIGINT, PG_SIG_IGN);	/* there is no statement to cancel */
+	BackgroundWorkerUnblockSignals();
+	worker_begin();
+
+	while (!ShutdownRequestPending || must_stay())
+	{
+		long		timeout = look(false);
+
+		progress_note();
+		(void) WaitLatch(MyLatch,
+						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 ShutdownRequestPending ? POLL_MS : timeout,
+						 PG_WAIT_EXTENSION);
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+		if (ConfigReloadPending)
+		{
+			ConfigReloadPending = false;
+			ProcessConfigFile(PGC_SIGHUP);
+		}
+	}
+	worker_exit();
+}
