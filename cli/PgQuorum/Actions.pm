@@ -70,7 +70,6 @@ sub create
 	PgQuorum::Serve::describe($member);
 	PgQuorum::History::begin($member);
 	invite($member);
-	STDOUT->flush;
 	$member->set_stage('');
 	return;
 }
@@ -128,7 +127,9 @@ sub restart
 	# an earlier release may have made the member
 	PgQuorum::Roles::allow_certificates($member);
 	PgQuorum::Restart::restart($member);
-	$member->try_sql('SELECT quorum.apply_logins()');
+	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
+	warning('the member may not have all roles of the cluster yet: ' . PgQuorum::Peers::cause($output))
+	  if $status != 0 && $output !~ /apply_logins\(\) does not exist/;
 	PgQuorum::Peers::serve($member);
 	return;
 }

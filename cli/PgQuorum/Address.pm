@@ -12,9 +12,10 @@ package PgQuorum::Address;
 use strict;
 use warnings;
 use IO::Socket::IP;
-use POSIX ();
 use Socket qw(:addrinfo AF_INET AF_INET6 SOCK_STREAM inet_ntop inet_pton);
+use PgQuorum::Child;
 use PgQuorum::Common;
+use PgQuorum::Files;
 
 # How long the name servers have, in seconds
 use constant LOOKUP_TIME => 20;
@@ -93,10 +94,11 @@ sub look_up
 {
 	my ($host) = @_;
 	return [$host] if is_ip($host);
-	my $pid = open(my $answer, '-|') // fail("could not start a process: $!");
-	print_addresses($host) if $pid == 0;
-	chomp(my @lines = <$answer>);
-	return \@lines if close($answer);
+	my $child  = PgQuorum::Child->start(sub { print_addresses($host) }, output => \my $answer);
+	my $status = $child->finish;
+	fail($child->error) if $child->error;
+	my @lines = split(/\n/, $answer);
+	return \@lines if $status == 0;
 	return ([], "could not look up \"$host\": " . ($lines[0] // 'the name server does not answer'));
 }
 
@@ -106,10 +108,8 @@ sub print_addresses
 	local $SIG{ALRM} = 'DEFAULT';
 	alarm(LOOKUP_TIME);
 	my ($error, @found) = getaddrinfo($host, undef, { socktype => SOCK_STREAM });
-	print "$error\n" if $error && $error != EAI_AGAIN;
-	print((getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1], "\n") for @found;
-	STDOUT->flush;
-	return POSIX::_exit($error ? 1 : 0);
+	my @lines = $error && $error != EAI_AGAIN ? $error : map { (getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1] } @found;
+	return write_all(\*STDOUT, join("\n", @lines)) && !$error;
 }
 
 # Has this machine one of the host's addresses?  Binding alone does not tell, since

@@ -22,6 +22,9 @@ use constant DAYS => 3650;
 # A certificate that began now would not be valid yet on a machine whose clock is behind.
 use constant VALID_FROM => '000101000000Z';
 
+# This prints a key.  openssl does not notice if it cannot write a file.
+use constant NEW_KEY => qw(openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256);
+
 # Before OpenSSL 3.4, only "openssl ca" can set the beginning, and it needs all this.
 my $CONFIG = <<'CONFIG';
 [ca]
@@ -72,7 +75,8 @@ sub openssl
 sub issue
 {
 	my ($member, $name, $subject, @signing) = @_;
-	openssl($member, qw(req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -out request -subj), "/CN=$subject", '-keyout', "$name.key");
+	write_file($member->file("tls/work/$name.key"), run(undef, undef, NEW_KEY), oct(600), $member->{user});
+	openssl($member, qw(req -new -out request -subj), "/CN=$subject", '-key', "$name.key");
 	return openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate), VALID_FROM, '-days', DAYS, @signing);
 }
 
@@ -102,8 +106,8 @@ sub make
 	# clients find the authority's certificate in the chain
 	write_file("$tls/work/member.crt", $own . read_file("$tls/$ca.crt", $user), oct(600), $user);
 
-	# the authority too: somebody may just have copied it here
-	sync_paths(map { "$tls/$_" } "$ca.crt", "$ca.key", 'work/member.key', 'work');
+	# somebody may just have copied the authority here
+	sync_paths(map { "$tls/$_" } "$ca.crt", "$ca.key");
 	run($user, undef, 'mv', "$tls/work", "$tls/ready");
 	sync_paths($tls);
 	install($member);
@@ -118,14 +122,15 @@ sub for_client
 	fail("the name \"$name\" is not one for a client") if $name !~ /\A(?!quorum_)[\w.@-]+\z/ai;
 	install($member);
 	# not in "work", which another command may be using
-	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days);
+	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days, NEW_KEY);
 set -e
 work=$(mktemp -d "$0/client.XXXXXX")
 trap 'rm -r "$work"' EXIT
 cd "$work"
 cat >config
 : >index
-openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -out request -keyout key
+(shift 3 && "$@") >key
+openssl req -new -subj "/CN=$1" -out request -key key
 openssl ca -batch -notext -config config -rand_serial -in request -startdate "$2" -days "$3" -extensions client -cert ../ca.crt -keyfile ../ca.key
 cat key
 SHELL
@@ -136,9 +141,9 @@ SHELL
 sub names_host
 {
 	my ($member, $host) = @_;
-	my (undef, $output) = capture($member->{user}, undef, qw(openssl x509 -noout -in), $member->file('tls/member.crt'),
+	my ($status, $output) = capture($member->{user}, undef, qw(openssl x509 -noout -in), $member->file('tls/member.crt'),
 		PgQuorum::Address::is_ip($host) ? '-checkip' : '-checkhost', $host);
-	return scalar($output =~ /does match/);
+	return $status == 0 && scalar($output =~ /does match/);
 }
 
 # The files of etcd's --auto-tls, in a folder of this user: a certificate that nobody has
@@ -150,9 +155,8 @@ sub self_signed
 	return ($certificate, $key) if (capture(undef, undef, qw(openssl x509 -checkend 0 -noout -in), $certificate))[0] == 0;
 	make_folder($folder, oct(700));
 	remove_file($certificate);
-	my $pem = run(undef, undef, qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=etcd),
-		'-days', $days, '-keyout', $key, '-addext', 'subjectAltName = ' . alternative_names(@hosts));
-	sync_paths($key);
+	write_file($key, run(undef, undef, NEW_KEY), oct(600));
+	my $pem = run(undef, undef, qw(openssl req -x509 -new -subj /O=etcd), '-days', $days, '-key', $key, '-addext', 'subjectAltName = ' . alternative_names(@hosts));
 	write_file($certificate, $pem, oct(644));
 	return ($certificate, $key);
 }
@@ -185,9 +189,9 @@ sub flaw
 	my ($status, $output) = capture($member->{user}, undef, 'openssl', 'verify', '-CAfile', $member->file('tls/ca.crt'),
 		PgQuorum::Address::is_ip($member->{address}) ? '-verify_ip' : '-verify_hostname', $member->{address}, $member->file('tls/member.crt'));
 	return $output =~ /depth lookup: *(.+)/ ? $1 : 'it cannot be read' if $status != 0;
-	my (undef, $named) = capture($member->{user}, undef, qw(openssl x509 -noout -pubkey -in), $member->file('tls/member.crt'));
-	my (undef, $owned) = capture($member->{user}, undef, qw(openssl pkey -pubout -in), $member->file('tls/member.key'));
-	return $named eq $owned ? '' : 'member.key is not its key';
+	my $named = run($member->{user}, undef, qw(openssl x509 -noout -pubkey -in), $member->file('tls/member.crt'));
+	($status, my $owned) = capture($member->{user}, undef, qw(openssl pkey -pubout -in), $member->file('tls/member.key'));
+	return $status == 0 && $named eq $owned ? '' : 'member.key is not its key';
 }
 
 1;

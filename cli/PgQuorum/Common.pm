@@ -12,14 +12,16 @@ use warnings;
 use Exporter 'import';
 use Fcntl qw(O_RDONLY O_NONBLOCK);
 use File::Basename 'dirname';
-use File::Temp;
+use File::Path 'remove_tree';
 use IO::Handle;
 use POSIX ();
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
+use PgQuorum::Child;
+use PgQuorum::Files;
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data
-  as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file
+our @EXPORT = qw(say_text say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data close_output
+  as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file remove_folder
   wait_for user_name REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
@@ -47,27 +49,45 @@ my $begun = now();
 # From now on, all messages go to the standard error.
 sub keep_stdout_for_data { $messages = \*STDERR; return }
 
+# An error of the standard error can show only in the exit status.  Whoever has closed it wants no messages.
+my $has_lost_message;
+sub to_stderr { my ($text) = @_; write_all(\*STDERR, $text) or $!{EBADF} or $has_lost_message = 1; return }
+
+# The last step of a command.  Some file systems report an error only now.
+sub close_output
+{
+	close(STDOUT) or $!{EBADF} or fail("could not write to the standard output: $!");
+	fail('could not write a message to the standard error') if $has_lost_message;
+	return;
+}
+
 sub clear_progress
 {
-	print STDERR "\r\e[K" if defined $shown;
+	to_stderr("\r\e[K") if defined $shown;
 	undef $shown;
 	return;
 }
 
-sub say_line { clear_progress(); $messages->printflush("@_\n"); return }
+sub say_text
+{
+	my (@texts) = @_;
+	clear_progress();
+	write_all($messages, join('', @texts)) or fail("could not write to the standard output: $!");
+	return;
+}
 
-# Show the messages of another program.
-sub relay { my ($text) = @_; clear_progress(); print STDERR $text; return }
+sub say_line { return say_text("@_\n") }
 
-sub warning { clear_progress(); print STDERR "$PROGRAM: warning: @_\n"; return }
+# Write to the standard error, for example the messages of another program.
+sub relay { my ($text) = @_; clear_progress(); to_stderr($text); return }
+
+sub warning { return relay("$PROGRAM: warning: @_\n") }
 
 # End the program with a message, and with a hint in a second line.
 sub fail
 {
 	my ($message, $hint) = @_;
-	clear_progress();
-	print STDERR "$PROGRAM: $message\n";
-	print STDERR "Hint: $hint\n" if defined $hint;
+	relay("$PROGRAM: $message\n" . (defined $hint ? "Hint: $hint\n" : ''));
 	exit 1;
 }
 
@@ -79,7 +99,7 @@ sub read_answer
 {
 	my ($question) = @_;
 	clear_progress();
-	print STDERR $question if -t STDIN;
+	to_stderr($question) if -t STDIN;
 	return (<STDIN> // '') =~ s/^\s+|\s+\z//gr;
 }
 
@@ -116,7 +136,7 @@ sub progress
 	$drawn = now();
 	my $amount = $total ? sprintf(': %d%%', 100 * $done / $total) : defined $done ? ": $done" : '';
 	# a line that wraps could not be removed
-	print STDERR "\r", substr("$what$amount (" . duration($drawn - $begun) . ')', 0, 79), "\e[K";
+	to_stderr("\r" . substr("$what$amount (" . duration($drawn - $begun) . ')', 0, 79) . "\e[K");
 	return;
 }
 
@@ -131,6 +151,26 @@ sub has_name { my ($user) = @_; return $user =~ /\D/ || defined getpwnam($user) 
 sub ids_of { my ($user) = @_; return has_name($user) ? (getpwnam($user))[ 2, 3 ] : ($user, 65_534) }
 
 sub is_other { my ($user) = @_; return defined $user && $user ne user_name($>) }
+
+# The groups of a user, as $) takes them
+sub groups_of
+{
+	my ($user) = @_;
+	my $gid = (ids_of($user))[1] // fail("the user \"$user\" does not exist");
+	return "$gid " . (has_name($user) ? run(undef, undef, 'id', '-G', $user) : $gid);
+}
+
+# Call a function with a user's access to files (undef: this one's).
+sub with_rights_of
+{
+	my ($user, $function) = @_;
+	return $function->() if !is_other($user);
+	my ($uid, $gid) = ids_of($user);
+	local $) = groups_of($user);
+	local $> = $uid;
+	fail("could not act as the user $user: $!") if $> != $uid || $) != $gid;
+	return $function->();
+}
 
 # The options with which setpriv becomes a user
 sub setpriv_options { my ($user) = @_; return is_other($user) ? (split(' ', sprintf('--reuid=%d --regid=%d', ids_of($user))), '--clear-groups') : () }
@@ -159,28 +199,19 @@ sub exec_interactive
 
 # Run a command as a user (undef: as this one).  Returns its exit status and its
 # output, with its errors after it if it has failed.  The input is a string or undef.
+# Callers take a status for an answer, so there is none for a command that was killed or not run.
 sub capture
 {
 	my ($user, $input, @command) = @_;
-	my $file = File::Temp->new;
-	print $file $input // '';
-	close($file);
-	unshift(@command, runuser($user)) if is_other($user);
-	my $errors = File::Temp->new;
-	my $pid = open(my $out, '-|') // fail("could not start a process: $!");
-	if ($pid == 0)
-	{
-		chdir('/');
-		open(STDIN, '<', $file->filename) or exit 127;
-		open(STDERR, '>&', $errors);
-		# also as this user: Debian's tools for clusters change the user themselves
-		PgQuorum::Terminal::exec_detached(@command);
-	}
-	my $output = do { local $/; <$out> } // '';
-	close($out);
-	my $status = $? >> 8 || $? & 127;
-	$output .= do { local $/; seek($errors, 0, 0); <$errors> } // '' if $status != 0;
-	return ($status, $output);
+	my $child = PgQuorum::Child->start(sub {
+			chdir('/') or PgQuorum::Terminal::give_up('could not enter "/"');
+			# also as this user: Debian's tools for clusters change the user themselves
+			PgQuorum::Terminal::exec_detached(is_other($user) ? runuser($user) : (), @command);
+		}, output => \my $output, errors => \my $errors);
+	my $status = $child->feed($input // '')->finish;
+	fail("could not run \"$command[0]\": " . ($child->error // $errors =~ s/\s+\z//r)) if $status == PgQuorum::Terminal::NOT_RUN;
+	fail("\"$command[0]\" was ended by signal " . ($status - 128)) if $status > 128 && $status <= 128 + POSIX::SIGRTMAX;
+	return ($status, $status == 0 ? $output : $output . $errors);
 }
 
 # Run a command that must succeed, and return its output.
@@ -199,7 +230,7 @@ sub read_file
 	my ($name, $user) = @_;
 	return run($user, undef, 'cat', $name) if defined $user;
 	open(my $in, '<', $name) or fail("could not open \"$name\": $!");
-	return do { local $/; <$in> } // '';
+	return read_all($in) // fail("could not read \"$name\": $!");
 }
 
 # Put files and folders on the disk.  As in PostgreSQL, it is no error if one cannot be read
@@ -221,8 +252,7 @@ sub sync_paths
 sub write_file
 {
 	my ($name, $content, $mode, $user) = @_;
-	run($user, $content, 'sh', '-c', 'umask 077 && cat >"$0.new" && chmod "$1" "$0.new" && sync "$0.new" && mv "$0.new" "$0"',
-		$name, sprintf('%o', $mode));
+	with_rights_of($user, sub { replace_files({ name => $name, content => $content, mode => $mode }) or fail("could not write \"$name\": $!") });
 	sync_paths(dirname($name));
 	return;
 }
@@ -233,6 +263,15 @@ sub remove_file
 	unlink($name) or $!{ENOENT} or fail("could not remove \"$name\": $!");
 	sync_paths(dirname($name));
 	return;
+}
+
+# Remove a folder with all that is in it, or a file.  This does not sync.
+sub remove_folder
+{
+	my ($name, %options) = @_;
+	remove_tree($name, { %options, error => \my $errors });    # unchecked: the result is only a count
+	my ($path, $cause) = %{ $errors->[0] // return };
+	return fail('could not remove "' . ($path || $name) . "\": $cause");
 }
 
 # Make a folder for a user (undef: this one), and those above it.  The user must be able to
@@ -246,7 +285,7 @@ sub make_folder
 	{
 		# nobody finds it with the wrong owner after an interruption
 		my $new = is_other($user) ? "$name.new" : $name;
-		rmdir($new);
+		rmdir($new);    # unchecked: mkdir() fails if it stays
 		mkdir($new, $mode) && (!is_other($user) || POSIX::lchown(scalar getpwnam($user), -1, $new)) && rename($new, $name)
 		  or fail("could not create folder \"$name\": $!");
 	}

@@ -10,6 +10,7 @@ package PgQuorum::Completion;
 use strict;
 use warnings;
 use PgQuorum::Commands;
+use PgQuorum::Common;
 
 # It needs nothing of the package bash-completion, and starts no program.
 my $SCRIPT = <<'BASH';
@@ -64,8 +65,8 @@ sub of_option
 sub show
 {
 	my @commands = @PgQuorum::Commands::COMMANDS;
-	printf($SCRIPT, join('', map { of_command($_) } @commands), join('', map { of_option($_) } sort keys %PgQuorum::Commands::OPTIONS),
-		join(' ', map { $_->{name} } @commands));
+	say_text(sprintf($SCRIPT, join('', map { of_command($_) } @commands), join('', map { of_option($_) } sort keys %PgQuorum::Commands::OPTIONS),
+		join(' ', map { $_->{name} } @commands)));
 	return;
 }
 

@@ -49,7 +49,7 @@ sub each_row
 		}
 		return;
 	}
-	seek($file->{in}, 0, 0);
+	seek($file->{in}, 0, 0) or fail("could not read \"$file->{name}\": $!");
 	while (my $line = readline($file->{in}))
 	{
 		my ($digits) = $line =~ /\A\\\\?x([0-9a-f]*)\r?\n?\z/ or damaged($file, 'a row is not hexadecimal');

@@ -107,7 +107,7 @@ sub report
 	name_member($diagnosis, $member, $option);
 	if ($option->{json})
 	{
-		print JSON::PP->new->canonical->pretty->space_before(0)->encode($diagnosis);
+		say_text(JSON::PP->new->canonical->pretty->space_before(0)->encode($diagnosis));
 	}
 	else
 	{
@@ -115,6 +115,7 @@ sub report
 		$print_details->($diagnosis);
 		print_findings($diagnosis);
 	}
+	close_output();
 	return exit_status($diagnosis);
 }
 

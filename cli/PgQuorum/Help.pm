@@ -76,7 +76,7 @@ sub of_command
 sub show
 {
 	my (undef, undef, $name) = @_;
-	print defined $name ? of_command(command_named($name)) : overview();
+	say_text(defined $name ? of_command(command_named($name)) : overview());
 	return;
 }
 

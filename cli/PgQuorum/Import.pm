@@ -13,7 +13,7 @@ package PgQuorum::Import;
 
 use strict;
 use warnings;
-use IPC::Open3;
+use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Snapshot;
 
@@ -36,16 +36,15 @@ SQL
 
 sub send_file
 {
-	my ($run, $out, $file, $arguments) = @_;
-	print {$out} $BEFORE;
+	my ($run, $child, $file, $arguments) = @_;
+	$child->feed($BEFORE);
 	PgQuorum::Snapshot::each_row($file, sub {
-			print {$out} '\\\\x', unpack('H*', $_[0]), "\n" if !$run->{interrupted};
+			$child->feed('\\\\x' . unpack('H*', $_[0]) . "\n") if !$run->{interrupted};
 			progress('sending', tell($file->{in}), $file->{size});
 		});
-	print {$out} "\\.\nSET client_min_messages = debug1;\n\\warn begins\n\\set ON_ERROR_STOP off\n",
-	  "SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset\n",
-	  "\\warn ends :SQLSTATE :revision\n" if !$run->{interrupted};
-	close($out);
+	$child->feed("\\.\nSET client_min_messages = debug1;\n\\warn begins\n\\set ON_ERROR_STOP off\n"
+		  . "SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset\n"
+		  . "\\warn ends :SQLSTATE :revision\n") if !$run->{interrupted};
 	return;
 }
 
@@ -74,20 +73,21 @@ sub hear
 sub load
 {
 	my ($file, $revision, $replace, @psql) = @_;
-	my ($in, $out);
 	my $run = { said => '', state => '08006' };    # until it is known, the connection counts as lost
-	local $SIG{PIPE} = 'DEFAULT';    # for psql, whatever this process has inherited
-	my $pid = eval { open3($out, $in, undef, @psql, '-q', '-v', 'VERBOSITY=default') } // fail("could not run \"$psql[0]\": $!");
-	local $SIG{PIPE} = 'IGNORE';     # psql reports its error itself
-	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; kill('INT', $pid) }) x @SIGNALS;
-	send_file($run, $out, $file, "revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
-	while (my $line = readline($in))
-	{
-		hear($run, $line);
+	my $child;
+	my $take = sub {
+		hear($run, $_[0]);
+
 		# psql ignores a signal between two statements
-		kill('INT', $pid) if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
-	}
-	waitpid($pid, 0);
+		$child->signal('INT') if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
+	};
+	$child = PgQuorum::Child->start([ @psql, '-q', '-v', 'VERBOSITY=default' ], output => $take, errors => $take, lines => 1);
+	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; $child->signal('INT') }) x @SIGNALS;
+	send_file($run, $child, $file, "revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
+	my $is_sent = !$child->error;
+	$child->finish;    # unchecked: what psql has said tells more than its status
+	warning($child->error) if $child->error;
+	$run->{has_begun} = 1 if $child->error && $is_sent;
 	relay($run->{said});
 	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
 	fail('the store was restored, but roles for applications may be missing', '"pg_quorum role" lists them.') if $run->{is_replaced};

@@ -67,7 +67,7 @@ sub link_sockets
 	my $link = sub {
 		my ($path) = @_;
 		my $name = 'data/.s.client.' . ++$count;
-		unlink($path) if -l $path || -S $path;
+		remove_file($path) if -l $path || -S $path;
 		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
 		return $instance->file($name);
 	};
@@ -146,8 +146,6 @@ sub launch
 
 	my $takeover = PgQuorum::Launcher::Takeover->new(@$options{qw(data-dir wal-dir)});
 	my $instance = PgQuorum::Launcher::Instance->take($options->{'data-dir'});
-	# a container may have no other place to write
-	local $ENV{TMPDIR} = $instance->config_folder;
 	my $is_first = $takeover->is_open($instance);
 	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$takeover->has_files;
 	$is_first ? $takeover->begin($instance) : $takeover->check($instance);

@@ -15,7 +15,6 @@ package PgQuorum::Member;
 use strict;
 use warnings;
 use File::Basename 'dirname';
-use File::Path 'remove_tree';
 use File::Spec;
 use IO::Socket::IP;
 use JSON::PP;
@@ -356,8 +355,10 @@ sub gateway_settings
 sub has_stale_lock
 {
 	my ($self) = @_;
-	return -e "$self->{data}/postmaster.pid" && (capture($self->{user}, undef, 'sh', '-c',
-		'pid=$(head -n 1 "$0/postmaster.pid") && { [ -z "$pid" ] || { [ -d "/proc/$pid/cwd/" ] && ! [ "/proc/$pid/cwd" -ef "$0" ]; }; }', $self->{data}))[0] == 0;
+	return -e "$self->{data}/postmaster.pid" && run($self->{user}, undef, 'sh', '-c', <<'SH', $self->{data}) ne '';
+pid=$(head -n 1 "$0/postmaster.pid") || { [ ! -e "$0/postmaster.pid" ]; exit; }
+if [ -z "$pid" ] || { [ -d "/proc/$pid/cwd/" ] && ! [ "/proc/$pid/cwd" -ef "$0" ]; }; then echo stale; fi
+SH
 }
 
 sub is_running
@@ -395,7 +396,7 @@ sub start
 	my ($status, $output) = PgQuorum::Unit::is_in_charge($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
 	# Debian's unit ignores the exit status of the program that starts the server
 	return if $status == 0 && $self->is_running;
-	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);
+	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);    # unchecked: it only adds to the error
 	my $cause = join('', $log =~ /\b(FATAL: .*\n(?:.*\b(?:DETAIL|HINT): .*\n)*)/) || $output;
 	fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . $self->log_file . '".');
 	return;
@@ -530,11 +531,10 @@ sub remove_instance
 	my ($self) = @_;
 	my @folders = ($self->{data}, $self->{cluster} ? $self->config_folder : ());
 	$self->stop;
-	# it fails at the half of a cluster
-	capture(undef, undef, 'pg_dropcluster', $self->{version}, $self->{cluster}) if $self->{cluster};
+	capture(undef, undef, 'pg_dropcluster', $self->{version}, $self->{cluster}) if $self->{cluster};    # unchecked: it fails at the half of a cluster
 	# pg_createcluster hands its folder to the user late
 	run(scalar getpwuid((lstat($_))[4]), undef, 'find', $_, '-mindepth', 1, '-delete') for grep { files_in($_) } @folders;
-	rmdir($self->config_folder) if $self->{cluster};
+	rmdir($self->config_folder) or $!{ENOENT} or fail('could not remove "' . $self->config_folder . "\": $!") if $self->{cluster};
 	sync_paths(grep { -d } map { ($_, dirname($_)) } @folders);
 	return;
 }
@@ -552,9 +552,9 @@ sub remove
 	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
 	PgQuorum::Unit::remove($self);
-	remove_tree(map { $self->file($_) } grep { $_ ne 'member' } files_in($self->file('')));
+	remove_folder($self->file($_)) for grep { $_ ne 'member' } files_in($self->file(''));
 	sync_paths($self->file(''));
-	remove_tree($self->file(''));
+	remove_folder($self->file(''));
 	sync_paths(home());
 	return;
 }

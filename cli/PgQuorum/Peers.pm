@@ -20,11 +20,12 @@ package PgQuorum::Peers;
 use strict;
 use warnings;
 use JSON::PP;
-use POSIX ();
 use Time::HiRes ();
 use PgQuorum::Address;
+use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Doctor;
+use PgQuorum::Files;
 use PgQuorum::Member;
 use PgQuorum::Remote;
 
@@ -166,26 +167,23 @@ sub ask_all
 {
 	my (@peers) = @_;
 	my $json = JSON::PP->new;
-	my @pipes = map { start_asking($_, $json) } @peers;
+	my %answer;
+	my @children = map { my $peer = $_; PgQuorum::Child->start(sub { print_answer($peer, $json) }, output => \$answer{$peer}) } @peers;
 	for my $peer (@peers)
 	{
-		my $pipe = shift(@pipes);
-		my $text = do { local $/ = undef; <$pipe> };
-		close($pipe) or fail("could not ask member \"$peer->{name}\"");
-		(my $server, @$peer{qw(report problem)}) = @{ $json->decode($text) };
+		my $child = shift(@children);
+		$child->finish == 0 or fail("could not ask member \"$peer->{name}\"", $child->error);
+		(my $server, @$peer{qw(report problem)}) = @{ $json->decode($answer{$peer}) };
 		$peer->{server} = $server && bless($server, 'PgQuorum::Remote');
 	}
 	return @peers;
 }
 
-sub start_asking
+sub print_answer
 {
 	my ($peer, $json) = @_;
-	my $pid = open(my $pipe, '-|') // fail("could not start a process: $!");
-	return $pipe if $pid != 0;
 	$peer->ask;
-	STDOUT->printflush($json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem)} ]));
-	return POSIX::_exit(0);
+	return write_all(\*STDOUT, $json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem)} ]));
 }
 
 # Ask at these records, and at all others that the answers name: a list of members can be out

@@ -43,7 +43,13 @@ sub take_turn
 	return 0;
 }
 
-sub end_turn { my ($member) = @_; $member->try_sql('SELECT quorum.lease_revoke(' . TURN . ')'); return }
+sub end_turn
+{
+	my ($member) = @_;
+	defined $member->try_sql('SELECT quorum.lease_revoke(' . TURN . ')')
+	  or warning('could not end the turn of this member; the next restart may wait for ' . TTL / 60 . ' minutes');
+	return;
+}
 
 # Do the other voters make a majority?  With fewer than three voters, they never do.
 sub can_be_spared

@@ -47,11 +47,11 @@ sub ask_unseen
 	my $terminal = POSIX::Termios->new;
 	$terminal->getattr(0);
 	my $flags = $terminal->getlflag;
-	my $show  = sub { $terminal->setlflag($flags); $terminal->setattr(0, TCSANOW); print STDERR "\n" };
+	my $show  = sub { $terminal->setlflag($flags); $terminal->setattr(0, TCSANOW); relay("\n") };
 	local @SIG{qw(INT TERM)} = (sub { $show->(); fail('nothing was changed') }) x 2;
 	$terminal->setlflag($flags & ~ECHO);
-	$terminal->setattr(0, TCSANOW);
-	print STDERR $prompt;
+	$terminal->setattr(0, TCSANOW) or fail("could not hide the password: $!");
+	relay($prompt);
 	my $answer = readline(STDIN);
 	$show->();
 	return $answer // '';
@@ -83,8 +83,9 @@ sub in_words { my ($name, $privileges, $method) = @_; return "Role \"$name\" may
 sub apply_here
 {
 	my ($member, $name) = @_;
-	my (undef, $output) = capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', 'sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
+	my ($status, $output) = capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', 'sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
 	fail('the cluster has the change, but not this member', $1) if $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/;
+	fail('the cluster has the change, but perhaps not this member', $output =~ s/\s+\z//r || undef) if $status != 0;
 	return;
 }
 

@@ -14,6 +14,7 @@ use IO::Socket::IP;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Files;
 use PgQuorum::Options;
 use PgQuorum::Restart;
 use PgQuorum::Roles;
@@ -118,9 +119,13 @@ sub client_certificate
 	plan("A certificate for \"$name\" will be made in $folder, valid for $days days.");
 	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days);
 	make_folder($folder, oct(700));
-	write_file("$folder/ca.crt",    $authority,   oct(644));
-	write_file("$folder/$name.key", $key,         oct(600));
-	write_file("$folder/$name.crt", $certificate, oct(644));
+
+	# a full disk must not leave a new key beside an old certificate
+	replace_files(
+		{ name => "$folder/ca.crt",    content => $authority,   mode => oct(644) },
+		{ name => "$folder/$name.key", content => $key,         mode => oct(600) },
+		{ name => "$folder/$name.crt", content => $certificate, mode => oct(644) }) or fail("could not write the files in \"$folder\": $!");
+	sync_paths($folder);
 	my %has = $member->is_running ? running_settings($member) : ();
 	my ($url) = ($has{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
 	$url = ($url // 'URL') =~ s{//\K(?:0\.0\.0\.0|\[::\])}{PgQuorum::Address::in_url($member->{address})}er;

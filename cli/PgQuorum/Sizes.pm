@@ -46,7 +46,8 @@ sub memory
 sub disk
 {
 	my ($member) = @_;
-	my (undef, $output) = capture($member->{user}, undef, 'df', '-Pk', $member->{data});
+	my ($status, $output) = capture($member->{user}, undef, 'df', '-Pk', $member->{data});
+	warning('the free space is not known, so the member gets the least max_wal_size: ' . $output =~ s/\s+\z//r) if $status != 0;
 	return $output =~ /\s(\d+)\s+\d+%\s/ ? $1 * 1024 : 0;
 }
 

@@ -12,9 +12,10 @@ use warnings;
 use Digest::SHA;
 use Fcntl qw(:DEFAULT :flock S_IWOTH);
 use File::Basename 'dirname';
-use IO::Handle;
+use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Copy;
+use PgQuorum::Files;
 use PgQuorum::Unpack;
 
 # A bbolt database has this number at this offset, and consists of whole blocks.
@@ -164,7 +165,7 @@ sub check
 		});
 	fail("\"$file->{name}\" is not a complete snapshot: it has $file->{size} of $needed bytes") if $rest == 0 && $file->{size} < $needed;
 	return 'has no digest' if $rest == 0;
-	read($file->{in}, my $digest, $DIGEST_BYTES);
+	defined read($file->{in}, my $digest, $DIGEST_BYTES) or fail("could not read \"$file->{name}\": $!");
 	fail("\"$file->{name}\" is damaged: its digest does not match its contents") if $sha->digest ne $digest;
 	return 'is whole';
 }
@@ -175,27 +176,21 @@ sub stream
 	my ($name, $out, @psql) = @_;
 	my $export = q{quorum.export(serializable => current_setting('backup.serializable')::boolean, format => 'etcd')};
 	my ($sha, $tail, $bytes) = (Digest::SHA->new(256), '', 0);
-	open(my $in, '-|', @psql, '-q', map { ('-c', $_) } PROLOGUE, $REQUIRE_FORMAT, $CHOOSE_STATE, "COPY (SELECT encode($export, 'hex')) TO STDOUT")
-	  or fail("could not run \"$psql[0]\": $!");
-	binmode($out);
-	while (my $line = <$in>)
-	{
+	my $take = sub {
+		my ($line) = @_;
 		chomp $line;
 		my $piece = pack('H*', $line);
-		print {$out} $piece or fail("could not write \"$name\": $!");
+		write_all($out, $piece) or fail("could not write \"$name\": $!");
 		$tail .= $piece;
 		$sha->add(substr($tail, 0, -$DIGEST_BYTES, ''));
 		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
-	}
-	close($in) or fail($bytes ? 'the backup is not complete' : 'nothing was saved');
+	};
+	my @queries = (PROLOGUE, $REQUIRE_FORMAT, $CHOOSE_STATE, "COPY (SELECT encode($export, 'hex')) TO STDOUT");
+	my $child   = PgQuorum::Child->start([ @psql, '-q', map { ('-c', $_) } @queries ], output => $take, errors => \&relay, lines => 1);
+	$child->finish == 0 or fail($bytes ? 'the backup is not complete' : 'nothing was saved', $child->error);
 	fail('the backup is damaged: its digest does not match its contents') if $sha->digest ne $tail;
-	$out->flush or fail("could not write \"$name\": $!");
 	return $bytes;
 }
-
-# The file that is not whole yet
-my $unfinished;
-END { unlink($unfinished) if defined $unfinished }
 
 # Save the store in a file, a pipe, or the standard output for "-".  Only the owner may read a
 # new file: it has all values, and the hashes of the passwords.
@@ -217,14 +212,12 @@ sub save
 		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
 		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
 		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
-		return stream($name, $pipe, @psql);
+		my $bytes = stream($name, $pipe, @psql);
+		close($pipe) or fail("could not write \"$name\": $!");
+		return $bytes;
 	}
-	unlink("$name.new");            # of an interrupted backup
-	sysopen(my $out, "$name.new", O_WRONLY | O_CREAT | O_EXCL, 0600) or fail("could not create \"$name.new\": $!");
-	my $bytes = stream($unfinished = "$name.new", $out, @psql);
-	$out->sync && close($out) or fail("could not write \"$name.new\": $!");
-	rename("$name.new", $name) or fail("could not rename \"$name.new\": $!");
-	undef $unfinished;
+	my $bytes;
+	replace_files({ name => $name, mode => 0600, content => sub { $bytes = stream($name, $_[0], @psql) } }) or fail("could not write \"$name\": $!");
 	sync_paths(dirname($name));
 	return $bytes;
 }

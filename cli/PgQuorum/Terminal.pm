@@ -16,11 +16,21 @@ use strict;
 use warnings;
 use POSIX ();
 
+# The status of a command that could not be run for no fault of its own, as with env and timeout
+use constant NOT_RUN => 125;
+
 sub give_up
 {
-	my ($what) = @_;
-	print STDERR "$what: $!\n";
-	POSIX::_exit(127);
+	my ($what, $status) = @_;
+	print STDERR "$what: $!\n";    # unchecked: the status tells it too
+	POSIX::_exit($status // NOT_RUN);
+}
+
+# Wait for a child.  Returns its status as a shell has it, or undef and $!.
+sub status_of
+{
+	my ($pid) = @_;
+	return waitpid($pid, 0) != $pid ? undef : $? & 127 ? 128 + ($? & 127) : $? >> 8;
 }
 
 # Become a command.  Of the descriptors for terminals, it inherits only the standard ones.
@@ -30,10 +40,10 @@ sub become
 	for my $number (grep { $_ > 2 } map { m{(\d+)$} } glob('/proc/self/fd/*'))
 	{
 		open(my $copy, '<&', $number) or next;
-		POSIX::close($number) if -t $copy;
+		POSIX::close($number) or give_up('could not close the terminal') if -t $copy;
 	}
 	no warnings 'exec';
-	exec { $command[0] } @command or give_up($command[0]);
+	exec { $command[0] } @command or give_up($command[0], $!{ENOENT} || $!{ENOTDIR} || $!{EACCES} ? 127 : NOT_RUN);
 }
 
 # Run a command without a terminal, and exit with its status.  This process passes on
@@ -53,16 +63,15 @@ sub exec_detached
 	}
 	# its process group may not exist yet
 	$SIG{$_} = sub { kill($_[0], -$pid) or kill($_[0], $pid) } for qw(HUP INT QUIT TERM);
-	close($to);
+	close($to) or give_up('could not close a pipe');
 	while (@shown)
 	{
 		my $length = sysread($from, my $bytes, 8192);
 		next if !defined $length && $!{EINTR};
-		last unless $length;
-		$shown[0]->printflush($bytes);
+		last unless $length // give_up('could not read the output');
+		$shown[0]->printflush($bytes) or give_up('could not write to the terminal');
 	}
-	waitpid($pid, 0);
-	POSIX::_exit($? & 127 ? 128 + ($? & 127) : $? >> 8);
+	POSIX::_exit(status_of($pid) // give_up('could not wait for a process'));
 }
 
 # A command that does the same, for those who start it themselves

@@ -89,7 +89,7 @@ sub remove
 	return if $> != 0 || !-e file($member);
 	systemctl('disable', name($member)) if !$member->{cluster};
 	remove_file(file($member));
-	rmdir(dirname(file($member))) if $member->{cluster};
+	rmdir(dirname(file($member))) if $member->{cluster};    # unchecked: it may have the operator's files
 	systemctl('daemon-reload') if has_systemd();
 	return;
 }
@@ -108,7 +108,7 @@ sub start
 	my ($member) = @_;
 	# an earlier release has made the member
 	write_unit($member) if $member->{cluster} ? !-e file($member) : read_file(file($member)) =~ /^Type=oneshot$/m;
-	capture(undef, undef, 'systemctl', 'reset-failed', name($member));
+	capture(undef, undef, 'systemctl', 'reset-failed', name($member));    # unchecked: it fails for a unit that is not loaded
 	# "start" would do nothing if systemd has not noticed the end of the server
 	return capture(undef, undef, 'systemctl', 'restart', name($member));
 }

@@ -16,7 +16,10 @@ use File::Find;
 use File::Temp;
 use IO::File;
 use POSIX 'isatty';
+use PgQuorum::Child;
 use PgQuorum::Common;
+use PgQuorum::Files;
+use PgQuorum::Terminal;
 
 my $PIECE_BYTES = 128 * 1024;
 
@@ -26,17 +29,22 @@ my %MAGIC_OF = (gzip => qr/\A\x1f\x8b/, zstd => qr/\A(?:\x28\xb5\x2f\xfd|[\x50-\
 # Not /tmp, which is often in memory
 sub temporary_place { return $ENV{TMPDIR} || (-w '/var/tmp' ? '/var/tmp' : '/tmp') }
 
+sub no_room
+{
+	my ($name) = @_;
+	my $cause = "$!";
+	return fail("could not keep \"$name\" in \"" . temporary_place() . "\": $cause", 'Name another folder in the variable TMPDIR.');
+}
+
 # A temporary file with what a function passes to its argument.  It has no name, so that it
 # ends with this process.
 sub collect
 {
 	my ($name, $produce) = @_;
-	my $place   = temporary_place();
-	my $no_room = sub { fail("could not keep \"$name\" in \"$place\": $!", 'Name another folder in the variable TMPDIR.') };
-	my $file    = eval { File::Temp::tempfile(DIR => $place) } or $no_room->();
+	my $file = eval { File::Temp::tempfile(DIR => temporary_place()) } or no_room($name);
 	binmode($file);
-	$produce->(sub { print {$file} $_[0] or $no_room->(); progress('reading, megabytes', tell($file) >> 20) });
-	$file->flush or $no_room->();
+	my $bytes = 0;
+	$produce->(sub { write_all($file, $_[0]) or no_room($name); progress('reading, megabytes', ($bytes += length($_[0])) >> 20) });
 	return $file;
 }
 
@@ -63,15 +71,13 @@ sub filter
 {
 	my ($name, $in, @command) = @_;
 	fail("\"$name\" needs the program $command[0], which is not installed") if !grep { -x "$_/$command[0]" } split(/:/, $ENV{PATH});
-	my $pid = open(my $out, '-|') // fail("could not start a process: $!");
-	if ($pid == 0)
-	{
-		open(STDIN, '<&', $in) and sysseek(STDIN, 0, 0) and exec(@command);
-		POSIX::_exit(127);
-	}
-	my $file = keep_pipe($name, $out);
-	close($out) or fail("\"$name\" could not be unpacked with $command[0]");
-	return $file;
+	return collect($name, sub {
+			my ($add) = @_;
+
+			# in the child, because fork() moves a file to where its buffer was read
+			my $child = PgQuorum::Child->start(sub { sysseek(STDIN, 0, 0) && PgQuorum::Terminal::become(@command) }, input => $in, output => $add);
+			$child->finish == 0 or fail("\"$name\" could not be unpacked with $command[0]", $child->error);
+		});
 }
 
 # The contents of a file, or of the standard input for "-", as a handle that can seek
@@ -95,12 +101,12 @@ sub is_archive { my ($head) = @_; return $head =~ /\A.{257}ustar/s }
 sub extract
 {
 	my ($name, $in) = @_;
-	my $folder = File::Temp->newdir(DIR => temporary_place());
+	my $folder = eval { File::Temp->newdir(DIR => temporary_place()) } // no_room($name);
 	my @files;
 	# an archive can set the mode of the folder that it is extracted in
 	mkdir("$folder/files") or fail("could not create a folder in \"$folder\": $!");
 	filter($name, $in, qw(tar -x -f - --no-same-owner --no-same-permissions -C), "$folder/files");
-	find({ wanted => sub { -l $_ ? unlink($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
+	find({ wanted => sub { -l $_ ? remove_file($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
 	return ($folder, @files);
 }
 

@@ -2,7 +2,7 @@
 #
 #   perl -MCommandSteps=7 cli/pg_quorum create ...
 #
-# A step is a program that can change something, or a sync.  The command has one function
+# A step is a program that can change something, a write, or a sync.  The command has one function
 # for each of these.  Each step is printed to the standard error as "step N: WHAT", and
 # the line "halted" follows the chosen one.  The middle of initdb is a step too.
 #
@@ -34,7 +34,7 @@ sub only_reads
 {
 	my ($input, @command) = @_;
 	return ($input // '') =~ /^SELECT (?!quorum|\* FROM quorum_move\.(?!report|has_))[^;]*\z/m && $input !~ /COMMIT/ if "@command" =~ /psql /;
-	return scalar("@command" =~ /^cat |status\z|--version|pg_config|s_client|pid=/);
+	return scalar("@command" =~ /^cat |^id |genpkey|status\z|--version|pg_config|s_client|pid=/);
 }
 
 # Halt as soon as initdb has made the folder look like an instance.
@@ -55,7 +55,7 @@ sub import
 	(undef, $chosen) = @_;
 	local @INC = (dirname($0), @INC);
 	require PgQuorum::Common;
-	my ($capture, $sync) = map { PgQuorum::Common->can($_) } qw(capture sync_paths);
+	my ($capture, $replace, $sync) = map { PgQuorum::Common->can($_) } qw(capture replace_files sync_paths);
 	my %replacement = (
 		capture => sub {
 			my ($user, $input, @command) = @_;
@@ -65,6 +65,7 @@ sub import
 			step(join(' ', map { s{.*/}{}sr } grep { !/ / } @command)) unless only_reads($input, @command);
 			return @result;
 		},
+		replace_files => sub { my (@files) = @_; $replace->(@files) or return 0; step("write $files[0]{name}"); return 1 },
 		sync_paths => sub { my (@paths) = @_; $sync->(@paths); return step('sync ' . ($paths[0] // '')) });
 	for my $name (keys %replacement)
 	{

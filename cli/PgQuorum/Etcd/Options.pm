@@ -70,7 +70,7 @@ sub refuse
 	return fail("$given->{label} is not supported: $flag->{refused}", 'Remove it' . ($flag->{default} eq '' ? '.' : ", or set it to $flag->{default}."));
 }
 
-sub print_and_exit { my ($text) = @_; print $text; exit 0 }
+sub print_and_exit { my ($text) = @_; say_text($text); close_output(); exit 0 }
 
 sub help
 {

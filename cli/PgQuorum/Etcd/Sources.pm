@@ -20,7 +20,7 @@ use PgQuorum::Etcd::Values qw(value_of shown);
 sub usage_error
 {
 	my ($message, $hint) = @_;
-	print STDERR "$PgQuorum::Common::PROGRAM: $message\nHint: ", $hint // '--help lists the flags.', "\n";
+	relay("$PgQuorum::Common::PROGRAM: $message\nHint: " . ($hint // '--help lists the flags.') . "\n");
 	exit 2;
 }
 

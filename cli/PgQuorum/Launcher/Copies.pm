@@ -16,6 +16,8 @@ use Fcntl qw(O_RDONLY O_NONBLOCK);
 use File::Basename 'basename';
 use MIME::Base64;
 use PgQuorum::Common;
+use PgQuorum::Files;
+use PgQuorum::Launcher::Log;
 
 # In DER: the certificate is trusted for servers and for clients
 my $TRUST = pack('H*', '3016301406082b0601050507030106082b06010505070302');
@@ -27,8 +29,7 @@ sub contents
 {
 	my ($path) = @_;
 	sysopen(my $in, $path, O_RDONLY | O_NONBLOCK) or return;
-	local $/ = undef;
-	return scalar <$in>;
+	return read_all($in);
 }
 
 # etcd ends a chain at any authority of its file.  OpenSSL ends it at one that is not self-signed
@@ -70,8 +71,13 @@ sub refresh
 	for my $file (values %{ $self->{files} })
 	{
 		my $original = contents($file->{path}) // next;
-		next if $original eq $file->{original} || !$self->{instance}->put($file->{name}, text_of($file, $original));
-		$file->{original} = $original;
+		next if $original eq $file->{original};
+		if (!$self->{instance}->put($file->{name}, text_of($file, $original)))
+		{
+			PgQuorum::Launcher::Log::line(warn => "could not copy \"$file->{path}\", so the server still has its earlier contents: $!") if !$file->{failures}++;
+			next;
+		}
+		@$file{qw(original failures)} = ($original, 0);
 		push @changed, $file->{path};
 	}
 	return @changed;
@@ -81,6 +87,12 @@ sub refresh
 sub originals { my ($self) = @_; return map { ($self->{instance}->file("run/$_->{name}") => $_->{path}) } values %{ $self->{files} } }
 
 # No key stays in the data directory.
-sub remove { my ($self) = @_; unlink(map { $self->{instance}->file("run/$_->{name}") } values %{ $self->{files} }); return }
+sub remove
+{
+	my ($self) = @_;
+	my %originals = $self->originals;
+	unlink($_) or $!{ENOENT} or PgQuorum::Launcher::Log::line(warn => "could not remove the copy of \"$originals{$_}\": $!") for keys %originals;
+	return;
+}
 
 1;

@@ -18,10 +18,10 @@ use warnings;
 use parent 'PgQuorum::Member';
 use Fcntl qw(:DEFAULT :flock);
 use File::Basename 'dirname';
-use File::Path 'remove_tree';
 use List::Util 'first';
 use POSIX ();
 use PgQuorum::Common;
+use PgQuorum::Files;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 
@@ -115,8 +115,7 @@ sub become_user
 	my ($uid) = @_;
 	my $user = user_name($uid);
 	my (undef, $gid) = PgQuorum::Common::ids_of($user);
-	my $groups = PgQuorum::Common::has_name($user) ? run(undef, undef, 'id', '-G', $user) : $gid;
-	$) = "$gid $groups";    ## no critic (RequireLocalizedPunctuationVars)
+	$) = PgQuorum::Common::groups_of($user);    ## no critic (RequireLocalizedPunctuationVars)
 	POSIX::setgid($gid) and POSIX::setuid($uid) or fail("could not become the user $user: $!");
 	return;
 }
@@ -132,7 +131,7 @@ sub open_lock
 sub renew_folder
 {
 	my ($self, $name) = @_;
-	remove_tree($self->file($name), { keep_root => 1 });
+	remove_folder($self->file($name), keep_root => 1);
 	mkdir($self->file($name)) or $!{EEXIST} or fail('could not create folder "' . $self->shown . "/$name\": $!");
 	return;
 }
@@ -152,11 +151,8 @@ sub put
 {
 	my ($self, $name, $content) = @_;
 	my $path = $self->file("run/$name");
-	unlink("$path.new");
-	sysopen(my $out, "$path.new", O_WRONLY | O_CREAT | O_EXCL, oct(600)) or return;
-	print({$out} $content) and close($out) or return;
-	$self->give("$path.new");
-	return rename("$path.new", $path) ? $path : undef;
+	my $fill = sub { my ($out, $draft) = @_; $self->give($draft); return write_all($out, $content) };
+	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 }) ? $path : undef;
 }
 
 sub must_put { my ($self, $name, $content) = @_; return $self->put($name, $content) // fail('could not write "' . $self->shown . "/run/$name\": $!") }
@@ -202,6 +198,7 @@ sub lend_name
 }
 
 # initdb would sync a thousand files one after the other, which takes longer than all the rest.
+# sh ignores a failure on the left of a pipe.
 my $MAKE = <<'SH';
 trap 'kill -KILL 0' INT QUIT
 (
@@ -211,9 +208,9 @@ trap 'kill -KILL 0' INT QUIT
 	find "$data" -mindepth 1 -delete
 	"$@" --no-sync >/dev/null
 	rm "$data/postgresql.conf" "$data/pg_hba.conf" "$data/pg_ident.conf"
-	echo "$setup" | "$postgres" --single -F -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
+	{ echo "$setup" || kill -KILL 0; } | "$postgres" --single -F -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
 		-c exit_on_error=on -c log_checkpoints=off postgres >/dev/null
-	find "$data" -print0 | xargs -0 -P 32 -n 32 sync
+	{ find "$data" -print0 || kill -KILL 0; } | xargs -0 -P 32 -n 32 sync
 ) &
 wait $!
 SH

@@ -13,12 +13,14 @@ use IO::File;
 use POSIX 'strftime';
 use Time::HiRes 'gettimeofday';
 use PgQuorum::Common;
+use PgQuorum::Files;
 
 my %rank = (debug => 0, info => 1, warn => 2, error => 3, panic => 4, fatal => 5);
 my %label = (info => 'LOG', warn => 'WARNING');
 
 my $least = $rank{info};
 my @outputs = (\*STDERR);
+my %is_failing;
 
 # As etcd's --log-level and --log-outputs
 sub open_outputs
@@ -34,7 +36,11 @@ sub open_outputs
 sub pass_on
 {
 	my ($text) = @_;
-	$_->printflush($text) for @outputs;
+	for my $output (@outputs)
+	{
+		if    (write_all($output, $text)) { delete $is_failing{$output} }
+		elsif (!$is_failing{$output}++)   { warning("could not write the log: $!") }
+	}
 	return;
 }
 

@@ -61,7 +61,7 @@ sub start
 	my $launcher = $$;
 	my $pid = fork() // fail("could not start a process: $!");
 	return $pid if $pid != 0;
-	POSIX::setsid();
+	POSIX::setsid() > 0 or PgQuorum::Terminal::give_up('could not start a session');
 	local $SIG{HUP} = 'IGNORE';    # until PostgreSQL has its handler
 	chdir('/') and open(STDIN, '<', '/dev/null') and POSIX::dup2(fileno($output), 1) and POSIX::dup2(fileno($output), 2)
 	  or PgQuorum::Terminal::give_up('could not redirect the output');
@@ -85,7 +85,7 @@ sub supervise
 	$runs = 1;
 	local $SIG{CHLD} = sub { };    # ends the wait
 	my $pid = start(\%program, $output_end, $news_end);
-	close($_) for $output_end, $news_end;
+	close($_) or fail("could not close a pipe: $!") for $output_end, $news_end;
 
 	my $pipes = IO::Select->new($output, $news);
 	my ($heard, $said, $status) = ('', '');
@@ -100,7 +100,7 @@ sub supervise
 		Time::HiRes::sleep(0.001) if !$pipes->count;
 		for my $pipe ($pipes->can_read(TICK))
 		{
-			my $length = sysread($pipe, my $bytes, 65_536) // next;
+			my $length = sysread($pipe, my $bytes, 65_536) // ($!{EINTR} ? next : fail("could not read from the server: $!"));
 			if    ($length == 0)     { $pipes->remove($pipe) }
 			elsif ($pipe == $output) { $said .= $bytes }
 			else                     { $heard .= $bytes }

@@ -16,8 +16,8 @@ use strict;
 use warnings;
 use Digest::SHA 'sha256_hex';
 use Fcntl qw(:DEFAULT :flock);
-use File::Path 'remove_tree';
 use PgQuorum::Common;
+use PgQuorum::Files;
 use PgQuorum::Launcher::Log;
 
 # The two meta pages of a database are within so many bytes.  Each start of etcd changes one.
@@ -59,7 +59,7 @@ sub begin
 	fail("etcd's files in \"$self->{member}\" are out of date: they were taken over by a member in \"" . $instance->shown . '", which is gone',
 		"Move \"$self->{member}\" away.  To go back to their data all the same, remove \"" . receipt($instance) . '".')
 	  if $self->has_files && -f receipt($instance) && read_file(receipt($instance)) eq $self->{mark};
-	remove_tree($instance->file('etcd'));
+	remove_folder($instance->file('etcd'));
 	make_folder($instance->file('etcd'), oct(755)) if $self->has_files;
 	write_file($instance->file('etcd.seen'), $self->{mark}, oct(644));
 	return;
@@ -112,12 +112,11 @@ sub finish
 {
 	my ($self, $instance) = @_;
 	return if !-d $instance->file('etcd');
-	my ($path, $out) = receipt($instance);
-	unlink($path);
-	sysopen($out, $path, O_WRONLY | O_CREAT | O_EXCL, oct(644)) and syswrite($out, read_file($instance->file('etcd.seen'))) and $out->sync
+	my $path = receipt($instance);
+	replace_files({ name => $path, content => read_file($instance->file('etcd.seen')), mode => oct(644) })
 	  or return PgQuorum::Launcher::Log::line(warn => "could not write \"$path\": $!");
 	sync_paths($instance->{data_dir});
-	remove_tree($instance->file('etcd'));
+	remove_folder($instance->file('etcd'));
 	return;
 }
 
