@@ -28,9 +28,9 @@
 
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <semaphore.h>
 #include <sys/socket.h>
 
-#include "port/atomics.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
@@ -64,17 +64,11 @@ typedef struct KnownNames
 	KnownName	names[MAX_NAMES];
 } KnownNames;
 
-typedef enum LookupState
-{
-	LOOKUP_NONE,
-	LOOKUP_RUNNING,				/* the thread owns the result */
-	LOOKUP_DONE
-} LookupState;
-
 /* A lookup of this process */
 typedef struct Lookup
 {
-	pg_atomic_uint32 state;
+	bool		in_use;
+	sem_t		done;			/* until then, the thread owns the result */
 	char		host[HOST_SIZE];
 	ClockTime	started_at;
 
@@ -125,8 +119,7 @@ finish_lookup(Lookup *lookup, int error)
 {
 	lookup->addresses.error = error;
 	lookup->answered_at = clock_now();
-	pg_write_barrier();
-	pg_atomic_write_u32(&lookup->state, LOOKUP_DONE);
+	sem_post(&lookup->done);
 }
 
 static void *
@@ -188,7 +181,6 @@ take_result(Lookup *lookup, ClockTime now)
 	KnownName  *name;
 	bool		began_to_fail = false;
 
-	pg_read_barrier();
 	SpinLockAcquire(&known->mutex);
 	name = find_name(lookup->host, now);
 	if (lookup->answered_at > name->answered_at)
@@ -201,7 +193,8 @@ take_result(Lookup *lookup, ClockTime now)
 		name->answered_at = lookup->answered_at;
 	}
 	SpinLockRelease(&known->mutex);
-	pg_atomic_write_u32(&lookup->state, LOOKUP_NONE);
+	sem_destroy(&lookup->done);
+	lookup->in_use = false;
 	if (began_to_fail)
 		ereport(LOG_SERVER_ONLY,
 				(errmsg("could not look up host name \"%s\": %s", lookup->host,
@@ -221,7 +214,7 @@ lookup_of(const char *host, ClockTime now)
 
 	for (i = 0; i < MAX_NAMES; i++)
 	{
-		if (pg_atomic_read_u32(&lookups[i].state) == LOOKUP_NONE)
+		if (!lookups[i].in_use)
 			unused = &lookups[i];
 		else if (strcmp(lookups[i].host, host) == 0)
 			return &lookups[i];
@@ -231,7 +224,8 @@ lookup_of(const char *host, ClockTime now)
 	strlcpy(unused->host, host, sizeof(unused->host));
 	unused->addresses.n = 0;
 	unused->started_at = now;
-	pg_atomic_write_u32(&unused->state, LOOKUP_RUNNING);
+	unused->in_use = true;
+	sem_init(&unused->done, 0, 0);
 	if (!thread_start(lookup_main, unused))
 		finish_lookup(unused, EAI_MEMORY);
 	return unused;
@@ -267,7 +261,7 @@ resolve_lookup(const char *host, ClockTime asked_at, HostAddresses *addresses)
 		return true;
 	}
 	for (i = 0; i < MAX_NAMES; i++)
-		if (pg_atomic_read_u32(&lookups[i].state) == LOOKUP_DONE)
+		if (lookups[i].in_use && sem_trywait(&lookups[i].done) == 0)
 			take_result(&lookups[i], now);
 
 	SpinLockAcquire(&known->mutex);

@@ -65,7 +65,7 @@ examine_corruption(Diagnosis *d)
 static void
 examine_quota(Diagnosis *d)
 {
-	double		size = (double) pg_atomic_read_u64(&member_shared->space_in_use);
+	double		size = (double) gauge_get(&member_shared->space_in_use);
 	bool		full = setting_quota_bytes > 0 &&
 		size > NEARLY_FULL * setting_quota_bytes;
 	bool		has_history = d->meta->compacted_revision < d->meta->revision;

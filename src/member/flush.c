@@ -114,9 +114,9 @@ note_duration(Flush *flush, uint64 usec)
 }
 
 static void
-flusher_is_done(Flush *flush)
+flusher_is_done(Flush *flush, uint64 usec)
 {
-	note_duration(flush, pg_atomic_read_u64(&member_shared->flush_usec));
+	note_duration(flush, usec);
 	flush->fast_wanted = worker->flush_usec < FAST_FLUSH_MS * 1000 ?
 		Max(flush->fast_wanted - 1, 0) : IN_A_ROW;
 	if (flush->hangs && flush->hang_is_logged)
@@ -184,7 +184,7 @@ delegate(Flush *flush)
 	flush->seq = worker->seq_written;
 	flush->lsn = worker->lsn_written;
 	flush->since = clock_now();
-	pg_atomic_write_u64(&member_shared->flush_wanted, flush->lsn);
+	gauge_set(&member_shared->flush_wanted, flush->lsn);
 	wake_procno(member_shared->flusher_procno);
 }
 
@@ -200,7 +200,7 @@ flush_write_back(void)
 	if (written - worker->flush->pages_written < WRITEBACK_PAGES)
 		return;
 	worker->flush->pages_written = written;
-	pg_atomic_fetch_add_u64(&member_shared->writeback_asked, 1);
+	gauge_add(&member_shared->writeback_asked, 1);
 	wake_procno(member_shared->flusher_procno);
 }
 
@@ -211,12 +211,19 @@ flush_run(void)
 
 	if (flush->since != 0)
 	{
-		if (pg_atomic_read_u64(&member_shared->flush_done) < flush->lsn)
+		XLogRecPtr	done;
+		uint64		usec;
+
+		SpinLockAcquire(&member_shared->mutex);
+		done = member_shared->flush_done;
+		usec = member_shared->flush_usec;
+		SpinLockRelease(&member_shared->mutex);
+		if (done < flush->lsn)
 		{
 			watch_flusher(flush);
 			return;
 		}
-		flusher_is_done(flush);
+		flusher_is_done(flush, usec);
 	}
 	if (worker->seq_written == worker->seq_durable)
 		return;

@@ -87,7 +87,7 @@ has_clients(void)
 			sessions++;
 	}
 	pgstat_clear_backend_activity_snapshot();
-	return sessions > (int) pg_atomic_read_u32(&member_shared->peer_sessions);
+	return sessions > (int) gauge_get(&member_shared->peer_sessions);
 }
 
 /*
@@ -98,13 +98,13 @@ leave_after_clients(Leave *leave)
 {
 	ClockTime	now = clock_now();
 
-	if (pg_atomic_read_u32(&member_shared->peers_dismissed) != 0 ||
+	if (gauge_get(&member_shared->peers_dismissed) != 0 ||
 		!clock_exceeds(leave->counted_at, now, RETRY_MS))
 		return;
 	leave->counted_at = now;
 	if (is_needed(leave) || has_clients())
 		return;
-	pg_atomic_write_u32(&member_shared->peers_dismissed, 1);
+	gauge_set(&member_shared->peers_dismissed, 1);
 	network_hang_up();
 }
 

@@ -148,9 +148,8 @@ machine_exit(void)
 	if (member_shared->status.leader_id != 0)
 		member_shared->status.leader_lost_at = clock_now();
 	member_shared->status.leader_id = 0;
-	SpinLockRelease(&member_shared->mutex);
 	member_shared->worker_procno = -1;
-	pg_memory_barrier();
+	SpinLockRelease(&member_shared->mutex);
 	requests_worker_leaves();
 	network_hang_up();
 }
@@ -381,7 +380,7 @@ static MemoryContext
 begin_turn(ClockTime now)
 {
 	/* other processes see that this one is not frozen (shared/status.c) */
-	pg_atomic_write_u64(&member_shared->worker_seen, (uint64) now);
+	gauge_set(&member_shared->worker_seen, (uint64) now);
 	renewals_take();
 	timers_fire(&worker->timers, now);
 	return MemoryContextSwitchTo(worker->turn);

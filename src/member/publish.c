@@ -207,7 +207,7 @@ name_awaited(MemberStatus *status)
 static void
 add_notice(MemberStatus *status)
 {
-	if (pg_atomic_read_u32(&member_shared->most_disks_low) != 0)
+	if (gauge_get(&member_shared->most_disks_low) != 0)
 		snprintf(status->reason, sizeof(status->reason),
 				 "The disks of most members are almost full: the store must not grow.%s",
 				 worker->disk == DISK_FINE ? "" :

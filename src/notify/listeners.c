@@ -22,12 +22,12 @@
 #include "access/xact.h"
 #include "commands/async.h"
 #include "miscadmin.h"
-#include "port/atomics.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
+#include "lockfree/gauge.h"
 #include "notify/listeners.h"
 #include "notify/notify.h"
 
@@ -35,10 +35,10 @@
 
 typedef struct Listeners
 {
-	pg_atomic_uint64 batch;		/* the number of the last one, from 1 */
+	Gauge		batch;			/* the number of the last one, from 1 */
 
 	/* by process number: the last batch that it has read; 0: no listener */
-	pg_atomic_uint64 has_read[FLEXIBLE_ARRAY_MEMBER];
+	Gauge		has_read[FLEXIBLE_ARRAY_MEMBER];
 } Listeners;
 
 static Listeners *listeners = NULL;
@@ -50,7 +50,7 @@ Size
 listeners_shmem_size(void)
 {
 	return add_size(offsetof(Listeners, has_read),
-					mul_size(MaxBackends, sizeof(pg_atomic_uint64)));
+					mul_size(MaxBackends, sizeof(Gauge)));
 }
 
 /* Called with AddinShmemInitLock held */
@@ -63,17 +63,16 @@ listeners_shmem_init(void)
 								&found);
 	if (found)
 		return;
-	pg_atomic_init_u64(&listeners->batch, 1);
+	gauge_init(&listeners->batch, 1);
 	for (int i = 0; i < MaxBackends; i++)
-		pg_atomic_init_u64(&listeners->has_read[i], 0);
+		gauge_init(&listeners->has_read[i], 0);
 }
 
 static void
 publish_session(void)
 {
-	pg_atomic_write_u64(&listeners->has_read[pgq_my_procno()],
-						channels != NIL ?
-						pg_atomic_read_u64(&listeners->batch) : 0);
+	gauge_set(&listeners->has_read[pgq_my_procno()],
+						channels != NIL ? gauge_get(&listeners->batch) : 0);
 }
 
 /* XactCallback */
@@ -132,18 +131,18 @@ listeners_remove(const char *channel)
 void
 listeners_note_batch(void)
 {
-	pg_atomic_fetch_add_u64(&listeners->batch, 1);
+	gauge_add(&listeners->batch, 1);
 }
 
 ListenerCount
 listeners_count(void)
 {
-	uint64		batch = pg_atomic_read_u64(&listeners->batch);
+	uint64		batch = gauge_get(&listeners->batch);
 	ListenerCount count = {0};
 
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		uint64		has_read = pg_atomic_read_u64(&listeners->has_read[i]);
+		uint64		has_read = gauge_get(&listeners->has_read[i]);
 
 		count.all += has_read != 0;
 		count.behind += has_read != 0 && has_read != batch;

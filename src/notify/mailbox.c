@@ -25,8 +25,9 @@
 #include "storage/shmem.h"
 #include "utils/wait_event.h"
 
+#include "lockfree/gauge.h"
+#include "lockfree/parking.h"
 #include "member/member.h"
-#include "member/shared/parking.h"
 #include "notify/mailbox.h"
 #include "notify/registry.h"
 
@@ -35,13 +36,13 @@
 StaticAssertDecl(2 * WATCH_MAX_KEY_BYTES < MAILBOX_BYTES,
 				 "the longest range must fit in a mailbox");
 
-/* The lock protects all fields against changes */
 typedef struct Mailbox
 {
-	LWLock		lock;
-	pg_atomic_uint32 serial;	/* counts openings and closings; odd: open */
-	pg_atomic_uint32 seen;		/* the serial that the notifier knows */
-	pg_atomic_uint32 news;		/* 1: payloads, or closed; a futex */
+	Parking		parking;
+	LWLock		lock;			/* for the rest */
+	uint32		serial;			/* counts openings and closings; odd: open */
+	uint32		seen;			/* the serial that the notifier knows */
+	bool		news;			/* payloads, or closed */
 	Oid			role;
 	WatchCursor cursor;
 	char	   *bytes;			/* key, end, payloads */
@@ -51,8 +52,8 @@ typedef struct Mailbox
 /* The bytes of all mailboxes follow the array */
 typedef struct Mailboxes
 {
-	pg_atomic_uint64 generation;
-	pg_atomic_uint64 progress;	/* the revision that the notifier has seen */
+	Gauge		generation;
+	Gauge		progress;		/* the revision that the notifier has seen */
 	Mailbox		of[FLEXIBLE_ARRAY_MEMBER];	/* by process number */
 } Mailboxes;
 
@@ -78,16 +79,15 @@ mailbox_shmem_init(void)
 		return;
 
 	tranche = pgq_new_lock_tranche("pg_quorum mailbox");
-	pg_atomic_init_u64(&mailboxes->generation, 1);
-	pg_atomic_init_u64(&mailboxes->progress, 0);
+	gauge_init(&mailboxes->generation, 1);
+	gauge_init(&mailboxes->progress, 0);
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		Mailbox    *box = &mailboxes->of[i];
 
 		LWLockInitialize(&box->lock, tranche);
-		pg_atomic_init_u32(&box->serial, 0);
-		pg_atomic_init_u32(&box->seen, 0);
-		pg_atomic_init_u32(&box->news, 0);
+		parking_init(&box->parking);
+		box->serial = box->seen = 0;
 		box->bytes = (char *) &mailboxes->of[MaxBackends] +
 			(Size) i * MAILBOX_BYTES;
 	}
@@ -96,7 +96,7 @@ mailbox_shmem_init(void)
 static bool
 is_open(Mailbox *box)
 {
-	return pg_atomic_read_u32(&box->serial) % 2 == 1;
+	return box->serial % 2 == 1;
 }
 
 /* Where the payloads begin */
@@ -120,7 +120,7 @@ my_mailbox(void)
 static void
 call_notifier(void)
 {
-	pg_atomic_fetch_add_u64(&mailboxes->generation, 1);
+	gauge_add(&mailboxes->generation, 1);
 	registry_wake_notifier();
 }
 
@@ -144,8 +144,8 @@ mailbox_open(const WatchCursor *cursor)
 	if (range->end_len > 0)
 		memcpy(box->bytes + range->key_len, range->end, range->end_len);
 	box->used = front(box);
-	pg_atomic_write_u32(&box->news, 0);
-	pg_atomic_fetch_add_u32(&box->serial, 1);
+	box->news = false;
+	box->serial++;
 	LWLockRelease(&box->lock);
 	call_notifier();
 	return true;
@@ -158,7 +158,7 @@ mailbox_close(void)
 
 	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
 	if (is_open(box))
-		pg_atomic_fetch_add_u32(&box->serial, 1);
+		box->serial++;
 	LWLockRelease(&box->lock);
 	call_notifier();
 }
@@ -175,10 +175,23 @@ mailbox_take(char *payloads, Size *len, WatchCursor *cursor)
 	box->used = front(box);
 	cursor->next = box->cursor.next;
 	cursor->history = box->cursor.history;
-	pg_atomic_write_u32(&box->news, 0);
+	box->news = false;
 	more = is_open(box);
 	LWLockRelease(&box->lock);
 	return more;
+}
+
+/* *seen: does the notifier know this mailbox? */
+static bool
+has_news(Mailbox *box, bool *seen)
+{
+	bool		news;
+
+	LWLockAcquire(&box->lock, LW_SHARED);
+	news = box->news;
+	*seen = box->seen == box->serial;
+	LWLockRelease(&box->lock);
+	return news;
 }
 
 bool
@@ -187,10 +200,14 @@ mailbox_wait(void)
 	static uint32 wait_event = 0;
 	Mailbox    *box = my_mailbox();
 	int64		published = member_published_revision();
+	uint32		ticket = parking_ticket(&box->parking);
+	bool		seen;
 
-	park(&box->news, 0, 1, WATCH_LOOK_MS,
+	if (has_news(box, &seen))
+		return true;
+	park(&box->parking, ticket, 1, WATCH_LOOK_MS,
 		 pgq_wait_event(&wait_event, "QuorumRevision"));
-	if (pg_atomic_read_u32(&box->news) != 0)
+	if (has_news(box, &seen))
 		return true;
 
 	/*
@@ -198,9 +215,8 @@ mailbox_wait(void)
 	 * that revision.  It may wait for another session's NOTIFY, for example.
 	 * Without a revision it does nothing at all.
 	 */
-	if (published <= 0 ||
-		pg_atomic_read_u32(&box->seen) != pg_atomic_read_u32(&box->serial) ||
-		(int64) pg_atomic_read_u64(&mailboxes->progress) < published)
+	if (published <= 0 || !seen ||
+		(int64) gauge_get(&mailboxes->progress) < published)
 		mailbox_close();
 	return false;
 }
@@ -213,17 +229,19 @@ mailbox_wait(void)
 uint64
 mailbox_generation(void)
 {
-	uint64		generation = pg_atomic_read_u64(&mailboxes->generation);
-
-	pg_read_barrier();			/* the serials are at least as new */
-	return generation;
+	return gauge_get(&mailboxes->generation);
 }
 
 bool
 mailbox_has_changed(const MailboxRef *ref)
 {
-	return pg_atomic_read_u32(&mailboxes->of[ref->procno].serial) !=
-		ref->serial;
+	Mailbox    *box = &mailboxes->of[ref->procno];
+	bool		changed;
+
+	LWLockAcquire(&box->lock, LW_SHARED);
+	changed = box->serial != ref->serial;
+	LWLockRelease(&box->lock);
+	return changed;
 }
 
 bool
@@ -232,9 +250,8 @@ mailbox_renew(MailboxRef *ref, WatchCursor *cursor, Oid *role)
 	Mailbox    *box = &mailboxes->of[ref->procno];
 	bool		opened;
 
-	LWLockAcquire(&box->lock, LW_SHARED);
-	ref->serial = pg_atomic_read_u32(&box->serial);
-	pg_atomic_write_u32(&box->seen, ref->serial);
+	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
+	ref->serial = box->seen = box->serial;
 	opened = is_open(box);
 	if (opened)
 	{
@@ -256,7 +273,7 @@ lock_open_mailbox(const MailboxRef *ref)
 	Mailbox    *box = &mailboxes->of[ref->procno];
 
 	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
-	if (is_open(box) && !mailbox_has_changed(ref))
+	if (is_open(box) && box->serial == ref->serial)
 		return box;
 	LWLockRelease(&box->lock);
 	return NULL;
@@ -266,11 +283,12 @@ lock_open_mailbox(const MailboxRef *ref)
 static void
 unlock_and_wake(Mailbox *box)
 {
-	bool		first = pg_atomic_exchange_u32(&box->news, 1) == 0;
+	bool		first = !box->news;
 
+	box->news = true;
 	LWLockRelease(&box->lock);
 	if (first)
-		unpark(&box->news, 1);
+		unpark(&box->parking, 1);
 }
 
 bool
@@ -291,7 +309,7 @@ mailbox_put(const MailboxRef *ref, const HubEvents *events,
 	if (len > MAILBOX_BYTES - box->used)
 	{
 		box->cursor.next = events->items[0]->position;
-		pg_atomic_fetch_add_u32(&box->serial, 1);
+		box->serial++;
 		unlock_and_wake(box);
 		return false;
 	}
@@ -317,12 +335,12 @@ mailbox_give_up(const MailboxRef *ref)
 
 	if (box == NULL)
 		return;
-	pg_atomic_fetch_add_u32(&box->serial, 1);
+	box->serial++;
 	unlock_and_wake(box);
 }
 
 void
 mailbox_note_progress(int64 revision)
 {
-	pg_atomic_write_u64(&mailboxes->progress, (uint64) revision);
+	gauge_set(&mailboxes->progress, (uint64) revision);
 }

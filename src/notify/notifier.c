@@ -433,7 +433,7 @@ look_around(void)
 	int64		progress;
 	char		title[64];
 
-	notifier.generation = pg_atomic_read_u64(&watch_registry->generation);
+	notifier.generation = gauge_get(&watch_registry->generation);
 	if (notifier.outpost != 0)
 		outpost_end_if_idle(notifier.outpost);
 	else if (notifier.named_generation != watch_registry->named_generation)
@@ -758,7 +758,7 @@ notifier_run(void)
 			continue;
 		}
 		if (clock_now() >= notifier.look_at || notifier.generation !=
-			pg_atomic_read_u64(&watch_registry->generation))
+			gauge_get(&watch_registry->generation))
 			look_around();
 		if (clock_exceeds(notifier.saved_at, clock_now(), SAVE_INTERVAL_MS))
 			save_progress();

@@ -71,7 +71,7 @@ notify_shmem_init(void)
 	LWLockInitialize(&watch_registry->lock,
 					 pgq_new_lock_tranche("pg_quorum watches"));
 	watch_registry->notifier_procno = -1;
-	pg_atomic_init_u64(&watch_registry->generation, 1);
+	gauge_init(&watch_registry->generation, 1);
 	watch_registry->named_generation = 1;
 	watch_registry->next_id = 1;
 	watch_registry->nslots = setting_max_watches;
@@ -245,7 +245,7 @@ registry_free(SharedWatch *watch)
 void
 registry_changed(void)
 {
-	pg_atomic_fetch_add_u64(&watch_registry->generation, 1);
+	gauge_add(&watch_registry->generation, 1);
 	registry_wake_notifier();
 }
 

@@ -15,9 +15,9 @@
 #ifndef PGQ_NOTIFY_REGISTRY_H
 #define PGQ_NOTIFY_REGISTRY_H
 
-#include "port/atomics.h"
 #include "storage/lwlock.h"
 
+#include "lockfree/gauge.h"
 #include "watch/cursor.h"
 
 /* What the notifications of a watch contain */
@@ -109,7 +109,7 @@ typedef struct WatchRegistry
 {
 	LWLock		lock;
 	int			notifier_procno;	/* -1: not running */
-	pg_atomic_uint64 generation;	/* the notifier re-reads if it changes */
+	Gauge		generation;		/* the notifier re-reads if it changes */
 	uint64		named_generation;	/* changes with the named watches */
 	uint64		next_id;
 

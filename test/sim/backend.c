@@ -16,14 +16,14 @@
 #include "storage/proc.h"
 
 #include "backend.h"
-#include "member/shared/parking.h"
+#include "lockfree/parking.h"
 #include "server.h"
 
 typedef struct Backend
 {
 	SimProcess *process;		/* NULL: its slot is free */
 	int			starts;			/* of the server, when it took the slot */
-	pg_atomic_uint32 *word;		/* on which it is parked, or NULL */
+	Parking    *parking;		/* on which it is parked, or NULL */
 	uint32		events;
 } Backend;
 
@@ -97,27 +97,28 @@ backend_call(void (*function) (void *arg), void *arg)
 /* ---------- what they call ---------- */
 
 void
-park(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
+park(Parking *parking, uint32 ticket, uint32 events, long timeout_ms,
 	 uint32 wait_event)
 {
 	Backend    *backend = find_backend(sim.process);
 
-	if (pg_atomic_read_u32(word) != seen)
+	if (parking_ticket(parking) != ticket)
 		return;
-	backend->word = word;
+	backend->parking = parking;
 	backend->events = events;
 	(void) sim_wait(timeout_ms * MS);
-	find_backend(sim.process)->word = NULL;
+	find_backend(sim.process)->parking = NULL;
 }
 
 void
-unpark(pg_atomic_uint32 *word, uint32 events)
+unpark(Parking *parking, uint32 events)
 {
+	pg_atomic_fetch_add_u32(&parking->wakeups, 1);
 	for (int i = 0; i < BACKENDS_PER_SERVER; i++)
 	{
 		Backend    *backend = &backends[sim.server->number][i];
 
-		if (is_free(backend) || backend->word != word ||
+		if (is_free(backend) || backend->parking != parking ||
 			(backend->events & events) == 0)
 			continue;
 		raft_worker_note_output();

@@ -107,7 +107,7 @@ shutdown_main(void *arg)
 {
 	if (shutdown_is_known())
 		return;
-	pg_atomic_write_u32(&member_shared->shutting_down, 1);
+	gauge_set(&member_shared->shutting_down, 1);
 	raft_worker_terminate(sim.server);
 	client_stop_gateway();
 	while (sim.server->worker != NULL)

@@ -139,7 +139,7 @@ check_end(Watch *watch, CursorStatus why)
 	}
 	else
 		sim_check(why == CURSOR_OUTDATED && watch->cursor.history.epoch !=
-				  pg_atomic_read_u32(&member_shared->went_back),
+				  gauge_get(&member_shared->went_back),
 				  "a watch has ended with status %d", why);
 	watch->server = NULL;
 }

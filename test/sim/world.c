@@ -131,19 +131,18 @@ flusher_main(void *arg)
 	member_shared->flusher_procno = server_procno(sim.process);
 	for (;;)
 	{
-		XLogRecPtr	wanted = pg_atomic_read_u64(&member_shared->flush_wanted);
+		XLogRecPtr	wanted = gauge_get(&member_shared->flush_wanted);
 		ClockTime	began = sim.now;
 
-		pg_atomic_write_u64(&member_shared->disk_free,
-							sim.server->disk->free_bytes);
-		if (wanted <= pg_atomic_read_u64(&member_shared->flush_done))
+		gauge_set(&member_shared->disk_free, sim.server->disk->free_bytes);
+		if (wanted <= member_shared->flush_done)
 		{
 			(void) sim_wait(SECOND);
 			continue;
 		}
 		disk_flush(wanted);
-		pg_atomic_write_u64(&member_shared->flush_usec, sim.now - began);
-		pg_atomic_write_u64(&member_shared->flush_done, wanted);
+		member_shared->flush_usec = sim.now - began;
+		member_shared->flush_done = wanted;
 		wake_worker();
 	}
 }

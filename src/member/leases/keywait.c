@@ -54,10 +54,9 @@
  */
 #define KEYWAIT_MAX_GONE		4096
 
-/* One for each backend */
+/* One for each backend; protected by the lock while it has joined */
 typedef struct KeyWaiter
 {
-	/* protected by the lock, like the next five fields */
 	bool		joined;
 	int			next;			/* next waiter in the bucket; -1 if none */
 	int			previous;
@@ -65,17 +64,17 @@ typedef struct KeyWaiter
 	uint64		key;			/* hash of the backend's own key */
 	int64		create_revision;	/* create revision of its own key */
 	/* deleted keys ahead of it since it has joined */
-	pg_atomic_uint32 departures;
+	uint32		departures;
 	/* wake it when departures reaches this number */
-	pg_atomic_uint32 wanted;
+	uint32		wanted;
 	/* its own key was deleted, or any key may have been */
-	pg_atomic_uint32 look;
+	bool		look;
 } KeyWaiter;
 
 typedef struct KeyWaitShared
 {
 	LWLock		lock;
-	pg_atomic_uint32 count;		/* number of waiters that have joined */
+	Gauge		count;			/* number of waiters that have joined */
 	int			buckets[KEYWAIT_BUCKETS];
 	KeyWaiter	waiters[FLEXIBLE_ARRAY_MEMBER];
 } KeyWaitShared;
@@ -126,15 +125,9 @@ keywait_shmem_init(void)
 		memset(queues, 0, keywait_shmem_size());
 		LWLockInitialize(&queues->lock,
 						 pgq_new_lock_tranche("pg_quorum queues"));
-		pg_atomic_init_u32(&queues->count, 0);
+		gauge_init(&queues->count, 0);
 		for (i = 0; i < KEYWAIT_BUCKETS; i++)
 			queues->buckets[i] = -1;
-		for (i = 0; i < MaxBackends; i++)
-		{
-			pg_atomic_init_u32(&queues->waiters[i].departures, 0);
-			pg_atomic_init_u32(&queues->waiters[i].wanted, 0);
-			pg_atomic_init_u32(&queues->waiters[i].look, 0);
-		}
 	}
 }
 
@@ -191,7 +184,7 @@ member_queue_leave(void)
 	if (w->next >= 0)
 		queues->waiters[w->next].previous = w->previous;
 	w->joined = false;
-	pg_atomic_fetch_sub_u32(&queues->count, 1);
+	gauge_add(&queues->count, -1);
 	LWLockRelease(&queues->lock);
 }
 
@@ -215,9 +208,9 @@ member_queue_join(const char *key, uint32 key_len, uint32 prefix_len,
 	w->key = hash_bytes_on(w->prefix, key + prefix_len, key_len - prefix_len);
 	w->create_revision = create_revision;
 	bucket = bucket_of(w->prefix);
-	pg_atomic_write_u32(&w->wanted, PG_UINT32_MAX);
-	pg_atomic_write_u32(&w->look, 0);
-	pg_atomic_write_u32(&w->departures, 0);
+	w->wanted = PG_UINT32_MAX;
+	w->look = false;
+	w->departures = 0;
 
 	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
 	w->previous = -1;
@@ -226,7 +219,7 @@ member_queue_join(const char *key, uint32 key_len, uint32 prefix_len,
 		queues->waiters[w->next].previous = pgq_my_procno();
 	*bucket = pgq_my_procno();
 	w->joined = true;
-	pg_atomic_fetch_add_u32(&queues->count, 1);
+	gauge_add(&queues->count, 1);
 	LWLockRelease(&queues->lock);
 }
 
@@ -242,12 +235,15 @@ member_queue_wait(uint32 departures, int timeout_ms)
 	long		left = timeout_ms;
 
 	Assert(w->joined);
-	pg_atomic_write_u32(&w->wanted, departures);
-	pg_memory_barrier();
 	for (;;)
 	{
-		if (pg_atomic_read_u32(&w->look) != 0 ||
-			pg_atomic_read_u32(&w->departures) >= departures)
+		bool		reached;
+
+		LWLockAcquire(&member_shared->queues->lock, LW_EXCLUSIVE);
+		w->wanted = departures;
+		reached = w->look || w->departures >= departures;
+		LWLockRelease(&member_shared->queues->lock);
+		if (reached)
 			return true;
 		if (left <= 0)
 			return false;
@@ -297,7 +293,7 @@ key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 static void
 tell_to_look(int procno)
 {
-	pg_atomic_write_u32(&member_shared->queues->waiters[procno].look, 1);
+	member_shared->queues->waiters[procno].look = true;
 	wake_procno(procno);
 }
 
@@ -313,10 +309,7 @@ signal_all(void)
 
 	gone->count = 0;
 	gone->overflow = false;
-	pg_memory_barrier();
-	if (pg_atomic_read_u32(&queues->count) == 0)
-		return;
-	LWLockAcquire(&queues->lock, LW_SHARED);
+	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
 	for (i = 0; i < MaxBackends; i++)
 		if (queues->waiters[i].joined)
 			tell_to_look(i);
@@ -340,8 +333,7 @@ count_departure(const GoneKey *key)
 			if (key->key == w->key)
 				tell_to_look(procno);
 			else if (key->create_revision < w->create_revision &&
-					 pg_atomic_add_fetch_u32(&w->departures, 1) >=
-					 pg_atomic_read_u32(&w->wanted))
+					 ++w->departures >= w->wanted)
 				wake_procno(procno);
 		}
 		procno = w->next;
@@ -366,14 +358,10 @@ keywait_signal(void)
 	}
 	if (gone->count == 0)
 		return;
-	pg_memory_barrier();
-	if (pg_atomic_read_u32(&queues->count) > 0)
-	{
-		LWLockAcquire(&queues->lock, LW_SHARED);
-		for (i = 0; i < gone->count; i++)
-			count_departure(&gone->keys[i]);
-		LWLockRelease(&queues->lock);
-	}
+	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
+	for (i = 0; i < gone->count && keywait_anybody(); i++)
+		count_departure(&gone->keys[i]);
+	LWLockRelease(&queues->lock);
 	gone->count = 0;
 }
 
@@ -383,7 +371,7 @@ keywait_signal(void)
 bool
 keywait_anybody(void)
 {
-	return pg_atomic_read_u32(&member_shared->queues->count) > 0;
+	return gauge_get(&member_shared->queues->count) > 0;
 }
 
 /*

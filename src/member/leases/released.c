@@ -23,7 +23,6 @@
 #include "postgres.h"
 
 #include "common/hashfn.h"
-#include "port/atomics.h"
 #include "storage/shmem.h"
 
 #include "member/leases/released.h"
@@ -35,7 +34,7 @@
 typedef struct Released
 {
 	int			next;			/* only the raft worker uses it */
-	pg_atomic_uint64 holds[REMEMBERED]; /* hash_hold(), or 0 */
+	Gauge		holds[REMEMBERED];	/* hash_hold(), or 0 */
 } Released;
 
 Size
@@ -57,7 +56,7 @@ released_shmem_init(void)
 		return;
 	released->next = 0;
 	for (i = 0; i < REMEMBERED; i++)
-		pg_atomic_init_u64(&released->holds[i], 0);
+		gauge_init(&released->holds[i], 0);
 }
 
 static uint64
@@ -74,7 +73,7 @@ member_was_released(ProtobufCBinaryData prefix, int64 token)
 
 	for (i = 0; i < REMEMBERED; i++)
 	{
-		if (pg_atomic_read_u64(&member_shared->released->holds[i]) == hold)
+		if (gauge_get(&member_shared->released->holds[i]) == hold)
 			return true;
 	}
 	return false;
@@ -88,8 +87,8 @@ remember(const Quorum__LeasedDeleteRequest *request)
 
 	while (prefix.len > 0 && prefix.data[prefix.len - 1] != '/')
 		prefix.len--;
-	pg_atomic_write_u64(&released->holds[released->next],
-						hash_hold(prefix, request->create_revision));
+	gauge_set(&released->holds[released->next],
+			  hash_hold(prefix, request->create_revision));
 	released->next = (released->next + 1) % REMEMBERED;
 }
 
@@ -114,5 +113,5 @@ released_forget(void)
 	int			i;
 
 	for (i = 0; i < REMEMBERED; i++)
-		pg_atomic_write_u64(&member_shared->released->holds[i], 0);
+		gauge_set(&member_shared->released->holds[i], 0);
 }

@@ -58,24 +58,22 @@ renewed(bool answered, const char *answer, uint32 len, void *arg)
 	{
 		SessionLease *lease = batch->leases[i];
 		int64		ttl = lease_get_word(answer, i);
+		int			loser = -1;
 
+		SpinLockAcquire(&lease->mutex);
 		/* the entry may belong to another session by now */
-		if (pg_atomic_read_u32(&lease->state) != SESSION_LEASE_HELD ||
-			lease->id != batch->ids[i])
-			continue;
-		if (ttl > 0)
+		if (lease->state == SESSION_LEASE_HELD && lease->id == batch->ids[i])
 		{
-			int64		until = batch->sent + ttl * 1000;
-
-			/* a former leader may answer after its successor */
-			if (until < (int64) pg_atomic_read_u64(&lease->known_until))
-				continue;
-			pg_atomic_write_u64(&lease->known_until, until);
-			pg_atomic_write_u64(&lease->next_try, batch->sent + ttl * 1000 / 3);
+			if (ttl > 0)
+				session_lease_confirm(lease, batch->sent, ttl);
+			else
+			{
+				lease->state = SESSION_LEASE_LOST;
+				loser = lease->procno;
+			}
 		}
-		else if (session_lease_move(lease, SESSION_LEASE_HELD,
-									SESSION_LEASE_LOST))
-			wake_procno(lease->procno);
+		SpinLockRelease(&lease->mutex);
+		wake_procno(loser);
 	}
 	pfree(batch);
 }
@@ -90,9 +88,14 @@ ended(bool answered, const char *answer, uint32 len, void *arg)
 	int			i;
 
 	for (i = 0; answered && i < batch->n; i++)
-		if (batch->leases[i]->id == batch->ids[i])
-			(void) session_lease_move(batch->leases[i], SESSION_LEASE_ENDING,
-									  SESSION_LEASE_FREE);
+	{
+		SessionLease *lease = batch->leases[i];
+
+		SpinLockAcquire(&lease->mutex);
+		if (lease->state == SESSION_LEASE_ENDING && lease->id == batch->ids[i])
+			lease->state = SESSION_LEASE_FREE;
+		SpinLockRelease(&lease->mutex);
+	}
 	pfree(batch);
 }
 
@@ -122,16 +125,16 @@ send_batch(Batch **batch, QuestionKind kind)
 }
 
 static void
-batch_add(Batch **batch, SessionLease *lease, int64 now, QuestionKind kind)
+batch_add(Batch **batch, SessionLease *lease, int64 id, int64 now,
+		  QuestionKind kind)
 {
-	pg_atomic_write_u64(&lease->next_try, now + RETRY_MS);
 	if (*batch == NULL)
 	{
 		*batch = MemoryContextAlloc(worker->context, sizeof(Batch));
 		(*batch)->n = 0;
 		(*batch)->sent = now;
 	}
-	(*batch)->ids[(*batch)->n] = lease->id;
+	(*batch)->ids[(*batch)->n] = id;
 	(*batch)->leases[(*batch)->n++] = lease;
 	if ((*batch)->n == LEASES_PER_QUESTION)
 		send_batch(batch, kind);
@@ -149,11 +152,12 @@ first_try(bool held_only)
 	for (int i = 0; i < table->size; i++)
 	{
 		SessionLease *lease = &table->entries[i];
-		uint32		state = pg_atomic_read_u32(&lease->state);
 
-		if (state == SESSION_LEASE_HELD ||
-			(state == SESSION_LEASE_ENDING && !held_only))
-			first = Min(first, (int64) pg_atomic_read_u64(&lease->next_try));
+		SpinLockAcquire(&lease->mutex);
+		if (lease->state == SESSION_LEASE_HELD ||
+			(lease->state == SESSION_LEASE_ENDING && !held_only))
+			first = Min(first, lease->next_try);
+		SpinLockRelease(&lease->mutex);
 	}
 	return first;
 }
@@ -168,36 +172,42 @@ sessions_run(void)
 	Batch	   *renew = NULL;
 	Batch	   *end = NULL;
 	int64		now;
+	bool		changed;
 	bool		due;
 
-	if (timer_is_set(&worker->sessions_due) &&
-		pg_atomic_read_u32(&table->changed) == 0)
+	SpinLockAcquire(&table->mutex);
+	changed = table->changed;
+	table->changed = false;
+	SpinLockRelease(&table->mutex);
+	if (timer_is_set(&worker->sessions_due) && !changed)
 		return;
-	pg_atomic_exchange_u32(&table->changed, 0);
 	now = clock_now_ms();
 	due = first_try(true) <= now;
 	for (int i = 0; i < table->size; i++)
 	{
 		SessionLease *lease = &table->entries[i];
-		int64		next_try = (int64) pg_atomic_read_u64(&lease->next_try);
+		bool		renews;
+		bool		ends;
+		int64		id = 0;
 
-		switch ((SessionLeaseState) pg_atomic_read_u32(&lease->state))
+		SpinLockAcquire(&lease->mutex);
+		if (lease->state == SESSION_LEASE_ENDING &&
+			(lease->id == 0 || now > lease->known_until))
+			lease->state = SESSION_LEASE_FREE;
+		renews = lease->state == SESSION_LEASE_HELD && due &&
+			lease->next_try - lease->ttl * 1000 / 6 <= now;
+		ends = lease->state == SESSION_LEASE_ENDING && lease->next_try <= now;
+		if (renews || ends)
 		{
-			case SESSION_LEASE_HELD:
-				if (due && next_try - lease->ttl * 1000 / 6 <= now)
-					batch_add(&renew, lease, now, QUESTION_LEASE_KEEPALIVE);
-				break;
-			case SESSION_LEASE_ENDING:
-				if (lease->id == 0 ||
-					now > (int64) pg_atomic_read_u64(&lease->known_until))
-					(void) session_lease_move(lease, SESSION_LEASE_ENDING,
-											  SESSION_LEASE_FREE);
-				else if (next_try <= now)
-					batch_add(&end, lease, now, QUESTION_LEASE_EXPIRE);
-				break;
-			default:
-				break;
+			id = lease->id;
+			lease->next_try = now + RETRY_MS;
 		}
+		SpinLockRelease(&lease->mutex);
+
+		if (renews)
+			batch_add(&renew, lease, id, now, QUESTION_LEASE_KEEPALIVE);
+		else if (ends)
+			batch_add(&end, lease, id, now, QUESTION_LEASE_EXPIRE);
 	}
 	send_batch(&renew, QUESTION_LEASE_KEEPALIVE);
 	send_batch(&end, QUESTION_LEASE_EXPIRE);

@@ -13,7 +13,7 @@
  *
  * The worker moves an entry from HELD to LOST and from ENDING to FREE.  The
  * session does all other moves, and also moves HELD to LOST itself if the
- * leader tells it that the lease is gone.  Each move is a compare-and-swap.
+ * leader tells it that the lease is gone.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -25,7 +25,7 @@
 #ifndef PGQ_MEMBER_SESSION_KEEPER_H
 #define PGQ_MEMBER_SESSION_KEEPER_H
 
-#include "port/atomics.h"
+#include "storage/spin.h"
 
 typedef enum SessionLeaseState
 {
@@ -39,23 +39,26 @@ typedef enum SessionLeaseState
 } SessionLeaseState;
 
 /*
- * The session sets id, ttl and procno in state CLAIMED.  Times are in ms of
- * the monotonic clock, which is the same for all processes.
+ * In state CLAIMED the other fields belong to the session, and only then do id,
+ * ttl and procno change.  All else needs the mutex.  Times are in ms of the
+ * monotonic clock, which is the same for all processes.
  */
 typedef struct SessionLease
 {
-	pg_atomic_uint32 state;
+	slock_t		mutex;
+	SessionLeaseState state;
 	int			procno;
 	int64		id;
 	int64		ttl;			/* s, as granted */
 	/* the lease does not expire before this time */
-	pg_atomic_uint64 known_until;
-	pg_atomic_uint64 next_try;	/* when the worker next renews or revokes it */
+	int64		known_until;
+	int64		next_try;		/* when the worker next renews or revokes it */
 } SessionLease;
 
 typedef struct SessionLeases
 {
-	pg_atomic_uint32 changed;	/* an entry has become HELD or ENDING */
+	slock_t		mutex;
+	bool		changed;		/* an entry has become HELD or ENDING */
 	int			size;
 	SessionLease entries[FLEXIBLE_ARRAY_MEMBER];
 } SessionLeases;
@@ -69,9 +72,25 @@ static inline bool
 session_lease_move(SessionLease *lease, SessionLeaseState from,
 				   SessionLeaseState to)
 {
-	uint32		expected = from;
+	bool		moves;
 
-	return pg_atomic_compare_exchange_u32(&lease->state, &expected, to);
+	SpinLockAcquire(&lease->mutex);
+	moves = lease->state == from;
+	if (moves)
+		lease->state = to;
+	SpinLockRelease(&lease->mutex);
+	return moves;
+}
+
+/* The leader has confirmed a TTL.  The caller holds the mutex */
+static inline void
+session_lease_confirm(SessionLease *lease, int64 sent, int64 ttl)
+{
+	/* a former leader may answer after its successor */
+	if (sent + ttl * 1000 < lease->known_until)
+		return;
+	lease->known_until = sent + ttl * 1000;
+	lease->next_try = sent + ttl * 1000 / 3;
 }
 
 #endif							/* PGQ_MEMBER_SESSION_KEEPER_H */

@@ -73,24 +73,36 @@ session_leases_shmem_init(void)
 	member_shared->session_leases = table;
 	if (found)
 		return;
-	pg_atomic_init_u32(&table->changed, 0);
+	memset(table, 0, session_leases_shmem_size());
+	SpinLockInit(&table->mutex);
 	table->size = table_size();
 	for (int i = 0; i < table->size; i++)
-	{
-		SessionLease *lease = &table->entries[i];
-
-		memset(lease, 0, sizeof(SessionLease));
-		pg_atomic_init_u32(&lease->state, SESSION_LEASE_FREE);
-		pg_atomic_init_u64(&lease->known_until, 0);
-		pg_atomic_init_u64(&lease->next_try, 0);
-	}
+		SpinLockInit(&table->entries[i].mutex);
 }
 
 static void
 tell_worker(void)
 {
-	pg_atomic_write_u32(&member_shared->session_leases->changed, 1);
+	SessionLeases *table = member_shared->session_leases;
+
+	SpinLockAcquire(&table->mutex);
+	table->changed = true;
+	SpinLockRelease(&table->mutex);
 	wake_worker();
+}
+
+/* A copy of this session's entry */
+static SessionLease
+own_entry(void)
+{
+	SessionLease copy = {.state = SESSION_LEASE_FREE};
+
+	if (own_lease == NULL)
+		return copy;
+	SpinLockAcquire(&own_lease->mutex);
+	copy = *own_lease;
+	SpinLockRelease(&own_lease->mutex);
+	return copy;
 }
 
 /* ---------- the end ---------- */
@@ -107,14 +119,10 @@ give_up(void)
 		return;
 	own_lease = NULL;
 	client_watch_lease(0);
-	pg_atomic_write_u64(&lease->next_try, 0);
-	/* the worker may move it from HELD to LOST at the same time */
-	while (!session_lease_move(lease, SESSION_LEASE_CLAIMED,
-							   SESSION_LEASE_ENDING) &&
-		   !session_lease_move(lease, SESSION_LEASE_HELD,
-							   SESSION_LEASE_ENDING) &&
-		   !session_lease_move(lease, SESSION_LEASE_LOST, SESSION_LEASE_ENDING))
-		;
+	SpinLockAcquire(&lease->mutex);
+	lease->next_try = 0;
+	lease->state = SESSION_LEASE_ENDING;
+	SpinLockRelease(&lease->mutex);
 	tell_worker();
 }
 
@@ -187,8 +195,9 @@ claim_entry(void)
 static void
 known_for(SessionLease *lease, int64 sent, int64 ttl)
 {
-	pg_atomic_write_u64(&lease->known_until, sent + ttl * 1000);
-	pg_atomic_write_u64(&lease->next_try, sent + ttl * 1000 / 3);
+	SpinLockAcquire(&lease->mutex);
+	session_lease_confirm(lease, sent, ttl);
+	SpinLockRelease(&lease->mutex);
 }
 
 /*
@@ -243,7 +252,7 @@ grant(int64 ttl)
 		 * If the session ends now, the worker stops trying to revoke it at this
 		 * time.
 		 */
-		pg_atomic_write_u64(&lease->known_until, sent + lease->ttl * 1000);
+		lease->known_until = sent + lease->ttl * 1000;
 		request.id = lease->id;
 		request.ttl = lease->ttl;
 		command.internal = true;
@@ -297,7 +306,7 @@ member_session_lease(int64 ttl_seconds)
 
 		if (id != 0)
 			return id;
-		if (pg_atomic_read_u32(&own_lease->state) == SESSION_LEASE_HELD)
+		if (own_entry().state == SESSION_LEASE_HELD)
 		{
 			int64		sent = clock_now_ms();
 
@@ -313,12 +322,9 @@ member_session_lease(int64 ttl_seconds)
 			(void) session_lease_move(own_lease, SESSION_LEASE_HELD,
 									  SESSION_LEASE_LOST);
 		}
-		if (pg_atomic_read_u32(&own_lease->state) == SESSION_LEASE_LOST)
-		{
+		if (session_lease_move(own_lease, SESSION_LEASE_LOST,
+							   SESSION_LEASE_CLAIMED))
 			own_lease->id = 0;
-			(void) session_lease_move(own_lease, SESSION_LEASE_LOST,
-									  SESSION_LEASE_CLAIMED);
-		}
 	}
 	else
 		claim_entry();
@@ -329,17 +335,18 @@ member_session_lease(int64 ttl_seconds)
 int64
 member_session_lease_id(void)
 {
-	if (own_lease == NULL ||
-		pg_atomic_read_u32(&own_lease->state) != SESSION_LEASE_HELD ||
-		clock_now_ms() >= (int64) pg_atomic_read_u64(&own_lease->known_until))
+	SessionLease lease = own_entry();
+
+	if (lease.state != SESSION_LEASE_HELD ||
+		clock_now_ms() >= lease.known_until)
 		return 0;
-	return own_lease->id;
+	return lease.id;
 }
 
 bool
 member_session_lease_lost(void)
 {
 	return own_lease != NULL &&
-		pg_atomic_read_u32(&own_lease->state) != SESSION_LEASE_CLAIMED &&
+		own_entry().state != SESSION_LEASE_CLAIMED &&
 		member_session_lease_id() == 0;
 }

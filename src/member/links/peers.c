@@ -242,7 +242,7 @@ link_put(Link *link, Quorum__PeerBatch *batch)
 {
 	batch->disk = worker->disk;
 	batch->most_disks_low = worker->role == MEMBER_LEADER &&
-		pg_atomic_read_u32(&member_shared->most_disks_low) != 0;
+		gauge_get(&member_shared->most_disks_low) != 0;
 	link_put_to(link, link->peer->id, batch);
 }
 

@@ -29,8 +29,8 @@ describe_self(MemberReport *report)
 {
 	memset(report, 0, sizeof(*report));
 	strlcpy(report->version, PGQ_VERSION, sizeof(report->version));
-	report->size = pg_atomic_read_u64(&member_shared->space_in_use);
-	report->disk_free = pg_atomic_read_u64(&member_shared->disk_free);
+	report->size = gauge_get(&member_shared->space_in_use);
+	report->disk_free = gauge_get(&member_shared->disk_free);
 	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
 	{
 		Peer	   *peer = &worker->peers[i];

@@ -54,8 +54,7 @@ connections_missing(void)
 	SpinLockRelease(&member_shared->mutex);
 	if (!started)
 		npeers = list_length(initial_conninfos()) - 1;
-	return npeers * LINK_COUNT -
-		(int) pg_atomic_read_u32(&member_shared->peer_sessions);
+	return npeers * LINK_COUNT - (int) gauge_get(&member_shared->peer_sessions);
 }
 
 /*

@@ -61,6 +61,30 @@ my_stream(void)
 	return &member_streams->slots[pgq_my_procno()];
 }
 
+static StreamState
+my_state(void)
+{
+	StreamSlot *slot = my_stream();
+	StreamState state;
+
+	SpinLockAcquire(&slot->mutex);
+	state = slot->state;
+	SpinLockRelease(&slot->mutex);
+	return state;
+}
+
+/* With the new cookie, the worker cannot mistake this for an earlier stream */
+static void
+reset_stream(StreamState state)
+{
+	StreamSlot *slot = my_stream();
+
+	SpinLockAcquire(&slot->mutex);
+	slot->cookie++;
+	slot->state = state;
+	SpinLockRelease(&slot->mutex);
+}
+
 /*
  * before_shmem_exit callback: when this backend ends, the worker must stop
  * reading its socket.  Shutting the socket down makes the worker's descriptor
@@ -69,9 +93,10 @@ my_stream(void)
 static void
 end_stream_at_exit(int code, Datum arg)
 {
-	if (pg_atomic_exchange_u32(&my_stream()->state, STREAM_NONE) != STREAM_NONE)
+	if (my_state() != STREAM_NONE)
 		(void) shutdown(MyProcPort->sock, SHUT_RDWR);
-	pg_atomic_fetch_sub_u32(&member_shared->peer_sessions, 1);
+	reset_stream(STREAM_NONE);
+	gauge_add(&member_shared->peer_sessions, -1);
 }
 
 static bool
@@ -163,7 +188,7 @@ static void
 check_end(void)
 {
 	CHECK_FOR_INTERRUPTS();
-	if (pg_atomic_read_u32(&member_shared->peers_dismissed) != 0)
+	if (gauge_get(&member_shared->peers_dismissed) != 0)
 		end_session();
 	if (!ShutdownRequestPending || shutdown_must_stay())
 		return;
@@ -237,7 +262,7 @@ static void
 check_stream(void)
 {
 	StreamSlot *slot = my_stream();
-	uint32		state = pg_atomic_read_u32(&slot->state);
+	StreamState state = my_state();
 
 	if (state == STREAM_REFUSED)
 		refuse(slot);
@@ -311,25 +336,23 @@ require_worker(void)
 static void
 hand_over(int descriptor, bool with_key)
 {
-	StreamSlot *slot = my_stream();
-	uint32		expected = STREAM_OFFERED;
-	bool		sent;
-
-	pg_atomic_exchange_u32(&slot->state, STREAM_OFFERED);
-	sent = send_descriptor(descriptor, with_key);
-	pg_atomic_fetch_add_u32(&member_streams->offered, 1);
-	/* if the worker ended meanwhile, it may not have seen the offer */
-	if ((!sent || member_shared->worker_procno < 0) &&
-		pg_atomic_compare_exchange_u32(&slot->state, &expected, STREAM_NONE))
+	reset_stream(STREAM_OFFERED);
+	/* if the worker ends after this check, the next one finds the offer */
+	if (member_shared->worker_procno < 0 ||
+		!send_descriptor(descriptor, with_key))
+	{
+		reset_stream(STREAM_NONE);
 		report_not_ready();
+	}
+	gauge_add(&member_streams->offered, 1);
 	wake_worker();
 
 	/* while the worker hangs, the sender's attempts must not pile up */
-	while (pg_atomic_read_u32(&slot->state) == STREAM_OFFERED)
+	while (my_state() == STREAM_OFFERED)
 	{
 		check_end();
 		if (wait_for_worker(MyProcPort->sock, WL_SOCKET_CLOSED) &&
-			pg_atomic_read_u32(&slot->state) == STREAM_OFFERED)
+			my_state() == STREAM_OFFERED)
 			end_session();
 	}
 }
@@ -489,10 +512,8 @@ member_serve_peer(void)
 	pq_endmessage(&answer);
 	pq_flush();
 
-	pg_atomic_fetch_add_u32(&member_shared->peer_sessions, 1);
+	gauge_add(&member_shared->peer_sessions, 1);
 	before_shmem_exit(end_stream_at_exit, (Datum) 0);
-	my_stream()->cookie =
-		pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 
 	/* after an error too, the rest of the input is not for this backend */

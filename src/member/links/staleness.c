@@ -81,7 +81,7 @@ staleness_create(void)
 
 	s->wire_base = world_random_number();
 	s->started = staleness_clock();
-	pg_atomic_write_u64(&member_shared->fresh_since, 0);
+	gauge_set(&member_shared->fresh_since, 0);
 	return s;
 }
 
@@ -103,14 +103,15 @@ staleness_tick(void)
 static void
 publish(uint64 since)
 {
-	if (since <= pg_atomic_read_u64(&member_shared->fresh_since))
+	if (since <= gauge_get(&member_shared->fresh_since))
 		return;
 
 	/*
 	 * a process that sees this time must also see the state that belongs to it
 	 */
-	pg_write_barrier();
-	pg_atomic_write_u64(&member_shared->fresh_since, since);
+	SpinLockAcquire(&member_shared->mutex);
+	gauge_set(&member_shared->fresh_since, since);
+	SpinLockRelease(&member_shared->mutex);
 }
 
 /*
@@ -269,9 +270,10 @@ member_staleness(void)
 	uint64		now;
 
 	member_require_preload();
-	since = pg_atomic_read_u64(&member_shared->fresh_since);
 	/* read the time before the state, so that the state cannot be older */
-	pg_read_barrier();
+	SpinLockAcquire(&member_shared->mutex);
+	since = gauge_get(&member_shared->fresh_since);
+	SpinLockRelease(&member_shared->mutex);
 	now = staleness_clock();
 	return since == 0 || since > now ? PG_INT64_MAX : (int64) (now - since);
 }

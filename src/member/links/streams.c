@@ -68,7 +68,7 @@ int			member_stream_sockets[2] = {-1, -1};
 
 static PeerStream *streams[STREAMS_MAX];
 static int	nstreams = 0;
-static uint32 offers_seen = 0;
+static uint64 offers_seen = 0;
 
 Size
 streams_shmem_size(void)
@@ -91,9 +91,9 @@ streams_shmem_init(void)
 	if (found)
 		return;
 	memset(member_streams, 0, streams_shmem_size());
-	pg_atomic_init_u32(&member_streams->offered, 0);
+	gauge_init(&member_streams->offered, 0);
 	for (i = 0; i < MaxBackends; i++)
-		pg_atomic_init_u32(&member_streams->slots[i].state, STREAM_NONE);
+		SpinLockInit(&member_streams->slots[i].mutex);
 }
 
 /*
@@ -116,15 +116,17 @@ streams_preload(void)
  * belongs to this stream.  A refusal, which may be NULL, is passed on.
  */
 static bool
-set_state(const StreamId *id, uint32 expected, StreamState state,
+set_state(const StreamId *id, StreamState expected, StreamState state,
 		  const PeerError *refusal)
 {
 	StreamSlot *slot = &member_streams->slots[id->procno];
+	bool		changes;
 
-	if (slot->cookie != id->cookie ||
-		pg_atomic_read_u32(&slot->state) != expected)
-		return false;
-	if (refusal != NULL)
+	SpinLockAcquire(&slot->mutex);
+	changes = slot->cookie == id->cookie && slot->state == expected;
+	if (changes)
+		slot->state = state;
+	if (changes && refusal != NULL)
 	{
 		strlcpy(slot->sqlstate, refusal->sqlstate, sizeof(slot->sqlstate));
 		strlcpy(slot->message, refusal->message, sizeof(slot->message));
@@ -133,10 +135,10 @@ set_state(const StreamId *id, uint32 expected, StreamState state,
 		strlcpy(slot->proof, refusal->proof, sizeof(slot->proof));
 		slot->quiet = refusal->quiet;
 	}
-	if (!pg_atomic_compare_exchange_u32(&slot->state, &expected, state))
-		return false;
-	wake_procno(id->procno);
-	return true;
+	SpinLockRelease(&slot->mutex);
+	if (changes)
+		wake_procno(id->procno);
+	return changes;
 }
 
 /*
@@ -201,7 +203,7 @@ receive_offer(StreamOffer *offer, int *fd)
 static void
 adopt(void)
 {
-	uint32		offered = pg_atomic_read_u32(&member_streams->offered);
+	uint64		offered = gauge_get(&member_streams->offered);
 	StreamOffer offer;
 	int			fd;
 
@@ -383,5 +385,5 @@ streams_have_input(void)
 	for (i = 0; i < nstreams; i++)
 		if (streams[i]->socket.happened != 0)
 			return true;
-	return pg_atomic_read_u32(&member_streams->offered) != offers_seen;
+	return gauge_get(&member_streams->offered) != offers_seen;
 }

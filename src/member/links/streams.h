@@ -13,8 +13,9 @@
 #ifndef PGQ_MEMBER_STREAMS_H
 #define PGQ_MEMBER_STREAMS_H
 
-#include "port/atomics.h"
+#include "storage/spin.h"
 
+#include "lockfree/gauge.h"
 #include "member/links/wire.h"
 
 /*
@@ -39,7 +40,8 @@ typedef enum StreamState
 
 typedef struct StreamSlot
 {
-	pg_atomic_uint32 state;		/* StreamState */
+	slock_t		mutex;
+	StreamState state;
 	uint64		cookie;
 
 	/* if REFUSED: a PeerError */
@@ -53,7 +55,7 @@ typedef struct StreamSlot
 
 typedef struct StreamsShared
 {
-	pg_atomic_uint32 offered;	/* number of offers so far */
+	Gauge		offered;		/* number of offers so far */
 	StreamSlot	slots[FLEXIBLE_ARRAY_MEMBER];
 } StreamsShared;
 

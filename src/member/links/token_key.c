@@ -53,7 +53,7 @@
 uint64
 member_token_key_number(void)
 {
-	return pg_atomic_read_u64(&member_shared->token_key_number);
+	return gauge_get(&member_shared->token_key_number);
 }
 
 uint64
@@ -62,7 +62,7 @@ member_token_key(uint8 key[TOKEN_KEY_BYTES])
 	uint64		number;
 
 	SpinLockAcquire(&member_shared->mutex);
-	number = pg_atomic_read_u64(&member_shared->token_key_number);
+	number = gauge_get(&member_shared->token_key_number);
 	memcpy(key, member_shared->token_key, TOKEN_KEY_BYTES);
 	SpinLockRelease(&member_shared->mutex);
 	return number;
@@ -76,7 +76,7 @@ set_key(uint64 number, const uint8 key[TOKEN_KEY_BYTES])
 	int			i;
 
 	SpinLockAcquire(&s->mutex);
-	pg_atomic_write_u64(&s->token_key_number, number);
+	gauge_set(&s->token_key_number, number);
 	memcpy(s->token_key, key, TOKEN_KEY_BYTES);
 	SpinLockRelease(&s->mutex);
 	s->token_key_cluster = worker->meta.cluster_id;

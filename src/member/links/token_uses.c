@@ -30,7 +30,6 @@
  */
 #include "postgres.h"
 
-#include "port/atomics.h"
 #include "port/pg_bswap.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
@@ -62,8 +61,8 @@ typedef struct TokenUseSet
 
 typedef struct TokenUses
 {
-	pg_atomic_uint64 last_number;
-	pg_atomic_uint32 any;		/* is there any use in the table? */
+	Gauge		last_number;
+	Gauge		any;			/* is there any use in the table? */
 	TokenUseSet sets[SETS];
 } TokenUses;
 
@@ -88,8 +87,8 @@ token_uses_shmem_init(void)
 	if (found)
 		return;
 	memset(token_uses, 0, sizeof(TokenUses));
-	pg_atomic_init_u64(&token_uses->last_number, 0);
-	pg_atomic_init_u32(&token_uses->any, 0);
+	gauge_init(&token_uses->last_number, 0);
+	gauge_init(&token_uses->any, 0);
 	for (i = 0; i < SETS; i++)
 		SpinLockInit(&token_uses->sets[i].mutex);
 }
@@ -134,12 +133,10 @@ record_use(const uint8 *digest, TimestampTz used, bool own)
 		memcpy(entry->digest, digest, TOKEN_USE_DIGEST);
 		entry->used = used;
 		entry->number = own ?
-			pg_atomic_add_fetch_u64(&member_shared->token_uses->last_number,
-									1) :
-			0;
+			gauge_add(&member_shared->token_uses->last_number, 1) : 0;
 	}
 	SpinLockRelease(&set->mutex);
-	pg_atomic_write_u32(&member_shared->token_uses->any, 1);
+	gauge_set(&member_shared->token_uses->any, 1);
 }
 
 void
@@ -186,10 +183,10 @@ token_uses_due(Peer *peer)
 {
 	TokenUses  *uses = member_shared->token_uses;
 
-	if (pg_atomic_read_u32(&uses->any) == 0 || worker->meta.joining)
+	if (gauge_get(&uses->any) == 0 || worker->meta.joining)
 		return false;
 	return needs_all(peer) ||
-		(peer->uses_sent != pg_atomic_read_u64(&uses->last_number) &&
+		(peer->uses_sent != gauge_get(&uses->last_number) &&
 		 clock_exceeds(peer->uses_sent_at, clock_now(),
 					   setting_heartbeat_interval));
 }
@@ -202,7 +199,7 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 {
 	bool		all = needs_all(peer);
 	TokenUses  *uses = member_shared->token_uses;
-	uint64		last_number = pg_atomic_read_u64(&uses->last_number);
+	uint64		last_number = gauge_get(&uses->last_number);
 	TimestampTz expired = GetCurrentTimestamp() -
 		(int64) setting_auth_token_ttl * USECS_PER_SEC;
 	uint8	   *records;

@@ -55,7 +55,7 @@ static bool
 quota_reached(uint64 more)
 {
 	return setting_quota_bytes > 0 &&
-		pg_atomic_read_u64(&member_shared->space_in_use) + more >=
+		gauge_get(&member_shared->space_in_use) + more >=
 		(uint64) setting_quota_bytes;
 }
 
@@ -113,14 +113,14 @@ admission_begin(void)
 	admission->cost = 0;
 	for (int i = admission->count - 1; i >= 0; i--)
 	{
-		RequestSlot *slot = slot_of(admission->under_way[i]);
-		int			estimate = slot != NULL ? slot->estimate : 0;
+		RequestSlot *slot = slot_begin_filling(admission->under_way[i]);
 
-		if (estimate >= SHORT_COST && slot_state(slot) == SLOT_PROPOSED &&
-			!seems_lost(slot))
-			admission->cost += estimate;
+		if (slot != NULL && !seems_lost(slot))
+			admission->cost += slot->estimate;
 		else
 			admission->under_way[i] = admission->under_way[--admission->count];
+		if (slot != NULL)
+			slot_set(slot, SLOT_PROPOSED);
 	}
 }
 
@@ -172,7 +172,7 @@ admission_admits(RequestSlot *slot, uint64 term)
 
 	if (generation_refuses(slot))
 		slot_answer(slot, MEMBER_CALL_STATE);
-	else if (growth > 0 && pg_atomic_read_u32(&member_shared->most_disks_low))
+	else if (growth > 0 && gauge_get(&member_shared->most_disks_low))
 		slot_answer(slot, MEMBER_CALL_DISKS_LOW);
 	else if (over_quota && raise_alarm())
 		slot_answer(slot, MEMBER_CALL_NO_SPACE);

@@ -16,34 +16,22 @@
 
 #include "fault.h"
 #include "member/requests/requests_int.h"
-#include "member/shared/parking.h"
-
-RequestSlot *
-slot_of(uint64 number)
-{
-	int			index = SLOT_INDEX(number);
-
-	return index < member_shared->requests->slot_count &&
-		slot_at(index)->number == number ? slot_at(index) : NULL;
-}
 
 /*
- * Take a slot in order to write into it.  Returns NULL if the client has
+ * Take a slot in order to read or write it.  Returns NULL if the client has
  * stopped waiting for this request.  Until the slot has left SLOT_FILLING, the
  * caller must not do anything that can fail, since the client may wait for it.
  */
 RequestSlot *
 slot_begin_filling(uint64 number)
 {
-	RequestSlot *slot = slot_of(number);
+	int			index = SLOT_INDEX(number);
+	RequestSlot *slot;
 
-	if (slot == NULL || !slot_move(slot, SLOT_PROPOSED, SLOT_FILLING))
+	if (index >= member_shared->requests->slot_count)
 		return NULL;
-	if (slot->number == number)
-		return slot;
-	/* the slot was reused after the first check: leave it as it was */
-	slot_set(slot, SLOT_PROPOSED);
-	return NULL;
+	slot = slot_at(index);
+	return slot_take_pending(slot, slot->number == number) ? slot : NULL;
 }
 
 /*
@@ -80,10 +68,9 @@ requests_wake_clients(void)
 	while (requests->groups_to_wake != 0)
 	{
 		int			group = pg_rightmost_one_pos64(requests->groups_to_wake);
-		pg_atomic_uint32 *wakeups = &member_shared->requests->wakeups[group];
 
-		pg_atomic_fetch_add_u32(wakeups, 1);
-		unpark(wakeups, requests->backends_to_wake[group]);
+		unpark(&member_shared->requests->groups[group],
+			   requests->backends_to_wake[group]);
 		requests->backends_to_wake[group] = 0;
 		requests->groups_to_wake &= requests->groups_to_wake - 1;
 	}
@@ -119,13 +106,16 @@ requests_complete(uint64 number, MemberCallOutcome outcome, const char *result,
 bool
 requests_result_wanted(uint64 number)
 {
-	RequestSlot *slot = slot_of(number);
+	RequestSlot *slot = slot_begin_filling(number);
+	bool		wanted;
 
-	if (slot == NULL || slot_state(slot) != SLOT_PROPOSED ||
-		slot->head.detached || slot->failures >= MAX_FAILURES)
+	if (slot == NULL)
 		return false;
-	member_shared->requests->building = number;
-	return true;
+	wanted = !slot->head.detached && slot->failures < MAX_FAILURES;
+	slot_set(slot, SLOT_PROPOSED);
+	if (wanted)
+		member_shared->requests->building = number;
+	return wanted;
 }
 
 /*
@@ -159,7 +149,7 @@ requests_note_result(uint64 number, uint64 index, const Quorum__Result *result)
 	if (room != NULL)
 		quorum__result__pack(result, (uint8_t *) room);
 	slot->outcome = room != NULL ? MEMBER_CALL_DONE : MEMBER_CALL_NO_RESULT;
-	pg_atomic_write_u64(&slot->history, room ? result->deferred_history : 0);
+	slot->history = room ? result->deferred_history : 0;
 	slot->applied_index = index;
 	slot_set(slot, SLOT_PROPOSED);
 	return len;

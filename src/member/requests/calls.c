@@ -135,7 +135,7 @@ member_calls_detach(void)
 	bool		sent;
 
 	member_shared->caller_procno = -1;
-	pg_atomic_write_u32(&member_shared->history_holds, 0);
+	gauge_set(&member_shared->history_holds, 0);
 	member_calls_hold_history(0);
 	for (int i = 0; i < CALL_SLOTS; i++)
 		(void) owner_release(slot_at(MaxBackends + i), &sent);
@@ -197,7 +197,7 @@ place(MemberCall *call)
 
 	if (head->kind != SLOT_READ || dlist_is_empty(&slot->users) ||
 		slot->shared->head.kind != SLOT_READ ||
-		slot_state(slot->shared) != SLOT_QUEUED)
+		!slot_is(slot->shared, SLOT_QUEUED))
 	{
 		if (is_urgent(call) ? calls->nfree == 0 :
 			calls->nfree <= URGENT_SLOTS || calls->work >= ADMISSION_WINDOW)
@@ -402,12 +402,9 @@ call_expires(Timer *timer)
 void
 member_calls_run(MemberCalls *calls)
 {
-	RequestSlot *shared;
-
-	if (!queue_is_empty(QUEUE_TO_GATEWAY))
-		queue_collect(QUEUE_TO_GATEWAY);
-	while ((shared = queue_pop(QUEUE_TO_GATEWAY)) != NULL)
+	for (int n = queue_collect(QUEUE_TO_GATEWAY); n > 0; n--)
 	{
+		RequestSlot *shared = queue_pop(QUEUE_TO_GATEWAY);
 		CallSlot   *slot = &calls->slots[shared->index - MaxBackends];
 
 		while (!dlist_is_empty(&slot->users) && owner_has_answer(shared))
@@ -420,8 +417,9 @@ member_calls_run(MemberCalls *calls)
 void
 member_calls_hold_history(int64 revision)
 {
-	pg_atomic_write_u64(&member_shared->requests->calls_history, revision);
-	pg_memory_barrier();
+	SpinLockAcquire(&member_shared->requests->mutex);
+	member_shared->requests->calls_history = revision;
+	SpinLockRelease(&member_shared->requests->mutex);
 }
 
 MemberCallCounts

@@ -27,7 +27,6 @@
 #include "fault.h"
 #include "member/requests/owner.h"
 #include "member/shared/open_store.h"
-#include "member/shared/parking.h"
 #include "member/shared/timeouts.h"
 #include "member/shared/wakeup.h"
 #include "settings/audit.h"
@@ -201,7 +200,7 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 				 errmsg("store has reached its size limit"),
 				 errdetail("%llu bytes are in use, pg_quorum.quota_bytes is %.0f.",
 						   (unsigned long long)
-						   pg_atomic_read_u64(&member_shared->space_in_use),
+						   gauge_get(&member_shared->space_in_use),
 						   setting_quota_bytes),
 				 errhint("Delete keys and compact old revisions, or raise the limit; then call quorum.alarm_disarm().")));
 	Assert(errors[outcome].message != NULL);
@@ -294,22 +293,21 @@ await_answer(RequestSlot *slot, int timeout_ms)
 {
 	static uint32 wait_event = 0;
 	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms);
-	pg_atomic_uint32 *wakeups =
-		&member_shared->requests->wakeups[WAKE_GROUP(slot->index)];
+	Parking    *group =
+		&member_shared->requests->groups[WAKE_GROUP(slot->index)];
 
 	for (;;)
 	{
-		uint32		seen = pg_atomic_read_u32(wakeups);
+		uint32		ticket = parking_ticket(group);
 		long		left;
 
-		pg_read_barrier();
 		if (owner_has_answer(slot))
 			return true;
 		CHECK_FOR_INTERRUPTS();
 		left = clock_ms_between(clock_now(), deadline);
 		if (left <= 0)
 			return false;
-		park(wakeups, seen, WAKE_BIT(slot->index), Min(left, PARK_MS),
+		park(group, ticket, WAKE_BIT(slot->index), Min(left, PARK_MS),
 			 pgq_wait_event(&wait_event, "QuorumRequest"));
 	}
 }
@@ -463,7 +461,7 @@ member_execute(Quorum__Command *command)
 				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				 errmsg("cannot write to the cluster in a read-only transaction")));
 	slot = exchange(&request, -1);
-	result = likely(pg_atomic_read_u64(&slot->history) == 0) ?
+	result = likely(slot->history == 0) ?
 		owner_result(slot) : complete_result(slot);
 	(void) release(slot);
 	return result;

@@ -78,11 +78,21 @@ check_setting(char **value, void **extra, GucSource source)
 		(sender.session == 0 || source == PGC_S_SESSION);
 }
 
+static void
+set_sender(SlotSender sender)
+{
+	RequestSlot *slot = slot_at(pgq_my_procno());
+
+	SpinLockAcquire(&slot->mutex);
+	slot->sender = sender;
+	SpinLockRelease(&slot->mutex);
+}
+
 /* Runs after the slot has been released, so no command loses its sender */
 static void
 forget_sender(int code, Datum arg)
 {
-	slot_at(pgq_my_procno())->sender.session = 0;
+	set_sender((SlotSender) {0});
 }
 
 static void
@@ -90,7 +100,6 @@ assign_setting(const char *value, void *extra)
 {
 	static bool registered = false;
 	SlotSender	sender = {0};
-	SlotSender *shared;
 
 	(void) parse_setting(value, &sender);
 	if (MyProc == NULL || (sender.session == 0 && !registered))
@@ -98,12 +107,8 @@ assign_setting(const char *value, void *extra)
 	if (!registered)
 		on_shmem_exit(forget_sender, (Datum) 0);
 	registered = true;
-	shared = &slot_at(pgq_my_procno())->sender;
-	shared->generation = sender.generation;
-	shared->supersedes = sender.generation > 1;
-	shared->superseded = false;
-	pg_write_barrier();
-	shared->session = sender.session;
+	sender.supersedes = sender.generation > 1;
+	set_sender(sender);
 }
 
 void
@@ -124,7 +129,7 @@ generation_install(void)
 static bool
 has_sender(const RequestSlot *slot)
 {
-	return slot->sender.session != 0 && !slot->head.detached;
+	return !slot->head.detached && slot->sender.session != 0;
 }
 
 bool
@@ -176,13 +181,15 @@ generation_applied(const Quorum__Command *command)
 	{
 		SlotSender *local = &slot_at(i)->sender;
 
-		if (local->session != command->sender->session)
-			continue;
-		pg_read_barrier();
-		if (local->generation < command->sender->generation)
-			local->superseded = true;
-		else if (local->generation == command->sender->generation)
-			local->supersedes = false;	/* once is enough */
+		SpinLockAcquire(&slot_at(i)->mutex);
+		if (local->session == command->sender->session)
+		{
+			if (local->generation < command->sender->generation)
+				local->superseded = true;
+			else if (local->generation == command->sender->generation)
+				local->supersedes = false;	/* once is enough */
+		}
+		SpinLockRelease(&slot_at(i)->mutex);
 	}
 }
 
@@ -193,7 +200,11 @@ generation_skipped_log(void)
 	int			i;
 
 	for (i = 0; i < MaxBackends; i++)
+	{
+		SpinLockAcquire(&slot_at(i)->mutex);
 		slot_at(i)->sender.superseded = true;
+		SpinLockRelease(&slot_at(i)->mutex);
+	}
 }
 
 /* ---------- the leader ---------- */

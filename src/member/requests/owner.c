@@ -94,7 +94,6 @@ pack_command(const SlotRequest *request, uint64 number, char *room)
 bool
 owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 {
-	RequestsShared *shared = member_shared->requests;
 	SlotKind	kind = request->head.kind;
 	Size		len = 0;
 	char	   *room;
@@ -114,17 +113,19 @@ owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 	Assert(len <= slot->request.len);
 	slot->request.len = len;
 	slot->head = request->head;
-	slot->given_up = false;
 	slot->estimate = -1;
 	slot->failures = 0;
 	slot->term = 0;
 	slot->sent_at = 0;
 	slot->applied_index = 0;
 	slot_set(slot, SLOT_QUEUED);
-	queue_push(QUEUE_TO_WORKER, slot);
-	*wake |= kind != SLOT_READ ||
-		pg_atomic_add_fetch_u32(&shared->reads_queued, 1) >=
-		pg_atomic_read_u32(&shared->reads_wanted);
+	if (kind == SLOT_READ)
+		*wake |= queue_push_read(slot);
+	else
+	{
+		queue_push(QUEUE_TO_WORKER, slot);
+		*wake = true;
+	}
 	return true;
 }
 
@@ -147,21 +148,21 @@ owner_release(RequestSlot *slot, bool *sent)
 	SlotState	state;
 
 	*sent = true;
-	do
+	SpinLockAcquire(&slot->mutex);
+	state = slot_state(slot);
+	slot->given_up = state == SLOT_TAKING || state == SLOT_FILLING;
+	if (!slot->given_up)
 	{
-		state = slot_state(slot);
-		if (state == SLOT_TAKING || state == SLOT_FILLING)
-		{
-			slot->given_up = true;
-			return false;
-		}
-	} while (state != SLOT_FREE && !slot_move(slot, state, SLOT_FREE));
+		gauge_set(&slot->state, SLOT_FREE);
+		slot->history = 0;
+	}
+	SpinLockRelease(&slot->mutex);
+	if (slot->given_up)
+		return false;
 
 	/* a command is queued again only if it is in no log; a question always */
 	if (state == SLOT_QUEUED)
 		*sent = slot->head.kind == SLOT_QUESTION && slot->sent_at != 0;
-	if (unlikely(pg_atomic_read_u64(&slot->history) != 0))
-		pg_atomic_write_u64(&slot->history, 0);
 	slot_bytes_free(&slot->request);
 	slot_bytes_free(&slot->result);
 	return true;

@@ -45,10 +45,7 @@ extern bool owner_submit(RequestSlot *slot, const SlotRequest *request,
 static inline bool
 owner_has_answer(RequestSlot *slot)
 {
-	bool		done = slot_state(slot) == SLOT_DONE;
-
-	pg_read_barrier();
-	return done;
+	return slot_state(slot) == SLOT_DONE && slot_is(slot, SLOT_DONE);
 }
 
 /* The result of a command with MEMBER_CALL_DONE, palloc'd */

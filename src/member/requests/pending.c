@@ -38,10 +38,13 @@ pending_retry_later(void)
 void
 pending_ask_again(uint64 number)
 {
-	RequestSlot *slot = slot_of(number);
+	RequestSlot *slot = slot_begin_filling(number);
 
-	if (slot != NULL && slot->head.kind == SLOT_QUESTION)
+	if (slot == NULL)
+		return;
+	if (slot->head.kind == SLOT_QUESTION)
 		slot->term = 0;
+	slot_set(slot, SLOT_PROPOSED);
 }
 
 /*
@@ -62,22 +65,20 @@ pending_retry(void)
 	requests->retries = false;
 	timer_clear(&requests->retry_timer);
 	lost_before = clock_plus_ms(clock_now(), -REPEAT_REQUEST_MS);
-	foreach_slot(slot)
+	foreach_pending(slot,
+					slot->head.kind == SLOT_QUESTION || slot->head.detached)
 	{
-		bool		question = slot->head.kind == SLOT_QUESTION;
+		bool		lost = phase_takes_part() &&
+			(slot->sent_at <= lost_before ||
+			 (slot->head.kind == SLOT_QUESTION && slot->term < Max(term, 1)));
 
-		if (slot_state(slot) == SLOT_PROPOSED &&
-			(question || slot->head.detached))
-		{
-			if (phase_takes_part() && (slot->sent_at <= lost_before ||
-									   (question && slot->term < Max(term, 1))))
-				(void) slot_move(slot, SLOT_PROPOSED, SLOT_QUEUED);
-			else
-				pending_retry_later();
-		}
+		slot_set(slot, lost ? SLOT_QUEUED : SLOT_PROPOSED);
+		if (!lost)
+			pending_retry_later();
+	}
+	foreach_slot(slot)
 		if (slot_state(slot) == SLOT_QUEUED)
 			queue_push(QUEUE_TO_WORKER, slot);
-	}
 }
 
 /*
@@ -112,7 +113,7 @@ requests_adopt(uint64 applied, uint64 applied_term)
 {
 	slots_attach();
 	member_shared->requests->building = 0;
-	pg_atomic_write_u32(&member_shared->requests->reads_wanted, 0);
+	(void) queue_want_reads(0);
 	foreach_pending(slot, slot->head.kind == SLOT_READ ||
 					slot->head.kind == SLOT_QUESTION)
 		slot_put_back(slot);

@@ -317,10 +317,15 @@ questions_ask_self(QuestionKind kind, const char *payload, uint32 len,
 static bool
 is_overtaken(uint64 from, uint64 number)
 {
-	const RequestSlot *slot = slot_of(number);
+	RequestSlot *slot = slot_begin_filling(number);
+	QuestionKind kind;
 	struct raft_status status;
 
-	if (slot == NULL || slot->head.question != QUESTION_MEMBER_CHANGE)
+	if (slot == NULL)
+		return false;
+	kind = slot->head.question;
+	slot_set(slot, SLOT_PROPOSED);
+	if (kind != QUESTION_MEMBER_CHANGE)
 		return false;
 	raft_status(worker->raft, &status);
 	return from != status.leader;

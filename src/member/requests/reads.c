@@ -103,24 +103,6 @@ reads_answer(void)
 }
 
 /*
- * Set after how many queued reads a reader wakes the worker.
- */
-static void
-set_reads_wanted(uint32 wanted)
-{
-	pg_atomic_write_u32(&member_shared->requests->reads_wanted, wanted);
-
-	/*
-	 * A reader that was answered a moment ago may have queued its next read
-	 * already, and not woken the worker because of the old value.
-	 */
-	pg_memory_barrier();
-	if (!queue_is_empty(QUEUE_TO_WORKER) &&
-		pg_atomic_read_u32(&member_shared->requests->reads_queued) >= wanted)
-		wake_worker();
-}
-
-/*
  * Start the next round, unless it is worth waiting for more readers.
  *
  * While a round is in progress no reader wakes the worker, since the answer to
@@ -143,5 +125,9 @@ reads_start_round(void)
 		worker_wake_at(&reads->timer, reads->start_by);
 	else
 		timer_clear(&reads->timer);
-	set_reads_wanted(under_way ? PG_INT32_MAX : waits ? reads->target - n : 1);
+
+	/* readers may have come, and not woken the worker under the old number */
+	if (queue_want_reads(under_way ? PG_INT32_MAX :
+						 waits ? reads->target - n : 1))
+		wake_worker();
 }

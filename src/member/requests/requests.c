@@ -77,7 +77,7 @@ take_slot(RequestSlot *slot, const struct raft_status *status)
 
 	slot->applied_index = 0;
 	FAULT_POINT("taking");
-	if (slot->given_up)
+	if (slot_is_given_up(slot))
 		slot_answer(slot, MEMBER_CALL_TIMEOUT);
 	else if (kind == SLOT_REJOIN || kind == SLOT_NEW_CLUSTER)
 		return way_out_take(slot, status);
@@ -106,16 +106,14 @@ take_queue(void)
 {
 	WayOut		first = WAY_OUT_NONE;
 	struct raft_status status = {0};
-	RequestSlot *slot;
 
 	worker->requests->taken_at = clock_now();
 	if (worker->raft != NULL)
 		raft_status(worker->raft, &status);
 	admission_begin();
-	pg_atomic_write_u32(&member_shared->requests->reads_queued, 0);
-	queue_collect(QUEUE_TO_WORKER);
-	while ((slot = queue_pop(QUEUE_TO_WORKER)) != NULL)
+	for (int n = queue_collect(QUEUE_TO_WORKER); n > 0; n--)
 	{
+		RequestSlot *slot = queue_pop(QUEUE_TO_WORKER);
 		WayOut		way_out = slot_move(slot, SLOT_QUEUED, SLOT_TAKING) ?
 			take_slot(slot, &status) : WAY_OUT_NONE;
 

@@ -46,23 +46,22 @@ typedef struct Requests
 	Timer		retry_timer;
 } Requests;
 
-/*
- * Go through the requests in progress that meet a condition.  Only the worker
- * makes a slot PROPOSED, so it is still the same request when it is FILLING.
- * The body must end that state.
- */
+/* Move a slot from PROPOSED to FILLING, if its request meets a condition */
+#define slot_take_pending(slot, condition) \
+	(slot_state(slot) == SLOT_PROPOSED && \
+	 slot_move(slot, SLOT_PROPOSED, SLOT_FILLING) && \
+	 ((condition) || (slot_set(slot, SLOT_PROPOSED), false)))
+
+/* The same for all slots.  The body must end the state FILLING */
 #define foreach_pending(slot, condition) \
 	foreach_slot(slot) \
-		if (slot_state(slot) == SLOT_PROPOSED && (condition) && \
-			slot_move(slot, SLOT_PROPOSED, SLOT_FILLING))
+		if (slot_take_pending(slot, condition))
 
 /* These end the state SLOT_TAKING; the last two also end SLOT_FILLING */
 extern void slot_sent(RequestSlot *slot, uint64 term);
 extern void slot_put_back(RequestSlot *slot);
 extern void slot_answer(RequestSlot *slot, MemberCallOutcome outcome);
 
-/* The slot of a request; NULL if it serves another one by now */
-extern RequestSlot *slot_of(uint64 number);
 extern RequestSlot *slot_begin_filling(uint64 number);
 extern void requests_complete(uint64 number, MemberCallOutcome outcome,
 							  const char *result, uint32 len);

@@ -74,66 +74,150 @@ requests_shmem_init(void)
 	member_shared->requests = shared;
 	memset(shared, 0, (char *) slot_at(count_slots()) - (char *) shared);
 	shared->slot_count = count_slots();
-	for (int queue = 0; queue < SLOT_QUEUES; queue++)
-		pg_atomic_init_u32(&shared->pushed[queue], 0);
-	pg_atomic_init_u32(&shared->reads_queued, 0);
-	pg_atomic_init_u32(&shared->reads_wanted, 0);
+	SpinLockInit(&shared->mutex);
 	for (int group = 0; group < WAKE_GROUPS; group++)
-		pg_atomic_init_u32(&shared->wakeups[group], 0);
-	pg_atomic_init_u64(&shared->calls_history, 0);
+		parking_init(&shared->groups[group]);
 	foreach_slot(slot)
 	{
 		slot->index = slot - shared->slots;
-		pg_atomic_init_u32(&slot->state, SLOT_FREE);
-		for (int queue = 0; queue < SLOT_QUEUES; queue++)
-			pg_atomic_init_u32(&slot->queued[queue], 0);
-		pg_atomic_init_u64(&slot->history, 0);
+		SpinLockInit(&slot->mutex);
+		gauge_init(&slot->state, SLOT_FREE);
 	}
 	world_dsa_create(slot_at(shared->slot_count), dsa_bytes());
+}
+
+bool
+slot_move(RequestSlot *slot, SlotState from, SlotState to)
+{
+	bool		moves;
+
+	SpinLockAcquire(&slot->mutex);
+	moves = slot_state(slot) == from;
+	if (moves)
+		gauge_set(&slot->state, to);
+	SpinLockRelease(&slot->mutex);
+	return moves;
+}
+
+void
+slot_set(RequestSlot *slot, SlotState to)
+{
+	Assert(slot_state(slot) == SLOT_FREE || slot_state(slot) == SLOT_TAKING ||
+		   slot_state(slot) == SLOT_FILLING);
+	SpinLockAcquire(&slot->mutex);
+	gauge_set(&slot->state, to);
+	SpinLockRelease(&slot->mutex);
+}
+
+bool
+slot_is(RequestSlot *slot, SlotState state)
+{
+	return slot_move(slot, state, state);
+}
+
+bool
+slot_is_given_up(RequestSlot *slot)
+{
+	bool		given_up;
+
+	SpinLockAcquire(&slot->mutex);
+	given_up = slot->given_up;
+	SpinLockRelease(&slot->mutex);
+	return given_up;
+}
+
+/* The caller holds the mutex */
+static void
+append(SlotQueue queue, RequestSlot *slot)
+{
+	SlotList   *list = &member_shared->requests->queues[queue];
+
+	if (slot->queued[queue])
+		return;
+	slot->queued[queue] = true;
+	if (list->length++ == 0)
+		list->first = slot;
+	else
+		list->last->next[queue] = slot;
+	list->last = slot;
 }
 
 void
 queue_push(SlotQueue queue, RequestSlot *slot)
 {
-	pg_atomic_uint32 *pushed = &member_shared->requests->pushed[queue];
-	uint32		first;
-
-	if (pg_atomic_exchange_u32(&slot->queued[queue], 1) == 1)
-		return;
-	first = pg_atomic_read_u32(pushed);
-	do
-		slot->next[queue] = first;
-	while (!pg_atomic_compare_exchange_u32(pushed, &first, slot->index + 1));
+	SpinLockAcquire(&member_shared->requests->mutex);
+	append(queue, slot);
+	SpinLockRelease(&member_shared->requests->mutex);
 }
 
-/* The list is in shared memory, so a reader that fails loses no slot */
-void
+bool
+queue_push_read(RequestSlot *slot)
+{
+	RequestsShared *shared = member_shared->requests;
+	bool		enough;
+
+	SpinLockAcquire(&shared->mutex);
+	append(QUEUE_TO_WORKER, slot);
+	enough = ++shared->reads_queued >= shared->reads_wanted;
+	SpinLockRelease(&shared->mutex);
+	return enough;
+}
+
+bool
+queue_want_reads(int wanted)
+{
+	RequestsShared *shared = member_shared->requests;
+	bool		enough;
+
+	SpinLockAcquire(&shared->mutex);
+	shared->reads_wanted = wanted;
+	enough = shared->queues[QUEUE_TO_WORKER].length > 0 &&
+		shared->reads_queued >= wanted;
+	SpinLockRelease(&shared->mutex);
+	return enough;
+}
+
+bool
+queue_is_empty(SlotQueue queue)
+{
+	RequestsShared *shared = member_shared->requests;
+	bool		empty;
+
+	SpinLockAcquire(&shared->mutex);
+	empty = shared->queues[queue].length == 0;
+	SpinLockRelease(&shared->mutex);
+	return empty;
+}
+
+/* The slots stay in the queue, so a reader that fails loses none */
+int
 queue_collect(SlotQueue queue)
 {
 	RequestsShared *shared = member_shared->requests;
-	uint32		next = pg_atomic_exchange_u32(&shared->pushed[queue], 0);
+	int			length;
 
-	while (next != 0)
-	{
-		RequestSlot *slot = slot_at(next - 1);
-
-		next = slot->next[queue];
-		slot->next[queue] = shared->collected[queue];
-		shared->collected[queue] = slot->index + 1;
-	}
+	SpinLockAcquire(&shared->mutex);
+	length = shared->queues[queue].length;
+	if (queue == QUEUE_TO_WORKER)
+		shared->reads_queued = 0;
+	SpinLockRelease(&shared->mutex);
+	return length;
 }
 
 RequestSlot *
 queue_pop(SlotQueue queue)
 {
-	uint32	   *first = &member_shared->requests->collected[queue];
+	RequestsShared *shared = member_shared->requests;
+	SlotList   *list = &shared->queues[queue];
 	RequestSlot *slot;
 
-	if (*first == 0)
-		return NULL;
-	slot = slot_at(*first - 1);
-	*first = slot->next[queue];
-	(void) pg_atomic_exchange_u32(&slot->queued[queue], 0);
+	SpinLockAcquire(&shared->mutex);
+	Assert(list->length > 0);
+	slot = list->first;
+	list->first = slot->next[queue];
+	list->length--;
+	slot->queued[queue] = false;
+	SpinLockRelease(&shared->mutex);
 	return slot;
 }
 
@@ -172,7 +256,7 @@ slot_bytes_free(SlotBytes *bytes)
 uint64
 slot_new_number(uint32 index)
 {
-	uint64		n = pg_atomic_fetch_add_u64(&member_shared->next_number, 1);
+	uint64		n = gauge_add(&member_shared->next_number, 1);
 
 	return (n << SLOT_INDEX_BITS) | index;
 }
@@ -184,13 +268,19 @@ slot_new_number(uint32 index)
 int64
 history_needed(void)
 {
-	uint64		lowest = PG_INT64_MAX;
-	uint64		revision;
+	RequestsShared *shared = member_shared->requests;
+	int64		lowest = PG_INT64_MAX;
 
 	foreach_slot(slot)
-		if ((revision = pg_atomic_read_u64(&slot->history)) != 0)
-			lowest = Min(lowest, revision);
-	pg_memory_barrier();
-	revision = pg_atomic_read_u64(&member_shared->requests->calls_history);
-	return (int64) (revision != 0 ? Min(lowest, revision) : lowest);
+	{
+		SpinLockAcquire(&slot->mutex);
+		if (slot->history != 0)
+			lowest = Min(lowest, slot->history);
+		SpinLockRelease(&slot->mutex);
+	}
+	SpinLockAcquire(&shared->mutex);
+	if (shared->calls_history != 0)
+		lowest = Min(lowest, shared->calls_history);
+	SpinLockRelease(&shared->mutex);
+	return lowest;
 }

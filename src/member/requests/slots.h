@@ -13,9 +13,9 @@
 #ifndef PGQ_MEMBER_SLOTS_H
 #define PGQ_MEMBER_SLOTS_H
 
-#include "port/atomics.h"
 #include "utils/dsa.h"
 
+#include "lockfree/parking.h"
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
 #include "member/shared/shared.h"
@@ -50,8 +50,11 @@
  * -> TAKING -> PROPOSED -> FILLING -> DONE, or back to QUEUED.  When it has
  * applied a command, it writes the result into the slot before the store
  * publishes the command's effects, and moves the slot back from FILLING to
- * PROPOSED until then.  Each move that could race with another process is a
- * compare-and-swap.
+ * PROPOSED until then.  Each move is made under the slot's mutex.
+ *
+ * The contents belong to the owner in FREE and DONE, and to the worker in
+ * TAKING and FILLING.  In between, the owner can take them back at any time,
+ * so the worker must not even read them.
  *
  * TAKING and FILLING last microseconds; an owner that wants the slot back waits
  * until they are over.  Nothing can fail in FILLING.  A worker that fails in
@@ -113,16 +116,20 @@ typedef enum SlotQueue
 
 typedef struct RequestSlot
 {
-	pg_atomic_uint32 state;		/* SlotState */
 	uint32		index;
-	pg_atomic_uint32 queued[SLOT_QUEUES];
-	uint32		next[SLOT_QUEUES];
+
+	/* under the mutex of RequestsShared */
+	bool		queued[SLOT_QUEUES];
+	struct RequestSlot *next[SLOT_QUEUES];
+
+	slock_t		mutex;			/* for changes of the next three */
+	Gauge		state;			/* SlotState */
+	bool		given_up;		/* it could not be released yet */
+	SlotSender	sender;			/* lasts from one request to the next */
 
 	/* set by the owner */
 	uint64		number;			/* never reused */
 	RequestHead head;
-	bool		given_up;		/* it could not be released yet */
-	SlotSender	sender;			/* lasts from one request to the next */
 
 	/* set by the worker */
 	MemberCallOutcome outcome;
@@ -137,31 +144,39 @@ typedef struct RequestSlot
 	 */
 	uint64		applied_index;
 
-	/* if not 0, the revision at which the owner reads what the result lacks */
-	pg_atomic_uint64 history;
+	/*
+	 * If not 0, the revision at which the owner reads what the result lacks.
+	 * The owner clears it under the mutex.
+	 */
+	int64		history;
 
 	SlotBytes	request;
 	SlotBytes	result;
 } RequestSlot;
 
+typedef struct SlotList
+{
+	RequestSlot *first;
+	RequestSlot *last;
+	int			length;
+} SlotList;
+
 typedef struct RequestsShared
 {
-	/* lists of slots, by index + 1: the newest first, and the oldest first */
-	pg_atomic_uint32 pushed[SLOT_QUEUES];
-	uint32		collected[SLOT_QUEUES];
+	slock_t		mutex;			/* for the next four */
+	SlotList	queues[SLOT_QUEUES];
 
 	/*
 	 * A reader wakes the worker only if at least reads_wanted reads were queued
 	 * since the worker last looked (reads.c).
 	 */
-	pg_atomic_uint32 reads_queued;
-	pg_atomic_uint32 reads_wanted;
-
-	/* how often the worker has woken backends of each group */
-	pg_atomic_uint32 wakeups[WAKE_GROUPS];
+	int			reads_queued;
+	int			reads_wanted;
 
 	/* see member_calls_hold_history() */
-	pg_atomic_uint64 calls_history;
+	int64		calls_history;
+
+	Parking		groups[WAKE_GROUPS];
 
 	/* the command whose result is being built, in case the worker fails */
 	uint64		building;
@@ -181,28 +196,11 @@ slot_at(int index)
 	return &member_shared->requests->slots[index];
 }
 
+/* A glance without the mutex, which gives no right to the contents */
 static inline SlotState
 slot_state(RequestSlot *slot)
 {
-	return (SlotState) pg_atomic_read_u32(&slot->state);
-}
-
-static inline bool
-slot_move(RequestSlot *slot, SlotState from, SlotState to)
-{
-	uint32		expected = from;
-
-	return pg_atomic_compare_exchange_u32(&slot->state, &expected, to);
-}
-
-/* For the process that has the slot to itself: hand it on with its contents */
-static inline void
-slot_set(RequestSlot *slot, SlotState to)
-{
-	Assert(slot_state(slot) == SLOT_FREE || slot_state(slot) == SLOT_TAKING ||
-		   slot_state(slot) == SLOT_FILLING);
-	pg_write_barrier();
-	pg_atomic_write_u32(&slot->state, to);
+	return (SlotState) gauge_get(&slot->state);
 }
 
 /* Does it matter to the client whether the request was carried out? */
@@ -213,26 +211,34 @@ request_has_effect(const RequestHead *head)
 		head->question == QUESTION_MEMBER_CHANGE : head->kind != SLOT_READ;
 }
 
-/* Only the reader of the queue can rely on the answer "no" */
-static inline bool
-queue_is_empty(SlotQueue queue)
-{
-	return pg_atomic_read_u32(&member_shared->requests->pushed[queue]) == 0 &&
-		member_shared->requests->collected[queue] == 0;
-}
-
 extern Size requests_shmem_size(void);
 extern void requests_shmem_init(void);
 
 /* After this, no function of this file can fail in this process */
 extern void slots_attach(void);
 
+/* Returns false if the slot is in another state than "from" */
+extern bool slot_move(RequestSlot *slot, SlotState from, SlotState to);
+
+/* For the process that has the slot to itself: hand it on with its contents */
+extern void slot_set(RequestSlot *slot, SlotState to);
+
+extern bool slot_is(RequestSlot *slot, SlotState state);
+extern bool slot_is_given_up(RequestSlot *slot);
+
 /* Does nothing if the slot is in the queue already */
 extern void queue_push(SlotQueue queue, RequestSlot *slot);
 
-/* queue_pop() returns the slots pushed before queue_collect(), then NULL */
-extern void queue_collect(SlotQueue queue);
+/* Only the reader of the queue can rely on the answer "no" */
+extern bool queue_is_empty(SlotQueue queue);
+
+/* For the reader: how many slots it can now take with queue_pop() */
+extern int	queue_collect(SlotQueue queue);
 extern RequestSlot *queue_pop(SlotQueue queue);
+
+/* Both return whether the worker's queue has as many new reads as it wants */
+extern bool queue_push_read(RequestSlot *slot);
+extern bool queue_want_reads(int wanted);
 
 /* Room for len bytes in place of the present ones; NULL if there is none */
 extern char *slot_bytes_reserve(SlotBytes *bytes, Size len);

@@ -45,19 +45,25 @@
 static bool
 ask(void)
 {
-	uint64		ticket = pg_atomic_add_fetch_u64(&member_shared->database_asked,
-												 1);
+	uint64		ticket = gauge_add(&member_shared->database_asked, 1);
 	ClockTime	since = clock_now();
 
-	while (pg_atomic_read_u64(&member_shared->database_answered) < ticket)
+	for (;;)
 	{
+		bool		answered;
+		bool		exists;
+
+		SpinLockAcquire(&member_shared->mutex);
+		answered = member_shared->database_answered >= ticket;
+		exists = member_shared->database_exists;
+		SpinLockRelease(&member_shared->mutex);
+		if (answered)
+			return exists;
 		if (clock_exceeds(since, clock_now(), START_MAX_MS))
 			return true;
 		wake_procno(member_shared->flusher_procno);
 		worker_pause(POLL_MS);
 	}
-	pg_read_barrier();
-	return member_shared->database_exists;
 }
 
 /*
@@ -151,12 +157,12 @@ void
 database_answer(void)
 {
 	static ClockTime said;
-	uint64		asked = pg_atomic_read_u64(&member_shared->database_asked);
+	uint64		asked = gauge_get(&member_shared->database_asked);
 	ClockTime	now = clock_now();
 	bool		vacated = true;
 	bool		exists = false;
 
-	if (asked == pg_atomic_read_u64(&member_shared->database_answered))
+	if (asked == member_shared->database_answered)
 		return;
 	StartTransactionCommand();
 	if (lock_databases())
@@ -171,9 +177,10 @@ database_answer(void)
 	if (vacated)
 		return;					/* the worker wakes us again */
 
+	SpinLockAcquire(&member_shared->mutex);
 	member_shared->database_exists = exists;
-	pg_write_barrier();
-	pg_atomic_write_u64(&member_shared->database_answered, asked);
+	member_shared->database_answered = asked;
+	SpinLockRelease(&member_shared->mutex);
 	if (exists)
 		said = 0;
 	else if (said == 0 || clock_exceeds(said, now, REPEAT_LOG_MS))

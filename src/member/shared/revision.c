@@ -19,11 +19,11 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
 #include "clock.h"
-#include "member/shared/parking.h"
 #include "member/shared/revision.h"
 #include "member/shared/shared.h"
 #include "member/shared/status.h"
@@ -34,77 +34,64 @@
 void
 revision_init(RevisionState *state)
 {
-	int			i;
-
-	pg_atomic_init_u64(&state->published, 0);
-	for (i = 0; i < KEY_GROUPS; i++)
-		pg_atomic_init_u64(&state->changed[i], 0);
-	pg_atomic_init_u32(&state->changes, 0);
-	pg_atomic_init_u32(&state->sleepers, 0);
-	for (i = 0; i < REVISION_LISTENERS; i++)
-		pg_atomic_init_u32(&state->listeners[i], 0);
+	memset(state, 0, sizeof(*state));
+	parking_init(&state->parking);
+	SpinLockInit(&state->mutex);
+	gauge_init(&state->published, 0);
+	for (int i = 0; i < REVISION_LISTENERS; i++)
+		state->listeners[i] = -1;
 }
 
 int64
 member_published_revision(void)
 {
 	member_require_preload();
-	return (int64) pg_atomic_read_u64(&member_shared->revision.published);
-}
-
-/* Wake all who wait for a new revision, or for a change of these keys */
-static void
-revision_wake(KeyGroups changed)
-{
-	RevisionState *state = &member_shared->revision;
-	int			i;
-
-	/* this is a barrier, too: who comes now sees what has changed */
-	pg_atomic_fetch_add_u32(&state->changes, 1);
-	if (pg_atomic_read_u32(&state->sleepers) > 0)
-		unpark(&state->changes, changed);
-	for (i = 0; i < REVISION_LISTENERS; i++)
-	{
-		uint32		listener = pg_atomic_read_u32(&state->listeners[i]);
-
-		if (listener != 0)
-		{
-			pg_atomic_write_u32(&state->listeners[i], 0);
-			wake_procno((int) listener - 1);
-		}
-	}
+	return (int64) gauge_get(&member_shared->revision.published);
 }
 
 void
 publish_revision(int64 revision, KeyGroups changed)
 {
 	RevisionState *state = &member_shared->revision;
+	int			listeners[REVISION_LISTENERS];
+	int			sleepers;
 	int			i;
 
-	if (pg_atomic_read_u64(&state->published) == (uint64) revision)
+	if (gauge_get(&state->published) == (uint64) revision)
 		return;
+	SpinLockAcquire(&state->mutex);
 	for (i = 0; i < KEY_GROUPS; i++)
 	{
 		if ((changed & ((KeyGroups) 1 << i)) != 0)
-			pg_atomic_write_u64(&state->changed[i], (uint64) revision);
+			state->changed[i] = revision;
 	}
-	pg_write_barrier();
-	pg_atomic_write_u64(&state->published, (uint64) revision);
-	revision_wake(changed);
+	gauge_set(&state->published, (uint64) revision);
+	sleepers = state->sleepers;
+	for (i = 0; i < REVISION_LISTENERS; i++)
+	{
+		listeners[i] = state->listeners[i];
+		state->listeners[i] = -1;
+	}
+	SpinLockRelease(&state->mutex);
+
+	if (sleepers > 0)
+		unpark(&state->parking, changed);
+	for (i = 0; i < REVISION_LISTENERS; i++)
+		wake_procno(listeners[i]);
 }
 
 bool
 revision_is_awaited(void)
 {
 	RevisionState *state = &member_shared->revision;
-	int			i;
+	bool		awaited;
 
-	for (i = 0; i < REVISION_LISTENERS; i++)
-	{
-		if (pg_atomic_read_u32(&state->listeners[i]) != 0)
-			return true;
-	}
-	return pg_atomic_read_u32(&state->sleepers) > 0;
+	SpinLockAcquire(&state->mutex);
+	awaited = state->sleepers > 0;
+	for (int i = 0; i < REVISION_LISTENERS; i++)
+		awaited |= state->listeners[i] >= 0;
+	SpinLockRelease(&state->mutex);
+	return awaited;
 }
 
 /*
@@ -115,19 +102,14 @@ static bool
 has_changed(KeyGroups groups, int64 after, int64 *published)
 {
 	RevisionState *state = &member_shared->revision;
-	int			i;
+	bool		changed = groups == ALL_KEY_GROUPS;
 
-	*published = (int64) pg_atomic_read_u64(&state->published);
-	if (groups == ALL_KEY_GROUPS || *published < after)
-		return *published > after;
-	pg_read_barrier();
-	for (i = 0; i < KEY_GROUPS; i++)
-	{
-		if ((groups & ((KeyGroups) 1 << i)) != 0 &&
-			pg_atomic_read_u64(&state->changed[i]) > (uint64) after)
-			return true;
-	}
-	return false;
+	SpinLockAcquire(&state->mutex);
+	*published = (int64) gauge_get(&state->published);
+	for (; groups != 0 && !changed; groups &= groups - 1)
+		changed = state->changed[pg_rightmost_one_pos32(groups)] > after;
+	SpinLockRelease(&state->mutex);
+	return changed && *published > after;
 }
 
 int64
@@ -138,6 +120,25 @@ member_skip_unchanged(int64 seen, KeyGroups groups)
 	return has_changed(groups, seen, &published) ? seen : Max(seen, published);
 }
 
+/* Sleep, unless another revision than this one is published by now */
+static void
+sleep_at(int64 published, KeyGroups groups, long timeout_ms)
+{
+	static uint32 wait_event = 0;
+	uint32		event = pgq_wait_event(&wait_event, "QuorumRevision");
+	RevisionState *state = &member_shared->revision;
+	uint32		ticket = parking_ticket(&state->parking);
+
+	SpinLockAcquire(&state->mutex);
+	state->sleepers++;
+	SpinLockRelease(&state->mutex);
+	if (member_published_revision() == published)
+		park(&state->parking, ticket, groups, timeout_ms, event);
+	SpinLockAcquire(&state->mutex);
+	state->sleepers--;
+	SpinLockRelease(&state->mutex);
+}
+
 /*
  * Wait until a key of these groups has changed after revision *seen, or until
  * timeout_ms has passed.  Sets *seen to a revision up to which none has.
@@ -146,31 +147,23 @@ member_skip_unchanged(int64 seen, KeyGroups groups)
 static int64
 wait_for_groups(KeyGroups groups, int64 *seen, int timeout_ms)
 {
-	static uint32 wait_event = 0;
-	RevisionState *state;
 	ClockTime	deadline = timeout_ms < 0 ? CLOCK_NEVER :
 		clock_plus_ms(clock_now(), timeout_ms);
 
 	member_require_preload();
-	state = &member_shared->revision;
 	for (;;)
 	{
-		uint32		changes = pg_atomic_read_u32(&state->changes);
 		int64		published;
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
-		pg_read_barrier();
 		if (has_changed(groups, *seen, &published))
 			return published;
 		*seen = Max(*seen, published);
 		left = clock_ms_between(clock_now(), deadline);
 		if (left <= 0 || member_is_quarantined())
 			return published;
-		pg_atomic_fetch_add_u32(&state->sleepers, 1);
-		park(&state->changes, changes, groups, Min(left, RECHECK_MS),
-			 pgq_wait_event(&wait_event, "QuorumRevision"));
-		pg_atomic_fetch_sub_u32(&state->sleepers, 1);
+		sleep_at(published, groups, Min(left, RECHECK_MS));
 	}
 }
 
@@ -199,7 +192,9 @@ member_wait_change(int64 *seen, KeyGroups groups, int timeout_ms, int *rest_ms)
 void
 member_listen(RevisionListener listener)
 {
-	/* an exchange is a barrier: the caller reads the revision after it */
-	(void) pg_atomic_exchange_u32(&member_shared->revision.listeners[listener],
-								  (uint32) pgq_my_procno() + 1);
+	RevisionState *state = &member_shared->revision;
+
+	SpinLockAcquire(&state->mutex);
+	state->listeners[listener] = pgq_my_procno();
+	SpinLockRelease(&state->mutex);
 }

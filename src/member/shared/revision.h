@@ -13,8 +13,10 @@
 #ifndef PGQ_MEMBER_REVISION_H
 #define PGQ_MEMBER_REVISION_H
 
-#include "port/atomics.h"
+#include "storage/spin.h"
 
+#include "lockfree/gauge.h"
+#include "lockfree/parking.h"
 #include "store/key_groups.h"
 
 /* Workers that wait for other events too */
@@ -28,11 +30,12 @@ typedef enum RevisionListener
 /* In shared memory; private to revision.c */
 typedef struct RevisionState
 {
-	pg_atomic_uint64 published;
-	pg_atomic_uint64 changed[KEY_GROUPS];	/* when a key of it last changed */
-	pg_atomic_uint32 changes;	/* sessions sleep on this word */
-	pg_atomic_uint32 sleepers;
-	pg_atomic_uint32 listeners[REVISION_LISTENERS]; /* procno + 1; or 0 */
+	Parking		parking;
+	slock_t		mutex;			/* for the rest */
+	Gauge		published;
+	int64		changed[KEY_GROUPS];	/* when a key of it last changed */
+	int			sleepers;		/* sessions that are parked, or about to be */
+	int			listeners[REVISION_LISTENERS];	/* process number, or -1 */
 } RevisionState;
 
 extern void revision_init(RevisionState *state);

@@ -43,30 +43,26 @@ shared_shmem_init(void)
 	member_shared->worker_procno = -1;
 	member_shared->flusher_procno = -1;
 	member_shared->caller_procno = -1;
-	pg_atomic_init_u64(&member_shared->fresh_since, 0);
-	pg_atomic_init_u64(&member_shared->token_key_number, 0);
-	pg_atomic_init_u32(&member_shared->went_back, 0);
-	pg_atomic_init_u32(&member_shared->worker_sleeps, 0);
-	pg_atomic_init_u32(&member_shared->shutting_down, 0);
-	pg_atomic_init_u32(&member_shared->peer_sessions, 0);
-	pg_atomic_init_u32(&member_shared->peers_dismissed, 0);
-	pg_atomic_init_u64(&member_shared->flush_wanted, 0);
-	pg_atomic_init_u64(&member_shared->flush_done, 0);
-	pg_atomic_init_u64(&member_shared->flush_usec, 0);
-	pg_atomic_init_u64(&member_shared->writeback_asked, 0);
-	pg_atomic_init_u64(&member_shared->database_asked, 0);
-	pg_atomic_init_u64(&member_shared->database_answered, 0);
-	pg_atomic_init_u64(&member_shared->space_in_use, 0);
-	pg_atomic_init_u64(&member_shared->disk_free, PG_UINT64_MAX);
-	pg_atomic_init_u32(&member_shared->most_disks_low, 0);
-	pg_atomic_init_u32(&member_shared->logins_done, 0);
-	pg_atomic_init_u64(&member_shared->worker_seen, 0);
-	pg_atomic_init_u32(&member_shared->checker_runs, 0);
-	pg_atomic_init_u32(&member_shared->history_holds, 0);
+	gauge_init(&member_shared->fresh_since, 0);
+	gauge_init(&member_shared->token_key_number, 0);
+	gauge_init(&member_shared->went_back, 0);
+	SpinLockInit(&member_shared->sleep_mutex);
+	gauge_init(&member_shared->shutting_down, 0);
+	gauge_init(&member_shared->peer_sessions, 0);
+	gauge_init(&member_shared->peers_dismissed, 0);
+	gauge_init(&member_shared->flush_wanted, 0);
+	gauge_init(&member_shared->writeback_asked, 0);
+	gauge_init(&member_shared->database_asked, 0);
+	gauge_init(&member_shared->space_in_use, 0);
+	gauge_init(&member_shared->disk_free, PG_UINT64_MAX);
+	gauge_init(&member_shared->most_disks_low, 0);
+	gauge_init(&member_shared->logins_done, 0);
+	gauge_init(&member_shared->worker_seen, 0);
+	gauge_init(&member_shared->checker_runs, 0);
+	gauge_init(&member_shared->history_holds, 0);
 	member_shared->run_id = world_random_number();
 	/* request numbers must not repeat those of an earlier run of the server */
-	pg_atomic_init_u64(&member_shared->next_number,
-					   (uint64) GetCurrentTimestamp());
+	gauge_init(&member_shared->next_number, (uint64) GetCurrentTimestamp());
 	revision_init(&member_shared->revision);
 	member_shared->status.role = MEMBER_STOPPED;
 }

@@ -14,10 +14,10 @@
 #define PGQ_MEMBER_SHARED_H
 
 #include "miscadmin.h"
-#include "port/atomics.h"
 #include "storage/spin.h"
 
 #include "clock.h"
+#include "lockfree/gauge.h"
 #include "member/shared/revision.h"
 #include "member/shared/status.h"
 #include "member/shared/workers.h"
@@ -45,7 +45,7 @@ typedef struct MemberShared
 	 * The key for signing tokens (links/token_key.c).  The number is 0 if there
 	 * is none.  Only the raft worker writes these; the key is under the mutex.
 	 */
-	pg_atomic_uint64 token_key_number;
+	Gauge		token_key_number;
 	uint8		token_key[TOKEN_KEY_BYTES];
 	uint64		token_key_cluster;	/* the cluster id, and */
 	uint64		token_key_enabled_at;	/* StoreMeta.auth_enabled_at, for which
@@ -63,20 +63,23 @@ typedef struct MemberShared
 	 */
 	int64		left_revision;
 	bool		left_diverged;
-	pg_atomic_uint32 went_back;
+	Gauge		went_back;
 	int64		kept_revision;
 
 	/*
 	 * the store contains everything that was committed before this time of
 	 * staleness_clock(); 0: not known (links/staleness.c)
 	 */
-	pg_atomic_uint64 fresh_since;
+	Gauge		fresh_since;
 
 	/* process numbers (pgprocno); -1: not running */
 	int			worker_procno;
-	pg_atomic_uint32 worker_sleeps; /* is the worker asleep? (wakeup.c) */
 	int			flusher_procno;
 	int			caller_procno;	/* the gateway (requests/calls.c) */
+
+	/* is the raft worker asleep? (wakeup.c) */
+	slock_t		sleep_mutex;
+	int			worker_sleeps;
 
 	ClockTime	workers_began[MEMBER_WORKERS];	/* last start (workers.c) */
 	bool		workers_due[MEMBER_WORKERS];	/* has ended, and is not back */
@@ -92,42 +95,42 @@ typedef struct MemberShared
 	uint32		worker_failures;
 
 	/* the end of the server (shutdown.c, leave.c) */
-	pg_atomic_uint32 shutting_down;
-	pg_atomic_uint32 peer_sessions; /* number of sessions of other members */
-	pg_atomic_uint32 peers_dismissed;	/* must those sessions end? */
+	Gauge		shutting_down;
+	Gauge		peer_sessions;	/* number of sessions of other members */
+	Gauge		peers_dismissed;	/* must those sessions end? */
 
 	/* for the flusher: LSNs; it is idle when flush_done >= flush_wanted */
-	pg_atomic_uint64 flush_wanted;
-	pg_atomic_uint64 flush_done;
-	pg_atomic_uint64 flush_usec;	/* duration of the last flush */
-	pg_atomic_uint64 writeback_asked;	/* number of requests
-										 * (upkeep/compaction.c) */
+	Gauge		flush_wanted;
+	uint64		flush_done;		/* the flusher changes it under the mutex, */
+	uint64		flush_usec;		/* with the duration of that flush */
+	Gauge		writeback_asked;	/* number of requests
+									 * (upkeep/compaction.c) */
 
 	/* does the database of the store exist?  (database.c) */
-	pg_atomic_uint64 database_asked;
-	pg_atomic_uint64 database_answered;
+	Gauge		database_asked;
+	uint64		database_answered;	/* the flusher changes it under the mutex */
 	bool		database_exists;	/* as of database_answered */
 
 	/* when the raft worker last went through its loop, a ClockTime */
-	pg_atomic_uint64 worker_seen;
+	Gauge		worker_seen;
 
 	/*
 	 * disk space (upkeep/space.c): written by the raft worker, except for
 	 * disk_free, which the flusher writes
 	 */
-	pg_atomic_uint64 space_in_use;	/* bytes of the store */
-	pg_atomic_uint64 disk_free; /* bytes; PG_UINT64_MAX: not known */
+	Gauge		space_in_use;	/* bytes of the store */
+	Gauge		disk_free;		/* bytes; PG_UINT64_MAX: not known */
 	/*
 	 * the leader says that no majority of the voters has enough disk space, so
 	 * the store must not grow (upkeep/suspend.c)
 	 */
-	pg_atomic_uint32 most_disks_low;
+	Gauge		most_disks_low;
 	char		store_path[MAXPGPATH];	/* under the mutex */
 
-	pg_atomic_uint32 checker_runs;	/* is the worker of upkeep/corrupt.c
-									 * running? */
-	pg_atomic_uint32 logins_done;	/* the last run of upkeep/logins.c that
-									 * has come to its end */
+	Gauge		checker_runs;	/* is the worker of upkeep/corrupt.c
+								 * running? */
+	Gauge		logins_done;	/* the last run of upkeep/logins.c that
+								 * has come to its end */
 
 	/* only for the raft worker (membership/takeover.c) */
 	char		takeover_refusal[MEMBER_REASON_LEN];
@@ -136,9 +139,9 @@ typedef struct MemberShared
 	 * while this is above 0, compaction removes no old revisions from the
 	 * store (member_hold_history())
 	 */
-	pg_atomic_uint32 history_holds;
+	Gauge		history_holds;
 
-	pg_atomic_uint64 next_number;	/* unique, even after a restart */
+	Gauge		next_number;	/* unique, even after a restart */
 	uint64		run_id;			/* random; the origin of commands that are
 								 * proposed during this run of the server */
 

@@ -59,14 +59,14 @@ read_state(void)
 bool
 shutdown_is_known(void)
 {
-	return pg_atomic_read_u32(&member_shared->shutting_down) != 0;
+	return gauge_get(&member_shared->shutting_down) != 0;
 }
 
 bool
 shutdown_has_begun(void)
 {
 	if (!shutdown_is_known() && read_state())
-		pg_atomic_write_u32(&member_shared->shutting_down, 1);
+		gauge_set(&member_shared->shutting_down, 1);
 	return shutdown_is_known();
 }
 

@@ -32,15 +32,15 @@
 
 typedef struct SharedHistogram
 {
-	pg_atomic_uint64 buckets[STATS_BUCKETS + 1];
-	pg_atomic_uint64 sum_usec;
+	Gauge buckets[STATS_BUCKETS + 1];
+	Gauge		sum_usec;
 } SharedHistogram;
 
 typedef struct PeerSlot
 {
-	pg_atomic_uint64 id;		/* 0: free; else the id of a member */
-	pg_atomic_uint64 counters[PEER_STAT_COUNT];
-	pg_atomic_uint64 rtt_usec;
+	Gauge		id;				/* 0: free; else the id of a member */
+	Gauge		counters[PEER_STAT_COUNT];
+	Gauge		rtt_usec;
 	SharedHistogram rtt;
 	/* values at the last reset; under the mutex */
 	uint64		before[PEER_STAT_COUNT];
@@ -48,7 +48,7 @@ typedef struct PeerSlot
 
 typedef struct StatsShared
 {
-	pg_atomic_uint64 counters[STAT_COUNT];
+	Gauge		counters[STAT_COUNT];
 	PeerSlot	peers[MEMBER_MAX_PEERS];
 	SharedHistogram histograms[HISTOGRAM_COUNT];
 
@@ -69,8 +69,8 @@ init_histogram(SharedHistogram *histogram)
 	int			i;
 
 	for (i = 0; i <= STATS_BUCKETS; i++)
-		pg_atomic_init_u64(&histogram->buckets[i], 0);
-	pg_atomic_init_u64(&histogram->sum_usec, 0);
+		gauge_init(&histogram->buckets[i], 0);
+	gauge_init(&histogram->sum_usec, 0);
 }
 
 /*
@@ -92,25 +92,25 @@ stats_shmem_init(void)
 	SpinLockInit(&stats->mutex);
 	stats->since = GetCurrentTimestamp();
 	for (i = 0; i < STAT_COUNT; i++)
-		pg_atomic_init_u64(&stats->counters[i], 0);
+		gauge_init(&stats->counters[i], 0);
 	for (i = 0; i < HISTOGRAM_COUNT; i++)
 		init_histogram(&stats->histograms[i]);
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
 	{
 		init_histogram(&stats->peers[i].rtt);
-		pg_atomic_init_u64(&stats->peers[i].id, 0);
-		pg_atomic_init_u64(&stats->peers[i].rtt_usec, 0);
+		gauge_init(&stats->peers[i].id, 0);
+		gauge_init(&stats->peers[i].rtt_usec, 0);
 		for (k = 0; k < PEER_STAT_COUNT; k++)
-			pg_atomic_init_u64(&stats->peers[i].counters[k], 0);
+			gauge_init(&stats->peers[i].counters[k], 0);
 	}
 }
 
 /* ---------- counting ---------- */
 
 static inline void
-count_up(pg_atomic_uint64 *counter, uint64 n)
+count_up(Gauge *counter, uint64 n)
 {
-	pg_atomic_write_u64(counter, pg_atomic_read_u64(counter) + n);
+	gauge_set(counter, gauge_get(counter) + n);
 }
 
 /*
@@ -141,7 +141,7 @@ free_slot(void)
 		uint64		id;
 
 		slot = &member_shared->stats->peers[i];
-		id = pg_atomic_read_u64(&slot->id);
+		id = gauge_get(&slot->id);
 		if (id == 0)
 			return slot;
 		for (k = 0; k < member_shared->npeers; k++)
@@ -150,15 +150,15 @@ free_slot(void)
 		if (k == member_shared->npeers)
 			break;
 	}
-	pg_atomic_write_u64(&slot->id, 0);
-	pg_atomic_write_u64(&slot->rtt_usec, 0);
+	gauge_set(&slot->id, 0);
+	gauge_set(&slot->rtt_usec, 0);
 	for (k = 0; k <= STATS_BUCKETS; k++)
-		pg_atomic_write_u64(&slot->rtt.buckets[k], 0);
-	pg_atomic_write_u64(&slot->rtt.sum_usec, 0);
+		gauge_set(&slot->rtt.buckets[k], 0);
+	gauge_set(&slot->rtt.sum_usec, 0);
 	SpinLockAcquire(&member_shared->stats->mutex);
 	for (k = 0; k < PEER_STAT_COUNT; k++)
 	{
-		pg_atomic_write_u64(&slot->counters[k], 0);
+		gauge_set(&slot->counters[k], 0);
 		slot->before[k] = 0;
 	}
 	SpinLockRelease(&member_shared->stats->mutex);
@@ -177,13 +177,13 @@ peer_slot(uint64 peer)
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
 	{
 		slot = &member_shared->stats->peers[i];
-		if (pg_atomic_read_u64(&slot->id) == peer)
+		if (gauge_get(&slot->id) == peer)
 			break;
 	}
 	if (i == MEMBER_MAX_PEERS)
 	{
 		slot = free_slot();
-		pg_atomic_write_u64(&slot->id, peer);
+		gauge_set(&slot->id, peer);
 	}
 	return slot;
 }
@@ -218,12 +218,12 @@ void
 stats_peer_rtt(uint64 peer, uint64 usec)
 {
 	PeerSlot   *slot = peer_slot(peer);
-	uint64		old = pg_atomic_read_u64(&slot->rtt_usec);
+	uint64		old = gauge_get(&slot->rtt_usec);
 
 	observe(&slot->rtt, usec);
-	pg_atomic_write_u64(&slot->rtt_usec,
-						Max(old == 0 ? usec : (old * (RTT_PART - 1) + usec) /
-							RTT_PART, 1));
+	gauge_set(&slot->rtt_usec,
+			  Max(old == 0 ? usec : (old * (RTT_PART - 1) + usec) /
+				  RTT_PART, 1));
 }
 
 /* ---------- showing ---------- */
@@ -244,8 +244,7 @@ member_get_stats(MemberStats *stats)
 	SpinLockRelease(&member_shared->stats->mutex);
 	for (i = 0; i < STAT_COUNT; i++)
 		stats->counters[i] =
-			pg_atomic_read_u64(&member_shared->stats->counters[i]) -
-			before[i];
+			gauge_get(&member_shared->stats->counters[i]) - before[i];
 }
 
 static void
@@ -254,8 +253,8 @@ read_histogram(SharedHistogram *shared, StatsHistogram *histogram)
 	int			i;
 
 	for (i = 0; i <= STATS_BUCKETS; i++)
-		histogram->buckets[i] = pg_atomic_read_u64(&shared->buckets[i]);
-	histogram->sum_usec = pg_atomic_read_u64(&shared->sum_usec);
+		histogram->buckets[i] = gauge_get(&shared->buckets[i]);
+	histogram->sum_usec = gauge_get(&shared->sum_usec);
 }
 
 /*
@@ -288,16 +287,15 @@ member_get_peer_stats(PeerStats *stats, int max)
 	{
 		PeerSlot   *slot = &member_shared->stats->peers[i];
 
-		stats[n].id = pg_atomic_read_u64(&slot->id);
+		stats[n].id = gauge_get(&slot->id);
 		if (stats[n].id == 0)
 			continue;
 		SpinLockAcquire(&member_shared->stats->mutex);
 		memcpy(before, slot->before, sizeof(before));
 		SpinLockRelease(&member_shared->stats->mutex);
 		for (k = 0; k < PEER_STAT_COUNT; k++)
-			stats[n].counters[k] = pg_atomic_read_u64(&slot->counters[k]) -
-				before[k];
-		stats[n].rtt_usec = pg_atomic_read_u64(&slot->rtt_usec);
+			stats[n].counters[k] = gauge_get(&slot->counters[k]) - before[k];
+		stats[n].rtt_usec = gauge_get(&slot->rtt_usec);
 		read_histogram(&slot->rtt, &stats[n].rtt);
 		n++;
 	}
@@ -318,11 +316,11 @@ member_reset_stats(void)
 
 	member_require_preload();
 	for (i = 0; i < STAT_COUNT; i++)
-		counters[i] = pg_atomic_read_u64(&member_shared->stats->counters[i]);
+		counters[i] = gauge_get(&member_shared->stats->counters[i]);
 	for (i = 0; i < MEMBER_MAX_PEERS; i++)
 		for (k = 0; k < PEER_STAT_COUNT; k++)
 			peers[i][k] =
-				pg_atomic_read_u64(&member_shared->stats->peers[i].counters[k]);
+				gauge_get(&member_shared->stats->peers[i].counters[k]);
 
 	SpinLockAcquire(&member_shared->stats->mutex);
 	memcpy(member_shared->stats->before, counters, sizeof(counters));

@@ -52,7 +52,7 @@ member_worker_hangs(void)
 		default:
 			return 0;
 	}
-	seen = (ClockTime) pg_atomic_read_u64(&member_shared->worker_seen);
+	seen = (ClockTime) gauge_get(&member_shared->worker_seen);
 	now = clock_now();
 	return clock_exceeds(seen, now, Max(ELECTION_OVER_MS,
 										2 * setting_heartbeat_interval)) ?
@@ -85,7 +85,7 @@ member_get_status(MemberStatus *status)
 bool
 member_most_disks_low(void)
 {
-	return pg_atomic_read_u32(&member_shared->most_disks_low) != 0;
+	return gauge_get(&member_shared->most_disks_low) != 0;
 }
 
 void
@@ -155,7 +155,7 @@ member_is_starting(void)
 {
 	MemberRole	role;
 
-	if (likely(pg_atomic_read_u64(&member_shared->fresh_since) != 0))
+	if (likely(gauge_get(&member_shared->fresh_since) != 0))
 		return false;
 	role = member_shared->status.role;
 	if (role == MEMBER_IDLE || role == MEMBER_QUARANTINED)
@@ -261,10 +261,10 @@ member_store_went_back(uint32 *seen, int64 *kept)
 {
 	MemberShared *s = member_shared;
 
-	if (pg_atomic_read_u32(&s->went_back) == *seen)
+	if (gauge_get(&s->went_back) == *seen)
 		return false;
 	SpinLockAcquire(&s->mutex);
-	*seen = pg_atomic_read_u32(&s->went_back);
+	*seen = gauge_get(&s->went_back);
 	*kept = s->kept_revision;
 	SpinLockRelease(&s->mutex);
 	return true;
@@ -299,7 +299,7 @@ publish_store_replaced(int64 revision)
 	if (s->left_diverged || s->left_revision > revision)
 	{
 		s->kept_revision = s->left_diverged ? 0 : revision;
-		pg_atomic_fetch_add_u32(&s->went_back, 1);
+		gauge_add(&s->went_back, 1);
 	}
 	s->left_revision = 0;
 	s->left_diverged = false;

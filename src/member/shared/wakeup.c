@@ -40,6 +40,20 @@ typedef enum SleepState
 
 static int	event_fd = -1;
 
+/* Returns the state before.  The worker cannot fall asleep with work pending */
+static SleepState
+enter(SleepState state)
+{
+	SleepState	before;
+
+	SpinLockAcquire(&member_shared->sleep_mutex);
+	before = member_shared->worker_sleeps;
+	if (state != WORKER_ASLEEP || before != WORKER_PENDING)
+		member_shared->worker_sleeps = state;
+	SpinLockRelease(&member_shared->sleep_mutex);
+	return before;
+}
+
 /*
  * wakeup_preload() -- create the event descriptor that all processes inherit.
  *
@@ -71,8 +85,7 @@ wake_worker(void)
 		wake_procno(member_shared->worker_procno);
 		return;
 	}
-	if (pg_atomic_exchange_u32(&member_shared->worker_sleeps,
-							   WORKER_PENDING) == WORKER_ASLEEP &&
+	if (enter(WORKER_PENDING) == WORKER_ASLEEP &&
 		write(event_fd, &one, sizeof(one)) < 0)
 		wake_procno(member_shared->worker_procno);
 }
@@ -105,10 +118,7 @@ wakeup_descriptor(void)
 bool
 wakeup_begin_sleep(void)
 {
-	uint32		expected = WORKER_AWAKE;
-
-	return pg_atomic_compare_exchange_u32(&member_shared->worker_sleeps,
-										  &expected, WORKER_ASLEEP);
+	return enter(WORKER_ASLEEP) != WORKER_PENDING;
 }
 
 /*
@@ -120,8 +130,7 @@ wakeup_begin_sleep(void)
 bool
 wakeup_end_sleep(void)
 {
-	return pg_atomic_exchange_u32(&member_shared->worker_sleeps,
-								  WORKER_AWAKE) == WORKER_PENDING;
+	return enter(WORKER_AWAKE) == WORKER_PENDING;
 }
 
 /*

@@ -77,7 +77,7 @@ may_remove(void)
 	 * The counter must be read after taking the lock: an export of the gateway
 	 * first increments the counter and then tests that the lock is free.
 	 */
-	if (pg_atomic_read_u32(&member_shared->history_holds) == 0)
+	if (gauge_get(&member_shared->history_holds) == 0)
 		return true;
 	store_unblock_exports(worker->tree_rel);
 	return false;
@@ -146,15 +146,12 @@ compaction_run(void)
 void
 member_hold_history(void)
 {
-	(void) pg_atomic_fetch_add_u32(&member_shared->history_holds, 1);
+	(void) gauge_add(&member_shared->history_holds, 1);
 }
 
 void
 member_release_history(void)
 {
-	uint32		before = pg_atomic_fetch_sub_u32(&member_shared->history_holds,
-												 1);
-
-	Assert(before > 0);
-	(void) before;
+	Assert(gauge_get(&member_shared->history_holds) > 0);
+	gauge_add(&member_shared->history_holds, -1);
 }

@@ -114,10 +114,10 @@ launch_checker(void)
 	strlcpy(w.bgw_name, "pg_quorum checker", sizeof(w.bgw_name));
 	strlcpy(w.bgw_type, "pg_quorum checker", sizeof(w.bgw_type));
 	/* set this first, since the checker may end before we continue */
-	pg_atomic_write_u32(&member_shared->checker_runs, 1);
+	gauge_set(&member_shared->checker_runs, 1);
 	if (!RegisterDynamicBackgroundWorker(&w, NULL))
 	{
-		pg_atomic_write_u32(&member_shared->checker_runs, 0);
+		gauge_set(&member_shared->checker_runs, 0);
 		if (worker_may_log(&worker->checker_logged_at))
 			ereport(LOG,
 					(errmsg("could not start a worker to compare the members' contents"),
@@ -141,7 +141,7 @@ corrupt_tick(void)
 		return;
 	}
 	if (!clock_exceeds(*last, now, setting_corrupt_check_interval * 1000) ||
-		(pg_atomic_read_u32(&member_shared->checker_runs) != 0 &&
+		(gauge_get(&member_shared->checker_runs) != 0 &&
 		 !clock_exceeds(*last, now, PATIENCE_MS)) ||
 		store_alarm_active(store_meta(worker->store), CORRUPT))
 		return;
@@ -518,7 +518,7 @@ confirmed(Verdict first, const Witness *a, int na, Verdict second,
 static void
 checker_leaves(int code, Datum arg)
 {
-	pg_atomic_write_u32(&member_shared->checker_runs, 0);
+	gauge_set(&member_shared->checker_runs, 0);
 }
 
 /*

@@ -58,8 +58,7 @@
 static bool
 flusher_wanted(void)
 {
-	return pg_atomic_read_u64(&member_shared->flush_wanted) >
-		pg_atomic_read_u64(&member_shared->flush_done);
+	return gauge_get(&member_shared->flush_wanted) > member_shared->flush_done;
 }
 
 static void
@@ -112,7 +111,7 @@ watch_disks(void)
 	for (size_t i = 0; i < lengthof(paths); i++)
 		if (statvfs(paths[i], &fs) == 0 && fs.f_blocks > 0)
 			least = Min(least, (uint64) fs.f_bavail * fs.f_frsize);
-	pg_atomic_write_u64(&member_shared->disk_free, least);
+	gauge_set(&member_shared->disk_free, least);
 }
 
 /* Pass on the raft worker's requests, as one */
@@ -120,7 +119,7 @@ static void
 write_back(void)
 {
 	static uint64 begun = 0;
-	uint64		asked = pg_atomic_read_u64(&member_shared->writeback_asked);
+	uint64		asked = gauge_get(&member_shared->writeback_asked);
 	char		path[MAXPGPATH];
 
 	if (asked == begun)
@@ -180,20 +179,20 @@ member_flusher_main(Datum arg)
 		write_back();
 		if (flusher_wanted())
 		{
-			uint64		wanted =
-				pg_atomic_read_u64(&member_shared->flush_wanted);
+			uint64		wanted = gauge_get(&member_shared->flush_wanted);
 			ClockTime	began = clock_now();
 			int64		usec;
 
 			XLogFlush((XLogRecPtr) wanted);
 			fence_advance((XLogRecPtr) wanted);
 			usec = clock_now() - began;
-			pg_atomic_write_u64(&member_shared->flush_usec, usec);
 			stats_add(STAT_FLUSHER_FSYNCS, 1);
 			stats_add(STAT_FLUSHER_FSYNC_USEC, usec);
 			stats_observe(HISTOGRAM_FLUSHER_FSYNC, usec);
-			pg_write_barrier();
-			pg_atomic_write_u64(&member_shared->flush_done, wanted);
+			SpinLockAcquire(&member_shared->mutex);
+			member_shared->flush_done = wanted;
+			member_shared->flush_usec = usec;
+			SpinLockRelease(&member_shared->mutex);
 			wake_worker();
 			continue;
 		}

@@ -248,7 +248,7 @@ member_logins_main(Datum arg)
 	(void) logins_apply();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
-	pg_atomic_write_u32(&member_shared->logins_done, DatumGetUInt32(arg));
+	gauge_set(&member_shared->logins_done, DatumGetUInt32(arg));
 	proc_exit(0);
 }
 
@@ -268,7 +268,7 @@ logins_tick(void)
 	if (index == 0)
 		return;
 	if (index == begun_index &&
-		(pg_atomic_read_u32(&member_shared->logins_done) == run ||
+		(gauge_get(&member_shared->logins_done) == run ||
 		 !clock_exceeds(begun_at, clock_now(), RECHECK_MS)))
 		return;
 	if (handle != NULL)

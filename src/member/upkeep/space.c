@@ -99,15 +99,15 @@ space_watch_store(void)
 			  "alarm CORRUPT is off");
 
 	tree_stat(worker->tree_rel, &stat);
-	pg_atomic_write_u64(&member_shared->space_in_use,
-						(uint64) (stat.pages - stat.free_pages) * BLCKSZ);
+	gauge_set(&member_shared->space_in_use,
+			  (uint64) (stat.pages - stat.free_pages) * BLCKSZ);
 	admission_watch_quota();
 }
 
 uint64
 space_size_limit(uint64 in_use, uint64 unused)
 {
-	uint64		disk_free = pg_atomic_read_u64(&member_shared->disk_free);
+	uint64		disk_free = gauge_get(&member_shared->disk_free);
 	uint64		reserve = (uint64) setting_disk_reserve * 1024 * 1024;
 
 	if (setting_quota_bytes > 0)

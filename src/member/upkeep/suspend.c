@@ -62,7 +62,7 @@ suspend_reason(void)
 static uint64
 free_space(void)
 {
-	return pg_atomic_read_u64(&member_shared->disk_free);
+	return gauge_get(&member_shared->disk_free);
 }
 
 static uint64
@@ -145,7 +145,7 @@ judge_disks(void)
 	raft_current_conf(worker->raft, &conf);
 	low = !majority_has_room(conf.voters, conf.n_voters) ||
 		!majority_has_room(conf.outgoing, conf.n_outgoing);
-	pg_atomic_write_u32(&member_shared->most_disks_low, low);
+	gauge_set(&member_shared->most_disks_low, low);
 }
 
 /* ---------- every member ---------- */
@@ -296,10 +296,9 @@ suspend_receive(uint64 from, const Quorum__PeerBatch *batch)
 		return;
 	peer->disk = Min(batch->disk, DISK_FULL);
 	if (batch->most_disks_low ==
-		(pg_atomic_read_u32(&member_shared->most_disks_low) != 0))
+		(gauge_get(&member_shared->most_disks_low) != 0))
 		return;
 	raft_status(worker->raft, &status);
 	if (status.leader == from)
-		pg_atomic_write_u32(&member_shared->most_disks_low,
-							batch->most_disks_low);
+		gauge_set(&member_shared->most_disks_low, batch->most_disks_low);
 }

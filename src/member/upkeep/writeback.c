@@ -21,14 +21,28 @@
 #include <unistd.h>
 
 #include "miscadmin.h"
-#include "port/atomics.h"
 
 #include "member/upkeep/writeback.h"
 #include "thread.h"
 
-/* While this is 1, first_segment belongs to the thread */
-static pg_atomic_uint32 running;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+/* While this is true, first_segment belongs to the thread */
+static bool running;
 static char first_segment[MAXPGPATH];
+
+/* Returns the value before */
+static bool
+set_running(bool value)
+{
+	bool		before;
+
+	pthread_mutex_lock(&mutex);
+	before = running;
+	running = value;
+	pthread_mutex_unlock(&mutex);
+	return before;
+}
 
 /*
  * The file may have been removed or replaced meanwhile.  That is harmless: a
@@ -49,7 +63,7 @@ writeback_main(void *arg)
 		close(fd);
 		snprintf(path, sizeof(path), "%s.%d", first_segment, ++segment);
 	}
-	(void) pg_atomic_exchange_u32(&running, 0);
+	(void) set_running(false);
 	return NULL;
 }
 
@@ -64,11 +78,11 @@ writeback_start(const char *path)
 {
 	if (!enableFsync)
 		return true;
-	if (pg_atomic_exchange_u32(&running, 1) == 1)
+	if (set_running(true))
 		return false;
 	strlcpy(first_segment, path, sizeof(first_segment));
 	if (thread_start(writeback_main, NULL))
 		return true;
-	pg_atomic_write_u32(&running, 0);
+	(void) set_running(false);
 	return false;
 }

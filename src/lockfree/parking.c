@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/shared/parking.c
+ *	  src/lockfree/parking.c
  *
  *-------------------------------------------------------------------------
  */
@@ -35,10 +35,26 @@
 #include "storage/pmsignal.h"
 #include "utils/wait_event.h"
 
-#include "member/shared/parking.h"
+#include "lockfree/parking.h"
+
+void
+parking_init(Parking *parking)
+{
+	pg_atomic_init_u32(&parking->wakeups, 0);
+}
+
+uint32
+parking_ticket(Parking *parking)
+{
+	uint32		ticket = pg_atomic_read_u32(&parking->wakeups);
+
+	/* the condition must not be older than the ticket; pairs with unpark() */
+	pg_read_barrier();
+	return ticket;
+}
 
 /*
- * park() -- sleep while *word has the value seen.
+ * park() -- sleep, unless unpark() was called since the ticket was taken.
  *
  * events is a set of 32 bits.  The sleep ends when unpark() is called with one
  * of them, a signal arrives, or timeout_ms has passed.  It may also end
@@ -46,7 +62,7 @@
  * the process if the postmaster has died.
  */
 void
-park(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
+park(Parking *parking, uint32 ticket, uint32 events, long timeout_ms,
 	 uint32 wait_event)
 {
 	struct timespec until;
@@ -62,20 +78,21 @@ park(pg_atomic_uint32 *word, uint32 seen, uint32 events, long timeout_ms,
 	}
 
 	pgstat_report_wait_start(wait_event);
-	(void) syscall(SYS_futex, &word->value, FUTEX_WAIT_BITSET, seen, &until,
-				   NULL, events);
+	(void) syscall(SYS_futex, &parking->wakeups.value, FUTEX_WAIT_BITSET,
+				   ticket, &until, NULL, events);
 	pgstat_report_wait_end();
 	if (!PostmasterIsAlive())
 		proc_exit(1);
 }
 
 /*
- * unpark() -- wake the processes that sleep on a word for one of these events.
- * The caller must have changed the word before.
+ * unpark() -- wake the processes that sleep here for one of these events.
  */
 void
-unpark(pg_atomic_uint32 *word, uint32 events)
+unpark(Parking *parking, uint32 events)
 {
-	(void) syscall(SYS_futex, &word->value, FUTEX_WAKE_BITSET, INT_MAX, NULL,
-				   NULL, events);
+	/* a full barrier: who gets the new ticket sees what the caller wrote */
+	pg_atomic_fetch_add_u32(&parking->wakeups, 1);
+	(void) syscall(SYS_futex, &parking->wakeups.value, FUTEX_WAKE_BITSET,
+				   INT_MAX, NULL, NULL, events);
 }
