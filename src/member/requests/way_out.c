@@ -51,6 +51,7 @@ WayOut
 way_out_take(RequestSlot *slot, const struct raft_status *status)
 {
 	SlotKind	kind = slot->head.kind;
+	WayOut		way_out;
 
 	/* a repeated rejoin() waits for the end of the first one */
 	bool		repeated = kind == SLOT_REJOIN && worker->raft != NULL &&
@@ -62,8 +63,9 @@ way_out_take(RequestSlot *slot, const struct raft_status *status)
 		slot_answer(slot, MEMBER_CALL_STATE);
 		return WAY_OUT_NONE;
 	}
+	way_out = repeated ? WAY_OUT_NONE : way_out_of(&slot->head);
 	slot_sent(slot, 0);
-	return repeated ? WAY_OUT_NONE : way_out_of(&slot->head);
+	return way_out;
 }
 
 /*
@@ -80,12 +82,15 @@ requests_take_way_out(void)
 
 	foreach_slot(slot)
 	{
-		SlotKind	kind = slot->head.kind;
+		bool		takes;
 
-		if ((kind == SLOT_REJOIN || kind == SLOT_NEW_CLUSTER) &&
-			slot_move(slot, SLOT_QUEUED, SLOT_PROPOSED) &&
-			first == WAY_OUT_NONE)
+		if (!slot_move(slot, SLOT_QUEUED, SLOT_TAKING))
+			continue;
+		takes = slot->head.kind == SLOT_REJOIN ||
+			slot->head.kind == SLOT_NEW_CLUSTER;
+		if (takes && first == WAY_OUT_NONE)
 			first = way_out_of(&slot->head);
+		slot_set(slot, takes ? SLOT_PROPOSED : SLOT_QUEUED);
 	}
 	return first;
 }
