@@ -111,7 +111,8 @@ requests_result_wanted(uint64 number)
 
 	if (slot == NULL)
 		return false;
-	wanted = !slot->head.detached && slot->failures < MAX_FAILURES;
+	wanted = !slot->head.detached && slot->failures < MAX_FAILURES &&
+		!slot_is_given_up(slot);
 	slot_set(slot, SLOT_PROPOSED);
 	if (wanted)
 		member_shared->requests->building = number;

@@ -248,13 +248,16 @@ my_slot(void)
 	return slot_at(pgq_my_procno());
 }
 
-/* Take the slot back.  Returns whether its request may have been sent */
+/*
+ * Take the slot back, unless the worker hangs while it uses the slot.  Returns
+ * whether its request may have been sent.
+ */
 static bool
 release(RequestSlot *slot)
 {
 	bool		sent;
 
-	while (!owner_release(slot, &sent))
+	while (!owner_release(slot, &sent) && member_worker_hangs() == 0)
 		pg_usleep(50);
 	return sent;
 }
@@ -272,11 +275,14 @@ static void
 release_at_exit(int code, Datum arg)
 {
 	ClockTime	began = clock_now();
+	bool		sent;
 
 	while (is_detached(my_slot()) &&
 		   !clock_exceeds(began, clock_now(), SESSION_END_MS))
 		pg_usleep(1000);
-	(void) release(my_slot());
+	/* the next session gets the slot, so even a worker that hangs is awaited */
+	while (!owner_release(my_slot(), &sent))
+		pg_usleep(1000);
 }
 
 void
@@ -320,17 +326,19 @@ await_detached(RequestSlot *slot, SlotKind kind, int timeout_ms)
 		report_timeout(MEMBER_CALL_NO_LEADER, kind, timeout_ms);
 }
 
-static bool
+static MemberCallOutcome
 submit(RequestSlot *slot, const SlotRequest *request)
 {
 	bool		wake = false;
 
 	(void) release(slot);		/* of a request that failed or was detached */
+	if (slot_state(slot) != SLOT_FREE)
+		return MEMBER_CALL_STATE;
 	if (!owner_submit(slot, request, &wake))
-		return false;
+		return MEMBER_CALL_OVERLOADED;
 	if (wake)
 		wake_worker();
-	return true;
+	return MEMBER_CALL_DONE;
 }
 
 /* await_answer(), but an interrupt gives the request up */
@@ -377,8 +385,9 @@ exchange(const SlotRequest *request, int timeout_ms)
 		timeout_ms = setting_request_timeout;
 	member_prepare_requests();
 	await_detached(slot, kind, timeout_ms);
-	if (!submit(slot, request))
-		report_outcome(MEMBER_CALL_OVERLOADED, kind);
+	outcome = submit(slot, request);
+	if (outcome != MEMBER_CALL_DONE)
+		report_outcome(outcome, kind);
 	await_or_release(slot, timeout_ms);
 	if (!owner_has_answer(slot))
 		report_timeout(owner_give_up(&request->head, release(slot)), kind,
@@ -473,7 +482,8 @@ member_execute_detached(Quorum__Command *command)
 	SlotRequest request = owner_command(command);
 
 	request.head.detached = true;
-	return !is_detached(my_slot()) && submit(my_slot(), &request);
+	return !is_detached(my_slot()) &&
+		submit(my_slot(), &request) == MEMBER_CALL_DONE;
 }
 
 void
