@@ -161,9 +161,16 @@ func (h *Held) Check() error {
 // Fence lets the transaction commit only if the lock is still held.  Otherwise it returns [ErrLost].
 func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, fenceSQL, pgx.QueryExecModeExec, []byte(h.name), h.Token)
-	if sqlState(err) == "40001" {
+	switch {
+	case sqlState(err) == "40001":
 		h.end("its token was refused")
 		return h.Check()
+	case err != nil && h.Check() != nil:
+		// The loss has ended the context of the work, so the statement may not have been sent.
+		return errors.Join(h.Check(), err)
+	case err == nil && tx.Conn() != nil && tx.Conn().PgConn().TxStatus() != 'T':
+		// A Tx does not notice a COMMIT or ROLLBACK that was sent as a statement.
+		return &Error{SQLState: "25P01", Err: errors.New("a fence needs a transaction that is open")}
 	}
 	return err
 }

@@ -11,9 +11,20 @@ const LOCK_WAIT = 20_000;
 const ACQUIRE = 'SELECT quorum.acquire($1::bytea, $2::text, $3::interval, $4::bigint, $5::interval)';
 const RENEW = 'SELECT extract(epoch FROM quorum.renew($1::bytea, $2::bigint))';
 const RELEASE = 'SELECT quorum.release($1::bytea, $2::bigint)';
-// SAVEPOINT fails outside of a transaction, where a fence would protect nothing.
-const BEGIN_FENCE = 'SAVEPOINT pg_quorum; RELEASE pg_quorum; SET LOCAL pg_quorum.commit_mode = on_commit';
-const FENCE = 'SELECT quorum.assert_token($1::bytea, $2::bigint)';
+
+/**
+ * One query, so that a COMMIT cannot get between its statements; such a query has no parameters.
+ * SAVEPOINT fails outside of a transaction, where a fence would protect nothing.
+ */
+function fenceQuery(name: string, token: bigint): string {
+    return `SAVEPOINT pg_quorum; RELEASE pg_quorum; SET LOCAL pg_quorum.commit_mode = on_commit;
+        SELECT quorum.assert_token(pg_catalog.decode('${Buffer.from(name).toString('hex')}', 'hex'), ${token}::bigint)`;
+}
+
+function noTransaction(options?: ErrorOptions): QuorumError {
+    const error = new QuorumError('fence() needs a client that is in a transaction', options);
+    return Object.assign(error, { sqlstate: '25P01' });
+}
 
 /** A lock that is held */
 export interface Held {
@@ -151,15 +162,25 @@ export class Hold {
         this.lost.abort(new LockLost(this.name, reason));
     }
 
-    private async fence(client: Pick<ClientBase, 'query'>): Promise<void> {
+    /** Not async: a wrong argument must also stop a caller who does not await the result. */
+    private fence(client: Pick<ClientBase, 'query'>): Promise<void> {
+        if (typeof client?.query !== 'function')
+            throw new TypeError('fence() needs a client of node-postgres');
+        // A pool may give each query to another connection.
+        if ('idleCount' in client)
+            throw noTransaction();
+        const reply = client.query(fenceQuery(this.name, this.token));
+        if (typeof reply?.then !== 'function')
+            throw new TypeError('fence() needs a client whose query() returns a promise');
+        return this.awaitFence(reply);
+    }
+
+    private async awaitFence(reply: Promise<unknown>): Promise<void> {
         try {
-            await client.query(BEGIN_FENCE);
-            await client.query(FENCE, this.args);
+            await reply;
         } catch (cause) {
-            if (sqlstate(cause) === '25P01') {
-                const error = new QuorumError('fence() needs a client that is in a transaction', { cause });
-                throw Object.assign(error, { sqlstate: '25P01' });
-            }
+            if (sqlstate(cause) === '25P01')
+                throw noTransaction({ cause });
             if (sqlstate(cause) !== '40001')
                 throw cause;
             this.end('its token was refused');

@@ -6,6 +6,7 @@ import traceback
 from contextlib import contextmanager
 from datetime import timedelta
 
+import psycopg
 import sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
@@ -46,6 +47,20 @@ def test_fences_of_django_and_sqlalchemy():
             held.fence(target)
         with raises(LockLost, "no longer held"), begin() as target:
             held.fence(target)
+
+
+def test_a_fence_leaves_a_cursor_its_rows():
+    with quorum.lock("a", ttl=HOUR) as held, django_cursor() as cursor:
+        cursor.execute("SELECT 'mine'")
+        held.fence(cursor)
+        assert cursor.fetchall() == [("mine",)]
+
+
+def test_an_earlier_error_in_a_pipeline_is_no_loss():
+    with quorum.lock("a", ttl=HOUR) as held, raises(psycopg.errors.SerializationFailure, "serialization_failure"):
+        with psycopg.connect() as piped, piped.pipeline():
+            piped.execute("DO 'BEGIN PERFORM pg_sleep(0.2); RAISE serialization_failure; END'")
+            held.fence(piped)
 
 
 def test_the_engine_gets_its_connections_back_unchanged():

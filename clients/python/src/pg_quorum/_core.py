@@ -14,6 +14,7 @@ from math import inf
 from time import monotonic
 from typing import Any
 
+from . import _fence
 from ._calls import REPLY, Caller, LockLost, LockTimeout, QuorumError, Rows, Source, log, sqlstate
 
 TTL = timedelta(seconds=15)
@@ -25,9 +26,6 @@ CONFIG_WAIT = timedelta(seconds=5)
 ACQUIRE = "SELECT quorum.acquire($1::bytea, $2::text, $3::interval, $4::bigint, $5::interval)"
 RENEW = "SELECT extract(epoch FROM quorum.renew($1::bytea, $2::bigint))::float8"
 RELEASE = "SELECT quorum.release($1::bytea, $2::bigint)"
-# SAVEPOINT fails outside of a transaction, where a fence would protect nothing.
-BEGIN_FENCE = "SAVEPOINT pg_quorum; RELEASE pg_quorum; SET LOCAL pg_quorum.commit_mode = on_commit"
-FENCE = "SELECT quorum.assert_token($1::bytea, $2::bigint)"
 ONCE = "SELECT quorum.once($1::bytea, $2::interval, $3::text)"
 LOAD = """SELECT r, key, value FROM quorum.revision() r
     LEFT JOIN quorum.range($1::bytea, prefix => true, revision => r) ON true"""
@@ -158,14 +156,17 @@ class Hold:
             raise self.error()
 
     @contextmanager
-    def fencing(self) -> Iterator[tuple[bytes, int]]:
-        """Around the statements of a fence; gives the arguments of FENCE."""
+    def fencing(self) -> Iterator[str]:
+        """Around the sending of a fence; gives its statement."""
         try:
-            yield self.name.encode(), self.token
+            yield _fence.statement(self.name, self.token)
+        except QuorumError:
+            raise
         except Exception as error:
             if sqlstate(error) == "25P01":
-                raise QuorumError("fence() needs a connection that is in a transaction", sqlstate="25P01") from error
-            if sqlstate(error) != "40001":
+                raise _fence.no_transaction() from error
+            # In a pipeline, this can be the serialization failure of an earlier statement.
+            if sqlstate(error) != "40001" or f"token {self.token} " not in str(error):
                 raise
             self.end("its token was refused")
             raise self.error() from error

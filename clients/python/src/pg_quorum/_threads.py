@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, contextmanager
 from datetime import timedelta
 from typing import Any, Protocol, Self, TypeVar
 
-from . import _core
+from . import _core, _fence
 from ._calls import LockLost, QuorumError, log
 from ._core import KEEP, PATIENCE, TTL, Snapshot
 
@@ -43,16 +43,10 @@ class Held:
     def fence(self, connection: Any) -> None:
         """Let the open transaction commit only if the lock is still held.
 
-        Takes a connection or cursor of psycopg, a cursor of Django, or a Connection or Session of SQLAlchemy.
+        Takes a connection or cursor of psycopg or Django, or a Connection or Session of SQLAlchemy.
         """
-        from ._psycopg import placeholders
-
-        if hasattr(connection, "begin_nested") and not hasattr(connection, "exec_driver_sql"):
-            connection = connection.connection()
-        execute = getattr(connection, "exec_driver_sql", None) or connection.execute
-        with self._hold.fencing() as args:
-            execute(_core.BEGIN_FENCE)
-            execute(placeholders(_core.FENCE), args)
+        with self._hold.fencing() as sql:
+            _fence.send(_fence.unwrap(connection), sql)
 
 
 class Config(_core.View):

@@ -1,14 +1,14 @@
 """The client for asyncio and asyncpg."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from datetime import timedelta
 from typing import Any, Self, TypeVar
 
 import asyncpg
 
-from . import _core
+from . import _core, _eager, _fence
 from ._calls import REPLY, LockLost, LockTimeout, QuorumError, Rows, Source, conninfo, log
 from ._core import KEEP, PATIENCE, TTL, Snapshot
 
@@ -74,11 +74,22 @@ class Held:
         """Raise LockLost if the work must stop.  This reads the clock, and uses no network."""
         self._hold.check()
 
-    async def fence(self, connection: "asyncpg.Connection[Any] | asyncpg.pool.PoolConnectionProxy[Any]") -> None:
-        """Let the open transaction commit only if the lock is still held."""
-        with self._hold.fencing() as args:
-            await connection.execute(_core.BEGIN_FENCE)
-            await connection.execute(_core.FENCE, *args)
+    def fence(self, connection: Any) -> Coroutine[Any, Any, None]:
+        """Let the open transaction commit only if the lock is still held.
+
+        Takes a connection of asyncpg, an AsyncConnection or cursor of psycopg, or an AsyncConnection or
+        AsyncSession of SQLAlchemy.  It begins at the call, so a forgotten `await` lets no COMMIT through.
+        """
+        if isinstance(connection, asyncpg.Pool):
+            raise _fence.no_transaction()
+        target = _fence.unwrap(connection)
+        if not _fence.is_async(target):
+            raise TypeError(f"this {type(connection).__name__} is not for asyncio; use pg_quorum.Quorum")
+        return _eager.begin(self._fence(target))
+
+    async def _fence(self, target: Any) -> None:
+        with self._hold.fencing() as sql:
+            await _fence.send_async(target, sql)
 
 
 class Config(_core.View):

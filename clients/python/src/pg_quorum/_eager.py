@@ -1,0 +1,57 @@
+"""Coroutines that begin at their call, and run to their end even if nobody awaits them."""
+
+import asyncio
+import contextvars
+import sys
+from collections.abc import Awaitable, Coroutine, Generator
+from contextlib import suppress
+from typing import Any
+
+Work = Coroutine[Any, Any, None]
+
+# The event loop has only weak references.
+_running: set[asyncio.Task[None]] = set()
+
+
+class _Rest:
+    """What is left of a coroutine after its first step.  Python 3.11 has no eager tasks."""
+
+    def __init__(self, work: Work) -> None:
+        self.work = work
+        self.awaited = []
+        with suppress(StopIteration):
+            self.awaited.append(work.send(None))
+
+    def __await__(self) -> Generator[Any, None, None]:
+        with suppress(StopIteration):
+            while self.awaited:
+                try:
+                    yield self.awaited.pop()
+                except BaseException as error:
+                    self.awaited.append(self.work.throw(error))
+                else:
+                    self.awaited.append(self.work.send(None))
+
+
+async def _outcome(awaitable: Awaitable[None]) -> None:
+    await awaitable
+
+
+def begin(work: Work) -> Work:
+    """Run the work until it first waits, and raise if it fails until then.  The result waits for the rest."""
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:
+        return work  # for run_coroutine_threadsafe()
+    if sys.version_info >= (3, 12):
+        task = asyncio.Task(work, loop=loop, eager_start=True)
+        if task.done():
+            task.result()
+    else:
+        context = contextvars.copy_context()
+        task = loop.create_task(_outcome(context.run(_Rest, work)), context=context)
+    _running.add(task)
+    task.add_done_callback(_running.discard)
+    outcome = _outcome(task)
+    outcome.__qualname__ = work.__qualname__  # for Python's warning that it was never awaited
+    return outcome
