@@ -19,7 +19,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
-	build/counters build/timeofday.so build/slowdisk.so build/names.so
+	build/counters build/timeofday.so build/slowdisk.so build/names.so build/failing.so
 
 all: $(PROGRAMS)
 
@@ -49,7 +49,7 @@ build/make_history: make_history.c Makefile | build
 build/proxy: proxy.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ proxy.c
 
-build/timeofday.so build/slowdisk.so build/names.so: build/%.so: %.c Makefile | build
+build/timeofday.so build/slowdisk.so build/names.so build/failing.so: build/%.so: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -fPIC -shared -o $@ $< -ldl
 
 build:
