@@ -29,6 +29,7 @@
 #include "settings/set_command.h"
 #include "sql/keys.h"
 #include "sql/read_once.h"
+#include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
 #include "vacate.h"
@@ -81,6 +82,8 @@ static pg_noinline void
 run_set(UTILITY_PARAMETERS)
 {
 	pstmt = set_command_respell(pstmt);
+	if (IsA(pstmt->utilityStmt, AlterRoleSetStmt))
+		role_prefix_note((AlterRoleSetStmt *) pstmt->utilityStmt);
 	next_utility(UTILITY_ARGUMENTS);
 }
 
@@ -133,6 +136,7 @@ run_checked(UTILITY_PARAMETERS)
 
 	sql_check_table_locks(statement);
 	storage_check_ddl(statement);
+	role_prefix_note_database(statement);
 	renames_database = vacate_for(statement,
 								  context == PROCESS_UTILITY_TOPLEVEL);
 	next_utility(UTILITY_ARGUMENTS);

@@ -22,7 +22,7 @@ use PgQuorum::Common;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
 # a start, or during an election, and must not fail for that.
-my %patience = ('no-quorum' => 2, map { ($_ => 10) } qw(starting election leader-unreachable worker-hangs));
+my %patience = ('no-quorum' => 2, prefix => 3, logins => 2, map { ($_ => 10) } qw(starting election leader-unreachable worker-hangs));
 
 # The library has the function even if the extension has not been updated.  Only a superuser can
 # have declared one in C.

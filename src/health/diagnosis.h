@@ -122,6 +122,7 @@ extern void examine_self(Diagnosis *d);
 extern void examine_members(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);
+extern void examine_names(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
 
 /* Those about stalled workers; returns whether there are any */

@@ -150,6 +150,7 @@ examine_setup(Diagnosis *d)
 					strstr(shared_preload_libraries_string, "repmgr") != NULL);
 	examine_certificates(d);
 	examine_extension(d);
+	examine_names(d);
 	if (d->meta != NULL && d->leader != NULL)
 		examine_history(d);
 }

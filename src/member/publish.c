@@ -251,6 +251,7 @@ publish_applied(void)
 	status->applied_index = worker->applied;
 	status->commit_index = Max(status->commit_index, worker->applied);
 	status->last_index = Max(status->last_index, worker->applied);
+	status->cluster_version = meta->format;
 	status->revision = meta->revision;
 	status->compacted_revision = meta->compacted_revision;
 	SpinLockRelease(&member_shared->mutex);
@@ -313,6 +314,7 @@ publish_status(void)
 		const Quorum__StoreMeta *meta = store_meta(worker->store);
 
 		status.applied_index = worker->applied;
+		status.cluster_version = meta->format;
 		status.revision = meta->revision;
 		status.compacted_revision = meta->compacted_revision;
 	}

@@ -20,6 +20,7 @@
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
+#include "member/links/naming.h"
 #include "member/links/streams.h"
 #include "member/links/token_uses.h"
 #include "member/membership/fence.h"
@@ -38,6 +39,7 @@ member_shmem_size(void)
 	size = add_size(size, stats_shmem_size());
 	size = add_size(size, streams_shmem_size());
 	size = add_size(size, resolve_shmem_size());
+	size = add_size(size, naming_shmem_size());
 	size = add_size(size, token_uses_shmem_size());
 	size = add_size(size, requests_shmem_size());
 	size = add_size(size, keywait_shmem_size());
@@ -57,6 +59,7 @@ member_shmem_init(void)
 	stats_shmem_init();
 	streams_shmem_init();
 	resolve_shmem_init();
+	naming_shmem_init();
 	token_uses_shmem_init();
 	requests_shmem_init();
 	keywait_shmem_init();

@@ -38,6 +38,7 @@
 #include "utils/wait_event.h"
 
 #include "member/leave.h"
+#include "member/links/naming.h"
 #include "member/links/sockets.h"
 #include "member/links/streams.h"
 #include "member/machine.h"
@@ -233,6 +234,11 @@ member_worker_main(Datum arg)
 			worker_exit();
 		if (due)
 			run_turn(&process);
+		if (naming_survey_is_due())
+		{
+			close_relations(&process);
+			naming_survey();
+		}
 		show_in_title(&process);
 	}
 }

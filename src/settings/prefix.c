@@ -24,18 +24,15 @@
 
 #include "settings/prefix.h"
 
-#define PLACEHOLDER				"{database}"
-
-/* With the longest name of a database in place of each placeholder */
-#define MAX_PREFIX_BYTES		512
 #define MAX_DATABASE_BYTES		(3 * (NAMEDATALEN - 1))
 
 char	   *setting_prefix = "";
+char	   *prefix_of_role = NULL;
 
 static bool
 is_placeholder(const char *text)
 {
-	return strncmp(text, PLACEHOLDER, strlen(PLACEHOLDER)) == 0;
+	return strncmp(text, PREFIX_PLACEHOLDER, strlen(PREFIX_PLACEHOLDER)) == 0;
 }
 
 /*
@@ -52,12 +49,12 @@ problem_of(const char *prefix)
 	{
 		if (is_placeholder(p))
 		{
-			p += strlen(PLACEHOLDER);
+			p += strlen(PREFIX_PLACEHOLDER);
 			len += MAX_DATABASE_BYTES;
 			continue;
 		}
 		if (*p == '{' || *p == '}')
-			return "The only placeholder is " PLACEHOLDER ".";
+			return "The only placeholder is " PREFIX_PLACEHOLDER ".";
 		if (*p <= ' ' || *p > '~' || *p == '"' || *p == '\\')
 			return "A prefix consists of visible ASCII characters, without double quotes and backslashes.";
 		p++;
@@ -83,6 +80,10 @@ check_prefix(char **newval, void **extra, GucSource source)
 
 	if (problem != NULL)
 		GUC_check_errdetail("%s", problem);
+	/* only this hook is told the source; the one that counts comes first */
+	else if (prefix_of_role == NULL &&
+			 (source == PGC_S_DATABASE_USER || source == PGC_S_USER))
+		prefix_of_role = MemoryContextStrdup(TopMemoryContext, *newval);
 	return problem == NULL;
 }
 
@@ -91,7 +92,7 @@ prefix_define(void)
 {
 	DefineCustomStringVariable(PREFIX_SETTING,
 							   "Sets the prefix that all keys of a session have in the store.",
-							   PLACEHOLDER " stands for the name of the database.",
+							   PREFIX_PLACEHOLDER " stands for the name of the database.",
 							   &setting_prefix, "", PGC_SUSET, 0,
 							   check_prefix, NULL, NULL);
 }
@@ -130,7 +131,7 @@ prefix_expand(void)
 		if (*p == '{')
 		{
 			len += strlcpy(prefix + len, database_name(), sizeof(prefix) - len);
-			p += strlen(PLACEHOLDER);
+			p += strlen(PREFIX_PLACEHOLDER);
 		}
 		else
 			prefix[len++] = *p++;

@@ -16,9 +16,16 @@
 #include "bytes.h"
 
 #define PREFIX_SETTING			"quorum.prefix"
+#define PREFIX_PLACEHOLDER		"{database}"
+
+/* With the longest name of a database in place of each placeholder */
+#define MAX_PREFIX_BYTES		512
 
 /* As it was set; prefix_current() has replaced its placeholder */
 extern char *setting_prefix;
+
+/* What ALTER ROLE gave this session when it began; NULL if nothing */
+extern char *prefix_of_role;
 
 extern void prefix_define(void);
 extern bool prefix_is_valid(const char *prefix);

@@ -27,6 +27,7 @@
 #include "settings/audit.h"
 #include "settings/settings.h"
 #include "sql.h"
+#include "sql/role_prefix.h"
 
 /*
  * ERROR unless the library is preloaded and serves this database, and in a
@@ -95,6 +96,7 @@ sql_require_writable(const char *function)
 {
 	proxy_refuse();
 	sql_require_local_write(function);
+	role_prefix_require(false);
 }
 
 /*
@@ -129,6 +131,7 @@ sql_begin_import_read(bool serializable)
 		if (unlikely(member_is_quarantined()) && proxy_is_client())
 			member_refuse_quarantined();
 	}
+	role_prefix_require(serializable);
 	return member_open_store();
 }
 
@@ -186,6 +189,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 				 errdetail("It is known to contain what was committed until %lld ms ago.",
 						   (long long) (age / 1000)),
 				 errhint("Leave max_staleness out for a read that asks the quorum, or pass serializable => true for this member's state however old it is.")));
+	role_prefix_require(true);
 	return require_contents(member_open_store());
 }
 

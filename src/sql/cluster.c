@@ -501,7 +501,8 @@ quorum_rejoin(PG_FUNCTION_ARGS)
 {
 	bool		any_cluster = PG_NARGS() > 0 && sql_arg_bool(fcinfo, 0);
 
-	sql_require_writable("rejoin");
+	proxy_refuse();
+	sql_require_local_write("rejoin");
 	sql_require_admin();
 	if (any_cluster)
 		refuse_with_leader("Only a member that is quarantined or has no leader can join another cluster.");
@@ -555,7 +556,8 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
 				 errmsg("skip_revisions must not be greater than %lld",
 						(long long) MAX_SKIP_REVISIONS)));
-	sql_require_writable("new_cluster");
+	proxy_refuse();
+	sql_require_local_write("new_cluster");
 	sql_require_admin();
 	refuse_with_leader("Only a member that is quarantined or has no leader can found a new cluster.");
 	refuse_if_damaged();

@@ -21,6 +21,7 @@
 #include "proxy/proxy.h"
 #include "sql.h"
 #include "sql/import.h"
+#include "sql/role_prefix.h"
 
 static void
 require_superuser(void)
@@ -83,21 +84,17 @@ static Quorum__Login *
 begin_login(FunctionCallInfo fcinfo, const char *function)
 {
 	Quorum__Login *login = palloc(sizeof(*login));
+	Quorum__Login *known;
 	Relation	store;
-	ListCell   *cell;
 
 	require_superuser();
 	sql_require_argument(fcinfo, 0, "name");
 	quorum__login__init(login);
 	login->name = NameStr(*PG_GETARG_NAME(0));
 	store = begin_change(function);
-	foreach(cell, policy_read_logins(store))
-	{
-		if (strcmp(((Quorum__Login *) lfirst(cell))->name, login->name) == 0)
-			login = lfirst(cell);
-	}
+	known = policy_find_login(policy_read_logins(store), login->name);
 	sql_end_read(store);
-	return login;
+	return known != NULL ? known : login;
 }
 
 static Quorum__Login__Privileges
@@ -126,6 +123,7 @@ login_set(PG_FUNCTION_ARGS)
 	bool		certificate = sql_arg_bool(fcinfo, 3);
 
 	logins_require_role(login->name);
+	login->n_prefixes = 0;		/* they stay, also if they change meanwhile */
 	if (has_verifier ? certificate : is_new && !certificate)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -168,6 +166,9 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 		PG_RETURN_BOOL(false);
 	login->privileges = QUORUM__LOGIN__PRIVILEGES__DROPPED;
 	login->verifier = "";
+	/* a member that misses the drop must not give them to a later role */
+	for (size_t i = 0; i < login->n_prefixes; i++)
+		login->prefixes[i]->origin = PREFIX_RESET;
 	(void) sql_execute(sql_command(&login->base));
 	PG_RETURN_BOOL(true);
 }
@@ -212,20 +213,8 @@ quorum_apply_logins(PG_FUNCTION_ARGS)
 {
 	require_superuser();
 	sql_require_member();
+	role_prefix_recheck_at_commit();
 	PG_RETURN_BOOL(logins_apply());
-}
-
-static bool
-has_login(List *logins, const char *name)
-{
-	ListCell   *cell;
-
-	foreach(cell, logins)
-	{
-		if (strcmp(((Quorum__Login *) lfirst(cell))->name, name) == 0)
-			return true;
-	}
-	return false;
 }
 
 void
@@ -246,15 +235,16 @@ import_policy(List *commands)
 			if (meta->awaits_contents)
 				(void) sql_execute(sql_command(&command->retention->base));
 		}
-		else if (has_login(logins, command->login->name))
+		else if (command->op_case != QUORUM__COMMAND__OP_LOGIN ||
+				 policy_find_login(logins, command->login->name) != NULL)
 			continue;
-		else if (superuser() && meta->format >= CLUSTER_VERSION_POLICY)
+		else if (superuser() && meta->format >= policy_version(command))
 			(void) sql_execute(sql_command(&command->login->base));
 		else
 			ereport(WARNING,
 					(errmsg("login \"%s\" was not imported",
 							command->login->name),
 					 errdetail("That takes a superuser, and cluster version %u.",
-							   CLUSTER_VERSION_POLICY)));
+							   policy_version(command))));
 	}
 }

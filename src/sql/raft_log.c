@@ -81,6 +81,8 @@ static const ShownFields shown_fields[] = {
 	"awaited", "removed", "change", "claim"}},
 	{&quorum__retention__descriptor, {"amount"}},
 	{&quorum__login__descriptor, {"name", "privileges"}},
+	{&quorum__role_prefix__descriptor,
+	{"role", "database", "prefix", "origin"}},
 	/* users and roles */
 	{&etcdserverpb__auth_user_add_request__descriptor, {"name"}},
 	{&authpb__user_add_options__descriptor, {"no_password"}},

@@ -7,6 +7,11 @@
  * reasons as members (members.c).  A dropped login leaves its name, so that a
  * member that was away drops the role too.
  *
+ * Each prefix is an item that follows its login, with the key "role\0database".
+ * One that was only found on a member has another zero byte, and readers skip
+ * it if both exist.  So no command reads an item: it can be applied again, and
+ * a new password cannot undo a new prefix.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -16,8 +21,10 @@
  */
 #include "postgres.h"
 
+#include "lib/stringinfo.h"
 #include "utils/memutils.h"
 
+#include "settings/prefix.h"
 #include "store/password.h"
 #include "store/pbmem.h"
 #include "store/policy.h"
@@ -33,7 +40,7 @@
 
 typedef struct LoginEdit
 {
-	char	   *name;
+	ProtobufCBinaryData key;
 	char	   *data;
 	size_t		len;
 } LoginEdit;
@@ -67,10 +74,26 @@ policy_parse_retention(const char *amount, Retention *retention)
 }
 
 static bool
+role_prefix_is_valid(const Quorum__RolePrefix *prefix)
+{
+	return prefix->role[0] != '\0' &&
+		strlen(prefix->role) <= LOGIN_NAME_BYTES &&
+		strlen(prefix->database) <= LOGIN_NAME_BYTES &&
+		(uint32) prefix->origin <= PREFIX_FOUND &&
+		prefix_is_valid(prefix->prefix);
+}
+
+static bool
 login_is_valid(const Quorum__Login *login)
 {
 	size_t		len = strlen(login->verifier);
 
+	for (size_t i = 0; i < login->n_prefixes; i++)
+	{
+		if (!role_prefix_is_valid(login->prefixes[i]) ||
+			strcmp(login->prefixes[i]->role, login->name) != 0)
+			return false;
+	}
 	return login->name[0] != '\0' && strlen(login->name) <= LOGIN_NAME_BYTES &&
 		(uint32) login->privileges <= QUORUM__LOGIN__PRIVILEGES__ADMIN &&
 		len <= VERIFIER_BYTES &&
@@ -84,26 +107,29 @@ policy_is_valid(const Quorum__Command *command)
 
 	if (command->op_case == QUORUM__COMMAND__OP_RETENTION)
 		return policy_parse_retention(command->retention->amount, &retention);
+	if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
+		return role_prefix_is_valid(command->role_prefix);
 	return command->op_case == QUORUM__COMMAND__OP_LOGIN &&
 		login_is_valid(command->login);
 }
 
-/* Record a login with the batch.  Its edits are ordered by name. */
+/* Record an item with the batch.  Its edits are ordered by key. */
 static void
-record_login(Store *store, const Quorum__Login *login)
+record_item(Store *store, ProtobufCBinaryData key,
+			const ProtobufCMessage *value)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(store->edit_context);
 	LoginEdit  *edit = palloc(sizeof(*edit));
 	int			at = 0;
 	int			order = 1;
 
-	edit->name = pstrdup(login->name);
-	edit->data = pb_pack(&login->base, &edit->len);
+	edit->key = bytes_copy(key.data, key.len);
+	edit->data = pb_pack(value, &edit->len);
 	for (; at < list_length(store->login_edits); at++)
 	{
 		const LoginEdit *other = list_nth(store->login_edits, at);
 
-		order = strcmp(edit->name, other->name);
+		order = bytes_order(edit->key, other->key);
 		if (order <= 0)
 			break;
 	}
@@ -115,15 +141,52 @@ record_login(Store *store, const Quorum__Login *login)
 	store->meta->logins_index = store->meta->applied_index;
 }
 
+static void
+record_prefix(Store *store, const Quorum__RolePrefix *prefix)
+{
+	StringInfoData key;
+
+	initStringInfo(&key);
+	appendStringInfoString(&key, prefix->role);
+	appendStringInfoChar(&key, '\0');
+	appendStringInfoString(&key, prefix->database);
+	if (prefix->origin == PREFIX_FOUND)
+		appendStringInfoChar(&key, '\0');
+	record_item(store, bytes_of(key.data, key.len), &prefix->base);
+	pfree(key.data);
+}
+
+static void
+record_login(Store *store, const Quorum__Login *login)
+{
+	Quorum__Login alone = *login;
+
+	alone.n_prefixes = 0;
+	record_item(store, bytes_of_string(login->name), &alone.base);
+	for (size_t i = 0; i < login->n_prefixes; i++)
+		record_prefix(store, login->prefixes[i]);
+}
+
+uint32
+policy_version(const Quorum__Command *command)
+{
+	return command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX ||
+		(command->op_case == QUORUM__COMMAND__OP_LOGIN &&
+		 command->login->n_prefixes > 0) ?
+		CLUSTER_VERSION_PREFIXES : CLUSTER_VERSION_POLICY;
+}
+
 StoreError
 policy_apply(Store *store, const Quorum__Command *command)
 {
 	Quorum__StoreMeta *meta = store->meta;
 
-	if (meta->format < CLUSTER_VERSION_POLICY || store->replaying)
+	if (meta->format < policy_version(command) || store->replaying)
 		return STORE_INVALID_REQUEST;
 	if (command->op_case == QUORUM__COMMAND__OP_LOGIN)
 		record_login(store, command->login);
+	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
+		record_prefix(store, command->role_prefix);
 	else
 	{
 		if (meta->retention[0] != '\0')
@@ -145,12 +208,57 @@ policy_write(Store *store, ChangeSlice *slice)
 		TreeChange *change = next_change(slice);
 
 		number_tree_key(&change->key, SPACE_LOGIN, 0, 0);
-		change->key.data = edit->name;
-		change->key.len = strlen(edit->name);
+		change->key.data = (char *) edit->key.data;
+		change->key.len = edit->key.len;
 		change->remove = false;
 		change->value = edit->data;
 		change->value_len = edit->len;
 	}
+}
+
+Quorum__Login *
+policy_find_login(List *logins, const char *name)
+{
+	ListCell   *cell;
+
+	foreach(cell, logins)
+	{
+		if (strcmp(((Quorum__Login *) lfirst(cell))->name, name) == 0)
+			return lfirst(cell);
+	}
+	return NULL;
+}
+
+const Quorum__RolePrefix *
+policy_find_prefix(const Quorum__Login *login, const char *database)
+{
+	for (size_t i = 0; i < login->n_prefixes; i++)
+	{
+		if (strcmp(login->prefixes[i]->database, database) == 0)
+			return login->prefixes[i];
+	}
+	return NULL;
+}
+
+/* Add the prefix in this item to the login before it, if it belongs there */
+static void
+read_prefix(Quorum__Login *login, const TreeItem *item)
+{
+	Size		size = (login->n_prefixes + 1) * sizeof(Quorum__RolePrefix *);
+	Quorum__RolePrefix *prefix = (Quorum__RolePrefix *)
+		pb_unpack(&quorum__role_prefix__descriptor, item->value,
+				  item->value_len);
+
+	if (prefix == NULL || !role_prefix_is_valid(prefix))
+		ereport(ERROR,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("damaged prefix of a role in the key-value store")));
+	if (strcmp(prefix->role, login->name) != 0 ||
+		policy_find_prefix(login, prefix->database) != NULL)
+		return;
+	login->prefixes = login->n_prefixes == 0 ? palloc(size) :
+		repalloc(login->prefixes, size);
+	login->prefixes[login->n_prefixes++] = prefix;
 }
 
 List *
@@ -170,6 +278,12 @@ policy_read_logins(Relation tree)
 
 		if (item.value == NULL && !tree_scan_value(scan, &item))
 			continue;
+		if (memchr(item.key.data, '\0', item.key.len) != NULL)
+		{
+			if (logins != NIL)
+				read_prefix(llast(logins), &item);
+			continue;
+		}
 		login = (Quorum__Login *)
 			pb_unpack(&quorum__login__descriptor, item.value, item.value_len);
 		if (login == NULL || !login_is_valid(login))

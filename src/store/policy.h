@@ -19,6 +19,11 @@
 #include "store/store.h"
 
 #define CLUSTER_VERSION_POLICY	((uint32) 2)
+#define CLUSTER_VERSION_PREFIXES	((uint32) 3)
+
+#define PREFIX_SET		QUORUM__ROLE_PREFIX__ORIGIN__SET
+#define PREFIX_RESET	QUORUM__ROLE_PREFIX__ORIGIN__RESET
+#define PREFIX_FOUND	QUORUM__ROLE_PREFIX__ORIGIN__FOUND
 
 /* How much history to keep.  At most one field is not 0; none for "all". */
 typedef struct Retention
@@ -33,13 +38,23 @@ typedef struct Retention
  */
 extern bool policy_parse_retention(const char *amount, Retention *retention);
 
-/* Is this a Retention or a Login that can be applied? */
+/* Is this a Retention, Login or RolePrefix that can be applied? */
 extern bool policy_is_valid(const Quorum__Command *command);
+
+/* The cluster version that such a command needs */
+extern uint32 policy_version(const Quorum__Command *command);
 
 /*
  * All logins, also the dropped ones, as a list of Quorum__Login * ordered by
- * name, in the current memory context
+ * name, with their prefixes, in the current memory context
  */
 extern List *policy_read_logins(Relation tree);
+
+/* The login of this name among those, or NULL */
+extern Quorum__Login *policy_find_login(List *logins, const char *name);
+
+/* What a login has for this database, or with "" for all; NULL if nothing */
+extern const Quorum__RolePrefix *policy_find_prefix(const Quorum__Login *login,
+													const char *database);
 
 #endif							/* PGQ_STORE_POLICY_H */

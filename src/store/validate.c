@@ -292,6 +292,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			break;
 		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
+		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 			error = policy_is_valid(command) ? STORE_OK : STORE_INVALID_REQUEST;
 			break;
 		case QUORUM__COMMAND__OP_ALARM:

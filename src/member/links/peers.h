@@ -136,6 +136,7 @@ typedef struct Peer
 
 	MemberReport report;		/* reports.c */
 	ClockTime	reported_at;	/* when reports were last sent to it */
+	ClockTime	naming_sent_at; /* and with the rules of naming.c */
 } Peer;
 
 /* Functions that a link calls to inform other parts of the worker */

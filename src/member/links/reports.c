@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include "member/links/link.h"
+#include "member/links/naming.h"
 #include "member/links/reach.h"
 #include "member/links/reports.h"
 #include "member/shared/timeouts.h"
@@ -105,6 +106,15 @@ reports_attach(Peer *peer, Quorum__PeerBatch *batch)
 	batch->reports[batch->n_reports++] = encode(NULL);
 	for (int i = 0; is_leading() && i < worker->npeers; i++)
 		batch->reports[batch->n_reports++] = encode(&worker->peers[i]);
+	if (!naming_must_send(&peer->naming_sent_at))
+		return;
+	for (size_t i = 0; i < batch->n_reports; i++)
+	{
+		ProtobufCBinaryData naming = naming_get(batch->reports[i]->id);
+
+		if (batch->reports[i]->id != peer->id)
+			batch->reports[i]->naming = bytes_copy(naming.data, naming.len);
+	}
 }
 
 static void
@@ -137,7 +147,10 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 		uint64		lag_term = message->has_lag ? status.term : 0;
 
 		if (peer != NULL && (message->id == from || from == status.leader))
+		{
 			decode(message, &peer->report);
+			naming_set(peer->id, message->naming);
+		}
 		if (from != status.leader)
 			continue;
 		if (peer != NULL)

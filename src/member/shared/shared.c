@@ -56,7 +56,6 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->space_in_use, 0);
 	gauge_init(&member_shared->disk_free, PG_UINT64_MAX);
 	gauge_init(&member_shared->most_disks_low, 0);
-	gauge_init(&member_shared->logins_done, 0);
 	gauge_init(&member_shared->worker_seen, 0);
 	gauge_init(&member_shared->checker_runs, 0);
 	gauge_init(&member_shared->history_holds, 0);

@@ -22,6 +22,14 @@
 #include "member/shared/status.h"
 #include "member/shared/workers.h"
 
+/* Of upkeep/logins_worker.c */
+typedef struct LoginsState
+{
+	uint32		rechecks;		/* how often sessions have asked for a run */
+	uint32		done;			/* the last run that has succeeded */
+	bool		given_up;
+} LoginsState;
+
 #define TOKEN_KEY_BYTES			32
 #define CLUSTER_SECRET_LEN		32
 
@@ -129,8 +137,7 @@ typedef struct MemberShared
 
 	Gauge		checker_runs;	/* is the worker of upkeep/corrupt.c
 								 * running? */
-	Gauge		logins_done;	/* the last run of upkeep/logins.c that
-								 * has come to its end */
+	LoginsState logins;			/* under the mutex */
 
 	/* only for the raft worker (membership/takeover.c) */
 	char		takeover_refusal[MEMBER_REASON_LEN];

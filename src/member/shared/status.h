@@ -89,6 +89,7 @@ typedef struct MemberStatus
 	uint64		last_index;
 	int64		revision;
 	int64		compacted_revision;
+	uint32		cluster_version;	/* 0 without a store */
 	MemberCause cause;
 	char		reason[MEMBER_REASON_LEN];	/* what is wrong with this member;
 											 * else empty */

@@ -41,6 +41,7 @@
 #include "utils/ps_status.h"
 #include "utils/wait_event.h"
 
+#include "member/links/naming.h"
 #include "member/membership/fence.h"
 #include "member/shared/wakeup.h"
 #include "member/shared/database.h"
@@ -143,6 +144,7 @@ member_flusher_main(Datum arg)
 	 * handle interrupts.
 	 */
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
+	naming_note_server_prefix();
 
 	before_shmem_exit(flusher_leaves, (Datum) 0);
 	member_shared->flusher_procno = pgq_my_procno();
@@ -159,6 +161,7 @@ member_flusher_main(Datum arg)
 		{
 			ConfigReloadPending = false;
 			ProcessConfigFile(PGC_SIGHUP);
+			naming_note_server_prefix();
 		}
 
 		database_answer();

@@ -3,11 +3,6 @@
  * logins.c
  *	  Makes the PostgreSQL roles of this instance follow the cluster's logins.
  *
- * The raft worker must not wait for locks on catalogs.  So it starts a worker
- * when the logins have changed, and after each of its own starts.  It starts
- * another one if that has not come to its end.  The postmaster could do that,
- * but would go on when the store or its database is gone.
- *
  * Whoever can act as a member can write any login.  That must give no access to
  * an instance which has not asked for it, nor to a role which is not meant.  So
  * nothing happens unless the role quorum_managed exists, and of the existing
@@ -24,30 +19,26 @@
 
 #include "access/relation.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_database.h"
+#include "commands/dbcommands.h"
 #include "commands/user.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
-#include "postmaster/bgworker.h"
-#include "storage/ipc.h"
 #include "storage/lmgr.h"
-#include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/catcache.h"
-#include "utils/memutils.h"
+#include "utils/lsyscache.h"
 #include "utils/resowner.h"
-#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "member/requests/client.h"
 #include "member/shared/open_store.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
-#include "member/shared/workers.h"
-#include "member/shared/world.h"
 #include "member/upkeep/logins.h"
+#include "settings/prefix_catalog.h"
 
 #define MANAGED_ROLE		"quorum_managed"
 
@@ -76,12 +67,32 @@ is_direct_member(Oid role, const char *group)
 	return found;
 }
 
+bool
+logins_are_followed(void)
+{
+	return OidIsValid(get_role_oid(MANAGED_ROLE, true));
+}
+
+bool
+logins_manage(Oid role)
+{
+	return OidIsValid(role) && !superuser_arg(role) && logins_are_followed() &&
+		is_direct_member(role, MANAGED_ROLE);
+}
+
+void
+logins_lock(void)
+{
+	LockSharedObject(AuthIdRelationId, get_role_oid(MANAGED_ROLE, false), 0,
+					 ShareUpdateExclusiveLock);
+}
+
 void
 logins_require_role(const char *name)
 {
 	Oid			role = get_role_oid(name, true);
 
-	if (!OidIsValid(get_role_oid(MANAGED_ROLE, true)))
+	if (!logins_are_followed())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this member takes no roles from its cluster"),
@@ -142,6 +153,26 @@ set_password(const Quorum__Login *login)
 	CommandCounterIncrement();
 }
 
+static void
+set_prefix(const Quorum__RolePrefix *prefix)
+{
+	Oid			role = get_role_oid(prefix->role, false);
+	Oid			database = get_database_oid(prefix->database, true);
+	char	   *wanted = prefix->origin == PREFIX_RESET ? NULL : prefix->prefix;
+	char	   *here;
+
+	if (prefix->database[0] != '\0' && !OidIsValid(database))
+		return;
+	here = prefix_catalog_get(role, database);
+	/* if two members had different ones, only the operator can choose */
+	if (prefix_catalog_same(here, wanted) ||
+		(prefix->origin == PREFIX_FOUND && here != NULL))
+		return;
+	if (OidIsValid(database))
+		shdepLockAndCheckObject(DatabaseRelationId, database);
+	prefix_catalog_set(role, database, wanted);
+}
+
 /* For a dropped login this shuts the role out, in case it cannot be dropped. */
 static void
 set_role(const Quorum__Login *login)
@@ -157,6 +188,8 @@ set_role(const Quorum__Login *login)
 				   psprintf("quorum_%s", logins_privileges_name(level)),
 				   level == (int) login->privileges);
 	set_member(login->name, CERTIFICATE_ROLE, login->verifier[0] == '\0');
+	for (size_t i = 0; i < login->n_prefixes; i++)
+		set_prefix(login->prefixes[i]);
 }
 
 static void
@@ -219,16 +252,15 @@ apply_login(const Quorum__Login *login)
 bool
 logins_apply(void)
 {
-	Oid			managed = get_role_oid(MANAGED_ROLE, true);
 	bool		complete = true;
 	Relation	store;
 	List	   *logins;
 	ListCell   *cell;
 
-	if (!OidIsValid(managed))
+	if (!logins_are_followed())
 		return false;
 	/* one at a time, so that the last one has the newest logins */
-	LockSharedObject(AuthIdRelationId, managed, 0, ShareUpdateExclusiveLock);
+	logins_lock();
 	store = member_open_store();
 	logins = policy_read_logins(store);
 	relation_close(store, AccessShareLock);
@@ -238,67 +270,53 @@ logins_apply(void)
 }
 
 void
-member_logins_main(Datum arg)
+logins_store_prefix(Quorum__RolePrefix *prefix)
 {
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	worker_connect();
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	(void) logins_apply();
-	PopActiveSnapshot();
-	CommitTransactionCommand();
-	gauge_set(&member_shared->logins_done, DatumGetUInt32(arg));
-	proc_exit(0);
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+
+	/* PostgreSQL's privileges decide, not those of the store */
+	command.internal = true;
+	command.op_case = QUORUM__COMMAND__OP_ROLE_PREFIX;
+	command.role_prefix = prefix;
+	if (member_execute(&command)->error != STORE_OK)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the cluster has refused the prefix of role \"%s\"",
+						prefix->role),
+				 errhint("Look for alarms in quorum.status.")));
 }
 
 void
-logins_tick(void)
+logins_offer_prefixes(void)
 {
-	static uint64 begun_index = 0;
-	static ClockTime begun_at = 0;
-	static uint32 run = 0;
-	static BackgroundWorkerHandle *handle = NULL;
-	static ClockTime logged_at = 0;
-	uint64		index = store_meta(worker->store)->logins_index;
-	BackgroundWorker task = {0};
-	MemoryContext old_context;
-	pid_t		pid;
+	Relation	store = member_open_store();
+	List	   *logins = NIL;
+	ListCell   *cell;
 
-	if (index == 0)
-		return;
-	if (index == begun_index &&
-		(gauge_get(&member_shared->logins_done) == run ||
-		 !clock_exceeds(begun_at, clock_now(), RECHECK_MS)))
-		return;
-	if (handle != NULL)
+	if (store_read_meta(store)->format >= CLUSTER_VERSION_PREFIXES)
+		logins = policy_read_logins(store);
+	relation_close(store, AccessShareLock);
+	foreach(cell, prefix_catalog_list())
 	{
-		if (GetBackgroundWorkerPid(handle, &pid) != BGWH_STOPPED)
-			return;
-		pfree(handle);
-		handle = NULL;
-	}
-	/* a number that no worker of an earlier raft worker has */
-	run = (uint32) world_random_number() | 1;
-	task.bgw_main_arg = UInt32GetDatum(run);
-	task.bgw_flags = BGWORKER_SHMEM_ACCESS |
-		BGWORKER_BACKEND_DATABASE_CONNECTION;
-	task.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	task.bgw_restart_time = BGW_NEVER_RESTART;
-	strlcpy(task.bgw_library_name, "pg_quorum", sizeof(task.bgw_library_name));
-	strlcpy(task.bgw_function_name, "member_logins_main",
-			sizeof(task.bgw_function_name));
-	strlcpy(task.bgw_name, "pg_quorum logins", sizeof(task.bgw_name));
-	strlcpy(task.bgw_type, "pg_quorum logins", sizeof(task.bgw_type));
-	old_context = MemoryContextSwitchTo(TopMemoryContext);
-	if (RegisterDynamicBackgroundWorker(&task, &handle))
-	{
-		begun_index = index;
-		begun_at = clock_now();
-	}
-	else if (worker_may_log(&logged_at))
+		const CatalogPrefix *here = lfirst(cell);
+		Quorum__RolePrefix found = QUORUM__ROLE_PREFIX__INIT;
+		const Quorum__Login *login;
+
+		if (!logins_manage(here->role))
+			continue;
+		found.role = GetUserNameFromId(here->role, false);
+		if (OidIsValid(here->database))
+			found.database = get_database_name(here->database);
+		found.prefix = here->prefix;
+		found.origin = PREFIX_FOUND;
+		login = policy_find_login(logins, found.role);
+		if (login == NULL || found.database == NULL ||
+			login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED ||
+			policy_find_prefix(login, found.database) != NULL)
+			continue;
+		logins_store_prefix(&found);
 		ereport(LOG,
-				(errmsg("could not start a worker to update the roles"),
-				 errhint("Set max_worker_processes higher.")));
-	MemoryContextSwitchTo(old_context);
+				(errmsg("passed the prefix \"%s\" of role \"%s\" on to the cluster",
+						found.prefix, found.role)));
+	}
 }

@@ -1,0 +1,194 @@
+/*-------------------------------------------------------------------------
+ *
+ * logins_worker.c
+ *	  The worker that updates the roles, and when it runs.
+ *
+ * The raft worker must not wait for locks on catalogs.  So it starts a worker
+ * when the logins have changed, and after each of its own starts.  If that does
+ * not bring all roles in line, it starts a few more, after growing pauses.  Then
+ * it waits for a new reason, and the diagnosis tells the operator.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/logins_worker.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "postmaster/bgworker.h"
+#include "storage/ipc.h"
+#include "tcop/tcopprot.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+
+#include "member/shared/shared.h"
+#include "member/shared/timeouts.h"
+#include "member/shared/worker_state.h"
+#include "member/shared/workers.h"
+#include "member/shared/world.h"
+#include "member/upkeep/logins.h"
+#include "member/upkeep/logins_worker.h"
+
+#define MAX_ATTEMPTS		5
+
+/* The attempts that have one reason */
+typedef struct Attempts
+{
+	uint64		logins_index;
+	uint32		cluster_version;
+	uint32		rechecks;
+	uint64		leader;			/* at the last one; 0: none */
+	int			count;
+	uint32		run;			/* number of the last one */
+	ClockTime	next_at;
+} Attempts;
+
+static BackgroundWorkerHandle *handle = NULL;
+
+static LoginsState
+get_state(void)
+{
+	LoginsState state;
+
+	SpinLockAcquire(&member_shared->mutex);
+	state = member_shared->logins;
+	SpinLockRelease(&member_shared->mutex);
+	return state;
+}
+
+void
+logins_recheck(void)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	member_shared->logins.rechecks++;
+	SpinLockRelease(&member_shared->mutex);
+}
+
+bool
+logins_given_up(void)
+{
+	return get_state().given_up;
+}
+
+void
+member_logins_main(Datum arg)
+{
+	bool		complete;
+
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+	worker_connect();
+	FAULT_POINT("logins");
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	complete = !logins_are_followed() || logins_apply();
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+
+	/* apart, because this needs a quorum */
+	StartTransactionCommand();
+	logins_offer_prefixes();
+	CommitTransactionCommand();
+
+	if (complete)
+	{
+		SpinLockAcquire(&member_shared->mutex);
+		member_shared->logins.done = DatumGetUInt32(arg);
+		member_shared->logins.given_up = false;
+		SpinLockRelease(&member_shared->mutex);
+	}
+	proc_exit(0);
+}
+
+static bool
+is_running(void)
+{
+	pid_t		pid;
+
+	if (handle != NULL && GetBackgroundWorkerPid(handle, &pid) == BGWH_STOPPED)
+	{
+		pfree(handle);
+		handle = NULL;
+	}
+	return handle != NULL;
+}
+
+static bool
+start_worker(uint32 run)
+{
+	static ClockTime logged_at = 0;
+	BackgroundWorker task = {0};
+	MemoryContext old_context;
+	bool		started;
+
+	task.bgw_main_arg = UInt32GetDatum(run);
+	task.bgw_flags = BGWORKER_SHMEM_ACCESS |
+		BGWORKER_BACKEND_DATABASE_CONNECTION;
+	task.bgw_start_time = BgWorkerStart_RecoveryFinished;
+	task.bgw_restart_time = BGW_NEVER_RESTART;
+	strlcpy(task.bgw_library_name, "pg_quorum", sizeof(task.bgw_library_name));
+	strlcpy(task.bgw_function_name, "member_logins_main",
+			sizeof(task.bgw_function_name));
+	strlcpy(task.bgw_name, "pg_quorum logins", sizeof(task.bgw_name));
+	strlcpy(task.bgw_type, "pg_quorum logins", sizeof(task.bgw_type));
+	old_context = MemoryContextSwitchTo(TopMemoryContext);
+	started = RegisterDynamicBackgroundWorker(&task, &handle);
+	MemoryContextSwitchTo(old_context);
+	if (!started && worker_may_log(&logged_at))
+		ereport(LOG,
+				(errmsg("could not start a worker to update the roles"),
+				 errhint("Set max_worker_processes higher.")));
+	return started;
+}
+
+static void
+give_up(void)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	member_shared->logins.given_up = true;
+	SpinLockRelease(&member_shared->mutex);
+	ereport(WARNING,
+			(errmsg("could not update the roles in %d attempts", MAX_ATTEMPTS),
+			 errhint("Remove the cause, and call quorum.apply_logins().")));
+}
+
+void
+logins_tick(void)
+{
+	static Attempts attempts;
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+	uint64		leader = member_shared->status.leader_id;
+	LoginsState state;
+
+	if (meta->logins_index == 0 || is_running())
+		return;
+	state = get_state();
+	if (attempts.logins_index != meta->logins_index ||
+		attempts.cluster_version != meta->format ||
+		attempts.rechecks != state.rechecks)
+		attempts = (Attempts) {.logins_index = meta->logins_index,
+		.cluster_version = meta->format,.rechecks = state.rechecks};
+	else if (attempts.count > 0 && attempts.run == state.done)
+		return;
+	else if (attempts.leader == 0 && leader != 0)
+		attempts.count = 0;		/* they may have failed for want of a quorum */
+
+	if (attempts.count == MAX_ATTEMPTS)
+	{
+		if (!state.given_up)
+			give_up();
+		return;
+	}
+	if (clock_now() < attempts.next_at)
+		return;
+	/* a number that no worker of an earlier raft worker has */
+	attempts.run = (uint32) world_random_number() | 1;
+	if (!start_worker(attempts.run))
+		return;
+	attempts.leader = leader;
+	attempts.next_at = clock_plus_ms(clock_now(), RECHECK_MS << attempts.count);
+	attempts.count++;
+}

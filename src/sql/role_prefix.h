@@ -1,0 +1,34 @@
+/*-------------------------------------------------------------------------
+ *
+ * role_prefix.h
+ *	  Gives a role of the cluster one prefix on all members.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/role_prefix.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_ROLE_PREFIX_H
+#define PGQ_SQL_ROLE_PREFIX_H
+
+#include "nodes/parsenodes.h"
+
+/* Before ALTER ROLE ... SET or RESET runs: replicate its prefix at commit */
+extern void role_prefix_note(const AlterRoleSetStmt *statement);
+
+/* Before any other statement: a new database may have prefixes waiting */
+extern void role_prefix_note_database(const Node *statement);
+
+/* Let the logins worker run when this transaction has committed */
+extern void role_prefix_recheck_at_commit(void);
+
+/*
+ * End the session with FATAL 57P03 if it began with another prefix than its
+ * role has in the cluster.  Only a session's first call does any work.  It
+ * needs a quorum, unless this member's state is good enough for the caller.
+ */
+extern void role_prefix_require(bool serializable);
+
+#endif							/* PGQ_SQL_ROLE_PREFIX_H */
