@@ -64,6 +64,7 @@ typedef struct ProxyFunction
 	char	   *name;			/* for messages */
 	char	   *sql;
 	ProxyPrepared prepared;
+	ProxyPrepared with_reads;	/* see proxy_with_read_set() */
 	int			traits;
 	ProxyStatement kind;
 	const char *awaited;		/* see ProxyRequest */
@@ -277,7 +278,10 @@ find_function(FunctionCallInfo fcinfo)
 		{
 			/* as after GRANT; statements must not pile up on the member */
 			if (strcmp(outdated->sql, function->sql) == 0)
+			{
 				function->prepared = outdated->prepared;
+				function->with_reads = outdated->with_reads;
+			}
 			MemoryContextSetParent(outdated->context, TopTransactionContext);
 		}
 	}
@@ -456,14 +460,22 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	/* "from now on" must mean the same if the call is repeated */
 	if ((function->traits & FN_SINCE) && texts[WAIT_SINCE] == NULL)
 		texts[WAIT_SINCE] = revision_text();
+	texts[fcinfo->nargs] = proxy_read_set_for(kind);
+	if (texts[fcinfo->nargs] != NULL)
+	{
+		request.sql = proxy_with_read_set(function->sql, ++request.nparams);
+		request.prepared = &function->with_reads;
+	}
 	client_watch_wait(function->awaited != NULL &&
 					  !(function->traits & FN_MAKES_LEASE));
 	PG_TRY();
 	{
+		proxy_takes_reports = true;
 		proxy_run(&request);
 	}
 	PG_FINALLY();
 	{
+		proxy_takes_reports = false;
 		proxy_begin_waits(NULL);
 		client_watch_wait(false);
 	}

@@ -76,6 +76,9 @@ extern Quorum__PullResponse *proxy_pull(const Quorum__PullRequest *pull);
 /* Does the member's session have a transaction that ends with the local one? */
 extern bool proxy_in_transaction(void);
 
+/* ERROR 40001 unless the reads hold: now, or at the end of that transaction */
+extern void proxy_check_reads(void);
+
 /* Called once, when the library is loaded */
 extern void proxy_session_init(void);
 

@@ -42,6 +42,20 @@ typedef struct ProxyRequest
 extern void proxy_run(const ProxyRequest *request);
 
 /*
+ * read_set.c
+ *
+ * proxy_with_read_set() gives a SELECT one more parameter.  Its value is
+ * proxy_read_set_for(), which returns NULL if the call needs none.
+ * proxy_send_read_set() is for the end of the member's transaction.
+ */
+extern char *proxy_with_read_set(const char *select, int parameter);
+extern const char *proxy_read_set_for(ProxyStatement kind);
+extern void proxy_send_read_set(bool check);
+
+/* During a user's call; the proxy's own statements must not change the set */
+extern bool proxy_takes_reports;
+
+/*
  * Execute statements without results.  Raises no errors of the member; returns
  * false if it failed, and then the connection may be in any state.
  */

@@ -16,6 +16,7 @@
 
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 
 /* Its strings are palloc'd, and can be NULL */
 typedef struct Message
@@ -108,8 +109,11 @@ proxy_pass_notice(void *arg, const PGresult *result)
 		return;
 	/* ereport() processes interrupts, and no ERROR must jump out of libpq */
 	HOLD_INTERRUPTS();
-	report(has_severity(result, "WARNING") ? WARNING : NOTICE,
-		   copy_message(result));
+	if (sqlstate_of(result) != ERRCODE_READ_REPORT)
+		report(has_severity(result, "WARNING") ? WARNING : NOTICE,
+			   copy_message(result));
+	else if (proxy_takes_reports)
+		reads_take_report(copy_message(result).text);
 	RESUME_INTERRUPTS();
 }
 

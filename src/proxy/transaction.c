@@ -28,6 +28,7 @@
 #include "local_commit.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 
 static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */
@@ -114,6 +115,10 @@ proxy_join_transaction(bool writes)
 static void
 on_transaction(XactEvent event, void *arg)
 {
+	if (reads_in_use() && event == XACT_EVENT_PRE_COMMIT &&
+		(read_set.reads != NIL || read_set.exported) &&
+		(depth > 0 || reads_decide_commit(false)))
+		proxy_send_read_set(reads_decide_commit(depth > 0));
 	if (likely(depth == 0))
 		return;
 	switch (event)

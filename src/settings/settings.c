@@ -96,7 +96,15 @@ int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
 int			setting_keys_consistency = KEYS_SERIALIZABLE;
 char	   *setting_keys_snapshot = "";
+char	   *setting_read_set = "";
+bool		setting_read_set_is_new = false;
 char	   *setting_proxy_for = "";
+
+static void
+assign_read_set(const char *value, void *extra)
+{
+	setting_read_set_is_new = value[0] != '\0';
+}
 
 static const struct config_enum_entry commit_modes[] = {
 	{"immediate", COMMIT_IMMEDIATE, false},
@@ -768,6 +776,13 @@ settings_define(void)
 							   &setting_keys_snapshot, "", PGC_USERSET,
 							   GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE |
 							   GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
+	DefineCustomStringVariable("pg_quorum.read_set",
+							   "Sets the reads on which a call of a proxy depends.",
+							   "For internal use.",
+							   &setting_read_set, "", PGC_USERSET,
+							   GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE |
+							   GUC_DISALLOW_IN_FILE, NULL, assign_read_set,
+							   NULL);
 
 	prefix_define();
 	set_command_define();

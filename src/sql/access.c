@@ -24,6 +24,7 @@
 #include "member/member.h"
 #include "member/shared/session.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
 #include "sql.h"
@@ -220,6 +221,8 @@ sql_try_execute(Quorum__Command *command)
 	if (unlikely(result->error == STORE_USER_EMPTY) &&
 		sql_name_caller_now(command))
 		result = member_execute(command);
+	if (reads_in_use() && result->changed)
+		reads_note_own(result->revision);
 	return result;
 }
 

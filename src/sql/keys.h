@@ -73,6 +73,8 @@ typedef struct KeysSnapshot
 	int64		writes;			/* how many pending writes are visible */
 	bool		of_proxy;		/* on a member: a proxy has sent it */
 	bool		for_change;		/* the query changes quorum.keys */
+	bool		locks;			/* it has FOR UPDATE or the like on it */
+	List	   *scans;			/* KeysScan */
 } KeysSnapshot;
 
 /* The setting in which a proxy and its member exchange a snapshot */
@@ -85,6 +87,7 @@ typedef struct KeysSnapshot
 /* keys_snapshot.c */
 extern KeysSnapshot *keys_snapshot_of(EState *estate);
 extern void keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node);
+extern void keys_snapshot_repeat(KeysSnapshot *snapshot);
 extern bool keys_snapshot_needs_barrier(const KeysSnapshot *snapshot);
 extern void keys_snapshot_fix(KeysSnapshot *snapshot, int64 revision);
 extern char *keys_snapshot_text(const KeysSnapshot *snapshot);

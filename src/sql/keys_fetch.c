@@ -205,6 +205,8 @@ fetch_rows(Fetch *fetch)
 	const char *values[3];
 	StringInfoData sql;
 	int			n = 0;
+	bool		complete = scan->snapshot->revision != 0 &&
+		scan->snapshot->writes != PG_INT64_MAX;
 
 	prefix_require_same(scan->prefix);
 	initStringInfo(&sql);
@@ -221,7 +223,7 @@ fetch_rows(Fetch *fetch)
 		values[n++] = bytes_text(fetch->keys[0]);
 		appendStringInfoString(&sql, "key_bytes = $2::bytea");
 		/* a subquery repeats this statement for each row */
-		if (scan->snapshot->revision != 0)
+		if (complete)
 			prepared = &lookups[scan->keys_only];
 	}
 	else if (fetch->keys != NULL)
@@ -245,7 +247,7 @@ fetch_rows(Fetch *fetch)
 	if (fetch->limit > 0)
 		appendStringInfo(&sql, " LIMIT " INT64_FORMAT, fetch->limit);
 	appendStringInfoChar(&sql, ')');
-	if (scan->snapshot->revision == 0)
+	if (!complete)
 		appendStringInfo(&sql, " UNION ALL "
 						 KEYS_SNAPSHOT_ROW "current_setting('%s')",
 						 KEYS_SNAPSHOT_SETTING);

@@ -4,7 +4,8 @@
  *	  INSERT, UPDATE, DELETE and COPY on quorum.keys.
  *
  * A statement collects its rows, and then sends one transaction.  A key that it
- * has read must be unchanged then, and any other key must not exist.
+ * replaces must be unchanged then, and any other key must not exist.  What else
+ * it has read is checked by guarded.c.
  *
  * PostgreSQL expects the result for a row before it passes the next one.  But
  * the revision, and which rows are skipped, are known only at the end.  So this
@@ -32,9 +33,11 @@
 #include "utils/rel.h"
 
 #include "bytes.h"
+#include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "secret_hash.h"
 #include "settings/prefix.h"
+#include "sql/guarded.h"
 #include "sql/keys_modify.h"
 
 #include "compat.h"
@@ -63,6 +66,7 @@ typedef struct KeysModify
 	ResultRelInfo *target;
 	const Bitmapset *assigned;
 	bool		skip_existing;
+	bool		follows_reads;	/* that are conditions of it */
 	ProtobufCBinaryData prefix; /* quorum.prefix when the statement began */
 	KeysScan   *format;			/* for keys_set_row() */
 	MemoryContext context;
@@ -383,6 +387,37 @@ send_changes(KeysModify *modify)
 	return skipped;
 }
 
+/* send_changes(), with the reads of the statement as conditions */
+static int
+end_changes(KeysModify *modify, EState *estate)
+{
+	const KeysSnapshot *snapshot = keys_snapshot_of(estate);
+	bool		pending = modify->changes != NIL &&
+		setting_commit_mode == COMMIT_ON_COMMIT;
+	int			skipped;
+
+	for (int i = 0; i < list_length(snapshot->scans); i++)
+		keys_guard_stop(list_nth(snapshot->scans, i));
+	skipped = send_changes(modify);
+	reads_end_statement(pending);
+
+	/* it has seen a later state than the snapshot, even if it is undone */
+	if (pending && IsolationUsesXactSnapshot())
+		reads_check_at_commit();
+
+	/* it may have found no row because a locked one was deleted */
+	if (modify->changes == NIL && modify->follows_reads)
+	{
+		if (proxy_is_on())
+			proxy_check_reads();
+		else
+			guarded_check();
+		reads_release_snapshot();
+		reads_keep_snapshot(snapshot->revision);
+	}
+	return skipped;
+}
+
 /* ----------------------------------------------------------------
  *	The node
  * ----------------------------------------------------------------
@@ -455,7 +490,7 @@ run_statement(PlanState *state)
 		(void) modify->run_node(state);
 		target->ri_projectReturning = returning;
 		modify->run_node = NULL;
-		skipped = send_changes(modify);
+		skipped = end_changes(modify, state->state);
 		if (node->canSetTag)
 			state->state->es_processed -= skipped;
 	}
@@ -531,12 +566,14 @@ begin_changes(ModifyTableState *node, ResultRelInfo *target)
 								 HASH_ELEM | HASH_FUNCTION | HASH_COMPARE |
 								 HASH_CONTEXT);
 	target->ri_FdwState = modify;
+	modify->follows_reads = reads_exist(READ_FOR_KEYS);
+	reads_begin_statement();
 }
 
 static void
 end_copy(EState *estate, ResultRelInfo *target)
 {
-	(void) send_changes(target->ri_FdwState);
+	(void) end_changes(target->ri_FdwState, estate);
 }
 
 static void

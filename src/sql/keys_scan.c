@@ -77,6 +77,7 @@ keys_begin(ForeignScanState *node, int eflags)
 			/* the whole row */
 			memset(scan->needed, true, sizeof(scan->needed));
 	}
+	keys_guard_begin(scan, &node->ss);
 	scan->keys_only = !scan->needed[KEYS_VALUE] &&
 		!scan->needed[KEYS_VALUE_JSON] && !scan->needed[KEYS_VALUE_BYTES];
 	scan->desc = RelationGetDescr(node->ss.ss_currentRelation);
@@ -161,7 +162,9 @@ keys_iterate(ForeignScanState *node)
 			keys_set_encoding(scan);
 		else
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
+		keys_snapshot_repeat(scan->snapshot);
 		keys_set_range(node, scan);
+		keys_guard_start(scan);
 		if (scan->prefix.len > 0 && !proxy_is_on() && !scan->finished)
 			keys_add_prefix(scan);
 		MemoryContextSwitchTo(old);
@@ -176,6 +179,8 @@ keys_iterate(ForeignScanState *node)
 		}
 		read_more(scan);
 	}
+	if (!scan->noted)
+		keys_guard_note(scan);
 	scan->returned = true;
 	return slot;
 }
@@ -185,6 +190,7 @@ keys_rescan(ForeignScanState *node)
 {
 	KeysScan   *scan = node->fdw_state;
 
+	keys_guard_stop(scan);
 	ExecClearTuple(scan->stored);
 	if (scan->spool != NULL)
 		tuplestore_end(scan->spool);
@@ -205,6 +211,7 @@ keys_end(ForeignScanState *node)
 
 	if (scan == NULL)
 		return;
+	keys_guard_stop(scan);
 	session_after_call();
 	ExecDropSingleTupleTableSlot(scan->stored);
 	if (scan->spool != NULL)

@@ -17,6 +17,7 @@
 #include "utils/tuplestore.h"
 
 #include "clock.h"
+#include "reads/reads.h"
 #include "sql/keys.h"
 #include "sql/sql.h"
 
@@ -46,6 +47,15 @@ typedef struct KeysScan
 	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
+
+	/* for keys_guard.c */
+	ScanState  *node;
+	bool		is_target;		/* of an UPDATE or DELETE */
+	ExecProcNodeMtd next_unlocked;
+	Quorum__Span *sought;		/* one range, or single keys */
+	int			nsought;
+	bool		noted;
+	Read	   *open_read;
 
 	/* on a proxy */
 	KeysPrefetch *prefetch;		/* in a join; can be NULL */
@@ -108,6 +118,16 @@ extern int	keys_of_array(KeysScan *scan, ArrayType *array,
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
 extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
 extern void keys_add_prefix(KeysScan *scan);
+
+/*
+ * keys_guard.c, in this order: when the node is made; when its range is known,
+ * still without the prefix; after a read, unless "noted"; when it has returned
+ * all rows that are used so far.
+ */
+extern void keys_guard_begin(KeysScan *scan, ScanState *node);
+extern void keys_guard_start(KeysScan *scan);
+extern void keys_guard_note(KeysScan *scan);
+extern void keys_guard_stop(KeysScan *scan);
 
 /* keys_read.c */
 extern void keys_read_batch(KeysScan *scan);

@@ -31,6 +31,7 @@
 
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 #include "sql.h"
 #include "sql/keys.h"
 #include "sql/pending.h"
@@ -160,8 +161,21 @@ keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node)
 	sent = keys_snapshot_parse(setting_keys_snapshot);
 	if (sent.revision != 0)
 		await_revision(sent.revision);
-	snapshot->revision = sent.revision;
 	snapshot->writes = Min(snapshot->writes, sent.writes);
+	if (sent.revision != 0)
+		keys_snapshot_fix(snapshot, sent.revision);
+}
+
+/*
+ * Before a read: use the revision of the transaction, if it has one.  That may
+ * be an old one of a member that was behind, in which a change would miss keys.
+ * So changes read the newest state.
+ */
+void
+keys_snapshot_repeat(KeysSnapshot *snapshot)
+{
+	if (snapshot->revision == 0 && !snapshot->of_proxy && !snapshot->for_change)
+		snapshot->revision = read_set.snapshot;
 }
 
 /*
@@ -172,7 +186,8 @@ bool
 keys_snapshot_needs_barrier(const KeysSnapshot *snapshot)
 {
 	return snapshot->revision == 0 && !snapshot->of_proxy &&
-		(snapshot->for_change || setting_keys_consistency == KEYS_LINEARIZABLE);
+		(snapshot->for_change || snapshot->locks ||
+		 setting_keys_consistency == KEYS_LINEARIZABLE);
 }
 
 /* After a read of a member: if it was the first, keep its revision */

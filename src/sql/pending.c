@@ -37,7 +37,9 @@
 #include "local_commit.h"
 #include "member/member.h"
 #include "proxy/connection.h"
+#include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/guarded.h"
 #include "sql/pending.h"
 #include "store/trial.h"
 
@@ -158,6 +160,9 @@ pending_execute(Quorum__Command *command)
 	if (result->error != STORE_OK)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
+	/* a loop that reads quorum.keys until cas() succeeds must end */
+	if (command->op_case == QUORUM__COMMAND__OP_TXN && !result->txn->succeeded)
+		reads_release_snapshot();
 	return result;
 }
 
@@ -172,7 +177,7 @@ sql_write(Quorum__Command *command)
 				 errmsg("cannot immediately change a key that this transaction writes or checks at its commit"),
 				 errdetail("The commit would overwrite the change, or fail because of it."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = on_commit for this write too, or commit first.")));
-	return sql_execute(command);
+	return guarded_write(command);
 }
 
 void
@@ -201,16 +206,63 @@ pending_note_token(void)
  * ----------------------------------------------------------------
  */
 
+/* Remembers the last key of a read with a limit */
+typedef struct LastKey
+{
+	StoreKvVisit visit;
+	void	   *arg;
+	ProtobufCBinaryData key;
+} LastKey;
+
+static bool
+keep_last_key(const Mvccpb__KeyValue *kv, void *arg)
+{
+	LastKey    *last = arg;
+
+	memcpy(last->key.data, kv->key.data, kv->key.len);
+	last->key.len = kv->key.len;
+	return last->visit(kv, last->arg);
+}
+
+/* The keys beyond the limit do not matter */
+static void
+note_range(const Etcdserverpb__RangeRequest *request, ProtobufCBinaryData last,
+		   const StoreRangeInfo *info)
+{
+	if (last.len == 0 || !info->more)
+		reads_note(request->key, request->range_end, info->revision);
+	else if (request->sort_order ==
+			 ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND)
+		reads_note(last, request->range_end, info->revision);
+	else
+		reads_note(request->key, bytes_concat(last, "", 1), info->revision);
+}
+
 StoreError
 pending_range(Relation store, const StoreCaller *caller,
 			  const Etcdserverpb__RangeRequest *request, bool need_count,
 			  StoreKvVisit visit, void *arg, StoreRangeInfo *info)
 {
+	bool		counts = request->revision <= 0 && reads_count();
+	LastKey		last = {visit, arg, {0}};
+	StoreError	error;
+
+	if (counts && request->limit > 0 && visit != NULL &&
+		request->sort_target == ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY)
+	{
+		last.key.data = palloc(STORE_MAX_KEY_BYTES);
+		visit = keep_last_key;
+		arg = &last;
+	}
 	if (likely(trial == NULL) || request->revision > 0)
-		return store_range(store, caller, request, need_count, visit, arg,
-						   info);
-	return store_trial_range(trial, store, caller, request, need_count, visit,
-							 arg, info);
+		error = store_range(store, caller, request, need_count, visit, arg,
+							info);
+	else
+		error = store_trial_range(trial, store, caller, request, need_count,
+								  visit, arg, info);
+	if (error == STORE_OK && counts)
+		note_range(request, last.key, info);
+	return error;
 }
 
 int64
@@ -248,13 +300,13 @@ pending_get(Relation store, ProtobufCBinaryData key, int64 revision,
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 
-	if (likely(trial == NULL) || revision > 0)
+	if (likely(trial == NULL && !reads_count()) || revision > 0)
 		return store_get(store, sql_caller(store), (const char *) key.data,
 						 (uint32) key.len, revision, kv, info);
 	*kv = NULL;
 	request.key = key;
-	return store_trial_range(trial, store, sql_caller(store), &request, false,
-							 keep_kv, kv, info);
+	return pending_range(store, sql_caller(store), &request, false, keep_kv, kv,
+						 info);
 }
 
 /* ----------------------------------------------------------------
@@ -328,7 +380,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	local_commit_begin();
 	/* an ERROR ends the transaction, and the next one sets this again */
 	XactReadOnly = false;
-	result = member_execute(&command);
+	result = guarded_commit(&command);
 	XactReadOnly = read_only;
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
@@ -344,12 +396,15 @@ settle(void)
 {
 	Etcdserverpb__TxnRequest *txn = store_trial_request(trial);
 
-	if (txn == NULL)
-		return;
-	if (txn->n_success == 0)
-		check_conditions(txn);
-	else
+	if (txn != NULL && txn->n_success > 0)
+	{
 		send_writes(txn);
+		return;
+	}
+	if (txn != NULL)
+		check_conditions(txn);
+	if (reads_decide_commit(true))
+		guarded_check();
 }
 
 /* A transaction that has used on_commit may believe that it is fenced */
@@ -371,6 +426,10 @@ end_transaction(XactEvent event)
 {
 	if (unchecked_in != InvalidSubTransactionId)
 		end_unchecked(event);
+	if (event == XACT_EVENT_PRE_COMMIT && trial == NULL && !proxy_is_on() &&
+		reads_decide_commit(false))
+		guarded_check();
+	reads_end_transaction(event, trial != NULL || proxy_in_transaction());
 	if (trial == NULL)
 		return;
 	switch (event)
@@ -401,7 +460,8 @@ end_transaction(XactEvent event)
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (unlikely(trial != NULL || unchecked_in != InvalidSubTransactionId))
+	if (unlikely(trial != NULL || unchecked_in != InvalidSubTransactionId) ||
+		reads_in_use())
 		end_transaction(event);
 }
 
@@ -413,6 +473,8 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 
 	if (event == SUBXACT_EVENT_ABORT_SUB && unchecked_in >= id)
 		unchecked_in = InvalidSubTransactionId;
+	if (event == SUBXACT_EVENT_ABORT_SUB && reads_in_use())
+		reads_abort_subtransaction(id);
 	if (likely(savepoints == NIL))
 		return;
 	savepoint = linitial(savepoints);

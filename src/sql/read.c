@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 #include "recode.h"
 #include "sql.h"
 #include "sql/pending.h"
@@ -197,6 +198,7 @@ SQL_FUNCTION(quorum_read_barrier)
 
 	sql_require_member();
 	member_read_barrier(timeout);
+	reads_release_snapshot();
 	PG_RETURN_INT64(read_meta(true)->revision);
 }
 

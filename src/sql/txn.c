@@ -25,6 +25,7 @@
 #include "json/pbjson.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "reads/reads.h"
 #include "settings/settings.h"
 #include "sql.h"
 #include "sql/pending.h"
@@ -98,14 +99,38 @@ reads_pending(void)
 		(setting_commit_mode == COMMIT_ON_COMMIT && !RecoveryInProgress());
 }
 
+/* What a transaction that only reads has looked at */
+static void
+note_reads(const Etcdserverpb__TxnRequest *txn, const Quorum__Result *result)
+{
+	bool		succeeded = result->txn->succeeded;
+
+	for (size_t i = 0; i < txn->n_compare; i++)
+		reads_note(txn->compare[i]->key, txn->compare[i]->range_end,
+				   result->revision);
+	for (size_t i = 0; i < (succeeded ? txn->n_success : txn->n_failure); i++)
+	{
+		const Etcdserverpb__RangeRequest *range =
+			(succeeded ? txn->success : txn->failure)[i]->request_range;
+
+		if (range->revision <= 0)
+			reads_note(range->key, range->range_end, result->revision);
+	}
+}
+
 static Quorum__Result *
 run_txn(Etcdserverpb__TxnRequest *request)
 {
 	Quorum__Command *command = sql_command(&request->base);
 
 	if (store_txn_is_read_only(request))
-		return reads_pending() ? pending_execute(command) :
+	{
+		Quorum__Result *result = reads_pending() ? pending_execute(command) :
 			run_read_only(command);
+
+		note_reads(request, result);
+		return result;
+	}
 	sql_require_writable("txn");
 	return sql_write(command);
 }

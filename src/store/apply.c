@@ -33,6 +33,7 @@
 #include "store/counter.h"
 #include "store/alarms.h"
 #include "store/auth.h"
+#include "store/guard.h"
 #include "store/import.h"
 #include "store/leased_key.h"
 #include "store/pbmem.h"
@@ -542,6 +543,8 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		alarms_forbid(store->meta, command);
 	if (error != STORE_OK && !store->replaying)
 		return error;
+	if (command->guard != NULL && !guard_holds(&store->view, command->guard))
+		return STORE_GUARD_FAILED;
 
 	switch (command->op_case)
 	{
@@ -699,6 +702,7 @@ store_apply(Store *store, uint64 index, uint64 term,
 	Quorum__Result *answer = NULL;
 	MemoryContext old_context;
 	StoreError	error = STORE_OK;
+	int64		before = store->meta->revision;
 	bool		empty;
 
 	empty = command == NULL ||
@@ -732,6 +736,7 @@ store_apply(Store *store, uint64 index, uint64 term,
 		answer->error = store->result.too_large ? STORE_DONE_RESULT_TOO_LARGE :
 			error;
 		answer->revision = store->meta->revision;
+		answer->changed = answer->revision != before;
 		answer->compacted_revision = store->meta->compacted_revision;
 	}
 	if (result != NULL)

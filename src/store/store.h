@@ -47,7 +47,7 @@
  * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, keys of
  *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
  *	  CopyChunk.requests
- * 3: the prefixes of roles
+ * 3: Command.guard, the prefixes of roles
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
@@ -162,7 +162,8 @@ typedef enum StoreError
 	/* of a command, which was carried out */
 	STORE_DONE_RESULT_TOO_LARGE = 81,
 	STORE_TXN_TOO_LONG = 82,	/* its compares concern too many keys */
-	STORE_REPLACED = 83			/* the whole store, while it was read */
+	STORE_REPLACED = 83,		/* the whole store, while it was read */
+	STORE_GUARD_FAILED = 84		/* Command.guard */
 } StoreError;
 
 /*

@@ -1477,6 +1477,7 @@ model_apply(Model *model, const Quorum__Command *command)
 {
 	Quorum__Result *result = palloc(sizeof(*result));
 	ModelTxn	txn = {model, model->revision, 0};
+	int64		before = model->revision;
 	StoreError	error = model_auth_permit(model, command);
 	size_t		i;
 
@@ -1589,6 +1590,7 @@ model_apply(Model *model, const Quorum__Command *command)
 		model->revision = txn.begin + 1;
 	result->error = error;
 	result->revision = model->revision;
+	result->changed = model->revision != before;
 	result->compacted_revision = model->compacted;
 	return result;
 }

@@ -1,0 +1,33 @@
+/*-------------------------------------------------------------------------
+ *
+ * internal.h
+ *	  What reads.c and exchange.c share.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/reads/internal.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_READS_INTERNAL_H
+#define PGQ_READS_INTERNAL_H
+
+#include "reads.pb-c.h"
+#include "reads/reads.h"
+
+/* reads.c */
+extern MemoryContext reads_context(void);
+extern void reads_reset(void);
+extern Read *reads_append(const Read *read);
+extern void reads_add_own(int64 revision);
+extern void reads_note_span(Quorum__Span span, int64 revision);
+
+/* exchange.c: this transaction does what that of a proxy never does */
+extern void reads_leave_proxy(void);
+
+/* exchange.c: tell the proxy of an event; "read" is NULL if it has none */
+extern void reads_report(Quorum__ReadReport__EventCase event, const Read *read,
+						 int64 revision);
+
+#endif							/* PGQ_READS_INTERNAL_H */

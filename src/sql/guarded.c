@@ -1,0 +1,253 @@
+/*-------------------------------------------------------------------------
+ *
+ * guarded.c
+ *	  Writes that depend on the reads of their transaction.
+ *
+ * The session checks the reads against all changes that its member has applied.
+ * The command's guard covers only the moment from then until it is applied.  So
+ * the raft worker has little to do, and the guard may include more keys than
+ * were read: if it fails, the session checks again.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/guarded.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/memutils.h"
+
+#include "member/member.h"
+#include "sql/guarded.h"
+
+#define MAX_GUARD_BYTES		(256 * 1024)
+#define MAX_ATTEMPTS		20
+
+/* To look a key up costs as much as to read the changes of so many revisions */
+#define LOOKUP_REVISIONS	32
+
+typedef struct Check
+{
+	Relation	store;
+	List	   *reads;
+} Check;
+
+static bool
+may_read(Relation store, Oid role, ProtobufCBinaryData key)
+{
+	return store_check_access(store, sql_caller_of_role(store, role),
+							  STORE_READ, (const char *) key.data, key.len,
+							  NULL, 0) == STORE_OK;
+}
+
+/* GuardFilter.  A scan has skipped the keys that its role may not read. */
+static bool
+conflicts(ProtobufCBinaryData key, int64 revision, void *arg)
+{
+	const Check *check = arg;
+
+	if (reads_is_own(revision))
+		return false;
+	for (int i = 0; i < list_length(check->reads); i++)
+	{
+		const Read *read = list_nth(check->reads, i);
+
+		if (revision > read->revision && span_contains(&read->span, key) &&
+			may_read(check->store, read->role, key))
+			return true;
+	}
+	return false;
+}
+
+/* A key that exists tells its last change itself, even after a compaction */
+static void
+advance_by_lookup(Relation store, Read *read)
+{
+	Mvccpb__KeyValue *kv = NULL;
+	ProtobufCBinaryData key = read->span.start;
+	StoreRangeInfo info;
+
+	if (store_get(store, sql_caller_of_role(store, read->role),
+				  (const char *) key.data, key.len, 0, &kv, &info) == STORE_OK &&
+		kv != NULL && kv->mod_revision <= read->revision)
+		read->revision = info.revision;
+}
+
+static void
+advance_old_keys(const Check *check)
+{
+	const Quorum__StoreMeta *meta = store_read_meta(check->store);
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "pg_quorum guard lookup",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	int64		recent = Max(meta->revision - LOOKUP_REVISIONS,
+							 meta->compacted_revision);
+
+	for (int i = 0; i < list_length(check->reads); i++)
+	{
+		Read	   *read = list_nth(check->reads, i);
+
+		CHECK_FOR_INTERRUPTS();
+		if (read->revision < recent && span_is_single(&read->span))
+			advance_by_lookup(check->store, read);
+		MemoryContextReset(context);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(context);
+}
+
+/* ERROR unless the reads hold in this member's state; returns its revision */
+static int64
+check_reads(List *reads, bool serializable)
+{
+	Check		check = {sql_begin_read(serializable), reads};
+	StoreError	error;
+	int64		until;
+
+	advance_old_keys(&check);
+	error = store_check_guard(check.store, spans_guard(reads, SIZE_MAX),
+							  conflicts, &check, &until);
+	sql_end_read(check.store);
+	if (error == STORE_COMPACTED)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("a compaction has removed the revision that this transaction has read"),
+				 errhint("Run the transaction again.")));
+	if (error != STORE_OK)
+		sql_raise(error, 0, 0);
+	for (int i = 0; i < list_length(reads); i++)
+	{
+		Read	   *read = list_nth(reads, i);
+
+		read->revision = Max(read->revision, until);
+	}
+	return until;
+}
+
+void
+guarded_check(void)
+{
+	if (reads_current()->reads != NIL)
+		(void) check_reads(read_set.reads, false);
+}
+
+static bool
+cluster_has_guards(bool serializable)
+{
+	Relation	store = sql_begin_read(serializable);
+	bool		has = store_read_meta(store)->format >= CLUSTER_VERSION_GUARD;
+
+	sql_end_read(store);
+	return has;
+}
+
+static Quorum__Result *
+execute_guarded(Quorum__Command *command, List *reads,
+				Quorum__Result *(*execute) (Quorum__Command *command))
+{
+	int64		room;
+
+	if (reads == NIL)
+		return execute(command);
+	if (!cluster_has_guards(true) && !cluster_has_guards(false))
+	{
+		(void) check_reads(reads, true);
+		reads_warn_of_release();
+		return execute(command);
+	}
+	room = setting_max_request_bytes -
+		(int64) quorum__command__get_packed_size(command);
+	command->guard = spans_guard(reads, Min(Max(room / 2, 0), MAX_GUARD_BYTES));
+	for (int attempt = 1;; attempt++)
+	{
+		Quorum__Result *result;
+
+		command->guard->revision = check_reads(reads, true);
+		result = execute(command);
+		if (result->error != STORE_GUARD_FAILED || attempt == MAX_ATTEMPTS)
+			return result;
+	}
+}
+
+Quorum__Result *
+guarded_commit(Quorum__Command *command)
+{
+	return execute_guarded(command, reads_current()->reads, member_execute);
+}
+
+/* Does this comparison fail once its key is written? */
+static bool
+notices_writes(const Etcdserverpb__Compare *compare)
+{
+	return compare->result == ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL &&
+		compare->range_end.len == 0 &&
+		compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE &&
+		(compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE ||
+		 compare->create_revision == 0);
+}
+
+/*
+ * Does the command check this read itself?  Then its own answer counts: false
+ * from cas(), and 23505 from an INSERT at READ COMMITTED.
+ */
+static bool
+is_compared(const Quorum__Command *command, const Read *read)
+{
+	bool		in_statement = read_set.in_statement ||
+		read_set.statements != NIL;
+
+	if (command->op_case != QUORUM__COMMAND__OP_TXN ||
+		!span_is_single(&read->span) ||
+		(in_statement && read->scope != READ_FOR_STATEMENT))
+		return false;
+	CHECK_FOR_INTERRUPTS();
+	for (size_t i = 0; i < command->txn->n_compare; i++)
+	{
+		const Etcdserverpb__Compare *compare = command->txn->compare[i];
+
+		if (bytes_same(compare->key, read->span.start) &&
+			notices_writes(compare))
+		{
+			Relation	store = sql_begin_read(true);
+			bool		held = may_read(store, read->role, compare->key) &&
+				store_compare_held(store, compare, read->revision);
+
+			sql_end_read(store);
+			return held;
+		}
+	}
+	return false;
+}
+
+Quorum__Result *
+guarded_write(Quorum__Command *command)
+{
+	List	   *compared = NIL;
+	List	   *others = NIL;
+	Quorum__Result *result;
+
+	if (likely(reads_current()->reads == NIL))
+		return sql_execute(command);
+	for (int i = 0; i < list_length(read_set.reads); i++)
+	{
+		Read	   *read = list_nth(read_set.reads, i);
+
+		if (is_compared(command, read))
+			compared = lappend(compared, read_copy(CurrentMemoryContext, read));
+		else
+			others = lappend(others, read);
+	}
+	result = execute_guarded(command, others, sql_try_execute);
+	if (result->error != STORE_OK)
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	/* the program learns of this conflict, and can read the key again */
+	for (int i = 0; i < list_length(compared) && !result->txn->succeeded; i++)
+		reads_forget(list_nth(compared, i));
+	reads_held_until(result->revision);
+	return result;
+}

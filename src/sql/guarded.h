@@ -1,0 +1,28 @@
+/*-------------------------------------------------------------------------
+ *
+ * guarded.h
+ *	  Writes that depend on the reads of their transaction.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/guarded.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_GUARDED_H
+#define PGQ_SQL_GUARDED_H
+
+#include "reads/reads.h"
+#include "sql/sql.h"
+
+/* sql_execute(), but ERROR 40001 unless the reads hold when it is applied */
+extern Quorum__Result *guarded_write(Quorum__Command *command);
+
+/* The same for member_execute(), at the commit */
+extern Quorum__Result *guarded_commit(Quorum__Command *command);
+
+/* ERROR 40001 unless the reads hold now; linearizable */
+extern void guarded_check(void);
+
+#endif							/* PGQ_SQL_GUARDED_H */
