@@ -143,8 +143,8 @@ sql(1, 'ALTER ROLE quorum_join SET client_min_messages = debug5');
 $ENV{PG_QUORUM_TOKEN} = $token;
 {
 	mkdir("$folder/full");
-	append_to_file("$folder/full/mv", "#!/bin/sh\ncase \$2 in */pg_hba.conf) echo no space; exit 1; esac\nexec /bin/mv \"\$@\"\n");
-	chmod(0755, "$folder/full/mv");
+	append_to_file("$folder/full/cat", "#!/bin/sh\ncase \$1 in */postgresql.conf) echo no space; exit 1; esac\nexec /bin/cat \"\$@\"\n");
+	chmod(0755, "$folder/full/cat");
 	local $ENV{PATH} = "$folder/full:$ENV{PATH}";
 	refused('a join that fails after initdb', qr/no space/, 'join', new_member(3), @first);
 }

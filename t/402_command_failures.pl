@@ -113,7 +113,7 @@ for my $words (['completion'], [qw(etcd --version)])
 my @create = (qw(create --name n1 --address 127.0.0.1 --port), $port, '--bin', $bin);
 try_failures(\@create, kinds => 1,
 	before => sub { command(qw(destroy --name n1 --yes)) },
-	whole  => sub { are_readable(glob("$tls/*.*")) },
+	whole  => sub { are_readable(glob("$tls/*.{crt,key}")) },
 	done   => sub { $_[0] =~ /^  [\w-]{43}\.[\w-]{24}$/m && is_pair("$tls/member") && sql(q{SELECT 1 FROM quorum.put('a', '1')}) });
 
 try_failures([qw(status --json)], kinds => 3, done => sub { eval { decode_json($_[0])->{works} } });
@@ -148,7 +148,7 @@ my $url = "http://127.0.0.1:$client_port";
 my $lines_of = sub { join('', grep { !/listen_client_urls/ } split(/^/, text_of("$data/pg_quorum.conf"))) };
 try_failures([ qw(renew --client-url), $url ], kinds => 3,
 	before => sub { system_or_bail(qw(sed -i /listen_client_urls/d), "$data/pg_quorum.conf"); $old = [ $lines_of->(), text_of("$tls/member.crt") ] },
-	whole  => sub { $lines_of->() eq $old->[0] && are_readable(glob("$tls/*.*")) },
+	whole  => sub { $lines_of->() eq $old->[0] && are_readable(glob("$tls/*.{crt,key}")) },
 	done   => sub { is_pair("$tls/member") && text_of("$tls/member.crt") ne $old->[1] && sql('SHOW pg_quorum.listen_client_urls') eq $url });
 
 command('stop');

@@ -11,15 +11,16 @@ from types import SimpleNamespace
 
 import asyncpg
 import psycopg
-import psycopg2.extras
+import psycopg2
 import psycopg_pool
 import sqlalchemy
 from django.conf import settings
 from django.db import connections, transaction
 from pg_quorum import LockLost, Quorum, aio
 from psycopg import rows
+from psycopg2.extras import RealDictCursor
 from sqlalchemy import orm
-from sqlalchemy.ext import asyncio as sqlalchemy_asyncio
+from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 
 HOUR = timedelta(hours=1)
 DJANGO = {"default": {}, "binding": {"server_side_binding": True, "prepare_threshold": 0}, "pool": {"pool": True}}
@@ -37,13 +38,14 @@ UNSTREAMED = {"stream_results": False, "yield_per": None}
 BOTH = [False, True]
 engine_of = cache(lambda driver: sqlalchemy.create_engine(f"postgresql+{driver}://"))
 async_engine_of = cache(
-    lambda driver: sqlalchemy_asyncio.create_async_engine(f"postgresql+{driver}://", poolclass=sqlalchemy.NullPool)
+    lambda driver: create_async_engine(f"postgresql+{driver}://", poolclass=sqlalchemy.NullPool)
 )
 
 
 def pairwise(begin, **choices):
     """Calls of a function, so that any two values of its arguments occur together."""
-    left = {way: set(itertools.combinations(enumerate(way), 2)) or {way} for way in itertools.product(*choices.values())}
+    ways = itertools.product(*choices.values())
+    left = {way: set(itertools.combinations(enumerate(way), 2)) or {way} for way in ways}
     while any(left.values()):
         best = max(left, key=lambda way: len(left[way]))
         left = {way: pairs - left[best] for way, pairs in left.items()}
@@ -140,7 +142,7 @@ async def with_asyncpg(stack, target="connection", depth=1, isolation=None, code
 
 async def with_async_sqlalchemy(stack, driver, target="connection", options=(), nested=False):
     engine = async_engine_of(driver).execution_options(**dict(options))
-    scoped = sqlalchemy_asyncio.async_scoped_session(sqlalchemy_asyncio.async_sessionmaker(engine), asyncio.current_task)
+    scoped = async_scoped_session(async_sessionmaker(engine), asyncio.current_task)
     unit = await stack.enter_async_context(engine.connect() if target == "connection" else scoped())
     await stack.enter_async_context(unit.begin())
     if nested:
@@ -155,7 +157,7 @@ THREADS = [
     *pairwise(with_psycopg, **PSYCOPG, cursor_factory=[psycopg.Cursor, psycopg.ClientCursor, psycopg.RawCursor]),
     *pairwise(with_psycopg, row_factory=ROWS, pipeline=BOTH, autocommit=[True], depth=[1]),
     partial(with_psycopg, client_encoding="LATIN1", options="-c backslash_quote=off"),
-    *pairwise(with_psycopg2, target=["connection", "cursor", "server"], cursor_factory=[psycopg2.extras.RealDictCursor]),
+    *pairwise(with_psycopg2, target=["connection", "cursor", "server"], cursor_factory=[RealDictCursor]),
     *pairwise(with_django, alias=DJANGO, target=["connection", "cursor", "chunked_cursor"], depth=[1, 2]),
     *pairwise(with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION),
     *pairwise(with_sqlalchemy, target=UNITS, nested=[True]),
@@ -183,7 +185,8 @@ ASYNCIO_UNFIT = [
     partial(with_asyncpg, target="pool"),
     *pairwise(with_async_psycopg, autocommit=[True], pipeline=BOTH),
     partial(with_async_psycopg, target="pool", pool=True),
-    *pairwise(with_async_sqlalchemy, driver=["asyncpg", "psycopg"], options=[AUTOCOMMIT], target=["connection", "engine"]),
+    *pairwise(with_async_sqlalchemy, driver=["asyncpg", "psycopg"], options=[AUTOCOMMIT],
+              target=["connection", "engine"]),
 ]
 
 

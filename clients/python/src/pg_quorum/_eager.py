@@ -53,5 +53,6 @@ def begin(work: Work) -> Work:
     _running.add(task)
     task.add_done_callback(_running.discard)
     outcome = _outcome(task)
-    outcome.__qualname__ = work.__qualname__  # for Python's warning that it was never awaited
+    # for Python's warning that it was never awaited
+    outcome.__qualname__ = work.__qualname__  # type: ignore[attr-defined]
     return outcome
