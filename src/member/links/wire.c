@@ -30,6 +30,7 @@
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
 
+#include "fault.h"
 #include "member/links/wire.h"
 #include "ssl_reason.h"
 
@@ -39,6 +40,9 @@
 
 #define CIPHER_NAME				"TLS_AES_256_GCM_SHA384"
 #define CIPHER_ID				"\x13\x02"
+
+/* AES-GCM is good for 2^24.5 records with one key (RFC 8446, section 5.5) */
+#define RECORDS_PER_KEY			(FAULT_WANTED("short_keys") ? 4 : 1 << 20)
 
 /* The most that one system call reads for OpenSSL */
 #define INPUT_BYTES				((size_t) 128 * 1024)
@@ -56,6 +60,7 @@ struct Wire
 	const char *problem;
 	size_t		may_read;		/* from the socket, until the next poll */
 	uint32		reads;
+	int64		records_left;	/* until the sender renews its key */
 	SSL		   *ssl;			/* NULL: the bytes are plain */
 	SSL_SESSION *key;			/* during the handshake */
 	StringInfoData output;		/* sent up to its cursor */
@@ -298,6 +303,7 @@ make_wire(pgsocket fd, const WireKey *key)
 	Wire	   *wire = palloc0(sizeof(Wire));
 
 	wire->fd = fd;
+	wire->records_left = RECORDS_PER_KEY;
 	wire->state = key != NULL ? WIRE_OPENING : WIRE_OPEN;
 	initStringInfo(&wire->output);
 	if (key != NULL && !make_session(wire, key))
@@ -406,6 +412,20 @@ wire_read(Wire *wire, char *bytes, size_t size)
 	return total;
 }
 
+/*
+ * Count the records of a frame, and go on to the next key when that is due.
+ * The receiver is not asked to do the same, because it must send nothing.
+ */
+static bool
+renew_key_if_due(Wire *wire, uint32 len)
+{
+	wire->records_left -= 1 + (WIRE_FRAME_HEAD + len) / SSL3_RT_MAX_PLAIN_LENGTH;
+	if (wire->records_left > 0)
+		return true;
+	wire->records_left = RECORDS_PER_KEY;
+	return SSL_key_update(wire->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+}
+
 void
 wire_put(Wire *wire, const char *bytes, uint32 len)
 {
@@ -419,7 +439,8 @@ wire_put(Wire *wire, const char *bytes, uint32 len)
 	record[0] = 'd';
 	memcpy(record + 1, &length, sizeof(length));
 	memcpy(record + WIRE_FRAME_HEAD, bytes, first);
-	if (SSL_write_ex(wire->ssl, record, WIRE_FRAME_HEAD + first, &n) != 1 ||
+	if (!renew_key_if_due(wire, len) ||
+		SSL_write_ex(wire->ssl, record, WIRE_FRAME_HEAD + first, &n) != 1 ||
 		(first < len &&
 		 SSL_write_ex(wire->ssl, bytes + first, len - first, &n) != 1))
 		set_broken(wire);
