@@ -65,6 +65,24 @@ sub while_stopped
 	my ($type, $stream);
 	do { ($type, undef, $stream) = $client->next_frame or die 'no reset' } until $type == RST_STREAM;
 	is($stream, 3, 'only a call of gRPC is then reset');
+
+	$cluster->advance_clock(31);
+	is($client->await(RST_STREAM, 1), pack('N', 0), 'the other one when its rest takes too long');
+
+	$client->frame(HEADERS, END_HEADERS, 5, header_block(':method', 'POST', ':scheme', 'http', ':path', '/nothing', ':authority', 'x'));
+	$client->await(DATA, 5);
+	my ($sent, $window, $reset) = (0, 65_535);
+	while (!defined $reset && $sent < 5_000_000)
+	{
+		for (; $window >= 16_384; $window -= 16_384, $sent += 16_384) { $client->frame(DATA, 0, 5, 'x' x 16_384) }
+		($type, undef, $stream, my $payload) = $client->next_frame or last;
+		$window += unpack('N', $payload) if $stream == 5 && $type == WINDOW_UPDATE;
+		$reset = $payload if $type == RST_STREAM;
+	}
+	is($reset, pack('N', 0), 'or is too long');
+	note("reset after $sent bytes");
+	$client->call(7, '/etcdserverpb.KV/Range', field(1, 'k'));
+	is($client->status(7), 0, 'the connection goes on');
 }
 
 # One renewal after 30,000 of other streams

@@ -187,6 +187,8 @@ on_frame(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
 				break;
 			if (frame->hd.flags & NGHTTP2_FLAG_END_STREAM)
 				stream->half_closed = true;	/* before the handler needs it */
+			else if (stream->may_drop > 0)
+				http2_count_dropped(stream, frame->hd.length);
 			if (frame->hd.type == NGHTTP2_HEADERS &&
 				frame->headers.cat == NGHTTP2_HCAT_REQUEST)
 				stream_head_end(stream);

@@ -73,4 +73,7 @@ extern int	http2_on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
 								void *arg);
 extern void http2_wake(Stream *stream);
 
+/* A frame of so many bytes has come after the answer to its request */
+extern void http2_count_dropped(Stream *stream, size_t len);
+
 #endif							/* PGQ_GATEWAY_HTTP2_INT_H */

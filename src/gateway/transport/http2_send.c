@@ -16,6 +16,10 @@
 
 #include "gateway/transport/http2_int.h"
 
+/* Limits for the rest of a request that has been answered */
+#define DROP_BYTES		(4 * 1024 * 1024)
+#define DROP_MS			30000
+
 #define NV(n, v, vlen, extra) \
 	{(uint8_t *) (n), (uint8_t *) (v), sizeof(n) - 1, (vlen), \
 		NGHTTP2_NV_FLAG_NO_COPY_NAME | (extra)}
@@ -253,11 +257,41 @@ http2_wake(Stream *stream)
 		(void) nghttp2_session_resume_data(http2->ng, stream->id);
 }
 
+/* Tell the client to send no more of a request (RFC 9113, section 8.1) */
+static void
+refuse_rest(Stream *stream)
+{
+	stream->may_drop = 0;
+	timer_clear(&stream->drop_timer);
+	(void) nghttp2_submit_rst_stream(http2_of(stream->conn)->ng,
+									 NGHTTP2_FLAG_NONE, stream->id,
+									 NGHTTP2_NO_ERROR);
+}
+
+static void
+drop_timer_fires(Timer *timer)
+{
+	Stream	   *stream = (Stream *) ((char *) timer -
+									 offsetof(Stream, drop_timer));
+
+	refuse_rest(stream);
+	conn_touch(stream->conn);
+}
+
+void
+http2_count_dropped(Stream *stream, size_t len)
+{
+	if (len < stream->may_drop)
+		stream->may_drop -= len;
+	else
+		refuse_rest(stream);
+}
+
 /*
  * Called when a frame has been sent.  If a gRPC call has ended before its
  * request has, reset the stream, so that the client stops sending.  The rest of
- * another request is read and dropped, because curl 7 loses an answer that a
- * reset follows.
+ * another request is read and dropped up to a limit, because curl 7 loses an
+ * answer that a reset follows.
  */
 int
 http2_on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
@@ -271,9 +305,15 @@ http2_on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame, void *arg)
 	if (!(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
 		return 0;
 	stream = nghttp2_session_get_stream_user_data(ng, frame->hd.stream_id);
-	if (stream != NULL && !stream->half_closed &&
-		(stream->trailers || http2_of(conn)->going))
-		(void) nghttp2_submit_rst_stream(ng, NGHTTP2_FLAG_NONE,
-										 frame->hd.stream_id, NGHTTP2_NO_ERROR);
+	if (stream == NULL || stream->half_closed)
+		return 0;
+	if (stream->trailers || http2_of(conn)->going)
+		refuse_rest(stream);
+	else
+	{
+		stream->may_drop = DROP_BYTES;
+		timer_set(&stream->drop_timer, clock_plus_ms(gateway_now, DROP_MS),
+				  drop_timer_fires);
+	}
 	return 0;
 }

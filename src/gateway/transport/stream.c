@@ -87,6 +87,7 @@ void
 stream_release(Stream *stream)
 {
 	stream_unschedule(stream);
+	timer_clear(&stream->drop_timer);
 	stream_free_input(stream);
 	stream_free_output(stream);
 	conn_hold(stream->conn, -(ssize_t) (stream->held + stream->shared));

@@ -21,6 +21,7 @@
 
 #include "gateway/transport/protocol.h"
 #include "gateway/transport/shared_bytes.h"
+#include "timers.h"
 
 /* Limits of a request's head */
 #define PATH_MAX_BYTES		2048
@@ -147,6 +148,9 @@ struct Stream
 	bool		waits_for_room;	/* HTTP/2: waits for such a grant, in
 								 * Http2.waiting */
 	dlist_node	room_node;
+	size_t		may_drop;		/* HTTP/2: bytes of the request that may still
+								 * follow the answer; 0 before that */
+	Timer		drop_timer;		/* and for how long */
 };
 
 /*
