@@ -137,6 +137,13 @@ build/console_files.c: scripts/embed-console console/. console/views/. $(CONSOLE
 	@$(MKDIR_P) build
 	$(SHELL) scripts/embed-console $(CONSOLE) >$@.new && mv $@.new $@
 
+# musl declares getcontext() and does not have it, which would show only when the
+# server loads the library.  This file has the option that links it, if one is needed.
+build/context_libs: scripts/context-libs build/flags
+	$(SHELL) $< $(CC) $(LDFLAGS) >$@.new && mv $@.new $@
+$(shlib): build/context_libs
+$(shlib): private SHLIB_LINK += $$(cat build/context_libs)
+
 $(OBJS) $(LLHTTP_OBJS): build/flags | $(PROTO_H)
 $(shlib): $(LLHTTP_OBJS)
 
