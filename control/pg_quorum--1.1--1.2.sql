@@ -16,3 +16,35 @@
 
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION pg_quorum UPDATE" to load this file. \quit
+
+/*
+ * Who may call count() with range_end gets the forms without it.  Version 1.1
+ * gave those only to the roles that have count_keys() for text.  GRANT would
+ * record the privileges as the extension's own, which pg_dump leaves out.
+ */
+DO $$
+DECLARE
+	db CONSTANT oid := oid FROM pg_database WHERE datname = current_database();
+	served CONSTANT aclitem[] := proacl FROM pg_proc
+		WHERE oid = 'quorum.count_keys(text, text, boolean, bigint, boolean, interval)'::regprocedure;
+	entry record;
+BEGIN
+	FOR entry IN
+		SELECT n.oid AS form, a.grantee, a.grantor, array_agg(p.oid) AS models,
+			makeaclitem(a.grantee, a.grantor, 'EXECUTE', bool_or(a.is_grantable)) AS item
+		FROM pg_proc p JOIN pg_proc n USING (pronamespace, proname), aclexplode(p.proacl) AS a
+		WHERE pronamespace = 'quorum'::regnamespace AND proname = 'count'
+			AND p.prosrc = 'quorum_count' AND n.prosrc = 'quorum_count_short'
+			AND n.proargtypes[0] IN (p.proargtypes[0], '"any"'::regtype)
+			AND a.grantee NOT IN (SELECT grantee FROM aclexplode(n.proacl || served))
+		GROUP BY n.oid, a.grantee, a.grantor
+	LOOP
+		UPDATE pg_proc SET proacl = proacl || entry.item WHERE oid = entry.form;
+		INSERT INTO pg_shdepend
+		SELECT dbid, classid, entry.form, objsubid, refclassid, refobjid, deptype FROM pg_shdepend
+		WHERE (dbid, classid) = (db, 'pg_proc'::regclass::oid) AND objid = ANY (entry.models)
+			AND deptype = 'a' AND refobjid IN (entry.grantee, entry.grantor)
+		EXCEPT TABLE pg_shdepend;
+	END LOOP;
+END
+$$;

@@ -27,6 +27,7 @@
 #include "notify/notify.h"
 #include "proxy/proxy.h"
 #include "settings/set_command.h"
+#include "sql/grants.h"
 #include "sql/keys.h"
 #include "sql/read_once.h"
 #include "sql/role_prefix.h"
@@ -85,6 +86,17 @@ run_set(UTILITY_PARAMETERS)
 	if (IsA(pstmt->utilityStmt, AlterRoleSetStmt))
 		role_prefix_note((AlterRoleSetStmt *) pstmt->utilityStmt);
 	next_utility(UTILITY_ARGUMENTS);
+}
+
+static pg_noinline void
+run_grant(UTILITY_PARAMETERS)
+{
+	List	   *inheritances;
+
+	pstmt = copyObject(pstmt);
+	inheritances = grants_prepare((GrantStmt *) pstmt->utilityStmt);
+	next_utility(UTILITY_ARGUMENTS);
+	grants_pass_on(inheritances);
 }
 
 static pg_noinline void
@@ -157,6 +169,9 @@ process_utility(UTILITY_PARAMETERS)
 		case T_AlterSystemStmt:
 		case T_VariableSetStmt:
 			run_set(UTILITY_ARGUMENTS);
+			break;
+		case T_GrantStmt:
+			run_grant(UTILITY_ARGUMENTS);
 			break;
 		case T_ListenStmt:
 			run_listen(UTILITY_ARGUMENTS);

@@ -22,9 +22,11 @@
 
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/analyze.h"
 #include "parser/parse_coerce.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -62,6 +64,42 @@ get_key(FunctionCallInfo fcinfo, NullableDatum *key)
 	return TEXTOID;
 }
 
+static Oid
+full_form(const char *name, Oid schema, Oid key)
+{
+	Oid			types[] = {key, key, BOOLOID, INT8OID, BOOLOID, INTERVALOID};
+
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
+						   CStringGetDatum(name),
+						   PointerGetDatum(buildoidvector(types, ALL_ARGUMENTS)),
+						   ObjectIdGetDatum(schema));
+}
+
+static bool
+inherits_for(Oid schema, Oid key)
+{
+	return pgq_may_execute(full_form("count_keys", schema, key), GetUserId());
+}
+
+/*
+ * The form for "any" inherits the privileges of those for text and for bytea
+ * (grants.c).  What came from one of them is not good for the other type.
+ */
+static void
+check_key_type(Oid function, Oid schema, Oid key)
+{
+	Oid		   *types;
+	int			count;
+
+	if (inherits_for(schema, key) ||
+		!inherits_for(schema, key == TEXTOID ? BYTEAOID : TEXTOID) ||
+		pgq_may_execute(full_form("count", schema, key), GetUserId()))
+		return;
+	(void) get_func_signature(function, &types, &count);
+	if (types[0] == ANYOID)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "count");
+}
+
 /* count(key, ...) with the last of the arguments: call the form that has all */
 PG_FUNCTION_INFO_V1(quorum_count_short);
 Datum
@@ -69,20 +107,15 @@ quorum_count_short(PG_FUNCTION_ARGS)
 {
 	LOCAL_FCINFO(call, ALL_ARGUMENTS);
 	int			omitted = ALL_ARGUMENTS - PG_NARGS();
-	Oid			types[] = {InvalidOid, InvalidOid, BOOLOID, INT8OID, BOOLOID,
-	INTERVALOID};
+	Oid			type = get_key(fcinfo, &call->args[0]);
 	Oid			schema = get_func_namespace(fcinfo->flinfo->fn_oid);
 	FmgrInfo	function;
 
-	types[0] = types[1] = get_key(fcinfo, &call->args[0]);
+	check_key_type(fcinfo->flinfo->fn_oid, schema, type);
 	for (int i = 1; i < ALL_ARGUMENTS; i++)
 		call->args[i] = i > omitted ? fcinfo->args[i - omitted] :
 			(NullableDatum) {0, true};
-	fmgr_info(GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
-							  CStringGetDatum("count"),
-							  PointerGetDatum(buildoidvector(types, ALL_ARGUMENTS)),
-							  ObjectIdGetDatum(schema)),
-			  &function);
+	fmgr_info(full_form("count", schema, type), &function);
 	InitFunctionCallInfoData(*call, &function, ALL_ARGUMENTS, InvalidOid, NULL,
 							 NULL);
 	return FunctionCallInvoke(call);
