@@ -18,6 +18,7 @@ use List::Util qw(all any first sum);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
+use PgQuorum::Commands;
 use PgQuorum::Common;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
@@ -189,6 +190,17 @@ sub check_one_machine
 	return finding('one-machine', 'advice', 'All members run on this machine. If it fails, nothing works.');
 }
 
+# The server does not know that new packages have been installed.
+sub check_library
+{
+	my ($member, $diagnosis) = @_;
+	my ($running) = map { $_->{version} // () } grep { $_->{is_self} } @{ $diagnosis->{members} } or return ();
+	my ($its, $ours) = map { pack('N*', /\d+/g) } $running, PgQuorum::Commands::VERSION_OF_RELEASE;
+	return () if $its ge $ours || has_finding($diagnosis, 'old-library');
+	return finding('old-library', 'warning', 'This member runs an older pg_quorum than this command. Restart it with the new library.',
+		$member->is_launched ? () : ('pg_quorum restart', $member->{name}));
+}
+
 # The same as of_server(), with the findings of this machine.  These come first, as they may be
 # the cause of the others.
 sub with_machine
@@ -198,7 +210,7 @@ sub with_machine
 	my $diagnosis = $interrupted
 	  ? cannot_tell($member, 'is not complete', finding('interrupted', 'critical', 'A command for this member was interrupted. Repeat it.'))
 	  : of_server($member);
-	my @found = check_one_machine($diagnosis);
+	my @found = (check_library($member, $diagnosis), check_one_machine($diagnosis));
 	if ($member->is_made && !$member->is_launched)
 	{
 		my @address = check_address($member, $diagnosis);
