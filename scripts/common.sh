@@ -229,6 +229,7 @@ prepare_tap()
 		! env -C "$REPO" grep -qE "$pattern" "$@" || "$REPO"/scripts/$script || return
 	done 3<<-'NEEDS'
 		build-releases:^use Releases
+		build-releases --libraries:program_folder/releases
 		etcd-tools:etcd_tool\(
 		etcd-tools kubernetes:^use Kubernetes
 		install-deps --browser:clients/console

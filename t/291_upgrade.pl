@@ -94,7 +94,12 @@ for my $release (grep { $_->{rolling} } releases())
 		gateway  => 1,
 		conf     => "pg_quorum.election_timeout = '" . ELECTION_TIMEOUT . "s'");
 	$cluster->start;
-	unlike(log_of($_), qr/cluster version/, "n$_ runs release $release->{name}") for $cluster->members;
+	is($cluster->sql($_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), "$release->{postgres}/bin", "n$_ runs release $release->{name}")
+	  for $cluster->members;
+
+	# Members report to each other, and have longer keys, from cluster version 2 on.
+	my $version = $release->{cluster_version};
+	$cluster->wait_until('its cluster version', sub { $version == 1 || log_of($_) =~ /raised from \d to $version/ }) for $cluster->members;
 
 	# ---------------------------------------------------------------------------
 	# Clients
@@ -122,17 +127,17 @@ for my $release (grep { $_->{rolling} } releases())
 		($b, $c) = $cluster->followers;
 		install($b, undef);
 		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
-		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 1\.$/, "n$b names the older ones");
-		diagnoses($b, 1);
+		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/, "n$b names the older ones");
+		diagnoses($b, $version == 1 ? 1 : 3);
 		gives_up_places($b);
-		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse");
+		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse") if $version == 1;
 		install($b, $release);
 		pass("n$b has gone back");
 		install($b, undef);
 		install($c, undef);
 		ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
-		unlike(log_of($_), qr/cluster version raised/, "n$_ works as the oldest member does") for $b, $c;
-		diagnoses($c, 2);
+		unlike(log_of($_), qr/cluster version raised from $version/, "n$_ works as the oldest member does") for $b, $c;
+		diagnoses($c, $version == 1 ? 2 : 3);
 		install($leader, undef);
 		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from \d to 3/ }), "n$_ has the new cluster version")
 		  for $cluster->members;
@@ -172,7 +177,7 @@ for my $release (grep { $_->{rolling} } releases())
 	is($cluster->sql($b, "SELECT quorum.put('updated', 'yes') > 0"), 't', 'the extension is updated');
 
 	restart($b, $release);
-	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 3, this pg_quorum knows versions 1 to [12]/ }), 'the release refuses to take part, and says why');
+	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 3, this pg_quorum knows versions 1 to $version/ }), 'the release refuses to take part, and says why');
 	is($cluster->sql($c, "SELECT quorum.put('without', 'it') > 0"), 't', 'the others work');
 	install($b, undef);
 	is($cluster->differences, '', 'with the new version it takes part again');

@@ -83,11 +83,11 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	unlink($installed);
 	symlink($bin, $installed) or die "symlink: $!";
 	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
-		qr/\AThe cluster works\..*^ n2 .*^ +pg_quorum restart --name n1$/ms, 'it advises a restart');
+		qr/\AThe cluster works\b.*^ n2 .*^ +pg_quorum restart --name n1$/ms, 'it advises a restart');
 	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
 	follow_advice($_, 'extension') for qw(n1 n2);
-	follow_advice('n1', 'history');
+	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
 
 	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');

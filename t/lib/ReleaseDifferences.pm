@@ -82,11 +82,6 @@ my @first = (
 		statement => qr/quorum\.(?:$formerly_void)\(/,
 		from      => qr/(?:^|(?<=\|) )(?:t|true|\d+)(?: (?=\|)|$)|(?<=\|) (?=\|)/m },
 	{ reason => 'the same in the list of functions', updated => 1, file => 'install', statement => qr/AS routine/, from => qr/ void$/m },
-	{   reason  => 'peer_hash() has more arguments, and GRANT must name them all',
-		updated => 1,
-		file    => 'ops',
-		program => 1,
-		from    => qr/FUNCTION quorum\.peer_hash\K\(bigint\)/ },
 	{   reason    => 'export() and peer_hash() have more arguments, with defaults',
 		updated   => 1,
 		file      => 'install',
@@ -104,8 +99,6 @@ my @both = (
 	(map {
 		{ reason => 'keys may be longer', program => 1, from => qr/(?:repeat\('[kx]', |The limit is )\K$_\b/, to => $_ + 608 }
 	} 2030, 2031, 2032, 2048, 2049),
-	{ reason => 'the library has a new version', file => 'relations', statement => qr/version, reason/, from => qr/\| \d+\.\d+ \|$/m },
-	{ reason => 'until the update, the catalog has another', file => 'relations', statement => qr/SELECT extversion =/, from => qr/^[tf]$/m },
 	{   reason  => 'a call that is cancelled while it enters the queue has a detail',
 		file    => 'locks',
 		program => 1,
@@ -118,7 +111,11 @@ my @both = (
 		to      => "\\set VERBOSITY default\nSELECT count(quorum.put('b/other', 'x', ignore_lease => true)) AS made_up "
 		  . "FROM generate_series(quorum.revision() + 1, :due) \\gset\n" },
 	{ reason => 'a session is warned when it loses a lock', file => 'locks', from => qr/^WARNING: this session has lost .*\n.*\n.*\n/m },
-	{ reason => 'the hint names a further way', file => 'errors', from => qr/ With "quorum\.prefix", other databases can use .*/ },
+	{ reason => 'the hint names a further way', file => 'errors', from => qr/ With "quorum\.prefix", other databases can use .*/ });
+
+my @all = (
+	{ reason => 'the library has a new version', file => 'relations', statement => qr/version, reason/, from => qr/\| \d+\.\d+ \|$/m },
+	{ reason => 'until the update, the catalog has another', file => 'relations', statement => qr/SELECT extversion =/, from => qr/^[tf]$/m },
 	{   reason    => 'there are more functions',
 		updated   => 1,
 		file      => 'install',
@@ -138,7 +135,7 @@ my @second = (
 sub release_differences
 {
 	return (map { +{ %$_, releases => ['0836451'] } } @first), (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both),
-	  (map { +{ %$_, releases => ['ca28a80'] } } @second);
+	  (map { +{ %$_, releases => ['ca28a80'] } } @second), (map { +{ %$_, releases => [ '0836451', 'ca28a80', '751f9a5' ] } } @all);
 }
 
 1;

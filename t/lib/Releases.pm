@@ -11,6 +11,7 @@
 #   commit     its full hash
 #   name       the first seven digits
 #   rolling    true if its members can talk to those of the present tree
+#   cluster_version   the highest that it knows
 #   source     the folder of its sources, which tests must not write to
 #   postgres   an installation of PostgreSQL with it, for install_path
 #
@@ -24,11 +25,14 @@ package Releases;
 use strict;
 use warnings;
 use Carp;
+use Cwd 'abs_path';
 use Exporter 'import';
 use File::Basename 'dirname';
+use IPC::Run;
 use PostgreSQL::Test::Utils;
+use Test::More;
 
-our @EXPORT = qw(releases use_release);
+our @EXPORT = qw(releases use_release passes_own_test);
 
 # The releases that exist for this version of PostgreSQL, the oldest first.
 sub releases
@@ -39,7 +43,7 @@ sub releases
 	my @releases;
 	for my $line (grep { /^[0-9a-f]/ } split(/\n/, slurp_file(dirname(__FILE__) . '/../../test/releases')))
 	{
-		my ($commit, $upgrade, $newest) = split(' ', $line);
+		my ($commit, $upgrade, $newest, $cluster_version) = split(' ', $line);
 		next if $major > $newest;
 		-e "$folder/$commit/root$bin/built-for" or croak "release $commit is not built; run scripts/build-releases";
 		push @releases,
@@ -47,6 +51,7 @@ sub releases
 			commit   => $commit,
 			name     => substr($commit, 0, 7),
 			rolling  => $upgrade eq 'rolling',
+			cluster_version => $cluster_version,
 			source   => "$folder/$commit/source",
 			postgres => dirname("$folder/$commit/root$bin") };
 	}
@@ -58,6 +63,29 @@ sub use_release
 {
 	my ($node, $release) = @_;
 	$node->{_install_path} = $release && $release->{postgres};
+	return;
+}
+
+# Run a TAP file of a release with the present library and command.  Its modules, manual and client
+# libraries are those of the release.
+sub passes_own_test
+{
+	my ($release, $file) = @_;
+	my $present = abs_path(dirname(__FILE__) . '/../..');
+	my $tree    = abs_path(PostgreSQL::Test::Utils::tempdir());
+	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/$release->{name}_$file";
+	system_or_bail('cp', '-R', (map { "$release->{source}/$_" } qw(t docs clients README.md)), $tree);
+	system_or_bail('mkdir', "$tree/tmp_check", $logs);
+	system_or_bail('ln', '-s', (map { "$present/$_" } qw(cli scripts test)), $tree);
+	system_or_bail('ln', '-s', $logs, "$tree/tmp_check/log");
+
+	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR)} = ($tree, "$tree/tmp_check", $logs);
+	my $passed = IPC::Run::run([ $^X, (map { "-I$_" } "$tree/t/lib", @INC), "$tree/t/$file.pl" ], '<', \undef, '>', "$logs/output", '2>&1');
+	my $output = slurp_file("$logs/output");
+	Test::More->builder->skip("$release->{name}: $_") for $output =~ /^(?:ok \d+|1\.\.0) # skip (.*)/mgi;
+	my ($count) = $output =~ /^1\.\.(\d+)/m;
+	return if $passed && defined $count && $count == 0;
+	ok($passed && $count, "$release->{name}: t/$file.pl, " . ($count // 'no') . ' tests') or diag($output =~ s/^ok .*\n//mgr);
 	return;
 }
 

@@ -1,0 +1,22 @@
+# Scripts that were written for the command of a release keep working: its own tests of the command
+# pass with the present one.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/288_release_command.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
+use Releases;
+use Test::More;
+
+# 0836451 has no command.  Where those of ca28a80 and 1.1.0 differ, the later one stands.
+for my $release (grep { $_->{name} !~ /^(?:0836451|ca28a80)$/ } releases())
+{
+	passes_own_test($release, $_) for qw(280_command 415_command_care);
+}
+
+done_testing();
