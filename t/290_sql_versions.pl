@@ -224,6 +224,7 @@ CREATE POLICY listed ON guarded USING (name IN (SELECT key FROM quorum.keys));
 GRANT SELECT ON guarded, settings TO app, writer;
 GRANT USAGE ON SCHEMA quorum TO app;
 GRANT EXECUTE ON FUNCTION quorum.count(text, text, boolean, bigint, boolean, interval) TO app;
+SELECT format('GRANT EXECUTE ON FUNCTION %s TO app', oid::regprocedure) FROM pg_proc WHERE prosrc = 'quorum_count_short' \gexec
 GRANT SELECT (key) ON quorum.keys TO app;
 GRANT EXECUTE ON FUNCTION quorum.lease_revoke TO app WITH GRANT OPTION;
 SELECT format('GRANT EXECUTE ON FUNCTION %s TO app', oid::regprocedure) FROM pg_proc

@@ -72,7 +72,7 @@ sub passes_own_test
 {
 	my ($release, $file) = @_;
 	my $present = abs_path(dirname(__FILE__) . '/../..');
-	my $tree    = abs_path(PostgreSQL::Test::Utils::tempdir());
+	my $tree    = PostgreSQL::Test::Utils::tempdir_short();    # sockets will be below it
 	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/$release->{name}_$file";
 	system_or_bail('cp', '-R', (map { "$release->{source}/$_" } qw(t docs clients README.md)), $tree);
 	system_or_bail('mkdir', "$tree/tmp_check", $logs);
