@@ -768,13 +768,15 @@ role_delete(Store *store, const char *name)
 	return STORE_OK;
 }
 
+/* The first permission for this range from a position on, or -1 */
 static int
-find_permission(const Authpb__Role *role, const ProtobufCBinaryData *key,
+find_permission(const Authpb__Role *role, int from,
+				const ProtobufCBinaryData *key,
 				const ProtobufCBinaryData *range_end)
 {
 	size_t		i;
 
-	for (i = 0; i < role->n_keypermission; i++)
+	for (i = from; i < role->n_keypermission; i++)
 	{
 		const Authpb__Permission *permission = role->keypermission[i];
 
@@ -789,9 +791,57 @@ find_permission(const Authpb__Role *role, const ProtobufCBinaryData *key,
 	return -1;
 }
 
+static void
+remove_permission(Authpb__Role *role, int at)
+{
+	memmove(&role->keypermission[at], &role->keypermission[at + 1],
+			(role->n_keypermission - at - 1) * sizeof(Authpb__Permission *));
+	role->n_keypermission--;
+}
+
 /*
- * A role has one permission for each range.  Granting another one for the same
- * range replaces it.
+ * A role that comes from etcd can have several permissions for one range.
+ * Remove those after the first, which is at this position.  Older members
+ * would not, so until they are gone, the client is told if a copy allows more
+ * than "granted".  That is NULL for a revocation.
+ */
+static StoreError
+remove_copies(Store *store, Authpb__Role *role, int at,
+			  const Authpb__Permission *granted)
+{
+	const Authpb__Permission *first = role->keypermission[at];
+
+	while ((at = find_permission(role, at + 1, &first->key,
+								 &first->range_end)) >= 0)
+	{
+		if (store->meta->format >= CLUSTER_VERSION_COPIES)
+			remove_permission(role, at--);
+		else if (granted == NULL ||
+				 (granted->permtype != AUTHPB__PERMISSION__TYPE__READWRITE &&
+				  granted->permtype != role->keypermission[at]->permtype))
+			return store->replaying ? STORE_OK : STORE_COPIES_REMAIN;
+	}
+	return STORE_OK;
+}
+
+/* Does the permission before this one begin at the same key? */
+static bool
+follows_same_key(const Authpb__Role *role, int at)
+{
+	Authpb__Permission *const *list = role->keypermission;
+
+	return at > 0 &&
+		bytes_equal((const char *) list[at - 1]->key.data,
+					list[at - 1]->key.len,
+					(const char *) list[at]->key.data, list[at]->key.len);
+}
+
+/*
+ * Granting a permission replaces those for the same range.
+ *
+ * etcd looks only at the first one with the same key, and otherwise adds a
+ * copy.  A request from its WAL must do the same, because etcd has accepted
+ * the later writes that the old permission allows.
  */
 static StoreError
 role_grant_permission(Store *store,
@@ -800,16 +850,24 @@ role_grant_permission(Store *store,
 	AuthItem   *item = find_item(store, AUTH_ROLES, request->name);
 	Authpb__Permission *perm = request->perm;
 	Authpb__Role *role;
+	bool		as_etcd = store->replaying &&
+		store->meta->format >= CLUSTER_VERSION_COPIES;
+	StoreError	outcome = STORE_OK;
 	int			at;
 
 	if (item == NULL)
 		return STORE_ROLE_NOT_FOUND;
 	role = unpack_role(item);
-	at = find_permission(role, &perm->key, &perm->range_end);
-	if (at >= 0)
+	at = find_permission(role, 0, &perm->key, &perm->range_end);
+	if (at >= 0 && !(as_etcd && follows_same_key(role, at)))
 	{
-		if (role->keypermission[at]->permtype == perm->permtype)
-			return STORE_OK;
+		size_t		before = role->n_keypermission;
+
+		if (!as_etcd)
+			outcome = remove_copies(store, role, at, perm);
+		if (role->keypermission[at]->permtype == perm->permtype &&
+			role->n_keypermission == before)
+			return outcome;
 		role->keypermission[at]->permtype = perm->permtype;
 	}
 	else
@@ -835,7 +893,7 @@ role_grant_permission(Store *store,
 		return STORE_REQUEST_TOO_LARGE;
 	save_message(store, item, &role->base);
 	auth_revise(store);
-	return STORE_OK;
+	return outcome;
 }
 
 static StoreError
@@ -844,20 +902,20 @@ role_revoke_permission(Store *store,
 {
 	AuthItem   *item = find_item(store, AUTH_ROLES, request->role);
 	Authpb__Role *role;
+	StoreError	outcome;
 	int			at;
 
 	if (item == NULL)
 		return STORE_ROLE_NOT_FOUND;
 	role = unpack_role(item);
-	at = find_permission(role, &request->key, &request->range_end);
+	at = find_permission(role, 0, &request->key, &request->range_end);
 	if (at < 0)
 		return STORE_PERMISSION_NOT_GRANTED;
-	memmove(&role->keypermission[at], &role->keypermission[at + 1],
-			(role->n_keypermission - at - 1) * sizeof(Authpb__Permission *));
-	role->n_keypermission--;
+	outcome = remove_copies(store, role, at, NULL);
+	remove_permission(role, at);
 	save_message(store, item, &role->base);
 	auth_revise(store);
-	return STORE_OK;
+	return outcome;
 }
 
 static StoreError

@@ -47,12 +47,14 @@
  * 2: QueueLeave, StoreMeta.found_token, values that are stored apart, keys of
  *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
  *	  CopyChunk.requests
- * 3: Command.guard, the prefixes of roles
+ * 3: Command.guard, the prefixes of roles; grants and revocations reach all
+ *	  copies of a permission
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
 #define CLUSTER_VERSION_APART	((uint32) 2)
 #define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
+#define CLUSTER_VERSION_COPIES	((uint32) 3)
 #define CLUSTER_VERSION_NEWEST	((uint32) 3 + FAULT_WANTED("next_version"))
 
 /*
@@ -147,6 +149,8 @@ typedef enum StoreError
 	STORE_NUMBER_OUT_OF_RANGE = 46,
 	/* keys with a lease of their own: another create revision than expected */
 	STORE_CONDITION_FAILED = 47,
+	/* of a grant or revocation, which has changed the first copy */
+	STORE_COPIES_REMAIN = 59,
 	/* imports */
 	STORE_IMPORT_NOT_EMPTY = 60,	/* store has keys, users or roles */
 	STORE_IMPORT_REVISION = 61, /* not above the store's revision */

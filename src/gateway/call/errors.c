@@ -112,6 +112,8 @@ static const StoreText store_texts[] = {
 		"etcdserver: role is not granted to the user"}},
 	{STORE_PERMISSION_NOT_GRANTED, {GRPC_FAILED_PRECONDITION,
 		"etcdserver: permission is not granted to the role"}},
+	{STORE_COPIES_REMAIN, {GRPC_FAILED_PRECONDITION,
+		"etcdserver: role has further copies of the permission, revoke each of them or upgrade all members"}},
 	{STORE_INVALID_AUTH_MANAGEMENT, {GRPC_INVALID_ARGUMENT,
 		"etcdserver: invalid auth management"}},
 	{STORE_ROLE_EMPTY, {GRPC_INVALID_ARGUMENT,
