@@ -5,7 +5,7 @@
  *
  * The name of a segment of the WAL has its number, and the index that the next
  * entry had when it was begun.  So the segments before the database's last entry
- * need not be read.
+ * and before the newest .snap file need not be read.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -31,9 +31,9 @@
 #include "progress.h"
 #include "store/copy.h"
 
-/* "%016x-%016x.wal" */
+/* The names of segments and .snap files: "%016x-%016x", and a suffix */
 #define NAME_DIGITS		16
-#define NAME_BYTES		(2 * NAME_DIGITS + 5)
+#define NAME_BYTES		(2 * NAME_DIGITS + 1)
 
 typedef struct OpenDir
 {
@@ -120,13 +120,13 @@ open_database(OpenDir *self)
 }
 
 static bool
-is_segment(const char *name)
+is_numbered(const char *name, const char *suffix)
 {
 	static const char digits[] = "0123456789abcdef";
 
-	return strlen(name) == NAME_BYTES && strspn(name, digits) == NAME_DIGITS &&
+	return strlen(name) > NAME_BYTES && strspn(name, digits) == NAME_DIGITS &&
 		strspn(name + NAME_DIGITS + 1, digits) == NAME_DIGITS &&
-		strcmp(name + NAME_BYTES - 4, ".wal") == 0;
+		strcmp(name + NAME_BYTES, suffix) == 0;
 }
 
 static int
@@ -135,9 +135,9 @@ name_cmp(const ListCell *a, const ListCell *b)
 	return strcmp(lfirst(a), lfirst(b));
 }
 
-/* The names of the segments from the one with this entry on, in their order */
+/* The names of the numbered files with this suffix, in their order */
 static const char *
-list_segments(const char *folder, uint64 index, List **names)
+list_files(const char *folder, const char *suffix, List **names)
 {
 	DIR		   *listing = opendir(folder);
 	struct dirent *file;
@@ -148,7 +148,7 @@ list_segments(const char *folder, uint64 index, List **names)
 		return cannot_read(folder);
 	while (errno = 0, (file = readdir(listing)) != NULL)
 	{
-		if (is_segment(file->d_name))
+		if (is_numbered(file->d_name, suffix))
 			*names = lappend(*names, pstrdup(file->d_name));
 	}
 	error = errno;
@@ -156,10 +156,20 @@ list_segments(const char *folder, uint64 index, List **names)
 	errno = error;
 	if (errno != 0)
 		return cannot_read(folder);
+	list_sort(*names, name_cmp);
+	return NULL;
+}
+
+/* The names of the segments from the one with this entry on */
+static const char *
+list_segments(const char *folder, uint64 index, List **names)
+{
+	const char *wrong = list_files(folder, ".wal", names);
+
+	if (wrong != NULL)
+		return wrong;
 	if (*names == NIL)
 		return psprintf("\"%s\" has no WAL of etcd.", folder);
-
-	list_sort(*names, name_cmp);
 	for (int i = list_length(*names) - 1; i > 0; i--)
 	{
 		const char *name = list_nth(*names, i);
@@ -173,34 +183,72 @@ list_segments(const char *folder, uint64 index, List **names)
 	return NULL;
 }
 
+static const char *
+read_file(const char *path, ProtobufCBinaryData *bytes)
+{
+	int			fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC);
+	struct stat st;
+	const char *wrong = NULL;
+
+	*bytes = (ProtobufCBinaryData) {0};
+	if (fd < 0)
+		return cannot_read(path);
+	if (fstat(fd, &st) == 0)
+	{
+		bytes->len = st.st_size;
+		bytes->data = palloc_extended(bytes->len,
+									  MCXT_ALLOC_HUGE | MCXT_ALLOC_NO_OOM);
+	}
+	if (bytes->data == NULL ||
+		!read_at(fd, 0, (char *) bytes->data, bytes->len))
+		wrong = cannot_read(path);
+	close(fd);
+	return wrong;
+}
+
+/* The newest .snap file, or NULL.  As in etcd, a torn one is passed over. */
+static const char *
+read_snapshot(const char *folder, Etcdwal__RaftSnapshot **snapshot)
+{
+	List	   *names;
+	const char *wrong = list_files(folder, ".snap", &names);
+
+	*snapshot = NULL;
+	while (wrong == NULL && *snapshot == NULL && names != NIL)
+	{
+		ProtobufCBinaryData bytes;
+
+		wrong = read_file(psprintf("%s/%s", folder, (char *) llast(names)),
+						  &bytes);
+		if (wrong != NULL)
+			break;
+		*snapshot = wal_unpack_snapshot(bytes);
+		pfree(bytes.data);
+		names = list_delete_last(names);
+	}
+	return wrong;
+}
+
 /* A missing segment shows in the checksum of the next. */
 static const char *
 read_segment(EtcdWal *wal, const char *path, bool last)
 {
-	int			fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
-	char	   *bytes = NULL;
-	const char *wrong = NULL;
+	ProtobufCBinaryData bytes;
+	const char *wrong = read_file(path, &bytes);
 
-	if (fd < 0)
-		return cannot_read(path);
-	if (fstat(fd, &st) == 0)
-		bytes = palloc_extended(st.st_size, MCXT_ALLOC_HUGE | MCXT_ALLOC_NO_OOM);
-	if (bytes == NULL || !read_at(fd, 0, bytes, st.st_size))
-		wrong = cannot_read(path);
-	close(fd);
 	if (wrong != NULL)
 		return wrong;
-	wrong = wal_read_segment(wal, (uint8 *) bytes, st.st_size, last);
-	pfree(bytes);
+	wrong = wal_read_segment(wal, bytes.data, bytes.len, last);
+	pfree(bytes.data);
 	return wrong != NULL ? damaged(path, wrong) : NULL;
 }
 
 static const char *
-read_wal(EtcdWal *wal, const char *folder)
+read_wal(EtcdWal *wal, const char *folder, uint64 snapshot_index)
 {
 	List	   *names;
-	const char *wrong = list_segments(folder, wal->applied_index, &names);
+	const char *wrong =
+		list_segments(folder, Min(wal->applied_index, snapshot_index), &names);
 
 	for (int i = 0; wrong == NULL && i < list_length(names); i++)
 		wrong = read_segment(wal, psprintf("%s/%s", folder,
@@ -214,15 +262,19 @@ read_directory(OpenDir *self, const char *path)
 {
 	EtcdDir    *dir = &self->dir;
 	const char *wrong = open_database(self);
+	Etcdwal__RaftSnapshot *snapshot = NULL;
 	EtcdWal    *wal;
 
+	if (wrong == NULL)
+		wrong = read_snapshot(psprintf("%s/member/snap", path), &snapshot);
 	if (wrong != NULL)
 		return wrong;
 	wal = replay_begin(self->load);
 	wrong = load_revision(self->load, &dir->revision);
 	if (wrong != NULL)
 		return damaged(self->database, wrong);
-	wrong = read_wal(wal, psprintf("%s/member/wal", path));
+	wrong = read_wal(wal, psprintf("%s/member/wal", path),
+					 snapshot != NULL ? snapshot->metadata->index : 0);
 	if (wrong != NULL)
 		return wrong;
 
@@ -233,8 +285,8 @@ read_directory(OpenDir *self, const char *path)
 	wal_last(wal, &dir->last_index, &dir->last_term);
 	dir->unloadable = replay_wal(self->load, wal);
 	dir->nrequests = load_count_requests(self->load);
-	wrong = roster_read(dir, load_reader(self->load), wal);
-	return wrong != NULL ? damaged(self->database, wrong) : NULL;
+	wrong = roster_read(snapshot, wal, load_reader(self->load), &dir->members);
+	return wrong != NULL ? damaged(psprintf("%s/member", path), wrong) : NULL;
 }
 
 EtcdDir *

@@ -31,8 +31,6 @@ typedef struct EtcdDir
 	 * never run may have no name.  This member is missing if it was removed.
 	 */
 	List	   *members;
-	uint64	   *removed;		/* ids of former members */
-	int			nremoved;
 
 	/* The end of the log.  README.md says which directory is the newest. */
 	uint64		last_term;
@@ -56,7 +54,7 @@ typedef struct EtcdDir
 } EtcdDir;
 
 /*
- * Open a folder with member/snap/db and member/wal, in a memory context below
+ * Open a folder with member/snap and member/wal, in a memory context below
  * the current one.  Returns NULL and sets *wrong if it cannot be read, is
  * damaged, or etcd still runs.  etcd cannot start until the directory is
  * closed, or the context is deleted.

@@ -42,13 +42,14 @@ typedef struct Replay
 } Replay;
 
 /*
- * replay_unpack() -- see replay.h.
+ * Unpack the request in an entry; NULL if it has none, or one of etcd's API v2.
+ * Returns false if it is not known what the entry has.
  *
  * etcd 3.5 writes requests of the API v2 without a wrapper, to announce members
  * and versions.  They begin with an id and, in field 2, a method.
  */
-bool
-replay_unpack(const Etcdwal__Entry *entry, Etcdwal__Request **request)
+static bool
+unpack_request(const Etcdwal__Entry *entry, Etcdwal__Request **request)
 {
 	const uint8 *data = entry->data.data;
 	const uint8 *after_id = NULL;
@@ -177,21 +178,29 @@ name_caller(const Replay *replay, Quorum__Command *command,
 			header->auth_revision - replay->auth_revision + 1;
 }
 
-/* etcd's log has the hash of a password in base64. */
+/*
+ * etcd's log has the hash of a password in base64.  That of etcd 3.4 has the
+ * password itself, which must not get into this log.
+ */
 static void
-decode_hash(Replay *replay, char **hash)
+take_password(Replay *replay, char **password, char **hash)
 {
 	size_t		len = strlen(*hash);
 	char	   *decoded = palloc0(len + 4);
 
-	if (len > 0 &&
-		(base64_decode(*hash, len, (uint8 *) decoded) < 0 ||
-		 !password_verifier_is_valid(decoded, strlen(decoded))))
+	if (len == 0 && strlen(*password) > PASSWORD_MAX_BYTES)
+		load_lose_password(replay->load);
+	else if (len == 0 && **password != '\0')
+		decoded = password_verifier_of_text(*password);
+	else if (len > 0 &&
+			 (base64_decode(*hash, len, (uint8 *) decoded) < 0 ||
+			  !password_verifier_is_valid(decoded, strlen(decoded))))
 	{
 		decoded[0] = '\0';
 		load_lose_password(replay->load);
 	}
 	*hash = decoded;
+	*password = pstrdup("");
 }
 
 /* What a request has that this store refuses and etcd does not; or NULL */
@@ -221,7 +230,7 @@ replay_entry(Replay *replay, const Etcdwal__Entry *entry)
 	Etcdwal__Request *request;
 	const char *obstacle;
 
-	if (!replay_unpack(entry, &request))
+	if (!unpack_request(entry, &request))
 		return "a request that pg_quorum does not know";
 	if (request == NULL)
 		return NULL;
@@ -233,9 +242,11 @@ replay_entry(Replay *replay, const Etcdwal__Entry *entry)
 	if (!take_op(&command, request))
 		return NULL;
 	if (command.op_case == QUORUM__COMMAND__OP_AUTH_USER_ADD)
-		decode_hash(replay, &command.auth_user_add->hashedpassword);
+		take_password(replay, &command.auth_user_add->password,
+					  &command.auth_user_add->hashedpassword);
 	if (command.op_case == QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD)
-		decode_hash(replay, &command.auth_user_change_password->hashedpassword);
+		take_password(replay, &command.auth_user_change_password->password,
+					  &command.auth_user_change_password->hashedpassword);
 	obstacle = find_obstacle(&command);
 	if (obstacle != NULL)
 		return obstacle;

@@ -16,13 +16,6 @@
 #include "backup/load.h"
 #include "backup/wal.h"
 
-/*
- * Unpack the request in an entry; NULL if it has none, or one of etcd's API v2.
- * Returns false if it is not known what the entry has.
- */
-extern bool replay_unpack(const Etcdwal__Entry *entry,
-						  Etcdwal__Request **request);
-
 /* Begin to read the WAL that belongs to a database */
 extern EtcdWal *replay_begin(Load *load);
 

@@ -1,11 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * roster.c
- *	  The members of an etcd cluster, from its database and its WAL.
+ *	  The members of an etcd cluster, from a .snap file and its WAL.
  *
- * etcd describes a member in JSON, both in the database and in an entry that
- * changes the configuration.  It ignores a change that does not fit its
- * members, and so does this file.
+ * The bucket "members" of the database is not to be trusted.  etcd 3.5.1 to
+ * 3.5.19 never update a member there, an upgrade keeps that, and a restore by
+ * etcd 3.4 leaves the members of the old cluster.  So this file does what
+ * etcd's Raft does at a start: it takes the configuration of the snapshot, and
+ * applies the later changes in the log.  The log also has those that etcd has
+ * refused, and they are ignored by the same rules.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,11 +19,30 @@
  */
 #include "postgres.h"
 
-#include "backup/replay.h"
 #include "backup/roster.h"
 #include "backup/schema.h"
+#include "bytes.h"
 #include "json/pbjson.h"
-#include "store/pbmem.h"
+
+typedef struct Roster
+{
+	const char *v2_store;		/* of the snapshot, as JSON */
+	const EtcdWal *wal;
+	BoltReader *database;
+	List	   *members;		/* Etcdserverpb__Member * */
+	List	   *removed;		/* the same, since the snapshot */
+} Roster;
+
+/* ---------- members in JSON ---------- */
+
+/* NULL if the text is no JSON object */
+static Jsonb *
+parse_object(const void *text, size_t len)
+{
+	Jsonb	   *object = json_try_parse(text, len);
+
+	return object != NULL && JB_ROOT_IS_OBJECT(object) ? object : NULL;
+}
 
 static JsonbValue *
 field(Jsonb *object, const char *name, enum jbvType type)
@@ -61,40 +83,96 @@ strings(Jsonb *object, const char *name, size_t *n)
 	return list;
 }
 
-/* NULL if the text is no JSON object */
-static Etcdserverpb__Member *
-parse_member(uint64 id, const uint8 *text, size_t len, bool *promote)
+static void
+set_attributes(Etcdserverpb__Member *member, Jsonb *object)
 {
-	Jsonb	   *object = json_try_parse((const char *) text, len);
-	Etcdserverpb__Member *member = palloc(sizeof(*member));
-	JsonbValue *name;
+	JsonbValue *name = field(object, "name", jbvString);
 
-	if (object == NULL || !JB_ROOT_IS_OBJECT(object))
-		return NULL;
-	etcdserverpb__member__init(member);
-	member->id = id;
-	name = field(object, "name", jbvString);
 	if (name != NULL)
 		member->name = pnstrdup(name->val.string.val, name->val.string.len);
-	member->peerurls = strings(object, "peerURLs", &member->n_peerurls);
 	member->clienturls = strings(object, "clientURLs", &member->n_clienturls);
+}
+
+static Etcdserverpb__Member *
+make_member(uint64 id, Jsonb *object)
+{
+	Etcdserverpb__Member *member = palloc(sizeof(*member));
+
+	etcdserverpb__member__init(member);
+	member->id = id;
+	member->peerurls = strings(object, "peerURLs", &member->n_peerurls);
 	member->islearner = is_true(object, "isLearner");
-	*promote = is_true(object, "isPromote");
+	set_attributes(member, object);
 	return member;
 }
 
-static uint64
-parse_id(const BoltItem *item)
+/* ---------- the snapshot ---------- */
+
+static char *
+id_text(uint64 id)
 {
-	return strtoull(pnstrdup((const char *) item->key, item->key_len), NULL, 16);
+	return psprintf("%llx", (unsigned long long) id);
 }
 
+/*
+ * Where a node of the v2 store begins, or NULL.  The store is not parsed as a
+ * whole, because the keys of its clients need not fit into jsonb.  No string
+ * can contain the pattern, as its quotes would be escaped.
+ */
+static const char *
+find_node(const Roster *roster, const char *folder, uint64 id, const char *leaf)
+{
+	return strstr(roster->v2_store,
+				  psprintf("{\"Path\":\"%s%s%s\"", folder, id_text(id), leaf));
+}
+
+/* The object that is the value of a node of a member, or NULL */
+static Jsonb *
+read_node(const Roster *roster, uint64 id, const char *leaf)
+{
+	static const char tail[] = ",\"Children\":null}";
+	const char *start = find_node(roster, V2_MEMBERS, id, leaf);
+	const char *end = start != NULL ? strstr(start, tail) : NULL;
+	Jsonb	   *node = end != NULL ?
+		parse_object(start, end - start + strlen(tail)) : NULL;
+	JsonbValue *value = node != NULL ? field(node, "Value", jbvString) : NULL;
+
+	return value != NULL ?
+		parse_object(value->val.string.val, value->val.string.len) : NULL;
+}
+
+/*
+ * Only Raft's configuration says who votes: since 3.6, etcd makes the v2 store
+ * from the bucket.  Returns false if a member is not described.
+ */
+static bool
+read_members(Roster *roster, const uint64_t *ids, size_t n, bool learners)
+{
+	for (size_t i = 0; i < n; i++)
+	{
+		Jsonb	   *address = read_node(roster, ids[i], "/raftAttributes");
+		Jsonb	   *attributes = read_node(roster, ids[i], "/attributes");
+		Etcdserverpb__Member *member;
+
+		if (address == NULL)
+			return false;
+		member = make_member(ids[i], address);
+		member->islearner = learners;
+		if (attributes != NULL)
+			set_attributes(member, attributes);
+		roster->members = lappend(roster->members, member);
+	}
+	return true;
+}
+
+/* ---------- the log ---------- */
+
 static Etcdserverpb__Member *
-find_member(const EtcdDir *dir, uint64 id)
+find_member(List *members, uint64 id)
 {
 	ListCell   *cell;
 
-	foreach(cell, dir->members)
+	foreach(cell, members)
 	{
 		if (((Etcdserverpb__Member *) lfirst(cell))->id == id)
 			return lfirst(cell);
@@ -103,34 +181,19 @@ find_member(const EtcdDir *dir, uint64 id)
 }
 
 static bool
-was_removed(const EtcdDir *dir, uint64 id)
+was_removed(const Roster *roster, uint64 id)
 {
-	for (int i = 0; i < dir->nremoved; i++)
-	{
-		if (dir->removed[i] == id)
-			return true;
-	}
-	return false;
-}
-
-static void
-remove_member(EtcdDir *dir, uint64 id)
-{
-	Size		size = (dir->nremoved + 1) * sizeof(uint64);
-
-	dir->members = list_delete_ptr(dir->members, find_member(dir, id));
-	dir->removed = dir->removed == NULL ? palloc(size) :
-		repalloc(dir->removed, size);
-	dir->removed[dir->nremoved++] = id;
+	return find_member(roster->removed, id) != NULL ||
+		find_node(roster, "/0/removed_members/", id, "") != NULL;
 }
 
 /* Does another member have one of the peer URLs of this one? */
 static bool
-url_is_taken(const EtcdDir *dir, const Etcdserverpb__Member *member)
+url_is_taken(const Roster *roster, const Etcdserverpb__Member *member)
 {
 	ListCell   *cell;
 
-	foreach(cell, dir->members)
+	foreach(cell, roster->members)
 	{
 		const Etcdserverpb__Member *other = lfirst(cell);
 
@@ -147,30 +210,73 @@ url_is_taken(const EtcdDir *dir, const Etcdserverpb__Member *member)
 	return false;
 }
 
+/* What a bucket of the database has for a member; false if nothing */
+static bool
+find_item(const Roster *roster, const char *bucket, uint64 id, BoltItem *item)
+{
+	const char *key = id_text(id);
+
+	bolt_reader_bucket(roster->database, bucket);
+	while (bolt_reader_next(roster->database, item))
+	{
+		if (bytes_are(item->key, item->key_len, key))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Was there room for a new learner?  The limit is a flag of etcd, which is not
+ * stored.  But the database knows the outcome, and so does the log if the
+ * learner has run.  Failing both, the limit is the default of one, unless
+ * there are more already.
+ */
+static bool
+learner_was_added(const Roster *roster, const WalChange *change)
+{
+	int			learners = 0;
+	BoltItem	item;
+	ListCell   *cell;
+
+	if (find_item(roster, BUCKET_MEMBERS, change->member_id, &item) ||
+		find_item(roster, BUCKET_REMOVED, change->member_id, &item))
+		return true;
+	foreach(cell, roster->wal->changes)
+	{
+		const WalChange *other = lfirst(cell);
+
+		if (other->member_id == change->member_id &&
+			(other->conf == NULL || other->conf->type == WAL_MEMBER_VOTER))
+			return true;
+	}
+	foreach(cell, roster->members)
+		learners += ((Etcdserverpb__Member *) lfirst(cell))->islearner;
+	return change->index > roster->wal->applied_index && learners != 1;
+}
+
 /* Returns false if the change is not valid */
 static bool
-change_members(EtcdDir *dir, const Etcdwal__ConfChange *change)
+reconfigure(Roster *roster, const WalChange *change)
 {
-	Etcdserverpb__Member *old;
+	const Etcdwal__ConfChange *conf = change->conf;
+	Etcdserverpb__Member *old = find_member(roster->members, conf->member_id);
 	Etcdserverpb__Member *member;
-	bool		promote;
+	Jsonb	   *object;
 
-	if (change == NULL)
-		return false;
-	old = find_member(dir, change->member_id);
-	if (change->type == WAL_MEMBER_REMOVE)
+	if (conf->type == WAL_MEMBER_REMOVE)
 	{
+		roster->members = list_delete_ptr(roster->members, old);
 		if (old != NULL)
-			remove_member(dir, old->id);
+			roster->removed = lappend(roster->removed, old);
 		return true;
 	}
-	member = parse_member(change->member_id, change->context.data,
-						  change->context.len, &promote);
-	if (member == NULL)
+	object = parse_object(conf->context.data, conf->context.len);
+	if (object == NULL)
 		return false;
-	if (was_removed(dir, member->id) || url_is_taken(dir, member))
+	member = make_member(conf->member_id, object);
+	if (url_is_taken(roster, member))
 		return true;
-	if (change->type == WAL_MEMBER_UPDATE)
+	if (conf->type == WAL_MEMBER_UPDATE)
 	{
 		if (old != NULL)
 		{
@@ -178,84 +284,117 @@ change_members(EtcdDir *dir, const Etcdwal__ConfChange *change)
 			old->n_peerurls = member->n_peerurls;
 		}
 	}
-	else if (promote && old != NULL)
-		old->islearner = false;
-	else if (!promote && old == NULL)
-		dir->members = lappend(dir->members, member);
+	else if (is_true(object, "isPromote"))
+	{
+		if (old != NULL)
+			old->islearner = false;
+	}
+	else if (old == NULL && !was_removed(roster, member->id) &&
+			 (!member->islearner || learner_was_added(roster, change)))
+		roster->members = lappend(roster->members, member);
 	return true;
 }
 
 /* A member that starts announces its name and its client URLs. */
-static void
-set_attributes(EtcdDir *dir, const Etcdwal__SetAttributes *request)
+static bool
+announce(const Roster *roster, const WalChange *change)
 {
-	Etcdserverpb__Member *member = find_member(dir, request->member_id);
+	const Etcdwal__Announcement *request = change->announcement;
+	Etcdserverpb__Member *member =
+		find_member(roster->members, change->member_id);
+	const Etcdwal__Attributes *attributes;
 
-	if (member == NULL || request->attributes == NULL)
-		return;
-	member->name = request->attributes->name;
-	member->clienturls = request->attributes->client_urls;
-	member->n_clienturls = request->attributes->n_client_urls;
-}
-
-static const char *
-read_buckets(EtcdDir *dir, BoltReader *reader)
-{
-	BoltItem	item;
-
-	bolt_reader_bucket(reader, BUCKET_MEMBERS);
-	while (bolt_reader_next(reader, &item))
+	if (member == NULL)
+		return true;
+	if (request->set_attributes == NULL)
 	{
-		bool		promote;
-		Etcdserverpb__Member *member =
-			parse_member(parse_id(&item), item.value, item.value_len, &promote);
+		Jsonb	   *object = parse_object(request->value.data,
+										  request->value.len);
 
-		if (member == NULL || member->id == 0)
-			return "A member in it is not valid.";
-		dir->members = lappend(dir->members, member);
+		if (object != NULL)
+			set_attributes(member, object);
+		return object != NULL;
 	}
-	bolt_reader_bucket(reader, BUCKET_REMOVED);
-	while (bolt_reader_next(reader, &item))
-		remove_member(dir, parse_id(&item));
-	return NULL;
-}
-
-static const char *
-read_entries(EtcdDir *dir, List *entries)
-{
-	ListCell   *cell;
-
-	foreach(cell, entries)
-	{
-		const Etcdwal__Entry *entry = lfirst(cell);
-		Etcdwal__Request *request;
-
-		if (entry->type == WAL_ENTRY_CONF_CHANGE &&
-			!change_members(dir, (Etcdwal__ConfChange *)
-							pb_unpack(&etcdwal__conf_change__descriptor,
-									  entry->data.data, entry->data.len)))
-			return "A change of its members is not valid.";
-		if (replay_unpack(entry, &request) && request != NULL &&
-			request->op_case == ETCDWAL__REQUEST__OP_SET_ATTRIBUTES)
-			set_attributes(dir, request->set_attributes);
-	}
-	return NULL;
+	attributes = request->set_attributes->attributes;
+	if (attributes == NULL)
+		return false;
+	member->name = attributes->name;
+	member->clienturls = attributes->client_urls;
+	member->n_clienturls = attributes->n_client_urls;
+	return true;
 }
 
 /*
- * roster_read() -- see roster.h.
- *
- * A restored directory has only the entries that add its members.  etcd 3.4
- * leaves those of the old cluster in the database.
+ * A snapshot need not have the name of a founder that has not run yet, as
+ * after a restore.  The entry that adds it has, and so has the database.
  */
-const char *
-roster_read(EtcdDir *dir, BoltReader *reader, const EtcdWal *wal)
+static void
+find_name(const Roster *roster, Etcdserverpb__Member *member)
 {
-	const char *wrong = wal->founders != NIL &&
-		(uint64) list_length(wal->founders) == wal->applied_index ?
-		read_entries(dir, wal->founders) : read_buckets(dir, reader);
+	Jsonb	   *object = NULL;
+	BoltItem	item;
+	ListCell   *cell;
 
-	if (wrong == NULL)
-		wrong = read_entries(dir, wal->entries);
-	return wrong != NULL ? wrong : bolt_reader_wrong(reader);
+	foreach(cell, roster->wal->changes)
+	{
+		const Etcdwal__ConfChange *conf = ((WalChange *) lfirst(cell))->conf;
+
+		if (object == NULL && conf != NULL && conf->member_id == member->id &&
+			conf->type == WAL_MEMBER_VOTER)
+			object = parse_object(conf->context.data, conf->context.len);
+	}
+	if (object == NULL && find_item(roster, BUCKET_MEMBERS, member->id, &item))
+		object = parse_object(item.value, item.value_len);
+	if (object != NULL)
+		set_attributes(member, object);
+}
+
+static int
+member_cmp(const ListCell *a, const ListCell *b)
+{
+	uint64		x = ((Etcdserverpb__Member *) lfirst(a))->id;
+	uint64		y = ((Etcdserverpb__Member *) lfirst(b))->id;
+
+	return x < y ? -1 : x > y;
+}
+
+const char *
+roster_read(const Etcdwal__RaftSnapshot *snapshot, const EtcdWal *wal,
+			BoltReader *database, List **members)
+{
+	Roster		roster = {.v2_store = "", .wal = wal, .database = database};
+	Etcdwal__SnapshotMetadata base = ETCDWAL__SNAPSHOT_METADATA__INIT;
+	ListCell   *cell;
+
+	if (snapshot != NULL)
+	{
+		const Etcdwal__ConfState *conf = snapshot->metadata->conf_state;
+
+		base = *snapshot->metadata;
+		roster.v2_store = snapshot->v2_store;
+		if (!read_members(&roster, conf->voters, conf->n_voters, false) ||
+			!read_members(&roster, conf->learners, conf->n_learners, true))
+			return "Its newest .snap file does not describe all members.";
+	}
+	if (wal->missing_index > base.index)
+		return psprintf("The members are not known, because neither its WAL nor a .snap file has log entry %llu.",
+						(unsigned long long) wal->missing_index);
+	foreach(cell, wal->changes)
+	{
+		const WalChange *change = lfirst(cell);
+
+		/* a snapshot from the leader replaces the entries of earlier terms */
+		if (change->index > base.index && change->term >= base.term &&
+			!(change->conf != NULL ? reconfigure(&roster, change) :
+			  announce(&roster, change)))
+			return "A change of its members is not valid.";
+	}
+	foreach(cell, roster.members)
+	{
+		if (((Etcdserverpb__Member *) lfirst(cell))->name[0] == '\0')
+			find_name(&roster, lfirst(cell));
+	}
+	list_sort(roster.members, member_cmp);
+	*members = roster.members;
+	return bolt_reader_wrong(database);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * roster.h
- *	  The members of an etcd cluster, from its database and its WAL.
+ *	  The members of an etcd cluster, from a .snap file and its WAL.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,15 +13,16 @@
 #ifndef PGQ_BACKUP_ROSTER_H
 #define PGQ_BACKUP_ROSTER_H
 
-#include "backup/etcd_dir.h"
 #include "backup/wal.h"
 #include "bolt/reader.h"
 
 /*
- * Fill in dir->members and dir->removed.  Returns NULL, or a sentence that says
- * what is wrong.
+ * Find the members as of the end of the log, Etcdserverpb__Member * in the
+ * order of their ids.  snapshot is NULL if there is none.  Returns NULL, or a
+ * sentence that says what is wrong.
  */
-extern const char *roster_read(EtcdDir *dir, BoltReader *reader,
-							   const EtcdWal *wal);
+extern const char *roster_read(const Etcdwal__RaftSnapshot *snapshot,
+							   const EtcdWal *wal, BoltReader *database,
+							   List **members);
 
 #endif							/* PGQ_BACKUP_ROSTER_H */

@@ -25,6 +25,7 @@
 
 #include "backup/wal.h"
 #include "bolt/page.h"
+#include "bytes.h"
 #include "store/pbmem.h"
 
 #define LENGTH_BYTES	8
@@ -61,8 +62,14 @@ static void
 end_log_with(EtcdWal *wal, uint64 index, uint64 term)
 {
 	if (index - wal->first_index > wal->length)
+	{
 		wal->first_index = index;
+		wal->missing_index = index - 1;
+	}
 	wal->length = index - wal->first_index;
+	while (wal->changes != NIL &&
+		   ((WalChange *) llast(wal->changes))->index >= index)
+		wal->changes = list_delete_last(wal->changes);
 	while (wal->entries != NIL &&
 		   (wal->length == 0 ||
 			((Etcdwal__Entry *) llast(wal->entries))->index >= index))
@@ -79,16 +86,58 @@ end_log_with(EtcdWal *wal, uint64 index, uint64 term)
 	wal->terms[wal->length++] = term;
 }
 
+/* The member that tells its attributes; 0 if this is another request */
+static uint64
+announced_member(const Etcdwal__Announcement *request)
+{
+	const char *path = (const char *) request->path.data;
+
+	if (request->set_attributes != NULL)
+		return request->set_attributes->member_id;
+	if (!bytes_are(request->method.data, request->method.len, "PUT") ||
+		!bytes_begin_with(path, request->path.len, V2_MEMBERS))
+		return 0;
+	path = pnstrdup(path, request->path.len);
+	return strtoull(path + strlen(V2_MEMBERS), NULL, 16);
+}
+
+/* Note an entry if it is about a member.  Returns false if it is not valid. */
+static bool
+take_change(EtcdWal *wal, const Etcdwal__Entry *entry)
+{
+	WalChange	change = {.index = entry->index, .term = entry->term};
+
+	if (entry->type == WAL_ENTRY_CONF_CHANGE)
+	{
+		change.conf = UNPACK(conf_change, entry->data);
+		if (change.conf == NULL)
+			return false;
+		change.member_id = change.conf->member_id;
+	}
+	else if (entry->data.len > 0)
+		change.announcement = UNPACK(announcement, entry->data);
+	if (change.announcement != NULL)
+		change.member_id = announced_member(change.announcement);
+
+	if (change.member_id != 0)
+		wal->changes = lappend(wal->changes, memcpy(palloc(sizeof(change)),
+													&change, sizeof(change)));
+	else if (change.announcement != NULL)
+		protobuf_c_message_free_unpacked(&change.announcement->base,
+										 &pb_allocator);
+	return true;
+}
+
 static bool
 take_entry(EtcdWal *wal, Etcdwal__Entry *entry)
 {
 	if (entry == NULL || entry->index == 0 || entry->term == 0)
 		return false;
 	end_log_with(wal, entry->index, entry->term);
+	if (!take_change(wal, entry))
+		return false;
 	if (entry->index > wal->applied_index)
 		wal->entries = lappend(wal->entries, entry);
-	else if (entry->type == WAL_ENTRY_CONF_CHANGE && entry->term == 1)
-		wal->founders = lappend(wal->founders, entry);
 	else
 		protobuf_c_message_free_unpacked(&entry->base, &pb_allocator);
 	return true;
@@ -107,7 +156,10 @@ take_snapshot(EtcdWal *wal, const Etcdwal__Snapshot *snapshot)
 	if (snapshot->index <= wal->applied_index &&
 		snapshot->index >= wal->first_index &&
 		term_at(wal, snapshot->index) != snapshot->term)
+	{
 		end_log_with(wal, snapshot->index, snapshot->term);
+		wal->missing_index = snapshot->index;
+	}
 	return true;
 }
 
@@ -247,4 +299,23 @@ wal_is_complete(const EtcdWal *wal)
 {
 	return wal->commit_index <= wal->applied_index + list_length(wal->entries) &&
 		(wal->entries == NIL || wal->first_index <= wal->applied_index + 1);
+}
+
+Etcdwal__RaftSnapshot *
+wal_unpack_snapshot(ProtobufCBinaryData bytes)
+{
+	Etcdwal__SnapFile *file = UNPACK(snap_file, bytes);
+	Etcdwal__RaftSnapshot *snapshot = NULL;
+	pg_crc32c	crc;
+
+	if (file == NULL || file->data.len == 0)
+		return NULL;
+	INIT_CRC32C(crc);
+	COMP_CRC32C(crc, file->data.data, file->data.len);
+	FIN_CRC32C(crc);
+	if (crc == file->crc)
+		snapshot = UNPACK(raft_snapshot, file->data);
+	protobuf_c_message_free_unpacked(&file->base, &pb_allocator);
+	return snapshot != NULL && snapshot->metadata != NULL &&
+		snapshot->metadata->conf_state != NULL ? snapshot : NULL;
 }

@@ -28,9 +28,23 @@
 #define WAL_ENTRY_NORMAL		0
 #define WAL_ENTRY_CONF_CHANGE	1
 
-/* Those of a ConfChange; all others add or promote a member */
+/* Those of a ConfChange; the fourth adds a learner */
+#define WAL_MEMBER_VOTER		0	/* adds one, or promotes a learner */
 #define WAL_MEMBER_REMOVE		1
 #define WAL_MEMBER_UPDATE		2
+
+/* The folder of the members in etcd's v2 store */
+#define V2_MEMBERS				"/0/members/"
+
+/* An entry about a member.  It has one of the two messages. */
+typedef struct WalChange
+{
+	uint64		index;
+	uint64		term;
+	uint64		member_id;
+	Etcdwal__ConfChange *conf;
+	Etcdwal__Announcement *announcement;
+} WalChange;
 
 typedef struct EtcdWal
 {
@@ -49,7 +63,8 @@ typedef struct EtcdWal
 	uint64	   *terms;
 	uint64		max_length;
 	List	   *entries;		/* Etcdwal__Entry *, after applied_index */
-	List	   *founders;		/* the others that add the first members */
+	List	   *changes;		/* WalChange *, also up to applied_index */
+	uint64		missing_index;	/* the last entry that was not read */
 
 	bool		have_crc;
 	uint32		crc;			/* of the data of all records so far */
@@ -70,5 +85,8 @@ extern void wal_last(const EtcdWal *wal, uint64 *index, uint64 *term);
 
 /* Are the database and wal->entries together all of the log? */
 extern bool wal_is_complete(const EtcdWal *wal);
+
+/* The contents of a .snap file; NULL if it is damaged */
+extern Etcdwal__RaftSnapshot *wal_unpack_snapshot(ProtobufCBinaryData bytes);
 
 #endif							/* PGQ_BACKUP_WAL_H */

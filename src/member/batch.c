@@ -219,6 +219,9 @@ batch_take(const char *bytes, uint32 len)
 	memcpy(&head, bytes, sizeof(head));
 	if (head.to != 0)
 		trust = instances_judge(&head);
+	/* an old directory of etcd may lack the address of the leader */
+	if (trust == SENDER_IGNORED && worker->takeover != NULL)
+		trust = SENDER_UNPROVED;
 	if (trust == SENDER_IGNORED ||
 		(trust == SENDER_UNPROVED && !needs_addresses(head.from)))
 		return;

@@ -321,6 +321,11 @@ static void
 run_phase(ClockTime began)
 {
 	peers_receive();
+	if (worker->phase == PHASE_FOUNDING && worker->founded_otherwise)
+	{
+		identity_await_store();
+		return;
+	}
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;

@@ -63,7 +63,8 @@ founding_difference(const Quorum__Origin *own, const Quorum__Origin *other)
 	other = other != NULL ? other : &plain;
 	if (own->etcd_cluster != other->etcd_cluster)
 		return "they do not have directories of the same cluster of etcd";
-	if (own->etcd_members != other->etcd_members)
+	if (own->etcd_members != other->etcd_members ||
+		own->etcd_urls != other->etcd_urls)
 		return "their directories of etcd list different members, so run etcd again until all have caught up";
 	if (own->restore != other->restore)
 		return "they differ in pg_quorum.initial_cluster_state";
@@ -219,6 +220,21 @@ found_with_all(void)
 }
 
 /*
+ * A peer with an old directory of etcd may not know this member's address.  It
+ * can refuse, which takes no connection of its own, but cannot answer.  So its
+ * silence counts like that of a machine that is down.
+ */
+static bool
+may_yet_answer(Peer *peer)
+{
+	ClockTime	since = peers_connected_since(peer);
+
+	if (origin()->etcd_cluster != 0 && since != CLOCK_NEVER)
+		return !clock_exceeds(since, clock_now(), setting_election_timeout);
+	return !peers_unreachable(peer);
+}
+
+/*
  * May this member take part, if a majority is enough?  If not, sets the reason.
  *
  * A member that can be reached must have answered, because it may know that
@@ -254,7 +270,7 @@ found_with_majority(void)
 		else if (!peer->awaited)
 		{
 			add_name(&missing, peer->name);
-			waits |= !peers_unreachable(peer) ||
+			waits |= may_yet_answer(peer) ||
 				(peer->stranger && origin()->etcd_cluster == 0);
 			if (peer->has_data)
 				has_data = peer;
@@ -348,6 +364,21 @@ founding_tick(void)
 		name_founded_stranger(founded);
 }
 
+/* Has only one of two directories of etcd seen a change of the members? */
+static bool
+differs_in_members_only(const Quorum__Origin *other)
+{
+	Quorum__Origin alike;
+
+	if (origin() == NULL || other == NULL)
+		return false;
+	alike = *origin();
+	alike.etcd_members = other->etcd_members;
+	alike.etcd_urls = other->etcd_urls;
+	return founding_difference(origin(), other) != NULL &&
+		founding_difference(&alike, other) == NULL;
+}
+
 /*
  * founding_take() -- see founding.h.
  */
@@ -368,7 +399,14 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 			peers_greet(peer);
 		return true;
 	}
-	if (peer == NULL)
+	if (!batch->founding && differs_in_members_only(batch->origin))
+	{
+		worker->founded_otherwise = true;
+		return false;
+	}
+	/* such a member has no origin while it waits for the store */
+	if (peer == NULL || (batch->origin == NULL && origin() != NULL &&
+						 origin()->etcd_cluster != 0))
 		return false;
 	peer->founders = batch->founders;
 	peer->founders_stored = batch->founders_stored;

@@ -541,6 +541,27 @@ identity_begin_rejoin(bool any_cluster)
 }
 
 /*
+ * identity_await_store() -- the others have founded the cluster with another
+ * list of etcd's members.  Go on like an instance that was just let in, and
+ * get the store from the leader.  A member that is still founding has promised
+ * nothing, so it keeps its id.
+ *
+ * Must be called in a turn.  The worker then initializes itself again.
+ */
+void
+identity_await_store(void)
+{
+	worker->meta.joining = worker->meta.keeps_store = true;
+	worker->meta.vote = 0;
+	identity_write_meta();
+	ereport(LOG,
+			(errmsg("member \"%s\" takes the list of members from the others",
+					setting_member_name),
+			 errdetail("A majority has another one in its data directories of etcd.")));
+	phase_enter_later(PHASE_STARTING_OVER);
+}
+
+/*
  * identity_discard_store() -- the cluster has taken this instance in: replace
  * the old store and log by empty ones, in one step.
  *

@@ -36,6 +36,7 @@ extern bool identity_address_is_unchanged(void);
 
 /* After each of these the worker must initialize itself again */
 extern void identity_begin_rejoin(bool any_cluster);
+extern void identity_await_store(void);
 extern void identity_discard_store(void);
 extern void identity_take_place(uint64 cluster_id, uint64 member_id);
 

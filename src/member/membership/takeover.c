@@ -92,7 +92,7 @@ check_members(const EtcdDir *dir)
 							member->name);
 	}
 	if (self == NULL)
-		return "Its member was removed from the cluster.";
+		return "Its member was removed from the cluster, or has not finished joining it.";
 	if (self->name[0] == '\0')
 		return "Its member has not finished joining the cluster.  Run etcd until it has.";
 	if (strcmp(self->name, setting_member_name) != 0)
@@ -114,8 +114,10 @@ fits(const Quorum__StoreMeta *meta)
 	Founding	plan = {.origin = QUORUM__ORIGIN__INIT};
 
 	plan.origin.majority = meta->origin->majority;
-	return takeover_plan(&plan) &&
-		founding_difference(meta->origin, &plan.origin) == NULL;
+	(void) takeover_plan(&plan);
+	if (meta->origin->etcd_urls == 0)
+		plan.origin.etcd_urls = 0;
+	return founding_difference(meta->origin, &plan.origin) == NULL;
 }
 
 static void
@@ -214,12 +216,16 @@ takeover_plan(Founding *plan)
 	foreach(lc, dir->members)
 	{
 		Quorum__Member *record = record_of(lfirst(lc));
+		const char *id = psprintf(UINT64_FORMAT, record->id);
 
 		plan->members = lappend(plan->members, record);
 		plan->origin.etcd_members ^=
 			initial_hash(psprintf(UINT64_FORMAT " %d %d", record->id,
 								  record->is_learner, record->promote),
 						 record->name);
+		plan->origin.etcd_urls += initial_hash(id, record->conninfo);
+		for (size_t i = 0; i < record->n_client_urls; i++)
+			plan->origin.etcd_urls += initial_hash(id, record->client_urls[i]);
 	}
 	return true;
 }
@@ -258,10 +264,37 @@ position_compare(const Quorum__EtcdPosition *a, const Quorum__EtcdPosition *b)
 	return a->revision < b->revision ? -1 : a->revision > b->revision;
 }
 
+static bool
+voted_in_etcd(const Takeover *t, uint64 id)
+{
+	ListCell   *lc;
+
+	foreach(lc, t != NULL ? t->dir->members : NIL)
+	{
+		const Etcdserverpb__Member *member = lfirst(lc);
+
+		if (member->id == id)
+			return !member->islearner;
+	}
+	return false;
+}
+
+/*
+ * Has the operator given the other members up, by pg_quorum.force_new_cluster
+ * or quorum.new_cluster()?
+ */
+static bool
+is_forced(const Takeover *t)
+{
+	return worker->npeers == 0 &&
+		(worker->meta.forced_at != 0 ||
+		 worker->meta.cluster_id != t->dir->cluster_id);
+}
+
 /* What the voters that can be reached have told of their directories */
 typedef struct Survey
 {
-	bool		enough;			/* they are a majority, with this member */
+	int			heard;			/* voters of etcd, with this member */
 	Peer	   *newer;			/* has the newest, if this member has not */
 	bool		first;			/* none with an equal one has a lower id */
 } Survey;
@@ -272,9 +305,8 @@ survey(void)
 	const Takeover *t = worker->takeover;
 	const Quorum__EtcdPosition *newest = t != NULL ? &t->position : &none;
 	Survey		result = {.first = true};
-	struct raft_conf conf;
-	int			heard = 1;
 
+	result.heard = voted_in_etcd(t, worker->meta.member_id);
 	for (int i = 0; i < worker->npeers; i++)
 	{
 		Peer	   *peer = &worker->peers[i];
@@ -283,7 +315,7 @@ survey(void)
 		if (peer->is_learner || peer->etcd_position.index == 0 ||
 			!peers_connected(peer))
 			continue;
-		heard++;
+		result.heard += voted_in_etcd(t, peer->id);
 		order = position_compare(&peer->etcd_position, newest);
 		if (order > 0)
 		{
@@ -293,11 +325,6 @@ survey(void)
 		if (order > 0 || (order == 0 && peer->id < worker->meta.member_id))
 			result.first = false;
 	}
-
-	/* there may be fewer voters now, as after pg_quorum.force_new_cluster */
-	raft_current_conf(worker->raft, &conf);
-	result.enough = t != NULL &&
-		(heard > t->voters / 2 || heard == (int) conf.n_voters);
 	return result;
 }
 
@@ -357,8 +384,18 @@ begin_load(Takeover *t, uint64 term)
 		(void) raft_transfer(worker->raft, others.newer->id);
 		return false;
 	}
-	if (t == NULL || !others.enough)
+	if (t == NULL)
 		return false;
+	if (others.heard <= t->voters / 2 && !is_forced(t))
+	{
+		if (worker_may_log(&t->logged_at))
+			ereport(LOG,
+					(errmsg("waiting for the data directories of a majority of etcd"),
+					 errdetail("Only %d of its %d voters can be compared.",
+							   others.heard, t->voters),
+					 errhint("Start the others.  If they are lost, use pg_quorum.force_new_cluster.")));
+		return false;
+	}
 	if (t->dir->unloadable != NULL)
 	{
 		give_up(t->dir->unloadable);

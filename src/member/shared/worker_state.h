@@ -189,6 +189,7 @@ typedef struct Worker
 								 * instances; 0: not all are connected */
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
 	struct Quorum__EtcdPosition *etcd_position; /* likewise */
+	bool		founded_otherwise;	/* with other members of etcd */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
