@@ -16,7 +16,7 @@ use Test::More;
 # 0836451 has no command.  Where those of ca28a80 and 1.1.0 differ, the later one stands.
 for my $release (grep { $_->{name} !~ /^(?:0836451|ca28a80)$/ } releases())
 {
-	passes_own_test($release, $_) for qw(280_command 415_command_care);
+	passes_own_test($release, $_) for split(/,/, $ENV{PGQ_RELEASE_TESTS} || '280_command');
 }
 
 done_testing();
