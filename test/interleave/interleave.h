@@ -37,6 +37,7 @@ extern void start_worker(void (*function) (void));
 
 /* Here another process may run, and this one may be signalled or killed */
 extern void step(void);
+extern void step_to_lock(void);
 extern void yield(void);
 extern void wait_until(const bool *condition);
 

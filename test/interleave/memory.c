@@ -179,7 +179,7 @@ lock_acquire(const volatile void *address)
 {
 	Byte	   *lock = byte_at(address);
 
-	step();
+	step_to_lock();
 	if (lock->is_lock)
 		wait_until(&lock->unlocked);
 	lock->is_lock = true;

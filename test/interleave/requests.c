@@ -50,6 +50,7 @@ typedef struct Tag
 static Tag	tags[TAGS];
 static int	ntags;
 static int	favourite;			/* the most frequent kind of request */
+static int	variety;
 static int	current[MAX_PROCESSES]; /* the tag of each backend's request */
 static int	last_logged[MAX_PROCESSES];
 
@@ -106,7 +107,7 @@ backend_request(void)
 	uint64		earlier_rounds = rounds + round_runs;
 	uint32		len;
 
-	switch (one_in(2) ? favourite : random_below(8))
+	switch (one_in(variety) ? random_below(8) : favourite)
 	{
 		case 0:
 		case 1:
@@ -272,6 +273,7 @@ scenario_begin(void)
 	/* a lost wake-up shows only if no request follows, so many runs are short */
 	ntags = one_in(2) ? 0 : TAGS - 2 - random_below(8);
 	favourite = random_below(8);
+	variety = 1 << random_below(4);
 	MaxBackends = BACKENDS + GATEWAY_SLOTS;
 	requests_shmem_init();
 	MaxBackends = member_shared->caller_procno = BACKENDS;

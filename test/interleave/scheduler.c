@@ -59,6 +59,7 @@ static struct
 {
 	int			change;
 	int			hold;
+	int			hold_at_lock;
 	int			timeout;
 	int			signal;
 	int			kill;
@@ -97,6 +98,13 @@ yield(void)
 	swapcontext(&processes[me].context, &scheduler);
 }
 
+static void
+hold(int most_steps)
+{
+	processes[me].held_until = steps + random_below(most_steps);
+	yield();
+}
+
 void
 step(void)
 {
@@ -110,10 +118,18 @@ step(void)
 	if (one_in(odds.signal))
 		server_signal(one_in(2));
 	if (one_in(odds.hold))
-		processes[me].held_until = steps + random_below(2000);
-	else if (!one_in(odds.change))
-		return;
-	yield();
+		hold(2000);
+	else if (one_in(odds.change))
+		yield();
+}
+
+/* Between two critical sections, a delay matters most */
+void
+step_to_lock(void)
+{
+	step();
+	if (one_in(odds.hold_at_lock))
+		hold(500);
 }
 
 void
@@ -129,10 +145,7 @@ bool
 wait_or_time_out(const bool *condition)
 {
 	if (one_in(odds.timeout))
-	{
-		processes[me].held_until = steps + random_below(300);
-		yield();
-	}
+		hold(300);
 	else
 	{
 		processes[me].has_timeout = true;
@@ -241,7 +254,8 @@ run(long seed)
 
 	pg_prng_seed(&prng, seed);
 	odds.change = 4 << random_below(7);
-	odds.hold = 32 << random_below(5);
+	odds.hold = 32 << random_below(7);
+	odds.hold_at_lock = 4 << random_below(4);
 	odds.timeout = one_in(3) ? 0 : 2 << random_below(3);
 	odds.signal = one_in(2) ? 0 : 200 << random_below(4);
 	odds.kill = one_in(4) ? 200 << random_below(6) : 0;
