@@ -100,7 +100,8 @@ def transaction(rng: random.Random, subject: str, protection: str, present: list
     keys = rng.sample(present, writes)
     updates = [f"UPDATE {{t}} SET value = {{n}} + {rng.randrange(1000)} WHERE key = '{key}'" for key in keys]
     if protection == "REPEATABLE READ":
-        reads = [rng.choice([f"SELECT value FROM {{t}} WHERE key = '{key}'", f"SELECT {{get}}('{key}')"]) for key in keys]
+        reads = [rng.choice([f"SELECT value FROM {{t}} WHERE key = '{key}'", f"SELECT {{get}}('{key}')"])
+                 for key in keys]
         return ["BEGIN ISOLATION LEVEL REPEATABLE READ", *reads, *updates, "COMMIT"]
     reads = [f"SELECT value FROM {{t}} WHERE key = '{key}' FOR {rng.choice(['UPDATE', 'NO KEY UPDATE', 'SHARE'])}"
              for key in [*keys, rng.choice(present)]]
@@ -144,7 +145,8 @@ def main(seed: str, rounds: str, subject: str, protection: str, *places: str) ->
     admin = connect(places[0], "client_min_messages = error")
     for name in "plain", "serial":
         admin.execute(f"""CREATE UNLOGGED TABLE IF NOT EXISTS {name} (key text COLLATE "C" PRIMARY KEY, value text);
-            CREATE OR REPLACE FUNCTION {name}_get(text) RETURNS text STABLE RETURN (SELECT value FROM {name} WHERE key = $1)""")
+            CREATE OR REPLACE FUNCTION {name}_get(text) RETURNS text STABLE
+            RETURN (SELECT value FROM {name} WHERE key = $1)""")
     table = "plain" if subject == "table" else "quorum.keys"
     connections = [connect(places[0], "lock_timeout = 10") if subject == "table"
                    else connect(place, f"pg_quorum.commit_mode = {subject}") for place in places]
