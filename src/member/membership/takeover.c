@@ -116,7 +116,11 @@ fits(const Quorum__StoreMeta *meta)
 	plan.origin.majority = meta->origin->majority;
 	(void) takeover_plan(&plan);
 	if (meta->origin->etcd_urls == 0)
+	{
+		/* release 1.1 has begun the takeover */
+		plan.origin.etcd_members ^= plan.origin.etcd_urls;
 		plan.origin.etcd_urls = 0;
+	}
 	return founding_difference(meta->origin, &plan.origin) == NULL;
 }
 
@@ -227,6 +231,8 @@ takeover_plan(Founding *plan)
 		for (size_t i = 0; i < record->n_client_urls; i++)
 			plan->origin.etcd_urls += initial_hash(id, record->client_urls[i]);
 	}
+	/* founders of release 1.1 begin with another store, and must not fit */
+	plan->origin.etcd_members ^= plan->origin.etcd_urls;
 	return true;
 }
 
