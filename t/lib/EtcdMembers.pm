@@ -74,6 +74,7 @@ sub start
 {
 	my ($self, $member, @flags) = @_;
 	local $ENV{PG_QUORUM_BIN} = $self->{bin} //= (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
+	delete $self->{logins};
 	$member->{logged} = -s log_file($member) || 0;
 	$member->{run} = IPC::Run::start(
 		[
@@ -115,10 +116,14 @@ sub call
 	my ($self, $member, $path, $request, $user) = @_;
 	my $endpoint = $member->{client} =~ s{^http://}{}r;
 	$user //= 'root';
-	return eval {
-		my $login = $self->{logs_in} ? etcd_call($endpoint, 'auth/authenticate', { name => $user, password => $user }) : {};
+	my $answer = eval {
+		my $login = $self->{logins}{"$user $endpoint"} //=
+		  $self->{logs_in} ? etcd_call($endpoint, 'auth/authenticate', { name => $user, password => $user }) : {};
 		$login->{code} && $login->{message} !~ /not enabled/ ? $login : etcd_call($endpoint, $path, $request, $login->{token});
 	} // { code => 14, message => $@ };
+	# logins are costly, so they are kept while nothing can have spoilt them
+	delete $self->{logins} if $path =~ m{^auth/(?!.*(?:get|list))} || ($answer->{message} // '') !~ /\A\z|denied|mvcc|not found/;
+	return $answer;
 }
 
 sub await
