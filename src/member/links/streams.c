@@ -70,6 +70,8 @@ static PeerStream *streams[STREAMS_MAX];
 static int	nstreams = 0;
 static uint64 offers_seen = 0;
 
+static bool receive_offer(StreamOffer *offer, int *fd);
+
 Size
 streams_shmem_size(void)
 {
@@ -83,7 +85,9 @@ streams_shmem_size(void)
 void
 streams_shmem_init(void)
 {
+	StreamOffer offer;
 	bool		found;
+	int			fd;
 	int			i;
 
 	member_streams = ShmemInitStruct("pg_quorum streams", streams_shmem_size(),
@@ -94,6 +98,12 @@ streams_shmem_init(void)
 	gauge_init(&member_streams->offered, 0);
 	for (i = 0; i < MaxBackends; i++)
 		SpinLockInit(&member_streams->slots[i].mutex);
+
+	/* the socket pair outlasts a crash; the count and the cookies do not */
+	while (receive_offer(&offer, &fd))
+		if (fd >= 0)
+			close(fd);
+	explicit_bzero(&offer, sizeof(offer));
 }
 
 /*
