@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/catalog.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
@@ -30,10 +31,11 @@
 #include "common/hashfn.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
+#include "storage/lock.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 #include "utils/acl.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
@@ -43,6 +45,7 @@
 #include "member/shared/worker_state.h"
 #include "settings/prefix_catalog.h"
 #include "store/pbmem.h"
+#include "compat.h"
 
 /* Of a member's prefixes, which share the links with heartbeats */
 #define MAX_BYTES		((size_t) 32 * 1024)
@@ -429,7 +432,7 @@ survey(void)
 	copy_differences(&shared->differences, found);
 }
 
-/* The raft worker must not wait for a VACUUM FULL or a REINDEX */
+/* The raft worker must not wait for a REINDEX, nor fail in a full lock table */
 static bool
 try_lock_catalogs(void)
 {
@@ -443,9 +446,15 @@ try_lock_catalogs(void)
 
 	for (int i = 0; i < (int) lengthof(catalogs); i++)
 	{
-		if (!ConditionalLockRelationOid(catalogs[i], AccessShareLock))
+		Oid			oid = catalogs[i];
+		LOCKTAG		tag;
+
+		SET_LOCKTAG_RELATION(tag, IsSharedRelation(oid) ? InvalidOid :
+							 MyDatabaseId, oid);
+		if (!pgq_try_lock(&tag, AccessShareLock))
 			return false;
 	}
+	AcceptInvalidationMessages();
 	return true;
 }
 
