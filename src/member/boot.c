@@ -16,6 +16,7 @@
 #include "member/links/codec.h"
 #include "member/requests/slots.h"
 #include "member/shared/worker_state.h"
+#include "progress.h"
 #include "settings/settings.h"
 
 /*
@@ -42,6 +43,7 @@ boot_visit(const LogEntry *entry, void *arg)
 	struct raft_run *run = boot->n_runs > 0 ? &boot->runs[boot->n_runs - 1] :
 		NULL;
 
+	progress_note();
 	if (run == NULL || run->term != entry->term)
 	{
 		boot->runs = boot->runs == NULL ? palloc(sizeof(*run)) :

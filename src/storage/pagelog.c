@@ -51,6 +51,7 @@
 
 #include "pagelog.h"
 #include "../compat.h"
+#include "../progress.h"
 
 /* Size of a fragment's header: its offset and its length */
 #define FRAGMENT_HEADER		(2 * sizeof(uint16))
@@ -399,6 +400,8 @@ pagelog_finish(PageLog *log)
 {
 	XLogRecPtr	lsn = InvalidXLogRecPtr;
 
+	/* some jobs change pages for minutes, such as the purge after a crash */
+	progress_note();
 	if (log->logged)
 	{
 		for (int i = 0; i < log->npages; i++)

@@ -19,7 +19,7 @@ WERROR ?= -Werror
 
 SOURCES = $(sort $(wildcard *.c))
 STORAGE = $(sort $(wildcard ../../src/storage/*.c))
-OBJS = $(SOURCES:.c=.o) $(patsubst ../../src/storage/%.c,build/%.o,$(STORAGE))
+OBJS = $(SOURCES:.c=.o) $(patsubst ../../src/%.c,build/%.o,$(STORAGE)) build/progress.o
 
 MODULE_big = quorum_storage_test
 EXTENSION = quorum_storage_test
@@ -49,8 +49,8 @@ build/flags: FORCE
 	@rm -f build/flags.new
 .PHONY: FORCE
 
-build/%.o: ../../src/storage/%.c
-	@mkdir -p build
+build/%.o: ../../src/%.c
+	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -c -o $@ $<
 
 -include $(OBJS:.o=.d)
