@@ -82,7 +82,11 @@ for (1 .. REST)
 	{
 		$xmin += $cluster->sql($i, "SELECT count(*) FROM pg_stat_activity
 			WHERE (backend_type LIKE 'pg_quorum%' OR query LIKE 'CALL quorum.watch_stream%' OR query LIKE '%quorum.watch(%')
-			  AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL");
+			  AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL AND application_name <> 'pg_quorum raft'");
+
+		# The raft worker has one for a moment each second, when it reads the prefixes.
+		$xmin++ if !$cluster->wait_until('no snapshot',
+			sub { $cluster->sql($i, "SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE application_name = 'pg_quorum raft'") eq 't' });
 	}
 
 	# The real part is for PostgreSQL's own timers.
