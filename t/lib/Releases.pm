@@ -67,10 +67,10 @@ sub use_release
 }
 
 # Run a TAP file of a release with the present library and command.  Its modules, manual and client
-# libraries are those of the release.
+# libraries are those of the release.  Further arguments are pairs of a text in the file and its replacement.
 sub passes_own_test
 {
-	my ($release, $file) = @_;
+	my ($release, $file, %replace) = @_;
 	my $present = abs_path(dirname(__FILE__) . '/../..');
 	my $tree    = PostgreSQL::Test::Utils::tempdir_short();    # sockets will be below it
 	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/$release->{name}_$file";
@@ -78,6 +78,10 @@ sub passes_own_test
 	system_or_bail('mkdir', "$tree/tmp_check", $logs);
 	system_or_bail('ln', '-s', (map { "$present/$_" } qw(cli scripts test)), $tree);
 	system_or_bail('ln', '-s', $logs, "$tree/tmp_check/log");
+	my $program = slurp_file("$tree/t/$file.pl");
+	$program =~ s/\Q$_\E/$replace{$_}/g for sort keys %replace;
+	unlink("$tree/t/$file.pl");
+	append_to_file("$tree/t/$file.pl", $program);
 
 	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR)} = ($tree, "$tree/tmp_check", $logs);
 	my $passed = IPC::Run::run([ $^X, (map { "-I$_" } "$tree/t/lib", @INC), "$tree/t/$file.pl" ], '<', \undef, '>', "$logs/output", '2>&1');
