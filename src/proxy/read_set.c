@@ -46,7 +46,11 @@ warn_of_older_member(void)
 		asked_on = proxy_connection_number();
 	}
 	if (has_setting == 0)
+	{
 		reads_warn_of_release();
+		/* it will not report the write, which later queries must see */
+		reads_release_snapshot();
+	}
 }
 
 const char *
