@@ -84,7 +84,9 @@ def transaction(rng: random.Random, subject: str, protection: str, present: list
     """Only what this protection makes serializable on a table.  Immediate writes are atomic one by one."""
     writes = 1 if subject == "immediate" else rng.randint(1, 2)
     if protection == "one statement":
-        statement = write(rng, f"key = '{rng.choice(present)}'")
+        where = f"key = '{rng.choice(present)}'"
+        slow_sum = "(SELECT coalesce(sum(value::int), 0) FROM {t}) + length(pg_sleep(0.01)::text)"
+        statement = rng.choice([write(rng, where), f"UPDATE {{t}} SET value = {slow_sum} WHERE {where}"])
         if subject == "immediate":
             return [statement]
         return ["BEGIN ISOLATION LEVEL SERIALIZABLE" if subject == "table" else "BEGIN", statement, "COMMIT"]
