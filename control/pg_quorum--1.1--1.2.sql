@@ -21,20 +21,26 @@
  * Who may call count() with range_end gets the forms without it.  Version 1.1
  * gave those only to the roles that have count_keys() for text.  GRANT would
  * record the privileges as the extension's own, which pg_dump leaves out.
+ *
+ * Who gets the form for "any" also gets count_keys(), by which that form knows
+ * the type of key that it is good for.
  */
 DO $$
 DECLARE
 	db CONSTANT oid := oid FROM pg_database WHERE datname = current_database();
 	served CONSTANT aclitem[] := proacl FROM pg_proc
 		WHERE oid = 'quorum.count_keys(text, text, boolean, bigint, boolean, interval)'::regprocedure;
+	for_any CONSTANT aclitem[] := proacl FROM pg_proc
+		WHERE oid = 'quorum.count("any", boolean, bigint, boolean, interval)'::regprocedure;
 	entry record;
 BEGIN
 	FOR entry IN
 		SELECT n.oid AS form, a.grantee, a.grantor, array_agg(p.oid) AS models,
 			makeaclitem(a.grantee, a.grantor, 'EXECUTE', bool_or(a.is_grantable)) AS item
-		FROM pg_proc p JOIN pg_proc n USING (pronamespace, proname), aclexplode(p.proacl) AS a
-		WHERE pronamespace = 'quorum'::regnamespace AND proname = 'count'
-			AND p.prosrc = 'quorum_count' AND n.prosrc = 'quorum_count_short'
+		FROM pg_proc p JOIN pg_proc n USING (pronamespace), aclexplode(p.proacl) AS a
+		WHERE pronamespace = 'quorum'::regnamespace AND p.proname = 'count' AND p.prosrc = 'quorum_count'
+			AND (n.prosrc = 'quorum_count_short' OR n.proname = 'count_keys'
+				AND a.grantee NOT IN (SELECT grantee FROM aclexplode(for_any)))
 			AND n.proargtypes[0] IN (p.proargtypes[0], '"any"'::regtype)
 			AND a.grantee NOT IN (SELECT grantee FROM aclexplode(n.proacl || served))
 		GROUP BY n.oid, a.grantee, a.grantor

@@ -65,8 +65,14 @@ is($early->safe_psql('postgres', "SELECT quorum.get('key')"), 'a', 'its other ca
 like(($early->psql('postgres', "SET quorum.prefix = 'test/'; SELECT quorum.put('key', 'test')"))[2], qr/the member does not know "quorum.prefix"/,
 	'except with a prefix, which the member would ignore');
 
+my $reader = $early->background_psql('postgres');
+$reader->query_safe("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT quorum.get('other')");
+
 restart_with($member, undef);
 $cluster->leader;
+$reader->query("SELECT quorum.get('other'); SELECT quorum.put('other', 'x'); COMMIT");
+$reader->quit;
+like(slurp_file($early->logfile), qr/WARNING: .*cannot make the reads/, 'a write warns of a read that the old member has served');
 put('b');
 is(heard($old, 2), 'a b', 'an old proxy watches on an upgraded member');
 
@@ -84,5 +90,13 @@ $new->heard_until(sub { grep { ($_->{value} // '') eq 'd' } $new->events });
 like(heard($new, 1), qr/\bd\z/, 'the named watch of a proxy that is upgraded last goes on');
 $new->finish;
 
-$_->stop for $early, $late, $cluster;
+my ($with_snapshots) = grep { $_->{name} eq '751f9a5' } releases();
+my $older = QuorumCluster->new('older', members => 1, postgres => $with_snapshots->{postgres})->start;
+$late->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $older->conninfo(1) . "'");
+$late->restart;
+my $count = "SELECT count(*) FROM quorum.keys WHERE key = 'own'";
+is(($late->psql('postgres', "BEGIN ISOLATION LEVEL REPEATABLE READ; $count; SELECT quorum.put('own', 'x') > 0; $count; COMMIT"))[1],
+	"0\nt\n1", 'a transaction sees its own write on an older member');
+
+$_->stop for $older, $early, $late, $cluster;
 done_testing();

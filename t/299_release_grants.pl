@@ -123,6 +123,7 @@ for my $release (releases())
 	is($sql->("$differences LIMIT 10"), '', "$name, updated: the same calls are allowed");
 	like($sql->("SELECT allowed('count', 'of_$_', '')"), qr/\(NULL::$_\).*\(NULL::$_, prefix|\(NULL::$_, prefix.*\(NULL::$_\)/,
 		"$name: a grant for $_ from before the update covers the short calls") for sort keys %count;
+	unlike($sql->("SELECT allowed('count', 'of_text', '')"), qr/NULL::bytea/, "$name: but none for the other type");
 	is($sql->("GRANT ALL ON $count{text} TO app; DROP OWNED BY app, of_text; REVOKE ALL ON $count{bytea} FROM of_bytea; DROP ROLE app, of_text, of_bytea;
 		SELECT count(*) FROM pg_proc, aclexplode(proacl) WHERE grantee <> 0 AND grantee NOT IN (SELECT oid FROM pg_roles)"),
 		0, "$name: the roles can be dropped, and leave nothing behind");

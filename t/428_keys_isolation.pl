@@ -126,6 +126,29 @@ sub no_conflicts
 	return;
 }
 
+sub functions_and_retries
+{
+	my $read = "$repeatable SELECT mod_revision AS r FROM quorum.get_kv('k2') \\gset\n";
+	my ($change, $delete) = map { meanwhile($_) } "put('k2', 'x')", "delete('k2')";
+	my ($same, $put) = ("quorum.if_mod_revision('k2', '=', :r)", "ARRAY[quorum.op_put('out', 'new')]");
+	check('delete() of a locked row that is gone',
+		"BEGIN; SELECT FROM $keys WHERE key = 'k2' FOR UPDATE; $delete SELECT quorum.delete('k2'); COMMIT", 'old 40001');
+	check('another comparison fails',
+		"$read SELECT quorum.txn(ARRAY[$same, quorum.if_value('k4', '=', 'x')], $put); $change $write; COMMIT", 'old 40001');
+	check('the failure branch writes', "$read $change SELECT quorum.txn(ARRAY[$same], '{}', $put); COMMIT", 'old 40001');
+	check('the same version of a new key',
+		"$read $delete $change SELECT quorum.txn(ARRAY[quorum.if_version('k2', '=', 1)], $put); COMMIT", 'old 40001');
+	check('a txn reads and writes',
+		"$serializable SELECT quorum.txn('{}', ARRAY[quorum.op_range('k2'), quorum.op_put('k4', 'x')]); $change $write; COMMIT", 'old 40001');
+	return if $mode ne 'immediate';
+	check('a busy counter',
+		"$serializable SELECT quorum.increment('k2');" . meanwhile("increment('k2')") . "SELECT '=' || quorum.increment('k2'); COMMIT", '5 old');
+	my $attempt = "SAVEPOINT s; UPDATE $keys SET value = value || " . other("put('out', 'x')") . " WHERE key = 'out'; ROLLBACK TO s;";
+	check('a statement is run again', "$repeatable $attempt $write; COMMIT", 'new 40001');
+	check('but an earlier read stays', "$repeatable SELECT quorum.get('out'); $attempt $write; COMMIT", 'x 40001 40001');
+	return;
+}
+
 for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other database' ], [ $proxy, 'postgres', 'proxy' ])
 {
 	($node, $database, $place) = @$where;
@@ -139,6 +162,7 @@ for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other da
 		kinds_of_reads() if $database eq 'postgres';
 		locks_and_savepoints();
 		no_conflicts();
+		functions_and_retries();
 	}
 }
 
@@ -151,6 +175,15 @@ check('the reads outlast a connection to the member', "$repeatable SELECT quorum
 ($node, $place) = ($member, 'member');
 check('a malformed set of reads', "BEGIN; SET LOCAL pg_quorum.read_set = '$_'; SELECT quorum.put('out', 'new'); COMMIT", 'old 22023')
   for 'y', 'x0', 'x0a00';
+check('retries that cannot succeed', "$repeatable SELECT quorum.get('k2');" . meanwhile("put('k2', 'x')")
+	. "DO \$\$ BEGIN LOOP BEGIN $write; EXIT; EXCEPTION WHEN serialization_failure THEN END; END LOOP; END \$\$; COMMIT", 'old 40000');
+
+# The first set asks for reports.  The second has the commit check all keys from "p" on, since revision 1.
+$cluster->sql(1, "CREATE ROLE nobody; CREATE VIEW lookup AS SELECT value FROM $keys WHERE key = 'k2'; GRANT SELECT ON lookup TO nobody");
+my $with_set = 'BEGIN; SET LOCAL SESSION AUTHORIZATION nobody; SET LOCAL pg_quorum.read_set =';
+check('the keys of a view are not reported', "$with_set 'x1801'; TABLE lookup; COMMIT", 'old');
+check('a set of reads needs a privilege', "$with_set 'x0a070a030a017010012801'; COMMIT", 'old not protect');
+check('and then counts', "GRANT quorum_reader TO nobody; $with_set 'x0a070a030a017010012801'; COMMIT", 'old 40001');
 
 $cluster->sql(1, q{CREATE ROLE app IN ROLE quorum_writer;
 	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'),

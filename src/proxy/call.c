@@ -480,6 +480,8 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		client_watch_wait(false);
 	}
 	PG_END_TRY();
+	if (texts[fcinfo->nargs] != NULL)
+		proxy_after_read_set(kind);
 }
 
 /*

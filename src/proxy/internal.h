@@ -50,6 +50,7 @@ extern void proxy_run(const ProxyRequest *request);
  */
 extern char *proxy_with_read_set(const char *select, int parameter);
 extern const char *proxy_read_set_for(ProxyStatement kind);
+extern void proxy_after_read_set(ProxyStatement kind);
 extern void proxy_send_read_set(bool check);
 
 /* During a user's call; the proxy's own statements must not change the set */

@@ -18,6 +18,10 @@
 
 bool		proxy_takes_reports = false;
 
+/* The last connection that was asked, and the last whose member knows reads */
+static uint64 asked_on = 0;
+static uint64 known_on = 0;
+
 /*
  * The subquery makes this a condition that is evaluated before all else.  An
  * older member lacks the setting.
@@ -31,26 +35,27 @@ proxy_with_read_set(const char *select, int parameter)
 					select, parameter);
 }
 
-static void
-warn_of_older_member(void)
+static bool
+member_knows_reads(void)
 {
-	static uint64 asked_on = 0;
-	static int64 has_setting = 0;
-
-	if (read_set.reads == NIL && !read_set.asked)
-		return;
-	if (asked_on != proxy_connection_number())
+	if (asked_on == 0 || asked_on != proxy_connection_number())
 	{
+		int64		has_setting = 0;
+
 		proxy_execute("SELECT count(current_setting('" READS_SETTING "', true))",
 					  0, NULL, PROXY_READ, proxy_take_bigint, &has_setting);
 		asked_on = proxy_connection_number();
+		if (has_setting != 0)
+			known_on = asked_on;
 	}
-	if (has_setting == 0)
-	{
+	return known_on == asked_on;
+}
+
+static void
+warn_of_older_member(void)
+{
+	if (read_set.unreported || (read_set.reads != NIL && !member_knows_reads()))
 		reads_warn_of_release();
-		/* it will not report the write, which later queries must see */
-		reads_release_snapshot();
-	}
 }
 
 const char *
@@ -60,11 +65,25 @@ proxy_read_set_for(ProxyStatement kind)
 		return NULL;
 	if (kind == PROXY_WRITE)
 		warn_of_older_member();
-	else if (kind <= PROXY_FENCE && reads_count())
-		reads_expect_report();
+	else if (kind > PROXY_FENCE && read_set.snapshot != 0)
+		(void) member_knows_reads();	/* for proxy_after_read_set() */
 	return reads_export(kind == PROXY_WRITE &&
 						setting_commit_mode == COMMIT_IMMEDIATE,
 						false, proxy_loopback);
+}
+
+/* Nothing is asked after a write, because an ERROR would hide its outcome */
+void
+proxy_after_read_set(ProxyStatement kind)
+{
+	uint64		served_on = proxy_connection_number();
+
+	if (kind <= PROXY_FENCE && reads_count() &&
+		(!member_knows_reads() || known_on != served_on))
+		reads_note_unreported();
+	/* an older member does not tell of a change or a read barrier either */
+	if (known_on != served_on)
+		reads_release_snapshot();
 }
 
 void

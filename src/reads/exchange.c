@@ -16,8 +16,13 @@
  */
 #include "postgres.h"
 
+#include "catalog/dependency.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "reads/internal.h"
@@ -93,7 +98,8 @@ reads_export(bool with_reads, bool check, bool same_roles)
 	set.reads = palloc(set.n_reads * sizeof(void *));
 	for (int i = 0; i < (int) set.n_reads; i++)
 	{
-		set.reads[i] = message_of(list_nth(read_set.reads, i), same_roles);
+		set.reads[i] = message_of(list_nth(read_set.reads, i),
+								  same_roles && !read_set.of_proxy);
 		oldest = Min(oldest, set.reads[i]->revision);
 	}
 	for (int i = read_set.nown - 1; i >= 0 && read_set.own[i] > oldest; i--)
@@ -105,10 +111,10 @@ reads_export(bool with_reads, bool check, bool same_roles)
 }
 
 void
-reads_expect_report(void)
+reads_note_unreported(void)
 {
 	(void) reads_context();
-	read_set.asked = true;
+	read_set.unreported = true;
 }
 
 void
@@ -149,6 +155,47 @@ reads_take_report(const char *text)
  * ----------------------------------------------------------------
  */
 
+/* Where the extension is missing, anybody may own a table of this name */
+static bool
+may_read_history(void)
+{
+	Oid			mvcc = get_relname_relid("mvcc",
+										 get_namespace_oid("quorum", true));
+
+	return OidIsValid(getExtensionOfObject(RelationRelationId, mvcc)) &&
+		pg_class_aclcheck(mvcc, GetUserId(), ACL_SELECT) == ACLCHECK_OK;
+}
+
+/*
+ * A conflict tells that a span has a key, so made-up reads would reveal names.
+ * Only the loopback, which names the roles, vouches for its reads.  Others get
+ * no ERROR, since the login of a proxy may have just a few functions.
+ */
+static void
+import_reads(const Quorum__ReadSet *set)
+{
+	bool		vouched = OidIsValid(set->reads[0]->role) &&
+		superuser_arg(GetSessionUserId());
+
+	if (!vouched && !may_read_history())
+	{
+		ereport(WARNING,
+				(errmsg("keys that this transaction has read do not protect its writes"),
+				 errhint("Grant SELECT on quorum.mvcc to the login of the proxy.")));
+		return;
+	}
+	for (size_t i = 0; i < set->n_reads; i++)
+	{
+		const Quorum__Read *sent = set->reads[i];
+		Read		read = {.span = *sent->span, .revision = sent->revision,
+		.role = GetUserId(), .scope = (ReadScope) sent->scope};
+
+		if (vouched && OidIsValid(sent->role))
+			read.role = sent->role;
+		(void) reads_append(&read);
+	}
+}
+
 static void
 import_set(void)
 {
@@ -172,16 +219,8 @@ import_set(void)
 	read_set.check = set->check;
 	for (size_t i = 0; i < set->n_own_revisions; i++)
 		reads_add_own(set->own_revisions[i]);
-	for (size_t i = 0; i < set->n_reads; i++)
-	{
-		const Quorum__Read *sent = set->reads[i];
-		Read		read = {.span = *sent->span, .revision = sent->revision,
-		.role = GetUserId(), .scope = (ReadScope) sent->scope};
-
-		if (OidIsValid(sent->role) && superuser_arg(GetSessionUserId()))
-			read.role = sent->role;
-		(void) reads_append(&read);
-	}
+	if (set->n_reads > 0)
+		import_reads(set);
 }
 
 /*

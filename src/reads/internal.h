@@ -23,9 +23,6 @@ extern Read *reads_append(const Read *read);
 extern void reads_add_own(int64 revision);
 extern void reads_note_span(Quorum__Span span, int64 revision);
 
-/* exchange.c: this transaction does what that of a proxy never does */
-extern void reads_leave_proxy(void);
-
 /* exchange.c: tell the proxy of an event; "read" is NULL if it has none */
 extern void reads_report(Quorum__ReadReport__EventCase event, const Read *read,
 						 int64 revision);

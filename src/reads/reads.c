@@ -22,6 +22,9 @@
 #define MAX_READS			100000
 #define MAX_REPEATED_READS	1000
 
+/* Changes in a row that may fail before a loop of retries counts as endless */
+#define MAX_CONFLICTS		1000
+
 #define ON_COMMIT_HINT \
 	"Begin the transaction with SET LOCAL pg_quorum.commit_mode = on_commit."
 
@@ -54,6 +57,7 @@ reads_append(const Read *read)
 	MemoryContext old = MemoryContextSwitchTo(reads_context());
 	Read	   *copy = read_copy(CurrentMemoryContext, read);
 
+	copy->depth = list_length(read_set.statements);
 	if (list_length(read_set.reads) > read_set.shorten_at)
 	{
 		read_set.reads = spans_shorten(read_set.reads, MAX_READS);
@@ -126,7 +130,7 @@ void
 reads_note_locked(ProtobufCBinaryData key, int64 revision)
 {
 	Read		read = {span_of_range(key, bytes_of("", 0)), revision,
-	GetUserId(), READ_FOR_ROWS, GetCurrentSubTransactionId(), false};
+	GetUserId(), READ_FOR_ROWS, GetCurrentSubTransactionId(), false, 0};
 
 	reads_leave_proxy();
 	(void) reads_append(&read);
@@ -217,6 +221,12 @@ reads_begin_statement(void)
 	MemoryContext old;
 
 	reads_leave_proxy();
+	if (read_set.conflicts >= MAX_CONFLICTS && reads_exist(READ_FOR_KEYS))
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
+				 errmsg("too many serialization failures in one transaction"),
+				 errdetail("A conflict with an earlier read lasts until the transaction ends."),
+				 errhint("Run the whole transaction again.")));
 	old = MemoryContextSwitchTo(read_set.context);
 	read_set.statements = lappend_int(read_set.statements,
 									  (int) GetCurrentSubTransactionId());
@@ -229,6 +239,37 @@ is_for_statement(const Read *read, const void *arg)
 	return read->scope == READ_FOR_STATEMENT;
 }
 
+static bool
+is_as_deep(const Read *read, const void *depth)
+{
+	return read->depth >= *(const int *) depth;
+}
+
+void
+reads_note_conflict(int depth)
+{
+	drop_reads(is_as_deep, &depth);
+	read_set.conflicts++;
+}
+
+void
+reads_note_success(void)
+{
+	read_set.conflicts = 0;
+}
+
+static void
+pop_statement(void)
+{
+	read_set.statements = list_delete_last(read_set.statements);
+	for (int i = 0; i < list_length(read_set.reads); i++)
+	{
+		Read	   *read = list_nth(read_set.reads, i);
+
+		read->depth = Min(read->depth, list_length(read_set.statements));
+	}
+}
+
 void
 reads_end_statement(bool pending)
 {
@@ -238,7 +279,7 @@ reads_end_statement(bool pending)
 
 		read->scope = Max(read->scope, READ_FOR_KEYS);
 	}
-	read_set.statements = list_delete_last(read_set.statements);
+	pop_statement();
 	if (read_set.statements == NIL)
 		drop_reads(is_for_statement, NULL);
 }
@@ -404,7 +445,7 @@ reads_abort_subtransaction(SubTransactionId id)
 {
 	while (read_set.statements != NIL &&
 		   (SubTransactionId) llast_int(read_set.statements) >= id)
-		read_set.statements = list_delete_last(read_set.statements);
+		pop_statement();
 	drop_reads(is_owned_by, &id);
 	if (read_set.wrote_in >= id)
 		warn_of_rollback();

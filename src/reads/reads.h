@@ -28,6 +28,7 @@ typedef struct ReadSet
 	int			nown;
 	int			max_own;
 	List	   *statements;		/* subtransactions of the running changes */
+	int			conflicts;		/* of changes, since one has succeeded */
 	int64		snapshot;		/* revision for REPEATABLE READ, or 0 */
 	bool		check;			/* at the commit, even without writes */
 
@@ -40,7 +41,7 @@ typedef struct ReadSet
 	bool		of_proxy;		/* on a member: a proxy has sent all this */
 	bool		recording;		/* and wants to know what the call reads */
 	bool		in_statement;	/* it runs a change of quorum.keys */
-	bool		asked;			/* on a proxy: it has wanted that of a read */
+	bool		unreported;		/* on a proxy: a member has not told it */
 	bool		exported;		/* and it has sent reads */
 } ReadSet;
 
@@ -81,6 +82,17 @@ extern void reads_close(Read *read, ProtobufCBinaryData last, bool descending);
 extern void reads_begin_statement(void);
 extern void reads_end_statement(bool pending);
 
+/* Its outcome.  After 40001, nothing has come of the reads at its depth. */
+extern void reads_note_conflict(int depth);
+extern void reads_note_success(void);
+
+/* Is one running, here or on the proxy? */
+static inline bool
+reads_in_statement(void)
+{
+	return read_set.in_statement || read_set.statements != NIL;
+}
+
 /* This transaction has made a revision, with which no read conflicts */
 extern void reads_note_own(int64 revision);
 extern bool reads_is_own(int64 revision);
@@ -119,7 +131,10 @@ extern void reads_warn_of_release(void);
 extern char *reads_export(bool with_reads, bool check, bool same_roles);
 extern void reads_take_report(const char *text);
 
-/* A read function is passed on.  An older member will not report it. */
-extern void reads_expect_report(void);
+/* An older member has served a read function, and has not reported it */
+extern void reads_note_unreported(void);
+
+/* This transaction does what that of a proxy never does */
+extern void reads_leave_proxy(void);
 
 #endif							/* PGQ_READS_READS_H */

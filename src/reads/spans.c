@@ -85,6 +85,7 @@ absorb(Read *read, Read *next)
 	read->revision = Min(read->revision, next->revision);
 	read->scope = Max(read->scope, next->scope);
 	read->owner = Min(read->owner, next->owner);
+	read->depth = Min(read->depth, next->depth);
 	read_free(next);
 }
 

@@ -33,6 +33,7 @@ typedef struct Read
 	ReadScope	scope;
 	SubTransactionId owner;		/* whose abort ends it; can be invalid */
 	bool		open;			/* a scan points to it */
+	int			depth;			/* running changes that it is a part of */
 } Read;
 
 /* The span of a range of etcd.  It can point into the arguments. */

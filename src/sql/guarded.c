@@ -179,7 +179,7 @@ guarded_commit(Quorum__Command *command)
 	return execute_guarded(command, reads_current()->reads, member_execute);
 }
 
-/* Does this comparison fail once its key is written? */
+/* Does this comparison fail once its key is written, or made anew? */
 static bool
 notices_writes(const Etcdserverpb__Compare *compare)
 {
@@ -187,22 +187,34 @@ notices_writes(const Etcdserverpb__Compare *compare)
 		compare->range_end.len == 0 &&
 		compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE &&
 		(compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE ||
-		 compare->create_revision == 0);
+		 compare->create_revision == 0) &&
+		(compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION ||
+		 compare->version == 0);
+}
+
+/* Does a failed comparison keep this command from writing? */
+static bool
+is_conditional(const Quorum__Command *command)
+{
+	Etcdserverpb__TxnRequest otherwise;
+
+	if (command->op_case != QUORUM__COMMAND__OP_TXN)
+		return false;
+	otherwise = *command->txn;
+	otherwise.n_success = 0;
+	return store_txn_is_read_only(&otherwise);
 }
 
 /*
- * Does the command check this read itself?  Then its own answer counts: false
- * from cas(), and 23505 from an INSERT at READ COMMITTED.
+ * Does a conditional command check this read itself, by a comparison that held
+ * at this revision?  Then its own answer counts: false from cas(), and 23505
+ * from an INSERT at READ COMMITTED.
  */
 static bool
-is_compared(const Quorum__Command *command, const Read *read)
+is_compared(const Quorum__Command *command, const Read *read, int64 revision)
 {
-	bool		in_statement = read_set.in_statement ||
-		read_set.statements != NIL;
-
-	if (command->op_case != QUORUM__COMMAND__OP_TXN ||
-		!span_is_single(&read->span) ||
-		(in_statement && read->scope != READ_FOR_STATEMENT))
+	if (!span_is_single(&read->span) ||
+		(reads_in_statement() && read->scope != READ_FOR_STATEMENT))
 		return false;
 	CHECK_FOR_INTERRUPTS();
 	for (size_t i = 0; i < command->txn->n_compare; i++)
@@ -214,7 +226,7 @@ is_compared(const Quorum__Command *command, const Read *read)
 		{
 			Relation	store = sql_begin_read(true);
 			bool		held = may_read(store, read->role, compare->key) &&
-				store_compare_held(store, compare, read->revision);
+				store_compare_held(store, compare, revision);
 
 			sql_end_read(store);
 			return held;
@@ -228,15 +240,17 @@ guarded_write(Quorum__Command *command)
 {
 	List	   *compared = NIL;
 	List	   *others = NIL;
+	bool		conditional;
 	Quorum__Result *result;
 
 	if (likely(reads_current()->reads == NIL))
 		return sql_execute(command);
+	conditional = is_conditional(command);
 	for (int i = 0; i < list_length(read_set.reads); i++)
 	{
 		Read	   *read = list_nth(read_set.reads, i);
 
-		if (is_compared(command, read))
+		if (conditional && is_compared(command, read, read->revision))
 			compared = lappend(compared, read_copy(CurrentMemoryContext, read));
 		else
 			others = lappend(others, read);
@@ -245,9 +259,12 @@ guarded_write(Quorum__Command *command)
 	if (result->error != STORE_OK)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
-	/* the program learns of this conflict, and can read the key again */
 	for (int i = 0; i < list_length(compared) && !result->txn->succeeded; i++)
-		reads_forget(list_nth(compared, i));
+	{
+		/* the program learns of this conflict, and can read the key again */
+		if (!is_compared(command, list_nth(compared, i), result->revision))
+			reads_forget(list_nth(compared, i));
+	}
 	reads_held_until(result->revision);
 	return result;
 }

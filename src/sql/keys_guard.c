@@ -114,6 +114,8 @@ keys_guard_note(KeysScan *scan)
 	scan->noted = true;
 	if (scan->nsought == 0 || revision == 0 || !reads_count())
 		return;
+	/* a report would tell what a view or a policy looks up */
+	reads_leave_proxy();
 	reads_keep_snapshot(revision);
 	if (!span_is_single(&scan->sought[0]))
 		scan->open_read = reads_open(scan->sought[0], revision);

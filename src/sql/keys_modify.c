@@ -389,7 +389,7 @@ send_changes(KeysModify *modify)
 
 /* send_changes(), with the reads of the statement as conditions */
 static int
-end_changes(KeysModify *modify, EState *estate)
+send_guarded(KeysModify *modify, EState *estate)
 {
 	const KeysSnapshot *snapshot = keys_snapshot_of(estate);
 	bool		pending = modify->changes != NIL &&
@@ -415,6 +415,28 @@ end_changes(KeysModify *modify, EState *estate)
 		reads_release_snapshot();
 		reads_keep_snapshot(snapshot->revision);
 	}
+	return skipped;
+}
+
+/* A handler of 40001 may run the statement again, which then reads anew */
+static int
+end_changes(KeysModify *modify, EState *estate)
+{
+	volatile int depth = list_length(read_set.statements);
+	volatile int skipped = 0;
+
+	PG_TRY();
+	{
+		skipped = send_guarded(modify, estate);
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() == ERRCODE_T_R_SERIALIZATION_FAILURE)
+			reads_note_conflict(depth);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	reads_note_success();
 	return skipped;
 }
 

@@ -59,6 +59,9 @@ static List *savepoints = NIL;	/* the innermost first */
 /* The first subtransaction with a token that the commit will not check */
 static SubTransactionId unchecked_in = InvalidSubTransactionId;
 
+/* The first one with a write, even if that has found nothing to change */
+static SubTransactionId wrote_in = InvalidSubTransactionId;
+
 bool
 pending_exist(void)
 {
@@ -166,11 +169,23 @@ pending_execute(Quorum__Command *command)
 	return result;
 }
 
+static Quorum__Result *
+write_at_commit(Quorum__Command *command)
+{
+	Quorum__Result *result = pending_execute(command);
+	bool		declined = command->op_case == QUORUM__COMMAND__OP_TXN &&
+		!result->txn->succeeded && command->txn->n_failure == 0;
+
+	if (!declined && wrote_in == InvalidSubTransactionId)
+		wrote_in = GetCurrentSubTransactionId();
+	return result;
+}
+
 Quorum__Result *
 sql_write(Quorum__Command *command)
 {
 	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
-		return pending_execute(command);
+		return write_at_commit(command);
 	if (unlikely(trial != NULL) && store_trial_collides(trial, command))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -403,7 +418,7 @@ settle(void)
 	}
 	if (txn != NULL)
 		check_conditions(txn);
-	if (reads_decide_commit(true))
+	if (wrote_in != InvalidSubTransactionId || reads_decide_commit(true))
 		guarded_check();
 }
 
@@ -450,6 +465,7 @@ end_transaction(XactEvent event)
 			/* the memory goes with the transaction */
 			trial = NULL;
 			savepoints = NIL;
+			wrote_in = InvalidSubTransactionId;
 			break;
 		default:
 			break;
@@ -483,6 +499,8 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 	if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
 		store_trial_rewind(trial, savepoint->mark);
+		if (wrote_in >= id)
+			wrote_in = InvalidSubTransactionId;
 		savepoints = list_delete_first(savepoints);
 	}
 	else if (event == SUBXACT_EVENT_COMMIT_SUB)

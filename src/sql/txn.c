@@ -99,22 +99,23 @@ reads_pending(void)
 		(setting_commit_mode == COMMIT_ON_COMMIT && !RecoveryInProgress());
 }
 
-/* What a transaction that only reads has looked at */
+/* Note the ranges that a transaction has returned */
 static void
-note_reads(const Etcdserverpb__TxnRequest *txn, const Quorum__Result *result)
+note_ranges(const Etcdserverpb__TxnRequest *txn,
+			const Etcdserverpb__TxnResponse *response, int64 revision)
 {
-	bool		succeeded = result->txn->succeeded;
-
-	for (size_t i = 0; i < txn->n_compare; i++)
-		reads_note(txn->compare[i]->key, txn->compare[i]->range_end,
-				   result->revision);
-	for (size_t i = 0; i < (succeeded ? txn->n_success : txn->n_failure); i++)
+	for (size_t i = 0; i < response->n_responses; i++)
 	{
-		const Etcdserverpb__RangeRequest *range =
-			(succeeded ? txn->success : txn->failure)[i]->request_range;
+		const Etcdserverpb__RequestOp *op =
+			(response->succeeded ? txn->success : txn->failure)[i];
 
-		if (range->revision <= 0)
-			reads_note(range->key, range->range_end, result->revision);
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
+			note_ranges(op->request_txn, response->responses[i]->response_txn,
+						revision);
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
+			op->request_range->revision <= 0)
+			reads_note(op->request_range->key, op->request_range->range_end,
+					   revision);
 	}
 }
 
@@ -122,17 +123,24 @@ static Quorum__Result *
 run_txn(Etcdserverpb__TxnRequest *request)
 {
 	Quorum__Command *command = sql_command(&request->base);
+	Quorum__Result *result;
 
 	if (store_txn_is_read_only(request))
 	{
-		Quorum__Result *result = reads_pending() ? pending_execute(command) :
+		result = reads_pending() ? pending_execute(command) :
 			run_read_only(command);
-
-		note_reads(request, result);
+		for (size_t i = 0; i < request->n_compare; i++)
+			reads_note(request->compare[i]->key, request->compare[i]->range_end,
+					   result->revision);
+		note_ranges(request, result->txn, result->revision);
 		return result;
 	}
 	sql_require_writable("txn");
-	return sql_write(command);
+	result = sql_write(command);
+	/* a trial has its own conditions; a statement only looks for duplicates */
+	if (setting_commit_mode == COMMIT_IMMEDIATE && !reads_in_statement())
+		note_ranges(request, result->txn, result->revision);
+	return result;
 }
 
 /*
