@@ -240,6 +240,12 @@ import_policy(List *commands)
 			continue;
 		else if (superuser() && meta->format >= policy_version(command))
 			(void) sql_execute(sql_command(&command->login->base));
+		else if (superuser() && meta->awaits_contents)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("restoring login \"%s\" needs cluster version %u",
+							command->login->name, policy_version(command)),
+					 errhint("Start all members with this version of pg_quorum, and import again.")));
 		else
 			ereport(WARNING,
 					(errmsg("login \"%s\" was not imported",

@@ -19,6 +19,19 @@
 #include "store/store_int.h"
 
 /*
+ * Founders compare only their origins, and may be of different releases.  So
+ * an origin stands for one version for ever: that of the first release which
+ * could have it.  The log raises it.
+ */
+static uint32
+founding_version(const Quorum__Origin *origin)
+{
+	if (origin == NULL)
+		return CLUSTER_VERSION_OLDEST;
+	return origin->etcd_urls == 0 ? 2 : 3;
+}
+
+/*
  * store_format
  *		Create an empty store.
  *
@@ -64,9 +77,8 @@ store_format(Relation tree, uint64 index, uint64 term,
 		n++;
 	}
 
-	/* other founders may know less, unless they must have the same origin */
-	meta.format = nmembers == 1 || origin != NULL ? CLUSTER_VERSION_NEWEST :
-		CLUSTER_VERSION_OLDEST;
+	meta.format = nmembers == 1 ? CLUSTER_VERSION_NEWEST :
+		founding_version(origin);
 	meta.origin = origin;
 	meta.awaits_contents = origin != NULL &&
 		(origin->restore || origin->etcd_cluster != 0);
