@@ -20,7 +20,8 @@ WERROR ?= -Werror
 
 TOP = ../..
 SOURCES = $(sort $(wildcard *.c))
-TESTED = $(sort $(wildcard $(TOP)/src/store/*.c) $(wildcard $(TOP)/src/storage/*.c)) $(TOP)/src/progress.c
+TESTED = $(sort $(wildcard $(TOP)/src/store/*.c) $(wildcard $(TOP)/src/storage/*.c)) \
+	$(TOP)/src/progress.c $(TOP)/src/settings/prefix.c
 PROTO = $(sort $(wildcard $(TOP)/proto/*.proto))
 PROTO_C = $(PROTO:$(TOP)/proto/%.proto=build/proto/%.pb-c.c)
 PROTO_H = $(PROTO_C:.c=.h)
