@@ -101,6 +101,23 @@ def with_sqlalchemy(stack, driver="psycopg", target="connection", options=(), ne
     return given, lambda sql: connection().exec_driver_sql(sql, execution_options=UNSTREAMED)
 
 
+class RoutingSession(orm.Session):
+    def get_bind(self, driver="psycopg", **_):
+        return engine_of(driver)
+
+
+def with_routing(stack, second):
+    """`second` says when the session first uses another connection than that of the fence."""
+    session = stack.enter_context(RoutingSession())
+    other = partial(session.connection, {"driver": "psycopg2"})
+    if second == "next transaction":
+        stack.callback(lambda: (session.connection(), other()))
+    stack.enter_context(session.begin())
+    if second == "before":
+        other()
+    return session, lambda sql: (other if second == "after" else session.connection)().exec_driver_sql(sql)
+
+
 def with_later(stack, sql):
     """Something happens between the fence and COMMIT."""
     connection, execute = with_psycopg(stack)
@@ -161,6 +178,8 @@ THREADS = [
     *pairwise(with_django, alias=DJANGO, target=["connection", "cursor", "chunked_cursor"], depth=[1, 2]),
     *pairwise(with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION),
     *pairwise(with_sqlalchemy, target=UNITS, nested=[True]),
+    partial(with_sqlalchemy, target="two binds"),
+    partial(with_routing, second="next transaction"),
     *pairwise(with_later, sql=["SAVEPOINT a; ROLLBACK TO a", "RESET ALL", "SET TRANSACTION READ ONLY"]),
     partial(with_wrapper),
 ]
@@ -170,7 +189,8 @@ THREADS_UNFIT = [
     partial(with_psycopg2, autocommit=True),
     partial(with_django, depth=0),
     *pairwise(with_sqlalchemy, options=[AUTOCOMMIT], target=UNITS),
-    *pairwise(with_sqlalchemy, target=["engine", "two binds"]),
+    *pairwise(with_sqlalchemy, target=["engine"]),
+    *pairwise(with_routing, second=["before", "after"]),
     partial(with_wrapper, autocommit=True),
 ]
 ASYNC_CURSORS = [psycopg.AsyncCursor, psycopg.AsyncClientCursor, psycopg.AsyncRawCursor]

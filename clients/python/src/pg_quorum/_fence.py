@@ -1,10 +1,11 @@
-"""Sending the statement of a fence through the objects of drivers and frameworks.  It imports none of them.
+"""Sending the statement of a fence through the objects of drivers and frameworks.  It needs none of them.
 
 The statement comes first and alone, so nothing can get between its parts.  Then it must be certain that
 the server has answered, and that a transaction is open.
 """
 
 import inspect
+import weakref
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any
@@ -36,12 +37,7 @@ def unwrap(target: Any) -> Any:
     """The connection or session that an object stands for, in the calling thread and task."""
     if hasattr(target, "session_factory"):
         target = target()
-    if hasattr(target, "get_bind"):
-        session = getattr(target, "sync_session", target)
-        binds = getattr(session, "binds", None) or getattr(session, "_Session__binds", {})  # SQLAlchemy 2.0
-        if len({session.bind, *binds.values()} - {None}) > 1:
-            raise TypeError("this Session has a transaction for each of its binds; pass fence() a Connection of it")
-    elif hasattr(target, "fetchone"):
+    if hasattr(target, "fetchone"):
         # A cursor may be on the server, or have rows that are still wanted.  `db` is Django's connection.
         if getattr(target, "closed", False):
             raise no_transaction()
@@ -49,6 +45,24 @@ def unwrap(target: Any) -> Any:
     elif not hasattr(target, "cursor") and not hasattr(target, "execute"):
         raise TypeError(f"fence() needs the connection of a transaction, not {type(target).__name__}")
     return target
+
+
+def require_one_connection(session: Any, *_: object) -> None:
+    transaction = session.get_transaction()
+    # SQLAlchemy has no public list of the connections.
+    if transaction is session._quorum_fenced() and len({entry[0] for entry in transaction._connections.values()}) > 1:
+        raise TypeError("this Session uses several connections in its transaction; pass fence() a Connection of it")
+
+
+def confine(session: Any) -> None:
+    """A Session commits its connections one by one, so a fenced transaction must keep to a single one."""
+    from sqlalchemy import event
+
+    if not hasattr(session, "_quorum_fenced"):
+        for moment in ("after_begin", "before_commit"):
+            event.listen(session, moment, require_one_connection)
+    session._quorum_fenced = weakref.ref(session.get_transaction())
+    require_one_connection(session)
 
 
 def status(driver: Any) -> int | None:
@@ -79,7 +93,8 @@ def send(target: Any, sql: str) -> None:
     if is_async(target):
         raise not_for_threads(target)
     if hasattr(target, "get_bind"):
-        target = target.connection()
+        session, target = target, target.connection()
+        confine(session)
     if hasattr(target, "exec_driver_sql"):
         driver = target.connection.driver_connection
         through(lambda text: target.exec_driver_sql(text, execution_options=UNSTREAMED).close(), driver)
@@ -93,7 +108,8 @@ def send(target: Any, sql: str) -> None:
 async def send_async(target: Any, sql: str) -> None:
     """This occupies the connection before it first waits, so a COMMIT cannot overtake it."""
     if hasattr(target, "get_bind"):
-        target = await target.connection()
+        session, target = target.sync_session, await target.connection()
+        confine(session)
     adapter = await target.get_raw_connection() if hasattr(target, "get_raw_connection") else target
     driver = getattr(adapter, "driver_connection", adapter)
     if status(driver) == IDLE:
