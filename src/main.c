@@ -31,6 +31,7 @@
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/pending.h"
+#include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
 #include "store/store.h"
@@ -92,6 +93,8 @@ _PG_init(void)
 	fault_init();
 	storage_note_preloaded();
 	hooks_install();
+	/* first, so that its callback runs after those that can refuse a commit */
+	role_prefix_init();
 	if (proxy_is_on())
 		proxy_init();
 	else

@@ -121,6 +121,24 @@ for my $event (qw(nothing stop crash join rejoin))
 	}
 }
 all_write($cluster);
+
+# A role that is made by hand and handed over keeps its prefix, also with the name of a dropped one.
+$cluster->sql(1, "ALTER ROLE app SET quorum.prefix = 'dropped/'; SELECT quorum.login_drop('app')");
+$cluster->sql(1, q{CREATE ROLE app; ALTER ROLE app SET quorum.prefix = 'by_hand/';
+	BEGIN; SELECT quorum.apply_logins(); GRANT quorum_managed TO app; SELECT quorum.login_set('app', certificate => true); COMMIT});
+$model{app} = { '' => 'by_hand/' };
+all_write($cluster);
+
+my $other = $cluster->node(1)->connstr('postgres');
+my (undef, undef, $conflict) = $cluster->node(1)->psql('postgres', qq{
+	BEGIN ISOLATION LEVEL SERIALIZABLE;
+	SET LOCAL pg_quorum.commit_mode = on_commit;
+	SELECT quorum.put('copy', coalesce(quorum.get('read'), ''));
+	ALTER ROLE app SET quorum.prefix = 'refused/';
+	\\! psql -X "$other" -c "SELECT quorum.put('read', 'changed')"
+	COMMIT});
+like($conflict, qr/:7: ERROR:  could not serialize/, 'a commit with a prefix fails for its keys');
+all_write($cluster);
 is($cluster->differences, '', 'all members are equal');
 
 $cluster->sql(1, "CREATE DATABASE later; ALTER ROLE app IN DATABASE later SET quorum.prefix = 'later/'");

@@ -12,13 +12,17 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_database.h"
+#include "commands/dbcommands.h"
 #include "libpq/crypt.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 
 #include "member/member.h"
 #include "member/upkeep/logins.h"
 #include "proxy/proxy.h"
+#include "settings/prefix_catalog.h"
 #include "sql.h"
 #include "sql/import.h"
 #include "sql/role_prefix.h"
@@ -113,6 +117,31 @@ parse_privileges(const char *word)
 	pg_unreachable();
 }
 
+/*
+ * A role that is handed over keeps its prefixes, though the drop of an earlier
+ * login with its name has reset them in the store.
+ */
+static void
+adopt_prefixes(Quorum__Login *login)
+{
+	Oid			role = get_role_oid(login->name, true);
+	size_t		n = 0;
+
+	for (size_t i = 0; OidIsValid(role) && i < login->n_prefixes; i++)
+	{
+		Quorum__RolePrefix *prefix = login->prefixes[i];
+		Oid			database = get_database_oid(prefix->database, true);
+
+		if (prefix->database[0] != '\0' && !OidIsValid(database))
+			continue;
+		prefix->origin = PREFIX_SET;
+		prefix->prefix = prefix_catalog_get(role, database);
+		if (prefix->prefix != NULL)
+			login->prefixes[n++] = prefix;
+	}
+	login->n_prefixes = n;
+}
+
 /* login_set(name, privileges, verifier, certificate): NULL changes nothing */
 static Datum
 login_set(PG_FUNCTION_ARGS)
@@ -123,7 +152,10 @@ login_set(PG_FUNCTION_ARGS)
 	bool		certificate = sql_arg_bool(fcinfo, 3);
 
 	logins_require_role(login->name);
-	login->n_prefixes = 0;		/* they stay, also if they change meanwhile */
+	if (is_new)
+		adopt_prefixes(login);
+	else
+		login->n_prefixes = 0;	/* they stay, also if they change meanwhile */
 	if (has_verifier ? certificate : is_new && !certificate)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -170,6 +202,9 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		login->prefixes[i]->origin = PREFIX_RESET;
 	(void) sql_execute(sql_command(&login->base));
+	/* at once, or the next login_set() would adopt them from the old role */
+	if (login->n_prefixes > 0)
+		(void) logins_apply();
 	PG_RETURN_BOOL(true);
 }
 

@@ -25,6 +25,7 @@
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
+#include "storage/predicate.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -95,6 +96,9 @@ on_transaction(XactEvent event, void *arg)
 
 	if (event == XACT_EVENT_PRE_COMMIT)
 	{
+		/* PostgreSQL would check this only after the store has changed */
+		if (changes != NIL)
+			PreCommit_CheckForSerializationFailure();
 		foreach(cell, changes)
 			replicate(lfirst(cell));
 		return;
@@ -119,16 +123,15 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 }
 
 void
+role_prefix_init(void)
+{
+	RegisterXactCallback(on_transaction, NULL);
+	RegisterSubXactCallback(on_subtransaction, NULL);
+}
+
+void
 role_prefix_recheck_at_commit(void)
 {
-	static bool registered = false;
-
-	if (!registered)
-	{
-		RegisterXactCallback(on_transaction, NULL);
-		RegisterSubXactCallback(on_subtransaction, NULL);
-		registered = true;
-	}
 	wants_recheck = true;
 }
 

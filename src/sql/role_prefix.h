@@ -15,6 +15,8 @@
 
 #include "nodes/parsenodes.h"
 
+extern void role_prefix_init(void);
+
 /* Before ALTER ROLE ... SET or RESET runs: replicate its prefix at commit */
 extern void role_prefix_note(const AlterRoleSetStmt *statement);
 
