@@ -306,7 +306,7 @@ mailbox_put(const MailboxRef *ref, const HubEvents *events,
 		return false;
 
 	box->cursor.history = cursor->history;
-	if (len > MAILBOX_BYTES - box->used)
+	if (n > 0 && len > MAILBOX_BYTES - box->used)
 	{
 		box->cursor.next = events->items[0]->position;
 		box->serial++;

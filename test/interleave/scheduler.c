@@ -30,10 +30,10 @@
 typedef struct Process
 {
 	void		(*function) (void);
+	const bool *awaited;
 	bool		is_client;
 	bool		started;
 	bool		ended;
-	const bool *awaited;
 	bool		has_timeout;
 	int			held_until;		/* before this step, all others go first */
 	char	   *variables;
