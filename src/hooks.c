@@ -82,10 +82,13 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 static pg_noinline void
 run_set(UTILITY_PARAMETERS)
 {
+	bool		sets_local_prefix;
+
 	pstmt = set_command_respell(pstmt);
-	if (IsA(pstmt->utilityStmt, AlterRoleSetStmt))
-		role_prefix_note((AlterRoleSetStmt *) pstmt->utilityStmt);
+	sets_local_prefix = role_prefix_note_set(pstmt->utilityStmt);
 	next_utility(UTILITY_ARGUMENTS);
+	if (sets_local_prefix)
+		role_prefix_warn_local();
 }
 
 static pg_noinline void
@@ -148,7 +151,7 @@ run_checked(UTILITY_PARAMETERS)
 
 	sql_check_table_locks(statement);
 	storage_check_ddl(statement);
-	role_prefix_note_database(statement);
+	role_prefix_note_other(statement);
 	renames_database = vacate_for(statement,
 								  context == PROCESS_UTILITY_TOPLEVEL);
 	next_utility(UTILITY_ARGUMENTS);

@@ -129,6 +129,23 @@ $cluster->sql(1, q{CREATE ROLE app; ALTER ROLE app SET quorum.prefix = 'by_hand/
 $model{app} = { '' => 'by_hand/' };
 all_write($cluster);
 
+# The same if another member makes the login, in each order of the steps
+my %steps = (
+	prefix => sub { $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = '$model{app}{''}'") },
+	grant  => sub { $cluster->sql(1, 'GRANT quorum_managed TO app') },
+	login  => sub { make_role(2, 'app') });
+for my $order ([qw(prefix grant login)], [qw(grant prefix login)], [qw(prefix login grant)])
+{
+	# only the worker of n1 drops the role there, so none is due afterwards
+	$cluster->sql(2, "SELECT quorum.login_drop('app')");
+	$cluster->wait_until('the drop', sub { $cluster->sql(1, "SELECT to_regrole('app') IS NULL") eq 't' });
+	my $oid = $cluster->sql(1, "CREATE ROLE app; SELECT 'app'::regrole::oid");
+	$model{app} = { '' => join('_', @$order) . '/' };
+	$steps{$_}->() for @$order;
+	ok($cluster->wait_until('a write', sub { writes($cluster, 1, 'app') && writes($cluster, 3, 'app') }), "@$order: the role writes");
+	is($cluster->sql(1, "SELECT 'app'::regrole::oid"), $oid, 'and is still the one that was made by hand');
+}
+
 my $other = $cluster->node(1)->connstr('postgres');
 my (undef, undef, $conflict) = $cluster->node(1)->psql('postgres', qq{
 	BEGIN ISOLATION LEVEL SERIALIZABLE;

@@ -37,6 +37,7 @@ sub says
 
 sub follow { my (@found) = @_; $cluster->sql(substr($_->{run_on}, 1), $_->{command}) for @found; return }
 sub as_app { my ($i, $sql) = @_; return join('', ($cluster->node($i)->psql('postgres', $sql, extra_params => [qw(-U app)]))[ 1, 2 ]) }
+sub told   { my ($i, $sql, $database) = @_; return ($cluster->node($i)->psql($database // 'postgres', $sql))[2] }
 sub log_of { my ($i) = @_; return slurp_file($cluster->node($i)->logfile) }
 
 # These exist on one member only, so they are in none of the counts below.
@@ -48,7 +49,7 @@ for my $case ([ 'ROLE "by hand"', 'role "by hand"' ], [ 'ROLE "by hand" IN DATAB
 {
 	my ($object, $subject) = @$case;
 	my $odd = $turn++ % 3 + 1;
-	$cluster->sql($odd, "ALTER $object SET quorum.prefix = 'it''s/'; SELECT pg_reload_conf()");
+	like(told($odd, "ALTER $object SET quorum.prefix = 'it''s/'; SELECT pg_reload_conf()"), qr/WARNING: .*on this member only/, "ALTER $object warns");
 	my @found;
 	@found = says($_, 'prefix', 2, qr{of $subject is "it's/" on n$odd, but not set on}) for 1 .. 3;
 	follow(@found);
@@ -77,6 +78,16 @@ unlink($fault) or die "$fault: $!";
 follow(@given_up);
 says(2, $_, 0) for qw(logins prefix);
 is(as_app(2, "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') > 0"), 'shop/|t', 'the advice helps');
+
+# Other statements that may not do what the operator expects
+like(told(1, 'ALTER ROLE alone RESET ALL'), qr/on this member only/, 'RESET ALL warns of a prefix');
+is(told(1, "ALTER ROLE alone RESET ALL; ALTER ROLE app SET quorum.prefix = 'shop/'"), '', 'not without one, nor does a role of the cluster');
+like(told(1, "GRANT quorum_managed TO alone; ALTER ROLE alone SET quorum.prefix = 'b/'"), qr/on this member only/, 'a role without a login warns');
+my $handover = "BEGIN; REVOKE quorum_managed FROM app; ALTER ROLE app SET quorum.prefix = 'own/'; GRANT quorum_managed TO app; COMMIT";
+like(told(3, $handover), qr{has the prefix "shop/" in the cluster, not "own/"}, "a role that is handed over does not replace the cluster's prefix");
+$cluster->sql(3, 'SELECT quorum.apply_logins()');
+like(told(3, $handover, 'template1'), qr{may lose its prefix "own/"}, 'nor from another database');
+$cluster->sql(3, 'SELECT quorum.apply_logins()');
 
 # Changes that must not happen
 like(as_app(1, "ALTER ROLE app SET quorum.prefix = 'mine/'"), qr/permission denied/, 'a role cannot choose its prefix');

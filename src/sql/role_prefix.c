@@ -5,7 +5,8 @@
  *
  * ALTER ROLE runs as usual.  Just before the commit, what it has left in the
  * catalog goes to the store, which all members follow (member/upkeep/logins.c).
- * So a rollback changes nothing, and without a quorum the commit fails.
+ * So a rollback changes nothing, and without a quorum the commit fails.  The
+ * GRANT that hands a role over passes its prefixes on in the same way.
  *
  * A session gets its settings when it begins, perhaps on a member that has not
  * caught up.  It would use the wrong keys for as long as it lives, so its first
@@ -43,6 +44,7 @@ typedef struct Change
 {
 	Oid			role;
 	Oid			database;
+	bool		handed_over;	/* the role had this prefix before */
 	SubTransactionId made_in;
 } Change;
 
@@ -65,28 +67,95 @@ cluster_stores_prefixes(void)
 	return status.cluster_version >= CLUSTER_VERSION_PREFIXES;
 }
 
+static const Quorum__Login *
+find_login(const char *role)
+{
+	Relation	store = sql_open_store_if_any(false);
+	const Quorum__Login *login;
+
+	if (store == NULL)
+		return NULL;
+	login = policy_find_login(policy_read_logins(store), role);
+	sql_end_read(store);
+	return login;
+}
+
+/* The logins worker offers it to the cluster as soon as it can */
+static void
+keep_local(const Change *change, const char *role, const char *why)
+{
+	if (change->handed_over)
+		return;
+	role_prefix_recheck_at_commit();
+	ereport(WARNING,
+			(errmsg("the prefix of role \"%s\" has changed on this member only",
+					role),
+			 errdetail("%s", why),
+			 errhint("Run the statement on each member.")));
+}
+
+/* The prefix of a role that is handed over counts if the cluster has none */
+static void
+hand_over(Quorum__RolePrefix *prefix, const Quorum__Login *login)
+{
+	const Quorum__RolePrefix *stored =
+		policy_find_prefix(login, prefix->database);
+
+	if (stored == NULL)
+		prefix->origin = PREFIX_FOUND;
+	if (stored == NULL || stored->origin == PREFIX_RESET)
+		logins_store_prefix(prefix);
+	else if (strcmp(stored->prefix, prefix->prefix) != 0)
+		ereport(WARNING,
+				(errmsg("role \"%s\" has the prefix \"%s\" in the cluster, not \"%s\"",
+						prefix->role, stored->prefix, prefix->prefix),
+				 errhint("Choose one with ALTER ROLE.  Keys stay where they were written.")));
+}
+
 static void
 replicate(const Change *change)
 {
 	Quorum__RolePrefix prefix = QUORUM__ROLE_PREFIX__INIT;
 	char	   *value = prefix_catalog_get(change->role, change->database);
+	const Quorum__Login *login = NULL;
 
-	if (!logins_manage(change->role))
+	if (!logins_manage(change->role) || (change->handed_over && value == NULL))
 		return;
 	prefix.role = GetUserNameFromId(change->role, false);
 	if (OidIsValid(change->database))
 		prefix.database = get_database_name(change->database);
 	prefix.origin = value != NULL ? PREFIX_SET : PREFIX_RESET;
 	prefix.prefix = value != NULL ? value : "";
-	if (prefix.database != NULL && cluster_stores_prefixes())
+	if (prefix.database == NULL || !cluster_stores_prefixes())
+	{
+		keep_local(change, prefix.role,
+				   psprintf("Members share it from cluster version %u on.",
+							CLUSTER_VERSION_PREFIXES));
+		return;
+	}
+	if (get_database_oid(setting_database, true) == MyDatabaseId)
+	{
+		login = find_login(prefix.role);
+		if (login == NULL)
+		{
+			keep_local(change, prefix.role,
+					   "Members share it once \"pg_quorum role\" has made the role.");
+			return;
+		}
+		prefix.awaits_login =
+			login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED;
+	}
+	if (!change->handed_over)
 		logins_store_prefix(&prefix);
+	else if (login != NULL)
+		hand_over(&prefix, login);
 	else
 		ereport(WARNING,
-				(errmsg("the prefix of role \"%s\" has changed on this member only",
-						prefix.role),
-				 errdetail("Members share it from cluster version %u on.",
-						   CLUSTER_VERSION_PREFIXES),
-				 errhint("Run the statement on each member.")));
+				(errmsg("role \"%s\" may lose its prefix \"%s\"",
+						prefix.role, prefix.prefix),
+				 errdetail("Only a GRANT in database \"%s\" passes it on to the cluster.",
+						   setting_database),
+				 errhint("Set it again after \"pg_quorum role\".")));
 }
 
 static void
@@ -142,45 +211,130 @@ is_member(void)
 		setting_proxy_for[0] == '\0';
 }
 
-/* Without the privilege, RESET ALL leaves the prefix, and the others fail */
-static bool
-changes_prefix(const VariableSetStmt *set)
-{
-	return (set->kind == VAR_RESET_ALL ||
-			pg_strcasecmp(set->name, PREFIX_SETTING) == 0) &&
-		pg_parameter_aclcheck(PREFIX_SETTING, GetUserId(),
-							  ACL_SET) == ACLCHECK_OK;
-}
-
-void
-role_prefix_note(const AlterRoleSetStmt *statement)
+static void
+note_change(Oid role, Oid database, bool handed_over)
 {
 	MemoryContext old_context;
 	Change	   *change;
-	Oid			role;
 
-	if (statement->role == NULL || !is_member() ||
-		!changes_prefix(statement->setstmt))
-		return;
-	role = get_rolespec_oid(statement->role, true);
-	if (!logins_manage(role))
-		return;
 	/* the worker would change the same row as soon as the store has changed */
 	logins_lock();
-	role_prefix_recheck_at_commit();
 	old_context = MemoryContextSwitchTo(TopTransactionContext);
 	change = palloc(sizeof(*change));
 	change->role = role;
-	change->database = statement->database == NULL ? InvalidOid :
-		get_database_oid(statement->database, false);
+	change->database = database;
+	change->handed_over = handed_over;
 	change->made_in = GetCurrentSubTransactionId();
 	changes = lappend(changes, change);
 	MemoryContextSwitchTo(old_context);
 }
 
-void
-role_prefix_note_database(const Node *statement)
+static bool
+names_prefix(const VariableSetStmt *set)
 {
+	return set->name != NULL && pg_strcasecmp(set->name, PREFIX_SETTING) == 0;
+}
+
+/* Without the privilege, RESET ALL leaves the prefix, and the others fail */
+static bool
+changes_prefix(const VariableSetStmt *set)
+{
+	return (set->kind == VAR_RESET_ALL || names_prefix(set)) &&
+		pg_parameter_aclcheck(PREFIX_SETTING, GetUserId(),
+							  ACL_SET) == ACLCHECK_OK;
+}
+
+static bool
+note_setting(const RoleSpec *spec, const char *dbname,
+			 const VariableSetStmt *set)
+{
+	Oid			role;
+	Oid			database;
+
+	if (!is_member() || !changes_prefix(set))
+		return false;
+	role = spec != NULL ? get_rolespec_oid(spec, false) : InvalidOid;
+	database = dbname != NULL ? get_database_oid(dbname, false) : InvalidOid;
+	if (!logins_manage(role))
+		return names_prefix(set) || prefix_catalog_get(role, database) != NULL;
+	note_change(role, database, false);
+	return false;
+}
+
+bool
+role_prefix_note_set(const Node *statement)
+{
+	if (IsA(statement, AlterRoleSetStmt))
+	{
+		const AlterRoleSetStmt *alter = (const AlterRoleSetStmt *) statement;
+
+		return note_setting(alter->role, alter->database, alter->setstmt);
+	}
+	if (IsA(statement, AlterDatabaseSetStmt))
+	{
+		const AlterDatabaseSetStmt *alter =
+			(const AlterDatabaseSetStmt *) statement;
+
+		return note_setting(NULL, alter->dbname, alter->setstmt);
+	}
+	return IsA(statement, AlterSystemStmt) && is_member() &&
+		names_prefix(((const AlterSystemStmt *) statement)->setstmt);
+}
+
+void
+role_prefix_warn_local(void)
+{
+	MemberPeer	peer;
+
+	if (member_get_peers(&peer, 1) > 0)
+		ereport(WARNING,
+				(errmsg("the prefix has changed on this member only"),
+				 errdetail("Members share only the prefixes of roles that \"pg_quorum role\" has made."),
+				 errhint("Run the statement on each member, also on those that join later.")));
+}
+
+static void
+note_handover(Oid role)
+{
+	ListCell   *cell;
+
+	if (!OidIsValid(role) || logins_manage(role))
+		return;
+	foreach(cell, prefix_catalog_list())
+	{
+		const CatalogPrefix *prefix = lfirst(cell);
+
+		if (prefix->role == role)
+			note_change(role, prefix->database, true);
+	}
+}
+
+static bool
+hands_over(const GrantRoleStmt *grant)
+{
+	ListCell   *cell;
+
+	foreach(cell, grant->granted_roles)
+	{
+		const char *name = lfirst_node(AccessPriv, cell)->priv_name;
+
+		if (name != NULL && strcmp(name, MANAGED_ROLE) == 0)
+			return grant->is_grant && is_member();
+	}
+	return false;
+}
+
+void
+role_prefix_note_other(const Node *statement)
+{
+	ListCell   *cell;
+
+	if (IsA(statement, GrantRoleStmt) &&
+		hands_over((const GrantRoleStmt *) statement))
+	{
+		foreach(cell, ((const GrantRoleStmt *) statement)->grantee_roles)
+			note_handover(get_rolespec_oid(lfirst(cell), true));
+	}
 	if ((IsA(statement, CreatedbStmt) ||
 		 (IsA(statement, RenameStmt) &&
 		  ((const RenameStmt *) statement)->renameType == OBJECT_DATABASE)) &&
@@ -204,14 +358,9 @@ static void
 compare_with_store(void)
 {
 	char	   *role = GetUserNameFromId(GetAuthenticatedUserId(), false);
-	Relation	store = sql_open_store_if_any(false);
-	const Quorum__Login *login;
+	const Quorum__Login *login = find_login(role);
 	const char *prefix;
 
-	if (store == NULL)
-		return;
-	login = policy_find_login(policy_read_logins(store), role);
-	sql_end_read(store);
 	if (login == NULL || login->n_prefixes == 0)
 		return;
 	prefix = prefix_in(login, MyDatabaseId);

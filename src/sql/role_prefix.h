@@ -17,11 +17,18 @@
 
 extern void role_prefix_init(void);
 
-/* Before ALTER ROLE ... SET or RESET runs: replicate its prefix at commit */
-extern void role_prefix_note(const AlterRoleSetStmt *statement);
+/*
+ * Before any SET or RESET runs: replicate a role's prefix at commit.  Returns
+ * true for a prefix that belongs to this instance; warn if that has succeeded.
+ */
+extern bool role_prefix_note_set(const Node *statement);
+extern void role_prefix_warn_local(void);
 
-/* Before any other statement: a new database may have prefixes waiting */
-extern void role_prefix_note_database(const Node *statement);
+/*
+ * Before any other statement: a new database may have prefixes waiting, and a
+ * role that is handed over may bring some
+ */
+extern void role_prefix_note_other(const Node *statement);
 
 /* Let the logins worker run when this transaction has committed */
 extern void role_prefix_recheck_at_commit(void);

@@ -138,7 +138,6 @@ record_item(Store *store, ProtobufCBinaryData key,
 	store->login_edits = list_insert_nth(store->login_edits, at, edit);
 	MemoryContextSwitchTo(old_context);
 	store->nchanges++;
-	store->meta->logins_index = store->meta->applied_index;
 }
 
 static void
@@ -154,6 +153,9 @@ record_prefix(Store *store, const Quorum__RolePrefix *prefix)
 		appendStringInfoChar(&key, '\0');
 	record_item(store, bytes_of(key.data, key.len), &prefix->base);
 	pfree(key.data);
+	/* a logins worker would drop the role that is being handed over */
+	if (!prefix->awaits_login)
+		store->meta->logins_index = store->meta->applied_index;
 }
 
 static void
@@ -165,6 +167,7 @@ record_login(Store *store, const Quorum__Login *login)
 	record_item(store, bytes_of_string(login->name), &alone.base);
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		record_prefix(store, login->prefixes[i]);
+	store->meta->logins_index = store->meta->applied_index;
 }
 
 uint32

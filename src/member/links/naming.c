@@ -3,13 +3,13 @@
  * naming.c
  *	  Finds where the members give one name different meanings.
  *
- * Which key a name stands for depends on rules of the instance: its prefixes and
- * its encoding.  The raft worker reads them once a second, they travel with the
- * reports, and each member compares all of them for its diagnosis.
+ * Which key a name stands for depends on rules of the instance: its prefixes
+ * and its encoding.  The raft worker reads them once a second, they travel with
+ * the reports, and each member compares all of them for its diagnosis.
  *
  * A role or database that a member lacks is no difference, since nobody can use
- * it there.  So a member says "not set" only of those that it has, and only when
- * it hears that another one has a prefix for them.
+ * it there.  So a member says "not set" only of those that it has, and only
+ * when it hears that another one has a prefix for them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

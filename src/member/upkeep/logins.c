@@ -40,8 +40,6 @@
 #include "member/upkeep/logins.h"
 #include "settings/prefix_catalog.h"
 
-#define MANAGED_ROLE		"quorum_managed"
-
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"
 

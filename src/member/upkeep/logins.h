@@ -15,6 +15,8 @@
 
 #include "store/policy.h"
 
+#define MANAGED_ROLE		"quorum_managed"
+
 /* Does this instance take roles from its cluster?  Is this one of them? */
 extern bool logins_are_followed(void);
 extern bool logins_manage(Oid role);

@@ -5,8 +5,8 @@
  *
  * The raft worker must not wait for locks on catalogs.  So it starts a worker
  * when the logins have changed, and after each of its own starts.  If that does
- * not bring all roles in line, it starts a few more, after growing pauses.  Then
- * it waits for a new reason, and the diagnosis tells the operator.
+ * not bring all roles in line, it starts a few more, after growing pauses.
+ * Then it waits for a new reason, and the diagnosis tells the operator.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
