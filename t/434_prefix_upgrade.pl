@@ -17,8 +17,9 @@ use Test::More;
 my ($release) = grep { $_->{name} eq '751f9a5' } releases();
 plan skip_all => 'the release does not exist for this PostgreSQL' if !$release;
 
-my $cluster = QuorumCluster->new('prefixes', postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'",
-	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate')->start;
+my @options = (postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'",
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate');
+my $cluster = QuorumCluster->new('prefixes', @options)->start;
 
 sub upgrade
 {
@@ -39,7 +40,7 @@ sub prefix_of
 sub everywhere
 {
 	my ($role, $prefix) = @_;
-	for my $i (1 .. 3)
+	for my $i ($cluster->running)
 	{
 		ok($cluster->wait_until('the prefix', sub { prefix_of($role, $i) eq $prefix }), "$role has $prefix on n$i");
 	}
@@ -68,5 +69,21 @@ everywhere('torn', 'torn2/');
 everywhere('scoped', 'test/{database}/');
 ok($cluster->wait_until('no findings', sub { findings() eq '' }), 'one statement decides');
 is($cluster->differences, '', 'all members are equal');
+my $backup = $cluster->node(1)->basedir . '/snapshot';
+$cluster->sql(1, "COPY (SELECT quorum.export(format => 'etcd')) TO '$backup'");
+$cluster->stop;
+
+# A new cluster of version 2 could not keep the prefixes of a backup.
+$cluster = QuorumCluster->new('restored', members => 2, @options);
+use_release($cluster->node(1), undef);
+$cluster->make_member($_, 'pg_quorum.initial_cluster_state = restore') for 1, 2;
+$cluster->agreed;
+$cluster->sql(1, "CREATE TABLE chunks (n serial, chunk bytea); COPY chunks (chunk) FROM '$backup'");
+my $import = "SELECT quorum.import('SELECT chunk FROM chunks ORDER BY n')";
+like(($cluster->sql_error(1, $import))[1], qr/55000: restoring login "mixed" needs cluster version 3\nHINT: .*import again/, 'so it refuses the restore');
+upgrade(2);
+$cluster->wait_until('the cluster version', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
+$cluster->sql(1, $import);
+everywhere('mixed', 'mixed/');
 $cluster->stop;
 done_testing();
