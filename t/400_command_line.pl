@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/../cli";
 use Encode 'encode';
 use IPC::Run;
 use PgQuorum::Commands;
+use PgQuorum::Diagnosis;
 use PgQuorum::Help;
 use PgQuorum::Roles;
 use PgQuorum::Unpack;
@@ -158,5 +159,14 @@ is(command('stop'), '0: ', 'the member stops');
 unlike(slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr, qr/exit code/, 'and its log has nothing that looks like a failure');
 like(command('destroy'), qr/^1: .*no terminal to ask at\nHint: Add --yes/, 'nothing is discarded without a question');
 like(command(qw(destroy --yes)), qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/, 'unless with --yes');
+
+# The worker goes on after the first look.
+for my $seconds (5, 40)
+{
+	my @findings = ({ id => 'worker-hangs', text => "The worker has made no progress for $seconds s." });
+	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
+	local *PgQuorum::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
+	is(scalar @{ PgQuorum::Diagnosis::of_server()->{findings} }, $seconds > 10 ? 1 : 0, "only a long stall is reported at once: $seconds s");
+}
 
 done_testing();

@@ -14,7 +14,7 @@ use strict;
 use warnings;
 use IO::Socket::IP;
 use JSON::PP;
-use List::Util qw(all any first sum);
+use List::Util qw(all any first max sum);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -22,7 +22,7 @@ use PgQuorum::Commands;
 use PgQuorum::Common;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
-# a start, or during an election, and must not fail for that.
+# a start, during an election or a short pause of a worker, and must not fail for that.
 my %patience = ('no-quorum' => 2, prefix => 3, logins => 2, map { ($_ => 10) } qw(starting election leader-unreachable worker-hangs));
 
 # The library has the function even if the extension has not been updated.  Only a superuser can
@@ -117,6 +117,9 @@ sub ask
 
 sub has_finding { my ($diagnosis, $ids) = @_; return any { $_->{id} =~ /\A(?:$ids)\z/ } @{ $diagnosis->{findings} } }
 
+# For how many seconds the server has seen it already (src/health/stalls.c)
+sub age { my ($finding) = @_; return $finding->{text} =~ /no progress for (\d+) s/ ? $1 : 0 }
+
 sub of_server
 {
 	my ($member) = @_;
@@ -124,7 +127,7 @@ sub of_server
 	wait_for(sum(values %patience), sub {
 			$diagnosis = ask($member);
 			my $now = clock_gettime(CLOCK_MONOTONIC);
-			all { $now - ($since{$_} //= $now) >= $patience{$_} } grep { $patience{$_} } map { $_->{id} } @{ $diagnosis->{findings} };
+			all { max(age($_), $now - ($since{ $_->{id} } //= $now)) >= ($patience{ $_->{id} } // 0) } @{ $diagnosis->{findings} };
 		});
 	return $diagnosis;
 }
