@@ -77,6 +77,11 @@ my ($password) = on(qw(n1 role app)) =~ /^0: .*^  (\S+)\nRole "app" may read and
 like(as_role('n1', "user=app password=$password", q{SELECT quorum.put('a', '1')}), qr/^0: \d+/, 'a new role writes');
 like(on(qw(n1 role app)), qr/^0: .*keeps its password/s, 'the command can be repeated');
 like(on(qw(n1 role gone --certificate)), qr/^0: .*with a certificate.* sslcert=gone.crt sslkey=gone.key /s, 'a role with a certificate');
+sql('n1', q{ALTER ROLE gone SET quorum.prefix = 'a=b/'; ALTER ROLE gone IN DATABASE postgres SET quorum.prefix = ''});
+my $prefixes = qr{^The prefix of "gone" is "a=b/"\.\s+The prefix of "gone" in database "postgres" is ""\.}m;
+like(on(qw(n1 role gone)), $prefixes, 'its prefixes are shown');
+like(outcome('', 'script', '-qec', "$program role", '/dev/null'), $prefixes, 'also in the list on a terminal');
+like(on(qw(n1 role)), qr/\A0: (?:Role "\w+" may .* logs in with a \w+\.\n){2}\z/, 'a script gets one line for each role');
 sql('n1', 'CREATE ROLE manual LOGIN');
 like(on(qw(n1 role manual)),      qr/\A1: pg_quorum: .*made by hand.*GRANT quorum_managed/s, 'a role that was made by hand is left alone');
 like(on(qw(n1 role postgres)),    qr/\A1: pg_quorum: .*is a superuser/, 'and a superuser, before any plan');
@@ -182,12 +187,15 @@ is(sql('n1', "SELECT quorum.auth_enable(); SELECT quorum.user_check_password('al
 like(on('n1', 'serve', "https://127.0.0.2:$port{api}", '--anonymous'), qr/^0: .*will restart.*is for all programs/s, 'it begins to serve');
 like(outcome('', qw(curl -sS --noproxy * --cacert), "$folder/home/n1/tls/ca.crt", "https://127.0.0.2:$port{api}/version"), qr/etcdserver/,
 	'anonymous clients, with a certificate for that address');
-like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL');
+is(sql('n1', q{ALTER DATABASE postgres SET quorum.prefix = 'all/'}), '', 'a single member does not warn of a prefix');
+like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL, and restarts in spite of that prefix');
+sql('n1', 'ALTER DATABASE postgres RESET quorum.prefix');
 like(on(qw(n1 serve)), qr/^0: etcd's API at \Q$url\E is for all programs/, 'and keeps its rules for clients');
 eventually('it has a leader again', sub { sql('n1', 'SELECT quorum.revision()') =~ /\A\d+\z/ });
 
 # Forms of a backup
 is(shell('pg_quorum backup - 2>warnings | cat >piped; test ! -e ./-'), '0: ', 'a backup goes into a pipe');
+like(shell('pg_quorum backup - >/dev/full'), qr/^1: .*could not write to the standard output: No space/s, 'an error names the standard output');
 sql('n1', "\\copy (SELECT quorum.export()) TO '$folder/binary' WITH (FORMAT binary)\n\\copy (SELECT quorum.export()) TO '$folder/text'\n"
 	  . "\\copy (SELECT quorum.export(format => 'etcd')) TO '$folder/rows' WITH (FORMAT binary)");
 my @programs = grep { shell("command -v $_") =~ /^0/ } qw(gzip xz zstd);

@@ -417,11 +417,12 @@ sub interactive_psql
 	return ("$self->{bin}/psql", '-h', $self->socket_folder, '-p', $self->{port}, '-U', 'postgres', '-d', 'postgres', @options);
 }
 
-# The same for this program.  Its queries must not find functions that others have created.
+# The same for this program.  Its queries must not find functions that others have created, nor
+# get the prefix of the database or the server.
 sub psql
 {
 	my ($self, @options) = @_;
-	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', 'dbname=postgres connect_timeout=30 options=-csearch_path=pg_catalog', @options);
+	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='", @options);
 }
 
 # Execute SQL as the superuser, with these options of psql.  Returns what capture() does.

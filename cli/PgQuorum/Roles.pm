@@ -79,6 +79,20 @@ sub logins
 
 sub in_words { my ($name, $privileges, $method) = @_; return "Role \"$name\" may $MAY{$privileges} the store, and logs in with a $method." }
 
+# A line for each prefix that these roles have on this member
+sub show_prefixes
+{
+	my ($member, @names) = @_;
+	my $names = join(', ', map { PgQuorum::Member::quote($_) } @names);
+	my $lines = $member->answer('the prefixes are not known', <<"SQL");
+SELECT format('The prefix of "%s"%s is "%s".', rolname, ' in database "' || datname || '"', option_value)
+FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase, pg_options_to_table(setconfig)
+WHERE rolname IN ($names) AND lower(option_name) = 'quorum.prefix' ORDER BY rolname, datname NULLS FIRST
+SQL
+	say_line($lines) if $lines ne '';
+	return;
+}
+
 # Do not wait for the member's own worker, which could only tell the log what goes wrong.
 sub apply_here
 {
@@ -146,6 +160,7 @@ sub define
 	say_line(in_words($name, @{ $logins{$name} }));
 	if    ($logins{$name}[1] eq 'certificate') { say_line("\"pg_quorum client-certificate $name\" makes one.") }
 	elsif (!defined $password)                 { say_line('It keeps its password; --new-password makes another one.') }
+	show_prefixes($member, $name);
 	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
 	say_line('  ' . connection_string($member, $name, $logins{$name}[1]));
 	return;
@@ -163,6 +178,8 @@ sub command
 	return $option->{drop} ? drop($member, $option, $name) : define($member, $option, $name) if defined $name;
 	my %logins = logins($member);
 	say_line(in_words($_, @{ $logins{$_} })) for sort keys %logins;
+	# a script takes each line for a role
+	show_prefixes($member, keys %logins) if %logins && isatty(1);
 	say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.') if !%logins;
 	return;
 }

@@ -173,14 +173,14 @@ sub check
 # Write the store to a handle, and return the number of bytes.  The command is psql with its options.
 sub stream
 {
-	my ($name, $out, @psql) = @_;
+	my ($target, $out, @psql) = @_;
 	my $export = q{quorum.export(serializable => current_setting('backup.serializable')::boolean, format => 'etcd')};
 	my ($sha, $tail, $bytes) = (Digest::SHA->new(256), '', 0);
 	my $take = sub {
 		my ($line) = @_;
 		chomp $line;
 		my $piece = pack('H*', $line);
-		write_all($out, $piece) or fail("could not write \"$name\": $!");
+		write_all($out, $piece) or fail("could not write $target: $!");
 		$tail .= $piece;
 		$sha->add(substr($tail, 0, -$DIGEST_BYTES, ''));
 		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
@@ -201,7 +201,7 @@ sub save
 	{
 		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if -t 1;
 		keep_stdout_for_data();
-		return stream($name, \*STDOUT, @psql);
+		return stream('to the standard output', \*STDOUT, @psql);
 	}
 	fail("\"$name\" is a folder", 'Name a file in it.') if -d $name;
 	# a pipe or a device must not be replaced
@@ -212,12 +212,12 @@ sub save
 		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
 		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
 		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
-		my $bytes = stream($name, $pipe, @psql);
+		my $bytes = stream("\"$name\"", $pipe, @psql);
 		close($pipe) or fail("could not write \"$name\": $!");
 		return $bytes;
 	}
 	my $bytes;
-	replace_files({ name => $name, mode => 0600, content => sub { $bytes = stream($name, $_[0], @psql) } }) or fail("could not write \"$name\": $!");
+	replace_files({ name => $name, mode => 0600, content => sub { $bytes = stream("\"$name\"", $_[0], @psql) } }) or fail("could not write \"$name\": $!");
 	sync_paths(dirname($name));
 	return $bytes;
 }
