@@ -184,12 +184,12 @@ is(sql('n1', $users), $mapped, 'and the user map');
 is(sql('n1', "SELECT quorum.auth_enable(); SELECT quorum.user_check_password('alice', 'wonder'), quorum.user_check_password('bob', '$password'); SELECT quorum.auth_disable()"),
 	"t\nt|t\nt", 'and all passwords');
 
-like(on('n1', 'serve', "https://127.0.0.2:$port{api}", '--anonymous'), qr/^0: .*will restart.*is for all programs/s, 'it begins to serve');
+is(sql('n1', q{ALTER DATABASE postgres SET quorum.prefix = 'all/'}), '', 'a single member does not warn of a prefix');
+like(on('n1', 'serve', "https://127.0.0.2:$port{api}", '--anonymous'), qr/^0: .*will restart.*is for all programs/s, 'it restarts in spite of it, and begins to serve');
+sql('n1', 'ALTER DATABASE postgres RESET quorum.prefix');
 like(outcome('', qw(curl -sS --noproxy * --cacert), "$folder/home/n1/tls/ca.crt", "https://127.0.0.2:$port{api}/version"), qr/etcdserver/,
 	'anonymous clients, with a certificate for that address');
-is(sql('n1', q{ALTER DATABASE postgres SET quorum.prefix = 'all/'}), '', 'a single member does not warn of a prefix');
-like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL, and restarts in spite of that prefix');
-sql('n1', 'ALTER DATABASE postgres RESET quorum.prefix');
+like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL');
 like(on(qw(n1 serve)), qr/^0: etcd's API at \Q$url\E is for all programs/, 'and keeps its rules for clients');
 eventually('it has a leader again', sub { sql('n1', 'SELECT quorum.revision()') =~ /\A\d+\z/ });
 
