@@ -392,12 +392,16 @@ existed_before(const StoreView *view, const KeyVersion *change)
  * A key that loses its lease in the history keeps the attachment, which is only
  * a hint.  A copy without history leaves nothing to compact, so the index needs
  * only its last revision, where a watch may begin.
+ *
+ * As in etcd, history that stays readable names leases that have ended.
  */
 static void
 write_keys(Store *store, const Quorum__CopyChunk *chunk)
 {
 	Quorum__ImportState *import = store->meta->import;
 	uint64		place = import->keys - chunk->n_keys;
+	bool		names_ended = import->history && import->shift == 0 &&
+		store->meta->format >= CLUSTER_VERSION_ENDED_LEASES;
 
 	store_write(store, false);
 	store->view.set = import->key_set;
@@ -407,7 +411,10 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 		KeyVersion	version;
 
 		make_version(store, chunk->keys[i], import->shift, place++, &version);
-		if (version.lease != 0 && !copy_has_lease(store, version.lease))
+		if (version.lease != 0 && copy_has_lease(store, version.lease))
+			lease_key_changed(store, version.key, version.key_len, 0,
+							  version.lease);
+		else if (!names_ended)
 			version.lease = 0;
 		if (import->history && existed_before(&store->view, &version))
 			import->live_keys--;
@@ -415,8 +422,6 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 			import->live_keys++;
 		overlay_add(store->overlay, &version);
 		store->nchanges++;
-		lease_key_changed(store, version.key, version.key_len, 0,
-						  version.lease);
 		if (place % POLL_KEYS == 0)
 		{
 			store_spill_if_large(store);

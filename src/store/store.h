@@ -48,13 +48,14 @@
  *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
  *	  CopyChunk.requests
  * 3: Command.guard, the prefixes of roles; grants and revocations reach all
- *	  copies of a permission
+ *	  copies of a permission; imported history names leases that have ended
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
 #define CLUSTER_VERSION_APART	((uint32) 2)
 #define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
 #define CLUSTER_VERSION_COPIES	((uint32) 3)
+#define CLUSTER_VERSION_ENDED_LEASES	((uint32) 3)
 #define CLUSTER_VERSION_NEWEST	((uint32) 3 + FAULT_WANTED("next_version"))
 
 /*

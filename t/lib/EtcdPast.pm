@@ -198,8 +198,6 @@ sub answer
 	my $header = delete $answer->{header};
 	return "$answer->{code} $answer->{message}" if $answer->{code};
 	$answer->{header} = [ @$header{qw(cluster_id member_id revision)} ] if $request->[0] =~ /^kv/;
-	# a known difference: after an import, old versions do not name leases that had ended
-	delete $_->{lease} for $request->[1]{revision} ? @{ $answer->{kvs} // [] } : ();
 	delete $answer->{TTL} if $answer->{grantedTTL};
 	delete $_->{header} for map { values %$_ } @{ $answer->{responses} // [] };
 	$answer->{perm} = rights($answer->{perm}) if $answer->{perm};

@@ -163,6 +163,8 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 			/* the attachments of old versions stay as long as the lease */
 			if (import->planned != 0 && header->history && change->lease != 0)
 				lease->granted++;
+			if (import->planned != 0 && header->history && shift == 0)
+				change->lease = key->lease;
 			change->value = (char *) key->value.data;
 			change->value_len = key->value.len;
 		}

@@ -387,6 +387,9 @@ make_history(void)
 	world_apply(source, compact_command(30));
 	world_apply(source, put_lease_command("k0003", 7));
 	world_apply(source, put_command("k0003", "no lease"));
+	world_apply(source, grant_command(99, 100));
+	world_apply(source, put_lease_command("k0004", 99));
+	world_apply(source, revoke_command(99));
 	world_apply(source, delete_command("k0010", "k0020"));
 	world_apply(source, put_command("k0012", "back"));
 	add_op(txn, true, put_op("k0005", "in a transaction"));
