@@ -96,7 +96,7 @@ $etcd->shut_down;
 $cluster->make_member($_, directory($etcd->data_folder($_))) for 1, 2;
 $cluster->make_member(3, "pg_quorum.initial_cluster = '" . $cluster->initial_cluster(3) . "'");
 append_to_file(hold($_), '') for 1 .. 3;
-says(1, qr/"n3" belongs to another cluster\.  It has no data directory of etcd/, 'a member without a directory is named');
+says(1, qr/"n3" belongs to another cluster\.  It has no data directory of etcd.*A takeover of etcd/, 'a member without a directory is named');
 says(3, qr/a data directory of etcd, which this member lacks/, 'and says what it lacks');
 restart(3, directory("$etcd->{folder}/none"));
 says(3, qr/cannot be taken over.*none/, 'a directory that does not exist is refused');

@@ -362,6 +362,10 @@ founding_tick(void)
 	}
 	else if (founded != NULL)
 		name_founded_stranger(founded);
+	else if (origin() != NULL && origin()->etcd_cluster != 0)
+		strlcat(worker->reason,
+				"  A takeover of etcd first compares the data of its voters.",
+				sizeof(worker->reason));
 }
 
 /* Has only one of two directories of etcd seen a change of the members? */
