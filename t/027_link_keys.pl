@@ -48,6 +48,14 @@ for my $step ([ 1, 'a release' ], [ 2, 'the present tree' ])
 	unlike(slurp_file($cluster->node($_)->logfile), qr/TLS error on a link/, "n$_ has ended no link for that") for 1, 2;
 }
 
+# A firewall that tolerates no second handshake leaves the link to libpq.
+$commands->printflush("strict\n");
+readline($answers) eq "ok\n" or die "the middlebox is gone\n";
+$cluster->wait_until('a write', sub { $cluster->try_sql(1, "SET pg_quorum.request_timeout = '5s'; SELECT quorum.put('k', '')") }, 180) or die "no link\n";
+my $before = renewals();
+is($cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', 10000))) FROM generate_series(1, 80)"), 80, 'a relayed link carries the values');
+cmp_ok(renewals() - $before, '>=', 15, 'under many keys');
+
 $cluster->stop;
 close($commands);
 waitpid($middlebox, 0);

@@ -61,6 +61,7 @@ struct Outgoing
 	Dial	   *dial;			/* while dialing */
 	PGconn	   *conn;			/* after that */
 	Wire	   *wire;			/* NULL: libpq sends the messages */
+	int64		records;		/* that libpq has sent under its present key */
 	struct FailedSwitches *failed;
 	WatchedSocket socket;
 	bool		withheld;		/* see PeerConnection */
@@ -410,13 +411,24 @@ network_poll(Outgoing *out)
 		out->step == STEP_FAILED ? OUTGOING_FAILED : OUTGOING_OPENING;
 }
 
+static bool
+put_through_libpq(Outgoing *out, const char *bytes, uint32 len)
+{
+	out->records += wire_records_of(len);
+	if (out->waiting == 0 &&
+		!wire_renew_key_if_due(PQsslStruct(out->conn, "OpenSSL"),
+							   &out->records))
+		return false;
+	return PQputCopyData(out->conn, bytes, len) == 1;
+}
+
 bool
 network_put(Outgoing *out, const char *bytes, uint32 len)
 {
 	Assert(out->step == STEP_UP);
 	if (out->wire != NULL)
 		wire_put(out->wire, bytes, len);
-	else if (!worked(out, PQputCopyData(out->conn, bytes, len) == 1))
+	else if (!worked(out, put_through_libpq(out, bytes, len)))
 		return false;
 	flush(out, len);
 	return out->step == STEP_UP;

@@ -60,7 +60,7 @@ struct Wire
 	const char *problem;
 	size_t		may_read;		/* from the socket, until the next poll */
 	uint32		reads;
-	int64		records_left;	/* until the sender renews its key */
+	int64		records;		/* sent under the present key */
 	SSL		   *ssl;			/* NULL: the bytes are plain */
 	SSL_SESSION *key;			/* during the handshake */
 	StringInfoData output;		/* sent up to its cursor */
@@ -303,7 +303,6 @@ make_wire(pgsocket fd, const WireKey *key)
 	Wire	   *wire = palloc0(sizeof(Wire));
 
 	wire->fd = fd;
-	wire->records_left = RECORDS_PER_KEY;
 	wire->state = key != NULL ? WIRE_OPENING : WIRE_OPEN;
 	initStringInfo(&wire->output);
 	if (key != NULL && !make_session(wire, key))
@@ -412,18 +411,21 @@ wire_read(Wire *wire, char *bytes, size_t size)
 	return total;
 }
 
-/*
- * Count the records of a frame, and go on to the next key when that is due.
- * The receiver is not asked to do the same, because it must send nothing.
- */
-static bool
-renew_key_if_due(Wire *wire, uint32 len)
+/* The receiver is not asked to do the same, because it must send nothing */
+bool
+wire_renew_key_if_due(void *session, int64 *records)
 {
-	wire->records_left -= 1 + (WIRE_FRAME_HEAD + len) / SSL3_RT_MAX_PLAIN_LENGTH;
-	if (wire->records_left > 0)
+	if (*records < RECORDS_PER_KEY)
 		return true;
-	wire->records_left = RECORDS_PER_KEY;
-	return SSL_key_update(wire->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+	*records = 0;
+	return session == NULL || SSL_version(session) < TLS1_3_VERSION ||
+		SSL_key_update(session, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+}
+
+int64
+wire_records_of(uint32 len)
+{
+	return 1 + (WIRE_FRAME_HEAD + len) / SSL3_RT_MAX_PLAIN_LENGTH;
 }
 
 void
@@ -439,7 +441,8 @@ wire_put(Wire *wire, const char *bytes, uint32 len)
 	record[0] = 'd';
 	memcpy(record + 1, &length, sizeof(length));
 	memcpy(record + WIRE_FRAME_HEAD, bytes, first);
-	if (!renew_key_if_due(wire, len) ||
+	wire->records += wire_records_of(len);
+	if (!wire_renew_key_if_due(wire->ssl, &wire->records) ||
 		SSL_write_ex(wire->ssl, record, WIRE_FRAME_HEAD + first, &n) != 1 ||
 		(first < len &&
 		 SSL_write_ex(wire->ssl, bytes + first, len - first, &n) != 1))

@@ -46,6 +46,13 @@ typedef enum WireState
 extern bool wire_derive_key(void *session, WireKey *key);
 
 /*
+ * A sender adds up the TLS records of its messages.  When they are many, such a
+ * session goes on to its next key.  No write may be pending.  False: it failed.
+ */
+extern int64 wire_records_of(uint32 len);
+extern bool wire_renew_key_if_due(void *session, int64 *records);
+
+/*
  * Make one end of a link, in the current memory context.  A receiver without a
  * key reads plain bytes.  The socket still belongs to the caller.
  */
