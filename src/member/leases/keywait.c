@@ -290,11 +290,21 @@ key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 		gone->keys[first].key = hash;
 }
 
-static void
-tell_to_look(int procno)
+static List *
+tell_to_look(int procno, List *due)
 {
 	member_shared->queues->waiters[procno].look = true;
-	wake_procno(procno);
+	return lappend_int(due, procno);
+}
+
+/* In this order, because a waiter takes the lock as soon as it wakes */
+static void
+unlock_and_wake(List *due)
+{
+	LWLockRelease(&member_shared->queues->lock);
+	for (int i = 0; i < list_length(due); i++)
+		wake_procno(list_nth_int(due, i));
+	list_free(due);
 }
 
 /*
@@ -305,6 +315,7 @@ signal_all(void)
 {
 	KeyWaitShared *queues = member_shared->queues;
 	GoneKeys   *gone = worker->gone_keys;
+	List	   *due = NIL;
 	int			i;
 
 	gone->count = 0;
@@ -312,15 +323,16 @@ signal_all(void)
 	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
 	for (i = 0; i < MaxBackends; i++)
 		if (queues->waiters[i].joined)
-			tell_to_look(i);
-	LWLockRelease(&queues->lock);
+			due = tell_to_look(i, due);
+	unlock_and_wake(due);
 }
 
 /*
- * Count a deletion for all waiters behind the deleted key.
+ * Count a deletion for all waiters behind the deleted key.  Adds those to wake
+ * to the list.
  */
-static void
-count_departure(const GoneKey *key)
+static List *
+count_departure(const GoneKey *key, List *due)
 {
 	int			procno = *bucket_of(key->prefix);
 
@@ -331,13 +343,14 @@ count_departure(const GoneKey *key)
 		if (w->prefix == key->prefix)
 		{
 			if (key->key == w->key)
-				tell_to_look(procno);
+				due = tell_to_look(procno, due);
 			else if (key->create_revision < w->create_revision &&
-					 ++w->departures >= w->wanted)
-				wake_procno(procno);
+					 ++w->departures == w->wanted)
+				due = lappend_int(due, procno);
 		}
 		procno = w->next;
 	}
+	return due;
 }
 
 /*
@@ -349,6 +362,7 @@ keywait_signal(void)
 {
 	KeyWaitShared *queues = member_shared->queues;
 	GoneKeys   *gone = worker->gone_keys;
+	List	   *due = NIL;
 	int			i;
 
 	if (gone->overflow)
@@ -360,8 +374,8 @@ keywait_signal(void)
 		return;
 	LWLockAcquire(&queues->lock, LW_EXCLUSIVE);
 	for (i = 0; i < gone->count && keywait_anybody(); i++)
-		count_departure(&gone->keys[i]);
-	LWLockRelease(&queues->lock);
+		due = count_departure(&gone->keys[i], due);
+	unlock_and_wake(due);
 	gone->count = 0;
 }
 
