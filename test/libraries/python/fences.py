@@ -107,15 +107,17 @@ class RoutingSession(orm.Session):
 
 
 def with_routing(stack, second):
-    """`second` says when the session first uses another connection than that of the fence."""
+    """`second` says how the session uses another connection than that of the fence."""
     session = stack.enter_context(RoutingSession())
     other = partial(session.connection, {"driver": "psycopg2"})
     if second == "next transaction":
         stack.callback(lambda: (session.connection(), other()))
     stack.enter_context(session.begin())
-    if second == "before":
-        other()
-    return session, lambda sql: (other if second == "after" else session.connection)().exec_driver_sql(sql)
+    if second == "reads":
+        other().exec_driver_sql("SELECT 1")
+    if second == "writes before":
+        other().exec_driver_sql("CREATE TEMPORARY TABLE written () ON COMMIT DROP")
+    return session, lambda sql: (other if second == "writes" else session.connection)().exec_driver_sql(sql)
 
 
 def with_later(stack, sql):
@@ -179,7 +181,7 @@ THREADS = [
     *pairwise(with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION),
     *pairwise(with_sqlalchemy, target=UNITS, nested=[True]),
     partial(with_sqlalchemy, target="two binds"),
-    partial(with_routing, second="next transaction"),
+    *pairwise(with_routing, second=["next transaction", "reads"]),
     *pairwise(with_later, sql=["SAVEPOINT a; ROLLBACK TO a", "RESET ALL", "SET TRANSACTION READ ONLY"]),
     partial(with_wrapper),
 ]
@@ -190,7 +192,7 @@ THREADS_UNFIT = [
     partial(with_django, depth=0),
     *pairwise(with_sqlalchemy, options=[AUTOCOMMIT], target=UNITS),
     *pairwise(with_sqlalchemy, target=["engine"]),
-    *pairwise(with_routing, second=["before", "after"]),
+    *pairwise(with_routing, second=["writes before", "writes"]),
     partial(with_wrapper, autocommit=True),
 ]
 ASYNC_CURSORS = [psycopg.AsyncCursor, psycopg.AsyncClientCursor, psycopg.AsyncRawCursor]

@@ -16,6 +16,7 @@ from ._calls import QuorumError
 REQUIRE_TRANSACTION = ("SAVEPOINT pg_quorum", "RELEASE pg_quorum")
 # With a cursor on the server, SQLAlchemy would only declare the statement.
 UNSTREAMED = {"stream_results": False, "yield_per": None}
+HAS_WRITTEN = "SELECT pg_catalog.txid_current_if_assigned() IS NOT NULL"
 IDLE, IN_TRANSACTION = 0, 2  # as in libpq
 
 
@@ -47,22 +48,31 @@ def unwrap(target: Any) -> Any:
     return target
 
 
-def require_one_connection(session: Any, *_: object) -> None:
-    transaction = session.get_transaction()
+def may_have_written(connection: Any) -> bool:
+    if connection.dialect.name == "postgresql":
+        return bool(connection.exec_driver_sql(HAS_WRITTEN, execution_options=UNSTREAMED).scalar())
+    # SQLite begins with the first write.
+    return getattr(connection.connection.driver_connection, "in_transaction", True)
+
+
+def refuse_other_writers(session: Any) -> None:
+    transaction, fenced = (reference() for reference in session._quorum_fenced)
+    if transaction is not session.get_transaction():
+        return
+    session.flush()
     # SQLAlchemy has no public list of the connections.
-    if transaction is session._quorum_fenced() and len({entry[0] for entry in transaction._connections.values()}) > 1:
-        raise TypeError("this Session uses several connections in its transaction; pass fence() a Connection of it")
+    others = {entry[0] for entry in transaction._connections.values()} - {fenced}
+    if any(map(may_have_written, others)):
+        raise TypeError("this Session writes through a connection without a fence; pass fence() each Connection")
 
 
-def confine(session: Any) -> None:
-    """A Session commits its connections one by one, so a fenced transaction must keep to a single one."""
+def confine(session: Any, connection: Any) -> None:
+    """A Session commits its connections one by one, so only that of the fence may write."""
     from sqlalchemy import event
 
     if not hasattr(session, "_quorum_fenced"):
-        for moment in ("after_begin", "before_commit"):
-            event.listen(session, moment, require_one_connection)
-    session._quorum_fenced = weakref.ref(session.get_transaction())
-    require_one_connection(session)
+        event.listen(session, "before_commit", refuse_other_writers)
+    session._quorum_fenced = weakref.ref(session.get_transaction()), weakref.ref(connection)
 
 
 def status(driver: Any) -> int | None:
@@ -94,7 +104,7 @@ def send(target: Any, sql: str) -> None:
         raise not_for_threads(target)
     if hasattr(target, "get_bind"):
         session, target = target, target.connection()
-        confine(session)
+        confine(session, target)
     if hasattr(target, "exec_driver_sql"):
         driver = target.connection.driver_connection
         through(lambda text: target.exec_driver_sql(text, execution_options=UNSTREAMED).close(), driver)
@@ -109,7 +119,7 @@ async def send_async(target: Any, sql: str) -> None:
     """This occupies the connection before it first waits, so a COMMIT cannot overtake it."""
     if hasattr(target, "get_bind"):
         session, target = target.sync_session, await target.connection()
-        confine(session)
+        confine(session, target.sync_connection)
     adapter = await target.get_raw_connection() if hasattr(target, "get_raw_connection") else target
     driver = getattr(adapter, "driver_connection", adapter)
     if status(driver) == IDLE:
