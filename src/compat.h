@@ -321,6 +321,13 @@ pgq_merges_by_source(const Query *query)
 #define pgq_mutator(function)	((Node *(*) ()) (pg_funcptr_t) (function))
 #endif
 
+/* A list of conflicts in a SERIALIZABLEXACT */
+#if PG_VERSION_NUM >= 160000
+#define pgq_conflicts_are_empty(list)	dlist_is_empty(list)
+#else
+#define pgq_conflicts_are_empty(list)	SHMQueueEmpty(list)
+#endif
+
 /* All settings, as an array of struct config_generic *; *n is their number */
 #if PG_VERSION_NUM >= 160000
 #define pgq_guc_variables(n)	get_guc_variables(n)

@@ -120,7 +120,7 @@ sub test_fences
 	for my $case (
 		[ 'a lost token prevents the commit', '', '40001 0' ],
 		[ 'also with a write', "RELEASE s; SELECT quorum.put('k', '1');", '40001 0' ],
-		[ 'but not if its check was rolled back', 'ROLLBACK TO s;', '1' ])
+		[ 'if its check was rolled back, the commit warns', 'ROLLBACK TO s;', 'WARNING: 01000 1' ])
 	{
 		my ($name, $then, $expected) = @$case;
 		my $token = ask($s, "SELECT quorum.acquire('fence', 'me', ttl => '10min');");
@@ -134,6 +134,9 @@ sub test_fences
 		[ "BEGIN; $assert SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 1, 'on_commit follows a token' ],
 		[ "$begin SELECT quorum.put('w', ''); $immediate $assert COMMIT;", 1, 'a token is asserted beside pending writes' ],
 		[ "BEGIN; SAVEPOINT s; $assert ROLLBACK TO s; SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 0, 'the call was rolled back' ],
+		[ "$begin $assert SAVEPOINT s; $assert ROLLBACK TO s; COMMIT;", 0, 'a fence outlasts the rollback' ],
+		[ "$begin SAVEPOINT s; $assert ROLLBACK TO s; $assert COMMIT;", 0, 'a fence follows it' ],
+		[ "$begin SAVEPOINT s; $assert ROLLBACK; BEGIN; COMMIT;", 0, 'all was rolled back' ],
 		[ "$assert $begin $assert COMMIT;", 0, 'the mode is set first' ])
 	{
 		my ($sql, $warnings, $name) = @$_;

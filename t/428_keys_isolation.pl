@@ -105,6 +105,19 @@ sub locks_and_savepoints
 	return;
 }
 
+# One transaction reads a table and writes a key, and the other does the reverse.
+sub write_skew
+{
+	my $conninfo = $node->connstr($database) . ' options=-cquorum.prefix=p/';
+	my $reverse = "SELECT dblink_exec(\$\$$conninfo\$\$, \$\$$serializable SET LOCAL pg_quorum.commit_mode = on_commit;
+		INSERT INTO notes SELECT count(*) FROM $keys WHERE key = 'out'; COMMIT\$\$);";
+	my $begin = "$serializable TABLE notes;";
+	check("a cycle through a table: $_", "$begin $reverse $_; COMMIT", 'new not protect') for $write, "SELECT quorum.put('out', 'new')";
+	check('no cycle without the other transaction', "$begin $write; COMMIT", 'new');
+	check('nor without keys', "$begin $reverse COMMIT", 'old');
+	return;
+}
+
 sub no_conflicts
 {
 	check('own writes', "$serializable SELECT quorum.put(key || 'x', value) FROM $keys WHERE key ^@ 'k';
@@ -161,6 +174,7 @@ for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other da
 		$mode = $each;
 		kinds_of_reads() if $database eq 'postgres';
 		locks_and_savepoints();
+		write_skew();
 		no_conflicts();
 		functions_and_retries();
 	}

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * internal.h
- *	  What reads.c and exchange.c share.
+ *	  What the files of this folder share.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -26,5 +26,8 @@ extern void reads_note_span(Quorum__Span span, int64 revision);
 /* exchange.c: tell the proxy of an event; "read" is NULL if it has none */
 extern void reads_report(Quorum__ReadReport__EventCase event, const Read *read,
 						 int64 revision);
+
+/* serializable.c: call it when the keys of a transaction are settled */
+extern void serializable_warn_of_cycle(void);
 
 #endif							/* PGQ_READS_INTERNAL_H */

@@ -96,7 +96,8 @@ reads_count(void)
 static Read
 plain_read(Quorum__Span span, int64 revision)
 {
-	Read		read = {.span = span, .revision = revision, .role = GetUserId()};
+	Read		read = {.span = span, .revision = revision,
+	.role = GetUserId()};
 
 	if (IsolationUsesXactSnapshot())
 		read.scope = IsolationIsSerializable() ? READ_FOR_ROWS : READ_FOR_KEYS;
@@ -299,6 +300,14 @@ reads_add_own(int64 revision)
 }
 
 void
+reads_note_write(void)
+{
+	/* for serializable_warn_of_cycle() */
+	if (unlikely(IsolationIsSerializable()) && !reads_current()->of_proxy)
+		(void) reads_context();
+}
+
+void
 reads_note_own(int64 revision)
 {
 	if (likely(reads_current()->context == NULL))
@@ -430,6 +439,8 @@ reads_end_transaction(XactEvent event, bool pending)
 	if (event == XACT_EVENT_ABORT &&
 		read_set.wrote_in != InvalidSubTransactionId)
 		warn_of_rollback();
+	if (event == XACT_EVENT_COMMIT && read_set.context != NULL)
+		serializable_warn_of_cycle();
 	reads_reset();
 }
 

@@ -93,6 +93,9 @@ reads_in_statement(void)
 	return read_set.in_statement || read_set.statements != NIL;
 }
 
+/* It is about to write keys, whether or not it has read any */
+extern void reads_note_write(void);
+
 /* This transaction has made a revision, with which no read conflicts */
 extern void reads_note_own(int64 revision);
 extern bool reads_is_own(int64 revision);

@@ -71,7 +71,8 @@ full_form(const char *name, Oid schema, Oid key)
 
 	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
 						   CStringGetDatum(name),
-						   PointerGetDatum(buildoidvector(types, ALL_ARGUMENTS)),
+						   PointerGetDatum(buildoidvector(types,
+														  ALL_ARGUMENTS)),
 						   ObjectIdGetDatum(schema));
 }
 

@@ -71,7 +71,8 @@ advance_by_lookup(Relation store, Read *read)
 	StoreRangeInfo info;
 
 	if (store_get(store, sql_caller_of_role(store, read->role),
-				  (const char *) key.data, key.len, 0, &kv, &info) == STORE_OK &&
+				  (const char *) key.data, key.len, 0, &kv,
+				  &info) == STORE_OK &&
 		kv != NULL && kv->mod_revision <= read->revision)
 		read->revision = info.revision;
 }

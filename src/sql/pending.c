@@ -59,6 +59,10 @@ static List *savepoints = NIL;	/* the innermost first */
 /* The first subtransaction with a token that the commit will not check */
 static SubTransactionId unchecked_in = InvalidSubTransactionId;
 
+/* The first one with a token that it will check */
+static SubTransactionId fenced_in = InvalidSubTransactionId;
+static bool was_fenced = false; /* even if that was rolled back */
+
 /* The first one with a write, even if that has found nothing to change */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
 
@@ -184,6 +188,7 @@ write_at_commit(Quorum__Command *command)
 Quorum__Result *
 sql_write(Quorum__Command *command)
 {
+	reads_note_write();
 	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
 		return write_at_commit(command);
 	if (unlikely(trial != NULL) && store_trial_collides(trial, command))
@@ -211,9 +216,12 @@ pending_require(ProtobufCBinaryData key, int64 create_revision)
 void
 pending_note_token(void)
 {
-	if (setting_commit_mode == COMMIT_IMMEDIATE &&
-		unchecked_in == InvalidSubTransactionId)
-		unchecked_in = GetCurrentSubTransactionId();
+	bool		checked = setting_commit_mode == COMMIT_ON_COMMIT;
+	SubTransactionId *first = checked ? &fenced_in : &unchecked_in;
+
+	if (*first == InvalidSubTransactionId)
+		*first = GetCurrentSubTransactionId();
+	was_fenced |= checked;
 }
 
 /* ----------------------------------------------------------------
@@ -436,9 +444,26 @@ end_unchecked(XactEvent event)
 				 errhint("Set the mode to \"on_commit\" before you call assert_token().")));
 }
 
+/* So may one that was fenced only within a subtransaction that has aborted */
+static void
+end_fence(XactEvent event)
+{
+	bool		gone = fenced_in == InvalidSubTransactionId;
+
+	fenced_in = InvalidSubTransactionId;
+	was_fenced = false;
+	if (gone && event != XACT_EVENT_ABORT)
+		ereport(WARNING,
+				(errmsg("the commit does not check a token of this transaction again"),
+				 errdetail("assert_token() was called in a subtransaction that was rolled back."),
+				 errhint("Call it before the savepoint, or again after the rollback.")));
+}
+
 static pg_noinline void
 end_transaction(XactEvent event)
 {
+	if (was_fenced)
+		end_fence(event);
 	if (unchecked_in != InvalidSubTransactionId)
 		end_unchecked(event);
 	if (event == XACT_EVENT_PRE_COMMIT && trial == NULL && !proxy_is_on() &&
@@ -477,7 +502,7 @@ static void
 on_transaction(XactEvent event, void *arg)
 {
 	if (unlikely(trial != NULL || unchecked_in != InvalidSubTransactionId) ||
-		reads_in_use())
+		unlikely(was_fenced) || reads_in_use())
 		end_transaction(event);
 }
 
@@ -489,6 +514,8 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 
 	if (event == SUBXACT_EVENT_ABORT_SUB && unchecked_in >= id)
 		unchecked_in = InvalidSubTransactionId;
+	if (event == SUBXACT_EVENT_ABORT_SUB && fenced_in >= id)
+		fenced_in = InvalidSubTransactionId;
 	if (event == SUBXACT_EVENT_ABORT_SUB && reads_in_use())
 		reads_abort_subtransaction(id);
 	if (likely(savepoints == NIL))

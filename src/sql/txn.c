@@ -112,7 +112,8 @@ note_ranges(const Etcdserverpb__TxnRequest *txn,
 		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
 			note_ranges(op->request_txn, response->responses[i]->response_txn,
 						revision);
-		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
+		if (op->request_case ==
+			ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
 			op->request_range->revision <= 0)
 			reads_note(op->request_range->key, op->request_range->range_end,
 					   revision);
