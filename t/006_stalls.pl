@@ -8,6 +8,7 @@
 use strict;
 use warnings;
 use Cwd 'abs_path';
+use Fcntl qw(O_NONBLOCK O_WRONLY);
 use FindBin;
 use JSON::PP;
 use lib "$FindBin::RealBin/lib";
@@ -222,8 +223,30 @@ for my $case ([ 'gateway', 'gateway_turn', 'spin', 'uses the processor' ], [ 'no
 	is($cluster->sql(1, "SELECT quorum.count('w/', prefix => true)"), 5, 'and the member works again');
 }
 
+# ----- A log that takes nothing
+
+$member->append_conf('postgresql.conf', "logging_collector = on\nlog_statement = none\npg_quorum.stall_timeout = 0");
+$member->restart;
+$cluster->sql(1, "SELECT quorum.put('log', 'x')");
+$cluster->await_gateways;
+my ($logger) = children($member, '-f', 'logger');
+my ($writing, $gateway) = map { watched_pid($member, $_) } qw(notifier gateway);
+kill('STOP', $logger);
+sysopen(my $pipe, "/proc/$writing/fd/2", O_WRONLY | O_NONBLOCK) or die "could not open the log: $!\n";
+1 while syswrite($pipe, "\n");
+kill('USR2', $writing);
+$cluster->stop_asleep(1, $gateway);
+my $stalls = $cluster->wait_until('the finding', sub {
+	my $diagnosis = $cluster->sql(1, 'SELECT quorum.diagnose()');
+	return $diagnosis =~ /PID $gateway\) has made no progress for (?![56] )/ && $diagnosis }, LONG);
+ok($stalls && $stalls !~ /PID $writing\)/ && kill(0, $writing), 'a worker that waits to write its message is not stalled') or diag($stalls);
+close($pipe);
+kill('CONT', $logger, $gateway);
+
 # ----- A shutdown
 
+$member->append_conf('postgresql.conf', $conf);
+$member->reload;
 my $raft = watched_pid($member, 'raft');
 kill('STOP', $raft);
 ok($member->stop('fast', fail_ok => 1), 'a stopped worker does not keep the server from shutting down');

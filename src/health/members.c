@@ -56,6 +56,13 @@ advise_replacement(Diagnosis *d, const Known *member)
 				 psprintf("etcdctl member remove %s", id_of(member)));
 }
 
+static const char *
+how_to_diagnose(const Diagnosis *d)
+{
+	return d->tool == TOOL_SQL ? "call quorum.diagnose()" :
+		"run \"pg_quorum doctor\"";
+}
+
 static void
 examine_unreachable(Diagnosis *d, const Known *member)
 {
@@ -66,9 +73,7 @@ examine_unreachable(Diagnosis *d, const Known *member)
 						  d->leader != NULL ? SEVERITY_WARNING :
 						  SEVERITY_CRITICAL,
 						  "Member \"%s\" cannot be reached.  Start it; if it runs, %s there.",
-						  name,
-						  d->tool == TOOL_SQL ? "call quorum.diagnose()" :
-						  "run \"pg_quorum doctor\"");
+						  name, how_to_diagnose(d));
 	finding_mend(d, finding, NULL, "pg_quorum start", NULL);
 	if (finding->command != NULL)
 		finding->run_on = name;
@@ -90,6 +95,10 @@ examine_peer(Diagnosis *d, const Known *member)
 						member);
 	else if (member->reachable == ANSWER_NO)
 		examine_unreachable(d, member);
+	else if (member->report.stalled)
+		finding_add(d, "worker-hangs", SEVERITY_WARNING,
+					"A worker of member \"%s\" makes no progress.  For the cause, %s there.",
+					name, how_to_diagnose(d));
 	else if (member->disk_low)
 		finding_add(d, "disk", SEVERITY_WARNING,
 					"The disk of member \"%s\" is almost full%s.  Make room on it.",

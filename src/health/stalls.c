@@ -37,7 +37,8 @@ report(Diagnosis *d, const Progress *worker)
 	else if (setting_stall_timeout == 0)
 		outlook = "It is not replaced while \"pg_quorum.stall_timeout\" is 0.";
 	else
-		outlook = psprintf("It is replaced after %d s.", setting_stall_timeout);
+		outlook = psprintf("It is replaced when that has lasted for %d s.",
+						   setting_stall_timeout);
 	finding = finding_add(d, "worker-hangs", SEVERITY_CRITICAL,
 						  "The worker \"%s\" (PID %d) has made no progress for %d s.  %s  %s",
 						  worker->name, worker->pid, worker->stalled_for,
@@ -62,9 +63,7 @@ examine_stalls(Diagnosis *d)
 	{
 		Progress	worker = all_progress[i];
 
-		if (worker.pid != 0 && worker.steps == worker.seen_steps &&
-			worker.stall != STALL_NONE &&
-			worker.stalled_for >= MIN_STALL_TIMEOUT)
+		if (stall_is_evident(&worker))
 		{
 			report(d, &worker);
 			found = true;

@@ -24,6 +24,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "progress.h"
 #include "store/copy.h"
 #include "store/read.h"
 #include "store/store_int.h"
@@ -102,6 +103,7 @@ next_lease(LeaseReader *reader, LeaseVersion *lease)
 	memset(&unpublished, 0, sizeof(unpublished));
 	while (next_version(reader, &version))
 	{
+		progress_note();
 		if ((any && version.id != lease->id) ||
 			(any_unpublished && version.id != unpublished.id))
 		{

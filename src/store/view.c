@@ -31,6 +31,7 @@
 #include "utils/memutils.h"
 
 #include "fault.h"
+#include "progress.h"
 #include "store/values.h"
 #include "store/view.h"
 
@@ -83,6 +84,7 @@ view_poll(StoreView *view)
 	}
 	else
 	{
+		progress_note();
 		FAULT_POINT("long_read");
 		while (FAULT_WANTED("hold_read"))
 			pg_usleep(10000L);

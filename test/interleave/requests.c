@@ -390,7 +390,7 @@ store_command_cost(const Quorum__Command *command, Size len)
 bool rounds_run(void) { return round_runs; }
 bool rounds_confirmed(ReadTicket *ticket) { return ticket->round <= rounds; }
 bool rounds_passed(ReadTicket *ticket) { return ticket->round <= rounds; }
-long member_worker_hangs(void) { return crashed; }
+long member_turn_overdue(void) { return crashed; }
 bool phase_takes_part(void) { return true; }
 bool store_command_is_known(const Quorum__Command *command) { return true; }
 bool settings_want_gateway(void) { return false; }

@@ -32,6 +32,7 @@ describe_self(MemberReport *report)
 	strlcpy(report->version, PGQ_VERSION, sizeof(report->version));
 	report->size = gauge_get(&member_shared->space_in_use);
 	report->disk_free = gauge_get(&member_shared->disk_free);
+	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
 	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
 	{
 		Peer	   *peer = &worker->peers[i];
@@ -87,6 +88,7 @@ encode(const Peer *peer)
 	message->version = report->version;
 	message->size = report->size;
 	message->disk_free = report->disk_free;
+	message->stalled = report->stalled;
 	message->unreached = report->unreached;
 	message->n_unreached = report->nunreached;
 	message->has_lag = is_leading() && report->lag_term != 0;
@@ -123,6 +125,7 @@ decode(const Quorum__Report *message, MemberReport *report)
 	strlcpy(report->version, message->version, sizeof(report->version));
 	report->size = message->size;
 	report->disk_free = message->disk_free;
+	report->stalled = message->stalled;
 	report->nunreached = (int) Min(message->n_unreached, MEMBER_MAX_PEERS);
 	for (int i = 0; i < report->nunreached; i++)
 		report->unreached[i] = message->unreached[i];

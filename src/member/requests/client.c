@@ -257,7 +257,7 @@ release(RequestSlot *slot)
 {
 	bool		sent;
 
-	while (!owner_release(slot, &sent) && member_worker_hangs() == 0)
+	while (!owner_release(slot, &sent) && member_turn_overdue() == 0)
 		pg_usleep(50);
 	return sent;
 }

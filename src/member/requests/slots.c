@@ -274,7 +274,7 @@ history_needed(void)
 	foreach_slot(slot)
 	{
 		SpinLockAcquire(&slot->mutex);
-		if (slot->history != 0)
+		if (slot->history != 0 && !slot->given_up)
 			lowest = Min(lowest, slot->history);
 		SpinLockRelease(&slot->mutex);
 	}

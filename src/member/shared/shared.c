@@ -57,6 +57,7 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->disk_free, PG_UINT64_MAX);
 	gauge_init(&member_shared->most_disks_low, 0);
 	gauge_init(&member_shared->worker_seen, 0);
+	gauge_init(&member_shared->stalled_workers, 0);
 	gauge_init(&member_shared->checker_runs, 0);
 	gauge_init(&member_shared->history_holds, 0);
 	member_shared->run_id = world_random_number();

@@ -122,6 +122,9 @@ typedef struct MemberShared
 	/* when the raft worker last went through its loop, a ClockTime */
 	Gauge		worker_seen;
 
+	/* as the watchdog has counted them */
+	Gauge		stalled_workers;
+
 	/*
 	 * disk space (upkeep/space.c): written by the raft worker, except for
 	 * disk_free, which the flusher writes

@@ -31,6 +31,17 @@ member_require_preload(void)
 				 errhint("Add pg_quorum to shared_preload_libraries in postgresql.conf and restart the server.")));
 }
 
+long
+member_turn_overdue(void)
+{
+	ClockTime	seen = (ClockTime) gauge_get(&member_shared->worker_seen);
+	ClockTime	now = clock_now();
+
+	return clock_exceeds(seen, now, Max(ELECTION_OVER_MS,
+										2 * setting_heartbeat_interval)) ?
+		clock_ms_between(seen, now) : 0;
+}
+
 /*
  * The raft worker goes through its loop at least once in a heartbeat interval,
  * unless it is frozen or waits for the disk.
@@ -38,9 +49,6 @@ member_require_preload(void)
 long
 member_worker_hangs(void)
 {
-	ClockTime	seen;
-	ClockTime	now;
-
 	/* it is only read here, so the lock is not needed */
 	switch (member_shared->status.role)
 	{
@@ -48,15 +56,10 @@ member_worker_hangs(void)
 		case MEMBER_CANDIDATE:
 		case MEMBER_LEADER:
 		case MEMBER_LEARNER:
-			break;
+			return member_turn_overdue();
 		default:
 			return 0;
 	}
-	seen = (ClockTime) gauge_get(&member_shared->worker_seen);
-	now = clock_now();
-	return clock_exceeds(seen, now, Max(ELECTION_OVER_MS,
-										2 * setting_heartbeat_interval)) ?
-		clock_ms_between(seen, now) : 0;
 }
 
 void

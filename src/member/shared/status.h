@@ -111,6 +111,7 @@ typedef struct MemberReport
 	uint64		disk_free;		/* bytes; PG_UINT64_MAX: not known */
 	int			nunreached;
 	uint64		unreached[MEMBER_MAX_PEERS];	/* do not answer it */
+	bool		stalled;		/* one of its workers makes no progress */
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */
 } MemberReport;
@@ -156,6 +157,9 @@ extern void member_get_gateway_problem(char problem[MEMBER_REASON_LEN]);
  * that is not unusual
  */
 extern long member_worker_hangs(void);
+
+/* The same in any role, for a caller who knows that the worker is in a turn */
+extern long member_turn_overdue(void);
 
 /*
  * Only the ids and the term, which etcd's API has in the header of each answer

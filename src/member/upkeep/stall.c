@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "miscadmin.h"
@@ -25,6 +26,7 @@
 #include "utils/wait_event.h"
 
 #include "member/upkeep/stall.h"
+#include "settings/settings.h"
 
 /* Numbers of fields in /proc/PID/stat; see proc(5) */
 #define FIELD_STATE				3
@@ -103,6 +105,15 @@ anybody_waits_for_disk(void)
 	return false;
 }
 
+/* Whoever reads the server log from a pipe may wait for a disk too */
+static bool
+log_is_blocked(void)
+{
+	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+	return poll(&output, 1, 0) == 0;
+}
+
 Stall
 stall_examine(int procno, uint64 *ticks)
 {
@@ -124,9 +135,17 @@ stall_examine(int procno, uint64 *ticks)
 			STALL_NONE : STALL_SLEEPS;
 
 	/* PostgreSQL does not record for whom a process waits */
-	if (wait_class(proc) != 0 && anybody_waits_for_disk())
+	if (log_is_blocked() ||
+		(wait_class(proc) != 0 && anybody_waits_for_disk()))
 		return STALL_NONE;
 	return wait_class(proc) == PG_WAIT_LWLOCK ? STALL_LWLOCK : STALL_SLEEPS;
+}
+
+bool
+stall_is_evident(const Progress *worker)
+{
+	return worker->pid != 0 && worker->steps == worker->seen_steps &&
+		worker->stall != STALL_NONE && worker->stalled_for >= MIN_STALL_TIMEOUT;
 }
 
 const char *

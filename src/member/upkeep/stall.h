@@ -24,4 +24,7 @@ extern Stall stall_examine(int procno, uint64 *ticks);
 /* As a sentence */
 extern const char *stall_describe(Stall stall);
 
+/* Has the worker been stalled for long enough to tell the operator? */
+extern bool stall_is_evident(const Progress *worker);
+
 #endif							/* PGQ_MEMBER_STALL_H */

@@ -34,6 +34,7 @@
 #include "utils/wait_event.h"
 
 #include "clock.h"
+#include "member/shared/shared.h"
 #include "member/shared/shutdown.h"
 #include "member/shared/timeouts.h"
 #include "member/shared/workers.h"
@@ -62,6 +63,14 @@ watchdog_may_restart(void)
 	return setting_restart_after_stall == STALL_RESTART_ON;
 }
 
+/* Writing to the log can take long, so this is asked again before a signal */
+static bool
+stands_still(const Progress *worker, int pid)
+{
+	return pid != 0 && worker->pid == pid &&
+		worker->steps == worker->seen_steps;
+}
+
 static void
 tell_to_end(Progress *worker, int pid)
 {
@@ -70,7 +79,7 @@ tell_to_end(Progress *worker, int pid)
 					worker->name, pid, worker->stalled_for),
 			 errdetail("%s", stall_describe(worker->stall))));
 	worker->told_at = worker->stalled_for;
-	if (worker->pid == pid)		/* writing to the log can take long */
+	if (stands_still(worker, pid))
 		progress_interrupt(pid);
 }
 
@@ -83,7 +92,7 @@ force_to_end(Progress *worker, int pid)
 				(errmsg("restarting the server, because worker \"%s\" (PID %d) does not end",
 						worker->name, pid),
 				 errdetail("%s", stall_describe(worker->stall))));
-		if (worker->pid == pid)
+		if (stands_still(worker, pid))
 			(void) kill(pid, SIGKILL);
 	}
 	else if (!worker->stays)
@@ -101,7 +110,7 @@ look_at(int procno)
 	Progress   *worker = &all_progress[procno];
 	int			pid = worker->pid;
 
-	if (pid == 0 || worker->steps != worker->seen_steps)
+	if (!stands_still(worker, pid))
 	{
 		/* before version 16 it can overlook the restart; see flusher.c */
 		if (worker->told_at != 0)
@@ -130,16 +139,19 @@ look(bool at_watchdog)
 {
 	static ClockTime due = 0;
 	ClockTime	now = clock_now();
+	int			stalled = 0;
 
-	if (now >= due)
+	if (now < due)
+		return clock_ms_between(now, due);
+	due = clock_plus_ms(now, LOOK_MS);
+	for (int i = 0; i < MaxBackends; i++)
 	{
-		due = clock_plus_ms(now, LOOK_MS);
-		for (int i = 0; i < MaxBackends; i++)
-			if ((strcmp(all_progress[i].name, WATCHDOG_NAME) == 0) ==
-				at_watchdog)
-				look_at(i);
+		if ((strcmp(all_progress[i].name, WATCHDOG_NAME) == 0) == at_watchdog)
+			look_at(i);
+		stalled += stall_is_evident(&all_progress[i]);
 	}
-	return clock_ms_between(now, due);
+	gauge_set(&member_shared->stalled_workers, stalled);
+	return LOOK_MS;
 }
 
 void
