@@ -117,7 +117,9 @@ def with_routing(stack, second):
         other().exec_driver_sql("SELECT 1")
     if second == "writes before":
         other().exec_driver_sql("CREATE TEMPORARY TABLE written () ON COMMIT DROP")
-    return session, lambda sql: (other if second == "writes" else session.connection)().exec_driver_sql(sql)
+    given = [session, other()] if second == "is fenced" else session
+    writer = other if second in ("writes", "is fenced") else session.connection
+    return given, lambda sql: writer().exec_driver_sql(sql)
 
 
 def with_later(stack, sql):
@@ -181,7 +183,7 @@ THREADS = [
     *pairwise(with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION),
     *pairwise(with_sqlalchemy, target=UNITS, nested=[True]),
     partial(with_sqlalchemy, target="two binds"),
-    *pairwise(with_routing, second=["next transaction", "reads"]),
+    *pairwise(with_routing, second=["next transaction", "reads", "is fenced"]),
     *pairwise(with_later, sql=["SAVEPOINT a; ROLLBACK TO a", "RESET ALL", "SET TRANSACTION READ ONLY"]),
     partial(with_wrapper),
 ]
@@ -251,7 +253,8 @@ def threads(quorum):
             if not case.fence_first:
                 execute(case.insert)
             case.reach("before", held)
-            held.fence(target)
+            for each in target if isinstance(target, list) else [target]:
+                held.fence(each)
             case.reach("after", held)
             if case.fence_first:
                 execute(case.insert)

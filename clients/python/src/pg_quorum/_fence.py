@@ -19,6 +19,8 @@ UNSTREAMED = {"stream_results": False, "yield_per": None}
 HAS_WRITTEN = "SELECT pg_catalog.txid_current_if_assigned() IS NOT NULL"
 IDLE, IN_TRANSACTION = 0, 2  # as in libpq
 
+fenced_transactions: weakref.WeakSet[Any] = weakref.WeakSet()  # of SQLAlchemy's connections
+
 
 def statement(name: str, token: int) -> str:
     """It has no parameters, which each kind of cursor spells differently.  The function in FROM runs first."""
@@ -55,24 +57,29 @@ def may_have_written(connection: Any) -> bool:
     return getattr(connection.connection.driver_connection, "in_transaction", True)
 
 
+def note_fenced(connection: Any) -> None:
+    if (transaction := connection.get_transaction()) is not None:
+        fenced_transactions.add(transaction)
+
+
 def refuse_other_writers(session: Any) -> None:
-    transaction, fenced = (reference() for reference in session._quorum_fenced)
-    if transaction is not session.get_transaction():
+    transaction = session.get_transaction()
+    if transaction is not session._quorum_fenced():
         return
     session.flush()
     # SQLAlchemy has no public list of the connections.
-    others = {entry[0] for entry in transaction._connections.values()} - {fenced}
-    if any(map(may_have_written, others)):
-        raise TypeError("this Session writes through a connection without a fence; pass fence() each Connection")
+    for connection in {entry[0] for entry in transaction._connections.values()}:
+        if connection.get_transaction() not in fenced_transactions and may_have_written(connection):
+            raise TypeError("this Session writes through a connection without a fence; pass fence() each Connection")
 
 
-def confine(session: Any, connection: Any) -> None:
-    """A Session commits its connections one by one, so only that of the fence may write."""
+def confine(session: Any) -> None:
+    """A Session commits its connections one by one, so each that writes needs a fence of its own."""
     from sqlalchemy import event
 
     if not hasattr(session, "_quorum_fenced"):
         event.listen(session, "before_commit", refuse_other_writers)
-    session._quorum_fenced = weakref.ref(session.get_transaction()), weakref.ref(connection)
+    session._quorum_fenced = weakref.ref(session.get_transaction())
 
 
 def status(driver: Any) -> int | None:
@@ -104,8 +111,9 @@ def send(target: Any, sql: str) -> None:
         raise not_for_threads(target)
     if hasattr(target, "get_bind"):
         session, target = target, target.connection()
-        confine(session, target)
+        confine(session)
     if hasattr(target, "exec_driver_sql"):
+        note_fenced(target)
         driver = target.connection.driver_connection
         through(lambda text: target.exec_driver_sql(text, execution_options=UNSTREAMED).close(), driver)
     elif hasattr(target, "cursor"):
@@ -119,7 +127,9 @@ async def send_async(target: Any, sql: str) -> None:
     """This occupies the connection before it first waits, so a COMMIT cannot overtake it."""
     if hasattr(target, "get_bind"):
         session, target = target.sync_session, await target.connection()
-        confine(session, target.sync_connection)
+        confine(session)
+    if hasattr(target, "sync_connection"):
+        note_fenced(target.sync_connection)
     adapter = await target.get_raw_connection() if hasattr(target, "get_raw_connection") else target
     driver = getattr(adapter, "driver_connection", adapter)
     if status(driver) == IDLE:
