@@ -134,7 +134,7 @@ says(3, 'true 1', 'and goes on');
 configure('pg_quorum.stall_timeout', 0, 3);
 $worker = $cluster->worker_pid(3, 'pg_quorum gateway');
 $cluster->stop_asleep(3, $worker);
-says($_, 'true 1 worker-hangs', 'the gateway of another member hangs', sub { finding($_[0], 'worker-hangs')->{text} =~ /"n3"/ }) for 1, 2;
+says($_, 'true 1 worker-hangs', 'the gateway of another member hangs', sub { finding($_[0], 'worker-hangs')->{run_on} eq 'n3' }) for 1, 2;
 kill('CONT', $worker);
 says(1, 'true 1', 'and goes on');
 

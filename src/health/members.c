@@ -56,13 +56,6 @@ advise_replacement(Diagnosis *d, const Known *member)
 				 psprintf("etcdctl member remove %s", id_of(member)));
 }
 
-static const char *
-how_to_diagnose(const Diagnosis *d)
-{
-	return d->tool == TOOL_SQL ? "call quorum.diagnose()" :
-		"run \"pg_quorum doctor\"";
-}
-
 static void
 examine_unreachable(Diagnosis *d, const Known *member)
 {
@@ -73,13 +66,28 @@ examine_unreachable(Diagnosis *d, const Known *member)
 						  d->leader != NULL ? SEVERITY_WARNING :
 						  SEVERITY_CRITICAL,
 						  "Member \"%s\" cannot be reached.  Start it; if it runs, %s there.",
-						  name, how_to_diagnose(d));
+						  name,
+						  d->tool == TOOL_SQL ? "call quorum.diagnose()" :
+						  "run \"pg_quorum doctor\"");
 	finding_mend(d, finding, NULL, "pg_quorum start", NULL);
 	if (finding->command != NULL)
 		finding->run_on = name;
 	/* without a majority, no member can be removed */
 	if (d->leader != NULL)
 		advise_replacement(d, member);
+}
+
+static void
+examine_stalled(Diagnosis *d, const char *name)
+{
+	Finding    *finding;
+
+	finding = finding_add(d, "worker-hangs", SEVERITY_WARNING,
+						  "A worker of member \"%s\" makes no progress.  That member knows which, and why.",
+						  name);
+	finding_mend(d, finding, "SELECT quorum.diagnose()", "pg_quorum doctor",
+				 "pg_quorum doctor");
+	finding->run_on = name;
 }
 
 static void
@@ -96,9 +104,7 @@ examine_peer(Diagnosis *d, const Known *member)
 	else if (member->reachable == ANSWER_NO)
 		examine_unreachable(d, member);
 	else if (member->report.stalled)
-		finding_add(d, "worker-hangs", SEVERITY_WARNING,
-					"A worker of member \"%s\" makes no progress.  For the cause, %s there.",
-					name, how_to_diagnose(d));
+		examine_stalled(d, name);
 	else if (member->disk_low)
 		finding_add(d, "disk", SEVERITY_WARNING,
 					"The disk of member \"%s\" is almost full%s.  Make room on it.",
