@@ -82,6 +82,13 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 static pg_noinline void
 run_set(UTILITY_PARAMETERS)
 {
+	pstmt = set_command_respell(pstmt);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
+static pg_noinline void
+run_alter_set(UTILITY_PARAMETERS)
+{
 	bool		sets_local_prefix;
 
 	pstmt = set_command_respell(pstmt);
@@ -170,6 +177,8 @@ process_utility(UTILITY_PARAMETERS)
 		case T_AlterDatabaseSetStmt:
 		case T_AlterRoleSetStmt:
 		case T_AlterSystemStmt:
+			run_alter_set(UTILITY_ARGUMENTS);
+			break;
 		case T_VariableSetStmt:
 			run_set(UTILITY_ARGUMENTS);
 			break;

@@ -93,7 +93,6 @@ _PG_init(void)
 	fault_init();
 	storage_note_preloaded();
 	hooks_install();
-	/* first, so that its callback runs after those that can refuse a commit */
 	role_prefix_init();
 	if (proxy_is_on())
 		proxy_init();

@@ -112,14 +112,14 @@ proxy_join_transaction(bool writes)
 	}
 }
 
-static void
-on_transaction(XactEvent event, void *arg)
+static pg_noinline void
+end_transaction(XactEvent event)
 {
-	if (reads_in_use() && event == XACT_EVENT_PRE_COMMIT &&
+	if (event == XACT_EVENT_PRE_COMMIT &&
 		(read_set.reads != NIL || read_set.exported) &&
 		(depth > 0 || reads_decide_commit(false)))
 		proxy_send_read_set(reads_decide_commit(depth > 0));
-	if (likely(depth == 0))
+	if (depth == 0)
 		return;
 	switch (event)
 	{
@@ -151,6 +151,14 @@ on_transaction(XactEvent event, void *arg)
 		default:
 			break;
 	}
+}
+
+/* Every transaction of every session comes here */
+static void
+on_transaction(XactEvent event, void *arg)
+{
+	if (unlikely(depth > 0 || read_set.context != NULL))
+		end_transaction(event);
 }
 
 static void

@@ -66,6 +66,11 @@ static bool was_fenced = false; /* even if that was rolled back */
 /* The first one with a write, even if that has found nothing to change */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
 
+static XactCallback last_callback = NULL;
+
+/* Has any of the above been set?  Other transactions test only this. */
+static bool in_use = false;
+
 bool
 pending_exist(void)
 {
@@ -98,6 +103,7 @@ begin_change(Relation store)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
 
+	in_use = true;
 	if (trial == NULL)
 		trial = store_trial_create(store);
 	enter_subtransaction();
@@ -222,6 +228,15 @@ pending_note_token(void)
 	if (*first == InvalidSubTransactionId)
 		*first = GetCurrentSubTransactionId();
 	was_fenced |= checked;
+	in_use = true;
+}
+
+void
+pending_call_last(XactCallback callback)
+{
+	Assert(last_callback == NULL || last_callback == callback);
+	last_callback = callback;
+	in_use = true;
 }
 
 /* ----------------------------------------------------------------
@@ -459,8 +474,8 @@ end_fence(XactEvent event)
 				 errhint("Call it before the savepoint, or again after the rollback.")));
 }
 
-static pg_noinline void
-end_transaction(XactEvent event)
+static void
+end_keys(XactEvent event)
 {
 	if (was_fenced)
 		end_fence(event);
@@ -497,12 +512,24 @@ end_transaction(XactEvent event)
 	}
 }
 
+static pg_noinline void
+end_transaction(XactEvent event)
+{
+	end_keys(event);
+	if (last_callback != NULL)
+		last_callback(event, NULL);
+	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
+	{
+		last_callback = NULL;
+		in_use = false;
+	}
+}
+
 /* Every transaction of every session comes here */
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (unlikely(trial != NULL || unchecked_in != InvalidSubTransactionId) ||
-		unlikely(was_fenced) || reads_in_use())
+	if (unlikely(in_use) || reads_in_use())
 		end_transaction(event);
 }
 

@@ -13,10 +13,15 @@
 #ifndef PGQ_SQL_PENDING_H
 #define PGQ_SQL_PENDING_H
 
+#include "access/xact.h"
+
 #include "sql.h"
 
 /* Called once, when the library is loaded */
 extern void pending_init(void);
+
+/* For this transaction: a callback after all others that can refuse a commit */
+extern void pending_call_last(XactCallback callback);
 
 /*
  * Execute a write of a user: at once, or, with pg_quorum.commit_mode on_commit,

@@ -37,6 +37,7 @@
 #include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"
+#include "sql/pending.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 
@@ -194,13 +195,13 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 void
 role_prefix_init(void)
 {
-	RegisterXactCallback(on_transaction, NULL);
 	RegisterSubXactCallback(on_subtransaction, NULL);
 }
 
 void
 role_prefix_recheck_at_commit(void)
 {
+	pending_call_last(on_transaction);
 	wants_recheck = true;
 }
 
@@ -219,6 +220,7 @@ note_change(Oid role, Oid database, bool handed_over)
 
 	/* the worker would change the same row as soon as the store has changed */
 	logins_lock();
+	pending_call_last(on_transaction);
 	old_context = MemoryContextSwitchTo(TopTransactionContext);
 	change = palloc(sizeof(*change));
 	change->role = role;

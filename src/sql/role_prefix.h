@@ -18,7 +18,7 @@
 extern void role_prefix_init(void);
 
 /*
- * Before any SET or RESET runs: replicate a role's prefix at commit.  Returns
+ * Before ALTER ... SET or RESET: replicate a role's prefix at commit.  Returns
  * true for a prefix that belongs to this instance; warn if that has succeeded.
  */
 extern bool role_prefix_note_set(const Node *statement);
