@@ -321,11 +321,11 @@ pgq_merges_by_source(const Query *query)
 #define pgq_mutator(function)	((Node *(*) ()) (pg_funcptr_t) (function))
 #endif
 
-/* A list of conflicts in a SERIALIZABLEXACT */
+/* A list of conflicts in a SERIALIZABLEXACT; a SHM_QUEUE has the same layout */
 #if PG_VERSION_NUM >= 160000
-#define pgq_conflicts_are_empty(list)	dlist_is_empty(list)
+#define pgq_conflict_list(list)	(list)
 #else
-#define pgq_conflicts_are_empty(list)	SHMQueueEmpty(list)
+#define pgq_conflict_list(list)	((dlist_head *) (list))
 #endif
 
 /* All settings, as an array of struct config_generic *; *n is their number */

@@ -18,23 +18,32 @@
  */
 #include "postgres.h"
 
+#include "lib/ilist.h"
 #include "storage/predicate.h"
 #include "storage/predicate_internals.h"
 
 #include "reads/internal.h"
 #include "compat.h"
 
+/* One with a transaction that can no longer commit does not count */
 static bool
 has_conflict_out(void)
 {
 	SERIALIZABLEXACT *own = ShareSerializableXact();
+	dlist_iter	iter;
 	bool		has;
 
 	if (own == InvalidSerializableXact)
 		return false;
 	LWLockAcquire(SerializableXactHashLock, LW_SHARED);
-	has = !pgq_conflicts_are_empty(&own->outConflicts) ||
-		(own->flags & SXACT_FLAG_SUMMARY_CONFLICT_OUT) != 0;
+	has = (own->flags & SXACT_FLAG_SUMMARY_CONFLICT_OUT) != 0;
+	dlist_foreach(iter, pgq_conflict_list(&own->outConflicts))
+	{
+		RWConflict	conflict = (RWConflict)
+			((char *) iter.cur - offsetof(RWConflictData, outLink));
+
+		has |= (conflict->sxactIn->flags & SXACT_FLAG_DOOMED) == 0;
+	}
 	LWLockRelease(SerializableXactHashLock);
 	return has;
 }
