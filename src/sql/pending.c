@@ -66,6 +66,7 @@ static bool was_fenced = false; /* even if that was rolled back */
 /* The first one with a write, even if that has found nothing to change */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
 
+/* See pending_call_last() */
 static XactCallback last_callback = NULL;
 
 /* Has any of the above been set?  Other transactions test only this. */

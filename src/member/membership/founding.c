@@ -321,6 +321,17 @@ name_founded_stranger(const Peer *peer)
 			 peer->name);
 }
 
+/* The reason may still be that of an earlier tick */
+static void
+name_takeover(void)
+{
+	static const char why[] =
+		"  A takeover of etcd first compares the data of its voters.";
+
+	if (worker->reason[0] != '\0' && strstr(worker->reason, why) == NULL)
+		strlcat(worker->reason, why, sizeof(worker->reason));
+}
+
 /*
  * founding_tick() -- take the next step of the founding, if that is possible,
  * and tell the other members.
@@ -363,9 +374,7 @@ founding_tick(void)
 	else if (founded != NULL)
 		name_founded_stranger(founded);
 	else if (origin() != NULL && origin()->etcd_cluster != 0)
-		strlcat(worker->reason,
-				"  A takeover of etcd first compares the data of its voters.",
-				sizeof(worker->reason));
+		name_takeover();
 }
 
 /* Has only one of two directories of etcd seen a change of the members? */
