@@ -39,7 +39,7 @@ PROTO_OBJS = $(PROTO_C:.c=.o)
 
 # The wildcards tolerate empty folders, so that a partial tree still builds.
 CORE_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard raft/*.c)))
-HOST_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c) $(wildcard src/*/*.c) $(wildcard src/*/*/*.c)))
+HOST_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c src/*/*/*/*.c)))
 OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS) build/console_files.o
 CONSOLE = $(sort $(wildcard $(addprefix console/,*.html *.css *.svg *.js views/*.js)))
 

@@ -96,7 +96,7 @@ sub same_objects
 	return is($difference . $errors, '', $name);
 }
 
-# Adds the declarations of a database to %declared, as lines of src/declarations.c.
+# Adds the declarations of a database to %declared, as lines of src/declarations/declarations.c.
 my %declared;
 
 sub note_declarations

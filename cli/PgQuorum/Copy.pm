@@ -14,7 +14,7 @@ use PgQuorum::Common;
 
 my $BINARY_MAGIC = "PGCOPY\n\377\r\n\0";
 
-# See src/store/copy.h
+# See src/store/copy/copy.h
 my $CHUNK_MAGIC  = "PGQC\001";
 my $DIGEST_BYTES = 32;
 

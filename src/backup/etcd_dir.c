@@ -28,8 +28,8 @@
 #include "backup/etcd_dir.h"
 #include "backup/replay.h"
 #include "backup/roster.h"
-#include "progress.h"
-#include "store/copy.h"
+#include "util/progress.h"
+#include "store/copy/copy.h"
 
 /* The names of segments and .snap files: "%016x-%016x", and a suffix */
 #define NAME_DIGITS		16

@@ -35,12 +35,12 @@
 #include "bolt/page.h"
 #include "bolt/reader.h"
 #include "leasepb.pb-c.h"
-#include "bytes.h"
-#include "store/password.h"
-#include "store/pbmem.h"
+#include "util/bytes.h"
+#include "store/auth/password.h"
+#include "util/pbmem.h"
 #include "store/policy.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* A chunk has about this many bytes, and at most this many items. */
 #define CHUNK_BYTES		(256 * 1024)

@@ -49,7 +49,7 @@ extern void load_add(Load *load, const void *bytes, size_t len);
 extern const char *load_start(Load *load);
 
 /*
- * Fill in the next chunk of a copy (src/store/copy.h), apart from its numbers
+ * Fill in the next chunk of a copy (src/store/copy/copy.h), apart from its numbers
  * and the trailer's contents.  Uses the current memory context, and memory that
  * is valid until the next call.  Returns NULL, or a sentence that says what is
  * wrong.  After the trailer there is no next chunk.

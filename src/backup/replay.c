@@ -21,10 +21,10 @@
 
 #include "backup/replay.h"
 #include "backup/schema.h"
-#include "bytes.h"
+#include "util/bytes.h"
 #include "json/base64.h"
-#include "store/password.h"
-#include "store/pbmem.h"
+#include "store/auth/password.h"
+#include "util/pbmem.h"
 #include "store/store.h"
 
 #define ADVICE \

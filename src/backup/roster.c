@@ -21,7 +21,7 @@
 
 #include "backup/roster.h"
 #include "backup/schema.h"
-#include "bytes.h"
+#include "util/bytes.h"
 #include "json/pbjson.h"
 
 typedef struct Roster

@@ -42,15 +42,15 @@
 #include "backup/schema.h"
 #include "backup/sorter.h"
 #include "bolt/writer.h"
-#include "clock.h"
+#include "util/clock.h"
 #include "leasepb.pb-c.h"
 #include "member/links/address.h"
-#include "store/auth.h"
-#include "store/copy.h"
-#include "store/password.h"
-#include "store/pbmem.h"
+#include "store/auth/auth.h"
+#include "store/copy/copy.h"
+#include "store/auth/password.h"
+#include "util/pbmem.h"
 #include "store/policy.h"
-#include "store/values.h"
+#include "store/mvcc/values.h"
 
 /* A step ends after this many bytes of output */
 #define STEP_BYTES		(256 * 1024)

@@ -25,7 +25,7 @@
 
 #include "backup/sorter.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* Sorting this much takes a few milliseconds. */
 Size		sorter_run_bytes = 2 * 1024 * 1024;

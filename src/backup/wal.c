@@ -25,8 +25,8 @@
 
 #include "backup/wal.h"
 #include "bolt/page.h"
-#include "bytes.h"
-#include "store/pbmem.h"
+#include "util/bytes.h"
+#include "util/pbmem.h"
 
 #define LENGTH_BYTES	8
 

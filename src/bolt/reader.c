@@ -23,7 +23,7 @@
 
 #include "bolt/page.h"
 #include "bolt/reader.h"
-#include "bytes.h"
+#include "util/bytes.h"
 
 #define MIN_PAGE_BYTES		1024
 #define MAX_PAGE_BYTES		(64 * 1024)

@@ -31,7 +31,7 @@
 
 #include "connect/dial.h"
 #include "connect/resolve.h"
-#include "progress.h"
+#include "util/progress.h"
 
 /* How often dial_wait() looks whether a lookup has ended, in ms */
 #define LOOKUP_POLL_MS			2

@@ -35,7 +35,7 @@
 #include "storage/spin.h"
 
 #include "connect/resolve.h"
-#include "thread.h"
+#include "util/thread.h"
 
 /* A name is looked up again when the last answer is older than this, in ms */
 #define RESOLVE_FRESH_MS		1000

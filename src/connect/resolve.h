@@ -13,7 +13,7 @@
 #ifndef PGQ_CONNECT_RESOLVE_H
 #define PGQ_CONNECT_RESOLVE_H
 
-#include "clock.h"
+#include "util/clock.h"
 
 #define RESOLVE_MAX_ADDRESSES	8
 #define RESOLVE_ADDRESS_SIZE	64

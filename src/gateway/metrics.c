@@ -32,15 +32,15 @@
 
 #include "gateway/call/request.h"
 #include "gateway/call/stats.h"
-#include "gateway/services/watch_hub.h"
+#include "gateway/services/watch/watch_hub.h"
 #include "gateway/metrics.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/stats.h"
 #include "member/upkeep/space.h"
 #include "member/member.h"
-#include "member/shared/stats.h"
+#include "member/shmem/stats.h"
 #include "settings/settings.h"
-#include "storage/tree.h"
+#include "storage/tree/tree.h"
 #include "store/store.h"
 
 uint64		metrics_health_passed;

@@ -21,14 +21,14 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/advertise.h"
 #include "gateway/call/call.h"
 #include "gateway/call/request.h"
 #include "gateway/publish.h"
 #include "member/member.h"
 #include "settings/audit.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 #include "store/store.h"
 
 /*

@@ -31,8 +31,8 @@
 #include "member/member.h"
 #include "member/membership/founding.h"
 #include "member/membership/takeover.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
 #include "settings/audit.h"
 
 #define PIPE_VARIABLE	"PG_QUORUM_LAUNCHER_FD"

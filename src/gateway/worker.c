@@ -40,14 +40,14 @@
 #include "utils/memutils.h"
 #include "utils/ps_status.h"
 
-#include "clock.h"
-#include "fault.h"
+#include "util/clock.h"
+#include "util/fault.h"
 #include "gateway/background.h"
 #include "gateway/call/request.h"
 #include "gateway/call/run.h"
 #include "gateway/call/turn.h"
 #include "gateway/gateway.h"
-#include "gateway/services/watch_hub.h"
+#include "gateway/services/watch/watch_hub.h"
 #include "gateway/pages.h"
 #include "gateway/ready.h"
 #include "gateway/services/services.h"
@@ -60,12 +60,12 @@
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "member/member.h"
-#include "member/shared/shutdown.h"
-#include "progress.h"
+#include "member/shmem/shutdown.h"
+#include "util/progress.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /*
  * Longest wait, in milliseconds.  The worker also updates its statistics and

@@ -15,7 +15,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "member/shared/status.h"
+#include "member/shmem/status.h"
 #include "settings/tool.h"
 #include "store/store.h"
 

@@ -14,7 +14,7 @@
 
 #include "health/diagnosis.h"
 #include "member/links/address.h"
-#include "member/shared/stats.h"
+#include "member/shmem/stats.h"
 
 static int
 compare_names(const ListCell *a, const ListCell *b)

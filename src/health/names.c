@@ -15,7 +15,7 @@
 #include "utils/builtins.h"
 
 #include "health/diagnosis.h"
-#include "member/links/naming.h"
+#include "member/reports/naming.h"
 #include "member/upkeep/logins_worker.h"
 
 #define APPLY_SQL		"SELECT quorum.apply_logins()"

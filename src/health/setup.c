@@ -19,10 +19,10 @@
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
-#include "declarations.h"
+#include "declarations/declarations.h"
 #include "health/diagnosis.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
 #include "settings/settings.h"
 #include "store/policy.h"
 

@@ -13,7 +13,7 @@
 #include "postgres.h"
 
 #include "health/diagnosis.h"
-#include "member/shared/shared.h"
+#include "member/shmem/shared.h"
 #include "settings/settings.h"
 
 #define COMPACT_SQL	"SELECT quorum.compact(quorum.revision(), physical => true)"

@@ -28,8 +28,8 @@
 #include "utils/builtins.h"
 
 #include "pbjson.h"
-#include "recode.h"
-#include "../compat.h"
+#include "util/recode.h"
+#include "util/compat.h"
 
 /*
  * Deepest nesting accepted.  jsonb_in() fails at a depth that depends on

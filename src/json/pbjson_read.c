@@ -25,7 +25,7 @@
 #include "utils/float.h"
 #include "utils/numeric.h"
 
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 #include "base64.h"
 #include "pbjson.h"

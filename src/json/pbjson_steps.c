@@ -20,7 +20,7 @@
 #include "pbjson.h"
 #include "pbjson_int.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 
 /* Bytes that are written in base64 at a time; a multiple of three */
 #define BYTES_PIECE		(3 * 4096)

@@ -38,18 +38,18 @@
 #include "utils/tuplestore.h"
 #include "utils/typcache.h"
 
-#include "as_text.h"
-#include "declarations.h"
-#include "local_commit.h"
+#include "util/as_text.h"
+#include "declarations/declarations.h"
+#include "transaction/local_commit.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_lease.h"
-#include "member/shared/procedure.h"
+#include "member/process/procedure.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "store/store.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* The position of "since" among the arguments of wait() */
 #define WAIT_SINCE		3

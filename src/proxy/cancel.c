@@ -24,7 +24,7 @@
 #include "storage/latch.h"
 
 #include "proxy/internal.h"
-#include "thread.h"
+#include "util/thread.h"
 
 /* Time for the member to take the request, in ms */
 #define CANCEL_MS				2000

@@ -28,13 +28,13 @@
 
 #include "connect/dial.h"
 #include "member/requests/generation.h"
-#include "member/shared/session.h"
+#include "member/process/session.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/audit.h"
 #include "settings/prefix.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* Time to look up a name, and to connect to one of its addresses, in ms */
 #define CONNECT_MS				3000

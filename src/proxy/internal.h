@@ -15,7 +15,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "proxy/connection.h"
 
 /* Time for a short statement, and for one that was cancelled to end, in ms */

@@ -28,7 +28,7 @@
 #include "utils/builtins.h"
 #include "utils/varlena.h"
 
-#include "member/links/reserve.h"
+#include "member/network/reserve.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 

@@ -16,7 +16,7 @@
 
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
-#include "reads/reads.h"
+#include "transaction/reads.h"
 
 /* Its strings are palloc'd, and can be NULL */
 typedef struct Message

@@ -15,7 +15,7 @@
 
 #include "fmgr.h"
 
-#include "member/shared/session.h"
+#include "member/process/session.h"
 #include "settings/settings.h"
 
 /* See loopback.c */

@@ -14,7 +14,7 @@
 
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
-#include "reads/reads.h"
+#include "transaction/reads.h"
 
 bool		proxy_takes_reports = false;
 

@@ -21,13 +21,13 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
-#include "fault.h"
-#include "member/shared/session.h"
+#include "util/fault.h"
+#include "member/process/session.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 typedef enum Outcome
 {

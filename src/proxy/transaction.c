@@ -24,11 +24,11 @@
 #include "access/xact.h"
 #include "storage/predicate.h"
 
-#include "fault.h"
-#include "local_commit.h"
+#include "util/fault.h"
+#include "transaction/local_commit.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
-#include "reads/reads.h"
+#include "transaction/reads.h"
 
 static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */

@@ -24,14 +24,14 @@
 #include "utils/wait_event.h"
 
 #include "connect/dial.h"
-#include "local_commit.h"
-#include "member/shared/procedure.h"
-#include "member/shared/session.h"
-#include "progress.h"
+#include "transaction/local_commit.h"
+#include "member/process/procedure.h"
+#include "member/process/session.h"
+#include "util/progress.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* Longest sleep, in ms */
 #define SLEEP_MS				1000

@@ -16,7 +16,7 @@
 #ifndef PGQ_QUEUE_CONTENDER_H
 #define PGQ_QUEUE_CONTENDER_H
 
-#include "clock.h"
+#include "util/clock.h"
 #include "queue/key_txn.h"
 #include "queue/scan.h"
 

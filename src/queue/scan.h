@@ -15,7 +15,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "store/store.h"
 
 /* The token of a place behind all keys */

@@ -40,7 +40,7 @@
 #include "settings/quantity.h"
 #include "settings/settings.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 #define PREFIX			"pg_quorum"
 #define TEXT_BYTES		512

@@ -17,7 +17,7 @@
 
 #include <openssl/ssl.h>
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "settings/cipher_suites.h"
 
 #define SEPARATORS		",; \t\r\n"

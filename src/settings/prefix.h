@@ -13,7 +13,7 @@
 #ifndef PGQ_SETTINGS_PREFIX_H
 #define PGQ_SETTINGS_PREFIX_H
 
-#include "bytes.h"
+#include "util/bytes.h"
 
 #define PREFIX_SETTING			"quorum.prefix"
 #define PREFIX_PLACEHOLDER		"{database}"

@@ -143,8 +143,8 @@ extern int	setting_max_client_watches;
 extern int	setting_request_timeout;	/* ms */
 extern int	setting_commit_mode;	/* CommitMode */
 extern int	setting_keys_consistency;	/* KeysConsistency */
-extern char *setting_keys_snapshot; /* see sql/keys_snapshot.c */
-extern char *setting_read_set;	/* see reads/exchange.c */
+extern char *setting_keys_snapshot; /* see sql/keys/keys_snapshot.c */
+extern char *setting_read_set;	/* see transaction/exchange.c */
 extern bool setting_read_set_is_new;
 extern char *setting_proxy_for;
 

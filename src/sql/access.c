@@ -22,9 +22,9 @@
 #include "utils/lsyscache.h"
 
 #include "member/member.h"
-#include "member/shared/session.h"
+#include "member/process/session.h"
 #include "proxy/proxy.h"
-#include "reads/reads.h"
+#include "transaction/reads.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
 #include "sql.h"

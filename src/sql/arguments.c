@@ -21,13 +21,13 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
-#include "as_text.h"
-#include "bytes.h"
+#include "util/as_text.h"
+#include "util/bytes.h"
 #include "member/member.h"
 #include "sql.h"
 #include "sql/prefixed.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 void
 sql_require_argument(FunctionCallInfo fcinfo, int argno, const char *name)

@@ -13,7 +13,7 @@
 #ifndef PGQ_SQL_GUARDED_H
 #define PGQ_SQL_GUARDED_H
 
-#include "reads/reads.h"
+#include "transaction/reads.h"
 #include "sql/sql.h"
 
 /* sql_execute(), but ERROR 40001 unless the reads hold when it is applied */

@@ -32,9 +32,9 @@
 #include "storage/predicate.h"
 #include "utils/memutils.h"
 
-#include "bytes.h"
-#include "fault.h"
-#include "local_commit.h"
+#include "util/bytes.h"
+#include "util/fault.h"
+#include "transaction/local_commit.h"
 #include "member/member.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
@@ -43,7 +43,7 @@
 #include "sql/pending.h"
 #include "store/trial.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* What a subtransaction goes back to if it aborts */
 typedef struct Savepoint

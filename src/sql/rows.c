@@ -19,12 +19,12 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "json/pbjson.h"
 #include "settings/prefix.h"
 #include "sql.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /*
  * sql_bytes_datum() -- see sql.h.

@@ -18,7 +18,7 @@
 #include "utils/jsonb.h"
 
 #include "command.pb-c.h"
-#include "declarations.h"
+#include "declarations/declarations.h"
 #include "storage/storage.h"
 #include "store/store.h"
 

@@ -41,7 +41,7 @@
 #include "utils/syscache.h"
 
 #include "am.h"
-#include "../compat.h"
+#include "util/compat.h"
 
 PG_FUNCTION_INFO_V1(quorum_log_handler);
 PG_FUNCTION_INFO_V1(quorum_tree_handler);

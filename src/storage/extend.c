@@ -23,7 +23,7 @@
 #include "utils/rel.h"
 
 #include "extend.h"
-#include "../compat.h"
+#include "util/compat.h"
 
 /* A file grows by an eighth of its size, within these limits (in pages) */
 #define EXTEND_MIN_PAGES	4

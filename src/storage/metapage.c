@@ -23,7 +23,7 @@
 #include "metapage.h"
 #include "pagelog.h"
 #include "recent.h"
-#include "../compat.h"
+#include "util/compat.h"
 
 /*
  * Number of files that are remembered to have a meta page.  Asking for the

@@ -50,8 +50,8 @@
 #include "utils/rel.h"
 
 #include "pagelog.h"
-#include "../compat.h"
-#include "../progress.h"
+#include "util/compat.h"
+#include "util/progress.h"
 
 /* Size of a fragment's header: its offset and its length */
 #define FRAGMENT_HEADER		(2 * sizeof(uint16))

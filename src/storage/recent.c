@@ -24,7 +24,7 @@
 #include "utils/rel.h"
 
 #include "recent.h"
-#include "../compat.h"
+#include "util/compat.h"
 
 /* Number of pages that are remembered, a power of two */
 #define RECENT_PAGES			65536

@@ -23,9 +23,9 @@
 #include "utils/syscache.h"
 
 #include "am.h"
-#include "log_int.h"
-#include "tree_int.h"
-#include "../compat.h"
+#include "storage/log/log_int.h"
+#include "storage/tree/tree_int.h"
+#include "util/compat.h"
 
 static const char *const relation_names[] = {
 	[STORAGE_LOG] = "raft_log",

@@ -17,8 +17,8 @@
 #include "storage/lock.h"
 #include "utils/relcache.h"
 
-#include "logring.h"
-#include "tree.h"
+#include "storage/log/logring.h"
+#include "storage/tree/tree.h"
 
 typedef enum StorageKind
 {

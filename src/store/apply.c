@@ -31,12 +31,12 @@
 #include "utils/memutils.h"
 
 #include "store/counter.h"
-#include "store/alarms.h"
-#include "store/auth.h"
+#include "store/upkeep/alarms.h"
+#include "store/auth/auth.h"
 #include "store/guard.h"
-#include "store/import.h"
-#include "store/leased_key.h"
-#include "store/pbmem.h"
+#include "store/copy/import.h"
+#include "store/leases/leased_key.h"
+#include "util/pbmem.h"
 #include "store/policy_apply.h"
 #include "store/store_int.h"
 

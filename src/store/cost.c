@@ -16,8 +16,8 @@
  */
 #include "postgres.h"
 
-#include "store/leased_key.h"
-#include "store/read.h"
+#include "store/leases/leased_key.h"
+#include "store/read/read.h"
 
 /* Bytes that cost as much as a key: of a stored value, and of a command */
 #define BYTES_PER_COST		16

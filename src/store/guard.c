@@ -17,8 +17,8 @@
 #include "postgres.h"
 
 #include "store/guard.h"
-#include "store/read.h"
-#include "store/txn.h"
+#include "store/read/read.h"
+#include "store/mvcc/txn.h"
 
 static int
 compare_with_span(const void *key, const void *element)

@@ -13,7 +13,7 @@
 #ifndef PGQ_STORE_GUARD_H
 #define PGQ_STORE_GUARD_H
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "store/store.h"
 
 #define CLUSTER_VERSION_GUARD	((uint32) 3)

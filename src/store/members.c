@@ -22,7 +22,7 @@
 
 #include "utils/memutils.h"
 
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 #include "store/store_int.h"
 
 /* Find or create the batch's edit of a member.  The list is ordered by id. */

@@ -14,8 +14,8 @@
 
 #include "utils/memutils.h"
 
-#include "store/auth.h"
-#include "store/pbmem.h"
+#include "store/auth/auth.h"
+#include "util/pbmem.h"
 #include "store/store_int.h"
 
 /*

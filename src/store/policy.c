@@ -25,8 +25,8 @@
 #include "utils/memutils.h"
 
 #include "settings/prefix.h"
-#include "store/password.h"
-#include "store/pbmem.h"
+#include "store/auth/password.h"
+#include "util/pbmem.h"
 #include "store/policy.h"
 #include "store/policy_apply.h"
 

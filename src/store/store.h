@@ -32,8 +32,8 @@
 
 #include "authpb.pb-c.h"
 #include "command.pb-c.h"
-#include "fault.h"
-#include "store/key_groups.h"
+#include "util/fault.h"
+#include "store/mvcc/key_groups.h"
 
 /*
  * The cluster versions that this library knows.  A higher one adds kinds of log

@@ -15,7 +15,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "store/txn.h"
+#include "store/mvcc/txn.h"
 
 /*
  * Number of changes that are passed to the tree in one call, and bytes of their

@@ -32,11 +32,11 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "bytes.h"
-#include "fault.h"
-#include "secret_hash.h"
-#include "store/auth.h"
-#include "store/read.h"
+#include "util/bytes.h"
+#include "util/fault.h"
+#include "util/secret_hash.h"
+#include "store/auth/auth.h"
+#include "store/read/read.h"
 #include "store/store_int.h"
 #include "store/trial.h"
 

@@ -19,13 +19,13 @@
 #include "postgres.h"
 
 #include "store/counter.h"
-#include "store/alarms.h"
-#include "store/auth.h"
-#include "store/encoding.h"
-#include "store/import.h"
-#include "store/leased_key.h"
+#include "store/upkeep/alarms.h"
+#include "store/auth/auth.h"
+#include "store/mvcc/encoding.h"
+#include "store/copy/import.h"
+#include "store/leases/leased_key.h"
 #include "store/policy.h"
-#include "store/txn.h"
+#include "store/mvcc/txn.h"
 
 /*
  * What a transaction may have, with all that are nested in it: compares and

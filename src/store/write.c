@@ -26,10 +26,10 @@
 
 #include "utils/memutils.h"
 
-#include "store/auth.h"
-#include "store/import.h"
+#include "store/auth/auth.h"
+#include "store/copy/import.h"
 #include "store/policy_apply.h"
-#include "store/values.h"
+#include "store/mvcc/values.h"
 
 /* Write the collected changes, and the meta if it is given */
 static void

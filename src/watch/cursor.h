@@ -13,8 +13,8 @@
 #ifndef PGQ_WATCH_CURSOR_H
 #define PGQ_WATCH_CURSOR_H
 
-#include "bytes.h"
-#include "store/range_index.h"
+#include "util/bytes.h"
+#include "store/mvcc/range_index.h"
 #include "store/store.h"
 
 /* Changes of permissions have no revision, so readers look this often */

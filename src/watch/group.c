@@ -18,7 +18,7 @@
 
 #include "utils/memutils.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "watch/group.h"
 
 /* A batch that takes this much memory is full */

@@ -16,7 +16,7 @@
 #include "lib/ilist.h"
 #include "nodes/pg_list.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "watch/hub.h"
 
 /* An event is encoded once for each form that a watch wants */

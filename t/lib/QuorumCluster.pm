@@ -643,7 +643,7 @@ sub close_session { my ($self, $session) = @_; $session->{run}->kill_kill(grace 
 # Faults
 # ---------------------------------------------------------------------------
 
-# The file by which all servers of the test read their clock (src/fault.c).
+# The file by which all servers of the test read their clock (src/util/fault.c).
 sub make_clock
 {
 	return if $ENV{PGQ_CLOCK};
@@ -652,7 +652,7 @@ sub make_clock
 	return;
 }
 
-# Let seconds pass at once on the clock of src/clock.h, in all servers of the test.  The time of
+# Let seconds pass at once on the clock of src/util/clock.h, in all servers of the test.  The time of
 # day, PostgreSQL's own timeouts and the clock of max_staleness stay.  To a member a jump looks
 # like a pause, in which leases expire.
 sub advance_clock

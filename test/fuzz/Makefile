@@ -27,14 +27,14 @@ LLHTTP_CFLAGS = -O1 -g $(SANITIZE)
 TARGETS = http1 http2 grpc message json websocket bolt
 GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
-TRANSPORT = $(GATEWAY)/../timers.c \
+TRANSPORT = $(TOP)/src/util/timers.c $(wildcard $(GATEWAY)/http/*.c) \
 	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) \
 	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c gzip.c json.c method.c origin.c route.c run.c server_call.c)
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
 EVERY = build/every.pb-c.c
 SOURCES = $(EVERY) bolt.c fuzz.c json.c json_make.c jsonb.c numeric.c postgres.c services.c $(TRANSPORT) \
-	$(wildcard $(TOP)/src/json/*.c $(TOP)/src/bolt/*.c) $(TOP)/src/store/pbmem.c $(PROTO) $(LLHTTP_OBJS)
-HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*.h $(TOP)/src/*/*.h $(GATEWAY)/*/*.h $(TOP)/proto/build/*.h)
+	$(wildcard $(TOP)/src/json/*.c $(TOP)/src/bolt/*.c) $(TOP)/src/util/pbmem.c $(PROTO) $(LLHTTP_OBJS)
+HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*/*.h $(TOP)/src/*/*/*.h $(TOP)/proto/build/*.h)
 
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \

@@ -17,7 +17,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "clock.h"
+#include "util/clock.h"
 
 /* The current time, for the code under test */
 extern ClockTime fuzz_now;

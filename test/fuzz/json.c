@@ -20,7 +20,7 @@
 #include "utils/memutils.h"
 
 #include "json/pbjson.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 #include "fuzz.h"
 

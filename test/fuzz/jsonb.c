@@ -29,7 +29,7 @@
 #include "utils/jsonb.h"
 
 #include "fuzz.h"
-#include "compat.h"
+#include "util/compat.h"
 
 /*
  * An array or object that is being read.  The values of an object are key,

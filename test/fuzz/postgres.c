@@ -33,7 +33,7 @@
 #include "utils/json.h"
 
 #include "fuzz.h"
-#include "recode.h"
+#include "util/recode.h"
 
 /* The default of max_stack_depth */
 #define STACK_MAX	(2 * 1024 * 1024)

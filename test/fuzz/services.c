@@ -32,10 +32,10 @@
 #include "gateway/transport/poll.h"
 #include "gateway/transport/tls.h"
 #include "health.pb-c.h"
-#include "member/shared/open_store.h"
-#include "member/shared/status.h"
+#include "member/shmem/open_store.h"
+#include "member/shmem/status.h"
 #include "settings/settings.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 #include "v3electionpb.pb-c.h"
 #include "v3lockpb.pb-c.h"
 

@@ -12,10 +12,10 @@ SRC = $(TOP)/src
 BUILD = build
 
 # The real code of each scenario
-COMMON = lockfree/parking $(addprefix member/shared/,shared revision wakeup)
+COMMON = lockfree/parking $(addprefix member/shmem/,shared revision wakeup)
 requests = $(addprefix member/requests/,answers client generation owner pending propose reads \
 	requests slots way_out)
-watches = notify/mailbox
+watches = sql/notify/mailbox
 sessions = member/leases/session_keeper member/leases/session_lease
 
 # What that code calls only on paths that no scenario takes

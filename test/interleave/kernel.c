@@ -23,7 +23,7 @@
 #include "storage/proc.h"
 
 #include "interleave.h"
-#include "member/shared/wakeup.h"
+#include "member/shmem/wakeup.h"
 
 /* Longer than any timeout */
 #define LONG_MS					60000

@@ -20,18 +20,18 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "interleave.h"
 #include "member/links/peers.h"
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/owner.h"
 #include "member/requests/requests_int.h"
-#include "member/shared/open_store.h"
-#include "member/shared/stats.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/world.h"
-#include "store/pbmem.h"
+#include "member/shmem/open_store.h"
+#include "member/shmem/stats.h"
+#include "member/shmem/wakeup.h"
+#include "member/world/world.h"
+#include "util/pbmem.h"
 
 #define BACKENDS				3
 #define GATEWAY_SLOTS			2
@@ -209,7 +209,7 @@ gateway_main(void)
 
 /* ---------- the raft worker ---------- */
 
-/* The steps of member/apply.c */
+/* The steps of member/worker/apply.c */
 static void
 apply_entry(void)
 {

@@ -23,12 +23,12 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "interleave.h"
-#include "member/shared/shared.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/worker_state.h"
-#include "member/shared/world.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
+#include "member/state/worker_state.h"
+#include "member/world/world.h"
 
 static const int64 no_advance = 0;
 static uint32 wait_event;

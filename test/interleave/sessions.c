@@ -23,7 +23,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
 #include "member/requests/questions.h"
-#include "member/shared/worker_state.h"
+#include "member/state/worker_state.h"
 
 #define SESSIONS				2
 #define LEASES					30

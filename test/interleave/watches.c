@@ -20,9 +20,9 @@
 #include "storage/latch.h"
 
 #include "interleave.h"
-#include "member/shared/shared.h"
-#include "notify/mailbox.h"
-#include "notify/registry.h"
+#include "member/shmem/shared.h"
+#include "sql/notify/mailbox.h"
+#include "sql/notify/registry.h"
 
 #define STREAMS					2
 #define SESSIONS				4
@@ -118,7 +118,7 @@ deliver(const MailboxRef *ref, WatchCursor *cursor, int64 published)
 	return true;
 }
 
-/* The steps of notify/dispatch.c */
+/* The steps of sql/notify/dispatch.c */
 static void
 notifier_loop(void)
 {

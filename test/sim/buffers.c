@@ -22,12 +22,12 @@
 #include "storage/bufmgr.h"
 #include "utils/builtins.h"
 
-#include "compat.h"
+#include "util/compat.h"
 #include "disk.h"
 #include "storage/extend.h"
 #include "storage/recent.h"
-#include "storage/tree.h"
-#include "store/copy.h"
+#include "storage/tree/tree.h"
+#include "store/copy/copy.h"
 
 #define MAX_BUFFERS		65536
 

@@ -14,7 +14,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "client.h"
 #include "workload.h"
 

@@ -15,11 +15,11 @@
 #include "utils/memutils.h"
 
 #include "backend.h"
-#include "bytes.h"
+#include "util/bytes.h"
 #include "client.h"
-#include "member/shared/shutdown.h"
+#include "member/shmem/shutdown.h"
 #include "server.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /* How long a gateway goes on with its calls when the server stops */
 #define DRAIN_TIME		(2 * SECOND)

@@ -19,7 +19,7 @@
 #include "client.h"
 #include "disk.h"
 #include "faults.h"
-#include "member/shared/shutdown.h"
+#include "member/shmem/shutdown.h"
 #include "network.h"
 #include "operator.h"
 #include "server.h"

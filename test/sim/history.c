@@ -20,7 +20,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "disk.h"
 #include "history.h"
 #include "workload.h"

@@ -16,7 +16,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "client.h"
 #include "faults.h"
 #include "workload.h"

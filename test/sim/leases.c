@@ -19,7 +19,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "client.h"
 #include "disk.h"
 #include "faults.h"

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * network.c
- *	  The simulated network between the members (member/links/network.h).
+ *	  The simulated network between the members (member/network/network.h).
  *
  * Messages keep their order within a connection, as with TCP.  Everything else
  * can happen: connections overtake each other, an old one is still read beside
@@ -21,10 +21,10 @@
 
 #include "lib/ilist.h"
 
-#include "member/links/certificates.h"
-#include "member/links/network.h"
+#include "member/trust/certificates.h"
+#include "member/network/network.h"
 #include "member/links/peer_head.h"
-#include "member/shared/timeouts.h"
+#include "member/state/timeouts.h"
 #include "network.h"
 #include "operator.h"
 #include "server.h"

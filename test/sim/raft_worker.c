@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * raft_worker.c
- *	  The process that drives the member, as src/member/worker.c does.
+ *	  The process that drives the member, as src/member/worker/worker.c does.
  *
  * The member gets a turn only after input, or when its timers say so.  So a
  * wake-up that it forgets is lost here as in a real server.
@@ -18,10 +18,10 @@
 #include "utils/memutils.h"
 
 #include "disk.h"
-#include "member/leave.h"
-#include "member/machine.h"
-#include "member/shared/shutdown.h"
-#include "member/shared/timeouts.h"
+#include "member/worker/leave.h"
+#include "member/worker/machine.h"
+#include "member/shmem/shutdown.h"
+#include "member/state/timeouts.h"
 #include "network.h"
 #include "server.h"
 #include "workload.h"

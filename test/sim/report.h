@@ -13,7 +13,7 @@
 #ifndef PGQ_SIM_REPORT_H
 #define PGQ_SIM_REPORT_H
 
-#include "clock.h"
+#include "util/clock.h"
 
 #define REPORT_MAX_COUNTS	256
 

@@ -19,7 +19,7 @@
 #include "lib/ilist.h"
 #include "utils/memutils.h"
 
-#include "coroutine.h"
+#include "util/coroutine.h"
 #include "sim.h"
 
 /* A process lets time pass when its work adds up to this */

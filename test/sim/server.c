@@ -19,7 +19,7 @@
 
 #include "client.h"
 #include "disk.h"
-#include "member/shared/wakeup.h"
+#include "member/shmem/wakeup.h"
 #include "member/shmem.h"
 #include "network.h"
 #include "server.h"

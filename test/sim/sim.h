@@ -13,9 +13,9 @@
 #ifndef PGQ_SIM_H
 #define PGQ_SIM_H
 
-#include "clock.h"
-#include "member/shared/shared.h"
-#include "member/shared/worker_state.h"
+#include "util/clock.h"
+#include "member/shmem/shared.h"
+#include "member/state/worker_state.h"
 
 #define SIM_MAX_SERVERS		7
 

@@ -20,8 +20,8 @@
 #include "disk.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/world.h"
+#include "member/shmem/wakeup.h"
+#include "member/world/world.h"
 #include "server.h"
 
 /* ---------- time and chance ---------- */

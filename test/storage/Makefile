@@ -18,8 +18,8 @@ PG_CONFIG ?= pg_config
 WERROR ?= -Werror
 
 SOURCES = $(sort $(wildcard *.c))
-STORAGE = $(sort $(wildcard ../../src/storage/*.c))
-OBJS = $(SOURCES:.c=.o) $(patsubst ../../src/%.c,build/%.o,$(STORAGE)) build/progress.o
+STORAGE = $(sort $(wildcard ../../src/storage/*.c ../../src/storage/*/*.c))
+OBJS = $(SOURCES:.c=.o) $(patsubst ../../src/%.c,build/%.o,$(STORAGE)) build/util/progress.o
 
 MODULE_big = quorum_storage_test
 EXTENSION = quorum_storage_test

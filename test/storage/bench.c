@@ -20,7 +20,7 @@
 #include "utils/rel.h"
 
 #include "test_util.h"
-#include "../../src/compat.h"
+#include "util/compat.h"
 
 PG_FUNCTION_INFO_V1(bench_log_append);
 PG_FUNCTION_INFO_V1(bench_tree_put);

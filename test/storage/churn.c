@@ -28,7 +28,7 @@
 #include "utils/timestamp.h"
 
 #include "test_util.h"
-#include "../../src/compat.h"
+#include "util/compat.h"
 
 PG_FUNCTION_INFO_V1(test_churn_setup);
 PG_FUNCTION_INFO_V1(test_churn_write);

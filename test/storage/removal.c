@@ -27,7 +27,7 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
-#include "../../src/storage/tree_int.h"
+#include "storage/tree/tree_int.h"
 #include "test_util.h"
 
 PG_FUNCTION_INFO_V1(test_tree_remove);

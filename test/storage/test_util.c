@@ -24,7 +24,7 @@
 #include "utils/tuplestore.h"
 
 #include "test_util.h"
-#include "../../src/compat.h"
+#include "util/compat.h"
 
 PG_MODULE_MAGIC;
 

@@ -20,8 +20,8 @@ WERROR ?= -Werror
 
 TOP = ../..
 SOURCES = $(sort $(wildcard *.c))
-TESTED = $(sort $(wildcard $(TOP)/src/store/*.c) $(wildcard $(TOP)/src/storage/*.c)) \
-	$(TOP)/src/progress.c $(TOP)/src/settings/prefix.c
+TESTED = $(sort $(shell find $(TOP)/src/store $(TOP)/src/storage -name "*.c")) \
+	$(TOP)/src/util/progress.c $(TOP)/src/util/pbmem.c $(TOP)/src/settings/prefix.c
 PROTO = $(sort $(wildcard $(TOP)/proto/*.proto))
 PROTO_C = $(PROTO:$(TOP)/proto/%.proto=build/proto/%.pb-c.c)
 PROTO_H = $(PROTO_C:.c=.h)

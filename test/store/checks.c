@@ -15,9 +15,9 @@
 #include "storage/storage.h"
 #include "utils/memutils.h"
 
-#include "store/encoding.h"
-#include "store/values.h"
-#include "store/pbmem.h"
+#include "store/mvcc/encoding.h"
+#include "store/mvcc/values.h"
+#include "util/pbmem.h"
 #include "world.h"
 
 /* ----------------------------------------------------------------

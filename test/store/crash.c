@@ -26,7 +26,7 @@
 #include "utils/memutils.h"
 
 #include "world.h"
-#include "../../src/compat.h"
+#include "util/compat.h"
 
 #define CRASH_TABLE		"store_test_crash"
 #define CRASH_SEED		77

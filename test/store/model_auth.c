@@ -18,7 +18,7 @@
 #include "postgres.h"
 
 #include "model_auth.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 #include "world.h"
 
 ModelAuth *

@@ -18,7 +18,7 @@
 #include "model.h"
 #include "model_auth.h"
 #include "model_int.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /* Do two keys of a copy follow each other? */
 static bool

@@ -19,7 +19,7 @@
 #include "build_requests.h"
 #include "directed.h"
 #include "model_auth.h"
-#include "storage/tree.h"
+#include "storage/tree/tree.h"
 
 #define TABLE	"store_test_table"
 

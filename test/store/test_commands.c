@@ -18,7 +18,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 #include "store/store_int.h"
 
 #define VERSION	ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION

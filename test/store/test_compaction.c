@@ -16,8 +16,8 @@
 #include "utils/memutils.h"
 
 #include "storage/storage.h"
-#include "store/encoding.h"
-#include "store/known_keys.h"
+#include "store/mvcc/encoding.h"
+#include "store/upkeep/known_keys.h"
 
 #include "build_requests.h"
 #include "directed.h"

@@ -21,7 +21,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
-#include "store/encoding.h"
+#include "store/mvcc/encoding.h"
 #include "store/store_int.h"
 
 #define TABLE		"store_test_table"

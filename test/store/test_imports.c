@@ -16,7 +16,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
-#include "store/copy.h"
+#include "store/copy/copy.h"
 #include "store/store_int.h"
 
 #define SOURCE	"store_test_source"

@@ -21,8 +21,8 @@
 
 #include "build_requests.h"
 #include "directed.h"
-#include "store/copy.h"
-#include "store/encoding.h"
+#include "store/copy/copy.h"
+#include "store/mvcc/encoding.h"
 
 #define TABLE		"store_test_table"
 #define OTHER_TABLE	"store_test_other_table"

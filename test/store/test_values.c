@@ -13,7 +13,7 @@
 #include "postgres.h"
 
 #include "store/store_int.h"
-#include "store/values.h"
+#include "store/mvcc/values.h"
 
 #include "build_requests.h"
 #include "directed.h"

@@ -29,9 +29,9 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
-#include "store/copy.h"
-#include "store/encoding.h"
-#include "store/pbmem.h"
+#include "store/copy/copy.h"
+#include "store/mvcc/encoding.h"
+#include "util/pbmem.h"
 #include "store/store_int.h"
 #include "world.h"
 

@@ -35,7 +35,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/shared_bytes.h"
 #include "gateway/transport/timer.h"
 

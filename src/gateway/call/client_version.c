@@ -17,7 +17,7 @@
 
 #include <ctype.h>
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/stats.h"
 
 /* The first entry is for clients that name no version */

@@ -21,7 +21,7 @@
 
 #include "gateway/call/gzip.h"
 #include "gateway/call/server_call.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 #define PREFIX_BYTES	5
 

@@ -31,9 +31,9 @@
 #include "diagnosis.pb-c.h"
 #include "gateway/call/server_call.h"
 #include "gateway/call/turn.h"
-#include "gateway/transport/http1.h"
+#include "gateway/http/http1.h"
 #include "json/pbjson.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /*
  * How much larger than the packed message the JSON text may be: bytes are in

@@ -25,7 +25,7 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/leader.h"
 #include "gateway/transport/timer.h"

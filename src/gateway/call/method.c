@@ -15,7 +15,7 @@
 #include "common/hashfn.h"
 #include "utils/memutils.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/server_call.h"
 
 /*

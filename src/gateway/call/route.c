@@ -16,7 +16,7 @@
 
 #include "datatype/timestamp.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/gzip.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"

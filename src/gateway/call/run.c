@@ -23,7 +23,7 @@
 #include "storage/lwlock.h"
 #include "utils/memutils.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/call/admit.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/leader.h"
@@ -31,8 +31,8 @@
 #include "gateway/call/server_call.h"
 #include "gateway/call/turn.h"
 #include "gateway/token/token.h"
-#include "member/shared/open_store.h"
-#include "member/shared/status.h"
+#include "member/shmem/open_store.h"
+#include "member/shmem/status.h"
 #include "settings/settings.h"
 
 /*

@@ -17,7 +17,7 @@
 #define PGQ_GATEWAY_CALL_STATS_H
 
 #include "gateway/call/call.h"
-#include "member/shared/stats.h"
+#include "member/shmem/stats.h"
 
 #define GRPC_CODES		17
 

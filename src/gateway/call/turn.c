@@ -4,7 +4,7 @@
  *	  The transaction of an event loop iteration, with the store open.
  *
  * Iterations that follow each other at once share a transaction; see
- * member/shared/linger.c.
+ * member/process/linger.c.
  *
  * The lock on the store is taken only if it is free: the worker never waits
  * for it.
@@ -25,7 +25,7 @@
 #include "gateway/call/call.h"
 #include "gateway/call/turn.h"
 #include "member/member.h"
-#include "member/shared/linger.h"
+#include "member/process/linger.h"
 #include "storage/storage.h"
 
 /*

@@ -18,7 +18,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
@@ -26,8 +26,8 @@
 #include "gateway/services/authenticate.h"
 #include "gateway/services/services.h"
 #include "json/base64.h"
-#include "store/bcrypt.h"
-#include "store/password.h"
+#include "store/auth/bcrypt.h"
+#include "store/auth/password.h"
 #include "store/store.h"
 
 /* ----------------------------------------------------------------

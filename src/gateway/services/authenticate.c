@@ -27,12 +27,12 @@
 
 #include "utils/memutils.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/services/authenticate.h"
 #include "gateway/token/token.h"
-#include "store/password.h"
+#include "store/auth/password.h"
 #include "store/store.h"
 
 /*

@@ -27,7 +27,7 @@
 
 #include "lib/ilist.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"

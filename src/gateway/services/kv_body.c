@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/services/kv_body.h"
 
 /* Initial size of a response's buffer */

@@ -15,7 +15,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"

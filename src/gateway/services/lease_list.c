@@ -26,7 +26,7 @@
 #include "lib/binaryheap.h"
 #include "utils/memutils.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
 #include "gateway/call/leader.h"

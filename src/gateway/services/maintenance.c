@@ -14,7 +14,7 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
@@ -25,7 +25,7 @@
 #include "gateway/transport/timer.h"
 #include "member/upkeep/space.h"
 #include "settings/settings.h"
-#include "storage/tree.h"
+#include "storage/tree/tree.h"
 #include "store/store.h"
 
 /* MoveLeader checks for the new leader this often, in milliseconds */

@@ -21,15 +21,15 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
-#include "clock.h"
+#include "util/bytes.h"
+#include "util/clock.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/kv_body.h"
-#include "member/shared/stats.h"
+#include "member/shmem/stats.h"
 #include "settings/settings.h"
 
 /* Largest response; gRPC clients cannot take more than twice as much */

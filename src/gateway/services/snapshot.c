@@ -21,14 +21,14 @@
 #include "lib/ilist.h"
 
 #include "backup/save.h"
-#include "clock.h"
-#include "fault.h"
+#include "util/clock.h"
+#include "util/fault.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/services/maintenance.h"
 #include "gateway/services/version.h"
 #include "member/member.h"
-#include "store/copy.h"
+#include "store/copy/copy.h"
 
 #define BLOB_BYTES			(32 * 1024)
 

@@ -4,7 +4,7 @@
  *	  The ranges of a transaction that the raft worker has not read.
  *
  * If a transaction writes, and its ranges are large, the raft worker leaves
- * them to the process that waits for the result (src/store/deferred.c).  The
+ * them to the process that waits for the result (src/store/read/deferred.c).  The
  * gateway reads them in slices like any long range, and packs the response
  * meanwhile.  Responses of nested transactions are messages within messages,
  * so the levels that are not complete yet are on a stack.
@@ -18,8 +18,8 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
-#include "fault.h"
+#include "util/clock.h"
+#include "util/fault.h"
 #include "gateway/call/errors.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/txn_finish.h"

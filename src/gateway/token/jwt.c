@@ -39,7 +39,7 @@
 #include "utils/numeric.h"
 #include "utils/timestamp.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/token/jwt.h"
 #include "gateway/token/token.h"
 #include "json/base64.h"

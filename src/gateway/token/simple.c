@@ -5,7 +5,7 @@
  *
  * A token contains the name of its user and the time at which it was issued.
  * It is signed with two secrets: a random key, which only the running members
- * have (member/links/token_key.c), and the user's password verifier.  So:
+ * have (member/tokens/token_key.c), and the user's password verifier.  So:
  *
  * * Nothing is written to the log when a client authenticates, and members
  * need not tell each other about tokens.

@@ -7,7 +7,7 @@
  *
  * A simple token expires pg_quorum.auth_token_ttl after its last use on any
  * member.  For this the members tell each other which tokens are in use
- * (member/links/token_uses.c).
+ * (member/tokens/token_uses.c).
  *
  * The gateway remembers the tokens that it has accepted, by their digests, in a
  * table of limited size.  If the table is full, the token that has not been

@@ -27,7 +27,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stats.h"
 #include "gateway/transport/stream.h"

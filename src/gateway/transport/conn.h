@@ -20,7 +20,7 @@
 
 #include "lib/ilist.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/client_address.h"
 #include "gateway/transport/poll.h"
 #include "gateway/transport/protocol.h"

@@ -24,10 +24,10 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stats.h"
-#include "share.h"
+#include "util/share.h"
 
 /* All idle connections, the one first that has been idle for longest */
 static dlist_head idle_conns = DLIST_STATIC_INIT(idle_conns);

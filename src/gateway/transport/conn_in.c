@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 
 #include "gateway/transport/conn.h"
-#include "gateway/transport/http1.h"
-#include "gateway/transport/http2.h"
+#include "gateway/http/http1.h"
+#include "gateway/http/http2.h"
 #include "gateway/transport/stats.h"
 
 /*

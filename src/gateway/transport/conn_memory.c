@@ -25,7 +25,7 @@
 
 #include <malloc.h>
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/shared_bytes.h"
 #include "gateway/transport/stats.h"

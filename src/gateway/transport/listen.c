@@ -27,7 +27,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/listen.h"
 #include "gateway/transport/stats.h"

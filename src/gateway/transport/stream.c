@@ -19,7 +19,7 @@
  */
 #include "postgres.h"
 
-#include "bytes.h"
+#include "util/bytes.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stream.h"
 

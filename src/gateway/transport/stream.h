@@ -21,7 +21,7 @@
 
 #include "gateway/transport/protocol.h"
 #include "gateway/transport/shared_bytes.h"
-#include "timers.h"
+#include "util/timers.h"
 
 /* Limits of a request's head */
 #define PATH_MAX_BYTES		2048

@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "gateway/transport/timer.h"
 
 ClockTime	gateway_now;

@@ -13,7 +13,7 @@
 #ifndef PGQ_GATEWAY_TIMER_H
 #define PGQ_GATEWAY_TIMER_H
 
-#include "timers.h"
+#include "util/timers.h"
 
 /*
  * The time at the start of this event loop iteration; cheaper than clock_now().

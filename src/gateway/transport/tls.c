@@ -40,7 +40,7 @@
 #include "settings/cipher_suites.h"
 #include "settings/settings.h"
 #include "settings/url.h"
-#include "ssl_reason.h"
+#include "util/ssl_reason.h"
 
 /*
  * Memory of OpenSSL 3.0 for a connection, in bytes, as measured: before the

@@ -42,9 +42,9 @@
 #include "utils/wait_event.h"
 
 #include "member/leases/keywait.h"
-#include "member/shared/shared.h"
-#include "member/shared/worker_state.h"
-#include "compat.h"
+#include "member/shmem/shared.h"
+#include "member/state/worker_state.h"
+#include "util/compat.h"
 
 #define KEYWAIT_BUCKETS			1024
 

@@ -19,7 +19,7 @@
 
 #include "member/leases/lease_table.h"
 #include "member/leases/lease_wire.h"
-#include "member/links/staleness.h"
+#include "member/reports/staleness.h"
 #include "settings/settings.h"
 
 /* The number of leases in a question */

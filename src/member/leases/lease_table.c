@@ -22,8 +22,8 @@
 #include "utils/memutils.h"
 
 #include "member/leases/lease_table.h"
-#include "member/shared/timeouts.h"
-#include "secret_hash.h"
+#include "member/state/timeouts.h"
+#include "util/secret_hash.h"
 
 /* So many are read from the store in a turn, and so many come due */
 #define LEASES_PER_TURN			1000

@@ -16,7 +16,7 @@
 #include "datatype/timestamp.h"
 
 #include "member/leases/lessor.h"
-#include "member/shared/worker_state.h"
+#include "member/state/worker_state.h"
 
 typedef enum LeaseState
 {

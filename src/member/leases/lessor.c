@@ -18,9 +18,9 @@
 #include "utils/memutils.h"
 
 #include "member/leases/lease_table.h"
-#include "member/shared/stats.h"
-#include "member/shared/timeouts.h"
-#include "store/pbmem.h"
+#include "member/shmem/stats.h"
+#include "member/state/timeouts.h"
+#include "util/pbmem.h"
 
 #define CHECKPOINTS_PER_ENTRY	1000
 

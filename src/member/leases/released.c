@@ -26,7 +26,7 @@
 #include "storage/shmem.h"
 
 #include "member/leases/released.h"
-#include "member/shared/shared.h"
+#include "member/shmem/shared.h"
 
 /* docs/locks.md names this number */
 #define REMEMBERED				50000

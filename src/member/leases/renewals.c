@@ -25,7 +25,7 @@
 
 #include "member/leases/lease_table.h"
 #include "member/leases/renewals.h"
-#include "member/shared/shared.h"
+#include "member/shmem/shared.h"
 
 /* The renewal after so many asks the worker, and so causes a turn */
 #define MAX_NOTES				256

@@ -26,9 +26,9 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
 #include "member/requests/questions.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
 
 /* The leases of one question */
 typedef struct Batch

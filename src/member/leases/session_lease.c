@@ -25,19 +25,19 @@
 #include "storage/ipc.h"
 #include "storage/shmem.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/lease_ask.h"
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
 #include "member/requests/client.h"
-#include "member/shared/session.h"
-#include "member/shared/shared.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/status.h"
-#include "member/shared/world.h"
+#include "member/process/session.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
+#include "member/shmem/status.h"
+#include "member/world/world.h"
 #include "store/store.h"
-#include "compat.h"
+#include "util/compat.h"
 
 /* maximum TTL, as in etcd, in s */
 #define MAX_TTL					INT64CONST(9000000000)

@@ -24,8 +24,8 @@
 #include "libpq-fe.h"
 
 #include "member/links/address.h"
-#include "member/shared/initial.h"
-#include "member/shared/status.h"
+#include "member/state/initial.h"
+#include "member/shmem/status.h"
 #include "settings/conninfo.h"
 
 /*

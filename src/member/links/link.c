@@ -17,12 +17,12 @@
 
 #include "utils/memutils.h"
 
-#include "member/links/instances.h"
+#include "member/trust/instances.h"
 #include "member/links/link.h"
-#include "member/links/proof.h"
-#include "member/shared/stats.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/world.h"
+#include "member/trust/proof.h"
+#include "member/shmem/stats.h"
+#include "member/state/timeouts.h"
+#include "member/world/world.h"
 
 Link *
 link_create(Peer *peer, LinkKind kind)

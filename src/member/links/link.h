@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_LINK_H
 #define PGQ_MEMBER_LINK_H
 
-#include "member/links/network.h"
+#include "member/network/network.h"
 #include "member/links/peer_head.h"
 #include "member/links/peers.h"
 

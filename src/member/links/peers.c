@@ -21,14 +21,14 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "member/links/admission.h"
+#include "member/trust/admission.h"
 #include "member/links/link.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
-#include "member/links/reports.h"
-#include "member/links/staleness.h"
-#include "member/links/token_key.h"
-#include "member/links/token_uses.h"
+#include "member/reports/reports.h"
+#include "member/reports/staleness.h"
+#include "member/tokens/token_key.h"
+#include "member/tokens/token_uses.h"
 
 /*
  * A batch is sent early when it has reached this size.  It is larger if a

@@ -13,9 +13,9 @@
 #ifndef PGQ_MEMBER_PEERS_H
 #define PGQ_MEMBER_PEERS_H
 
-#include "clock.h"
-#include "member/shared/shared.h"
-#include "member/shared/worker_state.h"
+#include "util/clock.h"
+#include "member/shmem/shared.h"
+#include "member/state/worker_state.h"
 #include "peer.pb-c.h"
 
 /* The kinds of links.  Each link is one connection to a peer. */

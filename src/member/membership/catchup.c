@@ -36,10 +36,10 @@
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/requests/requests.h"
-#include "member/shared/shared.h"
-#include "member/shared/stats.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/world.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/stats.h"
+#include "member/state/timeouts.h"
+#include "member/world/world.h"
 
 #define CHUNK_BYTES				(256 * 1024)
 #define CHUNKS_PER_TURN			2

@@ -18,14 +18,14 @@
 #include "storage/latch.h"
 #include "utils/wait_event.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "member/membership/change.h"
 #include "member/requests/client.h"
-#include "member/shared/status.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/world.h"
-#include "store/pbmem.h"
-#include "compat.h"
+#include "member/shmem/status.h"
+#include "member/state/timeouts.h"
+#include "member/world/world.h"
+#include "util/pbmem.h"
+#include "util/compat.h"
 
 /*
  * member_change_pack() -- fill in request->number and pack the request,

@@ -54,9 +54,9 @@
 #include "storage/fd.h"
 #include "utils/wait_event.h"
 
-#include "clock.h"
+#include "util/clock.h"
 #include "member/membership/fence.h"
-#include "member/shared/timeouts.h"
+#include "member/state/timeouts.h"
 
 #define FENCE_FILE		"pg_quorum.identity"
 #define FENCE_TMP_FILE	"pg_quorum.identity.tmp"

@@ -33,7 +33,7 @@
 
 #include "lib/stringinfo.h"
 
-#include "member/links/instances.h"
+#include "member/trust/instances.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
 #include "settings/settings.h"

@@ -25,7 +25,7 @@
 #include "member/links/peers.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
-#include "member/shared/timeouts.h"
+#include "member/state/timeouts.h"
 
 /* A member that lacks at most so many entries is up to date */
 #define MAX_LAG					1000

@@ -41,10 +41,10 @@
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
 #include "member/membership/takeover.h"
-#include "member/shared/initial.h"
-#include "member/shared/shared.h"
-#include "member/shared/worker_state.h"
-#include "member/shared/world.h"
+#include "member/state/initial.h"
+#include "member/shmem/shared.h"
+#include "member/state/worker_state.h"
+#include "member/world/world.h"
 #include "settings/settings.h"
 
 /*

@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_IDENTITY_H
 #define PGQ_MEMBER_IDENTITY_H
 
-#include "member/shared/worker_state.h"
+#include "member/state/worker_state.h"
 
 /*
  * All functions are for the raft worker, in a turn.

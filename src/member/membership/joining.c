@@ -31,8 +31,8 @@
 #include "member/links/link.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
-#include "member/shared/initial.h"
-#include "member/shared/timeouts.h"
+#include "member/state/initial.h"
+#include "member/state/timeouts.h"
 
 void
 joining_start(void)

@@ -39,20 +39,20 @@
 #include "utils/memutils.h"
 
 #include "member/links/address.h"
-#include "member/links/admission.h"
+#include "member/trust/admission.h"
 #include "member/links/codec.h"
-#include "member/links/instances.h"
-#include "member/links/proof.h"
+#include "member/trust/instances.h"
+#include "member/trust/proof.h"
 #include "member/membership/cluster_version.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/reconfigure.h"
 #include "member/requests/requests.h"
-#include "member/shared/initial.h"
-#include "member/shared/timeouts.h"
+#include "member/state/initial.h"
+#include "member/state/timeouts.h"
 #include "settings/conninfo.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /*
  * A learner may also become a voter if it is at most this many entries behind

@@ -21,8 +21,8 @@
 #include "member/membership/identity.h"
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
-#include "member/shared/initial.h"
-#include "member/shared/world.h"
+#include "member/state/initial.h"
+#include "member/world/world.h"
 #include "settings/settings.h"
 
 /*

@@ -44,7 +44,7 @@
 #include "storage/ipc.h"
 #include "utils/wait_event.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
 

@@ -39,9 +39,9 @@
 #include "member/links/codec.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
-#include "member/shared/timeouts.h"
+#include "member/state/timeouts.h"
 #include "settings/conninfo.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /* The maximum number of URLs that a member may publish for its gateway. */
 #define MAX_CLIENT_URLS			16

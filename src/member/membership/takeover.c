@@ -20,15 +20,15 @@
 #include "postgres.h"
 
 #include "backup/etcd_dir.h"
-#include "fault.h"
+#include "util/fault.h"
 #include "member/links/address.h"
 #include "member/links/peers.h"
 #include "member/membership/identity.h"
 #include "member/membership/takeover.h"
 #include "member/requests/requests.h"
-#include "member/shared/initial.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/world.h"
+#include "member/state/initial.h"
+#include "member/state/timeouts.h"
+#include "member/world/world.h"
 #include "settings/settings.h"
 
 /* Commands of the load that may be proposed and not applied */

@@ -27,7 +27,7 @@
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /* A command that costs less never waits */
 #define SHORT_COST		(STORE_LONG_COST / 64)

@@ -14,7 +14,7 @@
 
 #include "port/pg_bitutils.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "member/requests/requests_int.h"
 
 /*

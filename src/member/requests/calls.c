@@ -26,9 +26,9 @@
 #include "member/requests/calls.h"
 #include "member/requests/fair_queue.h"
 #include "member/requests/owner.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/wakeup.h"
-#include "compat.h"
+#include "member/state/timeouts.h"
+#include "member/shmem/wakeup.h"
+#include "util/compat.h"
 
 /* Slots that only urgent calls may use */
 #define URGENT_SLOTS			16

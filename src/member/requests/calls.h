@@ -21,7 +21,7 @@
 
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
-#include "timers.h"
+#include "util/timers.h"
 
 typedef struct MemberCalls MemberCalls;
 typedef struct MemberCall MemberCall;

@@ -24,13 +24,13 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "member/requests/owner.h"
-#include "member/shared/open_store.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/wakeup.h"
+#include "member/shmem/open_store.h"
+#include "member/state/timeouts.h"
+#include "member/shmem/wakeup.h"
 #include "settings/audit.h"
-#include "compat.h"
+#include "util/compat.h"
 
 /* The errors that need no more than the outcome to be worded */
 static const struct

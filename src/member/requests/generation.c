@@ -30,9 +30,9 @@
 #include "utils/guc.h"
 
 #include "member/requests/generation.h"
-#include "member/shared/worker_state.h"
+#include "member/state/worker_state.h"
 
-#include "compat.h"
+#include "util/compat.h"
 
 /* Number of superseding commands that the leader remembers one by one */
 #define REMEMBERED				256

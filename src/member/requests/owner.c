@@ -16,10 +16,10 @@
  */
 #include "postgres.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "member/requests/owner.h"
 #include "settings/settings.h"
-#include "store/pbmem.h"
+#include "util/pbmem.h"
 
 /* The most that origin and number add to a packed command */
 #define NUMBER_BYTES			24

@@ -19,8 +19,8 @@
 #include "member/links/peers.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
-#include "member/shared/stats.h"
-#include "store/pbmem.h"
+#include "member/shmem/stats.h"
+#include "util/pbmem.h"
 
 #define NOT_NOW					QUORUM__REFUSAL__REASON__NOT_NOW
 #define TOO_LARGE				QUORUM__REFUSAL__REASON__TOO_LARGE

@@ -18,8 +18,8 @@
 #include "postgres.h"
 
 #include "member/requests/requests_int.h"
-#include "member/shared/stats.h"
-#include "member/shared/wakeup.h"
+#include "member/shmem/stats.h"
+#include "member/shmem/wakeup.h"
 
 typedef struct Read
 {

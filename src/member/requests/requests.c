@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "fault.h"
+#include "util/fault.h"
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"

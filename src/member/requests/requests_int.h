@@ -14,8 +14,8 @@
 #define PGQ_MEMBER_REQUESTS_INT_H
 
 #include "member/requests/requests.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
 
 /* Workers that may fail while they handle a request, before it is given up */
 #define MAX_FAILURES			2

@@ -19,9 +19,9 @@
 #include "postgres.h"
 
 #include "member/links/peers.h"
-#include "member/links/staleness.h"
+#include "member/reports/staleness.h"
 #include "member/requests/rounds.h"
-#include "member/shared/stats.h"
+#include "member/shmem/stats.h"
 
 typedef struct Rounds
 {

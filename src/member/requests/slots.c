@@ -22,7 +22,7 @@
 #include "utils/memutils.h"
 
 #include "member/requests/slots.h"
-#include "member/shared/world.h"
+#include "member/world/world.h"
 #include "settings/settings.h"
 
 /* Size of the DSA as a multiple of the queue size */

@@ -18,7 +18,7 @@
 #include "lockfree/parking.h"
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
-#include "member/shared/shared.h"
+#include "member/shmem/shared.h"
 #include "store/store.h"
 
 /* Number of requests that the gateway can have in progress */

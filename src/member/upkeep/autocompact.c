@@ -30,8 +30,8 @@
 #include "utils/memutils.h"
 
 #include "member/requests/requests.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
 #include "member/upkeep/autocompact.h"
 #include "store/policy.h"
 

@@ -3,7 +3,7 @@
  * compaction.c
  *	  The pace of the physical compaction.
  *
- * store/compact.c removes the superseded revisions.  Nobody waits for that,
+ * store/upkeep/compact.c removes the superseded revisions.  Nobody waits for that,
  * and it can take minutes, on all members at the same time.  But the worker
  * that does it also serves clients, and the disk is the one that their writes
  * are flushed to.  Therefore:
@@ -37,10 +37,10 @@
 #include "executor/instrument.h"
 
 #include "member/membership/catchup.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
 #include "member/upkeep/compaction.h"
-#include "store/copy.h"
+#include "store/copy/copy.h"
 
 /* Number of keys or items between two looks at the clock */
 #define REVISIONS_AT_ONCE		8

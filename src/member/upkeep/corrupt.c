@@ -6,7 +6,7 @@
  * Every pg_quorum.corrupt_check_interval the leader starts a short-lived
  * background worker, the checker.  It asks all members for the hash of their
  * keys at one revision.  Hashes are comparable only if the compacted revisions
- * are equal too (store/hash.c).  The hashes are computed by the checker and by
+ * are equal too (store/read/hash.c).  The hashes are computed by the checker and by
  * backends of the other members, not by the raft workers.
  *
  * The majority decides which members are wrong.  etcd does the same in its
@@ -41,16 +41,16 @@
 #include "utils/wait_event.h"
 
 #include "connect/dial.h"
-#include "member/links/connection.h"
-#include "member/links/peer_certificate.h"
+#include "member/network/connection.h"
+#include "member/trust/peer_certificate.h"
 #include "member/requests/client.h"
-#include "member/shared/open_store.h"
-#include "member/shared/shared.h"
-#include "member/shared/worker_state.h"
-#include "member/shared/workers.h"
+#include "member/shmem/open_store.h"
+#include "member/shmem/shared.h"
+#include "member/state/worker_state.h"
+#include "member/process/workers.h"
 #include "member/upkeep/corrupt.h"
 #include "settings/settings.h"
-#include "compat.h"
+#include "util/compat.h"
 
 #define CONNECT_MS				5000
 #define QUERY_MS				(10 * 60 * 1000)

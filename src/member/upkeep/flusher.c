@@ -15,8 +15,8 @@
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
  * - watches the watchdog (watchdog.c);
- * - notices that the server is being shut down (shared/shutdown.c);
- * - answers whether the configured database exists (shared/database.c).
+ * - notices that the server is being shut down (shmem/shutdown.c);
+ * - answers whether the configured database exists (process/database.c).
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -41,19 +41,19 @@
 #include "utils/ps_status.h"
 #include "utils/wait_event.h"
 
-#include "member/links/naming.h"
+#include "member/reports/naming.h"
 #include "member/membership/fence.h"
-#include "member/shared/wakeup.h"
-#include "member/shared/database.h"
-#include "member/shared/shared.h"
-#include "member/shared/shutdown.h"
-#include "member/shared/stats.h"
-#include "member/shared/timeouts.h"
+#include "member/shmem/wakeup.h"
+#include "member/process/database.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/shutdown.h"
+#include "member/shmem/stats.h"
+#include "member/state/timeouts.h"
 #include "member/upkeep/flusher.h"
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
-#include "progress.h"
-#include "compat.h"
+#include "util/progress.h"
+#include "util/compat.h"
 
 /* Does the raft worker wait for a flush of WAL? */
 static bool

@@ -36,7 +36,7 @@
 #include "utils/syscache.h"
 
 #include "member/requests/client.h"
-#include "member/shared/open_store.h"
+#include "member/shmem/open_store.h"
 #include "member/upkeep/logins.h"
 #include "settings/prefix_catalog.h"
 

@@ -24,11 +24,11 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
-#include "member/shared/workers.h"
-#include "member/shared/world.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
+#include "member/process/workers.h"
+#include "member/world/world.h"
 #include "member/upkeep/logins.h"
 #include "member/upkeep/logins_worker.h"
 

@@ -5,7 +5,7 @@
  *
  * Each member monitors its own store.  It raises the alarm NOSPACE if the pages
  * in use reach pg_quorum.quota_bytes.  Then all members refuse commands that
- * would make the store grow (store/alarms.c).  The size is also checked before
+ * would make the store grow (store/upkeep/alarms.c).  The size is also checked before
  * a client's command is proposed (requests/admission.c).
  *
  * If the alarm is disarmed while its cause remains, it is raised again.
@@ -23,11 +23,11 @@
 #include "utils/rel.h"
 
 #include "member/requests/admission.h"
-#include "member/shared/shared.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/worker_state.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
 #include "member/upkeep/space.h"
-#include "compat.h"
+#include "util/compat.h"
 
 #define NOSPACE					ETCDSERVERPB__ALARM_TYPE__NOSPACE
 #define CORRUPT					ETCDSERVERPB__ALARM_TYPE__CORRUPT

@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_STALL_H
 #define PGQ_MEMBER_STALL_H
 
-#include "progress.h"
+#include "util/progress.h"
 
 /*
  * What the worker with this process number does now.  STALL_NONE if it has an

@@ -33,7 +33,7 @@
 
 #include "member/links/peers.h"
 #include "member/requests/requests.h"
-#include "member/shared/timeouts.h"
+#include "member/state/timeouts.h"
 #include "member/upkeep/suspend.h"
 
 #define MB						((uint64) 1024 * 1024)

@@ -33,15 +33,15 @@
 #include "utils/guc.h"
 #include "utils/wait_event.h"
 
-#include "clock.h"
-#include "member/shared/shared.h"
-#include "member/shared/shutdown.h"
-#include "member/shared/timeouts.h"
-#include "member/shared/workers.h"
+#include "util/clock.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/shutdown.h"
+#include "member/state/timeouts.h"
+#include "member/process/workers.h"
 #include "member/upkeep/stall.h"
 #include "member/upkeep/watchdog.h"
 #include "settings/tool.h"
-#include "compat.h"
+#include "util/compat.h"
 
 #define WATCHDOG_NAME			"pg_quorum watchdog"
 #define LOOK_MS					1000

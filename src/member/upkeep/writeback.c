@@ -23,7 +23,7 @@
 #include "miscadmin.h"
 
 #include "member/upkeep/writeback.h"
-#include "thread.h"
+#include "util/thread.h"
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 

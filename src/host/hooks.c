@@ -1,0 +1,226 @@
+/*-------------------------------------------------------------------------
+ *
+ * hooks.c
+ *	  The hooks that every session passes: login, planner, utility statements.
+ *
+ * Most statements have nothing to do with pg_quorum, and must not pay for it.
+ * bench/overhead counts the instructions.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/host/hooks.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "libpq/auth.h"
+#include "optimizer/planner.h"
+#include "tcop/utility.h"
+
+#include "hooks.h"
+#include "member/leases/session_lease.h"
+#include "member/trust/confine.h"
+#include "member/trust/peer_certificate.h"
+#include "member/network/reserve.h"
+#include "sql/notify/notify.h"
+#include "proxy/proxy.h"
+#include "settings/set_command.h"
+#include "sql/utility/grants.h"
+#include "sql/keys/keys.h"
+#include "sql/planner/read_once.h"
+#include "sql/role_prefix.h"
+#include "sql/sql.h"
+#include "storage/storage.h"
+#include "vacate.h"
+
+#include "util/compat.h"
+
+#define UTILITY_PARAMETERS \
+	PlannedStmt *pstmt, const char *query, bool read_only_tree, \
+	ProcessUtilityContext context, ParamListInfo params, \
+	QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc
+#define UTILITY_ARGUMENTS \
+	pstmt, query, read_only_tree, context, params, env, dest, qc
+
+static ClientAuthentication_hook_type next_authentication;
+static planner_hook_type next_planner;
+static ProcessUtility_hook_type next_utility;
+
+/* Called when a client has been authenticated, or has failed to be */
+static void
+client_authentication(Port *port, int status)
+{
+	if (next_authentication != NULL)
+		next_authentication(port, status);
+	if (status != STATUS_OK)
+		return;
+	peer_certificate_check_login(port);
+	confine_login(port);
+	vacate_check_login(port);
+	if (!proxy_is_on())
+		reserve_check_login(port);
+	proxy_note_database(port->database_name);
+}
+
+static PlannedStmt *
+plan_query(Query *query, const char *text, int options, ParamListInfo params
+		   PGQ_SINCE_19(struct ExplainState *es))
+{
+	PlannedStmt *statement;
+	bool		may_scan_keys = read_once_in_conditions(query);
+
+	/* the planner destroys the query, so ask first */
+	if (!may_scan_keys || !proxy_is_on() || !keys_may_read_ahead(query))
+		return next_planner(query, text, options, params PGQ_SINCE_19(es));
+	statement = next_planner(query, text, options, params PGQ_SINCE_19(es));
+	keys_add_read_ahead(statement);
+	return statement;
+}
+
+static pg_noinline void
+run_set(UTILITY_PARAMETERS)
+{
+	pstmt = set_command_respell(pstmt);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
+static pg_noinline void
+run_alter_set(UTILITY_PARAMETERS)
+{
+	bool		sets_local_prefix;
+
+	pstmt = set_command_respell(pstmt);
+	sets_local_prefix = role_prefix_note_set(pstmt->utilityStmt);
+	next_utility(UTILITY_ARGUMENTS);
+	if (sets_local_prefix)
+		role_prefix_warn_local();
+}
+
+static pg_noinline void
+run_grant(UTILITY_PARAMETERS)
+{
+	List	   *inheritances;
+
+	pstmt = copyObject(pstmt);
+	inheritances = grants_prepare((GrantStmt *) pstmt->utilityStmt);
+	next_utility(UTILITY_ARGUMENTS);
+	grants_pass_on(inheritances);
+}
+
+static pg_noinline void
+run_listen(UTILITY_PARAMETERS)
+{
+	notify_listen(((ListenStmt *) pstmt->utilityStmt)->conditionname);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
+/*
+ * The next three functions read a statement before it runs, since it may free
+ * its own tree.
+ */
+static pg_noinline void
+run_unlisten(UTILITY_PARAMETERS)
+{
+	char	   *channel = ((UnlistenStmt *) pstmt->utilityStmt)->conditionname;
+
+	if (channel != NULL)
+		channel = pstrdup(channel);
+	next_utility(UTILITY_ARGUMENTS);
+	notify_unlisten(channel);
+}
+
+/* Connection poolers reset a session with DISCARD ALL */
+static pg_noinline void
+run_discard(UTILITY_PARAMETERS)
+{
+	DiscardMode target = ((DiscardStmt *) pstmt->utilityStmt)->target;
+
+	next_utility(UTILITY_ARGUMENTS);
+	if (target != DISCARD_ALL)
+		return;
+	if (proxy_is_on())
+		proxy_discard_all();
+	else
+		(void) member_end_session_lease();
+	notify_unlisten(NULL);
+}
+
+/* Any statement that may concern our tables or the store's database */
+static pg_noinline void
+run_checked(UTILITY_PARAMETERS)
+{
+	Node	   *statement = pstmt->utilityStmt;
+	bool		publishes_all = IsA(statement, CreatePublicationStmt) &&
+		((CreatePublicationStmt *) statement)->for_all_tables;
+	bool		renames_database;
+
+	sql_check_table_locks(statement);
+	storage_check_ddl(statement);
+	role_prefix_note_other(statement);
+	renames_database = vacate_for(statement,
+								  context == PROCESS_UTILITY_TOPLEVEL);
+	next_utility(UTILITY_ARGUMENTS);
+	if (renames_database)
+		vacate_warn_of_rename();
+	if (publishes_all)
+		sql_note_publication();
+}
+
+/* Each case is one tail call, so that no statement pays for a stack frame */
+static void
+process_utility(UTILITY_PARAMETERS)
+{
+	switch (nodeTag(pstmt->utilityStmt))
+	{
+		case T_AlterDatabaseSetStmt:
+		case T_AlterRoleSetStmt:
+		case T_AlterSystemStmt:
+			run_alter_set(UTILITY_ARGUMENTS);
+			break;
+		case T_VariableSetStmt:
+			run_set(UTILITY_ARGUMENTS);
+			break;
+		case T_GrantStmt:
+			run_grant(UTILITY_ARGUMENTS);
+			break;
+		case T_ListenStmt:
+			run_listen(UTILITY_ARGUMENTS);
+			break;
+		case T_UnlistenStmt:
+			run_unlisten(UTILITY_ARGUMENTS);
+			break;
+		case T_DiscardStmt:
+			run_discard(UTILITY_ARGUMENTS);
+			break;
+		case T_CallStmt:
+		case T_ClosePortalStmt:
+		case T_DeallocateStmt:
+		case T_ExecuteStmt:
+		case T_FetchStmt:
+		case T_NotifyStmt:
+		case T_TransactionStmt:
+		case T_VariableShowStmt:
+			/* so short that even checks which find nothing would count */
+			next_utility(UTILITY_ARGUMENTS);
+			break;
+		default:
+			run_checked(UTILITY_ARGUMENTS);
+			break;
+	}
+}
+
+void
+hooks_install(void)
+{
+	next_authentication = ClientAuthentication_hook;
+	ClientAuthentication_hook = client_authentication;
+	next_planner = planner_hook ? planner_hook : standard_planner;
+	planner_hook = plan_query;
+	next_utility = ProcessUtility_hook ? ProcessUtility_hook :
+		standard_ProcessUtility;
+	ProcessUtility_hook = process_utility;
+	sql_install_keys_hook();
+	sql_install_count_hook();
+}

@@ -1,0 +1,91 @@
+/*-------------------------------------------------------------------------
+ *
+ * network.h
+ *	  The network, as the member sees it.
+ *
+ * A connection carries messages in one direction and in order.  When it breaks,
+ * the last ones may be lost.  Nothing comes back but the error that ends it.
+ * No function waits.
+ *
+ * outgoing.c and streams.c implement this with libpq and sockets.  The
+ * simulator links its own functions in their place.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/network/network.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_NETWORK_H
+#define PGQ_MEMBER_NETWORK_H
+
+/* Why a connection has ended.  No string is NULL; those that lack are empty. */
+typedef struct PeerError
+{
+	const char *sqlstate;		/* only if the other side has refused */
+	const char *message;
+	const char *detail;
+	const char *hint;
+	const char *proof;			/* that a member has refused (proof.c) */
+	bool		quiet;			/* the refusing server must not log it */
+} PeerError;
+
+/* ---------- to another member ---------- */
+
+typedef struct Outgoing Outgoing;
+
+typedef enum OutgoingState
+{
+	OUTGOING_OPENING,
+	OUTGOING_UP,
+	OUTGOING_FAILED				/* for good; the caller must close it */
+} OutgoingState;
+
+/* Begin to connect to the address of the member with this name */
+extern Outgoing *network_open(const char *member, const char *conninfo);
+
+/*
+ * Go on as far as possible.  Called at least once in a tick.  A connection
+ * fails if it does not come up, or if nothing is taken from it for long.
+ */
+extern OutgoingState network_poll(Outgoing *out);
+
+/* Send a copy of a message, if it is up.  False: it has failed now. */
+extern bool network_put(Outgoing *out, const char *bytes, uint32 len);
+
+/*
+ * 0, unless it is blocked: then the bytes that were put since it last was not
+ */
+extern uint64 network_waiting(const Outgoing *out);
+
+/*
+ * It is up: has it lost packets, and delivered none for an election timeout?
+ * A peer that is slow to read causes no loss.
+ */
+extern bool network_is_stalled(Outgoing *out);
+
+/* It has failed: why?  Valid until it is closed. */
+extern const PeerError *network_error(const Outgoing *out);
+
+extern void network_close(Outgoing *out);
+
+/* ---------- from the other members ---------- */
+
+/*
+ * Takes a message, which may be the first of its connection.  Returns NULL, or
+ * the error with which the connection must be ended.
+ */
+typedef const PeerError *(*NetworkDeliver) (const char *bytes, uint32 len,
+											bool first);
+
+/* Deliver what has arrived, or a good part of it.  In a turn. */
+extern void network_receive(NetworkDeliver deliver);
+
+/*
+ * Make the others connect again, because the member stops taking messages.
+ * Safe in an exit callback.
+ */
+extern void network_hang_up(void);
+
+#endif							/* PGQ_MEMBER_NETWORK_H */

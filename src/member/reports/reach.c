@@ -1,0 +1,136 @@
+/*-------------------------------------------------------------------------
+ *
+ * reach.c
+ *	  Which members this one can reach.
+ *
+ * An open link proves little: the other machine may be frozen, or packets may
+ * pass in one direction only.  And members that do not campaign have nothing to
+ * say to each other.  So a member without a leader asks the others for an
+ * answer at each tick.  A peer is reached if its batches name new ones of this
+ * member.
+ *
+ * A follower asks the same every few seconds, which also gives its round-trip
+ * times.  A leader has its heartbeats.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/reports/reach.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/links/link.h"
+#include "member/reports/reach.h"
+#include "member/shmem/stats.h"
+#include "settings/settings.h"
+
+/* Time between two probes for the round-trip time */
+#define TIME_TRIP_MS		5000
+
+/* The leader has its heartbeats for this */
+static void
+time_round_trip(Peer *peer)
+{
+	if (worker->role == MEMBER_LEADER || !peer->links[LINK_EXPRESS]->ready)
+		peer->timing = false;
+	else if (peer->timed_at == 0 ||
+			 clock_exceeds(peer->timed_at, clock_now(), TIME_TRIP_MS))
+	{
+		peer->timed_at = clock_now();
+		peer->timed_after = worker->links->batches;
+		peer->timing = peer->probe_due = true;
+	}
+}
+
+void
+reach_tick(void)
+{
+	struct raft_status status;
+	int			i;
+
+	raft_status(worker->raft, &status);
+	for (i = 0; i < worker->npeers; i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+
+		if (!worker->meta.joining)
+			time_round_trip(peer);
+		if (worker->meta.joining ||
+			(status.leader != 0 && status.role != RAFT_LEADER && !peer->timing))
+			peer->unanswered_since = 0;
+		else
+		{
+			if (peer->unanswered_since == 0)
+				peer->unanswered_since = clock_now();
+			peer->probe_due |= status.leader == 0;
+		}
+	}
+}
+
+void
+reach_note_batch(Peer *peer, const PeerHead *head)
+{
+	if (head->heard_nonce != worker->nonce ||
+		head->heard_batch == peer->answered_batch)
+		return;
+	peer->answered_batch = head->heard_batch;
+	peer->unanswered_since = 0;
+	if (peer->timing && (int32) (head->heard_batch - peer->timed_after) > 0)
+	{
+		stats_peer_rtt(peer->id, clock_now() - peer->timed_at);
+		peer->timing = false;
+	}
+}
+
+bool
+reach_is_reached(Peer *peer)
+{
+	return peers_connected(peer) &&
+		(peer->unanswered_since == 0 ||
+		 !clock_exceeds(peer->unanswered_since, clock_now(),
+						setting_election_timeout));
+}
+
+void
+reach_explain(char *reason, size_t size)
+{
+	bool		any = false;
+	int			i;
+
+	strlcpy(reason, "There is no leader.", size);
+	for (i = 0; i < worker->npeers; i++)
+	{
+		if (reach_is_reached(&worker->peers[i]))
+			continue;
+		strlcat(reason, any ? ", " : "  These members cannot be reached: ",
+				size);
+		strlcat(reason, worker->peers[i].name, size);
+		any = true;
+	}
+	if (any)
+		strlcat(reason, ".", size);
+}
+
+void
+reach_name_too_old(char *reason, size_t size)
+{
+	bool		any = false;
+	int			i;
+
+	for (i = 0; i < worker->npeers; i++)
+	{
+		if (!worker->peers[i].links[LINK_EXPRESS]->too_old)
+			continue;
+		if (!any && reason[0] != '\0')
+			strlcat(reason, "  ", size);
+		strlcat(reason, any ? ", " :
+				"Members have a pg_quorum that is too old to talk to this one: ",
+				size);
+		strlcat(reason, worker->peers[i].name, size);
+		any = true;
+	}
+	if (any)
+		strlcat(reason, ".  Restart them with the new version.", size);
+}

@@ -1,0 +1,34 @@
+/*-------------------------------------------------------------------------
+ *
+ * reach.h
+ *	  Which members this one can reach while it has no leader.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/reports/reach.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_REACH_H
+#define PGQ_MEMBER_REACH_H
+
+#include "member/links/peer_head.h"
+#include "member/links/peers.h"
+
+/* At each tick of the consensus core */
+extern void reach_tick(void);
+
+/* For each batch of a peer */
+extern void reach_note_batch(Peer *peer, const PeerHead *head);
+
+/* Is the link open, and is no answer of the peer overdue? */
+extern bool reach_is_reached(Peer *peer);
+
+/* Say that there is no leader, and name the members that cannot be reached */
+extern void reach_explain(char *reason, size_t size);
+
+/* Append to reason which members have a release that cannot talk to this one */
+extern void reach_name_too_old(char *reason, size_t size);
+
+#endif							/* PGQ_MEMBER_REACH_H */

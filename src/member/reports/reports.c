@@ -1,0 +1,170 @@
+/*-------------------------------------------------------------------------
+ *
+ * reports.c
+ *	  What the members tell each other about their health.
+ *
+ * A few times a second, a batch that is sent anyway carries the report of its
+ * sender.  Followers rarely talk to each other, so the leader passes on the
+ * reports of all, and adds how far each one is behind.  Then the diagnosis
+ * (src/health) is the same on every member.  Nothing else depends on them.
+ *
+ * Release ca28a80 sends none, and ignores those that it gets.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/reports/reports.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/links/link.h"
+#include "member/reports/naming.h"
+#include "member/reports/reach.h"
+#include "member/reports/reports.h"
+#include "member/state/timeouts.h"
+
+static void
+describe_self(MemberReport *report)
+{
+	memset(report, 0, sizeof(*report));
+	strlcpy(report->version, PGQ_VERSION, sizeof(report->version));
+	report->size = gauge_get(&member_shared->space_in_use);
+	report->disk_free = gauge_get(&member_shared->disk_free);
+	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
+	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+
+		if (!reach_is_reached(peer) || peer->last_heard == 0)
+			report->unreached[report->nunreached++] = peer->id;
+	}
+	if (worker->links != NULL)
+	{
+		report->lag = worker->links->lag;
+		report->lag_term = worker->links->lag_term;
+	}
+}
+
+static bool
+is_leading(void)
+{
+	return worker->role == MEMBER_LEADER && worker->raft != NULL;
+}
+
+void
+reports_get(const Peer *peer, MemberReport *report)
+{
+	struct raft_status status;
+	struct raft_peer_status progress;
+
+	if (peer == NULL)
+		describe_self(report);
+	else
+		*report = peer->report;
+	if (!is_leading())
+		return;
+	raft_status(worker->raft, &status);
+	report->lag = report->lag_term = 0;
+	if (peer == NULL)
+		report->lag_term = status.term;
+	else if (peers_progress(peer->id, &progress) && progress.match != 0)
+	{
+		report->lag = status.last - progress.match;
+		report->lag_term = status.term;
+	}
+}
+
+static Quorum__Report *
+encode(const Peer *peer)
+{
+	Quorum__Report *message = palloc(sizeof(*message));
+	MemberReport *report = palloc(sizeof(*report));
+
+	reports_get(peer, report);
+	quorum__report__init(message);
+	message->id = peer != NULL ? peer->id : worker->meta.member_id;
+	message->version = report->version;
+	message->size = report->size;
+	message->disk_free = report->disk_free;
+	message->stalled = report->stalled;
+	message->unreached = report->unreached;
+	message->n_unreached = report->nunreached;
+	message->has_lag = is_leading() && report->lag_term != 0;
+	message->lag = message->has_lag ? report->lag : 0;
+	return message;
+}
+
+void
+reports_attach(Peer *peer, Quorum__PeerBatch *batch)
+{
+	ClockTime	now = clock_now();
+
+	if (!clock_exceeds(peer->reported_at, now, RETRY_MS))
+		return;
+	peer->reported_at = now;
+	batch->reports = palloc((worker->npeers + 1) * sizeof(Quorum__Report *));
+	batch->reports[batch->n_reports++] = encode(NULL);
+	for (int i = 0; is_leading() && i < worker->npeers; i++)
+		batch->reports[batch->n_reports++] = encode(&worker->peers[i]);
+	if (!naming_must_send(&peer->naming_sent_at))
+		return;
+	for (size_t i = 0; i < batch->n_reports; i++)
+	{
+		ProtobufCBinaryData naming = naming_get(batch->reports[i]->id);
+
+		if (batch->reports[i]->id != peer->id)
+			batch->reports[i]->naming = bytes_copy(naming.data, naming.len);
+	}
+}
+
+static void
+decode(const Quorum__Report *message, MemberReport *report)
+{
+	strlcpy(report->version, message->version, sizeof(report->version));
+	report->size = message->size;
+	report->disk_free = message->disk_free;
+	report->stalled = message->stalled;
+	report->nunreached = (int) Min(message->n_unreached, MEMBER_MAX_PEERS);
+	for (int i = 0; i < report->nunreached; i++)
+		report->unreached[i] = message->unreached[i];
+}
+
+void
+reports_receive(uint64 from, const Quorum__PeerBatch *batch)
+{
+	struct raft_status status;
+	Peer	   *sender;
+
+	/* it may have gone back to a release that sends no reports */
+	if (batch->newest_version == 0 && (sender = peers_find(from)) != NULL)
+		sender->report.version[0] = '\0';
+	if (batch->n_reports == 0)
+		return;
+	raft_status(worker->raft, &status);
+	for (size_t i = 0; i < batch->n_reports; i++)
+	{
+		const Quorum__Report *message = batch->reports[i];
+		Peer	   *peer = peers_find(message->id);
+		uint64		lag_term = message->has_lag ? status.term : 0;
+
+		if (peer != NULL && (message->id == from || from == status.leader))
+		{
+			decode(message, &peer->report);
+			naming_set(peer->id, message->naming);
+		}
+		if (from != status.leader)
+			continue;
+		if (peer != NULL)
+		{
+			peer->report.lag = message->lag;
+			peer->report.lag_term = lag_term;
+		}
+		else if (message->id == worker->meta.member_id)
+		{
+			worker->links->lag = message->lag;
+			worker->links->lag_term = lag_term;
+		}
+	}
+}

@@ -1,0 +1,128 @@
+/*-------------------------------------------------------------------------
+ *
+ * open_store.c
+ *	  Opening the store for reading, from any process.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/shmem/open_store.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/wait_event.h"
+
+#include "member/shmem/open_store.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
+#include "util/progress.h"
+#include "settings/settings.h"
+#include "storage/storage.h"
+#include "store/store.h"
+
+/*
+ * member_open_store_if_any() -- open the relation quorum.mvcc for reading.
+ *
+ * Returns the relation with AccessShareLock held, or NULL if it does not
+ * exist.  The caller must check whether it is formatted.  While another
+ * session holds a conflicting lock, this waits for up to
+ * pg_quorum.request_timeout, and then raises ERROR 57P03.
+ */
+Relation
+member_open_store_if_any(void)
+{
+	Relation	rel = storage_open(STORAGE_TREE, AccessShareLock, true);
+	ClockTime	deadline;
+
+	if (likely(rel != NULL))
+		return rel;
+	deadline = clock_plus_ms(clock_now(), setting_request_timeout);
+	while ((rel = storage_open(STORAGE_TREE, AccessShareLock, true)) == NULL)
+	{
+		if (!OidIsValid(get_relname_relid("mvcc",
+										  get_namespace_oid("quorum", true))))
+			return NULL;
+		if (clock_now() >= deadline)
+			ereport(ERROR,
+					(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					 errmsg("the store is locked"),
+					 errdetail("Another session has locked \"quorum.mvcc\" exclusively for %d ms.",
+							   setting_request_timeout),
+					 errhint("pg_locks shows who it is.")));
+		progress_note();
+		(void) WaitLatch(MyLatch,
+						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 POLL_MS, PG_WAIT_EXTENSION);
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
+	return rel;
+}
+
+/*
+ * A relation stays formatted, so its file is read only until it is.  The
+ * published revision does not tell: it can be that of a dropped extension.
+ */
+bool
+member_store_is_formatted(Relation store)
+{
+	static Oid	formatted = InvalidOid;
+
+	if (RelationGetRelid(store) != formatted && store_is_formatted(store))
+		formatted = RelationGetRelid(store);
+	return RelationGetRelid(store) == formatted;
+}
+
+/*
+ * member_open_store() -- open the store for reading.
+ *
+ * Returns quorum.mvcc with AccessShareLock held.  Raises ERROR 55000 with a
+ * hint if the relation does not exist or the member has never started, and
+ * ERROR 57P03 as above.
+ */
+Relation
+member_open_store(void)
+{
+	Relation	rel = member_open_store_if_any();
+
+	if (rel == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("relation \"quorum.mvcc\" does not exist"),
+				 errhint("Run CREATE EXTENSION pg_quorum.")));
+	if (!member_store_is_formatted(rel))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the store does not exist yet"),
+				 errdetail("The member has not started."),
+				 errhint("Load pg_quorum via shared_preload_libraries, create the extension in the database that pg_quorum.database names, and try again in a moment.")));
+	return rel;
+}
+
+bool
+member_awaits_contents(Relation store)
+{
+	const Quorum__StoreMeta *meta;
+
+	if (likely(member_published_revision() > 1) || !store_is_formatted(store))
+		return false;
+	meta = store_read_meta(store);
+
+	/* a founding member that comes late has no entry of the cluster's log */
+	return meta->awaits_contents ||
+		(meta->origin != NULL && meta->applied_index <= 1);
+}
+
+bool
+member_awaits_copy(Relation store)
+{
+	return member_published_revision() == 0 && store_is_formatted(store) &&
+		store_read_meta(store)->applied_index == 0;
+}

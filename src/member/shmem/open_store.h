@@ -1,0 +1,39 @@
+/*-------------------------------------------------------------------------
+ *
+ * open_store.h
+ *	  Opening the store for reading, from any process.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/shmem/open_store.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_OPEN_STORE_H
+#define PGQ_MEMBER_OPEN_STORE_H
+
+#include "utils/relcache.h"
+
+/* Open quorum.mvcc with AccessShareLock; ERROR if there is no store yet */
+extern Relation member_open_store(void);
+
+/*
+ * The same, but returns NULL if quorum.mvcc does not exist, and does not check
+ * whether it is formatted
+ */
+extern Relation member_open_store_if_any(void);
+
+/* Does quorum.mvcc contain a store yet?  Cheap enough for every read. */
+extern bool member_store_is_formatted(Relation store);
+
+/*
+ * Is this store still without the contents with which its cluster begins?  Then
+ * no client may read it.
+ */
+extern bool member_awaits_contents(Relation store);
+
+/* Is it the empty store of an instance that joins? */
+extern bool member_awaits_copy(Relation store);
+
+#endif							/* PGQ_MEMBER_OPEN_STORE_H */

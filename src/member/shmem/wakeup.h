@@ -1,0 +1,28 @@
+/*-------------------------------------------------------------------------
+ *
+ * wakeup.h
+ *	  Waking the raft worker.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/shmem/wakeup.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_WAKEUP_H
+#define PGQ_MEMBER_WAKEUP_H
+
+/* Called in the postmaster, before it starts any process */
+extern void wakeup_preload(void);
+
+/* Wake the raft worker to look for work; may be called by any process */
+extern void wake_worker(void);
+
+/* The rest is for the raft worker */
+extern int	wakeup_descriptor(void);
+extern bool wakeup_begin_sleep(void);
+extern bool wakeup_end_sleep(void);
+extern void wakeup_consume(void);
+
+#endif							/* PGQ_MEMBER_WAKEUP_H */

@@ -1,0 +1,169 @@
+/*-------------------------------------------------------------------------
+ *
+ * timeouts.h
+ *	  The times after which a member acts, and how they relate.
+ *
+ * Whatever concerns the failure of a member follows from two settings, the
+ * heartbeat interval and the election timeout.  The constants concern costs
+ * and messages to people, except those of the membership, which guard against
+ * an operator's mistakes.  All are in ms, unless their name says otherwise.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/state/timeouts.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_TIMEOUTS_H
+#define PGQ_MEMBER_TIMEOUTS_H
+
+#include "settings/settings.h"
+
+/* ---------- the paces of all parts, from fast to slow ---------- */
+
+/* Work waits so long for more of its kind, to be done together */
+#define BATCH_MS				1
+
+/* Long work, an apply or a compaction, lets the loop run after this time */
+#define STEP_USEC				1500
+
+/* A process looks so often at something that cannot wake it */
+#define POLL_MS					10
+
+/* A busy worker does its housekeeping, which an idle one does at each tick */
+#define UPKEEP_MS				20
+
+/* What has failed, or was not possible yet, is tried again */
+#define RETRY_MS				250
+
+/* What hardly ever changes is looked at again */
+#define RECHECK_MS				1000
+
+/* A message about a lasting condition is logged again */
+#define REPEAT_LOG_MS			60000
+
+/* Long work logs its progress at this interval */
+#define LOG_PROGRESS_MS			2000
+
+/* ---------- a leader that cannot work ---------- */
+
+/*
+ * It hands over, and steps down if nobody has taken over, before the others can
+ * miss it at the election timeout.  Other processes report a worker as hanging
+ * only when the others have certainly elected another leader.
+ */
+#define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
+#define STEP_DOWN_AFTER_MS		(setting_election_timeout * 3 / 4)
+#define ELECTION_OVER_MS		(setting_election_timeout * 2)
+
+/* A leader tries so often to hand over for a fault that the others may share */
+#define YIELD_EVERY_MS			60000
+
+/* ---------- the worker ---------- */
+
+/* Reads wait for a member that starts, and workers for the flusher */
+#define START_MAX_MS			5000
+
+/* A worker that ends within this time has failed */
+#define SETTLED_WORKER_MS		30000
+
+/* From SIGTERM to its end.  DROP DATABASE waits five seconds for it */
+#define LEAVE_MS				3000
+
+/* A turn begins no further round of work, since new requests may wait */
+#define TURN_MS					10
+
+/* Turns share a transaction, for whose locks other sessions may wait */
+#define KEEP_OPEN_MS			5
+
+/* A session rests at most, when changes of other keys wake it in vain */
+#define MAX_REST_MS				3
+
+/* The status shows a trouble that has not come again */
+#define SHOWN_MS				10000
+
+/* ---------- requests ---------- */
+
+/* A question or a detached command without an answer is sent again */
+#define REPEAT_REQUEST_MS		(setting_election_timeout / 2)
+
+/* A backend sleeps at most so long, since a signal may come just before */
+#define PARK_MS					100
+
+/* A session that ends waits for its detached command */
+#define SESSION_END_MS			1000
+
+/* The least that rejoin() waits, since the whole store must arrive */
+#define REJOIN_MS				30000
+
+/* ---------- leases ---------- */
+
+/*
+ * Expired leases are revoked in batches, whose size follows from the time that
+ * they should take.  The rest of each period is left to other writes.
+ */
+#define REVOKE_FOR_MS			25
+#define REVOKE_EVERY_MS			90
+
+/* ---------- links ---------- */
+
+/*
+ * A link pauses after a failure, each time twice as long, or at once for long
+ * if the peer has refused it.  The pause ends when the peer connects.
+ */
+#define LINK_PAUSE_MIN_MS		50
+#define LINK_PAUSE_MAX_MS		2000
+#define LINK_PAUSE_REFUSED_MS	LINK_TIMEOUT_MS
+
+/* Each step of connecting may take so long; a blocked link twice as long */
+#define LINK_TIMEOUT_MS			5000
+#define LINK_BLOCKED_MS			(2 * LINK_TIMEOUT_MS)
+
+/* ---------- membership ---------- */
+
+/* Only voters that have been connected for so long count when one is added */
+#define HEALTHY_MS				5000
+
+/*
+ * If a member is heard from so long after an instance has first asked to
+ * replace it, both are running: what it sent before it stopped arrives earlier.
+ */
+#define BOTH_RUN_MS				2000
+
+/*
+ * The end of a snapshot counts as still on its way for so long, and the log is
+ * kept for its receiver for at most so long.
+ */
+#define SNAPSHOT_ARRIVES_MS		(setting_election_timeout * 10)
+#define SNAPSHOT_KEEPS_LOG_MS	60000
+
+/* ---------- the disk ---------- */
+
+/*
+ * After a slow flush the flusher takes over, until the flushes are fast again.
+ * The status calls the disk slow if many flushes in a row take SLOW_DISK_MS.
+ */
+#define FAST_FLUSH_MS			5
+#define SLOW_FLUSH_MS			20
+#define SLOW_DISK_MS			200
+
+/* The file pg_quorum.identity changes so often while the member writes */
+#define FENCE_EVERY_MS			100
+
+/* ---------- upkeep ---------- */
+
+/* The longest periods of automatic compaction, as in etcd */
+#define COMPACT_BY_TIME_MS		(60 * 60 * 1000)
+#define COMPACT_BY_NUMBER_MS	(5 * 60 * 1000)
+
+/*
+ * The physical compaction rests between its steps: in proportion to the last
+ * flush, up to a limit, and for each page that it has written.  It hardly rests
+ * if nothing has been applied for a while.
+ */
+#define COMPACT_FLUSH_USEC		50000
+#define COMPACT_PAGE_USEC		800
+#define COMPACT_ALONE_MS		200
+
+#endif							/* PGQ_MEMBER_TIMEOUTS_H */

@@ -1,0 +1,241 @@
+/*-------------------------------------------------------------------------
+ *
+ * worker_state.h
+ *	  The state of the raft worker, in its own memory.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/state/worker_state.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_WORKER_STATE_H
+#define PGQ_MEMBER_WORKER_STATE_H
+
+#include "nodes/pg_list.h"
+#include "utils/relcache.h"
+
+#include "util/clock.h"
+#include "member/state/phase.h"
+#include "raft.h"
+#include "storage/storage.h"
+#include "store/store.h"
+#include "util/timers.h"
+
+#define MEMBER_META_FORMAT		1
+
+/* The instance that last sent messages as this member (links/instances.c) */
+typedef struct PeerPin
+{
+	uint64		id;
+	uint64		instance;
+	uint64		incarnation;
+	uint64		nonce;
+} PeerPin;
+
+/*
+ * What the log's meta page stores for the member: its identity, and Raft's
+ * hard state without the commit index.
+ *
+ * The commit index must not become durable before the entries that it commits,
+ * but this page is written before them.  So after a start the member begins
+ * with the store's applied index as commit index, and learns the current one
+ * from the leader.
+ */
+typedef struct MemberMeta
+{
+	uint32		format;
+	uint32		timeline;
+	uint64		cluster_id;
+	uint64		member_id;
+	uint64		system_identifier;
+	uint64		incarnation;	/* increases at every start */
+	uint64		fence;			/* the number that the file pg_quorum.identity
+								 * must contain too (membership/fence.c) */
+	uint64		term;
+	uint64		vote;
+	uint64		replaces;		/* while joining: the member id that it had
+								 * before */
+	bool		joining;		/* asks to join a cluster */
+	bool		founding;		/* becomes a new cluster of one member at the
+								 * next start */
+	char		reason[MEMBER_REASON_LEN];	/* why it is quarantined; else
+											 * empty */
+	uint64		instance;		/* random number, drawn when this instance
+								 * began with an empty log */
+	uint64		fence_before;	/* also valid until the file is replaced; else
+								 * 0 */
+	uint32		npins;
+	PeerPin		pins[MEMBER_MAX_PEERS];
+	uint64		address;		/* hash of its own address in the settings when
+								 * it last took part; 0: not known */
+	bool		keeps_store;	/* while joining: store and log are still those
+								 * of the old id (membership/joining.c) */
+	bool		diverged;		/* and they differ from the cluster's */
+	uint8		cause;			/* the MemberCause that goes with the reason */
+	uint64		etcd_term;		/* the term with which it began, if that was
+								 * etcd's; else 0 */
+	TimestampTz forced_at;		/* the last start of the server at which
+								 * pg_quorum.force_new_cluster took effect */
+	int64		skip_revisions; /* so many revisions are skipped at the log */
+	uint64		skip_index;		/* entry with this index (new_cluster.c) */
+} MemberMeta;
+
+StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
+				 "MemberMeta does not fit on the log's meta page");
+
+/* How much room there is on a member's disks (upkeep/suspend.c) */
+typedef enum DiskRoom
+{
+	DISK_FINE,
+	DISK_LOW,					/* less than pg_quorum.disk_reserve */
+	DISK_FULL					/* less than half of it: the member is
+								 * suspended */
+} DiskRoom;
+
+/* A "turn" is one iteration of the worker's event loop. */
+typedef struct Worker
+{
+	MemoryContext context;		/* reset when the member starts over */
+	MemoryContext turn;			/* reset after every turn */
+
+	MemberMeta	meta;
+	int64		skip_requested; /* goes with WAY_OUT_NEW_CLUSTER */
+	uint64		nonce;			/* random number of this start */
+
+	Phase		phase;
+	Phase		last_phase;
+	MemberCause cause;			/* why it does not take part, */
+	char		reason[MEMBER_REASON_LEN];	/* and the same for people */
+	Phase		next_phase;		/* see phase_enter_later(); else PHASE_NEW */
+	MemberCause next_cause;
+	char		next_reason[MEMBER_REASON_LEN];
+
+	MemberRole	role;			/* in Raft; MEMBER_STOPPED without a core */
+	uint64		last_leader;	/* the last one that it has known */
+	bool		leaving;		/* the process is to end */
+	ClockTime	locked_since;	/* since when another session has locked the
+								 * relations; 0: they are free */
+	bool		locked_out;		/* for so long that others must lead */
+	DiskRoom	disk;			/* on this member */
+
+	/* settings as they were at the start */
+	int			heartbeat_interval;
+	int			election_timeout;
+	const char *unsafe_setting; /* NULL if there is none */
+
+	struct raft *raft;
+	LogRing    *ring;
+	Store	   *store;
+	Oid			log_oid;
+	Oid			tree_oid;
+
+	/* open during a turn only */
+	Relation	log_rel;
+	Relation	tree_rel;
+
+	/* writes that are not durable yet */
+	raft_seq	seq_written;	/* written to WAL, which ends at lsn_written */
+	raft_seq	seq_durable;
+	XLogRecPtr	lsn_written;
+	uint64		flush_usec;		/* how long the last flush took */
+
+	/* apply */
+	uint64		apply_to;		/* committed entries up to here may be
+								 * applied */
+	uint64		applied;
+	uint64		applied_term;
+	bool		applying;		/* a batch is half applied; see apply.c */
+
+	/* from the secret of the cluster (links/proof.c); 0: not known yet */
+	uint64		cluster_uid;
+
+	struct Peer *peers;			/* links/peers.h */
+	int			npeers;
+	bool		peers_changed;
+
+	Timers		timers;			/* nothing else wakes it, but input */
+	Timer		again;			/* see worker_again() */
+	Timer		tick;
+	ClockTime	next_tick;
+
+	/* the state of each part, which its PART_create() makes in the context */
+
+	/* ./ */
+	ClockTime	settled_at;		/* machine.c */
+	ClockTime	upkeep_at;
+	bool		upkeep_behind;
+	ClockTime	peers_published_at; /* publish.c */
+	bool		holding;		/* ready.c: a new commit index is held back, */
+	Timer		held_until;		/* and until when */
+	struct Apply *apply;
+	ClockTime	malformed_at;	/* batch.c: when that was last logged */
+	ClockTime	apply_by;		/* applydelay.c; 0: nothing is delayed */
+	Timer		apply_timer;
+	struct Entries *entries;
+	struct Flush *flush;
+
+	/* upkeep/ */
+	ClockTime	checker_began_at;	/* corrupt.c */
+	ClockTime	checker_logged_at;
+	struct Suspension *suspension;
+	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
+	struct CompactionPace *compaction;
+	struct Space *space;
+
+	/* membership/ */
+	uint64		founders;		/* founding.c: the set of the founding members'
+								 * instances; 0: not all are connected */
+	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
+	struct Quorum__EtcdPosition *etcd_position; /* likewise */
+	bool		founded_otherwise;	/* with other members of etcd */
+	ClockTime	join_refused_at;	/* joining.c */
+	ClockTime	join_logged_at;
+	bool		join_has_leader;
+	struct Membership *membership;
+	struct Reconfigure *reconfigure;
+	struct Catchup *catchup;
+	struct Handover *handover;
+
+	/* leases/ */
+	struct Lessor *lessor;		/* NULL unless this member leads */
+	Timer		sessions_due;
+	struct GoneKeys *gone_keys; /* keywait.c */
+
+	/* requests/ */
+	struct Requests *requests;
+	struct Admission *admission;
+	struct Generations *generations;
+	struct Questions *questions;
+	struct Reads *reads;
+	struct Rounds *rounds;
+
+	/* links/ */
+	struct Links *links;
+} Worker;
+
+extern Worker *worker;
+
+/*
+ * Run a turn at this time.  The timer is cleared at the start of that turn, and
+ * nothing is called: each part runs in every turn.
+ */
+static inline void
+worker_wake_at(Timer *timer, ClockTime at)
+{
+	if (timer->at != at)
+		timers_add(&worker->timers, timer, at, NULL);
+}
+
+/* Run another turn at once */
+static inline void
+worker_again(void)
+{
+	worker_wake_at(&worker->again, CLOCK_START);
+}
+
+/* May a message that repeats be logged again? */
+extern bool worker_may_log(ClockTime *last);
+
+#endif							/* PGQ_MEMBER_WORKER_STATE_H */

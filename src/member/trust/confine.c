@@ -1,0 +1,243 @@
+/*-------------------------------------------------------------------------
+ *
+ * confine.c
+ *	  Limits a session of quorum_peer that nobody has authenticated.
+ *
+ * Where pg_hba.conf trusts quorum_peer over the network, whoever reaches the
+ * port gets such a session.  It may send the statements that members send to
+ * each other (connection.h), and nothing else.
+ *
+ * PostgreSQL has no hook before its parser, and none for most messages of its
+ * protocol.  So the session never gets to PostgreSQL's loop over the messages:
+ * when that first tells the client that it is ready, the loop here takes over.
+ * After an error PostgreSQL cleans up and says so again.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/trust/confine.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/printtup.h"
+#include "access/xact.h"
+#include "libpq/libpq.h"
+#include "libpq/pqformat.h"
+#include "miscadmin.h"
+#include "postmaster/postmaster.h"
+#include "replication/walsender.h"
+#include "storage/ipc.h"
+#include "tcop/pquery.h"
+#include "tcop/tcopprot.h"
+#include "tcop/utility.h"
+#include "utils/backend_status.h"
+#include "utils/memutils.h"
+#include "utils/ps_status.h"
+#include "utils/snapmgr.h"
+#include "utils/timeout.h"
+
+#include "member/trust/confine.h"
+#include "member/network/connection.h"
+#include "member/trust/peer_role.h"
+#include "util/compat.h"
+
+/* More than any of the members' statements has */
+#define CALL_BYTES_MAX			2048
+
+static const PQcommMethods *socket_methods;
+static PQcommMethods confined_methods;
+
+static void
+refuse(void)
+{
+	ereport(FATAL,
+			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			 errmsg("role \"%s\" may only make the calls of a member",
+					PEER_ROLE),
+			 errdetail("It has logged in with the method \"trust\".")));
+}
+
+/* If the text begins with this prefix, go on after it */
+static bool
+skip(const char **text, const char *prefix)
+{
+	if (strncmp(*text, prefix, strlen(prefix)) != 0)
+		return false;
+	*text += strlen(prefix);
+	return true;
+}
+
+static bool
+skip_integer(const char **text)
+{
+	size_t		digits;
+
+	(void) skip(text, "-");
+	digits = strspn(*text, "0123456789");
+	*text += digits;
+	return digits > 0;
+}
+
+static bool
+is_hash_query(const char *text)
+{
+	if (!skip(&text, PEER_HASH_QUERY) || !skip_integer(&text))
+		return false;
+	while (skip(&text, ", '"))
+	{
+		if (!skip_integer(&text) || !skip(&text, "'"))
+			return false;
+	}
+	return strcmp(text, ")") == 0;
+}
+
+static bool
+is_members_call(const char *text)
+{
+	static const char *const calls[] = {
+		PEER_FUNCTIONS_QUERY, LINK_CHECK_QUERY, PEER_STREAM_CALL,
+		FIRST_PEER_HASH_QUERY
+	};
+
+	for (size_t i = 0; i < lengthof(calls); i++)
+	{
+		if (strcmp(text, calls[i]) == 0)
+			return true;
+	}
+	return is_hash_query(text);
+}
+
+/* A client that is silent holds a connection, and delays DROP DATABASE */
+static void
+end_silent_session(void)
+{
+	ProcDiePending = true;
+	InterruptPending = true;
+}
+
+/*
+ * Wait for the next statement.  Ends the session if anything else comes.
+ */
+static const char *
+read_call(void)
+{
+	static TimeoutId silence = MAX_TIMEOUTS;
+	StringInfoData message;
+	int			type;
+
+	if (silence == MAX_TIMEOUTS)
+		silence = RegisterTimeout(USER_TIMEOUT, end_silent_session);
+	enable_timeout_after(silence, AuthenticationTimeout * 1000);
+	initStringInfo(&message);
+	pq_startmsgread();
+	type = pq_getbyte();
+	if (type != 'Q' && type != 'X' && type != EOF)
+		refuse();
+	if (type != 'Q' || pq_getmessage(&message, CALL_BYTES_MAX) != 0)
+	{
+		whereToSendOutput = DestNone;
+		proc_exit(0);
+	}
+	disable_timeout(silence, false);
+	if (strlen(message.data) + 1 != (size_t) message.len ||
+		!is_members_call(message.data))
+		refuse();
+	return message.data;
+}
+
+static List *
+plan_call(RawStmt *statement, const char *text)
+{
+	List	   *plans;
+
+	PushActiveSnapshot(GetTransactionSnapshot());
+	plans = pg_plan_queries(pg_analyze_and_rewrite_fixedparams(statement, text,
+															   NULL, 0, NULL),
+							text, 0, NULL);
+	PopActiveSnapshot();
+	return plans;
+}
+
+/*
+ * Execute one statement, as PostgreSQL does for a message of the type Query.
+ */
+static void
+execute_call(const char *text)
+{
+	DestReceiver *receiver = CreateDestReceiver(DestRemote);
+	RawStmt    *statement;
+	List	   *plans;
+	Portal		portal;
+	QueryCompletion completion;
+
+	SetCurrentStatementStartTimestamp();
+	debug_query_string = text;
+	pgstat_report_activity(STATE_RUNNING, text);
+	StartTransactionCommand();
+	MemoryContextSwitchTo(MessageContext);
+	statement = linitial(pg_parse_query(text));
+	set_ps_display(GetCommandTagName(CreateCommandTag(statement->stmt)));
+	plans = plan_call(statement, text);
+
+	portal = CreatePortal("", true, true);
+	portal->visible = false;
+	PortalDefineQuery(portal, NULL, text, CreateCommandTag(statement->stmt),
+					  plans, NULL);
+	PortalStart(portal, NULL, 0, InvalidSnapshot);
+	PortalSetResultFormat(portal, 0, NULL);
+	SetRemoteDestReceiverParams(receiver, portal);
+	(void) pgq_run_portal(portal, receiver, &completion);
+	PortalDrop(portal, false);
+
+	CommitTransactionCommand();
+	EndCommand(&completion, DestRemote, false);
+	debug_query_string = NULL;
+	pgstat_report_activity(STATE_IDLE, NULL);
+}
+
+/*
+ * PQcommMethods.putmessage.  Does not return for a message ReadyForQuery.
+ */
+static int
+put_message(char type, const char *bytes, size_t len)
+{
+	if (type != 'Z')
+		return socket_methods->putmessage(type, bytes, len);
+	for (;;)
+	{
+		(void) socket_methods->putmessage('Z', "I", 1);
+		(void) pq_flush();
+		MemoryContextSwitchTo(MessageContext);
+		MemoryContextReset(MessageContext);
+		execute_call(read_call());
+	}
+}
+
+void
+confine_login(Port *port)
+{
+	MemoryContext old;
+
+	if (port->hba->auth_method != uaTrust ||
+		port->raddr.addr.ss_family == AF_UNIX ||
+		strcmp(port->user_name, PEER_ROLE) != 0)
+		return;
+	if (am_walsender)
+		refuse();
+
+	/* the client's settings have not been applied yet */
+	port->cmdline_options = PEER_OPTIONS;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	port->guc_options = list_make4("client_encoding", "UTF8",
+								   "application_name",
+								   port->application_name != NULL ?
+								   port->application_name : "");
+	MemoryContextSwitchTo(old);
+
+	socket_methods = PqCommMethods;
+	confined_methods = *PqCommMethods;
+	confined_methods.putmessage = put_message;
+	PqCommMethods = &confined_methods;
+}

@@ -1,0 +1,173 @@
+/*-------------------------------------------------------------------------
+ *
+ * boot.c
+ *	  Creating the consensus core from the stored log and state.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/worker/boot.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/worker/boot.h"
+#include "member/links/codec.h"
+#include "member/requests/slots.h"
+#include "member/state/worker_state.h"
+#include "util/progress.h"
+#include "settings/settings.h"
+
+/*
+ * The log cannot be trimmed beyond the applied index.  With this limit, and
+ * those of log_trim(), it does not reach its maximum size of 32 GB.
+ */
+#define MAX_UNAPPLIED_BYTES		(UINT64CONST(8) << 30)
+
+/* What the core needs to know about the stored log */
+typedef struct BootLog
+{
+	struct raft_run *runs;
+	size_t		n_runs;
+	raft_index *conf;
+	size_t		n_conf;
+	uint64		configured;		/* the stored configuration is that of the
+								 * entries up to here */
+} BootLog;
+
+static bool
+boot_visit(const LogEntry *entry, void *arg)
+{
+	BootLog    *boot = arg;
+	struct raft_run *run = boot->n_runs > 0 ? &boot->runs[boot->n_runs - 1] :
+		NULL;
+
+	progress_note();
+	if (run == NULL || run->term != entry->term)
+	{
+		boot->runs = boot->runs == NULL ? palloc(sizeof(*run)) :
+			repalloc(boot->runs, (boot->n_runs + 1) * sizeof(*run));
+		run = &boot->runs[boot->n_runs++];
+		memset(run, 0, sizeof(*run));
+		run->first = entry->index;
+		run->term = entry->term;
+	}
+	run->count++;
+	run->bytes += entry->size;
+	if (entry->type == RAFT_ENTRY_CONF && entry->index > boot->configured)
+	{
+		boot->conf = boot->conf == NULL ? palloc(sizeof(raft_index)) :
+			repalloc(boot->conf, (boot->n_conf + 1) * sizeof(raft_index));
+		boot->conf[boot->n_conf++] = entry->index;
+	}
+	return true;
+}
+
+static void
+configure(struct raft_config *cfg)
+{
+	int			tick_ms = setting_heartbeat_interval;
+
+	raft_config_default(cfg);
+	cfg->id = worker->meta.member_id;
+	cfg->seed = worker->nonce;
+	cfg->heartbeat_tick = 1;
+	cfg->election_tick = Max(5, setting_election_timeout / tick_ms);
+	cfg->snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg->election_tick);
+	cfg->forward_proposals = false;
+	cfg->snapshot_at_applied = true;
+	cfg->max_inflight_bytes = 16 * 1024 * 1024;
+	cfg->max_unapplied_bytes = MAX_UNAPPLIED_BYTES;
+
+	/*
+	 * Clients' requests are checked where they are made, on any member.  The
+	 * leader must accept what that member's settings allow.
+	 */
+	cfg->max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
+}
+
+/*
+ * boot_empty_core() -- create a consensus core that knows nothing, and leave
+ * the log and the store closed.  For an instance that asks to join while it
+ * keeps its old data (membership/joining.c).
+ */
+void
+boot_empty_core(void)
+{
+	struct raft_config cfg;
+	struct raft_boot boot;
+
+	memset(&boot, 0, sizeof(boot));
+	configure(&cfg);
+	if (raft_new(&cfg, &boot, NULL, &worker->raft) != RAFT_OK)
+		elog(ERROR, "could not start the consensus core");
+	worker->role = MEMBER_FOLLOWER;
+}
+
+/*
+ * boot_core() -- open the log and the store, and create the consensus core
+ * from them.  In a turn.
+ *
+ * Returns whether this member is the only voter.
+ */
+bool
+boot_core(void)
+{
+	struct raft_config cfg;
+	struct raft_boot boot;
+	BootLog		log;
+	LogBounds	bounds;
+	const Quorum__StoreMeta *meta;
+	enum raft_boot_fault fault;
+	MemoryContext old;
+
+	old = MemoryContextSwitchTo(worker->context);
+	worker->ring = logring_open(worker->log_rel);
+	worker->store = store_open(worker->tree_rel);
+	store_on_compaction(worker->store, history_needed);
+	store_expect_old_entries(worker->store);
+	MemoryContextSwitchTo(old);
+	tree_discard_incoming(worker->tree_rel);
+	meta = store_meta(worker->store);
+	logring_bounds(worker->ring, &bounds);
+
+	memset(&log, 0, sizeof(log));
+	log.configured = Max(meta->applied_index, meta->configuration_index);
+	if (bounds.last_index >= bounds.first_index)
+		logring_visit(worker->log_rel, bounds.first_index, bounds.last_index,
+					  boot_visit, &log);
+
+	memset(&boot, 0, sizeof(boot));
+	boot.term = worker->meta.term;
+	boot.vote = worker->meta.vote;
+	boot.applied = meta->applied_index;
+	boot.commit = boot.applied;
+	boot.base_index = bounds.base_index;
+	boot.base_term = bounds.base_term;
+	if (!decode_configuration(meta->configuration, &boot.conf))
+		ereport(ERROR,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("stored configuration has too many members")));
+	boot.runs = log.runs;
+	boot.n_runs = log.n_runs;
+	boot.conf_entries = log.conf;
+	boot.n_conf_entries = log.n_conf;
+
+	configure(&cfg);
+	fault = raft_boot_check(&cfg, &boot);
+	if (fault != RAFT_BOOT_OK)
+		ereport(ERROR,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("log and store do not fit together"),
+				 errdetail("Boot check %d failed: applied " UINT64_FORMAT ", log " UINT64_FORMAT " to " UINT64_FORMAT ", commit " UINT64_FORMAT ", term " UINT64_FORMAT ".",
+						   (int) fault, boot.applied, bounds.first_index,
+						   bounds.last_index, boot.commit, boot.term)));
+	if (raft_new(&cfg, &boot, NULL, &worker->raft) != RAFT_OK)
+		elog(ERROR, "could not start the consensus core");
+
+	worker->applied = worker->apply_to = boot.applied;
+	worker->applied_term = meta->applied_term;
+	worker->role = MEMBER_FOLLOWER;
+	return boot.conf.n_voters == 1 && boot.conf.voters[0] == cfg.id;
+}

@@ -1,0 +1,210 @@
+/*-------------------------------------------------------------------------
+ *
+ * turn.c
+ *	  What a member that takes part does in a turn.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/worker/turn.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "util/fault.h"
+#include "member/worker/apply.h"
+#include "member/worker/applydelay.h"
+#include "member/worker/flush.h"
+#include "member/leases/lessor.h"
+#include "member/leases/session_keeper.h"
+#include "member/trust/certificates.h"
+#include "member/links/peers.h"
+#include "member/reports/reach.h"
+#include "member/reports/staleness.h"
+#include "member/tokens/token_key.h"
+#include "member/membership/catchup.h"
+#include "member/membership/founding.h"
+#include "member/membership/handover.h"
+#include "member/membership/joining.h"
+#include "member/membership/membership.h"
+#include "member/membership/takeover.h"
+#include "member/worker/ready.h"
+#include "member/requests/requests.h"
+#include "member/shmem/shared.h"
+#include "member/shmem/stats.h"
+#include "member/state/timeouts.h"
+#include "member/worker/turn.h"
+#include "member/upkeep/autocompact.h"
+#include "member/upkeep/compaction.h"
+#include "member/upkeep/corrupt.h"
+#include "member/upkeep/logins_worker.h"
+#include "member/upkeep/space.h"
+#include "member/upkeep/suspend.h"
+
+#define GARBAGE_PAGES_PER_TURN	64
+#define READY_ROUNDS_PER_TURN	8
+
+/* Why another member should lead, if this one does; the gravest reason */
+static HandoverReason
+why_unfit(void)
+{
+	if (worker->leaving)
+		return HANDOVER_SHUTDOWN;
+	if (flush_hangs_alone())
+		return HANDOVER_DISK_HANGS;
+	if (worker->disk == DISK_FULL)
+		return HANDOVER_DISK_FULL;
+
+	/*
+	 * A leader without a valid certificate keeps its quorum through the links
+	 * that are open.  But a healthy member that restarts could not reach it.
+	 */
+	if (certificates_problem()[0] != '\0')
+		return HANDOVER_CERTIFICATE;
+	return worker->disk == DISK_LOW ? HANDOVER_DISK_LOW : HANDOVER_NONE;
+}
+
+/*
+ * Process one tick if it is due.  After a pause, missed ticks are not made up
+ * for.
+ */
+void
+turn_tick(ClockTime now)
+{
+	if (now < worker->next_tick)
+		return;
+	if (now >= worker->settled_at)
+		member_shared->worker_failures = 0;
+	worker->next_tick = clock_plus_ms(worker->next_tick,
+									  worker->heartbeat_interval);
+	if (worker->next_tick < now)
+	{
+		worker->next_tick = clock_plus_ms(now, worker->heartbeat_interval);
+		if (worker->role == MEMBER_LEADER)
+			stats_add(STAT_LATE_HEARTBEATS, worker->npeers);
+	}
+	if (worker->phase == PHASE_ASKING)
+		joining_ask();
+	if (!phase_takes_part())
+		return;
+	staleness_tick();
+	if (worker->phase == PHASE_FOUNDING)
+		founding_tick();
+	else
+	{
+		(void) ready_check_core(raft_tick(worker->raft));
+		reach_tick();
+	}
+	membership_tick();
+	takeover_tick();
+	autocompact_tick();
+	corrupt_tick();
+	logins_tick();
+	certificates_tick();
+}
+
+/*
+ * Background tasks: do a part of each from time to time, or at once if the last
+ * turn has left more to do.
+ */
+static void
+run_upkeep(void)
+{
+	ClockTime	now = clock_now();
+
+	catchup_run();
+	if (worker->applying)
+		return;
+	compaction_run();
+	if (!worker->upkeep_behind &&
+		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
+		return;
+	worker->upkeep_at = now;
+	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
+												 GARBAGE_PAGES_PER_TURN);
+	if (worker->upkeep_behind)
+		worker_again();
+	log_trim();
+}
+
+void
+turn_update_peers(void)
+{
+	if (!worker->peers_changed)
+		return;
+	/* before the connections to members that leave are closed */
+	peers_flush();
+	worker->peers_changed = false;
+	membership_set_peers();
+	worker_again();				/* requests may have waited for a new peer */
+}
+
+/*
+ * Send, write, flush, apply and answer, for as long as that leads to more.
+ */
+static void
+run_core(ClockTime began)
+{
+	bool		more = true;
+
+	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
+	{
+		bool		waits;
+
+		ready_run();
+		flush_run();
+		ready_run();
+		waits = !worker->applying && apply_may_wait();
+		if (!waits)
+			apply_run();
+		reads_answer();
+		questions_run();
+		lessor_run(began);
+		reads_start_round();
+		requests_wake_clients();
+		more = raft_has_ready(worker->raft) ||
+			(!waits && worker->applied < worker->apply_to);
+		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
+			FAULT_WANTED("one_round"))
+			break;
+	}
+	if (!more)
+		return;
+
+	/*
+	 * The last round may have proposed entries.  The core does not copy their
+	 * data, which is in the memory of this turn.
+	 */
+	ready_run();
+	worker_again();
+}
+
+/*
+ * The rest of a turn of a member that takes part.
+ */
+void
+turn_take_part(ClockTime began)
+{
+	sessions_run();
+	questions_run();
+	requests_wake_clients();
+	space_watch_store();
+	takeover_run();
+	run_core(began);
+	staleness_turn();
+	token_key_turn();
+	if (!timer_is_set(&worker->held_until))
+		ready_release_held();
+	run_upkeep();
+	flush_write_back();
+	turn_update_peers();
+	peers_flush();
+	if (!worker->applying)
+		suspend_turn();
+	if (!phase_takes_part())
+		return;
+	(void) hand_over(why_unfit());
+	if (raft_has_ready(worker->raft))
+		worker_again();
+}

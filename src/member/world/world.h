@@ -1,0 +1,47 @@
+/*-------------------------------------------------------------------------
+ *
+ * world.h
+ *	  What a member needs from the server in which it runs.
+ *
+ * The simulator links its own functions in the place of these.  ../README.md
+ * lists the other headers for which it does so.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/world/world.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_WORLD_H
+#define PGQ_MEMBER_WORLD_H
+
+#include "access/xlogdefs.h"
+#include "utils/dsa.h"
+
+extern void world_random(void *bytes, size_t len);
+
+/* Never 0 */
+extern uint64 world_random_number(void);
+
+/*
+ * Make the WAL durable up to a position, or all that this process has written
+ */
+extern void world_flush(XLogRecPtr lsn);
+extern void world_flush_all(void);
+
+/* The position up to which the WAL is durable */
+extern XLogRecPtr world_flushed(void);
+
+/* Has the next flush so much to do that it is likely to take long? */
+extern bool world_flush_is_large(void);
+
+/* These change when the data is moved to another server, or is restored */
+extern uint64 world_system_identifier(void);
+extern uint32 world_timeline(void);
+
+/* The area in shared memory that has only this place; attaches at first use */
+extern void world_dsa_create(void *place, Size size);
+extern dsa_area *world_dsa(void *place);
+
+#endif							/* PGQ_MEMBER_WORLD_H */

@@ -1,0 +1,151 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys.h
+ *	  The foreign table quorum.keys.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/keys/keys.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_KEYS_H
+#define PGQ_SQL_KEYS_H
+
+#include "foreign/fdwapi.h"
+
+#include "store/store.h"
+
+/* The columns of quorum.keys, by attribute number */
+typedef enum KeysColumn
+{
+	KEYS_KEY = 1,
+	KEYS_VALUE,
+	KEYS_VALUE_JSON,
+	KEYS_CREATE_REVISION,
+	KEYS_MOD_REVISION,
+	KEYS_VERSION,
+	KEYS_LEASE,
+	KEYS_KEY_BYTES,
+	KEYS_VALUE_BYTES
+} KeysColumn;
+
+#define KEYS_COLUMNS			KEYS_VALUE_BYTES
+
+/*
+ * A condition that limits which keys must be read: the key compared with an
+ * expression that does not depend on the table.  KEYS_ANY compares it with the
+ * elements of an array.
+ */
+typedef enum KeysCondition
+{
+	KEYS_LESS,
+	KEYS_LESS_EQUAL,
+	KEYS_EQUAL,
+	KEYS_GREATER_EQUAL,
+	KEYS_GREATER,
+	KEYS_STARTS_WITH,
+	KEYS_LIKE,
+	KEYS_REGEX,
+	KEYS_ANY
+} KeysCondition;
+
+/*
+ * ForeignScan.fdw_private contains these lists and values.  The expressions of
+ * the conditions are in fdw_exprs, in the same order.
+ */
+enum
+{
+	KEYS_PRIVATE_CONDITIONS,	/* integers, KeysCondition */
+	KEYS_PRIVATE_COLUMNS,		/* integers, columns that are needed */
+	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
+	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
+	KEYS_PRIVATE_FIRST_FETCH,	/* rows that a proxy fetches first; 0: all */
+	KEYS_PRIVATE_UPCOMING,		/* parameter of keys_readahead.c, or -1 */
+	KEYS_PRIVATE_DESCENDING
+};
+
+/* The state of the store that all scans of one query read */
+typedef struct KeysSnapshot
+{
+	int64		revision;		/* of the first read; 0 before */
+	int64		writes;			/* how many pending writes are visible */
+	bool		of_proxy;		/* on a member: a proxy has sent it */
+	bool		for_change;		/* the query changes quorum.keys */
+	bool		locks;			/* it has FOR UPDATE or the like on it */
+	List	   *scans;			/* KeysScan */
+} KeysSnapshot;
+
+/* The setting in which a proxy and its member exchange a snapshot */
+#define KEYS_SNAPSHOT_SETTING	"pg_quorum.keys_snapshot"
+
+/* The beginning of a row that has a snapshot instead of a key */
+#define KEYS_SNAPSHOT_ROW \
+	"SELECT NULL::bytea, NULL::bytea, NULL::int8, NULL::int8, NULL::int8, NULL::int8, "
+
+/* keys_snapshot.c */
+extern KeysSnapshot *keys_snapshot_of(EState *estate);
+extern void keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node);
+extern void keys_snapshot_repeat(KeysSnapshot *snapshot);
+extern bool keys_snapshot_needs_barrier(const KeysSnapshot *snapshot);
+extern void keys_snapshot_fix(KeysSnapshot *snapshot, int64 revision);
+extern char *keys_snapshot_text(const KeysSnapshot *snapshot);
+extern KeysSnapshot keys_snapshot_parse(const char *text);
+
+/* Expected part of the keys in a range about which nothing is known */
+#define KEYS_RANGE_SELECTIVITY	0.005
+
+/*
+ * keys_estimate.c: the number of keys in a range that keys_complete_range() has
+ * accepted.  Without look, it is only a guess.  With look, a proxy takes a
+ * round trip, and raises the errors of a read.
+ */
+extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
+
+/*
+ * keys_modify.c: call it for a query with ON CONFLICT before it is planned.
+ * The planner would look for a unique index of quorum.keys.
+ */
+extern void keys_prepare_on_conflict(Query *query);
+
+/* keys_plan.c */
+extern bool keys_is_table(Oid table);
+extern void keys_require_table(Oid table);
+extern bool keys_is_bytes(const Expr *value);
+extern void keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table);
+extern void keys_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid table);
+extern ForeignScan *keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table,
+								  ForeignPath *path, List *tlist,
+								  List *clauses, Plan *outer_plan);
+
+/*
+ * keys_range.c
+ *
+ * A range begins as an empty request.  keys_narrow_range() applies a condition
+ * other than KEYS_ANY; the range can then point into the operand.  At the end,
+ * keys_complete_range() gives it etcd's form.  Both return false if no key can
+ * be in the range.
+ */
+extern bool keys_narrow_range(Etcdserverpb__RangeRequest *range,
+							  KeysCondition condition, Datum operand);
+extern bool keys_complete_range(Etcdserverpb__RangeRequest *range);
+
+/*
+ * keys_readahead.c
+ *
+ * keys_may_read_ahead(): would it be harmless to compute rows of a join that
+ * the query never needs?  Call it before the query is planned.
+ * keys_add_read_ahead() changes the plan of such a query in place.
+ */
+extern bool keys_may_read_ahead(Query *query);
+extern void keys_add_read_ahead(PlannedStmt *statement);
+
+/* keys_scan.c */
+extern void keys_begin(ForeignScanState *node, int eflags);
+extern TupleTableSlot *keys_iterate(ForeignScanState *node);
+extern void keys_rescan(ForeignScanState *node);
+extern void keys_end(ForeignScanState *node);
+extern void keys_explain(ForeignScanState *node, struct ExplainState *es);
+
+#endif							/* PGQ_SQL_KEYS_H */

@@ -1,0 +1,140 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys_guard.c
+ *	  Which reads of a scan of quorum.keys are conditions of writes.
+ *
+ * FOR UPDATE and its like count the rows that pass the scan's conditions.  An
+ * isolation level and a writing statement count the keys that it has looked
+ * for, whether they exist or not: for a range, up to the last row that was used.
+ *
+ * At READ COMMITTED the target of an UPDATE or DELETE does not count.  Its rows
+ * are compared when they are written, and on a table it ignores new rows too.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/keys/keys_guard.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+
+#include "settings/prefix.h"
+#include "sql/keys/keys_scan.h"
+
+/* The key of the row at which the scan stands; empty if there is none */
+static ProtobufCBinaryData
+current_key(const KeysScan *scan)
+{
+	TupleTableSlot *slot = scan->node->ss_ScanTupleSlot;
+	bool		isnull = true;
+	Datum		key = TupIsNull(slot) ? (Datum) 0 :
+		slot_getattr(slot, KEYS_KEY_BYTES, &isnull);
+
+	return isnull ? bytes_of("", 0) :
+		prefix_add(scan->prefix, bytes_of_datum(key));
+}
+
+/* In the place of ExecForeignScan() */
+static TupleTableSlot *
+next_locked_row(PlanState *state)
+{
+	KeysScan   *scan = castNode(ForeignScanState, state)->fdw_state;
+	TupleTableSlot *row = scan->next_unlocked(state);
+
+	if (!TupIsNull(row))
+	{
+		MemoryContext old =
+			MemoryContextSwitchTo(state->ps_ExprContext->ecxt_per_tuple_memory);
+
+		reads_note_locked(current_key(scan), scan->snapshot->revision);
+		MemoryContextSwitchTo(old);
+	}
+	return row;
+}
+
+void
+keys_guard_begin(KeysScan *scan, ScanState *node)
+{
+	EState	   *estate = node->ps.state;
+	Index		relid = ((Scan *) node->ps.plan)->scanrelid;
+	const ExecRowMark *mark = ExecFindRowMark(estate, relid, true);
+
+	scan->node = node;
+	scan->is_target = ExecRelationIsTargetRelation(estate, relid);
+	/* the recheck of a row uses it again, and ends before the query does */
+	if (estate->es_epq_active != NULL)
+		return;
+	scan->snapshot->scans = lappend(scan->snapshot->scans, scan);
+	if (mark == NULL || mark->strength == LCS_NONE)
+		return;
+	scan->snapshot->locks = true;
+	scan->needed[KEYS_KEY_BYTES] = true;
+	scan->next_unlocked = node->ps.ExecProcNode;
+	node->ps.ExecProcNode = next_locked_row;
+}
+
+void
+keys_guard_start(KeysScan *scan)
+{
+	ProtobufCBinaryData key = scan->request.key;
+	ProtobufCBinaryData end = scan->request.range_end;
+
+	scan->nsought = 0;
+	scan->noted = false;
+	if (scan->finished || scan->snapshot->of_proxy || !reads_count() ||
+		(scan->is_target && !IsolationUsesXactSnapshot()))
+		return;
+	scan->sought = palloc(Max(scan->nkeys, 1) * sizeof(Quorum__Span));
+	if (scan->keys == NULL)
+	{
+		prefix_add_to_range(scan->prefix, &key, &end);
+		scan->sought[scan->nsought++] =
+			span_of_range(bytes_copy(key.data, key.len),
+						  bytes_copy(end.data, end.len));
+		scan->needed[KEYS_KEY_BYTES] = true;
+		return;
+	}
+	for (int i = 0; i < scan->nkeys; i++)
+	{
+		if (scan->keys[i].len > 0 && scan->keys[i].len <= STORE_MAX_KEY_BYTES)
+			scan->sought[scan->nsought++] =
+				span_of_range(prefix_add(scan->prefix, scan->keys[i]),
+							  bytes_of("", 0));
+	}
+}
+
+void
+keys_guard_note(KeysScan *scan)
+{
+	int64		revision = scan->snapshot->revision;
+
+	scan->noted = true;
+	if (scan->nsought == 0 || revision == 0 || !reads_count())
+		return;
+	/* a report would tell what a view or a policy looks up */
+	reads_leave_proxy();
+	reads_keep_snapshot(revision);
+	if (!span_is_single(&scan->sought[0]))
+		scan->open_read = reads_open(scan->sought[0], revision);
+	for (int i = 0; i < scan->nsought && scan->open_read == NULL; i++)
+		reads_note(scan->sought[i].start, scan->sought[i].end, revision);
+}
+
+void
+keys_guard_stop(KeysScan *scan)
+{
+	bool		in_order = !scan->converts && scan->not_text == NULL;
+	MemoryContext old;
+
+	if (scan->open_read == NULL)
+		return;
+	old = MemoryContextSwitchTo(scan->context);
+	reads_close(scan->open_read, in_order ? current_key(scan) : bytes_of("", 0),
+				scan->descending);
+	MemoryContextSwitchTo(old);
+	scan->open_read = NULL;
+	scan->noted = false;		/* in case it goes on */
+}

@@ -1,0 +1,257 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys_scan.c
+ *	  Scans of quorum.keys.
+ *
+ * A scan turns its conditions into one range of keys, or a list of keys, and
+ * reads them in batches: from the store, or on a proxy from its member.  All
+ * batches belong to the snapshot of the query, also if a join scans the table
+ * again and again.  A compaction can remove what a later batch needs.  So a
+ * scan that lasts longer than SPOOL_AFTER_MS, for example because its client
+ * reads slowly, reads the rest at once and keeps it in a tuplestore.
+ *
+ * The store orders keys as bytes, and so does the column key, except that it
+ * is null for keys that are not text.  PostgreSQL sorts nulls last.  Therefore
+ * such keys are kept until the end, unless the plan allows the order of
+ * key_bytes.
+ *
+ * If a proxy's database has another encoding than its member's, the proxy
+ * converts the text of conditions and of rows.  Two encodings agree only about
+ * the order of ASCII characters, and that all others follow them.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/keys/keys_scan.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "commands/explain.h"
+#include "executor/executor.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "proxy/proxy.h"
+#include "settings/prefix.h"
+#include "sql/keys/keys_modify.h"
+
+#include "util/compat.h"
+
+#define SPOOL_AFTER_MS			1000
+
+void
+keys_begin(ForeignScanState *node, int eflags)
+{
+	ForeignScan *plan = (ForeignScan *) node->ss.ps.plan;
+	EState	   *estate = node->ss.ps.state;
+	int			upcoming = intVal(list_nth(plan->fdw_private,
+										   KEYS_PRIVATE_UPCOMING));
+	KeysScan   *scan;
+	ListCell   *cell;
+
+	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
+		return;
+	node->fdw_state = scan = palloc0(sizeof(KeysScan));
+	scan->prefix = prefix_current();
+	scan->snapshot = keys_snapshot_of(estate);
+	if (upcoming >= 0)
+		scan->prefetch =
+			keys_prefetch_create(&estate->es_param_exec_vals[upcoming]);
+	scan->conditions = list_nth(plan->fdw_private, KEYS_PRIVATE_CONDITIONS);
+	scan->values = ExecInitExprList(plan->fdw_exprs, (PlanState *) node);
+	scan->byte_order = intVal(list_nth(plan->fdw_private,
+									   KEYS_PRIVATE_BYTE_ORDER)) != 0;
+	scan->descending = intVal(list_nth(plan->fdw_private,
+									   KEYS_PRIVATE_DESCENDING)) != 0;
+	scan->first_fetch = intVal(list_nth(plan->fdw_private,
+										KEYS_PRIVATE_FIRST_FETCH));
+	foreach(cell, (List *) list_nth(plan->fdw_private, KEYS_PRIVATE_COLUMNS))
+	{
+		int			column = lfirst_int(cell);
+
+		if (column > 0)
+			scan->needed[column] = true;
+		else
+			/* the whole row */
+			memset(scan->needed, true, sizeof(scan->needed));
+	}
+	keys_guard_begin(scan, &node->ss);
+	scan->keys_only = !scan->needed[KEYS_VALUE] &&
+		!scan->needed[KEYS_VALUE_JSON] && !scan->needed[KEYS_VALUE_BYTES];
+	scan->desc = RelationGetDescr(node->ss.ss_currentRelation);
+	scan->stored = MakeSingleTupleTableSlot(scan->desc, &TTSOpsMinimalTuple);
+	scan->context = AllocSetContextCreate(CurrentMemoryContext, "quorum.keys",
+										  ALLOCSET_DEFAULT_SIZES);
+	scan->batch_context = AllocSetContextCreate(CurrentMemoryContext,
+												"quorum.keys batch",
+												ALLOCSET_DEFAULT_SIZES);
+}
+
+static void
+return_row(TupleTableSlot *slot, const Datum *values, const bool *isnull)
+{
+	memcpy(slot->tts_values, values, KEYS_COLUMNS * sizeof(Datum));
+	memcpy(slot->tts_isnull, isnull, KEYS_COLUMNS * sizeof(bool));
+	ExecStoreVirtualTuple(slot);
+}
+
+/* Return the next row of a tuplestore; false at its end */
+static bool
+return_stored(KeysScan *scan, Tuplestorestate *store, TupleTableSlot *slot)
+{
+	MemoryContext old;
+	bool		found;
+
+	if (store == NULL)
+		return false;
+	/* a row that was on disk must live until the next one takes its place */
+	old = MemoryContextSwitchTo(scan->context);
+	found = tuplestore_gettupleslot(store, true, false, scan->stored);
+	MemoryContextSwitchTo(old);
+	if (!found)
+		return false;
+	slot_getallattrs(scan->stored);
+	return_row(slot, scan->stored->tts_values, scan->stored->tts_isnull);
+	return true;
+}
+
+/* Return the next row that has been read; false if there is none */
+static bool
+return_next(KeysScan *scan, TupleTableSlot *slot)
+{
+	KeysRow    *row;
+
+	if (scan->next_row == scan->nrows)
+		return return_stored(scan, scan->spool, slot);
+	row = &scan->rows[scan->next_row++];
+	return_row(slot, row->values, row->isnull);
+	return true;
+}
+
+static void
+read_more(KeysScan *scan)
+{
+	bool		slow = scan->returned &&
+		clock_exceeds(scan->began, clock_now(), SPOOL_AFTER_MS);
+
+	if (proxy_is_on())
+	{
+		if (!keys_prefetched(scan))
+			keys_fetch(scan, slow);
+	}
+	else if (slow)
+		keys_read_rest(scan);
+	else
+		keys_read_batch(scan);
+}
+
+TupleTableSlot *
+keys_iterate(ForeignScanState *node)
+{
+	KeysScan   *scan = node->fdw_state;
+	TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
+
+	ExecClearTuple(slot);
+	if (!scan->started)
+	{
+		MemoryContext old = MemoryContextSwitchTo(scan->context);
+
+		if (proxy_is_on())
+			keys_set_encoding(scan);
+		else
+			keys_snapshot_adopt(scan->snapshot, &node->ss);
+		keys_snapshot_repeat(scan->snapshot);
+		keys_set_range(node, scan);
+		keys_guard_start(scan);
+		if (scan->prefix.len > 0 && !proxy_is_on() && !scan->finished)
+			keys_add_prefix(scan);
+		MemoryContextSwitchTo(old);
+		scan->started = true;
+	}
+	while (!return_next(scan, slot))
+	{
+		if (scan->finished)
+		{
+			(void) return_stored(scan, scan->not_text, slot);
+			break;
+		}
+		read_more(scan);
+	}
+	if (!scan->noted)
+		keys_guard_note(scan);
+	scan->returned = true;
+	return slot;
+}
+
+void
+keys_rescan(ForeignScanState *node)
+{
+	KeysScan   *scan = node->fdw_state;
+
+	keys_guard_stop(scan);
+	ExecClearTuple(scan->stored);
+	if (scan->spool != NULL)
+		tuplestore_end(scan->spool);
+	if (scan->not_text != NULL)
+		tuplestore_end(scan->not_text);
+	scan->spool = scan->not_text = NULL;
+	scan->read = NULL;
+	scan->began = 0;
+	scan->started = scan->returned = scan->finished = false;
+	keys_forget_rows(scan);
+	MemoryContextReset(scan->context);
+}
+
+void
+keys_end(ForeignScanState *node)
+{
+	KeysScan   *scan = node->fdw_state;
+
+	if (scan == NULL)
+		return;
+	keys_guard_stop(scan);
+	session_after_call();
+	ExecDropSingleTupleTableSlot(scan->stored);
+	if (scan->spool != NULL)
+		tuplestore_end(scan->spool);
+	if (scan->not_text != NULL)
+		tuplestore_end(scan->not_text);
+}
+
+void
+keys_explain(ForeignScanState *node, struct ExplainState *es)
+{
+	ForeignScan *plan = (ForeignScan *) node->ss.ps.plan;
+	const KeysScan *scan = node->fdw_state;
+	const char *text = strVal(list_nth(plan->fdw_private, KEYS_PRIVATE_TEXT));
+
+	if (text[0] != '\0')
+		ExplainPropertyText("Key Cond", text, es);
+	if (intVal(list_nth(plan->fdw_private, KEYS_PRIVATE_DESCENDING)) != 0)
+		ExplainPropertyText("Key Order", "descending", es);
+	if (scan != NULL)
+		ExplainPropertyInteger("Keys Read", NULL, scan->keys_read, es);
+	if (scan != NULL && proxy_is_on())
+		ExplainPropertyInteger("Round Trips", NULL, scan->round_trips, es);
+}
+
+/* The handler of the foreign-data wrapper to which quorum.keys belongs */
+PG_FUNCTION_INFO_V1(quorum_keys_handler);
+Datum
+quorum_keys_handler(PG_FUNCTION_ARGS)
+{
+	FdwRoutine *routine = makeNode(FdwRoutine);
+
+	routine->GetForeignRelSize = keys_get_rel_size;
+	routine->GetForeignPaths = keys_get_paths;
+	routine->GetForeignPlan = keys_get_plan;
+	routine->BeginForeignScan = keys_begin;
+	routine->IterateForeignScan = keys_iterate;
+	routine->ReScanForeignScan = keys_rescan;
+	routine->EndForeignScan = keys_end;
+	routine->ExplainForeignScan = keys_explain;
+	keys_add_modify_routines(routine);
+	PG_RETURN_POINTER(routine);
+}

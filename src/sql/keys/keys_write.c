@@ -1,0 +1,193 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys_write.c
+ *	  The transaction of the store that a statement on quorum.keys makes.
+ *
+ * It always passes through the SQL function write_keys().  So a proxy sends it
+ * on as it does any other write.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/keys/keys_write.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "utils/builtins.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "util/bytes.h"
+#include "proxy/proxy.h"
+#include "sql/keys/keys_modify.h"
+#include "util/pbmem.h"
+
+/* With their conditions, this is as much as a commit may send */
+#define MAX_KEYS		5000
+
+void
+keys_check_count(size_t nkeys)
+{
+	if (nkeys > MAX_KEYS)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("statement changes too many keys"),
+				 errdetail("The limit is %d keys.", MAX_KEYS),
+				 errhint("Use several statements.  quorum.delete() deletes a range of any size.")));
+}
+
+Quorum__Result *
+keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
+		   bool skip_existing)
+{
+	Oid			types[] = {BYTEAOID, BOOLOID};
+	Oid			function;
+	size_t		len;
+	const char *packed = pb_pack(&request->base, &len);
+	ProtobufCBinaryData answer;
+	Quorum__Result *result;
+
+	function = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
+							   CStringGetDatum("write_keys"),
+							   PointerGetDatum(buildoidvector(types, 2)),
+							   ObjectIdGetDatum(RelationGetNamespace(table)));
+	if (!OidIsValid(function))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("quorum.keys cannot be changed with this version of the extension"),
+				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
+	answer = bytes_of_datum(OidFunctionCall2(function, bytes_datum(packed, len),
+											 BoolGetDatum(skip_existing)));
+	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
+										  answer.data, answer.len);
+	if (result == NULL ||
+		result->response_case != QUORUM__RESULT__RESPONSE_TXN ||
+		(skip_existing && result->txn->n_responses != request->n_success))
+		ereport(ERROR,
+				(errcode(ERRCODE_PROTOCOL_VIOLATION),
+				 errmsg("result of quorum.write_keys() is malformed")));
+	return result;
+}
+
+/* Ranges, values and nesting would make so many operations too slow */
+static bool
+is_about_single_keys(const Etcdserverpb__TxnRequest *txn)
+{
+	if (txn->n_compare != txn->n_success || txn->n_failure > 0)
+		return false;
+	for (size_t i = 0; i < txn->n_compare; i++)
+	{
+		const Etcdserverpb__RequestOp *op = txn->success[i];
+
+		if (txn->compare[i]->range_end.len > 0 ||
+			txn->compare[i]->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__VALUE)
+			return false;
+		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT &&
+			!op->request_put->prev_kv)
+			continue;
+		if (op->request_case != ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE ||
+			op->request_delete_range->range_end.len > 0 ||
+			op->request_delete_range->prev_kv)
+			return false;
+	}
+	return true;
+}
+
+/* Let each condition decide only about its own operation */
+static void
+separate_keys(Etcdserverpb__TxnRequest *txn)
+{
+	Etcdserverpb__RequestOp **ops = palloc(txn->n_success * sizeof(void *));
+
+	for (size_t i = 0; i < txn->n_success; i++)
+	{
+		Etcdserverpb__TxnRequest *nested = palloc(sizeof(*nested));
+
+		etcdserverpb__txn_request__init(nested);
+		nested->n_compare = nested->n_success = 1;
+		nested->compare = &txn->compare[i];
+		nested->success = &txn->success[i];
+		ops[i] = palloc(sizeof(Etcdserverpb__RequestOp));
+		etcdserverpb__request_op__init(ops[i]);
+		ops[i]->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+		ops[i]->request_txn = nested;
+	}
+	txn->n_compare = 0;
+	txn->success = ops;
+}
+
+/* If the transaction fails, let it tell which of the new keys exist */
+static void
+count_new_keys(Etcdserverpb__TxnRequest *txn)
+{
+	txn->failure = palloc(txn->n_compare * sizeof(void *));
+	for (size_t i = 0; i < txn->n_compare; i++)
+	{
+		Etcdserverpb__RequestOp *op;
+
+		if (txn->compare[i]->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
+			continue;
+		txn->failure[txn->n_failure++] = op = palloc(sizeof(*op));
+		etcdserverpb__request_op__init(op);
+		op->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+		op->request_range = palloc(sizeof(Etcdserverpb__RangeRequest));
+		etcdserverpb__range_request__init(op->request_range);
+		op->request_range->key = txn->compare[i]->key;
+		op->request_range->count_only = true;
+	}
+}
+
+/* sql_run_txn() without pg_quorum.max_txn_ops, the limit for any operations */
+static Quorum__Result *
+write_many(Etcdserverpb__TxnRequest *txn)
+{
+	int			max_ops = setting_max_txn_ops;
+	Quorum__Result *volatile result = NULL;
+
+	PG_TRY();
+	{
+		setting_max_txn_ops = MAX_KEYS + 1;
+		result = sql_run_txn(txn);
+	}
+	PG_CATCH();
+	{
+		setting_max_txn_ops = max_ops;
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	setting_max_txn_ops = max_ops;
+	return result;
+}
+
+/* write_keys(request, skip_existing) returns a packed Result */
+SQL_FUNCTION(quorum_write_keys)
+{
+	Etcdserverpb__TxnRequest *txn;
+	ProtobufCBinaryData request;
+	const char *packed;
+	size_t		len;
+
+	sql_require_writable("write_keys");
+	sql_require_argument(fcinfo, 0, "request");
+	request = bytes_of_datum(PG_GETARG_DATUM(0));
+	if (request.len > (size_t) setting_max_request_bytes)
+		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
+	txn = (Etcdserverpb__TxnRequest *)
+		pb_unpack_known(&etcdserverpb__txn_request__descriptor, request.data,
+						request.len);
+	if (txn == NULL || !is_about_single_keys(txn))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("request is not one of a statement on quorum.keys")));
+	keys_check_count(txn->n_success);
+	if (sql_arg_bool(fcinfo, 1))
+		separate_keys(txn);
+	else
+		count_new_keys(txn);
+	packed = pb_pack(&write_many(txn)->base, &len);
+	return bytes_datum(packed, len);
+}

@@ -1,0 +1,186 @@
+/*-------------------------------------------------------------------------
+ *
+ * count_forms.c
+ *	  The forms of count() without range_end.
+ *
+ * With quorum in the search path, count(column) must stay PostgreSQL's
+ * aggregate.  That takes "any", so a function for text would be the better
+ * match.  But of two with the same types, the one in pg_catalog hides the other.
+ * So the only form that can be called with one argument takes "any" too.
+ *
+ * All other forms need a second argument, and there is one for each that can
+ * come next by name.  They give their type to a parameter that has none.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv/count_forms.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/analyze.h"
+#include "parser/parse_coerce.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "util/as_text.h"
+#include "sql/sql.h"
+
+#include "util/compat.h"
+
+/* key, range_end, prefix, revision, serializable, max_staleness */
+#define ALL_ARGUMENTS	6
+
+static post_parse_analyze_hook_type previous_hook;
+
+/* The first argument as a text or a bytea; returns which */
+static Oid
+get_key(FunctionCallInfo fcinfo, NullableDatum *key)
+{
+	Oid			type = getBaseType(get_fn_expr_argtype(fcinfo->flinfo, 0));
+	Oid			text_type = TEXTOID;
+
+	*key = fcinfo->args[0];
+	if (type == BYTEAOID || type == TEXTOID)
+		return type;
+	if (!can_coerce_type(1, &type, &text_type, COERCION_IMPLICIT))
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_FUNCTION),
+				 errmsg("quorum.count() takes no key of type %s",
+						format_type_be(type)),
+				 errhint("Cast the key to text or bytea.  For the aggregate, let pg_catalog come before quorum in the search path.")));
+	if (!key->isnull)
+		key->value = type == UNKNOWNOID ?
+			CStringGetTextDatum(DatumGetCString(key->value)) :
+			PointerGetDatum(argument_as_text(fcinfo, 0));
+	return TEXTOID;
+}
+
+static Oid
+full_form(const char *name, Oid schema, Oid key)
+{
+	Oid			types[] = {key, key, BOOLOID, INT8OID, BOOLOID, INTERVALOID};
+
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
+						   CStringGetDatum(name),
+						   PointerGetDatum(buildoidvector(types,
+														  ALL_ARGUMENTS)),
+						   ObjectIdGetDatum(schema));
+}
+
+static bool
+inherits_for(Oid schema, Oid key)
+{
+	return pgq_may_execute(full_form("count_keys", schema, key), GetUserId());
+}
+
+/*
+ * The form for "any" inherits the privileges of those for text and for bytea
+ * (grants.c).  What came from one of them is not good for the other type.
+ */
+static void
+check_key_type(Oid function, Oid schema, Oid key)
+{
+	Oid		   *types;
+	int			count;
+
+	if (inherits_for(schema, key) ||
+		!inherits_for(schema, key == TEXTOID ? BYTEAOID : TEXTOID) ||
+		pgq_may_execute(full_form("count", schema, key), GetUserId()))
+		return;
+	(void) get_func_signature(function, &types, &count);
+	if (types[0] == ANYOID)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "count");
+}
+
+/* count(key, ...) with the last of the arguments: call the form that has all */
+PG_FUNCTION_INFO_V1(quorum_count_short);
+Datum
+quorum_count_short(PG_FUNCTION_ARGS)
+{
+	LOCAL_FCINFO(call, ALL_ARGUMENTS);
+	int			omitted = ALL_ARGUMENTS - PG_NARGS();
+	Oid			type = get_key(fcinfo, &call->args[0]);
+	Oid			schema = get_func_namespace(fcinfo->flinfo->fn_oid);
+	FmgrInfo	function;
+
+	check_key_type(fcinfo->flinfo->fn_oid, schema, type);
+	for (int i = 1; i < ALL_ARGUMENTS; i++)
+		call->args[i] = i > omitted ? fcinfo->args[i - omitted] :
+			(NullableDatum) {0, true};
+	fmgr_info(full_form("count", schema, type), &function);
+	InitFunctionCallInfoData(*call, &function, ALL_ARGUMENTS, InvalidOid, NULL,
+							 NULL);
+	return FunctionCallInvoke(call);
+}
+
+/* Make text of the parameter in quorum.count($1), which "any" leaves unknown */
+static bool
+resolve_parameters(Node *node, void *parser)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, pgq_walker(resolve_parameters),
+								 parser, 0);
+	if (IsA(node, FuncExpr) && list_length(((FuncExpr *) node)->args) == 1)
+	{
+		FuncExpr   *call = (FuncExpr *) node;
+		Node	   *key = linitial(call->args);
+
+		if (IsA(key, NamedArgExpr))
+			key = (Node *) ((NamedArgExpr *) key)->arg;
+		if (IsA(key, Param) && exprType(key) == UNKNOWNOID &&
+			(function_traits(call->funcid) & FN_ONCE))
+			(void) ((ParseState *) parser)->p_coerce_param_hook(parser,
+																(Param *) key,
+																TEXTOID, -1, -1);
+	}
+	return expression_tree_walker(node, pgq_walker(resolve_parameters), parser);
+}
+
+/* Spares most statements the walk */
+static bool
+mentions_count(const char *text)
+{
+	for (; (text = strpbrk(text, "cC")) != NULL; text++)
+	{
+		if (pg_strncasecmp(text, "count", strlen("count")) == 0)
+			return true;
+	}
+	return false;
+}
+
+static pg_noinline void
+after_parameters(ParseState *parser, Query *query, PgqJumbleState *jumble)
+{
+	if (parser->p_sourcetext != NULL && mentions_count(parser->p_sourcetext))
+		(void) resolve_parameters((Node *) query, parser);
+	if (previous_hook != NULL)
+		previous_hook(parser, query, jumble);
+}
+
+/* Every statement passes here, so it only makes tail calls */
+static void
+after_analysis(ParseState *parser, Query *query, PgqJumbleState *jumble)
+{
+	if (parser->p_coerce_param_hook != NULL)
+		after_parameters(parser, query, jumble);
+	else if (previous_hook != NULL)
+		previous_hook(parser, query, jumble);
+}
+
+void
+sql_install_count_hook(void)
+{
+	previous_hook = post_parse_analyze_hook;
+	post_parse_analyze_hook = after_analysis;
+}

@@ -1,0 +1,50 @@
+/*-------------------------------------------------------------------------
+ *
+ * counter.c
+ *	  SQL functions increment() and put_sequential().
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv/counter.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "proxy/proxy.h"
+#include "sql/sql.h"
+#include "sql/pending.h"
+#include "settings/prefix.h"
+
+/* increment(key, by) */
+SQL_FUNCTION(quorum_increment)
+{
+	Quorum__IncrementRequest increment = QUORUM__INCREMENT_REQUEST__INIT;
+
+	sql_require_writable("increment");
+	increment.key = sql_arg_key(fcinfo, 0);
+	increment.by = PG_ARGISNULL(1) ? 1 : PG_GETARG_INT64(1);
+
+	PG_RETURN_INT64(sql_write(sql_command(&increment.base))->number);
+}
+
+/* put_sequential(prefix, value, lease) */
+static Datum
+put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
+					SqlForm value_form)
+{
+	Quorum__PutSequentialRequest put = QUORUM__PUT_SEQUENTIAL_REQUEST__INIT;
+	ProtobufCBinaryData key;
+
+	sql_require_writable("put_sequential");
+	sql_require_argument(fcinfo, 0, "prefix");
+	put.prefix = sql_arg_key(fcinfo, 0);
+	put.value = sql_arg_value(fcinfo, 1, value_form);
+	put.lease = sql_arg_int64(fcinfo, 2);
+
+	key = prefix_remove(prefix_current(),
+						sql_write(sql_command(&put.base))->key);
+	return sql_bytes_datum(&key, key_form);
+}
+KEY_VALUE_FORMS(put_sequential)

@@ -1,0 +1,254 @@
+/*-------------------------------------------------------------------------
+ *
+ * read.c
+ *	  SQL functions that read keys, revisions and history.
+ *
+ * A linearizable read waits for a read barrier and then reads this member's
+ * store.  A serializable read omits the barrier.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv/read.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "mb/pg_wchar.h"
+#include "utils/builtins.h"
+
+#include "util/bytes.h"
+#include "json/pbjson.h"
+#include "member/member.h"
+#include "proxy/connection.h"
+#include "proxy/proxy.h"
+#include "transaction/reads.h"
+#include "util/recode.h"
+#include "sql/sql.h"
+#include "sql/pending.h"
+
+#include "util/compat.h"
+
+/* Read one key for get() and get_kv(); NULL if it does not exist */
+static Mvccpb__KeyValue *
+get_one(FunctionCallInfo fcinfo)
+{
+	ProtobufCBinaryData key = sql_arg_key(fcinfo, 0);
+	int64		revision = sql_arg_count(fcinfo, 1, "revision");
+	bool		serializable = sql_arg_bool(fcinfo, 2);
+	int64		max_staleness = sql_arg_max_staleness(fcinfo, 3, serializable);
+	Mvccpb__KeyValue *kv = NULL;
+	StoreRangeInfo info = {0};
+	StoreError	error;
+	Relation	store;
+
+	store = sql_begin_bounded_read(serializable, max_staleness);
+	error = pending_get(store, key, revision, &kv, &info);
+	sql_end_read(store);
+	sql_check(error, &info);
+	return kv;
+}
+
+/* get(key, revision, serializable, max_staleness) */
+static Datum
+get_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	Mvccpb__KeyValue *kv = get_one(fcinfo);
+
+	if (kv == NULL)
+		PG_RETURN_NULL();
+	return sql_bytes_datum(&kv->value, form);
+}
+KEY_FORMS(get)
+
+/* get_kv(key, revision, serializable, max_staleness) */
+static Datum
+get_kv_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	Mvccpb__KeyValue *kv = get_one(fcinfo);
+
+	if (kv == NULL)
+		PG_RETURN_NULL();
+	return sql_kv_datum(fcinfo, kv, form);
+}
+KEY_FORMS(get_kv)
+
+/* Execute a request of range() or count(); visit can be NULL */
+static int64
+read_range(FunctionCallInfo fcinfo, const Etcdserverpb__RangeRequest *request,
+		   int staleness_argno, StoreKvVisit visit, void *arg)
+{
+	int64		max_staleness = sql_arg_max_staleness(fcinfo, staleness_argno,
+													  request->serializable);
+	StoreError	error = store_validate_range(request);
+	StoreRangeInfo info = {0};
+	Relation	store;
+
+	sql_check(error, &info);
+	store = sql_begin_bounded_read(request->serializable, max_staleness);
+	error = pending_range(store, sql_caller(store), request,
+						  request->count_only, visit, arg, &info);
+	sql_end_read(store);
+	sql_check(error, &info);
+	return info.count;
+}
+
+/*
+ * range(key, range_end, prefix, revision, max_rows, sort_by, descending,
+ * keys_only, min_mod_revision, max_mod_revision, min_create_revision,
+ * max_create_revision, serializable, max_staleness)
+ */
+static Datum
+range_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	SqlRowSink	sink;
+
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	sql_arg_range_options(fcinfo, 3, &request);
+	sql_sink_begin(&sink, fcinfo, form);
+	sink.keys_only = request.keys_only;
+	(void) read_range(fcinfo, &request, 13, sql_sink_kv, &sink);
+	sql_sink_end(&sink);
+	return (Datum) 0;
+}
+KEY_FORMS(range)
+
+/* count(key, range_end, prefix, revision, serializable, max_staleness) */
+SQL_FUNCTION(quorum_count)
+{
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	request.revision = sql_arg_count(fcinfo, 3, "revision");
+	request.serializable = sql_arg_bool(fcinfo, 4);
+	request.count_only = true;
+	PG_RETURN_INT64(read_range(fcinfo, &request, 5, NULL, NULL));
+}
+
+/* history(key, range_end, prefix, since, until, max_rows, serializable) */
+static Datum
+history_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	SqlRowSink	sink;
+	ProtobufCBinaryData key;
+	ProtobufCBinaryData end;
+	int64		since;
+	int64		until;
+	int64		next_after;
+	Quorum__StoreMeta *meta;
+	StoreError	error = STORE_OK;
+	Relation	store;
+
+	sql_arg_range(fcinfo, 0, 1, &key, &end);
+	if (key.len == 0)
+		sql_raise(STORE_EMPTY_KEY, 0, 0);
+	since = sql_arg_count(fcinfo, 3, "since");
+	until = sql_arg_count(fcinfo, 4, "until");
+	sql_sink_begin(&sink, fcinfo, form);
+	sink.max_rows = sql_arg_count(fcinfo, 5, "max_rows");
+
+	store = sql_begin_read(sql_arg_bool(fcinfo, 6));
+	meta = store_read_meta(store);
+	if (since == 0)
+		since = Max(meta->compacted_revision - 1, 0);
+	if (since > meta->revision || until > meta->revision)
+		error = STORE_FUTURE_REVISION;
+	else
+		error = store_events(store, sql_caller(store),
+							 (const char *) key.data, (uint32) key.len,
+							 (const char *) end.data, (uint32) end.len,
+							 since, until, true, 0, sql_sink_event, &sink,
+							 &next_after);
+	sql_end_read(store);
+	if (error != STORE_OK)
+		sql_raise(error, meta->revision, meta->compacted_revision);
+	sql_sink_end(&sink);
+	return (Datum) 0;
+}
+KEY_FORMS(history)
+
+static Quorum__StoreMeta *
+read_meta(bool serializable)
+{
+	Relation	store = sql_begin_read(serializable);
+	Quorum__StoreMeta *meta = store_read_meta(store);
+
+	sql_end_read(store);
+	return meta;
+}
+
+/* revision(serializable) */
+SQL_FUNCTION(quorum_revision)
+{
+	PG_RETURN_INT64(read_meta(sql_arg_bool(fcinfo, 0))->revision);
+}
+
+/* compacted_revision(serializable) */
+SQL_FUNCTION(quorum_compacted_revision)
+{
+	PG_RETURN_INT64(read_meta(sql_arg_bool(fcinfo, 0))->compacted_revision);
+}
+
+/* read_barrier(timeout): later reads see at least the returned revision */
+SQL_FUNCTION(quorum_read_barrier)
+{
+	int			timeout = sql_arg_timeout(fcinfo, 0);
+
+	sql_require_member();
+	member_read_barrier(timeout);
+	reads_release_snapshot();
+	PG_RETURN_INT64(read_meta(true)->revision);
+}
+
+/*
+ * recode(bytea): for the text columns that a view makes of a member's bytes
+ *
+ * It does not connect, since quorum.watches must work while no member does.
+ */
+PG_FUNCTION_INFO_V1(quorum_recode);
+Datum
+quorum_recode(PG_FUNCTION_ARGS)
+{
+	ProtobufCBinaryData bytes = bytes_of_datum(PG_GETARG_DATUM(0));
+	int			own = GetDatabaseEncoding();
+	int			stored = proxy_is_on() ? proxy_known_encoding() : own;
+	const char *text;
+
+	if (stored == own || stored == PG_SQL_ASCII || own == PG_SQL_ASCII)
+		return PG_GETARG_DATUM(0);
+	if (stored < 0 && recode_ascii_length(bytes.data, bytes.len) < bytes.len)
+		PG_RETURN_NULL();
+	text = recode(bytes.data, bytes.len, stored, own);
+	if (text == NULL)
+		PG_RETURN_NULL();
+	return bytes_datum(text, strlen(text));
+}
+
+/* as_text(bytea): NULL if the bytes are not text in the database encoding */
+PG_FUNCTION_INFO_V1(quorum_as_text);
+Datum
+quorum_as_text(PG_FUNCTION_ARGS)
+{
+	bytea	   *bytes = PG_GETARG_BYTEA_PP(0);
+
+	if (!pbjson_is_text(VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes)))
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(cstring_to_text_with_len(VARDATA_ANY(bytes),
+											  VARSIZE_ANY_EXHDR(bytes)));
+}
+
+/* as_jsonb(bytea): NULL if the bytes are not valid JSON */
+PG_FUNCTION_INFO_V1(quorum_as_jsonb);
+Datum
+quorum_as_jsonb(PG_FUNCTION_ARGS)
+{
+	bytea	   *bytes = PG_GETARG_BYTEA_PP(0);
+	Jsonb	   *json = json_try_parse(VARDATA_ANY(bytes),
+									  VARSIZE_ANY_EXHDR(bytes));
+
+	if (json == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_JSONB_P(json);
+}

@@ -1,0 +1,323 @@
+/*-------------------------------------------------------------------------
+ *
+ * acquire.c
+ *	  Locks and semaphores without a session: acquire, renew, release, once.
+ *
+ * The holder is a name that the caller chooses.  Its key in the queue has the
+ * form of all others: the name of the lock, a slash and the id of a lease.  So
+ * these holders, the sessions of locks.c and etcd's clients wait for each
+ * other. The value of the key tells the holder's name.  It is a JSON object,
+ * which counts as one permit of a semaphore.
+ *
+ * A call decides only on a state that contains everything that was committed
+ * before the call.  So a repeated call sees what the first one did, also
+ * through another member.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/locks/acquire.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+#include "utils/timestamp.h"
+
+#include "util/bytes.h"
+#include "util/fault.h"
+#include "sql/locks/leased.h"
+#include "proxy/proxy.h"
+#include "member/member.h"
+
+#define ACQUIRE_TTL				15	/* s */
+#define MAX_CAPACITY			1000
+#define ONCE_KEEP				(7 * SECS_PER_DAY)
+
+/* A place that was renewed within this time, in ms, is not renewed again */
+#define FRESH_MS				100
+
+/*
+ * Renew a place, and set its TTL unless that is 0.  Returns false if the place
+ * was lost.  Only a new TTL costs a log entry.  Without shorten, a longer TTL
+ * stays, since another call of the holder may have promised it.
+ *
+ * The lease has an id that its holder uses again and again.  So it may be one
+ * that was granted after the place had been lost.  The key is therefore looked
+ * up after the renewal.
+ */
+static bool
+renew_place(Contender *place, int64 ttl, bool shorten)
+{
+	int64		granted;
+
+	place->renewed = clock_now();
+	sql_require_leases(&place->lease, 1);
+	FAULT_POINT("renewing");
+	granted = member_lease_keepalive(place->lease);
+	if (granted <= 0)
+		return false;
+	if (ttl == 0 || ttl == granted || (ttl < granted && !shorten))
+	{
+		place->ttl = granted;
+		member_read_barrier(-1);
+		return queue_known_token(place->key) == place->token;
+	}
+	place->renewed = clock_now();
+	place->ttl = ttl;
+	return leased_put(place->key, place->value, place->lease, ttl,
+					  place->token) != 0;
+}
+
+/*
+ * Milliseconds until the lease of a place ends, if nobody renews it.  The answer
+ * to a renewal may have been on its way for longer than the TTL.
+ */
+static int64
+time_left(const Contender *place)
+{
+	return place->ttl * 1000 - clock_ms_between(place->renewed, clock_now());
+}
+
+static void
+report_overwritten(const Contender *place)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("key of this holder was overwritten without its lease"),
+			 errhint("Delete the key with create revision %lld below the name of the lock.",
+					 (long long) place->token)));
+}
+
+/*
+ * Renew the holder's place if it has one.  Otherwise the token is 0, and the
+ * place is ready to be entered.
+ */
+static void
+find_place(Contender *place, int64 ttl)
+{
+	for (;;)
+	{
+		Mvccpb__KeyValue *own;
+
+		member_read_barrier(-1);
+		own = queue_get(place->key);
+		place->token = own != NULL ? own->create_revision : 0;
+		place->renewed = clock_now();
+		place->ttl = ttl;
+		if (own == NULL)
+			return;
+		/* a caller that may not read the queue must not renew the place */
+		if (queue_find_token(place->prefix, place->token) == NULL)
+			continue;
+		if (own->lease != place->lease)
+			report_overwritten(place);
+		/* the value changes with the capacity */
+		if (renew_place(place, ttl, false) &&
+			(bytes_same(own->value, place->value) ||
+			 leased_put(place->key, place->value, place->lease, place->ttl,
+						place->token) != 0))
+			return;
+	}
+}
+
+/*
+ * A place was admitted.  After a wait, renew it, so that the holder has about
+ * its whole TTL, and at least half of it.  Returns false if it was lost.
+ */
+static bool
+refresh_place(Contender *place, int64 ttl)
+{
+	if (!clock_exceeds(place->renewed, clock_now(), FRESH_MS))
+		return true;
+	while (renew_place(place, ttl, false))
+	{
+		if (time_left(place) >= ttl * 1000 / 2)
+			return true;
+	}
+	return false;
+}
+
+/* acquire(name, holder, ttl, capacity, timeout) */
+SQL_FUNCTION(quorum_acquire)
+{
+	ProtobufCBinaryData prefix;
+	Contender	place;
+	const char *holder;
+	int64		capacity;
+	int64		ttl;
+	int			timeout;
+	ClockTime	deadline;
+
+	sql_require_writable("acquire");
+	prefix = queue_arg_prefix(fcinfo, 0);
+	holder = leased_arg_name(fcinfo, 1, "holder");
+	ttl = sql_arg_ttl(fcinfo, 2, ACQUIRE_TTL);
+	capacity = PG_ARGISNULL(3) ? 1 : PG_GETARG_INT64(3);
+	if (capacity <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("capacity must be positive")));
+	if (capacity > MAX_CAPACITY)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("capacity is too large"),
+				 errdetail("The limit is %d.", MAX_CAPACITY)));
+	timeout = leased_arg_timeout(fcinfo, 4);
+	deadline = clock_plus_ms(clock_now(), Max(timeout, 0));
+
+	contender_init(&place, prefix, leased_id(prefix, holder));
+	place.value = leased_value(holder, capacity);
+	place.capacity = capacity;
+	place.shared = true;
+	for (;;)
+	{
+		ContenderStep step;
+
+		find_place(&place, ttl);
+		if (place.token == 0 && timeout <= 0 &&
+			!queue_has_room(prefix, capacity))
+			break;
+		step = queue_contend(&place, "lock", deadline, false);
+		if (step == CONTENDER_HELD && refresh_place(&place, ttl))
+			PG_RETURN_INT64(place.token);
+		/* another call of the holder has entered first */
+		if (step == CONTENDER_REFUSED)
+			continue;
+		/* if the place was lost, a later call may have released it */
+		if (step == CONTENDER_LEFT || clock_now() >= deadline)
+			break;
+	}
+	PG_RETURN_NULL();
+}
+
+/*
+ * Find what renew() and release() are called for.  Returns false if the token
+ * is not held any more; then only the prefix and the token of the place are
+ * set.  The state in which it was found may be old.
+ */
+static bool
+find_held(FunctionCallInfo fcinfo, const char *function, Contender *place)
+{
+	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
+	Mvccpb__KeyValue *kv;
+
+	sql_require_argument(fcinfo, 1, "token");
+	kv = queue_find_token(prefix, PG_GETARG_INT64(1));
+	if (kv == NULL)
+	{
+		member_read_barrier(-1);
+		kv = queue_find_token(prefix, PG_GETARG_INT64(1));
+	}
+	contender_init(place, prefix, kv != NULL ? kv->lease : 0);
+	place->token = PG_GETARG_INT64(1);
+	if (kv == NULL)
+		return false;
+	place->value = kv->value;
+	if (!leased_is_value(place->value))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the holder of this token is a session or a client of etcd"),
+				 errhint("quorum.%s() is for what quorum.acquire() has returned.",
+						 function)));
+	/* a key is named after its own lease; any other belongs to somebody else */
+	if (!bytes_same(kv->key, place->key))
+		report_overwritten(place);
+	return true;
+}
+
+/* renew(name, token, ttl) */
+SQL_FUNCTION(quorum_renew)
+{
+	Contender	place;
+	Interval   *left;
+	int64		left_ms;
+	int64		ttl;
+
+	sql_require_writable("renew");
+	ttl = sql_arg_ttl(fcinfo, 2, 0);
+	do
+	{
+		if (!find_held(fcinfo, "renew", &place) ||
+			!renew_place(&place, ttl, true))
+			PG_RETURN_NULL();
+		left_ms = time_left(&place);
+	} while (left_ms <= 0);
+	left = palloc0(sizeof(Interval));
+	left->time = left_ms * 1000;
+	PG_RETURN_INTERVAL_P(left);
+}
+
+/* Delete a place with its lease.  Returns false if it was gone already. */
+static bool
+delete_place(const Contender *place)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__LeasedDeleteRequest request = QUORUM__LEASED_DELETE_REQUEST__INIT;
+	Quorum__Result *result;
+
+	request.key = place->key;
+	request.lease = place->lease;
+	request.create_revision = place->token;
+	command.op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
+	command.leased_delete = &request;
+	result = sql_try_execute(&command);
+	if (result->error != STORE_OK && result->error != STORE_CONDITION_FAILED)
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result->error == STORE_OK;
+}
+
+/*
+ * release(name, token)
+ *
+ * If the place is gone, this member has applied its deletion.  So it can tell
+ * whether that was an earlier call, whose reply may have been lost.
+ */
+SQL_FUNCTION(quorum_release)
+{
+	Contender	place;
+
+	sql_require_writable("release");
+	if (find_held(fcinfo, "release", &place) && delete_place(&place))
+		PG_RETURN_BOOL(true);
+	PG_RETURN_BOOL(member_was_released(place.prefix, place.token));
+}
+
+/*
+ * once(key, keep, caller)
+ *
+ * Without a name, a caller cannot be recognized, so its repeated call returns
+ * false.  That is at most once, the safe side.
+ */
+SQL_FUNCTION(quorum_once)
+{
+	static const char unnamed[] = "";
+	ProtobufCBinaryData key;
+	ProtobufCBinaryData value = {0, (uint8_t *) unnamed};
+	int64		keep;
+
+	sql_require_writable("once");
+	key = sql_arg_key(fcinfo, 0);
+	keep = sql_arg_ttl(fcinfo, 1, ONCE_KEEP);
+	if (!PG_ARGISNULL(2))
+		value = leased_value(leased_arg_name(fcinfo, 2, "caller"), 1);
+
+	for (;;)
+	{
+		Relation	store = sql_begin_read(false);
+		Mvccpb__KeyValue *kv = NULL;
+		StoreRangeInfo info = {0};
+		StoreError	error = store_get(store, sql_caller(store),
+									  (char *) key.data, key.len, 0, &kv,
+									  &info);
+
+		sql_end_read(store);
+		sql_check(error, &info);
+		if (kv != NULL)
+			PG_RETURN_BOOL(value.len > 0 && bytes_same(kv->value, value));
+		if (leased_put(key, value, leased_id(key, ""), keep, 0) != 0)
+			PG_RETURN_BOOL(true);
+	}
+}

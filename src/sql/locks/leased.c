@@ -1,0 +1,187 @@
+/*-------------------------------------------------------------------------
+ *
+ * leased.c
+ *	  Keys with a lease of their own, for callers that keep no session.
+ *
+ * Behind a transaction pooler, each call may come through another session, so
+ * no lease of a session can protect anything.  The caller has a name instead.
+ * The id of the lease is computed from this name and the name of what the
+ * caller holds.  A call that is repeated after a lost reply, through whichever
+ * member, therefore finds the lease and the key of the first call.
+ *
+ * The id is a part of a SHA-256 hash, so that nobody can choose names that
+ * lead to the lease of another caller.  It is negative.  Clients cannot grant
+ * leases with such ids or attach keys to them, see validate.c.  Otherwise a
+ * client that guesses the names could take the lease first.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/locks/leased.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "common/cryptohash.h"
+#include "common/sha2.h"
+#include "utils/builtins.h"
+#include "utils/json.h"
+
+#include "sql/locks/leased.h"
+
+/* Longest wait in ms: a SELECT holds a snapshot, which holds back vacuum */
+#define WAIT_MAX_MS				30000
+
+/* The parts of a holder's value */
+#define BEFORE_HOLDER			"{\"holder\": "
+#define BEFORE_CAPACITY			", \"capacity\": "
+
+char *
+leased_arg_name(FunctionCallInfo fcinfo, int argno, const char *argument)
+{
+	char	   *name;
+
+	sql_require_argument(fcinfo, argno, argument);
+	name = text_to_cstring(PG_GETARG_TEXT_PP(argno));
+	if (name[0] == '\0')
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("%s must not be empty", argument)));
+	if (strlen(name) > LEASED_MAX_NAME_BYTES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("%s is too long", argument),
+				 errdetail("The limit is %d bytes.", LEASED_MAX_NAME_BYTES)));
+	return name;
+}
+
+int
+leased_arg_timeout(FunctionCallInfo fcinfo, int argno)
+{
+	int			timeout = sql_arg_timeout(fcinfo, argno);
+
+	if (timeout > WAIT_MAX_MS)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("timeout must not be longer than %d seconds",
+						WAIT_MAX_MS / 1000),
+				 errhint("Call the function again to wait longer.")));
+	return timeout;
+}
+
+static int64
+hash_names(ProtobufCBinaryData prefix, const char *caller)
+{
+	pg_cryptohash_ctx *context = pg_cryptohash_create(PG_SHA256);
+	uint8		digest[PG_SHA256_DIGEST_LENGTH];
+	int64		id = 0;
+	int			i;
+
+	/* the length separates the two strings */
+	if (pg_cryptohash_init(context) < 0 ||
+		pg_cryptohash_update(context, (uint8 *) &prefix.len,
+							 sizeof(prefix.len)) < 0 ||
+		pg_cryptohash_update(context, prefix.data, prefix.len) < 0 ||
+		pg_cryptohash_update(context, (const uint8 *) caller,
+							 strlen(caller)) < 0 ||
+		pg_cryptohash_final(context, digest, sizeof(digest)) < 0)
+		elog(ERROR, "could not compute the id of a lease: %s",
+			 pg_cryptohash_error(context));
+	pg_cryptohash_free(context);
+	for (i = 0; i < 8; i++)
+		id = (int64) ((uint64) id << 8 | digest[i]);
+	return id | PG_INT64_MIN;
+}
+
+/*
+ * A session usually has one caller, and to set up OpenSSL's hash takes as long
+ * as to read a key.  So the last id is kept.
+ */
+int64
+leased_id(ProtobufCBinaryData prefix, const char *caller)
+{
+	static int64 last_id = 0;
+	static size_t last_len;
+	static char last_names[256];	/* the prefix, then the caller */
+
+	if (prefix.len + strlen(caller) >= sizeof(last_names))
+		return hash_names(prefix, caller);
+	if (last_id == 0 || last_len != prefix.len ||
+		memcmp(last_names, prefix.data, prefix.len) != 0 ||
+		strcmp(last_names + prefix.len, caller) != 0)
+	{
+		last_id = hash_names(prefix, caller);
+		last_len = prefix.len;
+		memcpy(last_names, prefix.data, prefix.len);
+		strcpy(last_names + prefix.len, caller);
+	}
+	return last_id;
+}
+
+ProtobufCBinaryData
+leased_value(const char *holder, int64 capacity)
+{
+	ProtobufCBinaryData value;
+	StringInfoData json;
+
+	initStringInfo(&json);
+	appendStringInfoString(&json, BEFORE_HOLDER);
+	escape_json(&json, holder);
+	if (capacity != 1)
+		appendStringInfo(&json, BEFORE_CAPACITY INT64_FORMAT, capacity);
+	appendStringInfoChar(&json, '}');
+	value.data = (uint8_t *) json.data;
+	value.len = json.len;
+	return value;
+}
+
+bool
+leased_is_value(ProtobufCBinaryData value)
+{
+	static const char start[] = BEFORE_HOLDER "\"";
+
+	return value.len >= strlen(start) &&
+		memcmp(value.data, start, strlen(start)) == 0;
+}
+
+int64
+leased_capacity(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
+{
+	const char *found;
+
+	/* a longer key belongs to a lock whose name is below this one */
+	if (kv->lease >= 0 || kv->key.len != queue_key(prefix, kv->lease).len ||
+		!leased_is_value(kv->value))
+		return 0;
+	/* the holder's name cannot contain this, since its quotes are escaped */
+	found = strstr(pnstrdup((char *) kv->value.data, kv->value.len),
+				   BEFORE_CAPACITY);
+	if (found == NULL)
+		return 0;
+	return Max(strtoi64(found + strlen(BEFORE_CAPACITY), NULL, 10), 0);
+}
+
+int64
+leased_put(ProtobufCBinaryData key, ProtobufCBinaryData value, int64 lease,
+		   int64 ttl, int64 expected)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__LeasedPutRequest put = QUORUM__LEASED_PUT_REQUEST__INIT;
+	Quorum__Result *result;
+
+	put.key = key;
+	put.value = value;
+	put.lease = lease;
+	put.ttl = ttl;
+	put.expected = expected;
+	command.op_case = QUORUM__COMMAND__OP_LEASED_PUT;
+	command.leased_put = &put;
+	result = sql_try_execute(&command);
+	if (result->error == STORE_CONDITION_FAILED)
+		return 0;
+	if (result->error != STORE_OK)
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result->number;
+}

@@ -1,0 +1,158 @@
+/*-------------------------------------------------------------------------
+ *
+ * locks.c
+ *	  SQL functions for locks.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/locks/locks.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "util/clock.h"
+#include "sql/locks/leased.h"
+#include "member/member.h"
+#include "proxy/proxy.h"
+#include "sql/pending.h"
+
+#include "util/compat.h"
+
+/* lock(name, timeout), for text and bytea */
+SQL_FUNCTION(quorum_lock)
+{
+	Contender	place;
+	ProtobufCBinaryData prefix;
+	ClockTime	deadline;
+
+	sql_require_writable("lock");
+	prefix = queue_arg_prefix(fcinfo, 0);
+	deadline = queue_arg_deadline(fcinfo, 1);
+	queue_find_place(prefix, &place);
+	PG_RETURN_INT64(queue_wait(fcinfo, &place, "lock", deadline));
+}
+
+/* CALL wait_lock(name, timeout, token) */
+SQL_FUNCTION(quorum_wait_lock)
+{
+	return queue_call(fcinfo, quorum_lock);
+}
+
+/* try_lock(name), for text and bytea */
+SQL_FUNCTION(quorum_try_lock)
+{
+	Contender	place;
+	ProtobufCBinaryData prefix;
+
+	sql_require_writable("try_lock");
+	prefix = queue_arg_prefix(fcinfo, 0);
+	queue_find_place(prefix, &place);
+	place.only_if_empty = true;
+	if (queue_contend(&place, "lock", clock_now(), false) != CONTENDER_HELD)
+	{
+		/* for its error, if the key in the way is no lock */
+		(void) queue_has_room(prefix, 1);
+		PG_RETURN_NULL();
+	}
+	held_add(&place);
+	PG_RETURN_INT64(place.token);
+}
+
+/*
+ * unlock(name); the SQL functions resign(name) and semaphore_release(name)
+ * call it too
+ */
+SQL_FUNCTION(quorum_unlock)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Etcdserverpb__DeleteRangeRequest request =
+		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	Contender	place;
+	bool		was_there;
+
+	sql_require_writable("unlock");
+	if (!queue_find_own_place(queue_arg_prefix(fcinfo, 0), &place))
+		PG_RETURN_BOOL(false);
+	request.key = place.key;
+	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
+	command.delete_range = &request;
+	was_there = sql_execute(&command)->delete_range->deleted > 0;
+	held_remove(&place);
+	PG_RETURN_BOOL(was_there);
+}
+
+static void
+report_lost_token(int64 token)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("token %lld is not that of the present holder",
+					(long long) token),
+			 errhint("The lock has been lost; the transaction must not do what it protects.")));
+}
+
+static void
+report_not_first(int64 token)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("token %lld is not that of the present holder",
+					(long long) token),
+			 errdetail("Its key is in the queue, but others are before it."),
+			 errhint("For a semaphore, pass its capacity.")));
+}
+
+/*
+ * ERROR 40001 unless the key with this token holds the lock or leads the
+ * election, or has its permits of a semaphore.  Only a key of acquire() tells
+ * the capacity; for others it must be given.
+ */
+PROXY_FUNCTION(static, check_token)
+{
+	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
+	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
+	int64		permits = 1;
+	int64		token;
+	QueueScan	scan;
+	Mvccpb__KeyValue *kv = &scan.seen.own;
+
+	sql_require_argument(fcinfo, 1, "token");
+	token = PG_GETARG_INT64(1);
+	if (!PG_ARGISNULL(2) && capacity <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("capacity must be positive")));
+
+	queue_read_place(&scan, prefix, token);
+	if (!scan.seen.present)
+		report_lost_token(token);
+	if (capacity == 0)
+		capacity = leased_capacity(prefix, kv);
+	if (capacity != 0)
+		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
+	scan.capacity = Max(capacity, 1);
+	if (queue_must_go(&scan, permits) > 0)
+	{
+		if (capacity == 0)
+			report_not_first(token);
+		report_lost_token(token);
+	}
+	/* nobody else is admitted in its place as long as its key exists */
+	pending_require(kv->key, token);
+	PG_RETURN_INT64(token);
+}
+
+/* assert_token(name, token, capacity) */
+PG_FUNCTION_INFO_V1(quorum_assert_token);
+Datum
+quorum_assert_token(PG_FUNCTION_ARGS)
+{
+	Datum		token = check_token(fcinfo);
+
+	/* the proxy warns its own client */
+	if (!proxy_is_client())
+		pending_note_token();
+	return token;
+}

@@ -1,0 +1,226 @@
+/*-------------------------------------------------------------------------
+ *
+ * queue.c
+ *	  The queue behind a lock, an election or a semaphore: names and reads.
+ *
+ * Unless they are said to be linearizable, reads are of this member's state,
+ * which contains the session's own writes.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/locks/queue.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "mb/pg_wchar.h"
+#include "utils/builtins.h"
+
+#include "sql/locks/queue.h"
+#include "member/member.h"
+#include "settings/prefix.h"
+
+ProtobufCBinaryData
+queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
+{
+	ProtobufCBinaryData name;
+
+	sql_require_argument(fcinfo, argno, "name");
+	name = sql_arg_key(fcinfo, argno);
+	if (name.len == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("name must not be empty")));
+	/* the key is the name, a slash and up to 16 digits of the lease's id */
+	if (name.len + 17 > STORE_MAX_KEY_BYTES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("name is too long"),
+				 errdetail("The limit is %d bytes.",
+						   STORE_MAX_KEY_BYTES - 17 -
+						   (int) prefix_current().len)));
+
+	return bytes_concat(name, "/", 1);
+}
+
+ClockTime
+queue_arg_deadline(FunctionCallInfo fcinfo, int argno)
+{
+	int			timeout_ms = sql_arg_timeout(fcinfo, argno);
+
+	return timeout_ms < 0 ? CLOCK_NEVER :
+		clock_plus_ms(clock_now(), timeout_ms);
+}
+
+void
+queue_find_place(ProtobufCBinaryData prefix, Contender *place)
+{
+	held_check_lease();
+	sql_require_user();
+	contender_init(place, prefix, member_session_lease(SESSION_LEASE_TTL));
+}
+
+bool
+queue_find_own_place(ProtobufCBinaryData prefix, Contender *place)
+{
+	held_check_lease();
+	contender_init(place, prefix, member_session_lease_id());
+	return place->lease != 0;
+}
+
+char *
+queue_key_for_message(ProtobufCBinaryData key)
+{
+	text	   *bytes;
+
+	key = prefix_remove(prefix_current(), key);
+	if (pg_verifymbstr((char *) key.data, (int) key.len, true))
+		return pnstrdup((char *) key.data, key.len);
+	bytes = cstring_to_text_with_len((char *) key.data, (int) key.len);
+	return DatumGetCString(DirectFunctionCall1(byteaout,
+											   PointerGetDatum(bytes)));
+}
+
+/*
+ * ERROR if a key before the place has no lease.  A session or an etcd client
+ * that waits in a queue always has one, since otherwise its key would remain
+ * after a failure.  So this key is not a lock, and waiting for it could last
+ * for ever.  A key of once() or confirm() is no lock either, and can last days.
+ */
+void
+queue_require_leases(const QueueSight *seen, const char *what)
+{
+	if (seen->unleased.len > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("%s is blocked by the key \"%s\", which has no lease",
+						what, queue_key_for_message(seen->unleased)),
+				 errdetail("Every key below the name has a place in the queue.  A key without a lease keeps it until the key is deleted."),
+				 errhint("Use a name that has no other keys below it.")));
+	if (seen->marker.len > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("%s is blocked by the key \"%s\", which belongs to once() or confirm()",
+						what, queue_key_for_message(seen->marker)),
+				 errdetail("Every key below the name has a place in the queue."),
+				 errhint("Use a name that has no other keys below it.")));
+}
+
+Mvccpb__KeyValue *
+queue_get(ProtobufCBinaryData key)
+{
+	Relation	store;
+	Mvccpb__KeyValue *kv = NULL;
+	StoreRangeInfo info = {0};
+	StoreError	error;
+
+	/* a previous call may have left the deletion of this key to the worker */
+	member_await_detached();
+	store = sql_begin_read(true);
+	error = store_get(store, NULL, (char *) key.data, key.len, 0, &kv, &info);
+	sql_end_read(store);
+	sql_check(error, &info);
+	return kv;
+}
+
+int64
+queue_known_token(ProtobufCBinaryData key)
+{
+	Mvccpb__KeyValue *kv = queue_get(key);
+
+	return kv != NULL ? kv->create_revision : 0;
+}
+
+/* StoreKvVisit: copy the key if it has the create revision of *arg */
+static bool
+take_token(const Mvccpb__KeyValue *kv, void *arg)
+{
+	Mvccpb__KeyValue *found = arg;
+
+	if (kv->create_revision != found->create_revision)
+		return true;
+	*found = *kv;
+	found->key = bytes_copy(kv->key.data, kv->key.len);
+	found->value = bytes_copy(kv->value.data, kv->value.len);
+	return false;
+}
+
+Mvccpb__KeyValue *
+queue_find_token(ProtobufCBinaryData prefix, int64 token)
+{
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	Mvccpb__KeyValue *found = palloc0(sizeof(Mvccpb__KeyValue));
+	Relation	store = sql_begin_read(true);
+	StoreRangeInfo info = {0};
+	StoreError	error;
+
+	request.key = prefix;
+	request.range_end = queue_end(prefix);
+	found->create_revision = token;
+	do
+	{
+		found->key.len = 0;
+		error = store_range(store, sql_caller(store), &request, false,
+							take_token, found, &info);
+	} while (error == STORE_COMPACTED);
+	sql_end_read(store);
+	sql_check(error, &info);
+	return found->key.len > 0 ? found : NULL;
+}
+
+/* Read the whole queue, and its first key unless first is NULL */
+static void
+read_queue(QueueScan *scan, bool serializable, Mvccpb__KeyValue **first)
+{
+	Relation	store = sql_begin_read(serializable);
+	const StoreCaller *caller = sql_caller(store);
+
+	while (!scan->seen.done)
+		sql_check(first == NULL ?
+				  queue_scan_slice(scan, store, caller, QUEUE_WHOLE) :
+				  queue_scan_first(scan, store, caller, QUEUE_WHOLE, first),
+				  &(StoreRangeInfo) {0});
+	sql_end_read(store);
+}
+
+Mvccpb__KeyValue *
+queue_first(ProtobufCBinaryData prefix, bool serializable)
+{
+	Mvccpb__KeyValue *first = NULL;
+	QueueScan	scan;
+
+	queue_scan_init(&scan, prefix, QUEUE_END, 1);
+	read_queue(&scan, serializable, &first);
+	return first;
+}
+
+void
+queue_read_place(QueueScan *scan, ProtobufCBinaryData prefix, int64 token)
+{
+	queue_scan_init(scan, prefix, token, PG_INT64_MAX);
+	scan->own_wanted = true;
+	read_queue(scan, false, NULL);
+}
+
+bool
+queue_is_first(ProtobufCBinaryData prefix, int64 token)
+{
+	QueueScan	scan;
+
+	queue_scan_init(&scan, prefix, token, 1);
+	read_queue(&scan, true, NULL);
+	return scan.seen.present && queue_must_go(&scan, 1) == 0;
+}
+
+bool
+queue_has_room(ProtobufCBinaryData prefix, int64 capacity)
+{
+	QueueScan	scan;
+
+	queue_scan_init(&scan, prefix, QUEUE_END, capacity);
+	read_queue(&scan, true, NULL);
+	queue_require_leases(&scan.seen, "lock");
+	return queue_must_go(&scan, 1) == 0;
+}

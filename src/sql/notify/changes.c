@@ -1,0 +1,217 @@
+/*-------------------------------------------------------------------------
+ *
+ * changes.c
+ *	  changes() and wait(): events after a revision.
+ *
+ * Both are stateless: the caller remembers the revision up to which it has
+ * seen events.  wait() holds its statement's snapshot while it waits, which
+ * holds back vacuum.  Therefore it waits for at most 30 seconds.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/notify/changes.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "miscadmin.h"
+
+#include "util/clock.h"
+#include "transaction/local_commit.h"
+#include "member/member.h"
+#include "sql/notify/arguments.h"
+#include "sql/notify/session.h"
+#include "proxy/proxy.h"
+#include "sql/sql.h"
+
+#include "util/compat.h"
+
+#define WAIT_MAX_MS				30000
+
+typedef struct Changes
+{
+	WatchCursor cursor;
+	SqlRowSink	sink;
+	int64		max_rows;		/* 0: no limit */
+	int64		revision;		/* of the last row */
+	bool		full;
+} Changes;
+
+/* CursorVisit: add a row, unless there are enough and a revision begins */
+static bool
+add_event(const Mvccpb__Event *event, int64 sub, void *arg)
+{
+	Changes    *changes = arg;
+
+	CHECK_FOR_INTERRUPTS();
+	changes->full = changes->max_rows > 0 &&
+		changes->sink.rows >= changes->max_rows &&
+		event->kv->mod_revision != changes->revision;
+	if (changes->full)
+		return false;
+	changes->revision = event->kv->mod_revision;
+	(void) sql_sink_event(event, &changes->sink);
+	return true;
+}
+
+/* Add the events after the cursor.  ERROR if it cannot go on. */
+static void
+add_changes(Changes *changes, WatchSource *source)
+{
+	for (;;)
+	{
+		CursorStatus status = cursor_read(&changes->cursor, source,
+										  sql_caller(source->tree), 0,
+										  add_event, changes);
+
+		if (status != CURSOR_OK)
+			sql_raise(status == CURSOR_DENIED ? STORE_PERMISSION_DENIED :
+					  STORE_COMPACTED, source->revision, source->compacted);
+		if (changes->full || cursor_at_end(&changes->cursor, source))
+			return;
+		watch_source_look(source, source->tree);	/* it was replaced */
+	}
+}
+
+/* Puts the cursor behind a revision.  ERROR 42501 if its range is denied. */
+static void
+begin_changes(Changes *changes, const WatchSource *source, int64 since)
+{
+	permit_require(source->tree, &changes->cursor.range);
+	changes->cursor.kinds = WATCH_ALL;
+	changes->cursor.prev_kv = true;
+	cursor_start(&changes->cursor, source, Min(since, PG_INT64_MAX - 1) + 1);
+}
+
+static void
+end_changes(Changes *changes)
+{
+	if (changes->sink.rows > 0)
+		local_commit_await();
+	sql_sink_end(&changes->sink);
+}
+
+/*
+ * changes(since, key, range_end, prefix, max_rows)
+ *
+ * The result ends after max_rows rows, but never within a revision: all events
+ * of a revision are returned, or none.  So the caller can continue after the
+ * last mod_revision that it received.
+ */
+static Datum
+changes_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	Changes		changes = {0};
+	WatchSource source;
+	int64		since;
+
+	sql_require_argument(fcinfo, 0, "since");
+	since = sql_arg_count(fcinfo, 0, "since");
+	argument_range(fcinfo, 1, &changes.cursor.range);
+	changes.max_rows = sql_arg_count(fcinfo, 4, "max_rows");
+
+	sql_sink_begin(&changes.sink, fcinfo, form);
+	watch_source_look(&source, sql_begin_read(false));
+	if (since > source.revision)
+		sql_raise(STORE_FUTURE_REVISION, source.revision, source.compacted);
+	begin_changes(&changes, &source, since);
+	add_changes(&changes, &source);
+	sql_end_read(source.tree);
+	end_changes(&changes);
+	return (Datum) 0;
+}
+
+SQL_FUNCTION(quorum_changes_text)
+{
+	return changes_form(fcinfo, SQL_TEXT);
+}
+
+SQL_FUNCTION(quorum_changes_bytea)
+{
+	return changes_form(fcinfo, SQL_BYTES);
+}
+
+static int
+wait_timeout(FunctionCallInfo fcinfo, int argno)
+{
+	int			timeout = sql_arg_timeout(fcinfo, argno);
+
+	if (timeout < 0)
+		return WAIT_MAX_MS;
+	if (timeout > WAIT_MAX_MS)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("timeout must not be longer than %d seconds",
+						WAIT_MAX_MS / 1000),
+				 errhint("Call quorum.wait() again, or use quorum.watch() or quorum.watch_stream().")));
+	return timeout;
+}
+
+/*
+ * wait(key, range_end, prefix, since, timeout, max_rows)
+ *
+ * If `since` is null, wait for events from now on.  A revision in the future
+ * is allowed.  The store is closed while the session waits, so that the
+ * session holds no lock on it.
+ */
+static Datum
+wait_form(FunctionCallInfo fcinfo, SqlForm form)
+{
+	Changes		changes = {0};
+	WatchRange *range = &changes.cursor.range;
+	StorePosition *next = &changes.cursor.next;
+	WatchSource source;
+	int64		since;
+	int			timeout;
+	int			rest = 0;
+	KeyGroups	groups;
+	ClockTime	deadline;
+
+	argument_range(fcinfo, 0, range);
+	groups = key_groups_of_range(range->key, range->key_len, range->end,
+								 range->end_len);
+	since = sql_arg_count(fcinfo, 3, "since");
+	timeout = wait_timeout(fcinfo, 4);
+	changes.max_rows = sql_arg_count(fcinfo, 5, "max_rows");
+
+	sql_sink_begin(&changes.sink, fcinfo, form);
+	deadline = clock_plus_ms(clock_now(), timeout);
+	watch_source_look(&source, sql_begin_read(!PG_ARGISNULL(3)));
+	member_refuse_quarantined();
+	begin_changes(&changes, &source, PG_ARGISNULL(3) ? source.revision : since);
+	for (;;)
+	{
+		long		left;
+
+		/* a revision that was compacted must cause its error */
+		if (next->revision > source.compacted)
+			next->revision = member_skip_unchanged(next->revision - 1,
+												   groups) + 1;
+		add_changes(&changes, &source);
+		sql_end_read(source.tree);
+		left = clock_ms_between(clock_now(), deadline);
+		if (changes.sink.rows > 0 || left <= 0)
+			break;
+		since = next->revision - 1;
+		member_wait_change(&since, groups, (int) left, &rest);
+		next->revision = since + 1;
+		CHECK_FOR_INTERRUPTS();
+		member_refuse_quarantined();
+		watch_source_look(&source, sql_begin_read(true));
+	}
+	end_changes(&changes);
+	return (Datum) 0;
+}
+
+SQL_FUNCTION(quorum_wait_text)
+{
+	return wait_form(fcinfo, SQL_TEXT);
+}
+
+SQL_FUNCTION(quorum_wait_bytea)
+{
+	return wait_form(fcinfo, SQL_BYTES);
+}

@@ -1,0 +1,27 @@
+/*-------------------------------------------------------------------------
+ *
+ * notify.h
+ *	  Shared memory and worker of the watches that use NOTIFY.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/notify/notify.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_NOTIFY_H
+#define PGQ_NOTIFY_H
+
+/* Called from the library's shared memory hooks and from _PG_init() */
+extern Size notify_shmem_size(void);
+extern void notify_shmem_init(void);
+extern void notify_register_worker(void);
+
+/* At LISTEN: the notifier will wait for this session to read */
+extern void notify_listen(const char *channel);
+
+/* After UNLISTEN: end the session's watches on a channel; NULL: on all */
+extern void notify_unlisten(const char *channel);
+
+#endif							/* PGQ_NOTIFY_H */

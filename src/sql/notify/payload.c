@@ -1,0 +1,347 @@
+/*-------------------------------------------------------------------------
+ *
+ * payload.c
+ *	  The JSON payloads of notifications.
+ *
+ * The members of an event's object are, in this order: type, key, value,
+ * mod_revision, create_revision, version, lease, and prev_value if the watch
+ * asks for it.  Bytes that are not valid text in the database encoding, or have
+ * no equivalent in UTF8, are written in base64, and "_base64" is appended to
+ * the member's name.  The value of a deletion is null.  prev_value is null if
+ * the key did not exist before or its previous version has been compacted.
+ *
+ * If the payload would be too long for NOTIFY, value and prev_value are
+ * omitted and "truncated" is true.  A key that would still be too long because
+ * of its JSON escapes is then written in base64, which always fits.
+ *
+ * On a proxy the events come from a member, whose database can have another
+ * encoding.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/notify/payload.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "common/base64.h"
+#include "lib/stringinfo.h"
+#include "mb/pg_wchar.h"
+
+#include "util/bytes.h"
+#include "json/pbjson.h"
+#include "sql/notify/payload.h"
+#include "util/recode.h"
+#include "store/store.h"
+
+#include "util/compat.h"
+
+/* Longest truncated payload without the key */
+#define PAYLOAD_FRAME_BYTES		256
+
+StaticAssertDecl((STORE_MAX_KEY_BYTES + 2) / 3 * 4 +
+				 PAYLOAD_FRAME_BYTES <= NOTIFY_MAX_PAYLOAD,
+				 "the longest key must fit in a notification");
+
+/* On a proxy, the encoding of the member's database; otherwise -1 */
+static int	member_encoding = -1;
+
+void
+payload_set_encoding(int encoding)
+{
+	member_encoding = encoding;
+}
+
+/*
+ * Does valid text have a character that UTF8 lacks, such as 0x81 in WIN1252?
+ * PostgreSQL ends a session whose notification it cannot convert.
+ */
+static bool
+is_untranslatable(const char *bytes, Size len)
+{
+	int			encoding = GetDatabaseEncoding();
+	char	   *converted;
+
+	if (encoding == PG_UTF8 || recode_ascii_length(bytes, len) == len)
+		return false;
+	converted = recode(bytes, len, encoding, PG_UTF8);
+	if (converted == NULL)
+		return true;
+	pfree(converted);
+	return false;
+}
+
+/*
+ * payload_is_text() -- can the bytes be written as a JSON string?
+ *
+ * In a database with encoding SQL_ASCII, the meaning of other bytes is not
+ * known, so only ASCII is accepted.  A catalog may be read, so there must be a
+ * transaction.
+ */
+bool
+payload_is_text(const char *bytes, Size len)
+{
+	Size		i;
+
+	if (GetDatabaseEncoding() == PG_SQL_ASCII)
+	{
+		for (i = 0; i < len; i++)
+			if (IS_HIGHBIT_SET(bytes[i]))
+				return false;
+	}
+	return pbjson_is_text(bytes, len) && !is_untranslatable(bytes, len);
+}
+
+/*
+ * Stored bytes as text of this database.  If they are none, returns false, with
+ * *text in UTF8 if they are text on the member.
+ */
+static bool
+convert_to_text(ProtobufCBinaryData bytes, ProtobufCBinaryData *text)
+{
+	int			encoding = GetDatabaseEncoding();
+	char	   *data = (char *) bytes.data;
+
+	*text = bytes;
+	if (member_encoding < 0 || member_encoding == encoding || bytes.len == 0)
+		return payload_is_text(data, bytes.len);
+	if (member_encoding != PG_UTF8)
+	{
+		data = recode(data, bytes.len, member_encoding, PG_UTF8);
+		if (data == NULL)
+			return false;
+		*text = bytes_of_string(data);
+	}
+	if (encoding != PG_UTF8)
+		data = recode(data, text->len, PG_UTF8, encoding);
+	if (data != NULL)
+		*text = bytes_of_string(data);
+	return data != NULL;
+}
+
+/* The length of the string that append_json_string() writes, without quotes. */
+static Size
+json_length(const char *bytes, Size len)
+{
+	Size		length = 0;
+	Size		i;
+
+	for (i = 0; i < len; i++)
+	{
+		unsigned char c = (unsigned char) bytes[i];
+
+		if (c == '"' || c == '\\' || c == '\n' || c == '\r' || c == '\t')
+			length += 2;
+		else if (c < ' ')
+			length += 6;
+		else
+			length++;
+	}
+	return length;
+}
+
+static void
+append_json_string(StringInfo buf, const char *bytes, Size len)
+{
+	Size		done = 0;
+	Size		i;
+
+	appendStringInfoChar(buf, '"');
+	for (i = 0; i < len; i++)
+	{
+		unsigned char c = (unsigned char) bytes[i];
+
+		if (c >= ' ' && c != '"' && c != '\\')
+			continue;
+		appendBinaryStringInfo(buf, bytes + done, i - done);
+		done = i + 1;
+		switch (c)
+		{
+			case '"':
+				appendStringInfoString(buf, "\\\"");
+				break;
+			case '\\':
+				appendStringInfoString(buf, "\\\\");
+				break;
+			case '\n':
+				appendStringInfoString(buf, "\\n");
+				break;
+			case '\r':
+				appendStringInfoString(buf, "\\r");
+				break;
+			case '\t':
+				appendStringInfoString(buf, "\\t");
+				break;
+			default:
+				appendStringInfo(buf, "\\u%04x", c);
+				break;
+		}
+	}
+	appendBinaryStringInfo(buf, bytes + done, len - done);
+	appendStringInfoChar(buf, '"');
+}
+
+static void
+append_base64(StringInfo buf, const char *bytes, Size len)
+{
+	int			size = pg_b64_enc_len((int) len);
+	int			written;
+
+	appendStringInfoChar(buf, '"');
+	enlargeStringInfo(buf, size + 1);
+	written = pg_b64_encode((const void *) bytes, (int) len,
+							buf->data + buf->len, size);
+	if (written < 0)
+		elog(ERROR, "could not encode %zu bytes in base64", len);
+	buf->len += written;
+	buf->data[buf->len] = '\0';
+	appendStringInfoChar(buf, '"');
+}
+
+/*
+ * Append a member with bytes, as text or in base64.  Text must not take more
+ * than max_text bytes; 0: no limit.
+ */
+static void
+append_bytes(StringInfo buf, const char *name, ProtobufCBinaryData bytes,
+			 Size max_text)
+{
+	ProtobufCBinaryData text;
+	bool		is_text = convert_to_text(bytes, &text);
+
+	if (max_text != 0 &&
+		(is_text ? json_length((const char *) text.data, text.len) :
+		 (Size) pg_b64_enc_len((int) text.len)) > max_text)
+	{
+		is_text = false;
+		text = bytes;
+	}
+	if (is_text)
+	{
+		appendStringInfo(buf, ", \"%s\": ", name);
+		append_json_string(buf, (const char *) text.data, text.len);
+	}
+	else
+	{
+		appendStringInfo(buf, ", \"%s_base64\": ", name);
+		append_base64(buf, (const char *) text.data, text.len);
+	}
+}
+
+static void
+append_numbers(StringInfo buf, const Mvccpb__KeyValue *kv)
+{
+	appendStringInfo(buf,
+					 ", \"mod_revision\": " INT64_FORMAT
+					 ", \"create_revision\": " INT64_FORMAT
+					 ", \"version\": " INT64_FORMAT
+					 ", \"lease\": " INT64_FORMAT,
+					 (int64) kv->mod_revision, (int64) kv->create_revision,
+					 (int64) kv->version, (int64) kv->lease);
+}
+
+/*
+ * payload_event() -- the payload for an event.
+ *
+ * max_bytes is the longest payload allowed: 0 for no limit, otherwise at least
+ * NOTIFY_MAX_PAYLOAD.
+ */
+char *
+payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
+{
+	const Mvccpb__KeyValue *kv = event->kv;
+	bool		put = event->type == MVCCPB__EVENT__EVENT_TYPE__PUT;
+	const char *head = put ? "{\"type\": \"PUT\"" : "{\"type\": \"DELETE\"";
+	const Mvccpb__KeyValue *prev = prev_value ? event->prev_kv : NULL;
+	Size		bytes = kv->key.len + (put ? kv->value.len : 0) +
+		(prev ? prev->value.len : 0);
+	StringInfoData buf;
+
+	initStringInfo(&buf);
+	if (max_bytes == 0 || bytes <= max_bytes)
+	{
+		appendStringInfoString(&buf, head);
+		append_bytes(&buf, "key", kv->key, 0);
+		if (put)
+			append_bytes(&buf, "value", kv->value, 0);
+		else
+			appendStringInfoString(&buf, ", \"value\": null");
+		append_numbers(&buf, kv);
+		if (prev != NULL)
+			append_bytes(&buf, "prev_value", prev->value, 0);
+		else if (prev_value)
+			appendStringInfoString(&buf, ", \"prev_value\": null");
+		appendStringInfoChar(&buf, '}');
+		if (max_bytes == 0 || (Size) buf.len <= max_bytes)
+			return buf.data;
+	}
+
+	resetStringInfo(&buf);
+	appendStringInfoString(&buf, head);
+	append_bytes(&buf, "key", kv->key, max_bytes - PAYLOAD_FRAME_BYTES);
+	append_numbers(&buf, kv);
+	appendStringInfoString(&buf, ", \"truncated\": true}");
+	Assert((Size) buf.len <= max_bytes);
+	return buf.data;
+}
+
+/*
+ * payload_without_prefix() -- see payload.h.
+ *
+ * All watches share the payload of an event, whatever their prefix.  The key is
+ * its second member, and a prefix has no characters that are escaped.
+ */
+const char *
+payload_without_prefix(const char *payload, Size prefix_len)
+{
+	const char *name;
+	const char *key;
+	StringInfoData buf;
+
+	if (prefix_len == 0)
+		return payload;
+	name = strstr(payload, "\"key");
+	key = strstr(name, ": \"") + strlen(": \"");
+	initStringInfo(&buf);
+	if (name[strlen("\"key")] == '"')
+	{
+		appendBinaryStringInfo(&buf, payload, (int) (key - payload));
+		appendStringInfoString(&buf, key + prefix_len);
+	}
+	else
+	{
+		int			len = (int) strcspn(key, "\"");
+		char	   *bytes = palloc(len);
+		int			decoded = pg_b64_decode(key, len, (void *) bytes, len);
+
+		appendBinaryStringInfo(&buf, payload, (int) (key - payload) - 1);
+		append_base64(&buf, bytes + prefix_len, decoded - prefix_len);
+		appendStringInfoString(&buf, key + len + 1);
+		pfree(bytes);
+	}
+	return buf.data;
+}
+
+/* payload_end() -- the last payload of a watch whose cursor cannot go on. */
+char *
+payload_end(CursorStatus why, const WatchSource *source)
+{
+	if (why == CURSOR_DENIED || why == CURSOR_STRANDED)
+		return psprintf("{\"type\": \"CANCELED\", \"reason\": \"%s\"}",
+						why == CURSOR_DENIED ? "permission denied" :
+						"member has left the cluster");
+	return psprintf("{\"type\": \"COMPACTED\", \"compact_revision\": " INT64_FORMAT "}",
+					Max(source->compacted, 1));
+}
+
+/*
+ * payload_revision() -- the payload of a watch that receives only revisions:
+ * there were events, the last one at this revision.
+ */
+char *
+payload_revision(int64 revision)
+{
+	return psprintf("{\"revision\": " INT64_FORMAT "}", revision);
+}

@@ -1,0 +1,70 @@
+/*-------------------------------------------------------------------------
+ *
+ * local_commit.c
+ *	  Keeps the rows of a transaction in step with its keys.
+ *
+ * With commit_mode on_commit, the cluster executes the writes before the local
+ * commit.  From before they are sent, the transaction holds a lock that blocks
+ * nobody.  PostgreSQL releases it when the rows are visible.  So whoever has read
+ * an event need only wait for the present holders, and later ones cannot starve
+ * it.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/transaction/local_commit.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_extension.h"
+#include "storage/lmgr.h"
+#include "storage/lock.h"
+#include "storage/proc.h"
+
+#include "local_commit.h"
+
+/* No extension has this OID.  The tag is the same in all databases. */
+static LOCKTAG
+commit_tag(void)
+{
+	LOCKTAG		tag;
+
+	SET_LOCKTAG_OBJECT(tag, InvalidOid, ExtensionRelationId, InvalidOid, 0);
+	return tag;
+}
+
+void
+local_commit_begin(void)
+{
+	LOCKTAG		tag = commit_tag();
+
+	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		return;					/* it has changed no rows */
+	(void) LockAcquire(&tag, RowExclusiveLock, false, false);
+
+	/* the keys will survive a crash, whatever synchronous_commit says */
+	ForceSyncCommit();
+}
+
+/* The watcher has asked for no lock, so its lock_timeout must not end it */
+void
+local_commit_await(void)
+{
+	int			lock_timeout = LockTimeout;
+
+	PG_TRY();
+	{
+		LockTimeout = 0;
+		WaitForLockers(commit_tag(), ShareLock, false);
+	}
+	PG_CATCH();
+	{
+		LockTimeout = lock_timeout;
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	LockTimeout = lock_timeout;
+}

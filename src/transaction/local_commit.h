@@ -1,0 +1,26 @@
+/*-------------------------------------------------------------------------
+ *
+ * local_commit.h
+ *	  Keeps the rows of a transaction in step with its keys.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/transaction/local_commit.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_LOCAL_COMMIT_H
+#define PGQ_LOCAL_COMMIT_H
+
+/* This transaction is about to send its writes of keys, and commits then */
+extern void local_commit_begin(void);
+
+/*
+ * Call this after events have been read, and before a client gets them.  Waits
+ * until the transactions of this server that may have caused them have ended.
+ * Needs a transaction.
+ */
+extern void local_commit_await(void);
+
+#endif							/* PGQ_LOCAL_COMMIT_H */

@@ -1,0 +1,463 @@
+/*-------------------------------------------------------------------------
+ *
+ * reads.c
+ *	  The reads on which the writes of a SQL transaction depend.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/transaction/reads.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/memutils.h"
+
+#include "transaction/internal.h"
+#include "store/mvcc/encoding.h"
+
+/* Reads that are kept apart; fewer once each of many writes must check them */
+#define MAX_READS			100000
+#define MAX_REPEATED_READS	1000
+
+/* Changes in a row that may fail before a loop of retries counts as endless */
+#define MAX_CONFLICTS		1000
+
+#define ON_COMMIT_HINT \
+	"Begin the transaction with SET LOCAL pg_quorum.commit_mode = on_commit."
+
+ReadSet		read_set;
+
+MemoryContext
+reads_context(void)
+{
+	if (read_set.context == NULL)
+		read_set.context = AllocSetContextCreate(TopTransactionContext,
+												 "pg_quorum reads",
+												 ALLOCSET_DEFAULT_SIZES);
+	return read_set.context;
+}
+
+void
+reads_reset(void)
+{
+	memset(&read_set, 0, sizeof(read_set));
+}
+
+/* ----------------------------------------------------------------
+ *	Reads
+ * ----------------------------------------------------------------
+ */
+
+Read *
+reads_append(const Read *read)
+{
+	MemoryContext old = MemoryContextSwitchTo(reads_context());
+	Read	   *copy = read_copy(CurrentMemoryContext, read);
+
+	copy->depth = list_length(read_set.statements);
+	if (list_length(read_set.reads) > read_set.shorten_at)
+	{
+		read_set.reads = spans_shorten(read_set.reads, MAX_READS);
+		read_set.shorten_at = 2 * list_length(read_set.reads);
+	}
+	read_set.reads = lappend(read_set.reads, copy);
+	MemoryContextSwitchTo(old);
+	return copy;
+}
+
+static void
+drop_reads(bool (*test) (const Read *read, const void *arg), const void *arg)
+{
+	int			kept = 0;
+
+	for (int i = 0; i < list_length(read_set.reads); i++)
+	{
+		Read	   *read = list_nth(read_set.reads, i);
+
+		if (!test(read, arg))
+			lfirst(list_nth_cell(read_set.reads, kept++)) = read;
+		else if (!read->open)
+			read_free(read);
+	}
+	read_set.reads = list_truncate(read_set.reads, kept);
+}
+
+bool
+reads_count(void)
+{
+	return reads_current()->of_proxy ? read_set.recording :
+		IsolationUsesXactSnapshot() || read_set.statements != NIL;
+}
+
+/* As with a table, no savepoint takes back what an isolation level has seen */
+static Read
+plain_read(Quorum__Span span, int64 revision)
+{
+	Read		read = {.span = span, .revision = revision,
+	.role = GetUserId()};
+
+	if (IsolationUsesXactSnapshot())
+		read.scope = IsolationIsSerializable() ? READ_FOR_ROWS : READ_FOR_KEYS;
+	else if (read_set.statements != NIL)
+		read.owner = llast_int(read_set.statements);
+	return read;
+}
+
+void
+reads_note_span(Quorum__Span span, int64 revision)
+{
+	Read		read = plain_read(span, revision);
+
+	if (!span_contains(&span, span.start))
+		return;
+	if (read_set.of_proxy)
+		reads_report(QUORUM__READ_REPORT__EVENT_READ, &read, 0);
+	else
+		(void) reads_append(&read);
+}
+
+void
+reads_note(ProtobufCBinaryData key, ProtobufCBinaryData range_end,
+		   int64 revision)
+{
+	if (unlikely(reads_count()))
+		reads_note_span(span_of_range(key, range_end), revision);
+}
+
+void
+reads_note_locked(ProtobufCBinaryData key, int64 revision)
+{
+	Read		read = {span_of_range(key, bytes_of("", 0)), revision,
+	GetUserId(), READ_FOR_ROWS, GetCurrentSubTransactionId(), false, 0};
+
+	reads_leave_proxy();
+	(void) reads_append(&read);
+}
+
+Read *
+reads_open(Quorum__Span span, int64 revision)
+{
+	Read		read = plain_read(span, revision);
+
+	reads_leave_proxy();
+	read.open = true;
+	return reads_append(&read);
+}
+
+void
+reads_close(Read *read, ProtobufCBinaryData last, bool descending)
+{
+	ProtobufCBinaryData *bound = descending ? &read->span.start :
+		&read->span.end;
+	uint8	   *before = bound->data;
+
+	read->open = false;
+	if (last.len == 0)
+		return;
+	*bound = bytes_copy_in(read_set.context, last);
+	if (!descending)
+		bound->len++;			/* a zero byte follows the copy */
+	pfree(before);
+}
+
+static bool
+is_same_read(const Read *read, const void *arg)
+{
+	const Read *other = arg;
+
+	return read->revision == other->revision &&
+		bytes_same(read->span.start, other->span.start) &&
+		bytes_same(read->span.end, other->span.end);
+}
+
+void
+reads_forget(const Read *read)
+{
+	if (read_set.of_proxy)
+		reads_report(QUORUM__READ_REPORT__EVENT_FORGET, read, 0);
+	drop_reads(is_same_read, read);
+}
+
+bool
+reads_exist(ReadScope scope)
+{
+	const List *reads = reads_current()->reads;
+
+	for (int i = 0; i < list_length(reads); i++)
+	{
+		if (((Read *) list_nth(reads, i))->scope >= scope)
+			return true;
+	}
+	return false;
+}
+
+void
+reads_keep_snapshot(int64 revision)
+{
+	if (!IsolationUsesXactSnapshot() || read_set.snapshot != 0)
+		return;
+	(void) reads_context();
+	read_set.snapshot = revision;
+}
+
+void
+reads_release_snapshot(void)
+{
+	if (reads_current()->of_proxy)
+		reads_report(QUORUM__READ_REPORT__EVENT_RELEASE_SNAPSHOT, NULL, 0);
+	read_set.snapshot = 0;
+}
+
+/* ----------------------------------------------------------------
+ *	Writes
+ * ----------------------------------------------------------------
+ */
+
+void
+reads_begin_statement(void)
+{
+	MemoryContext old;
+
+	reads_leave_proxy();
+	if (read_set.conflicts >= MAX_CONFLICTS && reads_exist(READ_FOR_KEYS))
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
+				 errmsg("too many serialization failures in one transaction"),
+				 errdetail("A conflict with an earlier read lasts until the transaction ends."),
+				 errhint("Run the whole transaction again.")));
+	old = MemoryContextSwitchTo(read_set.context);
+	read_set.statements = lappend_int(read_set.statements,
+									  (int) GetCurrentSubTransactionId());
+	MemoryContextSwitchTo(old);
+}
+
+static bool
+is_for_statement(const Read *read, const void *arg)
+{
+	return read->scope == READ_FOR_STATEMENT;
+}
+
+static bool
+is_as_deep(const Read *read, const void *depth)
+{
+	return read->depth >= *(const int *) depth;
+}
+
+void
+reads_note_conflict(int depth)
+{
+	drop_reads(is_as_deep, &depth);
+	read_set.conflicts++;
+}
+
+void
+reads_note_success(void)
+{
+	read_set.conflicts = 0;
+}
+
+static void
+pop_statement(void)
+{
+	read_set.statements = list_delete_last(read_set.statements);
+	for (int i = 0; i < list_length(read_set.reads); i++)
+	{
+		Read	   *read = list_nth(read_set.reads, i);
+
+		read->depth = Min(read->depth, list_length(read_set.statements));
+	}
+}
+
+void
+reads_end_statement(bool pending)
+{
+	for (int i = 0; pending && i < list_length(read_set.reads); i++)
+	{
+		Read	   *read = list_nth(read_set.reads, i);
+
+		read->scope = Max(read->scope, READ_FOR_KEYS);
+	}
+	pop_statement();
+	if (read_set.statements == NIL)
+		drop_reads(is_for_statement, NULL);
+}
+
+void
+reads_add_own(int64 revision)
+{
+	if (read_set.own == NULL)
+	{
+		read_set.max_own = 8;
+		read_set.own = MemoryContextAlloc(reads_context(),
+										  read_set.max_own * sizeof(int64));
+	}
+	read_set.own = array_grow(read_set.own, read_set.nown, &read_set.max_own,
+							  sizeof(int64));
+	read_set.own[read_set.nown++] = revision;
+}
+
+void
+reads_note_write(void)
+{
+	/* for serializable_warn_of_cycle() */
+	if (unlikely(IsolationIsSerializable()) && !reads_current()->of_proxy)
+		(void) reads_context();
+}
+
+void
+reads_note_own(int64 revision)
+{
+	if (likely(reads_current()->context == NULL))
+		return;
+	if (read_set.of_proxy)
+		reads_report(QUORUM__READ_REPORT__EVENT_OWN_REVISION, NULL, revision);
+	reads_add_own(revision);
+	read_set.snapshot = 0;		/* the transaction must see its change */
+}
+
+static int
+compare_revisions(const void *left, const void *right)
+{
+	int64		a = *(const int64 *) left;
+	int64		b = *(const int64 *) right;
+
+	return (a > b) - (a < b);
+}
+
+bool
+reads_is_own(int64 revision)
+{
+	return read_set.nown > 0 &&
+		bsearch(&revision, read_set.own, read_set.nown, sizeof(int64),
+				compare_revisions) != NULL;
+}
+
+static void
+note_immediate_write(void)
+{
+	bool		again = read_set.wrote_in != InvalidSubTransactionId;
+
+	read_set.wrote_in = GetCurrentSubTransactionId();
+	if (!again)
+		return;
+	read_set.reads = spans_shorten(read_set.reads, MAX_REPEATED_READS);
+	if (!read_set.warned)
+		ereport(WARNING,
+				(errmsg("the writes of this transaction to pg_quorum are not atomic"),
+				 errdetail("Each takes effect at once, and stays if a later one fails because of a conflict."),
+				 errhint(ON_COMMIT_HINT)));
+	read_set.warned = true;
+}
+
+void
+reads_held_until(int64 revision)
+{
+	if (read_set.of_proxy)
+	{
+		reads_report(QUORUM__READ_REPORT__EVENT_HELD_UNTIL, NULL, revision);
+		return;
+	}
+	for (int i = 0; i < list_length(read_set.reads); i++)
+		((Read *) list_nth(read_set.reads, i))->revision = revision;
+	read_set.snapshot = 0;
+	reads_keep_snapshot(revision);
+	if (revision > read_set.wrote && reads_is_own(revision) &&
+		reads_exist(READ_FOR_KEYS))
+	{
+		read_set.wrote = revision;
+		note_immediate_write();
+	}
+}
+
+void
+reads_warn_of_release(void)
+{
+	if (!read_set.warned_of_release)
+		ereport(WARNING,
+				(errmsg("the cluster cannot make the reads of this transaction conditions of its writes"),
+				 errdetail("A concurrent change of a key that was read can go unnoticed."),
+				 errhint("Install this version of pg_quorum on all members.")));
+	read_set.warned_of_release = true;
+}
+
+/* ----------------------------------------------------------------
+ *	The end of the transaction
+ * ----------------------------------------------------------------
+ */
+
+static bool
+rows_depend_on_reads(void)
+{
+	return !read_set.of_proxy &&
+		TransactionIdIsValid(GetTopTransactionIdIfAny()) &&
+		reads_exist(READ_FOR_ROWS);
+}
+
+bool
+reads_decide_commit(bool pending)
+{
+	return reads_current()->check ||
+		((pending || setting_commit_mode == COMMIT_ON_COMMIT) &&
+		 rows_depend_on_reads());
+}
+
+void
+reads_check_at_commit(void)
+{
+	(void) reads_context();
+	read_set.check = true;
+}
+
+/* A program that repeats the transaction would write twice */
+static void
+warn_of_rollback(void)
+{
+	read_set.wrote_in = InvalidSubTransactionId;
+	ereport(WARNING,
+			(errmsg("the rollback does not undo writes to pg_quorum"),
+			 errdetail("They were made while \"pg_quorum.commit_mode\" was \"immediate\"."),
+			 errhint(ON_COMMIT_HINT)));
+}
+
+void
+reads_end_transaction(XactEvent event, bool pending)
+{
+	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+	{
+		if (rows_depend_on_reads() &&
+			(event == XACT_EVENT_PRE_PREPARE || !reads_decide_commit(pending)))
+			ereport(WARNING,
+					(errmsg("keys that this transaction has read do not protect its changes of tables"),
+					 errdetail("Keys are not locked, and the commit does not check them."),
+					 event == XACT_EVENT_PRE_COMMIT ?
+					 errhint(ON_COMMIT_HINT) : 0));
+		return;
+	}
+	if (event == XACT_EVENT_ABORT &&
+		read_set.wrote_in != InvalidSubTransactionId)
+		warn_of_rollback();
+	if (event == XACT_EVENT_COMMIT && read_set.context != NULL)
+		serializable_warn_of_cycle();
+	reads_reset();
+}
+
+/* Later subtransactions have greater numbers */
+static bool
+is_owned_by(const Read *read, const void *id)
+{
+	return read->owner >= *(const SubTransactionId *) id;
+}
+
+void
+reads_abort_subtransaction(SubTransactionId id)
+{
+	while (read_set.statements != NIL &&
+		   (SubTransactionId) llast_int(read_set.statements) >= id)
+		pop_statement();
+	drop_reads(is_owned_by, &id);
+	if (read_set.wrote_in >= id)
+		warn_of_rollback();
+}

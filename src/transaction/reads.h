@@ -1,0 +1,143 @@
+/*-------------------------------------------------------------------------
+ *
+ * reads.h
+ *	  The reads on which the writes of a SQL transaction depend.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/transaction/reads.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_READS_READS_H
+#define PGQ_READS_READS_H
+
+#include "access/xact.h"
+
+#include "transaction/spans.h"
+#include "settings/settings.h"
+
+/* Other folders only read it.  Its lists live in "context". */
+typedef struct ReadSet
+{
+	MemoryContext context;		/* NULL: the transaction has nothing of this */
+	List	   *reads;
+	int			shorten_at;		/* length of that list */
+	int64	   *own;			/* revisions that it has made, ascending */
+	int			nown;
+	int			max_own;
+	List	   *statements;		/* subtransactions of the running changes */
+	int			conflicts;		/* of changes, since one has succeeded */
+	int64		snapshot;		/* revision for REPEATABLE READ, or 0 */
+	bool		check;			/* at the commit, even without writes */
+
+	/* the last immediate write that depended on reads of the transaction */
+	int64		wrote;			/* its revision */
+	SubTransactionId wrote_in;
+	bool		warned;			/* that such writes are not atomic */
+	bool		warned_of_release;
+
+	bool		of_proxy;		/* on a member: a proxy has sent all this */
+	bool		recording;		/* and wants to know what the call reads */
+	bool		in_statement;	/* it runs a change of quorum.keys */
+	bool		unreported;		/* on a proxy: a member has not told it */
+	bool		exported;		/* and it has sent reads */
+} ReadSet;
+
+extern ReadSet read_set;
+
+/* Has this transaction anything to do with all that follows? */
+static inline bool
+reads_in_use(void)
+{
+	return unlikely(read_set.context != NULL || setting_read_set_is_new);
+}
+
+/* For PostgreSQL's callbacks, if it has */
+extern void reads_end_transaction(XactEvent event, bool pending);
+extern void reads_abort_subtransaction(SubTransactionId id);
+
+/* The set of this transaction, or the one that a proxy has sent */
+extern const ReadSet *reads_current(void);
+
+/* Would a read that is made now be a condition of writes? */
+extern bool reads_count(void);
+
+/* Note a read of a range of etcd, if reads_count() */
+extern void reads_note(ProtobufCBinaryData key, ProtobufCBinaryData range_end,
+					   int64 revision);
+
+/* Note a row of FOR UPDATE or its like */
+extern void reads_note_locked(ProtobufCBinaryData key, int64 revision);
+
+/*
+ * Note the span of a scan, which may stop early.  reads_close() then tells the
+ * last key that was used; an empty one leaves the whole span.
+ */
+extern Read *reads_open(Quorum__Span span, int64 revision);
+extern void reads_close(Read *read, ProtobufCBinaryData last, bool descending);
+
+/* Around a change of quorum.keys; "pending": its writes wait for the commit */
+extern void reads_begin_statement(void);
+extern void reads_end_statement(bool pending);
+
+/* Its outcome.  After 40001, nothing has come of the reads at its depth. */
+extern void reads_note_conflict(int depth);
+extern void reads_note_success(void);
+
+/* Is one running, here or on the proxy? */
+static inline bool
+reads_in_statement(void)
+{
+	return read_set.in_statement || read_set.statements != NIL;
+}
+
+/* It is about to write keys, whether or not it has read any */
+extern void reads_note_write(void);
+
+/* This transaction has made a revision, with which no read conflicts */
+extern void reads_note_own(int64 revision);
+extern bool reads_is_own(int64 revision);
+
+/* A write has shown that all reads still held at this revision */
+extern void reads_held_until(int64 revision);
+
+/* Drop the reads with this span and revision */
+extern void reads_forget(const Read *read);
+
+/* Begin the transaction's snapshot if it needs one; let a later one begin */
+extern void reads_keep_snapshot(int64 revision);
+extern void reads_release_snapshot(void);
+
+/* Is there a read with this scope, or a wider one? */
+extern bool reads_exist(ReadScope scope);
+
+/*
+ * Must the commit check the reads even if it writes no key?  "pending": the
+ * transaction has used on_commit.
+ */
+extern bool reads_decide_commit(bool pending);
+extern void reads_check_at_commit(void);
+
+/* WARNING, once a transaction: a member is too old to check reads */
+extern void reads_warn_of_release(void);
+
+/*
+ * exchange.c: a proxy passes reads_export() in this setting, and gives the
+ * member's messages with this SQLSTATE to reads_take_report().  "same_roles":
+ * both are on one server.
+ */
+#define READS_SETTING		"pg_quorum.read_set"
+#define ERRCODE_READ_REPORT	MAKE_SQLSTATE('0', '0', 'Q', 'R', 'R')
+
+extern char *reads_export(bool with_reads, bool check, bool same_roles);
+extern void reads_take_report(const char *text);
+
+/* An older member has served a read function, and has not reported it */
+extern void reads_note_unreported(void);
+
+/* This transaction does what that of a proxy never does */
+extern void reads_leave_proxy(void);
+
+#endif							/* PGQ_READS_READS_H */
