@@ -34,7 +34,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
-#include "store/store.h"
+#include "store/mvcc/items.h"
 
 #ifdef PG_MODULE_MAGIC_EXT
 PG_MODULE_MAGIC_EXT(.name = "pg_quorum", .version = PGQ_VERSION);

@@ -24,8 +24,8 @@
 #include "util/bytes.h"
 #include "json/base64.h"
 #include "store/auth/password.h"
+#include "store/command.h"
 #include "util/pbmem.h"
-#include "store/store.h"
 
 #define ADVICE \
 	"Start etcd on all members again, save a snapshot with \"etcdctl snapshot save\", and restore that."

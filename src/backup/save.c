@@ -51,6 +51,7 @@
 #include "util/pbmem.h"
 #include "store/policy.h"
 #include "store/mvcc/values.h"
+#include "store/read/meta.h"
 
 /* A step ends after this many bytes of output */
 #define STEP_BYTES		(256 * 1024)

@@ -41,7 +41,7 @@
 #include "member/shmem/stats.h"
 #include "settings/settings.h"
 #include "storage/tree/tree.h"
-#include "store/store.h"
+#include "store/read/meta.h"
 
 uint64		metrics_health_passed;
 uint64		metrics_health_failed;

@@ -32,7 +32,8 @@
 #include "gateway/vars.h"
 #include "member/member.h"
 #include "settings/settings.h"
-#include "store/store.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 
 #define TYPE_TEXT			"text/plain; charset=utf-8"
 #define TYPE_JSON			"application/json"

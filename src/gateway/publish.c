@@ -28,8 +28,8 @@
 #include "gateway/publish.h"
 #include "member/member.h"
 #include "settings/audit.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
-#include "store/store.h"
 
 /*
  * Milliseconds between comparisons: while this member has no record, or one that

@@ -15,6 +15,7 @@
 #include "health/diagnosis.h"
 #include "member/links/address.h"
 #include "member/shmem/stats.h"
+#include "store/read/meta.h"
 
 static int
 compare_names(const ListCell *a, const ListCell *b)

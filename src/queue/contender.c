@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "queue/contender.h"
+#include "store/read/meta.h"
 
 /* In cluster version 1, a leave names so many more keys than it needs */
 #define SPARE_NAMES				16

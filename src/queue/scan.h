@@ -15,8 +15,8 @@
 
 #include "nodes/pg_list.h"
 
+#include "store/read/range.h"
 #include "util/bytes.h"
-#include "store/store.h"
 
 /* The token of a place behind all keys */
 #define QUEUE_END				PG_INT64_MAX

@@ -29,6 +29,8 @@
 #include "settings/settings.h"
 #include "sql.h"
 #include "sql/role_prefix.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 
 /*
  * ERROR unless the library is preloaded and serves this database, and in a

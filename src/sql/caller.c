@@ -30,6 +30,9 @@
 
 #include "member/member.h"
 #include "sql.h"
+#include "store/auth/access.h"
+#include "store/mvcc/items.h"
+#include "store/read/meta.h"
 
 /* Whether authentication was on when this session last looked */
 static enum

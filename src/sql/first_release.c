@@ -31,6 +31,7 @@
 #include "settings/prefix.h"
 #include "sql.h"
 #include "sql/pending.h"
+#include "store/auth/access.h"
 
 #define FORMER_NAME(former, present) \
 extern Datum present(PG_FUNCTION_ARGS); \

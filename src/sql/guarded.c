@@ -22,6 +22,9 @@
 
 #include "member/member.h"
 #include "sql/guarded.h"
+#include "store/auth/access.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 
 #define MAX_GUARD_BYTES		(256 * 1024)
 #define MAX_ATTEMPTS		20

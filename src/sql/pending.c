@@ -41,6 +41,8 @@
 #include "settings/settings.h"
 #include "sql/guarded.h"
 #include "sql/pending.h"
+#include "store/auth/access.h"
+#include "store/command.h"
 #include "store/trial.h"
 
 #include "util/compat.h"

@@ -15,6 +15,7 @@
 #include "miscadmin.h"
 
 #include "sql/prefixed.h"
+#include "store/leases/lease_read.h"
 
 static void
 add_to_ops(ProtobufCBinaryData prefix, Etcdserverpb__RequestOp **ops, size_t n)

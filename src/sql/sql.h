@@ -20,7 +20,7 @@
 #include "command.pb-c.h"
 #include "declarations/declarations.h"
 #include "storage/storage.h"
-#include "store/store.h"
+#include "store/read/range.h"
 
 /* SQL types of keys and values */
 typedef enum SqlForm

@@ -33,6 +33,7 @@
 #include "store/counter.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
+#include "store/command.h"
 #include "store/guard.h"
 #include "store/copy/import.h"
 #include "store/leases/leased_key.h"

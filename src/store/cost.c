@@ -16,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "store/command.h"
 #include "store/leases/leased_key.h"
 #include "store/read/read.h"
 

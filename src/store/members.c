@@ -22,6 +22,7 @@
 
 #include "utils/memutils.h"
 
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
 

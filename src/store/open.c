@@ -15,6 +15,7 @@
 #include "utils/memutils.h"
 
 #include "store/auth/auth.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
 

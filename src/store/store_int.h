@@ -15,6 +15,7 @@
 
 #include "nodes/pg_list.h"
 
+#include "store/auth/access.h"
 #include "store/mvcc/txn.h"
 
 /*

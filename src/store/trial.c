@@ -36,6 +36,7 @@
 #include "util/fault.h"
 #include "util/secret_hash.h"
 #include "store/auth/auth.h"
+#include "store/command.h"
 #include "store/read/read.h"
 #include "store/store_int.h"
 #include "store/trial.h"

@@ -13,7 +13,7 @@
 #ifndef PGQ_STORE_TRIAL_H
 #define PGQ_STORE_TRIAL_H
 
-#include "store/store.h"
+#include "store/read/range.h"
 
 /*
  * A trial is a private state of the store: what is published, and on top of it

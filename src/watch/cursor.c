@@ -13,6 +13,8 @@
 #include "postgres.h"
 
 #include "member/member.h"
+#include "store/auth/access.h"
+#include "store/read/meta.h"
 #include "utils/rel.h"
 #include "watch/cursor.h"
 

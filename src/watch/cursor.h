@@ -15,7 +15,7 @@
 
 #include "util/bytes.h"
 #include "store/mvcc/range_index.h"
-#include "store/store.h"
+#include "store/read/events.h"
 
 /* Changes of permissions have no revision, so readers look this often */
 #define WATCH_LOOK_MS			1000

@@ -23,6 +23,9 @@
 #include "util/bytes.h"
 #include "disk.h"
 #include "history.h"
+#include "store/read/events.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 #include "workload.h"
 
 typedef struct Key

@@ -25,6 +25,7 @@
 #include "faults.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
+#include "store/leases/lease_read.h"
 #include "workload.h"
 
 /* Without faults, a renewal is in time if it is sent so long before the end */

@@ -23,6 +23,7 @@
 #include "disk.h"
 #include "faults.h"
 #include "queue/contender.h"
+#include "store/leases/lease_read.h"
 #include "workload.h"
 
 #define LONG_TTL			1000000

@@ -27,6 +27,7 @@
 #include "report.h"
 #include "settings/settings.h"
 #include "sim.h"
+#include "store/mvcc/items.h"
 
 /*
  * Processor time after which a run counts as an endless loop; ten times as

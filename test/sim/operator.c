@@ -26,6 +26,7 @@
 #include "operator.h"
 #include "server.h"
 #include "settings/settings.h"
+#include "store/read/meta.h"
 
 #define CANDIDATES		(SIM_MAX_SERVERS - 1)
 #define CLONE			(&sim.servers[CANDIDATES])

@@ -18,6 +18,7 @@
 
 #include "client.h"
 #include "disk.h"
+#include "store/read/meta.h"
 #include "watch/hub.h"
 #include "workload.h"
 

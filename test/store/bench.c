@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 
 #include "build_requests.h"
+#include "store/read/range.h"
 #include "util/pbmem.h"
 
 PG_FUNCTION_INFO_V1(store_bench);

@@ -14,6 +14,8 @@
 #include "postgres.h"
 
 #include "model_auth.h"
+#include "store/auth/access.h"
+#include "store/read/range.h"
 #include "world.h"
 
 static bool

@@ -15,8 +15,14 @@
 #include "storage/storage.h"
 #include "utils/memutils.h"
 
+#include "store/command.h"
+#include "store/leases/lease_read.h"
 #include "store/mvcc/encoding.h"
 #include "store/mvcc/values.h"
+#include "store/read/events.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 #include "util/pbmem.h"
 #include "world.h"
 

@@ -22,6 +22,7 @@
 
 #include "model_auth.h"
 #include "model_int.h"
+#include "store/command.h"
 
 /*
  * Replaces the kind of a command that an alarm forbids, so that it is not

@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include "model_auth.h"
+#include "store/command.h"
 #include "util/pbmem.h"
 #include "world.h"
 

@@ -28,6 +28,11 @@
 #include "utils/timestamp.h"
 
 #include "build_requests.h"
+#include "store/leases/lease_read.h"
+#include "store/read/events.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 
 #define SHARED_TABLE	"store_test_shared"
 #define GROUP_KEYS		10

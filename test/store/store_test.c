@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 
 #include "directed.h"
+#include "store/mvcc/items.h"
 #include "store/store_int.h"
 #include "world.h"
 

@@ -14,6 +14,9 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 
 #define TABLE		"store_test_table"
 

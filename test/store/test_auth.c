@@ -20,6 +20,11 @@
 #include "directed.h"
 #include "model_auth.h"
 #include "storage/tree/tree.h"
+#include "store/auth/access.h"
+#include "store/leases/lease_read.h"
+#include "store/read/events.h"
+#include "store/read/hash.h"
+#include "store/read/range.h"
 
 #define TABLE	"store_test_table"
 

@@ -18,6 +18,8 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
 

@@ -17,6 +17,7 @@
 
 #include "storage/storage.h"
 #include "store/mvcc/encoding.h"
+#include "store/read/range.h"
 #include "store/upkeep/known_keys.h"
 
 #include "build_requests.h"

@@ -14,6 +14,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/read/range.h"
 
 #define TABLE	"store_test_table"
 

@@ -22,6 +22,9 @@
 #include "build_requests.h"
 #include "directed.h"
 #include "store/mvcc/encoding.h"
+#include "store/read/events.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
 #include "store/store_int.h"
 
 #define TABLE		"store_test_table"

@@ -16,7 +16,9 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/command.h"
 #include "store/copy/copy.h"
+#include "store/read/meta.h"
 #include "store/store_int.h"
 
 #define SOURCE	"store_test_source"

@@ -21,7 +21,9 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/leases/lease_read.h"
 #include "store/mvcc/encoding.h"
+#include "store/read/events.h"
 #include "store/store_int.h"
 
 #define TABLE		"store_test_table"

@@ -18,6 +18,11 @@
 
 #include "build_requests.h"
 #include "directed.h"
+#include "store/command.h"
+#include "store/read/events.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 
 #define TABLE	"store_test_table"
 

@@ -22,7 +22,10 @@
 #include "build_requests.h"
 #include "directed.h"
 #include "store/copy/copy.h"
+#include "store/copy/snapshot.h"
 #include "store/mvcc/encoding.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
 
 #define TABLE		"store_test_table"
 #define OTHER_TABLE	"store_test_other_table"

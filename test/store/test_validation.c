@@ -28,6 +28,7 @@
 #include "directed.h"
 #include "gen.h"
 #include "model.h"
+#include "store/command.h"
 #include "store/store_int.h"
 
 #define ATTEMPTS	5

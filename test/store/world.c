@@ -29,6 +29,7 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
+#include "store/command.h"
 #include "store/copy/copy.h"
 #include "store/mvcc/encoding.h"
 #include "util/pbmem.h"

@@ -15,6 +15,7 @@
 
 #include "gen.h"
 #include "model.h"
+#include "store/writer.h"
 
 typedef struct WorldEntry
 {

@@ -22,6 +22,7 @@
 
 #include "gateway/call/caller.h"
 #include "gateway/token/token.h"
+#include "store/auth/access.h"
 
 /*
  * Many HTTP clients put "Bearer " before the token.  etcd expects the plain

@@ -18,7 +18,7 @@
 #include "gateway/call/leader.h"
 #include "gateway/call/request.h"
 #include "settings/settings.h"
-#include "store/store.h"
+#include "store/command.h"
 
 /*
  * Limit for responses that are built on the stack, because they have little

@@ -26,9 +26,9 @@
 #include "gateway/services/authenticate.h"
 #include "gateway/services/services.h"
 #include "json/base64.h"
+#include "store/auth/access.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/password.h"
-#include "store/store.h"
 
 /* ----------------------------------------------------------------
  *	Changes

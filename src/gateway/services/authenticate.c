@@ -32,8 +32,8 @@
 #include "gateway/call/header.h"
 #include "gateway/services/authenticate.h"
 #include "gateway/token/token.h"
+#include "store/auth/access.h"
 #include "store/auth/password.h"
-#include "store/store.h"
 
 /*
  * Largest number of passwords in the queue.  At a few milliseconds each, a

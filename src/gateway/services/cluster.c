@@ -28,7 +28,7 @@
 #include "gateway/call/request.h"
 #include "gateway/services/services.h"
 #include "member/links/address.h"
-#include "store/store.h"
+#include "store/read/meta.h"
 
 /* The state of a call that changes the membership */
 typedef struct Change

@@ -32,7 +32,7 @@
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/services/maintenance.h"
-#include "store/store.h"
+#include "store/read/hash.h"
 
 #define SLICE_USEC			1500
 

@@ -33,6 +33,7 @@
 #include "gateway/services/lease.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
+#include "store/auth/access.h"
 
 /*
  * The gateway stops reading from a stream with this many unanswered renewals.

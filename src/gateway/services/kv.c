@@ -28,6 +28,8 @@
 #include "gateway/services/services.h"
 #include "gateway/transport/timer.h"
 #include "settings/settings.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 
 /*
  * A call of Compact that waits for physical compaction checks for its end

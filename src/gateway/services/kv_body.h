@@ -19,6 +19,7 @@
 #include "etcdserverpb.pb-c.h"
 #include "gateway/call/call.h"
 #include "gateway/call/errors.h"
+#include "store/read/range.h"
 
 /* Largest size of a tag and a varint */
 #define FIELD_HEAD_MAX			11

@@ -24,6 +24,8 @@
 #include "gateway/services/services.h"
 #include "member/leases/lease_wire.h"
 #include "settings/settings.h"
+#include "store/command.h"
+#include "store/leases/lease_read.h"
 
 /*
  * If there is no leader, etcd says so for requests about leases.  For other

@@ -34,6 +34,8 @@
 #include "gateway/services/kv_body.h"
 #include "gateway/services/lease.h"
 #include "member/leases/lease_wire.h"
+#include "store/auth/access.h"
+#include "store/leases/lease_read.h"
 
 /*
  * Number of leases that are read, sorted or packed in one turn.  The check of

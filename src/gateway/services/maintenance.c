@@ -26,7 +26,9 @@
 #include "member/upkeep/space.h"
 #include "settings/settings.h"
 #include "storage/tree/tree.h"
-#include "store/store.h"
+#include "store/auth/access.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 
 /* MoveLeader checks for the new leader this often, in milliseconds */
 #define LEADER_POLL_MS		5

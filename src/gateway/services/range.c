@@ -31,6 +31,7 @@
 #include "gateway/services/kv_body.h"
 #include "member/shmem/stats.h"
 #include "settings/settings.h"
+#include "store/command.h"
 
 /* Largest response; gRPC clients cannot take more than twice as much */
 #define RESPONSE_MAX_BYTES		((size_t) 1024 * 1024 * 1024)

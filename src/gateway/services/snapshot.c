@@ -29,6 +29,7 @@
 #include "gateway/services/version.h"
 #include "member/member.h"
 #include "store/copy/copy.h"
+#include "store/read/meta.h"
 
 #define BLOB_BYTES			(32 * 1024)
 

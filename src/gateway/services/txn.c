@@ -23,6 +23,7 @@
 #include "gateway/services/kv.h"
 #include "gateway/services/txn_finish.h"
 #include "settings/settings.h"
+#include "store/command.h"
 #include "util/pbmem.h"
 
 typedef struct TxnCall

@@ -23,6 +23,7 @@
 #include "gateway/call/errors.h"
 #include "gateway/services/kv.h"
 #include "gateway/services/txn_finish.h"
+#include "store/read/meta.h"
 
 /* Tags: field number and wire type */
 #define TAG_RESPONSE_TXN		0x22	/* ResponseOp.response_txn */

@@ -39,7 +39,7 @@
 #include "gateway/token/simple.h"
 #include "json/base64.h"
 #include "member/member.h"
-#include "store/store.h"
+#include "store/auth/access.h"
 
 #define DIGEST_BYTES		32
 #define NONCE_LETTERS		16

@@ -42,7 +42,7 @@
 #include "json/base64.h"
 #include "member/member.h"
 #include "settings/settings.h"
-#include "store/store.h"
+#include "store/auth/access.h"
 
 /* Size of the table of accepted tokens.  Each takes about 200 bytes */
 #define REMEMBERED_TOKENS	TOKEN_USES_MAX

@@ -17,6 +17,7 @@
 
 #include "member/leases/lessor.h"
 #include "member/state/worker_state.h"
+#include "store/leases/lease_read.h"
 
 typedef enum LeaseState
 {

@@ -20,6 +20,7 @@
 #include "member/leases/lease_table.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 
 #define CHECKPOINTS_PER_ENTRY	1000

@@ -40,6 +40,8 @@
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
+#include "store/copy/snapshot.h"
+#include "store/read/meta.h"
 
 #define CHUNK_BYTES				(256 * 1024)
 #define CHUNKS_PER_TURN			2

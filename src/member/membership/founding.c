@@ -37,7 +37,7 @@
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
 #include "settings/settings.h"
-#include "store/store.h"
+#include "store/read/meta.h"
 
 /*
  * founding_pending() -- see founding.h.

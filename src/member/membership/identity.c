@@ -46,6 +46,8 @@
 #include "member/state/worker_state.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
+#include "store/copy/snapshot.h"
+#include "store/read/meta.h"
 
 /*
  * identity_draw_secret() -- add a new random secret of the cluster to a change,

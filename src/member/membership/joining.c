@@ -33,6 +33,7 @@
 #include "member/membership/joining.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
+#include "store/read/meta.h"
 
 void
 joining_start(void)

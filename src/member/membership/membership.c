@@ -52,6 +52,7 @@
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "settings/conninfo.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 
 /*

@@ -24,6 +24,7 @@
 #include "member/state/initial.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
+#include "store/read/meta.h"
 
 /*
  * This member's record for its new cluster.  It keeps the address and the

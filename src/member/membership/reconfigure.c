@@ -41,6 +41,8 @@
 #include "member/membership/reconfigure.h"
 #include "member/state/timeouts.h"
 #include "settings/conninfo.h"
+#include "store/auth/access.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 
 /* The maximum number of URLs that a member may publish for its gateway. */

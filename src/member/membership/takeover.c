@@ -30,6 +30,7 @@
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
+#include "store/read/meta.h"
 
 /* Commands of the load that may be proposed and not applied */
 #define LOAD_WINDOW				16

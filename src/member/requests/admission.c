@@ -27,6 +27,7 @@
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 
 /* A command that costs less never waits */

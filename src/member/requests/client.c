@@ -30,6 +30,8 @@
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
 #include "settings/audit.h"
+#include "store/read/meta.h"
+#include "store/read/range.h"
 #include "util/compat.h"
 
 /* The errors that need no more than the outcome to be worded */

@@ -25,7 +25,7 @@
 #include "utils/hsearch.h"
 
 #include "member/requests/fair_queue.h"
-#include "store/store.h"
+#include "store/command.h"
 
 /* Bytes for all requests.  The minimum for each one limits their number. */
 #define QUEUE_ROOM			((Size) 256 * 1024 * 1024)

@@ -19,7 +19,7 @@
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
 #include "member/shmem/shared.h"
-#include "store/store.h"
+#include "store/command.h"
 
 /* Number of requests that the gateway can have in progress */
 #define CALL_SLOTS				1024

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "member/requests/requests_int.h"
+#include "store/read/meta.h"
 
 static WayOut
 way_out_of(const RequestHead *head)

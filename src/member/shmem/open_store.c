@@ -25,7 +25,7 @@
 #include "util/progress.h"
 #include "settings/settings.h"
 #include "storage/storage.h"
-#include "store/store.h"
+#include "store/read/meta.h"
 
 /*
  * member_open_store_if_any() -- open the relation quorum.mvcc for reading.

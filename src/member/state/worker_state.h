@@ -20,7 +20,7 @@
 #include "member/state/phase.h"
 #include "raft.h"
 #include "storage/storage.h"
-#include "store/store.h"
+#include "store/writer.h"
 #include "util/timers.h"
 
 #define MEMBER_META_FORMAT		1

@@ -22,8 +22,8 @@
 #include "member/trust/instances.h"
 #include "member/links/link.h"
 #include "member/trust/proof.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
-#include "store/store.h"
 
 /*
  * admission_refuse_claim() -- the leader has found that the member which this

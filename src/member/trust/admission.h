@@ -10,8 +10,8 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGQ_MEMBER_ADMISSION_H
-#define PGQ_MEMBER_ADMISSION_H
+#ifndef PGQ_MEMBER_TRUST_ADMISSION_H
+#define PGQ_MEMBER_TRUST_ADMISSION_H
 
 #include "nodes/pg_list.h"
 
@@ -23,4 +23,4 @@ extern Quorum__Member *admission_find_place(List *members,
 extern void admission_refuse_claim(uint64 claim);
 extern const PeerError *admission_refusal(const char *message, uint32 len);
 
-#endif							/* PGQ_MEMBER_ADMISSION_H */
+#endif							/* PGQ_MEMBER_TRUST_ADMISSION_H */

@@ -34,6 +34,7 @@
 #include "member/state/worker_state.h"
 #include "member/upkeep/autocompact.h"
 #include "store/policy.h"
+#include "store/read/meta.h"
 
 #define SAMPLES_A_PERIOD		10
 

@@ -50,6 +50,8 @@
 #include "member/process/workers.h"
 #include "member/upkeep/corrupt.h"
 #include "settings/settings.h"
+#include "store/read/hash.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 #define CONNECT_MS				5000

@@ -39,6 +39,7 @@
 #include "member/shmem/open_store.h"
 #include "member/upkeep/logins.h"
 #include "settings/prefix_catalog.h"
+#include "store/read/meta.h"
 
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"

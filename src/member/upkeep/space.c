@@ -27,6 +27,7 @@
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/upkeep/space.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 #define NOSPACE					ETCDSERVERPB__ALARM_TYPE__NOSPACE

@@ -43,6 +43,7 @@
 #include "member/requests/requests.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
+#include "store/read/meta.h"
 #include "util/progress.h"
 #include "util/pbmem.h"
 

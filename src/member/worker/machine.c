@@ -55,6 +55,7 @@
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
+#include "store/read/meta.h"
 
 /*
  * After so many workers have failed in a row, the next one looks for a request

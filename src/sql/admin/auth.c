@@ -33,6 +33,7 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
+#include "store/auth/access.h"
 #include "store/auth/password.h"
 
 /* ----------------------------------------------------------------

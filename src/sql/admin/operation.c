@@ -25,6 +25,8 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
+#include "store/read/hash.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 /* Milliseconds, the unit of PostgreSQL's own statistics */

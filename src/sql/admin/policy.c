@@ -26,6 +26,7 @@
 #include "sql/sql.h"
 #include "sql/copy/import.h"
 #include "sql/role_prefix.h"
+#include "store/read/meta.h"
 
 static void
 require_superuser(void)

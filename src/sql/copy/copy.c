@@ -44,6 +44,8 @@
 #include "sql/sql.h"
 #include "sql/copy/import.h"
 
+#include "store/auth/access.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 /* Rows of the query that are fetched at a time */

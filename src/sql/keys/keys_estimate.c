@@ -21,6 +21,8 @@
 #include "settings/prefix.h"
 #include "sql/sql.h"
 #include "sql/keys/keys.h"
+#include "store/command.h"
+#include "store/read/meta.h"
 
 /* Number of keys that a proxy assumes if it does not ask */
 #define PROXY_KEYS				100000

@@ -20,6 +20,7 @@
 #include "transaction/reads.h"
 #include "sql/keys/keys.h"
 #include "sql/sql.h"
+#include "store/auth/access.h"
 
 /* Rows in the first batch, which may be all that is wanted, and in others */
 #define FIRST_BATCH				20

@@ -35,6 +35,7 @@
 #include "sql/sql.h"
 #include "sql/keys/keys.h"
 #include "sql/pending.h"
+#include "store/read/meta.h"
 
 /* Lives in the memory of its query */
 typedef struct QuerySnapshot

@@ -28,6 +28,9 @@
 #include "sql/sql.h"
 #include "sql/pending.h"
 
+#include "store/command.h"
+#include "store/read/events.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 /* Read one key for get() and get_kv(); NULL if it does not exist */

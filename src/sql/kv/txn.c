@@ -30,6 +30,7 @@
 #include "sql/sql.h"
 #include "sql/pending.h"
 #include "sql/prefixed.h"
+#include "store/command.h"
 
 static void append_responses(StringInfo buf,
 							 const Etcdserverpb__TxnRequest *request,

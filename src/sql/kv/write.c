@@ -35,6 +35,7 @@
 #include "sql/sql.h"
 #include "sql/pending.h"
 
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 /* Interval at which a session checks the progress of compaction, in ms */

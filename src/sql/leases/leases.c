@@ -30,6 +30,8 @@
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 
+#include "store/auth/access.h"
+#include "store/leases/lease_read.h"
 #include "util/compat.h"
 
 /* Rows of quorum.leases that are read, and asked about, at a time */

@@ -23,6 +23,8 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 
+#include "store/auth/access.h"
+#include "store/leases/lease_read.h"
 #include "util/compat.h"
 
 #define LOCK_COLUMNS			5

@@ -25,6 +25,7 @@
 #include "sql/notify/session.h"
 #include "pull.pb-c.h"
 #include "sql/sql.h"
+#include "store/auth/access.h"
 #include "util/pbmem.h"
 #include "watch/cursor.h"
 

@@ -56,6 +56,7 @@
 #include "util/share.h"
 #include "sql/sql.h"
 
+#include "store/auth/access.h"
 #include "util/compat.h"
 
 /*

@@ -25,6 +25,8 @@
 #include "settings/prefix.h"
 #include "sql/sql.h"
 
+#include "store/auth/access.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 #define WATCH_COLUMNS			12

@@ -27,6 +27,8 @@
 
 #include "util/compat.h"
 #include "store/auth/auth.h"
+#include "store/mvcc/items.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/read/read.h"
 #include "store/store_int.h"

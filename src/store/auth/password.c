@@ -26,6 +26,7 @@
 #include "libpq/scram.h"
 #include "utils/memutils.h"
 
+#include "store/auth/access.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/password.h"
 

@@ -13,6 +13,7 @@
 #ifndef PGQ_STORE_PERMISSION_H
 #define PGQ_STORE_PERMISSION_H
 
+#include "store/auth/access.h"
 #include "store/mvcc/encoding.h"
 
 /* The keys from start to before end, or all keys from start on if open */

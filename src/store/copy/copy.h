@@ -17,7 +17,7 @@
 #include "common/sha2.h"
 
 #include "copy.pb-c.h"
-#include "store/store.h"
+#include "store/leases/lease_read.h"
 
 /*
  * The bytes before the packed CopyChunk: a magic number and the format version

@@ -40,6 +40,7 @@
 #include "util/bytes.h"
 #include "store/auth/auth.h"
 #include "store/copy/copy.h"
+#include "store/read/meta.h"
 #include "store/read/read.h"
 
 #include "util/compat.h"

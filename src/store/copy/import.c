@@ -64,6 +64,7 @@
 #include "util/fault.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
+#include "store/command.h"
 #include "store/copy/copy.h"
 #include "store/copy/import.h"
 #include "store/copy/key_sets.h"

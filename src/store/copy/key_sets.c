@@ -23,6 +23,7 @@
 #include "utils/memutils.h"
 
 #include "store/copy/key_sets.h"
+#include "store/read/meta.h"
 
 /* One bit for each set */
 typedef uint32 SetMask;

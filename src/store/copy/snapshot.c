@@ -46,6 +46,8 @@
 
 #include "util/pbmem.h"
 #include "store/auth/auth.h"
+#include "store/copy/snapshot.h"
+#include "store/read/meta.h"
 #include "store/read/read.h"
 
 #define CHUNK_MAGIC			0x71734331	/* "qsC1" */

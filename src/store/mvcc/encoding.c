@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include "store/mvcc/encoding.h"
+#include "store/mvcc/items.h"
 #include "util/pbmem.h"
 
 /* Flags byte of a version and of an index item */

@@ -16,6 +16,8 @@
 #include "util/clock.h"
 #include "store/mvcc/dead_keys.h"
 #include "store/mvcc/overlay.h"
+#include "store/read/range.h"
+#include "store/writer.h"
 
 typedef struct StoreView
 {

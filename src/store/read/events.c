@@ -27,6 +27,8 @@
 
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/read/events.h"
+#include "store/read/meta.h"
 
 /*
  * A portion ends after this many events, bytes or changes.  The first ones

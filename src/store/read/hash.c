@@ -33,6 +33,7 @@
 #include "util/clock.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/read/hash.h"
 
 static void
 hash_number(pg_crc32c *crc, uint64 number)

@@ -26,6 +26,7 @@
 #include "lib/pairingheap.h"
 #include "utils/memutils.h"
 
+#include "store/command.h"
 #include "store/read/read.h"
 
 /* Check the clock after this many items or bytes */

@@ -23,9 +23,12 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "store/command.h"
+#include "store/mvcc/items.h"
 #include "util/bytes.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/read/meta.h"
 #include "util/compat.h"
 
 /*

@@ -13,6 +13,7 @@
 #ifndef PGQ_STORE_READ_H
 #define PGQ_STORE_READ_H
 
+#include "store/auth/access.h"
 #include "store/mvcc/txn.h"
 
 extern void read_head(Relation tree, MetaHead *head);

@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "store/command.h"
 #include "store/read/read.h"
 #include "store/store_int.h"
 

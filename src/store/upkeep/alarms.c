@@ -25,6 +25,8 @@
 
 #include "utils/memutils.h"
 
+#include "store/command.h"
+#include "store/read/meta.h"
 #include "store/upkeep/alarms.h"
 
 #define ALARM_NOSPACE	ETCDSERVERPB__ALARM_TYPE__NOSPACE

@@ -76,6 +76,7 @@
 #include "store/copy/import.h"
 #include "store/upkeep/known_keys.h"
 #include "store/mvcc/values.h"
+#include "store/read/events.h"
 
 /*
  * A round stops examining changes after this many changes, or when it holds

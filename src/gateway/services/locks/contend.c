@@ -29,6 +29,8 @@
 #include "gateway/transport/timer.h"
 #include "member/leases/lease_wire.h"
 #include "member/state/timeouts.h"
+#include "store/auth/access.h"
+#include "store/command.h"
 
 /* TTL in s of the lease of a call that names none, as in etcd */
 #define OWN_LEASE_TTL			60

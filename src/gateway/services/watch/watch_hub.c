@@ -23,6 +23,7 @@
 #include "gateway/services/watch/watch_hub.h"
 #include "member/member.h"
 #include "settings/settings.h"
+#include "store/auth/access.h"
 #include "util/pbmem.h"
 
 /* Field 11 of a WatchResponse, length-delimited */
