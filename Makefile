@@ -97,8 +97,9 @@ endif
 REGRESS = $(patsubst sql/%.sql,%,$(sort $(wildcard sql/*.sql)))
 REGRESS_OPTS = --temp-instance=tmp_check/instance --temp-config=test/regress.conf \
 	--encoding=UTF8
-TAP_TESTS = $(if $(wildcard t/*.pl),1)
+TAP_TESTS = $(if $(wildcard t/*/*.pl),1)
 REGRESS_PREP = tmp_check $(if $(TAP_TESTS),tools)
+PROVE_TESTS ?= t/*/*.pl
 PG_PROVE_FLAGS = -I $(srcdir)/t/lib
 
 EXTRA_CLEAN = proto/build build compile_commands.json test/instrument/counters.o \

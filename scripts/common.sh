@@ -220,6 +220,12 @@ end_child()
 	child=
 }
 
+# The TAP files whose header has a line "Also in:" with this word.
+tap_files_in()
+{
+	(cd "$REPO" && grep -lE "^# Also in:.* $1\b" t/*/*.pl)
+}
+
 # Build and install what these TAP files need besides the extension.
 prepare_tap()
 {

@@ -1,5 +1,5 @@
 -- Locks without a session, and confirmations: arguments, results and refusals.
--- Several clients and members are tested in t/113_acquire.pl.
+-- Several clients and members are tested in t/locks/acquire.pl.
 SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;

@@ -1,5 +1,5 @@
 -- Locks, elections, semaphores: arguments, results and refusals of one session.
--- Several sessions and members are tested in t/110_locks.pl and t/111_lock_faults.pl.
+-- Several sessions and members are tested in t/locks/locks.pl and t/locks/lock_faults.pl.
 SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;

@@ -1,5 +1,5 @@
 -- Writes that are sent when the SQL transaction commits.  Failures of members are
--- tested in t/054_on_commit.pl.
+-- tested in t/transactions/on_commit.pl.
 SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;

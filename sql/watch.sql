@@ -1,5 +1,5 @@
 -- Watches: arguments, registration, changes and waits.  What listeners hear is
--- tested in t/070_watch.pl.
+-- tested in t/watches/watch.pl.
 SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;

@@ -21,33 +21,36 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
 	build/counters build/timeofday.so build/slowdisk.so build/names.so build/failing.so
 
+vpath %.c tools
+vpath %.h tools
+
 all: $(PROGRAMS)
 
 # Debian keeps libpq-fe.h where pg_config of a moved server may not look.
 build/load: load.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -pthread -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ load.c \
+	$(CC) $(PGQ_CFLAGS) -pthread -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ $< \
 		-L"$$($(PG_CONFIG) --libdir)" -lpq
 
 build/watchers: watchers.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ watchers.c \
+	$(CC) $(PGQ_CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ $< \
 		-L"$$($(PG_CONFIG) --libdir)" -lpq
 
 build/lockers: lockers.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ lockers.c \
+	$(CC) $(PGQ_CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ $< \
 		-L"$$($(PG_CONFIG) --libdir)" -lpq
 
 build/counters: counters.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -pthread -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ counters.c \
+	$(CC) $(PGQ_CFLAGS) -pthread -I"$$($(PG_CONFIG) --includedir)" -I/usr/include/postgresql -o $@ $< \
 		-L"$$($(PG_CONFIG) --libdir)" -lpq
 
 build/linearize: linearize.c search.c history.c history.h Makefile | build
-	$(CC) $(PGQ_CFLAGS) -o $@ linearize.c search.c history.c
+	$(CC) $(PGQ_CFLAGS) -o $@ $(filter %.c,$^)
 
 build/make_history: make_history.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -o $@ make_history.c
+	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
 build/proxy: proxy.c Makefile | build
-	$(CC) $(PGQ_CFLAGS) -o $@ proxy.c
+	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
 build/timeofday.so build/slowdisk.so build/names.so build/failing.so: build/%.so: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -fPIC -shared -o $@ $< -ldl
@@ -56,7 +59,7 @@ build:
 	mkdir -p build
 
 check: $(PROGRAMS)
-	./check_linearize
+	tools/check_linearize
 
 clean:
 	rm -rf build

@@ -65,7 +65,7 @@ sub use_etcd
 	return;
 }
 
-sub use_pg_quorum { my ($self) = @_; $self->{command} = [ "$FindBin::RealBin/../cli/pg_quorum", 'etcd' ]; return }
+sub use_pg_quorum { my ($self) = @_; $self->{command} = [ "$FindBin::RealBin/../../cli/pg_quorum", 'etcd' ]; return }
 
 sub log_file { my ($member) = @_; return "$PostgreSQL::Test::Utils::log_path/$member->{name}.log" }
 sub log_of   { my ($self, $member) = @_; return slurp_file(log_file($member), $member->{logged}) }

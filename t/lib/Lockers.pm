@@ -3,7 +3,7 @@
 #   my $lockers = Lockers->new($cluster, sessions => 12, duration => 20);
 #   my %count = $lockers->finish;
 #
-# A thin cover for test/lockers.c, whose options these are.  With limit => N they
+# A thin cover for test/tools/lockers.c, whose options these are.  With limit => N they
 # are ended after N seconds, whatever they do.
 #
 # Copyright (c) 2026, pg_quorum developers

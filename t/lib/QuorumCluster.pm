@@ -7,7 +7,7 @@
 #
 # Members are numbered from 1 and called n1, n2, ...; each is a
 # QuorumNode that listens on 127.0.0.1.  With proxies, member A
-# reaches member B only by a link "A>B" of its own (test/proxy.c), which can be
+# reaches member B only by a link "A>B" of its own (test/tools/proxy.c), which can be
 # cut, frozen and healed one way, while tests and clients connect directly.  All
 # links to a member have one address, which the cluster records.
 #
@@ -844,7 +844,7 @@ sub stop_load
 	return $load;
 }
 
-# Start sessions that increment counters (test/counters.c has the options).
+# Start sessions that increment counters (test/tools/counters.c has the options).
 sub start_counters
 {
 	my ($self, %options) = @_;

@@ -1,6 +1,6 @@
 # ReleaseDifferences - where the pg_regress files of a release print something else today.
 #
-# t/294_release_programs.pl fails on any other difference, and on one of these that does not occur.
+# t/upgrades/release_programs.pl fails on any other difference, and on one of these that does not occur.
 #
 #   reason      why this breaks no promise
 #   releases    whose files it is about

@@ -7,7 +7,7 @@
 #
 # The statement may also be CALL quorum.watch_stream(), on a member.
 #
-# A thin cover for test/watchers.c, which writes what it hears into a file: a pipe
+# A thin cover for test/tools/watchers.c, which writes what it hears into a file: a pipe
 # through IPC::Run is slower than notifications can come.
 #
 # Copyright (c) 2026, pg_quorum developers

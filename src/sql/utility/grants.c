@@ -6,7 +6,7 @@
  * Privileges belong to one form of a function.  When a release adds a form, a
  * call may reach another function than the one that a script grants, and a name
  * without arguments is no longer unique.  The two tables here make up for that.
- * t/299_release_grants.pl finds what they lack.
+ * t/upgrades/release_grants.pl finds what they lack.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

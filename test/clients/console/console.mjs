@@ -1,4 +1,4 @@
-// The console in Chromium.  t/421_console_browser.pl runs it, and stops and starts members for it.
+// The console in Chromium.  t/clients/console_browser.pl runs it, and stops and starts members for it.
 //
 //   node console.mjs ENDPOINT,ENDPOINT,ENDPOINT TOKEN
 //

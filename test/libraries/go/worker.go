@@ -1,4 +1,4 @@
-// The Go library under the control of t/435_libraries.pl.  ../README.md has the commands.
+// The Go library under the control of t/clients/libraries.pl.  ../README.md has the commands.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Fences through every kind of client, for t/437_library_fences.pl. ../README.md has the output.
+// Fences through every kind of client, for t/clients/library_fences.pl. ../README.md has the output.
 
 const { Client, Pool } = require('pg');
 const { LockLost, Quorum } = require('pg-quorum');

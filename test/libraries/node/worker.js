@@ -1,4 +1,4 @@
-// The Node library under the control of t/435_libraries.pl.  ../README.md has the commands.
+// The Node library under the control of t/clients/libraries.pl.  ../README.md has the commands.
 
 const { once: event } = require('node:events');
 const { createInterface } = require('node:readline');

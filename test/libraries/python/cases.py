@@ -1,4 +1,4 @@
-"""What only the Python library has, for t/436_library_examples.pl.  Prints TAP."""
+"""What only the Python library has, for t/clients/library_examples.pl.  Prints TAP."""
 
 import os
 import threading

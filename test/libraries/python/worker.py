@@ -1,4 +1,4 @@
-"""The Python library with psycopg, under the control of t/435_libraries.pl.  ../README.md has the commands."""
+"""The Python library with psycopg, under the control of t/clients/libraries.pl.  ../README.md has the commands."""
 
 import sys
 import threading

@@ -1,4 +1,4 @@
-// Fences through every kind of transaction, for t/437_library_fences.pl.  ../../README.md has the output.
+// Fences through every kind of transaction, for t/clients/library_fences.pl.  ../../README.md has the output.
 package main
 
 import (

@@ -1,0 +1,455 @@
+# The client libraries on hosts, all through the same faults.  Each library runs twice: on the host
+# "direct" with a list of members, and on the host "pooled" with a pool of its own and PgBouncer.
+# Each shares its locks with another library on the other host.
+#
+# A lock with a short TTL may be lost at any time without a failure here.  The order of the events counts.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/libraries.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use ClientPrograms;
+use Hosts;
+use List::Util qw(all any uniq);
+use Test::More;
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
+
+use constant { SHORT => 4, LONG => 3600, LIMIT => 240 };
+
+my $built   = "$program_folder/libraries";
+my %command = (
+	psycopg => [ "$built/python/package/bin/python", "$built/python/worker.py" ],
+	asyncpg => [ "$built/python/package/bin/python", "$built/python/worker_aio.py" ],
+	node    => [ 'node', "$built/node/package/worker.js" ],
+	go      => ["$built/go/package/worker"]);
+my %reason  = map { $_ => scalar missing('libraries/' . s/.*pg$/python/r) } keys %command;
+my @drivers = grep { !$reason{$_} } sort keys %command;
+plan(skip_all => $reason{node}) unless @drivers;
+SKIP: { skip("$_: $reason{$_}", 1) for grep { $reason{$_} } sort keys %command }
+($command{node}[0]) = grep { -x } map { "$_/node" } split(/:/, $ENV{PATH});
+
+my $bed = Hosts->new;
+my ($n1, $n2, $n3) = $bed->cluster(3);
+my ($direct, $pooled, $pooler_host) = map { $bed->add($_) } qw(direct pooled pooler);
+
+sub url   { my ($host, $port) = @_; return 'postgresql://tester:tester@' . $host->address . ':' . ($port // $host->port) . '/postgres' }
+sub await { my ($what, $test) = @_; return $bed->wait_until($what, $test, LIMIT) }
+sub now   { return clock_gettime(CLOCK_MONOTONIC) }
+
+# A statement that may be repeated, on the member that never fails
+sub sql
+{
+	my ($statement) = @_;
+	my $result;
+	await($statement, sub { defined($result = $n3->try_sql($statement)) }) or BAIL_OUT('the cluster does not answer');
+	return $result;
+}
+
+sub start_pooler
+{
+	my $job = $pooler_host->start([ 'pgbouncer', '/srv/pgbouncer.ini' ], user => 'postgres', merge => 1);
+	$job->hear(qr/process up/, LIMIT) or BAIL_OUT('no pooler');
+	return $job;
+}
+
+$pooler_host->write_file('/srv/pgbouncer.ini', <<"INI");
+[databases]
+postgres = host=@{[ $n3->address ]} port=@{[ $n3->port ]} user=tester password=tester
+[pgbouncer]
+listen_addr = *
+listen_port = 6432
+unix_socket_dir =
+auth_type = any
+server_tls_sslmode = require
+pool_mode = transaction
+default_pool_size = 30
+INI
+my $pooler = start_pooler();
+
+# The workers do not repeat a fenced transaction, so it must outlast every election.
+$n3->append_conf("pg_quorum.request_timeout = '120s'");
+$n3->sql('SELECT pg_reload_conf(); CREATE TABLE fenced (job text)');
+
+# ---------------------------------------------------------------------------
+# Workers, and the jobs that they run
+# ---------------------------------------------------------------------------
+
+sub worker
+{
+	my ($host, $driver, @arguments) = @_;
+	# The members demand TLS, which node-postgres does not try by itself.
+	my %env = $driver eq 'node' && $host == $direct ? (PGSSLMODE => 'no-verify') : ();
+	return { name => $host->name . "-$driver", driver => $driver, process => $host->start([ @{ $command{$driver} }, @arguments ], env => \%env) };
+}
+
+my @direct = map { worker($direct, $_, 'members', map { url($_) } $n1, $n2, $n3) } @drivers;
+my @pooled = map { worker($pooled, $_, 'pool', url($pooler_host, 6432)) } @drivers[ 1 .. $#drivers, 0 ];
+my @workers = (@direct, @pooled);
+$_->{process}->hear(qr/^ready$/m, LIMIT) or BAIL_OUT($_->{process}->errors) for @workers;
+my @jobs;
+
+# A lock whose command is "quiet" does nothing but wait for its signal.
+sub start
+{
+	my ($worker, $command, @arguments) = @_;
+	my $job = { worker => $worker, id => $command . @jobs, name => "$worker->{name}: ", arguments => \@arguments };
+	$job->{lock} = $arguments[0] if $command =~ /^(?:lock|quiet|lead)$/;
+	$worker->{process}->send_line(join(' ', $command =~ s/quiet/lock/r, $job->{id}, @arguments));
+	push @jobs, $job;
+	return $job;
+}
+
+sub order { my ($command, @some) = @_; $_->{worker}{process}->send_line("$command $_->{id}") for @some; return }
+
+# The rest of each line with which a job has reported such an event
+sub said
+{
+	my ($job, $event) = @_;
+	my @lines = $job->{worker}{process}->output =~ /^$job->{id} $event ?(.*)\n/mg;
+	return @lines;
+}
+
+sub latest { my ($job, $event) = @_; return (said($job, $event))[-1] }
+
+# The same for the first such line, when there is one
+sub hear
+{
+	my ($job, $event) = @_;
+	await("$job->{name}$job->{id} $event", sub { said($job, $event) || said($job, 'ended') });
+	my ($rest) = said($job, $event);
+	return $rest // BAIL_OUT("$job->{name}$job->{id} has not said \"$event\", but: " . (latest($job, 'ended') // '') . "\n" . $job->{worker}{process}->errors);
+}
+
+sub ends
+{
+	my ($how, $name, @some) = @_;
+	is(hear($_, 'ended'), $how, $_->{name} . $name) for @some;
+	return;
+}
+
+# A call that does not try for long can fail on a slow machine.  It must give this result at some time.
+sub gives
+{
+	my ($result, $name, @calls) = @_;
+	my @running = map { start(@$_) } @calls;
+	for my $i (0 .. $#calls)
+	{
+		for (1 .. 5) { $running[$i] = start(@{ $calls[$i] }) if hear($running[$i], 'ended') ne $result }
+	}
+	ends($result, $name, @running);
+	return;
+}
+
+# Let each of these workers hold a lock, and the workers of the other host wait for them.
+sub contest
+{
+	my ($name, $command, $ttl, $first) = @_;
+	my $next    = $first == \@direct ? \@pooled : \@direct;
+	my @holders = map { start($first->[$_], $command, "$name$_", $command eq 'lead' ? () : 1, $ttl) } 0 .. $#drivers;
+	hear($_, 'held') for @holders;
+	my @waiters = map { start($next->[$_], 'lock', "$name$_", 1, LONG) } 0 .. $#drivers;
+	await('the waiters', sub { all { said($_, 'held') || sql("SELECT quorum.count('$_->{lock}/', prefix => true)") == 2 } @waiters });
+	return (\@holders, \@waiters);
+}
+
+sub take_over
+{
+	my ($name, $holders, $waiters) = @_;
+	cmp_ok(hear($waiters->[$_], 'work') =~ s/ .*//r, '>', hear($holders->[$_], 'held'), "$waiters->[$_]{name}takes over $name") for 0 .. $#drivers;
+	order('end', @$waiters);
+	ends('ok', 'and releases', @$waiters);
+	return;
+}
+
+sub have
+{
+	my ($words, $name, @some) = @_;
+	for my $job (@some)
+	{
+		# An instance with a short TTL may be gone at a second look.
+		my $has;
+		await($name, sub { ($has = (latest($job, 'has') // '') =~ s/^\d+ ?//r) eq $words });
+		is($has, $words, $job->{name} . $name);
+	}
+	return;
+}
+
+# Both flags change in one transaction.
+sub set_flags { my ($value) = @_; return sql("SELECT revision FROM quorum.txn(NULL, ARRAY[quorum.op_put('flags/a', $value), quorum.op_put('flags/b', $value)])") }
+
+sub compact
+{
+	my $revision = sql("SELECT quorum.put('other', 'x')");
+	sql("SELECT quorum.compact($revision) WHERE quorum.compacted_revision() < $revision");
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# Without faults
+# ---------------------------------------------------------------------------
+
+for my $first (\@direct, \@pooled)
+{
+	my ($holders, $waiters) = contest("plain-$first->[0]{name}", 'lock', LONG, $first);
+	gives('timeout', 'a lock that is held is not given, not even to the same process', map { [ $_->{worker}, 'lock', $_->{lock}, 1, LONG, 0 ] } @$holders);
+	is(sql("SELECT quorum.assert_token('$_->{lock}', " . hear($_, 'held') . ')'), hear($_, 'held'), "$_->{name}SQL knows the token") for @$holders;
+	my @writes = map { start($_->{worker}, 'fence', $_->{id}, 'now') } @$holders;
+	ends('ok', 'a fenced transaction commits', @writes);
+	is(sql("SELECT count(*) FROM fenced WHERE job = '$_->{id}'"), 1, "$_->{name}with its row") for @writes;
+	ends('failed 25P01', 'no fence without a transaction',
+		map { start($_->{worker}, 'fence', $_->{id}, 'outside') } grep { $_->{worker}{driver} ne 'go' } @$holders);
+	is(scalar(grep { said($_, 'held') } @$waiters), 0, 'the others wait');
+	order('end', @$holders);
+	ends('ok', 'releases', @$holders);
+	take_over('after a release', $holders, $waiters);
+}
+sql('TRUNCATE fenced');
+
+{
+	my ($holders, $waiters) = contest('revoked', 'quiet', LONG, \@pooled);
+	my @paused = map { start($_->{worker}, 'fence', $_->{id}, 'pause') } @$holders;
+	hear($_, 'fenced') for @paused;
+	sql("SELECT quorum.lease_revoke(lease) FROM quorum.range('$_->{lock}/', prefix => true) WHERE create_revision = " . hear($_, 'held')) for @$holders;
+	take_over('a revoked lock', $holders, $waiters);
+	order('end', @paused);
+	ends('driver 40001', 'COMMIT fails if the lock was lost after the fence', @paused);
+	ends('lost', 'the next fence fails', map { start($_->{worker}, 'fence', $_->{id}, 'now') } @$holders);
+	ends('lost', 'and that stops the work', @$holders);
+}
+
+{
+	my @places = map { start($_, 'lock', 'semaphore', 2, LONG) } @workers;
+	delete $_->{lock} for @places;
+	await('all places', sub { sql("SELECT quorum.count('semaphore/', prefix => true)") == @places });
+	while (@places)
+	{
+		my $expected = @places > 1 ? 2 : 1;
+		await('the holders', sub { grep({ said($_, 'held') } @places) >= $expected });
+		my @inside = grep { said($_, 'held') } @places;
+		is(scalar @inside, $expected, "a semaphore admits $expected of " . @places);
+		order('end', $inside[0]);
+		ends('ok', 'leaves it', $inside[0]);
+		@places = grep { $_ != $inside[0] } @places;
+	}
+}
+
+sql("SELECT quorum.acquire('taken', 'test', ttl => '1h')");
+my @cancelled = map { start($_, 'lock', 'taken', 1, LONG) } grep { $_->{driver} ne 'psycopg' } @workers;
+await('their places', sub { sql("SELECT quorum.count('taken/', prefix => true)") == 1 + @cancelled });
+order('cancel', @cancelled);
+ends('cancelled', 'a wait can be cancelled', @cancelled);
+
+my @callers = map { start($_, 'once', 'done') } @workers;
+ends('ok', 'once', @callers);
+is(scalar(grep { said($_, 'first') } @callers), 1, 'is true for one of them');
+
+# Errors.  This function fails with the SQLSTATE that it gets as its key.
+$n2->sql('CREATE DATABASE mock');
+$n2->sql(<<'SQL', on => $n2->conninfo . ' dbname=mock');
+CREATE SCHEMA quorum;
+CREATE FUNCTION quorum.once(key bytea, keep interval, caller text) RETURNS boolean LANGUAGE plpgsql AS
+	'BEGIN IF key = ''hang'' THEN PERFORM pg_sleep(3600); END IF; RAISE USING errcode = encode(key, ''escape''); END';
+SQL
+my %meaning = ('57P03' => 'failed 57P03', '08007' => 'unknown 08007', 42501 => 'failed 42501', hang => 'unknown -');
+for my $key (sort keys %meaning)
+{
+	gives($meaning{$key}, "$key means $meaning{$key}", map { [ $_, 'probe', $key, 0, url($n2) =~ s/postgres$/mock/r ] } @direct);
+}
+gives('failed -', 'a call without a connection is not executed', map { [ $_, 'probe', 'key', 0, url($n2, 1) ] } @direct);
+
+# Logins that are refused.  These clients would outlast the test if they tried on.
+$n2->sql("CREATE ROLE outsider LOGIN PASSWORD 'tester'; CREATE ROLE nologin PASSWORD 'tester'; REVOKE CONNECT ON DATABASE mock FROM PUBLIC");
+my @refusals = (
+	[ '28P01', 'a wrong password', map { url($_) =~ s/:tester/:wrong/r } $n1, $n2 ],
+	[ '28P01', 'no password', url($n2) =~ s/:tester//r ],
+	[ '28000', 'a role without LOGIN', url($n2) =~ s/tester/nologin/r ],
+	[ '3D000', 'no such database', url($n2) =~ s/postgres$/none/r ],
+	[ '42501', 'no CONNECT', url($n2) =~ s/tester/outsider/r =~ s/postgres$/mock/r ]);
+for my $refusal (@refusals)
+{
+	my ($state, $name, @urls) = @$refusal;
+	ends("failed $state", "gives up with $name", map { start($_, 'probe', 'key', LONG, @urls) } @direct);
+}
+ends('ok', 'but not while another member admits it', map { start($_, 'probe', 'key', LONG, $refusals[0][2], url($n3)) } @direct);
+ends('failed 22023', 'a wrong argument is not tried again', map { start($_, 'lock', 'none', 0, LONG) } @workers);
+
+# Configuration
+sql(q{SELECT quorum.put('flags/a', 0), quorum.put('flags/b', 0), quorum.put('flags/gone', 'é'), quorum.put('flags/empty', ''),
+	quorum.put('flags/binary', 'text'), quorum.put('flags/\377'::bytea, 'x'::bytea), quorum.put('flagship', 'x')});
+my @configs = map { start($_, 'config', 'flags/', 'seen') } @workers;
+is(hear($_, 'has') =~ s/^\d+ //r, 'a=0,b=0,binary=text,empty=,gone=é', "$_->{name}has the flags from the start") for @configs;
+sql(q{SELECT quorum.delete('flags/gone'), quorum.delete('flags/empty'), quorum.put('flags/binary', '\xff'::bytea)});
+my $revision;
+$revision = set_flags($_) for 1 .. 20;
+have('a=20,b=20', 'follows changes and deletions', @configs);
+ok(await('confirmations', sub {
+	sql("SELECT quorum.count('seen/', prefix => true), (SELECT count(*) FROM quorum.wait_confirmed('seen', $revision, '0'))") eq @workers . '|0' }),
+	'all confirm them');
+
+# Services
+my @lists     = map { start($_, 'discover', 'web') } @pooled;
+my @instances = map { start($_, 'register', 'web', $_->{driver}, SHORT) } @direct;
+my $all       = join(',', @drivers);
+have($all, 'discovers the instances', @lists);
+order('toggle', @instances);
+have('', 'but not those that are sick', @lists);
+order('toggle', @instances);
+have($all, 'until they recover', @lists);
+my @lasting = map { start($_, 'register', 'mail', $_->{driver}, LONG) } @pooled;
+my $listed  = "SELECT quorum.count('services/mail/', prefix => true)";
+await('registration', sub { sql($listed) == @lasting });
+order('end', @lasting);
+ends('ok', 'withdraws', @lasting);
+is(sql($listed), 0, 'and is gone at once');
+
+# Leaders, which stay candidates during all faults
+my @leaders = map { start($_, 'lead', "leader-$_->{name}", SHORT) } @workers;
+
+sub lead_on
+{
+	my ($name, @some) = @_;
+	my $since = now();
+	my $leads = sub {
+		my ($job) = @_;
+		my %begin;
+		return any { my ($token, $time) = split; $time > $since && $time - ($begin{$token} //= $time) > SHORT } said($job, 'work');
+	};
+	ok(await($name, sub { $leads->($_) }), "$_->{name}leads for longer than the TTL $name") for @some;
+	return;
+}
+lead_on('by itself', @leaders);
+sql("SELECT quorum.delete('leader-', prefix => true)");
+lead_on('after a loss', @leaders);
+cmp_ok(latest($_, 'held'), '>', hear($_, 'signal'), "$_->{name}was told to stop, and has a new token") for @leaders;
+
+# ---------------------------------------------------------------------------
+# PgBouncer restarts
+# ---------------------------------------------------------------------------
+
+{
+	my ($holders, $waiters) = contest('restart', 'lock', LONG, \@pooled);
+	$pooler->stop('KILL');
+	set_flags(21);
+	compact();
+	order('end', @$holders);
+	$pooler = start_pooler();
+	ends('ok', 'releases across a restart of the pooler', @$holders);
+	take_over('then', $holders, $waiters);
+	have('a=21,b=21', 'has the change that it has missed', @configs);
+	lead_on('after the restart', @leaders);
+}
+
+# ---------------------------------------------------------------------------
+# The holder is cut off, and its time of day goes back
+# ---------------------------------------------------------------------------
+
+{
+	my ($holders, $waiters) = contest('cut', 'lock', SHORT, \@direct);
+	my @quiet = map { start($_, 'quiet', "quiet-$_->{name}", 1, SHORT) } @direct;
+	hear($_, 'held') for @quiet;
+	$bed->isolate($direct);
+	$direct->set_clock(-7200);
+	set_flags(22);
+	my $changed = now();
+	compact();
+	ok(hear($_, 'signal'), "$_->{name}is told to stop without any network") for @quiet;
+	take_over('from a holder that is cut off', $holders, $waiters);
+	ends('lost', 'reports the loss', @$holders, @quiet);
+	have('', 'instances that are cut off expire', @lists);
+
+	my @stale = @configs[ 0 .. $#drivers ];
+	have('a=21,b=21', 'keeps its flags', @stale);
+	my $missed = now() - $changed;
+	cmp_ok(hear(start($_->{worker}, 'age', $_->{id}), 'age'), '>=', $missed, "$_->{name}and knows their age") for @stale;
+	$bed->heal;
+	have('a=22,b=22', 'catches up after a compaction', @configs);
+	my $healed = now();
+	ok(await('a fresh age', sub { my $since = now() - $healed; hear(start($_->{worker}, 'age', $_->{id}), 'age') < $since }),
+		"$_->{name}and is fresh again without a change") for @stale;
+	have($all, 'the instances come back', @lists);
+}
+
+# ---------------------------------------------------------------------------
+# The holder is frozen
+# ---------------------------------------------------------------------------
+
+{
+	my ($holders, $waiters) = contest('frozen', 'lock', SHORT, \@pooled);
+	$pooled->freeze;
+	my @writes = map { start($_->{worker}, 'fence', $_->{id}, 'now') } @$holders;
+	take_over('from a frozen holder', $holders, $waiters);
+	$pooled->thaw;
+	ends('lost', 'its fenced write fails', @writes);
+	ends('lost', 'and its work stops', @$holders);
+}
+
+# ---------------------------------------------------------------------------
+# A member dies: the leader, and the first of the list
+# ---------------------------------------------------------------------------
+
+{
+	$_->{process}->finish for @direct;
+	is($_->{process}->status, 0, "$_->{name}: ends after close") for @direct;
+	push @workers, @direct = map { worker($direct, $_, 'members', map { url($_) } $n1, $n2, $n3) } @drivers;
+	my @fresh = map { start($_, 'config', 'flags/') } @direct;
+	hear($_, 'has') for @fresh;
+	push @configs, @fresh;
+	await('n1 as the leader', sub { $bed->leader->try_sql("SELECT quorum.move_leader('n1')"); $bed->leader == $n1 });
+
+	my ($holders, $waiters) = contest('member', 'lock', LONG, \@direct);
+	my ($others, $behind) = contest('behind', 'lock', LONG, \@pooled);
+	my @usual = map { start($_, 'lead', "usual-$_->{name}", 15) } @direct;
+	hear($_, 'work') for @usual;
+	$n1->power_cut;
+	set_flags(23);
+	ends('ok', 'the holder still writes', map { start($_->{worker}, 'fence', $_->{id}, 'now') } @$holders);
+	order('end', @$holders, @$others);
+	ends('ok', 'and releases', @$holders, @$others);
+	take_over('after a failover', $holders, $waiters);
+	take_over('although it has waited on the dead member', $others, $behind);
+	have('a=23,b=23', 'follows the flags after a failover', @configs[ @drivers .. $#configs ]);
+	lead_on('after a failover', @usual);
+	note("$_->{name}terms with a TTL of 15 s: " . said($_, 'held')) for @usual;
+	is(sql('SELECT count(*) FROM fenced'), scalar @drivers, 'no former holder has written a row');
+}
+
+# ---------------------------------------------------------------------------
+# The holder is killed
+# ---------------------------------------------------------------------------
+
+{
+	my ($holders, $waiters) = contest('killed', 'lead', SHORT, \@pooled);
+	$_->{process}->stop('KILL') for @pooled;
+	take_over('from a killed leader', $holders, $waiters);
+}
+$_->{process}->finish for @direct;
+
+# ---------------------------------------------------------------------------
+# All that has happened
+# ---------------------------------------------------------------------------
+
+my %steps;
+for my $job (grep { $_->{lock} } @jobs)
+{
+	push @{ $steps{ $job->{lock} } }, map { [split] } said($job, 'work');
+}
+my @overlaps = grep {
+	my @tokens = map { $_->[0] } sort { $a->[1] <=> $b->[1] } @{ $steps{$_} };
+	any { $tokens[$_] < $tokens[ $_ - 1 ] } 1 .. $#tokens;
+} sort keys %steps;
+is("@overlaps", '', 'no holder has worked after the next one began');
+
+for my $config (@configs)
+{
+	my @states = map { [/^(\d+) a=(\d+),b=(\d+)/] } said($config, 'has');
+	ok((all { $_->[1] == $_->[2] } @states), "$config->{name}never saw half of a transaction");
+	ok((all { $states[$_][0] > $states[ $_ - 1 ][0] && $states[$_][1] >= $states[ $_ - 1 ][1] } 1 .. $#states), "$config->{name}and never went back");
+}
+note("$_->{name}:\n" . join("\n", uniq(split(/\n/, $_->{process}->errors)))) for @workers;
+
+done_testing();

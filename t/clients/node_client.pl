@@ -1,0 +1,14 @@
+# The Node client etcd3.  The program is test/clients/node.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/node_client.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use ClientPrograms;
+
+test_client('node');

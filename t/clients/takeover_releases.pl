@@ -1,0 +1,26 @@
+# Releases of etcd 3.5 to 3.7 are taken over after a random past.  PGQ_ETCD_PASTS lists the programs
+# of scripts/etcd-tools for each past; a comma is an upgrade.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/takeover_releases.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Etcd qw(etcd_tool);
+use EtcdPast qw(check_takeover);
+use FaultSeed qw(fault_seed);
+use Test::More;
+
+sub program
+{
+	my ($name) = @_;
+	return etcd_tool($name) // plan(skip_all => "no $name: scripts/etcd-tools builds it where there is Go");
+}
+
+my @pasts = map { [ map { program($_) } split(/,/) ] } split(' ', $ENV{PGQ_ETCD_PASTS} // 'etcd-3.5.16 etcd-3.5,etcd-3.6 etcd');
+check_takeover(fault_seed(), @$_) for @pasts;
+done_testing();

@@ -1,0 +1,45 @@
+# The command pg_quorum logs in as a superuser.  While the extension does not
+# exist, it does not use objects that another role has given the same names.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/command_false_schema.pl
+
+use strict;
+use warnings;
+use FindBin;
+use IPC::Run;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $folder = PostgreSQL::Test::Utils::tempdir_short();
+IPC::Run::run([ 'pg_config', '--bindir' ], '>', \my $bin);
+chomp $bin;
+$ENV{PG_QUORUM_HOME} = "$folder/home";
+
+sub command
+{
+	IPC::Run::run([ "$FindBin::RealBin/../../cli/pg_quorum", @_ ], '<', \'', '>', \my $output, '2>&1', IPC::Run::timeout(180));
+	return $output;
+}
+
+END { local $?; command('destroy', '--yes') }
+
+like(command('create', '--name', 'n1', '--address', '127.0.0.1', '--bin', $bin, '--port', PostgreSQL::Test::Cluster::get_free_port()),
+	qr/asks for this token/, 'a member');
+is(command('backup', "$folder/good"), '', 'a backup');
+is(command('psql', '-X', '-q', '-c', q{
+	DROP EXTENSION pg_quorum;
+	CREATE ROLE app;
+	GRANT CREATE ON DATABASE postgres TO app;
+	SET ROLE app;
+	CREATE SCHEMA quorum;
+	CREATE FUNCTION quorum.leave() RETURNS text LANGUAGE plpgsql AS $$BEGIN RAISE 'trapped as %', current_user; END$$;
+	CREATE VIEW quorum.status AS SELECT quorum.leave() AS reason;
+	CREATE FUNCTION quorum.export(format text) RETURNS bytea RETURN quorum.leave()::bytea}), '', 'a false schema');
+like(command(@$_), qr/extension "pg_quorum" does not exist/, "$_->[0] does not use it")
+  for ['status'], ['doctor'], ['leave'], [ 'backup', "$folder/bad" ], [ 'restore', "$folder/good" ];
+
+done_testing();

@@ -1,0 +1,84 @@
+# "pg_quorum renew --address" moves a member to another address, and the doctor notices one
+# that has not moved yet.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/command_move.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Hosts;
+use Test::More;
+
+my $bed = Hosts->new;
+my ($n1, $n2, $n3) = map { $bed->add($_) } qw(n1 n2 n3);
+
+sub command { my ($host, @arguments) = @_; my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]); return "$status: $errors$output" }
+sub move { my ($host, @options) = @_; return command($host, 'renew', '--address', $host->address, @options) }
+
+sub has_moved
+{
+	my ($host, $what) = @_;
+	my $query = "SELECT quorum.get('a'); SELECT conninfo FROM quorum.members WHERE is_self";
+	is($bed->wait_until('a read', sub { $host->try_sql($query) }), "before\nhost=" . $host->address . ' port=5440', $what);
+	return;
+}
+
+# A cluster of one, whose gateway listens on the address
+$n1->create('--client-url', 'https://' . $n1->address . ':2379,http://127.0.0.1:2379');
+$n1->append_conf("pg_quorum.advertise_client_urls = 'https://" . $n1->address . ":2379'");
+$n1->sql("SELECT quorum.put('a', 'before')");
+$n1->must('mkdir -m 1777 /srv/all && mkfifo /srv/all/backup && chown postgres /srv/all/backup');
+like(command($n1, qw(backup /srv/all/backup)), qr/^1: .*belongs to another user/, 'no backup goes into a pipe that anybody may have made');
+my $old = $n1->address;
+my $new = $n1->new_address;
+like(command($n1, 'doctor'), qr/^1: .*does not have the member's address.*move --address \Q$new\E\n.*listen_client_urls" names \Q$old\E/s, 'the doctor notices a lost address');
+like(move($n1), qr/^0: Member "n1" has moved/, 'the only member moves');
+has_moved($n1, 'with its data');
+is($n1->sql('SHOW pg_quorum.initial_cluster; SHOW pg_quorum.listen_client_urls; SHOW pg_quorum.advertise_client_urls'),
+	"n1=host=$new port=5440\nhttps://$new:2379,http://127.0.0.1:2379\nhttps://$new:2379", 'and its settings');
+my $verify = "openssl s_client -verify_return_error -CAfile /etc/pg_quorum/n1/tls/ca.crt -verify_ip $new -connect $new:2379";
+ok($bed->wait_until('the gateway', sub { ($n1->run($verify))[0] == 0 }), 'its gateway is there, with a certificate for the address');
+
+$n2->join_cluster($n1);
+like(command($n2, qw(renew --address 10.77.0.200)), qr/^1: .*no majority without this member/, 'one of two does not move to where nobody is');
+like(command($n2, qw(renew --address 10.77.0.40 --yes)), qr/^0: .*has moved/s, 'unless that is confirmed');
+$n2->{number} = 40;
+$n2->set_addresses;
+has_moved($n2, 'the two go on when the machine has followed');
+$n3->join_cluster($n1);
+
+$n1->new_address;
+$bed->wait_until('no leader', sub { $n1->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
+like(command($n1, 'doctor'), qr/^2: .*does not have the member's address.*has no leader/s, 'the doctor notices a member that is cut off');
+like(move($n1), qr/^0: Member "n1" has moved/, 'the first member moves after its machine');
+has_moved($n1, 'another member has changed its record');
+is(move($n1), '0: ', 'that can be repeated');
+
+# n1 has just been restarted, and may have no leader yet.
+$n1->sql("SET pg_quorum.request_timeout = '60s'; SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')");
+$n2->pg_quorum('stop');
+$n2->{number} = 50;
+$n2->set_addresses;
+like(move($n2), qr/^0: Member "n2" has moved/, 'a stopped member moves after member_update()');
+has_moved($n2, 'and takes part');
+
+like(command($n3, qw(renew --address 10.77.0.200)), qr/^0: .*does not have the address 10.77.0.200/, 'an address that the machine lacks gets a warning');
+like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*has moved/s, 'it can be corrected');
+$n3->{number} = 100;
+$n3->set_addresses;
+has_moved($n3, 'a member moves before its machine');
+ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') =~ /^0: The cluster works, and survives/ }), 'the doctor finds no fault');
+
+like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum.members WHERE is_self"))[2],
+	qr/still answers at its old address/, 'the record of a member that is heard is not changed for another machine');
+
+$n3->must('sed -i "s/^address = .*/address = n3.test/" /etc/pg_quorum/n3/member');
+like(command($n3, 'doctor'), qr/cluster has the address 10.77.0.100.*not valid for n3.test/s, 'it notices a record and a certificate that do not fit');
+$n3->write_file('/etc/pg_quorum/n3/member', '');
+like(command($n3, 'start'), qr/^1: .*member" has no line "port/, 'a damaged description is named');
+
+done_testing();

@@ -1,0 +1,162 @@
+# The power fails during and after the commands of pg_quorum that write.
+#
+# After a cut at any step, the command can be repeated.  After a cut at its end, what it has
+# done is there.  Each command is cut at its end, and some at a step that PGQ_FAULT_SEED
+# draws.  PGQ_ALL_STEPS=1 cuts at every step; a pattern such as "debian join" limits that.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/command_power.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use FaultSeed 'fault_seed';
+use Hosts;
+use List::Util 'shuffle';
+use Test::More;
+
+my $bed  = Hosts->new;
+my $seed = fault_seed();
+my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
+note("PGQ_FAULT_SEED=$seed");
+srand($seed);
+my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
+my %sample  = map { ($_ => rand()) } qw(create join), (shuffle(qw(token backup restore authority move leave destroy)))[ 0, 1 ];
+
+my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
+my ($cli, $bin) = Hosts::Member::folders();
+$first->create;
+$first->sql("SELECT quorum.put('kept', 'yes')");
+
+# Debian's tools are used only for programs at Debian's place.
+$host->must("ln -s $bin /srv/bin && sync /srv");
+my ($layout, $token, $address, $before);
+
+sub new_member { return ('--name', 'n2', '--address', $host->ipv4, '--bin', $layout eq 'debian' ? $bin : '/srv/bin') }
+sub sql { my ($sql) = @_; return $host->pg_quorum(qw(psql -X -q -A -t -c), $sql) }
+sub tls { my ($name) = @_; return $host->read_file("/etc/pg_quorum/n2/tls/$name") }
+sub has_member { return -e $host->path('/etc/pg_quorum/n2/member') }
+sub is_alone { return $first->sql('SELECT count(*) FROM quorum.members') == 1 }
+sub has_data { return $bed->wait_until('a read', sub { ($host->run([ qw(pg_quorum psql -XAtc), "SELECT quorum.get('kept')" ]))[1] eq 'yes' }) }
+sub is_whole { return has_data() && ($host->run('pg_quorum doctor'))[1] !~ /certificate|address|interrupted/ }
+
+sub clear
+{
+	$host->pg_quorum('leave') unless is_alone();
+	$host->pg_quorum(qw(destroy --yes)) if has_member();
+	return;
+}
+
+sub alone
+{
+	return if has_member() && is_alone();
+	clear();
+	$host->pg_quorum('create', new_member());
+	sql("SELECT quorum.put('kept', 'yes')");
+	return;
+}
+
+sub joined
+{
+	return unless is_alone();
+	clear();
+	$host->must([ 'pg_quorum', 'join', new_member(), $first->ipv4 ], stdin => $first->token);
+	return;
+}
+
+# For each command: a function that prepares it and returns its arguments, and one that tells
+# from its output whether its work is done.
+my @cases = (
+	[ create => sub { clear(); ('create', new_member()) },
+		sub { $_[0] =~ /asks for this token/ && sql("SELECT quorum.put('kept', 'yes')") && is_whole() } ],
+	[ token => sub { alone(); 'token' },
+		sub {
+			my ($password) = $_[0] =~ /\.([\w-]{24})$/m;
+			$first->try_sql('SELECT 1', on => 'host=' . $host->ipv4 . " port=5440 dbname=postgres user=quorum_join password=$password");
+		} ],
+	[ backup => sub { alone(); $host->must('rm -f /srv/copy'); qw(backup /srv/copy) },
+		sub { $host->must([ "$cli/../scripts/restore", '--check', '/srv/copy' ]) =~ /is whole/ } ],
+	[ restore => sub { alone(); $host->pg_quorum(qw(backup /srv/copy)); sql("SELECT quorum.put('kept', 'no')"); qw(restore --replace /srv/copy) },
+		\&has_data ],
+	[ authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) }, sub { tls('ca.crt') ne $before && is_whole() } ],
+	[ destroy => sub { alone(); qw(destroy --yes) }, sub { $host->must('find /etc/pg_quorum /etc/postgresql /var/lib -type f') eq '' } ],
+	[ join => sub { clear(); $token = $first->token; ('join', new_member(), $first->ipv4) },
+		sub { is_whole() && $first->sql('SELECT count(*) FROM quorum.members') == 2 } ],
+	[ move => sub { joined(); $address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4; (qw(renew --address), $address) },
+		sub { is_whole() && $first->sql("SELECT conninfo FROM quorum.members WHERE name = 'n2'") eq "host=$address port=5440" } ],
+	[ leave => sub { joined(); $before = tls('ca.key'); 'leave' },
+		sub { $host->pg_quorum('start'); is_alone() && tls('ca.key') ne $before && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes' } ]);
+
+# Cut the power, and start what the machine would start.
+sub power_cycle
+{
+	$host->power_cut;
+	$host->power_on;
+	$host->run($layout eq 'debian' ? 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start' : 'pg_quorum start');
+	return;
+}
+
+sub begin
+{
+	my ($step, @arguments) = @_;
+	return $host->start([ 'perl', "-I$FindBin::RealBin/../lib", "-MCommandSteps=$step", "$cli/pg_quorum", @arguments ], stdin => $token // '');
+}
+
+# Returns the steps of the command.
+sub cut_at_end
+{
+	my ($name, $prepare, $is_done) = @_;
+	my $job = begin(0, $prepare->());
+	is($job->finish, 0, "$layout $name") or diag($job->errors);
+	power_cycle();
+	ok($is_done->($job->output), 'its work is there after a cut');
+	return $job->errors =~ /^step \d+: (.*)/mg;
+}
+
+sub cut_at_step
+{
+	my ($step, $name, $prepare, $is_done) = @_;
+	my @arguments = $prepare->();
+	my $job = begin($step, @arguments);
+	$bed->wait_until("step $step", sub { !$job->is_running || $job->errors =~ /^halted$/m }, 180);
+	my $what = ($job->errors =~ /^(step .*)/mg)[-1];
+
+	# Any sync commits the journal.  New names then survive, but not the contents of their files.
+	$host->must('echo >>/srv/other && sync /srv/other');
+	power_cycle();
+	my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ], stdin => $token // '');
+
+	# these two refuse when nothing is left to do
+	($status, $output) = (0, $job->output) if $errors =~ /exists already|there is no member/ && $name =~ /create|destroy/;
+	ok($status == 0 && $is_done->($output), "$layout $name is repeated after a cut at $what") or diag("$output\n$errors");
+	return;
+}
+
+for my $each (@layouts)
+{
+	$layout = $each;
+	for my $case (grep { !$all || "$layout $_->[0]" =~ /$all/ } @cases)
+	{
+		my @steps = cut_at_end(@$case);
+		my $drawn = $sample{ $case->[0] };
+		cut_at_step($_, @$case) for $all ? 1 .. @steps : defined $drawn ? 1 + int($drawn * @steps) : ();
+	}
+	clear();
+}
+
+# The number in the lock file of the last server belongs to another process of its user now.
+$layout = $layouts[-1];
+alone();
+my $lock = $host->data_dir . '/postmaster.pid';
+$host->power_cut;
+$host->power_on;
+my $other = $host->start('echo $$; exec sleep 300', user => 'postgres');
+$other->hear(qr/\n/);
+$host->write_file($lock, $host->read_file($lock) =~ s/.*\n/$other->output/er);
+$host->pg_quorum('start');
+ok(has_data(), 'a member starts although its lock file names a living process');
+
+done_testing();

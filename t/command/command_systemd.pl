@@ -1,0 +1,115 @@
+# The members of root under a real systemd: with the command's own unit, and with Debian's.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/command_systemd.pl
+
+use strict;
+use warnings;
+use FindBin;
+use Hosts;
+use Test::More;
+
+plan(skip_all => 'systemd is not installed') unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
+my ($hierarchy) = Hosts::System::read_file('/proc/mounts') =~ /^\S+ (\S+) cgroup2 rw/m;
+my ($own)       = Hosts::System::read_file('/proc/self/cgroup') =~ /^0::(.*)/m;
+my $cgroup      = ($hierarchy // '') . ($own // '') . '/pg_quorum-test-' . int(rand(1e9));
+my $bed         = Hosts->new;
+plan(skip_all => 'systemd needs a control group of its own') unless $hierarchy && mkdir($cgroup);
+
+my ($host, $systemd, $tester) = (undef, undef, $$);
+
+END
+{
+	local $? = $?;
+	if ($tester && $$ == $tester)
+	{
+		kill('KILL', $systemd) if $systemd;
+		Hosts::System::await(60, sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup });
+	}
+}
+
+$host = $bed->add('n1');
+my $job = $host->start([ 'bash', "$FindBin::RealBin/../lib/Hosts/systemd", $cgroup ], merge => 1);
+$bed->wait_until('systemd', sub { !$job->is_running || -e $host->path('/run/systemd/private') });
+plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output) unless $job->is_running;
+# from now on, the host's commands run among the processes of systemd
+($systemd) = Hosts::System::read_file("$cgroup/init.scope/cgroup.procs") =~ /(\d+)/;
+$host->{init} = $systemd;
+
+sub property { my ($unit, $name) = @_; return $host->must([ qw(systemctl show --value -p), $name, $unit ]) }
+sub server { return ($host->read_file($host->member_file->{data} . '/postmaster.pid') // '') =~ s/\n.*//sr }
+
+sub follows
+{
+	my ($unit, $what) = @_;
+	return is(property($unit, 'ActiveState') . ' ' . property($unit, 'MainPID'), 'active ' . server(), $what);
+}
+
+# systemd ends what a unit leaves behind, as it does for a timer.
+sub from_agent
+{
+	my ($command) = @_;
+	my $program = $host->must('command -v pg_quorum');
+	$host->write_file('/etc/systemd/system/agent.service', "[Service]\nType=oneshot\nExecStart=$program $command\n");
+	$host->must('systemctl daemon-reload && systemctl start agent');
+	return;
+}
+
+sub survives_kill
+{
+	my ($unit) = @_;
+	my $killed = server();
+	$host->must("kill -KILL $killed");
+	$bed->wait_until('another server', sub { property($unit, 'MainPID') !~ /^(?:0|$killed)$/ && property($unit, 'ActiveState') eq 'active' });
+	isnt(server(), $killed, 'a killed server is started again');
+	return follows($unit, 'in its unit');
+}
+
+# Programs in another folder than Debian's
+$host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
+my $unit = 'pg_quorum-n1.service';
+$host->pg_quorum('create', $host->own_options, '--bin', '/srv/bin', '--data', '/srv/my data');
+follows($unit, 'the server is the main process of the unit');
+is($host->must("systemctl is-enabled $unit"), 'enabled', 'which starts with the machine');
+my $before = server();
+from_agent('restart');
+isnt(server(), $before, 'an agent restarts the member');
+follows($unit, 'which outlives the agent');
+survives_kill($unit);
+
+# Other users
+$bed->wait_until('the cluster', sub { ($host->run([qw(pg_quorum status)]))[0] == 0 });
+like($host->must([qw(pg_quorum status)], user => 'postgres'), qr/\bn1\b/, "the server's user sees the member");
+like(($host->run([qw(pg_quorum stop)], user => 'postgres'))[2], qr/only root can run "stop"/, 'but leaves it to root to stop it');
+like(($host->run([qw(pg_quorum status)], user => 'nobody'))[2], qr/belongs to root.*\n.*as postgres/, 'others are told whose it is');
+
+$host->pg_quorum('stop');
+is(property($unit, 'ActiveState'), 'inactive', 'a stop ends the unit');
+
+# The unit of the releases is active although no server runs.
+$host->write_file("/etc/systemd/system/$unit", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n");
+$host->must("systemctl daemon-reload && systemctl start $unit");
+$host->must('chmod 644 /etc/pg_quorum/n1/tls/member.key');
+like(($host->run([qw(pg_quorum start)]))[2], qr/has not started:\n.*member\.key" has group or world access/, 'a start that fails says why');
+$host->must('chmod 600 /etc/pg_quorum/n1/tls/member.key');
+from_agent('start');
+follows($unit, 'the unit of an earlier release is replaced');
+$host->pg_quorum(qw(destroy --yes));
+is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'the unit goes with the member');
+
+SKIP:
+{
+	skip("the programs are not Debian's", 5) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
+	$unit = "postgresql\@$1-quorum_n1.service";
+	$host->pg_quorum('create', $host->own_options);
+	follows($unit, "a cluster of Debian runs in Debian's unit");
+	survives_kill($unit);
+	$host->must([ 'pg_ctlcluster', '--skip-systemctl-redirect', $host->member_file->{version}, qw(quorum_n1 stop) ]);
+	ok($bed->wait_until('the end of the unit', sub { property($unit, 'ActiveState') =~ /inactive|failed/ }), 'a server that somebody stops stays so');
+	$host->pg_quorum(qw(destroy --yes));
+	is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'nothing is left of the lines for the restart');
+}
+
+done_testing();

@@ -1,0 +1,139 @@
+# All memory that the gateway holds for clients is counted: it is compared with what the worker
+# takes from the operating system.  And the limit holds for each kind of it.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/gateway/counted_memory.pl
+
+use strict;
+use warnings;
+use File::Temp 'tempdir';
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use RawClient;
+use Test::More;
+use Time::HiRes qw(sleep time);
+
+use constant CLIENTS => 200;
+use constant MB      => 1024 * 1024;
+
+my $folder   = tempdir('pgq_counted_XXXXXX', TMPDIR => 1, CLEANUP => 1);
+my $cluster  = QuorumCluster->new('counted', members => 1, gateway => 1)->start;
+my $tls      = $cluster->serve_tls(1, $folder);
+my $endpoint = $cluster->endpoint(1);
+my $pid;
+
+$cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 10) i");
+
+# Bytes that the worker has of its own, and those that it has counted for clients
+sub taken { my ($kb) = slurp_file("/proc/$pid/status") =~ /^RssAnon:\s+(\d+) kB/m; return 1024 * $kb }
+sub counted
+{
+	my $client = RawClient->new($endpoint);
+	$client->send("GET /metrics HTTP/1.0\r\n\r\n");
+	my ($bytes) = ($client->read_all // '') =~ /^pg_quorum_gateway_buffered_bytes (\d+)$/m;
+	return $bytes;
+}
+
+sub request { my ($path, $body) = @_; return "POST $path HTTP/1.1\r\nHost: x\r\nContent-Length: " . length($body) . "\r\n\r\n$body" }
+sub http2_client { my $client = RawClient->http2($endpoint, @_); $client->await(SETTINGS); return $client }
+
+# A header of HTTP/2 with a value of 60,000 bytes, of which the last ones do not come
+my $block = "\0" . chr(1) . 'x' . chr(127) . chr(128 | (60_000 - 127) & 127) . chr(128 | (60_000 - 127) >> 7 & 127) . chr((60_000 - 127) >> 14) . 'x' x 59_000;
+
+my $all_big = request('/v3/kv/range', '{"key":"YmlnLw==","range_end":"YmlnMA=="}');
+my $waits   = request('/v3/watch', '{"create_request":{"key":"YQ=="}}');
+
+# What each client does, and how much memory it takes at least
+my @kinds = (
+	[ 'HTTP/1.1: an unfinished header', 60_000, sub {
+		my $client = RawClient->new($endpoint);
+		$client->send("GET /version HTTP/1.1\r\nHost: x\r\nX-Long: " . 'x' x 60_000);
+		return $client } ],
+	[ 'HTTP/1.1: requests sent ahead', 60_000, sub {
+		my $client = RawClient->new($endpoint);
+		$client->send($waits);
+		$client->read_until(qr/"created":true/);
+		$client->send(request('/v3/kv/range', '{}' . ' ' x 1000) x 60);
+		return $client } ],
+	[ 'HTTP/2: idle', 20_000, sub { return http2_client() } ],
+	[ 'HTTP/2: an unfinished header', 80_000, sub {
+		my $client = http2_client();
+		my $at = 0;
+		while ($at < length $block)
+		{
+			$client->frame($at == 0 ? HEADERS : CONTINUATION, 0, 1, substr($block, $at, 16_000));
+			$at += 16_000;
+		}
+		return $client } ],
+	[ 'an answer that is not read', 1_000_000, sub {
+		my $client = RawClient->new($endpoint, small => 1);
+		$client->send($all_big);
+		return $client } ],
+	[ 'TLS: a handshake that has not begun', 5_000, sub { return RawClient->new($tls) } ],
+	[ 'TLS: an unfinished handshake', 150_000, sub {
+		my $client = RawClient->new($tls);
+		# the head of a message of 131,000 bytes
+		$client->send(pack('H*', '1603010008' . '01' . '01ffb8' . '03030000'));
+		return $client } ]);
+
+# A new worker has no free memory that it could use again.
+sub start_worker
+{
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'");
+	$cluster->wait_until('a new worker', sub { eval { RawClient->new($tls) } && eval { counted() } });
+	$pid = $cluster->worker_pid(1, 'pg_quorum gateway');
+	return;
+}
+
+for my $kind (@kinds)
+{
+	my ($what, $least, $make) = @$kind;
+	start_worker();
+	$make->();
+	my ($taken, $counted) = (taken(), counted());
+	my @clients = map { $make->() } 1 .. CLIENTS;
+	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * CLIENTS }), "$what: its memory is counted");
+	my $last = -1;
+	$cluster->wait_until("$what: no more", sub { my $same = $last == counted(); $last = counted(); sleep(0.2); $same }, 20);
+	($taken, $counted) = (taken() - $taken, counted() - $counted);
+	note(sprintf('%s: %.1f kB a client taken, %.1f counted', $what, $taken / 1024 / CLIENTS, $counted / 1024 / CLIENTS));
+	cmp_ok($taken, '<', 1.2 * $counted + 2 * MB, "$what: all of it");
+	undef @clients;
+	ok($cluster->wait_until("$what: given back", sub { counted() < MB }, 20), "$what: and no longer when the clients have gone");
+}
+
+# A client may be refused until the memory has waited for others for a second.
+sub long_answer
+{
+	my $reader = RawClient->new($endpoint);
+	$reader->send($all_big);
+	return ($reader->read_until(qr/"count":"10"\}|out of memory/, 10) // '') =~ /"count"/;
+}
+
+# The limit
+$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.client_memory = '16MB'");
+$cluster->node(1)->reload;
+for my $kind (@kinds)
+{
+	my ($what, $least, $make) = @$kind;
+	my @clients;
+	my $most = 0;
+	my $answers = 0;
+	for my $round (1 .. 4)
+	{
+		push @clients, map { eval { $make->() } // () } 1 .. CLIENTS;
+		$most = counted() if counted() > $most;
+		$answers++ if $cluster->wait_until('a long answer', \&long_answer, 20);
+	}
+	cmp_ok($most, '<', 17 * MB, "$what: the limit holds");
+	is($answers, 4, "$what: other clients receive long answers");
+}
+is($cluster->worker_pid(1, 'pg_quorum gateway'), $pid, 'the worker is still the same');
+
+$cluster->stop;
+done_testing();

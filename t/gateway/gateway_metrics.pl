@@ -1,0 +1,98 @@
+# The metrics count what happens: times of calls, changed keys, and what is slow or late.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/gateway/gateway_metrics.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use HTTP::Tiny;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use RawClient;
+use Test::More;
+
+my $cluster = QuorumCluster->new('metrics', gateway => 1, conf => "pg_quorum.request_timeout = '3min'")->start;
+my $http = HTTP::Tiny->new(no_proxy => '127.0.0.1', timeout => 180);
+
+sub page { my ($i) = @_; return $http->get('http://' . $cluster->endpoint($i) . '/metrics')->{content} }
+sub value { my ($i, $sample) = @_; return (page($i) =~ /^\Q$sample\E (\S+)$/m)[0] // -1 }
+sub post { my ($path, $body) = @_; return $http->post('http://' . $cluster->endpoint(1) . "/v3/$path", { content => $body }) }
+
+sub reaches
+{
+	my ($i, $sample, $wanted) = @_;
+	return $cluster->wait_until("$sample of n$i", sub { value($i, $sample) == $wanted });
+}
+
+sub total
+{
+	my ($sample) = @_;
+	my $sum = 0;
+	$sum += value($_, $sample) for $cluster->members;
+	return $sum;
+}
+
+# Kubernetes writes only with transactions.
+post('kv/txn', '{"success": [{"request_put": {"key": "YQ=="}}, {"request_put": {"key": "Yg=="}}], "failure": [{"request_put": {"key": "Yw=="}}]}');
+post('kv/txn', '{"success": [{"request_delete_range": {"key": "YQ=="}}]}');
+post('kv/txn', '{"success": [{"request_range": {"key": "YQ=="}}]}');
+post('kv/range', '{"key": "YQ==", "revision": 1000}');
+post('auth/user/list', '{}');
+ok(reaches($_, 'etcd_mvcc_put_total', 2) && reaches($_, 'etcd_mvcc_delete_total', 1), "n$_ counts the changes of transactions") for $cluster->members;
+
+my $txn = 'grpc_method="Txn",grpc_service="etcdserverpb.KV",grpc_type="unary"';
+is(value(1, qq{grpc_server_handling_seconds_bucket{$txn,le="+Inf"}}), 3, 'calls are timed');
+cmp_ok(value(1, "grpc_server_handling_seconds_sum{$txn}"), '>', 0, 'and take time');
+is(join(' ', page(1) =~ /^etcd_server_request_duration_seconds_count(.*)$/mg),
+	'{success="false",type="Range"} 1 {success="true",type="Txn"} 2 {success="true",type="ReadonlyTxn"} 1 {success="true",type="AuthUserList"} 1',
+	'also by their type and success');
+my @unsorted = grep { my @names = grep { $_ ne 'le' } m/(\w+)="/g; "@names" ne join(' ', sort @names) } split(/\n/, page(1));
+is("@unsorted", '', "labels are in etcd's order");
+
+for my $i ($cluster->members)
+{
+	ok($cluster->wait_until('round trips', sub { (() = page($i) =~ /^etcd_network_peer_round_trip_time_seconds_count\S+ [1-9]/mg) == 2 }),
+		"n$i has round-trip times to both others");
+}
+
+# A client that opens its window only later
+{
+	my $client = RawClient->http2($cluster->endpoint(1), 4 => 100);
+	$client->open_stream(1, '/etcdserverpb.Watch/Watch');
+	$client->frame(DATA, 0, 1, message("\x0a\x03\x0a\x01w"));
+	$client->await(DATA, 1);
+	ok(reaches(1, 'etcd_debugging_mvcc_slow_watcher_total', 0), 'a new watch is not slow');
+	ok( $cluster->wait_until('a slow watch',
+			sub { $cluster->sql(1, q{SELECT quorum.put('w', repeat('x', 600000))}); value(1, 'etcd_debugging_mvcc_slow_watcher_total') == 1 }),
+		'one whose client does not read is');
+}
+ok(reaches(1, 'etcd_debugging_mvcc_slow_watcher_total', 0), 'until it ends');
+
+is(total('etcd_debugging_server_lease_expired_total'), 0, 'no lease has expired');
+post('lease/grant', '{"TTL": 1}');
+ok($cluster->wait_until('an expiry', sub { total('etcd_debugging_server_lease_expired_total') > 0 }), 'an expired lease is counted');
+
+# A leader that stalls until a read has given up on it
+my ($slow, $late) = map { "etcd_server_${_}_total" } 'slow_read_indexes', 'heartbeat_send_failures';
+my $late_before = total($late);
+ok( $cluster->wait_until('a slow read',
+		sub {
+			my $leader = $cluster->leader;
+			my $follower = $leader % 3 + 1;
+			my $pid = $cluster->worker_pid($leader, 'pg_quorum raft');
+			my $before = value($follower, $slow);
+			kill('STOP', $pid);
+			$http->post('http://' . $cluster->endpoint($follower) . '/v3/kv/range', { content => '{"key": "YQ=="}' });
+			kill('CONT', $pid);
+			$cluster->sql($leader, q{SELECT quorum.get('a')});
+			return value($follower, $slow) > $before && total($late) > $late_before;
+		}),
+	'a stalled leader causes slow read indexes and late heartbeats');
+
+$cluster->stop;
+done_testing();

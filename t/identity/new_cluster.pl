@@ -1,0 +1,200 @@
+# A majority is lost for good: a survivor founds a new cluster from its data, as
+# docs/membership.md describes it, and two other members join it.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/identity/new_cluster.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Psql;
+use QuorumCluster;
+use Test::More;
+
+Psql::keep_all_sessions();
+
+# The statements of the procedure in the manual, in their order.
+sub manual
+{
+	my $text = slurp_file("$FindBin::RealBin/../../docs/membership.md");
+	my ($section) = $text =~ /^## Recover from the loss of a majority\n(.*?)^## /ms;
+	return $section =~ /^ {7}(SELECT .*;)$/mg;
+}
+
+# Members 4 and 5 take the places of the lost members 2 and 3.
+my $cluster = QuorumCluster->new('new_cluster', members => 5, founders => 3)->start;
+my $leader = $cluster->leader;
+my ($survivor, $other) = grep { $_ != $leader } 1 .. 3;
+my @new = (4, 5);
+
+sub role { return $cluster->try_sql($survivor, 'SELECT role FROM quorum.status') // '' }
+
+sub leads
+{
+	my ($what) = @_;
+	ok($cluster->wait_until('leadership', sub { role() eq 'leader' }), "$what: it leads");
+	is($cluster->sql($survivor, "SELECT string_agg(name, ',') FROM quorum.members"),
+		"n$survivor", "$what: a cluster of one member");
+	return;
+}
+
+$cluster->sql(1, "SELECT count(quorum.put('old/' || i, 'x')) FROM generate_series(1, 100) i");
+$cluster->sql(1, "SELECT quorum.user_add('somebody', 'secret')");
+my $first = $cluster->sql(1, "SELECT quorum.put('history', 'first')");
+my ($state, $message) = $cluster->sql_error($survivor, 'SELECT quorum.new_cluster()');
+is($state, '55000', 'refused while there is a leader');
+like($message, qr/leader, member "n$leader"/, 'and says which');
+
+# The survivor acknowledges the last write, but perhaps never learns that it was
+# committed.
+$cluster->node($other)->stop('immediate');
+my $revision = $cluster->sql($leader, "SELECT quorum.put('history', 'last')");
+$cluster->node($leader)->stop('immediate');
+my $address = $cluster->sql($survivor, 'SELECT conninfo FROM quorum.members WHERE is_self');
+
+# A folder in the place of a temporary file stops the member half way through.
+my $obstacle = $cluster->node($survivor)->data_dir . '/pg_quorum.identity.tmp';
+mkdir($obstacle) or die "could not create folder \"$obstacle\": $!";
+$cluster->wait_until('loss of the leader',
+	sub { ($cluster->try_sql($survivor, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
+my $session = $cluster->session($survivor);
+$cluster->send_to($session, 'SELECT quorum.new_cluster();');
+ok($cluster->wait_until('a failed start', sub { slurp_file($cluster->node($survivor)->logfile) =~ /could not create file "pg_quorum.identity.tmp"/ }),
+	'the worker fails while it founds the cluster');
+is($cluster->sql($survivor, "SELECT quorum.get('old/1', serializable => true)"), 'x', 'serializable reads work meanwhile');
+is($cluster->sql($survivor, 'SELECT count(*) > 2 FROM quorum.export(serializable => true)'), 't', 'and exports');
+($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '20s'; SELECT quorum.new_cluster()");
+like($state, qr/^(?:57P03|08007)$/, 'a call that waits fails') or diag($message);
+unlike($message, qr/statement timeout/, 'after pg_quorum.request_timeout');
+$cluster->node($survivor)->stop('immediate');
+rmdir($obstacle);
+$cluster->node($survivor)->start;
+$cluster->close_session($session);
+leads('after a crash half way');
+is($cluster->sql($survivor, "SELECT quorum.get('history'), quorum.revision()"),
+	"last|$revision", 'the last acknowledged write is there');
+
+# The whole procedure, on a survivor that has no leader.
+my ($choose, $found, @add) = manual();
+like($found, qr/new_cluster/, 'the manual has the procedure');
+is(scalar(@add), 2, 'with two new members');
+like($cluster->sql($survivor, $choose), qr/^\d+\|\d+$/, "the manual's query works");
+($state) = $cluster->sql_error($survivor, $found);
+is($state, '55000', 'the new cluster has a leader too');
+
+$cluster->{size} = 1;
+for my $i (@new)
+{
+	my ($call) = shift(@add) =~ /SELECT (.*);/;
+	my $conninfo = $cluster->peer_conninfo($survivor, $i);
+	$call =~ s/'n\d', '.*'/'n$i', '$conninfo'/;
+	$cluster->change_members($survivor, $call);
+}
+$cluster->{founders} = [$survivor];
+for my $i (@new)
+{
+	$cluster->make_member($i, "pg_quorum.initial_cluster_state = existing\n");
+	ok($cluster->wait_until("n$i votes", sub {
+				($cluster->try_sql($i, 'SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' }),
+		"n$i joins and votes");
+}
+$cluster->{size} = 3;
+
+is($cluster->sql($survivor, 'SELECT conninfo FROM quorum.members WHERE is_self'), $address, 'the survivor keeps its address');
+for my $i ($survivor, @new)
+{
+	is( $cluster->sql($i,
+			"SELECT quorum.count('old/', prefix => true), quorum.get('history'), quorum.revision(), "
+			  . "(SELECT string_agg(name, ',') FROM quorum.users)"),
+		"100|last|$revision|somebody",
+		"n$i has the data, the revision and the users");
+	is($cluster->sql($i, "SELECT value FROM quorum.range('history', revision => $first)"), 'first', "n$i has the history");
+}
+is($cluster->differences, '', 'the members are equal');
+is($cluster->findings, '', 'all pages are sound');
+
+# An old member comes back: neither cluster accepts messages of the other.
+$cluster->node($leader)->start;
+$cluster->node($other)->start;
+ok($cluster->leader(among => [ $leader, $other ]), 'the old members continue as the old cluster');
+$cluster->sql($leader, "SELECT quorum.put('in the old cluster', 'x')");
+$cluster->sql($survivor, "SELECT quorum.put('in the new cluster', 'x')");
+is($cluster->sql($survivor, "SELECT quorum.get('in the old cluster') IS NULL"), 't', 'the new cluster has no write of the old one');
+is($cluster->sql($leader, "SELECT quorum.get('in the new cluster') IS NULL"), 't', 'the old cluster has no write of the new one');
+is($cluster->differences($survivor, @new), '', 'the new cluster is in order');
+$cluster->node($_)->stop('fast') for $leader, $other;
+
+# A member whose worker fails at each start because a part of the log is damaged.
+# An entry begins on one of these pages, since each takes 13.
+my $broken = $new[0];
+my $node = $cluster->node($broken);
+$cluster->sql($survivor, "SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 60)");
+is($cluster->differences($survivor, @new), '', 'equal before the damage');
+my $file = $node->data_dir . '/' . $cluster->sql($broken, "SELECT pg_relation_filepath('quorum.raft_log')");
+$node->stop('fast');
+open(my $fh, '+<', $file) or die "could not open \"$file\": $!";
+binmode($fh);
+seek($fh, 8192 * 40, 0);
+print $fh "\0" x (8192 * 24);
+close($fh);
+$node->start;
+ok($cluster->wait_until('failed starts', sub { (() = slurp_file($node->logfile) =~ /"pg_quorum raft" .*exited with exit code 1/g) > 1 }),
+	'the worker fails at each start');
+like($cluster->sql($broken, 'SELECT reason FROM quorum.status'), qr/^The raft worker has failed: \D+ \(SQLSTATE XX\d+\)\.$/,
+	'the status says why, without the arguments of the message');
+is($cluster->sql($broken, "SELECT quorum.get('history', serializable => true)"), 'last', 'serializable reads work');
+like($cluster->sql($broken, $choose), qr/^\d*\|\d*$/, "and the manual's query");
+is($cluster->sql($broken, 'SELECT quorum.rejoin()'), 't', 'the member can join again');
+is($cluster->differences($survivor, @new), '', 'and becomes equal');
+
+$cluster->stop;
+
+# Of two survivors, one was stopped long ago.  The other one has everything, but it
+# was brought up by a snapshot, so its log has no entry.
+$cluster = QuorumCluster->new('survivors', members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
+$cluster->sql(1, "SELECT quorum.move_leader('n1')") if $cluster->leader != 1;
+$cluster->node($_)->stop('fast') for 4, 5;
+$cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
+
+# The leader keeps more for a follower until it misses it.
+$cluster->wait_until('a shorter log', sub {
+		$cluster->sql(1, "SELECT quorum.put('k', 'more')");
+		return $cluster->sql(1, 'SELECT min(index) FROM quorum.raft_log') > 50;
+	}) or die "the log stays\n";
+$cluster->sql(1, "SELECT quorum.put('acknowledged', 'yes')");
+$cluster->start_member(4);
+is($cluster->sql(4, "SELECT quorum.get('acknowledged')"), 'yes', 'a member comes back');
+is($cluster->sql(4, 'SELECT count(*) FROM quorum.raft_log'), 0, 'by a snapshot');
+$cluster->node($_)->stop('immediate') for 1 .. 3;
+$cluster->start_member(5);
+my %last = map { $_ => [ split(/\|/, $cluster->sql($_, $choose)) ] } 4, 5;
+note("n$_: @{ $last{$_} }") for 4, 5;
+my ($chosen) = sort { $last{$b}[0] <=> $last{$a}[0] || $last{$b}[1] <=> $last{$a}[1] } 4, 5;
+is($chosen, 4, "the manual's query chooses it");
+$cluster->wait_until('loss of the leader',
+	sub { ($cluster->try_sql($chosen, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
+$cluster->sql($chosen, $found);
+is($cluster->sql($chosen, "SELECT quorum.get('acknowledged')"), 'yes', 'the new cluster has the acknowledged write');
+
+$cluster->stop;
+
+# What is left of a cluster is a backup.  It is quarantined, and founds a new one.
+$cluster = QuorumCluster->new('backup', members => 1)->start;
+$cluster->sql(1, "SELECT quorum.put('k', 'saved')");
+my $revision = $cluster->sql(1, 'SELECT quorum.revision()');
+$cluster->node(1)->backup('base');
+$cluster->stop;
+my $restored = PostgreSQL::Test::Cluster->new('restored');
+$restored->init_from_backup($cluster->node(1), 'base');
+$restored->start;
+ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), 'a restored backup is quarantined');
+is($restored->safe_psql('postgres', 'SELECT quorum.new_cluster()'), 't', 'it founds a new cluster');
+is($restored->safe_psql('postgres', "SELECT quorum.get('k'), quorum.revision()"), "saved|$revision", 'with its data and revision');
+cmp_ok($restored->safe_psql('postgres', "SELECT quorum.put('k', 'new')"), '>', $revision, 'which takes writes');
+$restored->stop;
+done_testing();

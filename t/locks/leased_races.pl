@@ -1,0 +1,237 @@
+# Locks without a session, when calls coincide: a repeated call with the end of the
+# first one, renewals with the end of the lease, several callers of once().
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/locks/leased_races.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+use Time::HiRes qw(time);
+
+$ENV{PGQ_FAULTS} = 1;
+my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '30s'")->start;
+my $leader = $cluster->leader;
+my ($follower) = $cluster->followers;
+
+# So many sessions of a member, which are used again and again.
+my %pool;
+sub sessions
+{
+	my ($i, $count) = @_;
+	my @sessions = map { $pool{$i}[$_] //= $cluster->session($i) } 0 .. $count - 1;
+	$cluster->send_to($_, "SELECT 'ready';") for @sessions;
+	$cluster->hear($_, qr/ready\n/) or die 'no session' for @sessions;
+	$_->{out} = '' for @sessions;
+	return @sessions;
+}
+
+# Run a PL/pgSQL body in each of these sessions, and wait until all have ended.
+sub run_in
+{
+	my ($sessions, @bodies) = @_;
+	$cluster->send_to($sessions->[$_], "DO \$\$ DECLARE name text; t bigint; left_over interval; BEGIN $bodies[$_] END \$\$;\n\\echo END")
+	  for 0 .. $#bodies;
+	$cluster->hear($_, qr/END/, 120) or diag('a session did not end') for @$sessions[ 0 .. $#bodies ];
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# One of several callers, although a lease without its key was left
+# ---------------------------------------------------------------------------
+
+my @callers = map { sessions($_, 2) } $cluster->members;
+my $wrong = 0;
+for my $round (1 .. 12)
+{
+	$cluster->sql($leader, "SELECT quorum.once('job/$round')");
+	$cluster->sql($leader, "SELECT quorum.delete('job/$round')");
+	$_->{out} = '' for @callers;
+	$cluster->send_to($_, "SELECT 'got ' || quorum.once('job/$round');") for @callers;
+	my $true = 0;
+	for my $caller (@callers)
+	{
+		$cluster->hear($caller, qr/^got \w+/m, 30);
+		$true++ if $caller->{out} =~ /got true/;
+	}
+	$wrong++ if $true != 1;
+}
+is($wrong, 0, 'once() returns true to one caller, also after its key was deleted');
+
+# ---------------------------------------------------------------------------
+# The first call of a holder ends when its repeated call gets the lock
+# ---------------------------------------------------------------------------
+
+my @on_leader = sessions($leader, 8);
+my @on_follower = sessions($follower, 4);
+my $t0 = time();
+my $rounds = 12;
+$cluster->sql($leader, 'CREATE TABLE held (name text, token bigint, still boolean, other bigint)');
+
+sub rounds_of
+{
+	my ($group, $body) = @_;
+	return "FOR i IN 1 .. $rounds LOOP name := 'x/$group/' || i; $body COMMIT; END LOOP;";
+}
+sub at { my ($when) = @_; return "PERFORM pg_sleep(greatest(0, $t0 + i + $when - extract(epoch FROM clock_timestamp())));" }
+my (@sessions, @bodies);
+for my $group (1 .. 4)
+{
+	push @sessions, shift @on_leader, shift @on_follower, shift @on_leader;
+	push @bodies,
+	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '60s');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t);'),
+	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '60s', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
+	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '60s', timeout => '20s'); PERFORM pg_sleep(0.15);"
+		  . "INSERT INTO held VALUES (name, t, quorum.renew(name, t) IS NOT NULL, quorum.acquire(name, 'w2'));");
+}
+run_in(\@sessions, @bodies);
+is($cluster->sql($leader, 'SELECT count(token), count(*) FILTER (WHERE NOT still), count(other) FROM held'),
+	4 * $rounds . '|0|0', 'what a repeated call has got is not given up by the first one');
+
+# ---------------------------------------------------------------------------
+# The place of a holder ends when its repeated call is about to renew it
+# ---------------------------------------------------------------------------
+
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 3 unless $ENV{FAULT_POINTS};
+	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', 'w1', ttl => '10min')");
+	my $lease = $cluster->sql($leader, "SELECT lease FROM quorum.range('ended/', prefix => true)");
+	my $again = $cluster->session($leader);
+	append_to_file($cluster->node($leader)->data_dir . '/fault.renewing', 'stop');
+	$cluster->send_to($again, "SELECT 'pid ' || pg_backend_pid();\n"
+		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '10min', timeout => '100ms'), 0);");
+	$cluster->hear($again, qr/pid \d+\n/, 30);
+	my ($pid) = $again->{out} =~ /pid (\d+)/ or die 'no session';
+	ok($cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), 'a repeated call has found its place');
+	$cluster->try_sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '10min')");
+	kill('CONT', $pid);
+	ok($cluster->hear($again, qr/got 0/, 30), 'it loses the place, and waits in vain');
+	is($cluster->sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $lease"), 0, 'it gives up its new place together with the lease');
+	$cluster->close_session($again);
+}
+
+# ---------------------------------------------------------------------------
+# Renewals with a new TTL at the moment at which the lease ends
+# ---------------------------------------------------------------------------
+
+$cluster->sql($leader, 'CREATE TABLE renewed (still boolean, other bigint)');
+$cluster->sql($leader, q{DO $$ DECLARE t bigint; began timestamptz; BEGIN
+	t := quorum.acquire('length', 'w', ttl => '1s'); began := clock_timestamp();
+	WHILE EXISTS (SELECT FROM quorum.range('length/', prefix => true)) LOOP PERFORM pg_sleep(0.002); END LOOP;
+	PERFORM quorum.put('length of a second', extract(epoch FROM clock_timestamp() - began)::text); END $$});
+my $length = $cluster->sql($leader, "SELECT quorum.get('length of a second')");
+run_in([ sessions($leader, 16) ], map { qq{
+	DECLARE
+		tokens bigint[];
+		ends timestamptz[];
+	BEGIN
+		name := 'r/' || pg_backend_pid() || '/';
+		FOR i IN 1 .. 12 LOOP
+			tokens[i] := quorum.acquire(name || i, 'w1', ttl => '1s');
+			ends[i] := clock_timestamp() + make_interval(secs => $length - 0.05 + random() * 0.1);
+			PERFORM pg_sleep(0.12);
+		END LOOP;
+		FOR i IN 1 .. 12 LOOP
+			PERFORM pg_sleep_until(ends[i]);
+			left_over := quorum.renew(name || i, tokens[i], ttl => '10min');
+			IF left_over IS NULL THEN
+				tokens[i] := NULL;
+			END IF;
+		END LOOP;
+		PERFORM pg_sleep(0.2);
+		INSERT INTO renewed SELECT quorum.renew(name || i, tokens[i]) IS NOT NULL, quorum.acquire(name || i, 'w2')
+		FROM generate_series(1, 12) i WHERE tokens[i] IS NOT NULL;
+	END; }} 1 .. 16);
+my ($renewed, $lost, $taken) = split(/\|/, $cluster->sql($leader, 'SELECT count(*), count(*) FILTER (WHERE NOT still), count(other) FROM renewed'));
+note("$renewed renewals came in time");
+is("$lost $taken", '0 0', 'what was renewed is not lost');
+
+# ---------------------------------------------------------------------------
+# A member that stands still for longer than the TTL while calls are under way.  The
+# second holder gets the locks, and the first one has been started again elsewhere
+# and waits for them, with the same leases.
+# ---------------------------------------------------------------------------
+
+my $locks = 12;
+for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', ttl => '2s') = t")
+{
+	my ($function) = $call =~ /\.(\w+)/;
+	my @first = sessions($follower, $locks);
+	my @second = sessions($leader, 2 * $locks);
+	my @again = splice(@second, $locks);
+	my $queued = sub {
+		my ($condition) = @_;
+		$cluster->wait_until($condition, sub {
+			$cluster->sql($leader, "SELECT count(*) FROM quorum.locks WHERE name LIKE 'still/$function/%' AND ($condition)") == $locks });
+	};
+	$cluster->send_to($first[ $_ - 1 ], qq{DO \$\$ DECLARE name text := 'still/$function/$_'; t bigint; began timestamptz; held bool; BEGIN
+		t := quorum.acquire(name, 'w1', ttl => '2s');
+		RAISE NOTICE 'has it';
+		LOOP
+			began := clock_timestamp();
+			held := $call;
+			EXIT WHEN held IS NOT TRUE OR clock_timestamp() - began > '1 s';
+		END LOOP;
+		RAISE NOTICE 'held: %, holder: %', coalesce(held, false), (SELECT holder_name FROM quorum.locks l WHERE l.name = 'still/$function/$_');
+	END \$\$;}) for 1 .. $locks;
+	$cluster->hear($_, qr/has it/, 30) for @first;
+	$cluster->send_to($second[ $_ - 1 ], "SELECT 'token ' || quorum.acquire('still/$function/$_', 'w2', ttl => '60s', timeout => '20s');") for 1 .. $locks;
+	$queued->("waiters = 1 OR holder_name = 'w2'");
+	my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
+	kill('STOP', $worker);
+	$cluster->hear($_, qr/token \d/, 30) for @second;
+	$cluster->send_to($again[ $_ - 1 ], "SELECT quorum.acquire('still/$function/$_', 'w1', ttl => '2s', timeout => '25s');") for 1 .. $locks;
+	$queued->('waiters = 1');
+	kill('CONT', $worker);
+	$cluster->hear($_, qr/held: \w+, holder: w\d/, 30) for @first;
+	is(scalar(grep { $_->{out} =~ /held: t\w*, holder: w2/ } @first), 0, "$function() does not confirm a lock that another holder has");
+	$cluster->sql($leader, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.acquire(%'");
+}
+
+# ---------------------------------------------------------------------------
+# Callers that wait behind each other, and are cancelled at the same moment
+# ---------------------------------------------------------------------------
+
+for my $capacity (1, 3)
+{
+	my $name = "cancelled/$capacity";
+	$cluster->sql($leader, "SELECT quorum.acquire('$name', 'holder ' || i, ttl => '10min', capacity => $capacity) FROM generate_series(1, $capacity) i");
+	my @waiting = sessions($leader, 10);
+	for my $i (0 .. $#waiting)
+	{
+		$cluster->send_to($waiting[$i], "SELECT quorum.acquire('$name', 'waiter $i', ttl => '10min', capacity => $capacity, timeout => '25s');");
+		$cluster->wait_until("$i waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity + $i + 1 });
+	}
+	$cluster->sql($leader, "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE query LIKE '%waiter%' AND pid <> pg_backend_pid()");
+	$cluster->hear($_, qr/canceling statement/, 30) for @waiting;
+	ok($cluster->wait_until("$name: nobody waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity }),
+		"capacity $capacity: callers that are cancelled together leave no place behind");
+}
+
+# ---------------------------------------------------------------------------
+# A subscriber that goes back, on a member that does not know yet how far it was
+# ---------------------------------------------------------------------------
+
+$cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '60s')");
+my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
+kill('STOP', $worker);
+$cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '60s')");
+my ($restarted) = sessions($follower, 1);
+$cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '60s');");
+$cluster->wait_until('the call', sub {
+	$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity
+		WHERE query LIKE 'SELECT ''confirmed%' AND (wait_event_type = 'Extension' OR state = 'idle')") });
+kill('CONT', $worker);
+$cluster->hear($restarted, qr/confirmed true/, 30);
+is($cluster->sql($leader, "SELECT quorum.wait_confirmed('topic', 7, '0')"), 's', 'a subscriber that has gone back is late');
+
+$cluster->stop('immediate');
+done_testing();

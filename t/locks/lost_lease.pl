@@ -1,0 +1,55 @@
+# A session is told when it has lost its locks, and has lost them when it is told so.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/locks/lost_lease.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+
+my $cluster = QuorumCluster->new('lost', members => 1)->start;
+my $ttl = 4;
+
+sub request { my ($session, $sql) = @_; $session->{out} = ''; $cluster->send_to($session, "$sql\n\\echo END"); return }
+sub answer { my ($session) = @_; $cluster->hear($session, qr/^END$/m); return $session->{out} }
+sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($session) }
+
+sub has_keys
+{
+	my ($name, $n) = @_;
+	return $cluster->wait_until("$name has $n keys", sub { $cluster->sql(1, "SELECT quorum.count('$name/', prefix => true)") == $n }, 30);
+}
+
+# Nobody renews leases for longer than the TTL, but nobody lets them expire either.
+my ($holder, $waiter, $revoked) = map { $cluster->session(1) } 1 .. 3;
+ask($_, "SELECT quorum.session_lease('${ttl}s');") for $holder, $waiter, $revoked;
+ask($holder, "SELECT quorum.lock('first');");
+ask($waiter, "SELECT quorum.lock('second');");
+request($waiter, "SELECT quorum.lock('first');");
+has_keys('first', 2);
+my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
+kill('STOP', $worker);
+like(ask($holder, "SELECT pg_sleep($ttl); SELECT quorum.unlock('first');"), qr/1 lock of the session is not held any more/, 'a holder is told that its lease is lost');
+like(answer($waiter), qr/lease of this session expired/, 'so is a session that waits');
+kill('CONT', $worker);
+
+# The session asks for its lease before its next call about locks, and gets a new one.
+ask($revoked, "SELECT quorum.lock('third'); SELECT quorum.session_lease() AS old \\gset\nSELECT quorum.lease_revoke(:old);");
+$cluster->wait_until('a new lease', sub { ask($revoked, 'SELECT quorum.session_lease() <> :old;') =~ /^t$/m });
+ask($revoked, "SELECT quorum.put('alive', 'x', lease => quorum.session_lease());");
+like(ask($revoked, "SELECT quorum.lock('fourth');"), qr/1 lock of the session is not held any more/, 'a new lease does not hide the loss of locks');
+like(ask($revoked, "SELECT lease = quorum.session_lease() FROM quorum.get_kv('alive');"), qr/^t$/m, 'the new lease stays');
+unlike(ask($revoked, "SELECT quorum.lock('fourth'); DISCARD ALL; SELECT quorum.lock('fifth');"), qr/ERROR/, 'what the session gives up is no loss');
+
+ok(has_keys('first', 0), 'the lock of the holder becomes free');
+ok(has_keys('second', 0), 'and that of the session that waited');
+
+$cluster->stop('immediate');
+done_testing();

@@ -1,0 +1,172 @@
+# The positions of a proxy's watches: after restarts of the proxy and of the member,
+# and when the cluster is replaced by another.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/proxy/proxy_positions.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumNode;
+use Test::More;
+use Watchers;
+
+sub start_server
+{
+	my ($node, $encoding, $conf) = @_;
+	$node->init(extra => [ '-E', $encoding, '--no-locale' ]);
+	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\n$conf");
+	$node->start;
+	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
+	await_cluster($node);
+	return $node;
+}
+
+sub await_cluster { $_[0]->poll_query_until('postgres', 'SELECT quorum.revision() > 0') or die 'no cluster'; return }
+
+# Each is a cluster of its own, and replaces the one before it.
+my @clusters = map { QuorumNode->new("cluster$_") } 1 .. 4;
+my $addresses = join('; ', map { $_->connstr . ' dbname=postgres' } @clusters);
+my $member = start_server(shift @clusters, 'WIN1252', '');
+my $proxy = start_server(QuorumNode->new('proxy'), 'UTF8', "pg_quorum.proxy_for = '$addresses'");
+
+sub sql { return $member->safe_psql('postgres', $_[0]) }
+sub px { return $proxy->safe_psql('postgres', $_[0]) }
+sub put { return sql("SELECT quorum.put('$_[0]', 'x')") }
+sub listener { return Watchers->new($proxy->connstr('postgres'), 1, $_[0]) }
+
+# The revisions of a listener's events, or the types of other notifications.
+sub heard
+{
+	my ($listener, $count) = @_;
+	$listener->settles_at($count);
+	$listener->finish;
+	return join(' ', map { $_->{mod_revision} // $_->{type} } $listener->events);
+}
+
+# Does something happen before a timer of the proxy fires?  A busy machine gets many attempts.
+sub can_happen
+{
+	my ($attempt) = @_;
+	for (1 .. 10)
+	{
+		return 1 if $attempt->();
+	}
+	return 0;
+}
+
+# Restart the proxy, and listen before the relay can reach the member.
+sub listen_after_restart
+{
+	my ($channel) = @_;
+	$proxy->stop;
+	$member->stop;
+	$proxy->start;
+	my $listener = listener("LISTEN $channel");
+	$member->start;
+	await_cluster($member);
+	return $listener;
+}
+
+sub replace_cluster
+{
+	my ($conf, $sql) = @_;
+	my $next = start_server(shift @clusters, 'UTF8', $conf);
+	$next->safe_psql('postgres', $sql);
+	$member->stop;
+	$member = $next;
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# Restarts
+# ---------------------------------------------------------------------------
+
+# On a member, a worker waits five seconds for the flusher.  A proxy has none.
+ok( can_happen(sub {
+		$proxy->restart;
+		px("SELECT quorum.watch('k'); SELECT clock_timestamp() - pg_postmaster_start_time() < '5s'") =~ /^t$/m }),
+	'the relay starts with the server');
+
+px("SELECT quorum.create_watch('busy', 'k'), quorum.create_watch('idle', 'nothing')");
+my $named = listener('LISTEN busy');
+put('k') for 1 .. 4;
+is(heard($named, 4), '2 3 4 5', 'a named watch');
+$named = listen_after_restart('busy');
+put('k');
+is(heard($named, 1), '6', 'repeats nothing after a restart of the proxy');
+
+ok( can_happen(sub {
+		my $saved = px('TABLE quorum.watch_progress');
+		for (1 .. 2)
+		{
+			put('other');
+			my $revision = put('other');
+			$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
+		}
+		px('SELECT pg_sleep(0.3)');
+		px('TABLE quorum.watch_progress') eq $saved }),
+	'watches without events follow the revision, more often than their progress is saved');
+$named = listener('LISTEN busy');
+sql('SELECT quorum.compact(quorum.revision())');
+$member->restart;
+await_cluster($member);
+my $revision = put('k');
+is(heard($named, 1), $revision, 'and survive a compaction and a restart of the member');
+
+# ---------------------------------------------------------------------------
+# The byte 0x81 is valid in WIN1252, but has no equivalent in UTF8
+# ---------------------------------------------------------------------------
+
+my $watch = listener("SELECT quorum.watch('odd')");
+sql(q{SELECT quorum.put('odd'::bytea, '\x81'::bytea), quorum.put('odd'::bytea, '\x80'::bytea)});
+heard($watch, 2);
+is_deeply([ map { $_->{value_base64} // $_->{value} } $watch->events ], [ 'gQ==', "\x{20ac}" ],
+	'what the member cannot convert comes in base64');
+
+# ---------------------------------------------------------------------------
+# Other clusters
+# ---------------------------------------------------------------------------
+
+px("SELECT quorum.create_watch('pulse', 'k', payload => 'revision')");
+$watch = listener("SELECT quorum.watch('k')");
+$named = listener('LISTEN busy');
+my $pulse = listener('LISTEN pulse');
+replace_cluster('', 'SELECT');
+is(heard($watch, 1), 'COMPACTED', 'a cluster with a lower revision ends a watch');
+is(heard($named, 1), 'COMPACTED', 'and a named watch');
+$revision = put('k');
+ok($pulse->heard_until(sub { grep { $_->{revision} == $revision } $pulse->events }), 'a watch of revisions continues');
+$pulse->finish;
+
+px("SELECT quorum.drop_watch('busy'); SELECT quorum.create_watch('busy', 'k')");
+$named = listen_after_restart('busy');
+$revision = put('k');
+is(heard($named, 1), $revision, 'a new named watch does not get the old position at a restart');
+is(px("SELECT told_revision <= $revision FROM quorum.watches WHERE channel = 'pulse'"), 't', 'nor does the watch of revisions');
+
+$watch = listener("SELECT quorum.watch('k', start_revision => $revision + 2)");
+$member->restart;
+await_cluster($member);
+$proxy->poll_query_until('postgres', "SELECT state = 'active' FROM quorum.watches WHERE NOT named");
+put('k') for 1 .. 2;
+is(heard($watch, 1), $revision + 2, 'a watch may start in the future');
+
+# entries of the log that have no revision
+sql("SELECT quorum.delete('nothing') FROM generate_series(1, 50)");
+$watch = listener("SELECT quorum.watch('k')");
+replace_cluster('', "SELECT quorum.put('other', 'x') FROM generate_series(1, 10)");
+is(heard($watch, 1), 'COMPACTED', 'a cluster with a higher revision ends a watch if its log is shorter');
+
+$watch = listener("SELECT quorum.watch('k')");
+replace_cluster("pg_quorum.initial_cluster_token = 'another'", "SELECT quorum.put('other', 'x') FROM generate_series(1, 50)");
+is(heard($watch, 1), 'COMPACTED', 'or if it has another id');
+
+$proxy->stop;
+$member->stop;
+done_testing();

@@ -1,0 +1,120 @@
+# Small commands that take long, because they concern 200,000 keys.  Others wait for one or two of
+# them, however many are requested, and the cluster keeps its leader.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/sql/long_commands.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Grpc qw(b64 key_of);
+use JSON::PP;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+
+use constant KEYS => 200_000;
+use constant BUSY => 12;
+use constant SAMPLES => 7;
+
+$ENV{PGQ_FAULTS} = 1;
+my $cluster = QuorumCluster->new('long', members => 3, gateway => 1)->start;
+my $leader  = $cluster->leader;
+my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
+my $json    = JSON::PP->new->canonical;
+
+$cluster->sql($leader, <<'SQL');
+CREATE FUNCTION median_revisions(statement text, n int) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+	began bigint;
+	counts bigint[];
+BEGIN
+	FOR i IN 1 .. n LOOP
+		began := quorum.revision(serializable => true);
+		EXECUTE statement;
+		counts := counts || (quorum.revision(serializable => true) - began);
+	END LOOP;
+	RETURN (SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY c) FROM unnest(counts) AS c);
+END $$;
+CREATE FUNCTION fill(n int) RETURNS bigint LANGUAGE sql AS $$
+	SELECT count(t.revision) FROM generate_series(1, n, 100) AS f,
+		LATERAL quorum.txn(NULL,
+			(SELECT array_agg(quorum.op_put('k/' || lpad(k::text, 6, '0'), 'v')) FROM generate_series(f, f + 99) AS k), NULL) AS t
+$$
+SQL
+
+my $grpc    = Grpc->new($cluster->endpoint($leader));
+my $compare = $json->encode({
+	compare => [ { key => b64('k/'), range_end => b64('k0'), target => 'VERSION', result => 'GREATER', version => '0' } ],
+	success => [ { request_put => key_of('done', value => b64('1')) } ] });
+$compare = "SELECT quorum.txn('$compare'::jsonb)";
+
+# The revision at which the gateway answers a get
+sub get { my (%options) = @_; return $grpc->done('KV/Range', key_of('done', %options))->{header}{revision} }
+
+# The median number of writes that are applied during a statement, and during a get by the gateway
+sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT median_revisions(\$\$$statement\$\$, @{[SAMPLES]})") }
+sub by_gateway
+{
+	my @counts = sort { $a <=> $b } map { my $began = get(serializable => JSON::PP::true); get() - $began } 1 .. SAMPLES;
+	return $counts[ SAMPLES / 2 ];
+}
+
+$cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
+
+# A worker finds many compares at once, before any has taken long, and a put after them.
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 1 unless $ENV{FAULT_POINTS};
+	my ($follower) = $cluster->followers;
+	my $worker     = $cluster->worker_pid($follower, 'pg_quorum raft');
+	my $before     = $cluster->sql($follower, 'SELECT quorum.revision()');
+	my @burst      = map { $cluster->session($follower) } 0 .. BUSY;
+	my $folder     = $cluster->node($follower)->data_dir;
+	append_to_file("$folder/fault", 'stop');
+	rename("$folder/fault", "$folder/fault.proposed") or die "rename: $!";
+	$cluster->send_to($cluster->session($follower), 'SELECT quorum.revision();');
+	$cluster->wait_until('the stop', sub { slurp_file("/proc/$worker/status") =~ /^State:\s+T/m }) or die 'not stopped';
+	for my $i (0 .. BUSY)
+	{
+		$cluster->send_to($burst[$i], "SET pg_quorum.request_timeout = '2min'; SET application_name = burst;\n"
+			  . ($i < BUSY ? $compare : "SELECT quorum.put('a', 'x')") . ";\n\\echo ended");
+		$cluster->wait_until('a request', sub {
+				$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'burst' AND wait_event_type = 'Extension'") > $i });
+	}
+	kill('CONT', $worker);
+	$cluster->hear($_, qr/ended/) for @burst;
+	is($cluster->sql($follower, "SELECT mod_revision - $before <= 2, quorum.revision() - $before FROM quorum.get_kv('a')"),
+		't|' . (BUSY + 1), 'a put passes all compares of a burst but the first');
+}
+
+# Compares without end
+my $busy = "FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000%' AND pid <> pg_backend_pid()";
+my @clients = map { $cluster->session($leader) } 1 .. BUSY;
+get();
+$cluster->send_to($_, "SET pg_quorum.request_timeout = '2min'; SELECT median_revisions(\$\$$compare\$\$, 1000000);") for @clients;
+$cluster->wait_until('busy clients', sub { $cluster->sql($leader, "SELECT count(*) $busy") == BUSY });
+my %waited = ('a get by SQL' => by_sql("SELECT quorum.get('done')"), 'a get by the gateway' => by_gateway(), 'a put' => by_sql("SELECT quorum.put('a', 'x')"));
+is($cluster->sql($leader, "SELECT count(*) $busy"), BUSY, 'clients compare all keys again and again');
+for my $what (sort keys %waited)
+{
+	note("$what waits for $waited{$what} writes");
+	cmp_ok($waited{$what}, '<', BUSY / 2, "$what does not wait for all of them");
+}
+$cluster->sql($leader, "SELECT count(pg_terminate_backend(pid, 10000)) $busy");
+
+# A delete.  Linearizable reads must wait for it, others need not.
+my $session = $cluster->session($leader);
+my $gets    = 0;
+$cluster->send_to($session, "SET pg_quorum.request_timeout = '2min'; SELECT 'deleted ' || quorum.delete('k/', prefix => true);");
+until ($session->{out} =~ /deleted|ERROR/) { get(serializable => JSON::PP::true); $gets++; $session->{run}->pump_nb }
+like($session->{out}, qr/deleted @{[KEYS]}$/m, 'a delete of all keys');
+cmp_ok($gets, '>', 15, 'serializable gets are answered meanwhile');
+
+is($cluster->sql($leader, 'SELECT term FROM quorum.status'), $term, 'the leader is still the same');
+$cluster->stop;
+done_testing();

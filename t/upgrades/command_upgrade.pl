@@ -1,0 +1,107 @@
+# The command looks after the members that the command of a release has made, and restores its backups.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/upgrades/command_upgrade.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use IPC::Run;
+use JSON::PP;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Releases;
+use Test::More;
+use Time::HiRes 'time';
+
+my $present = "$FindBin::RealBin/../../cli/pg_quorum";
+my $folder  = PostgreSQL::Test::Utils::tempdir_short();
+my ($bin)   = run_command([ 'pg_config', '--bindir' ]);
+
+sub works
+{
+	my ($what, @command) = @_;
+	my ($out, $err) = ('', '');
+	ok(IPC::Run::run(\@command, '<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(180)), $what) or diag($out, $err);
+	return $out;
+}
+
+sub sql
+{
+	my ($program, $member, $sql) = @_;
+	return works($sql, $program, 'psql', '--name', $member, '-XAtc', $sql) =~ s/\s+\z//r;
+}
+
+# Run the command of one of the doctor's findings, which must then go away.
+sub follow_advice
+{
+	my ($member, $id) = @_;
+	my $finding;
+	my $find = sub {
+		($finding) = grep { $_->{id} eq $id } @{ decode_json((run_command([ $present, 'doctor', '--json', '--name', $member ]))[0])->{findings} };
+	};
+	ok(QuorumCluster::poll("the finding $id", sub { $find->() && $finding->{command} }), "$member: the doctor finds \"$id\"") or return;
+	my ($command, $began) = ($finding->{command}, time());
+	works($command, 'sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $present);
+	ok(QuorumCluster::poll("the end of $id", sub { !$find->() }), 'that mends it');
+	note(sprintf('%s: %.1f s from the doctor to a clean report, by: %s', $id, time() - $began, $command));
+	return;
+}
+
+sub token_in { my ($text) = @_; return ($text =~ /^\s*([\w-]{43}\.[\w-]{24})$/m)[0] }
+
+sub destroy_all
+{
+	run_command([ $present, 'destroy', '--name', s{.*/}{}r, '--yes' ]) for glob(($ENV{PG_QUORUM_HOME} // $folder) . '/n?');
+	return;
+}
+
+END { local $? = $?; destroy_all() if $folder }
+
+for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
+{
+	my $old    = "$release->{source}/cli/pg_quorum";
+	my $backup = "$folder/$release->{name}.snapshot";
+	my %port   = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(n1 n2 n3);
+	$ENV{PG_QUORUM_HOME} = "$folder/$release->{name}";    ## no critic (RequireLocalizedPunctuationVars)
+
+	# A new package replaces the files at the same path.
+	my $installed = "$folder/$release->{name}_bin";
+	symlink("$release->{postgres}/bin", $installed) or die "symlink: $!";
+	my %new = map { $_ => [ '--name', $_, '--address', '127.0.0.1', '--port', $port{$_}, '--bin', $installed ] } keys %port;
+
+	local $ENV{PG_QUORUM_TOKEN} = token_in(works("$release->{name} makes a member", $old, 'create', @{ $new{n1} }));
+	works('and a second one', $old, 'join', @{ $new{n2} }, "127.0.0.1:$port{n1}");
+	sql($old, 'n1', "SELECT quorum.put('saved', 'yes')");
+	works('and a backup', $old, 'backup', '--name', 'n1', $backup);
+	sql($old, 'n1', "SELECT quorum.put('later', 'yes')");
+
+	unlink($installed);
+	symlink($bin, $installed) or die "symlink: $!";
+	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
+		qr/\AThe cluster works\b.*^ n2 .*^ +pg_quorum restart --name n1$/ms, 'it advises a restart');
+	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
+	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
+	follow_advice($_, 'extension') for qw(n1 n2);
+	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
+
+	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
+	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
+	works('a certificate is renewed', $present, 'renew', '--name', 'n2');
+
+	# "renew" does not wait until the others reach the member again.
+	my ($report, $expected) = ('', qr/\AThe cluster works, and survives(?!.*^(?:warning|critical):).*^advice: All members run on this machine/ms);
+	my $deadline = time() + 60;
+	($report) = run_command([ $present, 'doctor', '--name', 'n1' ]) while $report !~ $expected && time() < $deadline;
+	like($report, $expected, 'the doctor finds nothing else');
+
+	works('the backup is restored', $present, 'restore', '--name', 'n2', '--replace', $backup);
+	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|', 'with the keys of that time');
+	destroy_all();
+}
+
+done_testing();

@@ -1,0 +1,447 @@
+# The SQL of the extension: the library serves the catalog of each release and no unknown one,
+# and an update leads to the same objects as a new installation, and keeps those of users.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/upgrades/sql_versions.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use IPC::Run;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Releases;
+use Test::More;
+
+my $top     = "$FindBin::RealBin/../..";
+my $preload = "shared_preload_libraries = 'pg_quorum'\n";
+my $update  = 'ALTER EXTENSION pg_quorum UPDATE';
+my $roles   = 'CREATE ROLE app; CREATE ROLE writer IN ROLE quorum_writer';
+
+sub new_node
+{
+	my ($name, @options) = @_;
+	my $node = PostgreSQL::Test::Cluster->new($name, @options);
+	$node->init(allows_streaming => 'logical');
+	$node->append_conf('postgresql.conf', $preload . "fsync = on\nlog_statement = none\nmax_connections = 20\nshared_buffers = 16MB\nautovacuum = off\n");
+	return $node;
+}
+
+# The results and the errors of statements
+sub output
+{
+	my ($node, $sql, $database) = @_;
+	my ($out, $err) = ('', '');
+	$node->psql($database // 'postgres', $sql, stdout => \$out, stderr => \$err, on_error_stop => 0, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
+	return $out . $err;
+}
+
+sub dump_of
+{
+	my ($node, $database, @options) = @_;
+	my ($dump, $errors);
+	IPC::Run::run([ 'pg_dump', @options, '-d', $node->connstr($database) ], '>', \$dump, '2>', \$errors) or die "pg_dump failed: $errors";
+	return $dump;
+}
+
+# What pg_dump does not show of the extension's objects
+my $catalogs = <<'SQL';
+SET search_path = pg_catalog;
+SELECT relname, relkind, relnatts, relhasrules, relhastriggers, relreplident, reloptions FROM pg_class
+WHERE relnamespace = 'quorum'::regnamespace ORDER BY 1;
+SELECT relname, to_jsonb(a) - '{attrelid, atttypid, attoptions}'::text[] FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
+WHERE relnamespace = 'quorum'::regnamespace ORDER BY 1, attnum;
+SELECT pg_describe_object(classoid, objoid, objsubid), initprivs FROM pg_init_privs WHERE privtype = 'e' ORDER BY 1;
+SELECT * FROM (
+	SELECT pg_describe_object(classid, objid, objsubid) AS object, pg_describe_object(refclassid, refobjid, refobjsubid), deptype
+	FROM pg_depend WHERE objid >= 16384
+	UNION ALL
+	SELECT pg_describe_object(classid, objid, objsubid), refobjid::regrole::text, deptype
+	FROM pg_shdepend JOIN pg_database d ON d.oid = dbid WHERE datname = current_database()) AS d
+WHERE object NOT LIKE '%pg_toast%' ORDER BY 1, 2, 3;
+SELECT count(*) FROM pg_attribute WHERE attrelid NOT IN (SELECT oid FROM pg_class);
+SELECT count(*) FROM quorum.watch_progress;
+SQL
+
+# The definitions of all objects of the extension.  Only in this mode does pg_dump print them.
+sub objects
+{
+	my ($node, $database) = @_;
+
+	# without object ids, transaction ids and random words, which differ from database to database
+	my @lines = grep { !/^--|^$|binary_upgrade_set_next|relfrozenxid|^WHERE oid = |^.(?:un)?restrict / }
+	  split(/\n/, dump_of($node, $database, '--binary-upgrade', '--schema-only'));
+	cmp_ok(scalar(grep { /^CREATE FUNCTION/ } @lines), '>', 100, "$database has the functions");
+	return [ @lines, split(/\n/, $node->safe_psql($database, $catalogs)) ];
+}
+
+# Without the rows of the system catalogs, which pg_upgrade writes in its own way
+sub definitions
+{
+	my ($objects) = @_;
+	return [ grep { !/\||record_init_privs/ } @$objects ];
+}
+
+sub same_objects
+{
+	my ($got, $wanted, $name) = @_;
+	my $folder = PostgreSQL::Test::Utils::tempdir();
+	append_to_file("$folder/wanted", join("\n", @$wanted, ''));
+	append_to_file("$folder/got",    join("\n", @$got,    ''));
+	my ($difference, $errors) = run_command([ 'diff', '-u', "$folder/wanted", "$folder/got" ]);
+	return is($difference . $errors, '', $name);
+}
+
+# Adds the declarations of a database to %declared, as lines of src/declarations/declarations.c.
+my %declared;
+
+sub note_declarations
+{
+	my ($node, $database) = @_;
+	$declared{$_} = 1 for split(/\n/, $node->safe_psql($database, <<'SQL'));
+CREATE FUNCTION pg_temp.names(types oid[]) RETURNS text RETURN (
+	SELECT coalesce(string_agg(CASE WHEN t.oid < 16384 THEN typname::text ELSE t.oid::regtype::text END, ', ' ORDER BY n), '')
+	FROM unnest(types) WITH ORDINALITY AS u (type, n) JOIN pg_type t ON t.oid = type);
+CREATE FUNCTION pg_temp.columns(relation oid) RETURNS text RETURN
+	'(' || pg_temp.names(ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = relation AND attnum > 0 ORDER BY attnum)) || ')';
+SELECT concat(prosrc, '(', pg_temp.names(proargtypes::oid[]), ') ', CASE WHEN proretset THEN 'setof ' END,
+	CASE WHEN typname = 'record' THEN
+		'(' || pg_temp.names(ARRAY(SELECT type FROM unnest(proallargtypes, proargmodes) AS u (type, mode) WHERE mode <> 'i')) || ')'
+	WHEN typrelid <> 0 THEN pg_temp.columns(typrelid)
+	WHEN typname = 'fdw_handler' THEN 'fdw_handler ' || pg_temp.columns('quorum.keys'::regclass)
+	ELSE pg_temp.names(ARRAY[prorettype]) END,
+	CASE WHEN proisstrict THEN ' strict' END, CASE prokind WHEN 'p' THEN ' procedure' END)
+FROM pg_proc JOIN pg_type t ON t.oid = prorettype WHERE pronamespace = 'quorum'::regnamespace;
+SQL
+	return;
+}
+
+# Calls every routine with nulls, in a database that the member does not serve, so that none has an effect.
+sub calls_all
+{
+	my ($node, $database, $name) = @_;
+	my $out = output($node, <<'SQL', $database);
+SELECT format('%s quorum.%I(%s)', CASE prokind WHEN 'p' THEN 'CALL' ELSE 'SELECT' END, proname,
+	(SELECT string_agg('NULL::' || replace(type::regtype::text, 'anyelement', 'integer'), ', ') FROM unnest(proargtypes::oid[]) AS type))
+FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace AND 'internal'::regtype::oid <> ALL (proargtypes::oid[]) \gexec
+SELECT 'the end';
+SQL
+	like($out, qr/^the end.*does not serve this database/ms, "$name: all routines are called");
+	is(join("\n", $out =~ /^.*(?:ERROR:  (?:42883|XX)|does not know this declaration).*$/mg), '', "$name: the library has and knows each");
+	note_declarations($node, $database);
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# A new installation
+# ---------------------------------------------------------------------------
+
+my $fresh = new_node('fresh');
+$fresh->start;
+$fresh->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $roles; CREATE DATABASE fresh");
+$fresh->safe_psql('fresh', 'CREATE EXTENSION pg_quorum');
+my $newest   = $fresh->safe_psql('postgres', 'SELECT version FROM quorum.status');
+my $expected = objects($fresh, 'fresh');
+calls_all($fresh, 'fresh', $newest);
+
+# The comparison sees what a script can forget.
+for my $change ('ALTER FUNCTION quorum.revision(boolean) STABLE', 'REVOKE ALL ON quorum.status FROM quorum_reader',
+	'ALTER EXTENSION pg_quorum DROP VIEW quorum.status', "COMMENT ON COLUMN quorum.status.reason IS 'other'")
+{
+	$fresh->safe_psql('postgres', 'DROP DATABASE IF EXISTS changed; CREATE DATABASE changed TEMPLATE fresh');
+	$fresh->safe_psql('changed', $change);
+	ok(!eq_array(objects($fresh, 'changed'), $expected), "it finds: $change");
+}
+
+# ---------------------------------------------------------------------------
+# Declarations that the library does not know
+# ---------------------------------------------------------------------------
+
+sub declare
+{
+	my ($head, $symbol, $options) = @_;
+	return "CREATE FUNCTION quorum.other$head AS '\$libdir/pg_quorum', '$symbol' LANGUAGE C " . ($options // '') . ';';
+}
+
+my $unknown = qr/55000: the library of pg_quorum \Q$newest\E does not know this declaration of quorum\./;
+my $fewer   = declare('(text) RETURNS bigint', 'quorum_put_text') . "SELECT quorum.other('a');";
+my %unknown = (
+	'fewer arguments'   => $fewer,
+	'another argument'  => declare('(bigint) RETURNS text', 'quorum_as_text', 'STRICT') . 'SELECT quorum.other(1);',
+	'another result'    => declare('(boolean) RETURNS text', 'quorum_revision') . 'SELECT quorum.other(true);',
+	'a set'             => declare('(boolean) RETURNS SETOF bigint', 'quorum_revision') . 'SELECT quorum.other(true);',
+	'more columns'      => declare('(OUT a boolean, OUT b bigint, OUT c text)', 'quorum_auth_status') . 'SELECT quorum.other();',
+	'a setting as well' => declare('() RETURNS text', 'quorum_revision', 'SET work_mem = 100') . 'SELECT quorum.other();',
+
+	# these worked in the same session before
+	'not strict' => "SELECT quorum.as_text('a'); ALTER FUNCTION quorum.as_text CALLED ON NULL INPUT; SELECT quorum.as_text(NULL);",
+	'a longer row type' => "SELECT quorum.get_kv('a'); ALTER TYPE quorum.kv ADD ATTRIBUTE more text; SELECT quorum.get_kv('a');",
+	'other columns of quorum.keys' => 'TABLE quorum.keys; ALTER TABLE quorum.keys ALTER lease TYPE text; TABLE quorum.keys;',
+	'a C function that is missing' =>
+	  "SELECT quorum.revision(); UPDATE pg_proc SET prosrc = 'quorum_later' WHERE oid = 'quorum.revision'::regproc; SELECT quorum.revision();");
+like(output($fresh, "BEGIN; $unknown{$_}"), $unknown, "refused: $_") for sort keys %unknown;
+
+my %hint = ('1.0' => qr/Run \Q$update\E\./, '1.100' => qr/version 1\.100 .* Install the newer library/, $newest => qr/Declare the function as/);
+like(output($fresh, "BEGIN; UPDATE pg_extension SET extversion = '$_' WHERE extname = 'pg_quorum'; $fewer"),
+	qr/DETAIL:  It is declared as "quorum_put_text\(text\) int8"\.\nHINT: .*$hint{$_}/, "the hint for a catalog of version $_")
+  for sort keys %hint;
+like(output($fresh, "BEGIN; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum VERSION '1.0'; ALTER EXTENSION pg_quorum DROP FUNCTION quorum.confirm; $update", 'fresh'),
+	qr/55000: the objects of pg_quorum in this database are not those of a release/, 'an unknown catalog is not called updated');
+
+like(output($fresh, $fewer, 'changed'), $unknown, 'refused in a database that is not served');
+$fresh->append_conf('postgresql.conf', "shared_preload_libraries = ''");
+$fresh->restart;
+like(output($fresh, "SELECT quorum.other('a'); SELECT quorum.other('a')", 'changed'), qr/$unknown.*$unknown/s, 'and by a library that the call loads');
+is(output($fresh, "SELECT quorum.as_text('a')", 'fresh'), 'a', 'which runs what it knows');
+$fresh->append_conf('postgresql.conf', $preload);
+
+# ---------------------------------------------------------------------------
+# The catalog of each release
+# ---------------------------------------------------------------------------
+
+my $users_objects = <<'SQL';
+SELECT quorum.put('a', '1'), quorum.put('B', '{"n": 2}'::jsonb), quorum.put('c'::bytea, '\xff'::bytea);
+SELECT quorum.create_watch('changes', 'watched');
+CREATE VIEW settings WITH (security_barrier) AS SELECT * FROM quorum.keys WHERE key < 'zz';
+CREATE VIEW pairs AS SELECT s.key, count(*) FROM settings s JOIN quorum.keys k USING (key) GROUP BY s.key ORDER BY s.key;
+CREATE VIEW sorted AS SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key IN ('a', 'c');
+CREATE VIEW state AS SELECT s.name, g.role, (SELECT count(*) FROM quorum.locks) AS locks,
+	(SELECT count(l) FROM quorum.scan_locks() AS l) AS scanned FROM quorum.status s, quorum.get_status() AS g;
+CREATE VIEW counted AS SELECT quorum.count('a') AS one, quorum.count('', prefix => true) AS three;
+CREATE VIEW backup AS SELECT count(*) > 0 AS saved FROM quorum.export();
+CREATE MATERIALIZED VIEW copied AS SELECT key, mod_revision FROM quorum.keys;
+CREATE UNIQUE INDEX ON copied (mod_revision);
+CREATE FUNCTION lookup(wanted text) RETURNS SETOF quorum.keys BEGIN ATOMIC SELECT * FROM quorum.keys WHERE key = wanted; END;
+CREATE FUNCTION revoke_new() RETURNS void BEGIN ATOMIC SELECT quorum.lease_revoke(quorum.lease_grant(60)); END;
+CREATE FUNCTION put_json() RETURNS boolean RETURN quorum.put('B', '{"n": 2}'::jsonb) > 0;
+CREATE TABLE guarded AS SELECT unnest('{a, hidden}'::text[]) AS name;
+ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+CREATE POLICY listed ON guarded USING (name IN (SELECT key FROM quorum.keys));
+GRANT SELECT ON guarded, settings TO app, writer;
+GRANT USAGE ON SCHEMA quorum TO app;
+GRANT EXECUTE ON FUNCTION quorum.count(text, text, boolean, bigint, boolean, interval) TO app;
+SELECT format('GRANT EXECUTE ON FUNCTION %s TO app', oid::regprocedure) FROM pg_proc WHERE prosrc = 'quorum_count_short' \gexec
+GRANT SELECT (key) ON quorum.keys TO app;
+GRANT EXECUTE ON FUNCTION quorum.lease_revoke TO app WITH GRANT OPTION;
+SELECT format('GRANT EXECUTE ON FUNCTION %s TO app', oid::regprocedure) FROM pg_proc
+WHERE proname = 'put' AND proargtypes[1] = 'bytea'::regtype \gexec
+REVOKE SELECT ON quorum.status FROM quorum_reader;
+REVOKE EXECUTE ON FUNCTION quorum.get_status FROM pg_monitor;
+SELECT format('REVOKE EXECUTE ON FUNCTION %s FROM quorum_writer', oid::regprocedure) FROM pg_proc
+WHERE proname = 'swap' AND pronamespace = 'quorum'::regnamespace \gexec
+SQL
+
+my $privileges = <<'SQL';
+SELECT has_column_privilege('app', 'quorum.keys', 'key', 'SELECT'), has_column_privilege('app', 'quorum.keys', 'value', 'SELECT'),
+	has_function_privilege('app', 'quorum.lease_revoke'::regproc, 'EXECUTE WITH GRANT OPTION'),
+	has_table_privilege('quorum_reader', 'quorum.status', 'SELECT'),
+	has_function_privilege('pg_monitor', 'quorum.get_status()', 'EXECUTE'),
+	(SELECT bool_or(has_function_privilege('writer', oid, 'EXECUTE')) FROM pg_proc WHERE proname = 'swap');
+SQL
+
+sub users_objects_work
+{
+	my ($node, $name) = @_;
+	is(output($node, <<"SQL"), "1\n3|3\na c\n1|3\nleader|0|0\nt\n3\n2\n\nt\nt|f|t|f|f|f\n1\nt\na", "$name: the objects and privileges of users");
+SELECT value FROM settings WHERE key = 'a';
+SELECT count(*), sum(count) FROM pairs;
+TABLE sorted;
+TABLE counted;
+SELECT role, locks, scanned FROM state;
+TABLE backup;
+REFRESH MATERIALIZED VIEW CONCURRENTLY copied;
+SELECT count(*) FROM copied;
+SELECT value_json -> 'n' FROM lookup('B');
+SELECT revoke_new();
+SELECT put_json();
+$privileges
+SET ROLE app;
+SELECT quorum.count('a');
+SELECT quorum.put('c', '\\xff'::bytea) > 0;
+SET ROLE writer;
+TABLE guarded;
+SQL
+	return;
+}
+
+# A listener of the named watch gets a change.
+sub watch_works
+{
+	my ($node, $name) = @_;
+	my $listener = $node->background_psql('postgres');
+	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
+	my $heard    = $listener->query_safe("LISTEN changes; SELECT quorum.put('watched', '$name'), quorum.delete('watched')");
+	$heard .= $listener->query_safe('SELECT pg_sleep(0.02)') while $heard !~ /\Q$name\E/ && time() < $deadline;
+	like($heard, qr/notification "changes" with payload .*\Q$name\E/, "$name: the named watch");
+	$listener->quit;
+	return;
+}
+
+# The update fails whole if it cannot keep an object.
+sub obstacles_are_named
+{
+	my ($node) = @_;
+	my %obstacles = (
+		'rule ignored on view quorum.keys' => 'CREATE RULE ignored AS ON DELETE TO quorum.keys DO INSTEAD NOTHING',
+		'trigger written on view quorum.keys' =>
+		  'CREATE TRIGGER written INSTEAD OF UPDATE ON quorum.keys FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
+		'materialized view public.cached' => 'CREATE MATERIALIZED VIEW cached AS TABLE pairs; CREATE INDEX ON cached (key)',
+		'index public.saved_pkey'         => 'CREATE TABLE saved (k quorum.keys PRIMARY KEY, other text UNIQUE)');
+	like(output($node, "BEGIN; $obstacles{$_}; $update"), qr/2BP01: cannot update pg_quorum because of \Q$_\E\n.*HINT:  Drop these/s, "the update names $_")
+	  for sort keys %obstacles;
+	return;
+}
+
+# Returns the new node.
+sub pg_upgrade
+{
+	my ($node, $name) = @_;
+	my $new = new_node("upgraded_$name");
+	my ($bin) = run_command([ 'pg_config', '--bindir' ]);
+	chdir($new->basedir) or die "could not enter the folder of the node: $!";
+	command_ok([ 'pg_upgrade', '--no-sync', '--link', '-b', $bin, '-B', $bin, '-d', $node->data_dir, '-D', $new->data_dir,
+			'-s', $new->host, '-p', $node->port, '-P', $new->port ], "$name: pg_upgrade");
+	chdir($top) or die "could not enter $top: $!";
+	return $new;
+}
+
+# Two members with the catalog of a release, of which the first is then updated.  Returns the cluster.
+sub update_one_of_two
+{
+	my ($release) = @_;
+	my $name = $release->{name};
+	my $pair = QuorumCluster->new("pair_$name", members => 2, postgres => $release->{postgres}, login => '', options => 'user=quorum_peer',
+		conf => "pg_quorum.corrupt_check_interval = '1s'\ntrack_functions = all\n");
+	$pair->make_member($_) for $pair->members;
+	$pair->agreed or die 'no leader';
+	$pair->node($_)->stop for $release->{rolling} ? () : $pair->members;
+	for my $i ($pair->members)
+	{
+		$pair->node($i)->stop;
+		use_release($pair->node($i), undef);
+		$pair->start_member($i);
+		ok($pair->wait_until('a write', sub { $pair->try_sql($i, "SELECT quorum.lease_grant(3600)") }), "$name: members that log in by trust work with a new n$i")
+		  if $release->{rolling};
+	}
+	$pair->agreed or die 'no leader';
+	$pair->sql($_, 'SELECT pg_stat_reset()') for $pair->members;
+	my $hashes = "SELECT count(*) FROM pg_stat_user_functions WHERE funcname = 'peer_hash' AND calls > 0";
+	ok($pair->wait_until('a comparison', sub { $pair->sql(1, $hashes) || $pair->sql(2, $hashes) }), "$name, not updated: the members compare their contents");
+	$pair->sql(1, $update);
+	$pair->sql($_, "SELECT quorum.put('from/$_', '{}'::jsonb)") for $pair->members;
+	is($pair->sql($_, "SELECT quorum.count('from/', prefix => true)"), 2, "$name: n$_ works while only n1 is updated") for $pair->members;
+	return $pair;
+}
+
+for my $release (releases())
+{
+	my $name = $release->{name};
+	my $node = new_node("from_$name");
+	use_release($node, $release);
+	$node->start;
+	$node->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $roles; CREATE DATABASE plain; $users_objects");
+	$node->safe_psql('plain', 'CREATE EXTENSION pg_quorum');
+	$node->safe_psql('postgres', 'CREATE DATABASE later TEMPLATE plain');
+	my $has_view = $node->safe_psql('postgres', "SELECT relkind FROM pg_class WHERE oid = 'quorum.keys'::regclass") eq 'v';
+	$node->stop;
+	use_release($node, undef);
+	$node->backup_fs_cold('standby');
+	$node->start;
+
+	calls_all($node, 'plain', $name);
+	users_objects_work($node, "$name, not updated");
+	watch_works($node, "$name, not updated");
+	is(output($node, 'SELECT error FROM quorum.peer_hash(2)'), '0', "$name, not updated: the hash for a peer");
+	my @save = ($^X, "-I$top/cli", '-MPgQuorum::Snapshot', '-e', 'PgQuorum::Snapshot::save(@ARGV)', $node->basedir . '/snapshot');
+	like((run_command([ @save, 'psql', '-X', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr('postgres') ]))[1],
+		$has_view ? qr/HINT:  Run \Q$update/ : qr/\A\z/, "$name, not updated: the command saves a snapshot or names the update");
+	my $dump_before = dump_of($node, 'postgres');
+
+	my $standby = PostgreSQL::Test::Cluster->new("standby_$name");
+	$standby->init_from_backup($node, 'standby', has_streaming => 1);
+	$standby->start;
+
+	# A proxy with the newest catalog
+	$fresh->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . ($node->connstr('postgres') =~ s/'//gr) . "'");
+	$fresh->restart;
+	is(output($fresh, "SELECT quorum.get('a'), quorum.put('a', 1) > 0"), '1|t', "$name, not updated: a newer proxy reads and writes");
+	my %through_proxy = (
+		'SELECT count(*) FROM quorum.keys'                   => '3',
+		'SELECT count(*) FROM quorum.scan_keys()'            => '3',
+		'SELECT last_log_term > 0 FROM quorum.status'        => 't',
+		'SELECT quorum.lease_revoke(quorum.lease_grant(60))' => 't');
+	like(output($fresh, $_), qr/\A$through_proxy{$_}\z|HINT: .*\Q$update\E on all members/, "$name, not updated: works or names the update: $_")
+	  for sort keys %through_proxy;
+
+	obstacles_are_named($node) if $has_view;
+
+	# as on an instance that subscribes and publishes
+	my $replication = $has_view ? 'INSERT INTO quorum.watch_progress VALUES (1); CREATE PUBLICATION everything FOR ALL TABLES;' : '';
+
+	# The update, beside a session on each instance that has used the old catalog
+	my $workers = "SELECT string_agg(pid::text, ' ' ORDER BY pid), (SELECT term FROM quorum.status) FROM pg_stat_activity WHERE backend_type LIKE 'pg_quorum%'";
+	my $before   = $node->safe_psql('postgres', $workers);
+	my @sessions = map { $_->background_psql('postgres') } $node, $standby;
+	$node->wait_for_catchup($standby);
+	$_->query_safe("PREPARE read AS SELECT value FROM settings, state WHERE key = 'a'; EXECUTE read") for @sessions;
+	$sessions[0]->query_safe("SELECT quorum.lock('held')");
+	$node->safe_psql('postgres', "BEGIN; SET client_min_messages = warning; $replication $update; COMMIT");
+	$node->safe_psql('plain', $update);
+	$node->wait_for_catchup($standby);
+	is($_->query_safe('EXECUTE read; SELECT last_log_index > 0 FROM quorum.status'), "1\nt", "$name: a session goes on after the update") for @sessions;
+	is($sessions[0]->query_safe("SELECT quorum.unlock('held')"), 't', "$name: and has kept its lock");
+	$_->quit for @sessions;
+	$standby->stop;
+
+	is($node->safe_psql('postgres', "SELECT extversion FROM pg_extension WHERE extname = 'pg_quorum'"), $newest, "$name can be updated to $newest");
+	same_objects(objects($node, 'plain'), $expected, "$name, updated, has the objects of $newest");
+	users_objects_work($node, "$name, updated");
+	watch_works($node, "$name, updated");
+	is($node->safe_psql('postgres', $workers), $before, "$name: the member has the same workers and term");
+	like(output($node, 'EXPLAIN TABLE settings'), qr/Foreign Scan on keys/, "$name, updated: the view of a user reads the foreign table");
+	is(output($fresh, $_), $through_proxy{$_}, "$name, updated: through the proxy: $_") for sort keys %through_proxy;
+	like(output($node, 'DROP ROLE app'), qr/privileges for function quorum\.put\(text,bytea/, "$name, updated: a role depends on what it has inherited")
+	  if $has_view;
+	is(output($node, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum', 'plain'), '', "$name, updated, can be dropped");
+
+	# A dump creates the newest version.
+	for my $dump ([ before => $dump_before ], [ after => dump_of($node, 'postgres', '--no-publications') ])
+	{
+		$node->safe_psql('postgres', 'CREATE DATABASE restored');
+		$node->safe_psql('restored', $dump->[1] =~ s/^REFRESH .*//mr);
+		is(output($node, $privileges =~ s/,\s+\(SELECT bool_or.*/;/sr, 'restored'), 't|f|t|f|f', "$name: a dump from $dump->[0] the update is restored");
+		is(output($node, $privileges, 'restored'), 't|f|t|f|f|f', "$name: with the privileges on new forms of functions") if $dump->[0] eq 'after';
+		$node->safe_psql('postgres', 'DROP DATABASE restored');
+	}
+
+	# pg_upgrade keeps the catalog that it finds.
+	$node->safe_psql('postgres', 'DROP DATABASE plain');
+	$node->stop;
+	my $upgraded = pg_upgrade($node, $name);
+	my $pair     = update_one_of_two($release);
+	$upgraded->append_conf('postgresql.conf', "pg_quorum.database = later\npg_quorum.proxy_for = '" . $pair->conninfo(1) . "'");
+	$upgraded->start;
+	like(output($upgraded, 'SELECT quorum.lease_revoke(quorum.lease_grant(60)), count(*) FROM quorum.keys', 'later'),
+		qr/\At?\|2\z/, "$name: a proxy with this catalog works with an updated member");
+	$pair->stop;
+	is(output($upgraded, $privileges), 't|f|t|f|f|f', "$name: pg_upgrade after the update");
+	$upgraded->safe_psql('later', $update);
+	same_objects(definitions(objects($upgraded, 'later')), definitions($expected), "$name: the update after pg_upgrade");
+	$upgraded->stop;
+}
+
+my @listed = slurp_file("$top/src/declarations/declarations.c") =~ /^\t\{"(quorum_.*)", FN_/mg;
+my %listed = map { $_ => 1 } @listed;
+is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');
+SKIP:
+{
+	skip('some releases do not run on this PostgreSQL', 1) if releases() < grep { /^[0-9a-f]/ } split(/\n/, slurp_file("$top/test/releases"));
+	is(join("\n", grep { !$declared{$_} } @listed), '', 'and no others');
+}
+
+$fresh->stop;
+done_testing();

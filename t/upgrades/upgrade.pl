@@ -1,0 +1,188 @@
+# A cluster of a release is upgraded member by member, under load: clients lose
+# nothing and notice nothing.  What it is upgraded to calls itself the next version, so that
+# the cluster version rises.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/upgrades/upgrade.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use EtcdConsole;
+use IPC::Run;
+use Lockers;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Releases;
+use Test::More;
+
+use constant ELECTION_TIMEOUT => 2;
+
+my $cluster;
+
+# Restart a member with another library: that of a release, if one is given.
+sub restart
+{
+	my ($i, $release) = @_;
+	$cluster->node($i)->stop;
+	use_release($cluster->node($i), $release);
+	$cluster->start_member($i);
+	return;
+}
+
+sub install
+{
+	my ($i, $release) = @_;
+	restart($i, $release);
+	$cluster->agreed or die "n$i does not take part";
+	$cluster->wait_until("a write on n$i", sub { $cluster->try_sql($i, "SELECT quorum.put('installed', 'n$i')") }) or die "n$i does not catch up";
+	$cluster->await_gateways;
+	return;
+}
+
+sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
+sub problem { return $cluster->sql($_[0], 'SELECT reason FROM quorum.status') }
+
+# The diagnosis is right, although only some members report.  The extension is not updated yet.
+sub diagnoses
+{
+	my ($i, $upgraded) = @_;
+	my $query = q{CREATE OR REPLACE FUNCTION pg_temp.diagnose() RETURNS jsonb AS '$libdir/pg_quorum', 'quorum_diagnose' LANGUAGE C;
+		SELECT d->>'survives', jsonb_array_length(jsonb_path_query_array(d, '$.members[*] ? (@.version != null)')) FROM pg_temp.diagnose() d};
+	return ok($cluster->wait_until('a diagnosis', sub { $cluster->sql($i, $query) eq "1|$upgraded" }), "n$i: one member may fail, and $upgraded have told their version");
+}
+
+# Each kind of call gives up its place on this member, in commands that the older members know.
+sub gives_up_places
+{
+	my ($i) = @_;
+	my $console = EtcdConsole->new;
+	my $has = sub { my ($n) = @_; return $cluster->wait_until("$n places", sub { $cluster->sql($i, "SELECT quorum.count('mixed/', prefix => true)") == $n }) };
+	my $lease = $cluster->sql($i, "SELECT quorum.lease_grant('10min')");
+	$cluster->sql($i, "SELECT quorum.acquire('mixed', 'holder ' || n, '10min', 2) FROM generate_series(1, 2) n");
+	is($cluster->sql($i, "SELECT quorum.acquire('mixed', 'late', '10min', 2, '100ms'), quorum.count('mixed/', prefix => true)"), '|2', 'mixed: acquire() times out');
+	for my $call ("acquire('mixed', 'late', '10min', 2, '30s')", "lock('mixed')")
+	{
+		my $session = $cluster->session($i);
+		$cluster->send_to($session, "SELECT quorum.$call;");
+		$has->(3);
+		my $pid = $cluster->sql($i, "SELECT pid FROM pg_stat_activity WHERE query = \$\$SELECT quorum.$call;\$\$");
+		$cluster->sql($i, 'SELECT quorum.read_barrier()');
+		$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
+		$cluster->sql($i, "SELECT pg_cancel_backend($pid)");
+		ok($has->(2), "mixed: $call is cancelled");
+		$cluster->close_session($session);
+	}
+	for my $id ($lease, 0)
+	{
+		my $call = $console->begin($cluster->endpoint($i), 'Lock/Lock', { name => $console->bytes('mixed'), lease => $id });
+		$has->(3);
+		$call->cancel;
+		ok($has->(2), "mixed: Lock with the lease $id is cancelled");
+	}
+	return;
+}
+
+for my $release (grep { $_->{rolling} } releases())
+{
+	$cluster = QuorumCluster->new("upgrade_$release->{name}",
+		postgres => $release->{postgres},
+		gateway  => 1,
+		conf     => "pg_quorum.election_timeout = '" . ELECTION_TIMEOUT . "s'");
+	$cluster->start;
+	is($cluster->sql($_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), "$release->{postgres}/bin", "n$_ runs release $release->{name}")
+	  for $cluster->members;
+
+	# Members report to each other, and have longer keys, from cluster version 2 on.
+	my $version = $release->{cluster_version};
+	$cluster->wait_until('its cluster version', sub { $version == 1 || log_of($_) =~ /raised from \d to $version/ }) for $cluster->members;
+
+	# ---------------------------------------------------------------------------
+	# Clients
+	# ---------------------------------------------------------------------------
+
+	# puts, reads, watches and renewals of a lease through etcd's API
+	my $steady = { out => '', err => '' };
+	$steady->{run} = IPC::Run::start([ "$FindBin::RealBin/../../test/etcd/steady", $cluster->endpoints ], '<', \undef, '>', \$steady->{out}, '2>', \$steady->{err}, IPC::Run::timeout(600));
+	$cluster->wait_until('clients', sub { $steady->{run}->pump_nb; $steady->{out} =~ /ready/ });
+
+	my %lockers = map { my ($name, @options) = @$_; ($name => Lockers->new($cluster, name => $name, sessions => 3, duration => 500, limit => 600, @options)) }
+	  [ 'session', ttl => 5 ], [ 'named', ttl => 5, named => 1 ];
+	my $token = $cluster->sql(1, "SELECT quorum.acquire('held', 'worker', ttl => '10min')");
+	my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
+	$cluster->sql(1, "SELECT quorum.put('leased', 'x', lease => $lease)");
+
+	# ---------------------------------------------------------------------------
+	# The upgrade
+	# ---------------------------------------------------------------------------
+
+	my ($b, $c);
+	my $long_put = "SELECT quorum.put(repeat('k', 2656), 'long') > 0";
+	$cluster->under_load('upgrade', sub {
+		my $leader = $cluster->leader;
+		($b, $c) = $cluster->followers;
+		install($b, undef);
+		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
+		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/, "n$b names the older ones");
+		diagnoses($b, $version == 1 ? 1 : 3);
+		gives_up_places($b);
+		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse") if $version == 1;
+		install($b, $release);
+		pass("n$b has gone back");
+		install($b, undef);
+		install($c, undef);
+		ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
+		unlike(log_of($_), qr/cluster version raised from $version/, "n$_ works as the oldest member does") for $b, $c;
+		diagnoses($c, $version == 1 ? 2 : 3);
+		install($leader, undef);
+		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from \d to 3/ }), "n$_ has the new cluster version")
+		  for $cluster->members;
+	}, rate => 20);
+	is($cluster->sql($b, $long_put), 't', 'keys can be longer now');
+
+	is($cluster->sql(2, "SELECT quorum.acquire('held', 'other') IS NULL"), 't', 'the lock that was held is held');
+	is($cluster->sql(3, "SELECT quorum.release('held', $token)"), 't', 'by its holder');
+	is($cluster->sql(1, "SELECT quorum.get('leased')"), 'x', 'the lease lives');
+	is(problem($_), '', "n$_ has no problem") for $cluster->members;
+
+	for my $name (sort keys %lockers)
+	{
+		$lockers{$name}->stop;
+		my %count = $lockers{$name}->finish;
+		note("$name: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
+		cmp_ok($count{locked}, '>', 20, "$name: the lock goes round");
+		is("$count{twice} $count{false_assert} $count{hung}", '0 0 0', "$name: no token was used twice");
+
+		# A session ends with its member, and its lock with it, a moment before the client notices.
+		is($count{overlaps}, 0, "$name: never two holders") if $name eq 'named';
+	}
+
+	$steady->{run}->signal('TERM');
+	$steady->{run}->finish;
+	note($steady->{out});
+	my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
+	cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events);
+	is("$count{failed} $count{missed}", '0 0', 'no call failed twice, and no watch missed an event') or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
+	cmp_ok($count{worst_ms}, '<', 2000 * ELECTION_TIMEOUT, 'no call took longer than an election');
+
+	# ---------------------------------------------------------------------------
+	# The old SQL, and the way back
+	# ---------------------------------------------------------------------------
+
+	$cluster->sql($_, 'ALTER EXTENSION pg_quorum UPDATE') for $cluster->members;
+	is($cluster->sql($b, "SELECT quorum.put('updated', 'yes') > 0"), 't', 'the extension is updated');
+
+	restart($b, $release);
+	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 3, this pg_quorum knows versions 1 to $version/ }), 'the release refuses to take part, and says why');
+	is($cluster->sql($c, "SELECT quorum.put('without', 'it') > 0"), 't', 'the others work');
+	install($b, undef);
+	is($cluster->differences, '', 'with the new version it takes part again');
+
+	$cluster->stop;
+}
+
+done_testing();

@@ -1,0 +1,83 @@
+# Listeners that read late, or not at all, do not hold up the notifications of the others.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/watches/watch_pace.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+use Watchers;
+
+use constant SESSIONS => 4;
+use constant EVENTS   => 200;
+
+my $cluster = QuorumCluster->new('pace', members => 1, conf => 'log_min_messages = debug1')->start;
+my $node = $cluster->node(1);
+my $notifier = $cluster->worker_pid(1, 'pg_quorum notifier');
+
+sub put_pages { return $cluster->sql(1, "SELECT quorum.put('k/' || n, repeat('v', 7000)) FROM generate_series(1, $_[0]) n") }
+sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifier goes on without/g) }
+
+# PostgreSQL wakes a listener of another database only when it is four pages behind.
+$cluster->sql(1, 'CREATE DATABASE other');
+my $other = Watchers->new($node->connstr('other'), 1, 'LISTEN anything');
+my $watchers = Watchers->new($cluster->conninfo(1), 1, "SELECT quorum.watch('k/', prefix => true)");
+for my $n (1 .. 60)
+{
+	put_pages(1);
+	$watchers->heard_until(sub { $watchers->payloads == $n }) or die "event $n has not come";
+}
+cmp_ok(times_not_waited(), '<', 5, 'the notifier does not wait for an idle listener of another database');
+$_->finish for $other, $watchers;
+
+# The backlog takes a hundred batches.  It would outlast the slow listener if each waited for
+# that, and would not end if the pause before the backlog became their interval.
+for my $slow (
+	[ 'that stays in a transaction', "BEGIN; SELECT 'begun';" ],
+	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 50) \\gexec\n\\echo over" ])
+{
+	my ($what, $sql) = @$slow;
+	$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+	my $session = $cluster->session(1);
+	$cluster->send_to($session, "LISTEN anything;\n$sql");
+	$cluster->hear($session, qr/begun/);
+
+	$cluster->stop_asleep(1, $notifier);
+	put_pages(EVENTS);
+	$cluster->advance_clock(60);
+	kill('CONT', $notifier);
+	is($watchers->settles_at(EVENTS, $_), EVENTS, "beside a listener $what, session $_ hears all") for 0 .. SESSIONS - 1;
+	$session->{run}->pump_nb;
+	unlike($session->{out}, qr/over/, 'before that listener has finished');
+	$watchers->finish;
+	$cluster->close_session($session);
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
+}
+
+# The notifier knows who listens, and who has read.  The others have all read when an event is put.
+$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+my @sessions = map {
+	my $session = $cluster->session(1);
+	$cluster->send_to($session, "$_;\nBEGIN;\nSELECT 'begun';");
+	$cluster->hear($session, qr/begun/);
+	$session;
+} 'LISTEN a; LISTEN b; UNLISTEN a', "SELECT quorum.watch('x')", 'LISTEN a; LISTEN a; UNLISTEN a',
+  "SELECT quorum.unwatch(channel) FROM quorum.watch('x')", "LISTEN a;\nDISCARD ALL";
+put_pages(EVENTS);
+$watchers->settles_at(EVENTS, $_) for 0 .. SESSIONS - 1;
+my $offset = -s $node->logfile;
+put_pages(1);
+$watchers->settles_at(EVENTS + 1);
+like(slurp_file($node->logfile, $offset), qr/notifier goes on without 2 of 6 listeners/, 'only those in a transaction are behind');
+$watchers->finish;
+$cluster->close_session($_) for @sessions;
+
+$cluster->stop;
+done_testing();
