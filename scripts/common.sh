@@ -220,6 +220,11 @@ end_child()
 	child=
 }
 
+tap_subjects()
+{
+	(cd "$REPO/t" && dirname -- */*.pl | sort -u)
+}
+
 # The TAP files whose header has a line "Also in:" with this word.
 tap_files_in()
 {
@@ -254,7 +259,7 @@ run_tap()
 	(
 		as_root bash -c 'echo $$ >"$0" && exec "$@"' "$tap_pid_file" \
 			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" SANITIZE="${SANITIZE:-}" \
-			PGQ_TAP_JOBS="${PGQ_TAP_JOBS:-}" PGQ_TAP_DISK="${PGQ_TAP_DISK:-}" "$@" \
+			PGQ_TAP_JOBS="${PGQ_TAP_JOBS:-}" PGQ_TAP_DISK="${PGQ_TAP_DISK:-}" PGQ_SOAK="${PGQ_SOAK:-}" "$@" \
 			"$REPO/scripts/run-tap" "$PGQ_OS_USER" "$logs/tap" "$files" 2>&1 | tee "$logs/tap.log"
 	) &
 	wait $!

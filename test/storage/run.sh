@@ -14,7 +14,7 @@
 #   STORAGE_TEST_SEEDS   number of seeds for each test with random operations
 #                        (default 4)
 #   STORAGE_TEST_CRASHES number of crashes, and number of WAL prefixes to
-#                        replay (default 8)
+#                        replay, and seconds of reads beside a writer (default 8)
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -327,10 +327,10 @@ test_readers()
 	fresh_primary >"$base/out" 2>&1 && sql "$port" "SELECT quorum.churn_setup()" >>"$base/out" 2>&1 ||
 		{ fail "readers: cannot start"; return; }
 	for i in 1 2 3; do
-		read_beside "$port" "$base/reader.$i" 8 "$i" &
+		read_beside "$port" "$base/reader.$i" "$crashes" "$i" &
 		pids+=($!)
 	done
-	expect "a writer beside readers" sql "$port" "SELECT quorum.churn_write(5, 8)"
+	expect "a writer beside readers" sql "$port" "SELECT quorum.churn_write(5, $crashes)"
 	for i in 1 2 3; do
 		wait "${pids[$((i - 1))]}" || ok=0
 		cat "$base/reader.$i"
@@ -367,14 +367,12 @@ test_crashes()
 				-c "SELECT pid FROM pg_stat_activity WHERE query LIKE '%crash_write%' AND pid <> pg_backend_pid()") \
 				"$pid" 2>/dev/null
 			while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
-			sleep 0.2
+			# a new server does not start while processes of this one live
+			while [ -n "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$base/primary" 2>/dev/null)" ]; do sleep 0.05; done
 			rm -f "$base/primary/postmaster.pid"
 		fi
 		wait "$writer"
-		if ! start_server primary >"$base/out" 2>&1; then
-			sleep 2
-			start_server primary >"$base/out" 2>&1 || { fail "restart after crash $i"; return; }
-		fi
+		start_server primary >"$base/out" 2>&1 || { fail "restart after crash $i"; return; }
 		acknowledged=$(tail -n 1 "$base/acknowledged")
 		verified=$(sql "$port" "SELECT quorum.crash_verify()")
 		echo "acknowledged ${acknowledged:-nothing}, found $verified" >"$base/out"
@@ -415,7 +413,7 @@ test_prefixes()
 			recovery_target_action = promote
 		END
 		start_server prefix >"$base/out" 2>&1 || { fail "replay up to $lsn"; continue; }
-		for _ in $(seq 200); do
+		for _ in $(seq 1200); do
 			[ "$(sql "$port" "SELECT pg_is_in_recovery()")" != f ] || break
 			sleep 0.1
 		done
