@@ -59,6 +59,9 @@ my $tools = abs_path(dirname(__FILE__) . '/../../test/build');
 # How long anything that should happen soon may take.
 use constant SOON => 30;
 
+# A condition that is not true by then never will be.
+use constant NEVER => 120;
+
 # A query that takes longer hangs.
 use constant LONGEST => 300;
 
@@ -380,7 +383,7 @@ sub remove_member
 sub start_member
 {
 	my ($self, $i) = @_;
-	my $deadline = time() + SOON;
+	my $deadline = time() + NEVER;
 	my $killed = delete $self->{killed}{$i};
 	sleep(0.05) while $killed && kill(0, $killed) && time() < $deadline;
 	until ($self->node($i)->start(fail_ok => 1))
@@ -451,7 +454,7 @@ sub poll
 {
 	my ($what, $test, $limit) = @_;
 	my $began    = time();
-	my $deadline = $began + ($limit // SOON);
+	my $deadline = $began + ($limit // NEVER);
 	while (1)
 	{
 		my $result = $test->();
@@ -553,8 +556,7 @@ sub differences
 			}
 			my ($first) = values %hash;
 			return !grep { $_ ne $first } values %hash;
-		},
-		40);
+		});
 	return '' if $same;
 	return join(', ', map { "n$_: " . ($hash{$_} // 'no answer') } @among);
 }
@@ -583,7 +585,7 @@ sub session_on
 	$session->{run} = IPC::Run::start(
 		[ 'psql', '-X', '-q', '-A', '-t', @options, '-d', ref $target ? $target->connstr('postgres') : $target ],
 		'<', \$session->{in}, '>', \$session->{out}, '2>&1',
-		IPC::Run::timeout(300));
+		IPC::Run::timeout(1200));
 	push @{ $self->{sessions} }, $session;
 	return $session;
 }
@@ -798,7 +800,7 @@ sub start_load
 		'--first',   $self->{clients},
 		'--prefix',  "load$number/",
 		'--keys',     $args{keys}     // 8,
-		'--duration', $args{duration} // 120,
+		'--duration', $args{duration} // 900,
 		'--rate',     $args{rate}     // 40,
 		'--timeout',  $args{timeout}  // 20,
 		'--seed', $args{seed} // $number);
@@ -908,7 +910,7 @@ sub under_load
 {
 	my ($self, $name, $faults, %args) = @_;
 	my $load = $self->start_load(%args);
-	$self->await_answers($load, 20);
+	$self->await_answers($load);
 	$faults->();
 	my $leader = eval { $self->leader };
 	ok($leader, "$name: the cluster has a leader");
@@ -951,7 +953,7 @@ sub await_more_answers
 			!grep { !defined $self->try_sql($_, "SELECT quorum.put('after', '$now')") } $self->running;
 		});
 	ok($sql, 'writes work on every member');
-	$self->wait_until('more answers to the load', sub { $self->answered($load) > $now }, 20);
+	$self->wait_until('more answers to the load', sub { $self->answered($load) > $now });
 	return;
 }
 

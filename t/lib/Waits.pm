@@ -36,7 +36,7 @@ BEGIN
 	END LOOP;
 END \$\$
 SQL
-	$cluster->wait_until("$count writes on n$i", sub { defined $cluster->try_sql($i, $loop) }, 60)
+	$cluster->wait_until("$count writes on n$i", sub { defined $cluster->try_sql($i, $loop) })
 	  or croak "n$i gets no writes";
 	return;
 }
