@@ -1,6 +1,6 @@
 # PgQuorum::Diagnosis - the diagnosis of a member's server, and what only its machine knows.
 #
-# The extension makes the diagnosis (src/health), and docs/monitoring.md describes it.  A check
+# The extension makes the diagnosis (src/health), and docs/operate/monitoring.md describes it.  A check
 # belongs here only if the server cannot make it.
 #
 # Copyright (c) 2026, pg_quorum developers

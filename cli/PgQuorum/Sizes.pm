@@ -1,6 +1,6 @@
 # PgQuorum::Sizes - the settings of a new member that depend on its machine.
 #
-# docs/storage.md gives the reasons.
+# docs/about/storage.md gives the reasons.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

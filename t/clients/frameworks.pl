@@ -1,4 +1,4 @@
-# The programs of docs/frameworks.md, on a member and on a proxy, beside live keys that they must not touch.
+# The programs of docs/use/frameworks.md, on a member and on a proxy, beside live keys that they must not touch.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -18,7 +18,7 @@ use Test::More;
 missing("drivers/$_") and plan(skip_all => missing("drivers/$_")) for qw(frameworks drizzle);
 
 my $top  = "$FindBin::RealBin/../..";
-my $page = slurp_file("$top/docs/frameworks.md");
+my $page = slurp_file("$top/docs/use/frameworks.md");
 
 my $sources = join('', map { slurp_file("$top/examples/$_") }
 	  qw(django/shop/models.py django/shop/tests.py sqlalchemy/models.py sqlalchemy/migrations/env.py sqlalchemy/test_flags.py drizzle/flags.js));

@@ -1,4 +1,4 @@
-# The programs of docs/recipes in Node, Go and Java, as they are printed there.
+# The programs of docs/use/recipes in Node, Go and Java, as they are printed there.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -1,5 +1,5 @@
 # Three members of the newest etcd under Patroni are taken over with the same flags, and then go back
-# to etcd, as docs/takeover.md says.  No client is restarted, and none loses anything.
+# to etcd, as docs/etcd/replace.md says.  No client is restarted, and none loses anything.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -1,5 +1,5 @@
 # A majority is lost for good: a survivor founds a new cluster from its data, as
-# docs/membership.md describes it, and two other members join it.
+# docs/operate/trouble.md describes it, and two other members join it.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -21,8 +21,8 @@ Psql::keep_all_sessions();
 # The statements of the procedure in the manual, in their order.
 sub manual
 {
-	my $text = slurp_file("$FindBin::RealBin/../../docs/membership.md");
-	my ($section) = $text =~ /^## Recover from the loss of a majority\n(.*?)^## /ms;
+	my $text = slurp_file("$FindBin::RealBin/../../docs/operate/trouble.md");
+	my ($section) = $text =~ /^### Recover with SQL\n(.*?)^## /ms;
 	return $section =~ /^ {7}(SELECT .*;)$/mg;
 }
 

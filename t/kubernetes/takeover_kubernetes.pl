@@ -1,5 +1,5 @@
 # Three members of the newest etcd under two running API servers of Kubernetes are taken over, and then
-# go back to etcd, as docs/takeover.md says.
+# go back to etcd, as docs/etcd/replace.md says.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -212,7 +212,7 @@ subtest 'secrets are in no message' => sub {
 
 subtest 'the manual has the same table' => sub {
 	my %manual;
-	for (slurp_file("$top/docs/etcd.md") =~ /^### The flags$(.*?)^## /ms ? split(/\n/, $1) : ())
+	for (slurp_file("$top/docs/etcd/flags.md") =~ /^## The flags$(.*?)^## /ms ? split(/\n/, $1) : ())
 	{
 		my ($names, $text) = /^\| (`.*?) \| (.*) \|$/ or next;
 		$manual{$_} = $text =~ tr/`//dr for $names =~ /`(?:--)?(.*?)`/g;

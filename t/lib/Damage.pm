@@ -4,7 +4,7 @@
 #   $damage->save(3, 'cold');            # a backup for later
 #   $damage->lose(3, 'restore');         # it stops, and its data is older now
 #   $cluster->start_member(3);
-#   $damage->bring_back(3, 'rejoin');    # as docs/membership.md describes it
+#   $damage->bring_back(3, 'rejoin');    # as docs/operate/trouble.md describes it
 #
 # Copyright (c) 2026, pg_quorum developers
 #

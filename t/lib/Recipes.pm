@@ -1,4 +1,4 @@
-# Recipes - the programs of docs/recipes, as they are printed there.
+# Recipes - the programs of docs/use/recipes, as they are printed there.
 #
 #   my ($cluster, $proxy, $pooler, $folder) = start_servers();
 #   my $program = start('bash', program('run-once', 'bash'), 'nightly', 'echo', 'done');
@@ -30,7 +30,7 @@ use Test::More;
 our @EXPORT_OK = qw(start_servers stop_servers code program start output stop prints psql await_clients report_hang each_leads);
 our %EXPORT_TAGS = (all => \@EXPORT_OK);
 
-my $pages = abs_path(dirname(__FILE__) . '/../../docs/recipes');
+my $pages = abs_path(dirname(__FILE__) . '/../../docs/use/recipes');
 my ($cluster, $proxy, $pooler, $folder, @running);
 
 sub start_servers

@@ -1,4 +1,4 @@
-# Takeover - three members of etcd on hosts, and the steps of docs/takeover.md.
+# Takeover - three members of etcd on hosts, and the steps of docs/etcd/replace.md.
 #
 #   my $store = Takeover->new($bed, $etcd);    # this program runs on n1 to n3
 #   $store->stop;

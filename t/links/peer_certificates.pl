@@ -42,7 +42,7 @@ my %hosts = (host1 => 'IP:127.0.0.1', host2 => 'IP:127.0.0.1,DNS:*.example.test'
 issue($_, 'middle', 'basicConstraints=CA:FALSE', "subjectAltName=$hosts{$_}") for sort keys %hosts;
 issue('bare', 'middle', 'basicConstraints=CA:FALSE');
 
-# As docs/security.md says
+# As docs/operate/security.md says
 append_to_file("$tls/trusted.crt",
 	openssl(qw(x509 -addtrust serverAuth -addtrust clientAuth -in), "$tls/middle.crt") . slurp_file("$tls/middle.crt"));
 

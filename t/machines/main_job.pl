@@ -34,7 +34,7 @@ sub await
 	return $result;
 }
 
-# ----- The store: README.md, docs/command.md, docs/etcd.md
+# ----- The store: README.md, docs/operate/cluster.md, docs/etcd/clients.md
 
 $primary->create('--client-url', client_url($primary), '--anonymous');
 $_->join_cluster($primary, '--client-url', client_url($_), '--anonymous') for @others;

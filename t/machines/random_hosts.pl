@@ -112,7 +112,7 @@ sub watch
 }
 
 # Has the watch reported exactly the changes between two revisions?  If it has lost its
-# connection, another continues it, as docs/watches.md says.  Returns '' or what is wrong.
+# connection, another continues it, as docs/use/watches.md says.  Returns '' or what is wrong.
 sub check_watch
 {
 	my ($i, $watch, $since, $until) = @_;
@@ -241,7 +241,7 @@ sub episode
 		$way{ $numbers[$place] } = 'rejoin';
 	}
 
-	# A leader learns that its large packets are lost only when it sends one (docs/operation.md).
+	# A leader learns that its large packets are lost only when it sends one (docs/operate/trouble.md).
 	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
 	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;

@@ -1,4 +1,4 @@
-# The programs of docs/recipes in SQL, Bash and Python, as they are printed there: as a
+# The programs of docs/use/recipes in SQL, Bash and Python, as they are printed there: as a
 # quorum_writer, through a transaction pooler and a proxy.
 #
 # Copyright (c) 2026, pg_quorum developers

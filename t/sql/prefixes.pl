@@ -29,7 +29,7 @@ sub on
 }
 sub store { my ($sql) = @_; return $cluster->sql(1, $sql) }
 
-# As docs/prefixes.md sets it up
+# As docs/use/prefixes.md sets it up
 for my $node ($member, $proxy)
 {
 	$node->safe_psql('postgres', q{

@@ -25,7 +25,7 @@ my ($old) = sort { $b <=> $a } grep { $_ < $major && -e "$folder/$_/lib/pg_quoru
 plan skip_all => 'there is no earlier major version of PostgreSQL with pg_quorum' unless $old;
 note("from PostgreSQL $old to $major");
 
-# Upgrade a member as docs/operation.md says.  Returns the old instance, which is stopped.
+# Upgrade a member as docs/operate/upgrades.md says.  Returns the old instance, which is stopped.
 sub upgrade
 {
 	my ($cluster, $i, $mode) = @_;

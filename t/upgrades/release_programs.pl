@@ -176,10 +176,11 @@ sub compare
 # Recipes
 # ---------------------------------------------------------------------------
 
+# Up to release 1.1.0, the folder of the recipes is at the top of the manual.
 sub recipe_code
 {
 	my ($source) = @_;
-	return join('', map { slurp_file($_) =~ /^(```\w+\n.*?^```)$/msg } grep { !/README/ } glob("$source/docs/recipes/*.md"));
+	return join('', map { slurp_file($_) =~ /^(```\w+\n.*?^```)$/msg } grep { !/README/ } glob("$source/docs/{,use/}recipes/*.md"));
 }
 
 # Without built client programs, the test leaves out the languages that need more than Debian's packages.

@@ -1,4 +1,4 @@
-// Makes the pictures of docs/console.md.  scripts/console-screenshots runs it.
+// Makes the pictures of docs/operate/console.md.  scripts/console-screenshots runs it.
 //
 //   node screenshots.mjs FOLDER ENDPOINT,ENDPOINT,ENDPOINT healthy|degraded
 
