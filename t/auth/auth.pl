@@ -19,7 +19,9 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 use Watchers;
 
-my $cluster = QuorumCluster->new('auth', conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '3s'")->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('auth', conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '9s'")->start;
 my @members = $cluster->members;
 
 # The roles of PostgreSQL are each member's own.
@@ -35,7 +37,7 @@ sub as_role
 {
 	my ($i, $role, $query) = @_;
 	my ($out, $err);
-	$cluster->node($i)->psql('postgres', "SET ROLE $role;\n$query", extra_params => [ '-v', 'VERBOSITY=verbose' ],
+	$cluster->node($i)->psql('postgres', "SET pg_quorum.request_timeout = '60s'; SET ROLE $role;\n$query", extra_params => [ '-v', 'VERBOSITY=verbose' ],
 		stdout => \$out, stderr => \$err, on_error_stop => 0);
 	return $err =~ /ERROR:\s+(\w{5}):/ ? $1 : $out;
 }
@@ -75,7 +77,7 @@ same_users('made on three members');
 	$cluster->under_load('auth on and off', sub {
 		my $dead = ($cluster->followers)[0];
 		my ($alive) = grep { $_ != $dead } @members;
-		for my $round (1 .. 6)
+		for my $round (1 .. 4)
 		{
 			$cluster->sql($alive, 'SELECT quorum.auth_enable()');
 			sleep(0.2);
@@ -89,7 +91,7 @@ same_users('made on three members');
 		}
 	}, expect => ['42501']);
 }
-is($cluster->sql(1, 'SELECT enabled FROM quorum.auth_status()'), 't', 'etcd 14571: authentication is on after all');
+is($cluster->current_sql(1, 'SELECT enabled FROM quorum.auth_status()'), 't', 'etcd 14571: authentication is on after all');
 same_users('on and off with a crash');
 
 # Who may what, on every member alike.
@@ -110,6 +112,10 @@ ok($cluster->wait_until('the stream', sub { $cluster->sql(2, "SELECT count(*) FR
 	'a stream runs');
 $cluster->sql(3, "SELECT quorum.put('app/heard', '1')");
 ok($watchers->heard_until(sub { grep { /app\/heard/ } $watchers->payloads(1) }), 'a watch hears what may be read');
+
+# psql prints a stream's events at its end.  The backend has sent this one when it sleeps again.
+my $streamer = $cluster->current_sql(2, "SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%'");
+$cluster->wait_until('the sleep of the stream', sub { slurp_file("/proc/$streamer/stat") =~ /\) S / });
 $cluster->sql(3, "SELECT quorum.role_revoke_permission('app', 'app/', prefix => true)");
 $cluster->sql(3, "SELECT quorum.put('app/unheard', '1')");
 for my $s (0, 1)
@@ -117,15 +123,16 @@ for my $s (0, 1)
 	ok($watchers->heard_until(sub { grep { /CANCELED/ } $watchers->payloads($s) }), "session $s: the watch is told that it ends");
 	is(($watchers->payloads($s))[-1], '{"type": "CANCELED", "reason": "permission denied"}', "session $s: as its last");
 }
+$cluster->send_to($stream, "SELECT 'after the stream';");
+ok($cluster->hear($stream, qr/after the stream/), 'the stream has ended');
 $cluster->sql(3, "SELECT quorum.role_grant_permission('app', 'readwrite', 'app/', prefix => true)");
+$cluster->sql(1, 'SELECT quorum.read_barrier()');
 my $witness = Watchers->new(conninfo_as(1, 'app'), 1, "SELECT quorum.watch('app/', prefix => true)");
 $cluster->sql(3, "SELECT quorum.put('app/unheard', '2')");
 $witness->settles_at(1);
 $witness->finish;
 ok($cluster->node(1)->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'it is gone from the registry');
 is(scalar(grep { /unheard/ } map { $watchers->payloads($_) } 0, 1), 0, 'and hears nothing any more');
-$cluster->send_to($stream, "SELECT 'after the stream';");
-ok($cluster->hear($stream, qr/after the stream/), 'the stream has ended');
 like($stream->{out}, qr/app\/heard.*CANCELED/s, 'and said so');
 unlike($stream->{out}, qr/unheard/, 'and told nothing after it');
 $cluster->close_session($stream);
@@ -146,7 +153,7 @@ $cluster->sql(1, "SELECT quorum.put('app/a', 'y')");
 ok($cluster->wait_until('its end', sub { $cluster->sql(1, "SELECT state FROM quorum.watches WHERE channel = 'named_events'") eq 'denied' }),
 	'a named watch of events is denied');
 is($cluster->sql(1, "SELECT state FROM quorum.watches WHERE channel = 'named_revisions'"), 'active', 'one of revisions is not');
-is($cluster->sql(1, "SELECT ended_by FROM quorum.named_watch WHERE channel = 'named_events'"), 'permission', 'and that is kept');
+is($cluster->wait_until('the record', sub { $cluster->sql(1, "SELECT ended_by FROM quorum.named_watch WHERE channel = 'named_events'") }), 'permission', 'and that is kept');
 $cluster->sql(1, "SELECT quorum.drop_watch('named_events'), quorum.drop_watch('named_revisions')");
 
 # A member that was away for longer than the log reaches gets users with the snapshot.

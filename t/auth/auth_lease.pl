@@ -19,9 +19,12 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 $cluster->sql(1, "SELECT quorum.lease_grant('1 hour', id => 7), quorum.lease_grant('1 hour', id => 8)");
-$cluster->sql(1, "SELECT count(quorum.put('u/' || i, 'x', lease => 7)) FROM generate_series(1, 4000) i");
+$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+	FROM (SELECT array_agg(quorum.op_put('u/' || i, 'x', lease => 7)) AS ops FROM generate_series(1, 4000) i GROUP BY i / 100) t");
 $cluster->sql(1, "SELECT quorum.put('secret', 'x', lease => 8)");
 $cluster->sql(1, "SELECT quorum.user_add('root'), quorum.user_add('u'), quorum.role_add('u')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root'), quorum.user_grant_role('u', 'u')");
@@ -148,13 +151,13 @@ is(join(' ', sort map { $_->{ID} } @{ call('/lease/leases', {})->{leases} }), '7
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.leases'), '3', 'a superuser sees them');
 
 # The ids of leases of acquire() and once() follow from names that others know.
-$cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1')");
+$cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1', '1 hour')");
 my $id = $cluster->sql(1, "SELECT lease FROM quorum.range('u/job/', prefix => true)");
 is(call('/kv/put', key_of('u/mine', lease => $id))->{message}, 'etcdserver: requested lease not found', 'nobody attaches a key to the lease of acquire()');
 like(sql_u("SELECT quorum.put_sequential('u/mine', 'x', lease => $id)"), qr/lease does not exist/, 'in no way');
 $cluster->sql(1, "SELECT quorum.release('u/job', create_revision) FROM quorum.range('u/job/', prefix => true)");
 isnt(call('/lease/grant', { ID => $id, TTL => 3600 })->{code} // 0, 0, 'nor takes it first');
-cmp_ok($cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1')"), '>', 0, 'the caller gets the lock again');
+cmp_ok($cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1', '1 hour')"), '>', 0, 'the caller gets the lock again');
 
 delete $headers{Authorization};
 is(join(' ', renew(7)), 'etcdserver: user name is empty', 'without a token nothing is renewed');

@@ -22,9 +22,12 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use TimeOfDay qw(use_own_time_of_day advance_time_of_day time_of_day);
 
-my $cluster = QuorumCluster->new('gateway_auth', gateway => 1)->start;
+Psql::keep_all_sessions();
+use_own_time_of_day();
+
+my $cluster = QuorumCluster->new('gateway_auth', gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '60s'")->start;
 my @members = $cluster->members;
 my $json    = JSON::XS->new->canonical->utf8;
 
@@ -33,7 +36,7 @@ sub call
 {
 	my ($i, $path, $request, $token) = @_;
 	my %headers = defined $token ? (Authorization => $token) : ();
-	my $answer = HTTP::Tiny->new(timeout => 20)->post('http://' . $cluster->endpoint($i) . "/v3$path",
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint($i) . "/v3$path",
 		{ content => $json->encode($request // {}), headers => \%headers });
 	my $body = eval { $json->decode($answer->{content}) } // { message => $answer->{content} };
 	return ($answer->{status} == 200 ? 0 : $body->{code} // -1, $body, $answer->{status});
@@ -238,16 +241,14 @@ done('a token goes on when roles change', 1, '/auth/role/grant',
 done('and has what they allow now', 1, '/kv/range', key('more'), $alice);
 
 # used, it lives on; left alone, it runs out
-reload_gateway($cluster->node(1), $cluster->endpoint(1), auth_token_ttl => 3);
 $alice = token(1, 'alice', 'secret-of-alice');
-for my $second (1 .. 5)
+for my $step (1 .. 5)
 {
-	sleep(1);
-	done("used after $second s", 1, '/kv/range', key('app/x'), $alice);
+	advance_time_of_day(1200);
+	done("used after $step thirds of the time to live", 1, '/kv/range', key('app/x'), $alice);
 }
-sleep(4);
+advance_time_of_day(3601);
 refused('not used for the time to live', 16, 'invalid auth token', 1, '/kv/range', key('app/x'), $alice);
-reload_gateway($cluster->node(1), $cluster->endpoint(1), auth_token_ttl => 300);
 
 $root  = token(1, 'root',  'secret-of-root');
 $alice = token(2, 'alice', 'secret-of-alice');
@@ -274,12 +275,19 @@ done('its role', 1, '/auth/user/grant', { user => 'alice', role => 'app' }, $roo
 # A flood of attempts
 # ---------------------------------------------------------------------------
 
-# Begin attempts on the streams 1, 3, 5, ... of a connection.
+sub frames
+{
+	my ($stream, $method, $request, @headers) = @_;
+	return RawClient::packed_frame(HEADERS, END_HEADERS, $stream, RawClient::request_headers("/etcdserverpb.$method", @headers))
+	  . RawClient::packed_frame(DATA, END_STREAM, $stream, message($request));
+}
+
+# Begin attempts on the streams 1, 3, 5, ... of a connection, and send more frames along with them.
 sub guess
 {
-	my ($count) = @_;
+	my ($count, @more) = @_;
 	my $client = RawClient->http2($cluster->endpoint(1));
-	$client->call(2 * $_ + 1, '/etcdserverpb.Auth/Authenticate', "\x0a\x06nobody\x12\x05guess") for 0 .. $count - 1;
+	$client->send(join('', (map { frames(2 * $_ + 1, 'Auth/Authenticate', "\x0a\x06nobody\x12\x05guess") } 0 .. $count - 1), @more));
 	return $client;
 }
 
@@ -307,13 +315,16 @@ sub still_waited
 	$root = token(1, 'root', 'secret-of-root');
 	my @clients = map { catch_up(guess(42)) } 1 .. 12;
 	is(scalar(grep { (call(1, '/kv/range', key('app/x'), $root))[0] == 0 } 1 .. 40), 40, 'etcd 14692: reads are served while passwords are tried');
-	ok(still_waited(@clients), 'etcd 11735: and do not wait for them');
+	@clients = ();
+
+	my $client = guess(42, frames(99, 'KV/Range', "\x0a\x05app/x", token => $root));
+	ok($client->status(99, 120) eq '0' && wrong_guesses($client) < 42, 'etcd 11735: and do not wait for them');
 }
 
 # Many attempts on one connection, more than may wait, and one on another.
 {
 	my $client = catch_up(guess(2000));
-	ok(token(1, 'alice', 'secret-of-alice') // token(1, 'root', 'secret-of-root'), 'a login beside many attempts of another client');
+	ok(token(1, 'root', 'secret-of-root'), 'a login beside many attempts of another client');
 	ok(still_waited($client), 'does not wait for all of them');
 }
 
@@ -358,15 +369,15 @@ is($state, '22023', 'a method that is none is refused');
 is($state, '22023', 'and one without a key');
 
 set_tokens("jwt,sign-method=HS256,priv-key=$folder/secret,ttl=5m");
-my $asked = int(time());
+my $asked = int(time_of_day());
 my $jwt = token(1, 'root', 'secret-of-root');
 my $claims = claims_of($jwt);
 is($claims->{username}, 'root', 'a JWT says whose it is');
 is($claims->{revision}, done('status', 1, '/auth/status')->{authRevision}, 'and of which revision');
-ok($claims->{exp} >= $asked + 300 && $claims->{exp} <= time() + 300, 'and until when');
+ok($claims->{exp} >= $asked + 300 && $claims->{exp} <= time_of_day() + 300, 'and until when');
 done("it is good on n$_", $_, '/auth/user/list', {}, $jwt) for @members;
 my $secret = 'a secret that the members share';
-my %good   = (username => 'root', revision => $claims->{revision}, exp => int(time()) + 100);
+my %good   = (username => 'root', revision => $claims->{revision}, exp => int(time_of_day()) + 1000);
 done('one that was made elsewhere', 2, '/auth/user/list', {}, hs256({ alg => 'HS256', typ => 'JWT' }, \%good, $secret));
 bad_token('one with another secret', hs256({ alg => 'HS256' }, \%good, 'another'));
 bad_token('one without a signature', part({ alg => 'none' }) . '.' . part(\%good) . '.');
@@ -376,8 +387,8 @@ bad_token('one that says nothing', hs256({}, \%good, $secret));
 bad_token('one without its end', substr($jwt, 0, length($jwt) - 4));
 bad_token('one with a part more', "$jwt.x");
 bad_token('two parts', join('.', (split(/\./, $jwt))[0, 1]));
-bad_token('one of yesterday', hs256({ alg => 'HS256' }, { %good, exp => int(time()) - 10 }, $secret));
-bad_token('one of tomorrow', hs256({ alg => 'HS256' }, { %good, nbf => int(time()) + 1000 }, $secret));
+bad_token('one of yesterday', hs256({ alg => 'HS256' }, { %good, exp => int(time_of_day()) - 10 }, $secret));
+bad_token('one of tomorrow', hs256({ alg => 'HS256' }, { %good, nbf => int(time_of_day()) + 1000 }, $secret));
 bad_token('one for ever', hs256({ alg => 'HS256' }, { username => 'root', revision => $claims->{revision} }, $secret));
 bad_token('one of no revision', hs256({ alg => 'HS256' }, { %good, revision => 0 }, $secret));
 bad_token('one of a text for a revision', hs256({ alg => 'HS256' }, { %good, revision => '7' }, $secret));
@@ -396,11 +407,13 @@ refused('makes a JWT old', 3, 'revision of auth store is old', 2, '/kv/range', k
 set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub");
 $jwt = token(2, 'root', 'secret-of-root');
 done("RS256 on n$_", $_, '/auth/user/list', {}, $jwt) for @members;
-bad_token('one signed with the public key as a secret', hs256({ alg => 'HS256' }, { %good, exp => int(time()) + 100 }, slurp_file("$folder/rsa.pub")));
+bad_token('one signed with the public key as a secret', hs256({ alg => 'HS256' }, { %good, exp => int(time_of_day()) + 100 }, slurp_file("$folder/rsa.pub")));
 bad_token('the same that says RS256', hs256({ alg => 'RS256' }, \%good, slurp_file("$folder/rsa.pub")));
-set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub,ttl=2s", 2);
+set_tokens("jwt,sign-method=RS256,priv-key=$folder/rsa.pem,pub-key=$folder/rsa.pub,ttl=1h", 2);
 $jwt = token(2, 'root', 'secret-of-root');
-$cluster->wait_until('the end of a token in use', sub { (call(2, '/auth/user/list', {}, $jwt))[0] != 0 });
+advance_time_of_day(2400);
+done('a token is in use', 2, '/auth/user/list', {}, $jwt);
+advance_time_of_day(1201);
 refused('it does not slide', 16, 'invalid auth token', 2, '/auth/user/list', {}, $jwt);
 
 # every other method, made and verified by one member
@@ -411,13 +424,9 @@ for my $method (
 	[ 'PS512', 'rsa.pem' ], [ 'ES384', 'ec384.pem' ], [ 'ES512', 'ec521.pem' ], [ 'EdDSA', 'ed.pem' ])
 {
 	my ($name, $key) = @$method;
-	$cluster->sql(1, "ALTER SYSTEM SET pg_quorum.auth_token = 'jwt,sign-method=$name,priv-key=$folder/$key'");
-	$cluster->sql(1, 'SELECT pg_reload_conf()');
-	my $token;
-	$cluster->wait_until("tokens of $name", sub {
-		$token = token(1, 'root', 'secret-of-root') // '';
-		return (eval { $json->decode(decode_base64url((split(/\./, $token))[0]))->{alg} } // '') eq $name;
-	});
+	set_tokens("jwt,sign-method=$name,priv-key=$folder/$key", 1);
+	my $token = token(1, 'root', 'secret-of-root');
+	is($json->decode(decode_base64url((split(/\./, $token))[0]))->{alg}, $name, "a token of $name");
 	done("$name", 1, '/auth/user/list', {}, $token);
 	my ($head, $body, $signature) = split(/\./, $token);
 	my $bytes = decode_base64url($signature);
@@ -457,10 +466,10 @@ for my $i (@members)
 # Client certificates
 # ---------------------------------------------------------------------------
 
-# an authority, a certificate for the member, and for users
-sub openssl { my ($command) = @_; system("cd $folder && openssl $command >/dev/null 2>&1") == 0 or die "openssl $command failed"; return }
+# An authority, and certificates for the member and for users.  They need the true time of day, which etcdctl has.
+sub openssl { my ($command) = @_; system("cd $folder && LD_PRELOAD= openssl $command >/dev/null 2>&1") == 0 or die "openssl $command failed"; return }
 
-openssl('req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=authority -keyout ca.key -out ca.crt');
+openssl('req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=authority -keyout ca.key -out ca.crt');
 append_to_file("$folder/san", 'subjectAltName=IP:127.0.0.1');
 for my $name (qw(server cert alice root stranger))
 {

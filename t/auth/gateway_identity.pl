@@ -42,6 +42,7 @@ openssl('req -x509 -key ca.key -days 2 -subj /CN=authority -out ca.crt');
 certificate('root', '/CN=root');
 
 my $cluster = QuorumCluster->new('identity', members => 1, conf => <<"CONF")->start;
+pg_quorum.request_timeout = '60s'
 pg_quorum.listen_client_urls = 'https://$address,http://$address'
 pg_quorum.cert_file = '$folder/root.crt'
 pg_quorum.key_file = '$folder/key'

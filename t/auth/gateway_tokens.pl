@@ -13,7 +13,6 @@ use lib "$FindBin::RealBin/../lib";
 use Digest::SHA qw(hmac_sha256 sha256);
 use Etcd qw(etcdctl);
 use File::Find;
-use Gateway 'reload_gateway';
 use HTTP::Tiny;
 use JSON::XS;
 use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
@@ -21,10 +20,19 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
-use Waits 'make_leader';
+use Time::HiRes 'time';
+use TimeOfDay qw(use_own_time_of_day advance_time_of_day);
 
-my $cluster = QuorumCluster->new('tokens', gateway => 1, proxies => 1)->start;
+Psql::keep_all_sessions();
+
+use constant TTL => 3600;
+
+use_own_time_of_day();
+
+# Small buffers, and the place in the WAL where the extension begins, shorten the search for the key.
+my $cluster = QuorumCluster->new('tokens', gateway => 1, proxies => 1,
+	setup => 'CREATE TABLE beginning AS SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())',
+	conf  => "shared_buffers = '2MB'\npg_quorum.request_timeout = '60s'\npg_quorum.auth_token_ttl = " . TTL)->start;
 my @members = $cluster->members;
 my $json    = JSON::XS->new->canonical->utf8;
 
@@ -33,7 +41,7 @@ sub call
 {
 	my ($i, $path, $request, $token) = @_;
 	my %headers = defined $token ? (Authorization => $token) : ();
-	my $answer = HTTP::Tiny->new(timeout => 20)->post('http://' . $cluster->endpoint($i) . "/v3$path",
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint($i) . "/v3$path",
 		{ content => $json->encode($request // {}), headers => \%headers });
 	my $body = eval { $json->decode($answer->{content}) } // { message => $answer->{content} };
 	return ($answer->{status} == 200 ? 0 : $body->{code} // -1, $body);
@@ -68,6 +76,7 @@ my $bcrypt_format = qr{\$2a\$\d\d\$[A-Za-z0-9./]{53}};
 my $verifier_format = qr{SCRAM-SHA-256\$\d+:[A-Za-z0-9+/=]+\$[A-Za-z0-9+/=]+:[A-Za-z0-9+/=]+ $bcrypt_format};
 my $folder = PostgreSQL::Test::Utils::tempdir();
 
+$cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 my $run = etcdctl($cluster->endpoint(2), 'snapshot', 'save', "$folder/snapshot");
 is($run->{code}, 0, 'etcdctl saves a snapshot') or diag($run->{err});
 
@@ -84,7 +93,6 @@ $cluster_id = $cluster_id =~ /^[0-9a-f]{16}$/ ? pack('H16', $cluster_id) : pack(
 
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 my $token = login(2, 'root', 'secret-of-root');
-my $issued = time();
 like($token, qr/^[a-z]{16}\./, 'a token directly after authentication was enabled');
 is(read_with($_, $token), 'value', "it is good on n$_") for @members;
 
@@ -174,10 +182,11 @@ sub shared_memory
 				push @files, $_ if -f $_ && (!m{/base/} || defined $number && $ours{$number});
 			} }, $cluster->node($drawer)->data_dir);
 	my $began = time();
+	my %skipped = split(/\|/, $cluster->sql($drawer, 'TABLE beginning'));
 	my ($total, @found) = (0);
 	for my $file (@files)
 	{
-		my ($found, $tried) = search(slurp_file($file), 1);
+		my ($found, $tried) = search(slurp_file($file, $skipped{ $file =~ s{.*/}{}r }), 1);
 		$total += $tried;
 		push @found, $file if $found;
 	}
@@ -221,7 +230,7 @@ is(read_with($leader, $token), 'value', 'and on the one that led');
 # A member that has no key takes part in an election, and usually wins it, because the only one that has the
 # key waits longer before it stands.
 $leader = $cluster->leader;
-my ($empty, $keeper) = $cluster->followers;
+my ($empty, $keeper) = grep { $_ != $leader } @members;
 $cluster->sql($keeper, "ALTER SYSTEM SET pg_quorum.election_timeout = '5s'");
 $cluster->sql($keeper, 'SELECT pg_reload_conf()');
 $cluster->agreed;
@@ -241,14 +250,11 @@ $cluster->await_gateways;
 # Tokens in constant use
 # ---------------------------------------------------------------------------
 
-use constant TTL => 6;
-
-sub set_ttl
+# Members hear of the uses on others a little later.  A refused call is no use.
+sub comes_to_accept
 {
-	my ($how) = @_;
-	$cluster->sql($_, "ALTER SYSTEM $how") for @members;
-	reload_gateway($cluster->node($_), $cluster->endpoint($_)) for @members;
-	return;
+	my ($i, $token) = @_;
+	return $cluster->wait_until("the uses on n$i", sub { read_with($i, $token) eq 'value' });
 }
 
 # Use tokens on one member for longer than they live without it.
@@ -256,18 +262,17 @@ sub keep_using
 {
 	my ($i, @tokens) = @_;
 	my %said;
-	my $end = time() + TTL + 1;
-	while (time() < $end)
+	comes_to_accept($i, $_) for @tokens;
+	for (1 .. 2)
 	{
+		advance_time_of_day(TTL * 2 / 3);
 		$said{ read_with($i, $_) } = 1 for @tokens;
-		sleep(0.3);
 	}
 	return join(' ', sort keys %said);
 }
 
-# Restarts need a long TTL.  With its age as the TTL, the first token still lives only by its uses.
-set_ttl('SET pg_quorum.auth_token_ttl = ' . int(time() - $issued));
-is(read_with(2, $token), 'value', 'a token that is older than its TTL is used on n2');
+is(keep_using(2, $token), 'value', 'a token that is older than its TTL is used on n2');
+ok(comes_to_accept(3, $token), 'n3 hears of that');
 
 # A member ignores the first messages of those that have restarted while it was down.
 $cluster->node(2)->stop;
@@ -293,16 +298,13 @@ $cluster->worker_came_back(2, 'pg_quorum gateway', $killed);
 $cluster->await_gateways;
 is(read_with(2, $token), 'value', 'and after a crash');
 
-# An election after the cut of n3 would take a part of the short TTL.
-make_leader($cluster, 1);
 $cluster->sql(1, "SELECT quorum.user_add('worker', 'secret-of-worker')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('worker', 'root')");
-set_ttl('SET pg_quorum.auth_token_ttl = ' . TTL);
 my $used   = login(1, 'root', 'secret-of-root');
 my $worker = login(1, 'worker', 'secret-of-worker');
 my $unused = login(1, 'root', 'secret-of-root');
 is(keep_using(1, $used, $worker), 'value', 'tokens are used on n1 for longer than they live without that');
-is(read_with($_, $used), 'value', "then on n$_") for @members;
+ok(comes_to_accept($_, $used), "then on n$_") for @members;
 is(read_with($_, $unused), INVALID, "one that nobody used has expired on n$_") for @members;
 
 is(keep_using(2, $used, $worker), 'value', 'they are used on n2');
@@ -310,13 +312,9 @@ is(keep_using(2, $used, $worker), 'value', 'they are used on n2');
 $cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));
 is(keep_using(1, $used, $worker), 'value', 'they are used while n3 is cut off');
 $cluster->heal;
-my $while_in_use = sub {
-	my ($what, $condition) = @_;
-	return $cluster->wait_until($what, sub { read_with(1, $_) for $used, $worker; $condition->() });
-};
-ok($while_in_use->('n3', sub { defined $cluster->try_sql(3, "SELECT quorum.read_barrier(timeout => '500ms')") }), 'which comes back');
+ok($cluster->wait_until('n3', sub { defined $cluster->try_sql(3, "SELECT quorum.read_barrier(timeout => '500ms')") }), 'which comes back');
 # The uses come on the express link, which can be the last one to connect.
-ok($while_in_use->('the uses', sub { read_with(3, $used) eq 'value' }), 'and then knows that they are in use');
+ok(comes_to_accept(3, $used), 'and then knows that they are in use');
 
 $cluster->sql(3, "SELECT quorum.user_change_password('worker', 'new-secret')");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
@@ -326,10 +324,9 @@ is(read_with(2, $worker), 'value', 'the user authenticates again');
 $cluster->sql(3, "SELECT quorum.user_delete('worker')");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 is(read_with($_, $worker), INVALID, "the deletion of the user ends it on n$_") for @members;
-sleep(TTL + 0.5);
+advance_time_of_day(TTL + 1);
 is(read_with($_, $used), INVALID, "a token that is no longer used expires on n$_") for @members;
 
-set_ttl('RESET pg_quorum.auth_token_ttl');
 $token = login(1, 'root', 'secret-of-root');
 
 # ---------------------------------------------------------------------------

@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Gateway 'reload_gateway';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -34,7 +35,7 @@ sub status_of
 	my ($client) = @_;
 	my $stream = $calls{$client} = ($calls{$client} // -1) + 2;
 	$client->call($stream, $health, '') or return undef;
-	return $client->status($stream, 10);
+	return $client->status($stream);
 }
 
 sub served
@@ -51,7 +52,7 @@ sub watcher
 	my $client = RawClient->http2($endpoint, from => $from);
 	$client->open_stream(1, $watch);
 	$client->frame(DATA, 0, 1, message(field(1, field(1, $key))));
-	return defined $client->await(DATA, 1, 10) ? $client : undef;
+	return defined $client->await(DATA, 1) ? $client : undef;
 }
 
 sub is_open
@@ -96,11 +97,11 @@ subtest 'idle connections' => sub {
 		is(count_open(@idle[ -$open .. -1 ]), $open, "$kind: those that have been idle for the longest time are closed");
 		if ($kind eq 'HTTP/2 without a call')
 		{
-			ok(defined $idle[0]->await(GOAWAY, undef, 5), 'an HTTP/2 client is told');
+			ok(defined $idle[0]->await(GOAWAY), 'an HTTP/2 client is told');
 		}
 	}
 	$cluster->sql(1, "SELECT quorum.put('news', 'x')");
-	like($watcher->await(DATA, 1, 10) // '', qr/news/, 'the watch goes on');
+	like($watcher->await(DATA, 1) // '', qr/news/, 'the watch goes on');
 	is(status_of($quiet), 0, 'and so does the idle client');
 	done_testing();
 };
@@ -116,37 +117,34 @@ subtest 'connections with open calls' => sub {
 	cmp_ok(scalar @watchers, '>=', 3 * LIMIT / 4, 'an address can have three quarters of the connections');
 	cmp_ok(scalar @watchers, '<', LIMIT, 'but not all');
 	served($here, 'a client with another address is served');
-	ok(RawClient->new($endpoint, from => $there)->is_closed(10), 'one more with the same address is refused');
+	ok(RawClient->new($endpoint, from => $there)->is_closed, 'one more with the same address is refused');
 	is(count_open(@watchers), scalar @watchers, 'none of the watches was closed');
 
 	# several addresses that each take what they can
 	while (my $client = eval { watcher('127.0.0.3', 'news') }) { push @watchers, $client }
 	served($here, 'also when a second address has taken all it can');
 	$cluster->sql(1, "SELECT quorum.put('news', 'y')");
-	is(scalar(grep { ($_->await(DATA, 1, 10) // '') =~ /news/ } @watchers), scalar @watchers, 'all watches go on');
+	is(scalar(grep { ($_->await(DATA, 1) // '') =~ /news/ } @watchers), scalar @watchers, 'all watches go on');
 	done_testing();
 };
 
 subtest 'watches' => sub {
-	$cluster->node(1)->append_conf('postgresql.conf', 'pg_quorum.max_client_watches = 100');
-	# Nothing would tell when the gateway has taken in a reload.
-	$cluster->node(1)->restart;
-	$cluster->agreed;
-	$cluster->await_gateways;
+	reload_gateway($cluster->node(1), $endpoint, max_client_watches => 100);
+	gone();
 	my @clients;
 	for (1 .. 5)
 	{
 		my $client = RawClient->new($endpoint, from => $there);
 		$client->send("POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n" . '{"create_request":{"key":"YQ=="}}' x 30);
-		$client->read_until(qr/(?:"created":true.*?){30}/s, 10);
+		$client->read_until(qr/(?:"created":true.*?){30}/s);
 		push @clients, $client;
 	}
 	my $watcher = watcher($here, 'news');
 	$cluster->sql(1, "SELECT quorum.put('news', 'z')");
-	like($watcher->await(DATA, 1, 10) // '', qr/news/, 'a client with another address can watch');
+	like($watcher->await(DATA, 1) // '', qr/news/, 'a client with another address can watch');
 	my $refused = RawClient->new($endpoint, from => $there);
 	$refused->send("POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n" . '{"create_request":{"key":"YQ=="}}');
-	like($refused->read_until(qr/"created":true[^\n]*\n/, 10), qr/too many requests/, 'one with the same address gets no more');
+	like($refused->read_until(qr/"created":true[^\n]*\n/), qr/too many requests/, 'one with the same address gets no more');
 	done_testing();
 };
 

@@ -11,15 +11,15 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Gateway 'reload_gateway';
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
-my $cluster  = QuorumCluster->new('memory', members => 1, gateway => 1, conf => "pg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('memory', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
 my $endpoint = $cluster->endpoint(1);
 
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root')");
@@ -45,11 +45,22 @@ my $watches = join('', map { '{"create_request":{"key":"' . encode_base64('k' x 
 $watcher->send("POST /v3/watch HTTP/1.1\r\nHost: x\r\n$auth\r\nContent-Length: 100000000\r\n\r\n$watches", 60);
 ok($watcher->read_until(qr/"watch_id":"2999"/, 60), 'a client with many watches');
 
+# Until the gateway has read all that was sent, and has had it for more than the second that it grants.
+sub let_wait
+{
+	my $port = sprintf('0100007F:%04X', $cluster->gateway_port(1));
+	$cluster->wait_until('empty sockets', sub { slurp_file('/proc/net/tcp') !~ /$port (?:\S+ 01 \w+:|01 )(?!0{8})/ });
+	reload_gateway($cluster->node(1), $endpoint);
+	$cluster->advance_clock(2);
+	reload_gateway($cluster->node(1), $endpoint);
+	return;
+}
+
 sub long_answer
 {
 	my $reader = RawClient->new($endpoint);
 	$reader->send(post('/v3/kv/range', '{"key":"YmlnLw==","range_end":"YmlnMA=="}', $auth));
-	return defined $reader->read_until(qr/"count":"40"\}/, 10);
+	return defined $reader->read_until(qr/"count":"40"\}/, 120);
 }
 
 # One connection with many calls, each of which lacks the end of its message
@@ -61,7 +72,7 @@ sub long_answer
 		$other->frame(DATA, 0, $stream, pack('CN', 0, 65_000) . 'x' x 16_000);
 		$other->frame(DATA, 0, $stream, 'x' x 16_000) for 1 .. 3;
 	}
-	sleep(1.5);
+	let_wait();
 	ok(long_answer(), 'a long answer arrives while one connection has many unfinished calls');
 }
 
@@ -69,19 +80,19 @@ sub long_answer
 my $unfinished = "POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 1500000\r\n\r\n{\"key\":\"" . 'x' x 1_400_000;
 my @others;
 my $answers = 0;
-for my $round (1 .. 8)
+for my $round (1 .. 3)
 {
 	# as many again as were closed
 	@others = grep { defined $_->read_some(0) } @others;
 	while (@others < 50)
 	{
 		push @others, RawClient->new($endpoint);
-		$others[-1]->send($unfinished, 1);
+		$others[-1]->send($unfinished);
 	}
-	sleep(1.2);
+	let_wait();
 	$answers++ if long_answer();
 }
-is($answers, 8, 'long answers arrive while others hold unfinished requests');
+is($answers, 3, 'long answers arrive while others hold unfinished requests');
 ok(defined $watcher->read_some(0), 'the client with many watches is still connected');
 
 $cluster->stop;

@@ -11,6 +11,8 @@ use warnings;
 use File::Temp 'tempdir';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Gateway 'reload_gateway';
+use List::Util 'min';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -18,11 +20,12 @@ use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-use constant CLIENTS => 200;
-use constant MB      => 1024 * 1024;
+Psql::keep_all_sessions();
+
+use constant MB => 1024 * 1024;
 
 my $folder   = tempdir('pgq_counted_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-my $cluster  = QuorumCluster->new('counted', members => 1, gateway => 1)->start;
+my $cluster  = QuorumCluster->new('counted', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $endpoint = $cluster->endpoint(1);
 my $pid;
@@ -84,7 +87,7 @@ my @kinds = (
 # A new worker has no free memory that it could use again.
 sub start_worker
 {
-	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'");
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'");
 	$cluster->wait_until('a new worker', sub { eval { RawClient->new($tls) } && eval { counted() } });
 	$pid = $cluster->worker_pid(1, 'pg_quorum gateway');
 	return;
@@ -93,18 +96,19 @@ sub start_worker
 for my $kind (@kinds)
 {
 	my ($what, $least, $make) = @$kind;
+	my $count = min(200, int(12 * MB / $least));
 	start_worker();
 	$make->();
 	my ($taken, $counted) = (taken(), counted());
-	my @clients = map { $make->() } 1 .. CLIENTS;
-	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * CLIENTS }), "$what: its memory is counted");
+	my @clients = map { $make->() } 1 .. $count;
+	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * $count }), "$what: its memory is counted");
 	my $last = -1;
-	$cluster->wait_until("$what: no more", sub { my $same = $last == counted(); $last = counted(); sleep(0.2); $same }, 20);
+	$cluster->wait_until("$what: no more", sub { my $same = $last == counted(); $last = counted(); sleep(0.2); $same });
 	($taken, $counted) = (taken() - $taken, counted() - $counted);
-	note(sprintf('%s: %.1f kB a client taken, %.1f counted', $what, $taken / 1024 / CLIENTS, $counted / 1024 / CLIENTS));
+	note(sprintf('%s: %.1f kB a client taken, %.1f counted', $what, $taken / 1024 / $count, $counted / 1024 / $count));
 	cmp_ok($taken, '<', 1.2 * $counted + 2 * MB, "$what: all of it");
 	undef @clients;
-	ok($cluster->wait_until("$what: given back", sub { counted() < MB }, 20), "$what: and no longer when the clients have gone");
+	ok($cluster->wait_until("$what: given back", sub { counted() < MB }), "$what: and no longer when the clients have gone");
 }
 
 # A client may be refused until the memory has waited for others for a second.
@@ -112,23 +116,23 @@ sub long_answer
 {
 	my $reader = RawClient->new($endpoint);
 	$reader->send($all_big);
-	return ($reader->read_until(qr/"count":"10"\}|out of memory/, 10) // '') =~ /"count"/;
+	return ($reader->read_until(qr/"count":"10"\}|out of memory/) // '') =~ /"count"/;
 }
 
 # The limit
-$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.client_memory = '16MB'");
-$cluster->node(1)->reload;
+reload_gateway($cluster->node(1), $endpoint, client_memory => '16MB');
 for my $kind (@kinds)
 {
 	my ($what, $least, $make) = @$kind;
+	my $count = min(200, int(12 * MB / $least));
 	my @clients;
 	my $most = 0;
 	my $answers = 0;
 	for my $round (1 .. 4)
 	{
-		push @clients, map { eval { $make->() } // () } 1 .. CLIENTS;
+		push @clients, map { eval { $make->() } // () } 1 .. $count;
 		$most = counted() if counted() > $most;
-		$answers++ if $cluster->wait_until('a long answer', \&long_answer, 20);
+		$answers++ if $cluster->wait_until('a long answer', \&long_answer);
 	}
 	cmp_ok($most, '<', 17 * MB, "$what: the limit holds");
 	is($answers, 4, "$what: other clients receive long answers");

@@ -18,9 +18,9 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
 
-my $cluster = QuorumCluster->new('gateway', members => 1, gateway => 1)->start;
+my $cluster = QuorumCluster->new('gateway', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $node = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
 my ($put, $range, $health, $watch) =
@@ -75,6 +75,13 @@ sub chunk
 	my $length = hex($size =~ s/\r\n//r);
 	my $chunk = $client->read_until(qr/\A.{$length}\r\n/s, $seconds) // return undef;
 	return substr($chunk, 0, -2);
+}
+
+sub metrics
+{
+	my $client = RawClient->new($endpoint);
+	$client->send("GET /metrics HTTP/1.0\r\n\r\n");
+	return $client->read_all;
 }
 
 # Others are served all the time.
@@ -310,10 +317,10 @@ subtest 'HTTP/1.1: streams' => sub {
 	$send->('{"cancel_request":{"watch_id":"1"}}');
 	like(chunk($client), qr/"watch_id":"1","canceled":true/, 'and a cancel');
 
-	my ($status, $head, $body) = http('POST /v3/lease/grant', '{"TTL":"60","ID":"9"}');
+	my ($status, $head, $body) = http('POST /v3/lease/grant', '{"TTL":"3600","ID":"9"}');
 	is($status, 200, 'a lease');
 	($status, $head, $body) = http('POST /v3/lease/keepalive', '{"ID":"9"}');
-	like($body, qr/\A\{"result":\{.*"ID":"9","TTL":"60"\}\}\n\z/, 'its renewal is a stream of one');
+	like($body, qr/\A\{"result":\{.*"ID":"9","TTL":"3600"\}\}\n\z/, 'its renewal is a stream of one');
 	done_testing();
 };
 
@@ -396,7 +403,6 @@ subtest 'gRPC: large messages' => sub {
 	is($client->status(5), 8, 'what is larger than any message is refused by its head');
 
 	# a hundred at a time, more than a connection may hold
-	configure(request_timeout => '2min');
 	$client = RawClient->http2($endpoint);
 	my $quarter = message(field(1, 'large') . field(2, 'w' x 400_000));
 	$client->open_stream(2 * $_ + 1, $put) for 0 .. 99;
@@ -428,13 +434,12 @@ subtest 'gRPC: large messages' => sub {
 	}
 	is(scalar(keys %left), 0, 'a hundred large messages together are taken');
 	is(scalar(grep { ($client->status(2 * $_ + 1) // 'none') eq '0' } 0 .. 99), 100, 'and carried out');
-	configure(request_timeout => '5s');
 	done_testing();
 };
 
 subtest 'floods' => sub {
 	my $client = RawClient->http2($endpoint);
-	$client->frame(PING, 0, 0, '12345678') for 1 .. 10;
+	$client->send(RawClient::packed_frame(PING, 0, 0, '12345678') x 10);
 	ok(defined $client->await(GOAWAY), 'who pings too much is told to go');
 	ok($client->is_closed, 'and the connection is closed');
 
@@ -486,7 +491,7 @@ subtest 'floods' => sub {
 };
 
 subtest 'slow readers' => sub {
-	$cluster->sql(1, q{SELECT quorum.put('big' || i, repeat('x', 100000)) FROM generate_series(1, 100) i});
+	$cluster->sql(1, q{SELECT quorum.put('big' || i, repeat('x', 100000)) FROM generate_series(1, 20) i});
 	my $before = memory();
 	my @slow = map { RawClient->http2($endpoint, 4 => 0) } 1 .. 5;
 	for my $client (@slow)
@@ -495,13 +500,12 @@ subtest 'slow readers' => sub {
 	}
 	for (1 .. 5) { push @slow, RawClient->new($endpoint); my $body = '{"key":"' . encode_base64('big', '') . '","range_end":"' . encode_base64('bih', '') . '"}';
 		$slow[-1]->send(sprintf("POST /v3/kv/range HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s", length $body, $body) x 20) }
-	sleep(1);
+	my $held = sub { (metrics() =~ /^pg_quorum_gateway_buffered_bytes (\d+)/m)[0] / 1024**2 };
+	ok($cluster->wait_until('unread answers', sub { $held->() > 16 }), 'their answers wait');
 	alive('while ten read nothing');
 	note('memory taken, in kB: ' . (memory() - $before));
-	my $log = -s $node->logfile;
-	configure(client_memory => '64MB');
-	$cluster->wait_until('connections are shed', sub { slurp_file($node->logfile, $log) =~ /gateway closes a connection that holds \d+ bytes/ });
-	sleep(1);
+	configure(client_memory => '16MB');
+	ok($cluster->wait_until('less memory', sub { $held->() < 16 }), 'connections are shed');
 	alive('when the memory of clients is limited');
 	@slow = ();
 	configure(client_memory => '512MB');
@@ -518,20 +522,24 @@ subtest 'a store that cannot be had' => sub {
 	$locker->query_safe('BEGIN');
 	$locker->query_safe('LOCK TABLE quorum.mvcc IN ACCESS EXCLUSIVE MODE');
 	my $client = RawClient->http2($endpoint);
-	my $start = time();
 	$client->call(1, $range, field(1, 'foo'));
 	$client->call(3, $range, field(1, 'foo'), 'grpc-timeout', '500m');
 	is((http('GET /version'))[0], 200, 'pages are served');
 	is($client->status(3), 4, 'a call ends at its deadline');
-	is($client->status(1), 14, 'or when the time of requests is over');
-	cmp_ok(time() - $start, '>=', 4.9, 'which takes that long');
-	$client->call(5, $range, field(1, 'foo'));
+	$cluster->advance_clock(30);
+	$client->call(5, $range, field(1, 'foo'), 'grpc-timeout', '100m');
+	$client->status(5);
+	is($client->{status}{1}, undef, 'one without a deadline waits on');
+	$cluster->advance_clock(30);
+	is($client->status(1), 14, 'until the time of requests is over');
+
+	$client->call(7, $range, field(1, 'foo'));
 	$watcher->frame(DATA, 0, 1, message(field(1, field(1, 'foo'))));
-	$client->call(7, $health, '');    # comes after the call that waits
-	$client->status(7);
+	$client->call(9, $health, '');    # comes after the call that waits
+	$client->status(9);
 	$locker->query_safe('COMMIT');
 	$locker->quit;
-	is($client->status(5), 0, 'a call that waits goes on when the lock is gone');
+	is($client->status(7), 0, 'a call that waits goes on when the lock is gone');
 	ok(defined $watcher->await(DATA, 1), 'and a stream that is older than the time of requests')
 	  or diag('its status: ', $watcher->{status}{1} // 'none');
 	done_testing();

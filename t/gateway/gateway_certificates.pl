@@ -20,6 +20,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+Psql::keep_all_sessions();
+
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my ($port, $plain) = map { PostgreSQL::Test::Cluster::get_free_port() } 1 .. 2;
 my $served = qr/HTTP\/1\.1 200 OK/;
@@ -72,6 +74,7 @@ install('alice.chain', 'ours.crt', 'root.crt');
 install('trusted', 'ours.crt');
 
 my $cluster = QuorumCluster->new('certificates', members => 1, conf => <<"END")->start;
+pg_quorum.request_timeout = '60s'
 pg_quorum.listen_client_urls = 'https://127.0.0.1:$port,http://127.0.0.1:$plain'
 pg_quorum.cert_file = '$folder/server.crt'
 pg_quorum.key_file = '$folder/server.key'

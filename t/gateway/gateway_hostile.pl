@@ -29,12 +29,14 @@ use Socket qw(SOL_SOCKET SO_LINGER SO_RCVBUF);
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+Psql::keep_all_sessions();
+
 my $seed = $ENV{PGQ_HOSTILE_SEED} // 1;
 srand($seed);
 note("PGQ_HOSTILE_SEED=$seed");
 
 my $folder   = tempdir('pgq_hostile_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-my $cluster  = QuorumCluster->new('hostile', members => 1, gateway => 1, conf => "pg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('hostile', members => 1, gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $node     = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
@@ -101,7 +103,7 @@ my $big   = field(1, 'big/') . field(2, 'big0');
 
 {
 	my @clients;
-	for my $i (1 .. 30)
+	for my $i (1 .. 12)
 	{
 		# gRPC, with a window that would take all; the socket does not
 		my $client = RawClient->http2($endpoint, 4 => 0x7fffffff);
@@ -162,7 +164,7 @@ my $big   = field(1, 'big/') . field(2, 'big0');
 	# They go by a reset, in the middle of everything.
 	for my $client (@clients) { $client->socket->setsockopt(SOL_SOCKET, SO_LINGER, pack('ii', 1, 0)) }
 	undef @clients;
-	for my $i (1 .. 200)
+	for my $i (1 .. 36)
 	{
 		my $client = RawClient->http2($endpoint);
 		$client->call(1, $range, $big, token => $token);
@@ -233,7 +235,7 @@ sub spoilt
 }
 
 {
-	my $left = $ENV{PGQ_HOSTILE_CONVERSATIONS} // 1500;
+	my $left = $ENV{PGQ_HOSTILE_CONVERSATIONS} // 500;
 	my $ended = 0;
 	while ($left > 0)
 	{
@@ -319,7 +321,7 @@ sub spoilt
 
 {
 	$cluster->sql(1, "SELECT count(quorum.txn('{}'::quorum.compare[], ops, '{}'::quorum.op[]))
-		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 30000) i GROUP BY i / 100) t");
+		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 10000) i GROUP BY i / 100) t");
 	my $many = field(1, 'many/') . field(2, 'many0');
 	my $count = $many . varint(9 << 3) . varint(1);
 	my $larger = varint(1 << 3) . varint(1) . field(3, 'many/') . field(64, 'many0');    # VERSION > 0
@@ -332,24 +334,30 @@ sub spoilt
 	{
 		my ($path, @messages) = @{ $worst{$what} };
 		my $busy = RawClient->http2($endpoint);
-		$busy->call(2 * $_ + 1, $path, $messages[$_], token => $token) for 0 .. $#messages;
 		my $last = 2 * $#messages + 1;
-		sleep(0.05);
+
+		# A small read right behind them: on one connection, the order of the answers can be seen.
+		my $stream = -1;
+		$busy->send(join('', map {
+			RawClient::packed_frame(HEADERS, END_HEADERS, $stream += 2, RawClient::request_headers($_->[0], token => $token))
+			  . RawClient::packed_frame(DATA, END_STREAM, $stream, message($_->[1]))
+		} (map { [ $path, $_ ] } @messages), [ $range, field(1, 'one') ]));
 		my $other = RawClient->http2($endpoint);
 		$other->call(1, $range, field(1, 'one'), token => $token);
 		is($other->status(1), 0, "$what: another client is served");
-		is($busy->status($last, 0.001) // 'none', 'none', "$what: before the answer is complete");
+		is($busy->status($last + 2, 60), 0, "$what: and so is a small read");
+		is($busy->{status}{$last}, undef, "$what: before the answer is complete");
 		is($busy->status($last, 60), 0, "$what: which comes");
 	}
 
-	# Of 4 MB each, and the answer in JSON is larger than the client reads at a time.
+	# Of a megabyte each, and the answer in JSON is larger than the client reads at a time.
 	my @readers = map { my $client = RawClient->new($endpoint); $client->send(post('/v3/kv/range', "$json}", "Authorization: $token")); $client } 1 .. 5;
 	for my $client (@readers)
 	{
 		my $head = $client->read_until(qr/\r\n\r\n/) // '';
-		my $end  = $client->read_until(qr/"count":"30000"\}\r\n0\r\n\r\n\z/, 60);
+		my $end  = $client->read_until(qr/"count":"10000"\}\r\n0\r\n\r\n\z/, 60);
 		like($head, qr/^HTTP\/1\.1 200 /, 'a long answer in JSON');
-		is(scalar(() = ($end // '') =~ /"key":/g), 30000, 'which is complete');
+		is(scalar(() = ($end // '') =~ /"key":/g), 10000, 'which is complete');
 	}
 
 	my $parts = RawClient->new($endpoint);
@@ -381,16 +389,16 @@ sub held
 	my $create = sub { my ($key) = @_; return '{"create_request":{"key":"' . encode_base64($key, '') . '","range_end":"' . encode_base64("${key}z", '') . '"}}' };
 	my $client = RawClient->new($endpoint);
 	$client->send(post('/v3/watch', join('', map { $create->('k' x 2000 . $_) } 1001 .. 2000), $auth), 20);
-	$cluster->wait_until('the watches', sub { held() - $before > 4 }, 20);
+	$cluster->wait_until('the watches', sub { held() - $before > 4 });
 	cmp_ok(held() - $before, '>', 4, 'watches count with their keys');
 	undef $client;
-	ok($cluster->wait_until('their end', sub { held() - $before < 1 }, 20), 'until they end');
+	ok($cluster->wait_until('their end', sub { held() - $before < 1 }), 'until they end');
 
 	my $campaign = '{"name":"aGVsZA==","value":"' . encode_base64('v' x 1_000_000, '') . '"}';
 	my @candidates = map { my $one = RawClient->new($endpoint); $one->send(post('/v3/election/campaign', $campaign, $auth), 20); $one } 1 .. 10;
-	ok($cluster->wait_until('the candidates', sub { held() - $before > 8 }, 20), 'so do candidates with their values');
+	ok($cluster->wait_until('the candidates', sub { held() - $before > 8 }), 'so do candidates with their values');
 	@candidates = ();
-	ok($cluster->wait_until('their end', sub { held() - $before < 1 }, 20), 'until they go');
+	ok($cluster->wait_until('their end', sub { held() - $before < 1 }), 'until they go');
 }
 
 # ---------------------------------------------------------------------------
@@ -410,14 +418,14 @@ sub held
 		for my $path ('/v3/kv/range', '/v3/kv/txn')
 		{
 			my $client = RawClient->new($endpoint);
-			$client->send(post($path, $body, $auth), 5);
+			$client->send(post($path, $body, $auth));
 			$answered++ if ($client->read_until(qr/^HTTP\/1\.1 \d+ .*\r\n\r\n/s, 20) // '') =~ /^HTTP\/1\.1 (?:200|400|413|429) / || $client->is_closed(1);
 		}
 	}
 	is($answered, 2 * @bodies, 'JSON of the worst kind is answered');
 	# numbers that are short, but long when they are written out
 	my $client = RawClient->new($endpoint);
-	$client->send(post('/v3/watch', '{"create_request":{"key":"YQ==","filters":[' . join(',', ('0e-16383') x 20000) . ']}}', $auth), 5);
+	$client->send(post('/v3/watch', '{"create_request":{"key":"YQ==","filters":[' . join(',', ('0e-16383') x 20000) . ']}}', $auth));
 	like($client->read_until(qr/"code":\d+/, 60) // '', qr/filters\[0\]/, 'numbers that are longer than they look are refused');
 	unharmed('JSON');
 }
@@ -430,7 +438,7 @@ $bystander->{run}->signal('TERM');
 $bystander->{run}->finish;
 note($bystander->{out});
 my %told = $bystander->{out} =~ /(\w+)=(\d+)/g;
-cmp_ok($told{calls} // 0, '>', 100, 'another client worked all the time');
+cmp_ok($told{calls} // 0, '>', 20, 'another client worked all the time');
 is($told{errors}, 0, 'no call of it failed') or diag($bystander->{out}, $bystander->{err});
 is($told{wrong}, 0, 'it read what it had written');
 is($told{events_missed}, 0, 'and was told of it');

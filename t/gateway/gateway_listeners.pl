@@ -16,6 +16,8 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
+Psql::keep_all_sessions();
+
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my ($client, $http, $metrics) = map { PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
 my $range = '/etcdserverpb.KV/Range';
@@ -30,6 +32,7 @@ my $taken = IO::Socket::UNIX->new(Local => "$folder/taken", Listen => 100) or BA
 append_to_file("$folder/file", 'precious');
 
 my $cluster = QuorumCluster->new('listeners', members => 1, conf => <<"END")->start;
+pg_quorum.request_timeout = '60s'
 pg_quorum.listen_client_urls = 'http://127.0.0.1:$client,unix://$folder/plain,unixs://$folder/tls,unix://$folder/file,unix://$folder/taken'
 pg_quorum.listen_metrics_urls = 'http://0.0.0.0:$metrics'
 pg_quorum.host_whitelist = 'x,localhost'

@@ -1,4 +1,5 @@
 # The metrics count what happens: times of calls, changed keys, and what is slow or late.
+# The dashboard and the alerts in monitoring/ fit them.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,11 +11,15 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use HTTP::Tiny;
+use JSON::XS;
+use List::Util 'uniq';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('metrics', gateway => 1, conf => "pg_quorum.request_timeout = '3min'")->start;
 my $http = HTTP::Tiny->new(no_proxy => '127.0.0.1', timeout => 180);
@@ -36,6 +41,13 @@ sub total
 	$sum += value($_, $sample) for $cluster->members;
 	return $sum;
 }
+
+my $files   = "$FindBin::RealBin/../../monitoring";
+my $metrics = page($cluster->leader);
+my @panels  = map { $_->{targets}[0]{expr} } @{ decode_json(slurp_file("$files/dashboard.json"))->{panels} };
+my @used    = uniq(map { /\b((?:etcd|grpc_server|pg_quorum)_\w+)/g } @panels, slurp_file("$files/alerts.yml"));
+cmp_ok(scalar @used, '>', 10, 'the dashboard and the alerts use metrics');
+is(join(' ', grep { $metrics !~ /^$_[ {]/m } @used), '', 'a member has all of them');
 
 # Kubernetes writes only with transactions.
 post('kv/txn', '{"success": [{"request_put": {"key": "YQ=="}}, {"request_put": {"key": "Yg=="}}], "failure": [{"request_put": {"key": "Yw=="}}]}');
@@ -86,7 +98,7 @@ ok( $cluster->wait_until('a slow read',
 			my $follower = $leader % 3 + 1;
 			my $pid = $cluster->worker_pid($leader, 'pg_quorum raft');
 			my $before = value($follower, $slow);
-			kill('STOP', $pid);
+			$cluster->stop_asleep($leader, $pid);
 			$http->post('http://' . $cluster->endpoint($follower) . '/v3/kv/range', { content => '{"key": "YQ=="}' });
 			kill('CONT', $pid);
 			$cluster->sql($leader, q{SELECT quorum.get('a')});

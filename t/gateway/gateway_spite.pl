@@ -15,7 +15,7 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
-my $cluster  = QuorumCluster->new('spite', members => 1, gateway => 1, conf => "pg_quorum.client_memory = '16MB'")->start;
+my $cluster  = QuorumCluster->new('spite', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '16MB'")->start;
 my $endpoint = $cluster->endpoint(1);
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_add('nobody', 'secret')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
@@ -64,6 +64,8 @@ sub is_served
 }
 
 # Frames that concern all streams of a connection
+my $headers = RawClient::request_headers('/etcdserverpb.KV/Range');
+my $streams = join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, 2 * $_ + 1, $headers) } 0 .. 4999);
 for my $kind ([ 'SETTINGS', SETTINGS, 0, 0, pack('nN', 4, 70_000) ], [ 'GOAWAY', GOAWAY, 0, 0, pack('NN', 0, 0) ],
 	[ 'PRIORITY', 2, 0, 1, pack('NC', 0x80000000, 16) ])
 {
@@ -71,7 +73,7 @@ for my $kind ([ 'SETTINGS', SETTINGS, 0, 0, pack('nN', 4, 70_000) ], [ 'GOAWAY',
 	for my $frames (5, 900)
 	{
 		my $client = RawClient->http2($endpoint);
-		$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, 2 * $_ + 1, RawClient::request_headers('/etcdserverpb.KV/Range')) } 0 .. 4999));
+		$client->send($streams);
 		$client->send(RawClient::packed_frame(@frame) x $frames);
 		is(!!is_served($client), $frames == 5, "$frames frames $name beside many streams");
 	}

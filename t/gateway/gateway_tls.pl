@@ -21,7 +21,10 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use TimeOfDay qw(use_own_time_of_day advance_time_of_day);
+
+Psql::keep_all_sessions();
+use_own_time_of_day();
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my $port   = PostgreSQL::Test::Cluster::get_free_port();
@@ -40,16 +43,16 @@ sub openssl
 
 sub certificate
 {
-	my ($file, $name) = @_;
-	openssl('', qw(req -newkey rsa:2048 -nodes -keyout), "$folder/$file.key", '-out', "$folder/$file.csr", '-subj', "/CN=$name");
+	my ($file, $name, $kind) = @_;
+	openssl('', qw(req -newkey), $kind // qw(ec -pkeyopt ec_paramgen_curve:prime256v1), qw(-nodes -keyout), "$folder/$file.key", '-out', "$folder/$file.csr", '-subj', "/CN=$name");
 	openssl('', qw(x509 -req -days 10 -CAcreateserial -in), "$folder/$file.csr", '-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key",
 		'-out', "$folder/$file.crt");
 	chmod 0600, "$folder/$file.key";
 	return;
 }
 
-openssl('', qw(req -x509 -newkey rsa:2048 -nodes -days 10 -subj /CN=ca -keyout), "$folder/ca.key", '-out', "$folder/ca.crt");
-certificate('first', 'first');
+openssl('', qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 10 -subj /CN=ca -keyout), "$folder/ca.key", '-out', "$folder/ca.crt");
+certificate('first', 'first', 'rsa:2048');
 certificate('second', 'second');
 certificate('client', 'somebody');
 sub install { my ($file) = @_; system('cp', "$folder/$file.$_", "$folder/server.$_") == 0 or die for qw(crt key); return }
@@ -58,7 +61,7 @@ install('first');
 my $cluster = QuorumCluster->new(
 	'gateway_tls',
 	members => 1,
-	conf => "pg_quorum.listen_client_urls = 'https://127.0.0.1:$port, http://127.0.0.1:$plain, http://0.0.0.0:$open, "
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.listen_client_urls = 'https://127.0.0.1:$port, http://127.0.0.1:$plain, http://0.0.0.0:$open, "
 	  . "http://127.0.0.1:$both, https://127.0.0.1:$both, http://0.0.0.0:$mixed, https://0.0.0.0:$mixed'\n"
 	  . "pg_quorum.cert_file = '$folder/server.crt'\npg_quorum.key_file = '$folder/server.key'\n")->start;
 my $node = $cluster->node(1);
@@ -186,7 +189,6 @@ PostgreSQL::Test::Utils::append_to_file("$folder/serial", "1000\n");
 sub issue
 {
 	my ($name, @args) = @_;
-	# The search for an RSA key can take longer than a short certificate lives.
 	openssl('', qw(req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout), "$folder/$name.key", '-out', "$folder/$name.csr", '-subj', "/CN=$name");
 	my ($out, $err) = openssl('', 'ca', '-batch', '-notext', '-config', "$folder/ca.cnf", '-in', "$folder/$name.csr", '-out', "$folder/$name.crt", @args);
 	-s "$folder/$name.crt" or die "no certificate: $err";
@@ -194,11 +196,12 @@ sub issue
 	return;
 }
 my $from = -s $node->logfile;
-issue('short', '-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + 12)));
+issue('short', '-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + 3600)));
 install('short');
 reload();
-like(ask('-CAfile', "$folder/ca.crt"), qr/subject=CN ?= ?short.*Verify return code: 0 \(ok\)/s, 'a certificate with seconds to live');
+like(ask('-CAfile', "$folder/ca.crt"), qr/subject=CN ?= ?short.*Verify return code: 0 \(ok\)/s, 'a certificate with an hour to live');
 unlike(reason(), qr/expired/, 'of which nobody complains');
+advance_time_of_day(3601);
 ok($cluster->wait_until('the end of the certificate', sub { reason() =~ /the certificate of the gateway has expired$/ }), 'quorum.status says when it has expired');
 like(HTTP::Tiny->new->get("http://127.0.0.1:$both/health")->{content}, qr/"true".*has expired/, 'so does the health page');
 like(ask('-CAfile', "$folder/ca.crt"), qr/certificate has expired/, 'which clients notice');
@@ -216,7 +219,7 @@ ok($cluster->wait_until('the status', sub { reason() !~ /certificate/ }), 'and t
 reload(trusted_ca_file => "$folder/ca.crt", client_cert_auth => 'on');
 unlike(ask(), qr/200 OK/, 'who shows no certificate is not served');
 like(ask('-cert', "$folder/client.crt", '-key', "$folder/client.key"), qr/200 OK/, 'who shows one is');
-openssl('', qw(req -x509 -newkey rsa:2048 -nodes -days 10 -subj /CN=root -keyout), "$folder/self.key", '-out', "$folder/self.crt");
+openssl('', qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 10 -subj /CN=root -keyout), "$folder/self.key", '-out', "$folder/self.crt");
 unlike(ask('-cert', "$folder/self.crt", '-key', "$folder/self.key"), qr/200 OK/, 'but for one that somebody else has signed');
 
 # revoked certificates
@@ -235,7 +238,7 @@ for my $format ('pem', 'der')
 }
 openssl('', 'ca', '-config', "$folder/ca.cnf", '-gencrl', '-crlsec', '1', '-out', "$folder/crl.pem");
 openssl('', 'ca', '-config', "$folder/ca.cnf", '-revoke', "$folder/good.crt");
-sleep(2);
+advance_time_of_day(2);
 reload(client_crl_file => "$folder/crl.pem");
 unlike(ask_as('bad'), qr/200 OK/, 'a list that should have been updated still counts');
 like(ask_as('good'), qr/200 OK/, 'and refuses nobody else');

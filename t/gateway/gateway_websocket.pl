@@ -22,8 +22,10 @@ use Test::More;
 use Time::HiRes 'sleep';
 use WebSocketClient;
 
+Psql::keep_all_sessions();
+
 my $folder   = PostgreSQL::Test::Utils::tempdir();
-my $cluster  = QuorumCluster->new('websocket', members => 1, gateway => 1, conf => "pg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('websocket', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $node     = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
@@ -62,7 +64,7 @@ sub nothing_left
 			sub {
 				@left = map { metric($_) } qw(etcd_debugging_mvcc_watcher_total pg_quorum_gateway_buffered_bytes pg_quorum_gateway_connections);
 				return $left[0] == 0 && $left[1] < 10000 && $left[2] == 1;
-			}, 20),
+			}),
 		"$what: no watch, no bytes, no connection are left") or diag("@left");
 	return;
 }
@@ -103,17 +105,17 @@ subtest 'calls' => sub {
 	is($client->farewell, 1000, 'close is answered with its code');
 
 	$client = ws('/v3/lease/grant');
-	$client->text('{"TTL":"60","ID":"9"}');
-	like($client->message, qr/"ID":"9","TTL":"60"/, 'a unary call');
+	$client->text('{"TTL":"3600","ID":"9"}');
+	like($client->message, qr/"ID":"9","TTL":"3600"/, 'a unary call');
 	is($client->farewell, 1000, 'ends with its answer');
 	$client = ws('/v3/lease/keepalive');
 	for (1 .. 3)
 	{
 		$client->text('{"ID":"9"}');
-		like($client->message, qr/"ID":"9","TTL":"60"/, 'a renewal');
+		like($client->message, qr/"ID":"9","TTL":"3600"/, 'a renewal');
 	}
 	$client->text('{"ID":"9"}') for 1 .. 1000;
-	is(scalar(grep { ($client->message // '') =~ /"ID":"9","TTL":"60"/ } 1 .. 1000), 1000, 'a thousand at once');
+	is(scalar(grep { ($client->message // '') =~ /"ID":"9","TTL":"3600"/ } 1 .. 1000), 1000, 'a thousand at once');
 
 	$client = ws('/v3beta/kv/put?method=GET');
 	$client->text('{"key":"Zm9v","value":"YmFy"}');
@@ -329,7 +331,7 @@ subtest 'violations' => sub {
 subtest 'clients that mean harm' => sub {
 	my $calm = memory();
 	my @clients;
-	for (1 .. 10)
+	for (1 .. ($ENV{PGQ_SOAK} ? 10 : 4))
 	{
 		# pings without end, and no pong is read
 		my $client = ws('/v3/watch');
@@ -482,7 +484,7 @@ subtest 'beside etcd' => sub {
 		push @told, $client->farewell;
 		# each with its request, and how many answers there are
 		for my $case (
-			[ '/v3/lease/grant', '{"TTL":"60","ID":"77"}', 1 ], [ '/v3/lease/keepalive', '{"ID":"77"}', 1 ], [ '/v3/lease/keepalive', '{"ID":"78"}{"ID":"77"}', 2 ],
+			[ '/v3/lease/grant', '{"TTL":"3600","ID":"77"}', 1 ], [ '/v3/lease/keepalive', '{"ID":"77"}', 1 ], [ '/v3/lease/keepalive', '{"ID":"78"}{"ID":"77"}', 2 ],
 			[ '/v3/kv/put', '{"key":"cA==","value":"dg=="}', 1 ], [ '/v3/kv/range', '{"key":"cA=="}', 1 ],
 			[ '/v3/kv/range', '{"key":"bm9uZQ=="}', 1 ], [ '/v3beta/kv/range?method=GET', '{"key":"cA=="}', 1 ], [ '/v3/nothing', '{}', 1 ],
 			[ '/v3/kv/txn', '{"compare":[{"key":"cA==","target":"VERSION","version":"1"}],"success":[{"request_delete_range":{"key":"cA=="}}]}', 1 ])
@@ -553,12 +555,12 @@ subtest 'the member stops' => sub {
 	my $silent = ws('/v3/kv/range');
 	my $renewals = ws('/v3/lease/keepalive');
 	ok($node->stop('fast', fail_ok => 1), 'it stops, although its clients stay');
-	my @last = map { $_->message(10) // 'nothing' } @streams;
+	my @last = map { $_->message // 'nothing' } @streams;
 	is(scalar(grep { /etcdserver: server stopped/ } @last), 20, 'watches are told') or diag($last[0]);
-	is(join(' ', map { $_->farewell(10) } @streams), join(' ', (1001) x 20), 'and goodbye is said to them');
-	is($silent->farewell(10), 1001, 'and to whom had not called yet');
-	like($renewals->message(10) // 'nothing', qr/server stopped/, 'and renewals');
-	is($renewals->farewell(10), 1001, 'as well');
+	is(join(' ', map { $_->farewell } @streams), join(' ', (1001) x 20), 'and goodbye is said to them');
+	is($silent->farewell, 1001, 'and to whom had not called yet');
+	like($renewals->message // 'nothing', qr/server stopped/, 'and renewals');
+	is($renewals->farewell, 1001, 'as well');
 	$node->start;
 	$cluster->leader;
 	$cluster->await_gateways;

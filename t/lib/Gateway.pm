@@ -26,14 +26,16 @@ sub reload_gateway
 	$node->reload;
 
 	# The postmaster passes the signal on before it starts another session.
-	$node->safe_psql('postgres', 'SELECT');
+	my $session = RawClient->new('127.0.0.1:' . $node->port);
+	shutdown($session->socket, 1);
+	$session->is_closed(120) or croak 'the postmaster does not answer';
 
 	# The gateway reloads between two turns, and the first request may fall into the one before.
 	for (1 .. 2)
 	{
 		my $client = RawClient->new($endpoint);
 		$client->send("GET /version HTTP/1.0\r\n\r\n");
-		$client->is_closed or croak "the gateway at $endpoint does not answer";
+		$client->is_closed(120) or croak "the gateway at $endpoint does not answer";
 	}
 	return;
 }
