@@ -20,7 +20,7 @@ my @drivers = (
 	[ 'JDBC',          'java', 'java', '-XX:TieredStopAtLevel=1', '-cp', "$built/java/classes:$built/java/lib/*", 'Driver' ],
 	[ 'pgx',           'go',   "$built/go/driver" ]);
 
-my $cluster = QuorumCluster->new('drivers', members => 1)->start;
+my $cluster = QuorumCluster->new('drivers', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $pooler  = Pooler->start($cluster->port(1));
 for my $driver (@drivers)
 {

@@ -12,10 +12,11 @@ use lib "$FindBin::RealBin/../lib";
 use Etcd qw(etcdctl etcd_tool);
 use EtcdFiles qw(output_of);
 use EtcdWal qw(all_of etcd_ahead etcd_call);
+use Gateway 'reload_gateway';
 use QuorumCluster;
 use Test::More;
 
-my @versions = ('-3.5', '-3.6', '');
+my @versions = ('-3.5', $ENV{PGQ_SOAK} ? '-3.6' : (), '');
 for my $program (map { ("etcd$_", "etcdutl$_") } @versions)
 {
 	etcd_tool($program) or plan(skip_all => "no $program: scripts/etcd-tools builds it where there is Go");
@@ -30,15 +31,17 @@ sub take_over
 	my ($folder) = @_;
 	my $reason;
 	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
-	$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.etcd_data_dir = '$folder'");
+	$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.etcd_data_dir = '$folder'\npg_quorum.request_timeout = '1s'");
 	$cluster->node(1)->restart;
 	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');
 	$cluster->wait_until('the takeover', sub {
 			$reason = $cluster->try_sql(1, "SELECT reason FROM quorum.status WHERE reason ~ 'cannot be taken over'");
 			return $reason || defined $cluster->try_sql(1, 'SELECT quorum.revision()');
 		}, 300);
-	$cluster->await_gateways unless $reason;
-	return $reason // '';
+	return $reason if $reason;
+	$cluster->await_gateways;
+	reload_gateway($cluster->node(1), $endpoint, request_timeout => '60s');
+	return '';
 }
 
 sub members

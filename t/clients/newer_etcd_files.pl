@@ -19,7 +19,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my @versions = ('-3.5', '-3.6', '');
+my @versions = ('-3.5', $ENV{PGQ_SOAK} ? '-3.6' : (), '');
 for my $program ('bbolt', map { ("etcd$_", "etcdutl$_") } @versions)
 {
 	etcd_tool($program) or plan(skip_all => "no $program: scripts/etcd-tools builds it where there is Go");
@@ -27,7 +27,7 @@ for my $program ('bbolt', map { ("etcd$_", "etcdutl$_") } @versions)
 
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 my $restore = "$FindBin::RealBin/../../scripts/restore";
-my $cluster = QuorumCluster->new('newer_files', members => 1, gateway => 1)->start;
+my $cluster = QuorumCluster->new('newer_files', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my ($revision, undef, $keys, @revisions) = fill_store($cluster, 1);
 
 # The hash of all changes since the compaction, which etcd's members compare.  The tool writes to its file.
@@ -58,7 +58,7 @@ for my $version (@versions)
 
 	etcdctl($newer->endpoints, 'put', "from/etcd$version", $_) for 1 .. 3;
 	is(etcdctl($newer->endpoints, 'snapshot', 'save', "$folder/newer$version")->{code}, 0, "$name saves a snapshot");
-	my $importer = QuorumCluster->new('newer' . ($version =~ tr/0-9//cdr), members => 1, gateway => 1)->start;
+	my $importer = QuorumCluster->new('newer' . ($version =~ tr/0-9//cdr), members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 	like(output_of($restore, "$folder/newer$version", $importer->conninfo(1)), qr/the store is at revision @{[ $revision + 3 ]}$/, 'it is imported');
 	same_history("this store with the file of $name", $importer->endpoint(1), $newer->endpoints, [ @revisions, $revision + 2 ]);
 	is(etcdctl($importer->endpoint(1), 'auth', 'enable')->{code}, 0, 'the users are there');
@@ -73,7 +73,7 @@ etcdctl($etcd->endpoints, 'put', 'from/etcd', $_) for 1 .. 20;
 etcdctl($etcd->endpoints, 'del', 'the-end');
 etcdctl($etcd->endpoints, 'put', 'the-end', 'the-end');
 etcdctl($etcd->endpoints, 'snapshot', 'save', "$folder/from_etcd");
-my $target = QuorumCluster->new('again', members => 1, gateway => 1)->start;
+my $target = QuorumCluster->new('again', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 like(output_of($restore, "$folder/from_etcd", $target->conninfo(1)), qr/the store is at revision @{[ $revision + 22 ]}$/, "a file of Debian's etcd is imported");
 etcdctl($target->endpoint(1), 'snapshot', 'save', "$folder/again");
 is(hash_kv("$folder/again"), hash_kv("$folder/from_etcd"), 'saved again, it has the same hash of all changes');

@@ -1,4 +1,4 @@
-# The steps of t/etcd/patroni.pl with the newest Patroni, TLS and a user.
+# The steps of t/etcd/patroni.pl with the newest Patroni, TLS and a user.  The failovers need PGQ_SOAK.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -27,7 +27,7 @@ SELECT quorum.role_add('patroni'), quorum.role_grant_permission('patroni', 'read
 SELECT quorum.user_add('patroni', 'of-patroni'), quorum.user_grant_role('patroni', 'patroni');
 SELECT quorum.auth_enable();
 SQL
-use_patroni($cluster,
+use_patroni($cluster, failovers => !!$ENV{PGQ_SOAK},
 	programs => $program =~ s{/patroni$}{}r,
 	etcd3    => '  hosts: ' . "$tls\n  protocol: https\n  cacert: $ca\n  username: patroni\n  password: of-patroni");
 $cluster->stop;

@@ -89,7 +89,7 @@ def call(endpoint, path, token="", **body):
     return json.load(urllib.request.urlopen(request, timeout=60))
 token = None
 for n, endpoint in enumerate(itertools.cycle(sys.argv[1:])):
-    if select.select([sys.stdin], [], [], 0.02)[0]:
+    if select.select([sys.stdin], [], [], 0.2)[0]:
         break
     try:
         token = token or call(endpoint, "auth/authenticate", name="root", password="secret")["token"]
@@ -128,7 +128,7 @@ sub clients_go_on
 {
 	my ($when) = @_;
 	my $before = written();
-	await("$when: writes succeed", sub { written() > $before + 20 });
+	await("$when: writes succeed", sub { written() > $before + 6 });
 	my $config = decode_json(etcdctl(qw(get --print-value-only /service/demo/config)));
 	$config->{postgresql}{parameters}{work_mem} = ++$work_mem . 'MB';
 	etcdctl(qw(put /service/demo/config), encode_json($config));

@@ -21,6 +21,8 @@ sub program
 	return etcd_tool($name) // plan(skip_all => "no $name: scripts/etcd-tools builds it where there is Go");
 }
 
-my @pasts = map { [ map { program($_) } split(/,/) ] } split(' ', $ENV{PGQ_ETCD_PASTS} // 'etcd-3.5.16 etcd-3.5,etcd-3.6 etcd');
+# takeover_patroni.pl and newer_etcd_dirs.pl take over the newest one too.
+my $usual = 'etcd-3.5.16 etcd-3.5,etcd-3.6' . ($ENV{PGQ_SOAK} ? ' etcd' : '');
+my @pasts = map { [ map { program($_) } split(/,/) ] } split(' ', $ENV{PGQ_ETCD_PASTS} // $usual);
 check_takeover(fault_seed(), @$_) for @pasts;
 done_testing();

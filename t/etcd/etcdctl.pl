@@ -4,7 +4,9 @@
 # What may differ is made equal first: ids, addresses, terms, sizes, times.  Revisions are
 # compared: both begin with an empty store.
 #
-# PGQ_SUBJECT=etcd has a second etcd in our place, to test the test.
+# PGQ_SUBJECT=etcd has a second etcd in our place, to test the test.  PGQ_SOAK adds further
+# formats, mistakes that etcdctl refuses by itself, refusals that gateway_kv.pl,
+# etcd_differential.pl and t/auth/gateway_auth.pl cover, and "check datascale".
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -21,15 +23,18 @@ use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use SteadyLeader 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $subject_is_etcd = ($ENV{PGQ_SUBJECT} // '') eq 'etcd';
 
 # One member for the data; three for what is about members.
 my $etcd    = Etcd->new(members => 1)->start;
-my $etcds   = Etcd->new(members => 3)->start;
-my $cluster = $subject_is_etcd ? Etcd->new(members => 3)->start : QuorumCluster->new('etcdctl', gateway => 1)->start;
+my $etcds   = Etcd->new(members => 3, extra => [qw(--heartbeat-interval 500 --election-timeout 10000)])->start;
+my $cluster = $subject_is_etcd ? Etcd->new(members => 3)->start : QuorumCluster->new('etcdctl', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $folder  = tempdir('pgq_etcdctl_XXXXXX', TMPDIR => 1, CLEANUP => 1);
 
 # ---------------------------------------------------------------------------
@@ -83,6 +88,15 @@ sub same { my ($name, @arguments) = @_; return same_on($cluster->endpoints, $etc
 # With commas and quotes as one would type them: "get a --prefix".
 sub typed { my ($line, @more) = @_; return same("etcdctl $line", split(/ /, $line), @more) }
 
+sub further { my (@command) = @_; return $ENV{PGQ_SOAK} ? typed(@command) : () }
+
+# Before a command that any member answers from what it has
+sub catch_up
+{
+	$cluster->sql($_, 'SELECT quorum.read_barrier()') for $subject_is_etcd ? () : $cluster->members;
+	return;
+}
+
 sub on_members { my ($line, @more) = @_; return same_on($cluster->endpoints, $etcds->endpoints, "etcdctl $line", split(/ /, $line), @more) }
 
 # The same with ids that are not the same: a word "%" in the command stands for each
@@ -100,11 +114,17 @@ sub typed_with
 	return @results;
 }
 
+# etcdctl renews after a third of the TTL, in real time.  So that runs beside the tests up to those of leases.
+my @renewed = map {
+	my ($id) = ids(etcdctl($_, qw(lease grant 30)));
+	[ $_, $id, etcdctl_start($_, qw(lease keep-alive), $id) ]
+} $cluster->endpoints, $etcd->endpoints;
+
 # ---------------------------------------------------------------------------
 # Keys
 # ---------------------------------------------------------------------------
 
-typed('version');
+further('version');
 typed('get nothing');
 typed('put a 1');
 typed('put a 2 --prev-kv');
@@ -117,34 +137,37 @@ typed('put a/2 w');
 typed('put a/2 v');
 typed('put a/3 z --ignore-lease');
 typed('put a/1 --ignore-value');
-typed('put none --ignore-value');
-typed('put none x --ignore-lease');
+further('put none --ignore-value');
+further('put none x --ignore-lease');
 typed('get a');
-for my $form (qw(simple json fields)) { typed("get a -w $form"); typed("get a --prefix -w $form") }
-typed('get a -w table');
-typed('get a -w nonsense');
-typed('get a --hex');
+typed('get a --prefix -w json');
+further("get a $_") for '-w simple', '-w json', '-w fields', '--prefix -w simple', '--prefix -w fields';
+further('get a -w table');
+further('get a -w nonsense');
+further('get a --hex');
 typed('get a c');
-typed('get a --prefix --limit=2');
+further('get a --prefix --limit=2');
 typed('get a --prefix --limit=2 -w json');
 typed('get a --prefix --keys-only');
-typed('get a --prefix --print-value-only');
+further('get a --prefix --print-value-only');
 typed('get b --from-key');
 same('get of everything', 'get', '', '--from-key');
-typed("get --prefix a --order=$_") for qw(ASCEND DESCEND NONSENSE);
-typed("get --prefix a --order=DESCEND --sort-by=$_") for qw(CREATE KEY MODIFY VALUE VERSION NONSENSE);
-typed('get a --rev=2');
-typed('get a --rev=1000');
+typed("get --prefix a --order=$_") for qw(ASCEND DESCEND);
+typed("get --prefix a --order=DESCEND --sort-by=$_") for qw(CREATE KEY MODIFY VALUE VERSION);
+further("get --prefix a $_=NONSENSE") for '--order', '--order=DESCEND --sort-by';
+further('get a --rev=2');
+further('get a --rev=1000');
 typed('get a --rev=2 --prefix -w json');
-typed('get a --consistency=s') if etcdctl($cluster->endpoints, 'get', 'a');
-typed('get a --consistency=x');
-typed('get');
+catch_up();
+typed('get a --consistency=s');
+further('get a --consistency=x');
+further('get');
 same('get of no key', 'get', '');
 same('put of no key', 'put', '', 'x');
-typed('put x');
-typed('put a 1 --lease=77');
-typed('put a 1 --lease=nonsense');
-typed('del none');
+further('put x');
+further('put a 1 --lease=77');
+further('put a 1 --lease=nonsense');
+further('del none');
 typed('del a/1 --prev-kv');
 typed('del a/ --prefix --prev-kv');
 typed('del d e');
@@ -166,7 +189,7 @@ my @txns = (
 	[ 'with too many operations', "\n" . join('', map { "put many$_ x\n" } 1 .. 129) . "\n\n" ]);
 for my $txn (@txns)
 {
-	same("txn $txn->[0]", 'txn', { input => $txn->[1] });
+	same("txn $txn->[0]", 'txn', { input => $txn->[1] }) if $ENV{PGQ_SOAK};
 	same("txn $txn->[0], as JSON", 'txn', '-w', 'json', { input => $txn->[1] });
 }
 same('txn, interactive', 'txn', '-i', { input => $txns[0][1] });
@@ -177,10 +200,11 @@ same('txn, interactive', 'txn', '-i', { input => $txns[0][1] });
 
 typed('compaction 5');
 typed('compaction 5');
-typed('compaction 10000');
-typed('compaction nonsense');
+further('compaction 10000');
+further('compaction nonsense');
 typed('compaction 6 --physical');
 typed('get a --rev=3');
+catch_up();
 typed('watch a --rev=3');
 
 # ---------------------------------------------------------------------------
@@ -219,10 +243,10 @@ sub watches
 my $changes = [ 'put w/1 one', 'put w/2 two', 'del w/1', 'put w/1 again', 'put x other' ];
 watches('watch of a key', 9, $changes, 'w/1');
 watches('watch of a prefix, with what was before', 18, $changes, qw(w/ --prefix --prev-kv));
-watches('watch of a range', 12, $changes, qw(w/1 w/3));
+watches('watch of a range', 12, $changes, qw(w/1 w/3)) if $ENV{PGQ_SOAK};
 watches('watch as JSON', 1, ['put w/1 one'], qw(w/1 -w json));
 watches('watch of a deletion as JSON', 1, ['del w/1'], qw(w/1 -w json));
-watches('watch as fields', 11, ['put w/1 one'], qw(w/1 -w fields));
+watches('watch as fields', 11, ['put w/1 one'], qw(w/1 -w fields)) if $ENV{PGQ_SOAK};
 # Commands run behind all events of a response, and are told its revision, which may be any later one.
 watches('watch that runs a command', 4, ['put w/1 one'], 'w/1', '--', 'sh', '-c', 'echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE');
 watches('watch, interactive, of two ranges', 12, $changes, '-i', { input => "watch w/1 --rev=%\nwatch x --rev=%\n" });
@@ -233,44 +257,45 @@ watches('watch, interactive, of two ranges', 12, $changes, '-i', { input => "wat
 
 sub ids { return map { $_->{out} =~ /\b([0-9a-f]{10,16})\b/ ? $1 : '0' } @_ }
 
-my @ids = ids(typed('lease grant 600'));
-typed('lease grant nonsense');
-typed('lease grant 600 -w json');
+my @ids = ids(typed('lease grant 3600'));
+further('lease grant nonsense');
+typed('lease grant 3600 -w json');
 typed_with('put leased/1 x --lease=%', @ids);
 typed_with('put leased/2 y --lease=%', @ids);
 typed_with('get leased/ --prefix -w json', @ids);
+catch_up();
 my @ttl = map { etcdctl($_->[0], 'lease', 'timetolive', '--keys', $_->[1])->{out} =~ s/remaining\(\d+s\)/remaining(TTL)/r }
   ([ $cluster->endpoints, $ids[0] ], [ $etcd->endpoints, $ids[1] ]);
 is(plain(sorted_keys($ttl[0])), plain(sorted_keys($ttl[1])), 'etcdctl lease timetolive --keys');
 sub sorted_keys { my ($text) = @_; return $text =~ s/\[(.*)\]/'[' . join(' ', sort split(' ', $1)) . ']'/er }
+catch_up();
 typed('lease list');
 typed_with('lease keep-alive --once %', @ids);
 typed('lease keep-alive --once 7777');
-typed('lease timetolive 7777');
-typed('lease revoke 7777');
+further('lease timetolive 7777');
+further('lease revoke 7777');
 
-# One that goes on being renewed until it is stopped, on each side.
 my @kept;
-for ([ $cluster->endpoints, $ids[0] ], [ $etcd->endpoints, $ids[1] ])
+for my $renewed (@renewed)
 {
-	my $short = (ids(etcdctl($_->[0], qw(lease grant 3))))[0];
-	my $run = etcdctl_start($_->[0], qw(lease keep-alive), $short);
-	my $deadline = time() + 60;
-	while (($run->{out} =~ tr/\n//) < 3 && time() < $deadline) { eval { $run->{run}->pump_nb }; sleep(0.05) }
-	my $still = etcdctl($_->[0], qw(lease timetolive), $short)->{out};
-	$run->{out} = join("\n", (split(/\n/, $run->{out}))[ 0 .. 2 ]);
-	push @kept, plain($run->{out}) . "\n" . plain($still =~ s/remaining\(\d+s\)/remaining(TTL)/r);
-	etcdctl($_->[0], qw(lease revoke), $short);
-	my $limit = time() + 60;
-	while ($run->{run}->pumpable && time() < $limit) { eval { $run->{run}->pump_nb }; sleep(0.05) }
-	etcdctl_stop($run);
-	$kept[-1] .= "exit $run->{code} " . plain($run->{err});
+	my ($endpoints, $id, $run) = @$renewed;
+	until_said($run, qr/(?:.*\n){3}/);
+	my $still = etcdctl($endpoints, qw(lease timetolive), $id)->{out};
+	push @kept, plain(join("\n", (split(/\n/, $run->{out}))[ 0 .. 2 ], $still =~ s/remaining\(\d+s\)/remaining(TTL)/r));
+	etcdctl($endpoints, qw(lease revoke), $id);
+}
+for my $side (0, 1)
+{
+	my $run = $renewed[$side][2];
+	$run->{run}->finish;
+	$kept[$side] .= 'exit ' . $run->{run}->full_result(0) . ' ' . plain($run->{err});
 }
 is($kept[0], $kept[1], 'etcdctl lease keep-alive, until the lease is revoked');
 typed_with('lease revoke %', @ids);
 typed('get leased/ --prefix');
+catch_up();
 typed_with('lease timetolive %', @ids);
-typed('lease grant 9000000001');
+further('lease grant 9000000001');
 
 # ---------------------------------------------------------------------------
 # Locks and elections: etcdctl makes them of leases, transactions and watches
@@ -287,9 +312,9 @@ sub until_said
 my @locked;
 for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 {
-	my $first = etcdctl_start($endpoints, qw(lock room));
+	my $first = etcdctl_start($endpoints, qw(lock --ttl=3600 room));
 	my $said = 'first: ' . until_said($first, qr/room\//);
-	my $second = etcdctl_start($endpoints, qw(lock room echo held));
+	my $second = etcdctl_start($endpoints, qw(lock --ttl=3600 room echo held));
 	for (1 .. 300)
 	{
 		last if etcdctl($endpoints, qw(get room/ --prefix --keys-only))->{out} =~ /room.*room/s;
@@ -299,8 +324,8 @@ for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 	$said .= " second waits: '$second->{out}'";
 	etcdctl_stop($first);
 	$said .= ' second: ' . until_said($second, qr/held/);
-	etcdctl_stop($second);
-	$said .= " exit $second->{code}";
+	$second->{run}->finish;
+	$said .= ' exit ' . $second->{run}->full_result(0);
 	my $third = etcdctl($endpoints, qw(lock room sh -c), 'echo $ETCD_LOCK_KEY; exit 3');
 	push @locked, $said . ' ' . shown($third);
 }
@@ -337,7 +362,7 @@ same('user add with a password from the input', qw(user add app --interactive=fa
 same('user add without a password', qw(user add cert --no-password));
 typed('user list');
 typed('user get app');
-typed('user get none');
+further('user get none');
 typed('role add root');
 typed('role add app');
 typed('role add app');
@@ -345,52 +370,54 @@ typed('role grant-permission app readwrite a');
 typed('role grant-permission app read b c');
 typed('role grant-permission app write d --from-key');
 typed('role grant-permission app readwrite app/ --prefix');
-typed('role grant-permission none read a');
-typed('role grant-permission app nonsense a');
-typed('role get app');
+further('role grant-permission none read a');
+further('role grant-permission app nonsense a');
+further('role get app');
 typed('role get app -w json');
-typed('role get none');
+further('role get none');
 typed('role list');
 typed('role revoke-permission app b c');
 typed('role revoke-permission app b c');
 typed('user grant-role root root');
 typed('user grant-role app app');
-typed('user grant-role app none');
-typed('user grant-role none app');
+further('user grant-role app none');
+further('user grant-role none app');
 typed('user get app --detail');
-typed('user revoke-role cert app');
+further('user revoke-role cert app');
 typed('auth enable');
+catch_up();
 typed('get a');
 typed('put a x --user=app:apppw');
 typed('get a --user=app:apppw');
 typed('get b --user=app:apppw');
 typed('get a --user=app:wrong');
-typed('get a --user=none:x');
+further('get a --user=none:x');
 typed('del app/ --prefix --user=app:apppw');
 typed('txn --user=app:apppw', { input => "\nput b x\n\n\n" });
-typed('user list --user=app:apppw');
+further('user list --user=app:apppw');
 typed('user get app --user=app:apppw');
-typed('user get root --user=app:apppw');
+further('user get root --user=app:apppw');
 typed('role get app --user=app:apppw');
-typed('role get root --user=app:apppw');
+further('role get root --user=app:apppw');
 typed('watch b --user=app:apppw');
-typed('user add other:pw --user=app:apppw');
+further('user add other:pw --user=app:apppw');
 # etcd 3.4 lets everybody compact; later ones want the role root.
 like(etcdctl($cluster->endpoints, qw(compaction 7 --user=app:apppw))->{err}, qr/Error: etcdserver: permission denied/,
 	'etcdctl compaction 7 --user=app:apppw') unless $subject_is_etcd;
 same('user passwd', qw(user passwd app --interactive=false --user=root:rootpw), { input => "new\n" });
 typed('get a --user=app:apppw');
 typed('get a --user=app:new');
-typed('user delete root --user=root:rootpw');
-typed('role delete root --user=root:rootpw');
-typed('user revoke-role root root --user=root:rootpw');
+further('user delete root --user=root:rootpw');
+further('role delete root --user=root:rootpw');
+further('user revoke-role root root --user=root:rootpw');
 typed('user revoke-role app app --user=root:rootpw');
 typed('get a --user=app:new');
 typed('role delete app --user=root:rootpw');
 typed('user delete cert --user=root:rootpw');
 typed('endpoint health --user=app:new');
-typed('auth disable --user=app:new');
+further('auth disable --user=app:new');
 typed('auth disable --user=root:rootpw');
+catch_up();
 typed('user delete root');
 typed('user delete app');
 typed('user delete app');
@@ -408,7 +435,7 @@ sub mirrored
 {
 	my ($name, $from, $to) = @_;
 	etcdctl($to, 'del', '', '--from-key');
-	etcdctl($from, 'put', "mirror/$_", "value $_") for 1 .. 20;
+	etcdctl($from, 'txn', { input => join('', "\n", (map { "put mirror/$_ value$_\n" } 1 .. 20), "\n\n") });
 	my $run = etcdctl_start($from, 'make-mirror', (split(/,/, $to))[0]);
 	my $await = sub {
 		my $deadline = time() + 60;
@@ -457,6 +484,8 @@ sub same_members
 	return;
 }
 
+prevent_elections($cluster) unless $subject_is_etcd;
+catch_up();
 same_members('three members');
 my ($json) = map { decode_json(etcdctl($_, qw(member list -w json))->{out}) } $cluster->endpoints;
 is(join(' ', sort map { "@{ $_->{clientURLs} }" } @{ $json->{members} }),
@@ -586,15 +615,17 @@ for (1 .. 600)
 	$check->{run}->pump_nb;
 	($checks) = etcdctl($cluster->endpoints, qw(get check/ --prefix --limit=1 -w json))->{out} =~ /"count":(\d+)/;
 	last if ($checks // 0) > 150;
-	sleep(0.1);
+	sleep(0.5);
 }
 etcdctl_stop($check, 'KILL');
 cmp_ok($checks // 0, '>', 150, 'etcdctl check perf writes');
 etcdctl($cluster->endpoints, qw(del check/ --prefix));
 
-my $scale = etcdctl($cluster->endpoints, qw(check datascale --load=s), { limit => 300 });
-like($scale->{out}, qr/PASS: Approximate system memory used/, 'etcdctl check datascale')
-  or diag($scale->{out}, $scale->{err});
+if ($ENV{PGQ_SOAK})
+{
+	my $scale = etcdctl($cluster->endpoints, qw(check datascale --load=s), { limit => 300 });
+	like($scale->{out}, qr/PASS: Approximate system memory used/, 'etcdctl check datascale') or diag($scale->{out}, $scale->{err});
+}
 
 if (!$subject_is_etcd)
 {

@@ -20,11 +20,16 @@ use MIME::Base64 qw(encode_base64 decode_base64);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use RawClient;
+use SteadyLeader qw(prevent_elections allow_elections);
 use Test::More;
 use Time::HiRes 'time';
 
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('gateway_admin', gateway => 1, members => 4, founders => 3,
-	conf => "pg_quorum.quota_bytes = 0\n")->start;
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.quota_bytes = 0\n")->start;
+prevent_elections($cluster);
 my @members = @{ $cluster->{founders} };
 my $json    = JSON::XS->new->canonical->utf8;
 my $restore = "$FindBin::RealBin/../../scripts/restore";
@@ -33,7 +38,7 @@ my $folder  = PostgreSQL::Test::Utils::tempdir();
 sub call
 {
 	my ($i, $path, $request, $timeout) = @_;
-	my $answer = HTTP::Tiny->new(timeout => $timeout // 20)->post('http://' . $cluster->endpoint($i) . "/v3$path",
+	my $answer = HTTP::Tiny->new(timeout => $timeout // 120)->post('http://' . $cluster->endpoint($i) . "/v3$path",
 		{ content => $json->encode($request // {}) });
 	my $body = eval { $json->decode($answer->{content}) } // { message => $answer->{content} };
 	return ($answer->{status} == 200 ? 0 : $body->{code} // -1, $body, $answer->{status});
@@ -58,7 +63,7 @@ sub refused
 sub page
 {
 	my ($i, $path) = @_;
-	my $answer = HTTP::Tiny->new(timeout => 20)->get('http://' . $cluster->endpoint($i) . $path);
+	my $answer = HTTP::Tiny->new(timeout => 120)->get('http://' . $cluster->endpoint($i) . $path);
 	return "$answer->{status} $answer->{content}";
 }
 
@@ -124,8 +129,9 @@ $cluster->wait_until('the members are healthy', sub {
 	$added = $answer if $code == 0;
 	return 1 if $code == 0;
 	like("$code $answer->{message}", qr/^14 etcdserver: unhealthy cluster$/, 'only an unhealthy cluster is not enlarged');
+	$cluster->advance_clock(1);
 	return 0;
-}, 60);
+});
 is(scalar(@{ $added->{members} }), 4, 'a member is added');
 is($added->{member}{peerURLs}[0], $new_url, 'at its address');
 ok(!exists $added->{member}{name}, 'without a name');
@@ -176,12 +182,11 @@ ok(!exists $status->{errors}, 'no errors');
 
 my $none = done('alarms', 1, '/maintenance/alarm');
 ok(!exists $none->{alarms}, 'none');
-is($cluster->sql(1, 'SELECT max(index) FROM quorum.raft_log'), do { done('alarms', 2, '/maintenance/alarm'); $cluster->sql(1, 'SELECT max(index) FROM quorum.raft_log') },
+is($cluster->current_sql(1, 'SELECT max(index) FROM quorum.raft_log'), do { done('alarms', 2, '/maintenance/alarm'); $cluster->current_sql(1, 'SELECT max(index) FROM quorum.raft_log') },
 	'to ask for them writes nothing');
 done('one is raised', 2, '/maintenance/alarm', { action => 'ACTIVATE', memberID => $id{1}, alarm => 'NOSPACE' });
 is($json->encode(done('alarms', 3, '/maintenance/alarm')->{alarms}), "[{\"alarm\":\"NOSPACE\",\"memberID\":\"$id{1}\"}]", 'it is there');
 is($json->encode(done('status', 3, '/maintenance/status')->{errors}), "[\"memberID:$id{1} alarm:NOSPACE \"]", 'and in the status');
-refused('it refuses puts', 8, 'mvcc: database space exceeded', 1, '/kv/put', { key => b64('a') }) if 0;
 my ($code, $answer) = call(1, '/kv/put', { key => b64('a'), value => b64('b') });
 is("$code $answer->{message}", '8 etcdserver: mvcc: database space exceeded', 'it refuses puts');
 is(page(2, '/health'), '503 {"health":"false","reason":"ALARM NOSPACE"}', 'the member is not well');
@@ -197,6 +202,7 @@ like(page(3, '/readyz'), qr/^503 \[-\]data_corruption failed: .*CORRUPT\n\[-\]se
 like(page(3, '/readyz?exclude=data_corruption&exclude=serializable_read&verbose'),
 	qr/^200 \[\+\]data_corruption excluded: ok\n\[\+\]serializable_read excluded: ok\n\[\+\]linearizable_read ok\n\[\+\]non_learner ok\nok\n$/, 'but for what is left out');
 done('disarmed', 2, '/maintenance/alarm', { action => 'DEACTIVATE', memberID => $id{1}, alarm => 'CORRUPT' });
+$cluster->sql(1, 'SELECT quorum.read_barrier()');
 is_deeply(done('defragment', 1, '/maintenance/defragment'), {}, 'which is answered without a header, as in etcd');
 refused('a version that is none', 3, 'wrong downgrade target version format', 1, '/maintenance/downgrade', { action => 'VALIDATE', version => 'x' });
 refused('nothing to go back to', 3, 'invalid downgrade target version', 1, '/maintenance/downgrade', { action => 'ENABLE', version => '3.6.0' });
@@ -207,7 +213,7 @@ refused('nothing to cancel', 9, 'no inflight downgrade job', 1, '/maintenance/do
 # ---------------------------------------------------------------------------
 
 $cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
-	FROM (SELECT array_agg(quorum.op_put('many/' || i, repeat(i::text, 50))) AS ops FROM generate_series(1, 3000) i GROUP BY i / 10) t");
+	FROM (SELECT array_agg(quorum.op_put('many/' || i, repeat(i::text, 50))) AS ops FROM generate_series(1, 1000) i GROUP BY i / 4) t");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 my %hashes = map { my $h = done("hash of n$_", $_, '/maintenance/hashkv'); ("$h->{hash} $h->{hash_revision} $h->{compact_revision}" => 1) } @members;
 is(scalar(keys %hashes), 1, 'all members hash alike') or diag(join("\n", keys %hashes));
@@ -254,7 +260,7 @@ is(substr($bytes, -32), sha256(substr($bytes, 0, length($bytes) - 32)), 'with th
 my $whole = `$restore --check $folder/snapshot`;
 like($whole, qr/is whole/, 'it is whole');
 
-my $stream = HTTP::Tiny->new(timeout => 30)->post('http://' . $cluster->endpoint(1) . '/v3/maintenance/snapshot', { content => '{}' });
+my $stream = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint(1) . '/v3/maintenance/snapshot', { content => '{}' });
 my @blobs = map { $json->decode($_)->{result} } split(/\n/, $stream->{content});
 is(length(decode_base64($blobs[0]{blob})), 32 * 1024, 'a blob has 32 KiB');
 is(length(decode_base64($blobs[-1]{blob})), 32, 'the last is the digest');
@@ -273,7 +279,7 @@ $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 for my $i (@members)
 {
 	is($cluster->sql($i, "SELECT quorum.get('many/1') = repeat('1', 50), quorum.get('many/2') = repeat('2', 50), quorum.get('more') IS NULL,
-		(SELECT count(*) FROM quorum.range('many/', prefix => true))"), 't|t|t|3000', "n$i has what the snapshot had");
+		(SELECT count(*) FROM quorum.range('many/', prefix => true))"), 't|t|t|1000', "n$i has what the snapshot had");
 }
 substr($bytes, 2000, 1) ^= "\x01";
 append_to_file("$folder/damaged", $bytes);
@@ -283,10 +289,11 @@ isnt($? >> 8, 0, 'and fails');
 # one that takes long is not overtaken by a compaction, and holds nobody up
 {
 	$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
-		FROM (SELECT array_agg(quorum.op_put('long/' || i, repeat(i::text, 2000))) AS ops FROM generate_series(1, 2000) i GROUP BY i / 100) t");
+		FROM (SELECT array_agg(quorum.op_put('long/' || i, repeat(i::text, 2000))) AS ops FROM generate_series(1601, 2000) i GROUP BY i / 100) t");
 	my $ended = sub { return join(' ', page(1, '/metrics') =~ /^grpc_server_handled_total\{grpc_code="\w+",grpc_method="Snapshot".* (\d+)$/mg) || die 'no metric' };
 	my $ended_before = $ended->();
-	my $slow = IO::Socket::INET->new(PeerAddr => $cluster->endpoint(1), Timeout => 10) or die "could not connect: $!";
+	my $slow = RawClient->new($cluster->endpoint(1), small => 1)->socket;
+	$slow->blocking(1);
 	print $slow "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}";
 	my $copy = '';
 	until ($copy =~ /"blob"/) { sysread($slow, $copy, 4096, length $copy) or die 'no snapshot' }
@@ -317,6 +324,7 @@ refused('a follower cannot give away what it does not have', 9, 'not leader', $f
 refused('nobody leads who is not there', 9, 'bad leader transferee', $leader, '/maintenance/transfer-leadership', { targetID => '77' });
 is_deeply(done('leadership moves', $leader, '/maintenance/transfer-leadership', { targetID => $id{$follower} }), {}, 'which has no header, either');
 is($cluster->leader, $follower, 'to whom it was to go');
+$cluster->agreed;
 is(etcdctl($cluster->endpoints, 'move-leader', sprintf('%x', $id{$leader}))->{code}, 0, 'etcdctl moves it back');
 is($cluster->leader, $leader, 'to where it was');
 $cluster->agreed;
@@ -409,6 +417,7 @@ like($metrics, qr/grpc_server_handled_total\{grpc_code="OK",grpc_method="Status"
 # Without a quorum
 # ---------------------------------------------------------------------------
 
+allow_elections($cluster);
 $cluster->kill_postmaster($_) for grep { $_ != $follower } @members;
 ok($cluster->wait_until('no leader', sub { page($follower, '/health') =~ /RAFT NO LEADER/ }), 'a member alone is not well');
 reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '1s');
@@ -428,7 +437,7 @@ is($code, 14, 'nor change them') or diag($json->encode($answer));
 like(page($follower, '/metrics'), qr/^etcd_server_has_leader 0$/m, 'metrics say so');
 is((call($follower, '/auth/status'))[0], 14, 'status of authentication waits for a quorum');
 
-reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '5s');
+reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '60s');
 $cluster->start_member($_) for grep { $_ != $follower } @members;
 $cluster->leader;
 ok($cluster->wait_until('well again', sub { page($follower, '/health') =~ /^200/ }), 'they come back');

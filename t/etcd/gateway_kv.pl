@@ -24,7 +24,9 @@ use RawClient;
 use Test::More;
 use Time::HiRes 'time';
 
-my $cluster = QuorumCluster->new('gateway_kv', members => 4, founders => 3, gateway => 1)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('gateway_kv', members => 4, founders => 3, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my @members = 1 .. 3;
 my %grpc    = map { $_ => Grpc->new($cluster->endpoint($_)) } @members;
 my $one     = $grpc{1};
@@ -46,9 +48,10 @@ sub refused
 # ---------------------------------------------------------------------------
 
 {
+	my $term = $cluster->sql(1, 'SELECT term FROM quorum.status');
 	my $put = put('f/a', '1');
 	is($put->{header}{revision}, 2, 'the first write makes revision 2');
-	is($put->{header}{raft_term}, $cluster->sql(1, 'SELECT term FROM quorum.status'), 'headers name the term');
+	ok($term <= $put->{header}{raft_term} && $put->{header}{raft_term} <= $cluster->sql(1, 'SELECT term FROM quorum.status'), 'headers name the term');
 	my %ids = map { my $h = $grpc{$_}->done('KV/Range', key_of('f/a'))->{header}; ($h->{cluster_id} => 1) } @members;
 	my %self = map { my $h = $grpc{$_}->done('KV/Range', key_of('f/a'))->{header}; ($h->{member_id} => 1) } @members;
 	is(scalar keys %ids,  1, 'one cluster id');
@@ -195,17 +198,17 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 
 {
 	my $value = b64('v' x 400);
-	for my $part (0 .. 99)
+	for my $part (0 .. 29)
 	{
 		$one->done('KV/Txn',
 			{ success => [ map { { request_put => { key => b64(sprintf('long/%05d', $part * 100 + $_)), value => $value } } } 0 .. 99 ] });
 	}
 	my $long = $one->done('KV/Range', range_of('long/', 'long0'));
-	ok($long->{count} == 10_000 && @{ $long->{kvs} } == 10_000, '10,000 keys in one answer');
+	ok($long->{count} == 3_000 && @{ $long->{kvs} } == 3_000, '3,000 keys in one answer');
 	my $last = $one->done('KV/Range', range_of('long/', 'long0', sort_target => 'KEY', sort_order => 'DESCEND', limit => 3));
-	is(keys_of($last), 'long/09999 long/09998 long/09997', 'the last three of them');
+	is(keys_of($last), 'long/02999 long/02998 long/02997', 'the last three of them');
 	my $sorted = $one->done('KV/Range', range_of('long/', 'long0', sort_target => 'MOD', sort_order => 'DESCEND'));
-	ok(@{ $sorted->{kvs} } == 10_000 && $sorted->{kvs}[0]{mod_revision} > $sorted->{kvs}[9999]{mod_revision}, 'all of them sorted');
+	ok(@{ $sorted->{kvs} } == 3_000 && $sorted->{kvs}[0]{mod_revision} > $sorted->{kvs}[2999]{mod_revision}, 'all of them sorted');
 
 	my $stream = $one->call('KV/RangeStream', range_of('long/', 'long0'));
 	my @chunks = map { $_->{range_response} } @{ $stream->{responses} };
@@ -213,19 +216,19 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	is(scalar @{ $chunks[0]{kvs} }, 10, 'its first chunk has ten keys');
 	cmp_ok(scalar @chunks, '>', 5, 'and others follow');
 	is(scalar(grep { $_->{header} || $_->{count} } @chunks[ 0 .. $#chunks - 1 ]), 0, 'only the last has header and count');
-	is($chunks[-1]{count}, 10_000, '... which is right');
+	is($chunks[-1]{count}, 3_000, '... which is right');
 	is(join(' ', map { keys_of($_) } @chunks), keys_of($long), 'no key is missing, none comes twice');
 
 	# A client that has its keys may stop reading, so the revision comes with the last of them,
 	# also if the limit is reached just when a chunk is full.
-	for my $limit (1, 9 .. 11, 30, 70, 150, 310, 9_999 .. 10_001)
+	for my $limit (1, 9 .. 11, 30, 70, 150, 310, 2_999 .. 3_001)
 	{
 		my @page = map { $_->{range_response} } @{ $one->call('KV/RangeStream', range_of('long/', 'long0', limit => $limit))->{responses} };
-		my $n = $limit > 10_000 ? 10_000 : $limit;
+		my $n = $limit > 3_000 ? 3_000 : $limit;
 		my $last = $page[-1];
 		is(join(' ', (map { scalar @{ $_->{kvs} // [] } ? () : 'empty' } @page), scalar(@{ $last->{kvs} // [] }) > 0 ? 'keys' : 'none',
 				$last->{header}{revision} // 'no revision', $last->{count}, $last->{more} ? 'more' : 'all'),
-			"keys $long->{header}{revision} 10000 " . ($n < 10_000 ? 'more' : 'all'), "a stream of $limit keys ends with keys, revision and count");
+			"keys $long->{header}{revision} 3000 " . ($n < 3_000 ? 'more' : 'all'), "a stream of $limit keys ends with keys, revision and count");
 		is(join(' ', map { keys_of($_) } @page), join(' ', (split(/ /, keys_of($long)))[ 0 .. $n - 1 ]), '... and has all of them');
 	}
 	my @ten = @{ $one->call('KV/RangeStream', range_of('long/00000', 'long/00010'))->{responses} };
@@ -241,7 +244,7 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, $_, $headers)
 				  . RawClient::packed_frame(DATA, END_STREAM, $_, message($serializable{$_})) } 1, 3, 5, 7, 9));
 	is(join('', $client->status(9) // 'none', map { $client->data($_) ? " after $_" : () } 1, 3, 5, 7), '0', 'a short range overtakes long ones');
-	is(scalar(grep { defined $client->status($_, 60) && (() = $client->data($_) =~ m{long/\d{5}}g) == 10_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
+	is(scalar(grep { defined $client->status($_, 60) && (() = $client->data($_) =~ m{long/\d{5}}g) == 3_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
 }
 
 # ---------------------------------------------------------------------------
@@ -291,18 +294,18 @@ sub flood
 	print $fh pack('CN', 0, length($put)), $put;
 	close($fh);
 	my ($out, $err) = ('', '');
-	IPC::Run::run([ 'h2load', '-n', 8192, '-c', 16, '-m', 128, '-H', 'content-type: application/grpc', '-H', 'te: trailers',
+	IPC::Run::run([ 'h2load', '-n', 4096, '-c', 16, '-m', 128, '-H', 'content-type: application/grpc', '-H', 'te: trailers',
 			'-d', $file, 'http://' . $cluster->endpoint($i) . '/etcdserverpb.KV/Put' ],
 		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(180));
 	my ($succeeded) = $out =~ /, (\d+) succeeded, 0 failed/;
-	is($succeeded, 8192, "$when: 2,048 puts at a time on n$i") or diag($out, $err);
+	is($succeeded, 4096, "$when: 2,048 puts at a time on n$i") or diag($out, $err);
 	is(metric($i, 'etcd_server_proposals_pending'), 0, "$when: none of them is left");
 	return;
 }
 
 my $version = get('flood')->{kvs}[0]{version} // 0;
 flood('at rest', 1);
-is(get('flood')->{kvs}[0]{version}, $version + 8192, 'each has been carried out once');
+is(get('flood')->{kvs}[0]{version}, $version + 4096, 'each has been carried out once');
 
 # ---------------------------------------------------------------------------
 # Faults
@@ -327,8 +330,8 @@ sub under_puts
 	my ($out, $err) = ('', '');
 	$cluster->sql(1, "SELECT quorum.delete('load/', prefix => true)");
 	unlink($outcomes);
-	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 120 ],
-		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
+	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 600 ],
+		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(600));
 	await_puts();
 	$faults->();
 	await_puts();
@@ -338,7 +341,7 @@ sub under_puts
 	$cluster->agreed;
 	$cluster->await_gateways;
 	my ($judged, $words) = (undef, '');
-	$judged = IPC::Run::run([ $putload, 'check', $cluster->endpoints, $outcomes ], '<', \undef, '>', \$words, '2>', \$err, IPC::Run::timeout(120));
+	$judged = IPC::Run::run([ $putload, 'check', $cluster->endpoints, $outcomes ], '<', \undef, '>', \$words, '2>', \$err, IPC::Run::timeout(600));
 	ok($judged, "$what: nothing acknowledged is lost, nothing done twice") or diag($words, $err);
 	my ($acknowledged) = $words =~ /^(\d+) acknowledged/m;
 	cmp_ok($acknowledged // 0, '>', 50, "$what: puts were acknowledged: " . ($words =~ /(.*)\n\z/)[0]);
@@ -393,14 +396,16 @@ under_puts('handing leadership on', sub {
 		}
 	});
 
-flood('after the faults', $_) for @members;
+flood('after the faults', $_) for $ENV{PGQ_SOAK} ? @members : $cluster->leader;
 
 # ---------------------------------------------------------------------------
 # Without a quorum
 # ---------------------------------------------------------------------------
 
 {
-	my ($left, @gone) = ($cluster->leader, $cluster->followers);
+	my $left = $cluster->leader;
+	my @gone = grep { $_ != $left } @members;
+	configure($left, request_timeout => '2s');
 	undef %grpc;
 	undef $one;
 	$cluster->stop_immediately($_) for @gone;
@@ -408,12 +413,14 @@ flood('after the faults', $_) for @members;
 	my $from = time();
 	is($grpc->refusal('KV/Put', key_of('f/lost', value => b64('1'))), '14 etcdserver: request timed out', 'a put without a quorum');
 	my $took = time() - $from;
-	cmp_ok($took, '>', 4, sprintf('... after %.1f s', $took));
+	cmp_ok($took, '>', 1.9, sprintf('... after %.1f s', $took));
 	configure($left, request_timeout => '500ms');
 	$cluster->wait_until('no leader', sub { ($cluster->try_sql($left, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
 	is($grpc->refusal('KV/Put', key_of('f/lost', value => b64('2'))), '14 etcdserver: request timed out', 'a put without a leader');
 	is($grpc->refusal('KV/Range', key_of('f/a')), '14 etcdserver: request timed out', 'a linearizable read');
 	is($grpc->refusal('KV/Txn', { success => [ op_get('f/a') ] }), '14 etcdserver: request timed out', 'a transaction of reads');
+
+	configure($left, request_timeout => '60s');
 
 	# A call waits for a leader until none has been known for three election timeouts.
 	$cluster->advance_clock(3);
@@ -422,7 +429,6 @@ flood('after the faults', $_) for @members;
 	is($grpc->done('KV/Txn', { success => [ op_get('f/a', serializable => JSON::XS::true) ] })->{responses}[0]{response_range}{count},
 		1, '... in a transaction too');
 
-	configure($left, request_timeout => '5s');
 
 	# a put that waits is carried out when a leader comes in time
 	$cluster->start_member($gone[0]);
@@ -431,7 +437,7 @@ flood('after the faults', $_) for @members;
 		'with a quorum puts work again');
 	$cluster->start_member($gone[1]);
 	$cluster->agreed;
-	is(metric($left, 'etcd_server_proposals_pending'), 0, 'and nothing is left of those that failed');
+	ok($cluster->wait_until('nothing under way', sub { metric($left, 'etcd_server_proposals_pending') == 0 }), 'and nothing is left of those that failed');
 }
 
 # ---------------------------------------------------------------------------

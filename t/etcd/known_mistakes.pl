@@ -21,8 +21,10 @@ use Test::More;
 use Time::HiRes qw(time);
 use Watchers;
 
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('mistakes', members => 1,
-	conf => "max_connections = 120\nautovacuum = off\nmax_wal_size = '4GB'")->start;
+	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 120\nautovacuum = off\nmax_wal_size = '4GB'")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1);
 
@@ -39,17 +41,17 @@ sub own_memory
 use constant PUTS => 100;
 
 # How many of PUTS puts, one after the other, are answered.
-sub puts { return $cluster->try_sql(1, "SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
+sub puts { return sql("SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
 
-# Eight sessions that repeat a statement, and count that in a sequence.
+# Four sessions that repeat a statement, and count that in a sequence.
 sub start_repeating
 {
 	my ($name, $statement) = @_;
 	my $script = "$PostgreSQL::Test::Utils::tmp_check/mistakes_$name.sql";
 	append_to_file($script, "SELECT nextval('$name');\n$statement;\n");
 	sql("CREATE SEQUENCE $name");
-	my $run = IPC::Run::start([ 'pgbench', '-n', '-f', $script, '-c', 8, '-T', 200, $conninfo ], '>', '/dev/null', IPC::Run::timeout(240));
-	$cluster->wait_until($name, sub { sql("SELECT last_value FROM $name") >= 8 });
+	my $run = IPC::Run::start([ 'pgbench', '-n', '-f', $script, '-c', 4, '-T', 200, $conninfo ], '>', '/dev/null', IPC::Run::timeout(240));
+	$cluster->wait_until($name, sub { sql("SELECT last_value FROM $name") >= 4 });
 	return $run;
 }
 
@@ -146,7 +148,7 @@ for my $n (1 .. 20)
 {
 	my $since = time();
 	sql("SELECT quorum.put('fed/$n', 'x')");
-	$heard += $watchers->heard_until(sub { $watchers->payloads(0) >= $n && $watchers->payloads(1) >= $n }, 20);
+	$heard += $watchers->heard_until(sub { $watchers->payloads(0) >= $n && $watchers->payloads(1) >= $n });
 	$worst = time() - $since if time() - $since > $worst;
 }
 note(sprintf('the slowest event took %.2f s', $worst));
@@ -180,9 +182,9 @@ sql("SELECT quorum.user_add('root', 'root'), quorum.user_add('hashed', '$verifie
 sql("SELECT quorum.user_grant_role('root', 'root')");
 sql('SELECT quorum.auth_enable()');
 my $hashers = start_repeating('hashes', "SELECT 1 / quorum.user_check_password('hashed', 'secret')::int");
-my ($first, undef, $last) = split(/\n/, sql("SELECT last_value FROM hashes;
-	SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k; SELECT last_value FROM hashes"));
-cmp_ok($last - $first, '<', PUTS, sprintf('etcd 14692, 11735: a put does not wait for a hash (%d during %d puts)', $last - $first, PUTS));
+my $beside = sql("SELECT count(DISTINCT hashes) FROM
+	(SELECT quorum.put('rate/' || k, 'x'), pg_sequence_last_value('hashes') AS hashes FROM generate_series(1, @{[PUTS]}) k) t");
+cmp_ok($beside, '<', 0.9 * PUTS, "etcd 14692, 11735: a put does not wait for a hash (one has ended during $beside of @{[PUTS]} puts)");
 ok(end_repeating($hashers), 'etcd 14692, 11735: and the hashing went on');
 sql('SELECT quorum.auth_disable()');
 

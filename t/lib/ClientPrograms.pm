@@ -7,7 +7,8 @@
 #
 # A program under test/clients/ gets the endpoints of the members, and optionally an endpoint with TLS
 # and the file with its certificate.  If it prints "stop N" or "start N", the test stops or starts
-# the Nth member, and answers with a line when that is done.
+# the Nth member, and answers with a line when that is done.  After "expire N" it lets time pass
+# until the leases of N seconds have expired.
 #
 # With PGQ_SUBJECT=etcd in the environment, or the path of another etcd, the members are
 # of that etcd: this checks the program itself.
@@ -30,7 +31,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-our @EXPORT = qw($program_folder missing run_program test_client test_driver);
+our @EXPORT = qw($program_folder expire_leases missing run_program test_client test_driver);
 
 # What scripts/client-programs has built
 our $program_folder = $ENV{PGQ_CLIENTS} // '/var/tmp/pg_quorum-clients';
@@ -49,7 +50,7 @@ sub missing
 	return -d $built ? undef : 'scripts/client-programs has not been run';
 }
 
-# Run a program, and answer its requests with the functions stop and start.
+# Run a program, and answer its requests with the functions stop, start and expire.
 sub run_program
 {
 	my ($name, $command, %answer) = @_;
@@ -61,7 +62,7 @@ sub run_program
 			my $line = $1;
 			if    ($line =~ /^(not )?ok \d+ - (.*)/) { ok(!$1, "$name: $2"); $count++ }
 			elsif ($line =~ /^1\.\.(\d+)$/)          { $planned = $1 }
-			elsif ($line =~ /^(stop|start) (\d+)$/)  { $answer{$1}->($2); $in .= "done\n" }
+			elsif ($line =~ /^(stop|start|expire) (\d+)$/)  { $answer{$1}->($2); $in .= "done\n" }
 			else                                     { diag($line) }
 		}
 	};
@@ -77,6 +78,15 @@ sub run_program
 	return;
 }
 
+sub expire_leases
+{
+	my ($cluster, $ttl) = @_;
+	return $cluster->wait_until("the expiry of the leases of $ttl s", sub {
+		$cluster->advance_clock(10);
+		return $cluster->current_sql(1, "SELECT count(*) FROM quorum.leases WHERE granted = '$ttl s'") == 0;
+	});
+}
+
 sub test_client
 {
 	my ($language) = @_;
@@ -87,15 +97,17 @@ sub test_client
 	{
 		my $etcd = Etcd->new(members => 3, program => $program)->start;
 		run_program('etcd', [ @{ $command{$language} }, $etcd->endpoints ],
+			expire => sub { sleep($_[0]) },
 			stop => sub { $etcd->stop_member($_[0]) }, start => sub { $etcd->start_member($_[0]) });
 		done_testing();
 		return;
 	}
 
 	my $files   = PostgreSQL::Test::Utils::tempdir();
-	my $cluster = QuorumCluster->new("${language}_client", gateway => 1)->start;
+	my $cluster = QuorumCluster->new("${language}_client", gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 	my $secure  = $cluster->serve_tls(2, $files);
 	run_program('pg_quorum', [ @{ $command{$language} }, $cluster->endpoints, $secure, "$files/cert.pem" ],
+		expire => sub { expire_leases($cluster, @_) },
 		stop => sub { $cluster->node($_[0])->stop }, start => sub { $cluster->start_member($_[0]); $cluster->await_gateways });
 	is($cluster->differences, '', 'all members are equal');
 	is($cluster->findings,    '', 'all pages are sound');

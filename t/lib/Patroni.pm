@@ -6,7 +6,7 @@
 #
 # The nodes are p1 and p2.  programs is the folder of patroni and patronictl; etcd3 is the text of this
 # section of the configuration file; parameters can be a hash of further settings of PostgreSQL.  Everything
-# ends with the test.
+# ends with the test.  ttl is that of Patroni's leases.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -76,7 +76,7 @@ etcd3:
 $self->{etcd3}
 bootstrap:
   dcs:
-    ttl: 20
+    ttl: @{[ $self->{ttl} // 20 ]}
     loop_wait: 1
     retry_timeout: 9
     synchronous_mode: true
@@ -258,9 +258,9 @@ sub start_writers
 	$self->value('p1', 'CREATE TABLE writes (id text PRIMARY KEY)');
 	for my $name ($self->names)
 	{
-		my $insert = "SELECT pg_sleep(0.05) \\g /dev/null\nINSERT INTO writes VALUES ('$name ' || gen_random_uuid()) RETURNING id;";
+		my $insert = "SELECT pg_sleep(0.1) \\g /dev/null\nINSERT INTO writes VALUES ('$name ' || gen_random_uuid()) RETURNING id;";
 		$self->{writers}{$name} = IPC::Run::start(
-			[ 'sh', '-c', q{trap 'kill $!; exit' TERM; while :; do yes "$2" | psql -XqAt -d "$1" & wait; sleep 0.25; done}, 'sh', $self->conninfo($name), $insert ],
+			[ 'sh', '-c', q{trap 'kill $!; exit' TERM; while :; do yes "$2" | psql -XqAt -d "$1" & wait; sleep 0.5; done}, 'sh', $self->conninfo($name), $insert ],
 			'<', \undef, '>>', "$self->{folder}/$name.writes", '2>', '/dev/null');
 	}
 	return;

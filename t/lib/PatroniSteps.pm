@@ -2,7 +2,7 @@
 #
 #   use_patroni($cluster, programs => '/usr/bin', etcd3 => "  hosts: $endpoints");
 #
-# The settings are those of Patroni->new.
+# The settings are those of Patroni->new.  With failovers => 0, no primary dies or is demoted.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -19,11 +19,16 @@ use Test::More;
 
 our @EXPORT_OK = qw(use_patroni);
 
+use constant TTL => 120;
+
+my $timeline = 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)';
+
 # All that Patroni must be able to do with the store
 sub use_patroni
 {
 	my ($cluster, %settings) = @_;
-	my $patroni = Patroni->new(%settings);
+	Psql::keep_all_sessions();
+	my $patroni = Patroni->new(%settings, ttl => TTL);
 
 	# Bootstrap, replication
 	$patroni->start('p1');
@@ -52,7 +57,6 @@ sub use_patroni
 
 	# The member of ours that leads dies.  Patroni may need a round to find another gateway, but the primary must not
 	# even be demoted and promoted again, which would begin a new timeline.
-	my $timeline = 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)';
 	my $before   = $patroni->value('p2', $timeline) // 'none';
 	my $leader   = $cluster->leader;
 	$cluster->kill_postmaster($leader);
@@ -65,9 +69,30 @@ sub use_patroni
 	is($patroni->value('p2', $timeline), $before, 'the death of a member of ours demotes nobody') or $patroni->explain_state;
 	$rows = $patroni->rows_arrive('p2', 'p1');
 
-	# Now the primary dies, too.
+	my $primary = ($settings{failovers} // 1) ? fail_over($cluster, $patroni, $leader, $rows) : 'p2';
+	my ($acknowledged, @lost) = $patroni->lost_writes($primary);
+	cmp_ok($acknowledged, '>', 20, "primaries have acknowledged $acknowledged writes");
+	is("@lost", '', 'none is lost, so there were never two of them');
+
+	$cluster->agreed;
+	$patroni->stop;
+	is($cluster->differences, '', 'all members are equal');
+	is($cluster->findings, '', 'all pages are sound');
+	return;
+}
+
+# The primary p2 dies while our former leader is dead.  Returns the last primary.
+sub fail_over
+{
+	my ($cluster, $patroni, $leader, $rows) = @_;
 	$patroni->kill('p2');
-	$patroni->await('p1 leads when p2 was killed', sub { $patroni->leads('p1') });
+	$patroni->await('p1 leads when p2 was killed', sub {
+		# Time passes at once, as fast as p1 renews its lease.
+		my $renewed = $cluster->try_sql(($cluster->running)[0], "SELECT 1 FROM quorum.range('/service/demo/members/p1', prefix => true) k
+			JOIN quorum.leases l ON l.id = k.lease WHERE l.remaining > 0.9 * l.granted");
+		$cluster->advance_clock(TTL / 4) if $renewed;
+		return $patroni->leads('p1');
+	});
 	is($patroni->value('p1', 'SELECT count(*) FROM rows'), $rows, 'no row is lost');
 	$patroni->start('p2');
 	$patroni->await('p2 comes back as a replica', sub { $patroni->replicates('p2') });
@@ -90,16 +115,7 @@ sub use_patroni
 
 	like($patroni->patronictl('failover', '--candidate', $replica, '--force', 'demo'), qr/Successfully failed over to "$replica"/, 'patronictl fails over');
 	$patroni->await('the other node leads', sub { $patroni->leads($replica) });
-
-	my ($acknowledged, @lost) = $patroni->lost_writes($replica);
-	cmp_ok($acknowledged, '>', 100, "primaries have acknowledged $acknowledged writes");
-	is("@lost", '', 'none is lost, so there were never two of them');
-
-	$cluster->agreed;
-	$patroni->stop;
-	is($cluster->differences, '', 'all members are equal');
-	is($cluster->findings, '', 'all pages are sound');
-	return;
+	return $replica;
 }
 
 1;

@@ -73,6 +73,7 @@ class Generator:
         self.top = 1            # latest relative revision known
         self.compacted = 1
         self.leases = []        # granted, possibly ended since
+        self.short_leases = set()
         self.next_lease = 1
         # etcd 3.4 does not check the permissions of nested transactions
         # (Run.check_nested_rights)
@@ -255,6 +256,7 @@ class Generator:
                     self.leases.append(r.ID)
                 else:
                     # it would expire at different times on the two sides
+                    self.short_leases.add(r.ID)
                     self.next_steps.append(Step('Lease/LeaseRevoke', wire.LeaseRevokeRequest(ID=r.ID), user='root'))
         elif r.TTL < 600:
             r.TTL = 600

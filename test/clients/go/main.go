@@ -19,7 +19,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -30,7 +29,7 @@ var endpoints []string
 func connect(change func(*clientv3.Config)) (*clientv3.Client, error) {
 	config := clientv3.Config{
 		Endpoints:   endpoints,
-		DialTimeout: 10 * time.Second,
+		DialTimeout: limit,
 		Logger:      zap.NewNop(),
 	}
 	if change != nil {

@@ -24,8 +24,8 @@ import (
 )
 
 func locks(c *clientv3.Client) {
-	one := must(concurrency.NewSession(c, concurrency.WithTTL(30)))
-	two := must(concurrency.NewSession(c, concurrency.WithTTL(30)))
+	one := must(concurrency.NewSession(c, concurrency.WithTTL(600)))
+	two := must(concurrency.NewSession(c, concurrency.WithTTL(600)))
 	defer two.Close()
 	mutex, other := concurrency.NewMutex(one, "lock"), concurrency.NewMutex(two, "lock")
 	must(0, mutex.Lock(ctx))

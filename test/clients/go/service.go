@@ -30,7 +30,7 @@ func create(c *clientv3.Client, key string) {
 func restarts(c *clientv3.Client) {
 	mine, stop := context.WithCancel(ctx)
 	defer stop()
-	session := must(concurrency.NewSession(c, concurrency.WithTTL(15)))
+	session := must(concurrency.NewSession(c, concurrency.WithTTL(60)))
 	mutex := concurrency.NewMutex(session, "held")
 	must(0, mutex.Lock(ctx))
 	watch := c.Watch(mine, "r/", clientv3.WithPrefix())

@@ -163,10 +163,10 @@ func leases(c *clientv3.Client) {
 	_, err = c.Revoke(ctx, lease)
 	fails("error: revoked twice", err, rpctypes.ErrLeaseNotFound)
 
-	short := must(c.Grant(ctx, 2)).ID
+	short := must(c.Grant(ctx, 21)).ID
 	renewals := must(c.KeepAlive(ctx, short))
 	for range 3 {
-		if response := <-renewals; response == nil || response.TTL != 2 {
+		if response := <-renewals; response == nil || response.TTL != 21 {
 			panic(fmt.Sprint("renewal: ", response))
 		}
 	}
@@ -174,7 +174,8 @@ func leases(c *clientv3.Client) {
 	must(c.Revoke(ctx, short))
 	ok("the client is told that the lease has ended", until(func() bool { return <-renewals == nil }))
 
-	short = must(c.Grant(ctx, 2)).ID
+	short = must(c.Grant(ctx, 60)).ID
 	revision := must(c.Put(ctx, "l/b", "1", clientv3.WithLease(short))).Header.Revision
+	member("expire", 60)
 	equal("an expired lease deletes its key", changes(c.Watch(ctx, "l/b", clientv3.WithRev(revision+1)), 1), "DELETE:l/b=")
 }

@@ -70,7 +70,7 @@ func part(name string, checks func()) {
 	checks()
 }
 
-// member has the test stop or start a member, and returns when that is done.
+// member has the test stop or start a member or expire leases, and returns when that is done.
 func member(action string, number int) {
 	fmt.Printf("%s %d\n", action, number)
 	must(stdin.ReadString('\n'))

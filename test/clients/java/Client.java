@@ -287,24 +287,25 @@ public final class Client {
         fails("error: renewal of a revoked lease", leases.keepAliveOnce(lease), "NOT_FOUND", "lease not found");
         fails("error: revoked twice", leases.revoke(lease), "NOT_FOUND", "requested lease not found");
 
-        lease = grant(2);
+        lease = grant(21);
         var renewals = keepAlive(lease);
         Tap.equal("renewed in the background", List.of(renewals.poll(Tap.LIMIT, TimeUnit.SECONDS),
-                renewals.poll(Tap.LIMIT, TimeUnit.SECONDS), renewals.poll(Tap.LIMIT, TimeUnit.SECONDS)), List.of(2L, 2L, 2L));
+                renewals.poll(Tap.LIMIT, TimeUnit.SECONDS), renewals.poll(Tap.LIMIT, TimeUnit.SECONDS)), List.of(21L, 21L, 21L));
         Tap.get(leases.revoke(lease));
         Tap.ok("the client is told that the lease has ended",
                 Tap.until(() -> renewals.poll(Tap.LIMIT, TimeUnit.SECONDS) instanceof EtcdException), "");
 
-        lease = grant(2);
+        lease = grant(60);
         long revision = Tap.get(kv.put(bytes("l/b"), bytes("1"), PutOption.builder().withLeaseId(lease).build())).getHeader().getRevision();
+        Tap.member("expire", 60);
         Tap.equal("an expired lease deletes its key",
                 watch(client, "l/b", WatchOption.builder().withRevision(revision + 1)).changes(1), "DELETE:l/b=");
     }
 
     private static void locks() throws Exception {
         var locks = client.getLockClient();
-        long one = grant(60);
-        long two = grant(60);
+        long one = grant(600);
+        long two = grant(600);
         ByteSequence key = Tap.get(locks.lock(bytes("lock"), one)).getKey();
         Tap.equal("a lock is a key below its name", key.toString(ISO_8859_1), "lock/" + Long.toHexString(one));
         var waiting = locks.lock(bytes("lock"), two);
@@ -322,8 +323,8 @@ public final class Client {
 
     private static void elections() throws Exception {
         Election elections = client.getElectionClient();
-        long one = grant(60);
-        long two = grant(60);
+        long one = grant(600);
+        long two = grant(600);
         fails("error: no leader yet", elections.leader(bytes("election")), "NoLeaderException", "");
         BlockingQueue<String> observed = new LinkedBlockingQueue<>();
         elections.observe(bytes("election"), new Election.Listener() {
@@ -373,7 +374,7 @@ public final class Client {
 
     /** Stop and start all members in turn, so that every connection is lost at least once. */
     private static void restarts() throws Exception {
-        long lease = grant(15);
+        long lease = grant(60);
         Tap.get(kv.put(bytes("held"), bytes("1"), PutOption.builder().withLeaseId(lease).build()));
         keepAlive(lease);
         long first = put("r", "x");

@@ -66,7 +66,7 @@ final class Tap {
         }
     }
 
-    /** Have the test stop or start a member, and return when that is done. */
+    /** Have the test stop or start a member or expire leases, and return when that is done. */
     static void member(String action, int number) throws Exception {
         System.out.println(action + " " + number);
         System.out.flush();

@@ -62,7 +62,7 @@ async function until(condition) {
     return false;
 }
 
-/* Have the test stop or start a member, and return when that is done. */
+/* Have the test stop or start a member or expire leases, and return when that is done. */
 async function member(action, number) {
     const answer = once(answers, 'line');
     console.log(`${action} ${number}`);
@@ -170,7 +170,7 @@ async function leases(c) {
     equal('revoked with its key', await c.get('l/a'), null);
     await fails('error: revoked twice', () => c.leaseClient.leaseRevoke({ ID: id }), etcd.EtcdLeaseInvalidError);
 
-    lease = c.lease(2);
+    lease = c.lease(21);
     for (let i = 0; i < 3; i++)
         await once(lease, 'keepaliveSucceeded', { signal: AbortSignal.timeout(LIMIT) });
     ok('renewed in the background', true);
@@ -178,21 +178,22 @@ async function leases(c) {
     await c.leaseClient.leaseRevoke({ ID: await lease.grant() });
     ok('the client is told that the lease has ended', (await lost)[0] instanceof etcd.EtcdLeaseInvalidError);
 
-    lease = c.lease(2, { autoKeepAlive: false });
+    lease = c.lease(60, { autoKeepAlive: false });
     const revision = revisionOf(await lease.put('l/b').value('1'));
+    await member('expire', 60);
     const watcher = c.watch().key('l/b').startRevision(String(revision + 1)).watcher();
     equal('an expired lease deletes its key', await new Changes(watcher).take(1), 'delete:l/b');
     await watcher.cancel();
 }
 
 async function locks(c) {
-    const lock = c.lock('lock').ttl(30);
+    const lock = c.lock('lock').ttl(600);
     await lock.acquire();
     await fails('error: locked by another client', () => c.lock('lock').acquire(), etcd.EtcdLockFailedError);
     await lock.release();
     equal('free again', await c.lock('lock').do(() => 'done'), 'done');
 
-    const election = c.election('election', 30);
+    const election = c.election('election', 600);
     equal('no leader yet', await election.leader(), undefined);
     const first = election.campaign('first');
     await first.wait();
@@ -211,7 +212,7 @@ async function locks(c) {
 
 /* Stop and start all members in turn, so that every connection is lost at least once. */
 async function restarts(c) {
-    const lease = c.lease(15);
+    const lease = c.lease(60);
     await lease.put('held').value('1');
     const watcher = await c.watch().prefix('r/').create();
     const changes = new Changes(watcher);

@@ -197,24 +197,24 @@ async fn leases(mut c: Client) -> Done {
     ok("error: renewal of a revoked lease", matches!(error, Some(Error::LeaseKeepAliveError(_))), error);
     fails("error: revoked twice", c.lease_revoke(lease).await, "NotFound", "requested lease not found");
 
-    let lease = c.lease_grant(2, None).await?.id();
+    let lease = c.lease_grant(60, None).await?.id();
     let options = Some(PutOptions::new().with_lease(lease));
     let revision = c.put("l/b", "1", options).await?.header().unwrap().revision();
     let (mut keeper, mut renewals) = c.lease_keep_alive(lease).await?;
     let mut answers = Vec::new();
     for _ in 0..3 {
-        tokio::time::sleep(Duration::from_millis(700)).await;
         keeper.keep_alive().await?;
         answers.push(renewals.message().await?.unwrap().ttl());
     }
-    equal("renewed", answers, vec![2, 2, 2]);
+    equal("renewed", answers, vec![60, 60, 60]);
+    member("expire", 60);
     let mut watch = c.watch("l/b", Some(WatchOptions::new().with_start_revision(revision + 1))).await?;
     equal("an expired lease deletes its key", changes(&mut watch, 1).await?, "Delete:l/b=".into());
     Ok(())
 }
 
 async fn locks(mut c: Client) -> Done {
-    let (one, two) = (c.lease_grant(60, None).await?.id(), c.lease_grant(60, None).await?.id());
+    let (one, two) = (c.lease_grant(600, None).await?.id(), c.lease_grant(600, None).await?.id());
     let options = |lease| Some(LockOptions::new().with_lease(lease));
     let held = c.lock("lock", options(one)).await?;
     equal("a lock is a key below its name", text(held.key()), format!("lock/{one:x}"));
@@ -233,7 +233,7 @@ async fn locks(mut c: Client) -> Done {
 }
 
 async fn elections(mut c: Client) -> Done {
-    let (one, two) = (c.lease_grant(60, None).await?.id(), c.lease_grant(60, None).await?.id());
+    let (one, two) = (c.lease_grant(600, None).await?.id(), c.lease_grant(600, None).await?.id());
     fails("error: no leader yet", c.leader("election").await, "Unknown", "election: no leader");
     let first = c.campaign("election", "first", one).await?.take_leader().unwrap();
     let mut observed = c.observe("election").await?;

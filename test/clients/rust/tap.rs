@@ -51,7 +51,7 @@ pub async fn part<E: Debug>(name: &str, checks: impl Future<Output = Result<(), 
     }
 }
 
-/// Have the test stop or start a member, and return when that is done.
+/// Have the test stop or start a member or expire leases, and return when that is done.
 pub fn member(action: &str, number: usize) {
     println!("{action} {number}");
     std::io::stdin().read_line(&mut String::new()).expect("no answer from the test");
