@@ -44,7 +44,7 @@
 #include "bolt/writer.h"
 #include "util/clock.h"
 #include "leasepb.pb-c.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "store/auth/auth.h"
 #include "store/copy/copy.h"
 #include "store/auth/password.h"

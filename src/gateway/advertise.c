@@ -22,8 +22,8 @@
 #include <netinet/in.h>
 
 #include "gateway/advertise.h"
-#include "member/links/address.h"
-#include "settings/conninfo.h"
+#include "address/address.h"
+#include "address/conninfo.h"
 #include "settings/settings.h"
 
 /* The address family of a wildcard URL; AF_UNSPEC if it is none */

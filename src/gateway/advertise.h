@@ -13,7 +13,7 @@
 #ifndef PGQ_GATEWAY_ADVERTISE_H
 #define PGQ_GATEWAY_ADVERTISE_H
 
-#include "settings/url.h"
+#include "address/url.h"
 
 /*
  * Fill urls, which has room for URLS_MAX, and return their number.  conninfo is

@@ -19,8 +19,8 @@
 #include "health/diagnosis.h"
 #include "health/health.h"
 #include "json/pbjson.h"
-#include "member/links/address.h"
-#include "settings/conninfo.h"
+#include "address/address.h"
+#include "address/conninfo.h"
 
 /* Begin a value: a field of an object, or with NULL an element of an array */
 static void

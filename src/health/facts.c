@@ -13,7 +13,7 @@
 #include "postgres.h"
 
 #include "health/diagnosis.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/shmem/stats.h"
 #include "store/read/meta.h"
 

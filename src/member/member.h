@@ -33,7 +33,7 @@
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
 #include "member/leases/session_lease.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/network/serve.h"
 #include "member/reports/staleness.h"
 #include "member/tokens/token_key.h"

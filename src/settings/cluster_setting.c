@@ -19,9 +19,9 @@
 #include "postgres.h"
 
 #include "settings/cluster_setting.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 #include "settings/settings.h"
-#include "settings/trim.h"
+#include "util/trim.h"
 
 #define MEMBERS_MAX		16
 

@@ -17,7 +17,7 @@
 #include "utils/guc.h"
 
 #include "settings/quantity.h"
-#include "settings/trim.h"
+#include "util/trim.h"
 
 #define DIGITS		"0123456789"
 

@@ -23,13 +23,13 @@
 #include "settings/audit.h"
 #include "settings/cipher_suites.h"
 #include "settings/cluster_setting.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 #include "settings/prefix.h"
 #include "settings/quantity.h"
 #include "settings/set_command.h"
 #include "settings/settings.h"
 #include "settings/token_setting.h"
-#include "settings/url.h"
+#include "address/url.h"
 
 char	   *setting_database;
 char	   *setting_member_name;

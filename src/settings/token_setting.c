@@ -16,7 +16,7 @@
 
 #include "settings/settings.h"
 #include "settings/token_setting.h"
-#include "settings/trim.h"
+#include "util/trim.h"
 
 #define JWT_DEFAULT_TTL		300
 

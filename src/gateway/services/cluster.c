@@ -27,7 +27,7 @@
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
 #include "gateway/services/services.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "store/read/meta.h"
 
 /* The state of a call that changes the membership */

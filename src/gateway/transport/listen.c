@@ -33,7 +33,7 @@
 #include "gateway/transport/stats.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
-#include "settings/url.h"
+#include "address/url.h"
 
 /* Three settings, and two addresses for "localhost" */
 #define LISTENERS_MAX		(3 * 2 * URLS_MAX)

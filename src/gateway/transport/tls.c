@@ -39,7 +39,7 @@
 #include "gateway/transport/tls.h"
 #include "settings/cipher_suites.h"
 #include "settings/settings.h"
-#include "settings/url.h"
+#include "address/url.h"
 #include "util/ssl_reason.h"
 
 /*

@@ -34,7 +34,7 @@
 #include "miscadmin.h"
 #include "storage/ipc.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/membership/fence.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"

@@ -27,7 +27,7 @@
 #include "access/xact.h"
 #include "utils/resowner.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/links/link.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"

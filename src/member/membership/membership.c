@@ -38,7 +38,7 @@
 
 #include "utils/memutils.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/trust/admission.h"
 #include "member/links/codec.h"
 #include "member/trust/instances.h"
@@ -51,7 +51,7 @@
 #include "member/requests/requests.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 

@@ -35,12 +35,12 @@
 
 #include "utils/memutils.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/links/codec.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
 #include "member/state/timeouts.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 #include "store/auth/access.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"

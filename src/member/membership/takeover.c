@@ -21,7 +21,7 @@
 
 #include "backup/etcd_dir.h"
 #include "util/fault.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/links/peers.h"
 #include "member/membership/identity.h"
 #include "member/membership/takeover.h"

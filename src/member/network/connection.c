@@ -26,11 +26,11 @@
 #include "libpq-fe.h"
 
 #include "util/bytes.h"
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/network/connection.h"
 #include "member/trust/peer_role.h"
 #include "member/state/initial.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 #include "settings/settings.h"
 
 /* The maximum number of options that are taken from the configuration */

@@ -17,7 +17,7 @@
  */
 #include "postgres.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/trust/admission.h"
 #include "member/trust/instances.h"
 #include "member/links/link.h"

@@ -30,7 +30,7 @@
 #include "member/trust/peer_certificate.h"
 #include "member/trust/peer_role.h"
 #include "settings/settings.h"
-#include "settings/trim.h"
+#include "util/trim.h"
 
 /* ---------- allowed names ---------- */
 

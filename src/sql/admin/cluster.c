@@ -31,7 +31,7 @@
 #include "utils/resowner.h"
 #include "utils/timestamp.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/trust/peer_role.h"
 #include "member/member.h"
 #include "proxy/proxy.h"

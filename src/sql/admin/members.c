@@ -19,7 +19,7 @@
 
 #include "utils/builtins.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"

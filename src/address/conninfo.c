@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/settings/conninfo.c
+ *	  src/address/conninfo.c
  *
  *-------------------------------------------------------------------------
  */
@@ -19,8 +19,8 @@
 
 #include "lib/stringinfo.h"
 
-#include "settings/conninfo.h"
-#include "settings/trim.h"
+#include "address/conninfo.h"
+#include "util/trim.h"
 
 #define DIGITS		"0123456789"
 

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/links/address.h
+ *	  src/address/address.h
  *
  *-------------------------------------------------------------------------
  */

@@ -12,7 +12,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/links/address.c
+ *	  src/address/address.c
  *
  *-------------------------------------------------------------------------
  */
@@ -23,10 +23,10 @@
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
-#include "member/links/address.h"
+#include "address/address.h"
 #include "member/state/initial.h"
 #include "member/shmem/status.h"
-#include "settings/conninfo.h"
+#include "address/conninfo.h"
 
 /*
  * address_parse() -- parse a conninfo or URL.  Returns NULL if it is invalid.

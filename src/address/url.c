@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/settings/url.c
+ *	  src/address/url.c
  *
  *-------------------------------------------------------------------------
  */
@@ -16,8 +16,8 @@
 #include <netinet/in.h>
 #include <sys/un.h>
 
-#include "settings/conninfo.h"
-#include "settings/url.h"
+#include "address/conninfo.h"
+#include "address/url.h"
 
 #define SEPARATORS		",; \t\r\n"
 
