@@ -20,24 +20,8 @@
 
 #include <arpa/inet.h>
 
-#include "lib/stringinfo.h"
-#include "libpq-fe.h"
-
 #include "address/address.h"
-#include "member/state/initial.h"
-#include "member/shmem/status.h"
 #include "address/conninfo.h"
-
-/*
- * address_parse() -- parse a conninfo or URL.  Returns NULL if it is invalid.
- *
- * The caller must free the result with PQconninfoFree().
- */
-PQconninfoOption *
-address_parse(const char *conninfo)
-{
-	return conninfo_parse(conninfo);
-}
 
 /*
  * address_normalize() -- a conninfo or URL as it is recorded, palloc'd.
@@ -51,7 +35,7 @@ address_normalize(const char *conninfo)
 	char	   *copy = pstrdup(conninfo);
 	char	   *c = copy;
 
-	while (conninfo_is_url(c))
+	while (url_is_http(c))
 	{
 		for (; *c != ':'; c++)
 			*c = (char) pg_ascii_tolower((unsigned char) *c);
@@ -61,21 +45,13 @@ address_normalize(const char *conninfo)
 	return copy;
 }
 
-/*
- * Where an Address has this option; NULL if it is no part of an address.
- */
-static char **
-part_of(Address *address, const char *keyword)
+static char *
+first_item(const PQconninfoOption *options, const char *keyword)
 {
-	if (strcmp(keyword, "host") == 0)
-		return &address->host;
-	if (strcmp(keyword, "hostaddr") == 0)
-		return &address->hostaddr;
-	if (strcmp(keyword, "port") == 0)
-		return &address->port;
-	if (strcmp(keyword, "sslmode") == 0)
-		return &address->sslmode;
-	return NULL;
+	const char *list = conninfo_value(options, keyword);
+
+	return list != NULL && list[0] != '\0' ? linitial(conninfo_items(list)) :
+		NULL;
 }
 
 /*
@@ -87,34 +63,16 @@ part_of(Address *address, const char *keyword)
 bool
 address_read(const char *conninfo, Address *address)
 {
-	PQconninfoOption *options = address_parse(conninfo);
-	PQconninfoOption *option;
+	const PQconninfoOption *options = conninfo_parse(conninfo);
 
 	memset(address, 0, sizeof(*address));
-	for (option = options; option != NULL && option->keyword != NULL; option++)
-	{
-		char	  **part = part_of(address, option->keyword);
-
-		if (part != NULL && option->val != NULL && option->val[0] != '\0')
-			*part = pnstrdup(option->val, strcspn(option->val, ","));
-	}
-	PQconninfoFree(options);
-	return options != NULL;
-}
-
-static void
-append_option(StringInfo buf, const char *keyword, const char *value)
-{
-	if (value == NULL)
-		return;
-	appendStringInfo(buf, "%s%s='", buf->len > 0 ? " " : "", keyword);
-	for (; *value != '\0'; value++)
-	{
-		if (*value == '\'' || *value == '\\')
-			appendStringInfoChar(buf, '\\');
-		appendStringInfoChar(buf, *value);
-	}
-	appendStringInfoChar(buf, '\'');
+	if (options == NULL)
+		return false;
+	address->host = first_item(options, "host");
+	address->hostaddr = first_item(options, "hostaddr");
+	address->port = first_item(options, "port");
+	address->sslmode = first_item(options, "sslmode");
+	return true;
 }
 
 /*
@@ -133,124 +91,38 @@ address_of(const char *conninfo)
 	initStringInfo(&buf);
 	if (!address_read(conninfo, &address))
 		return buf.data;
-	if (conninfo_is_url(conninfo))
+	if (url_is_http(conninfo))
 		return address_normalize(conninfo);
-	append_option(&buf, "host", address.host);
-	append_option(&buf, "hostaddr", address.hostaddr);
-	append_option(&buf, "port", address.port);
-	append_option(&buf, "sslmode", address.sslmode);
+	if (address.host != NULL)
+		conninfo_append(&buf, "host", address.host, true);
+	if (address.hostaddr != NULL)
+		conninfo_append(&buf, "hostaddr", address.hostaddr, true);
+	if (address.port != NULL)
+		conninfo_append(&buf, "port", address.port, true);
+	if (address.sslmode != NULL)
+		conninfo_append(&buf, "sslmode", address.sslmode, true);
 	return buf.data;
-}
-
-/*
- * address_initial_members() -- like initial_members(), but the conninfos of the
- * members contain their addresses only, as they are recorded.
- */
-List *
-address_initial_members(void)
-{
-	List	   *members = initial_members();
-	ListCell   *lc;
-
-	foreach(lc, members)
-	{
-		Quorum__Member *member = lfirst(lc);
-		char	   *address = address_of(member->conninfo);
-
-		if (address[0] == '\0' && member->conninfo[0] != '\0')
-			ereport(ERROR,
-					(errcode(ERRCODE_CONFIG_FILE_ERROR),
-					 errmsg("pg_quorum.initial_cluster has no valid address for member \"%s\"", member->name),
-					 errhint("Write it as for libpq, host=10.0.1.10 port=5432, or as https://10.0.1.10:5432.")));
-		member->conninfo = address;
-		member->configured = true;
-	}
-	return members;
-}
-
-/*
- * address_use_configured() -- replace addresses that other members have from
- * their configuration by those of this instance's.
- *
- * Records of members are sent from one member to another, with snapshots and
- * with changes.  But an address in a member's configuration may be valid on its
- * machine only.  Returns a new list.
- */
-List *
-address_use_configured(List *members)
-{
-	List	   *result = NIL;
-	List	   *own = NIL;
-	ListCell   *lc;
-	ListCell   *lc2;
-
-	foreach(lc, members)
-	{
-		Quorum__Member *member = palloc(sizeof(*member));
-
-		*member = *(Quorum__Member *) lfirst(lc);
-		result = lappend(result, member);
-		if (!member->configured)
-			continue;
-		if (own == NIL)
-			own = address_initial_members();
-		foreach(lc2, own)
-		{
-			const Quorum__Member *configured = lfirst(lc2);
-
-			if (strcmp(configured->name, member->name) == 0 &&
-				configured->conninfo[0] != '\0')
-				member->conninfo = configured->conninfo;
-		}
-	}
-	return result;
-}
-
-/*
- * address_stricter_sslmode() -- the stricter of two values of sslmode.  NULL
- * is less strict than all values.
- */
-const char *
-address_stricter_sslmode(const char *a, const char *b)
-{
-	return conninfo_sslmode_rank(a) > conninfo_sslmode_rank(b) ? a : b;
-}
-
-/* Is this a valid value for an option that users may set? */
-static bool
-value_is_valid(const char *keyword, const char *value)
-{
-	if (strcmp(keyword, "host") == 0)
-		return conninfo_host_is_valid(value);
-	if (strcmp(keyword, "port") == 0)
-		return conninfo_port_is_valid(value);
-	return conninfo_sslmode_rank(value) >= 0;
 }
 
 /* address_is_valid() for a conninfo or one URL */
 static bool
 part_is_valid(const char *conninfo, char **option)
 {
-	PQconninfoOption *options = address_parse(conninfo);
-	PQconninfoOption *o;
+	const PQconninfoOption *o = conninfo_parse(conninfo);
 	bool		has_host = false;
 	bool		valid = true;
 
-	for (o = options; o != NULL && o->keyword != NULL && *option == NULL; o++)
+	for (; o != NULL && o->keyword != NULL && *option == NULL; o++)
 	{
-		Address		unused;
-
-		if (o->val == NULL)
-			continue;
-		if (part_of(&unused, o->keyword) == NULL ||
-			strcmp(o->keyword, "hostaddr") == 0)
-			*option = pstrdup(o->keyword);
-		else if (!value_is_valid(o->keyword, o->val))
-			valid = false;
-		else if (strcmp(o->keyword, "host") == 0)
-			has_host = true;
+		if (strcmp(o->keyword, "host") == 0)
+			has_host = host_is_valid(o->val);
+		else if (strcmp(o->keyword, "port") == 0)
+			valid &= port_is_valid(o->val);
+		else if (strcmp(o->keyword, "sslmode") == 0)
+			valid &= conninfo_sslmode_rank(o->val) >= 0;
+		else
+			*option = o->keyword;
 	}
-	PQconninfoFree(options);
 	return has_host && valid && *option == NULL;
 }
 
@@ -275,7 +147,7 @@ address_is_valid(const char *conninfo, char **option)
 		return false;
 	foreach(lc, conninfo_split(conninfo))
 	{
-		if ((conninfo_is_url(conninfo) && !conninfo_is_url(lfirst(lc))) ||
+		if ((url_is_http(conninfo) && !url_is_http(lfirst(lc))) ||
 			!part_is_valid(lfirst(lc), option))
 			return false;
 	}
@@ -286,15 +158,10 @@ address_is_valid(const char *conninfo, char **option)
 static bool
 is_peer_url(const char *url)
 {
-	const char *authority;
-	const char *host_end;
+	UrlParts	parts;
 
-	if (!conninfo_is_url(url))
-		return false;
-	authority = strstr(url, "://") + 3;
-	host_end = strchr(authority, ']');
-	return strpbrk(authority, "/,") == NULL &&
-		strchr(host_end != NULL ? host_end : authority, ':') != NULL;
+	return url_split(url, &parts) && parts.port != NULL &&
+		parts.rest[0] == '\0';
 }
 
 char *
@@ -337,7 +204,6 @@ part_to_url(const char *conninfo)
 	Address		address;
 	const char *host;
 	const char *port;
-	const char *scheme = "http";
 
 	if (!address_read(conninfo, &address))
 		return NULL;
@@ -347,11 +213,8 @@ part_to_url(const char *conninfo)
 		return NULL;
 	if (host[0] == '/')
 		return psprintf("unix://%s/.s.PGSQL.%s", host, port);
-	if (conninfo_sslmode_rank(address.sslmode) >=
-		conninfo_sslmode_rank("require"))
-		scheme = "https";
-	return psprintf(strchr(host, ':') != NULL ? "%s://[%s]:%s" : "%s://%s:%s",
-					scheme, host, port);
+	return url_join(conninfo_sslmode_rank(address.sslmode) >=
+					conninfo_sslmode_rank("require"), host, port);
 }
 
 /*

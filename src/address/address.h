@@ -10,11 +10,13 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGQ_MEMBER_ADDRESS_H
-#define PGQ_MEMBER_ADDRESS_H
+#ifndef PGQ_ADDRESS_ADDRESS_H
+#define PGQ_ADDRESS_ADDRESS_H
 
-#include "libpq-fe.h"
 #include "nodes/pg_list.h"
+
+/* The longest address that a user may give to a member */
+#define MEMBER_CONNINFO_LEN		1024
 
 /*
  * The options of a conninfo that form an address.  An option that is not set is
@@ -28,9 +30,6 @@ typedef struct Address
 	char	   *sslmode;
 } Address;
 
-/* Parse a conninfo or URL; NULL if it is invalid */
-extern PQconninfoOption *address_parse(const char *conninfo);
-
 /* The text with the scheme of a URL in lower case, palloc'd */
 extern char *address_normalize(const char *conninfo);
 
@@ -39,10 +38,6 @@ extern bool address_read(const char *conninfo, Address *address);
 
 /* The address in a conninfo, without all other options, palloc'd */
 extern char *address_of(const char *conninfo);
-
-/* The members in pg_quorum.initial_cluster, with their addresses only */
-extern List *address_initial_members(void);
-extern List *address_use_configured(List *members);
 
 /* May a user give this address to a member?  Else *option may say why */
 extern bool address_is_valid(const char *conninfo, char **option);
@@ -56,7 +51,4 @@ extern List *address_to_urls(const char *conninfo);
 /* Have both conninfos or lists of URLs a host and port in common? */
 extern bool address_equals(const char *a, const char *b);
 
-/* The stricter of two values of sslmode; both may be NULL */
-extern const char *address_stricter_sslmode(const char *a, const char *b);
-
-#endif							/* PGQ_MEMBER_ADDRESS_H */
+#endif							/* PGQ_ADDRESS_ADDRESS_H */

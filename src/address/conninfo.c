@@ -1,8 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * conninfo.c
- *	  Parses and checks conninfos, and etcd's peer URLs.
+ *	  Reads, checks and writes conninfos.
  *
+ * libpq parses them.  etcd's peer URLs are converted to a conninfo first.
  * libpq's error messages are not passed on, because they may contain a
  * password.
  *
@@ -15,83 +16,49 @@
  */
 #include "postgres.h"
 
-#include <arpa/inet.h>
-
-#include "lib/stringinfo.h"
-
 #include "address/conninfo.h"
 #include "util/trim.h"
-
-#define DIGITS		"0123456789"
-
-/* Of host names and addresses.  Lists and socket directories have others. */
-#define HOST_CHARS \
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS ".-_:%"
 
 /* libpq's values of sslmode; each is stricter than the one before */
 static const char *const sslmodes[] = {
 	"disable", "allow", "prefer", "require", "verify-ca", "verify-full"
 };
 
-bool
-conninfo_is_url(const char *text)
+List *
+conninfo_items(const char *list)
 {
-	return pg_strncasecmp(text, "http://", 7) == 0 ||
-		pg_strncasecmp(text, "https://", 8) == 0;
+	List	   *items = NIL;
+
+	while (list != NULL)
+	{
+		size_t		len = strcspn(list, ",");
+
+		items = lappend(items, pnstrdup(list, len));
+		list = list[len] == ',' ? list + len + 1 : NULL;
+	}
+	return items;
 }
 
 List *
 conninfo_split(const char *text)
 {
-	List	   *parts = NIL;
-	bool		urls = conninfo_is_url(text);
+	return url_is_http(text) ? conninfo_items(text) :
+		list_make1(pstrdup(text));
+}
+
+List *
+conninfo_list(const char *text)
+{
+	List	   *conninfos = NIL;
 
 	for (;;)
 	{
-		size_t		len = urls ? strcspn(text, ",") : strlen(text);
-
-		parts = lappend(parts, pnstrdup(text, len));
-		if (text[len] == '\0')
-			return parts;
-		text += len + 1;
+		text += strspn(text, "; \t\n");
+		if (*text == '\0')
+			return conninfos;
+		conninfos = lappend(conninfos, pnstrdup(text, strcspn(text, ";")));
+		text += strcspn(text, ";");
 	}
-}
-
-/*
- * Append the host and the port of a URL to libpq's lists.
- *
- * The URL must have the form scheme://host[:port][/], where an IPv6 address is
- * in brackets.  Returns false if it has another form.
- */
-static bool
-append_url(StringInfo hosts, StringInfo ports, const char *url)
-{
-	const char *host = strstr(url, "://") + 3;
-	bool		bracketed = *host == '[';
-	const char *rest;
-	size_t		host_len;
-	size_t		port_len = 0;
-
-	host += bracketed;
-	host_len = strcspn(host, bracketed ? "]" : ":/");
-	rest = host + host_len;
-	if (host_len == 0 || strspn(host, HOST_CHARS) < host_len ||
-		(bracketed && *rest++ != ']'))
-		return false;
-	if (*rest == ':')
-	{
-		port_len = strspn(++rest, DIGITS);
-		if (port_len == 0)
-			return false;
-	}
-	if (hosts->len > 0)
-	{
-		appendStringInfoChar(hosts, ',');
-		appendStringInfoChar(ports, ',');
-	}
-	appendBinaryStringInfo(hosts, host, (int) host_len);
-	appendBinaryStringInfo(ports, rest, (int) port_len);
-	return rest[port_len] == '\0' || strcmp(rest + port_len, "/") == 0;
 }
 
 /*
@@ -110,11 +77,16 @@ conninfo_from_urls(const char *text)
 	initStringInfo(&ports);
 	foreach(lc, conninfo_split(text))
 	{
-		const char *url = lfirst(lc);
+		const char *comma = hosts.len > 0 ? "," : "";
+		UrlParts	url;
 
-		if (!conninfo_is_url(url) || !append_url(&hosts, &ports, url))
+		if (!url_split(lfirst(lc), &url) || url_has_path(&url) ||
+			(url.port != NULL && url.port[0] == '\0'))
 			return NULL;
-		tls |= url[4] != ':';
+		appendStringInfo(&hosts, "%s%s", comma, url.host);
+		appendStringInfo(&ports, "%s%s", comma,
+						 url.port != NULL ? url.port : "");
+		tls |= url.tls;
 	}
 	return psprintf("host='%s'%s%s%s", hosts.data,
 					ports.len > 0 ? " port=" : "", ports.data,
@@ -124,31 +96,73 @@ conninfo_from_urls(const char *text)
 PQconninfoOption *
 conninfo_parse(const char *text)
 {
-	if (conninfo_is_url(text))
+	PQconninfoOption *all;
+	PQconninfoOption *given;
+	int			n = 0;
+
+	if (url_is_http(text))
 		text = conninfo_from_urls(text);
-	return text == NULL ? NULL : PQconninfoParse(text, NULL);
+	all = text != NULL ? PQconninfoParse(text, NULL) : NULL;
+	if (all == NULL)
+		return NULL;
+	for (const PQconninfoOption *o = all; o->keyword != NULL; o++)
+		n += o->val != NULL;
+	given = palloc0((n + 1) * sizeof(*given));
+	for (PQconninfoOption *o = all, *to = given; o->keyword != NULL; o++)
+	{
+		if (o->val == NULL)
+			continue;
+		to->keyword = pstrdup(o->keyword);
+		to->val = pstrdup(o->val);
+		to->dispchar = pstrdup(o->dispchar);
+		to++;
+	}
+	PQconninfoFree(all);
+	return given;
 }
 
-bool
-conninfo_host_is_valid(const char *host)
+char *
+conninfo_value(const PQconninfoOption *options, const char *keyword)
 {
-	struct in6_addr unused;
-
-	if (host[0] == '\0' || host[strspn(host, HOST_CHARS)] != '\0')
-		return false;
-	/* only an IPv6 address has colons; its zone follows a percent sign */
-	return strchr(host, ':') == NULL ||
-		inet_pton(AF_INET6, pnstrdup(host, strcspn(host, "%")), &unused) == 1;
+	for (; options->keyword != NULL; options++)
+		if (strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return NULL;
 }
 
-bool
-conninfo_port_is_valid(const char *port)
+void
+conninfo_append(StringInfo buf, const char *keyword, const char *value,
+				bool always_quote)
 {
-	long		number = strtol(port, NULL, 10);
+	const char *quote = always_quote || value[0] == '\0' ||
+		strpbrk(value, BLANKS "'\\") != NULL ? "'" : "";
 
-	/* empty means the default */
-	return port[0] == '\0' ||
-		(port[strspn(port, DIGITS)] == '\0' && number >= 1 && number <= 65535);
+	appendStringInfo(buf, "%s%s=%s", buf->len > 0 ? " " : "", keyword, quote);
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '\'' || *value == '\\')
+			appendStringInfoChar(buf, '\\');
+		appendStringInfoChar(buf, *value);
+	}
+	appendStringInfoString(buf, quote);
+}
+
+char *
+conninfo_public(const char *text)
+{
+	const PQconninfoOption *o;
+	StringInfoData buf;
+
+	if (strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0)
+		return url_without_user(text);
+	o = url_is_http(text) ? NULL : conninfo_parse(text);
+	if (o == NULL)
+		return NULL;
+	initStringInfo(&buf);
+	for (; o->keyword != NULL; o++)
+		if (!conninfo_is_secret(o))
+			conninfo_append(&buf, o->keyword, o->val, false);
+	return buf.data;
 }
 
 int
@@ -169,22 +183,18 @@ static bool
 is_host_or_socket(const char *host)
 {
 	return host[0] == '\0' || host[0] == '/' || host[0] == '@' ||
-		conninfo_host_is_valid(host);
+		host_is_valid(host);
 }
 
 static bool
 all_elements(const char *list, bool (*is_valid) (const char *))
 {
-	for (;;)
-	{
-		size_t		len = strcspn(list, ",");
+	ListCell   *lc;
 
-		if (!is_valid(pnstrdup(list, len)))
+	foreach(lc, conninfo_items(list))
+		if (!is_valid(lfirst(lc)))
 			return false;
-		if (list[len] == '\0')
-			return true;
-		list += len + 1;
-	}
+	return true;
 }
 
 /* libpq looks at these values only when it connects */
@@ -195,7 +205,7 @@ value_problem(const char *keyword, const char *value)
 		!all_elements(value, is_host_or_socket))
 		return "A host is a name, or an IP address without brackets and port.";
 	if (strcmp(keyword, "port") == 0 &&
-		!all_elements(value, conninfo_port_is_valid))
+		!all_elements(value, port_is_valid))
 		return "A port is a number from 1 to 65535.";
 	if (strcmp(keyword, "sslmode") == 0 && conninfo_sslmode_rank(value) < 0)
 		return "sslmode is one of disable, allow, prefer, require, verify-ca and verify-full.";
@@ -271,17 +281,13 @@ conninfo_problem(const char *text)
 	const char *problem = NULL;
 
 	if (options == NULL)
-		return conninfo_is_url(text) ?
+		return url_is_http(text) ?
 			"A URL has the form http://host:port or https://host:port, an IPv6 address being in brackets." :
 			"It is not a valid connection string of libpq.";
-	if (!conninfo_is_url(text) && strncmp(text, "postgres://", 11) != 0 &&
+	if (!url_is_http(text) && strncmp(text, "postgres://", 11) != 0 &&
 		strncmp(text, "postgresql://", 13) != 0)
 		problem = separator_problem(text);
 	for (o = options; o->keyword != NULL && problem == NULL; o++)
-	{
-		if (o->val != NULL)
-			problem = value_problem(o->keyword, o->val);
-	}
-	PQconninfoFree(options);
+		problem = value_problem(o->keyword, o->val);
 	return problem;
 }

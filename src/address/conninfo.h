@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * conninfo.h
- *	  Parses and checks conninfos, and etcd's peer URLs.
+ *	  Reads, checks and writes conninfos.  All results are palloc'd.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -10,14 +10,20 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGQ_SETTINGS_CONNINFO_H
-#define PGQ_SETTINGS_CONNINFO_H
+#ifndef PGQ_ADDRESS_CONNINFO_H
+#define PGQ_ADDRESS_CONNINFO_H
 
+#include "lib/stringinfo.h"
 #include "libpq-fe.h"
 #include "nodes/pg_list.h"
 
-/* Does the text begin with http:// or https://, in upper or lower case? */
-extern bool conninfo_is_url(const char *text);
+#include "address/url.h"
+
+/* The items of one of libpq's lists, which have no quoting; NIL for NULL */
+extern List *conninfo_items(const char *list);
+
+/* The conninfos in a text that has semicolons between them */
+extern List *conninfo_list(const char *text);
 
 /*
  * A member can have several URLs, with commas between them.  Returns each of
@@ -25,15 +31,21 @@ extern bool conninfo_is_url(const char *text);
  */
 extern List *conninfo_split(const char *text);
 
-/*
- * Parse a conninfo or URLs; NULL if it is invalid.  The caller must free the
- * result with PQconninfoFree().
- */
+/* The options that a conninfo or URLs set; NULL if the text is invalid */
 extern PQconninfoOption *conninfo_parse(const char *text);
 
-/* Is this a host name or an IP address, and nothing else? */
-extern bool conninfo_host_is_valid(const char *host);
-extern bool conninfo_port_is_valid(const char *port);
+/* The value of an option, not copied; NULL if it is not set */
+extern char *conninfo_value(const PQconninfoOption *options,
+							const char *keyword);
+
+/* libpq marks passwords so, for connection dialogs */
+#define conninfo_is_secret(option)	((option)->dispchar[0] == '*')
+
+extern void conninfo_append(StringInfo buf, const char *keyword,
+							const char *value, bool always_quote);
+
+/* A recorded conninfo or URL without passwords; NULL if it is invalid */
+extern char *conninfo_public(const char *text);
 
 /* A stricter sslmode has a higher rank.  -1 for NULL and unknown values. */
 extern int	conninfo_sslmode_rank(const char *sslmode);
@@ -44,4 +56,4 @@ extern int	conninfo_sslmode_rank(const char *sslmode);
  */
 extern const char *conninfo_problem(const char *text);
 
-#endif							/* PGQ_SETTINGS_CONNINFO_H */
+#endif							/* PGQ_ADDRESS_CONNINFO_H */

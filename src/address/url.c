@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * url.c
- *	  Parses the URLs on which clients reach the gateway.
+ *	  Parses and writes the URLs of members and of the gateway.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,108 +16,139 @@
 #include <netinet/in.h>
 #include <sys/un.h>
 
-#include "address/conninfo.h"
 #include "address/url.h"
 
 #define SEPARATORS		",; \t\r\n"
+#define DIGITS		"0123456789"
 
-/*
- * Parse the host; an IPv6 address must be in brackets.  Returns the text after
- * it, or NULL if it is invalid.
- */
-static const char *
-parse_host(const char *text, const char *end, char *host)
+/* Of host names and addresses.  Lists and socket directories have others. */
+#define HOST_CHARS \
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS ".-_:%"
+
+bool
+host_is_valid(const char *host)
 {
-	const char *stop;
+	struct in6_addr unused;
 
-	if (text < end && *text == '[')
-	{
-		text++;
-		stop = memchr(text, ']', end - text);
-	}
-	else
-	{
-		stop = text + strcspn(text, ":/,");
-		if (stop > end)
-			stop = end;
-	}
-	if (stop == NULL || stop == text || stop - text >= URL_MAX_BYTES)
-		return NULL;
-	memcpy(host, text, stop - text);
-	host[stop - text] = '\0';
-	return stop + (*stop == ']' ? 1 : 0);
+	if (host[0] == '\0' || host[strspn(host, HOST_CHARS)] != '\0')
+		return false;
+	/* only an IPv6 address has colons; its zone follows a percent sign */
+	return strchr(host, ':') == NULL ||
+		inet_pton(AF_INET6, pnstrdup(host, strcspn(host, "%")), &unused) == 1;
+}
+
+bool
+port_is_valid(const char *port)
+{
+	long		number = strtol(port, NULL, 10);
+
+	/* empty means the default */
+	return port[0] == '\0' ||
+		(port[strspn(port, DIGITS)] == '\0' && number >= 1 && number <= 65535);
+}
+
+bool
+url_is_http(const char *text)
+{
+	return pg_strncasecmp(text, "http://", 7) == 0 ||
+		pg_strncasecmp(text, "https://", 8) == 0;
+}
+
+bool
+url_split(const char *text, UrlParts *url)
+{
+	bool		brackets;
+	size_t		len;
+
+	if (!url_is_http(text))
+		return false;
+	url->tls = text[4] != ':';
+	text += strlen(url->tls ? "https://" : "http://");
+	brackets = *text == '[';
+	text += brackets;
+	len = strcspn(text, brackets ? "]" : ":/");
+	if (len == 0 || strspn(text, HOST_CHARS) < len ||
+		(brackets && text[len] != ']'))
+		return false;
+	url->host = pnstrdup(text, len);
+	text += len + brackets;
+	url->port = *text == ':' ? pnstrdup(text + 1, strspn(text + 1, DIGITS)) :
+		NULL;
+	url->rest = url->port != NULL ? text + 1 + strlen(url->port) : text;
+	return true;
+}
+
+char *
+url_join(bool tls, const char *host, const char *port)
+{
+	return psprintf(strchr(host, ':') != NULL ? "%s://[%s]:%s" : "%s://%s:%s",
+					tls ? "https" : "http", host, port);
+}
+
+char *
+url_without_user(const char *url)
+{
+	const char *host = strstr(url, "://") + strlen("://");
+	size_t		authority = strcspn(host, "/?#");
+	const char *at;
+
+	for (at = host + authority; at > host && at[-1] != '@'; at--)
+		;
+	return psprintf("%.*s%s", (int) (host - url), url, at);
 }
 
 /* As in etcd, all that follows the scheme is the path of the socket */
 static const char *
-parse_unix(const char *path, const char *end, bool tls, ClientUrl *url)
+parse_unix(const char *path, bool tls, ClientUrl *url)
 {
-	if (path == end)
+	if (path[0] == '\0')
 		return "The URL of a Unix socket has a path, as in \"unix:///run/etcd.sock\".";
-	if ((size_t) (end - path) >= sizeof(((struct sockaddr_un *) NULL)->sun_path))
+	if (strlen(path) >= sizeof(((struct sockaddr_un *) NULL)->sun_path))
 		return "The path of a Unix socket is too long.";
 	url->tls = tls;
 	url->is_unix = true;
-	memcpy(url->host, path, end - path);
+	strlcpy(url->host, path, sizeof(url->host));
 	snprintf(url->text, sizeof(url->text), "%s://%s", tls ? "unixs" : "unix",
 			 url->host);
 	return NULL;
 }
 
 static const char *
-parse_one(const char *text, const char *end, ClientUrl *url)
+parse_one(const char *text, ClientUrl *url)
 {
-	const char *at = text;
-	char		host[URL_MAX_BYTES];
-	int			port = 0;
-	int			digits = 0;
+	UrlParts	parts;
 
 	memset(url, 0, sizeof(*url));
-	if (end - text >= URL_MAX_BYTES)
+	if (strlen(text) >= URL_MAX_BYTES)
 		return "A URL is too long.";
 	if (pg_strncasecmp(text, "unix://", 7) == 0)
-		return parse_unix(text + 7, end, false, url);
+		return parse_unix(text + 7, false, url);
 	if (pg_strncasecmp(text, "unixs://", 8) == 0)
-		return parse_unix(text + 8, end, true, url);
-	if (pg_strncasecmp(text, "http://", 7) == 0)
-		at += 7;
-	else if (pg_strncasecmp(text, "https://", 8) == 0)
-	{
-		url->tls = true;
-		at += 8;
-	}
-	else
+		return parse_unix(text + 8, true, url);
+	if (!url_is_http(text))
 		return "A URL begins with \"http://\" or \"https://\", or for a Unix socket with \"unix://\" or \"unixs://\".";
-	at = parse_host(at, end, host);
-	if (at == NULL || !conninfo_host_is_valid(host))
+	if (!url_split(text, &parts) || !host_is_valid(parts.host))
 		return "A URL has a host, an IPv6 address being in brackets.";
-	if (at == end || *at != ':')
+	if (parts.port == NULL)
 		return "A URL has a port, as in \"http://127.0.0.1:2379\".";
-	for (at++; at < end && *at >= '0' && *at <= '9' &&
-		 digits < 6; at++, digits++)
-		port = port * 10 + (*at - '0');
-	if (digits == 0 || port < 1 || port > 65535)
+	if (parts.port[0] == '\0' || !port_is_valid(parts.port))
 		return "The port of a URL is a number from 1 to 65535.";
-	if (at < end && *at == '/')
-		at++;
-	if (at != end)
+	if (url_has_path(&parts))
 		return "A URL has no path.";
-	url->port = port;
-	url_set_host(url, host);
+	url->tls = parts.tls;
+	url->port = (int) strtol(parts.port, NULL, 10);
+	url_set_host(url, parts.host);
 	return NULL;
 }
 
 void
 url_set_host(ClientUrl *url, const char *host)
 {
-	bool		brackets = strchr(host, ':') != NULL;
-
 	if (pg_strcasecmp(host, "localhost") == 0)
 		host = "localhost";
 	strlcpy(url->host, host, sizeof(url->host));
-	snprintf(url->text, sizeof(url->text), "%s://%s%s%s:%d",
-			 url->tls ? "https" : "http", brackets ? "[" : "", host,
-			 brackets ? "]" : "", url->port);
+	strlcpy(url->text, url_join(url->tls, host, psprintf("%d", url->port)),
+			sizeof(url->text));
 }
 
 int
@@ -150,7 +181,7 @@ urls_parse(const char *text, ClientUrl *urls, const char **problem)
 			return n;
 		end = text + strcspn(text, SEPARATORS);
 		*problem = n == URLS_MAX ? "There are too many URLs." :
-			parse_one(text, end, &url);
+			parse_one(pnstrdup(text, end - text), &url);
 		if (*problem != NULL)
 			return -1;
 		n = urls_add(urls, n, &url);

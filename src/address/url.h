@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * url.h
- *	  Parses the URLs on which clients reach the gateway.
+ *	  Parses and writes the URLs of members and of the gateway.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -10,14 +10,40 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGQ_GATEWAY_URL_H
-#define PGQ_GATEWAY_URL_H
+#ifndef PGQ_ADDRESS_URL_H
+#define PGQ_ADDRESS_URL_H
 
 #include <sys/socket.h>
 
 #define URLS_MAX		16
 #define URL_MAX_BYTES	256
 
+/* Is this a host name or an IP address, and nothing else? */
+extern bool host_is_valid(const char *host);
+extern bool port_is_valid(const char *port);
+
+/* Does the text begin with http:// or https://, in upper or lower case? */
+extern bool url_is_http(const char *text);
+
+/* http[s]://host[:port]rest, where an IPv6 address is in brackets */
+typedef struct UrlParts
+{
+	bool		tls;
+	char	   *host;			/* without brackets */
+	char	   *port;			/* digits, perhaps none; NULL without colon */
+	const char *rest;
+} UrlParts;
+
+#define url_has_path(u)	((u)->rest[0] != '\0' && strcmp((u)->rest, "/") != 0)
+
+/* False without such a scheme and a host.  Host and port are palloc'd. */
+extern bool url_split(const char *text, UrlParts *url);
+extern char *url_join(bool tls, const char *host, const char *port);
+
+/* Remove "user:password@" from any text for which url_is_http() holds */
+extern char *url_without_user(const char *url);
+
+/* A URL on which clients reach the gateway */
 typedef struct ClientUrl
 {
 	char		text[URL_MAX_BYTES];	/* in the usual spelling */
@@ -52,4 +78,4 @@ extern int	url_addresses(const ClientUrl *url,
 extern bool address_is_loopback(const struct sockaddr_storage *address);
 extern bool address_is_wildcard(const struct sockaddr_storage *address);
 
-#endif							/* PGQ_GATEWAY_URL_H */
+#endif							/* PGQ_ADDRESS_URL_H */

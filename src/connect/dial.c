@@ -29,6 +29,7 @@
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
+#include "address/conninfo.h"
 #include "connect/dial.h"
 #include "connect/resolve.h"
 #include "util/progress.h"
@@ -141,38 +142,13 @@ copy_options(Dial *dial, const char *const *keywords, const char *const *values)
 	dial->noptions = n;
 }
 
-/* The items of one of libpq's lists, which have no quoting */
-static List *
-split_list(const char *text)
-{
-	List	   *items = NIL;
-
-	while (text != NULL)
-	{
-		const char *comma = strchr(text, ',');
-
-		items = lappend(items, pnstrdup(text, strcspn(text, ",")));
-		text = comma != NULL ? comma + 1 : NULL;
-	}
-	return items;
-}
-
-static const char *
-option_value(const PQconninfoOption *options, const char *keyword)
-{
-	for (; options->keyword != NULL; options++)
-		if (strcmp(options->keyword, keyword) == 0)
-			return options->val;
-	return NULL;
-}
-
 static void
 list_servers(Dial *dial, const PQconninfoOption *options)
 {
-	List	   *hosts = split_list(option_value(options, "host"));
-	List	   *hostaddrs = split_list(option_value(options, "hostaddr"));
-	List	   *ports = split_list(option_value(options, "port"));
-	const char *balance = option_value(options, "load_balance_hosts");
+	List	   *hosts = conninfo_items(conninfo_value(options, "host"));
+	List	   *hostaddrs = conninfo_items(conninfo_value(options, "hostaddr"));
+	List	   *ports = conninfo_items(conninfo_value(options, "port"));
+	const char *balance = conninfo_value(options, "load_balance_hosts");
 	bool		shuffle = balance != NULL && strcmp(balance, "random") == 0;
 	int			n = Max(Max(list_length(hosts), list_length(hostaddrs)), 1);
 	int			i;

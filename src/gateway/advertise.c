@@ -23,7 +23,6 @@
 
 #include "gateway/advertise.h"
 #include "address/address.h"
-#include "address/conninfo.h"
 #include "settings/settings.h"
 
 /* The address family of a wildcard URL; AF_UNSPEC if it is none */
@@ -134,7 +133,7 @@ advertised_urls(const char *conninfo, ClientUrl *urls)
 	if (n_given == 0)
 		n_given = listen_urls(given);
 	has_host = address_read(conninfo, &own) && own.host != NULL &&
-		conninfo_host_is_valid(own.host);
+		host_is_valid(own.host);
 	for (i = 0; i < n_given; i++)
 	{
 		ClientUrl  *url = &given[i];

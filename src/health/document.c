@@ -117,7 +117,7 @@ public_address(const Known *member)
 	ListCell   *lc;
 
 	initStringInfo(&text);
-	if (conninfo_is_url(conninfo))
+	if (url_is_http(conninfo))
 	{
 		foreach(lc, address_to_urls(conninfo))
 			appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "",

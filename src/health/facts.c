@@ -15,6 +15,7 @@
 #include "health/diagnosis.h"
 #include "address/address.h"
 #include "member/shmem/stats.h"
+#include "member/state/initial.h"
 #include "store/read/meta.h"
 
 static int
@@ -58,7 +59,7 @@ add_peer_facts(Known *member, const MemberPeer *peers, int npeers,
 static void
 list_members(Diagnosis *d, Relation store)
 {
-	List	   *records = address_use_configured(store_read_members(store));
+	List	   *records = initial_use_configured(store_read_members(store));
 	MemberPeer *peers = palloc(MEMBER_MAX_PEERS * sizeof(MemberPeer));
 	PeerStats  *stats = palloc(MEMBER_MAX_PEERS * sizeof(PeerStats));
 	int			npeers = member_get_peers(peers, MEMBER_MAX_PEERS);

@@ -26,6 +26,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
+#include "address/conninfo.h"
 #include "connect/dial.h"
 #include "member/requests/generation.h"
 #include "member/process/session.h"
@@ -142,7 +143,6 @@ proxy_members(void)
 	List	   *conninfos = NIL;
 	MemoryContext old;
 	char	   *text;
-	char	   *next;
 
 	if (known != NIL)
 		return known;
@@ -150,16 +150,7 @@ proxy_members(void)
 	old = MemoryContextSwitchTo(TopMemoryContext);
 	if (text != NULL)
 		conninfos = list_make1(pstrdup(text));
-	for (text = pstrdup(setting_proxy_for); text != NULL; text = next)
-	{
-		next = strchr(text, ';');
-		if (next != NULL)
-			*next++ = '\0';
-		while (*text == ' ' || *text == '\n' || *text == '\t')
-			text++;
-		if (*text != '\0')
-			conninfos = lappend(conninfos, text);
-	}
+	conninfos = list_concat(conninfos, conninfo_list(setting_proxy_for));
 	MemoryContextSwitchTo(old);
 	known = conninfos;
 	return known;

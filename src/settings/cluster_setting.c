@@ -56,7 +56,7 @@ static const char *
 member_end(const char *text)
 {
 	const char *address = after_equals(text);
-	bool		is_url = address != NULL && conninfo_is_url(address);
+	bool		is_url = address != NULL && url_is_http(address);
 	bool		quoted = false;
 
 	for (; *text != '\0' && *text != ';'; text++)
@@ -85,7 +85,7 @@ read_member(const char *start, const char *end)
 static bool
 has_url(const ListedMember *member)
 {
-	return member->conninfo != NULL && conninfo_is_url(member->conninfo);
+	return member->conninfo != NULL && url_is_http(member->conninfo);
 }
 
 static List *

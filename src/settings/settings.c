@@ -206,28 +206,26 @@ check_initial_cluster(char **newval, void **extra, GucSource source)
  * What is wrong with a conninfo that must contain no password, or NULL.
  *
  * PostgreSQL writes the new value of a setting to the log when it is changed by
- * a reload.  So passwords have to be in a password file.  libpq marks the
- * options that are secret with dispchar "*".
+ * a reload.  So passwords have to be in a password file.
  */
 static const char *
 login_problem(const char *conninfo)
 {
-	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+	PQconninfoOption *options = conninfo_parse(conninfo);
 	PQconninfoOption *o;
 	const char *problem = NULL;
 
-	if (options == NULL)
+	if (options == NULL || url_is_http(conninfo))
 		return "It is not a valid connection string of libpq.";
 	for (o = options; o->keyword != NULL && problem == NULL; o++)
 	{
-		if (o->val != NULL && o->dispchar != NULL && *o->dispchar == '*')
+		if (conninfo_is_secret(o))
 		{
 			problem = psprintf("The option \"%s\" is not allowed here, because PostgreSQL may write the value of this parameter to the log.",
 							   o->keyword);
 			GUC_check_errhint("Put the password into a password file, and name that with the option \"passfile\".");
 		}
 	}
-	PQconninfoFree(options);
 	return problem != NULL ? problem : conninfo_problem(conninfo);
 }
 
@@ -241,18 +239,13 @@ check_peer_conninfo(char **newval, void **extra, GucSource source)
 static bool
 check_proxy_for(char **newval, void **extra, GucSource source)
 {
-	const char *text = *newval + strspn(*newval, "; \t\n");
+	List	   *conninfos = conninfo_list(*newval);
 	const char *problem = NULL;
 
-	if (**newval != '\0' && *text == '\0')
+	if (**newval != '\0' && conninfos == NIL)
 		problem = "It has separators, but no member.";
-	while (problem == NULL && *text != '\0')
-	{
-		size_t		len = strcspn(text, ";");
-
-		problem = login_problem(pnstrdup(text, len));
-		text += len + strspn(text + len, "; \t\n");
-	}
+	for (int i = 0; problem == NULL && i < list_length(conninfos); i++)
+		problem = login_problem(list_nth(conninfos, i));
 	return accept_unless(problem, "pg_quorum.proxy_for");
 }
 

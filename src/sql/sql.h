@@ -405,12 +405,4 @@ extern const char *sql_alarm_name(int alarm);
 /* The name of a member in a list of Quorum__Member; NULL if it is not there */
 extern const char *sql_member_name(List *members, uint64 id);
 
-/* ----------------------------------------------------------------
- *	Connection strings (conninfo.c)
- * ----------------------------------------------------------------
- */
-
-/* The connection string without passwords, palloc'd; NULL if it is invalid */
-extern char *sql_conninfo_public(const char *conninfo);
-
 #endif							/* PGQ_SQL_H */

@@ -213,7 +213,7 @@ plan_founding(void)
 	if (setting_initial_cluster_state == CLUSTER_EXISTING)
 		return NULL;
 	plan->origin.restore = setting_initial_cluster_state == CLUSTER_RESTORE;
-	plan->members = address_initial_members();
+	plan->members = initial_members();
 	plan->cluster_id = cluster_id_of(plan->members);
 	plan->member_id = own_id();
 	return plan;

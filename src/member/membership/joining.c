@@ -152,9 +152,9 @@ joining_members_to_ask(void)
 	List	   *members = NIL;
 	ListCell   *lc;
 
-	foreach(lc, address_use_configured(old_members()))
+	foreach(lc, initial_use_configured(old_members()))
 		members = add_to_ask(members, lfirst(lc));
-	foreach(lc, address_initial_members())
+	foreach(lc, initial_members())
 		members = add_to_ask(members, lfirst(lc));
 	return members;
 }

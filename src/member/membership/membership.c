@@ -151,7 +151,7 @@ membership_set_peers(void)
 		members = store_read_members(worker->tree_rel);
 	if (members == NIL)
 	{
-		foreach(lc, address_initial_members())
+		foreach(lc, initial_members())
 		{
 			Quorum__Member *member = lfirst(lc);
 
@@ -171,7 +171,7 @@ membership_set_peers(void)
 			!worker->meta.joining)
 			phase_quarantine(CAUSE_LOST_STATE, REASON_OTHER_INSTANCE);
 	}
-	peers_set(address_use_configured(members));
+	peers_set(initial_use_configured(members));
 	if (worker->meta.keeps_store)
 		worker->cluster_uid = 0;
 	else
@@ -217,7 +217,7 @@ tell_removed(const Quorum__MemberChange *wire)
 static void
 record_configured(Quorum__MemberChange *change)
 {
-	List	   *members = address_initial_members();
+	List	   *members = initial_members();
 	ListCell   *lc;
 
 	change->record = palloc(sizeof(void *) * list_length(members));

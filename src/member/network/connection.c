@@ -25,7 +25,6 @@
 
 #include "libpq-fe.h"
 
-#include "util/bytes.h"
 #include "address/address.h"
 #include "member/network/connection.h"
 #include "member/trust/peer_role.h"
@@ -102,23 +101,20 @@ static bool
 lists_contain(const char *hosts, const char *ports, const char *host,
 			  const char *port)
 {
-	bool		one_port = strchr(ports, ',') == NULL;
+	List	   *numbers = conninfo_items(ports);
+	int			n = list_length(numbers);
+	ListCell   *lc;
 
-	for (;;)
+	foreach(lc, conninfo_items(hosts))
 	{
-		size_t		host_len = strcspn(hosts, ",");
-		size_t		port_len = strcspn(ports, ",");
+		int			i = n > 1 ? foreach_current_index(lc) : 0;
+		const char *its = i < n ? list_nth(numbers, i) : "";
 
-		if (bytes_are(hosts, host_len, host) &&
-			(port_len == 0 ? strcmp(port, DEF_PGPORT_STR) == 0 :
-			 bytes_are(ports, port_len, port)))
+		if (strcmp(lfirst(lc), host) == 0 &&
+			strcmp(its[0] != '\0' ? its : DEF_PGPORT_STR, port) == 0)
 			return true;
-		if (hosts[host_len] == '\0')
-			return false;
-		hosts += host_len + 1;
-		if (!one_port)
-			ports += port_len + (ports[port_len] == ',');
 	}
+	return false;
 }
 
 static const char *
@@ -140,8 +136,8 @@ is_configured(const Address *address, const char *hosts, const char *ports)
 	ListCell   *lc;
 	ListCell   *part;
 
-	if (address->host != NULL && address->hostaddr == NULL && hosts != NULL &&
-		lists_contain(hosts, or_empty(ports), address->host, port))
+	if (address->host != NULL && address->hostaddr == NULL &&
+		lists_contain(hosts, ports, address->host, port))
 		return true;
 	foreach(lc, initial_conninfos())
 	{
@@ -162,15 +158,6 @@ is_configured(const Address *address, const char *hosts, const char *ports)
 		}
 	}
 	return false;
-}
-
-static char *
-option_value(const PQconninfoOption *options, const char *keyword)
-{
-	for (; options->keyword != NULL; options++)
-		if (strcmp(options->keyword, keyword) == 0)
-			return options->val != NULL ? pstrdup(options->val) : NULL;
-	return NULL;
 }
 
 /*
@@ -206,17 +193,17 @@ add_login(PeerConnection *params, const PQconninfoOption *login,
 	const PQconninfoOption *o;
 
 	params->withheld = !configured &&
-		strcmp(or_empty(option_value(login, "channel_binding")),
+		strcmp(or_empty(conninfo_value(login, "channel_binding")),
 			   "require") != 0;
 	for (o = login; o->keyword != NULL && params->n < MAX_LOGIN_OPTIONS; o++)
 	{
-		if (o->val != NULL && !is_ignored(o->keyword, params->withheld))
-			peers_connection_add(params, pstrdup(o->keyword), pstrdup(o->val));
+		if (!is_ignored(o->keyword, params->withheld))
+			peers_connection_add(params, o->keyword, o->val);
 	}
 	/* otherwise libpq would read the password file in the home directory */
 	if (params->withheld)
 		peers_connection_add(params, "passfile", "/dev/null/none");
-	if (option_value(login, "dbname") == NULL)
+	if (conninfo_value(login, "dbname") == NULL)
 		peers_connection_add(params, "dbname", setting_database);
 }
 
@@ -233,8 +220,8 @@ all_configured(const char *conninfo, const PQconninfoOption *login)
 		Address		address;
 
 		if (!address_read(lfirst(lc), &address) ||
-			!is_configured(&address, option_value(login, "host"),
-						   option_value(login, "port")))
+			!is_configured(&address, conninfo_value(login, "host"),
+						   conninfo_value(login, "port")))
 			return false;
 	}
 	return true;
@@ -244,13 +231,12 @@ all_configured(const char *conninfo, const PQconninfoOption *login)
 static void
 take_urls(Address *address, const char *urls)
 {
-	PQconninfoOption *lists = address_parse(urls);
+	PQconninfoOption *lists = conninfo_parse(urls);
 
 	if (lists != NULL)
 	{
-		address->host = option_value(lists, "host");
-		address->port = option_value(lists, "port");
-		PQconninfoFree(lists);
+		address->host = conninfo_value(lists, "host");
+		address->port = conninfo_value(lists, "port");
 	}
 	if (address->sslmode != NULL && !setting_peer_verify_server)
 		address->sslmode = pstrdup("require");
@@ -270,7 +256,9 @@ add_address(PeerConnection *params, const Address *address, const char *sslmode)
 		peers_connection_add(params, "hostaddr", address->hostaddr);
 	if (address->port != NULL)
 		peers_connection_add(params, "port", address->port);
-	sslmode = address_stricter_sslmode(address->sslmode, sslmode);
+	if (conninfo_sslmode_rank(address->sslmode) >
+		conninfo_sslmode_rank(sslmode))
+		sslmode = address->sslmode;
 	if (sslmode != NULL)
 		peers_connection_add(params, "sslmode", sslmode);
 }
@@ -299,7 +287,7 @@ peers_connection(const char *member, const char *conninfo,
 		params->problem = "invalid conninfo";
 		return false;
 	}
-	login = address_parse(login_for(member));
+	login = conninfo_parse(login_for(member));
 	if (login == NULL)
 	{
 		params->problem = "invalid conninfo in the configuration of this instance";
@@ -310,15 +298,13 @@ peers_connection(const char *member, const char *conninfo,
 		(address.host == NULL || address.host[0] == '/' ||
 		 address.host[0] == '@'))
 	{
-		PQconninfoFree(login);
 		params->problem = "its address is a socket directory that pg_quorum.initial_cluster does not name";
 		return false;
 	}
-	if (conninfo_is_url(conninfo))
+	if (url_is_http(conninfo))
 		take_urls(&address, conninfo);
 	add_login(params, login, configured);
-	add_address(params, &address, option_value(login, "sslmode"));
-	PQconninfoFree(login);
+	add_address(params, &address, conninfo_value(login, "sslmode"));
 
 	peers_connection_add(params, "application_name",
 						 psprintf(PEER_APPLICATION "%s", setting_member_name));

@@ -20,7 +20,6 @@
 #define MEMBER_NAME_LEN			254 /* MEMBER_NAME_MAX, and a zero byte */
 #define MEMBER_MAX_PEERS		32
 #define MEMBER_REASON_LEN		512
-#define MEMBER_CONNINFO_LEN		1024
 
 /*
  * Why a member does not take part.  A sentence with the details goes with it.

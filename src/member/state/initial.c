@@ -19,6 +19,7 @@
 #include "common/cryptohash.h"
 #include "common/sha2.h"
 
+#include "address/address.h"
 #include "member/state/initial.h"
 #include "settings/cluster_setting.h"
 #include "settings/settings.h"
@@ -80,7 +81,8 @@ initial_member(const char *name, const char *conninfo)
 }
 
 /*
- * initial_conninfos() -- like initial_members(), but without the ids.
+ * initial_conninfos() -- like initial_members(), but without the ids, and with
+ * the whole conninfos.
  *
  * Ids are hashes, which can only be computed in a transaction.
  */
@@ -104,7 +106,7 @@ initial_conninfos(void)
 
 /*
  * initial_members() -- the members in pg_quorum.initial_cluster, sorted by
- * name.
+ * name.  Their conninfos contain the addresses only, as they are recorded.
  *
  * If the setting is empty, the list has this member only.  List and members
  * are palloc'd.
@@ -118,8 +120,54 @@ initial_members(void)
 	foreach(lc, members)
 	{
 		Quorum__Member *member = lfirst(lc);
+		char	   *address = address_of(member->conninfo);
 
+		if (address[0] == '\0' && member->conninfo[0] != '\0')
+			ereport(ERROR,
+					(errcode(ERRCODE_CONFIG_FILE_ERROR),
+					 errmsg("pg_quorum.initial_cluster has no valid address for member \"%s\"", member->name),
+					 errhint("Write it as for libpq, host=10.0.1.10 port=5432, or as https://10.0.1.10:5432.")));
+		member->conninfo = address;
+		member->configured = true;
 		member->id = initial_hash(setting_initial_cluster_token, member->name);
 	}
 	return members;
+}
+
+/*
+ * initial_use_configured() -- replace addresses that other members have from
+ * their configuration by those of this instance's.
+ *
+ * Records of members are sent from one member to another, with snapshots and
+ * with changes.  But an address in a member's configuration may be valid on its
+ * machine only.  Returns a new list.
+ */
+List *
+initial_use_configured(List *members)
+{
+	List	   *result = NIL;
+	List	   *own = NIL;
+	ListCell   *lc;
+	ListCell   *lc2;
+
+	foreach(lc, members)
+	{
+		Quorum__Member *member = palloc(sizeof(*member));
+
+		*member = *(Quorum__Member *) lfirst(lc);
+		result = lappend(result, member);
+		if (!member->configured)
+			continue;
+		if (own == NIL)
+			own = initial_members();
+		foreach(lc2, own)
+		{
+			const Quorum__Member *configured = lfirst(lc2);
+
+			if (strcmp(configured->name, member->name) == 0 &&
+				configured->conninfo[0] != '\0')
+				member->conninfo = configured->conninfo;
+		}
+	}
+	return result;
 }

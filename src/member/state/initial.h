@@ -22,5 +22,6 @@ extern Quorum__Member *initial_member(const char *name, const char *conninfo);
 /* lists of Quorum__Member *; the first without ids */
 extern List *initial_conninfos(void);
 extern List *initial_members(void);
+extern List *initial_use_configured(List *members);
 
 #endif							/* PGQ_MEMBER_INITIAL_H */

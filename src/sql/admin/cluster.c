@@ -31,7 +31,8 @@
 #include "utils/resowner.h"
 #include "utils/timestamp.h"
 
-#include "address/address.h"
+#include "address/conninfo.h"
+#include "member/state/initial.h"
 #include "member/trust/peer_role.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
@@ -283,7 +284,7 @@ add_member_row(SqlRowSink *sink, const Quorum__Member *member,
 
 	row_add_text(&row, sql_id_text(member->id));
 	row_add_text(&row, member->name);
-	row_add_text(&row, sql_conninfo_public(member->conninfo));
+	row_add_text(&row, conninfo_public(member->conninfo));
 	row_add(&row, sql_text_array(urls));
 	row_add(&row, BoolGetDatum(member->is_learner));
 	row_add(&row, BoolGetDatum(is_leader));
@@ -317,7 +318,7 @@ SQL_FUNCTION(quorum_get_members)
 	store = sql_open_store_if_any(false);
 	if (store == NULL)
 		return (Datum) 0;
-	members = address_use_configured(store_read_members(store));
+	members = initial_use_configured(store_read_members(store));
 	sql_end_read(store);
 
 	member_get_status(&status);

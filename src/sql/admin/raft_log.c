@@ -19,6 +19,7 @@
 #include "json/pbjson.h"
 #include "json/pbjson_int.h"
 #include "raft.h"
+#include "address/conninfo.h"
 #include "sql/sql.h"
 #include "util/pbmem.h"
 
@@ -205,7 +206,7 @@ hide_passwords(Quorum__MemberChange *change)
 	change->secret.len = 0;
 	for (i = 0; i < change->n_record; i++)
 	{
-		char	   *shown = sql_conninfo_public(change->record[i]->conninfo);
+		char	   *shown = conninfo_public(change->record[i]->conninfo);
 
 		change->record[i]->conninfo = shown != NULL ? shown : pstrdup("");
 	}

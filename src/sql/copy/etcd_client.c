@@ -40,6 +40,7 @@
 #include "utils/wait_event.h"
 
 #include "etcdserverpb.pb-c.h"
+#include "address/url.h"
 #include "sql/copy/etcd_client.h"
 
 #define LIBCURL				"libcurl.so.4"
@@ -216,9 +217,7 @@ parse_url(EtcdClient *client, const char *text)
 	bool		valid;
 
 	valid = curl.url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
-		(pg_strncasecmp(text, "http://", 7) == 0 ||
-		 pg_strncasecmp(text, "https://", 8) == 0) &&
-		strpbrk(text, "@?#") == NULL &&
+		url_is_http(text) && strpbrk(text, "@?#") == NULL &&
 		strcmp(url_part(url, CURLUPART_PATH), "/") == 0;
 	if (url_part(url, CURLUPART_PORT)[0] == '\0')
 		(void) curl.url_set(url, CURLUPART_PORT, "2379", 0);
