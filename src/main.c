@@ -30,10 +30,10 @@
 #include "util/progress.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
-#include "sql/pending.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
+#include "sql/xact_end.h"
 #include "store/mvcc/items.h"
 
 #ifdef PG_MODULE_MAGIC_EXT
@@ -98,7 +98,7 @@ _PG_init(void)
 		proxy_init();
 	else
 		generation_install();
-	pending_init();
+	xact_end_init();
 	previous_shmem_request = shmem_request_hook;
 	shmem_request_hook = shmem_request;
 	previous_shmem_startup = shmem_startup_hook;

@@ -16,9 +16,6 @@
  * triggers have been executed by then.  PostgreSQL would check for
  * serialization failures later, so that is done here before anything is sent.
  *
- * PostgreSQL calls the newest transaction callback first.  So a library that a
- * session loads, such as postgres_fdw, has committed its work before this.
- *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -36,8 +33,6 @@
 #include "util/fault.h"
 #include "transaction/local_commit.h"
 #include "member/member.h"
-#include "proxy/connection.h"
-#include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/guarded.h"
 #include "sql/pending.h"
@@ -58,21 +53,8 @@ typedef struct Savepoint
 static StoreTrial *trial = NULL;
 static List *savepoints = NIL;	/* the innermost first */
 
-/* The first subtransaction with a token that the commit will not check */
-static SubTransactionId unchecked_in = InvalidSubTransactionId;
-
-/* The first one with a token that it will check */
-static SubTransactionId fenced_in = InvalidSubTransactionId;
-static bool was_fenced = false; /* even if that was rolled back */
-
-/* The first one with a write, even if that has found nothing to change */
+/* The first subtransaction with a write, even one that has changed nothing */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
-
-/* See pending_call_last() */
-static XactCallback last_callback = NULL;
-
-/* Has any of the above been set?  Other transactions test only this. */
-static bool in_use = false;
 
 bool
 pending_exist(void)
@@ -106,7 +88,6 @@ begin_change(Relation store)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
 
-	in_use = true;
 	if (trial == NULL)
 		trial = store_trial_create(store);
 	enter_subtransaction();
@@ -220,26 +201,6 @@ pending_require(ProtobufCBinaryData key, int64 create_revision)
 	begin_change(store);
 	sql_end_read(store);
 	store_trial_require(trial, key, create_revision);
-}
-
-void
-pending_note_token(void)
-{
-	bool		checked = setting_commit_mode == COMMIT_ON_COMMIT;
-	SubTransactionId *first = checked ? &fenced_in : &unchecked_in;
-
-	if (*first == InvalidSubTransactionId)
-		*first = GetCurrentSubTransactionId();
-	was_fenced |= checked;
-	in_use = true;
-}
-
-void
-pending_call_last(XactCallback callback)
-{
-	Assert(last_callback == NULL || last_callback == callback);
-	last_callback = callback;
-	in_use = true;
 }
 
 /* ----------------------------------------------------------------
@@ -448,46 +409,9 @@ settle(void)
 		guarded_check();
 }
 
-/* A transaction that has used on_commit may believe that it is fenced */
-static void
-end_unchecked(XactEvent event)
+void
+pending_end_transaction(XactEvent event)
 {
-	unchecked_in = InvalidSubTransactionId;
-	if (event == XACT_EVENT_PRE_COMMIT &&
-		(setting_commit_mode == COMMIT_ON_COMMIT || trial != NULL ||
-		 proxy_in_transaction()))
-		ereport(WARNING,
-				(errmsg("the commit does not check a token of this transaction again"),
-				 errdetail("assert_token() was called while \"pg_quorum.commit_mode\" was \"immediate\"."),
-				 errhint("Set the mode to \"on_commit\" before you call assert_token().")));
-}
-
-/* So may one that was fenced only within a subtransaction that has aborted */
-static void
-end_fence(XactEvent event)
-{
-	bool		gone = fenced_in == InvalidSubTransactionId;
-
-	fenced_in = InvalidSubTransactionId;
-	was_fenced = false;
-	if (gone && event != XACT_EVENT_ABORT)
-		ereport(WARNING,
-				(errmsg("the commit does not check a token of this transaction again"),
-				 errdetail("assert_token() was called in a subtransaction that was rolled back."),
-				 errhint("Call it before the savepoint, or again after the rollback.")));
-}
-
-static void
-end_keys(XactEvent event)
-{
-	if (was_fenced)
-		end_fence(event);
-	if (unchecked_in != InvalidSubTransactionId)
-		end_unchecked(event);
-	if (event == XACT_EVENT_PRE_COMMIT && trial == NULL && !proxy_is_on() &&
-		reads_decide_commit(false))
-		guarded_check();
-	reads_end_transaction(event, trial != NULL || proxy_in_transaction());
 	if (trial == NULL)
 		return;
 	switch (event)
@@ -515,39 +439,12 @@ end_keys(XactEvent event)
 	}
 }
 
-static pg_noinline void
-end_transaction(XactEvent event)
-{
-	end_keys(event);
-	if (last_callback != NULL)
-		last_callback(event, NULL);
-	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
-	{
-		last_callback = NULL;
-		in_use = false;
-	}
-}
-
-/* Every transaction of every session comes here */
-static void
-on_transaction(XactEvent event, void *arg)
-{
-	if (unlikely(in_use) || reads_in_use())
-		end_transaction(event);
-}
-
-static void
-on_subtransaction(SubXactEvent event, SubTransactionId id,
-				  SubTransactionId parent, void *arg)
+void
+pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
+						   SubTransactionId parent)
 {
 	Savepoint  *savepoint;
 
-	if (event == SUBXACT_EVENT_ABORT_SUB && unchecked_in >= id)
-		unchecked_in = InvalidSubTransactionId;
-	if (event == SUBXACT_EVENT_ABORT_SUB && fenced_in >= id)
-		fenced_in = InvalidSubTransactionId;
-	if (event == SUBXACT_EVENT_ABORT_SUB && reads_in_use())
-		reads_abort_subtransaction(id);
 	if (likely(savepoints == NIL))
 		return;
 	savepoint = linitial(savepoints);
@@ -569,11 +466,4 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 		else
 			savepoint->id = parent;
 	}
-}
-
-void
-pending_init(void)
-{
-	RegisterXactCallback(on_transaction, NULL);
-	RegisterSubXactCallback(on_subtransaction, NULL);
 }

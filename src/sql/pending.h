@@ -17,12 +17,6 @@
 
 #include "sql.h"
 
-/* Called once, when the library is loaded */
-extern void pending_init(void);
-
-/* For this transaction: a callback after all others that can refuse a commit */
-extern void pending_call_last(XactCallback callback);
-
 /*
  * Execute a write of a user: at once, or, with pg_quorum.commit_mode on_commit,
  * when the SQL transaction commits.  In the latter case result->revision is 0.
@@ -67,10 +61,9 @@ extern StoreError pending_range_at(Relation store,
  */
 extern void pending_require(ProtobufCBinaryData key, int64 create_revision);
 
-/*
- * A token was asserted.  With commit_mode immediate, the commit warns
- * if the transaction uses on_commit too.  Also for a proxy.
- */
-extern void pending_note_token(void);
+/* For xact_end.c: send the writes before the commit, or forget them */
+extern void pending_end_transaction(XactEvent event);
+extern void pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
+									   SubTransactionId parent);
 
 #endif							/* PGQ_SQL_PENDING_H */

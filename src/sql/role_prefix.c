@@ -37,9 +37,9 @@
 #include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"
-#include "sql/pending.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
+#include "sql/xact_end.h"
 
 typedef struct Change
 {
@@ -201,7 +201,7 @@ role_prefix_init(void)
 void
 role_prefix_recheck_at_commit(void)
 {
-	pending_call_last(on_transaction);
+	xact_end_call_last(on_transaction);
 	wants_recheck = true;
 }
 
@@ -220,7 +220,7 @@ note_change(Oid role, Oid database, bool handed_over)
 
 	/* the worker would change the same row as soon as the store has changed */
 	logins_lock();
-	pending_call_last(on_transaction);
+	xact_end_call_last(on_transaction);
 	old_context = MemoryContextSwitchTo(TopTransactionContext);
 	change = palloc(sizeof(*change));
 	change->role = role;

@@ -17,6 +17,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/pending.h"
+#include "sql/xact_end.h"
 
 #include "util/compat.h"
 
@@ -153,6 +154,6 @@ quorum_assert_token(PG_FUNCTION_ARGS)
 
 	/* the proxy warns its own client */
 	if (!proxy_is_client())
-		pending_note_token();
+		xact_end_note_token();
 	return token;
 }

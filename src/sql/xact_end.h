@@ -1,0 +1,30 @@
+/*-------------------------------------------------------------------------
+ *
+ * xact_end.h
+ *	  The steps at the end of an SQL transaction, in their order.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/xact_end.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_XACT_END_H
+#define PGQ_SQL_XACT_END_H
+
+#include "access/xact.h"
+
+/* Called once, when the library is loaded */
+extern void xact_end_init(void);
+
+/* For this transaction: a callback after all others that can refuse a commit */
+extern void xact_end_call_last(XactCallback callback);
+
+/*
+ * A token was asserted.  With commit_mode immediate, the commit warns
+ * if the transaction uses on_commit too.  Also for a proxy.
+ */
+extern void xact_end_note_token(void);
+
+#endif							/* PGQ_SQL_XACT_END_H */
