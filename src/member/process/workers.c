@@ -20,7 +20,6 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
@@ -38,6 +37,21 @@
 #include "settings/settings.h"
 #include "util/compat.h"
 
+BackgroundWorker
+worker_describe(const char *name, const char *function)
+{
+	BackgroundWorker w = {0};
+
+	w.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
+	w.bgw_start_time = BgWorkerStart_RecoveryFinished;
+	w.bgw_restart_time = BGW_NEVER_RESTART;
+	strlcpy(w.bgw_library_name, "pg_quorum", sizeof(w.bgw_library_name));
+	strlcpy(w.bgw_function_name, function, sizeof(w.bgw_function_name));
+	strlcpy(w.bgw_name, name, sizeof(w.bgw_name));
+	strlcpy(w.bgw_type, name, sizeof(w.bgw_type));
+	return w;
+}
+
 /*
  * member_register_worker() -- register a background worker.
  *
@@ -49,18 +63,11 @@ void
 member_register_worker(const char *name, const char *function)
 {
 	static int	registered = 0;
-	BackgroundWorker w;
+	BackgroundWorker w = worker_describe(name, function);
 
 	Assert(registered < MEMBER_WORKERS);
-	memset(&w, 0, sizeof(w));
-	w.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	w.bgw_start_time = BgWorkerStart_RecoveryFinished;
 	w.bgw_restart_time = 0;
 	w.bgw_main_arg = Int32GetDatum(registered++);
-	strlcpy(w.bgw_library_name, "pg_quorum", sizeof(w.bgw_library_name));
-	strlcpy(w.bgw_function_name, function, sizeof(w.bgw_function_name));
-	strlcpy(w.bgw_name, name, sizeof(w.bgw_name));
-	strlcpy(w.bgw_type, name, sizeof(w.bgw_type));
 	RegisterBackgroundWorker(&w);
 }
 

@@ -13,8 +13,13 @@
 #ifndef PGQ_MEMBER_WORKERS_H
 #define PGQ_MEMBER_WORKERS_H
 
+#include "postmaster/bgworker.h"
+
 /* The background workers: raft, flusher, notifier, gateway, watchdog */
 #define MEMBER_WORKERS			5
+
+/* What to register for a worker that runs a function of this library once */
+extern BackgroundWorker worker_describe(const char *name, const char *function);
 
 /* Only in _PG_init() of a preloaded library */
 extern void member_register_worker(const char *name, const char *function);

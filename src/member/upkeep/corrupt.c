@@ -104,17 +104,9 @@ typedef enum Verdict
 static void
 launch_checker(void)
 {
-	BackgroundWorker w;
+	BackgroundWorker w = worker_describe("pg_quorum checker",
+										 "member_checker_main");
 
-	memset(&w, 0, sizeof(w));
-	w.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	w.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	w.bgw_restart_time = BGW_NEVER_RESTART;
-	strlcpy(w.bgw_library_name, "pg_quorum", sizeof(w.bgw_library_name));
-	strlcpy(w.bgw_function_name, "member_checker_main",
-			sizeof(w.bgw_function_name));
-	strlcpy(w.bgw_name, "pg_quorum checker", sizeof(w.bgw_name));
-	strlcpy(w.bgw_type, "pg_quorum checker", sizeof(w.bgw_type));
 	/* set this first, since the checker may end before we continue */
 	gauge_set(&member_shared->checker_runs, 1);
 	if (!RegisterDynamicBackgroundWorker(&w, NULL))

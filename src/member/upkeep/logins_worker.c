@@ -120,20 +120,12 @@ static bool
 start_worker(uint32 run)
 {
 	static ClockTime logged_at = 0;
-	BackgroundWorker task = {0};
+	BackgroundWorker task = worker_describe("pg_quorum logins",
+											"member_logins_main");
 	MemoryContext old_context;
 	bool		started;
 
 	task.bgw_main_arg = UInt32GetDatum(run);
-	task.bgw_flags = BGWORKER_SHMEM_ACCESS |
-		BGWORKER_BACKEND_DATABASE_CONNECTION;
-	task.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	task.bgw_restart_time = BGW_NEVER_RESTART;
-	strlcpy(task.bgw_library_name, "pg_quorum", sizeof(task.bgw_library_name));
-	strlcpy(task.bgw_function_name, "member_logins_main",
-			sizeof(task.bgw_function_name));
-	strlcpy(task.bgw_name, "pg_quorum logins", sizeof(task.bgw_name));
-	strlcpy(task.bgw_type, "pg_quorum logins", sizeof(task.bgw_type));
 	old_context = MemoryContextSwitchTo(TopMemoryContext);
 	started = RegisterDynamicBackgroundWorker(&task, &handle);
 	MemoryContextSwitchTo(old_context);

@@ -53,17 +53,10 @@ outpost_is_needed(void)
 static bool
 start_worker(const Outpost *outpost)
 {
-	BackgroundWorker worker = {
-		.bgw_name = "pg_quorum outpost",
-		.bgw_type = "pg_quorum outpost",
-		.bgw_flags = BGWORKER_SHMEM_ACCESS |
-		BGWORKER_BACKEND_DATABASE_CONNECTION,
-		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = 1,
-		.bgw_library_name = "pg_quorum",
-		.bgw_function_name = "outpost_main"
-	};
+	BackgroundWorker worker = worker_describe("pg_quorum outpost",
+											  "outpost_main");
 
+	worker.bgw_restart_time = 1;
 	memcpy(worker.bgw_extra, outpost, sizeof(*outpost));
 	return RegisterDynamicBackgroundWorker(&worker, NULL);
 }
