@@ -33,7 +33,7 @@ extern char *setting_advertise_client_urls;
 /* Changes need a reload of the configuration */
 /* how to log in to other members; without secrets; may be empty */
 extern char *setting_peer_conninfo;
-/* what a peer's certificate must fulfil; see links/peer_certificate.c */
+/* what a peer's certificate must fulfil; see trust/peer_certificate.c */
 extern char *setting_peer_cert_allowed_cn;
 extern char *setting_peer_cert_allowed_hostname;
 extern char *setting_peer_crl_file;

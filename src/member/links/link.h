@@ -25,13 +25,13 @@ typedef struct Links
 
 	/*
 	 * the instance that is refused because the member that it asks to replace
-	 * is running; 0: none (admission.c)
+	 * is running; 0: none (trust/admission.c)
 	 */
 	uint64		refused_claim;
 
 	/*
 	 * the member for which the cluster has last sent a message to this
-	 * instance, since its quarantine; 0: none (admission.c)
+	 * instance, since its quarantine; 0: none (trust/admission.c)
 	 */
 	uint64		called_as;
 

@@ -31,7 +31,7 @@
  *
  * If a whole volume is reset to an earlier snapshot while the server is
  * stopped, this looks like a crash.  The other members can notice it only if
- * they have heard from the member since (links/instances.c).
+ * they have heard from the member since (trust/instances.c).
  *
  * Copyright (c) 2026, pg_quorum developers
  *

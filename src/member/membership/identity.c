@@ -10,7 +10,7 @@
  * timeline with which the member last ran.  The file pg_quorum.identity shows
  * whether the data directory is a copy or was restored (fence.c).  The number
  * of the instance, and the incarnation, which increases at every start, let the
- * other members refuse an instance that has lost its data (links/instances.c).
+ * other members refuse an instance that has lost its data (trust/instances.c).
  * A loss of power has the same effect if fsync was off (powerloss.c).  In all
  * these cases the member is quarantined: it neither votes nor appends entries.
  *

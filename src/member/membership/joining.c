@@ -11,7 +11,7 @@
  * store tells whom to ask, and the consensus core is an empty one that gets
  * neither messages nor ticks.  The data is discarded when a leader sends a
  * message to the new id, and has proved that it receives this instance's
- * (links/instances.c).  Then a quorum has committed the change, and the links
+ * (trust/instances.c).  Then a quorum has committed the change, and the links
  * work in both directions.  From there on the instance needs no list of its
  * own, also after a crash: each leader sends it one.
  *

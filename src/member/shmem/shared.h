@@ -50,7 +50,7 @@ typedef struct MemberShared
 	struct SessionLeases *session_leases;
 
 	/*
-	 * The key for signing tokens (links/token_key.c).  The number is 0 if there
+	 * The key for signing tokens (token_key.c).  The number is 0 if there
 	 * is none.  Only the raft worker writes these; the key is under the mutex.
 	 */
 	Gauge		token_key_number;
@@ -58,7 +58,7 @@ typedef struct MemberShared
 	uint64		token_key_cluster;	/* the cluster id, and */
 	uint64		token_key_enabled_at;	/* StoreMeta.auth_enabled_at, for which
 										 * the key was made */
-	struct TokenUses *token_uses;	/* links/token_uses.c */
+	struct TokenUses *token_uses;	/* tokens/token_uses.c */
 
 	/* why the gateway does not serve clients as configured; under the mutex */
 	char		gateway_problem[MEMBER_REASON_LEN];
@@ -76,7 +76,7 @@ typedef struct MemberShared
 
 	/*
 	 * the store contains everything that was committed before this time of
-	 * staleness_clock(); 0: not known (links/staleness.c)
+	 * staleness_clock(); 0: not known (reports/staleness.c)
 	 */
 	Gauge		fresh_since;
 

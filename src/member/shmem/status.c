@@ -150,7 +150,7 @@ member_lacks_leader(int64 ms)
  * A crash can take the store back to an earlier state, since what is applied is
  * not flushed.  The entries are in the log, but only the leader knows which of
  * them are committed.  The store has caught up when it contains everything that
- * was committed at some time after the start (links/staleness.c).  etcd also
+ * was committed at some time after the start (reports/staleness.c).  etcd also
  * serves no client before that.
  */
 bool

@@ -102,7 +102,7 @@ typedef struct MemberStatus
 	char		no_leader[MEMBER_REASON_LEN];
 } MemberStatus;
 
-/* What a member says of its health (links/reports.c) */
+/* What a member says of its health (reports/reports.c) */
 typedef struct MemberReport
 {
 	char		version[32];	/* empty: only the lag is known */

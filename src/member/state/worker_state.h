@@ -25,7 +25,7 @@
 
 #define MEMBER_META_FORMAT		1
 
-/* The instance that last sent messages as this member (links/instances.c) */
+/* The instance that last sent messages as this member (trust/instances.c) */
 typedef struct PeerPin
 {
 	uint64		id;
@@ -146,9 +146,9 @@ typedef struct Worker
 								 * applied */
 	uint64		applied;
 	uint64		applied_term;
-	bool		applying;		/* a batch is half applied; see apply.c */
+	bool		applying;		/* a batch is half applied; see worker/apply.c */
 
-	/* from the secret of the cluster (links/proof.c); 0: not known yet */
+	/* from the secret of the cluster (trust/proof.c); 0: not known yet */
 	uint64		cluster_uid;
 
 	struct Peer *peers;			/* links/peers.h */
@@ -166,7 +166,7 @@ typedef struct Worker
 	ClockTime	settled_at;		/* machine.c */
 	ClockTime	upkeep_at;
 	bool		upkeep_behind;
-	ClockTime	peers_published_at; /* publish.c */
+	ClockTime	peers_published_at; /* worker/publish.c */
 	bool		holding;		/* ready.c: a new commit index is held back, */
 	Timer		held_until;		/* and until when */
 	struct Apply *apply;

@@ -5,7 +5,7 @@
  *
  * Where pg_hba.conf trusts quorum_peer over the network, whoever reaches the
  * port gets such a session.  It may send the statements that members send to
- * each other (connection.h), and nothing else.
+ * each other (network/connection.h), and nothing else.
  *
  * PostgreSQL has no hook before its parser, and none for most messages of its
  * protocol.  So the session never gets to PostgreSQL's loop over the messages:

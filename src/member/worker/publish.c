@@ -154,7 +154,7 @@ reaches_leader(const MemberStatus *status)
 }
 
 /*
- * Name a peer that refuses this instance without a valid proof (links/proof.c).
+ * Name a peer that refuses this instance without a valid proof (trust/proof.c).
  * A copy that was made before the cluster had its secret can check no proof, so
  * nothing else tells why it has no leader.
  */

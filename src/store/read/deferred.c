@@ -5,7 +5,7 @@
  *
  * The ranges of a transaction that writes have no effect on the state.  If they
  * are large, the raft worker does not read them while it applies the
- * transaction (txn.c), because all other clients would wait.  Instead the
+ * transaction (mvcc/txn.c), because all other clients would wait.  Instead the
  * result says as of which revision to read each range, and how many changes of
  * this revision the range sees: those that the transaction has made before it.
  * The process that waits for the result then reads them, like any other reader.

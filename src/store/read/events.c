@@ -428,7 +428,7 @@ run_scan(EventScan *scan)
 
 /*
  * store_changes
- *		Report the events of a range of keys from a position on; see store.h.
+ *		Report the events of a range of keys from a position on; see events.h.
  */
 StoreError
 store_changes(Relation tree, const char *key, uint32 key_len,
@@ -493,7 +493,7 @@ visit_whole(const Mvccpb__Event *event, int64 sub, void *arg)
 
 /*
  * store_events
- *		Report the events of a range of keys in (after, until]; see store.h.
+ *		Report the events of a range of keys in (after, until]; see events.h.
  *
  * If the result is STORE_COMPACTED, *next_after still says how far events were
  * reported.

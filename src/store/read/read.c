@@ -238,7 +238,7 @@ store_get(Relation tree, const StoreCaller *caller,
 }
 
 /*
- * store_estimate() -- see store.h.
+ * store_estimate() -- see range.h.
  */
 StoreError
 store_estimate(Relation tree, const StoreCaller *caller,

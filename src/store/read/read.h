@@ -20,7 +20,7 @@ extern void read_head(Relation tree, MetaHead *head);
 extern void read_revisions(Relation tree, int64 *revision, int64 *compacted);
 extern void read_view(StoreView *view, Relation tree);
 
-/* access.c */
+/* auth/access.c */
 extern StoreError access_check(Relation tree, const StoreCaller *caller,
 							   const MetaHead *head,
 							   StoreAccess access, const char *key,
