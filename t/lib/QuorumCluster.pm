@@ -18,7 +18,7 @@
 #
 # The members log in to each other as quorum_peer, which can do nothing else, and as those of
 # "pg_quorum create" do: over TLS, with a certificate.  Those in plain => [ numbers ] connect
-# without TLS, so that their messages take the other path (src/member/links/README.md).
+# without TLS, so that their messages take the other path (src/member/network/README.md).
 # login => conninfo replaces pg_quorum.peer_conninfo.  options => text is added to
 # the conninfos in pg_quorum.initial_cluster, and links => text to all addresses.  With urls => 1
 # the addresses are URLs that require TLS.  With host => name the members reach each other by that name.
