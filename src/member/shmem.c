@@ -21,12 +21,9 @@
 #include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
 #include "member/reports/naming.h"
-#include "member/network/streams.h"
+#include "member/network/network.h"
 #include "member/tokens/token_uses.h"
-#include "member/membership/fence.h"
-#include "member/membership/powerloss.h"
 #include "member/requests/slots.h"
-#include "member/shmem/wakeup.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
 #include "member/shmem.h"
@@ -37,7 +34,7 @@ member_shmem_size(void)
 	Size		size = shared_shmem_size();
 
 	size = add_size(size, stats_shmem_size());
-	size = add_size(size, streams_shmem_size());
+	size = add_size(size, network_shmem_size());
 	size = add_size(size, resolve_shmem_size());
 	size = add_size(size, naming_shmem_size());
 	size = add_size(size, token_uses_shmem_size());
@@ -57,7 +54,7 @@ member_shmem_init(void)
 {
 	shared_shmem_init();
 	stats_shmem_init();
-	streams_shmem_init();
+	network_shmem_init();
 	resolve_shmem_init();
 	naming_shmem_init();
 	token_uses_shmem_init();
@@ -66,17 +63,4 @@ member_shmem_init(void)
 	released_shmem_init();
 	renewals_shmem_init();
 	session_leases_shmem_init();
-}
-
-/*
- * member_preload() -- in the postmaster, create what all processes inherit, and
- * look at the control file before recovery changes it.
- */
-void
-member_preload(void)
-{
-	fence_preload();
-	powerloss_preload();
-	streams_preload();
-	wakeup_preload();
 }

@@ -29,6 +29,7 @@
 #include "settings/settings.h"
 #include "sql.h"
 #include "sql/role_prefix.h"
+#include "storage/open.h"
 #include "store/command.h"
 #include "store/read/meta.h"
 

@@ -3,6 +3,8 @@
  * extend.h
  *	  Making the file of a relation longer.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

@@ -3,6 +3,8 @@
  * recent.h
  *	  Reading pages that this process has read before.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

@@ -21,6 +21,7 @@
 
 #include "interleave.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 #include "sql/notify/mailbox.h"
 #include "sql/notify/registry.h"
 

@@ -97,6 +97,18 @@ backend_call(void (*function) (void *arg), void *arg)
 /* ---------- what they call ---------- */
 
 void
+parking_init(Parking *parking)
+{
+	pg_atomic_init_u32(&parking->wakeups, 0);
+}
+
+uint32
+parking_ticket(Parking *parking)
+{
+	return pg_atomic_read_u32(&parking->wakeups);
+}
+
+void
 park(Parking *parking, uint32 ticket, uint32 events, long timeout_ms,
 	 uint32 wait_event)
 {

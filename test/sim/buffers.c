@@ -25,9 +25,10 @@
 #include "util/compat.h"
 #include "disk.h"
 #include "storage/extend.h"
+#include "storage/open.h"
 #include "storage/recent.h"
 #include "storage/tree/tree.h"
-#include "store/copy/copy.h"
+#include "store/copy/export_lock.h"
 
 #define MAX_BUFFERS		65536
 

@@ -38,6 +38,8 @@
 /* One of so many seeds is run twice */
 #define REPEAT_EVERY		16
 
+PG_MODULE_MAGIC;
+
 PGDLLEXPORT void _PG_init(void);	/* NOLINT(bugprone-reserved-identifier) */
 
 PG_FUNCTION_INFO_V1(simulate);

@@ -458,6 +458,18 @@ certificates_problem(void)
 	return "";
 }
 
+/* No backend stands between a connection and the worker */
+Size
+network_shmem_size(void)
+{
+	return 0;
+}
+
+void
+network_shmem_init(void)
+{
+}
+
 /* ---------- faults ---------- */
 
 static void

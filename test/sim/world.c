@@ -26,6 +26,11 @@
 
 /* ---------- time and chance ---------- */
 
+#ifdef USE_FAULT_POINTS
+static const int64 no_advance = 0;
+const volatile int64 *clock_advance = &no_advance;
+#endif
+
 int
 clock_gettime(clockid_t clock, struct timespec *time)
 {

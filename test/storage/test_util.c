@@ -23,6 +23,7 @@
 #include "utils/rel.h"
 #include "utils/tuplestore.h"
 
+#include "storage/open.h"
 #include "test_util.h"
 #include "util/compat.h"
 

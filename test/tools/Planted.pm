@@ -16,7 +16,7 @@ use Exporter qw(import);
 use File::Basename qw(dirname);
 use File::Path qw(make_path);
 
-our @EXPORT_OK = qw(read_bugs plant);
+our @EXPORT_OK = qw(read_bugs read_file plant);
 
 sub read_file
 {

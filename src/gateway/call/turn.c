@@ -26,6 +26,7 @@
 #include "gateway/call/turn.h"
 #include "member/member.h"
 #include "member/process/linger.h"
+#include "storage/open.h"
 #include "storage/storage.h"
 
 /*

@@ -28,7 +28,7 @@
 #include "gateway/services/maintenance.h"
 #include "gateway/services/version.h"
 #include "member/member.h"
-#include "store/copy/copy.h"
+#include "store/copy/export_lock.h"
 #include "store/read/meta.h"
 
 #define BLOB_BYTES			(32 * 1024)

@@ -43,6 +43,7 @@
 
 #include "member/leases/keywait.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 #include "member/state/worker_state.h"
 #include "util/compat.h"
 

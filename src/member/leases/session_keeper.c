@@ -27,6 +27,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/requests/questions.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 

@@ -3,6 +3,8 @@
  * fence.h
  *	  A file that detects copies of the data directory.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

@@ -3,6 +3,8 @@
  * powerloss.h
  *	  Noticing that a loss of power may have undone what this member promised.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

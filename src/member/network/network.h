@@ -8,7 +8,7 @@
  * No function waits.
  *
  * outgoing.c and streams.c implement this with libpq and sockets.  The
- * simulator links its own functions in their place.
+ * simulator replaces this interface (test/sim/replaced.mk).
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -87,5 +87,9 @@ extern void network_receive(NetworkDeliver deliver);
  * Safe in an exit callback.
  */
 extern void network_hang_up(void);
+
+/* Shared memory in which backends hand connections to the worker */
+extern Size network_shmem_size(void);
+extern void network_shmem_init(void);
 
 #endif							/* PGQ_MEMBER_NETWORK_H */

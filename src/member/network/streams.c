@@ -38,6 +38,7 @@
 #include "member/network/sockets.h"
 #include "member/network/streams.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 
 /*
  * The maximum number of sockets: all links of each peer, twice, because new
@@ -73,7 +74,7 @@ static uint64 offers_seen = 0;
 static bool receive_offer(StreamOffer *offer, int *fd);
 
 Size
-streams_shmem_size(void)
+network_shmem_size(void)
 {
 	return add_size(offsetof(StreamsShared, slots),
 					mul_size(MaxBackends, sizeof(StreamSlot)));
@@ -83,18 +84,18 @@ streams_shmem_size(void)
  * Called from the shared memory start-up hook with AddinShmemInitLock held.
  */
 void
-streams_shmem_init(void)
+network_shmem_init(void)
 {
 	StreamOffer offer;
 	bool		found;
 	int			fd;
 	int			i;
 
-	member_streams = ShmemInitStruct("pg_quorum streams", streams_shmem_size(),
+	member_streams = ShmemInitStruct("pg_quorum streams", network_shmem_size(),
 									 &found);
 	if (found)
 		return;
-	memset(member_streams, 0, streams_shmem_size());
+	memset(member_streams, 0, network_shmem_size());
 	gauge_init(&member_streams->offered, 0);
 	for (i = 0; i < MaxBackends; i++)
 		SpinLockInit(&member_streams->slots[i].mutex);

@@ -82,8 +82,6 @@ extern StreamsShared *member_streams;
  */
 extern int	member_stream_sockets[2];
 
-extern Size streams_shmem_size(void);
-extern void streams_shmem_init(void);
 extern void streams_preload(void);
 
 /* For the worker: has network_receive() something to do? */

@@ -36,6 +36,7 @@
 #include "member/state/timeouts.h"
 #include "settings/settings.h"
 
+#include "member/shmem/wakeup.h"
 #include "util/compat.h"
 
 /*

@@ -16,6 +16,7 @@
 
 #include "util/fault.h"
 #include "member/requests/requests_int.h"
+#include "member/shmem/wakeup.h"
 
 /*
  * Take a slot in order to read or write it.  Returns NULL if the client has

@@ -24,6 +24,7 @@
 #include "member/state/timeouts.h"
 #include "util/progress.h"
 #include "settings/settings.h"
+#include "storage/open.h"
 #include "storage/storage.h"
 #include "store/read/meta.h"
 

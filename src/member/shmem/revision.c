@@ -29,6 +29,7 @@
 #include "member/shmem/status.h"
 #include "member/state/timeouts.h"
 
+#include "member/shmem/wakeup.h"
 #include "util/compat.h"
 
 void

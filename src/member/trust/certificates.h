@@ -3,6 +3,8 @@
  * certificates.h
  *	  Noticing that a certificate for the links has expired.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

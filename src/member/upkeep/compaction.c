@@ -40,7 +40,7 @@
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/compaction.h"
-#include "store/copy/copy.h"
+#include "store/copy/export_lock.h"
 
 /* Number of keys or items between two looks at the clock */
 #define REVISIONS_AT_ONCE		8

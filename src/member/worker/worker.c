@@ -52,6 +52,7 @@
 #include "member/worker/worker.h"
 #include "util/progress.h"
 #include "settings/audit.h"
+#include "storage/open.h"
 #include "util/compat.h"
 
 typedef struct Process

@@ -3,8 +3,7 @@
  * world.h
  *	  What a member needs from the server in which it runs.
  *
- * The simulator links its own functions in the place of these.  ../README.md
- * lists the other headers for which it does so.
+ * The simulator replaces this interface (test/sim/replaced.mk).
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -38,6 +38,7 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
+#include "storage/open.h"
 #include "store/read/hash.h"
 #include "store/read/meta.h"
 #include "util/compat.h"

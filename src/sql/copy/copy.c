@@ -45,6 +45,7 @@
 #include "sql/copy/import.h"
 
 #include "store/auth/access.h"
+#include "store/copy/export_lock.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
 

@@ -23,6 +23,7 @@
 #include "utils/memutils.h"
 
 #include "sql/locks/queue.h"
+#include "storage/open.h"
 #include "member/member.h"
 #include "storage/storage.h"
 #include "store/store.h"

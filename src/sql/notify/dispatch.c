@@ -32,6 +32,7 @@
 #include "sql/notify/session.h"
 #include "storage/storage.h"
 
+#include "storage/open.h"
 #include "util/compat.h"
 
 /* A turn ends when all mailboxes together have got this much */

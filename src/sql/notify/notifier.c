@@ -67,6 +67,7 @@
 #include "storage/storage.h"
 #include "watch/hub.h"
 
+#include "storage/open.h"
 #include "util/compat.h"
 
 /* Shortest interval at which the progress of named watches is saved */

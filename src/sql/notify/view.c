@@ -25,6 +25,7 @@
 #include "settings/prefix.h"
 #include "sql/sql.h"
 
+#include "storage/open.h"
 #include "store/auth/access.h"
 #include "store/read/meta.h"
 #include "util/compat.h"

@@ -30,10 +30,7 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_class_d.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
-#include "storage/lock.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -49,9 +46,6 @@ int			store_export_bytes = 256 * 1024;
 
 /* Approximate memory for an item in addition to its key and value */
 #define ITEM_BYTES		64
-
-/* The lock is on this sub-object of the relation, which does not exist. */
-#define EXPORT_LOCK_SUBID	0x5158
 
 typedef enum ExportPhase
 {
@@ -83,52 +77,6 @@ struct StoreExport
 	uint32		next_key_len;
 	uint8		digest[PG_SHA256_DIGEST_LENGTH];
 };
-
-static void
-export_lock_tag(LOCKTAG *tag, Relation tree)
-{
-	SET_LOCKTAG_OBJECT(*tag, MyDatabaseId, RelationRelationId,
-					   RelationGetRelid(tree), EXPORT_LOCK_SUBID);
-}
-
-bool
-store_block_exports(Relation tree)
-{
-	LOCKTAG		tag;
-
-	export_lock_tag(&tag, tree);
-	return pgq_try_lock(&tag, ExclusiveLock);
-}
-
-void
-store_unblock_exports(Relation tree)
-{
-	LOCKTAG		tag;
-
-	export_lock_tag(&tag, tree);
-	LockRelease(&tag, ExclusiveLock, false);
-}
-
-void
-store_lock_versions(Relation tree)
-{
-	LOCKTAG		tag;
-
-	export_lock_tag(&tag, tree);
-	(void) LockAcquire(&tag, ShareLock, false, false);
-}
-
-bool
-store_versions_settled(Relation tree)
-{
-	LOCKTAG		tag;
-
-	export_lock_tag(&tag, tree);
-	if (!pgq_try_lock(&tag, ShareLock))
-		return false;
-	LockRelease(&tag, ShareLock, false);
-	return true;
-}
 
 Quorum__StoreMeta *
 store_read_state(Relation tree, StoreAuthItem **auth_items, int *nauth)
