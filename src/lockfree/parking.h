@@ -3,6 +3,8 @@
  * parking.h
  *	  Sleeping until a word in shared memory changes.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

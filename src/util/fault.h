@@ -6,6 +6,8 @@
  * They exist only in builds with FAULT_POINTS=1, which defines
  * USE_FAULT_POINTS.  Otherwise they compile to nothing.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

@@ -165,7 +165,4 @@ extern MemberShared *member_shared;
 extern Size shared_shmem_size(void);
 extern void shared_shmem_init(void);
 
-/* Set the latch of the process with this number; does nothing for -1 */
-extern void wake_procno(int procno);
-
 #endif							/* PGQ_MEMBER_SHARED_H */

@@ -104,20 +104,6 @@ struct StoreAuthItem;
  */
 extern int	store_export_bytes;
 
-/*
- * Keep this member from removing compacted versions until the end of the
- * (sub)transaction.  So what is published now can be read as it is, however
- * long that takes and whatever is written meanwhile.
- */
-extern void store_lock_versions(Relation tree);
-
-/*
- * For a caller that has prevented removals in another way, with
- * member_hold_history(): false if the writer is just removing something.  Then
- * what is published now may be incomplete; try again later.
- */
-extern bool store_versions_settled(Relation tree);
-
 /* The published meta, and the users and roles that belong to it */
 extern Quorum__StoreMeta *store_read_state(Relation tree,
 										   struct StoreAuthItem **auth_items,
@@ -143,14 +129,6 @@ extern StoreExport *store_export_begin(Relation tree, uint64 cluster_id,
  * relation may be closed and opened again between calls.
  */
 extern char *store_export_next(StoreExport *copy, Relation tree, uint32 *len);
-
-/*
- * writer: try to block exports.  Returns false if one is running.  Otherwise
- * no export can begin until the end of the transaction, or until
- * store_unblock_exports().
- */
-extern bool store_block_exports(Relation tree);
-extern void store_unblock_exports(Relation tree);
 
 /* ----------------------------------------------------------------
  *	Import (import.c)
