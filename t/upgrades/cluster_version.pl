@@ -11,9 +11,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep);
+
+Psql::keep_all_sessions();
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
@@ -33,7 +35,7 @@ sub install
 }
 
 sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
-sub problem { return $cluster->try_sql($_[0], 'SELECT reason FROM quorum.status') // '' }
+sub problem { return $cluster->try_sql($_[0], 'SELECT reason FROM quorum.status') // 'no answer' }
 sub has_version { my ($i, $version) = @_; return $cluster->wait_until("version $version on n$i", sub { log_of($i) =~ /cluster version raised from \d to $version/ }) }
 sub can_write { my ($i) = @_; return $cluster->sql($i, "SELECT quorum.put('written', 'by n$i') > 0") eq 't' }
 
@@ -48,7 +50,7 @@ ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members have an older
 install($a, 0);
 $cluster->agreed;
 ok(can_write($a), 'it can go back');
-is(problem($a), '', 'and has no problem');
+ok($cluster->wait_until('no reason', sub { problem($a) eq '' }), 'and has no problem');
 
 for my $i (@founders)
 {

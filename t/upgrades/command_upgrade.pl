@@ -1,5 +1,7 @@
 # The command looks after the members that the command of a release has made, and restores its backups.
 #
+# Without PGQ_SOAK, only the oldest command makes a cluster of several members.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -21,6 +23,7 @@ use Time::HiRes 'time';
 my $present = "$FindBin::RealBin/../../cli/pg_quorum";
 my $folder  = PostgreSQL::Test::Utils::tempdir_short();
 my ($bin)   = run_command([ 'pg_config', '--bindir' ]);
+local $ENV{PGOPTIONS} = '-c pg_quorum.request_timeout=1min';
 
 sub works
 {
@@ -62,8 +65,10 @@ sub destroy_all
 
 END { local $? = $?; destroy_all() if $folder }
 
-for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
+my @releases = grep { -x "$_->{source}/cli/pg_quorum" } releases();
+for my $release (@releases)
 {
+	my @names  = $ENV{PGQ_SOAK} || $release == $releases[0] ? qw(n1 n2) : 'n1';
 	my $old    = "$release->{source}/cli/pg_quorum";
 	my $backup = "$folder/$release->{name}.snapshot";
 	my %port   = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(n1 n2 n3);
@@ -75,31 +80,35 @@ for my $release (grep { -x "$_->{source}/cli/pg_quorum" } releases())
 	my %new = map { $_ => [ '--name', $_, '--address', '127.0.0.1', '--port', $port{$_}, '--bin', $installed ] } keys %port;
 
 	local $ENV{PG_QUORUM_TOKEN} = token_in(works("$release->{name} makes a member", $old, 'create', @{ $new{n1} }));
-	works('and a second one', $old, 'join', @{ $new{n2} }, "127.0.0.1:$port{n1}");
+	works('and a second one', $old, 'join', @{ $new{n2} }, "127.0.0.1:$port{n1}") if @names > 1;
 	sql($old, 'n1', "SELECT quorum.put('saved', 'yes')");
 	works('and a backup', $old, 'backup', '--name', 'n1', $backup);
 	sql($old, 'n1', "SELECT quorum.put('later', 'yes')");
 
 	unlink($installed);
 	symlink($bin, $installed) or die "symlink: $!";
+	my $option = @names > 1 ? ' --name n1' : '';
 	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
-		qr/\AThe cluster works\b.*^ n2 .*^ +pg_quorum restart --name n1$/ms, 'it advises a restart');
-	works("$_ is restarted", $present, 'restart', '--name', $_) for qw(n1 n2);
-	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for qw(n1 n2);
-	follow_advice($_, 'extension') for qw(n1 n2);
+		qr/\AThe cluster works\b.*^ ${\ $names[-1] } .*^ +pg_quorum restart$option$/ms, 'it advises a restart');
+	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
+	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
+	follow_advice($_, 'extension') for @names;
 	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
 
-	works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
-	is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
-	works('a certificate is renewed', $present, 'renew', '--name', 'n2');
+	if (@names > 1)
+	{
+		works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
+		is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
+	}
+	works('a certificate is renewed', $present, 'renew', '--name', $names[-1]);
 
 	# "renew" does not wait until the others reach the member again.
-	my ($report, $expected) = ('', qr/\AThe cluster works, and survives(?!.*^(?:warning|critical):).*^advice: All members run on this machine/ms);
-	my $deadline = time() + 60;
-	($report) = run_command([ $present, 'doctor', '--name', 'n1' ]) while $report !~ $expected && time() < $deadline;
+	my $advice = @names > 1 ? qr/, and survives.*^advice: All members run on this machine/ms : qr/.*The cluster has one member/s;
+	my ($report, $expected) = ('', qr/\AThe cluster works(?!.*^(?:warning|critical):)$advice/ms);
+	QuorumCluster::poll('a clean report', sub { ($report) = run_command([ $present, 'doctor', '--name', 'n1' ]); $report =~ $expected });
 	like($report, $expected, 'the doctor finds nothing else');
 
-	works('the backup is restored', $present, 'restore', '--name', 'n2', '--replace', $backup);
+	works('the backup is restored', $present, 'restore', '--name', $names[-1], '--replace', $backup);
 	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|', 'with the keys of that time');
 	destroy_all();
 }

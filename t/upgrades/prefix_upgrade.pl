@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Releases;
 use Test::More;
@@ -30,11 +31,11 @@ sub upgrade
 	return $cluster->agreed;
 }
 
-# The prefix with which a role writes; empty if it cannot
+# The prefix with which a role writes; empty if it cannot.  It needs a new session, which poll() gives.
 sub prefix_of
 {
 	my ($role, $i) = @_;
-	return ($cluster->node($i)->psql('postgres', "SELECT current_setting('quorum.prefix') FROM quorum.put('a', 'b')", extra_params => [ '-U', $role ]))[1];
+	return (Psql->of($cluster->node($i)->connstr('postgres') . " user=$role", 'psql')->run("SELECT current_setting('quorum.prefix') FROM quorum.put('a', 'b')"))[1];
 }
 
 sub everywhere
@@ -42,7 +43,7 @@ sub everywhere
 	my ($role, $prefix) = @_;
 	for my $i ($cluster->running)
 	{
-		ok($cluster->wait_until('the prefix', sub { prefix_of($role, $i) eq $prefix }), "$role has $prefix on n$i");
+		ok(QuorumCluster::poll('the prefix', sub { prefix_of($role, $i) eq $prefix }), "$role has $prefix on n$i");
 	}
 	return;
 }
@@ -62,7 +63,7 @@ everywhere('scoped', 'live/');
 
 sub findings { return $cluster->sql(1, q{SELECT jsonb_path_query(quorum.diagnose(), '$.findings[*] ? (@.id == "prefix")') ->> 'text'}) }
 
-ok($cluster->wait_until('one prefix', sub { 1 == grep { prefix_of('torn', $_) } 1 .. 3 }), 'of different prefixes, only one can be used');
+ok(QuorumCluster::poll('one prefix', sub { 1 == grep { prefix_of('torn', $_) } 1 .. 3 }), 'of different prefixes, only one can be used');
 ok($cluster->wait_until('findings', sub { findings() =~ /\A(?:The prefix of role "torn".*\n?){2}\z/ }), 'none is overwritten, and the diagnosis names them');
 $cluster->sql(3, "ALTER ROLE torn SET quorum.prefix = 'torn2/'; ALTER ROLE scoped IN DATABASE postgres RESET quorum.prefix");
 everywhere('torn', 'torn2/');

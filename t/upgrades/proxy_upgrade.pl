@@ -19,7 +19,8 @@ use Watchers;
 
 my ($release) = grep { $_->{name} eq 'ca28a80' } releases();
 my $update    = 'ALTER EXTENSION pg_quorum UPDATE';
-my $cluster   = QuorumCluster->new('upgraded', members => 1, postgres => $release->{postgres})->start;
+my $patience  = "pg_quorum.request_timeout = '60s'";
+my $cluster   = QuorumCluster->new('upgraded', members => 1, postgres => $release->{postgres}, conf => $patience)->start;
 my $member    = $cluster->node(1);
 
 sub restart_with
@@ -36,7 +37,7 @@ sub old_proxy
 	my ($name) = @_;
 	my $proxy = PostgreSQL::Test::Cluster->new($name, install_path => $release->{postgres});
 	$proxy->init;
-	$proxy->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" . $cluster->conninfo(1) . "'");
+	$proxy->append_conf('postgresql.conf', "$patience\nshared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" . $cluster->conninfo(1) . "'");
 	$proxy->start;
 	$proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	$proxy->safe_psql('postgres', "SELECT quorum.create_watch('named', 'key')");
@@ -91,7 +92,7 @@ like(heard($new, 1), qr/\bd\z/, 'the named watch of a proxy that is upgraded las
 $new->finish;
 
 my ($with_snapshots) = grep { $_->{name} eq '751f9a5' } releases();
-my $older = QuorumCluster->new('older', members => 1, postgres => $with_snapshots->{postgres})->start;
+my $older = QuorumCluster->new('older', members => 1, postgres => $with_snapshots->{postgres}, conf => $patience)->start;
 $late->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $older->conninfo(1) . "'");
 $late->restart;
 my $count = "SELECT count(*) FROM quorum.keys WHERE key = 'own'";

@@ -105,7 +105,7 @@ for my $release (releases())
 	$sql->($name eq '751f9a5'
 		? q{DELETE FROM scripts WHERE script ~ 'count\((text,text|bytea,bytea),';}
 		  . qq{INSERT INTO scripts VALUES ('count', 'app', 'GRANT ALL ON $count{text}, quorum.count("any", boolean, bigint, boolean, interval) TO app')}
-		: 'INSERT INTO scripts VALUES ' . join(', ', map { "('count', 'app', '" . random_script() . "')" } 1 .. 150));
+		: 'INSERT INTO scripts VALUES ' . join(', ', map { "('count', 'app', '" . random_script() . "')" } 1 .. ($ENV{PGQ_SOAK} ? 150 : 40)));
 
 	# Here the later releases stand, whose view has a further column.
 	$sql->("UPDATE scripts SET script = script || '; GRANT ALL ON FUNCTION quorum.as_jsonb TO app' WHERE name = 'quorum.locks'") if $name eq '0836451';

@@ -3,6 +3,9 @@
 #
 # t/lib/ReleaseDifferences.pm lists the output that may differ.
 #
+# Without PGQ_SOAK, only the oldest release also runs on its own catalog, and the tests of the
+# recipes do not run: they depend on short leases in real time.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -200,7 +203,7 @@ sub start_recipes
 my @runs;
 for my $release (releases())
 {
-	for my $updated (0, 1)
+	for my $updated ($ENV{PGQ_SOAK} || !@runs ? (0, 1) : 1)
 	{
 		my $folder = PostgreSQL::Test::Utils::tempdir();
 		push @runs,
@@ -230,7 +233,7 @@ is(join("\n", map { $_->{reason} } grep { !$_->{used} && any { $tested{$_} } @{ 
 
 # The test of the present recipes runs on the updated catalog already.
 my $present      = recipe_code("$FindBin::RealBin/../..");
-my @with_recipes = grep { $_->{recipes} && !($_->{updated} && recipe_code($_->{release}{source}) eq $present) } @runs;
+my @with_recipes = grep { $ENV{PGQ_SOAK} && $_->{recipes} && !($_->{updated} && recipe_code($_->{release}{source}) eq $present) } @runs;
 $_->{test} = start_recipes($_) for @with_recipes;
 for my $run (@with_recipes)
 {

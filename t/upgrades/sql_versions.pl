@@ -1,6 +1,9 @@
 # The SQL of the extension: the library serves the catalog of each release and no unknown one,
 # and an update leads to the same objects as a new installation, and keeps those of users.
 #
+# Without PGQ_SOAK, only the oldest catalog goes through pg_upgrade, and only its dump from after the
+# update is restored.  Two members are updated in turn for it, and for the first rolling upgrade.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -28,6 +31,7 @@ sub new_node
 	my $node = PostgreSQL::Test::Cluster->new($name, @options);
 	$node->init(allows_streaming => 'logical');
 	$node->append_conf('postgresql.conf', $preload . "fsync = on\nlog_statement = none\nmax_connections = 20\nshared_buffers = 16MB\nautovacuum = off\n");
+	$node->append_conf('postgresql.conf', "pg_quorum.request_timeout = '60s'");
 	return $node;
 }
 
@@ -149,12 +153,15 @@ my $expected = objects($fresh, 'fresh');
 calls_all($fresh, 'fresh', $newest);
 
 # The comparison sees what a script can forget.
+$fresh->safe_psql('postgres', 'CREATE DATABASE changed TEMPLATE fresh');
+my $unchanged = $expected;
 for my $change ('ALTER FUNCTION quorum.revision(boolean) STABLE', 'REVOKE ALL ON quorum.status FROM quorum_reader',
-	'ALTER EXTENSION pg_quorum DROP VIEW quorum.status', "COMMENT ON COLUMN quorum.status.reason IS 'other'")
+	"COMMENT ON COLUMN quorum.status.reason IS 'other'", 'ALTER EXTENSION pg_quorum DROP VIEW quorum.status')
 {
-	$fresh->safe_psql('postgres', 'DROP DATABASE IF EXISTS changed; CREATE DATABASE changed TEMPLATE fresh');
 	$fresh->safe_psql('changed', $change);
-	ok(!eq_array(objects($fresh, 'changed'), $expected), "it finds: $change");
+	my $changed = objects($fresh, 'changed');
+	ok(!eq_array($changed, $unchanged), "it finds: $change");
+	$unchanged = $changed;
 }
 
 # ---------------------------------------------------------------------------
@@ -315,7 +322,7 @@ sub update_one_of_two
 	my ($release) = @_;
 	my $name = $release->{name};
 	my $pair = QuorumCluster->new("pair_$name", members => 2, postgres => $release->{postgres}, login => '', options => 'user=quorum_peer',
-		conf => "pg_quorum.corrupt_check_interval = '1s'\ntrack_functions = all\n");
+		conf => "pg_quorum.corrupt_check_interval = '1s'\npg_quorum.request_timeout = '60s'\ntrack_functions = all\n");
 	$pair->make_member($_) for $pair->members;
 	$pair->agreed or die 'no leader';
 	$pair->node($_)->stop for $release->{rolling} ? () : $pair->members;
@@ -337,15 +344,18 @@ sub update_one_of_two
 	return $pair;
 }
 
-for my $release (releases())
+my @releases = releases();
+my ($first_rolling) = grep { $_->{rolling} } @releases;
+for my $release (@releases)
 {
 	my $name = $release->{name};
+	my $full = $ENV{PGQ_SOAK} || $release == $releases[0];
 	my $node = new_node("from_$name");
 	use_release($node, $release);
 	$node->start;
 	$node->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $roles; CREATE DATABASE plain; $users_objects");
 	$node->safe_psql('plain', 'CREATE EXTENSION pg_quorum');
-	$node->safe_psql('postgres', 'CREATE DATABASE later TEMPLATE plain');
+	$node->safe_psql('postgres', 'CREATE DATABASE later TEMPLATE plain') if $full;
 	my $has_view = $node->safe_psql('postgres', "SELECT relkind FROM pg_class WHERE oid = 'quorum.keys'::regclass") eq 'v';
 	$node->stop;
 	use_release($node, undef);
@@ -409,13 +419,20 @@ for my $release (releases())
 	is(output($node, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum', 'plain'), '', "$name, updated, can be dropped");
 
 	# A dump creates the newest version.
-	for my $dump ([ before => $dump_before ], [ after => dump_of($node, 'postgres', '--no-publications') ])
+	for my $dump ([ before => $dump_before ], $full ? [ after => dump_of($node, 'postgres', '--no-publications') ] : ())
 	{
 		$node->safe_psql('postgres', 'CREATE DATABASE restored');
 		$node->safe_psql('restored', $dump->[1] =~ s/^REFRESH .*//mr);
 		is(output($node, $privileges =~ s/,\s+\(SELECT bool_or.*/;/sr, 'restored'), 't|f|t|f|f', "$name: a dump from $dump->[0] the update is restored");
 		is(output($node, $privileges, 'restored'), 't|f|t|f|f|f', "$name: with the privileges on new forms of functions") if $dump->[0] eq 'after';
 		$node->safe_psql('postgres', 'DROP DATABASE restored');
+	}
+
+	if (!$full)
+	{
+		$node->stop;
+		update_one_of_two($release)->stop if $release == $first_rolling;
+		next;
 	}
 
 	# pg_upgrade keeps the catalog that it finds.
@@ -439,7 +456,7 @@ my %listed = map { $_ => 1 } @listed;
 is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');
 SKIP:
 {
-	skip('some releases do not run on this PostgreSQL', 1) if releases() < grep { /^[0-9a-f]/ } split(/\n/, slurp_file("$top/test/releases"));
+	skip('some releases do not run on this PostgreSQL', 1) if @releases < grep { /^[0-9a-f]/ } split(/\n/, slurp_file("$top/test/releases"));
 	is(join("\n", grep { !$declared{$_} } @listed), '', 'and no others');
 }
 

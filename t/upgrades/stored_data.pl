@@ -1,5 +1,7 @@
 # What a release has stored opens whole, and each kind of its backups restores whole.
 #
+# Without PGQ_SOAK, one snapshot file of each format is damaged, and etcd gets only the first new one.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -16,13 +18,18 @@ use IPC::Run;
 use MIME::Base64 'encode_base64';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
+use QuorumNode;
 use Releases;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $top    = "$FindBin::RealBin/../..";
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my $long   = 'p' x 80;
+my $conf   = "pg_quorum.request_timeout = '60s'";
 
 # ---------------------------------------------------------------------------
 # The contents
@@ -118,7 +125,7 @@ sub save_snapshot
 
 sub import_file { my ($file) = @_; return "SELECT quorum.import(\$\$SELECT pg_read_binary_file('$file', n * 1000, 1000) FROM generate_series(0, 2000) n\$\$)" }
 
-my $target = QuorumCluster->new('target', members => 1)->start;
+my $target = QuorumCluster->new('target', members => 1, conf => $conf)->start;
 
 # Restore into a new cluster, and compare.
 sub restores
@@ -170,12 +177,27 @@ sub command_restores
 	return;
 }
 
+sub etcd_restores
+{
+	my ($name, $file) = @_;
+
+	# With its alarm, this etcd never calls itself healthy.
+	my $etcd = Etcd->new(snapshot => $file);
+	$etcd->start_member(1);
+	ok($target->wait_until('an answer', sub { etcdctl($etcd->endpoints, "--user=long:$long", 'get', 'a')->{err} =~ /invalid user ID or password/ }),
+		"$name: etcd takes the file, but not that user");
+	$etcd->stop;
+	return;
+}
+
+my %tried;
 for my $release (releases())
 {
 	my $name = $release->{name};
 
 	# The settings of a member name only itself and n1, so the others are known from the store alone.
-	my $cluster = QuorumCluster->new($name, postgres => $release->{postgres}, founders => 1, gateway => 1, login => '', options => 'user=quorum_peer');
+	my $cluster = QuorumCluster->new($name, postgres => $release->{postgres}, founders => 1, gateway => 1, conf => $conf,
+		login => '', options => 'user=quorum_peer');
 	$cluster->make_member(1);
 	$cluster->agreed or die 'no leader';
 	$cluster->sql(1, $FIRST);
@@ -265,7 +287,7 @@ for my $release (releases())
 	my %saved   = %$expected;
 	@saved{qw(users passwords)} = ($saved{users} =~ s/^\(long,\{\},\Kt/f/mr, '(t,t,f,f)') if $is_etcd && slurp_file($snapshot) !~ /SCRAM-SHA-256/;
 	restores("${name}_snapshot", sub {
-			refuses_damage($snapshot);
+			refuses_damage($snapshot) if $ENV{PGQ_SOAK} || !$tried{ $is_etcd ? "etcd's format" : 'own format' }++;
 			my $said = ($target->sql_error(1, import_file($snapshot)))[1];
 			like($said, $saved{users} eq $expected->{users} ? qr/\A\z/ : qr/1 users? .*imported without/, "$name: import tells of lost passwords");
 		}, \%saved, $is_etcd ? 'history' : 'user_map');
@@ -273,15 +295,9 @@ for my $release (releases())
 	command_restores($name, $snapshot, $expected) unless -e "$release->{source}/cli";
 
 	restores("${name}_upgraded_snapshot", sub { note(output_of("$top/scripts/restore", $again, $target->conninfo(1))) }, $last, 'history');
+	etcd_restores($name, $again) if $ENV{PGQ_SOAK} || !$tried{etcd}++;
 
-	# With its alarm, this etcd never calls itself healthy.
-	my $etcd = Etcd->new(snapshot => $again);
-	$etcd->start_member(1);
-	ok($target->wait_until('an answer', sub { etcdctl($etcd->endpoints, "--user=long:$long", 'get', 'a')->{err} =~ /invalid user ID or password/ }),
-		"$name: etcd takes the file, but not that user");
-	$etcd->stop;
-
-	my $restored = PostgreSQL::Test::Cluster->new("${name}_base");
+	my $restored = QuorumNode->new("${name}_base");
 	$restored->init_from_backup($cluster->node(1), 'base');
 	$restored->start;
 	ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), "$name: a base backup is quarantined");

@@ -11,9 +11,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Releases;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my @releases = grep { !$_->{rolling} } releases();
 plan skip_all => 'all releases for this PostgreSQL can talk to this one' unless @releases;
@@ -41,19 +44,20 @@ for my $release (@releases)
 		ok($cluster->wait_until('a reason', sub { $reason->($i) =~ $said }), "n$i names the old members") or diag($reason->($i));
 	};
 	my $is_refused = sub {
-		my ($old, $new) = @_;
-		ok($cluster->wait_until('a refusal', sub { $log_of->($old) =~ /could not talk to member "n$new": its pg_quorum is too new/ }), "n$old is told why by n$new");
+		my ($new, @old) = @_;
+		my $said = qr/could not talk to member "n$new": its pg_quorum is too new/;
+		ok($cluster->wait_until('a refusal', sub { grep { $log_of->($_) =~ $said } @old }), "n$new tells an old member why");
 	};
 
 	# Without TLS the raft worker reads the messages, with TLS a backend does.
 	$upgrade->(1, 'ssl = off');
 	$names->(1, 'n\d, n\d');
-	$is_refused->($cluster->leader(among => [ 2, 3 ]), 1);
+	$is_refused->(1, 2, 3);
 	is($cluster->sql(2, "SELECT quorum.put('old', 'majority') > 0"), 't', 'the old majority works');
 
 	$upgrade->(2);
 	$names->($_, 'n3') for 1, 2;
-	$is_refused->(3, 2);
+	$is_refused->(2, 3);
 	$cluster->leader(among => [ 1, 2 ]);
 	is($cluster->sql(1, "SELECT quorum.put('new', quorum.get('old')) > 0"), 't', 'the new majority works');
 

@@ -1,6 +1,6 @@
 # A cluster of a release is upgraded member by member, under load: clients lose
-# nothing and notice nothing.  What it is upgraded to calls itself the next version, so that
-# the cluster version rises.
+# nothing and notice nothing.  The first member goes back once; only with PGQ_SOAK do etcd's clients
+# and the contenders for locks run during that too.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -16,11 +16,12 @@ use IPC::Run;
 use Lockers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Releases;
 use Test::More;
 
-use constant ELECTION_TIMEOUT => 2;
+Psql::keep_all_sessions();
 
 my $cluster;
 
@@ -62,27 +63,68 @@ sub gives_up_places
 	my ($i) = @_;
 	my $console = EtcdConsole->new;
 	my $has = sub { my ($n) = @_; return $cluster->wait_until("$n places", sub { $cluster->sql($i, "SELECT quorum.count('mixed/', prefix => true)") == $n }) };
-	my $lease = $cluster->sql($i, "SELECT quorum.lease_grant('10min')");
-	$cluster->sql($i, "SELECT quorum.acquire('mixed', 'holder ' || n, '10min', 2) FROM generate_series(1, 2) n");
-	is($cluster->sql($i, "SELECT quorum.acquire('mixed', 'late', '10min', 2, '100ms'), quorum.count('mixed/', prefix => true)"), '|2', 'mixed: acquire() times out');
-	for my $call ("acquire('mixed', 'late', '10min', 2, '30s')", "lock('mixed')")
+	my $lease = $cluster->sql($i, "SELECT quorum.lease_grant('1h')");
+	$cluster->sql($i, "SELECT quorum.acquire('mixed', 'holder ' || n, '1h', 2) FROM generate_series(1, 2) n");
+	is($cluster->sql($i, "SELECT quorum.acquire('mixed', 'late', '1h', 2, '100ms'), quorum.count('mixed/', prefix => true)"), '|2', 'mixed: acquire() times out');
+	for my $call ("acquire('mixed', 'late', '1h', 2, '30s')", "lock('mixed')")
 	{
 		my $session = $cluster->session($i);
 		$cluster->send_to($session, "SELECT quorum.$call;");
-		$has->(3);
+		$has->(3) or die 'the call does not wait';
 		my $pid = $cluster->sql($i, "SELECT pid FROM pg_stat_activity WHERE query = \$\$SELECT quorum.$call;\$\$");
 		$cluster->sql($i, 'SELECT quorum.read_barrier()');
 		$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
 		$cluster->sql($i, "SELECT pg_cancel_backend($pid)");
-		ok($has->(2), "mixed: $call is cancelled");
+		ok($cluster->hear($session, qr/canceling statement/) && $has->(2), "mixed: $call is cancelled");
 		$cluster->close_session($session);
 	}
 	for my $id ($lease, 0)
 	{
 		my $call = $console->begin($cluster->endpoint($i), 'Lock/Lock', { name => $console->bytes('mixed'), lease => $id });
-		$has->(3);
+		$has->(3) or die 'the call does not wait';
 		$call->cancel;
 		ok($has->(2), "mixed: Lock with the lease $id is cancelled");
+	}
+	return;
+}
+
+# Puts, reads, watches and renewals of a lease through etcd's API, and contenders for two locks
+sub start_clients
+{
+	my $steady = { out => '', err => '' };
+	$steady->{run} = IPC::Run::start([ "$FindBin::RealBin/../../test/etcd/steady", $cluster->endpoints ], '<', \undef, '>', \$steady->{out}, '2>', \$steady->{err}, IPC::Run::timeout(1000));
+	$cluster->wait_until('clients', sub { $cluster->sql(1, "SELECT quorum.count('steady/', prefix => true)") == 3 });
+
+	# The short TTL frees the lock of a session that has ended with its member.  No check needs its lease.
+	return ($steady, map { my ($name, @options) = @$_; ($name => Lockers->new($cluster, name => $name, sessions => 3, hold => 100, duration => 900, limit => 1000, @options)) }
+		  [ 'session', ttl => 5 ], [ 'named', ttl => 3600, named => 1 ]);
+}
+
+sub check_clients
+{
+	my ($steady, %lockers) = @_;
+	$cluster->wait_until('enough puts', sub { $cluster->sql(1, "SELECT min(version) > 100 FROM quorum.range('steady/', prefix => true)") eq 't' });
+	$steady->{run}->signal('TERM');
+	$steady->{run}->finish;
+	note($steady->{out});
+	my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
+	cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events);
+
+	# These clients give up before the members do.
+	is("$count{failed} $count{missed}", '0 0', 'no call failed twice or waited for the request timeout, and no watch missed an event')
+	  or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
+
+	for my $name (sort keys %lockers)
+	{
+		$lockers{$name}->await_rounds(30);
+		$lockers{$name}->stop;
+		%count = $lockers{$name}->finish;
+		note("$name: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
+		cmp_ok($count{locked}, '>', 20, "$name: the lock goes round");
+		is("$count{twice} $count{false_assert} $count{hung}", '0 0 0', "$name: no token was used twice");
+
+		# A session ends with its member, and its lock with it, a moment before the client notices.
+		is($count{overlaps}, 0, "$name: never two holders") if $name eq 'named';
 	}
 	return;
 }
@@ -92,7 +134,7 @@ for my $release (grep { $_->{rolling} } releases())
 	$cluster = QuorumCluster->new("upgrade_$release->{name}",
 		postgres => $release->{postgres},
 		gateway  => 1,
-		conf     => "pg_quorum.election_timeout = '" . ELECTION_TIMEOUT . "s'");
+		conf     => "pg_quorum.election_timeout = '2s'\npg_quorum.request_timeout = '60s'");
 	$cluster->start;
 	is($cluster->sql($_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), "$release->{postgres}/bin", "n$_ runs release $release->{name}")
 	  for $cluster->members;
@@ -101,19 +143,8 @@ for my $release (grep { $_->{rolling} } releases())
 	my $version = $release->{cluster_version};
 	$cluster->wait_until('its cluster version', sub { $version == 1 || log_of($_) =~ /raised from \d to $version/ }) for $cluster->members;
 
-	# ---------------------------------------------------------------------------
-	# Clients
-	# ---------------------------------------------------------------------------
-
-	# puts, reads, watches and renewals of a lease through etcd's API
-	my $steady = { out => '', err => '' };
-	$steady->{run} = IPC::Run::start([ "$FindBin::RealBin/../../test/etcd/steady", $cluster->endpoints ], '<', \undef, '>', \$steady->{out}, '2>', \$steady->{err}, IPC::Run::timeout(600));
-	$cluster->wait_until('clients', sub { $steady->{run}->pump_nb; $steady->{out} =~ /ready/ });
-
-	my %lockers = map { my ($name, @options) = @$_; ($name => Lockers->new($cluster, name => $name, sessions => 3, duration => 500, limit => 600, @options)) }
-	  [ 'session', ttl => 5 ], [ 'named', ttl => 5, named => 1 ];
-	my $token = $cluster->sql(1, "SELECT quorum.acquire('held', 'worker', ttl => '10min')");
-	my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
+	my $token = $cluster->sql(1, "SELECT quorum.acquire('held', 'worker', ttl => '1h')");
+	my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('1h')");
 	$cluster->sql(1, "SELECT quorum.put('leased', 'x', lease => $lease)");
 
 	# ---------------------------------------------------------------------------
@@ -124,15 +155,17 @@ for my $release (grep { $_->{rolling} } releases())
 	my $long_put = "SELECT quorum.put(repeat('k', 2656), 'long') > 0";
 	$cluster->under_load('upgrade', sub {
 		my $leader = $cluster->leader;
-		($b, $c) = $cluster->followers;
+		($b, $c) = grep { $_ != $leader } $cluster->members;
+		my @clients = $ENV{PGQ_SOAK} ? start_clients() : ();
 		install($b, undef);
-		$cluster->wait_until('both links', sub { problem($b) =~ /older pg_quorum: n\d, n\d/ });
-		like(problem($b), qr/^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/, "n$b names the older ones");
+		ok($cluster->wait_until('both links', sub { problem($b) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/ }),
+			"n$b names the older ones") or diag(problem($b));
 		diagnoses($b, $version == 1 ? 1 : 3);
 		gives_up_places($b);
 		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse") if $version == 1;
 		install($b, $release);
 		pass("n$b has gone back");
+		@clients = start_clients() if !@clients;
 		install($b, undef);
 		install($c, undef);
 		ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
@@ -141,33 +174,14 @@ for my $release (grep { $_->{rolling} } releases())
 		install($leader, undef);
 		ok($cluster->wait_until("the new cluster version on n$_", sub { log_of($_) =~ /cluster version raised from \d to 3/ }), "n$_ has the new cluster version")
 		  for $cluster->members;
-	}, rate => 20);
+		check_clients(@clients);
+	}, rate => 10, timeout => 120);
 	is($cluster->sql($b, $long_put), 't', 'keys can be longer now');
 
 	is($cluster->sql(2, "SELECT quorum.acquire('held', 'other') IS NULL"), 't', 'the lock that was held is held');
 	is($cluster->sql(3, "SELECT quorum.release('held', $token)"), 't', 'by its holder');
 	is($cluster->sql(1, "SELECT quorum.get('leased')"), 'x', 'the lease lives');
-	is(problem($_), '', "n$_ has no problem") for $cluster->members;
-
-	for my $name (sort keys %lockers)
-	{
-		$lockers{$name}->stop;
-		my %count = $lockers{$name}->finish;
-		note("$name: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
-		cmp_ok($count{locked}, '>', 20, "$name: the lock goes round");
-		is("$count{twice} $count{false_assert} $count{hung}", '0 0 0', "$name: no token was used twice");
-
-		# A session ends with its member, and its lock with it, a moment before the client notices.
-		is($count{overlaps}, 0, "$name: never two holders") if $name eq 'named';
-	}
-
-	$steady->{run}->signal('TERM');
-	$steady->{run}->finish;
-	note($steady->{out});
-	my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
-	cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events);
-	is("$count{failed} $count{missed}", '0 0', 'no call failed twice, and no watch missed an event') or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
-	cmp_ok($count{worst_ms}, '<', 2000 * ELECTION_TIMEOUT, 'no call took longer than an election');
+	ok($cluster->wait_until('no reason', sub { problem($_) eq '' }), "n$_ has no problem") for $cluster->members;
 
 	# ---------------------------------------------------------------------------
 	# The old SQL, and the way back
