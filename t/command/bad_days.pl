@@ -2,6 +2,8 @@
 # is healthy again.  The notes have the seconds from the doctor's answer to that.  What only an
 # upgrade leaves behind is in t/upgrades/command_upgrade.pl.
 #
+# All servers must then find nothing.  So must the doctor that was asked, and with PGQ_SOAK each one.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -14,8 +16,11 @@ use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use JSON::PP;
 use List::Util 'first';
+use Psql;
 use Test::More;
 use Time::HiRes 'time';
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
@@ -53,11 +58,12 @@ sub configure_all { my ($change) = @_; $_->sql("ALTER SYSTEM $change; SELECT pg_
 
 sub is_healthy
 {
-	my ($id) = @_;
+	my ($id, $asked) = @_;
 	my @hosts    = map { $machine{$_} } sort keys %machine;
 	my $survives = int((@hosts - 1) / 2);
-	await_server($_, "d->>'survives' = '$survives'") for grep { $_->{member} } @hosts;
-	for my $host (@hosts)
+	my $trouble  = qq{d @? '\$.findings[*] ? (@.id == "$id" || @.severity != "advice")'};
+	return 0 if grep { !await_server($_, "d->>'survives' = '$survives' AND NOT $trouble") } grep { $_->{member} } @hosts;
+	for my $host (grep { $ENV{PGQ_SOAK} || $_ == $asked || !$_->{member} } @hosts)
 	{
 		my $diagnosis;
 		next if $bed->wait_until('a clean report', sub {
@@ -92,7 +98,7 @@ sub bad_day
 		});
 	is($failed, 0, "$what: $command") or diag($output, $errors);
 	$how{then}->($output) if $how{then};
-	ok(is_healthy($id), "$what: the cluster is healthy") or die "\n";
+	ok(is_healthy($id, $host), "$what: the cluster is healthy") or die "\n";
 	note(sprintf('%s: %.1f s from the doctor to a healthy cluster, by: %s', $what, time() - $began, $command));
 	is($bed->wait_until('a write', sub { $n1->try_sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')") }), 't|yes', "$what: it has its data");
 	return;
@@ -102,7 +108,7 @@ $n3->pg_quorum('stop');
 is(($n3->run('pg_quorum status'))[0], 3, 'status cannot tell on a stopped member');
 is(finding(doctor($n3), 'stopped')->{command}, 'pg_quorum start', 'the doctor knows what to do there');
 await_server($n1, "d->>'survives' = '0'");
-like($bed->wait_until('a status', sub { my ($status, $output) = $n1->run('pg_quorum status'); $status == 0 && $output }),
+like($bed->wait_until('a status', sub { my ($status, $output) = $n1->run('pg_quorum status'); $status == 0 && $output =~ /\| unreachable/ && $output }),
 	qr/\AThe cluster works, but does not survive another failure\.\n.*^ n3 .*\| unreachable \| +\|/ms,
 	'elsewhere it ends with 0, and shows no lag for that member');
 bad_day('a stopped member', $n1, 'unreachable', 1, about => 'n3');
@@ -126,6 +132,7 @@ bad_day('an expiring certificate', $n3, 'certificate', 1);
 patiently("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
 $n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; ALTER SYSTEM SET pg_quorum.request_timeout = '60s'");
 $n1->sql('SELECT pg_reload_conf()');
+await_server($n1, has('no-space'));
 bad_day('a full store', $n1, 'no-space', 2);
 $n1->sql('ALTER SYSTEM RESET pg_quorum.request_timeout; SELECT pg_reload_conf()');
 
@@ -156,7 +163,7 @@ bad_day('an address of the loopback', $n1, 'loopback', 1, address => $n3->addres
 
 $n3->power_cut;
 $machine{n3} = $bed->add('spare');
-await_server($n1, "d->>'survives' = '0'");
+await_server($n1, has('lost-member'));
 bad_day('a dead machine', $n1, 'lost-member', 1, about => 'n3', then => sub {
 		my ($token) = $_[0] =~ /(\S+)\s*\z/;
 		$machine{n3}->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ], stdin => $token);

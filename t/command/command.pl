@@ -10,11 +10,14 @@
 use strict;
 use warnings;
 use FindBin;
+use lib "$FindBin::RealBin/../lib";
 use IO::Socket::INET;
 use IPC::Run;
 use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
+use QuorumCluster;
 use Test::More;
 
 my $program = "$FindBin::RealBin/../../cli/pg_quorum";
@@ -53,16 +56,35 @@ sub new_member { my ($i) = @_; return ('--name', "n$i", '--address', '127.0.0.1'
 
 # The command tells once how to reach a member.  It takes much longer to start than psql.
 my %login;
+sub psql
+{
+	my ($i, $sql) = @_;
+	$login{$i} ||= (command("\\echo host=:HOST port=:PORT user=:USER dbname=:DBNAME\n", 'psql', '--name', "n$i", '-X'))[1] =~ s/\n//r;
+	# "renew" returns before the links are up again and a leader is elected
+	return Psql->of($login{$i}, 'psql')->run("SET pg_quorum.request_timeout = '60s'; $sql", timeout => 180);
+}
+
 sub sql
 {
 	my ($i, $sql) = @_;
-	$login{$i} ||= (command("\\echo host=:HOST port=:PORT user=:USER dbname=:DBNAME\n", 'psql', '--name', "n$i", '-X'))[1];
-	my ($stdout, $stderr) = ('', '');
-	# "renew" returns before the links are up again and a leader is elected
-	local $ENV{PGOPTIONS} = '-c pg_quorum.request_timeout=60s';
-	ok(IPC::Run::run([ 'psql', '-X', '-A', '-t', '-d', $login{$i}, '-c', $sql ], '<', \undef, '>', \$stdout, '2>', \$stderr, IPC::Run::timeout(180)), $sql)
-	  or diag($stdout, $stderr);
-	return $stdout =~ s/\s+\z//r;
+	my ($status, $stdout, $stderr) = psql($i, $sql);
+	is($status, 0, $sql) or diag($stdout, $stderr);
+	return $stdout;
+}
+
+sub holds { my ($i, $sql) = @_; return (psql($i, $sql))[1] eq 't' }
+sub await { my (@arguments) = @_; return QuorumCluster->wait_until(@arguments) }
+
+# Does the server's diagnosis contain this JSON?  That costs much less than a call of the command.
+sub finds { my ($i, $json) = @_; return holds($i, "SELECT quorum.diagnose() @> '$json'") }
+
+# The doctor comes to say this, after the server has found that.
+sub doctor_says
+{
+	my ($i, $json, $expected, $what) = @_;
+	my $said;
+	await($what, sub { finds($i, $json) && ($said = join(': ', (command('', 'doctor', '--name', "n$i"))[ 0, 1 ])) =~ $expected });
+	return like($said, $expected, $what);
 }
 
 END
@@ -159,7 +181,7 @@ refused('a name that is taken', qr/another instance is member "n2"/, 'join', '--
 $ENV{PG_QUORUM_HOME} = "$folder/home";
 delete $ENV{PG_QUORUM_TOKEN};
 
-is(sql(3, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner'), 3, 'all three vote');
+ok(await('the votes', sub { holds(3, 'SELECT count(*) = 3 FROM quorum.members WHERE NOT is_learner') }), 'all three vote');
 unlike(slurp_file("$folder/home/n1/data/server.log"), qr/(?:ERROR: +too few members.*){3}/s, 'their waits have not filled the log');
 cmp_ok(sql(2, "SELECT quorum.put('a', '1')"), '>', 0, 'a write');
 is(sql(3, "SELECT quorum.get('a')"), 1, 'is read elsewhere');
@@ -167,13 +189,7 @@ is(sql(1, "SELECT string_agg(DISTINCT ssl::text || client_dn, ',') FROM pg_stat_
 	'true/CN=quorum_peer', 'the members use TLS, and log in with certificates');
 is(sql($_, "SELECT has_database_privilege('quorum_reader', 'postgres', 'TEMPORARY')"), 'f',
 	"n$_: a role without privileges cannot make temporary tables") for 1 .. 3;
-for (1 .. 60)
-{
-	($status, $stdout) = command('', 'doctor', '--name', 'n1');
-	last if $status == 0 && $stdout =~ /failure of 1 more/;
-	sleep(1);
-}
-like("$status: $stdout", qr/\A0: The cluster works, and survives the failure of 1 more member\.\n\nadvice: All members run on this machine/,
+doctor_says(1, '{"survives": 1}', qr/\A0: The cluster works, and survives the failure of 1 more member\.\n\nadvice: All members run on this machine/,
 	'the doctor has only advice');
 
 # The role of the token can do nothing else.
@@ -239,12 +255,14 @@ for my $end ('pg_cancel_backend', 'pg_terminate_backend')
 {
 	$report = '';
 	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
-	until (sql(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") eq 't') { select(undef, undef, undef, 0.1) }
+	await('the import', sub { holds(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") });
 	$restore->finish;
 	like($report, qr/it is not known whether the store was restored/, "a restore says so after $end()");
 }
 $locker->kill_kill(grace => 1);
 sql(1, 'ALTER SYSTEM SET shared_preload_libraries = pg_quorum, pg_stat_statements');
+# the watchdog must not replace the worker that is stopped below
+sql(3, 'ALTER SYSTEM SET pg_quorum.stall_timeout = 0');
 truncate("$folder/home/n$_/data/server.log", 0) for 1 .. 3;
 my @restarts = map { IPC::Run::start([ $program, 'restart', '--name', "n$_" ], '>', \my $ignored, IPC::Run::timeout(600)) } 1 .. 3;
 ok($_->finish, 'a member restarts, on all machines at once') for @restarts;
@@ -254,27 +272,19 @@ my $silent = sql(3, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_q
 kill('STOP', $silent);
 
 # A link that is not up again after the restarts also leaves no failure to survive.
+my $without_n3 = '{"survives": 0, "members": [{"name": "n3", "reachable": false}]}';
 my $misses_n3 = sub {
 	my ($i) = @_;
+	finds($i, $without_n3) or return 0;
 	my $report = eval { decode_json((command('', 'status', '--json', '--name', "n$i"))[1]) } // {};
 	return ($report->{survives} // 1) == 0 && grep { $_->{name} eq 'n3' && !($_->{reachable} // 1) } @{ $report->{members} };
 };
 my $follower;
-for (1 .. 120)
-{
-	($follower) = grep { $misses_n3->($_) && sql($_, 'SELECT role FROM quorum.status') eq 'follower' } 1, 2;
-	last if $follower;
-	sleep(1);
-}
+await('a follower that misses n3', sub { ($follower) = grep { holds($_, "SELECT role = 'follower' FROM quorum.status") && $misses_n3->($_) } 1, 2 });
 refused('a restart beside a silent member', qr/no majority/, 'restart', '--name', "n$follower");
 kill('CONT', $silent);
 works('n3 stops', 'stop', '--name', 'n3');
-for my $i (1, 2)
-{
-	my $found = '';
-	for (1 .. 60) { last if ($found = (command('', 'doctor', '--name', "n$i"))[1]) =~ /Member "n3" cannot be reached/; sleep(1) }
-	like($found, qr/Member "n3" cannot be reached.*\n +pg_quorum start --name n3 /, "the doctor on n$i names the member that is down");
-}
+doctor_says($_, $without_n3, qr/Member "n3" cannot be reached.*\n +pg_quorum start --name n3 /, "the doctor on n$_ names the member that is down") for 1, 2;
 refused('a restart that would cost the majority', qr/no majority/, 'restart', '--name', 'n1');
 works('a member that is down restarts', 'restart', '--name', 'n3');
 
@@ -319,6 +329,7 @@ for my $i (2, 3)
 cmp_ok(sql($_, "SELECT quorum.put('renewed', '$_')"), '>', 0, "n$_ writes") for 1 .. 3;
 like($log_in->($_, "$folder/stolen"), qr/FATAL|alert/, "n$_ refuses the old files") for 1 .. 3;
 
+await('all links', sub { finds($_, '{"survives": 1}') }) for 1 .. 3;
 like(works('status', 'status', '--name', 'n1'), qr/n3 +\| host=127.0.0.1 port=$ports[2]/, 'status lists the members');
 refused('one of several members must be named', qr/several members/, 'status');
 works('n1 leaves', 'leave', '--name', 'n1');

@@ -5,6 +5,7 @@
 #   - every file is whole.
 #
 # PGQ_FAULT_SEED draws the steps.  PGQ_FAULT_KINDS is how many kinds of them each command gets.
+# The first start of a member, which is costly, fails only with that variable or PGQ_SOAK.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -65,7 +66,7 @@ sub draw { my (@purpose) = @_; return unpack('N', sha256(join(' ', fault_seed(),
 #   before   makes the state in which the command begins
 #   done     gets the output and the errors, and tells whether all work is done
 #   whole    tells whether each file has its old or its new contents
-#   kinds    of steps that fail, by default
+#   kinds    of steps that fail with PGQ_SOAK; otherwise half as many, rounded down
 sub try_failures
 {
 	my ($words, %case) = @_;
@@ -75,7 +76,7 @@ sub try_failures
 	my $plain   = $begin->('none');
 	ok($is_done->($plain) && %{ $plain->{steps} }, "$name works") or return diag(explain($plain));
 	my @kinds = sort { draw($name, $a) <=> draw($name, $b) } keys %{ $plain->{steps} };
-	for my $kind (head($ENV{PGQ_FAULT_KINDS} // $case{kinds}, @kinds))
+	for my $kind (head($ENV{PGQ_FAULT_KINDS} // int($case{kinds} / ($ENV{PGQ_SOAK} ? 1 : 2)), @kinds))
 	{
 		my $step = "$kind " . (1 + int(draw($name, $kind, 'step') * $plain->{steps}{$kind}));
 		my $run  = $begin->($step);
@@ -162,6 +163,7 @@ my @etcd = (qw(etcd --auto-tls --data-dir), "$folder/etcd", (map { "--$_-client-
 try_failures(\@etcd, kinds => 1,
 	before => sub { remove_tree("$folder/etcd") },
 	whole  => sub { are_readable(glob("$folder/etcd/pg_quorum/*-tls/*.pem")) },
-	done   => sub { $_[1] =~ /ready to serve|could not write the log/ });
+	done   => sub { $_[1] =~ /ready to serve|could not write the log/ })
+  if $ENV{PGQ_SOAK} || $ENV{PGQ_FAULT_KINDS};
 
 done_testing();

@@ -2,7 +2,8 @@
 #
 # After a cut at any step, the command can be repeated.  After a cut at its end, what it has
 # done is there.  Each command is cut at its end, and some at a step that PGQ_FAULT_SEED
-# draws.  PGQ_ALL_STEPS=1 cuts at every step; a pattern such as "debian join" limits that.
+# draws.  PGQ_SOAK cuts at every step, which needs a higher PGQ_TAP_LIMIT; a pattern such as
+# PGQ_CASES="debian join" limits that.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -16,19 +17,23 @@ use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use Hosts;
 use List::Util 'shuffle';
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed  = Hosts->new;
 my $seed = fault_seed();
-my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
+my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample  = map { ($_ => rand()) } qw(create join), (shuffle(qw(token backup restore authority move leave destroy)))[ 0, 1 ];
+my %sample  = map { ($_ => rand()) } 'create', (shuffle(qw(token backup restore authority move)))[0];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
 my ($cli, $bin) = Hosts::Member::folders();
 $first->create;
+$first->sql("ALTER SYSTEM SET pg_quorum.request_timeout = '60s'; SELECT pg_reload_conf()");
 $first->sql("SELECT quorum.put('kept', 'yes')");
 
 # Debian's tools are used only for programs at Debian's place.
@@ -36,11 +41,12 @@ $host->must("ln -s $bin /srv/bin && sync /srv");
 my ($layout, $token, $address, $before);
 
 sub new_member { return ('--name', 'n2', '--address', $host->ipv4, '--bin', $layout eq 'debian' ? $bin : '/srv/bin') }
-sub sql { my ($sql) = @_; return $host->pg_quorum(qw(psql -X -q -A -t -c), $sql) }
+sub sql { my ($sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '60s'; $sql") }
 sub tls { my ($name) = @_; return $host->read_file("/etc/pg_quorum/n2/tls/$name") }
 sub has_member { return -e $host->path('/etc/pg_quorum/n2/member') }
-sub is_alone { return $first->sql('SELECT count(*) FROM quorum.members') == 1 }
-sub has_data { return $bed->wait_until('a read', sub { ($host->run([ qw(pg_quorum psql -XAtc), "SELECT quorum.get('kept')" ]))[1] eq 'yes' }) }
+sub members { my ($result) = @_; return $first->sql("SELECT FROM quorum.read_barrier(); SELECT $result FROM quorum.members") =~ s/\A\n//r }
+sub is_alone { return members('count(*)') == 1 }
+sub has_data { return $bed->wait_until('a read', sub { ($host->try_sql("SELECT quorum.get('kept')") // '') eq 'yes' }) }
 sub is_whole { return has_data() && ($host->run('pg_quorum doctor'))[1] !~ /certificate|address|interrupted/ }
 
 sub clear
@@ -84,9 +90,9 @@ my @cases = (
 	[ authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) }, sub { tls('ca.crt') ne $before && is_whole() } ],
 	[ destroy => sub { alone(); qw(destroy --yes) }, sub { $host->must('find /etc/pg_quorum /etc/postgresql /var/lib -type f') eq '' } ],
 	[ join => sub { clear(); $token = $first->token; ('join', new_member(), $first->ipv4) },
-		sub { is_whole() && $first->sql('SELECT count(*) FROM quorum.members') == 2 } ],
+		sub { is_whole() && members('count(*)') == 2 } ],
 	[ move => sub { joined(); $address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4; (qw(renew --address), $address) },
-		sub { is_whole() && $first->sql("SELECT conninfo FROM quorum.members WHERE name = 'n2'") eq "host=$address port=5440" } ],
+		sub { is_whole() && members("max(conninfo) FILTER (WHERE name = 'n2')") eq "host=$address port=5440" } ],
 	[ leave => sub { joined(); $before = tls('ca.key'); 'leave' },
 		sub { $host->pg_quorum('start'); is_alone() && tls('ca.key') ne $before && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes' } ]);
 
@@ -135,28 +141,32 @@ sub cut_at_step
 	return;
 }
 
+# The number in the lock file of the last server belongs to another process of its user now.
+sub reuse_pid
+{
+	my $lock = $host->data_dir . '/postmaster.pid';
+	$host->power_cut;
+	$host->power_on;
+	my $other = $host->start('echo $$; exec sleep infinity', user => 'postgres');
+	$other->hear(qr/\n/);
+	$host->write_file($lock, $host->read_file($lock) =~ s/.*\n/$other->output/er);
+	$host->pg_quorum('start');
+	ok(has_data(), 'a member starts although its lock file names a living process');
+	$other->stop;
+	return;
+}
+
 for my $each (@layouts)
 {
+	clear();
 	$layout = $each;
 	for my $case (grep { !$all || "$layout $_->[0]" =~ /$all/ } @cases)
 	{
 		my @steps = cut_at_end(@$case);
+		reuse_pid() if $case->[0] eq 'create';
 		my $drawn = $sample{ $case->[0] };
 		cut_at_step($_, @$case) for $all ? 1 .. @steps : defined $drawn ? 1 + int($drawn * @steps) : ();
 	}
-	clear();
 }
-
-# The number in the lock file of the last server belongs to another process of its user now.
-$layout = $layouts[-1];
-alone();
-my $lock = $host->data_dir . '/postmaster.pid';
-$host->power_cut;
-$host->power_on;
-my $other = $host->start('echo $$; exec sleep 300', user => 'postgres');
-$other->hear(qr/\n/);
-$host->write_file($lock, $host->read_file($lock) =~ s/.*\n/$other->output/er);
-$host->pg_quorum('start');
-ok(has_data(), 'a member starts although its lock file names a living process');
 
 done_testing();

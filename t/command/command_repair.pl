@@ -1,8 +1,8 @@
 # The commands that change the members of a cluster of five: what they refuse, which survivor
 # "recover" chooses, and that they can be repeated after a loss of power.
 #
-# Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_ALL_STEPS=1 cuts at every step; a pattern
-# such as "recover on n2" limits that.  All together need a higher PGQ_TAP_LIMIT on a busy machine.
+# Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_SOAK cuts at every step, which needs a
+# higher PGQ_TAP_LIMIT; a pattern such as PGQ_CASES="recover on n2" limits that.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -19,7 +19,7 @@ use Test::More;
 
 my $bed  = Hosts->new;
 my $seed = fault_seed();
-my $all  = ($ENV{PGQ_ALL_STEPS} // '') =~ s/\A1\z/./r;
+my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 

@@ -62,7 +62,9 @@ sub survives_kill
 	my ($unit) = @_;
 	my $killed = server();
 	$host->must("kill -KILL $killed");
-	$bed->wait_until('another server', sub { property($unit, 'MainPID') !~ /^(?:0|$killed)$/ && property($unit, 'ActiveState') eq 'active' });
+	$bed->wait_until('another server', sub {
+			server() ne $killed && property($unit, 'MainPID') !~ /^(?:0|$killed)$/ && property($unit, 'ActiveState') eq 'active';
+		});
 	isnt(server(), $killed, 'a killed server is started again');
 	return follows($unit, 'in its unit');
 }

@@ -1,4 +1,5 @@
-# Debian's etcd is taken over after a random past.
+# Debian's etcd is taken over after a random past of writes, grants, changes of members and crashes.
+# etcd on a copy of the directories says what is right.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,5 +14,5 @@ use EtcdPast qw(check_takeover);
 use FaultSeed qw(fault_seed);
 use Test::More;
 
-check_takeover(fault_seed() + $_, 'etcd') for 0, 1;
+check_takeover(fault_seed() + $_, 'etcd') for $ENV{PGQ_SOAK} ? (0, 1) : 0;
 done_testing();

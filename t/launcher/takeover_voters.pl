@@ -16,12 +16,21 @@ use Test::More;
 my $cluster;
 END { undef $cluster }
 
-sub value_at { my ($member) = @_; return decode_base64($cluster->call($member, 'kv/range', { key => 'a' })->{kvs}[0]{value}) }
+# The answer to a read, which an election can put off
+sub answer
+{
+	my (@call) = @_;
+	my $answer;
+	$cluster->await('an answer', sub { !($answer = $cluster->call(@call))->{code} });
+	return $answer;
+}
+
+sub value_at { my ($member) = @_; return decode_base64(answer($member, 'kv/range', { key => 'a' })->{kvs}[0]{value}) }
 
 sub members_at
 {
 	my ($member) = @_;
-	return [ sort { $a->{ID} cmp $b->{ID} } @{ $cluster->call($member, 'cluster/member/list', {})->{members} } ];
+	return [ sort { $a->{ID} cmp $b->{ID} } @{ answer($member, 'cluster/member/list', {})->{members} } ];
 }
 
 # --- A member has missed so much that it knows no address of the others

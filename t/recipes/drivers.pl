@@ -22,7 +22,7 @@ use Test::More;
 
 my $sources = abs_path("$FindBin::RealBin/../../test/drivers");
 
-my $cluster = QuorumCluster->new('drivers', members => 1)->start;
+my $cluster = QuorumCluster->new('drivers', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $pooler  = Pooler->start($cluster->port(1));
 
 # An argument of another type needs the cast that docs/use/connecting.md names.

@@ -16,6 +16,11 @@ use Recipes ':all';
 use Test::More;
 
 my ($cluster, $proxy, $pooler, $folder) = start_servers();
+for my $node ($proxy, map { $cluster->node($_) } $cluster->members)
+{
+	$node->append_conf('postgresql.conf', "pg_quorum.request_timeout = '60s'");
+	$node->reload;
+}
 
 # The exit status of a program, when it has ended
 sub status
@@ -38,7 +43,8 @@ sub python
 # A limited job with a child that ignores SIGTERM, once that runs
 sub stubborn_job
 {
-	my $job = start('setsid', 'bash', program('limited-jobs', 'bash'), 'bash', '-c', 'trap "" TERM; sleep 200 & trap - TERM; echo "child $! of $PPID"; wait');
+	my ($script) = @_;
+	my $job = start('setsid', 'bash', $script // program('limited-jobs', 'bash'), 'bash', '-c', 'trap "" TERM; sleep 200 & trap - TERM; echo "child $! of $PPID"; wait');
 	$cluster->wait_until('the job', sub { @$job{ 'child', 'script' } = output($job) =~ /^child (\d+) of (\d+)$/m }) or die output($job);
 	$cluster->wait_until('its keeper', sub { `pgrep -c -P $job->{script}` == 2 });
 	return $job;
@@ -60,7 +66,13 @@ my %clients = (%candidates, flags => start('/usr/bin/python3', program('feature-
 await_clients(scalar keys %clients);
 prints($clients{flags}, qr/new checkout: None/, 'a process without flags');
 my $places = "SELECT quorum.count('exports/', prefix => true)";
-my $job    = stubborn_job();
+
+# This job has its place for an hour.  That the printed TTL is enough follows from the script's waits.
+my ($limited) = code('limited-jobs', 'bash');
+my ($pause, $patience, $call, $grace, $ttl) = $limited =~ /while sleep (\d+) .*?renewed < (\d+).*?call (\d+) .*?sleep (\d+) .*ttl => '(\d+)s'/s;
+cmp_ok($call + $patience + $call + $pause + $grace, '<', $ttl, 'a limited job gives up within the TTL of its last renewal');
+append_to_file("$folder/limited", $limited =~ s/ttl => '\K\d+s/1h/r);
+my $job = stubborn_job("$folder/limited");
 mkdir "$folder/web";
 append_to_file("$folder/web/health", 'ok');
 
@@ -72,6 +84,7 @@ child_ends($job, 'a limited job that cannot renew its place is ended');
 {
 	local $ENV{PGPORT} = $proxy->port;
 	is(psql($places), '1', 'before another one can get the place');
+	psql("SELECT quorum.delete('exports/', prefix => true)");
 }
 report_hang(%clients);
 
@@ -152,7 +165,9 @@ stop($_) for @processes;
 my ($instances) = code('service-discovery', 'sql');
 my $instance = $clients{register};
 ok($cluster->wait_until('registration', sub { psql($instances) eq "file://$folder/web" }), 'a healthy instance is registered');
-is(psql(code('live-services', 'sql')), "mail|ben|1|0\nweb|anna|2|1", 'services with too few instances');
+my ($services, $too_few) = split(/^(?=SELECT)/m, (code('live-services', 'sql'))[0], 2);
+is(psql($services), '', 'a table of services');
+ok($cluster->wait_until('the report', sub { psql($too_few) eq "mail|ben|1|0\nweb|anna|2|1" }), 'services with too few instances');
 psql('SELECT quorum.lease_revoke(lease) FROM quorum.range(\'services/\', prefix => true)');
 ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'and again if its lease is lost');
 psql("SELECT quorum.delete('services/', prefix => true)");
@@ -206,7 +221,8 @@ sub minute
 	return;
 }
 append_to_file("$folder/$_.required", '') for 'm1', 'm2';
-minute($_) for 'm1', 'm2';
+$cluster->wait_until('a reboot', sub { minute('m1'); -e "$folder/reboots" });
+minute('m2');
 is(slurp_file("$folder/reboots"), "m1\n", 'one of two machines reboots');
 unlink "$folder/m1.required";
 minute($_) for 'm1', 'm2';
@@ -219,8 +235,7 @@ is(psql($who_reboots), 'm1', 'and until all members are back');
 	local $ENV{PGUSER} = $cluster->superuser;
 	$cluster->start_member(3);
 }
-$cluster->wait_until('the member', sub { local $ENV{PGPORT} = $cluster->port(3); psql('SELECT quorum.revision()') =~ /^\d+$/ });
-minute($_) for 'm1', 'm2';
+$cluster->wait_until('the next reboot', sub { minute($_) for 'm1', 'm2'; slurp_file("$folder/reboots") =~ /m2/ });
 is(slurp_file("$folder/reboots"), "m1\nm2\n", 'then it reboots');
 $cluster->node(3)->stop;
 minute('m2');
