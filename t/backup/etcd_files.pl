@@ -15,8 +15,11 @@ use EtcdFiles qw(contents fill_store output_of same_history);
 use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 my $restore = "$FindBin::RealBin/../../scripts/restore";
@@ -36,10 +39,11 @@ sub events
 # From this store to etcd
 # ---------------------------------------------------------------------------
 
-my $cluster = QuorumCluster->new('etcd_files', gateway => 1)->start;
+my $cluster = QuorumCluster->new('etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my ($one) = $cluster->followers;
 
 my ($revision, $compacted, undef, @revisions) = fill_store($cluster, $one);
+@revisions = @revisions[ 0, -3, -1 ] unless $ENV{PGQ_SOAK};
 
 my $saved = "$folder/saved";
 my $run   = etcdctl($cluster->endpoint($one), 'snapshot', 'save', $saved);
@@ -69,7 +73,7 @@ is(($cluster->sql_error($one, "SELECT quorum.export(format => 'none')"))[0], '22
 # From etcd to this store
 # ---------------------------------------------------------------------------
 
-etcdctl($etcd->endpoints, 'put', 'from/etcd', $_) for 1 .. 20;
+etcdctl($etcd->endpoints, 'put', 'from/etcd', $_) for 1 .. 5;
 etcdctl($etcd->endpoints, 'del', 'the-end');
 etcdctl($etcd->endpoints, 'put', 'the-end', 'again');
 etcdctl($etcd->endpoints, 'user', 'add', 'bob:of-bob');
@@ -80,9 +84,9 @@ my $from_etcd = "$folder/from_etcd";
 is(etcdctl($etcd->endpoints, @root, 'snapshot', 'save', $from_etcd)->{code}, 0, 'etcd saves a snapshot');
 like(output_of($restore, '--check', $from_etcd), qr/ is whole: /, 'it is whole');
 
-my $target = QuorumCluster->new('from_etcd_files', gateway => 1)->start;
+my $target = QuorumCluster->new('from_etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my ($t) = $target->followers;
-my $newest = $revision + 22;
+my $newest = $revision + 7;
 like(output_of($restore, $from_etcd, $target->conninfo($t)), qr/the store is at revision $newest$/, 'it is imported, with its revisions');
 $target->sql($_, 'SELECT quorum.read_barrier()') for $target->members;
 same_history('this store', $target->endpoint($t), $etcd->endpoints, [ @revisions, $newest - 5 ], @root);
@@ -110,7 +114,7 @@ like(output_of($restore, '--check', $data), qr/running etcd/, 'the database of a
 $etcd->shut_down;
 my $bumped = output_of($restore, '--replace', '--revision', 'bump', $data, $target->conninfo($t));
 like($bumped, qr/the store is at revision 1\d{9}$/, 'that of a stopped one is imported, here above the existing revisions');
-is($target->sql($t, "SELECT quorum.get('from/etcd'), quorum.get('next') IS NULL"), '20|t', 'it is complete');
+is($target->sql($t, "SELECT quorum.get('from/etcd'), quorum.get('next') IS NULL"), '5|t', 'it is complete');
 is($target->sql($t, 'SELECT compacted_revision = revision FROM quorum.status'), 't', 'and has no history, because the revisions are new');
 is($target->differences, '', 'all members have the same');
 
@@ -161,6 +165,7 @@ for my $try (1 .. 12)
 	append_to_file("$folder/bad", $bytes);
 	my ($state) = $target->sql_error($t, "SELECT quorum.import(format('SELECT pg_read_binary_file(%L)', '$folder/bad'), 'bump', true)");
 	$state eq '22P03' ? $lost++ : $state eq '' ? $imported++ : fail("unexpected SQLSTATE $state");
+	last if $lost >= 2 && !$ENV{PGQ_SOAK};
 }
 note("$lost damaged databases were refused, $imported were damaged within a value");
 cmp_ok($lost, '>', 0, 'a damaged database without a digest is refused, not misread');

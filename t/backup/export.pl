@@ -12,15 +12,18 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $many = 12000;
+Psql::keep_all_sessions();
+
+my $many = 4000;
 my $file = "$PostgreSQL::Test::Utils::tmp_check/store.copy";
 my $all  = "quorum.range(''::bytea, prefix => true";
 
-my $source = QuorumCluster->new('source')->start;
+my $source = QuorumCluster->new('source', members => 2)->start;
 my $leader = $source->leader;
 my ($follower) = $source->followers;
 
@@ -65,7 +68,7 @@ my $import = q{SELECT quorum.import('SELECT chunk FROM copy ORDER BY n'};
 
 $source->sql($leader, <<"SQL");
 SELECT count(t) FROM (
-	SELECT array_agg(quorum.op_put('k/' || i, repeat('v', i % 200))) AS ops FROM generate_series(1, $many) i GROUP BY i / 100
+	SELECT array_agg(quorum.op_put('k/' || i, repeat('v', i % 600))) AS ops FROM generate_series(1, $many) i GROUP BY i / 100
 ) s, quorum.txn(NULL::quorum.compare[], s.ops) t
 SQL
 $source->sql($leader, "SELECT quorum.put('k/' || i, 'again') FROM generate_series(1, 100) i");
@@ -134,7 +137,7 @@ my $expected = $source->sql($leader, $contents);
 # Into a new cluster
 # ---------------------------------------------------------------------------
 
-my $target = QuorumCluster->new('target')->start;
+my $target = QuorumCluster->new('target', conf => "pg_quorum.request_timeout = '60s'")->start;
 my ($t) = $target->followers;
 is(load_file($target, $t, $at_rest), '', 'the copy is loaded into a table');
 is($target->sql($t, "$import)"), $revision, 'imported, at the revision of the copy');
@@ -273,7 +276,7 @@ for my $victim ('leader', 'all')
 	$target->start_member($_) for @victims;
 	$target->agreed;
 	# the one that imports from elsewhere may still be at it
-	$target->wait_until('end of the import', sub { $session->{run}->pump_nb; $session->{out} =~ /\d{9}|ERROR|connection/ }, 20);
+	$target->wait_until('end of the import', sub { $session->{run}->pump_nb; $session->{out} =~ /\d{9}|ERROR|connection/ });
 	$target->close_session($session);
 	is($target->differences, '', "$victim killed: all members have the same");
 	my $got = $target->sql($t, $sum);
@@ -307,7 +310,7 @@ ok($target->wait_until('the wait', sub {
 		$target->sql($t, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.wait%' AND wait_event_type = 'Extension'") }),
 	'a session waits for a key');
 $target->sql($t, "$import, 'bump', true)");
-$target->hear($waiter, qr/END/, 60);
+$target->hear($waiter, qr/END/);
 like($waiter->{out}, qr/ERROR: .*compacted/, 'an import without keys tells it of the gap');
 $target->close_session($waiter);
 

@@ -12,8 +12,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
@@ -90,7 +93,7 @@ $cluster->start_member($other);
 $cluster->agreed;
 
 # One session waits for a lock, and another has begun an export.
-$cluster->send_to($gate, "SELECT 'held' FROM quorum.lock('door');");
+$cluster->send_to($gate, "SELECT quorum.session_lease('1h'); SELECT 'held' FROM quorum.lock('door');");
 $cluster->hear($gate, qr/held/);
 $cluster->send_to($waiter, "SELECT quorum.lock('door');\n\\echo END");
 waits("query LIKE 'SELECT quorum.lock%' AND wait_event_type = 'Extension'");

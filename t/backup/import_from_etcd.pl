@@ -19,8 +19,11 @@ use MIME::Base64;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $etcd    = Etcd->new(members => 1)->start;
 my $source  = 'http://' . $etcd->endpoint(1);
@@ -29,7 +32,7 @@ my $source  = 'http://' . $etcd->endpoint(1);
 my $cluster = do
 {
 	local @ENV{qw(http_proxy https_proxy no_proxy NO_PROXY)} = (('http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port()) x 2, '', '');
-	QuorumCluster->new('from_etcd')->start;
+	QuorumCluster->new('from_etcd', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
 };
 my $leader  = $cluster->leader;
 my $http    = HTTP::Tiny->new(keep_alive => 1, timeout => 60);
@@ -79,7 +82,14 @@ sub told_by_us
 		FROM quorum.range(''::bytea, prefix => true)");
 }
 
-sub import_it { my ($arguments) = @_; return $cluster->sql_error($leader, "SELECT quorum.import_from_etcd($arguments)") }
+# The SQLSTATE and the message.  The session outlasts an error, because it is costly to load libcurl.
+sub import_it
+{
+	my ($arguments) = @_;
+	my (undef, undef, $message) = $cluster->node($leader)->psql('postgres', "SELECT quorum.import_from_etcd($arguments)",
+		on_error_stop => 0, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
+	return (($message =~ /(?:ERROR|FATAL):\s+(\w{5}):/)[0] // '', $message);
+}
 
 # ---------------------------------------------------------------------------
 # Keys and leases

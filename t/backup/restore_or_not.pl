@@ -65,12 +65,12 @@ is($bed->leader($n1, $n3)->sql("SELECT quorum.get('owner')"), 'new', 'the write 
 # From here on, the label of that restore lies in the directory.
 shell("cp backup/backup_label $data/backup_label.old");
 $n2->sql('SELECT quorum.rejoin()');
-restart_after('a restart after rejoin()');
+restart_after('a restart after rejoin()') if $ENV{PGQ_SOAK};
 
 shell("rm -r backup; $base_backup -D backup");
-restart_after('a backup');
+restart_after('a backup') if $ENV{PGQ_SOAK};
 
-restart_after('chown and chmod', sub { $n2->must("chown -R root $data; chown -R postgres: $data; chmod -R g+r $data; chmod -R go= $data") });
+restart_after('rejoin(), a backup, chown and chmod', sub { $n2->must("chown -R root $data; chown -R postgres: $data; chmod -R g+r $data; chmod -R go= $data") });
 
 restart_after('an upgrade from a version that did not look at labels', sub { shell("truncate -s \$(head -3 $data/pg_quorum.identity | wc -c) $data/pg_quorum.identity") });
 restart_after('the next restart');

@@ -48,7 +48,7 @@ sub check_tool
 	crash();
 	shell($tool{over} // $tool{restore});
 	is_quarantined("$name, over the old directory");
-	if ($tool{restore})
+	if ($tool{restore} && ($ENV{PGQ_SOAK} || $name eq 'pg_basebackup'))
 	{
 		crash();
 		shell("find $data -mindepth 1 -delete; $tool{restore}");

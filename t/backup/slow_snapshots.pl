@@ -26,9 +26,6 @@ $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('slow_snapshots', members => 1, gateway => 1)->start;
 $cluster->sql(1, "SELECT count(quorum.put('k' || i, repeat(md5(i::text), 3125))) FROM generate_series(1, @{[BYTES / 100_000]}) AS i");
 
-# The call waits two seconds for a quarter of the file, in place of five minutes for a hundredth.
-append_to_file($cluster->node(1)->data_dir . '/fault.snapshot_hurry', 'always');
-
 sub request
 {
 	my ($host, $port) = split(/:/, $cluster->endpoint(1));
@@ -57,6 +54,9 @@ for my $client (@slow)
 	$client->{bytes} += sysread($client->{socket}, my $some, 4096);
 }
 like(first_bytes(), qr/too many requests/, 'all places are taken');
+
+# The call waits two seconds for a quarter of the file, in place of five minutes for a hundredth.
+append_to_file($cluster->node(1)->data_dir . '/fault.snapshot_hurry', 'always');
 
 # Each reads up to a megabyte a second.  In JSON, the file is a third longer than the values.
 my $answer = '';

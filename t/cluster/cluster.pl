@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -22,7 +23,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('cluster')->start;
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);
 
 # What each says of itself and of the others.
 my %roles;
@@ -68,6 +69,7 @@ $cluster->sql(2, "BEGIN; SELECT quorum.put('kept', 'yes'); ROLLBACK");
 is($cluster->sql(3, "SELECT quorum.get('kept')"), 'yes', 'a put is not undone by ROLLBACK');
 
 # A restart of all members loses nothing.
+allow_elections($cluster);
 $cluster->node($_)->stop('fast') for $cluster->members;
 $cluster->start_member($_) for $cluster->members;
 $cluster->leader;
@@ -90,6 +92,7 @@ $cluster->stop;
 my $single = QuorumNode->new('single');
 $single->init;
 $single->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\nlog_statement = none\nrestart_after_crash = on\n");
+$single->append_conf('postgresql.conf', "pg_quorum.request_timeout = '60s'");
 $single->start;
 my $quiet = -s $single->logfile;
 sleep(3);

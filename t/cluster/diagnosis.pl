@@ -14,8 +14,11 @@ use HTTP::Tiny;
 use JSON::XS;
 use List::Util 'all';
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('diagnosis', members => 4, founders => 3, gateway => 1, proxies => 1, conf => <<'CONF')->start;
 pg_quorum.request_timeout = '25s'
@@ -50,7 +53,7 @@ sub says
 {
 	my ($i, $expected, $what, $test) = @_;
 	my $diagnosis;
-	my $passed = $cluster->wait_until($what, sub { summary($diagnosis = diagnose($i)) eq $expected && (!$test || $test->($diagnosis)) }, 90);
+	my $passed = $cluster->wait_until($what, sub { summary($diagnosis = diagnose($i)) eq $expected && (!$test || $test->($diagnosis)) });
 	ok($passed, "n$i: $what") or diag($json->encode($diagnosis));
 	return $diagnosis;
 }
@@ -96,7 +99,7 @@ for my $i (1 .. 3)
 	ok( $cluster->wait_until('a broken link', sub {
 				$cluster->try_sql(1, "SELECT quorum.move_leader('n1') FROM quorum.status WHERE leader <> 'n1'");
 				summary($diagnosis = diagnose($i)) eq 'true 0 link' && finding($diagnosis, 'link')->{text} =~ /"n2" and "n3"/;
-			}, 90), "n$i: a broken link between the followers") or diag($json->encode($diagnosis));
+			}), "n$i: a broken link between the followers") or diag($json->encode($diagnosis));
 }
 $cluster->heal;
 says(1, 'true 1', 'the link is back');
@@ -106,7 +109,7 @@ ok( $cluster->wait_until('a link that is broken one way', sub {
 			# n2 could not hand the leadership to n1.
 			$cluster->try_sql(3, "SELECT quorum.move_leader(CASE leader WHEN 'n2' THEN 'n3' ELSE 'n1' END) FROM quorum.status WHERE leader <> 'n1'");
 			finding($diagnosis = diagnose(2), 'leader-unreachable');
-		}, 90), 'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
+		}), 'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
 $cluster->heal;
 says(2, 'true 1', 'it reaches the leader again');
 

@@ -10,12 +10,16 @@ use warnings;
 use FindBin;
 use IPC::Run;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 use constant REST => 20;
 
@@ -30,7 +34,7 @@ my $cluster = QuorumCluster->new('idle', conf => "wal_level = minimal\nmax_wal_s
 $cluster->sql($_, "SELECT quorum.put('at/$_', 'rest')") for $cluster->members;
 
 # Clients that wait: one that listens, one that streams.
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);
 my %client = (listen => $cluster->session($leader));
 $cluster->send_to($client{listen}, "SELECT channel <> '' AS watching FROM quorum.watch('at/', prefix => true);\n\\echo ready");
 ok($cluster->hear($client{listen}, qr/ready/), 'a client listens');
@@ -67,7 +71,17 @@ for my $i ($cluster->members)
 	$cluster->sql($i, 'VACUUM');
 	$cluster->sql($i, $_) for values %what;
 }
-sleep(3);
+
+# What follows the founding and the puts comes to an end.
+sub traces { return join(' ', map { ($cluster->sql($_, $what{wal}), -s $cluster->node($_)->logfile) } $cluster->members) }
+$cluster->wait_until('the present cluster version', sub { grep { $cluster->node($_)->log_contains(qr/cluster version raised/) } $cluster->members });
+$cluster->advance_clock(3);
+$cluster->wait_until('rest', sub {
+		my $traces = traces();
+		sleep(1);
+		$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
+		return traces() eq $traces;
+	});
 
 my %before;
 for my $i ($cluster->members)
@@ -111,7 +125,7 @@ is($cluster->sql($other, $what{xid}), $before, 'puts that nobody watches burn no
 # The ones that wait do get what they wait for.
 $cluster->sql($other, "SELECT quorum.put('at/last', 'event')");
 ok( $cluster->wait_until('the notification',
-		sub { $cluster->send_to($client{listen}, 'SELECT 1;'); $client{listen}{out} =~ /at\/last/ }, 10),
+		sub { $cluster->send_to($client{listen}, 'SELECT 1;'); $client{listen}{out} =~ /at\/last/ }),
 	'NOTIFY brings it')
   or diag($client{listen}{out});
 
@@ -123,7 +137,7 @@ my @waiting = map { $cluster->session($leader) } 1 .. 12;
 $cluster->send_to($_, 'SET transaction_timeout = 0;') for $timeout ? @waiting : ();
 $cluster->send_to($_, "SELECT quorum.wait('none', timeout => '25s');") for @waiting;
 my $waiters = "FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.wait(%' AND pid <> pg_backend_pid()";
-$cluster->wait_until('the sessions', sub { $cluster->sql($leader, "SELECT count(*) $waiters") == @waiting });
+$cluster->wait_until('the sessions', sub { $cluster->sql($leader, "SELECT count(*) $waiters AND wait_event_type = 'Extension'") == @waiting });
 $cluster->sql($leader, "SELECT quorum.put('else/where', 'y')");
 my @pids = split(/\n/, $cluster->sql($leader, "SELECT pid $waiters"));
 
@@ -134,7 +148,6 @@ sub processor_time
 	$sum += $_ for map { (split(' ', slurp_file("/proc/$_/stat") =~ s/^.*\) //r))[ 11, 12 ] } @pids;
 	return $sum;
 }
-sleep(1);
 $before = processor_time();
 sleep(3);
 cmp_ok(processor_time() - $before, '<', 30, 'sessions that wait use no processor time');

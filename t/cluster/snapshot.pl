@@ -1,4 +1,4 @@
-# A member that was away too long is brought up by a snapshot.
+# A member that was away too long is brought up by a snapshot, also if either side crashes during it.
 #
 # Also in: quick, main
 #
@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -20,6 +21,7 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('snapshot', proxies => 1, conf => "pg_quorum.catchup_entries = 100\nmax_wal_size = '1GB'")->start;
+prevent_elections($cluster);
 
 # Many writes, so that the log forgets what a stopped member would need.
 sub write_much
@@ -28,10 +30,10 @@ sub write_much
 	my $leader = $cluster->leader;
 	$cluster->sql($leader, "
 		DO \$\$ BEGIN
-		  FOR i IN 1..$keys BY 20 LOOP
+		  FOR i IN 1..$keys BY 5 LOOP
 		    PERFORM quorum.txn('{}'::quorum.compare[],
 		      (SELECT array_agg(quorum.op_put('fill/' || k, repeat('$tag', $size)))
-		         FROM generate_series(i, i + 19) k), '{}'::quorum.op[]);
+		         FROM generate_series(i, i + 4) k), '{}'::quorum.op[]);
 		  END LOOP;
 		END \$\$");
 	return;
@@ -43,7 +45,7 @@ sub outpace
 	my ($member, $tag, $size) = @_;
 	my (undef, $last) = log_bounds($member);
 	$cluster->node($member)->stop('fast');
-	write_much($tag, 4000, $size);
+	write_much($tag, 1000, $size);
 
 	# The leader keeps more for a follower until it misses it.
 	my $leader = $cluster->leader;
@@ -75,7 +77,7 @@ my ($first) = log_bounds($away);
 cmp_ok($first, '>', $last + 1, 'by a snapshot');
 
 # The leader has sent the last chunk long before it arrives.
-outpace($away = ($cluster->followers)[0], 'e', 600);
+outpace($away = ($cluster->followers)[0], 'e', 2400);
 my $source = $cluster->leader;
 my $sent   = 'SELECT snapshots_sent FROM quorum.pg_stat_quorum';
 my $before = $cluster->sql($source, $sent);
@@ -86,7 +88,7 @@ is($cluster->sql($source, $sent) - $before, 1, 'by a single snapshot');
 $cluster->heal;
 
 # Killed in the middle, on either side.
-write_much('b', 6000, 1000);
+write_much('b', 1500, 4000);
 for my $side ('receiver', 'sender')
 {
 	$cluster->under_load(
@@ -112,6 +114,7 @@ for my $side ('receiver', 'sender')
 			$cluster->kill_postmaster($victim);
 			$cluster->heal;
 			$cluster->close_session($observer);
+			allow_elections($cluster) if $side eq 'sender';
 			$cluster->leader;
 			$cluster->start_member($victim);
 			is($cluster->differences, '', 'all members become equal');

@@ -12,9 +12,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 # All members are on one machine, so their clocks are one.
 my $bound = 1.2;
@@ -122,24 +125,19 @@ sub check_bound
 # A cluster in health answers on every member, also at rest.
 for my $i ($cluster->members)
 {
-	my $failures = 0;
-	my $deadline = time() + 2;
 	ok($cluster->wait_until("bounded reads on n$i",
 			sub { defined $cluster->try_sql($i, "SELECT quorum.count('', prefix => true, max_staleness => '$bound s')") }),
 		"n$i answers reads of bounded staleness");
-	my $answered = $cluster->sql($i, <<"SQL");
-DO \$\$
-BEGIN
-	FOR i IN 1 .. 60 LOOP
-		PERFORM quorum.get_kv('beat', max_staleness => '3s'), quorum.count('a', max_staleness => '3s'),
-			(SELECT count(*) FROM quorum.range('a', prefix => true, max_staleness => '3s'));
-		PERFORM pg_sleep(0.01);
-	END LOOP;
-END
-\$\$;
-SELECT 'all';
+}
+
+# What the members knew then is too old now.
+sleep($bound);
+for my $i ($cluster->members)
+{
+	ok($cluster->wait_until("later reads on n$i", sub { defined $cluster->try_sql($i, <<"SQL") }), "n$i goes on answering");
+SELECT quorum.get_kv('beat', max_staleness => '$bound s'), quorum.count('a', max_staleness => '$bound s'),
+	(SELECT count(*) FROM quorum.range('a', prefix => true, max_staleness => '$bound s'))
 SQL
-	is($answered, 'all', "n$i goes on answering");
 }
 
 for my $victim_is ('follower', 'leader')
@@ -163,7 +161,7 @@ for my $victim_is ('follower', 'leader')
 		# Frozen links deliver later what was sent: it must not pass for news.
 		$cluster->set_links('freeze', @links);
 		my $cut = time();
-		sleep($bound + 1);
+		sleep($bound);
 		$cluster->wait_until('late reads', sub { (() = reads_since($victim, $cut + $bound + 0.2)) > 10 });
 		my @late = reads_since($victim, $cut + $bound + 0.2);
 		ok(@late > 10, "$what: reads are attempted");

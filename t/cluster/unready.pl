@@ -92,7 +92,7 @@ $unsafe->start;
 $unsafe->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 $unsafe->psql('postgres', "SELECT quorum.put('a', '1')", stderr => \$stderr, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
 like($stderr, qr/ERROR:\s+(?:55000|57P03)/, 'fsync = off is refused');
-like($unsafe->safe_psql('postgres', 'SELECT concat(quarantined, reason) FROM quorum.status'), qr/fsync/, 'and quorum.status says why');
+ok($unsafe->poll_query_until('postgres', "SELECT concat(quarantined, reason) ~ 'fsync' FROM quorum.status"), 'and quorum.status says why');
 $unsafe->stop;
 
 # PostgreSQL's own launcher and two of our workers leave no slot for the notifier.
@@ -114,7 +114,7 @@ $full->stop;
 my $early = QuorumNode->new('early');
 $early->init;
 $early->append_conf('postgresql.conf',
-	"shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.database = 'later'\npg_quorum.request_timeout = '10s'");
+	"shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.database = 'later'\npg_quorum.request_timeout = '60s'");
 $early->start;
 $cluster->wait_until('the log to say so', sub { $early->log_contains(qr/database "later" does not exist/) });
 sleep(2.5);    # a worker that fails starts again each second

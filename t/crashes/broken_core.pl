@@ -33,7 +33,7 @@ sub poison
 	return $err !~ /No symbol|not permitted|could not attach|incomplete type/i;
 }
 
-for my $role ('leader', 'follower')
+for my $role ('leader', $ENV{PGQ_SOAK} ? 'follower' : ())
 {
 	my $leader = $cluster->leader;
 	my $member = $role eq 'leader' ? $leader : ($cluster->followers)[0];

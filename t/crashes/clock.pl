@@ -11,6 +11,7 @@ use warnings;
 use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use Etcd qw(etcdctl);
 use HTTP::Tiny;
 use Lockers;
@@ -46,8 +47,7 @@ sub set_clock
 	return;
 }
 
-my $cluster = QuorumCluster->new('clock', gateway => 1,
-	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.heartbeat_interval = '100ms'");
+my $cluster = QuorumCluster->new('clock', gateway => 1, conf => "pg_quorum.request_timeout = '60s'");
 
 # The certificates must be valid at all these times.
 set_clock(-2 * DAY);
@@ -64,13 +64,23 @@ sub offset
 
 sub term { return $cluster->sql($_[0], 'SELECT term FROM quorum.status') }
 
+# The timers of an idle leader go on.
+sub await_heartbeats
+{
+	my ($i) = $cluster->followers;
+	my $count = 'SELECT messages_received FROM quorum.pg_stat_quorum_peers WHERE name = (SELECT leader FROM quorum.status)';
+	my $before = $cluster->sql($i, $count);
+	$cluster->wait_until('heartbeats', sub { $cluster->sql($i, $count) > $before + 25 }) or die "the leader is silent\n";
+	return;
+}
+
 sub all_take_writes
 {
 	my ($when) = @_;
 	for my $i (@all)
 	{
-		like($cluster->try_sql($i, "SELECT quorum.put('written', 'by n$i')"), qr/^\d+$/, "$when: n$i takes a write");
-		is(etcdctl($cluster->endpoint($i), '--command-timeout=10s', 'put', 'written', "by n$i")->{code}, 0, "$when: so does its gateway");
+		like($cluster->sql($i, "SELECT quorum.put('written', 'by n$i')"), qr/^\d+$/, "$when: n$i takes a write");
+		is(etcdctl($cluster->endpoint($i), 'put', 'written', "by n$i")->{code}, 0, "$when: so does its gateway");
 	}
 	return;
 }
@@ -89,20 +99,20 @@ sub is_over { my ($session) = @_; $session->{run}->pump_nb; return $session->{ou
 
 # ----- Ahead
 
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);
 my ($follower, $other) = grep { $_ != $leader } @all;
 my $term = term($leader);
 
 my $from = time();
 my %lease = map { $_ => $cluster->sql($_, <<"SQL") } @all;
-SELECT quorum.lease_grant('100s') AS id \\gset
+SELECT quorum.lease_grant('1h') AS id \\gset
 SELECT quorum.put('leased/$_', 'x', lease => :id) \\g /dev/null
 SELECT :id
 SQL
 my $holder = $cluster->session($leader);
 $cluster->send_to($holder, "SELECT '=' || quorum.lock('turn');");
 ok($cluster->hear($holder, qr/=\d/), 'somebody holds a lock');
-my $next = begin_to_wait($follower, "quorum.lock('turn', timeout => '100s')");
+my $next = begin_to_wait($follower, "quorum.lock('turn', timeout => '1h')");
 my $reader = begin_to_wait($other, "(SELECT min(key) FROM quorum.wait('awaited', timeout => '29s'))");
 for my $i ($follower, $other)
 {
@@ -113,29 +123,28 @@ for my $i ($follower, $other)
 
 set_clock(DAY);
 cmp_ok(abs(offset($_) - DAY), '<', 60, "n$_ is a day ahead") for @all;
-sleep(3);
+await_heartbeats();
 
 is(term($leader), $term, 'a day later nobody has been elected anew');
 ok(!is_over($next) && !is_over($reader), 'who waits still does');
 for my $i (@all)
 {
 	my $left = $cluster->sql($i, "SELECT extract(epoch FROM remaining) FROM quorum.lease_ttl($lease{$i})");
-	my $expected = 100 - (time() - $from);
-	cmp_ok(abs($left - $expected), '<', 10, sprintf('n%d: a lease has %.0f s left, not less', $i, $left));
+	ok($left <= 3600 && $left > 3599 - (time() - $from), sprintf('n%d: a lease has %.0f s left, not less', $i, $left));
 	is($cluster->sql($i, "SELECT quorum.count('leased/', prefix => true)"), 3, "n$i: and the keys are there");
 }
-all_take_writes('a day ahead');
 $cluster->sql($leader, "SELECT quorum.put('awaited', 'came')");
 ok($cluster->hear($reader, qr/=awaited/), 'who waits for a key hears of it');
 $cluster->send_to($holder, "SELECT 'gave ' || quorum.unlock('turn');");
 ok($cluster->hear($next, qr/=\d/), 'the next one has the lock when it is given up');
+all_take_writes('a day ahead');
 
 # ----- Back, by two days
 
 $term = term($leader);
 set_clock(-DAY());
 cmp_ok(abs(offset($_) + DAY), '<', 60, "n$_ is a day behind") for @all;
-sleep(3);
+await_heartbeats();
 is(term($leader), $term, 'two days before nobody has been elected anew');
 all_take_writes('a day behind');
 
@@ -144,14 +153,16 @@ my ($state) = $cluster->sql_error($other, "SELECT quorum.lock('turn', timeout =>
 is($state, '55P03', 'a timeout is over');
 is($cluster->sql($other, "SELECT count(*) FROM quorum.wait('nothing', timeout => '1s')"), 0, 'so is a wait');
 $cluster->sql($follower, <<'SQL');
-SELECT quorum.lease_grant('2s') AS id \gset
+SELECT quorum.lease_grant('30s') AS id \gset
 SELECT quorum.put('short', 'x', lease => :id)
 SQL
+$cluster->advance_clock(30);
 ok($cluster->wait_until('the end of a lease', sub { $cluster->sql($follower, "SELECT quorum.count('short')") == 0 }),
 	sprintf('and a lease ends (%.1f s for all three)', time() - $from));
 
 # What a member does after a while, it does: it stands for election, and calls those who were away.
 $cluster->kill_postmaster($leader);
+allow_elections($cluster);
 $from = time();
 my $elected = $cluster->leader(among => [ $follower, $other ]);
 isnt($elected, $leader, sprintf('there is a leader %.1f s after the death of one', time() - $from));
@@ -163,9 +174,10 @@ all_take_writes('all are back');
 
 # ----- The right time again
 
-set_clock(0);
+$elected = prevent_elections($cluster);
 $term = term($elected);
-sleep(3);
+set_clock(0);
+await_heartbeats();
 is(term($elected), $term, 'nobody has been elected anew');
 all_take_writes('the right time');
 is($cluster->findings, '', 'all is sound');

@@ -22,7 +22,7 @@ Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('crash')->start;
 
-$cluster->under_load('nothing happens', sub { await_writes($cluster, 1, 100) });
+$cluster->under_load('nothing happens', sub { await_writes($cluster, 1, 100) }) if $ENV{PGQ_SOAK};
 
 $cluster->under_load(
 	'kill -9 of the leader\'s postmaster',
@@ -58,7 +58,7 @@ $cluster->under_load(
 		$cluster->stop_immediately($victim);
 		await_writes($cluster, $cluster->leader, 30);
 		$cluster->start_member($victim);
-	});
+	}) if $ENV{PGQ_SOAK};
 
 $cluster->under_load(
 	'kill -9 of all postmasters at once',

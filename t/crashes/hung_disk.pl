@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -21,12 +22,10 @@ use Time::HiRes qw(time);
 
 Psql::keep_all_sessions();
 
-use constant TTL              => $ENV{FAULT_POINTS} ? 30 : 3;
-use constant ELECTION_TIMEOUT => 1;
+use constant TTL => 30;
 
-my $cluster = QuorumCluster->new('hung', gateway => 1,
-	conf => "pg_quorum.request_timeout = '15s'\npg_quorum.election_timeout = '" . ELECTION_TIMEOUT . "s'")->start;
-my $leader = $cluster->leader;
+my $cluster = QuorumCluster->new('hung', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $leader = prevent_elections($cluster);
 my @others = grep { $_ != $leader } $cluster->members;
 
 # Sessions on healthy members that hold a lock and a key.

@@ -17,9 +17,12 @@ use lib "$FindBin::RealBin/../lib";
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
@@ -112,7 +115,7 @@ for my $name (qw(taking proposed result applied committed published answered))
 {
 	my %count = fail_under_increments('leader', $name, 'error');
 	is($count{unknown}, 0, "error at \"$name\" on the leader: every client got its answer");
-	fail_under_increments('follower', $name, 'terminate');
+	fail_under_increments('follower', $name, 'terminate') if $ENV{PGQ_SOAK} || $name =~ /taking|result|published/;
 }
 fail_under_increments('leader', 'committed', 'kill');
 

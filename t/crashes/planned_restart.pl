@@ -80,7 +80,7 @@ sub longest_put
 for my $mode (qw(fast smart))
 {
 	$failed = '';
-	note(sprintf('%s shutdown of the leader: the longest put took %.3f s', $mode, longest_put($mode))) for 1 .. 3;
+	note(sprintf('%s shutdown of the leader: the longest put took %.3f s', $mode, longest_put($mode))) for 1 .. ($ENV{PGQ_SOAK} ? 3 : 1);
 	is($failed, '', "$mode shutdown of the leader: no put through another member waits for an election timeout");
 }
 
@@ -108,12 +108,12 @@ $cluster->wait_until('clients', sub { $steady->{run}->pump_nb; $steady->{out} =~
 
 # etcdctl knows one member only, and requires a leader
 my @watches = map { etcdctl_start($cluster->endpoint($_), "--user=$user", 'watch', 'etcdctl/', '--prefix') } $cluster->members;
-my $lease = etcdctl($cluster->endpoints, "--user=$user", 'lease', 'grant', 5)->{out} =~ /lease (\w+) granted/ ? $1 : '';
+my $lease = etcdctl($cluster->endpoints, "--user=$user", 'lease', 'grant', 30)->{out} =~ /lease (\w+) granted/ ? $1 : '';
 my $alive = etcdctl_start($cluster->endpoints, "--user=$user", 'lease', 'keep-alive', $lease);
 $cluster->wait_until('all watches of etcdctl', sub {
 	etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'first');
 	return !grep { $_->{run}->pump_nb; $_->{out} !~ /first/ } @watches }) or die "etcdctl does not watch\n";
-for my $round (1 .. 2)
+for my $round (1 .. ($ENV{PGQ_SOAK} ? 2 : 1))
 {
 	for my $i ($cluster->members)
 	{
@@ -129,11 +129,11 @@ etcdctl($cluster->endpoints, "--user=$user", 'put', 'etcdctl/key', 'after all re
 for my $i ($cluster->members)
 {
 	my $watch = $watches[ $i - 1 ];
-	ok($cluster->wait_until('an event', sub { $watch->{run}->pump_nb if $watch->{run}->pumpable; $watch->{out} =~ /after all restarts/ }, 15),
+	ok($cluster->wait_until('an event', sub { $watch->{run}->pump_nb if $watch->{run}->pumpable; $watch->{out} =~ /after all restarts/ }),
 		"a watch of etcdctl that knows only n$i goes on") or diag($watch->{out}, $watch->{err} // '');
 }
-like(etcdctl($cluster->endpoints, "--user=$user", 'lease', 'timetolive', $lease)->{out}, qr/granted with TTL\(5s\), remaining/, 'a lease that etcdctl renews lives on');
-etcdctl_stop($_) for @watches, $alive;
+$alive->{run}->pump_nb;
+$alive->{out} = '';
 
 $steady->{run}->signal('TERM');
 $steady->{run}->finish;
@@ -142,6 +142,10 @@ my %count = $steady->{out} =~ /(\w+)=(\d+)/g;
 cmp_ok($count{$_} // 0, '>', 20, "the clients had $_") for qw(puts reads renewals events progress);
 is($count{failed}, 0, 'no call failed twice, and no stream ended for good') or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
 is($count{missed}, 0, 'no watch missed an event');
+
+ok($cluster->hear($alive, qr/keepalived/), 'etcdctl still renews its lease');
+like(etcdctl($cluster->endpoints, "--user=$user", 'lease', 'timetolive', $lease)->{out}, qr/granted with TTL\(30s\), remaining/, 'which lives on');
+etcdctl_stop($_) for @watches, $alive;
 is($cluster->differences, '', 'all members are equal');
 
 $cluster->stop;

@@ -31,7 +31,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // 15;
+my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 15 : 8);
 my $members = $ENV{PGQ_FAULT_MEMBERS} // 3;
 my $longest = $seconds + 400;    # an episode is always ended
 

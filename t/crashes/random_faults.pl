@@ -17,6 +17,8 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+plan skip_all => 'needs PGQ_SOAK=1; random_damage.pl has such faults too' unless $ENV{PGQ_SOAK};
+
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();

@@ -25,7 +25,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('sick', members => 5, founders => 3, gateway => 1,
-	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.catchup_entries = 10")->start;
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.catchup_entries = 10")->start;
 my @all = (1 .. 3);
 my $written = 0;
 
@@ -75,7 +75,8 @@ sub work_on
 		my (undef, $answer, $error) = $cluster->node($i)->psql('postgres', "SELECT quorum.put('written/$written', '$when')");
 		like("$answer$error", qr/^\d+$/, "$when: n$i takes a write");
 		is(etcdctl($cluster->endpoint($i), 'lease', 'grant', '60')->{code}, 0, "$when: and grants a lease");
-		is(health($i), '200 {"health":"true","reason":""}', "$when: and is well");
+		ok($cluster->wait_until("the health of n$i", sub { health($i) eq '200 {"health":"true","reason":""}' }), "$when: and is well")
+		  or diag(health($i));
 	}
 	return;
 }
@@ -143,7 +144,7 @@ SQL
 set_reserve(undef, $sick);
 for my $session (@early)
 {
-	ok($cluster->hear($session, qr/early\|1/, 20), 'a write is answered that came before the snapshot');
+	ok($cluster->hear($session, qr/early\|1/), 'a write is answered that came before the snapshot');
 	$cluster->close_session($session);
 }
 all_back('a follower has disk space again');
@@ -165,10 +166,10 @@ set_reserve('1000TB', @sick);
 ok(says($_, $said), "without disk space on two members, n$_ says so") for @sick;
 ok(says($healthy, qr/n$sick[0].*n$sick[1]|n$sick[1].*n$sick[0]/), 'the third one names them');
 like(health($healthy), qr/^503 .*RAFT NO LEADER.*n$sick[0]/, 'so does its health page');
-($state, $message) = $cluster->sql_error($healthy, "SELECT quorum.put('a', 'b')");
+($state, $message) = $cluster->sql_error($healthy, "SET pg_quorum.request_timeout = '5s'; SELECT quorum.put('a', 'b')");
 is($state, '53100', 'there are no writes');
 like($message, qr/disks of most members/, 'and the error says why');
-($state, $message) = $cluster->sql_error($healthy, "SELECT quorum.get('a')");
+($state, $message) = $cluster->sql_error($healthy, "SET pg_quorum.request_timeout = '5s'; SELECT quorum.get('a')");
 is($state, '57P03', 'nor linearizable reads');
 like($message, qr/n$sick[0].*n$sick[1]|n$sick[1].*n$sick[0]/, 'whose error names the members');
 is($cluster->sql($healthy, "SELECT quorum.get('written/1', serializable => true) IS NOT NULL"), 't', 'serializable reads go on');
@@ -179,7 +180,7 @@ set_reserve(undef, $sick[1]);
 all_back('two members have disk space again');
 
 # All three, for longer than the TTL of a lease that nobody can renew meanwhile
-my $ttl = $ENV{FAULT_POINTS} ? 30 : 5;
+my $ttl = $ENV{FAULT_POINTS} ? 600 : 5;
 my $short = $cluster->sql(1, "SELECT quorum.lease_grant('${ttl}s')");
 $cluster->sql(1, "SELECT quorum.put('leased', 'held', lease => $short)");
 set_reserve('1000TB', @all);
@@ -193,7 +194,7 @@ all_back('all members have disk space again');
 
 # Two of three have less than the reserve, but more than half of it.
 my $free = (split(/\s+/, (`df -Pm @{[ $cluster->node(1)->data_dir ]}`)[1]))[3];
-my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('60s')");
+my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('1h')");
 @sick = $cluster->followers;
 set_reserve(int($free * 1.4) . 'MB', @sick);
 for my $i (@all)
@@ -219,7 +220,7 @@ all_back('most disks have space again');
 
 $sick = $cluster->leader;
 my $frozen = $cluster->worker_pid($sick, 'pg_quorum raft');
-kill('STOP', $frozen);
+$cluster->stop_asleep($sick, $frozen);
 $from = time();
 $new = $cluster->leader(among => [ others($sick) ]);
 isnt($new, $sick, sprintf('a leader whose raft worker is frozen is replaced (%.2f s)', time() - $from));

@@ -10,6 +10,7 @@ use warnings;
 use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -21,7 +22,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 use constant DELAY => 300;    # ms, for each flush
-use constant LONG_DELAY => 1000;    # less than half the election timeout
+use constant LONG_DELAY => 4000;    # less than half the election timeout
 use constant CALLS => 15;
 
 my $file = "$PostgreSQL::Test::Utils::tmp_check/slowdisk";
@@ -35,7 +36,7 @@ sub set_delay
 	return;
 }
 
-my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.election_timeout = '3s'")->start;
+my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $slow = 1;
 my @others = (2, 3);
 set_delay(0);
@@ -45,16 +46,6 @@ $cluster->node($slow)->stop;
 	$cluster->start_member($slow);
 }
 $cluster->agreed;
-
-sub lead
-{
-	my ($i) = @_;
-	return $cluster->wait_until("n$i to lead", sub {
-		return 1 if ($cluster->leader // 0) == $i;
-		$cluster->try_sql($cluster->leader, "SELECT quorum.move_leader('n$i')");
-		return 0;
-	});
-}
 
 # The median time of a call, in ms
 sub median
@@ -73,8 +64,9 @@ sub median
 	return (sort { $a <=> $b } @times)[ CALLS / 2 ];
 }
 
-ok(lead($slow), 'the member with the slow disk leads');
-my $lease = $cluster->sql(2, "SELECT quorum.lease_grant('60s')");
+prevent_elections($cluster, $slow);
+is($cluster->leader, $slow, 'the member with the slow disk leads');
+my $lease = $cluster->sql(2, "SELECT quorum.lease_grant('1h')");
 
 # A call that waits for the slow disk sees the end of a flush there.
 sub flushes { return $cluster->sql($slow, 'SELECT fsyncs FROM quorum.pg_stat_quorum') }

@@ -26,7 +26,7 @@ for my $type ('pg_quorum raft', 'pg_quorum flusher', 'pg_quorum notifier')
 	for my $where ('leader', 'follower')
 	{
 		# The roles of the two other workers hardly differ by member.
-		next if $where eq 'follower' && $type eq 'pg_quorum notifier';
+		next if $where eq 'follower' && $type ne 'pg_quorum raft' && !$ENV{PGQ_SOAK};
 		$cluster->under_load(
 			"kill -9 of $type on the $where",
 			sub {

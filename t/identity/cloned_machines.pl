@@ -17,6 +17,7 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep);
+use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
@@ -45,8 +46,7 @@ is($cluster->sql(1, "SELECT quorum.get('later')"), 'acknowledged', 'the write is
 
 # Only member 3 has a write that was acknowledged.  Member 2 is started, knows
 # nobody yet, and hears first from a clone of member 3 that lacks the write.
-$cluster->sql(1, "SELECT quorum.move_leader('n1')") if $cluster->leader != 1;
-$cluster->agreed;
+make_leader($cluster, 1);
 my $clone = $damage->make_clone(3, 'volume');
 $cluster->node(2)->stop('fast');
 $cluster->sql(1, "SELECT quorum.put('only', 'n3')");

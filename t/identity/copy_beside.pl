@@ -17,6 +17,7 @@ use File::Copy;
 use QuorumNode;
 use Test::More;
 use Time::HiRes 'time';
+use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
@@ -84,10 +85,9 @@ my ($follower) = $cluster->followers;
 my $copy = start_copy($follower);
 is_refused('copy of a follower', $follower, $copy);
 
-my $leader = $cluster->leader;
+my ($leader) = grep { $_ != $follower } $cluster->members;
 my $second = start_copy($leader);
-$cluster->sql($cluster->leader, "SELECT quorum.move_leader('n$leader')") if $cluster->leader != $leader;
-$cluster->wait_until('the original leads', sub { $cluster->leader == $leader });
+make_leader($cluster, $leader);
 is_refused('copy of the leader', $leader, $second);
 $second->stop('fast');
 
@@ -103,16 +103,19 @@ $cluster->wait_until('start of the copy', sub { role($copy) eq 'quarantined' });
 
 # Without a quorum the call ends before the instance is a member.
 $cluster->node($other)->stop('fast');
-my ($state) = fails($copy, "SET statement_timeout = '2s'; SELECT quorum.rejoin()");
-is($state, '57014', 'a rejoin() without a quorum is interrupted');
+my $call = $cluster->session_on($copy, '-v', 'VERBOSITY=sqlstate');
+$cluster->send_to($call, "SET pg_quorum.request_timeout = '1h'; SELECT quorum.rejoin();");
+$cluster->wait_until('its request', sub { role($copy) eq 'joining' });
+$copy->safe_psql('postgres', "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.rejoin%'");
+ok($cluster->hear($call, qr/57014/), 'a rejoin() without a quorum is interrupted');
 is(role($copy), 'joining', 'the instance goes on asking');
 $cluster->start_member($other);
 my $began = time();
 $copy->safe_psql('postgres', 'SELECT quorum.rejoin()');
 note(sprintf('joined after %.1f s', time() - $began));
-ok($cluster->wait_until('promotion', sub { role($copy) eq 'follower' }), 'a repeated rejoin() waits until it is a member');
-is($copy->safe_psql('postgres', "SELECT quorum.put('b', '2') > 0"), 't', 'which works');
-is($cluster->sql($third, 'SELECT count(*) FROM quorum.members'), 3, 'there are three members');
+ok($cluster->wait_until('promotion', sub { role($copy) =~ /follower|leader/ }), 'a repeated rejoin() waits until it is a member');
+is($copy->safe_psql('postgres', "SET pg_quorum.request_timeout = '60s'; SELECT quorum.put('b', '2') > 0"), 't', 'which works');
+is($cluster->current_sql($third, 'SELECT count(*) FROM quorum.members'), 3, 'there are three members');
 
 # A member that was heard from a moment ago is not taken for one that is running.
 $node = $cluster->node($third);
@@ -125,7 +128,7 @@ $cluster->wait_until('quarantine', sub { role($node) eq 'quarantined' });
 $began = time();
 $node->safe_psql('postgres', 'SELECT quorum.rejoin()');
 note(sprintf('joined after %.1f s', time() - $began));
-ok($cluster->wait_until('promotion', sub { role($node) eq 'follower' }), 'a member can rejoin at once after its quarantine');
+ok($cluster->wait_until('promotion', sub { role($node) =~ /follower|leader/ }), 'a member can rejoin at once after its quarantine');
 
 $copy->stop('fast');
 $cluster->stop;

@@ -53,6 +53,7 @@ ok( $cluster->wait_until('quarantine', sub {
 like($reason, qr/committed/, 'and says why');
 is($cluster->sql($leader, "SELECT quorum.get('lost', serializable => true)"), 'acknowledged', 'it keeps the write');
 ok($cluster->wait_until('word from the member', sub {
+		$new = $cluster->leader(among => [ $cut, $victim ]);
 		$cluster->sql($new, "SELECT state FROM quorum.members WHERE name = 'n$leader'") eq 'diverged' }),
 	'the leader shows it');
 like(slurp_file($cluster->node($new)->logfile), qr/member "n$leader" has another committed log entry/, 'and has it in its log');

@@ -97,6 +97,7 @@ loses_its_data(
 		$cluster->sql(3, 'BEGIN; CREATE EXTENSION pg_quorum; ALTER ROLE quorum_peer LOGIN; COMMIT');
 	});
 
+# t/backup/restore_tools.pl has this loss too.
 loses_its_data(
 	'cold backup, as rsync puts it back',
 	\&save,
@@ -104,7 +105,7 @@ loses_its_data(
 		$node->stop('fast');
 		Damage::restore_like_rsync($saved, $data);
 		$cluster->start_member(3);
-	});
+	}) if $ENV{PGQ_SOAK};
 
 loses_its_data(
 	'cold backup, copied over the files',
@@ -115,6 +116,7 @@ loses_its_data(
 		$cluster->start_member(3);
 	});
 
+# t/identity/reset_wal.pl has this loss too.
 loses_its_data(
 	'reset WAL',
 	sub { },
@@ -122,7 +124,7 @@ loses_its_data(
 		$node->stop('immediate');
 		system_or_bail('pg_resetwal', '-f', $data);
 		$cluster->start_member(3);
-	});
+	}) if $ENV{PGQ_SOAK};
 
 # A volume that is rolled back keeps its inodes, so nothing in the data directory
 # shows it.  But the others have heard from a later start, and remember that.

@@ -1,6 +1,8 @@
 # A majority is lost for good: a survivor founds a new cluster from its data, as
 # docs/operate/trouble.md describes it, and two other members join it.
 #
+# Also a crash half way, a worker that fails at each start, a survivor with an empty log, and a backup.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -10,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -28,7 +31,7 @@ sub manual
 
 # Members 4 and 5 take the places of the lost members 2 and 3.
 my $cluster = QuorumCluster->new('new_cluster', members => 5, founders => 3)->start;
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);
 my ($survivor, $other) = grep { $_ != $leader } 1 .. 3;
 my @new = (4, 5);
 
@@ -49,6 +52,7 @@ my $first = $cluster->sql(1, "SELECT quorum.put('history', 'first')");
 my ($state, $message) = $cluster->sql_error($survivor, 'SELECT quorum.new_cluster()');
 is($state, '55000', 'refused while there is a leader');
 like($message, qr/leader, member "n$leader"/, 'and says which');
+allow_elections($cluster);
 
 # The survivor acknowledges the last write, but perhaps never learns that it was
 # committed.
@@ -157,7 +161,7 @@ $cluster->stop;
 # Of two survivors, one was stopped long ago.  The other one has everything, but it
 # was brought up by a snapshot, so its log has no entry.
 $cluster = QuorumCluster->new('survivors', members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
-$cluster->sql(1, "SELECT quorum.move_leader('n1')") if $cluster->leader != 1;
+prevent_elections($cluster, 1);
 $cluster->node($_)->stop('fast') for 4, 5;
 $cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
 
@@ -171,6 +175,7 @@ $cluster->start_member(4);
 is($cluster->sql(4, "SELECT quorum.get('acknowledged')"), 'yes', 'a member comes back');
 is($cluster->sql(4, 'SELECT count(*) FROM quorum.raft_log'), 0, 'by a snapshot');
 $cluster->node($_)->stop('immediate') for 1 .. 3;
+allow_elections($cluster);
 $cluster->start_member(5);
 my %last = map { $_ => [ split(/\|/, $cluster->sql($_, $choose)) ] } 4, 5;
 note("n$_: @{ $last{$_} }") for 4, 5;

@@ -1,4 +1,5 @@
-# A member that may have forgotten its promises neither votes nor appends, and rejoins.
+# A member that may have forgotten its promises neither votes nor appends, and rejoins: after a
+# base backup, an old copy, a promotion and pg_rewind.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -42,14 +43,18 @@ sub is_out
 	like($message, qr/rejoin/, "$what: and points to the way out");
 	my ($last) = $cluster->sql($victim, 'SELECT coalesce(max(index), 0) FROM quorum.raft_log');
 
-	# With one of two healthy members down there is no quorum: its vote is not had.
-	my $down = ($cluster->followers_among(@others))[0];
-	my ($up) = grep { $_ != $down } @others;
-	$cluster->node($down)->stop('fast');
-	($state) = $cluster->sql_error($up, "SELECT quorum.put('with', 'quarantine')");
-	like($state, qr/^(?:57P03|08007)$/, "$what: its vote and its log do not count");
-	$cluster->start_member($down);
-	$cluster->leader(among => \@others);
+	if ($ENV{PGQ_SOAK} || $what eq 'base backup')
+	{
+		# With one of two healthy members down there is no quorum: its vote is not had.
+		my $down = ($cluster->followers_among(@others))[0];
+		my ($up) = grep { $_ != $down } @others;
+		$cluster->node($down)->stop('fast');
+		($state) = $cluster->sql_error($up, "SELECT quorum.put('with', 'quarantine')");
+		like($state, qr/^(?:57P03|08007)$/, "$what: its vote and its log do not count");
+		$cluster->start_member($down);
+		$cluster->leader(among => \@others);
+	}
+	$cluster->sql($others[0], "SELECT quorum.put('without', 'it')");
 	is($cluster->sql($victim, 'SELECT coalesce(max(index), 0) FROM quorum.raft_log'), $last, "$what: it appends nothing");
 	return;
 }
@@ -61,6 +66,7 @@ sub rejoins
 	ok( $cluster->wait_until("rejoin after $what", sub { my $q = quarantined(); defined $q && $q eq '' }),
 		"$what: rejoins by one call");
 	is($cluster->differences, '', "$what: and becomes equal");
+	$cluster->await_vote($victim);
 	$cluster->sql($victim, "SELECT quorum.put('again', '$what')");
 	is($cluster->findings, '', "$what: all pages are sound");
 	return;

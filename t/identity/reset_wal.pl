@@ -27,7 +27,7 @@ my $change = q{DO $$ BEGIN
 			quorum.op_delete('k/' || (3001 + (random() * 3000)::int)), quorum.op_put('l/' || i % 100, repeat('w', 9000))], NULL);
 		IF i % 60 = 0 THEN PERFORM quorum.compact(quorum.revision() - 1); END IF;
 	END LOOP; END $$};
-for my $round (1 .. 2)
+for my $round (1 .. ($ENV{PGQ_SOAK} ? 2 : 1))
 {
 	my ($member) = $cluster->followers;
 	$cluster->sql($member, $change);
@@ -42,7 +42,7 @@ for my $round (1 .. 2)
 				  || slurp_file($cluster->node($member)->logfile) =~ /is corrupted.*is corrupted/s }),
 		'the member does not take part');
 	is($cluster->sql($member, 'SELECT quorum.rejoin()'), 't', 'it joins again');
-	ok( $cluster->wait_until('its vote', sub { ($cluster->try_sql($member, 'SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' }, 60),
+	ok( $cluster->wait_until('its vote', sub { ($cluster->try_sql($member, 'SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' }),
 		'and gets a vote');
 	$cluster->sql($member, $change);
 	is($cluster->findings($member), '', 'all of its pages are sound');

@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
+use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
@@ -30,7 +31,10 @@ sub keys_of
 sub healthy
 {
 	my ($cluster, @among) = @_;
-	return join(' ', map { $cluster->sql($_, 'SELECT role FROM quorum.status') =~ /^(?:leader|follower)$/ ? () : "n$_" } @among);
+	my @sick;
+	$cluster->wait_until('the end of an election',
+		sub { !(@sick = grep { $cluster->sql($_, 'SELECT role FROM quorum.status') !~ /^(?:leader|follower)$/ } @among) });
+	return join(' ', map { "n$_" } @sick);
 }
 
 # While both are being founded, the first two members of the left cluster have
@@ -65,8 +69,8 @@ is(healthy($right, 1 .. 3), '', 'nothing is wrong with the right cluster');
 # moved, so that the leader does not know how far that member was.
 my $address = $left->peer_conninfo(1, 3);
 $left->node(3)->stop('fast');
-my ($next) = grep { $_ != $left->leader } 1, 2;
-$left->sql(1, "SELECT quorum.move_leader('n$next')");
+my ($next) = $left->followers;
+make_leader($left, $next);
 $left->sql(1, "SELECT quorum.member_update('n3', '" . $right->peer_conninfo(1, 3) . "')");
 $left->sql(1, "SELECT quorum.put('left/' || i, 'x') FROM generate_series(4, 20) i");
 ok( $left->wait_until('a refusal',

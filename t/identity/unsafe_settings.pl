@@ -68,6 +68,7 @@ for my $setting ('fsync', 'full_page_writes')
 		"$setting = off at the start: likewise");
 	set_by_reload($member, "$setting = on");
 	comes_back($member, "$setting = on by reload");
+	next if $setting ne 'fsync' && !$ENV{PGQ_SOAK};
 
 	# Not everything is on disk yet.
 	$cluster->node($member)->stop('immediate');

@@ -84,7 +84,7 @@ for my $i ($cluster->members)
 {
 	ok($cluster->wait_until("application on n$i", sub { is_full($i) }, 120), "the application has what it can get on n$i");
 }
-for my $i ($cluster->members)
+for my $i ($ENV{PGQ_SOAK} ? $cluster->members : 1)
 {
 	$cluster->node($i)->restart;
 	ok($cluster->wait_until("application on n$i", sub { is_full($i) }, 120), "n$i restarts, and the application has it again");

@@ -115,7 +115,7 @@ sub work_on
 	for my $i (@members)
 	{
 		health_is($i, qr/^200 .*"reason":""/, "$when: n$i is well");
-		like($cluster->try_sql($i, "SELECT quorum.put('$when', '$i')"), qr/^\d+$/, "$when: and takes a write");
+		like($cluster->sql($i, "SELECT quorum.put('$when', '$i')"), qr/^\d+$/, "$when: and takes a write");
 	}
 	return;
 }
@@ -142,6 +142,7 @@ sub await_links
 for my $case ([qw(follower server)], [qw(follower client)], [qw(leader server)], [qw(leader client)], [qw(leader server client)])
 {
 	my ($role, @uses) = @$case;
+	next if $role eq 'follower' && !$ENV{PGQ_SOAK};
 	my $when = "$role, " . join(' and ', @uses);
 	await_links();
 	my ($sick) = $role eq 'leader' ? $cluster->leader : $cluster->followers;

@@ -58,10 +58,10 @@ $cluster->stop_immediately($old);
 $cluster->start_member($old);
 # heartbeats of the new leader will be heard; those of n1 are what counts here
 ok($cluster->wait_until('n1 talks to n2 again',
-		sub { ($cluster->try_sql($old, "SELECT connects > 0 FROM quorum.pg_stat_quorum_peers WHERE name = 'n$follower'") // '') eq 't' }, 20),
+		sub { ($cluster->try_sql($old, "SELECT connects > 0 FROM quorum.pg_stat_quorum_peers WHERE name = 'n$follower'") // '') eq 't' }),
 	'n1 is back and talks to n2');
 ok($cluster->wait_until('n2 talks to n1 again',
-		sub { ($cluster->try_sql($follower, "SELECT connects > 2 FROM quorum.pg_stat_quorum_peers WHERE name = 'n$old'") // '') eq 't' }, 20),
+		sub { ($cluster->try_sql($follower, "SELECT connects > 2 FROM quorum.pg_stat_quorum_peers WHERE name = 'n$old'") // '') eq 't' }),
 	'and n2 to n1');
 note(sprintf('%.1f s after the crash', time() - $begun));
 
@@ -77,14 +77,14 @@ for my $n (1 .. $commands)
 }
 is($cluster->sql($follower, 'SELECT term FROM quorum.status'), $term, 'n2 still takes n1 for the leader');
 kill('CONT', $held);
-ok($cluster->wait_until('n3 leads', sub { ($cluster->try_sql($follower, "SELECT leader FROM quorum.status WHERE term > $term") // '') eq "n$new" }, 60),
+ok($cluster->wait_until('n3 leads', sub { ($cluster->try_sql($follower, "SELECT leader FROM quorum.status WHERE term > $term") // '') eq "n$new" }),
 	'n2 follows n3');
 # now n2 forwards again, which takes more than a second
 sleep(0.2);
 $cluster->set_links('pass', "$old>$follower");
 for my $session (@sessions)
 {
-	ok($cluster->hear($session, qr/revision\|\d+/, 60), 'a command is answered');
+	ok($cluster->hear($session, qr/revision\|\d+/), 'a command is answered');
 	$cluster->close_session($session);
 }
 $cluster->heal;

@@ -90,7 +90,7 @@ for my $mode (qw(change inject repeat))
 like(log_of(1), qr/could not talk to member "n2": TLS error on a link/, 'the sender was told why');
 
 # The handshake needs the worker.  The sessions of senders that have given up do not wait for it.
-kill('STOP', $workers[1]);
+$cluster->stop_asleep(2, $workers[1]);
 $cluster->sql(2, "SELECT pg_terminate_backend(pid, 60000) $sessions");
 my $waiting = $cluster->wait_until('a new session', sub { $cluster->sql(2, "SELECT min(pid) $sessions") });
 ok($cluster->wait_until('its end', sub { $cluster->sql(2, "SELECT count(*) $sessions AND pid = $waiting") == 0 }, 120),

@@ -28,7 +28,7 @@ $ENV{PGPASSWORD} = 'SecretOfTheEnvironment';
 
 # The members log in to each other as the superuser, with the password in pg_quorum.initial_cluster.
 my $superuser = scalar getpwuid($<);
-my $cluster = QuorumCluster->new('address', gateway => 1, login => '',
+my $cluster = QuorumCluster->new('address', gateway => 1, login => '', conf => "pg_quorum.request_timeout = '60s'",
 	options => "user=$superuser password=SecretOfThePeers dbname=postgres",
 	hba     => "local all all peer\nhost all all 127.0.0.1/32 scram-sha-256\n",
 	setup   => "ALTER ROLE \"$superuser\" PASSWORD 'SecretOfThePeers'; CREATE ROLE adm IN ROLE quorum_admin;"

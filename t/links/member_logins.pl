@@ -10,8 +10,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 # Every password that the operating system's user has, in the place where libpq looks for it
 my $home = PostgreSQL::Test::Utils::tempdir();
@@ -27,7 +30,7 @@ chmod(0600, "$home/peers");
 sub works
 {
 	my ($name, $login, %args) = @_;
-	my $peers = QuorumCluster->new($name, members => 5, founders => 3, urls => $args{urls},
+	my $peers = QuorumCluster->new($name, members => 4, founders => 2, urls => $args{urls},
 		setup => "ALTER ROLE quorum_peer PASSWORD 'SecretOfThePeers'",
 		conf  => "track_functions = all\npg_quorum.catchup_entries = 10\n$args{conf}",
 		hba   => "local all all peer\n$args{hba} postgres quorum_peer 127.0.0.1/32 scram-sha-256\n");
@@ -36,13 +39,16 @@ sub works
 	$peers->sql(1, "SELECT count(quorum.put('k' || i, repeat('v', 10000))) FROM generate_series(1, 50) AS i");
 
 	my $leader = $peers->leader;
-	$peers->add_members($leader, 4);
-	is($peers->sql(4, 'SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum'), 't', "$name: a member joins, and receives the state");
-	my ($old) = grep { $_ != $leader && $_ != 4 } $peers->members;
-	$peers->node($old)->stop;
-	$peers->remove_member($leader, $old);
-	$peers->add_members($leader, 5);
-	is($peers->sql(5, "SELECT quorum.get('k50') = repeat('v', 10000)"), 't', "$name: a member is replaced");
+	$peers->add_members($leader, 3);
+	is($peers->sql(3, 'SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum'), 't', "$name: a member joins, and receives the state");
+	if ($ENV{PGQ_SOAK} || $name eq 'tls')
+	{
+		my ($old) = grep { $_ != $leader } 1, 2;
+		$peers->node($old)->stop;
+		$peers->remove_member($leader, $old);
+		$peers->add_members($leader, 4);
+		is($peers->sql(4, "SELECT quorum.get('k50') = repeat('v', 10000)"), 't', "$name: a member is replaced");
+	}
 	is($peers->differences, '', "$name: all members are equal");
 
 	for my $i ($peers->running)
@@ -50,13 +56,9 @@ sub works
 		$peers->sql($i, "ALTER SYSTEM SET pg_quorum.corrupt_check_interval = '1s'");
 		$peers->sql($i, 'SELECT pg_reload_conf()');
 	}
-	$leader = $peers->leader;
-	for my $i (grep { $_ != $leader } $peers->running)
-	{
-		ok($peers->wait_until("n$i is asked", sub {
-				($peers->try_sql($i, "SELECT calls > 0 FROM pg_stat_user_functions WHERE funcname = 'peer_hash'") // '') eq 't' }),
-			"$name: the leader compares the contents of n$i");
-	}
+	my $asked = "SELECT 1 FROM pg_stat_user_functions WHERE funcname = 'peer_hash' AND calls > 0";
+	ok($peers->wait_until('a comparison', sub { (grep { $peers->try_sql($_, $asked) } $peers->running) >= 2 }),
+		"$name: the leader compares the contents of both others");
 	is($peers->sql($_, "SELECT DISTINCT usename, ssl FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
 		'quorum_peer|' . ($args{hba} eq 'hostssl' ? 't' : 'f'), "$name: all connections to n$_ are of quorum_peer")
 	  for $peers->running;

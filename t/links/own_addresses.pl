@@ -14,9 +14,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Waits qw(await_trim);
+
+Psql::keep_all_sessions();
 
 {
 	package OwnAddresses;

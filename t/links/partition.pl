@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -47,12 +48,15 @@ for my $mode ('cut', 'freeze')
 }
 
 # Pre-vote: a follower that was away neither unseats the leader nor moves the term.
-my $leader = $cluster->leader;
+# Only that follower has a timeout that can pass.
+my $leader = prevent_elections($cluster);
+my ($away) = $cluster->followers;
+allow_elections($cluster, $away);
+$cluster->agreed;
 my $term = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 $cluster->under_load(
 	'follower off both others',
 	sub {
-		my ($away) = $cluster->followers;
 		my @others = grep { $_ != $away } $cluster->members;
 		$cluster->set_links('freeze', $cluster->links_between([$away], \@others));
 		await_failed_read($cluster, $away);
@@ -65,16 +69,20 @@ is($cluster->leader, $leader, 'the leader stays');
 is($cluster->sql($leader, 'SELECT term FROM quorum.status'), $term, 'and the term');
 
 # The leader and one follower do not reach each other; the third reaches both.
-$cluster->under_load(
-	'leader off one follower',
-	sub {
-		my $old = $cluster->leader;
-		my ($other) = $cluster->followers;
-		$cluster->set_links('cut', $cluster->links_between([$old], [$other]));
-		await_failed_read($cluster, $other);
-		$cluster->heal;
-	},
-	rate => RATE);
+for my $case ([ 'leader off one follower', 'cut', "$leader>$away", "$away>$leader" ],
+	[ 'nothing goes from the leader to one follower', 'freeze', "$leader>$away" ])
+{
+	my ($name, $mode, @links) = @$case;
+	$cluster->under_load(
+		$name,
+		sub {
+			$cluster->set_links($mode, @links);
+			await_failed_read($cluster, $away);
+			$cluster->heal;
+		},
+		rate => RATE);
+}
+allow_elections($cluster);
 
 # One way only.
 for my $direction ('from', 'to')
@@ -94,16 +102,6 @@ for my $direction ('from', 'to')
 		},
 		rate => RATE);
 }
-$cluster->under_load(
-	'nothing goes from the leader to one follower',
-	sub {
-		my $old = $cluster->leader;
-		my ($other) = $cluster->followers;
-		$cluster->set_links('freeze', $cluster->links_from([$old], [$other]));
-		await_failed_read($cluster, $other);
-		$cluster->heal;
-	},
-	rate => RATE);
 
 $cluster->stop;
 done_testing();

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use IO::Select;
 use IO::Socket;
 use POSIX ();
@@ -162,13 +163,13 @@ ok($cluster->node($victim)->poll_query_until('postgres',
 
 my $streams = "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%' AND query LIKE 'CALL%'";
 ok($cluster->node($victim)->poll_query_until('postgres', "SELECT ($streams) >= 4"), 'two streams of each peer');
-is($cluster->sql($victim, "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%' AND (xact_start IS NOT NULL OR backend_xmin IS NOT NULL OR backend_xid IS NOT NULL)"),
-	0, 'none holds a snapshot or looks like a long transaction');
+ok($cluster->node($victim)->poll_query_until('postgres', "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%' AND (xact_start IS NOT NULL OR backend_xmin IS NOT NULL OR backend_xid IS NOT NULL)"),
+	'none holds a snapshot or looks like a long transaction');
 
 $cluster->under_load(
 	'sessions of members terminated again and again',
 	sub {
-		for (1 .. 10)
+		for (1 .. ($ENV{PGQ_SOAK} ? 10 : 3))
 		{
 			for my $i ($cluster->members)
 			{
@@ -207,7 +208,7 @@ $secure->under_load('a leader that dies, by TLS', sub {
 is($secure->differences, '', 'all members are equal');
 
 # To hand over, a leader that is stopped needs the sessions of the other members until the end.
-my $leader = $secure->leader;
+$leader = prevent_elections($secure);
 my $logged = -s $secure->node($leader)->logfile;
 $secure->node($leader)->restart;
 like(substr(slurp_file($secure->node($leader)->logfile), $logged), qr/shutdown request.*no longer leader.*shutting down/s,

@@ -16,7 +16,7 @@ use Hosts;
 use List::Util qw(min sum0);
 use Test::More;
 
-use constant SECONDS  => $ENV{PGQ_CROWD_SECONDS} // 5;
+use constant SECONDS  => $ENV{PGQ_CROWD_SECONDS} // 2;
 use constant SPINNERS => $ENV{PGQ_CROWD_SPINNERS} // 1;
 use constant CLIENTS  => 32;
 use constant WATCHERS => 6;

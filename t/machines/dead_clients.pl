@@ -66,7 +66,7 @@ $member->sql("SELECT quorum.acquire('queue', 'first', '1h')");
 
 is($live->sql("SELECT quorum.acquire('queue', 'second', timeout => '100ms') IS NULL", on => $member), 't', 'a wait ends as usual');
 
-my $short = "SELECT quorum.session_lease('2s')";
+my $short = "SELECT quorum.session_lease('10s')";
 my (@doomed, %survivors);
 for my $on ($member, $proxy)
 {
@@ -124,6 +124,8 @@ is($member->sql($waiters), 0, 'and no place in a queue');
 ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instance needs no setting for that');
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
 
+# The living ones have been silent for more than two TTLs.
+sleep(1) while time() < $died + 25;
 $away->link_up;
 for my $name (sort keys %survivors)
 {

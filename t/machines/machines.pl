@@ -24,7 +24,7 @@ sub to
 	return sub { my ($victim) = @_; $victim->$method(@arguments) };
 }
 
-for my $role (qw(follower leader))
+for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 {
 	$cluster->withstands('power cut', $role, to('power_cut'), to('power_on'));
 	$cluster->withstands('link down', $role, to('link_down'), to('link_up'));

@@ -26,7 +26,7 @@ use Time::HiRes qw(sleep time);
 use Watchers;
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // 30;
+my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 30 : 10);
 my $size = $ENV{PGQ_FAULT_MEMBERS} // 3;
 my $longest = $seconds + 600;    # an episode is always ended
 
@@ -191,8 +191,8 @@ my %mend = (
 
 sub takes_writes
 {
-	my ($host, $limit) = @_;
-	return '' if $bed->wait_until('a write', sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") }, $limit);
+	my ($host) = @_;
+	return '' if $bed->wait_until('a write', sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") });
 	return $host->name . ' takes no writes';
 }
 
@@ -245,11 +245,11 @@ sub episode
 	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
 	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;
-	push @wrong, map { takes_writes($_, 20) } @spared if 2 * @spared > $size;
+	push @wrong, map { takes_writes($_) } @spared if 2 * @spared > $size;
 
 	say_what('mend', @{ $plan->{mending} });
 	$mend{$_}->() for @{ $plan->{mending} };
-	push @wrong, Damage->new($cluster)->bring_back(%way), map { takes_writes($cluster->host($_), 60) } @servers;
+	push @wrong, Damage->new($cluster)->bring_back(%way), map { takes_writes($cluster->host($_)) } @servers;
 	return @wrong if grep { $_ ne '' } @wrong;
 
 	my $until = $cluster->sql(1, 'SELECT quorum.revision()');

@@ -52,8 +52,9 @@ my $leader = $bed->leader;
 my ($one, $other) = $bed->followers;
 $bed->isolate($one);
 writes_go_on($leader, 'a silent follower');
-is(status($leader, 'reason'), '', 'the leader is well');
+ok($bed->wait_until('no reason', sub { status($leader, 'reason') eq '' }), 'the leader is well');
 my @names = map { $_->name } $leader, $other;
+$bed->wait_until('two names', sub { status($one, 'reason') =~ /reached: n\d, n\d/ });
 like(status($one, 'reason'),
 	qr/^There is no leader\.  These members cannot be reached: (?:$names[0], $names[1]|$names[1], $names[0])\.$/,
 	'the follower names the others');

@@ -49,12 +49,16 @@ sub votes_again
 	return has_data($host, 'it has the data');
 }
 
-# The instance goes on asking when the call has ended.
+# Call rejoin() until the status shows this.  The instance goes on asking when the call has ended.
 sub begin_rejoin
 {
-	my ($host) = @_;
-	$host->psql("SET statement_timeout = '1s'; SELECT quorum.rejoin()");
-	return status_is($host, 'role', qr/^joining$/, $host->name . ' asks to join');
+	my ($host, @status) = @_;
+	my $call = $host->session;
+	$call->send_line('SELECT quorum.rejoin();');
+	status_is($host, @status);
+	$host->sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.rejoin%'");
+	$call->finish;
+	return;
 }
 
 sub address_of { my ($host) = @_; return $n3->sql("SELECT conninfo FROM quorum.members WHERE name = '" . $host->name . "'") }
@@ -78,7 +82,7 @@ my $old_id = $n2->sql('SELECT member_id FROM quorum.status');
 $bed->drop([ $n1, $n3 ], $n2, only => 'new');
 $bed->drop($n2, $n1, only => 'new');
 $n2->pg_quorum($_) for qw(stop start);
-begin_rejoin($n2);
+begin_rejoin($n2, 'role', qr/^joining$/, 'n2 asks to join');
 ok($bed->wait_until('a learner', sub { $n3->sql("SELECT is_learner FROM quorum.members WHERE name = 'n2'") eq 't' }),
 	'a member asks one that its setting does not name');
 status_is($n2, 'reason', qr/their leader and this instance cannot reach each other/, 'the status says what is missing');
@@ -95,8 +99,7 @@ isnt($n2->sql('SELECT member_id FROM quorum.status'), $old_id, 'under a new id')
 move_data($n1);
 $bed->leader($n2, $n3);
 $n1->sql("ALTER SYSTEM SET pg_quorum.disk_reserve = '1TB'; SELECT pg_reload_conf()");
-$n1->psql("SET statement_timeout = '1s'; SELECT quorum.rejoin()");
-status_is($n1, 'keys', qr/^0$/, 'n1 discards its data');
+begin_rejoin($n1, 'keys', qr/^0$/, 'n1 discards its data');
 $n1->sql('ALTER SYSTEM RESET pg_quorum.disk_reserve');
 $n1->power_cut;
 $n1->power_on;

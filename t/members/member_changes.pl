@@ -10,19 +10,24 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('changes', members => 4, founders => 3)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('changes', members => 4, founders => 3, conf => "pg_quorum.request_timeout = '60s'")->start;
+prevent_elections($cluster);
 my $conninfo = 'host=127.0.0.1 port=';
 
 # ---- leadership moves under load, and no client notices
 
-my $load = $cluster->start_load(members => [ 1, 2, 3 ], clients => 6, rate => 100);
-$cluster->await_answers($load, 20);
+my $load = $cluster->start_load(members => [ 1, 2, 3 ], clients => 6, rate => 50);
+$cluster->await_answers($load);
 my @took;
 for my $round (1 .. 6)
 {
@@ -56,6 +61,7 @@ ok($cluster->wait_until('an addition', sub { $cluster->try_sql($leader, "SELECT 
 $cluster->sql($other, "SELECT quorum.member_remove('n6')");
 $cluster->sql($leader, 'ALTER SYSTEM RESET pg_quorum.strict_reconfig_check');
 $cluster->sql($leader, 'SELECT pg_reload_conf()');
+$cluster->wait_until('the reload', sub { $cluster->sql($leader, 'SHOW pg_quorum.strict_reconfig_check') eq 'on' });
 is(($cluster->sql_error($other, "SELECT quorum.move_leader('n$dead')"))[0], '55000', 'nothing is handed to the dead');
 for my $who ($other, $leader)
 {
@@ -79,18 +85,19 @@ is($cluster->differences, '', 'all are equal');
 
 # ---- the leader dies while a change is under way
 
-for my $round (0 .. 2)
+allow_elections($cluster);
+for my $round ($ENV{PGQ_SOAK} ? (0 .. 2) : 0)
 {
 	my $old = $cluster->leader;
 	my ($through) = grep { $_ != $old } $cluster->followers;
 	$cluster->change_members($through, "quorum.member_add('n6', 'host=127.0.0.1 port=1', learner => true)");
 	my $session = $cluster->session($through);
-	$cluster->send_to($session, "SET pg_quorum.request_timeout = '20s'; SELECT 'first';");
+	$cluster->send_to($session, "SELECT 'first';");
 	$cluster->hear($session, qr/first/);
 	$cluster->send_to($session, "SELECT 'removed', quorum.member_remove('n6');");
 	sleep(0.004 * $round);
 	$cluster->kill_postmaster($old);
-	ok($cluster->hear($session, qr/removed\|/, 30), 'a change succeeds although the leader dies');
+	ok($cluster->hear($session, qr/removed\|/), 'a change succeeds although the leader dies');
 	is($cluster->sql($through, "SELECT count(*) FROM quorum.members WHERE name = 'n6'"), 0, 'and is done');
 	$cluster->start_member($old);
 	$cluster->agreed;

@@ -12,12 +12,16 @@ use warnings;
 use File::Path qw(remove_tree);
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('joining', members => 5, founders => 3)->start;
 my $conninfo = 'host=127.0.0.1 port=';
@@ -36,13 +40,13 @@ sub says
 
 sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
 
-my ($leader, @followers) = ($cluster->leader, $cluster->followers);
+my ($leader, @followers) = (prevent_elections($cluster), $cluster->followers);
 
 # ---- instances that may not join
 
 $cluster->make_member(4, "pg_quorum.initial_cluster_state = existing\n");
 says(4, 'joining', qr/has no member "n4"/, 'not added');
-is(($cluster->sql_error(4, "SELECT quorum.put('from', 'joining')"))[0], '57P03', 'it takes no put');
+is(($cluster->sql_error(4, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('from', 'joining')"))[0], '57P03', 'it takes no put');
 $cluster->node(4)->stop('fast');
 my $early = $cluster->node(4)->data_dir . '.early';
 system_or_bail('cp', '-a', $cluster->node(4)->data_dir, $early);
@@ -67,6 +71,7 @@ my $term = status_of($leader, 'term');
 # ---- removed while it was down: it does not come back
 
 my ($victim) = grep { $_ != $leader } $cluster->followers;
+allow_elections($cluster, $victim);
 $cluster->node($victim)->stop('fast');
 $cluster->remove_member($leader, $victim);
 $cluster->start_member($victim);
@@ -97,7 +102,7 @@ is($cluster->differences, '', 'and equal');
 # ---- the leader is not among the members that a new instance asks
 
 unlike($cluster->initial_cluster(5), qr/n4=/, 'n5 will not know n4');
-$cluster->sql($leader, "SELECT quorum.move_leader('n4')");
+prevent_elections($cluster, 4);
 $cluster->add_members(4, 5);
 is(status_of(5, 'leader'), 'n4', 'but it joins while n4 leads');
 is($cluster->differences, '', 'and is equal');

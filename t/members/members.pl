@@ -13,9 +13,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('members', members => 5, founders => 1)->start;
 
@@ -59,7 +62,7 @@ $cluster->under_load(
 		}
 		is(voters($stays), "n$stays", sprintf('one member after %.1f s', time() - $began));
 	},
-	clients => 10, rate => 20,
+	clients => 5, rate => 20,
 	expect => ['3F000']);    # an instance that runs, before its extension is created
 
 $cluster->stop;

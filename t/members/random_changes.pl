@@ -12,12 +12,15 @@ use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+Psql::keep_all_sessions();
+
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // 20;
+my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 20 : 10);
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");
 
@@ -73,8 +76,8 @@ sub voters
 	return split(/ /, $names // '');
 }
 
-my $load = $cluster->start_load(clients => 10, rate => 20);
-$cluster->await_answers($load, 20);
+my $load = $cluster->start_load(clients => 5, rate => 20);
+$cluster->await_answers($load);
 my $until = time() + $seconds;
 while (time() < $until)
 {
@@ -102,8 +105,7 @@ ok( $cluster->wait_until('the members agree on who they are',
 				return 0;
 			}
 			return 0;
-		},
-		60),
+		}),
 	"seed $seed: the members agree on who they are");
 note("members: @in");
 my @out = grep { my $i = $_; !grep { $_ == $i } @in } $cluster->members;

@@ -71,6 +71,7 @@ ok($bed->wait_until('the list of hosts', sub { ($other->run("curl -s http://$v4:
 	'a host that is not listed is refused');
 ok(ask("http://[$v6]:2379", 'cluster/member/list')->{members}, 'an IPv6 address may be listed with brackets');
 $n1->sql('ALTER SYSTEM RESET pg_quorum.host_whitelist; SELECT pg_reload_conf()');
+$bed->wait_until('the end of the list', sub { ($other->run("curl -sf http://$v4:2379/v3/cluster/member/list -d {}"))[0] == 0 });
 
 # ---------------------------------------------------------------------------
 # Addresses of members

@@ -16,7 +16,7 @@ use Test::More;
 my $bed = Hosts->new;
 my $cluster = HostCluster->by_names($bed, 3);
 
-for my $role (qw(follower leader))
+for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 {
 	$cluster->withstands('a new address', $role, sub { my ($host) = @_; $host->new_address }, sub { }, seconds => 1);
 	$cluster->withstands(

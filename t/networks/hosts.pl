@@ -38,7 +38,7 @@ print "connected\n";
 while (<STDIN>)
 {
 	print $peer $_;
-	print !IO::Select->new($peer)->can_read($ARGV[1]) ? "silence\n" : defined <$peer> ? "echo\n" : "closed\n";
+	print !IO::Select->new($peer)->can_read($ARGV[2]) ? "silence\n" : defined <$peer> ? "echo\n" : "closed\n";
 }
 PERL
 
@@ -54,7 +54,8 @@ sub serve
 sub dial
 {
 	my ($from, $address, $expected) = @_;
-	my $job = $from->start([ qw(perl -MIO::Socket::IP -MIO::Select -e), $client, $address, $expected eq 'echo' ? 60 : 1 ]);
+	my $job = $from->start([ qw(perl -MIO::Socket::IP -MIO::Select -e), $client, $address,
+			map { $expected eq $_ ? 1 : 60 } 'no connection', 'silence' ]);
 	$job->hear(qr/connect/);
 	return $job;
 }
@@ -154,11 +155,15 @@ is($two->read_file('/srv/changed') . ($two->read_file('/srv/unsynced') // ''), "
 is($two->must('ls /dev/shm'), '', 'and shared memory');
 isnt($two->must('cat /proc/sys/kernel/random/boot_id'), $boot, 'the boot id is new');
 
-$one->create;
-$two->join_cluster($one);
-my $session = $six->session(on => 'host=two.test port=5440 dbname=postgres user=tester password=tester');
-is($session->query("SELECT quorum.put('a', 'b') > 0"), 't', 'a session from another host');
-is($two->sql("SELECT quorum.get('a')", on => $bed->leader), 'b', 'SQL from one host to another');
-like($one->server_log, qr/ready to accept connections/, 'the log of a member');
+# The other tests on hosts show this too.
+if ($ENV{PGQ_SOAK})
+{
+	$one->create;
+	$two->join_cluster($one);
+	my $session = $six->session(on => 'host=two.test port=5440 dbname=postgres user=tester password=tester');
+	is($session->query("SELECT quorum.put('a', 'b') > 0"), 't', 'a session from another host');
+	is($two->sql("SELECT quorum.get('a')", on => $bed->leader), 'b', 'SQL from one host to another');
+	like($one->server_log, qr/ready to accept connections/, 'the log of a member');
+}
 
 done_testing();

@@ -14,6 +14,8 @@ use lib "$FindBin::RealBin/../lib";
 use HostCluster;
 use Test::More;
 
+plan skip_all => 'needs PGQ_SOAK=1' unless $ENV{PGQ_SOAK};
+
 my $bed = Hosts->new;
 my $cluster = HostCluster->new($bed, $bed->cluster(5));
 

@@ -29,7 +29,7 @@ sub drop_large
 	return;
 }
 
-for my $role (qw(follower leader))
+for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 {
 	$cluster->withstands('a member is not heard', $role, sub { my ($host, $others) = @_; $bed->drop($host, $others) }, $heal);
 	$cluster->withstands('a member hears nothing', $role, sub { my ($host, $others) = @_; $bed->drop($others, $host) }, $heal);

@@ -10,38 +10,32 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Hosts;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
 use Test::More;
 
-my $bed = Hosts->new;
-my ($n1, $n2, $n3) = $bed->cluster(3);
+my $cluster = QuorumCluster->new('refused', login => 'user=quorum_peer sslmode=prefer')->start;
+my $n3      = $cluster->node(3);
+my $hba     = $n3->data_dir . '/pg_hba.conf';
 
-sub worker { my ($host) = @_; return $host->sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'") }
+sub workers { return [ map { $cluster->worker_pid($_, 'pg_quorum raft') } 1, 2 ] }
+my $workers = workers();
 
-for my $host ($n1, $n2)
+rename($hba, "$hba.before") or die "could not rename $hba: $!\n";
+append_to_file($hba, "host all quorum_peer all reject\n" . slurp_file("$hba.before"));
+$n3->restart;
+for my $i (1, 2)
 {
-	my $login = $host->sql('SHOW pg_quorum.peer_conninfo');
-	$login =~ s/sslmode=\S+/sslmode=prefer/ or BAIL_OUT('the login has no sslmode');
-	$host->sql("ALTER SYSTEM SET pg_quorum.peer_conninfo = \$login\$$login\$login\$");
-	$host->pg_quorum($_) for qw(stop start);
+	ok($cluster->wait_until('the refusal', sub { $cluster->node($i)->log_contains(qr/could not talk to member "n3".*rejects connection/) }),
+		"n$i logs why it is refused");
+	is($cluster->sql($i, "SELECT quorum.put('a', 'b') > 0"), 't', 'and takes writes');
 }
-$bed->leader;
-my @workers = map { worker($_) } $n1, $n2;
+like(slurp_file($n3->logfile), qr/rejects connection.*SSL encryption.*rejects connection.*no encryption/s, 'libpq has tried both ways');
+is_deeply(workers(), $workers, 'their workers go on');
 
-my $hba = $n3->config_dir . '/pg_hba.conf';
-my $rules = $n3->read_file($hba);
-$n3->write_file($hba, "host all quorum_peer all reject\n$rules");
-$n3->pg_quorum($_) for qw(stop start);
-for my $host ($n1, $n2)
-{
-	ok($bed->wait_until('the refusal', sub { $host->server_log =~ /could not talk to member "n3".*rejects connection/ }, 30),
-		$host->name . ' logs why it is refused');
-	is($host->try_sql("SELECT quorum.put('a', 'b') > 0"), 't', 'and takes writes');
-}
-is_deeply([ map { worker($_) } $n1, $n2 ], \@workers, 'their workers go on');
-
-$n3->write_file($hba, $rules);
-$n3->sql('SELECT pg_reload_conf()');
-ok($bed->wait_until('a write', sub { $n3->try_sql("SELECT quorum.put('a', 'c')") }), 'the member is back once it lets them in');
+rename("$hba.before", $hba) or die "could not restore $hba: $!\n";
+$n3->reload;
+ok($cluster->wait_until('a write', sub { $cluster->try_sql(3, "SELECT quorum.put('a', 'c')") }), 'the member is back once it lets them in');
+$cluster->stop;
 
 done_testing();

@@ -12,13 +12,17 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('alarms', members => 3, conf => 'track_functions = all')->start;
-my $leader = $cluster->leader;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('alarms', members => 3, conf => "track_functions = all\npg_quorum.request_timeout = '60s'")->start;
+my $leader = prevent_elections($cluster);
 my ($follower) = $cluster->followers;
 
 sub set_on
@@ -101,7 +105,7 @@ print $fh $content;
 close($fh) or die "could not write $file: $!";
 $cluster->start_member($follower);
 ok($cluster->wait_until('alarm about the contents',
-		sub { ($cluster->try_sql($leader, 'SELECT name, alarm FROM quorum.alarms') // '') eq "n$follower|CORRUPT" }, 60),
+		sub { ($cluster->try_sql($leader, 'SELECT name, alarm FROM quorum.alarms') // '') eq "n$follower|CORRUPT" }),
 	'the member that differs is named');
 for my $i ($cluster->members)
 {
@@ -167,7 +171,7 @@ ok($cluster->wait_until("n$victim leads",
 set_on($_, 'pg_quorum.corrupt_check_interval', "'1s'") for $cluster->members;
 my ($witness) = grep { $_ != $victim } $cluster->members;
 ok($cluster->wait_until('alarm about the page',
-		sub { ($cluster->try_sql($witness, 'SELECT name, alarm FROM quorum.alarms') // '') eq "n$victim|CORRUPT" }, 60),
+		sub { ($cluster->try_sql($witness, 'SELECT name, alarm FROM quorum.alarms') // '') eq "n$victim|CORRUPT" }),
 	'the leader that cannot read a page is named');
 
 $cluster->stop;

@@ -9,27 +9,45 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
+use Time::HiRes qw(sleep time);
 use Test::More;
 
-my $cluster = QuorumCluster->new('autocompact', members => 3, conf => <<'CONF')->start;
+Psql::keep_all_sessions();
+
+# In seconds.  A member notes its revision ten times in that period.
+use constant RETENTION => $ENV{FAULT_POINTS} ? 300 : 3;
+
+my $cluster = QuorumCluster->new('autocompact', members => 3, conf => <<"CONF")->start;
 pg_quorum.auto_compaction_mode = periodic
-pg_quorum.auto_compaction_retention = '3s'
+pg_quorum.auto_compaction_retention = '@{[ RETENTION ]}s'
 CONF
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);
 
 sub revision { return $cluster->sql($_[0], 'SELECT revision FROM quorum.status') }
 sub compacted { return $cluster->try_sql($_[0], 'SELECT compacted_revision FROM quorum.status') // -1 }
+
+# Let a tenth of the retention pass, and leave room for a tick.
+my $skipped = 0;
+sub pass_time
+{
+	$cluster->advance_clock(RETENTION / 10);
+	$skipped += RETENTION / 10 if $ENV{FAULT_POINTS};
+	sleep(0.1);
+	return;
+}
 
 # What was written goes after the retention, and not before.
 $cluster->sql($leader, q{SELECT count(quorum.put('a', i::text)) FROM generate_series(1, 49) AS i});
 my $written = time();
 my ($revision, $at_once) = split(/\n/, $cluster->sql($leader, q{SELECT quorum.put('a', '50'); SELECT compacted_revision FROM quorum.status}));
 ok($at_once < $revision, 'nothing is compacted at once');
-ok($cluster->wait_until('compaction', sub { compacted($leader) == $revision }, 20), 'it is after the retention');
-cmp_ok(time() - $written, '>=', 2, 'not before');
+ok($cluster->wait_until('compaction', sub { pass_time(); compacted($leader) == $revision }), 'it is after the retention');
+cmp_ok(time() + $skipped - $written, '>=', RETENTION * 2 / 3, 'not before');
 is($cluster->sql($leader, q{SELECT quorum.get('a')}), '50', 'the newest version stays');
 for my $i ($cluster->members)
 {
@@ -38,20 +56,20 @@ for my $i ($cluster->members)
 
 # At rest nothing goes through the log.
 my $index = $cluster->sql($leader, 'SELECT commit_index FROM quorum.status');
-sleep(5);
+pass_time() for 1 .. 17;
 is($cluster->sql($leader, 'SELECT commit_index FROM quorum.status'), $index, 'nothing happens at rest');
 
 # Another leader goes on, with what it has noted itself.
 $cluster->sql($leader, q{SELECT count(quorum.put('b', i::text)) FROM generate_series(1, 50) AS i});
 $revision = revision($leader);
-sleep(1);
+pass_time() for 1 .. 3;
 $cluster->node($leader)->stop('fast');
 my $next = $cluster->leader;
 isnt($next, $leader, 'another member leads');
-ok($cluster->wait_until('compaction by the next leader', sub { compacted($next) >= $revision }, 20),
+ok($cluster->wait_until('compaction by the next leader', sub { pass_time(); compacted($next) >= $revision }),
 	'the next leader compacts');
 $cluster->start_member($leader);
-ok($cluster->wait_until('catching up', sub { compacted($leader) >= $revision }, 20), 'and the other follows');
+ok($cluster->wait_until('catching up', sub { compacted($leader) >= $revision }), 'and the other follows');
 
 # Off means off.
 for my $i ($cluster->members)
@@ -62,7 +80,7 @@ for my $i ($cluster->members)
 $leader = $cluster->leader;
 my $before = compacted($leader);
 $cluster->sql($leader, q{SELECT count(quorum.put('c', i::text)) FROM generate_series(1, 50) AS i});
-sleep(6);
+pass_time() for 1 .. 20;
 is(compacted($leader), $before, 'without a retention nothing is compacted');
 is($cluster->differences, '', 'all members are equal');
 

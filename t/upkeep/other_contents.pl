@@ -10,8 +10,11 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('other', conf => "pg_quorum.corrupt_check_interval = '1s'\ntrack_functions = all\n")->start;
 $cluster->leader;
@@ -28,10 +31,10 @@ ok($cluster->leader(among => [ 1, 2 ]), 'the others continue as the old cluster'
 $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
 
 # An alarm would be raised after the second whole comparison.
-my ($asked) = $cluster->followers_among(1, 2);
 my $calls = "SELECT coalesce(sum(calls), 0) FROM pg_stat_user_functions WHERE funcname = 'peer_hash'";
-my $before = $cluster->sql($asked, $calls);
-ok($cluster->wait_until('four comparisons', sub { $cluster->sql($asked, $calls) >= $before + 4 }), 'they compare their contents');
+sub comparisons { return $cluster->sql(1, $calls) + $cluster->sql(2, $calls) }
+my $before = comparisons();
+ok($cluster->wait_until('four comparisons', sub { comparisons() >= $before + 4 }), 'they compare their contents');
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.alarms'), '0', 'no alarm because of the new cluster');
 is($cluster->sql(1, "SELECT quorum.get('key')"), 'old cluster', 'clients can read');
 
