@@ -210,17 +210,6 @@ subtest 'secrets are in no message' => sub {
 	}
 };
 
-subtest 'the manual has the same table' => sub {
-	my %manual;
-	for (slurp_file("$top/docs/etcd/flags.md") =~ /^## The flags$(.*?)^## /ms ? split(/\n/, $1) : ())
-	{
-		my ($names, $text) = /^\| (`.*?) \| (.*) \|$/ or next;
-		$manual{$_} = $text =~ tr/`//dr for $names =~ /`(?:--)?(.*?)`/g;
-	}
-	my %table = map { (($_->{experimental} ? '[experimental-]' : '') . $_->{name} => PgQuorum::Etcd::Flags::treatment($_)) } @flags, PgQuorum::Etcd::Flags::gates();
-	is_deeply(\%manual, \%table, 'flags, and what becomes of them');
-};
-
 subtest 'the server takes the settings' => sub {
 	my $text = "it's a \\ \"token\" # \$HOME \xc3\xbc\t\\'\nfsync = off\r";
 	my $node = PostgreSQL::Test::Cluster->new('member');

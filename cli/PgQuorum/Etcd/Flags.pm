@@ -1,6 +1,6 @@
 # PgQuorum::Etcd::Flags - every flag of etcd 3.5 to 3.7, and what becomes of it here.
 #
-# docs/etcd/flags.md has the same table; t/launcher/etcd_flags.pl compares them.
+# docs/etcd/flags.md has the same table; t/manual/command_reference.pl compares them.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

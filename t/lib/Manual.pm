@@ -1,0 +1,63 @@
+# Manual - read the pages of the manual, and compare them with the product.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Manual.pm
+
+package Manual;
+
+use strict;
+use warnings;
+use Carp;
+use Cwd 'abs_path';
+use Exporter 'import';
+use File::Basename 'dirname';
+use Test::More;
+
+our @EXPORT_OK = qw(TOP text_of section rows quoted agree);
+
+use constant TOP => abs_path(dirname(__FILE__) . '/../..');
+
+# A file, by its path in the repository
+sub text_of
+{
+	my ($path) = @_;
+	open(my $file, '<', TOP . "/$path") or croak "could not open file \"$path\": $!";
+	my $text = do { local $/ = undef; <$file> };
+	close($file);
+	return $text;
+}
+
+# The text between this heading and the next
+sub section
+{
+	my ($text, $heading) = @_;
+	return $text =~ /^#+ \Q$heading\E\n(.*?)(?=^#+ |\z)/ms ? $1 : croak "there is no heading \"$heading\"";
+}
+
+# The rows, as arrays of cells, of all tables whose first column has this title
+sub rows
+{
+	my ($text, $title) = @_;
+	my @tables = $text =~ /^\| \Q$title\E \|.*\n\|-.*\n((?:\|.*\n)+)/mg or croak "there is no table \"$title\"";
+	return map { [/\| *(.*?) *(?=(?<!\\)\|)/g] } map { split(/\n/) } @tables;
+}
+
+# All that is in backticks
+sub quoted { my (@texts) = @_; return map { /`([^`]+)`/g } @texts }
+
+# Test that two lists have the same elements, and name all that differ.
+sub agree
+{
+	my ($manual, $product, $name) = @_;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;    ## no critic (ProhibitPackageVars)
+	my %manual      = map { ($_ => 1) } @$manual;
+	my %product     = map { ($_ => 1) } @$product;
+	my @differences = (
+		(map { "only in the manual:  $_\n" } grep { !$product{$_} } sort keys %manual),
+		(map { "only in the product: $_\n" } grep { !$manual{$_} } sort keys %product));
+	return ok(%product && !@differences, "$name (" . keys(%product) . ')') || diag(@differences);
+}
+
+1;
