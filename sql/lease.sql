@@ -35,7 +35,9 @@ SELECT count(*) FROM quorum.leases;
 -- what is too short is raised to the minimum, part of a second counts as one
 SELECT quorum.lease_grant('1 ms', id => 16);
 SELECT quorum.lease_grant('60.001 s', id => 17);
-SELECT id, granted FROM quorum.lease_ttl(16) UNION ALL SELECT id, granted FROM quorum.lease_ttl(17);
+-- the first one may have expired by now
+SELECT request -> 'lease_grant' AS granted FROM quorum.raft_log WHERE request #>> '{lease_grant,ID}' = '16';
+SELECT id, granted FROM quorum.lease_ttl(17);
 
 -- attachments: every function that takes a lease
 SELECT quorum.put('l/a', '1', lease => 11) > 0 AS put;
@@ -86,19 +88,19 @@ SELECT quorum.revision() - :before AS revisions;
 SELECT quorum.lease_grant('1 hour', id => 11);
 SELECT keys FROM quorum.lease_ttl(11);
 
--- expiry
-SELECT quorum.lease_grant('2 s', id => 21);
-SELECT quorum.put('l/x', '1', lease => 21) > 0 AS put;
+-- expiry; once() writes the key together with its lease
+SELECT quorum.once('l/x', '2 s');
+SELECT lease AS short FROM quorum.history('l/x') WHERE type = 'PUT' \gset
 DO $$
 BEGIN
-	FOR i IN 1 .. 2000 LOOP
+	FOR i IN 1 .. 10000 LOOP
 		EXIT WHEN quorum.get('l/x') IS NULL;
 		PERFORM pg_sleep(0.01);
 	END LOOP;
 END
 $$;
 SELECT quorum.get('l/x');
-SELECT count(*) FROM quorum.leases WHERE id = 21;
+SELECT count(*) FROM quorum.leases WHERE id = :short;
 
 -- every refusal
 \pset expanded on

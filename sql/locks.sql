@@ -101,10 +101,8 @@ SELECT state, message FROM error_of($$SELECT quorum.semaphore_acquire('b', 1, ti
 -- A call that is cancelled while it enters the queue has a detail, and may make no revisions.
 SELECT quorum.revision() + 4 AS due \gset
 \set VERBOSITY terse
-SET statement_timeout = '50ms';
-SELECT quorum.lock('b');
-SELECT quorum.campaign('b', 'v');
-RESET statement_timeout;
+SET LOCAL statement_timeout = '50ms' \; SELECT quorum.lock('b');
+SET LOCAL statement_timeout = '50ms' \; SELECT quorum.campaign('b', 'v');
 \set VERBOSITY default
 SELECT count(quorum.put('b/other', 'x', lease => :lease)) AS made_up FROM generate_series(quorum.revision() + 1, :due) \gset
 SELECT quorum.assert_token('b', :other);

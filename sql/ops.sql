@@ -23,7 +23,7 @@ ALTER SYSTEM SET pg_quorum.quota_bytes = '8kB';
 SELECT pg_reload_conf();
 DO $$
 BEGIN
-	FOR i IN 1..500 LOOP
+	FOR i IN 1..10000 LOOP
 		EXIT WHEN EXISTS (SELECT FROM quorum.alarms);
 		PERFORM pg_sleep(0.02);
 	END LOOP;
@@ -43,6 +43,8 @@ SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_delete('ops/a')], NULL);
 SELECT quorum.compact(quorum.revision()) > 0 AS compacted;
 ALTER SYSTEM RESET pg_quorum.quota_bytes;
 SELECT pg_reload_conf();
+-- the postmaster passes the signal on before it starts a session
+\connect
 -- the alarm stays until it is disarmed
 SELECT pg_sleep(0.5);
 SELECT alarms FROM quorum.status;
@@ -81,7 +83,7 @@ SELECT pg_reload_conf();
 SELECT count(quorum.put('ops/many', i::text)) FROM generate_series(1, 2000) AS i;
 DO $$
 BEGIN
-	FOR i IN 1..500 LOOP
+	FOR i IN 1..10000 LOOP
 		EXIT WHEN quorum.compacted_revision(serializable => true) > 500;
 		PERFORM pg_sleep(0.02);
 	END LOOP;

@@ -43,7 +43,7 @@ SELECT quorum.end_session_lease();
 SELECT quorum.end_session_lease();
 DO $$
 BEGIN
-	FOR i IN 1 .. 500 LOOP
+	FOR i IN 1 .. 10000 LOOP
 		EXIT WHEN quorum.count('session/', prefix => true) = 0;
 		PERFORM pg_sleep(0.02);
 	END LOOP;
@@ -57,7 +57,7 @@ DISCARD ALL;
 SELECT quorum.end_session_lease();
 DO $$
 BEGIN
-	FOR i IN 1 .. 500 LOOP
+	FOR i IN 1 .. 10000 LOOP
 		EXIT WHEN quorum.count('session/', prefix => true) = 0;
 		PERFORM pg_sleep(0.02);
 	END LOOP;

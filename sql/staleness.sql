@@ -8,7 +8,7 @@ SELECT quorum.put('s/a', '1');
 -- a moment until the member knows how fresh it is
 DO $$
 BEGIN
-	FOR i IN 1 .. 500 LOOP
+	FOR i IN 1 .. 10000 LOOP
 		BEGIN
 			PERFORM quorum.get('s/a', max_staleness => '20s');
 			RETURN;

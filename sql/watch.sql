@@ -17,7 +17,7 @@ $$;
 -- A watch is served when the notifier has seen it.
 CREATE PROCEDURE pg_temp.settle() LANGUAGE plpgsql AS $$
 BEGIN
-	FOR i IN 1 .. 500 LOOP
+	FOR i IN 1 .. 10000 LOOP
 		PERFORM FROM quorum.watches
 		WHERE state IN ('pending', 'catching up') OR told_revision < quorum.revision() AND state = 'active';
 		EXIT WHEN NOT FOUND;
@@ -184,9 +184,7 @@ SELECT key, mod_revision FROM quorum.wait('a', prefix => true, since => 1, max_r
 SELECT * FROM quorum.wait('a', timeout => '0');
 SELECT * FROM quorum.wait('a', since => 9, timeout => '50ms');
 SELECT * FROM quorum.wait('a', since => 1000000, timeout => '50ms');
-SET statement_timeout = '100ms';
-SELECT * FROM quorum.wait('a', timeout => '20s');
-RESET statement_timeout;
+SET LOCAL statement_timeout = '100ms' \; SELECT * FROM quorum.wait('a', timeout => '20s');
 
 -- Compacted
 SELECT quorum.compact(9);

@@ -15,13 +15,13 @@ use QuorumCluster;
 use Test::More;
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('turns', members => 1)->start;
+my $cluster = QuorumCluster->new('turns', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 append_to_file($cluster->node(1)->data_dir . '/fault.one_round', 'wanted');
 
 # The worker revokes these leases.  Meanwhile, requests use the memory of its turns.
 $cluster->sql(1, "SELECT count(quorum.lease_grant('2s')) FROM generate_series(1, 3000)");
-my $deadline = time() + 60;
+my $deadline = time() + 300;
 while (time() < $deadline)
 {
 	$cluster->try_sql(1, "SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");

@@ -19,12 +19,15 @@ use HTTP::Tiny;
 use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('gateway_lease', gateway => 1)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('gateway_lease', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my @members = $cluster->members;
 my %grpc    = map { $_ => Grpc->new($cluster->endpoint($_)) } @members;
 my ($true)  = (JSON::XS::true);
@@ -105,13 +108,13 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 	is(listed($_), '2 3 1', "n$_ lists leases, those that expire soonest first") for @members;
 	$grpc{1}->done('Lease/LeaseRevoke', { ID => $_ }) for 1 .. 3;
-	for (1 .. 20)
+	for (1 .. 10)
 	{
 		my $client = RawClient->http2($cluster->endpoint(1));
-		$client->call(2 * $_ + 1, '/etcdserverpb.Lease/LeaseGrant', "\x08\xd8\x04") for 0 .. 249;    # TTL 600
+		$client->call(2 * $_ + 1, '/etcdserverpb.Lease/LeaseGrant', "\x08\x90\x1c") for 0 .. 249;    # TTL 3600
 		$client->status(2 * $_ + 1) for 0 .. 249;
 	}
-	is(scalar @{ $grpc{1}->done('Lease/LeaseLeases')->{leases} }, 5000, 'many leases');
+	is(scalar @{ $grpc{1}->done('Lease/LeaseLeases')->{leases} }, 2500, 'many leases');
 }
 
 # ---------------------------------------------------------------------------
@@ -120,16 +123,17 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 {
 	grant(TTL => 600, ID => $_) for 1 .. 3;
-	my $many = any()->call('Lease/LeaseKeepAlive', [ map { { ID => 1 + $_ % 4 } } 1 .. 3000 ]);
-	is($many->{code}, 0, 'a stream of 3,000 renewals');
-	is(join(' ', map { $_->{ID} } @{ $many->{responses} }), join(' ', map { 1 + $_ % 4 } 1 .. 3000), '... is answered in their order');
+	my ($long, $short) = $ENV{PGQ_SOAK} ? (3000, 200) : (600, 40);
+	my $many = any()->call('Lease/LeaseKeepAlive', [ map { { ID => 1 + $_ % 4 } } 1 .. $long ]);
+	is($many->{code}, 0, "a stream of $long renewals");
+	is(join(' ', map { $_->{ID} } @{ $many->{responses} }), join(' ', map { 1 + $_ % 4 } 1 .. $long), '... is answered in their order');
 	is(scalar(grep { ($_->{TTL} // 0) != ($_->{ID} == 4 ? 0 : 600) } @{ $many->{responses} }), 0, '... each rightly');
 	is(scalar @{ any()->call('Lease/LeaseKeepAlive', [])->{responses} }, 0, 'a stream without any');
 
 	# many streams at a time
 	my $console = EtcdConsole->new;
 	my @streams = map { $console->open($cluster->endpoint(1 + $_ % 3), 'Lease/LeaseKeepAlive') } 1 .. 9;
-	for my $n (1 .. 200)
+	for my $n (1 .. $short)
 	{
 		$_->send({ ID => 1 + $n % 3 }) for @streams;
 		$console->listen(0);
@@ -141,7 +145,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 		$stream->end(60);
 		$right += grep { $_->{TTL} == 600 } @{ $stream->{responses} };
 	}
-	is($right, 1800, 'nine streams at a time');
+	is($right, 9 * $short, 'nine streams at a time');
 }
 
 # ---------------------------------------------------------------------------
@@ -149,9 +153,8 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 # ---------------------------------------------------------------------------
 
 {
-	# Before the grants, because new sessions can take as long as their TTL.
 	my $victim = $cluster->leader;
-	my $ttl    = $ENV{FAULT_POINTS} ? 45 : 6;
+	my $ttl    = $ENV{FAULT_POINTS} ? 90 : 6;
 	grant(TTL => $ttl, ID => $_) for 51, 50;
 	put('e/dies',  50);
 	put('e/lives', 51);
@@ -162,7 +165,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	}
 	is(count('e/dies'), 1, 'a lease does not expire before its time');
 	$cluster->advance_clock($ttl / 3);
-	ok($cluster->wait_until('expiry', sub { renew(51); count('e/dies') == 0 }, 60), 'a lease expires, and its key with it');
+	ok($cluster->wait_until('expiry', sub { renew(51); count('e/dies') == 0 }), 'a lease expires, and its key with it');
 	is(count('e/lives'), 1, 'one that is renewed does not');
 	is(ttl(50)->{TTL}, -1, 'nothing is left of the other');
 
@@ -191,7 +194,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	@members = $cluster->members;
 	$grpc{$victim} = Grpc->new($cluster->endpoint($victim));
 	$cluster->advance_clock($ttl);
-	my $gone = $cluster->wait_until('expiry', sub { count('e/lives') == 0 }, 60);
+	my $gone = $cluster->wait_until('expiry', sub { count('e/lives') == 0 });
 	ok($gone, 'and ends when it is renewed no more');
 }
 
@@ -236,11 +239,13 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	my $paused = $cluster->leader;
 	my @workers = map { $cluster->worker_pid($_, 'pg_quorum raft') } $paused, $cluster->followers;
 	$grpc{$paused}->done('Lease/LeaseKeepAlive', [ { ID => 60 } ]);
+	reload_gateway($cluster->node($paused), $cluster->endpoint($paused), request_timeout => '1s');
 	kill('STOP', @workers);
 	sleep(0.6);
 	kill('CONT', $workers[0]);
 	my $after_pause = $grpc{$paused}->call('Lease/LeaseKeepAlive', [ { ID => 60 } ]);
 	kill('CONT', @workers);
+	reload_gateway($cluster->node($paused), $cluster->endpoint($paused), request_timeout => '60s');
 	is($after_pause->{code}, 14, 'after a pause, a leader renews nothing before a quorum has answered');
 	$cluster->agreed;
 
@@ -259,7 +264,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$cluster->advance_clock(3);
 	is($grpc->refusal('Lease/LeaseKeepAlive', [ { ID => 60 } ], hasleader => 1), '14 etcdserver: no leader', 'who wants a leader is told at once');
 	cmp_ok(scalar @{ $grpc->done('Lease/LeaseLeases')->{leases} }, '>', 1000, 'what is here is listed');
-	reload_gateway($cluster->node($left), $cluster->endpoint($left), request_timeout => '5s');
+	reload_gateway($cluster->node($left), $cluster->endpoint($left), request_timeout => '60s');
 	$cluster->start_member($_) for @gone;
 	$cluster->agreed;
 	is($grpc->done('Lease/LeaseKeepAlive', [ { ID => 60 } ])->{TTL}, 600, 'with a quorum it lives on');

@@ -17,7 +17,7 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 
 plan skip_all => 'needs a build with FAULT_POINTS=1, whose clock can be advanced' unless $ENV{FAULT_POINTS};
 Psql::keep_all_sessions();
@@ -41,7 +41,7 @@ sub keepalive
 	return eval { $cluster->sql($member, 'SELECT quorum.lease_keepalive_many(ARRAY[' . join(',', @ids) . ']::bigint[])') } // 'error';
 }
 
-sub has { my ($member, $key) = @_; return ($cluster->try_sql($member, "SELECT quorum.count('$key')") // -1) > 0 }
+sub has { my ($member, $key) = @_; return $cluster->sql($member, "SELECT quorum.count('$key')") > 0 }
 sub gone { my ($member, $key) = @_; return ($cluster->try_sql($member, "SELECT quorum.count('$key')") // -1) == 0 }
 
 sub remaining
@@ -63,7 +63,7 @@ sub pass_time
 	return;
 }
 
-# Does a key end once these seconds have passed?  The wait is much shorter than the TTLs that are
+# Does a key end once these seconds have passed?  The wait is shorter than the TTLs that are
 # used with it.  After a jump, leases have the default request timeout as their grace.
 sub ends_in
 {
@@ -71,7 +71,7 @@ sub ends_in
 	pass_time($seconds);
 	$cluster->sql($member, 'SELECT quorum.read_barrier()');
 	pass_time(7);
-	return $cluster->wait_until("end of key $key", sub { gone($member, $key) }, 20);
+	return $cluster->wait_until("end of key $key", sub { gone($member, $key) }, 45);
 }
 
 # Until the log has a checkpoint that leaves a lease so many seconds or less.
@@ -86,18 +86,13 @@ sub await_checkpoint
 	return;
 }
 
-# Seconds from a moment until a key is gone.
-sub gone_after
-{
-	my ($member, $key, $from, $limit) = @_;
-	return $cluster->wait_until("end of key $key", sub { gone($member, $key) }, $limit // 25) ? time() - $from : 999;
-}
-
 # ----- Expiry, and who may renew
 
 my $from = time();
-lease_with_key($follower, 'once', '3s');
-my $took = gone_after($leader, 'once', $from);
+my $once = $cluster->sql($follower, "SELECT quorum.lease_grant('3s')");
+$cluster->wait_until('its end', sub { $cluster->current_sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $once") == 0 })
+  or die "the lease stays\n";
+my $took = time() - $from;
 cmp_ok($took, '>=', 3, sprintf('a lease does not end before its time (%.2f s of 3)', $took));
 lease_with_key($follower, 'minute', '60s');
 ok(ends_in($leader, 'minute', 60), 'and soon after it');
@@ -136,12 +131,12 @@ is($state, '42704', 'and the renewal says so');
 
 # ----- The leader dies (etcd 9395: a new leader began every TTL anew, or forgot it)
 
-my $granted = time();
-my $short = lease_with_key($follower, 'short', '4s');
-my $long  = lease_with_key($follower, 'long',  '30s');
-sleep(2);
+$leader = $cluster->leader;
+my $granted = now();
+my $short = lease_with_key($follower, 'short', '200s');
+my $long  = lease_with_key($follower, 'long',  '3000s');
+pass_time(50);
 my @rest = grep { $_ != $leader } @all;
-$from = time();
 $cluster->kill_postmaster($leader);
 # A renewal while there is no leader waits for one, or says that there is none: no
 # other word of the machinery gets out (etcd 21671).
@@ -149,19 +144,17 @@ $cluster->kill_postmaster($leader);
 like($state, qr/^(?:57P03)?$/, 'a renewal in between succeeds or says that there is no leader');
 diag($said) unless $state =~ /^(?:57P03)?$/;
 my $next = $cluster->leader(among => \@rest);
-my $elected = time();
 my ($any) = grep { $_ != $next } @rest;
 my $short_left = remaining($any, $short) || 0;
-$took = gone_after($any, 'short', $elected);
-cmp_ok($elected + $took - $granted, '>=', 4,
-	sprintf('a change of leader kills no lease (%.2f s of 4, %.2f s after the death)', $elected + $took - $granted, $elected + $took - $from));
-ok($took < 999 && $short_left <= 4 + 1, "and prolongs it by its TTL and an election timeout at most ($short_left s after the election)");
+cmp_ok($short_left, '>=', 199 - (now() - $granted), 'a change of leader kills no lease');
+ok($short_left <= 200 + 1 && ends_in($any, 'short', $short_left), "and prolongs it by its TTL and an election timeout at most ($short_left s after the election)");
 my $left = remaining($any, $long);
-cmp_ok($left, '<=', 31, "the long lease lives on ($left s)");
+cmp_ok($left, '<=', 3001, "the long lease lives on ($left s)");
 $from = time();
-is(keepalive($any, $long), '{30}', 'it can be renewed');
+is(keepalive($any, $long), '{3000}', 'it can be renewed');
 $left = remaining($any, $long);
-cmp_ok($left, '>', 29.9 - (time() - $from), 'to its full time');
+cmp_ok($left, '>', 2999.9 - (time() - $from), 'to its full time');
+$cluster->sql($any, "SELECT quorum.lease_revoke($long)");
 $cluster->start_member($leader);
 $cluster->agreed;
 
@@ -219,7 +212,7 @@ sub replaced_leader
 			my $answer = $cluster->try_sql($old, "SET pg_quorum.request_timeout = '300ms'; SELECT quorum.lease_keepalive_many(ARRAY[$doomed]::bigint[])");
 			$false++ if ($answer // '{NULL}') ne '{NULL}';
 			return defined $answer && ++$answers == 5;
-		}, 60);
+		});
 	ok($alive, "$name: the old leader ends nothing when it is back");
 	is($false, 0, "$name: and renews nothing that is gone");
 	is(keepalive($old, $id), '{60}', "$name: the lease is renewed through it again");

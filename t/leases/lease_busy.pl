@@ -12,8 +12,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
+use SteadyLeader 'prevent_elections';
 use Test::More;
+
+Psql::keep_all_sessions();
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 $ENV{PGQ_FAULTS} = 1;
@@ -27,8 +31,9 @@ sub leased
 }
 
 # without a pause
-my $early = leased('early', 2);
-cmp_ok($cluster->sql(1, "SELECT coalesce(max(extract(epoch FROM remaining)), 0) FROM quorum.lease_ttl($early)"), '<=', 2, 'a lease gets no more than its TTL');
+my $early = leased('early', 200);
+cmp_ok($cluster->sql(1, "SELECT coalesce(max(extract(epoch FROM remaining)), 0) FROM quorum.lease_ttl($early)"), '<=', 200, 'a lease gets no more than its TTL');
+$cluster->advance_clock(200);
 ok($cluster->wait_until('the end of a lease', sub { $cluster->sql(1, "SELECT quorum.count('early')") eq '0' }), 'and ends');
 
 my $renewed = leased('renewed', 59);
@@ -61,7 +66,7 @@ $cluster->stop;
 # ----- A long apply, which lasts as long as the file exists
 
 $cluster = QuorumCluster->new('long', conf => "pg_quorum.request_timeout = '10min'\npg_quorum.lease_checkpoint_interval = '60s'")->start;
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster, '30s');
 my ($follower, $other) = grep { $_ != $leader } 1 .. 3;
 
 sub hold { append_to_file($cluster->node($_)->data_dir . '/fault.hold_apply', '') for @_; return }

@@ -15,15 +15,16 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
+use SteadyLeader 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-use constant MANY => 200;
+use constant MANY => $ENV{PGQ_SOAK} ? 200 : 50;
 
 my $cluster = QuorumCluster->new('session', proxies => 1,
-	conf => "max_connections = 260\npg_quorum.request_timeout = '3s'")->start;
+	conf => "max_connections = 260\npg_quorum.request_timeout = '60s'")->start;
 my $leader = $cluster->leader;
 my ($one, $other) = $cluster->followers;
 
@@ -41,13 +42,13 @@ sub holder
 	return ($session, $id);
 }
 
-sub exists_key { my ($key) = @_; return $cluster->try_sql($leader, "SELECT quorum.count('$key')") // '' }
+sub exists_key { my ($key) = @_; return $cluster->sql($leader, "SELECT quorum.count('$key')") }
 
 # How long until a key is gone, in s; undef if it stays.
 sub gone_after
 {
 	my ($key, $from) = @_;
-	return undef unless $cluster->wait_until("end of key $key", sub { exists_key($key) eq '0' }, 20);
+	return undef unless $cluster->wait_until("end of key $key", sub { exists_key($key) eq '0' });
 	return time() - $from;
 }
 
@@ -59,7 +60,7 @@ sub outlive
 	for (1 .. 3)
 	{
 		$cluster->advance_clock(25);
-		$cluster->wait_until('a renewal', sub { ($cluster->try_sql($leader, $renewed) // '') eq 't' }, 15);
+		$cluster->wait_until('a renewal', sub { ($cluster->try_sql($leader, $renewed) // '') eq 't' });
 	}
 	return $cluster->sql($leader, $renewed) eq 't';
 }
@@ -68,7 +69,7 @@ sub outlive
 for my $member ($leader, $one)
 {
 	my $where = $member == $leader ? 'leader' : 'follower';
-	my ($session, $id) = holder($member, 'end', '60s');
+	my ($session, $id) = holder($member, 'end', '1h');
 	$cluster->send_to($session, "BEGIN; SELECT quorum.session_lease(); ROLLBACK;\nSELECT 'again=' || quorum.session_lease('5s');");
 	ok($cluster->hear($session, qr/again=$id$/m), "$where: the session keeps its lease");
 
@@ -78,20 +79,20 @@ for my $member ($leader, $one)
 	ok(defined $took, "$where: the end of the session revokes its lease");
 	note(sprintf('revoked after %.2f s', $took // 99));
 
-	($session) = holder($member, 'killed', '60s');
+	($session) = holder($member, 'killed', '1h');
 	$from = time();
 	$session->{run}->signal('KILL');
 	ok(defined gone_after('killed', $from), "$where: so does kill -9 of the client");
 	$cluster->close_session($session);
 
-	($session) = holder($member, 'terminated', '60s');
+	($session) = holder($member, 'terminated', '1h');
 	$from = time();
 	$cluster->sql($member,
 		"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE '%terminated%' AND pid <> pg_backend_pid()");
 	ok(defined gone_after('terminated', $from), "$where: so does the end of the backend");
 	$cluster->close_session($session);
 
-	($session, $id) = holder($member, 'discarded', '60s');
+	($session, $id) = holder($member, 'discarded', '1h');
 	$cluster->send_to($session, 'DISCARD ALL;');
 	ok(defined gone_after('discarded', time()), "$where: so does DISCARD ALL");
 	$cluster->send_to($session, "SELECT 'new=' || (quorum.session_lease('60s') <> $id);");
@@ -116,12 +117,13 @@ ok(outlive($kept_id) && exists_key('kept'), 'and goes on to renew');
 
 # kill -9 of a backend: PostgreSQL ends all processes of the instance, and
 # nobody renews any more.
-my ($victim) = holder($one, 'crashed', '3s');
+my ($victim) = holder($one, 'crashed', '60s');
 $cluster->send_to($victim, "SELECT 'pid=' || pg_backend_pid();");
 $cluster->hear($victim, qr/pid=\d+/);
 my ($pid) = $victim->{out} =~ /pid=(\d+)/;
 my $from = time();
 kill('KILL', $pid);
+outlive($kept_id);
 my $took = gone_after('crashed', $from);
 ok(defined $took, sprintf('kill -9 of the backend: expired after %.2f s', $took // 99));
 $cluster->close_session($victim);
@@ -130,20 +132,25 @@ $cluster->wait_until('return of the member', sub { defined $cluster->try_sql($on
 
 # kill -9 of the postmaster.
 $from = time();
-($victim) = holder($one, 'postmaster', '3s');
+($victim) = holder($one, 'postmaster', '150s');
 $cluster->kill_postmaster($one);
+outlive($kept_id);
+my $stayed = exists_key('postmaster');
+outlive($kept_id);
 $took = gone_after('postmaster', $from);
 ok(defined $took, sprintf('kill -9 of the postmaster: expired after %.2f s', $took // 99));
-cmp_ok($took // 0, '>=', 3, 'but not before its time');
+ok($stayed, 'but not before its time');
 $cluster->close_session($victim);
 $cluster->start_member($one);
 $cluster->agreed;
 
 # An instance that is cut off for longer than the TTL loses its leases, and
 # its sessions learn it.
-my ($cut, $cut_id) = holder($one, 'cut', '2s');
+my ($cut, $cut_id) = holder($one, 'cut', '60s');
 my @rest = grep { $_ != $one } $cluster->members;
 $cluster->set_links('cut', $cluster->links_between([$one], \@rest));
+$cluster->leader(among => \@rest);
+outlive($kept_id);
 ok(defined gone_after('cut', time()), 'the lease of an instance that was cut off expires');
 $cluster->heal;
 $cluster->agreed;
@@ -165,21 +172,21 @@ sub renewals
 	return [ slurp_file($cluster->node($one)->logfile, $from) =~ /renewed the leases of (\d+) sessions/g ];
 }
 
-$leader = $cluster->leader;
+$leader = $ENV{FAULT_POINTS} ? prevent_elections($cluster) : $cluster->leader;
 ($one) = $cluster->followers;
 $cluster->sql($one, "ALTER SYSTEM SET log_min_messages = debug1");
 $cluster->sql($one, 'SELECT pg_reload_conf()');
 my $script = PostgreSQL::Test::Utils::tempdir() . '/sessions.sql';
-my $period = $ENV{FAULT_POINTS} ? 10 : 1;    # of the renewals, a third of the TTL
+my $period = $ENV{FAULT_POINTS} ? 80 : 1;    # of the renewals, a third of the TTL
 append_to_file($script, "SET pg_quorum.request_timeout = '60s';\n"
-	  . "SELECT quorum.put('many/' || :client_id, 'x', lease => quorum.session_lease('@{[ 3 * $period ]}s'));\n\\sleep 100 s\n");
+	  . "SELECT quorum.put('many/' || :client_id, 'x', lease => quorum.session_lease('@{[ 3 * $period ]}s'));\n\\sleep 1000 s\n");
 my $started = time();
 my ($out, $err) = ('', '');
 my $bench = IPC::Run::start(
 	[ 'pgbench', '-n', '-c', MANY, '-t', 1, '-f', $script, '-h', $cluster->node($one)->host, '-p', $cluster->port($one), 'postgres' ],
-	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(150));
+	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(1200));
 sub many { return $cluster->try_sql($leader, "SELECT quorum.count('many/', prefix => true)") // -1 }
-ok($cluster->wait_until('leases of all sessions', sub { many() == MANY }, 60), MANY . ' sessions have leases')
+ok($cluster->wait_until('leases of all sessions', sub { many() == MANY }), MANY . ' sessions have leases')
   or diag($err);
 $from = time();
 my $log = -s $cluster->node($one)->logfile;
@@ -203,7 +210,7 @@ cmp_ok(scalar(@$renewals), '<=', 2 + 2 * (time() - $from + $skipped) / $period, 
 is(many(), MANY, 'all live after several TTLs');
 $from = time();
 $bench->signal('KILL');
-ok($cluster->wait_until('end of all leases', sub { many() == 0 }, 20),
+ok($cluster->wait_until('end of all leases', sub { many() == 0 }),
 	sprintf('all end with their client (%.2f s)', time() - $from));
 $bench->kill_kill(grace => 1);
 

@@ -33,15 +33,17 @@ sub set_timeout
 }
 
 # A member that gets a new timeout stops leading, so the leader hands over first.
+# Returns the new leader.  No lease is shorter than one and a half of the timeout.
 sub prevent_elections
 {
-	my ($cluster) = @_;
+	my ($cluster, $timeout) = @_;
+	$timeout //= '50s';
 	my $leader = $cluster->leader;
 	my @others = grep { $_ != $leader } $cluster->running;
-	set_timeout($cluster, $_, '50s') for @others;
+	set_timeout($cluster, $_, $timeout) for @others;
 	make_leader($cluster, $others[0]);
-	set_timeout($cluster, $leader, '50s');
-	return;
+	set_timeout($cluster, $leader, $timeout);
+	return $others[0];
 }
 
 sub allow_elections

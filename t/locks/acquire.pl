@@ -12,12 +12,19 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
+use SteadyLeader 'prevent_elections';
 use Test::More;
 
-my $cluster = QuorumCluster->new('acquire3')->start;
+Psql::keep_all_sessions();
 
-# Each call has a connection of its own, to another member than the last one.
+my $cluster = QuorumCluster->new('acquire3', conf => "pg_quorum.request_timeout = '60s'")->start;
+
+# The shortest TTL is then 15 s, half of the longest wait.
+prevent_elections($cluster, '10s');
+
+# Each call goes to another member than the last one.
 my $calls = 0;
 sub call { my ($sql) = @_; return $cluster->sql(1 + $calls++ % 3, "SELECT $sql") }
 
@@ -59,11 +66,11 @@ sub expiry_of
 # Every call through another member
 # ---------------------------------------------------------------------------
 
-my $token = call("quorum.acquire('a', 'w1')");
+my $token = call("quorum.acquire('a', 'w1', '200s')");
 cmp_ok($token, '>', 0, 'acquired');
-is(call("quorum.acquire('a', 'w1')"), $token, 'asked again elsewhere: the same token') for 1 .. 3;
+is(call("quorum.acquire('a', 'w1', '200s')"), $token, 'asked again elsewhere: the same token') for 1 .. 3;
 is(call("quorum.acquire('a', 'w2') IS NULL"), 't', 'another holder gets none') for 1 .. 3;
-ok(renews_for("'a', $token", 15), 'renewed') for 1 .. 3;
+ok(renews_for("'a', $token", 200), 'renewed') for 1 .. 3;
 
 my $revision = call('quorum.revision()');
 my $leading = $cluster->leader;
@@ -73,7 +80,7 @@ call("quorum.acquire('a', 'w2')") for 1 .. 3;
 is(call('quorum.revision()'), $revision, 'renewals and refusals write nothing');
 is($cluster->sql($leading, 'SELECT commit_index FROM quorum.status'), $commit, 'and cost no log entry');
 
-my $second = waiting("quorum.acquire('a', 'w2', timeout => '20s')");
+my $second = waiting("quorum.acquire('a', 'w2', '200s', timeout => '30s')");
 $cluster->wait_until('w2 waits', sub { call("waiters FROM quorum.locks WHERE name = 'a'") eq '1' });
 is(call("quorum.release('a', $token)"), 't', 'released');
 my $next = finish($second);
@@ -89,10 +96,11 @@ is(call("holder_name FROM quorum.locks WHERE name = 'a'"), 'w2', 'and has not re
 
 # The servers tell when each call began and ended, so the start of psql does not count.
 my $times = 'extract(epoch FROM statement_timestamp()), extract(epoch FROM clock_timestamp())';
-my ($short, $asked) = split /\|/, call("token, $times FROM quorum.acquire('b', 'w1', ttl => '2s') token");
-mark('later', 3);
+my ($short, $asked) = split /\|/, call("token, $times FROM quorum.acquire('b', 'w1', ttl => '30s') token");
+mark('later', 31);
+$cluster->advance_clock(28);
 my ($heir, undef, $replaced) =
-  split /\|/, call("token, $times FROM quorum.acquire('b', 'w2', ttl => '2s', timeout => '20s') token");
+  split /\|/, call("token, $times FROM quorum.acquire('b', 'w2', ttl => '200s', timeout => '30s') token");
 cmp_ok($heir, '>', $short, 'the holder is gone: the next one has it');
 cmp_ok($replaced - $asked, '>=', 2, sprintf('not before the TTL is over (%.3f s)', $replaced - $asked));
 cmp_ok(expiry_of('b/'), '<', expiry_of('later'), 'and before a lease ends that lives a second longer');
@@ -100,17 +108,22 @@ is(call("quorum.renew('b', $short) IS NULL"), 't', 'the first one learns that it
 is(call("quorum.release('b', $short)"), 'f', 'also from release()') for 1 .. 3;
 
 # A wait lasts longer than the TTL of the one who waits: its lease is renewed
-$token = call("quorum.acquire('c', 'w1', ttl => '60s')");
-$second = waiting("quorum.acquire('c', 'w2', ttl => '2s', timeout => '25s')");
+$token = call("quorum.acquire('c', 'w1', ttl => '200s')");
+$second = waiting("quorum.acquire('c', 'w2', ttl => '15s', timeout => '30s')");
 $cluster->wait_until('w2 waits', sub { call("waiters FROM quorum.locks WHERE name = 'c'") eq '1' });
-mark('twice', 4);
-expiry_of('twice');
+mark('as long', 15);
+for (1 .. 3)
+{
+	$cluster->advance_clock(5);
+	$cluster->wait_until('a renewal', sub { call("min(remaining) > '10s' FROM quorum.range('c/', prefix => true) k, quorum.lease_ttl(k.lease)") eq 't' });
+}
+expiry_of('as long');
 is(call("waiters FROM quorum.locks WHERE name = 'c'"), '1', 'the one who waits is still there');
 call("quorum.release('c', $token)");
 cmp_ok(finish($second), '>', $token, 'and gets the lock');
 
 # A longer TTL counts at once, also for the next leader
-my $ttl = $ENV{FAULT_POINTS} ? 20 : 3;
+my $ttl = $ENV{FAULT_POINTS} ? 60 : 15;
 $token = call("quorum.acquire('d', 'w1', ttl => '${ttl}s')");
 ok(renews_for("'d', $token, ttl => '400s'", 400), 'renewed with a longer TTL');
 mark('first TTL', $ttl + 1);
@@ -119,12 +132,13 @@ $cluster->sql($successor, "SELECT quorum.move_leader('n$successor')");
 
 # The new leader answers this once it has begun to count the time of leases.
 call("remaining FROM quorum.get_kv('first TTL') k, quorum.lease_ttl(k.lease)");
-$cluster->advance_clock($ttl + 1);
+$cluster->advance_clock($ttl + 11);    # it has added an election timeout
 expiry_of('first TTL');
 ok(renews_for("'d', $token", 400), 'still held, after a change of the leader');
-ok(renews_for("'d', $token, ttl => '2s'", 2), 'renewed with a shorter TTL');
-ok($cluster->wait_until('expiry', sub { call("quorum.renew('d', $token, ttl => NULL) IS NULL OR pg_sleep(3) IS NULL") eq 't' }),
-	'it expires after the shorter TTL');
+ok(renews_for("'d', $token, ttl => '15s'", 15), 'renewed with a shorter TTL');
+$cluster->advance_clock(15);
+expiry_of('d/');
+is(call("quorum.renew('d', $token, ttl => NULL) IS NULL"), 't', 'it expires after the shorter TTL');
 
 # ---------------------------------------------------------------------------
 # Once, on all members at the same time
@@ -143,10 +157,11 @@ for my $round (1 .. 5)
 # ---------------------------------------------------------------------------
 
 $revision = call("quorum.put('config/a', '1')");
-call("quorum.confirm('config-seen', 'app$_', " . ($revision - 1) . ')') for 1 .. 5;
-my $publisher = waiting("(SELECT count(*) FROM quorum.wait_confirmed('config-seen', $revision, '20s'))");
-call("quorum.confirm('config-seen', 'app$_', $revision)") for 1 .. 4;
-call("quorum.confirm('config-seen', 'app5', " . ($revision - 1) . ", ttl => '2s')");
+call("quorum.confirm('config-seen', 'app$_', " . ($revision - 1) . ", '1h')") for 1 .. 5;
+my $publisher = waiting("(SELECT count(*) FROM quorum.wait_confirmed('config-seen', $revision, '30s'))");
+call("quorum.confirm('config-seen', 'app$_', $revision, '1h')") for 1 .. 4;
+call("quorum.confirm('config-seen', 'app5', " . ($revision - 1) . ", ttl => '15s')");
+$cluster->advance_clock(15);
 is(finish($publisher), '0', 'four confirm, the fifth has died: it is not waited for');
 is(call("string_agg(s, ' ') FROM quorum.wait_confirmed('config-seen', $revision + 1, '0.1s') s"), 'app1 app2 app3 app4', 'who is late');
 

@@ -14,11 +14,14 @@ use lib "$FindBin::RealBin/../lib";
 use EtcdConsole;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes 'time';
 
-my $cluster = QuorumCluster->new('glock', gateway => 1)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('glock', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $console = EtcdConsole->new;
 
 sub sql { return $cluster->sql(1, $_[0]) }
@@ -55,7 +58,7 @@ for my $n (1 .. 4)
 }
 waits($waiter[0], 'others wait');
 call('Lock/Unlock', { key => $held->{key} });
-ok($waiter[0]->end(10), 'the next one has its turn');
+ok($waiter[0]->end(120), 'the next one has its turn');
 is($console->text($waiter[0]{responses}[0]{key}), 'l/101', 'in the order they came');
 waits($waiter[1], 'one at a time');
 
@@ -63,9 +66,9 @@ waits($waiter[1], 'one at a time');
 $waiter[1]->cancel;
 ok($cluster->wait_until('the key of who left', sub { keys_below('l') eq 'l/101 l/103 l/104' }), 'who leaves takes the key along');
 call('Lease/LeaseRevoke', { ID => $lease[3] });
-is(error($waiter[2]->end(10)), '2 mutex: session is expired', 'who loses the lease is told so');
+is(error($waiter[2]->end(120)), '2 mutex: session is expired', 'who loses the lease is told so');
 call('Lease/LeaseRevoke', { ID => $lease[1] });
-ok($waiter[3]->end(10), 'the end of the holder\'s lease is the end of the lock');
+ok($waiter[3]->end(120), 'the end of the holder\'s lease is the end of the lock');
 is($console->text($waiter[3]{responses}[0]{key}), 'l/104', 'and the last one has it');
 call('Lock/Unlock', { key => $waiter[3]{responses}[0]{key} });
 is(keys_below('l'), '', 'nothing is left');
@@ -93,12 +96,13 @@ ok(call('Lock/Unlock', { key => bytes('none') })->{header}, 'a key that is not t
 # ---------------------------------------------------------------------------
 
 my $session = $cluster->session(2);
-$cluster->send_to($session, "SELECT 'held ' || quorum.lock('shared');");
+$cluster->send_to($session, "SELECT quorum.session_lease('1h'); SELECT 'held ' || quorum.lock('shared');");
 $cluster->hear($session, qr/^held \d+/m);
 my $client = begin('Lock/Lock', { name => bytes('shared'), lease => $lease[0] });
+$cluster->wait_until('the client in the queue', sub { keys_below('shared') =~ / / });
 waits($client, 'a client waits for a session');
 $cluster->send_to($session, "SELECT 'given up ' || quorum.unlock('shared');");
-ok($client->end(10), 'and has its turn');
+ok($client->end(120), 'and has its turn');
 $cluster->send_to($session, "SELECT 'again ' || quorum.lock('shared');");
 $cluster->wait_until('the session in the queue', sub { keys_below('shared') =~ / / });
 $session->{run}->pump_nb;
@@ -109,20 +113,20 @@ pass('and has its turn');
 $client = begin('Lock/Lock', { name => bytes('shared'), lease => $lease[0] }, 3);
 $cluster->wait_until('the client in the queue', sub { keys_below('shared') =~ / / });
 $cluster->send_to($session, '\q');
-ok($client->end(20), 'the end of a session is the end of its lock');
+ok($client->end(120), 'the end of a session is the end of its lock');
 call('Lock/Unlock', { key => $client->{responses}[0]{key} });
 
 # ---------------------------------------------------------------------------
 # A holder without a session and a client of etcd
 # ---------------------------------------------------------------------------
 
-my $token = sql("SELECT quorum.acquire('mixed', 'w1', ttl => '60s')");
+my $token = sql("SELECT quorum.acquire('mixed', 'w1', ttl => '1h')");
 $client = begin('Lock/Lock', { name => bytes('mixed'), lease => lease(0x180) }, 2);
 $cluster->wait_until('the client in the queue', sub { keys_below('mixed') =~ / / });
 is(sql("SELECT quorum.renew('mixed', $token) IS NOT NULL"), 't', 'a holder renews its lock');
 waits($client, 'while a client waits for it');
 sql("SELECT quorum.release('mixed', $token)");
-$client->end(20);
+$client->end(120);
 is($console->text($client->{responses}[0]{key}), 'mixed/180', 'the client has its turn after the release');
 
 my $clients_token = sql("SELECT create_revision FROM quorum.range('mixed/', prefix => true)");
@@ -130,7 +134,7 @@ is(sql("SELECT quorum.acquire('mixed', 'w1') IS NULL"), 't', 'acquire() does not
 is(sql("SELECT quorum.acquire('mixed', 'w1', timeout => '0.2s') IS NULL"), 't', 'nor when it waits in the queue');
 is(($cluster->sql_error(1, "SELECT quorum.release('mixed', $clients_token)"))[0], '55000', 'release() does not take it away');
 $session = $cluster->session(3);
-$cluster->send_to($session, "SELECT 'greater ' || (quorum.acquire('mixed', 'w2', timeout => '30s') > $clients_token);");
+$cluster->send_to($session, "SELECT 'greater ' || (quorum.acquire('mixed', 'w2', '1h', timeout => '30s') > $clients_token);");
 $cluster->wait_until('the holder in the queue', sub { keys_below('mixed') =~ / / });
 call('Lock/Unlock', { key => $client->{responses}[0]{key} });
 ok($cluster->hear($session, qr/^greater true/m), 'a holder has its turn after the client, with a greater token');
@@ -141,7 +145,7 @@ sql("SELECT quorum.release('mixed', create_revision) FROM quorum.range('mixed/',
 # ---------------------------------------------------------------------------
 
 call('Election/Campaign', { name => bytes('long'), lease => lease(0x200), value => bytes('x' x 70000) });
-ok(begin('Election/Campaign', { name => bytes('long'), lease => 0x200, value => bytes('short') })->end(10),
+ok(begin('Election/Campaign', { name => bytes('long'), lease => 0x200, value => bytes('short') })->end(120),
 	'a leader with a long value campaigns again');
 is(sql("SELECT left(quorum.get('long/200'), 9)"), 'short', 'with a new value');
 
@@ -163,7 +167,7 @@ is(error(call('Election/Proclaim', { value => bytes('x') })), '2 "leader" field 
 is(error(call('Election/Resign', {})), '2 "leader" field must be provided', 'nobody resigns');
 waits($next, 'the next one waits');
 ok(call('Election/Resign', { leader => $elected->{leader} })->{header}, 'the leader resigns');
-ok($next->end(10), 'and the next one leads');
+ok($next->end(120), 'and the next one leads');
 $observer->await(sub { @{ $observer->{responses} } >= 3 });
 sql("SELECT quorum.put('e/" . sprintf('%x', $lease[4]) . "', 'by hand', lease => $lease[4])");
 call('Election/Resign', { leader => $next->{responses}[0]{leader} });
@@ -175,7 +179,7 @@ my $late = begin('Election/Observe', { name => bytes('e') }, 3);
 is($console->text($late->response->{kv}{value}), 'three', 'one who comes late of the leader there is');
 
 $session = $cluster->session(3);
-$cluster->send_to($session, "SELECT 'elected ' || quorum.campaign('e', 'by SQL');");
+$cluster->send_to($session, "SELECT quorum.session_lease('1h'); SELECT 'elected ' || quorum.campaign('e', 'by SQL');");
 $cluster->wait_until('the session in the queue', sub { keys_below('e') =~ / / });
 call('Lease/LeaseRevoke', { ID => $lease[0] });
 $cluster->hear($session, qr/^elected \d+/m);
@@ -189,7 +193,7 @@ is($console->text($late->response->{kv}{value}), 'by SQL', 'and observed');
 my @many = map { begin('Lock/Lock', { name => bytes('many') }, 1 + $_ % 3) } 1 .. 60;
 my $turns = 0;
 my $overlap = 0;
-my $deadline = time() + 60;
+my $deadline = time() + 300;
 while ($turns < @many && time() < $deadline)
 {
 	$console->listen(0.05);

@@ -12,9 +12,14 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(time);
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '30s'")->start;
@@ -39,7 +44,7 @@ sub run_in
 	my ($sessions, @bodies) = @_;
 	$cluster->send_to($sessions->[$_], "DO \$\$ DECLARE name text; t bigint; left_over interval; BEGIN $bodies[$_] END \$\$;\n\\echo END")
 	  for 0 .. $#bodies;
-	$cluster->hear($_, qr/END/, 120) or diag('a session did not end') for @$sessions[ 0 .. $#bodies ];
+	$cluster->hear($_, qr/END/) or diag('a session did not end') for @$sessions[ 0 .. $#bodies ];
 	return;
 }
 
@@ -58,7 +63,7 @@ for my $round (1 .. 12)
 	my $true = 0;
 	for my $caller (@callers)
 	{
-		$cluster->hear($caller, qr/^got \w+/m, 30);
+		$cluster->hear($caller, qr/^got \w+/m);
 		$true++ if $caller->{out} =~ /got true/;
 	}
 	$wrong++ if $true != 1;
@@ -72,7 +77,7 @@ is($wrong, 0, 'once() returns true to one caller, also after its key was deleted
 my @on_leader = sessions($leader, 8);
 my @on_follower = sessions($follower, 4);
 my $t0 = time();
-my $rounds = 12;
+my $rounds = $ENV{PGQ_SOAK} ? 12 : 6;
 $cluster->sql($leader, 'CREATE TABLE held (name text, token bigint, still boolean, other bigint)');
 
 sub rounds_of
@@ -86,9 +91,9 @@ for my $group (1 .. 4)
 {
 	push @sessions, shift @on_leader, shift @on_follower, shift @on_leader;
 	push @bodies,
-	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '60s');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t);'),
-	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '60s', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
-	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '60s', timeout => '20s'); PERFORM pg_sleep(0.15);"
+	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '10min');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t);'),
+	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '10min', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
+	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '10min', timeout => '20s'); PERFORM pg_sleep(0.15);"
 		  . "INSERT INTO held VALUES (name, t, quorum.renew(name, t) IS NOT NULL, quorum.acquire(name, 'w2'));");
 }
 run_in(\@sessions, @bodies);
@@ -108,12 +113,12 @@ SKIP:
 	append_to_file($cluster->node($leader)->data_dir . '/fault.renewing', 'stop');
 	$cluster->send_to($again, "SELECT 'pid ' || pg_backend_pid();\n"
 		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '10min', timeout => '100ms'), 0);");
-	$cluster->hear($again, qr/pid \d+\n/, 30);
+	$cluster->hear($again, qr/pid \d+\n/);
 	my ($pid) = $again->{out} =~ /pid (\d+)/ or die 'no session';
 	ok($cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), 'a repeated call has found its place');
 	$cluster->try_sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '10min')");
 	kill('CONT', $pid);
-	ok($cluster->hear($again, qr/got 0/, 30), 'it loses the place, and waits in vain');
+	ok($cluster->hear($again, qr/got 0/), 'it loses the place, and waits in vain');
 	is($cluster->sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $lease"), 0, 'it gives up its new place together with the lease');
 	$cluster->close_session($again);
 }
@@ -160,7 +165,7 @@ is("$lost $taken", '0 0', 'what was renewed is not lost');
 # and waits for them, with the same leases.
 # ---------------------------------------------------------------------------
 
-my $locks = 12;
+my $locks = $ENV{PGQ_SOAK} ? 12 : 6;
 for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', ttl => '2s') = t")
 {
 	my ($function) = $call =~ /\.(\w+)/;
@@ -182,16 +187,16 @@ for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', t
 		END LOOP;
 		RAISE NOTICE 'held: %, holder: %', coalesce(held, false), (SELECT holder_name FROM quorum.locks l WHERE l.name = 'still/$function/$_');
 	END \$\$;}) for 1 .. $locks;
-	$cluster->hear($_, qr/has it/, 30) for @first;
-	$cluster->send_to($second[ $_ - 1 ], "SELECT 'token ' || quorum.acquire('still/$function/$_', 'w2', ttl => '60s', timeout => '20s');") for 1 .. $locks;
+	$cluster->hear($_, qr/has it/) for @first;
+	$cluster->send_to($second[ $_ - 1 ], "SELECT 'token ' || quorum.acquire('still/$function/$_', 'w2', ttl => '10min', timeout => '20s');") for 1 .. $locks;
 	$queued->("waiters = 1 OR holder_name = 'w2'");
 	my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
 	kill('STOP', $worker);
-	$cluster->hear($_, qr/token \d/, 30) for @second;
+	$cluster->hear($_, qr/token \d/) for @second;
 	$cluster->send_to($again[ $_ - 1 ], "SELECT quorum.acquire('still/$function/$_', 'w1', ttl => '2s', timeout => '25s');") for 1 .. $locks;
 	$queued->('waiters = 1');
 	kill('CONT', $worker);
-	$cluster->hear($_, qr/held: \w+, holder: w\d/, 30) for @first;
+	$cluster->hear($_, qr/held: \w+, holder: w\d/) for @first;
 	is(scalar(grep { $_->{out} =~ /held: t\w*, holder: w2/ } @first), 0, "$function() does not confirm a lock that another holder has");
 	$cluster->sql($leader, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.acquire(%'");
 }
@@ -211,7 +216,7 @@ for my $capacity (1, 3)
 		$cluster->wait_until("$i waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity + $i + 1 });
 	}
 	$cluster->sql($leader, "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE query LIKE '%waiter%' AND pid <> pg_backend_pid()");
-	$cluster->hear($_, qr/canceling statement/, 30) for @waiting;
+	$cluster->hear($_, qr/canceling statement/) for @waiting;
 	ok($cluster->wait_until("$name: nobody waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity }),
 		"capacity $capacity: callers that are cancelled together leave no place behind");
 }
@@ -220,17 +225,17 @@ for my $capacity (1, 3)
 # A subscriber that goes back, on a member that does not know yet how far it was
 # ---------------------------------------------------------------------------
 
-$cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '60s')");
+$cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '10min')");
 my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
-kill('STOP', $worker);
-$cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '60s')");
+$cluster->stop_asleep($follower, $worker);
+$cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '10min')");
 my ($restarted) = sessions($follower, 1);
-$cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '60s');");
+$cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '10min');");
 $cluster->wait_until('the call', sub {
 	$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity
 		WHERE query LIKE 'SELECT ''confirmed%' AND (wait_event_type = 'Extension' OR state = 'idle')") });
 kill('CONT', $worker);
-$cluster->hear($restarted, qr/confirmed true/, 30);
+$cluster->hear($restarted, qr/confirmed true/);
 is($cluster->sql($leader, "SELECT quorum.wait_confirmed('topic', 7, '0')"), 's', 'a subscriber that has gone back is late');
 
 $cluster->stop('immediate');

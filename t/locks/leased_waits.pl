@@ -12,14 +12,17 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 
+Psql::keep_all_sessions();
+
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('waits', members => 1)->start;
+my $cluster = QuorumCluster->new('waits', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 sub sql { return $cluster->sql(1, $_[0]) }
-sub has_places { my ($name, $n) = @_; return $cluster->wait_until("$n places", sub { sql("SELECT quorum.count('$name/', prefix => true)") == $n }, 15) }
+sub has_places { my ($name, $n) = @_; return $cluster->wait_until("$n places", sub { sql("SELECT quorum.count('$name/', prefix => true)") == $n }, 25) }
 
 # A session that has begun this call
 sub calling

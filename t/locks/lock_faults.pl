@@ -19,6 +19,8 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 my $cluster = QuorumCluster->new('lockfault3', proxies => 1, conf => "pg_quorum.request_timeout = '4s'")->start;
 
 # What is left of a queue is gone within the time of a lease.
@@ -32,7 +34,7 @@ sub is_empty
 sub start_lockers
 {
 	my ($name, %options) = @_;
-	return Lockers->new($cluster, sessions => 12, duration => 240, name => $name, ttl => 2, hold => 30,
+	return Lockers->new($cluster, sessions => 12, duration => 900, limit => 1000, name => $name, ttl => 2, hold => 30,
 		cancel => 40, timeout => 40, die => 20, %options);
 }
 
@@ -83,7 +85,7 @@ under_locks('cut', sub {
 		$cluster->heal;
 		$lockers->await_rounds(20);
 	}
-});
+}) if $ENV{PGQ_SOAK};
 
 under_locks('killed', sub {
 	my ($lockers) = @_;
@@ -149,7 +151,7 @@ my $away = $cluster->wait_until('a new holder on a follower', sub {
 			WHERE state = 'idle' AND query LIKE 'SELECT quorum.lock(%' AND state_change > now() - interval '1s'");
 	}
 	return 0;
-}, 60) or die 'no holder';
+}) or die 'no holder';
 $cluster->set_links('cut', $cluster->links_between([$away], [ grep { $_ != $away } $cluster->members ]));
 $cluster->wait_until('the holder asks about its token', sub {
 	$cluster->sql($away, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.assert_token(%'") });

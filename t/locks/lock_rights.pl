@@ -17,9 +17,12 @@ use JSON::XS;
 use MIME::Base64 'encode_base64';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes 'sleep';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lock_rights', gateway => 1, proxies => 1)->start;
 $cluster->sql(1, q{

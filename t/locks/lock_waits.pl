@@ -14,10 +14,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-# Seconds for anything to happen on a busy machine
-my $limit = 60;
-
-my $cluster = QuorumCluster->new('waits', members => 1)->start;
+# With this election timeout, the lease of a session has 75 s.
+my $cluster = QuorumCluster->new('waits', members => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.election_timeout = '50s'")->start;
 my $node = $cluster->node(1);
 $cluster->sql(1, 'CREATE TABLE orders (id int, day date)');
 
@@ -37,13 +35,13 @@ sub start_waiting
 my $holder = $cluster->session(1);
 my $indexes = 0;
 $cluster->send_to($holder, "SELECT 'locked=' || quorum.lock('deploy');");
-ok($cluster->hear($holder, qr/locked=\d+/, $limit), 'a session holds the lock');
+ok($cluster->hear($holder, qr/locked=\d+/), 'a session holds the lock');
 
 sub build_index
 {
 	$indexes++;
 	$cluster->send_to($holder, "CREATE INDEX CONCURRENTLY orders_$indexes ON orders (id);\n\\echo built=$indexes\n");
-	return $cluster->hear($holder, qr/built=$indexes/, $limit);
+	return $cluster->hear($holder, qr/built=$indexes/);
 }
 
 # A function holds a snapshot while it waits, so it must give way.
@@ -51,7 +49,7 @@ for my $call ("lock('deploy')", "campaign('deploy', 'v')", "semaphore_acquire('d
 {
 	my $waiter = start_waiting("SELECT quorum.$call;");
 	ok(build_index(), 'CREATE INDEX CONCURRENTLY does not wait for ever');
-	ok($cluster->hear($waiter, qr/another session waits for this transaction/, $limit), 'the waiting function fails');
+	ok($cluster->hear($waiter, qr/another session waits for this transaction/), 'the waiting function fails');
 	ok($cluster->wait_until('an empty queue',
 			sub { $cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)") == 1 }), 'and leaves the queue');
 	$cluster->close_session($waiter);
@@ -70,16 +68,16 @@ is($cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)"), 5, 'which
 my $canceled = start_waiting("CALL quorum.wait_lock('deploy');");
 $cluster->sql(1, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity
 	WHERE query LIKE 'CALL quorum.wait_lock%' ORDER BY query_start DESC LIMIT 1");
-ok($cluster->hear($canceled, qr/canceling statement/, $limit), 'a procedure can be canceled');
+ok($cluster->hear($canceled, qr/canceling statement/), 'a procedure can be canceled');
 ok($cluster->wait_until('its key to go',
 		sub { $cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)") == 5 }), 'and leaves the queue');
 
 $cluster->send_to($holder, "SELECT 'unlocked=' || quorum.unlock('deploy');");
 for my $waiter (@waiters)
 {
-	ok($cluster->hear($waiter, qr/^(?:NOTICE:  )?\d+$/m, $limit), 'a procedure returns the token');
+	ok($cluster->hear($waiter, qr/^(?:NOTICE:  )?\d+$/m), 'a procedure returns the token');
 	$cluster->send_to($waiter, "SELECT 'unlocked=' || quorum.unlock('deploy');");
-	ok($cluster->hear($waiter, qr/unlocked=true/, $limit), 'of a lock that it holds');
+	ok($cluster->hear($waiter, qr/unlocked=true/), 'of a lock that it holds');
 }
 is($cluster->sql(1, 'SELECT count(*) FROM pg_index WHERE NOT indisvalid'), 0, 'all indexes are valid');
 

@@ -15,18 +15,24 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Lockers;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('locks3', proxies => 1, conf => "pg_quorum.request_timeout = '4s'")->start;
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('locks3', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 # A session that has said its process, kept for what it does next.
 sub open_session
 {
-	my ($i, $by_socket) = @_;
+	my ($i, $by_socket, $ttl) = @_;
+	$ttl //= 3600;
 	my $s = $by_socket ? $cluster->session_on($cluster->node($i)) : $cluster->session($i);
-	$cluster->send_to($s, 'SELECT \'pid \' || pg_backend_pid();');
+	$cluster->send_to($s, "SELECT 'pid ' || pg_backend_pid() FROM quorum.session_lease('${ttl}s');");
 	$cluster->hear($s, qr/pid (\d+)/) or die 'no session';
 	($s->{pid}) = $s->{out} =~ /pid (\d+)/;
 	$s->{member} = $i;
@@ -39,8 +45,8 @@ sub ask { my ($s, $name, $call) = @_; $cluster->send_to($s, "SELECT '$name=' || 
 # The answer, once it is there.
 sub answer
 {
-	my ($s, $name, $limit) = @_;
-	$cluster->hear($s, qr/^$name=(.*)$/m, $limit) or return undef;
+	my ($s, $name) = @_;
+	$cluster->hear($s, qr/^$name=(.*)$/m) or return undef;
 	return $s->{out} =~ /^$name=(.*)$/m ? $1 : undef;
 }
 
@@ -261,14 +267,12 @@ $cluster->close_session($_) for @sem;
 
 my ($away) = $cluster->followers;
 my @others = grep { $_ != $away } $cluster->members;
-my $ttl = $ENV{FAULT_POINTS} ? 30 : 2;
-my $old = open_session($away);
-ask($old, 'lease', "quorum.session_lease('${ttl}s')");
-answer($old, 'lease');
+my $ttl = $ENV{FAULT_POINTS} ? 55 : 2;
+my $old = open_session($away, 0, $ttl);
 ask($old, 'elected', "quorum.campaign('boss', 'old')");
 my $old_token = answer($old, 'elected');
 my $new = open_session($others[0]);
-$cluster->send_to($new, "SET pg_quorum.request_timeout = '1h'; SELECT quorum.session_lease('1h');");
+$cluster->send_to($new, "SET pg_quorum.request_timeout = '1h';");
 ask($new, 'elected', "quorum.campaign('boss', 'new')");
 wait_for_keys('boss', 2);
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'old', 'the old leader leads');
@@ -277,8 +281,6 @@ $cluster->sql($away, "SELECT quorum.assert_token('boss', $old_token)");
 # in flight without a quorum: cancelled at once, and undone when the quorum is back
 my $stuck = open_session($away);
 $cluster->send_to($stuck, "SET pg_quorum.request_timeout = '1h';");
-ask($stuck, 'lease', "quorum.session_lease('1h')");
-answer($stuck, 'lease');
 $cluster->set_links('cut', $cluster->links_between([$away], \@others));
 ask($stuck, 'stuck', "quorum.lock('stuck')");
 ok($cluster->wait_until('the call', sub {
@@ -288,7 +290,7 @@ $cluster->sql($away, "SELECT pg_cancel_backend($stuck->{pid})");
 ok($cluster->hear($stuck, qr/canceling statement/), 'it can be cancelled, long before its timeout');
 
 $cluster->advance_clock($ttl);
-my $new_token = answer($new, 'elected', 40) // 0;
+my $new_token = answer($new, 'elected') // 0;
 cmp_ok($new_token, '>', $old_token, 'the lease of the leader that was cut off expires, and the next is elected');
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'new', 'everybody sees it');
 ($state) = $cluster->sql_error($others[1], "SELECT quorum.assert_token('boss', $old_token)");
@@ -318,8 +320,8 @@ is($cluster->sql($others[0], "SELECT quorum.try_lock('stuck') > 0"), 't', 'so an
 sub contend
 {
 	my (%options) = @_;
-	my $lockers = Lockers->new($cluster, sessions => 12, duration => 200, ttl => 20, cancel => 60, timeout => 60, die => 30, %options);
-	$lockers->await_rounds(250);
+	my $lockers = Lockers->new($cluster, sessions => 12, duration => 200, ttl => 60, cancel => 60, timeout => 60, die => 30, %options);
+	$lockers->await_rounds($ENV{PGQ_SOAK} ? 250 : 120);
 	$lockers->stop;
 	return $lockers->finish;
 }

@@ -12,8 +12,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lost_commands', proxies => 1)->start;
 my $leader = $cluster->leader;
@@ -42,9 +45,9 @@ ok($cluster->hear($enterer, qr/ERROR/), 'a call for a lock gets no answer');
 $cluster->set_links('cut', "$follower>$leader");
 $cluster->heal;
 
-ok($cluster->wait_until('the deletion', sub { places('busy') == 1 }, 20), 'a cancelled call gives up its place, although its first deletion was lost');
+ok($cluster->wait_until('the deletion', sub { places('busy') == 1 }), 'a cancelled call gives up its place, although its first deletion was lost');
 $cluster->send_to($enterer, "SET pg_quorum.request_timeout = '20s';\nSELECT 'got', quorum.lock('free');\n\\echo END");
-$cluster->hear($enterer, qr/END/, 60);
+$cluster->hear($enterer, qr/END/);
 like($enterer->{out}, qr/^got\|\d+/m, 'a session whose call was lost can go on');
 is(places('free'), 1, 'and keeps its new lock');
 

@@ -14,8 +14,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('lost', members => 1)->start;
-my $ttl = 4;
+my $cluster = QuorumCluster->new('lost', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $ttl = $ENV{FAULT_POINTS} ? 50 : 4;
 
 sub request { my ($session, $sql) = @_; $session->{out} = ''; $cluster->send_to($session, "$sql\n\\echo END"); return }
 sub answer { my ($session) = @_; $cluster->hear($session, qr/^END$/m); return $session->{out} }
@@ -24,7 +24,7 @@ sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($sess
 sub has_keys
 {
 	my ($name, $n) = @_;
-	return $cluster->wait_until("$name has $n keys", sub { $cluster->sql(1, "SELECT quorum.count('$name/', prefix => true)") == $n }, 30);
+	return $cluster->wait_until("$name has $n keys", sub { $cluster->sql(1, "SELECT quorum.count('$name/', prefix => true)") == $n });
 }
 
 # Nobody renews leases for longer than the TTL, but nobody lets them expire either.
@@ -35,8 +35,9 @@ ask($waiter, "SELECT quorum.lock('second');");
 request($waiter, "SELECT quorum.lock('first');");
 has_keys('first', 2);
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
-kill('STOP', $worker);
-like(ask($holder, "SELECT pg_sleep($ttl); SELECT quorum.unlock('first');"), qr/1 lock of the session is not held any more/, 'a holder is told that its lease is lost');
+$cluster->stop_asleep(1, $worker);
+$cluster->advance_clock($ttl);
+like(ask($holder, "SELECT quorum.unlock('first');"), qr/1 lock of the session is not held any more/, 'a holder is told that its lease is lost');
 like(answer($waiter), qr/lease of this session expired/, 'so is a session that waits');
 kill('CONT', $worker);
 

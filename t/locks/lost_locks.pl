@@ -15,7 +15,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('told', members => 1)->start;
+# With this election timeout, the lease of a session has 45 s.
+my $cluster = QuorumCluster->new('told', members => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.election_timeout = '30s'")->start;
 my $proxy = $cluster->start_proxy;
 
 sub session { my ($node) = @_; return $cluster->session_on($node, '-v', 'VERBOSITY=verbose') }
@@ -66,10 +67,11 @@ for my $node ($cluster->node(1), $proxy)
 
 # The member cannot renew the lease, so it does not know what the others have done with it.
 my $session = session($cluster->node(1));
-ask($session, "SELECT quorum.session_lease('2s'), quorum.lock('doubt')");
+ask($session, "SELECT quorum.session_lease('45s'), quorum.lock('doubt')");
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->stop_asleep(1, $worker);
-like(ask($session, "SELECT pg_sleep(2), quorum.get('a', serializable => true)"), qr/may have lost its locks/, 'a lease that may have expired');
+$cluster->advance_clock(45);
+like(ask($session, "SELECT quorum.get('a', serializable => true)"), qr/may have lost its locks/, 'a lease that may have expired');
 kill('CONT', $worker);
 $cluster->close_session($session);
 
@@ -83,7 +85,7 @@ like(ask($holder, "SELECT quorum.unlock('restart')"), qr/ERROR:  55000/, 'the ne
 is(ask($former, "SELECT quorum.get('a')"), 'e', 'a session without a lease has lost nothing');
 
 # Only the session's own process on the member hangs, so the member answers every probe.
-ask($holder, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.lock('hangs'); SELECT quorum.put('a', 'f')");
+ask($holder, "SELECT quorum.lock('hangs'); SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('a', 'f')");
 my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY query_start DESC LIMIT 1");
 kill('STOP', $backend);
 like(ask($holder, "SELECT quorum.put('a', 'late')"), qr/08007/, 'a write does not wait for ever for one process');

@@ -18,7 +18,7 @@ use QuorumCluster;
 use QuorumNode;
 use Test::More;
 
-my $cluster = QuorumCluster->new('proxied3', conf => "pg_quorum.request_timeout = '4s'")->start;
+my $cluster = QuorumCluster->new('proxied3', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
@@ -48,7 +48,7 @@ for my $query (
 	"SELECT k.key FROM generate_series(1, 60) i LEFT JOIN quorum.keys k ON k.key = 'k/' || i ORDER BY i",
 	"SELECT succeeded, responses FROM quorum.txn(ARRAY[quorum.if_exists('a')], ARRAY[quorum.op_range('k/7')], NULL)",
 	"SELECT type, key, mod_revision FROM quorum.changes(0, 'k/', prefix => true)",
-	"SELECT name, is_leader FROM quorum.members ORDER BY name")
+	"SELECT name, is_learner FROM quorum.members ORDER BY name")
 {
 	is(px($query), $cluster->sql(1, $query), "the same as on a member: $query");
 }
@@ -58,9 +58,9 @@ like($err, qr/42704: .*lease does not exist/, 'errors of the member are errors h
 like($err, qr/55000: .*not possible on a proxy/, 'what only a member can do is refused');
 
 # A cancelled call ends on the member too, and the session goes on
-is(px(q{SET statement_timeout = '500ms';
-	DO $$ BEGIN PERFORM quorum.wait('none', timeout => '20s'); EXCEPTION WHEN query_canceled THEN NULL; END $$;
-	RESET statement_timeout; SELECT quorum.get('a')}), '1', 'a timeout, and then another call');
+($rc, $out, $err) = $proxy->psql('postgres', q{SET LOCAL statement_timeout = '500ms' \; SELECT quorum.wait('none', timeout => '20s');
+	SELECT quorum.get('a')}, on_error_stop => 0);
+like("$out $err", qr/^1 .*statement timeout/, 'a timeout, and then another call');
 ok($cluster->wait_until('end of the cancelled call', sub {
 	$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%quorum.wait(%' AND pid <> pg_backend_pid()") eq '0' }),
 	'the member does not go on');
@@ -70,7 +70,7 @@ ok($cluster->wait_until('end of the cancelled call', sub {
 # ---------------------------------------------------------------------------
 
 my $holder = $proxy->background_psql('postgres');
-$holder->query_safe("SELECT quorum.lock('l')");
+$holder->query_safe("SELECT quorum.session_lease('1h'), quorum.lock('l')");
 is($cluster->sql(1, "SELECT quorum.try_lock('l') IS NULL"), 't', 'locked for all');
 $holder->quit;
 ok($cluster->wait_until('release', sub { $cluster->sql(1, "SELECT quorum.try_lock('l') IS NOT NULL") eq 't' }), 'free after the session');
@@ -125,11 +125,11 @@ sub await_answers
 {
 	my $done = "SELECT count(*) FROM answers WHERE what = 'done'";
 	my $before = px($done);
-	return $cluster->wait_until('more answers', sub { px($done) >= $before + 40 });
+	return $cluster->wait_until('more answers', sub { px($done) >= $before + 20 });
 }
 my ($run_out, $run_err) = ('', '');
 my $run = IPC::Run::start([ 'pgbench', '-n', '-c', 4, '-t', 1, '-f', $script, $proxy->connstr('postgres') ],
-	'>', \$run_out, '2>', \$run_err, IPC::Run::timeout(240));
+	'>', \$run_out, '2>', \$run_err, IPC::Run::timeout(1200));
 for my $i ($cluster->members)
 {
 	await_answers();

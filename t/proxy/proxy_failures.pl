@@ -20,7 +20,7 @@ use Watchers;
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('served3', conf => "pg_quorum.request_timeout = '2s'")->start;
+my $cluster = QuorumCluster->new('served3', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $proxy = $cluster->start_proxy;
 
 sub px { my ($sql) = @_; return $proxy->safe_psql('postgres', $sql) }
@@ -41,7 +41,7 @@ sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($sess
 sub is_free
 {
 	my ($lock) = @_;
-	return $cluster->wait_until("lock $lock is free", sub { $cluster->sql(2, "SELECT quorum.try_lock('$lock') IS NOT NULL") eq 't' }, 10);
+	return $cluster->wait_until("lock $lock is free", sub { $cluster->sql(2, "SELECT quorum.try_lock('$lock') IS NOT NULL") eq 't' });
 }
 sub place_fault { my ($node, $name, $what) = @_; append_to_file($node->data_dir . "/fault.$name", $what); return }
 sub is_stopped { my ($pid) = @_; return -e "/proc/$pid" && slurp_file("/proc/$pid/stat") =~ /\) T / }
@@ -60,6 +60,7 @@ $cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM
 my $session = session();
 my $reading = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
 place_fault($cluster->node(1), 'deferred', 'stop');
+ask($session, "SET pg_quorum.request_timeout = '5s';");
 request($session, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('paid', '100'), quorum.op_range('big/', prefix => true)], NULL);");
 $cluster->wait_until('its stop', sub { is_stopped($reading) });
 my $locker = $cluster->session(1);
@@ -68,7 +69,7 @@ kill('CONT', $reading);
 like(answer($session), qr/08007/, 'a transaction whose result cannot be read');
 ask($locker, 'COMMIT;');
 $cluster->wait_until('the store is readable', sub { $cluster->try_sql(1, "SELECT quorum.get('paid')") });
-is($cluster->sql(2, "SELECT count(*) FROM quorum.history('paid')"), '1', 'is not sent twice');
+is($cluster->current_sql(2, "SELECT count(*) FROM quorum.history('paid')"), '1', 'is not sent twice');
 
 # ---------------------------------------------------------------------------
 # Both kinds of writes in one transaction
@@ -109,7 +110,7 @@ request($session, "SELECT key FROM quorum.wait('gap', timeout => '20s');");
 my $waiter;
 $cluster->wait_until('the wait', sub {
 	$waiter = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query LIKE '%FROM quorum.wait(%' AND wait_event_type = 'Extension'") });
-kill('STOP', $waiter);
+$cluster->stop_asleep(1, $waiter);
 $cluster->sql(2, "SELECT quorum.put('gap', '')");
 kill($_, $waiter) for qw(TERM CONT);
 is(answer($session), 'gap', 'a repeated wait() returns what has happened since the first call');
@@ -174,7 +175,7 @@ ok(is_free('pooled'), 'DISCARD ALL releases locks');
 unlike(ask($session, "SELECT quorum.lock('pooled/2');"), qr/ERROR/, 'and the next lock is no error');
 
 my $holder = $cluster->session(2);
-$cluster->send_to($holder, "SELECT 'held ' || quorum.lock('late');");
+$cluster->send_to($holder, "SELECT quorum.session_lease('1h'), 'held ' || quorum.lock('late');");
 $cluster->hear($holder, qr/held/);
 request($session, "SELECT quorum.lock('late');");
 waits_for('late');
@@ -216,7 +217,7 @@ $session = session();
 request($session, "SELECT quorum.lock('left');");
 waits_for('left');
 $session->{run}->kill_kill;
-ok($cluster->wait_until('end of the session', sub { px("SELECT count(*) FROM pg_stat_activity WHERE pid = $session->{pid}") eq '0' }, 15),
+ok($cluster->wait_until('end of the session', sub { px("SELECT count(*) FROM pg_stat_activity WHERE pid = $session->{pid}") eq '0' }),
 	'a session ends when its client has gone');
 
 # ---------------------------------------------------------------------------
@@ -252,7 +253,7 @@ my ($timed, $terminated, $large) = (session(), session(), session());
 my $postmaster = $cluster->node(1)->{_pid};
 my @processes = ($postmaster, split(/\s+/, `pgrep -P $postmaster`));
 kill('STOP', @processes);
-$cluster->leader;
+$cluster->leader(among => [ 2, 3 ]);
 request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a');
 	SET statement_timeout = '2900ms'; SELECT 'next ' || quorum.get('news');");    # less than an attempt to connect to n1
 request($large, "SET statement_timeout = '1s'; SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");

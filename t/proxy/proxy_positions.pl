@@ -12,15 +12,18 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumNode;
 use Test::More;
 use Watchers;
+
+Psql::keep_all_sessions();
 
 sub start_server
 {
 	my ($node, $encoding, $conf) = @_;
 	$node->init(extra => [ '-E', $encoding, '--no-locale' ]);
-	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\n$conf");
+	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.request_timeout = '60s'\n$conf");
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	await_cluster($node);
@@ -101,16 +104,16 @@ $named = listen_after_restart('busy');
 put('k');
 is(heard($named, 1), '6', 'repeats nothing after a restart of the proxy');
 
-ok( can_happen(sub {
-		my $saved = px('TABLE quorum.watch_progress');
-		for (1 .. 2)
-		{
-			put('other');
-			my $revision = put('other');
-			$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
-		}
-		px('SELECT pg_sleep(0.3)');
-		px('TABLE quorum.watch_progress') eq $saved }),
+# Progress is saved every ten seconds.
+my $began = time();
+my %saved;
+for (1 .. 6)
+{
+	my $revision = put('other');
+	$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
+	$saved{ px('TABLE quorum.watch_progress') } = 1;
+}
+cmp_ok(scalar(keys %saved), '<=', 2 + (time() + 1 - $began) / 10,
 	'watches without events follow the revision, more often than their progress is saved');
 $named = listener('LISTEN busy');
 sql('SELECT quorum.compact(quorum.revision())');

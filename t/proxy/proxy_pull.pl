@@ -16,7 +16,7 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
-my $cluster = QuorumCluster->new('pulled', members => 1)->start;
+my $cluster = QuorumCluster->new('pulled', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sql('CREATE ROLE app LOGIN IN ROLE quorum_reader; CREATE ROLE stranger');
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=app'");

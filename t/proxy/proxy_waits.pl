@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('waited')->start;
+my $cluster = QuorumCluster->new('waited', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $proxy = $cluster->start_proxy("max_prepared_transactions = 1");
 
 sub px { return $proxy->safe_psql('postgres', $_[0]) }
@@ -29,9 +29,9 @@ sub running
 	return $session;
 }
 
-is(px(q{SELECT quorum.acquire('a', 'w') AS token \gset
+is(px(q{SELECT quorum.acquire('a', 'w', '1h') AS token \gset
 	SELECT quorum.renew('a', :token) > '0', quorum.release('a', :token), quorum.once('job'), quorum.once('job');
-	SELECT quorum.confirm('topic', 's', 1), quorum.campaign('e', 'me') > 0, (quorum.leader('e')).value;
+	SELECT quorum.confirm('topic', 's', 1, '1h'), quorum.campaign('e', 'me') > 0, (quorum.leader('e')).value;
 	SELECT quorum.wait_confirmed('topic', 2, '0')}), "t|t|t|f\nt|t|me\ns", 'locks without a session, confirmations, elections');
 
 is(px(q{BEGIN READ ONLY; SELECT succeeded, quorum.txn('{}'::jsonb) ? 'header' FROM quorum.txn(ARRAY[quorum.if_exists('job')], NULL, NULL)}),

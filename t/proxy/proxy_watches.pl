@@ -14,6 +14,7 @@ use lib "$FindBin::RealBin/../lib";
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
@@ -21,6 +22,8 @@ use Watchers;
 
 use constant SESSIONS => 30;
 use constant PREFIXES => 10;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('watched3', conf => 'max_connections = 100')->start;
 my $proxy = QuorumNode->new('proxy');
@@ -73,8 +76,8 @@ EXCEPTION WHEN OTHERS THEN NULL; END $$;
 DO $$ BEGIN PERFORM quorum.delete('w/:a/', prefix => true); EXCEPTION WHEN OTHERS THEN NULL; END $$;
 SQL
 my ($out, $err) = ('', '');
-my $load = IPC::Run::start([ 'pgbench', '-n', '-M', 'simple', '-f', $script, '-c', 4, '-T', 200, '-R', 50, '-L', 1000, $conninfo ],
-	'>', \$out, '2>', \$err, IPC::Run::timeout(240));
+my $load = IPC::Run::start([ 'pgbench', '-n', '-M', 'simple', '-f', $script, '-c', 4, '-T', 900, '-R', 30, '-L', 1000, $conninfo ],
+	'>', \$out, '2>', \$err, IPC::Run::timeout(1200));
 
 sub await_events
 {
@@ -82,7 +85,7 @@ sub await_events
 	return $named->heard_until(sub { $named->payloads >= $before + 15 });
 }
 
-for my $i ($cluster->members)
+for my $i ($ENV{PGQ_SOAK} ? $cluster->members : (1, 2))
 {
 	await_events();
 	$cluster->kill_postmaster($i);

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('borrowed', members => 1)->start;
+my $cluster = QuorumCluster->new('borrowed', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
 
 sub answer

@@ -12,26 +12,29 @@ use lib "$FindBin::RealBin/../lib";
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('ddl')->start;
+my $cluster = QuorumCluster->new('ddl', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $node = $cluster->node($cluster->leader);
 my $leader = $cluster->leader;
 $cluster->sql($leader, "SELECT quorum.put('k/' || i, repeat('v', i * 10)) FROM generate_series(1, 300) i");
-my $hash = $cluster->sql($leader, 'SELECT hash FROM quorum.hash_kv()');
+my $hash = $cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()');
 
 # After each of these the store is what it was, and works.
-sub unharmed
+sub unharmed { my ($what) = @_; return Psql::keep_sessions(sub { check_store($what) }) }
+
+sub check_store
 {
 	my ($what) = @_;
-	is($cluster->sql($leader, 'SELECT hash FROM quorum.hash_kv()'), $hash, "$what: the store is what it was");
+	is($cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()'), $hash, "$what: the store is what it was");
 	is($cluster->findings($leader), '', "$what: the pages are sound");
 	my ($rc, $stdout, $stderr) = $node->psql('postgres', "SELECT quorum.put('k/1', repeat('v', 10)) > 0");
 	is($stdout, 't', "$what: a put works") or diag($stderr);
-	$hash = $cluster->sql($leader, 'SELECT hash FROM quorum.hash_kv()');
+	$hash = $cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()');
 	return;
 }
 
@@ -75,7 +78,7 @@ for my $command (
 	like($message, qr/HINT/, "$command: with a hint")
 	  if $command =~ /TRUNCATE|ACCESS METHOD|UNLOGGED|^INSERT|^DELETE|^UPDATE/;
 }
-($hash) = $cluster->sql($leader, 'SELECT hash FROM quorum.hash_kv()');
+($hash) = $cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()');
 unharmed('all that was refused');
 is($cluster->sql($leader, 'SELECT count(*) > 300 FROM quorum.mvcc'), 't', 'SELECT on quorum.mvcc');
 is($cluster->sql($leader, 'SELECT count(*) > 0 FROM quorum.raft_log'), 't', 'SELECT on quorum.raft_log');
@@ -92,7 +95,7 @@ $cluster->leader;
 
 # A command that needs the database for itself: the member and its peers make way for as long as it takes.
 my $admin = IPC::Run::start([ 'psql', '-XAtq', '-d', $node->connstr('template1') ], '<', \my $in, '>', \my $out, '2>', \my $err,
-	IPC::Run::timeout(180));
+	IPC::Run::timeout(1200));
 $in = "BEGIN; ALTER DATABASE postgres RENAME TO elsewhere; SELECT 'renamed';\n";
 $admin->pump until $out =~ /renamed/ || !$admin->pumpable || $err =~ /ERROR/;
 like($out, qr/renamed/, 'the database can be renamed in a transaction') or diag($err);
@@ -122,7 +125,7 @@ $cluster->stop;
 # The database that holds the store can be dropped, and made again.
 my $single = QuorumNode->new('holder');
 $single->init;
-$single->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.database = 'holder'\nfsync = on\nlog_statement = none\n");
+$single->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.database = 'holder'\nfsync = on\nlog_statement = none\npg_quorum.request_timeout = '60s'\n");
 $single->start;
 for my $round (1 .. 2)
 {

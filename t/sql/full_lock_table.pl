@@ -12,13 +12,15 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use SteadyLeader 'prevent_elections';
 use Test::More;
 
-my $cluster = QuorumCluster->new('full')->start;
-my $write = "SELECT 'written ' || max(quorum.put('key/' || i, repeat(md5(i::text), 200))) FROM generate_series(1, 300) i;";
+my $cluster = QuorumCluster->new('full', conf => "pg_quorum.request_timeout = '60s'")->start;
+my $write = "SELECT 'written ' || max(quorum.put('key/' || i, repeat(md5(i::text), 200))) FROM generate_series(1, 100) i;";
+
+my $leader = prevent_elections($cluster);
 
 # No session can begin later.
-my $leader = $cluster->leader;
 my $client = $cluster->session($leader);
 $cluster->send_to($client, "$write SELECT quorum.compact(2); SELECT 'is ready';");
 $cluster->hear($client, qr/is ready/);

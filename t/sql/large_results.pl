@@ -13,8 +13,11 @@ use lib "$FindBin::RealBin/../lib";
 use Grpc qw(b64 range_of);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('large', members => 3, gateway => 1, conf => "max_wal_size = '4GB'\npg_quorum.request_timeout = '60s'")->start;
 my @members = $cluster->members;
@@ -27,7 +30,7 @@ my $all       = "quorum.op_range('big/', prefix => true)";
 $cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('x', 1000000))) FROM generate_series(1, 10) i");
 
 # 1.2 GB of ranges in a transaction of 8 kB, by SQL and by gRPC
-for my $i (@members)
+for my $i ($ENV{PGQ_SOAK} ? @members : ($cluster->followers)[0])
 {
 	my $revision = $cluster->sql($i, 'SELECT quorum.revision()');
 	my ($state, $message) = $cluster->sql_error($i,

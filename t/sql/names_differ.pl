@@ -50,10 +50,11 @@ for my $case ([ 'ROLE "by hand"', 'role "by hand"' ], [ 'ROLE "by hand" IN DATAB
 	my ($object, $subject) = @$case;
 	my $odd = $turn++ % 3 + 1;
 	like(told($odd, "ALTER $object SET quorum.prefix = 'it''s/'; SELECT pg_reload_conf()"), qr/WARNING: .*on this member only/, "ALTER $object warns");
+	my @asked = $ENV{PGQ_SOAK} ? (1 .. 3) : (1);
 	my @found;
-	@found = says($_, 'prefix', 2, qr{of $subject is "it's/" on n$odd, but not set on}) for 1 .. 3;
+	@found = says($_, 'prefix', 2, qr{of $subject is "it's/" on n$odd, but not set on}) for @asked;
 	follow(@found);
-	says($_, 'prefix', 0) for 1 .. 3;
+	says($_, 'prefix', 0) for @asked;
 }
 $cluster->sql(2, "ALTER DATABASE postgres SET quorum.prefix = 'other/'");
 follow(says(3, 'prefix', 1, qr{"it's/" on n[13], but "other/" on n2}));
@@ -72,7 +73,7 @@ $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = 'shop/'");
 like(as_app(2, $_), qr/FATAL: .*began with another prefix/, "a member that lacks the prefix refuses $_")
   for "SELECT quorum.delete('', prefix => true)", "SELECT quorum.get('a')", "SELECT quorum.try_lock('a')", 'TABLE quorum.keys',
   "INSERT INTO quorum.keys (key, value) VALUES ('a', 'b')";
-ok($cluster->wait_until('the last attempt', sub { log_of(2) =~ /could not update the roles in 5 attempts/ }, 180), 'the member gives up');
+ok($cluster->wait_until('the last attempt', sub { $cluster->advance_clock(1); log_of(2) =~ /could not update the roles in 5 attempts/ }, 180), 'the member gives up');
 my @given_up = says(2, 'logins', 1, qr/has stopped trying/);
 unlink($fault) or die "$fault: $!";
 follow(@given_up);

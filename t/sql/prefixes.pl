@@ -15,6 +15,8 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 my $cluster = QuorumCluster->new('prefixes', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
 my $proxy = $cluster->start_proxy;

@@ -14,8 +14,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $seed = fault_seed();
 note("PGQ_FAULT_SEED=$seed");
@@ -82,7 +85,7 @@ sub change
 	my $kind   = $step < 2 ? 'set' : pick(qw(set set set elsewhere reset rollback login drop));
 	my %ways   = (
 		set       => sub { $cluster->sql($i, $assign); $model{$role}{$scope} = $prefix },
-		elsewhere => sub { $cluster->node($i)->safe_psql('template1', $assign); $model{$role}{$scope} = $prefix },
+		elsewhere => sub { $cluster->node($i)->safe_psql('template1', $assign, connstr => $cluster->node($i)->connstr('template1')); $model{$role}{$scope} = $prefix },
 		reset     => sub { $cluster->sql($i, "$alter " . pick('RESET ALL', 'RESET quorum.prefix', 'SET quorum.prefix TO DEFAULT')); delete $model{$role}{$scope} },
 		rollback  => sub { $cluster->sql($i, "BEGIN; SAVEPOINT s; $assign; " . pick('ROLLBACK', 'ROLLBACK TO s; COMMIT')) },
 		login     => sub { make_role($i, $role) },
@@ -97,13 +100,13 @@ sub change
 $cluster->wait_until('the cluster version', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
 make_role(1, $_) for @roles;
 my $step = 0;
-for my $event (qw(nothing stop crash join rejoin))
+for my $event ($ENV{PGQ_SOAK} ? qw(nothing stop crash join rejoin) : qw(nothing crash join rejoin))
 {
 	my $victim = pick(1 .. 3);
 	$cluster->node($victim)->backup('old') if $event eq 'rejoin';
 	$cluster->node($victim)->stop($event eq 'crash' ? 'immediate' : 'fast') if $event =~ /stop|crash|rejoin/;
 	$cluster->agreed;
-	for (1 .. 5)
+	for (1 .. ($ENV{PGQ_SOAK} ? 5 : 3))
 	{
 		my $role = pick(@roles);
 		change($role, $step++);

@@ -12,6 +12,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
@@ -26,7 +27,8 @@ my $member = $cluster->node(1);
 sub run
 {
 	my ($sql, $database, $node) = @_;
-	my (undef, $out, $err) = ($node // $member)->psql($database // 'postgres', "\\set VERBOSITY verbose\n$sql", on_error_stop => 0);
+	my (undef, $out, $err) = Psql->of(($node // $member)->connstr($database // 'postgres'), 'psql')
+	  ->run($sql, VERBOSITY => 'verbose', ON_ERROR_STOP => 0);
 	note($err) if $err ne '';
 	return join(' ', split(/\n/, $out), $err =~ /(?:ERROR|WARNING):\s+(\w{5}):/g);
 }
@@ -77,7 +79,7 @@ SQL
 		"'c/', range_end => 'd', revision => 1" => 0, "'c/1', revision => 1" => 0, "'c/1'::bytea, revision => 1" => 0,
 		"'c/1', serializable => true" => 1, "'c/1', max_staleness => NULL" => 1, 'NULL' => 22023, '5' => 42883,
 		"'c/1', serializable => true, max_staleness => '1h'" => 22023, "'c/1', max_staleness => '-1s'" => 22023);
-	is(run("SELECT quorum.count($_)", $database), $calls{$_}, "$database: quorum.count($_)") for sort keys %calls;
+	Psql::keep_sessions(sub { is(run("SELECT quorum.count($_)", $database), $calls{$_}, "$database: quorum.count($_)") for sort keys %calls });
 	is(run(join('', map { "PREPARE p AS SELECT (SELECT quorum.count($_)); EXECUTE p('c/1'); DEALLOCATE p;" }
 				'$1', 'key => $1', '$1, prefix => true', '$1, revision => 0', '$1, serializable => true', '$1, max_staleness => NULL', q{$1, 'c/2'}),
 			$database), '1 1 1 1 1 1 1', "$database: with a parameter that has no type");

@@ -16,13 +16,16 @@ use Grpc qw(b64 key_of range_of);
 use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 
 use constant KEYS => 600;    # the worker reads at most STORE_TXN_RANGE_ITEMS
 
+Psql::keep_all_sessions();
+
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('txn_ranges', members => 1, gateway => 1)->start;
+my $cluster = QuorumCluster->new('txn_ranges', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $grpc    = Grpc->new($cluster->endpoint(1));
 my $json    = JSON::PP->new->canonical;
 
@@ -136,7 +139,7 @@ $cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / 
 delete_and_compact();
 sleep(1);
 kill('CONT', $pid);
-ok($cluster->hear($session, qr/answer .* end/s, 60), 'SQL: the answer comes');
+ok($cluster->hear($session, qr/answer .* end/s), 'SQL: the answer comes');
 my ($text) = $session->{out} =~ /answer (.*) end/s;
 is(essence($json->decode($text // '{}')), essence($sql), 'SQL: the answer is the same');
 compaction_ends('SQL');

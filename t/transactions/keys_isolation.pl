@@ -12,8 +12,13 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('isolation', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
@@ -39,13 +44,13 @@ sub by_mode { my ($immediate, $on_commit) = @_; return $mode eq 'immediate' ? $i
 sub check
 {
 	my ($name, $statements, $expected) = @_;
-	my (undef, $out, $err) = $node->psql($database, "\\set VERBOSITY verbose
+	my (undef, $out, $err) = Psql->of($node->connstr($database), 'psql')->run("
 		SET quorum.prefix = 'p/';
 		SELECT quorum.delete('k', prefix => true), quorum.put('k2', '2'), quorum.put('k4', '4'), quorum.put('k6', '6'),
 			quorum.put('out', 'old');
 		SET pg_quorum.commit_mode = $mode;
 		$statements;
-		SELECT '=' || quorum.get('out')", on_error_stop => 0);
+		SELECT '=' || quorum.get('out')", VERBOSITY => 'verbose', ON_ERROR_STOP => 0);
 	my @warnings = map { /(not atomic|not undo|not protect)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
 	is(join(' ', $out =~ /^=(.*)/mg, $err =~ /ERROR:\s+(\w{5}):/g, @warnings), $expected, "$place, $mode: $name") or diag($err);
 	return;
@@ -168,7 +173,10 @@ for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other da
 	my $conninfo = $cluster->conninfo(1) . ' options=-cquorum.prefix=p/';
 	$node->safe_psql($database, "CREATE EXTENSION dblink; CREATE TABLE notes (n int);
 		CREATE FUNCTION other(statement text) RETURNS text SECURITY DEFINER
-			RETURN (SELECT left(result, 0) FROM dblink(\$\$$conninfo\$\$, statement) AS t (result text))");
+		BEGIN ATOMIC
+			SELECT dblink_connect('other', \$\$$conninfo\$\$) WHERE dblink_get_connections() IS NULL;
+			SELECT left(result, 0) FROM dblink('other', statement) AS t (result text);
+		END");
 	for my $each (qw(immediate on_commit))
 	{
 		$mode = $each;

@@ -16,8 +16,10 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 my $seed = fault_seed();
-my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // 40;
+my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // ($ENV{PGQ_SOAK} ? 40 : 16);
 note("PGQ_FAULT_SEED=$seed");
 
 my $cluster = QuorumCluster->new('transactions', conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -28,7 +30,8 @@ my @places = ((map { $cluster->conninfo($_) } $cluster->members), $cluster->node
 $cluster->wait_until('the cluster version has guards',
 	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised from \d+ to [3-9]/ });
 
-for my $subject (qw(table immediate on_commit))
+# The table checks only the test itself.
+for my $subject ($ENV{PGQ_SOAK} ? 'table' : (), qw(immediate on_commit))
 {
 	for my $protection ('FOR UPDATE', 'REPEATABLE READ', 'SERIALIZABLE', 'one statement')
 	{

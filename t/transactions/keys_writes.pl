@@ -12,8 +12,13 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('table', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
@@ -32,8 +37,8 @@ sub check
 	my ($name, $statements, $output, $contents) = @_;
 	my $before = sql(q{SELECT quorum.delete('', prefix => true), quorum.put('a', '1') \g /dev/null
 		SELECT quorum.put('b', '2')});
-	my (undef, $out, $err) = $node->psql('postgres', "SET ROLE app;\n\\set VERBOSITY verbose\n\\set before $before\n$statements",
-		on_error_stop => 0);
+	my (undef, $out, $err) = Psql->of($node->connstr('postgres'), 'psql')->run("SET ROLE app;\n$statements",
+		before => $before, VERBOSITY => 'verbose', ON_ERROR_STOP => 0);
 	is(join(' ', split(/\n/, $out), $err =~ /ERROR:\s+(\w{5}):/g), $output, "$place: $name") or diag($err);
 	is(sql("SELECT concat_ws(' ', string_agg(encode(key_bytes || '=' || value_bytes, 'escape'), ' ' ORDER BY key_bytes),
 			'+' || quorum.revision() - $before) FROM quorum.keys"), $contents // 'a=1 b=2 +0', 'and the store');

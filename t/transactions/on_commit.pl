@@ -36,18 +36,19 @@ SELECT quorum.increment('account/' || :a, -:n), quorum.increment('account/' || :
 COMMIT;
 SQL
 $cluster->sql($_, 'CREATE TABLE moves (account int, amount int)') for $cluster->members;
+my $moves = $ENV{PGQ_SOAK} ? 60 : 15;
 my @runs;
 for my $i ($cluster->members)
 {
 	my $run = { out => '', err => '' };
-	$run->{run} = IPC::Run::start([ 'pgbench', '-n', '-c', 3, '-t', 60, '--max-tries', 10000, '-f', $script, $cluster->conninfo($i) ],
-		'>', \$run->{out}, '2>', \$run->{err}, IPC::Run::timeout(150));
+	$run->{run} = IPC::Run::start([ 'pgbench', '-n', '-c', 3, '-t', $moves, '--max-tries', 10000, '-f', $script, $cluster->conninfo($i) ],
+		'>', \$run->{out}, '2>', \$run->{err}, IPC::Run::timeout(1200));
 	push @runs, $run;
 }
 for my $run (@runs)
 {
 	ok($run->{run}->finish, 'writers on one of three members') or diag($run->{err});
-	like($run->{out}, qr{processed: 180/180}, 'all their transactions have committed');
+	like($run->{out}, qr{processed: @{[ 3 * $moves ]}/}, 'all their transactions have committed');
 	note($run->{out} =~ /(total number of retries: \d+)/);
 }
 my %amounts;
@@ -80,7 +81,7 @@ for my $i (1 .. 60)
 {
 	answer($first, "SELECT quorum.put('behind/$i', 'x');");
 	$deleted += answer($second, "SELECT quorum.delete('behind/$i');");
-	my $lease = answer($first, "SELECT quorum.lease_grant('5min');");
+	my $lease = answer($first, "SELECT quorum.lease_grant('1h');");
 	$leased++ if answer($second, "SELECT quorum.put('leased/$i', 'x', lease => $lease);") eq '';
 }
 is($deleted, 60, 'delete() finds each key');
@@ -114,7 +115,7 @@ for my $where (sort keys %conninfo)
 	my @sessions = map {
 		my $session = { in => '', out => '' };
 		$session->{run} = IPC::Run::start([ 'psql', '-X', '-q', '-A', '-t', '-d', $conninfo{$where} ],
-			'<', \$session->{in}, '>', \$session->{out}, '2>&1', IPC::Run::timeout(60));
+			'<', \$session->{in}, '>', \$session->{out}, '2>&1', IPC::Run::timeout(1200));
 		$session } 1 .. 2;
 	answer($sessions[0], "CREATE TABLE doctor (id int PRIMARY KEY, on_call bool); INSERT INTO doctor VALUES (1, true), (2, true);
 		CREATE TABLE unique_later (x int UNIQUE DEFERRABLE INITIALLY DEFERRED);");
@@ -142,11 +143,11 @@ my @others = grep { $_ != $away } $cluster->members;
 my $session = $cluster->session($away);
 $cluster->send_to($session, <<'SQL');
 SET pg_quorum.commit_mode = on_commit;
-SET pg_quorum.request_timeout = '3s';
 CREATE TABLE lost (x int);
 BEGIN;
 INSERT INTO lost VALUES (1);
 SELECT quorum.put('lost', '1') IS NULL AS pending;
+SET pg_quorum.request_timeout = '3s';
 SQL
 $cluster->hear($session, qr/^t$/m);
 $cluster->set_links('cut', $cluster->links_between([$away], \@others));

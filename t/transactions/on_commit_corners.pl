@@ -16,7 +16,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $conf = 'max_prepared_transactions = 1';
+my $conf = "max_prepared_transactions = 1\npg_quorum.request_timeout = '60s'";
 my $cluster = QuorumCluster->new('corners', members => 1, conf => $conf)->start;
 my $proxy = PostgreSQL::Test::Cluster->new('proxy');
 $proxy->init;
@@ -33,7 +33,7 @@ sub session
 	my ($where) = @_;
 	my $session = { in => '', out => '' };
 	$session->{run} = IPC::Run::start([ 'psql', '-XqAt', '-v', 'VERBOSITY=sqlstate', '-d', $conninfo{$where} ],
-		'<', \$session->{in}, '>', \$session->{out}, '2>&1', IPC::Run::timeout(300));
+		'<', \$session->{in}, '>', \$session->{out}, '2>&1', IPC::Run::timeout(1200));
 	push @{ $cluster->{sessions} }, $session;
 	return $session;
 }

@@ -16,7 +16,7 @@ use QuorumCluster;
 use Test::More;
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('limits', members => 1)->start;
+my $cluster = QuorumCluster->new('limits', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $node = $cluster->node(1);
 my $begin = 'BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit;';
 sub put_if_none { my ($key) = @_; return "SELECT succeeded FROM quorum.txn(ARRAY[quorum.if_version('q/', '=', 0, prefix => true)], ARRAY[quorum.op_put('q/$key', 'x')], NULL);" }
@@ -27,7 +27,7 @@ sub ask
 	my ($session, $sql) = @_;
 	$session->{out} = '';
 	$cluster->send_to($session, "$sql\n\\echo END");
-	$cluster->hear($session, qr/END/, 60);
+	$cluster->hear($session, qr/END/);
 	return $session->{out} =~ s/\s*END\s*\z//r;
 }
 

@@ -15,6 +15,8 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 local $ENV{PGQ_FAULTS} = 1;
 

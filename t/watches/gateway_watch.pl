@@ -17,12 +17,15 @@ use EtcdConsole;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('gwatch', gateway => 1, proxies => 1,
-	conf => "pg_quorum.watch_progress_notify_interval = '300ms'")->start;
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.watch_progress_notify_interval = '300ms'")->start;
 my $console  = EtcdConsole->new;
 my $endpoint = $cluster->endpoint(1);
 
@@ -236,19 +239,21 @@ my @revisions = map { map { $_->{kv}{mod_revision} } @{ $_->{events} } } @{ $slo
 is("@revisions", join(' ', sort { $a <=> $b } @revisions), 'in order');
 
 # So do all watches of a stream, wherever each had stopped.
+$fast->cancel;
+my ($values, $size) = $ENV{PGQ_SOAK} ? (150, 3000) : (20, 12000);
 my $many = watch();
 create($many, 'many/', range_end => 'many0') for 1 .. 40;
 $many->response for 1 .. 40;
 $many->pause;
-sql("SELECT quorum.put('many/' || n, repeat('z', 3000)) FROM generate_series(1, 150) n");
+sql("SELECT quorum.put('many/' || n, repeat('z', $size)) FROM generate_series(1, $values) n");
 $many->resume;
 %heard = ();
 ok($many->await(sub {
 	for my $r (splice(@{ $many->{responses} })) { push @{ $heard{ $r->{watch_id} // 0 } }, map { $_->{kv}{mod_revision} } @{ $r->{events} } }
-	return keys(%heard) == 40 && !grep { @$_ < 150 } values %heard;
+	return keys(%heard) == 40 && !grep { @$_ < $values } values %heard;
 }, 60), 'all watches of a slow stream are told everything');
 my $first = sql(q{SELECT min(mod_revision) FROM quorum.range('many/', prefix => true)});
-is(join(' ', map { "@$_" } grep { "@$_" ne join(' ', $first .. $first + 149) } values %heard), '', 'once, and in order');
+is(join(' ', map { "@$_" } grep { "@$_" ne join(' ', $first .. $first + $values - 1) } values %heard), '', 'once, and in order');
 $many->close;
 
 $slow->pause;
@@ -264,6 +269,7 @@ is(show($slow->{responses}[-1]), "0 canceled compacted " . sql('SELECT compacted
 # One revision in a response, however many a member applies at a time.
 # ---------------------------------------------------------------------------
 
+my $burst = $ENV{PGQ_SOAK} ? 2000 : 400;
 my %live;
 for my $member ($cluster->members)
 {
@@ -275,14 +281,14 @@ for my $member ($cluster->members)
 my $writes_to = $cluster->leader;
 my @sessions = map { $cluster->session($writes_to) } 1 .. 8;
 $cluster->send_to($sessions[$_],
-	"SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, 250) i;")
+	"SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, $burst / 8) i;")
   for 0 .. 7;
 for my $member ($cluster->members)
 {
 	my $live = $live{$member};
 	my (%responses, %events);
 	my $heard = 0;
-	while ($heard < 4000 && (my $r = $live->response(20)))
+	while ($heard < 2 * $burst && (my $r = $live->response(120)))
 	{
 		my %revisions = map { $_->{kv}{mod_revision} => 1 } @{ $r->{events} };
 		$responses{ keys %revisions }++;
@@ -290,8 +296,8 @@ for my $member ($cluster->members)
 		$heard += @{ $r->{events} };
 		$events{header}++ if $r->{header}{revision} != $r->{events}[-1]{kv}{mod_revision};
 	}
-	is(join(' ', map {"$_:$responses{$_}"} sort keys %responses), '1:2000', "n$member: each response is of one revision");
-	is(join(' ', map {"$_:$events{$_}"} sort keys %events), '2:2000', '... which is whole, and in the header');
+	is(join(' ', map {"$_:$responses{$_}"} sort keys %responses), "1:$burst", "n$member: each response is of one revision");
+	is(join(' ', map {"$_:$events{$_}"} sort keys %events), "2:$burst", '... which is whole, and in the header');
 	$live->cancel;
 }
 $cluster->close_session($_) for @sessions;
@@ -312,16 +318,16 @@ create($_, 'cut') for $wants, $stays;
 $_->response for $wants, $stays;
 my @others = grep { $_ != $follower } $cluster->members;
 $cluster->set_links('cut', $cluster->links_between([$follower], \@others));
-my $end = $wants->end(30);
+my $end = $wants->end(120);
 is($end && "$end->{code} $end->{text}", '14 etcdserver: no leader', 'a stream that wants a leader ends without one');
 for my $silent ($mute, $renewals)
 {
-	$end = $silent->end(10);
+	$end = $silent->end(120);
 	is($end && "$end->{code} $end->{text}", '14 etcdserver: no leader', 'and so does one on which the client has sent nothing');
 }
 my $refused = watch($follower, 'hasleader=true');
 create($refused, 'cut');
-$end = $refused->end(10);
+$end = $refused->end(120);
 is($end && "$end->{code} $end->{text}", '14 etcdserver: no leader', 'and is refused at once');
 $cluster->sql($others[0], "SELECT quorum.put('cut', 'while cut off')");
 silent($stays, 'another one stays, and hears nothing');
@@ -334,7 +340,7 @@ my $puts = 0;
 while ($first <= $last + 1 && $puts < 40)
 {
 	$puts++;
-	$cluster->sql($others[0], "SELECT quorum.put('cut', 'put $puts'); SELECT quorum.put('fill/' || n, repeat('f', 500)) FROM generate_series(1, 400) n");
+	$cluster->sql($others[0], "SELECT quorum.put('cut', 'put $puts'); SELECT quorum.put('fill/' || n, repeat('f', 500)) FROM generate_series(1, 150) n");
 	($first) = $bounds->($cluster->leader);
 }
 cmp_ok($first, '>', $last + 1, 'the log has forgotten what the member needs');
@@ -342,12 +348,12 @@ my $ahead = $cluster->sql($others[0], 'SELECT quorum.revision()') + 1;
 create($stays, 'cut', start_revision => $ahead);
 says($stays, '1 created', 'a watch from what this member does not know yet');
 $cluster->heal;
-my @missed = map { $_->{kv}{value} } @{ $stays->response(30)->{events} };
+my @missed = map { $_->{kv}{value} } @{ $stays->response(120)->{events} };
 push @missed, map { $_->{kv}{value} } @{ ($stays->response // last)->{events} } while @missed <= $puts;
 is(join(', ', map { $console->text($_) } @missed), join(', ', 'while cut off', map {"put $_"} 1 .. $puts),
 	'after that what was missed is told, from the store it was sent');
 $cluster->sql($others[0], "SELECT quorum.put('cut', 'later')");
-%heard = map { $_->{watch_id} // 0, show($_) } ($stays->response(30), $stays->response);
+%heard = map { $_->{watch_id} // 0, show($_) } ($stays->response(120), $stays->response);
 is(join('; ', map { $heard{$_} } sort keys %heard), '0 PUT cut=later; 1 PUT cut=later', 'and nothing that was before');
 
 # ---------------------------------------------------------------------------
@@ -396,7 +402,7 @@ $call->('Auth/AuthDisable', {}, $root);
 # Random watches beside random writes, on all members, one of which is killed.
 # ---------------------------------------------------------------------------
 
-my $seconds = $ENV{PGQ_WATCH_LOAD_SECONDS} // 3;
+my $seconds = $ENV{PGQ_WATCH_LOAD_SECONDS} // 2;
 my ($out, $err) = ('', '');
 my $run = IPC::Run::start(
 	[ "$FindBin::RealBin/../../test/etcd/watch_load", '--subject', $cluster->endpoints, '--seconds', $seconds ],

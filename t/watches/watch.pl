@@ -21,16 +21,19 @@ use Watchers;
 
 Psql::keep_all_sessions();
 
-use constant SESSIONS => 60;
+use constant SESSIONS => $ENV{PGQ_SOAK} ? 60 : 40;
 use constant PREFIXES => 20;
 
 my $cluster = QuorumCluster->new('watch', members => 1,
-	conf => "max_connections = 120\nautovacuum = off\nlog_min_messages = info")->start;
+	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 120\nautovacuum = off\nlog_min_messages = info")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1) . ' sslmode=disable';
 
 sub sql { return $cluster->sql(1, $_[0]) }
 sub notifier { return $cluster->worker_pid(1, 'pg_quorum notifier') }
+
+# Clients hear of an event before the view shows it, and a backend ends after its client.
+sub comes_to { my ($sql, $expected, $name) = @_; return ok($node->poll_query_until('postgres', $sql, $expected), $name) }
 
 # What an event is known by, from a notification and from the history.
 sub heard { return join("\n", map { "$_->{mod_revision} $_->{type} $_->{key}" } @_) }
@@ -94,8 +97,8 @@ for my $s (0 .. SESSIONS - 1)
 }
 is($wrong, 0, 'each of ' . SESSIONS . " sessions heard the history of its prefix, in order, nothing twice ($total notifications)");
 cmp_ok($total, '>', 1000, 'and that was something');
-is(sql('SELECT count(*) FROM quorum.watches WHERE state = \'active\''), SESSIONS, 'the view shows them all');
-is(sql('SELECT min(told_revision) = max(told_revision) AND min(told_revision) = quorum.revision() FROM quorum.watches'),
+comes_to('SELECT count(*) FROM quorum.watches WHERE state = \'active\'', SESSIONS, 'the view shows them all');
+comes_to('SELECT min(told_revision) = max(told_revision) AND min(told_revision) = quorum.revision() FROM quorum.watches',
 	't', 'told up to the present');
 
 # ---------------------------------------------------------------------------
@@ -103,7 +106,7 @@ is(sql('SELECT min(told_revision) = max(told_revision) AND min(told_revision) = 
 # ---------------------------------------------------------------------------
 
 my $pid = sql("SELECT pid FROM quorum.watches LIMIT 1");
-sql("SELECT pg_terminate_backend($pid, 5000)");
+sql("SELECT pg_terminate_backend($pid, 60000)");
 is(sql("SELECT count(*) FROM quorum.watches WHERE pid = $pid"), 0, 'a terminated session watches no more');
 $watchers->finish;
 ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'nor do sessions whose clients have gone');
@@ -143,7 +146,7 @@ SELECT quorum.put('dropped', 'x'), quorum.put('kept', 'y')
 SQL
 is($watchers->settles_at(1), 1, 'rolled back watches are none, a rolled back end is none');
 is(($watchers->events)[0]{key}, 'kept', 'the other one is told');
-is(sql('SELECT count(*) FROM quorum.watches'), 1, 'and is the only one registered');
+comes_to('SELECT count(*) FROM quorum.watches', 1, 'and is the only one registered');
 $watchers->finish;
 $node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches') or die 'a watch stays';
 
@@ -270,7 +273,7 @@ kill('CONT', $pid);
 is($watchers->settles_at(3), 3, 'one notification for each watch');
 is(join(' ', sort map { $_->{type} ? "$_->{type} $_->{compact_revision}" : "revision $_->{revision}" } $watchers->events),
 	"COMPACTED $compacted COMPACTED $compacted revision $compacted", 'says that events are gone, or how far to read');
-is(sql('SELECT string_agg(channel || state, \' \' ORDER BY channel) FROM quorum.watches'),
+comes_to('SELECT string_agg(channel || state, \' \' ORDER BY channel) FROM quorum.watches',
 	'named_ccompacted named_ractive', 'watches of events end; a named one is kept to be seen');
 sql("SELECT quorum.put('c/1', 'more')");
 is($watchers->settles_at(4), 4, 'a watch of revisions goes on');
@@ -282,7 +285,7 @@ like($message, qr/compacted revision is $compacted/, 'and says where that is');
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true, start_revision => " . ($compacted - 3) . ')');
 is($watchers->settles_at(1), 1, 'a start that is compacted');
 is(($watchers->events)[0]{type}, 'COMPACTED', 'is told so');
-is(sql('SELECT count(*) FROM quorum.watches WHERE NOT named'), 0, 'and ends');
+comes_to('SELECT count(*) FROM quorum.watches WHERE NOT named', 0, 'and ends');
 $watchers->finish;
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true, start_revision => $compacted)");
 is($watchers->settles_at(2), 2, 'the compacted revision itself can still be watched');
@@ -341,6 +344,7 @@ $watchers->finish;
 
 # A clean restart: the named watch goes on where it was.
 sql("SELECT quorum.put('n/before', 'restart')");
+$node->poll_query_until('postgres', "SELECT told_revision = quorum.revision() FROM quorum.watches WHERE channel = 'named'") or die 'not told';
 $watchers = Watchers->new($conninfo, 1, 'LISTEN named');
 ok($node->stop('fast', fail_ok => 1), 'the server stops while a session listens');
 $watchers->finish;
@@ -362,7 +366,7 @@ $cluster->leader;
 $watchers = Watchers->new($conninfo, 1, "LISTEN named; SELECT quorum.watch('n/', prefix => true)");
 sql("SELECT quorum.put('n/after', 'crash')");
 ok($watchers->heard_until(sub { 2 == grep { /crash/ && /after/ } $watchers->payloads }), 'both kinds of watches work');
-is(sql('SELECT count(*) FROM quorum.watches'), 2, 'and no watch is left of sessions that were');
+comes_to('SELECT count(*) FROM quorum.watches', 2, 'and no watch is left of sessions that were');
 $watchers->finish;
 
 # ---------------------------------------------------------------------------

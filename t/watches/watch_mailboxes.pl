@@ -11,15 +11,18 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 
 use constant SESSIONS => 4;
 
+Psql::keep_all_sessions();
+
 local $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('mailboxes', members => 1)->start;
+my $cluster = QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
 

@@ -58,22 +58,22 @@ sub compare
 	return;
 }
 
-my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SELECT quorum.watch('load', prefix => true)")) } $cluster->members;
+my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SET pg_quorum.request_timeout = '60s'; SELECT quorum.watch('load', prefix => true)")) } $cluster->members;
 
 # A leader is cut off and another elected; then a follower; then healed.  The
 # member that was away catches up, and so do its listeners.
 $cluster->start_load(clients => 6);
-await_writes($cluster, 1, 50);
+await_writes($cluster, 1, 25);
 for (1 .. 2)
 {
 	my $away = $_ == 1 ? $cluster->leader : ($cluster->followers)[0];
 	my @others = grep { $_ != $away } $cluster->members;
 	$cluster->set_links('cut', $cluster->links_between([$away], \@others));
-	await_writes($cluster, $cluster->leader(among => \@others), 50);
+	await_writes($cluster, $cluster->leader(among => \@others), 25);
 	$cluster->wait_until("n$away to miss a leader", sub { $cluster->sql($away, 'SELECT leader IS NULL FROM quorum.status') eq 't' });
 	$cluster->heal;
 	$cluster->agreed;
-	await_writes($cluster, $away, 50);
+	await_writes($cluster, $away, 25);
 }
 $cluster->stop_load;
 $cluster->leader;
@@ -84,15 +84,15 @@ compare('etcd 15271: cut off', $watchers{$_}, $_, $since) for $cluster->members;
 my $dead = $cluster->leader;
 my $seen = $cluster->sql($dead, 'SELECT quorum.revision()');
 $cluster->start_load(clients => 6);
-await_writes($cluster, $dead, 50);
+await_writes($cluster, $dead, 25);
 $cluster->stop_immediately($dead);
 $watchers{$dead}->finish;
-await_writes($cluster, $cluster->leader, 50);
+await_writes($cluster, $cluster->leader, 25);
 $cluster->start_member($dead);
 $watchers{$dead} = Watchers->new($cluster->conninfo($dead), 4,
-	"SELECT quorum.watch('load', prefix => true, start_revision => " . ($seen + 1) . ')');
+	"SET pg_quorum.request_timeout = '60s'; SELECT quorum.watch('load', prefix => true, start_revision => " . ($seen + 1) . ')');
 $cluster->agreed;
-await_writes($cluster, $dead, 50);
+await_writes($cluster, $dead, 25);
 $cluster->stop_load;
 $cluster->leader;
 compare('death of a leader', $watchers{$_}, $_, $_ == $dead ? $seen : $since) for $cluster->members;

@@ -11,12 +11,15 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 
 use constant SESSIONS => 4;
 use constant EVENTS   => 200;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('pace', members => 1, conf => 'log_min_messages = debug1')->start;
 my $node = $cluster->node(1);
@@ -37,11 +40,11 @@ for my $n (1 .. 60)
 cmp_ok(times_not_waited(), '<', 5, 'the notifier does not wait for an idle listener of another database');
 $_->finish for $other, $watchers;
 
-# The backlog takes a hundred batches.  It would outlast the slow listener if each waited for
-# that, and would not end if the pause before the backlog became their interval.
+# The backlog takes a hundred batches.  They must not all wait for the slow listener.
+# It would not end if the pause before the backlog became their interval.
 for my $slow (
 	[ 'that stays in a transaction', "BEGIN; SELECT 'begun';" ],
-	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 50) \\gexec\n\\echo over" ])
+	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 2000) \\gexec" ])
 {
 	my ($what, $sql) = @$slow;
 	$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
@@ -51,14 +54,14 @@ for my $slow (
 
 	$cluster->stop_asleep(1, $notifier);
 	put_pages(EVENTS);
+	my $not_waited = times_not_waited();
 	$cluster->advance_clock(60);
 	kill('CONT', $notifier);
 	is($watchers->settles_at(EVENTS, $_), EVENTS, "beside a listener $what, session $_ hears all") for 0 .. SESSIONS - 1;
-	$session->{run}->pump_nb;
-	unlike($session->{out}, qr/over/, 'before that listener has finished');
+	cmp_ok(times_not_waited(), '>', $not_waited, 'the notifier goes on without that listener');
 	$watchers->finish;
 	$cluster->close_session($session);
-	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
 }
 
 # The notifier knows who listens, and who has read.  The others have all read when an event is put.

@@ -13,11 +13,14 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use EtcdConsole;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 
 use constant STOPPED => '14 etcdserver: server stopped';
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('out', gateway => 1)->start;
 my $console = EtcdConsole->new;
@@ -65,7 +68,7 @@ sub all_are_told
 		wait => "SELECT quorum.wait('key', since => $since)",
 		watch_stream => "CALL quorum.watch_stream('key', start_revision => $since + 1)",
 		wait_confirmed => "SELECT quorum.wait_confirmed('topic', $since, '30s')",
-		lock => "SELECT quorum.lock('$role')");
+		lock => "SELECT quorum.session_lease('1h'), quorum.lock('$role')");
 	my %sessions = map { $_ => $cluster->session($member) } keys %calls;
 	$cluster->send_to($sessions{$_}, "\\set VERBOSITY verbose\n$calls{$_};") for keys %calls;
 	ok($cluster->wait_until('clients', sub {
@@ -75,9 +78,9 @@ sub all_are_told
 
 	$cause->();
 	ok($cluster->wait_until($role, sub { $cluster->sql($member, 'SELECT role FROM quorum.status') eq $role }), "the member is $role");
-	$watch->heard_until(sub { $watch->payloads }, 20);
+	$watch->heard_until(sub { $watch->payloads });
 	is_deeply([ $watch->events ], [ { type => 'CANCELED', reason => 'member has left the cluster' } ], "$role: watch() ends");
-	ok($cluster->hear($sessions{$_}, qr/57P03: .*$role/, 20), "$role: $_() fails") for sort keys %calls;
+	ok($cluster->hear($sessions{$_}, qr/57P03: .*$role/), "$role: $_() fails") for sort keys %calls;
 	is(end_of($streams{$_}), STOPPED, "$role: $_ by gRPC ends") for sort keys %streams;
 
 	$calls{watch} = "SELECT quorum.watch('key', start_revision => $since)";

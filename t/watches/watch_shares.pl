@@ -11,11 +11,16 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Watchers;
 
 use constant PLACES => 64;
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('shares', members => 1, conf => 'max_connections = 150
 	pg_quorum.max_watches = ' . PLACES)->start;

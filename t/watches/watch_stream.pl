@@ -13,13 +13,16 @@ use IPC::Run;
 use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 use Watchers;
 
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('stream', members => 1,
-	conf => "max_connections = 60\nautovacuum = off\npg_quorum.max_watches = 16\nmax_prepared_transactions = 2")->start;
+	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 60\nautovacuum = off\npg_quorum.max_watches = 16\nmax_prepared_transactions = 2")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1);
 
@@ -155,7 +158,7 @@ $node->poll_query_until('postgres', $waits) or die 'no wait';
 sql("SELECT quorum.put('other', 'x')");
 ok($node->poll_query_until('postgres', $waits), 'wait() waits');
 sql("SELECT quorum.put('wait/1', 'now')");
-ok($cluster->hear($waiter, qr/got /, 15), 'and returns before its timeout');
+ok($cluster->hear($waiter, qr/got /, 25), 'and returns before its timeout');
 is($waiter->{out}, "got wait/1 now\n", 'what happened');
 $cluster->close_session($waiter);
 
