@@ -64,7 +64,7 @@ sub median
 	return (sort { $a <=> $b } @times)[ CALLS / 2 ];
 }
 
-prevent_elections($cluster, $slow);
+prevent_elections($cluster, leader => $slow);
 is($cluster->leader, $slow, 'the member with the slow disk leads');
 my $lease = $cluster->sql(2, "SELECT quorum.lease_grant('1h')");
 

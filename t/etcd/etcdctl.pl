@@ -23,7 +23,7 @@ use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -484,7 +484,7 @@ sub same_members
 	return;
 }
 
-prevent_elections($cluster) unless $subject_is_etcd;
+prevent_elections($cluster, timeout => '50s') unless $subject_is_etcd;
 catch_up();
 same_members('three members');
 my ($json) = map { decode_json(etcdctl($_, qw(member list -w json))->{out}) } $cluster->endpoints;

@@ -21,7 +21,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
-use SteadyLeader qw(prevent_elections allow_elections);
+use Elections qw(prevent_elections allow_elections);
 use Test::More;
 use Time::HiRes 'time';
 
@@ -29,7 +29,7 @@ Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('gateway_admin', gateway => 1, members => 4, founders => 3,
 	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.quota_bytes = 0\n")->start;
-prevent_elections($cluster);
+prevent_elections($cluster, timeout => '50s');
 my @members = @{ $cluster->{founders} };
 my $json    = JSON::XS->new->canonical->utf8;
 my $restore = "$FindBin::RealBin/../../scripts/restore";
@@ -417,7 +417,8 @@ like($metrics, qr/grpc_server_handled_total\{grpc_code="OK",grpc_method="Status"
 # Without a quorum
 # ---------------------------------------------------------------------------
 
-allow_elections($cluster);
+allow_elections($cluster, $cluster->followers, $cluster->leader);
+$cluster->agreed;
 $cluster->kill_postmaster($_) for grep { $_ != $follower } @members;
 ok($cluster->wait_until('no leader', sub { page($follower, '/health') =~ /RAFT NO LEADER/ }), 'a member alone is not well');
 reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '1s');

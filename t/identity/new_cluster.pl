@@ -161,7 +161,7 @@ $cluster->stop;
 # Of two survivors, one was stopped long ago.  The other one has everything, but it
 # was brought up by a snapshot, so its log has no entry.
 $cluster = QuorumCluster->new('survivors', members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
-prevent_elections($cluster, 1);
+prevent_elections($cluster, leader => 1);
 $cluster->node($_)->stop('fast') for 4, 5;
 $cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
 

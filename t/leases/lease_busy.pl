@@ -14,7 +14,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 
 Psql::keep_all_sessions();
@@ -66,7 +66,7 @@ $cluster->stop;
 # ----- A long apply, which lasts as long as the file exists
 
 $cluster = QuorumCluster->new('long', conf => "pg_quorum.request_timeout = '10min'\npg_quorum.lease_checkpoint_interval = '60s'")->start;
-my $leader = prevent_elections($cluster, '30s');
+my $leader = prevent_elections($cluster, timeout => '30s');
 my ($follower, $other) = grep { $_ != $leader } 1 .. 3;
 
 sub hold { append_to_file($cluster->node($_)->data_dir . '/fault.hold_apply', '') for @_; return }

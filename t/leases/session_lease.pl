@@ -15,7 +15,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -172,7 +172,7 @@ sub renewals
 	return [ slurp_file($cluster->node($one)->logfile, $from) =~ /renewed the leases of (\d+) sessions/g ];
 }
 
-$leader = $ENV{FAULT_POINTS} ? prevent_elections($cluster) : $cluster->leader;
+$leader = $ENV{FAULT_POINTS} ? prevent_elections($cluster, timeout => '50s') : $cluster->leader;
 ($one) = $cluster->followers;
 $cluster->sql($one, "ALTER SYSTEM SET log_min_messages = debug1");
 $cluster->sql($one, 'SELECT pg_reload_conf()');

@@ -1,10 +1,11 @@
 # Elections - no election while a test needs its leader to stay.
 #
 #   my $leader = prevent_elections($cluster);
+#   prevent_elections($cluster, leader => 2, timeout => '50s');
 #   allow_elections($cluster);
 #
 # Without elections the leader still hands over when it is told to, or shut down.
-# A lease then has a TTL of at least 30 seconds.
+# No lease is then shorter than one and a half of the timeout, which is 20 s by default.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -38,12 +39,12 @@ sub set_timeout
 # timeout changes, so that one gets the long timeout first, and the leadership afterwards.
 sub prevent_elections
 {
-	my ($cluster, $leader) = @_;
+	my ($cluster, %args) = @_;
 	$cluster->agreed or croak 'the members do not agree on a leader';
-	$leader //= ($cluster->followers)[0];
+	my $leader = $args{leader} // ($cluster->followers)[0];
 	for my $i ($leader, grep { $_ != $leader } $cluster->running)
 	{
-		set_timeout($cluster, $i, '20s');
+		set_timeout($cluster, $i, $args{timeout} // '20s');
 		make_leader($cluster, $leader);
 	}
 	return $leader;

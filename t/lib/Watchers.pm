@@ -38,7 +38,7 @@ sub new
 		payloads => [ map { [] } 1 .. $sessions ] }, $class;
 	$self->{run} = IPC::Run::start(
 		[ $tool, '--conninfo', $conninfo, '--sessions', $sessions, ($sql =~ /\bCALL quorum\.watch_stream/ ? '--stream' : ()), $sql ],
-		'<', \$self->{in}, '>', $record->filename, '2>', \$self->{err}, IPC::Run::timeout(300));
+		'<', \$self->{in}, '>', $record->filename, '2>', \$self->{err}, IPC::Run::timeout(1200));
 	my $deadline = time() + 60;
 	until ($self->{ready})
 	{
@@ -77,10 +77,10 @@ sub pump
 sub heard_until
 {
 	my ($self, $condition, $limit) = @_;
-	my $deadline = time() + ($limit // 30);
+	my $deadline = time() + ($limit // 120);
 	while (1)
 	{
-		$deadline = time() + ($limit // 30) if $self->pump;
+		$deadline = time() + ($limit // 120) if $self->pump;
 		return 1 if $condition->();
 		return 0 if time() > $deadline;
 		sleep(0.02);

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 
 Psql::keep_all_sessions();
@@ -22,7 +22,7 @@ Psql::keep_all_sessions();
 my $cluster = QuorumCluster->new('acquire3', conf => "pg_quorum.request_timeout = '60s'")->start;
 
 # The shortest TTL is then 15 s, half of the longest wait.
-prevent_elections($cluster, '10s');
+prevent_elections($cluster, timeout => '10s');
 
 # Each call goes to another member than the last one.
 my $calls = 0;

@@ -102,7 +102,7 @@ is($cluster->differences, '', 'and equal');
 # ---- the leader is not among the members that a new instance asks
 
 unlike($cluster->initial_cluster(5), qr/n4=/, 'n5 will not know n4');
-prevent_elections($cluster, 4);
+prevent_elections($cluster, leader => 4);
 $cluster->add_members(4, 5);
 is(status_of(5, 'leader'), 'n4', 'but it joins while n4 leads');
 is($cluster->differences, '', 'and is equal');

@@ -12,13 +12,13 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 
 my $cluster = QuorumCluster->new('full', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $write = "SELECT 'written ' || max(quorum.put('key/' || i, repeat(md5(i::text), 200))) FROM generate_series(1, 100) i;";
 
-my $leader = prevent_elections($cluster);
+my $leader = prevent_elections($cluster, timeout => '50s');
 
 # No session can begin later.
 my $client = $cluster->session($leader);

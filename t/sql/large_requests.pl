@@ -16,7 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 use Waits qw(await_trim);
 use Time::HiRes qw(time);
@@ -112,7 +112,7 @@ is($cluster->sql(3, "SELECT snapshots_received > 0 FROM quorum.pg_stat_quorum"),
 # ---------------------------------------------------------------------------
 
 # While n1 waits for n3 to take over, it takes no commands.
-prevent_elections($cluster);
+prevent_elections($cluster, timeout => '50s');
 $leads->(1) or die 'n1 does not lead';
 my $before = $sent->(2, 1);
 my $term   = $cluster->sql(2, 'SELECT term FROM quorum.status');

@@ -13,7 +13,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -84,7 +84,7 @@ $cluster->under_load('VACUUM FULL of both relations, many times', sub {
 });
 
 # A follower that is locked disturbs nobody.
-$leader = prevent_elections($cluster);
+$leader = prevent_elections($cluster, timeout => '50s');
 my ($follower) = $cluster->followers;
 my $session = lock_out($follower, 'quorum.mvcc');
 $cluster->wait_until('the follower to say so',

@@ -16,7 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
-use SteadyLeader 'prevent_elections';
+use Elections 'prevent_elections';
 use Test::More;
 
 use constant KEYS => $ENV{PGQ_SOAK} ? 200_000 : 100_000;
@@ -30,7 +30,7 @@ Psql::keep_all_sessions();
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('long', members => 3, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 # On a busy machine, an election after the usual timeout would not show a fault.
-my $leader  = $ENV{PGQ_SOAK} ? $cluster->leader : prevent_elections($cluster);
+my $leader  = $ENV{PGQ_SOAK} ? $cluster->leader : prevent_elections($cluster, timeout => '50s');
 my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 my $json    = JSON::PP->new->canonical;
 
