@@ -143,7 +143,7 @@ pack_sources()
 sync_build_tree()
 {
 	own_folder "$PGQ_BUILD_DIR/tree"
-	as_pg find "$PGQ_BUILD_DIR/tree" -type f ! -path "$PGQ_BUILD_DIR/tree/build/*" \
+	as_pg find "$PGQ_BUILD_DIR/tree" ! -type d ! -path "$PGQ_BUILD_DIR/tree/build/*" \
 		! -path "$PGQ_BUILD_DIR/tree/*/build/*" \
 		! -name '*.o' ! -name '*.d' ! -name '*.so' ! -name '*.a' -delete
 	pack_sources |
