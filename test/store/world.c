@@ -31,6 +31,7 @@
 
 #include "store/command.h"
 #include "store/copy/copy.h"
+#include "store/copy/export_lock.h"
 #include "store/mvcc/encoding.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
