@@ -138,6 +138,9 @@ for my $i ($cluster->members)
 SELECT quorum.get_kv('beat', max_staleness => '$bound s'), quorum.count('a', max_staleness => '$bound s'),
 	(SELECT count(*) FROM quorum.range('a', prefix => true, max_staleness => '$bound s'))
 SQL
+	is($cluster->sql($i, <<'SQL'), 60, "n$i refuses no read that allows for a busy machine");
+SELECT count(quorum.count('a', max_staleness => '1min') || pg_sleep(0.01)::text) FROM generate_series(1, 60)
+SQL
 }
 
 for my $victim_is ('follower', 'leader')

@@ -76,7 +76,7 @@ sub try_failures
 	my $plain   = $begin->('none');
 	ok($is_done->($plain) && %{ $plain->{steps} }, "$name works") or return diag(explain($plain));
 	my @kinds = sort { draw($name, $a) <=> draw($name, $b) } keys %{ $plain->{steps} };
-	for my $kind (head($ENV{PGQ_FAULT_KINDS} // int($case{kinds} / ($ENV{PGQ_SOAK} ? 1 : 2)), @kinds))
+	for my $kind (head($ENV{PGQ_FAULT_KINDS} // ($ENV{PGQ_SOAK} ? $case{kinds} : int($case{kinds} / 2) || 1), @kinds))
 	{
 		my $step = "$kind " . (1 + int(draw($name, $kind, 'step') * $plain->{steps}{$kind}));
 		my $run  = $begin->($step);

@@ -28,7 +28,7 @@ my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample  = map { ($_ => rand()) } 'create', (shuffle(qw(token backup restore authority move)))[0];
+my %sample  = map { ($_ => rand()) } 'create', (shuffle(qw(join leave destroy token backup restore authority move)))[0];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
 my ($cli, $bin) = Hosts::Member::folders();

@@ -504,8 +504,10 @@ subtest 'slow readers' => sub {
 	ok($cluster->wait_until('unread answers', sub { $held->() > 16 }), 'their answers wait');
 	alive('while ten read nothing');
 	note('memory taken, in kB: ' . (memory() - $before));
+	my $log = -s $node->logfile;
 	configure(client_memory => '16MB');
 	ok($cluster->wait_until('less memory', sub { $held->() < 16 }), 'connections are shed');
+	like(slurp_file($node->logfile, $log), qr/gateway closes a connection that holds \d+ bytes/, 'and the log says so');
 	alive('when the memory of clients is limited');
 	@slow = ();
 	configure(client_memory => '512MB');

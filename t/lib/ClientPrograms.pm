@@ -87,6 +87,21 @@ sub expire_leases
 	});
 }
 
+# The lease of 60 s that a program holds would outlast the restarts without any renewal.  So see
+# one: its time grows while the term stays.
+sub is_renewed
+{
+	my ($cluster) = @_;
+	my %before;
+	return $cluster->wait_until('a renewal', sub {
+		my %now = split(/[|\n]/, $cluster->sql(1, q{SELECT l.id || ' ' || s.term, extract(epoch FROM t.remaining)
+			FROM quorum.status s, quorum.leases l, quorum.lease_ttl(l.id) t WHERE l.granted = '60 s' AND t.remaining IS NOT NULL}));
+		my $renewed = grep { exists $before{$_} && $now{$_} > $before{$_} } keys %now;
+		%before = %now;
+		return $renewed;
+	});
+}
+
 sub test_client
 {
 	my ($language) = @_;
@@ -108,7 +123,12 @@ sub test_client
 	my $secure  = $cluster->serve_tls(2, $files);
 	run_program('pg_quorum', [ @{ $command{$language} }, $cluster->endpoints, $secure, "$files/cert.pem" ],
 		expire => sub { expire_leases($cluster, @_) },
-		stop => sub { $cluster->node($_[0])->stop }, start => sub { $cluster->start_member($_[0]); $cluster->await_gateways });
+		stop => sub { $cluster->node($_[0])->stop },
+		start => sub {
+			$cluster->start_member($_[0]);
+			$cluster->await_gateways;
+			ok(is_renewed($cluster), 'the client renews its lease after the restarts') if $_[0] == 3 && $language ne 'rust';
+		});
 	is($cluster->differences, '', 'all members are equal');
 	is($cluster->findings,    '', 'all pages are sound');
 	$cluster->stop;

@@ -191,8 +191,8 @@ my %mend = (
 
 sub takes_writes
 {
-	my ($host) = @_;
-	return '' if $bed->wait_until('a write', sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") });
+	my ($host, $limit) = @_;
+	return '' if $bed->wait_until('a write', sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") }, $limit);
 	return $host->name . ' takes no writes';
 }
 
@@ -245,7 +245,7 @@ sub episode
 	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
 	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;
-	push @wrong, map { takes_writes($_) } @spared if 2 * @spared > $size;
+	push @wrong, map { takes_writes($_, $ENV{PGQ_SOAK} ? 20 : undef) } @spared if 2 * @spared > $size;
 
 	say_what('mend', @{ $plan->{mending} });
 	$mend{$_}->() for @{ $plan->{mending} };

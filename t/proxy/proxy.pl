@@ -48,7 +48,7 @@ for my $query (
 	"SELECT k.key FROM generate_series(1, 60) i LEFT JOIN quorum.keys k ON k.key = 'k/' || i ORDER BY i",
 	"SELECT succeeded, responses FROM quorum.txn(ARRAY[quorum.if_exists('a')], ARRAY[quorum.op_range('k/7')], NULL)",
 	"SELECT type, key, mod_revision FROM quorum.changes(0, 'k/', prefix => true)",
-	"SELECT name, is_learner FROM quorum.members ORDER BY name")
+	"SELECT name, id, is_learner FROM quorum.members ORDER BY name")
 {
 	is(px($query), $cluster->sql(1, $query), "the same as on a member: $query");
 }

@@ -35,7 +35,7 @@ my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 my $json    = JSON::PP->new->canonical;
 
 $cluster->sql($leader, <<'SQL');
-CREATE FUNCTION fewest_revisions(statement text, n int) RETURNS bigint LANGUAGE plpgsql AS $$
+CREATE FUNCTION revisions_during(statement text, n int, place int) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	began bigint;
 	counts bigint[];
@@ -45,7 +45,7 @@ BEGIN
 		EXECUTE statement;
 		counts := counts || (quorum.revision(serializable => true) - began);
 	END LOOP;
-	RETURN (SELECT min(c) FROM unnest(counts) AS c);
+	RETURN (SELECT c FROM unnest(counts) AS c ORDER BY c OFFSET place LIMIT 1);
 END $$;
 CREATE FUNCTION fill(n int) RETURNS bigint LANGUAGE sql AS $$
 	SELECT count(t.revision) FROM generate_series(1, n, 100) AS f,
@@ -63,13 +63,14 @@ $compare = "SELECT quorum.txn('$compare'::jsonb)";
 # The revision at which the gateway answers a get
 sub get { my (%options) = @_; return $grpc->done('KV/Range', key_of('done', %options))->{header}{revision} }
 
-# The least number of writes that are applied during a statement, and during a get by the gateway.  A
-# client that is held up only sees more.
-sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT fewest_revisions(\$\$$statement\$\$, @{[SAMPLES]})") }
+# The writes that are applied during a statement, and during a get by the gateway.  A client that is
+# held up sees more, so the least of the samples counts; on the quiet machine of a soak, the median.
+my $place = $ENV{PGQ_SOAK} ? int(SAMPLES / 2) : 0;
+sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT fewest_revisions(\$\$$statement\$\$, @{[SAMPLES]}, $place)") }
 sub by_gateway
 {
 	my @counts = sort { $a <=> $b } map { my $began = get(serializable => JSON::PP::true); get() - $began } 1 .. SAMPLES;
-	return $counts[0];
+	return $counts[$place];
 }
 
 $cluster->sql($leader, 'SELECT fill(' . KEYS . ')');

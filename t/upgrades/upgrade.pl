@@ -113,6 +113,7 @@ sub check_clients
 	# These clients give up before the members do.
 	is("$count{failed} $count{missed}", '0 0', 'no call failed twice or waited for the request timeout, and no watch missed an event')
 	  or diag($steady->{out} =~ /(failed: .*\n)/g, $steady->{err});
+	cmp_ok($count{worst_ms}, '<', 4000, 'no call took longer than an election') if $ENV{PGQ_SOAK};
 
 	for my $name (sort keys %lockers)
 	{

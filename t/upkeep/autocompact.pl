@@ -48,6 +48,7 @@ my ($revision, $at_once) = split(/\n/, $cluster->sql($leader, q{SELECT quorum.pu
 ok($at_once < $revision, 'nothing is compacted at once');
 ok($cluster->wait_until('compaction', sub { pass_time(); compacted($leader) == $revision }), 'it is after the retention');
 cmp_ok(time() + $skipped - $written, '>=', RETENTION * 2 / 3, 'not before');
+cmp_ok($skipped, '<', 7 * RETENTION, 'nor many retentions later');
 is($cluster->sql($leader, q{SELECT quorum.get('a')}), '50', 'the newest version stays');
 for my $i ($cluster->members)
 {
@@ -66,8 +67,10 @@ pass_time() for 1 .. 3;
 $cluster->node($leader)->stop('fast');
 my $next = $cluster->leader;
 isnt($next, $leader, 'another member leads');
+$skipped = 0;
 ok($cluster->wait_until('compaction by the next leader', sub { pass_time(); compacted($next) >= $revision }),
 	'the next leader compacts');
+cmp_ok($skipped, '<', 7 * RETENTION, 'within a few retentions');
 $cluster->start_member($leader);
 ok($cluster->wait_until('catching up', sub { compacted($leader) >= $revision }), 'and the other follows');
 
