@@ -35,7 +35,7 @@ my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 my $json    = JSON::PP->new->canonical;
 
 $cluster->sql($leader, <<'SQL');
-CREATE FUNCTION revisions_during(statement text, n int, place int) RETURNS bigint LANGUAGE plpgsql AS $$
+CREATE FUNCTION revisions_during(statement text, n int, place int DEFAULT 0) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	began bigint;
 	counts bigint[];
@@ -66,7 +66,7 @@ sub get { my (%options) = @_; return $grpc->done('KV/Range', key_of('done', %opt
 # The writes that are applied during a statement, and during a get by the gateway.  A client that is
 # held up sees more, so the least of the samples counts; on the quiet machine of a soak, the median.
 my $place = $ENV{PGQ_SOAK} ? int(SAMPLES / 2) : 0;
-sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT fewest_revisions(\$\$$statement\$\$, @{[SAMPLES]}, $place)") }
+sub by_sql { my ($statement) = @_; return $cluster->sql($leader, "SELECT revisions_during(\$\$$statement\$\$, @{[SAMPLES]}, $place)") }
 sub by_gateway
 {
 	my @counts = sort { $a <=> $b } map { my $began = get(serializable => JSON::PP::true); get() - $began } 1 .. SAMPLES;
@@ -105,7 +105,7 @@ SKIP:
 my $busy = "FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000%' AND pid <> pg_backend_pid()";
 my @clients = map { $cluster->session($leader) } 1 .. BUSY;
 get();
-$cluster->send_to($_, "SET pg_quorum.request_timeout = '2min'; SELECT fewest_revisions(\$\$$compare\$\$, 1000000);") for @clients;
+$cluster->send_to($_, "SET pg_quorum.request_timeout = '2min'; SELECT revisions_during(\$\$$compare\$\$, 1000000);") for @clients;
 $cluster->wait_until('busy clients', sub { $cluster->sql($leader, "SELECT count(*) $busy") == BUSY });
 my %waited = ('a get by SQL' => by_sql("SELECT quorum.get('done')"), 'a get by the gateway' => by_gateway(), 'a put' => by_sql("SELECT quorum.put('a', 'x')"));
 is($cluster->sql($leader, "SELECT count(*) $busy"), BUSY, 'clients compare all keys again and again');
