@@ -49,7 +49,7 @@ sub start_servers
 
 	## no critic (RequireLocalizedPunctuationVars): for the rest of the test
 	@ENV{qw(PGHOST PGPORT PGUSER PGDATABASE)} = ('127.0.0.1', $pooler->port, 'app', 'postgres');
-	@ENV{qw(PYTHONPATH PYTHONDONTWRITEBYTECODE)} = ("$pages/../../clients/python/src", 1);
+	@ENV{qw(PYTHONPATH PYTHONDONTWRITEBYTECODE)} = ("$pages/../../../clients/python/src", 1);
 	## use critic
 	return ($cluster, $proxy, $pooler, $folder);
 }
