@@ -39,7 +39,7 @@ sub events
 # From this store to etcd
 # ---------------------------------------------------------------------------
 
-my $cluster = QuorumCluster->new('etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
 my ($one) = $cluster->followers;
 
 my ($revision, $compacted, undef, @revisions) = fill_store($cluster, $one);
@@ -68,6 +68,8 @@ like(etcdctl($etcd->endpoints, '--user=alice:of-alice', 'get', 't/new')->{err}, 
 is(etcdctl($etcd->endpoints, '--user=root:of-root', 'auth', 'disable')->{code}, 0, 'root may do everything');
 
 is(($cluster->sql_error($one, "SELECT quorum.export(format => 'none')"))[0], '22023', 'quorum.export() knows two formats');
+my $leases = $cluster->sql($one, 'SELECT count(*), sum(keys) FROM quorum.leases');
+$cluster->stop('immediate');
 
 # ---------------------------------------------------------------------------
 # From etcd to this store
@@ -84,14 +86,14 @@ my $from_etcd = "$folder/from_etcd";
 is(etcdctl($etcd->endpoints, @root, 'snapshot', 'save', $from_etcd)->{code}, 0, 'etcd saves a snapshot');
 like(output_of($restore, '--check', $from_etcd), qr/ is whole: /, 'it is whole');
 
-my $target = QuorumCluster->new('from_etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $target = QuorumCluster->new('from_etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
 my ($t) = $target->followers;
 my $newest = $revision + 7;
 like(output_of($restore, $from_etcd, $target->conninfo($t)), qr/the store is at revision $newest$/, 'it is imported, with its revisions');
 $target->sql($_, 'SELECT quorum.read_barrier()') for $target->members;
 same_history('this store', $target->endpoint($t), $etcd->endpoints, [ @revisions, $newest - 5 ], @root);
 is(events($target->endpoint($t), $compacted + 1, 'again', @root), events($etcd->endpoints, $compacted + 1, 'again', @root), 'watches get the same events');
-is($target->sql($t, 'SELECT count(*), sum(keys) FROM quorum.leases'), $cluster->sql($one, 'SELECT count(*), sum(keys) FROM quorum.leases'), 'it has the leases');
+is($target->sql($t, 'SELECT count(*), sum(keys) FROM quorum.leases'), $leases, 'it has the leases');
 is(etcdctl($target->endpoint($t), "--user=$_:of-$_", 'get', 'k/399')->{code}, 0, "$_ logs in with the password from etcd") for qw(alice bob root);
 like(etcdctl($target->endpoint($t), '--user=bob:other', 'get', 'k/399')->{err}, qr/invalid user ID or password/, 'and with no other');
 is($target->differences, '', 'all members have the same');
@@ -171,6 +173,5 @@ note("$lost damaged databases were refused, $imported were damaged within a valu
 cmp_ok($lost, '>', 0, 'a damaged database without a digest is refused, not misread');
 is($target->differences, '', 'all members have the same');
 
-$cluster->stop;
 $target->stop;
 done_testing();

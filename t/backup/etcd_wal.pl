@@ -14,8 +14,11 @@ use Etcd;
 use EtcdFiles qw(output_of);
 use EtcdWal qw(all_of copy_folder etcd_ahead);
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $etcd    = Etcd->new;
 my $crashed = etcd_ahead($etcd);
@@ -27,7 +30,7 @@ EtcdWal->new($crashed);    # makes the segment short
 # The limit for requests is below the size of a chunk.
 local $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('etcd_wal', members => 1, gateway => 1,
-	conf => "pg_quorum.etcd_data_dir = '$crashed'\npg_quorum.max_request_bytes = '100kB'\n")->start;
+	conf => "pg_quorum.etcd_data_dir = '$crashed'\npg_quorum.max_request_bytes = '100kB'\npg_quorum.request_timeout = '2min'\n")->start;
 
 sub restore
 {

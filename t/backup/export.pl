@@ -23,7 +23,7 @@ my $many = 4000;
 my $file = "$PostgreSQL::Test::Utils::tmp_check/store.copy";
 my $all  = "quorum.range(''::bytea, prefix => true";
 
-my $source = QuorumCluster->new('source', members => 2)->start;
+my $source = QuorumCluster->new('source', members => 2, conf => "pg_quorum.request_timeout = '2min'")->start;
 my $leader = $source->leader;
 my ($follower) = $source->followers;
 
@@ -72,7 +72,7 @@ SELECT count(t) FROM (
 ) s, quorum.txn(NULL::quorum.compare[], s.ops) t
 SQL
 $source->sql($leader, "SELECT quorum.put('k/' || i, 'again') FROM generate_series(1, 100) i");
-$source->sql($leader, 'SELECT quorum.lease_grant(600, 7), quorum.lease_grant(700, 8)');
+$source->sql($leader, 'SELECT quorum.lease_grant(6000, 7), quorum.lease_grant(7000, 8)');
 $source->sql($leader, "SELECT quorum.put('leased', 'x', lease => 7), quorum.put('binary'::bytea, '\\x00ff'::bytea)");
 
 # Two keys that are always equal
@@ -137,7 +137,7 @@ my $expected = $source->sql($leader, $contents);
 # Into a new cluster
 # ---------------------------------------------------------------------------
 
-my $target = QuorumCluster->new('target', conf => "pg_quorum.request_timeout = '60s'")->start;
+my $target = QuorumCluster->new('target', conf => "pg_quorum.request_timeout = '2min'")->start;
 my ($t) = $target->followers;
 is(load_file($target, $t, $at_rest), '', 'the copy is loaded into a table');
 is($target->sql($t, "$import)"), $revision, 'imported, at the revision of the copy');

@@ -23,9 +23,9 @@ plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 my $KEYS = 3000;
 
 local $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('import', conf => 'pg_quorum.catchup_entries = 100')->start;
+my $cluster = QuorumCluster->new('import', conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '2min'")->start;
 my $home = $cluster->leader;
-my ($away, $other) = $cluster->followers;
+my ($away, $other) = grep { $_ != $home } $cluster->members;
 $cluster->wait_until('the present cluster version', sub { slurp_file($cluster->node($home)->logfile) =~ /cluster version raised/ });
 
 # A copy of a dozen chunks.  An import reads it twice; gate() holds the second run.
@@ -84,7 +84,7 @@ is($cluster->sql($home, "SELECT count(quorum.put('meanwhile/' || i, 'x')) FROM g
 is($cluster->sql($home, "SELECT quorum.get('k/1')"), 'old', 'the keys that have arrived cannot be read');
 is($cluster->sql($home, 'SELECT count(*) FROM quorum.mvcc WHERE mod_revision > 1000000000'), 0, 'nor does quorum.mvcc show them');
 
-$cluster->wait_until('a shorter log', sub { $cluster->sql($home, 'SELECT min(index) FROM quorum.raft_log') > $applied + 50 });
+$cluster->wait_until('a shorter log', sub { !grep { $cluster->sql($_, 'SELECT min(index) FROM quorum.raft_log') <= $applied + 50 } $home, $other });
 $cluster->start_member($away);
 is($cluster->current_sql($away, "SELECT quorum.get('meanwhile/400')"), 'x', 'a member catches up');
 cmp_ok($cluster->sql($away, 'SELECT coalesce(min(index), 1000000) FROM quorum.raft_log'), '>', $applied + 50, 'by a snapshot');

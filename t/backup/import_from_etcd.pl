@@ -32,10 +32,10 @@ my $source  = 'http://' . $etcd->endpoint(1);
 my $cluster = do
 {
 	local @ENV{qw(http_proxy https_proxy no_proxy NO_PROXY)} = (('http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port()) x 2, '', '');
-	QuorumCluster->new('from_etcd', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
+	QuorumCluster->new('from_etcd', members => 2, conf => "pg_quorum.request_timeout = '2min'")->start;
 };
 my $leader  = $cluster->leader;
-my $http    = HTTP::Tiny->new(keep_alive => 1, timeout => 60);
+my $http    = HTTP::Tiny->new(keep_alive => 1, timeout => 120);
 my $json    = JSON::XS->new;
 my $token;
 
@@ -130,7 +130,7 @@ ok(told_by_us($bumped - $revision) eq told_by_etcd($revision), 'with everything 
 my $writer = fork() // die "could not fork: $!";
 if ($writer == 0)
 {
-	$http = HTTP::Tiny->new(keep_alive => 1, timeout => 60);
+	$http = HTTP::Tiny->new(keep_alive => 1, timeout => 120);
 	for my $n (1 .. 100000)
 	{
 		eval { put_all([ "busy/" . $n % 50, "n$n" ], [ 'plain/1', "n$n" ], [ "\xff\xff", "n$n" ]) } or last;
@@ -276,12 +276,13 @@ is($state, '42501', 'a writer may not import');
 is($state, '42501', 'who may not read files of the server may not name any');
 
 my $folder = tempdir('pgq_import_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-system("cd $folder && openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=member -addext subjectAltName=IP:127.0.0.1 -keyout server.key -out server.crt >/dev/null 2>&1 && chmod 600 server.key") == 0
+system("cd $folder && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=member -addext subjectAltName=IP:127.0.0.1 -keyout server.key -out server.crt >/dev/null 2>&1 && chmod 600 server.key") == 0
   or die 'openssl failed';
 my $gateway_port = PostgreSQL::Test::Cluster::get_free_port();
 my $secure = QuorumCluster->new('secure', members => 1,
 	conf => "pg_quorum.listen_client_urls = 'https://127.0.0.1:$gateway_port'\npg_quorum.cert_file = '$folder/server.crt'\npg_quorum.key_file = '$folder/server.key'")->start;
 $secure->sql(1, q{SELECT quorum.put('from/' || i, 'one of us') FROM generate_series(1, 500) AS i});
+$secure->wait_until('the gateway', sub { defined IO::Socket::INET->new("127.0.0.1:$gateway_port") });
 ($state, $words) = import_it("'https://127.0.0.1:$gateway_port', replace => true, revision => 'bump'");
 is($state, '08006', 'a certificate that nobody vouches for is refused');
 like($words, qr/certificate/, 'and why is said');

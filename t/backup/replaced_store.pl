@@ -14,12 +14,14 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('replaced_store')->start;
-$cluster->sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('k/' || i, repeat('x', 3000))), NULL)).succeeded
+my $cluster = QuorumCluster->new('replaced_store', conf => "pg_quorum.request_timeout = '2min'")->start;
+$cluster->sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('k/' || i, repeat('x', 1000))), NULL)).succeeded
 	FROM generate_series(1, 3000) i GROUP BY i / 100");
 $cluster->sql(1, "SELECT count(quorum.lease_grant('1 hour')) FROM generate_series(1, 1000)");
-$cluster->agreed;
+$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
 
 # A quarantined member may call rejoin(), which empties its store.
 my ($victim) = $cluster->followers;
@@ -60,7 +62,7 @@ for my $what (sort keys %reader)
 }
 
 # The members become equal again.
-ok($cluster->wait_until('rejoin', sub { ($cluster->try_sql($victim, 'SELECT role FROM quorum.status') // '') eq 'follower' }), 'the member joins again');
+ok($cluster->wait_until('rejoin', sub { ($cluster->try_sql($victim, 'SELECT role FROM quorum.status') // '') =~ /follower|leader/ }), 'the member joins again');
 is($cluster->sql($victim, "SELECT count(*) FROM quorum.range('k/', prefix => true)"), 3000, 'and has everything');
 is($cluster->differences, '', 'all members are equal');
 $cluster->stop;

@@ -10,10 +10,12 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(be_patient pg_ctl);
 use Test::More;
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
+be_patient($n1, $n2, $n3);
 my $data = $n2->data_dir;
 my $base_backup = 'pg_basebackup -h ' . $n2->sql('SHOW unix_socket_directories') . ' -p ' . $n2->port . ' -c fast -N';
 
@@ -30,9 +32,9 @@ sub takes_part
 sub restart_after
 {
 	my ($what, $change) = @_;
-	$n2->pg_quorum('stop');
+	pg_ctl($n2, 'stop');
 	$change->() if $change;
-	$n2->pg_quorum('start');
+	pg_ctl($n2, 'start');
 	return takes_part($what);
 }
 
@@ -44,7 +46,7 @@ $n2->sql('SELECT pg_reload_conf()');
 # Only n1 and n2 have the last write.  Then n2 forgets it, and n1 is down.
 $n1->sql("SELECT quorum.put('owner', 'old')");
 shell("$base_backup -D backup");
-$n3->pg_quorum('stop');
+pg_ctl($n3, 'stop');
 $bed->leader($n1, $n2)->sql("SELECT quorum.put('owner', 'new')");
 $n1->power_cut;
 shell("pg_ctl -D $data -m immediate stop; rsync -a --checksum --inplace --delete backup/ $data/");
@@ -54,7 +56,7 @@ shell("pg_ctl -D $data -l plain.log -o '--config-file=@{[ $n2->config_dir ]}/pos
 	  . " rm $data/backup_label.old; sync -f .");
 $n2->power_cut;
 $n2->power_on;
-$n3->pg_quorum('start');
+pg_ctl($n3, 'start');
 like($bed->wait_until('quarantine', sub { $n2->try_sql('SELECT quarantined FROM quorum.status') }),
 	qr/recovered from a backup/, 'the restored member is quarantined, and says why');
 my (undef, $value, $error) = $n3->psql("SET pg_quorum.request_timeout = '4s'; SELECT quorum.get('owner')");

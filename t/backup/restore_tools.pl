@@ -10,7 +10,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(pg_ctl);
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 # A member notices this by itself, so only one runs.
 my $bed = Hosts->new;
@@ -30,7 +34,7 @@ sub archive_with
 sub is_quarantined
 {
 	my ($what) = @_;
-	$host->pg_quorum('start');
+	pg_ctl($host, 'start');
 	my $role = $bed->wait_until('the start of the member',
 		sub { $host->try_sql("SELECT role FROM quorum.status WHERE role IN ('quarantined', 'leader')") });
 	return is($role, 'quarantined', $what);
@@ -67,8 +71,11 @@ sub has { my ($program) = @_; return ($host->run("command -v $program"))[0] == 0
 
 plan skip_all => 'rsync is not installed' unless has('rsync');
 $host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer\n");
-$host->append_conf("archive_mode = on\narchive_command = 'true'");
-$host->pg_quorum($_) for qw(stop start);
+$host->append_conf("archive_mode = on\narchive_command = 'true'\npg_quorum.request_timeout = '2min'");
+
+# It has a third of the files.
+$host->sql('ALTER DATABASE template1 IS_TEMPLATE false; DROP DATABASE template1');
+pg_ctl($host, 'restart');
 $bed->leader;
 
 my $rsync = "rsync -a --delete backup/ $data/";
@@ -88,9 +95,9 @@ check_tool('rsync of a running server written in place, and started as a standby
 check_tool(
 	'rsync of a stopped server',
 	backup => sub {
-		$host->pg_quorum('stop');
+		pg_ctl($host, 'stop');
 		shell("rsync -a $data/ backup/");
-		$host->pg_quorum('start');
+		pg_ctl($host, 'start');
 	},
 	restore => $rsync);
 

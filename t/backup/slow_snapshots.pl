@@ -19,6 +19,8 @@ use Socket qw(SOL_SOCKET SO_RCVBUF);
 use Test::More;
 use Time::HiRes qw(sleep);
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 use constant PLACES => 4;
 use constant BYTES  => 40_000_000;    # of the values in the store
 
@@ -76,7 +78,7 @@ close($_->{socket}) for @slow;
 
 # A session that may allocate half of the file's size writes the file, and reads it.
 my $session = $cluster->session(1);
-$cluster->send_to($session, "SET pg_quorum.request_timeout = '60s'; SELECT 'pid ' || pg_backend_pid();");
+$cluster->send_to($session, "SET pg_quorum.request_timeout = '2min'; SELECT 'pid ' || pg_backend_pid();");
 $cluster->hear($session, qr/pid \d+\n/);
 my ($pid) = $session->{out} =~ /pid (\d+)/ or die 'no session';
 my ($used) = slurp_file("/proc/$pid/status") =~ /^VmData:\s*(\d+)/m;

@@ -14,6 +14,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(be_patient pg_ctl prevent_elections);
 use JSON::PP;
 use List::Util 'first';
 use Psql;
@@ -26,10 +27,10 @@ my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
 my %machine = (n1 => $n1, n2 => $n2, n3 => $n3);
 
-# SQL that must outlast an election
-sub patiently { my ($sql) = @_; return $n1->sql("SET pg_quorum.request_timeout = '60s'; $sql") }
+be_patient($n1, $n2, $n3);
+prevent_elections($bed, $n1);
 
-patiently("SELECT quorum.put('kept', 'yes')");
+$n1->sql("SELECT quorum.put('kept', 'yes')");
 
 sub doctor
 {
@@ -89,34 +90,28 @@ sub bad_day
 		"$what: the doctor finds it, and ends with $status") or die explain($diagnosis);
 	my $began   = time();
 	my $command = $finding->{command} =~ s/\Apg_quorum (?:replace|remove|recover|rejoin)\b.*\K/ --yes/r =~ s/ADDRESS/$how{address}/r;
-	my ($failed, $output, $errors);
-
-	# The leader refuses a removal while another voter is silent.
-	$bed->wait_until($command, sub {
-			($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command, timeout => 300);
-			!$failed || $errors !~ /could not remove member|reaches no majority/;
-		});
+	my ($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command);
 	is($failed, 0, "$what: $command") or diag($output, $errors);
 	$how{then}->($output) if $how{then};
 	ok(is_healthy($id, $host), "$what: the cluster is healthy") or die "\n";
 	note(sprintf('%s: %.1f s from the doctor to a healthy cluster, by: %s', $what, time() - $began, $command));
-	is($bed->wait_until('a write', sub { $n1->try_sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')") }), 't|yes', "$what: it has its data");
+	is($n1->sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')"), 't|yes', "$what: it has its data");
 	return;
 }
 
-$n3->pg_quorum('stop');
+pg_ctl($n3, 'stop');
 is(($n3->run('pg_quorum status'))[0], 3, 'status cannot tell on a stopped member');
 is(finding(doctor($n3), 'stopped')->{command}, 'pg_quorum start', 'the doctor knows what to do there');
-await_server($n1, "d->>'survives' = '0'");
-like($bed->wait_until('a status', sub { my ($status, $output) = $n1->run('pg_quorum status'); $status == 0 && $output =~ /\| unreachable/ && $output }),
-	qr/\AThe cluster works, but does not survive another failure\.\n.*^ n3 .*\| unreachable \| +\|/ms,
+await_server($n1, q{d @> '{"survives": 0, "members": [{"name": "n3", "reachable": false}]}'});
+like(join(': ', $n1->run('pg_quorum status')),
+	qr/\A0: The cluster works, but does not survive another failure\.\n.*^ n3 .*\| unreachable \| +\|/ms,
 	'elsewhere it ends with 0, and shows no lag for that member');
 bad_day('a stopped member', $n1, 'unreachable', 1, about => 'n3');
 
 my $data = $n2->data_dir;
-$n2->pg_quorum('stop');
+pg_ctl($n2, 'stop');
 $n2->must("cp -a $data $data.new && rm -r $data && mv $data.new $data");
-$n2->pg_quorum('start');
+pg_ctl($n2, 'start');
 await_server($n2, "d->>'role' = 'quarantined'");
 like(($n2->run('pg_quorum join --name n2'))[2], qr/is quarantined.*pg_quorum rejoin/s, '"join" names the way out of a quarantine');
 bad_day('a quarantined member', $n2, 'quarantined', 3);
@@ -129,21 +124,19 @@ $n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key
 	  . ' -addext subjectAltName=IP:' . $n3->address);
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 
-patiently("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
-$n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; ALTER SYSTEM SET pg_quorum.request_timeout = '60s'");
-$n1->sql('SELECT pg_reload_conf()');
+$n1->sql("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
+$n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; SELECT pg_reload_conf()");
 await_server($n1, has('no-space'));
 bad_day('a full store', $n1, 'no-space', 2);
-$n1->sql('ALTER SYSTEM RESET pg_quorum.request_timeout; SELECT pg_reload_conf()');
 
 # A value changes on the disk of n3.
-patiently("SELECT quorum.put('victim', 'the-true-value')");
-$bed->wait_until('the value on n3', sub { $n3->try_sql("SELECT quorum.get('victim')") });
+$n1->sql("SELECT quorum.put('victim', 'the-true-value')");
+$n3->sql('SELECT quorum.read_barrier()');
 my $store = $n3->data_dir . '/' . $n3->sql("SELECT pg_relation_filepath('quorum.mvcc')");
 $n3->sql('ALTER SYSTEM SET ignore_checksum_failure = on');
-$n3->pg_quorum('stop');
+pg_ctl($n3, 'stop');
 $n3->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/the-true/the-lies/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
-$n3->pg_quorum('start');
+pg_ctl($n3, 'start');
 configure_all("SET pg_quorum.corrupt_check_interval = '1s'");
 
 # While a third member is silent, the alarm names nobody.
@@ -153,11 +146,11 @@ $bed->wait_until('the alarm', sub {
 configure_all('RESET pg_quorum.corrupt_check_interval');
 bad_day('a member with other contents', $n1, 'corrupt', 2, about => 'n3', then => sub {
 		await_server($n3, has('removed'));
-		ok($bed->wait_until('the rejoin', sub { ($n3->run([qw(pg_quorum rejoin --yes)]))[0] == 0 }), 'it rejoins, as the finding says');
+		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)])), qr/\A0: /, 'it rejoins, as the finding says');
 	});
-is($bed->wait_until('a read', sub { $n3->try_sql("SELECT quorum.get('victim')") }), 'the-true-value', 'it has the true value again');
+is($n3->sql("SELECT quorum.get('victim')"), 'the-true-value', 'it has the true value again');
 
-$bed->wait_until('a wrong address', sub { $n1->try_sql("SELECT quorum.member_update('n3', 'host=127.0.0.1 port=5440')") });
+$n1->sql("SELECT quorum.member_update('n3', 'host=127.0.0.1 port=5440')");
 await_server($n1, has('loopback') . " AND d->>'works' = 'true'");
 bad_day('an address of the loopback', $n1, 'loopback', 1, address => $n3->address);
 
@@ -169,7 +162,7 @@ bad_day('a dead machine', $n1, 'lost-member', 1, about => 'n3', then => sub {
 		$machine{n3}->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ], stdin => $token);
 	});
 
-patiently('SELECT quorum.read_barrier()');
+$n1->sql('SELECT quorum.read_barrier()');
 delete($machine{$_})->power_cut for qw(n2 n3);
 await_server($n1, has('lost-majority'));
 like(join(': ', $n1->run('pg_quorum status')), qr/\A2: The cluster does not work/, 'status says that the cluster is down');

@@ -20,6 +20,8 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
+Psql::keep_all_sessions();
+
 my $program = "$FindBin::RealBin/../../cli/pg_quorum";
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 IPC::Run::run([ 'pg_config', '--bindir' ], '>', \my $bin);
@@ -61,7 +63,7 @@ sub psql
 	my ($i, $sql) = @_;
 	$login{$i} ||= (command("\\echo host=:HOST port=:PORT user=:USER dbname=:DBNAME\n", 'psql', '--name', "n$i", '-X'))[1] =~ s/\n//r;
 	# "renew" returns before the links are up again and a leader is elected
-	return Psql->of($login{$i}, 'psql')->run("SET pg_quorum.request_timeout = '60s'; $sql", timeout => 180);
+	return Psql->of($login{$i}, 'psql')->run("SET pg_quorum.request_timeout = '2min'; $sql", timeout => 180);
 }
 
 sub sql
@@ -90,7 +92,7 @@ sub doctor_says
 END
 {
 	my $status = $?;
-	command('', 'destroy', '--name', "n$_", '--yes') for grep { -d "$folder/home/n$_" } 1 .. 4;
+	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ]) for $folder ? glob("$folder/home/*/data") : ();
 	$? = $status;
 }
 

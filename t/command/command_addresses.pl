@@ -46,7 +46,7 @@ like(join_as($n2, $token, $n2->ipv6, $printed =~ s/'//gr), qr/^0: .*has joined/,
 like($n1->must('exec 3<>/dev/tcp/::1/2379; printf "GET /version HTTP/1.0\r\n\r\n" >&3; cat <&3'), qr/etcdserver/, 'the gateway listens on IPv6');
 
 like(join_as($n3, $n2->token, 'n3.test', '[' . $n2->ipv6 . ']'), qr/^0: .*has joined/, 'one joins under a name, with its clock ahead');
-$bed->wait_until('the votes', sub { $n1->sql('SELECT bool_or(is_learner) FROM quorum.members') eq 'f' });
+$bed->wait_until('the votes', sub { $n1->sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner') == 3 });
 is($n1->sql("SELECT string_agg(conninfo, ', ' ORDER BY name) FROM quorum.members WHERE name > 'n1' AND NOT is_learner"),
 	'host=' . $n2->ipv6 . ' port=5440, host=n3.test port=5440', 'both vote');
 $n3->pg_quorum('renew');

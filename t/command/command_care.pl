@@ -14,8 +14,11 @@ use Etcd qw(etcdctl);
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
+use QuorumCluster;
 use Test::More;
-use Time::HiRes 'sleep';
+
+Psql::keep_all_sessions();
 
 my $program = "$FindBin::RealBin/../../cli/pg_quorum";
 my $folder  = PostgreSQL::Test::Utils::tempdir_short();
@@ -24,7 +27,7 @@ my %port    = map { ($_ => PostgreSQL::Test::Cluster::get_free_port()) } qw(n1 n
 my $url     = "https://127.0.0.1:$port{api}";
 local $ENV{PG_QUORUM_HOME} = "$folder/home";
 local $ENV{PGQ_FAULTS}     = 1;
-local $ENV{PGOPTIONS}      = '-c pg_quorum.request_timeout=1min';
+local $ENV{PGOPTIONS}      = '-c pg_quorum.request_timeout=2min';
 
 # The exit status and all output of a program
 sub outcome
@@ -36,8 +39,16 @@ sub outcome
 
 sub on    { my ($name, $command, @words) = @_; return outcome('', $program, $command, '--name', $name, @words) }
 sub shell { my ($script) = @_; return outcome('', 'sh', '-ec', "cd $folder; pg_quorum() { $program \"\$@\"; }; $script") }
-sub local_psql { my ($name) = @_; return ("$bin/psql", '-XAtq', '-d', "host=$folder/home/$name/data port=$port{$name} user=postgres dbname=postgres") }
-sub sql { my ($name, $sql) = @_; return outcome($sql, local_psql($name), qw(-v ON_ERROR_STOP=1)) =~ s/\A0: |\n\z//gr }
+sub login      { my ($name) = @_; return "host=$folder/home/$name/data port=$port{$name} user=postgres dbname=postgres" }
+sub local_psql { my ($name) = @_; return ("$bin/psql", '-XAtq', '-d', login($name)) }
+
+# All output, after the status if it fails
+sub sql
+{
+	my ($name, $sql) = @_;
+	my ($status, $output, $errors) = Psql->of(login($name), "$bin/psql")->run($sql, timeout => 300, ON_ERROR_STOP => 1);
+	return (($status // 'timeout') . ": $errors$output") =~ s/\A0: //r;
+}
 
 sub as_role
 {
@@ -48,9 +59,7 @@ sub as_role
 sub eventually
 {
 	my ($what, $condition) = @_;
-	my $end = time() + $PostgreSQL::Test::Utils::timeout_default;
-	sleep(0.2) while !$condition->() && time() < $end;
-	return ok(time() < $end, $what);
+	return ok(QuorumCluster->wait_until($what, $condition), $what);
 }
 
 sub new_member { my ($name) = @_; return ('--address', '127.0.0.1', '--port', $port{$name}, '--bin', $bin) }
@@ -224,7 +233,7 @@ like(shell("pg_quorum restore --replace $_"), qr/^0: the store is at revision/, 
 is(sql('n1', $users), $mapped, 'etcd has kept the user map');
 
 # A restore that is ended between two chunks
-sub state_of { my ($pid) = @_; return shell("cat /proc/$pid/status") }
+sub state_of { my ($pid) = @_; return eval { slurp_file("/proc/$pid/status") } || 'gone' }
 
 my $fault = "$folder/home/n1/data/fault.import_chunk";
 
@@ -258,14 +267,14 @@ SKIP:
 	$restore->finish;
 	like($said, qr/nothing was restored/, 'the command says what has come of it');
 
-	eventually('its session ends', sub { state_of($backend) =~ /^1/ });
+	eventually('its session ends', sub { state_of($backend) eq 'gone' });
 	$backend = start_and_stop($start);
 	my ($psql) = shell("pgrep -P $restore->{KIDS}[0]{PID}") =~ /^0: (\d+)/;
 	$restore->signal('KILL');
 	$restore->finish;
 	stop_at_next_chunk();
 	kill('CONT', $backend);
-	eventually('psql ends after a killed command', sub { state_of($psql) =~ /^1|State:\s+Z/ });
+	eventually('psql ends after a killed command', sub { state_of($psql) =~ /^gone|State:\s+Z/ });
 	eventually('and so does the import', sub { !kill('CONT', $backend) });
 	is(sql('n1', q{SELECT quorum.get('a')}), 'newest', 'neither has changed the store');
 

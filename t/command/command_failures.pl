@@ -24,7 +24,10 @@ use JSON::PP;
 use List::Util qw(all head);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $tree   = "$FindBin::RealBin/../..";
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
@@ -32,12 +35,13 @@ my ($bin)  = run_command([qw(pg_config --bindir)]);
 my ($port, $client_port, $peer_port) = map { PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
 my ($data, $tls) = map { "$folder/home/n1/$_" } qw(data tls);
 my @program = ('env', "PG_QUORUM_HOME=$folder/home", "PG_QUORUM_BIN=$bin");
+my $psql    = Psql->of("host=$data port=$port user=postgres dbname=postgres", "$bin/psql");
 my $runs    = 0;
 note('PGQ_FAULT_SEED=' . fault_seed());
 
 sub output_of { my (@command) = @_; my $output; return IPC::Run::run(\@command, '<', \'', '>', \$output, '2>', \my $errors) ? $output =~ s/\n\z//r : '' }
 sub command   { my (@words) = @_; return output_of(@program, "$tree/cli/pg_quorum", @words) }
-sub sql       { my ($sql) = @_; return output_of("$bin/psql", qw(-XqAt -U postgres -d postgres -h), $data, '-p', $port, '-c', "SET pg_quorum.request_timeout = '2min'", '-c', $sql) }
+sub sql       { my ($sql) = @_; return ($psql->run("SET pg_quorum.request_timeout = '2min'; $sql", ON_ERROR_STOP => 1))[1] }
 sub text_of   { my ($file) = @_; return -e $file ? slurp_file($file) : '' }
 
 END { local $? = 0; command(qw(destroy --name n1 --yes)) }

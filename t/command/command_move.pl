@@ -59,7 +59,7 @@ has_moved($n1, 'another member has changed its record');
 is(move($n1), '0: ', 'that can be repeated');
 
 # n1 has just been restarted, and may have no leader yet.
-$n1->sql("SET pg_quorum.request_timeout = '60s'; SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')");
+$n1->sql("SET pg_quorum.request_timeout = '2min'; SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')");
 $n2->pg_quorum('stop');
 $n2->{number} = 50;
 $n2->set_addresses;
@@ -71,6 +71,7 @@ like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*has moved/s, 'it ca
 $n3->{number} = 100;
 $n3->set_addresses;
 has_moved($n3, 'a member moves before its machine');
+$bed->wait_until('all links', sub { $n3->sql("SELECT quorum.diagnose()->>'survives'") eq '1' });
 ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') =~ /^0: The cluster works, and survives/ }), 'the doctor finds no fault');
 
 like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum.members WHERE is_self"))[2],

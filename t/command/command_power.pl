@@ -5,6 +5,8 @@
 # draws.  PGQ_SOAK cuts at every step, which needs a higher PGQ_TAP_LIMIT; a pattern such as
 # PGQ_CASES="debian join" limits that.
 #
+# Needs: the real initdb
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -28,12 +30,12 @@ my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample  = map { ($_ => rand()) } 'create', (shuffle(qw(join leave destroy token backup restore authority move)))[0];
+my %sample  = map { ($_ => rand()) } qw(create join), (shuffle(qw(token backup restore authority move leave destroy)))[ 0, 1 ];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
 my ($cli, $bin) = Hosts::Member::folders();
 $first->create;
-$first->sql("ALTER SYSTEM SET pg_quorum.request_timeout = '60s'; SELECT pg_reload_conf()");
+$first->sql("ALTER SYSTEM SET pg_quorum.request_timeout = '2min'; SELECT pg_reload_conf()");
 $first->sql("SELECT quorum.put('kept', 'yes')");
 
 # Debian's tools are used only for programs at Debian's place.
@@ -41,7 +43,7 @@ $host->must("ln -s $bin /srv/bin && sync /srv");
 my ($layout, $token, $address, $before);
 
 sub new_member { return ('--name', 'n2', '--address', $host->ipv4, '--bin', $layout eq 'debian' ? $bin : '/srv/bin') }
-sub sql { my ($sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '60s'; $sql") }
+sub sql { my ($sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql") }
 sub tls { my ($name) = @_; return $host->read_file("/etc/pg_quorum/n2/tls/$name") }
 sub has_member { return -e $host->path('/etc/pg_quorum/n2/member') }
 sub members { my ($result) = @_; return $first->sql("SELECT FROM quorum.read_barrier(); SELECT $result FROM quorum.members") =~ s/\A\n//r }

@@ -15,7 +15,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use Hosts;
+use HostServers qw(allow_elections be_patient make_leader pg_ctl prevent_elections);
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed  = Hosts->new;
 my $seed = fault_seed();
@@ -27,17 +31,11 @@ srand($seed);
 my %dice = map { ($_ => rand()) } qw(rejoin recover replace);
 my ($cli, $bin) = Hosts::Member::folders();
 
-# The status and the output of a command.  It is repeated if it has met an election or a member
-# that was silent for a moment.
+# The status and the output of a command
 sub command
 {
 	my ($host, @arguments) = @_;
-	my $passing = qr/could not (?:remove|promote) member|reaches no majority|electing a leader|what it has: it has not started/;
-	my ($status, $output, $errors);
-	$bed->wait_until("pg_quorum @arguments", sub {
-			($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]);
-			$status == 0 || $errors !~ $passing;
-		});
+	my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]);
 	return "$status: $output\n$errors";
 }
 
@@ -85,11 +83,13 @@ $_->must("ln -s $bin /srv/bin && sync /srv") for @hosts;
 $bed->cluster(4, @bin);
 
 like($n5->join_cluster($n1, @bin, '--learner'), qr/has joined the cluster as a learner/, 'a member joins as a learner');
+be_patient(@hosts);
+prevent_elections($bed, $n3);
 like(command($n1, qw(transfer n5)), qr/^1: .*is a learner.*pg_quorum promote n5/s, 'it cannot lead');
 like(command($n2, qw(promote n5)), qr/^0: .*will get a vote.*has a vote\./s, 'it is promoted');
 like(command($n5, qw(promote n5)), qr/^0: .*has a vote already/, 'that can be repeated');
-ok($bed->wait_until('the transfer', sub { command($n2, qw(transfer n5)) =~ /^0: .*"n5" leads/s }), 'now it gets the leadership');
-ok($bed->wait_until('the transfer', sub { command($n5, 'transfer') =~ /^0: .*"n[1-4]" leads/s }), 'and gives it away');
+like(command($n2, qw(transfer n5)), qr/^0: .*"n5" leads/s, 'now it gets the leadership');
+like(command($n5, 'transfer'), qr/^0: .*"n[1-4]" leads/s, 'and gives it away');
 
 like(command($n2, qw(recover --yes)), qr/^1: .*the cluster works|^1: .*majority of the voters runs/s, 'a cluster that works is not recovered');
 like(command($n2, qw(replace n3 --yes)), qr/^1: .*"n3" is alive/s, 'a member that is alive is not replaced');
@@ -118,12 +118,14 @@ for_steps(rejoin => 5, sub {
 sub lose_majority
 {
 	my ($value) = @_;
-	$n2->pg_quorum('stop');
+	make_leader($bed, $n1);
+	pg_ctl($n2, 'stop');
 	my $revision = result($n4, "SELECT quorum.put('newer', '$value')");
-	$n4->pg_quorum('stop');
+	pg_ctl($n4, 'stop');
 	my $token = result($n1, "SELECT quorum.lock('lost $value')");
-	$_->pg_quorum('stop') for $n1, $n3, $n5;
-	$_->pg_quorum('start') for $n2, $n4;
+	pg_ctl($_, 'stop') for $n3, $n5, $n1;
+	pg_ctl($_, 'start') for $n2, $n4;
+	result($_, "SELECT true FROM quorum.status WHERE role IN ('follower', 'candidate')") for $n2, $n4;
 	return ($revision, $token);
 }
 
@@ -143,9 +145,9 @@ for my $host ($n2, $all ? $n4 : ())
 			ok(await_voters($n2, $n4), 'the survivors are a cluster');
 			is(result($n2, "SELECT value, mod_revision FROM quorum.get_kv('newer')"), "$round|$revision", 'with the newest write, at its revision');
 			cmp_ok(result($n2, "SELECT quorum.lock('lost $round')"), '>', $token + 1_000_000, 'no token is given out again');
-			ok($bed->wait_until('a refusal', sub { ($n2->psql("SELECT quorum.changes($token, 'newer')"))[2] =~ /compacted/ }), 'a watch that has seen the lost write is told');
+			like(($n2->psql("SELECT quorum.changes($token, 'newer')"))[2], qr/compacted/, 'a watch that has seen the lost write is told');
 
-			$n1->pg_quorum('start');
+			pg_ctl($n1, 'start');
 			like(command($n1, qw(recover --yes)), qr/^1: .*recovered already.*pg_quorum rejoin/s, 'a member that comes back makes no second cluster');
 			like(command($n1, qw(rejoin --yes)), qr/^0: .*writes that this cluster lacks.*has joined/s, 'it rejoins, with a warning');
 			my @back = ($n1, $n2, $n4);
@@ -161,7 +163,7 @@ is($bed->wait_until('equal hashes', sub { my %hashes = map { (($_->try_sql('SELE
 
 for_steps(replace => 7, sub {
 		my ($step) = @_;
-		$n1->pg_quorum('stop');
+		pg_ctl($n1, 'stop');
 		my ($what, $output) = cut($n2, $step, qw(replace n1));
 		my ($address, $token) = $output =~ /\A0: .*?pg_quorum join --name n1 --address ADDRESS (\S+)\n.*?token:\s+(\S+)/s;
 		ok($token, '"replace" is repeated') or diag($output);
@@ -174,8 +176,9 @@ for_steps(replace => 7, sub {
 $n1->pg_quorum('leave') if $all;
 
 # One of two has all that was acknowledged.
+allow_elections($bed, $n2);
 my $revision = result($n2, "SELECT quorum.put('last', 'write')");
-$n4->pg_quorum('stop');
+pg_ctl($n4, 'stop');
 like(command($n2, qw(recover --yes)), qr/^0: .*No acknowledged write will be lost.*works again/s, 'one of two recovers without loss');
 
 $n2->new_address;

@@ -27,7 +27,7 @@ sub quickstart
 	return $output;
 }
 
-sub on_port { my ($port, $sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '60s'; $sql", on => "host=127.0.0.1 port=$port user=postgres") }
+sub on_port { my ($port, $sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql", on => "host=127.0.0.1 port=$port user=postgres") }
 
 my $shown = quickstart('up');
 like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');

@@ -157,15 +157,19 @@ stop_unit($_) for @members;
 
 my $pki = '/etc/kubernetes/pki/etcd';
 
-# As "kubeadm init phase certs".  A further node gets the authority of the first.
+# As "kubeadm init phase certs".  A further node gets the authority of the first, and its keys, which are costly.
 sub make_certificates
 {
 	my ($host) = @_;
 	$host->must("rm -r /var/lib/etcd && install -d -m 700 /var/lib/etcd && mkdir -p $pki");
-	$host->write_file("$pki/$_", $hosts[0]->read_file("$pki/$_")) for $host == $hosts[0] ? () : qw(ca.crt ca.key);
+	$host->write_file("$pki/$_", $hosts[0]->read_file("$pki/$_")) for $host == $hosts[0] ? () : qw(ca.crt ca.key server.key peer.key healthcheck-client.key);
 	$host->must("cd $pki\n" . <<'SH', env => { NAME => $host->name, ADDRESS => $host->address });
 set -e
-make() { file=$1 name=$2; shift 2; openssl req -x509 -config /dev/null -newkey rsa:2048 -nodes -subj /CN=$name -keyout $file.key -out $file.crt "$@" 2>&1; }
+make() {
+	file=$1 name=$2; shift 2
+	[ -e $file.key ] || openssl genrsa -out $file.key 2048
+	openssl req -x509 -config /dev/null -subj /CN=$name -key $file.key -out $file.crt "$@" 2>&1
+}
 sign() { make "$@" -CA ca.crt -CAkey ca.key -addext basicConstraints=critical,CA:false -addext keyUsage=critical,digitalSignature,keyEncipherment; }
 [ -e ca.crt ] || make ca etcd-ca -addext basicConstraints=critical,CA:true -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign
 for file in server peer; do
@@ -205,7 +209,7 @@ my @tls = ('--endpoints=https://127.0.0.1:2379', "--cacert=$pki/ca.crt", "--cert
 
 make_certificates($_) for @hosts;
 my @extra_args = qw(--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 --tls-max-version=TLS1.2);
-my $first = start_pod($hosts[0], [ $hosts[0] ], qw(--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=5s), @extra_args);
+my $first = start_pod($hosts[0], [ $hosts[0] ], qw(--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=5s), @extra_args)->await_ready;
 ok(passes($hosts[0], $_), "the probe $_") for qw(/readyz /livez /health?serializable=false /health?exclude=NOSPACE&serializable=true);
 is(eventually($first, @tls, qw(put /registry/a 1)), 'OK', 'a client with a certificate writes');
 is(probe($hosts[0], '/v3/kv/range'), 404, 'the URL of the probes does not serve the store');

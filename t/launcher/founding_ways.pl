@@ -20,7 +20,7 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('ways', gateway => 1,
-	conf => "pg_quorum.founding_quorum = majority\npg_quorum.request_timeout = '60s'");
+	conf => "pg_quorum.founding_quorum = majority\npg_quorum.request_timeout = '2min'");
 my $ids = 'SELECT cluster_id, member_id FROM quorum.status';
 my $names = q{SELECT string_agg(name, ',' ORDER BY name) FROM quorum.members};
 

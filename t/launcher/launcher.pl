@@ -1,5 +1,7 @@
 # "pg_quorum etcd" as a process: its users, its signals, its data directory, and how it ends.
 #
+# Needs: the real initdb
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -156,9 +158,11 @@ is($member->sql("SELECT quorum.get('a', serializable => true)"), 2, 'so does roo
 
 $host->must('kill -KILL $(head -n 1 /srv/nameless/pg_quorum/data/postmaster.pid)');
 like($member->outcome, qr/^1: .*the server has ended by signal 9/s, 'the launcher ends with its server');
+$host->power_cut;
+$host->power_on;
 
 $member = launch(\@data)->await_ready;
-is(value($member), 2, 'root can run the member of another user');
+is(value($member), 2, 'a new instance is on the disk before it serves, and root can run that of another user');
 is($member->stop('INT'), 0, 'SIGINT stops it');
 is($host->must('find /srv/nameless ! -uid 54321'), '', 'and all files still belong to that user');
 

@@ -25,14 +25,19 @@ sub list { my ($member) = @_; return [ sort split(/\n/, $member->insist(qw(membe
 sub id_of { my ($member) = @_; return sprintf('%x', status($member)->{header}{member_id}) }
 sub status { my ($member) = @_; return decode_json($member->insist(qw(endpoint status -w json)))->[0]{Status} }
 
-# The command of a finding on the first host, once the doctor has it only once
+# The command of a finding on the first host.  A session waits until the server has it once, which costs less.
 sub advice
 {
 	my ($id) = @_;
-	return $bed->wait_until($id, sub {
-			my @found = grep { $_->{id} eq $id } @{ decode_json(($hosts[0]->run('pg_quorum doctor --json'))[1])->{findings} };
-			@found == 1 && $found[0]{command};
-		});
+	$hosts[0]->pg_quorum(qw(psql -X -c), <<"SQL");
+DO \$\$ BEGIN
+	WHILE (SELECT count(*) FROM jsonb_array_elements(quorum.diagnose()->'findings') f WHERE f->>'id' = '$id') <> 1 LOOP
+		PERFORM pg_sleep(0.25);
+		COMMIT;
+	END LOOP;
+END \$\$
+SQL
+	return join("\n", map { $_->{command} } grep { $_->{id} eq $id } @{ decode_json(($hosts[0]->run('pg_quorum doctor --json'))[1])->{findings} });
 }
 
 # Returns what etcdctl has printed.  A call that has timed out may have added the member all the same.
@@ -41,7 +46,9 @@ sub add_member
 	my ($member, $name, $url) = @_;
 	return $bed->wait_until('member add', sub {
 			$member->try_etcdctl(qw(member remove), $_) for map { /^(\w+), unstarted/ } @{ list($member) };
-			return $member->try_etcdctl(qw(member add), $name, '--peer-urls', $url);
+			my $printed = $member->try_etcdctl(qw(member add), $name, '--peer-urls', $url);
+			sleep(1) if !$printed;    # the voters must have been connected for five seconds
+			return $printed;
 		}, 180);
 }
 
@@ -55,11 +62,14 @@ sub leader
 # A new cluster
 # ---------------------------------------------------------------------------
 
-my @members = Launched->start($hosts[0], [ Launched::cluster_flags($hosts[0], \@hosts) ]);
+# The leader stays until it is stopped.
+sub start_founder { my ($host) = @_; return Launched->start($host, [ Launched::cluster_flags($host, \@hosts), qw(--election-timeout 15000) ]) }
+
+my @members = start_founder($hosts[0]);
 $members[0]->hear(qr{gateway listens on http://127\.0\.0\.1:2379}, 180);
 $hosts[0]->must('curl -s http://127.0.0.1:2379/version');
 unlike($members[0]->output, qr/ready to serve/, 'one member of three is not ready');
-push @members, map { Launched->start($_, [ Launched::cluster_flags($_, \@hosts) ]) } @hosts[ 1, 2 ];
+push @members, map { start_founder($_) } @hosts[ 1, 2 ];
 $_->await_ready for @members;
 put($members[0], qw(a 1));
 is(value($members[2], 'a'), 1, 'three are a cluster');
@@ -67,17 +77,10 @@ is_deeply([ sort map { s/^\w+, //r } @{ list($members[2]) } ], [ map { sprintf('
 	'with the names and URLs of the flags');
 is($hosts[0]->must(q{ss -Hltn 'sport = 2380' | awk '{ print $4 }'}), $hosts[0]->address . ':2380', 'a member listens for peers only where it is told to');
 
-# It may have lost an election meanwhile.
-my ($leader, $status);
-for (1 .. 5)
-{
-	$leader = leader(@members);
-	$status = $leader->stop;
-	@members = map { $_ == $leader ? $_->again->await_ready : $_ } @members;
-	last if $leader->output =~ /handing leadership over/;
-}
-is($status, 0, 'a leader stops at SIGTERM');
+my $leader = leader(@members);
+is($leader->stop, 0, 'a leader stops at SIGTERM');
 like($leader->output, qr/handing leadership over/, 'and hands over');
+@members = map { $_ == $leader ? $_->again->await_ready : $_ } @members;
 
 # ---------------------------------------------------------------------------
 # A member is replaced
@@ -158,14 +161,5 @@ ok($bed->wait_until('a refusal', sub { ($hosts[2]->run(\@login))[2] =~ /requires
 
 $hosts[0]->must([ 'cp', "/srv/pki/renewed.$_", '/srv/pki/' . $hosts[0]->address . ".$_" ]) for qw(crt key);
 ok($bed->wait_until('the new certificate', sub { certificate_of($hosts[0]) =~ /renewed/ }), 'replaced files are used without a signal');
-
-# The power fails soon after a first start.
-$hosts[2]->must([ qw(rm -r), Launched::DATA_DIR ]);
-my $single = Launched->start($hosts[2], [ '--data-dir', Launched::DATA_DIR ])->await_ready;
-put($single, qw(d 4));
-$hosts[2]->power_cut;
-$hosts[2]->power_on;
-$single = $single->again->await_ready;
-is(value($single, 'd'), 4, 'a new instance is on the disk before it serves');
 
 done_testing();

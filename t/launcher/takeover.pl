@@ -20,6 +20,8 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 local $ENV{PGQ_FAULTS} = 1;
 Psql::keep_all_sessions();
 

@@ -61,7 +61,7 @@ sub serving { my ($self) = @_; return grep { $_->{run} } $self->voters }
 sub use_etcd
 {
 	my ($self, $etcd) = @_;
-	$self->{command} = [ $etcd, qw(--logger zap --bcrypt-cost 4 --heartbeat-interval 50 --election-timeout 500 --strict-reconfig-check=false), @{ $self->{flags} } ];
+	$self->{command} = [ $etcd, qw(--logger zap --bcrypt-cost 4 --strict-reconfig-check=false), @{ $self->{flags} } ];
 	return;
 }
 

@@ -205,11 +205,11 @@ sub answer
 	return $json->encode($answer);
 }
 
-# Start the members, and return their answers
+# Start the members, and return their answers.  No election may come between those.
 sub transcript
 {
 	my ($member, @requests) = @_;
-	resume();
+	$cluster->start($_, qw(--election-timeout 15000)) for stopped();
 	$cluster->await_ready($_) for $cluster->running;
 	$cluster->settle;
 	my @lines = map { $json->encode($_) . ' ' . answer($member, $_) } @requests;

@@ -13,8 +13,12 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(be_patient);
 use List::Util qw(min sum0);
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 use constant SECONDS  => $ENV{PGQ_CROWD_SECONDS} // 2;
 use constant SPINNERS => $ENV{PGQ_CROWD_SPINNERS} // 1;
@@ -41,6 +45,9 @@ $first->create('--client-url', 'https://' . endpoint($first), '--anonymous');
 $_->join_cluster($first, '--client-url', 'https://' . endpoint($_), '--anonymous') for @others;
 $bed->wait_until('three voters', sub {
 	($first->try_sql(q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'}) // 0) == 3 }, LONG) or die "no cluster\n";
+
+# The soak runs without other tests, so it keeps the default timeout.
+be_patient(@machines) unless $ENV{PGQ_CROWD_SECONDS};
 $_->sql("CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE quorum_writer") for @machines;
 $app->write_file('/srv/ca.crt', $first->read_file('/etc/pg_quorum/n1/tls/ca.crt'));
 

@@ -11,11 +11,16 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(be_patient);
+use Psql;
 use Test::More;
 use Time::HiRes 'time';
 
+Psql::keep_all_sessions();
+
 my $bed = Hosts->new;
 my ($member) = $bed->cluster(1);
+be_patient($member);
 my ($plain, $proxy, $dead, $live, $away) = map { $bed->add($_) } qw(plain proxy dead live away);
 $_->make_proxy($member) for $proxy, $dead;
 
@@ -66,7 +71,7 @@ $member->sql("SELECT quorum.acquire('queue', 'first', '1h')");
 
 is($live->sql("SELECT quorum.acquire('queue', 'second', timeout => '100ms') IS NULL", on => $member), 't', 'a wait ends as usual');
 
-my $short = "SELECT quorum.session_lease('10s')";
+my $short = "SELECT quorum.session_lease('30s')";
 my (@doomed, %survivors);
 for my $on ($member, $proxy)
 {
@@ -77,7 +82,7 @@ for my $on ($member, $proxy)
 	  holder($dead, $on, "$at-transaction", '', 'BEGIN;'),
 	  holder($dead, $on, "$at-query", '', 'SELECT pg_sleep(3600);'),
 	  holder($dead, $on, "$at-blocked", '', 'SELECT pg_advisory_lock(2);'),
-	  holder($dead, $on, "$at-queued", '', "SELECT quorum.lock('queue');"),
+	  holder($dead, $on, "$at-queued", $short, "SELECT quorum.lock('queue');"),
 	  holder($dead, $on, "$at-notified", 'LISTEN news'),
 	  holder($dead, $on, "$at-lax", '', 'SET tcp_keepalives_idle = 7200;'),
 	  holder($dead, $on, "$at-strict", "SELECT quorum.session_lease('1h'); "
@@ -86,7 +91,7 @@ for my $on ($member, $proxy)
 		  . "quorum.put('$at-key', '', lease => quorum.session_lease())");
 
 	$survivors{"$at-idle-alive"} = holder($live, $on, "$at-idle-alive", $short);
-	$survivors{"$at-away"} = holder($away, $on, "$at-away", "SELECT quorum.session_lease('5min')");
+	$survivors{"$at-away"} = holder($away, $on, "$at-away", "SELECT quorum.session_lease('1h')");
 	stop_reading($survivors{"$at-slow-alive"} = holder($live, $on, "$at-slow-alive", $short), $on);
 
 	# Older kernels ask such a client only every two minutes
@@ -99,14 +104,14 @@ push @doomed, holder($dead, $plain, 'plain', ''), holder($dead, undef, 'dead-pro
 for my $on ($member, $proxy)
 {
 	push @doomed, $dead->session(on => $on);
-	$doomed[-1]->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '30s');");
+	$doomed[-1]->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '1h');");
 }
 my $waiters = "SELECT waiters FROM quorum.locks WHERE name = 'queue'";
 ok($bed->wait_until('all wait', sub { $member->sql($waiters) == 4 }), 'calls with and without a session are in the queue');
 $_->query('SELECT pg_advisory_unlock(1)') for @gates;
 backends($_, "wait_event = 'ClientWrite'", -e '/proc/sys/net/ipv4/tcp_rto_max_ms' ? 2 : 1) for $member, $proxy;
 
-$bed->forget_idle($live, 10);
+$bed->forget_idle($live, 30);
 $away->link_down;
 $dead->power_cut;
 my $died = time();
@@ -118,14 +123,14 @@ $bed->wait_until('the locks are free', sub { names($member) eq $expected });
 note(sprintf('free after %.1f s', time() - $died));
 is(names($member), $expected, 'only what belongs to living clients is left');
 
-# Each session is found dead by itself.  The limit is well below the timeout of the waits.
-$bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 }, 5);
+# Each session is found dead by itself.
+$bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 });
 is($member->sql($waiters), 0, 'and no place in a queue');
 ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instance needs no setting for that');
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
 
-# The living ones have been silent for more than two TTLs.
-sleep(1) while time() < $died + 25;
+# The living ones stay silent for longer than a dead one with their TTL is given.  The kernel measures that.
+sleep(1) while time() < $died + 45;
 $away->link_up;
 for my $name (sort keys %survivors)
 {

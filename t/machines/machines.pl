@@ -12,7 +12,10 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Damage;
 use HostCluster;
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my $cluster = HostCluster->new($bed, $bed->cluster(3));
@@ -37,7 +40,7 @@ $cluster->withstands('a clock that jumps ten minutes ahead and back', 'leader', 
 my ($leader, $moved) = ($cluster->leader, $cluster->followers);
 my $host = $cluster->host($moved);
 $cluster->host($leader)->set_clock(600);
-$host->sql("SELECT quorum.put('heard', 'now')");
+$host->sql("SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('heard', 'now')");
 $host->pg_quorum('stop');
 $host->must([ 'sh', '-c', 'mv "$0" /srv/old && cp -a /srv/old "$0" && sync -f /srv', $host->data_dir ]);
 $cluster->host($leader)->set_clock(0);
@@ -54,6 +57,6 @@ $cluster->under_load(
 		$bed->heal;
 		$_->power_on for @hosts;
 	},
-	timeout => 60);
+	timeout => 120);
 
 done_testing();

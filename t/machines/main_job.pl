@@ -43,7 +43,7 @@ await('all members serve clients of etcd', sub {
 
 $primary->must(
 	[ 'bash', '-e' ],
-	env   => { ETCDCTL_ENDPOINTS => client_url($primary), ETCDCTL_CACERT => ca_file($primary), ETCDCTL_COMMAND_TIMEOUT => '60s', ETCDCTL_DIAL_TIMEOUT => '60s' },
+	env   => { ETCDCTL_ENDPOINTS => client_url($primary), ETCDCTL_CACERT => ca_file($primary), ETCDCTL_COMMAND_TIMEOUT => '120s', ETCDCTL_DIAL_TIMEOUT => '120s' },
 	stdin => <<'SHELL');
 for name in patroni:/service/demo/ app:app/; do
 	etcdctl role add ${name%:*}

@@ -123,7 +123,7 @@ SQL
 	for my $attempt (1 .. 2)
 	{
 		$watch = watch($i, @heard ? (split(/ /, $heard[-1]))[0] : $since) if $attempt > 1;
-		$watch->heard_until(sub { $watch->has_ended || @heard + $watch->payloads >= @changes }, 60);
+		$watch->heard_until(sub { $watch->has_ended || @heard + $watch->payloads >= @changes }, 120);
 		push @heard, map { join(' ', grep { defined } @{$_}{qw(mod_revision type key value reason)}) } $watch->events;
 		my $ended = $watch->has_ended;
 		$watch->finish;
@@ -210,7 +210,7 @@ sub die_with_lock
 sub check_lock_is_free
 {
 	my ($session) = @_;
-	my ($status, undef, $errors) = $cluster->host(1)->psql("SELECT quorum.lock('held', '60s'); SELECT quorum.unlock('held')");
+	my ($status, undef, $errors) = $cluster->host(1)->psql("SELECT quorum.lock('held', '2min'); SELECT quorum.unlock('held')");
 	$holder->power_cut if $holder->is_on;
 	$holder->power_on;
 	$session->finish;

@@ -13,7 +13,10 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = map { $bed->add("n$_") } 1 .. 3;
@@ -54,8 +57,9 @@ $bed->isolate($one);
 writes_go_on($leader, 'a silent follower');
 ok($bed->wait_until('no reason', sub { status($leader, 'reason') eq '' }), 'the leader is well');
 my @names = map { $_->name } $leader, $other;
-$bed->wait_until('two names', sub { status($one, 'reason') =~ /reached: n\d, n\d/ });
-like(status($one, 'reason'),
+my $reason;
+$bed->wait_until('two names', sub { ($reason = status($one, 'reason')) =~ /reached: n\d, n\d/ });
+like($reason,
 	qr/^There is no leader\.  These members cannot be reached: (?:$names[0], $names[1]|$names[1], $names[0])\.$/,
 	'the follower names the others');
 $bed->heal;

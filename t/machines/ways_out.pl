@@ -10,10 +10,15 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(be_patient pg_ctl);
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
+be_patient($n1, $n2, $n3);
 $n1->sql("SELECT count(quorum.put('k/' || i, 'v')) FROM generate_series(1, 100) i");
 
 sub status_is
@@ -30,9 +35,9 @@ sub move_data
 	my ($host) = @_;
 	my $data = $host->data_dir;
 	$host->sql('SELECT quorum.read_barrier()');
-	$host->pg_quorum('stop');
+	pg_ctl($host, 'stop');
 	$host->must("cp -a $data $data.new && rm -r $data && mv $data.new $data && sync -f $data");
-	$host->pg_quorum('start');
+	pg_ctl($host, 'start');
 	return status_is($host, 'role', qr/^quarantined$/, $host->name . ' is quarantined');
 }
 
@@ -61,7 +66,7 @@ sub begin_rejoin
 	return;
 }
 
-sub address_of { my ($host) = @_; return $n3->sql("SELECT conninfo FROM quorum.members WHERE name = '" . $host->name . "'") }
+sub address_of { my ($host) = @_; return $n3->sql("SELECT quorum.read_barrier() \\g /dev/null\nSELECT conninfo FROM quorum.members WHERE name = '" . $host->name . "'") }
 
 # The setting of the first member names no other one, and an address that is not its present one.
 $n1->sql("SELECT quorum.member_update('n1', '" . (address_of($n1) . ' sslmode=verify-ca') . "')");
@@ -81,7 +86,7 @@ $bed->leader($n1, $n3);
 my $old_id = $n2->sql('SELECT member_id FROM quorum.status');
 $bed->drop([ $n1, $n3 ], $n2, only => 'new');
 $bed->drop($n2, $n1, only => 'new');
-$n2->pg_quorum($_) for qw(stop start);
+pg_ctl($n2, 'restart');
 begin_rejoin($n2, 'role', qr/^joining$/, 'n2 asks to join');
 ok($bed->wait_until('a learner', sub { $n3->sql("SELECT is_learner FROM quorum.members WHERE name = 'n2'") eq 't' }),
 	'a member asks one that its setting does not name');
@@ -109,7 +114,7 @@ votes_again($n1, 'it finishes by itself after a power cut');
 move_data($n1);
 $n2->power_cut;
 $n3->sql('ALTER ROLE quorum_peer NOLOGIN');
-my (undef, undef, $error) = $n1->psql('SELECT quorum.rejoin()');
+my (undef, undef, $error) = $n1->psql("SET pg_quorum.request_timeout = '30s'; SELECT quorum.rejoin()");
 like($error, qr/57P03/, 'without a quorum, rejoin() fails');
 like($error, qr/Member "n3":[^\n]*not permitted to log in/, 'it names a refused login');
 like($error, qr/Member "n2":/, 'and a member that does not answer');

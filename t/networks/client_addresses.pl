@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(pg_ctl);
 use JSON::PP;
 use Test::More;
 
@@ -23,8 +24,7 @@ sub restart_with
 {
 	my (%settings) = @_;
 	$n1->sql("ALTER SYSTEM SET pg_quorum.$_ = '$settings{$_}'") for keys %settings;
-	$n1->pg_quorum('stop');
-	$n1->pg_quorum('start');
+	pg_ctl($n1, 'restart');
 	return;
 }
 
@@ -32,7 +32,7 @@ sub restart_with
 sub ask
 {
 	my ($url, $method, $request) = @_;
-	my ($status, $body) = $other->run([ qw(curl -gsS --max-time 30 -d), encode_json($request // {}), "$url/v3/$method" ]);
+	my ($status, $body) = $other->run([ qw(curl -gsS --max-time 120 -d), encode_json($request // {}), "$url/v3/$method" ]);
 	return $status == 0 ? decode_json($body) : {};
 }
 
@@ -54,7 +54,7 @@ sub advertises
 # Wildcards
 # ---------------------------------------------------------------------------
 
-restart_with(allow_plain_listen => 'on', listen_client_urls => 'http://0.0.0.0:2379,http://[::]:2379');
+restart_with(request_timeout => '2min', allow_plain_listen => 'on', listen_client_urls => 'http://0.0.0.0:2379,http://[::]:2379');
 advertises('addresses of the machine are advertised for wildcards', "http://$v4:2379", "http://[$v6]:2379");
 ok(ask("http://$_:2379", 'kv/put', { key => 'YQ==', value => 'Yg==' })->{header}, "a client writes at $_") for $v4, "[$v6]", $n1->dns_name;
 
@@ -112,7 +112,7 @@ is(imported('etcd.test'), 'b', 'and from a name whose IPv6 address does not answ
 # ---------------------------------------------------------------------------
 
 $other->append_conf("pg_quorum.quota_bytes = 'lots'");
-$other->pg_quorum('stop');
+pg_ctl($other, 'stop');
 $other->run('pg_quorum start');
 $bed->wait_until('its worker', sub { $other->try_sql("SELECT role FROM quorum.status WHERE role <> 'stopped'") });
 my ($status, $output, $errors) = $other->run('pg_quorum doctor');

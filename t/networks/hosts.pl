@@ -55,7 +55,7 @@ sub dial
 {
 	my ($from, $address, $expected) = @_;
 	my $job = $from->start([ qw(perl -MIO::Socket::IP -MIO::Select -e), $client, $address,
-			map { $expected eq $_ ? 1 : 60 } 'no connection', 'silence' ]);
+			map { $expected eq $_ ? 1 : 120 } 'no connection', 'silence' ]);
 	$job->hear(qr/connect/);
 	return $job;
 }

@@ -11,7 +11,10 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use HostCluster;
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my $cluster = HostCluster->new($bed, $bed->cluster(3));

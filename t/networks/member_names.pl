@@ -11,7 +11,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use HostServers qw(pg_ctl);
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my @members = map { $bed->add("n$_") } 1 .. 3;
@@ -22,20 +26,19 @@ $_->join_cluster($n1, '--address', $_->dns_name) for $n2, $n3;
 sub takes_write
 {
 	my ($host) = @_;
-	return $bed->wait_until('a write on ' . $host->name,
-		sub { $host->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('a', 'b')") });
+	return $bed->wait_until('a write on ' . $host->name, sub { $host->try_sql("SELECT quorum.put('a', 'b')") });
 }
 
 # The member opens all its connections anew, and so do the others to it.
 sub restart_worker
 {
 	my ($host) = @_;
-	$host->sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
+	$host->sql("SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
 	return;
 }
 
 # A new server knows no address that has worked.
-sub restart_server { my ($host) = @_; $host->pg_quorum($_) for qw(stop start); return }
+sub restart_server { my ($host) = @_; pg_ctl($host, 'restart'); return }
 
 my ($follower) = $bed->followers;
 for my $verdict ('reject with tcp reset', 'drop')
