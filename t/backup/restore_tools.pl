@@ -78,7 +78,8 @@ $host->sql('ALTER DATABASE template1 IS_TEMPLATE false; DROP DATABASE template1'
 pg_ctl($host, 'restart');
 $bed->leader;
 
-my $rsync = "rsync -a --delete backup/ $data/";
+# By default rsync passes over a file that has changed within the second of its backup.
+my $rsync = "rsync -a --modify-window=-1 --delete backup/ $data/";
 my $by_content = "rsync -a --checksum --delete backup/ $data/";
 my $without_library = "pg_ctl -D $data -l /srv/plain.log -o '--config-file=@{[ $host->config_dir ]}/postgresql.conf -c shared_preload_libraries=' start;"
   . " pg_ctl -D $data stop";
