@@ -104,7 +104,7 @@ push @doomed, holder($dead, $plain, 'plain', ''), holder($dead, undef, 'dead-pro
 for my $on ($member, $proxy)
 {
 	push @doomed, $dead->session(on => $on);
-	$doomed[-1]->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '1h');");
+	$doomed[-1]->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '30s');");
 }
 my $waiters = "SELECT waiters FROM quorum.locks WHERE name = 'queue'";
 ok($bed->wait_until('all wait', sub { $member->sql($waiters) == 4 }), 'calls with and without a session are in the queue');
@@ -126,6 +126,8 @@ is(names($member), $expected, 'only what belongs to living clients is left');
 # Each session is found dead by itself.
 $bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 });
 is($member->sql($waiters), 0, 'and no place in a queue');
+like($_->server_log, qr/connection to client lost\n.*STATEMENT: +SELECT quorum\.acquire\('queue'/, $_->name . ': the wait has not ended by its timeout')
+  for $member, $proxy;
 ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instance needs no setting for that');
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
 

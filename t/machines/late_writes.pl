@@ -88,7 +88,7 @@ $session{holder}->query("SELECT quorum.lock('job')");
 $session{commit}->query("SET pg_quorum.commit_mode = on_commit; BEGIN; UPDATE account SET balance = 1; SELECT quorum.put('commit', 'v1')");
 $session{lock}->send_line("SELECT quorum.lock('taken');");
 $session{stream}->send_line("CALL quorum.watch_stream('quiet');");
-$session{read}->send_line("SELECT 'woken by ' || value FROM quorum.wait('read', timeout => '1h');");
+$session{read}->send_line("SELECT 'woken by ' || value FROM quorum.wait('read', timeout => '30s');");
 $bed->wait_until('three calls wait', sub {
 	$first->sql("SELECT count(*) FROM pg_stat_activity WHERE $of_proxy AND wait_event_type = 'Extension'") == 3 });
 
