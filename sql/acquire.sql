@@ -15,60 +15,61 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 
 -- The same holder gets the same token again, another one gets none
-SELECT quorum.acquire('report', 'w1') AS t1 \gset
-SELECT :t1 > 0 AS acquired, quorum.acquire('report', 'w1') = :t1 AS same, quorum.acquire('report', 'w2');
-SELECT quorum.acquire('report', 'w2', timeout => '0.1s');
+SELECT quorum.acquire('report', 'w1', '1h') AS t1 \gset
+SELECT :t1 > 0 AS acquired, quorum.acquire('report', 'w1', '1h') = :t1 AS same, quorum.acquire('report', 'w2', '1h');
+SELECT quorum.acquire('report', 'w2', '1h', timeout => '0.1s');
 SELECT name, token = :t1 AS token, waiters, holder_name FROM quorum.locks;
 SELECT seconds, extract(epoch FROM left_over) BETWEEN seconds - 1 - extract(epoch FROM clock_timestamp() - statement_timestamp()) AND seconds AS promised
-FROM (VALUES (1, 15, quorum.renew('report', :t1)), (2, 40, quorum.renew('report', :t1, ttl => '40s')), (3, 40, quorum.renew('report', :t1))) r (i, seconds, left_over) ORDER BY i;
+FROM (VALUES (1, 3600, quorum.renew('report', :t1)), (2, 4000, quorum.renew('report', :t1, ttl => '4000s')), (3, 4000, quorum.renew('report', :t1))) r (i, seconds, left_over) ORDER BY i;
 SELECT quorum.assert_token('report', :t1) = :t1 AS valid;
 SELECT quorum.release('report', :t1), quorum.release('report', :t1), quorum.renew('report', :t1);
 SELECT count(*) FROM quorum.locks;
 SELECT count(*) FROM quorum.leases;
 
 -- Tokens only grow, whoever comes next
-SELECT quorum.acquire('report', 'w1') AS t2 \gset
+SELECT quorum.acquire('report', 'w1', '1h') AS t2 \gset
 SELECT :t2 > :t1 AS greater, quorum.release('report', :t1), quorum.renew('report', :t1);
 SELECT quorum.release('report', :t2);
 
 -- One queue with the locks of sessions
+SELECT quorum.session_lease('1h') \gset
 SELECT quorum.lock('report') AS t3 \gset
-SELECT quorum.acquire('report', 'w1');
+SELECT quorum.acquire('report', 'w1', '1h');
 SELECT state, message, hint FROM error_of(format($$SELECT quorum.release('report', %s)$$, :t3));
 SELECT state, message, hint FROM error_of(format($$SELECT quorum.renew('report', %s)$$, :t3));
 SELECT quorum.unlock('report');
-SELECT quorum.acquire('report', 'w1') > 0 AS acquired, quorum.try_lock('report');
+SELECT quorum.acquire('report', 'w1', '1h') > 0 AS acquired, quorum.try_lock('report');
 SELECT quorum.release('report', token) FROM quorum.locks;
 
 -- A capacity.  A name of digits is no number of permits.
-SELECT quorum.acquire('pool', h, capacity => 2) > 0 AS acquired FROM unnest(ARRAY['5', 'b', 'c']) h;
+SELECT quorum.acquire('pool', h, '1h', capacity => 2) > 0 AS acquired FROM unnest(ARRAY['5', 'b', 'c']) h;
 -- The manual's query for all holders
-SELECT holder_name, token = quorum.acquire('pool', holder_name, capacity => 2) AS its_token
+SELECT holder_name, token = quorum.acquire('pool', holder_name, '1h', capacity => 2) AS its_token
 FROM (SELECT value_json ->> 'holder' AS holder_name, create_revision AS token, lease
 	FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY token) AS places;
 -- assert_token() knows the capacity, unless it is given another one
-SELECT quorum.assert_token('pool', quorum.acquire('pool', h, capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
-SELECT state FROM error_of($$SELECT quorum.assert_token('pool', quorum.acquire('pool', 'b', capacity => 2), capacity => 1)$$);
+SELECT quorum.assert_token('pool', quorum.acquire('pool', h, '1h', capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
+SELECT state FROM error_of($$SELECT quorum.assert_token('pool', quorum.acquire('pool', 'b', '1h', capacity => 2), capacity => 1)$$);
 SELECT quorum.semaphore_acquire('pool', 3) AS third \gset
 SELECT state, detail, hint FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :third));
 SELECT quorum.semaphore_release('pool');
 -- It ignores the capacity of a lock below this one.  A holder can change its capacity.
-SELECT quorum.acquire('pool/below', 'x', capacity => 5) AS below \gset
+SELECT quorum.acquire('pool/below', 'x', '1h', capacity => 5) AS below \gset
 SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :below));
-SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b', capacity => 4) > 0 AS acquired;
+SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b', '1h', capacity => 4) > 0 AS acquired;
 SELECT value FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY create_revision;
-SELECT quorum.release('pool', quorum.acquire('pool', '5', capacity => 2));
-SELECT quorum.acquire('pool', 'c', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', capacity => 2);
-SELECT quorum.release('pool', quorum.acquire('pool', h, capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
+SELECT quorum.release('pool', quorum.acquire('pool', '5', '1h', capacity => 2));
+SELECT quorum.acquire('pool', 'c', '1h', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', '1h', capacity => 2);
+SELECT quorum.release('pool', quorum.acquire('pool', h, '1h', capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
 
 -- If its key is deleted, the hold is lost, and its lease is no obstacle
-SELECT quorum.acquire('gone', 'w1') AS t4 \gset
+SELECT quorum.acquire('gone', 'w1', '1h') AS t4 \gset
 SELECT quorum.delete('gone/', prefix => true);
-SELECT quorum.renew('gone', :t4), quorum.release('gone', :t4), quorum.acquire('gone', 'w1') > :t4 AS greater;
-SELECT quorum.release('gone', quorum.acquire('gone', 'w1'));
+SELECT quorum.renew('gone', :t4), quorum.release('gone', :t4), quorum.acquire('gone', 'w1', '1h') > :t4 AS greater;
+SELECT quorum.release('gone', quorum.acquire('gone', 'w1', '1h'));
 
 -- An administrator takes a lock away, as in the manual: the holder sees the loss
-SELECT quorum.acquire('stuck', 'w1') AS t5 \gset
+SELECT quorum.acquire('stuck', 'w1', '1h') AS t5 \gset
 SELECT quorum.lease_revoke(holder) AS revoked FROM quorum.locks WHERE name = 'stuck';
 SELECT quorum.release('stuck', :t5);
 
@@ -85,13 +86,13 @@ SELECT quorum.delete('nightly/', prefix => true);
 
 -- Confirmations
 SELECT * FROM quorum.wait_confirmed('config', 10);
-SELECT quorum.confirm('config', 'app1', 10), quorum.confirm('config', 'app2', 7), quorum.confirm('config', 'app3', 12);
+SELECT quorum.confirm('config', 'app1', 10, '1h'), quorum.confirm('config', 'app2', 7, '1h'), quorum.confirm('config', 'app3', 12, '1h');
 SELECT * FROM quorum.wait_confirmed('config', 10, timeout => '0') ORDER BY 1;
 SELECT quorum.wait_confirmed('config', 13, timeout => '0.05s') AS late ORDER BY 1;
 SELECT quorum.revision() AS before \gset
-SELECT quorum.confirm('config', 'app2', 10);
+SELECT quorum.confirm('config', 'app2', 10, '1h');
 SELECT * FROM quorum.wait_confirmed('config', 10);
-SELECT quorum.confirm('config', 'app2', 10), quorum.revision() - :before AS writes;
+SELECT quorum.confirm('config', 'app2', 10, '1h'), quorum.revision() - :before AS writes;
 SELECT key, value FROM quorum.range('config/', prefix => true);
 SELECT count(quorum.lease_revoke(id)) > 0 AS revoked FROM quorum.leases;
 
@@ -122,10 +123,10 @@ SELECT quorum.role_grant_permission('jobs', 'readwrite', 'jobs/', prefix => true
 SELECT quorum.role_grant_permission('jobs', 'read', 'look/', prefix => true);
 SELECT quorum.auth_enable();
 SET SESSION AUTHORIZATION regress_acquire;
-SELECT quorum.acquire('jobs', 'w1') AS jobs \gset
-SELECT quorum.renew('jobs', :jobs) > '14s' - (clock_timestamp() - statement_timestamp()) AS renewed, quorum.release('jobs', :jobs);
-SELECT state, message FROM error_of($$SELECT quorum.acquire('admin', 'w1')$$);
-SELECT state, message FROM error_of($$SELECT quorum.acquire('look', 'w1')$$);
+SELECT quorum.acquire('jobs', 'w1', '1h') AS jobs \gset
+SELECT quorum.renew('jobs', :jobs) > '3599s' - (clock_timestamp() - statement_timestamp()) AS renewed, quorum.release('jobs', :jobs);
+SELECT state, message FROM error_of($$SELECT quorum.acquire('admin', 'w1', '1h')$$);
+SELECT state, message FROM error_of($$SELECT quorum.acquire('look', 'w1', '1h')$$);
 SELECT state, message FROM error_of($$SELECT quorum.confirm('look', 'w1', 1)$$);
 SELECT state, message FROM error_of($$SELECT quorum.once('look/x')$$);
 SELECT quorum.once('jobs/x');
@@ -140,7 +141,12 @@ DROP FUNCTION error_of;
 -- A new store gives out the same tokens, and they were not released
 DROP EXTENSION pg_quorum;
 CREATE EXTENSION pg_quorum;
-SELECT quorum.release('again', quorum.acquire('again', 'w1')), quorum.revision();
+SELECT quorum.release('again', quorum.acquire('again', 'w1', '1h')), quorum.revision();
 DROP EXTENSION pg_quorum;
 CREATE EXTENSION pg_quorum;
-SELECT quorum.acquire('again', 'w1'), quorum.delete('again/', prefix => true), quorum.release('again', 2);
+SELECT quorum.acquire('again', 'w1', '1h'), quorum.delete('again/', prefix => true), quorum.release('again', 2);
+
+-- The default TTLs.  The leases may have expired by the time of the query.
+SELECT max(index) AS before FROM quorum.raft_log \gset
+SELECT quorum.acquire('default', 'w1'), quorum.confirm('seen', 'w1', 1) \gset
+SELECT request #>> '{leased_put,ttl}' AS ttl FROM quorum.raft_log WHERE index > :before AND request ? 'leased_put' ORDER BY index;

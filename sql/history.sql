@@ -22,7 +22,7 @@ SELECT count(*) FROM quorum.history('a', serializable => true);
 
 -- revisions
 SELECT quorum.revision(), quorum.revision(serializable => true), quorum.read_barrier(),
-	quorum.read_barrier(timeout => '1s'), quorum.compacted_revision(serializable => true);
+	quorum.read_barrier(timeout => '2min'), quorum.compacted_revision(serializable => true);
 
 -- compaction keeps what is live at its revision
 SELECT quorum.compact(5);

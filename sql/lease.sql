@@ -17,13 +17,14 @@ RESET client_min_messages;
 \pset null '-'
 
 -- the three forms of lease_grant, and what is in them
+SELECT clock_timestamp() AS began \gset
 SELECT quorum.lease_grant('1 hour', id => 11);
-SELECT quorum.lease_grant(interval '90 s', id => 12);
-SELECT quorum.lease_grant(100, id => 13);
-SELECT quorum.lease_grant(100::bigint, id => 14);
-SELECT quorum.lease_grant('61', id => 15);
+SELECT quorum.lease_grant(interval '900 s', id => 12);
+SELECT quorum.lease_grant(1000, id => 13);
+SELECT quorum.lease_grant(1000::bigint, id => 14);
+SELECT quorum.lease_grant('601', id => 15);
 SELECT quorum.lease_grant(ttl => '1 day', id => 9223372036854775807);
-SELECT id, granted, remaining BETWEEN granted - interval '30 s' AND granted AS remaining, keys
+SELECT id, granted, remaining BETWEEN granted - interval '1 s' - (clock_timestamp() - :'began') AND granted AS remaining, keys
 FROM quorum.leases ORDER BY id;
 
 -- an id of the store's choosing
@@ -34,7 +35,7 @@ SELECT count(*) FROM quorum.leases;
 
 -- what is too short is raised to the minimum, part of a second counts as one
 SELECT quorum.lease_grant('1 ms', id => 16);
-SELECT quorum.lease_grant('60.001 s', id => 17);
+SELECT quorum.lease_grant('600.001 s', id => 17);
 -- the first one may have expired by now
 SELECT request -> 'lease_grant' AS granted FROM quorum.raft_log WHERE request #>> '{lease_grant,ID}' = '16';
 SELECT id, granted FROM quorum.lease_ttl(17);
@@ -67,7 +68,7 @@ SELECT key, lease FROM quorum.range('l/', range_end => 'l/g', keys_only => true)
 -- keepalive
 SELECT clock_timestamp() AS asked \gset
 SELECT quorum.lease_keepalive(12);
-SELECT remaining > interval '89 s' - (clock_timestamp() - :'asked') AND remaining <= granted AS renewed
+SELECT remaining > interval '899 s' - (clock_timestamp() - :'asked') AND remaining <= granted AS renewed
 FROM quorum.lease_ttl(12);
 
 -- the end: all keys in one revision, in their order

@@ -66,6 +66,7 @@ SELECT quorum.unlock('a'), quorum.resign('e'), quorum.semaphore_release('s'), qu
 SELECT count(*) FROM quorum.locks;
 
 -- A lock: the key is the name, a slash and the lease in hexadecimal, without a value
+SELECT quorum.end_session_lease(), quorum.session_lease('1h') \gset
 SELECT quorum.lock('a') AS a \gset
 SELECT key = 'a/' || to_hex(quorum.session_lease()) AS key, value, create_revision = :a AS token,
 	lease = quorum.session_lease() AS lease
@@ -216,9 +217,11 @@ SELECT quorum.lock('l2') > 0 AS locked;
 SELECT quorum.lease_revoke(quorum.session_lease());
 SELECT count(*) FROM quorum.locks;
 SELECT state, message, detail, hint FROM error_of($$SELECT quorum.lock('l2')$$);
+SELECT quorum.session_lease('1h') \gset
 SELECT quorum.unlock('l1'), quorum.lock('l2') > 0 AS locked_anew, quorum.unlock('l2');
 SELECT quorum.lock('l1') > 0 AS locked;
 DISCARD ALL;
+SELECT quorum.session_lease('1h') \gset
 SELECT quorum.unlock('l1'), quorum.lock('l1') > 0 AS locked_anew;
 
 -- Where nothing may be written
@@ -258,6 +261,7 @@ RESET ROLE;
 SELECT quorum.end_session_lease(), quorum.unlock('l1');
 
 -- Users of the store: reading and writing the queue is what a lock takes
+SELECT quorum.session_lease('1h') \gset
 SELECT quorum.lock('admin') > 0 AS locked;
 CREATE ROLE regress_locks LOGIN IN ROLE quorum_writer;
 SELECT quorum.user_add('root', 'pw'), quorum.user_grant_role('root', 'root');
@@ -268,6 +272,7 @@ SELECT quorum.role_grant_permission('jobs', 'read', 'look/', prefix => true);
 SELECT quorum.auth_enable();
 SELECT quorum.end_session_lease();
 SET SESSION AUTHORIZATION regress_locks;
+SELECT quorum.session_lease('1h') \gset
 SELECT quorum.lock('jobs') AS jobs \gset
 SELECT quorum.assert_token('jobs', :jobs), quorum.try_lock('jobs') = :jobs AS same;
 SELECT state, message FROM error_of($$SELECT quorum.lock('admin')$$);

@@ -170,7 +170,7 @@ DROP FUNCTION guarded;
 TRUNCATE work;
 
 -- a fenced-off holder, also if the transaction writes to tables alone
-SELECT quorum.acquire('job', 'w1') AS token \gset
+SELECT quorum.acquire('job', 'w1', '1h') AS token \gset
 BEGIN;
 INSERT INTO work VALUES ('done');
 SELECT quorum.assert_token('job', :token) = :token AS held;
@@ -178,7 +178,7 @@ COMMIT;
 BEGIN;
 INSERT INTO work VALUES ('too late');
 SELECT quorum.assert_token('job', :token) = :token AS held;
-SELECT * FROM dblink('other', format($$SELECT quorum.release('job', %s), quorum.acquire('job', 'w2') > 0$$, :token)) AS t(released boolean, acquired boolean);
+SELECT * FROM dblink('other', format($$SELECT quorum.release('job', %s), quorum.acquire('job', 'w2', '1h') > 0$$, :token)) AS t(released boolean, acquired boolean);
 COMMIT;
 SELECT * FROM work;
 SELECT dblink_disconnect('other');

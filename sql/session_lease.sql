@@ -32,7 +32,7 @@ DROP ROLE lease_nobody;
 
 -- a session has one lease, whatever becomes of the transaction
 BEGIN;
-SELECT quorum.session_lease('30s') > 0 AS granted;
+SELECT quorum.session_lease('1h') > 0 AS granted;
 ROLLBACK;
 SELECT quorum.session_lease() AS lease \gset
 SELECT quorum.session_lease('2s') = :lease AS the_same, quorum.session_lease(NULL) = :lease AS still;
@@ -51,7 +51,7 @@ END
 $$;
 SELECT quorum.count('session/', prefix => true);
 -- a pooler's reset ends it too, and the next one is another
-SELECT quorum.session_lease() <> :lease AS another;
+SELECT quorum.session_lease('1h') <> :lease AS another;
 SELECT quorum.put('session/key', 'v', lease => quorum.session_lease()) > 0 AS put;
 DISCARD ALL;
 SELECT quorum.end_session_lease();
@@ -66,10 +66,10 @@ $$;
 SELECT quorum.count('session/', prefix => true);
 
 -- many at a time; what does not exist is null
-SELECT quorum.lease_grant(30::bigint, 1001) AS one, quorum.lease_grant(40::bigint, 1002) AS two;
+SELECT quorum.lease_grant(300::bigint, 1001) AS one, quorum.lease_grant(400::bigint, 1002) AS two;
 SELECT quorum.lease_keepalive_many('{1002, 7, 1001, NULL, 0}');
 SELECT quorum.lease_keepalive_many('{}');
-SELECT array_length(a, 1) AS asked, count(*) FILTER (WHERE t = 30) AS alive
+SELECT array_length(a, 1) AS asked, count(*) FILTER (WHERE t = 300) AS alive
 FROM (SELECT quorum.lease_keepalive_many(array_fill(1001::bigint, '{10000}')) AS a) q, unnest(a) t GROUP BY 1;
 SELECT quorum.lease_revoke(1001), quorum.lease_revoke(1002);
 SELECT quorum.lease_keepalive_many('{1001,1002}');

@@ -15,6 +15,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 missing("drivers/$_") and plan(skip_all => missing("drivers/$_")) for qw(frameworks drizzle);
 
 my $top  = "$FindBin::RealBin/../..";

@@ -21,6 +21,9 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 use constant { SHORT => 4, LONG => 3600, LIMIT => 240 };
 
+# The seconds for which the libraries wait for a reply
+use constant REPLY => 5;
+
 my $built   = "$program_folder/libraries";
 my %command = (
 	psycopg => [ "$built/python/package/bin/python", "$built/python/worker.py" ],
@@ -97,7 +100,7 @@ my @jobs;
 sub start
 {
 	my ($worker, $command, @arguments) = @_;
-	my $job = { worker => $worker, id => $command . @jobs, name => "$worker->{name}: ", arguments => \@arguments };
+	my $job = { worker => $worker, id => $command . @jobs, name => "$worker->{name}: ", began => now() };
 	$job->{lock} = $arguments[0] if $command =~ /^(?:lock|quiet|lead)$/;
 	$worker->{process}->send_line(join(' ', $command =~ s/quiet/lock/r, $job->{id}, @arguments));
 	push @jobs, $job;
@@ -110,8 +113,14 @@ sub order { my ($command, @some) = @_; $_->{worker}{process}->send_line("$comman
 sub said
 {
 	my ($job, $event) = @_;
-	my @lines = $job->{worker}{process}->output =~ /^$job->{id} $event ?(.*)\n/mg;
-	return @lines;
+	my $worker = $job->{worker};
+	my $new    = substr($worker->{process}->output, $worker->{read} // 0);
+	while ($new =~ /^((\w*+) ?(\w*+) ?(.*)\n)/mg)
+	{
+		$worker->{read} += length($1);
+		push @{ $worker->{said}{$2}{$3} }, $4;
+	}
+	return @{ $worker->{said}{ $job->{id} }{$event} // [] };
 }
 
 sub latest { my ($job, $event) = @_; return (said($job, $event))[-1] }
@@ -132,14 +141,20 @@ sub ends
 	return;
 }
 
-# A call that does not try for long can fail on a slow machine.  It must give this result at some time.
+# Calls that do not try for long.  One that has rightly given up waiting for a reply is made again;
+# any other result counts.
 sub gives
 {
 	my ($result, $name, @calls) = @_;
 	my @running = map { start(@$_) } @calls;
 	for my $i (0 .. $#calls)
 	{
-		for (1 .. 5) { $running[$i] = start(@{ $calls[$i] }) if hear($running[$i], 'ended') ne $result }
+		await('a reply in time', sub {
+			my $end = hear($running[$i], 'ended');
+			return 1 if $end eq $result || $end !~ /^unknown | -$/ || now() - $running[$i]{began} < REPLY;
+			$running[$i] = start(@{ $calls[$i] });
+			return 0;
+		});
 	}
 	ends($result, $name, @running);
 	return;

@@ -16,6 +16,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 my %reason = map { $_ => scalar missing("libraries/$_") } qw(python node go);
 plan(skip_all => $reason{python}) unless grep { !$_ } values %reason;
 

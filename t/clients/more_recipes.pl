@@ -16,7 +16,7 @@ use Test::More;
 my %reason = (java => scalar missing('drivers/java'), map { $_ => scalar missing("libraries/$_") } qw(go node));
 plan(skip_all => "node: $reason{node}") unless grep { !$_ } values %reason;
 
-my ($cluster, undef, $pooler) = start_servers();
+my ($cluster, undef, $pooler) = start_servers(members => 1);
 local $ENV{JDBC_URL}  = "jdbc:postgresql://127.0.0.1:$ENV{PGPORT}/postgres?user=$ENV{PGUSER}&prepareThreshold=0";
 local $ENV{NODE_PATH} = "$program_folder/libraries/node/package/node_modules";
 
@@ -24,7 +24,7 @@ local $ENV{NODE_PATH} = "$program_folder/libraries/node/package/node_modules";
 my %command = (
 	node => [ 'node', program('leader-election', 'js') ],
 	go   => ["$program_folder/libraries/go/package/leader"],
-	java => [ 'java', '-XX:TieredStopAtLevel=1', '-cp', "$program_folder/drivers/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
+	java => [ 'java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', "$program_folder/drivers/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
 my %candidates;
 my $first = psql("SELECT quorum.acquire('reports', 'test', ttl => '1h')");
 for my $language (sort keys %command)

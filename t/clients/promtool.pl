@@ -20,7 +20,10 @@ my $promtool = etcd_tool('promtool') or plan(skip_all => 'needs promtool');
 
 my $files   = "$FindBin::RealBin/../../monitoring";
 my $cluster = QuorumCluster->new('monitoring', gateway => 1)->start;
-my $metrics = HTTP::Tiny->new(no_proxy => '127.0.0.1')->get('http://' . $cluster->endpoint($cluster->leader) . '/metrics')->{content};
+my $metrics;
+$cluster->wait_until('the metrics of a leader', sub {
+	$metrics = HTTP::Tiny->new(no_proxy => '127.0.0.1')->get('http://' . $cluster->endpoint($cluster->leader) . '/metrics')->{content};
+	$metrics =~ /^etcd_server_is_leader 1$/m });
 $cluster->stop;
 
 my @panels = map { $_->{targets}[0]{expr} } @{ decode_json(slurp_file("$files/dashboard.json"))->{panels} };

@@ -20,6 +20,7 @@ use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
+use Leases qw(await_lessor lease_term);
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -27,7 +28,7 @@ use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('gateway_lease', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('gateway_lease', gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.lease_checkpoint_interval = '1d'")->start;
 my @members = $cluster->members;
 my %grpc    = map { $_ => Grpc->new($cluster->endpoint($_)) } @members;
 my ($true)  = (JSON::XS::true);
@@ -55,6 +56,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	is($granted->{header}{revision}, $before, 'a grant makes no revision');
 	isnt(grant(TTL => 600)->{ID}, $granted->{ID}, 'another id next time');
 	my $from = time();
+	my $term = lease_term($cluster, 1);
 	is(grant(TTL => 600, ID => 1234)->{ID}, 1234, 'an id of the client');
 	is(any()->refusal('Lease/LeaseGrant', { TTL => 5, ID => 1234 }), '9 etcdserver: lease already exists', '... which must be new');
 	is(any()->refusal('Lease/LeaseGrant', { TTL => 9_000_000_001 }), '11 etcdserver: too large lease TTL', 'a TTL that is too long');
@@ -71,7 +73,8 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 	put("l/$_", 1234) for qw(b a);
 	my $time = ttl(1234, keys => $true);
-	ok($time->{TTL} >= 599 - (time() - $from) && $time->{TTL} < 600, 'the time that is left, in whole seconds');
+	my $added = $cluster->current_sql(1, 'SELECT term FROM quorum.status') == $term ? 0 : 1;    # by a new leader
+	ok($time->{TTL} >= 599 - (time() - $from) && $time->{TTL} < 600 + $added, 'the time that is left, in whole seconds');
 	is($time->{grantedTTL}, 600, 'the time that was granted');
 	is(join(' ', map { unb64($_) } @{ $time->{keys} }), 'l/a l/b', 'its keys');
 	is(ttl(1234)->{keys}, undef, '... for those who ask for them');
@@ -102,16 +105,16 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 		# one of two seconds may have expired since
 		$grpc{1}->call('Lease/LeaseRevoke', { ID => $lease->{ID} });
 	}
-	grant(TTL => 300, ID => 1);
-	grant(TTL => 100, ID => 2);
-	grant(TTL => 200, ID => 3);
+	grant(TTL => 3000, ID => 1);
+	grant(TTL => 1000, ID => 2);
+	grant(TTL => 2000, ID => 3);
 	$cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 	is(listed($_), '2 3 1', "n$_ lists leases, those that expire soonest first") for @members;
 	$grpc{1}->done('Lease/LeaseRevoke', { ID => $_ }) for 1 .. 3;
 	for (1 .. 10)
 	{
 		my $client = RawClient->http2($cluster->endpoint(1));
-		$client->call(2 * $_ + 1, '/etcdserverpb.Lease/LeaseGrant', "\x08\x90\x1c") for 0 .. 249;    # TTL 3600
+		$client->call(2 * $_ + 1, '/etcdserverpb.Lease/LeaseGrant', "\x08\xff\x7f") for 0 .. 249;    # TTL 16383
 		$client->status(2 * $_ + 1) for 0 .. 249;
 	}
 	is(scalar @{ $grpc{1}->done('Lease/LeaseLeases')->{leases} }, 2500, 'many leases');
@@ -142,7 +145,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	for my $stream (@streams)
 	{
 		$stream->close;
-		$stream->end(60);
+		$stream->end(120);
 		$right += grep { $_->{TTL} == 600 } @{ $stream->{responses} };
 	}
 	is($right, 9 * $short, 'nine streams at a time');
@@ -153,23 +156,22 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 # ---------------------------------------------------------------------------
 
 {
-	my $victim = $cluster->leader;
-	my $ttl    = $ENV{FAULT_POINTS} ? 90 : 6;
+	my $term = lease_term($cluster, 1);
+	my $ttl  = $ENV{FAULT_POINTS} ? 450 : 30;
 	grant(TTL => $ttl, ID => $_) for 51, 50;
 	put('e/dies',  50);
 	put('e/lives', 51);
-	for (1 .. 2)
-	{
-		$cluster->advance_clock($ttl / 3);
-		renew(51);
-	}
+	ttl(50);    # answered when the leader has begun to count its time
+	my $third = sub { $cluster->advance_clock($ttl / 3); renew(51) };
+	$third->() for 1 .. 2;
 	is(count('e/dies'), 1, 'a lease does not expire before its time');
-	$cluster->advance_clock($ttl / 3);
-	ok($cluster->wait_until('expiry', sub { renew(51); count('e/dies') == 0 }), 'a lease expires, and its key with it');
+	$third->();
+	ok(await_lessor($cluster, 1, $term, sub { count('e/dies') == 0 }, sub { $third->() for 1 .. 3 }), 'a lease expires, and its key with it');
 	is(count('e/lives'), 1, 'one that is renewed does not');
 	is(ttl(50)->{TTL}, -1, 'nothing is left of the other');
 
 	# renewals go on while the leader dies
+	my $victim = $cluster->leader;
 	my ($other) = grep { $_ != $victim } @members;
 	delete $grpc{$victim};
 	@members = grep { $_ != $victim } @members;
@@ -193,8 +195,9 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	$cluster->await_gateways;
 	@members = $cluster->members;
 	$grpc{$victim} = Grpc->new($cluster->endpoint($victim));
+	$term = lease_term($cluster, 1);
 	$cluster->advance_clock($ttl);
-	my $gone = $cluster->wait_until('expiry', sub { count('e/lives') == 0 });
+	my $gone = await_lessor($cluster, 1, $term, sub { count('e/lives') == 0 }, sub { $cluster->advance_clock($ttl) });
 	ok($gone, 'and ends when it is renewed no more');
 }
 
@@ -206,7 +209,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 	grant(TTL => 600, ID => 60);
 	my $stream = $grpc{1};
 	my $renewing = sub {
-		my $page = HTTP::Tiny->new(timeout => 20)->get('http://' . $cluster->endpoint(1) . '/metrics')->{content};
+		my $page = HTTP::Tiny->new(timeout => 120)->get('http://' . $cluster->endpoint(1) . '/metrics')->{content};
 		return ($page =~ /^grpc_server_msg_sent_total\{grpc_method="LeaseKeepAlive".* (\d+)$/m)[0];
 	};
 	my $before = $renewing->();

@@ -15,6 +15,7 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
+use Leases qw(await_lessor lease_term);
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(time);
@@ -23,16 +24,21 @@ plan skip_all => 'needs a build with FAULT_POINTS=1, whose clock can be advanced
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('lease', proxies => 1,
-	conf => "pg_quorum.request_timeout = '4s'\npg_quorum.lease_checkpoint_interval = '1s'")->start;
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.lease_checkpoint_interval = '1s'")->start;
 my @all = $cluster->members;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
 
-# A lease with a key; returns its id.
+# In this term the leases at hand began to age.
+my $term;
+
+# A lease with a key; returns its id once the leader counts its time.
 sub lease_with_key
 {
 	my ($member, $key, $ttl) = @_;
-	return $cluster->sql($member, "SELECT id FROM quorum.lease_grant('$ttl') AS id, quorum.put('$key', 'x', lease => id)");
+	$term = lease_term($cluster, $member);
+	return $cluster->sql($member, "SELECT id FROM quorum.lease_grant('$ttl') AS id, quorum.put('$key', 'x', lease => id)
+		WHERE (SELECT granted FROM quorum.lease_ttl(id)) IS NOT NULL");
 }
 
 sub keepalive
@@ -57,21 +63,29 @@ sub now { return time() + $skipped }
 sub pass_time
 {
 	my ($seconds) = @_;
-	my $until = now() + $seconds;
 	$cluster->advance_clock($seconds);
-	$skipped += $until - now() if $until > now();
+	$skipped += $seconds;
 	return;
 }
 
-# Does a key end once these seconds have passed?  The wait is shorter than the TTLs that are
-# used with it.  After a jump, leases have the default request timeout as their grace.
+# Does a key end once these seconds have passed?  Its TTL is 600 s.  Further arguments are leases
+# that must live on.
 sub ends_in
 {
-	my ($member, $key, $seconds) = @_;
-	pass_time($seconds);
-	$cluster->sql($member, 'SELECT quorum.read_barrier()');
-	pass_time(7);
-	return $cluster->wait_until("end of key $key", sub { gone($member, $key) }, 45);
+	my ($member, $key, $seconds, @kept) = @_;
+	if ($seconds)
+	{
+		# A renewal that needs a log entry counts from the moment at which the leader applies it.
+		$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->running;
+		pass_time($seconds);
+	}
+	return await_lessor($cluster, $member, $term, sub { gone($member, $key) }, sub {
+			for (1 .. 2)
+			{
+				pass_time(300);
+				keepalive($member, @kept);
+			}
+		});
 }
 
 # Until the log has a checkpoint that leaves a lease so many seconds or less.
@@ -94,30 +108,30 @@ $cluster->wait_until('its end', sub { $cluster->current_sql($leader, "SELECT cou
   or die "the lease stays\n";
 my $took = time() - $from;
 cmp_ok($took, '>=', 3, sprintf('a lease does not end before its time (%.2f s of 3)', $took));
-lease_with_key($follower, 'minute', '60s');
-ok(ends_in($leader, 'minute', 60), 'and soon after it');
+lease_with_key($follower, 'minute', '600s');
+ok(ends_in($leader, 'minute', 600), 'and soon after it');
 
 # The rounds outlast the TTL.
-my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '60s') } @all;
-for (1 .. 12)
+my %renewed = map { $_ => lease_with_key($_, "renewed/$_", '600s') } @all;
+for (1 .. 4)
 {
-	pass_time(10);
-	is(keepalive($_, $renewed{$_}), '{60}', "a renewal on n$_ is answered") for @all;
+	pass_time(300);
+	is(keepalive($_, $renewed{$_}), '{600}', "a renewal on n$_ is answered") for @all;
 }
 is($cluster->sql($leader, "SELECT quorum.count('renewed/', prefix => true)"), 3, 'renewed leases live on');
-ok(ends_in($leader, "renewed/$_", $_ == 1 ? 60 : 0), "and end when nobody renews: n$_") for @all;
+ok(ends_in($leader, "renewed/$_", $_ == 1 ? 600 : 0), "and end when nobody renews: n$_") for @all;
 is(keepalive($_, 12345, $renewed{$_}), '{NULL,NULL}', "n$_: there is nothing to renew any more") for @all;
 
 # The keys of a lease go with it, all in one revision, and nothing else does (etcd 9935, 10686).
 my $many = $cluster->sql($leader, <<'SQL');
-SELECT quorum.lease_grant('60s') AS id \gset
+SELECT quorum.lease_grant('600s') AS id \gset
 SELECT count(quorum.put('mine/' || i, 'x', lease => :id)) FROM generate_series(1, 50) i \g /dev/null
 SELECT quorum.put('mine/moved', 'x', lease => :id) \g /dev/null
 SELECT quorum.put('mine/moved', 'y') \g /dev/null
 SELECT quorum.put('other', 'z') \g /dev/null
-SELECT :id
+SELECT id FROM quorum.lease_ttl(:id)
 SQL
-ends_in($follower, 'mine/1', 60);
+ends_in($follower, 'mine/1', 600);
 for my $i (@all)
 {
 	is($cluster->sql($i, "SELECT quorum.count('mine/', prefix => true)"), 1, "n$i: the keys went with their lease, the one taken off it stays");
@@ -133,8 +147,8 @@ is($state, '42704', 'and the renewal says so');
 
 $leader = $cluster->leader;
 my $granted = now();
-my $short = lease_with_key($follower, 'short', '200s');
-my $long  = lease_with_key($follower, 'long',  '3000s');
+my $short = lease_with_key($follower, 'short', '600s');
+my $long  = lease_with_key($follower, 'long',  '30000s');
 pass_time(50);
 my @rest = grep { $_ != $leader } @all;
 $cluster->kill_postmaster($leader);
@@ -145,17 +159,18 @@ like($state, qr/^(?:57P03)?$/, 'a renewal in between succeeds or says that there
 diag($said) unless $state =~ /^(?:57P03)?$/;
 my $next = $cluster->leader(among => \@rest);
 my ($any) = grep { $_ != $next } @rest;
+$term = lease_term($cluster, $any);
 my $short_left = remaining($any, $short) || 0;
-cmp_ok($short_left, '>=', 199 - (now() - $granted), 'a change of leader kills no lease');
-pass_time($short_left - 60);
+cmp_ok($short_left, '>=', 599 - (now() - $granted), 'a change of leader kills no lease');
+pass_time($short_left - 150);
 ok(has($any, 'short'), 'its key stays');
-ok($short_left <= 200 + 1 && ends_in($any, 'short', 60), "and prolongs it by its TTL and an election timeout at most ($short_left s after the election)");
+ok($short_left <= 600 + 1 && ends_in($any, 'short', 150), "and prolongs it by its TTL and an election timeout at most ($short_left s after the election)");
 my $left = remaining($any, $long);
-cmp_ok($left, '<=', 3001, "the long lease lives on ($left s)");
+cmp_ok($left, '<=', 30001, "the long lease lives on ($left s)");
 $from = time();
-is(keepalive($any, $long), '{3000}', 'it can be renewed');
+is(keepalive($any, $long), '{30000}', 'it can be renewed');
 $left = remaining($any, $long);
-cmp_ok($left, '>', 2999.9 - (time() - $from), 'to its full time');
+cmp_ok($left, '>', 29999.9 - (time() - $from), 'to its full time');
 $cluster->sql($any, "SELECT quorum.lease_revoke($long)");
 $cluster->start_member($leader);
 $cluster->agreed;
@@ -191,19 +206,20 @@ sub replaced_leader
 	my ($name, $stop, $continue) = @_;
 	my $old = $cluster->leader;
 	my @others = grep { $_ != $old } $cluster->members;
-	my $id = lease_with_key($old, $name, '60s');
-	my $doomed = lease_with_key($old, "$name/doomed", '60s');
+	my $id = lease_with_key($old, $name, '600s');
+	my $doomed = lease_with_key($old, "$name/doomed", '600s');
 	$stop->($old, \@others);
 	my $new = $cluster->leader(among => \@others);
 	isnt($new, $old, "$name: the others have a leader");
+	$term = lease_term($cluster, $new);
 	my $renewals = 0;
 	for (1 .. 6)
 	{
-		pass_time(15);
-		$renewals++ if keepalive($new, $id) eq '{60}';
+		pass_time(150);
+		$renewals++ if keepalive($new, $id) eq '{600}';
 	}
 	cmp_ok($renewals, '>', 5, "$name: the lease is renewed");
-	ok(ends_in($new, "$name/doomed", 0), "$name: what nobody renewed has ended");
+	ok(ends_in($new, "$name/doomed", 0, $id), "$name: what nobody renewed has ended");
 	$continue->($old);
 	my ($alive, $false, $answers) = (1, 0, 0);
 
@@ -217,8 +233,9 @@ sub replaced_leader
 		});
 	ok($alive, "$name: the old leader ends nothing when it is back");
 	is($false, 0, "$name: and renews nothing that is gone");
-	is(keepalive($old, $id), '{60}', "$name: the lease is renewed through it again");
-	ok(ends_in($new, $name, 60), "$name: and ends in the end");
+	$term = lease_term($cluster, $new);
+	is(keepalive($old, $id), '{600}', "$name: the lease is renewed through it again");
+	ok(ends_in($new, $name, 600), "$name: and ends in the end");
 	$cluster->agreed;
 	is($cluster->differences, '', "$name: all members are equal");
 	return;
@@ -236,13 +253,13 @@ replaced_leader(
 {
 	my $old = $cluster->leader;
 	my @others = grep { $_ != $old } $cluster->members;
-	my $id = lease_with_key($old, 'alone', '60s');
+	my $id = lease_with_key($old, 'alone', '600s');
 	$cluster->set_links('freeze', $cluster->links_between([$old], \@others));
-	my ($no_answer) = $cluster->sql_error($old, "SELECT quorum.lease_keepalive($id)");
+	my ($no_answer) = $cluster->sql_error($old, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.lease_keepalive($id)");
 	is($no_answer, '57P03', 'a leader without a quorum answers no renewal');
 	$cluster->heal;
 	$cluster->agreed;
-	is(keepalive($old, $id), '{60}', 'it does when it is heard again');
+	is(keepalive($old, $id), '{600}', 'it does when it is heard again');
 	$cluster->sql($old, "SELECT quorum.lease_revoke($id)");
 }
 
@@ -263,18 +280,18 @@ $cluster->stop;
 # next start, because changes of the store are not flushed; only the log has it.
 
 $cluster = QuorumCluster->new('lease_crash', members => 1, conf => "pg_quorum.lease_checkpoint_interval = '5s'")->start;
-my $renewed_lease = lease_with_key(1, 'renewed', '60s');
+my $renewed_lease = lease_with_key(1, 'renewed', '600s');
 pass_time(20);
-await_checkpoint(1, $renewed_lease, 42);
+await_checkpoint(1, $renewed_lease, 582);
 my $walwriter = $cluster->worker_pid(1, 'walwriter');
 $cluster->stop_asleep(1, $walwriter);
 $from = time();
-is(keepalive(1, $renewed_lease), '{60}', 'a lease is renewed');
+is(keepalive(1, $renewed_lease), '{600}', 'a lease is renewed');
 $cluster->kill_postmaster(1);
 kill('KILL', $walwriter);
 $cluster->start_member(1);
 $cluster->leader;
 $left = remaining(1, $renewed_lease);
-cmp_ok($left, '>=', 60 - (time() - $from), sprintf('after a crash it has the time of the renewal (%.1f s, %.1f s later)', $left, time() - $from));
+cmp_ok($left, '>=', 600 - (time() - $from), sprintf('after a crash it has the time of the renewal (%.1f s, %.1f s later)', $left, time() - $from));
 $cluster->stop;
 done_testing();

@@ -10,22 +10,26 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use List::Util qw(max sum0);
+use List::Util qw(all max sum0);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Elections 'prevent_elections';
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
+
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
 
 use constant MANY => $ENV{PGQ_SOAK} ? 200 : 50;
 
 my $cluster = QuorumCluster->new('session', proxies => 1,
-	conf => "max_connections = 260\npg_quorum.request_timeout = '60s'")->start;
-my $leader = $cluster->leader;
+	conf => "max_connections = @{[ MANY + 30 ]}\npg_quorum.request_timeout = '1h'")->start;
+my $leader = prevent_elections($cluster);
 my ($one, $other) = $cluster->followers;
 
 # A session on a member that puts a key under its lease; returns the session
@@ -52,18 +56,17 @@ sub gone_after
 	return time() - $from;
 }
 
-# Let more than the TTL of these leases pass, in steps after each of which they must be renewed.
-sub outlive
+# Let time pass, after which these leases of 600 s must be renewed.
+sub live_for
 {
-	my (@ids) = @_;
-	my $renewed = 'SELECT true' . join('', map { " AND (SELECT remaining > '40s' FROM quorum.lease_ttl($_))" } @ids);
-	for (1 .. 3)
-	{
-		$cluster->advance_clock(25);
-		$cluster->wait_until('a renewal', sub { ($cluster->try_sql($leader, $renewed) // '') eq 't' });
-	}
-	return $cluster->sql($leader, $renewed) eq 't';
+	my ($seconds, @ids) = @_;
+	my $renewed = 'SELECT true' . join('', map { " AND (SELECT remaining > '400s' FROM quorum.lease_ttl($_))" } @ids);
+	$cluster->sql($leader, 'SELECT quorum.read_barrier()');
+	$cluster->advance_clock($seconds);
+	return $cluster->wait_until('a renewal', sub { ($cluster->try_sql($leader, $renewed) // '') eq 't' });
 }
+
+sub outlive { my (@ids) = @_; return all { live_for(250, @ids) } 1 .. 3 }
 
 # What lives on, and what ends at once, with a TTL that nothing here waits for.
 for my $member ($leader, $one)
@@ -95,19 +98,19 @@ for my $member ($leader, $one)
 	($session, $id) = holder($member, 'discarded', '1h');
 	$cluster->send_to($session, 'DISCARD ALL;');
 	ok(defined gone_after('discarded', time()), "$where: so does DISCARD ALL");
-	$cluster->send_to($session, "SELECT 'new=' || (quorum.session_lease('60s') <> $id);");
+	$cluster->send_to($session, "SELECT 'new=' || (quorum.session_lease('600s') <> $id);");
 	ok($cluster->hear($session, qr/new=t/), "$where: and the next lease is another one");
 	$cluster->send_to($session, "SELECT 'ended=' || quorum.end_session_lease() || quorum.end_session_lease();");
 	ok($cluster->hear($session, qr/ended=truefalse/), "$where: a lease is ended once");
 	$cluster->close_session($session);
 }
 
-# Kept alive for more than its TTL, through a change of leader.
-my ($kept) = holder($other, 'kept', '60s');
+# Kept alive for more than its TTL.
+my ($kept) = holder($other, 'kept', '600s');
 $cluster->send_to($kept, "SELECT 'first=' || quorum.session_lease();");
 $cluster->hear($kept, qr/first=\d+/);
 my ($kept_id) = $kept->{out} =~ /first=(\d+)/;
-ok(outlive($kept_id) && exists_key('kept'), 'a lease of 60 s lives after 75 s');
+ok(outlive($kept_id) && exists_key('kept'), 'a lease of 600 s lives after 750 s');
 
 # The raft worker starts anew: the sessions of its instance notice nothing.
 my $worker = $cluster->worker_pid($other, 'pg_quorum raft');
@@ -117,12 +120,14 @@ ok(outlive($kept_id) && exists_key('kept'), 'and goes on to renew');
 
 # kill -9 of a backend: PostgreSQL ends all processes of the instance, and
 # nobody renews any more.
-my ($victim) = holder($one, 'crashed', '60s');
+my ($victim) = holder($one, 'crashed', '600s');
 $cluster->send_to($victim, "SELECT 'pid=' || pg_backend_pid();");
 $cluster->hear($victim, qr/pid=\d+/);
 my ($pid) = $victim->{out} =~ /pid=(\d+)/;
 my $from = time();
+$worker = $cluster->worker_pid($one, 'pg_quorum raft');
 kill('KILL', $pid);
+$cluster->worker_came_back($one, 'pg_quorum raft', $worker);
 outlive($kept_id);
 my $took = gone_after('crashed', $from);
 ok(defined $took, sprintf('kill -9 of the backend: expired after %.2f s', $took // 99));
@@ -132,21 +137,26 @@ $cluster->wait_until('return of the member', sub { defined $cluster->try_sql($on
 
 # kill -9 of the postmaster.
 $from = time();
-($victim) = holder($one, 'postmaster', '150s');
+($victim) = holder($one, 'postmaster', '600s');
+$worker = $cluster->worker_pid($one, 'pg_quorum raft');
 $cluster->kill_postmaster($one);
-outlive($kept_id);
-my $stayed = exists_key('postmaster');
-outlive($kept_id);
+$cluster->wait_until('the end of its worker', sub { (eval { slurp_file("/proc/$worker/stat") } // '') !~ /\) [^Z] / });
+live_for(250, $kept_id) for 1 .. 2;
+
+# The last two seconds pass by themselves.
+my $jump = max(0, 98 - (time() - $from));
+$cluster->advance_clock($jump);
+$from -= 500 + $jump;
 $took = gone_after('postmaster', $from);
 ok(defined $took, sprintf('kill -9 of the postmaster: expired after %.2f s', $took // 99));
-ok($stayed, 'but not before its time');
+cmp_ok($took // 0, '>=', 600, 'but not before its time');
 $cluster->close_session($victim);
 $cluster->start_member($one);
 $cluster->agreed;
 
 # An instance that is cut off for longer than the TTL loses its leases, and
 # its sessions learn it.
-my ($cut, $cut_id) = holder($one, 'cut', '60s');
+my ($cut, $cut_id) = holder($one, 'cut', '600s');
 my @rest = grep { $_ != $one } $cluster->members;
 $cluster->set_links('cut', $cluster->links_between([$one], \@rest));
 $cluster->leader(among => \@rest);
@@ -154,7 +164,7 @@ outlive($kept_id);
 ok(defined gone_after('cut', time()), 'the lease of an instance that was cut off expires');
 $cluster->heal;
 $cluster->agreed;
-$cluster->send_to($cut, "SELECT 'new=' || (quorum.session_lease('60s') <> $cut_id) || ' id=' || quorum.session_lease();");
+$cluster->send_to($cut, "SELECT 'new=' || (quorum.session_lease('600s') <> $cut_id) || ' id=' || quorum.session_lease();");
 ok($cluster->hear($cut, qr/new=t/), 'its session gets another one');
 $cluster->send_to($cut, "SELECT 'put=' || (quorum.put('cut', 'again', lease => quorum.session_lease()) > 0);");
 ok($cluster->hear($cut, qr/put=t/), 'which holds keys');
@@ -172,12 +182,11 @@ sub renewals
 	return [ slurp_file($cluster->node($one)->logfile, $from) =~ /renewed the leases of (\d+) sessions/g ];
 }
 
-$leader = $ENV{FAULT_POINTS} ? prevent_elections($cluster, timeout => '50s') : $cluster->leader;
-($one) = $cluster->followers;
+$cluster->wait_until('the end of all leases', sub { $cluster->sql($leader, 'SELECT count(*) FROM quorum.leases') == 0 });
 $cluster->sql($one, "ALTER SYSTEM SET log_min_messages = debug1");
 $cluster->sql($one, 'SELECT pg_reload_conf()');
 my $script = PostgreSQL::Test::Utils::tempdir() . '/sessions.sql';
-my $period = $ENV{FAULT_POINTS} ? 80 : 1;    # of the renewals, a third of the TTL
+my $period = 80;    # of the renewals, a third of the TTL
 append_to_file($script, "SET pg_quorum.request_timeout = '60s';\n"
 	  . "SELECT quorum.put('many/' || :client_id, 'x', lease => quorum.session_lease('@{[ 3 * $period ]}s'));\n\\sleep 1000 s\n");
 my $started = time();
@@ -199,14 +208,19 @@ for my $round (1 .. 6)
 	my $renewed = sum0(@{ renewals($log) });
 	my $step = $round == 1 ? max(0, $started + $period - time()) : $period;
 	$cluster->advance_clock($step);
-	$skipped += $step if $ENV{FAULT_POINTS};
-	$cluster->wait_until('renewals', sub { sum0(@{ renewals($log) }) >= $renewed + MANY });
+	$skipped += $step;
+	$cluster->wait_until('renewals', sub {
+		sum0(@{ renewals($log) }) >= $renewed + MANY
+		  && $cluster->sql($leader, "SELECT extract(epoch FROM min(remaining)) FROM quorum.leases") > 2 * $period });
 }
 is($cluster->sql($leader, 'SELECT commit_index FROM quorum.status'), $commit, 'renewals leave nothing in the log');
 my $renewals = renewals($log);
 note("renewals in two TTLs: @$renewals");
 cmp_ok(scalar(@$renewals), '>=', 3, 'leases are renewed several times in their TTL');
-cmp_ok(scalar(@$renewals), '<=', 2 + 2 * (time() - $from + $skipped) / $period, 'and together: ' . scalar(@$renewals) . ' messages');
+cmp_ok(sum0(@$renewals), '>=', @$renewals * MANY / 2, 'and together: ' . scalar(@$renewals) . ' messages');
+
+# A message is repeated four times a second while it has no answer.
+cmp_ok(scalar(@$renewals), '<=', 2 + 2 * $skipped / $period + 4 * (time() - $from), 'but not more often than needed');
 is(many(), MANY, 'all live after several TTLs');
 $from = time();
 $bench->signal('KILL');

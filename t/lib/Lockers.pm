@@ -25,26 +25,31 @@ my $tool = abs_path(dirname(__FILE__) . '/../../test/build') . '/lockers';
 sub new
 {
 	my ($class, $cluster, %options) = @_;
-	my $self = bless { out => '', err => '', cluster => $cluster, name => $options{name} // 'lock' }, $class;
+	my $self = bless { in => '', out => '', err => '', cluster => $cluster, name => $options{name} // 'lock' }, $class;
 	my $limit = delete $options{limit} // 300;
 	my @command = ($tool, map { ('--member', $cluster->conninfo($_)) } @{ delete $options{members} // [ $cluster->members ] });
 	push @command, map { ("--$_", $options{$_}) } sort keys %options;
-	$self->{run} = IPC::Run::start(\@command, '<', \undef, '>', \$self->{out}, '2>', \$self->{err}, IPC::Run::timeout($limit));
+	$self->{run} = IPC::Run::start(\@command, '<', \$self->{in}, '>', \$self->{out}, '2>', \$self->{err}, IPC::Run::timeout($limit));
 	return $self;
 }
 
-# Wait until so many more sessions have left the queue, most of them after they had the lock.
-sub await_rounds
+# The present value of a counter
+sub count
 {
-	my ($self, $rounds) = @_;
-	my $cluster = $self->{cluster};
-	my $since;
-	return $cluster->wait_until("$rounds rounds of $self->{name}", sub {
-		$since //= $cluster->try_sql(1, 'SELECT quorum.revision()') // return 0;
-		return ($cluster->try_sql(1, "SELECT count(*) FROM quorum.history('$self->{name}/', prefix => true, since => $since)
-			WHERE type = 'DELETE'") // 0) >= $rounds;
-	}, 90);
+	my ($self, $counter) = @_;
+	@$self{qw(in out)} = ("\n", '');
+	$self->{run}->pump until $self->{out} =~ /^asserted=\d+\n/m;
+	return ($self->{out} =~ /^$counter=(\d+)$/m)[0];
 }
+
+sub await_count
+{
+	my ($self, $counter, $least) = @_;
+	return $self->{cluster}->wait_until("$self->{name}: $counter $least times", sub { $self->count($counter) >= $least });
+}
+
+# Wait until the lock has been taken so many more times.
+sub await_rounds { my ($self, $rounds) = @_; return $self->await_count(locked => $self->count('locked') + $rounds) }
 
 # Have them end before their time.
 sub stop { my ($self) = @_; $self->{run}->signal('TERM'); return }

@@ -35,14 +35,15 @@ my ($cluster, $proxy, $pooler, $folder, @running);
 
 sub start_servers
 {
+	my (%options) = @_;
 	$folder  = PostgreSQL::Test::Utils::tempdir();
-	$cluster = QuorumCluster->new('recipes')->start;
+	$cluster = QuorumCluster->new('recipes', conf => "pg_quorum.request_timeout = '60s'", %options)->start;
 	my $role = 'CREATE ROLE app LOGIN IN ROLE quorum_writer';
 	$cluster->sql($_, $role) for $cluster->members;
 	$proxy = QuorumNode->new('proxy');
 	$proxy->init;
 	$proxy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nmax_connections = 50\nshared_preload_libraries = 'pg_quorum'\n" .
-		"pg_quorum.proxy_for = '" . join('; ', map { $cluster->conninfo($_) =~ s/user=.*/user=app/r } $cluster->members) . "'\n");
+		"pg_quorum.proxy_for = '" . join('; ', map { $cluster->conninfo($_) =~ s/user=.*/user=app sslmode=disable/r } $cluster->members) . "'\n");
 	$proxy->start;
 	$proxy->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $role; GRANT CREATE ON SCHEMA public TO app");
 	$pooler = Pooler->start($proxy->port, 20);

@@ -38,7 +38,8 @@ sub launch
 
 sub await_ready { my ($self) = @_; $_->await_ready for $self->members; return }
 
-sub start_etcd { my ($self) = @_; $self->launch([ $self->{etcd} ]); return $self->await_ready }
+# Each call of etcdctl checks a password, which is costly by default.
+sub start_etcd { my ($self) = @_; $self->launch([ $self->{etcd} ], '--bcrypt-cost' => 4); return $self->await_ready }
 
 sub start_pg_quorum { my ($self, @flags) = @_; $self->launch([qw(pg_quorum etcd)], @flags); return $self->await_ready }
 

@@ -17,12 +17,14 @@ use QuorumCluster;
 use Elections 'prevent_elections';
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('acquire3', conf => "pg_quorum.request_timeout = '60s'")->start;
-
-# The shortest TTL is then 15 s, half of the longest wait.
-prevent_elections($cluster, timeout => '10s');
+my $cluster = QuorumCluster->new('acquire3', conf => "pg_quorum.request_timeout = '1h'")->start;
+prevent_elections($cluster, timeout => '50s');
 
 # Each call goes to another member than the last one.
 my $calls = 0;
@@ -50,6 +52,15 @@ sub renews_for
 	my ($arguments, $seconds) = @_;
 	return call("promised BETWEEN interval '$seconds s -10 ms' - (clock_timestamp() - statement_timestamp()) AND '$seconds s'
 		FROM quorum.renew($arguments) promised") eq 't';
+}
+
+# The time of a lease begins when the leader applies its grant, which may be after the answer.
+sub pass_time
+{
+	my ($seconds) = @_;
+	call('quorum.read_barrier()') for 1 .. 3;
+	$cluster->advance_clock($seconds);
+	return;
 }
 
 # Write a key that expires after so many seconds.
@@ -96,9 +107,9 @@ is(call("holder_name FROM quorum.locks WHERE name = 'a'"), 'w2', 'and has not re
 
 # The servers tell when each call began and ended, so the start of psql does not count.
 my $times = 'extract(epoch FROM statement_timestamp()), extract(epoch FROM clock_timestamp())';
-my ($short, $asked) = split /\|/, call("token, $times FROM quorum.acquire('b', 'w1', ttl => '30s') token");
-mark('later', 31);
-$cluster->advance_clock(28);
+my ($short, $asked) = split /\|/, call("token, $times FROM quorum.acquire('b', 'w1', ttl => '200s') token");
+mark('later', 201);
+pass_time(198);
 my ($heir, undef, $replaced) =
   split /\|/, call("token, $times FROM quorum.acquire('b', 'w2', ttl => '200s', timeout => '30s') token");
 cmp_ok($heir, '>', $short, 'the holder is gone: the next one has it');
@@ -107,36 +118,37 @@ cmp_ok(expiry_of('b/'), '<', expiry_of('later'), 'and before a lease ends that l
 is(call("quorum.renew('b', $short) IS NULL"), 't', 'the first one learns that it lost it');
 is(call("quorum.release('b', $short)"), 'f', 'also from release()') for 1 .. 3;
 
-# A wait lasts longer than the TTL of the one who waits: its lease is renewed
+# The lease of one who waits is renewed again and again: it outlives those that were granted later
 $token = call("quorum.acquire('c', 'w1', ttl => '200s')");
-$second = waiting("quorum.acquire('c', 'w2', ttl => '15s', timeout => '30s')");
+$second = waiting("quorum.acquire('c', 'w2', ttl => '300s', timeout => '30s')");
 $cluster->wait_until('w2 waits', sub { call("waiters FROM quorum.locks WHERE name = 'c'") eq '1' });
-mark('as long', 15);
-for (1 .. 3)
+for my $mark ('as long', 'as long again')
 {
-	$cluster->advance_clock(5);
-	$cluster->wait_until('a renewal', sub { call("min(remaining) > '10s' FROM quorum.range('c/', prefix => true) k, quorum.lease_ttl(k.lease)") eq 't' });
+	mark($mark, 300);
+	pass_time(3);
+	ok($cluster->wait_until('a renewal', sub {
+		call("key FROM quorum.leases l JOIN quorum.range('', prefix => true) k ON k.lease = l.id ORDER BY remaining DESC LIMIT 1") =~ m{^c/} }),
+		'a call that waits renews its lease');
 }
-expiry_of('as long');
 is(call("waiters FROM quorum.locks WHERE name = 'c'"), '1', 'the one who waits is still there');
 call("quorum.release('c', $token)");
 cmp_ok(finish($second), '>', $token, 'and gets the lock');
 
 # A longer TTL counts at once, also for the next leader
-my $ttl = $ENV{FAULT_POINTS} ? 60 : 15;
+my $ttl = 200;
 $token = call("quorum.acquire('d', 'w1', ttl => '${ttl}s')");
-ok(renews_for("'d', $token, ttl => '400s'", 400), 'renewed with a longer TTL');
+ok(renews_for("'d', $token, ttl => '4000s'", 4000), 'renewed with a longer TTL');
 mark('first TTL', $ttl + 1);
 my ($successor) = $cluster->followers;
 $cluster->sql($successor, "SELECT quorum.move_leader('n$successor')");
 
 # The new leader answers this once it has begun to count the time of leases.
 call("remaining FROM quorum.get_kv('first TTL') k, quorum.lease_ttl(k.lease)");
-$cluster->advance_clock($ttl + 11);    # it has added an election timeout
+pass_time($ttl + 51);    # it has added an election timeout
 expiry_of('first TTL');
-ok(renews_for("'d', $token", 400), 'still held, after a change of the leader');
-ok(renews_for("'d', $token, ttl => '15s'", 15), 'renewed with a shorter TTL');
-$cluster->advance_clock(15);
+ok(renews_for("'d', $token", 4000), 'still held, after a change of the leader');
+ok(renews_for("'d', $token, ttl => '150s'", 150), 'renewed with a shorter TTL');
+pass_time(150);
 expiry_of('d/');
 is(call("quorum.renew('d', $token, ttl => NULL) IS NULL"), 't', 'it expires after the shorter TTL');
 
@@ -157,11 +169,11 @@ for my $round (1 .. 5)
 # ---------------------------------------------------------------------------
 
 $revision = call("quorum.put('config/a', '1')");
-call("quorum.confirm('config-seen', 'app$_', " . ($revision - 1) . ", '1h')") for 1 .. 5;
+call("quorum.confirm('config-seen', 'app$_', $revision - 1, '1h')") for 1 .. 5;
+call("quorum.confirm('config-seen', 'app5', $revision - 1, ttl => '200s')");
+pass_time(196);
 my $publisher = waiting("(SELECT count(*) FROM quorum.wait_confirmed('config-seen', $revision, '30s'))");
 call("quorum.confirm('config-seen', 'app$_', $revision, '1h')") for 1 .. 4;
-call("quorum.confirm('config-seen', 'app5', " . ($revision - 1) . ", ttl => '15s')");
-$cluster->advance_clock(15);
 is(finish($publisher), '0', 'four confirm, the fifth has died: it is not waited for');
 is(call("string_agg(s, ' ') FROM quorum.wait_confirmed('config-seen', $revision + 1, '0.1s') s"), 'app1 app2 app3 app4', 'who is late');
 

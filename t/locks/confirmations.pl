@@ -11,10 +11,13 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('confirmations', members => 1)->start;
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('confirmations', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 sub sql { return $cluster->sql(1, $_[0]) }
 sub late { my ($topic, $revision) = @_; return sql("SELECT quorum.wait_confirmed('$topic', $revision, '0')") }

@@ -19,6 +19,8 @@ use QuorumCluster;
 use Test::More;
 use Time::HiRes 'time';
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('glock', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -31,12 +33,19 @@ sub call { my ($method, $request, $member) = @_; return $console->call(endpoint(
 sub begin { my ($method, $request, $member) = @_; return $console->begin(endpoint($member), $method, $request) }
 sub keys_below { return sql("SELECT coalesce(string_agg(key, ' ' ORDER BY create_revision), '') FROM quorum.range('$_[0]/', prefix => true)") }
 sub error { my ($end) = @_; return $end ? "$end->{code} $end->{text}" : 'nothing' }
-sub waits { my ($call) = @_; return ok(!$call->end(0.5), $_[1]) }
+
+# A call whose turn has come needs one read barrier for its answer.  These come after that.
+sub waits
+{
+	my ($call, $name) = @_;
+	call('KV/Range', { key => bytes('x') }, $_) for (1 .. 3) x 2;
+	return ok(!$call->end(0), $name);
+}
 
 sub lease
 {
 	my ($id) = @_;
-	call('Lease/LeaseGrant', { TTL => 600, ID => $id });
+	call('Lease/LeaseGrant', { TTL => 3600, ID => $id });
 	return $id;
 }
 
@@ -108,8 +117,7 @@ $cluster->wait_until('the session in the queue', sub { keys_below('shared') =~ /
 $session->{run}->pump_nb;
 unlike($session->{out} // '', qr/^again/m, 'a session waits for a client');
 call('Lock/Unlock', { key => $client->{responses}[0]{key} });
-$cluster->hear($session, qr/^again \d+/m);
-pass('and has its turn');
+ok($cluster->hear($session, qr/^again \d+/m), 'and has its turn');
 $client = begin('Lock/Lock', { name => bytes('shared'), lease => $lease[0] }, 3);
 $cluster->wait_until('the client in the queue', sub { keys_below('shared') =~ / / });
 $cluster->send_to($session, '\q');
@@ -154,7 +162,7 @@ my $observer = begin('Election/Observe', { name => bytes('e') }, 2);
 my $elected = call('Election/Campaign', { name => bytes('e'), lease => $lease[0], value => bytes('one') });
 
 # An observer that has no leader reads the present value, so it would miss one that is replaced first.
-$observer->await(sub { @{ $observer->{responses} } >= 1 });
+$observer->await(sub { @{ $observer->{responses} } >= 1 }, 120);
 is(join(' ', map { $console->text($elected->{leader}{$_}) } qw(name key)), 'e e/100', 'elected');
 is($elected->{leader}{rev}, sql("SELECT create_revision FROM quorum.range('e/', prefix => true)"), 'with the revision of the key');
 is($elected->{leader}{lease}, $lease[0], 'and the lease');
@@ -168,23 +176,22 @@ is(error(call('Election/Resign', {})), '2 "leader" field must be provided', 'nob
 waits($next, 'the next one waits');
 ok(call('Election/Resign', { leader => $elected->{leader} })->{header}, 'the leader resigns');
 ok($next->end(120), 'and the next one leads');
-$observer->await(sub { @{ $observer->{responses} } >= 3 });
+$observer->await(sub { @{ $observer->{responses} } >= 3 }, 120);
 sql("SELECT quorum.put('e/" . sprintf('%x', $lease[4]) . "', 'by hand', lease => $lease[4])");
 call('Election/Resign', { leader => $next->{responses}[0]{leader} });
 call('Election/Campaign', { name => bytes('e'), lease => $lease[0], value => bytes('three') });
-$observer->await(sub { @{ $observer->{responses} } >= 5 });
+$observer->await(sub { @{ $observer->{responses} } >= 5 }, 120);
 is(join(', ', map { $console->text($_->{kv}{value}) } @{ $observer->{responses} }), 'one, one again, two, by hand, three',
 	'an observer hears what each leader says');
 my $late = begin('Election/Observe', { name => bytes('e') }, 3);
-is($console->text($late->response->{kv}{value}), 'three', 'one who comes late of the leader there is');
+is($console->text($late->response(120)->{kv}{value}), 'three', 'one who comes late of the leader there is');
 
 $session = $cluster->session(3);
 $cluster->send_to($session, "SELECT quorum.session_lease('1h'); SELECT 'elected ' || quorum.campaign('e', 'by SQL');");
 $cluster->wait_until('the session in the queue', sub { keys_below('e') =~ / / });
 call('Lease/LeaseRevoke', { ID => $lease[0] });
-$cluster->hear($session, qr/^elected \d+/m);
-pass('a session is elected after a client');
-is($console->text($late->response->{kv}{value}), 'by SQL', 'and observed');
+ok($cluster->hear($session, qr/^elected \d+/m), 'a session is elected after a client');
+is($console->text($late->response(120)->{kv}{value}), 'by SQL', 'and observed');
 
 # ---------------------------------------------------------------------------
 # Many on one lock

@@ -15,18 +15,20 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('by_hand', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
-sub error_of { return ($cluster->node(1)->psql('postgres', "SET statement_timeout = '60s'; $_[0]"))[2] }
+sub error_of { return ($cluster->node(1)->psql('postgres', "SET statement_timeout = '120s'; $_[0]"))[2] }
 
 like(error_of("SELECT quorum.assert_token('many', quorum.put('many/1', '5'), 2)"),
 	qr/is not that of the present holder/, 'a first key with more permits than the capacity holds nothing');
 
-$cluster->sql(1, "SELECT quorum.acquire('over', 'w', ttl => '50s'); SELECT quorum.put(key, 'x') FROM quorum.range('over/', prefix => true)");
-like(error_of("SELECT quorum.acquire('over', 'w', ttl => '50s')"), qr/was overwritten/, 'acquire() does not take a key without its lease for its own');
-$cluster->advance_clock(50);
+$cluster->sql(1, "SELECT quorum.acquire('over', 'w', ttl => '200s'); SELECT quorum.put(key, 'x') FROM quorum.range('over/', prefix => true)");
+like(error_of("SELECT quorum.acquire('over', 'w', ttl => '200s')"), qr/was overwritten/, 'acquire() does not take a key without its lease for its own');
+$cluster->advance_clock(200);
 $cluster->wait_until('the end of the lease', sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.leases') == 0 });
 like(error_of("SELECT quorum.acquire('over', 'w')"), qr/was overwritten/, 'nor after that lease has ended');
 
@@ -35,18 +37,22 @@ my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
 $cluster->sql(1, "SELECT quorum.put('woken/all', '50', lease => $lease);"
 	  . "SELECT quorum.put('woken/' || i, '1', lease => $lease) FROM generate_series(1, 25) i");
 my $woken = $cluster->session(1);
-$cluster->send_to($woken, "SELECT quorum.acquire('woken', 'w', ttl => '12s', capacity => 50, timeout => '30s');");
+$cluster->send_to($woken, "SELECT quorum.acquire('woken', 'w', ttl => '1h', capacity => 50, timeout => '30s');");
 my $place = "SELECT create_revision FROM quorum.range('woken/', prefix => true) WHERE lease <> $lease";
 my $token;
 $cluster->wait_until('the wait', sub { $token = $cluster->sql(1, $place) }) or die 'no place';
 my $pid = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query ^@ 'SELECT quorum.acquire(''woken'");
-for my $i (1 .. 25)
+my $later = $cluster->sql(1, "SELECT quorum.lease_grant('1h')");
+
+# It renews its lease every three seconds.
+for my $i (1 .. 8)
 {
 	$cluster->advance_clock(0.6);
 	$cluster->sql(1, "SELECT quorum.delete('woken/$i'), quorum.read_barrier()");
 	$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
 }
-is($cluster->sql(1, $place), $token, 'a waiter that is woken again and again keeps its place for longer than its TTL');
+is($cluster->sql(1, $place), $token, 'a waiter that is woken again and again keeps its place');
+isnt($cluster->sql(1, 'SELECT id FROM quorum.leases ORDER BY remaining DESC LIMIT 1'), $later, 'and renews its lease');
 
 $cluster->stop('immediate');
 done_testing();

@@ -13,6 +13,8 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
+use Elections 'prevent_elections';
+use Leases 'ask_lessor';
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(time);
@@ -22,7 +24,7 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 Psql::keep_all_sessions();
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '30s'")->start;
+my $cluster = QuorumCluster->new('races3', conf => "fsync = off\npg_quorum.allow_fsync_off = on\npg_quorum.request_timeout = '1h'")->start;
 my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
 
@@ -91,9 +93,9 @@ for my $group (1 .. 4)
 {
 	push @sessions, shift @on_leader, shift @on_follower, shift @on_leader;
 	push @bodies,
-	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '10min');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t);'),
-	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '10min', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
-	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '10min', timeout => '20s'); PERFORM pg_sleep(0.15);"
+	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '1h');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t) WHERE t IS NOT NULL;'),
+	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '1h', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
+	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '1h', timeout => '30s'); PERFORM pg_sleep(0.15);"
 		  . "INSERT INTO held VALUES (name, t, quorum.renew(name, t) IS NOT NULL, quorum.acquire(name, 'w2'));");
 }
 run_in(\@sessions, @bodies);
@@ -107,16 +109,16 @@ is($cluster->sql($leader, 'SELECT count(token), count(*) FILTER (WHERE NOT still
 SKIP:
 {
 	skip 'needs a build with FAULT_POINTS=1', 3 unless $ENV{FAULT_POINTS};
-	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', 'w1', ttl => '10min')");
+	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', 'w1', ttl => '1h')");
 	my $lease = $cluster->sql($leader, "SELECT lease FROM quorum.range('ended/', prefix => true)");
 	my $again = $cluster->session($leader);
 	append_to_file($cluster->node($leader)->data_dir . '/fault.renewing', 'stop');
 	$cluster->send_to($again, "SELECT 'pid ' || pg_backend_pid();\n"
-		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '10min', timeout => '100ms'), 0);");
+		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '1h', timeout => '100ms'), 0);");
 	$cluster->hear($again, qr/pid \d+\n/);
 	my ($pid) = $again->{out} =~ /pid (\d+)/ or die 'no session';
 	ok($cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), 'a repeated call has found its place');
-	$cluster->try_sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '10min')");
+	$cluster->sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '1h')");
 	kill('CONT', $pid);
 	ok($cluster->hear($again, qr/got 0/), 'it loses the place, and waits in vain');
 	is($cluster->sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $lease"), 0, 'it gives up its new place together with the lease');
@@ -140,13 +142,13 @@ run_in([ sessions($leader, 16) ], map { qq{
 	BEGIN
 		name := 'r/' || pg_backend_pid() || '/';
 		FOR i IN 1 .. 12 LOOP
-			tokens[i] := quorum.acquire(name || i, 'w1', ttl => '1s');
+			tokens[i] := coalesce(quorum.acquire(name || i, 'w1', ttl => '1s'), 1);
 			ends[i] := clock_timestamp() + make_interval(secs => $length - 0.05 + random() * 0.1);
 			PERFORM pg_sleep(0.12);
 		END LOOP;
 		FOR i IN 1 .. 12 LOOP
 			PERFORM pg_sleep_until(ends[i]);
-			left_over := quorum.renew(name || i, tokens[i], ttl => '10min');
+			left_over := quorum.renew(name || i, tokens[i], ttl => '1h');
 			IF left_over IS NULL THEN
 				tokens[i] := NULL;
 			END IF;
@@ -160,45 +162,71 @@ note("$renewed renewals came in time");
 is("$lost $taken", '0 0', 'what was renewed is not lost');
 
 # ---------------------------------------------------------------------------
-# A member that stands still for longer than the TTL while calls are under way.  The
-# second holder gets the locks, and the first one has been started again elsewhere
-# and waits for them, with the same leases.
+# A call stands still before its renewal, or after it and for longer than the TTL.
+# Meanwhile the second holder gets the lock, and the first one has been started again
+# elsewhere and waits for it, with the same lease.  The call's member knows nothing of that.
 # ---------------------------------------------------------------------------
 
-my $locks = $ENV{PGQ_SOAK} ? 12 : 6;
-for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', ttl => '2s') = t")
+# Until a call on the follower has ended, or waits for an apply
+sub let_run
 {
-	my ($function) = $call =~ /\.(\w+)/;
-	my @first = sessions($follower, $locks);
-	my @second = sessions($leader, 2 * $locks);
-	my @again = splice(@second, $locks);
-	my $queued = sub {
-		my ($condition) = @_;
-		$cluster->wait_until($condition, sub {
-			$cluster->sql($leader, "SELECT count(*) FROM quorum.locks WHERE name LIKE 'still/$function/%' AND ($condition)") == $locks });
-	};
-	$cluster->send_to($first[ $_ - 1 ], qq{DO \$\$ DECLARE name text := 'still/$function/$_'; t bigint; began timestamptz; held bool; BEGIN
-		t := quorum.acquire(name, 'w1', ttl => '2s');
-		RAISE NOTICE 'has it';
-		LOOP
-			began := clock_timestamp();
-			held := $call;
-			EXIT WHEN held IS NOT TRUE OR clock_timestamp() - began > '1 s';
-		END LOOP;
-		RAISE NOTICE 'held: %, holder: %', coalesce(held, false), (SELECT holder_name FROM quorum.locks l WHERE l.name = 'still/$function/$_');
-	END \$\$;}) for 1 .. $locks;
-	$cluster->hear($_, qr/has it/) for @first;
-	$cluster->send_to($second[ $_ - 1 ], "SELECT 'token ' || quorum.acquire('still/$function/$_', 'w2', ttl => '10min', timeout => '20s');") for 1 .. $locks;
-	$queued->("waiters = 1 OR holder_name = 'w2'");
-	my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
-	kill('STOP', $worker);
-	$cluster->hear($_, qr/token \d/) for @second;
-	$cluster->send_to($again[ $_ - 1 ], "SELECT quorum.acquire('still/$function/$_', 'w1', ttl => '2s', timeout => '25s');") for 1 .. $locks;
-	$queued->('waiters = 1');
-	kill('CONT', $worker);
-	$cluster->hear($_, qr/held: \w+, holder: w\d/) for @first;
-	is(scalar(grep { $_->{out} =~ /held: t\w*, holder: w2/ } @first), 0, "$function() does not confirm a lock that another holder has");
+	my ($pid) = @_;
+	for (1 .. 3)
+	{
+		$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
+		ask_lessor($cluster, $follower);
+	}
+	return;
+}
+
+sub stands_still
+{
+	my ($call, $when) = @_;
+	my $name   = ($call =~ s/\(.*//r) . " $when";
+	my $folder = $cluster->node($follower)->data_dir;
+	my $hold   = "$folder/fault.hold_apply";
+	my $token  = $cluster->sql($follower, "SELECT quorum.acquire('$name', 'w1', ttl => '200s')");
+	my ($again) = sessions($leader, 1);
+	my ($first) = sessions($follower, 1);
+	append_to_file("$folder/fault.renewing", 'stop');
+	$cluster->send_to($first, "SELECT 'pid ' || pg_backend_pid();\n"
+		  . "SELECT 'held ' || (quorum.$call IS NOT NULL) FROM (VALUES ('$name', $token)) v (name, token);");
+	$cluster->hear($first, qr/pid \d+\n/);
+	my ($pid) = $first->{out} =~ /pid (\d+)/ or die 'no session';
+	$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die 'no renewal';
+	if ($when eq 'after')
+	{
+		append_to_file($hold, '');
+		$cluster->sql($leader, "SELECT quorum.put('ahead of its barrier', '')");
+		kill('CONT', $pid);
+		let_run($pid);
+		$cluster->stop_asleep($follower, $pid);
+		unlink($hold);
+		$cluster->sql($follower, 'SELECT quorum.read_barrier()');
+	}
+	append_to_file($hold, '');
+	$cluster->advance_clock(200) if $when eq 'after';
+	$cluster->sql($leader, "SELECT quorum.release('$name', $token), quorum.acquire('$name', 'w2', ttl => '1h')");
+	$cluster->send_to($again, "SELECT quorum.acquire('$name', 'w1', ttl => '200s', timeout => '30s');");
+	$cluster->wait_until('its new place', sub { $cluster->sql($leader, "SELECT waiters FROM quorum.locks WHERE name = '$name'") });
+	kill('CONT', $pid);
+	let_run($pid);
+	unlink($hold);
+	$cluster->hear($first, qr/held \w+\n|ERROR/);
+	like($first->{out}, qr/held false/, "$call, held up $when its renewal, does not confirm a lock that another holder has");
 	$cluster->sql($leader, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.acquire(%'");
+	return;
+}
+
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 4 unless $ENV{FAULT_POINTS};
+	$leader = prevent_elections($cluster, timeout => '50s');
+	($follower) = $cluster->followers;
+	for my $call ('renew(name, token)', "acquire(name, 'w1', ttl => '200s')")
+	{
+		stands_still($call, $_) for qw(before after);
+	}
 }
 
 # ---------------------------------------------------------------------------
@@ -208,13 +236,10 @@ for my $call ("quorum.renew(name, t) IS NOT NULL", "quorum.acquire(name, 'w1', t
 for my $capacity (1, 3)
 {
 	my $name = "cancelled/$capacity";
-	$cluster->sql($leader, "SELECT quorum.acquire('$name', 'holder ' || i, ttl => '10min', capacity => $capacity) FROM generate_series(1, $capacity) i");
+	$cluster->sql($leader, "SELECT quorum.acquire('$name', 'holder ' || i, ttl => '1h', capacity => $capacity) FROM generate_series(1, $capacity) i");
 	my @waiting = sessions($leader, 10);
-	for my $i (0 .. $#waiting)
-	{
-		$cluster->send_to($waiting[$i], "SELECT quorum.acquire('$name', 'waiter $i', ttl => '10min', capacity => $capacity, timeout => '25s');");
-		$cluster->wait_until("$i waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity + $i + 1 });
-	}
+	$cluster->send_to($waiting[$_], "SELECT quorum.acquire('$name', 'waiter $_', ttl => '1h', capacity => $capacity, timeout => '30s');") for 0 .. $#waiting;
+	$cluster->wait_until('all wait', sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity + @waiting });
 	$cluster->sql($leader, "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE query LIKE '%waiter%' AND pid <> pg_backend_pid()");
 	$cluster->hear($_, qr/canceling statement/) for @waiting;
 	ok($cluster->wait_until("$name: nobody waits", sub { $cluster->sql($leader, "SELECT quorum.count('$name/', prefix => true)") == $capacity }),
@@ -225,12 +250,12 @@ for my $capacity (1, 3)
 # A subscriber that goes back, on a member that does not know yet how far it was
 # ---------------------------------------------------------------------------
 
-$cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '10min')");
+$cluster->sql($follower, "SELECT quorum.confirm('topic', 's', 5, '1h')");
 my $worker = $cluster->worker_pid($follower, 'pg_quorum raft');
 $cluster->stop_asleep($follower, $worker);
-$cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '10min')");
+$cluster->sql($leader, "SELECT quorum.confirm('topic', 's', 7, '1h')");
 my ($restarted) = sessions($follower, 1);
-$cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '10min');");
+$cluster->send_to($restarted, "SELECT 'confirmed ' || quorum.confirm('topic', 's', 5, '1h');");
 $cluster->wait_until('the call', sub {
 	$cluster->sql($follower, "SELECT count(*) FROM pg_stat_activity
 		WHERE query LIKE 'SELECT ''confirmed%' AND (wait_event_type = 'Extension' OR state = 'idle')") });

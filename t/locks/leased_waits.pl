@@ -22,7 +22,7 @@ $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('waits', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
 sub sql { return $cluster->sql(1, $_[0]) }
-sub has_places { my ($name, $n) = @_; return $cluster->wait_until("$n places", sub { sql("SELECT quorum.count('$name/', prefix => true)") == $n }, 25) }
+sub has_places { my ($name, $n) = @_; return $cluster->wait_until("$n places", sub { sql("SELECT quorum.count('$name/', prefix => true)") == $n }) }
 
 # A session that has begun this call
 sub calling
@@ -54,10 +54,10 @@ for my $n (3, 601)
 	fill("middle$n", $n);
 	my $waiter = calling("quorum.acquire('middle$n', 'w', '1h', timeout => '30s')");
 	has_places("middle$n", $n + 1);
-	sql("SELECT count(quorum.delete('middle$n/' || i)) FROM generate_series(1, $n) i WHERE i <> $n / 2 + 1");
+	sql("DELETE FROM quorum.keys WHERE key ^@ 'middle$n/' AND lease = $lease AND key <> 'middle$n/' || $n / 2 + 1");
 	await_sleep($waiter);
 	sql("SELECT pg_cancel_backend($waiter->{pid})");
-	ok(has_places("middle$n", 1), "a waiter behind $n keys is cancelled: it leaves no place");
+	ok(result_of($waiter) =~ /canceling/ && has_places("middle$n", 1), "a waiter behind $n keys is cancelled: it leaves no place");
 }
 
 fill('ends', 1);
@@ -65,13 +65,15 @@ my $waiter = calling("quorum.acquire('ends', 'terminated', '1h', timeout => '30s
 has_places('ends', 2);
 await_sleep($waiter);
 sql("SELECT pg_terminate_backend($waiter->{pid})");
-ok(has_places('ends', 1), 'nor does one that is terminated');
+ok($cluster->hear($waiter, qr/terminating/) && has_places('ends', 1), 'nor does one that is terminated');
 
 fill('left', 1);
-$waiter = calling("quorum.acquire('left', 'w', '1h', timeout => '30s')");
+$waiter = calling("quorum.put('timed out', coalesce(quorum.acquire('left', 'w', '1h', timeout => '30s'), 0))");
 has_places('left', 2);
 $cluster->close_session($waiter);
 ok(has_places('left', 1), 'nor one whose client has gone');
+$cluster->wait_until('its end', sub { !kill(0, $waiter->{pid}) });
+is(sql("SELECT quorum.count('timed out')"), 0, 'which does not wait for its timeout');
 
 fill('again', 1);
 $waiter = calling("quorum.acquire('again', 'w', '1h', timeout => '3s')");

@@ -15,9 +15,13 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Lockers;
+use Psql;
+use Leases 'ask_lessor';
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'sleep';
+
+Psql::keep_all_sessions();
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
@@ -34,7 +38,7 @@ sub is_empty
 sub start_lockers
 {
 	my ($name, %options) = @_;
-	return Lockers->new($cluster, sessions => 12, duration => 900, limit => 1000, name => $name, ttl => 2, hold => 30,
+	return Lockers->new($cluster, sessions => 12, duration => 900, limit => 1000, name => $name, ttl => 2, hold => 80,
 		cancel => 40, timeout => 40, die => 20, %options);
 }
 
@@ -52,15 +56,14 @@ sub check_lockers
 	return %count;
 }
 
-# Lockers work while faults happen, and a little longer.  The first ones are quick.
+# Lockers work while faults happen, and a little longer.
 sub suffer
 {
-	my ($faults, @lockers) = @_;
-	$lockers[0]->await_rounds(30);
+	my ($faults, $lockers) = @_;
+	$lockers->await_rounds(30);
 	$faults->();
 	$cluster->leader;
-	$lockers[0]->await_rounds(50);
-	$_->stop for @lockers;
+	$lockers->await_rounds(50);
 	return;
 }
 
@@ -69,6 +72,7 @@ sub under_locks
 	my ($name, $faults) = @_;
 	my $lockers = start_lockers($name);
 	suffer(sub { $faults->($lockers) }, $lockers);
+	$lockers->stop;
 	return check_lockers($name, $lockers, 20);
 }
 
@@ -130,31 +134,36 @@ suffer(sub {
 	kill('STOP', $paused);
 	sleep(4);
 	kill('CONT', $paused);
-}, @named{qw(quick renewing dying places)});
+}, $named{quick});
 my %least = (quick => 20, renewing => 2, dying => 2, places => 4);
-for my $name (sort keys %named)
+for my $name (qw(quick renewing dying places))
 {
+	my $counter = $name eq 'dying' ? 'abandoned' : 'renewed';
+	$named{$name}->await_count(locked => $least{$name});
+	$named{$name}->await_count($counter => 1);
+	$named{$name}->stop;
 	my %count = check_lockers($name, $named{$name}, $least{$name});
-	cmp_ok($count{ $name eq 'dying' ? 'abandoned' : 'renewed' }, '>', 0, "$name: holders renew or die");
+	cmp_ok($count{$counter}, '>', 0, "$name: holders renew or die");
 	is("$count{too_many} $count{lost_early}", '0 0', "$name: never too many holders, and each has its promised time");
 }
 
 # The holder of a lock, who holds it for longer than its lease lives, is cut off.
 # The next one gets the lock, and the resource refuses the first one.
-my $leader = $cluster->leader;
-my $slow = start_lockers('stale', sessions => 6, long => 1000, cancel => 0, timeout => 0, die => 0);
-my $away = $cluster->wait_until('a new holder on a follower', sub {
-	for my $i (grep { $_ != $leader } $cluster->members)
-	{
-		# the others are in their call, the holder is not
-		return $i if $cluster->try_sql($i, "SELECT count(*) FROM pg_stat_activity
-			WHERE state = 'idle' AND query LIKE 'SELECT quorum.lock(%' AND state_change > now() - interval '1s'");
-	}
-	return 0;
+my $slow = start_lockers('stale', sessions => 3, ttl => 60, long => 1000, cancel => 0, timeout => 0, die => 0);
+$slow->await_count(locked => 1);
+my $away = $cluster->wait_until('the member of the holder', sub {
+	# the others are in their call, the holder is not
+	my @idle = grep { $cluster->sql($_, "SELECT count(*) FROM pg_stat_activity WHERE state = 'idle' AND query LIKE 'SELECT quorum.lock(%'") } $cluster->members;
+	return @idle == 1 && $idle[0];
 }) or die 'no holder';
-$cluster->set_links('cut', $cluster->links_between([$away], [ grep { $_ != $away } $cluster->members ]));
-$cluster->wait_until('the holder asks about its token', sub {
-	$cluster->sql($away, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.assert_token(%'") });
+my @others = grep { $_ != $away } $cluster->members;
+$cluster->set_links('cut', $cluster->links_between([$away], \@others));
+for (1 .. 3)
+{
+	ask_lessor($cluster, $_) for @others;
+	$cluster->advance_clock(20);
+}
+$slow->await_count(asserted => 1);
 $cluster->heal;
 $slow->stop;
 my %stale = check_lockers('stale', $slow, 2);

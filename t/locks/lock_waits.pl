@@ -11,8 +11,13 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 # With this election timeout, the lease of a session has 75 s.
 my $cluster = QuorumCluster->new('waits', members => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.election_timeout = '50s'")->start;

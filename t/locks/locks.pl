@@ -16,15 +16,18 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Lockers;
 use Psql;
+use Leases qw(await_lessor lease_term);
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('locks3', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+
+my $lasting = "SELECT quorum.session_lease('1h') \\g /dev/null\n";
 
 # A session that has said its process, kept for what it does next.
 sub open_session
@@ -54,6 +57,18 @@ sub keys_of { my ($name) = @_; return $cluster->sql(1, 'SELECT quorum.read_barri
 
 sub wait_for_keys { my ($name, $n) = @_; return $cluster->wait_until("$n keys of $name", sub { keys_of($name) == $n }) }
 
+# Is a session still in its call?  One whose turn has come needs one read barrier to return.
+sub still_waits
+{
+	my ($s) = @_;
+	for (1 .. 2)
+	{
+		$cluster->sql($s->{member}, 'SELECT quorum.read_barrier()');
+		$cluster->wait_until('its sleep', sub { slurp_file("/proc/$s->{pid}/stat") =~ /\) S / });
+	}
+	return $cluster->sql($s->{member}, "SELECT state FROM pg_stat_activity WHERE pid = $s->{pid}") eq 'active';
+}
+
 # How often a process has gone to sleep, which is how often it was woken.
 sub sleeps
 {
@@ -81,12 +96,13 @@ is($cluster->sql(2, 'SELECT quorum.read_barrier() \\g /dev/null' . "\nSELECT nam
 is($cluster->sql(3, "SELECT coalesce(quorum.try_lock('queue')::text, 'null')"), 'null', 'try_lock does not wait');
 is(keys_of('queue'), @waiters + 1, 'nor enters the queue');
 
+still_waits($waiters[-1]);
 my $asleep_since = time();
 my %before = map { ($_ => sleeps($waiters[$_])) } 0 .. $#waiters;
 for my $i ($cluster->members)
 {
 	$cluster->sql($i, "SELECT quorum.put('elsewhere/' || n % 10, n::text) FROM generate_series(1, 100) n");
-	$cluster->sql($i, "SELECT quorum.lock('other'), quorum.unlock('other') FROM generate_series(1, 30)");
+	$cluster->sql($i, "$lasting SELECT quorum.lock('other'), quorum.unlock('other') FROM generate_series(1, 30)");
 }
 my $woken = 0;
 $woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
@@ -136,17 +152,18 @@ my $b = open_session(2);
 ask($a, 'token', "quorum.lock('end')");
 answer($a, 'token');
 
-my ($state) = $cluster->sql_error(3, "SELECT quorum.lock('end', timeout => '100ms')");
+my ($state) = $cluster->sql_error(3, "$lasting SELECT quorum.lock('end', timeout => '100ms')");
 is($state, '55P03', 'timeout');
 is(keys_of('end'), 1, 'leaves no key');
-($state) = $cluster->sql_error(3, "SET statement_timeout = '100ms'; SELECT quorum.lock('end')");
+($state) = $cluster->sql_error(3, "$lasting SET statement_timeout = '100ms'; SELECT quorum.lock('end')");
 is($state, '57014', 'statement_timeout');
 ok(wait_for_keys('end', 1), 'leaves no key');
-($state) = $cluster->sql_error(3, "BEGIN; SET LOCAL statement_timeout = '1s';
-	DO \$\$ BEGIN PERFORM quorum.lock('end'); EXCEPTION WHEN query_canceled THEN RAISE NOTICE 'x'; END \$\$;
-	SET LOCAL statement_timeout = 0;
-	SELECT 1 / count(*) FROM quorum.range('end/' || to_hex(quorum.session_lease()))");
-is($state, '22012', 'the error is caught in a transaction that goes on: its next request finds no key');
+$cluster->send_to($b, q{BEGIN; DO $$ BEGIN PERFORM quorum.lock('end'); EXCEPTION WHEN query_canceled THEN NULL; END $$;});
+ask($b, 'own', "quorum.count('end/' || to_hex(quorum.session_lease()))");
+wait_for_keys('end', 2);
+$cluster->sql(2, "SELECT pg_cancel_backend($b->{pid})");
+is(answer($b, 'own'), 0, 'the error is caught in a transaction that goes on: its next request finds no key');
+$cluster->send_to($b, 'COMMIT;');
 ok(wait_for_keys('end', 1), 'nor is there one after it');
 
 ask($b, 'token', "quorum.lock('end')");
@@ -215,9 +232,7 @@ my $r2 = recipe_enter(3, '3c4d');
 my $ahead = recipe_ahead(1, $r2);
 like($ahead, qr{^shared/[0-9a-f]{1,16}$}, 'recipe: waits for the key of the SQL session');
 is($cluster->sql(1, "SELECT to_hex(lease) = substr(key, 8) FROM quorum.get_kv('$ahead')"), 't', 'which is named after its lease');
-sleep(0.2);
-$c->{run}->pump_nb;
-unlike($c->{out}, qr/^shared=/m, 'the SQL session waits for the recipe client');
+ok(still_waits($c), 'the SQL session waits for the recipe client');
 $cluster->sql(2, "SELECT quorum.delete('shared/1a2b')");
 my $between = answer($c, 'shared');
 ok($between > $r1 && $between < $r2, 'and gets the lock between the two');
@@ -238,14 +253,10 @@ for my $n (0 .. 4)
 	wait_for_keys('sem', $n + 1);
 }
 ok(answer($sem[0], 'sem') && answer($sem[1], 'sem'), 'semaphore: the first two fill it');
-sleep(0.2);
-$_->{run}->pump_nb for @sem;
-is(scalar(grep { $_->{out} =~ /^sem=/m } @sem), 2, 'and the others wait');
+is(scalar(grep { still_waits($_) } @sem[ 2 .. 4 ]), 3, 'and the others wait');
 ask($sem[0], 'freed', "quorum.semaphore_release('sem')");
 answer($sem[0], 'freed');
-sleep(0.2);
-$_->{run}->pump_nb for @sem;
-is(scalar(grep { $_->{out} =~ /^sem=/m } @sem), 2, 'one permit is free: the third wants two, and is not overtaken by the fourth');
+is(scalar(grep { still_waits($_) } @sem[ 2 .. 4 ]), 3, 'one permit is free: the third wants two, and is not overtaken by the fourth');
 ask($sem[1], 'freed', "quorum.semaphore_release('sem')");
 ok(answer($sem[2], 'sem') && answer($sem[3], 'sem'), 'then both get in');
 my $t4 = answer($sem[3], 'sem');
@@ -254,9 +265,7 @@ is($cluster->sql(3, "SELECT quorum.assert_token('sem', $t4, capacity => 3)"), $t
 is($state, '40001', 'as the capacity has it');
 ask($sem[2], 'freed', "quorum.semaphore_release('sem')");
 answer($sem[2], 'freed');
-sleep(0.2);
-$sem[4]{run}->pump_nb;
-unlike($sem[4]{out}, qr/^sem=/m, 'the last wants all of it');
+ok(still_waits($sem[4]), 'the last wants all of it');
 ask($sem[3], 'freed', "quorum.semaphore_release('sem')");
 ok(answer($sem[4], 'sem'), 'and gets it when it is empty');
 $cluster->close_session($_) for @sem;
@@ -267,7 +276,7 @@ $cluster->close_session($_) for @sem;
 
 my ($away) = $cluster->followers;
 my @others = grep { $_ != $away } $cluster->members;
-my $ttl = $ENV{FAULT_POINTS} ? 55 : 2;
+my $ttl = $ENV{FAULT_POINTS} ? 200 : 2;
 my $old = open_session($away, 0, $ttl);
 ask($old, 'elected', "quorum.campaign('boss', 'old')");
 my $old_token = answer($old, 'elected');
@@ -289,7 +298,10 @@ ok($cluster->wait_until('the call', sub {
 $cluster->sql($away, "SELECT pg_cancel_backend($stuck->{pid})");
 ok($cluster->hear($stuck, qr/canceling statement/), 'it can be cancelled, long before its timeout');
 
+my $term = lease_term($cluster, $others[1]);
 $cluster->advance_clock($ttl);
+await_lessor($cluster, $others[1], $term,
+	sub { $cluster->sql($others[1], "SELECT quorum.count('boss/', prefix => true)") == 1 }, sub { $cluster->advance_clock($ttl) });
 my $new_token = answer($new, 'elected') // 0;
 cmp_ok($new_token, '>', $old_token, 'the lease of the leader that was cut off expires, and the next is elected');
 is($cluster->sql($others[1], "SELECT value FROM quorum.leader('boss')"), 'new', 'everybody sees it');
@@ -311,7 +323,7 @@ is($cluster->sql($away, "SELECT value FROM quorum.leader('boss')"), 'new', 'the 
 ask($stuck, 'next', "quorum.unlock('nothing')");
 is(answer($stuck, 'next'), 'false', 'the cancelled session goes on');
 is(keys_of('stuck'), 0, 'and does not stand in the queue');
-is($cluster->sql($others[0], "SELECT quorum.try_lock('stuck') > 0"), 't', 'so another gets the lock at once');
+is($cluster->sql($others[0], "$lasting SELECT quorum.try_lock('stuck') > 0"), 't', 'so another gets the lock at once');
 
 # ---------------------------------------------------------------------------
 # Many at once, without faults: never two, and in the order of the tokens
@@ -320,7 +332,7 @@ is($cluster->sql($others[0], "SELECT quorum.try_lock('stuck') > 0"), 't', 'so an
 sub contend
 {
 	my (%options) = @_;
-	my $lockers = Lockers->new($cluster, sessions => 12, duration => 200, ttl => 60, cancel => 60, timeout => 60, die => 30, %options);
+	my $lockers = Lockers->new($cluster, sessions => 12, duration => 280, ttl => 600, cancel => 60, timeout => 60, die => 30, %options);
 	$lockers->await_rounds($ENV{PGQ_SOAK} ? 250 : 120);
 	$lockers->stop;
 	return $lockers->finish;

@@ -13,13 +13,18 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
+use Elections 'prevent_elections';
 use QuorumCluster;
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('lost_commands', proxies => 1)->start;
-my $leader = $cluster->leader;
+my $cluster = QuorumCluster->new('lost_commands', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $leader = prevent_elections($cluster);
 my ($follower) = $cluster->followers;
 
 sub places { return $cluster->sql($leader, "SELECT quorum.count('$_[0]/', prefix => true)") }
@@ -28,7 +33,7 @@ my $holder = $cluster->session($leader);
 my ($waiter, $enterer) = map { $cluster->session($follower) } 1, 2;
 for ($holder, $waiter, $enterer)
 {
-	$cluster->send_to($_, "SELECT 'pid ' || pg_backend_pid(), quorum.session_lease('10min');");
+	$cluster->send_to($_, "SELECT 'pid ' || pg_backend_pid(), quorum.session_lease('1h');");
 	$cluster->hear($_, qr/pid \d+\|/) or die 'no session';
 }
 $cluster->send_to($holder, "SELECT 'holds', quorum.lock('busy');");
@@ -43,18 +48,17 @@ $cluster->hear($waiter, qr/canceling statement/);
 $cluster->send_to($enterer, "SET pg_quorum.request_timeout = '500ms';\nSELECT quorum.lock('free');");
 ok($cluster->hear($enterer, qr/ERROR/), 'a call for a lock gets no answer');
 $cluster->set_links('cut', "$follower>$leader");
+$cluster->advance_clock(60);
 $cluster->heal;
 
 ok($cluster->wait_until('the deletion', sub { places('busy') == 1 }), 'a cancelled call gives up its place, although its first deletion was lost');
-$cluster->send_to($enterer, "SET pg_quorum.request_timeout = '20s';\nSELECT 'got', quorum.lock('free');\n\\echo END");
+$cluster->send_to($enterer, "RESET pg_quorum.request_timeout;\nSELECT 'got', quorum.lock('free');\n\\echo END");
 $cluster->hear($enterer, qr/END/);
 like($enterer->{out}, qr/^got\|\d+/m, 'a session whose call was lost can go on');
 is(places('free'), 1, 'and keeps its new lock');
 
 # Long commands wait for each other, but not for one that was lost.
 {
-	$leader = $cluster->leader;
-	($follower) = $cluster->followers;
 	my $long = "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('large', repeat('x', 300000), prev_kv => true)], NULL);";
 	my $forwarded = sub { $cluster->sql($follower, 'SELECT proposals FROM quorum.get_stat()') };
 	$cluster->sql($follower, $long);
@@ -64,13 +68,11 @@ is(places('free'), 1, 'and keeps its new lock');
 	$cluster->wait_until('the forwarding', sub { $forwarded->() > $before });
 	$cluster->set_links('cut', "$follower>$leader");
 	$cluster->heal;
-	ok($cluster->wait_until('a long command', sub { $cluster->try_sql($follower, $long) }), 'a long command follows one that was lost');
+	ok($cluster->wait_until('a long command', sub { $cluster->try_sql($follower, "SET pg_quorum.request_timeout = '5s'; $long") }), 'a long command follows one that was lost');
 }
 
 # The rest of an old connection arrives after a new one has been used.
 {
-	$leader = $cluster->leader;
-	($follower) = $cluster->followers;
 	my $put = sub { $cluster->try_sql($follower, "SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('$_[0]', '$_[1]')") };
 	my $write = sub { my @put = @_; $cluster->wait_until('a write', sub { $put->(@put) }, 120) or die 'no write' };
 

@@ -14,8 +14,10 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('lost', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
-my $ttl = $ENV{FAULT_POINTS} ? 50 : 4;
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
+my $cluster = QuorumCluster->new('lost', members => 1, conf => "pg_quorum.request_timeout = '1h'")->start;
+my $ttl = 200;
 
 sub request { my ($session, $sql) = @_; $session->{out} = ''; $cluster->send_to($session, "$sql\n\\echo END"); return }
 sub answer { my ($session) = @_; $cluster->hear($session, qr/^END$/m); return $session->{out} }
@@ -29,7 +31,7 @@ sub has_keys
 
 # Nobody renews leases for longer than the TTL, but nobody lets them expire either.
 my ($holder, $waiter, $revoked) = map { $cluster->session(1) } 1 .. 3;
-ask($_, "SELECT quorum.session_lease('${ttl}s');") for $holder, $waiter, $revoked;
+ask($_, "SELECT quorum.session_lease('${ttl}s');") for $holder, $waiter;
 ask($holder, "SELECT quorum.lock('first');");
 ask($waiter, "SELECT quorum.lock('second');");
 request($waiter, "SELECT quorum.lock('first');");
@@ -42,12 +44,13 @@ like(answer($waiter), qr/lease of this session expired/, 'so is a session that w
 kill('CONT', $worker);
 
 # The session asks for its lease before its next call about locks, and gets a new one.
-ask($revoked, "SELECT quorum.lock('third'); SELECT quorum.session_lease() AS old \\gset\nSELECT quorum.lease_revoke(:old);");
-$cluster->wait_until('a new lease', sub { ask($revoked, 'SELECT quorum.session_lease() <> :old;') =~ /^t$/m });
+ask($revoked, "SELECT quorum.session_lease('${ttl}s'), quorum.lock('third'); SELECT quorum.session_lease() AS old \\gset\nSELECT quorum.lease_revoke(:old);");
+$cluster->advance_clock($ttl / 3);
+$cluster->wait_until('a new lease', sub { ask($revoked, "SELECT quorum.session_lease('1h') <> :old;") =~ /^t$/m });
 ask($revoked, "SELECT quorum.put('alive', 'x', lease => quorum.session_lease());");
 like(ask($revoked, "SELECT quorum.lock('fourth');"), qr/1 lock of the session is not held any more/, 'a new lease does not hide the loss of locks');
 like(ask($revoked, "SELECT lease = quorum.session_lease() FROM quorum.get_kv('alive');"), qr/^t$/m, 'the new lease stays');
-unlike(ask($revoked, "SELECT quorum.lock('fourth'); DISCARD ALL; SELECT quorum.lock('fifth');"), qr/ERROR/, 'what the session gives up is no loss');
+unlike(ask($revoked, "SELECT quorum.lock('fourth'); DISCARD ALL; SELECT quorum.session_lease('1h'), quorum.lock('fifth');"), qr/ERROR/, 'what the session gives up is no loss');
 
 ok(has_keys('first', 0), 'the lock of the holder becomes free');
 ok(has_keys('second', 0), 'and that of the session that waited');

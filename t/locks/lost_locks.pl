@@ -12,11 +12,18 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 
-# With this election timeout, the lease of a session has 45 s.
-my $cluster = QuorumCluster->new('told', members => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.election_timeout = '30s'")->start;
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
+Psql::keep_all_sessions();
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+# With this election timeout, the lease of a session has 75 s.
+my $cluster = QuorumCluster->new('told', members => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.election_timeout = '50s'")->start;
 my $proxy = $cluster->start_proxy;
 
 sub session { my ($node) = @_; return $cluster->session_on($node, '-v', 'VERBOSITY=verbose') }
@@ -50,13 +57,13 @@ for my $node ($cluster->node(1), $proxy)
 		"SELECT quorum.watch('none')",
 		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('a', 'd'); COMMIT")
 	{
-		ask($session, "DISCARD ALL; SELECT quorum.lock('job')");
+		ask($session, "DISCARD ALL; SELECT quorum.session_lease('1h'), quorum.lock('job')");
 		take_away();
 		like(ask($session, $call), $warning, "$name: $call");
 	}
 	is(ask($session, "SELECT quorum.get('a')"), 'd', "$name: the write was made, and one warning is enough");
 
-	ask($session, "DISCARD ALL; SELECT quorum.lock('job'), quorum.lock('kept')");
+	ask($session, "DISCARD ALL; SELECT quorum.session_lease('1h'), quorum.lock('job'), quorum.lock('kept')");
 	$cluster->sql(1, "SELECT quorum.delete('job/', prefix => true)");
 	like(ask($session, "SELECT quorum.get('a')"), qr/lost 1 lock\nDETAIL:  Its key for "job"/, "$name: a key that somebody has deleted");
 	is(ask($session, "SELECT quorum.unlock('kept'); SELECT quorum.get('a')"), "t\nd", "$name: the other lock stays");
@@ -67,10 +74,10 @@ for my $node ($cluster->node(1), $proxy)
 
 # The member cannot renew the lease, so it does not know what the others have done with it.
 my $session = session($cluster->node(1));
-ask($session, "SELECT quorum.session_lease('45s'), quorum.lock('doubt')");
+ask($session, "SELECT quorum.session_lease('200s'), quorum.lock('doubt')");
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->stop_asleep(1, $worker);
-$cluster->advance_clock(45);
+$cluster->advance_clock(200);
 like(ask($session, "SELECT quorum.get('a', serializable => true)"), qr/may have lost its locks/, 'a lease that may have expired');
 kill('CONT', $worker);
 $cluster->close_session($session);
@@ -85,10 +92,15 @@ like(ask($holder, "SELECT quorum.unlock('restart')"), qr/ERROR:  55000/, 'the ne
 is(ask($former, "SELECT quorum.get('a')"), 'e', 'a session without a lease has lost nothing');
 
 # Only the session's own process on the member hangs, so the member answers every probe.
-ask($holder, "SELECT quorum.lock('hangs'); SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('a', 'f')");
+ask($holder, "SELECT quorum.session_lease('1 day'), quorum.lock('hangs'); SET pg_quorum.request_timeout = '120s'; SELECT quorum.put('a', 'f')");
 my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY query_start DESC LIMIT 1");
-kill('STOP', $backend);
-like(ask($holder, "SELECT quorum.put('a', 'late')"), qr/08007/, 'a write does not wait for ever for one process');
+$cluster->stop_asleep(1, $backend);
+$cluster->send_to($holder, "SELECT quorum.put('a', 'late');\n\\echo over");
+$proxy->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~ 'late' AND wait_event_type = 'Extension'");
+
+# The pause leaves each probe the time for its answer.
+$cluster->wait_until('the end of the call', sub { $cluster->advance_clock(300); sleep(1); $holder->{run}->pump_nb; $holder->{out} =~ /^over$/m });
+like($holder->{out}, qr/08007/, 'a write does not wait for ever for one process');
 like(ask($holder, "RESET pg_quorum.request_timeout; SELECT quorum.put('a', 'g')"), $warning, 'which costs the session its locks');
 kill('CONT', $backend);
 $cluster->wait_until('its end', sub { $cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE pid = $backend") == 0 });

@@ -16,11 +16,9 @@ use Recipes ':all';
 use Test::More;
 
 my ($cluster, $proxy, $pooler, $folder) = start_servers();
-for my $node ($proxy, map { $cluster->node($_) } $cluster->members)
-{
-	$node->append_conf('postgresql.conf', "pg_quorum.request_timeout = '60s'");
-	$node->reload;
-}
+
+# For a query that is repeated: this starts no process.
+sub poll { my ($query) = @_; return $proxy->safe_psql('postgres', $query) }
 
 # The exit status of a program, when it has ended
 sub status
@@ -117,7 +115,7 @@ like(psql("SELECT quorum.acquire('nightly', 'test')"), qr/^\d+$/, 'and blocks no
 my $journal = "$folder/journal";
 @jobs = map { start('bash', program('limited-jobs', 'bash'), 'bash', '-c', "echo begin >>$journal; until [ -e $journal.go ]; do sleep 0.1; done; exit 7") } 1 .. 5;
 $cluster->wait_until('three that run and two that wait', sub {
-	psql($places) eq '5' && -e $journal && slurp_file($journal) =~ /(begin\n){3}/ });
+	poll($places) eq '5' && -e $journal && slurp_file($journal) =~ /(begin\n){3}/ });
 is(slurp_file($journal), "begin\n" x 3, 'limited jobs: three at a time');
 is(scalar(split /\n/, psql(code('limited-jobs', 'sql'))), 3, 'and the query shows them');
 append_to_file("$journal.go", '');
@@ -136,7 +134,7 @@ child_ends($terminated, 'a job ends with its script');
 child_ends($killed,     'also after SIGKILL to the process group');
 status($job);
 like(output($job), qr/^input$/m, 'a job has the input of the script');
-ok($cluster->wait_until('free places', sub { psql($places) eq '0' }), 'all places are free again');
+ok($cluster->wait_until('free places', sub { poll($places) eq '0' }), 'all places are free again');
 is(python('limited-jobs'), "exporting orders\nexporting customers\n", 'a limited job in Python');
 
 # ---------------------------------------------------------------------------
@@ -150,7 +148,7 @@ append_to_file("$folder/all-flags", (code('feature-flags', 'python'))[0] =~ s/fl
 my @processes = ($clients{flags}, start('/usr/bin/python3', "$folder/all-flags"));
 prints($processes[1], qr/new checkout: off/, 'a new process has the flags');
 unlike(output($processes[1]), qr/None/, 'from its start');
-$cluster->wait_until('both processes', sub { psql("SELECT quorum.count('flags-seen/', prefix => true)") eq '2' });
+$cluster->wait_until('both processes', sub { poll("SELECT quorum.count('flags-seen/', prefix => true)") eq '2' });
 psql(q{SELECT quorum.put('flags/binary'::bytea, '\xff'::bytea)});
 ok($cluster->wait_until('confirmation', sub { psql($change) eq '' }), 'all processes confirm a change, beside a value that is not text');
 prints($_, qr/new checkout: on/, 'and have it') for @processes;
@@ -169,13 +167,13 @@ my ($services, $too_few) = split(/^(?=SELECT)/m, (code('live-services', 'sql'))[
 is(psql($services), '', 'a table of services');
 ok($cluster->wait_until('the report', sub { psql($too_few) eq "mail|ben|1|0\nweb|anna|2|1" }), 'services with too few instances');
 psql('SELECT quorum.lease_revoke(lease) FROM quorum.range(\'services/\', prefix => true)');
-ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'and again if its lease is lost');
+ok($cluster->wait_until('registration', sub { poll($instances) ne '' }), 'and again if its lease is lost');
 psql("SELECT quorum.delete('services/', prefix => true)");
-ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'or if it has a lease but no key');
+ok($cluster->wait_until('registration', sub { poll($instances) ne '' }), 'or if it has a lease but no key');
 unlink "$folder/web/health";
-ok($cluster->wait_until('its end', sub { psql($instances) eq '' }), 'an unhealthy one is not');
+ok($cluster->wait_until('its end', sub { poll($instances) eq '' }), 'an unhealthy one is not');
 append_to_file("$folder/web/health", 'ok');
-ok($cluster->wait_until('registration', sub { psql($instances) ne '' }), 'it comes back');
+ok($cluster->wait_until('registration', sub { poll($instances) ne '' }), 'it comes back');
 is(python('service-discovery'), "instances: smtp://10.0.1.20\n", 'an instance in Python');
 stop($instance);    # its lease expires during the next tests
 
@@ -241,7 +239,7 @@ $cluster->node(3)->stop;
 minute('m2');
 is(slurp_file("$folder/reboots"), "m1\nm2\n", 'no machine reboots while a member is down');
 
-ok($cluster->wait_until('expiry', sub { psql($instances) eq '' }), 'an instance that was killed disappears');
+ok($cluster->wait_until('expiry', sub { poll($instances) eq '' }), 'an instance that was killed disappears');
 
 stop_servers();
 done_testing();

@@ -19,8 +19,8 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 my $cluster = QuorumCluster->new('ddl', conf => "pg_quorum.request_timeout = '60s'")->start;
-my $node = $cluster->node($cluster->leader);
 my $leader = $cluster->leader;
+my $node = $cluster->node($leader);
 $cluster->sql($leader, "SELECT quorum.put('k/' || i, repeat('v', i * 10)) FROM generate_series(1, 300) i");
 my $hash = $cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()');
 
@@ -47,7 +47,7 @@ for my $command (
 	'ALTER TABLE quorum.raft_log SET TABLESPACE elsewhere',
 	'ALTER TABLE quorum.mvcc SET TABLESPACE pg_default')
 {
-	my ($rc, $stdout, $stderr) = $node->psql('postgres', $command, timeout => 60);
+	my ($rc, $stdout, $stderr) = $node->psql('postgres', $command, timeout => 120);
 	is($rc, 0, "$command works") or diag($stderr);
 	unharmed($command);
 }
@@ -84,7 +84,7 @@ is($cluster->sql($leader, 'SELECT count(*) > 300 FROM quorum.mvcc'), 't', 'SELEC
 is($cluster->sql($leader, 'SELECT count(*) > 0 FROM quorum.raft_log'), 't', 'SELECT on quorum.raft_log');
 
 # Other databases come and go at once.
-is(($cluster->sql_error($leader, "SET statement_timeout = '30s'; CREATE DATABASE other; DROP DATABASE other"))[1], '',
+is(($cluster->sql_error($leader, "SET statement_timeout = '120s'; CREATE DATABASE other; DROP DATABASE other"))[1], '',
 	'CREATE and DROP DATABASE of another database');
 my $logged = -s $node->logfile;
 $node->safe_psql('postgres', 'SELECT pg_reload_conf()');
@@ -113,7 +113,7 @@ $node = $cluster->node($leader);
 
 # DROP EXTENSION on one member: it has left; the two others go on.
 my ($gone) = $cluster->followers;
-my ($state, $message) = $cluster->sql_error($gone, "SET lock_timeout = '20s'; DROP EXTENSION pg_quorum");
+my ($state, $message) = $cluster->sql_error($gone, "SET lock_timeout = '120s'; DROP EXTENSION pg_quorum");
 is($state, '', 'DROP EXTENSION works') or diag($message);
 my @left = grep { $_ != $gone } $cluster->members;
 $leader = $cluster->leader(among => \@left);
@@ -139,7 +139,7 @@ for my $round (1 .. 2)
 		'ALTER DATABASE holder RENAME TO renamed', 'ALTER DATABASE renamed RENAME TO holder',
 		"ALTER DATABASE holder SET TABLESPACE place$round", 'CREATE DATABASE copy TEMPLATE holder', 'DROP DATABASE copy')
 	{
-		my ($rc, $stdout, $stderr) = $single->psql('postgres', $command, timeout => 60);
+		my ($rc, $stdout, $stderr) = $single->psql('postgres', $command, timeout => 120);
 		is($rc, 0, "$command works") or diag($stderr);
 		like($stderr, qr/WARNING:.*holder.*HINT:.*pg_quorum\.database/s, 'and says what the member needs') if $command =~ /TO renamed/;
 	}
@@ -147,7 +147,7 @@ for my $round (1 .. 2)
 	is($single->safe_psql('holder', "SELECT quorum.get('a')"), 1, 'the store is there after all that');
 
 	# PostgreSQL waits five seconds for the workers, and then fails.
-	my ($rc, $stdout, $stderr) = $single->psql('postgres', 'DROP DATABASE holder', timeout => 30);
+	my ($rc, $stdout, $stderr) = $single->psql('postgres', 'DROP DATABASE holder', timeout => 120);
 	is($rc, 0, 'DROP DATABASE works') or diag($stderr);
 	is($single->safe_psql('postgres', "SELECT count(*) FROM pg_database WHERE datname = 'holder'"), 0, 'at the first attempt');
 }

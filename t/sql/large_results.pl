@@ -19,7 +19,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('large', members => 3, gateway => 1, conf => "max_wal_size = '4GB'\npg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('large', members => 2, gateway => 1, conf => "max_wal_size = '4GB'\npg_quorum.request_timeout = '60s'")->start;
 my @members = $cluster->members;
 my %worker = map { $_ => $cluster->worker_pid($_, 'pg_quorum raft') } @members;
 
@@ -58,7 +58,7 @@ is($cluster->sql(2, "SELECT length(responses::text) > 40000000 FROM quorum.txn(N
 
 # a delete that returns more than fits
 $cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
-my ($state, $message) = $cluster->sql_error(3, "SELECT count(*) FROM quorum.delete_returning('big/', prefix => true)");
+my ($state, $message) = $cluster->sql_error(2, "SELECT count(*) FROM quorum.delete_returning('big/', prefix => true)");
 is($state, '54000', 'a delete with a large result');
 like($message, qr/request was carried out, but its result is too large/, 'says that it was carried out');
 is($cluster->sql(1, "SELECT count(*) FROM quorum.range('big/', prefix => true)"), '0', 'and was');

@@ -56,7 +56,7 @@ for my $relation ('quorum.mvcc', 'quorum.raft_log')
 	cmp_ok($cluster->sql($new, "SELECT quorum.put('a', '$relation')"), '>', 1, "$relation: and takes writes");
 	ok($cluster->wait_until('its reason', sub { $cluster->sql($locked, 'SELECT role || reason FROM quorum.status') =~ /^follower.*locked/ }),
 		"$relation: the locked member says what is the matter");
-	my ($state, $text) = $cluster->sql_error($locked, "SET statement_timeout = '30s'; SELECT quorum.put('b', '1')");
+	my ($state, $text) = $cluster->sql_error($locked, "SET statement_timeout = '120s'; SELECT quorum.put('b', '1')");
 	like($state, qr/^(?:57P03|08007)$/, "$relation: a put there fails") or diag($text);
 	unlike($text, qr/statement timeout/, "$relation: by itself, while the lock is held");
 

@@ -20,7 +20,7 @@ sub server
 	my ($name, $conf) = @_;
 	my $node = QuorumNode->new($name);
 	$node->init(allows_streaming => 'logical');
-	$node->append_conf('postgresql.conf', "fsync = on\nmax_worker_processes = 16\n$conf");
+	$node->append_conf('postgresql.conf', "fsync = on\nmax_worker_processes = 16\npg_quorum.request_timeout = '60s'\n$conf");
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum; CREATE TABLE mine (i int PRIMARY KEY)');
 	return $node;

@@ -19,6 +19,8 @@ use QuorumCluster;
 use Elections 'prevent_elections';
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 use constant KEYS => $ENV{PGQ_SOAK} ? 200_000 : 100_000;
 use constant BUSY => 12;
 use constant SAMPLES => 7;
@@ -28,9 +30,8 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 Psql::keep_all_sessions();
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('long', members => 3, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
-# On a busy machine, an election after the usual timeout would not show a fault.
-my $leader  = $ENV{PGQ_SOAK} ? $cluster->leader : prevent_elections($cluster, timeout => '50s');
+my $cluster = QuorumCluster->new('long', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $leader  = prevent_elections($cluster, timeout => '50s');
 my $term    = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 my $json    = JSON::PP->new->canonical;
 
@@ -73,21 +74,33 @@ sub by_gateway
 	return $counts[$place];
 }
 
+# Stop a member's worker in the turn in which it takes a new request.  It may be stopped already.
+sub stop_at_request
+{
+	my ($i, $worker, $name) = @_;
+	my $fault = $cluster->node($i)->data_dir . '/fault.proposed';
+	append_to_file($fault, 'stop');
+	$cluster->send_to($cluster->session($i), "SET application_name = $name; SELECT quorum.revision();");
+	my $is_stopped = sub { slurp_file("/proc/$worker/stat") =~ /\) T / };
+	if ($is_stopped->() && -e $fault)
+	{
+		$cluster->wait_until('the request', sub {
+				$cluster->sql($i, "SELECT count(*) FROM pg_stat_activity WHERE application_name = '$name' AND wait_event_type = 'Extension'") });
+		kill('CONT', $worker);
+	}
+	$cluster->wait_until('the stop', sub { !-e $fault && $is_stopped->() }) or die 'not stopped';
+	return;
+}
+
 $cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
 
 # A worker finds many compares at once, before any has taken long, and a put after them.
-SKIP:
 {
-	skip 'needs a build with FAULT_POINTS=1', 1 unless $ENV{FAULT_POINTS};
 	my ($follower) = $cluster->followers;
 	my $worker     = $cluster->worker_pid($follower, 'pg_quorum raft');
 	my $before     = $cluster->sql($follower, 'SELECT quorum.revision()');
 	my @burst      = map { $cluster->session($follower) } 0 .. BUSY;
-	my $folder     = $cluster->node($follower)->data_dir;
-	append_to_file("$folder/fault", 'stop');
-	rename("$folder/fault", "$folder/fault.proposed") or die "rename: $!";
-	$cluster->send_to($cluster->session($follower), 'SELECT quorum.revision();');
-	$cluster->wait_until('the stop', sub { slurp_file("/proc/$worker/status") =~ /^State:\s+T/m }) or die 'not stopped';
+	stop_at_request($follower, $worker, 'first');
 	for my $i (0 .. BUSY)
 	{
 		$cluster->send_to($burst[$i], "SET pg_quorum.request_timeout = '2min'; SET application_name = burst;\n"
@@ -123,10 +136,21 @@ my $hold    = $cluster->node($leader)->data_dir . '/fault.hold_apply';
 get();
 append_to_file($hold, '');
 $cluster->send_to($session, "SET pg_quorum.request_timeout = '2min'; SELECT 'deleted ' || quorum.delete('k/', prefix => true);");
-$cluster->wait_until('the apply', sub { $cluster->sql($leader, 'SELECT commit_index > applied_index FROM quorum.status') eq 't' })
-  if $ENV{FAULT_POINTS};
+$cluster->wait_until('the apply', sub { $cluster->sql($leader, 'SELECT commit_index > applied_index FROM quorum.status') eq 't' });
 while ($gets <= 15 && $session->{out} !~ /deleted|ERROR/) { get(serializable => JSON::PP::true); $gets++; $session->{run}->pump_nb }
+
+# The leader stays because each turn sends the heartbeats that are due, and a command takes many turns.
+my $sent = 'SELECT messages_sent FROM quorum.pg_stat_quorum';
+my $so_far = $cluster->sql($leader, $sent);
+ok($cluster->wait_until('heartbeats', sub { $cluster->sql($leader, $sent) > $so_far + 3 }), 'the leader sends heartbeats during a command');
+my $worker = $cluster->worker_pid($leader, 'pg_quorum raft');
+my $unfinished = $cluster->node($leader)->data_dir . '/fault.applied';
+stop_at_request($leader, $worker, 'turn0');
+append_to_file($unfinished, 'note');
 unlink($hold);
+stop_at_request($leader, $worker, "turn$_") for 1 .. 4;
+ok(-e $unfinished, 'and interrupts it again and again by itself');
+kill('CONT', $worker);
 $cluster->hear($session, qr/deleted \d+\n|ERROR/);
 like($session->{out}, qr/deleted @{[KEYS]}$/m, 'a delete of all keys');
 cmp_ok($gets, '>', 15, 'serializable gets are answered meanwhile');

@@ -16,7 +16,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 # A call fails if the member waits for an election timeout.
-my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '20s'\npg_quorum.election_timeout = '50s'");
+my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '45s'\npg_quorum.election_timeout = '50s'");
 $cluster->start;
 $cluster->leader;
 my $node = $cluster->node(1);

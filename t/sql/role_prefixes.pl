@@ -44,7 +44,9 @@ sub writes
 {
 	my ($on, $i, $role) = @_;
 	my $key = 'key' . ++$writes;
-	my ($failed, undef, $error) = $on->node($i)->psql('postgres', "SELECT quorum.put('$key', '')", connstr => $on->node($i)->connstr('postgres') . " user='$role'");
+	my $psql = Psql->of($on->node($i)->connstr('postgres') . " user='$role'", 'psql');
+	my ($failed, undef, $error) = $psql->run("SELECT quorum.put('$key', '')");
+	$psql->leave unless $failed;
 	note("n$i refuses $role: $error") if $failed;
 	return 0 if $failed;
 	is($on->sql($i, "SELECT key FROM quorum.range('', prefix => true) WHERE key LIKE '%$key'"), expected($role) . $key, "$role on n$i");

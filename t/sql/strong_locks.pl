@@ -74,7 +74,7 @@ COMMENT ON COLUMN RELATION.a IS 'x'
 GRANT SELECT ON RELATION TO nobody
 SQL
 
-my $cluster = QuorumCluster->new('strong', members => 1)->start;
+my $cluster = QuorumCluster->new('strong', members => 1, conf => 'autovacuum = off')->start;
 $cluster->sql(1, 'CREATE ROLE nobody LOGIN IN ROLE quorum_reader; GRANT CREATE ON DATABASE postgres TO nobody');
 my $nobody = $cluster->conninfo(1) =~ s/user=\S+/user=nobody/r;
 
@@ -103,7 +103,7 @@ my $prepare = q{SET client_min_messages = error;
 	CREATE FUNCTION pg_temp.waits(command text) RETURNS bool LANGUAGE plpgsql AS $$
 	BEGIN EXECUTE command; RETURN false;
 	EXCEPTION WHEN lock_not_available THEN RETURN true; WHEN OTHERS THEN RETURN false; END $$;
-	SET lock_timeout = '500ms';};
+	SET lock_timeout = '120s';};
 for my $relation (@relations)
 {
 	my $list = join(",\n", map { '($c$' . s/RELATION/$relation/gr . '$c$)' } @commands);

@@ -20,6 +20,8 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+
 use constant KEYS => 600;    # the worker reads at most STORE_TXN_RANGE_ITEMS
 
 Psql::keep_all_sessions();
@@ -104,6 +106,9 @@ sub delete_and_compact
 	$cluster->sql(1, 'SELECT quorum.compact(quorum.revision())');
 	my ($state) = $cluster->sql_error(1, 'SELECT * FROM quorum.range(\'k/\', prefix => true, revision => quorum.revision() - 1)');
 	ok($state ne '', 'the revision is compacted for others');
+
+	# The worker looks for something to remove every 20 ms.  Each barrier is a turn of it.
+	$cluster->sql(1, 'SELECT pg_sleep(0.025), quorum.read_barrier() FROM generate_series(1, 20)');
 	return;
 }
 sub compaction_ends
@@ -120,7 +125,6 @@ put_keys();
 append_to_file(fault_file('deferred_calls'), 'wait');
 $grpc->send_call('KV/Txn', $txn);
 delete_and_compact();
-sleep(1);
 cmp_ok($cluster->sql(1, "SELECT count(*) FROM quorum.mvcc WHERE key >= 'k/' AND key < 'k0'"), '>', KEYS / 2, 'gRPC: the old state is kept');
 unlink(fault_file('deferred_calls'));
 $answer = $grpc->answer;
@@ -135,9 +139,8 @@ $cluster->send_to($session, "SELECT 'pid ' || pg_backend_pid();");
 $cluster->hear($session, qr/pid \d+\n/) or die 'no session';
 my ($pid) = $session->{out} =~ /pid (\d+)/;
 $cluster->send_to($session, "SELECT 'answer ' || quorum.txn('" . $json->encode($txn) . "'::jsonb)::text || ' end';");
-$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) if $ENV{FAULT_POINTS};
+$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
 delete_and_compact();
-sleep(1);
 kill('CONT', $pid);
 ok($cluster->hear($session, qr/answer .* end/s), 'SQL: the answer comes');
 my ($text) = $session->{out} =~ /answer (.*) end/s;

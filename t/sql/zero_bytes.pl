@@ -27,7 +27,7 @@ $cluster->sql(1, q{CREATE ROLE app IN ROLE quorum_writer;
 	SELECT quorum.acquire('other/' || i, 'a secret', '1 hour') FROM generate_series(1, 20) i;
 	SELECT quorum.auth_enable()});
 my $name = "app/\0" . 'x' x 1500;
-my $shown = pack('H*', $cluster->sql(1, "SET ROLE app; SELECT quorum.lock(decode('${\hex_of($name)}', 'hex')) \\gset
+my $shown = pack('H*', $cluster->sql(1, "SET ROLE app; SELECT quorum.session_lease('1h'), quorum.lock(decode('${\hex_of($name)}', 'hex')) \\gset
 	SELECT encode(name, 'hex') FROM quorum.scan_locks() AS l(name)"));
 ok($shown eq $name, 'the name of a lock is shown as it is');
 is(index($shown, 'a secret'), -1, 'without values that the user may not read');

@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use ClientPrograms;
 use FaultSeed qw(fault_seed);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -33,13 +34,7 @@ $cluster->wait_until('the cluster version has guards',
 # The table checks only the test itself.
 for my $subject ($ENV{PGQ_SOAK} ? 'table' : (), qw(immediate on_commit))
 {
-	for my $protection ('FOR UPDATE', 'REPEATABLE READ', 'SERIALIZABLE', 'one statement')
-	{
-		my $out = '';
-		my @command = ('/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/transactions.py");
-		my $passed = IPC::Run::run([ @command, $seed, $rounds, $subject, $protection, @places ], '>&', \$out);
-		ok($passed, "$subject, $protection") ? note($out) : diag($out);
-	}
+	run_program($subject, [ '/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/transactions.py", $seed, $rounds, $subject, @places ]);
 }
 
 $proxy->stop;

@@ -16,6 +16,8 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('oncommit3', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;

@@ -16,6 +16,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 my $conf = "max_prepared_transactions = 1\npg_quorum.request_timeout = '60s'";
 my $cluster = QuorumCluster->new('corners', members => 1, conf => $conf)->start;
 my $proxy = PostgreSQL::Test::Cluster->new('proxy');
@@ -187,7 +189,7 @@ ask($gate, 'SELECT pg_advisory_lock(1);');
 request($s, $begin . q{DO $$ BEGIN PERFORM quorum.put('k', '1'), pg_advisory_lock(1); EXCEPTION WHEN query_canceled THEN NULL; END $$;});
 $cluster->wait_until('the block has written', sub { ask($gate, "SELECT wait_event $activity;") eq 'advisory' });
 my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE state = 'idle in transaction' AND query LIKE '%quorum.put(%'") or die 'no session on the member';
-kill('STOP', $backend);
+$cluster->stop_asleep(1, $backend);
 ask($gate, 'SELECT pg_advisory_unlock(1);');
 $cluster->wait_until('the block has ended', sub {
 	ask($gate, "SELECT CASE wait_event_type WHEN 'Extension' THEN pg_cancel_backend(pid) ELSE state <> 'active' END $activity;") eq 't' });

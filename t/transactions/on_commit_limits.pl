@@ -75,10 +75,12 @@ SKIP:
 	skip('needs a build with FAULT_POINTS=1', 2) unless $ENV{FAULT_POINTS};
 	my $fault = $node->data_dir . '/fault.trial';
 	$cluster->sql(1, "SELECT quorum.put('doomed', 'old')");
-	append_to_file($fault, 'pause');
+	my $pid = ask($first, 'SELECT pg_backend_pid();');
+	append_to_file($fault, 'stop');
 	$cluster->send_to($first, "$begin SELECT quorum.delete('doomed') AS deleted \\gset");
-	$cluster->wait_until('the call has begun', sub { !-e $fault });
+	$cluster->wait_until('the call has begun', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
 	$cluster->sql(1, "SELECT quorum.compact(quorum.put('doomed', 'new'), physical => true)");
+	kill('CONT', $pid);
 	is(ask($first, 'COMMIT; SELECT :deleted;'), 1, 'a deletion finds its key during a compaction');
 	is($cluster->sql(1, "SELECT quorum.count('doomed')"), 0, 'and removes it');
 }

@@ -1,10 +1,11 @@
 """Random concurrent transactions must have the results of some serial order.
 
-    transactions.py SEED ROUNDS SUBJECT PROTECTION CONNINFO...
+    transactions.py SEED ROUNDS SUBJECT CONNINFO...
 
 A plain table, on which the committed transactions run one after the other, says what these results
 are.  SUBJECT is a commit mode of quorum.keys, or "table": that control shows that the test asks no more
 than PostgreSQL gives.  Half of the rounds interleave their statements as the seed says; the others race.
+Prints TAP, with a test for each protection.
 
 Copyright (c) 2026, pg_quorum developers
 """
@@ -18,6 +19,7 @@ from dataclasses import dataclass, field
 import psycopg
 
 KEYS = "abcdef"
+PROTECTIONS = ["FOR UPDATE", "REPEATABLE READ", "SERIALIZABLE", "one statement"]
 # a serialization failure, a deadlock, a duplicate key, and a wait for a locked row of the table
 CONFLICTS = {"40001", "40P01", "23505", "55P03"}
 
@@ -143,17 +145,12 @@ def execute(rng: random.Random, runs: list[Run], race: bool) -> None:
         run.step()
 
 
-def main(seed: str, rounds: str, subject: str, protection: str, *places: str) -> None:
-    admin = connect(places[0], "client_min_messages = error")
-    for name in "plain", "serial":
-        admin.execute(f"""CREATE UNLOGGED TABLE IF NOT EXISTS {name} (key text COLLATE "C" PRIMARY KEY, value text);
-            CREATE OR REPLACE FUNCTION {name}_get(text) RETURNS text STABLE
-            RETURN (SELECT value FROM {name} WHERE key = $1)""")
+def play(seed: str, rounds: int, subject: str, protection: str,
+         admin: psycopg.Connection, connections: list[psycopg.Connection]) -> int:
+    """Return the number of transactions that have committed."""
     table = "plain" if subject == "table" else "quorum.keys"
-    connections = [connect(places[0], "lock_timeout = 10") if subject == "table"
-                   else connect(place, f"pg_quorum.commit_mode = {subject}") for place in places]
     total = 0
-    for number in range(int(rounds)):
+    for number in range(rounds):
         rng = random.Random(f"{seed} {protection} {number}")
         present = rng.sample(KEYS, rng.randint(2, 4))
         fill(admin, table, present)
@@ -165,9 +162,22 @@ def main(seed: str, rounds: str, subject: str, protection: str, *places: str) ->
         final = contents(admin, table)
         if not any(explains(admin, present, order, final) for order in itertools.permutations(committed)):
             sys.exit("\n".join(map(str, [f"seed {seed}, round {number}: no serial order", present, *runs, final])))
-    print(f"{total} of {3 * int(rounds)} transactions committed")
-    if total < int(rounds) * 0.8:
-        sys.exit("that is too few")
+    return total
+
+
+def main(seed: str, rounds: str, subject: str, *places: str) -> None:
+    admin = connect(places[0], "client_min_messages = error")
+    for name in "plain", "serial":
+        admin.execute(f"""CREATE UNLOGGED TABLE IF NOT EXISTS {name} (key text COLLATE "C" PRIMARY KEY, value text);
+            CREATE OR REPLACE FUNCTION {name}_get(text) RETURNS text STABLE
+            RETURN (SELECT value FROM {name} WHERE key = $1)""")
+    connections = [connect(places[0], "lock_timeout = 10") if subject == "table"
+                   else connect(place, f"pg_quorum.commit_mode = {subject}") for place in places]
+    for number, protection in enumerate(PROTECTIONS, 1):
+        total = play(seed, int(rounds), subject, protection, admin, connections)
+        verdict = "ok" if total >= int(rounds) * 0.8 else "not ok"
+        print(f"{verdict} {number} - {protection}: {total} of {3 * int(rounds)} transactions committed")
+    print(f"1..{len(PROTECTIONS)}")
 
 
 if __name__ == "__main__":

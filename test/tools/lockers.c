@@ -26,8 +26,8 @@
  *
  * The resource is in shared memory.  It remembers the highest token that it
  * has seen, and refuses lower ones.  Each session takes the lock, uses the
- * resource several times, and releases the lock.  At the end, these counters
- * are printed as name=count:
+ * resource several times, and releases the lock.  At the end, and for each
+ * byte of input, these counters are printed as name=count:
  *
  *	locked			times the lock was taken
  *	uses			times the resource was used
@@ -36,6 +36,7 @@
  *					unlock; possible only if a lease was lost
  *	lost			times a session had lost the lock when it released it
  *	twice			uses of one token by two sessions
+ *	asserted		calls of assert_token for a lock that have ended
  *	false_assert	times assert_token accepted a token although a newer one was
  *					in use
  *	false_refusal	times assert_token refused the newest token in use
@@ -82,7 +83,7 @@
 #define MAX_MEMBERS		16
 #define MAX_SESSIONS	512
 #define MAX_STATES		32
-#define GRACE_SECONDS	40
+#define GRACE_SECONDS	120
 #define STEP_MS			50		/* between two uses in a long hold */
 
 typedef struct Counters
@@ -93,6 +94,7 @@ typedef struct Counters
 	long		overlaps;
 	long		lost;
 	long		twice;
+	long		asserted;
 	long		false_assert;
 	long		false_refusal;
 	long		hung;
@@ -339,6 +341,7 @@ check_assertion(PGconn *conn, int64_t token)
 		return;
 	}
 	resource_lock();
+	resource->count.asserted++;
 	if (result != NULL && newest > token)
 		resource->count.false_assert++;
 	if (result == NULL && strcmp(state, "40001") == 0 &&
@@ -614,6 +617,25 @@ on_term(int signo)
 	resource->stop = true;
 }
 
+static void
+report(void)
+{
+	const Counters *c = &resource->count;
+	int			i;
+
+	printf("locked=%ld\nuses=%ld\nrefused=%ld\noverlaps=%ld\nlost=%ld\ntwice=%ld\n"
+		   "false_assert=%ld\nfalse_refusal=%ld\nhung=%ld\n",
+		   c->locked, c->uses, c->refused, c->overlaps, c->lost, c->twice,
+		   c->false_assert, c->false_refusal, c->hung);
+	printf("renewed=%ld\nabandoned=%ld\ntoo_many=%ld\nlost_early=%ld\n",
+		   c->renewed, c->abandoned, c->too_many, c->lost_early);
+	for (i = 0; i < resource->nstates; i++)
+		printf("state_%s=%ld\n", resource->states[i],
+			   resource->state_counts[i]);
+	printf("asserted=%ld\n", c->asserted);
+	fflush(stdout);
+}
+
 /* Wait for the sessions until the end of the run, then for a limited time */
 static void
 supervise(const pid_t *pids)
@@ -621,9 +643,18 @@ supervise(const pid_t *pids)
 	int64_t		end = now_ms() + duration * 1000;
 	int64_t		limit;
 	int			running = sessions;
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+	char		byte;
 
 	while (!resource->stop && now_ms() < end)
-		usleep(20000);
+	{
+		if (poll(&input, 1, 200) <= 0)
+			continue;
+		if (read(input.fd, &byte, 1) == 1)
+			report();
+		else
+			input.fd = -1;
+	}
 	resource->stop = true;
 	limit = now_ms() + GRACE_SECONDS * 1000;
 	while (running > 0 && now_ms() < limit)
@@ -641,23 +672,6 @@ supervise(const pid_t *pids)
 		for (i = 0; i < sessions; i++)
 			(void) kill(pids[i], SIGKILL);
 	}
-}
-
-static void
-report(void)
-{
-	const Counters *c = &resource->count;
-	int			i;
-
-	printf("locked=%ld\nuses=%ld\nrefused=%ld\noverlaps=%ld\nlost=%ld\ntwice=%ld\n"
-		   "false_assert=%ld\nfalse_refusal=%ld\nhung=%ld\n",
-		   c->locked, c->uses, c->refused, c->overlaps, c->lost, c->twice,
-		   c->false_assert, c->false_refusal, c->hung);
-	printf("renewed=%ld\nabandoned=%ld\ntoo_many=%ld\nlost_early=%ld\n",
-		   c->renewed, c->abandoned, c->too_many, c->lost_early);
-	for (i = 0; i < resource->nstates; i++)
-		printf("state_%s=%ld\n", resource->states[i],
-			   resource->state_counts[i]);
 }
 
 int
