@@ -19,6 +19,8 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 use Watchers;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('auth', conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '9s'")->start;
@@ -32,12 +34,20 @@ for my $i (@members)
 
 sub conninfo_as { my ($i, $role) = @_; return 'host=127.0.0.1 port=' . $cluster->port($i) . " dbname=postgres user=$role" }
 
+# Sessions of the user app that watch its keys
+sub watch_as_app
+{
+	my ($i, $sessions, $how) = @_;
+	return Watchers->new(conninfo_as($i, 'app') . ' options=-cpg_quorum.request_timeout=120s',
+		$sessions, ($how // 'SELECT quorum.watch') . "('app/', prefix => true)");
+}
+
 # What a query as a role gives: its result, or its SQLSTATE.
 sub as_role
 {
 	my ($i, $role, $query) = @_;
 	my ($out, $err);
-	$cluster->node($i)->psql('postgres', "SET pg_quorum.request_timeout = '60s'; SET ROLE $role;\n$query", extra_params => [ '-v', 'VERBOSITY=verbose' ],
+	$cluster->node($i)->psql('postgres', "SET pg_quorum.request_timeout = '120s'; SET ROLE $role;\n$query", extra_params => [ '-v', 'VERBOSITY=verbose' ],
 		stdout => \$out, stderr => \$err, on_error_stop => 0);
 	return $err =~ /ERROR:\s+(\w{5}):/ ? $1 : $out;
 }
@@ -105,17 +115,11 @@ for my $i (@members)
 }
 
 # permission_watch_revoked: a watch ends when its right is taken away, on another member.
-my $watchers = Watchers->new(conninfo_as(1, 'app'), 2, "SELECT quorum.watch('app/', prefix => true)");
-my $stream = $cluster->session(2);
-$cluster->send_to($stream, "SET ROLE app;\nCALL quorum.watch_stream('app/', prefix => true);");
-ok($cluster->wait_until('the stream', sub { $cluster->sql(2, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'idle'") }),
-	'a stream runs');
+my $watchers = watch_as_app(1, 2);
+my $stream = watch_as_app(2, 1, 'CALL quorum.watch_stream');
 $cluster->sql(3, "SELECT quorum.put('app/heard', '1')");
 ok($watchers->heard_until(sub { grep { /app\/heard/ } $watchers->payloads(1) }), 'a watch hears what may be read');
-
-# psql prints a stream's events at its end.  The backend has sent this one when it sleeps again.
-my $streamer = $cluster->current_sql(2, "SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%'");
-$cluster->wait_until('the sleep of the stream', sub { slurp_file("/proc/$streamer/stat") =~ /\) S / });
+ok($stream->heard_until(sub { $stream->payloads }), 'so does a stream');
 $cluster->sql(3, "SELECT quorum.role_revoke_permission('app', 'app/', prefix => true)");
 $cluster->sql(3, "SELECT quorum.put('app/unheard', '1')");
 for my $s (0, 1)
@@ -123,23 +127,22 @@ for my $s (0, 1)
 	ok($watchers->heard_until(sub { grep { /CANCELED/ } $watchers->payloads($s) }), "session $s: the watch is told that it ends");
 	is(($watchers->payloads($s))[-1], '{"type": "CANCELED", "reason": "permission denied"}', "session $s: as its last");
 }
-$cluster->send_to($stream, "SELECT 'after the stream';");
-ok($cluster->hear($stream, qr/after the stream/), 'the stream has ended');
+ok($cluster->wait_until('its end', sub { $stream->has_ended }) && $stream->{err} =~ /statement has ended/, 'the stream has ended');
 $cluster->sql(3, "SELECT quorum.role_grant_permission('app', 'readwrite', 'app/', prefix => true)");
 $cluster->sql(1, 'SELECT quorum.read_barrier()');
-my $witness = Watchers->new(conninfo_as(1, 'app'), 1, "SELECT quorum.watch('app/', prefix => true)");
+my $witness = watch_as_app(1, 1);
 $cluster->sql(3, "SELECT quorum.put('app/unheard', '2')");
 $witness->settles_at(1);
 $witness->finish;
 ok($cluster->node(1)->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'it is gone from the registry');
 is(scalar(grep { /unheard/ } map { $watchers->payloads($_) } 0, 1), 0, 'and hears nothing any more');
-like($stream->{out}, qr/app\/heard.*CANCELED/s, 'and said so');
-unlike($stream->{out}, qr/unheard/, 'and told nothing after it');
-$cluster->close_session($stream);
+like(join(' ', $stream->payloads), qr/app\/heard.*CANCELED/s, 'and said so');
+unlike(join(' ', $stream->payloads), qr/unheard/, 'and told nothing after it');
+$stream->finish;
 $watchers->finish;
 
 # A watch that loses its right while nothing is written hears of it all the same.
-$watchers = Watchers->new(conninfo_as(1, 'app'), 1, "SELECT quorum.watch('app/', prefix => true)");
+$watchers = watch_as_app(1, 1);
 $cluster->sql(2, "SELECT quorum.user_revoke_role('app', 'app')");
 ok($watchers->heard_until(sub { grep { /CANCELED/ } $watchers->payloads(0) }), 'an idle watch is told that it ends');
 $watchers->finish;
@@ -171,7 +174,7 @@ is($cluster->differences, '', 'all members are equal');
 
 # password_secrecy: in no log, no pg_stat_activity, no file.
 my $session = $cluster->session(1);
-$cluster->send_to($session, "BEGIN;\nSELECT quorum.user_add('secretive', 'hush-hush-1');\nSELECT 'added';");
+$cluster->send_to($session, "SET pg_quorum.request_timeout = '120s'; BEGIN;\nSELECT quorum.user_add('secretive', 'hush-hush-1');\nSELECT 'added';");
 $cluster->send_to($session, "SELECT quorum.user_change_password('secretive', 'hush-hush-2');");
 ok($cluster->wait_until('the idle session', sub { $cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE state = 'idle in transaction' AND query LIKE '%user_change_password%'") }),
 	'the statement with a password has been run');

@@ -12,7 +12,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Grpc qw(key_of);
 use HTTP::Tiny;
-use JSON::PP;
+use JSON::XS;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -21,7 +21,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 $cluster->sql(1, "SELECT quorum.lease_grant('1 hour', id => 7), quorum.lease_grant('1 hour', id => 8)");
 $cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
 	FROM (SELECT array_agg(quorum.op_put('u/' || i, 'x', lease => 7)) AS ops FROM generate_series(1, 4000) i GROUP BY i / 100) t");
@@ -31,13 +31,13 @@ $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root'), quorum.user_gra
 $cluster->sql(1, "SELECT quorum.role_grant_permission('u', 'readwrite', 'u/', prefix => true)");
 $cluster->sql(1, "SELECT quorum.user_change_password('u', 'pw'), quorum.auth_enable()");
 
-my $json = JSON::PP->new;
+my $json = JSON::XS->new;
 my %headers;
 
 sub call
 {
 	my ($path, $request) = @_;
-	my $answer = HTTP::Tiny->new(timeout => 100)->post('http://' . $cluster->endpoint(1) . "/v3$path",
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint(1) . "/v3$path",
 		{ content => $json->encode($request), headers => \%headers });
 	return $json->decode($answer->{content});
 }
@@ -79,7 +79,7 @@ is(puts(8)->{code}, 7, 'a lease with a key of others is refused');
 sub renew
 {
 	my (@ids) = @_;
-	my $answer = HTTP::Tiny->new(timeout => 100)->post('http://' . $cluster->endpoint(1) . '/v3/lease/keepalive',
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint(1) . '/v3/lease/keepalive',
 		{ content => join('', map { "{\"ID\": $_}" } @ids), headers => \%headers });
 	return map { my $line = $json->decode($_); $line->{result}{TTL} // $line->{error}{message} // $line->{message} }
 	  split(/\n/, $answer->{content});
@@ -89,7 +89,7 @@ my $denied = 'etcdserver: permission denied';
 is(join(' ', renew(7)), '3600', 'a user renews a lease with its own keys');
 is(join(' ', renew(8)), $denied, 'but not one with a key of others');
 is(call('/lease/leases', {})->{message}, $denied, 'nor does it see the leases of others');
-is(call('/lease/timetolive', { ID => 8, keys => JSON::PP::true })->{message}, $denied, 'nor their keys');
+is(call('/lease/timetolive', { ID => 8, keys => JSON::XS::true })->{message}, $denied, 'nor their keys');
 
 # The processor time that 2000 renewals of a lease take.
 sub time_renewals

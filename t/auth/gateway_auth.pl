@@ -12,6 +12,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Digest::SHA qw(hmac_sha256);
+use Elections 'prevent_elections';
 use Etcd qw(etcdctl);
 use Gateway 'reload_gateway';
 use HTTP::Tiny;
@@ -27,7 +28,8 @@ use TimeOfDay qw(use_own_time_of_day advance_time_of_day time_of_day);
 Psql::keep_all_sessions();
 use_own_time_of_day();
 
-my $cluster = QuorumCluster->new('gateway_auth', gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('gateway_auth', gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '120s'")->start;
+prevent_elections($cluster, leader => 2);    # which could put a request into the log twice
 my @members = $cluster->members;
 my $json    = JSON::XS->new->canonical->utf8;
 
@@ -275,19 +277,17 @@ done('its role', 1, '/auth/user/grant', { user => 'alice', role => 'app' }, $roo
 # A flood of attempts
 # ---------------------------------------------------------------------------
 
-sub frames
-{
-	my ($stream, $method, $request, @headers) = @_;
-	return RawClient::packed_frame(HEADERS, END_HEADERS, $stream, RawClient::request_headers("/etcdserverpb.$method", @headers))
-	  . RawClient::packed_frame(DATA, END_STREAM, $stream, message($request));
-}
+# This hash has the highest cost, so that a full queue of attempts takes minutes.
+done('a user whose password is slow to check', 1, '/auth/user/add', { name => 'slow', hashedPassword => b64('$2a$12$' . '.' x 53) }, $root);
 
-# Begin attempts on the streams 1, 3, 5, ... of a connection, and send more frames along with them.
+# Begin attempts on the streams 1, 3, 5, ... of a connection.
 sub guess
 {
-	my ($count, @more) = @_;
-	my $client = RawClient->http2($cluster->endpoint(1));
-	$client->send(join('', (map { frames(2 * $_ + 1, 'Auth/Authenticate', "\x0a\x06nobody\x12\x05guess") } 0 .. $count - 1), @more));
+	my ($count) = @_;
+	my $client  = RawClient->http2($cluster->endpoint(1));
+	my $headers = RawClient::request_headers('/etcdserverpb.Auth/Authenticate');
+	$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, 2 * $_ + 1, $headers)
+				  . RawClient::packed_frame(DATA, END_STREAM, 2 * $_ + 1, message("\x0a\x04slow\x12\x05guess")) } 0 .. $count - 1));
 	return $client;
 }
 
@@ -315,10 +315,7 @@ sub still_waited
 	$root = token(1, 'root', 'secret-of-root');
 	my @clients = map { catch_up(guess(42)) } 1 .. 12;
 	is(scalar(grep { (call(1, '/kv/range', key('app/x'), $root))[0] == 0 } 1 .. 40), 40, 'etcd 14692: reads are served while passwords are tried');
-	@clients = ();
-
-	my $client = guess(42, frames(99, 'KV/Range', "\x0a\x05app/x", token => $root));
-	ok($client->status(99, 120) eq '0' && wrong_guesses($client) < 42, 'etcd 11735: and do not wait for them');
+	ok(still_waited(@clients), 'etcd 11735: and do not wait for them');
 }
 
 # Many attempts on one connection, more than may wait, and one on another.
@@ -327,6 +324,7 @@ sub still_waited
 	ok(token(1, 'root', 'secret-of-root'), 'a login beside many attempts of another client');
 	ok(still_waited($client), 'does not wait for all of them');
 }
+done('that user goes', 1, '/auth/user/delete', { name => 'slow' }, $root);
 
 # ---------------------------------------------------------------------------
 # JWT

@@ -42,7 +42,7 @@ openssl('req -x509 -key ca.key -days 2 -subj /CN=authority -out ca.crt');
 certificate('root', '/CN=root');
 
 my $cluster = QuorumCluster->new('identity', members => 1, conf => <<"CONF")->start;
-pg_quorum.request_timeout = '60s'
+pg_quorum.request_timeout = '120s'
 pg_quorum.listen_client_urls = 'https://$address,http://$address'
 pg_quorum.cert_file = '$folder/root.crt'
 pg_quorum.key_file = '$folder/key'
@@ -72,7 +72,7 @@ for my $case (
 sub is_served
 {
 	my ($in, $out) = ("GET /version HTTP/1.1\r\nConnection: close\r\n\r\n", '');
-	IPC::Run::run([ 'openssl', 's_client', '-connect', $address, '-ign_eof', @_ ], '<', \$in, '>&', \$out, IPC::Run::timeout(60));
+	IPC::Run::run([ 'openssl', 's_client', '-connect', $address, '-ign_eof', '-no-CAfile', @_ ], '<', \$in, '>&', \$out, IPC::Run::timeout(120));
 	return scalar($out =~ /200 OK/);
 }
 for my $version (qw(tls1_2 tls1_3))

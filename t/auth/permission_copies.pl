@@ -62,7 +62,7 @@ sub restore
 	return unlike(output_of("$FindBin::RealBin/../../scripts/restore", qw(--replace --revision bump), $from, $cluster->conninfo(1)), qr/^failed/, 'restored');
 }
 
-my $single = QuorumCluster->new('copies', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $single = QuorumCluster->new('copies', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 $single->sql(1, "SELECT quorum.import_from_etcd('http://$old')");
 reaches_all($single->endpoint(1), 'after an import');
 restore($single, $snapshot);
@@ -84,7 +84,7 @@ $single->stop;
 SKIP:
 {
 	my ($release) = grep { $_->{name} eq '751f9a5' } releases() or skip('release 1.1.0 does not exist for this PostgreSQL', 1);
-	my $cluster = QuorumCluster->new('mixed_copies', members => 2, gateway => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'")->start;
+	my $cluster = QuorumCluster->new('mixed_copies', members => 2, gateway => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '120s'")->start;
 	my $upgrade = sub {
 		my ($i) = @_;
 		$cluster->node($i)->stop;

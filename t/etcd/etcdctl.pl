@@ -19,6 +19,8 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Etcd qw(etcdctl etcdctl_start etcdctl_stop);
 use File::Temp 'tempdir';
+use Grpc 'b64';
+use HTTP::Tiny;
 use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -31,10 +33,10 @@ Psql::keep_all_sessions();
 
 my $subject_is_etcd = ($ENV{PGQ_SUBJECT} // '') eq 'etcd';
 
-# One member for the data; three for what is about members.
+# One member for the data; later three for what is about members.
+my $etcds;
 my $etcd    = Etcd->new(members => 1)->start;
-my $etcds   = Etcd->new(members => 3, extra => [qw(--heartbeat-interval 500 --election-timeout 10000)])->start;
-my $cluster = $subject_is_etcd ? Etcd->new(members => 3)->start : QuorumCluster->new('etcdctl', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = $subject_is_etcd ? Etcd->new(members => 3)->start : QuorumCluster->new('etcdctl', gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $folder  = tempdir('pgq_etcdctl_XXXXXX', TMPDIR => 1, CLEANUP => 1);
 
 # ---------------------------------------------------------------------------
@@ -211,6 +213,17 @@ typed('watch a --rev=3');
 # Watches
 # ---------------------------------------------------------------------------
 
+# A get, put or del that is not under test needs no process.
+sub call
+{
+	my ($endpoints, $command, $key, $value) = @_;
+	my $method = { get => 'range', put => 'put', del => 'deleterange' }->{$command};
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . (split(/,/, $endpoints))[0] . "/v3/kv/$method",
+		{ content => encode_json({ key => b64($key), defined $value ? (value => b64($value)) : () }) });
+	$answer->{success} or die "$command $key: $answer->{content}";
+	return decode_json($answer->{content});
+}
+
 # The same watch on both sides, from the next revision on, then some changes; until
 # all lines have come, of which there are $count.
 sub watches
@@ -220,12 +233,12 @@ sub watches
 	my @said;
 	for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 	{
-		my $now = decode_json(etcdctl($endpoints, qw(get a -w json))->{out})->{header}{revision} + 1;
+		my $now = call($endpoints, qw(get a))->{header}{revision} + 1;
 		my @from = defined $input ? () : ("--rev=$now");
 		my $run = etcdctl_start($endpoints, 'watch', @from, @arguments);
 		$run->{in} .= $input =~ s/%/$now/gr if defined $input;
-		etcdctl($endpoints, ref $_ eq 'ARRAY' ? @$_ : split(/ /, $_)) for @$changes;
-		my $deadline = time() + 60;
+		call($endpoints, split(/ /)) for @$changes;
+		my $deadline = time() + 120;
 		while (time() < $deadline && ($run->{out} =~ tr/\n//) < $count)
 		{
 			eval { $run->{run}->pump_nb; 1 } or last;
@@ -304,7 +317,7 @@ further('lease grant 9000000001');
 sub until_said
 {
 	my ($run, $words) = @_;
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	while ($run->{out} !~ $words && time() < $deadline) { eval { $run->{run}->pump_nb; 1 } or last; sleep(0.02) }
 	return $run->{out} =~ $words ? 1 : 0;
 }
@@ -326,7 +339,7 @@ for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 	$said .= ' second: ' . until_said($second, qr/held/);
 	$second->{run}->finish;
 	$said .= ' exit ' . $second->{run}->full_result(0);
-	my $third = etcdctl($endpoints, qw(lock room sh -c), 'echo $ETCD_LOCK_KEY; exit 3');
+	my $third = etcdctl($endpoints, qw(lock --ttl=3600 room sh -c), 'echo $ETCD_LOCK_KEY; exit 3');
 	push @locked, $said . ' ' . shown($third);
 }
 is($locked[0], $locked[1], 'etcdctl lock');
@@ -438,9 +451,10 @@ sub mirrored
 	etcdctl($from, 'txn', { input => join('', "\n", (map { "put mirror/$_ value$_\n" } 1 .. 20), "\n\n") });
 	my $run = etcdctl_start($from, 'make-mirror', (split(/,/, $to))[0]);
 	my $await = sub {
-		my $deadline = time() + 60;
-		while (contents($from) ne contents($to) && time() < $deadline) { eval { $run->{run}->pump_nb }; sleep(0.1) }
-		return is(contents($to), contents($from), $_[0]);
+		my $deadline = time() + 120;
+		my ($wanted, $copy) = contents($from);
+		while (($copy = contents($to)) ne $wanted && time() < $deadline) { eval { $run->{run}->pump_nb }; sleep(0.1) }
+		return is($copy, $wanted, $_[0]);
 	};
 	$await->("$name: what was there is copied");
 	etcdctl($from, 'put', 'mirror/later', 'x');
@@ -484,6 +498,7 @@ sub same_members
 	return;
 }
 
+$etcds = Etcd->new(members => 3, extra => [qw(--heartbeat-interval 500 --election-timeout 10000)])->start;
 prevent_elections($cluster, timeout => '50s') unless $subject_is_etcd;
 catch_up();
 same_members('three members');
@@ -530,7 +545,7 @@ for my $side ($cluster, $etcds)
 		etcdctl($endpoints, 'move-leader', 'nonsense'),
 		etcdctl($endpoints, 'move-leader', '123456'),
 		etcdctl($endpoints, 'move-leader', $target));
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	my $now = '';
 	until ($now eq $target || time() > $deadline)
 	{
@@ -547,7 +562,7 @@ is($moved[0], $moved[1], 'etcdctl move-leader');
 sub change
 {
 	my ($endpoints, @arguments) = @_;
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	while (1)
 	{
 		my $r = etcdctl($endpoints, @arguments);

@@ -12,7 +12,6 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Digest::SHA qw(sha256);
 use Etcd qw(etcdctl);
-use EtcdConsole;
 use Gateway 'reload_gateway';
 use HTTP::Tiny;
 use JSON::XS;
@@ -28,8 +27,10 @@ use Time::HiRes 'time';
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('gateway_admin', gateway => 1, members => 4, founders => 3,
-	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.quota_bytes = 0\n")->start;
-prevent_elections($cluster, timeout => '50s');
+	conf => "pg_quorum.request_timeout = '120s'\npg_quorum.quota_bytes = 0\n")->start;
+
+# n2 will publish URLs.  As a follower that lags, it would ask twice.
+prevent_elections($cluster, leader => 2, timeout => '50s');
 my @members = @{ $cluster->{founders} };
 my $json    = JSON::XS->new->canonical->utf8;
 my $restore = "$FindBin::RealBin/../../scripts/restore";
@@ -160,7 +161,7 @@ refused('nor moved', 5, 'member not found', 1, '/cluster/member/update', { ID =>
 my $moved = done('a member is moved', 1, '/cluster/member/update', { ID => $added->{member}{ID}, peerURLs => [ 'http://localhost:' . $cluster->port(4) ] });
 my ($four) = grep { $_->{ID} eq $added->{member}{ID} } @{ $moved->{members} };
 is($four->{peerURLs}[0], 'http://localhost:' . $cluster->port(4), 'to its new address');
-is($cluster->sql(1, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), 'http://localhost:' . $cluster->port(4), 'as SQL shows it too');
+is($cluster->current_sql(1, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), 'http://localhost:' . $cluster->port(4), 'as SQL shows it too');
 
 # n4 refuses the call until it has applied its promotion, and has new links.
 $cluster->wait_until('n4 is up to date', sub { defined $cluster->try_sql(4, 'SELECT quorum.read_barrier()') });
@@ -374,14 +375,18 @@ is(scalar(() = $metrics =~ /^grpc_server_handled_total\{grpc_code="\w+",grpc_met
 
 # Clients say which version of the API they use.
 {
-	my $console = EtcdConsole->new;
+	my $call_as = sub {
+		my $client = RawClient->http2($cluster->endpoint(1));
+		$client->call(1, '/etcdserverpb.KV/Range', "\x0a\x01a", 'client-api-version' => $_[0]);
+		return $client->status(1);
+	};
 	my $requests = sub { my ($version) = @_; return (page(1, '/metrics') =~ /^etcd_server_client_requests_total\{client_api_version="\Q$version\E",type="unary"\} (\d+)$/m)[0] // 0 };
 	my %before = map { $_ => $requests->($_) } '3.7', 'unknown';
-	$console->call($cluster->endpoint(1), 'KV/Range', { key => $console->bytes('a') }, 'client-api-version=3.7') for 1 .. 3;
-	$console->call($cluster->endpoint(1), 'KV/Range', { key => $console->bytes('a') }, 'client-api-version="}');
+	$call_as->('3.7') for 1 .. 3;
+	$call_as->('"}');
 	is($requests->('3.7') - $before{'3.7'}, 3, 'clients are counted by their version');
 	is($requests->('unknown') - $before{unknown}, 1, 'and one that names none as unknown');
-	$console->call($cluster->endpoint(1), 'KV/Range', { key => $console->bytes('a') }, "client-api-version=9.$_") for 1 .. 100;
+	$call_as->("9.$_") for 1 .. 100;
 	cmp_ok(scalar(() = page(1, '/metrics') =~ /^etcd_server_client_requests_total/mg), '<', 100, 'nobody can fill the page with versions');
 }
 
@@ -438,7 +443,7 @@ is($code, 14, 'nor change them') or diag($json->encode($answer));
 like(page($follower, '/metrics'), qr/^etcd_server_has_leader 0$/m, 'metrics say so');
 is((call($follower, '/auth/status'))[0], 14, 'status of authentication waits for a quorum');
 
-reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '60s');
+reload_gateway($cluster->node($follower), $cluster->endpoint($follower), request_timeout => '120s');
 $cluster->start_member($_) for grep { $_ != $follower } @members;
 $cluster->leader;
 ok($cluster->wait_until('well again', sub { page($follower, '/health') =~ /^200/ }), 'they come back');

@@ -26,7 +26,7 @@ use Time::HiRes 'time';
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('gateway_kv', members => 4, founders => 3, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('gateway_kv', members => 4, founders => 3, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my @members = 1 .. 3;
 my %grpc    = map { $_ => Grpc->new($cluster->endpoint($_)) } @members;
 my $one     = $grpc{1};
@@ -244,7 +244,7 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, $_, $headers)
 				  . RawClient::packed_frame(DATA, END_STREAM, $_, message($serializable{$_})) } 1, 3, 5, 7, 9));
 	is(join('', $client->status(9) // 'none', map { $client->data($_) ? " after $_" : () } 1, 3, 5, 7), '0', 'a short range overtakes long ones');
-	is(scalar(grep { defined $client->status($_, 60) && (() = $client->data($_) =~ m{long/\d{5}}g) == 3_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
+	is(scalar(grep { defined $client->status($_) && (() = $client->data($_) =~ m{long/\d{5}}g) == 3_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
 }
 
 # ---------------------------------------------------------------------------
@@ -279,7 +279,7 @@ sub configure { my ($i, %settings) = @_; return reload_gateway($cluster->node($i
 sub metric
 {
 	my ($i, $name) = @_;
-	my $page = HTTP::Tiny->new(timeout => 20)->get('http://' . $cluster->endpoint($i) . '/metrics');
+	my $page = HTTP::Tiny->new(timeout => 120)->get('http://' . $cluster->endpoint($i) . '/metrics');
 	my ($value) = $page->{content} =~ /^\Q$name\E (\S+)$/m;
 	return $value;
 }
@@ -322,6 +322,17 @@ sub await_puts
 	return;
 }
 
+# The acknowledged keys that a member lacks, and those that it has put more than once.
+sub wrong_puts
+{
+	my ($i, @acknowledged) = @_;
+	my $answer = HTTP::Tiny->new(timeout => 120)->post('http://' . $cluster->endpoint($i) . '/v3/kv/range',
+		{ content => encode_json(range_of('load/', 'load0')) });
+	return "n$i: $answer->{content}" unless $answer->{success};
+	my %times = ((map { $_ => 0 } @acknowledged), map { unb64($_->{key}) => $_->{version} } @{ decode_json($answer->{content})->{kvs} });
+	return map { "n$i has put $_ $times{$_} times" } grep { $times{$_} != 1 } sort keys %times;
+}
+
 # Puts by eight clients on all members during some faults: nothing that was acknowledged is
 # lost, nothing is carried out twice, and every slot is free after them.
 sub under_puts
@@ -330,7 +341,7 @@ sub under_puts
 	my ($out, $err) = ('', '');
 	$cluster->sql(1, "SELECT quorum.delete('load/', prefix => true)");
 	unlink($outcomes);
-	my $load = IPC::Run::start([ $putload, 'load', $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 600 ],
+	my $load = IPC::Run::start([ $putload, $cluster->endpoints, $outcomes, '--clients', 8, '--seconds', 600 ],
 		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout(600));
 	await_puts();
 	$faults->();
@@ -340,11 +351,9 @@ sub under_puts
 	note("$what: $out");
 	$cluster->agreed;
 	$cluster->await_gateways;
-	my ($judged, $words) = (undef, '');
-	$judged = IPC::Run::run([ $putload, 'check', $cluster->endpoints, $outcomes ], '<', \undef, '>', \$words, '2>', \$err, IPC::Run::timeout(600));
-	ok($judged, "$what: nothing acknowledged is lost, nothing done twice") or diag($words, $err);
-	my ($acknowledged) = $words =~ /^(\d+) acknowledged/m;
-	cmp_ok($acknowledged // 0, '>', 50, "$what: puts were acknowledged: " . ($words =~ /(.*)\n\z/)[0]);
+	my @acknowledged = slurp_file($outcomes) =~ /^ok (\S+)$/mg;
+	is(join(', ', map { wrong_puts($_, @acknowledged) } @members), '', "$what: nothing acknowledged is lost, nothing done twice");
+	cmp_ok(scalar @acknowledged, '>', 50, "$what: puts were acknowledged");
 	for my $i (@members)
 	{
 		ok($cluster->wait_until('nothing under way', sub { (metric($i, 'etcd_server_proposals_pending') // 1) == 0 }),
@@ -420,7 +429,7 @@ flood('after the faults', $_) for $ENV{PGQ_SOAK} ? @members : $cluster->leader;
 	is($grpc->refusal('KV/Range', key_of('f/a')), '14 etcdserver: request timed out', 'a linearizable read');
 	is($grpc->refusal('KV/Txn', { success => [ op_get('f/a') ] }), '14 etcdserver: request timed out', 'a transaction of reads');
 
-	configure($left, request_timeout => '60s');
+	configure($left, request_timeout => '120s');
 
 	# A call waits for a leader until none has been known for three election timeouts.
 	$cluster->advance_clock(3);

@@ -24,7 +24,7 @@ use Watchers;
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('mistakes', members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 120\nautovacuum = off\nmax_wal_size = '4GB'")->start;
+	conf => "pg_quorum.request_timeout = '120s'\nmax_connections = 120\nautovacuum = off\nmax_wal_size = '4GB'")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1);
 
@@ -40,6 +40,8 @@ sub own_memory
 
 use constant PUTS => 100;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 # How many of PUTS puts, one after the other, are answered.
 sub puts { return sql("SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
 
@@ -50,7 +52,7 @@ sub start_repeating
 	my $script = "$PostgreSQL::Test::Utils::tmp_check/mistakes_$name.sql";
 	append_to_file($script, "SELECT nextval('$name');\n$statement;\n");
 	sql("CREATE SEQUENCE $name");
-	my $run = IPC::Run::start([ 'pgbench', '-n', '-f', $script, '-c', 4, '-T', 200, $conninfo ], '>', '/dev/null', IPC::Run::timeout(240));
+	my $run = IPC::Run::start([ 'pgbench', '-n', '-f', $script, '-c', 4, '-T', 900, $conninfo ], '>', '/dev/null', IPC::Run::timeout(1200));
 	$cluster->wait_until($name, sub { sql("SELECT last_value FROM $name") >= 4 });
 	return $run;
 }

@@ -31,10 +31,10 @@ if ($ENV{PGQ_SOAK})
 
 # One of our members has TLS besides, which etcd3 wants for passwords.
 my $folder = tempdir('pgq_python_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-my $cluster = QuorumCluster->new('python', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('python', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $tls = $cluster->serve_tls(2, $folder);
 ok($cluster->node(1)->poll_query_until('postgres',
-	'SELECT count(*) = 3 AND bool_and(cardinality(client_urls) > 0) FROM quorum.members'),
+	'SELECT count(*) = 2 AND bool_and(cardinality(client_urls) > 0) FROM quorum.members'),
 	'the members have said where they serve clients');
 
 run_program('pg_quorum', [ $program, $cluster->endpoint(1), '--tls', $tls, "$folder/cert.pem" ], expire => sub { expire_leases($cluster, @_) });

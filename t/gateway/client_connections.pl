@@ -55,13 +55,7 @@ sub watcher
 	return defined $client->await(DATA, 1) ? $client : undef;
 }
 
-sub is_open
-{
-	my ($client) = @_;
-	while (my $n = $client->read_some(0) // return 0) { }
-	return 1;
-}
-sub count_open { return scalar grep { is_open($_) } @_ }
+sub count_open { return scalar grep { $_->is_open } @_ }
 
 # Wait until the gateway has seen that all these clients have gone.
 sub gone
@@ -91,7 +85,7 @@ subtest 'idle connections' => sub {
 		my @idle = map { my $client = $idle{$kind}->(); status_of($pacer); $client } 1 .. LIMIT + 20;
 		my $new = served($here, "$kind: a new client is served");
 		my $own = served($there, "$kind: so is one with the same address");
-		ok(is_open($quiet), "$kind: an idle client with another address is still connected");
+		ok($quiet->is_open, "$kind: an idle client with another address is still connected");
 		my $open = count_open(@idle);
 		cmp_ok($open, '>', LIMIT / 2, "$kind: most connections stay open");
 		is(count_open(@idle[ -$open .. -1 ]), $open, "$kind: those that have been idle for the longest time are closed");
@@ -117,7 +111,9 @@ subtest 'connections with open calls' => sub {
 	cmp_ok(scalar @watchers, '>=', 3 * LIMIT / 4, 'an address can have three quarters of the connections');
 	cmp_ok(scalar @watchers, '<', LIMIT, 'but not all');
 	served($here, 'a client with another address is served');
-	ok(RawClient->new($endpoint, from => $there)->is_closed, 'one more with the same address is refused');
+	my $refused = RawClient->new($endpoint, from => $there);
+	$refused->send("GET /version HTTP/1.0\r\n\r\n");
+	is($refused->read_all, '', 'one more with the same address is refused');
 	is(count_open(@watchers), scalar @watchers, 'none of the watches was closed');
 
 	# several addresses that each take what they can

@@ -19,7 +19,7 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
-my $cluster  = QuorumCluster->new('memory', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('memory', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'\npg_quorum.client_memory = '64MB'")->start;
 my $endpoint = $cluster->endpoint(1);
 
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root')");
@@ -42,8 +42,8 @@ my $auth = "Authorization: $token";
 # A client that holds more than each of the others: 3,000 watches with long keys
 my $watcher = RawClient->new($endpoint);
 my $watches = join('', map { '{"create_request":{"key":"' . encode_base64('k' x 1000 . $_, '') . '"}}' } 1 .. 3000);
-$watcher->send("POST /v3/watch HTTP/1.1\r\nHost: x\r\n$auth\r\nContent-Length: 100000000\r\n\r\n$watches", 60);
-ok($watcher->read_until(qr/"watch_id":"2999"/, 60), 'a client with many watches');
+$watcher->send("POST /v3/watch HTTP/1.1\r\nHost: x\r\n$auth\r\nContent-Length: 100000000\r\n\r\n$watches");
+ok($watcher->read_until(qr/"watch_id":"2999"/), 'a client with many watches');
 
 # Until the gateway has read all that was sent, and has had it for more than the second that it grants.
 sub let_wait
@@ -80,7 +80,7 @@ sub long_answer
 my $unfinished = "POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 1500000\r\n\r\n{\"key\":\"" . 'x' x 1_400_000;
 my @others;
 my $answers = 0;
-for my $round (1 .. 3)
+for my $round (1 .. 8)
 {
 	# as many again as were closed
 	@others = grep { defined $_->read_some(0) } @others;
@@ -92,7 +92,7 @@ for my $round (1 .. 3)
 	let_wait();
 	$answers++ if long_answer();
 }
-is($answers, 3, 'long answers arrive while others hold unfinished requests');
+is($answers, 8, 'long answers arrive while others hold unfinished requests');
 ok(defined $watcher->read_some(0), 'the client with many watches is still connected');
 
 $cluster->stop;

@@ -21,7 +21,7 @@ use Test::More;
 
 my $cluster = QuorumCluster->new('console', members => 2, gateway => 1, conf => <<'CONF')->start;
 pg_quorum.election_timeout = '3s'
-pg_quorum.request_timeout = '25s'
+pg_quorum.request_timeout = '120s'
 CONF
 my $own     = $cluster->endpoint(1);
 my $port    = $cluster->gateway_port(1);
@@ -36,7 +36,7 @@ sub request
 	my %headers = (Host => $own, Connection => 'close', 'Content-Length' => length($body // ''), %more);
 	my $client  = RawClient->new($own);
 	$client->send((defined $body ? 'POST' : 'GET') . " $path HTTP/1.1\r\n" . join('', map { "$_: $headers{$_}\r\n" } sort keys %headers) . "\r\n" . ($body // ''));
-	my ($head, $content) = split(/\r\n\r\n/, $client->read_all(60), 2);
+	my ($head, $content) = split(/\r\n\r\n/, $client->read_all, 2);
 	return { status => (split(' ', $head))[1], head => $head, body => $content };
 }
 

@@ -12,20 +12,19 @@ use File::Temp 'tempdir';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Gateway 'reload_gateway';
-use List::Util 'min';
+use List::Util qw(max min uniq);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
 use constant MB => 1024 * 1024;
 
 my $folder   = tempdir('pgq_counted_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-my $cluster  = QuorumCluster->new('counted', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster  = QuorumCluster->new('counted', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $endpoint = $cluster->endpoint(1);
 my $pid;
@@ -34,12 +33,21 @@ $cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM gener
 
 # Bytes that the worker has of its own, and those that it has counted for clients
 sub taken { my ($kb) = slurp_file("/proc/$pid/status") =~ /^RssAnon:\s+(\d+) kB/m; return 1024 * $kb }
-sub counted
+sub counted { return metric('buffered_bytes') }
+
+sub metric
 {
+	my ($name) = @_;
 	my $client = RawClient->new($endpoint);
 	$client->send("GET /metrics HTTP/1.0\r\n\r\n");
-	my ($bytes) = ($client->read_all // '') =~ /^pg_quorum_gateway_buffered_bytes (\d+)$/m;
-	return $bytes;
+	my ($value) = ($client->read_all // '') =~ /^pg_quorum_gateway_$name (\d+)$/m;
+	return $value;
+}
+
+# What is counted once further turns of the gateway change nothing.
+sub settled
+{
+	return $cluster->wait_until('a steady count', sub { my @counts = uniq(map { counted() } 1 .. 3); @counts == 1 && $counts[0] });
 }
 
 sub request { my ($path, $body) = @_; return "POST $path HTTP/1.1\r\nHost: x\r\nContent-Length: " . length($body) . "\r\n\r\n$body" }
@@ -76,6 +84,7 @@ my @kinds = (
 	[ 'an answer that is not read', 1_000_000, sub {
 		my $client = RawClient->new($endpoint, small => 1);
 		$client->send($all_big);
+		$client->read_some(120);
 		return $client } ],
 	[ 'TLS: a handshake that has not begun', 5_000, sub { return RawClient->new($tls) } ],
 	[ 'TLS: an unfinished handshake', 150_000, sub {
@@ -99,11 +108,11 @@ for my $kind (@kinds)
 	my $count = min(200, int(12 * MB / $least));
 	start_worker();
 	$make->();
+	$cluster->wait_until('the end of the first client', sub { metric('connections') == 1 });
 	my ($taken, $counted) = (taken(), counted());
 	my @clients = map { $make->() } 1 .. $count;
 	ok($cluster->wait_until("$what: counted", sub { counted() - $counted >= $least * $count }), "$what: its memory is counted");
-	my $last = -1;
-	$cluster->wait_until("$what: no more", sub { my $same = $last == counted(); $last = counted(); sleep(0.2); $same });
+	settled();
 	($taken, $counted) = (taken() - $taken, counted() - $counted);
 	note(sprintf('%s: %.1f kB a client taken, %.1f counted', $what, $taken / 1024 / $count, $counted / 1024 / $count));
 	cmp_ok($taken, '<', 1.2 * $counted + 2 * MB, "$what: all of it");
@@ -114,6 +123,8 @@ for my $kind (@kinds)
 # A client may be refused until the memory has waited for others for a second.
 sub long_answer
 {
+	$cluster->advance_clock(1.1);
+	settled();
 	my $reader = RawClient->new($endpoint);
 	$reader->send($all_big);
 	return ($reader->read_until(qr/"count":"10"\}|out of memory/) // '') =~ /"count"/;
@@ -131,8 +142,8 @@ for my $kind (@kinds)
 	for my $round (1 .. 4)
 	{
 		push @clients, map { eval { $make->() } // () } 1 .. $count;
-		$most = counted() if counted() > $most;
-		$answers++ if $cluster->wait_until('a long answer', \&long_answer);
+		$most = max($most, counted(), settled());
+		$answers++ if long_answer();
 	}
 	cmp_ok($most, '<', 17 * MB, "$what: the limit holds");
 	is($answers, 4, "$what: other clients receive long answers");

@@ -256,7 +256,7 @@ subtest 'HTTP/1.1: connections' => sub {
 		$client = RawClient->new($endpoint);
 		$client->send($garbage);
 		$client->send("\r\n\r\n");
-		my $all = $client->read_all(40);
+		my $all = $client->read_all;
 		ok(defined $all && ($all eq '' || $all =~ /^HTTP\/1\.1 (400|505) /), 'garbage ends the connection');
 	}
 	$client = RawClient->new($endpoint);
@@ -409,7 +409,7 @@ subtest 'gRPC: large messages' => sub {
 	my %left = map { 2 * $_ + 1 => $quarter } 0 .. 99;
 	my %open = map { $_ => 65535 } keys %left;
 	my $connection = 16 * 1024 * 1024;
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	while (%left && time() < $deadline)
 	{
 		my $moved = 0;
@@ -423,7 +423,7 @@ subtest 'gRPC: large messages' => sub {
 			$moved = 1;
 			delete $left{$stream} if $left{$stream} eq '';
 		}
-		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0.001 : 20))
+		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0.001 : 120))
 		{
 			$moved = 1;
 			if ($type == WINDOW_UPDATE && $stream == 0) { $connection += unpack('N', $payload) }

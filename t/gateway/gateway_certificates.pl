@@ -74,7 +74,7 @@ install('alice.chain', 'ours.crt', 'root.crt');
 install('trusted', 'ours.crt');
 
 my $cluster = QuorumCluster->new('certificates', members => 1, conf => <<"END")->start;
-pg_quorum.request_timeout = '60s'
+pg_quorum.request_timeout = '120s'
 pg_quorum.listen_client_urls = 'https://127.0.0.1:$port,http://127.0.0.1:$plain'
 pg_quorum.cert_file = '$folder/server.crt'
 pg_quorum.key_file = '$folder/server.key'
@@ -85,7 +85,7 @@ my $node = $cluster->node(1);
 sub ask
 {
 	my ($name, @args) = @_;
-	return openssl('s_client', '-connect', "127.0.0.1:$port", '-ign_eof', '-cert', "$name.crt", '-key', "$name.key", @args);
+	return openssl('s_client', '-connect', "127.0.0.1:$port", '-ign_eof', '-no-CAfile', '-cert', "$name.crt", '-key', "$name.key", @args);
 }
 
 sub reload { my (%settings) = @_; return reload_gateway($node, "127.0.0.1:$plain", %settings) }

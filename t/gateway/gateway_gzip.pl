@@ -18,7 +18,7 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
-my $cluster  = QuorumCluster->new('gzip', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster  = QuorumCluster->new('gzip', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $endpoint = $cluster->endpoint(1);
 my $limit    = 2 * 1024 * 1024;
 

@@ -36,7 +36,7 @@ srand($seed);
 note("PGQ_HOSTILE_SEED=$seed");
 
 my $folder   = tempdir('pgq_hostile_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-my $cluster  = QuorumCluster->new('hostile', members => 1, gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('hostile', members => 1, gateway => 1, conf => "pg_quorum.auth_token_ttl = '1h'\npg_quorum.request_timeout = '120s'\npg_quorum.client_memory = '64MB'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $node     = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
@@ -78,14 +78,18 @@ my $fds      = descriptors();
 my $bystander = { out => '', err => '' };
 $bystander->{run} = IPC::Run::start([ abs_path("$FindBin::RealBin/../../test/etcd/bystander"), $endpoint, '--user', 'root:secret' ],
 	'<', \undef, '>', \$bystander->{out}, '2>', \$bystander->{err}, IPC::Run::timeout(600));
-$cluster->wait_until('the bystander works', sub { $bystander->{run}->pump_nb; $bystander->{out} =~ /ready/ }, 60)
+$cluster->wait_until('the bystander works', sub { $bystander->{run}->pump_nb; $bystander->{out} =~ /ready/ })
   or BAIL_OUT("no bystander: $bystander->{out} $bystander->{err}");
 my $calm = memory();
 
-# After each kind of attack: the same worker, bounded memory.
+sub rounds_of_bystander { return $cluster->sql(1, "SELECT coalesce(max(value::int), 0) FROM quorum.range('bystander/', prefix => true)") }
+
+# After each kind of attack: the bystander gets on, the same worker, bounded memory.
 sub unharmed
 {
 	my ($what) = @_;
+	my $rounds = rounds_of_bystander();
+	ok($cluster->wait_until('the bystander', sub { rounds_of_bystander() >= $rounds + 7 }), "$what: another client gets on");
 	is(gateway_pid(), $pid, "$what: the worker is the same");
 	my $kb = memory() - $calm;
 	cmp_ok($kb, '<', 160 * 1024, "$what: memory is bounded");
@@ -120,11 +124,7 @@ my $big   = field(1, 'big/') . field(2, 'big0');
 		$client->frame(DATA, 0, 1, message(field(1, $big . varint(3 << 3) . varint(2))));
 		push @clients, $client;
 	}
-	for my $i (1 .. 60)
-	{
-		$cluster->sql(1, "SELECT quorum.put('big/' || (i % 50 + 1), repeat('y', 100000)) FROM generate_series(1, 5) i") if $i % 10 == 0;
-		sleep(0.03);
-	}
+	$cluster->sql(1, "SELECT quorum.put('big/' || (i % 50 + 1), repeat('y', 100000)) FROM generate_series(1, 5) i") for 1 .. 6;
 	unharmed('readers that do not read');
 	undef @clients;
 }
@@ -276,10 +276,10 @@ sub spoilt
 		push @clients, $client;
 	}
 	my $closed = 0;
-	for my $i (map { 3 * $_ } 0 .. 39) { $closed++ if $clients[$i]->is_closed(20) }
+	for my $i (map { 3 * $_ } 0 .. 39) { $closed++ if $clients[$i]->is_closed }
 	is($closed, 40, 'who speaks plainly to TLS is hung up on');
 	$closed = 0;
-	for my $i (map { 3 * $_ + 2 } 0 .. 39) { $closed++ if defined $clients[$i]->read_all(20) }
+	for my $i (map { 3 * $_ + 2 } 0 .. 39) { $closed++ if ($clients[$i]->read_all // '') =~ m{^HTTP/1.1 400 } }
 	is($closed, 40, 'who speaks TLS to the plain port too');
 	unharmed('wrong TLS');
 	# And who does it right is served.
@@ -310,7 +310,7 @@ sub spoilt
 		$client->send(post('/v3/auth/authenticate', '{"name":"root","password":"' . 'x' x $i . '"}'));
 		push @clients, $client;
 	}
-	my $refused = grep { ($_->read_until(qr/\}\s*\z/, 60) // '') =~ /authentication failed, invalid user ID or password/ } @clients;
+	my $refused = grep { ($_->read_until(qr/\}\s*\z/) // '') =~ /authentication failed, invalid user ID or password/ } @clients;
 	is($refused, 30, 'wrong passwords, many at a time');
 	unharmed('wrong tokens');
 }
@@ -345,9 +345,9 @@ sub spoilt
 		my $other = RawClient->http2($endpoint);
 		$other->call(1, $range, field(1, 'one'), token => $token);
 		is($other->status(1), 0, "$what: another client is served");
-		is($busy->status($last + 2, 60), 0, "$what: and so is a small read");
+		is($busy->status($last + 2), 0, "$what: and so is a small read");
 		is($busy->{status}{$last}, undef, "$what: before the answer is complete");
-		is($busy->status($last, 60), 0, "$what: which comes");
+		is($busy->status($last), 0, "$what: which comes");
 	}
 
 	# Of a megabyte each, and the answer in JSON is larger than the client reads at a time.
@@ -355,7 +355,7 @@ sub spoilt
 	for my $client (@readers)
 	{
 		my $head = $client->read_until(qr/\r\n\r\n/) // '';
-		my $end  = $client->read_until(qr/"count":"10000"\}\r\n0\r\n\r\n\z/, 60);
+		my $end  = $client->read_until(qr/"count":"10000"\}\r\n0\r\n\r\n\z/);
 		like($head, qr/^HTTP\/1\.1 200 /, 'a long answer in JSON');
 		is(scalar(() = ($end // '') =~ /"key":/g), 10000, 'which is complete');
 	}
@@ -379,7 +379,7 @@ sub held
 {
 	my $client = RawClient->new($endpoint);
 	$client->send("GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-	my ($bytes) = ($client->read_all(20) // '') =~ /^pg_quorum_gateway_buffered_bytes (\S+)/m;
+	my ($bytes) = ($client->read_all // '') =~ /^pg_quorum_gateway_buffered_bytes (\S+)/m;
 	return $bytes / 1e6;
 }
 
@@ -388,14 +388,14 @@ sub held
 	my $auth = "Authorization: $token";
 	my $create = sub { my ($key) = @_; return '{"create_request":{"key":"' . encode_base64($key, '') . '","range_end":"' . encode_base64("${key}z", '') . '"}}' };
 	my $client = RawClient->new($endpoint);
-	$client->send(post('/v3/watch', join('', map { $create->('k' x 2000 . $_) } 1001 .. 2000), $auth), 20);
+	$client->send(post('/v3/watch', join('', map { $create->('k' x 2000 . $_) } 1001 .. 2000), $auth));
 	$cluster->wait_until('the watches', sub { held() - $before > 4 });
 	cmp_ok(held() - $before, '>', 4, 'watches count with their keys');
 	undef $client;
 	ok($cluster->wait_until('their end', sub { held() - $before < 1 }), 'until they end');
 
 	my $campaign = '{"name":"aGVsZA==","value":"' . encode_base64('v' x 1_000_000, '') . '"}';
-	my @candidates = map { my $one = RawClient->new($endpoint); $one->send(post('/v3/election/campaign', $campaign, $auth), 20); $one } 1 .. 10;
+	my @candidates = map { my $one = RawClient->new($endpoint); $one->send(post('/v3/election/campaign', $campaign, $auth)); $one } 1 .. 10;
 	ok($cluster->wait_until('the candidates', sub { held() - $before > 8 }), 'so do candidates with their values');
 	@candidates = ();
 	ok($cluster->wait_until('their end', sub { held() - $before < 1 }), 'until they go');
@@ -419,14 +419,14 @@ sub held
 		{
 			my $client = RawClient->new($endpoint);
 			$client->send(post($path, $body, $auth));
-			$answered++ if ($client->read_until(qr/^HTTP\/1\.1 \d+ .*\r\n\r\n/s, 20) // '') =~ /^HTTP\/1\.1 (?:200|400|413|429) / || $client->is_closed(1);
+			$answered++ if ($client->read_until(qr/^HTTP\/1\.1 \d+ .*\r\n\r\n/s) // '') =~ /^HTTP\/1\.1 (?:200|400|413|429) / || $client->is_closed(1);
 		}
 	}
 	is($answered, 2 * @bodies, 'JSON of the worst kind is answered');
 	# numbers that are short, but long when they are written out
 	my $client = RawClient->new($endpoint);
 	$client->send(post('/v3/watch', '{"create_request":{"key":"YQ==","filters":[' . join(',', ('0e-16383') x 20000) . ']}}', $auth));
-	like($client->read_until(qr/"code":\d+/, 60) // '', qr/filters\[0\]/, 'numbers that are longer than they look are refused');
+	like($client->read_until(qr/"code":\d+/) // '', qr/filters\[0\]/, 'numbers that are longer than they look are refused');
 	unharmed('JSON');
 }
 
@@ -438,7 +438,7 @@ $bystander->{run}->signal('TERM');
 $bystander->{run}->finish;
 note($bystander->{out});
 my %told = $bystander->{out} =~ /(\w+)=(\d+)/g;
-cmp_ok($told{calls} // 0, '>', 20, 'another client worked all the time');
+cmp_ok($told{calls} // 0, '>', 100, 'another client worked all the time');
 is($told{errors}, 0, 'no call of it failed') or diag($bystander->{out}, $bystander->{err});
 is($told{wrong}, 0, 'it read what it had written');
 is($told{events_missed}, 0, 'and was told of it');

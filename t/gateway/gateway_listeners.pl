@@ -32,7 +32,7 @@ my $taken = IO::Socket::UNIX->new(Local => "$folder/taken", Listen => 100) or BA
 append_to_file("$folder/file", 'precious');
 
 my $cluster = QuorumCluster->new('listeners', members => 1, conf => <<"END")->start;
-pg_quorum.request_timeout = '60s'
+pg_quorum.request_timeout = '120s'
 pg_quorum.listen_client_urls = 'http://127.0.0.1:$client,unix://$folder/plain,unixs://$folder/tls,unix://$folder/file,unix://$folder/taken'
 pg_quorum.listen_metrics_urls = 'http://0.0.0.0:$metrics'
 pg_quorum.host_whitelist = 'x,localhost'

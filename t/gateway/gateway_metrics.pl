@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections 'prevent_elections';
 use HTTP::Tiny;
 use JSON::XS;
 use List::Util 'uniq';
@@ -89,21 +90,20 @@ is(total('etcd_debugging_server_lease_expired_total'), 0, 'no lease has expired'
 post('lease/grant', '{"TTL": 1}');
 ok($cluster->wait_until('an expiry', sub { total('etcd_debugging_server_lease_expired_total') > 0 }), 'an expired lease is counted');
 
-# A leader that stalls until a read has given up on it
+# A leader that stalls for longer than a read index should take
+my $leader = prevent_elections($cluster);
+my $follower = $leader % 3 + 1;
 my ($slow, $late) = map { "etcd_server_${_}_total" } 'slow_read_indexes', 'heartbeat_send_failures';
-my $late_before = total($late);
-ok( $cluster->wait_until('a slow read',
-		sub {
-			my $leader = $cluster->leader;
-			my $follower = $leader % 3 + 1;
-			my $pid = $cluster->worker_pid($leader, 'pg_quorum raft');
-			my $before = value($follower, $slow);
-			$cluster->stop_asleep($leader, $pid);
-			$http->post('http://' . $cluster->endpoint($follower) . '/v3/kv/range', { content => '{"key": "YQ=="}' });
-			kill('CONT', $pid);
-			$cluster->sql($leader, q{SELECT quorum.get('a')});
-			return value($follower, $slow) > $before && total($late) > $late_before;
-		}),
+my $rounds = 'SELECT read_rounds FROM quorum.pg_stat_quorum';
+my @before = ($cluster->current_sql($follower, $rounds), value($follower, $slow), value($leader, $late));
+my $pid = $cluster->worker_pid($leader, 'pg_quorum raft');
+$cluster->stop_asleep($leader, $pid);
+my $reader = RawClient->http2($cluster->endpoint($follower));
+$reader->call(1, '/etcdserverpb.KV/Range', "\x0a\x01a");
+$cluster->wait_until('the request for a read index', sub { $cluster->sql($follower, $rounds) > $before[0] });
+sleep(1);
+kill('CONT', $pid);
+ok($cluster->wait_until('the counts', sub { value($follower, $slow) > $before[1] && value($leader, $late) > $before[2] }),
 	'a stalled leader causes slow read indexes and late heartbeats');
 
 $cluster->stop;

@@ -15,7 +15,7 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
-my $cluster  = QuorumCluster->new('spite', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '16MB'")->start;
+my $cluster  = QuorumCluster->new('spite', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'\npg_quorum.client_memory = '16MB'")->start;
 my $endpoint = $cluster->endpoint(1);
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_add('nobody', 'secret')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
@@ -85,14 +85,14 @@ for my $kind ([ 'SETTINGS', SETTINGS, 0, 0, pack('nN', 4, 70_000) ], [ 'GOAWAY',
 	$_->send(log_in('unknown') x 50) for @flood;
 	my @others = map { RawClient->new($endpoint, from => '127.0.0.2') } 1 .. 10;
 	$_->send(log_in('root')) for @others;
-	is(scalar(grep { ($_->read_until(qr/HTTP\/1\.1 \d+/, 60) // '') =~ /200/ } @others), 10, 'clients with another address log in');
+	is(scalar(grep { ($_->read_until(qr/HTTP\/1\.1 \d+/) // '') =~ /200/ } @others), 10, 'clients with another address log in');
 }
 
 # A field with the number 0, which the decoder accepts in this spelling only
 {
 	my $client = RawClient->new($endpoint, from => '127.0.0.2');
 	$client->send(log_in('nobody'));
-	my ($token) = $client->read_until(qr/"token":"[^"]+"/, 60) =~ /"token":"([^"]+)"/;
+	my ($token) = $client->read_until(qr/"token":"[^"]+"/) =~ /"token":"([^"]+)"/;
 	my $put = field(1, 'key') . "\x80\x00\x01";
 	$client = RawClient->http2($endpoint);
 	$client->call(1, '/etcdserverpb.KV/Put', $put, token => $token);

@@ -37,7 +37,7 @@ sub openssl
 {
 	my ($input, @args) = @_;
 	my ($out, $err) = ('', '');
-	IPC::Run::run([ 'openssl', @args ], '<', \$input, '>', \$out, '2>', \$err, IPC::Run::timeout(60));
+	IPC::Run::run([ 'openssl', @args ], '<', \$input, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
 	return ($out, $err);
 }
 
@@ -61,17 +61,18 @@ install('first');
 my $cluster = QuorumCluster->new(
 	'gateway_tls',
 	members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.listen_client_urls = 'https://127.0.0.1:$port, http://127.0.0.1:$plain, http://0.0.0.0:$open, "
+	conf => "pg_quorum.request_timeout = '120s'\npg_quorum.listen_client_urls = 'https://127.0.0.1:$port, http://127.0.0.1:$plain, http://0.0.0.0:$open, "
 	  . "http://127.0.0.1:$both, https://127.0.0.1:$both, http://0.0.0.0:$mixed, https://0.0.0.0:$mixed'\n"
 	  . "pg_quorum.cert_file = '$folder/server.crt'\npg_quorum.key_file = '$folder/server.key'\n")->start;
 my $node = $cluster->node(1);
 
-# What the server says to a request, and all that openssl has to say about it.
+# What the server says to a request, and all that openssl has to say about it.  The system's
+# authorities would take longer to load than all the rest.
 sub ask_port
 {
 	my ($port, @args) = @_;
 	my ($out, $err) = openssl("GET /version HTTP/1.1\r\nConnection: close\r\n\r\n",
-		's_client', '-connect', "127.0.0.1:$port", '-ign_eof', @args);
+		's_client', '-connect', "127.0.0.1:$port", '-ign_eof', '-no-CAfile', @args);
 	return $out . $err;
 }
 sub ask { return ask_port($port, @_) }
@@ -144,7 +145,8 @@ my @silent = map { RawClient->new("127.0.0.1:$port") } 1 .. 100;
 $_->send("\x16\x03\x01\x02\x00\x01") for @silent;
 like(ask(), qr/200 OK/, 'others are served while a hundred stop within their handshake');
 $cluster->advance_clock(10);
-ok($silent[99]->is_closed(20), 'which they get ten seconds for');
+reload();
+ok(!$silent[99]->is_open, 'which they get ten seconds for');
 
 # certificates that change
 like(ask(), qr/subject=CN ?= ?first/, 'the first certificate');

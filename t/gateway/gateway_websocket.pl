@@ -25,7 +25,7 @@ use WebSocketClient;
 Psql::keep_all_sessions();
 
 my $folder   = PostgreSQL::Test::Utils::tempdir();
-my $cluster  = QuorumCluster->new('websocket', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.client_memory = '64MB'")->start;
+my $cluster  = QuorumCluster->new('websocket', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'\npg_quorum.client_memory = '64MB'")->start;
 my $tls      = $cluster->serve_tls(1, $folder);
 my $node     = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
@@ -51,7 +51,7 @@ sub memory
 sub metric
 {
 	my ($name) = @_;
-	my ($value) = HTTP::Tiny->new(timeout => 20)->get("http://$endpoint/metrics")->{content} =~ /^\Q$name\E (\d+)/m;
+	my ($value) = HTTP::Tiny->new(timeout => 120)->get("http://$endpoint/metrics")->{content} =~ /^\Q$name\E (\d+)/m;
 	return $value;
 }
 
@@ -73,7 +73,7 @@ sub nothing_left
 sub alive
 {
 	my ($what) = @_;
-	my $answer = HTTP::Tiny->new(timeout => 20)->post("http://$endpoint/v3/kv/range", { content => '{"key":"YQ=="}' });
+	my $answer = HTTP::Tiny->new(timeout => 120)->post("http://$endpoint/v3/kv/range", { content => '{"key":"YQ=="}' });
 	return is($answer->{status}, 200, "$what: others are served");
 }
 
@@ -445,7 +445,7 @@ subtest 'beside etcd' => sub {
 	my %told;
 	my $put = sub {
 		my ($at, $key) = @_;
-		HTTP::Tiny->new(timeout => 20)->post("http://$at/v3/kv/put", { content => '{"key":"' . b64($key) . '","value":"dg=="}' });
+		HTTP::Tiny->new(timeout => 120)->post("http://$at/v3/kv/put", { content => '{"key":"' . b64($key) . '","value":"dg=="}' });
 		return;
 	};
 	my $plain = sub {

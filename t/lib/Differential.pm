@@ -28,7 +28,7 @@ sub compare_with
 	my ($etcd) = @_;
 	my $seeds   = $ENV{PGQ_DIFFERENTIAL_SEEDS}   // ($ENV{PGQ_SOAK} ? '1-9' : '1-5,8');
 	my $seconds = $ENV{PGQ_DIFFERENTIAL_SECONDS} // 0;
-	my $cluster = QuorumCluster->new('differential', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+	my $cluster = QuorumCluster->new('differential', gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 	my ($out, $err) = ('', '');
 	my $ran = IPC::Run::run(
 		[

@@ -31,6 +31,11 @@ our @EXPORT_OK = qw(etcdctl etcdctl_start etcdctl_stop etcd_tool);
 delete $ENV{$_} for grep { /^ETCD/ } keys %ENV;
 $ENV{ETCDCTL_API} = 3;
 
+use constant PATIENCE => qw(--dial-timeout=120s --command-timeout=120s);
+
+# Further threads of Go spin, and a short run is not worth a garbage collection.
+sub spare_processor { @ENV{qw(GOMAXPROCS GOGC)} = (1, 800); return }
+
 # The proxy of a machine is not for its own loopback.
 delete $ENV{$_} for qw(http_proxy https_proxy HTTP_PROXY HTTPS_PROXY all_proxy ALL_PROXY);
 
@@ -77,7 +82,7 @@ sub start
 {
 	my ($self) = @_;
 	$self->start_member($_) for 1 .. $self->{members};
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	until (etcdctl($self->endpoints, qw(endpoint health))->{code} == 0)
 	{
 		croak 'etcd did not start: ' . join('', map { $$_ } @{ $self->{logs} }) if time() > $deadline;
@@ -102,7 +107,7 @@ sub start_member
 			'--listen-peer-urls', $peer, '--initial-advertise-peer-urls', $peer,
 			'--initial-cluster', $cluster, '--initial-cluster-state', 'new', '--bcrypt-cost', '4',
 			'--logger', 'zap', '--log-level', 'error', @{ $self->{extra} } ],
-		'<', \undef, '>&', "$self->{folder}/n$i.log");
+		'<', \undef, '>&', "$self->{folder}/n$i.log", init => \&spare_processor);
 	return;
 }
 
@@ -142,9 +147,9 @@ sub etcdctl
 	my %option = map { %$_ } grep { ref eq 'HASH' } @arguments;
 	my ($out, $err) = ('', '');
 	my $input = $option{input} // '';
-	my @command = ('etcdctl', "--endpoints=$endpoints", '--dial-timeout=10s', '--command-timeout=30s', grep { !ref } @arguments);
+	my @command = ('etcdctl', "--endpoints=$endpoints", PATIENCE, grep { !ref } @arguments);
 	my $ended = eval {
-		IPC::Run::run(\@command, '<', \$input, '>', \$out, '2>', \$err, IPC::Run::timeout($option{limit} // 120));
+		IPC::Run::run(\@command, '<', \$input, '>', \$out, '2>', \$err, init => \&spare_processor, IPC::Run::timeout($option{limit} // 300));
 		1;
 	};
 	return { out => $out, err => $err . ($ended ? '' : $@), code => $ended ? $? >> 8 : -1 };
@@ -155,8 +160,8 @@ sub etcdctl_start
 {
 	my ($endpoints, @arguments) = @_;
 	my $run = { in => '', out => '', err => '' };
-	$run->{run} = IPC::Run::start([ 'etcdctl', "--endpoints=$endpoints", @arguments ],
-		'<', \$run->{in}, '>', \$run->{out}, '2>', \$run->{err}, IPC::Run::timeout(300));
+	$run->{run} = IPC::Run::start([ 'etcdctl', "--endpoints=$endpoints", PATIENCE, @arguments ],
+		'<', \$run->{in}, '>', \$run->{out}, '2>', \$run->{err}, init => \&spare_processor, IPC::Run::timeout(1200));
 	return $run;
 }
 
@@ -165,7 +170,7 @@ sub etcdctl_stop
 	my ($run, $signal) = @_;
 	return unless $run->{run};
 	eval { $run->{run}->signal($signal // 'INT'); };
-	my $deadline = time() + 20;
+	my $deadline = time() + 120;
 	while ($run->{run}->pumpable && time() < $deadline)
 	{
 		eval { $run->{run}->pump_nb };

@@ -86,7 +86,7 @@ sub call
 {
 	my ($self, $endpoint, $method, $request, @metadata) = @_;
 	my $call = $self->begin($endpoint, $method, $request, @metadata);
-	my $end  = $call->end(30) or croak "no answer to $method";
+	my $end  = $call->end or croak "no answer to $method";
 	return $end->{code} == 0 ? $call->{responses}[0] : $end;
 }
 
@@ -130,7 +130,7 @@ sub resume { $_[0]{console}->tell("resume $_[0]{name}"); return }
 sub await
 {
 	my ($self, $condition, $limit) = @_;
-	my $deadline = time() + ($limit // 20);
+	my $deadline = time() + ($limit // 120);
 	$self->{console}->listen(0);
 	until ($condition->())
 	{

@@ -6,7 +6,7 @@
 #
 # The nodes are p1 and p2.  programs is the folder of patroni and patronictl; etcd3 is the text of this
 # section of the configuration file; parameters can be a hash of further settings of PostgreSQL.  Everything
-# ends with the test.  ttl is that of Patroni's leases.
+# ends with the test.  ttl and retry_timeout are Patroni's settings.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -78,7 +78,7 @@ bootstrap:
   dcs:
     ttl: @{[ $self->{ttl} // 20 ]}
     loop_wait: 1
-    retry_timeout: 9
+    retry_timeout: @{[ $self->{retry_timeout} // 9 ]}
     synchronous_mode: true
     postgresql:
       use_pg_rewind: true
@@ -236,13 +236,13 @@ sub replicates
 	  && ($self->value($name, 'SELECT count(*) FROM pg_stat_wal_receiver') // 0) == 1;
 }
 
-sub conninfo { return "host=127.0.0.1 port=$_[0]{node}{$_[1]}{port} dbname=postgres user=$_[0]{user} connect_timeout=5" }
+sub conninfo { return "host=127.0.0.1 port=$_[0]{node}{$_[1]}{port} dbname=postgres user=$_[0]{user} connect_timeout=120" }
 
 # What a query gives on a node, undef if the node does not answer.
 sub value
 {
 	my ($self, $name, $query) = @_;
-	my ($status, $out) = Psql->of($self->conninfo($name), 'psql')->run($query, ON_ERROR_STOP => 1, timeout => 30);
+	my ($status, $out) = Psql->of($self->conninfo($name), 'psql')->run($query, ON_ERROR_STOP => 1, timeout => 120);
 	return defined $status && $status == 0 ? $out : undef;
 }
 
@@ -266,12 +266,18 @@ sub start_writers
 	return;
 }
 
+sub acknowledged_writes
+{
+	my ($self) = @_;
+	return map { split(/\n/, slurp_file("$self->{folder}/$_.writes")) } $self->names;
+}
+
 # End them.  Returns how many writes were acknowledged, and those of them that a node does not have.
 sub lost_writes
 {
 	my ($self, $name) = @_;
 	$_->kill_kill(grace => 5) for values %{ delete $self->{writers} // {} };
-	my @acknowledged = map { split(/\n/, slurp_file("$self->{folder}/$_.writes")) } $self->names;
+	my @acknowledged = $self->acknowledged_writes;
 	my %there = map { $_ => 1 } split(/\n/, $self->value($name, 'SELECT id FROM writes') // '');
 	return (scalar(@acknowledged), grep { !$there{$_} } @acknowledged);
 }

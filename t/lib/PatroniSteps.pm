@@ -70,8 +70,9 @@ sub use_patroni
 	$rows = $patroni->rows_arrive('p2', 'p1');
 
 	my $primary = ($settings{failovers} // 1) ? fail_over($cluster, $patroni, $leader, $rows) : 'p2';
+	$cluster->wait_until('enough writes', sub { $patroni->acknowledged_writes > 100 });
 	my ($acknowledged, @lost) = $patroni->lost_writes($primary);
-	cmp_ok($acknowledged, '>', 20, "primaries have acknowledged $acknowledged writes");
+	cmp_ok($acknowledged, '>', 100, "primaries have acknowledged $acknowledged writes");
 	is("@lost", '', 'none is lost, so there were never two of them');
 
 	$cluster->agreed;

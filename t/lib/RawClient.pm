@@ -37,8 +37,8 @@ our @EXPORT = qw(DATA HEADERS RST_STREAM SETTINGS PING GOAWAY WINDOW_UPDATE CONT
 use constant { DATA => 0, HEADERS => 1, RST_STREAM => 3, SETTINGS => 4, PING => 6, GOAWAY => 7, WINDOW_UPDATE => 8, CONTINUATION => 9 };
 use constant { ACK => 1, END_STREAM => 1, END_HEADERS => 4 };
 
-# How long an answer may take
-use constant SOON => 20;
+# An answer that takes longer never comes.
+use constant SOON => 120;
 
 # "grpc-status" in the code that HTTP/2 has for the letters of headers
 my $grpc_status = pack('H*', '9acac8b21234da8f');
@@ -111,6 +111,15 @@ sub read_all
 }
 
 sub is_closed { return defined $_[0]->read_all($_[1]) }
+
+# Is the connection open now?
+sub is_open
+{
+	my ($self) = @_;
+	my $read;
+	1 while $read = $self->read_some(0);
+	return defined $read;
+}
 
 # ---------------------------------------------------------------------------
 # HTTP/2

@@ -39,12 +39,11 @@ sub new
 	$self->{run} = IPC::Run::start(
 		[ $tool, '--conninfo', $conninfo, '--sessions', $sessions, ($sql =~ /\bCALL quorum\.watch_stream/ ? '--stream' : ()), $sql ],
 		'<', \$self->{in}, '>', $record->filename, '2>', \$self->{err}, IPC::Run::timeout(1200));
-	my $deadline = time() + 60;
+	my $deadline = time() + 120;
 	until ($self->{ready})
 	{
-		$self->pump;
-		croak "watchers did not start: $self->{err}" if time() > $deadline || !$self->{run}->pumpable;
 		sleep(0.02);
+		croak "watchers did not start: $self->{err}" if $self->has_ended || time() > $deadline;
 	}
 	return $self;
 }
@@ -54,9 +53,6 @@ sub pump
 {
 	my ($self) = @_;
 	my $any = 0;
-
-	# IPC::Run would start the program again after finish().
-	eval { $self->{run}->pump_nb } if $self->{run}->pumpable;
 	while (sysread($self->{record}, my $block, 1024 * 1024))
 	{
 		$any = 1;
@@ -101,7 +97,15 @@ sub settles_at
 }
 
 # Has a session lost its connection?
-sub has_ended { my ($self) = @_; $self->pump; return !$self->{run}->pumpable }
+sub has_ended
+{
+	my ($self) = @_;
+
+	# IPC::Run would start the program again after finish().
+	eval { $self->{run}->pump_nb } if $self->{run}->pumpable;
+	$self->pump;
+	return !$self->{run}->pumpable;
+}
 
 sub finish
 {

@@ -25,8 +25,7 @@ our @EXPORT = qw(CONTINUATION_FRAME TEXT BINARY CLOSE PING_FRAME PONG);
 
 use constant { CONTINUATION_FRAME => 0, TEXT => 1, BINARY => 2, CLOSE => 8, PING_FRAME => 9, PONG => 10 };
 
-# How long an answer may take
-use constant SOON => 20;
+use constant SOON => RawClient::SOON;
 
 # The key of RFC 6455, and what answers it
 use constant { KEY => 'dGhlIHNhbXBsZSBub25jZQ==', ACCEPT => 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=' };
@@ -57,7 +56,7 @@ sub over_tls
 		open(STDIN,  '<&', $theirs)     or exit(1);
 		open(STDOUT, '>&', $theirs)     or exit(1);
 		open(STDERR, '>',  '/dev/null') or exit(1);
-		exec('openssl', 's_client', '-quiet', '-alpn', 'http/1.1', '-connect', $endpoint);
+		exec('openssl', 's_client', '-quiet', '-no-CAfile', '-alpn', 'http/1.1', '-connect', $endpoint);
 		exit(1);
 	}
 	close($theirs);

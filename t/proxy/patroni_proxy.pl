@@ -17,14 +17,20 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
+
 -x "/usr/bin/$_" or plan(skip_all => "$_ is missing: run scripts/install-deps") for qw(patroni patronictl);
 
-my $cluster = QuorumCluster->new('managed', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('managed', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 $cluster->sql($_, 'CREATE ROLE app LOGIN IN ROLE quorum_writer') for $cluster->members;
 my $patroni = Patroni->new(
-	programs   => '/usr/bin',
-	etcd3      => '  hosts: ' . $cluster->endpoints,
-	parameters => {
+	programs      => '/usr/bin',
+	etcd3         => '  hosts: ' . $cluster->endpoints,
+	ttl           => 300,
+	retry_timeout => 120,
+	parameters    => {
 		shared_preload_libraries => 'pg_quorum',
 		'pg_quorum.proxy_for'    => join('; ', map { 'host=127.0.0.1 dbname=postgres user=app port=' . $cluster->port($_) } $cluster->members) });
 
@@ -57,7 +63,7 @@ $patroni->start('p2');
 await('p2 replicates', sub { $patroni->replicates('p2') });
 
 my $listener = Watchers->new($patroni->conninfo('p1'), 1, 'LISTEN config');
-my $holder   = Watchers->new($patroni->conninfo('p1'), 1, "SELECT quorum.session_lease('60s'), quorum.lock('job')");
+my $holder   = Watchers->new($patroni->conninfo('p1'), 1, "SELECT quorum.session_lease('1h'), quorum.lock('job')");
 calls_work('p1', 'primary');
 calls_work('p2', 'standby');
 is(lock_is_free('p2'), 'f', 'a session of the primary holds a lock');

@@ -12,13 +12,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections 'prevent_elections';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
 
-my $cluster = QuorumCluster->new('proxied3', conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('proxied3', conf => "pg_quorum.request_timeout = '120s'")->start;
 my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
@@ -58,11 +59,13 @@ like($err, qr/42704: .*lease does not exist/, 'errors of the member are errors h
 like($err, qr/55000: .*not possible on a proxy/, 'what only a member can do is refused');
 
 # A cancelled call ends on the member too, and the session goes on
-($rc, $out, $err) = $proxy->psql('postgres', q{SET LOCAL statement_timeout = '500ms' \; SELECT quorum.wait('none', timeout => '20s');
+$cluster->sql(1, "SELECT quorum.acquire('taken', 'first', '1h')");
+($rc, $out, $err) = $proxy->psql('postgres', q{SET LOCAL statement_timeout = '500ms' \; SELECT quorum.lock('taken');
 	SELECT quorum.get('a')}, on_error_stop => 0);
 like("$out $err", qr/^1 .*statement timeout/, 'a timeout, and then another call');
 ok($cluster->wait_until('end of the cancelled call', sub {
-	$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%quorum.wait(%' AND pid <> pg_backend_pid()") eq '0' }),
+	!grep { $cluster->sql($_, "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%quorum.lock(%' AND pid <> pg_backend_pid()") }
+	  $cluster->members }),
 	'the member does not go on');
 
 # ---------------------------------------------------------------------------
@@ -150,6 +153,10 @@ cmp_ok($count, '<=', $answers{done} + ($answers{'08007'} // 0), 'and nothing was
 # ---------------------------------------------------------------------------
 # The first member is removed, but its server runs on
 # ---------------------------------------------------------------------------
+
+# During an election a new session would pass over n1.
+prevent_elections($cluster, leader => 2, timeout => '50s');
+is(px('SELECT name, is_leader FROM quorum.members ORDER BY name'), "n1|f\nn2|t\nn3|f", 'the view of the members shows the leader');
 
 my $open = $proxy->background_psql('postgres', on_error_stop => 0);
 $open->query("SELECT quorum.get('a')");

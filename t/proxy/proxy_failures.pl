@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections 'prevent_elections';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -17,11 +18,16 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
+Psql::keep_all_sessions();
+
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('served3', conf => "pg_quorum.request_timeout = '60s'")->start;
-my $proxy = $cluster->start_proxy;
+my $cluster = QuorumCluster->new('served3', conf => "pg_quorum.request_timeout = '120s'")->start;
+my $proxy = $cluster->start_proxy('autovacuum = off');
+
+# During an election a new session would pass over n1.  This also gives its lease 75 s.
+prevent_elections($cluster, leader => 2, timeout => '50s');
 
 sub px { my ($sql) = @_; return $proxy->safe_psql('postgres', $sql) }
 
@@ -106,7 +112,7 @@ is(px("SELECT count(length(k.value)), count(DISTINCT k.key) FROM (VALUES ('big/'
 	$cluster->sql(1, "SELECT sum(quorum.count(k, 'big0')), 500 FROM unnest(ARRAY['big/', 'big/1', 'big/2']) k"), 'several scans of more than work_mem');
 
 $session = session();
-request($session, "SELECT key FROM quorum.wait('gap', timeout => '20s');");
+request($session, "SELECT key FROM quorum.wait('gap', timeout => '30s');");
 my $waiter;
 $cluster->wait_until('the wait', sub {
 	$waiter = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query LIKE '%FROM quorum.wait(%' AND wait_event_type = 'Extension'") });
@@ -125,7 +131,7 @@ my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
 my $xid = px($next_xid);
 $cluster->sql(2, "SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('whole/' || i, repeat('v', 500))) FROM generate_series(1001, 3000) i");
 is($listener->settles_at(2000), 2000, 'a large revision arrives');
-# Autovacuum and the saved progress of watches can take some too.
+# The saved progress of watches can take some too.
 cmp_ok(px($next_xid) - $xid, '<', 5, 'the relay does not send a revision piece by piece');
 $listener->finish;
 
@@ -229,7 +235,8 @@ my $writer = session();
 my $idle = session();
 request($reader, "SELECT 'told ' || value FROM quorum.wait('news', timeout => '30s');");
 request($writer, "SELECT quorum.acquire('left', 'w', timeout => '30s');");
-$cluster->wait_until('both wait', sub { $cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'") eq '2' });
+$cluster->wait_until('both wait', sub {
+	$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Extension' AND query ~ 'quorum.(wait|acquire)[(]'") eq '2' });
 $cluster->node(1)->stop('fast');
 $cluster->leader;
 like(answer($writer), qr/08007/, 'a write that was interrupted by a restart may have been executed');
@@ -249,13 +256,17 @@ $proxy->restart;    # so that its worker uses the first member again
 my $watchers = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('w/', prefix => true)");
 px("SELECT quorum.put('w/1', 'x')");
 is($watchers->settles_at(1), 1, 'a watch');
-my ($timed, $terminated, $large) = (session(), session(), session());
+my ($timed, $terminated, $large, $cancelled) = map { session() } 1 .. 4;
 my $postmaster = $cluster->node(1)->{_pid};
 my @processes = ($postmaster, split(/\s+/, `pgrep -P $postmaster`));
 kill('STOP', @processes);
 $cluster->leader(among => [ 2, 3 ]);
+request($cancelled, "SELECT quorum.get('a');");
+$cluster->wait_until('its end', sub {
+	$cancelled->{run}->pump_nb;
+	$cancelled->{out} ne '' || px("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE pid = $cancelled->{pid} AND wait_event_type = 'Extension'") });
 request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a');
-	SET statement_timeout = '2900ms'; SELECT 'next ' || quorum.get('news');");    # less than an attempt to connect to n1
+	RESET statement_timeout; SELECT 'next ' || quorum.get('news');");
 request($large, "SET statement_timeout = '1s'; SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");
 request($terminated, "SELECT quorum.get('a');");
 like(answer($timed), qr/57014.*next x/s, 'statement_timeout ends a call, and the next one uses another member');
@@ -263,8 +274,11 @@ like(answer($large), qr/57014/, 'also one with much to send');
 px("SELECT pg_terminate_backend($terminated->{pid})");
 ok($cluster->wait_until('end', sub { px("SELECT count(*) FROM pg_stat_activity WHERE pid = $terminated->{pid}") eq '0' }), 'a session can be terminated');
 $cluster->sql(2, "SELECT quorum.put('w/2', 'x')");
-ok($watchers->heard_until(sub { $watchers->payloads(0) >= 2 }, 45), 'watches move to another member');
+ok($watchers->heard_until(sub { $watchers->payloads(0) >= 2 }), 'watches move to another member');
+answer($cancelled);
 kill('CONT', @processes);
+$cluster->current_sql(1, 'SELECT');
+like(ask($cancelled, 'SELECT name FROM quorum.status;'), qr/^n[23]$/, 'after an interrupted call a session does not try that member first');
 $watchers->finish;
 
 # ---------------------------------------------------------------------------

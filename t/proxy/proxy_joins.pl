@@ -22,7 +22,7 @@ Psql::keep_all_sessions();
 
 $ENV{PGCLIENTENCODING} = 'UTF8';
 
-my $cluster = QuorumCluster->new('joins', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('joins', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $proxy = $cluster->start_proxy;
 
 sub px { return $proxy->safe_psql($_[1] // 'postgres', "SET enable_hashjoin = off; SET enable_mergejoin = off; $_[0]") }
@@ -67,7 +67,7 @@ for my $query (
 
 my $join = 'FROM items JOIN quorum.keys USING (key)';
 like(px("EXPLAIN ANALYZE SELECT value $join LIMIT 3"), qr/Scan on items .*actual .* rows=9\b/, 'a query that needs few rows reads few');
-is(px("SET statement_timeout = '20s'; WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
+is(px("SET statement_timeout = '120s'; WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
 		SELECT value FROM n JOIN quorum.keys ON key = 'k/' || i WHERE i < 3 LIMIT 1"), 1, 'the first row does not wait for others');
 is(px("SELECT count(value) FROM items i, LATERAL (SELECT * FROM quorum.keys k WHERE k.key = 'k' || (SELECT substr(i.key, 2)) || left(i.key, 0) OFFSET 0) k"),
 	px('SELECT count(value) FROM items JOIN copy USING (key)'), 'a key that depends on a subquery of the inner side');

@@ -34,25 +34,24 @@ sub restart_with
 # Addresses
 # ---------------------------------------------------------------------------
 
-my $six = $bed->add('six', family => 6);
-$six->create;
-restart_with($six->ipv6);
-is($proxy->sql('SELECT name FROM quorum.status'), 'six', 'an IPv6 address');
+restart_with($n1->ipv6);
+is($proxy->sql('SELECT name FROM quorum.status'), 'n1', 'an IPv6 address');
 
 $bed->name('refusing.test', $client->ipv6, $n2->ipv4);
 restart_with('refusing.test');
 is($proxy->sql('SELECT name FROM quorum.status'), 'n2', 'a name whose IPv6 address refuses');
 
+my $six = $bed->add('six', family => 6);
 $bed->name('silent.test', $six->ipv6, $n3->ipv4);
 $six->power_cut;
 restart_with('silent.test');
-is($proxy->try_sql('SELECT name FROM quorum.status'), 'n3', 'a name whose IPv6 address is silent');
+is($proxy->sql('SELECT name FROM quorum.status'), 'n3', 'a name whose IPv6 address is silent');
 
 # ---------------------------------------------------------------------------
 # The name server
 # ---------------------------------------------------------------------------
 
-restart_with(map { $_->dns_name } $n1, $n2, $n3);
+restart_with($n1->dns_name);
 $bed->silence_names;
 like(($proxy->psql("SET statement_timeout = '1s'; SELECT quorum.get('a')", timeout => 20))[2], qr/57014/,
 	'a call can be cancelled while the name server is silent');
@@ -66,14 +65,15 @@ $bed->answer_names;
 # A call that is silent for long, behind a firewall that forgets
 # ---------------------------------------------------------------------------
 
+restart_with(map { $_->dns_name } $n1, $n2, $n3);
 my ($waiter, $listener, $reader) = map { $client->session(on => $proxy) } 1 .. 3;
 my $token = $n1->sql("SELECT quorum.acquire('job', 'first', '1h')");
 $listener->query("SELECT quorum.watch('event')");
-$waiter->query("SELECT quorum.lock('mine')");
+$waiter->query("SELECT quorum.session_lease('1h'), quorum.lock('mine')");
+my $observer = $bed->host(member_of($waiter))->session;
 $waiter->send_line("SELECT 'got ' || quorum.lock('job');");
 $bed->forget_idle([ $n1, $n2, $n3 ], 8);
 my $logins = "SELECT sessions FROM pg_stat_database WHERE datname = 'postgres'";
-my $observer = $n1->session;
 my $before = $observer->query($logins);
 ok($bed->wait_until('some probes', sub { $observer->query($logins) >= $before + 5 }), 'the proxy looks whether the member runs');
 $n1->sql("SELECT quorum.release('job', $token)");

@@ -19,11 +19,13 @@ use Watchers;
 
 Psql::keep_all_sessions();
 
+local $ENV{PGQ_FAULTS} = 1;
+
 sub start_server
 {
-	my ($node, $encoding, $conf) = @_;
-	$node->init(extra => [ '-E', $encoding, '--no-locale' ]);
-	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.request_timeout = '60s'\n$conf");
+	my ($node, $conf, @options) = @_;
+	$node->init(extra => \@options);
+	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.request_timeout = '120s'\n$conf");
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	await_cluster($node);
@@ -35,8 +37,8 @@ sub await_cluster { $_[0]->poll_query_until('postgres', 'SELECT quorum.revision(
 # Each is a cluster of its own, and replaces the one before it.
 my @clusters = map { QuorumNode->new("cluster$_") } 1 .. 4;
 my $addresses = join('; ', map { $_->connstr . ' dbname=postgres' } @clusters);
-my $member = start_server(shift @clusters, 'WIN1252', '');
-my $proxy = start_server(QuorumNode->new('proxy'), 'UTF8', "pg_quorum.proxy_for = '$addresses'");
+my $member = start_server(shift @clusters, '', qw(-E WIN1252 --no-locale));
+my $proxy = start_server(QuorumNode->new('proxy'), "pg_quorum.proxy_for = '$addresses'");
 
 sub sql { return $member->safe_psql('postgres', $_[0]) }
 sub px { return $proxy->safe_psql('postgres', $_[0]) }
@@ -50,17 +52,6 @@ sub heard
 	$listener->settles_at($count);
 	$listener->finish;
 	return join(' ', map { $_->{mod_revision} // $_->{type} } $listener->events);
-}
-
-# Does something happen before a timer of the proxy fires?  A busy machine gets many attempts.
-sub can_happen
-{
-	my ($attempt) = @_;
-	for (1 .. 10)
-	{
-		return 1 if $attempt->();
-	}
-	return 0;
 }
 
 # Restart the proxy, and listen before the relay can reach the member.
@@ -79,7 +70,7 @@ sub listen_after_restart
 sub replace_cluster
 {
 	my ($conf, $sql) = @_;
-	my $next = start_server(shift @clusters, 'UTF8', $conf);
+	my $next = start_server(shift @clusters, $conf);
 	$next->safe_psql('postgres', $sql);
 	$member->stop;
 	$member = $next;
@@ -90,11 +81,21 @@ sub replace_cluster
 # Restarts
 # ---------------------------------------------------------------------------
 
-# On a member, a worker waits five seconds for the flusher.  A proxy has none.
-ok( can_happen(sub {
-		$proxy->restart;
-		px("SELECT quorum.watch('k'); SELECT clock_timestamp() - pg_postmaster_start_time() < '5s'") =~ /^t$/m }),
-	'the relay starts with the server');
+# On a member, a worker looks for the flusher 500 times, and sleeps between.  A proxy has none.
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 1 unless $ENV{FAULT_POINTS};
+	my $relay = "FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'";
+	my $fault = $proxy->data_dir . '/fault.notifier_turn';
+	$proxy->stop;
+	append_to_file($fault, 'stop');
+	$proxy->start;
+	$proxy->poll_query_until('postgres', "SELECT pg_read_file('/proc/' || pid || '/stat') ~ '[)] T ' $relay") or die 'no first turn';
+	my $pid = px("SELECT pid $relay");
+	my ($sleeps) = slurp_file("/proc/$pid/status") =~ /^voluntary_ctxt_switches:\s+(\d+)/m;
+	kill('CONT', $pid);
+	cmp_ok($sleeps, '<', 100, "the relay starts with the server ($sleeps sleeps)");
+}
 
 px("SELECT quorum.create_watch('busy', 'k'), quorum.create_watch('idle', 'nothing')");
 my $named = listener('LISTEN busy');

@@ -16,7 +16,7 @@ use QuorumCluster;
 use Test::More;
 
 my $cluster = QuorumCluster->new('prepared', members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\nlog_min_duration_statement = 0")->start;
+	conf => "pg_quorum.request_timeout = '120s'\nlog_min_duration_statement = 0")->start;
 my $proxy = $cluster->start_proxy;
 my $session = $cluster->session_on($proxy, '-v', 'VERBOSITY=sqlstate');
 

@@ -16,7 +16,11 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
-my $cluster = QuorumCluster->new('pulled', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('pulled', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sql('CREATE ROLE app LOGIN IN ROLE quorum_reader; CREATE ROLE stranger');
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=app'");

@@ -21,7 +21,7 @@ Psql::keep_all_sessions();
 
 $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('reads', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('reads', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $proxy = $cluster->start_proxy;
 
 # The first key with the prefix is not text.
@@ -69,7 +69,7 @@ SKIP:
 	append_to_file($proxy->data_dir . '/fault.proxy_rows', 'stop');
 	$cluster->send_to($session, "FETCH ALL c; SELECT 'fetched';");
 	$cluster->wait_until('the stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
-	is($cluster->sql(1, "SELECT count(pg_terminate_backend(pid, 30000)) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'"),
+	is($cluster->sql(1, "SELECT count(pg_terminate_backend(pid, 120000)) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'"),
 		1, 'a batch is cut off');
 	kill('CONT', $pid);
 	$cluster->hear($session, qr/fetched/);

@@ -21,8 +21,11 @@ use Watchers;
 
 use constant EVENTS => 30;    # of a revision; each has about 1 kB
 
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('link', members => 1)->start;
 my $mode_file = PostgreSQL::Test::Utils::tempdir() . '/mode';
+my $carried   = "$mode_file.carried";    # a copy of all that was slow
 
 sub set_mode
 {
@@ -47,7 +50,9 @@ sub pass_on
 		set_mode('down') if $mode eq 'break once' && $sent > 100_000;
 		return if $mode eq 'down' || $sent > 100_000;
 		syswrite($from == $member ? $client : $member, $bytes);
-		sleep($length / 50_000) if $mode eq 'slow';
+		next if $mode ne 'slow';
+		append_to_file($carried, $bytes);
+		sleep($length / 50_000);
 	}
 	return;
 }
@@ -57,7 +62,7 @@ my $link = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 10) or die 
 my $link_pid = fork() // die "fork: $!";
 if ($link_pid == 0)
 {
-	alarm(600);
+	alarm(1200);
 	local $SIG{CHLD} = 'IGNORE';
 	while (my $client = $link->accept)
 	{
@@ -81,7 +86,7 @@ sub write_revisions
 	return;
 }
 
-sub hears_all { return $listener->heard_until(sub { $listener->payloads >= $written }, 90) }
+sub hears_all { return $listener->heard_until(sub { $listener->payloads >= $written }) }
 
 # Other watches have whole revisions before the long one.  That is no reason to give up on it.
 my $others = Watchers->new($proxy->connstr('postgres'), 16, "SELECT quorum.watch('other')");
@@ -102,8 +107,10 @@ $others->finish;
 $cluster->wait_until('the end of the other watches', sub { $proxy->safe_psql('postgres', 'SELECT count(*) FROM quorum.watches') == 1 });
 
 my $before = $written;
+unlink($carried);
 write_revisions(100, EVENTS);
-ok($listener->heard_until(sub { $listener->payloads > $before + 20 * EVENTS }, 40), 'a long backlog does not hold back what has arrived');
+$listener->heard_until(sub { $listener->payloads > $before + 20 * EVENTS }) or die 'no events';
+cmp_ok(-s $carried, '<', 2_000_000, 'a backlog of 3 MB does not hold back what has arrived');
 set_mode('fast');
 hears_all();
 
@@ -127,7 +134,7 @@ sub cut_link
 {
 	my $sessions = "FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
 	set_mode('down');
-	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 60000) $sessions");
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 120000) $sessions");
 	return;
 }
 
@@ -143,13 +150,13 @@ write_revisions(3, EVENTS);
 $cluster->sql(1, "SELECT quorum.put('lone', '')");
 write_revisions(20, EVENTS);
 set_mode('break');
-$both->heard_until(sub { $both->payloads >= 3 + 23 * EVENTS }, 90);
+$both->heard_until(sub { $both->payloads >= 3 + 23 * EVENTS });
 is((($both->events)[ 2 + 3 * EVENTS ])->{key}, 'lone', 'no watch waits for the later events of another');
 
 # A revision that is larger than what any connection carries
 my $had = $both->payloads;
 write_revisions(1, 10 * EVENTS);
-ok($both->heard_until(sub { $both->payloads >= $had + 10 * EVENTS }, 60), 'a revision arrives over several connections');
+ok($both->heard_until(sub { $both->payloads >= $had + 10 * EVENTS }), 'a revision arrives over several connections');
 $both->finish;
 
 # History is compacted while the link is down, but none that a watch lacks

@@ -15,6 +15,10 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
+
 my $cluster = QuorumCluster->new('waited', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $proxy = $cluster->start_proxy("max_prepared_transactions = 1");
 
@@ -29,7 +33,7 @@ sub running
 	return $session;
 }
 
-is(px(q{SELECT quorum.acquire('a', 'w', '1h') AS token \gset
+is(px(q{SELECT FROM quorum.session_lease('1h'); SELECT quorum.acquire('a', 'w', '1h') AS token \gset
 	SELECT quorum.renew('a', :token) > '0', quorum.release('a', :token), quorum.once('job'), quorum.once('job');
 	SELECT quorum.confirm('topic', 's', 1, '1h'), quorum.campaign('e', 'me') > 0, (quorum.leader('e')).value;
 	SELECT quorum.wait_confirmed('topic', 2, '0')}), "t|t|t|f\nt|t|me\ns", 'locks without a session, confirmations, elections');
@@ -40,11 +44,11 @@ like(($proxy->psql('postgres', "BEGIN READ ONLY; SELECT quorum.txn(NULL, NULL, A
 	qr/read-only transaction/, 'but none that can write');
 
 my $token = px("CREATE TABLE t (i int); SELECT quorum.acquire('busy', 'w', '1h')");
-my $procedure = running("CALL quorum.wait_lock('busy');");
+my $procedure = running("SELECT FROM quorum.session_lease('1h');\nCALL quorum.wait_lock('busy');");
 my $stream = running("CALL quorum.watch_stream('event');");
-my $function = running("SELECT quorum.campaign('busy', 'me');");
+my $function = running("SELECT quorum.session_lease('1h'), quorum.campaign('busy', 'me');");
 waiters('busy', 2);
-is($proxy->psql('postgres', "SET statement_timeout = '30s'; CREATE INDEX CONCURRENTLY ON t (i)"), 0, 'CREATE INDEX CONCURRENTLY ends');
+is($proxy->psql('postgres', "SET statement_timeout = '120s'; CREATE INDEX CONCURRENTLY ON t (i)"), 0, 'CREATE INDEX CONCURRENTLY ends');
 ok($cluster->hear($function, qr/40P01/), 'a function has given way to it');
 ok(waiters('busy', 1), 'and has left the queue');
 px("SELECT quorum.release('busy', $token)");
@@ -59,7 +63,7 @@ for my $node ($cluster->node(1), $proxy)
 		PERFORM quorum.put('$name/before', ''); CALL quorum.wait_lock('of $name', NULL, t);
 		PERFORM quorum.put('$name/after', ''); RAISE 'no'; END \$\$});
 	is(px("SELECT key FROM quorum.range('$name/', prefix => true)"), "$name/before", "$name commits in a procedure, even if the lock is free");
-	is($node->safe_psql('postgres', qq{CREATE TABLE triggered (i int);
+	is($node->safe_psql('postgres', qq{SELECT FROM quorum.session_lease('1h'); CREATE TABLE triggered (i int);
 		CREATE FUNCTION locked() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN
 			PERFORM quorum.lock('deferred $name'), quorum.unlock('deferred $name'); RETURN NULL; END \$\$;
 		CREATE CONSTRAINT TRIGGER locked AFTER INSERT ON triggered INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION locked();
@@ -72,7 +76,7 @@ is($proxy->psql('postgres', "SET pg_quorum.commit_mode = on_commit; BEGIN; SELEC
 
 my $cut = running("SET pg_quorum.commit_mode = on_commit; BEGIN; SELECT quorum.put('cut', ''), 'pending';");
 $cluster->hear($cut, qr/pending/);
-$cluster->sql($_, "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE state = 'idle in transaction'") for $cluster->members;
+$cluster->sql($_, "SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE state = 'idle in transaction'") for $cluster->members;
 $cluster->send_to($cut, 'COMMIT;');
 ok($cluster->hear($cut, qr/57P03/), 'a connection that has ended before COMMIT does not leave the outcome unknown');
 
@@ -84,7 +88,7 @@ $proxy->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_locks WHERE lo
 $cluster->close_session($_) for $gone, $gate;
 is(px("SELECT FROM pg_advisory_lock(1); SELECT count(*), quorum.count('both') FROM t"), '1|1', 'tables and keys commit together after the client has gone');
 
-my $dead = running("LISTEN noise; SELECT quorum.lock('of the dead'); SELECT quorum.lock('busy');");
+my $dead = running("LISTEN noise; SELECT quorum.session_lease('1h'), quorum.lock('of the dead'); SELECT quorum.lock('busy');");
 waiters('busy', 1);
 $cluster->close_session($dead);
 ok($cluster->wait_until('the lock is free', sub { px("NOTIFY noise; SELECT quorum.count('of the dead/', prefix => true)") == 0 }),

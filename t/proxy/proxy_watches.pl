@@ -23,6 +23,8 @@ use Watchers;
 use constant SESSIONS => 30;
 use constant PREFIXES => 10;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('watched3', conf => 'max_connections = 100')->start;
@@ -30,6 +32,7 @@ my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "max_connections = 100\nshared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
 	join('; ', map { $cluster->conninfo($_) } $cluster->members) . "'\n");
+$proxy->append_conf('postgresql.conf', "pg_quorum.notify_interval = '100ms'");    # each batch wakes all sessions
 $proxy->start;
 $proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 
@@ -179,7 +182,7 @@ for my $case (
 	ok($cluster->wait_until('its state', sub { $cluster->sql($silent, 'SELECT role FROM quorum.status') eq 'suspended' }), "$what: its member");
 	$cluster->hear($writer, qr/written/);
 	sql("SELECT quorum.put('m/end', 'end')");
-	ok($moved->heard_until(sub { my @p = $moved->payloads; @p && $p[-1] =~ m{/end"} }, 60), "$what: the watch goes on with another member");
+	ok($moved->heard_until(sub { my @p = $moved->payloads; @p && $p[-1] =~ m{/end"} }), "$what: the watch goes on with another member");
 	ok(is_complete($moved, 0, 'm/', $since), "$what: and has each event once");
 	$end->($silent, $worker);
 	$moved->finish;

@@ -15,6 +15,8 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
+Psql::keep_all_sessions();
+
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 $ENV{PGQ_FAULTS} = 1;
 

@@ -19,13 +19,16 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
+use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('gwatch', gateway => 1, proxies => 1,
-	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.watch_progress_notify_interval = '300ms'")->start;
+	conf => "pg_quorum.request_timeout = '120s'\npg_quorum.watch_progress_notify_interval = '300ms'")->start;
 my $console  = EtcdConsole->new;
 my $endpoint = $cluster->endpoint(1);
 
@@ -58,7 +61,9 @@ sub show
 }
 
 sub says { my ($stream, $words, $name, $limit) = @_; return is(show($stream->response($limit)), $words, $name) }
-sub silent { my ($stream, $name) = @_; return is(show($stream->response(0.6)), 'nothing', $name) }
+
+# The answer to a request for progress comes behind all events that the member has.
+sub silent { my ($stream, $name) = @_; return says($stream->send({ progress_request => {} }), '-1', $name) }
 
 # ---------------------------------------------------------------------------
 # Creation: answered first and in order, ids, refusals.
@@ -196,7 +201,7 @@ create($n, 'quiet', progress_notify => \1);
 create($n, 'busy', progress_notify => \1);
 $n->response for 1 .. 2;
 my $now = revision();
-my $deadline = time() + 60;
+my $deadline = time() + 120;
 my %progress;
 while (($progress{0} // 0) < ($progress{1} // 0) + 3 && time() < $deadline)
 {
@@ -211,6 +216,7 @@ $n->send({ progress_request => {} });
 my $r;
 do { $r = $n->response } until !$r || ($r->{watch_id} // 0) == -1;
 is($r->{header}{revision}, revision(), 'progress on request, up to the present');
+$n->cancel;
 
 # ---------------------------------------------------------------------------
 # A client that does not read is no burden, and misses nothing.
@@ -229,11 +235,11 @@ my $memory = sub {
 my $anon = $memory->();
 sql("SELECT quorum.put('slow/' || n, repeat('x', 40000)) FROM generate_series(1, 200) n");
 my $told = 0;
-ok($fast->await(sub { $told = 0; $told += @{ $_->{events} } for @{ $fast->{responses} }; $told == 200 }, 60),
+ok($fast->await(sub { $told = 0; $told += @{ $_->{events} } for @{ $fast->{responses} }; $told == 200 }),
 	'others are told everything meanwhile');
 cmp_ok($memory->() - $anon, '<', 4000, 'eight megabytes that are not read take little memory');
 $slow->resume;
-ok($slow->await(sub { $told = 0; $told += @{ $_->{events} } for @{ $slow->{responses} }; $told == 200 }, 60),
+ok($slow->await(sub { $told = 0; $told += @{ $_->{events} } for @{ $slow->{responses} }; $told == 200 }),
 	'who reads again is told everything');
 my @revisions = map { map { $_->{kv}{mod_revision} } @{ $_->{events} } } @{ $slow->{responses} };
 is("@revisions", join(' ', sort { $a <=> $b } @revisions), 'in order');
@@ -251,19 +257,25 @@ $many->resume;
 ok($many->await(sub {
 	for my $r (splice(@{ $many->{responses} })) { push @{ $heard{ $r->{watch_id} // 0 } }, map { $_->{kv}{mod_revision} } @{ $r->{events} } }
 	return keys(%heard) == 40 && !grep { @$_ < $values } values %heard;
-}, 60), 'all watches of a slow stream are told everything');
+}), 'all watches of a slow stream are told everything');
 my $first = sql(q{SELECT min(mod_revision) FROM quorum.range('many/', prefix => true)});
 is(join(' ', map { "@$_" } grep { "@$_" ne join(' ', $first .. $first + $values - 1) } values %heard), '', 'once, and in order');
 $many->close;
 
-$slow->pause;
-@{ $slow->{responses} } = ();
-sql("SELECT quorum.put('slow/' || n, repeat('y', 100000)) FROM generate_series(1, 400) n");
-sql('SELECT quorum.compact(quorum.revision())');
-$slow->resume;
-$slow->await(sub { grep { $_->{canceled} } @{ $slow->{responses} } }, 60);
-is(show($slow->{responses}[-1]), "0 canceled compacted " . sql('SELECT compacted_revision FROM quorum.status'),
-	'who is overtaken by a compaction is told so');
+$slow->cancel;
+
+# gRPC's library would take in tens of megabytes before the gateway has to wait.
+my $overtaken = RawClient->http2($endpoint);
+$overtaken->open_stream(1, '/etcdserverpb.Watch/Watch');
+$overtaken->frame(DATA, 0, 1, message("\x0a\x03\x0a\x01o"));
+$overtaken->await(DATA, 1);
+sql("SELECT quorum.delete('slow/', prefix => true); SELECT quorum.put('o', repeat('y', 100000)) FROM generate_series(1, 50)");
+$compacted = revision();
+sql("SELECT quorum.compact($compacted)");
+$overtaken->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
+my $canceled = pack('C*', 4 << 3, 1, 5 << 3, 128 | $compacted & 127, $compacted >> 7);
+1 while substr($overtaken->data(1), -5) ne $canceled && defined $overtaken->await(DATA, 1);
+is(substr($overtaken->data(1), -5), $canceled, 'who is overtaken by a compaction is told so');
 
 # ---------------------------------------------------------------------------
 # One revision in a response, however many a member applies at a time.
@@ -330,12 +342,12 @@ create($refused, 'cut');
 $end = $refused->end(120);
 is($end && "$end->{code} $end->{text}", '14 etcdserver: no leader', 'and is refused at once');
 $cluster->sql($others[0], "SELECT quorum.put('cut', 'while cut off')");
-silent($stays, 'another one stays, and hears nothing');
+is(show($stays->response(0)) . ($stays->end(0) // ''), 'nothing', 'another one stays, and hears nothing');
 
 # Until the log has forgotten what it misses, so that it gets another store.
 my $bounds = sub { return split(/\|/, $cluster->sql($_[0], 'SELECT min(index), max(index) FROM quorum.raft_log')) };
 my (undef, $last) = $bounds->($follower);
-my $first = 0;
+$first = 0;
 my $puts = 0;
 while ($first <= $last + 1 && $puts < 40)
 {

@@ -15,7 +15,11 @@ use QuorumCluster;
 use Test::More;
 use Watchers;
 
-my $cluster = QuorumCluster->new('named', members => 1)->start;
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('named', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $writer = $cluster->conninfo(1) =~ s/user=\S+/user=writes_all/r;
 my $written = 0;
 
@@ -72,7 +76,7 @@ $cluster->send_to($session, "BEGIN; SELECT 'begins after ' || quorum.create_watc
 $cluster->hear($session, qr/begins after \d+\./);
 my ($start) = $session->{out} =~ /begins after (\d+)/;
 others_hear('a named watch that is not committed');
-sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier'");
+sql("SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier'");
 is(sql('SELECT told_revision FROM quorum.watch_progress'), $start, 'a restart would not skip the first events of that watch');
 $cluster->wait_until('a notifier', sub { $cluster->try_sql(1, "SELECT quorum.watch('key')") });
 

@@ -25,7 +25,7 @@ use constant SESSIONS => $ENV{PGQ_SOAK} ? 60 : 40;
 use constant PREFIXES => 20;
 
 my $cluster = QuorumCluster->new('watch', members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 120\nautovacuum = off\nlog_min_messages = info")->start;
+	conf => "pg_quorum.request_timeout = '120s'\nmax_connections = 120\nautovacuum = off\nlog_min_messages = info")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1) . ' sslmode=disable';
 
@@ -106,7 +106,7 @@ comes_to('SELECT min(told_revision) = max(told_revision) AND min(told_revision) 
 # ---------------------------------------------------------------------------
 
 my $pid = sql("SELECT pid FROM quorum.watches LIMIT 1");
-sql("SELECT pg_terminate_backend($pid, 60000)");
+sql("SELECT pg_terminate_backend($pid, 120000)");
 is(sql("SELECT count(*) FROM quorum.watches WHERE pid = $pid"), 0, 'a terminated session watches no more');
 $watchers->finish;
 ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'nor do sessions whose clients have gone');
@@ -246,7 +246,7 @@ $node->poll_query_until('postgres', 'SHOW pg_quorum.notify_interval', '10s') or 
 $rev = sql("SELECT quorum.delete('big/', prefix => true) \\g /dev/null\nSELECT quorum.revision()");
 $watchers->heard_until(sub { $watchers->payloads(0) > 4000 }) or die 'no first part';
 $pid = notifier();
-sql("SELECT pg_terminate_backend($pid, 60000)");
+sql("SELECT pg_terminate_backend($pid, 120000)");
 sql('ALTER SYSTEM RESET pg_quorum.notify_interval; SELECT pg_reload_conf()');
 $cluster->worker_came_back(1, 'pg_quorum notifier', $pid) or die 'no notifier';
 for my $s (0, 1)

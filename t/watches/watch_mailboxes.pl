@@ -18,11 +18,13 @@ use Watchers;
 
 use constant SESSIONS => 4;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 local $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
 

@@ -18,6 +18,8 @@ use Test::More;
 use Watchers;
 use Waits 'await_writes';
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('watch3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
@@ -58,11 +60,11 @@ sub compare
 	return;
 }
 
-my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SET pg_quorum.request_timeout = '60s'; SELECT quorum.watch('load', prefix => true)")) } $cluster->members;
+my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SET pg_quorum.request_timeout = '120s'; SELECT quorum.watch('load', prefix => true)")) } $cluster->members;
 
 # A leader is cut off and another elected; then a follower; then healed.  The
 # member that was away catches up, and so do its listeners.
-$cluster->start_load(clients => 6);
+$cluster->start_load(clients => 6, rate => 15);
 await_writes($cluster, 1, 25);
 for (1 .. 2)
 {
@@ -83,14 +85,14 @@ compare('etcd 15271: cut off', $watchers{$_}, $_, $since) for $cluster->members;
 # comes back catches up from where its client says it was.
 my $dead = $cluster->leader;
 my $seen = $cluster->sql($dead, 'SELECT quorum.revision()');
-$cluster->start_load(clients => 6);
+$cluster->start_load(clients => 6, rate => 15);
 await_writes($cluster, $dead, 25);
 $cluster->stop_immediately($dead);
 $watchers{$dead}->finish;
 await_writes($cluster, $cluster->leader, 25);
 $cluster->start_member($dead);
 $watchers{$dead} = Watchers->new($cluster->conninfo($dead), 4,
-	"SET pg_quorum.request_timeout = '60s'; SELECT quorum.watch('load', prefix => true, start_revision => " . ($seen + 1) . ')');
+	"SET pg_quorum.request_timeout = '120s'; SELECT quorum.watch('load', prefix => true, start_revision => " . ($seen + 1) . ')');
 $cluster->agreed;
 await_writes($cluster, $dead, 25);
 $cluster->stop_load;

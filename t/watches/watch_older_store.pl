@@ -19,9 +19,11 @@ use QuorumCluster;
 use Test::More;
 use Waits 'make_leader';
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('older', gateway => 1, proxies => 1)->start;
+my $cluster = QuorumCluster->new('older', gateway => 1, proxies => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $damage = Damage->new($cluster);
 my $console = EtcdConsole->new;
 my $member = $cluster->leader;
@@ -80,7 +82,7 @@ $cluster->sql($leader, "SELECT quorum.put('w/new', '1')");
 $cluster->heal;
 $cluster->wait_until('quarantine', sub { ($cluster->try_sql($member, 'SELECT quarantined FROM quorum.status') // '') =~ /committed here/ });
 hears($channel, '.*CANCELED.*', 'the watch of a session ends');
-my $end = $stream->end(30);
+my $end = $stream->end;
 is($end && $end->{code}, 15, 'the watch by gRPC ends with DATA_LOSS, so that no client continues it');
 $cluster->sql($member, 'SELECT quorum.rejoin()');
 ok($cluster->wait_until('rejoin', sub { ($cluster->try_sql($member, 'SELECT quarantined IS NULL FROM quorum.status') // '') eq 't' }),
@@ -97,7 +99,7 @@ is($cluster->sql($member, "SELECT string_agg(state, ',' ORDER BY channel) FROM q
 my $next = watch_by_grpc();
 $now = $cluster->sql($leader, "SELECT quorum.put('w/new', '2')");
 hears('revisions', "..revision.. $now.", 'the channel for revisions goes on');
-is(scalar(@{ $next->response(30)->{events} }), 1, 'a new watch by gRPC is told the next change');
+is(scalar(@{ $next->response->{events} }), 1, 'a new watch by gRPC is told the next change');
 
 # The progress of named watches goes back too, so that none is missed after a restart.
 $cluster->sql($member, "SELECT quorum.drop_watch('events')");

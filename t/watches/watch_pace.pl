@@ -19,11 +19,14 @@ use Watchers;
 use constant SESSIONS => 4;
 use constant EVENTS   => 200;
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('pace', members => 1, conf => 'log_min_messages = debug1')->start;
+my $cluster = QuorumCluster->new('pace', members => 1,
+	conf => "pg_quorum.stall_timeout = 0\npg_quorum.request_timeout = '120s'\nlog_min_messages = debug1")->start;
 my $node = $cluster->node(1);
-my $notifier = $cluster->worker_pid(1, 'pg_quorum notifier');
+my $notifier = $cluster->wait_until('the notifier', sub { $cluster->worker_pid(1, 'pg_quorum notifier') });
 
 sub put_pages { return $cluster->sql(1, "SELECT quorum.put('k/' || n, repeat('v', 7000)) FROM generate_series(1, $_[0]) n") }
 sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifier goes on without/g) }
@@ -40,29 +43,29 @@ for my $n (1 .. 60)
 cmp_ok(times_not_waited(), '<', 5, 'the notifier does not wait for an idle listener of another database');
 $_->finish for $other, $watchers;
 
-# The backlog takes a hundred batches.  They must not all wait for the slow listener.
-# It would not end if the pause before the backlog became their interval.
-for my $slow (
-	[ 'that stays in a transaction', "BEGIN; SELECT 'begun';" ],
-	[ 'with one transaction after the other', "SELECT 'begun'; SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 2000) \\gexec" ])
+# A backlog is larger than the window, and the slow listener reads only between two of them.
+# A backlog would not end if the pause before it became the interval of its batches.
+$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+my $slow = $cluster->session(1);
+my $events = 0;
+for my $case ([ 'that stays in a transaction', 'LISTEN anything' ], [ 'with one transaction after the other', 'COMMIT' ])
 {
-	my ($what, $sql) = @$slow;
-	$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
-	my $session = $cluster->session(1);
-	$cluster->send_to($session, "LISTEN anything;\n$sql");
-	$cluster->hear($session, qr/begun/);
+	my ($what, $sql) = @$case;
+	$cluster->send_to($slow, "$sql;\nBEGIN; SELECT '$what';");
+	$cluster->hear($slow, qr/$what/);
 
 	$cluster->stop_asleep(1, $notifier);
 	put_pages(EVENTS);
+	$events += EVENTS;
 	my $not_waited = times_not_waited();
-	$cluster->advance_clock(60);
+	$cluster->advance_clock($ENV{FAULT_POINTS} ? 600 : 1);
 	kill('CONT', $notifier);
-	is($watchers->settles_at(EVENTS, $_), EVENTS, "beside a listener $what, session $_ hears all") for 0 .. SESSIONS - 1;
+	is($watchers->settles_at($events, $_), $events, "beside a listener $what, session $_ hears all") for 0 .. SESSIONS - 1;
 	cmp_ok(times_not_waited(), '>', $not_waited, 'the notifier goes on without that listener');
-	$watchers->finish;
-	$cluster->close_session($session);
-	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
 }
+$watchers->finish;
+$cluster->close_session($slow);
+$cluster->sql(1, "SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
 
 # The notifier knows who listens, and who has read.  The others have all read when an event is put.
 $watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");

@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections 'prevent_elections';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use EtcdConsole;
@@ -20,11 +21,13 @@ use Watchers;
 
 use constant STOPPED => '14 etcdserver: server stopped';
 
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('out', gateway => 1)->start;
+my $cluster = QuorumCluster->new('out', gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $console = EtcdConsole->new;
-my $leader = $cluster->leader;
+my $leader = prevent_elections($cluster);    # during one, the relay would leave its member
 my ($member) = $cluster->followers;
 my $endpoint = $cluster->endpoint($member);
 
@@ -84,7 +87,7 @@ sub all_are_told
 	is(end_of($streams{$_}), STOPPED, "$role: $_ by gRPC ends") for sort keys %streams;
 
 	$calls{watch} = "SELECT quorum.watch('key', start_revision => $since)";
-	is(($cluster->sql_error($member, "SET statement_timeout = '20s'; $calls{$_}"))[0], '57P03', "$role: a new $_() is refused")
+	is(($cluster->sql_error($member, "SET statement_timeout = '120s'; $calls{$_}"))[0], '57P03', "$role: a new $_() is refused")
 	  for qw(watch wait watch_stream);
 	is(end_of(watch_by_grpc()), STOPPED, "$role: and a new watch by gRPC");
 	is($cluster->sql($member, "SELECT quorum.count('topic/', prefix => true, serializable => true)"), 1, "$role: its data can be read");

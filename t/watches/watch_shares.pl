@@ -23,6 +23,7 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('shares', members => 1, conf => 'max_connections = 150
+	pg_quorum.request_timeout = 120000
 	pg_quorum.max_watches = ' . PLACES)->start;
 my $node = $cluster->node(1);
 my $superuser = $cluster->superuser;

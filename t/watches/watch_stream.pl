@@ -10,65 +10,77 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use IPC::Run;
-use JSON::PP;
+use JSON::XS;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
+use RawClient;
 use Test::More;
-use Time::HiRes qw(sleep time);
 use Watchers;
+
+local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('stream', members => 1,
-	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 60\nautovacuum = off\npg_quorum.max_watches = 16\nmax_prepared_transactions = 2")->start;
+	conf => "pg_quorum.request_timeout = '120s'\nmax_connections = 60\nautovacuum = off\npg_quorum.max_watches = 16\nmax_prepared_transactions = 2")->start;
 my $node = $cluster->node(1);
 my $conninfo = $cluster->conninfo(1);
 
 sub sql { return $cluster->sql(1, $_[0]) }
 
-# The streams under way: pid and, where there is one, backend_xmin.
-sub streams
+# The pids of the streams under way
+sub streams { return sql("SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%'") }
+
+# The body of PostgreSQL's next message of one of these types, and its type.
+sub receive
 {
-	return sql("SELECT pid || ' ' || coalesce(backend_xmin::text || backend_xid::text, 'free')
-		FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND wait_event_type = 'Extension' ORDER BY pid");
+	my ($client, $types) = @_;
+	my ($type, $body);
+	do
+	{
+		$client->read_some(120) or die 'no message' while length($client->{in}) < 5 || length($client->{in}) <= unpack('x N', $client->{in});
+		($type, $body) = unpack('a x4 a*', substr($client->{in}, 0, 1 + unpack('x N', $client->{in}), ''));
+	} while index($types, $type) < 0;
+	return ($body, $type);
 }
 
-# psql prints notifications when its statement has ended: send one, let things
-# happen meanwhile, cancel it, and look at what the client got.
-sub stream
-{
-	my ($call, $during) = @_;
-	my $file = "$PostgreSQL::Test::Utils::tmp_check/stream.out";
-	my $run = IPC::Run::start([ 'psql', '-X', '-q', '-d', $conninfo, '-c', "CALL quorum.watch_stream($call)" ],
-		'>', $file, '2>&1', IPC::Run::timeout(120));
-	$node->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%' AND state = 'idle'")
-	  or die 'no stream';
-	$during->();
-	sleep(0.5);
-
-	# It has sent all when it sleeps again, unless an error has ended it.
-	$cluster->wait_until('an idle stream', sub {
-		my ($pid) = split(/ /, streams());
-		return sql("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL%watch_stream%'") == 0 unless $pid;
-		return (eval { slurp_file("/proc/$pid/stat") } // '') =~ /\) S / && sql("SELECT pg_cancel_backend($pid)");
-	});
-	$run->finish;
-	my $out = slurp_file($file);
-	my @payloads;
-	push @payloads, [ $1, $2 ]
-	  while $out =~ /^Asynchronous notification "(.*?)" with payload "(.*)" received from/mg;
-	$out =~ s/^Asynchronous.*\n//mg;
-	return ($out, @payloads);
-}
-
-sub events { return map { { channel => $_->[0], %{ decode_json($_->[1]) } } } @_ }
-
+# Begin a stream, let things happen, and cancel it after so many events.  Returns its error and
+# all events.  psql would show them only at the end.
 sub stream_events
 {
-	my ($words, @payloads) = stream(@_);
-	return ($words, events(@payloads));
+	my ($call, $count, $during) = @_;
+	my $client = RawClient->new('127.0.0.1:' . $node->port);
+	my $send   = sub { $client->send($_[0] . pack('N', 4 + length($_[1])) . $_[1]) };
+	$send->('', pack('N (Z*)*', 3 << 16, user => $cluster->superuser, database => 'postgres', ''));
+	my $pid = unpack('N', (receive($client, 'K'))[0]);
+	$send->('Q', "CALL quorum.watch_stream($call)\0");
+	$node->poll_query_until('postgres', "SELECT query ^@ 'CALL' AND state = 'idle' FROM pg_stat_activity WHERE pid = $pid") or die 'no stream';
+	$during->();
+
+	my ($body, $type, @events);
+	while ((($body, $type) = receive($client, 'AE')) && $type eq 'A')
+	{
+		my ($channel, $payload) = unpack('x4 Z* Z*', $body);
+		push @events, { channel => $channel, %{ decode_json($payload) } };
+		next if @events != $count;
+		is(held_asleep($pid), '', 'a stream holds no snapshot and no xid');
+		sql("SELECT pg_cancel_backend($pid)");
+	}
+	return ($body, @events);
+}
+
+# Wake a process.  Returns the snapshot and the xid that it holds when it sleeps again.
+sub held_asleep
+{
+	my ($pid) = @_;
+	kill('HUP', $pid);
+	$cluster->wait_until('its sleep', sub { slurp_file("/proc/$pid/stat") =~ /\) S / });
+	$cluster->stop_asleep(1, $pid);
+	my $held = sql("SELECT concat(backend_xmin, backend_xid) FROM pg_stat_activity WHERE pid = $pid");
+	kill('CONT', $pid);
+	return $held;
 }
 
 sql("SELECT quorum.put('x/0', 'before')");
@@ -78,13 +90,11 @@ my $rev = sql('SELECT quorum.revision()');
 # Everything arrives, whole, and nothing is held meanwhile.
 # ---------------------------------------------------------------------------
 
-my $held;
-my ($words, @events) = stream_events("'x/', prefix => true, prev_value => true", sub {
+my ($words, @events) = stream_events("'x/', prefix => true, prev_value => true", 7, sub {
 	sql("SELECT quorum.put('x/' || n, repeat(chr(96 + n), n * 20000)) FROM generate_series(1, 5) n");
 	sql("SELECT quorum.put('y', 'no')");
 	sql("SELECT quorum.put('x/bin'::bytea, '\\xfe'::bytea)");
 	sql("SELECT quorum.delete('x/1')");
-	$held = $cluster->wait_until('a waiting stream', \&streams) // '';
 });
 like($words, qr/canceling statement due to user request/, 'a stream can be cancelled');
 is(scalar @events, 7, 'all events of the prefix');
@@ -93,12 +103,11 @@ is($events[5]{value_base64}, '/g==', 'a value that is not text');
 is("$events[6]{type} " . length($events[6]{prev_value}), 'DELETE 20000', 'a deletion with what was there');
 is($events[0]{channel}, 'quorum', 'on the default channel');
 is(join(' ', map { $_->{mod_revision} - $rev } @events), '1 2 3 4 5 7 8', 'in order');
-like($held, qr/^\d+ free$/, 'a stream holds no snapshot and no xid');
 
-($words, @events) = stream_events("'x/', prefix => true, start_revision => $rev, events => 'PUT', channel => 'mine'", sub { });
+($words, @events) = stream_events("'x/', prefix => true, start_revision => $rev, events => 'PUT', channel => 'mine'", 7, sub { });
 is(scalar @events, 7, 'from a revision in the past, puts alone');
 is("$events[0]{channel} $events[0]{value}", 'mine before', 'on a channel of choice');
-($words, @events) = stream_events("'\\x782f30'::bytea, start_revision => " . ($rev + 100), sub {
+($words, @events) = stream_events("'\\x782f30'::bytea, start_revision => " . ($rev + 100), 4, sub {
 	sql("SELECT quorum.put('x/0', n::text) FROM generate_series(1, 95) n");
 });
 is(join(' ', map { $_->{mod_revision} - $rev } @events), join(' ', 100 .. 103), 'from one in the future');
@@ -121,7 +130,7 @@ is(scalar @payloads, 24000, 'each once');
 sql('SELECT quorum.compact(quorum.revision())');
 my $compacted = sql('SELECT quorum.compacted_revision()');
 my ($stdout, $stderr);
-is($node->psql('postgres', "CALL quorum.watch_stream('x/0', start_revision => 3)", stdout => \$stdout, stderr => \$stderr, timeout => 20),
+is($node->psql('postgres', "CALL quorum.watch_stream('x/0', start_revision => 3)", stdout => \$stdout, stderr => \$stderr, timeout => 120),
 	0, 'a stream from a compacted revision ends');
 like($stdout, qr/"type": "COMPACTED", "compact_revision": $compacted\}/, 'and says why');
 
@@ -152,14 +161,15 @@ is(sql('SELECT quorum.revision()'), $rev, 'without a write that wakes it');
 
 # wait() wakes when something happens, not before and not at the timeout.
 my $waiter = $cluster->session(1);
-$cluster->send_to($waiter, "SELECT 'got ' || key || ' ' || value FROM quorum.wait('wait/', prefix => true, timeout => '30s');");
+$cluster->send_to($waiter, "SELECT 'got ' || key || ' ' || value, clock_timestamp() < now() + '30s'
+	FROM quorum.wait('wait/', prefix => true, timeout => '30s');");
 my $waits = "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'SELECT ''got%' AND wait_event_type = 'Extension'";
 $node->poll_query_until('postgres', $waits) or die 'no wait';
 sql("SELECT quorum.put('other', 'x')");
 ok($node->poll_query_until('postgres', $waits), 'wait() waits');
 sql("SELECT quorum.put('wait/1', 'now')");
-ok($cluster->hear($waiter, qr/got /, 25), 'and returns before its timeout');
-is($waiter->{out}, "got wait/1 now\n", 'what happened');
+ok($cluster->hear($waiter, qr/got .*\n/), 'and returns');
+is($waiter->{out}, "got wait/1 now|t\n", 'what happened, before its timeout');
 $cluster->close_session($waiter);
 
 # ---------------------------------------------------------------------------
@@ -204,6 +214,9 @@ is(sql("SELECT string_agg(channel, ' ') FROM quorum.watches"), 'kept', 'which ch
 $watchers = Watchers->new($conninfo, 3, "SELECT quorum.watch('idle/%d')");
 my $stream = $cluster->session(1);
 $cluster->send_to($stream, "CALL quorum.watch_stream('idle/', prefix => true);");
+my $watching = "FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier' OR state = 'idle' AND query LIKE '%''idle/%'";
+$node->poll_query_until('postgres', "SELECT count(*) $watching", 5) or die 'no stream';
+my @idle = split(/\n/, sql("SELECT pid $watching"));
 sql("SELECT quorum.put('else', n::text) FROM generate_series(1, 20) n");
 
 # The progress of the named watch is saved once.  It would be again every ten seconds.
@@ -211,13 +224,11 @@ $cluster->advance_clock(10);
 $node->poll_query_until('postgres', 'SELECT told_revision = quorum.revision() FROM quorum.watch_progress') or die 'no progress is saved';
 my $before = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
 my $lsn = sql('SELECT pg_current_wal_insert_lsn()');
-my $xmin = 0;
-for (1 .. 12)
+my $held = '';
+for (1 .. 3)
 {
-	$xmin += sql("SELECT count(*) FROM pg_stat_activity
-		WHERE (backend_type = 'pg_quorum notifier' OR query LIKE '%watch%' AND pid <> pg_backend_pid()) AND backend_xmin IS NOT NULL");
-	$cluster->advance_clock(2);
-	sleep(0.25);
+	$cluster->advance_clock(11);
+	$held .= held_asleep($_) for @idle;
 }
 is(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())'), $before, 'no xid while nothing happens');
 my $wal = '';
@@ -227,7 +238,7 @@ IPC::Run::run([ 'pg_waldump', '-p', $node->data_dir . '/pg_wal', '-s', $lsn, '-e
 $wal =~ s/^rmgr: (?:Standby|XLOG) .*\n//mg;    # of PostgreSQL's own background
 $wal =~ s{^rmgr: Heap2 .* PRUNE.* rel \d+/\d+/\d{4} .*\n}{}mg;    # the sessions above prune system catalogs
 is($wal, '', 'and no WAL');
-is($xmin, 0, 'and no snapshot');
+is($held, '', 'and no snapshot');
 $watchers->finish;
 $cluster->close_session($stream);
 

@@ -20,7 +20,7 @@ from google.protobuf import json_format
 import wire
 
 # Long, since the tests check answers, not response times.
-LIMIT = 60
+LIMIT = 120
 
 
 class NoAnswer(Exception):
