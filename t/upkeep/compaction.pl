@@ -15,17 +15,25 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+use Waits 'await_writes';
 
-my $cluster = QuorumCluster->new('compaction', members => 3)->start;
+plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
+local $ENV{PGQ_FAULTS} = 1;
+
+Psql::keep_all_sessions();
+
+my $cluster = QuorumCluster->new('compaction', plain => [ 1 .. 3 ], members => 3)->start;
 my $leader = $cluster->leader;
 
-# Forty thousand versions of a thousand keys, a hundred changes a transaction.
+# Many versions of a thousand keys, a hundred changes a transaction.
 sub write_past
 {
-	$cluster->sql($leader, q{
-		SELECT count(t.revision) FROM generate_series(1, 400) AS r,
+	my ($transactions) = @_;
+	$cluster->sql($leader, qq{
+		SELECT count(t.revision) FROM generate_series(1, $transactions) AS r,
 			LATERAL quorum.txn(NULL,
 				(SELECT array_agg(quorum.op_put('past/' || ((r * 100 + k) % 1000), repeat('v', 200)))
 				 FROM generate_series(1, 100) AS k), NULL) AS t});
@@ -33,27 +41,40 @@ sub write_past
 }
 
 sub in_use { return $cluster->sql($_[0], 'SELECT size_in_use FROM quorum.status') }
+sub versions { return $cluster->sql($_[0], q{SELECT count(*) FROM quorum.mvcc WHERE key >= 'past/' AND key < 'past0'}) }
 
-write_past();
+# Until the first versions are removed.  The member rests for seconds between its slices while this file exists.
+my $slow = $cluster->node($leader)->data_dir . '/fault.slow_compaction';
+
+sub begin_compaction
+{
+	my ($revision) = @_;
+	my $before = versions($leader);
+	my $session = $cluster->session($leader);
+	append_to_file($slow, '');
+	$cluster->send_to($session, "SET pg_quorum.request_timeout = '1h'; SELECT 'compacted', quorum.compact($revision, physical => true);");
+	$cluster->wait_until('the first slice', sub { versions($leader) < $before }) or die "the compaction does not begin\n";
+	return $session;
+}
+
+write_past(400);
 my $full = in_use($leader);
 my $revision = $cluster->sql($leader, 'SELECT quorum.revision()');
 my ($from, $to, $meanwhile);
 my $load = $cluster->under_load(
 	'a compaction under load',
 	sub {
-		my $prober = $cluster->session($leader);
-		$cluster->send_to($prober, qq{SELECT 'ready';
-			DO \$\$ BEGIN WHILE quorum.compacted_revision() < $revision LOOP PERFORM pg_sleep(0.005); END LOOP; END \$\$;
-			SELECT quorum.put('meanwhile', '');
-			SELECT 'in use ' || size_in_use FROM quorum.status;});
-		$cluster->hear($prober, qr/ready/);
-		$from = $cluster->now_ns;
 		# what the load writes stays, for the judge
-		$cluster->sql($leader, "SELECT quorum.compact($revision, physical => true)");
+		my $session = begin_compaction($revision);
+		$from = $cluster->now_ns;
+		$cluster->sql($leader, "SELECT quorum.put('meanwhile', '')");
+		$meanwhile = in_use($leader);
+		await_writes($cluster, $leader, 30);
+		unlink($slow);
+		$cluster->hear($session, qr/compacted\|/) or die "the compaction does not end\n";
 		$to = $cluster->now_ns;
-		$cluster->hear($prober, qr/in use \d+\n/);
-		($meanwhile) = $prober->{out} =~ /in use (\d+)/;
-	});
+	},
+	rate => 15);
 
 # The longest that a put or a swap took meanwhile, for a reader.
 my ($longest, $count) = (0, 0);
@@ -75,20 +96,18 @@ for my $i ($cluster->members)
 }
 
 # Crash the leader in the middle of the next one.
-write_past();
+write_past(200);
 $revision = $cluster->sql($leader, 'SELECT quorum.revision()');
-$cluster->sql($leader, 'SELECT quorum.compact(quorum.revision())');
+begin_compaction($revision);
 $cluster->kill_postmaster($leader);
+unlink($slow);
 $cluster->start_member($leader);
 $cluster->agreed;
 cmp_ok($cluster->sql($leader, 'SELECT quorum.revision()'), '>=', $revision, 'the revision has not gone down (17780)');
 for my $i ($cluster->members)
 {
 	ok($cluster->wait_until("space on n$i", sub { in_use($i) < $full / 3 }), "n$i goes on after the crash");
-	ok( $cluster->wait_until(
-			"end of the compaction on n$i",
-			sub { $cluster->sql($i, q{SELECT count(*) FROM quorum.mvcc WHERE key >= 'past/' AND key < 'past0'}) eq '1000' }),
-		"n$i keeps one version of each key");
+	ok($cluster->wait_until("end of the compaction on n$i", sub { versions($i) == 1000 }), "n$i keeps one version of each key");
 }
 is($cluster->differences, '', 'all members are equal');
 is($cluster->findings,    '', 'all pages are sound');

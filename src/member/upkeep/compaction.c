@@ -41,12 +41,16 @@
 #include "member/state/timeouts.h"
 #include "member/upkeep/compaction.h"
 #include "store/copy/export_lock.h"
+#include "util/fault.h"
 
 /* Number of keys or items between two looks at the clock */
 #define REVISIONS_AT_ONCE		8
 
 /* The pause is this many times as long as the slice or the last flush */
 #define REST_FACTOR				4
+
+/* The pause with which a test keeps a compaction under way */
+#define TEST_REST_USEC			2000000
 
 typedef struct CompactionPace
 {
@@ -107,6 +111,8 @@ run_slice(CompactionPace *pace, ClockTime now)
 		rest = Max(rest, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
 		rest = Max(REST_FACTOR * rest, COMPACT_PAGE_USEC * written);
 	}
+	if (FAULT_WANTED("slow_compaction"))
+		rest = TEST_REST_USEC;
 	if (state == COMPACTION_DONE || state == COMPACTION_BLOCKED)
 		pace->looked_at = now;
 	else
