@@ -11,19 +11,19 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(allow_elections prevent_elections);
+use Elections qw(allow_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
 use QuorumNode;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('cluster')->start;
-my $leader = prevent_elections($cluster);
+my $cluster = SteadyCluster->new('cluster')->start;
+my $leader = $cluster->leader;
 
 # What each says of itself and of the others.
 my %roles;

@@ -10,11 +10,10 @@ use warnings;
 use FindBin;
 use IPC::Run;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Watchers;
 use Time::HiRes qw(sleep time);
@@ -28,13 +27,13 @@ IPC::Run::run([ 'pg_config', '--version' ], '>', \my $version);
 my $timeout = $version =~ / (\d+)/ && $1 >= 17 ? "transaction_timeout = '5s'\n" : '';
 
 # Without PostgreSQL's own reasons to write.
-my $cluster = QuorumCluster->new('idle', conf => "wal_level = minimal\nmax_wal_senders = 0\n"
+my $cluster = SteadyCluster->new('idle', conf => "wal_level = minimal\nmax_wal_senders = 0\n"
 	  . "wal_log_hints = off\nautovacuum = off\ncheckpoint_timeout = '1h'\n"
 	  . "log_checkpoints = off\nlog_connections = off\nlog_disconnections = off\n$timeout")->start;
 $cluster->sql($_, "SELECT quorum.put('at/$_', 'rest')") for $cluster->members;
 
 # Clients that wait: one that listens, one that streams.
-my $leader = prevent_elections($cluster);
+my $leader = $cluster->leader;
 my %client = (listen => $cluster->session($leader));
 $cluster->send_to($client{listen}, "SELECT channel <> '' AS watching FROM quorum.watch('at/', prefix => true);\n\\echo ready");
 ok($cluster->hear($client{listen}, qr/ready/), 'a client listens');

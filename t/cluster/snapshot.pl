@@ -11,17 +11,16 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(allow_elections prevent_elections);
+use Elections qw(allow_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('snapshot', proxies => 1, conf => "pg_quorum.catchup_entries = 100\nmax_wal_size = '1GB'")->start;
-prevent_elections($cluster);
+my $cluster = SteadyCluster->new('snapshot', proxies => 1, conf => "pg_quorum.catchup_entries = 100\nmax_wal_size = '1GB'")->start;
 
 # Many writes, so that the log forgets what a stopped member would need.
 sub write_much
@@ -64,7 +63,6 @@ sub log_bounds { return split(/\|/, $cluster->sql($_[0], 'SELECT min(index), max
 # The shape of a snapshot: entries the member never had are not in its log.
 my ($away) = $cluster->followers;
 my (undef, $last) = log_bounds($away);
-my $load;
 $cluster->under_load(
 	'away too long',
 	sub {
@@ -72,7 +70,8 @@ $cluster->under_load(
 		$cluster->sql($cluster->leader, "SELECT quorum.delete('fill/1', range_end => 'fill/2')");
 		$cluster->start_member($away);
 		is($cluster->differences, '', 'the member is brought up while writes go on');
-	});
+	},
+	rate => 15);
 my ($first) = log_bounds($away);
 cmp_ok($first, '>', $last + 1, 'by a snapshot');
 

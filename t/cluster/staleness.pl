@@ -10,10 +10,11 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections 'allow_elections';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -21,7 +22,7 @@ Psql::keep_all_sessions();
 
 # All members are on one machine, so their clocks are one.
 my $bound = 1.2;
-my $cluster = QuorumCluster->new('staleness', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
+my $cluster = SteadyCluster->new('staleness', plain => [ 1 .. 3 ], proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 $cluster->sql($_, 'CREATE TABLE beats (put float8, acknowledged float8); CREATE TABLE reads (at float8, saw float8)')
   for $cluster->members;
 
@@ -130,25 +131,51 @@ for my $i ($cluster->members)
 		"n$i answers reads of bounded staleness");
 }
 
-# What the members knew then is too old now.
-sleep($bound);
-for my $i ($cluster->members)
+# A heartbeat reaches each follower, and then an answer of each reaches the leader, n1.
+sub await_round_trip
 {
-	ok($cluster->wait_until("later reads on n$i", sub { defined $cluster->try_sql($i, <<"SQL") }), "n$i goes on answering");
-SELECT quorum.get_kv('beat', max_staleness => '$bound s'), quorum.count('a', max_staleness => '$bound s'),
-	(SELECT count(*) FROM quorum.range('a', prefix => true, max_staleness => '$bound s'))
-SQL
-	is($cluster->sql($i, <<'SQL'), 60, "n$i refuses no read that allows for a busy machine");
-SELECT count(quorum.count('a', max_staleness => '1min') || pg_sleep(0.01)::text) FROM generate_series(1, 60)
-SQL
+	for my $way ([ 2, 1 ], [ 3, 1 ], [ 1, 2 ], [ 1, 3 ])
+	{
+		my ($to, $from) = @$way;
+		my $count = "SELECT messages_received FROM quorum.pg_stat_quorum_peers WHERE name = 'n$from'";
+		my $before = $cluster->sql($to, $count);
+		$cluster->wait_until("a message to n$to", sub { $cluster->sql($to, $count) > $before }) or die "n$from is silent\n";
+	}
+	return;
 }
+
+# Heartbeats alone keep the members fresh.  A refusal tells the age, and a delay of ours only makes the limit wider.
+for my $round (1, 2)
+{
+	my $since = time();
+	await_round_trip() for 1 .. 6;
+	for my $i ($cluster->members)
+	{
+		my ($state, $message) = $cluster->sql_error($i, "SELECT quorum.get('beat', max_staleness => '1ms')");
+		my ($age) = $state eq '' ? 1 : $message =~ /until (\d+) ms ago/;
+		ok(defined $age && $age / 1000 < time() - $since, "n$i is no more than a few heartbeats behind, $round") or diag($message);
+	}
+}
+is($cluster->sql($_, <<'SQL'), 'all', "n$_ goes on answering") for $cluster->members;
+DO $$
+BEGIN
+	FOR i IN 1 .. 60 LOOP
+		PERFORM quorum.get_kv('beat', max_staleness => '2min'), quorum.count('a', max_staleness => '2min'),
+			(SELECT count(*) FROM quorum.range('a', prefix => true, max_staleness => '2min'));
+		PERFORM pg_sleep(0.01);
+	END LOOP;
+END
+$$;
+SELECT 'all';
+SQL
 
 for my $victim_is ('follower', 'leader')
 {
+	allow_elections($cluster) if $victim_is eq 'leader';
 	for my $how ('both ways', 'unheard')
 	{
 		my $leader = $cluster->leader;
-		my ($follower) = $cluster->followers;
+		my ($follower) = grep { $_ != $leader } $cluster->members;
 		my $victim = $victim_is eq 'leader' ? $leader : $follower;
 		my @others = grep { $_ != $victim } $cluster->members;
 		my $writer = $others[0];
@@ -164,8 +191,11 @@ for my $victim_is ('follower', 'leader')
 		# Frozen links deliver later what was sent: it must not pass for news.
 		$cluster->set_links('freeze', @links);
 		my $cut = time();
-		sleep($bound);
-		$cluster->wait_until('late reads', sub { (() = reads_since($victim, $cut + $bound + 0.2)) > 10 });
+
+		# The victim is asked until it owes a write that came after the cut.
+		my $missed = $cluster->wait_until('a later write', sub { $cluster->sql($writer, "SELECT min(acknowledged) FROM beats WHERE put > $cut") })
+		  or die "the others do not write\n";
+		$cluster->wait_until('late reads', sub { (() = reads_since($victim, $missed + $bound + 0.2)) > 10 });
 		my @late = reads_since($victim, $cut + $bound + 0.2);
 		ok(@late > 10, "$what: reads are attempted");
 		if ($how eq 'both ways')
@@ -183,7 +213,6 @@ for my $victim_is ('follower', 'leader')
 				sub { grep { $_->[1] ne '' } reads_since($victim, $healed + 0.5) }),
 			"$what: answered again afterwards");
 		$cluster->leader;
-		sleep(0.5);
 		end_loops(@sessions);
 		check_bound($writer, $victim, $what);
 	}

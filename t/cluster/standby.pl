@@ -21,6 +21,7 @@ $member->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'pg_quorum'
 fsync = on
 max_worker_processes = 16
+pg_quorum.request_timeout = '120s'
 pg_quorum.member_name = 'm1'
 pg_quorum.initial_cluster = 'm1=host=127.0.0.1 port=5432 password=hidden application_name=''a b'''
 });

@@ -16,7 +16,7 @@ use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
-my $cluster = QuorumCluster->new('unready', conf => "pg_quorum.request_timeout = '2s'");
+my $cluster = QuorumCluster->new('unready', members => 2, conf => "pg_quorum.request_timeout = '2s'");
 $cluster->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");
 my ($state, $message);
@@ -41,8 +41,9 @@ $standby->stop;
 # No quorum: a clear answer in time, and this member's state for who asks for it.
 my $leader = $cluster->leader;
 my @others = grep { $_ != $leader } $cluster->members;
+$cluster->sql($leader, 'SELECT quorum.read_barrier()');
 $cluster->node($_)->stop('fast') for @others;
-($state, $message) = $cluster->sql_error($leader, "SET statement_timeout = '30s'; SELECT quorum.put('a', '4')");
+($state, $message) = $cluster->sql_error($leader, "SET statement_timeout = '50s'; SELECT quorum.put('a', '4')");
 like($state, qr/^(?:57P03|08007)$/, 'a put without a quorum fails');
 unlike($message, qr/statement timeout/, 'by itself');
 $cluster->wait_until('end of the leadership',

@@ -18,7 +18,7 @@ use Lockers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -47,7 +47,7 @@ sub set_clock
 	return;
 }
 
-my $cluster = QuorumCluster->new('clock', gateway => 1, conf => "pg_quorum.request_timeout = '60s'");
+my $cluster = SteadyCluster->new('clock', gateway => 1, conf => "pg_quorum.request_timeout = '60s'");
 
 # The certificates must be valid at all these times.
 set_clock(-2 * DAY);
@@ -99,7 +99,7 @@ sub is_over { my ($session) = @_; $session->{run}->pump_nb; return $session->{ou
 
 # ----- Ahead
 
-my $leader = prevent_elections($cluster);
+my $leader = $cluster->leader;
 my ($follower, $other) = grep { $_ != $leader } @all;
 my $term = term($leader);
 

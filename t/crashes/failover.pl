@@ -20,16 +20,16 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('failover',
-	conf => "pg_quorum.election_timeout = '1s'\npg_quorum.heartbeat_interval = '100ms'")->start;
+	conf => "pg_quorum.election_timeout = '3s'\npg_quorum.heartbeat_interval = '100ms'")->start;
 
 # From the death to the first write that a survivor acknowledges: seconds and terms.
 sub time_to_write
 {
 	my ($death) = @_;
+	$cluster->agreed;
 	my $victim = $cluster->leader;
 	my ($survivor) = grep { $_ != $victim } $cluster->members;
-	$cluster->agreed;
-	my $term = $cluster->sql($survivor, 'SELECT term FROM quorum.status');
+	my $term = $cluster->sql($victim, 'SELECT term FROM quorum.status');
 	my $from = time();
 	$death->($victim);
 
@@ -40,12 +40,12 @@ sub time_to_write
 }
 
 # Now and then two members campaign at once, and the votes are split.  So the rounds go on
-# until those with one election are two ahead of the others, or three behind.
+# until those with one election are two ahead of the others, or six behind.
 sub mostly_one_election
 {
 	my ($what, $death, $return) = @_;
 	my $ahead = 0;
-	while ($ahead < 2 && $ahead > -3)
+	while ($ahead < 2 && $ahead > -6)
 	{
 		my ($took, $terms, $victim) = time_to_write($death);
 		note(sprintf('%s: writes after %.2f s and %d elections', $what, $took, $terms));

@@ -11,21 +11,20 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
 Psql::keep_all_sessions();
 
-use constant TTL => 30;
+use constant TTL => $ENV{FAULT_POINTS} ? 300 : 30;
 
-my $cluster = QuorumCluster->new('hung', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
-my $leader = prevent_elections($cluster);
+my $cluster = SteadyCluster->new('hung', gateway => 1, conf => "pg_quorum.request_timeout = '60s'\npg_quorum.stall_timeout = 0")->start;
+my $leader = $cluster->leader;
 my @others = grep { $_ != $leader } $cluster->members;
 
 # Sessions on healthy members that hold a lock and a key.

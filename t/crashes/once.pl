@@ -21,6 +21,7 @@ use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
@@ -30,7 +31,7 @@ use constant SESSIONS   => 8;     # on each member that is called
 use constant INCREMENTS => 10;    # in each session
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('once')->start;
+my $cluster = QuorumCluster->new('once', plain => [ 1 .. 3 ])->start;
 my %sessions_on = map {
 	my $node = $cluster->node($_);
 	($_ => [ map { $cluster->session_on($node, '-v', 'VERBOSITY=sqlstate') } 1 .. SESSIONS ])
@@ -53,9 +54,9 @@ sub fault_file { my ($i, $name) = @_; return $cluster->node($i)->data_dir . "/fa
 # the same time, so that there are several commands in a batch.
 sub start_sessions
 {
-	my ($timeout, @members) = @_;
+	my (@members) = @_;
 	my @sessions = map { @{ $sessions_on{$_} } } @members;
-	my $input = "SET pg_quorum.request_timeout = '$timeout';\n"
+	my $input = "SET pg_quorum.request_timeout = '120s';\n"
 	  . sprintf("SELECT pg_sleep(%f - extract(epoch FROM clock_timestamp())) \\g /dev/null\n", time() + 0.3)
 	  . "SELECT quorum.increment('counter');\n" x INCREMENTS . '\echo END';
 	for my $session (@sessions)
@@ -91,15 +92,23 @@ sub fail_under_increments
 {
 	my ($role, $name, $action) = @_;
 	my $what = "$action at \"$name\" on the $role";
+	my %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->members;
 	my $leader = $cluster->leader;
-	my ($follower, $bystander) = $cluster->followers;
+	my ($follower, $bystander) = grep { $_ != $leader } $cluster->members;
 	my $victim = $role eq 'leader' ? $leader : $follower;
-	my $before = counter($bystander);
+	my $before = counter($victim);
 
+	my $pid = $cluster->worker_pid($victim, 'pg_quorum raft');
 	place_fault($victim, $name, $action);
+	my @sessions = start_sessions($victim, $bystander);
+	$cluster->worker_came_back($victim, 'pg_quorum raft', $pid);
+	$cluster->sql($victim, "SELECT quorum.put('back', '')");
 
-	# Calls wait for any number of elections.  What a follower has lost is answered by the timeout.
-	my @sessions = start_sessions($role eq 'leader' ? '60s' : '5s', $victim, $bystander);
+	# What a follower has lost waits for the next term.
+	if ($role eq 'follower' || $cluster->node($victim)->log_contains(qr/no longer leader.*fault point/s, $logged{$victim}))
+	{
+		make_leader($cluster, ($cluster->followers)[0]);
+	}
 	my %count = finish_sessions(@sessions);
 	ok(!-e fault_file($victim, $name), "$what: the worker failed");
 
@@ -142,18 +151,21 @@ is(counter(1), 1, 'which is true');
 # The client stops waiting for a lock after the worker has put it into the queue,
 # and before the worker can say so.  Then the worker fails, and the next one takes
 # the lock out.
-my ($pause, $fault) = (fault_file(1, 'committed'), fault_file(1, 'published'));
-is( $cluster->sql(1, <<"SQL"), '0', 'a command is undone although the worker failed after it');
-SELECT quorum.lock('first') \\g /dev/null
-\\set ON_ERROR_STOP 0
-SET statement_timeout = '2s';
-\\! echo error >$fault; echo pause >$pause
-SELECT quorum.lock('second') \\g /dev/null
-SET statement_timeout = 0;
-SELECT quorum.read_barrier() \\g /dev/null
-SELECT count(*) FROM quorum.locks WHERE name = 'second';
-SQL
-ok(!-e $fault, 'which it did');
+my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
+my $client = $cluster->session(1);
+$cluster->send_to($client, "SELECT quorum.session_lease('1h'); SELECT 'backend', pg_backend_pid(), quorum.lock('first');");
+$cluster->hear($client, qr/backend\|\d+\|/) or die "no lock\n";
+place_fault(1, 'committed', 'stop');
+$cluster->send_to($client, "SELECT quorum.lock('second');");
+$cluster->wait_until('the stop of the worker', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die "the worker runs on\n";
+place_fault(1, 'published', 'error');
+kill('INT', $client->{out} =~ /backend\|(\d+)/);
+$cluster->hear($client, qr/canceling statement/) or die "the client still waits\n";
+kill('CONT', $pid);
+$cluster->send_to($client, "SELECT quorum.read_barrier(); SELECT 'locks', count(*) FROM quorum.locks WHERE name = 'second';");
+$cluster->hear($client, qr/locks\|\d/);
+like($client->{out}, qr/locks\|0/, 'a command is undone although the worker failed after it');
+ok(!-e fault_file(1, 'published'), 'which it did');
 
 # The worker does not come to the end of its turn before the client's next query.
 place_fault(1, 'answered', 'pause');
@@ -168,7 +180,7 @@ unlink(fault_file(1, 'garble'));
 is($cluster->try_sql(1, "SELECT quorum.put('garbled', '') > 0"), 't', 'and does not stop the member');
 
 # 36 MB, more than the shared memory for results
-my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
+$pid = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->sql(1, "SELECT quorum.put('large/' || n, repeat('x', 900000)) FROM generate_series(1, 40) n");
 ($state, $message) = $cluster->sql_error(1, "SELECT count(*) FROM quorum.delete_returning('large/', prefix => true)");
 is($state, '08007', 'a command whose result is too large for shared memory is answered');

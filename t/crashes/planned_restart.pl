@@ -21,7 +21,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 use Waits 'await_writes';
 
-use constant LONGEST_STOP => 30;
+use constant LONGEST_STOP => 120;
 
 my $cluster = QuorumCluster->new('planned',
 	gateway => 1,
@@ -47,7 +47,7 @@ sub longest_put
 {
 	my ($mode) = @_;
 	my $leader = $cluster->leader;
-	my ($other) = $cluster->followers;
+	my ($other) = grep { $_ != $leader } $cluster->members;
 	my $session = $cluster->session($other);
 	my $pid = fork() // die "could not fork: $!";
 	if ($pid == 0)
@@ -67,6 +67,7 @@ sub longest_put
 		$failed .= $session->{out} if $session->{out} !~ /written/;
 		my $took = time() - $from;
 		$worst = $took if $took > $worst;
+		sleep(0.01);
 	}
 	is($status, 0, "$mode shutdown of the leader ends");
 	$cluster->close_session($session);

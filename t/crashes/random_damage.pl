@@ -225,8 +225,7 @@ sub mend
 		sub {
 			$cluster->try_sql(1, 'SELECT quorum.alarm_disarm()');
 			return all_whole();
-		},
-		90);
+		});
 	return join(', ', @wrong);
 }
 

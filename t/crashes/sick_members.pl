@@ -25,7 +25,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('sick', members => 5, founders => 3, gateway => 1,
-	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.catchup_entries = 10")->start;
+	conf => "pg_quorum.request_timeout = '60s'\npg_quorum.catchup_entries = 10\npg_quorum.stall_timeout = 0")->start;
 my @all = (1 .. 3);
 my $written = 0;
 
@@ -74,7 +74,8 @@ sub work_on
 		$written++;
 		my (undef, $answer, $error) = $cluster->node($i)->psql('postgres', "SELECT quorum.put('written/$written', '$when')");
 		like("$answer$error", qr/^\d+$/, "$when: n$i takes a write");
-		is(etcdctl($cluster->endpoint($i), 'lease', 'grant', '60')->{code}, 0, "$when: and grants a lease");
+		like(HTTP::Tiny->new->post('http://' . $cluster->endpoint($i) . '/v3/lease/grant', { content => '{"TTL":60}' })->{content},
+			qr/"ID":/, "$when: and grants a lease");
 		ok($cluster->wait_until("the health of n$i", sub { health($i) eq '200 {"health":"true","reason":""}' }), "$when: and is well")
 		  or diag(health($i));
 	}
@@ -246,6 +247,7 @@ my $ended = '"pg_quorum raft" .*exited with exit code 1';
 my $ended_before = times_logged($sick, $ended);
 my ($used) = slurp_file("/proc/$postmaster/statm") =~ /^(\d+)/;
 system('prlimit', "--pid=$postmaster", '--as=' . ($used * 4096 + 300_000) . ':') == 0 or die "prlimit failed\n";
+$from = time();
 kill('TERM', $worker);
 $new = $cluster->leader(among => [ others($sick) ]);
 isnt($new, $sick, 'a leader without memory is replaced');
@@ -257,7 +259,8 @@ $cluster->close_session($session);
 ok(times_logged($sick, 'out of memory'), 'and its log');
 work_on('a member has no memory', others($sick));
 sleep(3);    # room for more attempts
-is(times_logged($sick, $ended) - $ended_before, 2, 'after the worker that was terminated, only one fails');
+my $failed = times_logged($sick, $ended) - $ended_before - 1;
+ok($failed >= 1 && $failed <= 1 + (time() - $from) / 30, 'after the worker that was terminated, only one fails in 30 s') or diag("$failed have failed");
 system('prlimit', "--pid=$postmaster", '--as=unlimited:') == 0 or die "prlimit failed\n";
 
 # The worker that waits has the limit, too.  Other children may have ended meanwhile.

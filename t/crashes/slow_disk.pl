@@ -36,7 +36,7 @@ sub set_delay
 	return;
 }
 
-my $cluster = QuorumCluster->new('slow', gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('slow', plain => [ 1 .. 3 ], gateway => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $slow = 1;
 my @others = (2, 3);
 set_delay(0);

@@ -39,7 +39,9 @@ for my $case ([ $made, sub { $made->server_log } ], [ $launched, sub { $launcher
 	my $holder = $host->start([ '/usr/bin/python3', '-c', $debugger, $pid ], merge => 1);
 	$holder->hear(qr/attached/) or plan skip_all => 'needs ptrace';
 
-	like($bed->wait_until('the finding', sub { (($host->run([qw(pg_quorum doctor)]))[1] =~ /(\(PID $pid\).*)/s)[0] }),
+	# A stall is named after five seconds at the earliest, and each question starts the command.
+	sleep(6);
+	like($bed->wait_until('the finding', sub { (($host->run([qw(pg_quorum doctor)]))[1] =~ /(\(PID $pid\).*)/s)[0] }, 180),
 		qr/It is stopped.*not replaced while.*kill -CONT $pid/s, $host->name . ': doctor names the worker, which stays without a timeout');
 
 	sql($host, "ALTER SYSTEM SET pg_quorum.stall_timeout = '10s'", 'SELECT pg_reload_conf()');

@@ -28,7 +28,7 @@ my $disk = abs_path($PostgreSQL::Test::Utils::tmp_check) . '/slowdisk';
 append_to_file($disk, pack('q', 0));
 
 my $conf = "pg_quorum.stall_timeout = '10s'\npg_quorum.request_timeout = '1h'\n";
-my $cluster = QuorumCluster->new('stalls', members => 1, gateway => 1, conf => $conf)->start;
+my $cluster = QuorumCluster->new('stalls', members => 1, gateway => 1, login => '', conf => "${conf}ssl = off")->start;
 my $member = $cluster->node(1);
 $member->stop;
 {
@@ -46,13 +46,19 @@ sub set_disk_delay
 	return;
 }
 
-sub children { my ($node, @options) = @_; return split(' ', (run_command([ 'pgrep', '-P', $node->{_pid}, @options ]))[0]) }
+# The processes of a server whose titles have these words.  Any of them can end meanwhile.
+sub children
+{
+	my ($node, $words) = @_;
+	return grep { eval { slurp_file("/proc/$_/stat") =~ /\) \S $node->{_pid} / && index(slurp_file("/proc/$_/cmdline"), $words // '') >= 0 } }
+	  map { m{(\d+)} } glob('/proc/[0-9]*');
+}
 
 # SQL may have to wait for the stalled worker, and does not show the watchdog.
 sub pid_of
 {
 	my ($node, $worker) = @_;
-	return $cluster->wait_until("the $worker", sub { (children($node, '-f', "pg_quorum $worker"))[0] }, LONG) // die "no $worker\n";
+	return $cluster->wait_until("the $worker", sub { (children($node, "pg_quorum $worker"))[0] }, LONG) // die "no $worker\n";
 }
 
 sub fault_file { my ($node, $name) = @_; return $node->data_dir . "/fault.$name" }
@@ -63,7 +69,7 @@ sub logs
 	my ($node, $words) = @_;
 	return $cluster->wait_until("$words in the log", sub {
 		$cluster->advance_clock(1);
-		kill('HUP', $proxy->{_pid});
+		kill('HUP', $proxy->{_pid}) if $proxy->{_pid};
 		return slurp_file($node->logfile) =~ $words }, LONG);
 }
 
@@ -133,6 +139,7 @@ $cluster->sql(1, "SELECT count(quorum.put('long/' || i, 'x')) FROM generate_seri
 append_to_file(fault_file($member, 'hold_apply'), '');
 my $session = $cluster->session(1);
 $cluster->send_to($session, "SELECT 'written', quorum.delete('long/', prefix => true);");
+$member->poll_query_until('postgres', 'SELECT last_log_index > applied_index FROM quorum.status') or die "no apply\n";
 are_spared('a long apply');
 is($cluster->sql(1, "SELECT quorum.count('long/', prefix => true, serializable => true)"), 2000, 'it is still under way');
 unlink(fault_file($member, 'hold_apply'));
@@ -149,9 +156,11 @@ $cluster->send_to($session, 'COMMIT;');
 append_to_file(fault_file($member, 'keys_committed'), 'stop');
 $cluster->send_to($session, "SELECT 'pid', pg_backend_pid(); BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE t (); SELECT quorum.put('w/0', 'x'); COMMIT;");
 $cluster->hear($session, qr/pid\|\d+\n/) or die "no session\n";
+my ($committer) = $session->{out} =~ /pid\|(\d+)/;
+$cluster->wait_until('its stop', sub { slurp_file("/proc/$committer/stat") =~ /\) T / }) or die "the session runs on\n";
 await_wait('notifier', 'Lock');
 are_spared('waiting for a transaction');
-kill('CONT', $session->{out} =~ /pid\|(\d+)/);
+kill('CONT', $committer);
 
 for my $type (qw(IO LWLock))
 {
@@ -202,6 +211,7 @@ for my $watcher (@watchers)
 	is(join(' ', map { $_->{key} } $watcher->events(0)), 'w/0 w/raft w/gateway w/notifier w/relay', 'a session has stayed, and missed no event');
 	$watcher->finish;
 }
+$proxy->stop;
 
 # ----- Workers that do not
 
@@ -229,7 +239,7 @@ $member->append_conf('postgresql.conf', "logging_collector = on\nlog_statement =
 $member->restart;
 $cluster->sql(1, "SELECT quorum.put('log', 'x')");
 $cluster->await_gateways;
-my ($logger) = children($member, '-f', 'logger');
+my ($logger) = children($member, 'logger');
 my ($writing, $gateway) = map { watched_pid($member, $_) } qw(notifier gateway);
 kill('STOP', $logger);
 sysopen(my $pipe, "/proc/$writing/fd/2", O_WRONLY | O_NONBLOCK) or die "could not open the log: $!\n";
@@ -249,7 +259,7 @@ $member->append_conf('postgresql.conf', $conf);
 $member->reload;
 my $raft = watched_pid($member, 'raft');
 kill('STOP', $raft);
+local $ENV{PGCTLTIMEOUT} = LONG;
 ok($member->stop('fast', fail_ok => 1), 'a stopped worker does not keep the server from shutting down');
 
-$proxy->stop;
 done_testing();

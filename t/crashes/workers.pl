@@ -41,8 +41,8 @@ $cluster->under_load(
 	'kill -9 of a client backend',
 	sub {
 		my $victim = $cluster->leader;
-		my $pid = $cluster->sql($victim,
-			"SELECT pid FROM pg_stat_activity WHERE application_name = 'load' LIMIT 1");
+		my $pid = $cluster->wait_until('a client',
+			sub { $cluster->sql($victim, "SELECT pid FROM pg_stat_activity WHERE application_name = 'load' LIMIT 1") }) or die "no client\n";
 		my $worker = $cluster->worker_pid($victim, 'pg_quorum raft');
 		kill('KILL', $pid);
 		$cluster->worker_came_back($victim, 'pg_quorum raft', $worker) or die "the server does not restart\n";

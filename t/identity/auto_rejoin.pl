@@ -11,8 +11,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('auto_rejoin', conf => "pg_quorum.auto_rejoin = on\n")->start;
 $cluster->sql($cluster->leader, "SELECT quorum.put('key', 'value')");

@@ -21,7 +21,8 @@ use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('beside')->start;
+# A member that is silent for ten heartbeats may be replaced.
+my $cluster = QuorumCluster->new('beside', conf => "pg_quorum.heartbeat_interval = '500ms'")->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");
 
 sub fails
@@ -68,11 +69,13 @@ sub is_refused
 	ok($cluster->wait_until('quarantine after a restart', sub { role($copy) eq 'quarantined' }),
 		"$what: nor does it ask after a restart");
 
-	# Long enough for a replacement, which takes a second of silence.
+	# Long enough for a replacement.
 	$cluster->node($member)->stop('fast');
 	my @others = grep { $_ != $member } $cluster->members;
-	my $leader = $cluster->leader(among => \@others);
-	$cluster->sql($leader, 'SELECT pg_sleep(4)');
+	my ($witness) = $cluster->followers_among(@others);
+	my $heard = 'SELECT messages_received FROM quorum.pg_stat_quorum';
+	my $before = $cluster->sql($witness, $heard);
+	$cluster->wait_until('heartbeats', sub { $cluster->sql($witness, $heard) > $before + 20 }) or die "the leader is silent\n";
 	$cluster->start_member($member);
 	$cluster->agreed;
 	is($cluster->sql($member, 'SELECT member_id FROM quorum.status'), $id, "$what: the original is restarted as the same member");
@@ -97,12 +100,14 @@ my ($other, $third) = grep { $_ != $follower } $cluster->members;
 $copy->stop('fast');
 $node->stop('fast');
 $copy->append_conf('postgresql.conf', 'port = ' . $node->port);
+$_->append_conf('postgresql.conf', "pg_quorum.heartbeat_interval = '100ms'") for $copy, map { $cluster->node($_) } $other, $third;
+$cluster->node($other)->stop('fast');
+$cluster->node($third)->reload;
 $copy->{_port} = $node->port;
 $copy->start;
 $cluster->wait_until('start of the copy', sub { role($copy) eq 'quarantined' });
 
 # Without a quorum the call ends before the instance is a member.
-$cluster->node($other)->stop('fast');
 my $call = $cluster->session_on($copy, '-v', 'VERBOSITY=sqlstate');
 $cluster->send_to($call, "SET pg_quorum.request_timeout = '1h'; SELECT quorum.rejoin();");
 $cluster->wait_until('its request', sub { role($copy) eq 'joining' });

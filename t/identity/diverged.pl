@@ -20,9 +20,9 @@ use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('diverged', proxies => 1)->start;
+my $cluster = QuorumCluster->new('diverged', plain => [ 1 .. 3 ], proxies => 1)->start;
 my $leader = $cluster->leader;
-my ($cut, $victim) = $cluster->followers;
+my ($cut, $victim) = grep { $_ != $leader } $cluster->members;
 my $node = $cluster->node($victim);
 $cluster->sql($leader, "SELECT quorum.put('a', '1')");
 is($cluster->differences, '', 'equal before');

@@ -53,7 +53,7 @@ ok($cluster->leader(among => [ 2, 3 ]), 'a majority is enough from now on');
 $cluster->stop;
 
 # A member that does not come is left out, and added later.
-my $smaller = QuorumCluster->new('smaller');
+my $smaller = QuorumCluster->new('smaller', plain => [ 1 .. 3 ]);
 $smaller->make_member($_) for 1, 2;
 waits($smaller, 1, qr/has no contact with: n3\./, 'n1 waits for n3');
 $smaller->{founders} = [ 1, 2 ];

@@ -18,7 +18,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('late');
+my $cluster = QuorumCluster->new('late', plain => [ 1 .. 3 ]);
 my $damage = Damage->new($cluster);
 
 sub reason { my ($i) = @_; return $cluster->try_sql($i, 'SELECT reason FROM quorum.status') // '' }
@@ -29,11 +29,10 @@ for my $i (1, 2)
 {
 	ok($cluster->wait_until("n$i waits for n3", sub { reason($i) =~ /not founded yet.*no contact with: n3\./ }), "n$i waits for n3");
 }
-sleep(3);
-is($cluster->sql($_, 'SELECT role, term, leader FROM quorum.status'), 'follower|1|', "n$_ does not campaign") for 1, 2;
 my ($state, $message) = $cluster->sql_error(1, "SELECT quorum.put('early', 'yes')");
 is($state, '57P03', 'no write before the founding');
 like($message, qr/no contact with: n3/, 'and the error says why');
+is($cluster->sql($_, 'SELECT role, term, leader FROM quorum.status'), 'follower|1|', "n$_ does not campaign") for 1, 2;
 
 # Member 2 is stopped as soon as there is a leader.
 $cluster->make_member(3);
@@ -53,8 +52,7 @@ $cluster->start_member(2);
 $cluster->node(3)->restart;
 ok($cluster->wait_until('refusal by n2', sub { reason(3) =~ /cluster exists already.*"n2"/ }),
 	'also by a member that was down since the founding');
-sleep(5);
-($state) = $cluster->sql_error(2, "SELECT quorum.get('acknowledged')");
+($state) = $cluster->sql_error(2, "SET pg_quorum.request_timeout = '10s'; SELECT quorum.get('acknowledged')");
 is($state, '57P03', 'no quorum rather than a wrong answer');
 
 $cluster->start_member(1);

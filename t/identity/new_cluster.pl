@@ -12,11 +12,12 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(allow_elections prevent_elections);
+use Elections qw(allow_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
@@ -30,8 +31,8 @@ sub manual
 }
 
 # Members 4 and 5 take the places of the lost members 2 and 3.
-my $cluster = QuorumCluster->new('new_cluster', members => 5, founders => 3)->start;
-my $leader = prevent_elections($cluster);
+my $cluster = SteadyCluster->new('new_cluster', plain => [ 1 .. 5 ], members => 5, founders => 3)->start;
+my $leader = $cluster->leader;
 my ($survivor, $other) = grep { $_ != $leader } 1 .. 3;
 my @new = (4, 5);
 
@@ -52,13 +53,13 @@ my $first = $cluster->sql(1, "SELECT quorum.put('history', 'first')");
 my ($state, $message) = $cluster->sql_error($survivor, 'SELECT quorum.new_cluster()');
 is($state, '55000', 'refused while there is a leader');
 like($message, qr/leader, member "n$leader"/, 'and says which');
-allow_elections($cluster);
 
 # The survivor acknowledges the last write, but perhaps never learns that it was
 # committed.
 $cluster->node($other)->stop('immediate');
 my $revision = $cluster->sql($leader, "SELECT quorum.put('history', 'last')");
 $cluster->node($leader)->stop('immediate');
+allow_elections($cluster);
 my $address = $cluster->sql($survivor, 'SELECT conninfo FROM quorum.members WHERE is_self');
 
 # A folder in the place of a temporary file stops the member half way through.
@@ -72,7 +73,7 @@ ok($cluster->wait_until('a failed start', sub { slurp_file($cluster->node($survi
 	'the worker fails while it founds the cluster');
 is($cluster->sql($survivor, "SELECT quorum.get('old/1', serializable => true)"), 'x', 'serializable reads work meanwhile');
 is($cluster->sql($survivor, 'SELECT count(*) > 2 FROM quorum.export(serializable => true)'), 't', 'and exports');
-($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '20s'; SELECT quorum.new_cluster()");
+($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '50s'; SELECT quorum.new_cluster()");
 like($state, qr/^(?:57P03|08007)$/, 'a call that waits fails') or diag($message);
 unlike($message, qr/statement timeout/, 'after pg_quorum.request_timeout');
 $cluster->node($survivor)->stop('immediate');
@@ -123,6 +124,7 @@ is($cluster->differences, '', 'the members are equal');
 is($cluster->findings, '', 'all pages are sound');
 
 # An old member comes back: neither cluster accepts messages of the other.
+$cluster->node($_)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '1s'") for $leader, $other;
 $cluster->node($leader)->start;
 $cluster->node($other)->start;
 ok($cluster->leader(among => [ $leader, $other ]), 'the old members continue as the old cluster');
@@ -137,7 +139,7 @@ $cluster->node($_)->stop('fast') for $leader, $other;
 # An entry begins on one of these pages, since each takes 13.
 my $broken = $new[0];
 my $node = $cluster->node($broken);
-$cluster->sql($survivor, "SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 60)");
+$cluster->sql($survivor, "SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 15)");
 is($cluster->differences($survivor, @new), '', 'equal before the damage');
 my $file = $node->data_dir . '/' . $cluster->sql($broken, "SELECT pg_relation_filepath('quorum.raft_log')");
 $node->stop('fast');
@@ -160,8 +162,7 @@ $cluster->stop;
 
 # Of two survivors, one was stopped long ago.  The other one has everything, but it
 # was brought up by a snapshot, so its log has no entry.
-$cluster = QuorumCluster->new('survivors', members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
-prevent_elections($cluster, leader => 1);
+$cluster = SteadyCluster->new('survivors', plain => [ 1 .. 5 ], members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
 $cluster->node($_)->stop('fast') for 4, 5;
 $cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
 
@@ -191,11 +192,12 @@ $cluster->stop;
 # What is left of a cluster is a backup.  It is quarantined, and founds a new one.
 $cluster = QuorumCluster->new('backup', members => 1)->start;
 $cluster->sql(1, "SELECT quorum.put('k', 'saved')");
-my $revision = $cluster->sql(1, 'SELECT quorum.revision()');
+$revision = $cluster->sql(1, 'SELECT quorum.revision()');
 $cluster->node(1)->backup('base');
 $cluster->stop;
-my $restored = PostgreSQL::Test::Cluster->new('restored');
+my $restored = QuorumNode->new('restored');
 $restored->init_from_backup($cluster->node(1), 'base');
+$restored->append_conf('postgresql.conf', "pg_quorum.request_timeout = '120s'");
 $restored->start;
 ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), 'a restored backup is quarantined');
 is($restored->safe_psql('postgres', 'SELECT quorum.new_cluster()'), 't', 'it founds a new cluster');

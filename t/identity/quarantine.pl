@@ -86,12 +86,12 @@ sub rejoins
 	is(quarantined(), '', 'a creation time that was not known before is no reason for quarantine');
 }
 
-# Put a data directory in the place of the member's own.
+# Move a copy of a data directory to the place of the member's own.
 sub replace_data
 {
 	my ($from) = @_;
 	rmtree($node->data_dir);
-	system_or_bail('cp', '-R', $from, $node->data_dir);
+	rename($from, $node->data_dir) or die "could not rename \"$from\": $!";
 	chmod(0700, $node->data_dir);
 	return;
 }
@@ -138,7 +138,8 @@ $node->wait_for_catchup($standby, 'replay', $node->lsn('insert'));
 $standby->stop('fast');
 $node->stop('fast');
 system_or_bail('cp', '-R', $node->data_dir, $node->backup_dir . '/before_promotion');
-replace_data($standby->data_dir);
+system_or_bail('cp', '-R', $standby->data_dir, $node->backup_dir . '/promoted');
+replace_data($node->backup_dir . '/promoted');
 $node->append_conf('postgresql.conf', "port = " . $node->port . "\nlisten_addresses = '127.0.0.1'\n"
 	  . "unix_socket_directories = '" . $node->host . "'\nprimary_conninfo = ''");
 $cluster->start_member($victim);

@@ -19,7 +19,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('replaced', members => 4, founders => 3)->start;
+my $cluster = QuorumCluster->new('replaced', plain => [ 1 .. 4 ], members => 4, founders => 3)->start;
 my $damage = Damage->new($cluster);
 
 sub status { my ($i) = @_; return $cluster->try_sql($i, 'SELECT role, quarantined FROM quorum.status') // '' }
@@ -36,6 +36,11 @@ sub replace_ids
 	return;
 }
 
+# Member 4 is removed while it is down, and then the others are replaced.
+$cluster->add_members(1, 4);
+$cluster->node(4)->stop('fast');
+$cluster->remove_member(1, 4);
+
 # Member 1 has the id of a founder, and the others have not.
 replace_ids(2, 3);
 $damage->lose(1, 'replace');
@@ -45,14 +50,9 @@ ok($cluster->wait_until('quarantine', sub { status(1) =~ /^quarantined\|.*cluste
 	'a member with a new disk learns that its cluster exists');
 is($damage->bring_back(1, 'rejoin'), '', 'and joins it');
 
-# Member 2 is removed while it is down, and then the others are replaced.
-$cluster->add_members(1, 4);
-$cluster->node(2)->stop('fast');
-$cluster->remove_member(1, 2);
-replace_ids(1, 3, 4);
-$cluster->start_member(2);
-ok($cluster->wait_until('the removal', sub { status(2) =~ /^removed/ }), 'a removed member learns that it was removed');
+$cluster->start_member(4);
+ok($cluster->wait_until('the removal', sub { status(4) =~ /^removed/ }), 'a removed member learns that it was removed');
 
-is($cluster->differences(1, 3, 4), '', 'the members are equal');
+is($cluster->differences(1 .. 3), '', 'the members are equal');
 $cluster->stop;
 done_testing();

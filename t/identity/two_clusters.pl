@@ -19,8 +19,8 @@ use Waits 'make_leader';
 
 Psql::keep_all_sessions();
 
-my $left = QuorumCluster->new('left');
-my $right = QuorumCluster->new('right');
+my $left = QuorumCluster->new('left', plain => [ 1 .. 3 ]);
+my $right = QuorumCluster->new('right', plain => [ 1 .. 3 ]);
 
 sub keys_of
 {

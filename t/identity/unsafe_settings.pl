@@ -20,7 +20,7 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('unsafe')->start;
+my $cluster = QuorumCluster->new('unsafe', plain => [ 1 .. 3 ])->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");
 
 sub quarantined { return $cluster->try_sql($_[0], 'SELECT quarantined FROM quorum.status') }

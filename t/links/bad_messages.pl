@@ -9,20 +9,19 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
 use IO::Socket;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
 
 # The test takes the part of a member, without TLS.
-my $cluster = QuorumCluster->new('bad_messages', conf => "pg_quorum.request_timeout = '60s'", plain => [ 1 .. 3 ])->start;
+my $cluster = SteadyCluster->new('bad_messages', conf => "pg_quorum.request_timeout = '60s'", plain => [ 1 .. 3 ])->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");
-my $leader = prevent_elections($cluster);
+my $leader = $cluster->leader;
 my ($follower, $third) = $cluster->followers;
 $cluster->agreed;
 

@@ -93,7 +93,7 @@ for my $i ($ENV{PGQ_SOAK} ? $cluster->members : 1)
 }
 cmp_ok(sessions($_), '<=', CONNECTIONS - 9, "the application does not have more on n$_") for $cluster->members;
 is($cluster->differences, '', 'all members have the same contents');
-like(slurp_file($cluster->node(1)->logfile), qr/reserved for other members/, 'the application was refused');
+ok($cluster->wait_until('a refusal', sub { $cluster->node(1)->log_contains(qr/reserved for other members/) }), 'the application was refused');
 
 end_client($app);
 
@@ -103,10 +103,18 @@ my $greedy = start_client($cluster->superuser, 'greedy', 2);
 ok($cluster->wait_until('no connection left on n2', sub { $cluster->node(2)->psql('postgres', '', connstr => $cluster->conninfo(2)) != 0 }, 120),
 	'a superuser has all connections of n2');
 $cluster->node(1)->start;
-ok( $cluster->wait_until('attempts', sub { ($cluster->try_sql(1, "SELECT failures FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") // 0) >= 100 }, 50),
-	'n1 tries many times to connect to it');
+
+# After 30 other failures, each of the two links would pause for a second at least.  No slow machine makes them faster.
+my @counts;
+ok( $cluster->wait_until('attempts', sub {
+			my $asked = time();
+			my $count = $cluster->try_sql(1, "SELECT failures FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") || 0;
+			push @counts, [ $asked, $count ] if $count >= 30;
+			return grep { $count - $_->[1] > 2 * (time() - $_->[0]) + 4 } @counts;
+		}),
+	'n1 tries often to connect to it');
 end_client($greedy);
-ok( $cluster->wait_until('a connection', sub { ($cluster->try_sql(1, "SELECT connects FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") // 0) >= 2 }, 60),
+ok( $cluster->wait_until('a connection', sub { ($cluster->try_sql(1, "SELECT connects FROM quorum.pg_stat_quorum_peers WHERE name = 'n2'") // 0) >= 2 }),
 	'and is connected when there are some again');
 $cluster->stop;
 done_testing();

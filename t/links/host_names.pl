@@ -86,7 +86,7 @@ $cluster->wait_until('a wrong address', sub {
 		slurp_file($cluster->node($follower)->logfile) =~ /could not talk to member.*127\.0\.0\.9/ })
   or fail('the new address is used');
 set_answer('127.0.0.1');
-ok( $cluster->wait_until("a write on n$follower", sub { takes_write($follower) }, 60),
+ok( $cluster->wait_until("a write on n$follower", sub { takes_write($follower) }),
 	'a member follows a name to a new address');
 
 $cluster->stop;

@@ -13,9 +13,12 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Psql;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+Psql::keep_all_sessions();
 
 # n1 leads, and comes back from a crash as a follower before n2 misses it; n3 is the
 # first to miss it, and leads next.
@@ -44,10 +47,6 @@ ok($cluster->wait_until('n1 leads', sub {
 ok($cluster->agreed, 'all know');
 my $term = $cluster->sql($follower, 'SELECT term FROM quorum.status');
 
-my $connected = sub {
-	my ($i, $to) = @_;
-	return ($cluster->try_sql($i, "SELECT count(*) FROM quorum.members WHERE name = 'n$to' AND last_heard > clock_timestamp() - interval '2 s'") // 0);
-};
 my $revision = $cluster->sql($follower, 'SELECT quorum.revision()');
 my $begun = time();
 
@@ -75,6 +74,8 @@ for my $n (1 .. $commands)
 	$cluster->send_to($session, "SET pg_quorum.request_timeout = '60s'; SELECT 'revision', quorum.put('once/$n', repeat('x', 1400000));");
 	push @sessions, $session;
 }
+$cluster->wait_until('the commands', sub { $cluster->sql($follower, 'SELECT proposals_forwarded FROM quorum.pg_stat_quorum') >= $commands })
+  or die "the commands are not forwarded\n";
 is($cluster->sql($follower, 'SELECT term FROM quorum.status'), $term, 'n2 still takes n1 for the leader');
 kill('CONT', $held);
 ok($cluster->wait_until('n3 leads', sub { ($cluster->try_sql($follower, "SELECT leader FROM quorum.status WHERE term > $term") // '') eq "n$new" }),

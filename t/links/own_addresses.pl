@@ -34,7 +34,7 @@ Psql::keep_all_sessions();
 }
 
 # With a gateway, each member publishes its URLs, which changes its record.
-my $cluster = OwnAddresses->new('own', gateway => 1, conf => "pg_quorum.catchup_entries = 100\n")->start;
+my $cluster = OwnAddresses->new('own', plain => [ 1 .. 3 ], gateway => 1, conf => "pg_quorum.catchup_entries = 100\n")->start;
 
 sub works
 {
@@ -59,8 +59,8 @@ for my $i (1 .. 3)
 }
 
 # A member that is too far behind gets the leader's records with a snapshot.
-my ($behind) = $cluster->followers;
 my $leader = $cluster->leader;
+my ($behind) = grep { $_ != $leader } $cluster->members;
 $cluster->node($behind)->stop('fast');
 my $index = $cluster->sql($leader, 'SELECT max(index) FROM quorum.raft_log');
 $cluster->sql($leader, "SELECT quorum.put('key' || i, 'x') FROM generate_series(1, 400) i");

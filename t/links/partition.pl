@@ -9,11 +9,11 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(allow_elections prevent_elections);
+use Elections qw(allow_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Waits 'await_failed_read';
 
@@ -22,34 +22,11 @@ Psql::keep_all_sessions();
 # These faults last for seconds, so few calls in each second meet them.
 use constant RATE => 15;
 
-my $cluster = QuorumCluster->new('partition', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
-
-# While a leader is cut off from both others they elect another; the one cut
-# off answers no linearizable call.
-for my $mode ('cut', 'freeze')
-{
-	$cluster->under_load(
-		"leader off both others ($mode)",
-		sub {
-			my $old = $cluster->leader;
-			my @others = grep { $_ != $old } $cluster->members;
-			my @links = $cluster->links_between([$old], \@others);
-			$cluster->set_links($mode, @links);
-			my $new = $cluster->leader(among => \@others);
-			isnt($new, $old, 'the others elect a leader');
-			is($cluster->sql($new, "SELECT quorum.put('side', 'many') > 0"), 't', 'and write');
-			my ($state) = $cluster->sql_error($old, "SELECT quorum.get('side')");
-			is($state, '57P03', 'no linearizable read on the lone member');
-			($state) = $cluster->sql_error($old, "SELECT quorum.put('side', 'lone')");
-			like($state, qr/^(?:57P03|08007)$/, 'and no write');
-			$cluster->heal;
-		},
-		rate => RATE);
-}
+my $cluster = SteadyCluster->new('partition', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 
 # Pre-vote: a follower that was away neither unseats the leader nor moves the term.
 # Only that follower has a timeout that can pass.
-my $leader = prevent_elections($cluster);
+my $leader = $cluster->leader;
 my ($away) = $cluster->followers;
 allow_elections($cluster, $away);
 $cluster->agreed;
@@ -83,6 +60,29 @@ for my $case ([ 'leader off one follower', 'cut', "$leader>$away", "$away>$leade
 		rate => RATE);
 }
 allow_elections($cluster);
+
+# While a leader is cut off from both others they elect another; the one cut
+# off answers no linearizable call.
+for my $mode ('cut', 'freeze')
+{
+	$cluster->under_load(
+		"leader off both others ($mode)",
+		sub {
+			my $old = $cluster->leader;
+			my @others = grep { $_ != $old } $cluster->members;
+			my @links = $cluster->links_between([$old], \@others);
+			$cluster->set_links($mode, @links);
+			my $new = $cluster->leader(among => \@others);
+			isnt($new, $old, 'the others elect a leader');
+			is($cluster->sql($new, "SELECT quorum.put('side', 'many') > 0"), 't', 'and write');
+			my ($state) = $cluster->sql_error($old, "SELECT quorum.get('side')");
+			is($state, '57P03', 'no linearizable read on the lone member');
+			($state) = $cluster->sql_error($old, "SELECT quorum.put('side', 'lone')");
+			like($state, qr/^(?:57P03|08007)$/, 'and no write');
+			$cluster->heal;
+		},
+		rate => RATE);
+}
 
 # One way only.
 for my $direction ('from', 'to')

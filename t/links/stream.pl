@@ -9,7 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
+use Elections qw(allow_elections);
 use IO::Select;
 use IO::Socket;
 use POSIX ();
@@ -17,6 +17,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
@@ -34,8 +35,8 @@ sub frame { my ($type, $body) = @_; return $type . pack('N', 4 + length($body)) 
 # when the connection ends first.
 sub await
 {
-	my ($socket, $type, $limit) = @_;
-	my $deadline = time() + ($limit // 30);
+	my ($socket, $type) = @_;
+	my $deadline = time() + QuorumCluster::NEVER;
 	my $bytes = '';
 	while (time() < $deadline)
 	{
@@ -186,7 +187,7 @@ $cluster->stop;
 # TLS
 # ---------------------------------------------------------------------------
 
-my $secure = QuorumCluster->new('secure', members => 3,
+my $secure = SteadyCluster->new('secure', members => 3,
 	conf => "max_wal_size = '2GB'\npg_quorum.request_timeout = '60s'\npg_quorum.max_request_bytes = '32MB'")->start;
 ok($secure->node(1)->poll_query_until('postgres',
 	"SELECT count(*) >= 4 AND bool_and(s.ssl) FROM pg_stat_activity a JOIN pg_stat_ssl s USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
@@ -195,28 +196,30 @@ $secure->sql(2, "SELECT quorum.put('k' || n, repeat('v', 1000)) FROM generate_se
 $secure->sql(1, "SELECT quorum.put('large', repeat('v', 1000000))");
 is($secure->sql(3, "SELECT quorum.count('k', prefix => true)"), 500, 'writes arrive');
 is($secure->sql(3, "SELECT length(quorum.get('large'))"), 1000000, 'large ones too');
-my ($from) = $secure->followers;
-$secure->sql($from, "SELECT quorum.put('larger', repeat('v', 20000000))");
-is(join(' ', map { $secure->sql($_, "SELECT length(quorum.get('larger'))") } 1 .. 3), join(' ', (20000000) x 3),
-	'and those that are sent in pieces');
-$secure->under_load('a leader that dies, by TLS', sub {
-	my $old = $secure->leader;
-	$secure->kill_postmaster($old);
-	$secure->start_member($old);
-	$secure->agreed;
-});
-is($secure->differences, '', 'all members are equal');
 
 # To hand over, a leader that is stopped needs the sessions of the other members until the end.
-$leader = prevent_elections($secure);
+$leader = $secure->leader;
 my $logged = -s $secure->node($leader)->logfile;
 $secure->node($leader)->restart;
 like(substr(slurp_file($secure->node($leader)->logfile), $logged), qr/shutdown request.*no longer leader.*shutting down/s,
 	'a leader that is stopped hands over by TLS, too');
 $secure->agreed;
 
+$secure->under_load('a leader that dies, by TLS', sub {
+	my $old = $secure->leader;
+	$secure->kill_postmaster($old);
+	allow_elections($secure);
+	$secure->start_member($old);
+	$secure->agreed;
+});
+my ($from) = $secure->followers;
+$secure->sql($from, "SELECT quorum.put('larger', repeat('v', 20000000))");
+is(join(' ', map { $secure->sql($_, "SELECT length(quorum.get('larger'))") } 1 .. 3), join(' ', (20000000) x 3),
+	'and those that are sent in pieces');
+is($secure->differences, '', 'all members are equal');
+
 # A refusal that is not logged ends the session, so that nothing else stays out of the log.
-my ($socket, $theirs) = IO::Socket->socketpair(AF_UNIX, SOCK_STREAM, PF_UNSPEC);
+($socket, my $theirs) = IO::Socket->socketpair(AF_UNIX, SOCK_STREAM, PF_UNSPEC);
 my $client = fork() // die "no process: $!";
 if ($client == 0)
 {

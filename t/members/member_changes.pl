@@ -10,18 +10,17 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(allow_elections prevent_elections);
+use Elections qw(allow_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('changes', members => 4, founders => 3, conf => "pg_quorum.request_timeout = '60s'")->start;
-prevent_elections($cluster);
+my $cluster = SteadyCluster->new('changes', members => 4, founders => 3, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $conninfo = 'host=127.0.0.1 port=';
 
 # ---- leadership moves under load, and no client notices

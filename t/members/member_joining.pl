@@ -16,14 +16,14 @@ use Elections qw(allow_elections prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
 use QuorumNode;
+use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('joining', members => 5, founders => 3)->start;
+my $cluster = SteadyCluster->new('joining', plain => [ 1 .. 5 ], members => 5, founders => 3)->start;
 my $conninfo = 'host=127.0.0.1 port=';
 
 sub status_of { return $cluster->try_sql($_[0], "SELECT $_[1] FROM quorum.status") // '' }
@@ -40,7 +40,7 @@ sub says
 
 sub log_of { return slurp_file($cluster->node($_[0])->logfile) }
 
-my ($leader, @followers) = (prevent_elections($cluster), $cluster->followers);
+my ($leader, @followers) = ($cluster->leader, $cluster->followers);
 
 # ---- instances that may not join
 

@@ -12,17 +12,16 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('alarms', members => 3, conf => "track_functions = all\npg_quorum.request_timeout = '60s'")->start;
-my $leader = prevent_elections($cluster);
+my $cluster = SteadyCluster->new('alarms', plain => [ 1 .. 3 ], members => 3, conf => "track_functions = all\npg_quorum.request_timeout = '60s'")->start;
+my $leader = $cluster->leader;
 my ($follower) = $cluster->followers;
 
 sub set_on

@@ -9,12 +9,11 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Elections qw(prevent_elections);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
-use QuorumCluster;
 use Time::HiRes qw(sleep time);
+use SteadyCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
@@ -22,22 +21,26 @@ Psql::keep_all_sessions();
 # In seconds.  A member notes its revision ten times in that period.
 use constant RETENTION => $ENV{FAULT_POINTS} ? 300 : 3;
 
-my $cluster = QuorumCluster->new('autocompact', members => 3, conf => <<"CONF")->start;
+my $cluster = SteadyCluster->new('autocompact', plain => [ 1 .. 3 ], members => 3, conf => <<"CONF")->start;
+ssl = off
 pg_quorum.auto_compaction_mode = periodic
 pg_quorum.auto_compaction_retention = '@{[ RETENTION ]}s'
 CONF
-my $leader = prevent_elections($cluster);
+my $leader = $cluster->leader;
 
 sub revision { return $cluster->sql($_[0], 'SELECT revision FROM quorum.status') }
 sub compacted { return $cluster->try_sql($_[0], 'SELECT compacted_revision FROM quorum.status') // -1 }
 
-# Let a tenth of the retention pass, and leave room for a tick.
+# Let a tenth of the retention pass, and wait until each member has had a turn and has applied its log.
 my $skipped = 0;
 sub pass_time
 {
 	$cluster->advance_clock(RETENTION / 10);
 	$skipped += RETENTION / 10 if $ENV{FAULT_POINTS};
-	sleep(0.1);
+	for my $i ($cluster->running)
+	{
+		$cluster->wait_until("a turn of n$i", sub { $cluster->current_sql($i, 'SELECT applied_index = last_log_index FROM quorum.status') eq 't' });
+	}
 	return;
 }
 

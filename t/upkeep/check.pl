@@ -22,6 +22,7 @@ $node->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'pg_quorum'
 fsync = on
 max_worker_processes = 16
+pg_quorum.request_timeout = '120s'
 });
 $node->start;
 $node->safe_psql('postgres', q{
