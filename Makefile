@@ -8,6 +8,7 @@
 #                         servers of their own; not as root
 #   make tools            build the load generator and other tools of the tests
 #   make sim              build the simulator of the member (test/sim/README.md)
+#   make test-modules     build the modules of test/storage and test/store
 #   make dist             make the archive for PGXN, from the last commit
 #   make coverage         run the tests (or TESTS), and report lines and branches
 #   make compile_commands.json   for clangd and clang-tidy
@@ -169,6 +170,10 @@ clean: clean-tools
 clean-tools:
 	$(MAKE) -C test clean
 
+test-modules: $(PROTO_OBJS) $(filter $(addprefix src/,storage/% store/% util/% settings/%),$(OBJS))
+	$(MAKE) -C test/storage
+	$(MAKE) -C test/store
+
 coverage:
 	MAKEFLAGS= COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(TESTS)
 
@@ -184,4 +189,4 @@ dist:
 	git archive --format=zip --prefix=pg_quorum-$(QUORUM_VERSION)/ -o build/pg_quorum-$(QUORUM_VERSION).zip HEAD
 	@echo build/pg_quorum-$(QUORUM_VERSION).zip
 
-.PHONY: FORCE tools clean-tools dist
+.PHONY: FORCE tools clean-tools test-modules dist

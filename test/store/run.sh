@@ -3,7 +3,7 @@
 #
 #   test/store/run.sh [SEEDS]
 #
-# Builds the test module, starts a server in a folder of its own, and runs the
+# After "make test-modules", starts a server in a folder of its own, and runs the
 # directed tests, the comparison with the model on SEEDS seeds (default 150),
 # readers running beside a writer, and crashes of the server during writes.  Must
 # not run as root; installs nothing.  The last line is
@@ -23,8 +23,6 @@ seeds=${1:-150}
 export PG_CONFIG=${PG_CONFIG:-pg_config}
 export PGPORT=${PGPORT:-6390}
 bin=$("$PG_CONFIG" --bindir) || exit 1
-
-make -s -C "$here" PG_CONFIG="$PG_CONFIG" || { echo "0 passed, 1 failed"; exit 1; }
 
 folder=$(mktemp -d "${PGQ_TEST_TMP:-/tmp}/store-test-XXXXXX") || exit 1
 export PGHOST=$folder PGDATABASE=postgres PGUSER=postgres
