@@ -305,12 +305,15 @@ sub files_in
 sub wait_for
 {
 	my ($seconds, $condition) = @_;
-	my $end = now() + $seconds;
+	my ($end, $pause) = (now() + $seconds, 0.1);
 	until ($condition->())
 	{
 		return 0 if now() > $end;
 		progress(@$shown) if $shown;
-		select(undef, undef, undef, 0.1);
+		select(undef, undef, undef, $pause);
+
+		# most conditions start a psql
+		$pause *= 1.5 if $pause < 0.5;
 	}
 	return 1;
 }
