@@ -3,8 +3,7 @@
 #
 # t/lib/ReleaseDifferences.pm lists the output that may differ.
 #
-# Without PGQ_SOAK, only the oldest release also runs on its own catalog, and the tests of the
-# recipes do not run: they depend on short leases in real time.
+# The tests of the recipes run only with PGQ_SOAK: they depend on short leases in real time.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -203,7 +202,7 @@ sub start_recipes
 my @runs;
 for my $release (releases())
 {
-	for my $updated ($ENV{PGQ_SOAK} || !@runs ? (0, 1) : 1)
+	for my $updated (0, 1)
 	{
 		my $folder = PostgreSQL::Test::Utils::tempdir();
 		push @runs,
