@@ -253,13 +253,15 @@ prepare_tap()
 # NAME=VALUE.  It runs in the background, so that a signal is handled at once.
 run_tap()
 {
-	local logs=$1 files=$2 status
+	local logs=$1 files=$2 status name variables=()
 	shift 2
+	# sudo would remove them
+	for name in "${!PGQ_@}"; do variables+=("$name=${!name}"); done
 	tap_pid_file=$logs/tap.pid
 	(
 		as_root bash -c 'echo $$ >"$0" && exec "$@"' "$tap_pid_file" \
 			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" SANITIZE="${SANITIZE:-}" \
-			PGQ_TAP_JOBS="${PGQ_TAP_JOBS:-}" PGQ_TAP_DISK="${PGQ_TAP_DISK:-}" PGQ_SOAK="${PGQ_SOAK:-}" "$@" \
+			"${variables[@]}" "$@" \
 			"$REPO/scripts/run-tap" "$PGQ_OS_USER" "$logs/tap" "$files" 2>&1 | tee "$logs/tap.log"
 	) &
 	wait $!

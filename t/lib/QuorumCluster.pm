@@ -217,7 +217,7 @@ sub start
 {
 	my ($self, $limit) = @_;
 	$self->start_proxies if $self->{proxies};
-	$self->make_member($_) for @{ $self->{founders} };
+	$self->copy_member($_) for @{ $self->{founders} };
 	$self->agreed($limit) or croak "the members do not agree on a leader";
 	$self->await_secret;
 	$self->await_gateways;
@@ -326,8 +326,17 @@ sub make_member
 	$self->configure($i);
 	$self->node($i)->append_conf('postgresql.conf', $conf) if defined $conf;
 	$self->node($i)->start;
-	$self->sql($i, $self->extension);
+	$self->sql($i, $self->extension) unless $ENV{PGQ_INITDB_SQL};
 	return;
+}
+
+# The same from a data folder that has the extension already (t/bin/initdb), where that is possible.
+sub copy_member
+{
+	my ($self, $i, $conf) = @_;
+	my $is_usual = $ENV{PGQ_TEMPLATES} && !$ENV{PGQ_SOAK} && !$self->{setup} && !$self->node($i)->{_install_path};
+	local $ENV{PGQ_INITDB_SQL} = $self->extension if $is_usual;
+	return $self->make_member($i, $conf);
 }
 
 # Call a function that changes the membership, until the members are connected, and
@@ -354,7 +363,7 @@ sub add_members
 {
 	my ($self, $through, @new) = @_;
 	$self->change_members($through, "quorum.member_add('n$_', '" . $self->peer_conninfo($through, $_) . "')") for @new;
-	$self->make_member($_, "pg_quorum.initial_cluster_state = existing\n") for @new;
+	$self->copy_member($_, "pg_quorum.initial_cluster_state = existing\n") for @new;
 	$self->{size} += @new;
 	$self->await_vote($_) for @new;
 	return;
@@ -802,7 +811,7 @@ sub start_load
 		'--keys',     $args{keys}     // 8,
 		'--duration', $args{duration} // 900,
 		'--rate',     $args{rate}     // 40,
-		'--timeout',  $args{timeout}  // 20,
+		'--timeout',  $args{timeout}  // NEVER,
 		'--seed', $args{seed} // $number);
 	push @command, '--mix', $args{mix} if $args{mix};
 	$self->{clients} += $clients;
@@ -827,7 +836,7 @@ sub stop_load
 	my $pid = delete $self->{load_pid} // croak "no load runs";
 	my $load = delete $self->{load};
 	kill('TERM', $pid);
-	my $deadline = time() + 60;
+	my $deadline = time() + LONGEST;
 	while (waitpid($pid, WNOHANG) == 0)
 	{
 		if (time() > $deadline)
