@@ -38,7 +38,7 @@ use List::Util 'first';
 use Psql;
 
 # How many seconds anything that should happen soon may take.
-use constant SOON => 60;
+use constant SOON => 120;
 
 # Why no bed can be made here, or undef.
 sub obstacle

@@ -42,6 +42,9 @@ sub of
 {
 	my ($class, $conninfo, @command) = @_;
 	my @environment = map { "$_=$ENV{$_}" } sort grep { /^(?:PG|LANG|LC_|TZ$|HOME$)/ } keys %ENV;
+
+	# Each start of a host has another command, and what was made for the earlier ones holds descriptors.
+	delete @all{ grep { $all{$_}{owner} == $$ && $all{$_}->has_ended } keys %all } if keys %all > 50;
 	return $all{ join("\0", $$, $conninfo, @command, @environment) } //= $class->new($conninfo, @command);
 }
 
@@ -89,6 +92,13 @@ sub start
 		exec(@{ $self->{command} }, '-XAtqw', '-d', $self->{conninfo}, '-f', '-') or POSIX::_exit(127);
 	}
 	return;
+}
+
+sub has_ended
+{
+	my ($self) = @_;
+	local $? = 0;
+	return !$self->{pid} || waitpid($self->{pid}, POSIX::WNOHANG) != 0;
 }
 
 # Returns the exit status.

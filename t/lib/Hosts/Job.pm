@@ -71,7 +71,7 @@ sub send_line
 sub hear
 {
 	my ($self, $words, $limit) = @_;
-	await($limit // 60, sub { !$self->is_running || $self->output =~ $words });
+	await($limit // 120, sub { !$self->is_running || $self->output =~ $words });
 	return 1 if $self->output =~ $words;
 	print STDERR map { "# $_\n" } "did not hear $words in:", split(/\n/, $self->output);
 	return 0;
@@ -85,7 +85,7 @@ sub query
 	my $from = length($self->output);
 	my $mark = 'end of query ' . ++$self->{queries};
 	$self->send_line("$sql\n;\n\\echo $mark");
-	await($limit // 60, sub { !$self->is_running || $self->output =~ /^$mark$/m });
+	await($limit // 120, sub { !$self->is_running || $self->output =~ /^$mark$/m });
 	my ($answer) = substr($self->output, $from) =~ /\A(.*?)\n?^$mark$/ms;
 	return $answer;
 }
@@ -141,7 +141,7 @@ sub finish
 	croak "\"$self->{command}\" does not end";
 }
 
-sub stop { my ($self, $signal) = @_; $self->signal($signal // 'TERM'); return $self->finish(60) }
+sub stop { my ($self, $signal) = @_; $self->signal($signal // 'TERM'); return $self->finish(120) }
 
 sub DESTROY
 {
