@@ -73,7 +73,7 @@ append_type(StringInfo line, Oid type)
 		appendStringInfoString(line, "dropped");
 		return;
 	}
-	appendStringInfoString(line, type < FirstNormalObjectId ?
+	appendStringInfoString(line, type < FirstUnpinnedObjectId ?
 						   NameStr(((Form_pg_type) GETSTRUCT(tuple))->typname) :
 						   format_type_be_qualified(type));
 	ReleaseSysCache(tuple);
@@ -292,7 +292,8 @@ function_traits(Oid function)
 	CheckedFunction *checked =
 		&checked_functions[function % lengthof(checked_functions)];
 
-	if (function < FirstNormalObjectId)
+	/* Single-user mode gives OIDs below FirstNormalObjectId */
+	if (function < FirstUnpinnedObjectId)
 		return 0;
 	if (checked->oid != function || checked->catalog_changes != changes)
 	{
@@ -341,7 +342,7 @@ check_all(void)
 	HeapTuple	tuple;
 
 	ScanKeyInit(&key, Anum_pg_proc_oid, BTGreaterEqualStrategyNumber, F_OIDGE,
-				ObjectIdGetDatum(FirstNormalObjectId));
+				ObjectIdGetDatum(FirstUnpinnedObjectId));
 	scan = systable_beginscan(catalog, ProcedureOidIndexId, true, NULL, 1,
 							  &key);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))

@@ -205,7 +205,7 @@ is_function_of_user(const RangeTblEntry *entry)
 		linitial_node(RangeTblFunction, entry->functions)->funcexpr;
 
 	return IsA(call, FuncExpr) &&
-		((FuncExpr *) call)->funcid >= FirstNormalObjectId;
+		((FuncExpr *) call)->funcid >= FirstUnpinnedObjectId;
 }
 
 static void visit_query(Query *query, Place place, Walk *walk);
