@@ -3,7 +3,7 @@
 #
 #   test/storage/run.sh [TEST...]
 #
-# The test module must have been installed (make -C test/storage install).  Not
+# The test module must have been installed (see the Makefile).  Not
 # as root.  Prints a line for each test and ends with "N passed, N failed".
 #
 # Settings (environment):

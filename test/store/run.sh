@@ -3,7 +3,7 @@
 #
 #   test/store/run.sh [SEEDS]
 #
-# After "make test-modules", starts a server in a folder of its own, and runs the
+# Needs "make test-modules ASSERT=1".  Starts a server in a new folder, and runs the
 # directed tests, the comparison with the model on SEEDS seeds (default 150),
 # readers running beside a writer, and crashes of the server during writes.  Must
 # not run as root; installs nothing.  The last line is
