@@ -40,12 +40,12 @@ sub time_to_write
 }
 
 # Now and then two members campaign at once, and the votes are split.  So the rounds go on
-# until those with one election are two ahead of the others, or six behind.
+# until those with one election are two ahead of the others, or three behind.
 sub mostly_one_election
 {
 	my ($what, $death, $return) = @_;
 	my $ahead = 0;
-	while ($ahead < 2 && $ahead > -6)
+	while ($ahead < 2 && $ahead > -3)
 	{
 		my ($took, $terms, $victim) = time_to_write($death);
 		note(sprintf('%s: writes after %.2f s and %d elections', $what, $took, $terms));

@@ -54,13 +54,15 @@ sub said { $_->{run}->pump_nb for $session, $aged; return $session->{out} . $age
 
 $cluster->wait_until('both reads', sub {
 		said() ne '' || $cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE query ~ '^SELECT .read' AND wait_event_type = 'Extension'") == 2 });
+sleep(0.5);    # nothing shows that the call by gRPC has arrived
 my $early = said();
 unlink($fault);
+my $is_late = time() - $began >= PATIENCE / 2;
 $cluster->hear($_, qr/\n/) or die "no answer\n" for $session, $aged;
 my $answer = $grpc->answer;
 SKIP:
 {
-	skip 'the machine was too slow: a member may answer from what it has by now', 9 if time() - $began >= PATIENCE;
+	skip 'the machine was too slow: a member may answer from what it has by now', 9 if $is_late && time() - $began >= PATIENCE;
 	is($early, '', 'a member that has not caught up since a crash does not answer');
 	like($session->{out}, qr/read new/, 'then a serializable read returns what was acknowledged before');
 	like($aged->{out}, qr/read new/, 'and so does one of bounded staleness');

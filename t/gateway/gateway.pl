@@ -256,7 +256,7 @@ subtest 'HTTP/1.1: connections' => sub {
 		$client = RawClient->new($endpoint);
 		$client->send($garbage);
 		$client->send("\r\n\r\n");
-		my $all = $client->read_all;
+		my $all = $client->read_all(55);    # a minute of silence would end it too
 		ok(defined $all && ($all eq '' || $all =~ /^HTTP\/1\.1 (400|505) /), 'garbage ends the connection');
 	}
 	$client = RawClient->new($endpoint);

@@ -323,13 +323,14 @@ sub spoilt
 	$cluster->sql(1, "SELECT count(quorum.txn('{}'::quorum.compare[], ops, '{}'::quorum.op[]))
 		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 10000) i GROUP BY i / 100) t");
 	my $many = field(1, 'many/') . field(2, 'many0');
-	my $count = $many . varint(9 << 3) . varint(1);
+	my $local = varint(7 << 3) . varint(1);    # serializable, so that the raft worker has no part in the order
+	my $count = field(2, field(1, $many . $local . varint(9 << 3) . varint(1)));
 	my $larger = varint(1 << 3) . varint(1) . field(3, 'many/') . field(64, 'many0');    # VERSION > 0
 	my $json = '{"key":"' . encode_base64('many/', '') . '","range_end":"' . encode_base64('many0', '') . '"';
 	my %worst = (
-		'a transaction of reads' => [ '/etcdserverpb.KV/Txn', join('', map { field(2, field(1, $count)) } 1 .. 128) ],
+		'a transaction of reads' => [ '/etcdserverpb.KV/Txn', $count x 128 ],
 		'comparisons of all keys' => [ '/etcdserverpb.KV/Txn', join('', map { field(1, $larger) } 1 .. 128) ],
-		'a hundred reads at a time' => [ $range, ($count) x 100 ]);
+		'a hundred reads at a time' => [ '/etcdserverpb.KV/Txn', ($count x 32) x 100 ]);    # each takes several slices
 	for my $what (sort keys %worst)
 	{
 		my ($path, @messages) = @{ $worst{$what} };
@@ -341,7 +342,7 @@ sub spoilt
 		$busy->send(join('', map {
 			RawClient::packed_frame(HEADERS, END_HEADERS, $stream += 2, RawClient::request_headers($_->[0], token => $token))
 			  . RawClient::packed_frame(DATA, END_STREAM, $stream, message($_->[1]))
-		} (map { [ $path, $_ ] } @messages), [ $range, field(1, 'one') ]));
+		} (map { [ $path, $_ ] } @messages), [ $range, field(1, 'one') . $local ]));
 		my $other = RawClient->http2($endpoint);
 		$other->call(1, $range, field(1, 'one'), token => $token);
 		is($other->status(1), 0, "$what: another client is served");

@@ -132,7 +132,7 @@ ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instan
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
 
 # The living ones stay silent for longer than a dead one with their TTL is given.  The kernel measures that.
-sleep(1) while time() < $died + 45;
+sleep(1) while time() < $died + 75;
 $away->link_up;
 for my $name (sort keys %survivors)
 {

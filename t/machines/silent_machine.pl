@@ -71,8 +71,11 @@ $leader = $bed->leader;
 $_->freeze(network => 1) for $leader, $other;
 ok($bed->wait_until('two names', sub { status($one, 'reason') =~ /^There is no leader\..* reached: n\d, n\d\.$/ }),
 	'members that are frozen are named');
-like(($one->psql("SET pg_quorum.request_timeout = '100ms'; SELECT quorum.get('a')"))[2],
-	qr/57P03: no leader is known.*cannot be reached: n\d, n\d\./s, 'also in the error of a call');
+
+# A kernel may still repeat an answer that the partition has lost, which counts as a sign of life.
+ok($bed->wait_until('two names', sub {
+			($one->psql("SET pg_quorum.request_timeout = '100ms'; SELECT quorum.get('a')"))[2] =~ /57P03: no leader is known.*cannot be reached: n\d, n\d\./s }),
+	'also in the error of a call');
 $_->thaw for $leader, $other;
 
 done_testing();

@@ -38,7 +38,7 @@ sub await_cluster { $_[0]->poll_query_until('postgres', 'SELECT quorum.revision(
 my @clusters = map { QuorumNode->new("cluster$_") } 1 .. 4;
 my $addresses = join('; ', map { $_->connstr . ' dbname=postgres' } @clusters);
 my $member = start_server(shift @clusters, '', qw(-E WIN1252 --no-locale));
-my $proxy = start_server(QuorumNode->new('proxy'), "pg_quorum.proxy_for = '$addresses'");
+my $proxy = start_server(QuorumNode->new('proxy'), "pg_quorum.proxy_for = '$addresses'", qw(-E UTF8 --no-locale));
 
 sub sql { return $member->safe_psql('postgres', $_[0]) }
 sub px { return $proxy->safe_psql('postgres', $_[0]) }

@@ -156,5 +156,15 @@ like($session->{out}, qr/deleted @{[KEYS]}$/m, 'a delete of all keys');
 cmp_ok($gets, '>', 15, 'serializable gets are answered meanwhile');
 
 is($cluster->sql($leader, 'SELECT term FROM quorum.status'), $term, 'the leader is still the same');
+
+if ($ENV{PGQ_SOAK})
+{
+	$cluster->sql($leader, 'SELECT fill(' . KEYS . ')');
+	Elections::allow_elections($cluster);
+	$cluster->sql($_, 'SELECT quorum.revision()') for 1, 2;
+	$term = $cluster->sql($leader, 'SELECT term FROM quorum.status');
+	$cluster->sql($leader, $_) for ($compare) x SAMPLES, "SELECT quorum.delete('k/', prefix => true)";
+	is($cluster->sql($leader, 'SELECT term FROM quorum.status'), $term, 'also with the usual election timeout');
+}
 $cluster->stop;
 done_testing();

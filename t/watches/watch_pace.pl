@@ -43,15 +43,17 @@ for my $n (1 .. 60)
 cmp_ok(times_not_waited(), '<', 5, 'the notifier does not wait for an idle listener of another database');
 $_->finish for $other, $watchers;
 
-# A backlog is larger than the window, and the slow listener reads only between two of them.
+# A backlog takes many batches.  They must not all wait for the slow listener.
 # A backlog would not end if the pause before it became the interval of its batches.
 $watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
 my $slow = $cluster->session(1);
 my $events = 0;
-for my $case ([ 'that stays in a transaction', 'LISTEN anything' ], [ 'with one transaction after the other', 'COMMIT' ])
+for my $case (
+	[ 'that stays in a transaction', 'LISTEN anything; BEGIN', '' ],
+	[ 'with one transaction after the other', 'COMMIT', "SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 2000) \\gexec" ])
 {
-	my ($what, $sql) = @$case;
-	$cluster->send_to($slow, "$sql;\nBEGIN; SELECT '$what';");
+	my ($what, $first, $then) = @$case;
+	$cluster->send_to($slow, "$first;\nSELECT '$what'; $then");
 	$cluster->hear($slow, qr/$what/);
 
 	$cluster->stop_asleep(1, $notifier);
