@@ -615,6 +615,7 @@ import_file(ImportRun *run, Load *load)
 		ereport(NOTICE,
 				(errmsg("%d users were imported without their passwords",
 						load_lost_passwords(load)),
+				 errdetail("This includes users that never had one."),
 				 errhint("Set them with quorum.user_change_password().")));
 }
 
