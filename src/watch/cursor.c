@@ -120,7 +120,7 @@ cursor_read(WatchCursor *cursor, WatchSource *source, const StoreCaller *caller,
 		arg};
 	CursorStatus status = cursor_check_history(&cursor->history, &cursor->next,
 											   source);
-	RangeIndex	index = {NULL};
+	RangeIndex	index = {0};
 	RangeNode	node;
 
 	if (status != CURSOR_OK)
