@@ -42,8 +42,8 @@ sub write_much
 sub outpace
 {
 	my ($member, $tag, $size) = @_;
-	my (undef, $last) = log_bounds($member);
 	$cluster->node($member)->stop('fast');
+	my (undef, $last) = log_bounds($cluster->leader);    # under load, the member's log grows until it stops
 	write_much($tag, 1000, $size);
 
 	# The leader keeps more for a follower until it misses it.
