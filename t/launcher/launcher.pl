@@ -65,7 +65,7 @@ like(refusal(qw(--data-dir /srv/other)), qr/^1: .*could not listen for peers on 
 is($member->sql("SELECT quorum.get('a', serializable => true)"), 1, 'psql finds the member');
 like(command(qw(psql -XAtc), "SELECT (quorum.get_kv('a', serializable => true)).* ORDER BY 2"), qr/^0: a\|1\|/,
 	'the hooks know the functions, whose OIDs are those of single-user mode');
-like(command('status'), qr{^0: .* default +\| http://localhost:2380}s, 'so does status');
+like(command('status'), qr{^0: .* default +\| http://localhost:2380}s, 'status finds the member');
 like(command(qw(doctor --name default)), qr/\A[01]: (?!.*renew).*The cluster has one member.*etcdctl member add/s, 'doctor finds it by its name');
 $bed->wait_until('a backup', sub { command(qw(backup /srv/root/backup --data /srv/root/default.etcd)) =~ /^0: / });
 ok(-s $host->path('/srv/root/backup'), 'backup by its directory');
