@@ -21,6 +21,7 @@ use JSON::PP;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Error;
 use PgQuorum::Sizes;
 use PgQuorum::Unit;
 
@@ -425,12 +426,12 @@ sub psql
 	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='", @options);
 }
 
-# Execute SQL as the superuser, with these options of psql.  Returns what capture() does.
+# Execute SQL as the superuser, with these options of psql.  Returns what Error::capture_psql() does.
 sub execute
 {
 	my ($self, $sql, @options) = @_;
 	$sql = REQUIRE_EXTENSION . $sql if $sql =~ /\bquorum\./;
-	return capture($self->{user}, $sql, $self->psql(@options));
+	return PgQuorum::Error::capture_psql($self->{user}, $sql, $self->psql(@options));
 }
 
 # The same for a plain result.  Returns undef if it failed.
@@ -460,7 +461,7 @@ sub result
 	return $output =~ s/\n\z//r if $status == 0;
 	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
 	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);
-	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.') if $output =~ /function quorum\.\S+.* does not exist/;
+	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.') if PgQuorum::Error::reason($output) eq 'undefined_function';
 	return fail("$outcome: " . ($cause // $output =~ s/\s+\z//r), $hint || undef);
 }
 

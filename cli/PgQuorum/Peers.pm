@@ -9,6 +9,7 @@
 #   server    the PgQuorum::Remote, if a server with the cluster's authority is there
 #   report    its row of quorum.status and more, if it has answered; see report() below
 #   problem   why it has not
+#   reason    the same as a word of Error.pm, if there is a server
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -25,6 +26,7 @@ use PgQuorum::Address;
 use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Doctor;
+use PgQuorum::Error;
 use PgQuorum::Files;
 use PgQuorum::Member;
 use PgQuorum::Remote;
@@ -127,11 +129,13 @@ sub call
 {
 	my ($self, $function, @arguments) = @_;
 	my $member = $self->{member};
+	$self->{reason} = '';
 	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
 	my $sql = "SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')';
 	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $member->peer_login, $sql);
 	return $answer =~ s/\s+\z//r if $status == 0;
-	$self->{problem} = $answer =~ /"quorum_move" does not exist|function quorum_move\..* does not exist/ ?
+	$self->{reason}  = PgQuorum::Error::reason($answer);
+	$self->{problem} = PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function)) ?
 	  'an older pg_quorum has set it up; run "pg_quorum restart" there' : cause($answer);
 	return;
 }
@@ -173,7 +177,7 @@ sub ask_all
 	{
 		my $child = shift(@children);
 		$child->finish == 0 or fail("could not ask member \"$peer->{name}\"", $child->error);
-		(my $server, @$peer{qw(report problem)}) = @{ $json->decode($answer{$peer}) };
+		(my $server, @$peer{qw(report problem reason)}) = @{ $json->decode($answer{$peer}) };
 		$peer->{server} = $server && bless($server, 'PgQuorum::Remote');
 	}
 	return @peers;
@@ -183,7 +187,7 @@ sub print_answer
 {
 	my ($peer, $json) = @_;
 	$peer->ask;
-	return write_all(\*STDOUT, $json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem)} ]));
+	return write_all(\*STDOUT, $json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem reason)} ]));
 }
 
 # Ask at these records, and at all others that the answers name: a list of members can be out
@@ -237,7 +241,7 @@ sub readmit
 	# the cluster takes in one member after the other
 	wait_for(60, sub {
 			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)}, $is_learner ? 'true' : 'false');
-			return $is_done || $self->{problem} !~ /too few members have been connected/ || pause();
+			return $is_done || $self->{reason} ne 'unhealthy' || pause();
 		});
 	return $is_done;
 }

@@ -13,6 +13,7 @@ use IO::Socket::IP;
 use MIME::Base64 'decode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Error;
 
 # How long one IP address has for the connection, and a member for its answer, in seconds
 use constant CONNECT_TIME => 10;
@@ -61,14 +62,16 @@ sub find
 }
 
 # Execute SQL there with the local member's psql and these options for the login.  Returns
-# what capture() does.
+# what Error::capture_psql() does.
 sub execute
 {
 	my ($self, $member, $login, $sql) = @_;
-	my ($status, $output) = capture($member->{user}, $sql, 'timeout', ANSWER_TIME, "$member->{bin}/psql", qw(-X -q -A -t -w -v ON_ERROR_STOP=1 -d),
+	my ($status, $output) = PgQuorum::Error::capture_psql($member->{user}, $sql, 'timeout', ANSWER_TIME, "$member->{bin}/psql", qw(-X -q -A -t -w -v ON_ERROR_STOP=1 -d),
 		"host=$self->{host} hostaddr=$self->{ip} port=$self->{port} dbname=postgres gssencmode=disable sslmode=verify-full $login"
 		  . ' sslrootcert=' . $member->file('tls/ca.crt') . ' connect_timeout=' . CONNECT_TIME);
-	return ($status, $status == TIMED_OUT ? 'It has not answered within ' . ANSWER_TIME . ' seconds.' : $output =~ s/\s+\z//r);
+	return ($status, PgQuorum::Error->new('It has not answered within ' . ANSWER_TIME . ' seconds.', 'no_answer')) if $status == TIMED_OUT;
+	my $text = $output =~ s/\s+\z//r;
+	return ($status, $status == 0 ? $text : PgQuorum::Error->new($text, PgQuorum::Error::reason($output)));
 }
 
 1;

@@ -20,6 +20,7 @@ use MIME::Base64 qw(encode_base64 encode_base64url);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Error;
 use PgQuorum::Remote;
 
 use constant ITERATIONS => 4096;    # PostgreSQL's default
@@ -163,13 +164,14 @@ sub ask_admission
 	# the cluster takes in one member after the other
 	wait_for(60, sub {
 			($status, $answer) = $server->execute($member, 'user=quorum_join channel_binding=require', $question);
-			return $status == 0 || $answer !~ /too few members have been connected/;
+			return PgQuorum::Error::reason($answer) ne 'unhealthy';
 		});
+	my $reason = PgQuorum::Error::reason($answer);
 	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
-	  if $status != 0 && $answer =~ /password authentication failed/;
-	$answer = 'An older pg_quorum has made the token, and knows no learners. Make a new one.' if $status != 0 && $answer =~ /admit\(.*boolean\) does not exist/;
+	  if $reason eq 'wrong_password';
+	$answer = 'An older pg_quorum has made the token, and knows no learners. Make a new one.' if $reason eq 'undefined_function';
 	$answer .= "\nIts certificate has expired, or is not yet valid by the clock of this machine. Compare the clocks, and run \"pg_quorum doctor\" there."
-	  if $status != 0 && $answer =~ /certificate verify failed/;
+	  if $reason eq 'untrusted_certificate';
 	fail('the member at ' . PgQuorum::Address::with_port($host, $port) . ' did not admit this one', $answer) if $status != 0;
 	my $admission = decode_json($answer);
 	# they become a setting of this member
