@@ -90,6 +90,16 @@ take_sqlstate(char *message, char sqlstate[6])
 	memmove(code + 3, code + 10, strlen(code + 10) + 1);
 }
 
+/* Only the text tells a rejection from a connection that has just broken */
+static bool
+is_about_tls(const char *message)
+{
+	return strstr(message, "certificate ") != NULL ||
+		strstr(message, " alert ") != NULL ||
+		strstr(message, "private key") != NULL ||
+		strstr(message, "does not support SSL") != NULL;
+}
+
 /*
  * Note a failure.  The refusal of a server says more than the silence of its
  * other addresses, so it stays.
@@ -104,6 +114,7 @@ note_failure(Dial *dial, const char *text)
 	if (failure->sqlstate[0] != '\0' || failure->needs_password)
 		return;
 	message = pchomp(text);
+	failure->bad_tls |= is_about_tls(message);
 	take_sqlstate(message, failure->sqlstate);
 	for (c = message; *c; c++)
 		if (*c == '\n' || *c == '\t')

@@ -33,6 +33,7 @@ typedef struct DialFailure
 	const char *message;		/* on one line */
 	char		sqlstate[6];	/* empty unless a server has refused */
 	bool		needs_password;
+	bool		bad_tls;		/* a server answers, but TLS is not agreed on */
 } DialFailure;
 
 /*

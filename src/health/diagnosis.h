@@ -49,6 +49,7 @@ typedef struct Known
 	const char *host;			/* NULL: it has no address */
 	bool		is_self;
 	Answer		reachable;
+	Contact		contact;		/* by this member's own link */
 	bool		suspended;
 	bool		disk_low;
 	bool		older;

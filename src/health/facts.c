@@ -46,6 +46,7 @@ add_peer_facts(Known *member, const MemberPeer *peers, int npeers,
 		if (peers[i].id != member->record->id)
 			continue;
 		member->report = peers[i].report;
+		member->contact = peers[i].contact;
 		member->older = peers[i].older;
 		member->disk_low = peers[i].disk_low;
 		member->suspended =

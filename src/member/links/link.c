@@ -19,6 +19,7 @@
 
 #include "member/trust/instances.h"
 #include "member/links/link.h"
+#include "member/reports/reach.h"
 #include "member/trust/proof.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
@@ -127,7 +128,7 @@ take_refusal(Link *link, const PeerError *error)
 		link->pause_ms = 2 * LINK_PAUSE_MIN_MS;
 	else if (is(error, PEER_NOT_YET))
 	{
-		link->pause_ms = RETRY_MS;
+		link->pause_ms = Max(link->pause_ms, RETRY_MS);
 		return true;
 	}
 	else if (is(error, PEER_NOT_ADMITTED) || is(error, PEER_NOT_REPLACED))
@@ -154,6 +155,15 @@ link_failed(Link *link)
 	const PeerError *error = network_error(link->out);
 	Link	   *bulk = link->peer->links[LINK_BULK];
 
+	/* a connection that is refused at its first batch was no success */
+	if (link->ready && error->sqlstate[0] != '\0' &&
+		!clock_exceeds(link->ready_at, clock_now(), LINK_PAUSE_MAX_MS))
+		link->pause_ms = link->refused_pause_ms;
+	if (link->kind == LINK_EXPRESS)
+	{
+		link->peer->failure = reach_classify(error);
+		link->peer->failed_attempt = link->dialed_at;
+	}
 	link->too_old = is(error, PEER_TOO_OLD);
 	link->peer->stranger |= is(error, PEER_STRANGER);
 	link->peer->has_data |= is(error, PEER_HAS_DATA) ||
@@ -184,6 +194,7 @@ link_opened(Link *link)
 	link->ready = true;
 	link->ready_at = clock_now();
 	link->too_old = false;
+	link->refused_pause_ms = link->pause_ms;
 	link->pause_ms = LINK_PAUSE_MIN_MS;
 	stats_add_peer(link->peer->id, PEER_STAT_CONNECTS, 1);
 	/* a joining instance may not know the ids of the peers */
@@ -191,6 +202,8 @@ link_opened(Link *link)
 	{
 		/* another instance may be there now */
 		link->peer->heard = link->peer->met = link->peer->founders = 0;
+		/* only an answer shows that a failure is over */
+		link->peer->probe_due |= link->peer->failure != CONTACT_UNKNOWN;
 		peers_greet(link->peer);
 	}
 }
@@ -208,6 +221,7 @@ link_poll(Link *link)
 	{
 		if (!link->wanted || timer_is_set(&link->pause))
 			return;
+		link->dialed_at = clock_now();
 		link->out = network_open(link->peer->name, link->peer->conninfo);
 	}
 	state = network_poll(link->out);
@@ -222,7 +236,10 @@ link_poll(Link *link)
 	{
 		set_last_error(link, NULL);
 		if (link->kind == LINK_EXPRESS)
+		{
 			link->peer->refuses = false;
+			link->peer->failure = CONTACT_UNKNOWN;
+		}
 		ereport(LOG,
 				(errmsg("talking to member \"%s\" again", link->peer->name)));
 	}
@@ -234,7 +251,7 @@ link_poll(Link *link)
 void
 link_retry_now(Link *link)
 {
-	link->pause_ms = LINK_PAUSE_MIN_MS;
+	link->pause_ms = link->refused_pause_ms = LINK_PAUSE_MIN_MS;
 	if (timer_is_set(&link->pause))
 		worker_wake_at(&link->pause, clock_now());
 }

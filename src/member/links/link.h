@@ -60,6 +60,8 @@ struct Link
 	ClockTime	ready_at;
 	Timer		pause;			/* set until the next attempt may begin */
 	int			pause_ms;		/* after the next failure */
+	int			refused_pause_ms;	/* the same, if that is a prompt refusal */
+	ClockTime	dialed_at;
 	bool		too_old;		/* the last attempt found release 0836451 */
 	bool		stalled;
 	char	   *last_error;		/* kept to log a repeated failure only once */

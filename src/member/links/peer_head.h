@@ -83,5 +83,23 @@ typedef struct PeerHead
 										 * sender knows of no founding */
 #define PEER_TOO_OLD			"PQ006"	/* the receiver is release 0836451; the
 										 * sender finds this out itself */
+#define PEER_RELATIVE			"PQ009"	/* the answer to an inquiry (lineage/) */
+
+/* The sender finds these out itself, too */
+#define PEER_BAD_TLS			"PQ010"
+#define PEER_NO_PASSWORD		"28P01"
+#define PEER_NO_EXTENSION		"PQ011"
+
+/*
+ * The releases pause only after the SQLSTATEs that they know.  So these
+ * messages, which they send too, tell the kinds of PEER_WRONG apart.
+ */
+#define WRONG_CLUSTER			"message from another cluster"
+#define WRONG_INSTANCE			"message for another instance"
+#define WRONG_MEMBER			"message for another member"
+#define WRONG_QUARANTINED		"member is quarantined"
+
+/* Room for PeerError.proof */
+#define PEER_PROOF_LEN			800
 
 #endif							/* PGQ_MEMBER_PEER_HEAD_H */

@@ -438,6 +438,7 @@ peer_set(Peer *peer, const Quorum__Member *member)
 
 		if (peer->conninfo != NULL)
 			pfree(peer->conninfo);
+		peer->failure = CONTACT_UNKNOWN;
 		peer->conninfo = MemoryContextStrdup(worker->context, member->conninfo);
 		for (k = 0; k < LINK_COUNT; k++)
 			if (peer->links[k]->out != NULL)

@@ -53,6 +53,8 @@ typedef struct Peer
 	uint32		heard_batch;
 
 	/* does it answer?  (reach.c) */
+	Contact		failure;		/* of the express link, until it works again */
+	ClockTime	failed_attempt; /* when the last attempt that failed began */
 	bool		probe_due;		/* the next batch asks for an answer */
 	ClockTime	unanswered_since;	/* 0: no answer is awaited */
 	uint32		answered_batch; /* the last one of ours that it has named */

@@ -270,13 +270,15 @@ go_on_dialing(Outgoing *out)
 			socket_watch(&out->socket, PQsocket(out->conn), WL_SOCKET_READABLE);
 			problem = peer_certificate_of_server(out->conn);
 			if (problem != NULL)
-				fail(out, "", problem);
+				fail(out, PEER_BAD_TLS, problem);
 			else
 				send_query(out, LINK_CHECK_QUERY, STEP_CHECKING);
 			break;
 		case DIAL_FAILED:
 			failure = dial_failure(out->dial);
-			fail(out, failure->sqlstate,
+			fail(out, failure->sqlstate[0] != '\0' ? failure->sqlstate :
+				 failure->needs_password ? PEER_NO_PASSWORD :
+				 failure->bad_tls ? PEER_BAD_TLS : "",
 				 out->withheld && failure->needs_password ?
 				 "it asks for a password, which is not sent to an address that pg_quorum.peer_conninfo does not name" :
 				 failure->message);
@@ -293,7 +295,8 @@ take_check(Outgoing *out, const PGresult *res)
 	else if (!worked(out, PQresultStatus(res) == PGRES_TUPLES_OK))
 		return;
 	else if (PQntuples(res) != 1)
-		fail(out, "", "extension \"pg_quorum\" does not exist in its database");
+		fail(out, PEER_NO_EXTENSION,
+			 "extension \"pg_quorum\" does not exist in its database");
 	else if (strcmp(PQgetvalue(res, 0, 0), "t") == 0)
 		fail(out, PEER_TOO_OLD,
 			 "its pg_quorum is too old; restart all members with the new version");

@@ -16,6 +16,7 @@
 #include "storage/spin.h"
 
 #include "lockfree/gauge.h"
+#include "member/links/peer_head.h"
 #include "member/network/wire.h"
 
 /*
@@ -49,7 +50,7 @@ typedef struct StreamSlot
 	char		message[128];
 	char		detail[160];
 	char		hint[96];
-	char		proof[65];
+	char		proof[PEER_PROOF_LEN];
 	bool		quiet;
 } StreamSlot;
 

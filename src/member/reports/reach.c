@@ -76,6 +76,7 @@ reach_note_batch(Peer *peer, const PeerHead *head)
 		head->heard_batch == peer->answered_batch)
 		return;
 	peer->answered_batch = head->heard_batch;
+	peer->failure = CONTACT_UNKNOWN;
 	peer->unanswered_since = 0;
 	if (peer->timing && (int32) (head->heard_batch - peer->timed_after) > 0)
 	{
@@ -87,10 +88,61 @@ reach_note_batch(Peer *peer, const PeerHead *head)
 bool
 reach_is_reached(Peer *peer)
 {
-	return peers_connected(peer) &&
+	/* an idle link stays open to a peer that would refuse every batch */
+	return peers_connected(peer) && peer->failure < CONTACT_VERSION &&
 		(peer->unanswered_since == 0 ||
 		 !clock_exceeds(peer->unanswered_since, clock_now(),
 						setting_election_timeout));
+}
+
+Contact
+reach_classify(const PeerError *error)
+{
+	static const struct
+	{
+		const char *sqlstate;	/* or its class */
+		const char *message;	/* NULL: any */
+		Contact		contact;
+	}			kinds[] =
+	{
+		{PEER_BAD_TLS, NULL, CONTACT_CERTIFICATE},
+		{"28", NULL, CONTACT_LOGIN},
+		{"42501", NULL, CONTACT_LOGIN},
+		{PEER_TOO_OLD, NULL, CONTACT_VERSION},
+		{PEER_MALFORMED, NULL, CONTACT_VERSION},
+		{PEER_TWIN, NULL, CONTACT_DISOWNS},
+		{PEER_REMOVED, NULL, CONTACT_DISOWNS},
+		{PEER_NO_EXTENSION, NULL, CONTACT_NO_EXTENSION},
+		{"3D000", NULL, CONTACT_NO_EXTENSION},
+		{PEER_NOT_YET, NULL, CONTACT_NOT_JOINED},
+		{PEER_HAS_DATA, NULL, CONTACT_QUARANTINED},
+		{PEER_WRONG, WRONG_QUARANTINED, CONTACT_QUARANTINED},
+		{PEER_WRONG, WRONG_INSTANCE, CONTACT_OTHER_MEMBER},
+		{PEER_WRONG, WRONG_MEMBER, CONTACT_OTHER_MEMBER},
+		{PEER_WRONG, WRONG_CLUSTER, CONTACT_OTHER_CLUSTER},
+		{PEER_STRANGER, NULL, CONTACT_OTHER_CLUSTER},
+		/* the last words of a server that is shut down, or has crashed */
+		{"57P01", NULL, CONTACT_SILENT},
+		{"57P02", NULL, CONTACT_SILENT}
+	};
+
+	for (size_t i = 0; i < lengthof(kinds); i++)
+		if (strncmp(error->sqlstate, kinds[i].sqlstate,
+					strlen(kinds[i].sqlstate)) == 0 &&
+			(kinds[i].message == NULL ||
+			 strcmp(error->message, kinds[i].message) == 0))
+			return kinds[i].contact;
+	return error->sqlstate[0] != '\0' ? CONTACT_NOT_READY : CONTACT_SILENT;
+}
+
+Contact
+reach_contact(Peer *peer)
+{
+	if (peer->failure != CONTACT_UNKNOWN)
+		return peer->failure;
+	if (reach_is_reached(peer))
+		return peer->last_heard != 0 ? CONTACT_ANSWERS : CONTACT_UNKNOWN;
+	return peers_connected(peer) ? CONTACT_SILENT : CONTACT_UNKNOWN;
 }
 
 void

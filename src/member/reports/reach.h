@@ -15,6 +15,7 @@
 
 #include "member/links/peer_head.h"
 #include "member/links/peers.h"
+#include "member/network/network.h"
 
 /* At each tick of the consensus core */
 extern void reach_tick(void);
@@ -24,6 +25,12 @@ extern void reach_note_batch(Peer *peer, const PeerHead *head);
 
 /* Is the link open, and is no answer of the peer overdue? */
 extern bool reach_is_reached(Peer *peer);
+
+/* What the error of a connection says about the other side */
+extern Contact reach_classify(const PeerError *error);
+
+/* Does the peer answer, is it silent, or why does it refuse? */
+extern Contact reach_contact(Peer *peer);
 
 /* Say that there is no leader, and name the members that cannot be reached */
 extern void reach_explain(char *reason, size_t size);

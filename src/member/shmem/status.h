@@ -15,11 +15,14 @@
 
 #include "datatype/timestamp.h"
 
+#include "member/shmem/contact.h"
 #include "util/clock.h"
 
 #define MEMBER_NAME_LEN			254 /* MEMBER_NAME_MAX, and a zero byte */
 #define MEMBER_MAX_PEERS		32
 #define MEMBER_REASON_LEN		512
+#define MEMBER_ADDRESS_LEN		288 /* enough for one host and its port */
+#define MEMBER_OUTLIVED			3
 
 /*
  * Why a member does not take part.  A sentence with the details goes with it.
@@ -34,7 +37,8 @@ typedef enum MemberCause
 	CAUSE_DIVERGED = 4,			/* it has changes that the cluster has not */
 	CAUSE_UNSAFE_SETTING = 5,	/* until the setting is on */
 	CAUSE_CLUSTER_EXISTS = 6,	/* a founding member has lost its data */
-	CAUSE_DISK_FULL = 7
+	CAUSE_DISK_FULL = 7,
+	CAUSE_SUPERSEDED = 8		/* its cluster was recovered without it */
 } MemberCause;
 
 typedef enum MemberRole
@@ -102,6 +106,20 @@ typedef struct MemberStatus
 	char		no_leader[MEMBER_REASON_LEN];
 } MemberStatus;
 
+/* Another cluster that shares a past with this one (lineage/) */
+typedef struct Relative
+{
+	uint64		uid;			/* see PeerHead; 0: there is none */
+	uint64		cluster_id;
+	Contact		relation;
+	bool		works;			/* it has a leader */
+	uint32		voters;
+	uint32		recoveries;		/* in its past */
+	int64		revision;
+	char		member[MEMBER_NAME_LEN];	/* who has answered, */
+	char		address[MEMBER_ADDRESS_LEN];	/* and where */
+} Relative;
+
 /* What a member says of its health (reports/reports.c) */
 typedef struct MemberReport
 {
@@ -113,6 +131,9 @@ typedef struct MemberReport
 	bool		stalled;		/* one of its workers makes no progress */
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */
+	Relative	relative;		/* the foremost of those that it finds */
+	bool		never_led;		/* it has known no leader since its start */
+	uint64		outlived[MEMBER_OUTLIVED];	/* as in MemberMeta */
 } MemberReport;
 
 /* A leader that this member has come to know */
@@ -133,6 +154,7 @@ typedef struct MemberPeer
 {
 	uint64		id;
 	bool		connected;
+	Contact		contact;
 	uint64		match_index;	/* 0 if this member is not the leader */
 	char		state[16];		/* probe, replicate, snapshot, ...; empty if
 								 * this member is not the leader */

@@ -80,6 +80,14 @@ typedef struct MemberMeta
 								 * pg_quorum.force_new_cluster took effect */
 	int64		skip_revisions; /* so many revisions are skipped at the log */
 	uint64		skip_index;		/* entry with this index (new_cluster.c) */
+	uint64		former_cluster; /* while founding: the id that it had, */
+	bool		was_copy;		/* and may its original still be there? */
+
+	/* uids of successors beside which its cluster has worked (lineage/) */
+	uint64		outlived[MEMBER_OUTLIVED];
+
+	/* while it keeps its store: the only address at which it asks, or empty */
+	char		joins_at[MEMBER_ADDRESS_LEN];
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -102,6 +110,7 @@ typedef struct Worker
 
 	MemberMeta	meta;
 	int64		skip_requested; /* goes with WAY_OUT_NEW_CLUSTER */
+	const char *address_requested;	/* with WAY_OUT_JOIN_ANY; may be NULL */
 	uint64		nonce;			/* random number of this start */
 
 	Phase		phase;
@@ -213,6 +222,9 @@ typedef struct Worker
 
 	/* links/ */
 	struct Links *links;
+
+	/* lineage/ */
+	struct Search *search;
 } Worker;
 
 extern Worker *worker;

@@ -172,7 +172,7 @@ judge_receiver(const PeerHead *head)
 	if (head->cluster_id != meta->cluster_id &&
 		!(head->to == 0 && (head->cluster_id == 0 || meta->cluster_id == 0)))
 	{
-		error = refuse(PEER_STRANGER, "message from another cluster",
+		error = refuse(PEER_STRANGER, WRONG_CLUSTER,
 					   psprintf("The message belongs to cluster %016llx, this member to %016llx.",
 								(unsigned long long) head->cluster_id,
 								(unsigned long long) meta->cluster_id));
@@ -185,20 +185,20 @@ judge_receiver(const PeerHead *head)
 			 worker->cluster_uid != 0 &&
 			 head->cluster_uid != worker->cluster_uid)
 	{
-		error = refuse(PEER_WRONG, "message from another cluster",
+		error = refuse(PEER_WRONG, WRONG_CLUSTER,
 					   "The two clusters have the same token and the same first members.");
 		error->hint = psprintf("Check the address of member %016llx in the other cluster.",
 							   (unsigned long long) head->to);
 	}
 	else if (head->to != 0 && head->to == meta->member_id &&
 			 head->to_instance != 0 && head->to_instance != meta->instance)
-		error = refuse(PEER_WRONG, "message for another instance",
+		error = refuse(PEER_WRONG, WRONG_INSTANCE,
 					   psprintf("The message is for member %016llx, but this is not the instance that the sender knows as this member.",
 								(unsigned long long) head->to));
 	else if (worker->raft == NULL || worker->cause != CAUSE_NONE)
 		error = refuse_quietly(head->cluster_uid == 0 &&
 							   worker->cluster_uid != 0 ? PEER_HAS_DATA :
-							   PEER_WRONG, "member is quarantined", "");
+							   PEER_WRONG, WRONG_QUARANTINED, "");
 	return error;
 }
 
@@ -273,7 +273,7 @@ admission_refusal(const char *message, uint32 len)
 	 */
 	error = judge_sender(&head);
 	if (error == NULL && head.to != worker->meta.member_id)
-		error = refuse(PEER_WRONG, "message for another member",
+		error = refuse(PEER_WRONG, WRONG_MEMBER,
 					   psprintf("The message is for member %016llx, this member is %016llx.",
 								(unsigned long long) head.to,
 								(unsigned long long) worker->meta.member_id));
