@@ -53,7 +53,7 @@ MODULE_big = pg_quorum
 endif
 
 EXTENSION = $(patsubst %.control,%,$(wildcard control/*.control))
-DATA = $(wildcard control/pg_quorum--*.sql)
+DATA = $(wildcard control/*.sql)
 PGFILEDESC = "pg_quorum - a replicated key-value store inside PostgreSQL"
 
 PG_CFLAGS = -Wall -Wextra -Wno-unused-parameter $(WERROR)

@@ -1,7 +1,7 @@
 # PgQuorum::Peers - what the command on one machine may ask of the member on another.
 #
-# It logs in as the members do, as quorum_peer, and calls the functions of the schema
-# quorum_move.  That needs no majority, and no login to the other machine.
+# It logs in as the members do, as quorum_peer, and calls the functions of the extension
+# pg_quorum_peer.  That needs no majority, and no login to the other machine.
 #
 # A peer is a member as the command sees it:
 #
@@ -25,64 +25,21 @@ use Time::HiRes ();
 use PgQuorum::Address;
 use PgQuorum::Child;
 use PgQuorum::Common;
-use PgQuorum::Doctor;
 use PgQuorum::Error;
 use PgQuorum::Files;
 use PgQuorum::Member;
 use PgQuorum::Remote;
 
-# A function that quorum_peer runs as the superuser
-sub function
-{
-	my ($head, $body) = @_;
-	my $require = REQUIRE_EXTENSION =~ s/\ADO \$\$|\$\$(?=;\n\z)//gr;
-	return "CREATE FUNCTION quorum_move.$head LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp\n"
-	  . "AS \$body\$ BEGIN\n$require$body END \$body\$;\n";
-}
-
 # Install the functions.  The schema goes whoever has made it: its owner could replace them.
+# A PostgreSQL with the files of an older pg_quorum keeps the functions that it has.
 sub serve
 {
 	my ($member) = @_;
-	my $unreachable = PgQuorum::Doctor::UNREACHABLE;
-
-	# What was decided about a log is carried out only while it is the same, as its mark shows.
-	my $mark = q{concat_ws('/', cluster_id, last_log_term, last_log_index)};
-	my $require_mark = "IF seen <> (SELECT $mark FROM quorum.status) THEN RAISE EXCEPTION 'its log has changed since it was asked'; END IF;";
-	$member->sql(join('',
-		"BEGIN; DROP SCHEMA IF EXISTS quorum_move CASCADE; CREATE SCHEMA quorum_move;\n",
-		function('report() RETURNS jsonb', <<"SQL"),
-	RETURN (SELECT to_jsonb(s) || jsonb_build_object('mark', $mark,
-		'is_current', to_regprocedure('quorum.rejoin(boolean)') IS NOT NULL,
-		'members', (SELECT coalesce(jsonb_agg(m ORDER BY name), '[]') FROM
-			(SELECT id, name, conninfo, is_learner, state, NOT $unreachable AND state NOT IN ('awaited', 'unknown', 'diverged') AS is_heard
-			 FROM quorum.members) m))
-		FROM quorum.status s);
-SQL
-		function('has_pending_change() RETURNS boolean', <<'SQL'),
-	RETURN EXISTS (SELECT FROM quorum.raft_log WHERE type = 'configuration' AND index > (SELECT applied_index FROM quorum.status));
-SQL
-		# a member that is still heard at its old address is refused: the one who asks is a copy of its machine
-		function('announce(member text, address text) RETURNS void', <<"SQL"),
-	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
-		RETURN;
-	ELSIF EXISTS (SELECT FROM quorum.members WHERE id = member AND NOT $unreachable AND state <> 'awaited') THEN
-		RAISE EXCEPTION 'the member still answers at its old address';
-	END IF;
-	PERFORM quorum.member_update(member, address);
-SQL
-		function('readmit(member text, address text, learner boolean) RETURNS void', <<'SQL'),
-	IF NOT EXISTS (SELECT FROM quorum.members WHERE name = member) THEN
-		PERFORM quorum.member_add(member, address, learner);
-	END IF;
-SQL
-		function('found(seen text, skip bigint) RETURNS void', "$require_mark PERFORM quorum.new_cluster(skip);"),
-		function('follow(seen text) RETURNS void',             "$require_mark PERFORM quorum.rejoin(any_cluster => true);"),
-		<<'SQL'));
-REVOKE ALL ON ALL FUNCTIONS IN SCHEMA quorum_move FROM PUBLIC;
-GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
-GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum_move TO quorum_peer;
-COMMIT;
+	$member->sql(<<'SQL');
+SELECT EXISTS (SELECT FROM pg_available_extensions WHERE name = 'pg_quorum_peer') AS is_available \gset
+\if :is_available
+	BEGIN; DROP SCHEMA IF EXISTS quorum_move CASCADE; CREATE SCHEMA quorum_move; CREATE EXTENSION pg_quorum_peer; COMMIT;
+\endif
 SQL
 	return;
 }

@@ -57,10 +57,6 @@ sub fingerprint { my ($certificate) = @_; return encode_base64url(sha256($certif
 
 # Let new members join within this time, in minutes.  Returns the token.  It is valid at
 # this member only, and an earlier one is not valid any more, nor are its sessions.
-#
-# Such a session can change the role's password until it has been ended, and a login with
-# the earlier password can still be under way.  So admit() checks that the password is
-# this one, and was so before the session began.
 sub make_token
 {
 	my ($member, $minutes) = @_;
@@ -68,58 +64,19 @@ sub make_token
 	my $verifier = verifier($password);
 	my $key = PgQuorum::Member::quote($member->file('tls/ca.key'));
 	my $digest = sha256_hex($verifier);
+	fail("the PostgreSQL in \"$member->{bin}\" has an older pg_quorum than this command", 'Install the same version of both.')
+	  if !$member->sql(q{SELECT name FROM pg_available_extensions WHERE name = 'pg_quorum_join'});
 	withdraw_token($member);
-	my $since = $member->sql(<<"SQL");
+	$member->sql(<<"SQL");
 SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1;
 BEGIN;
 DO \$do\$ BEGIN CREATE ROLE quorum_join LOGIN; EXCEPTION WHEN duplicate_object THEN NULL; END \$do\$;
 DO \$do\$ BEGIN EXECUTE format('ALTER ROLE quorum_join PASSWORD %L VALID UNTIL %L', '$verifier', now() + interval '$minutes minutes'); END \$do\$;
 COMMIT;
-SELECT extract(epoch FROM clock_timestamp());
-SQL
-	$member->sql(<<"SQL");
 BEGIN;
 CREATE SCHEMA quorum_join;
-CREATE FUNCTION quorum_join.admit(member text, address text, learner boolean DEFAULT false) RETURNS jsonb
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$admit\$
-DECLARE
-	known record;
-BEGIN
-	-- the login was checked when the session began
-	IF (SELECT rolvaliduntil < clock_timestamp() FROM pg_roles WHERE rolname = 'quorum_join') THEN
-		RAISE EXCEPTION 'the token has expired';
-	END IF;
-	IF NOT EXISTS (SELECT FROM pg_stat_activity JOIN pg_authid ON oid = usesysid
-		WHERE pid = pg_backend_pid() AND extract(epoch FROM backend_start) > $since
-			AND encode(sha256(convert_to(rolpassword, 'UTF8')), 'hex') = '$digest') THEN
-		RAISE EXCEPTION 'the token is not valid any more'
-			USING HINT = 'Make a new one with "pg_quorum token".';
-	END IF;
-	SELECT conninfo, state INTO known FROM quorum.members WHERE name = member;
-	IF NOT FOUND THEN
-		-- The cluster takes in one member after the other.  Waiting here keeps errors out of the log.
-		FOR attempt IN REVERSE 80..0 LOOP
-			BEGIN
-				PERFORM quorum.member_add(member, address, learner);
-				EXIT;
-			EXCEPTION WHEN object_not_in_prerequisite_state THEN
-				IF attempt = 0 OR SQLERRM NOT LIKE 'too few members%' THEN RAISE; END IF;
-			END;
-			PERFORM pg_sleep(0.25);
-		END LOOP;
-	ELSIF known.state <> 'awaited' THEN
-		RAISE EXCEPTION 'another instance is member "%" already', member
-			USING HINT = 'Choose another name, or run "pg_quorum replace ' || member || '" on a member if that one is dead.';
-	ELSIF known.conninfo <> address THEN
-		PERFORM quorum.member_update(member, address);
-	END IF;
-	RETURN jsonb_build_object(
-		'members', (SELECT string_agg(name || '=' || conninfo, ';') FROM quorum.members WHERE name <> member AND state <> 'awaited'),
-		'ca_key', pg_read_file($key));
-END \$admit\$;
-REVOKE ALL ON FUNCTION quorum_join.admit FROM PUBLIC;
-GRANT USAGE ON SCHEMA quorum_join TO quorum_join;
-GRANT EXECUTE ON FUNCTION quorum_join.admit TO quorum_join;
+CREATE EXTENSION pg_quorum_join;
+SELECT quorum_join.accept_token('$digest', $key);
 COMMIT;
 SQL
 	return fingerprint(PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";

@@ -1,0 +1,113 @@
+/*-------------------------------------------------------------------------
+ *
+ * pg_quorum_peer--1.2.sql
+ *	  What the command on another machine may ask, as quorum_peer.
+ *
+ * control/README.md has the rules for this script.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  control/pg_quorum_peer--1.2.sql
+ *
+ *-------------------------------------------------------------------------
+ */
+
+-- complain if script is sourced in psql, rather than via CREATE EXTENSION
+\echo The command pg_quorum loads this file. \quit
+
+CREATE FUNCTION quorum_move.require_extension() RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM pg_extension WHERE extname = 'pg_quorum') THEN
+		RAISE 'extension "pg_quorum" does not exist' USING CONSTRAINT = 'no_extension';
+	END IF;
+END
+$$;
+
+-- For a row of quorum.members.  Only the leader hears from the others all the time.
+CREATE FUNCTION quorum_move.is_silent(state text, last_heard timestamptz) RETURNS boolean
+RETURN state = 'disconnected'
+	OR state IN ('probe', 'replicate') AND coalesce(last_heard, '-infinity') < now() - interval '5 s';
+
+-- The row of quorum.status, with the members and a mark for the end of the log
+CREATE FUNCTION quorum_move.report() RETURNS jsonb
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	RETURN (SELECT to_jsonb(s) || jsonb_build_object(
+		'mark', concat_ws('/', cluster_id, last_log_term, last_log_index),
+		'is_current', to_regprocedure('quorum.rejoin(boolean)') IS NOT NULL,
+		'members', (SELECT coalesce(jsonb_agg(m ORDER BY name), '[]') FROM
+			(SELECT id, name, conninfo, is_learner, state,
+				NOT quorum_move.is_silent(state, last_heard) AND state NOT IN ('awaited', 'unknown', 'diverged') AS is_heard
+			 FROM quorum.members) m))
+		FROM quorum.status s);
+END
+$$;
+
+-- What was decided about a log is carried out only while it is the same.
+CREATE FUNCTION quorum_move.require_mark(seen text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF seen IS DISTINCT FROM quorum_move.report() ->> 'mark' THEN
+		RAISE 'its log has changed since it was asked' USING CONSTRAINT = 'log_changed';
+	END IF;
+END
+$$;
+
+CREATE FUNCTION quorum_move.has_pending_change() RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	RETURN EXISTS (SELECT FROM quorum.raft_log
+		WHERE type = 'configuration' AND index > (SELECT applied_index FROM quorum.status));
+END
+$$;
+
+-- A member has another address.  If it is still heard, a copy of its machine asks.
+CREATE FUNCTION quorum_move.announce(member text, address text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
+		RETURN;
+	ELSIF EXISTS (SELECT FROM quorum.members
+		WHERE id = member AND NOT quorum_move.is_silent(state, last_heard) AND state <> 'awaited') THEN
+		RAISE 'the member still answers at its old address' USING CONSTRAINT = 'member_running';
+	END IF;
+	PERFORM quorum.member_update(member, address);
+END
+$$;
+
+CREATE FUNCTION quorum_move.readmit(member text, address text, learner boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	IF NOT EXISTS (SELECT FROM quorum.members WHERE name = member) THEN
+		PERFORM quorum.member_add(member, address, learner);
+	END IF;
+END
+$$;
+
+CREATE FUNCTION quorum_move.found(seen text, skip bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	PERFORM quorum_move.require_mark(seen);
+	PERFORM quorum.new_cluster(skip);
+END
+$$;
+
+CREATE FUNCTION quorum_move.follow(seen text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	PERFORM quorum_move.require_mark(seen);
+	PERFORM quorum.rejoin(any_cluster => true);
+END
+$$;
+
+REVOKE ALL ON ALL FUNCTIONS IN SCHEMA quorum_move FROM PUBLIC;
+GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
+GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum_move TO quorum_peer;
