@@ -1,4 +1,4 @@
-# PgQuorum::Actions - the commands that make, start, stop and remove the member of this machine.
+# PgQuorum::Actions - the commands that start, stop and remove the member of this machine.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,17 +10,37 @@ package PgQuorum::Actions;
 use strict;
 use warnings;
 use PgQuorum::Address;
-use PgQuorum::Backup;
-use PgQuorum::Certificates;
 use PgQuorum::Common;
-use PgQuorum::Doctor;
-use PgQuorum::History;
+use PgQuorum::Discard;
+use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
 use PgQuorum::Roles;
-use PgQuorum::Serve;
 use PgQuorum::Trust;
+use PgQuorum::Unit;
+
+# The others tell a member that it is removed or quarantined, so it gets the time of an election.
+use constant AWAIT_PART => <<'SQL';
+SET statement_timeout = '10s';
+DO $$ BEGIN
+  FOR attempt IN 1 .. (SELECT least(2 * setting::int, 4000) / 50 FROM pg_settings WHERE name = 'pg_quorum.election_timeout') LOOP
+    EXIT WHEN (SELECT leader IS NOT NULL OR role IN ('removed', 'quarantined') FROM quorum.status);
+    PERFORM pg_sleep(0.05);
+  END LOOP;
+END $$;
+SELECT leader IS NOT NULL FROM quorum.status;
+SQL
+
+# End the command if the member cannot change its cluster.
+sub must_work
+{
+	my ($member, $outcome) = @_;
+	my ($obstacle, $hint) = $member->must_run->obstacle;
+	fail("$outcome: $obstacle", $hint) if $obstacle;
+	PgQuorum::Majority::execute($member, $outcome, '');    # unchecked: other errors are for the step itself to meet
+	return;
+}
 
 # With a name, the invitation is for the one machine that is to have it.
 sub invite
@@ -38,66 +58,11 @@ sub invite
 	return;
 }
 
-# The token is no argument: every user of the machine can see those.
-sub ask_token
+sub token
 {
-	my $token = delete $ENV{PG_QUORUM_TOKEN} // read_answer('Token: ');    # the server must not inherit it
-	$token =~ s/^\s+|\s+$//g;
-	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $token eq '';
-	return $token;
-}
-
-sub create
-{
-	my ($member, $option) = @_;
-	PgQuorum::Backup::check_for_new($option);
-	if (!$member->is_made)
-	{
-		PgQuorum::Backup::checked($option->{restore}) if defined $option->{restore};
-		$member->reserve;
-		PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
-		# the ids are hashes of the token and the name
-		$member->make('pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo, $member->gateway_settings(@$option{qw(client-url anonymous)}),
-			'pg_quorum.initial_cluster_token' => PgQuorum::Trust::random_word(),
-			defined $option->{restore} ? ('pg_quorum.initial_cluster_state' => 'restore') : ());
-	}
-	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".') unless $member->stage;
-	$member->start;
-	$member->settle;
-	PgQuorum::Backup::fill_new($member, $option);
-	PgQuorum::Peers::serve($member);
-	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
-	PgQuorum::Serve::describe($member);
-	PgQuorum::History::begin($member);
-	invite($member);
-	$member->set_stage('');
-	return;
-}
-
-sub join_cluster
-{
-	my ($member, $option, $other) = @_;
-	if (!$member->is_made)
-	{
-		my ($host, $port) = PgQuorum::Address::parse_argument($other // fail('the address of a running member is missing'));
-		my $token = ask_token();
-		$member->reserve;
-		my $others = PgQuorum::Trust::ask_admission($member, $host, $port // PgQuorum::Member::DEFAULT_PORT,
-			{ token => $token, learner => $option->{learner} });
-		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
-		$member->make('pg_quorum.initial_cluster' => $others, 'pg_quorum.initial_cluster_state' => 'existing',
-			$member->gateway_settings(@$option{qw(client-url anonymous)}));
-	}
-	delete $ENV{PG_QUORUM_TOKEN};
-	$member->set_stage('');
-	$member->start;
-	$member->settle;
-	PgQuorum::Peers::serve($member);
-	say_line("Member \"$member->{name}\" has joined the cluster"
-		  . ($option->{learner} ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
-			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
-	PgQuorum::Doctor::show_members($member);
-	return;
+	my ($member) = @_;
+	must_work($member, 'no machine can join here');
+	return invite($member);
 }
 
 sub psql
@@ -107,10 +72,16 @@ sub psql
 	return;
 }
 
+# A member that takes no part must run all the same: for "doctor", "backup" and "rejoin".
 sub start
 {
 	my ($member) = @_;
 	$member->start;
+	return warning("member \"$member->{name}\" runs, but \"create\" or \"join\" has not finished; repeat that command") if $member->stage;
+	return if PgQuorum::Unit::is_caller($member) || ($member->try_sql(AWAIT_PART) // '') eq 't';
+	my ($obstacle, $hint) = $member->obstacle;
+	warning($obstacle ? "the server runs, but serves no cluster: $obstacle\nHint: $hint" :
+		  "member \"$member->{name}\" runs, but has no leader yet; see \"pg_quorum doctor\"");
 	return;
 }
 
@@ -138,9 +109,9 @@ sub destroy
 {
 	my ($member, $option) = @_;
 	my $others = $member->try_sql("SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'") // 0;
-	plan("Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
-		$others ? 'It still belongs to a cluster, whose other members will count it until it is removed there.' : ());
-	confirm($option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed');
+	PgQuorum::Discard::announce($member, $option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed',
+		plan => [ "Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
+			$others ? 'It still belongs to a cluster, whose other members will count it until it is removed there.' : () ]);
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
 	return;

@@ -1,4 +1,4 @@
-# PgQuorum::Backup - the commands "backup" and "restore", and "create --restore".
+# PgQuorum::Backup - the command "backup".
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,38 +9,77 @@ package PgQuorum::Backup;
 
 use strict;
 use warnings;
+use Fcntl qw(O_WRONLY S_IWOTH);
+use File::Basename qw(basename dirname);
 use POSIX 'isatty';
-use PgQuorum::Choose;
 use PgQuorum::Common;
-use PgQuorum::Import;
-use PgQuorum::Snapshot;
+use PgQuorum::Contents;
+use PgQuorum::Export;
+use PgQuorum::Files;
+use PgQuorum::Lock;
 
 # Scripts and cron take any output for a problem.
 sub sum_up { my ($sentence) = @_; summary($sentence) if isatty(2); return }
 
 sub size_in_words { my ($bytes) = @_; return $bytes < 1e6 ? sprintf('%.0f kB', $bytes / 1e3) : sprintf('%.1f MB', $bytes / 1e6) }
 
-sub psql_of { my ($member) = @_; return as_user($member->{user}, $member->psql) }
-
-sub revision_of
+# Why new contents must not take the place of old ones; false if they are only a later state.
+sub objection
 {
-	my ($option) = @_;
-	my $revision = $option->{revision} // return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
-	fail('--bump and --revision do not go together') if $option->{bump};
-	fail('--revision is "keep", "bump" or a number') if $revision !~ /\A(?:keep|bump|[1-9]\d{0,17})\z/a;
-	return $revision;
+	my ($old, $new) = @_;
+	return 'is not a backup that this command can read' if $old->{unknown} || $new->{unknown};
+	return 'is of another cluster' if !$old->has_cluster_of($new);
+	return 'has a later state' if ($old->{revision} <=> $new->{revision} || ($old->{index} // 0) <=> ($new->{index} // 0)) > 0;
+	return $old->{keys} && !$new->{keys} && 'has keys, and the store has none';
 }
 
-# Open a backup, and check it.  A pipe can be read only once.
-my %opened;
-sub checked
+# Before a draft replaces a file that may be worth more, give that another name.  A nightly script
+# must not fail for it.  What was set aside earlier gives way by the same rule.
+sub set_aside
 {
-	my ($name) = @_;
-	return $opened{$name} if $opened{$name};
-	local @SIG{qw(INT TERM HUP)} = (sub { fail('nothing was restored') }) x 3;
-	my $file = PgQuorum::Snapshot::open_file($name);
-	$file->{verdict} = PgQuorum::Snapshot::check($file);
-	return $opened{$name} = $file;
+	my ($name, $draft) = @_;
+	return if -l $name || !-s $name;
+	my ($old, $new) = map { PgQuorum::Contents->of_path($_) } $name, $draft;
+	my $objection = objection($old, $new) or return;
+	my ($kept, $number) = ("$name.kept", 1);
+	$kept = "$name.kept" . ++$number while lstat($kept) && (!-f _ || !-o _ || objection(PgQuorum::Contents->of_path($kept), $old));
+	remove_file($kept);
+	link_file($name, $kept);
+	warning("the earlier \"$name\" $objection, so it is kept as \"$kept\"\n  earlier: " . $old->in_words . "\n  now:     " . $new->in_words);
+	return;
+}
+
+# Save the store in a file, a pipe, or the standard output for "-".  Only the owner may read a
+# new file: it has all values, and the hashes of the passwords.
+sub save
+{
+	my ($member, $name) = @_;
+	my $stream = sub { PgQuorum::Export::stream($member, @_, errors => \&relay) };
+	if ($name eq '-' || $name eq '/dev/stdout')
+	{
+		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if -t 1;
+		keep_stdout_for_data();
+		return $stream->('to the standard output', \*STDOUT);
+	}
+	fail("\"$name\" is a folder", 'Name a file in it.') if -d $name;
+	# a pipe or a device must not be replaced
+	if (-e $name && !-f $name || $name =~ m{\A/dev/fd/})
+	{
+		# anybody may have put it into a folder such as /tmp, to get the backup
+		my $owner = (lstat($name))[4] // -1;
+		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
+		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
+		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
+		my $bytes = $stream->("\"$name\"", $pipe);
+		close($pipe) or fail("could not write \"$name\": $!");
+		return $bytes;
+	}
+	PgQuorum::Lock::take(dirname($name) . '/.' . basename($name) . '.lock', "another backup to \"$name\"");
+	my $bytes;
+	my $fill = sub { my ($out, $draft) = @_; $bytes = $stream->("\"$name\"", $out); set_aside($name, $draft); return 1 };
+	replace_files({ name => $name, mode => 0600, content => $fill }) or fail("could not write \"$name\": $!");
+	sync_paths(dirname($name));
+	return $bytes;
 }
 
 sub backup
@@ -48,56 +87,8 @@ sub backup
 	my ($member, undef, $name) = @_;
 	$member->must_run;
 	local @SIG{qw(INT TERM HUP)} = (sub { fail('the backup was interrupted') }) x 3;
-	sum_up('Saved ' . size_in_words(PgQuorum::Snapshot::save($name, psql_of($member))) . '.');
+	sum_up('Saved ' . size_in_words(save($member, $name)) . '.');
 	return;
-}
-
-sub load
-{
-	my ($member, $option, $name) = @_;
-	my $file = checked($name);
-	PgQuorum::Import::load($file, revision_of($option), $option->{replace}, psql_of($member));
-	sum_up('Restored ' . size_in_words($file->{size}) . '.');
-	return;
-}
-
-sub restore
-{
-	my (undef, $option, $name) = @_;
-	revision_of($option);
-	my $member = $option->{check} ? undef : PgQuorum::Choose::member($option)->must_run;
-	my $file   = checked($name);
-	return say_line("\"$file->{name}\" $file->{verdict}: $file->{size} bytes") if $option->{check};
-	# a script may have the terminal as its input without anybody to answer
-	if ($option->{replace} && isatty(0) && isatty(1) && isatty(2))
-	{
-		plan("All keys, users and roles of the store will be replaced by those in \"$name\", on all members.");
-		confirm($option, otherwise => 'nothing was restored');
-	}
-	return load($member, $option, $name);
-}
-
-# What "create" can refuse before it makes anything
-sub check_for_new
-{
-	my ($option) = @_;
-	defined $option->{restore} or fail("--$_ needs --restore") for grep { defined $option->{$_} } qw(bump revision);
-	return revision_of($option);
-}
-
-# Load the file of --restore into the first member of a cluster, which serves no client until
-# then.  Can be repeated if it was interrupted.
-sub fill_new
-{
-	my ($member, $option) = @_;
-	my $is_for_file = $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
-	fail("member \"$member->{name}\" was begun " . ($is_for_file ? 'with' : 'without') . ' --restore',
-		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.") if $is_for_file xor defined $option->{restore};
-	return unless $is_for_file;
-	my ($status, $output) = $member->execute('SELECT quorum.revision()');
-	return if $status == 0;
-	fail('the member is not ready for the restore', $output =~ s/\s+\z//r) if $output !~ /not loaded yet/;
-	return load($member, $option, $option->{restore});
 }
 
 1;

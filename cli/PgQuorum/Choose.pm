@@ -13,7 +13,9 @@ use File::Spec;
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Launcher::Instance;
+use PgQuorum::Lock;
 use PgQuorum::Member;
+use PgQuorum::Unit;
 
 # The member of "pg_quorum etcd" that is meant, if any.  Those that this command has made come first.
 sub launched
@@ -35,6 +37,27 @@ sub launched
 
 sub member { my ($option) = @_; return launched($option) // PgQuorum::Member->find($option->{name}) }
 
+sub lock_name
+{
+	my ($home, $name, $user) = @_;
+	return PgQuorum::Lock::take("$home/.$name.lock", "another command for member \"$name\"", user => $user, lasts => "$home/$name/member");
+}
+
+# The same, as it is when no other command changes it any more
+sub locked
+{
+	my ($option) = @_;
+	my $member = member($option);
+	if ($member->is_launched)
+	{
+		PgQuorum::Lock::take($member->shown . '/command.lock', "another command for member \"$member->{name}\"", user => $member->{user}, lasts => $member->shown);
+		return $member;
+	}
+	# whoever has asked systemd holds the lock
+	lock_name($member->folder, @$member{qw(name user)}) if !PgQuorum::Unit::is_caller($member);
+	return PgQuorum::Member->find($member->{name});
+}
+
 # The member that this command makes, or has begun to make.
 sub new_member
 {
@@ -42,6 +65,8 @@ sub new_member
 	my $name = $option->{name} // fail('the member needs a name', 'Add --name, for example --name n1.');
 	# it becomes a part of file names
 	fail("\"$name\" cannot be the name of a member", 'Use at most 200 letters, digits, dots, hyphens and underscores.') unless $name =~ /^\w[\w.-]{0,199}\z/;
+	make_folder(PgQuorum::Member::home(), 0755);
+	lock_name(PgQuorum::Member::home(), $name, 'postgres');
 	if (grep { $_ eq $name } PgQuorum::Member::names())
 	{
 		my $member = PgQuorum::Member->find($name);
@@ -56,11 +81,8 @@ sub new_member
 		  defined $option->{port} && $option->{port} != $member->{port} ? 'port' : undef;
 		fail("member \"$name\" has the $changed $member->{$changed}", $changed eq 'address' && $member->is_made ?
 			  'To move it, run "pg_quorum move --address".' : "To begin anew, run \"pg_quorum destroy --name $name\" first.") if $changed;
-		warning("--$_ is not used: member \"$name\" has \"$member->{$_}\"")
-		  for grep { $option->{$_} && File::Spec->rel2abs($option->{$_}) ne File::Spec->rel2abs($member->{$_}) } qw(bin data);
-		warning("--client-url is not used: member \"$name\" has its settings; \"pg_quorum renew --client-url\" changes them")
-		  if $option->{'client-url'} && $member->is_made
-		  && index(read_file($member->config_folder . '/pg_quorum.conf', $member->{user}), "'$option->{'client-url'}'") < 0;
+		fail("member \"$name\" exists already, with --$_ \"$member->{$_}\"", "Repeat this command without --$_.")
+		  for grep { $option->{$_} && File::Spec->rel2abs($option->{$_}) ne $member->{$_} && !is_same_file($option->{$_}, $member->{$_}) } qw(bin data);
 		return $member;
 	}
 	return describe($option);

@@ -55,6 +55,8 @@ our %OPTIONS = (
 my %for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
 my $as_etcd        = 'Start and stop that process as you would etcd.';
 
+my $without_arguments = sub { @_ == 1 };
+
 # The commands, in the order of the help
 #
 #   name       the word after "pg_quorum"
@@ -65,7 +67,10 @@ my $as_etcd        = 'Start and stop that process as you would etcd.';
 #   options    those besides --name and --data, which every command has
 #   help       texts for options, in place of the general ones
 #   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
-#   member     "new" if the command makes one, "none" if it needs none or chooses it itself
+#   member     "new" if the command makes one, "none" if it needs none or chooses it itself,
+#              "to change" if it needs none to look
+#   looks      it changes nothing, and so does not wait for the member's lock; or a function of
+#              the options and arguments that tells
 #   not_etcd   if it is not for a member of "pg_quorum etcd": what to do in its place.  Such a
 #              command changes the machine, so only root can run it for a member of root.
 #   raw        the command line after --name and --data is another program's
@@ -77,26 +82,26 @@ our @COMMANDS = (
 		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
 		about   => 'Prints what the other machines have to run.',
-		options => [qw(address port client-url anonymous bin restore bump revision)],
+		options => [qw(address port client-url anonymous bin restore bump revision yes)],
 		help    => \%for_new_member,
 		member  => 'new',
-		run     => 'Actions::create',
+		run     => 'Create::create',
 	},
 	{
 		name      => 'join',
 		summary   => 'make a member that joins the cluster of the one at ADDRESS',
 		about     => 'Asks for the token that "create" or "token" has printed, or takes it from PG_QUORUM_TOKEN.',
 		arguments => ['[ADDRESS]'],
-		options   => [qw(address port client-url anonymous bin learner)],
+		options   => [qw(address port client-url anonymous bin learner yes)],
 		help      => \%for_new_member,
 		member    => 'new',
-		run       => 'Actions::join_cluster',
+		run       => 'Create::join_cluster',
 	},
 	{
 		name     => 'token',
 		summary  => 'let other machines join within an hour',
 		not_etcd => 'Add a member with "etcdctl member add".',
-		run      => 'Actions::invite',
+		run      => 'Actions::token',
 	},
 	{
 		name     => 'status',
@@ -104,6 +109,7 @@ our @COMMANDS = (
 		summary  => 'say whether the cluster works, and show its members',
 		options  => ['json'],
 		statuses => { 0 => 'the cluster works', 1 => 'the command could not run', 2 => 'the cluster does not work', 3 => 'this member cannot tell' },
+		looks    => 1,
 		run      => 'Doctor::status',
 	},
 	{
@@ -124,6 +130,7 @@ our @COMMANDS = (
 		summary => "print the address of the member's web page",
 		about   => 'The console shows the cluster, keys, events, locks and users. It is off until --mode switches it on, for this member.',
 		options => ['mode'],
+		looks   => sub { !$_[0]{mode} },
 		run     => 'Console::show',
 	},
 	{
@@ -132,6 +139,7 @@ our @COMMANDS = (
 		about     => 'What follows --name and --data is passed to psql.',
 		arguments => ['[ARG...]'],
 		raw       => 1,
+		looks     => 1,
 		run       => 'Actions::psql',
 	},
 	{
@@ -144,6 +152,7 @@ our @COMMANDS = (
 	{
 		name     => 'stop',
 		summary  => 'stop the member',
+		options  => ['yes'],
 		not_etcd => $as_etcd,
 		run      => 'Actions::stop',
 	},
@@ -160,6 +169,7 @@ our @COMMANDS = (
 		summary   => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
 		about     => 'FILE can be "-" for the standard output. A member that reaches no majority saves its own state, with a warning.',
+		looks     => 1,
 		run       => 'Backup::backup',
 	},
 	{
@@ -169,14 +179,17 @@ our @COMMANDS = (
 		about     => 'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, also compressed or in an archive of tar; '
 		  . '"-" is the standard input.',
 		options   => [qw(replace bump revision check yes)],
-		member    => 'none',
-		run       => 'Backup::restore',
+		member    => 'to change',
+		looks     => sub { $_[0]{check} },
+		run       => 'Restore::restore',
 	},
 	{
 		name    => 'history',
 		summary => 'show or choose how much history the cluster keeps',
-		about   => 'AMOUNT is a time such as 30m, 12h or 7d, a number such as "10000 revisions", or "all".',
+		about   => 'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
+		options   => ['yes'],
+		looks     => $without_arguments,
 		run       => 'History::command',
 	},
 	{
@@ -188,6 +201,7 @@ our @COMMANDS = (
 		arguments => ['[NAME]'],
 		options   => [qw(privileges password new-password certificate drop yes)],
 		not_etcd  => 'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
+		looks     => $without_arguments,
 		run       => 'Roles::command',
 	},
 	{
@@ -198,6 +212,7 @@ our @COMMANDS = (
 		arguments => ['[URL]'],
 		options   => ['anonymous'],
 		not_etcd  => 'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
+		looks     => $without_arguments,
 		run       => 'Serve::serve',
 	},
 	{

@@ -10,7 +10,7 @@ package PgQuorum::Common;
 use strict;
 use warnings;
 use Exporter 'import';
-use Fcntl qw(O_RDONLY O_NONBLOCK);
+use Fcntl qw(O_RDONLY O_RDWR O_NONBLOCK);
 use File::Basename 'dirname';
 use File::Path 'remove_tree';
 use IO::Handle;
@@ -20,8 +20,8 @@ use PgQuorum::Child;
 use PgQuorum::Files;
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_text say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data close_output
-  as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in remove_file remove_folder
+our @EXPORT = qw(say_text say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data keep_stdin_for_data close_output
+  as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in is_same_file link_file remove_file remove_folder
   wait_for user_name REQUIRE_EXTENSION);
 
 # This must come before SQL that uses the schema quorum.  While the extension does not exist,
@@ -46,8 +46,16 @@ sub now { return clock_gettime(CLOCK_MONOTONIC) }
 # When the command began its work
 my $begun = now();
 
-# From now on, all messages go to the standard error.
-sub keep_stdout_for_data { $messages = \*STDERR; return }
+# All messages go to the standard error: from now on, or while a function runs.
+sub keep_stdout_for_data
+{
+	my ($function) = @_;
+	$messages = \*STDERR;
+	return if !$function;
+	$function->();
+	$messages = \*STDOUT;
+	return;
+}
 
 # An error of the standard error can show only in the exit status.  Whoever has closed it wants no messages.
 my $has_lost_message;
@@ -91,8 +99,31 @@ sub fail
 	exit 1;
 }
 
+# The standard input has a backup or a token, so a person can answer only at the terminal itself.
+my $has_data_in;
+sub keep_stdin_for_data { $has_data_in = 1; return }
+
+# The handles for the question and the answer, if a person can be asked.  A job in the background
+# has another process group, or, if a script has started it, ignores Ctrl-\.
+sub terminal
+{
+	return if !-t STDIN && (!$has_data_in || ($SIG{QUIT} // '') eq 'IGNORE');
+	# "su -c" leaves only the standard handles
+	sysopen(my $terminal, '/dev/tty', O_RDWR) or return -t STDIN ? (\*STDERR, \*STDIN) : ();
+	return POSIX::tcgetpgrp(fileno($terminal)) == getpgrp() ? ($terminal, -t STDIN ? \*STDIN : $terminal) : ();
+}
+
+# What has gone to a file or a pipe is shown again with the question.
+my $unseen = '';
+
 # Say what the command is going to do, in whole sentences.
-sub plan { my (@sentences) = @_; say_line($_) for @sentences; return }
+sub plan
+{
+	my (@sentences) = @_;
+	say_line($_) for @sentences;
+	$unseen .= join('', map { "$_\n" } @sentences) if !-t $messages;
+	return;
+}
 
 # A line of the standard input, without spaces around it.  Only a terminal gets the question.
 sub read_answer
@@ -108,15 +139,22 @@ sub read_answer
 #
 #   name       the member's name, if the person must type that in place of "yes"
 #   from_pipe  take the answer from the standard input even if that is no terminal
+#   optional   go on if nobody is at a terminal
 #   otherwise  the message if the command may not go on
 sub confirm
 {
 	my ($option, %how) = @_;
 	return if $option->{yes};
 	my $refusal = $how{otherwise} // 'nothing was changed';
-	my $is_asked = -t STDIN;
-	my $answer = $is_asked || $how{from_pipe} ? read_answer(defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ') : '';
-	fail("$refusal: there is no terminal to ask at", 'Add --yes to go on without the question.') if !$is_asked && $answer eq '';
+	my ($screen, $keyboard) = terminal();
+	return if !$screen && $how{optional};
+	clear_progress();
+	my $question = $unseen . (defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ');
+	$unseen = '';
+	write_all($screen, $question) or fail("could not write to the terminal: $!") if $screen;
+	$keyboard //= \*STDIN if $how{from_pipe} && !-t STDIN;
+	my $answer = ($keyboard && readline($keyboard) // '') =~ s/^\s+|\s+\z//gr;
+	fail("$refusal: there is no terminal to ask at", 'Add --yes to go on without the question.') if !$screen && $answer eq '';
 	fail($refusal) unless defined $how{name} ? $answer eq $how{name} : $answer =~ /\Ay(?:es)?\z/i;
 	$begun = now();
 	return;
@@ -254,6 +292,17 @@ sub write_file
 	my ($name, $content, $mode, $user) = @_;
 	with_rights_of($user, sub { replace_files({ name => $name, content => $content, mode => $mode }) or fail("could not write \"$name\": $!") });
 	sync_paths(dirname($name));
+	return;
+}
+
+sub is_same_file { my ($one, $other) = @_; return -e $one && join(' ', (stat($one))[ 0, 1 ]) eq join(' ', (stat($other))[ 0, 1 ]) }
+
+# Give a file a second name.  Where there are no links, it loses the first.
+sub link_file
+{
+	my ($name, $other) = @_;
+	link($name, $other) or !$!{EEXIST} && rename($name, $other) or fail("could not keep \"$name\" as \"$other\": $!");
+	sync_paths(dirname($other));
 	return;
 }
 

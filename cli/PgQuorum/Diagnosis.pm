@@ -74,7 +74,7 @@ sub member_of_release
 {
 	my ($row) = @_;
 	return {
-		(map { ($_ => undef) } qw(reachable lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
+		(map { ($_ => undef) } qw(stays_learner reachable lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
 		address => $row->{conninfo}, role => $row->{is_leader} ? 'leader' : $row->{is_learner} ? 'learner' : 'follower' };
 }
 

@@ -54,9 +54,18 @@ sub folder { my ($self) = @_; return $self->{home} // home() }
 # Has root made it, while another user runs this command?
 sub is_foreign { my ($self) = @_; return $self->folder ne home() }
 
+sub must_be_made
+{
+	my ($self) = @_;
+	return if $self->is_made;
+	return fail("member \"$self->{name}\" is not complete", ($self->stage ? '' : "There is no instance in \"$self->{data}\". Mount its disk, if it has one. ")
+		  . 'Repeat the command that was interrupted.');
+}
+
 sub must_run
 {
 	my ($self) = @_;
+	$self->must_be_made;
 	fail("member \"$self->{name}\" is not running", 'Start it with "' . $self->start_command . '".') unless $self->is_running;
 	return $self;
 }
@@ -194,8 +203,8 @@ sub has_debris
 # PostgreSQL does not tell: it starts if it can use one of several addresses.  Sets $!.
 sub can_listen
 {
-	my ($self, $host) = @_;
-	return !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0);
+	my ($self, $host, $port) = @_;
+	return !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0);
 }
 
 # Save the description of a member that is going to be made.  From then on its data
@@ -389,9 +398,9 @@ sub control
 sub start
 {
 	my ($self) = @_;
+	$self->must_be_made;
 	PgQuorum::Certificates::install($self);
 	return if $self->is_running;
-	fail("member \"$self->{name}\" is not complete", 'Repeat the command that was interrupted.') if $self->stage =~ /initdb|destroy/;
 	run($self->{user}, undef, 'rm', '-f', $self->socket_folder . "/.s.PGSQL.$self->{port}.lock", "$self->{data}/postmaster.pid") if $self->has_stale_lock;
 	my $logged = -s $self->log_file || 0;
 	my ($status, $output) = PgQuorum::Unit::is_in_charge($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
@@ -465,11 +474,13 @@ sub result
 	return fail("$outcome: " . ($cause // $output =~ s/\s+\z//r), $hint || undef);
 }
 
+sub set_up { my ($self) = @_; return $self->sql(MANAGED_ROLES . SETUP) }
+
 # Create the extension, and wait until the member takes part in its cluster.
 sub settle
 {
 	my ($self) = @_;
-	$self->sql(MANAGED_ROLES . SETUP);
+	$self->set_up;
 	$self->await_leader(60);
 	return;
 }

@@ -1,4 +1,4 @@
-# PgQuorum::Snapshot - backups as files: open one, check one, save one.
+# PgQuorum::Snapshot - backups as files: open one, check one, read one.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,12 +10,9 @@ package PgQuorum::Snapshot;
 use strict;
 use warnings;
 use Digest::SHA;
-use Fcntl qw(:DEFAULT :flock S_IWOTH);
-use File::Basename 'dirname';
-use PgQuorum::Child;
+use Fcntl ':flock';
 use PgQuorum::Common;
 use PgQuorum::Copy;
-use PgQuorum::Files;
 use PgQuorum::Unpack;
 
 # A bbolt database has this number at this offset, and consists of whole blocks.
@@ -32,42 +29,6 @@ my $FRAMED_MAGIC = "PGQSNAP\001";
 my $SEGMENT_MAGIC = "PGQWAL\001";
 
 use constant PROLOGUE => 'SET search_path = pg_catalog; ' . REQUIRE_EXTENSION;
-
-# In the catalog of the first release, quorum.export() has no argument "format".
-my $REQUIRE_FORMAT = <<'SQL';
-DO $$ BEGIN
-  IF to_regprocedure('quorum.export()') IS NOT NULL THEN
-    RAISE EXCEPTION 'this version of the extension cannot save snapshot files' USING HINT = 'Run ALTER EXTENSION pg_quorum UPDATE.';
-  END IF;
-END $$;
-SQL
-
-# A backup is wanted most when the majority is lost.
-my $CHOOSE_STATE = <<'SQL';
-SET pg_quorum.request_timeout = '5s';
-SET backup.serializable = off;
-DO $$ DECLARE
-  cause text;
-  own bigint;
-BEGIN
-  FOR attempt IN 1 .. 12 LOOP
-    BEGIN
-      PERFORM quorum.revision();
-      RETURN;
-    EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
-      cause := SQLERRM;
-    END;
-    -- with a leader, the cluster is only slow
-    EXIT WHEN (SELECT leader IS NULL FROM quorum.status);
-  END LOOP;
-  own := quorum.revision(serializable => true);
-  SET backup.serializable = on;
-  RAISE WARNING 'this member reaches no majority, so the backup has its own state, of revision %', own
-    USING DETAIL = format('Other members may have later writes.  The cause: %s.', cause),
-      HINT = 'If several members have survived, keep the backup with the highest revision.';
-END $$;
-SET pg_quorum.request_timeout = '10min';
-SQL
 
 # The folder "member" of etcd, given that or the data folder
 sub member_folder
@@ -118,6 +79,7 @@ sub open_file
 	return PgQuorum::Unpack::is_archive($head) && !is_snapshot($head) ? open_archive($name, $in) : $file;
 }
 
+sub is_framed { my ($head) = @_; return index($head, $FRAMED_MAGIC) == 0 }
 sub is_snapshot { my ($head) = @_; return $head =~ /\A(?:\Q$FRAMED_MAGIC\E|.{$MAGIC_AT}\Q$MAGIC\E)/s }
 
 # Call a function for each piece of the first bytes of the file.
@@ -140,7 +102,7 @@ sub each_chunk
 sub needed_bytes
 {
 	my ($file, $head) = @_;
-	return $file->{size} - $file->{size} % $BLOCK_BYTES + $DIGEST_BYTES if substr($head, 0, length($FRAMED_MAGIC)) eq $FRAMED_MAGIC;
+	return $file->{size} - $file->{size} % $BLOCK_BYTES + $DIGEST_BYTES if is_framed($head);
 	# the first meta page has the size of a page, and their number
 	return unpack('x24 V', $head) * unpack('x56 Q<', $head);
 }
@@ -168,58 +130,6 @@ sub check
 	defined read($file->{in}, my $digest, $DIGEST_BYTES) or fail("could not read \"$file->{name}\": $!");
 	fail("\"$file->{name}\" is damaged: its digest does not match its contents") if $sha->digest ne $digest;
 	return 'is whole';
-}
-
-# Write the store to a handle, and return the number of bytes.  The command is psql with its options.
-sub stream
-{
-	my ($target, $out, @psql) = @_;
-	my $export = q{quorum.export(serializable => current_setting('backup.serializable')::boolean, format => 'etcd')};
-	my ($sha, $tail, $bytes) = (Digest::SHA->new(256), '', 0);
-	my $take = sub {
-		my ($line) = @_;
-		chomp $line;
-		my $piece = pack('H*', $line);
-		write_all($out, $piece) or fail("could not write $target: $!");
-		$tail .= $piece;
-		$sha->add(substr($tail, 0, -$DIGEST_BYTES, ''));
-		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
-	};
-	my @queries = (PROLOGUE, $REQUIRE_FORMAT, $CHOOSE_STATE, "COPY (SELECT encode($export, 'hex')) TO STDOUT");
-	my $child   = PgQuorum::Child->start([ @psql, '-q', map { ('-c', $_) } @queries ], output => $take, errors => \&relay, lines => 1);
-	$child->finish == 0 or fail($bytes ? 'the backup is not complete' : 'nothing was saved', $child->error);
-	fail('the backup is damaged: its digest does not match its contents') if $sha->digest ne $tail;
-	return $bytes;
-}
-
-# Save the store in a file, a pipe, or the standard output for "-".  Only the owner may read a
-# new file: it has all values, and the hashes of the passwords.
-sub save
-{
-	my ($name, @psql) = @_;
-	if ($name eq '-' || $name eq '/dev/stdout')
-	{
-		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if -t 1;
-		keep_stdout_for_data();
-		return stream('to the standard output', \*STDOUT, @psql);
-	}
-	fail("\"$name\" is a folder", 'Name a file in it.') if -d $name;
-	# a pipe or a device must not be replaced
-	if (-e $name && !-f $name || $name =~ m{\A/dev/fd/})
-	{
-		# anybody may have put it into a folder such as /tmp, to get the backup
-		my $owner = (lstat($name))[4] // -1;
-		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
-		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
-		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
-		my $bytes = stream("\"$name\"", $pipe, @psql);
-		close($pipe) or fail("could not write \"$name\": $!");
-		return $bytes;
-	}
-	my $bytes;
-	replace_files({ name => $name, mode => 0600, content => sub { $bytes = stream("\"$name\"", $_[0], @psql) } }) or fail("could not write \"$name\": $!");
-	sync_paths(dirname($name));
-	return $bytes;
 }
 
 # The last two segments of the WAL in the data folder of etcd, as quorum.import() takes them.

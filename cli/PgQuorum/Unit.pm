@@ -94,13 +94,11 @@ sub remove
 	return;
 }
 
-# Must this process ask systemd?  Not if it is the unit's own command.
-sub is_in_charge
-{
-	my ($member) = @_;
-	my $name = name($member);
-	return has_systemd() && ($member->{cluster} || -f file($member)) && read_file('/proc/self/cgroup') !~ m{/\Q$name\E$}m;
-}
+# Is this process the unit's own command?
+sub is_caller { my ($member) = @_; return has_systemd() && read_file('/proc/self/cgroup') =~ m{/\Q${\ name($member)}\E$}m }
+
+# Must it ask systemd?
+sub is_in_charge { my ($member) = @_; return has_systemd() && ($member->{cluster} || -f file($member)) && !is_caller($member) }
 
 # Start the server, which does not run.  Returns what capture() does.
 sub start

@@ -88,6 +88,7 @@ sub contents
 	my $in = $name eq '-' ? IO::File->new_from_fd(\*STDIN, '<') : IO::File->new($name, O_RDONLY);
 	$in or fail("could not open \"$name\": $!");
 	binmode($in);
+	keep_stdin_for_data() if $name =~ m{\A(?:-|/dev/stdin|/dev/fd/0)\z};
 	$in = keep_pipe($name, $in) if !-f $in;
 	my $head = head_of($name, $in);
 	my ($program) = grep { $head =~ $MAGIC_OF{$_} } keys %MAGIC_OF;

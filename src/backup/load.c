@@ -79,6 +79,7 @@ struct Load
 	/* an item that did not fit in the previous chunk */
 	bool		have_item;
 	BoltItem	item;
+	bool		has_all_passwords;
 	int			lost_passwords;
 	List	   *requests;		/* packed commands, ProtobufCBinaryData * */
 	int			next_request;
@@ -333,6 +334,23 @@ load_policy(Load *load, List **commands)
 	return bolt_reader_wrong(load->reader);
 }
 
+/*
+ * Release ca28a80 left out passwords without a bcrypt hash, so that their users
+ * look as if they never had one.  Only later files have keys of pg_quorum.
+ */
+static bool
+has_all_passwords(Load *load)
+{
+	BoltItem	item;
+	bool		found = false;
+
+	bolt_reader_bucket(load->reader, BUCKET_META);
+	while (bolt_reader_next(load->reader, &item))
+		found |= bytes_are(item.key, item.key_len, KEY_LABEL) ||
+			bytes_begin_with((const char *) item.key, item.key_len, KEY_POLICY);
+	return found;
+}
+
 static bool
 is_auth_enabled(Load *load)
 {
@@ -439,9 +457,10 @@ add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	if (!password_verifier_is_valid((char *) user->password.data,
 									user->password.len))
 	{
-		user->password.len = 0;
-		if (user->options == NULL || !user->options->no_password)
+		if ((user->password.len > 0 || !load->has_all_passwords) &&
+			(user->options == NULL || !user->options->no_password))
 			load->lost_passwords++;
+		user->password.len = 0;
 	}
 	quorum__copy_auth__init(auth);
 	auth->kind = QUORUM__COPY_AUTH__KIND__USER;
@@ -599,6 +618,7 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 	quorum__copy_chunk__init(chunk);
 	if (load->phase == LOAD_HEADER)
 	{
+		load->has_all_passwords = has_all_passwords(load);
 		wrong = fill_header(load, chunk);
 		load->phase++;
 		return wrong != NULL ? wrong : bolt_reader_wrong(load->reader);

@@ -45,6 +45,7 @@
 #include "util/clock.h"
 #include "leasepb.pb-c.h"
 #include "address/address.h"
+#include "member/shmem/open_store.h"
 #include "store/auth/auth.h"
 #include "store/copy/copy.h"
 #include "store/auth/password.h"
@@ -415,6 +416,19 @@ add_meta(Save *save)
 
 		add_small(save, IN_ALARM, alarm, len, "", 0);
 	}
+}
+
+static void
+add_label(Save *save)
+{
+	uint64	   *label = palloc(4 * sizeof(uint64));
+
+	label[0] = pg_hton64(member_stored_cluster_id());
+	label[1] = pg_hton64(save->meta->applied_index);
+	label[2] = pg_hton64(save->meta->revision);
+	label[3] = pg_hton64(save->meta->live_keys);
+	add_small(save, IN_META, KEY_LABEL, strlen(KEY_LABEL), label,
+			  4 * sizeof(uint64));
 }
 
 static void
@@ -798,6 +812,7 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 	foreach(cell, store_read_member_records(tree))
 		add_member(save, lfirst(cell));
 	add_meta(save);
+	add_label(save);
 	add_policy(save, with_logins ? policy_read_logins(tree) : NIL);
 	for (i = 0; i < BUCKETS; i++)
 		qsort(save->small[i].items, save->small[i].n, sizeof(SmallItem),

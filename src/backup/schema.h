@@ -59,6 +59,12 @@
 #define KEY_LOGIN				KEY_POLICY "login/"
 
 /*
+ * For cli/PgQuorum/Contents.pm, four numbers: the cluster's id, the applied
+ * index, the revision, and the number of keys.
+ */
+#define KEY_LABEL				"pg_quorum.label"
+
+/*
  * A snapshot is a database followed by its SHA-256 digest.  A database consists
  * of whole blocks, so the size tells whether there is a digest.
  */

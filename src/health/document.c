@@ -171,6 +171,8 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_text(out, "role", role_of(d, member));
 	put_answer(out, "reachable", member->reachable);
 	put_answer(out, "is_self", member->is_self ? ANSWER_YES : ANSWER_NO);
+	put_answer(out, "stays_learner", member->record->is_learner &&
+			   !member->record->promote ? ANSWER_YES : ANSWER_NO);
 	put_number(out, "lag",
 			   heard && d->leader != NULL && report->lag_term == d->status.term,
 			   report->lag);

@@ -129,7 +129,7 @@ sql_begin_import_read(bool serializable)
 					 errhint("Pass serializable => true to read the state this standby has.")));
 		member_read_barrier(-1);
 	}
-	else if (!RecoveryInProgress())
+	else if (IsUnderPostmaster && !RecoveryInProgress())
 	{
 		member_await_start();
 		if (unlikely(member_is_quarantined()) && proxy_is_client())

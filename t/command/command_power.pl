@@ -90,7 +90,7 @@ my @cases = (
 	[ restore => sub { alone(); $host->pg_quorum(qw(backup /srv/copy)); sql("SELECT quorum.put('kept', 'no')"); qw(restore --replace /srv/copy) },
 		\&has_data ],
 	[ authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) }, sub { tls('ca.crt') ne $before && is_whole() } ],
-	[ destroy => sub { alone(); qw(destroy --yes) }, sub { $host->must('find /etc/pg_quorum /etc/postgresql /var/lib -type f') eq '' } ],
+	[ destroy => sub { alone(); qw(destroy --yes) }, sub { $host->must('find /etc/pg_quorum /etc/postgresql /var/lib -type f ! -name "*.snapshot*" ! -name ".*.lock"') eq '' } ],
 	[ join => sub { clear(); $token = $first->token; ('join', new_member(), $first->ipv4) },
 		sub { is_whole() && members('count(*)') == 2 } ],
 	[ move => sub { joined(); $address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4; (qw(renew --address), $address) },

@@ -366,7 +366,7 @@ for my $release (@releases)
 	users_objects_work($node, "$name, not updated");
 	watch_works($node, "$name, not updated");
 	is(output($node, 'SELECT error FROM quorum.peer_hash(2)'), '0', "$name, not updated: the hash for a peer");
-	my @save = ($^X, "-I$top/cli", '-MPgQuorum::Snapshot', '-e', 'PgQuorum::Snapshot::save(@ARGV)', $node->basedir . '/snapshot');
+	my @save = ($^X, "-I$top/cli", qw(-MPgQuorum::Backup -e), 'sub psql { shift; (@ARGV, @_) } PgQuorum::Backup::save(bless({}), shift)', $node->basedir . '/snapshot');
 	like((run_command([ @save, 'psql', '-X', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr('postgres') ]))[1],
 		$has_view ? qr/HINT:  Run \Q$update/ : qr/\A\z/, "$name, not updated: the command saves a snapshot or names the update");
 	my $dump_before = dump_of($node, 'postgres');

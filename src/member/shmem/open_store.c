@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "catalog/namespace.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
@@ -22,8 +23,10 @@
 #include "member/shmem/open_store.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
 #include "util/progress.h"
 #include "settings/settings.h"
+#include "storage/log/logring.h"
 #include "storage/open.h"
 #include "storage/storage.h"
 #include "store/read/meta.h"
@@ -126,4 +129,23 @@ member_awaits_copy(Relation store)
 {
 	return member_published_revision() == 0 && store_is_formatted(store) &&
 		store_read_meta(store)->applied_index == 0;
+}
+
+uint64
+member_stored_cluster_id(void)
+{
+	MemberMeta	meta = {0};
+	uint64		term;
+	Relation	log;
+
+	member_get_identity(&meta.cluster_id, &meta.member_id, &term);
+	if (meta.cluster_id != 0)
+		return meta.cluster_id;
+	log = storage_open(STORAGE_LOG, AccessShareLock, true);
+	if (log == NULL)
+		return 0;
+	if (logring_is_formatted(log))
+		(void) logring_read_meta(log, &meta, sizeof(meta));
+	relation_close(log, AccessShareLock);
+	return meta.cluster_id;
 }

@@ -24,6 +24,9 @@ extern Relation member_open_store(void);
  */
 extern Relation member_open_store_if_any(void);
 
+/* The cluster that the store belongs to, also if no worker runs; 0: none */
+extern uint64 member_stored_cluster_id(void);
+
 /* Does quorum.mvcc contain a store yet?  Cheap enough for every read. */
 extern bool member_store_is_formatted(Relation store);
 

@@ -100,7 +100,6 @@ static ExportRun *
 begin_export(bool serializable, bool etcd)
 {
 	ExportRun  *run = palloc0(sizeof(ExportRun));
-	MemberStatus status;
 	StoreError	error;
 	Relation	store;
 
@@ -108,7 +107,6 @@ begin_export(bool serializable, bool etcd)
 	error = store_check_admin(store, sql_caller(store));
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
-	member_get_status(&status);
 	run->generation = store_generation(store);
 	store_lock_versions(store);
 	if (etcd)
@@ -117,7 +115,8 @@ begin_export(bool serializable, bool etcd)
 		run->save = save_begin(store, superuser(), collect_bytes, run);
 	}
 	else
-		run->copy = store_export_begin(store, status.cluster_id, SQL_VERSION);
+		run->copy = store_export_begin(store, member_stored_cluster_id(),
+									   SQL_VERSION);
 	sql_end_read(store);
 	return run;
 }
@@ -613,9 +612,11 @@ import_file(ImportRun *run, Load *load)
 	PG_END_TRY();
 	if (load_lost_passwords(load) > 0)
 		ereport(NOTICE,
-				(errmsg("%d users were imported without their passwords",
-						load_lost_passwords(load)),
-				 errdetail("This includes users that never had one."),
+				(errmsg_plural("%d user was imported without a password",
+							   "%d users were imported without their passwords",
+							   load_lost_passwords(load),
+							   load_lost_passwords(load)),
+				 errdetail("The file has no hash for them that this store accepts."),
 				 errhint("Set them with quorum.user_change_password().")));
 }
 
