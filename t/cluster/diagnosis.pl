@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use HTTP::Tiny;
 use JSON::XS;
 use List::Util 'all';
@@ -84,10 +85,11 @@ like(member($diagnosis, 1)->{address}, qr/\Ahost=127\.0\.0\.1 port=\d+\z/, 'an a
 is($diagnosis->{leader_changes}[-1]{leader}, $diagnosis->{leader}, 'the last change of leader');
 is($cluster->sql(3, "SELECT (quorum.diagnose() #>> '{leader_changes,0,time}')::timestamptz BETWEEN pg_postmaster_start_time() AND clock_timestamp()"),
 	't', 'and the time of the first');
-ok(finding($diagnosis, 'one-machine'), 'all members are on one machine');
+causes('one-machine', $diagnosis);
 is_deeply([ sort keys %{ by_gateway(3) } ], [ sort keys %$diagnosis ], 'the gateway has the same document');
 
 # The advice has its command when the leader has raised the cluster version.
+causes('history', sub { diagnose(3) });
 $cluster->sql(3, $cluster->wait_until('the advice about history', sub { (finding(diagnose(3), 'history') // {})->{command} }));
 says(3, 'true 1', 'the advice about history helps', sub { !finding($_[0], 'history') });
 $cluster->sql(3, "SELECT quorum.set_retention('all')");
@@ -101,6 +103,7 @@ for my $i (1 .. 3)
 				summary($diagnosis = diagnose($i)) eq 'true 0 link' && finding($diagnosis, 'link')->{text} =~ /"n2" and "n3"/;
 			}), "n$i: a broken link between the followers") or diag($json->encode($diagnosis));
 }
+causes('link', $diagnosis);
 $cluster->heal;
 says(1, 'true 1', 'the link is back');
 
@@ -110,6 +113,7 @@ ok( $cluster->wait_until('a link that is broken one way', sub {
 			$cluster->try_sql(3, "SELECT quorum.move_leader(CASE leader WHEN 'n2' THEN 'n3' ELSE 'n1' END) FROM quorum.status WHERE leader <> 'n1'");
 			finding($diagnosis = diagnose(2), 'leader-unreachable');
 		}), 'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
+causes('leader-unreachable', $diagnosis);
 $cluster->heal;
 says(2, 'true 1', 'it reaches the leader again');
 
@@ -119,18 +123,22 @@ says(2, 'true 1', 'it reaches the leader again');
 
 configure('pg_quorum.disk_reserve', '1000TB', 3);
 says(3, 'null null disk', 'its disk is full');
+causes('disk', sub { diagnose(3) });
 says(1, 'true 0 disk', 'the disk of another member is full', sub { finding($_[0], 'disk')->{text} =~ /"n3".*takes no part/ });
 configure('pg_quorum.disk_reserve', 0, 3);
 says(3, 'true 1', 'room on the disk helps');
 
 configure('full_page_writes', 'off', 3);
 $diagnosis = says(3, 'null null unsafe-setting', 'a setting is unsafe', sub { finding($_[0], 'durability') });
+causes('unsafe-setting', $diagnosis);
+causes('durability', $diagnosis);
 $cluster->sql(3, finding($diagnosis, 'durability')->{command});
 says(3, 'true 1', 'the advised one helps', sub { !finding($_[0], 'durability') });
 
 my $worker = $cluster->worker_pid(3, 'pg_quorum raft');
 $cluster->stop_asleep(3, $worker);
 says(3, 'null null worker-hangs', 'its raft worker hangs');
+causes('worker-hangs', sub { diagnose(3) });
 kill('CONT', $worker);
 says(3, 'true 1', 'and goes on');
 
@@ -145,6 +153,7 @@ my $folder = PostgreSQL::Test::Utils::tempdir();
 QuorumCluster::make_certificate($folder, 'gateway');
 configure('pg_quorum.cert_file', "$folder/cert.pem", 3);
 says(3, 'true 1 gateway-certificate', 'its certificate for clients expires soon');
+causes('gateway-certificate', sub { diagnose(3) });
 configure('pg_quorum.cert_file', '', 3);
 says(3, 'true 1', 'until it is taken away');
 
@@ -156,9 +165,11 @@ $cluster->sql(1, "SELECT count(quorum.put('large', repeat(i::text, 300000))) FRO
 my $size = $cluster->sql(1, 'SELECT size_in_use FROM quorum.status');
 configure('pg_quorum.quota_bytes', int($size * 1.15));
 $diagnosis = says(1, 'true 1 quota', 'the store is near its quota');
+causes('quota', $diagnosis);
 my $compact = finding($diagnosis, 'quota')->{command};
 configure('pg_quorum.quota_bytes', int($size * 0.7));
 $diagnosis = says(1, 'false 1 no-space', 'and above it');
+causes('no-space', $diagnosis);
 is_deeply($diagnosis->{alarms}, ['NOSPACE'], 'the alarm');
 configure('pg_quorum.quota_bytes', 0);
 $diagnosis = says(1, 'false 1 no-space', 'the alarm outlasts its cause', sub { finding($_[0], 'no-space')->{text} =~ /below/ });
@@ -178,12 +189,15 @@ configure('pg_quorum.quota_bytes', 0, 1);
 
 $cluster->make_member(4, "pg_quorum.initial_cluster_state = existing\nmax_worker_processes = 4\n");
 $diagnosis = says(4, 'null null joining workers', 'a joining member cannot tell, and lacks a worker', sub { finding($_[0], 'joining')->{text} =~ /has no member "n4"/ });
+causes('joining', $diagnosis);
+causes('workers', $diagnosis);
 is($diagnosis->{sentence}, 'This member has not joined yet, and cannot tell whether the cluster works.', 'and says so');
 is_deeply([ @$diagnosis{qw(revision members)} ], [ undef, [] ], 'it knows no revision and no member');
 $cluster->sql(4, finding($diagnosis, 'workers')->{command});
 $cluster->node(4)->stop;
 $cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninfo(1, 4) . "', learner => true)");
 $diagnosis = says(2, 'true 1 awaited', 'a member that has not come');
+causes('awaited', $diagnosis);
 $cluster->sql(2, finding($diagnosis, 'awaited')->{command});
 says(2, 'true 1', 'it is removed as advised');
 $cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninfo(1, 4) . "', learner => true)");
@@ -194,8 +208,10 @@ is($cluster->sql(4, q{SELECT current_setting('max_worker_processes')::int - coun
 	WHERE backend_type ~ '^pg_quorum (raft|flusher|notifier|gateway)|^logical'}), 't', 'the advice leaves room for the watchdog and the workers that run at times');
 $cluster->change_members(1, "quorum.member_promote('n4')");
 says(4, 'true 1 even-voters', 'four voters survive no more than three');
+causes('even-voters', sub { diagnose(4) });
 $cluster->change_members(1, "quorum.member_remove('n4')");
 $diagnosis = says(4, 'null null removed', 'a removed member cannot tell');
+causes('removed', $diagnosis);
 is(member($diagnosis, 1)->{reachable}, undef, 'nor whether the others run');
 $cluster->node(4)->stop;
 
@@ -218,6 +234,7 @@ for my $user (qw(root app))
 my $patroni = $cluster->node(1)->data_dir . '/patroni.dynamic.json';
 append_to_file($patroni, '{}');
 ok($cluster->wait_until('the findings', sub { finding(by_gateway(1, $token{root}), 'manager') }), 'root sees findings about the setup');
+causes('manager', sub { diagnose(1) });
 $diagnosis = by_gateway(1, $token{app});
 ok($diagnosis->{sentence} && !finding($diagnosis, 'manager'), 'another user sees the cluster, but not these');
 unlink($patroni) or die "could not remove $patroni: $!\n";
@@ -231,12 +248,16 @@ $cluster->set_links('freeze', $cluster->links_between([3], [ 1, 2 ]));
 for my $i (1, 2)
 {
 	$diagnosis = says($i, 'true 0 unreachable lost-member', 'a silent member', sub { !member($_[0], 3)->{reachable} });
+	causes('unreachable', $diagnosis);
+	causes('lost-member', $diagnosis);
 	is_deeply([ @{ member($diagnosis, 3) }{qw(lag round_trip_ms size)} ], [ undef, undef, undef ], 'nothing is known about it');
 }
 is($diagnosis->{sentence}, 'The cluster works, but does not survive another failure.', 'the sentence');
 
 $cluster->node(2)->stop('immediate');
 $diagnosis = says(1, 'false null no-quorum unreachable unreachable lost-majority', 'no quorum');
+causes('no-quorum', $diagnosis);
+causes('lost-majority', $diagnosis);
 like($diagnosis->{sentence}, qr/^The cluster does not work, or this member is cut off from it: it finds 1 of 3 voters working, and 2 are needed/, 'the sentence');
 is(finding($diagnosis, 'lost-majority')->{command}, 'SELECT quorum.new_cluster()', 'the way out is named');
 unlike($json->encode($diagnosis), qr/remove/, 'and no removal, which would need a quorum');
@@ -246,6 +267,7 @@ my $session = $cluster->session(1);
 $cluster->send_to($session, "BEGIN; LOCK TABLE quorum.mvcc; SELECT 'locked';");
 $cluster->hear($session, qr/locked/);
 says(1, 'null null trouble', 'a locked store delays no diagnosis', sub { finding($_[0], 'trouble')->{text} =~ /lock/ });
+causes('trouble', sub { diagnose(1) });
 $cluster->close_session($session);
 
 $cluster->stop('immediate');

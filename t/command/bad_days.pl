@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use Hosts;
 use HostServers qw(be_patient pg_ctl prevent_elections);
 use JSON::PP;
@@ -144,6 +145,7 @@ $bed->wait_until('the alarm', sub {
 		($n1->try_sql("SELECT coalesce(name, quorum.alarm_disarm()::text) FROM quorum.alarms WHERE alarm = 'CORRUPT'") // '') eq 'n3';
 	});
 configure_all('RESET pg_quorum.corrupt_check_interval');
+causes('corrupt', sub { $n1->try_sql('SELECT quorum.diagnose()') });
 bad_day('a member with other contents', $n1, 'corrupt', 2, about => 'n3', then => sub {
 		await_server($n3, has('removed'));
 		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)])), qr/\A0: /, 'it rejoins, as the finding says');
@@ -152,6 +154,7 @@ is($n3->sql("SELECT quorum.get('victim')"), 'the-true-value', 'it has the true v
 
 $n1->sql("SELECT quorum.member_update('n3', 'host=127.0.0.1 port=5440')");
 await_server($n1, has('loopback') . " AND d->>'works' = 'true'");
+causes('loopback', sub { $n1->try_sql('SELECT quorum.diagnose()') });
 bad_day('an address of the loopback', $n1, 'loopback', 1, address => $n3->address);
 
 $n3->power_cut;

@@ -13,6 +13,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Elections qw(allow_elections prevent_elections);
 use Etcd qw(etcdctl);
+use Findings 'causes';
 use HTTP::Tiny;
 use Lockers;
 use PostgreSQL::Test::Cluster;
@@ -195,6 +196,7 @@ set_clock(DAY);
 my $ahead = $cluster->leader;
 ok($cluster->wait_until('words about the time', sub { reason($odd) =~ /time of day is \d+ s behind that of member n$ahead/ }),
 	'the member whose time differs says so');
+causes('time-of-day', sub { $cluster->try_sql($odd, 'SELECT quorum.diagnose()') });
 like(HTTP::Tiny->new->get('http://' . $cluster->endpoint($odd) . '/health')->{content}, qr/"true".*time of day/, 'so does its health page');
 is(reason($_), '', "n$_ is well") for grep { $_ != $odd } @all;
 all_take_writes('one member has another time');

@@ -11,6 +11,7 @@ use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Elections qw(prevent_elections);
+use Findings 'causes';
 use HTTP::Tiny;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -86,6 +87,7 @@ note(sprintf('a put on the member with the slow disk takes %.1f ms', median($slo
 sub reason { return $cluster->sql($slow, "SELECT quorum.put('a', 'b') \\gset\nSELECT reason FROM quorum.status") }
 
 ok($cluster->wait_until('words about the disk', sub { reason() eq 'The disk is slow.' }), 'its status says that the disk is slow');
+causes('slow-disk', sub { reason(); $cluster->sql($slow, 'SELECT quorum.diagnose()') });
 like(HTTP::Tiny->new->get('http://' . $cluster->endpoint($slow) . '/health?serializable=true')->{content},
 	qr/"true".*The disk is slow/, 'so does its health page');
 is(scalar(() = slurp_file($cluster->node($slow)->logfile) =~ /LOG:  disk is slow/g), 1, 'and one line in its log');

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -51,6 +52,7 @@ sub start_copy
 	$copy->append_conf('postgresql.conf', 'port = ' . $copy->port);
 	$copy->start;
 	ok($cluster->wait_until('quarantine of the copy', sub { role($copy) eq 'quarantined' }), 'the copy is quarantined');
+	causes('quarantined', $copy->safe_psql('postgres', 'SELECT quorum.diagnose()'));
 	return $copy;
 }
 
@@ -64,6 +66,7 @@ sub is_refused
 	is($state, '55000', "$what: rejoin() fails");
 	like($message, qr/running member.*Remove this instance/s, "$what: and says why, and what to do");
 	is(role($copy), 'quarantined', "$what: the copy stops asking");
+	causes('copy', $copy->safe_psql('postgres', 'SELECT quorum.diagnose()'));
 	is($copy->safe_psql('postgres', "SELECT quorum.get('a', serializable => true)"), '1', "$what: and has its data");
 	$copy->restart;
 	ok($cluster->wait_until('quarantine after a restart', sub { role($copy) eq 'quarantined' }),

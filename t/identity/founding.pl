@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Damage;
+use Findings 'causes';
 use Psql;
 use QuorumCluster;
 use Test::More;
@@ -31,6 +32,7 @@ $cluster->start_proxies;
 $cluster->set_links('cut', '2>3');
 $cluster->make_member($_) for 1 .. 3;
 waits($cluster, 1, qr/no contact with all others: n2, n3\./, 'n1 has contact with both');
+causes('founding', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 waits($cluster, 2, qr/has no contact with: n3\./, 'n2 cannot reach n3');
 waits($cluster, 3, qr/has no contact with: n2\./, 'n3 does not get an answer of n2');
 

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use IO::Socket::INET;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -105,6 +106,7 @@ for my $sqlstate ('PQ001', 'PQ002')
 	is($cluster->sql($_, 'SELECT quarantined IS NULL FROM quorum.status'), 't', "$sqlstate: n$_ is not quarantined") for 1, 3;
 	ok($cluster->wait_until('a reason', sub { $cluster->sql(1, 'SELECT reason FROM quorum.status') =~ /address of member "n2" refuses this instance/ }),
 		"$sqlstate: the status names the refusal");
+	causes('refused', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 	kill('TERM', -$pid);
 	waitpid($pid, 0);
 	$cluster->sql(1, "SELECT quorum.member_update('n2', '$address')");

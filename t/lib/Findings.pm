@@ -3,7 +3,7 @@
 #   my $finding = causes('unreachable', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 #   causes('stopped', $output_of_doctor_json);
 #
-# t/manual/findings_caused.pl requires such a call for each finding, with the id written out.
+# t/manual/command_reference.pl requires such a call for each finding, with the id written out.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -1,4 +1,5 @@
 # The manual has the commands and options of pg_quorum, the flags of etcd, and the findings of doctor.
+# Each finding also has a test.
 #
 # Also in: quick
 #
@@ -50,5 +51,8 @@ my @findings = (
 	(map { text_of($_) =~ /(?:\b(?:finding_add|warn)\(d,|\bid =|\[TROUBLE_\w+\] =)\s*"(.*?)"/g } glob('src/health/*.c')),
 	(map { text_of($_) =~ /\bfinding\(\s*'(.*?)'/g } glob('cli/PgQuorum/*.pm')));
 agree([ map { quoted($_->[0]) } rows(text_of('docs/operate/trouble.md'), 'id') ], \@findings, 'findings');
+
+my %is_caused = map { ($_ => 1) } map { text_of($_) =~ /^[^#\n]*?\bcauses\(\s*'([\w-]+)'/mg } glob('t/*/*.pl');
+is(join(' ', grep { !$is_caused{$_}++ } sort @findings), '', 'a test causes each finding, with causes() of t/lib/Findings.pm');
 
 done_testing();

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use JSON::PP;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -75,6 +76,7 @@ like(as_app(2, $_), qr/FATAL: .*began with another prefix/, "a member that lacks
   "INSERT INTO quorum.keys (key, value) VALUES ('a', 'b')";
 ok($cluster->wait_until('the last attempt', sub { $cluster->advance_clock(1); log_of(2) =~ /could not update the roles in 5 attempts/ }, 180), 'the member gives up');
 my @given_up = says(2, 'logins', 1, qr/has stopped trying/);
+causes('logins', sub { $cluster->try_sql(2, 'SELECT quorum.diagnose()') });
 unlink($fault) or die "$fault: $!";
 follow(@given_up);
 says(2, $_, 0) for qw(logins prefix);
@@ -106,6 +108,8 @@ $cluster->sql(4, $cluster->extension);
 $cluster->await_vote(4);
 says(1, 'encoding', 1, qr/but LATIN1 on n4/);
 says(1, 'prefix', 5, qr/not set on n4/);
+causes('encoding', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
+causes('prefix', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 
 $cluster->node($_)->stop for 2 .. 4;
 is(($cluster->sql_error(1, "SET pg_quorum.request_timeout = '100ms'; ALTER ROLE app RESET quorum.prefix"))[0], '57P03', 'a change needs a quorum');

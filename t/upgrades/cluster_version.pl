@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -47,6 +48,7 @@ $cluster->agreed;
 ok(can_write($_), "n$_ can write in a mixed cluster") for @founders;
 ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is 3\.$/ }),
 	'the newer member names the older ones');
+causes('older-members', sub { $cluster->try_sql($a, 'SELECT quorum.diagnose()') });
 install($a, 0);
 $cluster->agreed;
 ok(can_write($a), 'it can go back');

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
 use IPC::Run;
 use JSON::PP;
 use PostgreSQL::Test::Cluster;
@@ -90,8 +91,10 @@ for my $release (@releases)
 	my $option = @names > 1 ? ' --name n1' : '';
 	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
 		qr/\AThe cluster works\b.*^ ${\ $names[-1] } .*^ +pg_quorum restart$option$/ms, 'it advises a restart');
+	causes('old-library', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
 	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
+	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
 	follow_advice($_, 'extension') for @names;
 	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
 
