@@ -77,6 +77,8 @@ SHLIB_LINK = $(libpq) $(PTHREAD_LIBS) -lcrypt
 # another extension could take the place of ours with the same name.
 PG_CFLAGS += -fno-semantic-interposition
 SHLIB_LINK += -Wl,-Bsymbolic
+# See src/util/reason.c.
+SHLIB_LINK += -Wl,--wrap=errfinish,--wrap=err_generic_string
 ifneq ($(strip $(PROTO)),)
 SHLIB_LINK += -lprotobuf-c
 endif

@@ -72,7 +72,7 @@ struct Dial
 
 /*
  * Remove what a verbose message has more than others: the SQLSTATE after the
- * severity, and a last line with the place in the server's source code.
+ * severity, and last lines with the reason and the place in the source code.
  * libpq has no other way to tell the SQLSTATE of a refused connection.
  */
 static void
@@ -80,6 +80,7 @@ take_sqlstate(char *message, char sqlstate[6])
 {
 	char	   *code = strstr(message, ":  ");
 	char	   *location = strrchr(message, '\n');
+	char	   *reason;
 
 	if (code == NULL || location == NULL || location < code ||
 		strspn(code + 3, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 5 ||
@@ -87,6 +88,8 @@ take_sqlstate(char *message, char sqlstate[6])
 		return;
 	strlcpy(sqlstate, code + 3, 6);
 	*location = '\0';
+	if ((reason = strstr(code, "\nCONSTRAINT NAME:  ")) != NULL)
+		*reason = '\0';
 	memmove(code + 3, code + 10, strlen(code + 10) + 1);
 }
 

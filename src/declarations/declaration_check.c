@@ -43,6 +43,7 @@
 #include "utils/syscache.h"
 
 #include "declarations.h"
+#include "util/reason.h"
 
 /* A function that has passed the check */
 typedef struct CheckedFunction
@@ -238,6 +239,7 @@ refuse(Oid function, const char *declaration)
 
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("old_extension"),
 			 errmsg("the library of pg_quorum %s does not know this declaration of %s",
 					SQL_VERSION, name),
 			 errdetail("It is declared as \"%s\".", declaration),

@@ -43,6 +43,7 @@
 #include "settings/settings.h"
 #include "vacate.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Is this one of our background workers, or a connection of another member? */
 static bool
@@ -160,6 +161,7 @@ vacate_check_login(const Port *port)
 		database_is_vacated())
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("database_busy"),
 				 errmsg("database \"%s\" is being moved, copied, renamed or dropped",
 						setting_database)));
 }

@@ -50,6 +50,7 @@
 #include "store/store.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* The position of "since" among the arguments of wait() */
 #define WAIT_SINCE		3
@@ -355,6 +356,7 @@ add_rows(const PGresult *result, void *arg)
 			if (ncolumns != function->desc->natts)
 				ereport(ERROR,
 						(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						 errreason("version_mismatch"),
 						 errmsg("the member has another version of pg_quorum"),
 						 errhint("Update the extension on all instances.")));
 			tuple = BuildTupleFromCStrings(function->columns, texts);
@@ -566,6 +568,7 @@ proxy_refuse(void)
 	if (unlikely(proxy_is_on()))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
 				 errmsg("this is not possible on a proxy"),
 				 errdetail("\"pg_quorum.proxy_for\" is set, so this instance is not a member of the cluster."),
 				 errhint("Connect to a member.")));

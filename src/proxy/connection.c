@@ -36,6 +36,7 @@
 #include "settings/prefix.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Time to look up a name, and to connect to one of its addresses, in ms */
 #define CONNECT_MS				3000
@@ -339,6 +340,7 @@ connect_to_any(void)
 	}
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason("no_member"),
 			 errmsg("could not connect to any member of the cluster"),
 			 problem == NULL || problem[0] == '\0' ? 0 :
 	/* it contains what only superusers may see of the setting */
@@ -355,6 +357,7 @@ proxy_connect(void)
 	if (proxy_is_client())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("misconfigured"),
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),
 				 errhint("Name members of the cluster there.")));
 	if (proxy_loopback && !prefix_is_set() && MyBackendType != B_BG_WORKER)

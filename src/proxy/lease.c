@@ -17,6 +17,7 @@
 
 #include "member/leases/client_watch.h"
 #include "proxy/internal.h"
+#include "util/reason.h"
 
 static bool watched = false;	/* see client_watch_lease() */
 static bool used = false;		/* the connection has a lease or locks */
@@ -69,6 +70,7 @@ proxy_report_lost_lease(bool about_locks)
 		proxy_lease_ended();
 	ereport(about_locks ? ERROR : WARNING,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("lease_lost"),
 			 errmsg("connection to the member has been lost"),
 			 errdetail("The lease of this session ends, and its locks with it."),
 			 about_locks ? errhint("Call again to go on with a new lease.") :

@@ -31,6 +31,7 @@
 #include "member/network/reserve.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "util/reason.h"
 
 bool		proxy_loopback = false;
 
@@ -91,6 +92,7 @@ proxy_refuse_database(void)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("wrong_database"),
 			 errmsg("pg_quorum does not serve this database"),
 			 errdetail("It serves the database \"%s\".", setting_database),
 			 errhint("Connect to that database, or change \"pg_quorum.database\" and restart the server.  With \"quorum.prefix\", other databases can use keys, locks and leases.")));
@@ -132,6 +134,7 @@ proxy_loopback_conninfo(void)
 								&folders) || folders == NIL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("misconfigured"),
 				 errmsg("this database cannot reach the store, because the server has no Unix socket"),
 				 errhint("Set \"unix_socket_directories\".")));
 	initStringInfo(&conninfo);

@@ -17,11 +17,13 @@
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "transaction/reads.h"
+#include "util/reason.h"
 
 /* Its strings are palloc'd, and can be NULL */
 typedef struct Message
 {
 	int			sqlstate;
+	const char *reason;
 	const char *text;
 	const char *detail;
 	const char *hint;
@@ -71,6 +73,7 @@ copy_message(const PGresult *result)
 {
 	Message		message = {
 		.sqlstate = sqlstate_of(result),
+		.reason = copy_field(result, PG_DIAG_CONSTRAINT_NAME),
 		.text = copy_field(result, PG_DIAG_MESSAGE_PRIMARY),
 		.detail = copy_field(result, PG_DIAG_MESSAGE_DETAIL),
 		.hint = copy_field(result, PG_DIAG_MESSAGE_HINT)
@@ -96,6 +99,7 @@ report(int level, Message message)
 {
 	ereport(level,
 			(errcode(message.sqlstate),
+			 errreason(message.reason),
 			 errmsg_internal("%s", message.text),
 			 message.detail ? errdetail_internal("%s", message.detail) : 0,
 			 message.hint ? errhint("%s", message.hint) : 0));

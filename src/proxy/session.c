@@ -22,6 +22,7 @@
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
+#include "util/reason.h"
 
 static bool has_setting;		/* the member knows prefixes */
 static bool login_has_prefix;	/* there, before this session has set any */
@@ -61,12 +62,14 @@ proxy_session_change(void)
 	if (!has_setting)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("version_mismatch"),
 				 errmsg("the member does not know \"%s\"", PREFIX_SETTING),
 				 errhint("Install this version of pg_quorum on all members.")));
 	/* to remove it would let this session out of the keys that it was given */
 	if (login_has_prefix && prefix[0] == '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("prefix_mismatch"),
 				 errmsg("the login of this proxy has a prefix on the member, but this session has none"),
 				 errhint("Set \"%s\" on the proxy, not on the members.",
 						 PREFIX_SETTING)));

@@ -28,6 +28,7 @@
 #include "util/pbmem.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 typedef enum Outcome
 {
@@ -196,6 +197,7 @@ execute_commit(void)
 		proxy_leave_member();
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("outcome_unknown"),
 				 errmsg("connection to the member has been lost"),
 				 errdetail("It is unknown whether the writes of this transaction were executed.")));
 	}
@@ -216,6 +218,7 @@ execute_commit(void)
 	if (!committed)
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
+				 errreason("rolled_back"),
 				 errmsg("the member has rolled back the writes of this transaction")));
 }
 
@@ -463,11 +466,13 @@ proxy_run(const ProxyRequest *request)
 		if (outcome == UNKNOWN && !repeatable)
 			ereport(ERROR,
 					(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+					 errreason("outcome_unknown"),
 					 errmsg("connection to the member has been lost"),
 					 errdetail("It is unknown whether the statement was executed.")));
 	}
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason("no_member"),
 			 errmsg("no member of the cluster could execute the statement")));
 }
 

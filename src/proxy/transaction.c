@@ -29,6 +29,7 @@
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "transaction/reads.h"
+#include "util/reason.h"
 
 static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */
@@ -48,6 +49,7 @@ require_transaction(void)
 	if (lost)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("connection_lost"),
 				 errmsg("connection to the member has been lost"),
 				 errdetail("The writes of this transaction have not been sent."),
 				 errhint("Run the transaction again.")));

@@ -41,6 +41,7 @@
 #include "settings/settings.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 #define PREFIX			"pg_quorum"
 #define TEXT_BYTES		512
@@ -445,6 +446,7 @@ settings_require_right(void)
 	if (member_obstacle[0] != '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("misconfigured"),
 				 errmsg("the configuration of pg_quorum has an error"),
 				 errdetail("%s", member_obstacle)));
 	right = true;

@@ -23,6 +23,7 @@
 #include "utils/memutils.h"
 
 #include "settings/prefix.h"
+#include "util/reason.h"
 
 #define MAX_DATABASE_BYTES		(3 * (NAMEDATALEN - 1))
 
@@ -161,6 +162,7 @@ prefix_require_same(ProtobufCBinaryData prefix)
 	if (!bytes_same(prefix, prefix_current()))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("prefix_mismatch"),
 				 errmsg("\"%s\" has changed during the statement",
 						PREFIX_SETTING),
 				 errhint("Keep the prefix while a cursor is open.  A procedure that waits commits first, which ends SET LOCAL.")));

@@ -32,6 +32,7 @@
 #include "storage/open.h"
 #include "store/command.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 /*
  * ERROR unless the library is preloaded and serves this database, and in a
@@ -124,6 +125,7 @@ sql_begin_import_read(bool serializable)
 		if (unlikely(RecoveryInProgress()))
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("standby"),
 					 errmsg("linearizable reads are not possible on a standby"),
 					 errdetail("A standby is not a member of the cluster."),
 					 errhint("Pass serializable => true to read the state this standby has.")));
@@ -179,6 +181,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 	if (unlikely(RecoveryInProgress()))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("standby"),
 				 errmsg("reads of bounded staleness are not possible on a standby"),
 				 errdetail("A standby is not a member of the cluster."),
 				 errhint("Pass serializable => true to read the state this standby has.")));
@@ -187,6 +190,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 	if (age > max_staleness)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("too_stale"),
 				 errmsg("this member's state may be older than max_staleness"),
 				 age == PG_INT64_MAX ?
 				 errdetail("This member has not heard from a leader that has a quorum.") :

@@ -32,6 +32,7 @@
 #include "sql.h"
 #include "sql/pending.h"
 #include "store/auth/access.h"
+#include "util/reason.h"
 
 #define FORMER_NAME(former, present) \
 extern Datum present(PG_FUNCTION_ARGS); \
@@ -90,6 +91,7 @@ refuse_snapshot(FunctionCallInfo fcinfo)
 	if (get_rel_relkind(get_relname_relid("keys", schema)) == RELKIND_VIEW)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("old_extension"),
 				 errmsg("a proxy cannot read quorum.keys in this version of the member's extension"),
 				 errhint("Run ALTER EXTENSION pg_quorum UPDATE on all members.")));
 }

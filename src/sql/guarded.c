@@ -25,6 +25,7 @@
 #include "store/auth/access.h"
 #include "store/command.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 #define MAX_GUARD_BYTES		(256 * 1024)
 #define MAX_ATTEMPTS		20
@@ -119,6 +120,7 @@ check_reads(List *reads, bool serializable)
 	if (error == STORE_COMPACTED)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("compacted"),
 				 errmsg("a compaction has removed the revision that this transaction has read"),
 				 errhint("Run the transaction again.")));
 	if (error != STORE_OK)

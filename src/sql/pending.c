@@ -41,6 +41,7 @@
 #include "store/trial.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* What a subtransaction goes back to if it aborts */
 typedef struct Savepoint
@@ -130,6 +131,7 @@ refuse_unknown_revision(const Quorum__Command *command)
 		store_trial_is_ambiguous(trial, command->txn))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("pending_write"),
 				 errmsg("cannot compare the modification revision of a key that this transaction has written"),
 				 errdetail("The revision appears as 0, because it is not known before the commit."),
 				 errhint("Use put() or put_if_absent(), or compare the value with txn().")));
@@ -184,6 +186,7 @@ sql_write(Quorum__Command *command)
 	if (unlikely(trial != NULL) && store_trial_collides(trial, command))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("pending_write"),
 				 errmsg("cannot immediately change a key that this transaction writes or checks at its commit"),
 				 errdetail("The commit would overwrite the change, or fail because of it."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = on_commit for this write too, or commit first.")));
@@ -329,6 +332,7 @@ require_success(const Quorum__Result *result)
 	if (!result->txn->succeeded)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("keys_changed"),
 				 errmsg("could not commit, because keys that this transaction relied on have changed"),
 				 errdetail("A key that it has read was changed, or a lock whose token it has asserted was lost."),
 				 errhint("Run the transaction again.  If a lock was lost, get it again first, and use its new token.")));
@@ -387,6 +391,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("auth_old_revision"),
 				 errmsg("could not commit, because users or roles of the store have changed"),
 				 errhint("Run the transaction again.")));
 	require_success(result);

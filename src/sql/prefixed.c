@@ -16,6 +16,7 @@
 
 #include "sql/prefixed.h"
 #include "store/leases/lease_read.h"
+#include "util/reason.h"
 
 static void
 add_to_ops(ProtobufCBinaryData prefix, Etcdserverpb__RequestOp **ops, size_t n)
@@ -161,6 +162,7 @@ prefix_require_whole_lease(int64 id)
 	if (keys.outside)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("prefix_mismatch"),
 				 errmsg("lease also has keys outside of \"%s\"", PREFIX_SETTING),
 				 errhint("Revoke it in a session without a prefix.")));
 }

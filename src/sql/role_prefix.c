@@ -40,6 +40,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "sql/xact_end.h"
+#include "util/reason.h"
 
 typedef struct Change
 {
@@ -371,6 +372,7 @@ compare_with_store(void)
 	if (!prefix_catalog_same(prefix, prefix_of_role))
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("prefix_mismatch"),
 				 errmsg("this session began with another prefix than role \"%s\" has in the cluster",
 						role),
 				 errhint("Connect again.  If that does not help, \"pg_quorum doctor\" or quorum.diagnose() names the step.")));

@@ -42,6 +42,7 @@
 
 #include "am.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 PG_FUNCTION_INFO_V1(quorum_log_handler);
 PG_FUNCTION_INFO_V1(quorum_tree_handler);
@@ -289,6 +290,7 @@ relation_set_new_file(Relation rel, const PgqRelNode *node, char persistence,
 	if (creating_extension && !storage_preloaded() && !IsBinaryUpgrade)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_preloaded"),
 				 errmsg("pg_quorum must be loaded via shared_preload_libraries"),
 				 errhint("Add pg_quorum to shared_preload_libraries in postgresql.conf, restart the server, and create the extension again.")));
 	if (persistence != RELPERSISTENCE_PERMANENT)

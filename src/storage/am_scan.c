@@ -27,6 +27,7 @@
 #include "utils/snapmgr.h"
 
 #include "am.h"
+#include "util/reason.h"
 
 /* Log entries are read in portions of this many bytes */
 #define LOG_PORTION_BYTES	(64 * 1024)
@@ -94,6 +95,7 @@ storage_scan_begin(Relation rel, Snapshot snapshot, int nkeys,
 	if (!storage_preloaded() && !(flags & SO_TYPE_ANALYZE))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_preloaded"),
 				 errmsg("cannot read table \"%s\": pg_quorum is not loaded",
 						RelationGetRelationName(rel)),
 				 errhint("Add pg_quorum to \"shared_preload_libraries\" and restart the server.")));

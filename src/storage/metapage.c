@@ -24,6 +24,7 @@
 #include "pagelog.h"
 #include "recent.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * Number of files that are remembered to have a meta page.  Asking for the
@@ -74,6 +75,7 @@ metapage_read(Relation rel, const MetaPageFormat *format, int lock)
 		if (!metapage_exists(rel, format))
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("no_store"),
 					 errmsg("relation \"%s\" has not been initialized",
 							RelationGetRelationName(rel))));
 		known[next_known] = PgqRelationNode(rel);

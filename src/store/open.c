@@ -18,6 +18,7 @@
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
+#include "util/reason.h"
 
 /*
  * Founders compare only their origins, and may be of different releases.  So
@@ -54,6 +55,7 @@ store_format(Relation tree, uint64 index, uint64 term,
 	if (store_is_formatted(tree))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("wrong_state"),
 				 errmsg("the key-value store is already initialized")));
 	if (!tree_is_formatted(tree))
 		tree_format(tree, NULL, 0);

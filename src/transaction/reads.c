@@ -17,6 +17,7 @@
 
 #include "transaction/internal.h"
 #include "store/mvcc/encoding.h"
+#include "util/reason.h"
 
 /* Reads that are kept apart; fewer once each of many writes must check them */
 #define MAX_READS			100000
@@ -225,6 +226,7 @@ reads_begin_statement(void)
 	if (read_set.conflicts >= MAX_CONFLICTS && reads_exist(READ_FOR_KEYS))
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
+				 errreason("too_many_retries"),
 				 errmsg("too many serialization failures in one transaction"),
 				 errdetail("A conflict with an earlier read lasts until the transaction ends."),
 				 errhint("Run the whole transaction again.")));

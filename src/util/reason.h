@@ -19,7 +19,10 @@
 #ifndef PGQ_REASON_H
 #define PGQ_REASON_H
 
-/* For use in ereport(), at most once.  The word is in snake_case. */
+/*
+ * For use in ereport(), at most once.  The word is in snake_case, or NULL for
+ * none.  Without this call, reason.c derives a reason from the SQLSTATE.
+ */
 #define errreason(word) err_generic_string(PG_DIAG_CONSTRAINT_NAME, (word))
 
 #endif							/* PGQ_REASON_H */

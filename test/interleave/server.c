@@ -168,6 +168,7 @@ int errmsg(const char *format,...) { return 0; }
 int errmsg_internal(const char *format,...) { return 0; }
 int errdetail(const char *format,...) { return 0; }
 int errhint(const char *format,...) { return 0; }
+int err_generic_string(int field, const char *text) { return 0; }
 ErrorData *CopyErrorData(void) { return &error; }
 void FlushErrorState(void) {}
 void ReThrowError(ErrorData *data) { pg_re_throw(); }

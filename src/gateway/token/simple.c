@@ -40,6 +40,7 @@
 #include "json/base64.h"
 #include "member/member.h"
 #include "store/auth/access.h"
+#include "util/reason.h"
 
 #define DIGEST_BYTES		32
 #define NONCE_LETTERS		16
@@ -105,6 +106,7 @@ simple_issue(const char *user, const char *verifier, size_t verifier_len,
 			  payload + payload_len))
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("starting"),
 				 errmsg("the key for signing tokens is not known yet")));
 	appendStringInfoChar(&token, '.');
 	base64url_append(&token, payload, payload_len + DIGEST_BYTES);

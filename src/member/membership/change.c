@@ -26,6 +26,7 @@
 #include "member/world/world.h"
 #include "util/pbmem.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * member_change_pack() -- fill in request->number and pack the request,
@@ -158,6 +159,7 @@ member_change(Quorum__MemberRequest *request)
 							(unsigned long long) status.member_id)) == 0))))
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("outcome_unknown"),
 				 errmsg("outcome of the request is unknown"),
 				 errdetail("This member was removed from the cluster while the request was under way.")));
 	result = palloc(sizeof(*result));
@@ -184,6 +186,7 @@ member_move_leader(Quorum__MemberRequest *request)
 		!await(0, result->number, Max(3 * setting_election_timeout, 2000)))
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("transfer_pending"),
 				 errmsg("leadership has not been handed over yet"),
 				 errdetail("The member did not win an election in time.  It may still do so.")));
 	return result;

@@ -47,6 +47,7 @@
 #include "util/fault.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
+#include "util/reason.h"
 
 #define UNSAFE_FILE		"pg_quorum.unsafe"
 #define UNSAFE_TMP_FILE	"pg_quorum.unsafe.tmp"
@@ -101,6 +102,7 @@ current_boot(void)
 	if (words == NIL)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_FILE),
+				 errreason("system_error"),
 				 errmsg("file \"%s\" is missing or empty", BOOT_ID_FILE)));
 	return linitial(words);
 }

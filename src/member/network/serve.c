@@ -52,6 +52,7 @@
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 #define RELAY_BYTES				((size_t) 64 * 1024)
 
@@ -314,6 +315,7 @@ report_not_ready(void)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason("starting"),
 			 errmsg("member is not ready to receive messages")));
 }
 
@@ -499,6 +501,7 @@ member_serve_peer(void)
 	if (whereToSendOutput != DestRemote || MyProcPort == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
 				 errmsg("there is no client to take messages from")));
 
 	SPI_connect_ext(SPI_OPT_NONATOMIC);

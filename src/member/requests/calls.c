@@ -29,6 +29,7 @@
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Slots that only urgent calls may use */
 #define URGENT_SLOTS			16
@@ -107,6 +108,7 @@ member_calls_create(Timers *timers)
 	if (member_shared->requests->slot_count == MaxBackends)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("misconfigured"),
 				 errmsg("there is no shared memory for the gateway's requests"),
 				 errhint("Set pg_quorum.listen_client_urls and restart the server.")));
 	calls->context = AllocSetContextCreate(CurrentMemoryContext,

@@ -33,40 +33,50 @@
 #include "store/read/meta.h"
 #include "store/read/range.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* The errors that need no more than the outcome to be worded */
 static const struct
 {
 	int			sqlstate;
+	const char *reason;
 	const char *message;
 	const char *detail;
 	const char *hint;
 }			errors[] = {
 	[MEMBER_CALL_POISON] = {ERRCODE_CANNOT_CONNECT_NOW,
+		"worker_failed",
 		"the raft worker failed while it handled this request",
 		"The request was not carried out.", NULL},
 	[MEMBER_CALL_TOO_BIG] = {ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		"request_too_large",
 		"request is too large",
 		"The leader does not accept log entries of this size.", NULL},
 	[MEMBER_CALL_DISKS_LOW] = {ERRCODE_DISK_FULL,
+		"disks_low",
 		"disks of most members are almost full",
 		"They have less free space than pg_quorum.disk_reserve.",
 		"Make room on the disks.  quorum.status shows on each member whether its disk is almost full."},
 	[MEMBER_CALL_OVERLOADED] = {ERRCODE_INSUFFICIENT_RESOURCES,
+		"overloaded",
 		"shared memory for requests is used up", NULL,
 		"Set pg_quorum.queue_size higher."},
 	[MEMBER_CALL_UNSUPPORTED] = {ERRCODE_FEATURE_NOT_SUPPORTED,
+		"version_mismatch",
 		"the leader does not support this request", NULL,
 		"Bring all members to the same version of pg_quorum."},
 	[MEMBER_CALL_REMOVED] = {ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
+		"outcome_unknown",
 		"outcome of the request is unknown",
 		"This member was removed from the cluster while the request was under way.",
 		NULL},
 	[MEMBER_CALL_STORE_GONE] = {ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
+		"outcome_unknown",
 		"the store of this member was dropped while it handled this request",
 		"Other members may have carried it out.", NULL},
 	/* the outcome is known, but with this code no client simply repeats it */
 	[MEMBER_CALL_NO_RESULT] = {ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
+		"result_lost",
 		"request was carried out, but its result is lost",
 		"Shared memory for results is used up, or the raft worker failed while it built the result.",
 		"Do not repeat the request.  If results are large, set pg_quorum.queue_size higher."}
@@ -102,26 +112,31 @@ check_role(SlotKind kind)
 	if (status.role == MEMBER_JOINING)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
+				 errreason("joining"),
 				 errmsg("this instance has not joined its cluster yet"),
 				 errdetail("%s", status.reason)));
 	if (status.role == MEMBER_SUSPENDED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
+				 errreason("suspended"),
 				 errmsg("this member does not take part in the cluster at present"),
 				 errdetail("%s", status.reason),
 				 errhint("Use another member meanwhile.")));
 	if (status.cause == CAUSE_REMOVED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
+				 errreason("removed"),
 				 errmsg("this member was removed from the cluster"),
 				 errhint("To have it back, add it with quorum.member_add() on a member, and call quorum.rejoin() here.")));
 	if (status.cause == CAUSE_NOT_REPLACED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
+				 errreason("member_running"),
 				 errmsg("this instance cannot replace a running member"),
 				 errdetail("%s", status.reason)));
 	ereport(ERROR,
 			(errcode(refusal_sqlstate(kind)),
+			 errreason("quarantined"),
 			 errmsg("member is quarantined"),
 			 errdetail("%s", status.reason),
 			 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
@@ -146,6 +161,7 @@ report_timeout(MemberCallOutcome outcome, SlotKind kind, int timeout_ms)
 	if (kind == SLOT_REJOIN)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("joining"),
 				 errmsg("the member has not been taken into the cluster yet"),
 				 errdetail("%s  It has asked for %d ms, and goes on asking.",
 						   status.reason, timeout_ms),
@@ -153,6 +169,7 @@ report_timeout(MemberCallOutcome outcome, SlotKind kind, int timeout_ms)
 	if (outcome == MEMBER_CALL_TIMEOUT)
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("outcome_unknown"),
 				 errmsg("outcome of the request is unknown"),
 				 errdetail("It was proposed, but not known to be committed within %d ms.  It may still be carried out.",
 						   timeout_ms),
@@ -160,6 +177,7 @@ report_timeout(MemberCallOutcome outcome, SlotKind kind, int timeout_ms)
 	if (status.role == MEMBER_STOPPED)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("worker_not_running"),
 				 errmsg("the raft worker is not running"),
 				 errdetail("The request was not carried out."),
 				 errhint("See the server log; max_worker_processes may be too small.")));
@@ -167,17 +185,20 @@ report_timeout(MemberCallOutcome outcome, SlotKind kind, int timeout_ms)
 	if (status.role == MEMBER_IDLE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_active"),
 				 errmsg("pg_quorum is not active in this database cluster"),
 				 errdetail("%s", status.reason),
 				 errhint("Run CREATE EXTENSION pg_quorum in the database that pg_quorum.database names.")));
 	if (status.impaired)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("member_impaired"),
 				 errmsg("the member cannot work at present"),
 				 errdetail("%s  The request was not carried out.",
 						   status.reason)));
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason(status.leader_id == 0 ? "no_leader" : "no_quorum"),
 			 errmsg(status.leader_id == 0 ? "no leader is known" :
 					"no quorum of members answered in time"),
 			 errdetail("The request was not carried out within %d ms.%s%s",
@@ -194,6 +215,7 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 		check_role(kind);
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
+				 errreason("wrong_state"),
 				 errmsg("request is not possible in the member's present state")));
 	}
 	if (outcome == MEMBER_CALL_NO_SPACE)
@@ -208,6 +230,7 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 	Assert(errors[outcome].message != NULL);
 	ereport(ERROR,
 			(errcode(errors[outcome].sqlstate),
+			 errreason(errors[outcome].reason),
 			 errmsg("%s", errors[outcome].message),
 			 errors[outcome].detail ?
 			 errdetail("%s", errors[outcome].detail) : 0,
@@ -221,6 +244,7 @@ report_too_big(const SlotRequest *request)
 
 	ereport(ERROR,
 			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			 errreason("request_too_large"),
 			 errmsg("request is too large"),
 			 errdetail("The request has %zu bytes, the limit is %d.",
 					   request->len,
@@ -444,6 +468,7 @@ complete_result(RequestSlot *slot)
 		}
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("result_lost"),
 				 errmsg("request was carried out, but its result is lost"),
 				 errdetail("The result could not be read: %s", edata->message),
 				 errhint("Do not repeat the request.")));
@@ -503,6 +528,7 @@ member_read_barrier(int timeout_ms)
 	if (RecoveryInProgress())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("standby"),
 				 errmsg("linearizable reads are not possible during recovery"),
 				 errhint("Use serializable => true to read this server's own state.")));
 	(void) release(exchange(&request, timeout_ms));
@@ -521,6 +547,7 @@ member_ask_leader(QuestionKind kind, const char *question, uint32 len,
 	if (RecoveryInProgress())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("standby"),
 				 errmsg("the leader cannot be asked during recovery"),
 				 errhint("A standby is not a member; send the call to one.")));
 	slot = exchange(&request, timeout_ms);

@@ -30,6 +30,7 @@
 #include "storage/open.h"
 #include "storage/storage.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 /*
  * member_open_store_if_any() -- open the relation quorum.mvcc for reading.
@@ -56,6 +57,7 @@ member_open_store_if_any(void)
 		if (clock_now() >= deadline)
 			ereport(ERROR,
 					(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					 errreason("database_busy"),
 					 errmsg("the store is locked"),
 					 errdetail("Another session has locked \"quorum.mvcc\" exclusively for %d ms.",
 							   setting_request_timeout),
@@ -99,11 +101,13 @@ member_open_store(void)
 	if (rel == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_store"),
 				 errmsg("relation \"quorum.mvcc\" does not exist"),
 				 errhint("Run CREATE EXTENSION pg_quorum.")));
 	if (!member_store_is_formatted(rel))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("starting"),
 				 errmsg("the store does not exist yet"),
 				 errdetail("The member has not started."),
 				 errhint("Load pg_quorum via shared_preload_libraries, create the extension in the database that pg_quorum.database names, and try again in a moment.")));

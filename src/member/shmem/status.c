@@ -20,6 +20,7 @@
 #include "member/shmem/status.h"
 #include "member/state/timeouts.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 void
 member_require_preload(void)
@@ -27,6 +28,7 @@ member_require_preload(void)
 	if (member_shared == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_preloaded"),
 				 errmsg("pg_quorum must be loaded via shared_preload_libraries"),
 				 errhint("Add pg_quorum to shared_preload_libraries in postgresql.conf and restart the server.")));
 }

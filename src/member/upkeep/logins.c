@@ -40,6 +40,7 @@
 #include "member/upkeep/logins.h"
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"
@@ -94,6 +95,7 @@ logins_require_role(const char *name)
 	if (!logins_are_followed())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
 				 errmsg("this member takes no roles from its cluster"),
 				 errhint("Run \"pg_quorum restart\", or create the roles \"%s\" and \"%s\".",
 						 MANAGED_ROLE, CERTIFICATE_ROLE)));
@@ -109,6 +111,7 @@ logins_require_role(const char *name)
 	if (OidIsValid(role) && !is_direct_member(role, MANAGED_ROLE))
 		ereport(ERROR,
 				(errcode(ERRCODE_DUPLICATE_OBJECT),
+				 errreason("role_exists"),
 				 errmsg("role \"%s\" was made by hand on this member", name),
 				 errhint("To hand it over to the cluster, run GRANT %s TO %s on each member that has it.",
 						 MANAGED_ROLE, quote_identifier(name))));
@@ -280,6 +283,7 @@ logins_store_prefix(Quorum__RolePrefix *prefix)
 	if (member_execute(&command)->error != STORE_OK)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("prefix_mismatch"),
 				 errmsg("the cluster has refused the prefix of role \"%s\"",
 						prefix->role),
 				 errhint("Look for alarms in quorum.status.")));

@@ -42,6 +42,7 @@
 #include "store/read/hash.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* ----------------------------------------------------------------
  *	quorum.status and quorum.members
@@ -438,6 +439,7 @@ check_relation(SqlRowSink *sink, StorageKind kind)
 	if (rel == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_store"),
 				 errmsg("relation \"quorum.%s\" does not exist",
 						kind == STORAGE_LOG ? "raft_log" : "mvcc"),
 				 errhint("Run CREATE EXTENSION pg_quorum.")));
@@ -495,6 +497,7 @@ refuse_with_leader(const char *detail)
 	sql_end_read(store);
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("has_leader"),
 			 errmsg("the cluster has a leader, member \"%s\"", leader),
 			 errdetail_internal("%s", detail)));
 }

@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
+#include "util/reason.h"
 
 /*
  * How the argument identifies a member: by name (or id in hexadecimal), or by
@@ -186,6 +187,7 @@ quorum_leave(PG_FUNCTION_ARGS)
 	if (status.member_id == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_active"),
 				 errmsg("the member has not started")));
 	request.kind = QUORUM__MEMBER_REQUEST__KIND__REMOVE;
 	request.id = status.member_id;

@@ -27,6 +27,7 @@
 #include "sql/copy/import.h"
 #include "sql/role_prefix.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 static void
 require_superuser(void)
@@ -48,6 +49,7 @@ begin_change(const char *function)
 	if (store_read_meta(store)->format < CLUSTER_VERSION_POLICY)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("old_cluster_version"),
 				 errmsg("%s() needs cluster version %u", function,
 						CLUSTER_VERSION_POLICY),
 				 errhint("Upgrade all members first.")));
@@ -279,6 +281,7 @@ import_policy(List *commands)
 		else if (superuser() && meta->awaits_contents)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("old_cluster_version"),
 					 errmsg("restoring login \"%s\" needs cluster version %u",
 							command->login->name, policy_version(command)),
 					 errhint("Start all members with this version of pg_quorum, and import again.")));

@@ -48,6 +48,7 @@
 #include "store/copy/export_lock.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Rows of the query that are fetched at a time */
 #define IMPORT_FETCH_ROWS	4
@@ -193,6 +194,7 @@ refuse_copy(const ImportRun *run, const char *reason)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			 errreason("import_damaged"),
 			 errmsg("copy is damaged"),
 			 errdetail("At row %llu: %s", (unsigned long long) run->state.next +
 					   1, reason),
@@ -204,6 +206,7 @@ refuse_file(const Load *load, const char *reason)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			 errreason("import_damaged"),
 			 load_is_framed(load) ? errmsg("snapshot file is damaged") :
 			 errmsg("database file of etcd is damaged"),
 			 errdetail_internal("%s", reason),
@@ -298,6 +301,7 @@ require_requests(void)
 	if (version < CLUSTER_VERSION_KEY_SETS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("old_cluster_version"),
 				 errmsg("writes in the WAL of etcd cannot be imported with cluster version %u",
 						version),
 				 errhint("Upgrade all members, and import again.")));
@@ -632,6 +636,7 @@ add_wal(ImportRun *run, Load *load)
 	if (wrong != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+				 errreason("import_damaged"),
 				 errmsg("data directory of etcd cannot be imported"),
 				 errdetail_internal("%s", wrong)));
 }

@@ -42,6 +42,7 @@
 #include "etcdserverpb.pb-c.h"
 #include "address/url.h"
 #include "sql/copy/etcd_client.h"
+#include "util/reason.h"
 
 #define LIBCURL				"libcurl.so.4"
 
@@ -103,6 +104,7 @@ loaded(void *address)
 	if (address == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_FILE),
+				 errreason("system_error"),
 				 errmsg("could not load libcurl: %s", dlerror()),
 				 errhint("Install libcurl 7.66 or later on the server.")));
 	return address;
@@ -302,6 +304,7 @@ fail_connection(const EtcdClient *client, int sqlstate, const char *why)
 {
 	ereport(ERROR,
 			(errcode(sqlstate),
+			 errreason("etcd_unreachable"),
 			 errmsg("could not talk to etcd at \"%s\" port %s: %s",
 					client->host, client->port, why)));
 }
@@ -437,6 +440,7 @@ raise_refusal(const EtcdClient *client, const char *text, size_t len)
 					 code == CODE_PERMISSION_DENIED ?
 					 ERRCODE_INSUFFICIENT_PRIVILEGE :
 					 ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("etcd_refused"),
 			 errmsg("etcd at \"%s\" port %s refused a request", client->host,
 					client->port),
 			 message[0] != '\0' ? errdetail("It says \"%s\".", message) :

@@ -40,6 +40,7 @@
 #include "util/pbmem.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Keys in the first page, most keys in a page, and the size to aim for */
 #define PAGE_KEYS_FIRST		100
@@ -351,6 +352,7 @@ send_page(EtcdCopy *copy, const Etcdserverpb__RangeResponse *page)
 				hash_search(copy->leases, &kv->lease, HASH_FIND, NULL) == NULL)
 				ereport(ERROR,
 						(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						 errreason("keys_changed"),
 						 errmsg("a lease was granted and ended in the etcd during the import"),
 						 errhint("Import again.")));
 			quorum__copy_key__init(key);

@@ -41,6 +41,7 @@
 #include "sql/keys/keys_modify.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* What the statement does to one key */
 typedef struct Change
@@ -344,6 +345,7 @@ raise_conflict(const KeysModify *modify,
 	}
 	ereport(ERROR,
 			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("keys_changed"),
 			 errmsg("could not serialize access due to concurrent update"),
 			 errdetail("A key has changed since the statement read it.  The statement has written nothing."),
 			 errhint("Run the statement again.")));

@@ -19,6 +19,7 @@
 #include "sql/keys/keys_scan.h"
 #include "sql/pending.h"
 #include "store/read/stretch.h"
+#include "util/reason.h"
 
 /* Time for which a slice of the store may be read, in us; no limit here */
 #define SLICE_US				PG_INT32_MAX
@@ -252,6 +253,7 @@ keys_read_batch(KeysScan *scan)
 	if (error == STORE_COMPACTED)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("compacted"),
 				 errmsg("a compaction has removed keys that this query was reading"),
 				 errhint("Run the query again.")));
 	sql_check(error, &info);

@@ -25,6 +25,7 @@
 #include "proxy/proxy.h"
 #include "sql/keys/keys_modify.h"
 #include "util/pbmem.h"
+#include "util/reason.h"
 
 /* With their conditions, this is as much as a commit may send */
 #define MAX_KEYS		5000
@@ -58,6 +59,7 @@ keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
 	if (!OidIsValid(function))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errreason("old_extension"),
 				 errmsg("quorum.keys cannot be changed with this version of the extension"),
 				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
 	answer = bytes_of_datum(OidFunctionCall2(function, bytes_datum(packed, len),

@@ -35,6 +35,7 @@
 #include "sql/sql.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* key, range_end, prefix, revision, serializable, max_staleness */
 #define ALL_ARGUMENTS	6
@@ -54,6 +55,7 @@ get_key(FunctionCallInfo fcinfo, NullableDatum *key)
 	if (!can_coerce_type(1, &type, &text_type, COERCION_IMPLICIT))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_FUNCTION),
+				 errreason("invalid_argument"),
 				 errmsg("quorum.count() takes no key of type %s",
 						format_type_be(type)),
 				 errhint("Cast the key to text or bytea.  For the aggregate, let pg_catalog come before quorum in the search path.")));

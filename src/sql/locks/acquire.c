@@ -30,6 +30,7 @@
 #include "sql/locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
+#include "util/reason.h"
 
 #define ACQUIRE_TTL				15	/* s */
 #define MAX_CAPACITY			1000
@@ -85,6 +86,7 @@ report_overwritten(const Contender *place)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("lock_lost"),
 			 errmsg("key of this holder was overwritten without its lease"),
 			 errhint("Delete the key with create revision %lld below the name of the lock.",
 					 (long long) place->token)));
@@ -218,6 +220,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, Contender *place)
 	if (!leased_is_value(place->value))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_holder"),
 				 errmsg("the holder of this token is a session or a client of etcd"),
 				 errhint("quorum.%s() is for what quorum.acquire() has returned.",
 						 function)));

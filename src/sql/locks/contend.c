@@ -28,6 +28,7 @@
 #include "settings/prefix.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * Interval at which a waiting session checks its client, its lease, and whether
@@ -63,6 +64,7 @@ execute(Driver *driver)
 		(void) member_end_session_lease();
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("lease_lost"),
 				 errmsg("lease of this session has been lost"),
 				 errdetail("It expired or was revoked.  Whatever the session held is not held any more."),
 				 errhint("Call again to go on with a new lease.")));
@@ -272,6 +274,7 @@ report_lost(const Contender *place)
 		member_lose_session_lease(place->lease);
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("lock_lost"),
 			 errmsg("place in the queue has been lost"),
 			 errdetail("The lease of this session expired or was revoked, or its key was deleted."),
 			 errhint("Call again to wait anew.")));

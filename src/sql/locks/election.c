@@ -19,6 +19,7 @@
 #include "member/member.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* ERROR for a session that proclaims a value but does not lead */
 static void
@@ -26,6 +27,7 @@ report_not_leader(void)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("not_holder"),
 			 errmsg("session is not the leader of the election"),
 			 errhint("Call quorum.campaign() first.")));
 }

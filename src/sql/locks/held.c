@@ -27,6 +27,7 @@
 #include "member/member.h"
 #include "storage/storage.h"
 #include "store/store.h"
+#include "util/reason.h"
 
 /* The most keys that are looked up after one call */
 #define LOOKUPS_PER_CALL		8
@@ -120,6 +121,7 @@ held_check_lease(void)
 	if (lease_ends == member_session_lease_ends())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("lease_lost"),
 				 errmsg("lease of this session has been lost"),
 				 errdetail_plural("It expired or was revoked.  %d lock of the session is not held any more.",
 								  "It expired or was revoked.  %d locks of the session are not held any more.",

@@ -20,6 +20,7 @@
 #include "sql/xact_end.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* lock(name, timeout), for text and bytea */
 SQL_FUNCTION(quorum_lock)
@@ -89,6 +90,7 @@ report_lost_token(int64 token)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("stale_token"),
 			 errmsg("token %lld is not that of the present holder",
 					(long long) token),
 			 errhint("The lock has been lost; the transaction must not do what it protects.")));
@@ -99,6 +101,7 @@ report_not_first(int64 token)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("stale_token"),
 			 errmsg("token %lld is not that of the present holder",
 					(long long) token),
 			 errdetail("Its key is in the queue, but others are before it."),

@@ -21,6 +21,7 @@
 #include "sql/locks/queue.h"
 #include "member/member.h"
 #include "settings/prefix.h"
+#include "util/reason.h"
 
 ProtobufCBinaryData
 queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
@@ -95,6 +96,7 @@ queue_require_leases(const QueueSight *seen, const char *what)
 	if (seen->unleased.len > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("lock_blocked"),
 				 errmsg("%s is blocked by the key \"%s\", which has no lease",
 						what, queue_key_for_message(seen->unleased)),
 				 errdetail("Every key below the name has a place in the queue.  A key without a lease keeps it until the key is deleted."),
@@ -102,6 +104,7 @@ queue_require_leases(const QueueSight *seen, const char *what)
 	if (seen->marker.len > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("lock_blocked"),
 				 errmsg("%s is blocked by the key \"%s\", which belongs to once() or confirm()",
 						what, queue_key_for_message(seen->marker)),
 				 errdetail("Every key below the name has a place in the queue."),

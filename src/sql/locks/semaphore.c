@@ -25,6 +25,7 @@
 #include "member/member.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 #define MAX_CAPACITY			INT64CONST(1000000000)
 
@@ -71,6 +72,7 @@ SQL_FUNCTION(quorum_semaphore_acquire)
 	if (held != permits)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("permits_differ"),
 				 errmsg("session has acquired this semaphore with another number of permits"),
 				 errdetail("It has %lld.", (long long) held),
 				 errhint("Call quorum.semaphore_release() first.")));

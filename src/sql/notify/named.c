@@ -55,6 +55,7 @@
 #include "sql/sql.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* A row of quorum.named_watch */
 typedef struct NamedWatch
@@ -146,6 +147,7 @@ table_owner(void)
 	if (!HeapTupleIsValid(tuple))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_TABLE),
+				 errreason("no_store"),
 				 errmsg("relation \"%s\" does not exist",
 						"quorum.named_watch")));
 	owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
@@ -191,6 +193,7 @@ require_writable(const char *function)
 	if (outpost_is_needed())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("wrong_database"),
 				 errmsg("named watches are possible only in the database \"%s\"",
 						setting_database),
 				 errdetail("A worker would have to stay connected to this database, which could then not be dropped."),
@@ -215,6 +218,7 @@ save_prefix(Datum channel, int prefix_len)
 	if (!stores_prefixes())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("old_extension"),
 				 errmsg("a named watch cannot have a prefix in this version of the extension"),
 				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
 	execute_as_owner("UPDATE quorum.named_watch SET prefix_length = $2"
@@ -296,6 +300,7 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 	if (execute_as_owner(insert, lengthof(types), types, values, NULL) == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_DUPLICATE_OBJECT),
+				 errreason("watch_exists"),
 				 errmsg("watch \"%s\" already exists", channel)));
 	if (spec.prefix_len > 0)
 		save_prefix(values[0], spec.prefix_len);
@@ -329,6 +334,7 @@ quorum_drop_watch(PG_FUNCTION_ARGS)
 						 2, types, values, NULL) == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errreason("watch_not_found"),
 				 errmsg("watch \"%s\" does not exist", channel),
 				 errhint("Named watches are listed in the view quorum.watches; a watch of this session is ended with quorum.unwatch().")));
 	session_drop_named(channel);

@@ -29,6 +29,7 @@
 #include "settings/settings.h"
 #include "util/share.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 WatchRegistry *watch_registry = NULL;
 
@@ -88,6 +89,7 @@ registry_attach(void)
 	if (watch_registry == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_preloaded"),
 				 errmsg("pg_quorum must be loaded via shared_preload_libraries"),
 				 errhint("Add pg_quorum to shared_preload_libraries in postgresql.conf and restart the server.")));
 }

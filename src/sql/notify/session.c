@@ -58,6 +58,7 @@
 
 #include "store/auth/access.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * The share of a role in the watches, for the first watch of each of its
@@ -305,6 +306,7 @@ require_notifier(void)
 		if (clock_now() >= deadline)
 			ereport(ERROR,
 					(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					 errreason("worker_not_running"),
 					 errmsg("the notifier is not running"),
 					 errdetail("This background worker sends the notifications of watches."),
 					 errhint("See the server log; max_worker_processes may be too small.")));
@@ -394,6 +396,7 @@ session_add_watch(const WatchSpec *spec, const char *channel, bool named,
 	if (!served)
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errreason("too_many_watches"),
 				 errmsg("no background worker is free for the watches of this database"),
 				 errhint("Raise \"max_worker_processes\", or use quorum.watch_stream().")));
 	if (watch == NULL)
@@ -402,6 +405,7 @@ session_add_watch(const WatchSpec *spec, const char *channel, bool named,
 		pfree(own);
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errreason("too_many_watches"),
 				 errmsg("too many watches"),
 				 full ?
 				 errdetail("All %d are in use on this server.",
@@ -542,6 +546,7 @@ permit_require_payload(bool auth_enabled, WatchPayload payload)
 		return;
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("not_supported"),
 			 errmsg("a named watch cannot send events while authentication is enabled"),
 			 errdetail("Every session may listen to its channel."),
 			 errhint("Pass payload => 'revision', and read the changes with quorum.changes().")));
@@ -657,6 +662,7 @@ quorum_watch(PG_FUNCTION_ARGS)
 	if (MyBackendType != B_BACKEND)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
 				 errmsg("cannot watch in a background process"),
 				 errdetail("Only a client session receives notifications.")));
 	if (InSecurityRestrictedOperation())

@@ -54,6 +54,7 @@
 #include "sql/sql.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* The events that are read in one transaction */
 #define PART_BYTES				(1024 * 1024)
@@ -160,6 +161,7 @@ stream_run(Stream *stream)
 		if (status == CURSOR_DROPPED)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("store_replaced"),
 					 errmsg("the extension was dropped and created again during the watch")));
 		session_after_call();
 		procedure_commit();		/* release the snapshot and all locks */
@@ -205,6 +207,7 @@ require_stream_possible(FunctionCallInfo fcinfo)
 	if (whereToSendOutput != DestRemote)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
 				 errmsg("quorum.watch_stream() needs a client to send to")));
 }
 

@@ -20,6 +20,7 @@
 #include "storage/metapage.h"
 #include "tree_int.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 StaticAssertDecl(sizeof(TreeMeta) <= TREE_PAGE_ROOM,
 				 "the meta page is too small");
@@ -281,6 +282,7 @@ tree_require_generation(Relation rel, uint32 generation)
 	if (tree_generation(rel) != generation)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("store_replaced"),
 				 errmsg("store was replaced while it was read"),
 				 errdetail("This member has given up its data, or got the state from another member."),
 				 errhint("Read again.")));

@@ -49,6 +49,7 @@
 #include "store/copy/snapshot.h"
 #include "store/read/meta.h"
 #include "store/read/read.h"
+#include "util/reason.h"
 
 #define CHUNK_MAGIC			0x71734331	/* "qsC1" */
 #define CHUNK_HEADER_BYTES	20
@@ -358,6 +359,7 @@ store_snapshot_next(StoreSnapshotReader *reader, Relation tree,
 				if (!tree_scan_value(scan, &item))
 					ereport(ERROR,
 							(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+							 errreason("compacted"),
 							 errmsg("the state to be streamed has been compacted")));
 				value = (char *) item.value;
 			}
@@ -541,6 +543,7 @@ store_install_finish(StoreSnapshotWriter *writer, Relation tree,
 	if (!writer->complete)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("wrong_state"),
 				 errmsg("the streamed state is not complete")));
 
 	lsn = storage_install(tree, buffer, meta_encode(writer->meta, buffer), log,

@@ -20,6 +20,7 @@
 #include "store/mvcc/encoding.h"
 #include "store/mvcc/items.h"
 #include "util/pbmem.h"
+#include "util/reason.h"
 
 /* Flags byte of a version and of an index item */
 #define ITEM_TOMBSTONE	0x01
@@ -649,6 +650,7 @@ meta_decode(const char *meta, uint32 len)
 	if (len == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_store"),
 				 errmsg("the key-value store is not initialized")));
 
 	result = (Quorum__StoreMeta *) pb_unpack(&quorum__store_meta__descriptor,

@@ -30,6 +30,7 @@
 #include "store/mvcc/values.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * Read the parts of the published meta that every reader needs.  They are
@@ -54,6 +55,7 @@ read_head(Relation tree, MetaHead *head)
 		if (len == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("no_store"),
 					 errmsg("the key-value store is not initialized")));
 		meta_head(buffer, len, &last_head);
 		last_head.generation = generation;
