@@ -17,6 +17,42 @@
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION pg_quorum UPDATE" to load this file. \quit
 
+CREATE FUNCTION quorum.assess(step text, member text DEFAULT NULL)
+RETURNS jsonb
+AS 'MODULE_PATHNAME', 'quorum_assess'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.assess(text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.assess(text, text) TO quorum_admin;
+COMMENT ON FUNCTION quorum.assess(text, text)
+IS 'whether the cluster survives a step, and what the step discards';
+
+CREATE FUNCTION quorum.member_remove(name text, force boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_member_remove_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.member_remove(text, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.member_remove(text, boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.member_remove(text, boolean)
+IS 'remove a member, with force even if that costs the majority';
+
+CREATE FUNCTION quorum.member_update(name text, conninfo text, force boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_member_update_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.member_update(text, text, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.member_update(text, text, boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.member_update(text, text, boolean)
+IS 'change the address of a member, with force giving up the old one at once';
+
+CREATE FUNCTION quorum.leave(force boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_leave'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.leave(boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.leave(boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.leave(boolean)
+IS 'remove this member, with force even if that costs the majority';
+
 /*
  * Who may call count() with range_end gets the forms without it.  Version 1.1
  * gave those only to the roles that have count_keys() for text.  GRANT would

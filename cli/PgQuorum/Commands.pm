@@ -31,6 +31,7 @@ our %OPTIONS = (
 	authority    => { help => 'make a new authority too, for all members' },
 	learner      => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
 	yes          => { help => 'do not ask' },
+	force        => { help => 'go on even if that costs the majority, or takes a working member out' },
 
 	restore => { value => 'FILE', help => 'load this backup, or data directory of etcd, before any client is served' },
 	bump    => { help => 'raise the revisions above all that clients have seen' },

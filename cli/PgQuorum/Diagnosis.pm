@@ -20,27 +20,12 @@ use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Commands;
 use PgQuorum::Common;
+use PgQuorum::Error;
+use PgQuorum::Library;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
 # a start, during an election or a short pause of a worker, and must not fail for that.
-my %patience = ('no-quorum' => 2, prefix => 3, logins => 2, map { ($_ => 10) } qw(starting election leader-unreachable worker-hangs));
-
-# The library has the function even if the extension has not been updated.  Only a superuser can
-# have declared one in C.
-use constant ASK => <<'SQL';
-SET statement_timeout = '30s';
-SELECT NOT EXISTS (SELECT FROM pg_proc p JOIN pg_language l ON l.oid = prolang
-	WHERE p.oid = to_regprocedure('quorum.diagnose()') AND lanname = 'c') AS is_missing \gset
-\if :is_missing
-	SELECT probin FROM pg_proc WHERE prosrc = 'quorum_get_status' AND probin IS NOT NULL LIMIT 1 \gset
-	BEGIN READ WRITE;
-	CREATE FUNCTION pg_temp.diagnose() RETURNS jsonb AS :'probin', 'quorum_diagnose' LANGUAGE C;
-	SELECT pg_temp.diagnose();
-	ROLLBACK;
-\else
-	SELECT quorum.diagnose();
-\endif
-SQL
+my %patience = ('no-quorum' => 2, prefix => 3, logins => 2, map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
 
 # What the library of a release knows
 use constant ASK_RELEASE => <<'SQL';
@@ -74,7 +59,7 @@ sub member_of_release
 {
 	my ($row) = @_;
 	return {
-		(map { ($_ => undef) } qw(stays_learner reachable lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
+		(map { ($_ => undef) } qw(stays_learner reachable standing lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
 		address => $row->{conninfo}, role => $row->{is_leader} ? 'leader' : $row->{is_learner} ? 'learner' : 'follower' };
 }
 
@@ -102,12 +87,12 @@ sub of_release
 sub ask
 {
 	my ($member) = @_;
-	my ($status, $output) = $member->execute(ASK, '-A', '-t');
+	my ($status, $output) = $member->execute("SET statement_timeout = '30s';\n" . PgQuorum::Library::call('diagnose'), '-A', '-t');
 	return JSON::PP->new->decode($output) if $status == 0;
 	return cannot_tell($member, 'is not running',
 		finding('stopped', 'critical', 'Start the member' . ($member->is_launched ? ', with the flags that it had.' : '.'), $member->start_command, $member->{name}))
 	  if !$member->is_running;
-	if ($output =~ /"quorum_diagnose"/)
+	if (PgQuorum::Error::has_reason($output, 'undefined_function'))
 	{
 		($status, $output) = $member->execute(ASK_RELEASE, '-A', '-t');
 		return of_release($member, JSON::PP->new->decode($output)) if $status == 0;
@@ -117,9 +102,6 @@ sub ask
 
 sub has_finding { my ($diagnosis, $ids) = @_; return any { $_->{id} =~ /\A(?:$ids)\z/ } @{ $diagnosis->{findings} } }
 
-# For how many seconds the server has seen it already (src/health/stalls.c)
-sub age { my ($finding) = @_; return $finding->{text} =~ /no progress for (\d+) s/ ? $1 : 0 }
-
 sub of_server
 {
 	my ($member) = @_;
@@ -127,7 +109,7 @@ sub of_server
 	wait_for(sum(values %patience), sub {
 			$diagnosis = ask($member);
 			my $now = clock_gettime(CLOCK_MONOTONIC);
-			all { max(age($_), $now - ($since{ $_->{id} } //= $now)) >= ($patience{ $_->{id} } // 0) } @{ $diagnosis->{findings} };
+			all { max($_->{seconds} // 0, $now - ($since{ $_->{id} } //= $now)) >= ($patience{ $_->{id} } // 0) } @{ $diagnosis->{findings} };
 		});
 	return $diagnosis;
 }

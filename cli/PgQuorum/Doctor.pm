@@ -53,6 +53,7 @@ sub row_of
 {
 	my ($member) = @_;
 	my $state = $member->{is_self} ? 'this one' : !defined $member->{reachable} ? 'unknown' : $member->{reachable} ? 'connected' : 'unreachable';
+	$state = 'refuses' if $state eq 'unreachable' && ($member->{standing} // 'silent') ne 'silent';
 	return [
 		@$member{qw(name address role)}, $state, $member->{lag},
 		defined $member->{round_trip_ms} ? sprintf('%.1f ms', $member->{round_trip_ms}) : undef,

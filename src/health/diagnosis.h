@@ -40,6 +40,7 @@ typedef struct Finding
 	const char *text;
 	const char *command;		/* NULL: no command mends it */
 	const char *run_on;			/* name of a member; NULL: any */
+	int			seconds;		/* for which it has lasted; 0: not known */
 } Finding;
 
 /* A member, as far as this one knows it */
@@ -70,8 +71,9 @@ typedef struct Diagnosis
 	Known	   *members;		/* sorted by name */
 	int			nmembers;
 	const Known *leader;		/* NULL: none is known */
+	Roll		roll;			/* the members, for the judge */
 	int			voters;
-	int			working;		/* voters that are reached and not suspended */
+	int			working;		/* voters that take part */
 
 	/* verdict.c */
 	const char *sentence;
@@ -84,22 +86,17 @@ typedef struct Diagnosis
 /* facts.c */
 extern void facts_gather(Diagnosis *d, Relation store);
 extern bool facts_cannot_reach(const Known *from, const Known *to);
+extern Ruling facts_judge(const Diagnosis *d, JudgeStep step, uint64 member);
 
 /* verdict.c */
 extern void verdict_reach(Diagnosis *d);
-
-static inline int
-majority_of(const Diagnosis *d)
-{
-	return d->voters / 2 + 1;
-}
 
 /* Does the member count for a majority now? */
 static inline bool
 is_working_voter(const Known *member)
 {
-	return !member->record->is_learner && member->reachable == ANSWER_YES &&
-		!member->suspended;
+	return !member->record->is_learner &&
+		standing_takes_part(member->report.standing);
 }
 
 /* finding.c */

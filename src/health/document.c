@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * document.c
- *	  Makes the diagnosis, and writes it as JSON.
+ *	  Writes the diagnosis, and the assessment of a step, as JSON.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -21,6 +21,36 @@
 #include "json/pbjson.h"
 #include "address/address.h"
 #include "address/conninfo.h"
+#include "store/auth/auth.h"
+#include "store/leases/lease_read.h"
+#include "store/policy.h"
+
+/* Programs rely on these words */
+static const char *const standings[] = {
+	[STANDING_UNKNOWN] = NULL,
+	[STANDING_SILENT] = "silent",
+	[STANDING_LOST] = "lost",
+	[STANDING_REFUSES] = "refuses",
+	[STANDING_SUSPENDED] = "suspended",
+	[STANDING_DAMAGED] = "damaged",
+	[STANDING_BEHIND] = "behind",
+	[STANDING_FRESH] = "fresh",
+	[STANDING_WORKS] = "works"
+};
+
+static const char *const reasons[] = {
+	[RULING_SAFE] = "ok",
+	[RULING_UNSETTLED] = "unsettled",
+	[RULING_COSTS_MAJORITY] = "costs_majority",
+	[RULING_TOO_FEW_VOTERS] = "too_few_voters",
+	[RULING_LAST_VOTER] = "last_voter",
+	[RULING_NO_LEADER] = "no_leader",
+	[RULING_MEMBER_WORKS] = "member_works",
+	[RULING_MEMBER_FAILS] = "member_fails",
+	[RULING_HAS_LEADER] = "has_leader",
+	[RULING_OTHERS_ANSWER] = "others_answer",
+	[RULING_UNKNOWN] = "unknown"
+};
 
 /* Begin a value: a field of an object, or with NULL an element of an array */
 static void
@@ -101,6 +131,8 @@ put_findings(StringInfo out, const Diagnosis *d)
 			put_text(out, "text", finding->text);
 			put_text(out, "command", finding->command);
 			put_text(out, "run_on", finding->run_on);
+			if (finding->seconds > 0)
+				put_number(out, "seconds", true, finding->seconds);
 			appendStringInfoChar(out, '}');
 		}
 	}
@@ -170,6 +202,7 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_text(out, "address", public_address(member));
 	put_text(out, "role", role_of(d, member));
 	put_answer(out, "reachable", member->reachable);
+	put_text(out, "standing", standings[report->standing]);
 	put_answer(out, "is_self", member->is_self ? ANSWER_YES : ANSWER_NO);
 	put_answer(out, "stays_learner", member->record->is_learner &&
 			   !member->record->promote ? ANSWER_YES : ANSWER_NO);
@@ -266,4 +299,80 @@ health_diagnose(Relation store, bool with_setup)
 	if (with_setup)
 		examine_setup(d);
 	return write_document(d);
+}
+
+static bool
+count_lease(const StoreLease *lease, void *arg)
+{
+	(*(uint64 *) arg)++;
+	return true;
+}
+
+/* What the meta page does not count */
+static void
+put_counted(StringInfo out, const Diagnosis *d, Relation store)
+{
+	int			nitems;
+	StoreAuthItem *items = read_auth_items(store, d->meta, &nitems);
+	uint64		leases = 0;
+	uint64		users = 0;
+	uint64		roles = 0;
+	uint64		logins = 0;
+	ListCell   *lc;
+
+	store_scan_leases(store, 0, count_lease, &leases);
+	for (int i = 0; i < nitems; i++)
+	{
+		users += items[i].key.space == SPACE_USER;
+		roles += items[i].key.space == SPACE_ROLE;
+	}
+	foreach(lc, policy_read_logins(store))
+		logins += ((const Quorum__Login *) lfirst(lc))->privileges !=
+			QUORUM__LOGIN__PRIVILEGES__DROPPED;
+	put_number(out, "leases", true, leases);
+	put_number(out, "users", true, users);
+	put_number(out, "roles", true, roles);
+	put_number(out, "logins", true, logins);
+}
+
+static void
+put_discards(StringInfo out, const Diagnosis *d, Relation store)
+{
+	const Seat *self = roll_find(&d->roll, d->status.member_id);
+
+	put_raw(out, "discards", "{");
+	put_id(out, "cluster", d->status.cluster_id);
+	put_number(out, "revision", true, d->meta->revision);
+	put_number(out, "keys", true, d->meta->live_keys);
+	put_answer(out, "authentication",
+			   d->meta->auth_enabled ? ANSWER_YES : ANSWER_NO);
+	if (self == NULL || self->standing != STANDING_DAMAGED)
+		put_counted(out, d, store);
+	appendStringInfoChar(out, '}');
+}
+
+char *
+health_assess(Relation store, JudgeStep step, uint64 member)
+{
+	Diagnosis  *d = palloc0(sizeof(Diagnosis));
+	const Seat *seat;
+	Ruling		ruling;
+	StringInfoData out;
+
+	facts_gather(d, store);
+	ruling = facts_judge(d, step, member);
+	seat = roll_find(&d->roll, member != 0 ? member : d->status.member_id);
+	initStringInfo(&out);
+	put_raw(&out, NULL, "{");
+	put_answer(&out, "safe",
+			   ruling.reason == RULING_SAFE ? ANSWER_YES : ANSWER_NO);
+	put_text(&out, "reason", reasons[ruling.reason]);
+	put_text(&out, "cause", ruling.cause);
+	put_text(&out, "standing", seat != NULL ? standings[seat->standing] : NULL);
+	if (judge_discards(step) && d->meta != NULL)
+		put_discards(&out, d, store);
+	else
+		put_raw(&out, "discards", "null");
+	appendStringInfoChar(&out, '}');
+	return out.data;
 }

@@ -13,7 +13,9 @@
 #include "postgres.h"
 
 #include "health/diagnosis.h"
+#include "health/health.h"
 #include "address/address.h"
+#include "member/reports/standing.h"
 #include "member/shmem/stats.h"
 #include "member/state/initial.h"
 #include "store/read/meta.h"
@@ -88,34 +90,31 @@ list_members(Diagnosis *d, Relation store)
 	}
 }
 
-/*
- * What counts is whom the leader reaches.  Without a leader, or with one that
- * sends no reports, this member has only its own links to go by.
- */
 static void
-judge_reach(Diagnosis *d)
+call_roll(Diagnosis *d)
 {
-	const Known *witness = NULL;
-
-	for (int i = 0; i < d->nmembers; i++)
-		if (d->members[i].is_self && d->takes_part)
-			witness = &d->members[i];
-	if (witness != NULL && d->leader != NULL &&
-		d->leader->report.lag_term == d->status.term)
-		witness = d->leader;
-
 	for (int i = 0; i < d->nmembers; i++)
 	{
 		Known	   *member = &d->members[i];
+		Standing   *standing = &member->report.standing;
 
-		if (member->is_self)
-			member->reachable = ANSWER_YES;
-		else if (witness != NULL)
-			member->reachable = member != d->leader &&
-				facts_cannot_reach(witness, member) ? ANSWER_NO : ANSWER_YES;
-		d->voters += !member->record->is_learner;
-		d->working += is_working_voter(member);
+		if (member->is_self && !d->takes_part)
+			*standing = d->status.role == MEMBER_QUARANTINED ? STANDING_LOST :
+				STANDING_SUSPENDED;
+		/* the raft worker publishes its peers a little after the rest */
+		else if (d->takes_part && (member->is_self || member == d->leader) &&
+				 !standing_takes_part(*standing))
+			*standing = STANDING_FRESH;
+		else if (d->takes_part)
+			*standing = Max(*standing, STANDING_SILENT);
+		if (*standing != STANDING_UNKNOWN)
+			member->reachable = member->is_self ||
+				*standing >= STANDING_SUSPENDED ? ANSWER_YES : ANSWER_NO;
+		standing_enroll(&d->roll, member->record, &member->report,
+						member->contact);
 	}
+	d->voters = roll_count(&d->roll, STANDING_UNKNOWN);
+	d->working = roll_count(&d->roll, STANDING_DAMAGED);
 }
 
 void
@@ -129,11 +128,29 @@ facts_gather(Diagnosis *d, Relation store)
 	d->starting = d->status.leader_id == 0 && member_is_starting();
 	d->takes_part = role == MEMBER_LEADER || role == MEMBER_FOLLOWER ||
 		role == MEMBER_CANDIDATE || role == MEMBER_LEARNER;
+	d->roll.leader = d->status.leader_id;
 	if (store == NULL)
 		return;
 	d->meta = store_read_meta(store);
 	d->nospace = store_alarm_active(d->meta, ETCDSERVERPB__ALARM_TYPE__NOSPACE);
 	d->corrupt = store_alarm_active(d->meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT);
 	list_members(d, store);
-	judge_reach(d);
+	call_roll(d);
+}
+
+Ruling
+health_judge(Relation store, JudgeStep step, uint64 member)
+{
+	Diagnosis  *d = palloc0(sizeof(Diagnosis));
+
+	facts_gather(d, store);
+	return facts_judge(d, step, member);
+}
+
+Ruling
+facts_judge(const Diagnosis *d, JudgeStep step, uint64 member)
+{
+	if (d->meta == NULL)
+		return (Ruling) {RULING_UNKNOWN, "This member cannot read its store."};
+	return judge_step(&d->roll, step, member != 0 ? member : d->status.member_id);
 }

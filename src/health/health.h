@@ -15,11 +15,19 @@
 
 #include "utils/relcache.h"
 
+#include "judge/judge.h"
+
 /*
  * The diagnosis as JSON in the database encoding, palloc'd.  It waits for
  * nothing.  store is NULL if it does not exist or is locked.  with_setup: also
  * look at the settings and files of this server.  In a transaction.
  */
 extern char *health_diagnose(Relation store, bool with_setup);
+
+/* Ask the judge, on the same terms.  Member 0 is this one. */
+extern Ruling health_judge(Relation store, JudgeStep step, uint64 member);
+
+/* The same as JSON, with what the step discards */
+extern char *health_assess(Relation store, JudgeStep step, uint64 member);
 
 #endif							/* PGQ_HEALTH_H */

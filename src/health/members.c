@@ -78,6 +78,36 @@ examine_unreachable(Diagnosis *d, const Known *member)
 }
 
 static void
+ask_there(const Diagnosis *d, Finding *finding, const char *name)
+{
+	finding_mend(d, finding, "SELECT quorum.diagnose()", "pg_quorum doctor",
+				 "pg_quorum doctor");
+	finding->run_on = name;
+}
+
+static void
+examine_refusing(Diagnosis *d, const Known *member)
+{
+	const Seat *seat = roll_find(&d->roll, member->record->id);
+	Finding    *finding;
+
+	if (seat == NULL)
+		return;
+	finding = finding_add(d, "refuses",
+						  d->leader != NULL ? SEVERITY_WARNING :
+						  SEVERITY_CRITICAL,
+						  "Member \"%s\" %s.  Its own diagnosis says more.",
+						  seat->name, seat_predicate(seat));
+	ask_there(d, finding, seat->name);
+	/* another server has taken its address */
+	if (d->leader != NULL &&
+		(member->contact == CONTACT_OTHER_MEMBER ||
+		 member->contact == CONTACT_OTHER_CLUSTER ||
+		 member->contact == CONTACT_NO_EXTENSION))
+		advise_replacement(d, member);
+}
+
+static void
 examine_stalled(Diagnosis *d, const char *name)
 {
 	Finding    *finding;
@@ -85,9 +115,7 @@ examine_stalled(Diagnosis *d, const char *name)
 	finding = finding_add(d, "worker-hangs", SEVERITY_WARNING,
 						  "A worker of member \"%s\" makes no progress.  That member knows which, and why.",
 						  name);
-	finding_mend(d, finding, "SELECT quorum.diagnose()", "pg_quorum doctor",
-				 "pg_quorum doctor");
-	finding->run_on = name;
+	ask_there(d, finding, name);
 }
 
 static void
@@ -101,6 +129,8 @@ examine_peer(Diagnosis *d, const Known *member)
 									"Member \"%s\" was added, but has not joined.  Start it, or remove it if it will not come.",
 									name),
 						member);
+	else if (standing_refuses(member->report.standing))
+		examine_refusing(d, member);
 	else if (member->reachable == ANSWER_NO)
 		examine_unreachable(d, member);
 	else if (member->report.stalled)
@@ -127,9 +157,16 @@ examine_links(Diagnosis *d)
 			const Known *a = &d->members[i];
 			const Known *b = &d->members[j];
 
-			if (a != d->leader && b != d->leader &&
-				is_working_voter(a) && is_working_voter(b) &&
-				(facts_cannot_reach(a, b) || facts_cannot_reach(b, a)))
+			if (a == d->leader || b == d->leader ||
+				!is_working_voter(a) || !is_working_voter(b) ||
+				!(facts_cannot_reach(a, b) || facts_cannot_reach(b, a)))
+				continue;
+			if (a->report.standing == STANDING_FRESH ||
+				b->report.standing == STANDING_FRESH)
+				finding_add(d, "connecting", SEVERITY_ADVICE,
+							"Members \"%s\" and \"%s\" are still connecting to each other.  Ask again in a moment.",
+							a->record->name, b->record->name);
+			else
 				finding_add(d, "link", SEVERITY_WARNING,
 							"Members \"%s\" and \"%s\" cannot reach each other, although both work.  Check the network between them; their server logs have the errors.",
 							a->record->name, b->record->name);
@@ -141,12 +178,8 @@ static void
 examine_missing_leader(Diagnosis *d)
 {
 	Finding    *finding;
-	int			running = 0;
 
-	for (int i = 0; i < d->nmembers; i++)
-		running += !d->members[i].record->is_learner &&
-			d->members[i].reachable == ANSWER_YES;
-	if (d->working >= majority_of(d))
+	if (d->working >= roll_majority(&d->roll))
 	{
 		finding_add(d, "election", SEVERITY_CRITICAL,
 					"This member has no leader, although a majority answers it.  If no election ends within seconds, the server logs say why.");
@@ -154,7 +187,8 @@ examine_missing_leader(Diagnosis *d)
 	}
 	finding_add(d, "no-quorum", SEVERITY_CRITICAL,
 				"This member has no leader, so it takes no writes.  A majority of the voters must run and reach each other.");
-	if (running >= majority_of(d) || d->status.impaired)
+	if (d->status.impaired ||
+		facts_judge(d, STEP_NEW_CLUSTER, 0).reason != RULING_SAFE)
 		return;
 	finding = finding_add(d, "lost-majority", SEVERITY_ADVICE,
 						  "Only if the others are lost for good: %s.  Writes that it has not received are lost.",

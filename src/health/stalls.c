@@ -43,6 +43,7 @@ report(Diagnosis *d, const Progress *worker)
 						  "The worker \"%s\" (PID %d) has made no progress for %d s.  %s  %s",
 						  worker->name, worker->pid, worker->stalled_for,
 						  stall_describe(worker->stall), outlook);
+	finding->seconds = worker->stalled_for;
 	if (needs_help && restart_after_crash)
 	{
 		finding->text = psprintf("%s  Or let the server restart by itself, now and in future.",

@@ -13,52 +13,8 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
-#include "port/pg_bitutils.h"
 
 #include "health/diagnosis.h"
-
-/* A cluster has no more members, and all their subsets are tried */
-#define MAX_VOTERS		16
-
-static int
-count_of(uint32 set)
-{
-	return pg_popcount32(set);
-}
-
-/*
- * How many of the working voters may fail, whichever they are, so that one of
- * the rest still has links with a majority and can lead them?
- */
-static int
-count_spare(const Diagnosis *d)
-{
-	const Known *voters[MAX_VOTERS];
-	uint32		linked[MAX_VOTERS] = {0};
-	int			n = 0;
-	int			largest_loser = 0;
-
-	for (int i = 0; i < d->nmembers && n < MAX_VOTERS; i++)
-		if (is_working_voter(&d->members[i]))
-			voters[n++] = &d->members[i];
-	for (int i = 0; i < n; i++)
-		for (int j = 0; j < n; j++)
-			if (!facts_cannot_reach(voters[i], voters[j]) &&
-				!facts_cannot_reach(voters[j], voters[i]))
-				linked[i] |= 1U << j;
-
-	for (uint32 rest = 1; rest < 1U << n; rest++)
-	{
-		bool		elects = false;
-
-		for (int i = 0; i < n && !elects; i++)
-			elects = (rest & 1U << i) != 0 &&
-				count_of(rest & linked[i]) >= majority_of(d);
-		if (!elects)
-			largest_loser = Max(largest_loser, count_of(rest));
-	}
-	return Max(n - largest_loser - 1, 0);
-}
 
 static void
 say(Diagnosis *d, Answer works, const char *sentence)
@@ -93,18 +49,18 @@ handicap(const Diagnosis *d)
 static void
 judge_without_leader(Diagnosis *d)
 {
-	if (d->working >= majority_of(d))
+	if (d->working >= roll_majority(&d->roll))
 		say(d, ANSWER_NO, "The cluster does not work: it has no leader.");
 	else
 		say(d, ANSWER_NO,
 			psprintf("The cluster does not work, or this member is cut off from it: it finds %d of %d voters working, and %d are needed.",
-					 d->working, d->voters, majority_of(d)));
+					 d->working, d->voters, roll_majority(&d->roll)));
 }
 
 static void
 judge_with_leader(Diagnosis *d)
 {
-	d->survives = count_spare(d);
+	d->survives = judge_spare(&d->roll);
 	if (d->corrupt)
 		say(d, ANSWER_NO,
 			"The cluster does not work: its members have different contents.");

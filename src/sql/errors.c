@@ -382,3 +382,18 @@ sql_raise(StoreError error, int64 revision, int64 compacted_revision)
 			 report_detail(text->detail, revision, compacted_revision),
 			 text->hint != NULL ? errhint("%s", text->hint) : 0));
 }
+
+void
+sql_raise_because(StoreError error, const char *cause)
+{
+	const ErrorText *text = find_error_text(error);
+
+	if (text != NULL && cause[0] != '\0')
+		ereport(ERROR,
+				(errcode(text->sqlstate),
+				 errreason(text->reason),
+				 errmsg_internal("%s", text->message),
+				 errdetail_internal("%s", cause),
+				 text->hint != NULL ? errhint("%s", text->hint) : 0));
+	sql_raise(error, 0, 0);
+}

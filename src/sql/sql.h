@@ -196,6 +196,9 @@ extern bool sql_sink_event(const Mvccpb__Event *event, void *arg);
 extern void sql_raise(StoreError error, int64 revision,
 					  int64 compacted_revision);
 
+/* The same with the judge's cause, which may be empty, as the detail */
+extern void sql_raise_because(StoreError error, const char *cause);
+
 /*
  * Run the body of a function that has been given a secret (auth.c).  From here
  * on, pg_stat_activity and the log show another statement.  Errors raised in

@@ -163,7 +163,7 @@ like(command(qw(destroy --yes)), qr/^0: .* will be removed\.\n.* is removed from
 # The worker goes on after the first look.
 for my $seconds (5, 40)
 {
-	my @findings = ({ id => 'worker-hangs', text => "The worker has made no progress for $seconds s." });
+	my @findings = ({ id => 'worker-hangs', seconds => $seconds });
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
 	local *PgQuorum::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
 	is(scalar @{ PgQuorum::Diagnosis::of_server()->{findings} }, $seconds > 10 ? 1 : 0, "only a long stall is reported at once: $seconds s");

@@ -34,7 +34,8 @@ typedef struct Peer
 {
 	uint64		id;
 	char	   *name;
-	char	   *conninfo;
+	char	   *conninfo;		/* the address that the links use */
+	struct Move *move;			/* NULL unless it has two (moving.c) */
 	bool		is_learner;
 	/* a learner that becomes a voter when it has caught up */
 	bool		promote;

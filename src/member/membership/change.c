@@ -24,6 +24,7 @@
 #include "member/shmem/status.h"
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
+#include "store/store.h"
 #include "util/pbmem.h"
 #include "util/compat.h"
 #include "util/reason.h"
@@ -45,6 +46,7 @@ member_change_pack(Quorum__MemberRequest *request, uint32 *len)
 	do
 		request->number = world_random_number() >> 1;
 	while ((request->number >> 60) == 0);
+	request->strict = true;
 
 	*len = quorum__member_request__get_packed_size(request);
 	packed = palloc(*len);
@@ -90,6 +92,34 @@ ask(QuestionKind kind, Quorum__MemberRequest *request)
 	if (result == NULL)
 		elog(ERROR, "could not decode the answer of the leader");
 	return result;
+}
+
+/*
+ * Ask for a change.  A removal that is refused because members have only just
+ * connected is repeated until they have had the time to settle.  The leader does
+ * not hold it back instead, so that nothing happens after a timeout or a cancel.
+ */
+static Quorum__Result *
+ask_patiently(Quorum__MemberRequest *request)
+{
+	static uint32 wait_event;
+	ClockTime	deadline = clock_plus_ms(clock_now(), 2 * (int64) HEALTHY_MS);
+
+	for (;;)
+	{
+		bool		last = clock_now() >= deadline;
+		Quorum__Result *result = ask(QUESTION_MEMBER_CHANGE, request);
+
+		if (last || result == NULL || result->error != STORE_UNHEALTHY ||
+			request->kind != QUORUM__MEMBER_REQUEST__KIND__REMOVE)
+			return result;
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+		(void) WaitLatch(MyLatch,
+						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 RETRY_MS, pgq_wait_event(&wait_event, "QuorumLeader"));
+		CHECK_FOR_INTERRUPTS();
+	}
 }
 
 /*
@@ -142,7 +172,7 @@ member_change(Quorum__MemberRequest *request)
 	MemberStatus status;
 
 	member_get_status(&status);
-	result = ask(QUESTION_MEMBER_CHANGE, request);
+	result = ask_patiently(request);
 	if (result != NULL)
 	{
 		/* the session should see the change, but it has been made anyway */

@@ -31,7 +31,7 @@
 
 #include "member/links/peers.h"
 #include "member/membership/cluster_version.h"
-#include "member/membership/reconfigure.h"
+#include "member/reports/standing.h"
 #include "member/requests/requests.h"
 
 void
@@ -60,7 +60,7 @@ cluster_version_raise(void)
 		/* one that has not joined yet is checked when it does */
 		if (peer->awaited)
 			continue;
-		if (!reconfigure_peer_active(peer))
+		if (!standing_takes_part(standing_of(peer)))
 			return;
 		known = Min(known, peer->version);
 	}

@@ -24,7 +24,7 @@
 
 #include "member/links/peers.h"
 #include "member/membership/handover.h"
-#include "member/membership/reconfigure.h"
+#include "member/reports/standing.h"
 #include "member/state/timeouts.h"
 
 /* A member that lacks at most so many entries is up to date */
@@ -67,8 +67,7 @@ may_succeed(const struct raft_peer_status *progress, HandoverReason reason,
 {
 	Peer	   *peer = peers_find(progress->id);
 
-	if (peer == NULL || !progress->voter || !reconfigure_peer_active(peer) ||
-		peer->disk == DISK_FULL)
+	if (peer == NULL || !judge_may_lead(progress->voter, standing_of(peer)))
 		return false;
 	if (reason >= HANDOVER_DISK_FULL)
 		return true;

@@ -48,6 +48,7 @@
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/reconfigure.h"
+#include "member/reports/standing.h"
 #include "member/requests/requests.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
@@ -312,7 +313,7 @@ has_caught_up(Peer *peer, const struct raft_peer_status *progress,
 	uint64		target = peer->round_target;
 
 	peer->round_target = commit;
-	return progress->state == RAFT_REPLICATE && reconfigure_peer_active(peer) &&
+	return progress->state == RAFT_REPLICATE &&
 		((target != 0 && progress->match >= target) ||
 		 progress->match + PROMOTE_LAG >= commit);
 }
@@ -329,7 +330,7 @@ promote(Peer *peer)
 	record->promote = false;
 	change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_VOTER,
 							  peer->id, record);
-	if (reconfigure_keeps_quorum(change))
+	if (judge_step(standing_roll(), STEP_PROMOTE, peer->id).reason == RULING_SAFE)
 		(void) reconfigure_propose(change);
 }
 

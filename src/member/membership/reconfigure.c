@@ -15,10 +15,7 @@
  * remembers the numbers that it has refused last, since the first answer may
  * still be on its way when it could grant the request.
  *
- * Like etcd's strict reconfiguration check, the leader refuses a change after
- * which the members that it hears from would not be a majority.  When a member
- * is added, the new one does not count as heard from, and the others must have
- * been connected for five seconds.
+ * The judge (src/judge) says whether the cluster survives a change.
  *
  * Unlike in etcd, a new member never starts as a voter.  It is added as a
  * learner and becomes a voter when it has caught up (thesis, section 4.2.1).
@@ -37,8 +34,10 @@
 
 #include "address/address.h"
 #include "member/links/codec.h"
+#include "member/links/link.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
+#include "member/reports/standing.h"
 #include "member/state/timeouts.h"
 #include "address/conninfo.h"
 #include "store/auth/access.h"
@@ -63,6 +62,21 @@ typedef struct Reconfigure
 	StoreError	errors[REFUSALS_KEPT];
 } Reconfigure;
 
+/* Question.state */
+typedef struct Pending
+{
+	uint32		batches;		/* that were sent before the request came */
+	bool		handed_over;
+} Pending;
+
+/* What the leader makes of a request */
+typedef struct Decision
+{
+	Quorum__MemberChange *change;	/* NULL: there is nothing to do */
+	const char *cause;			/* of a refusal by the judge */
+	bool		waits;			/* it is too early to tell */
+} Decision;
+
 void
 reconfigure_create(void)
 {
@@ -71,28 +85,10 @@ reconfigure_create(void)
 
 /* ---------- what the leader sees ---------- */
 
-/*
- * reconfigure_peer_active() -- on the leader: is this member connected, and
- * was it heard from recently?
- */
-bool
-reconfigure_peer_active(Peer *peer)
-{
-	struct raft_peer_status progress;
-	uint32		limit = Max(5, setting_election_timeout /
-							setting_heartbeat_interval);
-
-	return peers_progress(peer->id, &progress) &&
-		progress.silent_ticks < limit && peers_connected(peer);
-}
-
 static bool
-is_active(uint64 id)
+is_safe(JudgeStep step, uint64 id)
 {
-	Peer	   *peer = peers_find(id);
-
-	return id == worker->meta.member_id ||
-		(peer != NULL && reconfigure_peer_active(peer));
+	return judge_step(standing_roll(), step, id).reason == RULING_SAFE;
 }
 
 /*
@@ -104,7 +100,8 @@ votes_soon(const Quorum__Member *member)
 {
 	struct raft_peer_status progress;
 
-	return member->is_learner && member->promote && is_active(member->id) &&
+	return member->is_learner && member->promote &&
+		is_safe(STEP_PROMOTE, member->id) &&
 		peers_progress(member->id, &progress) &&
 		progress.state == RAFT_REPLICATE;
 }
@@ -123,53 +120,35 @@ any_votes_soon(List *members)
 }
 
 /*
- * May a member be added?  The voters that have been connected for HEALTHY_MS
- * must be a majority even if the new member votes and never starts.  So a dead
- * member of four or more can be replaced.  As in etcd, a single member can
- * always add another one (isConnectedToQuorumAfterAddingNewMemberSince() in
- * server/etcdserver/util.go).
+ * Ask the judge.  A machine that has just died still seems to work, so the plan
+ * waits until those on which it relies have answered since the request came.
+ * Unless strict, it may rely on members that have not settled.
  */
-static bool
-may_grow(void)
+static RulingReason
+consult(const Question *question, JudgeStep step, uint64 id, bool strict, Decision *plan)
 {
-	ClockTime	now = clock_now();
-	struct raft_conf conf;
-	int			healthy = 0;
-	int			i;
+	const Pending *pending = question->state;
+	Roll	   *roll = standing_roll();
+	Ruling		ruling = judge_step(roll, step, id);
 
-	raft_current_conf(worker->raft, &conf);
-	for (i = 0; i < conf.n_voters; i++)
+	if (ruling.reason != RULING_SAFE &&
+		(strict || ruling.reason != RULING_UNSETTLED))
 	{
-		Peer	   *peer = peers_find(conf.voters[i]);
-
-		if (conf.voters[i] == worker->meta.member_id ||
-			(peer != NULL && reconfigure_peer_active(peer) &&
-			 clock_exceeds(peers_connected_since(peer), now, HEALTHY_MS)))
-			healthy++;
+		plan->cause = ruling.cause;
+		return ruling.reason;
 	}
-	return conf.n_voters == 1 || healthy > (conf.n_voters + 1) / 2;
-}
+	for (Seat *seat = roll->seats; seat < roll->seats + roll->nseats; seat++)
+	{
+		const Peer *peer = peers_find(seat->id);
 
-/*
- * reconfigure_keeps_quorum() -- would the voters that are active now be a
- * majority after this change?
- */
-bool
-reconfigure_keeps_quorum(const Quorum__MemberChange *wire)
-{
-	struct raft_conf_change change;
-	struct raft_conf now;
-	struct raft_conf then;
-	int			active = 0;
-	int			i;
-
-	raft_current_conf(worker->raft, &now);
-	if (!decode_change(wire, &change) ||
-		raft_conf_preview(&now, &change, &then) != RAFT_OK)
-		return false;
-	for (i = 0; i < then.n_voters; i++)
-		active += is_active(then.voters[i]);
-	return active > then.n_voters / 2;
+		if (peer != NULL && peer->id != id &&
+			(int32) (peer->answered_batch - pending->batches) <= 0)
+			seat->standing = STANDING_SILENT;
+	}
+	ruling = judge_step(roll, step, id);
+	plan->waits = ruling.reason != RULING_SAFE &&
+		(strict || ruling.reason != RULING_UNSETTLED);
+	return RULING_SAFE;
 }
 
 /* ---------- proposing ---------- */
@@ -240,8 +219,8 @@ reconfigure_propose(Quorum__MemberChange *wire)
  * Find the member that a request names: by its id, by its name, or by its id
  * in hexadecimal if no member has that name.
  */
-static Quorum__Member *
-find_target(List *members, const Quorum__MemberRequest *request)
+Quorum__Member *
+reconfigure_find(List *members, const Quorum__MemberRequest *request)
 {
 	uint64		id = request->id;
 	char	   *end;
@@ -304,10 +283,10 @@ reconfigure_may_record(const char *conninfo)
 }
 
 static StoreError
-plan_add(List *members, const Quorum__MemberRequest *request,
-		 Quorum__MemberChange **change)
+plan_add(List *members, const Quorum__MemberRequest *request, Decision *plan)
 {
 	Quorum__Member *record;
+	Ruling		ruling = judge_step(standing_roll(), STEP_ADD, 0);
 	int			learners = 0;
 	char	   *option;
 	ListCell   *lc;
@@ -338,8 +317,11 @@ plan_add(List *members, const Quorum__MemberRequest *request,
 		return STORE_TOO_MANY_MEMBERS;
 	if (request->learner && learners >= setting_max_learners)
 		return STORE_TOO_MANY_LEARNERS;
-	if (setting_strict_reconfig_check && !may_grow())
+	if (setting_strict_reconfig_check && ruling.reason != RULING_SAFE)
+	{
+		plan->cause = ruling.cause;
 		return STORE_UNHEALTHY;
+	}
 
 	record = palloc(sizeof(*record));
 	quorum__member__init(record);
@@ -349,47 +331,64 @@ plan_add(List *members, const Quorum__MemberRequest *request,
 	record->is_learner = true;
 	record->promote = !request->learner;
 	record->awaited = true;
-	*change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_LEARNER,
-							   record->id, record);
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_LEARNER,
+						 record->id, record);
 	return STORE_OK;
 }
 
 static StoreError
-plan_remove(Quorum__Member *target, Quorum__MemberChange **change)
+plan_remove(const Question *question, Quorum__Member *target,
+			const Quorum__MemberRequest *request, Decision *plan)
 {
-	*change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE,
-							   target->id, NULL);
-	if (!target->is_learner && !reconfigure_keeps_quorum(*change))
+	RulingReason reason =
+		consult(question, STEP_REMOVE, target->id,
+				request->strict && setting_strict_reconfig_check, plan);
+
+	if (reason == RULING_LAST_VOTER)
 		return STORE_NOT_ENOUGH_STARTED;
+	if (reason != RULING_SAFE && !request->force)
+		return reason == RULING_UNSETTLED || question->of_gateway ?
+			STORE_UNHEALTHY : STORE_NOT_ENOUGH_STARTED;
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE,
+						 target->id, NULL);
 	return STORE_OK;
 }
 
 static StoreError
 plan_promote(Quorum__Member *target, const Quorum__MemberRequest *request,
-			 Quorum__MemberChange **change)
+			 Decision *plan)
 {
 	struct raft_peer_status progress;
 	struct raft_status status;
+	Ruling		ruling = judge_step(standing_roll(), STEP_PROMOTE, target->id);
 
 	/* for etcd's API, only a member that was added as a learner is one */
 	if (!target->is_learner || (request->learner && target->promote))
 		return STORE_NOT_A_LEARNER;
 	raft_status(worker->raft, &status);
-	if (!peers_progress(target->id, &progress) || !is_active(target->id) ||
+	if (ruling.reason != RULING_SAFE)
+	{
+		plan->cause = ruling.cause;
+		return ruling.reason == RULING_MEMBER_FAILS ? STORE_LEARNER_NOT_READY :
+			STORE_NOT_ENOUGH_STARTED;
+	}
+	if (!peers_progress(target->id, &progress) ||
 		progress.state != RAFT_REPLICATE ||
 		progress.match * 100 < status.durable * PROMOTE_PERCENT)
 		return STORE_LEARNER_NOT_READY;
 	target->is_learner = false;
 	target->promote = false;
-	*change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_VOTER,
-							   target->id, target);
-	return reconfigure_keeps_quorum(*change) ? STORE_OK :
-		STORE_NOT_ENOUGH_STARTED;
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_VOTER,
+						 target->id, target);
+	return STORE_OK;
 }
 
 static StoreError
 plan_update(List *members, Quorum__Member *target,
-			const Quorum__MemberRequest *request, Quorum__MemberChange **change)
+			const Quorum__MemberRequest *request, Decision *plan)
 {
 	char	   *option;
 
@@ -401,18 +400,18 @@ plan_update(List *members, Quorum__Member *target,
 		return STORE_PEER_URL_EXISTS;
 	target->conninfo = request->conninfo;
 	target->configured = false;
-	*change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
-							   target->id, target);
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
+						 target->id, target);
 	return STORE_OK;
 }
 
 /*
- * A member publishes the URLs of its gateway.  *change stays NULL if they have
- * not changed.
+ * A member publishes the URLs of its gateway.
  */
 static StoreError
 plan_publish(Quorum__Member *target, const Quorum__MemberRequest *request,
-			 Quorum__MemberChange **change)
+			 Decision *plan)
 {
 	size_t		i;
 
@@ -432,19 +431,22 @@ plan_publish(Quorum__Member *target, const Quorum__MemberRequest *request,
 		return STORE_OK;
 	target->n_client_urls = request->n_client_urls;
 	target->client_urls = request->client_urls;
-	*change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
-							   target->id, target);
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
+						 target->id, target);
 	return STORE_OK;
 }
 
 /* ---------- answering ---------- */
 
 static QuestionVerdict
-give(StoreError error, uint64 id, char **answer, uint32 *len)
+give(StoreError error, uint64 id, const char *cause, char **answer, uint32 *len)
 {
 	Quorum__Result result = QUORUM__RESULT__INIT;
 
 	result.error = error;
+	if (cause != NULL)
+		result.cause = unconstify(char *, cause);
 	result.revision = store_meta(worker->store)->revision;
 	result.compacted_revision = store_meta(worker->store)->compacted_revision;
 	result.index = worker->applied;
@@ -457,14 +459,14 @@ give(StoreError error, uint64 id, char **answer, uint32 *len)
 }
 
 static QuestionVerdict
-refuse(const Quorum__MemberRequest *request, StoreError error, char **answer,
-	   uint32 *len)
+refuse(const Quorum__MemberRequest *request, StoreError error,
+	   const char *cause, char **answer, uint32 *len)
 {
 	int			i = worker->reconfigure->nrefused++ % REFUSALS_KEPT;
 
 	worker->reconfigure->numbers[i] = request->number;
 	worker->reconfigure->errors[i] = error;
-	return give(error, 0, answer, len);
+	return give(error, 0, cause, answer, len);
 }
 
 /*
@@ -478,17 +480,21 @@ move_leader(const Quorum__Member *target, char **answer, uint32 *len)
 	if (target != NULL && votes_soon(target))
 		return QUESTION_WAITS;
 	if (target == NULL || target->is_learner)
-		return give(STORE_BAD_TRANSFEREE, 0, answer, len);
+		return give(STORE_BAD_TRANSFEREE, 0, NULL, answer, len);
 	if (target->id != worker->meta.member_id)
 	{
+		Ruling		ruling = judge_step(standing_roll(), STEP_TRANSFER, target->id);
+
+		if (ruling.reason != RULING_SAFE)
+			return give(STORE_UNHEALTHY, 0, ruling.cause, answer, len);
 		/* a leader whose disk is low would hand over to another one at once */
-		if (!is_active(target->id) ||
-			peers_find(target->id)->disk > worker->disk)
-			return give(STORE_UNHEALTHY, 0, answer, len);
+		if (peers_find(target->id)->disk > worker->disk)
+			return give(STORE_UNHEALTHY, 0,
+						"The disk of the member is almost full.", answer, len);
 		if (raft_transfer(worker->raft, target->id) != RAFT_OK)
-			return give(STORE_BAD_TRANSFEREE, 0, answer, len);
+			return give(STORE_BAD_TRANSFEREE, 0, NULL, answer, len);
 	}
-	return give(STORE_OK, target->id, answer, len);
+	return give(STORE_OK, target->id, NULL, answer, len);
 }
 
 /*
@@ -497,11 +503,11 @@ move_leader(const Quorum__Member *target, char **answer, uint32 *len)
  * transfer has started.  This is tried only once.
  */
 static bool
-hand_over_first(Question *question)
+hand_over_first(Pending *pending)
 {
-	if (question->state != NULL || !hand_over(HANDOVER_REMOVAL))
+	if (pending->handed_over || !hand_over(HANDOVER_REMOVAL))
 		return false;
-	question->state = MemoryContextAlloc(worker->context, 1);
+	pending->handed_over = true;
 	return true;
 }
 
@@ -513,7 +519,7 @@ QuestionVerdict
 reconfigure_answer(Question *question, char **answer, uint32 *len)
 {
 	Quorum__MemberRequest *request;
-	Quorum__MemberChange *change = NULL;
+	Decision	plan = {0};
 	Quorum__Member *target;
 	Quorum__Member *done;
 	struct raft_status status;
@@ -522,6 +528,12 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 	StoreError	error;
 	raft_index	index = 0;
 
+	if (question->state == NULL)
+	{
+		question->state = MemoryContextAlloc(worker->context, sizeof(Pending));
+		*(Pending *) question->state =
+			(Pending) {.batches = worker->links->batches};
+	}
 	raft_status(worker->raft, &status);
 	if (status.pending_conf > worker->applied)
 	{
@@ -537,7 +549,7 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 		pb_unpack(&quorum__member_request__descriptor, question->payload,
 				  question->len);
 	if (request == NULL || request->number == 0)
-		return give(STORE_INVALID_REQUEST, 0, answer, len);
+		return give(STORE_INVALID_REQUEST, 0, NULL, answer, len);
 	caller.user = request->user;
 	caller.role = request->role;
 	caller.auth_revision = request->auth_revision;
@@ -550,9 +562,9 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 	else
 		error = store_check_admin(worker->tree_rel, &caller);
 	if (error != STORE_OK)
-		return refuse(request, error, answer, len);
+		return refuse(request, error, NULL, answer, len);
 	members = store_read_members(worker->tree_rel);
-	target = find_target(members, request);
+	target = reconfigure_find(members, request);
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__MOVE_LEADER)
 		return move_leader(target, answer, len);
 
@@ -560,54 +572,60 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 		store_find_member(worker->tree_rel, request->number) :
 		store_find_member_change(worker->tree_rel, request->number);
 	if (done != NULL)
-		return give(STORE_OK, done->id, answer, len);
+		return give(STORE_OK, done->id, NULL, answer, len);
 	for (int i = 0; i < REFUSALS_KEPT; i++)
 		if (worker->reconfigure->numbers[i] == request->number)
-			return give(worker->reconfigure->errors[i], 0, answer, len);
+			return give(worker->reconfigure->errors[i], 0, NULL, answer, len);
+	/* of two members that remove each other, one stays */
+	if (question->from != worker->meta.member_id &&
+		peers_find(question->from) == NULL)
+		return QUESTION_AGAIN;
 	if (target == NULL && request->kind != QUORUM__MEMBER_REQUEST__KIND__ADD)
-		return refuse(request, STORE_MEMBER_NOT_FOUND, answer, len);
+		return refuse(request, STORE_MEMBER_NOT_FOUND, NULL, answer, len);
 
 	switch (request->kind)
 	{
 		case QUORUM__MEMBER_REQUEST__KIND__ADD:
-			error = plan_add(members, request, &change);
+			error = plan_add(members, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__REMOVE:
-			error = plan_remove(target, &change);
+			error = plan_remove(question, target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PROMOTE:
-			error = plan_promote(target, request, &change);
+			error = plan_promote(target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__UPDATE:
-			error = plan_update(members, target, request, &change);
+			error = plan_update(members, target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PUBLISH:
-			error = plan_publish(target, request, &change);
+			error = plan_publish(target, request, &plan);
 			break;
 		default:
 			error = STORE_INVALID_REQUEST;
 			break;
 	}
-	if (error == STORE_NOT_ENOUGH_STARTED && any_votes_soon(members))
+	if (error == STORE_OK ? plan.waits && !request->force :
+		plan.cause != NULL && target != NULL && any_votes_soon(members))
 		return QUESTION_WAITS;
 	if (error != STORE_OK)
-		return refuse(request, error, answer, len);
-	if (change == NULL)
-		return give(STORE_OK, 0, answer, len);
+		return refuse(request, error, plan.cause, answer, len);
+	if (plan.change == NULL)
+		return give(STORE_OK, 0, NULL, answer, len);
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__REMOVE &&
-		target->id == worker->meta.member_id && hand_over_first(question))
+		target->id == worker->meta.member_id &&
+		hand_over_first(question->state))
 		return QUESTION_WAITS;
 
-	change->change = request->number;
-	if (change->n_record > 0)
-		change->record[0]->change = request->number;
-	switch (propose(change, &index))
+	plan.change->change = request->number;
+	if (plan.change->n_record > 0)
+		plan.change->record[0]->change = request->number;
+	switch (propose(plan.change, &index))
 	{
 		case RAFT_OK:
 			question->apply_index = index;
 			return QUESTION_WAITS;
 		case RAFT_INVALID:
-			return give(STORE_INVALID_REQUEST, 0, answer, len);
+			return give(STORE_INVALID_REQUEST, 0, NULL, answer, len);
 		default:
 			return QUESTION_WAITS;	/* tried again in the next turn */
 	}

@@ -18,10 +18,9 @@
 
 extern void reconfigure_create(void);
 
-/* On the leader: is this member connected, and was it heard from recently? */
-extern bool reconfigure_peer_active(Peer *peer);
+extern Quorum__Member *reconfigure_find(List *members,
+										const Quorum__MemberRequest *request);
 extern bool reconfigure_may_record(const char *conninfo);
-extern bool reconfigure_keeps_quorum(const Quorum__MemberChange *wire);
 extern enum raft_rc reconfigure_propose(Quorum__MemberChange *wire);
 extern Quorum__MemberChange *
 			reconfigure_make(Quorum__MemberChange__Step__Kind kind, uint64 id,

@@ -6,7 +6,7 @@
  * A few times a second, a batch that is sent anyway carries the report of its
  * sender.  Followers rarely talk to each other, so the leader passes on the
  * reports of all, and adds how far each one is behind.  Then the diagnosis
- * (src/health) is the same on every member.  Nothing else depends on them.
+ * (src/health) and the judge's rulings are the same on every member.
  *
  * Release ca28a80 sends none, and ignores those that it gets.
  *
@@ -21,8 +21,8 @@
 
 #include "member/links/link.h"
 #include "member/reports/naming.h"
-#include "member/reports/reach.h"
 #include "member/reports/reports.h"
+#include "member/reports/standing.h"
 #include "member/state/timeouts.h"
 
 static void
@@ -37,7 +37,7 @@ describe_self(MemberReport *report)
 	{
 		Peer	   *peer = &worker->peers[i];
 
-		if (!reach_is_reached(peer) || peer->last_heard == 0)
+		if (standing_seen(peer) < STANDING_SUSPENDED)
 			report->unreached[report->nunreached++] = peer->id;
 	}
 	if (worker->links != NULL)
@@ -54,7 +54,7 @@ is_leading(void)
 }
 
 void
-reports_get(const Peer *peer, MemberReport *report)
+reports_get(Peer *peer, MemberReport *report)
 {
 	struct raft_status status;
 	struct raft_peer_status progress;
@@ -63,6 +63,7 @@ reports_get(const Peer *peer, MemberReport *report)
 		describe_self(report);
 	else
 		*report = peer->report;
+	report->standing = standing_of(peer);
 	if (!is_leading())
 		return;
 	raft_status(worker->raft, &status);
@@ -77,7 +78,7 @@ reports_get(const Peer *peer, MemberReport *report)
 }
 
 static Quorum__Report *
-encode(const Peer *peer)
+encode(Peer *peer)
 {
 	Quorum__Report *message = palloc(sizeof(*message));
 	MemberReport *report = palloc(sizeof(*report));
@@ -93,6 +94,7 @@ encode(const Peer *peer)
 	message->n_unreached = report->nunreached;
 	message->has_lag = is_leading() && report->lag_term != 0;
 	message->lag = message->has_lag ? report->lag : 0;
+	message->standing = report->standing;
 	return message;
 }
 
@@ -160,6 +162,7 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 		{
 			peer->report.lag = message->lag;
 			peer->report.lag_term = lag_term;
+			peer->report.standing = Min(message->standing, STANDING_WORKS);
 		}
 		else if (message->id == worker->meta.member_id)
 		{

@@ -20,6 +20,6 @@ extern void reports_attach(Peer *peer, Quorum__PeerBatch *batch);
 extern void reports_receive(uint64 from, const Quorum__PeerBatch *batch);
 
 /* The report about a peer, or with NULL about this member */
-extern void reports_get(const Peer *peer, MemberReport *report);
+extern void reports_get(Peer *peer, MemberReport *report);
 
 #endif							/* PGQ_MEMBER_REPORTS_H */

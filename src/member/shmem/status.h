@@ -15,6 +15,7 @@
 
 #include "datatype/timestamp.h"
 
+#include "judge/judge.h"
 #include "member/shmem/contact.h"
 #include "util/clock.h"
 
@@ -131,6 +132,7 @@ typedef struct MemberReport
 	bool		stalled;		/* one of its workers makes no progress */
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */
+	Standing	standing;		/* not its own word: see reports/standing.c */
 	Relative	relative;		/* the foremost of those that it finds */
 	bool		never_led;		/* it has known no leader since its start */
 	uint64		outlived[MEMBER_OUTLIVED];	/* as in MemberMeta */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * members.c
- *	  SQL functions that change the cluster's membership.
+ *	  SQL functions that change the cluster's membership, or assess a step.
  *
  * The leader decides which changes are allowed
  * (src/member/membership/reconfigure.c).  Only malformed arguments are refused
@@ -20,9 +20,12 @@
 #include "utils/builtins.h"
 
 #include "address/address.h"
+#include "health/health.h"
 #include "member/member.h"
+#include "member/membership/reconfigure.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
+#include "store/read/meta.h"
 #include "util/reason.h"
 
 /*
@@ -111,8 +114,7 @@ change(Quorum__MemberRequest *request)
 	if (result->error == STORE_USER_EMPTY && sql_name_caller_now(&caller))
 		result = ask_for(&caller, request);
 	if (result->error != STORE_OK)
-		sql_raise((StoreError) result->error, result->revision,
-				  result->compacted_revision);
+		sql_raise_because((StoreError) result->error, result->cause);
 	return (uint64) result->number;
 }
 
@@ -133,18 +135,27 @@ SQL_FUNCTION_WITH_SECRET(quorum_member_add, "SELECT quorum.member_add(...)")
 	PG_RETURN_INT64((int64) change(&request));
 }
 
+/* The last argument of the forms that have it */
+static bool
+arg_force(FunctionCallInfo fcinfo, int argno)
+{
+	return PG_NARGS() > argno && sql_arg_bool(fcinfo, argno);
+}
+
 /* A function whose first argument is a present member */
 static Datum
 change_member(FunctionCallInfo fcinfo, TargetForm form, const char *function,
 			  Quorum__MemberRequest__Kind kind)
 {
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
+	int			argno = 1;
 
 	sql_require_writable(function);
 	request.kind = kind;
 	arg_target(fcinfo, 0, form, &request);
 	if (kind == QUORUM__MEMBER_REQUEST__KIND__UPDATE)
-		request.conninfo = arg_conninfo(fcinfo, 1);
+		request.conninfo = arg_conninfo(fcinfo, argno++);
+	request.force = arg_force(fcinfo, argno);
 	(void) change(&request);
 	PG_RETURN_BOOL(true);
 }
@@ -191,6 +202,60 @@ quorum_leave(PG_FUNCTION_ARGS)
 				 errmsg("the member has not started")));
 	request.kind = QUORUM__MEMBER_REQUEST__KIND__REMOVE;
 	request.id = status.member_id;
+	request.force = arg_force(fcinfo, 0);
 	(void) change(&request);
 	PG_RETURN_BOOL(true);
+}
+
+static JudgeStep
+arg_step(FunctionCallInfo fcinfo, int argno)
+{
+	static const char *const names[STEP_COUNT] = {
+		[STEP_STOP] = "stop",
+		[STEP_MOVE] = "move",
+		[STEP_DESTROY] = "destroy",
+		[STEP_REJOIN] = "rejoin",
+		[STEP_REMOVE] = "remove",
+		[STEP_REPLACE] = "replace",
+		[STEP_ADD] = "add",
+		[STEP_PROMOTE] = "promote",
+		[STEP_TRANSFER] = "transfer",
+		[STEP_IMPORT] = "import",
+		[STEP_NEW_CLUSTER] = "new_cluster"
+	};
+	char	   *name = sql_arg_string(fcinfo, argno);
+
+	sql_require_argument(fcinfo, argno, "step");
+	for (int step = 0; step < STEP_COUNT; step++)
+		if (strcmp(name, names[step]) == 0)
+			return (JudgeStep) step;
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+			 errmsg("unrecognized step \"%s\"", name),
+			 errhint("The steps are stop, move, destroy, rejoin, remove, replace, add, promote, transfer, import and new_cluster.")));
+}
+
+/* assess(step, member): needs no leader.  Without a member, it is this one. */
+SQL_FUNCTION(quorum_assess)
+{
+	JudgeStep	step = arg_step(fcinfo, 0);
+	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
+	const Quorum__Member *member = NULL;
+	Relation	store;
+	char	   *json;
+
+	sql_require_member();
+	member_await_start();
+	store = sql_open_store_if_any(true);
+	if (store != NULL && step != STEP_ADD && !PG_ARGISNULL(1))
+	{
+		request.name = arg_name(fcinfo, 1);
+		member = reconfigure_find(store_read_members(store), &request);
+		if (member == NULL)
+			sql_raise(STORE_MEMBER_NOT_FOUND, 0, 0);
+	}
+	json = health_assess(store, step, member != NULL ? member->id : 0);
+	if (store != NULL)
+		sql_end_read(store);
+	return DirectFunctionCall1(jsonb_in, CStringGetDatum(json));
 }

@@ -57,6 +57,7 @@ static const struct
 }			old_names[] = {
 	{{"export", {BOOLOID, TEXTOID}}, 0},
 	{{"peer_hash", {INT8OID, INT8OID, INT8OID}}, 1},
+	{{"leave", {InvalidOid}}, NAME_ALONE},
 	{{"new_cluster", {InvalidOid}}, NAME_ALONE},
 	{{"rejoin", {InvalidOid}}, NAME_ALONE}
 };
