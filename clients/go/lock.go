@@ -162,7 +162,7 @@ func (h *Held) Check() error {
 func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, fenceSQL, pgx.QueryExecModeExec, []byte(h.name), h.Token)
 	switch {
-	case sqlState(err) == "40001":
+	case refusesToken(err):
 		h.end("its token was refused")
 		return h.Check()
 	case err != nil && h.Check() != nil:

@@ -64,6 +64,25 @@ func sqlState(err error) string {
 	return ""
 }
 
+// ReasonOf returns the stable word for an error of pg_quorum, from an error of this package or of pgx.
+// It is empty for other errors.
+func ReasonOf(err error) string {
+	var server *pgconn.PgError
+	// A real constraint has a schema.
+	if errors.As(err, &server) && server.SchemaName == "" {
+		return server.ConstraintName
+	}
+	return ""
+}
+
+func refusesToken(err error) bool {
+	if reason := ReasonOf(err); reason != "" {
+		return reason == "stale_token"
+	}
+	// Before 1.2.0, servers gave no reasons.
+	return sqlState(err) == "40001"
+}
+
 // An Option changes a default of the calls that its comment names.
 type Option func(*options)
 

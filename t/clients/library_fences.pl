@@ -32,6 +32,7 @@ sub flaw_of
 	return $has_committed && !$error ? () : 'a true holder has failed' if $fate eq 'held' && $use ne 'unfit';
 	return 'it has committed' if $has_committed;
 	return if $use eq 'careless';
+	return 'the reason is missing' if $fate eq 'after' && ($case->{reason} // '') ne 'keys_changed';
 	my $cause = $use eq 'unfit' ? qr/fence(?:\(\))? (?:needs|each Connection)|for asyncio|tx is closed|conn busy/ : $fate eq 'before' ? qr/no longer held/ : qr/could not commit/;
 	return $error =~ $cause ? () : 'the cause is not named';
 }

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { Pool, type PoolClient } from 'pg';
+import { Pool, type DatabaseError, type PoolClient } from 'pg';
 
 /** Milliseconds for the reply to a statement that does not wait */
 export const REPLY = 5000;
@@ -18,6 +18,10 @@ export class QuorumError extends Error {
     transient = false;
     /** @internal The member that has refused the login */
     refusedBy?: number;
+
+    get reason(): string | undefined {
+        return reasonOf(this.cause);
+    }
 }
 
 /** Another holder may have the lock. */
@@ -37,6 +41,21 @@ export class LockTimeout extends QuorumError {
 /** Errors of the system have a code too, but no severity. */
 export function sqlstate(error: unknown): string | undefined {
     return error instanceof Error && 'severity' in error && 'code' in error ? String(error.code) : undefined;
+}
+
+/** The stable word for an error of pg_quorum, in an error of this library or of the driver */
+export function reasonOf(error: unknown): string | undefined {
+    if (!sqlstate(error))
+        return error instanceof Error ? reasonOf(error.cause) : undefined;
+    // A real constraint has a schema.
+    const { constraint, schema } = error as DatabaseError;
+    return schema ? undefined : constraint;
+}
+
+/** Before 1.2.0, servers gave no reasons. */
+export function refusesToken(error: unknown): boolean {
+    const reason = reasonOf(error);
+    return reason ? reason === 'stale_token' : sqlstate(error) === '40001';
 }
 
 export function duration(name: string, ms: number): number {

@@ -7,7 +7,7 @@ import { Config } from './config';
 import { Hold, type LeaderOptions, type LockOptions, type Work } from './lock';
 import { register, type RegisterOptions, type Registration, servicePrefix } from './register';
 
-export { LockLost, LockTimeout, QuorumError } from './calls';
+export { LockLost, LockTimeout, QuorumError, reasonOf } from './calls';
 export type { Config, Snapshot } from './config';
 export type { Held, LeaderOptions, LockOptions, Work } from './lock';
 export type { RegisterOptions, Registration } from './register';

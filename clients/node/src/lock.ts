@@ -2,7 +2,8 @@
 
 import type { ClientBase } from 'pg';
 import {
-    type Caller, duration, follow, interval, LockLost, LockTimeout, LONGEST_TIMER, QuorumError, REPLY, sleep, sqlstate,
+    type Caller, duration, follow, interval, LockLost, LockTimeout, LONGEST_TIMER, QuorumError, refusesToken, REPLY,
+    sleep, sqlstate,
 } from './calls';
 
 export const TTL = 15_000;
@@ -181,7 +182,7 @@ export class Hold {
         } catch (cause) {
             if (sqlstate(cause) === '25P01')
                 throw noTransaction({ cause });
-            if (sqlstate(cause) !== '40001')
+            if (!refusesToken(cause))
                 throw cause;
             this.end('its token was refused');
             throw new LockLost(this.name, 'its token was refused', { cause });

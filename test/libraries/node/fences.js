@@ -1,7 +1,7 @@
 // Fences through every kind of client, for t/clients/library_fences.pl. ../README.md has the output.
 
 const { Client, Pool } = require('pg');
-const { LockLost, Quorum } = require('pg-quorum');
+const { LockLost, Quorum, reasonOf } = require('pg-quorum');
 
 const HOUR = 3_600_000;
 const admin = new Pool();
@@ -63,9 +63,9 @@ async function attempt(name, use, fate, transact, client, pool) {
         const reach = moment => fate === moment && admin.query('SELECT quorum.release($1::text, $2::bigint)', [lock, token]);
         await reach('before');
         const insert = `INSERT INTO fenced VALUES ('${row}')`;
-        const error = await transact({ client, pool, insert, fence, fenced: () => reach('after') }).then(() => '', String);
+        const error = await transact({ client, pool, insert, fence, fenced: () => reach('after') }).then(() => '', cause => cause);
         await client.query('ROLLBACK');
-        console.log(JSON.stringify({ name, use, fate, row, error }));
+        console.log(JSON.stringify({ name, use, fate, row, error: String(error), reason: reasonOf(error) }));
     }, { ttlMs: HOUR }).catch(error => {
         if (!(error instanceof LockLost))
             throw error;

@@ -10,7 +10,7 @@ import psycopg
 import sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
-from pg_quorum import LockLost, Quorum, QuorumError
+from pg_quorum import LockLost, Quorum, QuorumError, reason_of
 from sqlalchemy.orm import Session
 
 HOUR = timedelta(hours=1)
@@ -20,11 +20,13 @@ quorum = Quorum(engine, timeout=HOUR)
 
 
 @contextmanager
-def raises(kind, words):
+def raises(kind, words, **expected):
     try:
         yield
     except kind as error:
         assert words in str(error), error
+        if "reason" in expected:
+            assert getattr(error, "reason", reason_of(error)) == expected["reason"], error
     else:
         raise AssertionError(f"no {kind}")
 
@@ -63,9 +65,21 @@ def test_an_earlier_error_in_a_pipeline_is_no_loss():
             held.fence(piped)
 
 
+def test_nor_is_the_refusal_of_another_token():
+    with quorum.lock("a", ttl=HOUR) as held, raises(psycopg.Error, "token", reason="stale_token"):
+        with psycopg.connect() as piped, piped.pipeline():
+            piped.execute("SELECT quorum.assert_token('other', 1) FROM pg_sleep(0.2)")
+            held.fence(piped)
+
+
+def test_a_constraint_is_no_reason():
+    with raises(psycopg.errors.CheckViolation, "cardinal", reason=None), psycopg.connect() as plain:
+        plain.execute("SELECT (-1)::information_schema.cardinal_number")
+
+
 def test_the_engine_gets_its_connections_back_unchanged():
     quorum.once("b")
-    with raises(QuorumError, "must not be empty"):
+    with raises(QuorumError, "must not be empty", reason="empty_key"):
         quorum.once("")
     assert engine.pool.checkedout() == 0
     with engine.connect() as lent:

@@ -16,7 +16,7 @@ import psycopg_pool
 import sqlalchemy
 from django.conf import settings
 from django.db import connections, transaction
-from pg_quorum import LockLost, Quorum, aio
+from pg_quorum import LockLost, Quorum, aio, reason_of
 from psycopg import rows
 from psycopg2.extras import RealDictCursor
 from sqlalchemy import orm
@@ -232,7 +232,8 @@ class Case:
 
     def __exit__(self, kind, error, _):
         said = f"{kind.__name__}: {error}" if kind else ""
-        print(json.dumps({"name": self.name, "use": self.use, "fate": self.fate, "row": self.row, "error": said}))
+        case = {"name": self.name, "use": self.use, "fate": self.fate, "row": self.row}
+        print(json.dumps({**case, "error": said, "reason": reason_of(error)}))
         return True
 
 

@@ -39,6 +39,10 @@ class QuorumError(Exception):
         self.maybe_executed = maybe_executed
         self.transient = transient
 
+    @property
+    def reason(self) -> str | None:
+        return reason_of(self)
+
 
 class LockLost(QuorumError):
     """Another holder may have the lock with this name."""
@@ -57,6 +61,25 @@ def sqlstate(error: BaseException | None) -> str | None:
             return str(state)
         error = error.__cause__
     return None
+
+
+def reason_of(error: BaseException | None) -> str | None:
+    """The stable word for an error of pg_quorum, in an exception of this library, a driver or a framework."""
+    while error is not None:
+        fields = getattr(error, "diag", error)  # asyncpg has them in the error itself
+        # A real constraint has a schema.
+        if (reason := getattr(fields, "constraint_name", None)) and not getattr(fields, "schema_name", None):
+            return str(reason)
+        error = error.__cause__
+    return None
+
+
+def refuses_token(error: BaseException, token: int) -> bool:
+    """In a pipeline, the error can be that of an earlier statement, even one about another token."""
+    if reason := reason_of(error):
+        return reason == "stale_token" and str(token) in re.findall(r"\d+", str(error))
+    # Before 1.2.0, servers gave no reasons.
+    return sqlstate(error) == "40001" and f"token {token} " in str(error)
 
 
 def login_sqlstate(error: BaseException) -> str | None:

@@ -15,7 +15,7 @@ from time import monotonic
 from typing import Any
 
 from . import _fence
-from ._calls import REPLY, Caller, LockLost, LockTimeout, QuorumError, Rows, Source, log, sqlstate
+from ._calls import REPLY, Caller, LockLost, LockTimeout, QuorumError, Rows, Source, log, refuses_token, sqlstate
 
 TTL = timedelta(seconds=15)
 KEEP = timedelta(days=7)
@@ -165,8 +165,7 @@ class Hold:
         except Exception as error:
             if sqlstate(error) == "25P01":
                 raise _fence.no_transaction() from error
-            # In a pipeline, this can be the serialization failure of an earlier statement.
-            if sqlstate(error) != "40001" or f"token {self.token} " not in str(error):
+            if not refuses_token(error, self.token):
                 raise
             self.end("its token was refused")
             raise self.error() from error

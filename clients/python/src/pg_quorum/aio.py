@@ -9,10 +9,10 @@ from typing import Any, Self, TypeVar
 import asyncpg
 
 from . import _core, _eager, _fence
-from ._calls import REPLY, LockLost, LockTimeout, QuorumError, Rows, Source, conninfo, log
+from ._calls import REPLY, LockLost, LockTimeout, QuorumError, Rows, Source, conninfo, log, reason_of
 from ._core import KEEP, PATIENCE, TTL, Snapshot
 
-__all__ = ["Config", "Held", "LockLost", "LockTimeout", "Quorum", "QuorumError", "Snapshot"]
+__all__ = ["Config", "Held", "LockLost", "LockTimeout", "Quorum", "QuorumError", "Snapshot", "reason_of"]
 
 T = TypeVar("T")
 

@@ -89,7 +89,7 @@ func attempt(quorum *pgquorum.Client, pool *pgxpool.Pool, name string, w way, fa
 		}
 		report := map[string]string{"name": name, "use": w.use, "fate": fate, "row": row, "error": ""}
 		if err != nil {
-			report["error"] = err.Error()
+			report["error"], report["reason"] = err.Error(), pgquorum.ReasonOf(err)
 		}
 		return json.NewEncoder(os.Stdout).Encode(report)
 	}, pgquorum.TTL(time.Hour))
