@@ -12,6 +12,8 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Discard;
+use PgQuorum::Error;
+use PgQuorum::Judge;
 use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Peers;
@@ -85,22 +87,37 @@ sub start
 	return;
 }
 
+# Why the cluster would not work without the member; nothing if it would, or does not work now.
+sub loss_of_majority
+{
+	my ($member, @reasons) = @_;
+	my $ruling = eval { PgQuorum::Judge::ask_once($member, 'stop') } // return;    # whatever it answers, it can be stopped
+	return (grep { $_ eq $ruling->{reason} } qw(costs_majority unsettled), @reasons) ? $ruling->{cause} : ();
+}
+
+# Scripts stop all members, and know that a cluster of one or two can spare none.
 sub stop
 {
-	my ($member) = @_;
+	my ($member, $option) = @_;
+	my $is_asked = !$option->{yes} && PgQuorum::Common::terminal();
+	if (my ($cause) = PgQuorum::Unit::is_caller($member) ? () : loss_of_majority($member, $is_asked ? 'too_few_voters' : ()))
+	{
+		$is_asked ? plan($cause) : warning(lcfirst($cause));
+		confirm($option, optional => 1, otherwise => 'the member was not stopped');
+	}
 	$member->stop;
 	return;
 }
 
 sub restart
 {
-	my ($member) = @_;
+	my ($member, $option) = @_;
 	# an earlier release may have made the member
 	PgQuorum::Roles::allow_certificates($member);
-	PgQuorum::Restart::restart($member);
+	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
 	warning('the member may not have all roles of the cluster yet: ' . PgQuorum::Peers::cause($output))
-	  if $status != 0 && $output !~ /apply_logins\(\) does not exist/;
+	  if $status != 0 && PgQuorum::Error::reason($output) ne 'undefined_function';
 	PgQuorum::Peers::serve($member);
 	return;
 }
@@ -111,7 +128,7 @@ sub destroy
 	my $others = $member->try_sql("SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'") // 0;
 	PgQuorum::Discard::announce($member, $option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed',
 		plan => [ "Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
-			$others ? 'It still belongs to a cluster, whose other members will count it until it is removed there.' : () ]);
+			$others ? ('It still belongs to a cluster, whose other members will count it until it is removed there.', loss_of_majority($member, 'too_few_voters')) : () ]);
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
 	return;

@@ -109,7 +109,7 @@ sub terminal
 {
 	return if !-t STDIN && (!$has_data_in || ($SIG{QUIT} // '') eq 'IGNORE');
 	# "su -c" leaves only the standard handles
-	sysopen(my $terminal, '/dev/tty', O_RDWR) or return -t STDIN ? (\*STDERR, \*STDIN) : ();
+	sysopen(my $terminal, '/dev/tty', O_RDWR) or return -t STDIN && (-t STDERR || -p STDERR) ? (\*STDERR, \*STDIN) : ();
 	return POSIX::tcgetpgrp(fileno($terminal)) == getpgrp() ? ($terminal, -t STDIN ? \*STDIN : $terminal) : ();
 }
 
@@ -334,8 +334,9 @@ sub make_folder
 	{
 		# nobody finds it with the wrong owner after an interruption
 		my $new = is_other($user) ? "$name.new" : $name;
-		rmdir($new);    # unchecked: mkdir() fails if it stays
+		rmdir($new) if $new ne $name;    # unchecked: mkdir() fails if it stays
 		mkdir($new, $mode) && (!is_other($user) || POSIX::lchown(scalar getpwnam($user), -1, $new)) && rename($new, $name)
+		  or $!{EEXIST} && $new eq $name && -d $name    # another command was faster
 		  or fail("could not create folder \"$name\": $!");
 	}
 	sync_paths($name, $parent);

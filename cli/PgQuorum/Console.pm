@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Diagnosis;
 
 sub setting { my ($member, $name) = @_; return $member->sql("SELECT current_setting('pg_quorum.$name')") }
 
@@ -33,6 +34,14 @@ sub urls
 		push @urls, "$scheme://$host:$port/console/";
 	}
 	return @urls;
+}
+
+# Some URLs may work all the same, and the gateway tries the others again.
+sub warn_of_gateway
+{
+	my ($member) = @_;
+	warning(lcfirst($_->{text})) for grep { $_->{id} eq 'gateway' } @{ PgQuorum::Diagnosis::ask($member)->{findings} };
+	return;
 }
 
 sub switch_to
@@ -66,6 +75,7 @@ sub show
 			'Switch it on with "pg_quorum console --mode read", or with "--mode edit" to change keys in it too.');
 	}
 	say_line($_) for @urls;
+	warn_of_gateway($member);
 	return;
 }
 

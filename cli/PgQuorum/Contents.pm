@@ -162,7 +162,12 @@ sub of_member
 			before => q{SET pg_quorum.request_timeout = '5s'; SET lock_timeout = '5s'}, %$self{'offline'});
 		last if $rows < $limit;
 	}
-	return $self->{revision} ? $self : $class->new(unknown => $cause || 'the server has not answered');
+	return $self if $self->{revision} && !defined $cause;
+
+	# the worker knows this much of a store that is damaged
+	my $outline = !$self->{offline} && $member->try_sql(q{SET statement_timeout = '5s';
+		SELECT 'cluster ' || cluster_id || ', revision ' || revision || ', ' || keys || ' keys' FROM quorum.status});
+	return $class->new(unknown => $cause || 'the server has not answered', outline => $outline);
 }
 
 sub is_blank { my ($self) = @_; return !$self->{unknown} && $self->{revision} <= 1 && !any { %{ $self->{$_} } } qw(users roles logins) }
@@ -186,7 +191,7 @@ sub counted { my ($count, $noun) = @_; return "$count $noun" . ($count == 1 ? ''
 sub in_words
 {
 	my ($self) = @_;
-	return "unknown contents ($self->{unknown})" if $self->{unknown};
+	return $self->{outline} || "unknown contents ($self->{unknown})" if $self->{unknown};
 	my @members = values %{ $self->{members} };
 	return join(', ', $self->{cluster} ? "cluster $self->{cluster}" : @members ? 'the cluster of ' . listed(@members) : 'an unknown cluster',
 		"revision $self->{revision}", counted($self->{keys}, 'key'), counted(scalar keys %{ $self->{users} }, 'user'),

@@ -17,6 +17,7 @@ use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Console;
 use PgQuorum::Diagnosis;
 use PgQuorum::Doctor;
 use PgQuorum::History;
@@ -77,8 +78,8 @@ sub check_served
 sub reserve
 {
 	my ($member, $option, $effect) = @_;
-	my @others = grep { $_ ne $member->{name} } PgQuorum::Member::names();
-	if (@others && !$member->stage)
+	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" } PgQuorum::Member::names();
+	if (@others && !$member->stage && !$option->{yes})
 	{
 		keep_stdout_for_data(sub { plan('This machine has the member "' . join('" and "', @others) . "\" already. \"$member->{name}\" will be $effect.") });
 		confirm($option, optional => 1, otherwise => 'nothing was made');
@@ -97,6 +98,8 @@ sub check_cluster
 {
 	my ($member, $host, $port) = @_;
 	my $own = PgQuorum::Peers->own($member);
+	my @obstacle = $member->obstacle;
+	fail(@obstacle) if @obstacle;
 	my $apart = sub { fail("member \"$member->{name}\" exists already, in cluster " . $own->says('cluster_id') . ", and has not joined: $_[0]", $_[1] // anew($member)) };
 	$apart->('"pg_quorum create" has made it a cluster of its own') if !has_joined($member) && $own->members == 1;
 	return if !defined $host;
@@ -152,6 +155,7 @@ sub create
 	PgQuorum::Peers::serve($member);
 	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
 	PgQuorum::Serve::describe($member);
+	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::History::begin($member);
 	PgQuorum::Actions::invite($member);
 	$member->set_stage('');
@@ -187,6 +191,7 @@ sub join_cluster
 	say_line("Member \"$member->{name}\" has joined the cluster"
 		  . ($option->{learner} ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
 			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
+	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);
 	return;
 }

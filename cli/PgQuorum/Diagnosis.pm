@@ -191,9 +191,10 @@ sub check_library
 sub with_machine
 {
 	my ($member) = @_;
-	my $interrupted = $member->stage && $member->stage ne 'start';
+	my $interrupted = $member->stage && $member->stage ne 'start' || $member->is_only_named;
+	my @removal     = $member->stage eq 'destroy' || $member->is_only_named ? ("pg_quorum destroy --name $member->{name}", $member->{name}) : ();
 	my $diagnosis = $interrupted
-	  ? cannot_tell($member, 'is not complete', finding('interrupted', 'critical', 'A command for this member was interrupted. Repeat it.'))
+	  ? cannot_tell($member, 'is not complete', finding('interrupted', 'critical', 'A command for this member was interrupted. Repeat it' . (@removal ? ', or remove what is left.' : '.'), @removal))
 	  : of_server($member);
 	my @found = (check_library($member, $diagnosis), check_one_machine($diagnosis));
 	if ($member->is_made && !$member->is_launched)

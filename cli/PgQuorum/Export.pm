@@ -69,6 +69,7 @@ sub each_row
 	my @command = !$how{offline} ? $member->psql(map { ('-c', $_) } @queries) :
 	  ("$member->{bin}/postgres", '--single', '-D', $member->config_folder,
 		(map { ('-c', $_) } qw(exit_on_error=on search_path=pg_catalog quorum.prefix= lc_messages=C log_destination=stderr)), 'postgres');
+	$member->remove_stale_lock if $how{offline};
 	my $errors = '';
 	my $child  = PgQuorum::Child->start([ as_user($member->{user}, @command) ], lines => 1, errors => $how{errors} // \$errors,
 		output => sub { my ($digits) = $_[0] =~ /\A(?:backend> )*([0-9a-f]+)$/ or return; $take->(pack('H*', $digits)) });

@@ -15,15 +15,16 @@ use strict;
 use warnings;
 use PgQuorum::Child;
 use PgQuorum::Common;
+use PgQuorum::Error;
 use PgQuorum::Snapshot;
 
 my @SIGNALS = qw(INT TERM HUP);
 
 # The server's hints name the arguments of import(), not the options of a command.
 my %HINT_FOR = (
-	'Pass replace => true'    => 'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
-	q{Pass revision => 'bump'} => 'Add "--revision bump", or a greater revision, to restore them as later ones.',
-	'Nothing was imported'    => 'Take another backup.');
+	import_not_empty => 'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
+	import_revision  => 'Add "--revision bump", or a greater revision, to restore them as later ones.',
+	import_damaged   => 'Take another backup.');
 
 # With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
 my $BEFORE = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
@@ -61,8 +62,6 @@ sub hear
 		$run->{is_early} = !defined $total || $number < $total;
 		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number, $total);
 	}
-	my ($known) = grep { index($line, "HINT:  $_") == 0 } keys %HINT_FOR;
-	return $run->{hint} = $HINT_FOR{$known} if $known;
 	$run->{has_failed_early} = 1 if $run->{is_early} && $line =~ /\A(?:ERROR|FATAL):/;
 	$run->{said} .= $line if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;
 	return;
@@ -81,21 +80,24 @@ sub load
 		# psql ignores a signal between two statements
 		$child->signal('INT') if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
 	};
-	$child = PgQuorum::Child->start([ @psql, '-q', '-v', 'VERBOSITY=default' ], output => $take, errors => $take, lines => 1);
+	local $ENV{LANGUAGE} = 'C';    # as in Error::capture_psql()
+	$child = PgQuorum::Child->start([ @psql, '-q', '-v', 'VERBOSITY=verbose' ], output => $take, errors => $take, lines => 1);
 	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; $child->signal('INT') }) x @SIGNALS;
 	send_file($run, $child, $file, "revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
 	my $is_sent = !$child->error;
 	$child->finish;    # unchecked: what psql has said tells more than its status
 	warning($child->error) if $child->error;
 	$run->{has_begun} = 1 if $child->error && $is_sent;
-	relay($run->{said});
+	my $said = PgQuorum::Error->parse($run->{said});
+	my $hint = $HINT_FOR{ PgQuorum::Error::reason($said) };
+	relay($hint ? $said =~ s/^HINT: .*\n//mgr : "$said");
 	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
 	fail('the store was restored, but roles for applications may be missing', '"pg_quorum role" lists them.') if $run->{is_replaced};
 
 	# a cancel or a shutdown can come after the last command was proposed
 	fail('it is not known whether the store was restored', 'Look at its revision and keys.')
 	  if $run->{has_begun} && !$run->{has_failed_early} && $run->{state} =~ /^(?:08|57(?!P03))/;
-	return fail('nothing was restored', $run->{hint});
+	return fail('nothing was restored', $hint);
 }
 
 1;

@@ -98,6 +98,7 @@ in_state('half made', n2 => <<"TABLE");
 join NEW FIRST <blank                                ! 1 ! token is not valid
 $others                                              ! 1 ! is not complete
 start                                                ! 1 ! is not complete
+doctor                                               ! 3 ! pg_quorum destroy --name n2
 create NEW --restore blank                           ! 0 ! The backup: cluster
 TABLE
 
@@ -165,7 +166,8 @@ like(shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"), qr/\A0: .*la
 like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file') for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
 
 in_state('needed for the majority', n2 => <<'TABLE');
-destroy                                              ! 1 ! (?:majority|quorum).*nothing was removed ! no
+stop                                                 ! 1 ! Type "yes".*was not stopped ! no
+destroy                                              ! 1 ! removed there.\n[^\n]*(?:majority|voters).*nothing was removed ! no
 stop                                                 ! 0 !
 TABLE
 in_state('no majority', n1 => <<"TABLE");
