@@ -19,7 +19,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
-	build/counters build/timeofday.so build/slowdisk.so build/names.so build/failing.so
+	build/counters build/rulings build/timeofday.so build/slowdisk.so build/names.so build/failing.so
 
 vpath %.c tools
 vpath %.h tools
@@ -48,6 +48,10 @@ build/linearize: linearize.c search.c history.c history.h Makefile | build
 
 build/make_history: make_history.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
+
+build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h Makefile | build
+	$(CC) $(CFLAGS) -D_GNU_SOURCE -Wall $(WERROR) -I../src -isystem "$$($(PG_CONFIG) --includedir-server)" -o $@ $(filter %.c,$^) \
+		-L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lm
 
 build/proxy: proxy.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<

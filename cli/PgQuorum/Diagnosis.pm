@@ -25,7 +25,7 @@ use PgQuorum::Library;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
 # a start, during an election or a short pause of a worker, and must not fail for that.
-my %patience = ('no-quorum' => 2, prefix => 3, logins => 2, map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
+my %patience = ('no-quorum' => 2, prefix => 3, moving => 3, logins => 2, map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
 
 # What the library of a release knows
 use constant ASK_RELEASE => <<'SQL';
@@ -59,7 +59,8 @@ sub member_of_release
 {
 	my ($row) = @_;
 	return {
-		(map { ($_ => undef) } qw(stays_learner reachable standing lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
+		(map { ($_ => undef) } qw(stays_learner former_address standing lag round_trip_ms version size disk_free cannot_reach)), %$row{qw(id name is_self)},
+		reachable => $row->{is_self} || ($row->{state} // '') =~ /\A(?:connected|replicate|snapshot)\z/ ? JSON::PP::true : undef,
 		address => $row->{conninfo}, role => $row->{is_leader} ? 'leader' : $row->{is_learner} ? 'learner' : 'follower' };
 }
 

@@ -16,10 +16,6 @@ use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Member;
 
-# A condition on quorum.members.  Only the leader hears from the others all the time.
-use constant UNREACHABLE => q{(state = 'disconnected'
-	OR state IN ('probe', 'replicate') AND coalesce(last_heard, '-infinity') < now() - interval '5 s')};
-
 # The exit statuses, as Nagios and its kin understand them
 use constant { WORKS => 0, HAS_WARNINGS => 1, DOES_NOT_WORK => 2, CANNOT_TELL => 3 };
 

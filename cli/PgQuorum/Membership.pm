@@ -17,6 +17,9 @@ use List::Util 'first';
 use PgQuorum::Actions;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Error;
+use PgQuorum::Judge;
+use PgQuorum::Library;
 use PgQuorum::Majority;
 use PgQuorum::Peers;
 
@@ -39,20 +42,32 @@ sub named
 	  // fail("the cluster has no member \"$name\"", 'Its members are: ' . join(', ', map { $_->{name} || $_->{id} } @members) . '.');
 }
 
-# Call a function of the extension for a member.  Returns the cause if that fails.
+# Call a function of the extension for a member.  Returns the error if that fails.
 sub try_change
 {
 	my ($member, $function, $target) = @_;
 	my ($status, $output) = PgQuorum::Majority::execute($member, 'the cluster has not confirmed the change', "SELECT quorum.$function('$target->{id}'::text)");
-	return $status == 0 ? '' : PgQuorum::Peers::cause($output);
+	return $status == 0 ? '' : $output;
+}
+
+sub try_removal
+{
+	my ($member, $option, $target) = @_;
+	my $error = try_change($member, 'member_remove', $target);
+	if ($option->{force} && PgQuorum::Error::has_reason($error, qw(not_enough_started unhealthy)))
+	{
+		my ($status, $output) = $member->execute(PgQuorum::Library::call('member_remove', $target->{id}, 'true'));
+		$error = $status == 0 ? '' : $output;
+	}
+	# an attempt whose answer was lost may have removed it
+	return PgQuorum::Error::has_reason($error, 'member_not_found') ? '' : $error;
 }
 
 sub take_out
 {
-	my ($member, $target) = @_;
-	my $problem = try_change($member, 'member_remove', $target);
-	# an attempt whose answer was lost may have removed it
-	fail("could not remove member \"$target->{name}\": $problem", 'See "pg_quorum doctor".') if $problem && $problem !~ /member does not exist/;
+	my ($member, $option, $target) = @_;
+	my $error = try_removal($member, $option, $target);
+	fail("could not remove member \"$target->{name}\": " . PgQuorum::Peers::cause($error), 'See "pg_quorum doctor".') if $error;
 	return;
 }
 
@@ -62,41 +77,28 @@ sub remove
 	my @members = current_members($member);
 	my $target  = named($name, @members);
 	fail("\"$name\" is the member of this machine", $member->is_launched ? 'Run this command on another member.' : 'Run "pg_quorum leave".') if $target->{is_self};
-	my $voters = grep { !$_->{is_learner} && $_ != $target } @members;
-	plan("Member \"$name\" will be removed from the cluster. It can come back only with a fresh copy of the data.",
-		"The cluster will have $voters voter" . ($voters == 1 ? '' : 's') . ', of which ' . (int(($voters - 1) / 2) || 'none') . ' may fail.');
+	my $ruling = PgQuorum::Judge::require_safe($member, $option, 'remove', $target->{id});
+	plan("Member \"$name\" will be removed from the cluster" . (($ruling->{standing} // '') =~ /\A(?:works|fresh)\z/ ? ', although it works' : '')
+		  . '. It can come back only with a fresh copy of the data.', $ruling->{safe} ? $ruling->{cause} : ());
 	confirm($option);
-	take_out($member, $target);
+	take_out($member, $option, $target);
 	say_line("Member \"$name\" is removed."
 		  . ($member->is_launched ? '' : ' Its machine still has data and keys of the cluster, which "pg_quorum destroy" removes there.'));
 	return;
 }
 
-# The present leader with its report, or this member if the leader gives none
-sub witness
+# The judge's ruling, when the leader has had the time to miss the member.  One that is only cut
+# off from the leader may still answer this machine.
+sub judge_replacement
 {
-	my ($member) = @_;
-	my ($leader) = map { PgQuorum::Peers->at($member, $_) } grep { $_->{is_leader} } current_members($member);
-	return $leader && $leader->ask ? $leader : PgQuorum::Peers->own($member);
-}
-
-# Refuse if this machine or the leader hears from the member.  Returns what is known of its end.
-sub require_dead
-{
-	my ($member, $target) = @_;
+	my ($member, $option, $target) = @_;
 	my $old = PgQuorum::Peers->at($member, $target);
-	$old->ask;
-	my $is_there = $old->says('member_id') eq $target->{id};
-	my $hint = "To take it out all the same, run \"pg_quorum remove $target->{name}\", and add another with \"pg_quorum token\".";
-	fail("member \"$target->{name}\" is alive", $hint) if $is_there && $old->takes_part;
-
-	my $witness;
-	wait_for(PATIENCE, sub {
-			$witness = witness($member) if !($witness && $witness->ask && $witness->says('role') eq 'leader');
-			return $witness->{report} && !($witness->record_of($target->{name}) // {})->{is_heard} || PgQuorum::Peers::pause();
-		})
-	  or fail("member \"$target->{name}\" is alive: member \"$witness->{name}\" hears from it", $hint);
-	return $is_there ? 'is ' . $old->says('role') . ' ("pg_quorum rejoin" on its machine may bring it back)' : 'does not answer';
+	my $answers = $old->ask && $old->says('member_id') eq $target->{id} && $old->takes_part;
+	wait_for(PATIENCE, sub { PgQuorum::Judge::ask($member, 'replace', $target->{id})->{reason} ne 'member_works' }) if !$answers && !$option->{force};
+	my $ruling = PgQuorum::Judge::require_safe($member, $option, 'replace', $target->{id});
+	fail("member \"$target->{name}\" is alive: it answers this machine", 'See "pg_quorum doctor" there. To replace it all the same, add --force.')
+	  if $answers && !$option->{force} && ($ruling->{standing} // '') !~ /\A(?:damaged|suspended)\z/;
+	return $ruling;
 }
 
 sub replace
@@ -111,11 +113,12 @@ sub replace
 		my $target = named($name, @members);
 		fail("member \"$name\" is alive: it is the one on this machine", 'To take it out, run "pg_quorum leave".') if $target->{is_self};
 		progress("asking member $name");
-		my $end = require_dead($member, $target);
+		my $standing = judge_replacement($member, $option, $target)->{standing} // 'silent';
+		my $end = $standing eq 'silent' ? 'does not answer' : 'still answers at its address ("pg_quorum doctor" there may know a way back)';
 		plan("Member \"$name\" $end. It will be removed from the cluster, so that a new one can join with its name.");
 		confirm($option);
 		write_file($file, "$name\n", oct(644));
-		take_out($member, $target);
+		take_out($member, $option, $target);
 		$name = $target->{name};
 	}
 	say_line("Member \"$name\" is removed. If its machine is used again, run \"pg_quorum destroy\" there first.");
@@ -127,13 +130,20 @@ sub replace
 
 sub leave
 {
-	my ($member) = @_;
+	my ($member, $option) = @_;
 	$member->start;
 	plan("Member \"$member->{name}\" will leave the cluster, and stop.");
 	# it may have left before an interruption, and learn of that only now
 	my $has_left = sub { $member->role eq 'removed' };
-	my ($status, $output) = $has_left->() ? 0 : PgQuorum::Majority::execute($member, 'the member has not left the cluster', 'SELECT quorum.leave()');
-	fail('the member has not left the cluster', $output =~ s/\s+\z//r) if $status != 0 && !$has_left->();
+	my ($status, $output) = $has_left->() ? 0 : PgQuorum::Majority::execute($member, 'the member has not left the cluster', 'SELECT member_id FROM quorum.status');
+	if (!$has_left->())
+	{
+		my $id     = $member->result('the member has not left the cluster', $status, $output);
+		my $ruling = PgQuorum::Judge::require_safe($member, $option, 'remove');
+		plan($ruling->{cause}) if $ruling->{safe};
+		my $error = try_removal($member, $option, { id => $id });
+		fail('the member has not left the cluster', PgQuorum::Peers::cause($error)) if $error && !$has_left->();
+	}
 	$member->stop;
 	# the machine keeps nothing with which it could log in to the others
 	PgQuorum::Certificates::make($member, authority => 1);
@@ -147,9 +157,10 @@ sub promote
 	my $target = named($name, current_members($member));
 	return say_line("Member \"$name\" has a vote already.") if !$target->{is_learner};
 	plan("Member \"$name\" will get a vote.");
-	my $problem;
-	wait_for(PATIENCE, sub { ($problem = try_change($member, 'member_promote', $target)) !~ /not caught up/ });
-	fail("could not promote member \"$name\": $problem", 'See "pg_quorum status".') if $problem && $problem !~ /only a learner/;
+	my $error;
+	wait_for(PATIENCE, sub { !PgQuorum::Error::has_reason($error = try_change($member, 'member_promote', $target), 'learner_not_ready') });
+	fail("could not promote member \"$name\": " . PgQuorum::Peers::cause($error), 'See "pg_quorum status".')
+	  if $error && !PgQuorum::Error::has_reason($error, 'not_a_learner');
 	return say_line("Member \"$name\" has a vote.");
 }
 
@@ -170,7 +181,7 @@ sub transfer
 	for my $target (@targets)
 	{
 		my $problem = try_change($member, 'move_leader', $target) or return say_line("Member \"$target->{name}\" leads.");
-		push(@problems, "$target->{name}: " . ($problem =~ /too few members/ ? 'the leader does not hear from it, or its disk is low' : $problem));
+		push(@problems, "$target->{name}: " . PgQuorum::Peers::cause($problem));
 	}
 	return fail(join("\n  ", 'the leadership was not transferred', @problems), 'See "pg_quorum doctor".');
 }

@@ -16,8 +16,13 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Diagnosis;
+use PgQuorum::Error;
+use PgQuorum::Judge;
+use PgQuorum::Library;
 use PgQuorum::Member;
 use PgQuorum::Peers;
+use PgQuorum::Restart;
 use PgQuorum::Trust;
 
 # How long the cluster has to accept the address, and the member to take part there, in seconds
@@ -27,10 +32,12 @@ use constant PATIENCE => 45;
 # each member has answered.
 sub tell_cluster
 {
-	my ($member, $conninfo) = @_;
+	my ($member, $conninfo, $force) = @_;
 	my @arguments = ($member->sql('SELECT member_id FROM quorum.status'), $conninfo);
 	my $arguments = join(', ', map { PgQuorum::Member::quote($_) } @arguments);
 	my ($status, $answer) = $member->has_leader ? $member->execute("SELECT quorum.member_update($arguments)") : (1, 'it has no leader');
+	($status, $answer) = $member->execute(PgQuorum::Library::call('member_update', @arguments, 'true'))
+	  if $force && PgQuorum::Error::has_reason($answer, 'not_enough_started');
 	return if $status == 0;
 	my @answers = ("$member->{name}: $answer");
 
@@ -42,15 +49,12 @@ sub tell_cluster
 	return map { /(.*)/ } @answers;
 }
 
-# Without a majority, nobody could take back an address that was mistyped.
-sub require_way_back
+# The host at which the others go on reaching the member until it has answered at its new address
+sub former_host
 {
-	my ($member, $address) = @_;
-	my @voters = grep { !$_->{is_learner} } $member->records;
-	fail("this machine does not have the address $address, and the cluster has no majority without this member",
-		'Give the machine the new address beside the old one first. Or add --yes: the cluster then stops until the machine has it.')
-	  if @voters == 2 && grep { $_->{is_self} } @voters;
-	return;
+	my ($member) = @_;
+	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} };
+	return $own && $own->{former_address} ? (PgQuorum::Address::of_record($own->{former_address}))[0] : ();
 }
 
 # Replace the old address in the settings, also in those that a person has written.
@@ -95,8 +99,18 @@ sub serves_tls
 sub certify
 {
 	my ($member, %option) = @_;
-	my $address = $option{address} // $member->{address};
 	$member->start;
+
+	# with another authority, the members can meet again only if each goes ahead
+	my $is_urgent = $option{authority} || PgQuorum::Certificates::flaw($member);
+	return PgQuorum::Restart::in_turn($member, { %option, $is_urgent ? (force => 1) : () }, sub { certify_now($member, %option) });
+}
+
+sub certify_now
+{
+	my ($member, %option) = @_;
+	my $address = $option{address} // $member->{address};
+	my $force   = $option{force} || $option{yes};
 	PgQuorum::Trust::withdraw_token($member);
 
 	# an instance that takes no part must not redirect the member that it once was
@@ -105,8 +119,10 @@ sub certify
 	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
 	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address);
 	my $is_here = $moves && PgQuorum::Address::is_here($address);
-	require_way_back($member, $address) if $record_differs && !$is_here && !$option{yes};
-	warning("this machine does not have the address $address; the member takes part when the others reach it there") if $moves && !$is_here;
+	fail("this machine does not have the address $address, and the cluster has no majority without this member",
+		'Give the machine the new address beside the old one first, or add --yes.')
+	  if $record_differs && !$is_here && !$force && PgQuorum::Judge::ask($member, 'move')->{reason} !~ /\A(?:ok|unknown)\z/;
+	warning("this machine does not have the address $address; the move is complete when the others reach the member there") if $moves && !$is_here;
 
 	# The record may need the old certificate or the new one to get a majority.  So ask before
 	# and after, and stay valid at the recorded address in between.
@@ -114,13 +130,13 @@ sub certify
 	if ($takes_part)
 	{
 		wait_for(3, sub { $member->has_leader });
-		@refusals = tell_cluster($member, $member->conninfo($address));
+		@refusals = tell_cluster($member, $member->conninfo($address), $force);
 	}
 	my $urls = $option{'client-url'} // PgQuorum::Address::replace_in_urls($member->sql('SHOW pg_quorum.listen_client_urls'), $member->{address}, $address);
 	my %gateway = $member->gateway_settings(@option{qw(client-url anonymous)});
 	# the clients that it serves with TLS must not be locked out
 	%gateway = %gateway{'pg_quorum.listen_client_urls'} if %gateway && !$option{anonymous} && serves_tls($member);
-	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, @refusals ? $recorded // () : () ]);
+	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, former_host($member), @refusals ? $recorded // () : () ]);
 
 	# a restart ends the sessions that began with other certificates
 	$member->stop;
@@ -137,7 +153,7 @@ sub certify
 	return $moves ? finish_move($member, $takes_part, $is_here && !$option{authority}, @refusals) : ();
 }
 
-# Wait until the cluster has the member's address, and if it can, until the member has a leader.
+# Wait until the cluster has the member's address, and if it can, until the others reach it there.
 sub finish_move
 {
 	my ($member, $takes_part, $can_connect, @refusals) = @_;
@@ -146,7 +162,13 @@ sub finish_move
 			'A majority of the members must reach each other. Then repeat this command. They have answered:', @refusals))
 	  if @refusals && !wait_for(PATIENCE, sub { !(@refusals = tell_cluster($member, $member->conninfo)) });
 	warning('the member takes no part in a cluster, so no record of it was changed') if !$takes_part;
-	$member->await_leader(PATIENCE) if $takes_part && $can_connect;
+	if ($takes_part && $can_connect)
+	{
+		$member->await_leader(PATIENCE);
+		my $former;
+		wait_for(PATIENCE, sub { !defined($former = former_host($member)) })
+		  or fail("the other members do not reach this one at $place, and go on using $former", "To take the move back, run \"pg_quorum move --address $former\".");
+	}
 	say_line("Member \"$member->{name}\" has moved to $place.");
 	return;
 }

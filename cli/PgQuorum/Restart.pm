@@ -1,7 +1,8 @@
 # PgQuorum::Restart - restarting the members of a cluster one after the other.
 #
 # Whoever has granted the lease TURN may restart its member.  A lock would do too, but
-# it makes revisions, and a new cluster could then not be restored into any more.
+# it makes revisions, and a new cluster could then not be restored into any more.  The TTL
+# tells whose turn it is, so that a command that was interrupted does not wait for itself.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,14 +15,17 @@ use strict;
 use warnings;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
-use PgQuorum::Doctor;
+use PgQuorum::Judge;
 
 # The id of the lease ("restart" in ASCII), and its TTL in seconds
 use constant TURN => 32199693893202548;
 use constant TTL  => 300;
 
-# How long the restart of another member may keep this one from working, in seconds
+# How long the restart of a member may keep this one from working, in seconds
 use constant PATIENCE => 30;
+
+use constant OWN_TTL =>
+  "(SELECT (${\ TTL} + count(*)) * interval '1 s' FROM quorum.members WHERE id <= (SELECT member_id FROM quorum.status))";
 
 # Wait for the turn.  Returns false if the member cannot write, and may need the restart
 # for that very reason.
@@ -29,13 +33,14 @@ sub take_turn
 {
 	my ($member) = @_;
 	my ($worked, $told) = (time(), 0);
-	while ($member->is_running && time() - $worked < PATIENCE)
+	while (time() - $worked < PATIENCE && ($member->has_leader || PgQuorum::Diagnosis::of_server($member)->{leader}))
 	{
-		return 1 if defined $member->try_sql('SELECT quorum.lease_grant(' . TTL . ', ' . TURN . ')');
-		return 0 if $member->obstacle;
-		if ($member->try_sql('SELECT true FROM quorum.revision(), quorum.leases WHERE id = ' . TURN))
+		return 1 if defined $member->try_sql("SELECT quorum.lease_grant(${\ OWN_TTL}, ${\ TURN})");
+		my $is_own = $member->try_sql("SELECT granted = ${\ OWN_TTL} FROM quorum.revision(), quorum.leases WHERE id = ${\ TURN}") // '';
+		return 1 if $is_own eq 't' && $member->try_sql("SELECT quorum.lease_keepalive(${\ TURN})");
+		if ($is_own eq 'f')
 		{
-			say_line('Waiting for the restart of another member. If that has failed, its turn ends after ' . TTL / 60 . ' minutes.') unless $told++;
+			say_line('Waiting for the restart of another member. If that has failed, repeat it there, or wait ' . TTL / 60 . ' minutes.') unless $told++;
 			$worked = time();
 		}
 		sleep(1);
@@ -43,48 +48,64 @@ sub take_turn
 	return 0;
 }
 
-sub end_turn
+# The turn that this process has: member, ttl and pid
+my $turn;
+
+sub note_turn
 {
 	my ($member) = @_;
-	defined $member->try_sql('SELECT quorum.lease_revoke(' . TURN . ')')
-	  or warning('could not end the turn of this member; the next restart may wait for ' . TTL / 60 . ' minutes');
+	my $ttl = $member->try_sql("SELECT granted FROM quorum.leases WHERE id = ${\ TURN} AND granted = ${\ OWN_TTL}");
+	$turn = { member => $member, ttl => $ttl, pid => $$ } if $ttl;
 	return;
 }
 
-# Do the other voters make a majority?  With fewer than three voters, they never do.
-sub can_be_spared
+# It may have expired, and be that of another member by now.
+sub end_turn
 {
-	my ($member) = @_;
+	my ($seconds) = @_;
+	my ($member, $ttl) = @$turn{qw(member ttl)};
+	undef $turn;
+	my $sql = "DO \$\$ BEGIN PERFORM quorum.revision(); END \$\$; SELECT quorum.lease_revoke(id) FROM quorum.leases WHERE id = ${\ TURN} AND granted = '$ttl'";
+	wait_for($seconds, sub { defined $member->try_sql($sql) })
+	  or warning('could not end the turn of this member; the restart of another may wait for ' . TTL / 60 . ' minutes');
+	return;
+}
 
-	# A follower's own connection does not show that another member has gone silent.
-	my @gone  = grep { !($_->{reachable} // 1) } @{ PgQuorum::Diagnosis::ask($member)->{members} };
-	my $works = join(' AND ', "state IN ('connected', 'replicate')", 'NOT ' . PgQuorum::Doctor::UNREACHABLE,
-		map { 'id <> ' . PgQuorum::Member::quote($_->{id}) } @gone);
-	return $member->try_sql("SELECT true FROM quorum.members WHERE NOT is_learner
-		HAVING count(*) < 3 OR count(*) FILTER (WHERE $works) > count(*) / 2");
+# After a failure.  A member that does not work keeps the turn, since it cannot write.
+END
+{
+	local $? = 0;
+	end_turn(0) if $turn && $turn->{pid} == $$;
+}
+
+# Call a function that takes the member down for a while, when no other member does so and the
+# cluster can spare it.  --yes overrules the judge; --force does not wait for the turn either.
+sub in_turn
+{
+	my ($member, $option, $function) = @_;
+	return $function->() if $turn;
+	note_turn($member) if !$option->{force} && $member->is_running && take_turn($member);
+	my $ruling = PgQuorum::Judge::require_safe($member, { force => $option->{force} || $option->{yes} }, 'stop');
+	fail('the cluster works, but refuses the lease with which members take turns', 'See "pg_quorum status", or add --force.')
+	  if !$turn && !$option->{force} && $ruling->{reason} ne 'too_few_voters' && $member->has_leader && defined $member->try_sql('SELECT quorum.revision()');
+	$function->();
+	note_turn($member) if !$turn;    # that of an interrupted command
+	end_turn(PATIENCE) if $turn;
+	return;
 }
 
 # Restart the member when it has the turn, and wait until it has caught up.
 sub restart
 {
-	my ($member) = @_;
-	my $has_turn = take_turn($member);
-	my $ends     = time() + TTL - PATIENCE;
-	fail('the cluster works, but refuses the lease with which members take turns', 'See "pg_quorum status", or run "pg_quorum stop" and "pg_quorum start".')
-	  if !$has_turn && defined $member->try_sql('SELECT quorum.revision()');
-	if ($has_turn && !wait_for(10, sub { can_be_spared($member) }))
-	{
-		end_turn($member);
-		fail('the cluster would have no majority without this member', 'Start the other members first, or run "pg_quorum stop" and "pg_quorum start".');
-	}
-	$member->stop;
-	$member->start;
-	$member->settle;
-	# others may stop only when this one has what they have
-	wait_for(60, sub { defined $member->try_sql('SELECT quorum.revision()') })
-	  or fail('the member has not caught up within a minute', 'Do not restart another one before "pg_quorum doctor" finds nothing.');
-	# later it may be the turn of another member
-	end_turn($member) if $has_turn && time() < $ends;
+	my ($member, $option) = @_;
+	in_turn($member, $option // {}, sub {
+			$member->stop;
+			$member->start;
+			$member->settle;
+			# others may stop only when this one has what they have
+			wait_for(60, sub { defined $member->try_sql('SELECT quorum.revision()') })
+			  or fail('the member has not caught up within a minute', 'Do not restart another one before "pg_quorum doctor" finds nothing.');
+		});
 	return;
 }
 

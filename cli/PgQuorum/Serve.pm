@@ -97,7 +97,7 @@ sub serve
 	PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;
 	$member->set_own_settings(%wanted);
 	# this also ends the connections that earlier settings have let in
-	PgQuorum::Restart::restart($member) if $must_restart;
+	PgQuorum::Restart::restart($member, $option) if $must_restart;
 	my ($overridden) = $differs->();
 	fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise", 'Remove that setting, and repeat this command.') if $overridden;
 	await_listeners($member, $urls);

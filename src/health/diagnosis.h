@@ -87,6 +87,10 @@ typedef struct Diagnosis
 extern void facts_gather(Diagnosis *d, Relation store);
 extern bool facts_cannot_reach(const Known *from, const Known *to);
 extern Ruling facts_judge(const Diagnosis *d, JudgeStep step, uint64 member);
+extern const char *facts_host(const char *conninfo);	/* NULL: it has none */
+
+/* document.c */
+extern const char *public_address(const char *conninfo);
 
 /* verdict.c */
 extern void verdict_reach(Diagnosis *d);

@@ -140,10 +140,9 @@ put_findings(StringInfo out, const Diagnosis *d)
 }
 
 /* It is made anew from host and port, so that no secret can be in it */
-static const char *
-public_address(const Known *member)
+const char *
+public_address(const char *conninfo)
 {
-	const char *conninfo = member->record->conninfo;
 	StringInfoData text;
 	Address		address;
 	ListCell   *lc;
@@ -155,9 +154,9 @@ public_address(const Known *member)
 			appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "",
 							 (char *) lfirst(lc));
 	}
-	else if (member->host != NULL && address_read(conninfo, &address))
+	else if (facts_host(conninfo) != NULL && address_read(conninfo, &address))
 	{
-		appendStringInfo(&text, "host=%s", member->host);
+		appendStringInfo(&text, "host=%s", facts_host(conninfo));
 		if (address.port != NULL)
 			appendStringInfo(&text, " port=%s", address.port);
 	}
@@ -199,7 +198,9 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_raw(out, NULL, "{");
 	put_id(out, "id", member->record->id);
 	put_text(out, "name", member->record->name);
-	put_text(out, "address", public_address(member));
+	put_text(out, "address", public_address(member->record->conninfo));
+	put_text(out, "former_address",
+			 public_address(member->record->former_conninfo));
 	put_text(out, "role", role_of(d, member));
 	put_answer(out, "reachable", member->reachable);
 	put_text(out, "standing", standings[report->standing]);

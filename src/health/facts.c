@@ -39,6 +39,16 @@ facts_cannot_reach(const Known *from, const Known *to)
 	return false;
 }
 
+const char *
+facts_host(const char *conninfo)
+{
+	Address		address;
+
+	if (!address_read(conninfo, &address))
+		return NULL;
+	return address.host != NULL ? address.host : address.hostaddr;
+}
+
 static void
 add_peer_facts(Known *member, const MemberPeer *peers, int npeers,
 			   const PeerStats *stats, int nstats)
@@ -74,13 +84,10 @@ list_members(Diagnosis *d, Relation store)
 	foreach(lc, records)
 	{
 		Known	   *member = &d->members[d->nmembers++];
-		Address		address;
 
 		member->record = lfirst(lc);
 		member->is_self = member->record->id == d->status.member_id;
-		if (address_read(member->record->conninfo, &address))
-			member->host = address.host != NULL ? address.host :
-				address.hostaddr;
+		member->host = facts_host(member->record->conninfo);
 		if (member->is_self)
 			member_get_report(&member->report);
 		else if (d->takes_part)
@@ -152,5 +159,6 @@ facts_judge(const Diagnosis *d, JudgeStep step, uint64 member)
 {
 	if (d->meta == NULL)
 		return (Ruling) {RULING_UNKNOWN, "This member cannot read its store."};
-	return judge_step(&d->roll, step, member != 0 ? member : d->status.member_id);
+	return judge_step(&d->roll, step,
+					  member != 0 ? member : d->status.member_id);
 }

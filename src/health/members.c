@@ -14,6 +14,7 @@
 
 #include "utils/builtins.h"
 
+#include "address/address.h"
 #include "health/diagnosis.h"
 
 /* Under load, a healthy member is behind by far fewer log entries */
@@ -251,6 +252,33 @@ examine_addresses(Diagnosis *d)
 }
 
 static void
+examine_move(Diagnosis *d, const Known *member)
+{
+	const char *name = member->record->name;
+	const char *former = public_address(member->record->former_conninfo);
+	const char *host = facts_host(former);
+	List	   *urls = address_to_urls(former);
+	Finding    *finding;
+
+	if (host == NULL || !standing_takes_part(member->report.standing))
+		return;
+	finding = finding_add(d, "moving", SEVERITY_WARNING,
+						  "Member \"%s\" has not answered at its new address, %s, so its former one stays in use.  Finish the move, or take it back.",
+						  name, public_address(member->record->conninfo));
+	finding_mend(d, finding,
+				 psprintf("SELECT quorum.member_update(%s, %s)",
+						  quote_literal_cstr(name), quote_literal_cstr(former)),
+				 psprintf("pg_quorum move --address %s", shell_word(host)),
+				 urls == NIL ? NULL :
+				 psprintf("etcdctl member update %s --peer-urls %s",
+						  id_of(member),
+						  shell_word(list_length(urls) > 1 ? former :
+									 linitial(urls))));
+	if (d->tool == TOOL_COMMAND)
+		finding->run_on = name;
+}
+
+static void
 examine_size(Diagnosis *d)
 {
 	Finding    *finding;
@@ -291,6 +319,8 @@ examine_members(Diagnosis *d)
 	}
 	if (d->nmembers > 1)
 		examine_addresses(d);
+	for (int i = 0; d->leader != NULL && i < d->nmembers; i++)
+		examine_move(d, &d->members[i]);
 	if (d->leader != NULL)
 		examine_size(d);
 }

@@ -217,7 +217,8 @@ judge_absence(const Roll *roll, const Seat *seat, Standing least)
 		(roll->leader == 0 &&
 		 roll_count(roll, STANDING_DAMAGED) < roll_majority(roll)))
 		return not_needed;
-	return weigh(roll, voters & ~only(roll, seat), pg_popcount32(voters), least);
+	return weigh(roll, voters & ~only(roll, seat), pg_popcount32(voters),
+				 least);
 }
 
 static Ruling
@@ -323,8 +324,11 @@ judge_step(const Roll *roll, JudgeStep step, uint64 member)
 	switch (step)
 	{
 		case STEP_STOP:
-		case STEP_MOVE:
 			return judge_absence(roll, seat, STANDING_FRESH);
+		case STEP_MOVE:
+			/* the only voter needs no address */
+			return roll_majority(roll) == 1 ? keeps_majority :
+				judge_absence(roll, seat, STANDING_FRESH);
 		case STEP_DESTROY:
 		case STEP_REJOIN:
 			return unless_working(roll, seat,

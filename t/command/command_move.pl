@@ -67,6 +67,7 @@ like(move($n2), qr/^0: Member "n2" has moved/, 'a stopped member moves after mem
 has_moved($n2, 'and takes part');
 
 like(command($n3, qw(renew --address 10.77.0.200)), qr/^0: .*does not have the address 10.77.0.200/, 'an address that the machine lacks gets a warning');
+is($n3->sql("SELECT quorum.get('a')"), 'before', 'the member works on at its former address');
 like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*has moved/s, 'it can be corrected');
 $n3->{number} = 100;
 $n3->set_addresses;
@@ -77,9 +78,30 @@ ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') =~ /^0: The c
 like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum.members WHERE is_self"))[2],
 	qr/still answers at its old address/, 'the record of a member that is heard is not changed for another machine');
 
+# With one of three down
+$n1->pg_quorum('stop');
+$bed->wait_until('the news', sub { $n2->sql("SELECT quorum.assess('stop')->>'reason'") eq 'costs_majority' });
+like(command($n2, @$_), qr/^1: .*no majority.*"n1".*--force/s, "$_->[0] is refused with the cause")
+  for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? (['renew'], [qw(remove n3 --yes)]) : ();
+is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'a refusal ends the turn');
+like(command($n2, qw(move --address 10.77.0.99 --force)), qr/^0: .*warning: the cluster would have no majority/s, 'it can be forced');
+ok($bed->wait_until('a write', sub { $n3->try_sql("SELECT quorum.put('b', 'c')") }), 'even then a wrong address does not stop the cluster');
+like(command($n2, 'doctor'), qr/move --address 10\.77\.0\.50$/m, 'the doctor names the way back');
+$n1->pg_quorum('start');
+$bed->wait_until('the news', sub { $n2->sql("SELECT quorum.assess('stop')->>'safe'") eq 'true' });
+$n2->sql('SELECT quorum.lease_grant(300 + count(*), 32199693893202548) FROM quorum.members WHERE id <= (SELECT member_id FROM quorum.status)');
+like(move($n2), qr/^0: Member "n2" has moved/, 'which does not wait for the turn of an interrupted command of its own');
+is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'and ends that turn');
+
 $n3->must('sed -i "s/^address = .*/address = n3.test/" /etc/pg_quorum/n3/member');
 like(command($n3, 'doctor'), qr/cluster has the address 10.77.0.100.*not valid for n3.test/s, 'it notices a record and a certificate that do not fit');
 $n3->write_file('/etc/pg_quorum/n3/member', '');
 like(command($n3, 'start'), qr/^1: .*member" has no line "port/, 'a damaged description is named');
+
+# Before the extension is updated, it lacks these functions.
+$n1->sql("ALTER EXTENSION pg_quorum DROP FUNCTION quorum.$_; DROP FUNCTION quorum.$_") for 'assess', 'member_remove(text, boolean)';
+$n1->sql("SELECT quorum.move_leader('n1')");
+$n2->pg_quorum('stop');
+like(command($n1, qw(remove n3 --yes --force)), qr/^0: .*warning: .*"n2".*"n3" is removed/s, 'a removal is judged and forced without them');
 
 done_testing();

@@ -163,8 +163,11 @@ my ($four) = grep { $_->{ID} eq $added->{member}{ID} } @{ $moved->{members} };
 is($four->{peerURLs}[0], 'http://localhost:' . $cluster->port(4), 'to its new address');
 is($cluster->current_sql(1, "SELECT conninfo FROM quorum.members WHERE name = 'n4'"), 'http://localhost:' . $cluster->port(4), 'as SQL shows it too');
 
+$cluster->wait_until('the end of the move', sub { $cluster->sql(4, 'SELECT quorum.diagnose()') !~ /"former_address": "/ });
+
 # n4 refuses the call until it has applied its promotion, and has new links.
 $cluster->wait_until('n4 is up to date', sub { defined $cluster->try_sql(4, 'SELECT quorum.read_barrier()') });
+$cluster->wait_until('the others have settled', sub { $cluster->sql($cluster->leader, "SELECT quorum.assess('remove', 'n4')->>'safe'") eq 'true' });
 my $left = done('a member removes itself', 4, '/cluster/member/remove', { ID => $added->{member}{ID} });
 is(scalar(@{ $left->{members} }), 3, 'three are left');
 $cluster->node(4)->stop('fast');

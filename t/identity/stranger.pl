@@ -92,7 +92,7 @@ for my $sqlstate ('PQ001', 'PQ002')
 	close($listener);
 	push @strangers, $pid;
 
-	$cluster->sql(1, "SELECT quorum.member_update('n2', 'host=127.0.0.1 port=$port')");
+	$cluster->sql(1, "SELECT quorum.member_update('n2', 'host=127.0.0.1 port=$port', force => true)");
 	for my $i (1, 3)
 	{
 		ok($cluster->wait_until("n$i hears the stranger",

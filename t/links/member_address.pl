@@ -129,7 +129,7 @@ sub etcd
 # The number of a member, as JSON has it
 sub id_of { my ($name) = @_; return (map { $_->{ID} } grep { $_->{name} eq $name } @{ (etcd('list', {}))[1]{members} })[0] }
 
-# Wait until both other members have been asked in every way.
+# Wait until the other members have been asked in every way.
 sub await_thief
 {
 	my ($what) = @_;

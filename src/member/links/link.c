@@ -19,6 +19,7 @@
 
 #include "member/trust/instances.h"
 #include "member/links/link.h"
+#include "member/links/moving.h"
 #include "member/reports/reach.h"
 #include "member/trust/proof.h"
 #include "member/shmem/stats.h"
@@ -185,7 +186,12 @@ link_failed(Link *link)
 	 */
 	if (link->kind == LINK_EXPRESS && link->ready && bulk->ready)
 		link_close(bulk);
+	/* the others must not count on this peer until the next reports are due */
+	for (int i = 0; link->ready && i < worker->npeers; i++)
+		worker->peers[i].reported_at = 0;
 	link_close(link);
+	if (link->kind == LINK_EXPRESS)
+		moving_try_other(link->peer);
 }
 
 static void

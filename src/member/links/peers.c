@@ -23,6 +23,7 @@
 
 #include "member/trust/admission.h"
 #include "member/links/link.h"
+#include "member/links/moving.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
 #include "member/reports/reports.h"
@@ -60,6 +61,8 @@ peers_poll(void)
 	for (i = 0; i < worker->npeers; i++)
 		for (k = 0; k < LINK_COUNT; k++)
 			link_poll(worker->peers[i].links[k]);
+	for (i = 0; i < worker->npeers; i++)
+		moving_poll(&worker->peers[i]);
 }
 
 /* ---------- receiving ---------- */
@@ -432,18 +435,7 @@ peers_progress(uint64 id, struct raft_peer_status *progress)
 static void
 peer_set(Peer *peer, const Quorum__Member *member)
 {
-	if (peer->conninfo == NULL || strcmp(peer->conninfo, member->conninfo) != 0)
-	{
-		int			k;
-
-		if (peer->conninfo != NULL)
-			pfree(peer->conninfo);
-		peer->failure = CONTACT_UNKNOWN;
-		peer->conninfo = MemoryContextStrdup(worker->context, member->conninfo);
-		for (k = 0; k < LINK_COUNT; k++)
-			if (peer->links[k]->out != NULL)
-				link_close(peer->links[k]);
-	}
+	moving_set(peer, member);
 	if (peer->name == NULL || strcmp(peer->name, member->name) != 0)
 	{
 		if (peer->name != NULL)
@@ -512,6 +504,7 @@ peers_set(List *members)
 			continue;
 		for (k = 0; k < LINK_COUNT; k++)
 			link_free(old[i].links[k]);
+		moving_free(&old[i]);
 		pfree(old[i].name);
 		pfree(old[i].conninfo);
 	}

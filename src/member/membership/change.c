@@ -96,8 +96,8 @@ ask(QuestionKind kind, Quorum__MemberRequest *request)
 
 /*
  * Ask for a change.  A removal that is refused because members have only just
- * connected is repeated until they have had the time to settle.  The leader does
- * not hold it back instead, so that nothing happens after a timeout or a cancel.
+ * connected is repeated until they have had the time to settle.  If the leader
+ * held it back instead, it could still happen after a timeout or a cancel.
  */
 static Quorum__Result *
 ask_patiently(Quorum__MemberRequest *request)

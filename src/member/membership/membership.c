@@ -330,7 +330,8 @@ promote(Peer *peer)
 	record->promote = false;
 	change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__ADD_VOTER,
 							  peer->id, record);
-	if (judge_step(standing_roll(), STEP_PROMOTE, peer->id).reason == RULING_SAFE)
+	if (judge_step(standing_roll(), STEP_PROMOTE, peer->id).reason ==
+		RULING_SAFE)
 		(void) reconfigure_propose(change);
 }
 
@@ -690,6 +691,12 @@ replace_member(const Quorum__JoinRequest *join, uint64 from)
 		record->conninfo = old_record->conninfo;
 	if (!reconfigure_may_record(record->conninfo))
 		record->conninfo = linitial(conninfo_split(record->conninfo));
+	if (old_record != NULL &&
+		strcmp(record->conninfo, old_record->conninfo) == 0)
+	{
+		record->former_conninfo = old_record->former_conninfo;
+		record->former_configured = old_record->former_configured;
+	}
 	record->is_learner = true;
 	record->promote = !learner || (old_record != NULL && old_record->promote);
 

@@ -35,6 +35,8 @@
 #include "address/address.h"
 #include "member/links/codec.h"
 #include "member/links/link.h"
+#include "member/links/moving.h"
+#include "member/membership/change.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
 #include "member/reports/standing.h"
@@ -125,7 +127,8 @@ any_votes_soon(List *members)
  * Unless strict, it may rely on members that have not settled.
  */
 static RulingReason
-consult(const Question *question, JudgeStep step, uint64 id, bool strict, Decision *plan)
+consult(const Question *question, JudgeStep step, uint64 id, bool strict,
+		Decision *plan)
 {
 	const Pending *pending = question->state;
 	Roll	   *roll = standing_roll();
@@ -386,8 +389,37 @@ plan_promote(Quorum__Member *target, const Quorum__MemberRequest *request,
 	return STORE_OK;
 }
 
+static void
+drop_former(Quorum__Member *record)
+{
+	record->former_conninfo = "";
+	record->former_configured = false;
+}
+
+/*
+ * Keep the last address at which the member has answered (links/moving.c), if
+ * anybody can have used it.  With "configured", each member has its own.
+ */
+static void
+keep_former(List *members, Quorum__Member *target, const char *wanted)
+{
+	int			joined = 0;
+	ListCell   *lc;
+
+	foreach(lc, members)
+		joined += !((const Quorum__Member *) lfirst(lc))->awaited;
+	if (target->former_conninfo[0] == '\0')
+	{
+		target->former_conninfo = address_of(target->conninfo);
+		target->former_configured = target->configured;
+	}
+	if (target->awaited || joined < 2 || target->former_conninfo[0] == '\0' ||
+		strcmp(target->former_conninfo, wanted) == 0)
+		drop_former(target);
+}
+
 static StoreError
-plan_update(List *members, Quorum__Member *target,
+plan_update(const Question *question, List *members, Quorum__Member *target,
 			const Quorum__MemberRequest *request, Decision *plan)
 {
 	char	   *option;
@@ -398,12 +430,62 @@ plan_update(List *members, Quorum__Member *target,
 		return STORE_URLS_TOO_NEW;
 	if (conninfo_is_taken(members, request->conninfo, target->id))
 		return STORE_PEER_URL_EXISTS;
+	if (request->force)
+		drop_former(target);
+	else if (store_meta(worker->store)->format >= CLUSTER_VERSION_MOVES)
+		keep_former(members, target, request->conninfo);
+	/* older members give the former address up at once */
+	else if (setting_strict_reconfig_check &&
+			 strcmp(target->conninfo, request->conninfo) != 0 &&
+			 consult(question, STEP_MOVE, target->id, false, plan) ==
+			 RULING_COSTS_MAJORITY)
+		return question->of_gateway ? STORE_UNHEALTHY :
+			STORE_NOT_ENOUGH_STARTED;
 	target->conninfo = request->conninfo;
 	target->configured = false;
 	plan->change =
 		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
 						 target->id, target);
 	return STORE_OK;
+}
+
+/* A scout has reached the member; the address may have changed again since */
+static StoreError
+plan_arrive(Quorum__Member *target, const Quorum__MemberRequest *request,
+			Decision *plan)
+{
+	if (target->former_conninfo[0] == '\0' ||
+		strcmp(target->conninfo, request->conninfo) != 0)
+		return STORE_OK;
+	drop_former(target);
+	plan->change =
+		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
+						 target->id, target);
+	return STORE_OK;
+}
+
+/* The scout calls until the record has changed */
+static void
+ignore_answer(bool answered, const char *answer, uint32 len, void *arg)
+{
+}
+
+void
+reconfigure_take_scout(const Quorum__Member *sought)
+{
+	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
+	char	   *packed;
+	uint32		len;
+
+	if (sought->id != worker->meta.member_id || !phase_takes_part() ||
+		strlen(sought->conninfo) > MEMBER_CONNINFO_LEN)
+		return;
+	request.kind = QUORUM__MEMBER_REQUEST__KIND__ARRIVE;
+	request.id = sought->id;
+	request.conninfo = sought->conninfo;
+	packed = member_change_pack(&request, &len);
+	questions_ask_self(QUESTION_MEMBER_CHANGE, packed, len, ignore_answer,
+					   NULL);
 }
 
 /*
@@ -483,7 +565,8 @@ move_leader(const Quorum__Member *target, char **answer, uint32 *len)
 		return give(STORE_BAD_TRANSFEREE, 0, NULL, answer, len);
 	if (target->id != worker->meta.member_id)
 	{
-		Ruling		ruling = judge_step(standing_roll(), STEP_TRANSFER, target->id);
+		Ruling		ruling = judge_step(standing_roll(), STEP_TRANSFER,
+										target->id);
 
 		if (ruling.reason != RULING_SAFE)
 			return give(STORE_UNHEALTHY, 0, ruling.cause, answer, len);
@@ -553,10 +636,9 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 	caller.user = request->user;
 	caller.role = request->role;
 	caller.auth_revision = request->auth_revision;
-	/*
-	 * a member may publish its own URLs without an administrator's permission
-	 */
-	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__PUBLISH)
+	/* a member may speak of itself without an administrator's permission */
+	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__PUBLISH ||
+		request->kind == QUORUM__MEMBER_REQUEST__KIND__ARRIVE)
 		error = request->id == question->from ? STORE_OK :
 			STORE_PERMISSION_DENIED;
 	else
@@ -595,7 +677,10 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = plan_promote(target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__UPDATE:
-			error = plan_update(members, target, request, &plan);
+			error = plan_update(question, members, target, request, &plan);
+			break;
+		case QUORUM__MEMBER_REQUEST__KIND__ARRIVE:
+			error = plan_arrive(target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PUBLISH:
 			error = plan_publish(target, request, &plan);
@@ -617,7 +702,9 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 		return QUESTION_WAITS;
 
 	plan.change->change = request->number;
-	if (plan.change->n_record > 0)
+	/* the record must still show that the update was carried out */
+	if (plan.change->n_record > 0 &&
+		request->kind != QUORUM__MEMBER_REQUEST__KIND__ARRIVE)
 		plan.change->record[0]->change = request->number;
 	switch (propose(plan.change, &index))
 	{

@@ -26,6 +26,9 @@ extern Quorum__MemberChange *
 			reconfigure_make(Quorum__MemberChange__Step__Kind kind, uint64 id,
 							 Quorum__Member *record);
 
+/* Another member seeks this one at a new address (links/moving.c) */
+extern void reconfigure_take_scout(const Quorum__Member *sought);
+
 /* A QuestionHandler */
 extern QuestionVerdict reconfigure_answer(Question *question, char **answer,
 										  uint32 *len);

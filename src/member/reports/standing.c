@@ -30,7 +30,8 @@ grade(Peer *peer)
 
 	if (peer->disk == DISK_FULL)
 		return STANDING_SUSPENDED;
-	return since != CLOCK_NEVER && clock_exceeds(since, clock_now(), HEALTHY_MS) ?
+	return since != CLOCK_NEVER &&
+		clock_exceeds(since, clock_now(), HEALTHY_MS) ?
 		STANDING_WORKS : STANDING_FRESH;
 }
 
@@ -66,7 +67,7 @@ standing_seen(Peer *peer)
 		STANDING_SUSPENDED : excuse(peer);
 }
 
-/* What the leader says of a third member.  Release 1.1 names only the silent. */
+/* What the leader says of a peer.  Release 1.1 names only the silent. */
 static Standing
 told_by(const Peer *leader, Peer *peer)
 {

@@ -48,6 +48,21 @@ pending_ask_again(uint64 number)
 }
 
 /*
+ * A change of the membership closes links, and so can lose its own answer.  A
+ * member that has removed itself then learns of that only by asking again.
+ */
+static bool
+seems_lost(const RequestSlot *slot)
+{
+	int			after = REPEAT_REQUEST_MS;
+
+	if (slot->head.kind == SLOT_QUESTION &&
+		slot->head.question == QUESTION_MEMBER_CHANGE)
+		after = Min(after, RETRY_MS);
+	return slot->sent_at <= clock_plus_ms(clock_now(), -after);
+}
+
+/*
  * Queue again the commands that the leader could not take, and what may be
  * repeated and seems lost.  A message is lost if its connection breaks.  Other
  * commands end at the timeout of their client; a detached one has none.
@@ -57,19 +72,17 @@ pending_retry(void)
 {
 	Requests   *requests = worker->requests;
 	uint64		term = worker->meta.term;
-	ClockTime	lost_before;
 
 	if (!requests->retries ||
 		(timer_is_set(&requests->retry_timer) && requests->retry_term == term))
 		return;
 	requests->retries = false;
 	timer_clear(&requests->retry_timer);
-	lost_before = clock_plus_ms(clock_now(), -REPEAT_REQUEST_MS);
 	foreach_pending(slot,
 					slot->head.kind == SLOT_QUESTION || slot->head.detached)
 	{
 		bool		lost = phase_takes_part() &&
-			(slot->sent_at <= lost_before ||
+			(seems_lost(slot) ||
 			 (slot->head.kind == SLOT_QUESTION && slot->term < Max(term, 1)));
 
 		slot_set(slot, lost ? SLOT_QUEUED : SLOT_PROPOSED);

@@ -156,7 +156,7 @@ initial_use_configured(List *members)
 
 		*member = *(Quorum__Member *) lfirst(lc);
 		result = lappend(result, member);
-		if (!member->configured)
+		if (!member->configured && !member->former_configured)
 			continue;
 		if (own == NIL)
 			own = initial_members();
@@ -164,9 +164,13 @@ initial_use_configured(List *members)
 		{
 			const Quorum__Member *configured = lfirst(lc2);
 
-			if (strcmp(configured->name, member->name) == 0 &&
-				configured->conninfo[0] != '\0')
+			if (strcmp(configured->name, member->name) != 0 ||
+				configured->conninfo[0] == '\0')
+				continue;
+			if (member->configured)
 				member->conninfo = configured->conninfo;
+			else
+				member->former_conninfo = configured->conninfo;
 		}
 	}
 	return result;

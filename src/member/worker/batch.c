@@ -29,6 +29,7 @@
 #include "member/membership/founding.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
+#include "member/membership/reconfigure.h"
 #include "member/membership/takeover.h"
 #include "member/worker/ready.h"
 #include "member/requests/questions.h"
@@ -257,6 +258,8 @@ batch_take(const char *bytes, uint32 len)
 	}
 	if (head.to == 0)
 	{
+		if (batch->sought != NULL && head.cluster_uid == worker->cluster_uid)
+			reconfigure_take_scout(batch->sought);
 		if (batch->join != NULL)
 			membership_take_join(batch->join, &head);
 		if (batch->welcome != NULL)
