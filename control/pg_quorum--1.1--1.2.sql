@@ -53,6 +53,30 @@ GRANT EXECUTE ON FUNCTION quorum.leave(boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.leave(boolean)
 IS 'remove this member, with force even if that costs the majority';
 
+CREATE FUNCTION quorum.login_revoke(name name)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_revoke'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.login_revoke(name) FROM PUBLIC;
+COMMENT ON FUNCTION quorum.login_revoke(name)
+IS 'refuse all client certificates made so far for this name, and end its sessions';
+
+CREATE FUNCTION quorum.login_revocations(OUT name text, OUT revoked_at timestamptz)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_revocations'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.login_revocations() FROM PUBLIC;
+COMMENT ON FUNCTION quorum.login_revocations()
+IS 'when the client certificates of each name were last revoked';
+
+CREATE FUNCTION quorum.login_problems(OUT name text, OUT problem text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_problems'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.login_problems() FROM PUBLIC;
+COMMENT ON FUNCTION quorum.login_problems()
+IS 'wait until this member follows the logins, return where it does not';
+
 /*
  * Who may call count() with range_end gets the forms without it.  Version 1.1
  * gave those only to the roles that have count_keys() for text.  GRANT would

@@ -108,6 +108,20 @@ BEGIN
 END
 $$;
 
+-- Has this member carried out all changes of access in the caller's cluster?
+CREATE FUNCTION quorum_move.login_problems(cluster text) RETURNS jsonb
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET pg_quorum.request_timeout = '5s' AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	IF cluster IS DISTINCT FROM (SELECT cluster_id FROM quorum.status) THEN
+		RETURN jsonb_build_object('silence', 'it is not in this cluster');
+	ELSIF to_regprocedure('quorum.login_problems()') IS NULL THEN
+		RETURN jsonb_build_object('silence', 'it cannot tell before ALTER EXTENSION pg_quorum UPDATE');
+	END IF;
+	RETURN (SELECT jsonb_build_object('problems', jsonb_agg(p)) FROM quorum.login_problems() p);
+END
+$$;
+
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA quorum_move FROM PUBLIC;
 GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum_move TO quorum_peer;

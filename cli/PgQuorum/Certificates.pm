@@ -118,20 +118,21 @@ sub make
 # answers with a certificate for servers that names its host.  This one can do neither.
 sub for_client
 {
-	my ($member, $name, $days) = @_;
+	my ($member, $name, $days, $serial) = @_;
 	fail("the name \"$name\" is not one for a client") if $name !~ /\A(?!quorum_)[\w.@-]+\z/ai;
 	install($member);
 	# not in "work", which another command may be using
-	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days, NEW_KEY);
+	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days, $serial, NEW_KEY);
 set -e
 work=$(mktemp -d "$0/client.XXXXXX")
 trap 'rm -r "$work"' EXIT
 cd "$work"
 cat >config
 : >index
-(shift 3 && "$@") >key
+echo "$4" >serial
+(shift 4 && "$@") >key
 openssl req -new -subj "/CN=$1" -out request -key key
-openssl ca -batch -notext -config config -rand_serial -in request -startdate "$2" -days "$3" -extensions client -cert ../ca.crt -keyfile ../ca.key
+openssl ca -batch -notext -config config -in request -startdate "$2" -days "$3" -extensions client -cert ../ca.crt -keyfile ../ca.key
 cat key
 SHELL
 	return $output =~ /^(-----BEGIN .*?^-----END .*?\n)/msg;

@@ -46,7 +46,7 @@ our %OPTIONS = (
 	password       => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'make a new random password, and print it' },
 	certificate    => { help => 'log in with a certificate of "client-certificate" in place of a password' },
-	drop           => { help => 'drop the role, and end its sessions' },
+	drop           => { help => 'drop the role, end its sessions, and revoke its certificates' },
 
 	mode => { value => 'MODE', choices => [qw(off read edit)], help => 'switch the console off, on to read, or on to edit keys too' },
 
@@ -212,7 +212,7 @@ our @COMMANDS = (
 		about   => 'URL is such as https://10.0.1.10:2379, several with commas between them, or "off". The member restarts in its turn. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
-		options   => [qw(anonymous force)],
+		options   => [qw(anonymous yes force)],
 		not_etcd  => 'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
 		looks     => $without_arguments,
 		run       => 'Serve::serve',
@@ -225,6 +225,17 @@ our @COMMANDS = (
 		options   => [qw(out days)],
 		not_etcd  => 'Ask the authority of its --trusted-ca-file.',
 		run       => 'Serve::client_certificate',
+	},
+	{
+		name      => 'revoke',
+		summary   => "withdraw a client's certificates, on all members",
+		about     => 'All that were made for NAME so far are refused, and its connections end. Without NAME, the revocations are listed.',
+		arguments => ['[NAME]'],
+		options   => [qw(force yes)],
+		help      => { force => 'go on even if NAME is that of a member' },
+		not_etcd  => 'Use its flag --client-crl-file.',
+		looks     => sub { @_ == 1 && !$_[0]{member} && !$_[0]{authority} },
+		run       => 'Revoke::command',
 	},
 	{
 		name     => 'renew',

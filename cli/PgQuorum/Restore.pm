@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use JSON::PP;
 use List::Util 'pairs';
+use PgQuorum::Access;
 use PgQuorum::Actions;
 use PgQuorum::Backup;
 use PgQuorum::Child;
@@ -122,7 +123,8 @@ sub restore
 				plan => ["All keys, users and roles of the store will be replaced by those in \"$name\", on all members."])
 			  if $option->{replace};
 		});
-	return load($member, $option, $file);
+	load($member, $option, $file);
+	return PgQuorum::Access::confirm_restore($member);
 }
 
 # What "create" can refuse before it makes anything

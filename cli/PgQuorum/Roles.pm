@@ -14,11 +14,13 @@ use strict;
 use warnings;
 use List::Util 'uniq';
 use POSIX qw(ECHO TCSANOW isatty);
+use PgQuorum::Access;
 use PgQuorum::Common;
 use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Trust;
 
+my %RANK = (reader => 1, writer => 2, admin => 3);
 my %MAY = (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
 
 # Let a member that an earlier release has made ask roles for their certificates.  They may
@@ -79,10 +81,11 @@ sub logins
 
 sub in_words { my ($name, $privileges, $method) = @_; return "Role \"$name\" may $MAY{$privileges} the store, and logs in with a $method." }
 
-# A line for each prefix that these roles have on this member
+# A line for each prefix that these roles have on this member.  A script would not expect them.
 sub show_prefixes
 {
 	my ($member, @names) = @_;
+	return if !isatty(1);
 	my $names = join(', ', map { PgQuorum::Member::quote($_) } @names);
 	my $lines = $member->answer('the prefixes are not known', <<"SQL");
 SELECT format('The prefix of "%s"%s is "%s".', rolname, ' in database "' || datname || '"', option_value)
@@ -108,14 +111,18 @@ sub drop
 	my ($member, $option, $name) = @_;
 	PgQuorum::Majority::change($member, 'nothing was changed', '');
 	my %logins = logins($member);
+	my $facts  = PgQuorum::Access::facts($member, $name);
 	if ($logins{$name})
 	{
-		plan("Role \"$name\" will be dropped on all members, and its sessions will end.");
+		plan("Role \"$name\" will be dropped on all members, and its sessions will end. Certificates for this name will be revoked.");
 		confirm($option);
 	}
-	PgQuorum::Majority::change($member, 'the role was not dropped', "SELECT quorum.login_drop('$name')") if $logins{$name};
+	PgQuorum::Majority::change($member, 'the role was not dropped', "SELECT quorum.login_drop('$name')");
+	PgQuorum::Access::confirm_out($member, $name, $facts);
 	apply_here($member, $name);
 	say_line($logins{$name} ? "Role \"$name\" is dropped." : "The cluster has no role \"$name\".");
+	warning("certificates for \"$name\" may still work in etcd's API; \"pg_quorum revoke $name\" ends them" . ($logins{$name} ? ' once all members are upgraded' : ''))
+	  if !$logins{$name} || !PgQuorum::Access::enforced_stamp($member, $name);
 	return;
 }
 
@@ -141,6 +148,20 @@ sub connection_string
 		'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1');
 }
 
+# What a change has not taken away.  $old and $new are as from logins().
+sub name_leftovers
+{
+	my ($member, $name, $old, $new, $has_new_password) = @_;
+	if ($old && ($has_new_password || $old->[1] ne $new->[1]))
+	{
+		warning("open sessions of \"$name\" go on, and so do its certificates; \"pg_quorum revoke $name\" ends both");
+	}
+	return if $new->[0] eq 'admin' || $new->[1] ne 'certificate' || $new->[0] eq 'writer' && !($old && $old->[0] eq 'admin');
+	warning("these privileges hold in SQL only: in etcd's API, a certificate for \"$name\" allows "
+		  . (PgQuorum::Access::facts($member, $name)->{has_authentication} ? 'what the user of this name may do' : 'everything, until authentication is enabled'));
+	return;
+}
+
 sub define
 {
 	my ($member, $option, $name) = @_;
@@ -149,6 +170,8 @@ sub define
 	my $is_random = $option->{'new-password'} || !$logins{$name} && !$option->{password} && !$option->{certificate};
 	my $password = $option->{password} ? ask_password() : $is_random ? PgQuorum::Trust::random_word() : undef;
 	plan("Role \"$name\" will be " . ($logins{$name} ? 'kept' : 'made') . ' on all members, also on those that are down or join later.');
+	plan('Its sessions will end, because it loses privileges.')
+	  if $logins{$name} && $option->{privileges} && $RANK{ $option->{privileges} } < $RANK{ $logins{$name}[0] };
 	my @arguments = map { defined $_ ? "'$_'" : 'NULL' } $name, $option->{privileges},
 	  defined $password ? PgQuorum::Trust::verifier($password) : undef, $option->{certificate};
 	PgQuorum::Majority::change($member, 'the role was not changed',
@@ -156,13 +179,18 @@ sub define
 		  . 'SELECT quorum.login_set(' . join(', ', @arguments) . ')');
 	say_line("Its password is shown only now:\n  $password") if $is_random;
 	apply_here($member, $name);
+	my $old = $logins{$name};
 	%logins = logins($member);
+	fail("another command has dropped role \"$name\" meanwhile") if !$logins{$name};
+	fail("another command has changed role \"$name\" meanwhile") if $logins{$name}[0] ne ($option->{privileges} // $logins{$name}[0]);
 	say_line(in_words($name, @{ $logins{$name} }));
 	if    ($logins{$name}[1] eq 'certificate') { say_line("\"pg_quorum client-certificate $name\" makes one.") }
 	elsif (!defined $password)                 { say_line('It keeps its password; --new-password makes another one.') }
 	show_prefixes($member, $name);
 	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
 	say_line('  ' . connection_string($member, $name, $logins{$name}[1]));
+	PgQuorum::Access::confirm_members($member, $name);
+	name_leftovers($member, $name, $old, $logins{$name}, defined $password);
 	return;
 }
 
@@ -178,8 +206,7 @@ sub command
 	return $option->{drop} ? drop($member, $option, $name) : define($member, $option, $name) if defined $name;
 	my %logins = logins($member);
 	say_line(in_words($_, @{ $logins{$_} })) for sort keys %logins;
-	# a script takes each line for a role
-	show_prefixes($member, keys %logins) if %logins && isatty(1);
+	show_prefixes($member, keys %logins) if %logins;
 	say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.') if !%logins;
 	return;
 }

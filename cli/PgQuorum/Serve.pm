@@ -9,6 +9,7 @@ package PgQuorum::Serve;
 
 use strict;
 use warnings;
+use Fcntl qw(LOCK_EX O_RDONLY);
 use File::Spec;
 use IO::Socket::IP;
 use PgQuorum::Address;
@@ -17,6 +18,7 @@ use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Options;
 use PgQuorum::Restart;
+use PgQuorum::Revoke;
 use PgQuorum::Roles;
 
 sub running_settings
@@ -83,6 +85,22 @@ sub await_listeners
 	return;
 }
 
+# Sentences about the clients that these settings would leave out, or let in
+sub consequences
+{
+	my ($member, %wanted) = @_;
+	my %has    = running_settings($member);
+	my %stays  = map { (lc($_) => 1) } split(/,/, $wanted{'pg_quorum.listen_client_urls'});
+	my @served = split(/\s*,\s*/, $has{'pg_quorum.listen_client_urls'});
+	my @ended  = grep { !$stays{ lc($_) } } @served;
+	my ($did_ask, $will_ask) = map { !!$_->{'pg_quorum.trusted_ca_file'} } \%has, \%wanted;
+	my @sentences;
+	push(@sentences, 'It will no longer serve ' . join(', ', @ended) . '. To serve several URLs, name them all, with commas between them.') if @ended && %stays;
+	push(@sentences, 'Clients will ' . ($will_ask ? 'need a certificate.' : 'no longer need a certificate, so those with a revoked one get in too.'))
+	  if $did_ask != $will_ask && grep { /https:/i && $stays{ lc($_) } } @served;
+	return @sentences;
+}
+
 sub serve
 {
 	my ($member, $option, $given) = @_;
@@ -94,14 +112,48 @@ sub serve
 	my $needs_names  = $urls =~ /https:/i && grep { !PgQuorum::Certificates::names_host($member, $_) } PgQuorum::Address::hosts_of_urls($urls);
 	my $must_restart = $differs->() || $needs_names;
 	plan("Member \"$member->{name}\" will restart, and " . ($urls eq '' ? "no longer serve etcd's API." : "serve etcd's API at $urls.")) if $must_restart;
-	PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;
-	$member->set_own_settings(%wanted);
-	# this also ends the connections that earlier settings have let in
-	PgQuorum::Restart::restart($member, $option) if $must_restart;
+	if (my @sentences = consequences($member, %wanted))
+	{
+		plan(@sentences);
+		confirm($option, optional => 1);
+	}
+	my $forced = { force => $option->{force} };
+	my $change = sub {
+		PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;
+		$member->set_own_settings(%wanted);
+		# this also ends the connections that earlier settings have let in
+		PgQuorum::Restart::restart($member, $forced) if $must_restart;
+	};
+	# a command that is refused must leave nothing for the next start
+	$must_restart ? PgQuorum::Restart::in_turn($member, $forced, $change) : $change->();
 	my ($overridden) = $differs->();
 	fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise", 'Remove that setting, and repeat this command.') if $overridden;
 	await_listeners($member, $urls);
 	return describe($member) || say_line("This member does not serve etcd's API.");
+}
+
+# Wait for other commands that write into the folder.  The lock lasts as long as the result.
+sub lock_folder
+{
+	my ($folder) = @_;
+	sysopen(my $handle, $folder, O_RDONLY) or fail("could not open folder \"$folder\": $!");
+	flock($handle, LOCK_EX);    # unchecked: not every file system can lock a folder
+	return $handle;
+}
+
+# Copies of the certificate and the key at this path, for replace_files(), if they belong together
+sub copies_of_pair
+{
+	my ($path, $stamp) = @_;
+	return if !-f "$path.crt" || !-f "$path.key";
+	my %text = map { ($_ => read_file("$path.$_")) } qw(crt key);
+	my ($is_no_certificate, $about)  = capture(undef, $text{crt}, qw(openssl x509 -noout -serial -pubkey));
+	my ($is_no_key,         $public) = capture(undef, $text{key}, qw(openssl pkey -pubout -passin pass:));
+	# a key with a passphrase cannot be compared
+	return if $is_no_certificate || !$is_no_key && index($about, $public) < 0;
+	fail("\"$path.crt\" was made after a revocation that this member does not know", 'Use a member that is up to date. After a recovery, repeat "pg_quorum revoke".')
+	  if PgQuorum::Revoke::stamp_in($about) > $stamp;
+	return map { { name => "$path.$_.old", content => $text{$_}, mode => oct(600) } } qw(key crt);
 }
 
 sub client_certificate
@@ -117,11 +169,16 @@ sub client_certificate
 	  if -e "$folder/ca.crt" && read_file("$folder/ca.crt") ne $authority;
 	fail("\"$folder\" belongs to the member", 'Name another folder with --out.') if -e "$folder/ca.key";
 	plan("A certificate for \"$name\" will be made in $folder, valid for $days days.");
-	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days);
+	my $stamp = PgQuorum::Revoke::stamp_for($member, $name);
+	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days, PgQuorum::Revoke::serial_with($stamp));
+	my ($is_bad, $verdict) = capture($member->{user}, $certificate, qw(openssl verify -purpose sslclient -CAfile), $member->file('tls/ca.crt'));
+	fail('the members would refuse the new certificate: ' . join(' ', split(' ', $verdict)), 'See "pg_quorum doctor".') if $is_bad;
 	make_folder($folder, oct(700));
+	my $lock   = lock_folder($folder);
+	my @copies = copies_of_pair("$folder/$name", $stamp);
 
 	# a full disk must not leave a new key beside an old certificate
-	replace_files(
+	replace_files(@copies,
 		{ name => "$folder/ca.crt",    content => $authority,   mode => oct(644) },
 		{ name => "$folder/$name.key", content => $key,         mode => oct(600) },
 		{ name => "$folder/$name.crt", content => $certificate, mode => oct(644) }) or fail("could not write the files in \"$folder\": $!");
@@ -132,6 +189,7 @@ sub client_certificate
 	say_line("Give the client ca.crt, $name.crt and $name.key:");
 	say_line("  etcdctl --endpoints $url --cacert ca.crt --cert $name.crt --key $name.key endpoint health");
 	say_line("Through etcd's API it may do everything, or what the user \"$name\" may if authentication is enabled.");
+	warning("the earlier files are now $name.crt.old and $name.key.old; only \"pg_quorum revoke $name\" ends a certificate") if @copies;
 	return;
 }
 

@@ -311,19 +311,25 @@ load_number(Load *load, const char *bucket, const char *key)
 }
 
 const char *
-load_policy(Load *load, List **commands)
+load_policy(Load *load, List **commands, bool *with_logins)
 {
 	BoltItem	item;
 
 	*commands = NIL;
+	*with_logins = false;
 	if (load->framed)
 		return NULL;
 	bolt_reader_bucket(load->reader, BUCKET_META);
 	while (bolt_reader_next(load->reader, &item))
 	{
+		const char *key = (const char *) item.key;
 		Quorum__Command *command;
 
-		if (!bytes_begin_with((const char *) item.key, item.key_len, KEY_POLICY))
+		*with_logins |= bytes_begin_with(key, item.key_len, KEY_WITH_LOGINS) ||
+			bytes_begin_with(key, item.key_len, KEY_LOGIN);
+		if (!bytes_begin_with(key, item.key_len, KEY_POLICY) &&
+			!bytes_begin_with(key, item.key_len, KEY_DROPPED) &&
+			!bytes_begin_with(key, item.key_len, KEY_REVOCATION))
 			continue;
 		command = (Quorum__Command *)
 			pb_unpack(&quorum__command__descriptor, item.value, item.value_len);

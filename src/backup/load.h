@@ -72,10 +72,11 @@ extern uint64 load_number(Load *load, const char *bucket, const char *key);
 extern const char *load_revision(Load *load, int64 *revision);
 
 /*
- * The retention and the logins of the cluster that made the file, as a list of
- * valid Quorum__Command *.  Returns NULL, or what is wrong.
+ * The retention, logins and revocations of the cluster that made the file, as a
+ * list of valid Quorum__Command *.  *with_logins is false if the file does not
+ * tell which logins there were.  Returns NULL, or what is wrong.
  */
-extern const char *load_policy(Load *load, List **commands);
+extern const char *load_policy(Load *load, List **commands, bool *with_logins);
 
 /* Add a request to the copy (proto/copy.proto), or a user without a password */
 extern void load_add_request(Load *load, const Quorum__Command *command);

@@ -441,24 +441,45 @@ add_command(Save *save, const char *key, const Quorum__Command *command)
 }
 
 static void
-add_policy(Save *save, List *logins)
+add_retention(Save *save)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__Retention retention = QUORUM__RETENTION__INIT;
-	ListCell   *cell;
 
 	retention.amount = save->meta->retention;
 	command.op_case = QUORUM__COMMAND__OP_RETENTION;
 	command.retention = &retention;
 	if (retention.amount[0] != '\0')
 		add_command(save, KEY_RETENTION, &command);
+}
+
+static void
+add_logins(Save *save, Relation tree)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	ListCell   *cell;
+
+	add_small(save, IN_META, KEY_WITH_LOGINS, strlen(KEY_WITH_LOGINS), "1", 1);
 	command.op_case = QUORUM__COMMAND__OP_LOGIN;
-	foreach(cell, logins)
+	foreach(cell, policy_read_logins(tree))
 	{
-		command.login = lfirst(cell);
-		if (command.login->privileges != QUORUM__LOGIN__PRIVILEGES__DROPPED)
-			add_command(save, psprintf(KEY_LOGIN "%s", command.login->name),
-						&command);
+		Quorum__Login *login = lfirst(cell);
+		bool		dropped = login->privileges == LOGIN_DROPPED;
+
+		if (dropped && login->imported)
+			continue;
+		login->imported = false;
+		command.login = login;
+		add_command(save, psprintf("%s%s", dropped ? KEY_DROPPED : KEY_LOGIN,
+								   login->name), &command);
+	}
+	command.op_case = QUORUM__COMMAND__OP_REVOCATION;
+	foreach(cell, policy_read_revocations(tree))
+	{
+		command.revocation = lfirst(cell);
+		add_command(save,
+					psprintf(KEY_REVOCATION "%s", command.revocation->name),
+					&command);
 	}
 }
 
@@ -813,7 +834,9 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 		add_member(save, lfirst(cell));
 	add_meta(save);
 	add_label(save);
-	add_policy(save, with_logins ? policy_read_logins(tree) : NIL);
+	add_retention(save);
+	if (with_logins)
+		add_logins(save, tree);
 	for (i = 0; i < BUCKETS; i++)
 		qsort(save->small[i].items, save->small[i].n, sizeof(SmallItem),
 			  compare_items);

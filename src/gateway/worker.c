@@ -50,6 +50,7 @@
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/pages.h"
 #include "gateway/ready.h"
+#include "gateway/revoked.h"
 #include "gateway/services/services.h"
 #include "gateway/token/token.h"
 #include "gateway/transport/conn.h"
@@ -139,7 +140,7 @@ run_handlers(void)
 		store_retry_ms = 0;
 		return;
 	}
-	if (turn_open() && calls_run())
+	if (turn_open() && (revoked_follow_store() || turn_open()) && calls_run())
 	{
 		MemoryContextSwitchTo(handler_context);
 		if (watch_hub_has_work())
@@ -427,6 +428,7 @@ gateway_start(void)
 					  NULL);
 	AddWaitEventToSet(wait_set, WL_SOCKET_READABLE, poll_fd(), NULL, NULL);
 
+	revoked_init();
 	listen_init();
 	apply_settings();
 	show_state();

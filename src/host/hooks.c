@@ -24,6 +24,8 @@
 #include "member/trust/confine.h"
 #include "member/trust/peer_certificate.h"
 #include "member/network/reserve.h"
+#include "member/upkeep/logins.h"
+#include "member/upkeep/logins_sessions.h"
 #include "sql/notify/notify.h"
 #include "proxy/proxy.h"
 #include "settings/set_command.h"
@@ -60,7 +62,10 @@ client_authentication(Port *port, int status)
 	confine_login(port);
 	vacate_check_login(port);
 	if (!proxy_is_on())
+	{
+		logins_sessions_enter(port, logins_privileges_of(port->user_name));
 		reserve_check_login(port);
+	}
 	proxy_note_database(port->database_name);
 }
 

@@ -27,6 +27,7 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
 #include "member/shmem.h"
+#include "member/upkeep/logins_sessions.h"
 
 Size
 member_shmem_size(void)
@@ -43,6 +44,7 @@ member_shmem_size(void)
 	size = add_size(size, released_shmem_size());
 	size = add_size(size, renewals_shmem_size());
 	size = add_size(size, session_leases_shmem_size());
+	size = add_size(size, logins_sessions_shmem_size());
 	return size;
 }
 
@@ -63,4 +65,5 @@ member_shmem_init(void)
 	released_shmem_init();
 	renewals_shmem_init();
 	session_leases_shmem_init();
+	logins_sessions_shmem_init();
 }

@@ -390,6 +390,7 @@ role_prefix_require(bool serializable)
 	{
 		if (!serializable)
 			member_read_barrier(-1);
+		logins_check_session();
 		compare_with_store();
 	}
 	compared = true;

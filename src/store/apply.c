@@ -574,6 +574,7 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
+		case QUORUM__COMMAND__OP_REVOCATION:
 			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_ALARM:
 			return alarms_apply(store, command->alarm, result);

@@ -12,6 +12,9 @@
  * it if both exist.  So no command reads an item: it can be applied again, and
  * a new password cannot undo a new prefix.
  *
+ * Likewise each revocation is an item of its own, so that none can undo another.
+ * Its key, "\0name\0stamp", comes before all logins.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -84,6 +87,14 @@ role_prefix_is_valid(const Quorum__RolePrefix *prefix)
 }
 
 static bool
+revocation_is_valid(const Quorum__Revocation *revocation)
+{
+	return revocation->name[0] != '\0' &&
+		strlen(revocation->name) <= LOGIN_NAME_BYTES &&
+		revocation->stamp > 0 && revocation->stamp < PG_INT64_MAX;
+}
+
+static bool
 login_is_valid(const Quorum__Login *login)
 {
 	size_t		len = strlen(login->verifier);
@@ -96,7 +107,7 @@ login_is_valid(const Quorum__Login *login)
 	}
 	return login->name[0] != '\0' && strlen(login->name) <= LOGIN_NAME_BYTES &&
 		(uint32) login->privileges <= QUORUM__LOGIN__PRIVILEGES__ADMIN &&
-		len <= VERIFIER_BYTES &&
+		(uint64) login->revocation < PG_INT64_MAX && len <= VERIFIER_BYTES &&
 		(len == 0 || password_verifier_is_valid(login->verifier, len));
 }
 
@@ -109,6 +120,8 @@ policy_is_valid(const Quorum__Command *command)
 		return policy_parse_retention(command->retention->amount, &retention);
 	if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
 		return role_prefix_is_valid(command->role_prefix);
+	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
+		return revocation_is_valid(command->revocation);
 	return command->op_case == QUORUM__COMMAND__OP_LOGIN &&
 		login_is_valid(command->login);
 }
@@ -159,11 +172,32 @@ record_prefix(Store *store, const Quorum__RolePrefix *prefix)
 }
 
 static void
+record_revocation(Store *store, char *name, int64 stamp)
+{
+	Quorum__Revocation revocation = QUORUM__REVOCATION__INIT;
+	StringInfoData key;
+
+	revocation.name = name;
+	revocation.stamp = stamp;
+	initStringInfo(&key);
+	appendStringInfoChar(&key, '\0');
+	appendBinaryStringInfo(&key, name, (int) strlen(name) + 1);
+	appendStringInfo(&key, "%016llx", (unsigned long long) stamp);
+	record_item(store, bytes_of(key.data, key.len), &revocation.base);
+	pfree(key.data);
+	store->meta->logins_index = store->meta->applied_index;
+}
+
+static void
 record_login(Store *store, const Quorum__Login *login)
 {
 	Quorum__Login alone = *login;
 
+	if (login->revocation != 0)
+		record_revocation(store, login->name, login->revocation);
 	alone.n_prefixes = 0;
+	alone.revocation = 0;
+	alone.unchanged_since = 0;
 	record_item(store, bytes_of_string(login->name), &alone.base);
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		record_prefix(store, login->prefixes[i]);
@@ -173,6 +207,11 @@ record_login(Store *store, const Quorum__Login *login)
 uint32
 policy_version(const Quorum__Command *command)
 {
+	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION ||
+		(command->op_case == QUORUM__COMMAND__OP_LOGIN &&
+		 (command->login->imported || command->login->revocation != 0 ||
+		  command->login->unchanged_since != 0)))
+		return CLUSTER_VERSION_REVOCATIONS;
 	return command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX ||
 		(command->op_case == QUORUM__COMMAND__OP_LOGIN &&
 		 command->login->n_prefixes > 0) ?
@@ -187,7 +226,15 @@ policy_apply(Store *store, const Quorum__Command *command)
 	if (meta->format < policy_version(command) || store->replaying)
 		return STORE_INVALID_REQUEST;
 	if (command->op_case == QUORUM__COMMAND__OP_LOGIN)
+	{
+		if (command->login->unchanged_since != 0 &&
+			command->login->unchanged_since < meta->logins_index)
+			return STORE_GUARD_FAILED;
 		record_login(store, command->login);
+	}
+	else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
+		record_revocation(store, command->revocation->name,
+						  command->revocation->stamp);
 	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
 		record_prefix(store, command->role_prefix);
 	else
@@ -298,4 +345,55 @@ policy_read_logins(Relation tree)
 	tree_scan_end(scan);
 	tree_require_generation(tree, generation);
 	return logins;
+}
+
+List *
+policy_read_revocations(Relation tree)
+{
+	uint32		generation = tree_generation(tree);
+	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	List	   *revocations = NIL;
+	Quorum__Revocation *last = NULL;
+	TreeKey		first;
+	TreeItem	item;
+
+	number_tree_key(&first, SPACE_LOGIN, 0, 0);
+	tree_seek(scan, &first);
+	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN &&
+		   item.key.len > 0 && item.key.data[0] == '\0')
+	{
+		Quorum__Revocation *next;
+
+		if (item.value == NULL && !tree_scan_value(scan, &item))
+			continue;
+		next = (Quorum__Revocation *)
+			pb_unpack(&quorum__revocation__descriptor, item.value,
+					  item.value_len);
+		if (next == NULL || !revocation_is_valid(next))
+			ereport(ERROR,
+					(errcode(ERRCODE_DATA_CORRUPTED),
+					 errmsg("damaged revocation in the key-value store")));
+		if (last != NULL && strcmp(last->name, next->name) == 0)
+			revocations = list_delete_last(revocations);
+		revocations = lappend(revocations, next);
+		last = next;
+	}
+	tree_scan_end(scan);
+	tree_require_generation(tree, generation);
+	return revocations;
+}
+
+int64
+policy_find_stamp(List *revocations, const char *name)
+{
+	ListCell   *cell;
+
+	foreach(cell, revocations)
+	{
+		const Quorum__Revocation *revocation = lfirst(cell);
+
+		if (strcmp(revocation->name, name) == 0)
+			return revocation->stamp;
+	}
+	return 0;
 }

@@ -20,6 +20,9 @@
 
 #define CLUSTER_VERSION_POLICY	((uint32) 2)
 #define CLUSTER_VERSION_PREFIXES	((uint32) 3)
+#define CLUSTER_VERSION_REVOCATIONS	((uint32) 3)
+
+#define LOGIN_DROPPED	QUORUM__LOGIN__PRIVILEGES__DROPPED
 
 #define PREFIX_SET		QUORUM__ROLE_PREFIX__ORIGIN__SET
 #define PREFIX_RESET	QUORUM__ROLE_PREFIX__ORIGIN__RESET
@@ -38,7 +41,7 @@ typedef struct Retention
  */
 extern bool policy_parse_retention(const char *amount, Retention *retention);
 
-/* Is this a Retention, Login or RolePrefix that can be applied? */
+/* Is this a valid Retention, Login, RolePrefix or Revocation? */
 extern bool policy_is_valid(const Quorum__Command *command);
 
 /* The cluster version that such a command needs */
@@ -56,5 +59,11 @@ extern Quorum__Login *policy_find_login(List *logins, const char *name);
 /* What a login has for this database, or with "" for all; NULL if nothing */
 extern const Quorum__RolePrefix *policy_find_prefix(const Quorum__Login *login,
 													const char *database);
+
+/* The latest revocation of each name: Quorum__Revocation *, ordered by name */
+extern List *policy_read_revocations(Relation tree);
+
+/* The stamp that this name has among those, or 0 */
+extern int64 policy_find_stamp(List *revocations, const char *name);
 
 #endif							/* PGQ_STORE_POLICY_H */

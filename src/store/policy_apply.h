@@ -15,7 +15,7 @@
 
 #include "store/store_int.h"
 
-/* Apply a valid Retention, Login or RolePrefix to the batch */
+/* Apply a valid Retention, Login, RolePrefix or Revocation to the batch */
 extern StoreError policy_apply(Store *store, const Quorum__Command *command);
 
 /* Add the logins of the batch to its changes */

@@ -294,6 +294,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
+		case QUORUM__COMMAND__OP_REVOCATION:
 			error = policy_is_valid(command) ? STORE_OK : STORE_INVALID_REQUEST;
 			break;
 		case QUORUM__COMMAND__OP_ALARM:

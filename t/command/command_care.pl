@@ -88,8 +88,8 @@ like(on(qw(n1 role app)), qr/^0: .*keeps its password/s, 'the command can be rep
 like(on(qw(n1 role gone --certificate)), qr/^0: .*with a certificate.* sslcert=gone.crt sslkey=gone.key /s, 'a role with a certificate');
 sql('n1', q{ALTER ROLE gone SET quorum.prefix = 'a=b/'; ALTER ROLE gone IN DATABASE postgres SET quorum.prefix = ''});
 my $prefixes = qr{^The prefix of "gone" is "a=b/"\.\s+The prefix of "gone" in database "postgres" is ""\.}m;
-like(on(qw(n1 role gone)), $prefixes, 'its prefixes are shown');
-like(outcome('', 'script', '-qec', "$program role", '/dev/null'), $prefixes, 'also in the list on a terminal');
+unlike(on(qw(n1 role gone)), qr/prefix/, 'a script gets no lines about prefixes');
+like(outcome('', 'script', '-qec', "$program $_", '/dev/null'), $prefixes, "$_ shows them on a terminal") for 'role', 'role gone';
 like(on(qw(n1 role)), qr/\A0: (?:Role "\w+" may .* logs in with a \w+\.\n){2}\z/, 'a script gets one line for each role');
 sql('n1', 'CREATE ROLE manual LOGIN');
 like(on(qw(n1 role manual)),      qr/\A1: pg_quorum: .*made by hand.*GRANT quorum_managed/s, 'a role that was made by hand is left alone');

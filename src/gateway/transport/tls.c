@@ -37,6 +37,7 @@
 #include "gateway/transport/pem.h"
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
+#include "member/trust/revocations.h"
 #include "settings/cipher_suites.h"
 #include "settings/settings.h"
 #include "address/url.h"
@@ -62,6 +63,7 @@
 /* So many causes of failed handshakes are logged in a minute, each once */
 #define CAUSES_PER_MINUTE	8
 
+static List *revocations = NIL;
 static SSL_CTX *context;
 static bool load_failed;		/* do the settings name files that could not be
 								 * loaded? */
@@ -196,6 +198,30 @@ has_allowed_host(X509 *certificate)
 	return false;
 }
 
+void
+tls_set_revocations(List *list)
+{
+	revocations = list;
+}
+
+static bool
+is_revoked(X509 *certificate)
+{
+	ClientCertificate client = revocations_identify(certificate);
+
+	return revocations_refuse(revocations, &client);
+}
+
+bool
+tls_is_revoked(const Tls *tls)
+{
+	X509	   *certificate = SSL_get_peer_certificate(ssl_of(tls));
+	bool		revoked = is_revoked(certificate);
+
+	X509_free(certificate);
+	return revoked;
+}
+
 /*
  * Verification callback for the chain of a client's certificate.
  */
@@ -204,6 +230,11 @@ judge_chain(int ok, X509_STORE_CTX *ctx)
 {
 	int			depth = X509_STORE_CTX_get_error_depth(ctx);
 
+	if (ok && depth == 0 && is_revoked(X509_STORE_CTX_get0_cert(ctx)))
+	{
+		X509_STORE_CTX_set_error(ctx, X509_V_ERR_CERT_REVOKED);
+		return 0;
+	}
 	if (ok)
 	{
 		if (depth > 0 || has_allowed_host(X509_STORE_CTX_get0_cert(ctx)))

@@ -40,6 +40,13 @@ extern bool tls_follow_files(void);
  */
 extern const char *tls_problem(void);
 
+/* Refuse handshakes by these revocations, which the caller must keep */
+struct List;
+extern void tls_set_revocations(struct List *list);
+
+/* Would they refuse the certificate that this client has shown? */
+extern bool tls_is_revoked(const Tls *tls);
+
 extern Tls *tls_new(int fd);
 extern void tls_free(Tls *tls);
 extern TlsResult tls_handshake(Tls *tls);

@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/relation.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
@@ -38,6 +39,8 @@
 #include "member/requests/client.h"
 #include "member/shmem/open_store.h"
 #include "member/upkeep/logins.h"
+#include "member/upkeep/logins_file.h"
+#include "member/upkeep/logins_sessions.h"
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
@@ -45,7 +48,16 @@
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"
 
+#define PENDING				"pending"
+
 typedef void (*LoginStep) (const Quorum__Login *login);
+
+/* What this instance has to follow */
+typedef struct Wanted
+{
+	List	   *logins;			/* with a dropped one for each forgotten role */
+	LoginsFile	file;
+} Wanted;
 
 const char *
 logins_privileges_name(Quorum__Login__Privileges privileges)
@@ -60,7 +72,7 @@ is_direct_member(Oid role, const char *group)
 {
 	CatCList   *grants = SearchSysCacheList2(AUTHMEMMEMROLE,
 											 ObjectIdGetDatum(role),
-											 ObjectIdGetDatum(get_role_oid(group, false)));
+											 ObjectIdGetDatum(get_role_oid(group, true)));
 	bool		found = grants->n_members > 0;
 
 	ReleaseSysCacheList(grants);
@@ -80,10 +92,24 @@ logins_manage(Oid role)
 		is_direct_member(role, MANAGED_ROLE);
 }
 
+int
+logins_privileges_of(const char *name)
+{
+	Oid			role = get_role_oid(name, true);
+	int			level = logins_manage(role) ?
+		QUORUM__LOGIN__PRIVILEGES__ADMIN : 0;
+
+	while (level > 0 &&
+		   !is_direct_member(role, psprintf("quorum_%s",
+											logins_privileges_name(level))))
+		level--;
+	return level;
+}
+
 void
 logins_lock(void)
 {
-	LockSharedObject(AuthIdRelationId, get_role_oid(MANAGED_ROLE, false), 0,
+	LockSharedObject(AuthIdRelationId, get_role_oid(MANAGED_ROLE, true), 0,
 					 ShareUpdateExclusiveLock);
 }
 
@@ -131,6 +157,27 @@ set_member(const char *name, const char *group, bool wanted)
 	if (is_direct_member(get_role_oid(name, false), group) != wanted)
 		execute(psprintf("%s %s %s %s", wanted ? "GRANT" : "REVOKE", group,
 						 wanted ? "TO" : "FROM", quote_identifier(name)));
+}
+
+/* Would set_password() leave the role as it is? */
+static bool
+has_password(const Quorum__Login *login)
+{
+	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(login->name));
+	Datum		password;
+	bool		isnull;
+	bool		same;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	password = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolpassword,
+							   &isnull);
+	same = ((Form_pg_authid) GETSTRUCT(tuple))->rolcanlogin ==
+		(login->privileges != LOGIN_DROPPED) &&
+		strcmp(isnull ? "" : TextDatumGetCString(password),
+			   login->verifier) == 0;
+	ReleaseSysCache(tuple);
+	return same;
 }
 
 /* Not as SQL, whose text logs and statistics could keep */
@@ -183,7 +230,9 @@ set_role(const Quorum__Login *login)
 	if (!OidIsValid(get_role_oid(login->name, true)))
 		execute(psprintf("CREATE ROLE %s IN ROLE " MANAGED_ROLE,
 						 quote_identifier(login->name)));
-	set_password(login);
+	/* a role that has locked its row must not hold up the changes of others */
+	if (!has_password(login))
+		set_password(login);
 	for (int level = QUORUM__LOGIN__PRIVILEGES__READER;
 		 level <= QUORUM__LOGIN__PRIVILEGES__ADMIN; level++)
 		set_member(login->name,
@@ -251,24 +300,152 @@ apply_login(const Quorum__Login *login)
 	return attempt(set_role, login) && attempt(drop_role, login);
 }
 
+/*
+ * A role is forgotten if it has followed a login which the store does not know:
+ * the member has been in another cluster, or a recovery has lost the login.
+ */
+static void
+drop_forgotten(Wanted *wanted)
+{
+	ListCell   *cell;
+
+	foreach(cell, wanted->file.roles)
+	{
+		Quorum__Login *login = palloc(sizeof(*login));
+
+		quorum__login__init(login);
+		login->name = GetUserNameFromId(lfirst_oid(cell), true);
+		if (login->name == NULL || !logins_manage(lfirst_oid(cell)))
+			wanted->file.roles = foreach_delete_current(wanted->file.roles,
+														cell);
+		else if (policy_find_login(wanted->logins, login->name) == NULL)
+			wanted->logins = lappend(wanted->logins, login);
+	}
+}
+
+static Wanted
+read_wanted(void)
+{
+	Relation	store = member_open_store();
+	Wanted		wanted = {.file = logins_file_read()};
+
+	if (logins_are_known(store_read_meta(store)))
+	{
+		wanted.logins = policy_read_logins(store);
+		wanted.file.revocations = policy_read_revocations(store);
+		drop_forgotten(&wanted);
+	}
+	relation_close(store, AccessShareLock);
+	return wanted;
+}
+
+static Wanted
+shut_out(void)
+{
+	Wanted		wanted;
+
+	/* one at a time, so that the last one has the newest logins */
+	logins_lock();
+	wanted = read_wanted();
+	logins_file_write(&wanted.file);
+	logins_sessions_end(wanted.logins, wanted.file.revocations);
+	return wanted;
+}
+
+void
+logins_shut_out(void)
+{
+	(void) shut_out();
+}
+
 bool
 logins_apply(void)
 {
+	/* first, because these sessions could hold locks on their roles */
+	Wanted		wanted = shut_out();
 	bool		complete = true;
-	Relation	store;
-	List	   *logins;
 	ListCell   *cell;
 
 	if (!logins_are_followed())
 		return false;
-	/* one at a time, so that the last one has the newest logins */
-	logins_lock();
-	store = member_open_store();
-	logins = policy_read_logins(store);
-	relation_close(store, AccessShareLock);
-	foreach(cell, logins)
-		complete &= apply_login(lfirst(cell));
+	foreach(cell, wanted.logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+		Oid			role;
+
+		complete &= apply_login(login);
+		role = get_role_oid(login->name, true);
+		if (logins_manage(role))
+			wanted.file.roles = list_append_unique_oid(wanted.file.roles, role);
+	}
+	logins_file_write(&wanted.file);
 	return complete;
+}
+
+void
+logins_check_session(void)
+{
+	Relation	store = member_open_store_if_any();
+
+	if (store == NULL)
+		return;
+	if (member_store_is_formatted(store))
+		logins_sessions_check_own(policy_read_logins(store),
+								  policy_read_revocations(store));
+	relation_close(store, AccessShareLock);
+}
+
+static const char *
+problem_of(const Quorum__Login *login)
+{
+	Oid			role = get_role_oid(login->name, true);
+	bool		dropped = login->privileges == LOGIN_DROPPED;
+
+	if (!OidIsValid(role) && dropped)
+		return NULL;
+	if (OidIsValid(role) ? !logins_manage(role) : !logins_are_followed())
+		return "unmanaged";
+	if (!has_password(login) ||
+		logins_privileges_of(login->name) != (int) login->privileges)
+		return PENDING;
+	return dropped ? "remains" : NULL;
+}
+
+static List *
+add_problem(List *problems, const char *name, const char *problem)
+{
+	LoginProblem *item;
+
+	if (problem == NULL)
+		return problems;
+	item = palloc(sizeof(*item));
+	*item = (LoginProblem) {name, problem};
+	return lappend(problems, item);
+}
+
+List *
+logins_problems(bool *pending)
+{
+	Wanted		wanted = read_wanted();
+	List	   *problems = NIL;
+	ListCell   *cell;
+
+	wanted.file.roles = logins_file_read().roles;
+	if (!logins_file_is(&wanted.file))
+		problems = add_problem(problems, NULL, PENDING);
+	foreach(cell, wanted.logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+
+		problems = add_problem(problems, login->name, problem_of(login));
+	}
+	if (logins_sessions_remain(wanted.logins, wanted.file.revocations))
+		problems = add_problem(problems, NULL, PENDING);
+	*pending = false;
+	foreach(cell, problems)
+		*pending |= strcmp(((LoginProblem *) lfirst(cell))->problem,
+						   PENDING) == 0;
+	return problems;
 }
 
 void

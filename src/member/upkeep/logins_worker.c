@@ -30,6 +30,7 @@
 #include "member/process/workers.h"
 #include "member/world/world.h"
 #include "member/upkeep/logins.h"
+#include "member/upkeep/logins_file.h"
 #include "member/upkeep/logins_worker.h"
 
 #define MAX_ATTEMPTS		5
@@ -86,6 +87,11 @@ member_logins_main(Datum arg)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	complete = !logins_are_followed() || logins_apply();
 	PopActiveSnapshot();
+	CommitTransactionCommand();
+
+	/* until that commit, sessions could begin as before */
+	StartTransactionCommand();
+	logins_shut_out();
 	CommitTransactionCommand();
 
 	/* apart, because this needs a quorum */
@@ -155,7 +161,7 @@ logins_tick(void)
 	uint64		leader = member_shared->status.leader_id;
 	LoginsState state;
 
-	if (meta->logins_index == 0 || is_running())
+	if (!logins_are_known(meta) || is_running())
 		return;
 	state = get_state();
 	if (attempts.logins_index != meta->logins_index ||
@@ -168,6 +174,13 @@ logins_tick(void)
 	else if (attempts.leader == 0 && leader != 0)
 		attempts.count = 0;		/* they may have failed for want of a quorum */
 
+	if (meta->logins_index == 0 && !logins_file_exists())
+	{
+		/* there is nothing to follow or to forget, which counts as done */
+		attempts.count = 1;
+		attempts.run = state.done;
+		return;
+	}
 	if (attempts.count == MAX_ATTEMPTS)
 	{
 		if (!state.given_up)

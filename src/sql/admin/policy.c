@@ -16,18 +16,36 @@
 #include "commands/dbcommands.h"
 #include "libpq/crypt.h"
 #include "miscadmin.h"
+#include "storage/latch.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+#include "utils/wait_event.h"
 
+#include "address/url.h"
 #include "member/member.h"
+#include "member/state/timeouts.h"
+#include "member/trust/revocations.h"
 #include "member/upkeep/logins.h"
 #include "proxy/proxy.h"
 #include "settings/prefix_catalog.h"
+#include "settings/settings.h"
+#include "sql/change_login.h"
 #include "sql/sql.h"
-#include "sql/copy/import.h"
 #include "sql/role_prefix.h"
 #include "store/read/meta.h"
+#include "util/clock.h"
 #include "util/reason.h"
+
+/* What the store has about one name */
+typedef struct Stored
+{
+	Quorum__StoreMeta *meta;
+	Quorum__Login *login;		/* a dropped one if there is none */
+	int64		next_stamp;		/* for a revocation */
+} Stored;
 
 static void
 require_superuser(void)
@@ -38,20 +56,19 @@ require_superuser(void)
 				 errmsg("must be superuser to manage the logins of the cluster")));
 }
 
-/* Begin a linearizable read; ERROR unless all members know these commands */
+/* Begin a linearizable read; ERROR unless all members have this version */
 static Relation
-begin_change(const char *function)
+begin_change(const char *function, uint32 version)
 {
 	Relation	store;
 
 	sql_require_writable(function);
 	store = sql_begin_import_read(false);
-	if (store_read_meta(store)->format < CLUSTER_VERSION_POLICY)
+	if (store_read_meta(store)->format < version)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("old_cluster_version"),
-				 errmsg("%s() needs cluster version %u", function,
-						CLUSTER_VERSION_POLICY),
+				 errmsg("%s() needs cluster version %u", function, version),
 				 errhint("Upgrade all members first.")));
 	return store;
 }
@@ -69,7 +86,7 @@ SQL_FUNCTION(quorum_set_retention)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"%s\" is not an amount of history", request.amount),
 				 errhint("Valid amounts are times of up to a year, such as \"30m\", \"12h\" or \"7d\", numbers such as \"10000 revisions\", and \"all\".")));
-	sql_end_read(begin_change("set_retention"));
+	sql_end_read(begin_change("set_retention", CLUSTER_VERSION_POLICY));
 	(void) sql_execute(sql_command(&request.base));
 	PG_RETURN_BOOL(true);
 }
@@ -86,22 +103,30 @@ SQL_FUNCTION(quorum_retention)
 	PG_RETURN_TEXT_P(cstring_to_text(amount));
 }
 
-/* The login that the first argument names; a dropped one if there is none */
-static Quorum__Login *
-begin_login(FunctionCallInfo fcinfo, const char *function)
+/* Read about the name that is the first argument */
+static Stored
+begin_login(FunctionCallInfo fcinfo, const char *function, uint32 version)
 {
-	Quorum__Login *login = palloc(sizeof(*login));
-	Quorum__Login *known;
+	Stored		stored;
 	Relation	store;
+	char	   *name;
 
 	require_superuser();
 	sql_require_argument(fcinfo, 0, "name");
-	quorum__login__init(login);
-	login->name = NameStr(*PG_GETARG_NAME(0));
-	store = begin_change(function);
-	known = policy_find_login(policy_read_logins(store), login->name);
+	name = NameStr(*PG_GETARG_NAME(0));
+	store = begin_change(function, version);
+	stored.meta = store_read_meta(store);
+	stored.login = policy_find_login(policy_read_logins(store), name);
+	stored.next_stamp = revocations_next_stamp(policy_read_revocations(store),
+											   name);
 	sql_end_read(store);
-	return known != NULL ? known : login;
+	if (stored.login == NULL)
+	{
+		stored.login = palloc(sizeof(Quorum__Login));
+		quorum__login__init(stored.login);
+		stored.login->name = name;
+	}
+	return stored;
 }
 
 static Quorum__Login__Privileges
@@ -145,11 +170,10 @@ adopt_prefixes(Quorum__Login *login)
 	login->n_prefixes = n;
 }
 
-/* login_set(name, privileges, verifier, certificate): NULL changes nothing */
-static Datum
-login_set(PG_FUNCTION_ARGS)
+/* Change a login as the arguments say.  Returns whether it is new. */
+static bool
+edit_login(Quorum__Login *login, FunctionCallInfo fcinfo)
 {
-	Quorum__Login *login = begin_login(fcinfo, "login_set");
 	bool		is_new = login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED;
 	bool		has_verifier = !PG_ARGISNULL(2);
 	bool		certificate = sql_arg_bool(fcinfo, 3);
@@ -178,7 +202,22 @@ login_set(PG_FUNCTION_ARGS)
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("verifier must be one of SCRAM-SHA-256")));
 	}
-	(void) sql_execute(sql_command(&login->base));
+	login->imported = false;
+	return is_new;
+}
+
+/* login_set(name, privileges, verifier, certificate): NULL changes nothing */
+static Datum
+login_set(PG_FUNCTION_ARGS)
+{
+	Stored		stored;
+	bool		is_new;
+
+	do
+	{
+		stored = begin_login(fcinfo, "login_set", CLUSTER_VERSION_POLICY);
+		is_new = edit_login(stored.login, fcinfo);
+	} while (!sql_change_login(stored.login, stored.meta));
 	PG_RETURN_BOOL(is_new);
 }
 
@@ -195,10 +234,17 @@ PG_FUNCTION_INFO_V1(quorum_login_drop);
 Datum
 quorum_login_drop(PG_FUNCTION_ARGS)
 {
-	Quorum__Login *login = begin_login(fcinfo, "login_drop");
+	Stored		stored = begin_login(fcinfo, "login_drop",
+									 CLUSTER_VERSION_POLICY);
+	Quorum__Login *login = stored.login;
+	bool		existed = login->privileges != LOGIN_DROPPED;
 
-	if (login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED)
+	/* what an import has dropped, another one could bring back */
+	if (!existed && !login->imported)
 		PG_RETURN_BOOL(false);
+	if (stored.meta->format >= CLUSTER_VERSION_REVOCATIONS)
+		login->revocation = stored.next_stamp;
+	login->imported = false;
 	login->privileges = QUORUM__LOGIN__PRIVILEGES__DROPPED;
 	login->verifier = "";
 	/* a member that misses the drop must not give them to a later role */
@@ -208,7 +254,57 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	/* at once, or the next login_set() would adopt them from the old role */
 	if (login->n_prefixes > 0)
 		(void) logins_apply();
+	PG_RETURN_BOOL(existed);
+}
+
+/* login_revoke(name) */
+PG_FUNCTION_INFO_V1(quorum_login_revoke);
+Datum
+quorum_login_revoke(PG_FUNCTION_ARGS)
+{
+	Stored		stored = begin_login(fcinfo, "login_revoke",
+									 CLUSTER_VERSION_REVOCATIONS);
+	Quorum__Revocation revocation = QUORUM__REVOCATION__INIT;
+
+	revocation.name = stored.login->name;
+	revocation.stamp = stored.next_stamp;
+	if (revocation.name[0] == '\0' ||
+		strncmp(revocation.name, "quorum_", strlen("quorum_")) == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"%s\" is not the name of a client", revocation.name)));
+	(void) sql_execute(sql_command(&revocation.base));
 	PG_RETURN_BOOL(true);
+}
+
+/* login_revocations(): name, revoked_at */
+PG_FUNCTION_INFO_V1(quorum_login_revocations);
+Datum
+quorum_login_revocations(PG_FUNCTION_ARGS)
+{
+	Relation	store;
+	List	   *revocations;
+	ListCell   *cell;
+	SqlRowSink	sink;
+
+	require_superuser();
+	store = sql_begin_import_read(true);
+	revocations = policy_read_revocations(store);
+	sql_end_read(store);
+	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
+	foreach(cell, revocations)
+	{
+		const Quorum__Revocation *revocation = lfirst(cell);
+		bool		isnull[2] = {0};
+		Datum		values[2];
+
+		values[0] = CStringGetTextDatum(revocation->name);
+		values[1] = TimestampTzGetDatum(time_t_to_timestamptz(0) +
+										revocation->stamp);
+		sql_sink_row(&sink, values, isnull);
+	}
+	sql_sink_end(&sink);
+	return (Datum) 0;
 }
 
 /* logins(): name, privileges, method */
@@ -255,41 +351,79 @@ quorum_apply_logins(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(logins_apply());
 }
 
-void
-import_policy(List *commands)
+/* Wait for the logins worker, at most for the request timeout */
+static List *
+await_logins(void)
 {
-	Relation	store = sql_begin_import_read(true);
-	Quorum__StoreMeta *meta = store_read_meta(store);
-	List	   *logins = policy_read_logins(store);
+	ClockTime	deadline = clock_plus_ms(clock_now(), setting_request_timeout);
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "quorum login problems",
+												  ALLOCSET_DEFAULT_SIZES);
+
+	for (;;)
+	{
+		MemoryContext old_context = MemoryContextSwitchTo(context);
+		List	   *problems;
+		bool		pending;
+
+		AcceptInvalidationMessages();
+		problems = logins_problems(&pending);
+		MemoryContextSwitchTo(old_context);
+		if (!pending || clock_now() >= deadline)
+			return problems;
+		MemoryContextReset(context);
+		(void) WaitLatch(MyLatch,
+						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 POLL_MS, PG_WAIT_EXTENSION);
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+/* Does one of these URLs take clients without a certificate? */
+static bool
+asks_no_certificate(const char *setting)
+{
+	ClientUrl	urls[URLS_MAX];
+	const char *problem;
+	int			count = urls_parse(setting, urls, &problem);
+
+	for (int i = 0; i < count; i++)
+	{
+		if (!urls[i].tls || setting_trusted_ca_file[0] == '\0')
+			return true;
+	}
+	return false;
+}
+
+/* login_problems(): name, problem */
+PG_FUNCTION_INFO_V1(quorum_login_problems);
+Datum
+quorum_login_problems(PG_FUNCTION_ARGS)
+{
+	Relation	store = sql_begin_import_read(false);
+	bool		has_users = store_read_meta(store)->auth_enabled;
+	LoginProblem anonymous = {NULL, "anonymous"};
+	List	   *problems;
 	ListCell   *cell;
+	SqlRowSink	sink;
 
 	sql_end_read(store);
-	foreach(cell, commands)
+	problems = await_logins();
+	if (!has_users && (asks_no_certificate(setting_listen_client_urls) ||
+					   asks_no_certificate(setting_listen_client_http_urls)))
+		problems = lappend(problems, &anonymous);
+	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
+	foreach(cell, problems)
 	{
-		Quorum__Command *command = lfirst(cell);
+		const LoginProblem *item = lfirst(cell);
+		bool		isnull[2] = {item->name == NULL, false};
+		Datum		values[2];
 
-		if (command->op_case == QUORUM__COMMAND__OP_RETENTION)
-		{
-			if (meta->awaits_contents)
-				(void) sql_execute(sql_command(&command->retention->base));
-		}
-		else if (command->op_case != QUORUM__COMMAND__OP_LOGIN ||
-				 policy_find_login(logins, command->login->name) != NULL)
-			continue;
-		else if (superuser() && meta->format >= policy_version(command))
-			(void) sql_execute(sql_command(&command->login->base));
-		else if (superuser() && meta->awaits_contents)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errreason("old_cluster_version"),
-					 errmsg("restoring login \"%s\" needs cluster version %u",
-							command->login->name, policy_version(command)),
-					 errhint("Start all members with this version of pg_quorum, and import again.")));
-		else
-			ereport(WARNING,
-					(errmsg("login \"%s\" was not imported",
-							command->login->name),
-					 errdetail("That takes a superuser, and cluster version %u.",
-							   policy_version(command))));
+		values[0] = isnull[0] ? (Datum) 0 : CStringGetTextDatum(item->name);
+		values[1] = CStringGetTextDatum(item->problem);
+		sql_sink_row(&sink, values, isnull);
 	}
+	sql_sink_end(&sink);
+	return (Datum) 0;
 }

@@ -82,6 +82,7 @@ static const ShownFields shown_fields[] = {
 	"awaited", "removed", "change", "claim"}},
 	{&quorum__retention__descriptor, {"amount"}},
 	{&quorum__login__descriptor, {"name", "privileges"}},
+	{&quorum__revocation__descriptor, {"name", "stamp"}},
 	{&quorum__role_prefix__descriptor,
 	{"role", "database", "prefix", "origin"}},
 	/* users and roles */

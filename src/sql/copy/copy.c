@@ -43,6 +43,7 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 #include "sql/copy/import.h"
+#include "sql/copy/import_access.h"
 
 #include "store/auth/access.h"
 #include "store/copy/export_lock.h"
@@ -263,6 +264,7 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__ImportRequest request = QUORUM__IMPORT_REQUEST__INIT;
 	Quorum__Result *result;
+	ImportUsers *before = NULL;
 
 	FAULT_POINT("import_chunk");
 	request.copy = run->import;
@@ -276,6 +278,7 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	{
 		request.revision = run->revision;
 		request.replace = run->replace;
+		before = import_read_users();
 	}
 	command.op_case = QUORUM__COMMAND__OP_IMPORT;
 	command.import = &request;
@@ -288,6 +291,12 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 				  result->compacted_revision);
 	}
 	run->result = result->revision;
+	if (request.last)
+	{
+		/* for cli/PgQuorum/Import.pm: an error from here on undoes nothing */
+		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
+		import_report_users(before);
+	}
 }
 
 /* With cluster version 1, the members would ignore the requests of a copy. */
@@ -660,6 +669,8 @@ quorum_import(PG_FUNCTION_ARGS)
 	Load	   *load;
 	char	   *query;
 	List	   *policy = NIL;
+	bool		with_logins = false;
+	bool		is_first;
 
 	sql_require_writable("import");
 	sql_require_admin();
@@ -675,17 +686,15 @@ quorum_import(PG_FUNCTION_ARGS)
 		const char *wrong;
 
 		give_file(run, load);
-		wrong = load_policy(load, &policy);
+		wrong = load_policy(load, &policy, &with_logins);
 		if (wrong != NULL)
 			refuse_file(load, wrong);
 	}
 	import_check(run);
 	/* an import that has ended is not repeated, so a new cluster does it now */
-	if (policy != NIL && awaits_contents())
-	{
-		import_policy(policy);
-		policy = NIL;
-	}
+	is_first = awaits_contents();
+	if (is_first)
+		import_first_policy(policy);
 	import_start(run);
 	if (load != NULL)
 	{
@@ -694,12 +703,10 @@ quorum_import(PG_FUNCTION_ARGS)
 	}
 	else
 		(void) run_query(run, query);
-	if (policy != NIL)
+	if (!is_first)
 	{
-		/* for cli/PgQuorum/Import.pm: an error from here on undoes nothing */
-		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
 		FAULT_POINT("import_policy");
-		import_policy(policy);
+		import_logins(policy, with_logins);
 	}
 	PG_RETURN_INT64(run->result);
 }

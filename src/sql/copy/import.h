@@ -41,12 +41,6 @@ typedef struct ImportRun
  */
 extern ImportRun *import_create(FunctionCallInfo fcinfo, int argno);
 
-/*
- * Adopt what load_policy() has returned (policy.c): the logins whose names the
- * cluster has never had, and the retention if it is made for this import.
- */
-extern void import_policy(List *commands);
-
 /* Start over, and from now on also send the chunks to the state machine */
 extern void import_start(ImportRun *run);
 

@@ -1,0 +1,104 @@
+/*-------------------------------------------------------------------------
+ *
+ * revoked.c
+ *	  Keeps clients with revoked certificates out of the gateway.
+ *
+ * The store is asked in each turn, before any call runs.  So a member that
+ * catches up does not first show such a client what it has missed.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/gateway/revoked.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "utils/memutils.h"
+
+#include "gateway/call/call.h"
+#include "gateway/call/run.h"
+#include "gateway/call/turn.h"
+#include "gateway/revoked.h"
+#include "gateway/transport/conn.h"
+#include "member/upkeep/logins.h"
+#include "member/upkeep/logins_file.h"
+#include "store/read/meta.h"
+
+/* Of the revocations in use */
+static MemoryContext context;
+static uint64 logins_index = PG_UINT64_MAX;
+static uint32 generation;
+
+/* Read them from the store, or with NULL from the file */
+static void
+load(Relation store)
+{
+	MemoryContext fresh = AllocSetContextCreate(CurrentMemoryContext,
+												"pg_quorum revocations",
+												ALLOCSET_SMALL_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(fresh);
+
+	tls_set_revocations(store != NULL ? policy_read_revocations(store) :
+						logins_file_read().revocations);
+	MemoryContextSwitchTo(old_context);
+	MemoryContextSetParent(fresh, gateway_context);
+	if (context != NULL)
+		MemoryContextDelete(context);
+	context = fresh;
+}
+
+void
+revoked_init(void)
+{
+	load(NULL);
+}
+
+static void
+follow(Relation store)
+{
+	uint32		present = store_generation(store);
+	const Quorum__StoreMeta *meta = store_read_meta(store);
+	dlist_mutable_iter iter;
+
+	if ((meta->logins_index == logins_index && present == generation) ||
+		!logins_are_known(meta))
+		return;
+	load(store);
+	logins_index = meta->logins_index;
+	generation = present;
+	dlist_foreach_modify(iter, &conns_alive)
+	{
+		Conn	   *conn = dlist_container(Conn, node, iter.cur);
+
+		if (conn->tls != NULL && tls_is_revoked(conn->tls))
+			conn_abort(conn);
+	}
+	conns_reap();
+	calls_reap();
+}
+
+bool
+revoked_follow_store(void)
+{
+	if (!tls_is_loaded())
+		return true;
+	MemoryContextSwitchTo(handler_context);
+	PG_TRY();
+	{
+		follow(call_store());
+	}
+	PG_CATCH();
+	{
+		/* the next turn tries again, and the logins worker reports damage */
+		MemoryContextSwitchTo(handler_context);
+		FlushErrorState();
+		AbortCurrentTransaction();
+	}
+	PG_END_TRY();
+	MemoryContextSwitchTo(gateway_context);
+	MemoryContextReset(handler_context);
+	return IsTransactionState();
+}

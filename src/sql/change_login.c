@@ -1,0 +1,30 @@
+/*-------------------------------------------------------------------------
+ *
+ * change_login.c
+ *	  Changes a login without undoing what another session does at that time.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/change_login.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "sql/change_login.h"
+#include "sql/sql.h"
+
+bool
+sql_change_login(Quorum__Login *login, const Quorum__StoreMeta *meta)
+{
+	Quorum__Result *result;
+
+	if (meta->format >= CLUSTER_VERSION_REVOCATIONS)
+		login->unchanged_since = meta->applied_index;
+	result = sql_try_execute(sql_command(&login->base));
+	if (result->error != STORE_OK && result->error != STORE_GUARD_FAILED)
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result->error == STORE_OK;
+}

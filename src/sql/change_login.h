@@ -1,0 +1,25 @@
+/*-------------------------------------------------------------------------
+ *
+ * change_login.h
+ *	  Changes a login without undoing what another session does at that time.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/change_login.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_CHANGE_LOGIN_H
+#define PGQ_SQL_CHANGE_LOGIN_H
+
+#include "store/policy.h"
+
+/*
+ * Replicate a login that was derived from those read after this meta.  False if
+ * one has changed since; the caller reads them again.
+ */
+extern bool sql_change_login(Quorum__Login *login,
+							 const Quorum__StoreMeta *meta);
+
+#endif							/* PGQ_SQL_CHANGE_LOGIN_H */

@@ -1,0 +1,291 @@
+/*-------------------------------------------------------------------------
+ *
+ * import_access.c
+ *	  What an import changes about who has access.
+ *
+ * Users are contents of the store, and are replaced.  Logins belong to the
+ * cluster: what its operator has made, changed or dropped stays so.  The other
+ * logins follow the last file, so the right file undoes a wrong one.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/copy/import_access.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+
+#include "member/member.h"
+#include "member/upkeep/logins.h"
+#include "sql/change_login.h"
+#include "sql/copy/import_access.h"
+#include "sql/sql.h"
+#include "store/auth/auth.h"
+#include "store/copy/copy.h"
+#include "store/policy.h"
+#include "store/read/meta.h"
+#include "util/reason.h"
+
+struct ImportUsers
+{
+	Quorum__StoreMeta *meta;
+	StoreAuthItem *items;
+	int			count;
+};
+
+/* The logins of the cluster at one time */
+typedef struct ClusterLogins
+{
+	Quorum__StoreMeta *meta;
+	List	   *logins;
+} ClusterLogins;
+
+static ClusterLogins
+read_logins(void)
+{
+	Relation	store = sql_begin_import_read(true);
+	ClusterLogins cluster;
+
+	cluster.meta = store_read_meta(store);
+	cluster.logins = policy_read_logins(store);
+	sql_end_read(store);
+	return cluster;
+}
+
+/* Is the caller allowed, and the cluster able?  Says so if not. */
+static bool
+may_import(const Quorum__Command *command, const char *name,
+		   const Quorum__StoreMeta *meta)
+{
+	if (superuser() && meta->format >= policy_version(command))
+		return true;
+	if (superuser() && meta->awaits_contents)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("old_cluster_version"),
+				 errmsg("restoring login \"%s\" needs cluster version %u",
+						name, policy_version(command)),
+				 errhint("Start all members with this version of pg_quorum, and import again.")));
+	ereport(WARNING,
+			(errmsg("login \"%s\" was not imported", name),
+			 errdetail("That takes a superuser, and cluster version %u.",
+					   policy_version(command))));
+	return false;
+}
+
+/* A login of a file, without what only a command may have */
+static Quorum__Login *
+login_in(const Quorum__Command *command)
+{
+	if (command->op_case != QUORUM__COMMAND__OP_LOGIN)
+		return NULL;
+	command->login->imported = false;
+	command->login->revocation = 0;
+	command->login->unchanged_since = 0;
+	return command->login;
+}
+
+void
+import_first_policy(List *commands)
+{
+	ClusterLogins cluster = read_logins();
+	ListCell   *cell;
+
+	foreach(cell, commands)
+	{
+		Quorum__Command *command = lfirst(cell);
+		Quorum__Login *login = login_in(command);
+
+		if (command->op_case == QUORUM__COMMAND__OP_RETENTION)
+			(void) sql_execute(sql_command(&command->retention->base));
+		else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION &&
+				 may_import(command, command->revocation->name, cluster.meta))
+			(void) sql_execute(sql_command(&command->revocation->base));
+		else if (login != NULL &&
+				 policy_find_login(cluster.logins, login->name) == NULL &&
+				 may_import(command, login->name, cluster.meta))
+			(void) sql_execute(sql_command(&login->base));
+	}
+}
+
+static bool
+are_alike(const Quorum__Login *a, const Quorum__Login *b)
+{
+	return a->privileges == b->privileges &&
+		strcmp(a->verifier, b->verifier) == 0;
+}
+
+/* The wanted login as a command that leaves no prefix of the known one */
+static Quorum__Command *
+replacement(const Quorum__Login *wanted, const Quorum__Login *known)
+{
+	Quorum__Login *login = palloc(sizeof(*login));
+
+	*login = *wanted;
+	login->prefixes = palloc((wanted->n_prefixes + known->n_prefixes) *
+							 sizeof(Quorum__RolePrefix *));
+	for (size_t i = 0; i < wanted->n_prefixes; i++)
+		login->prefixes[i] = wanted->prefixes[i];
+	for (size_t i = 0; i < known->n_prefixes; i++)
+	{
+		known->prefixes[i]->origin = PREFIX_RESET;
+		if (policy_find_prefix(wanted, known->prefixes[i]->database) == NULL)
+			login->prefixes[login->n_prefixes++] = known->prefixes[i];
+	}
+	return sql_command(&login->base);
+}
+
+static void
+report_kept(const Quorum__Login *known, const Quorum__Login *wanted)
+{
+	ereport(NOTICE,
+			(known->privileges == LOGIN_DROPPED ?
+			 errmsg("role \"%s\" is in the backup, but stays dropped",
+					known->name) :
+			 wanted->privileges == LOGIN_DROPPED ?
+			 errmsg("role \"%s\" is not in the backup, but stays",
+					known->name) :
+			 errmsg("role \"%s\" keeps its present password and privileges",
+					known->name)));
+}
+
+/* Make a login so, unless it is the operator's.  False: try again. */
+static bool
+try_login(const Quorum__Login *wanted)
+{
+	ClusterLogins cluster = read_logins();
+	Quorum__Login *known = policy_find_login(cluster.logins, wanted->name);
+	Quorum__Login none = QUORUM__LOGIN__INIT;
+	Quorum__Command *command;
+
+	if (known != NULL && are_alike(known, wanted))
+		return true;
+	if (known != NULL && !(known->imported && superuser()))
+	{
+		if (superuser())
+			report_kept(known, wanted);
+		return true;
+	}
+	command = replacement(wanted, known != NULL ? known : &none);
+	if (!may_import(command, wanted->name, cluster.meta))
+		return true;
+	command->login->imported =
+		cluster.meta->format >= CLUSTER_VERSION_REVOCATIONS;
+	if (!sql_change_login(command->login, cluster.meta))
+		return false;
+	if (wanted->privileges == LOGIN_DROPPED)
+		ereport(NOTICE,
+				(errmsg("dropped role \"%s\", which came from another backup",
+						wanted->name),
+				 errdetail("Certificates that were made for this name are not revoked.")));
+	else
+		ereport(NOTICE,
+				(errmsg("role \"%s\" of the backup can now log in, as %s",
+						wanted->name,
+						logins_privileges_name(wanted->privileges))));
+	return true;
+}
+
+void
+import_logins(List *commands, bool with_logins)
+{
+	List	   *wanted = NIL;
+	ListCell   *cell;
+
+	foreach(cell, commands)
+	{
+		Quorum__Login *login = login_in(lfirst(cell));
+
+		if (login != NULL && login->privileges != LOGIN_DROPPED)
+			wanted = lappend(wanted, login);
+	}
+	foreach(cell, read_logins().logins)
+	{
+		const Quorum__Login *known = lfirst(cell);
+		Quorum__Login *dropped = palloc(sizeof(*dropped));
+
+		if (known->privileges == LOGIN_DROPPED ||
+			policy_find_login(wanted, known->name) != NULL)
+			continue;
+		quorum__login__init(dropped);
+		dropped->name = known->name;
+		if (with_logins && superuser())
+			wanted = lcons(dropped, wanted);
+		else if (known->imported)
+			ereport(NOTICE,
+					(errmsg("role \"%s\" came from another backup, and stays",
+							known->name)));
+	}
+	foreach(cell, wanted)
+	{
+		while (!try_login(lfirst(cell)))
+			CHECK_FOR_INTERRUPTS();
+	}
+}
+
+ImportUsers *
+import_read_users(void)
+{
+	ImportUsers *users = palloc(sizeof(*users));
+	Relation	store = member_open_store();
+
+	users->meta = store_read_state(store, &users->items, &users->count);
+	sql_end_read(store);
+	return users;
+}
+
+static bool
+has_user(const ImportUsers *users, const char *name)
+{
+	for (int i = 0; i < users->count; i++)
+	{
+		if (users->items[i].key.space == SPACE_USER &&
+			strcmp(users->items[i].key.data, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The name of a user can have any bytes */
+static char *
+printable(const char *name)
+{
+	char	   *copy = pstrdup(name);
+
+	for (char *c = copy; *c != '\0'; c++)
+	{
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+	}
+	return copy;
+}
+
+void
+import_report_users(const ImportUsers *before)
+{
+	const ImportUsers *after;
+
+	/* until now, nobody was kept out */
+	if (!before->meta->auth_enabled)
+		return;
+	after = import_read_users();
+	if (!after->meta->auth_enabled)
+	{
+		ereport(WARNING,
+				(errmsg("the import has switched authentication off"),
+				 errdetail("Permissions on keys are no longer checked.")));
+		return;
+	}
+	for (int i = 0; i < after->count; i++)
+	{
+		const TreeKey *key = &after->items[i].key;
+
+		if (key->space == SPACE_USER && !has_user(before, key->data))
+			ereport(NOTICE,
+					(errmsg("user \"%s\" of the backup can now log in",
+							printable(key->data))));
+	}
+}

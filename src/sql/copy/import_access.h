@@ -1,0 +1,29 @@
+/*-------------------------------------------------------------------------
+ *
+ * import_access.h
+ *	  What an import changes about who has access.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/copy/import_access.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_IMPORT_ACCESS_H
+#define PGQ_SQL_IMPORT_ACCESS_H
+
+#include "nodes/pg_list.h"
+
+/* Give what load_policy() has returned to a cluster that awaits its contents */
+extern void import_first_policy(List *commands);
+
+/* The same for any other cluster, which takes only logins, and names them */
+extern void import_logins(List *commands, bool with_logins);
+
+/* Before the store is replaced; and after it, to tell the client what differs */
+typedef struct ImportUsers ImportUsers;
+extern ImportUsers *import_read_users(void);
+extern void import_report_users(const ImportUsers *before);
+
+#endif							/* PGQ_SQL_IMPORT_ACCESS_H */
