@@ -42,4 +42,19 @@ is(command('psql', '-X', '-q', '-c', q{
 like(command(@$_), qr/extension "pg_quorum" does not exist/, "$_->[0] does not use it")
   for ['status'], ['doctor'], ['leave'], [ 'backup', "$folder/bad" ], [ 'restore', "$folder/good" ];
 
+sub sql { my ($sql) = @_; return command('psql', '-XqAt', '-c', "SET client_min_messages = warning; $sql") }
+
+my @calls = split(/\n/, sql(<<'SQL'));
+SELECT format('%s.%s(%s)', pronamespace::regnamespace, proname,
+	(SELECT string_agg('NULL::' || type::regtype, ', ') FROM unnest(proargtypes) type))
+FROM pg_proc WHERE prosecdef
+SQL
+cmp_ok(scalar @calls, '>=', 7, 'the command has installed functions that run as a superuser');
+like(sql("SELECT $_"), qr/extension "pg_quorum" does not exist/, "nor does $_") for @calls;
+
+is(sql(<<'SQL'), "pg_quorum|0\n", 'the command of a release drops them, and nothing else; pg_quorum itself has none');
+DROP SCHEMA quorum CASCADE; CREATE EXTENSION pg_quorum; DROP SCHEMA quorum_move, quorum_join CASCADE;
+SELECT extname, (SELECT count(*) FROM pg_proc WHERE prosecdef) FROM pg_extension WHERE extname ~ 'quorum'
+SQL
+
 done_testing();
