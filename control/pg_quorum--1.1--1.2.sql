@@ -44,6 +44,24 @@ GRANT EXECUTE ON FUNCTION quorum.member_update(text, text, boolean) TO quorum_ad
 COMMENT ON FUNCTION quorum.member_update(text, text, boolean)
 IS 'change the address of a member, with force giving up the old one at once';
 
+CREATE FUNCTION quorum.new_cluster(skip_revisions bigint, force boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_new_cluster'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.new_cluster(bigint, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.new_cluster(bigint, boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.new_cluster(bigint, boolean)
+IS 'found a new cluster from the data of this member, with force even if others answer';
+
+CREATE FUNCTION quorum.join_cluster(conninfo text, force boolean DEFAULT false)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_join_cluster'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.join_cluster(text, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.join_cluster(text, boolean) TO quorum_admin;
+COMMENT ON FUNCTION quorum.join_cluster(text, boolean)
+IS 'discard the data of this member and join the cluster at an address';
+
 CREATE FUNCTION quorum.leave(force boolean)
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_leave'

@@ -30,6 +30,32 @@ CREATE FUNCTION quorum_move.is_silent(state text, last_heard timestamptz) RETURN
 RETURN state = 'disconnected'
 	OR state IN ('probe', 'replicate') AND coalesce(last_heard, '-infinity') < now() - interval '5 s';
 
+-- The diagnosis, or NULL with version 1.0
+CREATE FUNCTION quorum_move.diagnosis() RETURNS jsonb
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF to_regprocedure('quorum.diagnose()') IS NULL THEN
+		RETURN NULL;
+	END IF;
+	RETURN quorum.diagnose();
+EXCEPTION WHEN data_corrupted THEN
+	RETURN NULL;
+END
+$$;
+
+-- Call a function of the library that the installed version may not declare.
+CREATE FUNCTION quorum_move.call_library(symbol text, types text, arguments text) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+	own_name text := format('quorum_move.%I', symbol || pg_backend_pid());
+BEGIN
+	EXECUTE format('CREATE FUNCTION %s(%s) RETURNS boolean LANGUAGE C AS %L, %L', own_name, types,
+		(SELECT min(probin) FROM pg_proc WHERE prosrc = 'quorum_get_status'), symbol);
+	EXECUTE format('SELECT %s(%s)', own_name, arguments);
+	EXECUTE format('DROP FUNCTION %s', own_name);
+END
+$$;
+
 -- The row of quorum.status, with the members and a mark for the end of the log
 CREATE FUNCTION quorum_move.report() RETURNS jsonb
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -37,6 +63,7 @@ BEGIN
 	PERFORM quorum_move.require_extension();
 	RETURN (SELECT to_jsonb(s) || jsonb_build_object(
 		'mark', concat_ws('/', cluster_id, last_log_term, last_log_index),
+		'diagnosis', quorum_move.diagnosis(),
 		'is_current', to_regprocedure('quorum.rejoin(boolean)') IS NOT NULL,
 		'members', (SELECT coalesce(jsonb_agg(m ORDER BY name), '[]') FROM
 			(SELECT id, name, conninfo, is_learner, state,
@@ -105,6 +132,39 @@ BEGIN
 	PERFORM quorum_move.require_extension();
 	PERFORM quorum_move.require_mark(seen);
 	PERFORM quorum.rejoin(any_cluster => true);
+END
+$$;
+
+CREATE FUNCTION quorum_move.found_by_force(seen text, skip bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	PERFORM quorum_move.require_mark(seen);
+	PERFORM quorum_move.call_library('quorum_new_cluster', 'bigint, boolean', format('%L, true', skip));
+END
+$$;
+
+-- Leave the cluster with this uid for the one at an address.  One that asks to join has no uid.
+CREATE FUNCTION quorum_move.go_over(uid text, address text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	IF coalesce(uid, '') <> quorum_move.diagnosis() #>> '{lineage,uid}' THEN
+		RAISE 'its cluster has changed since it was asked' USING CONSTRAINT = 'log_changed';
+	END IF;
+	PERFORM quorum_move.call_library('quorum_join_cluster', 'text, boolean', format('%L, true', address));
+END
+$$;
+
+-- The ids of members whose removal is in the log, perhaps acknowledged, but not applied.  A change
+-- with two steps is a rejoin.
+CREATE FUNCTION quorum_move.pending_removals() RETURNS SETOF text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	RETURN QUERY SELECT steps #>> '{0,id}' FROM quorum.raft_log, jsonb_extract_path(request, 'member_change', 'steps') steps
+		WHERE type = 'configuration' AND index > (SELECT applied_index FROM quorum.status)
+			AND jsonb_array_length(steps) = 1 AND steps #>> '{0,kind}' = 'REMOVE';
 END
 $$;
 

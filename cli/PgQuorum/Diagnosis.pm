@@ -25,7 +25,8 @@ use PgQuorum::Library;
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
 # a start, during an election or a short pause of a worker, and must not fail for that.
-my %patience = ('no-quorum' => 2, prefix => 3, moving => 3, logins => 2, map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
+my %patience = ('no-quorum' => 2, prefix => 3, moving => 3, logins => 2, 'member-left-behind' => 3,
+	map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
 
 # What the library of a release knows
 use constant ASK_RELEASE => <<'SQL';
@@ -44,7 +45,7 @@ sub blank
 {
 	my ($member, $sentence, @findings) = @_;
 	return {
-		(map { ($_ => undef) } qw(works survives cluster role leader revision keys)),
+		(map { ($_ => undef) } qw(works survives cluster role leader revision keys lineage)),
 		(map { ($_ => []) } qw(alarms members leader_changes)),
 		sentence => $sentence, member => $member->{name}, findings => \@findings };
 }

@@ -3,6 +3,8 @@
 # It may be quarantined, removed, or left behind by a recovery.  The extension keeps the old
 # data until a leader has taken the member in, so every step here can be repeated.
 #
+# If its own cluster works beside the other one, all of its members go over, and this one last.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -15,6 +17,9 @@ use warnings;
 use List::Util qw(any first);
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Diagnosis;
+use PgQuorum::Discard;
+use PgQuorum::Lineage qw(names lineage finding are_together are_related former_members is_foreign take_along LOST_ACCESS);
 use PgQuorum::Member;
 use PgQuorum::Peers;
 
@@ -29,42 +34,93 @@ sub known_members
 	return ($own->members, map { +{ name => $_, conninfo => $initial{$_} } } sort keys %initial);
 }
 
-# The leader of the cluster to join, or else one of its followers
+sub is_in { my ($peer) = @_; return $peer->takes_part && $peer->says('leader') }
+sub address_of { my ($peer) = @_; return PgQuorum::Address::with_port(@$peer{qw(host port)}) }
+
+# Wait while the peer's judge expects a leader.  An older release does not say.
+sub await_election
+{
+	my ($peer) = @_;
+	my $is_over = sub { !$peer->takes_part || $peer->says('leader') || $peer->says('diagnosis') && !any { finding($peer, $_) } qw(starting election) };
+	return $is_over->() || $peer->await(PATIENCE, $is_over);
+}
+
+# For each cluster with a leader: that one, or else a follower
+sub clusters_among
+{
+	my (@peers) = @_;
+	my @clusters;
+	for my $peer (sort { ($b->says('role') eq 'leader') <=> ($a->says('role') eq 'leader') } grep { is_in($_) } @peers)
+	{
+		push(@clusters, $peer) if !any { are_together($_, $peer) } @clusters;
+	}
+	return @clusters;
+}
+
+# The member at the address that the operator has given; undef if that decides nothing
+sub find_named
+{
+	my ($own, $named) = @_;
+	if (!$named->ask)
+	{
+		fail("the server at $named->{name} belongs to another cluster, with another authority",
+			'Check the address. To discard this member and join that cluster, run "pg_quorum destroy" and "pg_quorum join".')
+		  if is_foreign($named);
+		fail("cannot tell whether this member is in the cluster at $named->{name}: $named->{problem}", 'Check the address.') if is_in($own);
+		warning($named->{problem});
+		return;
+	}
+	$named->{name} = $named->says('name');
+	await_election($named);
+	fail("member \"$named->{name}\" is in another cluster, which has no leader", 'See "pg_quorum doctor" there.')
+	  if is_in($own) && !is_in($named) && !are_together($own, $named);
+	return is_in($named) ? $named : undef;
+}
+
+# Of several clusters, the one that "doctor" would keep
+sub choose
+{
+	my (@clusters) = @_;
+	my @staying = grep {
+		my $peer = $_;
+		my $is_related = any { $_ != $peer && are_related($_, $peer) } @clusters;
+		!($is_related && $peer->await(PATIENCE, sub { (lineage($peer)->{relative} // {})->{works} }) && lineage($peer)->{relative}{stays});
+	} @clusters;
+	fail('there are several clusters, with the members ' . join(' and ', sort map { $_->{name} } @clusters), 'Name a member of the one to join: "pg_quorum rejoin ADDRESS".')
+	  if @staying != 1;
+	return $staying[0];
+}
+
+# A member of the cluster to join, if the operator has named none
 sub find_cluster
 {
-	my ($own, @known) = @_;
-	my @others = $own->survey(@known);
-	my @running = grep { $_->takes_part } @others;
-
-	# a majority that runs is about to elect one
-	for my $peer (@running)
+	my ($own, @others) = @_;
+	for my $peer (@others)
 	{
-		last if any { $_->says('leader') } @running;
-		my $together = grep { $_->takes_part && $_->says('cluster_id') eq $peer->says('cluster_id') } $own, @running;
-		next if 2 * $together <= grep { !$_->{is_learner} } $peer->members;
-		$peer->await_leader(PATIENCE);
-		last;
+		await_election($peer) if !clusters_among($own, @others);
 	}
-	my @led = grep { $_->says('leader') } @running;
-	my %clusters = map { ($_->says('cluster_id') => $_->{name}) } @led;
-	fail('there are several clusters, with the members ' . join(' and ', sort values %clusters), 'Stop the members of the one that you give up, and repeat this command.')
-	  if keys %clusters > 1;
-	return (first { $_->says('role') eq 'leader' } @led) // $led[0] // fail(
+	my @clusters = clusters_among($own, @others);
+	return choose(@clusters) if @clusters;
+	return fail(
 		join("\n  ", 'no member with a leader has answered, so there is no cluster to join', map { "$_->{name}: " . ($_->{report} ? 'it has no leader' : $_->{problem}) } @others),
 		'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". If most are lost, run "pg_quorum recover".'
 		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : ''));
+}
+
+sub is_replaced
+{
+	my ($peer, $known) = @_;
+	return $known && $known->{state} ne 'awaited' && $known->{id} ne $peer->says('member_id') && !$peer->is_at($known->{conninfo});
 }
 
 # Refuse if the member needs no new data, or its place belongs to another instance.
 sub check_place
 {
 	my ($own, $cluster, $known) = @_;
-	return if !$known || $known->{state} eq 'awaited';
-	my $is_same = $known->{id} eq $own->says('member_id');
 	fail("this member has its place in the cluster, and needs no new data; it does not hear the leader, \"${\ $cluster->says('leader')}\"", 'See "pg_quorum doctor".')
-	  if $is_same && $own->takes_part;
+	  if $known && $known->{id} eq $own->says('member_id') && $own->takes_part && are_together($own, $cluster);
 	fail("another instance is member \"$known->{name}\" now, at $known->{conninfo}", 'Run "pg_quorum destroy" here, and "pg_quorum join" with another name.')
-	  if !$is_same && !$own->is_at($known->{conninfo}) && $own->says('role') ne 'joining';
+	  if is_replaced($own, $known) && $own->says('role') ne 'joining';
 	return;
 }
 
@@ -72,13 +128,13 @@ sub describe
 {
 	my ($own, $cluster) = @_;
 	my $revision = $own->says('revision');
-	my $is_other = $own->says('cluster_id') ne $cluster->says('cluster_id');
+	my $is_other = !are_together($own, $cluster);
 	my $has_diverged = any { $_->{name} eq $own->{name} && $_->{state} eq 'diverged' } $cluster->members;
 	return (
 		"Member \"$own->{name}\" will join the cluster whose leader is \"${\ $cluster->says('leader')}\".",
 		'Its data' . ($revision ? " (revision $revision)" : '') . " will be replaced by a copy of the cluster's (revision ${\ $cluster->says('revision')}).",
 		$is_other || $has_diverged || $own->says('reason') =~ /lost acknowledged writes/ ?
-		  'It may have acknowledged writes that this cluster lacks. To keep them, run "pg_quorum backup FILE" here first.' : ());
+		  'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS : ());
 }
 
 # Make sure that the extension asks a member of this cluster.
@@ -97,56 +153,147 @@ sub introduce
 	return;
 }
 
-sub is_in { my ($own) = @_; return $own->takes_part && $own->says('leader') }
-sub say_is_in { my ($own) = @_; return say_line("Member \"$own->{name}\" takes part in its cluster, and needs no new data.") }
-
 sub finish
 {
-	my ($own, $is_learner) = @_;
+	my ($own, $is_learner, $cluster) = @_;
 	progress('receiving the data');
 	# as long as a leader sends it
 	sleep(1) while $own->await_leader(PATIENCE) && $own->says('role') eq 'joining';
 	fail('the member was taken in, but does not take part', $own->says('reason') || 'Repeat this command.') if !is_in($own);
+	fail("the member is not in the cluster of \"$cluster->{name}\"", 'See "pg_quorum doctor".') if $cluster && !are_together($own, $cluster);
 	summary("Member \"$own->{name}\" has joined the cluster"
 		  . ($is_learner ? ' as a learner.' : $own->{member}->has_vote ? '.' : '. It has no vote yet; see "pg_quorum status".'));
 	return;
 }
 
+# The member is where it should be.  That is no success while a second cluster works.
+sub stay
+{
+	my ($own, @others) = @_;
+	my ($rival) = grep { !are_together($own, $_) && are_related($own, $_) } clusters_among(@others);
+	fail("there are two clusters, and this member is in the one that stays; member \"$rival->{name}\" is in the other",
+		'Run "pg_quorum rejoin ' . address_of($own) . "\" on the machine of $rival->{name}. To give up this cluster instead, run \"pg_quorum rejoin " . address_of($rival) . '" here.')
+	  if $rival;
+	return say_line((finding($own, 'repaired') // {})->{text} // "Member \"$own->{name}\" takes part in its cluster, and needs no new data.");
+}
+
+sub go_over { my ($peer, $cluster) = @_; return $peer->call('go_over', lineage($peer)->{uid} // '', $cluster->{conninfo}) }
+
+# Announce the end of this member's cluster, and send its other members over.  Returns a sentence
+# for each that runs and has not joined.
+sub give_up
+{
+	my ($own, $option, $cluster, @others) = @_;
+	fail('this member has an older version of the extension', 'Run "pg_quorum restart".') if !%{ lineage($own) };
+	fail("this member's cluster works, and no recovery is known to connect it with that of \"$cluster->{name}\"", 'To give it up all the same, add --force.')
+	  if !are_related($own, $cluster) && !$option->{force};
+	my @listed = grep { $own->record_of($_->{name}) && $_->{name} ne $own->{name} } @others;
+	my @fellows = grep { $_->{report} ? are_together($own, $_) : $_->{server} } @listed;
+	my @silent  = grep { !$_->{server} && $_->is_at($own->record_of($_->{name})->{conninfo}) } @listed;
+	PgQuorum::Discard::announce($own->{member}, $option, plan => [
+			"There are two clusters. Cluster ${\ $own->says('cluster_id')} will be given up, and its members (${\ names($own, @fellows)}) will join "
+			  . "cluster ${\ $cluster->says('cluster_id')}, whose leader is \"${\ $cluster->says('leader')}\" (revision ${\ $cluster->says('revision')}).",
+			'Their data will be replaced by a copy. Their acknowledged writes that this cluster lacks will be lost. ' . LOST_ACCESS,
+			'Stop their clients first: who holds a lock there may still act as its holder, and revisions may go back.',
+			@silent ? 'These do not answer, and need "pg_quorum rejoin" when they come back: ' . names(@silent) . '.' : () ]);
+	require_unchanged($cluster);
+	for my $peer (@fellows)
+	{
+		$peer->{is_learner} = $peer->says('role') eq 'learner';
+		$peer->{problem} //= 'another instance has its name there' if is_replaced($peer, scalar $cluster->record_of($peer->{name}));
+	}
+	my $revision = $own->says('revision');
+	my @left_out = take_along($cluster, sub { go_over($_[0], $cluster) }, @fellows);
+
+	# clients could write until the majority had gone
+	PgQuorum::Discard::keep($own->{member}) if @fellows && $own->ask && $own->says('revision') ne $revision;
+	return @left_out;
+}
+
+# While a person thinks, another one may give up the cluster that was to stay.
+sub require_unchanged
+{
+	my ($cluster) = @_;
+	my $before = bless({%$cluster}, ref $cluster);
+	fail("member \"$cluster->{name}\" has left its cluster, or lost its leader; nothing was changed", 'Repeat this command.')
+	  if !($cluster->await_leader(PATIENCE) && are_together($before, $cluster));
+	return;
+}
+
+# Returns why the member was not taken in, or undef.
+sub ask_to_join
+{
+	my ($own, $cluster, $is_other) = @_;
+	return defined go_over($own, $cluster) ? undef : $own->{problem} if $is_other && %{ lineage($own) };
+	introduce($own, $cluster);
+	my ($status, $output) = $own->{member}->execute('SELECT quorum.rejoin(' . ($is_other ? 'any_cluster => true' : '') . ')');
+	return $status == 0 ? undef : PgQuorum::Peers::cause($output);
+}
+
+# The server refuses while the others need the member's vote, and a leader hands over first.
+sub repair
+{
+	my ($own, $option, $damage) = @_;
+	my $member = $own->{member};
+	my $is_learner = $own->says('role') eq 'learner';
+	my $output;
+	PgQuorum::Discard::announce($member, $option, plan => ["Member \"$own->{name}\" is damaged. Its data will be replaced by a copy of the cluster's."]);
+	wait_for(PATIENCE, sub { (my $status, $output) = $member->execute('SELECT quorum.rejoin()'); $status == 0 || !damage_of($own) || PgQuorum::Peers::pause() })
+	  or fail('the member is still damaged: ' . PgQuorum::Peers::cause($output), $damage->{text});
+	return finish($own, $is_learner);
+}
+
+sub damage_of { my ($own) = @_; return first { $_->{id} eq 'damaged' } @{ PgQuorum::Diagnosis::ask($own->{member})->{findings} } }
+
 sub rejoin
 {
 	my ($member, $option, $address) = @_;
 	my ($host, $port) = defined $address ? PgQuorum::Address::parse_argument($address) : ();
+	my @named = $host ? { name => $address, conninfo => "host=$host port=" . ($port // PgQuorum::Member::DEFAULT_PORT) } : ();
 	$member->start;
 	my $own = PgQuorum::Peers->own($member);
-	return say_is_in($own) if is_in($own);
+	my $cluster = @named ? find_named($own, PgQuorum::Peers->at($member, @named)) : undef;
 	# an interrupted command has got this far
-	return finish($own) if $own->says('role') eq 'joining' && $own->says('cluster_id') && !$own->members && $own->await_leader(PATIENCE);
+	return finish($own, 0, $cluster) if $own->says('role') eq 'joining' && $own->says('cluster_id') && !$own->members && $own->await_leader(PATIENCE);
 
-	my $cluster = find_cluster($own, known_members($own),
-		$host ? { name => $address, conninfo => "host=$host port=" . ($port // PgQuorum::Member::DEFAULT_PORT) } : ());
-	my $known = $cluster->record_of($own->{name});
-
-	# one that has just been started has yet to hear the leader
-	my $has_place = $known && $known->{id} eq $own->says('member_id');
+	my @others = $own->survey(known_members($own), former_members($own), @named);
+	# one that has just been started has yet to find its leader
+	await_election($own) if any { $_->takes_part && are_together($own, $_) } @others;
+	$cluster //= find_cluster($own, @others);
+	my $known     = $cluster->record_of($own->{name});
+	my $has_place = $known && $known->{id} eq $own->says('member_id') && are_together($own, $cluster);
 	$own->await($has_place ? PATIENCE : 0, sub { $own->says('leader') || !$own->takes_part });
-	return say_is_in($own) if is_in($own);
+
+	# a member whose store is damaged may have no report, or no cluster in it
+	my $damage   = $own->{report} ? finding($own, 'damaged') : damage_of($own);
+	my $is_apart = $own->{report} && !are_together($own, $cluster) && !($damage && !$own->says('cluster_id'));
+	return repair($own, $option, $damage) if $damage && $known && !$is_apart;
+	return stay($own, @others) if is_in($own) && !$is_apart;
 	check_place($own, $cluster, $known);
 
-	# a member whose store is damaged has no report
-	my $any_cluster = $own->{report} && ($own->takes_part || $own->says('cluster_id') ne $cluster->says('cluster_id'));
-	my $is_learner  = $own->says('role') eq 'learner' || $has_place && $known->{is_learner} && $own->says('role') ne 'joining';
-	$own->require_current if $any_cluster;
-	plan(describe($own, $cluster));
-	confirm($option);
+	my $is_other   = $is_apart || $own->takes_part;
+	my $is_learner = $own->says('role') eq 'learner' || $has_place && $known->{is_learner} && $own->says('role') ne 'joining';
+	my @left_out;
+	$own->require_current if $is_other;
+	if (is_in($own)) { @left_out = give_up($own, $option, $cluster, @others) }
+	else
+	{
+		PgQuorum::Discard::announce($member, $option, plan => [ describe($own, $cluster) ]);
+		require_unchanged($cluster);
+	}
+	say_line($_) for @left_out;
 
 	progress('asking to join');
-	introduce($own, $cluster);
 	(!$known ? $cluster->readmit($own, $is_learner) : $own->is_at($known->{conninfo}) || defined $cluster->call('announce', $known->{id}, $own->{conninfo}))
 	  or fail("the cluster does not take this member: $cluster->{problem}", 'It keeps its data.');
-	my ($status, $output) = $member->execute('SELECT quorum.rejoin(' . ($any_cluster ? 'any_cluster => true' : '') . ')');
-	fail('the member has not joined: ' . PgQuorum::Peers::cause($output), 'It keeps its data until the leader has taken it in. See "pg_quorum doctor".')
-	  if $status != 0 && !($own->ask && $own->says('leader'));
-	return finish($own, $is_learner);
+	# the plan of an interrupted recovery is about the cluster that it leaves
+	remove_file($member->file('recovery')) if $is_apart && -e $member->file('recovery');
+	my $problem = ask_to_join($own, $cluster, $is_other);
+	fail("the member has not joined: $problem", 'It keeps its data until the leader has taken it in. See "pg_quorum doctor".')
+	  if defined $problem && !($own->ask && $own->says('leader') && are_together($own, $cluster));
+	finish($own, $is_learner, $cluster);
+	exit 1 if @left_out;
+	return;
 }
 
 1;

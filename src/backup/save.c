@@ -46,6 +46,7 @@
 #include "leasepb.pb-c.h"
 #include "address/address.h"
 #include "member/shmem/open_store.h"
+#include "member/lineage/ancestry.h"
 #include "store/auth/auth.h"
 #include "store/copy/copy.h"
 #include "store/auth/password.h"
@@ -831,7 +832,8 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 					0, 0);
 	add_auth(save, auth_items, nauth);
 	foreach(cell, store_read_member_records(tree))
-		add_member(save, lfirst(cell));
+		if (((Quorum__Member *) lfirst(cell))->id != LINEAGE_RECORD)
+			add_member(save, lfirst(cell));
 	add_meta(save);
 	add_label(save);
 	add_retention(save);

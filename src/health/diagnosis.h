@@ -75,6 +75,12 @@ typedef struct Diagnosis
 	int			voters;
 	int			working;		/* voters that take part */
 
+	/* relatives.c */
+	const Quorum__Lineage *lineage; /* NULL without a store */
+	Relative	cluster;		/* this one */
+	Relative	relative;		/* the foremost that a member finds */
+	bool		yields;			/* this one should join that */
+
 	/* verdict.c */
 	const char *sentence;
 	Answer		works;
@@ -91,6 +97,11 @@ extern const char *facts_host(const char *conninfo);	/* NULL: it has none */
 
 /* document.c */
 extern const char *public_address(const char *conninfo);
+
+/* relatives.c; the last returns whether advice about members would mislead */
+extern void relatives_gather(Diagnosis *d, Relation store);
+extern Ruling relatives_judge_founding(const Diagnosis *d, Ruling ruling);
+extern bool examine_relatives(Diagnosis *d);
 
 /* verdict.c */
 extern void verdict_reach(Diagnosis *d);

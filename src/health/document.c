@@ -204,6 +204,8 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_text(out, "role", role_of(d, member));
 	put_answer(out, "reachable", member->reachable);
 	put_text(out, "standing", standings[report->standing]);
+	put_text(out, "contact", member->contact != CONTACT_UNKNOWN ?
+			 contact_name(member->contact) : NULL);
 	put_answer(out, "is_self", member->is_self ? ANSWER_YES : ANSWER_NO);
 	put_answer(out, "stays_learner", member->record->is_learner &&
 			   !member->record->promote ? ANSWER_YES : ANSWER_NO);
@@ -223,6 +225,48 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 		if (facts_cannot_reach(member, &d->members[i]))
 			put_text(out, NULL, d->members[i].record->name);
 	appendStringInfoString(out, reported ? "]}" : "}");
+}
+
+static void
+put_ancestor(StringInfo out, const Quorum__Ancestor *ancestor)
+{
+	put_raw(out, NULL, "{");
+	put_id(out, "cluster", ancestor->cluster_id);
+	put_id(out, "uid", ancestor->uid);
+	put_raw(out, "members", "[");
+	for (size_t i = 0; i < ancestor->n_members; i++)
+	{
+		put_raw(out, NULL, "{");
+		put_text(out, "member", ancestor->members[i]->name);
+		put_text(out, "address",
+				 conninfo_public(ancestor->members[i]->conninfo));
+		appendStringInfoChar(out, '}');
+	}
+	appendStringInfoString(out, "]}");
+}
+
+static void
+put_lineage(StringInfo out, const Diagnosis *d)
+{
+	const Relative *other = &d->relative;
+
+	put_raw(out, "lineage", "{");
+	put_id(out, "uid", d->cluster.uid);
+	put_raw(out, "ancestors", "[");
+	for (size_t i = 0; d->lineage != NULL && i < d->lineage->n_ancestors; i++)
+		put_ancestor(out, d->lineage->ancestors[i]);
+	appendStringInfoChar(out, ']');
+	put_raw(out, "relative", other->uid != 0 ? "{" : "null}");
+	if (other->uid == 0)
+		return;
+	put_id(out, "cluster", other->cluster_id);
+	put_text(out, "relation", contact_name(other->relation));
+	put_text(out, "member", other->member);
+	put_text(out, "address", other->address);
+	put_number(out, "revision", true, other->revision);
+	put_answer(out, "works", other->works ? ANSWER_YES : ANSWER_NO);
+	put_answer(out, "stays", d->yields ? ANSWER_YES : ANSWER_NO);
+	appendStringInfoString(out, "}}");
 }
 
 static void
@@ -282,6 +326,7 @@ write_document(const Diagnosis *d)
 	for (int i = 0; i < d->nmembers; i++)
 		put_member(&out, d, &d->members[i]);
 	appendStringInfoChar(&out, ']');
+	put_lineage(&out, d);
 	put_leader_changes(&out);
 	appendStringInfoChar(&out, '}');
 	return out.data;
@@ -296,7 +341,8 @@ health_diagnose(Relation store, bool with_setup)
 	verdict_reach(d);
 	examine_self(d);
 	examine_store(d);
-	examine_members(d);
+	if (!examine_relatives(d))
+		examine_members(d);
 	if (with_setup)
 		examine_setup(d);
 	return write_document(d);

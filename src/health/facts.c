@@ -143,6 +143,7 @@ facts_gather(Diagnosis *d, Relation store)
 	d->corrupt = store_alarm_active(d->meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT);
 	list_members(d, store);
 	call_roll(d);
+	relatives_gather(d, store);
 }
 
 Ruling
@@ -157,8 +158,12 @@ health_judge(Relation store, JudgeStep step, uint64 member)
 Ruling
 facts_judge(const Diagnosis *d, JudgeStep step, uint64 member)
 {
+	Ruling		ruling;
+
 	if (d->meta == NULL)
 		return (Ruling) {RULING_UNKNOWN, "This member cannot read its store."};
-	return judge_step(&d->roll, step,
-					  member != 0 ? member : d->status.member_id);
+	ruling = judge_step(&d->roll, step,
+						member != 0 ? member : d->status.member_id);
+	return step == STEP_NEW_CLUSTER ? relatives_judge_founding(d, ruling) :
+		ruling;
 }

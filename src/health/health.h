@@ -30,4 +30,7 @@ extern Ruling health_judge(Relation store, JudgeStep step, uint64 member);
 /* The same as JSON, with what the step discards */
 extern char *health_assess(Relation store, JudgeStep step, uint64 member);
 
+/* May this member go over to the cluster at an address? */
+extern Ruling health_judge_joining(Relation store, const char *address);
+
 #endif							/* PGQ_HEALTH_H */

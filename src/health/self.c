@@ -25,6 +25,8 @@ examine_quarantine(Diagnosis *d)
 	const MemberStatus *status = &d->status;
 	Finding    *finding;
 
+	if (status->cause == CAUSE_SUPERSEDED)
+		return;					/* see relatives.c */
 	if (status->cause == CAUSE_UNSAFE_SETTING)
 		finding_add(d, "unsafe-setting", SEVERITY_CRITICAL, "%s",
 					status->reason);

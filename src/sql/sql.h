@@ -407,5 +407,6 @@ extern const char *sql_alarm_name(int alarm);
 
 /* The name of a member in a list of Quorum__Member; NULL if it is not there */
 extern const char *sql_member_name(List *members, uint64 id);
+extern char *sql_arg_conninfo(FunctionCallInfo fcinfo, int argno);
 
 #endif							/* PGQ_SQL_H */

@@ -123,15 +123,14 @@ for my $i ($survivor, @new)
 is($cluster->differences, '', 'the members are equal');
 is($cluster->findings, '', 'all pages are sound');
 
-# An old member comes back: neither cluster accepts messages of the other.
+# The old majority comes back, and does not go on as the old cluster.
 $cluster->node($_)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '1s'") for $leader, $other;
 $cluster->node($leader)->start;
 $cluster->node($other)->start;
-ok($cluster->leader(among => [ $leader, $other ]), 'the old members continue as the old cluster');
-$cluster->sql($leader, "SELECT quorum.put('in the old cluster', 'x')");
-$cluster->sql($survivor, "SELECT quorum.put('in the new cluster', 'x')");
-is($cluster->sql($survivor, "SELECT quorum.get('in the old cluster') IS NULL"), 't', 'the new cluster has no write of the old one');
-is($cluster->sql($leader, "SELECT quorum.get('in the new cluster') IS NULL"), 't', 'the old cluster has no write of the new one');
+for my $i ($leader, $other)
+{
+	ok($cluster->wait_until('its end', sub { ($cluster->try_sql($i, 'SELECT quarantined FROM quorum.status') // '') =~ /recovered without it/ }), "n$i stops");
+}
 is($cluster->differences($survivor, @new), '', 'the new cluster is in order');
 $cluster->node($_)->stop('fast') for $leader, $other;
 

@@ -87,7 +87,7 @@ is($cluster->sql(1, $names), 'n1', 'and without the others');
 put(1, 'of one');
 my $logged = -s $cluster->node(2)->logfile;
 $cluster->start_member($_) for 2, 3;
-put(2, 'of the old');
+says($_, qr/recovered without it/, "n$_ comes back, and stops") for 2, 3;
 $cluster->node(2)->wait_for_log(qr/could not talk to member "n1": message from another cluster/, $logged);
 has(1, 'of one', 'the old members have no effect on it');
 $cluster->sql($_, 'DROP EXTENSION pg_quorum') for 2, 3;

@@ -524,6 +524,9 @@ identity_begin_rejoin(bool any_cluster)
 	meta->diverged |= any_cluster || meta->cause == CAUSE_DIVERGED;
 	if (any_cluster)
 		meta->cluster_id = 0;
+	strlcpy(meta->joins_at, any_cluster && worker->address_requested != NULL ?
+			worker->address_requested : "", sizeof(meta->joins_at));
+	meta->was_copy = false;
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;
 

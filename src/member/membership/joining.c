@@ -152,6 +152,10 @@ joining_members_to_ask(void)
 	List	   *members = NIL;
 	ListCell   *lc;
 
+	/* the members that it knows may be those of the cluster that it gives up */
+	if (worker->meta.joins_at[0] != '\0')
+		return list_make1(initial_member(worker->meta.joins_at,
+										 worker->meta.joins_at));
 	foreach(lc, initial_use_configured(old_members()))
 		members = add_to_ask(members, lfirst(lc));
 	foreach(lc, initial_members())

@@ -17,6 +17,7 @@
 
 #include "utils/timestamp.h"
 
+#include "member/lineage/ancestry.h"
 #include "member/membership/fence.h"
 #include "member/membership/identity.h"
 #include "member/membership/new_cluster.h"
@@ -53,6 +54,19 @@ own_new_record(List *members)
 	return self;
 }
 
+static void
+write_record(Store *store, Quorum__Member *record)
+{
+	Quorum__MemberChange change = QUORUM__MEMBER_CHANGE__INIT;
+
+	change.n_record = 1;
+	change.record = &record;
+	store_begin(store, worker->tree_rel, NULL, NULL);
+	store_force_configuration(store, store_meta(store)->configuration_index,
+							  store_meta(store)->configuration, &change);
+	(void) store_commit(store);
+}
+
 /*
  * Make a new cluster from the existing data, as was requested.
  *
@@ -85,16 +99,11 @@ found_from_data(void)
 	logring_close(ring);
 
 	/*
-	 * Write the new record before the old one is dropped.  A batch can be cut
-	 * off by a crash, and the old record has this member's address.
+	 * Write the new records before the old ones are dropped.  A batch can be
+	 * cut off by a crash, and the old records have the addresses.
 	 */
-	quorum__member_change__init(&change);
-	change.n_record = 1;
-	change.record = &self;
-	store_begin(store, worker->tree_rel, NULL, NULL);
-	store_force_configuration(store, store_meta(store)->configuration_index,
-							  store_meta(store)->configuration, &change);
-	(void) store_commit(store);
+	write_record(store, ancestry_extend());
+	write_record(store, self);
 
 	quorum__member_change__init(&change);
 	change.steps = palloc(sizeof(void *) * Max(list_length(members), 1));
@@ -149,6 +158,13 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 {
 	MemberMeta *meta = &worker->meta;
 
+	if (!meta->founding)
+	{
+		meta->former_cluster = meta->cluster_id;
+		meta->was_copy = meta->joining || meta->cause == CAUSE_LOST_STATE ||
+			meta->cause == CAUSE_NOT_REPLACED || identity_mismatch() != NULL;
+	}
+	memset(meta->outlived, 0, sizeof(meta->outlived));
 	meta->founding = true;
 	if (!meta->keeps_store)
 		meta->replaces = meta->member_id;

@@ -19,6 +19,8 @@
  */
 #include "postgres.h"
 
+#include "member/lineage/relative.h"
+#include "member/lineage/search.h"
 #include "member/links/link.h"
 #include "member/reports/naming.h"
 #include "member/reports/reports.h"
@@ -45,6 +47,9 @@ describe_self(MemberReport *report)
 		report->lag = worker->links->lag;
 		report->lag_term = worker->links->lag_term;
 	}
+	report->relative = *search_foremost();
+	report->never_led = worker->last_leader == 0;
+	memcpy(report->outlived, worker->meta.outlived, sizeof(report->outlived));
 }
 
 static bool
@@ -87,6 +92,10 @@ encode(Peer *peer)
 	quorum__report__init(message);
 	message->id = peer != NULL ? peer->id : worker->meta.member_id;
 	message->version = report->version;
+	message->relative = relative_encode(&report->relative);
+	message->never_led = report->never_led;
+	message->outlived = report->outlived;
+	message->n_outlived = report->outlived[0] != 0 ? MEMBER_OUTLIVED : 0;
 	message->size = report->size;
 	message->disk_free = report->disk_free;
 	message->stalled = report->stalled;
@@ -125,6 +134,10 @@ static void
 decode(const Quorum__Report *message, MemberReport *report)
 {
 	strlcpy(report->version, message->version, sizeof(report->version));
+	relative_decode(message->relative, &report->relative);
+	report->never_led = message->never_led;
+	for (size_t i = 0; i < MEMBER_OUTLIVED; i++)
+		report->outlived[i] = i < message->n_outlived ? message->outlived[i] : 0;
 	report->size = message->size;
 	report->disk_free = message->disk_free;
 	report->stalled = message->stalled;

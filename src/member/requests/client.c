@@ -573,9 +573,9 @@ member_pending_commands(void)
 
 /* Submit a request that changes this member's own status, not the store */
 static void
-administer(RequestHead head, int timeout_ms)
+administer(RequestHead head, const char *text, int timeout_ms)
 {
-	SlotRequest request = {.head = head};
+	SlotRequest request = {.head = head, .bytes = text, .len = strlen(text)};
 
 	member_require_preload();
 	if (RecoveryInProgress())
@@ -590,7 +590,15 @@ member_rejoin(bool any_cluster)
 {
 	RequestHead head = {.kind = SLOT_REJOIN, .any_cluster = any_cluster};
 
-	administer(head, Max(setting_request_timeout, REJOIN_MS));
+	administer(head, "", Max(setting_request_timeout, REJOIN_MS));
+}
+
+void
+member_join_cluster(const char *address)
+{
+	RequestHead head = {.kind = SLOT_REJOIN, .any_cluster = true};
+
+	administer(head, address, Max(setting_request_timeout, REJOIN_MS));
 }
 
 void
@@ -599,5 +607,5 @@ member_new_cluster(int64 skip_revisions)
 	RequestHead head = {.kind = SLOT_NEW_CLUSTER,
 						.skip_revisions = skip_revisions};
 
-	administer(head, -1);
+	administer(head, "", -1);
 }

@@ -106,8 +106,9 @@ typedef enum QuestionKind
 extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);
 
-/* Implementation of quorum.rejoin() and quorum.new_cluster() */
+/* Implementation of quorum.rejoin(), join_cluster() and new_cluster() */
 extern void member_rejoin(bool any_cluster);
+extern void member_join_cluster(const char *address);
 extern void member_new_cluster(int64 skip_revisions);
 
 /*

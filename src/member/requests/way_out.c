@@ -12,14 +12,32 @@
  */
 #include "postgres.h"
 
+#include "member/lineage/search.h"
 #include "member/requests/requests_int.h"
 #include "store/read/meta.h"
 
-static WayOut
-way_out_of(const RequestHead *head)
+/* Where a request wants the member to join; NULL: wherever it is taken in */
+static const char *
+address_of_request(RequestSlot *slot)
 {
+	if (slot->request.len > 0)
+		return pnstrdup(slot_bytes(&slot->request), slot->request.len);
+	if (worker->cause == CAUSE_SUPERSEDED && search_foremost()->works)
+		return search_foremost()->address;
+	return NULL;
+}
+
+static WayOut
+way_out_of(RequestSlot *slot)
+{
+	const RequestHead *head = &slot->head;
+
 	if (head->kind == SLOT_REJOIN)
-		return head->any_cluster ? WAY_OUT_JOIN_ANY : WAY_OUT_REJOIN;
+	{
+		worker->address_requested = address_of_request(slot);
+		return head->any_cluster || worker->cause == CAUSE_SUPERSEDED ?
+			WAY_OUT_JOIN_ANY : WAY_OUT_REJOIN;
+	}
 	worker->skip_requested = Max(worker->skip_requested, head->skip_revisions);
 	return WAY_OUT_NEW_CLUSTER;
 }
@@ -52,19 +70,23 @@ WayOut
 way_out_take(RequestSlot *slot, const struct raft_status *status)
 {
 	SlotKind	kind = slot->head.kind;
+	const char *address = kind == SLOT_REJOIN ? address_of_request(slot) : NULL;
 	WayOut		way_out;
 
 	/* a repeated rejoin() waits for the end of the first one */
 	bool		repeated = kind == SLOT_REJOIN && worker->raft != NULL &&
 		worker->meta.joining && worker->meta.replaces != 0 &&
-		(!slot->head.any_cluster || worker->meta.cluster_id == 0);
+		(!slot->head.any_cluster || worker->meta.cluster_id == 0) &&
+		(!slot->head.any_cluster ||
+		 strcmp(address != NULL ? address : "", worker->meta.joins_at) == 0);
 
-	if (!repeated && !may_leave(&slot->head, status))
+	/* who names an address has chosen between two clusters that may both work */
+	if (!repeated && address == NULL && !may_leave(&slot->head, status))
 	{
 		slot_answer(slot, MEMBER_CALL_STATE);
 		return WAY_OUT_NONE;
 	}
-	way_out = repeated ? WAY_OUT_NONE : way_out_of(&slot->head);
+	way_out = repeated ? WAY_OUT_NONE : way_out_of(slot);
 	slot_sent(slot, 0);
 	return way_out;
 }
@@ -90,7 +112,7 @@ requests_take_way_out(void)
 		takes = slot->head.kind == SLOT_REJOIN ||
 			slot->head.kind == SLOT_NEW_CLUSTER;
 		if (takes && first == WAY_OUT_NONE)
-			first = way_out_of(&slot->head);
+			first = way_out_of(slot);
 		slot_set(slot, takes ? SLOT_PROPOSED : SLOT_QUEUED);
 	}
 	return first;

@@ -20,6 +20,7 @@
 #include "address/address.h"
 #include "member/trust/admission.h"
 #include "member/trust/instances.h"
+#include "member/lineage/search.h"
 #include "member/links/link.h"
 #include "member/trust/proof.h"
 #include "store/read/meta.h"
@@ -120,8 +121,8 @@ judge_place(const Quorum__JoinRequest *join)
 }
 
 /*
- * Check a batch that is addressed to member 0.  It is either a request to
- * join, or the leader's message that this instance has been accepted.
+ * Check a batch that is addressed to member 0.  It is a request to join, the
+ * leader's message that this instance has been accepted, or an inquiry.
  */
 static PeerError *
 judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
@@ -131,6 +132,12 @@ judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 	const Quorum__JoinRequest *join = batch != NULL ? batch->join : NULL;
 	PeerError  *refusal;
 
+	if (batch != NULL && batch->inquiry != NULL)
+	{
+		refusal = refuse_quietly(PEER_RELATIVE, "end of the inquiry", "");
+		refusal->proof = search_answer(batch->inquiry);
+		return refusal;
+	}
 	if (join == NULL || join->member == NULL)
 		return NULL;			/* no request to join: it is checked later */
 	if (worker->meta.cluster_id == 0)
@@ -217,7 +224,8 @@ judge_sender(const PeerHead *head)
 		error = refuse(PEER_TWIN,
 					   psprintf("identity of member %016llx is held by another instance",
 								(unsigned long long) head->from), objection);
-	else if (peers_find(head->from) == NULL &&
+	/* the store that it gives up may have removed those whom it now joins */
+	else if (peers_find(head->from) == NULL && !worker->meta.diverged &&
 			 (record = store_find_member(worker->tree_rel,
 										 head->from)) != NULL &&
 			 record->removed)

@@ -32,42 +32,56 @@
 #include "member/shmem/shared.h"
 #include "member/state/worker_state.h"
 
-void
-proof_take_secret(const Quorum__StoreMeta *meta)
+uint64
+proof_uid(const Quorum__StoreMeta *meta)
 {
 	const ProtobufCBinaryData *secret = &meta->secret;
 	uint8		digest[SHA256_DIGEST_LENGTH];
+	uint64		uid;
 
-	worker->cluster_uid = 0;
 	if (secret->len != CLUSTER_SECRET_LEN)
-		return;
+		return 0;
 	if (SHA256(secret->data, secret->len, digest) == NULL)
 		elog(ERROR, "could not compute the number of the cluster");
-	memcpy(&worker->cluster_uid, digest, sizeof(uint64));
+	memcpy(&uid, digest, sizeof(uint64));
+	return uid;
+}
+
+void
+proof_take_secret(const Quorum__StoreMeta *meta)
+{
+	worker->cluster_uid = proof_uid(meta);
 }
 
 /*
  * PostgreSQL's functions for hashes would need a transaction, and errors arrive
  * outside of one.
  */
+ProtobufCBinaryData
+proof_sign(ProtobufCBinaryData key, const void *text, size_t len)
+{
+	ProtobufCBinaryData digest = {PROOF_BYTES, palloc(PROOF_BYTES)};
+
+	if (HMAC(EVP_sha256(), key.data, key.len, text, len, digest.data,
+			 NULL) == NULL)
+		elog(ERROR, "could not compute a proof");
+	return digest;
+}
+
 const char *
 proof_make(const char *sqlstate, const PeerHead *head)
 {
 	uint64		sender[] = {head->from, head->from_instance, head->nonce};
 	uint8		text[5 + sizeof(sender)];
-	uint8		digest[SHA256_DIGEST_LENGTH];
-	char	   *proof = palloc0(2 * sizeof(digest) + 1);
-	const ProtobufCBinaryData *secret;
+	char	   *proof = palloc0(2 * PROOF_BYTES + 1);
+	ProtobufCBinaryData digest;
 
 	if (worker->cluster_uid == 0 || worker->store == NULL)
 		return proof;
-	secret = &store_meta(worker->store)->secret;
 	memcpy(text, sqlstate, 5);
 	memcpy(text + 5, sender, sizeof(sender));
-	if (HMAC(EVP_sha256(), secret->data, secret->len, text, sizeof(text),
-			 digest, NULL) == NULL)
-		elog(ERROR, "could not compute a proof");
-	hex_encode((char *) digest, sizeof(digest), proof);
+	digest = proof_sign(store_meta(worker->store)->secret, text, sizeof(text));
+	hex_encode((char *) digest.data, digest.len, proof);
 	return proof;
 }
 

@@ -16,6 +16,15 @@
 #include "member/network/network.h"
 #include "member/links/peer_head.h"
 
+#define PROOF_BYTES				32
+
+/* The number of the cluster with this store; 0 if it has no secret yet */
+extern uint64 proof_uid(const Quorum__StoreMeta *meta);
+
+/* The HMAC of a text, of PROOF_BYTES; palloc'd */
+extern ProtobufCBinaryData proof_sign(ProtobufCBinaryData key, const void *text,
+									  size_t len);
+
 /* Compute the number of the cluster from the secret in the store */
 extern void proof_take_secret(const Quorum__StoreMeta *meta);
 

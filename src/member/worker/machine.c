@@ -34,6 +34,7 @@
 #include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
 #include "member/network/network.h"
+#include "member/lineage/search.h"
 #include "member/links/peers.h"
 #include "member/trust/proof.h"
 #include "member/worker/machine.h"
@@ -120,6 +121,7 @@ begin(MemoryContext context, MemoryContext turn)
 
 	/* links/ */
 	peers_create(&link_callbacks);
+	worker->search = palloc0(sizeof(Search));
 
 	MemoryContextSwitchTo(old);
 	worker_again();
@@ -303,6 +305,7 @@ start_over(void)
 	bool		store_gone = worker->phase == PHASE_STORE_GONE;
 
 	stop_core();
+	search_hang_up();
 	if (store_gone)
 	{
 		released_forget();
@@ -457,6 +460,7 @@ machine_turn(Relation log, Relation tree)
 	else
 	{
 		peers_poll();
+		search_poll();
 		if (worker->next_phase == PHASE_NEW)
 			run_phase(now);
 	}
@@ -475,6 +479,7 @@ machine_locked_out(void)
 	MemoryContext old = begin_turn(now);
 
 	peers_poll();
+	search_hang_up();
 	if (worker->locked_since == 0)
 		worker->locked_since = now;
 	if (!worker->locked_out &&

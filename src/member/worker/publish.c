@@ -16,6 +16,7 @@
 
 #include "member/worker/flush.h"
 #include "member/trust/certificates.h"
+#include "member/lineage/search.h"
 #include "member/links/peers.h"
 #include "member/reports/reach.h"
 #include "member/reports/reports.h"
@@ -51,7 +52,7 @@ publish_peers(bool leading)
 	{
 		peers[i].id = worker->peers[i].id;
 		peers[i].last_heard = worker->peers[i].last_heard;
-		peers[i].contact = reach_contact(&worker->peers[i]);
+		peers[i].contact = search_contact(&worker->peers[i]);
 		peers[i].older = worker->peers[i].version != 0 &&
 			worker->peers[i].version < CLUSTER_VERSION_NEWEST;
 		peers[i].disk_low = worker->peers[i].disk != DISK_FINE;

@@ -19,6 +19,8 @@
 #include "member/leases/lessor.h"
 #include "member/leases/session_keeper.h"
 #include "member/trust/certificates.h"
+#include "member/lineage/search.h"
+#include "member/lineage/supersede.h"
 #include "member/links/peers.h"
 #include "member/reports/reach.h"
 #include "member/reports/staleness.h"
@@ -86,6 +88,7 @@ turn_tick(ClockTime now)
 	}
 	if (worker->phase == PHASE_ASKING)
 		joining_ask();
+	search_tick();
 	if (!phase_takes_part())
 		return;
 	staleness_tick();
@@ -93,7 +96,8 @@ turn_tick(ClockTime now)
 		founding_tick();
 	else
 	{
-		(void) ready_check_core(raft_tick(worker->raft));
+		if (supersede_tick())
+			(void) ready_check_core(raft_tick(worker->raft));
 		reach_tick();
 	}
 	membership_tick();

@@ -32,6 +32,8 @@
 #include "utils/timestamp.h"
 
 #include "address/conninfo.h"
+#include "health/health.h"
+#include "member/state/timeouts.h"
 #include "member/state/initial.h"
 #include "member/trust/peer_role.h"
 #include "member/member.h"
@@ -517,6 +519,65 @@ quorum_rejoin(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(true);
 }
 
+/* join_cluster(conninfo, force) */
+PG_FUNCTION_INFO_V1(quorum_join_cluster);
+Datum
+quorum_join_cluster(PG_FUNCTION_ARGS)
+{
+	char	   *address = sql_arg_conninfo(fcinfo, 0);
+	bool		force = sql_arg_bool(fcinfo, 1);
+	Ruling		ruling = {.reason = RULING_SAFE};
+	Relation	store;
+
+	if (strlen(address) >= MEMBER_ADDRESS_LEN)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("the address must be shorter than %d bytes",
+						MEMBER_ADDRESS_LEN)));
+	proxy_refuse();
+	sql_require_local_write("join_cluster");
+	sql_require_admin();
+	if (!force && (store = member_open_store_if_any()) != NULL)
+	{
+		ruling = health_judge_joining(store, address);
+		relation_close(store, AccessShareLock);
+	}
+	if (ruling.reason != RULING_SAFE)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("member_works"),
+				 errmsg("this member stays in its cluster"),
+				 errdetail_internal("%s", ruling.cause),
+				 errhint("To discard its data all the same, pass force => true.")));
+	member_join_cluster(address);
+	PG_RETURN_BOOL(true);
+}
+
+/* The judge is unsettled only for the first seconds of the member */
+static void
+refuse_if_others_answer(void)
+{
+	Ruling		ruling = {.reason = RULING_UNKNOWN};
+	Relation	store;
+
+	while ((store = member_open_store_if_any()) != NULL)
+	{
+		ruling = health_judge(store, STEP_NEW_CLUSTER, 0);
+		relation_close(store, AccessShareLock);
+		if (ruling.reason != RULING_UNSETTLED)
+			break;
+		pg_usleep(PARK_MS * 1000L);
+		CHECK_FOR_INTERRUPTS();
+	}
+	if (ruling.reason == RULING_OTHERS_ANSWER)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("others_answer"),
+				 errmsg("a new cluster could run beside another one"),
+				 errdetail_internal("%s", ruling.cause),
+				 errhint("See quorum.diagnose().  To go on all the same, call quorum.new_cluster(0, force => true).")));
+}
+
 static bool
 visit_next(const LogEntry *entry, void *arg)
 {
@@ -557,6 +618,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 {
 	int64		skip = PG_NARGS() > 0 ?
 		sql_arg_count(fcinfo, 0, "skip_revisions") : 0;
+	bool		force = PG_NARGS() > 1 && sql_arg_bool(fcinfo, 1);
 
 	if (skip > MAX_SKIP_REVISIONS)
 		ereport(ERROR,
@@ -568,6 +630,8 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	sql_require_admin();
 	refuse_with_leader("Only a member that is quarantined or has no leader can found a new cluster.");
 	refuse_if_damaged();
+	if (!force)
+		refuse_if_others_answer();
 	member_new_cluster(skip);
 	PG_RETURN_BOOL(true);
 }

@@ -54,8 +54,8 @@ arg_name(FunctionCallInfo fcinfo, int argno)
 }
 
 /* The address of a member; ERROR 22023 if it is NULL or not a valid address */
-static char *
-arg_conninfo(FunctionCallInfo fcinfo, int argno)
+char *
+sql_arg_conninfo(FunctionCallInfo fcinfo, int argno)
 {
 	char	   *conninfo;
 	char	   *option;
@@ -130,7 +130,7 @@ SQL_FUNCTION_WITH_SECRET(quorum_member_add, "SELECT quorum.member_add(...)")
 	sql_require_writable("member_add");
 	request.kind = QUORUM__MEMBER_REQUEST__KIND__ADD;
 	request.name = arg_name(fcinfo, 0);
-	request.conninfo = arg_conninfo(fcinfo, 1);
+	request.conninfo = sql_arg_conninfo(fcinfo, 1);
 	request.learner = sql_arg_bool(fcinfo, 2);
 	PG_RETURN_INT64((int64) change(&request));
 }
@@ -154,7 +154,7 @@ change_member(FunctionCallInfo fcinfo, TargetForm form, const char *function,
 	request.kind = kind;
 	arg_target(fcinfo, 0, form, &request);
 	if (kind == QUORUM__MEMBER_REQUEST__KIND__UPDATE)
-		request.conninfo = arg_conninfo(fcinfo, argno++);
+		request.conninfo = sql_arg_conninfo(fcinfo, argno++);
 	request.force = arg_force(fcinfo, argno);
 	(void) change(&request);
 	PG_RETURN_BOOL(true);

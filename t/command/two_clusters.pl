@@ -1,0 +1,65 @@
+# A recovery by mistake, and the commands that make one cluster of the two again.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/two_clusters.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
+use Hosts;
+use HostServers 'pg_ctl';
+use List::Util 'all';
+use Psql;
+use Test::More;
+
+Psql::keep_all_sessions();
+
+my $bed = Hosts->new;
+my (undef, $bin) = Hosts::Member::folders();
+my @hosts = my ($n1, $n2, $n3) = map { $bed->add("n$_") } 1 .. 3;
+
+# Programs at another place than Debian's are started without its tools, which is quicker.
+$_->must("ln -s $bin /srv/bin") for @hosts;
+$bed->cluster(3, qw(--bin /srv/bin));
+
+sub command { my ($host, $line) = @_; return join(': ', $host->run("$line --yes")) }
+sub result { my ($host, $sql) = @_; return $bed->wait_until($sql, sub { $host->try_sql($sql) }) }
+sub of { my ($host) = @_; return sub { $host->try_sql('SELECT quorum.diagnose()') } }
+
+$bed->isolate($n3);
+result($n1, "SELECT quorum.put('k', 'old')");
+result($n3, 'SELECT quorum.new_cluster()');
+result($n3, "SELECT quorum.put('k', 'new')");
+$bed->heal;
+my $advice = causes('two-clusters', of($n3));
+like(command($n1, $advice->{command}), qr/\A1: .*in the one that stays.*on the machine of n3/s, 'on the wrong machine, the advice names the right one');
+
+# The operator prefers the other cluster.
+my $over = 'pg_quorum rejoin ' . $n3->address;
+like(join(': ', $n1->run($over)), qr/\A1: .*will be given up.*\(n1, n2\).*will be lost.*Add --yes/s, '"rejoin" says what goes, and asks');
+my $output = command($n1, $over);
+my ($copy) = $output =~ /\A0: .*A copy is kept in "(.*?)".*has joined/s or diag($output);
+like($n1->read_file($copy), qr/old/, 'it keeps a copy');
+is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named') for @hosts;
+ok($bed->wait_until('health', sub { all { (of($_)->() // '"critical"') !~ /"(?:critical|warning|learner)"/ } @hosts }), 'the findings end');
+
+# n2 never hears of its removal, and n3 is lost.
+pg_ctl($n2, 'stop');
+result($n1, "SELECT quorum.member_remove('n2')");
+pg_ctl($n3, 'stop');
+like(command($n2, 'pg_quorum recover'), qr/\A1: .*was removed/s, 'a removed member recovers nothing');
+like(command($n1, 'pg_quorum recover --force'), qr/\A0: .*n2 was removed, and stays out.*voters are: n1\./s, 'and stays out of a recovery');
+
+if ($ENV{PGQ_SOAK})
+{
+	my $stranger = $bed->add('stranger');
+	$stranger->create;
+	like(command($n1, 'pg_quorum rejoin ' . $stranger->address), qr/\A1: .*belongs to another cluster/s, 'the address of a stranger is no success');
+}
+like(command($n1, $over), qr/\A1: .*cannot tell whether/s, 'an address without an answer is no success');
+
+done_testing();
