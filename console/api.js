@@ -6,7 +6,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @typedef {import('./bytes.js').Bytes} Bytes
  * @typedef {import('./bytes.js').Range} Range
  * @typedef {{key: Bytes, value: Bytes, created: bigint, modified: bigint, version: bigint, lease: bigint}} Pair
- * @typedef {{deleted: boolean, pair: Pair}} Change
+ * @typedef {{deleted: boolean, pair: Pair, seen: Date, isPast: boolean}} Change `isPast`: it is older than its watch
  * @typedef {{range: Range, read: boolean, write: boolean}} Permission
  * @typedef {{revision?: string}} Header
  * @typedef {Partial<Record<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease', string>>} WirePair
@@ -34,6 +34,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @property {string} sentence
  * @property {boolean | null} works
  * @property {number | null} survives
+ * @property {string | null} cluster
  * @property {string | null} member
  * @property {string | null} leader
  * @property {number | string | null} revision
@@ -172,6 +173,16 @@ export async function swap(key, old, value) {
   return succeeded;
 }
 
+/** Deletes the key of a lock, if it still has this token. @param {Bytes} key @param {bigint} token */
+export async function release(key, token) {
+  /** @type {{succeeded?: boolean}} */
+  const { succeeded = false } = await call('kv/txn', {
+    compare: [{ key: btoa(key), target: 'CREATE', result: 'EQUAL', create_revision: token }],
+    success: [{ request_delete_range: { key: btoa(key) } }],
+  });
+  return succeeded;
+}
+
 /** @param {Response} response */
 async function* lines(response) {
   const reader = (response.body ?? unreachable()).pipeThrough(new TextDecoderStream()).getReader();
@@ -195,6 +206,7 @@ export async function* watch(keys, start, signal) {
   const response = await post('watch', { create_request: { ...toWire(keys), start_revision: start } }, signal);
   /** @type {Change[]} */
   let changes = [];
+  let began = 0n;
   for await (const line of lines(response)) {
     /**
      * @type {{error?: {message: string}, result: {header: Header, canceled?: boolean, cancel_reason?: string,
@@ -207,7 +219,11 @@ export async function* watch(keys, start, signal) {
       return;
     }
     if (result.canceled) throw refusal(result.cancel_reason ?? 'the watch has ended');
-    changes = changes.concat((result.events ?? []).map(({ type, kv }) => ({ deleted: type === 'DELETE', pair: toPair(kv) })));
+    began ||= BigInt(result.header.revision ?? 0);
+    for (const { type, kv } of result.events ?? []) {
+      const pair = toPair(kv);
+      changes.push({ deleted: type === 'DELETE', pair, seen: new Date(), isPast: pair.modified <= began });
+    }
     if (result.fragment) continue;
     const last = changes.at(-1);
     yield { changes, next: last ? last.pair.modified + 1n : start || BigInt(result.header.revision ?? 0) + 1n };
@@ -257,6 +273,13 @@ async function names(path, list, request = {}) {
 
 export const users = () => names('auth/user/list', 'users');
 export const roles = () => names('auth/role/list', 'roles');
+
+/** The roles of PostgreSQL that all members have. */
+export async function logins() {
+  /** @type {{logins: {name: string, privileges: string, method: string}[]}} */
+  const answer = await call('pg_quorum/logins');
+  return answer.logins;
+}
 
 /** @param {string} name */
 export const rolesOf = name => names('auth/user/get', 'roles', { name });

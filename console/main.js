@@ -37,7 +37,7 @@ let consoles = [];
 function clear(title) {
   shown.abort();
   shown = new AbortController();
-  document.title = `${title} · ${state.diagnosis?.member ?? location.host} · pg_quorum`;
+  document.title = `${title} · ${state.diagnosis?.member ?? location.host} · ${state.diagnosis?.cluster ?? 'pg_quorum'}`;
   const root = h('div');
   fill(part('main'), h('h1', {}, title), root);
   return root;
@@ -76,7 +76,11 @@ function showBanner() {
 
 function showWho() {
   const user = api.userName();
+  const cluster = state.diagnosis?.cluster ?? null;
+  // Nobody reads an id each time, but everybody notices another colour.
+  part('header').style.borderTopColor = cluster === null ? '' : `hsl(${BigInt(`0x${cluster}`) % 360n} 65% 50%)`;
   patch(part('#who'),
+    cluster !== null && h('span', {}, 'cluster ', h('strong', {}, cluster)),
     h('span', {}, 'on ', h('strong', {}, name(state.diagnosis?.member ?? location.host))),
     badge(state.edit ? 'editing on' : 'read only'),
     user !== null && h('span', {}, name(user)),

@@ -14,11 +14,15 @@ const FIRST_BYTES = 32 * 1024;
 const MAX_INDENT = 40;
 
 /** @param {string} text */
-function isJson(text) {
+export const looksLikeJson = text => /^\s*[{[]/.test(text);
+
+/** Why a text is not JSON; null if it is. @param {string} text */
+export function jsonProblem(text) {
   try {
-    return typeof JSON.parse(text) === 'object';
-  } catch {
-    return false;
+    JSON.parse(text);
+    return null;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
   }
 }
 
@@ -26,7 +30,7 @@ function isJson(text) {
 export function formsOf(value) {
   const text = toText(value);
   if (text === null || text.includes('\0')) return ['Hex', 'Text'];
-  return isJson(text) ? ['JSON', 'Text', 'Hex'] : ['Text', 'Hex'];
+  return looksLikeJson(text) && jsonProblem(text) === null ? ['JSON', 'Text', 'Hex'] : ['Text', 'Hex'];
 }
 
 /** Changes only white space: JSON.stringify() would round long numbers, and drop repeated names. @param {Bytes} json */

@@ -1,4 +1,4 @@
-// The view "Access": users, roles, and the ranges of keys that these may use.
+// The view "Access": users, roles, the ranges of keys that these may use, and who can log in to PostgreSQL.
 
 import * as api from '../api.js';
 import { NO_END, keyRange, prefixRange } from '../bytes.js';
@@ -29,6 +29,7 @@ async function read() {
   const users = await Promise.all((everybody ?? [self ?? '']).map(async user => ({ user, roles: await api.rolesOf(user) })));
   const roleNames = everybody === null ? users.flatMap(({ roles }) => roles) : await api.roles();
   const roles = await Promise.all(roleNames.map(async role => ({ role, permissions: await api.permissionsOf(role) })));
+  const logins = everybody === null ? null : await api.logins();
 
   return [
     !enabled && h('p', { class: 'notice' }, 'Authentication is off: every client of this port can read and change all keys.'),
@@ -41,6 +42,8 @@ async function read() {
         permissions.length === 0 ? 'none' : h('ul', { class: 'permissions' }, ...permissions.map(line)),
         badges(users.filter(user => user.roles.includes(role)).map(({ user }) => user)),
       ]))),
+    logins !== null && card('PostgreSQL roles', logins.length === 0 ? note('"pg_quorum role" has made none.')
+      : table(['Role', 'Privileges', 'Logs in with'], logins.map(login => [h('strong', {}, name(login.name)), badge(login.privileges), login.method]))),
   ];
 }
 

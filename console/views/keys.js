@@ -6,6 +6,7 @@ import { state } from '../state.js';
 import { entries } from '../tree.js';
 import { editor } from './editor.js';
 import { showDetails } from './key.js';
+import { matches } from './search.js';
 
 /**
  * @typedef {import('../bytes.js').Bytes} Bytes
@@ -43,7 +44,7 @@ function listing(tree, prefix, cut) {
       ahead = next;
       const more = h('li', {}, button('Show more', () => { more.remove(); void addPage(); }));
       if (!next.done) list.append(more);
-      else if (list.childElementCount === 0) list.append(h('li', {}, note('No keys.')));
+      else if (list.childElementCount === 0) list.append(h('li', {}, note(prefix === '' ? 'No keys.' : 'No keys begin with this.')));
       else if (list.childElementCount === 1) list.querySelector('details')?.setAttribute('open', '');
     } catch (error) {
       list.append(h('li', {}, failure(error)));
@@ -102,7 +103,8 @@ export function keysView(root, parameters, signal) {
   function showTree() {
     const [first] = state.readable;
     const all = first?.start === '' && first.end === prefixRange('').end;
-    fill(left, !all && note('Only the keys that your user may read.'), listing(tree, parseKey(asked.prefix), 0));
+    fill(left, !all && note('Only the keys that your user may read.'), listing(tree, parseKey(asked.prefix), 0),
+      asked.prefix !== '' && matches(tree, parseKey(asked.prefix)));
   }
 
   /** @param {Bytes} key */
@@ -143,7 +145,7 @@ export function keysView(root, parameters, signal) {
   left.addEventListener('keydown', event => { if (!event.altKey && moveInTree(event)) event.preventDefault(); });
   root.className = 'stack';
   fill(root,
-    form('toolbar', apply, field('Prefix', prefix), field('As of revision', revision), h('button', {}, 'Show'),
+    form('toolbar', apply, field('Prefix, or part of a name', prefix), field('As of revision', revision), h('button', {}, 'Show'),
       state.edit && state.writable.length > 0 && tree.revision === 0n && button('New key', create, 'primary')),
     tree.revision > 0n && h('p', { class: 'notice' }, `This is the store as of revision ${tree.revision}. `,
       h('a', { href: address('keys', { prefix: asked.prefix, key: showKey(tree.chosen) }) }, 'Show the latest')),

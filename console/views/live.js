@@ -6,19 +6,21 @@
 import * as api from '../api.js';
 import { parseKey, prefixRange, showKey, showValue } from '../bytes.js';
 import { address, badge, button, failure, field, fill, form, h, input, keyLink, row, tableOf } from '../dom.js';
-import { count, plural, size } from '../format.js';
+import { clock, count, plural, size } from '../format.js';
 import { repeat, state } from '../state.js';
 import { beginning } from '../value.js';
 
-const HEADINGS = ['Revision', 'Event', 'Key', 'Value'];
+const HEADINGS = ['Time', 'Revision', 'Event', 'Key', 'Value'];
 const MAX_ROWS = 500;
 const VALUE_BYTES = 160;
 const RETRY_MS = 1000;
 const DRAW_MS = 100;
 
 /** @param {api.Change} change */
-function rowOf({ deleted, pair: { key, value, modified } }) {
+function rowOf({ deleted, seen, isPast, pair: { key, value, modified } }) {
   return row(HEADINGS, [
+    // The store keeps no times.
+    h('span', { class: isPast && 'note' }, isPast && 'before ', clock(seen)),
     String(modified),
     badge(deleted ? 'delete' : 'put', deleted ? 'critical' : 'good'),
     keyLink(key, String(deleted ? modified - 1n : modified)),

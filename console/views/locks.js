@@ -7,8 +7,9 @@ import * as api from '../api.js';
 import { intersect, parseKey, prefixRange, showValue, toText } from '../bytes.js';
 import { address, card, failure, field, fill, form, h, input, keyLink, keyName, note, patch, svg, table } from '../dom.js';
 import { count, duration, lease, plural } from '../format.js';
-import { hasQuorum, repeat, state } from '../state.js';
+import { hasQuorum, mayEdit, repeat, state } from '../state.js';
 import { beginning, name } from '../value.js';
+import { releaser } from './editor.js';
 
 /**
  * @typedef {{left: number, granted: number}} Time
@@ -89,6 +90,9 @@ function timeLeft(time) {
 const some = (first, all) =>
   all === 0 ? 'none' : h('ul', {}, ...first.map(item => h('li', {}, item)), all > first.length && h('li', { class: 'note' }, `and ${count(all - first.length)} more`));
 
+/** It has no listener, which patch() would keep for the next holder. @param {api.Pair} holder */
+const releaseButton = ({ key, created }) => mayEdit(key) && h('button', { type: 'button', 'data-key': btoa(key), 'data-token': String(created) }, 'Release');
+
 /** @param {api.Bytes} prefix */
 async function read(prefix) {
   const asked = prefix === '' && hasQuorum() ? await askLeader().catch(nullIfDenied) : null;
@@ -105,10 +109,11 @@ async function read(prefix) {
   return [
     h('div', { class: 'notices' }, remark !== null && h('p', { class: 'notice' }, remark),
       !hasQuorum() && h('p', { class: 'notice' }, 'Only a leader knows the time left. Without one, no lease expires.')),
-    card('Locks', locks.length === 0 ? note('No lock is held.') : table(['Lock', 'Holder', 'Token', 'Waiters', 'Time left'],
+    card('Locks', locks.length === 0 ? note('No lock is held.') : table(['Lock', 'Holder', 'Token', 'Waiters', 'Time left', ''],
       locks.map(({ lock, holder, first, waiters }) => holder === undefined
-        ? [keyName(lock), '–', '–', `${count(waiters)} or more`, '–']
-        : [keyName(lock), contender(holder), String(holder.created), some(first.map(contender), waiters), timeLeft(times.get(holder.lease))])),
+        ? [keyName(lock), '–', '–', `${count(waiters)} or more`, '–', null]
+        : [keyName(lock), contender(holder), String(holder.created), some(first.map(contender), waiters), timeLeft(times.get(holder.lease)),
+          releaseButton(holder)])),
     cut(names.length, 'lock')),
     card('Leases', ids.length === 0 ? note('There are no leases.') : table(['Lease', 'Keys', 'Time left'], ids.map(id => {
       const owned = keys.get(id) ?? [];
@@ -122,9 +127,16 @@ export function locksView(root, parameters, signal) {
   const asked = parameters.get('prefix') ?? '';
   const prefix = input({ value: asked, placeholder: 'all locks and leases' });
   const body = h('div', { class: 'stack', 'aria-busy': 'true' });
+  const question = h('div', { class: 'notices' });
+  body.addEventListener('click', ({ target }) => {
+    const { key, token } = target instanceof HTMLElement ? target.dataset : {};
+    if (key === undefined || token === undefined) return;
+    fill(question, h('div', { class: 'card' }, releaser(atob(key), BigInt(token), () => fill(question))));
+    question.querySelector('button')?.focus();
+  });
   root.className = 'stack';
   fill(root, form('toolbar', () => { location.hash = address('locks', { prefix: prefix.value }); },
-    field('Prefix', prefix), h('button', {}, 'Show')), body);
+    field('Prefix', prefix), h('button', {}, 'Show')), question, body);
   void repeat(REFRESH_MS, signal, async () => {
     patch(body, ...await read(parseKey(asked)).catch(error => [failure(error)]));
     body.removeAttribute('aria-busy');

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * diagnose.c
- *	  The diagnosis of src/health, which is no part of etcd's API.
+ *	  What the console shows besides etcd's API: the diagnosis and the logins.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,12 +13,25 @@
 #include "postgres.h"
 
 #include "mb/pg_wchar.h"
+#include "utils/json.h"
 
 #include "diagnosis.pb-c.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/services/services.h"
 #include "health/health.h"
+#include "member/upkeep/logins.h"
+#include "settings/settings.h"
+#include "store/policy.h"
+
+static void
+reply_json(Call *call, char *json)
+{
+	Quorum__Document document = QUORUM__DOCUMENT__INIT;
+
+	document.json = json;
+	call_reply(call, &document.base);
+}
 
 /*
  * Each user may know what Status, MemberList and the metrics show.  Findings
@@ -29,7 +42,6 @@
 static void
 diagnose_message(Call *call, const ProtobufCMessage *message)
 {
-	Quorum__Document document = QUORUM__DOCUMENT__INIT;
 	Relation	store = call_store();
 	StoreError	error = store != NULL ? caller_require_user(call) : STORE_OK;
 	char	   *json;
@@ -41,8 +53,37 @@ diagnose_message(Call *call, const ProtobufCMessage *message)
 	}
 	json = health_diagnose(store, store != NULL &&
 						   caller_require_admin(call) == STORE_OK);
-	document.json = pg_server_to_any(json, (int) strlen(json), PG_UTF8);
-	call_reply(call, &document.base);
+	reply_json(call, pg_server_to_any(json, (int) strlen(json), PG_UTF8));
+}
+
+/* The rows of quorum.logins(), for a user of the console who is root */
+static void
+logins_message(Call *call, const ProtobufCMessage *message)
+{
+	StoreError	error = setting_console == CONSOLE_OFF ?
+		STORE_PERMISSION_DENIED : caller_require_admin(call);
+	StringInfoData rows;
+	ListCell   *cell;
+
+	if (error != STORE_OK)
+	{
+		errors_finish(call, error);
+		return;
+	}
+	initStringInfo(&rows);
+	foreach(cell, policy_read_logins(call_store()))
+	{
+		const Quorum__Login *login = lfirst(cell);
+
+		if (login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED)
+			continue;
+		appendStringInfo(&rows, "%s{\"name\":", rows.len > 0 ? "," : "");
+		escape_json(&rows, login->name);
+		appendStringInfo(&rows, ",\"privileges\":\"%s\",\"method\":\"%s\"}",
+						 logins_privileges_name(login->privileges),
+						 login->verifier[0] ? "password" : "certificate");
+	}
+	reply_json(call, psprintf("{\"logins\":[%s]}", rows.data));
 }
 
 const Method diagnose_methods[] = {
@@ -53,6 +94,13 @@ const Method diagnose_methods[] = {
 		.response = &quorum__document__descriptor,
 		.message = diagnose_message,
 		.without_store = true
+	},
+	{
+		.path = "/quorum.Health/Logins",
+		.json_paths = {"/pg_quorum/logins"},
+		.request = &quorum__logins_request__descriptor,
+		.response = &quorum__document__descriptor,
+		.message = logins_message
 	},
 	{.path = NULL}
 };

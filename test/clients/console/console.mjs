@@ -84,6 +84,18 @@ await test('Cluster has the diagnosis, the members and the leaders', async () =>
   await page.locator('.lanes rect').first().waitFor({ state: 'attached' });
 });
 
+await test('each member names the cluster, and has its colour', async () => {
+  const { cluster } = await diagnose(0);
+  const colours = new Set();
+  for (const member of [1, 0]) {
+    await open('cluster', member);
+    await see(cluster, 'header');
+    assert.ok((await page.title()).includes(cluster));
+    colours.add(await page.locator('header').evaluate(header => header.style.borderTopColor));
+  }
+  assert.match([...colours].join(), /^\w+\([^)]+\)$/);
+});
+
 await test('the plots follow the load', async () => {
   for (const plot of ['Commits', 'Key requests', 'Request latency', 'Log flush latency']) {
     await until(async () => {
@@ -109,6 +121,18 @@ await test('the tree skips the keys within folders, and has pages', async () => 
   await settles(async () => (await names()).length, 100);
   await press('Show more');
   await settles(names, Array.from({ length: 200 }, (_, i) => `many/b/${String(3 * i + 1).padStart(4, '0')}`));
+});
+
+await test('a part of a name finds a key', async () => {
+  await page.getByLabel('part of a name').fill('CheckOut');
+  await press('Show');
+  await settles(names, ['config/shop/checkout']);
+  await page.locator('.matches a').click();
+  await see('currency');
+  await open('keys?prefix=/c/1');
+  await settles(async () => (await names()).length, 100);
+  await press('Search further');
+  await settles(names, Array.from({ length: 167 }, (_, i) => `many/c/${1001 + 3 * i}`));
 });
 
 await test('the keyboard reaches a value', async () => {
@@ -207,6 +231,17 @@ await test('an edit keeps the lease, and does not replace a change that it has n
   assert.equal((await client.get(key)).lease, lease);
 });
 
+await test('the editor warns while JSON is not valid', async () => {
+  await openKey('odd/json');
+  await press('Edit');
+  await page.getByLabel('Value').fill('{"id": 1,}');
+  await see('not valid JSON');
+  await page.getByLabel('Value').fill('{"id": 1}');
+  await page.getByText('not valid JSON').waitFor({ state: 'detached' });
+  await page.getByLabel('Value').fill('"id": 1}');
+  await submit('Save anyway', () => settles(async () => String((await client.get('odd/json')).value), '"id": 1}'));
+});
+
 await test('a key is created in hex, not twice, and deleted', async () => {
   const create = async digits => {
     await press('New key');
@@ -234,12 +269,15 @@ await test('a member that only reads offers no editing', async () => {
   await settles(shownValue, '1');
   await see('read only');
   assert.equal(await page.getByRole('button', { name: /Edit|Delete|New key/ }).count(), 0);
+  await open('locks', 2);
+  await see('scheduler-1');
+  assert.equal(await page.getByRole('button', { name: 'Release' }).count(), 0);
 });
 
 // ---------- Live ----------
 
 // A put that was repeated after an election is there twice.
-const events = async () => [...new Set(await page.locator('.events td:nth-child(3)').allInnerTexts())].reverse();
+const events = async () => [...new Set(await page.locator('.events td:nth-child(4)').allInnerTexts())].reverse();
 
 await test('Live loses nothing in a pause', async () => {
   await open('live?prefix=live/');
@@ -254,6 +292,12 @@ await test('Live loses nothing in a pause', async () => {
   await client.call('kv/deleterange', { key: base64('live/1') });
   await see('delete', '.events');
   await settles(async () => (await events()).sort(), ['live/1', 'live/2', 'live/3']);
+});
+
+await test('Live has times, and makes up none for the pause', async () => {
+  const timeOf = text => page.locator('.events tr', { hasText: text }).locator('td').first().innerText();
+  assert.match(await timeOf(MARKUP), /^\d.*:\d\d:\d\d$/);
+  assert.match(await timeOf('live/2'), /^before \d/);
 });
 
 await test('what a compaction has removed is said to be missing', async () => {
@@ -272,7 +316,7 @@ await test('what a compaction has removed is said to be missing', async () => {
 
 // ---------- Locks and leases, Access ----------
 
-const lockRow = async name => (await region('Locks').locator('tr', { hasText: name }).locator('td').allInnerTexts()).slice(1);
+const lockRow = async name => (await region('Locks').locator('tr', { hasText: name }).locator('td').allInnerTexts()).slice(1, 5);
 
 await test('locks have holder, token, waiters and time left', async () => {
   await open('locks');
@@ -285,6 +329,20 @@ await test('locks have holder, token, waiters and time left', async () => {
   await settles(async () => (await lockRow('nightly-export'))[0], 'worker-1');
 });
 
+await test('a lock is released, but not taken from the next holder', async () => {
+  const holder = async () => (await lockRow('stuck'))[0];
+  const choose = () => region('Locks').locator('tr', { hasText: 'stuck' }).getByRole('button', { name: 'Release' }).click();
+  for (const n of [1, 2, 3]) await client.enqueue('locks/stuck', String(n), 3600, `job-${n}`);
+  await settles(holder, 'job-1');
+  await choose();
+  await client.call('kv/deleterange', { key: base64('locks/stuck/1') });
+  await settles(holder, 'job-2');
+  await submit('Release the lock', () => see('Not released'));
+  assert.ok(await client.get('locks/stuck/2'));
+  await choose();
+  await submit('Release the lock', () => settles(holder, 'job-3'));
+});
+
 await test('Access has users, roles and ranges', async () => {
   await client.addUsers();
   await client.call('auth/role/add', { name: MARKUP });
@@ -292,6 +350,7 @@ await test('Access has users, roles and ranges', async () => {
   await see('Authentication is off');
   await see(MARKUP);
   assert.match(await region('Roles').locator('tr', { hasText: 'shop-config' }).innerText(), /read, write keys that begin with config\/shop\/\s+shop/);
+  assert.deepEqual(await region('PostgreSQL roles').locator('td').allInnerTexts(), ['billing', 'reader', 'certificate']);
 });
 
 await test('no view is wider than a telephone, and the dark theme is dark', async () => {
@@ -384,6 +443,7 @@ await test('a user with few rights sees and edits only what it may', async () =>
   await open('access');
   await see('your own user');
   await settles(() => page.locator('td:first-child').allInnerTexts(), ['shop', 'discovery', 'shop-config']);
+  assert.equal(await page.evaluate(() => import('./api.js').then(api => api.logins()).catch(error => error.kind)), 'denied');
 });
 
 // ---------- a lost majority ----------
