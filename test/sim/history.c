@@ -300,7 +300,7 @@ history_look(void)
 	int64		compacted;
 	bool		other;
 
-	if (sim.checking || !store_is_formatted(SIM_TREE))
+	if (sim.administered || sim.checking || !store_is_formatted(SIM_TREE))
 		return;
 	sim.checking = true;
 	old = MemoryContextSwitchTo(scratch);

@@ -36,7 +36,7 @@
 #define RUN_MAX_SECONDS		60
 
 /* One of so many seeds is run twice */
-#define REPEAT_EVERY		16
+#define REPEAT_EVERY		17
 
 PG_MODULE_MAGIC;
 
@@ -151,8 +151,11 @@ simulate(PG_FUNCTION_ARGS)
 	printf("\n");
 	for (uint64 seed = first; seed <= last && !(stop && failed > 0); seed++)
 	{
-		bool		ok = run_in_child(seed, tracing);
+		bool		ok;
 
+		if (strstr(options, "--administered") != NULL && !IS_ADMINISTERED(seed))
+			continue;
+		ok = run_in_child(seed, tracing);
 		runs++;
 		simulated += report->duration;
 		if (strstr(options, "--hashes") != NULL)

@@ -261,6 +261,7 @@ ask(Quorum__MemberRequest__Kind kind, SimServer *server, uint64 id)
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
 
 	request.kind = kind;
+	request.user = "root";
 	request.id = id;
 	request.name = server->name;
 	request.conninfo = psprintf("host=%s port=%d", server->name,

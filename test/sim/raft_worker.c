@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "disk.h"
+#include "ledger.h"
 #include "member/worker/leave.h"
 #include "member/worker/machine.h"
 #include "member/shmem/shutdown.h"
@@ -181,6 +182,7 @@ run_turn(void)
 	sim.checking = true;
 	check_leader();
 	check_applied();
+	ledger_look();
 	sim.checking = false;
 	if (sim.steps == steps && !wants_turn() && sim_one_in(probe_one_in))
 		probe_for_lost_wakeup();

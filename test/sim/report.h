@@ -34,6 +34,8 @@ typedef struct Report
 
 extern Report *report;
 
+#define IS_ADMINISTERED(seed)	((seed) % 4 == 3)
+
 /* One run, in a process of its own (run.c) */
 extern void sim_run(uint64 seed, bool tracing);
 

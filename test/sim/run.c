@@ -16,6 +16,7 @@
 
 #include "disk.h"
 #include "faults.h"
+#include "ledger.h"
 #include "network.h"
 #include "operator.h"
 #include "report.h"
@@ -28,7 +29,7 @@
 
 static const Workload *const all_workloads[] = {
 	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
-	&watch_workload
+	&watch_workload, &command_workload, &import_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];
@@ -98,7 +99,8 @@ missing_progress(void)
 			continue;
 		sim_enter(server);
 		if (server->worker == NULL ||
-			member_published_revision() != history_revision())
+			!(sim.administered ? ledger_is_current() :
+			  member_published_revision() == history_revision()))
 			missing = psprintf("%s does not catch up", server->name);
 		sim_enter(NULL);
 	}
@@ -122,7 +124,8 @@ check_stores(void)
 		if (!sim.servers[i].in_service)
 			continue;
 		sim_enter(&sim.servers[i]);
-		sim_check(history_check_read(0, history_revision()) != 0,
+		sim_check(sim.administered ||
+				  history_check_read(0, history_revision()) != 0,
 				  "the store cannot be read");
 		storage_check(SIM_TREE, STORAGE_TREE, report_damage, NULL);
 		storage_check(SIM_LOG, STORAGE_LOG, report_damage, NULL);
@@ -167,13 +170,15 @@ sim_run(uint64 seed, bool tracing)
 	{
 		sim_seed_random(seed);
 		sim.calm = seed % 8 == 4;
+		sim.administered = IS_ADMINISTERED(seed);
 		choose_settings();
 		sim_scheduler_begin();
 		history_begin();
 		servers_begin();
 		raft_worker_begin();
 		for (size_t i = 0; i < lengthof(all_workloads); i++)
-			if (all_workloads[i]->begin())
+			if (all_workloads[i]->administers == sim.administered &&
+				all_workloads[i]->begin())
 				workloads[nworkloads++] = all_workloads[i];
 		network_begin();
 		faults_begin();

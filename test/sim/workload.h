@@ -21,6 +21,9 @@
  */
 typedef struct Workload
 {
+	/* For the runs with sim.administered, or for the others? */
+	bool		administers;
+
 	/* Choose its options; returns false if the run leaves it out */
 	bool		(*begin) (void);
 
@@ -45,6 +48,8 @@ extern const Workload bulk_workload;
 extern const Workload lease_workload;
 extern const Workload lock_workload;
 extern const Workload watch_workload;
+extern const Workload command_workload;
+extern const Workload import_workload;
 
 /* The same for all workloads of the run (run.c) */
 extern void workloads_start(SimServer *server);
