@@ -58,6 +58,7 @@ typedef struct Debt
 typedef struct Cluster
 {
 	uint64		id;
+	struct Cluster *parent;
 	List	   *entries;		/* by index */
 	Debt		debt;
 } Cluster;
@@ -214,6 +215,7 @@ own_cluster(uint64 applied)
 	old = MemoryContextSwitchTo(sim.memory);
 	cluster = palloc0(sizeof(Cluster));
 	cluster->id = worker->meta.cluster_id;
+	cluster->parent = own->cluster;
 	if (own->cluster != NULL)
 	{
 		sim_count("clusters recovered");
@@ -225,6 +227,22 @@ own_cluster(uint64 applied)
 	clusters = lappend(clusters, cluster);
 	MemoryContextSwitchTo(old);
 	return own->cluster = cluster;
+}
+
+bool
+ledger_descends(uint64 id, uint64 ancestor)
+{
+	ListCell   *cell;
+
+	foreach(cell, clusters)
+	{
+		const Cluster *cluster = lfirst(cell);
+
+		for (const Cluster *c = cluster->parent; c != NULL; c = c->parent)
+			if (c->id == ancestor && (id == 0 || cluster->id == id))
+				return true;
+	}
+	return false;
 }
 
 void

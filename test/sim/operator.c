@@ -24,6 +24,7 @@
 #include "disk.h"
 #include "member/membership/change.h"
 #include "operator.h"
+#include "recovery.h"
 #include "server.h"
 #include "settings/settings.h"
 #include "store/read/meta.h"
@@ -270,6 +271,21 @@ ask(Quorum__MemberRequest__Kind kind, SimServer *server, uint64 id)
 	(void) visit_any(ask_leader, &request);
 }
 
+bool
+operator_add(SimServer *via, SimServer *server)
+{
+	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
+	Listing		listing = {0};
+
+	request.user = "root";
+	request.name = server->name;
+	request.conninfo = psprintf("host=%s", server->name);
+	(void) client_visit(via, ask_leader, &request);
+	added = 0;					/* it may be in another cluster by now */
+	return client_visit(via, list_members, &listing) &&
+		listing.records[server->number].id != 0;
+}
+
 static void
 rejoin(void *arg)
 {
@@ -408,7 +424,8 @@ operator_begin(void)
 		configure(&sim.servers[i], CLUSTER_NEW);
 		sim_server_start(&sim.servers[i]);
 	}
-	(void) sim_spawn(NULL, "operator", operator_main, NULL);
+	(void) sim_spawn(NULL, "operator",
+					 sim.recovers ? recovery_main : operator_main, &settled);
 }
 
 bool

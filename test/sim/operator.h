@@ -24,6 +24,9 @@ extern void operator_begin(void);
  */
 extern bool operator_allows_loss(SimServer *server);
 
+/* Add a server to the cluster of another.  True: it has a place there now. */
+extern bool operator_add(SimServer *via, SimServer *server);
+
 /* In a raft worker: no copy and no member with lost data takes part */
 extern void operator_check_member(void);
 

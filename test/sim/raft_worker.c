@@ -180,8 +180,12 @@ run_turn(void)
 	if (worker->raft == NULL)
 		return;
 	sim.checking = true;
-	check_leader();
-	check_applied();
+	/* each cluster has its own terms */
+	if (!sim.recovers)
+	{
+		check_leader();
+		check_applied();
+	}
 	ledger_look();
 	sim.checking = false;
 	if (sim.steps == steps && !wants_turn() && sim_one_in(probe_one_in))

@@ -145,7 +145,7 @@ direct_run(void *arg)
 	faults_heal();
 	network_heal();
 
-	deadline = sim.now + PROGRESS_WITHIN;
+	deadline = sim.now + PROGRESS_WITHIN * (sim.recovers ? 2 : 1);
 	while ((missing = missing_progress()) != NULL)
 	{
 		sim_check(sim.now < deadline, "no progress: %s", missing);
@@ -171,6 +171,7 @@ sim_run(uint64 seed, bool tracing)
 		sim_seed_random(seed);
 		sim.calm = seed % 8 == 4;
 		sim.administered = IS_ADMINISTERED(seed);
+		sim.recovers = sim.administered && seed % 8 == 7;
 		choose_settings();
 		sim_scheduler_begin();
 		history_begin();

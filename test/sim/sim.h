@@ -66,7 +66,8 @@ typedef struct Sim
 	uint64		steps;			/* events so far */
 	bool		calm;			/* a run with long applies or planned restarts,
 								 * and no other faults */
-	bool		administered;	/* a run with users, imports and recoveries */
+	bool		administered;	/* a run with users, imports and all the rest */
+	bool		recovers;		/* such a run that has several clusters */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
 	bool		checking;		/* a check reads a store, which takes no time */

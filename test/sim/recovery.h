@@ -1,0 +1,19 @@
+/*-------------------------------------------------------------------------
+ *
+ * recovery.h
+ *	  An operator who recovers clusters, rightly and wrongly.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  test/sim/recovery.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SIM_RECOVERY_H
+#define PGQ_SIM_RECOVERY_H
+
+/* The process; it sets *done when there is one whole cluster after the faults */
+extern void recovery_main(void *done);
+
+#endif							/* PGQ_SIM_RECOVERY_H */
