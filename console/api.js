@@ -19,6 +19,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @property {string | null} address
  * @property {string | null} role
  * @property {boolean | null} reachable
+ * @property {string | null} standing
  * @property {boolean} is_self
  * @property {number | null} lag
  * @property {number | null} round_trip_ms

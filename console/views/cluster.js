@@ -17,7 +17,7 @@ const LISTED_CHANGES = 5;
 const nameOf = member => member.name || member.id;
 
 /** @param {Member} member */
-const roleOf = member => member.reachable === false ? 'unreachable' : member.role ?? 'unknown';
+const roleOf = member => member.reachable !== false ? member.role ?? 'unknown' : ['lost', 'refuses'].includes(member.standing ?? '') ? 'refuses' : 'unreachable';
 
 /** @param {Member} member */
 const toneOf = member => member.reachable === false ? 'critical' : member.role === 'leader' ? 'accent' : '';
