@@ -19,6 +19,7 @@
 #include "backend.h"
 #include "client.h"
 #include "ledger.h"
+#include "member/links/peers.h"
 #include "network.h"
 #include "operator.h"
 #include "recovery.h"
