@@ -231,6 +231,7 @@ leave(WayOut way_out)
 			break;
 		case WAY_OUT_NEW_CLUSTER:
 			requests_not_joined();
+			requests_overtaken();	/* the old cluster may carry them out */
 			new_cluster_request(worker->skip_requested);
 			break;
 	}
