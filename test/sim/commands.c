@@ -152,7 +152,7 @@ draw_message(const ProtobufCMessageDescriptor *type, int depth)
 	return message;
 }
 
-/* Two kinds take several steps, and have clients of their own */
+/* Only leaders propose two kinds, and imports have clients of their own */
 static const ProtobufCFieldDescriptor *
 draw_kind(void)
 {
@@ -163,6 +163,7 @@ draw_kind(void)
 		kind = &type->fields[sim_between(0, type->n_fields - 1)];
 	while (!(kind->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) ||
 		   (left_out >> kind->id % 64 & 1) != 0 ||
+		   kind->id == QUORUM__COMMAND__OP_CLUSTER_VERSION ||
 		   kind->id == QUORUM__COMMAND__OP_MEMBER_CHANGE ||
 		   kind->id == QUORUM__COMMAND__OP_IMPORT);
 	return kind;
@@ -178,15 +179,13 @@ send_any(void)
 	Quorum__Result *result;
 	int			tries = 0;
 
-	command.internal = kind->id == QUORUM__COMMAND__OP_CLUSTER_VERSION;
 	do
 	{
 		sim_check(++tries < 10000, "no valid \"%s\" is drawn", kind->name);
 		draw_field(kind, (char *) &command, 0);
 	} while (store_validate(&command, 1024 * 1024, 128) != STORE_OK);
-	if (!command.internal)
-		*(sim_one_in(2) ? &command.user : &command.role) =
-			sim_one_in(4) ? draw_name() : "root";
+	*(sim_one_in(2) ? &command.user : &command.role) =
+		sim_one_in(4) ? draw_name() : "root";
 	if (client_execute(&command, &result) == OUTCOME_DONE &&
 		result->error == STORE_OK)
 		sim_count(kind->name);
