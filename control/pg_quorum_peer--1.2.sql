@@ -182,6 +182,48 @@ BEGIN
 END
 $$;
 
+-- For a change of the authority; see src/authority/change.c.  An older library lacks them.
+DO $$
+BEGIN
+	CREATE FUNCTION quorum_move.certificates() RETURNS text
+	AS '$libdir/pg_quorum', 'quorum_certificates' LANGUAGE C;
+	CREATE FUNCTION quorum_move.install_certificates(seen text, parcel bytea) RETURNS text
+	AS '$libdir/pg_quorum', 'quorum_install_certificates' LANGUAGE C STRICT;
+EXCEPTION WHEN undefined_function THEN
+	NULL;
+END
+$$;
+
+-- TLS checks a certificate only when a connection begins.  The gateway starts again at once.
+CREATE FUNCTION quorum_move.take_certificates(seen text, parcel bytea, end_sessions boolean) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+	installed text;
+BEGIN
+	PERFORM quorum_move.require_extension();
+	installed := quorum_move.install_certificates(seen, parcel);
+	IF installed IS NOT NULL AND end_sessions THEN
+		PERFORM pg_terminate_backend(pid) FROM pg_stat_activity LEFT JOIN pg_stat_ssl USING (pid)
+		WHERE pid <> pg_backend_pid() AND (client_serial IS NOT NULL
+			OR backend_type = 'pg_quorum gateway' AND current_setting('pg_quorum.trusted_ca_file') <> '');
+	END IF;
+	RETURN installed;
+END
+$$;
+
+CREATE FUNCTION quorum_move.withdraw_token() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	PERFORM quorum_move.require_extension();
+	-- first, because a session can hold a lock on its role
+	PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'quorum_join';
+	DROP SCHEMA IF EXISTS quorum_join CASCADE;
+	IF to_regrole('quorum_join') IS NOT NULL THEN
+		ALTER ROLE quorum_join PASSWORD NULL;
+	END IF;
+END
+$$;
+
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA quorum_move FROM PUBLIC;
 GRANT USAGE ON SCHEMA quorum_move TO quorum_peer;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum_move TO quorum_peer;

@@ -18,6 +18,7 @@
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
 
+#include "authority/authority.h"
 #include "declarations/declarations.h"
 #include "util/fault.h"
 #include "gateway/gateway.h"
@@ -111,6 +112,7 @@ _PG_init(void)
 		watchdog_register();
 		return;
 	}
+	authority_renew();			/* before PostgreSQL loads the files */
 	member_preload();
 	member_register_worker("pg_quorum raft", "member_worker_main");
 	member_register_worker("pg_quorum flusher", "member_flusher_main");

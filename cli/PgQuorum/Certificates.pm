@@ -3,6 +3,7 @@
 # A key is useless with another certificate than its own.  So new files are made in the
 # folder "work", which becomes "ready" when all are on the disk.  Only then do they take
 # the places of the old ones.  install() finishes that after an interruption.
+# The server replaces files in the same way (src/authority/folder.c).
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,9 +14,12 @@ package PgQuorum::Certificates;
 
 use strict;
 use warnings;
-use List::Util 'uniq';
+use Fcntl qw(LOCK_EX O_DIRECTORY O_RDONLY);
+use List::Util qw(any uniq);
+use MIME::Base64 'decode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Pem;
 
 use constant DAYS => 3650;
 
@@ -42,6 +46,19 @@ commonName = supplied
 basicConstraints = critical, CA:true
 keyUsage = critical, keyCertSign
 subjectKeyIdentifier = hash
+[successor]
+basicConstraints = critical, CA:true
+keyUsage = critical, keyCertSign
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid
+[retired]
+basicConstraints = critical, CA:true
+keyUsage = critical, keyCertSign
+extendedKeyUsage = clientAuth
+subjectKeyIdentifier = hash
+nameConstraints = excluded;dirName:peer
+[peer]
+CN = quorum_peer
 [client]
 basicConstraints = critical, CA:false
 keyUsage = critical, digitalSignature
@@ -71,13 +88,63 @@ sub openssl
 	return $output;
 }
 
-# Make NAME.key, and return its certificate.
+# Keep the server from changing the files, for as long as the result exists.
+sub hold
+{
+	my ($member) = @_;
+	my $tls = $member->file('tls');
+	sysopen(my $lock, $tls, O_RDONLY | O_DIRECTORY) or fail("could not open folder \"$tls\": $!");
+	flock($lock, LOCK_EX);    # unchecked: not every file system can lock a folder
+	return $lock;
+}
+
+sub text_of { my ($member, $name) = @_; return read_file($member->file("tls/$name"), $member->{user}) }
+sub draft { my ($member, $name, $text) = @_; return write_file($member->file("tls/work/$name"), $text, oct(600), $member->{user}) }
+
+# Make the folder "work" anew, for a member's certificate with these hosts.
+sub begin_work
+{
+	my ($member, @hosts) = @_;
+	run($member->{user}, "${CONFIG}subjectAltName = ${\ alternative_names(@hosts)}\n", 'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"',
+		$member->file('tls/work'));
+	return;
+}
+
+sub end_work { my ($member) = @_; run($member->{user}, undef, 'rm', '-rf', $member->file('tls/work')); return }
+
+# Sign the last request, with a section of the configuration.
+sub sign
+{
+	my ($member, $section, @signer) = @_;
+	my $text = openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate), VALID_FROM, '-days', DAYS, '-extensions', $section, @signer);
+	return (certificates_of($text))[0];
+}
+
+sub by { my ($name) = @_; return ('-cert', "$name.crt", '-keyfile', "$name.key") }
+
+# Make NAME.key.  Returns its certificate, and the key.
 sub issue
 {
 	my ($member, $name, $subject, @signing) = @_;
-	write_file($member->file("tls/work/$name.key"), run(undef, undef, NEW_KEY), oct(600), $member->{user});
+	my $key = run(undef, undef, NEW_KEY);
+	draft($member, "$name.key", $key);
 	openssl($member, qw(req -new -out request -subj), "/CN=$subject", '-key', "$name.key");
-	return openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate), VALID_FROM, '-days', DAYS, @signing);
+	return (sign($member, @signing), $key);
+}
+
+# Each has its own name, since clients look for the signer of a certificate by that.
+sub issue_authority
+{
+	my ($member) = @_;
+	return issue($member, 'ca', sprintf('%s %08x', PgQuorum::Pem::AUTHORITY, rand(2**32)), qw(authority -selfsign -keyfile ca.key));
+}
+
+# Clients find their way to an earlier authority in the chain, and new members the present one.
+sub chain_text
+{
+	my ($own, $notes, @authorities) = @_;
+	my %is_earlier = map { ($_ => 1) } noted('trusts', $notes);
+	return as_pem($own, noted('chain', $notes), grep { !$is_earlier{$_} } @authorities);
 }
 
 sub alternative_names
@@ -95,23 +162,91 @@ sub make
 {
 	my ($member, %with) = @_;
 	my ($tls, $user) = (folder($member), $member->{user});
-	my $names = alternative_names(@{ $with{hosts} // [ $member->{address} ] }, PgQuorum::Address::hosts_of_urls($with{urls} // ''));
-	install($member);
-	run($user, "${CONFIG}subjectAltName = $names\n", 'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"', "$tls/work");
+	my $lock = hold($member);
+	move_ready($member);
+	begin_work($member, @{ $with{hosts} // [ $member->{address} ] }, PgQuorum::Address::hosts_of_urls($with{urls} // ''));
 
 	my $ca = $with{authority} ? 'work/ca' : 'ca';
-	write_file("$tls/$ca.crt", issue($member, 'ca', 'pg_quorum cluster', qw(-extensions authority -selfsign -keyfile ca.key)), oct(600), $user)
-	  if $with{authority};
-	my $own = issue($member, 'member', 'quorum_peer', qw(-extensions member -cert), "../$ca.crt", '-keyfile', "../$ca.key");
-	# clients find the authority's certificate in the chain
-	write_file("$tls/work/member.crt", $own . read_file("$tls/$ca.crt", $user), oct(600), $user);
+	if ($with{authority})
+	{
+		# interrupted work may have left keys of the old one
+		run($user, undef, 'sh', '-c', 'rm -rf "$0"/draft "$0"/client.?????? "$0"/*.key.new*', $tls);
+		draft($member, 'ca.crt', as_pem((issue_authority($member))[0]));
+	}
+	my ($own)   = issue($member, 'member', 'quorum_peer', 'member', by("../$ca"));
+	my $notes   = notes_of(text_of($member, "$ca.key"));
+	my @trusted = certificates_of(text_of($member, "$ca.crt"));
+	draft($member, 'member.crt', chain_text($own, $notes, @trusted));
+	draft($member, 'ca.crt', as_pem(uniq @trusted, noted('trusts', $notes))) if noted('trusts', $notes);
 
 	# somebody may just have copied the authority here
 	sync_paths(map { "$tls/$_" } "$ca.crt", "$ca.key");
 	run($user, undef, 'mv', "$tls/work", "$tls/ready");
 	sync_paths($tls);
-	install($member);
+	move_ready($member);
 	return;
+}
+
+# The next three functions work for any member.  An authority is a hash with "root" and "key".
+sub begin_work_as
+{
+	my ($member, $authority, @hosts) = @_;
+	begin_work($member, @hosts);
+	draft($member, 'signer.crt', as_pem($authority->{root}));
+	draft($member, 'signer.key', $authority->{key});
+	return;
+}
+
+# Returns a new authority, its certificate as signed by the old one, and an edition of the old
+# one that vouches for clients only.
+sub successor
+{
+	my ($member, $old) = @_;
+	begin_work_as($member, $old);
+	my ($root, $key) = issue_authority($member);
+	return ({ root => $root, key => $key }, sign($member, 'successor', by('signer')),
+		certificates_of(openssl($member, qw(x509 -in signer.crt -signkey signer.key -preserve_dates -clrext -extfile config -extensions retired))));
+}
+
+# Returns a member's certificate with the hosts of its old one, and the key.
+sub reissue
+{
+	my ($member, $authority, $old) = @_;
+	my $names = run(undef, as_pem($old), qw(openssl x509 -noout -ext subjectAltName));
+	begin_work_as($member, $authority, map { s/\A(?:0:){7}1\z/::1/r } $names =~ /(?:DNS|IP Address):([\w.:*-]+)/ag);
+	return issue($member, 'member', 'quorum_peer', 'member', by('signer'));
+}
+
+# Encrypt for the owner of a certificate.
+sub seal
+{
+	my ($recipient, $secret) = @_;
+	my $script = 'printf %s "$0" | openssl cms -encrypt -binary -aes256 -outform DER /dev/fd/4 4<&0 <&3';
+	return run(undef, $secret, 'sh', '-c', "exec 3<&0; $script", as_pem($recipient));
+}
+
+# When a certificate ends; nothing if it has, or if only the members have extended it
+sub end_of
+{
+	my ($certificate) = @_;
+	my ($status, $output) = capture(undef, as_pem($certificate), qw(openssl x509 -noout -text -checkend 0));
+	return $status == 0 && $output !~ /extended beyond/ ? map { s/ +/ /gr } $output =~ /Not After *: (.*)/ : ();
+}
+
+# Not every member would accept a certificate before that.
+sub require_finished
+{
+	my ($member) = @_;
+	fail('a change of the authority is not finished', 'Wait for it, or repeat "pg_quorum renew --authority".') if noted('unfinished', notes_of(text_of($member, 'ca.key')));
+	return;
+}
+
+# Is the first certificate of this text the member's authority, or one before it?
+sub descends_from
+{
+	my ($member, $text) = @_;
+	my ($first) = certificates_of($text) or return 0;
+	return any { refers_to(decode_base64($_), $first) } certificates_of(text_of($member, 'member.crt'));
 }
 
 # Returns a new certificate for a client, and its key.  A member logs in as quorum_peer, and
@@ -164,6 +299,14 @@ sub self_signed
 
 # Put the files that are ready in their places.
 sub install
+{
+	my ($member) = @_;
+	return if !-d $member->file('tls/ready');
+	my $lock = hold($member);
+	return move_ready($member);
+}
+
+sub move_ready
 {
 	my ($member) = @_;
 	my $tls = $member->file('tls');

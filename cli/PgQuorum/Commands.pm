@@ -28,7 +28,8 @@ our %OPTIONS = (
 	port         => { value => 'PORT',   help => 'port of PostgreSQL (5440)' },
 	'client-url' => { value => 'URL',    help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
 	bin          => { value => 'FOLDER', help => 'programs of the PostgreSQL to use (the newest with pg_quorum)' },
-	authority    => { help => 'make a new authority too, for all members' },
+	authority    => { help => 'replace the certificate authority on all members, without a restart' },
+	member       => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
 	learner      => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
 	yes          => { help => 'do not ask' },
 	force        => { help => 'go on even if that costs the majority, or takes a working member out' },
@@ -228,11 +229,14 @@ our @COMMANDS = (
 	},
 	{
 		name      => 'revoke',
-		summary   => "withdraw a client's certificates, on all members",
+		summary   => "withdraw a client's certificates, or a lost machine, on all members",
 		about     => 'All that were made for NAME so far are refused, and its connections end. Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
-		options   => [qw(force yes)],
-		help      => { force => 'go on even if NAME is that of a member' },
+		options   => [qw(member authority force yes)],
+		help      => {
+			authority => 'replace the authority, and end all its certificates at once',
+			force     => 'go on even if NAME is that of a member, if --member is alive, or if others are down'
+		},
 		not_etcd  => 'Use its flag --client-crl-file.',
 		looks     => sub { @_ == 1 && !$_[0]{member} && !$_[0]{authority} },
 		run       => 'Revoke::command',
@@ -244,7 +248,7 @@ our @COMMANDS = (
 		options  => [qw(address port client-url anonymous authority yes force)],
 		help     => { address => 'move the member to this address', port => 'the port that the member has', yes => 'move even if that stops the cluster' },
 		not_etcd => 'Replace its certificate files, or change its address with "etcdctl member update".',
-		run      => 'Move::renew',
+		run      => 'Authority::renew',
 	},
 	{
 		name     => 'leave',

@@ -20,6 +20,7 @@ use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Judge;
 use PgQuorum::Library;
+use PgQuorum::Lost;
 use PgQuorum::Majority;
 use PgQuorum::Peers;
 
@@ -66,6 +67,7 @@ sub try_removal
 sub take_out
 {
 	my ($member, $option, $target) = @_;
+	PgQuorum::Lost::note_lost($member, $target);
 	my $error = try_removal($member, $option, $target);
 	fail("could not remove member \"$target->{name}\": " . PgQuorum::Peers::cause($error), 'See "pg_quorum doctor".') if $error;
 	return;
@@ -84,6 +86,7 @@ sub remove
 	take_out($member, $option, $target);
 	say_line("Member \"$name\" is removed."
 		  . ($member->is_launched ? '' : ' Its machine still has data and keys of the cluster, which "pg_quorum destroy" removes there.'));
+	PgQuorum::Lost::advise($member, $option, $target->{name} || $name);
 	return;
 }
 
@@ -122,6 +125,7 @@ sub replace
 		$name = $target->{name};
 	}
 	say_line("Member \"$name\" is removed. If its machine is used again, run \"pg_quorum destroy\" there first.");
+	PgQuorum::Lost::advise($member, $option, $name);
 	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
 	say_line("This member serves etcd's API at $urls. The new one serves it only if its \"join\" has --client-url.") if $urls ne '';
 	PgQuorum::Actions::invite($member, $option, $name);

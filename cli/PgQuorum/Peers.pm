@@ -6,6 +6,7 @@
 # A peer is a member as the command sees it:
 #
 #   name, conninfo, host, port   where it was looked for
+#   trusted   the file with its authority, if not ca.crt
 #   server    the PgQuorum::Remote, if a server with the cluster's authority is there
 #   report    its row of quorum.status and more, if it has answered; see report() below
 #   problem   why it has not
@@ -28,6 +29,7 @@ use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Files;
 use PgQuorum::Member;
+use PgQuorum::Pem;
 use PgQuorum::Remote;
 
 # Install the functions.  The schema goes whoever has made it: its owner could replace them.
@@ -76,8 +78,8 @@ sub look_for
 {
 	my ($self) = @_;
 	my $member = $self->{member};
-	my ($authority) = PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}));
-	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, sub { $_[0] eq $authority }) : (undef, 'it has no address');
+	my @authorities = certificates_of(read_file($self->{trusted} // $member->file('tls/ca.crt'), $member->{user}));
+	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, sub { refers_to($_[0], @authorities) }) : (undef, 'it has no address');
 	return $self->{server};
 }
 
@@ -89,7 +91,7 @@ sub call
 	$self->{reason} = '';
 	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
 	my $sql = "SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')';
-	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $member->peer_login, $sql);
+	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $member->peer_login, $sql, $self->{trusted});
 	return $answer =~ s/\s+\z//r if $status == 0;
 	$self->{reason}  = PgQuorum::Error::reason($answer);
 	$self->{problem} = PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function)) ?

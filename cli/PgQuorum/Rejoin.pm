@@ -20,6 +20,7 @@ use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Discard;
 use PgQuorum::Lineage qw(names lineage finding are_together are_related former_members is_foreign take_along LOST_ACCESS);
+use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 
@@ -292,6 +293,7 @@ sub rejoin
 	fail("the member has not joined: $problem", 'It keeps its data until the leader has taken it in. See "pg_quorum doctor".')
 	  if defined $problem && !($own->ask && $own->says('leader') && are_together($own, $cluster));
 	finish($own, $is_learner, $cluster);
+	PgQuorum::Lost::note_found($member) if !$known;
 	exit 1 if @left_out;
 	return;
 }

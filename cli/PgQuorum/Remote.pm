@@ -65,10 +65,10 @@ sub find
 # what Error::capture_psql() does.
 sub execute
 {
-	my ($self, $member, $login, $sql) = @_;
+	my ($self, $member, $login, $sql, $trusted) = @_;
 	my ($status, $output) = PgQuorum::Error::capture_psql($member->{user}, $sql, 'timeout', ANSWER_TIME, "$member->{bin}/psql", qw(-X -q -A -t -w -v ON_ERROR_STOP=1 -d),
 		"host=$self->{host} hostaddr=$self->{ip} port=$self->{port} dbname=postgres gssencmode=disable sslmode=verify-full $login"
-		  . ' sslrootcert=' . $member->file('tls/ca.crt') . ' connect_timeout=' . CONNECT_TIME);
+		  . ' sslrootcert=' . ($trusted // $member->file('tls/ca.crt')) . ' connect_timeout=' . CONNECT_TIME);
 	return ($status, PgQuorum::Error->new('It has not answered within ' . ANSWER_TIME . ' seconds.', 'no_answer')) if $status == TIMED_OUT;
 	my $text = $output =~ s/\s+\z//r;
 	return ($status, $status == 0 ? $text : PgQuorum::Error->new($text, PgQuorum::Error::reason($output)));

@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use List::Util 'any';
 use PgQuorum::Access;
+use PgQuorum::Authority;
 use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Majority;
@@ -53,6 +54,7 @@ SQL
 sub command
 {
 	my ($member, $option, $name) = @_;
+	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member} || $option->{authority};
 	$member->must_run;
 	return list($member) if !defined $name;
 	PgQuorum::Roles::check_name($name);

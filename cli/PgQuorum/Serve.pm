@@ -166,7 +166,8 @@ sub client_certificate
 	my $folder    = File::Spec->rel2abs($option->{out} // $name);
 	my $authority = read_file($member->file('tls/ca.crt'), $member->{user});
 	fail("\"$folder\" has the certificate of another authority", 'Name another folder with --out.')
-	  if -e "$folder/ca.crt" && read_file("$folder/ca.crt") ne $authority;
+	  if -e "$folder/ca.crt" && !PgQuorum::Certificates::descends_from($member, read_file("$folder/ca.crt"));
+	PgQuorum::Certificates::require_finished($member);
 	fail("\"$folder\" belongs to the member", 'Name another folder with --out.') if -e "$folder/ca.key";
 	plan("A certificate for \"$name\" will be made in $folder, valid for $days days.");
 	my $stamp = PgQuorum::Revoke::stamp_for($member, $name);

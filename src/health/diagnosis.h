@@ -138,6 +138,9 @@ extern void examine_setup(Diagnosis *d);
 extern void examine_names(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
 
+/* The command for a member whose certificate is not valid */
+extern const char *expiry_remedy(void);
+
 /* Those about stalled workers; returns whether there are any */
 extern bool examine_stalls(Diagnosis *d);
 

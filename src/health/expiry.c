@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * expiry.c
- *	  Findings about certificates that expire soon.
+ *	  Findings about certificates that expire soon, and about the authority.
  *
  * The raft worker and the gateway notice those that have expired.  This warns
  * before, about the files as they are now: the next reload reads them.
@@ -23,6 +23,7 @@
 
 #include "utils/guc.h"
 
+#include "authority/authority.h"
 #include "health/diagnosis.h"
 #include "settings/settings.h"
 
@@ -34,6 +35,10 @@ typedef struct Certificates
 	STACK_OF(X509) *list;		/* NULL: it cannot be read */
 	struct stat read_from;
 } Certificates;
+
+static Certificates server;
+static Certificates authorities;
+static Certificates gateway;
 
 static void
 load(Certificates *file, const char *path)
@@ -63,23 +68,11 @@ load(Certificates *file, const char *path)
 	ERR_clear_error();
 }
 
-/* Whole days until the end of a certificate; negative after it */
-static int
-days_left(const X509 *certificate)
-{
-	int			days;
-	int			seconds;
-
-	if (!ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate)))
-		return INT_MAX;
-	return seconds < 0 ? days - 1 : days;
-}
-
 static int
 days_of_first(const Certificates *file)
 {
 	return sk_X509_num(file->list) > 0 ?
-		days_left(sk_X509_value(file->list, 0)) : INT_MAX;
+		authority_days_left(sk_X509_value(file->list, 0)) : INT_MAX;
 }
 
 /* The same for its issuer; the file may also have an earlier edition of it */
@@ -96,10 +89,19 @@ days_of_issuer(const Certificates *file, const Certificates *authorities)
 
 		if (X509_check_issued(authority, sk_X509_value(file->list, 0)) ==
 			X509_V_OK)
-			days = Max(days, days_left(authority));
+			days = Max(days, authority_days_left(authority));
 	}
 	ERR_clear_error();
 	return days == INT_MIN ? INT_MAX : days;
+}
+
+const char *
+expiry_remedy(void)
+{
+	load(&server, GetConfigOption("ssl_cert_file", false, false));
+	load(&authorities, GetConfigOption("ssl_ca_file", false, false));
+	return days_of_issuer(&server, &authorities) < 0 ?
+		"pg_quorum renew --authority" : "pg_quorum renew";
 }
 
 /* Warn if so few days are left; returns whether they are */
@@ -122,15 +124,102 @@ warn(Diagnosis *d, const char *id, const char *subject, int days,
 	return true;
 }
 
+/* The member whose id a note begins with, or NULL */
+static const Known *
+member_of_note(const Diagnosis *d, const char *note)
+{
+	for (int i = 0; i < d->nmembers; i++)
+		if (d->members[i].record->id == strtou64(note, NULL, 16))
+			return &d->members[i];
+	return NULL;
+}
+
+/* What the command has noted beside the authority's key */
+static void
+examine_notes(Diagnosis *d)
+{
+	Finding    *finding;
+	List	   *told = NIL;
+	ListCell   *cell;
+
+	if (authority_notes("unfinished") != NIL)
+	{
+		finding = finding_add(d, "authority-change", SEVERITY_WARNING,
+							  "A change of the certificate authority is not finished.  If no command is at work, repeat it.");
+		finding_mend(d, finding, NULL, "pg_quorum renew --authority", NULL);
+	}
+	foreach(cell, authority_notes("lost"))
+	{
+		const char *name = strchr(lfirst(cell), ' ');
+
+		if (name == NULL || d->leader == NULL ||
+			member_of_note(d, lfirst(cell)) != NULL)
+			continue;
+		name++;
+		finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
+							  "The machine of the removed member \"%s\" may still have the authority's key, and with it all access.  Shut it out; clients with certificates then need new ones.",
+							  name);
+		finding_mend(d, finding, NULL,
+					 psprintf("pg_quorum revoke --member %s", shell_word(name)),
+					 NULL);
+	}
+	foreach(cell, authority_notes("left-out"))
+	{
+		const Known *member = member_of_note(d, lfirst(cell));
+
+		if (member == NULL || member->reachable == ANSWER_YES ||
+			list_member_ptr(told, member))
+			continue;
+		told = lappend(told, unconstify(Known *, member));
+		finding = finding_add(d, "left-out", SEVERITY_WARNING,
+							  "Member \"%s\" was left out when the certificate authority was changed.  When it runs, give it the new one.",
+							  member->record->name);
+		finding_mend_here(d, finding, NULL, "pg_quorum renew --authority",
+						  NULL);
+	}
+}
+
+/* The other side of that: a majority and this member reject each other */
+static void
+examine_rejections(Diagnosis *d)
+{
+	const Known *other = NULL;
+	int			voters = 0;
+	int			rejecting = 0;
+	Finding    *finding;
+
+	for (int i = 0; i < d->nmembers; i++)
+	{
+		if (d->members[i].record->is_learner)
+			continue;
+		voters++;
+		if (d->members[i].contact == CONTACT_CERTIFICATE)
+		{
+			other = &d->members[i];
+			rejecting++;
+		}
+	}
+	if (d->tool != TOOL_COMMAND || other == NULL || 2 * rejecting <= voters)
+		return;
+	finding = finding_add(d, "left-out", SEVERITY_CRITICAL,
+						  "Most members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  If it was removed, it needs \"pg_quorum destroy\" and \"pg_quorum join\".");
+	finding->command = "pg_quorum renew --authority";
+	finding->run_on = other->record->name;
+}
+
 void
 examine_certificates(Diagnosis *d)
 {
-	static Certificates server;
-	static Certificates authorities;
-	static Certificates gateway;
 	bool		tls = strcmp(GetConfigOption("ssl", false, false), "on") == 0;
 	const char *path = GetConfigOption("ssl_cert_file", false, false);
+	const char *obstacle = authority_renewal_obstacle();
 
+	examine_notes(d);
+	if (d->status.trouble != TROUBLE_CERTIFICATE)
+		examine_rejections(d);
+	if (obstacle != NULL)
+		finding_add(d, "renewal", SEVERITY_WARNING,
+					"This member cannot renew its certificate: %s.", obstacle);
 	load(&server, tls ? path : NULL);
 	load(&authorities,
 		 tls ? GetConfigOption("ssl_ca_file", false, false) : NULL);

@@ -96,10 +96,7 @@ examine_reason(Diagnosis *d, bool stalls)
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
 						  "%s", status->reason);
 	if (status->trouble == TROUBLE_CERTIFICATE)
-		finding_mend_here(d, finding, NULL,
-						  strstr(status->reason, "authority") != NULL ?
-						  "pg_quorum renew --authority" : "pg_quorum renew",
-						  NULL);
+		finding_mend_here(d, finding, NULL, expiry_remedy(), NULL);
 	else if (status->trouble == TROUBLE_CONTENTS && d->meta != NULL &&
 			 d->meta->origin != NULL && d->meta->origin->restore)
 		finding_mend(d, finding, NULL, "pg_quorum restore FILE",

@@ -19,6 +19,7 @@
 #include "optimizer/planner.h"
 #include "tcop/utility.h"
 
+#include "authority/authority.h"
 #include "hooks.h"
 #include "member/leases/session_lease.h"
 #include "member/trust/confine.h"
@@ -58,6 +59,7 @@ client_authentication(Port *port, int status)
 		next_authentication(port, status);
 	if (status != STATUS_OK)
 		return;
+	authority_check_login(port);
 	peer_certificate_check_login(port);
 	confine_login(port);
 	vacate_check_login(port);

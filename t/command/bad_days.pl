@@ -121,7 +121,7 @@ $n2->new_address;
 await_server($n2, "d->>'works' = 'false'");
 bad_day('a changed address', $n2, 'address', 2);
 
-$n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
+$n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /O=operator/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
 	  . ' -addext subjectAltName=IP:' . $n3->address);
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 

@@ -92,6 +92,7 @@ for my $release (@releases)
 	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
 		qr/\AThe cluster works\b.*^ ${\ $names[-1] } .*^ +pg_quorum restart$option$/ms, 'it advises a restart');
 	causes('old-library', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
+	like((run_command([ $present, qw(renew --authority --name n1) ]))[1], qr/older pg_quorum.*restart/, 'it cuts no member off') if @names > 1;
 	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
 	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
@@ -103,6 +104,7 @@ for my $release (@releases)
 		works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 		is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
 	}
+	like(works('the authority is replaced', $present, qw(renew --authority --name n1)), qr/All members have/, 'on all members');
 	works('a certificate is renewed', $present, 'renew', '--name', $names[-1]);
 
 	# "renew" does not wait until the others reach the member again.

@@ -119,7 +119,7 @@ SELECT concat(prosrc, '(', pg_temp.names(proargtypes::oid[]), ') ', CASE WHEN pr
 	WHEN typname = 'fdw_handler' THEN 'fdw_handler ' || pg_temp.columns('quorum.keys'::regclass)
 	ELSE pg_temp.names(ARRAY[prorettype]) END,
 	CASE WHEN proisstrict THEN ' strict' END, CASE prokind WHEN 'p' THEN ' procedure' END)
-FROM pg_proc JOIN pg_type t ON t.oid = prorettype WHERE pronamespace = 'quorum'::regnamespace;
+FROM pg_proc JOIN pg_type t ON t.oid = prorettype WHERE pronamespace = 'quorum'::regnamespace OR pronamespace = to_regnamespace('quorum_move') AND probin <> '';
 SQL
 	return;
 }
@@ -451,6 +451,8 @@ for my $release (@releases)
 	$upgraded->stop;
 }
 
+$fresh->safe_psql('postgres', 'CREATE EXTENSION pg_quorum_peer');
+note_declarations($fresh, 'postgres');
 my @listed = slurp_file("$top/src/declarations/declarations.c") =~ /^\t\{"(quorum_.*)", FN_/mg;
 my %listed = map { $_ => 1 } @listed;
 is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');

@@ -33,6 +33,7 @@
 #include "utils/guc.h"
 #include "utils/wait_event.h"
 
+#include "authority/authority.h"
 #include "util/clock.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
@@ -183,6 +184,8 @@ watchdog_main(Datum arg)
 	{
 		long		timeout = look(false);
 
+		/* here, because this worker runs in every state of the member */
+		authority_renew();
 		progress_note();
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
