@@ -30,6 +30,8 @@ my @OF_RELEASES = (
 	no_quorum           => qr/\Ano quorum of members answered/,
 	member_impaired     => qr/\Athe member cannot work/,
 	worker_not_running  => qr/\Athe raft worker is not running/,
+	misconfigured       => qr/\Athe configuration of pg_quorum has an error/,
+	diverged            => qr/\Amember is quarantined\n.*lost acknowledged writes/,
 	outcome_unknown     => qr/\Aoutcome of the request is unknown/,
 	transfer_pending    => qr/\Aleadership has not been handed over yet/,
 	not_enough_started  => qr/\Athe change would leave the cluster without a running quorum/,
@@ -84,5 +86,12 @@ sub capture_psql
 sub reason { my ($output) = @_; return ref $output ? $output->{reason} // '' : '' }
 
 sub has_reason { my ($output, @reasons) = @_; return any { $_ eq reason($output) } @reasons }
+
+# Why quorum.apply_logins() has failed for a role, or undef.  Only the text of its warnings has the name.
+sub of_role
+{
+	my ($output, $name) = @_;
+	return $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/ ? $1 : undef;
+}
 
 1;

@@ -56,14 +56,14 @@ sub hear
 	return $run->{has_begun} = 1 if $line eq "begins\n";
 	return @$run{qw(state revision)} = ($1, $2) if $line =~ /\Aends (\w+) (\S+)/;
 	$line =~ s/\Apsql:<stdin>:\d+: //;
-	return $run->{is_replaced} = 1 if $line =~ /import has replaced the store$/;
+	return $run->{is_replaced} = 1 if $line =~ /import has replaced the store$/;    # no error of SQL: progress, which copy.c reports for this
 	if (my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/)
 	{
 		$run->{is_early} = !defined $total || $number < $total;
 		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number, $total);
 	}
 	$run->{has_failed_early} = 1 if $run->{is_early} && $line =~ /\A(?:ERROR|FATAL):/;
-	$run->{said} .= $line if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;
+	$run->{said} .= $line if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;    # no error of SQL: psql's own line
 	return;
 }
 

@@ -79,15 +79,23 @@ sub role
 
 sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
 
+# The reason with which a member that takes no part refuses a read.  That error stays out of its log.
+sub refusal
+{
+	my ($self) = @_;
+	my ($status, $output) = $self->execute("SET log_min_messages = log; SET pg_quorum.request_timeout = '10ms';\nSELECT true FROM quorum.revision()");
+	return $status == 0 ? '' : PgQuorum::Error::reason($output);
+}
+
 # A message and a hint, if the member takes no part until a person does something
 sub obstacle
 {
 	my ($self) = @_;
 	my ($role, $reason) = split(/\|/, $self->try_sql(<<'SQL') // '', 2);
 SELECT role, coalesce(quarantined, reason) FROM quorum.status
-WHERE role = 'removed' OR role = 'idle' AND reason ~ 'takes no part' OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
+WHERE role IN ('removed', 'idle') OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
 SQL
-	return if !$role;
+	return if !$role || $role eq 'idle' && $self->refusal ne 'misconfigured';
 	return ($reason, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".') if $role eq 'idle';
 	return ("member \"$self->{name}\" is quarantined: $reason", 'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".') if $role eq 'quarantined';
 	return ("member \"$self->{name}\" was removed from its cluster, and still has its old data", 'Run "pg_quorum rejoin", which replaces the data. ' . $self->AFTER_LEAVE);

@@ -134,7 +134,7 @@ sub describe
 	return (
 		"Member \"$own->{name}\" will join the cluster whose leader is \"${\ $cluster->says('leader')}\".",
 		'Its data' . ($revision ? " (revision $revision)" : '') . " will be replaced by a copy of the cluster's (revision ${\ $cluster->says('revision')}).",
-		$is_other || $has_diverged || $own->says('reason') =~ /lost acknowledged writes/ ?
+		$is_other || $has_diverged || $own->{member}->refusal eq 'diverged' ?
 		  'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS : ());
 }
 

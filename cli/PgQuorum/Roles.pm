@@ -16,6 +16,7 @@ use List::Util 'uniq';
 use POSIX qw(ECHO TCSANOW isatty);
 use PgQuorum::Access;
 use PgQuorum::Common;
+use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Trust;
@@ -101,7 +102,8 @@ sub apply_here
 {
 	my ($member, $name) = @_;
 	my ($status, $output) = capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', 'sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
-	fail('the cluster has the change, but not this member', $1) if $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/;
+	my $cause = PgQuorum::Error::of_role($output, $name);
+	fail('the cluster has the change, but not this member', $cause) if defined $cause;
 	fail('the cluster has the change, but perhaps not this member', $output =~ s/\s+\z//r || undef) if $status != 0;
 	return;
 }

@@ -1,4 +1,5 @@
 # The command has one way to write, to replace a file and to run a child, and ignores no result.
+# Only Error.pm looks for words in errors.
 # This reads its source; t/command/command_failures.pl makes its steps fail.
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -29,8 +30,11 @@ my %home = (
 	tempfile    => 'Unpack',
 	(map { ($_ => 'Child Terminal Process') } qw(fork pipe waitpid)));
 
+# The others read what openssl and the parser of YAML say.
+my %reads_prose = map { ($_ => 1) } qw(Error Certificates ConfigFile);
+
 my %has_result = map { ($_ => 1) } keys %home, qw(open sysopen opendir close flush sync read sysread seek sysseek send dup2 setsid chdir
-  unlink mkdir rmdir link symlink chmod chown lchown flock read_all write_all replace_files put capture execute try_sql supervise);
+  unlink mkdir rmdir link symlink chmod chown lchown flock read_all write_all replace_files put capture capture_psql execute try_sql supervise);
 
 sub ignores_result
 {
@@ -55,6 +59,18 @@ sub ignores_result
 	return !$is_used;
 }
 
+# Is it a pattern with words of a sentence, in Perl or in SQL?
+sub matches_prose
+{
+	my ($token) = @_;
+	my $text = $token->isa('PPI::Token::HereDoc') ? join('', $token->heredoc) : "$token";
+	return 0 if $token->isa('PPI::Token::Comment');
+	return 1 if $text =~ /\b(?:SQLERRM|reason|quarantined) +(?:!?~|(?:NOT )?I?LIKE)/;
+	my $is_pattern = ref($token) =~ /Regexp::Match|QuoteLike::Regexp/
+	  || $token->isa('PPI::Token::Quote') && ($token->sprevious_sibling =~ /\A[=!]~\z/ || $token->parent->parent->sprevious_sibling eq 'index');
+	return $is_pattern && $text =~ /(?<!\\)\b[A-Za-z]+ [a-z]{2}|(?:ERROR|FATAL|DETAIL|HINT): +\$?\w/;
+}
+
 sub flaws_of
 {
 	my ($module, $source) = @_;
@@ -67,6 +83,7 @@ sub flaws_of
 		$report->('bypasses Child.pm') if ref($token) =~ /QuoteLike::(?:Backtick|Command)/;
 		$report->('bypasses Files.pm or Child.pm')
 		  if $token->isa('PPI::Token::Quote') && $token->string =~ /\A(?:\+?>>?|\+<|-\||\|-)(?::\w+)?\z/ && $module ne 'Log';
+		$report->('bypasses Error.pm') if !$reads_prose{$module} && matches_prose($token) && $lines[ $token->line_number ] !~ /# no error of SQL: \w/;
 		next if !$token->isa('PPI::Token::Word') || $token->parent->isa('PPI::Statement::Sub') || $token->snext_sibling eq '=>';
 		my $name = $token =~ s/.*:://r;
 		$report->('is not for this module') if defined $home{$name} && !any { $_ eq $module } split(' ', $home{$name});
@@ -90,6 +107,10 @@ my $text = `ls`
 my (undef, $output) = capture(@command)
 $member->try_sql($sql)
 $child->feed($text)->finish
+return if $output =~ /not caught up/
+my $gone = qr/member does not exist/
+return if index($output, 'no leader') >= 0
+$member->sql("SELECT 1 FROM quorum.status WHERE reason ~ 'lost'")
 PERL
 
 my $large = join("\n", 1 .. 200_000);

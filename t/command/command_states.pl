@@ -192,7 +192,9 @@ like(contents(copy_in($said)), qr/\A$first/, 'its copy');
 # Random changes: a file without the label, as etcd writes it, is counted right.
 sql(n1 => join(';', map { sprintf(rand() < 0.3 ? q{SELECT quorum.delete('k%d')} : "SELECT quorum.put('k%d', repeat('x', " . int(rand(6000)) . '))', rand(60)) } 1 .. 200));
 $first = facts_of('n1');
-shell(n1 => 'pg_quorum stop');
+shell(n1 => q{pg_quorum stop; echo "pg_quorum.initial_cluster = ';'" >>n1/n1/data/postgresql.conf});
+in_state('misconfigured', n1 => 'start ! 0 ! is wrong.*Correct it');
+shell(n1 => q{pg_quorum stop; sed -i '$d' n1/n1/data/postgresql.conf});
 append_to_file("$folder/n1/n1/data/pg_quorum.unsafe", "00000000-0000-0000-0000-000000000000\n");
 shell(n1 => 'pg_quorum start');
 await_role(n1 => 'quarantined');

@@ -51,6 +51,7 @@ ok( $cluster->wait_until('quarantine', sub {
 		$reason = $cluster->try_sql($leader, 'SELECT quarantined FROM quorum.status'); ($reason // '') ne '' }),
 	'the member that has the write stops');
 like($reason, qr/committed/, 'and says why');
+like(($cluster->sql_error($leader, 'SELECT quorum.revision()'))[1], qr/^CONSTRAINT NAME:  diverged$/m, 'also to programs');
 is($cluster->sql($leader, "SELECT quorum.get('lost', serializable => true)"), 'acknowledged', 'it keeps the write');
 ok($cluster->wait_until('word from the member', sub {
 		$new = $cluster->leader(among => [ $cut, $victim ]);

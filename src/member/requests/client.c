@@ -136,7 +136,8 @@ check_role(SlotKind kind)
 				 errdetail("%s", status.reason)));
 	ereport(ERROR,
 			(errcode(refusal_sqlstate(kind)),
-			 errreason("quarantined"),
+			 errreason(status.cause == CAUSE_DIVERGED ?
+					   "diverged" : "quarantined"),
 			 errmsg("member is quarantined"),
 			 errdetail("%s", status.reason),
 			 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
