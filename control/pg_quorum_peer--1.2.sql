@@ -25,7 +25,7 @@ BEGIN
 END
 $$;
 
--- For a row of quorum.members.  Only the leader hears from the others all the time.
+-- For a row of quorum.members, where the extension or the command is too old for quorum.assess()
 CREATE FUNCTION quorum_move.is_silent(state text, last_heard timestamptz) RETURNS boolean
 RETURN state = 'disconnected'
 	OR state IN ('probe', 'replicate') AND coalesce(last_heard, '-infinity') < now() - interval '5 s';
@@ -95,12 +95,18 @@ $$;
 -- A member has another address.  If it is still heard, a copy of its machine asks.
 CREATE FUNCTION quorum_move.announce(member text, address text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+	is_heard boolean;
 BEGIN
 	PERFORM quorum_move.require_extension();
 	IF EXISTS (SELECT FROM quorum.members WHERE id = member AND conninfo = address) THEN
 		RETURN;
-	ELSIF EXISTS (SELECT FROM quorum.members
-		WHERE id = member AND NOT quorum_move.is_silent(state, last_heard) AND state <> 'awaited') THEN
+	ELSIF to_regprocedure('quorum.assess(text, text)') IS NOT NULL THEN
+		is_heard := quorum.assess('move', member) ->> 'standing' NOT IN ('silent', 'lost', 'refuses');
+	ELSE
+		is_heard := NOT quorum_move.is_silent(state, last_heard) AND state <> 'awaited' FROM quorum.members WHERE id = member;
+	END IF;
+	IF is_heard THEN
 		RAISE 'the member still answers at its old address' USING CONSTRAINT = 'member_running';
 	END IF;
 	PERFORM quorum.member_update(member, address);

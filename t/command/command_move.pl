@@ -84,9 +84,13 @@ $bed->wait_until('the news', sub { $n2->sql("SELECT quorum.assess('stop')->>'rea
 like(command($n2, @$_), qr/^1: .*no majority.*"n1".*--force/s, "$_->[0] is refused with the cause")
   for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? (['renew'], [qw(remove n3 --yes)]) : ();
 is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'a refusal ends the turn');
-like(command($n2, qw(move --address 10.77.0.99 --force)), qr/^0: .*warning: the cluster would have no majority/s, 'it can be forced');
+$n2->{number} = 60;
+$n2->set_addresses;
+$bed->wait_until('no leader', sub { !grep { $_->sql('SELECT leader FROM quorum.status') } $n2, $n3 });
+like(move($n2), qr/^0: Member "n2" has moved/, 'a member moves whose lost address has cost the majority');
+like(command($n2, qw(move --address 10.77.0.99 --force)), qr/^0: .*warning: the cluster would have no majority/s, 'a move can be forced');
 ok($bed->wait_until('a write', sub { $n3->try_sql("SELECT quorum.put('b', 'c')") }), 'even then a wrong address does not stop the cluster');
-like(command($n2, 'doctor'), qr/move --address 10\.77\.0\.50$/m, 'the doctor names the way back');
+like(command($n2, 'doctor'), qr/move --address 10\.77\.0\.60$/m, 'the doctor names the way back');
 $n1->pg_quorum('start');
 $bed->wait_until('the news', sub { $n2->sql("SELECT quorum.assess('stop')->>'safe'") eq 'true' });
 $n2->sql('SELECT quorum.lease_grant(300 + count(*), 32199693893202548) FROM quorum.members WHERE id <= (SELECT member_id FROM quorum.status)');

@@ -29,7 +29,8 @@
 typedef struct Move
 {
 	char	   *former;
-	char	   *wanted;
+	char	   *wanted;			/* the same, if the record has only one */
+	char	   *suggested;		/* by a request without a leader, or NULL */
 	Outgoing   *scout;			/* NULL between two attempts */
 	ClockTime	next;			/* attempt, or message */
 	bool		logged;			/* that the scout has failed */
@@ -59,6 +60,8 @@ moving_free(Peer *peer)
 		return;
 	if (peer->move->scout != NULL)
 		network_close(peer->move->scout);
+	if (peer->move->suggested != NULL)
+		pfree(peer->move->suggested);
 	pfree(peer->move->former);
 	pfree(peer->move->wanted);
 	pfree(peer->move);
@@ -70,6 +73,11 @@ moving_set(Peer *peer, const Quorum__Member *record)
 {
 	const char *first = record->conninfo;
 
+	/* the change that records a suggested address need not be the next one */
+	if (peer->move != NULL && peer->move->suggested != NULL &&
+		strcmp(peer->move->wanted, record->conninfo) == 0 &&
+		strcmp(peer->move->suggested, record->conninfo) != 0)
+		return;
 	moving_free(peer);
 	if (record->former_conninfo[0] != '\0')
 	{
@@ -88,20 +96,47 @@ moving_set(Peer *peer, const Quorum__Member *record)
 }
 
 void
+moving_suggest(Peer *peer, const char *conninfo)
+{
+	Move	   *move = peer->move;
+
+	if (move == NULL)
+	{
+		move = peer->move = MemoryContextAllocZero(worker->context,
+												   sizeof(Move));
+		move->former = MemoryContextStrdup(worker->context, peer->conninfo);
+		move->wanted = MemoryContextStrdup(worker->context, peer->conninfo);
+	}
+	if (move->suggested != NULL)
+	{
+		if (strcmp(move->suggested, conninfo) == 0)
+			return;
+		pfree(move->suggested);
+	}
+	move->suggested = MemoryContextStrdup(worker->context, conninfo);
+	use(peer, conninfo);
+}
+
+void
 moving_try_other(Peer *peer)
 {
 	const Move *move = peer->move;
+	const char *next;
 
 	if (move == NULL)
 		return;
-	if (uses(peer, move->former))
-	{
-		use(peer, move->wanted);
+	if (uses(peer, move->former) && !uses(peer, move->wanted))
+		next = move->wanted;
+	else if (move->suggested != NULL && !uses(peer, move->suggested))
+		next = move->suggested;
+	else
+		next = move->former;
+	if (uses(peer, next))
 		return;
-	}
-	/* a stranger at the new address must not delay the member at the old one */
-	use(peer, move->former);
-	for (int k = 0; k < LINK_COUNT; k++)
+	use(peer, next);
+
+	/* a stranger at a new address must not delay the member at the old one */
+	for (int k = 0; next == move->former && k < LINK_COUNT; k++)
 		if (timer_is_set(&peer->links[k]->pause))
 			worker_wake_at(&peer->links[k]->pause, clock_now());
 }
@@ -111,7 +146,8 @@ must_seek(const Peer *peer)
 {
 	struct raft_status status;
 
-	if (worker->raft == NULL)
+	if (worker->raft == NULL ||
+		strcmp(peer->move->former, peer->move->wanted) == 0)
 		return false;
 	raft_status(worker->raft, &status);
 	return status.role == RAFT_LEADER || status.leader == peer->id;

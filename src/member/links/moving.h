@@ -21,6 +21,9 @@
 extern void moving_set(Peer *peer, const Quorum__Member *record);
 extern void moving_free(Peer *peer);
 
+/* Try this address too, until the record has another one */
+extern void moving_suggest(Peer *peer, const char *conninfo);
+
 /* Its express link has failed, and is closed */
 extern void moving_try_other(Peer *peer);
 

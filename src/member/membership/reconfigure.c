@@ -594,6 +594,37 @@ hand_over_first(Pending *pending)
 	return true;
 }
 
+static StoreError
+check_admin(const Quorum__MemberRequest *request)
+{
+	StoreCaller caller = {.user = request->user, .role = request->role,
+	.auth_revision = request->auth_revision};
+
+	return store_check_admin(worker->tree_rel, &caller);
+}
+
+/*
+ * A request waits for a leader.  If it gives a member another address, there
+ * may be no majority until that member is reached there.
+ */
+void
+reconfigure_unled(const char *payload, uint32 len)
+{
+	const Quorum__MemberRequest *request = (Quorum__MemberRequest *)
+		pb_unpack(&quorum__member_request__descriptor, payload, len);
+	const Quorum__Member *target;
+	Peer	   *peer;
+
+	if (request == NULL ||
+		request->kind != QUORUM__MEMBER_REQUEST__KIND__UPDATE ||
+		worker->tree_rel == NULL || check_admin(request) != STORE_OK)
+		return;
+	target = reconfigure_find(store_read_members(worker->tree_rel), request);
+	if (target != NULL && (peer = peers_find(target->id)) != NULL &&
+		standing_seen(peer) < STANDING_SUSPENDED)
+		moving_suggest(peer, request->conninfo);
+}
+
 /*
  * reconfigure_answer() -- decide about a request; a QuestionHandler (see
  * requests/questions.h).
@@ -607,7 +638,6 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 	Quorum__Member *done;
 	struct raft_status status;
 	List	   *members;
-	StoreCaller caller;
 	StoreError	error;
 	raft_index	index = 0;
 
@@ -633,16 +663,13 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 				  question->len);
 	if (request == NULL || request->number == 0)
 		return give(STORE_INVALID_REQUEST, 0, NULL, answer, len);
-	caller.user = request->user;
-	caller.role = request->role;
-	caller.auth_revision = request->auth_revision;
 	/* a member may speak of itself without an administrator's permission */
 	if (request->kind == QUORUM__MEMBER_REQUEST__KIND__PUBLISH ||
 		request->kind == QUORUM__MEMBER_REQUEST__KIND__ARRIVE)
 		error = request->id == question->from ? STORE_OK :
 			STORE_PERMISSION_DENIED;
 	else
-		error = store_check_admin(worker->tree_rel, &caller);
+		error = check_admin(request);
 	if (error != STORE_OK)
 		return refuse(request, error, NULL, answer, len);
 	members = store_read_members(worker->tree_rel);

@@ -29,6 +29,9 @@ extern Quorum__MemberChange *
 /* Another member seeks this one at a new address (links/moving.c) */
 extern void reconfigure_take_scout(const Quorum__Member *sought);
 
+/* For QuestionType.unled */
+extern void reconfigure_unled(const char *payload, uint32 len);
+
 /* A QuestionHandler */
 extern QuestionVerdict reconfigure_answer(Question *question, char **answer,
 										  uint32 *len);

@@ -249,6 +249,8 @@ questions_ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
 		question_accept(worker->meta.member_id, question);
 		return true;
 	}
+	if (status->leader == 0 && worker->questions->types[kind].unled != NULL)
+		worker->questions->types[kind].unled(payload, len);
 	if (status->leader == 0 || (leader = peers_find(status->leader)) == NULL)
 		return false;
 	return peers_queue_question(leader, question);

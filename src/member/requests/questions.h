@@ -61,6 +61,8 @@ typedef struct QuestionType
 	QuestionHandler handler;	/* NULL if the kind does not exist */
 	/* does this question need no round, in spite of confirm?  May be NULL */
 	bool		(*exempt) (const Question *question);
+	/* called on the member that asks, while it has no leader.  May be NULL */
+	void		(*unled) (const char *payload, uint32 len);
 } QuestionType;
 
 extern void questions_create(const QuestionType *types);

@@ -68,11 +68,13 @@
 
 /* Handlers for the kinds of questions to the leader */
 static const QuestionType question_types[QUESTION_KINDS] = {
-	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive, lessor_is_certain},
-	[QUESTION_LEASE_TTL] = {true, lessor_ttl, NULL},
-	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL},
-	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL},
-	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL}
+	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive, lessor_is_certain,
+	NULL},
+	[QUESTION_LEASE_TTL] = {true, lessor_ttl, NULL, NULL},
+	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL, NULL},
+	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL, NULL},
+	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL,
+	reconfigure_unled}
 };
 
 static const PeerCallbacks link_callbacks = {
