@@ -136,7 +136,7 @@ sub await_thief
 	unlink($heard);
 	ok($cluster->wait_until('connections to that address', sub { -f $heard && (() = slurp_file($heard) =~ /^connection/mg) > 6 }),
 		"$what: the members connect to the new address");
-	$cluster->leader(among => [ 1, 3 ]);
+	$cluster->leader;
 	unlike(slurp_file($heard), qr/Secret|md5/, "$what: no password is sent there");
 	# that server could pass the answers on to another member, and so log in there
 	unlike(slurp_file($heard), qr/^answer .*SCRAM/m, "$what: nor does anybody begin to log in with SCRAM");
