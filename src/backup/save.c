@@ -42,6 +42,7 @@
 #include "backup/schema.h"
 #include "backup/sorter.h"
 #include "bolt/writer.h"
+#include "storage/damage.h"
 #include "util/clock.h"
 #include "leasepb.pb-c.h"
 #include "address/address.h"
@@ -518,7 +519,7 @@ static void
 missing_version(void)
 {
 	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
+			(errdamage(NULL),
 			 errmsg("a value is missing in the key-value store"),
 			 errhint("Run quorum.check() to look for damaged pages.")));
 }

@@ -87,7 +87,7 @@ check_read(CheckState *check, BlockNumber block, char *page)
 		check_finding(check, block, "lies beyond the end of the file");
 		return false;
 	}
-	buffer = ReadBuffer(check->rel, block);
+	buffer = storage_read(check->rel, block);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	memcpy(page, BufferGetPage(buffer), BLCKSZ);
 	UnlockReleaseBuffer(buffer);

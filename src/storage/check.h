@@ -14,6 +14,7 @@
 #define PGQ_CHECK_H
 
 #include "storage.h"
+#include "storage/damage.h"
 
 typedef struct CheckState
 {
@@ -33,5 +34,13 @@ extern bool check_read(CheckState *check, BlockNumber block, char *page);
 
 extern void tree_check(CheckState *check);
 extern void logring_check(CheckState *check);
+
+/* What can be verified while the writer works (scrub.c) */
+extern BlockNumber tree_used_blocks(Relation rel);
+extern void tree_check_page(CheckState *check, BlockNumber block, char *page);
+extern void tree_check_link(Relation rel, char *page,
+							BufferAccessStrategy ring);
+extern void logring_check_blocks(CheckState *check, BlockNumber first,
+								 BlockNumber end, BufferAccessStrategy ring);
 
 #endif							/* PGQ_CHECK_H */

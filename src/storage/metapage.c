@@ -99,9 +99,9 @@ metapage_exists(Relation rel, const MetaPageFormat *format)
 	Buffer		buffer;
 	bool		result;
 
-	if (RelationGetNumberOfBlocks(rel) == 0)
+	if (storage_blocks(rel) == 0)
 		return false;
-	buffer = ReadBuffer(rel, META_BLOCK);
+	buffer = storage_read(rel, META_BLOCK);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	result = !PageIsNew(BufferGetPage(buffer));
 	if (result)

@@ -22,9 +22,7 @@
 #include "utils/syscache.h"
 
 #include "am.h"
-#include "storage/log/log_int.h"
 #include "storage/open.h"
-#include "storage/tree/tree_int.h"
 #include "util/compat.h"
 
 static const char *const relation_names[] = {
@@ -69,13 +67,12 @@ find_relation(StorageKind kind)
 }
 
 /*
- * Raise an ERROR unless the relation still has our access method and format.
- * The first page is read only once for each relation file.
+ * Raise an ERROR unless the relation still has our access method.  No page is
+ * read: a damaged relation must be opened to be replaced.
  */
 static void
 check_relation(Relation rel, StorageKind kind)
 {
-	static PgqRelNode checked[2];
 	StorageKind actual;
 
 	if (!storage_relation_kind(rel, &actual) || actual != kind)
@@ -85,14 +82,6 @@ check_relation(Relation rel, StorageKind kind)
 						RelationGetRelationName(rel)),
 				 errdetail("Its contents have been replaced."),
 				 errhint("Drop and create the extension, and let this member join the cluster again.")));
-	if (!PgqRelNodeEquals(checked[kind], PgqRelationNode(rel)))
-	{
-		if (kind == STORAGE_TREE)
-			(void) tree_is_formatted(rel);
-		else
-			(void) logring_is_formatted(rel);
-		checked[kind] = PgqRelationNode(rel);
-	}
 }
 
 /*

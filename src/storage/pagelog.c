@@ -47,6 +47,7 @@
 #include "access/xloginsert.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
+#include "storage/smgr.h"
 #include "utils/rel.h"
 
 #include "pagelog.h"
@@ -454,6 +455,18 @@ pagelog_abort(PageLog *log)
 }
 
 /*
+ * Create the file of a relation if it is lost, as the replay of a record would.
+ * Returns its length.
+ */
+BlockNumber
+pagelog_ensure_file(Relation rel)
+{
+	if (!smgrexists(RelationGetSmgr(rel), MAIN_FORKNUM))
+		smgrcreate(RelationGetSmgr(rel), MAIN_FORKNUM, false);
+	return RelationGetNumberOfBlocks(rel);
+}
+
+/*
  * Raise the ERROR that a page is corrupted.  what completes the message "Block
  * N: ...".
  */
@@ -461,7 +474,7 @@ void
 pagelog_corrupted(Relation rel, BlockNumber block, const char *what)
 {
 	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
+			(errdamage_at(rel, block, DAMAGE_CONTENTS),
 			 errmsg("relation \"%s\" is corrupted",
 					RelationGetRelationName(rel)),
 			 errdetail("Block %u: %s.", block, what)));

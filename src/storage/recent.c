@@ -24,6 +24,7 @@
 #include "utils/rel.h"
 
 #include "recent.h"
+#include "storage/damage.h"
 #include "util/compat.h"
 
 /* Number of pages that are remembered, a power of two */
@@ -75,6 +76,6 @@ recent_read(Relation rel, BlockNumber block)
 			return *buffer;
 		}
 	}
-	*buffer = ReadBuffer(rel, block);
+	*buffer = storage_read(rel, block);
 	return *buffer;
 }

@@ -22,6 +22,7 @@
 
 #include "utils/memutils.h"
 
+#include "storage/damage.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/store_int.h"
@@ -139,7 +140,7 @@ scan_members(Relation tree, uint64 from, bool only_first, MemberTest test,
 			pb_unpack(&quorum__member__descriptor, item.value, item.value_len);
 		if (member == NULL)
 			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
+					(errdamage(NULL),
 					 errmsg("damaged member in the key-value store")));
 		if (test(member, arg))
 			members = lappend(members, member);

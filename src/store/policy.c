@@ -28,6 +28,7 @@
 #include "utils/memutils.h"
 
 #include "settings/prefix.h"
+#include "storage/damage.h"
 #include "store/auth/password.h"
 #include "util/pbmem.h"
 #include "store/policy.h"
@@ -301,7 +302,7 @@ read_prefix(Quorum__Login *login, const TreeItem *item)
 
 	if (prefix == NULL || !role_prefix_is_valid(prefix))
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(NULL),
 				 errmsg("damaged prefix of a role in the key-value store")));
 	if (strcmp(prefix->role, login->name) != 0 ||
 		policy_find_prefix(login, prefix->database) != NULL)
@@ -338,7 +339,7 @@ policy_read_logins(Relation tree)
 			pb_unpack(&quorum__login__descriptor, item.value, item.value_len);
 		if (login == NULL || !login_is_valid(login))
 			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
+					(errdamage(NULL),
 					 errmsg("damaged login in the key-value store")));
 		logins = lappend(logins, login);
 	}

@@ -184,3 +184,39 @@ logring_check(CheckState *check)
 			return;
 	}
 }
+
+/*
+ * Verify each page of the log that lies in these blocks by itself.  Gives up if
+ * the writer cuts the log meanwhile.
+ */
+void
+logring_check_blocks(CheckState *check, BlockNumber first, BlockNumber end,
+					 BufferAccessStrategy ring)
+{
+	PGAlignedBlock page;
+	LogView		view = {0};
+	LogOpaque	opaque;
+	uint64		tail;
+	BlockNumber block = 0;
+
+	log_view(check->rel, &view);
+	if (!log_find_tail(&view, &tail, &opaque))
+		tail = view.anchor_page;
+	view.ring = ring;
+	for (uint64 number = view.first_page; number <= tail; number++, block++)
+	{
+		if (number == view.first_page || number % LOG_SEGMENT_PAGES == 0)
+			block = log_page_block(&view, number);
+		if (block < first || block >= end)
+			continue;
+		if (log_load_page(&view, number, &opaque, page.data) != LOG_PAGE_LIVE)
+		{
+			if (!log_view(check->rel, &view))
+				check_finding(check, block, "is not page %llu of the log",
+							  (unsigned long long) number);
+			return;
+		}
+		(void) check_page(check, block, page.data, &opaque.first_index,
+						  &opaque.carry);
+	}
+}

@@ -169,6 +169,7 @@ log_block(uint32 physical, uint64 number)
 typedef struct LogView
 {
 	Relation	rel;
+	BufferAccessStrategy ring;	/* for its pages; usually NULL */
 	uint64		epoch;
 	uint64		base_index;
 	uint64		base_term;

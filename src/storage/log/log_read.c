@@ -126,7 +126,7 @@ renew_view(LogView *view, uint64 number)
 	CHECK_FOR_INTERRUPTS();
 	if (!log_view(view->rel, view))
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(view->rel),
 				 errmsg("relation \"%s\" is corrupted",
 						RelationGetRelationName(view->rel)),
 				 errdetail("Page %llu of the log is not where it should be.",
@@ -138,7 +138,7 @@ BlockNumber
 log_page_block(const LogView *view, uint64 number)
 {
 	uint64		segment = number / LOG_SEGMENT_PAGES;
-	Buffer		buffer = ReadBuffer(view->rel, log_table_block(segment));
+	Buffer		buffer = storage_read(view->rel, log_table_block(segment));
 	Page		page = BufferGetPage(buffer);
 	BlockNumber block;
 
@@ -173,7 +173,7 @@ log_load_page(const LogView *view, uint64 number, LogOpaque *opaque, char *page)
 	if (after && block >= RelationGetNumberOfBlocks(view->rel))
 		return LOG_PAGE_NONE;
 
-	buffer = ReadBuffer(view->rel, block);
+	buffer = storage_read_ring(view->rel, block, view->ring);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	source = BufferGetPage(buffer);
 	if (PageIsNew(source) ||
@@ -316,7 +316,7 @@ log_entry_offset(Relation rel, Page page, uint64 index)
 	if (p > end || index < opaque->first_index ||
 		index > opaque->first_index + opaque->starts)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(rel),
 				 errmsg("relation \"%s\" is corrupted",
 						RelationGetRelationName(rel)),
 				 errdetail("Page %llu of the log does not have entry %llu.",

@@ -24,6 +24,7 @@
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "utils/rel.h"
+#include "utils/timestamp.h"
 
 #include "storage/extend.h"
 #include "log_int.h"
@@ -75,6 +76,14 @@ init_page(Page page, uint16 page_id)
 }
 
 static void
+init_table_page(Page page)
+{
+	init_page(page, LOG_TABLE_ID);
+	((PageHeader) page)->pd_lower = LOG_PAGE_START + LOG_TABLE_ENTRIES *
+		sizeof(uint32);
+}
+
+static void
 init_log_page(Page page, uint64 number, uint64 epoch, uint64 first_index,
 			  uint32 carry)
 {
@@ -90,7 +99,7 @@ init_log_page(Page page, uint64 number, uint64 epoch, uint64 first_index,
 static uint32
 read_table(Relation rel, uint64 segment)
 {
-	Buffer		buffer = ReadBuffer(rel, log_table_block(segment));
+	Buffer		buffer = storage_read(rel, log_table_block(segment));
 	Page		page = BufferGetPage(buffer);
 	uint32		physical;
 
@@ -114,9 +123,7 @@ change_table(PageLog *log, Buffer buffer)
 	if (!PageIsNew(BufferGetPage(buffer)))
 		return pagelog_change(log, buffer);
 	page = pagelog_overwrite(log, buffer, LOG_OPAQUE_SIZE);
-	init_page(page, LOG_TABLE_ID);
-	((PageHeader) page)->pd_lower = LOG_PAGE_START + LOG_TABLE_ENTRIES *
-		sizeof(uint32);
+	init_table_page(page);
 	return page;
 }
 
@@ -125,20 +132,15 @@ change_table(PageLog *log, Buffer buffer)
  * ----------------------------------------------------------------
  */
 
-/* writer: create an empty log whose first entry will be base_index + 1. */
-void
-logring_format(Relation rel, uint64 base_index, uint64 base_term,
-			   const void *host, uint32 host_len)
+static void
+format(Relation rel, uint64 base_index, uint64 base_term, const void *host,
+	   uint32 host_len, uint64 epoch)
 {
 	PageLog		log;
 	Page		page;
 	LogMeta    *meta;
 
 	check_host_len(host_len);
-	if (logring_is_formatted(rel))
-		elog(ERROR, "relation \"%s\" is initialized already",
-			 RelationGetRelationName(rel));
-
 	extend_relation(rel, LOG_FIRST_BLOCK + 1);
 	pagelog_begin(&log, rel);
 	page = pagelog_new_page(&log, rel, LOG_META_BLOCK, LOG_OPAQUE_SIZE);
@@ -148,7 +150,7 @@ logring_format(Relation rel, uint64 base_index, uint64 base_term,
 	memset(meta, 0, sizeof(LogMeta));
 	meta->magic = LOG_MAGIC;
 	meta->version = LOG_VERSION;
-	meta->epoch = 1;
+	meta->epoch = epoch;
 	meta->base_index = base_index;
 	meta->base_term = base_term;
 	meta->end_segment = 1;
@@ -159,13 +161,47 @@ logring_format(Relation rel, uint64 base_index, uint64 base_term,
 
 	/* the first entry of the table is 0, the first physical segment */
 	page = pagelog_new_page(&log, rel, LOG_TABLE_BLOCK, LOG_OPAQUE_SIZE);
-	init_page(page, LOG_TABLE_ID);
-	((PageHeader) page)->pd_lower = LOG_PAGE_START + LOG_TABLE_ENTRIES *
-		sizeof(uint32);
+	init_table_page(page);
 
 	page = pagelog_new_page(&log, rel, LOG_FIRST_BLOCK, LOG_OPAQUE_SIZE);
 	init_log_page(page, 0, meta->epoch, base_index + 1, 0);
 	pagelog_finish(&log);
+}
+
+/* writer: create an empty log whose first entry will be base_index + 1. */
+void
+logring_format(Relation rel, uint64 base_index, uint64 base_term,
+			   const void *host, uint32 host_len)
+{
+	if (logring_is_formatted(rel))
+		elog(ERROR, "relation \"%s\" is initialized already",
+			 RelationGetRelationName(rel));
+	format(rel, base_index, base_term, host, host_len, 1);
+}
+
+/*
+ * writer: write each page anew, and read none.  The epoch may be lost, so it
+ * goes on from the time.
+ */
+void
+logring_wipe(Relation rel, const void *host, uint32 host_len)
+{
+	BlockNumber end = pagelog_ensure_file(rel);
+
+	format(rel, 0, 0, host, host_len, (uint64) GetCurrentTimestamp());
+	for (BlockNumber block = LOG_TABLE_BLOCK + 1; block < end; block++)
+	{
+		PageLog		log;
+		Page		page;
+
+		if (block == LOG_FIRST_BLOCK)
+			continue;
+		pagelog_begin(&log, rel);
+		page = pagelog_new_page(&log, rel, block, LOG_OPAQUE_SIZE);
+		if (block < LOG_FIRST_BLOCK)
+			init_table_page(page);
+		(void) pagelog_finish(&log);
+	}
 }
 
 static void
@@ -180,6 +216,13 @@ load_ring(Relation rel, LogRing *ring)
 		log_load_page(&view, ring->tail_number, &opaque,
 					  page.data) != LOG_PAGE_LIVE)
 		pagelog_corrupted(rel, LOG_META_BLOCK, "the log has no end");
+
+	/* a page that was lost must not pass for the end */
+	for (uint64 step = 2; step < LOG_SEGMENT_PAGES; step *= 2)
+		if (log_load_page(&view, ring->tail_number + step, &opaque,
+						  NULL) == LOG_PAGE_LIVE)
+			pagelog_corrupted(rel, log_page_block(&view, ring->tail_number + 1),
+							  "a page of the log is missing");
 	ring->node = PgqRelationNode(rel);
 	ring->epoch = view.epoch;
 	ring->base_index = view.base_index;
@@ -267,7 +310,7 @@ cut_tail(Relation rel, LogRing *ring, uint64 index, const void *host,
 		pagelog_corrupted(rel, LOG_META_BLOCK,
 						  "a page of the log is not where it should be");
 	block = log_block(read_table(rel, number / LOG_SEGMENT_PAGES), number);
-	buffer = ReadBuffer(rel, block);
+	buffer = storage_read(rel, block);
 	offset = log_entry_offset(rel, BufferGetPage(buffer), index);
 
 	pagelog_begin(&log, rel);
@@ -354,7 +397,7 @@ begin_segment(Relation rel, LogRun *run, uint64 number)
 							   (unsigned long long) (segment -
 													 meta->first_segment),
 							   LOG_SEGMENT_PAGES)));
-		buffer = run_pin(run, ReadBuffer(rel, log_table_block(segment)));
+		buffer = run_pin(run, storage_read(rel, log_table_block(segment)));
 		physical = meta->physical_segments++;
 		log_table(change_table(&run->log, buffer))[log_table_slot(segment)] =
 			physical;
@@ -445,7 +488,7 @@ logring_append(Relation rel, LogRing *ring, const LogEntry *entries, int n,
 	if (n == 0)
 		return run.lsn;
 
-	tail = ReadBuffer(rel, ring->tail_block);
+	tail = storage_read(rel, ring->tail_block);
 	if (page_room(BufferGetPage(tail)) >= LOG_HEADER_SIZE)
 	{
 		pagelog_begin(&run.log, rel);
@@ -480,7 +523,7 @@ reclaim_segments(Relation rel, Buffer meta_buffer)
 	while (meta->first_segment < meta->first_page / LOG_SEGMENT_PAGES)
 	{
 		BlockNumber block = log_table_block(meta->spare_segment);
-		Buffer		table_buffer = ReadBuffer(rel, block);
+		Buffer		table_buffer = storage_read(rel, block);
 		PageLog		log;
 		LogMeta    *changed;
 		uint32	   *table;
@@ -564,7 +607,7 @@ log_prepare_reset(Relation rel)
 {
 	Buffer		meta_buffer = log_read_meta_page(rel, BUFFER_LOCK_UNLOCK);
 	uint64		segment = log_meta(BufferGetPage(meta_buffer))->spare_segment;
-	Buffer		table_buffer = ReadBuffer(rel, log_table_block(segment));
+	Buffer		table_buffer = storage_read(rel, log_table_block(segment));
 	PageLog		log;
 
 	pagelog_begin(&log, rel);

@@ -65,6 +65,9 @@ typedef struct LogRing LogRing;
 /* writer: create an empty log whose first entry will be base_index + 1 */
 extern void logring_format(Relation rel, uint64 base_index, uint64 base_term,
 						   const void *meta, uint32 meta_len);
+
+/* writer: an empty log in a damaged file, whose contents are lost */
+extern void logring_wipe(Relation rel, const void *host, uint32 host_len);
 extern bool logring_is_formatted(Relation rel);
 
 /*

@@ -106,6 +106,9 @@ typedef struct TreeScan TreeScan;
  */
 extern void tree_format(Relation rel, const void *meta, uint32 meta_len);
 
+/* writer: the same in a damaged file, whose contents are lost */
+extern void tree_wipe(Relation rel, const void *host, uint32 host_len);
+
 /*
  * reader: has the relation been formatted?  ERROR DATA_CORRUPTED if its meta
  * page has other contents or an unknown format version

@@ -476,3 +476,54 @@ tree_check(CheckState *check)
 			   TREE_PAGE_FREE | TREE_PAGE_OVERFLOW, "the free list");
 	check_unmarked(check, TREE_FIRST_BLOCK);
 }
+
+/* All blocks before this one have been written, also the free ones */
+BlockNumber
+tree_used_blocks(Relation rel)
+{
+	Buffer		buffer = tree_read_meta_page(rel, BUFFER_LOCK_SHARE);
+	BlockNumber end = tree_meta(BufferGetPage(buffer))->end;
+
+	UnlockReleaseBuffer(buffer);
+	return end;
+}
+
+/* Verify the copy of such a block by itself */
+void
+tree_check_page(CheckState *check, BlockNumber block, char *page)
+{
+	static const OwnKey no_bound = {0};
+	uint16		kinds = block == TREE_META_BLOCK ? TREE_PAGE_META :
+		TREE_PAGE_NODE | TREE_PAGE_OVERFLOW | TREE_PAGE_FREE;
+
+	if (check_header(check, block, page, kinds, 0) &&
+		(tree_opaque(page)->flags & TREE_PAGE_NODE))
+		(void) check_items(check, block, page, &no_bound);
+}
+
+/*
+ * Is the right sibling of a page in its place?  The link may be out of date, so
+ * a search decides, which raises the ERROR.
+ */
+void
+tree_check_link(Relation rel, char *page, BufferAccessStrategy ring)
+{
+	PageRef		right = tree_right(page);
+	Buffer		buffer;
+	TreeKey		key;
+	bool		fits;
+
+	if (!(tree_opaque(page)->flags & TREE_PAGE_NODE) ||
+		tree_high(page) == NULL || right.block == InvalidBlockNumber)
+		return;
+	buffer = storage_read_ring(rel, right.block, ring);
+	LockBuffer(buffer, BUFFER_LOCK_SHARE);
+	fits = tree_page_is(rel, BufferGetPage(buffer), right);
+	UnlockReleaseBuffer(buffer);
+	if (fits)
+		return;
+	tree_tuple_key(tree_high(page), &key);
+	buffer = tree_descend(rel, TREE_MAIN, &key);
+	if (BufferIsValid(buffer))
+		UnlockReleaseBuffer(buffer);
+}

@@ -47,7 +47,7 @@
 static Buffer
 read_head(TreeWriter *w, TreeMeta *meta)
 {
-	Buffer		buffer = ReadBuffer(w->rel, meta->free_head);
+	Buffer		buffer = storage_read(w->rel, meta->free_head);
 	Page		page = BufferGetPage(buffer);
 
 	if (PageIsNew(page) || tree_opaque(page)->page_id != TREE_PAGE_ID ||
@@ -207,7 +207,7 @@ void
 tree_free_chain(TreeWriter *w, PageLog *log, const OverflowRef *chain)
 {
 	TreeMeta   *meta = tree_change_meta(w, log);
-	Buffer		tail = ReadBuffer(w->rel, chain->tail);
+	Buffer		tail = storage_read(w->rel, chain->tail);
 	PageRef		ref;
 
 	ref.block = chain->tail;

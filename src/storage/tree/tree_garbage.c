@@ -51,7 +51,7 @@ collect_one(TreeWriter *w)
 	TreeMeta   *meta = tree_writer_meta(w);
 	int			last = meta->garbage_count - 1;
 	BlockNumber block = meta->garbage[last].next;
-	Buffer		buffer = ReadBuffer(w->rel, block);
+	Buffer		buffer = storage_read(w->rel, block);
 	Page		page = BufferGetPage(buffer);
 	PageLog		log;
 	int			slot;

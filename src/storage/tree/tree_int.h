@@ -100,7 +100,7 @@ tree_writer_read(TreeWriter *w, BlockNumber block, uint16 level)
 {
 	if (level > 0 || w->ring == NULL)
 		return recent_read(w->rel, block);
-	return ReadBufferExtended(w->rel, MAIN_FORKNUM, block, RBM_NORMAL, w->ring);
+	return storage_read_ring(w->rel, block, w->ring);
 }
 
 /* tree_meta.c */

@@ -195,7 +195,7 @@ lower_root(TreeWriter *w)
 
 	while (root->level > 0)
 	{
-		Buffer		buffer = ReadBuffer(w->rel, root->block);
+		Buffer		buffer = storage_read(w->rel, root->block);
 		Page		page = BufferGetPage(buffer);
 		bool		lower = tree_count(page) == 1 &&
 			!(tree_opaque(page)->flags & TREE_PAGE_SPLIT);

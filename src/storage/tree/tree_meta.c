@@ -16,6 +16,7 @@
 #include "storage/bufmgr.h"
 #include "storage/smgr.h"
 #include "utils/rel.h"
+#include "utils/timestamp.h"
 
 #include "storage/metapage.h"
 #include "tree_int.h"
@@ -174,28 +175,23 @@ tree_ensure_root(TreeWriter *w)
  * ----------------------------------------------------------------
  */
 
-/*
- * writer: create an empty tree in a new relation file, with the given host
- * meta.
- */
-void
-tree_format(Relation rel, const void *host, uint32 host_len)
+/* Incarnations and generations are counted from start.  No page is read. */
+static void
+format(Relation rel, const void *host, uint32 host_len, uint64 start)
 {
 	TreeWriter	w = {0};
 	PageLog		log;
 	Page		page;
 	TreeMeta   *meta;
 
-	if (tree_is_formatted(rel))
-		elog(ERROR, "relation \"%s\" is initialized already",
-			 RelationGetRelationName(rel));
-
 	w.rel = rel;
 	w.tree = TREE_MAIN;
 	w.lsn = InvalidXLogRecPtr;
 	w.have_chain = false;
 	w.file_blocks = extend_relation(rel, TREE_FIRST_BLOCK + 1);
-	w.meta_buffer = ReadBuffer(rel, TREE_META_BLOCK);
+	w.meta_buffer = ReadBufferExtended(rel, MAIN_FORKNUM, TREE_META_BLOCK,
+									   RBM_ZERO_AND_LOCK, NULL);
+	LockBuffer(w.meta_buffer, BUFFER_LOCK_UNLOCK);
 
 	pagelog_begin(&log, rel);
 	page = pagelog_overwrite(&log, w.meta_buffer, TREE_OPAQUE_SIZE);
@@ -205,6 +201,8 @@ tree_format(Relation rel, const void *host, uint32 host_len)
 	memset(meta, 0, sizeof(TreeMeta));
 	meta->magic = TREE_MAGIC;
 	meta->version = TREE_VERSION;
+	meta->last_incarnation = start;
+	meta->generation = (uint32) start;
 	meta->end = TREE_FIRST_BLOCK;
 	meta->free_head = InvalidBlockNumber;
 	meta->pending_head = InvalidBlockNumber;
@@ -215,6 +213,40 @@ tree_format(Relation rel, const void *host, uint32 host_len)
 	make_root(&w, &log, TREE_MAIN);
 	pagelog_finish(&log);
 	ReleaseBuffer(w.meta_buffer);
+}
+
+/*
+ * writer: create an empty tree in a new relation file, with the given host
+ * meta.
+ */
+void
+tree_format(Relation rel, const void *host, uint32 host_len)
+{
+	if (tree_is_formatted(rel))
+		elog(ERROR, "relation \"%s\" is initialized already",
+			 RelationGetRelationName(rel));
+	format(rel, host, host_len, 0);
+}
+
+/*
+ * writer: the same in a damaged file, of which each page is written anew.  Its
+ * counters may be lost, so they go on from the time, which no reader has seen.
+ */
+void
+tree_wipe(Relation rel, const void *host, uint32 host_len)
+{
+	BlockNumber end = pagelog_ensure_file(rel);
+
+	format(rel, host, host_len, (uint64) GetCurrentTimestamp());
+	for (BlockNumber block = TREE_FIRST_BLOCK + 1; block < end; block++)
+	{
+		PageLog		log;
+
+		pagelog_begin(&log, rel);
+		tree_page_init(pagelog_new_page(&log, rel, block, TREE_OPAQUE_SIZE),
+					   TREE_PAGE_FREE, 0, 0);
+		(void) pagelog_finish(&log);
+	}
 }
 
 /*

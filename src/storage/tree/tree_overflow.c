@@ -93,7 +93,7 @@ tree_chain_drop_pending(TreeWriter *w)
 	chain.size = meta->pending_count * TREE_OVERFLOW_ROOM;
 	chain.head = meta->pending_head;
 	chain.tail = meta->pending_tail;
-	tail = ReadBuffer(w->rel, chain.tail);
+	tail = storage_read(w->rel, chain.tail);
 	incarnation_set(chain.incarnation,
 					tree_opaque(BufferGetPage(tail))->incarnation);
 	ReleaseBuffer(tail);
@@ -131,7 +131,7 @@ tree_chain_read(Relation rel, const OverflowRef *chain, uint32 size,
 		CHECK_FOR_INTERRUPTS();
 		if (ref.block == InvalidBlockNumber)
 			return false;
-		buffer = ReadBuffer(rel, ref.block);
+		buffer = storage_read(rel, ref.block);
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 		page = BufferGetPage(buffer);
 		if (!tree_page_is(rel, page, ref) ||

@@ -33,6 +33,7 @@
 
 #include "utils/memutils.h"
 
+#include "storage/damage.h"
 #include "store/auth/auth.h"
 #include "util/pbmem.h"
 
@@ -48,7 +49,7 @@ auth_unpack(const ProtobufCMessageDescriptor *descriptor, const char *data,
 
 	if (message == NULL)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(NULL),
 				 errmsg("damaged user or role in the key-value store")));
 	return message;
 }

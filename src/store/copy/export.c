@@ -40,6 +40,7 @@
 #include "store/read/meta.h"
 #include "store/read/read.h"
 
+#include "storage/damage.h"
 #include "util/compat.h"
 
 int			store_export_bytes = 256 * 1024;
@@ -264,7 +265,7 @@ fill_trailer(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 	 */
 	if (copy->keys != (uint64) copy->meta->live_keys)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(NULL),
 				 errmsg("the key-value store has %llu keys at revision %lld, expected %lld",
 						(unsigned long long) copy->keys,
 						(long long) copy->meta->revision,

@@ -61,6 +61,7 @@
 
 #include "utils/memutils.h"
 
+#include "storage/damage.h"
 #include "util/fault.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
@@ -218,7 +219,7 @@ read_portion(Store *store, uint64 number)
 		tree_key_compare(&item.key, &tree_key) != 0 ||
 		(chunk = copy_unpack(item.value, item.value_len)) == NULL)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(NULL),
 				 errmsg("portion %llu of an import is missing or damaged",
 						(unsigned long long) number)));
 	return chunk;

@@ -569,3 +569,12 @@ store_reset(Relation tree, const Quorum__StoreMeta *meta,
 						   meta->applied_index, meta->applied_term,
 						   log_meta, log_meta_len);
 }
+
+/* Make a damaged tree an empty one with this meta */
+void
+store_wipe(Relation tree, const Quorum__StoreMeta *meta)
+{
+	char		buffer[TREE_MAX_META_BYTES];
+
+	tree_wipe(tree, buffer, meta_encode(meta, buffer));
+}

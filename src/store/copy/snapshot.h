@@ -65,6 +65,7 @@ extern XLogRecPtr store_install_finish(StoreSnapshotWriter *writer,
 extern XLogRecPtr store_reset(Relation tree, const Quorum__StoreMeta *meta,
 							  Relation log, const void *log_meta,
 							  uint32 log_meta_len);
+extern void store_wipe(Relation tree, const Quorum__StoreMeta *meta);
 extern void store_install_abort(StoreSnapshotWriter *writer, Relation tree);
 
 #endif							/* PGQ_STORE_SNAPSHOT_H */

@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "storage/damage.h"
 #include "store/mvcc/encoding.h"
 #include "store/mvcc/items.h"
 #include "util/pbmem.h"
@@ -65,7 +66,7 @@ static void
 corrupted(const char *what)
 {
 	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
+			(errdamage(NULL),
 			 errmsg("damaged %s in the key-value store", what),
 			 errhint("Run quorum.check() to look for damaged pages.")));
 }

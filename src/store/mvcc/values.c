@@ -20,6 +20,7 @@
  */
 #include "postgres.h"
 
+#include "storage/damage.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
 
@@ -168,7 +169,7 @@ value_read(Relation tree, KeyVersion *version, uint32 max_bytes)
 		/* a second attempt, since the store may have been replaced */
 		if (head.generation == generation)
 			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
+					(errdamage(NULL),
 					 errmsg("a value of revision %lld is missing in the key-value store",
 							(long long) version->revision),
 					 errhint("Run quorum.check() to look for damaged pages.")));

@@ -25,6 +25,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "storage/damage.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
 #include "store/read/events.h"
@@ -134,7 +135,7 @@ tell_portion(EventScan *scan)
 			 */
 			if (pending->version.revision > scan->compacted)
 				ereport(ERROR,
-						(errcode(ERRCODE_DATA_CORRUPTED),
+						(errdamage(NULL),
 						 errmsg("a change of revision %lld is missing in the key-value store",
 								(long long) pending->version.revision),
 						 errhint("Run quorum.check() to look for damaged pages.")));
