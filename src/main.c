@@ -20,6 +20,7 @@
 
 #include "authority/authority.h"
 #include "declarations/declarations.h"
+#include "member/upkeep/damage_file.h"
 #include "util/fault.h"
 #include "gateway/gateway.h"
 #include "host/hooks.h"
@@ -66,6 +67,7 @@ shmem_startup(void)
 		previous_shmem_startup();
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	member_shmem_init();
+	damage_file_load();
 	notify_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();
@@ -114,6 +116,7 @@ _PG_init(void)
 	}
 	authority_renew();			/* before PostgreSQL loads the files */
 	member_preload();
+	storage_damage_hook = damage_note;
 	member_register_worker("pg_quorum raft", "member_worker_main");
 	member_register_worker("pg_quorum flusher", "member_flusher_main");
 	notify_register_worker();

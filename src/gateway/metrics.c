@@ -150,6 +150,12 @@ member_metrics(StringInfo text, const MemberStatus *status)
 						   "etcd_cluster_version{cluster_version=\"" GATEWAY_CLUSTER_VERSION "\"} 1\n");
 	gauge(text, "etcd_server_has_leader", "Whether a leader is known.",
 		  status->leader_id != 0);
+	gauge(text, "pg_quorum_damaged",
+		  "Whether this member knows of damage in its store or log.",
+		  damage_is_noted());
+	gauge(text, "pg_quorum_recent_repairs",
+		  "Repairs of damage since the last week without one.",
+		  damage_get().repairs);
 	gauge(text, "etcd_server_is_leader", "Whether this member leads.",
 		  status->role == MEMBER_LEADER);
 	gauge(text, "etcd_server_is_learner", "Whether this member is a learner.",

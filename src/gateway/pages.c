@@ -339,6 +339,8 @@ get_checks(PageRequest *request, int checks)
 	if ((checks & (1 << CHECK_DATA_CORRUPTION)) &&
 		alarm_is_on(ETCDSERVERPB__ALARM_TYPE__CORRUPT))
 		state->failures[CHECK_DATA_CORRUPTION] = "alarm activated: CORRUPT";
+	else if ((checks & (1 << CHECK_DATA_CORRUPTION)) && damage_is_noted())
+		state->failures[CHECK_DATA_CORRUPTION] = "this member is damaged";
 	if (checks & (1 << CHECK_SERIALIZABLE_READ))
 		state->failures[CHECK_SERIALIZABLE_READ] = try_read();
 	if ((checks & (1 << CHECK_NON_LEARNER)) && member_is_learner())
@@ -368,6 +370,16 @@ get_health(PageRequest *request)
 		alarm_is_on(ETCDSERVERPB__ALARM_TYPE__CORRUPT))
 	{
 		reply_health(request, "ALARM CORRUPT");
+		return;
+	}
+	/* liveness probes ask for "serializable", and a restart mends nothing */
+	if (!query_has(request->query, "exclude", "CORRUPT") && !serializable &&
+		damage_is_noted())
+	{
+		DamageNote	note = damage_get();
+
+		damage_describe(&note, status.reason, sizeof(status.reason));
+		reply_health(request, status.reason);
 		return;
 	}
 	member_get_status(&status);

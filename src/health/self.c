@@ -124,9 +124,11 @@ examine_self(Diagnosis *d)
 	if (d->starting)
 		finding_add(d, "starting", SEVERITY_WARNING,
 					"This member has only just started.  Ask again in a moment.");
+	if (status->cause == CAUSE_DAMAGED && status->role != MEMBER_JOINING)
+		return;					/* damage.c says more */
 	if (status->role == MEMBER_QUARANTINED)
 		examine_quarantine(d);
-	else if (status->reason[0] != '\0')
+	else if (status->reason[0] != '\0' && status->trouble != TROUBLE_DAMAGE)
 		examine_reason(d, stalls);
 	else if (status->role == MEMBER_JOINING)
 		finding_add(d, "joining", SEVERITY_ADVICE,

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "health/damage.h"
 #include "health/diagnosis.h"
 #include "member/shmem/shared.h"
 #include "settings/settings.h"
@@ -110,6 +111,7 @@ examine_quota(Diagnosis *d)
 void
 examine_store(Diagnosis *d)
 {
+	examine_damage(d);
 	if (d->meta == NULL || !d->takes_part)
 		return;
 	if (d->corrupt)

@@ -22,6 +22,7 @@
 #ifndef PGQ_MEMBER_H
 #define PGQ_MEMBER_H
 
+#include "member/shmem/damage.h"
 #include "member/shmem/open_store.h"
 #include "member/process/procedure.h"
 #include "member/shmem/revision.h"

@@ -86,6 +86,7 @@ bool		setting_strict_reconfig_check;
 double		setting_quota_bytes;
 int			setting_disk_reserve;
 int			setting_corrupt_check_interval;
+int			setting_scrub_interval;
 int			setting_auto_compaction_mode = AUTO_COMPACTION_PERIODIC;
 char	   *setting_auto_compaction_retention;
 char	   *setting_auth_token;
@@ -692,6 +693,11 @@ settings_define(void)
 							"0 means that free space is not checked.",
 							&setting_disk_reserve, 256, 0, 1024 * 1024 * 1024,
 							PGC_SIGHUP, GUC_UNIT_MB, NULL, NULL, NULL);
+	DefineCustomIntVariable("pg_quorum.scrub_interval",
+							"Sets how often the member verifies the next 16 MB of its pages.",
+							"0 means never.",
+							&setting_scrub_interval, 60, 0, 24 * 3600,
+							PGC_SIGHUP, GUC_UNIT_S, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.corrupt_check_interval",
 							"Sets how often the leader compares the members' contents.",
 							"0 means never.",

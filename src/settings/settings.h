@@ -101,6 +101,7 @@ extern int	setting_grpc_keepalive_timeout; /* s */
 extern double setting_quota_bytes;	/* 0: no limit */
 extern int	setting_disk_reserve;	/* MB; 0: not checked */
 extern int	setting_corrupt_check_interval; /* s; 0: never */
+extern int	setting_scrub_interval; /* s; 0: never */
 extern int	setting_auto_compaction_mode;
 extern char *setting_auto_compaction_retention;
 

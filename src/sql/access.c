@@ -251,7 +251,12 @@ sql_open_store_if_any(bool nowait)
 		storage_open(STORAGE_TREE, AccessShareLock, true) :
 		member_open_store_if_any();
 
-	if (store == NULL || store_is_formatted(store))
+	/* without a store nobody's rights are checked */
+	bool		does_without = damage_is_noted() && (nowait || superuser());
+
+	if (store == NULL ||
+		((!does_without || member_store_is_readable(store)) &&
+		 store_is_formatted(store)))
 		return store;
 	sql_end_read(store);
 	return NULL;

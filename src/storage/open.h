@@ -21,7 +21,7 @@
  * Open one of the relations by its name in the schema quorum, and take the
  * lock.  If nowait is set, do not wait for the lock.  NULL if the relation
  * does not exist, or if the lock was not available with nowait.  ERROR if the
- * relation has another access method or other contents.  Close it with
+ * relation has another access method.  Close it with
  * relation_close(rel, lockmode), or leave that to the end of the transaction.
  */
 extern Relation storage_open(StorageKind kind, LOCKMODE lockmode, bool nowait);

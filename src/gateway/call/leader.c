@@ -100,7 +100,7 @@ quarantine_error(void)
 	MemberStatus status;
 
 	member_get_status(&status);
-	if (status.role != MEMBER_QUARANTINED)
+	if (status.role != MEMBER_QUARANTINED && status.cause != CAUSE_DAMAGED)
 		return NULL;
 	return status.cause == CAUSE_DIVERGED ? &error_corrupt : &error_stopped;
 }
@@ -147,7 +147,8 @@ leader_need_begin(LeaderNeed *need, Call *call)
 		errors_finish_with(call, &error_no_leader);
 		return;
 	}
-	if (needs_changes(call) && member_is_quarantined())
+	if (needs_changes(call) &&
+		(member_is_quarantined() || damage_ends_watches()))
 	{
 		errors_finish_with(call, &error_stopped);
 		return;

@@ -67,7 +67,8 @@ static void
 open_in_transaction(void)
 {
 	open_store = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (open_store != NULL && !member_store_is_formatted(open_store))
+	if (open_store != NULL && (!member_store_is_readable(open_store) ||
+							   !member_store_is_formatted(open_store)))
 	{
 		relation_close(open_store, AccessShareLock);
 		open_store = NULL;

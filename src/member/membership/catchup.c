@@ -158,6 +158,12 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	MemoryContext context;
 	MemoryContext old;
 
+	/* without checksums, the damage might not show while it is read */
+	if (damage_is_noted())
+	{
+		(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_FAILED);
+		return;
+	}
 	if (stream != NULL && stream_may_arrive(stream, msg->term))
 	{
 		/* the core tries entries again after the next heartbeat */
@@ -292,6 +298,7 @@ catchup_run(void)
 			continue;
 		}
 		if (peer == NULL || worker->role != MEMBER_LEADER ||
+			damage_is_noted() ||
 			stream->generation != store_generation(worker->tree_rel))
 		{
 			stream_fail(stream);

@@ -4,8 +4,8 @@
  *	  A leader hands its leadership over.
  *
  * The successor is a voter that is connected, answers, and is not suspended:
- * the one with the most room on its disk, and then with the longest log.  The
- * core's own choice can be a member that was stopped a moment ago.
+ * the one with the least damage, the most room on its disk, and then with the
+ * longest log.  The core's own choice can be a member that has just stopped.
  *
  * An attempt lasts until the core gives it up after an election timeout, or
  * until the successor is lost.  Then the next one begins.
@@ -25,6 +25,7 @@
 #include "member/links/peers.h"
 #include "member/membership/handover.h"
 #include "member/reports/standing.h"
+#include "member/shmem/damage.h"
 #include "member/state/timeouts.h"
 
 /* A member that lacks at most so many entries is up to date */
@@ -39,6 +40,7 @@ typedef struct Handover
 static const char *const details[] = {
 	[HANDOVER_DISK_LOW] = "The disk of this member is almost full.",
 	[HANDOVER_CERTIFICATE] = "The certificate of this member is not valid.",
+	[HANDOVER_DAMAGE] = "The data of this member is damaged.",
 	[HANDOVER_DISK_FULL] = "The disk of this member is almost full.",
 	[HANDOVER_DISK_HANGS] = "The disk of this member hangs.",
 	[HANDOVER_LOCKED_OUT] = "The relations of this member are locked.",
@@ -58,7 +60,17 @@ static int
 pause_ms(HandoverReason reason)
 {
 	return reason == HANDOVER_CERTIFICATE ? YIELD_EVERY_MS :
-		reason == HANDOVER_DISK_LOW ? ELECTION_OVER_MS : 0;
+		reason < HANDOVER_DISK_FULL ? ELECTION_OVER_MS : 0;
+}
+
+/* How badly a member is damaged; 0: it is sound.  NULL is this one. */
+static int
+damage_of(const Peer *peer)
+{
+	if (peer == NULL)
+		return damage_is_noted() + (int) worker->handicap;
+	return (peer->report.damage.found_at != 0) +
+		(int) peer->report.damage.handicap;
 }
 
 static bool
@@ -67,10 +79,15 @@ may_succeed(const struct raft_peer_status *progress, HandoverReason reason,
 {
 	Peer	   *peer = peers_find(progress->id);
 
-	if (peer == NULL || !judge_may_lead(progress->voter, standing_of(peer)))
+	/* a damaged successor may be the lesser evil */
+	if (peer == NULL ||
+		!(judge_may_lead(progress->voter, standing_of(peer)) ||
+		  (progress->voter && standing_of(peer) == STANDING_DAMAGED)))
 		return false;
 	if (reason >= HANDOVER_DISK_FULL)
 		return true;
+	if (damage_of(peer) + (reason == HANDOVER_DAMAGE) > damage_of(NULL))
+		return false;
 	return progress->state == RAFT_REPLICATE &&
 		progress->match + MAX_LAG >= last &&
 		(reason != HANDOVER_DISK_LOW || peer->disk == DISK_FINE);
@@ -81,7 +98,11 @@ is_better(const struct raft_peer_status *a, const struct raft_peer_status *b)
 {
 	DiskRoom	disk_a = peers_find(a->id)->disk;
 	DiskRoom	disk_b = peers_find(b->id)->disk;
+	int			damage_a = damage_of(peers_find(a->id));
+	int			damage_b = damage_of(peers_find(b->id));
 
+	if (damage_a != damage_b)
+		return damage_a < damage_b;
 	if (disk_a != disk_b)
 		return disk_a < disk_b;
 	if (a->match != b->match)

@@ -20,6 +20,7 @@ typedef enum HandoverReason
 	/* the leader could go on */
 	HANDOVER_DISK_LOW,
 	HANDOVER_CERTIFICATE,
+	HANDOVER_DAMAGE,
 
 	/* it cannot */
 	HANDOVER_DISK_FULL,

@@ -41,6 +41,7 @@
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
 #include "member/membership/takeover.h"
+#include "member/reports/standing.h"
 #include "member/state/initial.h"
 #include "member/shmem/shared.h"
 #include "member/state/worker_state.h"
@@ -145,6 +146,7 @@ void
 identity_quarantine(void)
 {
 	if (worker->cause != CAUSE_UNSAFE_SETTING &&
+		worker->cause != CAUSE_DAMAGED &&
 		worker->meta.cause == CAUSE_NONE)
 	{
 		worker->meta.cause = worker->cause;
@@ -196,6 +198,9 @@ create(uint64 index, uint64 term, const Quorum__Configuration *conf,
 		logring_format(worker->log_rel, index, term, &worker->meta,
 					   sizeof(MemberMeta));
 	world_flush_all();
+	damage_note_discarded();
+	damage_note_copied();
+	worker->handicap = HANDICAP_NONE;
 }
 
 /*
@@ -448,16 +453,22 @@ continue_term_of_etcd(void)
 bool
 identity_start(void)
 {
-	bool		had_data = logring_is_formatted(worker->log_rel);
+	bool		had_data;
 	const char *why;
 
 	worker->nonce = world_random_number();
 	worker->unsafe_setting = identity_unsafe_setting();
+	if (worker->log_lost)
+	{
+		phase_quarantine(CAUSE_DAMAGED, "It has lost its identity.");
+		return false;
+	}
+	had_data = logring_is_formatted(worker->log_rel);
 	if (had_data && !identity_load())
 		ereport(ERROR,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("relation \"quorum.raft_log\" has a member state of another version")));
-	if (!had_data || founds_otherwise())
+	if (!had_data || (!worker->store_lost && founds_otherwise()))
 	{
 		Founding   *plan = plan_founding();
 
@@ -468,7 +479,8 @@ identity_start(void)
 	}
 
 	continue_term_of_etcd();
-	new_cluster_start(had_data || takeover_term() != 0);
+	if (worker->handicap < HANDICAP_STOPPED)
+		new_cluster_start(had_data || takeover_term() != 0);
 
 	if (worker->meta.cause != CAUSE_NONE)
 		phase_quarantine(worker->meta.cause, worker->meta.reason);
@@ -511,6 +523,9 @@ identity_begin_rejoin(bool any_cluster)
 	MemberMeta *meta = &worker->meta;
 
 	identity_stamp(meta);
+	/* the leader then finds the old member by its name */
+	if (worker->log_lost)
+		meta->member_id = world_random_number();
 	/* an earlier rejoin may have failed: its random number is no member */
 	if (!meta->joining || meta->replaces == 0)
 		meta->replaces = meta->member_id;
@@ -530,6 +545,12 @@ identity_begin_rejoin(bool any_cluster)
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;
 
+	/* it knows the members only from the leader, and is about to forget them */
+	for (int i = 0; worker->store_lost && !any_cluster && i < worker->npeers; i++)
+		if (standing_of(&worker->peers[i]) >= STANDING_FRESH)
+			strlcpy(meta->joins_at, address_of(worker->peers[i].conninfo),
+					sizeof(meta->joins_at));
+
 	/*
 	 * If the server crashes between these two steps, the file has the new
 	 * number and the log still has the old one.  Then the member is still
@@ -537,6 +558,8 @@ identity_begin_rejoin(bool any_cluster)
 	 */
 	fence_create(meta->fence);
 	powerloss_forgive();
+	if (worker->log_lost)
+		logring_wipe(worker->log_rel, meta, sizeof(MemberMeta));
 	identity_write_meta();
 	ereport(LOG,
 			(errmsg("member \"%s\" gives up id %016llx and asks to join as %016llx",
@@ -585,11 +608,20 @@ identity_discard_store(void)
 	empty.compact_done_revision = -1;
 
 	publish_store_left(meta->diverged);
+	if (damage_is_noted())
+	{
+		/* first, or readers would take the empty store for the truth */
+		publish_revision(0, ALL_KEY_GROUPS);
+		store_wipe(worker->tree_rel, &empty);
+		logring_wipe(worker->log_rel, meta, sizeof(MemberMeta));
+	}
 	meta->keeps_store = meta->diverged = false;
 	meta->term = 0;
+	meta->joins_at[0] = '\0';
 	meta->skip_revisions = meta->skip_index = 0;
 	world_flush(store_reset(worker->tree_rel, &empty, worker->log_rel, meta,
 							sizeof(MemberMeta)));
+	damage_note_discarded();
 	ereport(LOG,
 			(errmsg("member \"%s\" is taken in, and has discarded its old data",
 					setting_member_name)));
@@ -603,6 +635,7 @@ identity_discard_store(void)
 void
 identity_joined(void)
 {
+	damage_note_copied();
 	worker->meta.joining = false;
 	worker->meta.replaces = 0;
 	worker->meta.address = address_hash();

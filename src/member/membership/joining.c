@@ -56,6 +56,8 @@ old_members(void)
 	ResourceOwner owner = CurrentResourceOwner;
 	List	   *volatile members = NIL;
 
+	if (worker->store_lost)
+		return NIL;
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
 	PG_TRY();
@@ -80,6 +82,21 @@ old_members(void)
 	return members;
 }
 
+static bool
+may_rejoin_unasked(void)
+{
+	/*
+	 * Without an identity it cannot ask for a repair (upkeep/repair.c), but has
+	 * no vote to lose either, unless the disk reads the page again.
+	 */
+	if (worker->log_lost)
+		return damage_get().kind != DAMAGE_READ_ERROR &&
+			damage_get().repairs < REPAIRS_MAX &&
+			list_length(old_members()) != 2;
+	return setting_auto_rejoin && (worker->cause == CAUSE_LOST_STATE ||
+								   worker->cause == CAUSE_CLUSTER_EXISTS);
+}
+
 /*
  * An instance that has lost its state rejoins by itself only when its cluster
  * has sent it a message.  So it is at the member's address, and is no copy
@@ -94,9 +111,7 @@ joining_is_due(void)
 	ListCell   *lc;
 
 	worker->links->called_as = 0;
-	if (!setting_auto_rejoin || id == 0 ||
-		(worker->cause != CAUSE_LOST_STATE &&
-		 worker->cause != CAUSE_CLUSTER_EXISTS))
+	if (id == 0 || !may_rejoin_unasked())
 		return false;
 
 	/*

@@ -105,12 +105,12 @@ membership_create(void)
 
 /*
  * The index of the configuration in the store.  A store that quorum.rejoin() is
- * about to discard does not count.
+ * about to discard does not count, nor one that is too damaged to be opened.
  */
 static uint64
 stored_index(void)
 {
-	return worker->meta.keeps_store ? 0 :
+	return worker->store == NULL ? 0 :
 		store_meta(worker->store)->configuration_index;
 }
 
@@ -143,7 +143,7 @@ membership_set_peers(void)
 
 	if (worker->membership->hint_index > stored_index())
 		members = worker->membership->hint;
-	else if (worker->meta.keeps_store)
+	else if (worker->store == NULL)
 		members = joining_members_to_ask();
 	/* a cluster of release 0836451 has no secret, but may have other members */
 	else if (store_meta(worker->store)->secret.len > 0 ||
@@ -175,7 +175,7 @@ membership_set_peers(void)
 	peers_set(initial_use_configured(members));
 	if (worker->meta.keeps_store)
 		worker->cluster_uid = 0;
-	else
+	else if (worker->store != NULL)
 		proof_take_secret(store_meta(worker->store));
 }
 
@@ -252,7 +252,7 @@ membership_apply(uint64 index, uint64 term, const Quorum__Command *command)
 		if (command->op_case != QUORUM__COMMAND__OP_MEMBER_CHANGE ||
 			!decode_change(command->member_change, &change))
 			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
+					(errdamage(worker->log_rel),
 					 errmsg("configuration entry " UINT64_FORMAT " has no valid change", index)));
 		wire = command->member_change;
 	}
@@ -352,7 +352,9 @@ lead_members(void)
 
 		if (peer->awaited || !peers_progress(peer->id, &progress))
 			continue;
-		if (progress.state != RAFT_REPLICATE)
+		if (progress.state != RAFT_REPLICATE ||
+			!standing_takes_part(standing_of(peer)) ||
+			peer->report.damage.handicap >= HANDICAP_NO_APPLY)
 			send_members(peer);
 		if (peer->is_learner && peer->promote &&
 			has_caught_up(peer, &progress, status.commit))
@@ -753,6 +755,9 @@ membership_take_join(Quorum__JoinRequest *join, const PeerHead *head)
 	if (in_configuration(join->member->id, &learner))
 		return;
 	if (status.pending_conf > worker->applied || status.joint)
+		return;
+	/* the instance would give up its data, and get none */
+	if (damage_is_noted())
 		return;
 	record = admission_find_place(store_read_members(worker->tree_rel),
 								  join->member);

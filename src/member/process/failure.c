@@ -21,6 +21,7 @@
 
 #include <sys/mman.h>
 
+#include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 
 #include "member/process/failure.h"
@@ -117,6 +118,8 @@ worker_ends(int code, Datum number)
 	else
 		*wanted = Min(*wanted * 2, WANTED_MAX);
 
+	if (storage_error_is_damage(last_sqlstate) && !ShutdownRequestPending)
+		damage_note_failure(shows_in_status);
 	if (shows_in_status && last_sqlstate != 0)
 		publish_failure();
 }

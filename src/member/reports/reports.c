@@ -27,6 +27,54 @@
 #include "member/reports/standing.h"
 #include "member/state/timeouts.h"
 
+Repair
+reports_own_repair(void)
+{
+	if (!damage_is_noted() || worker->role == MEMBER_LEADER ||
+		(worker->phase != PHASE_RUNNING && worker->phase != PHASE_DAMAGED) ||
+		clock_exceeds(worker->repair_at, clock_now(), ELECTION_OVER_MS))
+		return REPAIR_DENIED;
+	return worker->repair;
+}
+
+static DamageReport
+describe_damage(void)
+{
+	DamageNote	note = damage_get();
+
+	return (DamageReport) {note.found_at, worker->handicap,
+	reports_own_repair(), note.repairs, note.repaired_at, note.verified};
+}
+
+static Quorum__DamageReport *
+encode_damage(const DamageReport *report)
+{
+	Quorum__DamageReport *message;
+
+	if (report->found_at == 0 && report->repairs == 0 && report->verified == 0)
+		return NULL;
+	message = palloc(sizeof(*message));
+	quorum__damage_report__init(message);
+	message->found_at = report->found_at;
+	message->handicap = report->handicap;
+	message->repair = report->repair;
+	message->repairs = report->repairs;
+	message->repaired_at = report->repaired_at;
+	message->verified = report->verified;
+	return message;
+}
+
+static DamageReport
+decode_damage(const Quorum__DamageReport *message)
+{
+	if (message == NULL)
+		return (DamageReport) {0};
+	return (DamageReport) {message->found_at,
+		Min(message->handicap, HANDICAP_STOPPED),
+		message->repair <= REPAIR_DUE ? message->repair : REPAIR_DENIED,
+	message->repairs, message->repaired_at, message->verified};
+}
+
 static void
 describe_self(MemberReport *report)
 {
@@ -35,6 +83,7 @@ describe_self(MemberReport *report)
 	report->size = gauge_get(&member_shared->space_in_use);
 	report->disk_free = gauge_get(&member_shared->disk_free);
 	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
+	report->damage = describe_damage();
 	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
 	{
 		Peer	   *peer = &worker->peers[i];
@@ -42,6 +91,10 @@ describe_self(MemberReport *report)
 		if (standing_seen(peer) < STANDING_SUSPENDED)
 			report->unreached[report->nunreached++] = peer->id;
 	}
+
+	/* without its list of members it must not take itself for the only one */
+	if (worker->store_lost && worker->npeers == 0 && worker->meta.npins > 0)
+		report->unreached[report->nunreached++] = worker->meta.pins[0].id;
 	if (worker->links != NULL)
 	{
 		report->lag = worker->links->lag;
@@ -72,6 +125,8 @@ reports_get(Peer *peer, MemberReport *report)
 	if (!is_leading())
 		return;
 	raft_status(worker->raft, &status);
+	if (peer != NULL)
+		report->damage.repair = peer->repair;
 	report->lag = report->lag_term = 0;
 	if (peer == NULL)
 		report->lag_term = status.term;
@@ -99,6 +154,7 @@ encode(Peer *peer)
 	message->size = report->size;
 	message->disk_free = report->disk_free;
 	message->stalled = report->stalled;
+	message->damage = encode_damage(&report->damage);
 	message->unreached = report->unreached;
 	message->n_unreached = report->nunreached;
 	message->has_lag = is_leading() && report->lag_term != 0;
@@ -141,6 +197,7 @@ decode(const Quorum__Report *message, MemberReport *report)
 	report->size = message->size;
 	report->disk_free = message->disk_free;
 	report->stalled = message->stalled;
+	report->damage = decode_damage(message->damage);
 	report->nunreached = (int) Min(message->n_unreached, MEMBER_MAX_PEERS);
 	for (int i = 0; i < report->nunreached; i++)
 		report->unreached[i] = message->unreached[i];
@@ -158,6 +215,10 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 	if (batch->n_reports == 0)
 		return;
 	raft_status(worker->raft, &status);
+
+	/* its core hears nothing, but only a leader knows its own lag */
+	if (worker->phase == PHASE_DAMAGED && batch->reports[0]->has_lag)
+		status.leader = from;
 	for (size_t i = 0; i < batch->n_reports; i++)
 	{
 		const Quorum__Report *message = batch->reports[i];
@@ -181,6 +242,8 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 		{
 			worker->links->lag = message->lag;
 			worker->links->lag_term = lag_term;
+			worker->repair = decode_damage(message->damage).repair;
+			worker->repair_at = clock_now();
 		}
 	}
 }

@@ -22,4 +22,7 @@ extern void reports_receive(uint64 from, const Quorum__PeerBatch *batch);
 /* The report about a peer, or with NULL about this member */
 extern void reports_get(Peer *peer, MemberReport *report);
 
+/* May this member, if it is damaged, give up its id and its data now? */
+extern Repair reports_own_repair(void);
+
 #endif							/* PGQ_MEMBER_REPORTS_H */

@@ -18,6 +18,7 @@
 #include "member/reports/reach.h"
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
+#include "member/shmem/damage.h"
 #include "member/state/timeouts.h"
 
 StaticAssertDecl(ROLL_SEATS == RAFT_MAX_MEMBERS, "a seat for each member");
@@ -30,6 +31,9 @@ grade(Peer *peer)
 
 	if (peer->disk == DISK_FULL)
 		return STANDING_SUSPENDED;
+	if (peer->report.damage.found_at != 0)
+		return peer->report.damage.handicap == HANDICAP_STOPPED ?
+			STANDING_LOST : STANDING_DAMAGED;
 	return since != CLOCK_NEVER &&
 		clock_exceeds(since, clock_now(), HEALTHY_MS) ?
 		STANDING_WORKS : STANDING_FRESH;
@@ -54,7 +58,7 @@ standing_seen(Peer *peer)
 							setting_heartbeat_interval);
 
 	if (worker->role != MEMBER_LEADER || worker->raft == NULL ||
-		!peers_progress(peer->id, &progress))
+		grade(peer) == STANDING_LOST || !peers_progress(peer->id, &progress))
 		return reached ? grade(peer) : excuse(peer);
 
 	/* the core counts a silence only from the election */
@@ -88,11 +92,14 @@ standing_of(Peer *peer)
 	if (worker->raft != NULL)
 		raft_status(worker->raft, &status);
 	leader = peers_find(status.leader);
+	if (peer == NULL && damage_is_noted())
+		return STANDING_DAMAGED;
 	if (peer == NULL)
 		return leader != NULL ? Max(grade(leader), STANDING_FRESH) :
 			STANDING_WORKS;
 	if (peer == leader)
-		return STANDING_WORKS;
+		return grade(peer) == STANDING_DAMAGED ? STANDING_DAMAGED :
+			STANDING_WORKS;
 	if (leader != NULL && leader->report.lag_term == status.term)
 		return told_by(leader, peer);
 	return standing_seen(peer);

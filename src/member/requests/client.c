@@ -109,6 +109,12 @@ check_role(SlotKind kind)
 
 	if (!owner_is_refused(&status))
 		return;
+	if (status.cause == CAUSE_DAMAGED)
+		ereport(ERROR,
+				(errcode(refusal_sqlstate(kind)), errreason("damaged"),
+				 errmsg("this member cannot serve requests because of damaged data"),
+				 errdetail("%s", status.reason),
+				 errhint("Use another member.  quorum.diagnose() says what mends this one.")));
 	if (status.role == MEMBER_JOINING)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
@@ -213,6 +219,13 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 {
 	if (outcome == MEMBER_CALL_STATE)
 	{
+		if (kind == SLOT_REJOIN && damage_is_noted() &&
+			member_shared->status.role != MEMBER_QUARANTINED)
+			ereport(ERROR,
+					(errcode(refusal_sqlstate(kind)), errreason("wrong_state"),
+					 errmsg("this damaged member cannot take a fresh copy now"),
+					 errdetail("That needs a sound leader, and a majority without this member."),
+					 errhint("quorum.diagnose() says what mends it.")));
 		check_role(kind);
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),

@@ -44,12 +44,12 @@ owner_is_refused(MemberStatus *status)
 	/* a single word, read without the lock: the common case costs no more */
 	MemberRole	role = member_shared->status.role;
 
-	if (role != MEMBER_QUARANTINED && role != MEMBER_SUSPENDED &&
+	if (!member_is_quarantined() && role != MEMBER_SUSPENDED &&
 		role != MEMBER_JOINING)
 		return false;
 	member_get_status(status);
 	return status->role == MEMBER_QUARANTINED ||
-		status->role == MEMBER_SUSPENDED ||
+		status->role == MEMBER_SUSPENDED || status->cause == CAUSE_DAMAGED ||
 		(status->role == MEMBER_JOINING && status->cluster_id == 0);
 }
 

@@ -85,7 +85,8 @@ take_slot(RequestSlot *slot, const struct raft_status *status)
 			 worker->cause == CAUSE_REMOVED)
 		slot_answer(slot, MEMBER_CALL_REMOVED); /* maybe by that very change */
 	else if (worker->phase == PHASE_QUARANTINED ||
-			 worker->phase == PHASE_SUSPENDED)
+			 worker->phase == PHASE_SUSPENDED ||
+			 worker->handicap >= HANDICAP_NO_APPLY)
 		slot_answer(slot, MEMBER_CALL_STATE);
 	else if (!phase_takes_part())
 		slot_put_back(slot);

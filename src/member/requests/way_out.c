@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "member/lineage/search.h"
+#include "member/reports/reports.h"
 #include "member/requests/requests_int.h"
 #include "store/read/meta.h"
 
@@ -45,6 +46,7 @@ way_out_of(RequestSlot *slot)
 /*
  * May this member give up its place in its cluster?  A quarantined member may,
  * and a founding member whose cluster exists already (founding.c).
+ * So may a damaged one whose vote the others do not need.
  * A member without a leader may found a new cluster or join another, because
  * the majority of its own may be lost.
  */
@@ -53,12 +55,17 @@ may_leave(const RequestHead *head, const struct raft_status *status)
 {
 	SlotKind	kind = head->kind;
 
+	if (kind == SLOT_NEW_CLUSTER && (worker->store_lost || worker->log_lost))
+		return false;
+	if (kind == SLOT_REJOIN && reports_own_repair() != REPAIR_DENIED)
+		return true;
+
 	/* the data has been given up already */
 	if (kind == SLOT_NEW_CLUSTER && worker->meta.joining &&
 		(!worker->meta.keeps_store ||
 		 store_read_meta(worker->tree_rel)->applied_index == 0))
 		return false;
-	if (worker->phase == PHASE_QUARANTINED ||
+	if (worker->phase == PHASE_QUARANTINED || worker->phase == PHASE_DAMAGED ||
 		worker->cause == CAUSE_CLUSTER_EXISTS)
 		return true;
 	return (kind == SLOT_NEW_CLUSTER || head->any_cluster) &&

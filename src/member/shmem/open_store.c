@@ -72,6 +72,23 @@ member_open_store_if_any(void)
 	return rel;
 }
 
+/* A StorageReader */
+static void
+read_basics(Relation store, void *arg)
+{
+	if (!store_is_formatted(store))
+		return;
+	(void) store_read_meta(store);
+	(void) store_read_members(store);
+}
+
+bool
+member_store_is_readable(Relation store)
+{
+	return likely(!damage_is_noted()) ||
+		storage_try(store, read_basics, NULL) == NULL;
+}
+
 /*
  * A relation stays formatted, so its file is read only until it is.  The
  * published revision does not tell: it can be that of a dropped extension.
@@ -104,6 +121,10 @@ member_open_store(void)
 				 errreason("no_store"),
 				 errmsg("relation \"quorum.mvcc\" does not exist"),
 				 errhint("Run CREATE EXTENSION pg_quorum.")));
+	if (damage_is_noted() && !store_is_formatted(rel))
+		ereport(ERROR,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("the store has lost its first page")));
 	if (!member_store_is_formatted(rel))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

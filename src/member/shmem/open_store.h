@@ -30,6 +30,9 @@ extern uint64 member_stored_cluster_id(void);
 /* Does quorum.mvcc contain a store yet?  Cheap enough for every read. */
 extern bool member_store_is_formatted(Relation store);
 
+/* False if known damage hides even its meta or its members */
+extern bool member_store_is_readable(Relation store);
+
 /*
  * Is this store still without the contents with which its cluster begins?  Then
  * no client may read it.

@@ -16,6 +16,7 @@
 #include "miscadmin.h"
 #include "storage/spin.h"
 
+#include "member/shmem/damage.h"
 #include "util/clock.h"
 #include "lockfree/gauge.h"
 #include "member/shmem/revision.h"
@@ -141,6 +142,7 @@ typedef struct MemberShared
 	Gauge		checker_runs;	/* is the worker of upkeep/corrupt.c
 								 * running? */
 	LoginsState logins;			/* under the mutex */
+	DamageNote	damage;			/* likewise */
 
 	/* only for the raft worker (membership/takeover.c) */
 	char		takeover_refusal[MEMBER_REASON_LEN];

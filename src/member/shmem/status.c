@@ -132,7 +132,8 @@ member_is_learner(void)
 bool
 member_is_quarantined(void)
 {
-	return member_shared->status.role == MEMBER_QUARANTINED;
+	return member_shared->status.role == MEMBER_QUARANTINED ||
+		member_shared->status.cause == CAUSE_DAMAGED;
 }
 
 bool

@@ -38,6 +38,7 @@ typedef enum MemberCause
 	CAUSE_DIVERGED = 4,			/* it has changes that the cluster has not */
 	CAUSE_UNSAFE_SETTING = 5,	/* until the setting is on */
 	CAUSE_CLUSTER_EXISTS = 6,	/* a founding member has lost its data */
+	CAUSE_DAMAGED = 9,			/* never stored; it may still vote */
 	CAUSE_DISK_FULL = 7,
 	CAUSE_SUPERSEDED = 8		/* its cluster was recovered without it */
 } MemberCause;
@@ -68,6 +69,7 @@ typedef enum MemberTrouble
 	TROUBLE_CONTENTS,			/* the store is not filled yet */
 	TROUBLE_DISKS,				/* of this member or others are almost full */
 	TROUBLE_SLOW_DISK,
+	TROUBLE_DAMAGE,
 	TROUBLE_TIME_OF_DAY,
 	TROUBLE_CERTIFICATE,
 	TROUBLE_OLDER_MEMBERS,
@@ -121,6 +123,35 @@ typedef struct Relative
 	char		address[MEMBER_ADDRESS_LEN];	/* and where */
 } Relative;
 
+/* What a damaged member leaves out.  Each includes those before it. */
+typedef enum Handicap
+{
+	HANDICAP_NONE,
+	HANDICAP_NO_UPKEEP,			/* it frees no pages of the store */
+	HANDICAP_NO_APPLY,			/* it only keeps the log, and votes */
+	HANDICAP_STOPPED			/* it only exchanges reports */
+} Handicap;
+
+/* May a damaged member take a fresh copy?  The leader says. */
+typedef enum Repair
+{
+	REPAIR_DENIED,
+	REPAIR_ALLOWED,				/* if an operator asks for it */
+	REPAIR_DUE
+} Repair;
+
+/* See upkeep/README.md */
+typedef struct DamageReport
+{
+	TimestampTz found_at;		/* 0: no damage is known */
+	Handicap	handicap;
+	Repair		repair;
+	uint32		repairs;		/* recent ones */
+	TimestampTz repaired_at;	/* the last of them */
+	uint64		verified;		/* the damage of others, as a number, since
+								 * which it has read all of its own pages */
+} DamageReport;
+
 /* What a member says of its health (reports/reports.c) */
 typedef struct MemberReport
 {
@@ -130,6 +161,7 @@ typedef struct MemberReport
 	int			nunreached;
 	uint64		unreached[MEMBER_MAX_PEERS];	/* do not answer it */
 	bool		stalled;		/* one of its workers makes no progress */
+	DamageReport damage;
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */
 	Standing	standing;		/* not its own word: see reports/standing.c */
@@ -206,8 +238,8 @@ extern bool member_takes_part(uint64 member_id, uint64 cluster_uid);
 extern bool member_is_learner(void);
 
 /*
- * Is this member quarantined, or was it removed?  Then its store gets no
- * changes until an administrator acts.  Reads shared memory without a lock.
+ * Is this member quarantined, removed, or too damaged to apply entries?  Then
+ * its store gets no changes.  Reads shared memory without a lock.
  */
 extern bool member_is_quarantined(void);
 

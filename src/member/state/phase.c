@@ -24,9 +24,10 @@
 
 /* The phases that may follow each one.  After the last two, all is made anew */
 static const int transitions[PHASE_STORE_GONE + 1] = {
-	[PHASE_NEW] = TO(IDLE) | TO(ASKING) | TO_WORK | TO_AN_END,
+	[PHASE_NEW] = TO(IDLE) | TO(ASKING) | TO(DAMAGED) | TO_WORK | TO_AN_END,
 	[PHASE_IDLE] = TO(IDLE) | TO(NEW),
 	[PHASE_ASKING] = TO_AN_END,
+	[PHASE_DAMAGED] = TO_AN_END,
 	[PHASE_FOUNDING] = TO(RUNNING) | TO(SUSPENDED) | TO_AN_END,
 	[PHASE_JOINING] = TO(RUNNING) | TO(SUSPENDED) | TO_AN_END,
 	[PHASE_RUNNING] = TO(SUSPENDED) | TO_AN_END,

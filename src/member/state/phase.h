@@ -20,6 +20,7 @@ typedef enum Phase
 	PHASE_NEW,					/* has not read its relations yet */
 	PHASE_IDLE,					/* has no relations, or unusable settings */
 	PHASE_ASKING,				/* asks to join, and keeps its old data */
+	PHASE_DAMAGED,				/* only exchanges reports */
 	PHASE_FOUNDING,				/* may not elect a first leader yet */
 	PHASE_JOINING,				/* asks to join, or receives its first state */
 	PHASE_RUNNING,

@@ -128,6 +128,9 @@ typedef struct Worker
 								 * relations; 0: they are free */
 	bool		locked_out;		/* for so long that others must lead */
 	DiskRoom	disk;			/* on this member */
+	Handicap	handicap;		/* because of damage, since the start */
+	bool		store_lost;		/* its meta or members cannot be read */
+	bool		log_lost;		/* likewise its meta, with the identity */
 
 	/* settings as they were at the start */
 	int			heartbeat_interval;
@@ -192,6 +195,8 @@ typedef struct Worker
 	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
 	struct CompactionPace *compaction;
 	struct Space *space;
+	Repair		repair;			/* what a leader has last said, */
+	ClockTime	repair_at;		/* and when (reports/reports.c) */
 
 	/* membership/ */
 	uint64		founders;		/* founding.c: the set of the founding members'

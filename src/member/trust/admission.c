@@ -140,6 +140,8 @@ judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 	}
 	if (join == NULL || join->member == NULL)
 		return NULL;			/* no request to join: it is checked later */
+	if (worker->handicap == HANDICAP_STOPPED)
+		return NULL;			/* it is ignored */
 	if (worker->meta.cluster_id == 0)
 		return refuse_quietly(PEER_NOT_ADMITTED,
 							  "an instance that is named in pg_quorum.initial_cluster asks to join itself",
@@ -171,6 +173,8 @@ judge_receiver(const PeerHead *head)
 	if (worker->next_phase > PHASE_QUARANTINED)
 		return refuse_quietly(PEER_NOT_READY,
 							  "member is not ready to receive messages", "");
+	if (worker->log_lost)
+		return refuse_quietly(PEER_WRONG, WRONG_QUARANTINED, "");
 	/* until it has joined, it knows neither its cluster's id nor its own */
 	if (head->to != 0 && meta->joining && worker->raft != NULL &&
 		(meta->cluster_id == 0 || head->to != meta->member_id))
@@ -202,7 +206,8 @@ judge_receiver(const PeerHead *head)
 		error = refuse(PEER_WRONG, WRONG_INSTANCE,
 					   psprintf("The message is for member %016llx, but this is not the instance that the sender knows as this member.",
 								(unsigned long long) head->to));
-	else if (worker->raft == NULL || worker->cause != CAUSE_NONE)
+	else if (worker->raft == NULL ||
+			 (worker->cause != CAUSE_NONE && worker->phase != PHASE_DAMAGED))
 		error = refuse_quietly(head->cluster_uid == 0 &&
 							   worker->cluster_uid != 0 ? PEER_HAS_DATA :
 							   PEER_WRONG, WRONG_QUARANTINED, "");
@@ -226,6 +231,7 @@ judge_sender(const PeerHead *head)
 								(unsigned long long) head->from), objection);
 	/* the store that it gives up may have removed those whom it now joins */
 	else if (peers_find(head->from) == NULL && !worker->meta.diverged &&
+			 worker->handicap < HANDICAP_STOPPED &&
 			 (record = store_find_member(worker->tree_rel,
 										 head->from)) != NULL &&
 			 record->removed)
@@ -263,7 +269,7 @@ admission_refusal(const char *message, uint32 len)
 							   PEER_VERSION(CLUSTER_VERSION_OLDEST),
 							   PEER_VERSION(CLUSTER_VERSION_NEWEST)));
 	if (worker->cause != CAUSE_NONE && head.to != 0 &&
-		head.cluster_id == worker->meta.cluster_id &&
+		(head.cluster_id == worker->meta.cluster_id || worker->log_lost) &&
 		(worker->cluster_uid == 0 || head.cluster_uid == worker->cluster_uid))
 		worker->links->called_as = head.to;
 	error = judge_receiver(&head);

@@ -14,6 +14,7 @@
  * - measures the free space on the disks (suspend.c says what follows);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
+ * - saves the note of damage (damage_file.c);
  * - watches the watchdog (watchdog.c);
  * - notices that the server is being shut down (shmem/shutdown.c);
  * - answers whether the configured database exists (process/database.c).
@@ -49,6 +50,7 @@
 #include "member/shmem/shutdown.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
+#include "member/upkeep/damage_file.h"
 #include "member/upkeep/flusher.h"
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
@@ -155,6 +157,7 @@ member_flusher_main(Datum arg)
 		static uint32 wait_event = 0;
 
 		CHECK_FOR_INTERRUPTS();
+		damage_file_update();
 		if (ShutdownRequestPending && !shutdown_must_stay())
 			worker_exit();
 		if (ConfigReloadPending)

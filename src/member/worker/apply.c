@@ -115,8 +115,10 @@ read_next(Reader *reader)
 											 reader->last, APPLY_MAX_BYTES,
 											 &reader->from_log);
 		if (reader->nfrom_log-- == 0)
-			elog(ERROR, "log entry " UINT64_FORMAT " is missing",
-				 reader->index);
+			ereport(ERROR,
+					(errdamage(worker->log_rel),
+					 errmsg("log entry " UINT64_FORMAT " is missing",
+							reader->index)));
 		entry = reader->from_log++;
 	}
 	reader->entry = *entry;
@@ -125,7 +127,7 @@ read_next(Reader *reader)
 		pb_unpack(&quorum__command__descriptor, entry->data, entry->size);
 	if (entry->size > 0 && reader->command == NULL)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(worker->log_rel),
 				 errmsg("could not decode log entry " UINT64_FORMAT,
 						reader->index)));
 	MemoryContextSwitchTo(old);

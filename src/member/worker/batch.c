@@ -241,6 +241,17 @@ batch_take(const char *bytes, uint32 len)
 			joining_take_batch(batch);
 		return;
 	}
+	if (worker->phase == PHASE_DAMAGED)
+	{
+		if (head.to == 0)
+			return;
+		reports_receive(head.from, batch);
+		if (batch->n_members > 0)
+			membership_take_members(batch);
+		if (batch->removed)
+			phase_quarantine(CAUSE_REMOVED, NULL);
+		return;
+	}
 	cluster_version_receive(head.from, batch);
 	if (head.to != 0)
 	{
@@ -329,6 +340,7 @@ batch_take(const char *bytes, uint32 len)
 		catchup_report(head.from, batch->report);
 	/* the store cannot be replaced while a command is being applied */
 	if (batch->chunk != NULL && !worker->applying &&
+		worker->handicap < HANDICAP_NO_APPLY &&
 		catchup_receive(head.from, batch->chunk))
 	{
 		/*

@@ -12,10 +12,16 @@
  */
 #include "postgres.h"
 
+#include "storage/bufmgr.h"
+#include "utils/rel.h"
+
+#include "member/shmem/damage.h"
+#include "member/shmem/open_store.h"
 #include "member/worker/boot.h"
 #include "member/links/codec.h"
 #include "member/requests/slots.h"
 #include "member/state/worker_state.h"
+#include "store/read/meta.h"
 #include "util/progress.h"
 #include "settings/settings.h"
 
@@ -25,11 +31,15 @@
  */
 #define MAX_UNAPPLIED_BYTES		(UINT64CONST(8) << 30)
 
+/* A file does not grow beyond this while it is formatted */
+#define FORMATTED_BLOCKS		16
+
 /* What the core needs to know about the stored log */
 typedef struct BootLog
 {
 	struct raft_run *runs;
 	size_t		n_runs;
+	uint64		count;			/* of entries */
 	raft_index *conf;
 	size_t		n_conf;
 	uint64		configured;		/* the stored configuration is that of the
@@ -53,6 +63,7 @@ boot_visit(const LogEntry *entry, void *arg)
 		run->first = entry->index;
 		run->term = entry->term;
 	}
+	boot->count++;
 	run->count++;
 	run->bytes += entry->size;
 	if (entry->type == RAFT_ENTRY_CONF && entry->index > boot->configured)
@@ -87,10 +98,55 @@ configure(struct raft_config *cfg)
 	cfg->max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
 }
 
+/* A StorageReader.  The tree is formatted first, and the log before any entry. */
+static void
+require_formatted(Relation rel, void *arg)
+{
+	Relation	tree = worker->tree_rel;
+	bool		was_formatted;
+
+	if (rel == tree ? tree_is_formatted(rel) : logring_is_formatted(rel))
+		return;
+	if (RelationGetNumberOfBlocks(rel) > FORMATTED_BLOCKS)
+		was_formatted = true;
+	else if (rel == tree)
+		was_formatted = RelationGetNumberOfBlocks(worker->log_rel) > 0;
+	else
+		was_formatted = store_is_formatted(tree) &&
+			store_read_meta(tree)->applied_index > 1;
+	if (was_formatted)
+		ereport(ERROR,
+				(errdamage_at(rel, 0, DAMAGE_CONTENTS),
+				 errmsg("relation \"%s\" has lost its first page",
+						RelationGetRelationName(rel))));
+}
+
+/*
+ * boot_examine() -- find out what damage has left of the relations.  Without a
+ * first page they look like new ones, and must not be formatted again.
+ */
+void
+boot_examine(void)
+{
+	if (!damage_is_noted())
+	{
+		require_formatted(worker->tree_rel, NULL);
+		require_formatted(worker->log_rel, NULL);
+		return;
+	}
+	worker->store_lost = !member_store_is_readable(worker->tree_rel) ||
+		storage_try(worker->tree_rel, require_formatted, NULL) != NULL;
+	worker->log_lost =
+		storage_try(worker->log_rel, require_formatted, NULL) != NULL;
+	if (worker->store_lost || worker->log_lost)
+		damage_set_handicap(HANDICAP_STOPPED);
+	worker->handicap = damage_get().handicap;
+}
+
 /*
  * boot_empty_core() -- create a consensus core that knows nothing, and leave
  * the log and the store closed.  For an instance that asks to join while it
- * keeps its old data (membership/joining.c).
+ * keeps its old data (membership/joining.c), and one that is too damaged.
  */
 void
 boot_empty_core(void)
@@ -130,6 +186,11 @@ boot_core(void)
 	MemoryContextSwitchTo(old);
 	tree_discard_incoming(worker->tree_rel);
 	meta = store_meta(worker->store);
+
+	/* the damage may be in entries that this member does not need any more */
+	if (worker->handicap != HANDICAP_NONE && damage_get().in_log)
+		(void) logring_truncate_head(worker->log_rel, worker->ring,
+									 meta->applied_index);
 	logring_bounds(worker->ring, &bounds);
 
 	memset(&log, 0, sizeof(log));
@@ -137,6 +198,11 @@ boot_core(void)
 	if (bounds.last_index >= bounds.first_index)
 		logring_visit(worker->log_rel, bounds.first_index, bounds.last_index,
 					  boot_visit, &log);
+	if (log.count != bounds.last_index - bounds.base_index)
+		ereport(ERROR,
+				(errdamage(worker->log_rel),
+				 errmsg("log entry " UINT64_FORMAT " is missing",
+						bounds.first_index + log.count)));
 
 	memset(&boot, 0, sizeof(boot));
 	boot.term = worker->meta.term;
@@ -147,7 +213,7 @@ boot_core(void)
 	boot.base_term = bounds.base_term;
 	if (!decode_configuration(meta->configuration, &boot.conf))
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(NULL),
 				 errmsg("stored configuration has too many members")));
 	boot.runs = log.runs;
 	boot.n_runs = log.n_runs;
@@ -158,7 +224,7 @@ boot_core(void)
 	fault = raft_boot_check(&cfg, &boot);
 	if (fault != RAFT_BOOT_OK)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
+				(errdamage(worker->log_rel),
 				 errmsg("log and store do not fit together"),
 				 errdetail("Boot check %d failed: applied " UINT64_FORMAT ", log " UINT64_FORMAT " to " UINT64_FORMAT ", commit " UINT64_FORMAT ", term " UINT64_FORMAT ".",
 						   (int) fault, boot.applied, bounds.first_index,

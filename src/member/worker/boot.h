@@ -13,6 +13,7 @@
 #ifndef PGQ_MEMBER_BOOT_H
 #define PGQ_MEMBER_BOOT_H
 
+extern void boot_examine(void);
 extern bool boot_core(void);
 extern void boot_empty_core(void);
 

@@ -23,6 +23,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "member/upkeep/repair.h"
 #include "member/worker/apply.h"
 #include "member/worker/batch.h"
 #include "member/worker/boot.h"
@@ -159,6 +160,23 @@ machine_exit(void)
 	network_hang_up();
 }
 
+/* A member that takes no part still serves what it has */
+static void
+serve_old_state(void)
+{
+	uint64		applied = 0;
+
+	if (!worker->store_lost && tree_is_formatted(worker->tree_rel))
+	{
+		const Quorum__StoreMeta *meta = store_read_meta(worker->tree_rel);
+
+		publish_revision(meta->revision, ALL_KEY_GROUPS);
+		applied = meta->applied_index;
+		proof_take_secret(meta);
+	}
+	requests_adopt(applied, 0);
+}
+
 /*
  * Create the consensus core, and start all parts of the member that depend on
  * it.
@@ -176,6 +194,15 @@ start_core(void)
 		boot_empty_core();
 		membership_set_peers();
 		requests_adopt(0, 0);
+		return;
+	}
+	if (worker->handicap == HANDICAP_STOPPED)
+	{
+		phase_enter(PHASE_DAMAGED);
+		worker->cause = CAUSE_DAMAGED;
+		boot_empty_core();
+		membership_set_peers();
+		serve_old_state();
 		return;
 	}
 	alone = boot_core();
@@ -234,6 +261,7 @@ leave(WayOut way_out)
 		case WAY_OUT_NEW_CLUSTER:
 			requests_not_joined();
 			requests_overtaken();	/* the old cluster may carry them out */
+			damage_set_handicap(HANDICAP_NONE);
 			new_cluster_request(worker->skip_requested);
 			break;
 	}
@@ -246,18 +274,18 @@ leave(WayOut way_out)
 static void
 start(void)
 {
-	uint64		applied = 0;
-
 	worker->tree_oid = RelationGetRelid(worker->tree_rel);
 	worker->log_oid = RelationGetRelid(worker->log_rel);
 	worker->heartbeat_interval = setting_heartbeat_interval;
 	worker->election_timeout = setting_election_timeout;
 	worker->next_tick = clock_plus_ms(clock_now(), setting_heartbeat_interval);
 	worker_again();
-	if (member_shared->worker_failures > FAILURES_TO_LEAVE && identity_load() &&
+	boot_examine();
+	if (worker->handicap == HANDICAP_NONE &&
+		member_shared->worker_failures > FAILURES_TO_LEAVE && identity_load() &&
 		leave(requests_take_way_out()))
 		return;
-	if (!takeover_open())
+	if (worker->handicap < HANDICAP_STOPPED && !takeover_open())
 	{
 		phase_enter(PHASE_IDLE);
 		strlcpy(worker->reason, takeover_refusal(), sizeof(worker->reason));
@@ -269,16 +297,7 @@ start(void)
 		return;
 	}
 
-	/* a quarantined member still serves what it has */
-	if (tree_is_formatted(worker->tree_rel))
-	{
-		const Quorum__StoreMeta *meta = store_read_meta(worker->tree_rel);
-
-		publish_revision(meta->revision, ALL_KEY_GROUPS);
-		applied = meta->applied_index;
-		proof_take_secret(meta);
-	}
-	requests_adopt(applied, 0);
+	serve_old_state();
 }
 
 static void
@@ -336,7 +355,7 @@ run_phase(ClockTime began)
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;
-	if (joining_is_due() && leave(WAY_OUT_REJOIN))
+	if ((joining_is_due() || repair_is_due()) && leave(WAY_OUT_REJOIN))
 		return;
 	switch (worker->phase)
 	{
@@ -345,6 +364,11 @@ run_phase(ClockTime began)
 				identity_discard_store();
 			else
 				turn_update_peers();
+			break;
+		case PHASE_DAMAGED:
+			sessions_run();
+			turn_update_peers();
+			peers_flush();
 			break;
 		case PHASE_SUSPENDED:
 			lessor_stop();		/* nobody can renew a lease now */

@@ -71,7 +71,8 @@ publish_peers(bool leading)
 			strlcpy(peers[i].state, raft_peer_state_name(progress[j].state),
 					sizeof(peers[i].state));
 		}
-		if (worker->peers[i].disk == DISK_FULL)
+		if (worker->peers[i].disk == DISK_FULL ||
+			peers[i].report.damage.handicap == HANDICAP_STOPPED)
 			strlcpy(peers[i].state, member_role_name(MEMBER_SUSPENDED),
 					sizeof(peers[i].state));
 	}
@@ -201,6 +202,39 @@ name_awaited(MemberStatus *status)
 			takeover_progress(),
 			sizeof(status->reason));
 	name_trouble(status, TROUBLE_CONTENTS);
+}
+
+/*
+ * Damage is named before all else.  A member that applies no entries because of
+ * it sends its clients to the others.
+ */
+static void
+name_damage(MemberStatus *status)
+{
+	DamageNote	note;
+	char		other[MEMBER_REASON_LEN];
+
+	if (likely(!damage_is_noted() && !worker->meta.joining))
+		return;
+	note = damage_get();
+	if ((note.found_at == 0 && !note.copying) ||
+		(status->cause != CAUSE_NONE && status->cause != CAUSE_DAMAGED))
+		return;
+	strlcpy(other, status->reason, sizeof(other));
+	if (note.found_at != 0)
+		damage_describe(&note, status->reason, sizeof(status->reason));
+	else
+		strlcpy(status->reason, "This member has discarded damaged data.",
+				sizeof(status->reason));
+	if (other[0] == '\0')
+		status->trouble = TROUBLE_DAMAGE;
+	else
+		strlcat(status->reason, psprintf("  %s", other), sizeof(status->reason));
+	if (worker->handicap >= HANDICAP_NO_APPLY || worker->meta.joining)
+	{
+		status->cause = CAUSE_DAMAGED;
+		status->impaired = true;
+	}
 }
 
 /*
@@ -363,12 +397,13 @@ publish_status(void)
 	status.stays_learner = status.role == MEMBER_LEARNER &&
 		membership_stays_learner();
 	status.impaired = status.reason[0] != '\0';
-	if (!status.impaired && worker->raft != NULL)
+	if (!status.impaired && worker->store != NULL && worker->raft != NULL)
 	{
 		add_notice(&status);
 		name_unreachable(&status);
 	}
 	reach_name_too_old(status.reason, sizeof(status.reason));
+	name_damage(&status);
 
 	if (status.leader_id == 0)
 		status.leader_lost_at = s->status.leader_id != 0 ? now :

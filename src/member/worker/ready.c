@@ -156,7 +156,10 @@ attach_entries(Quorum__PeerMessage *out, uint64 lo, uint64 hi)
 		{
 			count = logring_read(worker->log_rel, index, hi, UINT64_MAX, &read);
 			if (count == 0)
-				elog(ERROR, "log entry " UINT64_FORMAT " is missing", index);
+				ereport(ERROR,
+						(errdamage(worker->log_rel),
+						 errmsg("log entry " UINT64_FORMAT " is missing",
+								index)));
 			entry = read;
 		}
 		for (i = 0; i < count; i++)

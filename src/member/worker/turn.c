@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "member/upkeep/repair.h"
 #include "util/fault.h"
 #include "member/worker/apply.h"
 #include "member/worker/applydelay.h"
@@ -57,6 +58,8 @@ why_unfit(void)
 		return HANDOVER_DISK_HANGS;
 	if (worker->disk == DISK_FULL)
 		return HANDOVER_DISK_FULL;
+	if (damage_is_noted())
+		return HANDOVER_DAMAGE;
 
 	/*
 	 * A leader without a valid certificate keeps its quorum through the links
@@ -89,6 +92,7 @@ turn_tick(ClockTime now)
 	if (worker->phase == PHASE_ASKING)
 		joining_ask();
 	search_tick();
+	repair_tick();
 	if (!phase_takes_part())
 		return;
 	staleness_tick();
@@ -101,11 +105,13 @@ turn_tick(ClockTime now)
 		reach_tick();
 	}
 	membership_tick();
+	certificates_tick();
+	if (worker->handicap >= HANDICAP_NO_APPLY)
+		return;
 	takeover_tick();
 	autocompact_tick();
 	corrupt_tick();
 	logins_tick();
-	certificates_tick();
 }
 
 /*
@@ -118,15 +124,16 @@ run_upkeep(void)
 	ClockTime	now = clock_now();
 
 	catchup_run();
-	if (worker->applying)
+	if (worker->applying || worker->handicap >= HANDICAP_NO_APPLY)
 		return;
-	compaction_run();
+	if (worker->handicap == HANDICAP_NONE)
+		compaction_run();
 	if (!worker->upkeep_behind &&
 		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
 		return;
 	worker->upkeep_at = now;
-	worker->upkeep_behind = tree_collect_garbage(worker->tree_rel,
-												 GARBAGE_PAGES_PER_TURN);
+	worker->upkeep_behind = worker->handicap == HANDICAP_NONE &&
+		tree_collect_garbage(worker->tree_rel, GARBAGE_PAGES_PER_TURN);
 	if (worker->upkeep_behind)
 		worker_again();
 	log_trim();
@@ -151,6 +158,7 @@ static void
 run_core(ClockTime began)
 {
 	bool		more = true;
+	bool		applies = worker->handicap < HANDICAP_NO_APPLY;
 
 	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
 	{
@@ -159,12 +167,13 @@ run_core(ClockTime began)
 		ready_run();
 		flush_run();
 		ready_run();
-		waits = !worker->applying && apply_may_wait();
+		waits = !applies || (!worker->applying && apply_may_wait());
 		if (!waits)
 			apply_run();
 		reads_answer();
 		questions_run();
-		lessor_run(began);
+		if (applies)
+			lessor_run(began);
 		reads_start_round();
 		requests_wake_clients();
 		more = raft_has_ready(worker->raft) ||

@@ -37,6 +37,7 @@
 #include "utils/ps_status.h"
 #include "utils/wait_event.h"
 
+#include "member/upkeep/scrubber.h"
 #include "member/worker/leave.h"
 #include "member/reports/naming.h"
 #include "member/network/sockets.h"
@@ -240,6 +241,7 @@ member_worker_main(Datum arg)
 			close_relations(&process);
 			naming_survey();
 		}
+		scrubber_launch();
 		show_in_title(&process);
 	}
 }

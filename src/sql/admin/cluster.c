@@ -28,7 +28,6 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/resowner.h"
 #include "utils/timestamp.h"
 
 #include "address/conninfo.h"
@@ -41,6 +40,7 @@
 #include "sql/sql.h"
 
 #include "storage/open.h"
+#include "storage/scrub.h"
 #include "store/read/hash.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
@@ -112,48 +112,6 @@ alarm_array(const Quorum__StoreMeta *meta)
 	return sql_text_array(names);
 }
 
-typedef void (*PageReader) (Relation rel, void *arg);
-
-/*
- * Run a function that reads pages of a relation.  Returns NULL, or the message
- * of the error that it raised because a page is damaged.
- */
-static const char *
-read_if_intact(Relation rel, PageReader reader, void *arg)
-{
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	const char *volatile damage = NULL;
-
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		reader(rel, arg);
-		ReleaseCurrentSubTransaction();
-		MemoryContextSwitchTo(context);
-		CurrentResourceOwner = owner;
-	}
-	PG_CATCH();
-	{
-		ErrorData  *error;
-
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-		MemoryContextSwitchTo(context);
-		CurrentResourceOwner = owner;
-
-		if (error->sqlerrcode != ERRCODE_DATA_CORRUPTED &&
-			error->sqlerrcode != ERRCODE_INDEX_CORRUPTED)
-			ReThrowError(error);
-		damage = error->message;
-	}
-	PG_END_TRY();
-	return damage;
-}
-
 /* A log entry, as far as quorum.status shows it */
 typedef struct LogPosition
 {
@@ -166,7 +124,8 @@ read_last_entry(Relation log, void *arg)
 {
 	LogPosition *last = arg;
 
-	logring_read_last(log, &last->index, &last->term);
+	if (logring_is_formatted(log))
+		logring_read_last(log, &last->index, &last->term);
 }
 
 /*
@@ -182,8 +141,7 @@ add_last_entry(SqlRow *row)
 
 	if (log != NULL)
 	{
-		if (logring_is_formatted(log) &&
-			read_if_intact(log, read_last_entry, &last) != NULL)
+		if (storage_try(log, read_last_entry, &last) != NULL)
 			last.index = last.term = 0;
 		relation_close(log, AccessShareLock);
 	}
@@ -376,6 +334,8 @@ report_finding(const char *relation, BlockNumber block, const char *finding,
 	SqlRowSink *sink = arg;
 	SqlRow		row = {0};
 
+	if (storage_damage_hook != NULL && block != InvalidBlockNumber)
+		damage_note(strcmp(relation, "raft_log") == 0, block, DAMAGE_CONTENTS);
 	row_add_text(&row, relation);
 	row_add_if(&row, block != InvalidBlockNumber, Int64GetDatum(block));
 	row_add_text(&row, finding);
@@ -405,6 +365,21 @@ check_pages(Relation rel, void *arg)
 	storage_check(rel, check->kind, check->report, check->arg);
 }
 
+/* Also the free pages, and those that shared buffers hide */
+static void
+check_disk(Relation rel, void *arg)
+{
+	StorageKind kind = *(StorageKind *) arg;
+
+	if (kind == STORAGE_LOG ? logring_is_formatted(rel) : tree_is_formatted(rel))
+	{
+		for (uint32 i = 0, n = scrub_portions(rel, kind); i < n; i++)
+			scrub_portion(rel, kind, i);
+	}
+	else if (damage_is_noted())
+		ereport(ERROR, (errdamage(rel), errmsg("the first page is missing")));
+}
+
 /*
  * Run storage_check().  A page that cannot be read at all becomes a finding
  * too: one without a block number, since the message names the block.  It ends
@@ -414,7 +389,7 @@ static void
 check_all_pages(Relation rel, StorageKind kind, StorageReport report, void *arg)
 {
 	PageCheck	check = {kind, report, arg};
-	const char *damage = read_if_intact(rel, check_pages, &check);
+	const char *damage = storage_try(rel, check_pages, &check);
 
 	if (damage != NULL)
 		report(RelationGetRelationName(rel), InvalidBlockNumber, damage, arg);
@@ -435,6 +410,7 @@ check_relation(SqlRowSink *sink, StorageKind kind)
 	LOCKMODE	exclusive = RecoveryInProgress() ? AccessShareLock :
 		ExclusiveLock;
 	int64		findings = 0;
+	const char *damage;
 	Relation	rel;
 
 	rel = storage_open(kind, AccessShareLock, false);
@@ -446,6 +422,10 @@ check_relation(SqlRowSink *sink, StorageKind kind)
 						kind == STORAGE_LOG ? "raft_log" : "mvcc"),
 				 errhint("Run CREATE EXTENSION pg_quorum.")));
 	check_all_pages(rel, kind, count_finding, &findings);
+	if (findings == 0 && !RecoveryInProgress() &&
+		(damage = storage_try(rel, check_disk, &kind)) != NULL)
+		report_finding(RelationGetRelationName(rel), InvalidBlockNumber, damage,
+					   sink);
 	relation_close(rel, AccessShareLock);
 	if (findings == 0)
 		return;
@@ -463,11 +443,14 @@ Datum
 quorum_check(PG_FUNCTION_ARGS)
 {
 	SqlRowSink	sink;
+	DamageNote	before = damage_is_noted() ? damage_get() : (DamageNote) {0};
 
 	proxy_refuse();
 	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
 	check_relation(&sink, STORAGE_LOG);
 	check_relation(&sink, STORAGE_TREE);
+	if (before.found_at != 0)
+		damage_note_sound(&before, true);
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }

@@ -219,7 +219,8 @@ dispatch_run(void)
 
 	StartTransactionCommand();
 	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL && member_store_is_formatted(tree))
+	if (tree != NULL && !damage_ends_watches() &&
+		member_store_is_formatted(tree))
 	{
 		permit_look(&dispatcher.source, tree);
 		if (generation != dispatcher.generation)

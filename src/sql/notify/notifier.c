@@ -177,7 +177,7 @@ open_source(void)
 		return false;
 	notifier.published = member_published_revision();
 	if (RelationGetRelid(tree) != notifier.store || notifier.published <= 0 ||
-		!member_store_is_formatted(tree))
+		!member_store_is_readable(tree) || !member_store_is_formatted(tree))
 	{
 		relation_close(tree, AccessShareLock);
 		return false;
@@ -374,7 +374,8 @@ read_registry(uint64 new_id)
 		SharedWatch *shared = &watch_registry->slots[i];
 		LocalWatch *watch = &notifier.watches[i];
 		bool		active = shared->state == WATCH_ACTIVE &&
-			shared->outpost == notifier.outpost && shared->id < new_id;
+			shared->outpost == notifier.outpost && shared->id < new_id &&
+			!(shared->named && damage_ends_watches());
 
 		if (watch->id != 0 && (!active || watch->id != shared->id))
 		{
@@ -392,8 +393,9 @@ read_registry(uint64 new_id)
 		 * A quarantined member gets no events.  A named watch continues when
 		 * it is back.  A proxy of ca28a80 moves its watches to another member.
 		 */
-		if (watch->hub != NULL && !watch->named && !watch->relayed &&
-			member_is_quarantined())
+		if (watch->hub != NULL && !watch->named &&
+			((!watch->relayed && member_is_quarantined()) ||
+			 damage_ends_watches()))
 			hub_move(watch->hub, CURSOR_STRANDED);
 	}
 }
@@ -564,6 +566,8 @@ send_batch(void)
 	PG_CATCH();
 	{
 		HOLD_INTERRUPTS();
+		if (storage_error_is_damage(geterrcode()))
+			damage_note_failure(false);
 		EmitErrorReport();
 		AbortCurrentTransaction();
 		LWLockReleaseAll();

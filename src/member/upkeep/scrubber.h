@@ -1,0 +1,21 @@
+/*-------------------------------------------------------------------------
+ *
+ * scrubber.h
+ *	  The scrubber, a worker that looks for damage on the disk.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/scrubber.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_SCRUBBER_H
+#define PGQ_MEMBER_SCRUBBER_H
+
+/* In the raft worker, between turns: start a scrubber if one is due */
+extern void scrubber_launch(void);
+
+extern PGDLLEXPORT void member_scrubber_main(Datum arg);
+
+#endif							/* PGQ_MEMBER_SCRUBBER_H */
