@@ -19,7 +19,8 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
-	build/counters build/rulings build/timeofday.so build/slowdisk.so build/names.so build/failing.so
+	build/counters build/rulings build/timeofday.so build/slowdisk.so build/names.so build/failing.so \
+	build/badsector.so
 
 vpath %.c tools
 vpath %.h tools
@@ -56,7 +57,7 @@ build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h Makefile | bu
 build/proxy: proxy.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
-build/timeofday.so build/slowdisk.so build/names.so build/failing.so: build/%.so: %.c Makefile | build
+build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so: build/%.so: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -fPIC -shared -o $@ $< -ldl
 
 build:

@@ -372,7 +372,7 @@ policy_read_revocations(Relation tree)
 					  item.value_len);
 		if (next == NULL || !revocation_is_valid(next))
 			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
+					(errdamage(NULL),
 					 errmsg("damaged revocation in the key-value store")));
 		if (last != NULL && strcmp(last->name, next->name) == 0)
 			revocations = list_delete_last(revocations);

@@ -29,7 +29,7 @@ my $timeout = $version =~ / (\d+)/ && $1 >= 17 ? "transaction_timeout = '5s'\n" 
 # Without PostgreSQL's own reasons to write.
 my $cluster = SteadyCluster->new('idle', conf => "wal_level = minimal\nmax_wal_senders = 0\n"
 	  . "wal_log_hints = off\nautovacuum = off\ncheckpoint_timeout = '1h'\n"
-	  . "log_checkpoints = off\nlog_connections = off\nlog_disconnections = off\n$timeout")->start;
+	  . "log_checkpoints = off\nlog_connections = off\nlog_disconnections = off\npg_quorum.scrub_interval = '3s'\n$timeout")->start;
 $cluster->sql($_, "SELECT quorum.put('at/$_', 'rest')") for $cluster->members;
 
 # Clients that wait: one that listens, one that streams.
@@ -95,7 +95,7 @@ for (1 .. REST)
 	{
 		$xmin += $cluster->sql($i, "SELECT count(*) FROM pg_stat_activity
 			WHERE (backend_type LIKE 'pg_quorum%' OR query LIKE 'CALL quorum.watch_stream%' OR query LIKE '%quorum.watch(%')
-			  AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL AND application_name <> 'pg_quorum raft'");
+			  AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL AND application_name <> 'pg_quorum raft' AND backend_type !~ 'scrubber'");
 
 		# The raft worker has one for a moment each second, when it reads the prefixes.
 		$xmin++ if !$cluster->wait_until('no snapshot',

@@ -130,12 +130,13 @@ $n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; SELECT pg_reload_conf(
 await_server($n1, has('no-space'));
 bad_day('a full store', $n1, 'no-space', 2);
 
-# A value changes on the disk of n3.
+# A value changes on the disk of n3, and no checksum shows it.
 $n1->sql("SELECT quorum.put('victim', 'the-true-value')");
 $n3->sql('SELECT quorum.read_barrier()');
 my $store = $n3->data_dir . '/' . $n3->sql("SELECT pg_relation_filepath('quorum.mvcc')");
-$n3->sql('ALTER SYSTEM SET ignore_checksum_failure = on');
+my $programs = $n3->sql("SELECT setting FROM pg_config WHERE name = 'BINDIR'");
 pg_ctl($n3, 'stop');
+$n3->must([ qw(runuser -u postgres --), "$programs/pg_checksums", qw(--disable --no-sync -D), $n3->data_dir ]);
 $n3->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/the-true/the-lies/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
 pg_ctl($n3, 'start');
 configure_all("SET pg_quorum.corrupt_check_interval = '1s'");

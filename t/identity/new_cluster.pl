@@ -134,13 +134,15 @@ for my $i ($leader, $other)
 is($cluster->differences($survivor, @new), '', 'the new cluster is in order');
 $cluster->node($_)->stop('fast') for $leader, $other;
 
-# A member whose worker fails at each start because a part of the log is damaged.
+# A member that cannot start because a part of the log is damaged.
 # An entry begins on one of these pages, since each takes 13.
 my $broken = $new[0];
 my $node = $cluster->node($broken);
 $cluster->sql($survivor, "SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 15)");
 is($cluster->differences($survivor, @new), '', 'equal before the damage');
 my $file = $node->data_dir . '/' . $cluster->sql($broken, "SELECT pg_relation_filepath('quorum.raft_log')");
+$cluster->node($new[1])->stop('fast');
+my $logged = -s $node->logfile;
 $node->stop('fast');
 open(my $fh, '+<', $file) or die "could not open \"$file\": $!";
 binmode($fh);
@@ -148,13 +150,12 @@ seek($fh, 8192 * 40, 0);
 print $fh "\0" x (8192 * 24);
 close($fh);
 $node->start;
-ok($cluster->wait_until('failed starts', sub { (() = slurp_file($node->logfile) =~ /"pg_quorum raft" .*exited with exit code 1/g) > 1 }),
-	'the worker fails at each start');
-like($cluster->sql($broken, 'SELECT reason FROM quorum.status'), qr/^The raft worker has failed: \D+ \(SQLSTATE XX\d+\)\.$/,
-	'the status says why, without the arguments of the message');
+ok($cluster->wait_until('the note', sub { ($cluster->try_sql($broken, 'SELECT reason FROM quorum.status') // '') =~ /The log of this member is damaged/ }),
+	'the status says why');
 is($cluster->sql($broken, "SELECT quorum.get('history', serializable => true)"), 'last', 'serializable reads work');
 like($cluster->sql($broken, $choose), qr/^\d*\|\d*$/, "and the manual's query");
-is($cluster->sql($broken, 'SELECT quorum.rejoin()'), 't', 'the member can join again');
+$cluster->start_member($new[1]);
+ok($cluster->wait_until('the repair', sub { $node->log_contains(qr/discarded its old data.*joined the cluster/s, $logged) }), 'the member joins again by itself');
 is($cluster->differences($survivor, @new), '', 'and becomes equal');
 
 $cluster->stop;

@@ -393,7 +393,7 @@ for my $release (@releases)
 	my $replication = $has_view ? 'INSERT INTO quorum.watch_progress VALUES (1); CREATE PUBLICATION everything FOR ALL TABLES;' : '';
 
 	# The update, beside a session on each instance that has used the old catalog
-	my $workers = "SELECT string_agg(pid::text, ' ' ORDER BY pid), (SELECT term FROM quorum.status) FROM pg_stat_activity WHERE backend_type LIKE 'pg_quorum%'";
+	my $workers = "SELECT string_agg(pid::text, ' ' ORDER BY pid), (SELECT term FROM quorum.status) FROM pg_stat_activity WHERE backend_type LIKE 'pg_quorum%' AND backend_type !~ 'scrubber'";
 	my $before   = $node->safe_psql('postgres', $workers);
 	my @sessions = map { $_->background_psql('postgres') } $node, $standby;
 	$node->wait_for_catchup($standby);

@@ -172,6 +172,8 @@ my ($witness) = grep { $_ != $victim } $cluster->members;
 ok($cluster->wait_until('alarm about the page',
 		sub { ($cluster->try_sql($witness, 'SELECT name, alarm FROM quorum.alarms') // '') eq "n$victim|CORRUPT" }),
 	'the leader that cannot read a page is named');
+ok($cluster->wait_until('end of the alarm', sub { ($cluster->try_sql($victim, "SELECT quorum.get('cold/1')") // '') =~ /a-page/ }),
+	'it takes a fresh copy, which ends the alarm');
 
 $cluster->stop;
 done_testing();
