@@ -1,5 +1,6 @@
 # Who is dropped is out.  Commands make, change, drop and revoke, restore backups and stop members.
 # After each, a model says who gets in by which interface, and which open connections have ended.
+# With PGQ_SOAK there are more steps, and a recovery.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -134,17 +135,18 @@ sub hold
 	my ($connection, $input, $greeting, @command) = @_;
 	@$connection{qw(in out)} = ($input, '');
 	$connection->{child} = IPC::Run::start(\@command, '<', \$connection->{in}, '>&', \$connection->{out}, IPC::Run::timeout(3600));
-	$connection->{child}->pump until $connection->{out} =~ $greeting;
+	await('an answer', sub { is_open($connection) && $connection->{out} =~ $greeting });
 	return push(@connections, $connection);
 }
 
-# Open a session, and a WebSocket, as far as the key allows
+# Open a session, and a watch on a WebSocket, as far as the key allows
 sub connect_with
 {
 	my ($key, $member) = @_;
 	my %about = (key => $key, member => $member);
 	hold({ %about, is_sql => 1 }, "\\warn begun\nSELECT pg_sleep(3600);\n", qr/begun/, psql_with($key, $member, 'postgres')) if level_in_model($key);
-	hold({%about}, WebSocketClient::request('/v3/watch', Host => $api{$member}), qr{HTTP/1.1 101},
+	my $watch = WebSocketClient::bytes_of(TEXT, '{"create_request":{"key":"YQ=="}}');
+	hold({%about}, WebSocketClient::request('/v3/watch', Host => $api{$member}) . $watch, qr/"created"/,
 		qw(openssl s_client -quiet -no-CAfile -connect), $api{$member}, '-cert', "$key->{path}.crt", '-key', "$key->{path}.key")
 	  if $key->{path} && !$key->{is_revoked};
 	return;
@@ -298,7 +300,7 @@ write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Certificates::for_client(P
 PERL
 give_out(name => 'bob', path => "$folder/old");
 
-# Each kind of step once
+# The main kinds of steps once
 role(qw(bob admin --certificate));
 role(qw(bob reader --certificate));
 backup('n1', %roles);
