@@ -61,7 +61,7 @@
 /* These have another beginning: release 1.1 refuses what it does not know */
 #define KEY_DROPPED				"pg_quorum.dropped/"
 #define KEY_REVOCATION			"pg_quorum.revocation/"
-#define KEY_WITH_LOGINS			"pg_quorum.with_logins" /* also if it has none */
+#define KEY_WITH_LOGINS			"pg_quorum.with_logins" /* even if none */
 
 /*
  * For cli/PgQuorum/Contents.pm, four numbers: the cluster's id, the applied

@@ -12,7 +12,7 @@
  * it if both exist.  So no command reads an item: it can be applied again, and
  * a new password cannot undo a new prefix.
  *
- * Likewise each revocation is an item of its own, so that none can undo another.
+ * Likewise each revocation is an item of its own, so none can undo another.
  * Its key, "\0name\0stamp", comes before all logins.
  *
  * Copyright (c) 2026, pg_quorum developers

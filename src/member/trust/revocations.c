@@ -9,9 +9,9 @@
  * serial number (cli/PgQuorum/Revoke.pm).  Each revocation raises the stamp, so
  * this works whatever the clocks say.
  *
- * Stamps are also times, in microseconds since 1970.  So they go on rising after
- * a recovery has lost some, and any other certificate has one too: the beginning
- * of its validity.
+ * Stamps are also times, in microseconds since 1970.  So they go on rising
+ * after a recovery has lost some, and any other certificate has one too: the
+ * beginning of its validity.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -4,8 +4,8 @@
  *	  What this instance remembers of the cluster's logins, outside the store.
  *
  * A client is authenticated before its session has a database, so the store
- * cannot be asked.  And a member that rejoins has no store for a while, and then
- * perhaps one that has never heard of some of its roles.
+ * cannot be asked.  And a member that rejoins has no store for a while, and
+ * then perhaps one that has never heard of some of its roles.
  *
  * The lines are "revoked STAMP NAME", with the name in hexadecimal, "role OID",
  * and "end".  cli/PgQuorum/Access.pm reads them too.
@@ -104,7 +104,8 @@ as_lines(const LoginsFile *contents)
 	{
 		const Quorum__Revocation *revocation = lfirst(cell);
 
-		appendStringInfo(&lines, REVOKED "%lld ", (long long) revocation->stamp);
+		appendStringInfo(&lines, REVOKED "%lld ",
+						 (long long) revocation->stamp);
 		for (const char *c = revocation->name; *c != '\0'; c++)
 			appendStringInfo(&lines, "%02x", (unsigned char) *c);
 		appendStringInfoChar(&lines, '\n');

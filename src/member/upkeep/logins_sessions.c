@@ -8,8 +8,8 @@
  * has been made again.  It ends when privileges are lowered, because it could
  * keep them with SET ROLE.
  *
- * A session fills its slot, and then reads the file of logins_file.c.  The logins
- * worker writes the file, and then reads the slots.  One sees the other.
+ * A session fills its slot, and then reads the file of logins_file.c.  The
+ * logins worker writes the file, and then reads the slots.  One sees the other.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

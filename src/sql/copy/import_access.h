@@ -21,7 +21,7 @@ extern void import_first_policy(List *commands);
 /* The same for any other cluster, which takes only logins, and names them */
 extern void import_logins(List *commands, bool with_logins);
 
-/* Before the store is replaced; and after it, to tell the client what differs */
+/* Before the store is replaced; and after it, to tell what differs */
 typedef struct ImportUsers ImportUsers;
 extern ImportUsers *import_read_users(void);
 extern void import_report_users(const ImportUsers *before);
