@@ -481,13 +481,18 @@ cut(int from, int to, ClockTime until)
 }
 
 void
-network_isolate(SimServer *server, ClockTime duration)
+network_deafen(SimServer *server, ClockTime duration)
 {
 	for (int i = 0; i < sim.nservers; i++)
-	{
-		cut(server->number, i, sim.now + duration);
 		cut(i, server->number, sim.now + duration);
-	}
+}
+
+void
+network_isolate(SimServer *server, ClockTime duration)
+{
+	network_deafen(server, duration);
+	for (int i = 0; i < sim.nservers; i++)
+		cut(server->number, i, sim.now + duration);
 }
 
 typedef enum NetworkFault

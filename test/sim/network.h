@@ -30,4 +30,7 @@ extern void network_worker_ends(SimServer *server, bool crashed);
 /* Can nothing pass between a server and the others, for this time? */
 extern void network_isolate(SimServer *server, ClockTime duration);
 
+/* The same, but what it sends still arrives */
+extern void network_deafen(SimServer *server, ClockTime duration);
+
 #endif							/* PGQ_SIM_NETWORK_H */

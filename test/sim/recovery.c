@@ -107,7 +107,9 @@ leave_alone(SimServer *survivor)
 	ClockTime	duration = sim_between(4 * SECOND, 15 * SECOND);
 	bool		cut = sim_one_in(2);
 
-	if (cut)
+	if (cut && sim_one_in(2))
+		network_deafen(survivor, duration);
+	else if (cut)
 		network_isolate(survivor, duration);
 	foreach_founder(s)
 	{
