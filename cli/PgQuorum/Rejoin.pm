@@ -194,7 +194,7 @@ sub give_up
 	PgQuorum::Discard::announce($own->{member}, $option, plan => [
 			"There are two clusters. Cluster ${\ $own->says('cluster_id')} will be given up, and its members (${\ names($own, @fellows)}) will join "
 			  . "cluster ${\ $cluster->says('cluster_id')}, whose leader is \"${\ $cluster->says('leader')}\" (revision ${\ $cluster->says('revision')}).",
-			'Their data will be replaced by a copy. Their acknowledged writes that this cluster lacks will be lost. ' . LOST_ACCESS,
+			'Their data will be replaced by a copy. Their acknowledged writes that the other cluster lacks will be lost. ' . LOST_ACCESS,
 			'Stop their clients first: who holds a lock there may still act as its holder, and revisions may go back.',
 			@silent ? 'These do not answer, and need "pg_quorum rejoin" when they come back: ' . names(@silent) . '.' : () ]);
 	require_unchanged($cluster);

@@ -123,10 +123,15 @@ for my $i ($survivor, @new)
 is($cluster->differences, '', 'the members are equal');
 is($cluster->findings, '', 'all pages are sound');
 
-# The old majority comes back, and does not go on as the old cluster.
-$cluster->node($_)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '1s'") for $leader, $other;
-$cluster->node($leader)->start;
-$cluster->node($other)->start;
+# The old majority comes back at once.  The two meet first, and still do not go on as the old cluster.
+$cluster->node($_)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '50s'") for $leader, $other;
+kill('STOP', $cluster->node($survivor)->{_pid});
+$cluster->node($_)->start for $leader, $other;
+for my $i ($leader, $other)
+{
+	$cluster->wait_until('a majority', sub { ($cluster->try_sql($i, 'SELECT quorum.diagnose()') // '') =~ /"contact": "answers"/ });
+}
+kill('CONT', $cluster->node($survivor)->{_pid});
 for my $i ($leader, $other)
 {
 	ok($cluster->wait_until('its end', sub { ($cluster->try_sql($i, 'SELECT quarantined FROM quorum.status') // '') =~ /recovered without it/ }), "n$i stops");

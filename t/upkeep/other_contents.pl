@@ -26,8 +26,11 @@ $cluster->wait_until('loss of the leader', sub { ($cluster->try_sql(3, 'SELECT l
 $cluster->sql(3, 'SELECT quorum.new_cluster()');
 $cluster->sql(3, "SELECT count(quorum.put('key', 'new cluster')) FROM generate_series(1, 100)");
 
+# They would stop if they met it before they have a quorum.
+$cluster->node(3)->stop('fast');
 $cluster->start_member($_) for 1, 2;
 ok($cluster->leader(among => [ 1, 2 ]), 'the others continue as the old cluster');
+$cluster->start_member(3);
 $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
 
 # An alarm would be raised after the second whole comparison.
