@@ -15,6 +15,7 @@ use strict;
 use warnings;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
+use PgQuorum::Error;
 use PgQuorum::Judge;
 
 # The id of the lease ("restart" in ASCII), and its TTL in seconds
@@ -35,7 +36,8 @@ sub take_turn
 	my ($worked, $told) = (time(), 0);
 	while (time() - $worked < PATIENCE && ($member->has_leader || PgQuorum::Diagnosis::of_server($member)->{leader}))
 	{
-		return 1 if defined $member->try_sql("SELECT quorum.lease_grant(${\ OWN_TTL}, ${\ TURN})");
+		my ($status, $output) = $member->execute("SELECT quorum.lease_grant(${\ OWN_TTL}, ${\ TURN})");
+		return $status == 0 if $status == 0 || PgQuorum::Error::has_reason($output, 'no_space');
 		my $is_own = $member->try_sql("SELECT granted = ${\ OWN_TTL} FROM quorum.revision(), quorum.leases WHERE id = ${\ TURN}") // '';
 		return 1 if $is_own eq 't' && $member->try_sql("SELECT quorum.lease_keepalive(${\ TURN})");
 		if ($is_own eq 'f')
@@ -86,8 +88,11 @@ sub in_turn
 	return $function->() if $turn;
 	note_turn($member) if !$option->{force} && $member->is_running && take_turn($member);
 	my $ruling = PgQuorum::Judge::require_safe($member, { force => $option->{force} || $option->{yes} }, 'stop');
-	fail('the cluster works, but refuses the lease with which members take turns', 'See "pg_quorum status", or add --force.')
-	  if !$turn && !$option->{force} && $ruling->{reason} ne 'too_few_voters' && $member->has_leader && defined $member->try_sql('SELECT quorum.revision()');
+	if (!$turn && !$option->{force} && $ruling->{reason} ne 'too_few_voters' && $member->has_leader && defined $member->try_sql('SELECT quorum.revision()'))
+	{
+		my $problem = 'the cluster works, but refuses the lease with which members take turns';
+		$option->{needs_turn} ? fail($problem, 'See "pg_quorum status", or add --force.') : warning("$problem; restart no other member meanwhile");
+	}
 	$function->();
 	note_turn($member) if !$turn;    # that of an interrupted command
 	end_turn(PATIENCE) if $turn;
@@ -98,7 +103,7 @@ sub in_turn
 sub restart
 {
 	my ($member, $option) = @_;
-	in_turn($member, $option // {}, sub {
+	in_turn($member, { %{ $option // {} }, needs_turn => 1 }, sub {
 			$member->stop;
 			$member->start;
 			$member->settle;
