@@ -27,6 +27,9 @@ my $bin = $ENV{PG_BIN};
 # The folder of PostgreSQL's programs.
 sub bin { return $bin //= Hosts::System::must($ENV{PG_CONFIG} // 'pg_config', '--bindir') =~ s/\n//r }
 
+# From now on all hosts have the programs and the command of a release of Releases.pm.
+sub use_release { my ($release) = @_; ($cli, $bin) = ("$release->{source}/cli", "$release->{postgres}/bin"); return }
+
 # What comes first in the PATH of a host.
 sub folders { return ($cli, bin()) }
 

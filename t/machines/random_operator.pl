@@ -1,0 +1,95 @@
+# A tired operator.  Each round makes a cluster with the command, and draws faults and commands: right
+# and mistyped ones, on any machine, interrupted, two at once.  Then the network heals, and the operator
+# does what "pg_quorum doctor" prints.  A line "WRONG (ORACLE)" in the transcript fails the round:
+#
+#   healthy    the advice leads to one healthy cluster
+#   second     it never makes a second one
+#   silence    two clusters that reach each other say so
+#   writes     no acknowledged write is missing, unless a command has said so beforehand
+#   status     status 0 means that the state asked for is true
+#   majority   no command costs the majority unless it is forced
+#   dropped    a role that is dropped is out
+#   ends       each command ends ...
+#   message    ... without an error of Perl
+#
+# PGQ_FAULT_SEED is the seed of the first round, and the next one has the next number.  A seed repeats
+# the draws, but not who wins an election, or how far an interrupted command gets.
+#
+#   PGQ_FAULT_SECONDS      begin new rounds for so long, also after a failure; without it there is one
+#   PGQ_OPERATOR_JOBS      rounds at a time; they wait most of the time
+#   PGQ_OPERATOR_RELEASE   test this release of test/releases, such as 751f9a5
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/machines/random_operator.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use File::Path 'remove_tree';
+use File::Temp;
+use Hosts;
+use List::Util 'first';
+use Operator::Round;
+use POSIX ();
+use PostgreSQL::Test::Utils;
+use Releases;
+use Test::More;
+
+my $obstacle = Hosts::obstacle();
+plan(skip_all => $obstacle) if $obstacle;
+if (my $name = $ENV{PGQ_OPERATOR_RELEASE})
+{
+	Hosts::Member::use_release((first { index($_->{commit}, $name) == 0 } releases()) // BAIL_OUT("there is no release $name"));
+}
+
+my %running;
+
+sub begin_round
+{
+	my ($seed) = @_;
+	my $round = { seed => $seed, logs => "$PostgreSQL::Test::Utils::log_path/seed_$seed", files => File::Temp->newdir };
+	chmod(0755, $round->{files});
+	my $pid = fork() // die "could not fork: $!\n";
+	if ($pid == 0)
+	{
+		local $ENV{TMPDIR} = "$round->{files}";
+		local $SIG{__DIE__} = 'DEFAULT';
+		umask(022);
+		srand();
+		untie(*STDOUT);
+		untie(*STDERR);
+		(open(STDOUT, '>', "$round->{logs}.txt") && open(STDERR, '>&', \*STDOUT)) or POSIX::_exit(1);
+		STDOUT->autoflush;
+		my $has_ended = eval { Operator::Round::play($seed, $round->{logs}); 1 };
+		print "WRONG (the test): $@\n" if !$has_ended;
+		POSIX::_exit($has_ended ? 0 : 1);
+	}
+	$running{$pid} = $round;
+	return;
+}
+
+sub end_round
+{
+	my $round      = delete $running{ wait() };
+	my $status     = $?;
+	my $transcript = slurp_file("$round->{logs}.txt");
+	my @wrong      = $transcript =~ /(WRONG .*\n)/g;
+	return remove_tree($round->{logs}) if ok($status == 0 && !@wrong, "seed $round->{seed}");
+	return diag(@wrong, "To repeat it: PGQ_FAULT_SEED=$round->{seed} scripts/test t/machines/random_operator.pl\n",
+		$ENV{PGQ_FAULT_SECONDS} ? "The transcript is $round->{logs}.txt" : $transcript);
+}
+
+# The default round interrupts no command, so it goes the same way on a slow machine.
+my $seed  = $ENV{PGQ_FAULT_SEED} // 18;
+my $until = time() + ($ENV{PGQ_FAULT_SECONDS} // 0);
+do
+{
+	begin_round($seed++);
+	end_round() if keys %running >= ($ENV{PGQ_OPERATOR_JOBS} // 1);
+} while (time() < $until);
+end_round() while %running;
+
+done_testing();
