@@ -42,8 +42,9 @@ sub announce
 	plan(($kind ? 'These members will get a new certificate authority' : 'The last change of the authority will be finished on these members') . ", while they serve: $members.");
 	return if $kind ne 'revoke';
 	plan(@lost ? 'The old key may still be on the machine of ' . quoted(@lost) . '.' : (),
-		'All certificates of the old authority will end at once, also those of clients, and so will their connections.');
-	confirm($option, optional => $option->{is_renewal});
+		'All certificates of the old authority will end at once, also those of clients, and so will their connections.',
+		$option->{authority} && !$option->{'keep-clients'} ? 'For a routine change, --keep-clients gives them time.' : ());
+	confirm($option, optional => $option->{authority});
 	return;
 }
 
@@ -65,12 +66,12 @@ sub needed
 	my ($rollover, $wanted, $is_new) = @_;
 	my $notes = $rollover->{own}{notes};
 	my $ends_old = PgQuorum::Rollover::stage_of($notes) eq 'revoke' || !noted('trusts', $notes);
-	return 'revoke' if $rollover->is_exposed || $wanted eq 'revoke' && !($is_new && $ends_old);
-	return $wanted && !$is_new && !$rollover->is_under_way ? 'routine' : '';
+	return 'revoke' if $rollover->is_being_revoked || $wanted eq 'revoke' && ($rollover->lost || !($is_new && $ends_old));
+	return !$is_new && !$rollover->is_under_way ? 'routine' : '';
 }
 
 # Go on until a survey shows that all members have one authority, as wanted: "routine" for a new
-# one, "revoke" for one that also ends the old, or '' for any that no lost machine has.
+# one, "revoke" for one that also ends the old.
 sub change
 {
 	my ($own, $option, $wanted, @lost) = @_;
@@ -94,7 +95,7 @@ sub change
 			sub { ids_of(PgQuorum::Membership::current_members($member)) eq ids_of(@records) });
 		$rollover->await_rest if $cause;
 		$problem = $cause // $problem;
-		$wanted  = '' if !$cause;
+		$old     = '' if !$cause;    # also if it has only finished an earlier change
 	}
 	return fail("the change of the authority is not finished: $problem", 'The cluster works meanwhile. Remove the cause, and repeat this command.');
 }
@@ -110,36 +111,37 @@ sub report
 	{
 		say_line("Clients can go on with their files until $ends[-1]. By then all need the new $needs.");
 		warning('clients whose ca.crt is from before the last ' . PgQuorum::Rollover::ANCESTORS . ' changes need the new one now') if @ends > PgQuorum::Rollover::ANCESTORS;
-		say_line('Until then the old key can make certificates too. If it may have been copied, run "pg_quorum revoke --authority".');
+		say_line('Until then the old key can make certificates too. If it may have been copied, repeat this without --keep-clients.');
 	}
 	else
 	{
 		say_line("No certificate of an earlier authority is accepted. All clients need the new $needs.");
 	}
 	warning("member \"$_->{name}\" was left out, and still trusts the old authority: $_->{problem}") for $rollover->absent;
-	say_line('When they run this version, "pg_quorum renew --authority" here takes them in. Or copy ' . by_hand($member)) if $rollover->absent;
+	say_line('When they run this version, "pg_quorum renew --authority --keep-clients" here takes them in. Or copy ' . by_hand($member)) if $rollover->absent;
 	return;
 }
 
 sub renew
 {
 	my ($member, $option) = @_;
+	fail('--keep-clients needs --authority') if $option->{'keep-clients'} && !$option->{authority};
 	return PgQuorum::Move::renew($member, $option) if !$option->{authority};
 	$member->start;
 	my $own      = PgQuorum::Peers->own($member);
 	my $obstacle = PgQuorum::Rollover::obstacle($own);
 	my $is_alone = $own->members == 1 || $own->says('role') eq 'removed';
-	if (($obstacle || !$own->takes_part || $option->{force} && !$own->await_leader(5)) && ($is_alone || $option->{force}))
+	if (($obstacle || !$own->takes_part || $option->{force} && !$own->await_leader(5)) && ($is_alone && !$option->{'keep-clients'} || $option->{force}))
 	{
 		return PgQuorum::Move::renew($member, $option);
 	}
 	fail("member \"$member->{name}\" cannot change the authority of the others: $obstacle", '--force changes only its own, which cuts it off until they have a copy.') if $obstacle;
 	PgQuorum::Move::renew($member, { %$option, authority => 0 }) if any { defined } @$option{qw(address client-url)};
-	return report(change($own, { %$option, is_renewal => 1 }, 'routine'));
+	return report(change($own, $option, $option->{'keep-clients'} ? 'routine' : 'revoke'));
 }
 
-# Make sure that a lost machine is no member.  Returns whether it was one.  If the name is
-# noted, a member that has it now is the successor.
+# Make sure that a lost machine is no member.  If the name is noted, a member that has it now is
+# the successor.
 sub take_out
 {
 	my ($own, $option, $name) = @_;
@@ -151,24 +153,29 @@ sub take_out
 		my $hint = "If its machine is lost too, run \"pg_quorum remove $name\" first.";
 		fail("the present member \"$name\" has joined later, and does not answer: $holder->{problem}", "Start it. $hint") if $holder && !$holder->{report} && !$option->{force};
 		say_line("The present member \"$name\" has joined later, and stays. $hint") if $holder;
-		return 0;
+		return;
 	}
-	fail("the cluster has no member \"$name\", and knows of no removed one with that name", '"pg_quorum revoke --authority" shuts out every machine that is no member.') if !$holder;
+
+	# a recovery, SQL and etcd's API leave no note
+	return say_line("The cluster has no member \"$name\", so check the spelling. Every machine that is no member will be shut out.") if !$holder;
 	fail("member \"$name\" is alive", 'To shut it out all the same, run this command on another member, with --force.') if $holder == $own || $holder->takes_part && !$option->{force};
-	PgQuorum::Membership::remove($member, $option, $name);
-	return 1;
+	return PgQuorum::Membership::remove($member, $option, $name);
 }
 
 sub revoke
 {
 	my ($member, $option, $client) = @_;
 	my $name = $option->{member};
-	fail('name a client, --member or --authority, but only one of them') if defined $client || defined $name && $option->{authority};
+	fail('name a client or --member, but not both') if defined $client;
+	fail("\"$name\" is not the name of a member") if $name !~ /\A[\w.-]+\z/a;
 	my $own      = PgQuorum::Peers->own($member->must_run);
 	my $obstacle = PgQuorum::Rollover::obstacle($own);
 	fail("member \"$member->{name}\" cannot change the authority: $obstacle") if $obstacle;
-	report(change($own, $option, !defined $name ? 'revoke' : take_out($own, $option, $name) ? ('revoke', $name) : ''));
-	say_line((defined $name ? "The old machine of \"$name\"" : 'Whoever has the old key') . ' is shut out of these members. This cannot be ended:');
+	take_out($own, $option, $name);
+
+	# also if one of this name was shut out before: its successor may be lost now
+	report(change($own, $option, 'revoke', $name));
+	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
 	say_line("  $_") for 'It keeps the data that it had, with the hashes of passwords. Change the secrets in the store, and the passwords.',
 	  'It can pose as a member to clients that still have the old ca.crt.',
 	  'It may have added roles, users or members. Check "pg_quorum role", quorum.users and "pg_quorum status".',

@@ -237,7 +237,7 @@ sub end_of
 sub require_finished
 {
 	my ($member) = @_;
-	fail('a change of the authority is not finished', 'Wait for it, or repeat "pg_quorum renew --authority".') if noted('unfinished', notes_of(text_of($member, 'ca.key')));
+	fail('a change of the authority is not finished', 'Wait for it, or see "pg_quorum doctor".') if noted('unfinished', notes_of(text_of($member, 'ca.key')));
 	return;
 }
 

@@ -165,7 +165,7 @@ sub check_certificate
 	return () if has_finding($diagnosis, 'authority|certificate|invalid-certificate');
 	my $flaw = PgQuorum::Certificates::flaw($member) or return ();
 	return finding('invalid-certificate', 'warning', "The certificate of this member is not valid for $member->{address}: $flaw.",
-		'pg_quorum renew' . (PgQuorum::Certificates::expires_soon($member, 'ca.crt') ? ' --authority' : ''), $member->{name});
+		'pg_quorum renew' . (PgQuorum::Certificates::expires_soon($member, 'ca.crt') ? ' --authority --keep-clients' : ''), $member->{name});
 }
 
 # The server sees that only if the members have the same address.

@@ -44,11 +44,11 @@ sub advise
 	return say_line("Its machine still has the authority's key. If it is lost, shut it out: pg_quorum revoke --member $name");
 }
 
-# After a removed member has come back
+# After a removed member has come back.  Its name may also be that of a predecessor.
 sub note_found
 {
-	my ($member) = @_;
-	return edit_lost($member, sub { grep { !/ \Q$member->{name}\E\z/ } @_ });
+	my ($member, $former_id) = @_;
+	return edit_lost($member, sub { grep { !/\A\Q$former_id\E / } @_ });
 }
 
 1;

@@ -284,6 +284,7 @@ sub rejoin
 	}
 	say_line($_) for @left_out;
 
+	my $former_id = $own->says('member_id');
 	progress('asking to join');
 	(!$known ? $cluster->readmit($own, $is_learner) : $own->is_at($known->{conninfo}) || defined $cluster->call('announce', $known->{id}, $own->{conninfo}))
 	  or fail("the cluster does not take this member: $cluster->{problem}", 'It keeps its data.');
@@ -293,7 +294,7 @@ sub rejoin
 	fail("the member has not joined: $problem", 'It keeps its data until the leader has taken it in. See "pg_quorum doctor".')
 	  if defined $problem && !($own->ask && $own->says('leader') && are_together($own, $cluster));
 	finish($own, $is_learner, $cluster);
-	PgQuorum::Lost::note_found($member) if !$known;
+	PgQuorum::Lost::note_found($member, $former_id) if !$known;
 	exit 1 if @left_out;
 	return;
 }

@@ -54,7 +54,7 @@ SQL
 sub command
 {
 	my ($member, $option, $name) = @_;
-	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member} || $option->{authority};
+	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member};
 	$member->must_run;
 	return list($member) if !defined $name;
 	PgQuorum::Roles::check_name($name);

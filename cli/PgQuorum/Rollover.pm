@@ -129,17 +129,17 @@ sub is_under_way { my ($self) = @_; return any { $_->{is_behind} || stage_of($_-
 
 sub is_settled { my ($self) = @_; return !$self->is_under_way && all { same_root($_, $self->{own}) } $self->present }
 
-# Is the authority of this member known to be in the wrong hands?
-sub is_exposed
+# Has a command begun to end the authority of this member?
+sub is_being_revoked
 {
 	my ($self) = @_;
-	return $self->lost || any { !$_->{is_behind} && stage_of($_->{notes}) eq 'revoke' && !same_root($_, $self->{own}) } $self->present;
+	return any { !$_->{is_behind} && stage_of($_->{notes}) eq 'revoke' && !same_root($_, $self->{own}) } $self->present;
 }
 
 sub own_authority
 {
 	my ($self) = @_;
-	return { root => root_of($self->{own}), key => $self->{key}, notes => $self->{own}{notes} };
+	return { root => root_of($self->{own}), key => $self->{key}, notes => { %{ $self->{own}{notes} }, lost => [ $self->all_noted('lost') ] } };
 }
 
 # A new authority, for a change that is "routine" or a "revoke"
@@ -155,8 +155,8 @@ sub new_authority
 		chain      => [ $signed, noted('chain', $old->{notes}) ],
 		trusts     => [ $old->{root}, @earlier ],
 		retires    => [ $kind eq 'routine' ? @valid : () ],
-		lost       => [ grep { $self->is_member($_) } $self->all_noted('lost') ],
-		revoked    => [ @lost, $self->lost, $self->all_noted('revoked') ],
+		lost       => [ grep { $kind eq 'routine' || $self->is_member($_) } $self->all_noted('lost') ],
+		revoked    => [ $kind eq 'routine' ? () : (@lost, $self->lost), $self->all_noted('revoked') ],
 		'left-out' => [ $self->all_noted('left-out') ] };
 	return $new;
 }

@@ -203,6 +203,19 @@ quorum_install_certificates(PG_FUNCTION_ARGS)
 	return with_lock(install, fcinfo);
 }
 
+#ifdef USE_OPENSSL
+/* Its constraint refuses the members' old certificates, but not all others */
+static bool
+is_retired(const X509 *authority)
+{
+	char		name[128] = "";
+
+	X509_NAME_oneline(X509_get_subject_name(authority), name, sizeof(name));
+	return strncmp(name, AUTHORITY_SUBJECT, strlen(AUTHORITY_SUBJECT)) == 0 &&
+		X509_get_ext_by_NID(authority, NID_name_constraints, -1) >= 0;
+}
+#endif
+
 /*
  * A backend trusts what the postmaster did when the client connected.  So a
  * client that delays its login would escape the end of its sessions.
@@ -227,7 +240,9 @@ authority_check_login(const Port *port)
 		return;
 	foreach(cell, trusted)
 		if (ASN1_STRING_cmp(X509_get0_pubkey_bitstr(lfirst(cell)),
-							X509_get0_pubkey_bitstr(root)) == 0)
+							X509_get0_pubkey_bitstr(root)) == 0 &&
+			(strcmp(port->user_name, "quorum_peer") != 0 ||
+			 !is_retired(lfirst(cell))))
 			return;
 	ereport(FATAL,
 			(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),

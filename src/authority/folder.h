@@ -20,6 +20,9 @@
 
 #include "nodes/pg_list.h"
 
+/* How the name of each authority that the command has made begins */
+#define AUTHORITY_SUBJECT	"/CN=pg_quorum cluster"
+
 typedef enum TlsFile
 {
 	AUTHORITY_KEY,

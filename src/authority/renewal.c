@@ -39,7 +39,6 @@
 #define AUTHORITY_DAYS		7
 
 #define MEMBER_SUBJECT		"/CN=quorum_peer"
-#define AUTHORITY_SUBJECT	"/CN=pg_quorum cluster"
 
 /* The comment of an extended authority, which the time of its end follows */
 #define EXTENDED			"extended beyond "
@@ -214,7 +213,7 @@ renew(void)
 	if (r.authority != NULL)
 		ereport(WARNING,
 				(errmsg("certificate authority is at its end, and was extended for the members only"),
-				 errhint("Run \"pg_quorum renew --authority\".")));
+				 errhint("Run \"pg_quorum renew --authority --keep-clients\".")));
 }
 
 /* By the time of day, as certificates go by that, and after each reload */

@@ -29,6 +29,9 @@
 
 #define WARN_DAYS		30
 
+/* Advice must lock no client out.  This also finishes a change that does. */
+#define ROUTINE_CHANGE	"pg_quorum renew --authority --keep-clients"
+
 /* A file of certificates.  It is kept, because a long one takes time to read */
 typedef struct Certificates
 {
@@ -101,7 +104,7 @@ expiry_remedy(void)
 	load(&server, GetConfigOption("ssl_cert_file", false, false));
 	load(&authorities, GetConfigOption("ssl_ca_file", false, false));
 	return days_of_issuer(&server, &authorities) < 0 ?
-		"pg_quorum renew --authority" : "pg_quorum renew";
+		ROUTINE_CHANGE : "pg_quorum renew";
 }
 
 /* Warn if so few days are left; returns whether they are */
@@ -146,7 +149,7 @@ examine_notes(Diagnosis *d)
 	{
 		finding = finding_add(d, "authority-change", SEVERITY_WARNING,
 							  "A change of the certificate authority is not finished.  If no command is at work, repeat it.");
-		finding_mend(d, finding, NULL, "pg_quorum renew --authority", NULL);
+		finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
 	}
 	foreach(cell, authority_notes("lost"))
 	{
@@ -174,8 +177,7 @@ examine_notes(Diagnosis *d)
 		finding = finding_add(d, "left-out", SEVERITY_WARNING,
 							  "Member \"%s\" was left out when the certificate authority was changed.  When it runs, give it the new one.",
 							  member->record->name);
-		finding_mend_here(d, finding, NULL, "pg_quorum renew --authority",
-						  NULL);
+		finding_mend_here(d, finding, NULL, ROUTINE_CHANGE, NULL);
 	}
 }
 
@@ -203,7 +205,7 @@ examine_rejections(Diagnosis *d)
 		return;
 	finding = finding_add(d, "left-out", SEVERITY_CRITICAL,
 						  "Most members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  If it was removed, it needs \"pg_quorum destroy\" and \"pg_quorum join\".");
-	finding->command = "pg_quorum renew --authority";
+	finding->command = ROUTINE_CHANGE;
 	finding->run_on = other->record->name;
 }
 
@@ -229,7 +231,7 @@ examine_certificates(Diagnosis *d)
 	/* a new certificate from the same authority would not help */
 	if (!warn(d, "authority", "certificate authority",
 			  days_of_issuer(&server, &authorities),
-			  "pg_quorum renew --authority"))
+			  ROUTINE_CHANGE))
 		warn(d, "certificate", "certificate of this member",
 			 days_of_first(&server), "pg_quorum renew");
 	warn(d, "gateway-certificate", "certificate for clients of etcd's API",

@@ -97,7 +97,7 @@ sub interrupt
 	my ($taken, @members) = @_;
 	my $program = 'my $send = \&PgQuorum::Rollover::send_files; my $left = shift; '
 	  . '*PgQuorum::Rollover::send_files = sub { my $sent = &$send; kill(9, $$) if !--$left; $sent }; do($0 = shift)';
-	$members[0]->run([ 'perl', "-I$cli", '-MPgQuorum::Rollover', '-e', $program, $taken, "$cli/pg_quorum", qw(renew --authority) ]);
+	$members[0]->run([ 'perl', "-I$cli", '-MPgQuorum::Rollover', '-e', $program, $taken, "$cli/pg_quorum", qw(renew --authority --keep-clients) ]);
 	causes('authority-change', diagnosis(first { file($_, 'ca.key') =~ /unfinished/ } @members));
 	return link_anew("killed after $taken", @members);
 }
@@ -105,7 +105,7 @@ sub interrupt
 sub change_at_once
 {
 	my (@members) = @_;
-	for my $job (map { $_->start('pg_quorum renew --authority', stdin => '') } @members)
+	for my $job (map { $_->start('pg_quorum renew --authority --keep-clients', stdin => '') } @members)
 	{
 		like($job->finish . ': ' . $job->output . $job->errors, qr/^0: .*All members have.*until \w+ \d+ [\d:]+ \d{4}/s, 'the command says until when clients can go on');
 	}
@@ -130,6 +130,8 @@ be_patient($n3);
 eventually('a member that joins later serves a client with the old files', sub { doors($n3, '/srv/app', 'app') eq 'sql etcd' });
 like(on($n1, etcdctl($n3, '/srv/app', 'app') . ' get linked'), qr/^0: linked/, 'also with the TLS of Go');
 is(doors($_, '/srv/first', 'member'), '', "a member's old files are no login") for $n2, $n3;
+$n1->must('cd /srv/first && openssl req -x509 -key member.key -subj /O=other/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt');
+like(on($n1, psql($n2, '/srv/first', 'member') . ' -c SELECT'), qr/has been replaced/, 'nor is another certificate of the old key');
 
 prevent_elections($bed, $n1);
 my $writer = $n2->session;
@@ -156,13 +158,13 @@ if ($ENV{PGQ_SOAK})
 $n1->must('cd /srv && pg_quorum client-certificate app && cp -r ' . tls($n1) . ' lost');
 like(($n1->psql(q{SELECT quorum_move.install_certificates(quorum_move.certificates(), 'nonsense')}))[2], qr/not valid for this member/, 'bad files are refused');
 like(on($n1, 'pg_quorum revoke --member n3 --yes'), qr/^1: .*is alive/s, 'a working member is not shut out');
-like(on($n1, 'pg_quorum revoke --member n4 --yes'), qr/^1: .*no member "n4"/s, 'nor is anybody for a mistyped name');
+like(on($n1, 'pg_quorum revoke --member n4'), qr/^1: .*no member "n4".*will end at once.*--yes/s, 'an unknown name is pointed out before the question');
 $n3->pg_quorum('stop');
 my $before = file($n1, 'ca.key');
-like(on($n1, 'pg_quorum renew --authority --yes'), qr/^1: .*not all members.*n3: /s, 'a change is refused while a member is down');
+like(on($n1, 'pg_quorum renew --authority --keep-clients --yes'), qr/^1: .*not all members.*n3: /s, 'a change is refused while a member is down');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
-like(on($n1, 'pg_quorum renew --authority --force'), qr/^0: .*"n3" was left out/s, 'unless it is forced');
+like(on($n1, 'pg_quorum renew --authority --keep-clients --force'), qr/^0: .*"n3" was left out/s, 'unless it is forced');
 $n3->pg_quorum('start');
 causes('left-out', diagnosis($n2));
 my $way_back = causes('left-out', diagnosis($n3));
@@ -195,8 +197,9 @@ for my $host ($n1, $n2)
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
 	unlike(diagnosis($host)->(), qr/lost-machine|authority/, 'the advice is gone');
 }
-$before = file($n1, 'ca.key');
-ok(on($n1, $advice->{command}) =~ /^0/ && file($n1, 'ca.key') eq $before, 'a repetition changes nothing');
+like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*No certificate of an earlier/s, 'the plain change needs no answer');
+is(doors($n2, '/srv/new', 'app'), '', 'and ends all certificates too');
+have_new_authority('plain', $n1, $n2);
 
 my $count = $n2->sql("SELECT quorum.get('count')") + 1;
 ok($writer->hear(qr/^$count$/m), 'the writer goes on');
