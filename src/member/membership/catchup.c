@@ -158,8 +158,11 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	MemoryContext context;
 	MemoryContext old;
 
-	/* without checksums, the damage might not show while it is read */
-	if (damage_is_noted())
+	/*
+	 * Without checksums, own damage might not show while it is read.  A member
+	 * that applies nothing takes no snapshot.
+	 */
+	if (damage_is_noted() || peer->report.damage.handicap >= HANDICAP_NO_APPLY)
 	{
 		(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_FAILED);
 		return;

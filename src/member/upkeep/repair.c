@@ -63,9 +63,12 @@ static bool
 votes_suffice(uint64 member)
 {
 	Roll	   *roll = standing_roll();
+	struct raft_peer_status progress;
 
 	for (Seat *seat = roll->seats; seat < roll->seats + roll->nseats; seat++)
-		if (seat->standing == STANDING_DAMAGED)
+		if (seat->standing == STANDING_DAMAGED &&
+			peers_progress(seat->id, &progress) &&
+			progress.state == RAFT_REPLICATE)
 			seat->standing = STANDING_WORKS;
 	return judge_step(roll, STEP_STOP, member).reason == RULING_SAFE;
 }

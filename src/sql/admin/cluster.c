@@ -495,7 +495,9 @@ quorum_rejoin(PG_FUNCTION_ARGS)
 
 	proxy_refuse();
 	sql_require_local_write("rejoin");
-	sql_require_admin();
+	/* the damage may be where the users are */
+	if (!damage_is_noted() || !superuser())
+		sql_require_admin();
 	if (any_cluster)
 		refuse_with_leader("Only a member that is quarantined or has no leader can join another cluster.");
 	member_rejoin(any_cluster);
