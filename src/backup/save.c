@@ -122,6 +122,7 @@ static const char *const bucket_names[BUCKETS] = {
 
 struct Save
 {
+	uint32		generation;		/* of the store, when it began */
 	MemoryContext context;
 	MemoryContext step_context; /* reset after each step */
 	MemoryContext item_context; /* reset after each item */
@@ -515,9 +516,11 @@ is_kept(Save *save, const KeyVersion *version)
 	return true;
 }
 
+/* The caller keeps compactions away, but the store may have been replaced */
 static void
-missing_version(void)
+missing_version(const Save *save, Relation tree)
 {
+	tree_require_generation(tree, save->generation);
 	ereport(ERROR,
 			(errdamage(NULL),
 			 errmsg("a value is missing in the key-value store"),
@@ -537,7 +540,7 @@ set_kv(const KeyVersion *version, Mvccpb__KeyValue *kv)
 }
 
 static void
-sort_version(Save *save, TreeScan *scan, TreeItem *item)
+sort_version(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
 {
 	bool		is_long = item->value == NULL;
 	uint32		stored_len = item->value_len;
@@ -549,7 +552,7 @@ sort_version(Save *save, TreeScan *scan, TreeItem *item)
 
 	/* of a long value, the header is enough, and the length of the rest */
 	if (is_long && !tree_scan_head(scan, VERSION_HEADER_MAX, item))
-		missing_version();
+		missing_version(save, tree);
 	decode_version(item, &version);
 	version.value_len += stored_len - item->value_len;
 	is_long |= version.apart;
@@ -578,11 +581,11 @@ sort_version(Save *save, TreeScan *scan, TreeItem *item)
 }
 
 static void
-sort_item(Save *save, TreeScan *scan, TreeItem *item)
+sort_item(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(save->item_context);
 
-	sort_version(save, scan, item);
+	sort_version(save, tree, scan, item);
 	MemoryContextSwitchTo(old_context);
 	MemoryContextReset(save->item_context);
 }
@@ -609,7 +612,7 @@ scan_keys(Save *save, Relation tree)
 			break;
 		}
 		if (is_kept(save, &version))
-			sort_item(save, scan, &item);
+			sort_item(save, tree, scan, &item);
 	}
 	tree_scan_end(scan);
 	return at_end;
@@ -622,7 +625,7 @@ scan_keys(Save *save, Relation tree)
 
 /* Look up a long version, and pack it as a KeyValue of the expected size */
 static char *
-read_version(Relation tree, TreeScan *scan, KeySet set,
+read_version(const Save *save, Relation tree, TreeScan *scan, KeySet set,
 			 const SortRecord *record, uint32 size)
 {
 	const char *key = record->data + RECORD_LONG_HEAD;
@@ -637,13 +640,13 @@ read_version(Relation tree, TreeScan *scan, KeySet set,
 					 record->minor);
 	if (!tree_scan_find(scan, &tree_key, &item) ||
 		(item.value == NULL && !tree_scan_value(scan, &item)))
-		missing_version();
+		missing_version(save, tree);
 	decode_version(&item, &version);
 	if (!value_read(tree, &version, PG_UINT32_MAX))
-		missing_version();
+		missing_version(save, tree);
 	set_kv(&version, &kv);
 	if (mvccpb__key_value__get_packed_size(&kv) != size)
-		missing_version();
+		missing_version(save, tree);
 	value = MemoryContextAllocHuge(CurrentMemoryContext, (Size) size + 1);
 	(void) mvccpb__key_value__pack(&kv, (uint8_t *) value);
 	return value;
@@ -667,7 +670,7 @@ put_key(Save *save, Relation tree, TreeScan *scan)
 	{
 		memcpy(&size, record.data + 1, sizeof(size));
 		value = save->phase == SAVE_WRITE ?
-			read_version(tree, scan, save->meta->key_set, &record, size) : NULL;
+			read_version(save, tree, scan, save->meta->key_set, &record, size) : NULL;
 	}
 	key_len = encode_revision(key, record.major, record.minor,
 							  record.data[0] & RECORD_TOMBSTONE);
@@ -812,6 +815,7 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 	int			nauth;
 	int			i;
 
+	save->generation = tree_generation(tree);
 	save->context = context;
 	save->step_context = AllocSetContextCreate(context, "quorum snapshot step",
 											   ALLOCSET_DEFAULT_SIZES);

@@ -464,7 +464,11 @@ membership_tick(void)
 		requests_joined();
 	for (int i = 0; i < worker->npeers; i++)
 	{
-		if (worker->peers[i].asks)
+		/* one that has lost its list cannot even ask, and no leader sends it */
+		if (worker->peers[i].asks ||
+			(worker->phase == PHASE_RUNNING &&
+			 worker->role == MEMBER_CANDIDATE &&
+			 standing_of(&worker->peers[i]) == STANDING_SILENT))
 			send_members(&worker->peers[i]);
 		worker->peers[i].asks = false;
 	}

@@ -75,7 +75,7 @@ quarantine_text(const MemberStatus *status)
 	if (status->role != MEMBER_QUARANTINED)
 		return NULL;
 	if (status->cause == CAUSE_REMOVED || status->cause == CAUSE_NOT_REPLACED ||
-		status->cause == CAUSE_UNSAFE_SETTING)
+		status->cause == CAUSE_UNSAFE_SETTING || status->cause == CAUSE_DAMAGED)
 		return status->reason;
 	return psprintf("%s  Call quorum.rejoin() to join the cluster again as a fresh member.",
 					status->reason);

@@ -138,7 +138,9 @@ is_kept(Relation tree, const KeyVersion *version, int64 compacted)
 		tree_key_compare(&item.key, &own) != 0)
 		return false;
 	decode_version(&item, &found);
-	return found.apart;
+
+	/* a store with another history may have replaced that of the version */
+	return found.apart && found.value_len == version->value_len;
 }
 
 /*
