@@ -268,7 +268,7 @@ sub rejoin
 	# a member whose store is damaged may have no report, or no cluster in it
 	my $damage   = $own->{report} ? finding($own, 'damaged') : damage_of($own);
 	my $is_apart = $own->{report} && !are_together($own, $cluster) && !($damage && !$own->says('cluster_id'));
-	return repair($own, $option, $damage) if $damage && $known && !$is_apart;
+	return repair($own, $option, $damage) if $damage && $known && !$is_apart && ($own->members || $has_place);
 	return stay($own, @others) if is_in($own) && !$is_apart;
 	check_place($own, $cluster, $known);
 

@@ -53,7 +53,9 @@ removal(const Diagnosis *d, const Patient *patient, const char *command)
 static void
 advise_rejoin(const Diagnosis *d, Finding *finding, const Patient *patient)
 {
-	finding_mend(d, finding, REJOIN_SQL, "pg_quorum rejoin",
+	/* without its store, the member may know no other one */
+	finding_mend(d, finding, REJOIN_SQL,
+				 d->meta == NULL ? "pg_quorum rejoin ADDRESS" : "pg_quorum rejoin",
 				 "pg_quorum psql -c '" REJOIN_SQL "'");
 	finding->run_on = patient->name;
 }
@@ -143,6 +145,11 @@ advise(const Diagnosis *d, Finding *finding, const Patient *patient)
 	else if (d->status.member_id == 0 && d->status.role == MEMBER_QUARANTINED)
 	{
 		explain(finding, "It has lost its identity.  Let it join again, which replaces its data.");
+		advise_rejoin(d, finding, patient);
+	}
+	else if (d->meta == NULL && d->tool == TOOL_COMMAND)
+	{
+		explain(finding, "When the others have a leader, let it join at the address of one.  If none of them is sound, restore a backup.");
 		advise_rejoin(d, finding, patient);
 	}
 	else

@@ -18,7 +18,7 @@ use Test::More;
 plan skip_all => 'needs PGQ_SOAK=1; damaged_members.pl has such cases in SQL' unless $ENV{PGQ_SOAK};
 
 use constant STORE => "SELECT pg_relation_filepath('quorum.mvcc')";
-use constant FILL => "SELECT quorum.put('victim', repeat('x', 20000) || 'the-value')";
+use constant FILL => "SELECT quorum.put('victim', 'the-value' || repeat('x', 20000))";    # its end may share a page with the members
 
 my $bed = Hosts->new;
 my ($n1, $n2) = $bed->cluster(2);
@@ -51,14 +51,14 @@ sub follow
 			(undef, $output) = $host->run('pg_quorum doctor --json');
 			return first { $_->{id} =~ /^(?:damaged|removed)/ && ($_->{command} // '') =~ /^pg_quorum $word/ } @{ decode_json($output)->{findings} };
 		}, 60) or die "$output\n";
-	my $command = $finding->{command} =~ s/pg_quorum (?:remove|recover|rejoin|destroy)\K/ --yes/gr =~ s{FILE}{/srv/backup}gr;
+	my $command = $finding->{command} =~ s/pg_quorum (?:remove|recover|rejoin|destroy)\K/ --yes/gr =~ s/ADDRESS/$n2->address/er =~ s{FILE}{/srv/backup}gr;
 	return like(join(': ', $machine{ $finding->{run_on} }->run($command)), qr/\A0: /, $command);
 }
 
 sub is_sound
 {
 	my ($member, $what) = @_;
-	return is($member->sql("SELECT right(quorum.get('victim'), 9), count(*) FROM quorum.check()"), 'the-value|0', $what);
+	return is($member->sql("SELECT left(quorum.get('victim'), 9), count(*) FROM quorum.check()"), 'the-value|0', $what);
 }
 
 $n1->sql(FILL);
@@ -70,6 +70,15 @@ is_sound($n2, 'one of two is mended');
 spoil($n2, 'host=');
 follow($n1, 'recover');
 is_sound($n2, 'also one that cannot read its list of members');
+
+# The settings of the first member name no other one.
+spoil($n1, 'host=');
+$n1->must('pg_quorum stop');
+$bed->wait_until('no leader', sub { $n2->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
+$n2->must('pg_quorum recover --yes');
+note($n1->run('pg_quorum start'));
+follow($n1, 'rejoin');
+is_sound($n1, 'and one that the others have left behind meanwhile');
 
 $n1->must('pg_quorum remove --yes n2 && pg_quorum backup /srv/backup');
 spoil($n1, 'the-value');
