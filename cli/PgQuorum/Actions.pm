@@ -87,23 +87,24 @@ sub start
 	return;
 }
 
-# Why the cluster would not work without the member; nothing if it would, or does not work now.
-sub loss_of_majority
+# What the judge has against a step.  Whatever the server answers, the step can be taken.
+sub objection
 {
-	my ($member, @reasons) = @_;
-	my $ruling = eval { PgQuorum::Judge::ask_once($member, 'stop') } // return;    # whatever it answers, it can be stopped
-	return (grep { $_ eq $ruling->{reason} } qw(costs_majority unsettled), @reasons) ? $ruling->{cause} : ();
+	my ($member, $step) = @_;
+	my $ruling = eval { PgQuorum::Judge::ask_once($member, $step) } // return;
+	return PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
 }
 
-# Scripts stop all members, and know that a cluster of one or two can spare none.
+# Scripts stop all members, also from a terminal.  A command that a person has typed leads its
+# process group.
 sub stop
 {
 	my ($member, $option) = @_;
-	my $is_asked = !$option->{yes} && PgQuorum::Common::terminal();
-	if (my ($cause) = PgQuorum::Unit::is_caller($member) ? () : loss_of_majority($member, $is_asked ? 'too_few_voters' : ()))
+	if (my ($cause) = PgQuorum::Unit::is_caller($member) ? () : objection($member, 'stop'))
 	{
+		my $is_asked = !$option->{yes} && getpgrp() == $$ && PgQuorum::Common::terminal();
 		$is_asked ? plan($cause) : warning(lcfirst($cause));
-		confirm($option, optional => 1, otherwise => 'the member was not stopped');
+		confirm($option, optional => 1, otherwise => 'the member was not stopped') if $is_asked;
 	}
 	$member->stop;
 	return;
@@ -128,7 +129,7 @@ sub destroy
 	my $others = $member->try_sql("SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'") // 0;
 	PgQuorum::Discard::announce($member, $option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed',
 		plan => [ "Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
-			$others ? ('It still belongs to a cluster, whose other members will count it until it is removed there.', loss_of_majority($member, 'too_few_voters')) : () ]);
+			$others ? ('It still belongs to a cluster, whose other members will count it until it is removed there.', objection($member, 'destroy')) : () ]);
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
 	return;

@@ -50,7 +50,7 @@ sub locked
 	my $member = member($option);
 	if ($member->is_launched)
 	{
-		PgQuorum::Lock::take($member->shown . '/command.lock', "another command for member \"$member->{name}\"", user => $member->{user}, lasts => $member->shown);
+		PgQuorum::Lock::take($member->file('command.lock'), "another command for member \"$member->{name}\"", user => $member->{user}, lasts => $member->shown);
 		return $member;
 	}
 	# whoever has asked systemd holds the lock

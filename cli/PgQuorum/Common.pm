@@ -139,7 +139,7 @@ sub read_answer
 #
 #   name       the member's name, if the person must type that in place of "yes"
 #   from_pipe  take the answer from the standard input even if that is no terminal
-#   optional   go on if nobody is at a terminal
+#   optional   go on if nobody is at a terminal, or all output goes to files
 #   otherwise  the message if the command may not go on
 sub confirm
 {
@@ -147,7 +147,7 @@ sub confirm
 	return if $option->{yes};
 	my $refusal = $how{otherwise} // 'nothing was changed';
 	my ($screen, $keyboard) = terminal();
-	return if !$screen && $how{optional};
+	return if $how{optional} && !($screen && grep { -t $_ || -p $_ || -S $_ } \*STDOUT, \*STDERR);
 	clear_progress();
 	my $question = $unseen . (defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: ');
 	$unseen = '';

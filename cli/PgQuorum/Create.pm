@@ -79,11 +79,7 @@ sub reserve
 {
 	my ($member, $option, $effect) = @_;
 	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" } PgQuorum::Member::names();
-	if (@others && !$member->stage && !$option->{yes})
-	{
-		keep_stdout_for_data(sub { plan('This machine has the member "' . join('" and "', @others) . "\" already. \"$member->{name}\" will be $effect.") });
-		confirm($option, optional => 1, otherwise => 'nothing was made');
-	}
+	warning('this machine has the member "' . join('" and "', @others) . "\" already; \"$member->{name}\" will be $effect") if @others && !$member->stage;
 	for my $address (grep { $_->[1] } PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
 	{
 		fail("the port $address->[1] of --client-url is in use", 'Choose another one, or stop the program that has it.')
@@ -117,7 +113,7 @@ sub check_cluster
 	# the member through which it has joined may be down, or gone
 	my @known = ((map { $_->{conninfo} } $own->members), own_setting($member, 'pg_quorum.initial_cluster') =~ /[\w.-]+=([^;]+)/g);
 	$apart->("it knows no member at $where, and none answers there", 'Check the address.') if !grep { $other->is_at($_) } @known;
-	return;
+	return warning("the member at $where does not answer, so it is not known whether it is still in the cluster of this one");
 }
 
 # The first admission has decided whether the member is to vote.

@@ -112,11 +112,7 @@ sub serve
 	my $needs_names  = $urls =~ /https:/i && grep { !PgQuorum::Certificates::names_host($member, $_) } PgQuorum::Address::hosts_of_urls($urls);
 	my $must_restart = $differs->() || $needs_names;
 	plan("Member \"$member->{name}\" will restart, and " . ($urls eq '' ? "no longer serve etcd's API." : "serve etcd's API at $urls.")) if $must_restart;
-	if (my @sentences = consequences($member, %wanted))
-	{
-		plan(@sentences);
-		confirm($option, optional => 1);
-	}
+	plan(consequences($member, %wanted));
 	my $forced = { force => $option->{force} };
 	my $change = sub {
 		PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;

@@ -290,6 +290,8 @@ kill('CONT', $silent);
 works('n3 stops', 'stop', '--name', 'n3');
 doctor_says($_, $without_n3, qr/Member "n3" cannot be reached.*\n +pg_quorum start --name n3 /, "the doctor on n$_ names the member that is down") for 1, 2;
 refused('a restart that would cost the majority', qr/no majority/, 'restart', '--name', 'n1');
+IPC::Run::run([ 'script', '-qec', "exec $program stop --name n1", '/dev/null' ], '<', \"no\n", '>&', \my $screen, IPC::Run::timeout(180));
+like($screen, qr/Type "yes".*was not stopped/s, 'a person is asked before such a stop');
 works('a member that is down restarts', 'restart', '--name', 'n3');
 
 # Statistics keep the text of statements.

@@ -115,11 +115,11 @@ my $own = facts_of('n2');
 shell(n2 => 'cp first nightly; echo precious >thesis');
 my $said = in_state('of another cluster', n2 => <<"TABLE");
 join NEW FIRST <invitation, join --name n2           ! 1 ! has not joined.*destroy
-create --name n3 --address 127.0.0.1 --bin $bin      ! 1 ! has the member "n2" already.*nothing was made ! no
+create NEW --name n3                                 ! 1 ! has the member "n2" already.*cannot be used
 backup nightly                                       ! 0 ! of another cluster, so it is kept
 backup thesis                                        ! 0 ! is not a backup
 restore --check first                                ! 0 ! $first.*$own.*ANOTHER.*authentication OFF.*go: "ann".*come: "mapped".*password.*"root"
-restore --replace - <first >log 2>&1                 ! 1 ! $first.*$own.*Type "yes" ! no
+restore --replace - <first >log                      ! 1 ! $first.*$own.*Type "yes" ! no
 restore --replace first 2>&1 | cat                   ! 0 ! nothing was restored ! no
 restore --replace - <first & wait \$!                ! 0 ! A copy is kept.*the store is at revision ! no
 TABLE
@@ -163,11 +163,11 @@ $asking->{typed} = "no\n";
 like(outcome($asking), qr/\A1: .*last minute, in place of .* 31 days.*$first.*was not changed/s, 'less history needs a yes');
 like(outcome($waiting), qr/\A0: /, 'then the next command has its turn');
 like(shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"), qr/\A0: .*last 2 days\.$/ms, 'a job in the background is not asked');
+like(shell(n2 => 'pg_quorum history 1d >log 2>&1', "no\n"), qr/\A0: /, 'nor one whose output nobody sees');
 like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file') for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
 
 in_state('needed for the majority', n2 => <<'TABLE');
-stop                                                 ! 1 ! Type "yes".*was not stopped ! no
-destroy                                              ! 1 ! removed there.\n[^\n]*(?:majority|voters).*nothing was removed ! no
+destroy                                              ! 1 ! removed there.\n[^\n]*takes part.*nothing was removed ! no
 stop                                                 ! 0 !
 TABLE
 in_state('no majority', n1 => <<"TABLE");

@@ -103,14 +103,15 @@ is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'the unit goes 
 
 SKIP:
 {
-	skip("the programs are not Debian's", 5) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
+	skip("the programs are not Debian's", 6) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
 	$unit = "postgresql\@$1-quorum_n1.service";
 	$host->pg_quorum('create', $host->own_options);
 	follows($unit, "a cluster of Debian runs in Debian's unit");
 	survives_kill($unit);
+	$host->sql(q{SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('kept', 'yes')});
 	$host->must([ 'pg_ctlcluster', '--skip-systemctl-redirect', $host->member_file->{version}, qw(quorum_n1 stop) ]);
 	ok($bed->wait_until('the end of the unit', sub { property($unit, 'ActiveState') =~ /inactive|failed/ }), 'a server that somebody stops stays so');
-	$host->pg_quorum(qw(destroy --yes));
+	like($host->pg_quorum(qw(destroy --yes)), qr{A copy is kept in "/var/lib/pg_quorum/\.discarded/n1}, 'its data is copied all the same');
 	is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'nothing is left of the lines for the restart');
 }
 

@@ -292,6 +292,8 @@ for my $release (releases())
 			like($said, $saved{users} eq $expected->{users} ? qr/\A\z/ : qr/1 users? .*imported without/, "$name: import tells of lost passwords");
 		}, \%saved, $is_etcd ? 'history' : 'user_map');
 	like(output_of("$top/scripts/restore", '--check', $snapshot), qr/is whole/, "$name: the check finds the snapshot whole");
+	like((run_command([ "$top/cli/pg_quorum", qw(restore --check --name none), $_ ]))[1], qr/^The backup: .*revision \d+, [1-9]\d* keys, 3 users/, "$name: the command describes a backup")
+	  for $snapshot, "$folder/$name.copy";
 	command_restores($name, $snapshot, $expected) unless -e "$release->{source}/cli";
 
 	restores("${name}_upgraded_snapshot", sub { note(output_of("$top/scripts/restore", $again, $target->conninfo(1))) }, $last, 'history');
