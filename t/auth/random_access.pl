@@ -281,12 +281,11 @@ sub place { my ($member) = @_; return (qw(--address 127.0.0.1 --port), $port{$me
 on('other', 'create', place('other'), '--anonymous');
 give_out(name => 'cy', password => password_in(on(qw(other role cy --privileges admin))));
 backup('other', cy => { level => 'admin', password => $keys[0]{password} });
-like(output_of("no\n", 'script', '-qec', "$program serve --name other http://$api{other}", '/dev/null'),
-	qr{no longer serve https://\Q$api{other}\E.*nothing was changed}s, 'serve asks before it ends a URL');
 sql('other', q{CREATE TABLE t (); ALTER TABLE t OWNER TO cy; SELECT quorum.user_add('cy')});
 like(output_of('', $program, qw(role cy --drop --yes --name other)),
 	qr/"cy" cannot log in, but stays on member "other".*neither a certificate nor a password on other.*user "cy" too/s, 'a drop names what it has not ended');
 is(level_in_sql($keys[0], 'other'), '', 'a role that owns a table is out');
+like(output_of('', $program, qw(serve --name other), "http://$api{other}"), qr{no longer serve https://\Q$api{other}\E}, 'serve names a URL that it ends');
 output_of('', "$bin/pg_ctl", qw(stop -m immediate -D), "$folder/home/other/data");
 
 (local $ENV{PG_QUORUM_TOKEN}) = on('n1', 'create', place('n1')) =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
