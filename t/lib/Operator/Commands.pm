@@ -88,7 +88,7 @@ our %COMMANDS = (
 	start   => { weight => 3, fits => sub { $_->has_member && !$_->runs }, holds => sub { $_->runs } },
 	stop    => { weight => 2, forced => ['--force'], holds => sub { !$_->runs } },
 	restart => { weight => 2, holds => sub { $_->runs } },
-	renew   => { weight => 2, draw => sub { $_[2]->one_of('', '--authority') }, holds => sub { $_->runs } },
+	renew   => { weight => 2, draw => sub { $_[2]->one_of('', '--authority --keep-clients') }, holds => sub { $_->runs } },
 	leave   => {
 		weight => 2,
 		holds  => sub { !$_->runs && is_unlisted(@_, $_->name) },
@@ -140,7 +140,7 @@ our %COMMANDS = (
 		then   => sub { Operator::Access::equip($_[0], $_, $_[1]{argument}) },
 		holds  => sub { Operator::Access::ways_in($_[0], $_, $_[1]{argument}) } },
 	'revoke --member'    => { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_unlisted },
-	'revoke --authority' => { weight => 1, holds => \&admits_nobody },
+	'renew --authority'  => { weight => 1, holds => \&admits_nobody },
 	revoke => {
 		weight => 4,
 		fits   => sub { $_->serves && @{ $_[0]{roles} } },
