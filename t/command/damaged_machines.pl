@@ -18,7 +18,7 @@ use Test::More;
 plan skip_all => 'needs PGQ_SOAK=1; damaged_members.pl has such cases in SQL' unless $ENV{PGQ_SOAK};
 
 use constant STORE => "SELECT pg_relation_filepath('quorum.mvcc')";
-use constant FILL => "SELECT quorum.put('victim', 'the-value' || repeat('x', 20000))";    # its end may share a page with the members
+use constant FILL => "SELECT quorum.put('victim', repeat('x', 20000) || 'the-value' || repeat('x', 20000))";    # on a page of its own
 
 my $bed = Hosts->new;
 my ($n1, $n2) = $bed->cluster(2);
@@ -58,7 +58,7 @@ sub follow
 sub is_sound
 {
 	my ($member, $what) = @_;
-	return is($member->sql("SELECT left(quorum.get('victim'), 9), count(*) FROM quorum.check()"), 'the-value|0', $what);
+	return is($member->sql("SELECT btrim(quorum.get('victim'), 'x'), count(*) FROM quorum.check()"), 'the-value|0', $what);
 }
 
 $n1->sql(FILL);
