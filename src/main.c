@@ -20,7 +20,7 @@
 
 #include "authority/authority.h"
 #include "declarations/declarations.h"
-#include "member/upkeep/damage_file.h"
+#include "member/damage/damage_file.h"
 #include "util/fault.h"
 #include "gateway/gateway.h"
 #include "host/hooks.h"

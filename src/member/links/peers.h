@@ -138,7 +138,7 @@ typedef struct Peer
 	bool		timing;			/* it is not answered yet */
 
 	MemberReport report;		/* reports.c */
-	Repair		repair;			/* on the leader (upkeep/repair.c) */
+	Repair		repair;			/* on the leader (damage/repair.c) */
 	ClockTime	reported_at;	/* when reports were last sent to it */
 	ClockTime	naming_sent_at; /* and with the rules of naming.c */
 } Peer;

@@ -86,7 +86,7 @@ static bool
 may_rejoin_unasked(void)
 {
 	/*
-	 * Without an identity it cannot ask for a repair (upkeep/repair.c), but has
+	 * Without an identity it cannot ask for a repair (damage/repair.c), but has
 	 * no vote to lose either, unless the disk reads the page again.
 	 */
 	if (worker->log_lost)

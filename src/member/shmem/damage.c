@@ -3,7 +3,7 @@
  * damage.c
  *	  The note that this member has met damage in its store or its log.
  *
- * Any process writes it.  upkeep/README.md says what follows from it.
+ * Any process writes it.  damage/README.md says what follows from it.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -25,7 +25,7 @@
 
 typedef struct DamageNote
 {
-	/* these survive a restart (upkeep/damage_file.c) */
+	/* these survive a restart (damage/damage_file.c) */
 	TimestampTz found_at;		/* 0: no damage is known */
 	bool		in_log;			/* where it was first met */
 	BlockNumber block;

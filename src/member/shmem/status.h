@@ -140,7 +140,7 @@ typedef enum Repair
 	REPAIR_DUE
 } Repair;
 
-/* See upkeep/README.md */
+/* See damage/README.md */
 typedef struct DamageReport
 {
 	TimestampTz found_at;		/* 0: no damage is known */

@@ -50,7 +50,7 @@
 #include "member/shmem/shutdown.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
-#include "member/upkeep/damage_file.h"
+#include "member/damage/damage_file.h"
 #include "member/upkeep/flusher.h"
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"

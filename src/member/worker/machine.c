@@ -23,7 +23,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "member/upkeep/repair.h"
+#include "member/damage/repair.h"
 #include "member/worker/apply.h"
 #include "member/worker/batch.h"
 #include "member/worker/boot.h"

@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "member/upkeep/repair.h"
+#include "member/damage/repair.h"
 #include "util/fault.h"
 #include "member/worker/apply.h"
 #include "member/worker/applydelay.h"

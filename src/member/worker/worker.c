@@ -37,7 +37,7 @@
 #include "utils/ps_status.h"
 #include "utils/wait_event.h"
 
-#include "member/upkeep/scrubber.h"
+#include "member/damage/scrubber.h"
 #include "member/worker/leave.h"
 #include "member/reports/naming.h"
 #include "member/network/sockets.h"

@@ -8,7 +8,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/damage_file.c
+ *	  src/member/damage/damage_file.c
  *
  *-------------------------------------------------------------------------
  */
@@ -17,7 +17,7 @@
 #include "storage/fd.h"
 
 #include "member/shmem/shared.h"
-#include "member/upkeep/damage_file.h"
+#include "member/damage/damage_file.h"
 
 #define DAMAGE_FILE		"pg_quorum.damage"
 #define DAMAGE_TMP_FILE	"pg_quorum.damage.tmp"

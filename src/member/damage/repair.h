@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/repair.h
+ *	  src/member/damage/repair.h
  *
  *-------------------------------------------------------------------------
  */

@@ -8,7 +8,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/repair.c
+ *	  src/member/damage/repair.c
  *
  *-------------------------------------------------------------------------
  */
@@ -18,7 +18,7 @@
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
 #include "member/shmem/shared.h"
-#include "member/upkeep/repair.h"
+#include "member/damage/repair.h"
 
 uint64
 repair_to_verify(void)

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/scrubber.h
+ *	  src/member/damage/scrubber.h
  *
  *-------------------------------------------------------------------------
  */

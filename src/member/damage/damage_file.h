@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/damage_file.h
+ *	  src/member/damage/damage_file.h
  *
  *-------------------------------------------------------------------------
  */

@@ -17,7 +17,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/scrubber.c
+ *	  src/member/damage/scrubber.c
  *
  *-------------------------------------------------------------------------
  */
@@ -36,8 +36,8 @@
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
-#include "member/upkeep/repair.h"
-#include "member/upkeep/scrubber.h"
+#include "member/damage/repair.h"
+#include "member/damage/scrubber.h"
 #include "storage/open.h"
 #include "storage/scrub.h"
 #include "store/read/meta.h"
