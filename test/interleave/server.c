@@ -25,6 +25,9 @@
 
 #include "util/fault.h"
 #include "interleave.h"
+#include "member/lineage/search.h"
+#include "member/reports/reports.h"
+#include "member/shmem/damage.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/state/worker_state.h"
@@ -214,4 +217,7 @@ uint32 WaitEventExtensionNew(const char *name) { return 1; }
 bool fault_wanted(const char *name) { return false; }
 void member_require_preload(void) {}
 bool member_is_quarantined(void) { return false; }
+bool damage_is_noted(void) { return false; }
+Repair reports_own_repair(void) { return REPAIR_DENIED; }
+const Relative *search_foremost(void) { return NULL; }
 uint64 world_random_number(void) { return 2 + random_below(1 << 30); }
