@@ -12,10 +12,11 @@ package PgQuorum::Authority;
 
 use strict;
 use warnings;
-use List::Util qw(any first);
+use List::Util qw(all any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Judge;
 use PgQuorum::Membership;
 use PgQuorum::Move;
 use PgQuorum::Peers;
@@ -48,11 +49,21 @@ sub announce
 	return;
 }
 
+# Does the cluster work without the absent members already?
+sub are_down
+{
+	my ($rollover) = @_;
+	return all { (PgQuorum::Judge::ask($rollover->{member}, 'stop', $_->{id})->{standing} // '') eq 'silent' } $rollover->absent;
+}
+
 sub require_all
 {
 	my ($rollover, $option, $has_begun) = @_;
 	my @absent = $rollover->absent or return;
 	return if $option->{force} && $rollover->{own}{seen};
+
+	# this form is the answer to a stolen machine, and cannot wait for it
+	return if $option->{authority} && !$option->{'keep-clients'} && are_down($rollover);
 	my $outcome = $has_begun ? 'the change of the authority is not finished' : 'the authority was not changed';
 	return fail(join("\n  ", "$outcome, because not all members can take part", map { "$_->{name}: $_->{problem}" } @absent),
 		'Mend that, and repeat this command. If a machine is lost, run "pg_quorum revoke --member NAME". --force leaves them out, which cuts them off.'
@@ -157,7 +168,7 @@ sub take_out
 	}
 
 	# a recovery, SQL and etcd's API leave no note
-	return say_line("The cluster has no member \"$name\", so check the spelling. Every machine that is no member will be shut out.") if !$holder;
+	fail("the cluster has no member \"$name\"", 'Check the spelling. "pg_quorum renew --authority" shuts out every machine that is no member.') if !$holder;
 	fail("member \"$name\" is alive", 'To shut it out all the same, run this command on another member, with --force.') if $holder == $own || $holder->takes_part && !$option->{force};
 	return PgQuorum::Membership::remove($member, $option, $name);
 }

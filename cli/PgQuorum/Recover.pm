@@ -292,7 +292,7 @@ sub recover
 	summary('The cluster works again. Its voters are: ' . names(voters($founder)) . '.');
 	say_line("Member \"$_->{name}\" is a learner, as before. \"pg_quorum promote $_->{name}\" gives it a vote.") for grep { $_->{role} eq 'learner' } @{ $plan->{followers} };
 	say_line($_) for @left_out;
-	say_line(q{The missing machines still have the authority's key. If none comes back, "pg_quorum revoke --member NAME" shuts them all out.})
+	say_line(q{The missing machines still have the authority's key. If none comes back, "pg_quorum renew --authority" shuts them all out.})
 	  if @{ $plan->{missing} };
 	say_line('If one of ' . join(', ', @{ $plan->{missing} }) . ' comes back, run "pg_quorum rejoin" there. To add new machines, run "pg_quorum token".')
 	  if @{ $plan->{missing} };

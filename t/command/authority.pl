@@ -158,13 +158,13 @@ if ($ENV{PGQ_SOAK})
 $n1->must('cd /srv && pg_quorum client-certificate app && cp -r ' . tls($n1) . ' lost');
 like(($n1->psql(q{SELECT quorum_move.install_certificates(quorum_move.certificates(), 'nonsense')}))[2], qr/not valid for this member/, 'bad files are refused');
 like(on($n1, 'pg_quorum revoke --member n3 --yes'), qr/^1: .*is alive/s, 'a working member is not shut out');
-like(on($n1, 'pg_quorum revoke --member n4'), qr/^1: .*no member "n4".*will end at once.*--yes/s, 'an unknown name is pointed out before the question');
+like(on($n1, 'pg_quorum revoke --member n4 --yes'), qr/^1: .*no member "n4"/s, 'nor does a mistyped name end any certificate');
 $n3->pg_quorum('stop');
 my $before = file($n1, 'ca.key');
 like(on($n1, 'pg_quorum renew --authority --keep-clients --yes'), qr/^1: .*not all members.*n3: /s, 'a change is refused while a member is down');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
-like(on($n1, 'pg_quorum renew --authority --keep-clients --force'), qr/^0: .*"n3" was left out/s, 'unless it is forced');
+like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*"n3" was left out/s, 'unless it is to end the old authority');
 $n3->pg_quorum('start');
 causes('left-out', diagnosis($n2));
 my $way_back = causes('left-out', diagnosis($n3));
