@@ -172,6 +172,7 @@ like(on((first { $_->name eq $way_back->{run_on} } @hosts), $way_back->{command}
 have_new_authority('left out', @hosts);
 ok($n3->sql("SELECT quorum.put('back', '')"), 'it writes');
 
+$n1->must('rm -r /srv/app && pg_quorum client-certificate app --out /srv/app');
 $n1->must('cp ' . tls($n1) . '/*.* /srv/lost');
 like(on($n1, 'pg_quorum remove n3 --yes'), qr/^0: .*authority's key.*revoke --member n3/s, '"remove" names the key');
 my $advice = causes('lost-machine', diagnosis($n2));
