@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/command/two_clusters.pl
+#   t/command/command_split.pl
 
 use strict;
 use warnings;
