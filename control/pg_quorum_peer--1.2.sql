@@ -128,7 +128,12 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
 	PERFORM quorum_move.require_extension();
 	PERFORM quorum_move.require_mark(seen);
-	PERFORM quorum.new_cluster(skip);
+	-- Only this form refuses whenever others answer.  An older library lacks it.
+	IF quorum_move.diagnosis() ? 'lineage' THEN
+		PERFORM quorum_move.call_library('quorum_new_cluster', 'bigint, boolean', format('%L, false', skip));
+	ELSE
+		PERFORM quorum.new_cluster(skip);
+	END IF;
 END
 $$;
 

@@ -15,7 +15,7 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Remote;
 
-our @EXPORT_OK = qw(names lineage finding are_together are_related descends former_members is_foreign take_along LOST_ACCESS);
+our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes former_members is_foreign take_along LOST_ACCESS);
 
 use constant LOST_ACCESS => 'Drops of roles, new passwords and revocations among them are lost too: repeat them.';
 
@@ -49,6 +49,17 @@ sub are_related
 }
 
 sub descends { my ($later, $earlier) = @_; return any { $_->{uid} eq (lineage($earlier)->{uid} // '') } ancestors($later) }
+
+# A sentence if the peer has gone beyond the data from which a cluster was recovered.  The founder
+# may have had more in its log.
+sub lacking_writes
+{
+	my ($peer, $cluster) = @_;
+	my $old = first { $_->{uid} eq (lineage($peer)->{uid} // '') } ancestors($cluster) or return;
+	my $lead = ($peer->says('revision') || 0) - $old->{revision};
+	return if $lead <= 0;
+	return "That cluster was recovered from revision $old->{revision}, so it lacks up to $lead of this member's revisions, even if its own number is higher.";
+}
 
 # Records for the addresses at which a related cluster may be
 sub former_members

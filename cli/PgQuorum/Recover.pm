@@ -132,6 +132,15 @@ sub has_all_writes
 	return $missing <= voters($newest) / 2 && ($newest->call('has_pending_change') // '') eq 'f';
 }
 
+# The damaged survivors that are newer than all sound ones.  A cluster that one of them founded
+# would have no sound copy, and as followers they would lose what only they have.
+sub damaged_ahead
+{
+	my (@survivors) = @_;
+	my $sound = first { !finding($survivors[$_], 'damaged') && $survivors[$_]->members && number($survivors[$_], 'last_log_index') } 0 .. $#survivors;
+	return grep { finding($_, 'damaged') } @survivors[ 0 .. ($sound // 0) - 1 ];
+}
+
 # Ask the members, and decide.  Returns the plan, and the sentences that describe it.
 sub decide
 {
@@ -151,6 +160,8 @@ sub decide
 
 	# logs have grown if there was a leader
 	@survivors = newest_first(grep { my $peer = $_; $peer->{report} && !any { $_ == $peer } @removed } @survivors);
+	my %is_set_aside = map { ($_->{name} => 1) } damaged_ahead(@survivors);
+	@survivors = grep { !$is_set_aside{ $_->{name} } } @survivors;
 	my $newest = $survivors[0] // $own;
 	if (my $mute = first { $_->{server} && !$_->says('role') && ($_->{reason} // '') ne 'store_damaged' } @others)
 	{
@@ -172,14 +183,15 @@ sub decide
 	my $note  = sub { my ($peer) = @_; return { %$peer{qw(name conninfo)}, map { ($_ => $peer->says($_)) } qw(mark cluster_id role) } };
 	my %plan  = (founder => $note->($newest), followers => [ map { $note->($_) } @followers ], missing => [ map { $_->{name} } @missing ],
 		skip => SKIP * ($place || 1), has_all => has_all_writes($newest, @survivors) ? 1 : 0);
-	return (\%plan, (map { describe_survivor($_) } @survivors), (map { describe_missing($_, @others) } @missing),
-		(map { "  $_ was removed, and stays out" } uniq(map { $_->{name} } @removed)), describe(\%plan));
+	return (\%plan, (map { describe_survivor($_) } @survivors),
+		(map { $is_set_aside{ $_->{name} } ? "  $_->{name} has a newer log, but is damaged; it keeps its data" : describe_missing($_, @others) } @missing),
+		(map { "  $_ was removed, and stays out" } uniq(map { $_->{name} } @removed)), describe(\%plan, $own));
 }
 
 sub describe_survivor
 {
 	my ($peer) = @_;
-	return "  $peer->{name} has answered: " . ($peer->takes_part ? '' : 'it is ' . $peer->says('role') . '; ')
+	return "  $peer->{name} has answered: " . (finding($peer, 'damaged') ? 'it is damaged; ' : $peer->takes_part ? '' : 'it is ' . $peer->says('role') . '; ')
 	  . (number($peer, 'last_log_index') ? 'its log ends at entry ' . $peer->says('last_log_index') . ' of term ' . $peer->says('last_log_term') : 'it has no log');
 }
 
@@ -192,11 +204,13 @@ sub describe_missing
 
 sub describe
 {
-	my ($plan) = @_;
+	my ($plan, $own) = @_;
+	my $unsaved = names(grep { $_->{name} ne $own->{name} } $plan->{founder}, @{ $plan->{followers} });
 	my ($founder, $missing, $followers) = ($plan->{founder}{name}, join(', ', @{ $plan->{missing} }), names(@{ $plan->{followers} }));
 	return (
 		"Member \"$founder\" has the newest data, and will found a new cluster with it.",
 		$followers ? "These members will join it, and replace their data by a copy: $followers." : (),
+		$unsaved ? "This command keeps a copy only of this member's data. To save that of $unsaved, run \"pg_quorum backup\" there." : (),
 		$missing ? "These will be left out: $missing. If they can be started, start them instead. If they still run and are only cut off, "
 		  . 'stop them first, or there may be two clusters.' : (),
 		$plan->{has_all} ? 'No acknowledged write will be lost, unless the missing members have had a recovery of their own: each majority had one of those that have answered.' :

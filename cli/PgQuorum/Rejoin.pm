@@ -19,7 +19,7 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Discard;
-use PgQuorum::Lineage qw(names lineage finding are_together are_related former_members is_foreign take_along LOST_ACCESS);
+use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_writes former_members is_foreign take_along LOST_ACCESS);
 use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
@@ -130,12 +130,15 @@ sub describe
 	my ($own, $cluster) = @_;
 	my $revision = $own->says('revision');
 	my $is_other = !are_together($own, $cluster);
+	my $lacking  = lacking_writes($own, $cluster);
 	my $has_diverged = any { $_->{name} eq $own->{name} && $_->{state} eq 'diverged' } $cluster->members;
 	return (
 		"Member \"$own->{name}\" will join the cluster whose leader is \"${\ $cluster->says('leader')}\".",
 		'Its data' . ($revision ? " (revision $revision)" : '') . " will be replaced by a copy of the cluster's (revision ${\ $cluster->says('revision')}).",
 		$is_other || $has_diverged || $own->{member}->refusal eq 'diverged' ?
-		  'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS : ());
+		  'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS : (),
+		$lacking ? "$lacking To keep those instead, start the other old members. If they get no leader, run \"pg_quorum recover --force\" here. "
+		  . "Then run \"pg_quorum rejoin ${\ address_of($own)}\" on the machine of $cluster->{name}." : ());
 }
 
 # Make sure that the extension asks a member of this cluster.
@@ -178,6 +181,16 @@ sub stay
 	return say_line((finding($own, 'repaired') // {})->{text} // "Member \"$own->{name}\" takes part in its cluster, and needs no new data.");
 }
 
+# Boot scripts call "rejoin --yes", which must not end a cluster of several members that works.
+sub refuse_to_choose
+{
+	my ($own, $cluster, @others) = @_;
+	return if !$own->takes_part || $own->members < 2 || !any { is_in($_) && are_together($own, $_) } $own, @others;
+	return fail("there are two clusters, and both work; member \"$cluster->{name}\" is in the other; nothing was changed",
+		'To give up this cluster, run "pg_quorum rejoin ' . address_of($cluster) . '" here. To keep it, run "pg_quorum rejoin ' . address_of($own)
+		  . "\" on the machine of $cluster->{name}.");
+}
+
 sub go_over { my ($peer, $cluster) = @_; return $peer->call('go_over', lineage($peer)->{uid} // '', $cluster->{conninfo}) }
 
 # Announce the end of this member's cluster, and send its other members over.  Returns a sentence
@@ -194,7 +207,9 @@ sub give_up
 	PgQuorum::Discard::announce($own->{member}, $option, plan => [
 			"There are two clusters. Cluster ${\ $own->says('cluster_id')} will be given up, and its members (${\ names($own, @fellows)}) will join "
 			  . "cluster ${\ $cluster->says('cluster_id')}, whose leader is \"${\ $cluster->says('leader')}\" (revision ${\ $cluster->says('revision')}).",
+			lacking_writes($own, $cluster),
 			'Their data will be replaced by a copy. Their acknowledged writes that the other cluster lacks will be lost. ' . LOST_ACCESS,
+			@fellows ? "This command keeps a copy only of this member's data." : (),
 			'Stop their clients first: who holds a lock there may still act as its holder, and revisions may go back.',
 			@silent ? 'These do not answer, and need "pg_quorum rejoin" when they come back: ' . names(@silent) . '.' : () ]);
 	require_unchanged($cluster);
@@ -260,6 +275,7 @@ sub rejoin
 	my @others = $own->survey(known_members($own), former_members($own), @named);
 	# one that has just been started has yet to find its leader
 	await_election($own) if any { $_->takes_part && are_together($own, $_) } @others;
+	my $is_chosen = $cluster || $option->{force};
 	$cluster //= find_cluster($own, @others);
 	my $known     = $cluster->record_of($own->{name});
 	my $has_place = $known && $known->{id} eq $own->says('member_id') && are_together($own, $cluster);
@@ -270,6 +286,7 @@ sub rejoin
 	my $is_apart = $own->{report} && !are_together($own, $cluster) && !($damage && !$own->says('cluster_id'));
 	return repair($own, $option, $damage) if $damage && $known && !$is_apart && ($own->members || $has_place);
 	return stay($own, @others) if is_in($own) && !$is_apart;
+	refuse_to_choose($own, $cluster, @others) if $is_apart && !$is_chosen;
 	check_place($own, $cluster, $known);
 
 	my $is_other   = $is_apart || $own->takes_part;

@@ -233,6 +233,7 @@ put_ancestor(StringInfo out, const Quorum__Ancestor *ancestor)
 	put_raw(out, NULL, "{");
 	put_id(out, "cluster", ancestor->cluster_id);
 	put_id(out, "uid", ancestor->uid);
+	put_number(out, "revision", true, ancestor->revision);
 	put_raw(out, "members", "[");
 	for (size_t i = 0; i < ancestor->n_members; i++)
 	{

@@ -30,6 +30,9 @@ extern Ruling health_judge(Relation store, JudgeStep step, uint64 member);
 /* The same as JSON, with what the step discards */
 extern char *health_assess(Relation store, JudgeStep step, uint64 member);
 
+/* Could it be a clone that was locked out of its cluster on purpose? */
+extern bool health_may_be_clone(Relation store);
+
 /* May this member go over to the cluster at an address? */
 extern Ruling health_judge_joining(Relation store, const char *address);
 

@@ -92,6 +92,20 @@ relatives_judge_founding(const Diagnosis *d, Ruling ruling)
 	return ruling;
 }
 
+/* A clone gets another login, but has the certificates of its original */
+bool
+health_may_be_clone(Relation store)
+{
+	Diagnosis  *d = palloc0(sizeof(Diagnosis));
+
+	facts_gather(d, store);
+	for (int i = 0; i < d->nmembers; i++)
+		if (d->members[i].contact == CONTACT_CERTIFICATE)
+			return false;
+	return !d->yields &&
+		roll_count(&d->roll, STANDING_SUSPENDED) < roll_majority(&d->roll);
+}
+
 Ruling
 health_judge_joining(Relation store, const char *address)
 {
@@ -144,6 +158,44 @@ has_member(const Diagnosis *d, const char *name)
 	return false;
 }
 
+/*
+ * Say how far the old cluster has gone beyond the data of the recovered one,
+ * whose skipped revisions make it look newer.  It is an upper bound, since the
+ * founder may have had more in its log.  Returns whether there is anything.
+ */
+static bool
+tell_lacking_writes(const Diagnosis *d, Finding *finding)
+{
+	const Relative *other = &d->relative;
+	bool		is_old = other->relation == CONTACT_SUCCESSOR;
+	int64		revision = is_old ? d->cluster.revision : other->revision;
+
+	if (other->relation == CONTACT_SIBLING || revision <= other->parted_at)
+		return false;
+	finding->text = psprintf("%s  The recovery began from revision %lld, and \"%s\" is at %lld: the new cluster lacks up to %lld of its revisions.",
+							 finding->text, (long long) other->parted_at,
+							 is_old ? d->status.name : other->member,
+							 (long long) revision,
+							 (long long) (revision - other->parted_at));
+	return true;
+}
+
+/* For a finding that advises giving up a side without a quorum */
+static void
+offer_old_side(const Diagnosis *d, Finding *finding)
+{
+	if (d->relative.relation !=
+		(d->yields ? CONTACT_SUCCESSOR : CONTACT_PREDECESSOR) ||
+		!tell_lacking_writes(d, finding))
+		return;
+	finding->text = psprintf("%s  To keep those instead, start the other old members.  If they get no leader, run \"%s\" on %s.  Then let the members of the new cluster join them.",
+							 finding->text,
+							 d->tool == TOOL_COMMAND ? "pg_quorum recover --force" :
+							 "SELECT quorum.new_cluster(1000000000, force => true)",
+							 d->tool == TOOL_COMMAND ? "one of them" :
+							 "the one with the newest log");
+}
+
 /* Name the next step that brings the second cluster into the first */
 static void
 mend_by_joining(const Diagnosis *d, Finding *finding)
@@ -188,6 +240,7 @@ examine_two_clusters(Diagnosis *d)
 		finding->text = psprintf("%s  To keep it, run the command on a member of the other cluster, with the address of \"%s\".",
 								 finding->text,
 								 d->yields ? d->status.name : other->member);
+	(void) tell_lacking_writes(d, finding);
 	mend_by_joining(d, finding);
 }
 
@@ -222,6 +275,7 @@ examine_relatives(Diagnosis *d)
 		finding = finding_add(d, "left-behind", SEVERITY_CRITICAL,
 							  "%s.  That cluster works, and this member has no quorum.  Let it rejoin there, which replaces its data.",
 							  introduce(other));
+		offer_old_side(d, finding);
 		mend_by_joining(d, finding);
 	}
 	else if (d->yields && !d->starting)
@@ -229,6 +283,7 @@ examine_relatives(Diagnosis *d)
 		finding = finding_add(d, "left-behind", SEVERITY_CRITICAL,
 							  "%s.  Neither cluster has a quorum.  Make that one work, and then let this member rejoin there.",
 							  introduce(other));
+		offer_old_side(d, finding);
 		finding_mend(d, finding, "SELECT quorum.diagnose()", "pg_quorum doctor",
 					 "pg_quorum doctor");
 		finding->run_on = other->member;
@@ -240,6 +295,7 @@ examine_relatives(Diagnosis *d)
 		finding = finding_add(d, "member-left-behind", SEVERITY_WARNING,
 							  "%s, and has no quorum there.  Let it rejoin, which replaces its data, or stop it for good.",
 							  introduce(other));
+		offer_old_side(d, finding);
 		mend_by_joining(d, finding);
 	}
 	return other->works || d->yields;

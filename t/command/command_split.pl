@@ -38,6 +38,17 @@ $bed->heal;
 my $advice = causes('two-clusters', of($n3));
 like(command($n1, $advice->{command}), qr/\A1: .*in the one that stays.*on the machine of n3/s, 'on the wrong machine, the advice names the right one');
 
+result($n3, "SELECT quorum.member_add('n4', 'host=${\ $n3->address} port=5999', true)");
+like(command($n3, 'pg_quorum rejoin'), qr/\A1: .*both work.*nothing was changed/s, 'without an address, no cluster of several members is given up');
+result($n3, "SELECT quorum.member_remove('n4')");
+
+# The old side loses its quorum for a while.
+pg_ctl($n2, 'stop');
+causes('left-behind', of($n1));
+like(join(': ', $n1->run('pg_quorum rejoin')), qr/\A1: .*lacks up to \d+ of this member's revisions.*recover --force/s, '"rejoin" says what only this side has');
+pg_ctl($n2, 'start');
+result($_, "SELECT quorum.get('k')") for $n1, $n2;
+
 # The operator prefers the other cluster.
 my $over = 'pg_quorum rejoin ' . $n3->address;
 like(join(': ', $n1->run($over)), qr/\A1: .*will be given up.*\(n1, n2\).*will be lost.*Add --yes/s, '"rejoin" says what goes, and asks');
@@ -46,6 +57,20 @@ my ($copy) = $output =~ /\A0: .*A copy is kept in "(.*?)".*has joined/s or diag(
 like($n1->read_file($copy), qr/old/, 'it keeps a copy');
 is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named') for @hosts;
 ok($bed->wait_until('health', sub { all { (of($_)->() // '"critical"') !~ /"(?:critical|warning|learner)"/ } @hosts }), 'the findings end');
+
+# n3 is away, and n2 has the newest log, but a bad page.
+my $store = $n2->data_dir . '/' . $n2->sql("SELECT pg_relation_filepath('quorum.mvcc')");
+pg_ctl($n1, 'stop');
+result($n2, "SELECT quorum.put('large', repeat('x', 20000) || 'VICTIM' || repeat('x', 20000))");
+pg_ctl($_, 'stop') for $n2, $n3;
+$n2->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/VICTIM/BROKEN/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
+$n1->must([ 'rm', $n1->data_dir . '/pg_quorum.identity' ]);
+pg_ctl($_, 'start') for $n1, $n2;
+causes('damaged', sub { $n2->try_sql("SELECT quorum.get('large', serializable => true)"); of($n2)->() });
+$output = command($n2, 'pg_quorum recover');
+like($output, qr/\A0: .*n2 has a newer log, but is damaged.*will be lost.*voters are: n1\./s, 'a sound member founds the cluster');
+like($output, qr/To save that of n1, run/, 'the plan says whose data is not saved');
+like(command($_, 'pg_quorum rejoin'), qr/\A0: .*has joined/s, $_->name . ' rejoins') for $n2, $n3;
 
 # n2 never hears of its removal, and n3 is lost.
 pg_ctl($n2, 'stop');

@@ -83,7 +83,7 @@ for my $case (pairs(login => [ '42501', 'denied' ], not_joined => [ 'PQ003', 'no
 {
 	@refusal = @{ $case->value };
 	ok(serve_until(sub { says('members,1,contact') eq $case->key }), 'a refusal is known as ' . $case->key);
-	like(($cluster->sql_error(1, 'SELECT quorum.new_cluster()'))[1], qr/could run beside another.*refuses the login/s, 'which prevents a new cluster')
+	like(($cluster->sql_error(1, 'SELECT quorum.new_cluster(0, force => false)'))[1], qr/could run beside another.*refuses the login/s, 'which prevents a new cluster')
 	  if $case->key eq 'login' && serve_until(sub { says('leader') eq '' });
 }
 

@@ -86,9 +86,10 @@ $copy->stop;
 
 # --- A member that is only cut off
 
+$cluster->sql(3, 'SELECT quorum.read_barrier()');
 isolate(3);
 recover(3);
-$cluster->leader(among => [ 1, 2 ]);
+$cluster->sql($cluster->leader(among => [ 1, 2 ]), "SELECT quorum.put('k', 'first')") for 1, 2;
 $cluster->set_links('pass', $cluster->links_between([1], [3]));
 is(causes('two-clusters', of($_))->{run_on}, 'n3', "n$_ advises to give up the recovered member") for 1 .. 3;
 is(join(' ', map { relative($_)->{relation} } 1 .. 3), 'successor successor predecessor', 'each knows the relation, also n2, which does not reach it');
@@ -96,7 +97,8 @@ $cluster->heal;
 hears_again(1, 3);
 $cluster->node(2)->stop;
 $cluster->node(1)->restart;
-causes('left-behind', of(1));
+like(causes('left-behind', of(1))->{text}, qr/lacks up to 2 of its revisions.*To keep those.*force => true/, 'the old side is told what only it has');
+like(causes('member-left-behind', of(3))->{text}, qr/"n[12]" is at \d+: the new cluster lacks up to 2 /, 'and so is the new one');
 hears_again(1, 3);
 ok(!is_stopped(1), 'restarts do not stop a cluster that has worked beside its successor');
 like(($cluster->sql_error(1, 'SELECT quorum.new_cluster()'))[1], qr/could run beside another.*"n3" belongs to a new cluster/s, 'no third one is founded');
@@ -133,7 +135,9 @@ $cluster->sql($yields, "SELECT quorum.put('k', 'third')");
 is(join(' ', map { $_->{uid} } @{ diagnosis($yields)->{lineage}{ancestors} }), "$second $first", 'the ancestry has reached it');
 $cluster->start_member($_) for 1, $stays;
 soon('members of both ancestors stop', sub { is_stopped(1) && is_stopped($stays) });
-like(causes('member-left-behind', of($yields))->{command}, qr/member_add/, 'the new cluster knows of them');
+$cluster->node($yields)->append_conf('postgresql.conf', 'pg_quorum.force_new_cluster = off');
+$cluster->node($yields)->restart;
+like(causes('member-left-behind', of($yields))->{command}, qr/member_add/, 'the new cluster finds them, though they have stopped');
 
 $cluster->node($_)->stop for 2, 3;
 $cluster->node(1)->restart;
@@ -145,6 +149,15 @@ add(1, $stays);
 $cluster->wait_until('the relative', sub { relative($stays)->{works} });
 $cluster->sql($stays, 'SELECT quorum.rejoin()');
 are_one('rejoin() finds the cluster that works', uid(1), 1, $stays);
+
+# --- A member with another login, as a clone for staging gets it
+
+$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.peer_conninfo = 'user=staging sslmode=disable'");
+$cluster->node(1)->restart;
+causes('refuses', of(1));
+is(($cluster->sql_error(1, 'SELECT quorum.new_cluster(0, force => false)'))[0], '55000', 'the form with "force" refuses');
+like(join('|', $cluster->sql_error(1, 'SELECT quorum.new_cluster()')), qr/\A\|.*WARNING.*may run beside/s, 'the plain one only warns');
+ok($cluster->sql(1, "SELECT quorum.put('k', 'staging')"), 'and founds a cluster');
 
 $cluster->stop;
 done_testing();

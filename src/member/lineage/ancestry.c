@@ -160,6 +160,7 @@ ancestry_extend(void)
 	if (old == NULL || is_recorded(record->lineage, old))
 		return record;
 	old->cluster_id = worker->meta.former_cluster;
+	old->revision = store_read_meta(worker->tree_rel)->revision;
 	old->copied = worker->meta.was_copy;
 	note_members(old, store_read_members(worker->tree_rel));
 	add_ancestor(record->lineage, old);

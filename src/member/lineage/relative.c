@@ -56,6 +56,7 @@ relative_encode(Relative *relative)
 	message->voters = relative->voters;
 	message->recoveries = relative->recoveries;
 	message->revision = relative->revision;
+	message->parted_at = relative->parted_at;
 	message->member = relative->member;
 	message->address = relative->address;
 	return message;
@@ -74,6 +75,7 @@ relative_decode(const Quorum__Relative *message, Relative *relative)
 	relative->voters = message->voters;
 	relative->recoveries = message->recoveries;
 	relative->revision = message->revision;
+	relative->parted_at = message->parted_at;
 	strlcpy(relative->member, message->member, sizeof(relative->member));
 	strlcpy(relative->address, message->address, sizeof(relative->address));
 }

@@ -258,6 +258,8 @@ take_answer(Place *place, const Quorum__InquiryAnswer *answer)
 		note_copy();
 	relative_decode(answer->cluster, found);
 	strlcpy(found->address, address_of(place->address), sizeof(found->address));
+	if (found->relation == CONTACT_PREDECESSOR)
+		found->parted_at = common->revision;
 	place->counts = !common->copied || answer->finds_sender;
 	place->supersedes = answer->supersedes && peer_at(place) != NULL &&
 		answer->common == worker->cluster_uid;
@@ -378,13 +380,14 @@ static Quorum__Relative *
 describe(uint64 other, uint64 common)
 {
 	Relative   *own = palloc0(sizeof(Relative));
-	const Roll *roll = standing_roll();
 
 	own->uid = worker->cluster_uid;
 	own->cluster_id = worker->meta.cluster_id;
 	own->relation = common == other ? CONTACT_SUCCESSOR :
 		common == own->uid ? CONTACT_PREDECESSOR : CONTACT_SIBLING;
-	own->works = relative_works(roll, worker->last_leader == 0);
+	own->parted_at = past_find(worker->search->past, common)->revision;
+	own->works = worker->cause != CAUSE_SUPERSEDED &&
+		relative_works(standing_roll(), worker->last_leader == 0);
 	strlcpy(own->member, setting_member_name, sizeof(own->member));
 	ancestry_describe(worker->tree_rel, own);
 	return relative_encode(own);

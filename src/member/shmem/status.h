@@ -119,6 +119,8 @@ typedef struct Relative
 	uint32		voters;
 	uint32		recoveries;		/* in its past */
 	int64		revision;
+	int64		parted_at;		/* the revision from which the later of the
+								 * two was recovered */
 	char		member[MEMBER_NAME_LEN];	/* who has answered, */
 	char		address[MEMBER_ADDRESS_LEN];	/* and where */
 } Relative;

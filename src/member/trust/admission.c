@@ -120,6 +120,26 @@ judge_place(const Quorum__JoinRequest *join)
 	return NULL;
 }
 
+static Quorum__PeerBatch *
+unpack_batch(const char *bytes, uint32 len)
+{
+	return (Quorum__PeerBatch *)
+		pb_unpack(&quorum__peer_batch__descriptor, bytes, len);
+}
+
+/* NULL if the batch is no inquiry */
+static PeerError *
+answer_inquiry(const Quorum__PeerBatch *batch)
+{
+	PeerError  *answer;
+
+	if (batch == NULL || batch->inquiry == NULL)
+		return NULL;
+	answer = refuse_quietly(PEER_RELATIVE, "end of the inquiry", "");
+	answer->proof = search_answer(batch->inquiry);
+	return answer;
+}
+
 /*
  * Check a batch that is addressed to member 0.  It is a request to join, the
  * leader's message that this instance has been accepted, or an inquiry.
@@ -127,17 +147,12 @@ judge_place(const Quorum__JoinRequest *join)
 static PeerError *
 judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 {
-	Quorum__PeerBatch *batch = (Quorum__PeerBatch *)
-		pb_unpack(&quorum__peer_batch__descriptor, bytes, len);
+	Quorum__PeerBatch *batch = unpack_batch(bytes, len);
 	const Quorum__JoinRequest *join = batch != NULL ? batch->join : NULL;
-	PeerError  *refusal;
+	PeerError  *refusal = answer_inquiry(batch);
 
-	if (batch != NULL && batch->inquiry != NULL)
-	{
-		refusal = refuse_quietly(PEER_RELATIVE, "end of the inquiry", "");
-		refusal->proof = search_answer(batch->inquiry);
+	if (refusal != NULL)
 		return refusal;
-	}
 	if (join == NULL || join->member == NULL)
 		return NULL;			/* no request to join: it is checked later */
 	if (worker->handicap == HANDICAP_STOPPED)
@@ -272,6 +287,12 @@ admission_refusal(const char *message, uint32 len)
 		(head.cluster_id == worker->meta.cluster_id || worker->log_lost) &&
 		(worker->cluster_uid == 0 || head.cluster_uid == worker->cluster_uid))
 		worker->links->called_as = head.to;
+	/* the new cluster must still find a member that has stopped for it */
+	if (head.to == 0 && worker->cause == CAUSE_SUPERSEDED &&
+		worker->next_phase <= PHASE_QUARANTINED &&
+		(error = answer_inquiry(unpack_batch(message + sizeof(head),
+											 len - sizeof(head)))) != NULL)
+		return error;
 	error = judge_receiver(&head);
 	if (error != NULL)
 		return error;
