@@ -101,6 +101,9 @@ examine_reason(Diagnosis *d, bool stalls)
 			 d->meta->origin != NULL && d->meta->origin->restore)
 		finding_mend(d, finding, NULL, "pg_quorum restore FILE",
 					 "pg_quorum restore FILE");
+	else if (status->role == MEMBER_JOINING && status->impaired &&
+			 status->cause != CAUSE_DISK_FULL && d->nmembers > 0)
+		finding_mend_here(d, finding, NULL, "pg_quorum rejoin", NULL);
 	else if (status->trouble == TROUBLE_OLDER_MEMBERS)
 	{
 		finding->text = psprintf("%s  Install the new version there, and restart one after the other.",

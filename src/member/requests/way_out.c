@@ -23,7 +23,10 @@ address_of_request(RequestSlot *slot)
 {
 	if (slot->request.len > 0)
 		return pnstrdup(slot_bytes(&slot->request), slot->request.len);
-	if (worker->cause == CAUSE_SUPERSEDED && search_foremost()->works)
+
+	/* any_cluster may mean one that a fellow has founded just now */
+	if (worker->cause == CAUSE_SUPERSEDED && !slot->head.any_cluster &&
+		search_foremost()->works)
 		return search_foremost()->address;
 	return NULL;
 }
