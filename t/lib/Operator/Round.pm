@@ -103,6 +103,13 @@ sub play
 	my $world = Operator::World->new(seed => $seed, logs => $logs,
 		size => $dice->weighted(2 => 1, 3 => 10, 5 => 1), gateway => $dice->chance(0.5), debian => $dice->chance(0.15), keys => $dice->one_of(0, 150));
 	$world->note("seed $seed: $world->{size} members" . ($world->{gateway} ? ", which serve etcd's API" : ''));
+
+	# Such a cluster has a client and a backup already, or few days would get to a drop or a restore.
+	if ($world->{gateway})
+	{
+		my ($first) = $world->machines;
+		Operator::Rules::run($world, { on => $first, line => "pg_quorum $_", keys => $first->{held} }) for 'role --certificate app', "backup $world->{files}/backup";
+	}
 	for my $step (1 .. STEPS)
 	{
 		my $own = Operator::Dice->new($seed, $step);
