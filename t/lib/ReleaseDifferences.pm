@@ -114,6 +114,8 @@ my @both = (
 	{ reason => 'the hint names a further way', file => 'errors', from => qr/ With "quorum\.prefix", other databases can use .*/ });
 
 my @all = (
+	{ reason => 'a refusal has its cause as a detail', file => 'members', from => qr/ \| (?:No other member has a vote|The member is not ready\..*)\./ },
+	{ reason => 'there are forms with "force"', updated => 1, file => 'members', statement => qr/AS function/, from => qr/\d+ rows/, grows => 1 },
 	{ reason => 'an import says that it switches authentication off', file => 'export', from => qr/^WARNING: the import has switched .*\n(?:DETAIL: .*\n)?/m },
 	{ reason => 'the library has a new version', file => 'relations', statement => qr/version, reason/, from => qr/\| \d+\.\d+ \|$/m },
 	{ reason => 'until the update, the catalog has another', file => 'relations', statement => qr/SELECT extversion =/, from => qr/^[tf]$/m },
