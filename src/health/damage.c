@@ -66,6 +66,15 @@ advise_restore(const Diagnosis *d, Finding *finding, const Patient *patient)
 {
 	Address		address;
 
+	/* all members must name the same founder */
+	if (d->nmembers > 1 &&
+		strcmp(patient->name, d->members[0].record->name) != 0)
+	{
+		explain(finding,
+				psprintf("No member has a sound copy.  When member \"%s\" has made a new cluster from a backup, delete this one, and let it join that.",
+						 d->members[0].record->name));
+		return;
+	}
 	explain(finding, "No member has a sound copy.  Save what can be read, and make a new cluster from the latest backup.");
 	if (patient->conninfo == NULL || !address_read(patient->conninfo, &address))
 		address = (Address) {0};
@@ -138,7 +147,7 @@ advise(const Diagnosis *d, Finding *finding, const Patient *patient)
 			 d->voters - stopped < roll_majority(&d->roll))
 	{
 		explain(finding, "Too few members can still vote.  Found a new cluster from a sound one; writes that it has not received are lost.");
-		finding_mend(d, finding, "SELECT quorum.new_cluster()",
+		finding_mend(d, finding, "SELECT quorum.new_cluster(1000000000)",
 					 "pg_quorum recover", "pg_quorum etcd --force-new-cluster");
 		finding->run_on = sound;
 	}

@@ -257,7 +257,7 @@ examine_superseded(Diagnosis *d)
 	finding->run_on = d->status.name;
 	finding = finding_add(d, "lost-majority", SEVERITY_ADVICE,
 						  "Only if the new cluster is lost for good, with its writes: found another one from the old members.");
-	mend_with_sql(d, finding, "SELECT quorum.new_cluster()",
+	mend_with_sql(d, finding, "SELECT quorum.new_cluster(1000000000)",
 				  "pg_quorum recover");
 	finding->run_on = d->status.name;
 }
