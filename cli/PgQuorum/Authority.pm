@@ -62,8 +62,8 @@ sub require_all
 	my @absent = $rollover->absent or return;
 	return if $option->{force} && $rollover->{own}{seen};
 
-	# this form is the answer to a stolen machine, and cannot wait for it
-	return if $option->{authority} && !$option->{'keep-clients'} && are_down($rollover);
+	# the end of a stolen key cannot wait for them
+	return if !$option->{'keep-clients'} && are_down($rollover);
 	my $outcome = $has_begun ? 'the change of the authority is not finished' : 'the authority was not changed';
 	return fail(join("\n  ", "$outcome, because not all members can take part", map { "$_->{name}: $_->{problem}" } @absent),
 		'Mend that, and repeat this command. If a machine is lost, run "pg_quorum revoke --member NAME". --force leaves them out, which cuts them off.'
@@ -129,6 +129,7 @@ sub report
 		say_line("No certificate of an earlier authority is accepted. All clients need the new $needs.");
 	}
 	warning("member \"$_->{name}\" was left out, and still trusts the old authority: $_->{problem}") for $rollover->absent;
+	say_line('If such a machine is lost, run "pg_quorum revoke --member NAME" now, or the next change takes it in again.') if $rollover->absent;
 	say_line('When they run this version, "pg_quorum renew --authority --keep-clients" here takes them in. Or copy ' . by_hand($member)) if $rollover->absent;
 	return;
 }

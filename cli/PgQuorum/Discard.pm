@@ -46,13 +46,14 @@ sub digest_of
 # Returns the path of the copy.  The copies are numbered, since the clock may be wrong.
 sub save
 {
-	my ($member, $store, $spared) = @_;
+	my ($member, $store, $spared, $series) = @_;
+	my $name   = join('+', $member->{name}, $series // ());
 	my $folder = folder($member);
 	make_folder($folder, oct(700));
-	my %number = map { /\A\Q$member->{name}\E@(\d+)-[\d-]+\.snapshot(?:\.new-\w+)?\z/ ? ("$folder/$_" => $1) : () } files_in($folder);
+	my %number = map { /\A\Q$name\E@(\d+)-[\d-]+\.snapshot(?:\.new-\w+)?\z/ ? ("$folder/$_" => $1) : () } files_in($folder);
 	remove_file($_) for grep { !/\.snapshot\z/ } keys %number;
 	my @older = sort { $number{$a} <=> $number{$b} } grep { /\.snapshot\z/ } keys %number;
-	my $path  = "$folder/$member->{name}@" . (@older ? $number{ $older[-1] } + 1 : 1) . strftime('-%Y-%m-%d.snapshot', localtime);
+	my $path  = "$folder/$name\@" . (@older ? $number{ $older[-1] } + 1 : 1) . strftime('-%Y-%m-%d.snapshot', localtime);
 
 	# the server sorts the store in temporary files, perhaps on the same disk
 	my ($size, $has_leader) = $store->{offline} ? () : split(/\|/, $member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status') // '');
@@ -76,14 +77,14 @@ sub save
 # there is one.
 sub keep
 {
-	my ($member, $store, $spared) = @_;
+	my ($member, $store, @how) = @_;
 	$store //= PgQuorum::Contents->of_member($member);
 	my $cause = $store->{unknown};
 	if (!defined $cause)
 	{
 		progress('keeping a copy');
 		# in a child, since a failure ends the process
-		my $child = PgQuorum::Child->start(sub { write_all(\*STDOUT, save($member, $store, $spared)) }, output => \my $path, errors => \my $errors);
+		my $child = PgQuorum::Child->start(sub { write_all(\*STDOUT, save($member, $store, @how)) }, output => \my $path, errors => \my $errors);
 		if ($child->finish == 0)
 		{
 			say_line("A copy is kept in \"$path\", for \"pg_quorum restore\".");
@@ -100,6 +101,7 @@ sub keep
 #   plan     sentences that say what will happen
 #   store    its Contents, if the plan has told them
 #   spared   a file that must stay, even if it is the oldest copy
+#   series   for routine copies, which must not push the others out
 sub announce
 {
 	my ($member, $option, %how) = @_;
@@ -111,7 +113,7 @@ sub announce
 	confirm($option, %how);
 
 	# Clients write while the person thinks, who may have counted on the copy.
-	confirm($option, optional => 1, %how{'otherwise'}) if $is_readable && !keep($member, $store, $how{spared});
+	confirm($option, optional => 1, %how{'otherwise'}) if $is_readable && !keep($member, $store, @how{qw(spared series)});
 	return;
 }
 

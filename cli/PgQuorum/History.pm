@@ -93,7 +93,7 @@ sub command
 	if (defined $amount)
 	{
 		my $present = check($member, $amount);
-		PgQuorum::Discard::announce($member, $option, optional => 1, otherwise => 'the amount of history was not changed',
+		PgQuorum::Discard::announce($member, $option, optional => 1, series => 'history', otherwise => 'the amount of history was not changed',
 			plan => [ 'The cluster will keep ' . in_words($amount) . ', in place of ' . in_words($present) . '.',
 				'Older versions of keys will be removed for good, on all members. The keys themselves stay.' ])
 		  if may_be_less($amount, $present);
