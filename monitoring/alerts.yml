@@ -16,6 +16,11 @@ groups:
         expr: increase(etcd_server_leader_changes_seen_total{job="pg_quorum"}[30m]) > 5
         labels: {severity: warning}
         annotations: {summary: "The leader changes often. The network or a disk may be slow."}
+      - alert: QuorumDamaged
+        expr: pg_quorum_damaged{job="pg_quorum"} == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has damaged data, and has not repaired itself."}
       - alert: QuorumSlowDisk
         expr: histogram_quantile(0.9, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="pg_quorum"}[5m])) > 0.2
         for: 10m

@@ -43,6 +43,7 @@ sub evaluates_to
 my $firing = 'count by (alertname) (ALERTS)';
 evaluates_to($metrics, $firing, [], 'no alert fires for a healthy member');
 evaluates_to($metrics =~ s/^(etcd_server_has_leader) 1/$1 0/mr, $firing, ['{alertname="QuorumNoLeader"}'], 'one fires without a leader');
+evaluates_to($metrics =~ s/^(pg_quorum_damaged) 0/$1 1/mr, $firing, ['{alertname="QuorumDamaged"}'], 'one for lasting damage');
 evaluates_to($metrics, 'group(' . join(' or ', map { '(' . s/\$job/pg_quorum/gr =~ s/\$__rate_interval/5m/gr . ')' } @panels) . ')',
 	['{}'], 'the queries of the dashboard are valid');
 done_testing();
