@@ -26,12 +26,12 @@ GRANT EXECUTE ON FUNCTION quorum.assess(text, text) TO quorum_admin;
 COMMENT ON FUNCTION quorum.assess(text, text)
 IS 'whether the cluster survives a step, and what the step discards';
 
+/* No role gets the forms with "force": it may have been denied the others. */
 CREATE FUNCTION quorum.member_remove(name text, force boolean)
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_member_remove_text'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.member_remove(text, boolean) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION quorum.member_remove(text, boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.member_remove(text, boolean)
 IS 'remove a member, with force even if that costs the majority';
 
@@ -40,7 +40,6 @@ RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_member_update_text'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.member_update(text, text, boolean) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION quorum.member_update(text, text, boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.member_update(text, text, boolean)
 IS 'change the address of a member, with force giving up the old one at once';
 
@@ -49,7 +48,6 @@ RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_new_cluster'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.new_cluster(bigint, boolean) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION quorum.new_cluster(bigint, boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.new_cluster(bigint, boolean)
 IS 'found a new cluster from the data of this member, with force even if others answer';
 
@@ -67,7 +65,6 @@ RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_leave'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.leave(boolean) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION quorum.leave(boolean) TO quorum_admin;
 COMMENT ON FUNCTION quorum.leave(boolean)
 IS 'remove this member, with force even if that costs the majority';
 
