@@ -144,7 +144,7 @@ sub check_address
 	  if $recorded && !PgQuorum::Address::same($recorded, $address);
 	my ($ips, $problem) = PgQuorum::Address::look_up($address);
 	return finding('address', 'warning', ucfirst("$problem. It is the address of this member.")) if !@$ips;
-	return () if (any { PgQuorum::Address::is_here($_) } @$ips) || $diagnosis->{leader} && any { !$_->{is_self} && $_->{reachable} } @records;
+	return () if (any { PgQuorum::Address::is_here($_) } @$ips) || $diagnosis->{leader} && any { !$_->{is_self} && $_->{reachable} && $_->{role} ne 'awaited' } @records;
 	return $move->("This machine does not have the member's address, $address. If it has got another one for good, move the member there.",
 		own_address((map { host_of($_) } @records), @$ips));
 }

@@ -103,7 +103,13 @@ examine_reason(Diagnosis *d, bool stalls)
 					 "pg_quorum restore FILE");
 	else if (status->role == MEMBER_JOINING && status->impaired &&
 			 status->cause != CAUSE_DISK_FULL && d->nmembers > 0)
-		finding_mend_here(d, finding, NULL, "pg_quorum rejoin", NULL);
+	{
+		/* it has asked those that it knows, which may have moved */
+		finding_mend_here(d, finding, NULL, "pg_quorum rejoin ADDRESS", NULL);
+		if (finding->command != NULL)
+			finding->text = psprintf("%s  Give it the address of a member that works.",
+									 finding->text);
+	}
 	else if (status->trouble == TROUBLE_OLDER_MEMBERS)
 	{
 		finding->text = psprintf("%s  Install the new version there, and restart one after the other.",
