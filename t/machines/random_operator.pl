@@ -28,6 +28,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Cwd 'abs_path';
 use File::Path 'remove_tree';
 use File::Temp;
 use Hosts;
@@ -50,7 +51,7 @@ my %running;
 sub begin_round
 {
 	my ($seed) = @_;
-	my $round = { seed => $seed, logs => "$PostgreSQL::Test::Utils::log_path/seed_$seed", files => File::Temp->newdir };
+	my $round = { seed => $seed, logs => abs_path($PostgreSQL::Test::Utils::log_path) . "/seed_$seed", files => File::Temp->newdir };
 	chmod(0755, $round->{files});
 	my $pid = fork() // die "could not fork: $!\n";
 	if ($pid == 0)

@@ -86,7 +86,7 @@ our %COMMANDS = (
 		draw   => \&draw_join,
 		holds  => sub { $_->serves && $_->cluster eq $_[1]{wanted} || $_[1]{cluster} && $_[1]{output} =~ /warning: .*\Q$_[1]{argument}\E:/ } },
 	start   => { weight => 3, fits => sub { $_->has_member && !$_->runs }, holds => sub { $_->runs } },
-	stop    => { weight => 2, forced => ['--force'], holds => sub { !$_->runs } },
+	stop    => { weight => 2, forced => ['--yes'], holds => sub { !$_->runs } },
 	restart => { weight => 2, holds => sub { $_->runs } },
 	renew   => { weight => 2, draw => sub { $_[2]->one_of('', '--authority --keep-clients') }, holds => sub { $_->runs } },
 	leave   => {

@@ -46,13 +46,13 @@ sub ask
 	return { %$diagnosis, status => $status };
 }
 
-# Two findings tell a removed member in words to delete itself.  One offers to rejoin instead, which
-# fails once the machine is shut out.
+# A removed member whose machine is shut out cannot rejoin.  Two findings tell it in words to delete
+# itself, and so does the "rejoin" that others advise.
 sub is_to_be_deleted
 {
 	my ($world, $machine, $finding) = @_;
 	return 0 if !$world->serving || any { $_->record_of($machine->name) } $world->serving;
-	return $finding->{id} eq 'left-out' || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
+	return $machine->{is_told_to_go} || $finding->{id} eq 'left-out' || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
 }
 
 # The call that a finding asks for, if any
@@ -85,15 +85,17 @@ sub follow
 		next if $call->{on}{attempts}{ $call->{line} }++ >= ATTEMPTS;
 		my $before = $world->clusters;
 		my %was_awake = map { ($_->cluster => 1) } grep { $_->runs } $world->members;
-		my %was_asleep = map { ($_->cluster => 1) } grep { !$was_awake{ $_->cluster } } $world->members;
-		Operator::Rules::run($world, $call);
 
-		# Nobody can know of a cluster while all of its members are stopped.
+		# Nobody can know of a cluster while all of its members are stopped.  And one that has served beside
+		# another, and said so, is not new when it gets its quorum back: a person has yet to choose.
+		my %may_return = map { ($_ => 1) } grep { !$was_awake{$_} || $world->{rivals}{$_} && !$world->serving($_) } map { $_->cluster } $world->members;
+		Operator::Rules::run($world, $call);
+		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority\nHint: .*"pg_quorum destroy"/;
 		$world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster')
-		  if (grep { !$was_asleep{$_} } $world->clusters) > ($before || 1);
+		  if (grep { !$may_return{$_} } $world->clusters) > ($before || 1);
 
 		# What has failed so far may work now.
-		if ($world->clusters != $before && $world->{changes}++ < ATTEMPTS) { delete $_->{attempts} for $world->machines }
+		if ($call->{status} == 0 && !$call->{on}{successes}{ $call->{line} }++) { delete $_->{attempts} for $world->machines }
 		$count++;
 		last if $dice->chance(0.5);
 	}

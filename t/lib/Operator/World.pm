@@ -109,6 +109,7 @@ sub look
 		my $cluster = $machine->sql("SELECT cluster_id FROM quorum.put('$key', 'value of $key'), quorum.status") // next;
 		next if $cluster ne $machine->cluster;
 		$machine->{serves} = 1;
+		$self->{rivals}{$cluster} = 1 if $machine->finds('two-clusters');
 		$ledger->acknowledge($cluster, $key);
 		my @missing = $ledger->take_missing($cluster, $machine->read_keys // next);
 		$self->violation('writes', $machine->name . " lacks the acknowledged writes @missing") if @missing;
