@@ -7,8 +7,8 @@
 #   holds     gets the world and the call; is the state true that was asked for?
 #   then      gets the same after status 0, and notes what later steps need
 #
-# $_ is the machine.  A call has "cluster", which that had before, and "argument", the last word
-# that is no option.
+# $_ is the machine.  A call has "cluster" and "findings", which that had before, and "argument",
+# the last word that is no option.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -52,6 +52,14 @@ sub is_unlisted
 {
 	my ($world, $call, $name) = @_;
 	return none { $_->record_of($name // $call->{argument}) } $world->serving($call->{cluster});
+}
+
+# If a removed member had the name, that one is meant, and its successor stays.
+sub is_shut_out
+{
+	my ($world, $call) = @_;
+	my $is_noted = sub { any { $_->{id} eq 'lost-machine' && $_->{text} =~ /"$call->{argument}"/ } @{ $_[0] || [] } };
+	return !$is_noted->($call->{on}->says('findings')) && ($is_noted->($call->{findings}) || is_unlisted($world, $call));
 }
 
 sub has_role { my ($call, $role) = @_; return ($call->{on}->record_of($call->{argument}) // { role => '' })->{role} =~ $role }
@@ -139,7 +147,7 @@ our %COMMANDS = (
 		draw   => sub { 'app' . ++$_[0]{names} },
 		then   => sub { Operator::Access::equip($_[0], $_, $_[1]{argument}) },
 		holds  => sub { Operator::Access::ways_in($_[0], $_, $_[1]{argument}) } },
-	'revoke --member'    => { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_unlisted },
+	'revoke --member'    => { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_shut_out },
 	'renew --authority'  => { weight => 1, holds => \&admits_nobody },
 	revoke => {
 		weight => 4,

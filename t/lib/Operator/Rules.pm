@@ -67,6 +67,7 @@ sub run
 	for my $call (@calls)
 	{
 		$call->{cluster}   = $call->{on}->cluster;
+		$call->{findings}  = $call->{on}->says('findings');
 		$call->{was_alone} = $call->{on}->voters == 1;
 		$call->{argument}  = first { !/\A--/ } reverse split(' ', $call->{line});
 	}
