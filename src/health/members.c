@@ -100,6 +100,11 @@ examine_refusing(Diagnosis *d, const Known *member)
 						  "Member \"%s\" %s.  Its own diagnosis says more.",
 						  seat->name, seat_predicate(seat));
 	ask_there(d, finding, seat->name);
+	/* after a recovery and a new authority, neither side can learn more */
+	if (d->leader == NULL && d->tool == TOOL_COMMAND &&
+		member->contact == CONTACT_CERTIFICATE)
+		finding->text = psprintf("%s  If the cluster works there without member \"%s\", this one is shut out, and needs \"pg_quorum destroy\" and \"pg_quorum join\".",
+								 finding->text, d->status.name);
 	/* another server has taken its address */
 	if (d->leader != NULL &&
 		(member->contact == CONTACT_OTHER_MEMBER ||

@@ -46,19 +46,20 @@ sub ask
 	return { %$diagnosis, status => $status };
 }
 
-# A removed member whose machine is shut out cannot rejoin.  Two findings tell it in words to delete
+# A removed member whose machine is shut out cannot rejoin.  Some findings tell it in words to delete
 # itself, and so does the "rejoin" that others advise.
 sub is_to_be_deleted
 {
 	my ($world, $machine, $finding) = @_;
 	return 0 if !$world->serving || any { $_->record_of($machine->name) } $world->serving;
-	return $machine->{is_told_to_go} || $finding->{id} eq 'left-out' || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
+	return $machine->{is_told_to_go} || $finding->{text} =~ /needs "pg_quorum destroy"/ || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
 }
 
 # The call that a finding asks for, if any
 sub call_for
 {
 	my ($world, $asked, $finding, $diagnosis) = @_;
+	return if !$asked->has_member;
 	return { on => $asked, line => 'pg_quorum destroy' } if is_to_be_deleted($world, $asked, $finding);
 	my $condition = $CONDITION{ $finding->{id} };
 	my $on = $finding->{run_on} ? $world->machine($finding->{run_on}) : $asked;
