@@ -57,7 +57,7 @@ sub save
 	my $stream = sub { PgQuorum::Export::stream($member, @_, errors => \&relay) };
 	if ($name eq '-' || $name eq '/dev/stdout')
 	{
-		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if -t 1;
+		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if isatty(1);
 		keep_stdout_for_data();
 		return $stream->('to the standard output', \*STDOUT);
 	}
@@ -77,7 +77,7 @@ sub save
 	PgQuorum::Lock::take(dirname($name) . '/.' . basename($name) . '.lock', "another backup to \"$name\"");
 	my $bytes;
 	my $fill = sub { my ($out, $draft) = @_; $bytes = $stream->("\"$name\"", $out); set_aside($name, $draft); return 1 };
-	replace_files({ name => $name, mode => 0600, content => $fill }) or fail("could not write \"$name\": $!");
+	replace_files({ name => $name, mode => oct(600), content => $fill }) or fail("could not write \"$name\": $!");
 	sync_paths(dirname($name));
 	return $bytes;
 }

@@ -65,7 +65,7 @@ sub new_member
 	my $name = $option->{name} // fail('the member needs a name', 'Add --name, for example --name n1.');
 	# it becomes a part of file names
 	fail("\"$name\" cannot be the name of a member", 'Use at most 200 letters, digits, dots, hyphens and underscores.') unless $name =~ /^\w[\w.-]{0,199}\z/;
-	make_folder(PgQuorum::Member::home(), 0755);
+	make_folder(PgQuorum::Member::home(), oct(755));
 	lock_name(PgQuorum::Member::home(), $name, 'postgres');
 	if (grep { $_ eq $name } PgQuorum::Member::names())
 	{

@@ -145,7 +145,7 @@ sub of_file
 sub of_path
 {
 	my ($class, $path) = @_;
-	open(my $in, '<:raw', $path) or return $class->new(unknown => "$!");
+	open(my $in, '<:raw', $path) or return $class->new(unknown => "$!");    ## no critic (RequireBriefOpen)
 	return $class->of_file({ name => $path, in => $in, size => -s $in });
 }
 

@@ -13,6 +13,7 @@ package PgQuorum::Create;
 use strict;
 use warnings;
 use IO::Select;
+use POSIX 'isatty';
 use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -46,7 +47,7 @@ sub ask_token
 	while (!defined $ENV{PG_QUORUM_TOKEN} && !token_in($text))
 	{
 		# a person who has pasted sentences has more to paste
-		last if -t STDIN && $text !~ /\S +\S.*\n\z/ && !IO::Select->new(\*STDIN)->can_read(0);
+		last if isatty(0) && $text !~ /\S +\S.*\n\z/ && !IO::Select->new(\*STDIN)->can_read(0);
 		$text .= readline(STDIN) // last;
 	}
 	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $text !~ /\S/;

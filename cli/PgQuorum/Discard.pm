@@ -39,7 +39,7 @@ sub digest_of
 {
 	my ($path) = @_;
 	my $in;
-	open($in, '<:raw', $path) and seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2) or return $path;
+	open($in, '<:raw', $path) and seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2) or return $path;    ## no critic (RequireBriefOpen)
 	return read_all($in) // $path;
 }
 

@@ -32,8 +32,10 @@
 
 #define SKIP_REVISIONS		INT64CONST(1000000000)
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): it declares the variable */
 #define foreach_founder(s) \
 	for (SimServer *s = sim.servers; s < sim.servers + sim.nfounders; s++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 static const MemberStatus *
 status_of(const SimServer *server)
