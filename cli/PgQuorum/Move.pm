@@ -119,6 +119,9 @@ sub certify_now
 	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
 	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address);
 	my $is_here = $moves && PgQuorum::Address::is_here($address);
+	my ($holder) = grep { !$_->{is_self} && $_->{host} && $_->{port} == $member->{port} && PgQuorum::Address::same($_->{host}, $address) }
+	  $record_differs && !$is_here ? $member->records : ();
+	fail("$address is the address of member \"$holder->{name}\"; this one has not moved", 'Give an address of this machine.') if $holder;
 	fail("this machine does not have the address $address, and the cluster has no majority without this member",
 		'Give the machine the new address beside the old one first, or add --yes.')
 	  if $record_differs && !$is_here && !$force && PgQuorum::Judge::ask($member, 'move')->{reason} !~ /\A(?:ok|unknown)\z/;

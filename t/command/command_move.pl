@@ -50,6 +50,7 @@ $n2->{number} = 40;
 $n2->set_addresses;
 has_moved($n2, 'the two go on when the machine has followed');
 $n3->join_cluster($n1);
+like(command($n3, qw(move --yes --address), $n2->address), qr/^1: .*address of member "n2"; this one has not moved/, "another member's address is refused");
 
 $n1->new_address;
 $bed->wait_until('no leader', sub { $n1->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
