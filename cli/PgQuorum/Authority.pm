@@ -170,7 +170,8 @@ sub take_out
 
 	# a recovery, SQL and etcd's API leave no note
 	fail("the cluster has no member \"$name\"", 'Check the spelling. "pg_quorum renew --authority" shuts out every machine that is no member.') if !$holder;
-	fail("member \"$name\" is alive", 'To shut it out all the same, run this command on another member, with --force.') if $holder == $own || $holder->takes_part && !$option->{force};
+	fail("member \"$name\" is alive", 'To shut it out all the same, ' . ($holder == $own ? 'run this on another member, with' : 'add') . ' --force.')
+	  if $holder == $own || $holder->takes_part && !$option->{force};
 	return PgQuorum::Membership::remove($member, $option, $name);
 }
 

@@ -139,7 +139,7 @@ advise(const Diagnosis *d, Finding *finding, const Patient *patient)
 	else if (sound != NULL && d->leader != NULL && d->voters == 2 &&
 			 d->nmembers == 2)
 	{
-		explain(finding, "The other member has no majority without it.  Remove it, and then let it join again.");
+		explain(finding, "The sound member has no majority alone.  Remove the damaged one, and then let it rejoin.");
 		finding->command = removal(d, patient, "remove");
 		finding->run_on = sound;
 	}

@@ -237,9 +237,10 @@ examine_two_clusters(Diagnosis *d)
 						  d->yields ? "this" : "that",
 						  other->voters != d->cluster.voters ? "fewer" : "no more");
 	if (d->tool == TOOL_COMMAND)
-		finding->text = psprintf("%s  To keep it, run the command on a member of the other cluster, with the address of \"%s\".",
-								 finding->text,
-								 d->yields ? d->status.name : other->member);
+		finding->text = psprintf("%s  To give up %s one instead, run \"%s\" on the machine of \"%s\".",
+								 finding->text, d->yields ? "that" : "this",
+								 rejoin_command(d->yields ? &d->cluster : other),
+								 d->yields ? other->member : d->status.name);
 	(void) tell_lacking_writes(d, finding);
 	mend_by_joining(d, finding);
 }
