@@ -83,7 +83,7 @@ sub folder
 sub openssl
 {
 	my ($member, @arguments) = @_;
-	my ($status, $output) = capture($member->{user}, undef, 'sh', '-c', 'umask 077 && cd "$0" && exec openssl "$@"', $member->file('tls/work'), @arguments);
+	my ($status, $output) = capture($member->{user}, undef, 'sh', '-c', 'umask 077 && cd "$0" && exec openssl "$@"', work_folder($member), @arguments);
 	fail('could not make a certificate with the files in "' . $member->file('tls') . '"', $output =~ s/\s+\z//r) if $status != 0;
 	return $output;
 }
@@ -99,18 +99,19 @@ sub hold
 }
 
 sub text_of { my ($member, $name) = @_; return read_file($member->file("tls/$name"), $member->{user}) }
-sub draft { my ($member, $name, $text) = @_; return write_file($member->file("tls/work/$name"), $text, oct(600), $member->{user}) }
+sub work_folder { my ($member) = @_; return $member->file('tls/work') }
+sub draft { my ($member, $name, $text) = @_; return write_file(work_folder($member) . "/$name", $text, oct(600), $member->{user}) }
 
 # Make the folder "work" anew, for a member's certificate with these hosts.
 sub begin_work
 {
 	my ($member, @hosts) = @_;
 	run($member->{user}, "${CONFIG}subjectAltName = ${\ alternative_names(@hosts)}\n", 'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"',
-		$member->file('tls/work'));
+		work_folder($member));
 	return;
 }
 
-sub end_work { my ($member) = @_; run($member->{user}, undef, 'rm', '-rf', $member->file('tls/work')); return }
+sub end_work { my ($member) = @_; run($member->{user}, undef, 'rm', '-rf', work_folder($member)); return }
 
 # Sign the last request, with a section of the configuration.
 sub sign

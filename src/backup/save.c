@@ -670,7 +670,8 @@ put_key(Save *save, Relation tree, TreeScan *scan)
 	{
 		memcpy(&size, record.data + 1, sizeof(size));
 		value = save->phase == SAVE_WRITE ?
-			read_version(save, tree, scan, save->meta->key_set, &record, size) : NULL;
+			read_version(save, tree, scan, save->meta->key_set, &record,
+						 size) : NULL;
 	}
 	key_len = encode_revision(key, record.major, record.minor,
 							  record.data[0] & RECORD_TOMBSTONE);

@@ -239,7 +239,8 @@ examine_two_clusters(Diagnosis *d)
 	if (d->tool == TOOL_COMMAND)
 		finding->text = psprintf("%s  To give up %s one instead, run \"%s\" on the machine of \"%s\".",
 								 finding->text, d->yields ? "that" : "this",
-								 rejoin_command(d->yields ? &d->cluster : other),
+								 rejoin_command(d->yields ? &d->cluster :
+												other),
 								 d->yields ? other->member : d->status.name);
 	(void) tell_lacking_writes(d, finding);
 	mend_by_joining(d, finding);

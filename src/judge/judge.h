@@ -23,11 +23,11 @@ typedef enum Standing
 	STANDING_SILENT = 1,
 	STANDING_LOST = 2,			/* answers, but needs new data to vote again */
 	STANDING_REFUSES = 3,		/* answers, and may well work with others */
-	STANDING_SUSPENDED = 4,		/* answers, but takes no part for now */
+	STANDING_SUSPENDED = 4,		/* answers, but takes no part */
 
 	/* these take part */
 	STANDING_DAMAGED = 5,		/* but can fail at any read */
-	STANDING_BEHIND = 6,		/* but confirms no write until it has a snapshot */
+	STANDING_BEHIND = 6,		/* but confirms nothing before a snapshot */
 	STANDING_FRESH = 7,			/* but only since a moment */
 	STANDING_WORKS = 8
 } Standing;

@@ -58,7 +58,7 @@ storage_error_is_damage(int sqlstate)
 	return sqlstate != 0 && sqlstate == damage_sqlstate;
 }
 
-/* An error context callback.  It also sees the warnings about ignored damage. */
+/* An error context callback.  It also sees warnings about ignored damage. */
 static void
 read_failed(void *arg)
 {

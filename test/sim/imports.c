@@ -86,7 +86,8 @@ imports_step(void *arg)
 	MemoryContext old;
 
 	sim_sleep(sim_between(MS, 20 * SECOND));
-	if (sim.healed || !client_read_barrier() || member_published_revision() == 0)
+	if (sim.healed || !client_read_barrier() ||
+		member_published_revision() == 0)
 		return !sim.healed;
 	if (backup != NIL && !sim_one_in(3))
 	{

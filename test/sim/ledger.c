@@ -4,7 +4,7 @@
  *	  What each cluster has applied, by log index.
  *
  * Imports and recoveries leave no single history of revisions.  So their runs
- * have this oracle instead of history.c.  The first member that applies an entry
+ * have this oracle instead of history.c.  The first member to apply an entry
  * defines its outcome, and the whole store after it, for all of its cluster.  A
  * plain model of some keys and of the users tells whether that one was right.
  *

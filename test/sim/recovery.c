@@ -213,7 +213,8 @@ await_notice(void)
 	{
 		if (status_of(s)->cause == CAUSE_SUPERSEDED)
 			sim_count("members that stop for a successor");
-		else if (status_of(s)->role == MEMBER_LEADER && reports_second_cluster(s))
+		else if (status_of(s)->role == MEMBER_LEADER &&
+				 reports_second_cluster(s))
 			sim_count("clusters that report a second one");
 	}
 }

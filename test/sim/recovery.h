@@ -13,7 +13,7 @@
 #ifndef PGQ_SIM_RECOVERY_H
 #define PGQ_SIM_RECOVERY_H
 
-/* The process; it sets *done when there is one whole cluster after the faults */
+/* The process; it sets *done when one cluster is whole after the faults */
 extern void recovery_main(void *done);
 
 #endif							/* PGQ_SIM_RECOVERY_H */

@@ -3,7 +3,7 @@
  * badsector.c
  *	  A library for LD_PRELOAD that makes reads of some blocks fail.
  *
- * These are the blocks that begin with a mark.  As on a disk, a write mends one.
+ * These are blocks that begin with a mark.  As on a disk, a write mends one.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

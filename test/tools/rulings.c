@@ -48,7 +48,8 @@ elects(const World *w, Standing least)
 			if (w->votes[i])
 				margin += w->standing[i] >= least && !w->cut[i][candidate] &&
 					!w->cut[candidate][i] ? 1 : -1;
-		if (margin > 0 && w->votes[candidate] && w->standing[candidate] >= least)
+		if (margin > 0 && w->votes[candidate] &&
+			w->standing[candidate] >= least)
 			return true;
 	}
 	return false;

@@ -25,6 +25,7 @@ extern bool relative_precedes(const Relative *a, const Relative *b);
 
 /* NULL is the message for no relative.  A message points into the struct. */
 extern Quorum__Relative *relative_encode(Relative *relative);
-extern void relative_decode(const Quorum__Relative *message, Relative *relative);
+extern void relative_decode(const Quorum__Relative *message,
+							Relative *relative);
 
 #endif							/* PGQ_MEMBER_LINEAGE_RELATIVE_H */

@@ -168,7 +168,7 @@ search_hang_up(void)
 		hang_up(lfirst(lc));
 }
 
-/* Begin an inquiry if one is due.  Returns whether the place is still needed. */
+/* Begin an inquiry if one is due.  Returns whether the place is needed. */
 static bool
 visit(Place *place)
 {

@@ -4,7 +4,7 @@
  *	  Stopping a member whose cluster was recovered without it.
  *
  * The old members must not form a quorum again beside the new cluster.  But if
- * they have one, they may have acknowledged writes, and only a person can choose
+ * they have one, they may have taken writes, and only a person can choose
  * between the two.  The README lists the cases.
  *
  * Copyright (c) 2026, pg_quorum developers

@@ -13,7 +13,7 @@
 #ifndef PGQ_MEMBER_LINEAGE_SUPERSEDE_H
 #define PGQ_MEMBER_LINEAGE_SUPERSEDE_H
 
-/* At each tick of a member that takes part.  Returns whether it may campaign. */
+/* At each tick of a member that takes part.  True: it may campaign. */
 extern bool supersede_tick(void);
 
 #endif							/* PGQ_MEMBER_LINEAGE_SUPERSEDE_H */

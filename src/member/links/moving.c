@@ -5,7 +5,7 @@
  *
  * A new address may be mistyped, or may not exist yet.  If the cluster lost its
  * majority by that, nobody could correct it.  So the record keeps the former
- * address.  The links stay where they work, and try the other address after each
+ * address.  The links stay where they work, and try the other one after each
  * failure.
  *
  * Meanwhile the leader sends a scout to the new address: a connection that only

@@ -546,7 +546,8 @@ identity_begin_rejoin(bool any_cluster)
 	meta->cause = CAUSE_NONE;
 
 	/* it knows the members only from the leader, and is about to forget them */
-	for (int i = 0; worker->store_lost && !any_cluster && i < worker->npeers; i++)
+	for (int i = 0;
+		 worker->store_lost && !any_cluster && i < worker->npeers; i++)
 		if (standing_of(&worker->peers[i]) >= STANDING_FRESH)
 			strlcpy(meta->joins_at, address_of(worker->peers[i].conninfo),
 					sizeof(meta->joins_at));

@@ -193,7 +193,8 @@ decode(const Quorum__Report *message, MemberReport *report)
 	relative_decode(message->relative, &report->relative);
 	report->never_led = message->never_led;
 	for (size_t i = 0; i < MEMBER_OUTLIVED; i++)
-		report->outlived[i] = i < message->n_outlived ? message->outlived[i] : 0;
+		report->outlived[i] = i < message->n_outlived ?
+			message->outlived[i] : 0;
 	report->size = message->size;
 	report->disk_free = message->disk_free;
 	report->stalled = message->stalled;

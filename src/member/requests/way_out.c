@@ -90,7 +90,7 @@ way_out_take(RequestSlot *slot, const struct raft_status *status)
 		(!slot->head.any_cluster ||
 		 strcmp(address != NULL ? address : "", worker->meta.joins_at) == 0);
 
-	/* who names an address has chosen between two clusters that may both work */
+	/* who names an address has chosen between clusters that may both work */
 	if (!repeated && address == NULL && !may_leave(&slot->head, status))
 	{
 		slot_answer(slot, MEMBER_CALL_STATE);

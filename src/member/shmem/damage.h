@@ -36,7 +36,7 @@ typedef struct DamageNote
 	uint64		sightings;
 	Handicap	handicap;
 	bool		ends_watches;
-	bool		copying;		/* the damaged data is gone, the new not there */
+	bool		copying;		/* the old data is gone, the new not there */
 	uint64		verified;		/* as in DamageReport */
 } DamageNote;
 

@@ -98,7 +98,7 @@ configure(struct raft_config *cfg)
 	cfg->max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
 }
 
-/* A StorageReader.  The tree is formatted first, and the log before any entry. */
+/* A StorageReader.  The tree is formatted first, the log before any entry. */
 static void
 require_formatted(Relation rel, void *arg)
 {

@@ -371,7 +371,8 @@ check_disk(Relation rel, void *arg)
 {
 	StorageKind kind = *(StorageKind *) arg;
 
-	if (kind == STORAGE_LOG ? logring_is_formatted(rel) : tree_is_formatted(rel))
+	if (kind == STORAGE_LOG ? logring_is_formatted(rel) :
+		tree_is_formatted(rel))
 	{
 		for (uint32 i = 0, n = scrub_portions(rel, kind); i < n; i++)
 			scrub_portion(rel, kind, i);
