@@ -31,7 +31,7 @@ my %command = (
 	node    => [ 'node', "$built/node/package/worker.js" ],
 	go      => ["$built/go/package/worker"]);
 my %reason  = map { $_ => scalar missing('libraries/' . s/.*pg$/python/r) } keys %command;
-my @drivers = grep { !$reason{$_} } sort keys %command;
+my @drivers = grep { !$reason{$_} && ($ENV{PGQ_DRIVERS} || $_) =~ /\b$_\b/ } sort keys %command;
 plan(skip_all => $reason{node}) unless @drivers;
 SKIP: { skip("$_: $reason{$_}", 1) for grep { $reason{$_} } sort keys %command }
 ($command{node}[0]) = grep { -x } map { "$_/node" } split(/:/, $ENV{PATH});
