@@ -11,7 +11,6 @@ package PgQuorum::Address;
 
 use strict;
 use warnings;
-use IO::Socket::IP;
 use Socket qw(:addrinfo AF_INET AF_INET6 SOCK_STREAM inet_ntop inet_pton);
 use PgQuorum::Child;
 use PgQuorum::Common;
@@ -112,13 +111,21 @@ sub print_addresses
 	return write_all(\*STDOUT, join("\n", @lines)) && !$error;
 }
 
+# An IO::Socket::IP, or undef and $!.  Most commands need none, and the module is slow to load.
+sub open_socket
+{
+	my (%how) = @_;
+	require IO::Socket::IP;
+	return scalar IO::Socket::IP->new(%how, GetAddrInfoFlags => 0);
+}
+
 # Has this machine one of the host's addresses?  Binding alone does not tell, since
 # ip_nonlocal_bind allows every address.  Nothing is sent.
 sub is_here
 {
 	my ($host) = @_;
 	my ($ips) = look_up($host);
-	return scalar grep { IO::Socket::IP->new(LocalHost => $_, PeerHost => $_, PeerPort => 9, Proto => 'udp', GetAddrInfoFlags => 0) } @$ips;
+	return scalar grep { open_socket(LocalHost => $_, PeerHost => $_, PeerPort => 9, Proto => 'udp') } @$ips;
 }
 
 1;

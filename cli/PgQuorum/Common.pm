@@ -12,7 +12,6 @@ use warnings;
 use Exporter 'import';
 use Fcntl qw(O_RDONLY O_RDWR O_NONBLOCK);
 use File::Basename 'dirname';
-use File::Path 'remove_tree';
 use IO::Handle;
 use POSIX ();
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
@@ -191,11 +190,12 @@ sub ids_of { my ($user) = @_; return has_name($user) ? (getpwnam($user))[ 2, 3 ]
 sub is_other { my ($user) = @_; return defined $user && $user ne user_name($>) }
 
 # The groups of a user, as $) takes them
+my %groups;
 sub groups_of
 {
 	my ($user) = @_;
 	my $gid = (ids_of($user))[1] // fail("the user \"$user\" does not exist");
-	return "$gid " . (has_name($user) ? run(undef, undef, 'id', '-G', $user) : $gid);
+	return $groups{$user} //= "$gid " . (has_name($user) ? run(undef, undef, 'id', '-G', $user) : $gid);
 }
 
 # Call a function with a user's access to files (undef: this one's).
@@ -241,10 +241,13 @@ sub exec_interactive
 sub capture
 {
 	my ($user, $input, @command) = @_;
+	my @line  = (is_other($user) ? runuser($user) : (), @command);
 	my $child = PgQuorum::Child->start(sub {
 			chdir('/') or PgQuorum::Terminal::give_up('could not enter "/"');
+			# reading the machine's authorities would take most of its time
+			local $ENV{SSL_CERT_FILE} = '/dev/null' if $command[0] eq 'openssl';
 			# also as this user: Debian's tools for clusters change the user themselves
-			PgQuorum::Terminal::exec_detached(is_other($user) ? runuser($user) : (), @command);
+			PgQuorum::Terminal::in_session() ? PgQuorum::Terminal::exec_detached(@line) : PgQuorum::Terminal::become(@line);
 		}, output => \my $output, errors => \my $errors);
 	my $status = $child->feed($input // '')->finish;
 	fail("could not run \"$command[0]\": " . ($child->error // $errors =~ s/\s+\z//r)) if $status == PgQuorum::Terminal::NOT_RUN;
@@ -318,7 +321,8 @@ sub remove_file
 sub remove_folder
 {
 	my ($name, %options) = @_;
-	remove_tree($name, { %options, error => \my $errors });    # unchecked: the result is only a count
+	require File::Path;
+	File::Path::remove_tree($name, { %options, error => \my $errors });    # unchecked: the result is only a count
 	my ($path, $cause) = %{ $errors->[0] // return };
 	return fail('could not remove "' . ($path || $name) . "\": $cause");
 }

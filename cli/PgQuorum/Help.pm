@@ -9,7 +9,6 @@ package PgQuorum::Help;
 
 use strict;
 use warnings;
-use Text::Wrap ();
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
@@ -42,6 +41,8 @@ sub status_rows { my ($command) = @_; return map { [ $_, $command->{statuses}{$_
 sub wrap
 {
 	my ($first, $text) = @_;
+	require Text::Wrap;
+	no warnings 'once';    ## no critic (ProhibitNoWarnings)
 	local ($Text::Wrap::columns, $Text::Wrap::unexpand, $Text::Wrap::huge) = (80, 0, 'overflow');
 	return Text::Wrap::wrap($first, ' ' x length($first), $text) . "\n";
 }

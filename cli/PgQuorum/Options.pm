@@ -9,7 +9,6 @@ package PgQuorum::Options;
 
 use strict;
 use warnings;
-use Getopt::Long ();
 use PgQuorum::Address;
 use PgQuorum::Commands;
 use PgQuorum::Common;
@@ -68,7 +67,11 @@ sub parse
 	fail("\"$_\" begins with a dash in place of two hyphens", $hint)
 	  for grep { /\A\xE2\x80[\x90-\x95]-?([\w-]+)(?:=|\z)/a && $PgQuorum::Commands::OPTIONS{$1} } @words;
 	local $SIG{__WARN__} = sub { fail(lcfirst($_[0] =~ s/\s+\z//r), $hint) };
-	Getopt::Long::Parser->new(config => ['permute'])->getoptionsfromarray(\@words, \%option, specifications($command));
+	if (grep { /\A[-+]/ } @words)
+	{
+		require Getopt::Long;
+		Getopt::Long::Parser->new(config => ['permute'])->getoptionsfromarray(\@words, \%option, specifications($command));
+	}
 	return \%option if $option{help};
 
 	# Scripts pass the same options to several commands, so one too many is no error.

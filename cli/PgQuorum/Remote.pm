@@ -9,7 +9,6 @@ package PgQuorum::Remote;
 
 use strict;
 use warnings;
-use IO::Socket::IP;
 use MIME::Base64 'decode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
@@ -35,8 +34,8 @@ sub certificates_at
 {
 	my ($ip, $port) = @_;
 	# openssl does not tell a silent machine from a silent server
-	IO::Socket::IP->new(PeerHost => $ip, PeerPort => $port, Timeout => CONNECT_TIME, GetAddrInfoFlags => 0) or return ([], "$!");
-	my ($status, $output) = capture(undef, undef, 'timeout', CONNECT_TIME, qw(openssl s_client -starttls postgres -showcerts -connect),
+	PgQuorum::Address::open_socket(PeerHost => $ip, PeerPort => $port, Timeout => CONNECT_TIME) or return ([], "$!");
+	my ($status, $output) = capture(undef, undef, 'timeout', CONNECT_TIME, qw(openssl s_client -no-CAfile -starttls postgres -showcerts -connect),
 		PgQuorum::Address::with_port($ip, $port));
 	my @certificates = certificates_in($output);
 	return \@certificates if @certificates;

@@ -11,7 +11,6 @@ use strict;
 use warnings;
 use Fcntl qw(LOCK_EX O_RDONLY);
 use File::Spec;
-use IO::Socket::IP;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -66,7 +65,7 @@ sub checked_urls
 		fail("$url would let other machines write without a login", 'Use https, or add --anonymous if you want that.')
 		  if $url !~ /https:/i && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host);
 		# a member with a wrong URL would restart, and serve nothing
-		my $is_free = !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $port, Listen => 1, ReuseAddr => 1, GetAddrInfoFlags => 0);
+		my $is_free = !!PgQuorum::Address::open_socket(LocalHost => $host, LocalPort => $port, Listen => 1, ReuseAddr => 1);
 		fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.') if !$is_free && !($!{EADDRINUSE} && $is_own{$port});
 		fail("only root could serve $url", 'Choose a port above 1023.') if $port < 1024 && $> == 0;
 	}
@@ -78,7 +77,7 @@ sub await_listeners
 	my ($member, $urls) = @_;
 	for my $address (addresses_of($urls))
 	{
-		wait_for(60, sub { IO::Socket::IP->new(PeerHost => $address->[0], PeerPort => $address->[1], Timeout => 5, GetAddrInfoFlags => 0) })
+		wait_for(60, sub { PgQuorum::Address::open_socket(PeerHost => $address->[0], PeerPort => $address->[1], Timeout => 5) })
 		  or fail('the member does not serve ' . PgQuorum::Address::with_port(@$address),
 			$member->try_sql('SELECT reason FROM quorum.status') || 'See the log of its server.');
 	}

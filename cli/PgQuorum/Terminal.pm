@@ -33,6 +33,9 @@ sub status_of
 	return waitpid($pid, 0) != $pid ? undef : $? & 127 ? 128 + ($? & 127) : $? >> 8;
 }
 
+# May this process be in the session of a terminal?
+sub in_session { return sysopen(my $terminal, '/dev/tty', POSIX::O_RDONLY | POSIX::O_NONBLOCK) || !$!{ENXIO} }
+
 # Become a command.  Of the descriptors for terminals, it inherits only the standard ones.
 sub become
 {

@@ -12,8 +12,6 @@ package PgQuorum::Unpack;
 
 use strict;
 use warnings;
-use File::Find;
-use File::Temp;
 use IO::File;
 use POSIX 'isatty';
 use PgQuorum::Child;
@@ -41,6 +39,7 @@ sub no_room
 sub collect
 {
 	my ($name, $produce) = @_;
+	require File::Temp;
 	my $file = eval { File::Temp::tempfile(DIR => temporary_place()) } or no_room($name);
 	binmode($file);
 	my $bytes = 0;
@@ -102,12 +101,14 @@ sub is_archive { my ($head) = @_; return $head =~ /\A.{257}ustar/s }
 sub extract
 {
 	my ($name, $in) = @_;
+	require File::Find;
+	require File::Temp;
 	my $folder = eval { File::Temp->newdir(DIR => temporary_place()) } // no_room($name);
 	my @files;
 	# an archive can set the mode of the folder that it is extracted in
 	mkdir("$folder/files") or fail("could not create a folder in \"$folder\": $!");
 	filter($name, $in, qw(tar -x -f - --no-same-owner --no-same-permissions -C), "$folder/files");
-	find({ wanted => sub { -l $_ ? remove_file($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
+	File::Find::find({ wanted => sub { -l $_ ? remove_file($_) : -f _ && push(@files, $_) }, no_chdir => 1 }, "$folder");
 	return ($folder, @files);
 }
 
