@@ -26,6 +26,16 @@ GRANT EXECUTE ON FUNCTION quorum.assess(text, text) TO quorum_admin;
 COMMENT ON FUNCTION quorum.assess(text, text)
 IS 'whether the cluster survives a step, and what the step discards';
 
+/* For each item, it checks the privilege for the function that does the same. */
+CREATE FUNCTION quorum.poll(request text)
+RETURNS text
+AS 'MODULE_PATHNAME', 'quorum_poll'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.poll(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.poll(text) TO quorum_reader, quorum_writer, quorum_admin;
+COMMENT ON FUNCTION quorum.poll(text)
+IS 'renew and look at all that a client holds and waits for, without waiting';
+
 /* No role gets the forms with "force": it may have been denied the others. */
 CREATE FUNCTION quorum.member_remove(name text, force boolean)
 RETURNS boolean

@@ -165,6 +165,7 @@ const Declaration declarations[] = {
 	{"quorum_op_send(quorum.op) bytea strict", FN_LOCAL},
 	{"quorum_op_txn(quorum.compare[], quorum.op[], quorum.op[]) quorum.op", FN_LOCAL},
 	{"quorum_peer_hash(int8, int8, int8) (int4, int8, int8)", FN_LOCAL},
+	{"quorum_poll(text) text", FN_WRITE},
 	{"quorum_proclaim(bytea, bytea) int8", FN_SESSION},
 	{"quorum_proclaim(text, bytea) int8", FN_SESSION},
 	{"quorum_proclaim(text, text) int8", FN_SESSION},

@@ -32,10 +32,6 @@
 #include "member/member.h"
 #include "util/reason.h"
 
-#define ACQUIRE_TTL				15	/* s */
-#define MAX_CAPACITY			1000
-#define ONCE_KEEP				(7 * SECS_PER_DAY)
-
 /* A place that was renewed within this time, in ms, is not renewed again */
 #define FRESH_MS				100
 
@@ -81,17 +77,6 @@ time_left(const Contender *place)
 	return place->ttl * 1000 - clock_ms_between(place->renewed, clock_now());
 }
 
-static void
-report_overwritten(const Contender *place)
-{
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errreason("lock_lost"),
-			 errmsg("key of this holder was overwritten without its lease"),
-			 errhint("Delete the key with create revision %lld below the name of the lock.",
-					 (long long) place->token)));
-}
-
 /*
  * Renew the holder's place if it has one.  Otherwise the token is 0, and the
  * place is ready to be entered.
@@ -114,7 +99,7 @@ find_place(Contender *place, int64 ttl)
 		if (queue_find_token(place->prefix, place->token) == NULL)
 			continue;
 		if (own->lease != place->lease)
-			report_overwritten(place);
+			leased_report_overwritten(place->token);
 		/* the value changes with the capacity */
 		if (renew_place(place, ttl, false) &&
 			(bytes_same(own->value, place->value) ||
@@ -155,22 +140,14 @@ SQL_FUNCTION(quorum_acquire)
 	sql_require_writable("acquire");
 	prefix = queue_arg_prefix(fcinfo, 0);
 	holder = leased_arg_name(fcinfo, 1, "holder");
-	ttl = sql_arg_ttl(fcinfo, 2, ACQUIRE_TTL);
+	ttl = sql_arg_ttl(fcinfo, 2, LEASED_TTL);
 	capacity = PG_ARGISNULL(3) ? 1 : PG_GETARG_INT64(3);
-	if (capacity <= 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("capacity must be positive")));
-	if (capacity > MAX_CAPACITY)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("capacity is too large"),
-				 errdetail("The limit is %d.", MAX_CAPACITY)));
+	leased_require_capacity(capacity);
 	timeout = leased_arg_timeout(fcinfo, 4);
 	deadline = clock_plus_ms(clock_now(), Max(timeout, 0));
 
 	contender_init(&place, prefix, leased_id(prefix, holder));
-	place.value = leased_value(holder, capacity);
+	place.value = leased_value(holder, capacity, NULL);
 	place.capacity = capacity;
 	place.shared = true;
 	for (;;)
@@ -226,7 +203,7 @@ find_held(FunctionCallInfo fcinfo, const char *function, Contender *place)
 						 function)));
 	/* a key is named after its own lease; any other belongs to somebody else */
 	if (!bytes_same(kv->key, place->key))
-		report_overwritten(place);
+		leased_report_overwritten(place->token);
 	return true;
 }
 
@@ -252,26 +229,6 @@ SQL_FUNCTION(quorum_renew)
 	PG_RETURN_INTERVAL_P(left);
 }
 
-/* Delete a place with its lease.  Returns false if it was gone already. */
-static bool
-delete_place(const Contender *place)
-{
-	Quorum__Command command = QUORUM__COMMAND__INIT;
-	Quorum__LeasedDeleteRequest request = QUORUM__LEASED_DELETE_REQUEST__INIT;
-	Quorum__Result *result;
-
-	request.key = place->key;
-	request.lease = place->lease;
-	request.create_revision = place->token;
-	command.op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
-	command.leased_delete = &request;
-	result = sql_try_execute(&command);
-	if (result->error != STORE_OK && result->error != STORE_CONDITION_FAILED)
-		sql_raise((StoreError) result->error, result->revision,
-				  result->compacted_revision);
-	return result->error == STORE_OK;
-}
-
 /*
  * release(name, token)
  *
@@ -283,7 +240,8 @@ SQL_FUNCTION(quorum_release)
 	Contender	place;
 
 	sql_require_writable("release");
-	if (find_held(fcinfo, "release", &place) && delete_place(&place))
+	if (find_held(fcinfo, "release", &place) &&
+		leased_delete(place.key, place.lease, place.token))
 		PG_RETURN_BOOL(true);
 	PG_RETURN_BOOL(member_was_released(place.prefix, place.token));
 }
@@ -296,31 +254,14 @@ SQL_FUNCTION(quorum_release)
  */
 SQL_FUNCTION(quorum_once)
 {
-	static const char unnamed[] = "";
 	ProtobufCBinaryData key;
-	ProtobufCBinaryData value = {0, (uint8_t *) unnamed};
+	const char *caller = NULL;
 	int64		keep;
 
 	sql_require_writable("once");
 	key = sql_arg_key(fcinfo, 0);
-	keep = sql_arg_ttl(fcinfo, 1, ONCE_KEEP);
+	keep = sql_arg_ttl(fcinfo, 1, LEASED_ONCE_TTL);
 	if (!PG_ARGISNULL(2))
-		value = leased_value(leased_arg_name(fcinfo, 2, "caller"), 1);
-
-	for (;;)
-	{
-		Relation	store = sql_begin_read(false);
-		Mvccpb__KeyValue *kv = NULL;
-		StoreRangeInfo info = {0};
-		StoreError	error = store_get(store, sql_caller(store),
-									  (char *) key.data, key.len, 0, &kv,
-									  &info);
-
-		sql_end_read(store);
-		sql_check(error, &info);
-		if (kv != NULL)
-			PG_RETURN_BOOL(value.len > 0 && bytes_same(kv->value, value));
-		if (leased_put(key, value, leased_id(key, ""), keep, 0) != 0)
-			PG_RETURN_BOOL(true);
-	}
+		caller = leased_arg_name(fcinfo, 2, "caller");
+	PG_RETURN_BOOL(leased_once(key, keep, caller));
 }

@@ -29,6 +29,9 @@
 #include "utils/json.h"
 
 #include "sql/locks/leased.h"
+#include "util/reason.h"
+
+#define MAX_CAPACITY			1000
 
 /* Longest wait in ms: a SELECT holds a snapshot, which holds back vacuum */
 #define WAIT_MAX_MS				30000
@@ -36,14 +39,18 @@
 /* The parts of a holder's value */
 #define BEFORE_HOLDER			"{\"holder\": "
 #define BEFORE_CAPACITY			", \"capacity\": "
+#define BEFORE_ADDRESS			", \"address\": "
 
 char *
 leased_arg_name(FunctionCallInfo fcinfo, int argno, const char *argument)
 {
-	char	   *name;
-
 	sql_require_argument(fcinfo, argno, argument);
-	name = text_to_cstring(PG_GETARG_TEXT_PP(argno));
+	return leased_name(text_to_cstring(PG_GETARG_TEXT_PP(argno)), argument);
+}
+
+char *
+leased_name(char *name, const char *argument)
+{
 	if (name[0] == '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -54,6 +61,20 @@ leased_arg_name(FunctionCallInfo fcinfo, int argno, const char *argument)
 				 errmsg("%s is too long", argument),
 				 errdetail("The limit is %d bytes.", LEASED_MAX_NAME_BYTES)));
 	return name;
+}
+
+void
+leased_require_capacity(int64 capacity)
+{
+	if (capacity <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("capacity must be positive")));
+	if (capacity > MAX_CAPACITY)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("capacity is too large"),
+				 errdetail("The limit is %d.", MAX_CAPACITY)));
 }
 
 int
@@ -120,7 +141,7 @@ leased_id(ProtobufCBinaryData prefix, const char *caller)
 }
 
 ProtobufCBinaryData
-leased_value(const char *holder, int64 capacity)
+leased_value(const char *holder, int64 capacity, const char *address)
 {
 	ProtobufCBinaryData value;
 	StringInfoData json;
@@ -130,6 +151,11 @@ leased_value(const char *holder, int64 capacity)
 	escape_json(&json, holder);
 	if (capacity != 1)
 		appendStringInfo(&json, BEFORE_CAPACITY INT64_FORMAT, capacity);
+	if (address != NULL)
+	{
+		appendStringInfoString(&json, BEFORE_ADDRESS);
+		escape_json(&json, address);
+	}
 	appendStringInfoChar(&json, '}');
 	value.data = (uint8_t *) json.data;
 	value.len = json.len;
@@ -184,4 +210,58 @@ leased_put(ProtobufCBinaryData key, ProtobufCBinaryData value, int64 lease,
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
 	return result->number;
+}
+
+bool
+leased_delete(ProtobufCBinaryData key, int64 lease, int64 token)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__LeasedDeleteRequest request = QUORUM__LEASED_DELETE_REQUEST__INIT;
+	Quorum__Result *result;
+
+	request.key = key;
+	request.lease = lease;
+	request.create_revision = token;
+	command.op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
+	command.leased_delete = &request;
+	result = sql_try_execute(&command);
+	if (result->error != STORE_OK && result->error != STORE_CONDITION_FAILED)
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result->error == STORE_OK;
+}
+
+void
+leased_report_overwritten(int64 token)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("lock_lost"),
+			 errmsg("key of this holder was overwritten without its lease"),
+			 errhint("Delete the key with create revision %lld below the name of the lock.",
+					 (long long) token)));
+}
+
+bool
+leased_once(ProtobufCBinaryData key, int64 keep, const char *caller)
+{
+	ProtobufCBinaryData value = caller != NULL ?
+		leased_value(caller, 1, NULL) : bytes_of("", 0);
+
+	for (;;)
+	{
+		Relation	store = sql_begin_read(false);
+		Mvccpb__KeyValue *kv = NULL;
+		StoreRangeInfo info = {0};
+		StoreError	error = store_get(store, sql_caller(store),
+									  (char *) key.data, key.len, 0, &kv,
+									  &info);
+
+		sql_end_read(store);
+		sql_check(error, &info);
+		if (kv != NULL)
+			return value.len > 0 && bytes_same(kv->value, value);
+		if (leased_put(key, value, leased_id(key, ""), keep, 0) != 0)
+			return true;
+	}
 }

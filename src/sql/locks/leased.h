@@ -15,10 +15,18 @@
 
 #include "sql/locks/queue.h"
 
+/* Default TTLs in s: of a holder's key, and of the key of once() */
+#define LEASED_TTL				15
+#define LEASED_ONCE_TTL			((int64) 7 * 24 * 60 * 60)
+
 /* An argument that names the caller: 1 to 1,000 bytes of text */
 #define LEASED_MAX_NAME_BYTES	1000
 extern char *leased_arg_name(FunctionCallInfo fcinfo, int argno,
 							 const char *argument);
+extern char *leased_name(char *name, const char *argument);
+
+/* ERROR unless a semaphore can have this capacity */
+extern void leased_require_capacity(int64 capacity);
 
 /* A timeout argument of up to 30 s as a deadline; -1 ms if NULL */
 extern int	leased_arg_timeout(FunctionCallInfo fcinfo, int argno);
@@ -27,10 +35,12 @@ extern int	leased_arg_timeout(FunctionCallInfo fcinfo, int argno);
 extern int64 leased_id(ProtobufCBinaryData prefix, const char *caller);
 
 /*
- * The value of a holder's key: a JSON object with its name, and with a capacity
- * other than 1; palloc'd.  leased_is_value() recognizes such a value.
+ * The value of a holder's key: a JSON object with its name, a capacity other
+ * than 1, and an address unless that is NULL; palloc'd.  leased_is_value()
+ * recognizes such a value.
  */
-extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity);
+extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity,
+										const char *address);
 extern bool leased_is_value(ProtobufCBinaryData value);
 
 /*
@@ -45,5 +55,15 @@ extern int64 leased_capacity(ProtobufCBinaryData prefix,
  */
 extern int64 leased_put(ProtobufCBinaryData key, ProtobufCBinaryData value,
 						int64 lease, int64 ttl, int64 expected);
+
+/* Delete a key with its lease.  Returns false if it was gone already. */
+extern bool leased_delete(ProtobufCBinaryData key, int64 lease, int64 token);
+
+/* ERROR 55000: the key with this token has lost its lease */
+extern void leased_report_overwritten(int64 token);
+
+/* quorum.once(); keep is in s, and caller can be NULL */
+extern bool leased_once(ProtobufCBinaryData key, int64 keep,
+						const char *caller);
 
 #endif							/* PGQ_LOCKS_LEASED_H */

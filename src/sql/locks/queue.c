@@ -26,10 +26,13 @@
 ProtobufCBinaryData
 queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
 {
-	ProtobufCBinaryData name;
-
 	sql_require_argument(fcinfo, argno, "name");
-	name = sql_arg_key(fcinfo, argno);
+	return queue_prefix(sql_arg_key(fcinfo, argno));
+}
+
+ProtobufCBinaryData
+queue_prefix(ProtobufCBinaryData name)
+{
 	if (name.len == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

@@ -23,6 +23,7 @@
  * empty or too long
  */
 extern ProtobufCBinaryData queue_arg_prefix(FunctionCallInfo fcinfo, int argno);
+extern ProtobufCBinaryData queue_prefix(ProtobufCBinaryData name);
 
 /* Convert a timeout argument to a deadline; CLOCK_NEVER if NULL */
 extern ClockTime queue_arg_deadline(FunctionCallInfo fcinfo, int argno);
