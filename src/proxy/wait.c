@@ -39,6 +39,9 @@
 /* Interval at which a session that waits looks for its client, in ms */
 #define CLIENT_CHECK_MS			2000
 
+/* The same in a queue, where a client that has gone could get the lock */
+#define QUEUE_CHECK_MS			200
+
 /* Time for which a worker still waits for members at shutdown, in ms */
 #define SHUTDOWN_MS				3000
 
@@ -121,6 +124,8 @@ check_session(void)
 {
 	ClockTime	now = clock_now();
 
+	if (awaited != NULL && next_check != CLOCK_NEVER)
+		session_check_client();
 	if (now < next_check)
 		return;
 	next_check = clock_plus_ms(now, CLIENT_CHECK_MS);
@@ -162,7 +167,7 @@ wait_once(bool to_write, long timeout_ms)
 {
 	int			rc;
 
-	timeout_ms = Min(timeout_ms, SLEEP_MS);
+	timeout_ms = Min(timeout_ms, awaited != NULL ? QUEUE_CHECK_MS : SLEEP_MS);
 	progress_note();
 	if (!to_write)
 		rc = wait_for_input(timeout_ms);

@@ -75,6 +75,16 @@ ok(has_places('left', 1), 'nor one whose client has gone');
 $cluster->wait_until('its end', sub { !kill(0, $waiter->{pid}) });
 is(sql("SELECT quorum.count('timed out')"), 0, 'which does not wait for its timeout');
 
+# The kernel wakes the session when its client closes, so it does not sleep again before it has noticed.
+fill('gone', 1);
+$waiter = calling("quorum.acquire('gone', 'w', '1h', timeout => '30s')");
+has_places('gone', 2);
+$cluster->wait_until('its wait', sub { slurp_file("/proc/$waiter->{pid}/wchan") =~ /poll|^0$/ });
+$cluster->close_session($waiter);
+$cluster->wait_until('its end or wait', sub { (eval { slurp_file("/proc/$waiter->{pid}/wchan") } // 'poll') =~ /poll/ });
+sql("SELECT quorum.delete('gone/1')");
+ok(has_places('gone', 0), 'and does not get a lock that is released just then');
+
 fill('again', 1);
 $waiter = calling("quorum.acquire('again', 'w', '1h', timeout => '3s')");
 $cluster->wait_until('its sleep', sub { sql("SELECT quorum.count('again/', prefix => true) = 2 OR state = 'idle' AND query ~ 'acquire' FROM pg_stat_activity WHERE pid = $waiter->{pid}") eq 't' });

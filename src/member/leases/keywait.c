@@ -33,6 +33,7 @@
  */
 #include "postgres.h"
 
+#include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
@@ -42,6 +43,7 @@
 #include "utils/wait_event.h"
 
 #include "member/leases/keywait.h"
+#include "member/process/session.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/state/worker_state.h"
@@ -234,8 +236,16 @@ member_queue_wait(uint32 departures, int timeout_ms)
 	KeyWaiter  *w = my_waiter();
 	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms);
 	long		left = timeout_ms;
+	int			events = WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH;
+	pgsocket	client = PGINVALID_SOCKET;
 
 	Assert(w->joined);
+	/* a client that has gone must leave before its place is admitted */
+	if (MyProcPort != NULL && WaitEventSetCanReportClosed())
+	{
+		events |= WL_SOCKET_CLOSED;
+		client = MyProcPort->sock;
+	}
 	for (;;)
 	{
 		bool		reached;
@@ -248,9 +258,10 @@ member_queue_wait(uint32 departures, int timeout_ms)
 			return true;
 		if (left <= 0)
 			return false;
-		(void) WaitLatch(MyLatch,
-						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 left, pgq_wait_event(&wait_event, "QuorumQueue"));
+		if (WaitLatchOrSocket(MyLatch, events, client, left,
+							  pgq_wait_event(&wait_event, "QuorumQueue")) &
+			WL_SOCKET_CLOSED)
+			session_check_client();
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 		left = clock_ms_between(clock_now(), deadline);
