@@ -230,11 +230,9 @@ count_older(const Mirror *mirror, int64 token)
 }
 
 const MirrorKey *
-mirror_from(const Mirror *mirror, int64 token)
+mirror_first(const Mirror *mirror)
 {
-	int			older = count_older(mirror, token);
-
-	return older < mirror->nkeys ? &mirror->keys[older] : NULL;
+	return mirror->nkeys > 0 ? mirror->keys : NULL;
 }
 
 int64

@@ -34,8 +34,8 @@ typedef struct MirrorKey
 extern const Mirror *mirror_of(ProtobufCBinaryData prefix,
 							   const WatchSource *source);
 
-/* The oldest key that has at least this token; NULL if there is none */
-extern const MirrorKey *mirror_from(const Mirror *mirror, int64 token);
+/* The oldest key; NULL if there is none */
+extern const MirrorKey *mirror_first(const Mirror *mirror);
 
 /*
  * How many permits must go before a place with this token is admitted.  Raises

@@ -25,7 +25,7 @@ await_queue(Poll *poll, const PollItem *item, const Mirror *mirror,
 {
 	WakeRequest *awaited = &poll->awaited;
 	WakeQueue  *next = &awaited->queues[awaited->nqueues];
-	const MirrorKey *first = mirror_from(mirror, 0);
+	const MirrorKey *first = mirror_first(mirror);
 
 	if (excess > 0 && awaited->nqueues > 0 &&
 		next[-1].capacity == item->capacity &&
@@ -37,21 +37,27 @@ await_queue(Poll *poll, const PollItem *item, const Mirror *mirror,
 	awaited->nqueues++;
 }
 
+/* Read a key at the source's revision.  Returns false if that is gone. */
+static bool
+read_key(const Poll *poll, ProtobufCBinaryData key, Mvccpb__KeyValue **kv)
+{
+	StoreRangeInfo info = {0};
+
+	return poll_read_holds(store_get(poll->source.tree, NULL, (char *) key.data,
+									 key.len, poll->source.revision, kv,
+									 &info));
+}
+
 void
 places_answer_lock(Poll *poll, PollItem *item)
 {
-	const Mirror *mirror;
-	const MirrorKey *own;
-	int64		excess;
+	const Mirror *mirror = NULL;
+	Mvccpb__KeyValue *own = NULL;
+	int64		excess = 0;
 
-	if (item->token == 0)
+	if (item->token == 0 || !read_key(poll, item->key, &own))
 		return;
-	mirror = mirror_of(item->queue, &poll->source);
-	if (mirror == NULL)
-		return;
-	own = mirror_from(mirror, item->token);
-	if (own == NULL || own->token != item->token ||
-		!bytes_same(own->key, item->key))
+	if (own == NULL || own->create_revision != item->token)
 	{
 		/* a client that never knew of this place just gets another */
 		item->answer.lost = item->answered = item->asked->token != 0;
@@ -61,7 +67,14 @@ places_answer_lock(Poll *poll, PollItem *item)
 		leased_report_overwritten(item->token);
 	if (item->granted <= 0 && kept_is_renewed(item))
 		return;
-	excess = mirror_excess(mirror, item->token, item->capacity);
+	/* no key can come before an admitted one */
+	if (!item->asked->admitted || item->asked->token == 0)
+	{
+		mirror = mirror_of(item->queue, &poll->source);
+		if (mirror == NULL)
+			return;
+		excess = mirror_excess(mirror, item->token, item->capacity);
+	}
 	item->answer.token = item->token;
 	item->answer.ttl_ms = item->granted * 1000;
 	item->answer.admitted = excess == 0;
@@ -108,16 +121,12 @@ places_answer_leader(Poll *poll, PollItem *item)
 	mirror = mirror_of(item->queue, &poll->source);
 	if (mirror == NULL)
 		return;
-	first = mirror_from(mirror, 0);
+	first = mirror_first(mirror);
 	if (first != NULL)
 	{
 		Mvccpb__KeyValue *kv = NULL;
-		StoreRangeInfo info = {0};
-		StoreError	error = store_get(poll->source.tree, NULL,
-									  (char *) first->key.data, first->key.len,
-									  poll->source.revision, &kv, &info);
 
-		if (!poll_read_holds(error) || kv == NULL)
+		if (!read_key(poll, first->key, &kv) || kv == NULL)
 			return;
 		describe_leader(&item->answer, kv);
 	}

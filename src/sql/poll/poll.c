@@ -21,6 +21,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -32,6 +33,7 @@
 #include "address/conninfo.h"
 #include "json/pbjson.h"
 #include "member/network/reserve.h"
+#include "member/shmem/status.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/locks/leased.h"
@@ -40,6 +42,7 @@
 #include "store/command.h"
 #include "store/read/meta.h"
 #include "transaction/local_commit.h"
+#include "util/reason.h"
 
 #define MAX_ITEMS				20000
 #define MAX_REQUEST_MB			64
@@ -211,13 +214,14 @@ pass_on(FunctionCallInfo fcinfo, Poll *poll)
 /* ---------- on a member ---------- */
 
 static void
-list_members(Quorum__PollResponse *response)
+list_members(Quorum__PollResponse *response, const MemberStatus *status)
 {
 	Relation	store = sql_begin_read(true);
 	List	   *members = store_read_members(store);
 	ListCell   *lc;
 
 	sql_end_read(store);
+	response->cluster = status->cluster_uid;
 	response->members = palloc(list_length(members) * sizeof(void *));
 	foreach(lc, members)
 	{
@@ -232,6 +236,7 @@ list_members(Quorum__PollResponse *response)
 			continue;
 		quorum__poll_member__init(told);
 		told->name = bytes_of_string(member->name);
+		told->self = member->id == status->member_id;
 		told->host = bytes_of_string(address.host != NULL ? address.host :
 									 address.hostaddr);
 		told->port = address.port != NULL ?
@@ -246,15 +251,13 @@ may_stay(void)
 {
 	static bool stays = false;
 
-	stays = stays || reserve_clients() <= reserve_room() * 7 / 8;
+	stays = stays || pgq_have_free_procs(MaxConnections / 8);
 	return stays;
 }
 
 static void
 serve_items(Poll *poll, Quorum__PollResponse *response)
 {
-	/* a pooler tells its clients a pid of its own invention */
-	poll->direct = poll->request->pid == MyProcPid;
 	response->revision = round_serve(poll);
 	response->items = palloc(poll->nitems * sizeof(void *));
 	for (int i = 0; i < poll->nitems; i++)
@@ -265,14 +268,8 @@ serve_items(Poll *poll, Quorum__PollResponse *response)
 		if (item->answered)
 			response->items[response->n_items++] = &item->answer;
 	}
-	if (poll->direct && response->revision != 0)
-	{
-		if (poll->request->members && may_execute("get_members"))
-			list_members(response);
-		response->hang_up = !may_stay();
-		response->subscribed = !response->hang_up &&
-			wake_subscribe(&poll->awaited);
-	}
+	if (poll->direct && !response->hang_up && response->revision != 0)
+		response->subscribed = wake_subscribe(&poll->awaited);
 	response->wait_ms = traffic_wait(poll, response);
 }
 
@@ -281,8 +278,19 @@ serve(Poll *poll)
 {
 	Quorum__PollResponse response = QUORUM__POLL_RESPONSE__INIT;
 	Quorum__PollRequest *request = poll->request;
+	MemberStatus status;
 
 	sql_require_member();
+	member_get_status(&status);
+	if (request->cluster != 0 && request->cluster != status.cluster_uid)
+		ereport(ERROR,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("wrong_state"),
+				 errmsg("this server is not a member of the cluster that the request names")));
+	poll->cluster_version = status.cluster_version;
+	/* a pooler tells its clients a pid of its own invention */
+	poll->direct = request->pid == MyProcPid;
+	response.hang_up = poll->direct && !may_stay();
 	if (request->call_case == CALL_TXN)
 	{
 		Quorum__Result *result = sql_run_txn(request->txn);
@@ -300,7 +308,12 @@ serve(Poll *poll)
 						kept_name(request->once->holder, "holder"));
 	}
 	else
+	{
 		serve_items(poll, &response);
+		if (request->members && poll->direct && response.revision != 0 &&
+			may_execute("get_members"))
+			list_members(&response, &status);
+	}
 	session_after_call();
 	return json_datum(&response.base);
 }

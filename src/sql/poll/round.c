@@ -54,7 +54,7 @@ read_barrier(Poll *poll)
 static bool
 become_current(Poll *poll)
 {
-	return poll->current || traffic_ask_leader(poll, read_barrier);
+	return poll->current || traffic_ask_leader(poll, read_barrier, false);
 }
 
 /* A session's first call needs the leader for that */
@@ -69,9 +69,8 @@ static bool
 prepare(Poll *poll)
 {
 	List	   *kept = poll_select(poll, is_kept);
-	MemberStatus status;
 
-	if (!prefix_checked && !traffic_ask_leader(poll, check_prefix))
+	if (!prefix_checked && !traffic_ask_leader(poll, check_prefix, false))
 		return false;
 	if (kept == NIL)
 		return true;
@@ -86,8 +85,6 @@ prepare(Poll *poll)
 	}
 	poll_each(poll, kept, kept_prepare);
 	sql_end_read(poll->source.tree);
-	member_get_status(&status);
-	poll->cluster_version = status.cluster_version;
 	return true;
 }
 
@@ -150,18 +147,36 @@ answer_all(Poll *poll)
 		local_commit_await();
 }
 
+static void
+leave_all(Poll *poll)
+{
+	poll_each(poll, poll_select(poll, leaves), kept_leave);
+}
+
+static void
+write_all(Poll *poll)
+{
+	poll_each(poll, poll_select(poll, kept_is_missing), kept_write);
+}
+
+/* Take a step if an item needs it.  Returns false if the leader was silent. */
+static bool
+ask_if(Poll *poll, bool (*needs) (const PollItem *), void (*step) (Poll *))
+{
+	return poll_select(poll, needs) == NIL ||
+		traffic_ask_leader(poll, step, step != kept_renew);
+}
+
 int64
 round_serve(Poll *poll)
 {
 	poll->prefix = prefix_current();
-	if ((!poll->direct && !traffic_admits()) || !prepare(poll))
-		return 0;
-	poll_each(poll, poll_select(poll, leaves), kept_leave);
-	if (poll_select(poll, kept_is_renewed) != NIL &&
-		!traffic_ask_leader(poll, kept_renew))
-		return 0;
-	poll_each(poll, poll_select(poll, kept_is_missing), kept_write);
-	if (!become_current(poll))
+	if ((!poll->direct && !traffic_admits()) ||
+		!prepare(poll) ||
+		!ask_if(poll, leaves, leave_all) ||
+		!ask_if(poll, kept_is_renewed, kept_renew) ||
+		!ask_if(poll, kept_is_missing, write_all) ||
+		!become_current(poll))
 		return 0;
 	traffic_note_answer();
 	answer_all(poll);

@@ -142,20 +142,21 @@ is_timeout(const ErrorData *error)
 {
 	return error->constraint_name != NULL &&
 		(strcmp(error->constraint_name, "no_leader") == 0 ||
+		 strcmp(error->constraint_name, "outcome_unknown") == 0 ||
 		 strcmp(error->constraint_name, "no_quorum") == 0);
 }
 
 bool
-traffic_ask_leader(Poll *poll, void (*step) (Poll *))
+traffic_ask_leader(Poll *poll, void (*step) (Poll *), bool writes)
 {
 	Question	question = {poll, step, PATIENCE_MAX_MS};
 	ClockTime	began = clock_now();
 	ClockTime	ended;
 	ErrorData  *error;
 
-	/* a client with a connection of its own is in nobody's way */
+	/* a direct client is in nobody's way, and a write waits for disks too */
 	SpinLockAcquire(&traffic->mutex);
-	if (!poll->direct)
+	if (!poll->direct && !writes)
 		question.patience_ms =
 			(int) Min(PATIENCE_MIN_MS + 4 * traffic->round_ms, PATIENCE_MAX_MS);
 	SpinLockRelease(&traffic->mutex);

@@ -25,7 +25,7 @@ extern void traffic_shmem_init(void);
 extern bool traffic_admits(void);
 
 /* Take a step that asks the leader.  Returns false if it took too long. */
-extern bool traffic_ask_leader(Poll *poll, void (*step) (Poll *));
+extern bool traffic_ask_leader(Poll *poll, void (*step) (Poll *), bool writes);
 
 /* The leader has done all that a poll needs, so there is no stall */
 extern void traffic_note_answer(void);
