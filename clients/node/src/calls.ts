@@ -1,210 +1,152 @@
-// Statements with a time limit, their errors, and their repetition on other members.
+// The statement, its time limit, and the repetition of plain calls.
 
 import { randomBytes } from 'node:crypto';
-import { setMaxListeners } from 'node:events';
-import { Pool, type DatabaseError, type PoolClient } from 'pg';
+import { type Loan, PROMPT, REPLY, type Source, within } from './source';
+import { classify, QuorumError, Silence, withOutcome } from './errors';
+import type { Reply } from './protocol';
+import { Condition, follow, LONGEST_TIMER, sleep, unless } from './waiting';
 
-/** Milliseconds for the reply to a statement that does not wait */
-export const REPLY = 5000;
+/** The result is ASCII text, in binary too. The pool's parsers and its limit are meant for the application's queries. */
+const POLL = {
+    text: 'SELECT quorum.poll($1::pg_catalog.text)',
+    rowMode: 'array' as const,
+    types: { getTypeParser: () => String },
+    query_timeout: LONGEST_TIMER,
+};
 
-type Rows = (string | null)[][];
+/** Nothing is heard while a request is on its way, so it gets its limit once more for so many bytes. */
+const UPLOAD = 250_000;
+const MOST_SLOWNESS = 4;
 
-/** A call has failed. Unless `maybeExecuted` is true, it had no effect and will have none. */
-export class QuorumError extends Error {
-    override name = 'QuorumError';
-    maybeExecuted = false;
-    sqlstate?: string;
-    /** @internal */
-    transient = false;
-    /** @internal The member that has refused the login */
-    refusedBy?: number;
-
-    get reason(): string | undefined {
-        return reasonOf(this.cause);
-    }
+export function backoff(failures: number): number {
+    return Math.min(50 * (failures - 1), 500) * (1 + Math.random());
 }
 
-/** Another holder may have the lock. */
-export class LockLost extends QuorumError {
-    override name = 'LockLost';
-
-    constructor(readonly lock: string, reason: string, options?: ErrorOptions) {
-        super(`lock "${lock}" is no longer held: ${reason}`, options);
-    }
-}
-
-/** Others have held the lock until the timeout. */
-export class LockTimeout extends QuorumError {
-    override name = 'LockTimeout';
-}
-
-/** Errors of the system have a code too, but no severity. */
-export function sqlstate(error: unknown): string | undefined {
-    return error instanceof Error && 'severity' in error && 'code' in error ? String(error.code) : undefined;
-}
-
-/** The stable word for an error of pg_quorum, in an error of this library or of the driver */
-export function reasonOf(error: unknown): string | undefined {
-    if (!sqlstate(error))
-        return error instanceof Error ? reasonOf(error.cause) : undefined;
-    // A real constraint has a schema.
-    const { constraint, schema } = error as DatabaseError;
-    return schema ? undefined : constraint;
-}
-
-/** Before 1.2.0, servers gave no reasons. */
-export function refusesToken(error: unknown): boolean {
-    const reason = reasonOf(error);
-    return reason ? reason === 'stale_token' : sqlstate(error) === '40001';
-}
-
-export function duration(name: string, ms: number): number {
-    if (!Number.isFinite(ms) || ms < 0)
-        throw new RangeError(`${name} must be a number of milliseconds`);
-    return ms;
-}
-
-export function interval(ms: number): string {
-    return `${Math.ceil(ms)} milliseconds`;
-}
-
-/** A controller that follows other signals until it is aborted. AbortSignal.any would leak in Node 20. */
-export function follow(...signals: (AbortSignal | undefined)[]): AbortController {
-    const controller = new AbortController();
-    setMaxListeners(0, controller.signal);
-    for (const signal of signals) {
-        const abort = () => controller.abort(signal?.reason);
-        if (signal?.aborted)
-            abort();
-        if (controller.signal.aborted)
-            break;
-        signal?.addEventListener('abort', abort);
-        controller.signal.addEventListener('abort', () => signal?.removeEventListener('abort', abort));
-    }
-    return controller;
-}
-
-/** Wait for a promise, or throw the reason of the signal. */
-export function unless<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-        const abort = () => reject(signal.reason as Error);
-        signal.addEventListener('abort', abort);
-        void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-        if (signal.aborted)
-            abort();
-    });
-}
-
-/** A longer delay would make a timer fire at once. */
-export const LONGEST_TIMER = 2 ** 31 - 1;
-
-export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-    let timer;
-    try {
-        await unless(signal, new Promise(resolve => timer = setTimeout(resolve, Math.min(ms, LONGEST_TIMER))));
-    } finally {
-        clearTimeout(timer);
-    }
-}
-
-function ignore(): void {}
-
-export function memberPool(member: string): Pool {
-    const url = member.includes('://') ? member : `postgresql://${member}`;
-    const pool = new Pool({
-        connectionString: member ? url : undefined,
-        max: Infinity,
-        connectionTimeoutMillis: REPLY,
-        allowExitOnIdle: true,
-    });
-    return pool.on('error', ignore);
+export function closedError(): QuorumError {
+    return Object.assign(new QuorumError('the client is closed'), { maybeExecuted: true });
 }
 
 export class Caller {
     readonly closing = follow();
-    private current = 0;
+    private statements = follow();
+    /** Doubles with each round in which no member answers in time */
+    private slowness = 1;
+    private running = 0;
+    private readonly turns = { first: new Condition(), later: new Condition() };
+    private outage?: { error: QuorumError; time: number };
 
     constructor(
-        readonly pools: Pool[],
+        readonly source: Source,
         readonly name: string,
         readonly patience: number,
-        readonly warn: (error: Error) => void,
+        private readonly onError: (error: Error) => void,
     ) {}
 
     uniqueName(): string {
         return `${this.name}#${randomBytes(8).toString('hex')}`;
     }
 
-    /** Try once. After a failure, the next call goes to the next member. */
-    async call(signal: AbortSignal, text: string, values: unknown[], limit = REPLY): Promise<Rows> {
-        signal.throwIfAborted();
-        const index = this.current;
-        const attempt = follow(signal);
-        const timer = setTimeout(() => attempt.abort(new Error(`timeout: no reply in ${limit} ms`)), limit);
-        let connecting: Promise<PoolClient> | undefined;
-        let client: PoolClient | undefined;
-        let failed = false;
+    /** A handler that throws must not end the renewals. */
+    warn(error: Error): void {
+        queueMicrotask(() => this.onError(error));
+    }
+
+    /** Try once. The request is made when there is a connection for it, and may be none by then. */
+    async send(limit: number, sender: 'loop' | 'loader' | 'call', request: (loan: Loan) => object | undefined): Promise<Reply> {
+        const { signal } = this.statements;
+        let loan: Loan | undefined;
+        let outcome: Reply | Error = {};
         try {
-            connecting = this.pools[index].connect();
-            client = await unless(attempt.signal, connecting);
-            client.on('error', ignore);
-            // The application may have changed the parsers of its pool.
-            const types = { getTypeParser: () => String };
-            return (await unless(attempt.signal, client.query<Rows[0]>({ text, values, types, rowMode: 'array' }))).rows;
+            loan = await this.source.borrow(signal, this.slowness, sender === 'loop');
+            const fields = request(loan);
+            if (!fields)
+                return {};
+            const json = JSON.stringify({ ...fields, cluster: loan.cluster });
+            const sent = performance.now();
+            const query = loan.client.query<[string]>({ ...POLL, values: [json] });
+            const { rows } = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
+            this.slowness = Math.max(1, Math.min(this.slowness, 4 * (performance.now() - sent) / PROMPT));
+            this.outage = undefined;
+            return outcome = JSON.parse(rows[0][0]) as Reply;
         } catch (cause) {
-            failed = true;
-            if (!client)
-                connecting?.then(late => late.release(), ignore);
-            signal.throwIfAborted();
-            if (cause instanceof TypeError)
-                throw cause;
-            const { message, code } = cause as NodeJS.ErrnoException;
-            const error = new QuorumError(message || code, { cause });
-            // Without a password, the driver gives up before the server can refuse.
-            const state = error.sqlstate = sqlstate(cause) ?? (/client password must be/.test(message) ? '28P01' : undefined);
-            const refused = !client && /^(28|3D000|42501)/.test(state ?? '');
-            error.refusedBy = refused ? index : undefined;
-            error.transient = !state || refused || /^(08|57|25006|40001|40P01|53300)/.test(state);
-            error.maybeExecuted = !!client && (!state || /^(08|XX|57(?!P03))/.test(state));
-            if (error.transient && index === this.current)
-                this.current = (index + 1) % this.pools.length;
-            throw error;
+            outcome = classify(cause, sender === 'call' ? 'call' : 'poll');
+            if (outcome.cause instanceof Silence)
+                this.slowness = Math.min(this.slowness * 2 ** (1 / this.source.servers), MOST_SLOWNESS);
+            throw outcome;
         } finally {
-            clearTimeout(timer);
-            attempt.abort();
-            client?.release(failed);
-            client?.off('error', ignore);
+            loan?.end(outcome);
         }
     }
 
-    /**
-     * Repeat after transient errors until that time, and until each member has had its turn.
-     * One member may lack a role for a while, so a refused login is final only when all have refused it.
-     */
-    async retry<T>(signal: AbortSignal, until: number, attempt: () => Promise<T>): Promise<T> {
-        const refusers = new Set<number>();
-        let maybeExecuted = false;
-        for (let failures = 1; ; failures++) {
-            try {
-                return await attempt();
-            } catch (error) {
-                if (!(error instanceof QuorumError) || signal.aborted)
-                    throw error;
-                maybeExecuted = error.maybeExecuted ||= maybeExecuted;
-                if (error.refusedBy !== undefined)
-                    error.transient = refusers.add(error.refusedBy).size < this.pools.length;
-                if (!error.transient || (performance.now() >= until && failures > this.pools.length))
-                    throw error;
-                this.warn(error);
+    /** Statements beside the loop take turns, so that a connection is always left for the renewals. */
+    async inTurn<T>(signal: AbortSignal | undefined, rank: 'first' | 'later', action: () => Promise<T>): Promise<T> {
+        if (this.running < this.source.spare)
+            this.running++;
+        else
+            await this.turns[rank].wait(signal);
+        try {
+            return await action();
+        } finally {
+            if (!this.turns.first.wakeOne() && !this.turns.later.wakeOne())
+                this.running--;
+        }
+    }
+
+    /** Transient errors are borne until that time, and until each member has had its turn. */
+    isFinal(error: unknown, until: number, failures: number): boolean {
+        return !(error instanceof QuorumError && error.transient) ||
+            (performance.now() >= until && failures > this.source.servers);
+    }
+
+    /** A plain call. If it is cancelled, its statement runs on, because others need the connection. */
+    async call(request: object, effect: 'none' | 'repeatable' | 'write', cancel?: AbortSignal): Promise<Reply> {
+        const until = performance.now() + this.patience;
+        const stop = follow(this.closing.signal, cancel);
+        const { signal } = stop;
+        let unanswered = 0;
+        const depart = ({ direct }: Loan) => {
+            if (signal.aborted)
+                return undefined;
+            unanswered++;
+            return { ...request, ...direct };
+        };
+        const repeat = async () => {
+            // The calls ahead of this one have tried for all of its time.
+            if (this.outage && this.outage.time > until)
+                throw this.outage.error;
+            for (let failures = 1; ; failures++) {
+                const before = unanswered;
+                try {
+                    return await this.send(REPLY, 'call', depart);
+                } catch (error) {
+                    if (!(error instanceof QuorumError) || signal.aborted || (error.maybeExecuted && effect === 'write'))
+                        throw error;
+                    if (!error.maybeExecuted)
+                        unanswered = before;
+                    if (this.isFinal(error, until, failures)) {
+                        this.outage = error.transient ? { error, time: performance.now() } : undefined;
+                        throw error;
+                    }
+                    this.warn(error);
+                }
+                await sleep(backoff(failures), signal);
             }
-            await sleep(Math.min(50 * failures, 500) * (1 + Math.random()), signal);
+        };
+        try {
+            signal.throwIfAborted();
+            return await unless(signal, this.inTurn(signal, 'later', repeat));
+        } catch (error) {
+            cancel?.throwIfAborted();
+            throw withOutcome(error, effect !== 'none' && unanswered > 0);
+        } finally {
+            stop.abort(null);
         }
     }
 
-    /** A statement that may be repeated, for at most so many milliseconds */
-    insist(text: string, values: unknown[], most = Infinity): Promise<Rows> {
-        const until = performance.now() + Math.min(most, this.patience);
-        const { signal } = this.closing;
-        return this.retry(signal, until, () => this.call(signal, text, values));
+    /** End all statements and close all connections. Later statements open new ones. */
+    hangUp(): void {
+        this.statements.abort(closedError());
+        this.statements = follow();
+        this.source.closeIdle();
     }
 }

@@ -1,17 +1,11 @@
-// Locks and semaphores. clients/README.md gives the reasons for the times and for the order of the calls.
+// Locks and semaphores. clients/README.md gives the reasons for the times.
 
 import type { ClientBase } from 'pg';
-import {
-    type Caller, duration, follow, interval, LockLost, LockTimeout, LONGEST_TIMER, QuorumError, refusesToken, REPLY,
-    sleep, sqlstate,
-} from './calls';
-
-export const TTL = 15_000;
-const LOCK_WAIT = 20_000;
-
-const ACQUIRE = 'SELECT quorum.acquire($1::bytea, $2::text, $3::interval, $4::bigint, $5::interval)';
-const RENEW = 'SELECT extract(epoch FROM quorum.renew($1::bytea, $2::bigint))';
-const RELEASE = 'SELECT quorum.release($1::bytea, $2::bigint)';
+import { LockLost, LockTimeout, QuorumError, refusesToken, sqlstate } from './errors';
+import { Item, stepOf, TTL } from './item';
+import type { Loop } from './loop';
+import { type Answer, encode } from './protocol';
+import { at, duration, follow, onAbort, unless } from './waiting';
 
 /**
  * One query, so that a COMMIT cannot get between its statements; such a query has no parameters.
@@ -46,6 +40,8 @@ export interface LeaderOptions {
     ttlMs?: number;
     /** Ends the wait, and tells the work to stop */
     signal?: AbortSignal;
+    /** Where observers find the holder */
+    address?: string;
 }
 
 export interface LockOptions extends LeaderOptions {
@@ -53,114 +49,133 @@ export interface LockOptions extends LeaderOptions {
     timeoutMs?: number;
 }
 
-/** Time between renewals. The server raises a TTL to two seconds. */
-export function stepOf(ttl: number): number {
-    return Math.max(ttl, 2000) / 5;
-}
-
-export class Hold {
-    private readonly lost: AbortController;
-    private readonly ttl: number;
-    private token = 0n;
+/** A place in the queue of a lock, from the wait to the release */
+export class Hold extends Item {
+    private readonly lost = new AbortController();
+    private readonly fields: object;
     private deadline = -Infinity;
+    /** Whether the last request was sent after the timeout, so that its answer decides */
+    private lastTry = false;
+    private unanswered = 0;
     private timer?: NodeJS.Timeout;
 
-    constructor(private readonly caller: Caller, private readonly name: string, private readonly options: LockOptions) {
-        this.ttl = duration('ttlMs', options.ttlMs ?? TTL);
-        this.lost = follow(caller.closing.signal);
-    }
-
-    async run<T>(capacity: number, work: Work<T>): Promise<T> {
-        const stop = follow(this.lost.signal, this.options.signal);
-        try {
-            await this.acquire(capacity, stop.signal);
-            void this.keep();
-            const check = () => {
-                this.checkDeadline();
-                stop.signal.throwIfAborted();
-            };
-            let result;
-            try {
-                result = await work({ token: this.token, signal: stop.signal, check, fence: client => this.fence(client) });
-            } catch (error) {
-                await this.release(error);
-                throw error;
-            }
-            await this.release();
-            return result;
-        } finally {
-            this.lost.abort();
-            clearTimeout(this.timer);
-        }
-    }
-
-    private get args(): unknown[] {
-        return [Buffer.from(this.name), String(this.token)];
-    }
-
-    private async acquire(capacity: number, signal: AbortSignal): Promise<void> {
-        const { timeoutMs } = this.options;
-        const until = timeoutMs === undefined ? Infinity : performance.now() + duration('timeoutMs', timeoutMs);
-        const args = [Buffer.from(this.name), this.caller.uniqueName(), interval(this.ttl), capacity];
-        const attempt = async () => {
-            const wait = Math.max(0, Math.min(LOCK_WAIT, until - performance.now()));
-            const [[token]] = await this.caller.call(signal, ACQUIRE, [...args, interval(wait)], wait + REPLY);
-            if (token === null)
-                return false;
-            this.token = BigInt(token);
-            try {
-                this.deadline = await this.renew(this.lost.signal, REPLY);
-            } catch (error) {
-                if (error instanceof QuorumError)
-                    error.maybeExecuted = true;
-                throw error;
-            }
-            return performance.now() < this.deadline;
+    constructor(private readonly loop: Loop, private readonly name: string, capacity: number, options: LockOptions) {
+        super();
+        const ttl = duration('ttlMs', options.ttlMs ?? TTL);
+        // What the server cannot parse would fail the poll of all items.
+        if (!/^[1-9]\d{0,8}$/.test(String(capacity)))
+            throw Object.assign(new QuorumError('capacity must be a small positive integer'), { sqlstate: '22023' });
+        this.fields = {
+            lock: encode(name), holder: encode(loop.caller.uniqueName()), ttl_ms: ttl, capacity: Number(capacity),
+            address: options.address ? encode(options.address) : undefined,
         };
-        while (!await this.caller.retry(signal, until, attempt)) {
-            if (performance.now() >= until)
-                throw new LockTimeout(`lock "${this.name}" is held by others`);
+        this.step = stepOf(ttl);
+        this.queue = `${capacity} ${name}`;
+        if (options.timeoutMs !== undefined)
+            this.until = performance.now() + duration('timeoutMs', options.timeoutMs);
+    }
+
+    async run<T>(work: Work<T>, signal?: AbortSignal): Promise<T> {
+        await this.acquire(signal);
+        onAbort(this.lost.signal, onAbort(this.loop.caller.closing.signal, () => this.end('the client is closed')));
+        this.checkDeadline();
+        const stop = follow(this.lost.signal, signal).signal;
+        const check = () => {
+            this.checkDeadline();
+            stop.throwIfAborted();
+        };
+        let result;
+        try {
+            check();
+            result = await work({ token: BigInt(this.token!), signal: stop, check, fence: client => this.fence(client) });
+        } catch (error) {
+            await this.release(error);
+            throw error;
+        }
+        await this.release();
+        return result;
+    }
+
+    request(due: boolean): object {
+        const { token } = this;
+        this.unanswered++;
+        this.lastTry = performance.now() >= this.until;
+        return {
+            ...this.fields, token,
+            admitted: this.share === 'hold' || undefined, peek: !due || undefined, try: (this.lastTry && !token) || undefined,
+        };
+    }
+
+    receive(answer: Answer, sent?: number): void {
+        if (this.share === 'hold')
+            this.checkDeadline();       // a late reply revives nothing
+        if (sent !== undefined)
+            this.unanswered--;
+        if (sent !== undefined && answer.ttl_ms) {
+            const step = Number(answer.ttl_ms) / 5;
+            this.deadline = sent + 4 * step;
+            this.due = sent + Math.min(step, this.step);
+        }
+        if (this.share === 'hold') {
+            if (answer.lost)
+                this.end('it has expired or was revoked');
+        } else if (sent !== undefined || answer.token === this.token) {
+            this.advance(answer);
         }
     }
 
-    /** Returns the new deadline. */
-    private async renew(signal: AbortSignal, limit: number): Promise<number> {
-        const sent = performance.now();
-        const [[left]] = await this.caller.call(signal, RENEW, this.args, limit);
-        return left === null ? -Infinity : sent + Number(left) * 1000 * 4 / 5;
+    override fail(error: Error): void {
+        super.fail(error);
+        if (this.share === 'hold')
+            this.end(error.message);
     }
 
-    private async keep(): Promise<void> {
-        const { signal } = this.lost;
-        const step = stepOf(this.ttl);
-        const limit = Math.min(Math.max(step, 1000), REPLY);
+    private advance({ admitted, lost }: Answer): void {
+        const ready = admitted && this.deadline - performance.now() > (this.lastTry ? 0 : 2 * this.step);
+        this.share = ready ? 'hold' : lost ? 'enter' : 'wait';
+        this.follows = this.share === 'wait';
+        this.rank = Number(this.token);
+        if (lost)
+            this.token = undefined;
+        if (ready)
+            this.until = Infinity;
+        else if (lost || admitted)
+            this.due = 0;
+        if (this.lastTry && !ready)
+            this.loop.remove(this, new LockTimeout(`lock "${this.name}" is held by others`));
+        this.due = Math.min(this.due, this.until);
+    }
+
+    private async acquire(signal?: AbortSignal): Promise<void> {
+        this.loop.add(this);
         try {
-            this.checkDeadline();
-            for (;;) {
-                await sleep(Math.min(step, (this.deadline - performance.now()) / 4), signal);
-                const deadline = await this.caller.retry(signal, Infinity, () => this.renew(signal, limit));
-                this.checkDeadline();       // a late reply revives nothing
-                if (deadline === -Infinity)
-                    this.end('it has expired or was revoked');
-                this.deadline = Math.max(this.deadline, deadline);
-            }
+            await this.waitFor(() => this.share === 'hold', signal);
         } catch (error) {
-            this.end((error as Error).message);
+            // A try that found no room has written nothing, unless another request is still on its way.
+            if (error instanceof LockTimeout && !this.token && this.unanswered === 0)
+                throw error;
+            const left = this.loop.leave(this, `a place in the queue of "${this.name}"`);
+            // A program that gives up often exits next.
+            if (error instanceof LockTimeout)
+                await unless(signal, left);
+            throw error;
         }
     }
 
     /** End the hold if the deadline has passed, or else look again then. */
     private checkDeadline(): void {
-        const left = this.deadline - performance.now();
         clearTimeout(this.timer);
-        if (left <= 0)
+        if (performance.now() >= this.deadline)
             this.end('it could not be renewed in time');
         else if (!this.lost.signal.aborted)
-            this.timer = setTimeout(() => this.checkDeadline(), Math.min(left, LONGEST_TIMER));
+            this.timer = at(this.deadline, () => this.checkDeadline());
     }
 
     private end(reason: string): void {
-        this.lost.abort(new LockLost(this.name, reason));
+        if (!this.lost.signal.aborted)
+            this.lost.abort(new LockLost(this.name, reason));
+        clearTimeout(this.timer);
+        this.loop.remove(this);
     }
 
     /** Not async: a wrong argument must also stop a caller who does not await the result. */
@@ -170,7 +185,7 @@ export class Hold {
         // A pool may give each query to another connection.
         if ('idleCount' in client)
             throw noTransaction();
-        const reply = client.query(fenceQuery(this.name, this.token));
+        const reply = client.query(fenceQuery(this.name, BigInt(this.token!)));
         if (typeof reply?.then !== 'function')
             throw new TypeError('fence() needs a client whose query() returns a promise');
         return this.awaitFence(reply);
@@ -192,16 +207,12 @@ export class Hold {
     /** Throws if the lock was lost before. */
     private async release(cause?: unknown): Promise<void> {
         this.checkDeadline();
-        let lost = this.lost.signal.reason as Error | undefined;
+        let lost = this.lost.signal.reason as LockLost | undefined;
         this.end('it was released');
-        try {
-            const [[held]] = await this.caller.insist(RELEASE, this.args, this.deadline - performance.now());
-            if (held === 'f')
-                lost ??= new LockLost(this.name, 'it has expired or was revoked');
-        } catch (error) {
-            this.caller.warn(new Error(`lock "${this.name}" stays until it expires`, { cause: error }));
-        }
-        if (lost instanceof LockLost && cause !== lost)
+        const answer = await this.loop.leave(this, `lock "${this.name}"`, this.deadline - performance.now());
+        if (answer?.lost)
+            lost ??= new LockLost(this.name, 'it has expired or was revoked');
+        if (lost && cause !== lost)
             lost.cause = cause;
         if (lost)
             throw lost;

@@ -1,13 +1,11 @@
 // The key of an instance, for as long as it is healthy.
 
-import { type Caller, duration, follow, interval, sleep, unless } from './calls';
-import { stepOf, TTL } from './lock';
+import { stepOf, TTL } from './item';
+import { LeasedKey } from './key';
+import type { Loop } from './loop';
+import { type CallOptions, duration, follow, onAbort, sleep, unless } from './waiting';
 
-const KEEP_ALIVE = 'SELECT 1 FROM quorum.range($1::bytea) WHERE quorum.lease_keepalive(lease) IS NOT NULL';
-const REGISTER = 'SELECT quorum.put($1::bytea, $2::bytea, lease => quorum.lease_grant($3::interval))';
-const WITHDRAW = 'SELECT quorum.delete($1::bytea)';
-
-export interface RegisterOptions {
+export interface RegisterOptions extends CallOptions {
     /** The instance is listed while this returns true. */
     healthy?: () => boolean | PromiseLike<boolean>;
     /** For how long an instance that has died stays listed; 15 seconds by default */
@@ -26,48 +24,53 @@ export function servicePrefix(service: string): string {
 }
 
 export async function register(
-    caller: Caller, service: string, address: string, { healthy = () => true, ttlMs = TTL }: RegisterOptions,
+    loop: Loop, service: string, address: string, { healthy = () => true, ttlMs = TTL, signal: cancel }: RegisterOptions,
 ): Promise<Registration> {
-    const key = Buffer.from(servicePrefix(service) + caller.uniqueName());
-    const step = stepOf(duration('ttlMs', ttlMs));
+    const { caller } = loop;
+    const name = servicePrefix(service) + caller.uniqueName();
+    const ttl = duration('ttlMs', ttlMs);
     const closing = follow(caller.closing.signal);
     const { signal } = closing;
+    let key: LeasedKey | undefined;
+    let withdrawn: Promise<unknown> | undefined;
 
-    async function report(): Promise<void> {
-        const check = Promise.resolve().then(healthy).catch((cause: unknown) => {
-            caller.warn(new Error('health check failed', { cause }));
-            return false;
-        });
-        if (!await unless(signal, check))
-            await caller.call(signal, WITHDRAW, [key]);
-        else if ((await caller.call(signal, KEEP_ALIVE, [key])).length === 0)
-            await caller.call(signal, REGISTER, [key, Buffer.from(address), interval(ttlMs)]);
+    function withdraw(): void {
+        withdrawn = key?.close() ?? withdrawn;
+        key = undefined;
     }
 
-    async function keep(): Promise<void> {
-        while (!signal.aborted) {
-            try {
-                await sleep(step, signal);
-                await caller.retry(signal, Infinity, report);
-            } catch (error) {
-                if (!signal.aborted)
-                    caller.warn(error as Error);
-            }
+    async function report(): Promise<void> {
+        const good = await unless(signal, Promise.resolve().then(healthy).catch((cause: unknown) => {
+            caller.warn(new Error('health check failed', { cause }));
+            return false;
+        }));
+        signal.throwIfAborted();
+        if (good)
+            (key ??= new LeasedKey(loop, name, ttl, 'on demand')).put(address);
+        else
+            withdraw();
+    }
+
+    async function keep(): Promise<never> {
+        for (;;) {
+            await sleep(stepOf(ttl), signal);
+            await report();
         }
     }
 
+    onAbort(signal, withdraw);
     try {
-        await caller.retry(signal, performance.now() + caller.patience, report);
+        await unless(cancel, report());
+        await key?.written(cancel);
     } catch (error) {
         closing.abort();
         throw error;
     }
-    void keep();
+    keep().catch((error: Error) => signal.aborted || caller.warn(error));
     return {
         async close() {
             closing.abort();
-            await caller.insist(WITHDRAW, [key], ttlMs).catch((cause: unknown) =>
-                caller.warn(new Error(`${address} stays listed until it expires`, { cause })));
+            await withdrawn;
         },
     };
 }
