@@ -17,7 +17,7 @@ use warnings;
 use parent 'PgQuorum::Queries';
 use File::Basename 'dirname';
 use File::Spec;
-use IO::Socket::IP;
+use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Sizes;
@@ -205,7 +205,7 @@ sub has_debris
 sub can_listen
 {
 	my ($self, $host, $port) = @_;
-	return !!IO::Socket::IP->new(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1, GetAddrInfoFlags => 0);
+	return !!PgQuorum::Address::open_socket(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1);
 }
 
 # Save the description of a member that is going to be made.  From then on its data
@@ -294,7 +294,7 @@ sub configure
 	my ($self, %own) = @_;
 	my $folder = $self->config_folder;
 	my %all = (
-		$self->basic_settings, %own,
+		$self->basic_settings, PgQuorum::Sizes::for_clients(), %own,
 		port             => $self->{port},
 		listen_addresses => '*',
 		ssl_ca_file      => $self->file('tls/ca.crt'),

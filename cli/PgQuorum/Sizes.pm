@@ -16,6 +16,9 @@ use PgQuorum::Common;
 
 use constant MB => 1024 * 1024;
 
+# Applications do not get these (src/member/network/reserve.c).
+use constant OPERATOR_CONNECTIONS => 20;
+
 sub settings
 {
 	my ($member) = @_;
@@ -26,6 +29,17 @@ sub settings
 		wal_compression => has_lz4($member) ? 'lz4' : 'off');
 }
 
+# For a member whose clients speak SQL.  Each connection is a process.
+sub for_clients
+{
+	my $connections = max(100, min(int(memory() / (32 * MB)), 1000, map { int($_ / 2) } limits(qw(pids.max pids/pids.max))));
+	return (
+		max_connections         => $connections + OPERATOR_CONNECTIONS,
+		'pg_quorum.max_watches' => max(1024, 10 * $connections),
+		# PostgreSQL multiplies these by the connections, and fills that memory at its start
+		$connections >= 500 ? (max_locks_per_transaction => 16, max_pred_locks_per_transaction => 16) : ());
+}
+
 # Bytes as a setting, within limits in megabytes
 sub share
 {
@@ -33,11 +47,17 @@ sub share
 	return max($least, min(int($bytes / MB), $most)) . 'MB';
 }
 
+# What these files of a container's control group allow
+sub limits
+{
+	my (@files) = @_;
+	return map { read_file($_) =~ /^(\d+)$/ } grep { -r } map { "/sys/fs/cgroup/$_" } @files;
+}
+
 # The memory of the machine, or the limit of a container
 sub memory
 {
-	my @files = grep { -r } qw(/sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes);
-	my @limits = map { read_file($_) =~ /^(\d+)$/ } @files;
+	my @limits = limits(qw(memory.max memory/memory.limit_in_bytes));
 	push @limits, map { $_ * 1024 } read_file('/proc/meminfo') =~ /^MemTotal:\s+(\d+)/m if -r '/proc/meminfo';
 	return min(@limits) // 0;
 }

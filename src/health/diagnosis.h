@@ -136,6 +136,7 @@ extern void examine_members(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);
 extern void examine_names(Diagnosis *d);
+extern void examine_connections(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
 
 /* The command for a member whose certificate is not valid */

@@ -151,6 +151,7 @@ examine_setup(Diagnosis *d)
 	examine_certificates(d);
 	examine_extension(d);
 	examine_names(d);
+	examine_connections(d);
 	if (d->meta != NULL && d->leader != NULL)
 		examine_history(d);
 }

@@ -1,13 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * reserve.c
- *	  Keeps connections of this server free for the other members.
+ *	  Keeps connections of this server free for members and the operator.
  *
  * Members connect as ordinary clients.  If an application could take all
  * connections of a server, it would cut the member off from its cluster.  If
  * it did so on each server, there would be no leader until it lets go.  So a
  * client is refused if it would take a connection that another member still
  * needs.
+ *
+ * The command logs in to other machines too, and not as a superuser.  So the
+ * members that it has made keep further connections: for it, for a member that
+ * joins, and for administrators.
  *
  * This adds to PostgreSQL's own reserve.  Roles that may use that one, such as
  * superusers, are not refused.  So an administrator can always connect, but an
@@ -26,6 +30,7 @@
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
 #include "replication/walsender.h"
+#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "utils/acl.h"
 
@@ -34,7 +39,29 @@
 #include "member/network/reserve.h"
 #include "member/state/initial.h"
 #include "member/shmem/shared.h"
+#include "settings/tool.h"
 #include "util/compat.h"
+
+/*
+ * Clients that are refused hold some of the operator's connections during their
+ * login.  cli/PgQuorum/Sizes.pm has this number too.
+ */
+#define OPERATOR_CONNECTIONS	20
+
+/* Members that a release has made have so many, and none to spare */
+#define DEFAULT_CONNECTIONS		100
+
+/* The number of other members; -1 until the raft worker has started */
+static int
+count_peers(void)
+{
+	int			npeers;
+
+	SpinLockAcquire(&member_shared->mutex);
+	npeers = member_shared->status.member_id != 0 ? member_shared->npeers : -1;
+	SpinLockRelease(&member_shared->mutex);
+	return npeers;
+}
 
 /*
  * How many connections do the other members still need here?
@@ -45,16 +72,71 @@
 static int
 connections_missing(void)
 {
-	bool		started;
-	int			npeers;
+	int			npeers = count_peers();
+	int			present = (int) gauge_get(&member_shared->peer_sessions);
 
-	SpinLockAcquire(&member_shared->mutex);
-	started = member_shared->status.member_id != 0;
-	npeers = member_shared->npeers;
-	SpinLockRelease(&member_shared->mutex);
-	if (!started)
+	if (npeers < 0)
 		npeers = list_length(initial_conninfos()) - 1;
-	return npeers * LINK_COUNT - (int) gauge_get(&member_shared->peer_sessions);
+	return Max(npeers * LINK_COUNT - present, 0);
+}
+
+/* Those that are kept for superusers and other members, in use or not */
+static int
+connections_kept(void)
+{
+	int			npeers = count_peers();
+
+	return pgq_reserved_connections() + Max(npeers, 0) * LINK_COUNT;
+}
+
+static int
+connections_of_operator(void)
+{
+	if (tool_find() != TOOL_COMMAND || MaxConnections < DEFAULT_CONNECTIONS)
+		return 0;
+	return Min(MaxConnections - DEFAULT_CONNECTIONS, OPERATOR_CONNECTIONS);
+}
+
+int
+reserve_clients(void)
+{
+	int			clients = (int) gauge_get(&member_shared->sessions) -
+		(int) gauge_get(&member_shared->peer_sessions);
+
+	return Max(clients, 0);
+}
+
+int
+reserve_room(void)
+{
+	int			room = MaxConnections - connections_kept() -
+		connections_of_operator();
+
+	return Max(room, 0);
+}
+
+int
+reserve_connections_for(int room)
+{
+	return room + connections_kept() + OPERATOR_CONNECTIONS;
+}
+
+/* Are so many connections free, besides those that PostgreSQL reserves? */
+static bool
+are_free(int connections)
+{
+	connections += pgq_reserved_connections();
+	return connections == 0 || pgq_have_free_procs(connections);
+}
+
+static bool
+is_operator(Oid role)
+{
+	Oid			admin = get_role_oid("quorum_admin", true);
+
+	return peer_role_is_granted(role) ||
+		role == get_role_oid("quorum_join", true) ||
+		(OidIsValid(admin) && has_privs_of_role(role, admin));
 }
 
 /*
@@ -66,35 +148,55 @@ may_use_reserve(Oid role)
 	return superuser_arg(role) || pgq_may_use_reserved_connections(role);
 }
 
-void
-reserve_check_login(const Port *port)
+static void
+check_room(const Port *port)
 {
-	int			missing;
+	int			missing = connections_missing();
+	int			spare = connections_of_operator();
 	Oid			role;
 
-	if (am_walsender)
-		return;
-	missing = connections_missing();
-	if (missing <= 0 ||
-		pgq_have_free_procs(pgq_reserved_connections() + missing))
+	if (missing + spare == 0 || are_free(missing + spare))
 		return;
 	role = get_role_oid(port->user_name, true);
 	/* PostgreSQL refuses a role that does not exist */
-	if (OidIsValid(role) && !may_use_reserve(role) &&
-		!peer_role_is_member(role, port->application_name))
+	if (!OidIsValid(role) || may_use_reserve(role) ||
+		peer_role_is_member(role, port->application_name))
+		return;
+	if (spare > 0 && !is_operator(role))
+		ereport(FATAL,
+				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+				 errmsg("remaining connection slots are reserved for administrators of the cluster")));
+	if (missing > 0 && !are_free(missing))
 		ereport(FATAL,
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				 errmsg("remaining connection slots are reserved for other members of the cluster")));
+}
+
+static void
+forget_session(int code, Datum arg)
+{
+	gauge_add(&member_shared->sessions, -1);
+}
+
+void
+reserve_check_login(const Port *port)
+{
+	if (am_walsender)
+		return;
+	check_room(port);
+	on_shmem_exit(forget_session, 0);
+	gauge_add(&member_shared->sessions, 1);
 }
 
 void
 reserve_check_on_behalf(Oid role)
 {
 	int			missing = connections_missing();
-	int			kept = pgq_reserved_connections() + Max(missing, 0);
 
-	if (kept == 0 || pgq_have_free_procs(kept) ||
-		(OidIsValid(role) && may_use_reserve(role)))
+	if (are_free(missing + connections_of_operator()))
+		return;
+	if (OidIsValid(role) &&
+		(may_use_reserve(role) || (is_operator(role) && are_free(missing))))
 		return;
 	ereport(ERROR,
 			(errcode(ERRCODE_TOO_MANY_CONNECTIONS),

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reserve.h
- *	  Keeps connections of this server free for the other members.
+ *	  Keeps connections of this server free for members and the operator.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,7 +15,16 @@
 
 #include "libpq/libpq-be.h"
 
-/* FATAL for a client that would take a connection which a member needs */
+/* The sessions of this server, without those of other members */
+extern int	reserve_clients(void);
+
+/* How many sessions applications can have in all */
+extern int	reserve_room(void);
+
+/* A value of max_connections that leaves them at least this room */
+extern int	reserve_connections_for(int room);
+
+/* Count the session.  FATAL if it would take a connection that is kept free. */
 extern void reserve_check_login(const Port *port);
 
 /*

@@ -22,6 +22,7 @@
 #include "member/lineage/relative.h"
 #include "member/lineage/search.h"
 #include "member/links/link.h"
+#include "member/network/reserve.h"
 #include "member/reports/naming.h"
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
@@ -83,6 +84,8 @@ describe_self(MemberReport *report)
 	report->size = gauge_get(&member_shared->space_in_use);
 	report->disk_free = gauge_get(&member_shared->disk_free);
 	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
+	report->clients = reserve_clients();
+	report->room = reserve_room();
 	report->damage = describe_damage();
 	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
 	{
@@ -154,6 +157,8 @@ encode(Peer *peer)
 	message->size = report->size;
 	message->disk_free = report->disk_free;
 	message->stalled = report->stalled;
+	message->clients = report->clients;
+	message->room = report->room;
 	message->damage = encode_damage(&report->damage);
 	message->unreached = report->unreached;
 	message->n_unreached = report->nunreached;
@@ -198,6 +203,8 @@ decode(const Quorum__Report *message, MemberReport *report)
 	report->size = message->size;
 	report->disk_free = message->disk_free;
 	report->stalled = message->stalled;
+	report->clients = message->clients;
+	report->room = message->room;
 	report->damage = decode_damage(message->damage);
 	report->nunreached = (int) Min(message->n_unreached, MEMBER_MAX_PEERS);
 	for (int i = 0; i < report->nunreached; i++)

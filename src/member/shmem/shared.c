@@ -48,6 +48,7 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->went_back, 0);
 	SpinLockInit(&member_shared->sleep_mutex);
 	gauge_init(&member_shared->shutting_down, 0);
+	gauge_init(&member_shared->sessions, 0);
 	gauge_init(&member_shared->peer_sessions, 0);
 	gauge_init(&member_shared->peers_dismissed, 0);
 	gauge_init(&member_shared->flush_wanted, 0);

@@ -103,6 +103,8 @@ typedef struct MemberShared
 	 */
 	uint32		worker_failures;
 
+	Gauge		sessions;		/* all that have logged in (reserve.c) */
+
 	/* the end of the server (shutdown.c, leave.c) */
 	Gauge		shutting_down;
 	Gauge		peer_sessions;	/* number of sessions of other members */

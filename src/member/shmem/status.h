@@ -163,6 +163,8 @@ typedef struct MemberReport
 	int			nunreached;
 	uint64		unreached[MEMBER_MAX_PEERS];	/* do not answer it */
 	bool		stalled;		/* one of its workers makes no progress */
+	uint32		clients;		/* sessions, without those of members */
+	uint32		room;			/* for so many of them; 0: not known */
 	DamageReport damage;
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */

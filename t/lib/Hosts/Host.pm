@@ -218,6 +218,16 @@ sub thaw
 	return;
 }
 
+# Until its next boot, the host claims to have this memory, and these files of a control group.  Nothing is limited.
+sub set_size
+{
+	my ($self, $gigabytes, %limit) = @_;
+	$self->write_file('/run/meminfo', 'MemTotal: ' . $gigabytes * 2**20 . " kB\n");
+	$self->must('mount -n --bind /run/meminfo /proc/meminfo && mount -n -t tmpfs limits /sys/fs/cgroup');
+	$self->write_file("/sys/fs/cgroup/$_", "$limit{$_}\n") for keys %limit;
+	return;
+}
+
 # The time of day is so many seconds ahead, for all programs that ask the C library.
 sub set_clock
 {
