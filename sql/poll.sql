@@ -38,6 +38,7 @@ BEGIN
 		result := send(format('{"seen": %s, "bulk": %s, "items": [{%s}]}', quorum.revision(), bulk::text,
 			array_to_string(items, '}, {'))) -> 'items';
 		EXIT WHEN jsonb_array_length(result) = cardinality(items);
+		PERFORM pg_sleep(0.1);
 	END LOOP;
 	RETURN result;
 END $$;
@@ -53,7 +54,7 @@ SELECT ask('"lock": <l>, "holder": <b>', '"lock": <l>, "holder": <a>, "token": 2
 SELECT quorum.revision();
 -- One poll releases and admits; a release can be repeated, unlike a loss
 SELECT ask('"lock": <l>, "holder": <b>, "token": 3', '"lock": <l>, "holder": <a>, "token": 2, "leave": true');
-SELECT quorum.lease_revoke(holder) > 0 FROM quorum.locks;
+SELECT quorum.lease_revoke(holder) FROM quorum.locks;
 SELECT ask('"lock": <l>, "holder": <a>, "token": 2, "leave": true', '"lock": <l>, "holder": <b>, "token": 3',
     '"lock": <l>, "holder": <b>, "token": 3, "leave": true');
 
@@ -104,11 +105,12 @@ FROM unnest('{f, t}'::boolean[]) AS bulk,
 -- Each item fails alone
 SELECT ask('"id": 1', '"lock": <>, "holder": <a>', '"lock": <l>', '"lock": <l>, "holder": <a>, "capacity": 0',
     '"lock": <l>, "holder": <a>, "capacity": 1001', '"lock": <l>, "holder": <a>, "ttl_ms": 0',
-    '"lock": <l>, "holder": <a>, "ttl_ms": 9223372036854775807', '"lock": <c>, "holder": <a>', '"key": <>',
+    '"lock": <l>, "holder": <a>, "ttl_ms": 9223372036854775807', '"key": <>',
     format('"key": <%s>', repeat('k', 5000)), format('"leader": <%s>', repeat('k', 5000)), '"watch": {}',
     '"watch": {"key": <a>, "prefix": true, "range_end": <b>}', '"watch": {"key": <a>, "since": -1}',
     '"watch": {"key": <a>, "since": 99}', '"watch": {"key": <a>}, "position": "x"',
     '"watch": {"key": <d>, "prefix": true, "latest": true}, "position": "0.6:YQ=="', '"leader": <none>');
+SELECT ask('"lock": <c>, "holder": <a>');
 SELECT count(*) FROM quorum.locks;
 SELECT quorum.poll(NULL);
 SELECT quorum.poll('[]');

@@ -91,6 +91,14 @@ SELECT quorum.lease_revoke(quorum.lease_grant(3600));
 SELECT quorum.acquire('job', 'me', '1h') AS t \gset
 SELECT quorum.assert_token('job', :t) = :t, quorum.renew('job', :t) > '0', quorum.release('short', quorum.acquire('short', 'me', '1h'));
 SELECT quorum.once('mail'), quorum.confirm('topic', 'me', 1, '1h');
+DO $$ DECLARE a jsonb; BEGIN
+	WHILE a -> 3 IS NULL LOOP
+		a := quorum.poll('{"items": [{"lock": "cA==", "holder": "cA==", "ttl_ms": 3600000}, {"key": "cQ==", "ttl_ms": 3600000},
+			{"leader": "cA=="}, {"watch": {"key": "cQ==", "latest": true}}]}')::jsonb -> 'items';
+	END LOOP;
+	RAISE NOTICE '% % %', a #> '{0, admitted}', a #> '{2, holder}', a #> '{3, events, 0, kv, key}';
+END $$;
+SELECT quorum.poll('{"once": {"key": "cg==", "holder": "cg=="}}');
 SELECT * FROM quorum.wait_confirmed('topic', 2, '0s');
 SELECT quorum.session_lease('1h') <> 0;
 SELECT quorum.lock('l1') > 0, quorum.try_lock('l2') > 0, quorum.semaphore_acquire('s1', 2) > 0, quorum.campaign('e1', 'me') > 0;

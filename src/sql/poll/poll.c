@@ -306,12 +306,10 @@ serve(Poll *poll)
 						kept_name(request->once->holder, "holder"));
 	}
 	else
-	{
 		serve_items(poll, &response);
-		if (request->members && poll->direct && response.revision != 0 &&
-			may_execute("get_members"))
-			list_members(&response, &status);
-	}
+	if (request->members && poll->direct && may_execute("get_members") &&
+		(response.revision != 0 || request->call_case == CALL_ONCE))
+		list_members(&response, &status);
 	session_after_call();
 	return json_datum(&response.base);
 }

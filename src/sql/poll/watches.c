@@ -138,8 +138,7 @@ resume(EventPage *page, uint32 id)
 	int64		quiet = done;
 
 	/* a cluster gets its number just after it was founded */
-	if ((page->cluster != 0 && poll->awaited.cluster != 0 &&
-		 page->cluster != poll->awaited.cluster) ||
+	if ((page->cluster != 0 && page->cluster != poll->awaited.cluster) ||
 		done + (page->next.sub > 0) > poll->source.revision)
 		return "the cluster was replaced by one with another history";
 	quiet = member_skip_unchanged(quiet,
