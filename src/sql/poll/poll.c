@@ -21,7 +21,6 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
-#include "storage/proc.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -251,7 +250,7 @@ may_stay(void)
 {
 	static bool stays = false;
 
-	stays = stays || pgq_have_free_procs(MaxConnections / 8);
+	stays = stays || reserve_clients() <= reserve_room() * 7 / 8;
 	return stays;
 }
 
