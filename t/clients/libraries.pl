@@ -1,4 +1,4 @@
-# The client libraries on hosts, all through the same faults.  Each library runs twice: on the host
+# What random_libraries.pl leaves out: fences, errors, ages and deadlines.  Each library runs twice: on the host
 # "direct" with a list of members, and on the host "pooled" with a pool of its own and PgBouncer.
 # Each shares its locks with another library on the other host.
 #
@@ -14,50 +14,35 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use ClientPrograms;
+use Fleet::Oracles;
+use Fleet::Worker qw(drivers latest now order said);
 use Hosts;
 use List::Util qw(all any uniq);
 use Test::More;
-use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 use constant { SHORT => 4, LONG => 3600, LIMIT => 240 };
 
 # The seconds for which the libraries wait for a reply
 use constant REPLY => 5;
 
-my $built   = "$program_folder/libraries";
-my %command = (
-	psycopg => [ "$built/python/package/bin/python", "$built/python/worker.py" ],
-	asyncpg => [ "$built/python/package/bin/python", "$built/python/worker_aio.py" ],
-	node    => [ 'node', "$built/node/package/worker.js" ],
-	go      => ["$built/go/package/worker"]);
-my %reason  = map { $_ => scalar missing('libraries/' . s/.*pg$/python/r) } keys %command;
-my @drivers = grep { !$reason{$_} && ($ENV{PGQ_DRIVERS} || $_) =~ /\b$_\b/ } sort keys %command;
-plan(skip_all => $reason{node}) unless @drivers;
-SKIP: { skip("$_: $reason{$_}", 1) for grep { $reason{$_} } sort keys %command }
-($command{node}[0]) = grep { -x } map { "$_/node" } split(/:/, $ENV{PATH});
+my $obstacle = Hosts::obstacle();
+my @drivers  = drivers(sub { $obstacle // missing("libraries/$_[0]") });
+my (@workers, @jobs);
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
 my ($direct, $pooled, $pooler_host) = map { $bed->add($_) } qw(direct pooled pooler);
 
 sub url   { my ($host, $port) = @_; return 'postgresql://tester:tester@' . $host->address . ':' . ($port // $host->port) . '/postgres' }
-sub await { my ($what, $test) = @_; return $bed->wait_until($what, $test, LIMIT) }
-sub now   { return clock_gettime(CLOCK_MONOTONIC) }
+sub await { my ($what, $test) = @_; return $bed->wait_until($what, sub { $_->read_on for @workers; $test->() }, LIMIT) }
 
-# A statement that may be repeated, on the member that never fails
+# A statement that may be repeated
 sub sql
 {
 	my ($statement) = @_;
 	my $result;
 	await($statement, sub { defined($result = $n3->try_sql($statement)) }) or BAIL_OUT('the cluster does not answer');
 	return $result;
-}
-
-sub start_pooler
-{
-	my $job = $pooler_host->start([ 'pgbouncer', '/srv/pgbouncer.ini' ], user => 'postgres', merge => 1);
-	$job->hear(qr/process up/, LIMIT) or BAIL_OUT('no pooler');
-	return $job;
 }
 
 $pooler_host->write_file('/srv/pgbouncer.ini', <<"INI");
@@ -72,7 +57,8 @@ server_tls_sslmode = require
 pool_mode = transaction
 default_pool_size = 30
 INI
-my $pooler = start_pooler();
+my $pooler = $pooler_host->start([ 'pgbouncer', '/srv/pgbouncer.ini' ], user => 'postgres', merge => 1);
+$pooler->hear(qr/process up/, LIMIT) or BAIL_OUT('no pooler');
 
 # The workers do not repeat a fenced transaction, so it must outlast every election.
 $n3->append_conf("pg_quorum.request_timeout = '120s'");
@@ -84,48 +70,20 @@ $n3->sql('SELECT pg_reload_conf(); CREATE TABLE fenced (job text)');
 
 sub worker
 {
-	my ($host, $driver, @arguments) = @_;
+	my ($host, $driver, $way, @urls) = @_;
 	# The members demand TLS, which node-postgres does not try by itself.
 	my %env = $driver eq 'node' && $host == $direct ? (PGSSLMODE => 'no-verify') : ();
-	return { name => $host->name . "-$driver", driver => $driver, process => $host->start([ @{ $command{$driver} }, @arguments ], env => \%env) };
+	return Fleet::Worker->new(host => $host, driver => $driver, way => $way, urls => \@urls, env => \%env);
 }
 
 my @direct = map { worker($direct, $_, 'members', map { url($_) } $n1, $n2, $n3) } @drivers;
 my @pooled = map { worker($pooled, $_, 'pool', url($pooler_host, 6432)) } @drivers[ 1 .. $#drivers, 0 ];
-my @workers = (@direct, @pooled);
+@workers = (@direct, @pooled);
 $_->{process}->hear(qr/^ready$/m, LIMIT) or BAIL_OUT($_->{process}->errors) for @workers;
-my @jobs;
 
-# A lock whose command is "quiet" does nothing but wait for its signal.
-sub start
-{
-	my ($worker, $command, @arguments) = @_;
-	my $job = { worker => $worker, id => $command . @jobs, name => "$worker->{name}: ", began => now() };
-	$job->{lock} = $arguments[0] if $command =~ /^(?:lock|quiet|lead)$/;
-	$worker->{process}->send_line(join(' ', $command =~ s/quiet/lock/r, $job->{id}, @arguments));
-	push @jobs, $job;
-	return $job;
-}
+sub start { my ($worker, @words) = @_; push @jobs, $worker->start(@words); return $jobs[-1] }
 
-sub order { my ($command, @some) = @_; $_->{worker}{process}->send_line("$command $_->{id}") for @some; return }
-
-# The rest of each line with which a job has reported such an event
-sub said
-{
-	my ($job, $event) = @_;
-	my $worker = $job->{worker};
-	my $new    = substr($worker->{process}->output, $worker->{read} // 0);
-	while ($new =~ /^((\w*+) ?(\w*+) ?(.*)\n)/mg)
-	{
-		$worker->{read} += length($1);
-		push @{ $worker->{said}{$2}{$3} }, $4;
-	}
-	return @{ $worker->{said}{ $job->{id} }{$event} // [] };
-}
-
-sub latest { my ($job, $event) = @_; return (said($job, $event))[-1] }
-
-# The same for the first such line, when there is one
+# The rest of the first line with which a job reports such an event
 sub hear
 {
 	my ($job, $event) = @_;
@@ -237,38 +195,18 @@ sql('TRUNCATE fenced');
 	ends('lost', 'and that stops the work', @$holders);
 }
 
-{
-	my @places = map { start($_, 'lock', 'semaphore', 2, LONG) } @workers;
-	delete $_->{lock} for @places;
-	await('all places', sub { sql("SELECT quorum.count('semaphore/', prefix => true)") == @places });
-	while (@places)
-	{
-		my $expected = @places > 1 ? 2 : 1;
-		await('the holders', sub { grep({ said($_, 'held') } @places) >= $expected });
-		my @inside = grep { said($_, 'held') } @places;
-		is(scalar @inside, $expected, "a semaphore admits $expected of " . @places);
-		order('end', $inside[0]);
-		ends('ok', 'leaves it', $inside[0]);
-		@places = grep { $_ != $inside[0] } @places;
-	}
-}
-
-sql("SELECT quorum.acquire('taken', 'test', ttl => '1h')");
-my @cancelled = map { start($_, 'lock', 'taken', 1, LONG) } grep { $_->{driver} ne 'psycopg' } @workers;
-await('their places', sub { sql("SELECT quorum.count('taken/', prefix => true)") == 1 + @cancelled });
-order('cancel', @cancelled);
-ends('cancelled', 'a wait can be cancelled', @cancelled);
-
-my @callers = map { start($_, 'once', 'done') } @workers;
-ends('ok', 'once', @callers);
-is(scalar(grep { said($_, 'first') } @callers), 1, 'is true for one of them');
-
-# Errors.  This function fails with the SQLSTATE that it gets as its key.
+# Errors.  This function fails with the SQLSTATE that it gets as the key of "once".
 $n2->sql('CREATE DATABASE mock');
 $n2->sql(<<'SQL', on => $n2->conninfo . ' dbname=mock');
 CREATE SCHEMA quorum;
-CREATE FUNCTION quorum.once(key bytea, keep interval, caller text) RETURNS boolean LANGUAGE plpgsql AS
-	'BEGIN IF key = ''hang'' THEN PERFORM pg_sleep(3600); END IF; RAISE USING errcode = encode(key, ''escape''); END';
+CREATE FUNCTION quorum.poll(request text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+	key text := encode(decode(request::jsonb #>> '{once,key}', 'base64'), 'escape');
+BEGIN
+	IF key IS NULL THEN RETURN '{}'; END IF;
+	IF key = 'hang' THEN PERFORM pg_sleep(3600); END IF;
+	RAISE USING errcode = key;
+END $$;
 SQL
 my %meaning = ('57P03' => 'failed 57P03', '08007' => 'unknown 08007', 42501 => 'failed 42501', hang => 'unknown -');
 for my $key (sort keys %meaning)
@@ -311,16 +249,6 @@ my @lists     = map { start($_, 'discover', 'web') } @pooled;
 my @instances = map { start($_, 'register', 'web', $_->{driver}, SHORT) } @direct;
 my $all       = join(',', @drivers);
 have($all, 'discovers the instances', @lists);
-order('toggle', @instances);
-have('', 'but not those that are sick', @lists);
-order('toggle', @instances);
-have($all, 'until they recover', @lists);
-my @lasting = map { start($_, 'register', 'mail', $_->{driver}, LONG) } @pooled;
-my $listed  = "SELECT quorum.count('services/mail/', prefix => true)";
-await('registration', sub { sql($listed) == @lasting });
-order('end', @lasting);
-ends('ok', 'withdraws', @lasting);
-is(sql($listed), 0, 'and is gone at once');
 
 # Leaders, which stay candidates during all faults
 my @leaders = map { start($_, 'lead', "leader-$_->{name}", SHORT) } @workers;
@@ -343,23 +271,6 @@ lead_on('after a loss', @leaders);
 cmp_ok(latest($_, 'held'), '>', hear($_, 'signal'), "$_->{name}was told to stop, and has a new token") for @leaders;
 
 # ---------------------------------------------------------------------------
-# PgBouncer restarts
-# ---------------------------------------------------------------------------
-
-{
-	my ($holders, $waiters) = contest('restart', 'lock', LONG, \@pooled);
-	$pooler->stop('KILL');
-	set_flags(21);
-	compact();
-	order('end', @$holders);
-	$pooler = start_pooler();
-	ends('ok', 'releases across a restart of the pooler', @$holders);
-	take_over('then', $holders, $waiters);
-	have('a=21,b=21', 'has the change that it has missed', @configs);
-	lead_on('after the restart', @leaders);
-}
-
-# ---------------------------------------------------------------------------
 # The holder is cut off, and its time of day goes back
 # ---------------------------------------------------------------------------
 
@@ -378,7 +289,7 @@ cmp_ok(latest($_, 'held'), '>', hear($_, 'signal'), "$_->{name}was told to stop,
 	have('', 'instances that are cut off expire', @lists);
 
 	my @stale = @configs[ 0 .. $#drivers ];
-	have('a=21,b=21', 'keeps its flags', @stale);
+	have('a=20,b=20', 'keeps its flags', @stale);
 	my $missed = now() - $changed;
 	cmp_ok(hear(start($_->{worker}, 'age', $_->{id}), 'age'), '>=', $missed, "$_->{name}and knows their age") for @stale;
 	$bed->heal;
@@ -401,36 +312,7 @@ cmp_ok(latest($_, 'held'), '>', hear($_, 'signal'), "$_->{name}was told to stop,
 	$pooled->thaw;
 	ends('lost', 'its fenced write fails', @writes);
 	ends('lost', 'and its work stops', @$holders);
-}
-
-# ---------------------------------------------------------------------------
-# A member dies: the leader, and the first of the list
-# ---------------------------------------------------------------------------
-
-{
-	$_->{process}->finish for @direct;
-	is($_->{process}->status, 0, "$_->{name}: ends after close") for @direct;
-	push @workers, @direct = map { worker($direct, $_, 'members', map { url($_) } $n1, $n2, $n3) } @drivers;
-	my @fresh = map { start($_, 'config', 'flags/') } @direct;
-	hear($_, 'has') for @fresh;
-	push @configs, @fresh;
-	await('n1 as the leader', sub { $bed->leader->try_sql("SELECT quorum.move_leader('n1')"); $bed->leader == $n1 });
-
-	my ($holders, $waiters) = contest('member', 'lock', LONG, \@direct);
-	my ($others, $behind) = contest('behind', 'lock', LONG, \@pooled);
-	my @usual = map { start($_, 'lead', "usual-$_->{name}", 15) } @direct;
-	hear($_, 'work') for @usual;
-	$n1->power_cut;
-	set_flags(23);
-	ends('ok', 'the holder still writes', map { start($_->{worker}, 'fence', $_->{id}, 'now') } @$holders);
-	order('end', @$holders, @$others);
-	ends('ok', 'and releases', @$holders, @$others);
-	take_over('after a failover', $holders, $waiters);
-	take_over('although it has waited on the dead member', $others, $behind);
-	have('a=23,b=23', 'follows the flags after a failover', @configs[ @drivers .. $#configs ]);
-	lead_on('after a failover', @usual);
-	note("$_->{name}terms with a TTL of 15 s: " . said($_, 'held')) for @usual;
-	is(sql('SELECT count(*) FROM fenced'), scalar @drivers, 'no former holder has written a row');
+	is(sql('SELECT count(*) FROM fenced'), 0, 'no former holder has written a row');
 }
 
 # ---------------------------------------------------------------------------
@@ -448,23 +330,8 @@ $_->{process}->finish for @direct;
 # All that has happened
 # ---------------------------------------------------------------------------
 
-my %steps;
-for my $job (grep { $_->{lock} } @jobs)
-{
-	push @{ $steps{ $job->{lock} } }, map { [split] } said($job, 'work');
-}
-my @overlaps = grep {
-	my @tokens = map { $_->[0] } sort { $a->[1] <=> $b->[1] } @{ $steps{$_} };
-	any { $tokens[$_] < $tokens[ $_ - 1 ] } 1 .. $#tokens;
-} sort keys %steps;
-is("@overlaps", '', 'no holder has worked after the next one began');
-
-for my $config (@configs)
-{
-	my @states = map { [/^(\d+) a=(\d+),b=(\d+)/] } said($config, 'has');
-	ok((all { $_->[1] == $_->[2] } @states), "$config->{name}never saw half of a transaction");
-	ok((all { $states[$_][0] > $states[ $_ - 1 ][0] && $states[$_][1] >= $states[ $_ - 1 ][1] } 1 .. $#states), "$config->{name}and never went back");
-}
+$_->read_on for @workers;
+is(join("\n", map { Fleet::Oracles::overlaps($_, 1, @jobs) } uniq(map { $_->{lock} // () } @jobs)), '', 'no holder has worked after the next one began');
 note("$_->{name}:\n" . join("\n", uniq(split(/\n/, $_->{process}->errors)))) for @workers;
 
 done_testing();

@@ -55,6 +55,12 @@ SKIP:
 	run_program('Python', [ "$built/python/package/bin/python", "$built/python/cases.py" ]);
 }
 
+SKIP:
+{
+	skip("node: $reason{node}", 1) if $reason{node};
+	run_program('Node', [ 'node', "$built/node/package/cases.js" ]);
+}
+
 local $ENV{PGUSER} = $cluster->superuser;
 $cluster->stop;
 done_testing();

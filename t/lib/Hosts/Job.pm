@@ -59,6 +59,17 @@ sub new
 sub output { my ($self) = @_; return read_file($self->{out}) }
 sub errors { my ($self) = @_; return read_file($self->{err}) }
 
+# Its output without the first bytes
+sub output_from
+{
+	my ($self, $offset) = @_;
+	open(my $file, '<', $self->{out}) or croak "could not open a file: $!";
+	seek($file, $offset, 0);
+	read($file, my $text, (-s $file) - $offset);
+	close($file);
+	return $text;
+}
+
 sub send_line
 {
 	my ($self, $text) = @_;
