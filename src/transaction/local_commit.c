@@ -68,3 +68,13 @@ local_commit_await(void)
 	PG_END_TRY();
 	LockTimeout = lock_timeout;
 }
+
+bool
+local_commit_in_progress(void)
+{
+	LOCKTAG		tag = commit_tag();
+	int			count;
+
+	pfree(GetLockConflicts(&tag, ShareLock, &count));
+	return count > 0;
+}

@@ -23,4 +23,7 @@ extern void local_commit_begin(void);
  */
 extern void local_commit_await(void);
 
+/* Would that have to wait? */
+extern bool local_commit_in_progress(void);
+
 #endif							/* PGQ_LOCAL_COMMIT_H */

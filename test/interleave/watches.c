@@ -5,8 +5,9 @@
  *
  * Each revision has one event, and changes one of three groups of keys.  A
  * waiter must skip no change of its group, and a stream must get each event once
- * and in order.  The raft worker often waits until all have caught up, so that no
- * later revision makes up for a lost wake-up.
+ * and in order.  So must a subscription, until it is closed.  The raft worker
+ * often waits until all have caught up, so that no later revision makes up for a
+ * lost wake-up.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -25,7 +26,8 @@
 #include "sql/notify/mailbox.h"
 #include "sql/notify/registry.h"
 
-#define STREAMS					2
+#define STREAMS					1
+#define MAILBOXES				2
 #define SESSIONS				4
 #define NOTIFIER				SESSIONS
 #define REVISIONS				20
@@ -40,7 +42,7 @@ static bool has_moved;
 static KeyGroups
 groups_of(int session)
 {
-	return session < STREAMS ? ALL_KEY_GROUPS : (KeyGroups) 1 << session % 3;
+	return session < MAILBOXES ? ALL_KEY_GROUPS : (KeyGroups) 1 << session % 3;
 }
 
 static void
@@ -98,10 +100,51 @@ stream_main(void)
 	}
 }
 
+/* Its subscription is the last revision that it has */
+static void
+subscriber_main(void)
+{
+	bool		is_open = false;
+
+	while (goes_on())
+	{
+		char		payloads[REVISIONS];
+		Size		len;
+
+		if (!is_open)
+			mailbox_subscribe(&reached[me], sizeof(int64), NULL);
+		check(mailbox_taken_until() <= reached[me]);
+		ResetLatch(MyLatch);
+		if (one_in(10))
+			mailbox_close();
+		is_open = mailbox_take(payloads, &len, NULL);
+		for (Size i = 0; i < len; i++)
+		{
+			check(payloads[i] == reached[me] + 1);
+			reach(reached[me] + 1);
+		}
+		if (is_open && len == 0)
+			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT, 1000, 0);
+	}
+}
+
+/* Returns whether the mailbox is open */
+static bool
+take_order(MailboxRef *ref, MailboxOrder *order)
+{
+	if (!mailbox_renew(ref, order))
+		return false;
+	if (order->subscription != NULL)
+		order->cursor.next.revision = *(int64 *) order->subscription + 1;
+	return true;
+}
+
 /* Returns whether the mailbox is still open */
 static bool
-deliver(const MailboxRef *ref, WatchCursor *cursor, int64 published)
+deliver(const MailboxRef *ref, MailboxOrder *order, int64 published)
 {
+	WatchCursor *cursor = &order->cursor;
+
 	while (cursor->next.revision <= published)
 	{
 		char		payload = (char) cursor->next.revision;
@@ -113,7 +156,9 @@ deliver(const MailboxRef *ref, WatchCursor *cursor, int64 published)
 		if (one_in(20))
 			event.len = MAILBOX_BYTES;
 		cursor->next.revision++;
-		if (!mailbox_put(ref, &(HubEvents) {.items = &items, .n = 1}, cursor))
+		if (order->subscription != NULL ?
+			!mailbox_append(ref, event.data, event.len) :
+			!mailbox_put(ref, &(HubEvents) {.items = &items, .n = 1}, cursor))
 			return false;
 	}
 	return true;
@@ -123,26 +168,34 @@ deliver(const MailboxRef *ref, WatchCursor *cursor, int64 published)
 static void
 notifier_loop(void)
 {
-	MailboxRef	refs[STREAMS] = {{.procno = 0}, {.procno = 1}};
-	WatchCursor cursors[STREAMS];
-	bool		is_open[STREAMS] = {0};
+	MailboxRef	refs[MAILBOXES] = {{.procno = 0}, {.procno = 1}};
+	MailboxOrder orders[MAILBOXES] = {0};
+	bool		is_open[MAILBOXES] = {0};
 	uint64		known = 0;
 
 	for (;;)
 	{
 		uint64		generation = mailbox_generation();
 		int64		published = member_published_revision();
-		Oid			role;
 
-		for (int i = 0; i < STREAMS; i++)
+		for (int i = 0; i < MAILBOXES; i++)
 		{
 			if (generation != known && mailbox_has_changed(&refs[i]))
-				is_open[i] = mailbox_renew(&refs[i], &cursors[i], &role);
+				is_open[i] = take_order(&refs[i], &orders[i]);
 			if (is_open[i])
-				is_open[i] = deliver(&refs[i], &cursors[i], published);
+				is_open[i] = deliver(&refs[i], &orders[i], published);
 		}
 		known = generation;
 		mailbox_note_progress(published);
+		mailbox_note_complete(generation, published);
+		if (one_in(20))
+		{
+			/* a new notifier */
+			for (int i = 0; i < MAILBOXES; i++)
+				refs[i].serial = 0;
+			known = 0;
+			continue;
+		}
 		member_listen(LISTENER_NOTIFIER);
 		if (member_published_revision() == published)
 			(void) WaitLatch(MyLatch, WL_LATCH_SET, 0, 0);
@@ -179,10 +232,11 @@ registry_wake_notifier(void)
 void
 scenario_begin(void)
 {
-	MaxBackends = STREAMS;
+	MaxBackends = MAILBOXES;
 	mailbox_shmem_init();
 	for (int i = 0; i < SESSIONS; i++)
-		start_client(i < STREAMS ? stream_main : waiter_main);
+		start_client(i < STREAMS ? stream_main :
+					 i < MAILBOXES ? subscriber_main : waiter_main);
 	start_worker(notifier_loop);
 	start_client(publisher_main);
 }

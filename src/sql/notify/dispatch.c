@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * dispatch.c
- *	  The notifier's work for streams: it fills their mailboxes.
+ *	  The notifier's work for streams and idle sessions: it fills mailboxes.
  *
  * The open mailboxes are the watches of a hub.  It is not the hub of the
  * watches by NOTIFY, because its turns need no pace and cannot be rolled back.
@@ -26,10 +26,11 @@
 
 #include "util/clock.h"
 #include "member/member.h"
+#include "sql/notify/news.h"
 #include "sql/notify/dispatch.h"
 #include "sql/notify/mailbox.h"
-#include "sql/notify/payload.h"
 #include "sql/notify/session.h"
+#include "sql/notify/wake/subscriber.h"
 #include "storage/storage.h"
 
 #include "storage/open.h"
@@ -45,7 +46,8 @@ typedef struct Recipient
 {
 	MailboxRef	mailbox;
 	Oid			role;
-	HubWatch   *watch;			/* NULL if the mailbox is closed */
+	HubWatch   *watch;			/* of a stream, or NULL */
+	Subscriber *subscriber;		/* of an idle session, or NULL */
 } Recipient;
 
 typedef struct Dispatcher
@@ -64,25 +66,15 @@ typedef struct Dispatcher
 
 static Dispatcher dispatcher;
 
-/* HubConfig.encode.  What fits in no mailbox is left to the backend. */
-static void
-encode_event(HubEvent *to, const Mvccpb__Event *event, bool prev_kv)
-{
-	to->len = event->kv->value.len;
-	if (prev_kv && event->prev_kv != NULL)
-		to->len += event->prev_kv->value.len;
-	if (to->len > MAILBOX_BYTES)
-		return;
-	to->data = payload_event(event, prev_kv, 0);
-	to->len = strlen(to->data) + 1;
-}
-
 static void
 forget_watch(Recipient *recipient)
 {
 	if (recipient->watch != NULL)
 		hub_unwatch(recipient->watch);
+	if (recipient->subscriber != NULL)
+		subscriber_end(recipient->subscriber);
 	recipient->watch = NULL;
+	recipient->subscriber = NULL;
 }
 
 /* HubListener.events; without events, it only notes the position */
@@ -92,6 +84,8 @@ tell_events(HubWatch *watch, const HubEvents *events, void *arg)
 	Recipient  *recipient = arg;
 	WatchCursor cursor = hub_cursor(watch);
 
+	for (int i = 0; events != NULL && i < events->n; i++)
+		news_make_payload(events->items[i]);
 	if (!mailbox_put(&recipient->mailbox, events, &cursor))
 		forget_watch(recipient);
 }
@@ -127,17 +121,25 @@ read_mailboxes(Relation tree)
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		Recipient  *recipient = &dispatcher.recipients[i];
-		WatchCursor cursor;
+		MailboxOrder order;
 
 		if (!mailbox_has_changed(&recipient->mailbox))
 			continue;
 		forget_watch(recipient);
-		if (!mailbox_renew(&recipient->mailbox, &cursor, &recipient->role))
+		if (!mailbox_renew(&recipient->mailbox, &order))
 			continue;
 
 		/* the cursor must not be newer than the source */
 		permit_look(&dispatcher.source, tree);
-		recipient->watch = hub_watch(dispatcher.hub, &cursor, &listener,
+		if (order.subscription != NULL)
+		{
+			recipient->subscriber =
+				subscriber_begin(dispatcher.hub, &dispatcher.source,
+								 recipient->mailbox, order.subscription);
+			continue;
+		}
+		recipient->role = order.role;
+		recipient->watch = hub_watch(dispatcher.hub, &order.cursor, &listener,
 									 recipient);
 	}
 }
@@ -158,7 +160,7 @@ note_positions(void)
 	}
 }
 
-/* The store is locked or gone.  The backends wait for it, or say so. */
+/* No events can be read.  The backends wait for the store, or say why. */
 static void
 give_up_all(void)
 {
@@ -166,10 +168,10 @@ give_up_all(void)
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		Recipient  *recipient = &dispatcher.recipients[i];
-		WatchCursor cursor;
+		MailboxOrder order;
 
 		forget_watch(recipient);
-		if (mailbox_renew(&recipient->mailbox, &cursor, &recipient->role))
+		if (mailbox_renew(&recipient->mailbox, &order))
 			mailbox_give_up(&recipient->mailbox);
 	}
 }
@@ -193,7 +195,7 @@ dispatch_start(void)
 
 	dispatcher.config = (HubConfig) {
 		.source = &dispatcher.source,
-		.encode = encode_event,
+		.encode = news_encode,
 		.max_behind = 4,
 		.batch_told = TURN_BYTES,
 		.whole_memory = WHOLE_BYTES,
@@ -219,7 +221,7 @@ dispatch_run(void)
 
 	StartTransactionCommand();
 	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
-	if (tree != NULL && !damage_ends_watches() &&
+	if (tree != NULL && !damage_ends_watches() && !member_is_quarantined() &&
 		member_store_is_formatted(tree))
 	{
 		permit_look(&dispatcher.source, tree);
@@ -227,6 +229,8 @@ dispatch_run(void)
 			read_mailboxes(tree);
 		hub_turn(dispatcher.hub);
 		mailbox_note_progress(dispatcher.published);
+		if (!hub_has_work(dispatcher.hub))
+			mailbox_note_complete(generation, dispatcher.source.revision);
 	}
 	else
 		give_up_all();

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * dispatch.h
- *	  The notifier's work for streams: it fills their mailboxes.
+ *	  The notifier's work for streams and idle sessions: it fills mailboxes.
  *
  * Private to src/sql/notify/.
  *

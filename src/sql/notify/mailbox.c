@@ -1,11 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * mailbox.c
- *	  Mailboxes, in which the notifier leaves the payloads for streams.
+ *	  Mailboxes, in which the notifier leaves the payloads for sessions.
  *
  * A mailbox has a cursor, and the payloads before it that its backend has not
  * taken yet.  Both change together, under its lock.  So either side can close
- * it at any time, and the backend reads on from the cursor without a gap.
+ * it at any time, and the backend reads on from the cursor without a gap.  An
+ * idle session has a subscription in place of the cursor; see wake/.
  *
  * A backend always takes all payloads, and the next ones begin at the front.
  * So a mailbox that keeps up touches one page of memory.
@@ -23,11 +24,13 @@
 #include "storage/lwlock.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
+#include "storage/spin.h"
 #include "utils/wait_event.h"
 
 #include "lockfree/gauge.h"
 #include "lockfree/parking.h"
 #include "member/member.h"
+#include "member/shmem/wakeup.h"
 #include "sql/notify/mailbox.h"
 #include "sql/notify/registry.h"
 
@@ -45,7 +48,10 @@ typedef struct Mailbox
 	bool		news;			/* payloads, or closed */
 	Oid			role;
 	WatchCursor cursor;
-	char	   *bytes;			/* key, end, payloads */
+	char	   *subscription;	/* NULL for a stream */
+	Size		subscription_len;
+	char	   *bytes;			/* key and end, or subscription; payloads */
+	Size		front;			/* where the payloads begin */
 	Size		used;
 } Mailbox;
 
@@ -54,10 +60,16 @@ typedef struct Mailboxes
 {
 	Gauge		generation;
 	Gauge		progress;		/* the revision that the notifier has seen */
+	slock_t		mutex;			/* for the next two */
+	uint64		complete_generation;
+	int64		complete_revision;
 	Mailbox		of[FLEXIBLE_ARRAY_MEMBER];	/* by process number */
 } Mailboxes;
 
 static Mailboxes *mailboxes = NULL;
+
+/* The first generation that has this backend's open mailbox */
+static uint64 my_generation = 0;
 
 Size
 mailbox_shmem_size(void)
@@ -81,6 +93,8 @@ mailbox_shmem_init(void)
 	tranche = pgq_new_lock_tranche("pg_quorum mailbox");
 	gauge_init(&mailboxes->generation, 1);
 	gauge_init(&mailboxes->progress, 0);
+	SpinLockInit(&mailboxes->mutex);
+	mailboxes->complete_generation = 0;
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		Mailbox    *box = &mailboxes->of[i];
@@ -99,13 +113,6 @@ is_open(Mailbox *box)
 	return box->serial % 2 == 1;
 }
 
-/* Where the payloads begin */
-static Size
-front(const Mailbox *box)
-{
-	return (Size) box->cursor.range.key_len + box->cursor.range.end_len;
-}
-
 /* ----------------------------------------------------------------
  *	The backend's side
  * ----------------------------------------------------------------
@@ -117,10 +124,22 @@ my_mailbox(void)
 	return &mailboxes->of[pgq_my_procno()];
 }
 
-static void
-call_notifier(void)
+bool
+mailbox_is_served(void)
 {
-	gauge_add(&mailboxes->generation, 1);
+	return watch_registry->notifier_procno >= 0 &&
+		member_published_revision() > 0;
+}
+
+static void
+open_and_unlock(Mailbox *box, Size front)
+{
+	Assert(!is_open(box));
+	box->used = box->front = front;
+	box->news = false;
+	box->serial++;
+	LWLockRelease(&box->lock);
+	my_generation = gauge_add(&mailboxes->generation, 1);
 	registry_wake_notifier();
 }
 
@@ -130,9 +149,8 @@ mailbox_open(const WatchCursor *cursor)
 	Mailbox    *box = my_mailbox();
 	const WatchRange *range = &cursor->range;
 
-	Assert(!is_open(box));
 	Assert(range->key_len + range->end_len <= 2 * WATCH_MAX_KEY_BYTES);
-	if (watch_registry->notifier_procno < 0 || member_published_revision() <= 0)
+	if (!mailbox_is_served())
 		return false;
 
 	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
@@ -143,14 +161,56 @@ mailbox_open(const WatchCursor *cursor)
 	memcpy(box->bytes, range->key, range->key_len);
 	if (range->end_len > 0)
 		memcpy(box->bytes + range->key_len, range->end, range->end_len);
-	box->used = front(box);
-	box->news = false;
-	box->serial++;
-	LWLockRelease(&box->lock);
-	call_notifier();
+	box->subscription = NULL;
+	open_and_unlock(box, (Size) range->key_len + range->end_len);
 	return true;
 }
 
+void
+mailbox_subscribe(const void *subscription, Size len, char *annex)
+{
+	Mailbox    *box = my_mailbox();
+
+	Assert(annex != NULL || len <= MAILBOX_SUBSCRIPTION_BYTES);
+	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
+	box->subscription = annex != NULL ? annex : box->bytes;
+	box->subscription_len = len;
+	memcpy(box->subscription, subscription, len);
+	open_and_unlock(box, annex != NULL ? 0 : len);
+}
+
+bool
+mailbox_is_open(void)
+{
+	Mailbox    *box = my_mailbox();
+	bool		result;
+
+	LWLockAcquire(&box->lock, LW_SHARED);
+	result = is_open(box);
+	LWLockRelease(&box->lock);
+	return result;
+}
+
+/* In this order, since the notifier fills a mailbox before it notes that */
+int64
+mailbox_taken_until(void)
+{
+	Mailbox    *box = my_mailbox();
+	int64		revision = 0;
+
+	SpinLockAcquire(&mailboxes->mutex);
+	if (mailboxes->complete_generation >= my_generation)
+		revision = mailboxes->complete_revision;
+	SpinLockRelease(&mailboxes->mutex);
+
+	LWLockAcquire(&box->lock, LW_SHARED);
+	if (!is_open(box) || box->news)
+		revision = 0;
+	LWLockRelease(&box->lock);
+	return revision;
+}
+
+/* The notifier looks within a second, or when the mailbox is opened again. */
 void
 mailbox_close(void)
 {
@@ -160,7 +220,7 @@ mailbox_close(void)
 	if (is_open(box))
 		box->serial++;
 	LWLockRelease(&box->lock);
-	call_notifier();
+	gauge_add(&mailboxes->generation, 1);
 }
 
 bool
@@ -170,11 +230,14 @@ mailbox_take(char *payloads, Size *len, WatchCursor *cursor)
 	bool		more;
 
 	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
-	*len = box->used - front(box);
-	memcpy(payloads, box->bytes + front(box), *len);
-	box->used = front(box);
-	cursor->next = box->cursor.next;
-	cursor->history = box->cursor.history;
+	*len = box->used - box->front;
+	memcpy(payloads, box->bytes + box->front, *len);
+	box->used = box->front;
+	if (cursor != NULL)
+	{
+		cursor->next = box->cursor.next;
+		cursor->history = box->cursor.history;
+	}
 	box->news = false;
 	more = is_open(box);
 	LWLockRelease(&box->lock);
@@ -244,28 +307,6 @@ mailbox_has_changed(const MailboxRef *ref)
 	return changed;
 }
 
-bool
-mailbox_renew(MailboxRef *ref, WatchCursor *cursor, Oid *role)
-{
-	Mailbox    *box = &mailboxes->of[ref->procno];
-	bool		opened;
-
-	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
-	ref->serial = box->seen = box->serial;
-	opened = is_open(box);
-	if (opened)
-	{
-		char	   *bytes = memcpy(palloc(front(box)), box->bytes, front(box));
-
-		*cursor = box->cursor;
-		cursor->range.key = bytes;
-		cursor->range.end = bytes + cursor->range.key_len;
-		*role = box->role;
-	}
-	LWLockRelease(&box->lock);
-	return opened;
-}
-
 /* Returns the mailbox with its lock held, or NULL if it has been closed. */
 static Mailbox *
 lock_open_mailbox(const MailboxRef *ref)
@@ -284,11 +325,52 @@ static void
 unlock_and_wake(Mailbox *box)
 {
 	bool		first = !box->news;
+	bool		idle = box->subscription != NULL;
 
 	box->news = true;
 	LWLockRelease(&box->lock);
-	if (first)
+	if (first && idle)
+		wake_procno((int) (box - mailboxes->of));
+	else if (first)
 		unpark(&box->parking, 1);
+}
+
+static void
+copy_order(const Mailbox *box, MailboxOrder *order)
+{
+	char	   *bytes;
+
+	if (box->subscription != NULL)
+	{
+		order->subscription = memcpy(palloc(box->subscription_len),
+									 box->subscription, box->subscription_len);
+		return;
+	}
+	bytes = memcpy(palloc(box->front), box->bytes, box->front);
+	*order = (MailboxOrder) {NULL, box->cursor, box->role};
+	order->cursor.range.key = bytes;
+	order->cursor.range.end = bytes + box->cursor.range.key_len;
+}
+
+bool
+mailbox_renew(MailboxRef *ref, MailboxOrder *order)
+{
+	Mailbox    *box = &mailboxes->of[ref->procno];
+	bool		opened;
+
+	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
+	opened = is_open(box);
+	if (opened && box->subscription != NULL && box->seen == box->serial)
+	{
+		ref->serial = ++box->serial;
+		unlock_and_wake(box);
+		return false;
+	}
+	ref->serial = box->seen = box->serial;
+	if (opened)
+		copy_order(box, order);
+	LWLockRelease(&box->lock);
+	return opened;
 }
 
 bool
@@ -328,6 +410,26 @@ mailbox_put(const MailboxRef *ref, const HubEvents *events,
 	return true;
 }
 
+bool
+mailbox_append(const MailboxRef *ref, const void *bytes, Size len)
+{
+	Mailbox    *box = lock_open_mailbox(ref);
+	bool		fits;
+
+	if (box == NULL)
+		return false;
+	fits = len <= MAILBOX_BYTES - box->used;
+	if (fits)
+	{
+		memcpy(box->bytes + box->used, bytes, len);
+		box->used += len;
+	}
+	else
+		box->serial++;
+	unlock_and_wake(box);
+	return fits;
+}
+
 void
 mailbox_give_up(const MailboxRef *ref)
 {
@@ -343,4 +445,13 @@ void
 mailbox_note_progress(int64 revision)
 {
 	gauge_set(&mailboxes->progress, (uint64) revision);
+}
+
+void
+mailbox_note_complete(uint64 generation, int64 revision)
+{
+	SpinLockAcquire(&mailboxes->mutex);
+	mailboxes->complete_generation = generation;
+	mailboxes->complete_revision = revision;
+	SpinLockRelease(&mailboxes->mutex);
 }

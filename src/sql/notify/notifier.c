@@ -11,7 +11,7 @@
  * registry always says what has been sent.  After a failure the notifier drops
  * its hub and begins again from the slots, as a new notifier would.
  *
- * Between batches, dispatch.c serves the sessions in watch_stream().
+ * Between batches, dispatch.c serves streams and idle sessions.
  *
  * On a proxy the worker is called the relay, and relay.c is its source.
  *

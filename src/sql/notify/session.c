@@ -50,6 +50,7 @@
 #include "sql/notify/outpost.h"
 #include "sql/notify/relay.h"
 #include "sql/notify/session.h"
+#include "sql/notify/wake/wake.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "settings/settings.h"
@@ -602,6 +603,8 @@ notify_unlisten(const char *channel)
 {
 	ListCell   *lc;
 
+	if (channel == NULL || strcmp(channel, WAKE_CHANNEL) == 0)
+		wake_unsubscribe();
 	listeners_remove(channel);
 	foreach(lc, session_watches)
 	{

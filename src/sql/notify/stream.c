@@ -50,6 +50,7 @@
 #include "sql/notify/mailbox.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/session.h"
+#include "sql/notify/wake/wake.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
@@ -249,6 +250,7 @@ SQL_FUNCTION(quorum_watch_stream)
 	stream.prefix_len = spec.prefix_len;
 	MemoryContextSwitchTo(old);
 
+	wake_unsubscribe();			/* a session has one mailbox */
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
 	stream_run(&stream);
 	procedure_resume();

@@ -1,0 +1,157 @@
+/*-------------------------------------------------------------------------
+ *
+ * idle.c
+ *	  Lets a backend work while it waits for the next statement.
+ *
+ * The last thing that PostgreSQL does before it reads a statement is to flush
+ * ReadyForQuery.  In a session with work, that flush returns only when there is
+ * something to read.  Meanwhile it serves the interrupts that PostgreSQL would,
+ * in ProcessClientReadInterrupt().  Other sessions never come here.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/notify/wake/idle.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <openssl/ssl.h>
+#include <poll.h>
+
+#include "commands/async.h"
+#include "libpq/libpq.h"
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "storage/sinval.h"
+#include "tcop/tcopprot.h"
+#include "utils/wait_event.h"
+
+#include "sql/notify/wake/idle.h"
+
+static const PQcommMethods *socket_methods = NULL;
+static PQcommMethods idle_methods;
+static IdleWork idle_work = NULL;
+
+/* The last message was ReadyForQuery, outside of a transaction block */
+static bool becomes_idle = false;
+
+/* Is there input that the socket no longer shows? */
+static bool
+has_buffered_input(void)
+{
+#ifdef USE_OPENSSL
+	if (MyProcPort->ssl_in_use && SSL_has_pending(MyProcPort->ssl))
+		return true;
+#endif
+#if PG_VERSION_NUM >= 170000
+	return pq_buffer_remaining_data() > 0;
+#else
+	return pq_buffer_has_data();
+#endif
+}
+
+/* Returns false if PostgreSQL must go on: to read, or to end the session. */
+static bool
+wait_for_work(void)
+{
+	WaitEvent	events[FeBeWaitSetNEvents];
+	uint32		occurred = 0;
+	struct pollfd input = {.fd = MyProcPort->sock,.events = POLLIN};
+	int			n;
+
+	/* a latch that is set hides the socket, and endless work must not */
+	if (MyLatch->is_set)
+		return poll(&input, 1, 0) <= 0;
+
+	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_READABLE |
+					(pq_is_send_pending() ? WL_SOCKET_WRITEABLE : 0), NULL);
+	n = WaitEventSetWait(FeBeWaitSet, -1, events, lengthof(events),
+						 WAIT_EVENT_CLIENT_READ);
+	for (int i = 0; i < n; i++)
+		occurred |= events[i].events;
+	return (occurred & (WL_SOCKET_READABLE | WL_POSTMASTER_DEATH)) == 0;
+}
+
+/* Returns false if the connection is lost. */
+static bool
+work_once(void)
+{
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
+	if (catchupInterruptPending)
+		ProcessCatchupInterrupt();
+	if (notifyInterruptPending)
+		ProcessNotifyInterrupt(true);
+	if (pq_flush_if_writable() != 0)
+		return false;
+	if (idle_work != NULL && !pq_is_send_pending())
+		idle_work();
+	return pq_flush_if_writable() == 0;
+}
+
+/* The client expects no error now, and there is no statement to cancel. */
+static void
+work_until_input(void)
+{
+	bool		exit_on_error = ExitOnAnyError;
+
+	ExitOnAnyError = true;
+	HOLD_CANCEL_INTERRUPTS();
+	while (work_once() && (idle_work != NULL || pq_is_send_pending()))
+	{
+		if (!wait_for_work())
+			break;
+	}
+	RESUME_CANCEL_INTERRUPTS();
+	ExitOnAnyError = exit_on_error;
+}
+
+/* PQcommMethods.putmessage */
+static int
+note_message(char type, const char *body, size_t len)
+{
+	becomes_idle = type == 'Z' && body[0] == 'I';
+	return socket_methods->putmessage(type, body, len);
+}
+
+/* PQcommMethods.flush */
+static int
+flush_and_work(void)
+{
+	bool		idle = becomes_idle;
+	int			result;
+
+	becomes_idle = false;
+	result = socket_methods->flush();
+	if (result == 0 && idle && idle_work != NULL && !has_buffered_input())
+		work_until_input();
+	return result;
+}
+
+bool
+idle_is_possible(void)
+{
+	if (MyBackendType != B_BACKEND || whereToSendOutput != DestRemote)
+		return false;
+#ifdef ENABLE_GSS
+	/* it has a buffer for input into which nobody can look */
+	if (be_gssapi_get_enc(MyProcPort))
+		return false;
+#endif
+	return true;
+}
+
+void
+idle_set_work(IdleWork work)
+{
+	idle_work = work;
+	if (socket_methods != NULL)
+		return;
+	socket_methods = PqCommMethods;
+	idle_methods = *socket_methods;
+	idle_methods.putmessage = note_message;
+	idle_methods.flush = flush_and_work;
+	PqCommMethods = &idle_methods;
+}
