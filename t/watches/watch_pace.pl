@@ -49,7 +49,7 @@ $watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch(
 my $slow = $cluster->session(1);
 my $events = 0;
 for my $case (
-	[ 'that stays in a transaction', 'LISTEN anything; BEGIN', '' ],
+	[ 'that stays in a transaction', "SELECT quorum.watch('k/1'); BEGIN", '' ],
 	[ 'with one transaction after the other', 'COMMIT', "SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 2000) \\gexec" ])
 {
 	my ($what, $first, $then) = @$case;
@@ -76,14 +76,15 @@ my @sessions = map {
 	$cluster->send_to($session, "$_;\nBEGIN;\nSELECT 'begun';");
 	$cluster->hear($session, qr/begun/);
 	$session;
-} 'LISTEN a; LISTEN b; UNLISTEN a', "SELECT quorum.watch('x')", 'LISTEN a; LISTEN a; UNLISTEN a',
+} 'LISTEN a; LISTEN b; UNLISTEN a', "SELECT quorum.watch('k/1')", 'LISTEN a; LISTEN a; UNLISTEN a',
   "SELECT quorum.unwatch(channel) FROM quorum.watch('x')", "LISTEN a;\nDISCARD ALL";
 put_pages(EVENTS);
 $watchers->settles_at(EVENTS, $_) for 0 .. SESSIONS - 1;
 my $offset = -s $node->logfile;
 put_pages(1);
 $watchers->settles_at(EVENTS + 1);
-like(slurp_file($node->logfile, $offset), qr/notifier goes on without 2 of 6 listeners/, 'only those in a transaction are behind');
+my $woken = $node->pg_version->major >= 19 ? 1 : 2;
+like(slurp_file($node->logfile, $offset), qr/notifier goes on without $woken of 6 listeners/, 'only those woken in a transaction are behind');
 $watchers->finish;
 $cluster->close_session($_) for @sessions;
 

@@ -33,12 +33,17 @@
 
 #include "util/compat.h"
 
+typedef struct Listener
+{
+	Gauge		has_read;		/* the last batch; 0: it does not listen */
+	Gauge		woken_by;		/* the last one that was meant for it */
+} Listener;
+
 typedef struct Listeners
 {
 	Gauge		batch;			/* the number of the last one, from 1 */
-
-	/* by process number: the last batch that it has read; 0: no listener */
-	Gauge		has_read[FLEXIBLE_ARRAY_MEMBER];
+	Gauge		all_woken_by;
+	Listener	of[FLEXIBLE_ARRAY_MEMBER];	/* by process number */
 } Listeners;
 
 static Listeners *listeners = NULL;
@@ -49,8 +54,8 @@ static List *channels = NIL;
 Size
 listeners_shmem_size(void)
 {
-	return add_size(offsetof(Listeners, has_read),
-					mul_size(MaxBackends, sizeof(Gauge)));
+	return add_size(offsetof(Listeners, of),
+					mul_size(MaxBackends, sizeof(Listener)));
 }
 
 /* Called with AddinShmemInitLock held */
@@ -64,15 +69,19 @@ listeners_shmem_init(void)
 	if (found)
 		return;
 	gauge_init(&listeners->batch, 1);
+	gauge_init(&listeners->all_woken_by, 0);
 	for (int i = 0; i < MaxBackends; i++)
-		gauge_init(&listeners->has_read[i], 0);
+	{
+		gauge_init(&listeners->of[i].has_read, 0);
+		gauge_init(&listeners->of[i].woken_by, 0);
+	}
 }
 
 static void
 publish_session(void)
 {
-	gauge_set(&listeners->has_read[pgq_my_procno()],
-						channels != NIL ? gauge_get(&listeners->batch) : 0);
+	gauge_set(&listeners->of[pgq_my_procno()].has_read,
+			  channels != NIL ? gauge_get(&listeners->batch) : 0);
 }
 
 /* XactCallback */
@@ -129,6 +138,14 @@ listeners_remove(const char *channel)
 }
 
 void
+listeners_note_recipient(int procno)
+{
+	gauge_set(NOTIFY_WAKES_ALL || procno < 0 ? &listeners->all_woken_by :
+			  &listeners->of[procno].woken_by,
+			  gauge_get(&listeners->batch) + 1);
+}
+
+void
 listeners_note_batch(void)
 {
 	gauge_add(&listeners->batch, 1);
@@ -137,15 +154,16 @@ listeners_note_batch(void)
 ListenerCount
 listeners_count(void)
 {
-	uint64		batch = gauge_get(&listeners->batch);
+	uint64		all_woken_by = gauge_get(&listeners->all_woken_by);
 	ListenerCount count = {0};
 
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		uint64		has_read = gauge_get(&listeners->has_read[i]);
+		uint64		has_read = gauge_get(&listeners->of[i].has_read);
+		uint64		woken_by = gauge_get(&listeners->of[i].woken_by);
 
 		count.all += has_read != 0;
-		count.behind += has_read != 0 && has_read != batch;
+		count.behind += has_read != 0 && has_read < Max(woken_by, all_woken_by);
 	}
 	return count;
 }

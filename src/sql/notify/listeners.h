@@ -15,10 +15,13 @@
 #ifndef PGQ_NOTIFY_LISTENERS_H
 #define PGQ_NOTIFY_LISTENERS_H
 
+/* Does a notification wake the listeners of other channels too? */
+#define NOTIFY_WAKES_ALL		(PG_VERSION_NUM < 190000)
+
 typedef struct ListenerCount
 {
 	long		all;
-	long		behind;			/* have not read the last batch */
+	long		behind;			/* have not read a batch that woke them */
 } ListenerCount;
 
 extern Size listeners_shmem_size(void);
@@ -26,6 +29,9 @@ extern void listeners_shmem_init(void);
 
 /* This session no longer listens to a channel; NULL: to any */
 extern void listeners_remove(const char *channel);
+
+/* For the notifier: its next batch is also for this process; -1: for any */
+extern void listeners_note_recipient(int procno);
 
 /* For the notifier, just before it commits a batch of notifications */
 extern void listeners_note_batch(void);

@@ -92,6 +92,7 @@ typedef struct LocalWatch
 	bool		relayed;
 	bool		bare;			/* it receives only revisions */
 	int			prefix_len;
+	int			procno;
 	Oid			role;
 	WatchCursor cursor;			/* where it began; owns the bytes */
 	char		channel[NAMEDATALEN];
@@ -340,6 +341,7 @@ copy_watch(LocalWatch *watch, const SharedWatch *shared)
 	watch->relayed = shared->relayed;
 	watch->bare = shared->payload == WATCH_PAYLOAD_REVISION;
 	watch->prefix_len = shared->prefix_len;
+	watch->procno = shared->procno;
 	watch->role = shared->role;
 	strlcpy(watch->channel, shared->channel, NAMEDATALEN);
 	cursor->range = (WatchRange) {bytes, shared->key_len,
@@ -526,6 +528,8 @@ queue_batch(void)
 
 		Async_Notify(notification->watch->channel, notification->payload);
 		notifier.queued += pace_queue_bytes(strlen(notification->payload));
+		if (notifier.outpost == 0)
+			listeners_note_recipient(notification->watch->procno);
 	}
 	if (notifier.outbox != NIL && notifier.outpost == 0)
 		listeners_note_batch();

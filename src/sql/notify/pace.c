@@ -7,9 +7,11 @@
  * at intervals of at least pg_quorum.notify_interval.  With few listeners,
  * nothing else matters.
  *
- * With many listeners, reading the notifications takes most of the time.  Every
- * listener is woken for every batch, so the interval grows with the number of
- * watches.  And every listener reads every page of PostgreSQL's notification
+ * With many listeners, reading the notifications takes most of the time.  Up to
+ * PostgreSQL 18, every listener is woken for every batch, so there the interval
+ * grows with the number of watches.
+ *
+ * And a listener that is woken reads every page of PostgreSQL's notification
  * queue, which has only a few page buffers (8 up to PostgreSQL 16).  As long as
  * all unread pages fit into these buffers, a thousand listeners read them in
  * some tens of milliseconds.  Beyond that, they evict each other's pages,
@@ -203,7 +205,7 @@ pace_done(Pace *pace, ClockTime start, Size sent, bool more, int interval_ms,
 	{
 		pace->sent_at = clock_now();
 		pace->sent_pages = (long) ((sent + BLCKSZ - 1) / BLCKSZ);
-		if (!more)
+		if (!more && NOTIFY_WAKES_ALL)
 			interval_ms = Max(interval_ms, rest_ms(watches));
 	}
 	pace->next = clock_plus_ms(start, interval_ms);

@@ -157,6 +157,7 @@ registry_add(const WatchSpec *spec, const char *channel, bool named, Oid store)
 	watch->role = GetUserId();
 	watch->login = named ? InvalidOid : GetSessionUserId();
 	watch->pid = named ? 0 : MyProcPid;
+	watch->procno = named ? -1 : pgq_my_procno();
 	watch->told_revision = spec->told_revision;
 	watch->told_changes = 0;
 	watch->history = spec->history;

@@ -95,6 +95,7 @@ typedef struct SharedWatch
 	Oid			role;			/* role that created it */
 	Oid			login;			/* role of its session; 0 if named */
 	int			pid;			/* process of the session; 0 if named */
+	int			procno;			/* its number; -1 if named */
 	int64		told_revision;	/* it has received the events up to this, */
 	int64		told_changes;	/* and so many changes of the next revision */
 	WatchHistory history;
