@@ -267,6 +267,8 @@ serve_items(Poll *poll, Quorum__PollResponse *response)
 		if (item->answered)
 			response->items[response->n_items++] = &item->answer;
 	}
+	if (poll->direct && !response->hang_up && response->revision != 0)
+		response->subscribed = wake_subscribe(&poll->awaited);
 	response->wait_ms = traffic_wait(poll, response);
 }
 

@@ -141,6 +141,8 @@ resume(EventPage *page, uint32 id)
 	if ((page->cluster != 0 && page->cluster != poll->awaited.cluster) ||
 		done + (page->next.sub > 0) > poll->source.revision)
 		return "the cluster was replaced by one with another history";
+	if (poll->direct && page->next.sub == 0)
+		quiet = wake_quiet_until(id, quiet);
 	quiet = member_skip_unchanged(quiet,
 								  key_groups_of_range((char *) page->key.data,
 													  page->key.len,
