@@ -14,6 +14,7 @@ use Elections 'prevent_elections';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use EtcdConsole;
+use IdleSession 'bytes_of';
 use Psql;
 use QuorumCluster;
 use Test::More;
@@ -61,6 +62,8 @@ sub all_are_told
 	my $since = $cluster->sql($member, 'SELECT quorum.revision()');
 
 	my $watch = Watchers->new($cluster->conninfo($member), 1, "SELECT quorum.watch('key')");
+	my $idle = IdleSession->new($cluster, $member);
+	$idle->poll({ id => 1, watch => { key => bytes_of('key') } });
 	my %streams = (
 		Watch => watch_by_grpc(),
 		Observe => $console->begin($endpoint, 'Election/Observe', { name => $name }),
@@ -83,6 +86,7 @@ sub all_are_told
 	ok($cluster->wait_until($role, sub { $cluster->sql($member, 'SELECT role FROM quorum.status') eq $role }), "the member is $role");
 	$watch->heard_until(sub { $watch->payloads });
 	is_deeply([ $watch->events ], [ { type => 'CANCELED', reason => 'member has left the cluster' } ], "$role: watch() ends");
+	ok($idle->hear->{poll}, "$role: an idle session is told to poll");
 	ok($cluster->hear($sessions{$_}, qr/57P03: .*$role/), "$role: $_() fails") for sort keys %calls;
 	is(end_of($streams{$_}), STOPPED, "$role: $_ by gRPC ends") for sort keys %streams;
 

@@ -1,0 +1,176 @@
+# A session that quorum.poll() has subscribed behaves like any idle one, and hears only what it may.
+#
+# Also in: main
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/watches/wake_session.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use IdleSession 'bytes_of';
+use JSON::XS;
+use MIME::Base64;
+use PostgreSQL::Test::Utils;
+use QuorumCluster;
+use Test::More;
+
+use constant MANY => $ENV{PGQ_SOAK} ? 10_000 : 500;
+
+local $ENV{PGQ_FAULTS} = 1;
+
+my $cluster = QuorumCluster->new('idle', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my ($admin, $session, $witness) = map { IdleSession->new($cluster, 1) } 1 .. 3;
+my $pid = $session->pid;
+
+sub watch_of { my ($key, $id) = @_; return { id => $id // 1, watch => { key => bytes_of($key) } } }
+
+sub subscribe
+{
+	my ($who, @items) = @_;
+	return $cluster->wait_until('a subscription', sub { my $answer = $who->poll(@items); $answer->{subscribed} && $answer });
+}
+
+sub text_of
+{
+	my ($payload) = @_;
+	return $payload unless ref $payload;
+	return $payload->{poll} ? 'poll' : join(' ', map { decode_base64($_->{kv}{value}) } @{ $payload->{items}[0]{events} });
+}
+
+# Return when the notifier has dealt with all changes so far.
+sub dispatched
+{
+	for (1, 2)
+	{
+		subscribe($witness, watch_of('witness'));
+		$admin->sql("SELECT quorum.put('witness', '')");
+		$witness->hear;
+	}
+	return;
+}
+
+sub heard_after_put
+{
+	$admin->sql("SELECT quorum.put('k', 'v')");
+	dispatched();
+	return join(' ', map { text_of($_) } $session->heard);
+}
+
+sub error_of { my ($code) = @_; return eval { $code->(); 1 } ? '' : $@ }
+
+subscribe($session, watch_of('k'));
+is(heard_after_put(), 'v', 'an idle session hears of a change');
+ok($cluster->wait_until('its sleep', sub { $admin->sql("SELECT concat(state, wait_event, backend_xmin) FROM pg_stat_activity WHERE pid = $pid") eq 'idleClientRead' }),
+	'and looks like any other');
+
+$admin->sql("NOTIFY quorum_poll, 'forged'; SELECT pg_cancel_backend($pid)");
+$admin->sql($_) for 'CREATE DATABASE other', 'DROP DATABASE other';    # waits for each backend
+is(heard_after_put(), 'v', 'NOTIFY, a cancellation and a barrier leave it alone');
+
+$session->begin('SELECT 1', 'SELECT 2');
+is($session->result . $session->result, '12', 'statements that arrive together are all executed');
+like(error_of(sub { $session->sql('SELECT 1 / 0') }), qr/SERROR.*division/, 'an error is only an error');
+$session->result;
+
+$session->sql('LISTEN own');
+$admin->sql("NOTIFY own, 'text'");
+is($session->hear, 'own: text', 'its own channels work');
+$session->sql('UNLISTEN own');
+
+$session->sql('BEGIN');
+is(heard_after_put(), '', 'nothing comes in a transaction');
+$session->sql('ROLLBACK');
+is(text_of($session->hear), 'v', 'but after it');
+
+for my $end ('UNLISTEN quorum_poll', 'UNLISTEN *', 'DISCARD ALL', qq{SELECT quorum.poll('{"pid": $pid}')})
+{
+	subscribe($session, watch_of('k'));
+	$session->sql($end);
+	is(heard_after_put(), '', "$end ends the subscription");
+}
+
+my $since = subscribe($session, watch_of('k'))->{revision};
+$session->begin("CALL quorum.watch_stream('k', start_revision => $since + 1)");
+$cluster->wait_until('the stream', sub { $admin->sql("SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") eq 'Extension' });
+$admin->sql("SELECT quorum.put('k', 'streamed')");
+like($session->hear, qr/^quorum: .*streamed/, 'a stream takes the mailbox over');
+$admin->sql("SELECT pg_cancel_backend($pid)");
+like(error_of(sub { $session->result }), qr/57014/, 'and can be canceled');
+$session->result;
+
+my $position = subscribe($session, watch_of('k'))->{items}[0]{position};
+$admin->sql("SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n");
+my $revision = $admin->sql('SELECT quorum.revision()');
+dispatched();
+$admin->sql("SELECT quorum.compact($revision)");
+is($session->poll({ %{ watch_of('k') }, position => $position })->{items}[0]{error}, undef, 'a watch without events outlives a compaction');
+
+# More than a mailbox holds
+my @places = map { { id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 } } 1 .. MANY;
+my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");
+$admin->sql("SELECT count(quorum.put('lock' || n || '/holder', '', lease => $lease)) FROM generate_series(1, ${\ MANY}) n");
+for (my @new = @places; @new;)
+{
+	@{ $places[ $_->{id} - 1 ] }{qw(token peek)} = ($_->{token}, \1) for @{ $session->poll(splice(@new, 0, 100))->{items} };
+}
+subscribe($session, @places);
+for my $id (MANY, 1)
+{
+	$admin->sql("SELECT quorum.delete('lock$id/holder')");
+	is_deeply($session->hear, { items => [ { id => $id, token => $places[ $id - 1 ]{token}, admitted => JSON::XS::true } ] }, "place $id of many is admitted");
+}
+$admin->sql("SELECT quorum.delete('lock2/', prefix => true)");
+is(text_of($session->hear), 'poll', 'but none that goes together with the holder');
+
+my $deaf = IdleSession->new($cluster, 1, small => 1);
+subscribe($_, watch_of('flood')) for $deaf, $session;
+my $bytes = 0;
+for (1 .. 60)
+{
+	$admin->sql("SELECT quorum.put('flood', repeat('v', 10000))");
+	$bytes += length text_of($session->hear);
+}
+is($bytes, 600_000, 'a client that does not read holds up no other');
+$admin->sql($_) for 'CREATE DATABASE other', 'DROP DATABASE other';
+$bytes = 0;
+while ((my $text = text_of($deaf->hear)) ne 'poll') { $bytes += length $text }
+cmp_ok($bytes, '<', 600_000, 'it is told to poll for the rest');
+
+subscribe($deaf, watch_of('flood'));
+$deaf->sql('SET idle_session_timeout = 50');
+like(error_of(sub { $deaf->hear }), qr/57P05/, 'idle_session_timeout applies');
+
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 2 unless $ENV{FAULT_POINTS};
+	my $writer = IdleSession->new($cluster, 1);
+	subscribe($session, watch_of('k'));
+	append_to_file($cluster->node(1)->data_dir . '/fault.keys_committed', 'stop');
+	$writer->begin("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE flag (); SELECT quorum.put('k', 'both'); COMMIT");
+	ok($cluster->wait_until('the wait', sub {
+			$admin->sql("SELECT cardinality(pg_blocking_pids($pid))") && slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T / }),
+		'an event waits for the rows of its transaction');
+	kill('CONT', $writer->pid);
+	is(text_of($session->hear), 'both', 'and comes then');
+}
+
+subscribe($session, watch_of('k'));
+dispatched();
+kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier'));
+is(text_of($session->hear), 'poll', 'a new notifier asks for a poll');
+
+$admin->sql("CREATE ROLE demoted SUPERUSER IN ROLE quorum_reader;
+	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()");
+$session->sql('SET ROLE demoted');
+subscribe($session, watch_of('k'));
+is(heard_after_put(), 'v', 'a role hears what it may read');
+$admin->sql('ALTER ROLE demoted NOSUPERUSER');
+is(heard_after_put(), 'poll', 'and nothing once it may not');
+
+$cluster->stop;
+like(error_of(sub { $witness->hear for 1, 2 }), qr/57P01/, 'a shutdown ends the session');
+done_testing();
