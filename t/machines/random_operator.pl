@@ -12,10 +12,10 @@
 #   ends       each command ends ...
 #   message    ... without an error of Perl
 #
-# PGQ_FAULT_SEED is the seed of the first round, and the next one has the next number.  A seed repeats
+# PGQ_FAULT_SEED has the seeds of the first rounds, with commas, and further ones count on.  A seed repeats
 # the draws, but not who wins an election, or how far an interrupted command gets.
 #
-#   PGQ_FAULT_SECONDS      begin new rounds for so long, also after a failure; without it there is one
+#   PGQ_FAULT_SECONDS      begin new rounds for so long, also after a failure
 #   PGQ_OPERATOR_JOBS      rounds at a time; they wait most of the time
 #   PGQ_OPERATOR_RELEASE   test this release of test/releases, such as 751f9a5
 #
@@ -84,13 +84,14 @@ sub end_round
 }
 
 # The default round interrupts no command, so it goes the same way on a slow machine.
-my $seed  = $ENV{PGQ_FAULT_SEED} // 18;
+my @seeds = split(/,/, $ENV{PGQ_FAULT_SEED} // 18);
 my $until = time() + ($ENV{PGQ_FAULT_SECONDS} // 0);
-do
+while (defined(my $seed = shift(@seeds)))
 {
-	begin_round($seed++);
+	begin_round($seed);
 	end_round() if keys %running >= ($ENV{PGQ_OPERATOR_JOBS} // 1);
-} while (time() < $until);
+	push(@seeds, $seed + 1) if !@seeds && time() < $until;
+}
 end_round() while %running;
 
 done_testing();
