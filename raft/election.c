@@ -345,7 +345,11 @@ void
 raft_tick_election(struct raft *r)
 {
 	r->election_elapsed++;
-	if (raft_promotable(r) && r->election_elapsed >= r->election_timeout)
+	if (r->election_elapsed < r->election_timeout)
+		return;
+	if (!raft_promotable(r))
+		raft_set_leader(r, 0);	/* no campaign makes it forget a dead one */
+	else
 	{
 		r->election_elapsed = 0;
 		(void) raft_hup(r, r->cfg.pre_vote ? RAFT_CAMPAIGN_PRE :

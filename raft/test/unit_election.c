@@ -695,6 +695,25 @@ mixed_terms_do_not_deadlock(void)
 /* ---------- who may not campaign ---------- */
 
 static void
+learner_forgets_a_silent_leader(void)
+{
+	struct raft_config cfg;
+	struct raft_conf conf = conf_of(2);
+	struct host *h;
+
+	host_config(&cfg, 3);
+	conf.learners[conf.n_learners++] = 3;
+	h = host_new_conf(&cfg, &conf);
+	(void) host_heartbeat(h, 2, 2, 0);
+	host_tick(h, (int) cfg.election_tick - 1);
+	CHECK_EQ(host_status(h).leader, 2);
+	host_tick(h, (int) cfg.election_tick + 1);
+	CHECK_EQ(host_status(h).leader, 0);
+	(void) host_heartbeat(h, 2, 2, 0);
+	CHECK_EQ(host_status(h).leader, 2);
+}
+
+static void
 learner_does_not_campaign_but_votes(void)
 {
 	struct raft_config cfg;
@@ -958,6 +977,8 @@ const struct unit_test unit_election[] = {
 	{"election/leadership_returns_under_pre_vote",
 		leadership_returns_under_pre_vote},
 	{"election/mixed_terms_do_not_deadlock", mixed_terms_do_not_deadlock},
+	{"election/learner_forgets_a_silent_leader",
+		learner_forgets_a_silent_leader},
 	{"election/learner_does_not_campaign_but_votes",
 		learner_does_not_campaign_but_votes},
 	{"election/stranger_does_not_campaign", stranger_does_not_campaign},
