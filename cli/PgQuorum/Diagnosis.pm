@@ -12,7 +12,6 @@ package PgQuorum::Diagnosis;
 
 use strict;
 use warnings;
-use IO::Socket::IP;
 use JSON::PP;
 use List::Util qw(all any first max sum);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
@@ -22,6 +21,7 @@ use PgQuorum::Commands;
 use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Library;
+use PgQuorum::Lineage ();
 
 # How many seconds these findings may last before they are reported.  A script may ask right after
 # a start, during an election or a short pause of a worker, and must not fail for that.
@@ -120,7 +120,7 @@ sub of_server
 sub own_address
 {
 	my (@hosts) = @_;
-	my $socket = first { defined } map { IO::Socket::IP->new(PeerHost => $_, PeerPort => 9, Proto => 'udp', GetAddrInfoFlags => 0) }
+	my $socket = first { defined } map { PgQuorum::Address::open_socket(PeerHost => $_, PeerPort => 9, Proto => 'udp') }
 	  grep { PgQuorum::Address::is_ip($_) && !PgQuorum::Address::is_loopback($_) } @hosts;
 	return $socket && $socket->sockhost;
 }
@@ -168,6 +168,18 @@ sub check_certificate
 		'pg_quorum renew' . (PgQuorum::Certificates::expires_soon($member, 'ca.crt') ? ' --authority --keep-clients' : ''), $member->{name});
 }
 
+# The server cannot tell a former member with another authority from a stranger at its address.
+sub check_other_authority
+{
+	my ($member, $diagnosis) = @_;
+	my ($host, $port) = PgQuorum::Address::of_record(($diagnosis->{lineage} // {})->{other_authority} // return);
+	@{ $diagnosis->{findings} } = grep { $_->{id} ne 'other-authority' } @{ $diagnosis->{findings} };
+	return () if !PgQuorum::Lineage::had_same_authority($member, $host, $port);
+	return finding('other-authority', 'warning', 'A former member runs at ' . PgQuorum::Address::with_port($host, $port)
+		  . ', and cannot be asked, because the certificate authority was changed. Run "pg_quorum doctor" there. If it has a leader, two clusters can grant the same lock.'
+		  . ' Give up one side: run "pg_quorum destroy" and "pg_quorum join" on its machines.');
+}
+
 # The server sees that only if the members have the same address.
 sub check_one_machine
 {
@@ -202,7 +214,8 @@ sub with_machine
 	if ($member->is_made && !$member->is_launched)
 	{
 		my @address = check_address($member, $diagnosis);
-		push(@found, @address, check_certificate($member, $diagnosis), $diagnosis->{role} ? check_client_urls($member) : ());
+		push(@found, @address, check_certificate($member, $diagnosis), check_other_authority($member, $diagnosis),
+			$diagnosis->{role} ? check_client_urls($member) : ());
 
 		# the others are not lost: this member is
 		@{ $diagnosis->{findings} } = grep { $_->{id} !~ /\A(?:lost-majority|unreachable)\z/ } @{ $diagnosis->{findings} }

@@ -11,8 +11,10 @@ use strict;
 use warnings;
 use Exporter 'import';
 use List::Util qw(any first);
+use MIME::Base64 'encode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Pem;
 use PgQuorum::Remote;
 
 our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes former_members is_foreign take_along LOST_ACCESS);
@@ -76,6 +78,14 @@ sub is_foreign
 	return 0 if $peer->{server} || !$peer->{host};
 	my ($ips) = PgQuorum::Address::look_up($peer->{host});
 	return any { @{ (PgQuorum::Remote::certificates_at($_, $peer->{port}))[0] } } @$ips;
+}
+
+# Do the authorities of the member and of a server go back to the same one?  That is no proof.
+sub had_same_authority
+{
+	my ($member, $host, $port) = @_;
+	my %is_ours = map { (issuer_id($_) => 1) } certificates_of(read_file($member->file('tls/member.crt'), $member->{user}));
+	return $host && (PgQuorum::Remote->find($host, $port, sub { $is_ours{ issuer_id(encode_base64($_[0])) } }))[0];
 }
 
 # Let peers join the cluster of another.  Those with a "problem" are passed over, and "is_learner"

@@ -26,7 +26,7 @@ use Exporter 'import';
 use List::Util qw(any pairs uniq);
 use MIME::Base64 'decode_base64';
 
-our @EXPORT = qw(certificates_of as_pem key_id is_of_cluster refers_to notes_of noted with_notes);
+our @EXPORT = qw(certificates_of as_pem key_id issuer_id is_of_cluster refers_to notes_of noted with_notes);
 
 use constant AUTHORITY => 'pg_quorum cluster';
 
@@ -48,6 +48,13 @@ sub key_id
 	my ($certificate) = @_;
 	my $bytes = decode_base64($certificate);
 	return $bytes =~ /\x06\x03\x55\x1d\x0e\x04\x16\x04\x14(.{20})/s ? $1 : $bytes;
+}
+
+# The same of the authority that has signed it
+sub issuer_id
+{
+	my ($certificate) = @_;
+	return decode_base64($certificate) =~ /\x06\x03\x55\x1d\x23\x04.\x30.\x80\x14(.{20})/s ? $1 : key_id($certificate);
 }
 
 # Has an authority of this command signed it?

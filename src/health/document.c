@@ -257,6 +257,8 @@ put_lineage(StringInfo out, const Diagnosis *d)
 	for (size_t i = 0; d->lineage != NULL && i < d->lineage->n_ancestors; i++)
 		put_ancestor(out, d->lineage->ancestors[i]);
 	appendStringInfoChar(out, ']');
+	put_text(out, "other_authority",
+			 other->relation == CONTACT_CERTIFICATE ? other->address : NULL);
 	put_raw(out, "relative", other->uid != 0 ? "{" : "null}");
 	if (other->uid == 0)
 		return;

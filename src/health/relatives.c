@@ -52,6 +52,8 @@ relatives_gather(Diagnosis *d, Relation store)
 			own->works = d->takes_part &&
 				relative_works(&d->roll, member->report.never_led);
 			set_address(own, member->record->conninfo);
+			if (found->relation == CONTACT_CERTIFICATE && d->relative.uid == 0)
+				d->relative = *found;
 		}
 		if (member->reachable == ANSWER_YES && found->uid != own->uid &&
 			relative_precedes(found, &d->relative))
@@ -299,6 +301,14 @@ examine_relatives(Diagnosis *d)
 							  introduce(other));
 		offer_old_side(d, finding);
 		mend_by_joining(d, finding);
+	}
+	else if (other->relation == CONTACT_CERTIFICATE)
+	{
+		/* the command looks at the certificates, and drops or raises this */
+		finding = finding_add(d, "other-authority", SEVERITY_ADVICE,
+							  "A server with another certificate authority answers at the address of a former member (%s).  If that member still runs, it may be in a second cluster.",
+							  other->address);
+		finding_mend(d, finding, NULL, "pg_quorum doctor", NULL);
 	}
 	return other->works || d->yields;
 }

@@ -87,4 +87,10 @@ if ($ENV{PGQ_SOAK})
 }
 like(command($n1, $over), qr/\A1: .*cannot tell whether/s, 'an address without an answer is no success');
 
+# n3 returns, and has missed a new authority too.
+$n1->must('pg_quorum renew --authority --yes');
+pg_ctl($n3, 'start');
+causes('other-authority', of($n1));
+like(join(': ', $n1->run('pg_quorum doctor')), qr/\A1: .*warning: A former member runs at/s, 'the doctor knows it by its certificates');
+
 done_testing();

@@ -155,7 +155,7 @@ static void
 forget(Place *place)
 {
 	hang_up(place);
-	place->found.uid = 0;
+	place->found = (Relative) {0};
 	place->counts = place->supersedes = false;
 }
 
@@ -175,15 +175,15 @@ visit(Place *place)
 	bool		is_due = place->out == NULL && clock_now() >= place->next_at;
 	const Peer *peer;
 
-	if (!is_due && place->found.uid == 0)
+	if (!is_due && place->found.relation == CONTACT_UNKNOWN)
 		return true;
 	peer = peer_at(place);
 	place->is_suspect = peer != NULL && peer->failure == CONTACT_OTHER_CLUSTER;
 
 	/* the links tell what is there; or it was a relative's wish, and in vain */
 	if (peer != NULL ? !place->is_suspect :
-		!place->former && place->found.uid == 0 && place->ended_at != 0 &&
-		worker->cause == CAUSE_NONE)
+		!place->former && place->found.relation == CONTACT_UNKNOWN &&
+		place->ended_at != 0 && worker->cause == CAUSE_NONE)
 	{
 		forget(place);
 		place->next_at = clock_plus_ms(clock_now(), RETRY_MS);
@@ -274,6 +274,19 @@ take_answer(Place *place, const Quorum__InquiryAnswer *answer)
 					   (unsigned long long) found->cluster_id)));
 }
 
+/*
+ * After a change of the authority, a relative can prove nothing.  Only the
+ * address tells that it may be one.
+ */
+static void
+note_other_authority(Place *place)
+{
+	Relative   *found = &place->found;
+
+	found->relation = CONTACT_CERTIFICATE;
+	strlcpy(found->address, address_of(place->address), sizeof(found->address));
+}
+
 /* error is NULL if the inquiry was ignored, as older releases do */
 static void
 end_inquiry(Place *place, const PeerError *error)
@@ -293,6 +306,9 @@ end_inquiry(Place *place, const PeerError *error)
 		take_answer(place, answer);
 	else
 		forget(place);
+	if (error != NULL && reach_classify(error) == CONTACT_CERTIFICATE &&
+		peer_at(place) == NULL && !worker->meta.was_copy)
+		note_other_authority(place);
 	place->ended_at = clock_now();
 	place->next_at = clock_plus_ms(place->ended_at,
 								   place->counts ? PAUSE_FOUND_MS : pause);
@@ -449,7 +465,8 @@ search_foremost(void)
 	{
 		const Place *place = lfirst(lc);
 
-		if (place->counts && relative_precedes(&place->found, foremost))
+		if (place->counts ? relative_precedes(&place->found, foremost) :
+			place->found.relation == CONTACT_CERTIFICATE && foremost == &none)
 			foremost = &place->found;
 	}
 	return foremost;

@@ -55,7 +55,11 @@ extern const char *search_answer(const Quorum__Inquiry *inquiry);
 /* Close the connections; the inquiries are repeated later */
 extern void search_hang_up(void);
 
-/* The relative that precedes all others that were found; uid 0: none */
+/*
+ * The relative that precedes all others that were found; uid 0: none.  The
+ * relation is CONTACT_CERTIFICATE then if a server may be one, but cannot be
+ * asked.
+ */
 extern const Relative *search_foremost(void);
 
 /* reach_contact(), with the relation of another cluster */

@@ -148,7 +148,7 @@ our %COMMANDS = (
 		then   => sub { Operator::Access::equip($_[0], $_, $_[1]{argument}) },
 		holds  => sub { Operator::Access::ways_in($_[0], $_, $_[1]{argument}) } },
 	'revoke --member'    => { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_shut_out },
-	'renew --authority'  => { weight => 1, holds => \&admits_nobody },
+	'renew --authority'  => { weight => 1, holds => sub { $_[1]{line} =~ /--keep-clients/ ? $_->runs : admits_nobody(@_) } },
 	revoke => {
 		weight => 4,
 		fits   => sub { $_->serves && @{ $_[0]{roles} } },

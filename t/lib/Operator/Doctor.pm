@@ -10,7 +10,7 @@ package Operator::Doctor;
 use strict;
 use warnings;
 use JSON::XS;
-use List::Util qw(all any);
+use List::Util qw(all any first);
 use Operator::Rules;
 
 # How often the same advice is followed, and all machines are asked in vain
@@ -55,12 +55,22 @@ sub is_to_be_deleted
 	return $machine->{is_told_to_go} || $finding->{text} =~ /needs "pg_quorum destroy"/ || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
 }
 
+# Of two sides with different authorities, a person keeps one that works.
+sub give_up_side
+{
+	my ($world, $asked) = @_;
+	my $kept  = first { $_->serves } $asked, $world->members or return;
+	my $other = first { $_->cluster ne $kept->cluster } $world->members or return;
+	return { on => $other, line => 'pg_quorum destroy' };
+}
+
 # The call that a finding asks for, if any
 sub call_for
 {
 	my ($world, $asked, $finding, $diagnosis) = @_;
 	return if !$asked->has_member;
 	return { on => $asked, line => 'pg_quorum destroy' } if is_to_be_deleted($world, $asked, $finding);
+	return give_up_side($world, $asked) if $finding->{id} eq 'other-authority';
 	my $condition = $CONDITION{ $finding->{id} };
 	my $on = $finding->{run_on} ? $world->machine($finding->{run_on}) : $asked;
 	return if $condition && !$condition->($world, $finding, $diagnosis) || !$on || !$on->has_member;
@@ -103,14 +113,18 @@ sub follow
 	return $count;
 }
 
-# A member cannot believe one whose certificate it does not accept.  It sends the operator there.
-sub is_alarmed { my ($machine) = @_; return $machine->finds('two-clusters') || $machine->finds('refuses') }
+# Each cluster says so.  With different authorities, only a recovered one knows where to look.
+sub are_alarmed
+{
+	my ($world) = @_;
+	return 1 if any { $_->finds('other-authority') } $world->serving;
+	return all { any { $_->finds('two-clusters') } $world->serving($_) } $world->clusters;
+}
 
-# If there are two clusters, each says so.
 sub check_silence
 {
 	my ($world) = @_;
-	return 1 if $world->eventually(sub { $world->clusters < 2 || all { any { is_alarmed($_) } $world->serving($_) } $world->clusters });
+	return 1 if $world->eventually(sub { $world->clusters < 2 || are_alarmed($world) });
 	ask($world, $_) for $world->serving;
 	$world->violation('silence', 'two clusters serve and reach each other, and not both say so');
 	return 0;
