@@ -141,6 +141,15 @@ sub damaged_ahead
 	return grep { finding($_, 'damaged') } @survivors[ 0 .. ($sound // 0) - 1 ];
 }
 
+# Its data counts only if it is the last copy.
+sub refuse_if_not_last
+{
+	my ($option, @others) = @_;
+	my @refusal = ('this member was removed from its cluster', 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.');
+	fail(@refusal) if any { $_->members && $_->says('role') ne 'removed' } @others;
+	return refuse($option, @refusal);
+}
+
 # Ask the members, and decide.  Returns the plan, and the sentences that describe it.
 sub decide
 {
@@ -148,8 +157,8 @@ sub decide
 	$own->ask or fail("this member cannot tell what it has: $own->{problem}", 'Stop it, and run "pg_quorum recover" on another survivor.');
 	my @others    = $own->survey($own->members, former_members($own));
 	my @survivors = $own->says('role') eq 'removed' ? $own : newest_first(of_same_cluster($own, $option, @others));
-	my @removed   = grep { is_removed($_, @survivors) } @survivors;
-	fail('this member was removed from its cluster', 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.') if any { $_ == $own } @removed;
+	my @removed   = grep { $_ != $own && is_removed($_, @survivors) } @survivors;
+	refuse_if_not_last($option, @others) if is_removed($own, @survivors);
 	refuse_if_it_works($own, $option, @survivors);
 
 	# a member without links cannot tell who would refuse it

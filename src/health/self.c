@@ -19,6 +19,17 @@
 #define REJOIN_SQL		"SELECT quorum.rejoin()"
 #define REJOIN_ETCD		"pg_quorum psql -c '" REJOIN_SQL "'"
 
+/* A member that takes no part cannot see whether there is a cluster to join */
+static void
+name_last_resort(const Diagnosis *d, Finding *finding)
+{
+	if (d->tool == TOOL_COMMAND)
+		finding->text = psprintf("%s  %s", finding->text,
+								 d->status.cause == CAUSE_REMOVED ?
+								 "Only if no member is left, run \"pg_quorum recover --force\"." :
+								 "Only if no member can take part again, run \"pg_quorum recover\".");
+}
+
 static void
 examine_quarantine(Diagnosis *d)
 {
@@ -41,6 +52,7 @@ examine_quarantine(Diagnosis *d)
 							  "add it on another member and let it join again");
 		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
 						  REJOIN_ETCD);
+		name_last_resort(d, finding);
 	}
 	else if (d->nmembers == 1)
 	{
@@ -61,6 +73,7 @@ examine_quarantine(Diagnosis *d)
 							  "Let it join again");
 		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
 						  REJOIN_ETCD);
+		name_last_resort(d, finding);
 	}
 }
 
@@ -109,6 +122,7 @@ examine_reason(Diagnosis *d, bool stalls)
 		if (finding->command != NULL)
 			finding->text = psprintf("%s  Give it the address of a member that works.",
 									 finding->text);
+		name_last_resort(d, finding);
 	}
 	else if (status->trouble == TROUBLE_OLDER_MEMBERS)
 	{

@@ -93,4 +93,13 @@ pg_ctl($n3, 'start');
 causes('other-authority', of($n1));
 like(join(': ', $n1->run('pg_quorum doctor')), qr/\A1: .*warning: A former member runs at/s, 'the doctor knows it by its certificates');
 
+# n2 leaves, and then has the last copy.
+$n2->must('pg_quorum destroy --yes');
+$n2->join_cluster($n1, qw(--bin /srv/bin));
+$n2->must('pg_quorum leave');
+pg_ctl($n1, 'stop');
+like(command($n2, 'pg_quorum recover'), qr/\A1: .*was removed.*--force/s, 'a removed member needs force');
+like(command($n2, 'pg_quorum recover --force'), qr/\A0: .*will be lost.*voters are: n2\./s, 'with which it founds a cluster');
+is(result($n2, "SELECT quorum.get('k')"), 'new', 'that has its keys');
+
 done_testing();

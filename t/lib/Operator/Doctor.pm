@@ -64,6 +64,15 @@ sub give_up_side
 	return { on => $other, line => 'pg_quorum destroy' };
 }
 
+# The command of a sentence "Only if no member ...", if that is so
+sub last_resort
+{
+	my ($world, $finding) = @_;
+	my ($condition, $line) = $finding->{text} =~ /Only if no member (.*?), run "(.*?)"/ or return;
+	return if any { $_->cluster && ($condition eq 'is left' ? $_->says('role') ne 'removed' : !$_->runs || $_->takes_part) } $world->members;
+	return $line;
+}
+
 # The call that a finding asks for, if any
 sub call_for
 {
@@ -71,6 +80,7 @@ sub call_for
 	return if !$asked->has_member;
 	return { on => $asked, line => 'pg_quorum destroy' } if is_to_be_deleted($world, $asked, $finding);
 	return give_up_side($world, $asked) if $finding->{id} eq 'other-authority';
+	return { on => $asked, line => $_ } for last_resort($world, $finding);
 	my $condition = $CONDITION{ $finding->{id} };
 	my $on = $finding->{run_on} ? $world->machine($finding->{run_on}) : $asked;
 	return if $condition && !$condition->($world, $finding, $diagnosis) || !$on || !$on->has_member;

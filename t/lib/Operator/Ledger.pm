@@ -33,6 +33,7 @@ sub descend
 	my $old = $self->of($parent);
 	my %owed = map { ($_ => 1) } grep { $held->{$_} || !$old->{warned} } keys %{ $old->{owed} };
 	my @dropped = grep { $owed{ $old->{dropped}{$_} } } keys %{ $old->{dropped} };
+	$old->{passed_on}{$_} = 1 for keys %owed;
 	$self->{clusters}{$id} = { family => $old->{family}, owed => \%owed, dropped => { %{ $old->{dropped} }{@dropped} } };
 	return;
 }
@@ -54,6 +55,9 @@ sub take_missing
 	$self->keep_only($id, $keys);
 	return @missing;
 }
+
+# The same for a cluster that has ended.  Its descendants answer for what they have inherited.
+sub take_lost { my ($self, $id, $keys) = @_; return $self->take_missing($id, { %$keys, %{ $self->of($id)->{passed_on} // {} } }) }
 
 # Whoever has the next write has the drop too.
 sub drop    { my ($self, $id, $role) = @_; $self->of($id)->{dropped}{$role} = 'k/' . ($self->{writes} + 1); return }

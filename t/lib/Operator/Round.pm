@@ -88,7 +88,7 @@ sub check_end
 	for my $cluster (grep { $_ ne $survivor->cluster } $ledger->unwarned)
 	{
 		next if any { $_->{lost} && $_->cluster eq $cluster } $world->machines;
-		my @missing = $ledger->take_missing($cluster, $survivor->{held});
+		my @missing = $ledger->take_lost($cluster, $survivor->{held});
 		$world->violation('writes', "cluster $cluster has ended, and no command has said that @missing would be lost") if @missing;
 	}
 	return Operator::Access::check_dropped($world);
