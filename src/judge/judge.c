@@ -304,12 +304,15 @@ judge_founding(const Roll *roll, const Seat *seat)
 static Ruling
 unless_working(const Roll *roll, const Seat *seat, Ruling otherwise)
 {
+	bool		stops_others = otherwise.reason == RULING_COSTS_MAJORITY ||
+		(otherwise.reason == RULING_TOO_FEW_VOTERS && roll->nseats > 1);
+
 	if (roll->leader == 0 || seat == NULL || seat->standing < STANDING_BEHIND)
 		return otherwise;
 	return (Ruling) {RULING_MEMBER_WORKS,
 		psprintf("Member \"%s\" is alive, and takes part in its cluster.%s",
-				 seat->name, otherwise.reason == RULING_COSTS_MAJORITY ?
-				 psprintf("  %s", otherwise.cause) : "")};
+				 seat->name,
+				 stops_others ? psprintf("  %s", otherwise.cause) : "")};
 }
 
 Ruling
