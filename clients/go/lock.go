@@ -4,22 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/jackc/pgx/v5"
 )
 
-const (
-	lockWait = 20 * time.Second
-
-	acquireSQL = "SELECT quorum.acquire($1::bytea, $2::text, $3::interval, $4::bigint, $5::interval)"
-	renewSQL   = "SELECT extract(epoch FROM quorum.renew($1::bytea, $2::bigint))::float8"
-	releaseSQL = "SELECT quorum.release($1::bytea, $2::bigint)"
-	// The function in FROM runs first.
-	fenceSQL = `SELECT quorum.assert_token($1::bytea, $2::bigint)
-		FROM pg_catalog.set_config('pg_quorum.commit_mode', 'on_commit', true)`
-)
+// The function in FROM runs first.
+const fenceSQL = `SELECT quorum.assert_token($1::bytea, $2::bigint)
+	FROM pg_catalog.set_config('pg_quorum.commit_mode', 'on_commit', true)`
 
 // Work is done under a lock.  It must stop when its context ends; context.Cause tells why.
 type Work func(ctx context.Context, held *Held) error
@@ -29,7 +24,8 @@ type Held struct {
 	// Token is the fencing token: greater than that of every holder before.
 	Token int64
 
-	client   *Client
+	place    *entry
+	timer    *time.Timer // for the deadline
 	name     string
 	deadline atomic.Pointer[time.Time]
 	life     context.Context
@@ -60,92 +56,84 @@ func (c *Client) Leader(ctx context.Context, name string, work Work, opts ...Opt
 }
 
 func (c *Client) hold(ctx context.Context, name string, capacity int, work Work, o options) (lost bool, err error) {
-	h := &Held{client: c, name: name}
-	if err := h.acquire(ctx, capacity, o); err != nil {
-		return false, err
+	if capacity < 1 || o.ttl <= 0 {
+		return false, invalid("the capacity and the TTL of a lock must be positive")
 	}
+	h := &Held{name: name}
+	h.deadline.Store(&time.Time{})
 	// Renewals go on until the work has ended, also after the end of ctx.
 	h.life, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	h.place = &entry{
+		item: item{Lock: []byte(name), Holder: []byte(c.uniqueName()), TTL: milliseconds(o.ttl),
+			Capacity: min(capacity, math.MaxInt32), Address: []byte(o.address), Try: o.wait <= 0},
+		queue:    unique.Make(queue{name, capacity}),
+		step:     o.step(),
+		answered: h.answered,
+		failed:   func(err error) { h.end(err.Error()) },
+	}
+	if err := c.start(ctx, h.place, o.wait); err != nil {
+		return false, err
+	}
+	c.locked(func() {
+		if err = context.Cause(c.life); err == nil {
+			h.place.working = true
+			h.timer = time.AfterFunc(h.left(), func() { _ = h.Check() })
+		}
+	})
+	if err != nil {
+		return false, &Error{MaybeExecuted: true, Err: err}
+	}
 	defer context.AfterFunc(c.life, func() { h.end("the client is closed") })()
-	go h.keep(o.step())
+	// Nobody else could have a lost lock for as long as it was renewed.
+	defer context.AfterFunc(h.life, func() { c.locked(func() { h.place.paused = !h.place.Leave }) })()
 	defer func() {
-		if loss := h.release(); loss != nil {
+		if loss := h.release(ctx); loss != nil {
 			lost = true
 			if !errors.Is(err, loss) {
 				err = errors.Join(loss, err)
 			}
 		}
 	}()
-	ctx, cancel := within(ctx, h.life)
+	working, cancel := within(ctx, h.life)
 	defer cancel()
-	return false, work(ctx, h)
+	return false, work(working, h)
 }
 
-func (h *Held) acquire(ctx context.Context, capacity int, o options) error {
-	c, holder, start := h.client, h.client.uniqueName(), time.Now()
-	left := func() time.Duration { return max(0, o.wait-time.Since(start)) }
-	for {
-		var deadline time.Time
-		err := c.retry(ctx, left(), func(ctx context.Context) error {
-			var token *int64
-			wait := min(lockWait, left())
-			err := c.call(ctx, wait+reply, into(&token), acquireSQL, []byte(h.name), holder, o.ttl, capacity, wait)
-			if err != nil || token == nil {
-				return err
-			}
-			h.Token = *token
-			deadline, err = h.renew(ctx, reply)
-			if failure := (*Error)(nil); errors.As(err, &failure) {
-				failure.MaybeExecuted = true
-			}
-			return err
-		})
-		switch {
-		case err != nil:
-			return err
-		case time.Now().Before(deadline):
-			h.deadline.Store(&deadline)
-			return nil
-		case left() == 0:
-			return fmt.Errorf("%q: %w", h.name, ErrBusy)
+func (h *Held) answered(a *answer, sent time.Time) {
+	e := h.place
+	if e.started && h.Check() != nil {
+		return // a late reply revives nothing
+	}
+	if granted := time.Duration(a.TTL) * time.Millisecond; granted > 0 {
+		deadline := sent.Add(granted / 5 * 4)
+		h.deadline.Store(&deadline)
+		e.sendAt(sent.Add(min(e.step, granted/5)))
+	}
+	switch {
+	case e.started && a.Lost:
+		h.end("it has expired or was revoked")
+	case e.working:
+		h.timer.Reset(h.left())
+	case e.started:
+	case a.Admitted && (h.left() >= 2*e.step || a.TTL > 0 && h.left() > 0):
+		h.Token, e.Admitted = a.Token, true
+		e.begin()
+	case a.Admitted && a.TTL == 0:
+		e.sendAt(time.Now())
+	case !sent.Before(e.until):
+		if a.Lost && e.Token == 0 {
+			e.sent-- // this try has not entered
 		}
+		e.fail(fmt.Errorf("%q: %w", h.name, ErrBusy))
+	case a.Lost:
+		e.Token = 0
+		e.sendAt(time.Now())
+	default:
+		e.sendAt(e.until) // for a last look
 	}
-}
-
-// renew returns the new deadline, which is zero if the lock is lost.
-func (h *Held) renew(ctx context.Context, limit time.Duration) (time.Time, error) {
-	var left *float64
-	sent := time.Now()
-	err := h.client.call(ctx, limit, into(&left), renewSQL, []byte(h.name), h.Token)
-	if err != nil || left == nil {
-		return time.Time{}, err
-	}
-	return sent.Add(time.Duration(*left * 4 / 5 * float64(time.Second))), nil
 }
 
 func (h *Held) left() time.Duration { return time.Until(*h.deadline.Load()) }
-
-func (h *Held) keep(step time.Duration) {
-	timer := time.AfterFunc(h.left(), func() { _ = h.Check() })
-	defer timer.Stop()
-	for sleep(h.life, min(step, h.left()/4)) {
-		var deadline time.Time
-		err := h.client.retry(h.life, forever, func(ctx context.Context) (err error) {
-			deadline, err = h.renew(ctx, min(max(step, time.Second), reply))
-			return err
-		})
-		switch {
-		case h.Check() != nil: // a late reply revives nothing
-		case err != nil:
-			h.end(err.Error())
-		case deadline.IsZero():
-			h.end("it has expired or was revoked")
-		case deadline.After(*h.deadline.Load()):
-			h.deadline.Store(&deadline)
-			timer.Reset(h.left())
-		}
-	}
-}
 
 func (h *Held) loss(reason string) error { return fmt.Errorf("%q: %w: %s", h.name, ErrLost, reason) }
 func (h *Held) end(reason string)        { h.cancel(h.loss(reason)) }
@@ -176,16 +164,17 @@ func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 }
 
 // release returns an error if the lock was lost before.
-func (h *Held) release() error {
-	lost, held := h.Check(), true
+func (h *Held) release(ctx context.Context) error {
+	lost, e, c := h.Check(), h.place, h.place.client
 	h.end("it was released")
-	err := h.client.retry(context.WithoutCancel(h.life), min(h.left(), h.client.Timeout), func(ctx context.Context) error {
-		return h.client.call(ctx, reply, into(&held), releaseSQL, []byte(h.name), h.Token)
-	})
-	if err != nil {
-		h.client.Logger.Warn("lock stays until it expires", "name", h.name, "error", err)
+	c.locked(e.leave)
+	h.timer.Stop()
+	select {
+	case <-e.ended:
+	case <-ctx.Done():
+	case <-time.After(max(min(h.left(), c.Timeout), reply) - grace):
 	}
-	if lost == nil && !held {
+	if e.awaitEnd(grace) && e.expired && lost == nil {
 		return h.loss("it has expired or was revoked")
 	}
 	return lost

@@ -4,12 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
-)
-
-const (
-	keepAliveSQL = "SELECT true FROM quorum.range($1::bytea) WHERE quorum.lease_keepalive(lease) IS NOT NULL"
-	registerSQL  = "SELECT quorum.put($1::bytea, $2::bytea, lease => quorum.lease_grant($3::interval))"
-	withdrawSQL  = "SELECT quorum.delete($1::bytea)"
+	"time"
 )
 
 func servicePrefix(service string) (string, error) {
@@ -19,6 +14,19 @@ func servicePrefix(service string) (string, error) {
 	return "services/" + service + "/", nil
 }
 
+// leasedKey returns an entry for a key that lasts while it is renewed.  With a health check, that is up to the caller.
+func leasedKey(key, value string, o options) *entry {
+	e := &entry{item: item{Key: []byte(key), Value: []byte(value), TTL: milliseconds(o.ttl)}, step: o.step()}
+	e.answered = func(_ *answer, sent time.Time) {
+		e.begin()
+		if o.healthy == nil {
+			e.sendAt(sent.Add(e.step))
+		}
+	}
+	e.failed = e.tryAgain
+	return e
+}
+
 // Register lists an instance whenever it is [Healthy], until withdraw is called.  ctx limits only the
 // first registration.
 func (c *Client) Register(ctx context.Context, service, address string, opts ...Option) (withdraw func(), err error) {
@@ -26,34 +34,43 @@ func (c *Client) Register(ctx context.Context, service, address string, opts ...
 	if err != nil {
 		return nil, err
 	}
-	o, key := collect(opts), []byte(prefix+c.uniqueName())
-	remove := func(ctx context.Context) error { return c.call(ctx, reply, nil, withdrawSQL, key) }
-	report := func(ctx context.Context) error {
-		if o.healthy != nil && o.healthy(ctx) != nil {
-			return remove(ctx)
-		}
-		var listed bool
-		if err := c.call(ctx, reply, into(&listed), keepAliveSQL, key); err != nil || listed {
-			return err
-		}
-		return c.call(ctx, reply, nil, registerSQL, key, []byte(address), o.ttl)
+	o, key := collect(opts), prefix+c.uniqueName()
+	if o.ttl <= 0 {
+		return nil, invalid("the TTL of a registration must be positive")
 	}
-	if err := c.retry(ctx, c.Timeout, report); err != nil {
-		return nil, err
+	ctx, cancel := within(ctx, c.life)
+	defer cancel()
+	var listed *entry // the latest; it has left if the instance is sick
+	if o.healthy == nil || o.healthy(ctx) == nil || ctx.Err() != nil {
+		listed = leasedKey(key, address, o)
+		if err := c.start(ctx, listed, c.Timeout); err != nil {
+			return nil, err
+		}
 	}
 
-	life, cancel := context.WithCancel(c.life)
+	life, end := context.WithCancel(c.life)
 	go func() {
-		for sleep(life, o.step()) {
-			if err := c.retry(life, forever, report); err != nil && life.Err() == nil {
-				c.Logger.Warn("could not register", "service", service, "error", err)
-			}
+		for o.healthy != nil && sleep(life, o.step()) {
+			healthy := o.healthy(life) == nil
+			c.locked(func() {
+				switch {
+				case life.Err() != nil:
+				case healthy && (listed == nil || listed.loop == nil):
+					listed = leasedKey(key, address, o)
+					c.add(listed, forever)
+					listed.begin()
+				case healthy:
+					listed.sendAt(time.Now())
+				case listed != nil:
+					listed.leave()
+				}
+			})
 		}
 	}()
 	return func() {
-		cancel()
-		if err := c.retry(c.life, min(o.ttl, c.Timeout), remove); err != nil {
-			c.Logger.Warn("instance stays listed until it expires", "service", service, "error", err)
+		c.locked(end)
+		if listed != nil {
+			listed.close(max(min(o.ttl, c.Timeout), reply))
 		}
 	}, nil
 }

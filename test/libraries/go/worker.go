@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,7 +20,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"pgquorum"
 )
 
@@ -33,7 +33,10 @@ type job struct {
 	config atomic.Pointer[pgquorum.Config]
 }
 
-var quorum *pgquorum.Client
+var (
+	quorum *pgquorum.Client
+	closed = make(chan struct{})
+)
 
 func (j *job) say(words ...any) { fmt.Println(append([]any{j.name}, words...)...) }
 
@@ -56,7 +59,10 @@ func (j *job) work(ctx context.Context, held *pgquorum.Held) error {
 	j.say("held", held.Token)
 	context.AfterFunc(ctx, func() { j.say("signal", held.Token) })
 	if strings.HasPrefix(j.name, "quiet") {
-		<-ctx.Done()
+		select {
+		case <-ctx.Done():
+		case <-j.end:
+		}
 	}
 	for {
 		now := monotonic()
@@ -67,6 +73,8 @@ func (j *job) work(ctx context.Context, held *pgquorum.Held) error {
 		select {
 		case <-j.end:
 			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
@@ -89,10 +97,40 @@ func (j *job) fence(ctx context.Context, how string) error {
 		}
 		j.say("fenced")
 		if how == "pause" {
-			<-j.end
+			return j.wait(ctx)
 		}
 		return nil
 	})
+}
+
+func (j *job) wait(ctx context.Context) error {
+	select {
+	case <-j.end:
+	case <-closed:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// follow reads something until the job ends, and closes it meanwhile.
+func (j *job) follow(ctx context.Context, close func(), read func() error) error {
+	defer close()
+	go func() {
+		if j.wait(ctx) == nil {
+			close()
+		}
+	}()
+	if err := read(); !errors.Is(err, pgquorum.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+func (j *job) result(err error, words ...any) error {
+	if err == nil {
+		j.say(append([]any{"result"}, words...)...)
+	}
+	return err
 }
 
 func (j *job) show(ctx context.Context, config *pgquorum.Config, withKeys bool) (err error) {
@@ -123,7 +161,65 @@ func (j *job) run(ctx context.Context, command string, args []string) error {
 		}
 		return quorum.Semaphore(ctx, args[0], number(args[1]), j.work, options...)
 	case "lead":
-		return quorum.Leader(ctx, args[0], j.work, pgquorum.TTL(seconds(args[1])))
+		return quorum.Leader(ctx, args[0], j.work, pgquorum.TTL(seconds(args[1])), pgquorum.Address(strings.Join(args[2:], "")))
+	case "observe":
+		observer, err := quorum.Observe(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return j.follow(ctx, observer.Close, func() (err error) {
+			for leader := observer.Current(); err == nil; leader, err = observer.Changed(ctx, leader) {
+				if leader == nil {
+					j.say("leader -")
+				} else {
+					j.say("leader", leader.Token, leader.Address)
+				}
+			}
+			return err
+		})
+	case "watch":
+		watch, err := quorum.Watch(ctx, args[0], pgquorum.Prefix(), pgquorum.Since(int64(number(args[1]))))
+		if err != nil {
+			return err
+		}
+		return j.follow(ctx, watch.Close, func() error {
+			for {
+				event, err := watch.Next(ctx)
+				if err != nil {
+					return err
+				}
+				if event.Type == pgquorum.EventDelete {
+					event.Value = "-"
+				}
+				j.say("event", event.Revision, event.Key, event.Value)
+			}
+		})
+	case "get":
+		kv, err := quorum.Get(ctx, args[0])
+		if kv == nil {
+			return j.result(err, "-")
+		}
+		return j.result(err, kv.Value, kv.ModRevision)
+	case "put":
+		revision, err := quorum.Put(ctx, args[0], args[1])
+		return j.result(err, revision)
+	case "delete":
+		count, err := quorum.Delete(ctx, args[0])
+		return j.result(err, count)
+	case "cas":
+		written, err := quorum.CAS(ctx, args[0], int64(number(args[1])), args[2])
+		return j.result(err, map[bool]int{true: 1}[written])
+	case "txn":
+		result, err := quorum.Txn(ctx, []pgquorum.Compare{pgquorum.IfValue(args[0], "=", args[1])},
+			[]pgquorum.Op{pgquorum.OpPut(args[0], args[2]), pgquorum.OpPut(args[3], args[2])},
+			[]pgquorum.Op{pgquorum.OpGet(args[0])})
+		switch {
+		case err != nil || result.Succeeded:
+			return j.result(err, 1, result.Revision)
+		case len(result.Responses[0].KVs) == 0:
+			return j.result(nil, "0 -")
+		}
+		return j.result(nil, 0, result.Responses[0].KVs[0].Value)
 	case "fence":
 		return j.fence(ctx, args[1])
 	case "once":
@@ -146,13 +242,13 @@ func (j *job) run(ctx context.Context, command string, args []string) error {
 		if err != nil {
 			return err
 		}
-		return j.show(ctx, config, true)
+		return j.follow(ctx, config.Close, func() error { return j.show(ctx, config, true) })
 	case "discover":
 		config, err := quorum.Discover(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		return j.show(ctx, config, false)
+		return j.follow(ctx, config.Close, func() error { return j.show(ctx, config, false) })
 	case "age":
 		j.say("age", j.other.config.Load().Age().Seconds())
 		return nil
@@ -165,7 +261,7 @@ func (j *job) run(ctx context.Context, command string, args []string) error {
 				return nil
 			}))
 		if err == nil {
-			<-j.end
+			err = j.wait(ctx)
 			withdraw()
 		}
 		return err
@@ -183,6 +279,8 @@ func outcome(err error) string {
 		return "lost"
 	case errors.Is(err, pgquorum.ErrBusy):
 		return "timeout"
+	case errors.Is(err, pgquorum.ErrHistoryLost):
+		return "compacted"
 	case errors.Is(err, context.Canceled):
 		return "cancelled"
 	case errors.As(err, &failure):
@@ -190,28 +288,27 @@ func outcome(err error) string {
 	case errors.As(err, &server):
 		return "driver " + server.Code
 	}
-	return err.Error()
+	log.Print(err)
+	return "driver -"
 }
 
 func main() {
-	var err error
-	if os.Args[1] == "pool" {
-		var pool *pgxpool.Pool
-		pool, err = pgxpool.New(context.Background(), os.Args[2]+"?pool_max_conns=20")
-		quorum = pgquorum.New(pool)
-	} else {
-		quorum, err = pgquorum.Open(os.Args[2:]...)
+	if os.Args[1] == "options" {
+		listOptions(os.Args[2])
+		return
 	}
-	if err != nil {
+	var err error
+	if quorum, err = connect(os.Args[1], os.Args[2:]); err != nil {
 		log.Fatal(err)
 	}
-	defer quorum.Close()
 	quorum.Timeout = 5 * time.Minute
 
 	fmt.Println("ready")
+	var running sync.WaitGroup
 	jobs := map[string]*job{}
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		words := strings.Fields(lines.Text())
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Buffer(nil, 1<<24); lines.Scan(); {
+		words := strings.Split(lines.Text(), " ")
 		switch j := jobs[words[1]]; words[0] {
 		case "end":
 			close(j.end)
@@ -223,7 +320,10 @@ func main() {
 			ctx, cancel := context.WithCancel(context.Background())
 			j = &job{name: words[1], other: jobs[words[2]], end: make(chan struct{}), cancel: cancel}
 			jobs[j.name] = j
-			go func() { j.say("ended", outcome(j.run(ctx, words[0], words[2:]))) }()
+			running.Go(func() { j.say("ended", outcome(j.run(ctx, words[0], words[2:]))) })
 		}
 	}
+	quorum.Close()
+	close(closed)
+	running.Wait()
 }

@@ -1,0 +1,52 @@
+package pgquorum
+
+import (
+	"context"
+	"time"
+)
+
+// An Option changes a default of the calls that its comment names.
+type Option func(*options)
+
+type options struct {
+	ttl, wait, keep time.Duration
+	topic, address  string
+	prefix          bool
+	since           *int64
+	healthy         func(context.Context) error
+}
+
+// TTL is for how long a lock or a registration outlasts a process that has died: 15 seconds by default.
+func TTL(d time.Duration) Option { return func(o *options) { o.ttl = d } }
+
+// Wait limits for how long Lock, Semaphore and Leader wait for other holders.  With 0 they do not wait.
+func Wait(d time.Duration) Option { return func(o *options) { o.wait = d } }
+
+// Keep is for how long Once remembers a key: seven days by default.
+func Keep(d time.Duration) Option { return func(o *options) { o.keep = d } }
+
+// Confirm makes Config confirm each snapshot, for quorum.wait_confirmed with this topic.
+func Confirm(topic string) Option { return func(o *options) { o.topic = topic } }
+
+// Healthy makes Register list the instance only while the check returns nil.
+func Healthy(check func(context.Context) error) Option { return func(o *options) { o.healthy = check } }
+
+// Address is what Leader tells those who Observe it.
+func Address(address string) Option { return func(o *options) { o.address = address } }
+
+// Prefix makes Delete, Watch, OpGet and OpDelete mean all keys that begin with the key.
+func Prefix() Option { return func(o *options) { o.prefix = true } }
+
+// Since makes Watch begin after this revision, and not now.
+func Since(revision int64) Option { return func(o *options) { o.since = &revision } }
+
+func collect(list []Option) options {
+	o := options{ttl: 15 * time.Second, wait: forever, keep: 7 * 24 * time.Hour}
+	for _, option := range list {
+		option(&o)
+	}
+	return o
+}
+
+// step is the time between renewals.  The server raises a TTL to two seconds.
+func (o options) step() time.Duration { return max(o.ttl, 2*time.Second) / 5 }

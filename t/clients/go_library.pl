@@ -1,0 +1,26 @@
+# The Go library with many waiters, large configurations and cancellations.  The program is test/libraries/go/cases.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/go_library.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use ClientPrograms;
+use QuorumCluster;
+use Test::More;
+
+my $reason = missing('libraries/go');
+plan(skip_all => $reason) if $reason;
+
+my $cluster = QuorumCluster->new('go', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+$cluster->sql(1, 'CREATE ROLE app LOGIN IN ROLE quorum_writer');
+{
+	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE)} = ('127.0.0.1', $cluster->port(1), 'app', 'postgres', 'disable');
+	run_program('Go', ["$program_folder/libraries/go/package/cases"]);
+}
+$cluster->stop;
+done_testing();

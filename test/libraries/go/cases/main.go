@@ -1,0 +1,169 @@
+// What the commands of a worker do not reach, as TAP, for t/clients/go_library.pl.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	. "pgquorum"
+)
+
+var (
+	ctx   = context.Background()
+	db    = must(pgxpool.New(ctx, "pool_max_conns=1"))
+	long  = TTL(time.Hour)
+	tests int
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func is(got, want any, name string) {
+	tests++
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		fmt.Printf("# got %v, and not %v\nnot ", got, want)
+	}
+	fmt.Println("ok", tests, "-", name)
+}
+
+func number(sql string) (n int) {
+	must(0, db.QueryRow(ctx, sql).Scan(&n))
+	return n
+}
+
+func hasKeys(prefix string, want int, name string) {
+	count := func() int { return number("SELECT quorum.count('" + prefix + "', prefix => true)") }
+	for began := time.Now(); count() != want && time.Since(began) < time.Minute; {
+		time.Sleep(20 * time.Millisecond)
+	}
+	is(count(), want, name)
+}
+
+func idle(context.Context, *Held) error { return nil }
+
+func keys(q *Client) {
+	const key = "go/keys/\xff"
+	revision := must(q.Put(ctx, key+"\x00", "\xfe"))
+	must(q.Put(ctx, "go/keys0", ""))
+	is(*must(q.Get(ctx, key+"\x00")), KeyValue{Key: key + "\x00", Value: "\xfe", CreateRevision: revision, ModRevision: revision, Version: 1}, "any bytes are kept")
+	result := must(q.Txn(ctx, []Compare{IfAbsent(key), IfExists("go/keys0"), IfValue("go/keys0", "=", ""), IfVersion("go/keys0", "<", 2)},
+		[]Op{OpGet("go/keys", Prefix()), OpDelete(key, Prefix())}, nil))
+	is([]any{len(result.Responses[0].KVs), result.Responses[1].Deleted}, []int{2, 1}, "a transaction compares, reads and deletes")
+	is([]bool{must(q.CAS(ctx, key, 0, "a")), must(q.CAS(ctx, key, 0, "b"))}, []bool{true, false}, "revision 0 is a missing key")
+
+	_, operator := q.Txn(ctx, []Compare{IfValue(key, "<=", "")}, nil, nil)
+	_, empty := q.Put(ctx, "", "")
+	_, since := q.Watch(ctx, key, Since(-1))
+	for _, err := range []error{operator, empty, since, q.Lock(ctx, "", idle), q.Lock(ctx, key, idle, TTL(0))} {
+		var failure *Error
+		is(errors.As(err, &failure) && !failure.MaybeExecuted && strings.HasPrefix(failure.SQLState, "22"), true, fmt.Sprint("refused: ", err))
+	}
+}
+
+func manyWaiters(q *Client) {
+	const count = 300
+	var group sync.WaitGroup
+	var tokens []int64
+	must(0, q.Lock(ctx, "go/queue", func(context.Context, *Held) error {
+		for range count {
+			group.Go(func() {
+				must(q.Get(ctx, "go/none"))
+				must(0, q.Lock(ctx, "go/queue", func(_ context.Context, h *Held) error { tokens = append(tokens, h.Token); return nil }, long))
+			})
+		}
+		hasKeys("go/queue/", count+1, "each waiter has a place")
+		is(number("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'cases'") <= 3, true, "on at most three connections")
+		is(errors.Is(q.Lock(ctx, "go/queue", idle, long, Wait(50*time.Millisecond)), ErrBusy), true, "a wait has its limit")
+		return nil
+	}, long))
+	group.Wait()
+	is(len(tokens) == count && slices.IsSorted(tokens), true, "all are served in order")
+}
+
+func cancellations(q *Client) {
+	var group sync.WaitGroup
+	for range 4 {
+		group.Go(func() {
+			for range 15 {
+				brief, cancel := context.WithTimeout(ctx, rand.N(time.Microsecond<<rand.N(17)))
+				_ = q.Lock(brief, "services/go", idle, long)
+				if withdraw, err := q.Register(brief, "go", "a", long); err == nil {
+					withdraw()
+				}
+				cancel()
+			}
+		})
+	}
+	group.Wait()
+	hasKeys("services/go/", 0, "cancelled calls leave nothing")
+}
+
+func closing(q *Client) {
+	must(q.Register(ctx, "go", "a", long))
+	must(q.Config(ctx, "go/none/", Confirm("services/go/topic")))
+	waiter := make(chan error)
+	err := q.Lock(ctx, "services/go/lock", func(work context.Context, _ *Held) error {
+		go func() { waiter <- q.Lock(ctx, "services/go/lock", idle, long) }()
+		hasKeys("services/go/", 4, "a client keeps four keys")
+		q.Close()
+		<-work.Done()
+		is(errors.Is(<-waiter, ErrClosed), true, "Close ends a wait")
+		hasKeys("services/go/", 1, "and leaves only the lock whose work runs")
+		return nil
+	}, long)
+	is(errors.Is(err, ErrLost), true, "which counts as lost")
+	hasKeys("services/go/", 0, "and is released after the work")
+}
+
+func pages(q *Client) {
+	const batches, width = 24, 100
+	watch, early := must(q.Watch(ctx, "go/big/", Prefix())), must(q.Config(ctx, "go/big/"))
+	before := early.Snapshot()
+	var written, read []string
+	var revision int64
+	for range batches {
+		var ops []Op
+		for range width {
+			key := fmt.Sprint("go/big/", len(written))
+			ops, written = append(ops, OpPut(key, strings.Repeat("x", 700))), append(written, key)
+		}
+		revision = must(q.Txn(ctx, nil, ops, nil)).Revision
+	}
+	is(len(must(q.Config(ctx, "go/big/")).Values()), len(written), "a configuration loads in pages")
+	for seen := before.Revision; seen < revision; {
+		seen = must(early.ChangedSince(ctx, seen))
+	}
+	is([]int{len(before.Values), len(early.Values())}, []int{0, len(written)}, "and follows, but not in an old snapshot")
+	for len(read) < len(written)-1 {
+		read = append(read, must(watch.Next(ctx)).Key)
+	}
+	is(watch.Revision() < revision, true, "a revision is not consumed before its last event")
+	is(slices.Equal(append(read, must(watch.Next(ctx)).Key), written), true, "a slow reader gets each event once and in order")
+}
+
+func exhaustedPool(*Client) {
+	q := New(db)
+	defer q.Close()
+	defer must(db.Acquire(ctx)).Release()
+	is(q.Lock(ctx, "go/pool", idle, long, Wait(time.Minute)), nil, "a lock needs no free connection of the pool")
+}
+
+func main() {
+	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool} {
+		q := must(Open("application_name=cases"))
+		test(q)
+		q.Close()
+	}
+	fmt.Printf("1..%d\n", tests)
+}
