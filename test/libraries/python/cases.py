@@ -1,8 +1,6 @@
 """What only the Python library has, for t/clients/library_examples.pl.  Prints TAP."""
 
-import os
 import threading
-import traceback
 from contextlib import contextmanager
 from datetime import timedelta
 
@@ -10,25 +8,14 @@ import psycopg
 import sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
-from pg_quorum import LockLost, Quorum, QuorumError, reason_of
+from pg_quorum import LockLost, Quorum, QuorumError
 from sqlalchemy.orm import Session
+from tap import raises, run_tests
 
 HOUR = timedelta(hours=1)
 settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}})
 engine = sqlalchemy.create_engine("postgresql+psycopg://")
 quorum = Quorum(engine, timeout=HOUR)
-
-
-@contextmanager
-def raises(kind, words, **expected):
-    try:
-        yield
-    except kind as error:
-        assert words in str(error), error
-        if "reason" in expected:
-            assert getattr(error, "reason", reason_of(error)) == expected["reason"], error
-    else:
-        raise AssertionError(f"no {kind}")
 
 
 @contextmanager
@@ -125,24 +112,4 @@ def test_close_ends_waits_and_holds():
     assert errors == ["closed"]
 
 
-def test_a_child_process_gets_an_error_and_does_not_hang():
-    if (child := os.fork()) == 0:
-        status = 1
-        try:
-            with raises(QuorumError, "fork"):
-                quorum.once("g")
-            status = 0
-        finally:
-            os._exit(status)
-    assert os.waitpid(child, 0)[1] == 0
-
-
-tests = [test for name, test in list(globals().items()) if name.startswith("test_")]
-for number, test in enumerate(tests, 1):
-    try:
-        test()
-        print("ok", end=" ")
-    except Exception:
-        print(traceback.format_exc() + "not ok", end=" ")
-    print(number, "-", test.__name__.removeprefix("test_").replace("_", " "), flush=True)
-print(f"1..{len(tests)}")
+run_tests(globals())

@@ -1,10 +1,31 @@
-"""Locks, leaders, configuration and service discovery with pg_quorum.
+"""Keys, watches, locks, leaders, configuration and service discovery with pg_quorum.
 
 This module is for threads and psycopg 3.  pg_quorum.aio is for asyncio and asyncpg.
 """
 
-from ._calls import LockLost, LockTimeout, QuorumError, reason_of
-from ._core import Snapshot
-from ._threads import Config, Held, Quorum
+from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, reason_of
+from ._followers import Event, Leader
+from ._kv import (
+    Compare,
+    KeyValue,
+    Op,
+    Response,
+    TxnResult,
+    if_absent,
+    if_create_revision,
+    if_exists,
+    if_mod_revision,
+    if_value,
+    if_version,
+    op_delete,
+    op_get,
+    op_put,
+)
+from ._snapshot import Snapshot
+from ._threads import Config, Held, Observer, Quorum, Watch
 
-__all__ = ["Config", "Held", "LockLost", "LockTimeout", "Quorum", "QuorumError", "Snapshot", "reason_of"]
+__all__ = [
+    "Compare", "Config", "Event", "Held", "HistoryLost", "KeyValue", "Leader", "LockLost", "LockTimeout", "Observer",
+    "Op", "Quorum", "QuorumError", "Response", "Snapshot", "TxnResult", "Watch", "if_absent", "if_create_revision",
+    "if_exists", "if_mod_revision", "if_value", "if_version", "op_delete", "op_get", "op_put", "reason_of",
+]

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import closing
 from typing import Any
 
-from ._calls import QuorumError
+from ._errors import QuorumError
 
 # These fail outside of a transaction.  They are needed unless the driver knows that it is in one.
 REQUIRE_TRANSACTION = ("SAVEPOINT pg_quorum", "RELEASE pg_quorum")

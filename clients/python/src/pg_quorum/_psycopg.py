@@ -1,123 +1,208 @@
-"""Statements through psycopg 3.  Each runs in a thread, and is interrupted by a shutdown of its socket."""
+"""Connections through psycopg 3, each with a thread.
 
-import asyncio
-import re
+Statements go through its wrapper of libpq.  So no option of a connection changes them, they begin no transaction,
+and their waits can be ended, and yield to other greenlets whenever gevent was loaded.
+"""
+
+import os
+import selectors
 import socket
-import threading
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import Any, TypeVar
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
+from functools import partial
+from typing import Any
 
 import psycopg
-from psycopg.rows import tuple_row
+from psycopg.conninfo import conninfo_to_dict
+from psycopg.pq import ExecStatus
+from psycopg.pq.abc import PGconn
 
-from ._calls import REPLY, Rows, conninfo
+from ._driver import LONGEST_LOGIN, Address, Receiver, Source, addresses, conninfo
+from ._loop import Loop, start_thread, stay_in
+from ._wire import CHANNEL, STATEMENT
 
-T = TypeVar("T")
 Connection = psycopg.Connection[Any]
+Borrow = Callable[[], AbstractContextManager[Connection]]
 
 
-async def in_thread(function: Callable[[], T]) -> T:
-    """Unlike asyncio.to_thread, this never waits for a free thread, and does not delay the exit."""
-    future: Future[T] = Future()
+class Session:
+    def __init__(self, loop: Loop, receiver: Receiver, borrow: Borrow, is_pool: bool) -> None:
+        self.loop, self.receiver, self.borrow, self.is_pool = loop, receiver, borrow, is_pool
+        self.pid = os.getpid()
+        self.pgconn: PGconn | None = None
+        self.request: str | None = None
+        self.is_closed = self.is_sent = False
+        self.button, self.bell = socket.socketpair()
+        start_thread(self.run)
 
-    def run() -> None:
-        if future.set_running_or_notify_cancel():
-            try:
-                future.set_result(function())
-            except Exception as error:
-                future.set_exception(error)
+    def send(self, request: str) -> None:
+        self.request = request
+        self.button.send(b".")
 
-    threading.Thread(target=run, name="pg_quorum call", daemon=True).start()
-    return await asyncio.wrap_future(future)
+    def close(self) -> None:
+        self.is_closed = True
+        self.button.send(b".")
+
+    def fileno(self) -> int | None:
+        with suppress(psycopg.Error):
+            return self.pgconn.socket if self.pgconn else None
+        return None
+
+    def ended(self, cause: Exception | None) -> None:
+        with self.button, self.bell:
+            self.receiver.ended(cause, self.is_sent)
+
+    # The rest runs in the thread.
+
+    def tell(self, method: Callable[[Any], None], argument: object) -> None:
+        self.loop.call_soon_threadsafe(partial(method, argument))
+
+    def run(self) -> None:
+        answer = cause = None
+        try:
+            stay_in(self.pid)
+            with self.borrow() as connection:
+                stay_in(self.pid)
+                self.pgconn = connection.pgconn
+                try:
+                    answer = self.serve(connection)
+                except Exception:
+                    connection.pgconn.finish()
+                    raise
+                finally:
+                    self.pgconn = None
+        except Exception as error:
+            cause = error
+        if answer is not None:
+            self.tell(self.receiver.answered, answer)
+        self.tell(self.ended, cause)
+
+    def serve(self, connection: Connection) -> str | None:
+        self.tell(self.receiver.opened, connection.pgconn.backend_pid)
+        while not self.is_closed:
+            # Read all first: a write is not repeated after it was sent, even on a connection that had ended.
+            if self.wait(connection.pgconn, timeout=0 if self.request else None) or self.is_closed or not self.request:
+                continue
+            request, self.request = self.request, None
+            answer = self.execute(connection, request)
+            if self.is_pool:
+                return answer
+            self.tell(self.receiver.answered, answer)
+            self.pass_notifications(connection.pgconn)
+        return None
+
+    def execute(self, connection: Connection, request: str) -> str:
+        pgconn, answer = connection.pgconn, b""
+        self.is_sent = True
+        pgconn.send_query_params(STATEMENT.encode(), [request.encode()])
+        while not self.is_closed:
+            if (is_writing := bool(pgconn.flush())) or pgconn.is_busy():
+                self.wait(pgconn, is_writing)
+            elif (result := pgconn.get_result()) is None:
+                self.is_sent = False
+                return answer.decode()
+            elif result.status == ExecStatus.TUPLES_OK:
+                answer = bytes(result.get_value(0, 0) or b"")
+            else:
+                raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
+        raise ConnectionAbortedError
+
+    def wait(self, pgconn: PGconn, is_writing: bool = False, timeout: float | None = None) -> bool:
+        """Return whether the server has sent something."""
+        with selectors.DefaultSelector() as selector:
+            server = selector.register(pgconn.socket, selectors.EVENT_READ | is_writing * selectors.EVENT_WRITE)
+            bell = selector.register(self.bell, selectors.EVENT_READ)
+            ready = {key.fd: events for key, events in selector.select(timeout)}
+        stay_in(self.pid)
+        if bell.fd in ready:
+            self.bell.recv(64)
+        if has_input := bool(ready.get(server.fd, 0) & selectors.EVENT_READ):
+            pgconn.consume_input()
+            self.pass_notifications(pgconn)
+        return has_input
+
+    def pass_notifications(self, pgconn: PGconn) -> None:
+        while not self.is_pool and (notification := pgconn.notifies()):
+            # Any role can notify any channel, but only pg_quorum does so without a pid.
+            if notification.relname == CHANNEL.encode() and notification.be_pid == 0:
+                self.tell(self.receiver.notified, notification.extra.decode())
 
 
-def placeholders(sql: str) -> str:
-    """Every statement has each parameter once, in their order."""
-    return re.sub(r"\$\d", "%s", sql)
+class Member:
+    is_pool = False
+
+    def __init__(self, connect: Callable[..., Connection], address: Address | None) -> None:
+        self.connect, self.address = connect, address
+
+    def open(self, loop: Loop, receiver: Receiver) -> Session:
+        return Session(loop, receiver, lambda: closing(self.connect()), False)
+
+    def at(self, address: Address) -> Source:
+        return Member(partial(self.connect, host=address[0], hostaddr="", port=address[1]), address)
+
+    def after_fork(self) -> Source:
+        return self
 
 
 class Pool:
-    def __init__(self, borrow: Callable[[], AbstractContextManager[Connection]]) -> None:
-        self.borrow = borrow
+    """In a child process, its connections are still those of the parent, and its threads are gone."""
 
-    async def query(self, sql: str, args: Sequence[object], sending: Callable[[], None]) -> Rows:
-        guard = threading.Lock()
-        abandoned = False
-        line: socket.socket | None = None
+    is_pool = True
+    address: Address | None = None
 
-        def run() -> Rows:
-            nonlocal line
-            with self.borrow() as connection:
-                with guard:
-                    if abandoned:
-                        return []
-                    line = socket.socket(fileno=socket.dup(connection.fileno()))
-                    sending()
-                try:
-                    autocommit, connection.autocommit = connection.autocommit, True
-                    with psycopg.Cursor(connection, row_factory=tuple_row) as cursor:
-                        rows = cursor.execute(placeholders(sql), args, prepare=False).fetchall()
-                    connection.autocommit = autocommit
-                    return rows
-                except Exception:
-                    connection.close()
-                    raise
-                finally:
-                    with guard:
-                        line.close()
-                        line = None
-                        if abandoned:
-                            connection.close()
+    def __init__(self, borrow: Borrow, substitute: Callable[[], Source]) -> None:
+        self.borrow, self.substitute = borrow, substitute
 
-        try:
-            return await in_thread(run)
-        finally:
-            with guard, suppress(OSError):
-                abandoned = True
-                if line:
-                    line.shutdown(socket.SHUT_RDWR)
+    def open(self, loop: Loop, receiver: Receiver) -> Session:
+        return Session(loop, receiver, self.borrow, True)
 
-    def close_idle(self) -> None:
-        """The connections belong to the application."""
+    def at(self, address: Address) -> Source:
+        return self
+
+    def after_fork(self) -> Source:
+        return self.substitute()
 
 
-class Member(Pool):
-    def __init__(self, member: str) -> None:
-        super().__init__(self.connection)
-        self.conninfo = conninfo(member) if member else ""
-        self.idle: list[Connection] = []
-        try:
-            psycopg.conninfo.conninfo_to_dict(self.conninfo)
-        except psycopg.ProgrammingError:
-            # The message of libpq can quote the password.
-            raise ValueError("a member must be a host, host:port, a URL or a connection string") from None
-
-    @contextmanager
-    def connection(self) -> Iterator[Connection]:
-        try:
-            connection = self.idle.pop()
-        except IndexError:
-            connection = psycopg.connect(self.conninfo, autocommit=True, connect_timeout=int(REPLY))
-        yield connection
-        if not connection.closed:
-            self.idle.append(connection)
-
-    def close_idle(self) -> None:
-        with suppress(IndexError):
-            while True:
-                self.idle.pop().close()
+def members(text: str) -> list[Source]:
+    """Each host of a connection string is a member of its own: libpq would always begin with the first."""
+    text = conninfo(text) if text else ""
+    try:
+        options = conninfo_to_dict(text)
+    except psycopg.ProgrammingError:
+        # The message of libpq can quote the password.
+        raise ValueError("a member must be a host, host:port, a URL or a connection string") from None
+    connect = partial(psycopg.connect, text, connect_timeout=LONGEST_LOGIN)
+    hosts, ports, hostaddr, service = (
+        str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
+        for name in ("host", "port", "hostaddr", "service")
+    )
+    found = [] if hostaddr or service else addresses(hosts.split(","), ports.split(","))
+    whole = Member(connect, found[0] if found else None)
+    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
 
 
-def engine_pool(engine: Any) -> Pool:
+def connection_pool(pool: Any) -> Pool:
+    """A ConnectionPool of psycopg_pool."""
+
+    def connect(**address: Any) -> Connection:
+        text, options = (value() if callable(value) else value for value in (pool.conninfo, pool.kwargs))
+        options = {"connect_timeout": LONGEST_LOGIN, **(options or {}), **address}
+        connection: Connection = pool.connection_class.connect(text or "", **options)
+        if pool._configure:  # it may set the role or the prefix, and has no public name
+            pool._configure(connection)
+        return connection
+
+    return Pool(pool.connection, lambda: Member(connect, None))
+
+
+def engine_pool(engine: Any, lend: Callable[[], Any]) -> Pool:
     """The pool of an engine of SQLAlchemy."""
     if engine.driver != "psycopg":
         raise TypeError("the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://")
 
     @contextmanager
     def borrow() -> Iterator[Connection]:
-        lent = engine.raw_connection()
+        lent = lend()
         try:
             yield lent.driver_connection
         finally:
@@ -125,16 +210,16 @@ def engine_pool(engine: Any) -> Pool:
                 lent.invalidate()
             lent.close()
 
-    return Pool(borrow)
+    return Pool(borrow, lambda: engine_pool(engine, engine.pool.recreate().connect))
 
 
-def sources(database: Any) -> list[Pool]:
+def sources(database: Any) -> Sequence[Source]:
     if isinstance(database, str):
-        return [Member(database)]
+        return members(database)
     if isinstance(database, Sequence):
-        return [Member(member) for member in database]
+        return [member for text in database for member in members(text)]
     if hasattr(database, "raw_connection"):
-        return [engine_pool(database)]
+        return [engine_pool(database, database.raw_connection)]
     if hasattr(database, "getconn") and hasattr(database, "connection") and not hasattr(database, "__aenter__"):
-        return [Pool(database.connection)]
+        return [connection_pool(database)]
     raise TypeError(f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}")

@@ -1,0 +1,157 @@
+"""Connections through asyncpg.  One that is idle has no task, so it outlasts the cancellation of all tasks."""
+
+import asyncio
+import os
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import asyncpg
+
+from ._driver import Address, Receiver, Source, addresses, conninfo
+from ._errors import QuorumError
+from ._loop import Loop
+from ._wire import CHANNEL, POLL_NOW, STATEMENT
+
+
+class Session:
+    def __init__(self, receiver: Receiver, connect: Callable[[], Awaitable[Any]], pool: Any = None) -> None:
+        self.receiver, self.pool = receiver, pool
+        self.connection: Any = None
+        self.prepared: Any = None
+        self.task: asyncio.Task[Any] | None = None
+        self.is_closed = self.is_sent = False
+        self.step(self.open(connect), receiver.opened)
+
+    def step(self, work: Coroutine[Any, Any, Any], report: Callable[[Any], None]) -> None:
+        def done(task: asyncio.Task[Any]) -> None:
+            self.task = None
+            cause = None if task.cancelled() else task.exception()
+            if task.cancelled() or cause or self.is_closed:
+                self.end(cause)
+            else:
+                self.is_sent = False
+                report(task.result())
+
+        self.task = asyncio.create_task(work, name="pg_quorum")
+        self.task.add_done_callback(done)
+
+    async def open(self, connect: Callable[[], Awaitable[Any]]) -> int:
+        self.connection = await connect()
+        if not self.pool:
+            self.connection.add_termination_listener(self.terminated)
+        return int(self.connection.get_server_pid())
+
+    def send(self, request: str) -> None:
+        self.step(self.execute(request), self.receiver.answered)
+
+    async def execute(self, request: str) -> str:
+        connection = self.connection
+        self.is_sent = not connection.is_closed()
+        answer: str
+        [[answer]] = await (self.prepared.fetch(request) if self.prepared else connection.fetch(STATEMENT, request))
+        if self.pool:
+            await self.give_back()
+        elif not self.prepared and '"subscribed"' in answer:
+            # No pooler is in between, so the session can have state.  Without a name, a statement takes two trips.
+            await connection.add_listener(CHANNEL, self.notified)
+            await connection.execute(f"UNLISTEN {CHANNEL}")  # they come anyway, and any NOTIFY wakes all listeners
+            self.prepared = await connection.prepare(STATEMENT)
+            self.receiver.notified(POLL_NOW)
+        return answer
+
+    async def give_back(self) -> None:
+        connection, self.connection = self.connection, None
+        with suppress(Exception):  # the pool drops a connection that it cannot reset
+            await self.pool.release(connection)
+
+    def notified(self, connection: object, pid: int, channel: str, payload: str) -> None:
+        # Any role can notify any channel, but only pg_quorum does so without a pid.
+        if pid == 0:
+            self.receiver.notified(payload)
+
+    def terminated(self, connection: object) -> None:
+        if not self.task and not self.is_closed:
+            self.end(None)
+
+    def close(self) -> None:
+        if self.is_closed:
+            return
+        self.is_closed = True
+        if self.task:
+            self.task.cancel()
+        elif self.pool and self.connection:
+            self.step(self.give_back(), self.end)
+        else:
+            self.end(None)
+
+    def end(self, cause: BaseException | None) -> None:
+        self.is_closed = True
+        connection, self.connection = self.connection, None
+        # An orderly end would wait for the server.  A pool has already taken back a broken connection.
+        if connection:
+            with suppress(asyncpg.InterfaceError):
+                connection.terminate()
+        self.receiver.ended(cause, self.is_sent)
+
+    def fileno(self) -> int | None:
+        with suppress(AttributeError):  # asyncpg has no public way to its socket
+            return int(self.connection._transport.get_extra_info("socket").fileno())
+        return None
+
+
+class Member:
+    is_pool = False
+
+    def __init__(self, connect: Callable[..., Awaitable[Any]], address: Address | None) -> None:
+        self.connect, self.address = connect, address
+
+    def open(self, loop: Loop, receiver: Receiver) -> Session:
+        return Session(receiver, self.connect)
+
+    def at(self, address: Address) -> Source:
+        return Member(partial(self.connect, host=address[0], port=address[1]), address)
+
+    def after_fork(self) -> Source:
+        return self
+
+
+class Pool:
+    is_pool = True
+    address: Address | None = None
+
+    def __init__(self, pool: "asyncpg.Pool[Any]") -> None:
+        self.pool = pool
+
+    def open(self, loop: Loop, receiver: Receiver) -> Session:
+        # The timeout also limits the reset of the connection, which the pool shields from cancellation.
+        return Session(receiver, partial(self.pool.acquire, timeout=5), self.pool)
+
+    def at(self, address: Address) -> Source:
+        return self
+
+    def after_fork(self) -> Source:
+        raise QuorumError("an asyncpg.Pool does not work after fork(); give the client a list of members")
+
+
+def members(text: str) -> list[Source]:
+    """Each host of a URL is a member of its own: asyncpg would always begin with the first."""
+    url, found = conninfo(text), []
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        names = parts.netloc.rpartition("@")[2] or ("" if parts.query else os.environ.get("PGHOST", ""))
+        hosts = [urlsplit(f"//{name}") for name in names.split(",")]
+        defaults = addresses([unquote(host.hostname or "") for host in hosts], os.environ.get("PGPORT", "").split(","))
+        found = [(name, host.port or port) for host, (name, port) in zip(hosts, defaults, strict=True) if name]
+    whole = Member(partial(asyncpg.connect, url, statement_cache_size=0), found[0] if found else None)
+    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
+
+
+def sources(database: object) -> Sequence[Source]:
+    if isinstance(database, asyncpg.Pool):
+        return [Pool(database)]
+    if isinstance(database, Sequence):
+        return [member for text in ([database] if isinstance(database, str) else database) for member in members(text)]
+    raise TypeError(f"expected members or an asyncpg.Pool, not {type(database).__name__}")

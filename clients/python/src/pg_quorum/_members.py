@@ -1,0 +1,66 @@
+"""Which member gets the next connection."""
+
+import secrets
+from collections.abc import Sequence
+from math import inf
+from time import monotonic
+
+from ._driver import Source
+from ._wire import Json, decode, number
+
+AVOID = 30.0  # seconds for which the others are preferred to a member that has failed
+
+# Applications seed the shared generator, alike in all their processes.
+random = secrets.SystemRandom()
+
+
+class Member:
+    def __init__(self, source: Source, cluster: str | None = None) -> None:
+        self.source = source
+        self.address = source.address
+        self.cluster = cluster  # which has told of it, if the application has not
+        self.is_proven = cluster is None
+        self.failed_at = -inf
+
+
+class Members:
+    def __init__(self, sources: Sequence[Source]) -> None:
+        self.given = [Member(source) for source in sources]
+        self.all = self.given
+        self.current = random.choice(self.all)
+        self.refusers: set[Member] = set()
+
+    def leave(self, member: Member) -> None:
+        if member is not self.current:
+            return
+        # All learned addresses may be out of reach, as behind NAT.  So do not try two unproven ones in a row.
+        choices = [other for other in self.all if other.is_proven or member.is_proven]
+        forgotten = monotonic() - AVOID
+        self.current = min(choices, key=lambda one: (max(one.failed_at, forgotten), one is member, random.random()))
+
+    def answered(self, member: Member) -> None:
+        member.is_proven, member.failed_at = True, -inf
+        self.refusers.clear()
+
+    def failed(self, member: Member) -> None:
+        member.failed_at = monotonic()
+        self.leave(member)
+
+    def all_refuse(self, member: Member) -> bool:
+        """One member may lack a role or an update for a while, so a refusal is final only when all agree."""
+        self.refusers.add(member)
+        if agreed := self.refusers.issuperset(self.all):
+            self.refusers.clear()
+        return agreed
+
+    def learn(self, teller: Member, answer: Json) -> None:
+        addresses = {(decode(entry, "host"), number(entry, "port")): entry for entry in answer["members"]}
+        teller.address = next((address for address, entry in addresses.items() if entry.get("self")), teller.address)
+        cluster = answer["cluster"]
+        known = {member.address: member for member in self.all if member.cluster == cluster}
+        given = {member.address for member in self.given}
+        self.all = self.given + [
+            known.get(address) or Member(teller.source.at(address), cluster)
+            for address in addresses
+            if address not in given
+        ]

@@ -1,0 +1,296 @@
+"""The library in child processes, servers and event loops, for t/clients/python_runtimes.pl.  Prints TAP.
+
+All TTLs outlast the test, so what is not removed stays.
+"""
+
+import asyncio
+import gc
+import itertools
+import os
+import pickle
+import random
+import socket
+import subprocess
+import sys
+import threading
+import traceback
+import tracemalloc
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from http.client import HTTPConnection
+
+import anyio
+import pg_quorum
+import psycopg
+import sqlalchemy
+from pg_quorum import HistoryLost, LockLost, LockTimeout, Quorum, QuorumError, Snapshot, aio, op_put
+from psycopg_pool import ConnectionPool
+from tap import eventually, raises, run_tests
+
+HOUR = timedelta(hours=1)
+SOAK = bool(os.environ.get("PGQ_SOAK"))
+quorum = Quorum(timeout=HOUR)
+admin = psycopg.connect(autocommit=True)
+
+
+def sql(text, *args):
+    return admin.execute(text, args).fetchone()[0]
+
+
+def count(prefix):
+    return sql("SELECT quorum.count(%s::text, prefix => true)", prefix)
+
+
+def named(name):
+    return f"postgresql://?application_name={name}"
+
+
+def connections(name):
+    return sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = %s", name)
+
+
+@contextmanager
+def child(work):
+    """The child works after the block."""
+    ours, theirs = socket.socketpair()
+    if (pid := os.fork()) == 0:
+        try:
+            ours.close()
+            theirs.recv(1)
+            work()
+            os._exit(0)
+        finally:
+            traceback.print_exc(file=sys.stdout)
+            sys.stdout.flush()
+            os._exit(1)
+    with ours, theirs:
+        yield
+    assert os.waitpid(pid, 0)[1] == 0
+
+
+@contextmanager
+def process(*arguments, fds=(), **variables):
+    command, folder = [sys.executable, *arguments], os.path.dirname(__file__)
+    with subprocess.Popen(command, cwd=folder, env=os.environ | variables, pass_fds=fds, stdout=sys.stderr) as running:
+        try:
+            yield
+        finally:
+            running.terminate()
+
+
+def test_keys():
+    odd = "é'\0\udcff"
+    revision = quorum.put(f"k/{odd}", odd)
+    assert quorum.get(f"k/{odd}") == pg_quorum.KeyValue(f"k/{odd}", odd, revision, revision, 1, 0)
+    assert [quorum.cas("k/a", 0, ""), quorum.cas("k/a", 0, "x"), quorum.get("k/a").value] == [True, False, ""]
+    conditions = [pg_quorum.if_exists("k/a"), pg_quorum.if_absent("k/b"), pg_quorum.if_create_revision("k/a", ">", 1)]
+    result = quorum.txn(conditions, [op_put("k0", "x"), pg_quorum.op_get("k/", prefix=True)])
+    assert [kv.key for kv in result.responses[1].kvs] == ["k/a", f"k/{odd}"]
+    assert [quorum.delete("k/", prefix=True), quorum.delete("k0"), quorum.get("k/a")] == [2, 1, None]
+    with raises(TypeError, "not int"):
+        quorum.put("k", 1)
+    with raises(QuorumError, reason="request_too_large"):
+        quorum.put("k", "x" * 2_000_000)
+
+
+def test_a_watch_waits_for_its_reader_and_leaves_no_gap():
+    with quorum.watch("w/", prefix=True) as watch:
+        expected = []
+        for _ in range(15):
+            revision = quorum.txn([], [op_put(f"w/{i}", "x" * 700) for i in range(100)]).revision
+            expected += [(revision, f"w/{i}") for i in range(100)]
+        eventually(lambda: watch._last.is_paused)
+        assert [(event.revision, event.key) for event in itertools.islice(watch, 1499)] == expected[:-1]
+        assert watch.revision == revision - 1
+    assert list(watch) == []
+    sql("SELECT quorum.compact(%s)", revision)
+    with raises(HistoryLost), quorum.watch("w/", prefix=True, since=expected[0][0]) as watch:
+        next(watch)
+    with quorum.config("w/") as config:
+        assert config == {str(i): "x" * 700 for i in range(100)}
+
+
+def test_snapshots_never_change():
+    draw, states = random.Random(1), [(Snapshot({}, 0), {})]
+    for revision in range(200):
+        snapshot, model = draw.choice(states[-3:])
+        changes = {str(draw.randrange(300)): draw.choice([None, "a", "b"]) for _ in range(draw.choice([1, 30]))}
+        states.append((snapshot._with(changes, revision), {k: v for k, v in (model | changes).items() if v}))
+        assert (states[-1][0] == snapshot) == (states[-1][1] == model)
+    for snapshot, model in states:
+        assert list(snapshot.items()) == sorted(model.items()) and len(snapshot) == len(model)
+    assert pickle.loads(pickle.dumps(snapshot)) == snapshot == model
+
+
+def test_a_change_copies_little_of_a_large_snapshot():
+    def cost(size):
+        snapshot = Snapshot(dict.fromkeys(map(str, range(size)), ""), 0)
+        tracemalloc.start()
+        copies = [snapshot._with({str(i): "x"}, 1) for i in range(100)]
+        used = tracemalloc.get_traced_memory()[0]
+        tracemalloc.stop()
+        return used / len(copies)
+
+    assert cost(100_000) < 2 * cost(100)
+
+
+def test_close_leaves_nothing_but_a_lock_whose_work_runs():
+    leases, client = sql("SELECT count(*) FROM quorum.leases"), Quorum(named("close"), timeout=HOUR)
+    client.config("c/flags/", confirm="c/seen")
+    with raises(LockLost, "closed"), client.register("c", "here", ttl=HOUR), client.lock("c/lock", ttl=HOUR):
+        with raises(LockTimeout), client.lock("c/lock", ttl=HOUR, timeout=timedelta(seconds=0.1)):
+            pass
+        assert count("c/seen/") == count("services/c/") == 1
+        client.close()
+        eventually(lambda: count("c/") + count("services/c/") == count("c/lock/") == 1)
+    eventually(lambda: sql("SELECT count(*) FROM quorum.leases") <= leases and not connections("close"))
+
+
+def test_a_child_follows_the_store_and_leaves_the_parent_alone():
+    def check(client):
+        def lead(held):
+            def work():
+                assert held.lost.is_set()
+                with raises(LockLost, "fork"):
+                    held.check()
+                assert flags["a"] == "new" or flags.age > timedelta(seconds=5)
+                assert next(watch).value == "new"
+                eventually(lambda: observer.current() and observer.current().address == "here")
+                eventually(lambda: count_by(client, "f/seen/") == 2)
+                client.put("f/flags/a", "child")
+                eventually(lambda: flags["a"] == "child")
+                client.close()
+
+            with child(work):
+                client.put("f/flags/a", "new")
+            eventually(lambda: flags["a"] == "child" and count("f/seen/") == 1)
+            assert sql("SELECT quorum.assert_token('f/lock', %s)", held.token)
+
+        flags, watch = client.config("f/flags/", confirm="f/seen"), client.watch("f/flags/a")
+        observer = client.observe("f/lock")
+        client.leader("f/lock", lead, ttl=HOUR, address="here")
+
+    def count_by(client, prefix):
+        return len(client.txn([], [pg_quorum.op_get(prefix, prefix=True)]).responses[0].kvs)
+
+    with ConnectionPool(min_size=1, max_size=3, open=True) as pool:
+        for database in "", pool, sqlalchemy.create_engine("postgresql+psycopg://"):
+            with Quorum(database, name="parent", timeout=HOUR) as client:
+                check(client)
+
+
+def test_asyncio_goes_on_in_another_loop_and_in_a_child():
+    async def change(value):
+        await client.put("l/a", value)
+        while (seen := flags.snapshot()).get("a") != value:
+            await flags.changed(seen)
+
+    async def parent():
+        async with client, client.lock("l-lock", ttl=HOUR):
+            await change("second loop")
+            with child(lambda: asyncio.run(change("child"))):
+                pass
+            await change("parent")
+
+    client = aio.Quorum(timeout=HOUR)
+    flags = asyncio.run(client.config("l/"))
+    asyncio.run(parent())
+
+
+def test_gunicorn():
+    ways = [("", "--preload"), ("", "-kgevent"), ("", "--preload -kgevent"), ("yes", "--preload -kgevent")]
+    for number, (patch, options) in enumerate(ways):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            fd = listener.fileno()
+            arguments = f"-m gunicorn {options} -t 0 --no-control-socket -b fd://{fd} application:web".split()
+            with process(*arguments, fds=[fd], APPLICATION=f"gunicorn{number}", PATCH_FIRST=patch):
+                web = HTTPConnection(*listener.getsockname(), timeout=120)
+                for expected in b"+", b"++":
+                    web.request("GET", "/", headers={"Connection": "close"})
+                    assert (page := web.getresponse().read()) == expected, (patch, options, page)
+
+
+def test_celery():
+    for pool in "prefork", "gevent":
+        arguments = f"-m celery -q -A application worker -c 1 -P {pool} --without-mingle --without-gossip".split()
+        with process(*arguments, APPLICATION=f"celery-{pool}"):
+            assert eventually(lambda pool=pool: quorum.get(f"celery-{pool}/result")).value == "+"
+
+
+def test_an_interrupt_at_any_line_frees_the_lock():
+    def trace(frame, event, _):
+        if event == "line" and next(lines) == target:
+            raise KeyboardInterrupt
+        return trace if frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib")) else None
+
+    for target in itertools.count(0, 1 if SOAK else 3):
+        lines = itertools.count()
+        with suppress(KeyboardInterrupt):
+            sys.settrace(trace)
+            with quorum.lock("i", ttl=HOUR):
+                pass
+            sys.settrace(None)
+            break
+        eventually(lambda: not count("i/") or gc.collect() < 0)
+    assert target > 100
+
+
+def test_a_standby_that_gets_sigterm_leaves():
+    program = """import datetime, signal, sys, pg_quorum
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+with pg_quorum.Quorum() as quorum:
+    quorum.leader("s", print, ttl=datetime.timedelta(hours=1))"""
+    with quorum.lock("s", ttl=HOUR):
+        with process("-c", program):
+            eventually(lambda: count("s/") == 2)
+        eventually(lambda: count("s/") == 1)
+
+
+def test_any_cancellation_leaves_nothing():
+    async def use(client, scope):
+        with scope:
+            async with client.register("x", "here", ttl=HOUR), client.lock("x", ttl=HOUR):
+                await asyncio.sleep(0.001)
+
+    async def main():
+        draw = random.Random(1)
+        async with aio.Quorum(timeout=HOUR) as client:
+            for _ in range(500 if SOAK else 30):
+                scopes = [anyio.CancelScope() for _ in range(3)]
+                tasks = [asyncio.create_task(use(client, scope)) for scope in scopes]
+                for _ in range(2):
+                    await asyncio.sleep(draw.expovariate(100))
+                    for victim in draw.choice([scopes, tasks, asyncio.all_tasks() - {asyncio.current_task()}]):
+                        victim.cancel()
+                await asyncio.wait(tasks)
+                assert all(task.cancelled() or not task.result() for task in tasks)
+            await asyncio.to_thread(eventually, lambda: count("x/") + count("services/x/") == 0)
+
+    asyncio.run(main())
+
+
+def test_many_waiters_share_three_connections_and_keep_their_order():
+    async def wait(client, number):
+        async with client.lock("m", ttl=HOUR):
+            served.append(number)
+
+    async def main():
+        async with aio.Quorum(named("many"), timeout=HOUR) as client:
+            async with client.lock("m", ttl=HOUR):
+                waiters = asyncio.gather(*(wait(client, number) for number in range(size)))
+                await asyncio.gather(*(client.get("m") for _ in range(50)))
+                await asyncio.to_thread(eventually, lambda: count("m/") == size + 1 and connections("many") <= 3)
+            await waiters
+
+    size, served = 10_000 if SOAK else 250, []
+    asyncio.run(main())
+    assert served == list(range(size))
+
+
+def test_an_idle_client_has_no_connection_and_no_thread():
+    assert quorum.get("none") is None
+    eventually(lambda: all(thread.name != "pg_quorum" for thread in threading.enumerate()))
+    assert quorum.get("none") is None
+
+
+run_tests(globals())
