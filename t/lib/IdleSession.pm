@@ -5,7 +5,6 @@
 #   my $payload = $session->hear;
 #
 # It speaks PostgreSQL's protocol itself, because psql shows no notification while it is idle.
-# Further arguments of new() are those of RawClient.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -28,8 +27,8 @@ sub bytes_of { my ($text) = @_; return encode_base64($text, '') }
 
 sub new
 {
-	my ($class, $cluster, $member, @options) = @_;
-	my $self = bless { raw => RawClient->new('127.0.0.1:' . $cluster->port($member), @options), heard => [] }, $class;
+	my ($class, $cluster, $member) = @_;
+	my $self = bless { raw => RawClient->new('127.0.0.1:' . $cluster->port($member)), heard => [] }, $class;
 	my $startup = pack('nn(Z*)*', 3, 0, user => $cluster->superuser, database => 'postgres', '');
 	$self->{raw}->send(pack('N', 4 + length $startup) . $startup);
 	$self->result;

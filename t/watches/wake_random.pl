@@ -19,7 +19,7 @@ use MIME::Base64;
 use QuorumCluster;
 use Test::More;
 
-use constant STEPS => $ENV{PGQ_SOAK} ? 10_000 : 600;
+use constant STEPS => $ENV{PGQ_SOAK} ? 10_000 : 1000;
 
 note 'seed ' . srand(fault_seed());
 
@@ -35,6 +35,7 @@ my @clients = map { { session => IdleSession->new($cluster, 1), path => $_ % 2 ?
 $_->{session}->sql("SET quorum.prefix = 'p/'") for grep { !$_->{path} } @clients;
 
 sub pick { my @choices = @_; return $choices[ rand @choices ] }
+sub is_open { my ($item) = @_; return !$item->{admitted} && !$item->{lost} }
 
 sub has_room
 {
@@ -83,11 +84,11 @@ sub take_answer
 sub poll
 {
 	my ($client) = @_;
-	my @items = grep { !$_->{admitted} && !$_->{lost} } @{ $client->{items} };
+	my @items = grep { is_open($_) } @{ $client->{items} };
 	return $cluster->wait_until('a subscription', sub {
 		my $answer = $client->{session}->poll(map { $_->{request} } @items);
 		take_answer($client, $items[$_], $answer->{items}[$_]) for 0 .. $#items;
-		@items = grep { !$_->{admitted} && !$_->{lost} } @items;
+		@items = grep { is_open($_) } @items;
 		return !@items || $answer->{subscribed} && all { !$_->{more} } @{ $answer->{items} };
 	}) || die "no subscription\n";
 }
@@ -111,7 +112,7 @@ sub settle_item
 {
 	my ($client, $item) = @_;
 	my $queue = $queues{ $item->{name} };
-	my $agrees = sub { $item->{admitted} || $item->{lost} || !has_room($item) && grep { $_->{token} == $item->{token} } @$queue };
+	my $agrees = sub { !is_open($item) || !has_room($item) && grep { $_->{token} == $item->{token} } @$queue };
 	$agrees = sub { $item->{token} == (@$queue ? $queue->[0]{token} : 0) } if $item->{request}{leader};
 	if ($item->{request}{watch})
 	{
@@ -131,6 +132,7 @@ sub settle
 	for my $client (@clients)
 	{
 		settle_item($client, $_) for @{ $client->{items} };
+		$client->{items} = [ grep { is_open($_) } @{ $client->{items} } ];
 	}
 	return;
 }
@@ -173,7 +175,8 @@ sub put_place
 sub delete_place
 {
 	my $name = pick(sort keys %queues);
-	my $place = pick($queues{$name}[0] // return, pick(@{ $queues{$name} }));
+	return if @{ $queues{$name} } <= pick(0, 3, 3, 3);    # so that most have to wait
+	my $place = pick(($queues{$name}[0]) x 3, pick(@{ $queues{$name} }));
 	$writer->sql("SELECT quorum.delete(key) FROM quorum.range('p/$name/', prefix => true) WHERE create_revision = $place->{token}");
 	return remove_place($name, $place->{token});
 }
@@ -194,7 +197,7 @@ sub be_busy
 }
 
 my @steps = (
-	(\&put_keys, \&delete_place, \&drop_item, \&settle) x 2, \&put_place, \&poll, \&be_busy,
+	(\&put_keys, \&delete_place, \&settle) x 3, \&drop_item, \&put_place, \&poll, \&be_busy,
 	(sub { add_item(shift, lock => pick(sort keys %queues)) }) x 3,
 	sub { add_item(shift, leader => 'lock') },
 	sub { add_item(shift, watch => pick(qw(k/ k/0/ k/1/ lock/))) },
@@ -203,7 +206,7 @@ my @steps = (
 for my $step (1 .. STEPS)
 {
 	pick(@steps)->(pick(@clients));
-	kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier')) if $step % 400 == 0;
+	kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier')) if $step % 600 == 0;
 }
 settle();
 cmp_ok($count{$_}, '>', 0, "all agree with the oracle, after $count{$_} notifications of $_") for qw(events admissions polls);

@@ -126,19 +126,19 @@ for my $id (MANY, 1)
 $admin->sql("SELECT quorum.delete('lock2/', prefix => true)");
 is(text_of($session->hear), 'poll', 'but none that goes together with the holder');
 
-my $deaf = IdleSession->new($cluster, 1, small => 1);
-subscribe($_, watch_of('flood')) for $deaf, $session;
+my $deaf = IdleSession->new($cluster, 1);
+subscribe($deaf, watch_of('flood'));
 my $bytes = 0;
 for (1 .. 60)
 {
+	subscribe($session, watch_of('flood'));
 	$admin->sql("SELECT quorum.put('flood', repeat('v', 10000))");
 	$bytes += length text_of($session->hear);
 }
 is($bytes, 600_000, 'a client that does not read holds up no other');
-$admin->sql($_) for 'CREATE DATABASE other', 'DROP DATABASE other';
 $bytes = 0;
 while ((my $text = text_of($deaf->hear)) ne 'poll') { $bytes += length $text }
-cmp_ok($bytes, '<', 600_000, 'it is told to poll for the rest');
+cmp_ok($bytes, '<', 100_000, 'it is soon told to poll for the rest');
 
 subscribe($deaf, watch_of('flood'));
 $deaf->sql('SET idle_session_timeout = 50');

@@ -36,11 +36,18 @@
 /* No process has it, so NOTIFY cannot imitate these notifications */
 #define SENDER_PID				0
 
+/*
+ * After so many bytes the client must poll.  On a slow link, more would delay
+ * the answers to its renewals.
+ */
+#define WINDOW_BYTES			(64 * 1024)
+
 /* Interest.revision of a waiter that was admitted */
 #define TOLD_ALL				PG_INT64_MAX
 
 /* In TopMemoryContext.  Its revisions are those that the client was told. */
 static Subscription *current = NULL;
+static int	sent_since_poll = 0;
 
 /* ----------------------------------------------------------------
  *	Notifications
@@ -60,6 +67,7 @@ static void
 end_notification(StringInfo buf)
 {
 	pq_putmessage_noblock('A', buf->data, buf->len + 1);
+	sent_since_poll += buf->len;
 	pfree(buf->data);
 }
 
@@ -170,7 +178,7 @@ send_mail(void)
 		else
 			at += sizeof(Letter) + letter.len;	/* a poll has returned it */
 	}
-	if (!more)
+	if (!more || sent_since_poll >= WINDOW_BYTES)
 		ask_for_poll();
 }
 
@@ -315,6 +323,7 @@ wake_subscribe(const WakeRequest *request)
 		return false;
 	}
 	wanted = make_subscription(request);
+	sent_since_poll = 0;
 
 	/* the usual case, which costs the notifier nothing */
 	if (continues_current(wanted) && mailbox_is_open())
