@@ -179,7 +179,7 @@ static Datum
 pass_on(FunctionCallInfo fcinfo, Poll *poll)
 {
 	Datum		argument = PG_GETARG_DATUM(0);
-	bool		watches = false;
+	volatile bool watches = false;
 	Datum		result;
 
 	for (int i = 0; i < poll->nitems; i++)
