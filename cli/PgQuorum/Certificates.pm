@@ -14,11 +14,11 @@ package PgQuorum::Certificates;
 
 use strict;
 use warnings;
-use Fcntl qw(LOCK_EX O_DIRECTORY O_RDONLY);
 use List::Util qw(any uniq);
 use MIME::Base64 'decode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Lock;
 use PgQuorum::Pem;
 
 use constant DAYS => 3650;
@@ -89,14 +89,7 @@ sub openssl
 }
 
 # Keep the server from changing the files, for as long as the result exists.
-sub hold
-{
-	my ($member) = @_;
-	my $tls = $member->file('tls');
-	sysopen(my $lock, $tls, O_RDONLY | O_DIRECTORY) or fail("could not open folder \"$tls\": $!");
-	flock($lock, LOCK_EX);    # unchecked: not every file system can lock a folder
-	return $lock;
-}
+sub hold { my ($member) = @_; return PgQuorum::Lock::on_folder($member->file('tls')) }
 
 sub text_of { my ($member, $name) = @_; return read_file($member->file("tls/$name"), $member->{user}) }
 sub work_folder { my ($member) = @_; return $member->file('tls/work') }

@@ -9,12 +9,12 @@ package PgQuorum::Serve;
 
 use strict;
 use warnings;
-use Fcntl qw(LOCK_EX O_RDONLY);
 use File::Spec;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Lock;
 use PgQuorum::Options;
 use PgQuorum::Restart;
 use PgQuorum::Revoke;
@@ -127,15 +127,6 @@ sub serve
 	return describe($member) || say_line("This member does not serve etcd's API.");
 }
 
-# Wait for other commands that write into the folder.  The lock lasts as long as the result.
-sub lock_folder
-{
-	my ($folder) = @_;
-	sysopen(my $handle, $folder, O_RDONLY) or fail("could not open folder \"$folder\": $!");
-	flock($handle, LOCK_EX);    # unchecked: not every file system can lock a folder
-	return $handle;
-}
-
 # Copies of the certificate and the key at this path, for replace_files(), if they belong together
 sub copies_of_pair
 {
@@ -170,7 +161,7 @@ sub client_certificate
 	my ($is_bad, $verdict) = capture($member->{user}, $certificate, qw(openssl verify -purpose sslclient -CAfile), $member->file('tls/ca.crt'));
 	fail('the members would refuse the new certificate: ' . join(' ', split(' ', $verdict)), 'See "pg_quorum doctor".') if $is_bad;
 	make_folder($folder, oct(700));
-	my $lock   = lock_folder($folder);
+	my $lock   = PgQuorum::Lock::on_folder($folder);
 	my @copies = copies_of_pair("$folder/$name", $stamp);
 
 	# a full disk must not leave a new key beside an old certificate

@@ -26,7 +26,8 @@ srand(fault_seed());
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my ($bin)  = run_command([qw(pg_config --bindir)]);
 my %port   = map { ($_ => PostgreSQL::Test::Cluster::get_free_port()) } qw(n1 n2 client peer);
-local @ENV{qw(PATH SHELL PG_QUORUM_BIN)} = ("$FindBin::RealBin/../../cli:$ENV{PATH}", '/bin/sh', $bin);
+my $cli    = "$FindBin::RealBin/../../cli";
+local @ENV{qw(PATH SHELL PG_QUORUM_BIN)} = ("$cli:$ENV{PATH}", '/bin/sh', $bin);
 
 END
 {
@@ -156,8 +157,10 @@ history 24M                                          ! 1 ! means 24 months
 TABLE
 
 # A command that asks holds the lock.
-my $asking  = hear(begin(n2 => 'pg_quorum history 1m', ''), qr/Type "yes"/);
+my $asking  = hear(begin(n2 => 'exec pg_quorum history 1m', ''), qr/Type "yes"/);
 my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another command/);
+like(shell(n2 => "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"),
+	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s, 'a wait ends, and names the holder');
 in_state('locked', n2 => 'status, psql -c "SELECT 1", history, backup - >/dev/null ! 0 !');
 $asking->{typed} = "no\n";
 like(outcome($asking), qr/\A1: .*last minute, in place of .* 31 days.*$first.*was not changed/s, 'less history needs a yes');
