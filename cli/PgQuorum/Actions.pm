@@ -14,7 +14,6 @@ use PgQuorum::Common;
 use PgQuorum::Discard;
 use PgQuorum::Error;
 use PgQuorum::Judge;
-use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
@@ -34,13 +33,12 @@ END $$;
 SELECT leader IS NOT NULL FROM quorum.status;
 SQL
 
-# End the command if the member cannot change its cluster.
-sub must_work
+# End the command if the member is out of its cluster until a person does something.
+sub must_take_part
 {
 	my ($member, $outcome) = @_;
 	my ($obstacle, $hint) = $member->must_run->obstacle;
 	fail("$outcome: $obstacle", $hint) if $obstacle;
-	PgQuorum::Majority::execute($member, $outcome, '');    # unchecked: other errors are for the step itself to meet
 	return;
 }
 
@@ -63,7 +61,8 @@ sub invite
 sub token
 {
 	my ($member) = @_;
-	must_work($member, 'no machine can join here');
+	must_take_part($member, 'no machine can join here');
+	warning('this member has no leader, and admits no machine until it has one; see "pg_quorum doctor"') if ($member->try_sql(AWAIT_PART) // '') ne 't';
 	return invite($member);
 }
 
@@ -95,14 +94,13 @@ sub objection
 	return PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
 }
 
-# Scripts stop all members, also from a terminal.  A command that a person has typed leads its
-# process group.
+# Scripts stop all members, also from a terminal.
 sub stop
 {
 	my ($member, $option) = @_;
 	if (my ($cause) = PgQuorum::Unit::is_caller($member) ? () : objection($member, 'stop'))
 	{
-		my $is_asked = !$option->{yes} && getpgrp() == $$ && PgQuorum::Common::terminal();
+		my $is_asked = !$option->{yes} && is_typed();
 		$is_asked ? plan($cause) : warning(lcfirst($cause));
 		confirm($option, optional => 1, otherwise => 'the member was not stopped') if $is_asked;
 	}

@@ -16,6 +16,7 @@ use List::Util qw(all any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Diagnosis;
 use PgQuorum::Judge;
 use PgQuorum::Membership;
 use PgQuorum::Move;
@@ -45,7 +46,7 @@ sub announce
 	plan(@lost ? 'The old key may still be on the machine of ' . quoted(@lost) . '.' : (),
 		'All certificates of the old authority will end at once, also those of clients, and so will their connections.',
 		$option->{authority} && !$option->{'keep-clients'} ? 'For a routine change, --keep-clients gives them time.' : ());
-	confirm($option, optional => $option->{authority});
+	confirm($option, optional => $option->{authority}, if_typed => $option->{authority});
 	return;
 }
 
@@ -53,7 +54,7 @@ sub announce
 sub are_down
 {
 	my ($rollover) = @_;
-	return all { (PgQuorum::Judge::ask($rollover->{member}, 'stop', $_->{id})->{standing} // '') eq 'silent' } $rollover->absent;
+	return all { (PgQuorum::Judge::ask($rollover->{member}, 'stop', $_->{id})->{standing} // '') =~ /\A(?:silent|lost|refuses)\z/ } $rollover->absent;
 }
 
 sub require_all
@@ -134,20 +135,40 @@ sub report
 	return;
 }
 
+# Why the authority can be changed only by copying files; empty if the members can take it themselves
+sub why_by_hand
+{
+	my ($own, $option) = @_;
+	my $member   = $own->{member};
+	my $obstacle = PgQuorum::Rollover::obstacle($own);
+	return $obstacle if $obstacle;
+	return 'it is ' . ($own->says('role') || 'not ready') if !$own->takes_part;
+	return 'it has no leader' if !$own->await_leader(5) && !PgQuorum::Diagnosis::of_server($member)->{leader};
+
+	# these get the refusal of require_all(), or leave the member out
+	return '' if $option->{force} || $option->{'keep-clients'} || is_typed();
+	my $unable = first { ($_->{reason} // '') =~ /\A(?:undefined_schema|undefined_function|foreign_certificates)\z/ } PgQuorum::Rollover->survey($own, PgQuorum::Membership::current_members($member))->absent;
+	return $unable ? "$unable->{name}: $unable->{problem}" : '';
+}
+
 sub renew
 {
 	my ($member, $option) = @_;
 	fail('--keep-clients needs --authority') if $option->{'keep-clients'} && !$option->{authority};
 	return PgQuorum::Move::renew($member, $option) if !$option->{authority};
 	$member->start;
-	my $own      = PgQuorum::Peers->own($member);
-	my $obstacle = PgQuorum::Rollover::obstacle($own);
-	my $is_alone = $own->members == 1 || $own->says('role') eq 'removed';
-	if (($obstacle || !$own->takes_part || $option->{force} && !$own->await_leader(5)) && ($is_alone && !$option->{'keep-clients'} || $option->{force}))
+	my $own = PgQuorum::Peers->own($member);
+	if (my $cause = why_by_hand($own, $option))
 	{
+		my $is_alone = $own->members == 1 || $own->says('role') eq 'removed';
+		my $problem  = "member \"$member->{name}\" cannot change the authority of the others: $cause";
+
+		# a script that was written for a release goes on to copy the files
+		fail($problem, '--force changes only its own, which cuts it off until they have a copy.')
+		  if !$option->{force} && ($option->{'keep-clients'} || !$is_alone && is_typed());
+		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.") if !$is_alone;
 		return PgQuorum::Move::renew($member, $option);
 	}
-	fail("member \"$member->{name}\" cannot change the authority of the others: $obstacle", '--force changes only its own, which cuts it off until they have a copy.') if $obstacle;
 	PgQuorum::Move::renew($member, { %$option, authority => 0 }) if any { defined } @$option{qw(address client-url)};
 	return report(change($own, $option, $option->{'keep-clients'} ? 'routine' : 'revoke'));
 }

@@ -19,7 +19,7 @@ use PgQuorum::Child;
 use PgQuorum::Files;
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_text say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data keep_stdin_for_data close_output
+our @EXPORT = qw(say_text say_line warning relay fail plan read_answer is_typed confirm progress summary keep_stdout_for_data keep_stdin_for_data close_output
   as_user exec_interactive run capture read_file write_file sync_paths make_folder files_in is_same_file link_file remove_file remove_folder
   wait_for user_name REQUIRE_EXTENSION);
 
@@ -112,6 +112,10 @@ sub terminal
 	return POSIX::tcgetpgrp(fileno($terminal)) == getpgrp() ? ($terminal, -t STDIN ? \*STDIN : $terminal) : ();
 }
 
+# Has a person typed this very command?  Then it leads its process group.  A script can run at a
+# terminal too, and must not meet a question or a refusal where a release had none.
+sub is_typed { return getpgrp() == $$ && !!terminal() }
+
 # What has gone to a file or a pipe is shown again with the question.
 my $unseen = '';
 
@@ -139,11 +143,12 @@ sub read_answer
 #   name       the member's name, if the person must type that in place of "yes"
 #   from_pipe  take the answer from the standard input even if that is no terminal
 #   optional   go on if nobody is at a terminal, or all output goes to files
+#   if_typed   go on in a script, also at a terminal
 #   otherwise  the message if the command may not go on
 sub confirm
 {
 	my ($option, %how) = @_;
-	return if $option->{yes};
+	return if $option->{yes} || $how{if_typed} && !is_typed();
 	my $refusal = $how{otherwise} // 'nothing was changed';
 	my ($screen, $keyboard) = terminal();
 	return if $how{optional} && !($screen && grep { -t $_ || -p $_ || -S $_ } \*STDOUT, \*STDERR);

@@ -113,7 +113,7 @@ sub announce
 	confirm($option, %how);
 
 	# Clients write while the person thinks, who may have counted on the copy.
-	confirm($option, optional => 1, %how{'otherwise'}) if $is_readable && !keep($member, $store, @how{qw(spared series)});
+	confirm($option, optional => 1, %how{qw(if_typed otherwise)}) if $is_readable && !keep($member, $store, @how{qw(spared series)});
 	return;
 }
 

@@ -30,8 +30,13 @@ sub parse
 	{
 		fail("\"$text\" has no unit", "Write \"${number}h\" for hours, or \"$number revisions\".") if $unit eq '';
 		return "$number revisions" if $unit =~ /\Arev(?:ision)?s?\z/;
-		fail("\"$text\" means $number months, but history is kept for up to a year", "Write \"${number}min\" for minutes, or \"all\".") if $text =~ /\d\s*M\s*\z/ && $number > 12;
-		return ceil($number * 365 / 12) . 'd' if $unit =~ /\Amo(?:n|nth)?s?\z/ || $text =~ /\d\s*M\s*\z/;
+		if ($text =~ /\d\s*M\s*\z/)
+		{
+			# Releases took it for minutes.  That stands where it cannot be months: a year is the most.
+			$unit = $number > 12 ? 'minutes' : 'months';
+			warning("\"$text\" is taken as $unit; write \"min\" or \"month\" to be clear");
+		}
+		return ceil($number * 365 / 12) . 'd' if $unit =~ /\Amo(?:n|nth)?s?\z/;
 		return $number * 365 . 'd' if $unit =~ /\A(?:y|yrs?|years?)\z/;
 		return $number * 7 . 'd'   if $unit =~ /\Aw(?:eeks?)?\z/;
 		return $number . substr($unit, 0, 1) if $unit =~ /\A(?:[smhd]|(?:sec|second|min|minute|hr|hour|day)s?)\z/;
@@ -93,7 +98,7 @@ sub command
 	if (defined $amount)
 	{
 		my $present = check($member, $amount);
-		PgQuorum::Discard::announce($member, $option, optional => 1, series => 'history', otherwise => 'the amount of history was not changed',
+		PgQuorum::Discard::announce($member, $option, optional => 1, if_typed => 1, series => 'history', otherwise => 'the amount of history was not changed',
 			plan => [ 'The cluster will keep ' . in_words($amount) . ', in place of ' . in_words($present) . '.',
 				'Older versions of keys will be removed for good, on all members. The keys themselves stay.' ])
 		  if may_be_less($amount, $present);

@@ -74,7 +74,8 @@ sub objects
 	return !any { $_ eq $ruling->{reason} } qw(ok unknown too_few_voters);
 }
 
-# End the command if the step is refused.  With --force, only warn.  Returns the ruling.
+# End the command if the step is refused.  With --force, only warn; with "insists" too, but not
+# before a member that is coming back has had its time.  Returns the ruling.
 sub require_safe
 {
 	my ($member, $option, $step, $name) = @_;
@@ -82,7 +83,7 @@ sub require_safe
 	wait_for(NEWS, sub { !objects($ruling = ask($member, $step, $name)) }) if objects($ruling) && !$option->{force};
 	return $ruling if !objects($ruling);
 	fail("nothing was changed. $ruling->{cause}", 'To end the cluster, run "pg_quorum destroy".') if $ruling->{reason} eq 'last_voter';
-	fail("nothing was changed. $ruling->{cause}", 'See "pg_quorum doctor". To go on all the same, add --force.') if !$option->{force};
+	fail("nothing was changed. $ruling->{cause}", 'See "pg_quorum doctor". To go on all the same, add --force.') if !$option->{force} && !$option->{insists};
 	warning(lcfirst($ruling->{cause}));
 	return $ruling;
 }

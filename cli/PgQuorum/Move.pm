@@ -103,7 +103,7 @@ sub certify
 
 	# with another authority, the members can meet again only if each goes ahead
 	my $is_urgent = $option{authority} || PgQuorum::Certificates::flaw($member);
-	return PgQuorum::Restart::in_turn($member, { %option, $is_urgent ? (force => 1) : () }, sub { certify_now($member, %option) });
+	return PgQuorum::Restart::in_turn($member, { force => $option{force} || $is_urgent, insists => $option{yes} || !is_typed() }, sub { certify_now($member, %option) });
 }
 
 sub certify_now
@@ -122,9 +122,10 @@ sub certify_now
 	my ($holder) = grep { !$_->{is_self} && $_->{host} && $_->{port} == $member->{port} && PgQuorum::Address::same($_->{host}, $address) }
 	  $record_differs && !$is_here ? $member->records : ();
 	fail("$address is the address of member \"$holder->{name}\"; this one has not moved", 'Give an address of this machine.') if $holder;
-	fail("this machine does not have the address $address, and the cluster has no majority without this member",
+	my $ruling = $record_differs && !$is_here && !$force && PgQuorum::Judge::ask($member, 'move');
+	fail("this machine does not have the address $address, and the cluster has no majority without this member. $ruling->{cause}",
 		'Give the machine the new address beside the old one first, or add --yes.')
-	  if $record_differs && !$is_here && !$force && PgQuorum::Judge::ask($member, 'move')->{reason} !~ /\A(?:ok|unknown)\z/;
+	  if $ruling && $ruling->{reason} !~ /\A(?:ok|unknown)\z/;
 	warning("this machine does not have the address $address; the move is complete when the others reach the member there") if $moves && !$is_here;
 
 	# The record may need the old certificate or the new one to get a majority.  So ask before
@@ -133,7 +134,7 @@ sub certify_now
 	if ($takes_part)
 	{
 		wait_for(3, sub { $member->has_leader });
-		@refusals = tell_cluster($member, $member->conninfo($address), $force);
+		@refusals = tell_cluster($member, $member->conninfo($address), $force || $is_here && !PgQuorum::Address::is_loopback($address));
 	}
 	my $urls = $option{'client-url'} // PgQuorum::Address::replace_in_urls($member->sql('SHOW pg_quorum.listen_client_urls'), $member->{address}, $address);
 	my %gateway = $member->gateway_settings(@option{qw(client-url anonymous)});

@@ -81,13 +81,13 @@ END
 }
 
 # Call a function that takes the member down for a while, when no other member does so and the
-# cluster can spare it.  --yes overrules the judge; --force does not wait for the turn either.
+# cluster can spare it.  "insists" overrules the judge; --force does not wait for the turn either.
 sub in_turn
 {
 	my ($member, $option, $function) = @_;
 	return $function->() if $turn;
 	note_turn($member) if !$option->{force} && $member->is_running && take_turn($member);
-	my $ruling = PgQuorum::Judge::require_safe($member, { force => $option->{force} || $option->{yes} }, 'stop');
+	my $ruling = PgQuorum::Judge::require_safe($member, $option, 'stop');
 	if (!$turn && !$option->{force} && $ruling->{reason} ne 'too_few_voters' && $member->has_leader && defined $member->try_sql('SELECT quorum.revision()'))
 	{
 		my $problem = 'the cluster works, but refuses the lease with which members take turns';

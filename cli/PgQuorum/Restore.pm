@@ -21,6 +21,7 @@ use PgQuorum::Contents;
 use PgQuorum::Discard;
 use PgQuorum::Error;
 use PgQuorum::Import;
+use PgQuorum::Majority;
 use PgQuorum::Snapshot;
 
 sub revision_of
@@ -114,7 +115,8 @@ sub restore
 	my ($member, $option, $name) = @_;
 	revision_of($option);
 	return check($option, checked($name)) if $option->{check};
-	PgQuorum::Actions::must_work($member, 'nothing was restored');
+	PgQuorum::Actions::must_take_part($member, 'nothing was restored');
+	PgQuorum::Majority::execute($member, 'nothing was restored', '');    # unchecked: other errors are for the import to meet
 	my $file  = checked($name);
 	my $store = store_of($member);
 	keep_stdout_for_data(sub {

@@ -58,7 +58,7 @@ sub look_at
 	delete $peer->{seen};
 	take_in($peer, $peer->call('certificates') // return 0);
 	return 1 if is_of_cluster(root_of($peer)) && is_of_cluster($peer->{chain}[0]);
-	@$peer{qw(seen problem)} = (undef, 'member has certificates that pg_quorum has not made');
+	@$peer{qw(seen reason problem)} = (undef, 'foreign_certificates', 'member has certificates that pg_quorum has not made');
 	return 0;
 }
 

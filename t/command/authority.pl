@@ -231,6 +231,20 @@ like($expired->{text}, qr/has expired/, 'the doctor does not hide that');
 like(on($n1, $expired->{command}), qr/^0: .*No certificate of an earlier/s, 'an expired authority is replaced');
 have_new_authority('expired', $n1, $n2);
 
+# ---- Scripts of releases copy the files
+
+for my $case ([ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
+	[ 'no leader', sub { $n2->pg_quorum('stop'); $n1->pg_quorum($_) for qw(stop start) } ])
+{
+	my ($cause, $prepare) = @$case;
+	$prepare->();
+	like(on($n1, 'pg_quorum renew --authority'), qr/^0: Copy ca.crt.*$cause/s, "$cause: a script changes one member");
+	$n2->write_file(tls($n2) . "/$_", file($n1, $_)) for qw(ca.crt ca.key);
+	$n2->pg_quorum('renew');
+	have_new_authority($cause, $n1, $n2);
+	link_anew($cause, $n1, $n2);
+}
+
 $n3->pg_quorum('stop');
 $n3->must('cd ' . tls($n3) . ' && openssl req -x509 -days 3 -key ca.key -subj /CN=company -out ca.crt'
 	  . ' && openssl req -x509 -days 3 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt');

@@ -17,6 +17,7 @@ my $bed = Hosts->new;
 my ($n1, $n2, $n3) = map { $bed->add($_) } qw(n1 n2 n3);
 
 sub command { my ($host, @arguments) = @_; my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]); return "$status: $errors$output" }
+sub typed { my ($host, $line) = @_; return join(': ', $host->run([ qw(script -qec), "exec pg_quorum $line", '/dev/null' ], stdin => "no\n")) }
 sub move { my ($host, @options) = @_; return command($host, 'renew', '--address', $host->address, @options) }
 
 sub has_moved
@@ -82,9 +83,11 @@ like(($n1->psql("SELECT quorum_move.announce(id, 'host=10.77.0.200') FROM quorum
 # With one of three down
 $n1->pg_quorum('stop');
 $bed->wait_until('the news', sub { $n2->sql("SELECT quorum.assess('stop')->>'reason'") eq 'costs_majority' });
-like(command($n2, @$_), qr/^1: .*no majority.*"n1".*--force/s, "$_->[0] is refused with the cause")
-  for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? (['renew'], [qw(remove n3 --yes)]) : ();
+like(command($n2, @$_), qr/^1: .*no majority.*"n1".*add --/s, "$_->[0] is refused with the cause")
+  for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? [qw(remove n3 --yes)] : ();
+like(typed($n2, 'renew'), qr/^1: .*no majority.*--force/s, 'so is a renewal that a person has typed');
 is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'a refusal ends the turn');
+like(command($n2, 'renew'), qr/^0: .*warning: the cluster would have no majority/, 'a script renews, as with the releases');
 $n2->{number} = 60;
 $n2->set_addresses;
 $bed->wait_until('no leader', sub { !grep { $_->sql('SELECT leader FROM quorum.status') } $n2, $n3 });

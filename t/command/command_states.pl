@@ -75,7 +75,7 @@ sub in_state
 		my @commands = split(/, /, $commands);
 		for my $command ($ENV{PGQ_SOAK} ? @commands : $commands[ rand(@commands) ])
 		{
-			$said = shell($name, "pg_quorum $command", $typed && "$typed\n");
+			$said = shell($name, "pg_quorum $command; exit", $typed && "$typed\n");
 			like($said, qr/\A$status: (?!.*\.pm line \d).*$words/s, "$state: $command");
 		}
 	}
@@ -152,8 +152,8 @@ join NEW 127.0.0.1:$port{peer}                       ! 1 ! knows no member at
 join NEW FIRST --client-url http://127.0.0.1:2379    ! 1 ! does not serve
 join NEW FIRST --data elsewhere, create NEW          ! 1 ! exists already
 join NEW --port 1, join NEW --address 127.0.0.2      ! 1 ! has the (?:port|address)
-history 1M                                           ! 0 ! (?<!stay.\\n)The cluster keeps the history of the last 31 days ! no
-history 24M                                          ! 1 ! means 24 months
+history 24M                                          ! 0 ! taken as minutes.*A copy is kept.*last 24 minutes ! no
+history 1M                                           ! 0 ! as months[^\\n]*\\nThe cluster keeps the history of the last 31 days
 TABLE
 
 # A command that asks holds the lock.
@@ -166,7 +166,7 @@ $asking->{typed} = "no\n";
 like(outcome($asking), qr/\A1: .*last minute, in place of .* 31 days.*$first.*was not changed/s, 'less history needs a yes');
 like(outcome($waiting), qr/\A0: /, 'then the next command has its turn');
 like(shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"), qr/\A0: .*last 2 days\.$/ms, 'a job in the background is not asked');
-like(shell(n2 => 'pg_quorum history 1d >log 2>&1', "no\n"), qr/\A0: /, 'nor one whose output nobody sees');
+like(shell(n2 => 'exec pg_quorum history 1d >log 2>&1', "no\n"), qr/\A0: /, 'nor one whose output nobody sees');
 like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file') for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
 
 in_state('needed for the majority', n2 => <<'TABLE');
@@ -174,7 +174,8 @@ destroy                                              ! 1 ! removed there.\n[^\n]
 stop                                                 ! 0 !
 TABLE
 in_state('no majority', n1 => <<"TABLE");
-token, restore --replace blank, history 1h           ! 1 ! reaches no majority
+restore --replace blank, history 1h                  ! 1 ! reaches no majority
+token                                                ! 0 ! warning: .*no leader.*this token
 start                                                ! 0 ! has no leader
 destroy                                              ! 1 ! $first.*no terminal
 TABLE

@@ -92,7 +92,8 @@ for my $release (@releases)
 	like(works('the status of members that still run the release', $present, 'status', '--name', 'n1'),
 		qr/\AThe cluster works\b.*^ ${\ $names[-1] } .*^ +pg_quorum restart$option$/ms, 'it advises a restart');
 	causes('old-library', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
-	like((run_command([ $present, qw(renew --authority --name n1) ]))[1], qr/older pg_quorum.*restart/, 'it cuts no member off') if @names > 1;
+	like((run_command([ qw(script -qec), "exec $present renew --authority --name n1", '/dev/null' ]))[0], qr/older pg_quorum.*restart.*--force/s,
+		'a person cuts no member off') if @names > 1;
 	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
 	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
