@@ -23,10 +23,14 @@ use PgQuorum::Library;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
+use PgQuorum::Serve;
 use PgQuorum::Trust;
 
 # How long the cluster has to accept the address, and the member to take part there, in seconds
 use constant PATIENCE => 45;
+
+# How long the others get to reach an address that the machine lacks, as they do through NAT
+use constant GLANCE => 3;
 
 # Change the member's record to this conninfo.  Returns nothing if that is done, else what
 # each member has answered.
@@ -99,6 +103,11 @@ sub serves_tls
 sub certify
 {
 	my ($member, %option) = @_;
+	if ($option{address} && !PgQuorum::Address::is_here($option{address}) && !PgQuorum::Address::same($option{address}, $member->{address}))
+	{
+		warning("this machine does not have the address $option{address}; that is right only behind NAT, or if the address comes later");
+		confirm({ yes => $option{yes} || $option{force} }, optional => 1, if_typed => 1);
+	}
 	$member->start;
 
 	# with another authority, the members can meet again only if each goes ahead
@@ -117,7 +126,7 @@ sub certify_now
 	my $takes_part = $option{address} && $member->role =~ /^(?:leader|follower|candidate|learner)$/;
 	my ($recorded) = $takes_part ? map { $_->{host} // () } grep { $_->{is_self} } $member->records : ();
 	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
-	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address);
+	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address) || $takes_part && former_host($member);
 	my $is_here = $moves && PgQuorum::Address::is_here($address);
 	my ($holder) = grep { !$_->{is_self} && $_->{host} && $_->{port} == $member->{port} && PgQuorum::Address::same($_->{host}, $address) }
 	  $record_differs && !$is_here ? $member->records : ();
@@ -126,7 +135,6 @@ sub certify_now
 	fail("this machine does not have the address $address, and the cluster has no majority without this member. $ruling->{cause}",
 		'Give the machine the new address beside the old one first, or add --yes.')
 	  if $ruling && $ruling->{reason} !~ /\A(?:ok|unknown)\z/;
-	warning("this machine does not have the address $address; the move is complete when the others reach the member there") if $moves && !$is_here;
 
 	# The record may need the old certificate or the new one to get a majority.  So ask before
 	# and after, and stay valid at the recorded address in between.
@@ -140,7 +148,8 @@ sub certify_now
 	my %gateway = $member->gateway_settings(@option{qw(client-url anonymous)});
 	# the clients that it serves with TLS must not be locked out
 	%gateway = %gateway{'pg_quorum.listen_client_urls'} if %gateway && !$option{anonymous} && serves_tls($member);
-	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, former_host($member), @refusals ? $recorded // () : () ]);
+	my $former = former_host($member);
+	PgQuorum::Certificates::make($member, authority => $option{authority}, urls => $urls, hosts => [ $address, $former // (), @refusals ? $recorded // () : () ]);
 
 	# a restart ends the sessions that began with other certificates
 	$member->stop;
@@ -154,27 +163,42 @@ sub certify_now
 	$member->start;
 	warning('--client-url has no effect: postgresql.conf or ALTER SYSTEM sets "pg_quorum.listen_client_urls"')
 	  if defined $option{'client-url'} && $member->sql('SHOW pg_quorum.listen_client_urls') ne $urls;
-	return $moves ? finish_move($member, $takes_part, $is_here && !$option{authority}, @refusals) : ();
+	return $moves ? finish_move($member, { takes_part => $takes_part, is_here => $is_here, is_cut_off => $option{authority}, former => $former }, @refusals) : ();
+}
+
+# Warn of client URLs with the member's address that are not served at this host, or at none.
+sub check_gateway
+{
+	my ($member, $host) = @_;
+	my @moved = grep { @$_ && PgQuorum::Address::same($_->[0], $member->{address}) } PgQuorum::Serve::addresses_of($member->sql('SHOW pg_quorum.listen_client_urls'));
+	for my $port (map { $_->[1] // () } @moved)
+	{
+		next if $host && PgQuorum::Address::is_here($host) && PgQuorum::Serve::accepts($host, $port);
+		warning("etcd's API is not served at " . PgQuorum::Address::with_port($member->{address}, $port) . '; see "pg_quorum doctor"');
+	}
+	return;
 }
 
 # Wait until the cluster has the member's address, and if it can, until the others reach it there.
 sub finish_move
 {
-	my ($member, $takes_part, $can_connect, @refusals) = @_;
+	my ($member, $move, @refusals) = @_;
 	my $place = PgQuorum::Address::with_port(@$member{qw(address port)});
 	fail("the member has the address $place now, but the cluster has not accepted it", join("\n  ",
 			'A majority of the members must reach each other. Then repeat this command. They have answered:', @refusals))
 	  if @refusals && !wait_for(PATIENCE, sub { !(@refusals = tell_cluster($member, $member->conninfo)) });
-	warning('the member takes no part in a cluster, so no record of it was changed') if !$takes_part;
-	if ($takes_part && $can_connect)
+	warning('the member takes no part in a cluster, so no record of it was changed') if !$move->{takes_part};
+	my ($former, $has_arrived) = @$move{qw(former is_here)};
+	if ($move->{takes_part} && !$move->{is_cut_off} && ($move->{is_here} || $former))
 	{
-		$member->await_leader(PATIENCE);
-		my $former;
-		wait_for(PATIENCE, sub { !defined($former = former_host($member)) })
-		  or fail("the other members do not reach this one at $place, and go on using $former", "To take the move back, run \"pg_quorum move --address $former\".");
+		$member->await_leader(PATIENCE) if $move->{is_here};
+		$has_arrived = wait_for($move->{is_here} ? PATIENCE : GLANCE, sub { $member->has_leader && !defined($former = former_host($member)) });
 	}
-	say_line("Member \"$member->{name}\" has moved to $place.");
-	return;
+	my $way_back = $former && "To take the move back, run \"pg_quorum move --address $former\".";
+	fail("the other members do not reach this one at $place" . ($former ? ", and go on using $former" : ''), $way_back) if $move->{is_here} && !$has_arrived;
+	check_gateway($member, $has_arrived ? $member->{address} : $former);
+	return say_line("Member \"$member->{name}\" has moved to $place.") if $has_arrived;
+	return say_line("Member \"$member->{name}\" is set up for $place, but is not known to answer there yet.", $former ? "Until it does, $former stays in use. $way_back" : ());
 }
 
 1;

@@ -72,12 +72,19 @@ sub checked_urls
 	return join(',', @accepted);
 }
 
+# Does a listener appear there?
+sub accepts
+{
+	my ($host, $port) = @_;
+	return wait_for(60, sub { PgQuorum::Address::open_socket(PeerHost => $host, PeerPort => $port, Timeout => 5) });
+}
+
 sub await_listeners
 {
 	my ($member, $urls) = @_;
 	for my $address (addresses_of($urls))
 	{
-		wait_for(60, sub { PgQuorum::Address::open_socket(PeerHost => $address->[0], PeerPort => $address->[1], Timeout => 5) })
+		accepts(@$address)
 		  or fail('the member does not serve ' . PgQuorum::Address::with_port(@$address),
 			$member->try_sql('SELECT reason FROM quorum.status') || 'See the log of its server.');
 	}

@@ -22,10 +22,12 @@
 #include "postgres.h"
 
 #include "util/clock.h"
+#include "address/address.h"
 #include "gateway/advertise.h"
 #include "gateway/call/call.h"
 #include "gateway/call/request.h"
 #include "gateway/publish.h"
+#include "gateway/transport/listen.h"
 #include "member/member.h"
 #include "settings/audit.h"
 #include "store/read/meta.h"
@@ -127,6 +129,15 @@ mention_other_name(const Quorum__Member *record, const char *name)
 					name, record->name)));
 }
 
+static const char *
+host_of(const char *conninfo)
+{
+	Address		address;
+
+	return address_read(conninfo, &address) && address.host != NULL &&
+		host_is_valid(address.host) ? address.host : "";
+}
+
 long
 publish_turn(void)
 {
@@ -149,7 +160,11 @@ publish_turn(void)
 	member_get_status(&status);
 	record = store_find_member(call_store(), status.member_id);
 	if (record != NULL)
+	{
 		mention_other_name(record, status.name);
+		listen_stand_in(host_of(record->conninfo),
+						host_of(record->former_conninfo));
+	}
 	n = record != NULL ? wanted_urls(record, urls) : 0;
 	published = record != NULL && !record->removed &&
 		is_published(record, urls, n);

@@ -11,7 +11,10 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Psql;
 use Test::More;
+
+Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = map { $bed->add($_) } qw(n1 n2 n3);
@@ -26,6 +29,13 @@ sub has_moved
 	my $query = "SELECT quorum.get('a'); SELECT conninfo FROM quorum.members WHERE is_self";
 	is($bed->wait_until('a read', sub { $host->try_sql($query) }), "before\nhost=" . $host->address . ' port=5440', $what);
 	return;
+}
+
+sub serves
+{
+	my ($host) = @_;
+	my @curl = (qw(curl -sf --noproxy * --cacert /etc/pg_quorum/n1/tls/ca.crt), 'https://' . $host->address . ':2379/version');
+	return $bed->wait_until('the gateway', sub { ($n1->run(\@curl))[0] == 0 });
 }
 
 # A cluster of one, whose gateway listens on the address
@@ -45,13 +55,13 @@ my $verify = "openssl s_client -verify_return_error -CAfile /etc/pg_quorum/n1/tl
 ok($bed->wait_until('the gateway', sub { ($n1->run($verify))[0] == 0 }), 'its gateway is there, with a certificate for the address');
 
 $n2->join_cluster($n1);
-like(command($n2, qw(renew --address 10.77.0.200)), qr/^1: .*no majority without this member/, 'one of two does not move to where nobody is');
-like(command($n2, qw(renew --address 10.77.0.40 --yes)), qr/^0: .*has moved/s, 'unless that is confirmed');
+like(command($n2, qw(renew --address 10.77.0.200)), qr/^1: .*no majority without this member/s, 'one of two does not move to where nobody is');
+like(command($n2, qw(renew --address 10.77.0.40 --yes)), qr/^0: .*is set up for/s, 'unless that is confirmed');
 $n2->{number} = 40;
 $n2->set_addresses;
 has_moved($n2, 'the two go on when the machine has followed');
-$n3->join_cluster($n1);
-like(command($n3, qw(move --yes --address), $n2->address), qr/^1: .*address of member "n2"; this one has not moved/, "another member's address is refused");
+$n3->join_cluster($n1, '--client-url', 'https://' . $n3->address . ':2379', '--anonymous');
+like(command($n3, qw(move --yes --address), $n2->address), qr/^1: .*address of member "n2"; this one has not moved/s, "another member's address is refused");
 
 $n1->new_address;
 $bed->wait_until('no leader', sub { $n1->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
@@ -68,12 +78,17 @@ $n2->set_addresses;
 like(move($n2), qr/^0: Member "n2" has moved/, 'a stopped member moves after member_update()');
 has_moved($n2, 'and takes part');
 
-like(command($n3, qw(renew --address 10.77.0.200)), qr/^0: .*does not have the address 10.77.0.200/, 'an address that the machine lacks gets a warning');
+like(typed($n3, 'move --address 10.77.0.200'), qr/^1: .*does not have the address.*nothing was changed/s, 'a person is asked about an address that the machine lacks');
+like(command($n3, qw(renew --address 10.77.0.200)), qr/^0: (?!.*(?:has moved|not served)).*does not have the address 10.77.0.200.*move --address \Q${\ $n3->address}"/s,
+	'a script gets a warning, and the way back');
 is($n3->sql("SELECT quorum.get('a')"), 'before', 'the member works on at its former address');
-like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*has moved/s, 'it can be corrected');
+ok(serves($n3), 'so does its gateway');
+like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*is set up for/s, 'it can be corrected');
 $n3->{number} = 100;
 $n3->set_addresses;
 has_moved($n3, 'a member moves before its machine');
+ok(serves($n3), 'its gateway follows');
+ok($bed->wait_until('one socket', sub { $n3->must('ss -Hltn sport = 2379') !~ /\n/ }), 'and gives the former address up');
 $bed->wait_until('all links', sub { $n3->sql("SELECT quorum.diagnose()->>'survives'") eq '1' });
 ok($bed->wait_until('a clean report', sub { command($n3, 'doctor') =~ /^0: The cluster works, and survives/ }), 'the doctor finds no fault');
 

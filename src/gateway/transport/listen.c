@@ -35,8 +35,8 @@
 #include "settings/settings.h"
 #include "address/url.h"
 
-/* Three settings, and two addresses for "localhost" */
-#define LISTENERS_MAX		(3 * 2 * URLS_MAX)
+/* Three settings; an address, and two for "localhost" as its stand-in */
+#define LISTENERS_MAX		(3 * 3 * URLS_MAX)
 #define BACKLOG				1024
 #define RETRY_MS			1000
 
@@ -62,7 +62,8 @@ typedef struct Listener
 	bool		open;			/* are clients served at this URL? */
 	bool		tls;
 	Purpose		purpose;
-	bool		optional;		/* the second address of "localhost" */
+	bool		optional;		/* a stand-in, or the second address of
+								 * "localhost" */
 	char		url[URL_MAX_BYTES];
 	struct sockaddr_storage address;
 	socklen_t	address_len;
@@ -71,6 +72,7 @@ typedef struct Listener
 
 static Listener listeners[LISTENERS_MAX];
 static int	n_listeners;
+static int	n_configured;		/* the stand-ins follow these */
 static Timer retry_timer;
 static Timer exhausted_timer;
 static bool draining;
@@ -428,6 +430,36 @@ listen_init(void)
 	(void) add_setting(setting_listen_client_urls,
 					   split ? PURPOSE_GRPC : PURPOSE_ALL);
 	(void) add_setting(setting_listen_metrics_urls, PURPOSE_METRICS);
+	n_configured = n_listeners;
+}
+
+void
+listen_stand_in(const char *host, const char *former)
+{
+	static char present[URL_MAX_BYTES];
+
+	if (strcmp(former, present) == 0)
+		return;
+	strlcpy(present, former, sizeof(present));
+	while (n_listeners > n_configured)
+		close_listener(&listeners[--n_listeners]);
+	for (int i = 0; i < n_configured && former[0] != '\0'; i++)
+	{
+		const Listener *listener = &listeners[i];
+		ClientUrl	urls[URLS_MAX];
+		const char *problem;
+
+		/* what is meant for this machine alone must stay so */
+		if (listener->open || address_is_loopback(&listener->address) ||
+			urls_parse(listener->url, urls, &problem) != 1 ||
+			strcmp(urls[0].host, host) != 0)
+			continue;
+		url_set_host(&urls[0], former);
+		add_listeners(&urls[0], listener->purpose);
+	}
+	for (int i = n_configured; i < n_listeners; i++)
+		listeners[i].optional = true;
+	listen_open();
 }
 
 /*

@@ -21,6 +21,12 @@ extern bool listen_wants_tls(void);
  * longer allow.  After a failure a timer tries again.
  */
 extern void listen_open(void);
+
+/*
+ * During a move, the machine may lack the member's new host.  Serve the URLs
+ * with that host which are not open at the former one; "" ends that.
+ */
+extern void listen_stand_in(const char *host, const char *former);
 extern void listen_close(void);
 extern void listen_describe(char *text, size_t size);
 extern const char *listen_problem(void);
