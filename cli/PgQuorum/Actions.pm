@@ -91,7 +91,8 @@ sub objection
 {
 	my ($member, $step) = @_;
 	my $ruling = eval { PgQuorum::Judge::ask_once($member, $step) } // return;
-	return PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
+	my $is_one_of_two = $ruling->{reason} eq 'too_few_voters' && $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
+	return $is_one_of_two || PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
 }
 
 # Scripts stop all members, also from a terminal.

@@ -13,6 +13,7 @@ package PgQuorum::Move;
 
 use strict;
 use warnings;
+use List::Util qw(any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -61,14 +62,29 @@ sub former_host
 	return $own && $own->{former_address} ? (PgQuorum::Address::of_record($own->{former_address}))[0] : ();
 }
 
+# The host of the client URLs that moves with the member, and its successor; or nothing.  The gateway
+# listens only on IP addresses.  If the member had a name, its host is one that the machine has lost.
+sub listener_move
+{
+	my ($member, $address, $urls) = @_;
+	my @hosts = PgQuorum::Address::hosts_of_urls($urls) or return;
+	my @new   = PgQuorum::Address::is_ip($address) ? $address : grep { PgQuorum::Address::is_here($_) } @{ (PgQuorum::Address::look_up($address))[0] };
+	my $old   = first { PgQuorum::Address::same($_, $member->{address}) } @hosts;
+	my %is_new = map { ($_ => 1) } @new;
+	$old //= first { !PgQuorum::Address::is_here($_) } @hosts if !PgQuorum::Address::is_ip($member->{address}) && !any { $is_new{$_} } @hosts;
+	return if !$old || !@new || $is_new{$old};
+	return ($old, (first { !/:/ == ($old !~ /:/) } @new) // $new[0]);
+}
+
 # Replace the old address in the settings, also in those that a person has written.
 sub move_settings
 {
-	my ($member, $address) = @_;
+	my ($member, $address, @listener) = @_;
 	my $conninfo = $member->conninfo($address);
 	$member->edit_settings(sub {
 			my ($text) = @_;
-			$text =~ s{^\s*pg_quorum\.(?:listen|advertise)_client_urls\b\K(.*)}{PgQuorum::Address::replace_in_urls("$1", $member->{address}, $address)}gem;
+			$text =~ s{^\s*pg_quorum\.advertise_client_urls\b\K(.*)}{PgQuorum::Address::replace_in_urls("$1", $member->{address}, $address)}gem;
+			$text =~ s{^\s*pg_quorum\.(?:listen|advertise)_client_urls\b\K(.*)}{PgQuorum::Address::replace_in_urls("$1", @listener)}gem if @listener;
 			$text =~ s/^pg_quorum\.initial_cluster = '(?:.*;)?\Q$member->{name}\E=\K[^;']*/$conninfo/gm;
 			return $text;
 		});
@@ -126,7 +142,9 @@ sub certify_now
 	my $takes_part = $option{address} && $member->role =~ /^(?:leader|follower|candidate|learner)$/;
 	my ($recorded) = $takes_part ? map { $_->{host} // () } grep { $_->{is_self} } $member->records : ();
 	my $record_differs = $takes_part && !PgQuorum::Address::same($recorded // '', $address);
-	my $moves   = $record_differs || !PgQuorum::Address::same($member->{address}, $address) || $takes_part && former_host($member);
+	my $urls     = $member->sql('SHOW pg_quorum.listen_client_urls');
+	my @listener = $option{address} ? listener_move($member, $address, $urls) : ();
+	my $moves   = $record_differs || @listener || !PgQuorum::Address::same($member->{address}, $address) || $takes_part && former_host($member);
 	my $is_here = $moves && PgQuorum::Address::is_here($address);
 	my ($holder) = grep { !$_->{is_self} && $_->{host} && $_->{port} == $member->{port} && PgQuorum::Address::same($_->{host}, $address) }
 	  $record_differs && !$is_here ? $member->records : ();
@@ -144,7 +162,7 @@ sub certify_now
 		wait_for(3, sub { $member->has_leader });
 		@refusals = tell_cluster($member, $member->conninfo($address), $force || $is_here && !PgQuorum::Address::is_loopback($address));
 	}
-	my $urls = $option{'client-url'} // PgQuorum::Address::replace_in_urls($member->sql('SHOW pg_quorum.listen_client_urls'), $member->{address}, $address);
+	$urls = $option{'client-url'} // (@listener ? PgQuorum::Address::replace_in_urls($urls, @listener) : $urls);
 	my %gateway = $member->gateway_settings(@option{qw(client-url anonymous)});
 	# the clients that it serves with TLS must not be locked out
 	%gateway = %gateway{'pg_quorum.listen_client_urls'} if %gateway && !$option{anonymous} && serves_tls($member);
@@ -155,7 +173,7 @@ sub certify_now
 	$member->stop;
 	if ($moves)
 	{
-		move_settings($member, $address);
+		move_settings($member, $address, @listener);
 		$member->{address} = $address;
 		$member->save;
 	}
@@ -166,15 +184,16 @@ sub certify_now
 	return $moves ? finish_move($member, { takes_part => $takes_part, is_here => $is_here, is_cut_off => $option{authority}, former => $former }, @refusals) : ();
 }
 
-# Warn of client URLs with the member's address that are not served at this host, or at none.
+# Warn of client URLs that are not served, not even at the former host of the member.
 sub check_gateway
 {
-	my ($member, $host) = @_;
-	my @moved = grep { @$_ && PgQuorum::Address::same($_->[0], $member->{address}) } PgQuorum::Serve::addresses_of($member->sql('SHOW pg_quorum.listen_client_urls'));
-	for my $port (map { $_->[1] // () } @moved)
+	my ($member, $former) = @_;
+	for my $place (grep { $_->[1] } PgQuorum::Serve::addresses_of($member->sql('SHOW pg_quorum.listen_client_urls')))
 	{
-		next if $host && PgQuorum::Address::is_here($host) && PgQuorum::Serve::accepts($host, $port);
-		warning("etcd's API is not served at " . PgQuorum::Address::with_port($member->{address}, $port) . '; see "pg_quorum doctor"');
+		my ($wanted, $port) = @$place;
+		my $host = first { PgQuorum::Address::is_here($_) } $wanted, $former && PgQuorum::Address::same($wanted, $member->{address}) ? $former : ();
+		next if $host && PgQuorum::Serve::accepts($host, $port);
+		warning("etcd's API is not served at " . PgQuorum::Address::with_port(@$place) . '; see "pg_quorum doctor"');
 	}
 	return;
 }
@@ -196,7 +215,7 @@ sub finish_move
 	}
 	my $way_back = $former && "To take the move back, run \"pg_quorum move --address $former\".";
 	fail("the other members do not reach this one at $place" . ($former ? ", and go on using $former" : ''), $way_back) if $move->{is_here} && !$has_arrived;
-	check_gateway($member, $has_arrived ? $member->{address} : $former);
+	check_gateway($member, $former);
 	return say_line("Member \"$member->{name}\" has moved to $place.") if $has_arrived;
 	return say_line("Member \"$member->{name}\" is set up for $place, but is not known to answer there yet.", $former ? "Until it does, $former stays in use. $way_back" : ());
 }

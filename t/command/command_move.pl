@@ -54,6 +54,15 @@ is($n1->sql('SHOW pg_quorum.initial_cluster; SHOW pg_quorum.listen_client_urls; 
 my $verify = "openssl s_client -verify_return_error -CAfile /etc/pg_quorum/n1/tls/ca.crt -verify_ip $new -connect $new:2379";
 ok($bed->wait_until('the gateway', sub { ($n1->run($verify))[0] == 0 }), 'its gateway is there, with a certificate for the address');
 
+# The gateway takes no name.
+for my $step ([ dns_name => 'the same' ], [ dns_name => 'a new' ], [ address => 'a new' ])
+{
+	my ($kind, $which) = @$step;
+	$n1->new_address if $which eq 'a new';
+	like(command($n1, qw(renew --address), $n1->$kind), qr/^0: Member "n1" has moved/, "a move by $kind, with $which IP address");
+	is($n1->sql('SHOW pg_quorum.listen_client_urls'), 'https://' . $n1->address . ':2379,http://127.0.0.1:2379', 'the gateway has that');
+}
+
 $n2->join_cluster($n1);
 like(command($n2, qw(renew --address 10.77.0.200)), qr/^1: .*no majority without this member/s, 'one of two does not move to where nobody is');
 like(command($n2, qw(renew --address 10.77.0.40 --yes)), qr/^0: .*is set up for/s, 'unless that is confirmed');

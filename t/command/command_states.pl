@@ -171,7 +171,7 @@ like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file')
 
 in_state('needed for the majority', n2 => <<'TABLE');
 destroy                                              ! 1 ! removed there.\n[^\n]*takes part.*nothing was removed ! no
-stop                                                 ! 0 !
+stop                                                 ! 0 ! warning: .*no majority
 TABLE
 in_state('no majority', n1 => <<"TABLE");
 restore --replace blank, history 1h                  ! 1 ! reaches no majority
