@@ -20,6 +20,7 @@ from datetime import timedelta
 from http.client import HTTPConnection
 
 import anyio
+import asyncpg
 import pg_quorum
 import psycopg
 import sqlalchemy
@@ -197,6 +198,31 @@ def test_asyncio_goes_on_in_another_loop_and_in_a_child():
     asyncio.run(parent())
 
 
+def test_a_pool_that_the_caller_has_exhausted():
+    async def main():
+        async with asyncpg.create_pool(min_size=1, max_size=1) as pool, aio.Quorum(pool) as client, pool.acquire():
+            async with client.lock("p", ttl=HOUR):
+                assert count("p/") == 1
+
+    asyncio.run(main())
+    engine = sqlalchemy.create_engine("postgresql+psycopg://", pool_size=1, max_overflow=0)
+    with ConnectionPool(min_size=1, open=True) as pool, pool.connection(), engine.connect():
+        for database in pool, engine:
+            with Quorum(database) as client, client.lock("p", ttl=HOUR):
+                assert count("p/") == 1
+
+
+def test_a_url_whose_first_host_is_silent():
+    async def main():
+        async with aio.Quorum(url, timeout=HOUR) as client:
+            return await client.get("u")
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"postgresql://127.0.0.1:{silent.getsockname()[1]},127.0.0.1:{os.environ['PGPORT']}"
+        with Quorum(url, timeout=HOUR) as client:
+            assert client.put("u", "") == asyncio.run(main()).mod_revision
+
+
 def test_gunicorn():
     ways = [("", "--preload"), ("", "-kgevent"), ("", "--preload -kgevent"), ("yes", "--preload -kgevent")]
     for number, (patch, options) in enumerate(ways):
@@ -204,7 +230,8 @@ def test_gunicorn():
             fd = listener.fileno()
             arguments = f"-m gunicorn {options} -t 0 --no-control-socket -b fd://{fd} application:web".split()
             with process(*arguments, fds=[fd], APPLICATION=f"gunicorn{number}", PATCH_FIRST=patch):
-                web = HTTPConnection(*listener.getsockname(), timeout=120)
+                web = HTTPConnection(*listener.getsockname(), timeout=180)
+                listener.close()
                 for expected in b"+", b"++":
                     web.request("GET", "/", headers={"Connection": "close"})
                     assert (page := web.getresponse().read()) == expected, (patch, options, page)

@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import asyncpg
 
-from ._driver import Address, Receiver, Source, addresses, conninfo
+from ._driver import POOL_WAIT, Address, Receiver, Source, addresses, conninfo
 from ._errors import QuorumError
 from ._loop import Loop
 from ._wire import CHANNEL, POLL_NOW, STATEMENT
@@ -64,8 +64,7 @@ class Session:
 
     async def give_back(self) -> None:
         connection, self.connection = self.connection, None
-        with suppress(Exception):  # the pool drops a connection that it cannot reset
-            await self.pool.release(connection)
+        await self.pool.release(connection)
 
     def notified(self, connection: object, pid: int, channel: str, payload: str) -> None:
         # Any role can notify any channel, but only pg_quorum does so without a pid.
@@ -122,12 +121,41 @@ class Pool:
     is_pool = True
     address: Address | None = None
 
-    def __init__(self, pool: "asyncpg.Pool[Any]") -> None:
+    def __init__(self, pool: Any) -> None:
         self.pool = pool
 
     def open(self, loop: Loop, receiver: Receiver) -> Session:
-        # The timeout also limits the reset of the connection, which the pool shields from cancellation.
-        return Session(receiver, partial(self.pool.acquire, timeout=5), self.pool)
+        return Session(receiver, self.acquire, self)
+
+    async def acquire(self) -> Any:
+        pool = self.pool
+        # A short timeout would also end each login that the pool makes on a slow link.
+        if pool.get_size() >= pool.get_max_size() and not pool.get_idle_size():
+            with suppress(TimeoutError):
+                async with asyncio.timeout(POOL_WAIT):
+                    return await pool.acquire()
+            with suppress(OSError, asyncpg.PostgresError):
+                return await self.open_spare()
+        return await pool.acquire()
+
+    async def open_spare(self) -> Any:
+        """The settings of a pool have no public names."""
+        connection = await self.pool._get_new_connection()
+        try:
+            if self.pool._setup:
+                await self.pool._setup(connection)
+        except BaseException:
+            connection.terminate()
+            raise
+        return connection
+
+    async def release(self, connection: Any) -> None:
+        if not isinstance(connection, asyncpg.pool.PoolConnectionProxy):
+            connection.terminate()
+            return
+        # The pool shields the reset of the connection from cancellation, and drops it if that fails.
+        with suppress(Exception):
+            await self.pool.release(connection, timeout=5)
 
     def at(self, address: Address) -> Source:
         return self

@@ -1,13 +1,15 @@
 """Runs requests on as few connections as possible, each with a time limit."""
 
 import json
+import socket
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from itertools import islice
 from time import monotonic
 
-from ._driver import LONGEST_LOGIN, Session, Source
-from ._errors import CLOSED, REFUSALS, UNDEFINED_FUNCTION, QuorumError, copy_of, from_driver, log
+from ._driver import LONGEST_LOGIN, Address, Session, Source
+from ._errors import CLOSED, NO_POLL, REFUSALS, QuorumError, copy_of, from_driver, log
 from ._loop import Callback, Loop, Timer
 from ._members import Member, Members, random
 from ._wire import POLL_NOW, Json
@@ -21,14 +23,18 @@ class Limit:
     """A time limit that adapts to a slow link or a busy server.  `rate` is the bytes per second that it expects."""
 
     def __init__(self, least: float, most: float, growth: float, rate: float = 32_000) -> None:
-        self.seconds = self.least = least
-        self.most, self.growth, self.rate = most, growth, rate
+        self.least, self.most, self.growth, self.rate = least, most, growth, rate
+        self.learned = 0.0
+
+    @property
+    def seconds(self) -> float:
+        return max(self.least, self.learned)
 
     def met(self, elapsed: float) -> None:
-        self.seconds = min(max(self.least, self.seconds * 0.9, elapsed * 2), self.most)
+        self.learned = min(max(self.learned * 0.9, elapsed * 2), self.most)
 
     def missed(self) -> None:
-        self.seconds = min(self.seconds * self.growth, self.most)
+        self.learned = min(self.seconds * self.growth, self.most)
 
 
 class Request:
@@ -93,8 +99,7 @@ class Connections:
         if time > monotonic():
             self.timer.set(time, self.dispatch)
         elif all(one.is_open for one in self.usable):
-            self.usable.append(connection := Connection(self))
-            connection.open()
+            Connection(self).open()
 
     def avoid(self, member: Member) -> None:
         self.members.failed(member)
@@ -107,7 +112,7 @@ class Connections:
         # Only a call can be wrong by itself: the items of a poll have errors of their own.
         of_call = request is not None and not request.is_poll and sent
         others: list[Request] = []
-        if error.transient or not of_call or error.sqlstate == UNDEFINED_FUNCTION:
+        if error.transient or not of_call or error.sqlstate in NO_POLL:
             if not error.transient and (sent or (error.sqlstate or "").startswith(REFUSALS)):
                 error.transient = not self.members.all_refuse(member)
             log.warning("an attempt has failed: %s", error)
@@ -138,7 +143,7 @@ class Connection:
     def __init__(self, owner: Connections) -> None:
         self.owner, self.member = owner, owner.members.current
         self.session: Session | None = None
-        self.is_open = self.is_subscribed = False
+        self.is_open = False
         self.pid: int | None = None
         self.request: Request | None = None
         self.began = 0.0
@@ -153,6 +158,7 @@ class Connection:
         self.timer.set(self.began + seconds, expire)
 
     def open(self) -> None:
+        self.owner.usable.append(self)
         self.expect(self.owner.login_limit)
         try:
             self.session = self.member.source.open(self.owner.loop, self)
@@ -164,8 +170,18 @@ class Connection:
             self.is_open, self.pid = True, None if self.member.source.is_pool else pid
             self.owner.opened_at = monotonic()
             self.owner.login_limit.met(monotonic() - self.began)
+            for other in [one for one in self.owner.usable if one.member is not self.member and not one.request]:
+                other.close()
+                self.notified(POLL_NOW)  # for the subscription
             self.rest()
             self.owner.dispatch()
+
+    def peer(self) -> Address | None:
+        if self.session and (fileno := self.session.fileno()) is not None:
+            with suppress(OSError), socket.socket(fileno=socket.dup(fileno)) as copy:
+                name = copy.getpeername()
+                return (name[0], name[1]) if isinstance(name, tuple) else None
+        return None
 
     def rest(self) -> None:
         idle = 0 if self.member.source.is_pool else IDLE if self is self.owner.usable[0] else SPARE_IDLE
@@ -191,16 +207,14 @@ class Connection:
         request.limit.met(monotonic() - self.began)
         owner.members.answered(self.member)
         if "members" in answer:
-            owner.members.learn(self.member, answer)
-        if "subscribed" in answer:
-            for connection in owner.usable:
-                connection.is_subscribed = connection is self
+            owner.members.learn(self.member, self.peer(), answer)
         if "hang_up" in answer or self.member.source.is_pool:
-            self.is_subscribed = False
             self.close()
             owner.members.leave(self.member)
         else:
             self.rest()
+            if "members" in answer and owner.members.current is not self.member and owner.usable == [self]:
+                Connection(owner).open()  # this one serves until that is open
         if "revision" not in answer and request.is_urgent():
             owner.avoid(self.member)  # it waits for an election, but may be cut off
         owner.dispatch()
@@ -220,8 +234,6 @@ class Connection:
         if self.request or not self.is_open:
             self.owner.failed(self, cause, sent)
         self.owner.dispatch()
-        if self.is_subscribed:
-            self.notified(POLL_NOW)
 
     def close(self) -> None:
         self.timer.clear()

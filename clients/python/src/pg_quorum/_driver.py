@@ -7,6 +7,8 @@ from ._loop import Loop
 Address = tuple[str, int]
 
 LONGEST_LOGIN = 15  # seconds
+# Those who have all connections of a pool may be waiting for the client.  After this time it opens a spare one.
+POOL_WAIT = 0.5
 
 
 class Receiver(Protocol):

@@ -5,7 +5,7 @@ import re
 
 TRANSIENT = ("08", "57", "25006", "40001", "40P01", "53300")
 REFUSALS = ("28", "3D000", "42501")  # of a login
-UNDEFINED_FUNCTION = "42883"
+NO_POLL = ("42883", "3F000")  # the function is missing, or its schema
 CLOSED = "the client is closed"
 
 # libpq drops the SQLSTATE of a login that has failed.
@@ -90,10 +90,10 @@ def from_driver(cause: BaseException, *, sent: bool) -> QuorumError:
     # A bad certificate is a ValueError too, but may be that of one member.
     mistake = isinstance(cause, TypeError | ValueError) and not isinstance(cause, OSError)
     transient = not mistake and (state is None or state.startswith(TRANSIENT))
-    unknown = state is None or (state.startswith(("08", "57", "XX")) and state != "57P03")
+    unknown = state is None or (state.startswith(("08", "57", "XX")) and state not in ("57P03", "57P05"))
     message = str(cause) or type(cause).__name__
-    if state == UNDEFINED_FUNCTION:
-        message = "the server needs version 1.2 of pg_quorum: install it, and run ALTER EXTENSION pg_quorum UPDATE"
+    if state in NO_POLL:
+        message = "the database needs version 1.2 of pg_quorum: run CREATE EXTENSION, or ALTER EXTENSION ... UPDATE"
     error = QuorumError(message, sqlstate=state, maybe_executed=sent and unknown, transient=transient)
     error.__cause__ = cause
     return error

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from math import inf
 from time import monotonic
 
-from ._driver import Source
+from ._driver import Address, Source
 from ._wire import Json, decode, number
 
 AVOID = 30.0  # seconds for which the others are preferred to a member that has failed
@@ -28,34 +28,39 @@ class Members:
         self.given = [Member(source) for source in sources]
         self.all = self.given
         self.current = random.choice(self.all)
-        self.refusers: set[Member] = set()
+        self.refusals: dict[Member, bool] = {}  # the failures since the last answer
 
     def leave(self, member: Member) -> None:
         if member is not self.current:
             return
-        # All learned addresses may be out of reach, as behind NAT.  So do not try two unproven ones in a row.
+        # All learned addresses may be out of reach, as behind a firewall.  So do not try two unproven ones in a row.
         choices = [other for other in self.all if other.is_proven or member.is_proven]
         forgotten = monotonic() - AVOID
         self.current = min(choices, key=lambda one: (max(one.failed_at, forgotten), one is member, random.random()))
 
     def answered(self, member: Member) -> None:
         member.is_proven, member.failed_at = True, -inf
-        self.refusers.clear()
+        self.refusals.clear()
 
     def failed(self, member: Member) -> None:
         member.failed_at = monotonic()
+        self.refusals.setdefault(member, False)
         self.leave(member)
 
     def all_refuse(self, member: Member) -> bool:
         """One member may lack a role or an update for a while, so a refusal is final only when all agree."""
-        self.refusers.add(member)
-        if agreed := self.refusers.issuperset(self.all):
-            self.refusers.clear()
+        self.refusals[member] = True
+        # A learned member may be out of reach for good.
+        if agreed := all(map(self.refusals.get, self.given)) and all(other in self.refusals for other in self.all):
+            self.refusals.clear()
         return agreed
 
-    def learn(self, teller: Member, answer: Json) -> None:
+    def learn(self, teller: Member, peer: Address | None, answer: Json) -> None:
         addresses = {(decode(entry, "host"), number(entry, "port")): entry for entry in answer["members"]}
-        teller.address = next((address for address, entry in addresses.items() if entry.get("self")), teller.address)
+        own = next((address for address, entry in addresses.items() if entry.get("self")), None)
+        if own is None or own not in (teller.address, peer):
+            return  # Beyond a tunnel or a Unix socket, the addresses can mean others, who must not get the login.
+        teller.address, before = own, self.all
         cluster = answer["cluster"]
         known = {member.address: member for member in self.all if member.cluster == cluster}
         given = {member.address for member in self.given}
@@ -64,3 +69,5 @@ class Members:
             for address in addresses
             if address not in given
         ]
+        if (drawn := random.choice(self.all)) not in before:
+            self.current = drawn  # so that a new member gets its share

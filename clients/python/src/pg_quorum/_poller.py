@@ -15,6 +15,7 @@ from ._loop import Timer
 from ._wire import Json, number
 
 SMALL_FRONT, LARGEST_FRONT = 100, 10_000
+REPLY = 2.0  # seconds after which a member counts as dead, or half of that for a holder with a short TTL
 LEARNING = 30.0  # seconds between questions for the members
 
 
@@ -126,7 +127,7 @@ class Poller(Batch):
 
     def __init__(self, connections: Connections) -> None:
         super().__init__(connections)
-        self.limit = Limit(2, 15, 1.25, rate=250_000)
+        self.limit = Limit(REPLY, 15, 1.25, rate=250_000)
         self.front: OrderedDict[int, Item] = OrderedDict()
         # sorted: when it is due, its id, from when it is taken along
         self.schedules: dict[Rank, list[tuple[float, int, float]]] = {rank: [] for rank in Rank}
@@ -185,6 +186,8 @@ class Poller(Batch):
         if not questions and not is_curious:
             self.plan()
             return None
+        steps = [2 * (time - earliest) for time, _, earliest in self.schedules[Rank.HOLDING][:1] if time > earliest]
+        self.limit.least = max(min([REPLY, *steps]), REPLY / 2)
         message = self.ask(questions) | {"seen": self.seen}
         self.is_learning = self.has_front and now >= self.learn_at
         if self.has_front and pid is not None:

@@ -7,9 +7,10 @@ and their waits can be ended, and yield to other greenlets whenever gevent was l
 import os
 import selectors
 import socket
+import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager, suppress
-from functools import partial
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from functools import cache, partial
 from typing import Any
 
 import psycopg
@@ -17,7 +18,7 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.pq import ExecStatus
 from psycopg.pq.abc import PGconn
 
-from ._driver import LONGEST_LOGIN, Address, Receiver, Source, addresses, conninfo
+from ._driver import LONGEST_LOGIN, POOL_WAIT, Address, Receiver, Source, addresses, conninfo
 from ._loop import Loop, start_thread, stay_in
 from ._wire import CHANNEL, STATEMENT
 
@@ -183,6 +184,7 @@ def members(text: str) -> list[Source]:
 
 def connection_pool(pool: Any) -> Pool:
     """A ConnectionPool of psycopg_pool."""
+    from psycopg_pool import PoolTimeout, TooManyRequests
 
     def connect(**address: Any) -> Connection:
         text, options = (value() if callable(value) else value for value in (pool.conninfo, pool.kwargs))
@@ -192,25 +194,47 @@ def connection_pool(pool: Any) -> Pool:
             pool._configure(connection)
         return connection
 
-    return Pool(pool.connection, lambda: Member(connect, None))
+    @contextmanager
+    def borrow() -> Iterator[Connection]:
+        with ExitStack() as stack:
+            try:
+                connection = stack.enter_context(pool.connection(POOL_WAIT))
+            except (PoolTimeout, TooManyRequests):
+                try:
+                    connection = stack.enter_context(closing(connect()))
+                except psycopg.OperationalError:
+                    connection = stack.enter_context(pool.connection())
+            yield connection
+
+    return Pool(borrow, lambda: Member(connect, None))
 
 
-def engine_pool(engine: Any, lend: Callable[[], Any]) -> Pool:
+def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Pool:
     """The pool of an engine of SQLAlchemy."""
     if engine.driver != "psycopg":
         raise TypeError("the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://")
 
+    def is_exhausted(pool: Any) -> bool:
+        """SQLAlchemy has no timeout for one checkout."""
+        overflow = getattr(pool, "_max_overflow", -1)
+        return overflow >= 0 and bool(pool.checkedout() >= pool.size() + overflow)
+
     @contextmanager
     def borrow() -> Iterator[Connection]:
-        lent = lend()
-        try:
-            yield lent.driver_connection
-        finally:
-            if lent.driver_connection.closed:
-                lent.invalidate()
-            lent.close()
+        pool, spare, until = get_pool(), None, time.monotonic() + POOL_WAIT
+        while is_exhausted(pool) and time.monotonic() < until:
+            time.sleep(POOL_WAIT / 20)
+        if is_exhausted(pool):
+            with suppress(psycopg.OperationalError):
+                spare = pool.recreate().connect()
+        with closing(spare or pool.connect()) as lent:
+            try:
+                yield lent.driver_connection
+            finally:
+                if spare or lent.driver_connection.closed:
+                    lent.invalidate()
 
-    return Pool(borrow, lambda: engine_pool(engine, engine.pool.recreate().connect))
+    return Pool(borrow, lambda: engine_pool(engine, cache(engine.pool.recreate)))
 
 
 def sources(database: Any) -> Sequence[Source]:
@@ -219,7 +243,7 @@ def sources(database: Any) -> Sequence[Source]:
     if isinstance(database, Sequence):
         return [member for text in database for member in members(text)]
     if hasattr(database, "raw_connection"):
-        return [engine_pool(database, database.raw_connection)]
+        return [engine_pool(database, lambda: database.pool)]
     if hasattr(database, "getconn") and hasattr(database, "connection") and not hasattr(database, "__aenter__"):
         return [connection_pool(database)]
     raise TypeError(f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}")
