@@ -124,6 +124,7 @@ SKIP:
 	is(assess(1, 'stop', 'n3')->{standing}, 'works', 'until it has settled');
 }
 rules(1, 'too_few_voters', 'stop');
+like($cluster->sql(1, "SELECT quorum.assess('destroy') ->> 'cause'"), qr/would have no majority/, 'to destroy one of two names that too');
 
 # n3 refuses the login of n1, which has no leader then.
 $cluster->sql(3, 'ALTER ROLE quorum_peer NOLOGIN');
