@@ -17,7 +17,7 @@ use PgQuorum::Common;
 use PgQuorum::Pem;
 use PgQuorum::Remote;
 
-our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes former_members is_foreign take_along LOST_ACCESS);
+our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
 
 use constant LOST_ACCESS => 'Drops of roles, new passwords and revocations among them are lost too: repeat them.';
 
@@ -63,12 +63,14 @@ sub lacking_writes
 	return "That cluster was recovered from revision $old->{revision}, so it lacks up to $lead of this member's revisions, even if its own number is higher.";
 }
 
+sub as_records { my (@found) = @_; return map { +{ name => $_->{member} // '', conninfo => $_->{address} } } @found }
+sub members_of_ancestors { my ($peer) = @_; return as_records(map { @{ $_->{members} } } ancestors($peer)) }
+
 # Records for the addresses at which a related cluster may be
 sub former_members
 {
 	my ($peer) = @_;
-	my @found = (lineage($peer)->{relative} // (), map { @{ $_->{members} } } ancestors($peer));
-	return map { +{ name => $_->{member} // '', conninfo => $_->{address} } } @found;
+	return (as_records(lineage($peer)->{relative} // ()), members_of_ancestors($peer));
 }
 
 # Does a server with another authority answer at the peer's address?

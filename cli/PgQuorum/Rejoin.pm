@@ -19,7 +19,7 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Discard;
-use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_writes former_members is_foreign take_along LOST_ACCESS);
+use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
 use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
@@ -108,10 +108,13 @@ sub find_cluster
 		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : ''));
 }
 
+# A recovery gives a member a new id, and it may have moved since.
 sub is_replaced
 {
 	my ($peer, $known) = @_;
-	return $known && $known->{state} ne 'awaited' && $known->{id} ne $peer->says('member_id') && !$peer->is_at($known->{conninfo});
+	return 0 if !$known || $known->{state} eq 'awaited' || $known->{id} eq $peer->says('member_id');
+	my @former = map { PgQuorum::Peers->at($peer->{member}, $_) } grep { $_->{name} eq $peer->{name} } members_of_ancestors($peer);
+	return !any { $_->is_at($known->{conninfo}) } $peer, @former;
 }
 
 # Refuse if the member needs no new data, or its place belongs to another instance.

@@ -3,7 +3,7 @@
 # does what "pg_quorum doctor" prints.  A line "WRONG (ORACLE)" in the transcript fails the round:
 #
 #   healthy    the advice leads to one healthy cluster
-#   second     it never makes a second one
+#   second     it never founds a second one, nor revives one that can meet its successor
 #   silence    two clusters that reach each other say so
 #   writes     no acknowledged write is missing, unless a command has said so beforehand
 #   status     status 0 means that the state asked for is true

@@ -95,6 +95,19 @@ sub call_for
 	return { on => $on, line => $finding->{command} =~ s/\bADDRESS\b/$address/r =~ s{\bURL\b}{https://$address:2379}r };
 }
 
+# Only a successor stops the members of a cluster, and only where they look for a peer and can log in.
+sub meets_successor
+{
+	my ($world, $old) = @_;
+	my $can_log_in = sub {
+		my ($new) = @_;
+		my $address = $new->host->member->{address};
+		return $new->authority eq $old->authority && (any { $_ eq $address } $new->address, $new->host->dns_name)
+		  && ($old->record_of($new->name) // { address => '' })->{address} =~ /\b\Q$address\E\b/;
+	};
+	return any { $_ eq $old->cluster } map { $world->ledger->ancestors($_->cluster) } grep { $can_log_in->($_) } $world->serving;
+}
+
 # Follow the first piece of advice or all, in any order.  Returns how many commands were run.
 sub follow
 {
@@ -112,6 +125,7 @@ sub follow
 		my %may_return = map { ($_ => 1) } grep { !$was_awake{$_} || $world->{rivals}{$_} && !$world->serving($_) } map { $_->cluster } $world->members;
 		Operator::Rules::run($world, $call);
 		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority\nHint: .*"pg_quorum destroy"/;
+		$may_return{ $call->{on}->cluster } = 1 if $call->{on}->serves && $was_awake{ $call->{on}->cluster } && !meets_successor($world, $call->{on});
 		$world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster')
 		  if (grep { !$may_return{$_} } $world->clusters) > ($before || 1);
 

@@ -19,6 +19,8 @@ sub of { my ($self, $id) = @_; return $self->{clusters}{$id} //= { family => $id
 sub family   { my ($self, $id) = @_; return $self->of($id)->{family} }
 sub next_key { my ($self) = @_; return 'k/' . ++$self->{writes} }
 
+sub ancestors { my ($self, $id) = @_; return map { ($_, $self->ancestors($_)) } $self->of($id)->{parent} // () }
+
 sub acknowledge { my ($self, $id, @keys) = @_; $self->of($id)->{owed}{$_} = 1 for @keys; return }
 
 # A command has said that writes of this cluster will be lost.
@@ -34,7 +36,7 @@ sub descend
 	my %owed = map { ($_ => 1) } grep { $held->{$_} || !$old->{warned} } keys %{ $old->{owed} };
 	my @dropped = grep { $owed{ $old->{dropped}{$_} } } keys %{ $old->{dropped} };
 	$old->{passed_on}{$_} = 1 for keys %owed;
-	$self->{clusters}{$id} = { family => $old->{family}, owed => \%owed, dropped => { %{ $old->{dropped} }{@dropped} } };
+	$self->{clusters}{$id} = { family => $old->{family}, parent => $parent, owed => \%owed, dropped => { %{ $old->{dropped} }{@dropped} } };
 	return;
 }
 
