@@ -246,12 +246,12 @@ def test_celery():
 
 def test_an_interrupt_at_any_line_frees_the_lock():
     def trace(frame, event, _):
-        if event == "line" and next(lines) == target:
+        if event == "line" and next(lines) == 0:
             raise KeyboardInterrupt
         return trace if frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib")) else None
 
     for target in itertools.count(0, 1 if SOAK else 3):
-        lines = itertools.count()
+        lines = itertools.count(-target)
         with suppress(KeyboardInterrupt):
             sys.settrace(trace)
             with quorum.lock("i", ttl=HOUR):

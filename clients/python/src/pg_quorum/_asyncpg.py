@@ -50,7 +50,6 @@ class Session:
     async def execute(self, request: str) -> str:
         connection = self.connection
         self.is_sent = not connection.is_closed()
-        answer: str
         [[answer]] = await (self.prepared.fetch(request) if self.prepared else connection.fetch(STATEMENT, request))
         if self.pool:
             await self.give_back()
@@ -60,7 +59,7 @@ class Session:
             await connection.execute(f"UNLISTEN {CHANNEL}")  # they come anyway, and any NOTIFY wakes all listeners
             self.prepared = await connection.prepare(STATEMENT)
             self.receiver.notified(POLL_NOW)
-        return answer
+        return str(answer)
 
     async def give_back(self) -> None:
         connection, self.connection = self.connection, None
