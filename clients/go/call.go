@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -33,17 +34,17 @@ type loan struct {
 	giveBack func(*response)
 }
 
-// sever ends a statement at once, whatever the connection does when a context ends.
-func sever(conn *pgx.Conn) {
+// socketOf returns what to close to end a statement at once, whatever the connection does when a context ends.
+func socketOf(conn *pgx.Conn) net.Conn {
 	socket := conn.PgConn().Conn()
 	if secured, ok := socket.(*tls.Conn); ok {
-		socket = secured.NetConn()
+		return secured.NetConn()
 	}
-	_ = socket.Close()
+	return socket
 }
 
 func disconnect(conn *pgx.Conn) {
-	defer time.AfterFunc(grace, func() { sever(conn) }).Stop()
+	defer time.AfterFunc(grace, func() { _ = socketOf(conn).Close() }).Stop()
 	_ = conn.Close(context.Background())
 }
 
@@ -96,14 +97,22 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 	text, _ := json.Marshal(r) // cannot fail for these types
 	limit += time.Duration(len(text)) * timeForByte
 	result := &response{from: lent.member, sent: time.Now()}
-	timer := time.AfterFunc(limit, func() { sever(lent.conn) })
+	socket := socketOf(lent.conn)
+	timer := time.AfterFunc(limit, func() { _ = socket.Close() })
+	if r.Items != nil { // they can be sent again, so giving up early does no harm
+		defer time.AfterFunc(silence/2, func() {
+			if unacknowledged(socket) && timer.Stop() {
+				_ = socket.Close()
+			}
+		}).Stop()
+	}
 	// This mode prepares nothing, and no codec changes a raw value.  rows.Err() has the error of Query too.
 	rows, _ := lent.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, string(text))
 	for text = text[:0]; rows.Next(); {
 		text = append(text, rows.RawValues()[0]...)
 	}
 	if !timer.Stop() {
-		return nil, &Error{MaybeExecuted: true, Err: fmt.Errorf("timeout: no reply in %v", limit.Round(time.Millisecond)), silent: true}
+		return nil, &Error{MaybeExecuted: true, Err: fmt.Errorf("timeout: no reply in %v", time.Since(result.sent).Round(time.Millisecond)), silent: true}
 	}
 	err := rows.Err()
 	if err == nil {
