@@ -14,6 +14,8 @@ use parent 'Bench::Cluster';
 use File::Basename qw(basename dirname);
 use File::Path qw(make_path);
 use FindBin;
+use lib "$FindBin::RealBin/../cli";
+use PgQuorum::Sizes;
 use POSIX ();
 use Bench::Common qw(summarize run_all run_clients capture wait_until warm_up file_content KEY_BASE VALUE);
 
@@ -64,8 +66,16 @@ sub log_file { return $_[0]->data($_[1]) . '/server.log' }
 sub port { return $_[0]{port} + $_[1] - 1 }
 sub client_port { return $_[0]{grpc_port} + $_[1] - 1 }
 
-# The setting that so many sessions need, if the default is too low
-sub room_for { my ($sessions) = @_; return $sessions > 80 ? 'max_connections = ' . ($sessions + 20) : () }
+# A setting, unless the command gives a member that much on this machine
+sub at_least
+{
+	my ($name, $value) = @_;
+	my %shipped = PgQuorum::Sizes::for_clients();
+	return $value > $shipped{$name} ? "$name = $value" : ();
+}
+
+# The setting that so many sessions need, beside the operator's and the other members'
+sub room_for { my ($sessions) = @_; return at_least(max_connections => $sessions + 40) }
 
 sub write_file
 {

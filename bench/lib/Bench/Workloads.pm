@@ -59,9 +59,9 @@ sub settings_for
 	my (%row) = @_;
 	return () unless $row{sql};
 
-	# one role gets 896 of the 1024 places for watches
+	# one role gets seven eighths of the places for watches
 	return (Bench::Quorum::room_for($row{clients} + ($row{writers} // 0)),
-		$row{load} eq 'watch' && $row{clients} > 896 ? 'pg_quorum.max_watches = ' . int($row{clients} * 1.2) : ());
+		$row{load} eq 'watch' ? Bench::Quorum::at_least('pg_quorum.max_watches' => int($row{clients} * 1.2)) : ());
 }
 
 # The rows for "NAME" or "NAME:CLIENTS".  The options replace what the workload has.
