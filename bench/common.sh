@@ -85,3 +85,15 @@ run_benchmark()
 	wait_child
 	return "$child_rc"
 }
+
+# The same for a program that makes hosts, which end with it.
+run_on_hosts()
+{
+	local logs=$PGQ_BUILD_DIR/host-logs
+	disks=$PGQ_BUILD_DIR/disks
+	trap 'as_root rm -rf "$disks"' EXIT
+	as_root rm -rf "$disks" "$logs"
+	as_root mkdir "$disks"
+	as_root env PG_BIN="$PG_BIN" perl "$PGQ_BUILD_DIR/tree/bench/$1" "${@:2}" \
+		--disks "$disks" --logs "$logs" "${arguments[@]}"
+}

@@ -34,7 +34,7 @@ my @parts = map { $parts{$_} // die "unknown part \"$_\"\n" } split(/,/, $option
 
 my $bed    = Hosts->new(disks => $option{disks}, logs => $option{logs});
 my $quorum = Bench::OnHosts->start_quorum($bed);
-my @sides  = (Bench::OnHosts->start_etcd($bed, $option{etcd}, $quorum), $quorum);
+my @sides  = (Bench::OnHosts->start_etcd($bed, $option{etcd}, $quorum->timeouts), $quorum);
 
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
 

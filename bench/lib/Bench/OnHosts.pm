@@ -27,13 +27,19 @@ sub start_quorum
 	return bless { name => 'pg_quorum', hosts => [ $bed->cluster(3, '--client-url', 'http://' . ENDPOINT) ] }, $class;
 }
 
-# An etcd with the timeouts of this pg_quorum, and with TLS between its members too.
+# The flags that give an etcd the timeouts of this pg_quorum
+sub timeouts
+{
+	my ($self) = @_;
+	return map { ('--' . tr/_/-/r, ($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'")) }
+	  qw(heartbeat_interval election_timeout);
+}
+
+# An etcd with TLS between its members too.
 sub start_etcd
 {
-	my ($class, $bed, $program, $quorum) = @_;
+	my ($class, $bed, $program, @flags) = @_;
 	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/ or die "$program is not an etcd\n";
-	my ($heartbeat, $election) = map { ($quorum->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'") }
-	  qw(heartbeat_interval election_timeout);
 	my @hosts = map { $bed->add("e$_") } 1 .. 3;
 	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
 	my @servers = map {
@@ -42,8 +48,7 @@ sub start_etcd
 			'--listen-client-urls', 'http://' . ENDPOINT, '--advertise-client-urls', 'http://' . ENDPOINT,
 			'--listen-peer-urls', $url{ $_->name }, '--initial-advertise-peer-urls', $url{ $_->name },
 			'--initial-cluster', join(',', map { "$_=$url{$_}" } sort keys %url),
-			'--heartbeat-interval', $heartbeat, '--election-timeout', $election,
-			'--logger', 'zap', '--log-outputs', '/var/log/etcd.log' ])
+			'--logger', 'zap', '--log-outputs', '/var/log/etcd.log', @flags ])
 	} @hosts;
 	return bless { name => "etcd $version", hosts => \@hosts, servers => \@servers }, $class;
 }
