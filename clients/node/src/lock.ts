@@ -52,7 +52,7 @@ export interface LockOptions extends LeaderOptions {
 /** A place in the queue of a lock, from the wait to the release */
 export class Hold extends Item {
     private readonly lost = new AbortController();
-    private readonly fields: object;
+    private readonly fields: Record<string, unknown>;
     private deadline = -Infinity;
     /** Whether the last request was sent after the timeout, so that its answer decides */
     private lastTry = false;
@@ -97,11 +97,12 @@ export class Hold extends Item {
     }
 
     request(due: boolean): object {
-        const { token } = this;
+        // Spreading the fields would be several times slower, and there can be thousands in a poll.
+        const { token, fields: { lock, holder, ttl_ms, capacity, address } } = this;
         this.unanswered++;
         this.lastTry = performance.now() >= this.until;
         return {
-            ...this.fields, token,
+            lock, holder, ttl_ms, capacity, address, token,
             admitted: this.share === 'hold' || undefined, peek: !due || undefined, try: (this.lastTry && !token) || undefined,
         };
     }

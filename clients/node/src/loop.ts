@@ -11,7 +11,7 @@ import { at, Condition, ignore, sleep, unless } from './waiting';
 const SHARES = { leave: 200, hold: 2000, wait: 2000, enter: 200, load: 200 };
 const MOST_FOLLOWED = 15_000;
 /** More followed items than this do not come along with every poll, but only so many in a millisecond. */
-const FEW_FOLLOWED = 100;
+const FEW = 100;
 const FOLLOWED_PER_MS = 10;
 
 export class Loop {
@@ -129,7 +129,9 @@ export class Loop {
             void this.load();
         if (this.notices)
             return;
-        time = Math.max(Math.min(time, this.timeToAsk(this.followed())), this.pausedUntil);
+        if (time > performance.now())
+            time = Math.min(time, this.timeToAsk(this.followed()));
+        time = Math.max(time, this.pausedUntil);
         if (time <= performance.now())
             void this.poll(limit);
         else if (time < Infinity)
@@ -150,15 +152,22 @@ export class Loop {
         if (followed.length === 0 && this.asked.size === 0)
             return Infinity;
         const time = followed.every(item => this.asked.has(item)) ? this.askAt : 0;
-        return followed.length > FEW_FOLLOWED ? Math.max(time, this.askedAt + followed.length / FOLLOWED_PER_MS) : time;
+        return followed.length > FEW ? Math.max(time, this.askedAt + followed.length / FOLLOWED_PER_MS) : time;
     }
 
-    /** The items that are due, with the renewals that will be soon. If they are too many, the most overdue. */
+    /** The items that are due. If they are too many, the most overdue. */
     private due(loader: boolean): Item[] {
         const now = performance.now();
         const room = { ...SHARES };
-        return [...this.items.values()]
-            .filter(item => item.due - item.step / 2 <= now && (item.share === 'load') === loader)
+        const soon = [];
+        for (const item of this.items.values()) {
+            if (item.due - item.step / 2 <= now && (item.share === 'load') === loader)
+                soon.push(item);
+        }
+        // Early renewals save a poll. But in a busy client, many would always be early.
+        const early = this.items.size <= FEW || soon.some(item => item.due > 0 && item.due <= now);
+        return soon
+            .filter(item => early || item.due <= now)
             .sort((a, b) => a.due - b.due)
             .filter(item => room[item.share]-- > 0);
     }
@@ -170,7 +179,7 @@ export class Loop {
         const reply = await this.exchange(limit, false, ({ direct }) => {
             due = new Set(this.due(false));
             const followed = this.followed();
-            if (followed.length > FEW_FOLLOWED && this.timeToAsk(followed) > performance.now())
+            if (followed.length > FEW && this.timeToAsk(followed) > performance.now())
                 return { due };
             if (followed.length > MOST_FOLLOWED)
                 followed.sort((a, b) => (a.sentAt ?? 0) - (b.sentAt ?? 0)).splice(MOST_FOLLOWED);
@@ -228,7 +237,7 @@ export class Loop {
                 const items = Array.from(all, item => {
                     batch.set(item.id, item);
                     item.sentAt = sent;
-                    return { id: item.id, ...item.request(due.has(item)) };
+                    return Object.assign(item.request(due.has(item)), { id: item.id });
                 });
                 return { items, seen: this.seen, ...fields };
             });
