@@ -44,6 +44,9 @@ export class Follower extends Item {
         if (paused !== this.paused) {
             this.paused = paused;
             this.plan();
+            // Notifications were dropped during the pause.
+            if (!paused)
+                this.due = 0;
             this.loop.wake();
         }
     }

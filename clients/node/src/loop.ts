@@ -257,13 +257,13 @@ export class Loop {
     }
 
     private failed(error: QuorumError, batch: Map<number, Item>, waiting: Item[]): void {
-        if (error.transient && waiting.length > 0)
+        if (waiting.some(item => error.transient || item.share === 'hold'))
             this.caller.warn(error);
         batch.forEach(item => item.maybeExecuted ||= error.maybeExecuted);
         const now = performance.now();
         for (const item of waiting) {
-            // A holder whose renewal is not due has lost nothing yet.
-            const concerned = item.follows || item.due <= now || batch.has(item.id);
+            // A holder tries until its deadline.
+            const concerned = item.share !== 'hold' && (item.follows || item.due <= now || batch.has(item.id));
             if (concerned && this.caller.isFinal(error, item.until, ++item.failures))
                 this.fail(item, withOutcome(error, item.step > 0 && item.maybeExecuted) as Error);
         }
