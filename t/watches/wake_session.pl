@@ -109,6 +109,11 @@ dispatched();
 $admin->sql("SELECT quorum.compact($revision)");
 is($session->poll({ %{ watch_of('k') }, position => $position })->{items}[0]{error}, undef, 'a watch without events outlives a compaction');
 
+$position = subscribe($session, watch_of('k'))->{items}[0]{position};
+$admin->sql("SELECT quorum.put('other', 'kept')");
+dispatched();
+is(text_of($session->poll({ %{ watch_of('other') }, position => $position })), 'kept', 'but another one with its id skips nothing');
+
 # More than a mailbox holds
 my @places = map { { id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 } } 1 .. MANY;
 my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");

@@ -142,7 +142,8 @@ resume(EventPage *page, uint32 id)
 		done + (page->next.sub > 0) > poll->source.revision)
 		return "the cluster was replaced by one with another history";
 	if (poll->direct && page->next.sub == 0)
-		quiet = wake_quiet_until(id, quiet);
+		quiet = wake_quiet_until(id, watch_range_of(page->key, page->end),
+								 quiet);
 	quiet = member_skip_unchanged(quiet,
 								  key_groups_of_range((char *) page->key.data,
 													  page->key.len,

@@ -197,7 +197,6 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 	static const HubListener listener = {
 		.events = tell_events,.ended = tell_end,.permitted = is_permitted
 	};
-	const char *key = subscription_ranges(subscription);
 	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext,
 												offsetof(Subscriber, items) +
 												subscription->n * sizeof(Item));
@@ -212,8 +211,7 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 		const Interest *interest = &subscription->interests[i];
 		Item	   *item = &subscriber->items[i];
 		WatchCursor cursor = {
-			.range = {key, interest->key_len, key + interest->key_len,
-			interest->end_len},
+			.range = subscription_range(subscription, interest),
 			.kinds = interest->events,
 			.prev_kv = interest->prev_kv,
 			.next = {interest->revision + 1, 0},
@@ -223,7 +221,6 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 		item->subscriber = subscriber;
 		item->interest = *interest;
 		item->watch = hub_watch(hub, &cursor, &listener, item);
-		key += interest->key_len + interest->end_len;
 	}
 	return subscriber;
 }

@@ -30,6 +30,7 @@ typedef struct Interest
 	uint8		kind;			/* InterestKind */
 	uint8		events;			/* WatchCursor.kinds */
 	bool		prev_kv;
+	uint32		key_at;			/* in subscription_ranges() */
 	uint32		key_len;
 	uint32		end_len;
 	int64		token;			/* of the waiter, or of the leader */
@@ -65,6 +66,15 @@ static inline char *
 subscription_ranges(Subscription *subscription)
 {
 	return (char *) &subscription->interests[subscription->n];
+}
+
+static inline WatchRange
+subscription_range(Subscription *subscription, const Interest *interest)
+{
+	const char *key = subscription_ranges(subscription) + interest->key_at;
+
+	return (WatchRange) {key, interest->key_len, key + interest->key_len,
+	interest->end_len};
 }
 
 #endif							/* PGQ_WAKE_SUBSCRIPTION_H */

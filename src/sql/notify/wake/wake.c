@@ -190,6 +190,7 @@ send_mail(void)
 static void
 add_range(Interest *interest, WatchRange range, StringInfo ranges)
 {
+	interest->key_at = ranges->len;
 	interest->key_len = range.key_len;
 	interest->end_len = range.end_len;
 	if (range.key_len > 0)
@@ -347,8 +348,15 @@ wake_unsubscribe(void)
 	current = NULL;
 }
 
+static bool
+is_same_range(WatchRange a, WatchRange b)
+{
+	return bytes_same(bytes_of(a.key, a.key_len), bytes_of(b.key, b.key_len)) &&
+		bytes_same(bytes_of(a.end, a.end_len), bytes_of(b.end, b.end_len));
+}
+
 int64
-wake_quiet_until(uint32 id, int64 revision)
+wake_quiet_until(uint32 id, WatchRange range, int64 revision)
 {
 	/* polls tend to name their watches in the same order */
 	static int	at = 0;
@@ -360,7 +368,8 @@ wake_quiet_until(uint32 id, int64 revision)
 		at = (at + 1) % current->n;
 		interest = &current->interests[at];
 		if (interest->id == id && interest->kind == INTEREST_WATCH &&
-			interest->revision <= revision)
+			interest->revision <= revision &&
+			is_same_range(range, subscription_range(current, interest)))
 		{
 			int64		taken = mailbox_taken_until();
 

@@ -65,6 +65,6 @@ extern void wake_unsubscribe(void);
  * A watch of the subscription has no events after this revision up to the
  * result, which is not less.  That holds also if those were compacted.
  */
-extern int64 wake_quiet_until(uint32 id, int64 revision);
+extern int64 wake_quiet_until(uint32 id, WatchRange range, int64 revision);
 
 #endif							/* PGQ_WAKE_WAKE_H */
