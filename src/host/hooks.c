@@ -163,7 +163,7 @@ run_checked(UTILITY_PARAMETERS)
 		((CreatePublicationStmt *) statement)->for_all_tables;
 	bool		renames_database;
 
-	sql_check_table_locks(statement);
+	pstmt = sql_check_table_locks(pstmt);
 	storage_check_ddl(statement);
 	role_prefix_note_other(statement);
 	renames_database = vacate_for(statement,

@@ -388,8 +388,11 @@ extern void sql_note_publication(void);
  * ----------------------------------------------------------------
  */
 
-/* ERROR 42501 if this utility statement would lock them without the right */
-extern void sql_check_table_locks(Node *statement);
+/*
+ * ERROR 42501 if this utility statement would lock them without the right.
+ * Returns the statement to execute, which can be a copy.
+ */
+extern struct PlannedStmt *sql_check_table_locks(struct PlannedStmt *statement);
 
 /* count_forms.c: give a type to the parameter in count($1) */
 extern void sql_install_count_hook(void);

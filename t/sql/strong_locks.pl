@@ -112,10 +112,16 @@ for my $relation (@relations)
 }
 
 # A table of the role's own hides the catalog, until it is dropped while the command waits for it.
-like(as_nobody('CREATE SCHEMA mine; CREATE TABLE mine.pg_class (a int); SET search_path = mine, pg_catalog;
-	CREATE RULE r AS ON INSERT TO pg_class DO NOTHING'),
-	qr/must be owner of table pg_class/, 'a name that can come to mean a catalog is refused');
-is(as_nobody('CREATE RULE r AS ON INSERT TO mine.pg_class DO NOTHING'), '', 'but not with its schema');
+is(as_nobody('CREATE SCHEMA mine; CREATE TABLE mine.pg_class (a int); SET search_path = mine, pg_catalog;
+	CREATE RULE r AS ON INSERT TO pg_class DO NOTHING'), '', 'a table may have the name of a catalog');
+my ($dropper, $waiter) = map { $cluster->session(1) } 1, 2;
+$cluster->send_to($dropper, "BEGIN; DROP TABLE mine.pg_class; SELECT 'is dropped';");
+$cluster->hear($dropper, qr/is dropped/);
+$cluster->send_to($waiter, 'SET ROLE nobody; SET search_path = mine, pg_catalog; CREATE RULE s AS ON INSERT TO pg_class DO NOTHING;');
+$cluster->wait_until('the command waits', sub { $cluster->sql(1, 'SELECT count(*) FROM pg_locks WHERE NOT granted') });
+$cluster->send_to($dropper, 'COMMIT;');
+ok($cluster->hear($waiter, qr/relation "mine.pg_class" does not exist/), 'and its name does not come to mean the catalog');
+$cluster->close_session($_) for $dropper, $waiter;
 $cluster->close_session($reader);
 
 # Everything that PostgreSQL allows with tables of applications
@@ -130,6 +136,15 @@ is(as_nobody('SET search_path = mine, app, quorum;
 	ALTER TABLE partitioned ATTACH PARTITION part DEFAULT;
 	CREATE RULE r AS ON INSERT TO part DO NOTHING'),
 	'', 'a role uses its privileges on tables of others, and its own tables');
+for my $name (qw(keys mvcc named_watch status))
+{
+	is(as_nobody("SET search_path = mine, quorum; BEGIN;
+		CREATE TABLE $name (a int PRIMARY KEY, parent int REFERENCES $name);
+		CREATE TABLE referring (a int REFERENCES $name); ALTER TABLE referring ADD b int REFERENCES $name;
+		CREATE TABLE heir () INHERITS ($name); LOCK TABLE $name;
+		CREATE TRIGGER t BEFORE INSERT ON $name EXECUTE FUNCTION suppress_redundant_updates_trigger();
+		CREATE RULE r AS ON INSERT TO $name DO NOTHING; TRUNCATE $name, referring; ROLLBACK"), '', "and a table of its own named $name");
+}
 
 $cluster->stop;
 done_testing();

@@ -34,6 +34,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
+#include "nodes/plannodes.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -91,121 +92,116 @@ check_relation(Oid relid, List *views)
 	relation_close(view, NoLock);
 }
 
-static void
-check_lock(const LockStmt *stmt)
+/* Does the member need this relation, and the current role not own it? */
+static bool
+is_protected(Oid relid)
+{
+	Oid			schema = get_rel_namespace(relid);
+
+	return OidIsValid(schema) &&
+		(schema == get_namespace_oid("quorum", true) ||
+		 IsCatalogNamespace(schema) || IsToastNamespace(schema)) &&
+		!pgq_owns_relation(relid);
+}
+
+/* Has any schema of the search path a protected relation of this name? */
+static bool
+may_mean_protected(const RangeVar *name)
 {
 	ListCell   *lc;
 
-	/* the modes that readers and writers of a table take, and so the member */
-	if (stmt->mode <= RowExclusiveLock)
-		return;
-	foreach(lc, stmt->relations)
+	foreach(lc, name->schemaname == NULL ? fetch_search_path(true) : NIL)
 	{
-		Oid			relid = RangeVarGetRelid(lfirst_node(RangeVar, lc), NoLock,
-											 true);
-
-		if (OidIsValid(relid))
-			check_relation(relid, NIL);
+		if (is_protected(get_relname_relid(name->relname, lfirst_oid(lc))))
+			return true;
 	}
+	return false;
 }
 
 /*
- * ERROR 42501 if the name can mean a relation that the member needs, and that
- * the current role does not own.
+ * The names of the relations that a command locks strongly before PostgreSQL
+ * checks who owns them.  Accepts NULL, and ignores all other nodes.
  *
- * An unqualified name can mean another relation by the time PostgreSQL looks it
- * up, because a table before it in the search path has been dropped.  So the
- * tables of this name in all schemas of the search path count.  No member needs
- * a view, so only the view counts that the name means now.
+ * The foreign keys of a new table can refer to that table.  They come here
+ * later, in an ALTER TABLE.
  */
-static void
-check_name(const RangeVar *name)
+static List *
+early_locks(void *node)
 {
-	Oid			quorum = get_namespace_oid("quorum", true);
-	bool		first = true;
-	List	   *schemas;
-	ListCell   *lc;
-
-	schemas = name->schemaname == NULL ? fetch_search_path(true) :
-		list_make1_oid(get_namespace_oid(name->schemaname, true));
-	foreach(lc, schemas)
-	{
-		Oid			schema = lfirst_oid(lc);
-		Oid			relid = get_relname_relid(name->relname, schema);
-
-		if (!OidIsValid(relid))
-			continue;
-		if ((schema == quorum || IsCatalogNamespace(schema) ||
-			 IsToastNamespace(schema)) &&
-			(first || get_rel_relkind(relid) != RELKIND_VIEW) &&
-			!pgq_owns_relation(relid))
-			aclcheck_error(ACLCHECK_NOT_OWNER,
-						   get_relkind_objtype(get_rel_relkind(relid)),
-						   name->relname);
-		first = false;
-	}
-}
-
-/*
- * Check the relations that a command locks before PostgreSQL checks who owns
- * them.  Accepts NULL, and ignores all other nodes.
- */
-static void
-check_early_locks(Node *node)
-{
+	List	   *names = NIL;
 	ListCell   *lc;
 
 	if (node == NULL)
-		return;
+		return NIL;
 	switch (nodeTag(node))
 	{
 		case T_List:
 			foreach(lc, (List *) node)
-				check_early_locks(lfirst(lc));
-			break;
+				names = list_concat(names, early_locks(lfirst(lc)));
+			return names;
 		case T_RangeVar:
-			check_name((RangeVar *) node);
-			break;
+			return list_make1(node);
+		case T_LockStmt:
+			/* the modes that readers and writers take, and so the member */
+			if (((LockStmt *) node)->mode <= RowExclusiveLock)
+				return NIL;
+			return ((LockStmt *) node)->relations;
 		case T_RuleStmt:
-			check_name(((RuleStmt *) node)->relation);
-			break;
+			return early_locks(((RuleStmt *) node)->relation);
 		case T_CreateTrigStmt:
-			check_name(((CreateTrigStmt *) node)->relation);
-			break;
+			return early_locks(((CreateTrigStmt *) node)->relation);
 		case T_AlterObjectDependsStmt:
-			check_early_locks((Node *)
-							  ((AlterObjectDependsStmt *) node)->relation);
-			break;
+			return early_locks(((AlterObjectDependsStmt *) node)->relation);
 		case T_CreateStmt:
 		case T_CreateForeignTableStmt:	/* begins with a CreateStmt */
-			check_early_locks((Node *) ((CreateStmt *) node)->inhRelations);
-			check_early_locks((Node *) ((CreateStmt *) node)->tableElts);
-			break;
+			return early_locks(((CreateStmt *) node)->inhRelations);
 		case T_ColumnDef:
-			check_early_locks((Node *) ((ColumnDef *) node)->constraints);
-			break;
+			return early_locks(((ColumnDef *) node)->constraints);
 		case T_Constraint:
-			check_early_locks((Node *) ((Constraint *) node)->pktable);
-			break;
+			return early_locks(((Constraint *) node)->pktable);
 		case T_AlterTableStmt:
-			check_early_locks((Node *) ((AlterTableStmt *) node)->cmds);
-			break;
+			return early_locks(((AlterTableStmt *) node)->cmds);
 		case T_AlterTableCmd:
-			check_early_locks(((AlterTableCmd *) node)->def);
-			break;
+			return early_locks(((AlterTableCmd *) node)->def);
 		case T_PartitionCmd:
-			check_early_locks((Node *) ((PartitionCmd *) node)->name);
-			break;
+			return early_locks(((PartitionCmd *) node)->name);
 		default:
-			break;
+			return NIL;
 	}
 }
 
-void
-sql_check_table_locks(Node *statement)
+/*
+ * An unqualified name can mean another relation by the time PostgreSQL looks it
+ * up, because a table before it in the search path has been dropped.  Where
+ * that matters, the names get the schemas that they mean now.
+ */
+PlannedStmt *
+sql_check_table_locks(PlannedStmt *statement)
 {
-	if (IsA(statement, LockStmt))
-		check_lock(castNode(LockStmt, statement));
-	else
-		check_early_locks(statement);
+	bool		qualify = false;
+	ListCell   *lc;
+
+	foreach(lc, early_locks(statement->utilityStmt))
+		qualify |= may_mean_protected(lfirst(lc));
+	if (qualify)
+		statement = copyObject(statement);
+	foreach(lc, early_locks(statement->utilityStmt))
+	{
+		RangeVar   *name = lfirst(lc);
+		Oid			relid = RangeVarGetRelid(name, NoLock, true);
+
+		/* the relation can be dropped at any time */
+		while (qualify && OidIsValid(relid) && name->schemaname == NULL)
+		{
+			name->schemaname = get_namespace_name(get_rel_namespace(relid));
+			relid = RangeVarGetRelid(name, NoLock, false);
+		}
+		if (IsA(statement->utilityStmt, LockStmt) && OidIsValid(relid))
+			check_relation(relid, NIL);
+		else if (is_protected(relid))
+			aclcheck_error(ACLCHECK_NOT_OWNER,
+						   get_relkind_objtype(get_rel_relkind(relid)),
+						   name->relname);
+	}
+	return statement;
 }
