@@ -517,14 +517,27 @@ member_execute(Quorum__Command *command)
 	return result;
 }
 
+static bool
+submit_detached(SlotRequest request)
+{
+	request.head.detached = true;
+	return !(is_detached(my_slot()) && my_slot()->head.kind == SLOT_COMMAND) &&
+		submit(my_slot(), &request) == MEMBER_CALL_DONE;
+}
+
 bool
 member_execute_detached(Quorum__Command *command)
 {
-	SlotRequest request = owner_command(command);
+	return submit_detached(owner_command(command));
+}
 
-	request.head.detached = true;
-	return !is_detached(my_slot()) &&
-		submit(my_slot(), &request) == MEMBER_CALL_DONE;
+void
+member_tell_leader(QuestionKind kind, const char *question, uint32 len)
+{
+	SlotRequest request = {.head.kind = SLOT_QUESTION, .head.question = kind,
+		.bytes = question, .len = len};
+
+	(void) submit_detached(request);
 }
 
 void

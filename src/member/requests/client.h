@@ -79,10 +79,12 @@ typedef enum QuestionKind
 	QUESTION_LEASE_TTL = 2,
 	QUESTION_LEASE_EXPIRE = 3,
 	QUESTION_MOVE_LEADER = 4,
-	QUESTION_MEMBER_CHANGE = 5
+	QUESTION_MEMBER_CHANGE = 5,
+	QUESTION_LOCK_ROWS = 6,
+	QUESTION_UNLOCK_ROWS = 7
 } QuestionKind;
 
-#define QUESTION_KINDS			(QUESTION_MEMBER_CHANGE + 1)
+#define QUESTION_KINDS			(QUESTION_UNLOCK_ROWS + 1)
 
 /*
  * Largest question or answer; small, since heartbeats use the same connection.
@@ -105,6 +107,13 @@ typedef enum QuestionKind
  */
 extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);
+
+/*
+ * A detached question, whose answer nobody needs.  It is lost if a detached
+ * command is in progress, or if another detached request follows too soon.
+ */
+extern void member_tell_leader(QuestionKind kind, const char *question,
+							   uint32 len);
 
 /* Implementation of quorum.rejoin(), join_cluster() and new_cluster() */
 extern void member_rejoin(bool any_cluster);

@@ -216,6 +216,7 @@ typedef struct Worker
 	struct Lessor *lessor;		/* NULL unless this member leads */
 	Timer		sessions_due;
 	struct GoneKeys *gone_keys; /* keywait.c */
+	struct RowLockQueue *row_locks; /* NULL before the first */
 
 	/* requests/ */
 	struct Requests *requests;

@@ -33,6 +33,7 @@
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
+#include "member/leases/row_lock_queue.h"
 #include "member/leases/session_keeper.h"
 #include "member/network/network.h"
 #include "member/lineage/search.h"
@@ -75,7 +76,9 @@ static const QuestionType question_types[QUESTION_KINDS] = {
 	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL, NULL},
 	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL, NULL},
 	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL,
-	reconfigure_unled}
+	reconfigure_unled},
+	[QUESTION_LOCK_ROWS] = {false, row_lock_queue_enter, NULL, NULL},
+	[QUESTION_UNLOCK_ROWS] = {false, row_lock_queue_leave, NULL, NULL}
 };
 
 static const PeerCallbacks link_callbacks = {
