@@ -1,5 +1,5 @@
 // Sets a flag and records that, in one transaction.  The server comes from PGHOST, PGDATABASE and so on.
-import { asc, eq, like, sql } from 'drizzle-orm';
+import { asc, like, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgSchema, pgTable, text } from 'drizzle-orm/pg-core';
 import pg from 'pg';
@@ -15,9 +15,7 @@ await db.execute(sql`CREATE TABLE IF NOT EXISTS flag_change (name text NOT NULL)
 await db.transaction(async tx => {
     await tx.execute(sql`SET LOCAL pg_quorum.commit_mode = on_commit`);
     await tx.insert(flagChange).values({ name });
-    const changed = await tx.update(keys).set({ value }).where(eq(keys.key, key)).returning();
-    if (changed.length === 0)
-        await tx.insert(keys).values({ key, value });
+    await tx.insert(keys).values({ key, value }).onConflictDoUpdate({ target: keys.key, set: { value } });
 });
 
 for (const flag of await db.select().from(keys).where(like(keys.key, 'flags/%')).orderBy(asc(keys.key)))

@@ -76,13 +76,16 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 		   PGQ_SINCE_19(struct ExplainState *es))
 {
 	PlannedStmt *statement;
-	bool		may_scan_keys = read_once_in_conditions(query);
+	bool		reads_ahead;
 
-	/* the planner destroys the query, so ask first */
-	if (!may_scan_keys || !proxy_is_on() || !keys_may_read_ahead(query))
+	if (!read_once_in_conditions(query))
 		return next_planner(query, text, options, params PGQ_SINCE_19(es));
+	/* the planner destroys the query, so ask first */
+	reads_ahead = proxy_is_on() && keys_may_read_ahead(query);
 	statement = next_planner(query, text, options, params PGQ_SINCE_19(es));
-	keys_add_read_ahead(statement);
+	if (reads_ahead)
+		keys_add_read_ahead(statement);
+	keys_prepare_repeat(statement);
 	return statement;
 }
 

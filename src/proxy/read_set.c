@@ -63,12 +63,15 @@ proxy_read_set_for(ProxyStatement kind)
 {
 	if (likely(!reads_in_use() && !IsolationUsesXactSnapshot()))
 		return NULL;
+	if (kind >= PROXY_WRITE)
+		reads_note_write();
 	if (kind == PROXY_WRITE)
 		warn_of_older_member();
 	else if (kind > PROXY_FENCE && read_set.snapshot != 0)
 		(void) member_knows_reads();	/* for proxy_after_read_set() */
 	return reads_export(kind == PROXY_WRITE &&
-						setting_commit_mode == COMMIT_IMMEDIATE,
+						(setting_commit_mode == COMMIT_IMMEDIATE ||
+						 reads_only_of_statement()),
 						false, proxy_loopback);
 }
 

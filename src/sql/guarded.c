@@ -105,7 +105,7 @@ advance_old_keys(const Check *check)
 	MemoryContextDelete(context);
 }
 
-/* ERROR unless the reads hold in this member's state; returns its revision */
+/* The revision of this member's state if the reads hold there, otherwise 0 */
 static int64
 check_reads(List *reads, bool serializable)
 {
@@ -123,6 +123,8 @@ check_reads(List *reads, bool serializable)
 				 errreason("compacted"),
 				 errmsg("a compaction has removed the revision that this transaction has read"),
 				 errhint("Run the transaction again.")));
+	if (error == STORE_GUARD_FAILED)
+		return 0;
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
 	for (int i = 0; i < list_length(reads); i++)
@@ -137,8 +139,26 @@ check_reads(List *reads, bool serializable)
 void
 guarded_check(void)
 {
-	if (reads_current()->reads != NIL)
-		(void) check_reads(read_set.reads, false);
+	if (reads_current()->reads != NIL &&
+		check_reads(read_set.reads, false) == 0)
+		sql_raise(STORE_GUARD_FAILED, 0, 0);
+}
+
+bool
+guarded_reads_hold(void)
+{
+	return reads_current()->reads == NIL ||
+		check_reads(read_set.reads, true) > 0;
+}
+
+static Quorum__Result *
+failed_guard(void)
+{
+	Quorum__Result *result = palloc(sizeof(*result));
+
+	quorum__result__init(result);
+	result->error = STORE_GUARD_FAILED;
+	return result;
 }
 
 static bool
@@ -161,7 +181,8 @@ execute_guarded(Quorum__Command *command, List *reads,
 		return execute(command);
 	if (!cluster_has_guards(true) && !cluster_has_guards(false))
 	{
-		(void) check_reads(reads, true);
+		if (check_reads(reads, true) == 0)
+			return failed_guard();
 		reads_warn_of_release();
 		return execute(command);
 	}
@@ -173,6 +194,8 @@ execute_guarded(Quorum__Command *command, List *reads,
 		Quorum__Result *result;
 
 		command->guard->revision = check_reads(reads, true);
+		if (command->guard->revision == 0)
+			return failed_guard();
 		result = execute(command);
 		if (result->error != STORE_GUARD_FAILED || attempt == MAX_ATTEMPTS)
 			return result;
@@ -250,7 +273,7 @@ guarded_write(Quorum__Command *command)
 	Quorum__Result *result;
 
 	if (likely(reads_current()->reads == NIL))
-		return sql_execute(command);
+		return sql_try_execute(command);
 	conditional = is_conditional(command);
 	for (int i = 0; i < list_length(read_set.reads); i++)
 	{
@@ -263,8 +286,7 @@ guarded_write(Quorum__Command *command)
 	}
 	result = execute_guarded(command, others, sql_try_execute);
 	if (result->error != STORE_OK)
-		sql_raise((StoreError) result->error, result->revision,
-				  result->compacted_revision);
+		return result;
 	for (int i = 0; i < list_length(compared) && !result->txn->succeeded; i++)
 	{
 		/* the program learns of this conflict, and can read the key again */

@@ -16,7 +16,7 @@
 #include "transaction/reads.h"
 #include "sql/sql.h"
 
-/* sql_execute(), but ERROR 40001 unless the reads hold when it is applied */
+/* sql_try_execute(); STORE_GUARD_FAILED unless the reads hold when applied */
 extern Quorum__Result *guarded_write(Quorum__Command *command);
 
 /* The same for member_execute(), at the commit */
@@ -24,5 +24,8 @@ extern Quorum__Result *guarded_commit(Quorum__Command *command);
 
 /* ERROR 40001 unless the reads hold now; linearizable */
 extern void guarded_check(void);
+
+/* Do they hold in this member's state? */
+extern bool guarded_reads_hold(void);
 
 #endif							/* PGQ_SQL_GUARDED_H */

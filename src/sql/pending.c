@@ -177,8 +177,8 @@ write_at_commit(Quorum__Command *command)
 	return result;
 }
 
-Quorum__Result *
-sql_write(Quorum__Command *command)
+static Quorum__Result *
+write_in_mode(Quorum__Command *command)
 {
 	reads_note_write();
 	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
@@ -191,6 +191,40 @@ sql_write(Quorum__Command *command)
 				 errdetail("The commit would overwrite the change, or fail because of it."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = on_commit for this write too, or commit first.")));
 	return guarded_write(command);
+}
+
+static Quorum__Result *
+unless_refused(Quorum__Result *result)
+{
+	if (unlikely(result->error != STORE_OK))
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result;
+}
+
+Quorum__Result *
+sql_write(Quorum__Command *command)
+{
+	return unless_refused(write_in_mode(command));
+}
+
+Quorum__Result *
+sql_try_write(Quorum__Command *command)
+{
+	StoreTrialMark before = trial != NULL ? store_trial_mark(trial) :
+		(StoreTrialMark) {0};
+	Quorum__Result *result = write_in_mode(command);
+
+	if (setting_commit_mode == COMMIT_ON_COMMIT)
+	{
+		/* at the commit, it is too late to repeat the statement */
+		if (reads_only_of_statement() && !guarded_reads_hold())
+			result->error = STORE_GUARD_FAILED;
+		if (result->error != STORE_OK || !result->txn->succeeded)
+			store_trial_rewind(trial, before);
+	}
+	return result->error == STORE_GUARD_FAILED ? result :
+		unless_refused(result);
 }
 
 void

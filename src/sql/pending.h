@@ -25,6 +25,13 @@
 extern Quorum__Result *sql_write(Quorum__Command *command);
 
 /*
+ * sql_write() for the txn of a statement that may be repeated.  A conflict with
+ * reads is the result STORE_GUARD_FAILED.  Neither that nor a failed comparison
+ * leaves a condition for the commit.
+ */
+extern Quorum__Result *sql_try_write(Quorum__Command *command);
+
+/*
  * Execute a command on the pending writes.  With commit_mode immediate it must
  * only read, and the commit does not depend on its result.
  */

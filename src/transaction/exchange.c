@@ -115,6 +115,7 @@ reads_note_unreported(void)
 {
 	(void) reads_context();
 	read_set.unreported = true;
+	read_set.nreads++;
 }
 
 void

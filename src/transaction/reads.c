@@ -58,6 +58,7 @@ reads_append(const Read *read)
 	MemoryContext old = MemoryContextSwitchTo(reads_context());
 	Read	   *copy = read_copy(CurrentMemoryContext, read);
 
+	read_set.nreads++;
 	copy->depth = list_length(read_set.statements);
 	if (list_length(read_set.reads) > read_set.shorten_at)
 	{
@@ -195,6 +196,12 @@ reads_exist(ReadScope scope)
 	return false;
 }
 
+bool
+reads_only_of_statement(void)
+{
+	return !reads_exist(READ_FOR_KEYS) && reads_in_statement();
+}
+
 void
 reads_keep_snapshot(int64 revision)
 {
@@ -307,6 +314,7 @@ reads_note_write(void)
 	/* for serializable_warn_of_cycle() */
 	if (unlikely(IsolationIsSerializable()) && !reads_current()->of_proxy)
 		(void) reads_context();
+	read_set.nwrites++;
 }
 
 void
@@ -317,6 +325,7 @@ reads_note_own(int64 revision)
 	if (read_set.of_proxy)
 		reads_report(QUORUM__READ_REPORT__EVENT_OWN_REVISION, NULL, revision);
 	reads_add_own(revision);
+	read_set.nwrites++;
 	read_set.snapshot = 0;		/* the transaction must see its change */
 }
 

@@ -29,6 +29,8 @@ typedef struct ReadSet
 	int			max_own;
 	List	   *statements;		/* subtransactions of the running changes */
 	int			conflicts;		/* of changes, since one has succeeded */
+	int64		nreads;			/* that were ever noted */
+	int64		nwrites;		/* grows with each call that writes */
 	int64		snapshot;		/* revision for REPEATABLE READ, or 0 */
 	bool		check;			/* at the commit, even without writes */
 
@@ -92,6 +94,9 @@ reads_in_statement(void)
 {
 	return read_set.in_statement || read_set.statements != NIL;
 }
+
+/* Does nothing but that statement depend on the reads so far? */
+extern bool reads_only_of_statement(void);
 
 /* It is about to write keys, whether or not it has read any */
 extern void reads_note_write(void);

@@ -312,6 +312,14 @@ pgq_merges_by_source(const Query *query)
 #define pgq_set_old_and_new(target, old_slot, new_slot)	((void) 0)
 #endif
 
+/* The columns of a relation that a query reads; needs parse_relation.h */
+#if PG_VERSION_NUM >= 160000
+#define pgq_selected_columns(estate, entry) \
+	(getRTEPermissionInfo((estate)->es_rteperminfos, (entry))->selectedCols)
+#else
+#define pgq_selected_columns(estate, entry)	((entry)->selectedCols)
+#endif
+
 /* 15 declares walkers with empty parentheses, which mean no arguments in C23 */
 #if PG_VERSION_NUM >= 160000
 #define pgq_walker(function)	(function)

@@ -34,7 +34,7 @@ my $write = "UPDATE $keys SET value = 'new' WHERE key = 'out'";
 my $repeatable = 'BEGIN ISOLATION LEVEL REPEATABLE READ;';
 my $serializable = 'BEGIN ISOLATION LEVEL SERIALIZABLE;';
 
-# An expression by which another session calls a function
+# An expression by which another session calls a function, once a statement.  It counts its evaluations.
 sub other { my ($call) = @_; return "other(\$\$SELECT quorum.${call}::text\$\$)" }
 sub meanwhile { my ($call) = @_; return 'SELECT ' . other($call) . ';' }
 sub by_mode { my ($immediate, $on_commit) = @_; return $mode eq 'immediate' ? $immediate : $on_commit }
@@ -45,7 +45,7 @@ sub check
 {
 	my ($name, $statements, $expected) = @_;
 	my (undef, $out, $err) = Psql->of($node->connstr($database), 'psql')->run("
-		SET quorum.prefix = 'p/';
+		SET quorum.prefix = 'p/'; SET test.calls = ''; SET test.done = '';
 		SELECT quorum.delete('k', prefix => true), quorum.put('k2', '2'), quorum.put('k4', '4'), quorum.put('k6', '6'),
 			quorum.put('out', 'old');
 		SET pg_quorum.commit_mode = $mode;
@@ -79,7 +79,8 @@ sub kinds_of_reads
 			my $change = shift @changes;
 			check("transaction: $read, $change", "$repeatable $read; " . meanwhile($change) . "$write; COMMIT", $expected);
 			check("statement: $read, $change", "WITH r AS MATERIALIZED ($read) UPDATE $keys SET value = 'new' || " . other($change)
-				. " WHERE key = 'out' AND (SELECT count(*) FROM r) >= 0", $expected);
+				. " WHERE key = 'out' AND (SELECT count(*) FROM r) >= 0 RETURNING '=' || length(current_setting('test.calls'))",
+				$expected eq 'new' ? '1 new' : $read =~ /txn/ ? by_mode('2 new', 'old 40001') : '2 new');
 		}
 	}
 	return;
@@ -133,7 +134,7 @@ sub no_conflicts
 		. "SELECT '=' || quorum.cas('out', :r, 'y'); SELECT quorum.cas('out', (quorum.get_kv('out')).mod_revision, 'new'); COMMIT",
 		by_mode('false new', 'false x 40001'));
 	check('and so does INSERT', "INSERT INTO $keys (key, value) SELECT 'k3', " . other("put('k3', 'x')")
-		. " WHERE NOT EXISTS (SELECT FROM $keys WHERE key = 'k3')", 'old 23505');
+		. " WHERE NOT EXISTS (SELECT FROM $keys WHERE key = 'k3')", by_mode('old 23505', 'old'));
 	check('a compaction', "BEGIN; SELECT FROM $keys WHERE key = 'k2' FOR UPDATE;" . meanwhile("compact(quorum.put('l', 'x'))") . "$write; COMMIT",
 		'new');
 	check('a compaction hides no deletion', "$repeatable SELECT quorum.count('k', 'l');" . meanwhile("delete('k2')")
@@ -167,15 +168,41 @@ sub functions_and_retries
 	return;
 }
 
+sub repeated_statements
+{
+	my $change = other("put('out', 'x')");
+	my $append = "UPDATE $keys SET value = value || '+' || $change";
+	check('a row has changed', "$append WHERE key = 'out' RETURNING '=' || value", 'x+ x+');
+	check('and no longer matches', "$append WHERE key = 'out' AND value = 'old' RETURNING '=' || value", 'x');
+	check('a function has written', "$append || $_ WHERE key = 'out'", 'x 40001') for 'note()', "quorum.increment('k2')";
+	check('the rest of the statement has read', "WITH u AS ($append WHERE key = 'out') SELECT FROM $keys WHERE key = 'out'", 'x 40001');
+	check('a subquery without keys runs once', "CREATE TEMP SEQUENCE s; $append || (SELECT nextval('s')) WHERE key = 'out'", 'x+1');
+	check('a new lease stays', "UPDATE $keys SET value = 'new' || " . other("put('out', 'x', lease => quorum.lease_grant('1h'))")
+		. " WHERE key = 'out'; SELECT '=' || (lease > 0) FROM quorum.get_kv('out')", 'true new');
+	check('AFTER triggers fire once', "CREATE TRIGGER r AFTER INSERT OR UPDATE OR DELETE ON $keys FOR EACH ROW EXECUTE FUNCTION tell();
+		CREATE TRIGGER s AFTER UPDATE ON $keys EXECUTE FUNCTION tell(); SET test.told = '=';
+		INSERT INTO $keys (key, value) VALUES ('k1', '1'), ('out', '+')
+			ON CONFLICT (key) DO UPDATE SET value = keys.value || excluded.value || $change;
+		INSERT INTO $keys (key, value) VALUES ('k1', '?'), ('k3', '3') ON CONFLICT DO NOTHING;
+		DELETE FROM $keys WHERE key = 'k2' RETURNING '=' || value;
+		SHOW test.told; DROP TRIGGER r ON $keys; DROP TRIGGER s ON $keys", '2 (,1)(x,x+)(,)(,3)(2,) x+');
+	return;
+}
+
 for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other database' ], [ $proxy, 'postgres', 'proxy' ])
 {
 	($node, $database, $place) = @$where;
 	my $conninfo = $cluster->conninfo(1) . ' options=-cquorum.prefix=p/';
 	$node->safe_psql($database, "CREATE EXTENSION dblink; CREATE TABLE notes (n int);
+		CREATE FUNCTION note() RETURNS int BEGIN ATOMIC INSERT INTO notes VALUES (1) RETURNING n; END;
+		CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN
+			PERFORM set_config('test.told', current_setting('test.told') || (OLD.value, NEW.value), false); RETURN NULL; END \$\$;
 		CREATE FUNCTION other(statement text) RETURNS text SECURITY DEFINER
 		BEGIN ATOMIC
 			SELECT dblink_connect('other', \$\$$conninfo\$\$) WHERE dblink_get_connections() IS NULL;
-			SELECT left(result, 0) FROM dblink('other', statement) AS t (result text);
+			SELECT FROM dblink('other', statement) AS t (result text) WHERE current_setting('test.done') <> statement_timestamp()::text;
+			SELECT left(set_config('test.done', statement_timestamp()::text, false)
+				|| set_config('test.calls', current_setting('test.calls') || '.', false), 0);
 		END");
 	for my $each (qw(immediate on_commit))
 	{
@@ -185,6 +212,7 @@ for my $where ([ $member, 'postgres', 'member' ], [ $member, 'second', 'other da
 		write_skew();
 		no_conflicts();
 		functions_and_retries();
+		repeated_statements();
 	}
 }
 
@@ -197,6 +225,8 @@ check('the reads outlast a connection to the member', "$repeatable SELECT quorum
 ($node, $place) = ($member, 'member');
 check('a malformed set of reads', "BEGIN; SET LOCAL pg_quorum.read_set = '$_'; SELECT quorum.put('out', 'new'); COMMIT", 'old 22023')
   for 'y', 'x0', 'x0a00';
+check('a conflict in each attempt', "SET pg_quorum.request_timeout = '2s'; UPDATE $keys SET value = value || pg_sleep(0.7)
+	|| set_config('test.done', '', false) || " . other("put('out', 'x')") . " WHERE key = 'out'", 'x 40001') if $ENV{PGQ_SOAK};
 check('retries that cannot succeed', "$repeatable SELECT quorum.get('k2');" . meanwhile("put('k2', 'x')")
 	. "DO \$\$ BEGIN LOOP BEGIN $write; EXIT; EXCEPTION WHEN serialization_failure THEN END; END LOOP; END \$\$; COMMIT", 'old 40000');
 

@@ -1,5 +1,5 @@
-# Random concurrent transactions on quorum.keys, with a plain table as the control
-# (test/isolation/transactions.py).  They run on three members, in another database and on a proxy.
+# Random concurrent transactions and statements on quorum.keys, with a plain table as the control
+# (test/isolation/).  They run on three members, in another database and on a proxy.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,7 +14,7 @@ use ClientPrograms;
 use FaultSeed qw(fault_seed);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use QuorumCluster;
+use SteadyCluster;
 use Test::More;
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
@@ -23,7 +23,7 @@ my $seed = fault_seed();
 my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // ($ENV{PGQ_SOAK} ? 40 : 16);
 note("PGQ_FAULT_SEED=$seed");
 
-my $cluster = QuorumCluster->new('transactions', conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = SteadyCluster->new('transactions', conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = 10")->start;
 my $proxy = $cluster->start_proxy;
 $cluster->sql(1, 'CREATE DATABASE second');
 $cluster->node(1)->safe_psql('second', 'CREATE EXTENSION pg_quorum');
@@ -31,11 +31,20 @@ my @places = ((map { $cluster->conninfo($_) } $cluster->members), $cluster->node
 $cluster->wait_until('the cluster version has guards',
 	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised from \d+ to [3-9]/ });
 
-# The table checks only the test itself.
-for my $subject ($ENV{PGQ_SOAK} ? 'table' : (), qw(immediate on_commit))
+sub play
 {
-	run_program($subject, [ '/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/transactions.py", $seed, $rounds, $subject, @places ]);
+	my ($program, $count, @subjects) = @_;
+	run_program("$program, $_", [ '/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/$program.py", $seed, $count, $_, @places ])
+	  for @subjects;
+	return;
 }
+
+# The table checks only the test itself.  One thread interleaves transactions, so row locks must expire soon.
+my @modes = qw(immediate on_commit);
+play('transactions', $rounds, $ENV{PGQ_SOAK} ? 'table' : (), @modes);
+play('statements', 3 * $rounds, @modes);
+$cluster->sql($_, "ALTER ROLE CURRENT_USER SET deadlock_timeout = '1h'") for $cluster->members;
+play('contention', int(sqrt($rounds)), @modes);
 
 $proxy->stop;
 done_testing();

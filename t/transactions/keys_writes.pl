@@ -20,7 +20,7 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('table', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new('table', members => 1, conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = '1h'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sql('CREATE ROLE app LOGIN IN ROLE quorum_writer; CREATE ROLE looker IN ROLE quorum_reader; GRANT SET ON PARAMETER quorum.prefix TO app');
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=app'");
@@ -64,6 +64,8 @@ sub plain_statements
 	check('WITH', "CREATE TEMP TABLE t AS SELECT key, value FROM quorum.keys LIMIT 0;
 		WITH moved AS (DELETE FROM quorum.keys RETURNING key, value) INSERT INTO t TABLE moved;
 		WITH unread AS ($insert TABLE t RETURNING key) SELECT 1", '1', 'a=1 b=2 +2');
+	check('the rest of a statement does not see its write', "$_ WITH i AS ($insert VALUES ('c', '3') RETURNING key)
+		SELECT (SELECT count(*) FROM quorum.keys) FROM i; COMMIT", '2', 'a=1 b=2 c=3 +1') for 'BEGIN;', "$on_commit $insert VALUES ('a', '') ON CONFLICT DO NOTHING;";
 	check('a copy of all columns', "CREATE TEMP TABLE t AS TABLE quorum.keys; DELETE FROM quorum.keys;
 		INSERT INTO quorum.keys TABLE t RETURNING mod_revision - :before", '2 2', 'a=1 b=2 +2');
 	check('COPY', "COPY quorum.keys (key, value) FROM STDIN;\nc\t3\nd\t4\n\\.\nCOPY quorum.keys (key, value) FROM STDIN;\ne\t5\na\t6\n\\.\n",
@@ -82,6 +84,40 @@ sub plain_statements
 	return;
 }
 
+sub upserts
+{
+	my $update = 'ON CONFLICT (key) DO UPDATE SET';
+	check('an upsert', "$insert VALUES ('c', '3'), ('b', '5'), ('a', '0') $update value_json = keys.value_json || excluded.value_json
+		WHERE excluded.value > keys.value RETURNING key, version, mod_revision - :before;\n\\echo :ROW_COUNT",
+		'c|1|1 b|2|1 2', 'a=1 b=[2, 5] c=3 +1');
+	check('of many rows', join('', map { "$insert SELECT 'k' || i, $_ FROM generate_series(1, $_) i $update value = excluded.value;" } 150, 300)
+		. "WITH d AS (DELETE FROM quorum.keys WHERE value = '300' RETURNING version) SELECT sum(version) FROM d", '450', 'a=1 b=2 +3');
+	check('of bytes', q{INSERT INTO quorum.keys (key_bytes, value_bytes) VALUES ('\xff', '\x00')
+		ON CONFLICT (key_bytes) DO UPDATE SET value_bytes = keys.value_bytes || excluded.value_bytes;} x 2, '', 'a=1 b=2 \377=\000\000 +2');
+	check('that renames', "$insert VALUES ('a', 'x') $update key = 'b'; $insert VALUES ('a', 'x'), ('a', 'y') $update key = 'c'",
+		'23505', 'a=y b=2 c=1 +1');
+	check('bad upserts', join('', map { "$insert VALUES $_ $update value = 'x';" } "('a', ''), ('a', '')", "('', '')", "(repeat('k', 3000), '')")
+		. "$insert VALUES ('a', '') $update value = NULL; $insert VALUES ('a', '') ON CONFLICT (value) DO UPDATE SET value = ''",
+		'21000 22023 54000 23502 42P10');
+	return;
+}
+
+# Locks last an hour here, so each case of this file also shows that those before it have left none.
+sub row_locks
+{
+	my $update = "UPDATE quorum.keys SET value = value || '0' WHERE key =";
+	sql("SELECT quorum.put('a', '1'), quorum.put('b', '2')");
+	my $holder = $cluster->session_on($node);
+	$cluster->send_to($holder, "$on_commit $update 'a'; SAVEPOINT s; $update 'b'; ROLLBACK TO s; SELECT 'locked';");
+	$cluster->hear($holder, qr/locked/);
+	check('a savepoint unlocks its rows', "$update 'b'", '', 'a=1 b=20 +1');
+	check('but no others', "SET lock_timeout = 50; $update 'a'", '55P03') if $place eq 'member';
+	check('a wait is cancelled', "BEGIN; SET LOCAL statement_timeout = 200; $update 'a'; ROLLBACK", '57014');
+	$cluster->close_session($holder);
+	check('a lock ends with its session', "$update 'a'", '', 'a=10 b=2 +1');
+	return;
+}
+
 sub refusals
 {
 	like(check('an existing key', "$insert VALUES ('c', '3'), ('b', 'x')", '23505'), qr/Key \(key\)=\(b\) already exists/, 'which is named');
@@ -93,9 +129,8 @@ sub refusals
 		$insert VALUES ('c', repeat('v', 2000000)); UPDATE quorum.keys SET value = NULL; UPDATE quorum.keys SET lease = 77;
 		UPDATE quorum.keys SET version = 7; UPDATE quorum.keys SET value = '5', value_json = '6'",
 		'23502 23502 22023 54000 54000 23502 42704 428C9 22023');
-	my $err = check('what is not supported', "$insert VALUES ('a', 'x') ON CONFLICT (key) DO UPDATE SET value = 'x';
-		WITH d AS (DELETE FROM quorum.keys) $insert VALUES ('c', '3'); RESET ROLE; TRUNCATE quorum.keys", '0A000 0A000 0A000');
-	is(scalar(() = $err =~ /^HINT: /mg), 3, 'has a hint');
+	my $err = check('what is not supported', "WITH d AS (DELETE FROM quorum.keys) $insert VALUES ('c', '3'); RESET ROLE; TRUNCATE quorum.keys", '0A000 0A000');
+	is(scalar(() = $err =~ /^HINT: /mg), 2, 'has a hint');
 	check('no privilege, and read-only', "SET ROLE looker; DELETE FROM quorum.keys; SELECT quorum.write_keys('', false);
 		SET ROLE app; BEGIN READ ONLY; DELETE FROM quorum.keys; ROLLBACK", '42501 42501 25006');
 	check('bad calls of write_keys()', join('', map { "SELECT quorum.write_keys($_, false);" } 'NULL', "'\\xff'", "'\\x0a001200'"),
@@ -157,6 +192,8 @@ for (@places)
 {
 	($node, $place) = @$_;
 	plain_statements();
+	upserts();
+	row_locks();
 	refusals();
 	transactions();
 	object_mappers();

@@ -104,10 +104,13 @@ extern KeysSnapshot keys_snapshot_parse(const char *text);
 extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
 
 /*
- * keys_modify.c: call it for a query with ON CONFLICT before it is planned.
+ * keys_upsert.c: call it for a query with ON CONFLICT before it is planned.
  * The planner would look for a unique index of quorum.keys.
  */
 extern void keys_prepare_on_conflict(Query *query);
+
+/* keys_repeat.c: call it for a new plan that may change quorum.keys */
+extern void keys_prepare_repeat(PlannedStmt *statement);
 
 /* keys_plan.c */
 extern bool keys_is_table(Oid table);

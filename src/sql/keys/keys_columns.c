@@ -15,7 +15,6 @@
  */
 #include "postgres.h"
 
-#include "access/sysattr.h"
 #include "mb/pg_wchar.h"
 #include "utils/rel.h"
 
@@ -39,8 +38,7 @@ static bool
 is_assigned(const KeysAssignment *assignment, KeysColumn column)
 {
 	return assignment->old == NULL ||
-		bms_is_member((int) column - FirstLowInvalidHeapAttributeNumber,
-					  assignment->assigned);
+		bms_is_member(KEYS_COLUMN_BIT(column), assignment->assigned);
 }
 
 /* For a column of variable length.  A trigger can change any column. */

@@ -13,10 +13,113 @@
 #ifndef PGQ_SQL_KEYS_MODIFY_H
 #define PGQ_SQL_KEYS_MODIFY_H
 
+#include "access/sysattr.h"
+
 #include "sql/keys/keys_scan.h"
 
-/* keys_modify.c: add the callbacks that write */
+/* What the statement does to one key */
+typedef struct KeysChange
+{
+	Mvccpb__KeyValue kv;		/* if it is put; the key is always set */
+	CmdType		command;		/* of the row that puts or deletes it */
+	bool		put;
+	bool		skipped;		/* by ON CONFLICT DO NOTHING */
+	bool		blind;			/* any version of the key would do */
+	/* the key as the statement has read it; the version is 0 if it has not */
+	int64		old_version;
+	int64		old_create_revision;
+	int64		old_mod_revision;
+	int64		old_lease;
+} KeysChange;
+
+/* A statement that changes quorum.keys */
+typedef struct KeysModify
+{
+	ModifyTableState *node;
+	ResultRelInfo *target;
+	const Bitmapset *assigned;
+	OnConflictAction on_conflict;
+	bool		blind;			/* it uses only the keys of the old rows */
+	bool		follows_reads;	/* that are conditions of it */
+	int64		nreads;			/* read_set.nreads when it began */
+	ProtobufCBinaryData prefix; /* quorum.prefix then */
+	KeysScan   *format;			/* for keys_set_row() */
+	TupleTableSlot *new_slot;
+	TupleTableSlot *old_slot;
+	MemoryContext row_context;
+	ExecProcNodeMtd run_node;	/* NULL when it has run */
+	int64		revision;		/* of the write; 0 if it is pending */
+
+	/* of one attempt */
+	MemoryContext context;
+	HTAB	   *by_key;
+	List	   *changes;
+	Size		bytes;			/* of keys and values */
+	List	   *rows;			/* the change that each row has made */
+	List	   *proposed;		/* keys_upsert.c */
+	MemoryContext proposed_context;
+
+	/*
+	 * For RETURNING and triggers, the origin of each row that is not new: a row
+	 * of the plan, or for ON CONFLICT one of the table.
+	 */
+	Tuplestorestate *origins;
+	int			next_row;
+	TupleTableSlot *stored_slot;
+	TupleTableSlot *plan_slot;
+} KeysModify;
+
+/* keys_modify.c: add the callbacks that write; ERROR 0A000 */
 extern void keys_add_modify_routines(FdwRoutine *routine);
+extern void keys_refuse(const char *what, const char *hint);
+
+/*
+ * keys_changes.c.  Rows point into the current memory context.
+ *
+ * keys_take_row() returns the row as it will be, or NULL if it is skipped.
+ * keys_send_changes() returns false after a conflict.
+ */
+typedef struct KeysConflict
+{
+	bool		with_reads;		/* and not with the changed keys */
+	const KeysChange *duplicate;	/* a new key that exists, if any */
+} KeysConflict;
+
+extern void keys_begin_attempt(KeysModify *modify);
+extern KeysChange *keys_find_change(KeysModify *modify,
+									ProtobufCBinaryData key);
+extern Mvccpb__KeyValue keys_kv_of_row(const KeysModify *modify,
+									   TupleTableSlot *slot,
+									   const KeysRow *old);
+extern TupleTableSlot *keys_new_row(KeysModify *modify,
+									const KeysChange *change);
+extern TupleTableSlot *keys_old_row(KeysModify *modify, TupleTableSlot *origin);
+extern TupleTableSlot *keys_take_row(KeysModify *modify, CmdType command,
+									 TupleTableSlot *slot,
+									 TupleTableSlot *origin);
+extern bool keys_send_changes(KeysModify *modify, bool may_be_blind,
+							  KeysConflict *conflict);
+extern void keys_raise_duplicate(const KeysModify *modify,
+								 const KeysChange *change);
+
+/* keys_upsert.c: rows of ON CONFLICT, which are taken when they are flushed */
+extern bool keys_upsert_is_needed(const KeysModify *modify);
+extern void keys_upsert_row(KeysModify *modify, TupleTableSlot *slot);
+extern void keys_upsert_flush(KeysModify *modify);
+
+/*
+ * keys_repeat.c, in this order: before the first attempt, with the nreads of
+ * KeysModify; before each write; after its conflict.  The first can give NULL.
+ */
+typedef struct KeysRepeat KeysRepeat;
+
+extern KeysRepeat *keys_repeat_begin(ModifyTableState *node, int64 nreads);
+extern bool keys_repeat_is_possible(const KeysRepeat *repeat);
+extern void keys_repeat(KeysRepeat *repeat);
+
+/* The member for a column in a set such as KeysModify.assigned */
+#define KEYS_COLUMN_BIT(column) \
+	((int) (column) - FirstLowInvalidHeapAttributeNumber)
 
 /* A row that a statement wants to store */
 typedef struct KeysAssignment
@@ -43,7 +146,9 @@ extern void keys_from_columns(const KeysAssignment *assignment,
  *
  * keys_write() executes it, here or on a member.  With skip_existing, the
  * result has a nested transaction for each key.  Otherwise it has, if it did
- * not succeed, the count of each new key.
+ * not succeed, the count of each new key.  It is NULL if a read does not hold.
+ * After a conflict, the rows stay locked until the next call, whose request may
+ * be empty.
  */
 extern void keys_check_count(size_t nkeys);
 extern Quorum__Result *keys_write(Relation table,

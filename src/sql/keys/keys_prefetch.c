@@ -30,6 +30,7 @@ struct KeysPrefetch
 	ProtobufCBinaryData *keys;	/* in their order */
 	Mvccpb__KeyValue **found;	/* for each key; NULL if it does not exist */
 	int			nkeys;
+	int64		revision;		/* a repeated statement reads another */
 	Size		bytes;			/* that the member has sent for them */
 };
 
@@ -107,6 +108,7 @@ fetch_upcoming(KeysScan *scan)
 	prefetch->bytes = 0;
 	if (prefetch->nkeys > 0)
 		keys_fetch_list(scan, prefetch->keys, prefetch->nkeys, keep_row);
+	prefetch->revision = scan->snapshot->revision;
 	MemoryContextSwitchTo(old);
 }
 
@@ -127,7 +129,8 @@ keys_prefetched(KeysScan *scan)
 	if (!prefetch->upcoming->isnull && !is_full(prefetch))
 		fetch_upcoming(scan);
 	entry = entry_of(prefetch, &scan->keys[0]);
-	if (entry == NULL || (*entry == NULL && is_full(prefetch)))
+	if (entry == NULL || (*entry == NULL && is_full(prefetch)) ||
+		prefetch->revision != scan->snapshot->revision)
 		return false;
 	if (*entry != NULL)
 		(void) keys_add_row(*entry, scan);

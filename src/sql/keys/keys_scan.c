@@ -41,6 +41,23 @@
 
 #define SPOOL_AFTER_MS			1000
 
+static KeysScan *
+create_scan(KeysSnapshot *snapshot, TupleDesc desc)
+{
+	KeysScan   *scan = palloc0(sizeof(KeysScan));
+
+	scan->prefix = prefix_current();
+	scan->snapshot = snapshot;
+	scan->desc = desc;
+	scan->stored = MakeSingleTupleTableSlot(scan->desc, &TTSOpsMinimalTuple);
+	scan->context = AllocSetContextCreate(CurrentMemoryContext, "quorum.keys",
+										  ALLOCSET_DEFAULT_SIZES);
+	scan->batch_context = AllocSetContextCreate(CurrentMemoryContext,
+												"quorum.keys batch",
+												ALLOCSET_DEFAULT_SIZES);
+	return scan;
+}
+
 void
 keys_begin(ForeignScanState *node, int eflags)
 {
@@ -53,9 +70,9 @@ keys_begin(ForeignScanState *node, int eflags)
 
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
-	node->fdw_state = scan = palloc0(sizeof(KeysScan));
-	scan->prefix = prefix_current();
-	scan->snapshot = keys_snapshot_of(estate);
+	node->fdw_state = scan =
+		create_scan(keys_snapshot_of(estate),
+					RelationGetDescr(node->ss.ss_currentRelation));
 	if (upcoming >= 0)
 		scan->prefetch =
 			keys_prefetch_create(&estate->es_param_exec_vals[upcoming]);
@@ -80,13 +97,6 @@ keys_begin(ForeignScanState *node, int eflags)
 	keys_guard_begin(scan, &node->ss);
 	scan->keys_only = !scan->needed[KEYS_VALUE] &&
 		!scan->needed[KEYS_VALUE_JSON] && !scan->needed[KEYS_VALUE_BYTES];
-	scan->desc = RelationGetDescr(node->ss.ss_currentRelation);
-	scan->stored = MakeSingleTupleTableSlot(scan->desc, &TTSOpsMinimalTuple);
-	scan->context = AllocSetContextCreate(CurrentMemoryContext, "quorum.keys",
-										  ALLOCSET_DEFAULT_SIZES);
-	scan->batch_context = AllocSetContextCreate(CurrentMemoryContext,
-												"quorum.keys batch",
-												ALLOCSET_DEFAULT_SIZES);
 }
 
 static void
@@ -147,6 +157,33 @@ read_more(KeysScan *scan)
 		keys_read_batch(scan);
 }
 
+static void
+start_scan(KeysScan *scan)
+{
+	keys_guard_start(scan);
+	if (scan->prefix.len > 0 && !proxy_is_on() && !scan->finished)
+		keys_add_prefix(scan);
+	scan->started = true;
+}
+
+static TupleTableSlot *
+next_row(KeysScan *scan, TupleTableSlot *slot)
+{
+	while (!return_next(scan, slot))
+	{
+		if (scan->finished)
+		{
+			(void) return_stored(scan, scan->not_text, slot);
+			break;
+		}
+		read_more(scan);
+	}
+	if (!scan->noted)
+		keys_guard_note(scan);
+	scan->returned = true;
+	return slot;
+}
+
 TupleTableSlot *
 keys_iterate(ForeignScanState *node)
 {
@@ -164,25 +201,10 @@ keys_iterate(ForeignScanState *node)
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
 		keys_snapshot_repeat(scan->snapshot);
 		keys_set_range(node, scan);
-		keys_guard_start(scan);
-		if (scan->prefix.len > 0 && !proxy_is_on() && !scan->finished)
-			keys_add_prefix(scan);
+		start_scan(scan);
 		MemoryContextSwitchTo(old);
-		scan->started = true;
 	}
-	while (!return_next(scan, slot))
-	{
-		if (scan->finished)
-		{
-			(void) return_stored(scan, scan->not_text, slot);
-			break;
-		}
-		read_more(scan);
-	}
-	if (!scan->noted)
-		keys_guard_note(scan);
-	scan->returned = true;
-	return slot;
+	return next_row(scan, slot);
 }
 
 void
@@ -204,13 +226,9 @@ keys_rescan(ForeignScanState *node)
 	MemoryContextReset(scan->context);
 }
 
-void
-keys_end(ForeignScanState *node)
+static void
+end_scan(KeysScan *scan)
 {
-	KeysScan   *scan = node->fdw_state;
-
-	if (scan == NULL)
-		return;
 	keys_guard_stop(scan);
 	session_after_call();
 	ExecDropSingleTupleTableSlot(scan->stored);
@@ -218,6 +236,36 @@ keys_end(ForeignScanState *node)
 		tuplestore_end(scan->spool);
 	if (scan->not_text != NULL)
 		tuplestore_end(scan->not_text);
+}
+
+void
+keys_end(ForeignScanState *node)
+{
+	if (node->fdw_state != NULL)
+		end_scan(node->fdw_state);
+}
+
+List *
+keys_look_up(KeysSnapshot *snapshot, TupleDesc desc, ProtobufCBinaryData *keys,
+			 int nkeys)
+{
+	KeysScan   *scan = create_scan(snapshot, desc);
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
+	List	   *rows = NIL;
+
+	memset(scan->needed, true, sizeof(scan->needed));
+	scan->byte_order = scan->is_target = true;
+	etcdserverpb__range_request__init(&scan->request);
+	scan->keys = keys;
+	scan->nkeys = nkeys;
+	if (proxy_is_on())
+		keys_set_encoding(scan);
+	start_scan(scan);
+	while (!TTS_EMPTY(next_row(scan, ExecClearTuple(slot))))
+		rows = lappend(rows, ExecCopySlotHeapTuple(slot));
+	ExecDropSingleTupleTableSlot(slot);
+	end_scan(scan);
+	return rows;
 }
 
 void

@@ -98,6 +98,14 @@ typedef struct KeysScan
 	TupleDesc	desc;
 } KeysScan;
 
+/*
+ * keys_scan.c: the rows of those keys that exist in a query's snapshot, as a
+ * list of HeapTuple.  They count as read by the target of an UPDATE.  Leaves
+ * its garbage in the current memory context, and changes the array.
+ */
+extern List *keys_look_up(KeysSnapshot *snapshot, TupleDesc desc,
+						  ProtobufCBinaryData *keys, int nkeys);
+
 /* keys_rows.c */
 extern bool keys_convert(ProtobufCBinaryData *text, int from, int to);
 extern void keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv,

@@ -4,7 +4,8 @@
  *	  The transaction of the store that a statement on quorum.keys makes.
  *
  * It always passes through the SQL function write_keys().  So a proxy sends it
- * on as it does any other write.
+ * on as it does any other write.  That function locks the rows first.  After a
+ * conflict they stay locked, for the statement's next attempt.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -22,8 +23,13 @@
 #include "utils/syscache.h"
 
 #include "util/bytes.h"
+#include "member/leases/row_locks.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
+#include "sql/pending.h"
+#include "sql/prefixed.h"
+#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "util/reason.h"
 
@@ -66,6 +72,8 @@ keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
 											 BoolGetDatum(skip_existing)));
 	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
 										  answer.data, answer.len);
+	if (result != NULL && result->error == STORE_GUARD_FAILED)
+		return NULL;
 	if (result == NULL ||
 		result->response_case != QUORUM__RESULT__RESPONSE_TXN ||
 		(skip_existing && result->txn->n_responses != request->n_success))
@@ -143,7 +151,7 @@ count_new_keys(Etcdserverpb__TxnRequest *txn)
 	}
 }
 
-/* sql_run_txn() without pg_quorum.max_txn_ops, the limit for any operations */
+/* sql_try_write() without pg_quorum.max_txn_ops, the usual limit */
 static Quorum__Result *
 write_many(Etcdserverpb__TxnRequest *txn)
 {
@@ -153,7 +161,7 @@ write_many(Etcdserverpb__TxnRequest *txn)
 	PG_TRY();
 	{
 		setting_max_txn_ops = MAX_KEYS + 1;
-		result = sql_run_txn(txn);
+		result = sql_try_write(sql_command(&txn->base));
 	}
 	PG_CATCH();
 	{
@@ -165,11 +173,62 @@ write_many(Etcdserverpb__TxnRequest *txn)
 	return result;
 }
 
+static void
+lock_rows(const Etcdserverpb__TxnRequest *txn)
+{
+	Relation	store = sql_begin_read(true);
+	uint32		version = store_read_meta(store)->format;
+
+	sql_end_read(store);
+	if (version >= CLUSTER_VERSION_ROW_LOCKS)
+		row_locks_acquire(txn);
+}
+
+/* The response has no keys, so no prefix must be removed from it */
+static Quorum__Result *
+write_rows(Etcdserverpb__TxnRequest *txn, bool skip_existing)
+{
+	ProtobufCBinaryData prefix = prefix_current();
+	Quorum__Result *result;
+	bool		written;
+
+	if (prefix.len > 0)
+		prefix_add_to_txn(prefix, txn);
+	lock_rows(txn);
+	if (skip_existing)
+		separate_keys(txn);
+	else
+		count_new_keys(txn);
+	result = write_many(txn);
+	written = result->error == STORE_OK && result->txn->succeeded;
+	/* an older proxy neither tells of its statement, nor repeats it */
+	if (written && setting_commit_mode == COMMIT_ON_COMMIT)
+		row_locks_hold();
+	else if (written || !reads_in_statement())
+		row_locks_release();
+	return result;
+}
+
+static Quorum__Result *
+write_nothing(void)
+{
+	Quorum__Result *result = palloc(sizeof(*result));
+
+	row_locks_release();
+	quorum__result__init(result);
+	result->response_case = QUORUM__RESULT__RESPONSE_TXN;
+	result->txn = palloc(sizeof(*result->txn));
+	etcdserverpb__txn_response__init(result->txn);
+	result->txn->succeeded = true;
+	return result;
+}
+
 /* write_keys(request, skip_existing) returns a packed Result */
 SQL_FUNCTION(quorum_write_keys)
 {
 	Etcdserverpb__TxnRequest *txn;
 	ProtobufCBinaryData request;
+	Quorum__Result *result;
 	const char *packed;
 	size_t		len;
 
@@ -186,10 +245,8 @@ SQL_FUNCTION(quorum_write_keys)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("request is not one of a statement on quorum.keys")));
 	keys_check_count(txn->n_success);
-	if (sql_arg_bool(fcinfo, 1))
-		separate_keys(txn);
-	else
-		count_new_keys(txn);
-	packed = pb_pack(&write_many(txn)->base, &len);
+	result = txn->n_success == 0 ? write_nothing() :
+		write_rows(txn, sql_arg_bool(fcinfo, 1));
+	packed = pb_pack(&result->base, &len);
 	return bytes_datum(packed, len);
 }
