@@ -69,6 +69,10 @@ SELECT quorum.revision() - :before, quorum.wait_confirmed('topic', 9, '0s');
 SELECT ask('"key": <topic/me>, "leave": true');
 SELECT (SELECT count(*) FROM quorum.keys), (SELECT count(*) FROM quorum.leases);
 
+-- A place that is refused or named twice does not keep the others out
+SELECT ask('"lock": <m>, "holder": <a>', '"lock": <m>, "holder": <a>', '"lock": <m>, "holder": <b>') ~ 'admitted';
+SELECT ask('"lock": <n>, "holder": <a>, "ttl_ms": 1e15', '"lock": <n>, "holder": <b>') ~ 'admitted';
+
 -- Sessions count with their permits, and lead with their value
 SELECT quorum.semaphore_acquire('s', 3, 2) > 0, quorum.campaign('e', 'there') > 0;
 SELECT regexp_replace(ask('"lock": <s>, "holder": <a>, "capacity": 3', '"lock": <s>, "holder": <b>, "capacity": 3',

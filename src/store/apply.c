@@ -30,6 +30,7 @@
 
 #include "utils/memutils.h"
 
+#include "store/leases/leased_batch.h"
 #include "store/counter.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
@@ -524,6 +525,44 @@ refuse_unknown_command(const Quorum__Command *command, uint64 index)
 				 errhint("Update pg_quorum on this instance to the version of the other members.")));
 }
 
+/* Make the revision of the command that was just applied the current one */
+static void
+end_command(Store *store)
+{
+	if (store->sub > 0)
+		store->meta->revision = store_next_revision(store);
+	Assert(store->view.latest == store->meta->revision);
+	store->view.current = store->meta->revision;
+	store->view.compacted = store->meta->compacted_revision;
+}
+
+/* The same, and begin another command within the same entry */
+static void
+next_command(Store *store)
+{
+	end_command(store);
+	store->sub = 0;
+	store->skipped = 0;
+}
+
+static StoreError
+apply_leased_batch(Store *store, const Quorum__LeasedBatch *batch)
+{
+	if (!leased_batch_holds(&store->view, batch))
+		return STORE_CONDITION_FAILED;
+	for (size_t i = 0; i < batch->n_puts; i++)
+	{
+		next_command(store);
+		(void) apply_leased_put(store, batch->puts[i], NULL);
+	}
+	for (size_t i = 0; i < batch->n_deletions; i++)
+	{
+		next_command(store);
+		(void) apply_leased_delete(store, batch->deletions[i]);
+	}
+	return STORE_OK;
+}
+
 static StoreError
 apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			  Quorum__Result *result)
@@ -569,6 +608,8 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_leased_put(store, command->leased_put, result);
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 			return apply_leased_delete(store, command->leased_delete);
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			return apply_leased_batch(store, command->leased_batch);
 		case QUORUM__COMMAND__OP_IMPORT:
 			return apply_import(store, command->import);
 		case QUORUM__COMMAND__OP_RETENTION:
@@ -591,17 +632,6 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 	}
 }
 
-/* Make the revision of the command that was just applied the current one */
-static void
-end_command(Store *store)
-{
-	if (store->sub > 0)
-		store->meta->revision = store_next_revision(store);
-	Assert(store->view.latest == store->meta->revision);
-	store->view.current = store->meta->revision;
-	store->view.compacted = store->meta->compacted_revision;
-}
-
 /*
  * store_apply_next
  *		Within a command, end its revision, and apply another one as if it were
@@ -614,9 +644,7 @@ store_apply_next(Store *store, const Quorum__Command *command)
 {
 	StoreError	error;
 
-	end_command(store);
-	store->sub = 0;
-	store->skipped = 0;
+	next_command(store);
 	store_spill_if_large(store);
 	/* an operation that this version does not know would raise an error */
 	if (!store_command_is_known(command))

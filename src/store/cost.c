@@ -16,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "store/leases/leased_batch.h"
 #include "store/command.h"
 #include "store/leases/leased_key.h"
 #include "store/read/read.h"
@@ -179,6 +180,12 @@ add_command(Estimate *estimate, const Quorum__Command *command, Size len)
 			break;
 		case QUORUM__COMMAND__OP_LEASE_REVOKE:
 			add_lease(estimate, command->lease_revoke->id);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			estimate->cost = leased_batch_size(command->leased_batch) *
+				STORE_WRITE_COST;
+			if (store_command_grows(command))
+				return len + command->leased_batch->n_puts * PUT_OVERHEAD;
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 			add_leased_delete(estimate, command->leased_delete);

@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "store/leases/leased_batch.h"
 #include "store/counter.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
@@ -281,6 +282,9 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			error = validate_leased_delete(command->leased_delete);
 			if (error == STORE_OK)
 				error = validate_key(&command->leased_delete->key, max_key);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			error = leased_batch_validate(command->leased_batch);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
 			error = validate_lease_grant(command->lease_grant, old);

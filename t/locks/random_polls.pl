@@ -79,8 +79,8 @@ sub new_place
 
 sub enter
 {
-	my ($name) = @_;
-	my @places = map { new_place($name) } 0 .. rand 3;
+	my ($name, $count) = @_;
+	my @places = map { new_place($name) } 1 .. $count // 1 + rand 3;
 	push @late, statement(items => \@places);
 	for my $answer (poll(@places))
 	{
@@ -213,7 +213,14 @@ sql("SELECT quorum.release('nightly', $token)");
 $run->finish;
 like($output, qr/\Aworking with token \d+\n\z/, 'and gets the lock');
 
-poll(map { +{ %$_, leave => \1 } } map { @$_ } values %queue);
+my $index = 'SELECT applied_index FROM quorum.status';
+my $before = $cluster->current_sql(1, $index);
+enter('one', 200);
+look('one');
+my @leaves = map { +{ %$_, leave => \1 } } map { @{ $queue{$_} } } sort keys %queue;
+poll(@leaves);
+cmp_ok($cluster->current_sql(1, $index) - $before, '<', 200, 'many places enter and leave with few log entries');
+is_deeply([ @wrong, grep { $_->{lost} } poll(@leaves[ 0 .. 4 ]) ], [], 'in their order, and a leave can be repeated');
 is($cluster->current_sql(1, "SELECT count(*), (SELECT count(*) FROM quorum.leases) FROM quorum.keys WHERE NOT key ^@ 'c/'"),
 	'0|0', 'no key and no lease is left');
 

@@ -21,6 +21,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "store/leases/leased_batch.h"
 #include "member/leases/lease_table.h"
 #include "member/state/timeouts.h"
 #include "util/secret_hash.h"
@@ -341,6 +342,11 @@ lessor_note(uint64 index, const Quorum__Command *command)
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 			if (command->leased_delete->lease != 0)
 				note_change(command->leased_delete->lease, false);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			for (int i = 0; i < leased_batch_size(command->leased_batch); i++)
+				note_change(leased_batch_key(command->leased_batch, i).lease,
+							false);
 			break;
 		case QUORUM__COMMAND__OP_LEASE_CHECKPOINT:
 			for (size_t i = 0; i < command->lease_checkpoint->n_checkpoints;

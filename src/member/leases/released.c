@@ -102,6 +102,11 @@ released_applied(const Quorum__Command *command, StoreError error)
 		command->leased_delete->capacity == 0 &&
 		command->leased_delete->leave == NULL)
 		remember(command->leased_delete);
+	else if (command->op_case == QUORUM__COMMAND__OP_LEASED_BATCH)
+	{
+		for (size_t i = 0; i < command->leased_batch->n_deletions; i++)
+			remember(command->leased_batch->deletions[i]);
+	}
 	else if (command->op_case == QUORUM__COMMAND__OP_IMPORT &&
 			 command->import->last)
 		released_forget();

@@ -62,9 +62,8 @@ poll_try(void (*function) (void *), void *arg,
 	return error;
 }
 
-/* Would every member refuse the item in this way? */
-static bool
-is_of_item(const ErrorData *error)
+bool
+poll_is_refusal(const ErrorData *error)
 {
 	switch (ERRCODE_TO_CATEGORY(error->sqlerrcode))
 	{
@@ -134,7 +133,7 @@ poll_each(Poll *poll, const List *items, PollStep step)
 	poll->deadline = clock_plus_ms(clock_now(), ms);
 	while (walk.next < list_length(items))
 	{
-		ErrorData  *error = poll_try(walk_on, &walk, is_of_item);
+		ErrorData  *error = poll_try(walk_on, &walk, poll_is_refusal);
 
 		if (error != NULL)
 			poll_refuse(list_nth(items, walk.next - 1),

@@ -82,6 +82,9 @@ extern void poll_each(Poll *poll, const List *items, PollStep step);
 extern ErrorData *poll_try(void (*function) (void *), void *arg,
 						   bool (*expected) (const ErrorData *));
 
+/* Would every member refuse an item in this way? */
+extern bool poll_is_refusal(const ErrorData *error);
+
 /* ERROR 42501 unless the caller has this access to the range in poll->source */
 extern void poll_require_access(Poll *poll, bool write, ProtobufCBinaryData key,
 								ProtobufCBinaryData end);
@@ -112,6 +115,25 @@ extern void kept_answer_key(Poll *poll, PollItem *item);
 /* Checked arguments: a TTL in s, and a name in the database's encoding */
 extern int64 kept_ttl(int64 ttl_ms);
 extern char *kept_name(ProtobufCBinaryData name, const char *field);
+
+/*
+ * Has the key changed after the revision that the client has seen?  If not,
+ * that holds up to *until.
+ */
+extern bool kept_changed(const Poll *poll, const PollItem *item, int64 *until);
+
+/* Parts of a command that writes keys unless they change after the revision */
+extern Quorum__LeasedPutRequest *kept_put(const PollItem *item);
+extern Quorum__Guard *kept_guard(PollItem *const *items, int n, int64 revision);
+
+/* ---------- batch.c ---------- */
+
+/*
+ * Try kept_leave() or kept_write() for several of these items with one command.
+ * Those that it does not serve stay as they are.
+ */
+extern void batch_leave(Poll *poll, const List *items);
+extern void batch_enter(Poll *poll, const List *items);
 
 /* ---------- places.c, watches.c: they read poll->source ---------- */
 

@@ -114,12 +114,8 @@ note_change(const Mvccpb__Event *event, void *changed)
 	return false;
 }
 
-/*
- * Has the key changed after the revision that the client has seen?  If not,
- * that holds up to *until.
- */
-static bool
-changed_unseen(const Poll *poll, const PollItem *item, int64 *until)
+bool
+kept_changed(const Poll *poll, const PollItem *item, int64 *until)
 {
 	Relation	store = sql_begin_read(true);
 	bool		changed = false;
@@ -169,7 +165,7 @@ leave_any(Poll *poll, const PollItem *item)
 	if (!poll->current)
 		member_read_barrier(-1);
 	/* in this order, or the change could be that which creates the key */
-	changed = changed_unseen(poll, item, &until);
+	changed = kept_changed(poll, item, &until);
 	token = queue_known_token(item->key);
 	if (token != 0)
 		return leased_delete(item->key, item->lease, token);
@@ -241,28 +237,57 @@ queue_is_full(Poll *poll, const PollItem *item)
 	return full;
 }
 
+Quorum__LeasedPutRequest *
+kept_put(const PollItem *item)
+{
+	Quorum__LeasedPutRequest *put = palloc(sizeof(*put));
+
+	quorum__leased_put_request__init(put);
+	put->key = item->key;
+	put->value = item->value;
+	put->lease = item->lease;
+	put->ttl = item->ttl;
+	put->expected = item->asked->kind_case == ITEM_LOCK ? 0 : -1;
+	return put;
+}
+
+static int
+compare_spans(const void *a, const void *b)
+{
+	return bytes_order((*(Quorum__Span *const *) a)->start,
+					   (*(Quorum__Span *const *) b)->start);
+}
+
+Quorum__Guard *
+kept_guard(PollItem *const *items, int n, int64 revision)
+{
+	Quorum__Guard *guard = palloc(sizeof(*guard));
+	Quorum__Span *spans = palloc(n * sizeof(*spans));
+
+	quorum__guard__init(guard);
+	guard->revision = revision;
+	guard->n_spans = n;
+	guard->spans = palloc(n * sizeof(void *));
+	for (int i = 0; i < n; i++)
+	{
+		quorum__span__init(&spans[i]);
+		spans[i].start = items[i]->key;
+		spans[i].end = bytes_concat(items[i]->key, "", 1);
+		guard->spans[i] = &spans[i];
+	}
+	qsort(guard->spans, n, sizeof(void *), compare_spans);
+	return guard;
+}
+
 /* Put the key with its lease, unless it changes after this revision */
 static void
 put_key(Poll *poll, PollItem *item, int64 revision)
 {
-	Quorum__LeasedPutRequest put = QUORUM__LEASED_PUT_REQUEST__INIT;
-	Quorum__Command *command = sql_command(&put.base);
-	Quorum__Guard guard = QUORUM__GUARD__INIT;
-	Quorum__Span span = QUORUM__SPAN__INIT;
-	Quorum__Span *spans = &span;
+	Quorum__Command *command = sql_command(&kept_put(item)->base);
 	Quorum__Result *result;
 
-	put.key = span.start = item->key;
-	put.value = item->value;
-	put.lease = item->lease;
-	put.ttl = item->ttl;
-	put.expected = item->asked->kind_case == ITEM_LOCK ? 0 : -1;
-	span.end = bytes_concat(item->key, "", 1);
-	guard.revision = revision;
-	guard.n_spans = 1;
-	guard.spans = &spans;
 	if (poll->cluster_version >= CLUSTER_VERSION_GUARD)
-		command->guard = &guard;
+		command->guard = kept_guard(&item, 1, revision);
 	result = sql_try_execute(command);
 	poll->current = poll->wrote = true;
 	if (result->error == STORE_CONDITION_FAILED ||
@@ -293,7 +318,7 @@ kept_write(Poll *poll, PollItem *item)
 	if (item->asked->kind_case == ITEM_LOCK && item->asked->try_ &&
 		queue_is_full(poll, item))
 		item->answer.lost = item->answered = true;
-	else if (!changed_unseen(poll, item, &revision))
+	else if (!kept_changed(poll, item, &revision))
 		put_key(poll, item, revision);
 }
 

@@ -150,12 +150,14 @@ answer_all(Poll *poll)
 static void
 leave_all(Poll *poll)
 {
+	batch_leave(poll, poll_select(poll, leaves));
 	poll_each(poll, poll_select(poll, leaves), kept_leave);
 }
 
 static void
 write_all(Poll *poll)
 {
+	batch_enter(poll, poll_select(poll, kept_is_missing));
 	poll_each(poll, poll_select(poll, kept_is_missing), kept_write);
 }
 

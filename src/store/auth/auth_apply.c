@@ -26,6 +26,7 @@
 #include "utils/memutils.h"
 
 #include "util/bytes.h"
+#include "store/leases/leased_batch.h"
 #include "store/auth/auth.h"
 #include "store/auth/password.h"
 #include "util/pbmem.h"
@@ -426,6 +427,20 @@ permits_leased_key(Store *store, const StorePermissions *permissions,
 		permits_lease(store, permissions, lease);
 }
 
+static bool
+permits_batch(Store *store, const StorePermissions *permissions,
+			  const Quorum__LeasedBatch *batch)
+{
+	for (int i = 0; i < leased_batch_size(batch); i++)
+	{
+		LeasedKey	part = leased_batch_key(batch, i);
+
+		if (!permits_leased_key(store, permissions, &part.key, part.lease))
+			return false;
+	}
+	return true;
+}
+
 /* May a caller with these permissions execute the command? */
 static StoreError
 permit_command(Store *store, const StorePermissions *permissions,
@@ -474,6 +489,10 @@ permit_command(Store *store, const StorePermissions *permissions,
 			permitted = permits_leased_key(store, permissions,
 										   &command->leased_put->key,
 										   command->leased_put->lease);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			permitted = permits_batch(store, permissions,
+									  command->leased_batch);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 			permitted = permits_leased_key(store, permissions,

@@ -117,6 +117,8 @@ store_command_grows(const Quorum__Command *command)
 		case QUORUM__COMMAND__OP_LEASED_PUT:
 		case QUORUM__COMMAND__OP_IMPORT:
 			return true;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			return command->leased_batch->n_puts > 0;
 		case QUORUM__COMMAND__OP_TXN:
 			return txn_has_put(command->txn);
 		default:
@@ -139,6 +141,7 @@ touches_keys(const Quorum__Command *command)
 		case QUORUM__COMMAND__OP_INCREMENT:
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
 		case QUORUM__COMMAND__OP_LEASED_PUT:
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
 		case QUORUM__COMMAND__OP_IMPORT:
 			return true;
