@@ -169,11 +169,25 @@ ask_if(Poll *poll, bool (*needs) (const PollItem *), void (*step) (Poll *))
 		traffic_ask_leader(poll, step, step != kept_renew);
 }
 
+static bool
+is_urgent(const PollItem *item)
+{
+	return item->asked->admitted || leaves(item);
+}
+
+/* A holder must not lose its lock, nor keep it, because others wait */
+static bool
+may_begin(Poll *poll)
+{
+	return poll->direct || poll_select(poll, is_urgent) != NIL ||
+		traffic_admits();
+}
+
 int64
 round_serve(Poll *poll)
 {
 	poll->prefix = prefix_current();
-	if ((!poll->direct && !traffic_admits()) ||
+	if (!may_begin(poll) ||
 		!prepare(poll) ||
 		!ask_if(poll, leaves, leave_all) ||
 		!ask_if(poll, kept_is_renewed, kept_renew) ||

@@ -7,9 +7,9 @@
  * Little's law their number is the time that they are told to wait per unit of
  * time.  Waiters near the head of a queue share a second rate.
  *
- * During an election, waiting polls would fill every pool of connections.  So a
- * poll waits only briefly for the leader.  Once one has waited in vain, only a
- * few try, and the others are told to come again.
+ * While the leader is silent, as during an election or a slow flush, waiting
+ * polls would fill every pool of connections.  So only a few wait then, and not
+ * for long.  The others are told to come again.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -39,14 +39,17 @@
 #define WAIT_MAX_MS				2000
 
 /* Between two polls of a crowd, in ms; and what costs as much as one poll */
-#define SPACING_MS				2.0
+#define SPACING_MS				3.0
 #define ITEMS_PER_POLL			10.0
 #define POLLS_PER_LOGIN			25.0
 
-/* How long a poll waits for the leader, and how often one tries in a stall */
+/* How long a poll waits for the leader, in ms */
 #define PATIENCE_MIN_MS			300
 #define PATIENCE_MAX_MS			1500
-#define PROBE_MS				200
+
+/* So many polls wait for a silent leader, and one more at this interval */
+#define FIRST_PROBES			4
+#define PROBE_MS				300
 
 /* A member counts as cut off after so many election timeouts */
 #define STALL_ELECTIONS			3
@@ -60,9 +63,10 @@ typedef struct Traffic
 	double		heads;
 	ClockTime	counted;
 
-	long		round_ms;		/* that the last poll waited for the leader */
-	ClockTime	answered;		/* when the leader last did */
-	ClockTime	next_probe;		/* 0 unless there is a stall */
+	int64		round_us;		/* moving average of the waits for the leader */
+	int64		unanswered;		/* polls begun since one was last served */
+	ClockTime	silent_from;	/* when the first of them is overdue */
+	ClockTime	last_begun;
 } Traffic;
 
 typedef struct Question
@@ -106,9 +110,15 @@ traffic_admits(void)
 	bool		admits;
 
 	SpinLockAcquire(&traffic->mutex);
-	admits = now >= traffic->next_probe;
-	if (admits && traffic->next_probe != 0)
-		traffic->next_probe = clock_plus_ms(now, PROBE_MS);
+	if (traffic->unanswered == 0)
+		traffic->silent_from = now + 2 * traffic->round_us;
+	admits = traffic->unanswered < FIRST_PROBES || now < traffic->silent_from ||
+		clock_exceeds(traffic->last_begun, now, PROBE_MS);
+	if (admits)
+	{
+		traffic->unanswered++;
+		traffic->last_begun = now;
+	}
 	SpinLockRelease(&traffic->mutex);
 	if (!admits && is_cut_off())
 		ereport(ERROR,
@@ -158,16 +168,15 @@ traffic_ask_leader(Poll *poll, void (*step) (Poll *), bool writes)
 	SpinLockAcquire(&traffic->mutex);
 	if (!poll->direct && !writes)
 		question.patience_ms =
-			(int) Min(PATIENCE_MIN_MS + 4 * traffic->round_ms, PATIENCE_MAX_MS);
+			(int) Min(PATIENCE_MIN_MS + 4 * traffic->round_us / 1000,
+					  PATIENCE_MAX_MS);
 	SpinLockRelease(&traffic->mutex);
 	error = poll_try(ask, &question, is_timeout);
 	ended = clock_now();
 
 	SpinLockAcquire(&traffic->mutex);
-	traffic->round_ms = clock_ms_between(began, ended);
-	if (error != NULL && traffic->next_probe == 0 &&
-		traffic->answered < began + (ended - began) / 2)
-		traffic->next_probe = ended;
+	if (!writes)
+		traffic->round_us += (ended - began - traffic->round_us) / 16;
 	SpinLockRelease(&traffic->mutex);
 	if (error != NULL && is_cut_off())
 		ReThrowError(error);
@@ -177,11 +186,8 @@ traffic_ask_leader(Poll *poll, void (*step) (Poll *), bool writes)
 void
 traffic_note_answer(void)
 {
-	ClockTime	now = clock_now();
-
 	SpinLockAcquire(&traffic->mutex);
-	traffic->answered = now;
-	traffic->next_probe = 0;
+	traffic->unanswered = 0;
 	SpinLockRelease(&traffic->mutex);
 }
 
