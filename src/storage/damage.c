@@ -16,18 +16,24 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "storage/bufmgr.h"
 #include "utils/rel.h"
-#include "utils/resowner.h"
 
 #include "storage/damage.h"
+#include "util/subxact.h"
 
 typedef struct Place
 {
 	Relation	rel;
 	BlockNumber block;
 } Place;
+
+typedef struct Reading
+{
+	Relation	rel;
+	StorageReader reader;
+	void	   *arg;
+} Reading;
 
 DamageHook	storage_damage_hook = NULL;
 
@@ -106,31 +112,25 @@ storage_blocks(Relation rel)
 	return blocks;
 }
 
+static void
+call_reader(void *arg)
+{
+	const Reading *reading = arg;
+
+	reading->reader(reading->rel, reading->arg);
+}
+
+static bool
+is_damage(const ErrorData *error)
+{
+	return storage_error_is_damage(error->sqlerrcode);
+}
+
 const char *
 storage_try(Relation rel, StorageReader reader, void *arg)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	ErrorData  *volatile error = NULL;
+	Reading		reading = {rel, reader, arg};
+	ErrorData  *error = subxact_try(call_reader, &reading, is_damage);
 
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		reader(rel, arg);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
-	if (error != NULL && !storage_error_is_damage(error->sqlerrcode))
-		ReThrowError(error);
 	return error != NULL ? error->message : NULL;
 }

@@ -18,6 +18,6 @@
 MODULE_big = quorum_storage_test
 EXTENSION = quorum_storage_test
 DATA = quorum_storage_test--1.0.sql
-TESTED = src/storage src/util/progress.c
+TESTED = src/storage src/util/progress.c src/util/subxact.c
 
 include ../module.mk

@@ -24,9 +24,6 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "utils/resowner.h"
-
 #include "address/address.h"
 #include "member/links/link.h"
 #include "member/membership/identity.h"
@@ -34,6 +31,7 @@
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "store/read/meta.h"
+#include "util/subxact.h"
 
 void
 joining_start(void)
@@ -45,6 +43,14 @@ joining_start(void)
 			sizeof(worker->reason));
 }
 
+static void
+read_members(void *members)
+{
+	/* before the founding, only the setting counts */
+	if (store_read_meta(worker->tree_rel)->secret.len > 0)
+		*(List **) members = store_read_members(worker->tree_rel);
+}
+
 /*
  * The members in the old store; NIL if they cannot be read.  quorum.rejoin() is
  * also the cure for a damaged store.
@@ -52,33 +58,13 @@ joining_start(void)
 static List *
 old_members(void)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	List	   *volatile members = NIL;
+	List	   *members = NIL;
 
-	if (worker->store_lost)
-		return NIL;
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		/* before the founding, only the setting counts */
-		if (store_read_meta(worker->tree_rel)->secret.len > 0)
-			members = store_read_members(worker->tree_rel);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
+	if (!worker->store_lost &&
+		subxact_try(read_members, (void *) &members, NULL) != NULL)
 		ereport(LOG,
 				(errmsg("could not read the members from the store"),
 				 errdetail("Only those in pg_quorum.initial_cluster are asked.")));
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
 	return members;
 }
 

@@ -37,7 +37,6 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "tcop/tcopprot.h"
-#include "utils/resowner.h"
 #include "utils/wait_event.h"
 
 #include "connect/dial.h"
@@ -53,6 +52,7 @@
 #include "store/read/hash.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/subxact.h"
 
 #define CONNECT_MS				5000
 #define QUERY_MS				(10 * 60 * 1000)
@@ -304,6 +304,31 @@ ask(Witness *witness, int64 revision, uint64 cluster_uid)
 	dial_close(conn);
 }
 
+typedef struct Hashing
+{
+	Relation	store;
+	int64		revision;
+	Witness    *witness;
+} Hashing;
+
+static void
+compute_hash(void *arg)
+{
+	const Hashing *hashing = arg;
+	Witness    *witness = hashing->witness;
+	int64		hash_revision;
+
+	witness->answered = store_hash_kv(hashing->store, NULL, hashing->revision,
+									  &witness->hash, &hash_revision,
+									  &witness->compacted_revision) == STORE_OK;
+}
+
+static bool
+is_broken(const ErrorData *error)
+{
+	return says_broken(unpack_sql_state(error->sqlerrcode));
+}
+
 /*
  * Compute this member's own hash.
  *
@@ -314,35 +339,10 @@ ask(Witness *witness, int64 revision, uint64 cluster_uid)
 static void
 hash_own(Relation store, int64 revision, Witness *witness)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	int64		hash_revision;
+	Hashing		hashing = {store, revision, witness};
 
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		witness->answered = store_hash_kv(store, NULL, revision, &witness->hash,
-										  &hash_revision,
-										  &witness->compacted_revision) ==
-											  STORE_OK;
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		ErrorData  *edata;
-
-		MemoryContextSwitchTo(context);
-		edata = CopyErrorData();
-		if (!says_broken(unpack_sql_state(edata->sqlerrcode)))
-			PG_RE_THROW();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
+	if (subxact_try(compute_hash, &hashing, is_broken) != NULL)
 		witness->answered = witness->broken = true;
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
 }
 
 /* ---------- comparing ---------- */

@@ -33,7 +33,6 @@
 #include "utils/builtins.h"
 #include "utils/catcache.h"
 #include "utils/lsyscache.h"
-#include "utils/resowner.h"
 #include "utils/syscache.h"
 
 #include "member/requests/client.h"
@@ -44,6 +43,7 @@
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
+#include "util/subxact.h"
 
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"
@@ -51,6 +51,12 @@
 #define PENDING				"pending"
 
 typedef void (*LoginStep) (const Quorum__Login *login);
+
+typedef struct Attempt
+{
+	LoginStep	step;
+	const Quorum__Login *login;
+} Attempt;
 
 /* What this instance has to follow */
 typedef struct Wanted
@@ -251,30 +257,21 @@ drop_role(const Quorum__Login *login)
 	execute(psprintf("DROP ROLE %s", quote_identifier(login->name)));
 }
 
+static void
+take_step(void *arg)
+{
+	const Attempt *what = arg;
+
+	what->step(what->login);
+}
+
 /* Take a step in a subtransaction; false if it has failed */
 static bool
 attempt(LoginStep step, const Quorum__Login *login)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	ErrorData  *volatile error = NULL;
+	Attempt		what = {step, login};
+	ErrorData  *error = subxact_try(take_step, &what, NULL);
 
-	BeginInternalSubTransaction(NULL);
-	PG_TRY();
-	{
-		step(login);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
 	if (error == NULL)
 		return true;
 	if (error->sqlerrcode == ERRCODE_QUERY_CANCELED)
