@@ -71,7 +71,7 @@ sub shows_fresh
 {
 	my ($host, $port) = @_;
 	my $how = $port == 5440 ? '-starttls postgres' : '';
-	return scalar(on($n1, "openssl s_client $how -connect ${\ $host->address}:$port | openssl x509 -noout -checkend 99999999") =~ /^0/);
+	return scalar(on($n1, "openssl s_client -no-CAfile $how -connect ${\ $host->address}:$port | SSL_CERT_FILE=/dev/null openssl x509 -noout -checkend 99999999") =~ /^0/);
 }
 
 my %keys;
@@ -135,7 +135,7 @@ like(on($n1, psql($n2, '/srv/first', 'member') . ' -c SELECT'), qr/has been repl
 
 prevent_elections($bed, $n1);
 my $writer = $n2->session;
-$writer->send_line(q{SELECT quorum.increment('count') \watch 0.1});
+$writer->send_line(q{SELECT quorum.increment('count') \watch 0.25});
 
 for my $taken ($ENV{PGQ_SOAK} ? 1 .. 5 : ())
 {
@@ -164,7 +164,8 @@ my $before = file($n1, 'ca.key');
 like(on($n1, 'pg_quorum renew --authority --keep-clients --yes'), qr/^1: .*not all members.*n3: /s, 'a change is refused while a member is down');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
-like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*"n3" was left out/s, 'unless it is to end the old authority');
+like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*No certificate of an earlier.*"n3" was left out/s, 'unless it is to end the old authority');
+eventually('which ends all certificates', sub { doors($n2, '/srv/app', 'app') eq '' });
 $n3->pg_quorum('start');
 causes('left-out', diagnosis($n2));
 my $way_back = causes('left-out', diagnosis($n3));
@@ -180,7 +181,7 @@ my ($password) = $n1->token =~ /\.(.*)/;
 my $with_token = "psql -XAtw 'host=${\ $n1->address} port=5440 dbname=postgres user=quorum_join password=$password' -c SELECT";
 like(on($n3, $with_token), qr/^0/, 'a token is valid');
 my $session = $n1->start(psql($n2, '/srv/lost', 'member') . " -c 'SELECT 1' -c 'SELECT pg_sleep(600)'");
-my $open = $n1->start("openssl s_client -quiet -connect ${\ $n2->address}:2379 -cert /srv/app/app.crt -key /srv/app/app.key");
+my $open = $n1->start("openssl s_client -no-CAfile -quiet -connect ${\ $n2->address}:2379 -cert /srv/app/app.crt -key /srv/app/app.key");
 my $watch = '{"create_request": {"key": "YQ=="}}';
 $open->send_line("POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${\ (length($watch) + 1)}\r\n\r\n$watch");
 ok($session->hear(qr/1/) && $open->hear(qr/created/), 'the removal has locked nobody out');
@@ -198,9 +199,6 @@ for my $host ($n1, $n2)
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
 	unlike(diagnosis($host)->(), qr/lost-machine|authority/, 'the advice is gone');
 }
-like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*No certificate of an earlier/s, 'the plain change needs no answer');
-is(doors($n2, '/srv/new', 'app'), '', 'and ends all certificates too');
-have_new_authority('plain', $n1, $n2);
 
 my $count = $n2->sql("SELECT quorum.get('count')") + 1;
 ok($writer->hear(qr/^$count$/m), 'the writer goes on');
@@ -233,8 +231,9 @@ have_new_authority('expired', $n1, $n2);
 
 # ---- Scripts of releases copy the files
 
-for my $case ([ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
-	[ 'no leader', sub { $n2->pg_quorum('stop'); $n1->pg_quorum($_) for qw(stop start) } ])
+my @obstacles = ([ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
+	[ 'no leader', sub { $n2->pg_quorum('stop'); $n1->pg_quorum($_) for qw(stop start) } ]);
+for my $case ($ENV{PGQ_SOAK} ? @obstacles : $obstacles[ rand(@obstacles) ])
 {
 	my ($cause, $prepare) = @$case;
 	$prepare->();

@@ -117,9 +117,13 @@ await_server($n2, "d->>'role' = 'quarantined'");
 like(($n2->run('pg_quorum join --name n2'))[2], qr/is quarantined.*pg_quorum rejoin/s, '"join" names the way out of a quarantine');
 bad_day('a quarantined member', $n2, 'quarantined', 3);
 
-$n2->new_address;
-await_server($n2, "d->>'works' = 'false'");
-bad_day('a changed address', $n2, 'address', 2);
+# t/command/command_move.pl has this too.
+if ($ENV{PGQ_SOAK})
+{
+	$n2->new_address;
+	await_server($n2, "d->>'works' = 'false'");
+	bad_day('a changed address', $n2, 'address', 2);
+}
 
 $n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /O=operator/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
 	  . ' -addext subjectAltName=IP:' . $n3->address);

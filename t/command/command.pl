@@ -2,8 +2,6 @@
 #
 # Also in: quick, main
 #
-# Needs: the real initdb
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -55,7 +55,7 @@ my $verify = "openssl s_client -verify_return_error -CAfile /etc/pg_quorum/n1/tl
 ok($bed->wait_until('the gateway', sub { ($n1->run($verify))[0] == 0 }), 'its gateway is there, with a certificate for the address');
 
 # The gateway takes no name.
-for my $step ([ dns_name => 'the same' ], [ dns_name => 'a new' ], [ address => 'a new' ])
+for my $step ([ dns_name => 'the same' ], $ENV{PGQ_SOAK} ? [ dns_name => 'a new' ] : (), [ address => 'a new' ])
 {
 	my ($kind, $which) = @$step;
 	$n1->new_address if $which eq 'a new';

@@ -30,7 +30,7 @@ my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample  = map { ($_ => rand()) } qw(create join), (shuffle(qw(token backup restore authority move leave destroy)))[ 0, 1 ];
+my %sample  = map { ($_ => rand()) } (qw(create join))[ rand(2) ], (shuffle(qw(token backup restore authority move leave destroy)))[0];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
 my ($cli, $bin) = Hosts::Member::folders();

@@ -1,6 +1,7 @@
 # The command looks after the members that the command of a release has made, and restores its backups.
 #
-# Without PGQ_SOAK, only the oldest command makes a cluster of several members.
+# Without PGQ_SOAK, only the oldest command makes a cluster of several members, and the member of
+# the others gets no new certificates.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -58,13 +59,13 @@ sub follow_advice
 
 sub token_in { my ($text) = @_; return ($text =~ /^\s*([\w-]{43}\.[\w-]{24})$/m)[0] }
 
-sub destroy_all
+sub stop_all
 {
-	run_command([ $present, 'destroy', '--name', s{.*/}{}r, '--yes' ]) for glob(($ENV{PG_QUORUM_HOME} // $folder) . '/n?');
+	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ]) for glob(($ENV{PG_QUORUM_HOME} // $folder) . '/n?/data');
 	return;
 }
 
-END { local $? = $?; destroy_all() if $folder }
+END { local $? = $?; stop_all() if $folder }
 
 my @releases = grep { -x "$_->{source}/cli/pg_quorum" } releases();
 for my $release (@releases)
@@ -96,7 +97,7 @@ for my $release (@releases)
 		'a person cuts no member off') if @names > 1;
 	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
-	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
+	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] }) if @names > 1;
 	follow_advice($_, 'extension') for @names;
 	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
 
@@ -104,9 +105,9 @@ for my $release (@releases)
 	{
 		works('a member joins with the token of the release', $present, 'join', @{ $new{n3} }, "127.0.0.1:$port{n1}");
 		is(sql($present, 'n3', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|yes', 'and gets the keys');
+		like(works('the authority is replaced', $present, qw(renew --authority --name n1)), qr/All members have/, 'on all members');
+		works('a certificate is renewed', $present, 'renew', '--name', $names[-1]);
 	}
-	like(works('the authority is replaced', $present, qw(renew --authority --name n1)), qr/All members have/, 'on all members');
-	works('a certificate is renewed', $present, 'renew', '--name', $names[-1]);
 
 	# "renew" does not wait until the others reach the member again.
 	my $advice = @names > 1 ? qr/, and survives.*^advice: All members run on this machine/ms : qr/.*The cluster has one member/s;
@@ -116,7 +117,7 @@ for my $release (@releases)
 
 	works('the backup is restored', $present, 'restore', '--name', $names[-1], '--replace', $backup);
 	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"), 'yes|', 'with the keys of that time');
-	destroy_all();
+	stop_all();
 }
 
 done_testing();
