@@ -22,7 +22,9 @@
 
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "storage/ipc.h"
 #include "storage/shmem.h"
+#include "storage/spin.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -41,6 +43,9 @@
 /* Time to look up a name, and to connect to one of its addresses, in ms */
 #define CONNECT_MS				3000
 
+/* Time for which new sessions begin behind a silent member, in ms */
+#define DETOUR_MS				30000
+
 /* With this name a proxy's session calls a member */
 #define APPLICATION_NAME		"pg_quorum proxy"
 
@@ -48,13 +53,21 @@ ProxyConnection proxy_connection;
 
 static uint64 connections = 0;	/* made by this session */
 
-/* In shared memory: that of the member to which any process connected last */
-static int *last_encoding;
+/* What the processes of a proxy learn from each other */
+typedef struct ProxyShared
+{
+	int			last_encoding;	/* of the member that was connected last */
+	slock_t		mutex;			/* for the rest */
+	int			detour;			/* the member with which sessions begin */
+	ClockTime	detour_until;
+} ProxyShared;
+
+static ProxyShared *shared;
 
 Size
 proxy_shmem_size(void)
 {
-	return proxy_probes_size() + sizeof(*last_encoding);
+	return proxy_probes_size() + sizeof(*shared);
 }
 
 void
@@ -63,10 +76,11 @@ proxy_shmem_init(void)
 	bool		found;
 
 	proxy_probes_init();
-	last_encoding = ShmemInitStruct("pg_quorum member encoding",
-									sizeof(*last_encoding), &found);
-	if (!found)
-		*last_encoding = -1;
+	shared = ShmemInitStruct("pg_quorum proxy", sizeof(*shared), &found);
+	if (found)
+		return;
+	*shared = (ProxyShared) {.last_encoding = -1};
+	SpinLockInit(&shared->mutex);
 }
 
 /* ----------------------------------------------------------------
@@ -233,7 +247,7 @@ set_up_session(char **problem)
 	{
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 0), NULL, 10);
-		*last_encoding = proxy_known_encoding();
+		shared->last_encoding = proxy_known_encoding();
 		proxy_session_begins(PQgetisnull(result, 0, 1) ? NULL :
 							 PQgetvalue(result, 0, 1));
 	}
@@ -282,25 +296,59 @@ takes_part(void)
 	return part;
 }
 
+/*
+ * The current member has not answered in the time that a new session had.  A
+ * client that gives up and connects again must not wait for it again.
+ */
+static void
+begin_detour(void)
+{
+	ClockTime	until = clock_plus_ms(clock_now(), DETOUR_MS);
+
+	if (connections > 0)
+		return;
+	SpinLockAcquire(&shared->mutex);
+	shared->detour = proxy_connection.member + 1;
+	shared->detour_until = until;
+	SpinLockRelease(&shared->mutex);
+}
+
+static void
+follow_detour(void)
+{
+	ClockTime	now = clock_now();
+
+	SpinLockAcquire(&shared->mutex);
+	if (now < shared->detour_until)
+		proxy_connection.member = shared->detour;
+	SpinLockRelease(&shared->mutex);
+}
+
+/* The time may never suffice for a member that hangs */
+static void
+give_up_member(int code, Datum arg)
+{
+	begin_detour();
+	if (!proc_exit_inprogress)
+		proxy_leave_member();
+}
+
 /* Connect to the current member, and find out whether it takes part */
 static bool
 try_member(bool *part, char **problem)
 {
 	const char *conninfo = list_nth(proxy_members(), proxy_connection.member);
+	ClockTime	deadline = clock_plus_ms(clock_now(), CONNECT_MS);
 	volatile bool connected = false;
 
-	PG_TRY();
+	PG_ENSURE_ERROR_CLEANUP(give_up_member, 0);
 	{
 		connected = connect_to(conninfo, problem);
 		*part = connected && takes_part();
 	}
-	PG_CATCH();
-	{
-		/* the time may never suffice for a member that hangs */
-		proxy_leave_member();
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
+	PG_END_ENSURE_ERROR_CLEANUP(give_up_member, 0);
+	if (!connected && clock_now() >= deadline)
+		begin_detour();
 	return connected;
 }
 
@@ -319,6 +367,8 @@ connect_to_any(void)
 	bool		part;
 	int			i;
 
+	if (connections == 0)
+		follow_detour();
 	for (i = 0; i < n; i++)
 	{
 		proxy_connection.member %= n;
@@ -408,7 +458,7 @@ proxy_known_encoding(void)
 	int			encoding;
 
 	if (proxy_connection.conn == NULL)
-		return *last_encoding;
+		return shared->last_encoding;
 	encoding = pg_char_to_encoding(PQparameterStatus(proxy_connection.conn,
 													 "server_encoding"));
 	return encoding >= 0 ? encoding : GetDatabaseEncoding();

@@ -47,6 +47,12 @@ $six->power_cut;
 restart_with('silent.test');
 is($proxy->sql('SELECT name FROM quorum.status'), 'n3', 'a name whose IPv6 address is silent');
 
+restart_with($n1->address, $n2->address);
+$bed->drop($proxy, $n1);
+ok($bed->wait_until('an answer', sub { ($proxy->psql("SET statement_timeout = '2s'; SELECT quorum.get('a')"))[0] == 0 }),
+	'a client that connects again after each timeout gets past a silent member');
+$bed->heal;
+
 # ---------------------------------------------------------------------------
 # The name server
 # ---------------------------------------------------------------------------
