@@ -19,6 +19,9 @@ use List::Util qw(any first none uniq);
 sub words { my ($line) = @_; return split(/ /, $line // '') }
 sub items { my ($line) = @_; return join(',', sort(split(/,/, (words($line))[1] // ''))) }
 
+# Does it end by itself?
+sub is_call { my ($job) = @_; return scalar($job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/) }
+
 # What a configuration or a list of instances should have, now or at a revision
 sub contents
 {
@@ -41,15 +44,19 @@ sub is_current
 sub ending
 {
 	my ($history, $job) = @_;
-	my ($end) = words(latest($job, 'ended')) or return;
-	my $is_call = $job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/;
+	my ($end, $state) = words(latest($job, 'ended')) or return;
+	my $is_call = is_call($job);
+
+	# An outage can come at any time.  It ends only writes, and waits that have a timeout.
+	my $is_outage = ($state // '') =~ /^(?:-|08|57|53300)/;
 	my %has_cause = (
 		ok        => $is_call || $job->{stopped},
 		cancelled => $job->{stopped},
 		timeout   => $job->{has_timeout},
 		lost      => $job->{may_lose},
 		compacted => $job->{command} eq 'watch' && $history->{oldest} >= ((words(latest($job, 'event')))[0] // $job->{arguments}[1] + 1),
-		unknown   => $is_call && $job->{command} !~ /get|once/);
+		failed    => $is_outage && $job->{has_timeout},
+		unknown   => $is_outage && ($job->{has_timeout} || ($is_call && $job->{command} !~ /get|once/)));
 	return if $has_cause{$end} || ($job->{is_closed} && $end ne 'driver');
 	return 'has ended without cause: ' . latest($job, 'ended');
 }

@@ -143,7 +143,7 @@ sub catch_up
 sub must_end
 {
 	my ($job) = @_;
-	return $job->{stopped} || $job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/ if !$job->{lock};
+	return $job->{stopped} || Fleet::Oracles::is_call($job) if !$job->{lock};
 	return $job->{stopped} if $job->{command} eq 'lock' && said($job, 'held');
 	return $job->{has_timeout} || (($job->{stopped} // '') eq 'cancel' && $job->{worker}{driver} ne 'psycopg');
 }
@@ -224,6 +224,7 @@ sub suffer
 	$self->{fault} = Fleet::Faults::cause($self, $dice);
 	$self->{site}{sound} = [ grep { !$self->{fault}{down}{ $_->name } } $self->{site}->members ];
 	$self->report("FAULT $self->{fault}{text}");
+	$self->look;
 	$self->calls("during $number", $dice->one_of(1, 5, $ENV{PGQ_SOAK} ? 16 : 3));
 	$self->catch_up(grep { !$self->is_cut_off($_) } $self->workers);
 	$self->mend;
@@ -250,7 +251,8 @@ sub close_workers
 
 		my @left = grep { $_->{key} !~ m{^once/} && owner($_) eq $worker->{host}->name } $self->{history}->range('');
 		$self->report(sprintf('after %.1f s, it has left %d keys', $took, scalar @left));
-		push @{ $self->{wrong} }, map { "$worker->{name} has left \"$_->{key}\" of revision $_->{created} behind" } @left if $took < CLOSING;
+		push @{ $self->{wrong} }, map { "$worker->{name} has left \"$_->{key}\" of revision $_->{created} behind" } @left
+		  if $took < CLOSING || $ENV{PGQ_SOAK};
 		$self->revoke(@left);
 	}
 	return;

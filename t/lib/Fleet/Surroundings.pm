@@ -53,7 +53,7 @@ sub make_role
 	$value{'quorum.prefix'} = $plan->{prefix} if $plan->{prefix};
 
 	# PostgreSQL 19 has only one kind of strings
-	delete $value{standard_conforming_strings} if $servers[0]->sql('SHOW server_version_num') >= 190_000;
+	delete $value{standard_conforming_strings} if $value{standard_conforming_strings} && $servers[0]->sql('SHOW server_version_num') >= 190_000;
 	my @settings = map { "$_ = '$value{$_}'" } sort keys %value;
 	$_->sql("CREATE ROLE $plan->{role} LOGIN PASSWORD '${\ Fleet::Site::PASSWORD}' IN ROLE quorum_writer;"
 		  . join('', map { "ALTER ROLE $plan->{role} SET $_;" } @settings)) for @servers;
