@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 import traceback
 import tracemalloc
 from contextlib import contextmanager, suppress
@@ -196,6 +197,19 @@ def test_asyncio_goes_on_in_another_loop_and_in_a_child():
     client = aio.Quorum(timeout=HOUR)
     flags = asyncio.run(client.config("l/"))
     asyncio.run(parent())
+
+
+def test_a_blocked_loop_fails_no_write():
+    async def main():
+        async with aio.Quorum(timeout=HOUR) as client:
+            await client.get("b")
+            put = asyncio.create_task(client.put("b", ""))
+            while not any(getattr(call, "is_sent", False) for call in client._client.engine().activities):
+                await asyncio.sleep(0)
+            time.sleep(5.5)
+            assert await put == (await client.get("b")).mod_revision
+
+    asyncio.run(main())
 
 
 def test_a_pool_that_the_caller_has_exhausted():

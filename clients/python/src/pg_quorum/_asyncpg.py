@@ -29,7 +29,11 @@ class Session:
         def done(task: asyncio.Task[Any]) -> None:
             self.task = None
             cause = None if task.cancelled() else task.exception()
-            if task.cancelled() or cause or self.is_closed:
+            if task.cancelled() and not self.is_closed:
+                # Probably asyncio.run() is ending, and would destroy the task of an immediate new attempt.
+                self.drop()
+                task.get_loop().call_later(0.25, self.end, None)
+            elif cause or self.is_closed:
                 self.end(cause)
             else:
                 self.is_sent = False
@@ -63,7 +67,7 @@ class Session:
 
     async def give_back(self) -> None:
         connection, self.connection = self.connection, None
-        await self.pool.release(connection)
+        await asyncio.shield(self.pool.release(connection))  # or nobody would take its error
 
     def notified(self, connection: object, pid: int, channel: str, payload: str) -> None:
         # Any role can notify any channel, but only pg_quorum does so without a pid.
@@ -85,13 +89,16 @@ class Session:
         else:
             self.end(None)
 
-    def end(self, cause: BaseException | None) -> None:
+    def drop(self) -> None:
         self.is_closed = True
         connection, self.connection = self.connection, None
         # An orderly end would wait for the server.  A pool has already taken back a broken connection.
         if connection:
             with suppress(asyncpg.InterfaceError):
                 connection.terminate()
+
+    def end(self, cause: BaseException | None) -> None:
+        self.drop()
         self.receiver.ended(cause, self.is_sent)
 
     def fileno(self) -> int | None:

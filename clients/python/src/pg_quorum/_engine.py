@@ -9,6 +9,7 @@ import socket
 import weakref
 from collections.abc import Sequence
 from contextlib import suppress
+from math import inf
 from time import monotonic
 from typing import Any
 
@@ -19,7 +20,7 @@ from ._loop import Callback, Loop, Timer
 from ._poller import Loader, Poller
 from ._wire import Json, item_error
 
-FAREWELL = 5.0  # seconds for which close() waits until all is removed from the store
+FAREWELL = 5.0  # seconds for which close() waits for the next key to be removed from the store
 MOMENT = 1.0  # the same for a call that is interrupted, whose process may be about to exit
 
 
@@ -48,6 +49,7 @@ class Engine(Observable):
         self.activities: set[Activity] = set()
         self.waiters: dict[tuple[str, int], list[Any]] = {}  # of each lock and capacity, by token
         self.is_closed = False
+        self.removed_at = -inf  # when a key was last removed
         _engines.add(self)
 
     def unique_name(self) -> str:
@@ -73,6 +75,10 @@ class Engine(Observable):
             self.poller.plan()
             self.connections.close()
             self.announce()
+
+    def is_removing(self) -> bool:
+        """Thousands of keys take their time, and that is no outage."""
+        return monotonic() < self.removed_at + FAREWELL
 
     def is_quiet(self) -> bool:
         return self.is_closed and not (self.activities or self.connections.usable or self.connections.closing)

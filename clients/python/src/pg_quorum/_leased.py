@@ -45,6 +45,7 @@ class Leased(Polled):
         elif "error" in answer:
             self.abandon(item_error(answer["error"]))
         else:
+            self.engine.removed_at = monotonic()
             self.left(answer)
 
     def failed(self, error: QuorumError) -> None:
@@ -61,7 +62,13 @@ class Leased(Polled):
             return
         self.engine.activities.add(self)
         self.poller.schedule(self, Rank.LEAVING)
-        self.timer.set(monotonic() + FAREWELL + (0 if self.engine.is_closed else self.ttl), self.abandon)
+        self.timer.set(monotonic() + FAREWELL + (0 if self.engine.is_closed else self.ttl), self.overdue)
+
+    def overdue(self) -> None:
+        if self.engine.is_removing():
+            self.timer.set(self.engine.removed_at + FAREWELL, self.overdue)
+        else:
+            self.abandon("the cluster does not answer")
 
     def close(self) -> None:
         if self.is_stopped:
@@ -71,7 +78,7 @@ class Leased(Polled):
     def left(self, answer: Json) -> None:
         self.finish()
 
-    def abandon(self, cause: object = "the cluster does not answer") -> None:
+    def abandon(self, cause: object) -> None:
         log.warning('"%s" may stay until it expires: %s', self.name, cause)
         self.finish()
 
