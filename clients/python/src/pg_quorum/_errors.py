@@ -80,8 +80,10 @@ def refuses_token(error: BaseException, token: int) -> bool:
 
 
 def login_sqlstate(error: BaseException) -> str | None:
-    """Further lines can be about a second attempt without TLS, whose refusal means nothing."""
-    line = str(error).partition("\n")[0]
+    """libpq can try with TLS and without, in either order.  That pg_hba.conf refuses one of them means nothing."""
+    first, *rest = str(error).split("\n")
+    attempts = [first, *(line for line in rest if line.startswith(("connection to server", "FATAL")))]
+    line = next((attempt for attempt in attempts if "pg_hba.conf" not in attempt), first)
     return next((state for state, words in LOGIN_MESSAGES.items() if re.search(words, line)), None)
 
 
