@@ -26,7 +26,7 @@ var (
 func main() {
 	flag.Parse()
 	measure := map[string]func(){"failover": failover, "pooled": failover, "change": change,
-		"handover": handover, "waiters": waiters, "config": config}[*row]
+		"handover": handover, "waiters": waiters, "config": config, "application": application}[*row]
 	if measure == nil || flag.NArg() == 0 {
 		log.Fatal("a row and the URLs of the members are required")
 	}

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"flag"
 	"fmt"
 	"log"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -108,15 +110,28 @@ func (f *fleet) reportLocks() {
 }
 
 // application sends SELECT 1 through the pooler at a steady rate, also while earlier ones wait.
-func application(times *latencies, failures *atomic.Int32) {
-	pool := must(pgxpool.New(background, *pooler+"&pool_max_conns=10&default_query_exec_mode=exec"))
+func application() {
+	pool := must(pgxpool.New(background, flag.Arg(0)+"&pool_max_conns=10&default_query_exec_mode=exec"))
 	for due := range time.Tick(10 * time.Millisecond) {
 		go func() {
-			if _, err := pool.Exec(background, "SELECT 1"); err != nil {
-				failures.Add(1)
-			}
-			times.add(time.Since(due))
+			_, err := pool.Exec(background, "SELECT 1")
+			must(fmt.Println(time.Since(due).Nanoseconds(), err != nil))
 		}()
+	}
+}
+
+// runApplication gives it a process of its own, where it does not wait for the whole fleet's garbage collection.
+func runApplication(times *latencies, failures *atomic.Int32) {
+	command := exec.Command(os.Args[0], "-row=application", *pooler)
+	output := bufio.NewReader(must(command.StdoutPipe()))
+	check(command.Start())
+	for {
+		var took time.Duration
+		var failed bool
+		must(fmt.Fscanln(output, &took, &failed))
+		if times.add(took); failed {
+			failures.Add(1)
+		}
 	}
 }
 
@@ -131,7 +146,7 @@ func failover() {
 	f := startFleet()
 	f.pass(lockCount / 2)
 	if *pooler != "" {
-		go application(&selects, &failures)
+		go runApplication(&selects, &failures)
 	}
 	reportUsage(func() {
 		time.Sleep(*duration)
