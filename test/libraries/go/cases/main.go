@@ -1,4 +1,5 @@
 // What the commands of a worker do not reach, as TAP, for t/clients/go_library.pl.
+// PGPORT is one member of two, and the argument is the port of the other.
 package main
 
 import (
@@ -6,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +20,7 @@ import (
 var (
 	ctx   = context.Background()
 	db    = must(pgxpool.New(ctx, "pool_max_conns=1"))
+	other = must(pgxpool.New(ctx, "port="+os.Args[1]))
 	long  = TTL(time.Hour)
 	tests int
 )
@@ -37,17 +40,25 @@ func is(got, want any, name string) {
 	fmt.Println("ok", tests, "-", name)
 }
 
-func number(sql string) (n int) {
-	must(0, db.QueryRow(ctx, sql).Scan(&n))
+func number(pool *pgxpool.Pool, sql string) (n int) {
+	must(0, pool.QueryRow(ctx, sql).Scan(&n))
 	return n
 }
 
-func hasKeys(prefix string, want int, name string) {
-	count := func() int { return number("SELECT quorum.count('" + prefix + "', prefix => true)") }
-	for began := time.Now(); count() != want && time.Since(began) < time.Minute; {
-		time.Sleep(20 * time.Millisecond)
+func sessions(pool *pgxpool.Pool, name string) int {
+	return number(pool, "SELECT count(*) FROM pg_stat_activity WHERE application_name = '"+name+"'")
+}
+
+func becomes(got func() any, want any, name string) {
+	last := got()
+	for began := time.Now(); last != want && time.Since(began) < time.Minute; last = got() {
+		time.Sleep(50 * time.Millisecond)
 	}
-	is(count(), want, name)
+	is(last, want, name)
+}
+
+func hasKeys(prefix string, want int, name string) {
+	becomes(func() any { return number(db, "SELECT quorum.count('"+prefix+"', prefix => true)") }, want, name)
 }
 
 func idle(context.Context, *Held) error { return nil }
@@ -83,7 +94,7 @@ func manyWaiters(q *Client) {
 			})
 		}
 		hasKeys("go/queue/", count+1, "each waiter has a place")
-		is(number("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'cases'") <= 3, true, "on at most three connections")
+		becomes(func() any { return sessions(db, "cases")+sessions(other, "cases") <= 3 }, true, "on at most three connections")
 		is(errors.Is(q.Lock(ctx, "go/queue", idle, long, Wait(50*time.Millisecond)), ErrBusy), true, "a wait has its limit")
 		return nil
 	}, long))
@@ -159,11 +170,27 @@ func exhaustedPool(*Client) {
 	is(q.Lock(ctx, "go/pool", idle, long, Wait(time.Minute)), nil, "a lock needs no free connection of the pool")
 }
 
+func spreading(*Client) {
+	const count = 24
+	for range count {
+		q := must(Open("application_name=spread"))
+		defer q.Close()
+		must(q.Observe(ctx, "go/none"))
+	}
+	becomes(func() any {
+		here, there := sessions(db, "spread"), sessions(other, "spread")
+		return here > 0 && there > 0 && here+there == count
+	}, true, "clients that know one member spread over both, with one connection each")
+}
+
 func main() {
-	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool} {
+	unused := must(Open("application_name=unused"))
+	must(unused.Config(ctx, "go/none/")).Close()
+	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading} {
 		q := must(Open("application_name=cases"))
 		test(q)
 		q.Close()
 	}
+	becomes(func() any { return sessions(db, "unused") + sessions(other, "unused") }, 0, "an idle connection is closed")
 	fmt.Printf("1..%d\n", tests)
 }
