@@ -66,7 +66,7 @@ func (c *Client) exchange(ctx context.Context, r request, limit time.Duration, w
 	defer cancel()
 	lent, err := c.source.lend(login, &r, limit)
 	if err != nil {
-		failure := &Error{SQLState: sqlState(err), Err: err}
+		failure := &Error{SQLState: loginState(err), Err: err}
 		if refusalStates.MatchString(failure.SQLState) {
 			failure.refusedBy = lent.member
 		} else if errors.Is(err, context.DeadlineExceeded) {

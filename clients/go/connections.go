@@ -89,7 +89,7 @@ func (s *memberSource) lend(ctx context.Context, r *request, limit time.Duration
 	r.Members = r.subscribe && time.Since(s.told) > learnEvery
 	s.mutex.Unlock()
 	if err != nil {
-		if !connected || sqlState(err) != "53300" { // a connection to a full member is worth keeping
+		if !connected || loginState(err) != "53300" { // a connection to a full member is worth keeping
 			s.avoid(m)
 		}
 		return loan{member: m}, err

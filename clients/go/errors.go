@@ -1,8 +1,11 @@
 package pgquorum
 
 import (
+	"context"
 	"errors"
+	"io"
 	"math/rand/v2"
+	"net"
 	"regexp"
 	"time"
 
@@ -47,6 +50,26 @@ func sqlState(err error) string {
 		return server.Code
 	}
 	return ""
+}
+
+// loginState is the SQLSTATE of a login that may have been tried with and without TLS.  pg_hba.conf usually
+// forbids one of the two, which says nothing if the other has met a full server or was interrupted.
+func loginState(err error) string {
+	var joined interface{ Unwrap() []error }
+	if sqlState(err) != "28000" || !errors.As(err, &joined) {
+		return sqlState(err)
+	}
+	for _, way := range joined.Unwrap() {
+		var network *net.OpError
+		if state := sqlState(way); state != "" && state != "28000" {
+			return state
+		}
+		if errors.Is(way, io.EOF) || errors.Is(way, io.ErrUnexpectedEOF) || errors.Is(way, context.DeadlineExceeded) ||
+			errors.As(way, &network) && (network.Op == "read" || network.Op == "write" || network.Timeout()) {
+			return ""
+		}
+	}
+	return "28000"
 }
 
 // ReasonOf returns the stable word for an error of pg_quorum, from an error of this package or of pgx.
