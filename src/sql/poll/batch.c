@@ -19,6 +19,7 @@
 #include "sql/locks/queue.h"
 #include "sql/poll/items.h"
 #include "store/leases/leased_batch.h"
+#include "util/subxact.h"
 
 typedef struct Batch
 {
@@ -53,7 +54,7 @@ static bool
 execute(Poll *poll, Batch *batch)
 {
 	if (batch->nitems > 1)
-		(void) poll_try(send_command, batch, poll_is_refusal);
+		(void) subxact_try(send_command, batch, poll_is_refusal);
 	if (batch->revision != 0)
 		poll->current = poll->wrote = true;
 	return batch->revision != 0;

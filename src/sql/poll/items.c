@@ -12,14 +12,13 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/proc.h"
-#include "utils/resowner.h"
 
 #include "sql/poll/items.h"
 #include "store/auth/access.h"
+#include "util/subxact.h"
 
 /* After so many ms, a step leaves its further work to the next poll */
 #define STEP_MS					50
@@ -31,36 +30,6 @@ typedef struct Walk
 	PollStep	step;
 	int			next;
 } Walk;
-
-ErrorData *
-poll_try(void (*function) (void *), void *arg,
-		 bool (*expected) (const ErrorData *))
-{
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	ErrorData  *volatile error = NULL;
-
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		function(arg);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
-	if (error != NULL && !expected(error))
-		ReThrowError(error);
-	return error;
-}
 
 bool
 poll_is_refusal(const ErrorData *error)
@@ -133,7 +102,7 @@ poll_each(Poll *poll, const List *items, PollStep step)
 	poll->deadline = clock_plus_ms(clock_now(), ms);
 	while (walk.next < list_length(items))
 	{
-		ErrorData  *error = poll_try(walk_on, &walk, poll_is_refusal);
+		ErrorData  *error = subxact_try(walk_on, &walk, poll_is_refusal);
 
 		if (error != NULL)
 			poll_refuse(list_nth(items, walk.next - 1),

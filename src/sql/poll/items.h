@@ -75,13 +75,6 @@ extern List *poll_select(Poll *poll, bool (*wanted) (const PollItem *));
 /* Take a step for each item.  An ERROR that is its own becomes its answer. */
 extern void poll_each(Poll *poll, const List *items, PollStep step);
 
-/*
- * Call a function in a subtransaction.  Returns its error if that is expected,
- * and raises any other.  What it has allocated stays.
- */
-extern ErrorData *poll_try(void (*function) (void *), void *arg,
-						   bool (*expected) (const ErrorData *));
-
 /* Would every member refuse an item in this way? */
 extern bool poll_is_refusal(const ErrorData *error);
 

@@ -30,6 +30,7 @@
 #include "settings/settings.h"
 #include "sql/poll/traffic.h"
 #include "util/reason.h"
+#include "util/subxact.h"
 
 /* Between two polls of a client, in ms.  They also reveal a dead member. */
 #define WAIT_HEAD_MS			20
@@ -171,7 +172,7 @@ traffic_ask_leader(Poll *poll, void (*step) (Poll *), bool writes)
 			(int) Min(PATIENCE_MIN_MS + 4 * traffic->round_us / 1000,
 					  PATIENCE_MAX_MS);
 	SpinLockRelease(&traffic->mutex);
-	error = poll_try(ask, &question, is_timeout);
+	error = subxact_try(ask, &question, is_timeout);
 	ended = clock_now();
 
 	SpinLockAcquire(&traffic->mutex);
