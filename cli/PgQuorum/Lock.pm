@@ -30,7 +30,7 @@ END
 sub of_proc
 {
 	my ($name) = @_;
-	open(my $in, '<', "/proc/$name") or return '';
+	open(my $in, '<', "/proc/$name") or return '';    ## no critic (RequireBriefOpen)
 	return read_all($in) // '';
 }
 
