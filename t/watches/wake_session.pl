@@ -76,6 +76,16 @@ is($session->result . $session->result, '12', 'statements that arrive together a
 like(error_of(sub { $session->sql('SELECT 1 / 0') }), qr/SERROR.*division/, 'an error is only an error');
 $session->result;
 
+my $psql = $cluster->session_on($cluster->conninfo(1) . ' sslmode=require');
+my $items = encode_json([ watch_of('tls') ]);
+$cluster->send_to($psql, "SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'items', json '$items')::text);");
+$cluster->hear($psql, qr/subscribed/);
+$admin->sql("SELECT quorum.put('tls', '')");
+dispatched();
+$cluster->send_to($psql, "SELECT;\nSELECT;");
+ok($cluster->hear($psql, qr/"quorum_poll" with payload.*events.*PID 0/), 'libpq hears it, over TLS');
+$cluster->close_session($psql);
+
 $session->sql('LISTEN own');
 $admin->sql("NOTIFY own, 'text'");
 is($session->hear, 'own: text', 'its own channels work');
