@@ -203,13 +203,18 @@ my @steps = (
 	sub { add_item(shift, watch => pick(qw(k/ k/0/ k/1/ lock/))) },
 	sub { $writer->sql("SELECT quorum.delete('p/k/', prefix => true)") });
 
-for my $step (1 .. STEPS)
+sub run_steps
 {
-	pick(@steps)->(pick(@clients));
-	kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier')) if $step % 600 == 0;
+	for my $step (1 .. STEPS)
+	{
+		pick(@steps)->(pick(@clients));
+		kill('TERM', grep { $_ } $cluster->worker_pid(1, 'pg_quorum notifier')) if $step % 600 == 0;
+	}
+	return settle();
 }
-settle();
-cmp_ok($count{$_}, '>', 0, "all agree with the oracle, after $count{$_} notifications of $_") for qw(events admissions polls);
+
+is(eval { run_steps(); '' } // $@, '', 'all clients agree with the oracle');
+cmp_ok($count{$_}, '>', 0, "after $count{$_} notifications of $_") for qw(events admissions polls);
 
 $cluster->stop;
 done_testing();

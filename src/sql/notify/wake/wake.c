@@ -246,8 +246,7 @@ make_subscription(const WakeRequest *request)
 		describe_queue(next++, &request->queues[i], request->revision, &ranges);
 	made->len = head + ranges.len;
 	made->cluster = request->cluster;
-	made->history.id = request->history.id;
-	made->history.epoch = request->history.epoch;
+	made->history = request->history;
 	made->role = GetUserId();
 	made->prefix_len = (int) prefix_current().len;
 	made->n = n;
@@ -262,8 +261,11 @@ continues_current(Subscription *wanted)
 {
 	const char *ranges = subscription_ranges(wanted);
 
-	if (current == NULL ||
-		memcmp(current, wanted, offsetof(Subscription, interests)) != 0)
+	if (current == NULL || current->n != wanted->n ||
+		current->role != wanted->role ||
+		current->prefix_len != wanted->prefix_len ||
+		current->history.id != wanted->history.id ||
+		current->history.epoch != wanted->history.epoch)
 		return false;
 	for (int i = 0; i < wanted->n; i++)
 	{
