@@ -4,8 +4,8 @@
  *	  Many places that enter or leave with one log entry.
  *
  * A backend has one command in progress at a time, and each waits for the disks
- * of a majority.  A batch is all or nothing.  If it is refused, kept.c serves its
- * items one by one, and so finds the one that is to blame.
+ * of a majority.  A batch is all or nothing.  If it is refused, kept.c serves
+ * its items one by one, and so finds the one that is to blame.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

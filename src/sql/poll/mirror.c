@@ -4,8 +4,9 @@
  *	  A session's copies of the queues that it has read last.
  *
  * A scan of a queue visits all its keys, and those that have left it since the
- * last compaction.  Polls ask for the same queues again and again.  So a session
- * keeps their keys in the order of tokens, and reads only the events since.
+ * last compaction.  Polls ask for the same queues again and again.  So a
+ * session keeps their keys in the order of tokens, and reads only the events
+ * since.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -3,9 +3,9 @@
  * traffic.c
  *	  Keeps the polls of many clients from crowding out other statements.
  *
- * Clients that cannot be woken share a rate of polls.  Nobody knows them, but by
- * Little's law their number is the time that they are told to wait per unit of
- * time.  Waiters near the head of a queue share a second rate.
+ * Clients that cannot be woken share a rate of polls.  Nobody knows them, but
+ * by Little's law their number is the time that they are told to wait per unit
+ * of time.  Waiters near the head of a queue share a second rate.
  *
  * While the leader is silent, as during an election or a slow flush, waiting
  * polls would fill every pool of connections.  So only a few wait then, and not

@@ -10,8 +10,9 @@
  *   CLUSTER.REVISION:KEY    it loads the keys, and has those before KEY
  *
  * A watch of the latest values leaves out each version that a newer one has
- * replaced, also during the load.  The newer one is still ahead of the position.
- * So the client has the state of the store whenever it has reached the end.
+ * replaced, also during the load.  The newer one is still ahead of the
+ * position.  So the client has the state of the store whenever it has reached
+ * the end.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -3,8 +3,8 @@
  * leased_batch.c
  *	  Many keys with a lease of their own in one command.
  *
- * No request of a batch can change the condition of another.  So all are checked
- * first, as for any command.
+ * No request of a batch can change the condition of another.  So all are
+ * checked first, as for any command.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
