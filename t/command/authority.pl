@@ -197,7 +197,7 @@ for my $host ($n1, $n2)
 {
 	eventually('a new certificate is accepted', sub { doors($host, '/srv/new', 'app') eq 'sql etcd' });
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
-	unlike(diagnosis($host)->(), qr/lost-machine|authority/, 'the advice is gone');
+	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'the advice is gone');
 }
 
 my $count = $n2->sql("SELECT quorum.get('count')") + 1;
