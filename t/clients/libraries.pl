@@ -229,6 +229,15 @@ for my $refusal (@refusals)
 	ends("failed $state", "gives up with $name", map { start($_, 'probe', 'key', LONG, @urls) } @direct);
 }
 ends('ok', 'but not while another member admits it', map { start($_, 'probe', 'key', LONG, $refusals[0][2], url($n3)) } @direct);
+
+# In these modes, all drivers but node-postgres also make an attempt without TLS, which the members refuse.
+$n2->sql("CREATE ROLE surplus LOGIN PASSWORD 'tester' CONNECTION LIMIT 0");
+for my $mode (qw(allow prefer))
+{
+	my @probes = map { start($_, 'probe', 'key', 0, url($n2) =~ s/tester/surplus/r . "?sslmode=$mode") } grep { $_->{driver} ne 'node' } @direct;
+	like(hear($_, 'ended'), qr/^failed (?:53300|-)$/, "$_->{name}a lack of connections is no refusal with sslmode=$mode") for @probes;
+}
+
 ends('failed 22023', 'a wrong argument is not tried again', map { start($_, 'lock', 'none', 0, LONG) } @workers);
 
 # Configuration
