@@ -123,6 +123,7 @@ note_failure(Dial *dial, const char *text)
 		if (*c == '\n' || *c == '\t')
 			*c = ' ';
 	failure->message = message;
+	failure->other_name = strstr(message, "does not match host name") != NULL;
 	failure->needs_password = PQconnectionNeedsPassword(dial->conn);
 }
 

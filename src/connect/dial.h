@@ -34,6 +34,7 @@ typedef struct DialFailure
 	char		sqlstate[6];	/* empty unless a server has refused */
 	bool		needs_password;
 	bool		bad_tls;		/* a server answers, but TLS is not agreed on */
+	bool		other_name;		/* it is trusted, but not for this address */
 } DialFailure;
 
 /*

@@ -306,7 +306,7 @@ end_inquiry(Place *place, const PeerError *error)
 		take_answer(place, answer);
 	else
 		forget(place);
-	if (error != NULL && reach_classify(error) == CONTACT_CERTIFICATE &&
+	if (error != NULL && strcmp(error->sqlstate, PEER_BAD_TLS) == 0 &&
 		peer_at(place) == NULL && !worker->meta.was_copy)
 		note_other_authority(place);
 	place->ended_at = clock_now();

@@ -89,6 +89,7 @@ typedef struct PeerHead
 #define PEER_BAD_TLS			"PQ010"
 #define PEER_NO_PASSWORD		"28P01"
 #define PEER_NO_EXTENSION		"PQ011"
+#define PEER_OTHER_NAME			"PQ012"
 
 /*
  * The releases pause only after the SQLSTATEs that they know.  So these

@@ -278,6 +278,7 @@ go_on_dialing(Outgoing *out)
 			failure = dial_failure(out->dial);
 			fail(out, failure->sqlstate[0] != '\0' ? failure->sqlstate :
 				 failure->needs_password ? PEER_NO_PASSWORD :
+				 failure->other_name ? PEER_OTHER_NAME :
 				 failure->bad_tls ? PEER_BAD_TLS : "",
 				 out->withheld && failure->needs_password ?
 				 "it asks for a password, which is not sent to an address that pg_quorum.peer_conninfo does not name" :
