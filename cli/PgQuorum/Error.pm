@@ -21,6 +21,7 @@ my @OF_LIBPQ = (
 	wrong_password        => qr/password authentication failed/,
 	untrusted_certificate => qr/certificate verify failed/,
 	wrong_host            => qr/does not match host name/,
+	other_authority       => qr/alert unknown ca/,
 	login_refused         => qr/SSL error: .*alert|authentication failed|pg_hba\.conf|not permitted to log in|not accepted as a member/,
 	no_connection         => qr/connection to server/);
 

@@ -77,9 +77,7 @@ sub former_members
 sub is_foreign
 {
 	my ($peer) = @_;
-	return 0 if $peer->{server} || !$peer->{host};
-	my ($ips) = PgQuorum::Address::look_up($peer->{host});
-	return any { @{ (PgQuorum::Remote::certificates_at($_, $peer->{port}))[0] } } @$ips;
+	return ($peer->{reason} // '') eq 'other_authority';
 }
 
 # Do the authorities of the member and of a server go back to the same one?  That is no proof.

@@ -10,7 +10,7 @@
 #   server    the PgQuorum::Remote, if a server with the cluster's authority is there
 #   report    its row of quorum.status and more, if it has answered; see report() below
 #   problem   why it has not
-#   reason    the same as a word of Error.pm, if there is a server
+#   reason    the same as a word of Error.pm, if any server answers
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -79,7 +79,10 @@ sub look_for
 	my ($self) = @_;
 	my $member = $self->{member};
 	my @authorities = certificates_of(read_file($self->{trusted} // $member->file('tls/ca.crt'), $member->{user}));
-	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, sub { refers_to($_[0], @authorities) }) : (undef, 'it has no address');
+	my $has_answered;
+	my $is_ours = sub { $has_answered = 1; refers_to($_[0], @authorities) };
+	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, $is_ours) : (undef, 'it has no address');
+	$self->{reason} = 'other_authority' if $has_answered && !$self->{server};
 	return $self->{server};
 }
 

@@ -102,10 +102,12 @@ sub find_cluster
 	}
 	my @clusters = clusters_among($own, @others);
 	return choose(@clusters) if @clusters;
+	my $is_shut_out = $own->says('role') ne 'removed' && any { is_foreign($_) } @others;
 	return fail(
 		join("\n  ", 'no member with a leader has answered, so there is no cluster to join', map { "$_->{name}: " . ($_->{report} ? 'it has no leader' : $_->{problem}) } @others),
 		'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". If most are lost, run "pg_quorum recover".'
-		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : ''));
+		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : '')
+		  . ($is_shut_out ? ' If they work with another authority, run "pg_quorum destroy" and "pg_quorum join".' : ''));
 }
 
 # A recovery gives a member a new id, and it may have moved since.

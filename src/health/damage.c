@@ -156,9 +156,11 @@ advise(const Diagnosis *d, Finding *finding, const Patient *patient)
 		explain(finding, "It has lost its identity.  Let it join again, which replaces its data.");
 		advise_rejoin(d, finding, patient);
 	}
-	else if (d->meta == NULL && d->tool == TOOL_COMMAND)
+	else if (d->tool == TOOL_COMMAND &&
+			 (d->meta == NULL || d->status.role == MEMBER_QUARANTINED))
 	{
-		explain(finding, "When the others have a leader, let it join at the address of one.  If none of them is sound, restore a backup.");
+		/* it would not hear of a recovery or of its removal */
+		explain(finding, "When the others have a leader, let it join them.  If none of them is sound, restore a backup.");
 		advise_rejoin(d, finding, patient);
 	}
 	else

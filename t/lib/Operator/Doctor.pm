@@ -124,7 +124,7 @@ sub follow
 		# another, and said so, is not new when it gets its quorum back: a person has yet to choose.
 		my %may_return = map { ($_ => 1) } grep { !$was_awake{$_} || $world->{rivals}{$_} && !$world->serving($_) } map { $_->cluster } $world->members;
 		Operator::Rules::run($world, $call);
-		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority\nHint: .*"pg_quorum destroy"/;
+		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority.*"pg_quorum destroy"/s;
 		$may_return{ $call->{on}->cluster } = 1 if $call->{on}->serves && $was_awake{ $call->{on}->cluster } && !meets_successor($world, $call->{on});
 		$world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster')
 		  if (grep { !$may_return{$_} } $world->clusters) > ($before || 1);
