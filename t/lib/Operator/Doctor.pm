@@ -102,7 +102,7 @@ sub meets_successor
 	my $can_log_in = sub {
 		my ($new) = @_;
 		my $address = $new->host->member->{address};
-		return $new->authority eq $old->authority && (any { $_ eq $address } $new->address, $new->host->dns_name)
+		return $new->authority eq $old->authority && $new->has_its_address
 		  && ($old->record_of($new->name) // { address => '' })->{address} =~ /\b\Q$address\E\b/;
 	};
 	return any { $_ eq $old->cluster } map { $world->ledger->ancestors($_->cluster) } grep { $can_log_in->($_) } $world->serving;
@@ -137,12 +137,15 @@ sub follow
 	return $count;
 }
 
-# Each cluster says so.  With different authorities, only a recovered one knows where to look.
+# Each cluster says so that can reach another.  With different authorities, only a recovered one knows
+# where to look.
 sub are_alarmed
 {
 	my ($world) = @_;
 	return 1 if any { $_->finds('other-authority') } $world->serving;
-	return all { any { $_->finds('two-clusters') } $world->serving($_) } $world->clusters;
+	my @reachable = map { $_->cluster } grep { $_->has_its_address && !$world->is_stranger($_) } $world->serving;
+	my @concerned = grep { my $own = $_; any { $_ ne $own } @reachable } $world->clusters;
+	return all { any { $_->finds('two-clusters') } $world->serving($_) } @concerned;
 }
 
 sub check_silence

@@ -34,6 +34,7 @@ sub voters     { my ($self) = @_; return grep { $_->{role} !~ /learner|awaited/ 
 sub record_of  { my ($self, $name) = @_; return first { $_->{name} eq $name } $self->members }
 sub finds      { my ($self, $id) = @_; return any { $_->{id} eq $id } @{ $self->says('findings') || [] } }
 
+sub has_its_address { my ($self) = @_; return any { $_ eq $self->{host}->member->{address} } $self->address, $self->{host}->dns_name }
 sub authority { my ($self) = @_; return $self->{host}->read_file('/etc/pg_quorum/' . $self->name . '/tls/ca.crt') }
 
 # The result, or undef
