@@ -5,10 +5,14 @@ import { Follower } from './follower';
 import { LeasedKey } from './key';
 import type { Loop } from './loop';
 import { type Answer, decode, encode } from './protocol';
-import { LogSnapshot, type Snapshot } from './snapshot';
 import { type CallOptions, ignore, onAbort } from './waiting';
 
 const CONFIRMATION_TTL = 30_000;
+
+/** The keys below a prefix, without the prefix, at one revision */
+export interface Snapshot extends ReadonlyMap<string, string> {
+    readonly revision: bigint;
+}
 
 export interface ConfigOptions extends CallOptions {
     /** A topic for quorum.wait_confirmed */
@@ -19,10 +23,16 @@ function text(bytes: Buffer): string | undefined {
     return isUtf8(bytes) ? bytes.toString() : undefined;
 }
 
+function isSame(a: Snapshot, b: Snapshot): boolean {
+    return a === b || (a.size === b.size && [...a].every(([key, value]) => b.get(key) === value));
+}
+
 export class Config {
-    private current = new LogSnapshot();
-    /** The next snapshot, while its pages arrive */
-    private pending?: { base: LogSnapshot; changes: Map<string, string | undefined> };
+    /** Is changed in place, so that the cost of a change does not depend on the number of keys */
+    private readonly current = Object.assign(new Map<string, string>(), { revision: 0n });
+    private copy?: Snapshot;
+    /** The changes up to the next state, while its pages arrive */
+    private pending?: { reset?: boolean; changes: Map<string, string | undefined> };
     private readonly follower: Follower;
     private confirmation?: LeasedKey;
     private detach = ignore;
@@ -59,9 +69,14 @@ export class Config {
         return [...this.current.values()];
     }
 
-    /** All keys at one revision, for a decision that depends on several */
+    /** All keys at one revision, for a decision that depends on several. The first call after a change copies them. */
     snapshot(): Snapshot {
-        return this.current;
+        return this.copy ??= Object.assign(new Map(this.current), { revision: this.revision });
+    }
+
+    /** That of the current snapshot */
+    get revision(): bigint {
+        return this.current.revision;
     }
 
     /** The map has every change that was committed longer ago than this. */
@@ -71,12 +86,17 @@ export class Config {
 
     /** Wait until the keys or values differ from those of a snapshot, and return the new one. */
     async changed(seen: Snapshot, { signal }: CallOptions = {}): Promise<Snapshot> {
-        let same = seen;
-        while (this.current.equals(same)) {
-            same = this.current;
-            await this.follower.waitFor(() => this.current !== same, signal);
+        while (isSame(seen, this.snapshot())) {
+            const same = this.copy;
+            await this.follower.waitFor(() => this.copy !== same, signal);
         }
-        return this.current;
+        return this.snapshot();
+    }
+
+    /** Wait until the revision differs from this one, and return it. Unlike changed(), this copies no keys. */
+    async changedSince(seen: bigint, { signal }: CallOptions = {}): Promise<bigint> {
+        await this.follower.waitFor(() => this.revision !== BigInt(seen), signal);
+        return this.revision;
     }
 
     /** Stop following, and remove the confirmation. The keys stay, and their age grows. */
@@ -88,17 +108,25 @@ export class Config {
 
     private apply({ reset, more, revision, events = [] }: Answer): void {
         if (reset)
-            this.pending = { base: new LogSnapshot(), changes: new Map() };
+            this.pending = { reset, changes: new Map() };
         for (const { type, kv } of events) {
-            this.pending ??= { base: this.current, changes: new Map() };
+            this.pending ??= { changes: new Map() };
             const key = text(decode(kv.key).subarray(Buffer.byteLength(this.prefix)));
             if (key !== undefined)
                 this.pending.changes.set(key, type === 'DELETE' ? undefined : text(decode(kv.value)));
         }
         if (more || !this.pending)
             return;
-        this.current = this.pending.base.next(BigInt(revision!), this.pending.changes);
-        this.pending = undefined;
+        if (this.pending.reset)
+            this.current.clear();
+        for (const [key, value] of this.pending.changes) {
+            if (value === undefined)
+                this.current.delete(key);
+            else
+                this.current.set(key, value);
+        }
+        this.current.revision = BigInt(revision!);
+        this.pending = this.copy = undefined;
         this.confirmation?.put(revision!);
     }
 }

@@ -21,11 +21,10 @@ import { Watch, type WatchOptions } from './watch';
 
 export { HistoryLost, LockLost, LockTimeout, QuorumError, reasonOf } from './errors';
 export { ifAbsent, ifCreateRevision, ifExists, ifModRevision, ifValue, ifVersion, opDelete, opGet, opPut } from './txn';
-export type { Config, ConfigOptions } from './config';
+export type { Config, ConfigOptions, Snapshot } from './config';
 export type { Held, LeaderOptions, LockOptions, Work } from './lock';
 export type { Leader, Observer } from './observer';
 export type { RegisterOptions, Registration } from './register';
-export type { Snapshot } from './snapshot';
 export type { Compare, KeyValue, Op, Operator, RangeOptions, TxnResult } from './txn';
 export type { CallOptions } from './waiting';
 export type { Watch, WatchEvent, WatchOptions } from './watch';

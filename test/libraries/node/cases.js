@@ -10,7 +10,6 @@ const { promisify } = require('node:util');
 const { Pool } = require('pg');
 const { ifAbsent, ifExists, LockLost, LockTimeout, opDelete, opGet, opPut, Quorum } = require('pg-quorum');
 const { Members } = require('pg-quorum/dist/members');
-const { LogSnapshot } = require('pg-quorum/dist/snapshot');
 
 const HOUR = 3_600_000;
 const LONG = { ttlMs: HOUR };
@@ -42,20 +41,32 @@ async function relay() {
 }
 
 const cases = {
-    'snapshots stay equal to copies of a Map'() {
-        const history = [[new LogSnapshot(), new Map()]];
-        for (let revision = 1n; revision < 1000n; revision++) {
-            const changes = Array.from({ length: random(3) }, () => [`k${random(8)}`, [undefined, '', 'x'][random(3)]]);
-            const snapshot = history.at(-1)[0].next(revision, changes);
-            const map = new Map([...new Map([...history.at(-1)[1], ...changes])].filter(([, value]) => value !== undefined));
-            for (const [old, oldMap] of history.slice(-12))
-                assert.equal(snapshot.equals(old), String([...map].sort()) === String([...oldMap].sort()));
-            history.push([snapshot, map]);
+    async 'snapshots are real Maps that do not change'(quorum) {
+        const config = await quorum.config('maps/');
+        const empty = config.snapshot(), model = new Map(), history = [];
+        const changed = config.changed(empty);
+        for (let round = 0; round < 30; round++) {
+            const key = `k${random(4)}`, value = ['', 'x'][random(2)], before = config.revision;
+            if (random(2) && model.delete(key))
+                await quorum.delete(`maps/${key}`);
+            else
+                await quorum.put(`maps/${key}`, model.set(key, value).get(key));
+            if (round === 0)
+                assert.deepEqual(structuredClone(await changed), model);
+            const revision = await config.changedSince(before);
+            assert.equal(config.snapshot(), config.snapshot());
+            history.push([config.snapshot(), Object.assign(new Map(model), { revision })]);
         }
-        for (const [snapshot, map] of history) {
-            assert.ok(snapshot instanceof Map);
-            assert.deepEqual([new Map(snapshot), snapshot.size, snapshot.get('k0')], [map, map.size, map.get('k0')]);
-        }
+        for (const [snapshot, map] of history)
+            assert.deepEqual([snapshot, structuredClone(snapshot)], [map, new Map(map)]);
+
+        await quorum.put('maps/same', 'x');
+        const seen = await config.changed(history.at(-1)[0]);
+        const next = config.changed(seen);
+        await quorum.put('maps/same', 'x');
+        await config.changedSince(seen.revision);
+        await quorum.put('maps/same', 'y');
+        assert.deepEqual([(await next).get('same'), empty.size], ['y', 0]);
     },
 
     'members are learned with the options of the URL, but not through a tunnel'() {
