@@ -50,8 +50,7 @@ store_test_crash_setup(PG_FUNCTION_ARGS)
 static Quorum__Command *
 next_command(World *world)
 {
-	Quorum__Command *command = gen_command(&world->gen, world->model->revision,
-										   world->model->compacted);
+	Quorum__Command *command = gen_command(&world->gen, world->model);
 
 	(void) model_apply(world->model, command);
 	world->nentries++;

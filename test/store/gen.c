@@ -119,7 +119,7 @@ gen_revision(Gen *gen, int64 revision, int64 compacted)
 	return compacted + gen_number(gen, (uint32) (revision - compacted + 1));
 }
 
-static ProtobufCBinaryData
+ProtobufCBinaryData
 gen_value(Gen *gen)
 {
 	uint32		kind = gen_number(gen, 100);
@@ -554,8 +554,10 @@ gen_lease_command(Gen *gen, Quorum__Command *command)
 }
 
 Quorum__Command *
-gen_command(Gen *gen, int64 revision, int64 compacted)
+gen_command(Gen *gen, Model *model)
 {
+	int64		revision = model->revision;
+	int64		compacted = model->compacted;
 	Quorum__Command *command = palloc(sizeof(*command));
 	uint32		kind = gen_number(gen, 100);
 
@@ -583,6 +585,11 @@ gen_command(Gen *gen, int64 revision, int64 compacted)
 	}
 	else if (!gen->simple && gen_chance(gen, 10))
 		gen_leased_key(gen, command, revision);
+	else if (!gen->simple && gen_chance(gen, 10))
+	{
+		command->op_case = QUORUM__COMMAND__OP_LEASED_BATCH;
+		command->leased_batch = gen_batch(gen, model);
+	}
 	else if (kind < (gen->simple ? 70 : 35))
 	{
 		command->op_case = QUORUM__COMMAND__OP_PUT;

@@ -13,7 +13,7 @@
 #ifndef PGQ_TEST_GEN_H
 #define PGQ_TEST_GEN_H
 
-#include "store/store.h"
+#include "model.h"
 
 typedef struct Gen
 {
@@ -27,16 +27,20 @@ extern uint32 gen_number(Gen *gen, uint32 below);
 extern bool gen_chance(Gen *gen, uint32 percent);
 extern int64 gen_lease(Gen *gen);
 extern ProtobufCBinaryData gen_key(Gen *gen);
+extern ProtobufCBinaryData gen_value(Gen *gen);
 extern ProtobufCBinaryData gen_range_end(Gen *gen, ProtobufCBinaryData key);
 extern int64 gen_revision(Gen *gen, int64 revision, int64 compacted);
 
 /* The results are in the current memory context. */
-extern Quorum__Command *gen_command(Gen *gen, int64 revision, int64 compacted);
+extern Quorum__Command *gen_command(Gen *gen, Model *model);
 extern Etcdserverpb__RangeRequest *gen_range(Gen *gen, int64 revision,
 											 int64 compacted);
 extern Etcdserverpb__TxnRequest *gen_txn(Gen *gen, int depth, bool only_reads,
 										 int64 revision, int64 compacted);
 extern Quorum__Member *gen_member(Gen *gen);
+
+/* gen_batch.c */
+extern Quorum__LeasedBatch *gen_batch(Gen *gen, Model *model);
 
 /* gen_auth.c */
 extern char *gen_user(Gen *gen);

@@ -131,6 +131,12 @@ live_version(Model *model, int key, int64 revision)
 	return change != NULL && !change->deleted ? change : NULL;
 }
 
+ModelChange *
+model_get(Model *model, ProtobufCBinaryData key)
+{
+	return live_version(model, find_key(model, key), model->revision);
+}
+
 Mvccpb__KeyValue *
 model_kv(Model *model, const ModelChange *change)
 {
@@ -1204,9 +1210,9 @@ run_put_sequential(ModelTxn *txn, const Quorum__PutSequentialRequest *request,
 }
 
 /* Grant or renew the lease, then put the key, after all conditions */
-static StoreError
-run_leased_put(ModelTxn *txn, const Quorum__LeasedPutRequest *request,
-			   Quorum__Result *result)
+StoreError
+model_run_leased_put(ModelTxn *txn, const Quorum__LeasedPutRequest *request,
+					 Quorum__Result *result)
 {
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 	Etcdserverpb__LeaseGrantRequest grant =
@@ -1281,8 +1287,9 @@ permits_before(ModelTxn *txn, ProtobufCBinaryData key, int64 token,
 }
 
 /* No generated key is named after its lease, so none is ever found again. */
-static StoreError
-run_leased_delete(ModelTxn *txn, const Quorum__LeasedDeleteRequest *request)
+StoreError
+model_run_leased_delete(ModelTxn *txn,
+						const Quorum__LeasedDeleteRequest *request)
 {
 	const Quorum__QueueLeave *leave = request->leave;
 	ProtobufCBinaryData prefix = sibling(request->key,
@@ -1390,6 +1397,8 @@ check_alarms(Model *model, const Quorum__Command *command)
 		command->op_case == QUORUM__COMMAND__OP_INCREMENT ||
 		command->op_case == QUORUM__COMMAND__OP_PUT_SEQUENTIAL ||
 		command->op_case == QUORUM__COMMAND__OP_LEASED_PUT ||
+		(command->op_case == QUORUM__COMMAND__OP_LEASED_BATCH &&
+		 command->leased_batch->n_puts > 0) ||
 		command->op_case == QUORUM__COMMAND__OP_IMPORT;
 
 	if (model->nalarms == 0 || store_validate(command, 0, 0) != STORE_OK)
@@ -1399,6 +1408,7 @@ check_alarms(Model *model, const Quorum__Command *command)
 		 command->op_case == QUORUM__COMMAND__OP_TXN ||
 		 command->op_case == QUORUM__COMMAND__OP_LEASE_REVOKE ||
 		 command->op_case == QUORUM__COMMAND__OP_LEASED_DELETE ||
+		 command->op_case == QUORUM__COMMAND__OP_LEASED_BATCH ||
 		 command->op_case == QUORUM__COMMAND__OP_COMPACTION))
 		return STORE_CORRUPT;
 	if (model_alarm(model, ETCDSERVERPB__ALARM_TYPE__NOSPACE) &&
@@ -1551,10 +1561,13 @@ model_apply(Model *model, const Quorum__Command *command)
 			error = run_put_sequential(&txn, command->put_sequential, result);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_PUT:
-			error = run_leased_put(&txn, command->leased_put, result);
+			error = model_run_leased_put(&txn, command->leased_put, result);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
-			error = run_leased_delete(&txn, command->leased_delete);
+			error = model_run_leased_delete(&txn, command->leased_delete);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			error = model_run_batch(model, command->leased_batch);
 			break;
 		case QUORUM__COMMAND__OP_IMPORT:
 			error = model_run_import(&txn, command->import);

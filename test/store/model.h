@@ -103,6 +103,7 @@ extern Quorum__Result *model_read_txn(Model *model,
 									  const Etcdserverpb__TxnRequest *txn);
 extern Mvccpb__KeyValue *model_kv(Model *model, const ModelChange *change);
 extern ModelChange *model_version(Model *model, int key, int64 revision);
+extern ModelChange *model_get(Model *model, ProtobufCBinaryData key);
 extern bool model_in_range(const char *key, uint32 len,
 						   ProtobufCBinaryData start, ProtobufCBinaryData end);
 extern uint32 model_hash(Model *model, int64 revision, int64 compacted);

@@ -249,6 +249,31 @@ permits_txn(Model *model, const char *user, const Etcdserverpb__TxnRequest *txn)
 	return true;
 }
 
+static bool
+permits_leased(Model *model, const char *user, ProtobufCBinaryData key,
+			   int64 lease)
+{
+	ProtobufCBinaryData none = {0, NULL};
+
+	return permits(model, user, false, key, none) &&
+		permits(model, user, true, key, none) &&
+		permits_lease(model, user, lease);
+}
+
+static bool
+permits_batch(Model *model, const char *user, const Quorum__LeasedBatch *batch)
+{
+	bool		good = true;
+
+	for (size_t i = 0; i < batch->n_puts; i++)
+		good &= permits_leased(model, user, batch->puts[i]->key,
+							   batch->puts[i]->lease);
+	for (size_t i = 0; i < batch->n_deletions; i++)
+		good &= permits_leased(model, user, batch->deletions[i]->key,
+							   batch->deletions[i]->lease);
+	return good;
+}
+
 /*
  * The error with which a command is refused because a permission is missing.
  * An invalid request is refused for that reason first.
@@ -308,16 +333,15 @@ model_auth_permit(Model *model, const Quorum__Command *command)
 				permits(model, name, true, command->increment->key, none);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_PUT:
-			good = permits(model, name, false, command->leased_put->key,
-						   none) &&
-				permits(model, name, true, command->leased_put->key, none) &&
-				permits_lease(model, name, command->leased_put->lease);
+			good = permits_leased(model, name, command->leased_put->key,
+								  command->leased_put->lease);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_DELETE:
-			good = permits(model, name, false, command->leased_delete->key,
-						   none) &&
-				permits(model, name, true, command->leased_delete->key, none) &&
-				permits_lease(model, name, command->leased_delete->lease);
+			good = permits_leased(model, name, command->leased_delete->key,
+								  command->leased_delete->lease);
+			break;
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+			good = permits_batch(model, name, command->leased_batch);
 			break;
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
 			{

@@ -29,6 +29,15 @@ extern Etcdserverpb__DeleteRangeResponse *model_run_delete(ModelTxn *txn,
 extern StoreError model_run_grant(Model *model,
 								  const Etcdserverpb__LeaseGrantRequest *request,
 								  Quorum__Result *result);
+extern StoreError model_run_leased_put(ModelTxn *txn,
+									   const Quorum__LeasedPutRequest *request,
+									   Quorum__Result *result);
+extern StoreError model_run_leased_delete(ModelTxn *txn,
+										  const Quorum__LeasedDeleteRequest *request);
+
+/* model_batch.c */
+extern StoreError model_run_batch(Model *model,
+								  const Quorum__LeasedBatch *batch);
 
 /* model_import.c */
 extern StoreError model_run_import(ModelTxn *txn,

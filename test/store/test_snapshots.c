@@ -209,6 +209,9 @@ test_snapshot_copy(void)
 		World		copy;
 		char		log_meta[8];
 
+		/* an early alarm, or a late compaction, leaves little to copy */
+		while (world->model->revision - world->model->compacted < 50)
+			world_random_batch(world, 10);
 		make_receiver(&receiver);
 		run_stream(&stream);
 		expect(stream.chunks > 5);

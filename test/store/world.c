@@ -536,7 +536,7 @@ random_command(World *world)
 		if (world->next_import < world->nimports)
 			return world->imports[world->next_import++];
 	}
-	return gen_command(gen, world->model->revision, world->model->compacted);
+	return gen_command(gen, world->model);
 }
 
 /*

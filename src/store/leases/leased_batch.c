@@ -82,6 +82,9 @@ leased_batch_holds(StoreView *view, const Quorum__LeasedBatch *batch)
 
 		if (wanted.create_revision != (exists ? found.create_revision : 0))
 			return false;
+		/* it could go with the lease of an earlier deletion */
+		if (exists && found.lease != wanted.lease)
+			return false;
 	}
 	return true;
 }

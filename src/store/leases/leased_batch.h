@@ -33,7 +33,7 @@ extern LeasedKey leased_batch_key(const Quorum__LeasedBatch *batch, int i);
 
 extern StoreError leased_batch_validate(const Quorum__LeasedBatch *batch);
 
-/* Does the condition of each request hold? */
+/* Does the condition of each request hold, and has each key its own lease? */
 extern bool leased_batch_holds(struct StoreView *view,
 							   const Quorum__LeasedBatch *batch);
 
