@@ -73,6 +73,18 @@ SELECT (SELECT count(*) FROM quorum.keys), (SELECT count(*) FROM quorum.leases);
 SELECT ask('"lock": <m>, "holder": <a>', '"lock": <m>, "holder": <a>', '"lock": <m>, "holder": <b>') ~ 'admitted';
 SELECT ask('"lock": <n>, "holder": <a>, "ttl_ms": 1e15', '"lock": <n>, "holder": <b>') ~ 'admitted';
 
+-- A transaction has no conflict with the places that it knows to be its own
+DO $$
+BEGIN
+	FOR i IN 1..100 LOOP
+		COMMIT;
+		SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+		PERFORM quorum.count(i || '/', prefix => true);
+		EXIT WHEN send(format('{"items": [{"lock": <%s>, "holder": <a>}, {"lock": <%1$s>, "holder": <b>}]}', i)) ? 'revision';
+	END LOOP;
+	PERFORM quorum.put('after', 'x');
+END $$;
+
 -- Sessions count with their permits, and lead with their value
 SELECT quorum.semaphore_acquire('s', 3, 2) > 0, quorum.campaign('e', 'there') > 0;
 SELECT regexp_replace(ask('"lock": <s>, "holder": <a>, "capacity": 3', '"lock": <s>, "holder": <b>, "capacity": 3',

@@ -31,6 +31,7 @@
 #include "sql/role_prefix.h"
 #include "storage/open.h"
 #include "store/command.h"
+#include "store/leases/leased_batch.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
 
@@ -207,6 +208,16 @@ sql_end_read(Relation store)
 	relation_close(store, AccessShareLock);
 }
 
+static void
+note_own_revisions(const Quorum__Command *command, int64 last)
+{
+	int			n = command->op_case == QUORUM__COMMAND__OP_LEASED_BATCH ?
+		leased_batch_size(command->leased_batch) : 1;
+
+	while (n-- > 0)
+		reads_note_own(last - n);
+}
+
 /*
  * sql_try_execute() -- see sql.h.
  *
@@ -229,7 +240,7 @@ sql_try_execute(Quorum__Command *command)
 		sql_name_caller_now(command))
 		result = member_execute(command);
 	if (reads_in_use() && result->changed)
-		reads_note_own(result->revision);
+		note_own_revisions(command, result->revision);
 	return result;
 }
 
