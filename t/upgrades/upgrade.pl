@@ -12,7 +12,9 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use EtcdConsole;
+use IdleSession 'bytes_of';
 use IPC::Run;
+use JSON::XS;
 use Lockers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -85,6 +87,32 @@ sub gives_up_places
 		$call->cancel;
 		ok($has->(2), "mixed: Lock with the lease $id is cancelled");
 	}
+	return;
+}
+
+# What a poll says about each item
+sub poll
+{
+	my ($i, @items) = @_;
+	my $items = encode_json(\@items);
+	my $query = qq{CREATE OR REPLACE FUNCTION pg_temp.poll(text) RETURNS text AS '\$libdir/pg_quorum', 'quorum_poll' LANGUAGE C;
+		SELECT pg_temp.poll(json_build_object('seen', quorum.revision(), 'items', json '$items')::text)};
+	my $answers;
+	$cluster->wait_until('all answers', sub { @{ $answers = decode_json($cluster->sql($i, $query))->{items} // [] } == @items }) or die 'no answer';
+	return join(', ', map { join(' ', grep { /admitted|error|lost|token/ } sort keys %$_) || 'left' } @$answers);
+}
+
+# Polls too write only what an older member knows.
+sub polls
+{
+	my ($i, $older) = @_;
+	my @items = map { +{ %$_, ttl_ms => 3_600_000 } }
+	  { key => bytes_of('polled') }, map { +{ lock => bytes_of('polled'), holder => bytes_of($_) } } qw(a b c never);
+	my @leaves = map { +{ %$_, leave => \1 } } @items;
+	is(poll($i, @items[ 0 .. 3 ]), 'token, admitted token, token, token', 'mixed: a poll enters');
+	is(poll($i, @leaves[ 1, 2, 4 ], $items[3]), 'left, left, left, admitted token', 'mixed: it leaves, renews and is admitted');
+	is($cluster->sql($older, "SELECT quorum.count('polled', prefix => true), quorum.acquire('polled', 'c', '1h') > 0"), '2|t', 'mixed: an older member agrees');
+	is($cluster->sql($i, "SELECT count(*) FROM quorum.raft_log WHERE request ?| '{guard, leased_batch}'"), 0, 'mixed: no command has a guard or a batch');
 	return;
 }
 
@@ -163,6 +191,7 @@ for my $release (grep { $_->{rolling} } releases())
 			"n$b names the older ones") or diag(problem($b));
 		diagnoses($b, $version == 1 ? 1 : 3);
 		gives_up_places($b);
+		polls($b, $c);
 		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse") if $version == 1;
 		install($b, $release);
 		pass("n$b has gone back");
