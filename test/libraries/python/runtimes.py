@@ -212,6 +212,24 @@ def test_a_blocked_loop_fails_no_write():
     asyncio.run(main())
 
 
+def test_nor_does_it_make_close_give_up():
+    async def wait(client):
+        with raises(QuorumError, "closed"):
+            async with client.lock("n", ttl=HOUR):
+                pass
+
+    async def main():
+        async with aio.Quorum(timeout=HOUR) as client:
+            waiters = asyncio.gather(*(wait(client) for _ in range(250)))
+            await asyncio.to_thread(eventually, lambda: count("n/") == 251)
+            asyncio.get_running_loop().call_later(0, time.sleep, 5.5)
+        await waiters
+
+    with quorum.lock("n", ttl=HOUR):
+        asyncio.run(main())
+        eventually(lambda: count("n/") == 1)
+
+
 def test_a_pool_that_the_caller_has_exhausted():
     async def main():
         async with asyncpg.create_pool(min_size=1, max_size=1) as pool, aio.Quorum(pool) as client, pool.acquire():

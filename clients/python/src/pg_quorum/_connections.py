@@ -16,7 +16,6 @@ from ._wire import POLL_NOW, Json
 
 MOST = 3  # connections, of which one is kept free for the poll
 QUEUEING = 0.05  # seconds for which a request waits before it is worth another login
-TICK = 0.1  # seconds
 IDLE, SPARE_IDLE = 10.0, 3.0  # seconds until the first connection is closed, and the others
 
 
@@ -151,19 +150,12 @@ class Connection:
         self.timer = Timer(owner.loop)
 
     def expect(self, limit: Limit, size: int = 0) -> None:
-        """Count the time in ticks, which a busy or blocked loop stretches.  That is not the member's fault, and
-        new logins would make it worse.
-        """
-
-        def tick(left: float) -> None:
-            if left > 0:
-                self.timer.set(monotonic() + min(left, TICK), lambda: tick(left - TICK))
-            else:
-                limit.missed()
-                self.fail(TimeoutError(f"timeout: no reply in {seconds:.1f} s"), self.request is not None)
+        def expire() -> None:
+            limit.missed()
+            self.fail(TimeoutError(f"timeout: no reply in {seconds:.1f} s"), self.request is not None)
 
         self.began, seconds = monotonic(), limit.seconds + size / limit.rate
-        tick(seconds)
+        self.timer.allow(seconds, expire)
 
     def open(self) -> None:
         self.owner.usable.append(self)

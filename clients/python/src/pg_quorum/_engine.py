@@ -9,13 +9,12 @@ import socket
 import weakref
 from collections.abc import Sequence
 from contextlib import suppress
-from math import inf
 from time import monotonic
 from typing import Any
 
 from ._connections import Connections
 from ._driver import Source
-from ._errors import CLOSED, QuorumError, copy_of
+from ._errors import CLOSED, QuorumError, copy_of, log
 from ._loop import Callback, Loop, Timer
 from ._poller import Loader, Poller
 from ._wire import Json, item_error
@@ -49,7 +48,7 @@ class Engine(Observable):
         self.activities: set[Activity] = set()
         self.waiters: dict[tuple[str, int], list[Any]] = {}  # of each lock and capacity, by token
         self.is_closed = False
-        self.removed_at = -inf  # when a key was last removed
+        self.farewell = Timer(loop)
         _engines.add(self)
 
     def unique_name(self) -> str:
@@ -70,15 +69,21 @@ class Engine(Observable):
         self.settle()
 
     def settle(self) -> None:
-        if self.is_closed and not self.activities:
-            self.poller.is_curious = False
-            self.poller.plan()
-            self.connections.close()
-            self.announce()
+        if not self.is_closed:
+            return
+        if self.activities:
+            self.farewell.allow(FAREWELL, self.abandon)  # anew after each, because thousands take their time
+            return
+        self.farewell.clear()
+        self.poller.is_curious = False
+        self.poller.plan()
+        self.connections.close()
+        self.announce()
 
-    def is_removing(self) -> bool:
-        """Thousands of keys take their time, and that is no outage."""
-        return monotonic() < self.removed_at + FAREWELL
+    def abandon(self) -> None:
+        log.warning("the cluster does not answer, so this client's keys may stay until they expire")
+        for activity in list(self.activities):
+            activity.finish()
 
     def is_quiet(self) -> bool:
         return self.is_closed and not (self.activities or self.connections.usable or self.connections.closing)

@@ -45,7 +45,6 @@ class Leased(Polled):
         elif "error" in answer:
             self.abandon(item_error(answer["error"]))
         else:
-            self.engine.removed_at = monotonic()
             self.left(answer)
 
     def failed(self, error: QuorumError) -> None:
@@ -62,18 +61,8 @@ class Leased(Polled):
             return
         self.engine.activities.add(self)
         self.poller.schedule(self, Rank.LEAVING)
-        self.timer.set(monotonic() + FAREWELL + (0 if self.engine.is_closed else self.ttl), self.overdue)
-
-    def overdue(self) -> None:
-        if self.engine.is_removing():
-            self.timer.set(self.engine.removed_at + FAREWELL, self.overdue)
-        else:
-            self.abandon("the cluster does not answer")
-
-    def close(self) -> None:
-        if self.is_stopped:
-            self.tidy()  # with less time
-        super().close()
+        self.timer.set(monotonic() + FAREWELL + self.ttl, lambda: self.abandon("the cluster does not answer"))
+        self.engine.settle()
 
     def left(self, answer: Json) -> None:
         self.finish()

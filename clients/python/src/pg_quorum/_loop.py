@@ -18,6 +18,8 @@ from ._errors import log
 
 Callback = Callable[[], object]
 
+TICK = 0.1  # seconds
+
 
 class Handle(Protocol):
     def cancel(self) -> object: ...
@@ -48,6 +50,11 @@ class Timer:
             if time < inf:
                 self.handle = self.loop.call_later(max(time - now, 0), self.fire)
         self.time, self.callback = time, callback
+
+    def allow(self, seconds: float, callback: Callback) -> None:
+        """Count a member's time in ticks, which a busy or blocked loop stretches: that is not its fault."""
+        rest = seconds - TICK
+        self.set(monotonic() + min(seconds, TICK), (lambda: self.allow(rest, callback)) if rest > 0 else callback)
 
     def fire(self) -> None:
         callback, self.callback, self.handle = self.callback, None, None

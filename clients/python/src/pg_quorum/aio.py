@@ -308,5 +308,5 @@ class Quorum(_Closing):
         """End all background work.  A lock that is still held counts as lost, and is released when its block ends."""
         if engine := self._client.close():
             await _wait(engine, engine.is_quiet, FAREWELL + MOMENT)
-            while engine.is_removing() and not engine.is_quiet():
+            while engine.is_closed and engine.activities and not engine.is_gone():
                 await _wait(engine, engine.is_quiet, MOMENT)
