@@ -80,7 +80,7 @@ sub reserve
 {
 	my ($member, $option, $effect) = @_;
 	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" } PgQuorum::Member::names();
-	warning('this machine has the member "' . join('" and "', @others) . "\" already; \"$member->{name}\" will be $effect") if @others && !$member->stage;
+	warning('this machine has the member' . (@others > 1 ? 's "' : ' "') . join('" and "', @others) . "\" already; \"$member->{name}\" will be $effect") if @others && !$member->stage;
 	for my $address (grep { $_->[1] } PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
 	{
 		fail("the port $address->[1] of --client-url is in use", 'Choose another one, or stop the program that has it.')
