@@ -143,11 +143,18 @@ sub has_majority
 	return $machine->takes_part && 2 * @near > $machine->voters;
 }
 
+# Does it still count on a member that is down or cut off?  No command can know of that fault yet.
+sub is_unaware
+{
+	my ($self, $machine) = @_;
+	return any { !$_->runs || $_->{side} != $machine->{side} } map { $self->machine($_->{name}) // () } grep { $_->{reachable} } $machine->members;
+}
+
 # Let starts and elections end, so that a seed meets the same state each time.
 sub settle
 {
 	my ($self) = @_;
-	$self->eventually(sub { !any { $_->finds('starting') || $self->has_majority($_) && !$_->serves } $self->machines }, ELECTION);
+	$self->eventually(sub { !any { $_->finds('starting') || $self->is_unaware($_) || $self->has_majority($_) && !$_->serves } $self->machines }, ELECTION);
 	return $self->note('    [' . join('; ', map { $_->name . ' ' . $_->in_words } $self->machines) . ']');
 }
 
