@@ -218,6 +218,19 @@ put_modelled(void)
 	return true;
 }
 
+static bool
+put_and_end(void *arg)
+{
+	(void) put_modelled();
+	return false;
+}
+
+void
+commands_put_once(SimServer *server)
+{
+	client_spawn(server, "commands", put_and_end, NULL);
+}
+
 /* An alarm that lasted would leave the other commands little to do */
 static void
 disarm(void)

@@ -24,6 +24,7 @@
 #include "operator.h"
 #include "recovery.h"
 #include "server.h"
+#include "workload.h"
 
 #define NOTICE_WITHIN		(45 * SECOND)
 
@@ -109,6 +110,8 @@ leave_alone(SimServer *survivor)
 	ClockTime	duration = sim_between(4 * SECOND, 15 * SECOND);
 	bool		cut = sim_one_in(2);
 
+	/* the others may carry it out without its knowledge */
+	commands_put_once(survivor);
 	if (cut && sim_one_in(2))
 		network_deafen(survivor, duration);
 	else if (cut)

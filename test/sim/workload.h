@@ -51,6 +51,9 @@ extern const Workload watch_workload;
 extern const Workload command_workload;
 extern const Workload import_workload;
 
+/* One more write through this server, now (commands.c) */
+extern void commands_put_once(SimServer *server);
+
 /* The same for all workloads of the run (run.c) */
 extern void workloads_start(SimServer *server);
 extern void workloads_changed(const Change *change);
