@@ -85,6 +85,14 @@ BEGIN
 	PERFORM quorum.put('after', 'x');
 END $$;
 
+-- More deletions than a session applies to its copy of a queue
+SELECT count(quorum.txn('{}', array(SELECT quorum.op_put(format('long/gone/%s/%s', i, k), 'first')
+    FROM generate_series(1, 100) AS k))) FROM generate_series(1, 3) AS i;
+SELECT quorum.put('long/stays', 'last') > 0;
+SELECT ask('"leader": <long>') ~ '<first>';
+SELECT quorum.delete('long/gone/', prefix => true);
+SELECT ask('"leader": <long>') ~ '<last>';
+
 -- Sessions count with their permits, and lead with their value
 SELECT quorum.semaphore_acquire('s', 3, 2) > 0, quorum.campaign('e', 'there') > 0;
 SELECT regexp_replace(ask('"lock": <s>, "holder": <a>, "capacity": 3', '"lock": <s>, "holder": <b>, "capacity": 3',

@@ -27,6 +27,9 @@
 
 #define MIRRORS					32
 
+/* A change of a known key passes over all keys.  So many cost about a scan. */
+#define MAX_PASSES				256
+
 struct Mirror
 {
 	MemoryContext context;
@@ -36,6 +39,7 @@ struct Mirror
 	uint32		generation;		/* of that store */
 	int64		revision;		/* 0: the keys are not valid */
 	double		versions;		/* about so many would a scan visit */
+	int			passes;			/* while it catches up */
 	int			nkeys;
 	int			max_keys;
 	MirrorKey  *keys;
@@ -82,6 +86,8 @@ apply_event(const Mvccpb__Event *event, void *arg)
 	mirror->versions++;
 	if (event->kv->version == 1)
 		return append_key(event->kv, mirror);
+	if (++mirror->passes > MAX_PASSES)
+		return false;
 	while (key < end && !bytes_same(key->key, event->kv->key))
 		key++;
 	if (key == end)
@@ -111,6 +117,7 @@ catch_up(Mirror *mirror, const WatchSource *source, int64 after)
 	after = member_skip_unchanged(after, groups);
 	if (after >= source->revision)
 		return true;
+	mirror->passes = 0;
 	return (double) (source->revision - after) <= mirror->versions &&
 		store_events(source->tree, NULL, (char *) prefix.data, prefix.len,
 					 (char *) end.data, end.len, after, source->revision, false,
