@@ -1,7 +1,9 @@
 package pgquorum
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -37,6 +39,12 @@ func parseMembers(texts []string) (list []*member, err error) {
 		if err != nil {
 			return nil, err
 		}
+		// pgx would take these options of libpq for settings of the server.  The client has its own time limits.
+		settings := parsed.ConnConfig.RuntimeParams
+		maps.DeleteFunc(settings, func(name, _ string) bool {
+			return strings.HasPrefix(name, "keepalives") || name == "tcp_user_timeout"
+		})
+		settings["application_name"] = cmp.Or(settings["application_name"], "pg-quorum-go")
 		// A host has several ways if sslmode leaves a choice.
 		for all := ways(parsed.ConnConfig); len(all) > 0; {
 			n := 1

@@ -39,7 +39,7 @@ export class Config {
     private closed?: Promise<void>;
 
     private constructor(loop: Loop, private readonly prefix: string) {
-        const watch = { key: encode(prefix), prefix: true, latest: true };
+        const watch = { key: encode('prefix', prefix), prefix: true, latest: true };
         this.follower = new Follower(loop, 'state', { watch }, answer => this.apply(answer));
     }
 

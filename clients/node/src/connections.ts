@@ -79,7 +79,7 @@ export class OwnConnections implements Source {
         const member = this.members.next;
         let connection: Connection | undefined;
         try {
-            const client = new Client(member.config);
+            const client = new Client({ ...member.config, fallback_application_name: 'pg-quorum-node' });
             connection = { client, member, state: 'opening', learnedAt: -Infinity };
             this.adopt(connection);
             const login = client.connect();

@@ -9,6 +9,7 @@ import { LockLost } from './errors';
 import { Hold, type LeaderOptions, type LockOptions, type Work } from './lock';
 import { Loop } from './loop';
 import { Observer } from './observer';
+import { refuseUnknown, warnOfUnknown } from './options';
 import { SharedPool } from './pool';
 import { encode } from './protocol';
 import { register, type RegisterOptions, type Registration, servicePrefix } from './register';
@@ -60,6 +61,7 @@ export class Quorum {
 
     /** @param database a member, a list of members, or a Pool; by default, PGHOST and so on */
     constructor(database: string | readonly string[] | Pool = '', options: QuorumOptions = {}) {
+        warnOfUnknown('Quorum', options, 'name', 'timeoutMs', 'onError');
         const { name = `${hostname()}:${process.pid}`, timeoutMs = 30_000, onError = warn } = options;
         this.caller = new Caller(sourceOf(database), name, duration('timeoutMs', timeoutMs), onError);
         this.loop = new Loop(this.caller);
@@ -67,34 +69,41 @@ export class Quorum {
 
     /** A linearizable read */
     async get(key: string, options?: CallOptions): Promise<KeyValue | undefined> {
+        refuseUnknown('get', options, 'signal');
         return (await this.txn([], [opGet(key)], [], options)).responses[0].kvs[0];
     }
 
     /** Returns the revision. */
     async put(key: string, value: string, options?: CallOptions): Promise<bigint> {
+        refuseUnknown('put', options, 'signal');
         return (await this.txn([], [opPut(key, value)], [], options)).revision;
     }
 
     /** Returns the number of keys. */
-    async delete(key: string, options?: RangeOptions & CallOptions): Promise<number> {
-        return (await this.txn([], [opDelete(key, options)], [], options)).responses[0].deleted;
+    async delete(key: string, options: RangeOptions & CallOptions = {}): Promise<number> {
+        refuseUnknown('delete', options, 'prefix', 'signal');
+        const { prefix, signal } = options;
+        return (await this.txn([], [opDelete(key, { prefix })], [], { signal })).responses[0].deleted;
     }
 
     /** Write if the key was last changed at that revision, which is 0 for a missing key. */
     async cas(key: string, modRevision: bigint | number, value: string, options?: CallOptions): Promise<boolean> {
+        refuseUnknown('cas', options, 'signal');
         return (await this.txn([ifModRevision(key, '=', modRevision)], [opPut(key, value)], [], options)).succeeded;
     }
 
     /** Execute `success` if all conditions hold, and `failure` otherwise. Like every write, it runs at most once. */
-    txn(
-        compare: readonly Compare[], success: readonly Op[], failure: readonly Op[] = [], { signal }: CallOptions = {},
+    async txn(
+        compare: readonly Compare[], success: readonly Op[], failure: readonly Op[] = [], options: CallOptions = {},
     ): Promise<TxnResult> {
-        return txn(this.caller, compare, success, failure, signal);
+        refuseUnknown('txn', options, 'signal');
+        return await txn(this.caller, compare, success, failure, options.signal);
     }
 
     /** Yield each change that is committed after the call has returned, or after `since`, once and in order. */
-    watch(key: string, options: WatchOptions = {}): Promise<Watch> {
-        return Watch.start(this.loop, key, options);
+    async watch(key: string, options: WatchOptions = {}): Promise<Watch> {
+        refuseUnknown('watch', options, 'prefix', 'since', 'signal');
+        return await Watch.start(this.loop, key, options);
     }
 
     /** Wait for a lock, renew it while the work runs, and release it. Throws LockLost if it was lost. */
@@ -104,11 +113,14 @@ export class Quorum {
 
     /** A lock that up to `capacity` holders have at the same time */
     async semaphore<T>(name: string, capacity: number, work: Work<T>, options: LockOptions = {}): Promise<T> {
+        warnOfUnknown(capacity === 1 ? 'lock' : 'semaphore', options, 'ttlMs', 'timeoutMs', 'address', 'signal');
         return await new Hold(this.loop, name, capacity, options).run(work, options.signal);
     }
 
     /** Call `work` whenever this process is elected, until it ends without having lost the leadership. */
-    async leader<T>(name: string, work: Work<T>, { ttlMs, signal, address }: LeaderOptions = {}): Promise<T> {
+    async leader<T>(name: string, work: Work<T>, options: LeaderOptions = {}): Promise<T> {
+        warnOfUnknown('leader', options, 'ttlMs', 'address', 'signal');
+        const { ttlMs, signal, address } = options;
         for (;;) {
             try {
                 return await this.lock(name, work, { ttlMs, signal, address });
@@ -122,29 +134,36 @@ export class Quorum {
     }
 
     /** Follow who leads. */
-    observe(name: string, { signal }: CallOptions = {}): Promise<Observer> {
-        return Observer.start(this.loop, name, signal);
+    async observe(name: string, options: CallOptions = {}): Promise<Observer> {
+        refuseUnknown('observe', options, 'signal');
+        return await Observer.start(this.loop, name, options.signal);
     }
 
     /** Return true to one caller, and false to all others until `keepMs` (seven days) is over. */
-    async once(key: string, { keepMs = KEEP, signal }: { keepMs?: number } & CallOptions = {}): Promise<boolean> {
-        const once = { key: encode(key), holder: encode(this.caller.uniqueName()), ttl_ms: duration('keepMs', keepMs) };
+    async once(key: string, options: { keepMs?: number } & CallOptions = {}): Promise<boolean> {
+        warnOfUnknown('once', options, 'keepMs', 'signal');
+        const { keepMs = KEEP, signal } = options;
+        const holder = encode('name', this.caller.uniqueName());
+        const once = { key: encode('key', key), holder, ttl_ms: duration('keepMs', keepMs) };
         return (await this.caller.call({ once }, 'repeatable', signal)).first ?? false;
     }
 
     /** Read the keys below a prefix, and follow them. */
     config(prefix: string, options: ConfigOptions = {}): Promise<Config> {
+        warnOfUnknown('config', options, 'confirm', 'signal');
         return Config.start(this.loop, prefix, options);
     }
 
     /** List an instance whenever it is healthy, until the registration is closed. */
     register(service: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
+        warnOfUnknown('register', options, 'healthy', 'ttlMs', 'signal');
         return register(this.loop, service, address, options);
     }
 
     /** Follow the instances of a service. The values are their addresses. */
-    async discover(service: string, { signal }: CallOptions = {}): Promise<Config> {
-        return await this.config(servicePrefix(service), { signal });
+    async discover(service: string, options: CallOptions = {}): Promise<Config> {
+        warnOfUnknown('discover', options, 'signal');
+        return await this.config(servicePrefix(service), { signal: options.signal });
     }
 
     /**

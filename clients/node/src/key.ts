@@ -22,7 +22,7 @@ export class LeasedKey extends Item {
 
     /** Write the key, or renew it if it has that value. */
     put(value: string): void {
-        this.value = encode(value);
+        this.value = encode('value', value);
         this.due = Math.min(this.due, performance.now());
         this.loop.wake();
     }
@@ -41,7 +41,7 @@ export class LeasedKey extends Item {
 
     request(): object {
         this.sentValue = this.value;
-        return { key: encode(this.key), value: this.value, ttl_ms: this.ttl };
+        return { key: encode('key', this.key), value: this.value, ttl_ms: this.ttl };
     }
 
     receive(_: Answer, sent = 0): void {

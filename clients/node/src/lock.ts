@@ -66,8 +66,8 @@ export class Hold extends Item {
         if (!/^[1-9]\d{0,8}$/.test(String(capacity)))
             throw Object.assign(new QuorumError('capacity must be a small positive integer'), { sqlstate: '22023' });
         this.fields = {
-            lock: encode(name), holder: encode(loop.caller.uniqueName()), ttl_ms: ttl, capacity: Number(capacity),
-            address: options.address ? encode(options.address) : undefined,
+            lock: encode('name', name), holder: encode('name', loop.caller.uniqueName()), ttl_ms: ttl,
+            capacity: Number(capacity), address: options.address ? encode('address', options.address) : undefined,
         };
         this.step = stepOf(ttl);
         this.queue = `${capacity} ${name}`;
@@ -76,6 +76,8 @@ export class Hold extends Item {
     }
 
     async run<T>(work: Work<T>, signal?: AbortSignal): Promise<T> {
+        if (typeof work !== 'function')
+            throw new TypeError('work must be a function');
         await this.acquire(signal);
         onAbort(this.lost.signal, onAbort(this.loop.caller.closing.signal, () => this.end('the client is closed')));
         this.checkDeadline();

@@ -2,6 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { Client, type ClientConfig } from 'pg';
+import { urlsOf } from './conninfo';
 import { decode, type WireMember } from './protocol';
 
 /** For so many milliseconds after a failure, other members come first. */
@@ -36,10 +37,8 @@ export class Members {
     private order: Member[] = [];
 
     constructor(given: readonly string[]) {
-        for (const member of given) {
-            const url = member.includes('://') ? member : `postgresql://${member}`;
-            this.insert(new Member({ connectionString: member ? url : undefined }), 0);
-        }
+        for (const connectionString of given.flatMap(text => text ? urlsOf(text) : undefined))
+            this.insert(new Member({ connectionString }), 0);
     }
 
     get count(): number {

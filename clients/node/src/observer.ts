@@ -19,7 +19,7 @@ export class Observer {
     private readonly follower: Follower;
 
     private constructor(loop: Loop, name: string) {
-        this.follower = new Follower(loop, 'state', { leader: encode(name) }, ({ token, holder, address }) => {
+        this.follower = new Follower(loop, 'state', { leader: encode('name', name) }, ({ token, holder, address }) => {
             const leader = token === undefined ? undefined :
                 { name: decode(holder).toString(), address: decode(address).toString(), token: BigInt(token) };
             if (!isDeepStrictEqual(leader, this.leader))

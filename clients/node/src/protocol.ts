@@ -1,5 +1,7 @@
 // The answers of quorum.poll. Bytes are in base64, 64-bit numbers are strings, and what is zero or empty is absent.
 
+import { isUint8Array } from 'node:util/types';
+
 export interface WireKeyValue {
     key: string;
     value?: string;
@@ -53,7 +55,14 @@ export interface Reply {
     };
 }
 
-export function encode(text: string): string {
+/** Buffer.from() would also take an array of anything, and make zeros of it. */
+export function requireText(name: string, text: unknown): void {
+    if (typeof text !== 'string' && !isUint8Array(text))
+        throw new TypeError(`${name} must be a string, not ${Array.isArray(text) ? 'an array' : typeof text}`);
+}
+
+export function encode(name: string, text: string): string {
+    requireText(name, text);
     return Buffer.from(text).toString('base64');
 }
 

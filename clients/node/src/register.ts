@@ -3,6 +3,7 @@
 import { stepOf, TTL } from './item';
 import { LeasedKey } from './key';
 import type { Loop } from './loop';
+import { requireText } from './protocol';
 import { type CallOptions, duration, follow, onAbort, sleep, unless } from './waiting';
 
 export interface RegisterOptions extends CallOptions {
@@ -18,6 +19,7 @@ export interface Registration {
 }
 
 export function servicePrefix(service: string): string {
+    requireText('service', service);
     if (!service || service.includes('/'))
         throw new RangeError('the name of a service must not be empty or contain a slash');
     return `services/${service}/`;
@@ -28,6 +30,7 @@ export async function register(
 ): Promise<Registration> {
     const { caller } = loop;
     const name = servicePrefix(service) + caller.uniqueName();
+    requireText('address', address);
     const ttl = duration('ttlMs', ttlMs);
     const closing = follow(caller.closing.signal);
     const { signal } = closing;

@@ -1,6 +1,7 @@
 // Transactions, with builders that are named as in SQL.
 
 import type { Caller } from './calls';
+import { refuseUnknown } from './options';
 import { decode, encode, int64, type WireKeyValue } from './protocol';
 
 const RESULTS = { '=': 'EQUAL', '!=': 'NOT_EQUAL', '<': 'LESS', '>': 'GREATER' };
@@ -42,12 +43,12 @@ export interface TxnResult {
 function condition(key: string, target: string, operator: Operator, operand: object): Compare {
     if (!Object.hasOwn(RESULTS, operator))
         throw new RangeError('the operator must be =, !=, < or >');
-    return { key: encode(key), target, result: RESULTS[operator], ...operand };
+    return { key: encode('key', key), target, result: RESULTS[operator], ...operand };
 }
 
 /** Is false for a missing key */
 export function ifValue(key: string, operator: Operator, value: string): Compare {
-    return condition(key, 'VALUE', operator, { value: encode(value) });
+    return condition(key, 'VALUE', operator, { value: encode('value', value) });
 }
 
 export function ifVersion(key: string, operator: Operator, version: bigint | number): Compare {
@@ -72,26 +73,28 @@ export function ifAbsent(key: string): Compare {
 
 function range(key: string, { prefix }: RangeOptions = {}): object {
     if (!prefix)
-        return { key: encode(key) };
+        return { key: encode('key', key) };
     if (key === '')
-        return { key: encode('\0'), range_end: encode('\0') };
+        return { key: encode('key', '\0'), range_end: encode('key', '\0') };
     // UTF-8 has no byte 255. Other bytes could wrap around to the end that means all later keys.
     if (typeof key !== 'string')
         throw new TypeError('a prefix must be a string');
     const end = Buffer.from(key);
     end[end.length - 1]++;
-    return { key: encode(key), range_end: end.toString('base64') };
+    return { key: encode('key', key), range_end: end.toString('base64') };
 }
 
 export function opGet(key: string, options?: RangeOptions): Op {
+    refuseUnknown('opGet', options, 'prefix');
     return { request_range: range(key, options) };
 }
 
 export function opPut(key: string, value: string): Op {
-    return { request_put: { key: encode(key), value: encode(value) } };
+    return { request_put: { key: encode('key', key), value: encode('value', value) } };
 }
 
 export function opDelete(key: string, options?: RangeOptions): Op {
+    refuseUnknown('opDelete', options, 'prefix');
     return { request_delete_range: range(key, options) };
 }
 
@@ -104,11 +107,21 @@ function keyValueOf(kv: WireKeyValue): KeyValue {
     };
 }
 
+/** A copy, since the caller may reuse its arrays before the request leaves */
+function listOf<T extends object>(name: string, parts: readonly T[], field: RegExp, maker: string): T[] {
+    if (!Array.isArray(parts) || !parts.every((part?: T) => Object.keys(part ?? {}).some(key => field.test(key))))
+        throw new TypeError(`${name} must be an array of results of ${maker} and the like`);
+    return Array.from<T>(parts);
+}
+
 export async function txn(
     caller: Caller, compare: readonly Compare[], success: readonly Op[], failure: readonly Op[], signal?: AbortSignal,
 ): Promise<TxnResult> {
-    // The caller may reuse its arrays before the request leaves.
-    const request = { compare: [...compare], success: [...success], failure: [...failure] };
+    const request = {
+        compare: listOf('compare', compare, /^target$/, 'ifValue'),
+        success: listOf('success', success, /^request_/, 'opPut'),
+        failure: listOf('failure', failure, /^request_/, 'opPut'),
+    };
     const reads = [...success, ...failure].every(op => 'request_range' in op);
     const reply = await caller.call({ txn: request }, reads ? 'none' : 'write', signal);
     return {

@@ -48,7 +48,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
 
     private constructor(loop: Loop, key: string, private readonly options: WatchOptions) {
         const since = options.since === undefined ? undefined : int64('since', options.since);
-        const watch = { key: encode(key), prefix: !!options.prefix, since };
+        const watch = { key: encode('key', key), prefix: !!options.prefix, since };
         this.follower = new Follower(loop, 'events', { watch }, answer => this.append(answer));
     }
 

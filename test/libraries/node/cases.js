@@ -7,8 +7,9 @@ const { getEventListeners, once } = require('node:events');
 const { connect, createServer } = require('node:net');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
-const { Pool } = require('pg');
+const { Client, Pool } = require('pg');
 const { ifAbsent, ifExists, LockLost, LockTimeout, opDelete, opGet, opPut, Quorum } = require('pg-quorum');
+const { urlsOf } = require('pg-quorum/dist/conninfo');
 const { Members } = require('pg-quorum/dist/members');
 
 const HOUR = 3_600_000;
@@ -80,6 +81,40 @@ const cases = {
         members.failed(first, false);
         assert.deepEqual([members.count, members.next.address], [2, '127.0.0.1 3']);
         assert.match(members.next.config.connectionString, /app:secret.*verify-full/);
+    },
+
+    async 'connection strings and URLs can have several hosts'() {
+        const read = text => urlsOf(text).map(url => new Client(url)).map(c => [c.host, c.port, c.database, c.password]);
+        assert.deepEqual(read(String.raw`host=a,::1 port = 7 dbname='d b' password='x\' &%://'`),
+            [['a', 7, 'd b', "x' &%://"], ['::1', 7, 'd b', "x' &%://"]]);
+        assert.deepEqual(read('u:p,q@a:1,b:2/d?x=y'), [['a', 1, 'd', 'p,q'], ['b', 2, 'd', 'p,q']]);
+        for (const text of ["password='secret", 'password=a secret', 'host=a port=1,2', 'service=a'])
+            assert.throws(() => client(text), error => !error.message.includes('secret'));
+
+        const { PGHOST, PGPORT } = process.env;
+        delete process.env.PGAPPNAME;
+        const quorum = client(`host=${PGHOST},${PGHOST} port=${PGPORT} connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2`);
+        await quorum.observe('named');
+        await until(() => sql("SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'pg-quorum-node'"));
+        await quorum.close();
+    },
+
+    async 'a wrong type or option is named'(quorum) {
+        await Promise.all([
+            [quorum.put('typed', ['a']), /^value /], [quorum.put('typed', 5), /^value /], [quorum.get(5), /^key /],
+            [quorum.cas('typed', 'old', 'new'), /^revision /], [quorum.config(['a']), /^prefix /],
+            [quorum.lock(['a'], assert.fail), /^name /], [quorum.lock('typed'), /^work /],
+            [quorum.register('typed', 80), /^address /], [quorum.discover(['a']), /^service /],
+            [quorum.txn([opPut('typed', '')], []), /^compare /], [quorum.txn([], opPut('typed', '')), /^success /],
+            [quorum.put('typed', '', { ttl: 5 }), /"ttl"/], [quorum.watch('typed', { from: 1 }), /"from"/],
+            [quorum.delete('typed', true), /options of delete/],
+        ].map(([call, message]) => assert.rejects(call, { message })));
+        assert.equal(await count('typed'), 0);
+        const warnings = [];
+        process.removeAllListeners('warning').on('warning', ({ message }) => warnings.push(message));
+        for (const i of [1, 2])
+            assert.equal(await quorum.lock('typed', () => i, { ...LONG, ttl: 5 }), i);
+        assert.deepEqual(warnings, ['pg-quorum: lock() has no option "ttl", only ttlMs, timeoutMs, address, signal']);
     },
 
     async 'the options of a pool change no result'() {
@@ -170,11 +205,11 @@ const cases = {
             const quorum = client();
             await quorum.get('connect');
             const cancel = new AbortController();
-            const options = { ttlMs: 2 * HOUR, signal: cancel.signal, confirm: 'services/gone/seen' };
+            const options = { ttlMs: 2 * HOUR, signal: cancel.signal };
             const calls = Promise.allSettled([
                 ...[1, 2].map(() => quorum.lock('services/gone/lock', ({ signal }) => once(signal, 'abort'), options)),
                 quorum.register('gone', 'here', options),
-                quorum.config('none/', options),
+                quorum.config('none/', { signal: cancel.signal, confirm: 'services/gone/seen' }),
             ]);
             for (let i = random(8); i > 0; i--)
                 await [() => {}, turn, () => sleep(random(20))][random(3)]();

@@ -1,5 +1,7 @@
 """What only the Python library has, for t/clients/library_examples.pl.  Prints TAP."""
 
+import asyncio
+import os
 import threading
 from contextlib import contextmanager
 from datetime import timedelta
@@ -8,7 +10,7 @@ import psycopg
 import sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
-from pg_quorum import LockLost, Quorum, QuorumError
+from pg_quorum import LockLost, Quorum, QuorumError, aio, op_put
 from sqlalchemy.orm import Session
 from tap import raises, run_tests
 
@@ -93,6 +95,33 @@ def test_wrong_arguments():
         Quorum([])
     with raises(TypeError, "not int"):
         Quorum(5432)
+    for name, call, *arguments in (
+        ("mod_revision", quorum.cas, "p", "old", "new"), ("value", quorum.put, "p", 5), ("key", quorum.get, 5),
+        ("service", quorum.discover, ["a"]), ("success", quorum.txn, [], op_put("p", "")),
+    ):
+        with raises(TypeError, f"{name} must be"):
+            call(*arguments)
+
+
+def test_connection_strings_of_libpq():
+    os.environ.pop("PGAPPNAME", None)
+    text = os.path.expandvars("host=$PGHOST,$PGHOST port=$PGPORT dbname = 'postgres' password='a \\'b' ")
+    text += "connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
+
+    def named():
+        with psycopg.connect() as plain:
+            return set(plain.execute("SELECT pid FROM pg_stat_activity WHERE application_name = 'pg-quorum-python'"))
+
+    async def with_asyncpg():
+        async with aio.Quorum(text, timeout=HOUR) as client, await client.observe("p"):
+            return named()
+
+    with Quorum(text, timeout=HOUR) as client, client.observe("p"):
+        first = named()
+    assert first and asyncio.run(with_asyncpg()) - first
+    for kind in Quorum, aio.Quorum:
+        with raises(ValueError, "connection string"):
+            kind("password='open")
 
 
 def test_close_ends_waits_and_holds():

@@ -10,7 +10,8 @@ from urllib.parse import unquote, urlsplit
 
 import asyncpg
 
-from ._driver import POOL_WAIT, Address, Receiver, Source, addresses, conninfo
+from ._conninfo import url_of
+from ._driver import POOL_WAIT, Address, Receiver, Source, addresses
 from ._errors import QuorumError
 from ._loop import Loop
 from ._wire import CHANNEL, POLL_NOW, STATEMENT
@@ -172,10 +173,10 @@ class Pool:
 
 def members(text: str) -> list[Source]:
     """Each host of a URL is a member of its own: asyncpg would always begin with the first."""
-    url, found = conninfo(text), []
+    url, found = url_of(text), []
     with suppress(ValueError):
         parts = urlsplit(url)
-        names = parts.netloc.rpartition("@")[2] or ("" if parts.query else os.environ.get("PGHOST", ""))
+        names = parts.netloc.rpartition("@")[2] or ("" if "?" in text else os.environ.get("PGHOST", ""))
         hosts = [urlsplit(f"//{name}") for name in names.split(",")]
         defaults = addresses([unquote(host.hostname or "") for host in hosts], os.environ.get("PGPORT", "").split(","))
         found = [(name, host.port or port) for host, (name, port) in zip(hosts, defaults, strict=True) if name]

@@ -6,6 +6,8 @@ from ._loop import Loop
 
 Address = tuple[str, int]
 
+APPLICATION_NAME = "pg-quorum-python"
+BAD_MEMBER = "a member must be a host, host:port, a URL or a connection string"
 LONGEST_LOGIN = 15  # seconds
 # Those who have all connections of a pool may be waiting for the client.  After this time it opens a spare one.
 POOL_WAIT = 0.5

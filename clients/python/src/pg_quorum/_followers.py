@@ -71,7 +71,7 @@ class Follower(Polled):
 
 class LeaderFollower(Follower):
     def __init__(self, engine: Engine, name: str) -> None:
-        super().__init__(engine, name, {"leader": encode(name)})
+        super().__init__(engine, name, {"leader": encode("name", name)})
         self.leader: Leader | None = None
 
     def heir(self, engine: Engine) -> Self:
@@ -91,7 +91,7 @@ class KeyFollower(Follower):
     """It is with the loader while it is behind, and otherwise in the front of the poll."""
 
     def __init__(self, engine: Engine, key: str, options: Json) -> None:
-        super().__init__(engine, key, {"watch": {"key": encode(key), **options}})
+        super().__init__(engine, key, {"watch": {"key": encode("key", key), **options}})
         self.position: str | None = None
 
     def question(self, is_due: bool) -> Json:

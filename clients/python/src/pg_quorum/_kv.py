@@ -61,7 +61,7 @@ class Op:
 def _compare(key: str, operator: Operator, target: str, **operand: object) -> Compare:
     if operator not in OPERATORS:
         raise ValueError(f"the operator must be =, !=, < or >, not {operator!r}")
-    return Compare({"key": encode(key), "result": OPERATORS[operator], "target": target, **operand})
+    return Compare({"key": encode("key", key), "result": OPERATORS[operator], "target": target, **operand})
 
 
 def if_value(key: str, operator: Operator, value: str) -> Compare:
@@ -94,7 +94,7 @@ def op_get(key: str, *, prefix: bool = False) -> Op:
 
 
 def op_put(key: str, value: str) -> Op:
-    return Op({"request_put": {"key": encode(key), "value": encode_value(value)}})
+    return Op({"request_put": {"key": encode("key", key), "value": encode_value(value)}})
 
 
 def op_delete(key: str, *, prefix: bool = False) -> Op:
@@ -144,10 +144,11 @@ class Call(Activity, Request, Generic[T]):
         return self.parse(self.answer)
 
 
-def _fields(parts: Iterable[Compare | Op], kind: type[Compare | Op], makers: str) -> list[Json]:
-    parts = list(parts)
-    if not all(isinstance(part, kind) for part in parts):
-        raise TypeError(f"expected a list of results of the functions {makers}")
+def _fields(name: str, parts: Iterable[Compare | Op], kind: type[Compare | Op], makers: str) -> list[Json]:
+    if isinstance(parts, Iterable):
+        parts = list(parts)
+    if not isinstance(parts, list) or not all(isinstance(part, kind) for part in parts):
+        raise TypeError(f"{name} must be a list of results of the functions {makers}")
     return [part._fields for part in parts]
 
 
@@ -170,9 +171,9 @@ def _txn_result(answer: Json) -> TxnResult:
 
 def txn(engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]) -> Call[TxnResult]:
     request = {
-        "compare": _fields(compare, Compare, "if_*"),
-        "success": _fields(success, Op, "op_*"),
-        "failure": _fields(failure, Op, "op_*"),
+        "compare": _fields("compare", compare, Compare, "if_*"),
+        "success": _fields("success", success, Op, "op_*"),
+        "failure": _fields("failure", failure, Op, "op_*"),
     }
     writes = any("request_range" not in op for op in request["success"] + request["failure"])
     # A repeated write could undo a later one of somebody else.
@@ -180,5 +181,6 @@ def txn(engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failu
 
 
 def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:
-    request = {"key": encode(key), "holder": encode(engine.unique_name()), "ttl_ms": milliseconds("keep", keep)}
+    holder = encode("name", engine.unique_name())
+    request = {"key": encode("key", key), "holder": holder, "ttl_ms": milliseconds("keep", keep)}
     return Call(engine, {"once": request}, lambda answer: "first" in answer, writes=True, repeats=True)

@@ -8,14 +8,14 @@ from ._engine import FAREWELL, Engine, Polled
 from ._errors import QuorumError, log
 from ._loop import Handle
 from ._poller import Rank
-from ._wire import Json, encode, item_error, milliseconds, number
+from ._wire import Json, encode, item_error, milliseconds, number, utf8
 
 # Runs a health check beside the loop, and passes its result or its error to the argument
 Check = Callable[[Callable[[object], None]], Handle | None]
 
 
 def service_prefix(service: str) -> str:
-    if not service or "/" in service:
+    if not utf8("service", service) or "/" in service:
         raise ValueError("the name of a service must not be empty or contain a slash")
     return f"services/{service}/"
 
@@ -76,7 +76,7 @@ class Key(Leased):
     """It is in the store while it has a value."""
 
     def __init__(self, engine: Engine, key: str, ttl: timedelta) -> None:
-        super().__init__(engine, key, ttl, {"key": encode(key)})
+        super().__init__(engine, key, ttl, {"key": encode("key", key)})
         self.value: str | None = None
 
     def write(self, value: str | None) -> None:
@@ -119,7 +119,7 @@ class Confirmation(Key):
         """There is nothing to confirm yet."""
 
     def confirm(self, revision: int) -> None:
-        self.write(encode(str(revision)))
+        self.write(encode("revision", str(revision)))
 
 
 class Registration(Key):
@@ -127,7 +127,7 @@ class Registration(Key):
 
     def __init__(self, engine: Engine, service: str, address: str, check: Check | None, ttl: timedelta) -> None:
         super().__init__(engine, service_prefix(service) + engine.unique_name(), ttl)
-        self.address, self.check = encode(address), check
+        self.address, self.check = encode("address", address), check
         self.checking: Handle | None = None
 
     def start(self) -> None:

@@ -41,8 +41,9 @@ class Place(Leased):
         address: str | None,
     ) -> None:
         self.capacity = integer("capacity", capacity, least=1, bits=31)
-        fields = {"lock": encode(name), "holder": encode(engine.unique_name()), "capacity": self.capacity}
-        super().__init__(engine, name, ttl, fields | ({"address": encode(address)} if address else {}))
+        holder = encode("name", engine.unique_name())
+        fields = {"lock": encode("name", name), "holder": holder, "capacity": self.capacity}
+        super().__init__(engine, name, ttl, fields | ({"address": encode("address", address)} if address else {}))
         self.signal = signal
         self.until = inf if timeout is None else monotonic() + seconds("timeout", timeout)
         self.deadline = -inf

@@ -18,7 +18,17 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.pq import ExecStatus
 from psycopg.pq.abc import PGconn
 
-from ._driver import LONGEST_LOGIN, POOL_WAIT, Address, Receiver, Source, addresses, conninfo
+from ._driver import (
+    APPLICATION_NAME,
+    BAD_MEMBER,
+    LONGEST_LOGIN,
+    POOL_WAIT,
+    Address,
+    Receiver,
+    Source,
+    addresses,
+    conninfo,
+)
 from ._loop import Loop, start_thread, stay_in
 from ._wire import CHANNEL, STATEMENT
 
@@ -171,8 +181,9 @@ def members(text: str) -> list[Source]:
         options = conninfo_to_dict(text)
     except psycopg.ProgrammingError:
         # The message of libpq can quote the password.
-        raise ValueError("a member must be a host, host:port, a URL or a connection string") from None
-    connect = partial(psycopg.connect, text, connect_timeout=LONGEST_LOGIN)
+        raise ValueError(BAD_MEMBER) from None
+    fallback = options.get("fallback_application_name", APPLICATION_NAME)
+    connect = partial(psycopg.connect, text, connect_timeout=LONGEST_LOGIN, fallback_application_name=fallback)
     hosts, ports, hostaddr, service = (
         str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
         for name in ("host", "port", "hostaddr", "service")

@@ -24,19 +24,19 @@ def refusal(message: str, sqlstate: str, reason: str | None) -> QuorumError:
     return error
 
 
-def utf8(text: str) -> bytes:
+def utf8(name: str, text: str) -> bytes:
     if not isinstance(text, str):
-        raise TypeError(f"names, keys and values must be str, not {type(text).__name__}")
+        raise TypeError(f"{name} must be str, not {type(text).__name__}")
     return text.encode(errors="surrogateescape")
 
 
 def encode_value(text: str) -> str:
-    return b64encode(utf8(text)).decode()
+    return b64encode(utf8("value", text)).decode()
 
 
-def encode(text: str) -> str:
-    if len(data := utf8(text)) > LONGEST:
-        raise refusal(f"a name, key or address of {len(data)} bytes is too long", "54000", "request_too_large")
+def encode(name: str, text: str) -> str:
+    if len(data := utf8(name, text)) > LONGEST:
+        raise refusal(f"{name} of {len(data)} bytes is too long", "54000", "request_too_large")
     return b64encode(data).decode()
 
 
@@ -50,13 +50,15 @@ def number(message: Json, field: str) -> int:
 
 def key_range(key: str, prefix: bool) -> Json:
     if not prefix:
-        return {"key": encode(key)}
-    stem = utf8(key).rstrip(b"\xff")
+        return {"key": encode("key", key)}
+    stem = utf8("key", key).rstrip(b"\xff")
     end = stem[:-1] + bytes([stem[-1] + 1]) if stem else b"\0"
-    return {"key": encode(key or "\0"), "range_end": b64encode(end).decode()}
+    return {"key": encode("key", key or "\0"), "range_end": b64encode(end).decode()}
 
 
 def integer(name: str, value: int, least: int = 0, bits: int = 63) -> int:
+    if not hasattr(value, "__index__"):
+        raise TypeError(f"{name} must be int, not {type(value).__name__}")
     if least <= (value := int(operator.index(value))) < 1 << bits:
         return value
     flaw = "is too large" if value > least else "must be positive" if least else "must not be negative"

@@ -183,10 +183,20 @@ func spreading(*Client) {
 	}, true, "clients that know one member spread over both, with one connection each")
 }
 
+func connectionString(*Client) {
+	must(0, os.Unsetenv("PGAPPNAME"))
+	q := must(Open(os.ExpandEnv("host=$PGHOST,$PGHOST port=$PGPORT,") + os.Args[1] +
+		" connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"))
+	defer q.Close()
+	must(q.Observe(ctx, "go/none"))
+	becomes(func() any { return sessions(db, "pg-quorum-go") + sessions(other, "pg-quorum-go") }, 1,
+		"a connection string can have the options of libpq, and needs no name")
+}
+
 func main() {
 	unused := must(Open("application_name=unused"))
 	must(unused.Config(ctx, "go/none/")).Close()
-	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading} {
+	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading, connectionString} {
 		q := must(Open("application_name=cases"))
 		test(q)
 		q.Close()
