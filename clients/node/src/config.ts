@@ -5,7 +5,7 @@ import { Follower } from './follower';
 import { LeasedKey } from './key';
 import type { Loop } from './loop';
 import { type Answer, decode, encode } from './protocol';
-import { type CallOptions, ignore, onAbort } from './waiting';
+import { type CallOptions, type Closing, ignore, onAbort } from './waiting';
 
 const CONFIRMATION_TTL = 30_000;
 
@@ -100,10 +100,10 @@ export class Config {
     }
 
     /** Stop following, and remove the confirmation. The keys stay, and their age grows. */
-    async close(): Promise<void> {
+    close(): Closing {
         this.detach();
         this.follower.close('configuration');
-        await (this.closed ??= this.confirmation?.close());
+        return Promise.resolve(this.closed ??= this.confirmation?.close()) as Closing;
     }
 
     private apply({ reset, more, revision, events = [] }: Answer): void {

@@ -17,7 +17,7 @@ import type { Source } from './source';
 import {
     type Compare, ifModRevision, type KeyValue, type Op, opDelete, opGet, opPut, type RangeOptions, txn, type TxnResult,
 } from './txn';
-import { type CallOptions, duration } from './waiting';
+import { type CallOptions, duration, type Closing } from './waiting';
 import { Watch, type WatchOptions } from './watch';
 
 export { HistoryLost, LockLost, LockTimeout, QuorumError, reasonOf } from './errors';
@@ -170,7 +170,7 @@ export class Quorum {
      * End all background work, and remove the client's keys. A lock that is held counts as lost, and is released when
      * its work ends. The promise is never rejected.
      */
-    close(): Promise<void> {
-        return this.loop.close();
+    close(): Closing {
+        return this.loop.close() as Closing;
     }
 }

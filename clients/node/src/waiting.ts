@@ -100,3 +100,6 @@ export class Condition {
         this.waiters.forEach(wake => wake());
     }
 }
+
+/** A promise that programs may also take for no result, as release 1.1 has declared it */
+export type Closing = Promise<void> & void;
