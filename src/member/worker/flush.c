@@ -204,6 +204,14 @@ flush_write_back(void)
 	wake_procno(member_shared->flusher_procno);
 }
 
+/* Is something written that nobody has begun to flush? */
+bool
+flush_is_due(void)
+{
+	return worker->flush->since == 0 &&
+		worker->seq_written != worker->seq_durable;
+}
+
 void
 flush_run(void)
 {

@@ -218,6 +218,6 @@ turn_take_part(ClockTime began)
 	if (!phase_takes_part())
 		return;
 	(void) hand_over(why_unfit());
-	if (raft_has_ready(worker->raft))
+	if (raft_has_ready(worker->raft) || flush_is_due())
 		worker_again();
 }
