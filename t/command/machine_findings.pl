@@ -70,4 +70,9 @@ my $address = $host->new_address;
 is(causes('address', \&doctor)->{command}, "pg_quorum move --address $address", 'the member is to follow its machine');
 causes('client-url', \&doctor);
 
+# The state after a power cut between the first start and CREATE EXTENSION
+$host->sql('DROP EXTENSION pg_quorum CASCADE');
+$host->write_file('/etc/pg_quorum/n1/unfinished', "start\n");
+causes('interrupted', doctor());
+
 done_testing();
