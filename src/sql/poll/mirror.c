@@ -37,9 +37,9 @@ struct Mirror
 	uint64		used;			/* number of the call that last wanted it */
 	uint64		store;			/* WatchHistory.id */
 	uint32		generation;		/* of that store */
+	int			passes;			/* while it catches up */
 	int64		revision;		/* 0: the keys are not valid */
 	double		versions;		/* about so many would a scan visit */
-	int			passes;			/* while it catches up */
 	int			nkeys;
 	int			max_keys;
 	MirrorKey  *keys;

@@ -23,12 +23,12 @@
 #include "sql/notify/wake/subscriber.h"
 #include "transaction/local_commit.h"
 
-typedef struct Item
+typedef struct WakeItem
 {
 	Subscriber *subscriber;
 	HubWatch   *watch;			/* NULL if it has ended */
 	Interest	interest;
-} Item;
+} WakeItem;
 
 struct Subscriber
 {
@@ -37,11 +37,11 @@ struct Subscriber
 	Oid			role;
 	int			prefix_len;
 	int			n;
-	Item		items[FLEXIBLE_ARRAY_MEMBER];
+	WakeItem	items[FLEXIBLE_ARRAY_MEMBER];
 };
 
 static void
-end_item(Item *item)
+end_item(WakeItem *item)
 {
 	if (item->watch != NULL)
 		hub_unwatch(item->watch);
@@ -57,7 +57,7 @@ give_up(Subscriber *subscriber)
 }
 
 static Letter
-letter_for(const Item *item, int64 revision)
+letter_for(const WakeItem *item, int64 revision)
 {
 	return (Letter) {
 		.revision = revision,
@@ -80,7 +80,7 @@ is_early(uint64 batch)
 
 /* Returns false unless all events are in the mailbox. */
 static bool
-mail_events(const Item *item, const HubEvents *events)
+mail_events(const WakeItem *item, const HubEvents *events)
 {
 	char		mail[MAILBOX_BYTES];
 	Size		len = 0;
@@ -140,7 +140,7 @@ follow_queue(Interest *interest, const Mvccpb__Event *event)
 
 /* Returns false if the client must look at the queue. */
 static bool
-mail_admission(Item *item, const HubEvents *events)
+mail_admission(WakeItem *item, const HubEvents *events)
 {
 	Letter		letter = letter_for(item, events->revision);
 
@@ -163,7 +163,7 @@ mail_admission(Item *item, const HubEvents *events)
 static void
 tell_events(HubWatch *watch, const HubEvents *events, void *arg)
 {
-	Item	   *item = arg;
+	WakeItem   *item = arg;
 
 	if (events->open ||
 		!(item->interest.kind == INTEREST_WATCH ? mail_events(item, events) :
@@ -175,7 +175,7 @@ tell_events(HubWatch *watch, const HubEvents *events, void *arg)
 static void
 tell_end(HubWatch *watch, CursorStatus why, void *arg)
 {
-	Item	   *item = arg;
+	WakeItem   *item = arg;
 
 	item->watch = NULL;
 	give_up(item->subscriber);
@@ -185,7 +185,7 @@ tell_end(HubWatch *watch, CursorStatus why, void *arg)
 static bool
 is_permitted(HubWatch *watch, const WatchRange *range, void *arg)
 {
-	const Subscriber *subscriber = ((Item *) arg)->subscriber;
+	const Subscriber *subscriber = ((WakeItem *) arg)->subscriber;
 
 	return permit_role(subscriber->source->tree, subscriber->role, range);
 }
@@ -199,7 +199,7 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 	};
 	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext,
 												offsetof(Subscriber, items) +
-												subscription->n * sizeof(Item));
+												subscription->n * sizeof(WakeItem));
 
 	subscriber->source = source;
 	subscriber->mailbox = mailbox;
@@ -209,7 +209,7 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 	for (int i = 0; i < subscription->n; i++)
 	{
 		const Interest *interest = &subscription->interests[i];
-		Item	   *item = &subscriber->items[i];
+		WakeItem   *item = &subscriber->items[i];
 		WatchCursor cursor = {
 			.range = subscription_range(subscription, interest),
 			.kinds = interest->events,
