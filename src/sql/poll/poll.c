@@ -180,7 +180,7 @@ pass_on(FunctionCallInfo fcinfo, Poll *poll)
 {
 	Datum		argument = PG_GETARG_DATUM(0);
 	volatile bool watches = false;
-	Datum		result;
+	volatile Datum result;
 
 	for (int i = 0; i < poll->nitems; i++)
 	{
