@@ -141,11 +141,13 @@ ask(void *arg)
 		setting_request_timeout = Min(timeout, question->patience_ms);
 		question->step(question->poll);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		setting_request_timeout = timeout;
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	setting_request_timeout = timeout;
 }
 
 static bool
