@@ -3,7 +3,7 @@
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, _GeneratorContextManager, contextmanager, suppress
 from datetime import timedelta
 from functools import partial
 from math import inf
@@ -214,7 +214,7 @@ class Quorum(_Closing):
 
     def semaphore(
         self, name: str, capacity: int, *, ttl: timedelta = TTL, timeout: timedelta | None = None
-    ) -> AbstractContextManager[Held]:
+    ) -> "_GeneratorContextManager[Held]":
         """A lock that up to `capacity` holders have at the same time."""
         return self._hold(name, capacity, ttl, timeout, None)
 

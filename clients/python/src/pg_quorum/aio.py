@@ -3,7 +3,7 @@
 import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from datetime import timedelta
 from functools import partial
 from math import inf
@@ -251,7 +251,7 @@ class Quorum(_Closing):
 
     def semaphore(
         self, name: str, capacity: int, *, ttl: timedelta = TTL, timeout: timedelta | None = None
-    ) -> AbstractAsyncContextManager[Held]:
+    ) -> "_AsyncGeneratorContextManager[Held]":
         """A lock that up to `capacity` holders have at the same time."""
         return self._hold(name, capacity, ttl, timeout, None)
 
