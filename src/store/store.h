@@ -47,7 +47,8 @@
  *	  more than 2,048 bytes, StoreMeta.key_set, origin and awaits_contents, and
  *	  CopyChunk.requests
  * 3: Command.guard, the prefixes of roles; grants and revocations reach all
- *	  copies of a permission; imported history names leases that have ended
+ *	  copies of a permission; imported history names leases that have ended;
+ *	  LeasedBatch; row locks
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)

@@ -199,7 +199,8 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 	};
 	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext,
 												offsetof(Subscriber, items) +
-												subscription->n * sizeof(WakeItem));
+												subscription->n *
+												sizeof(WakeItem));
 
 	subscriber->source = source;
 	subscriber->mailbox = mailbox;
