@@ -79,15 +79,17 @@ check_unmarked(CheckState *check, BlockNumber first)
 bool
 check_read(CheckState *check, BlockNumber block, char *page)
 {
-	Buffer		buffer;
+	Buffer		buffer = InvalidBuffer;
 
 	CHECK_FOR_INTERRUPTS();
-	if (block >= RelationGetNumberOfBlocks(check->rel))
+	if (block < RelationGetNumberOfBlocks(check->rel))
+		buffer = check->end_of == NULL ? storage_read(check->rel, block) :
+			storage_read_used(check->rel, block, check->end_of, NULL);
+	if (!BufferIsValid(buffer))
 	{
 		check_finding(check, block, "lies beyond the end of the file");
 		return false;
 	}
-	buffer = storage_read(check->rel, block);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	memcpy(page, BufferGetPage(buffer), BLCKSZ);
 	UnlockReleaseBuffer(buffer);

@@ -14,6 +14,7 @@
 #define PGQ_CHECK_H
 
 #include "storage.h"
+#include "storage/truncate.h"
 #include "storage/damage.h"
 
 typedef struct CheckState
@@ -23,6 +24,7 @@ typedef struct CheckState
 	void	   *arg;
 	BlockNumber end;			/* number of blocks that may be in use */
 	uint8	   *seen;			/* one bit for each of them: was it found? */
+	StorageEnd	end_of;			/* set once the meta page is verified */
 } CheckState;
 
 extern void check_finding(CheckState *check, BlockNumber block,

@@ -55,6 +55,21 @@ prefetch_ends(const char *page)
 	__builtin_prefetch(page + BLCKSZ - 1);
 }
 
+/* Pin the buffer, if it still has the block */
+static inline bool
+pin_recent(Relation rel, BlockNumber block, Buffer buffer)
+{
+	if (buffer == InvalidBuffer || BufferIsLocal(buffer))
+		return false;
+	prefetch_ends(BufferGetPage(buffer));
+	if (!is_much_used(buffer) ||
+		!ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block, buffer))
+		return false;
+	pgstat_count_buffer_read(rel);
+	pgstat_count_buffer_hit(rel);
+	return true;
+}
+
 /*
  * recent_read() -- the same as ReadBuffer(), but faster for pages that this
  * process has read before.
@@ -64,18 +79,21 @@ recent_read(Relation rel, BlockNumber block)
 {
 	Buffer	   *buffer = &recent[block % RECENT_PAGES];
 
-	if (*buffer != InvalidBuffer && !BufferIsLocal(*buffer))
-	{
-		prefetch_ends(BufferGetPage(*buffer));
-		if (is_much_used(*buffer) &&
-			ReadRecentBuffer(PgqRelationNode(rel), MAIN_FORKNUM, block,
-							 *buffer))
-		{
-			pgstat_count_buffer_read(rel);
-			pgstat_count_buffer_hit(rel);
-			return *buffer;
-		}
-	}
-	*buffer = storage_read(rel, block);
+	if (!pin_recent(rel, block, *buffer))
+		*buffer = storage_read(rel, block);
+	return *buffer;
+}
+
+/*
+ * recent_read_used() -- the same for storage_read_used().  It may return a
+ * block beyond the end that is not cut off yet.
+ */
+Buffer
+recent_read_used(Relation rel, BlockNumber block, StorageEnd end)
+{
+	Buffer	   *buffer = &recent[block % RECENT_PAGES];
+
+	if (!pin_recent(rel, block, *buffer))
+		*buffer = storage_read_used(rel, block, end, NULL);
 	return *buffer;
 }

@@ -18,6 +18,9 @@
 #include "storage/buf.h"
 #include "utils/relcache.h"
 
+#include "storage/truncate.h"
+
 extern Buffer recent_read(Relation rel, BlockNumber block);
+extern Buffer recent_read_used(Relation rel, BlockNumber block, StorageEnd end);
 
 #endif							/* PGQ_RECENT_H */

@@ -29,16 +29,21 @@
 #include "storage/bufmgr.h"
 #include "storage/checksum.h"
 #include "storage/fd.h"
+#include "storage/smgr.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "storage/check.h"
 #include "storage/scrub.h"
+#include "storage/truncate.h"
 #include "util/compat.h"
 
 /* What direct I/O requires of an address */
 #define DIRECT_ALIGNMENT	4096
+
+StaticAssertDecl(TRUNCATE_STRETCH % SCRUB_BLOCKS == 0,
+				 "a portion must lie in one stretch");
 
 typedef struct Scrub
 {
@@ -178,8 +183,11 @@ raise_finding(const char *relation, BlockNumber block, const char *finding,
 static BlockNumber
 count_blocks(Relation rel, StorageKind kind, BlockNumber *of_tree)
 {
-	BlockNumber of_file = storage_blocks(rel);
+	BlockNumber of_file;
 
+	/* an open segment counts even if it has been cut off */
+	smgrrelease(RelationGetSmgr(rel));
+	of_file = storage_blocks(rel);
 	*of_tree = kind == STORAGE_TREE ? tree_used_blocks(rel) : 0;
 	return Max(of_file, *of_tree);
 }
@@ -202,7 +210,7 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	Scrub		scrub = {.rel = rel};
 	BlockNumber of_tree;
 	BlockNumber first = portion * SCRUB_BLOCKS;
-	BlockNumber end = count_blocks(rel, kind, &of_tree);
+	BlockNumber end;
 	uint32		nread;
 
 	if (ring == NULL)
@@ -215,13 +223,15 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	scrub.ring = ring;
 	scrub.checksums =
 		strcmp(GetConfigOption("data_checksums", false, false), "on") == 0;
+	CHECK_FOR_INTERRUPTS();
+	truncate_hold(first);
+	end = count_blocks(rel, kind, &of_tree);
 	end = Min(end, first + SCRUB_BLOCKS);
 	nread = first < end ? read_disk(rel, first, end - first, disk) : 0;
 	for (BlockNumber block = first; block < end; block++, disk += BLCKSZ)
 	{
 		PGAlignedBlock page;
 
-		CHECK_FOR_INTERRUPTS();
 		compare_block(&scrub, block, disk, block - first < nread, page.data);
 		if (block < of_tree)
 			tree_check_page(&check, block, page.data);
@@ -232,5 +242,6 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	}
 	if (kind == STORAGE_LOG)
 		logring_check_blocks(&check, first, end, ring);
+	truncate_release(first);
 	pfree(memory);
 }

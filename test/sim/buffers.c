@@ -197,6 +197,12 @@ recent_read(Relation relation, BlockNumber block)
 }
 
 Buffer
+recent_read_used(Relation relation, BlockNumber block, StorageEnd end)
+{
+	return storage_read_used(relation, block, end, NULL);
+}
+
+Buffer
 ReadBufferExtended(Relation relation, ForkNumber fork, BlockNumber block,
 				   ReadBufferMode mode, BufferAccessStrategy strategy)
 {

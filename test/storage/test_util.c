@@ -18,12 +18,14 @@
 #include "fmgr.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
 #include "utils/tuplestore.h"
 
 #include "storage/open.h"
+#include "storage/truncate.h"
 #include "test_util.h"
 #include "util/compat.h"
 
@@ -88,6 +90,8 @@ _PG_init(void)
 	{
 		storage_note_preloaded();
 		ProcessUtility_hook = process_utility;
+		shmem_request_hook = truncate_shmem_request;
+		shmem_startup_hook = truncate_shmem_init;
 	}
 }
 

@@ -18,7 +18,6 @@
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
 
-#include "storage/recent.h"
 #include "tree_back.h"
 #include "tree_int.h"
 
@@ -41,16 +40,13 @@ descend_before(Relation rel, PageRef ref, const TreeKey *key, TreeKey *bound)
 {
 	while (ref.block != InvalidBlockNumber)
 	{
-		Buffer		buffer = recent_read(rel, ref.block);
-		Page		page = BufferGetPage(buffer);
+		Buffer		buffer = tree_follow(rel, ref, NULL);
+		Page		page;
 		TreeTuple  *high;
 
-		LockBuffer(buffer, BUFFER_LOCK_SHARE);
-		if (!tree_page_is(rel, page, ref))
-		{
-			UnlockReleaseBuffer(buffer);
+		if (!BufferIsValid(buffer))
 			return false;
-		}
+		page = BufferGetPage(buffer);
 		high = tree_high(page);
 		if (high != NULL && tree_compare(key, high) > 0)
 		{

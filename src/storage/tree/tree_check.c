@@ -463,6 +463,7 @@ tree_check(CheckState *check)
 		check_finding(check, TREE_META_BLOCK, "has invalid counts");
 		return;
 	}
+	check->end_of = tree_end;
 	check_begin_blocks(check, meta->end);
 	check_mark(check, TREE_META_BLOCK);
 	for (int i = 0; i < TREE_COUNT; i++)
@@ -511,19 +512,16 @@ tree_check_link(Relation rel, char *page, BufferAccessStrategy ring)
 	PageRef		right = tree_right(page);
 	Buffer		buffer;
 	TreeKey		key;
-	bool		fits;
 
 	if (!(tree_opaque(page)->flags & TREE_PAGE_NODE) ||
 		tree_high(page) == NULL || right.block == InvalidBlockNumber)
 		return;
-	buffer = storage_read_ring(rel, right.block, ring);
-	LockBuffer(buffer, BUFFER_LOCK_SHARE);
-	fits = tree_page_is(rel, BufferGetPage(buffer), right);
-	UnlockReleaseBuffer(buffer);
-	if (fits)
-		return;
-	tree_tuple_key(tree_high(page), &key);
-	buffer = tree_descend(rel, TREE_MAIN, &key);
+	buffer = tree_follow(rel, right, ring);
+	if (!BufferIsValid(buffer))
+	{
+		tree_tuple_key(tree_high(page), &key);
+		buffer = tree_descend(rel, TREE_MAIN, &key);
+	}
 	if (BufferIsValid(buffer))
 		UnlockReleaseBuffer(buffer);
 }

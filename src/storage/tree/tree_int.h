@@ -105,6 +105,7 @@ tree_writer_read(TreeWriter *w, BlockNumber block, uint16 level)
 
 /* tree_meta.c */
 extern Buffer tree_read_meta_page(Relation rel, int lock);
+extern BlockNumber tree_end(Page meta);
 extern void tree_writer_begin(TreeWriter *w, Relation rel, TreeId tree);
 extern void tree_writer_end(TreeWriter *w);
 extern TreeMeta *tree_writer_meta(TreeWriter *w);
@@ -131,6 +132,7 @@ extern bool tree_chain_read(Relation rel, const OverflowRef *chain, uint32 size,
 
 /* tree_search.c */
 extern bool tree_page_is(Relation rel, Page page, PageRef ref);
+extern Buffer tree_follow(Relation rel, PageRef ref, BufferAccessStrategy ring);
 extern Buffer tree_descend(Relation rel, TreeId tree, const TreeKey *key);
 
 /* tree_split.c */

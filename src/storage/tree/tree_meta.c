@@ -44,6 +44,13 @@ tree_read_meta_page(Relation rel, int lock)
 	return metapage_read(rel, &tree_meta_format, lock);
 }
 
+/* A StorageEnd */
+BlockNumber
+tree_end(Page meta)
+{
+	return tree_meta(meta)->end;
+}
+
 /* ----------------------------------------------------------------
  *		The writer
  * ----------------------------------------------------------------

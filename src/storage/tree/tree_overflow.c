@@ -131,11 +131,11 @@ tree_chain_read(Relation rel, const OverflowRef *chain, uint32 size,
 		CHECK_FOR_INTERRUPTS();
 		if (ref.block == InvalidBlockNumber)
 			return false;
-		buffer = storage_read(rel, ref.block);
-		LockBuffer(buffer, BUFFER_LOCK_SHARE);
+		buffer = tree_follow(rel, ref, NULL);
+		if (!BufferIsValid(buffer))
+			return false;
 		page = BufferGetPage(buffer);
-		if (!tree_page_is(rel, page, ref) ||
-			!(tree_opaque(page)->flags & TREE_PAGE_OVERFLOW) ||
+		if (!(tree_opaque(page)->flags & TREE_PAGE_OVERFLOW) ||
 			((PageHeader) page)->pd_lower != TREE_PAGE_START + bytes)
 		{
 			UnlockReleaseBuffer(buffer);

@@ -70,6 +70,26 @@ tree_page_is(Relation rel, Page page, PageRef ref)
 }
 
 /*
+ * Follow a link.  The page is returned pinned and locked in share mode.
+ * InvalidBuffer if the link is out of date.  ring may be NULL.
+ */
+Buffer
+tree_follow(Relation rel, PageRef ref, BufferAccessStrategy ring)
+{
+	Buffer		buffer = ring == NULL ?
+		recent_read_used(rel, ref.block, tree_end) :
+		storage_read_used(rel, ref.block, tree_end, ring);
+
+	if (!BufferIsValid(buffer))
+		return InvalidBuffer;
+	LockBuffer(buffer, BUFFER_LOCK_SHARE);
+	if (tree_page_is(rel, BufferGetPage(buffer), ref))
+		return buffer;
+	UnlockReleaseBuffer(buffer);
+	return InvalidBuffer;
+}
+
+/*
  * Find the page of a level whose range contains *key; the root if the tree is
  * lower than that.  It is returned pinned and locked in share mode.
  * InvalidBuffer if the tree does not exist.
@@ -94,11 +114,10 @@ descend_to_level(Relation rel, TreeId tree, const TreeKey *key, uint16 level)
 			Page		page;
 			TreeTuple  *high;
 
-			buffer = recent_read(rel, ref.block);
-			LockBuffer(buffer, BUFFER_LOCK_SHARE);
-			page = BufferGetPage(buffer);
-			if (!tree_page_is(rel, page, ref))
+			buffer = tree_follow(rel, ref, NULL);
+			if (!BufferIsValid(buffer))
 				break;
+			page = BufferGetPage(buffer);
 			high = tree_high(page);
 			if (high != NULL && tree_compare(key, high) >= 0)
 				ref = tree_right(page);
@@ -108,7 +127,6 @@ descend_to_level(Relation rel, TreeId tree, const TreeKey *key, uint16 level)
 				ref = tree_child(page, tree_find_child(page, key));
 			UnlockReleaseBuffer(buffer);
 		}
-		UnlockReleaseBuffer(buffer);
 		CHECK_FOR_INTERRUPTS();
 	}
 	pagelog_corrupted(rel, TREE_META_BLOCK,
@@ -181,7 +199,6 @@ lookup_item(Relation rel, TreeId tree, const TreeKey *key, bool want_value,
 		OverflowRef chain;
 		bool		overflow;
 		bool		found;
-		bool		gone = false;
 		int			slot;
 
 		if (!BufferIsValid(buffer))
@@ -196,23 +213,18 @@ lookup_item(Relation rel, TreeId tree, const TreeKey *key, bool want_value,
 			if (ref.block == InvalidBlockNumber)
 				return false;
 			CHECK_FOR_INTERRUPTS();
-			buffer = recent_read(rel, ref.block);
-			LockBuffer(buffer, BUFFER_LOCK_SHARE);
-			page = BufferGetPage(buffer);
-			if (!tree_page_is(rel, page, ref))
-			{
-				gone = true;
+			buffer = tree_follow(rel, ref, NULL);
+			if (!BufferIsValid(buffer))
 				break;
-			}
+			page = BufferGetPage(buffer);
 			slot = 0;
 		}
-		if (gone)
+		if (!BufferIsValid(buffer))
 		{
 			/*
 			 * the right sibling was merged, and its block may have been used
 			 * again: start again
 			 */
-			UnlockReleaseBuffer(buffer);
 			continue;
 		}
 
@@ -306,10 +318,10 @@ count_to_the_right(Relation rel, const Position *position)
 
 	if (position->right.block == InvalidBlockNumber)
 		return count;
-	buffer = recent_read(rel, position->right.block);
-	LockBuffer(buffer, BUFFER_LOCK_SHARE);
-	if (tree_page_is(rel, BufferGetPage(buffer), position->right))
-		count = tree_count(BufferGetPage(buffer));
+	buffer = tree_follow(rel, position->right, NULL);
+	if (!BufferIsValid(buffer))
+		return count;
+	count = tree_count(BufferGetPage(buffer));
 	UnlockReleaseBuffer(buffer);
 	return count;
 }
@@ -401,21 +413,12 @@ load_right(TreeScan *scan)
 	Page		old = scan->page.data;
 	PageRef		ref = tree_right(old);
 	Buffer		buffer;
-	bool		valid;
 
 	if (ref.block == InvalidBlockNumber)
 		return false;
 	CHECK_FOR_INTERRUPTS();
-	buffer = recent_read(scan->rel, ref.block);
-	LockBuffer(buffer, BUFFER_LOCK_SHARE);
-	valid = tree_page_is(scan->rel, BufferGetPage(buffer), ref);
-	if (valid)
-	{
-		memcpy(scan->page.data, BufferGetPage(buffer), BLCKSZ);
-		scan->slot = 0;
-	}
-	UnlockReleaseBuffer(buffer);
-	if (!valid)
+	buffer = tree_follow(scan->rel, ref, NULL);
+	if (!BufferIsValid(buffer))
 	{
 		TreeKey		high;
 
@@ -423,6 +426,9 @@ load_right(TreeScan *scan)
 		tree_seek(scan, &high);
 		return load_start(scan);
 	}
+	memcpy(scan->page.data, BufferGetPage(buffer), BLCKSZ);
+	UnlockReleaseBuffer(buffer);
+	scan->slot = 0;
 	return true;
 }
 
@@ -566,7 +572,7 @@ tree_scan_end(TreeScan *scan)
 static bool
 prefetch(Relation rel, BlockNumber block)
 {
-	return PrefetchBuffer(rel, MAIN_FORKNUM, block).initiated_io;
+	return storage_prefetch_used(rel, block, tree_end);
 }
 
 /*
