@@ -38,6 +38,7 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
+#include "member/process/server_log.h"
 #include "member/process/workers.h"
 #include "member/upkeep/stall.h"
 #include "member/upkeep/watchdog.h"
@@ -186,6 +187,7 @@ watchdog_main(Datum arg)
 
 		/* here, because this worker runs in every state of the member */
 		authority_renew();
+		server_log_rotate();
 		progress_note();
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
