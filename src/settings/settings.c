@@ -250,10 +250,7 @@ check_proxy_for(char **newval, void **extra, GucSource source)
 	return accept_unless(problem, "pg_quorum.proxy_for");
 }
 
-/*
- * Limit for auto_compaction_retention as a time: 10000 hours, because the
- * worker must remember the revisions of that time.
- */
+/* Limit for auto_compaction_retention as a time: 10000 hours */
 #define RETENTION_MAX_MS	(INT64CONST(10000) * 3600 * 1000)
 
 static bool

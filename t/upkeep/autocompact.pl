@@ -18,7 +18,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-# In seconds.  A member notes its revision ten times in that period.
+# In seconds.
 use constant RETENTION => $ENV{FAULT_POINTS} ? 300 : 3;
 
 my $cluster = SteadyCluster->new('autocompact', plain => [ 1 .. 3 ], members => 3, conf => <<"CONF")->start;

@@ -17,6 +17,7 @@
 #include "storage/buf.h"
 #include "utils/rel.h"
 
+#include "member/reports/ages_file.h"
 #include "sim.h"
 
 /* A relation, as long as its server is up */
@@ -38,6 +39,8 @@ typedef struct SimDisk
 
 	uint64		fence;			/* the number in pg_quorum.identity; 0: no file */
 	bool		is_copy;		/* that file was restored from a backup */
+	Ages		ages;			/* in pg_quorum.ages; zeroes: no file */
+	int			ages_writes;
 
 	ClockTime	flush_time;		/* what a flush usually takes */
 	ClockTime	hangs_until;

@@ -242,6 +242,7 @@ compact(void)
 	request.revision = choose_past(history_revision());
 	command.op_case = QUORUM__COMMAND__OP_COMPACTION;
 	command.compaction = &request;
+	retention_waive(request.revision);
 	(void) client_execute(&command, &result);
 }
 

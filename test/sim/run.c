@@ -29,11 +29,12 @@
 
 static const Workload *const all_workloads[] = {
 	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
-	&watch_workload, &command_workload, &import_workload
+	&watch_workload, &command_workload, &import_workload, &retention_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];
 static int	nworkloads;
+static bool clients_are_done;
 
 /* ---------- the workloads of this run ---------- */
 
@@ -41,7 +42,8 @@ void
 workloads_start(SimServer *server)
 {
 	for (int i = 0; i < nworkloads; i++)
-		workloads[i]->start(server);
+		if (workloads[i]->start != NULL && !clients_are_done)
+			workloads[i]->start(server);
 }
 
 void
@@ -74,7 +76,7 @@ choose_settings(void)
 	setting_request_timeout = sim.calm ? 60000 : (int) sim_spread(2000, 10000);
 	setting_listen_client_urls = "http://localhost:2379";	/* for its slots */
 	setting_corrupt_check_interval = 0; /* needs a real process */
-	if (sim_one_in(4))
+	if (sim.administered && sim_one_in(4))
 		setting_auto_compaction_retention = "5s";
 }
 
@@ -151,6 +153,8 @@ direct_run(void *arg)
 		sim_check(sim.now < deadline, "no progress: %s", missing);
 		sim_sleep(250 * MS);
 	}
+	clients_are_done = true;
+	retention_play_nights();
 	check_stores();
 	*over = true;
 }

@@ -27,7 +27,7 @@ typedef struct Workload
 	/* Choose its options; returns false if the run leaves it out */
 	bool		(*begin) (void);
 
-	/* A server has started: spawn its clients */
+	/* A server has started: spawn its clients; may be NULL */
 	void		(*start) (SimServer *server);
 
 	/* The history has a new change; may be NULL */
@@ -50,6 +50,13 @@ extern const Workload lock_workload;
 extern const Workload watch_workload;
 extern const Workload command_workload;
 extern const Workload import_workload;
+extern const Workload retention_workload;
+
+/* A client asks for a compaction up to here (retention.c) */
+extern void retention_waive(int64 revision);
+
+/* When all clients are done: restart the members until the history must end */
+extern void retention_play_nights(void);
 
 /* One more write through this server, now (commands.c) */
 extern void commands_put_once(SimServer *server);

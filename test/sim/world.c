@@ -45,7 +45,7 @@ clock_gettime(clockid_t clock, struct timespec *time)
 TimestampTz
 GetCurrentTimestamp(void)
 {
-	return SECS_PER_YEAR * SECOND + sim.now;
+	return SECS_PER_YEAR * SECOND + sim.now + sim.time_of_day_error;
 }
 
 void
@@ -156,6 +156,22 @@ void
 flusher_start(SimServer *server)
 {
 	(void) sim_spawn(server, "flusher", flusher_main, NULL);
+}
+
+/* ---------- the ages of revisions ---------- */
+
+bool
+ages_file_read(Ages *ages)
+{
+	*ages = sim.server->disk->ages;
+	return ages->step != 0;
+}
+
+void
+ages_file_write(const Ages *ages)
+{
+	sim.server->disk->ages = *ages;
+	sim.server->disk->ages_writes++;
 }
 
 /* ---------- the identity of the server ---------- */

@@ -113,10 +113,14 @@ plan_pass(Schedule *s, Job *job, ClockTime now)
 static bool
 plan_round(Schedule *s, Job *job, ClockTime now)
 {
+	int64		wait_ms = setting_scrub_interval * INT64CONST(1000);
+
+	if (s->round == 0)
+		wait_ms = Min(wait_ms, RESTART_SETBACK_MS);
 	if (s->round_at == 0)
 		s->round_at = now;
 	if (setting_scrub_interval == 0 || damage_is_noted() ||
-		!clock_exceeds(s->round_at, now, setting_scrub_interval * 1000L))
+		!clock_exceeds(s->round_at, now, wait_ms))
 		return false;
 	if (s->round == 0)
 		s->round = (uint64) GetCurrentTimestamp() / USECS_PER_SEC /

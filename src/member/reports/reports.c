@@ -23,6 +23,7 @@
 #include "member/lineage/search.h"
 #include "member/links/link.h"
 #include "member/network/reserve.h"
+#include "member/reports/ages.h"
 #include "member/reports/naming.h"
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
@@ -176,6 +177,7 @@ reports_attach(Peer *peer, Quorum__PeerBatch *batch)
 	if (!clock_exceeds(peer->reported_at, now, RETRY_MS))
 		return;
 	peer->reported_at = now;
+	ages_attach(batch);
 	batch->reports = palloc((worker->npeers + 1) * sizeof(Quorum__Report *));
 	batch->reports[batch->n_reports++] = encode(NULL);
 	for (int i = 0; is_leading() && i < worker->npeers; i++)
@@ -222,6 +224,7 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 		sender->report.version[0] = '\0';
 	if (batch->n_reports == 0)
 		return;
+	ages_receive(batch);
 	raft_status(worker->raft, &status);
 
 	/* its core hears nothing, but only a leader knows its own lag */

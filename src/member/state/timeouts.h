@@ -153,6 +153,12 @@
 
 /* ---------- upkeep ---------- */
 
+/*
+ * The most that a restart sets periodic work back.  If its period began anew,
+ * a member that restarts more often would never do it.
+ */
+#define RESTART_SETBACK_MS		60000
+
 /* The longest periods of automatic compaction, as in etcd */
 #define COMPACT_BY_TIME_MS		(60 * 60 * 1000)
 #define COMPACT_BY_NUMBER_MS	(5 * 60 * 1000)

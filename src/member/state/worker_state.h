@@ -229,6 +229,9 @@ typedef struct Worker
 	/* links/ */
 	struct Links *links;
 
+	/* reports/ */
+	struct AgeKeeper *ages;		/* NULL while no time limits the history */
+
 	/* lineage/ */
 	struct Search *search;
 } Worker;

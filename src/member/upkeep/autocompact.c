@@ -5,15 +5,13 @@
  *
  * By time (etcd's periodic mode).  The leader compacts once per period to the
  * revision of one retention time ago.  The period is the retention time, but
- * at most an hour.  Every member, not only the leader, records its revision
- * ten times per period, so a new leader knows the past revisions.  The records
- * are in memory: after a restart of all members, the first compaction happens
- * after one retention time.
+ * at most an hour.  reports/ages.c knows that revision.
  *
  * By number.  Every five minutes the leader compacts all but the last N
  * revisions.  Unlike etcd, it compacts earlier if there are at least N, and at
  * least a thousand, new revisions to compact.
  *
+ * A new leader does not wait for a period, since it may not lead for so long.
  * If nothing was written, nothing is compacted.
  *
  * A member whose settings name no retention follows that of the cluster.
@@ -29,14 +27,13 @@
 
 #include "utils/memutils.h"
 
+#include "member/reports/ages.h"
 #include "member/requests/requests.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/upkeep/autocompact.h"
 #include "store/policy.h"
 #include "store/read/meta.h"
-
-#define SAMPLES_A_PERIOD		10
 
 /* By number: so many new revisions at least are compacted early */
 #define REVISION_EARLY_COUNT	1000
@@ -48,33 +45,17 @@ typedef struct AutoCompaction
 	int64		keep_ms;
 	/* when the last compaction was proposed, or the settings were read */
 	ClockTime	done_at;
-	ClockTime	next_sample;
-	int64		nsamples;		/* recorded so far */
-	int64		max_samples;
-	int64		samples[FLEXIBLE_ARRAY_MEMBER]; /* a ring of revisions */
+	uint64		term;			/* in which this member last looked as leader */
 } AutoCompaction;
 
-static int64
-period_ms(int64 keep_ms)
-{
-	return Min(keep_ms, COMPACT_BY_TIME_MS);
-}
-
-static int64
-sample_ms(int64 keep_ms)
-{
-	return Max(period_ms(keep_ms) / SAMPLES_A_PERIOD, 1);
-}
-
 /*
- * The state for the present settings.  It begins anew when they change.
+ * The state for the present settings.  A period begins when they change.
  */
 static AutoCompaction *
 follow_settings(ClockTime now)
 {
 	AutoCompaction *state = worker->autocompaction;
 	int			mode = setting_auto_compaction_mode;
-	int64		max_samples = 0;
 	int64		number;
 	int64		ms;
 	Retention	common;
@@ -93,39 +74,32 @@ follow_settings(ClockTime now)
 		state->keep_revisions == number)
 		return state;
 
-	if (ms > 0 && mode == AUTO_COMPACTION_PERIODIC)
-		max_samples = (ms - 1) / sample_ms(ms) + 2;
-	else if (ms > 0 && number < 0)
+	if (ms > 0 && mode == AUTO_COMPACTION_REVISION && number < 0)
 		ereport(LOG,
 				(errmsg("automatic compaction is off: \"%s\" is no number of revisions",
 						setting_auto_compaction_retention),
 				 errhint("With pg_quorum.auto_compaction_mode = revision, set pg_quorum.auto_compaction_retention to a plain number.")));
-	if (state != NULL)
-		pfree(state);
-	state = MemoryContextAllocZero(worker->context, sizeof(AutoCompaction) +
-								   max_samples * sizeof(int64));
+	if (state == NULL)
+		state = MemoryContextAllocZero(worker->context, sizeof(AutoCompaction));
 	state->mode = mode;
 	state->keep_revisions = number;
 	state->keep_ms = ms;
-	state->max_samples = max_samples;
 	state->done_at = now;
 	return worker->autocompaction = state;
 }
 
 /*
- * Compact to a revision, if this member leads and has not done so for a time.
+ * Propose a compaction to a revision, if that removes anything.
  */
 static void
-compact(AutoCompaction *state, int64 revision, int64 after_ms, ClockTime now)
+compact(AutoCompaction *state, int64 revision, ClockTime now)
 {
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Etcdserverpb__CompactionRequest request =
 		ETCDSERVERPB__COMPACTION_REQUEST__INIT;
 
-	if (worker->role != MEMBER_LEADER ||
-		revision <= Max(meta->compacted_revision, 0) ||
-		!clock_exceeds(state->done_at, now, after_ms) ||
+	if (revision <= Max(meta->compacted_revision, 0) ||
 		store_alarm_active(meta, ETCDSERVERPB__ALARM_TYPE__CORRUPT))
 		return;
 	command.internal = true;
@@ -146,23 +120,22 @@ autocompact_tick(void)
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	ClockTime	now = clock_now();
 	AutoCompaction *state = follow_settings(now);
+	bool		by_time = state->mode == AUTO_COMPACTION_PERIODIC;
+	int64		revision = ages_tick(by_time ? state->keep_ms : 0);
+	int64		period_ms = Min(state->keep_ms, COMPACT_BY_TIME_MS);
 
-	if (state->mode == AUTO_COMPACTION_REVISION && state->keep_revisions > 0)
+	if (worker->role != MEMBER_LEADER ||
+		worker->applied_term != worker->meta.term)
+		return;
+	if (!by_time && state->keep_revisions > 0)
 	{
-		int64		revision = meta->revision - state->keep_revisions;
-		bool		early = revision - Max(meta->compacted_revision, 0) >=
-			Max(state->keep_revisions, REVISION_EARLY_COUNT);
-
-		compact(state, revision, early ? RECHECK_MS : COMPACT_BY_NUMBER_MS,
-				now);
+		revision = meta->revision - state->keep_revisions;
+		period_ms = revision - Max(meta->compacted_revision, 0) >=
+			Max(state->keep_revisions, REVISION_EARLY_COUNT) ?
+			RECHECK_MS : COMPACT_BY_NUMBER_MS;
 	}
-	else if (state->max_samples > 0 && now >= state->next_sample)
-	{
-		state->next_sample = clock_plus_ms(now, sample_ms(state->keep_ms));
-		state->samples[state->nsamples++ % state->max_samples] = meta->revision;
-
-		/* the oldest is from one retention time ago; 0 until then */
-		compact(state, state->samples[state->nsamples % state->max_samples],
-				period_ms(state->keep_ms), now);
-	}
+	if (state->term != worker->meta.term ||
+		clock_exceeds(state->done_at, now, period_ms))
+		compact(state, revision, now);
+	state->term = worker->meta.term;
 }

@@ -45,6 +45,7 @@
 #include "member/requests/client.h"
 #include "member/shmem/open_store.h"
 #include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/process/workers.h"
 #include "member/upkeep/corrupt.h"
@@ -127,14 +128,18 @@ corrupt_tick(void)
 {
 	ClockTime  *last = &worker->checker_began_at;
 	ClockTime	now = clock_now();
+	int64		interval_ms = setting_corrupt_check_interval * INT64CONST(1000);
 
-	if (setting_corrupt_check_interval == 0 || worker->role != MEMBER_LEADER ||
+	if (interval_ms == 0 || worker->role != MEMBER_LEADER ||
 		worker->npeers == 0 || *last == 0)
 	{
-		*last = now;
+		/* a new leader does not know when the last comparison was */
+		int64		counted_ms = Max(interval_ms - RESTART_SETBACK_MS, 0);
+
+		*last = Max(*last, clock_plus_ms(now, -counted_ms));
 		return;
 	}
-	if (!clock_exceeds(*last, now, setting_corrupt_check_interval * 1000) ||
+	if (!clock_exceeds(*last, now, interval_ms) ||
 		(gauge_get(&member_shared->checker_runs) != 0 &&
 		 !clock_exceeds(*last, now, PATIENCE_MS)) ||
 		store_alarm_active(store_meta(worker->store), CORRUPT))
