@@ -16,11 +16,14 @@
 #include "load.h"
 #include "protobuf.h"
 
+#define KV_DELETE		"/etcdserverpb.KV/DeleteRange"
 #define KV_PUT			"/etcdserverpb.KV/Put"
 #define KV_RANGE		"/etcdserverpb.KV/Range"
 #define KV_TXN			"/etcdserverpb.KV/Txn"
 #define LEASE_GRANT		"/etcdserverpb.Lease/LeaseGrant"
 #define WATCH			"/etcdserverpb.Watch/Watch"
+
+#define WARM_UP			(SECOND * 3 / 10)
 
 typedef struct Connection Connection;
 
@@ -45,7 +48,16 @@ extern int	calls_in_flight(void);
 extern void pump(int timeout_ms);
 extern void finish_calls(void);
 
-/* watches.c, kubernetes.c */
+/* keys.c */
+extern void add_key(Bytes *message, int field, int64_t number);
+extern void add_put(Bytes *message, int64_t number);
+extern void add_put_on_success(Bytes *txn, int64_t number);
+extern void expect_keys(Slice answer, int expected);
+extern int64_t revision_of(Slice answer);
+
+/* fill.c, pages.c, watches.c, kubernetes.c */
+extern void run_fill(void);
+extern void run_pages(bool old);
 extern void run_watches(bool one_key);
 extern void fill_kubernetes(void);
 extern void run_kubernetes(void);

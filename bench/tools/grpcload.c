@@ -19,15 +19,7 @@
 
 #include "grpc.h"
 
-#define WARM_UP			(SECOND * 3 / 10)
 #define RANGE_KEYS		1000
-
-/* Within etcd's limits for a transaction */
-#define FILL_PUTS		100
-#define FILL_BYTES		(1024 * 1024)
-
-/* A prime, so that its multiples reach each key once */
-#define FILL_STRIDE		INT64_C(2654435761)
 
 typedef struct Client
 {
@@ -59,35 +51,8 @@ end_operation(void *arg, Slice answer)
 	Client	   *client = arg;
 
 	count_operation(client->began, now_us());
-	if (!time_is_up() || strncmp(workload->name, "fill", 4) == 0)
+	if (!time_is_up())
 		start_operation(client);
-}
-
-static void
-add_key(Bytes *message, int field, int64_t number)
-{
-	char		key[KEY_SIZE];
-
-	format_key(key, number);
-	add_bytes(message, field, key, KEY_SIZE);
-}
-
-static void
-add_put(Bytes *message, int64_t number)
-{
-	add_key(message, 1, number);
-	add_bytes(message, 2, random_value(options.size), options.size);
-}
-
-static void
-add_put_on_success(Bytes *txn, int64_t number)
-{
-	size_t		op = begin_field(txn, 2);
-	size_t		put = begin_field(txn, 2);
-
-	add_put(txn, number);
-	end_field(txn, put);
-	end_field(txn, op);
 }
 
 static void
@@ -144,42 +109,11 @@ start_txn(Client *client)
 	call(client->connection, KV_TXN, take_txn, client);
 }
 
-/* Write each key once: in their order, or each far from the one before. */
-static void
-start_fill(Client *client)
-{
-	static int64_t written = 0;
-	Bytes	   *txn = new_request();
-	int64_t		count = options.keys - options.first;
-	int64_t		stride = is_workload("fill") ? 1 : FILL_STRIDE;
-	int			n = 0;
-
-	while (written < count && n < FILL_PUTS &&
-		   (n == 0 || txn->len + options.size < FILL_BYTES))
-	{
-		add_put_on_success(txn, options.first + written++ * stride % count);
-		n++;
-	}
-	if (n > 0)
-		call(client->connection, KV_TXN, take_txn, client);
-}
-
-static void
-take_keys(Client *client, Slice answer, int expected)
-{
-	Slice		kv;
-
-	while (next_of(&answer, 2, &kv))
-		expected -= bytes_of(kv, 5).len == (size_t) options.size;
-	if (expected != 0)
-		fail("range", "keys are missing, or their values have another size");
-	end_operation(client, answer);
-}
-
 static void
 take_get(void *client, Slice answer)
 {
-	take_keys(client, answer, 1);
+	expect_keys(answer, 1);
+	end_operation(client, answer);
 }
 
 static void
@@ -196,7 +130,8 @@ start_get(Client *client)
 static void
 take_range(void *client, Slice answer)
 {
-	take_keys(client, answer, RANGE_KEYS);
+	expect_keys(answer, RANGE_KEYS);
+	end_operation(client, answer);
 }
 
 static void
@@ -211,6 +146,23 @@ start_range(Client *client)
 	add_key(range, 1, first);
 	add_key(range, 2, first + RANGE_KEYS);
 	call(client->connection, KV_RANGE, take_range, client);
+}
+
+static void
+take_list(void *client, Slice answer)
+{
+	expect_keys(answer, SERVICES);
+	end_operation(client, answer);
+}
+
+static void
+start_list(Client *client)
+{
+	Bytes	   *range = new_request();
+
+	add_key(range, 1, 0);
+	add_key(range, 2, KEY_BASE);
+	call(client->connection, KV_RANGE, take_list, client);
 }
 
 /* Grants and renewals both answer with the ID and the TTL. */
@@ -256,7 +208,7 @@ start_lock(Client *client)
 	char		name[32];
 
 	snprintf(name, sizeof(name), "locked/%d", client->number);
-	add_text(lock, 1, name);
+	add_text(lock, 1, options.name != NULL ? options.name : name);
 	add_number(lock, 2, client->lease);
 	call(client->connection, "/v3lockpb.Lock/Lock", take_lock, client);
 }
@@ -295,11 +247,10 @@ static const Workload workloads[] = {
 	{"put", start_put, false},
 	{"ten_puts", start_ten_puts, false},
 	{"txn", start_txn, false},
-	{"fill", start_fill, false},
-	{"fill_scattered", start_fill, false},
 	{"get", start_get, false},
 	{"serializable_get", start_get, false},
 	{"range", start_range, false},
+	{"list", start_list, false},
 	{"lease", start_grant, false},
 	{"keepalive", start_keepalive, true},
 	{"lock", start_lock, true},
@@ -348,6 +299,10 @@ run_workload(void)
 		fill_kubernetes();
 	else if (is_workload("kubernetes"))
 		run_kubernetes();
+	else if (strncmp(options.workload, "fill", 4) == 0)
+		run_fill();
+	else if (is_workload("page") || is_workload("old_page"))
+		run_pages(is_workload("old_page"));
 	else
 		run_clients();
 }

@@ -32,9 +32,8 @@
 
 #define PAGE_SIZE		500
 #define EVENT_SIZE		1000
-#define EVENT_TTL		20
+#define EVENT_TTL		5
 #define EVENTS_A_LEASE	1000
-#define COMPACT_EVERY	(60 * SECOND)
 
 typedef struct Client
 {
@@ -43,15 +42,12 @@ typedef struct Client
 	int64_t		object;
 
 	/* of the list that it reads */
-	int64_t		oldest_needed;	/* at most its revision; 0 without a list */
 	int64_t		revision;
 	int64_t		listed;
 } Client;
 
 static Client *clients;
 static int64_t *mod_revisions;	/* of each object, as last seen */
-static int64_t newest_revision;
-static int64_t watched_up_to[RESOURCES];
 static int	watches_created;
 static int64_t updates;
 static int64_t updates_watched;
@@ -103,16 +99,6 @@ note_object(Slice kv)
 	return object;
 }
 
-static int64_t
-note_header(Slice answer)
-{
-	int64_t		revision = (int64_t) number_of(bytes_of(answer, 1), 3);
-
-	if (newest_revision < revision)
-		newest_revision = revision;
-	return revision;
-}
-
 static void
 end_operation(Client *client)
 {
@@ -155,7 +141,7 @@ static void
 take_update(void *arg, Slice answer)
 {
 	Client	   *client = arg;
-	int64_t		revision = note_header(answer);
+	int64_t		revision = revision_of(answer);
 
 	if (!number_of(answer, 2))
 	{
@@ -242,7 +228,7 @@ take_page(void *arg, Slice answer)
 	Slice		kv;
 
 	if (client->revision == 0)
-		client->revision = note_header(answer);
+		client->revision = revision_of(answer);
 	for (; next_of(&rest, 2, &kv); client->listed++)
 		last = note_object(kv);
 	if (number_of(answer, 3))
@@ -252,7 +238,7 @@ take_page(void *arg, Slice answer)
 	}
 	if (client->listed != (options.keys - resource + RESOURCES - 1) / RESOURCES)
 		fail("list", "objects are missing");
-	client->oldest_needed = client->revision = client->listed = 0;
+	client->revision = client->listed = 0;
 	end_operation(client);
 }
 
@@ -285,32 +271,28 @@ start_operation(Client *client)
 	else if (choice < GETS + EVENTS)
 		start_event(client);
 	else if (choice < GETS + EVENTS + LISTS)
-	{
-		client->oldest_needed = newest_revision;
 		start_page(client, client->object % RESOURCES);
-	}
 	else
 		start_update(client);
 }
 
 static void
-take_watch_response(void *up_to, Slice answer)
+take_watch_response(void *arg, Slice answer)
 {
 	Slice		event;
 
 	if (number_of(answer, 4))
 		fail("watch", "canceled");
 	watches_created += (int) number_of(answer, 3);
-	for (; next_of(&answer, 11, &event); updates_watched++)
-		*(int64_t *) up_to = (int64_t) number_of(bytes_of(event, 2), 3);
+	while (next_of(&answer, 11, &event))
+		updates_watched++;
 }
 
 static void
-take_revisions(void *up_to, Slice answer)
+take_revisions(void *arg, Slice answer)
 {
 	Slice		kv;
 
-	*(int64_t *) up_to = note_header(answer);
 	while (next_of(&answer, 2, &kv))
 		note_object(kv);
 }
@@ -325,49 +307,20 @@ follow_resource(int resource)
 
 	add_prefix(request, prefix_of(resource));
 	add_number(request, 8, true);
-	call(connection, KV_RANGE, take_revisions, &watched_up_to[resource]);
+	call(connection, KV_RANGE, take_revisions, NULL);
 
 	request = new_request();
 	create = begin_field(request, 1);
 	add_prefix(request, prefix_of(resource));
 	add_number(request, 6, true);
 	end_field(request, create);
-	open_stream(connection, WATCH, take_watch_response,
-				&watched_up_to[resource]);
-}
-
-static void
-take_compaction(void *arg, Slice answer)
-{
-}
-
-/*
- * Compact all that no watch and no list still needs.  The call is "physical",
- * so that the program does not end before the work is done.
- */
-static void
-compact(Connection *connection)
-{
-	Bytes	   *request = new_request();
-	int64_t		revision = newest_revision;
-
-	for (int i = 0; i < RESOURCES; i++)
-		if (watched_up_to[i] < revision)
-			revision = watched_up_to[i];
-	for (int i = 0; i < options.clients; i++)
-		if (clients[i].oldest_needed > 0 && clients[i].oldest_needed < revision)
-			revision = clients[i].oldest_needed;
-	add_number(request, 1, revision);
-	add_number(request, 2, true);
-	call(connection, "/etcdserverpb.KV/Compact", take_compaction, NULL);
+	open_stream(connection, WATCH, take_watch_response, NULL);
 }
 
 void
 run_kubernetes(void)
 {
 	Connection *own = connection_of_client(0);
-	int64_t		duration = (int64_t) (options.seconds * SECOND);
-	int64_t		compact_at;
 
 	clients = allocate(options.clients, sizeof(Client));
 	mod_revisions = allocate(options.keys, sizeof(int64_t));
@@ -378,22 +331,13 @@ run_kubernetes(void)
 		pump(1000);
 
 	start_measuring(SECOND / 2);
-	compact_at = now_us() +
-		(duration < COMPACT_EVERY ? duration : COMPACT_EVERY) / 2;
 	for (int i = 0; i < options.clients; i++)
 	{
 		clients[i].connection = connection_of_client(i);
 		start_operation(&clients[i]);
 	}
 	while (calls_in_flight() > 0 || updates_watched < updates)
-	{
-		if (now_us() >= compact_at && !time_is_up())
-		{
-			compact(own);
-			compact_at += COMPACT_EVERY;
-		}
 		pump(1000);
-	}
 	if (updates_watched != updates)
 		fail("watch", "there were more events than updates");
 }

@@ -9,6 +9,7 @@
  *	--clients N		clients, each with one request in flight, or watches (1)
  *	--connections N	connections that gRPC's clients share (one for ten)
  *	--keys N		keys from which each request draws one (1000000)
+ *	--name NAME		of a lock or a list; gRPC's keys then begin with "NAME/"
  *	--first N		number of the first key that "fill" writes (0)
  *	--size N		bytes of a value (256)
  *	--rate N		watched puts a second (5000)
@@ -58,6 +59,7 @@ static int64_t measure_to;
 static int64_t last_progress;
 static int64_t all_operations;
 static int64_t measured;
+static double measured_parts;
 static int64_t latencies[MAX_SAMPLES];
 
 void
@@ -186,8 +188,12 @@ operations_due(void)
 void
 count_operation(int64_t began, int64_t ended)
 {
+	int64_t		inside = (ended < measure_to ? ended : measure_to) -
+		(began > measure_from ? began : measure_from);
 	int64_t		place;
 
+	if (inside > 0)
+		measured_parts += (double) inside / (double) (ended - began);
 	all_operations++;
 	last_progress = ended;
 	if (ended < measure_from || ended >= measure_to)
@@ -207,14 +213,15 @@ compare_latencies(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
+/* One client may make so few operations that parts of them matter. */
 static void
 print_result(void)
 {
 	int64_t		n = measured < MAX_SAMPLES ? measured : MAX_SAMPLES;
 
 	qsort(latencies, n, sizeof(int64_t), compare_latencies);
-	printf("operations %" PRId64 " p50 %" PRId64 " p99 %" PRId64
-		   " all %" PRId64 "\n", measured,
+	printf("operations %f p50 %" PRId64 " p99 %" PRId64 " all %" PRId64 "\n",
+		   options.clients == 1 ? measured_parts : (double) measured,
 		   latencies[n / 2], latencies[n * 99 / 100], all_operations);
 }
 
@@ -249,6 +256,9 @@ set_option(int letter, const char *name)
 			break;
 		case 'n':
 			options.connections = (int) number_between(name, 1, 10000);
+			break;
+		case 'a':
+			options.name = optarg;
 			break;
 		case 'k':
 			options.keys = (int64_t) number_between(name, 1, 1e15);
@@ -287,6 +297,7 @@ main(int argc, char **argv)
 		{"port", required_argument, NULL, 'p'},
 		{"clients", required_argument, NULL, 'c'},
 		{"connections", required_argument, NULL, 'n'},
+		{"name", required_argument, NULL, 'a'},
 		{"keys", required_argument, NULL, 'k'},
 		{"first", required_argument, NULL, 'f'},
 		{"size", required_argument, NULL, 'z'},

@@ -25,6 +25,9 @@
 
 #define MAX_VALUE_SIZE	(1024 * 1024)
 
+/* The live keys of a list */
+#define SERVICES		100
+
 /* Seconds; a lease that ends would disturb a later measurement */
 #define LEASE_TTL		86400
 
@@ -35,6 +38,7 @@ typedef struct Options
 	int			port;
 	int			clients;
 	int			connections;
+	const char *name;
 	int64_t		keys;
 	int64_t		first;
 	int			size;

@@ -31,6 +31,7 @@ typedef enum Arguments
 	RANDOM_KEY,
 	RANDOM_PAIR,				/* a key and a value */
 	WATCHED_PAIR,
+	NAME,
 	OWN							/* the result of the workload's setup */
 } Arguments;
 
@@ -58,6 +59,9 @@ static const Workload workloads[] = {
 	{"select", NOTHING, {"SELECT 1"}, NULL},
 	{"function", RANDOM_KEY, {"SELECT repeat($1::text, 16)"}, NULL},
 	{"table", RANDOM_KEY, {"SELECT value FROM plain WHERE key = $1"}, NULL},
+	{"upsert", RANDOM_PAIR,
+		{"INSERT INTO plain VALUES ($1, $2) ON CONFLICT (key) "
+	"DO UPDATE SET value = excluded.value RETURNING 1"}, NULL},
 	{"put", RANDOM_PAIR, {PUT}, NULL},
 	{"get", RANDOM_KEY, {"SELECT quorum.get($1::bytea)"}, NULL},
 	{"serializable_get", RANDOM_KEY,
@@ -67,6 +71,12 @@ static const Workload workloads[] = {
 	{"lock", OWN,
 		{"SELECT quorum.lock($1::text)", "SELECT quorum.unlock($1::text)"},
 	"SELECT 'locked/%d'"},
+	{"acquire", NAME,
+		{"SELECT nullif(quorum.release($1::text, "
+	"quorum.acquire($1::text, 'holder')), false)"}, NULL},
+	{"list", NAME,
+		{"SELECT sum(length(value)) "
+	"FROM quorum.range($1::bytea || '/'::bytea, prefix => true)"}, NULL},
 	{"watch", WATCHED_PAIR, {PUT}, NULL},
 	{"watch_stream", WATCHED_PAIR, {PUT}, NULL},
 	{NULL, NOTHING, {NULL}, NULL}
@@ -161,6 +171,10 @@ send_step(Session *session)
 								  (int) random_below(options.clients));
 			values[n++] = stamped_value();
 			lengths[1] = (int) strlen(values[1]);
+			break;
+		case NAME:
+			values[0] = options.name;
+			formats[0] = 0;
 			break;
 		case OWN:
 			values[0] = session->own;

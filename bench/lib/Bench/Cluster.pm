@@ -14,6 +14,7 @@ package Bench::Cluster;
 use strict;
 use warnings;
 use Bench::Common qw(run_all tool);
+use Bench::Compactor;
 use Bench::Usage;
 use HTTP::Tiny;
 use IO::Select;
@@ -22,16 +23,20 @@ use JSON::PP;
 use List::Util qw(max sum0);
 use Time::HiRes qw(sleep time);
 
-# Seconds between two readings of the memory, which disturb the servers a little
-use constant MEMORY_INTERVAL => 10;
+# Seconds between two compactions, and two readings of the memory
+use constant PERIOD => 5;
+
+# Members are at rest if together they use less than this share of a core.
+use constant AT_REST => 0.1;
+
+sub url { my ($self, $member, $path) = @_; return 'http://127.0.0.1:' . $self->client_port($member) . "/v3/$path" }
 
 # Send a request by JSON, outside the measurements.
 sub post
 {
 	my ($self, $member, $path, $request) = @_;
 	$self->{http} //= HTTP::Tiny->new(timeout => 20);
-	my $response = $self->{http}->post("http://127.0.0.1:" . $self->client_port($member) . "/v3/$path",
-		{ content => encode_json($request) });
+	my $response = $self->{http}->post($self->url($member, $path), { content => encode_json($request) });
 	die $self->name . ": $path: $response->{status} $response->{content}\n" unless $response->{success};
 	return decode_json($response->{content});
 }
@@ -59,6 +64,22 @@ sub settle
 	return;
 }
 
+# Wait for what the members do in the background, for at most so many seconds.
+sub rest
+{
+	my ($self, $limit) = @_;
+	my $usage = $self->usage;
+	my $deadline = time() + $limit;
+	while ((my $from = $usage->sample_now) < $deadline)
+	{
+		sleep(0.15);
+		my $to = $usage->sample_now;
+		return if $usage->between($from, $to) < AT_REST * ($to - $from);
+	}
+	warn $self->name . " is still at work after $limit s\n";
+	return;
+}
+
 sub command_line
 {
 	my ($program, %options) = @_;
@@ -70,14 +91,16 @@ sub fill
 {
 	my ($self, %options) = @_;
 	run_all(14400, [ "$self->{dir}/fill.log",
-		command_line('grpcload', workload => 'fill', clients => 4, port => $self->client_port($self->leader), %options) ]);
+		command_line('grpcload', workload => 'fill', clients => 16, port => $self->client_port($self->leader), %options) ]);
+	$self->rest(60);
 	return;
 }
 
 # Run a generator.  Returns its numbers, and the most memory that the servers had.
+# The measured time consists of whole periods, and the function is called as each begins.
 sub generate
 {
-	my ($usage, @command) = @_;
+	my ($usage, $each_period, @command) = @_;
 	my $pid = open3(my $input, my $output, undef, @command);
 	my $read = sub {
 		my $line = <$output> // "$command[0] has ended without a result\n";
@@ -87,51 +110,57 @@ sub generate
 	};
 	my %run = $read->();
 	my ($from, $to) = map { $_ / 1e6 } @run{qw(from to)};
+	my $periods = max(2, int(($to - $from) / PERIOD + 0.5));
 	my @memory;
 	sleep(max(0, $from - time()));
 	$usage->sample_now;
-	while ($to - time() > MEMORY_INTERVAL && !IO::Select->new($output)->can_read(MEMORY_INTERVAL))
+	for my $period (1 .. $periods)
 	{
-		push @memory, $usage->memory;
+		$each_period->();
+		push @memory, $usage->memory if $period > 2;
+		last if IO::Select->new($output)->can_read(max(0, $from + ($to - $from) * $period / $periods - time()));
 	}
-	IO::Select->new($output)->can_read(max(0, $to - time()));
 	$usage->sample_now;
-	%run = (%run, $read->(), memory => max(@memory, $usage->memory));
+	%run = (%run, $read->(), ended => $usage->sample_now, memory => max(@memory, $usage->memory));
 	close($input);
 	waitpid($pid, 0);
-	die "no operation ended in the measured time\n" unless $run{operations};
+	die "no operation ended in the measured time\n" if $run{operations} == 0;
 	return %run;
 }
 
 # The generator for a workload, and its port on a member
 sub generator { my ($self, $member) = @_; return ('grpcload', port => $self->client_port($member)) }
 
-# Measure once.  The options are those of the generators, and "follower" and "sql".
-# Returns ops (a second), p50 and p99 (ms), memory and store (bytes), checkpoints, and
+# Measure once.  The options are those of the generators, "follower", "sql" and "compact".
+# Returns ops (a second), p50 and p99 (ms), backlog (s), memory and store (bytes), checkpoints, and
 # for one operation: cpu and each kind of process (us), disk, dirtied and growth (bytes).
 sub measure
 {
 	my ($self, %options) = @_;
-	my ($on_follower, $by_sql) = delete @options{qw(follower sql)};
+	my ($on_follower, $by_sql, $compact) = delete @options{qw(follower sql compact)};
+	my $compactor = $self->{compactor} //= Bench::Compactor->new;
 	$self->settle;
 	my $leader = $self->leader or die "there is no leader\n";
 	my $usage = $self->usage;
 	my $written = Bench::Usage::written_to_device($self->{dir});
 	my ($dirtied, $size, $checkpoints) = ($usage->dirtied, $self->store_size($leader), $self->checkpoints($leader));
-	my %run = generate($usage, command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options));
+	my %run = generate($usage, sub { $compactor->compact($self, $leader) if $compact },
+		command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options));
+	my $backlog = max(0, $compactor->finish - $run{to} / 1e6);
 	die "the leader has changed\n" if $self->leader != $leader;
 	$checkpoints = $self->checkpoints($leader) - $checkpoints;
 
 	# What the members have put off is a cost of all operations.  The end of the sessions is not.
-	my $ended = $usage->sample_now;
+	$self->rest(PERIOD) if $compact;
 	$self->settle;
-	my $deferred = $usage->by_kind($ended, $usage->sample_now);
+	my $deferred = $usage->by_kind($run{ended}, $usage->sample_now);
 	my $during = $usage->by_kind($run{from} / 1e6, $run{to} / 1e6);
 	my %cpu = map { ($_ => 1e6 * ($during->{$_} / $run{operations} + (/sessions/ ? 0 : $deferred->{$_} / $run{all}))) } keys %$during;
 	my $store = $self->store_size($leader);
 	return {
 		%cpu,
-		ops         => $run{operations} / $options{seconds},
+		ops         => $run{operations} / ($options{seconds} + $backlog),
+		backlog     => $backlog,
 		p50         => $run{p50} / 1e3,
 		p99         => $run{p99} / 1e3,
 		cpu         => sum0(values %cpu),

@@ -16,7 +16,7 @@ use POSIX ':sys_wait_h';
 use Time::HiRes qw(time sleep);
 
 our @EXPORT_OK = qw(median summarize spawn run_all run_clients stop_child capture last_line
-  wait_until warm_up tool file_content KEY_BASE VALUE);
+  wait_until warm_up tool file_content write_file KEY_BASE VALUE);
 
 # A key is a number of 16 digits, so that pgbench's random() can generate it.
 use constant KEY_BASE => 1_000_000_000_000_000;
@@ -38,6 +38,15 @@ sub file_content
 	my $text = do { local $/ = undef; <$fh> };
 	close($fh);
 	return $text // '';
+}
+
+sub write_file
+{
+	my ($file, @lines) = @_;
+	open(my $fh, '>', $file) or die "could not write $file: $!\n";
+	print $fh @lines;
+	close($fh) or die "could not write $file: $!\n";
+	return;
 }
 
 sub median

@@ -17,7 +17,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../cli";
 use PgQuorum::Sizes;
 use POSIX ();
-use Bench::Common qw(summarize run_all run_clients capture wait_until warm_up file_content KEY_BASE VALUE);
+use Bench::Common qw(summarize run_all run_clients capture wait_until warm_up file_content write_file KEY_BASE VALUE);
 
 my @clusters;
 
@@ -76,15 +76,6 @@ sub at_least
 
 # The setting that so many sessions need, beside the operator's and the other members'
 sub room_for { my ($sessions) = @_; return at_least(max_connections => $sessions + 40) }
-
-sub write_file
-{
-	my ($file, @lines) = @_;
-	open(my $fh, '>', $file) or die "could not write $file: $!\n";
-	print $fh @lines;
-	close($fh) or die "could not write $file: $!\n";
-	return;
-}
 
 # Make a member with "pg_quorum create" or "join"; returns the command's output.
 sub make_member
@@ -275,12 +266,14 @@ sub load_keys
 }
 
 # Make the ordinary table "plain" on a member, with the same rows as load_keys($count).
+# Its columns are text, or of this type.
 sub load_table
 {
-	my ($self, $i, $count) = @_;
+	my ($self, $i, $count, $type) = @_;
+	$type //= 'text';
 	$self->sql($i,
 		"SET client_min_messages = warning; DROP TABLE IF EXISTS plain;
-		 CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text AS key, '${\VALUE}'::text AS value
+		 CREATE TABLE plain AS SELECT (${\KEY_BASE} + i)::text::$type AS key, '${\VALUE}'::$type AS value
 		   FROM generate_series(0, $count - 1) i;
 		 ALTER TABLE plain ADD PRIMARY KEY (key)");
 	$self->sql($i, 'VACUUM ANALYZE plain');

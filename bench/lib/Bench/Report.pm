@@ -13,7 +13,7 @@ package Bench::Report;
 use strict;
 use warnings;
 use Bench::Common qw(median);
-use List::Util qw(uniq);
+use List::Util qw(first uniq);
 
 # The median of the rounds; undef if it was not measured.
 sub value
@@ -55,47 +55,111 @@ sub by_round
 	return join(', ', map { figure($theirs->[$_]{$what} ? $ours->[$_]{$what} / $theirs->[$_]{$what} : undef) } 0 .. $#$ours);
 }
 
-# Print a table.  A column is a heading, and a function that makes a cell from a row.
+# A row's figure as a multiple of another row's, on the same side
+sub relative
+{
+	my ($row, $base, $side, $what) = @_;
+	my ($own, $other) = map { scalar value($_ // {}, $side, $what) } $row, $base;
+	return figure($other && defined $own ? $own / $other : undef);
+}
+
+sub whole { my ($number) = @_; return figure($number) =~ s/\.0+\z//r }
+
+# A column is a heading, and a function that makes a cell from a row.
 sub table
 {
 	my ($rows, @columns) = @_;
-	unshift @columns, [ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ];
-	print "\n| ", join(' | ', map { $_->[0] } @columns), " |\n", '|---' x @columns, "|\n";
+	return '' unless @$rows;
+	unshift @columns, [ 'workload', sub { $_->{title} } ], [ 'clients', sub { whole($_->{clients}) } ];
+	my $text = "\n| " . join(' | ', map { $_->[0] } @columns) . " |\n" . '|---' x @columns . "|\n";
 	for (@$rows)
 	{
 		my @cells;
 		for my $column (@columns) { push @cells, $column->[1]->() }
-		print '| ', join(' | ', @cells), " |\n";
+		$text .= '| ' . join(' | ', @cells) . " |\n";
 	}
-	return;
+	return $text;
 }
 
-sub print_tables
+# The first row of a workload with as many clients as this row
+sub row_like
+{
+	my ($row, $name, @rows) = @_;
+	return scalar first { $_->{name} eq ($name // '') && $_->{clients} == $row->{clients} } @rows;
+}
+
+sub by_age
 {
 	my (@rows) = @_;
-	table(\@rows,
+	my @new = grep { $_->{store} eq 'new' } @rows;
+	my $growth = sub {
+		my $row = $_;
+		return join('; ', map { relative($row, row_like($row, $row->{name}, @new), $_, 'cpu') } qw(etcd pg_quorum));
+	};
+	return table(\@rows,
+		[ 'keys',                  sub { whole($_->{keys}) } ],
+		[ 'p50, ms',               sub { pair($_, 'p50', 1) } ],
+		[ 'CPU, us',               sub { pair($_, 'cpu', 1) } ],
+		[ 'CPU, to the new store', $growth ]);
+}
+
+sub beside_table
+{
+	my (@rows) = @_;
+	return table(\@rows,
+		[ 'a second',     sub { figure(value($_, 'pg_quorum', 'ops')) } ],
+		[ 'to the table', sub { relative($_, row_like($_, $_->{base}, @rows), 'pg_quorum', 'ops') } ],
+		[ 'p99, ms',      sub { figure(value($_, 'pg_quorum', 'p99')) } ],
+		[ 'CPU, us',      sub { figure(value($_, 'pg_quorum', 'cpu')) } ]);
+}
+
+sub speed
+{
+	my (@rows) = @_;
+	return table(\@rows,
 		[ 'etcd, a second',      sub { figure(value($_, 'etcd',      'ops')) } ],
 		[ 'pg_quorum, a second', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
 		[ 'ratio',               sub { figure(ratio($_, 'ops')) } ],
-		[ 'by round',            sub { by_round($_, 'ops') } ],
-		[ 'p50, ms',             sub { pair($_, 'p50', 1) } ],
 		[ 'p99, ms',             sub { pair($_, 'p99', 1) } ],
-		[ 'rounds',              sub { "$_->{rounds} of $_->{seconds} s" } ]);
-	table(\@rows,
-		[ 'CPU, us',     sub { pair($_, 'cpu', 1) } ],
-		[ 'CPU, ratio',  sub { figure(ratio($_, 'cpu')) } ],
-		[ 'disk, kB',    sub { pair($_, 'disk',   1e3) } ],
-		[ 'disk, ratio by round', sub { by_round($_, 'disk') } ],
-		[ 'dirtied, kB', sub { pair($_, 'dirtied', 1e3) } ],
-		[ 'memory, MB',  sub { pair($_, 'memory', 1e6) } ],
-		[ 'store, MB',   sub { pair($_, 'store',  1e6) } ],
-		[ 'growth, kB',  sub { pair($_, 'growth', 1e3) } ],
-		[ 'checkpoints', sub { join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0' } ]);
-	print "\nA pair of figures is etcd's, then pg_quorum's. CPU, disk, dirtied and growth are for one operation.\n";
-	return;
+		[ 'CPU, us',             sub { pair($_, 'cpu', 1) } ],
+		[ 'CPU, ratio',          sub { figure(ratio($_, 'cpu')) } ]);
 }
 
-sub print_processes
+sub space
+{
+	my (@rows) = @_;
+	return table(\@rows,
+		[ 'disk, kB',    sub { pair($_, 'disk', 1e3) } ],
+		[ 'disk, ratio', sub { figure(ratio($_, 'disk')) } ],
+		[ 'backlog, s',  sub { pair($_, 'backlog', 1) } ],
+		[ 'store, MB',   sub { pair($_, 'store',   1e6) } ],
+		[ 'memory, MB',  sub { pair($_, 'memory',  1e6) } ]);
+}
+
+sub details
+{
+	my (@rows) = @_;
+	return table(\@rows,
+		[ 'rounds',               sub { "$_->{rounds} of $_->{seconds} s" } ],
+		[ 'ratio by round',       sub { by_round($_, 'ops') } ],
+		[ 'disk, ratio by round', sub { by_round($_, 'disk') } ],
+		[ 'p50, ms',              sub { pair($_, 'p50',     1) } ],
+		[ 'dirtied, kB',          sub { pair($_, 'dirtied', 1e3) } ],
+		[ 'growth, kB',           sub { pair($_, 'growth',  1e3) } ],
+		[ 'checkpoints',          sub { join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0' } ]);
+}
+
+sub tables
+{
+	my (@rows) = @_;
+	my @main = grep { !$_->{series} } @rows;
+	return join('',
+		by_age(grep { $_->{fewer} } @rows), beside_table(grep { $_->{store} eq 'table' } @rows),
+		speed(@main), space(@main), details(@main),
+		"\nA pair of figures is etcd's, then pg_quorum's. CPU, disk, dirtied and growth are for one operation.\n");
+}
+
+sub processes
 {
 	my (@rows) = @_;
 	@rows = grep { $_->{results}{pg_quorum} } @rows;
@@ -104,14 +168,13 @@ sub print_processes
 		my ($kind) = @_;
 		return [ $kind, sub { figure(value($_, 'pg_quorum', "leader $kind")) . '; ' . figure(value($_, 'pg_quorum', "followers $kind") / 2) } ];
 	};
-	table(\@rows, map { $column->($_) } @kinds);
-	print "\nProcessor time of pg_quorum for one operation, in us: on the leader, then on one follower.\n";
-	return;
+	return table(\@rows, map { $column->($_) } @kinds)
+	  . "\nProcessor time of pg_quorum for one operation, in us: on the leader, then on one follower.\n";
 }
 
-sub write_tsv
+sub tsv
 {
-	my ($file, $peer, @rows) = @_;
+	my ($peer, @rows) = @_;
 	my %name = (ops => 'ops/s', cpu => 'CPU');
 	my $pair = sub {
 		my ($what) = @_;
@@ -121,7 +184,8 @@ sub write_tsv
 	my @columns = (
 		[ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ],
 		$pair->('ops'), [ 'ratio', sub { ratio($_, 'ops') } ], (map { $pair->($_) } qw(p50 p99 cpu)),
-		[ 'peer', sub { $peer } ], map { $pair->($_) } qw(disk dirtied memory store growth));
+		[ 'peer', sub { $peer } ], (map { $pair->($_) } qw(disk dirtied memory store growth backlog)),
+		[ 'name', sub { $_->{name} } ], [ 'keys', sub { $_->{keys} } ]);
 	my @lines = join("\t", map { $_->[0] } @columns);
 	for (@rows)
 	{
@@ -129,10 +193,7 @@ sub write_tsv
 		for my $column (@columns) { push @cells, $column->[1]->() // '' }
 		push @lines, join("\t", map { /^-?[\d.]+(e-?\d+)?\z/ && $_ != int($_) ? sprintf('%.3f', $_) : $_ } @cells);
 	}
-	open(my $fh, '>', $file) or die "could not write $file: $!\n";
-	print $fh "$_\n" for @lines;
-	close($fh) or die "could not write $file: $!\n";
-	return;
+	return map { "$_\n" } @lines;
 }
 
 1;
