@@ -22,10 +22,12 @@ use constant OPERATOR_CONNECTIONS => 20;
 sub settings
 {
 	my ($member) = @_;
+	my $disk = disk($member);
 	return (
 		shared_buffers  => share(memory() / 32, 32, 512),
 		wal_buffers     => '4MB',
-		max_wal_size    => share(disk($member) / 32, 512, 1024),
+		max_wal_size    => share($disk / 32, 512, 1024),
+		min_wal_size    => share($disk / 32, 32, 80),
 		wal_compression => has_lz4($member) ? 'lz4' : 'off');
 }
 

@@ -451,3 +451,13 @@ settings_require_right(void)
 				 errdetail("%s", member_obstacle)));
 	right = true;
 }
+
+bool
+settings_reserve_is_set(void)
+{
+	static const struct config_generic *setting = NULL;
+
+	if (setting == NULL)
+		setting = find_setting("pg_quorum.disk_reserve");
+	return setting->source != PGC_S_DEFAULT;
+}

@@ -32,6 +32,9 @@ extern const char *settings_member_obstacle(void);
 extern const char *settings_gateway_obstacle(void);
 extern const char *settings_problem(void);
 
+/* Has somebody chosen the value of pg_quorum.disk_reserve? */
+extern bool settings_reserve_is_set(void);
+
 /* For sessions: ERROR 57P03 while the member or proxy must not work */
 extern void settings_require_right(void);
 

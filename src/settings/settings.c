@@ -687,7 +687,7 @@ settings_define(void)
 							 PGC_SIGHUP, GUC_UNIT_BYTE, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.disk_reserve",
 							"Sets the free disk space that a member needs to take part fully.",
-							"0 means that free space is not checked.",
+							"0 means that free space is not checked.  If it is not set, a small volume needs less.",
 							&setting_disk_reserve, 256, 0, 1024 * 1024 * 1024,
 							PGC_SIGHUP, GUC_UNIT_MB, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.scrub_interval",

@@ -45,6 +45,7 @@ typedef struct SimDisk
 	ClockTime	flush_time;		/* what a flush usually takes */
 	ClockTime	hangs_until;
 	uint64		free_bytes;
+	bool		wal_is_full;	/* until a checkpoint ends */
 } SimDisk;
 
 /* ---------- disk.c ---------- */

@@ -166,12 +166,14 @@ static void
 free_disk(void *arg)
 {
 	((SimDisk *) arg)->free_bytes = PG_INT64_MAX;
+	((SimDisk *) arg)->wal_is_full = false;
 }
 
 static void
 fill_disk(SimServer *server)
 {
 	server->disk->free_bytes = sim_between(0, (int64) setting_disk_reserve << 20);
+	server->disk->wal_is_full = server->disk->free_bytes % 2 == 0;
 	sim_after(SECOND + choose_duration(), free_disk, server->disk);
 }
 

@@ -66,6 +66,7 @@ struct Outgoing
 	dlist_node	in_receiver;
 	bool		accepted;		/* false again when the receiver has ended it */
 	bool		heard;
+	bool		paused;
 };
 
 /* What one server sends to another one */
@@ -80,6 +81,7 @@ typedef struct SimHost
 {
 	dlist_head	outgoing;
 	dlist_head	incoming;
+	Outgoing   *delivering;
 	Route		routes[SIM_MAX_SERVERS];
 } SimHost;
 
@@ -408,7 +410,7 @@ refuse(Outgoing *out, const PeerError *refusal)
 static void
 receive_from(Outgoing *out, NetworkDeliver deliver)
 {
-	while (out->first != NULL && out->first != out->flying)
+	while (out->first != NULL && out->first != out->flying && !out->paused)
 	{
 		Message    *message = out->first;
 		const PeerError *refusal;
@@ -423,6 +425,7 @@ receive_from(Outgoing *out, NetworkDeliver deliver)
 			out->waiting = 0;
 			sim_wake(out->from->worker_process);
 		}
+		sim.server->host->delivering = out;
 		refusal = deliver(message->bytes, message->len, !out->heard);
 		pfree(message);
 		out->heard = true;
@@ -444,6 +447,22 @@ network_receive(NetworkDeliver deliver)
 
 	dlist_foreach_modify(iter, &sim.server->host->incoming)
 		receive_from(dlist_container(Outgoing, in_receiver, iter.cur), deliver);
+}
+
+void
+network_pause(void)
+{
+	sim_count("connections paused");
+	sim.server->host->delivering->paused = true;
+}
+
+void
+network_resume(void)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &sim.server->host->incoming)
+		dlist_container(Outgoing, in_receiver, iter.cur)->paused = false;
 }
 
 /* These links have no certificates */

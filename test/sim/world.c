@@ -118,6 +118,12 @@ world_flush_all(void)
 }
 
 XLogRecPtr
+world_wal_end(void)
+{
+	return disk_wal_end(sim.server->disk);
+}
+
+XLogRecPtr
 world_flushed(void)
 {
 	return sim.server->disk->flushed;
@@ -140,6 +146,10 @@ flusher_main(void *arg)
 		ClockTime	began = sim.now;
 
 		gauge_set(&member_shared->disk_free, sim.server->disk->free_bytes);
+		gauge_set(&member_shared->disk_reserve,
+				  (uint64) setting_disk_reserve << 20);
+		gauge_set(&member_shared->wal_limit,
+				  sim.server->disk->wal_is_full ? 0 : PG_UINT64_MAX);
 		if (wanted <= member_shared->flush_done)
 		{
 			(void) sim_wait(SECOND);

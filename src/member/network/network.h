@@ -83,6 +83,13 @@ typedef const PeerError *(*NetworkDeliver) (const char *bytes, uint32 len,
 extern void network_receive(NetworkDeliver deliver);
 
 /*
+ * Read no more from the connection whose message is being delivered, until
+ * network_resume().  What was read already is still delivered.
+ */
+extern void network_pause(void);
+extern void network_resume(void);
+
+/*
  * Make the others connect again, because the member stops taking messages.
  * Safe in an exit callback.
  */

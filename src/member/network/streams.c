@@ -69,6 +69,7 @@ int			member_stream_sockets[2] = {-1, -1};
 
 static PeerStream *streams[STREAMS_MAX];
 static int	nstreams = 0;
+static PeerStream *delivering = NULL;
 static uint64 offers_seen = 0;
 
 static bool receive_offer(StreamOffer *offer, int *fd);
@@ -362,6 +363,7 @@ network_receive(NetworkDeliver deliver)
 		if (stream->fd >= 0 && stream->socket.happened != 0)
 		{
 			stream->socket.happened = 0;
+			delivering = stream;
 			read_stream(stream, deliver);
 		}
 	}
@@ -377,6 +379,21 @@ network_receive(NetworkDeliver deliver)
 		}
 	}
 	nstreams = kept;
+}
+
+void
+network_pause(void)
+{
+	socket_watch(&delivering->socket, PGINVALID_SOCKET, 0);
+}
+
+void
+network_resume(void)
+{
+	for (int i = 0; i < nstreams; i++)
+		if (streams[i]->fd >= 0 && streams[i]->socket.wanted == 0)
+			socket_watch(&streams[i]->socket, streams[i]->fd,
+						 WL_SOCKET_READABLE);
 }
 
 void

@@ -11,7 +11,8 @@
  *
  * Time.  A read waits for all commands that were committed when it arrived, and
  * a write waits for those before it in the log.  So expensive commands wait for
- * each other outside of the log, where others can pass them.
+ * each other outside of the log, where others can pass them.  So do commands
+ * that are large for the free space, and all wait while the WAL has no room.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -27,6 +28,7 @@
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
+#include "member/volume/throttle.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 
@@ -144,6 +146,14 @@ estimate_cost(RequestSlot *slot)
 	return cost;
 }
 
+/* Commands with as many bytes as the window count like a long one */
+static int
+cost_of_size(const RequestSlot *slot)
+{
+	return (int) ((uint64) slot->request.len * STORE_LONG_COST /
+				  throttle_window());
+}
+
 /* If there is time for the command, it counts as under way */
 static bool
 has_time_for(RequestSlot *slot)
@@ -151,7 +161,8 @@ has_time_for(RequestSlot *slot)
 	Admission  *admission = worker->admission;
 
 	if (slot->estimate < 0)
-		slot->estimate = slot->head.cost.may_be_long ? estimate_cost(slot) : 0;
+		slot->estimate = cost_of_size(slot) +
+			(slot->head.cost.may_be_long ? estimate_cost(slot) : 0);
 	if (slot->estimate < SHORT_COST)
 		return true;
 	if (admission->cost >= STORE_LONG_COST)
@@ -183,9 +194,13 @@ admission_admits(RequestSlot *slot, uint64 term)
 					   clock_plus_ms(requests_taken_at(), POLL_MS));
 		slot_put_back(slot);
 	}
-	else if (generation_must_wait(slot, term) || !has_time_for(slot))
+	else if (generation_must_wait(slot, term) || !throttle_may_take() ||
+			 !has_time_for(slot))
 		slot_put_back(slot);
 	else
+	{
+		throttle_took(slot->request.len);
 		return true;
+	}
 	return false;
 }

@@ -128,12 +128,13 @@ typedef struct MemberShared
 	/* as the watchdog has counted them */
 	Gauge		stalled_workers;
 
-	/*
-	 * disk space (upkeep/space.c): written by the raft worker, except for
-	 * disk_free, which the flusher writes
-	 */
-	Gauge		space_in_use;	/* bytes of the store */
+	/* what the flusher has measured (volume/disks.c) */
 	Gauge		disk_free;		/* bytes; PG_UINT64_MAX: not known */
+	Gauge		disk_reserve;	/* bytes, of the same volume */
+	Gauge		wal_limit;		/* an LSN */
+	Gauge		disks_asked;	/* must it measure again at once? */
+
+	Gauge		space_in_use;	/* bytes of the store (upkeep/space.c) */
 	/*
 	 * the leader says that no majority of the voters has enough disk space, so
 	 * the store must not grow (upkeep/suspend.c)

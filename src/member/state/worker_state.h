@@ -195,8 +195,12 @@ typedef struct Worker
 	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
 	struct CompactionPace *compaction;
 	struct Space *space;
+	struct Trim *trim;
 	Repair		repair;			/* what a leader has last said, */
 	ClockTime	repair_at;		/* and when (reports/reports.c) */
+
+	/* volume/ */
+	struct Throttle *throttle;
 
 	/* membership/ */
 	uint64		founders;		/* founding.c: the set of the founding members'

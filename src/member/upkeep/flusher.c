@@ -11,7 +11,7 @@
  * The flusher also
  *
  * - starts writing the store's changed pages to disk (writeback.c);
- * - measures the free space on the disks (suspend.c says what follows);
+ * - measures the disks, and keeps the WAL within them (volume/);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
  * - saves the note of damage (damage_file.c);
@@ -27,8 +27,6 @@
  *-------------------------------------------------------------------------
  */
 #include "postgres.h"
-
-#include <sys/statvfs.h>
 
 #include "access/xlog.h"
 #include "miscadmin.h"
@@ -54,6 +52,7 @@
 #include "member/upkeep/flusher.h"
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
+#include "member/volume/disks.h"
 #include "util/progress.h"
 #include "util/compat.h"
 
@@ -98,23 +97,14 @@ get_store_path(char *path)
 	SpinLockRelease(&member_shared->mutex);
 }
 
-/*
- * Record the least free space among the filesystems of the data directory, the
- * WAL and the store.
- */
 static void
 watch_disks(void)
 {
 	char		store[MAXPGPATH];
-	const char *paths[] = {".", "pg_wal", store};
-	uint64		least = PG_UINT64_MAX;
-	struct statvfs fs;
 
+	gauge_set(&member_shared->disks_asked, false);
 	get_store_path(store);
-	for (size_t i = 0; i < lengthof(paths); i++)
-		if (statvfs(paths[i], &fs) == 0 && fs.f_blocks > 0)
-			least = Min(least, (uint64) fs.f_bavail * fs.f_frsize);
-	gauge_set(&member_shared->disk_free, least);
+	disks_measure(store);
 }
 
 /* Pass on the raft worker's requests, as one */
@@ -165,6 +155,7 @@ member_flusher_main(Datum arg)
 			ConfigReloadPending = false;
 			ProcessConfigFile(PGC_SIGHUP);
 			naming_note_server_prefix();
+			watch_disks();
 		}
 
 		database_answer();
@@ -179,6 +170,8 @@ member_flusher_main(Datum arg)
 				wake_procno(member_shared->caller_procno);
 			}
 		}
+		if (gauge_get(&member_shared->disks_asked))
+			watch_disks();
 		watch_worker();
 		watchdog_watch();
 		progress_note();

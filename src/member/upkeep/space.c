@@ -109,7 +109,7 @@ uint64
 space_size_limit(uint64 in_use, uint64 unused)
 {
 	uint64		disk_free = gauge_get(&member_shared->disk_free);
-	uint64		reserve = (uint64) setting_disk_reserve * 1024 * 1024;
+	uint64		reserve = gauge_get(&member_shared->disk_reserve);
 
 	if (setting_quota_bytes > 0)
 		return (uint64) setting_quota_bytes;

@@ -16,8 +16,8 @@
  * With less than half of the reserve the member is suspended.  It neither votes
  * nor appends entries, applies nothing, and refuses the requests of its
  * clients.  To the consensus core this is like a process that was stopped for a
- * while.  The connections to the other members remain.  The member continues by
- * itself when the whole reserve is free again.
+ * while.  The connections to the other members remain.  The member frees what it
+ * can, and continues by itself when the whole reserve is free again.
  *
  * A cluster's only voter is not suspended, because nobody could serve its
  * clients in its place.  It refuses commands that make the store grow.
@@ -68,7 +68,7 @@ free_space(void)
 static uint64
 reserve(void)
 {
-	return (uint64) setting_disk_reserve * MB;
+	return gauge_get(&member_shared->disk_reserve);
 }
 
 /* Is this member the only voter? */
@@ -93,7 +93,7 @@ describe(void)
 {
 	snprintf(worker->suspension->reason, MEMBER_REASON_LEN,
 			 "The disk is almost full: %llu MB are free.  The member takes part again when %d MB are free (pg_quorum.disk_reserve).",
-			 (unsigned long long) (free_space() / MB), setting_disk_reserve);
+			 (unsigned long long) (free_space() / MB), (int) (reserve() / MB));
 }
 
 /*
@@ -166,9 +166,9 @@ look_at_disk(ClockTime now)
 	if (room == DISK_LOW && worker_may_log(&worker->suspension->logged))
 		ereport(LOG,
 				(errmsg("disk of this member is almost full"),
-				 errdetail("%llu MB are free, pg_quorum.disk_reserve is %d MB.",
+				 errdetail("%llu MB are free, the reserve is %d MB (pg_quorum.disk_reserve).",
 						   (unsigned long long) (free_space() / MB),
-						   setting_disk_reserve),
+						   (int) (reserve() / MB)),
 				 errhint("Make room on the disk.")));
 }
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * apply.c
- *	  Applying committed entries to the store, and trimming the log.
+ *	  Applying committed entries to the store.
  *
  * Entries are applied in batches.  A batch runs as a coroutine, which pauses
  * where the store polls, if it has worked for a step's time.  The next turn
@@ -34,7 +34,6 @@
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
-#include "member/membership/catchup.h"
 #include "member/membership/membership.h"
 #include "member/membership/takeover.h"
 #include "member/worker/publish.h"
@@ -50,19 +49,6 @@
 /* Limits for one batch */
 #define APPLY_MAX_ENTRIES		512
 #define APPLY_MAX_BYTES			((Size) 4 * 1024 * 1024)
-
-/* For slow followers the log may keep this many times catchup_entries */
-#define TRIM_FOLLOWER_FACTOR	20
-
-/*
- * Limits in bytes for the entries that the log keeps behind the applied index,
- * and for those kept for slow followers.  With MAX_UNAPPLIED_BYTES (boot.c) in
- * addition, the log stays below the 32 GB that it can hold.
- */
-#define TRIM_BYTES				(UINT64CONST(4) << 30)
-#define TRIM_FOLLOWER_BYTES		(UINT64CONST(8) << 30)
-/* Remove entries at the latest when there are so many bytes to remove */
-#define TRIM_STEP_BYTES			(UINT64CONST(256) << 20)
 
 typedef struct Apply
 {
@@ -321,53 +307,4 @@ apply_finish(void)
 {
 	if (worker->applying)
 		run_step(CLOCK_NEVER);
-}
-
-/*
- * log_trim() -- remove old entries from the head of the log.
- *
- * catchup_entries behind the applied index are kept, and also, up to
- * TRIM_FOLLOWER_FACTOR times as many, the entries that active followers still
- * need.  Both are limited by bytes, too.
- */
-void
-log_trim(void)
-{
-	uint64		keep = setting_catchup_entries;
-	uint64		upto;
-	struct raft_status status;
-
-	raft_status(worker->raft, &status);
-	if (status.first == 0)
-		return;
-	upto = Max(worker->applied > keep ? worker->applied - keep : 0,
-			   raft_tail_start(worker->raft, worker->applied, TRIM_BYTES));
-
-	if (status.role == RAFT_LEADER)
-	{
-		struct raft_peer_status peers[RAFT_MAX_PEERS];
-		size_t		n = raft_peers(worker->raft, peers, RAFT_MAX_PEERS);
-		uint64		slack = keep * TRIM_FOLLOWER_FACTOR;
-		uint64		least = worker->applied > slack ? worker->applied - slack :
-			0;
-		size_t		i;
-
-		least = Max(least, raft_tail_start(worker->raft, worker->applied,
-										   TRIM_FOLLOWER_BYTES));
-		for (i = 0; i < n; i++)
-			if (peers[i].recent_active && peers[i].state == RAFT_REPLICATE &&
-				peers[i].id != status.id)
-				upto = Min(upto, Max(peers[i].match, least));
-	}
-	upto = Min(upto, catchup_keeps_from() - 1);
-	upto = Min(upto, status.durable);
-
-	/* in steps, since each removal writes a WAL record */
-	if (upto < status.first ||
-		(upto < status.first + Max(keep / 4, 16) &&
-		 raft_tail_start(worker->raft, upto, TRIM_STEP_BYTES) < status.first))
-		return;
-	if (raft_compact(worker->raft, upto) != RAFT_OK)
-		return;
-	(void) logring_truncate_head(worker->log_rel, worker->ring, upto);
 }

@@ -16,6 +16,5 @@
 extern struct Apply *apply_create(void);
 extern void apply_run(void);
 extern void apply_finish(void);
-extern void log_trim(void);
 
 #endif							/* PGQ_MEMBER_APPLY_H */

@@ -18,6 +18,7 @@
 #include "member/worker/batch.h"
 #include "member/trust/admission.h"
 #include "member/links/codec.h"
+#include "member/network/network.h"
 #include "member/trust/instances.h"
 #include "member/reports/reports.h"
 #include "member/reports/staleness.h"
@@ -36,6 +37,7 @@
 #include "member/requests/requests.h"
 #include "member/shmem/stats.h"
 #include "member/upkeep/suspend.h"
+#include "member/volume/throttle.h"
 #include "util/pbmem.h"
 
 /*
@@ -206,6 +208,24 @@ take_forwards(const PeerHead *head, const Quorum__PeerBatch *batch)
 }
 
 /*
+ * While the WAL has no room, whatever must be stored waits at its sender.
+ * Heartbeats and answers have a link of their own.
+ */
+static void
+throttle_sender(const Quorum__PeerBatch *batch, uint32 len)
+{
+	bool		is_stored = batch->n_forwards > 0 || batch->chunk != NULL;
+
+	for (size_t i = 0; i < batch->n_messages; i++)
+		is_stored |= batch->messages[i]->n_entries > 0;
+	if (!is_stored)
+		return;
+	throttle_took(len);
+	if (!throttle_may_take())
+		network_pause();
+}
+
+/*
  * batch_take() -- decode a batch, which begins with a PeerHead, and handle all
  * of its messages.
  */
@@ -280,6 +300,7 @@ batch_take(const char *bytes, uint32 len)
 	takeover_receive(head.from, batch);
 	if (!founding_take(head.from, batch))
 		return;
+	throttle_sender(batch, len);
 	for (i = 0; i < batch->n_messages; i++)
 	{
 		struct raft_msg msg;

@@ -27,9 +27,12 @@
 
 /*
  * The log cannot be trimmed beyond the applied index.  With this limit, and
- * those of log_trim(), it does not reach its maximum size of 32 GB.
+ * those of upkeep/trim.c, it does not reach its maximum size of 32 GB.
  */
 #define MAX_UNAPPLIED_BYTES		(UINT64CONST(8) << 30)
+
+/* The core takes the entries of a run to be of one size, and trims by that */
+#define RUN_BYTES				(UINT64CONST(1) << 20)
 
 /* A file does not grow beyond this while it is formatted */
 #define FORMATTED_BLOCKS		16
@@ -54,7 +57,7 @@ boot_visit(const LogEntry *entry, void *arg)
 		NULL;
 
 	progress_note();
-	if (run == NULL || run->term != entry->term)
+	if (run == NULL || run->term != entry->term || run->bytes >= RUN_BYTES)
 	{
 		boot->runs = boot->runs == NULL ? palloc(sizeof(*run)) :
 			repalloc(boot->runs, (boot->n_runs + 1) * sizeof(*run));

@@ -58,6 +58,8 @@
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
+#include "member/upkeep/trim.h"
+#include "member/volume/throttle.h"
 #include "store/read/meta.h"
 
 /*
@@ -112,6 +114,10 @@ begin(MemoryContext context, MemoryContext turn)
 	worker->compaction = compaction_create();
 	worker->space = space_create();
 	worker->suspension = suspend_create();
+	worker->trim = trim_create();
+
+	/* volume/ */
+	worker->throttle = throttle_create();
 
 	/* membership/ */
 	membership_create();
@@ -349,6 +355,9 @@ start_over(void)
 static void
 run_phase(ClockTime began)
 {
+	throttle_turn();
+	if (throttle_may_take() || !phase_takes_part())
+		network_resume();
 	peers_receive();
 	if (worker->phase == PHASE_FOUNDING && worker->founded_otherwise)
 	{
@@ -375,6 +384,8 @@ run_phase(ClockTime began)
 			break;
 		case PHASE_SUSPENDED:
 			lessor_stop();		/* nobody can renew a lease now */
+			catchup_discard();
+			turn_upkeep();
 			suspend_turn();
 			break;
 		case PHASE_QUARANTINED:

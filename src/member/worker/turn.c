@@ -44,6 +44,8 @@
 #include "member/upkeep/logins_worker.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
+#include "member/upkeep/trim.h"
+#include "member/volume/throttle.h"
 
 #define GARBAGE_PAGES_PER_TURN	64
 #define READY_ROUNDS_PER_TURN	8
@@ -67,7 +69,8 @@ why_unfit(void)
 	 */
 	if (certificates_problem()[0] != '\0')
 		return HANDOVER_CERTIFICATE;
-	return worker->disk == DISK_LOW ? HANDOVER_DISK_LOW : HANDOVER_NONE;
+	return worker->disk == DISK_LOW || throttle_lasts() ?
+		HANDOVER_DISK_LOW : HANDOVER_NONE;
 }
 
 /*
@@ -116,15 +119,16 @@ turn_tick(ClockTime now)
 
 /*
  * Background tasks: do a part of each from time to time, or at once if the last
- * turn has left more to do.
+ * turn has left more to do.  They free space, so a suspended member does them
+ * too.
  */
-static void
-run_upkeep(void)
+void
+turn_upkeep(void)
 {
 	ClockTime	now = clock_now();
 
-	catchup_run();
-	if (worker->applying || worker->handicap >= HANDICAP_NO_APPLY)
+	if (worker->applying || worker->handicap >= HANDICAP_NO_APPLY ||
+		!throttle_may_write())
 		return;
 	if (worker->handicap == HANDICAP_NONE)
 		compaction_run();
@@ -136,7 +140,7 @@ run_upkeep(void)
 		tree_collect_garbage(worker->tree_rel, GARBAGE_PAGES_PER_TURN);
 	if (worker->upkeep_behind)
 		worker_again();
-	log_trim();
+	trim_entries();
 }
 
 void
@@ -167,7 +171,8 @@ run_core(ClockTime began)
 		ready_run();
 		flush_run();
 		ready_run();
-		waits = !applies || (!worker->applying && apply_may_wait());
+		waits = !applies || (!worker->applying && apply_may_wait()) ||
+			!throttle_may_write();
 		if (!waits)
 			apply_run();
 		reads_answer();
@@ -209,7 +214,8 @@ turn_take_part(ClockTime began)
 	token_key_turn();
 	if (!timer_is_set(&worker->held_until))
 		ready_release_held();
-	run_upkeep();
+	catchup_run();
+	turn_upkeep();
 	flush_write_back();
 	turn_update_peers();
 	peers_flush();

@@ -19,6 +19,7 @@ extern void turn_tick(ClockTime now);
 extern void turn_take_part(ClockTime began);
 
 /* Connect to the members of a changed configuration */
+extern void turn_upkeep(void);
 extern void turn_update_peers(void);
 
 #endif							/* PGQ_MEMBER_TURN_H */

@@ -174,7 +174,8 @@ wait_for_turn(Process *process)
 		return true;
 	}
 
-	if (timeout > 0 && !linger_may_wait(&process->linger, &timeout))
+	if (timeout > 0 && !worker->applying &&
+		!linger_may_wait(&process->linger, &timeout))
 		close_relations(process);
 	return sockets_wait(timeout, wait_event) ||
 		machine_next_turn() <= clock_now();

@@ -55,6 +55,12 @@ world_flush_all(void)
 }
 
 XLogRecPtr
+world_wal_end(void)
+{
+	return GetXLogInsertRecPtr();
+}
+
+XLogRecPtr
 world_flushed(void)
 {
 	return GetFlushRecPtr(NULL);

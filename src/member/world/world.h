@@ -29,6 +29,9 @@ extern uint64 world_random_number(void);
 extern void world_flush(XLogRecPtr lsn);
 extern void world_flush_all(void);
 
+/* The position of the next record */
+extern XLogRecPtr world_wal_end(void);
+
 /* The position up to which the WAL is durable */
 extern XLogRecPtr world_flushed(void);
 

@@ -263,6 +263,12 @@ logring_bounds(LogRing *ring, LogBounds *bounds)
 	bounds->last_index = ring->last_index;
 }
 
+uint64
+logring_file_bytes(const LogRing *ring)
+{
+	return (uint64) ring->file_blocks * BLCKSZ;
+}
+
 /* writer: replace the host's state on the meta page, in one record */
 XLogRecPtr
 logring_write_meta(Relation rel, const void *host, uint32 host_len)

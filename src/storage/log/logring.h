@@ -77,6 +77,7 @@ extern bool logring_is_formatted(Relation rel);
 extern LogRing *logring_open(Relation rel);
 extern void logring_close(LogRing *ring);
 extern void logring_bounds(LogRing *ring, LogBounds *bounds);
+extern uint64 logring_file_bytes(const LogRing *ring);
 
 /* reader: the bounds of the log, without a writer's handle */
 extern void logring_read_bounds(Relation rel, LogBounds *bounds);

@@ -1,0 +1,163 @@
+/*-------------------------------------------------------------------------
+ *
+ * trim.c
+ *	  How much of the log a member keeps.
+ *
+ * Applied entries only spare a follower a snapshot.  Each member keeps a few,
+ * since it may become the leader.  The leader keeps more for a follower that
+ * needs them, as long as it can be expected to fetch them.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/trim.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "member/links/peers.h"
+#include "member/membership/catchup.h"
+#include "member/state/timeouts.h"
+#include "member/upkeep/trim.h"
+
+#define MB						((uint64) 1024 * 1024)
+
+/* What each member keeps, if pg_quorum.catchup_entries has its default */
+#define DEFAULT_ENTRIES			5000
+#define DEFAULT_BYTES			(16 * MB)
+
+/*
+ * The log may take this part of the room on its volume, within limits.  With
+ * MAX_UNAPPLIED_BYTES (boot.c) in addition, it stays below the 32 GB that it
+ * can hold.
+ */
+#define SHARE_PART				3
+#define SHARE_MIN				(2 * MB)
+#define SHARE_MAX				(8192 * MB)
+
+/* For a follower that answers: this many times catchup_entries */
+#define FOLLOWER_FACTOR			20
+
+/* A follower that fetches nothing for longer than a reboot gets a snapshot */
+#define FOLLOWER_WAIT_MS		(5 * 60 * 1000)
+
+typedef struct Follower
+{
+	raft_id		id;
+	raft_index	match;
+	ClockTime	moved_at;		/* or was last up to date */
+} Follower;
+
+typedef struct Trim
+{
+	Follower	followers[RAFT_MAX_PEERS];	/* as in raft_peers() */
+} Trim;
+
+Trim *
+trim_create(void)
+{
+	return palloc0(sizeof(Trim));
+}
+
+static uint64
+share_of_volume(void)
+{
+	uint64		free_bytes = gauge_get(&member_shared->disk_free);
+	uint64		reserve = gauge_get(&member_shared->disk_reserve);
+	uint64		share;
+
+	if (reserve == 0)
+		return SHARE_MAX;
+	if (free_bytes < reserve)
+		return SHARE_MIN;
+	share = (free_bytes - reserve + logring_file_bytes(worker->ring)) /
+		SHARE_PART;
+	return Max(SHARE_MIN, Min(share, SHARE_MAX));
+}
+
+/* The last entry to remove, if those that stay must be within both limits */
+static raft_index
+all_but(uint64 entries, uint64 bytes)
+{
+	raft_index	by_bytes = raft_tail_start(worker->raft, worker->applied, bytes);
+
+	return Max(worker->applied - Min(entries, worker->applied), by_bytes);
+}
+
+/* The last entry that need not be kept for this follower */
+static raft_index
+spared_by(const struct raft_peer_status *peer, Follower *follower,
+		  raft_index first, uint64 bytes)
+{
+	ClockTime	now = clock_now();
+	uint64		entries = setting_catchup_entries;
+	raft_index	least;
+
+	if (follower->id != peer->id || follower->match != peer->match ||
+		peer->match >= worker->applied)
+		*follower = (Follower) {peer->id, peer->match, now};
+
+	/* 0 means that it has not answered in this term */
+	if ((peer->match != 0 && peer->match + 1 < first) ||
+		clock_exceeds(follower->moved_at, now, FOLLOWER_WAIT_MS))
+		return worker->applied;
+	if (peer->recent_active && peer->state == RAFT_REPLICATE)
+		entries *= FOLLOWER_FACTOR;
+	least = all_but(entries, bytes);
+	return Max(peer->match, least);
+}
+
+static raft_index
+spared_by_followers(const struct raft_status *status, uint64 share)
+{
+	struct raft_peer_status peers[RAFT_MAX_PEERS];
+	size_t		n = raft_peers(worker->raft, peers, lengthof(peers));
+	raft_index	upto = worker->disk == DISK_FINE ? catchup_keeps_from() - 1 :
+		worker->applied;
+
+	for (size_t i = 0; i < n; i++)
+	{
+		/* where the disks are low, a snapshot would fit even less */
+		raft_index	spared = spared_by(&peers[i], &worker->trim->followers[i],
+									   status->first,
+									   Max(share, DEFAULT_BYTES));
+
+		upto = Min(upto, spared);
+	}
+	return upto;
+}
+
+void
+trim_entries(void)
+{
+	uint64		entries = setting_catchup_entries;
+	uint64		share = share_of_volume();
+	uint64		bytes = share / 2;
+	struct raft_status status;
+	raft_index	upto;
+
+	raft_status(worker->raft, &status);
+	if (status.first == 0)
+		return;
+	if (entries == DEFAULT_ENTRIES)
+		bytes = Min(bytes, DEFAULT_BYTES);
+	upto = all_but(entries, bytes);
+	if (status.role == RAFT_LEADER)
+	{
+		raft_index	spared = spared_by_followers(&status, share);
+
+		upto = Min(upto, spared);
+	}
+	else
+		memset(worker->trim->followers, 0, sizeof(worker->trim->followers));
+	upto = Min(upto, status.durable);
+
+	/* in steps, since each removal writes a WAL record */
+	if (upto < status.first ||
+		(upto < status.first + Max(entries / 4, 16) &&
+		 raft_tail_start(worker->raft, upto, bytes / 8) < status.first))
+		return;
+	if (raft_compact(worker->raft, upto) == RAFT_OK)
+		(void) logring_truncate_head(worker->log_rel, worker->ring, upto);
+}

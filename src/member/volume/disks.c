@@ -1,0 +1,91 @@
+/*-------------------------------------------------------------------------
+ *
+ * disks.c
+ *	  Measuring the volumes of a member.
+ *
+ * Nothing is remembered, so a volume may be resized at any time.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/volume/disks.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <sys/statvfs.h>
+
+#include "access/xlog_internal.h"
+
+#include "member/shmem/shared.h"
+#include "member/volume/disks.h"
+#include "member/volume/wal_files.h"
+#include "settings/audit.h"
+#include "settings/settings.h"
+#include "settings/tool.h"
+
+#define MB						((uint64) 1024 * 1024)
+
+/*
+ * Unless the reserve is set, it is this part of a small volume.  Half of it
+ * must hold a new file of the WAL, and the writes that are under way.
+ */
+#define RESERVE_PART			8
+#define RESERVE_MIN				(48 * MB)
+#define RESERVE_MAX				(256 * MB)
+
+typedef struct Disk
+{
+	uint64		free;
+	uint64		reserve;
+} Disk;
+
+/* Of a volume that cannot be measured, nothing is required */
+static Disk
+measure(const char *path)
+{
+	Disk		disk = {PG_UINT64_MAX, 0};
+	struct statvfs fs;
+	uint64		part;
+
+	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0)
+		return disk;
+	part = (uint64) fs.f_blocks * fs.f_frsize / RESERVE_PART;
+	disk.free = (uint64) fs.f_bavail * fs.f_frsize;
+	disk.reserve = settings_reserve_is_set() ? setting_disk_reserve * MB :
+		Max(RESERVE_MIN, Min(part, RESERVE_MAX));
+	return disk;
+}
+
+static double
+reserves_free(Disk disk)
+{
+	return (double) disk.free / (double) Max(disk.reserve, 1);
+}
+
+void
+disks_measure(const char *store)
+{
+	const char *paths[] = {".", XLOGDIR, store};
+	Disk		wal = measure(XLOGDIR);
+	Disk		tightest = {PG_UINT64_MAX, 0};
+
+	/* beside other tables, a large reserve is there for their WAL to use */
+	if (wal.reserve > RESERVE_MAX && !tool_owns_instance())
+		wal.reserve = RESERVE_MAX;
+
+	/* first, since it may free space */
+	gauge_set(&member_shared->wal_limit, wal.reserve == 0 ? PG_UINT64_MAX :
+			  wal_files_fit(wal.free, wal.reserve));
+
+	for (size_t i = 0; i < lengthof(paths); i++)
+	{
+		Disk		disk = measure(paths[i]);
+
+		if (reserves_free(disk) < reserves_free(tightest))
+			tightest = disk;
+	}
+	gauge_set(&member_shared->disk_reserve, tightest.reserve);
+	gauge_set(&member_shared->disk_free, tightest.free);
+}
