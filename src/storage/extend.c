@@ -3,8 +3,8 @@
  * extend.c
  *	  Making the file of a relation longer.
  *
- * The space is reserved, not written.  Pages of zeroes would reach the disk
- * before their contents do, so each new page would be written twice.
+ * If possible the space is reserved, not written.  Pages of zeroes reach the
+ * disk before their contents do, so each new page is written twice.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,10 +16,13 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include "storage/bufmgr.h"
 #include "storage/fd.h"
 #include "storage/smgr.h"
+#include "utils/guc.h"
 #include "utils/rel.h"
 
 #include "extend.h"
@@ -29,22 +32,29 @@
 #define EXTEND_MIN_PAGES	4
 #define EXTEND_MAX_PAGES	128
 
-#if PG_VERSION_NUM >= 160000
+#if PG_VERSION_NUM < 160000
+#define PGIOAlignedBlock	PGAlignedBlock
+#endif
 
-static void
-add_blocks(Relation rel, BlockNumber first, BlockNumber end)
+/*
+ * btrfs no longer compresses a file that has had reserved space.  The setting
+ * is PostgreSQL's, and exists from some minor release of version 16 on.
+ */
+static bool
+may_reserve(int fd)
 {
-	smgrzeroextend(RelationGetSmgr(rel), MAIN_FORKNUM, first,
-				   (int) (end - first), false);
-}
+	const char *method = GetConfigOption("file_extend_method", true, false);
+	struct statfs fs;
 
-#else
+	return (method == NULL || strcmp(method, "posix_fallocate") == 0) &&
+		fstatfs(fd, &fs) == 0 && (uint32) fs.f_type != BTRFS_SUPER_MAGIC;
+}
 
 /* Reserve blocks in a segment that exists.  False if that fails. */
 static bool
 reserve_blocks(Relation rel, BlockNumber first, BlockNumber end)
 {
-	char	   *base = relpath(RelationGetSmgr(rel)->smgr_rnode, MAIN_FORKNUM);
+	char	   *base = pgq_relation_path(rel);
 	char		path[MAXPGPATH];
 	bool		reserved;
 	int			fd;
@@ -58,21 +68,24 @@ reserve_blocks(Relation rel, BlockNumber first, BlockNumber end)
 	fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
 	if (fd < 0)
 		return false;
-	reserved = posix_fallocate(fd, (off_t) (first % RELSEG_SIZE) * BLCKSZ,
-							   (off_t) (end - first) * BLCKSZ) == 0;
+	reserved = may_reserve(fd) &&
+		posix_fallocate(fd, (off_t) (first % RELSEG_SIZE) * BLCKSZ,
+						(off_t) (end - first) * BLCKSZ) == 0;
 	CloseTransientFile(fd);
 	return reserved;
 }
 
 /*
- * PostgreSQL 15 has no smgrzeroextend().  smgrextend() creates the segment, has
- * it synced at the next checkpoint, and reports a full disk.
+ * smgrextend() creates the segment, has it synced at the next checkpoint, and
+ * reports a full disk.  smgrzeroextend() would not fall back on writing, but
+ * XFS can refuse to reserve space that it has.
  */
 static void
 add_blocks(Relation rel, BlockNumber first, BlockNumber end)
 {
-	static PGAlignedBlock zeroes;
+	static PGIOAlignedBlock zeroes;
 	BlockNumber block = first;
+	bool		reserves = true;
 
 	while (block < end)
 	{
@@ -80,12 +93,12 @@ add_blocks(Relation rel, BlockNumber first, BlockNumber end)
 
 		smgrextend(RelationGetSmgr(rel), MAIN_FORKNUM, block++, zeroes.data,
 				   false);
-		if (block < stop && reserve_blocks(rel, block, stop))
+		if (reserves && block < stop)
+			reserves = reserve_blocks(rel, block, stop);
+		if (reserves)
 			block = stop;
 	}
 }
-
-#endif
 
 /*
  * Extend the file to at least need blocks.  It gets a few more, so that this

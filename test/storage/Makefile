@@ -21,3 +21,6 @@ DATA = quorum_storage_test--1.0.sql
 TESTED = src/storage src/util/progress.c src/util/subxact.c
 
 include ../module.mk
+
+# for extend.c
+SHLIB_LINK += -Wl,--wrap=posix_fallocate,--wrap=fstatfs

@@ -209,6 +209,11 @@ test_extension()
 		"$written < 1000000"
 	expect "both segments have their space" awk '$1 * $2 >= $3 { whole++ } END { exit whole != 2 }' \
 		<(stat -c '%b %B %s' "$file" "$file.1")
+	for system in btrfs xfs; do
+		blocks=$((blocks + 500))
+		expect "zeroes are written where $system must not or cannot reserve" gives $'t\nt' "$port" \
+			"SET test.file_system = $system" "SELECT quorum.tree_extend($blocks) >= $blocks" "$written > 2000000"
+	done
 	expect "the new pages can be used" sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)"
 	expect "and the tree is sound" sound "$port"
 	stop_server primary
