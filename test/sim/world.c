@@ -23,6 +23,7 @@
 #include "member/shmem/wakeup.h"
 #include "member/world/world.h"
 #include "server.h"
+#include "settings/settings.h"
 
 /* ---------- time and chance ---------- */
 
