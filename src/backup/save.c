@@ -54,6 +54,7 @@
 #include "util/pbmem.h"
 #include "store/policy.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 #include "store/read/meta.h"
 
 /* A step ends after this many bytes of output */
@@ -540,7 +541,7 @@ set_kv(const KeyVersion *version, Mvccpb__KeyValue *kv)
 }
 
 static void
-sort_version(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
+sort_version(Save *save, Relation tree, VersionScan *scan, TreeItem *item)
 {
 	bool		is_long = item->value == NULL;
 	uint32		stored_len = item->value_len;
@@ -551,7 +552,7 @@ sort_version(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
 	char	   *data;
 
 	/* of a long value, the header is enough, and the length of the rest */
-	if (is_long && !tree_scan_head(scan, VERSION_HEADER_MAX, item))
+	if (is_long && !versions_head(scan, VERSION_HEADER_MAX, item))
 		missing_version(save, tree);
 	decode_version(item, &version);
 	version.value_len += stored_len - item->value_len;
@@ -581,7 +582,7 @@ sort_version(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
 }
 
 static void
-sort_item(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
+sort_item(Save *save, Relation tree, VersionScan *scan, TreeItem *item)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(save->item_context);
 
@@ -594,13 +595,14 @@ sort_item(Save *save, Relation tree, TreeScan *scan, TreeItem *item)
 static bool
 scan_keys(Save *save, Relation tree)
 {
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	VersionScan *scan = versions_begin(tree, save->meta->key_set, VERSIONS_ALL,
+									   NULL);
 	bool		at_end = true;
 	TreeItem	item;
 	KeyVersion	version;
 
-	tree_seek(scan, &save->next);
-	while (tree_next(scan, &item) &&
+	versions_seek(scan, &save->next);
+	while (versions_next(scan, &item) &&
 		   decode_version_key(&item.key, save->meta->key_set, &version))
 	{
 		if (step_is_over(save))
@@ -614,7 +616,7 @@ scan_keys(Save *save, Relation tree)
 		if (is_kept(save, &version))
 			sort_item(save, tree, scan, &item);
 	}
-	tree_scan_end(scan);
+	versions_end(scan);
 	return at_end;
 }
 
@@ -625,7 +627,7 @@ scan_keys(Save *save, Relation tree)
 
 /* Look up a long version, and pack it as a KeyValue of the expected size */
 static char *
-read_version(const Save *save, Relation tree, TreeScan *scan, KeySet set,
+read_version(const Save *save, Relation tree, VersionScan *scan, KeySet set,
 			 const SortRecord *record, uint32 size)
 {
 	const char *key = record->data + RECORD_LONG_HEAD;
@@ -638,8 +640,8 @@ read_version(const Save *save, Relation tree, TreeScan *scan, KeySet set,
 
 	version_tree_key(&tree_key, set, key, key_len, record->major,
 					 record->minor);
-	if (!tree_scan_find(scan, &tree_key, &item) ||
-		(item.value == NULL && !tree_scan_value(scan, &item)))
+	if (!versions_find(scan, &tree_key, &item) ||
+		(item.value == NULL && !versions_value(scan, &item)))
 		missing_version(save, tree);
 	decode_version(&item, &version);
 	if (!value_read(tree, &version, PG_UINT32_MAX))
@@ -654,7 +656,7 @@ read_version(const Save *save, Relation tree, TreeScan *scan, KeySet set,
 
 /* Add the next change to the database; false if there is none */
 static bool
-put_key(Save *save, Relation tree, TreeScan *scan)
+put_key(Save *save, Relation tree, VersionScan *scan)
 {
 	char		key[TOMBSTONE_BYTES];
 	SortRecord	record;
@@ -683,7 +685,8 @@ put_key(Save *save, Relation tree, TreeScan *scan)
 static bool
 put_keys(Save *save, Relation tree)
 {
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	VersionScan *scan = versions_begin(tree, save->meta->key_set, VERSIONS_ALL,
+									   NULL);
 	MemoryContext old_context = MemoryContextSwitchTo(save->item_context);
 	bool		more;
 
@@ -693,7 +696,7 @@ put_keys(Save *save, Relation tree)
 		MemoryContextReset(save->item_context);
 	} while (more && !step_is_over(save));
 	MemoryContextSwitchTo(old_context);
-	tree_scan_end(scan);
+	versions_end(scan);
 	return !more;
 }
 

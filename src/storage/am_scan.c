@@ -42,7 +42,7 @@ typedef struct StorageScan
 	void	   *access;			/* decides which items may be seen; NULL: all */
 
 	/* tree */
-	TreeScan   *tree;
+	void	   *tree;			/* of tree_rows */
 	uint32		generation;		/* at the start */
 
 	/* log: the current portion, and the range still to be read */
@@ -55,15 +55,15 @@ typedef struct StorageScan
 } StorageScan;
 
 static StorageLogRow log_row_decoder = NULL;
-static StorageTreeRow tree_row_decoder = NULL;
+static const StorageTreeRows *tree_rows = NULL;
 static StorageScanBegin access_begin = NULL;
 static StorageScanPermits access_permits = NULL;
 
 void
-storage_register_rows(StorageLogRow log_row, StorageTreeRow tree_row)
+storage_register_rows(StorageLogRow log_row, const StorageTreeRows *rows)
 {
 	log_row_decoder = log_row;
-	tree_row_decoder = tree_row;
+	tree_rows = rows;
 }
 
 void
@@ -127,7 +127,7 @@ storage_scan_end(TableScanDesc sscan)
 	StorageScan *scan = (StorageScan *) sscan;
 
 	if (scan->tree != NULL)
-		tree_scan_end(scan->tree);
+		tree_rows->end(scan->tree);
 	MemoryContextDelete(scan->row_context);
 	MemoryContextDelete(scan->portion_context);
 	RelationDecrementReferenceCount(sscan->rs_rd);
@@ -175,7 +175,7 @@ start(StorageScan *scan)
 	}
 	if (scan->kind == STORAGE_TREE)
 	{
-		if (tree_row_decoder == NULL || !tree_is_formatted(rel))
+		if (tree_rows == NULL || !tree_is_formatted(rel))
 			scan->ended = true;
 		else
 		{
@@ -183,10 +183,10 @@ start(StorageScan *scan)
 				MemoryContextSwitchTo(GetMemoryChunkContext(scan));
 
 			scan->generation = tree_generation(rel);
-			if (scan->tree == NULL)
-				scan->tree = tree_scan_begin(rel, TREE_MAIN);
-			else
-				tree_seek(scan->tree, &TreeKeyMinimum);
+			if (scan->tree != NULL)
+				tree_rows->end(scan->tree);
+			scan->tree = tree_rows->begin(rel);
+			scan->ended = scan->tree == NULL;
 			MemoryContextSwitchTo(old);
 		}
 	}
@@ -211,18 +211,18 @@ next_tree_row(StorageScan *scan, TupleTableSlot *slot)
 {
 	TreeItem	item;
 
-	while (tree_next(scan->tree, &item))
+	while (tree_rows->next(scan->tree, &item))
 	{
 		CHECK_FOR_INTERRUPTS();
 		MemoryContextReset(scan->row_context);
 		if (scan->access != NULL && !access_permits(scan->access, &item))
 			continue;
-		if (item.value == NULL && !tree_scan_value(scan->tree, &item))
+		if (item.value == NULL && !tree_rows->value(scan->tree, &item))
 			continue;
 		memset(slot->tts_isnull, true,
 			   slot->tts_tupleDescriptor->natts * sizeof(bool));
-		if (tree_row_decoder(scan->base.rs_rd, &item,
-							 slot->tts_values, slot->tts_isnull))
+		if (tree_rows->row(scan->base.rs_rd, &item,
+						   slot->tts_values, slot->tts_isnull))
 			return true;
 	}
 	tree_require_generation(scan->base.rs_rd, scan->generation);

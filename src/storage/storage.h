@@ -31,15 +31,23 @@ typedef enum StorageKind
  * scans.  This folder does not know what the bytes mean.  A decoder fills in
  * the values of all columns in the relation's tuple descriptor.  It returns
  * false to leave out the item.  Decoders are registered by _PG_init(); without
- * one, a scan returns no rows.  A scan of the tree returns the items of
- * TREE_MAIN in key order.
+ * one, a scan returns no rows.  The decoder of the tree also finds the items,
+ * with functions like those of a TreeScan.
  */
 typedef bool (*StorageLogRow) (TupleDesc desc, const LogEntry *entry,
 							   Datum *values, bool *isnull);
-typedef bool (*StorageTreeRow) (Relation rel, const TreeItem *item,
-								Datum *values, bool *isnull);
+typedef struct StorageTreeRows
+{
+	void	   *(*begin) (Relation rel);	/* NULL: there are no items */
+	bool		(*next) (void *scan, TreeItem *item);
+	bool		(*value) (void *scan, TreeItem *item);
+	bool		(*row) (Relation rel, const TreeItem *item, Datum *values,
+						bool *isnull);
+	void		(*end) (void *scan);
+} StorageTreeRows;
+
 extern void storage_register_rows(StorageLogRow log_row,
-								  StorageTreeRow tree_row);
+								  const StorageTreeRows *rows);
 
 /*
  * Callbacks that decide which rows a user may see.  begin is called when a

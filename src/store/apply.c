@@ -98,6 +98,8 @@ store_add_version(Store *store, KeyVersion *version)
 	store->changed_groups |= key_groups_of_key(version->key, version->key_len);
 	store->changes.puts += !version->tombstone;
 	store->changes.deletions += version->tombstone;
+	store->new_changes++;
+	store->new_deletions += version->tombstone;
 	store->nchanges++;
 	store->view.latest = version->revision;
 }
@@ -689,6 +691,8 @@ store_begin(Store *store, Relation tree, StorePoll poll, void *poll_arg)
 	view->set = store->meta->key_set;
 	view->overlay = store->overlay;
 	view->overlay->values_apart = store->meta->format >= CLUSTER_VERSION_APART;
+	view->overlay->mark_creations =
+		store->meta->format >= CLUSTER_VERSION_ARCHIVE;
 	if (view->dead_keys != NULL)
 		dead_keys_reset(view->dead_keys);
 	view->latest = store->meta->revision;

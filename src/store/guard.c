@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "store/guard.h"
+#include "store/mvcc/changes.h"
 #include "store/read/read.h"
 #include "store/mvcc/txn.h"
 
@@ -43,24 +44,16 @@ static bool
 changed_in_tree(StoreView *view, const Quorum__Guard *guard, GuardFilter counts,
 				void *arg)
 {
-	TreeScan   *scan = tree_scan_begin(view->tree, TREE_MAIN);
-	TreeKey		first;
-	TreeItem	item;
+	ChangeScan	changes;
+	KeyVersion	version;
 	bool		changed = false;
 	int64		items = 0;
 
-	number_tree_key(&first, space_in_set(SPACE_REVISION, view->set),
-					guard->revision + 1, 0);
-	tree_seek(scan, &first);
-	while (!changed && tree_next(scan, &item) &&
-		   item.key.space == first.space &&
-		   item.key.major <= (uint64) view->latest)
+	changes_begin(&changes, view->tree, view->set,
+				  position_after(guard->revision),
+				  position_after(view->latest));
+	while (!changed && changes_next(&changes, &version))
 	{
-		KeyVersion	version;
-
-		if (item.value == NULL && !tree_scan_value(scan, &item))
-			continue;			/* compacted: read_verify() will notice */
-		decode_index(&item, &version);
 		changed = concerns(guard, &version) &&
 			(counts == NULL ||
 			 counts(bytes_of(version.key, version.key_len), version.revision,
@@ -68,7 +61,7 @@ changed_in_tree(StoreView *view, const Quorum__Guard *guard, GuardFilter counts,
 		if (++items % VIEW_POLL_ITEMS == 0)
 			view_poll(view);
 	}
-	tree_scan_end(scan);
+	changes_end(&changes);
 	return changed;
 }
 

@@ -17,7 +17,7 @@
 #include "store/auth/auth.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
-#include "store/store_int.h"
+#include "store/upkeep/index.h"
 #include "util/reason.h"
 
 /*
@@ -197,6 +197,7 @@ store_open(Relation tree)
 	store->lease_garbage = true;
 	store->import_garbage = true;
 	load_meta(store, tree);
+	store_index_open(store);
 	MemoryContextSwitchTo(store->scratch);
 	store_purge_unpublished(store, tree);
 	lease_purge_unpublished(store, tree);

@@ -48,7 +48,7 @@
  *	  CopyChunk.requests
  * 3: Command.guard, the prefixes of roles; grants and revocations reach all
  *	  copies of a permission; imported history names leases that have ended;
- *	  LeasedBatch; row locks
+ *	  LeasedBatch; row locks; the archive and the tallies
  */
 #define CLUSTER_VERSION_OLDEST	((uint32) 1)
 #define CLUSTER_VERSION_LEAVE	((uint32) 2)
@@ -56,6 +56,7 @@
 #define CLUSTER_VERSION_KEY_SETS	((uint32) 2)
 #define CLUSTER_VERSION_COPIES	((uint32) 3)
 #define CLUSTER_VERSION_ENDED_LEASES	((uint32) 3)
+#define CLUSTER_VERSION_ARCHIVE	((uint32) 3)
 #define CLUSTER_VERSION_NEWEST	((uint32) 3 + FAULT_WANTED("next_version"))
 
 /*
@@ -197,6 +198,14 @@ typedef struct StoreCaller
 	const char *role;
 	uint64		auth_revision;
 } StoreCaller;
+
+/* A place in the order of all changes */
+typedef struct StorePosition
+{
+	int64		revision;
+	/* number of the change in its revision, from 0 */
+	int64		sub;
+} StorePosition;
 
 /*
  * The range_end for all keys that begin with prefix.  As in etcd, it is the

@@ -36,6 +36,7 @@ typedef struct MemberEdit
 } MemberEdit;
 
 typedef struct Compaction Compaction;
+typedef struct IndexWork IndexWork;
 typedef struct LeaseEdits LeaseEdits;
 struct AuthState;
 
@@ -76,6 +77,11 @@ struct Store
 
 	StoreKeyGone key_gone;		/* called for deletions; may be NULL */
 	void	   *key_gone_arg;
+
+	/* upkeep/index.c, and what has happened since its steps were last due */
+	IndexWork  *index;
+	int64		new_changes;
+	int64		new_deletions;
 
 	Compaction *compaction;		/* compact.c; NULL if none is running */
 	StoreHistoryNeeded history_needed;	/* may be NULL */
@@ -134,6 +140,8 @@ typedef struct ChangeSlice
 /* write.c */
 extern TreeChange *next_change(ChangeSlice *slice);
 extern XLogRecPtr store_write(Store *store, bool finish);
+extern void store_write_upkeep(Store *store, Relation tree,
+							   const TreeChange *changes, int n);
 extern int	sort_removals(TreeChange *changes, int n);
 extern void remove_items(StoreView *view, const TreeChange *changes, int n);
 extern void store_purge_unpublished(Store *store, Relation tree);

@@ -188,6 +188,17 @@ store_write(Store *store, bool finish)
 	return slice.lsn;
 }
 
+/* Between two batches, write sorted changes and then the meta */
+void
+store_write_upkeep(Store *store, Relation tree, const TreeChange *changes,
+				   int n)
+{
+	char		meta[TREE_MAX_META_BYTES];
+
+	tree_apply(tree, TREE_MAIN, changes, n, meta,
+			   meta_encode(store->meta, meta));
+}
+
 static int
 change_cmp(const void *a, const void *b)
 {

@@ -150,6 +150,13 @@ extern StoreCompaction store_compact_slice(Store *store, Relation tree,
 										   int max_revisions);
 
 /*
+ * writer: take a short step in the upkeep of the archive and the tallies.
+ * Returns true while there may be more to do.  Must be called outside a batch,
+ * and not while a snapshot is being sent.
+ */
+extern bool store_index_step(Store *store, Relation tree);
+
+/*
  * writer: has a newer compaction been requested before this one was finished?
  */
 extern bool store_compaction_overtaken(const Store *store);

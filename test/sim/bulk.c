@@ -16,6 +16,7 @@
 
 #include "util/bytes.h"
 #include "client.h"
+#include "store/upkeep/index.h"
 #include "workload.h"
 
 #define KEYS_PER_TXN		100
@@ -25,6 +26,10 @@ static int	ntxns;
 static bool
 bulk_begin(void)
 {
+	/* so that a few keys need the archive and all levels of the tallies */
+	if (sim.seed % 3 == 0)
+		store_index_sizes = (IndexSizes) {.changes = 32, .deletions = 4,
+		.versions = 2, .tally = 2, .fanout = 4};
 	ntxns = (int) sim_spread(2, 15);
 	return sim_one_in(6);
 }

@@ -24,7 +24,9 @@
 #include "ledger.h"
 #include "store/copy/copy.h"
 #include "store/policy.h"
+#include "store/read/count.h"
 #include "store/read/meta.h"
+#include "store/read/read.h"
 #include "util/pbmem.h"
 
 #define MAX_PUTS		20000
@@ -371,6 +373,25 @@ compare_digest(uint64 *first, uint64 digest, const char *what)
 }
 
 static void
+check_tallies(void)
+{
+	StoreView	view;
+	int64		before;
+	int64		after;
+	Bound		middle = bytes_of_string("b0150");
+
+	read_view(&view, SIM_TREE);
+	before = count_keys(&view, view.latest, BOUND_FIRST, middle);
+	after = count_keys(&view, view.latest, middle, BOUND_END);
+	if (before < 0 || after < 0)
+		return;
+	sim_check(before + after == store_read_meta(SIM_TREE)->live_keys,
+			  "the tallies are wrong after entry " UINT64_FORMAT,
+			  worker->applied);
+	sim_count("counts by tallies");
+}
+
+static void
 compare_store(Entry *entry)
 {
 	uint64		digest = digest_meta(store_read_meta(SIM_TREE));
@@ -389,6 +410,7 @@ compare_store(Entry *entry)
 	sim_check(memcmp(&model, &entry->model, sizeof(model)) == 0,
 			  "the store differs from the model after entry " UINT64_FORMAT,
 			  worker->applied);
+	check_tallies();
 	compare_digest(&entry->digest, digest, "contents");
 
 	/* logins have no versions, so a crash or a snapshot can bring later ones */

@@ -82,10 +82,38 @@ process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 							dest, qc);
 }
 
+static void *
+rows_begin(Relation rel)
+{
+	return tree_scan_begin(rel, TREE_MAIN);
+}
+
+static bool
+rows_next(void *scan, TreeItem *item)
+{
+	return tree_next(scan, item);
+}
+
+static bool
+rows_value(void *scan, TreeItem *item)
+{
+	return tree_scan_value(scan, item);
+}
+
+static void
+rows_end(void *scan)
+{
+	tree_scan_end(scan);
+}
+
+static const StorageTreeRows tree_rows = {
+	rows_begin, rows_next, rows_value, tree_row, rows_end
+};
+
 void
 _PG_init(void)
 {
-	storage_register_rows(log_row, tree_row);
+	storage_register_rows(log_row, &tree_rows);
 	if (process_shared_preload_libraries_in_progress)
 	{
 		storage_note_preloaded();

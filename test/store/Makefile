@@ -18,6 +18,7 @@ TESTED = src/store src/storage src/settings/prefix.c proto/build \
 
 # The tests wrap these functions of the tree, to make them fail and to count
 # their calls.
-SHLIB_LINK = -lprotobuf-c -lcrypt -Wl,--wrap=tree_apply -Wl,--wrap=tree_next
+SHLIB_LINK = -lprotobuf-c -lcrypt -Wl,--wrap=tree_apply -Wl,--wrap=tree_next \
+	-Wl,--wrap=tree_lookup_head
 
 include ../module.mk

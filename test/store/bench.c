@@ -88,6 +88,8 @@ store_bench(PG_FUNCTION_ARGS)
 												 (long long) next_key++),
 										value), false, NULL);
 			store_commit(world->store);
+			while (store_index_step(world->store, world->tree))
+				;
 			MemoryContextReset(batch_context);
 			CHECK_FOR_INTERRUPTS();
 		}
@@ -145,6 +147,8 @@ store_bench(PG_FUNCTION_ARGS)
 							compact_command(store_meta(world->store)->revision),
 							false, NULL);
 			store_commit(world->store);
+			while (store_index_step(world->store, world->tree))
+				;
 			if (strcmp(kind, "compact") == 0)
 			{
 				while (store_compact_slice(world->store, world->tree, 500))

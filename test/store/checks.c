@@ -893,6 +893,17 @@ world_check_items(World *world)
 			(import == NULL || import->key_set == 0 ||
 			 space_set(item.key.space) != (int) import->key_set))
 			fail(world, "an item of keyspace %d is left", item.key.space);
+		if (space_letter(item.key.space) == SPACE_ARCHIVE)
+		{
+			TreeItem	original;
+
+			/* an interrupted move leaves a version in both places */
+			item.key.space = space_in_set(SPACE_KEY, set);
+			if (tree_lookup(world->tree, TREE_MAIN, &item.key, false,
+							&original) &&
+				tree_key_compare(&original.key, &item.key) == 0)
+				continue;
+		}
 		versions += item.key.space == space_in_set(SPACE_KEY, set);
 		indexes += item.key.space == space_in_set(SPACE_REVISION, set);
 		pieces += space_letter(item.key.space) == SPACE_VALUE;

@@ -65,6 +65,7 @@ attach_world(void)
 	MemoryContext old_context;
 	Quorum__Member member = QUORUM__MEMBER__INIT;
 
+	draw_index_sizes(CRASH_SEED);
 	world->what = "server crash";
 	world->seed = CRASH_SEED;
 	world->context = CurrentMemoryContext;
@@ -123,6 +124,8 @@ store_test_crash_work(PG_FUNCTION_ARGS)
 			XLogFlush(lsn);
 		if (gen_chance(&batch_gen, 20))
 			(void) store_compact_slice(world->store, world->tree, 100);
+		for (int j = 0; j < entries; j++)
+			(void) store_index_step(world->store, world->tree);
 		if (gen_chance(&batch_gen, 2))
 			RequestCheckpoint(PGQ_CHECKPOINT_FAST | CHECKPOINT_FORCE);
 		MemoryContextReset(world->step_context);

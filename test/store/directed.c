@@ -57,6 +57,8 @@ const DirectedTest directed_tests[] = {
 	TEST(alarm_corrupt),
 	TEST(alarm_crash),
 	TEST(deletions_told),
+	TEST(cost_of_the_present),
+	TEST(cost_of_pages),
 	TEST(fresh_store),
 	TEST(range_options),
 	TEST(sorted_limits),

@@ -79,6 +79,10 @@ extern void test_import_ahead_history(void);
 extern void test_import_ahead_crashes(void);
 extern void test_import_ahead_readers(void);
 
+/* test_index_cost.c */
+extern void test_cost_of_the_present(void);
+extern void test_cost_of_pages(void);
+
 /* test_deletions.c */
 extern void test_deletions_told(void);
 

@@ -92,6 +92,7 @@ for name in $(sql "SELECT store_test_names()"); do
 done
 for ((seed = 1; seed <= seeds; seed++)); do
 	run_test "model, seed $seed" "SELECT store_test_model($seed, 40)"
+	run_test "index, seed $seed" "SELECT store_test_index($seed, 150)"
 done
 
 # One process writes, three read, at the same time.

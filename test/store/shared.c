@@ -152,6 +152,8 @@ store_test_shared_write(PG_FUNCTION_ARGS)
 										KEPT_REVISIONS), false, NULL);
 		store_commit(store);
 		(void) store_compact_slice(store, tree, 100);
+		while (store_index_step(store, tree))
+			;
 		MemoryContextReset(context);
 		CHECK_FOR_INTERRUPTS();
 	}

@@ -37,7 +37,7 @@ PG_FUNCTION_INFO_V1(store_test_run);
 void
 _PG_init(void)
 {
-	storage_register_rows(NULL, store_mvcc_row);
+	storage_register_rows(NULL, &store_mvcc_rows);
 	store_register_spaces();
 	if (process_shared_preload_libraries_in_progress)
 		storage_note_preloaded();
@@ -79,9 +79,11 @@ store_test_model(PG_FUNCTION_ARGS)
 	/* some batches are spilled to the tree in parts */
 	store_spill_versions = seed % 4 == 1 ? 1 + gen_number(&world->gen, 6) :
 		8192;
+	draw_index_sizes(seed);
 	for (i = 0; i < batches; i++)
 	{
 		world_random_batch(world, 1 + gen_number(&world->gen, 12));
+		world_index(world, gen_number(&world->gen, 12));
 		if (gen_chance(&world->gen, 30))
 			world_compact(world, 1 + gen_number(&world->gen, 4),
 						  1 + gen_number(&world->gen, 10));

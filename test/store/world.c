@@ -152,6 +152,7 @@ __wrap_tree_apply(Relation rel, TreeId tree, const TreeChange *changes,
  * long
  */
 int64		tree_steps;
+void		(*before_tree_read) (void);
 
 bool		__wrap_tree_next(TreeScan *scan, TreeItem *item);
 bool		__real_tree_next(TreeScan *scan, TreeItem *item);
@@ -160,7 +161,25 @@ bool
 __wrap_tree_next(TreeScan *scan, TreeItem *item)
 {
 	tree_steps++;
+	if (before_tree_read != NULL)
+		before_tree_read();
 	return __real_tree_next(scan, item);
+}
+
+bool		__wrap_tree_lookup_head(Relation rel, TreeId tree,
+									const TreeKey *key, uint32 max_value,
+									TreeItem *item);
+bool		__real_tree_lookup_head(Relation rel, TreeId tree,
+									const TreeKey *key, uint32 max_value,
+									TreeItem *item);
+
+bool
+__wrap_tree_lookup_head(Relation rel, TreeId tree, const TreeKey *key,
+						uint32 max_value, TreeItem *item)
+{
+	if (before_tree_read != NULL)
+		before_tree_read();
+	return __real_tree_lookup_head(rel, tree, key, max_value, item);
 }
 
 bool

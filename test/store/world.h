@@ -106,6 +106,11 @@ extern void world_apply_only(World *world, const Quorum__Command *command);
 
 extern void world_compact(World *world, int slices, int max_revisions);
 extern void world_compact_all(World *world);
+
+/* test_index.c */
+extern void draw_index_sizes(uint64 seed);
+extern void world_index(World *world, int steps);
+
 extern void world_check_reads(World *world, int n);
 extern void world_check_state(World *world);
 extern void world_check_items(World *world);
@@ -125,6 +130,8 @@ extern void check_messages_equal(World *world, const char *what,
 extern int	fuse;
 typedef void (*Attempt) (void *arg);
 extern int64 tree_steps;		/* calls of tree_next() so far */
+/* if set, called before each step of a scan and each lookup */
+extern void (*before_tree_read) (void);
 /* returns false after a simulated crash */
 extern bool attempt(Attempt function, void *arg);
 

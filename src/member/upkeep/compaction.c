@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * compaction.c
- *	  The pace of the physical compaction.
+ *	  The pace of the physical compaction, and of the upkeep of the index.
  *
  * store/upkeep/compact.c removes the superseded revisions.  Nobody waits for that,
  * and it can take minutes, on all members at the same time.  But the worker
@@ -55,6 +55,7 @@
 typedef struct CompactionPace
 {
 	Timer		rest;			/* set if there is more to remove */
+	Timer		index_rest;		/* likewise, for the index */
 	ClockTime	looked_at;		/* when nothing could be removed */
 	uint64		applied;
 	ClockTime	applied_at;		/* when that last changed */
@@ -120,6 +121,25 @@ run_slice(CompactionPace *pace, ClockTime now)
 }
 
 /*
+ * Reads get slower while the index lags.  So it may take half of the worker's
+ * time, and does not wait for exports, from which it takes nothing away.
+ */
+static void
+run_index(CompactionPace *pace, ClockTime now)
+{
+	if (timer_is_set(&pace->index_rest) || catchup_active())
+		return;
+	while (store_index_step(worker->store, worker->tree_rel))
+	{
+		if (clock_work_usec(now, clock_now()) >= STEP_USEC)
+		{
+			worker_wake_at(&pace->index_rest, clock_now() + STEP_USEC);
+			break;
+		}
+	}
+}
+
+/*
  * compaction_run() -- run a slice if one is due.  In a turn, but not while a
  * batch is half applied.
  */
@@ -127,8 +147,10 @@ void
 compaction_run(void)
 {
 	CompactionPace *pace = worker->compaction;
-	ClockTime	now = clock_now();
+	ClockTime	now;
 
+	run_index(pace, clock_now());
+	now = clock_now();
 	if (worker->applied != pace->applied)
 	{
 		pace->applied = worker->applied;

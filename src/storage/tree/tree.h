@@ -215,11 +215,17 @@ extern bool tree_lookup_head(Relation rel, TreeId tree, const TreeKey *key,
  * meanwhile.  tree_scan_head() does the same for at most the first max_value
  * bytes.
  *
+ * tree_skip() is tree_seek() for a key after the last item, but keeps the copy
+ * of the leaf if the key belongs there.  tree_scan_needs_leaf() tells whether
+ * the next call of tree_next() will read from the tree.
+ *
  * tree_scan_find() goes to the item with exactly this key.  It may return an
  * earlier state of the item, so use it only for items that never change.
  */
 extern TreeScan *tree_scan_begin(Relation rel, TreeId tree);
 extern void tree_seek(TreeScan *scan, const TreeKey *key);
+extern void tree_skip(TreeScan *scan, const TreeKey *key);
+extern bool tree_scan_needs_leaf(TreeScan *scan);
 extern bool tree_next(TreeScan *scan, TreeItem *item);
 extern bool tree_scan_find(TreeScan *scan, const TreeKey *key, TreeItem *item);
 extern bool tree_scan_value(TreeScan *scan, TreeItem *item);

@@ -387,6 +387,26 @@ tree_seek(TreeScan *scan, const TreeKey *key)
 	scan->ended = false;
 }
 
+/* reader: the same, for a key that is not before the scan's position */
+void
+tree_skip(TreeScan *scan, const TreeKey *key)
+{
+	Page		page = scan->page.data;
+	bool		found;
+
+	if (scan->have_page &&
+		(tree_high(page) == NULL || tree_compare(key, tree_high(page)) < 0))
+		scan->slot = tree_find(page, key, scan->slot, &found);
+	else
+		tree_seek(scan, key);
+}
+
+bool
+tree_scan_needs_leaf(TreeScan *scan)
+{
+	return !scan->have_page || scan->slot >= tree_count(scan->page.data);
+}
+
 /* Copy the leaf whose range contains scan->start */
 static bool
 load_start(TreeScan *scan)

@@ -69,6 +69,7 @@
 #include "store/copy/copy.h"
 #include "store/copy/import.h"
 #include "store/copy/key_sets.h"
+#include "store/upkeep/index.h"
 #include "util/pbmem.h"
 #include "store/mvcc/txn.h"
 
@@ -769,6 +770,7 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	if (error != STORE_OK)
 		return error;
 
+	store_index_reset(store);
 	if (has_set)
 		use_set(store);
 	else if (occupied)

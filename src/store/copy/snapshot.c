@@ -6,9 +6,10 @@
  *
  * The sender walks the tree in key order and leaves out everything newer than
  * the revision at which it began.  The rest does not change while it is being
- * sent, as long as no physical compaction runs.  For leases the applied index
- * takes the place of the revision.  Users and roles are read when the stream
- * begins, and sent in their place in the key order.  Members have no versions.
+ * sent, as long as no physical compaction or upkeep of the index runs.  For
+ * leases the applied index takes the place of the revision.  Users and roles
+ * are read when the stream begins, and sent in their place in the key order.
+ * Members have no versions.
  * They are sent as they are when the walk reaches them, and may be newer than
  * the rest.  This is harmless: the receiver applies the entries after the
  * snapshot's index, which leads to the same records.  The same holds for the

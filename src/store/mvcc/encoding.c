@@ -28,6 +28,7 @@
 #define ITEM_LEASE		0x02
 #define ITEM_APART		0x04
 #define ITEM_FLAGS		(ITEM_TOMBSTONE | ITEM_LEASE | ITEM_APART)
+#define ITEM_CREATES	0x08	/* only in the index */
 
 /* Field numbers of StoreMeta that meta_head() reads */
 #define META_FORMAT				1
@@ -38,6 +39,10 @@
 #define META_AUTH_REVISION		11
 #define META_ALARMS				12
 #define META_KEY_SET			19
+#define META_ARCHIVED_REVISION	32
+#define META_COUNTED_FROM		35
+#define META_COUNT_NEXT_REVISION	36
+#define META_COUNT_NEXT_SUB		37
 
 /* Field number in AlarmMember */
 #define ALARM_KIND				2
@@ -325,16 +330,19 @@ decode_version(const TreeItem *item, KeyVersion *version)
 
 /* Write the part of an index item that precedes the key */
 uint32
-encode_index_header(char *buffer, const KeyVersion *version)
+encode_index_header(char *buffer, const KeyVersion *version, bool mark_creation)
 {
 	buffer[0] = version->tombstone ? ITEM_TOMBSTONE :
 		version->apart ? ITEM_APART : 0;
+	if (mark_creation && !version->tombstone && version->version == 1)
+		buffer[0] |= ITEM_CREATES;
 	return 1 + (version->apart ? varint_put(buffer + 1, version->value_len) : 0);
 }
 
 /*
  * Decode an item of SPACE_REVISION: key, tombstone, revision and sub, and the
- * length of a value that is stored apart
+ * length of a value that is stored apart.  version is 1 if the change is marked
+ * as the creation of its key.
  */
 void
 decode_index(const TreeItem *item, KeyVersion *version)
@@ -343,7 +351,8 @@ decode_index(const TreeItem *item, KeyVersion *version)
 
 	if (space_letter(item->key.space) != SPACE_REVISION || item->value == NULL ||
 		item->value_len < 1 ||
-		((uint8) item->value[0] & ~(ITEM_TOMBSTONE | ITEM_APART)))
+		((uint8) item->value[0] &
+		 ~(ITEM_TOMBSTONE | ITEM_APART | ITEM_CREATES)))
 		corrupted("item of the revision index");
 
 	end = item->value + item->value_len;
@@ -354,7 +363,7 @@ decode_index(const TreeItem *item, KeyVersion *version)
 	version->revision = (int64) item->key.major;
 	version->sub = (int64) item->key.minor;
 	version->create_revision = 0;
-	version->version = 0;
+	version->version = ((uint8) item->value[0] & ITEM_CREATES) != 0;
 	version->lease = 0;
 	version->value = NULL;
 	version->value_len = 0;
@@ -603,6 +612,18 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 						break;
 					case META_COMPACTED_REVISION:
 						head->compacted_revision = (int64) value;
+						break;
+					case META_ARCHIVED_REVISION:
+						head->archived_revision = (int64) value;
+						break;
+					case META_COUNTED_FROM:
+						head->counted_from = (int64) value;
+						break;
+					case META_COUNT_NEXT_REVISION:
+						head->counted.revision = (int64) value;
+						break;
+					case META_COUNT_NEXT_SUB:
+						head->counted.sub = (int64) value;
 						break;
 					case META_KEY_SET:
 						head->set = (KeySet) value;

@@ -33,6 +33,10 @@
  *		 no value.
  *	't'  Attachments.  bytes is a lease id (big-endian) and a user key.  No
  *		 value.
+ *	32	 The archive: old versions that were moved here from 'k', unchanged.
+ *	64	 Tallies.  bytes is the level, a byte that is 1 if there is no upper
+ *		 bound, and that bound.  Value: the number of keys; revision and sub of
+ *		 the first change that it lacks; the lower bound.
  *
  * A batch is written in key order.  It matters that 'i' sorts before 'j' and
  * 'k', 'c' before 'l', and 'l' before 't': a crash during the write then never
@@ -42,6 +46,7 @@
  * The keyspaces from 'i' to 'k', and 't', exist in several sets.  The meta says
  * which set contains the keys.  An import fills another one and then switches
  * to it (import.c).  Set 0 has the letters, the others have numbers from 128.
+ * Each set also has an archive and tallies, at 32 and 64 plus its number.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -70,6 +75,8 @@
 #define SPACE_ATTACHMENT	't'
 #define SPACE_USER		'u'
 #define SPACE_USER_MAP	'x'
+#define SPACE_ARCHIVE	32
+#define SPACE_TALLY		64
 
 typedef uint8 KeySet;
 
@@ -77,12 +84,19 @@ typedef uint8 KeySet;
 #define SET_SPACES		4		/* keyspaces in a set */
 #define SPACE_OF_SET_1	128
 
+/* Is it the archive or the tallies of any set? */
+static inline bool
+space_is_derived(uint8 space)
+{
+	return space >= SPACE_ARCHIVE && space < SPACE_TALLY + KEY_SETS;
+}
+
 /* The keyspace that stands for one of set 0 in another set */
 static inline uint8
 space_in_set(uint8 space, KeySet set)
 {
-	if (set == 0)
-		return space;
+	if (set == 0 || space_is_derived(space))
+		return space + set;
 	return SPACE_OF_SET_1 + (set - 1) * SET_SPACES +
 		(space == SPACE_ATTACHMENT ? SET_SPACES - 1 : space - SPACE_REVISION);
 }
@@ -91,6 +105,8 @@ space_in_set(uint8 space, KeySet set)
 static inline uint8
 space_letter(uint8 space)
 {
+	if (space_is_derived(space))
+		return space - space % KEY_SETS;
 	if (space < SPACE_OF_SET_1)
 		return space;
 	return space % SET_SPACES == SET_SPACES - 1 ? SPACE_ATTACHMENT :
@@ -101,10 +117,22 @@ space_letter(uint8 space)
 static inline int
 space_set(uint8 space)
 {
+	if (space_is_derived(space))
+		return space % KEY_SETS;
 	if (space >= SPACE_OF_SET_1)
 		return 1 + (space - SPACE_OF_SET_1) / SET_SPACES;
 	return (space >= SPACE_REVISION && space <= SPACE_KEY) ||
 		space == SPACE_ATTACHMENT ? 0 : -1;
+}
+
+/* Where a key of SPACE_KEY is in the archive */
+static inline TreeKey
+archive_tree_key(const TreeKey *key)
+{
+	TreeKey		archived = *key;
+
+	archived.space = SPACE_ARCHIVE + space_set(key->space);
+	return archived;
 }
 
 /* Length of the lease id at the start of an attachment's tree key */
@@ -203,7 +231,8 @@ extern void decode_version(const TreeItem *item, KeyVersion *version);
 extern bool decode_version_key(const TreeKey *tree_key, KeySet set,
 							   KeyVersion *version);
 
-extern uint32 encode_index_header(char *buffer, const KeyVersion *version);
+extern uint32 encode_index_header(char *buffer, const KeyVersion *version,
+								  bool mark_creation);
 extern void decode_index(const TreeItem *item, KeyVersion *version);
 
 extern void lease_tree_key(TreeKey *tree_key, int64 id, uint64 index);
@@ -228,6 +257,9 @@ typedef struct MetaHead
 	uint64		applied_index;
 	int64		revision;
 	int64		compacted_revision;
+	int64		archived_revision;
+	int64		counted_from;
+	StorePosition counted;		/* count_next_revision and count_next_sub */
 	bool		auth_enabled;
 	uint64		auth_revision;
 	KeySet		set;			/* that contains the keys */

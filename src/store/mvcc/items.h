@@ -29,8 +29,7 @@ struct TreeItem;
  * bigint, create_revision bigint, version bigint, lease bigint, deleted
  * boolean, value bytea)
  */
-extern bool store_mvcc_row(Relation tree, const struct TreeItem *item,
-						   Datum *values, bool *isnull);
+extern const struct StorageTreeRows store_mvcc_rows;
 
 /*
  * May a caller with these permissions see this item of the tree as a row of

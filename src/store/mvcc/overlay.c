@@ -158,7 +158,7 @@ overlay_add(Overlay *overlay, const KeyVersion *version)
 	/* the value of the index item, which contains the key */
 	p = (char *) entry + MAXALIGN(sizeof(OverlayVersion));
 	entry->index_value = p;
-	p += encode_index_header(p, &entry->version);
+	p += encode_index_header(p, &entry->version, overlay->mark_creations);
 	memcpy(p, version->key, version->key_len);
 	entry->version.key = p;
 	p += version->key_len;

@@ -51,6 +51,7 @@ typedef struct Overlay
 	bool		unordered;		/* versions is not ordered by revision */
 
 	bool		values_apart;	/* the cluster version allows it */
+	bool		mark_creations; /* likewise */
 	Size		bytes;			/* approximate memory used by the versions */
 } Overlay;
 

@@ -23,6 +23,7 @@
 #include "storage/damage.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 
 /* Eight pieces and a high key fill a page of 8 kB */
 #define PIECE_BYTES		990
@@ -132,9 +133,8 @@ is_kept(Relation tree, const KeyVersion *version, int64 compacted)
 					 version->revision, version->sub);
 	version_tree_key(&newest, version->set, version->key, version->key_len,
 					 compacted, PG_INT64_MAX);
-	if (!tree_lookup_head(tree, TREE_MAIN,
-						  version->revision > compacted ? &own : &newest,
-						  VERSION_HEADER_MAX, &item) ||
+	if (!versions_lookup(tree, version->revision > compacted ? &own : &newest,
+						 VERSIONS_ALL, VERSION_HEADER_MAX, &item) ||
 		tree_key_compare(&item.key, &own) != 0)
 		return false;
 	decode_version(&item, &found);

@@ -33,9 +33,13 @@
 #include "util/fault.h"
 #include "util/progress.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 #include "store/mvcc/view.h"
 
-/* After this many steps within one key, seek to the next position */
+/* After this many steps within one key, skip to the next position */
+#define VIEW_SKIP_STEPS			3
+
+/* A descent of the tree counts as so many steps */
 #define VIEW_MAX_STEPS			8
 
 /* Values whose revisions differ by less than this may share a leaf */
@@ -48,7 +52,7 @@ struct ViewScan
 	int64		revision;
 	bool		point_done;		/* for KEY_RANGE_POINT: the key was looked up */
 
-	TreeScan   *tree_scan;
+	VersionScan *tree_scan;
 	bool		tree_started;
 	bool		tree_ended;
 	bool		tree_pending;	/* tree_version is set but not returned yet */
@@ -120,6 +124,15 @@ tree_revision(const StoreView *view, int64 revision)
 		Min(revision, view->tree_latest);
 }
 
+/* The oldest revision whose versions a read needs; see versions.h */
+static int64
+needed_since(const StoreView *view, int64 revision)
+{
+	if (view->dead_keys != NULL && revision >= view->latest)
+		return VERSIONS_PRESENT;
+	return tree_revision(view, revision) - (view->changes > 0);
+}
+
 /*
  * view_lookup
  *		Find the version of a key as of a revision.  Returns false if the key
@@ -156,10 +169,8 @@ view_lookup(StoreView *view, const char *key, uint32 key_len, int64 revision,
 
 	version_tree_key(&tree_key, view->set, key, key_len,
 					 tree_revision(view, revision), last_visible_sub(view));
-	if (!tree_lookup_head(view->tree, TREE_MAIN, &tree_key,
-						  value_bytes(view, want_value),
-						  &item) || item.key.space != tree_key.space ||
-		!bytes_equal(item.key.data, item.key.len, key, key_len))
+	if (!versions_lookup(view->tree, &tree_key, needed_since(view, revision),
+						 value_bytes(view, want_value), &item))
 		return false;
 	decode_version(&item, version);
 	return !version->tombstone &&
@@ -203,7 +214,7 @@ void
 view_scan_end(ViewScan *scan)
 {
 	if (scan->tree_scan != NULL)
-		tree_scan_end(scan->tree_scan);
+		versions_end(scan->tree_scan);
 	if (scan->value_scan != NULL)
 		tree_scan_end(scan->value_scan);
 	if (scan->value_context != NULL)
@@ -281,8 +292,8 @@ read_version(ViewScan *scan, bool want_value)
 	old_context = MemoryContextSwitchTo(scan->value_context);
 	if (scan->tree_item.value != NULL)
 		found = value_read(scan->view->tree, version, max_bytes);
-	else if ((found = tree_scan_head(scan->tree_scan, max_bytes,
-									 &scan->tree_item)))
+	else if ((found = versions_head(scan->tree_scan, max_bytes,
+									&scan->tree_item)))
 		decode_version(&scan->tree_item, version);
 	MemoryContextSwitchTo(old_context);
 	return found;
@@ -312,10 +323,13 @@ advance_tree(ViewScan *scan, bool want_value)
 
 	if (!scan->tree_started)
 	{
-		scan->tree_scan = tree_scan_begin(scan->view->tree, TREE_MAIN);
+		scan->tree_scan =
+			versions_begin(scan->view->tree, set,
+						   needed_since(scan->view, scan->revision),
+						   &scan->range);
 		version_tree_key(&seek_key, set, scan->range.start,
 						 scan->range.start_len, revision, last_sub);
-		tree_seek(scan->tree_scan, &seek_key);
+		versions_seek(scan->tree_scan, &seek_key);
 		(void) view_may_read(scan->view, VIEW_MAX_STEPS);
 		scan->tree_started = true;
 		scan->key_len = 0;
@@ -338,7 +352,7 @@ advance_tree(ViewScan *scan, bool want_value)
 			scan->stop_is_due = view_slice_is_over(scan->view);
 		}
 
-		if (!tree_next(scan->tree_scan, item) ||
+		if (!versions_next(scan->tree_scan, item) ||
 			!decode_version_key(&item->key, set, version) ||
 			key_range_ends_before(&scan->range, version->key, version->key_len))
 		{
@@ -351,10 +365,10 @@ advance_tree(ViewScan *scan, bool want_value)
 			bytes_equal(version->key, version->key_len, scan->key,
 						scan->key_len))
 		{
-			if (++steps >= VIEW_MAX_STEPS)
+			if (++steps >= VIEW_SKIP_STEPS)
 			{
 				key_end_tree_key(&seek_key, set, scan->key, scan->key_len);
-				tree_seek(scan->tree_scan, &seek_key);
+				versions_skip(scan->tree_scan, &seek_key);
 				steps = 0;
 			}
 			continue;
@@ -372,14 +386,14 @@ advance_tree(ViewScan *scan, bool want_value)
 		if (version->revision > revision ||
 			(version->revision == revision && version->sub > last_sub))
 		{
-			if (++steps >= VIEW_MAX_STEPS)
+			if (++steps >= VIEW_SKIP_STEPS)
 			{
 				char		key[TREE_MAX_KEY_BYTES];
 
 				memcpy(key, version->key, version->key_len);
 				version_tree_key(&seek_key, set, key, version->key_len,
 								 revision, last_sub);
-				tree_seek(scan->tree_scan, &seek_key);
+				versions_skip(scan->tree_scan, &seek_key);
 				steps = 0;
 			}
 			continue;
@@ -410,7 +424,7 @@ advance_tree(ViewScan *scan, bool want_value)
 							  &scan->key_len))
 			{
 				key_end_tree_key(&seek_key, set, scan->key, scan->key_len);
-				tree_seek(scan->tree_scan, &seek_key);
+				versions_skip(scan->tree_scan, &seek_key);
 			}
 			/* the next stretch begins with this key, so they are merged */
 			memcpy(first_dead, scan->key, scan->key_len);

@@ -28,6 +28,7 @@
 #include "storage/damage.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 #include "store/read/events.h"
 #include "store/read/meta.h"
 
@@ -77,7 +78,7 @@ typedef struct EventScan
 	int64		compacted;		/* the compacted revision, as last read */
 	StorePosition next;			/* all changes before this are finished */
 
-	TreeScan   *versions;		/* positioned near the last version read */
+	VersionScan *versions;		/* positioned near the last version read */
 	MemoryContext portion_context;
 	int			nevents;
 	Size		bytes;
@@ -183,7 +184,7 @@ keep_version(EventScan *scan, TreeItem *item, KeyVersion *version)
 	uint32		value_len = item->value != NULL ? item->value_len : 0;
 	char	   *copy;
 
-	if (item->value == NULL && !tree_scan_value(scan->versions, item))
+	if (item->value == NULL && !versions_value(scan->versions, item))
 		return false;
 	copy = palloc(item->key.len + value_len + 1);
 	memcpy(copy, item->key.data, item->key.len);
@@ -207,7 +208,7 @@ read_previous(EventScan *scan, const KeyVersion *version, KeyVersion *previous)
 {
 	TreeItem	item;
 
-	while (tree_next(scan->versions, &item) &&
+	while (versions_next(scan->versions, &item) &&
 		   decode_version_key(&item.key, scan->set, previous) &&
 		   bytes_equal(previous->key, previous->key_len, version->key,
 					   version->key_len))
@@ -234,7 +235,7 @@ gather_event(EventScan *scan, const char *key, uint32 key_len,
 
 	version_tree_key(&tree_key, scan->set, key, key_len, change->revision,
 					 change->sub);
-	pending->missing = !tree_scan_find(scan->versions, &tree_key, &item) ||
+	pending->missing = !versions_find(scan->versions, &tree_key, &item) ||
 		!keep_version(scan, &item, version);
 	pending->has_prev = false;
 	if (pending->missing)
@@ -340,7 +341,6 @@ static Change *
 gather_versions(EventScan *scan, int64 until, int64 *n)
 {
 	const KeyRange *range = &scan->range;
-	TreeScan   *tree_scan = tree_scan_begin(scan->tree, TREE_MAIN);
 	int64		max = 64;
 	Change	   *changes = palloc(max * sizeof(Change));
 	TreeKey		seek_key;
@@ -350,8 +350,8 @@ gather_versions(EventScan *scan, int64 until, int64 *n)
 	*n = 0;
 	version_tree_key(&seek_key, scan->set, range->start, range->start_len,
 					 until, PG_INT64_MAX);
-	tree_seek(tree_scan, &seek_key);
-	while (tree_next(tree_scan, &item) &&
+	versions_seek(scan->versions, &seek_key);
+	while (versions_next(scan->versions, &item) &&
 		   decode_version_key(&item.key, scan->set, &version) &&
 		   bytes_equal(version.key, version.key_len, range->start,
 					   range->start_len) &&
@@ -367,7 +367,6 @@ gather_versions(EventScan *scan, int64 until, int64 *n)
 		changes[*n].sub = version.sub;
 		(*n)++;
 	}
-	tree_scan_end(tree_scan);
 	return changes;
 }
 
@@ -415,7 +414,8 @@ run_scan(EventScan *scan)
 	scan->portion_context = AllocSetContextCreate(CurrentMemoryContext,
 												  "quorum events",
 												  ALLOCSET_DEFAULT_SIZES);
-	scan->versions = tree_scan_begin(scan->tree, TREE_MAIN);
+	scan->versions = versions_begin(scan->tree, scan->set,
+									scan->next.revision - 1, NULL);
 	if (scan->range.kind == KEY_RANGE_POINT)
 		scan_key(scan);
 	else
@@ -423,7 +423,7 @@ run_scan(EventScan *scan)
 
 	if (scan->error == STORE_OK && !scan->stopped)
 		pass(scan, scan->until + 1, 0);
-	tree_scan_end(scan->versions);
+	versions_end(scan->versions);
 	MemoryContextDelete(scan->portion_context);
 }
 

@@ -49,13 +49,6 @@ extern StoreError store_events(Relation tree, const StoreCaller *caller,
  * everything up to until has been reported.  The caller must check permissions
  * itself.
  */
-typedef struct StorePosition
-{
-	int64		revision;
-	/* number of the change in its revision, from 0 */
-	int64		sub;
-} StorePosition;
-
 typedef enum StoreWant
 {
 	STORE_SKIP,

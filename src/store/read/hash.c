@@ -33,6 +33,7 @@
 #include "util/clock.h"
 #include "store/read/read.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 #include "store/read/hash.h"
 
 static void
@@ -164,12 +165,12 @@ is_counted(StoreHash *hash, const KeyVersion *version)
 
 /* Add an item to the hash.  It has passed is_counted(). */
 static void
-hash_item(StoreHash *hash, Relation tree, TreeScan *scan, TreeItem *item)
+hash_item(StoreHash *hash, Relation tree, VersionScan *scan, TreeItem *item)
 {
 	KeyVersion	version;
 
 	/* what has vanished was compacted: store_hash_step() will notice */
-	if (item->value == NULL && !tree_scan_value(scan, item))
+	if (item->value == NULL && !versions_value(scan, item))
 		return;
 	decode_version(item, &version);
 	if (value_read(tree, &version, PG_UINT32_MAX) &&
@@ -186,7 +187,8 @@ static bool
 hash_some(StoreHash *hash, Relation tree, int64 usec)
 {
 	ClockTime	began = clock_now();
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	VersionScan *scan = versions_begin(tree, hash->set, Max(hash->floor, 0),
+									   NULL);
 	MemoryContext value_context = AllocSetContextCreate(CurrentMemoryContext,
 														"quorum hash value",
 														ALLOCSET_SMALL_SIZES);
@@ -196,8 +198,8 @@ hash_some(StoreHash *hash, Relation tree, int64 usec)
 	TreeItem	item;
 	KeyVersion	version;
 
-	tree_seek(scan, &hash->next);
-	while (tree_next(scan, &item) &&
+	versions_seek(scan, &hash->next);
+	while (versions_next(scan, &item) &&
 		   decode_version_key(&item.key, hash->set, &version))
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -214,7 +216,7 @@ hash_some(StoreHash *hash, Relation tree, int64 usec)
 		MemoryContextReset(value_context);
 	}
 	MemoryContextSwitchTo(old_context);
-	tree_scan_end(scan);
+	versions_end(scan);
 	MemoryContextDelete(value_context);
 	return at_end;
 }

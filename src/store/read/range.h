@@ -36,8 +36,7 @@ typedef struct StoreRangeInfo
  *
  * Without a sort, keys are passed to visit as they are read, and memory use
  * does not grow with the result.  etcd's count is the number of all keys in
- * the range, so with a limit the scan goes on to the end of the range without
- * reading values.  Pass need_count false to stop at the limit.
+ * the range, whatever the limit.  Pass need_count false to spare that.
  *
  * Returns STORE_COMPACTED or STORE_FUTURE_REVISION with revision and
  * compacted_revision set in *info.  If a compaction removes versions that the

@@ -27,6 +27,8 @@
 #include "utils/memutils.h"
 
 #include "store/command.h"
+#include "store/read/bookmarks.h"
+#include "store/read/count.h"
 #include "store/read/read.h"
 
 /* Check the clock after this many items or bytes */
@@ -68,6 +70,12 @@ struct StoreRangeRead
 	int64		matched;
 	StoreRangeInfo info;
 
+	/* for the keys that are only counted */
+	int64		total;			/* in the range, by a bookmark; or -1 */
+	int64		passed;			/* how many of them were read */
+	int64		before_rest;	/* keys before the first of them */
+	uint32		rest_len;		/* of that key */
+
 	/* for a sorted result */
 	bool		sorted;
 	bool		cut_first;
@@ -84,6 +92,7 @@ struct StoreRangeRead
 
 	char		next[STORE_MAX_KEY_BYTES + 1];	/* last, to stay
 												 * uninitialized */
+	char		rest[STORE_MAX_KEY_BYTES];
 };
 
 static bool
@@ -228,6 +237,8 @@ begin_anew(StoreRangeRead *read)
 	read->revision = 0;
 	read->behind = false;
 	read->matched = 0;
+	read->total = -1;
+	read->passed = 0;
 	memset(&read->info, 0, sizeof(read->info));
 	if (!read->sorted)
 		return;
@@ -531,6 +542,101 @@ wants_values(const StoreRangeRead *read)
 		(request->limit <= 0 || read->matched < request->limit);
 }
 
+/* Does the view show what is published, and may it be read at will? */
+static bool
+may_skip_keys(const StoreRangeRead *read, const StoreView *view)
+{
+	return read->range.kind != KEY_RANGE_POINT && view->overlay == NULL &&
+		!view->limited;
+}
+
+/* Is it a page of a list, of which the client may ask for the next? */
+static bool
+is_page(const StoreRangeRead *read, const StoreView *view)
+{
+	return read->need_count && read->request->limit > 0 && !read->sorted &&
+		view->changes == 0 && read->revision >= view->compacted;
+}
+
+static Bound
+range_end(const StoreRangeRead *read)
+{
+	return bytes_of(read->range.end, read->range.end_len);
+}
+
+/*
+ * After take_version(): if the other keys need only be counted, try to do that
+ * without reading them.  Returns true if the count is complete.
+ */
+static bool
+count_rest(StoreRangeRead *read, StoreView *view, const KeyVersion *version)
+{
+	Bound		key = bytes_of(version->key, version->key_len);
+
+	if (read->info.count == 1 && is_page(read, view))
+	{
+		KeyRange	all = bounds_range(key, range_end(read));
+
+		read->total = bookmark_take(view, read->revision, &all);
+	}
+	if (!read->request->count_only && !read->info.more &&
+		!(read->cut_first && read->matched > read->request->limit))
+		return false;
+	if (read->passed++ == 0)
+	{
+		read->before_rest = read->info.count - 1;
+		read->rest_len = key.len;
+		memcpy(read->rest, key.data, key.len);
+	}
+	if (read->total < 0 && read->passed == store_few_keys)
+	{
+		int64		rest = count_keys(view, read->revision, key,
+									  range_end(read));
+
+		if (rest >= 0)
+			read->total = read->info.count - 1 + rest;
+	}
+	if (read->total >= 0)
+		read->info.count = read->total;
+	return read->total >= 0;
+}
+
+static void
+end_page(const StoreRangeRead *read, const StoreView *view)
+{
+	KeyRange	rest = bounds_range(bytes_of(read->rest, read->rest_len),
+									range_end(read));
+	int64		count = read->info.count - read->before_rest;
+
+	if (read->passed > 0 && count > store_few_keys && is_page(read, view) &&
+		read->generation == view->head.generation)
+		bookmark_set(view, read->revision, &rest, count);
+}
+
+/* If only the last keys of the range are wanted, begin shortly before them */
+static void
+skip_to_last_keys(StoreRangeRead *read, StoreView *view)
+{
+	const Etcdserverpb__RangeRequest *request = read->request;
+	Bound		start;
+	int64		skipped = 0;
+
+	if (read->keep == 0 || view_has_filters(request) ||
+		request->sort_target != ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY)
+		return;
+	start = view_last_keys(view, request, read->revision, read->keep);
+	if (start.data == request->key.data)
+		return;
+	if (read->need_count)
+		skipped = count_keys(view, read->revision,
+							 bytes_of(read->range.start, read->range.start_len),
+							 start);
+	if (skipped < 0)
+		return;
+	read->info.count = skipped;
+	note_position(read, (const char *) start.data, start.len, false);
+}
+
 static void
 scan_slice(StoreRangeRead *read, StoreView *view, SliceClock *clock,
 		   StoreKvVisit visit, void *arg)
@@ -542,7 +648,10 @@ scan_slice(StoreRangeRead *read, StoreView *view, SliceClock *clock,
 	uint32		key_len;
 	bool		enough = false;
 	bool		ended = false;
+	bool		may_skip = may_skip_keys(read, view);
 
+	if (may_skip && !read->behind)
+		skip_to_last_keys(read, view);
 	if (read->behind)
 	{
 		range.start = read->next;
@@ -557,6 +666,7 @@ scan_slice(StoreRangeRead *read, StoreView *view, SliceClock *clock,
 			break;
 		ended = !take_version(read, &version, visit, arg, &enough) ||
 			time_is_up(clock, want_value ? version.value_len : 0);
+		enough = enough || (may_skip && count_rest(read, view, &version));
 	}
 	if (ended && !enough && range.kind != KEY_RANGE_POINT)
 		note_position(read, version.key, version.key_len, true);
@@ -565,7 +675,10 @@ scan_slice(StoreRangeRead *read, StoreView *view, SliceClock *clock,
 	else if (read->sorted)
 		begin_unload(read);
 	else
+	{
+		end_page(read, view);
 		read->phase = RANGE_END;
+	}
 	view_scan_end(scan);
 	if (read->sorted && view->slice_ends != 0)
 		settle_heap(read);
@@ -669,6 +782,7 @@ view_range(StoreView *view, const Etcdserverpb__RangeRequest *request,
 
 	Assert(view->slice_ends == 0);
 	init_read(&read, request, need_count);
+	read.generation = view->head.generation;
 	read.revision = request->revision > 0 ? request->revision : view->latest;
 	if (max_sort_bytes > 0)
 		read.max_memory = 2 * max_sort_bytes;

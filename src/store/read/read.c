@@ -24,10 +24,8 @@
 #include "utils/rel.h"
 
 #include "store/command.h"
-#include "store/mvcc/items.h"
 #include "util/bytes.h"
 #include "store/read/read.h"
-#include "store/mvcc/values.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
 #include "util/reason.h"
@@ -407,50 +405,4 @@ store_read_txn(Relation tree, const StoreCaller *caller,
 	}
 	*result = answer;
 	return error;
-}
-
-/* ----------------------------------------------------------------
- *	Rows of quorum.mvcc
- * ----------------------------------------------------------------
- */
-
-/*
- * store_mvcc_row
- *		Make a row of a stored version of a key: key, mod_revision, sub,
- *		create_revision, version, lease, deleted, value.
- */
-bool
-store_mvcc_row(Relation tree, const TreeItem *item, Datum *values,
-			   bool *isnull)
-{
-	TupleDesc	desc = RelationGetDescr(tree);
-	KeyVersion	version;
-	MetaHead	head;
-
-	if (space_letter(item->key.space) != SPACE_KEY || item->value == NULL)
-		return false;
-	read_head(tree, &head);
-	if (space_set(item->key.space) != head.set)
-		return false;
-	if (desc->natts != 8)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATATYPE_MISMATCH),
-				 errmsg("a relation of key versions must have 8 columns, not %d", desc->natts)));
-
-	decode_version(item, &version);
-	if (!value_read(tree, &version, PG_UINT32_MAX))
-		return false;
-	memset(isnull, 0, 8 * sizeof(bool));
-	values[0] = bytes_datum(version.key, version.key_len);
-	values[1] = Int64GetDatum(version.revision);
-	values[2] = Int64GetDatum(version.sub);
-	values[3] = Int64GetDatum(version.create_revision);
-	values[4] = Int64GetDatum(version.version);
-	values[5] = Int64GetDatum(version.lease);
-	values[6] = BoolGetDatum(version.tombstone);
-	if (version.tombstone)
-		isnull[7] = true;
-	else
-		values[7] = bytes_datum(version.value, version.value_len);
-	return true;
 }

@@ -32,6 +32,11 @@ extern StoreError read_check_txn_access(Relation tree,
 										const MetaHead *head,
 										const Etcdserverpb__TxnRequest *txn);
 
+/* stretch.c */
+extern ProtobufCBinaryData view_last_keys(const StoreView *view,
+										  const Etcdserverpb__RangeRequest *request,
+										  int64 revision, int64 wanted);
+
 /* range_slices.c: a copy in the current memory context */
 extern StoreCaller *caller_copy(const StoreCaller *caller);
 

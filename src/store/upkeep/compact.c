@@ -51,7 +51,8 @@
  *
  * A call does only a part of a round.  What it has collected stays in memory
  * until the next call, and new batches are applied in between.  They cannot
- * invalidate it, because a superseded version stays superseded.
+ * invalidate it, because a superseded version stays superseded.  It may be
+ * archived meanwhile, so it is removed from both places.
  *
  * The raft worker must not wait for the disk.  So the changes are read from
  * the index some time before they are examined, and the kernel is asked to
@@ -74,8 +75,10 @@
 #include "utils/memutils.h"
 
 #include "store/copy/import.h"
+#include "store/upkeep/index.h"
 #include "store/upkeep/known_keys.h"
 #include "store/mvcc/values.h"
+#include "store/mvcc/versions.h"
 #include "store/read/events.h"
 
 /*
@@ -108,6 +111,12 @@
  */
 #define LEASE_ITEMS_PER_REVISION	8
 
+/*
+ * A portion grows by at most so many keys to end with a leaf.  The range of one
+ * leaf can have any number of archived keys.
+ */
+#define LEAF_KEYS		256
+
 typedef struct Removals
 {
 	TreeChange *changes;
@@ -135,6 +144,7 @@ typedef enum RoundPhase
 struct Compaction
 {
 	MemoryContext context;
+	const Store *store;
 	KeySet		set;
 	uint8		index_space;	/* of that set */
 	int64		target;			/* the revision to compact to */
@@ -217,6 +227,7 @@ begin_compaction(Store *store, int64 target)
 	Compaction *compaction = palloc0(sizeof(Compaction));
 
 	compaction->context = context;
+	compaction->store = store;
 	compaction->set = store->meta->key_set;
 	compaction->index_space = space_in_set(SPACE_REVISION, compaction->set);
 	compaction->target = target;
@@ -232,6 +243,15 @@ begin_compaction(Store *store, int64 target)
 	begin_round(compaction);
 	MemoryContextSwitchTo(old_context);
 	return compaction;
+}
+
+/* A compaction beyond the archived revision has left the archive empty */
+static bool
+has_archive(const Compaction *compaction)
+{
+	const Quorum__StoreMeta *meta = compaction->store->meta;
+
+	return meta->archived_revision >= Max(meta->compact_done_revision, 1);
 }
 
 static void
@@ -265,11 +285,17 @@ ask_for_versions(Relation tree, Compaction *compaction, KnownKey key)
 {
 	TreeKey		from;
 	TreeKey		to;
+	int			pages;
 
 	version_tree_key(&from, compaction->set, key.key, key.key_len,
 					 compaction->target, PG_INT64_MAX);
 	key_end_tree_key(&to, compaction->set, key.key, key.key_len);
-	return tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
+	pages = tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
+	if (!has_archive(compaction))
+		return pages;
+	from = archive_tree_key(&from);
+	to = archive_tree_key(&to);
+	return pages + tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
 }
 
 /*
@@ -356,7 +382,7 @@ look_ahead(Relation tree, Compaction *compaction)
  * round; those that fit have been added.  Notes in *key which version is kept.
  */
 static bool
-add_superseded(Relation tree, TreeScan *versions, Compaction *compaction,
+add_superseded(Relation tree, VersionScan *versions, Compaction *compaction,
 			   KnownKey *key)
 {
 	StorePosition first = compaction->first;
@@ -368,8 +394,8 @@ add_superseded(Relation tree, TreeScan *versions, Compaction *compaction,
 	key->kept_revision = key->kept_sub = 0;
 	version_tree_key(&tree_key, compaction->set, key->key, key->key_len,
 					 compaction->target, PG_INT64_MAX);
-	tree_seek(versions, &tree_key);
-	while (tree_next(versions, &item) &&
+	versions_seek(versions, &tree_key);
+	while (versions_next(versions, &item) &&
 		   decode_version_key(&item.key, compaction->set, &version) &&
 		   bytes_equal(version.key, version.key_len, key->key, key->key_len))
 	{
@@ -383,7 +409,7 @@ add_superseded(Relation tree, TreeScan *versions, Compaction *compaction,
 		{
 			if (compaction->superseded.n >= ROUND_CHANGES)
 				return false;
-			tree_scan_prefetch_value(versions);
+			versions_prefetch_value(versions);
 			tree_key = item.key;
 			tree_key.data = key->key;
 			add_removal(&compaction->superseded, &tree_key);
@@ -407,7 +433,7 @@ add_superseded(Relation tree, TreeScan *versions, Compaction *compaction,
  * round.
  */
 static bool
-examine_key(Relation tree, TreeScan *versions, Compaction *compaction,
+examine_key(Relation tree, VersionScan *versions, Compaction *compaction,
 			KnownKey *key)
 {
 	const KnownKey *known = known_keys_find(compaction->known, *key);
@@ -431,7 +457,7 @@ examine_key(Relation tree, TreeScan *versions, Compaction *compaction,
  * not fit into the round; the next round then begins with this change.
  */
 static bool
-examine_change(Relation tree, TreeScan *versions, Compaction *compaction,
+examine_change(Relation tree, VersionScan *versions, Compaction *compaction,
 			   const AheadChange *ahead)
 {
 	const KeyVersion *change = &ahead->version;
@@ -477,7 +503,9 @@ examine_change(Relation tree, TreeScan *versions, Compaction *compaction,
 static void
 examine_some(Relation tree, Compaction *compaction, int max)
 {
-	TreeScan   *versions = tree_scan_begin(tree, TREE_MAIN);
+	VersionScan *versions =
+		versions_begin(tree, compaction->set, has_archive(compaction) ?
+					   VERSIONS_ALL : VERSIONS_PRESENT, NULL);
 	int			left = max * NEIGHBOURS_PER_STEP;
 
 	while (left > 0 && compaction->ahead_done < compaction->n_ahead)
@@ -502,7 +530,7 @@ examine_some(Relation tree, Compaction *compaction, int max)
 			break;
 		}
 	}
-	tree_scan_end(versions);
+	versions_end(versions);
 }
 
 /* ----------------------------------------------------------------
@@ -533,6 +561,20 @@ portion(const TreeChange *changes, int n, int max)
 	return i;
 }
 
+/* Repeat the removals of versions, which come last, in the archive */
+static void
+remove_archived(StoreView *view, TreeChange *changes, int n)
+{
+	int			first = n;
+
+	while (first > 0 && space_letter(changes[first - 1].key.space) == SPACE_KEY)
+	{
+		first--;
+		changes[first].key = archive_tree_key(&changes[first].key);
+	}
+	remove_items(view, changes + first, n - first);
+}
+
 /*
  * Execute as many removals as take the time of max key lookups, and in
  * addition the remaining ones on the last leaf page, so that this page is not
@@ -542,7 +584,7 @@ static void
 remove_some(StoreView *view, Compaction *compaction, Removals *removals,
 			int max)
 {
-	const TreeChange *changes;
+	TreeChange *changes;
 	int			left;
 	int			n;
 
@@ -552,8 +594,11 @@ remove_some(StoreView *view, Compaction *compaction, Removals *removals,
 	left = removals->n - removals->done;
 	n = portion(changes, left, max);
 	if (n > 0)
-		n = tree_whole_leaves(view->tree, TREE_MAIN, changes, left, n);
+		n = tree_whole_leaves(view->tree, TREE_MAIN, changes,
+							  portion(changes, left, max + LEAF_KEYS), n);
 	remove_items(view, changes, n);
+	if (has_archive(compaction))
+		remove_archived(view, changes, n);
 	removals->done += n;
 	if (removals->done == removals->n)
 		compaction->phase++;
@@ -570,10 +615,9 @@ end_compaction(Store *store, Relation tree)
 {
 	Quorum__StoreMeta *meta = store->meta;
 	Compaction *compaction = store->compaction;
-	char		buffer[TREE_MAX_META_BYTES];
 
 	meta->compact_done_revision = compaction->target;
-	tree_apply(tree, TREE_MAIN, NULL, 0, buffer, meta_encode(meta, buffer));
+	store_write_upkeep(store, tree, NULL, 0);
 	store->compaction = NULL;
 	MemoryContextDelete(compaction->context);
 }
@@ -601,6 +645,8 @@ compact_versions(Store *store, Relation tree, int max_revisions)
 
 		if (target <= meta->compact_done_revision)
 			return COMPACTION_BLOCKED;
+		if (store_index_count_until(store, tree, target))
+			return COMPACTION_GOES_ON;
 		compaction = store->compaction = begin_compaction(store, target);
 	}
 
