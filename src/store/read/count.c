@@ -29,7 +29,7 @@
 /* So many changes are read in the time of one key */
 #define CHANGES_PER_KEY	4
 
-int			store_few_keys = 64;
+int			store_few_keys = 32;
 
 typedef struct Count
 {
