@@ -45,7 +45,9 @@ plan skip_all => 'no release exists for this PostgreSQL' if !@releases;
 for my $release (@releases)
 {
 	my $name    = $release->{name};
-	my $cluster = QuorumCluster->new($name, members => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'")->start;
+	my $cluster = QuorumCluster->new($name, members => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'");
+	$cluster->make_member(1);
+	$cluster->agreed or die 'no leader';
 	$cluster->sql(1, $AGE);
 	my $expected = $cluster->sql(1, $CONTENTS);
 	like($expected, qr/\A1\n8000\n\w+\n8000\|/, "$name has the keys");
