@@ -207,7 +207,7 @@ sub with_machine
 	my ($member) = @_;
 	# in the last stage, the server can tell more once it has the extension
 	my $interrupted = $member->is_only_named || $member->stage && ($member->stage ne 'start' || has_finding(ask($member), 'no-answer'));
-	my @removal     = $member->stage eq 'destroy' || $member->is_only_named ? ("pg_quorum destroy --name $member->{name}", $member->{name}) : ();
+	my @removal     = $member->stage =~ /\A(?:initdb|settings|destroy)\z/ || $member->is_only_named ? ("pg_quorum destroy --name $member->{name}", $member->{name}) : ();
 	my $diagnosis = $interrupted
 	  ? cannot_tell($member, 'is not complete', finding('interrupted', 'critical', 'A command for this member was interrupted. Repeat it' . (@removal ? ', or remove what is left.' : '.'), @removal))
 	  : of_server($member);

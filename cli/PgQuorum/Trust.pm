@@ -105,7 +105,10 @@ sub ask_admission
 	my ($fingerprint, $password) = $request->{token} =~ /^([\w-]{43})\.([\w-]{24})$/
 	  or fail('the token is not valid', 'Copy it as a whole, or make a new one with "pg_quorum token" on a member.');
 	my $tls = PgQuorum::Certificates::folder($member);
-	my ($server, $problem) = PgQuorum::Remote->find($host, $port, sub { fingerprint($_[0]) eq $fingerprint });
+	my $has_answered;
+	my ($server, $problem) = PgQuorum::Remote->find($host, $port, sub { $has_answered = 1; fingerprint($_[0]) eq $fingerprint });
+	fail($problem, 'Check the address. If the cluster has got a new authority since, make a new token with "pg_quorum token" on a member.')
+	  if !$server && $has_answered;
 	fail($problem, 'Check the address, and that no firewall is in between.'
 		  . ($host =~ /:\d+\z/ ? ' An IPv6 address with a port needs brackets: [fd00::10]:5440.' : ''))
 	  unless $server;

@@ -133,7 +133,7 @@ my @first = ("127.0.0.1:$ports[0]");
 refused('no token', qr/token is missing/, 'join', new_member(2), @first);
 for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 	[ 'a token with another password', qr/Make a new one/, substr($token, 0, -3) . 'aaa' ],
-	[ 'a token of another cluster', qr/does not belong to the cluster/, 'A' x 43 . substr($token, 43) ])
+	[ 'a token of another cluster', qr/does not belong to the cluster.*new token/s, 'A' x 43 . substr($token, 43) ])
 {
 	my ($what, $message, $wrong) = @$_;
 	local $ENV{PG_QUORUM_TOKEN} = $wrong;

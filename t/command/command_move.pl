@@ -38,6 +38,12 @@ sub serves
 	return $bed->wait_until('the gateway', sub { ($n1->run(\@curl))[0] == 0 });
 }
 
+# The record of a founder follows a setting, which a move changes.
+$n1->create;
+$n2->join_cluster($n1);
+like(command($n1, qw(move --yes --address 10.77.0.200)), qr/^0: .*move --address \Q${\ $n1->address}"/s, 'a founder knows its way back');
+$_->pg_quorum(qw(destroy --yes)) for $n2, $n1;
+
 # A cluster of one, whose gateway listens on the address
 $n1->create('--client-url', 'https://' . $n1->address . ':2379,http://127.0.0.1:2379');
 $n1->append_conf("pg_quorum.advertise_client_urls = 'https://" . $n1->address . ":2379'");

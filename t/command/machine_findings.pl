@@ -30,7 +30,7 @@ sub restart_with
 
 # No file of an instance fits into this limit, but the description of the member does.
 isnt(($host->run([ qw(prlimit --fsize=8000 pg_quorum create), $host->own_options, @url ]))[0], 0, '"create" ends halfway');
-causes('interrupted', doctor());
+is(causes('interrupted', doctor())->{command}, 'pg_quorum destroy --name n1', 'a member without data can be given up');
 $host->create(@url);
 causes('one-voter', \&doctor);
 

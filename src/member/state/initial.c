@@ -169,7 +169,9 @@ initial_use_configured(List *members)
 				continue;
 			if (member->configured)
 				member->conninfo = configured->conninfo;
-			else
+			/* a move changes the setting, at first on the member itself */
+			else if (strcmp(member->name, setting_member_name) != 0 &&
+					 strcmp(member->conninfo, configured->conninfo) != 0)
 				member->former_conninfo = configured->conninfo;
 		}
 	}

@@ -84,7 +84,8 @@ sub call_for
 	my $condition = $CONDITION{ $finding->{id} };
 	my $on = $finding->{run_on} ? $world->machine($finding->{run_on}) : $asked;
 	return if $condition && !$condition->($world, $finding, $diagnosis) || !$on || !$on->has_member;
-	return { %{ $on->{unfinished} } } if $finding->{id} eq 'interrupted' && !$finding->{command} && $on->{unfinished};
+	return { %{ $on->{unfinished} } }
+	  if $finding->{id} eq 'interrupted' && $on->{unfinished} && !($finding->{command} && $on->{attempts}{ $on->{unfinished}{line} });
 
 	# A token alone changes nothing, and the doctor of each machine is asked anyway.
 	return if !$finding->{command} || $finding->{command} =~ /\Apg_quorum (?:token|doctor)\z/;
