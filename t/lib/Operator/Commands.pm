@@ -48,6 +48,13 @@ sub draw_join
 	return $world->options_for($call->{on}) . ($dice->chance(0.2) ? ' --learner ' : ' ') . ($dice->chance(0.1) ? NOWHERE : $other->address);
 }
 
+# Before a join is repeated, its cluster may have been recovered.
+sub is_wanted
+{
+	my ($world, $call, $cluster) = @_;
+	return List::Util::any { $_ eq $call->{wanted} } $cluster, $world->ledger->ancestors($cluster);
+}
+
 sub is_unlisted
 {
 	my ($world, $call, $name) = @_;
@@ -92,7 +99,7 @@ our %COMMANDS = (
 		weight => 6,
 		fits   => sub { !$_->has_member || $_[0]->is_stranger($_) },
 		draw   => \&draw_join,
-		holds  => sub { $_->serves && $_->cluster eq $_[1]{wanted} || $_[1]{cluster} && $_[1]{output} =~ /warning: .*\Q$_[1]{argument}\E:/ } },
+		holds  => sub { $_->serves && is_wanted(@_, $_->cluster) || $_[1]{cluster} && $_[1]{output} =~ /warning: .*\Q$_[1]{argument}\E:/ } },
 	start   => { weight => 3, fits => sub { $_->has_member && !$_->runs }, holds => sub { $_->runs } },
 	stop    => { weight => 2, forced => ['--yes'], holds => sub { !$_->runs } },
 	restart => { weight => 2, holds => sub { $_->runs } },
