@@ -42,7 +42,8 @@ sub new_cluster
 	my ($side, $row) = @_;
 
 	# The new store runs beside those that are compared with it.
-	my ($dir, $port) = $row->{store} eq 'new' ? ("$option{dir}/new_$side", $option{port} + 20) : ("$option{dir}/$side", $option{port});
+	my $port = $option{port} + ($row->{store} eq 'new' ? 20 : 0);
+	my $dir  = "$option{dir}/$row->{store}_$side";
 	make_path($dir);
 	return $side eq 'etcd'
 	  ? Bench::Etcd->new(dir => $dir, port => $port + 10, program => $option{etcd}, quota => $row->{quota} && 8 * 1024**3)
@@ -143,6 +144,9 @@ sub measure_series
 		attempt(@$_, \&measure) for $round % 2 ? @turns : reverse @turns;
 		write_file("$option{results}/results.md", report());
 		write_file("$option{results}/results.tsv", Bench::Report::tsv($version{etcd} ? "etcd $version{etcd}" : '', measured()));
+
+		# etcd's cost grows so much with age that one round shows it
+		@turns = grep { $_->[0] ne 'etcd' || !$_->[1]{fewer} } @turns;
 	}
 	return;
 }

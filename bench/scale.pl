@@ -71,9 +71,12 @@ sub measure
 	my %load = (keys => $keys, size => $option{'value-bytes'}, clients => $option{clients}, seconds => $option{seconds});
 	my %result;
 
-	# Puts on random existing keys, so that they change pages everywhere.
+	# Puts on random existing keys, so that they change pages everywhere.  The first
+	# round makes the WAL files, which only the large store would have otherwise.
+	$cluster->measure(%load, workload => 'put');
 	my $puts = $cluster->measure(%load, workload => 'put');
 	@result{qw(puts put_p99 put_cpu checkpoints)} = @$puts{qw(ops p99 cpu checkpoints)};
+	printf "%d keys: %.0f puts a second, %.1f us each\n", $keys, @$puts{qw(ops cpu)};
 	$result{put_disk} = $puts->{disk} / 1e3;
 	$result{size}     = $puts->{store} / 1e6;
 

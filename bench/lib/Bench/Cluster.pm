@@ -14,7 +14,6 @@ package Bench::Cluster;
 use strict;
 use warnings;
 use Bench::Common qw(run_all tool);
-use Bench::Compactor;
 use Bench::Usage;
 use HTTP::Tiny;
 use IO::Select;
@@ -23,8 +22,8 @@ use JSON::PP;
 use List::Util qw(max sum0);
 use Time::HiRes qw(sleep time);
 
-# Seconds between two compactions, and two readings of the memory
-use constant PERIOD => 5;
+# Seconds between two readings of the memory, which disturb the servers a little
+use constant MEMORY_INTERVAL => 10;
 
 # Members are at rest if together they use less than this share of a core.
 use constant AT_REST => 0.1;
@@ -96,11 +95,28 @@ sub fill
 	return;
 }
 
+# Begin a compaction.  Returns a function that waits until the member has removed the old
+# versions, and tells when that was.
+sub compact
+{
+	my ($self, $member, $revision) = @_;
+	my $began = time();
+	my $pid = open3(my $input, my $output, undef,
+		qw(curl --silent --show-error --fail-with-body --noproxy * --max-time 600), '--write-out', ' %{time_total}',
+		'--data', qq({"revision": $revision, "physical": true}), $self->url($member, 'kv/compaction'));
+	return sub {
+		my $answer = join('', <$output>);
+		waitpid($pid, 0);
+		die "the compaction has failed: $answer\n" if $?;
+		return $began + (split(' ', $answer))[-1];
+	};
+}
+
 # Run a generator.  Returns its numbers, and the most memory that the servers had.
-# The measured time consists of whole periods, and the function is called as each begins.
+# The function is called when the measured time begins.
 sub generate
 {
-	my ($usage, $each_period, @command) = @_;
+	my ($usage, $at_start, @command) = @_;
 	my $pid = open3(my $input, my $output, undef, @command);
 	my $read = sub {
 		my $line = <$output> // "$command[0] has ended without a result\n";
@@ -110,16 +126,15 @@ sub generate
 	};
 	my %run = $read->();
 	my ($from, $to) = map { $_ / 1e6 } @run{qw(from to)};
-	my $periods = max(2, int(($to - $from) / PERIOD + 0.5));
 	my @memory;
 	sleep(max(0, $from - time()));
 	$usage->sample_now;
-	for my $period (1 .. $periods)
+	$at_start->();
+	while ($to - time() > MEMORY_INTERVAL && !IO::Select->new($output)->can_read(MEMORY_INTERVAL))
 	{
-		$each_period->();
-		push @memory, $usage->memory if $period > 2;
-		last if IO::Select->new($output)->can_read(max(0, $from + ($to - $from) * $period / $periods - time()));
+		push @memory, $usage->memory;
 	}
+	IO::Select->new($output)->can_read(max(0, $to - time()));
 	$usage->sample_now;
 	%run = (%run, $read->(), ended => $usage->sample_now, memory => max(@memory, $usage->memory));
 	close($input);
@@ -131,27 +146,29 @@ sub generate
 # The generator for a workload, and its port on a member
 sub generator { my ($self, $member) = @_; return ('grpcload', port => $self->client_port($member)) }
 
-# Measure once.  The options are those of the generators, "follower", "sql" and "compact".
+# Measure once.  The options are those of the generators, "follower", "sql" and "compact",
+# which removes all earlier history meanwhile.
 # Returns ops (a second), p50 and p99 (ms), backlog (s), memory and store (bytes), checkpoints, and
 # for one operation: cpu and each kind of process (us), disk, dirtied and growth (bytes).
 sub measure
 {
 	my ($self, %options) = @_;
 	my ($on_follower, $by_sql, $compact) = delete @options{qw(follower sql compact)};
-	my $compactor = $self->{compactor} //= Bench::Compactor->new;
 	$self->settle;
 	my $leader = $self->leader or die "there is no leader\n";
 	my $usage = $self->usage;
 	my $written = Bench::Usage::written_to_device($self->{dir});
 	my ($dirtied, $size, $checkpoints) = ($usage->dirtied, $self->store_size($leader), $self->checkpoints($leader));
-	my %run = generate($usage, sub { $compactor->compact($self, $leader) if $compact },
+	my $revision = $self->post($leader, 'maintenance/status', {})->{header}{revision};
+	my $compacted;
+	my %run = generate($usage, sub { $compacted = $self->compact($leader, $revision) if $compact },
 		command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options));
-	my $backlog = max(0, $compactor->finish - $run{to} / 1e6);
+	my $backlog = $compact ? max(0, $compacted->() - $run{to} / 1e6) : 0;
 	die "the leader has changed\n" if $self->leader != $leader;
 	$checkpoints = $self->checkpoints($leader) - $checkpoints;
 
 	# What the members have put off is a cost of all operations.  The end of the sessions is not.
-	$self->rest(PERIOD) if $compact;
+	$self->rest($options{seconds}) if $compact;
 	$self->settle;
 	my $deferred = $usage->by_kind($run{ended}, $usage->sample_now);
 	my $during = $usage->by_kind($run{from} / 1e6, $run{to} / 1e6);

@@ -19,14 +19,14 @@ use List::Util qw(first pairmap);
 #   load       the generators' workload, if the name does not say it
 #   etcd       the same for etcd, if it is another; '' if etcd has none
 #   contents   the function of Bench::Contents that prepares the store
-#   compact    in the steady state: with compactions, after a round that does not count
+#   compact    in the steady state: each round compacts what the one before has written
 #   series     the rows of a series take turns, because they are compared with each other
 #   base       the workload with which it is compared
 #   fewer      smaller numbers of keys, each for a row; the first is in a new store
 #   quota      etcd would outgrow its default
 #   writers    sessions besides the clients
-my %writes = (store => 'written', contents => 'numbered', keys => 100_000, compact => 1, seconds => 20, quota => 1);
-my %long   = (%writes, rounds => 3);
+my %writes = (store => 'written', contents => 'numbered', keys => 100_000, compact => 1, seconds => 10, quota => 1);
+my %long   = (%writes, seconds => 30, rounds => 3);
 my %reads  = (store => 'filled', contents => 'numbered', seconds => 7);
 my %small  = (store => 'small');
 my %aged   = (store => 'aged', series => 'age', fewer => [0], rounds => 3, seconds => 2);
@@ -74,12 +74,12 @@ my @workloads = (
 my @brief = (
 	(map { ($_ => [ 2, 1 ]) } qw(grpc_aged_lock aged_lock grpc_aged_list aged_list grpc_versions grpc_page grpc_old_page)),
 	(map { ($_ => [ 2, 3 ]) } qw(table table_get upsert table_put)),
-	grpc_put        => [ 1, 10 ],
-	grpc_put_4k     => [ 2, 10 ],
-	grpc_ten_puts   => [ 2, 10 ],
+	grpc_put        => [ 1, 7 ],
+	grpc_put_4k     => [ 1, 12 ],
+	grpc_ten_puts   => [ 1, 12 ],
 	grpc_get        => [ 1, 3 ],
-	grpc_kubernetes => [ 2, 10 ],
-	'put:64'        => [ 1, 10 ],
+	grpc_kubernetes => [ 1, 12 ],
+	'put:64'        => [ 1, 7 ],
 	'get:64'        => [ 2, 3 ],
 	'get:256'       => [ 1, 3 ]);
 
