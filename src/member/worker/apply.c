@@ -42,6 +42,7 @@
 #include "member/requests/requests.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
+#include "member/volume/throttle.h"
 #include "store/read/meta.h"
 #include "util/progress.h"
 #include "util/pbmem.h"
@@ -287,7 +288,7 @@ apply_run(void)
 	uint64		first;
 	uint64		last;
 
-	if (worker->applied < worker->apply_to)
+	if (worker->applied < worker->apply_to && throttle_may_write())
 		run_step(clock_now() + STEP_USEC);
 	if (lessor_wants_entries(&first, &last))
 	{

@@ -171,8 +171,7 @@ run_core(ClockTime began)
 		ready_run();
 		flush_run();
 		ready_run();
-		waits = !applies || (!worker->applying && apply_may_wait()) ||
-			!throttle_may_write();
+		waits = !applies || (!worker->applying && apply_may_wait());
 		if (!waits)
 			apply_run();
 		reads_answer();
@@ -182,7 +181,8 @@ run_core(ClockTime began)
 		reads_start_round();
 		requests_wake_clients();
 		more = raft_has_ready(worker->raft) ||
-			(!waits && worker->applied < worker->apply_to);
+			(!waits && worker->applied < worker->apply_to &&
+			 throttle_may_write());
 		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
 			FAULT_WANTED("one_round"))
 			break;
