@@ -232,6 +232,7 @@ churn_log(Relation rel, LogRing *ring, Random *random, uint64 *term)
 		random_chance(random, 30))
 		logring_truncate_head(rel, ring,
 							  bounds.last_index - random_below(random, 15000));
+	(void) logring_shrink(rel, ring, 0);
 }
 
 /* ----------------------------------------------------------------

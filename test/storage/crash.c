@@ -212,6 +212,7 @@ apply_log_batch(Relation rel, LogRing *ring, const LogHost *host)
 	logring_append(rel, ring, entries, what.n, host, sizeof(LogHost));
 	if (what.give_up > 0)
 		logring_truncate_head(rel, ring, what.give_up);
+	(void) logring_shrink(rel, ring, 0);
 }
 
 /* ----------------------------------------------------------------
@@ -236,10 +237,18 @@ test_crash_setup(PG_FUNCTION_ARGS)
 	Relation	log = open_relation(STORAGE_LOG, RowExclusiveLock);
 	uint64		batch = 0;
 	LogHost		host = {0, 10, 10};
+	LogEntry	padding = {.index = 10,.size = 5900000};
+	LogRing    *ring;
 
 	tree_discard_incoming(tree);
-	XLogFlush(storage_install(tree, &batch, sizeof(batch), log, 10, 0,
-							  &host, sizeof(host)));
+	(void) storage_install(tree, &batch, sizeof(batch), log, 9, 0,
+						   &host, sizeof(host));
+
+	/* the log begins in its third segment, which the first batches move */
+	ring = logring_open(log);
+	padding.data = palloc0(padding.size);
+	(void) logring_append(log, ring, &padding, 1, NULL, 0);
+	XLogFlush(logring_truncate_head(log, ring, padding.index));
 	relation_close(log, NoLock);
 	relation_close(tree, NoLock);
 	PG_RETURN_VOID();

@@ -25,6 +25,7 @@
 PG_FUNCTION_INFO_V1(test_log_model);
 
 #define MAX_BATCH	300
+#define MB			(1024 * 1024)
 
 typedef struct ModelEntry
 {
@@ -88,7 +89,7 @@ append(Model *model)
 		entry->size = random_below(random, 700);
 		if (random_chance(random, 2))
 			entry->size = random_below(random, 20000);
-		if (random_below(random, 2000) == 0)
+		if (random_below(random, 500) == 0)
 			entry->size = random_below(random, 3 * 1024 * 1024);
 		data = palloc(entry->size + 1);
 		fill_bytes(data, entry->size, entry->seed);
@@ -222,6 +223,31 @@ compare_all(Model *model)
 	expect_no_findings(model->rel, STORAGE_LOG);
 }
 
+/* Some steps, so that anything can happen during a move; or all of them */
+static void
+shrink(Model *model)
+{
+	uint64		bytes = random_below(&model->random, 4 * MB);
+	uint64		file_bytes;
+	uint64		used_bytes;
+
+	if (!random_chance(&model->random, 5))
+	{
+		for (uint64 n = random_below(&model->random, 4); n > 0; n--)
+			(void) logring_shrink(model->rel, model->ring, bytes);
+		return;
+	}
+	while (logring_shrink(model->rel, model->ring, bytes))
+		CHECK_FOR_INTERRUPTS();
+	compare_all(model);
+
+	/* the first and the last segment are partly used */
+	logring_sizes(model->rel, &file_bytes, &used_bytes);
+	if (file_bytes > used_bytes + 4 * MB)
+		elog(ERROR, "the file keeps " UINT64_FORMAT " bytes for " UINT64_FORMAT,
+			 file_bytes, used_bytes);
+}
+
 Datum
 test_log_model(PG_FUNCTION_ARGS)
 {
@@ -258,7 +284,10 @@ test_log_model(PG_FUNCTION_ARGS)
 
 		CHECK_FOR_INTERRUPTS();
 		append(&model);
-		if (random_chance(random, 10) && model.last_index > model.base_index)
+
+		/* by turns the file grows, and shrinks */
+		if (round % 100 >= 30 && random_chance(random, 10) &&
+			model.last_index > model.base_index)
 		{
 			uint64		index = model.base_index +
 				random_below(random, model.last_index - model.base_index + 1);
@@ -280,6 +309,8 @@ test_log_model(PG_FUNCTION_ARGS)
 			model.ring = logring_open(model.rel);
 			MemoryContextSwitchTo(context);
 		}
+		if (round % 100 >= 30)
+			shrink(&model);
 		for (int i = 0; i < 4; i++)
 		{
 			uint64		first = model.base_index +

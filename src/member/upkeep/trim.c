@@ -42,6 +42,10 @@
 /* A follower that fetches nothing for longer than a reboot gets a snapshot */
 #define FOLLOWER_WAIT_MS		(5 * 60 * 1000)
 
+/* A file is left alone up to this size, and for a while after it has grown */
+#define RESTING_BYTES			(2 * DEFAULT_BYTES)
+#define GROWN_MS				60000
+
 typedef struct Follower
 {
 	raft_id		id;
@@ -52,6 +56,9 @@ typedef struct Follower
 typedef struct Trim
 {
 	Follower	followers[RAFT_MAX_PEERS];	/* as in raft_peers() */
+	uint64		file_bytes;		/* after the last trim_file() */
+	ClockTime	grown_at;
+	bool		shrinks;		/* what that has returned */
 } Trim;
 
 Trim *
@@ -160,4 +167,41 @@ trim_entries(void)
 		return;
 	if (raft_compact(worker->raft, upto) == RAFT_OK)
 		(void) logring_truncate_head(worker->log_rel, worker->ring, upto);
+}
+
+/* The size that the file may have while nobody asks for space */
+static uint64
+resting_size(const Trim *trim)
+{
+	uint64		file_bytes;
+	uint64		used;
+
+	if (trim->file_bytes <= RESTING_BYTES ||
+		!clock_exceeds(trim->grown_at, clock_now(), GROWN_MS))
+		return trim->file_bytes;
+	logring_sizes(worker->log_rel, &file_bytes, &used);
+	return Max(used + used / 2, RESTING_BYTES);
+}
+
+bool
+trim_file(bool at_once)
+{
+	Trim	   *trim = worker->trim;
+	bool		has_grown = logring_file_bytes(worker->ring) > trim->file_bytes;
+	uint64		share = share_of_volume();
+	uint64		bytes = 0;
+
+	if (has_grown)
+		trim->grown_at = clock_now();
+	trim->file_bytes = logring_file_bytes(worker->ring);
+	if (at_once)
+		trim_entries();
+	else
+		bytes = resting_size(trim);
+
+	/* once the writes take space back, there would be no end */
+	trim->shrinks = !(trim->shrinks && has_grown) &&
+		logring_shrink(worker->log_rel, worker->ring, Min(bytes, 2 * share));
+	trim->file_bytes = logring_file_bytes(worker->ring);
+	return trim->shrinks;
 }

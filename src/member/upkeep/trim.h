@@ -18,4 +18,10 @@ extern struct Trim *trim_create(void);
 /* Remove old entries.  In a turn. */
 extern void trim_entries(void);
 
+/*
+ * Take a short step to make the file smaller; with at_once, as small as it can
+ * be.  Returns whether there is more to do.  In a turn.
+ */
+extern bool trim_file(bool at_once);
+
 #endif							/* PGQ_MEMBER_TRIM_H */

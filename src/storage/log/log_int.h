@@ -39,6 +39,7 @@
 
 #include "logring.h"
 #include "storage/pagelog.h"
+#include "util/compat.h"
 
 #define LOG_MAGIC				0x6c517071
 #define LOG_VERSION				1
@@ -165,6 +166,30 @@ log_block(uint32 physical, uint64 number)
 		number % LOG_SEGMENT_PAGES;
 }
 
+/* A segment that is being copied to the place of a spare one (log_shrink.c) */
+typedef struct LogMove
+{
+	uint64		epoch;			/* when it began; 0: there is none */
+	uint64		segment;
+	uint64		spare;
+	uint32		copied;			/* pages */
+} LogMove;
+
+struct LogRing
+{
+	PgqRelNode	node;			/* the relation file that this handle
+								 * describes */
+	uint64		epoch;
+	uint64		base_index;
+	uint64		base_term;
+	uint64		last_index;
+	uint64		tail_number;	/* number of the last page */
+	BlockNumber tail_block;
+	BlockNumber file_blocks;	/* length of the file, as far as known */
+	bool		torn;			/* an incomplete entry follows the last one */
+	LogMove		move;
+};
+
 /* Copy of the meta page's bounds, from which a reader works */
 typedef struct LogView
 {
@@ -200,6 +225,7 @@ extern uint64 log_last_index(Page page, bool *torn);
 extern uint16 log_entry_offset(Relation rel, Page page, uint64 index);
 
 /* logring.c */
+extern void log_follow_file(Relation rel, LogRing *ring);
 extern void log_prepare_reset(Relation rel);
 extern void log_reset(PageLog *log, Relation rel, uint64 base_index,
 					  uint64 base_term,

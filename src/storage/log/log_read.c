@@ -152,6 +152,34 @@ log_page_block(const LogView *view, uint64 number)
 }
 
 /*
+ * Pin the block of a page.  The lock on the meta page keeps its segment from
+ * being moved and cut off the file before that.
+ */
+static LogPageState
+pin_page(const LogView *view, uint64 number, Buffer *buffer)
+{
+	Buffer		meta_buffer = log_read_meta_page(view->rel, BUFFER_LOCK_SHARE);
+	const LogMeta *meta = log_meta(BufferGetPage(meta_buffer));
+	LogPageState state = LOG_PAGE_CHANGED;
+
+	if (meta->epoch == view->epoch &&
+		meta->first_segment <= number / LOG_SEGMENT_PAGES)
+	{
+		BlockNumber block = log_page_block(view, number);
+
+		state = LOG_PAGE_NONE;
+		if (number <= view->anchor_page ||
+			block < RelationGetNumberOfBlocks(view->rel))
+		{
+			*buffer = storage_read_ring(view->rel, block, view->ring);
+			state = LOG_PAGE_LIVE;
+		}
+	}
+	UnlockReleaseBuffer(meta_buffer);
+	return state;
+}
+
+/*
  * Visit a page: copy its special space, and the whole page if page is not
  * NULL.
  */
@@ -161,19 +189,16 @@ log_load_page(const LogView *view, uint64 number, LogOpaque *opaque, char *page)
 	uint64		segment = number / LOG_SEGMENT_PAGES;
 	bool		after = number > view->anchor_page;
 	LogPageState other = after ? LOG_PAGE_NONE : LOG_PAGE_CHANGED;
-	LogPageState state = LOG_PAGE_LIVE;
-	BlockNumber block;
-	Buffer		buffer;
+	LogPageState state;
+	Buffer		buffer = InvalidBuffer;
 	Page		source;
 
 	if (segment < view->first_segment || segment >= view->end_segment)
 		return other;
+	state = pin_page(view, number, &buffer);
+	if (state != LOG_PAGE_LIVE)
+		return state;
 
-	block = log_page_block(view, number);
-	if (after && block >= RelationGetNumberOfBlocks(view->rel))
-		return LOG_PAGE_NONE;
-
-	buffer = storage_read_ring(view->rel, block, view->ring);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	source = BufferGetPage(buffer);
 	if (PageIsNew(source) ||

@@ -30,20 +30,6 @@
 #include "log_int.h"
 #include "util/compat.h"
 
-struct LogRing
-{
-	PgqRelNode	node;			/* the relation file that this handle
-								 * describes */
-	uint64		epoch;
-	uint64		base_index;
-	uint64		base_term;
-	uint64		last_index;
-	uint64		tail_number;	/* number of the last page */
-	BlockNumber tail_block;
-	BlockNumber file_blocks;	/* length of the file, as far as known */
-	bool		torn;			/* an incomplete entry follows the last one */
-};
-
 /* An append in progress: the record for the page being filled */
 typedef struct LogRun
 {
@@ -233,6 +219,15 @@ load_ring(Relation rel, LogRing *ring)
 		log_block(read_table(rel, ring->tail_number / LOG_SEGMENT_PAGES),
 				  ring->tail_number);
 	ring->file_blocks = RelationGetNumberOfBlocks(rel);
+	ring->move.epoch = 0;
+}
+
+/* VACUUM FULL and SET TABLESPACE give the relation another file */
+void
+log_follow_file(Relation rel, LogRing *ring)
+{
+	if (!PgqRelNodeEquals(ring->node, PgqRelationNode(rel)))
+		load_ring(rel, ring);
 }
 
 /*
@@ -421,14 +416,20 @@ run_next_page(Relation rel, LogRing *ring, LogRun *run, uint64 first_index,
 {
 	uint64		number = ring->tail_number + 1;
 	BlockNumber block = ring->tail_block + 1;
+	BlockNumber need = block + 1;
 
 	run_finish(run);
 	CHECK_FOR_INTERRUPTS();
 	pagelog_begin(&run->log, rel);
 	if (number % LOG_SEGMENT_PAGES == 0)
+	{
 		block = log_block(begin_segment(rel, run, number), number);
-	if (block >= ring->file_blocks)
-		ring->file_blocks = extend_relation(rel, block + 1);
+
+		/* a reader may not know yet that the file was once truncated */
+		need = block + LOG_SEGMENT_PAGES;
+	}
+	if (need > ring->file_blocks)
+		ring->file_blocks = extend_relation(rel, need);
 	run->page = pagelog_new_page(&run->log, rel, block, LOG_OPAQUE_SIZE);
 	init_log_page(run->page, number, ring->epoch, first_index, carry);
 	ring->tail_number = number;
@@ -476,8 +477,7 @@ logring_append(Relation rel, LogRing *ring, const LogEntry *entries, int n,
 	Buffer		tail;
 
 	check_host_len(host_len);
-	if (!PgqRelNodeEquals(ring->node, PgqRelationNode(rel)))
-		load_ring(rel, ring);
+	log_follow_file(rel, ring);
 	if (n > 0 && (entries[0].index > ring->last_index + 1 ||
 				  entries[0].index <= ring->base_index))
 		elog(ERROR,
@@ -577,8 +577,7 @@ logring_truncate_head(Relation rel, LogRing *ring, uint64 index)
 	XLogRecPtr	lsn;
 	XLogRecPtr	reclaim_lsn;
 
-	if (!PgqRelNodeEquals(ring->node, PgqRelationNode(rel)))
-		load_ring(rel, ring);
+	log_follow_file(rel, ring);
 	index = Min(index, ring->last_index);
 	if (index <= ring->base_index)
 		return InvalidXLogRecPtr;

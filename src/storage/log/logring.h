@@ -137,6 +137,13 @@ extern void logring_visit(Relation rel, uint64 first, uint64 last,
 extern XLogRecPtr logring_truncate_head(Relation rel, LogRing *ring,
 										uint64 index);
 
+/*
+ * writer: take a short step towards a file of at most so many bytes, as far as
+ * the entries allow.  Returns false if there is nothing to do.  Any other
+ * function may be called between the steps.
+ */
+extern bool logring_shrink(Relation rel, LogRing *ring, uint64 bytes);
+
 /* reader: size of the file, and how much of it is in use */
 extern void logring_sizes(Relation rel, uint64 *file_bytes, uint64 *used_bytes);
 
