@@ -9,7 +9,7 @@ package PgQuorum::Discard;
 
 use strict;
 use warnings;
-use List::Util 'head';
+use List::Util qw(head max min);
 use POSIX 'strftime';
 use PgQuorum::Child;
 use PgQuorum::Common;
@@ -21,9 +21,6 @@ use PgQuorum::Member;
 # How many copies are kept for each name of a member
 use constant COPIES => 5;
 
-# The default of pg_quorum.disk_reserve, which a copy must leave to the members
-use constant RESERVE_BYTES => 256 * 1024 * 1024;
-
 # A folder of this user, which "destroy" leaves alone.  In a container, only the data directory lasts.
 sub folder
 {
@@ -33,7 +30,13 @@ sub folder
 	return ($home eq PgQuorum::Member::ROOTS_HOME ? '/var/lib/pg_quorum' : $home) . '/.discarded';
 }
 
-sub free_bytes { my ($folder) = @_; return 1024 * ((run(undef, undef, 'df', '-Pk', $folder) =~ /(\d+) +\d+% /)[0] // 9**9**9) }
+# The free bytes beyond the default reserve of a member (src/member/volume/disks.c)
+sub spare_bytes
+{
+	my ($folder) = @_;
+	my ($size_kb, $free_kb) = run(undef, undef, 'df', '-Pk', $folder) =~ /(\d+) +\d+ +(\d+) +\d+% / or return 9**9**9;
+	return 1024 * ($free_kb - max(48 * 1024, min($size_kb / 8, 256 * 1024)));
+}
 
 sub digest_of
 {
@@ -57,7 +60,7 @@ sub save
 
 	# the server sorts the store in temporary files, perhaps on the same disk
 	my ($size, $has_leader) = $store->{offline} ? () : split(/\|/, $member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status') // '');
-	my $room = free_bytes($folder) - RESERVE_BYTES - ($size || 0);
+	my $room = spare_bytes($folder) - ($size || 0);
 	fail("there is too little room in \"$folder\"") if $room < ($size || 0);
 	my $fill = sub { PgQuorum::Export::stream($member, "\"$path\"", $_[0], %$store{'offline'}, own => ($has_leader // '') ne 't', room => $room) };
 	replace_files({ name => $path, mode => oct(600), content => $fill }) or fail("could not write \"$path\": $!");
