@@ -106,17 +106,13 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 			}
 		}).Stop()
 	}
-	// This mode prepares nothing, and no codec changes a raw value.  rows.Err() has the error of Query too.
-	rows, _ := lent.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, string(text))
-	for text = text[:0]; rows.Next(); {
-		text = append(text, rows.RawValues()[0]...)
-	}
+	text, err := send(ctx, lent, string(text), r.Txn != nil)
 	if !timer.Stop() {
 		return nil, &Error{MaybeExecuted: true, Err: fmt.Errorf("timeout: no reply in %v", time.Since(result.sent).Round(time.Millisecond)), silent: true}
 	}
-	err := rows.Err()
 	if err == nil {
 		if err = json.Unmarshal(text, result); err == nil {
+			lent.member.lacksPoll.Store(result.Fallback)
 			return result, nil
 		}
 	}
@@ -130,6 +126,21 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 		failure.refusedBy = lent.member
 	}
 	return nil, failure
+}
+
+// send keeps the values of a txn out of a statement's text, which the server may log.
+func send(ctx context.Context, lent loan, request string, isTxn bool) (answer []byte, _ error) {
+	if isTxn || !lent.member.lacksPoll.Load() {
+		// This mode prepares nothing, and no codec changes a raw value.  rows.Err() has the error of Query too.
+		rows, _ := lent.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, request)
+		for rows.Next() {
+			answer = append(answer, rows.RawValues()[0]...)
+		}
+		if isTxn || sqlState(rows.Err()) != "42883" {
+			return answer, rows.Err()
+		}
+	}
+	return fallBack(ctx, lent.conn, request)
 }
 
 // attempt is an exchange that the caller can abandon.

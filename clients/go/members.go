@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +22,8 @@ type member struct {
 	config  *pgx.ConnConfig
 	cluster string    // in which a learned member must be
 	failed  time.Time // needs the mutex of its source
+
+	lacksPoll atomic.Bool
 }
 
 // learned is true if another member has named it, and not the application.

@@ -64,6 +64,7 @@ type response struct {
 	Members    []memberAddress `json:"members"`
 	Cluster    string          `json:"cluster"`
 	Poll       bool            `json:"poll"`
+	Fallback   bool            `json:"fallback"`
 	First      bool            `json:"first"`
 	Txn        struct {
 		Succeeded bool `json:"succeeded"`

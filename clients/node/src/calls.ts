@@ -1,8 +1,10 @@
 // The statement, its time limit, and the repetition of plain calls.
 
 import { randomBytes } from 'node:crypto';
+import type { ClientBase } from 'pg';
 import { type Loan, PROMPT, REPLY, type Source, within } from './source';
-import { classify, QuorumError, Silence, withOutcome } from './errors';
+import { classify, QuorumError, Silence, sqlstate, withOutcome } from './errors';
+import { script } from './fallback';
 import type { Reply } from './protocol';
 import { Condition, follow, LONGEST_TIMER, sleep, unless } from './waiting';
 
@@ -32,6 +34,7 @@ export class Caller {
     /** Doubles with each round in which no member answers in time */
     private slowness = 1;
     private running = 0;
+    private lacksPoll = false;
     private readonly turns = { first: new Condition(), later: new Condition() };
     private outage?: { error: QuorumError; time: number };
 
@@ -63,11 +66,12 @@ export class Caller {
                 return {};
             const json = JSON.stringify({ ...fields, cluster: loan.cluster });
             const sent = performance.now();
-            const query = loan.client.query<[string]>({ ...POLL, values: [json] });
-            const { rows } = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
+            const query = this.query(loan.client, json, 'txn' in fields);
+            const reply = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
             this.slowness = Math.max(1, Math.min(this.slowness, 4 * (performance.now() - sent) / PROMPT));
             this.outage = undefined;
-            return outcome = JSON.parse(rows[0][0]) as Reply;
+            this.lacksPoll = !!reply.fallback;
+            return outcome = reply;
         } catch (cause) {
             outcome = classify(cause, sender === 'call' ? 'call' : 'poll');
             if (outcome.cause instanceof Silence)
@@ -76,6 +80,18 @@ export class Caller {
         } finally {
             loan?.end(outcome);
         }
+    }
+
+    /** The values of a txn stay out of a statement's text, which the server may log. */
+    private async query(client: ClientBase, json: string, isTxn: boolean): Promise<Reply> {
+        const fallBack = async () => [await client.query<[string]>({ ...POLL, text: script(json) })].flat().at(-1)!;
+        const { rows } = this.lacksPoll && !isTxn ? await fallBack() :
+            await client.query<[string]>({ ...POLL, values: [json] }).catch((error: unknown) => {
+                if (isTxn || sqlstate(error) !== '42883')
+                    throw error;
+                return fallBack();
+            });
+        return JSON.parse(rows[0][0]) as Reply;
     }
 
     /** Statements beside the loop take turns, so that a connection is always left for the renewals. */

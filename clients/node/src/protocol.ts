@@ -48,6 +48,7 @@ export interface Reply {
     members?: WireMember[];
     cluster?: string;
     poll?: boolean;
+    fallback?: boolean;
     first?: boolean;
     txn?: {
         succeeded?: boolean;

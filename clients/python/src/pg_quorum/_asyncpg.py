@@ -13,6 +13,7 @@ import asyncpg
 from ._conninfo import url_of
 from ._driver import POOL_WAIT, Address, Receiver, Source, addresses
 from ._errors import QuorumError
+from ._fallback import script
 from ._loop import Loop
 from ._wire import CHANNEL, POLL_NOW, STATEMENT
 
@@ -49,13 +50,19 @@ class Session:
             self.connection.add_termination_listener(self.terminated)
         return int(self.connection.get_server_pid())
 
-    def send(self, request: str) -> None:
-        self.step(self.execute(request), self.receiver.answered)
+    def send(self, request: str, falls_back: bool) -> None:
+        self.step(self.execute(request, falls_back), self.receiver.answered)
 
-    async def execute(self, request: str) -> str:
+    async def execute(self, request: str, falls_back: bool) -> str:
         connection = self.connection
         self.is_sent = not connection.is_closed()
-        [[answer]] = await (self.prepared.fetch(request) if self.prepared else connection.fetch(STATEMENT, request))
+        if falls_back:
+            steps, _, last = script(request).rpartition(";")  # asyncpg gives only the rows of a single statement
+            await connection.execute(f"BEGIN; {steps}")
+            [[answer]] = await connection.fetch(last)
+            await connection.execute("COMMIT")
+        else:
+            [[answer]] = await (self.prepared.fetch(request) if self.prepared else connection.fetch(STATEMENT, request))
         if self.pool:
             await self.give_back()
         elif not self.prepared and '"subscribed"' in answer:

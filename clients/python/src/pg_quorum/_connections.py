@@ -65,7 +65,7 @@ class Connections:
         self.queue: OrderedDict[Request, float] = OrderedDict()
         self.login_limit = Limit(3, LONGEST_LOGIN, 1.25)
         self.failures = 0  # in a row
-        self.was_poll = False
+        self.was_poll = self.lacks_poll = False
         self.pause = self.opened_at = 0.0
         self.timer = Timer(loop)
 
@@ -109,6 +109,10 @@ class Connections:
     def failed(self, connection: "Connection", cause: BaseException, sent: bool) -> None:
         request, member = connection.request, connection.member
         error = from_driver(cause, sent=sent)
+        if request and connection.can_fall_back and error.sqlstate == "42883":
+            self.lacks_poll = error.transient = True
+            request.failed(error)
+            return
         # Only a call can be wrong by itself: the items of a poll have errors of their own.
         of_call = request is not None and not request.is_poll and sent
         others: list[Request] = []
@@ -143,7 +147,7 @@ class Connection:
     def __init__(self, owner: Connections) -> None:
         self.owner, self.member = owner, owner.members.current
         self.session: Session | None = None
-        self.is_open = False
+        self.is_open = self.can_fall_back = False
         self.pid: int | None = None
         self.request: Request | None = None
         self.began = 0.0
@@ -196,7 +200,10 @@ class Connection:
         text = json.dumps(message, separators=(",", ":"))
         self.request = request
         self.expect(request.limit, len(text))
-        self.session.send(text)
+        # The values of a txn stay out of a statement's text, which the server may log.
+        falls_back = self.owner.lacks_poll and "txn" not in message
+        self.can_fall_back = not falls_back and "txn" not in message
+        self.session.send(text, falls_back)
 
     def answered(self, text: str) -> None:
         owner, request = self.owner, self.request
@@ -206,6 +213,7 @@ class Connection:
         self.request, owner.failures, owner.pause = None, 0, 0
         request.limit.met(monotonic() - self.began)
         owner.members.answered(self.member)
+        owner.lacks_poll = "fallback" in answer
         if "members" in answer:
             owner.members.learn(self.member, self.peer(), answer)
         if "hang_up" in answer or self.member.source.is_pool:

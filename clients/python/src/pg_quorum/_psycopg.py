@@ -29,6 +29,7 @@ from ._driver import (
     addresses,
     conninfo,
 )
+from ._fallback import script
 from ._loop import Loop, start_thread, stay_in
 from ._wire import CHANNEL, STATEMENT
 
@@ -41,13 +42,13 @@ class Session:
         self.loop, self.receiver, self.borrow, self.is_pool = loop, receiver, borrow, is_pool
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
-        self.request: str | None = None
+        self.request: tuple[str, bool] | None = None
         self.is_closed = self.is_sent = False
         self.button, self.bell = socket.socketpair()
         start_thread(self.run)
 
-    def send(self, request: str) -> None:
-        self.request = request
+    def send(self, request: str, falls_back: bool) -> None:
+        self.request = request, falls_back
         self.button.send(b".")
 
     def close(self) -> None:
@@ -95,17 +96,20 @@ class Session:
             if self.wait(connection.pgconn, timeout=0 if self.request else None) or self.is_closed or not self.request:
                 continue
             request, self.request = self.request, None
-            answer = self.execute(connection, request)
+            answer = self.execute(connection, *request)
             if self.is_pool:
                 return answer
             self.tell(self.receiver.answered, answer)
             self.pass_notifications(connection.pgconn)
         return None
 
-    def execute(self, connection: Connection, request: str) -> str:
+    def execute(self, connection: Connection, request: str, falls_back: bool) -> str:
         pgconn, answer = connection.pgconn, b""
         self.is_sent = True
-        pgconn.send_query_params(STATEMENT.encode(), [request.encode()])
+        if falls_back:
+            pgconn.send_query(script(request).encode())
+        else:
+            pgconn.send_query_params(STATEMENT.encode(), [request.encode()])
         while not self.is_closed:
             if (is_writing := bool(pgconn.flush())) or pgconn.is_busy():
                 self.wait(pgconn, is_writing)
@@ -114,7 +118,7 @@ class Session:
                 return answer.decode()
             elif result.status == ExecStatus.TUPLES_OK:
                 answer = bytes(result.get_value(0, 0) or b"")
-            else:
+            elif result.status != ExecStatus.COMMAND_OK:
                 raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
         raise ConnectionAbortedError
 
