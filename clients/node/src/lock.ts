@@ -181,8 +181,8 @@ export class Hold extends Item {
         this.loop.remove(this);
     }
 
-    /** Not async: a wrong argument must also stop a caller who does not await the result. */
-    private fence(client: Pick<ClientBase, 'query'>): Promise<void> {
+    /** The query is sent before the first await, so a COMMIT cannot overtake it. */
+    private async fence(client: Pick<ClientBase, 'query'>): Promise<void> {
         if (typeof client?.query !== 'function')
             throw new TypeError('fence() needs a client of node-postgres');
         // A pool may give each query to another connection.
@@ -191,10 +191,6 @@ export class Hold extends Item {
         const reply = client.query(fenceQuery(this.name, BigInt(this.token!)));
         if (typeof reply?.then !== 'function')
             throw new TypeError('fence() needs a client whose query() returns a promise');
-        return this.awaitFence(reply);
-    }
-
-    private async awaitFence(reply: Promise<unknown>): Promise<void> {
         try {
             await reply;
         } catch (cause) {

@@ -26,11 +26,24 @@ function inOrder(begin, end, target = client => client) {
     };
 }
 
-function unawaited(target = client => client) {
+// As in release 1.1, fence() rejects, and never throws.
+function refused(target) {
     return async ({ client, pool, insert, fence }) => {
         await client.query(`BEGIN; ${insert}`);
-        await Promise.all([fence(target(client, pool)), client.query('COMMIT')]);
+        let result;
+        try {
+            result = fence(target(client, pool));
+        } catch {
+            throw new Error('it has thrown');
+        }
+        await result;
+        await client.query('COMMIT');
     };
+}
+
+async function unawaited({ client, insert, fence }) {
+    await client.query(`BEGIN; ${insert}`);
+    await Promise.all([fence(client), client.query('COMMIT')]);
 }
 
 const USES = {
@@ -42,16 +55,16 @@ const USES = {
         'wrapped': inOrder('BEGIN', 'COMMIT', client => ({ query: (text, values) => client.query(text, values) })),
     },
     careless: {
-        'not awaited': unawaited(),
+        'not awaited': unawaited,
         'nothing awaited': ({ client, insert, fence }) =>
             Promise.all([client.query('BEGIN'), client.query(insert), fence(client), client.query('COMMIT')]),
     },
     unfit: {
         'no transaction': inOrder('SELECT', 'SELECT'),
-        'a pool': unawaited((_, pool) => pool),
-        'a promise of a client': unawaited(client => Promise.resolve(client)),
-        'no client': unawaited(() => undefined),
-        'no promise': unawaited(client => ({ query: text => client.query(text, () => {}) })),
+        'a pool': refused((_, pool) => pool),
+        'a promise of a client': refused(client => Promise.resolve(client)),
+        'no client': refused(() => undefined),
+        'no promise': refused(client => ({ query: text => client.query(text, () => {}) })),
     },
 };
 const FATES = { right: ['held', 'before', 'after'], careless: ['held', 'before'], unfit: ['held'] };

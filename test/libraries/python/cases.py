@@ -5,6 +5,7 @@ import os
 import threading
 from contextlib import contextmanager
 from datetime import timedelta
+from unittest.mock import create_autospec
 
 import psycopg
 import sqlalchemy
@@ -45,6 +46,12 @@ def test_a_fence_leaves_a_cursor_its_rows():
         cursor.execute("SELECT 'mine'")
         held.fence(cursor)
         assert cursor.fetchall() == [("mine",)]
+
+
+def test_the_mock_of_a_fence_can_be_awaited():
+    held = create_autospec(aio.Held, instance=True)
+    asyncio.run(held.fence("connection"))
+    held.fence.assert_awaited_once()
 
 
 def test_an_earlier_error_in_a_pipeline_is_no_loss():

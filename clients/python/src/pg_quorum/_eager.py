@@ -2,12 +2,14 @@
 
 import asyncio
 import contextvars
+import inspect
 import sys
-from collections.abc import Awaitable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
-from typing import Any
+from typing import Any, TypeVar
 
 Work = Coroutine[Any, Any, None]
+F = TypeVar("F", bound=Callable[..., Work])
 
 # The event loop has only weak references.
 _running: set[asyncio.Task[None]] = set()
@@ -35,6 +37,14 @@ class _Rest:
 
 async def _outcome(awaitable: Awaitable[None]) -> None:
     await awaitable
+
+
+def coroutine_function(function: F) -> F:
+    """Let it pass for an `async def`, so that its mock can be awaited."""
+    if sys.version_info >= (3, 12):
+        return inspect.markcoroutinefunction(function)
+    vars(function)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
+    return function
 
 
 def begin(work: Work) -> Work:

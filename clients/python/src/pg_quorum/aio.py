@@ -137,6 +137,7 @@ class Held(BaseHeld):
         super().__init__(place)
         self.lost = lost
 
+    @_eager.coroutine_function
     def fence(self, connection: Any) -> Coroutine[Any, Any, None]:
         """Let the open transaction commit only if the lock is still held.
 
