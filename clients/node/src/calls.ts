@@ -55,7 +55,7 @@ export class Caller {
     }
 
     /** Try once. The request is made when there is a connection for it, and may be none by then. */
-    async send(limit: number, sender: 'loop' | 'loader' | 'call', request: (loan: Loan) => object | undefined): Promise<Reply> {
+    async send(limit: number, sender: 'loop' | 'apart' | 'call', request: (loan: Loan) => object | undefined): Promise<Reply> {
         const { signal } = this.statements;
         let loan: Loan | undefined;
         let outcome: Reply | Error = {};

@@ -7,7 +7,7 @@ import { type Answer, encode } from './protocol';
 export class LeasedKey extends Item {
     override due = Infinity;
     private value?: string;
-    private sentValue?: string;
+    private putAt = 0;
 
     constructor(
         private readonly loop: Loop,
@@ -23,7 +23,8 @@ export class LeasedKey extends Item {
     /** Write the key, or renew it if it has that value. */
     put(value: string): void {
         this.value = encode('value', value);
-        this.due = Math.min(this.due, performance.now());
+        this.putAt = performance.now();
+        this.due = Math.min(this.due, this.putAt);
         this.loop.wake();
     }
 
@@ -40,13 +41,12 @@ export class LeasedKey extends Item {
     }
 
     request(): object {
-        this.sentValue = this.value;
         return { key: encode('key', this.key), value: this.value, ttl_ms: this.ttl };
     }
 
     receive(_: Answer, sent = 0): void {
         this.share = 'hold';
-        if (this.value === this.sentValue)
+        if (sent >= this.putAt)
             this.rest(sent);
     }
 

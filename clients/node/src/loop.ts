@@ -14,6 +14,13 @@ const MOST_FOLLOWED = 15_000;
 const FEW = 100;
 const FOLLOWED_PER_MS = 10;
 
+/** The shares that can have a statement beside the loop's */
+type Apart = 'load' | 'hold';
+
+function goesWith(item: Item, apart?: Apart): boolean {
+    return apart ? item.share === apart : item.share !== 'load';
+}
+
 export class Loop {
     private readonly items = new Map<number, Item>();
     private lastId = 0;
@@ -26,7 +33,10 @@ export class Loop {
     private failures = 0;
     /** While a poll is under way: the notifications that wait for its answer */
     private notices?: Reply[];
-    private loading = false;
+    /** Whether the poll under way is for so many that the holders must not depend on it */
+    private crowded = false;
+    /** The shares that have a statement of their own under way */
+    private readonly apart = new Set<Apart>();
     private timer?: NodeJS.Timeout;
     private soon?: NodeJS.Immediate;
     private readonly emptied = new Condition();
@@ -108,16 +118,18 @@ export class Loop {
 
     private schedule(): void {
         clearTimeout(this.timer);
-        let time = Infinity, load = Infinity, limit = PROMPT, needed = false;
+        let time = Infinity, load = Infinity, renewal = Infinity, limit = PROMPT, needed = false;
         for (const item of this.items.values()) {
             needed ||= item.keepsProcess;
             if (item.share === 'load')
                 load = Math.min(load, item.due);
             else
                 time = Math.min(time, item.due);
-            // A short TTL must leave time for another member.
-            if (item.share === 'hold')
+            if (item.share === 'hold') {
+                renewal = Math.min(renewal, item.due);
+                // A short TTL must leave time for another member.
                 limit = Math.min(limit, Math.max(item.step, PROMPT / 2));
+            }
         }
         if (this.closed && !needed) {
             this.items.clear();
@@ -125,8 +137,10 @@ export class Loop {
             this.emptied.wakeAll();
             return;
         }
-        if (load < Infinity && !this.loading)
-            void this.load();
+        if (load < Infinity)
+            void this.sendApart('load');
+        if (this.crowded && renewal < Infinity)
+            this.timer = at(renewal, () => void this.sendApart('hold')).unref();
         if (this.notices)
             return;
         if (time > performance.now())
@@ -156,12 +170,12 @@ export class Loop {
     }
 
     /** The items that are due. If they are too many, the most overdue. */
-    private due(loader: boolean): Item[] {
+    private due(apart?: Apart): Item[] {
         const now = performance.now();
         const room = { ...SHARES };
         const soon = [];
         for (const item of this.items.values()) {
-            if (item.due - item.step / 2 <= now && (item.share === 'load') === loader)
+            if (item.due - item.step / 2 <= now && goesWith(item, apart))
                 soon.push(item);
         }
         // Early renewals save a poll. But in a busy client, many would always be early.
@@ -176,8 +190,8 @@ export class Loop {
         const notices = this.notices = [];
         let due = new Set<Item>();
         let asked: Set<Item> | undefined;
-        const reply = await this.exchange(limit, false, ({ direct }) => {
-            due = new Set(this.due(false));
+        const reply = await this.exchange(limit, undefined, ({ direct }) => {
+            due = new Set(this.due());
             const followed = this.followed();
             if (followed.length > FEW && this.timeToAsk(followed) > performance.now())
                 return { due };
@@ -206,32 +220,36 @@ export class Loop {
             }
         }
         this.notices = undefined;
+        this.crowded = false;
         notices.forEach(notice => this.notice(notice));
         this.wake();
     }
 
-    /** Fetch a large page for the watches that are behind, beside the loop. */
-    private async load(): Promise<void> {
+    /** Beside the loop, fetch a large page for the watches that are behind, or renew the holders. */
+    private async sendApart(share: Apart): Promise<void> {
+        if (this.apart.has(share))
+            return;
         const { signal } = this.caller.closing;
-        this.loading = true;
+        const choose = () => ({ due: new Set(this.due(share)), fields: { bulk: share === 'load' } });
+        this.apart.add(share);
         const reply = await this.caller.inTurn(undefined, 'first', async () => signal.aborted ? undefined :
-            await this.exchange(REPLY, true, () => ({ due: new Set(this.due(true)), fields: { bulk: true } })));
+            await this.exchange(PROMPT, share, choose));
         if (!reply?.revision)
             await sleep(reply?.wait_ms ?? backoff(5), signal).catch(ignore);
-        this.loading = false;
+        this.apart.delete(share);
         this.wake();
     }
 
     /** Send a poll, and hand out its answers or its failure. */
     private async exchange(
-        limit: number, loader: boolean, choose: (loan: Loan) => { due: Set<Item>; all?: Set<Item>; fields?: object },
+        limit: number, apart: Apart | undefined, choose: (loan: Loan) => { due: Set<Item>; all?: Set<Item>; fields?: object },
     ): Promise<Reply | undefined> {
         const batch = new Map<number, Item>();
         const newest = this.lastId;
         let sent = 0;
         let reply: Reply;
         try {
-            reply = await this.caller.send(limit, loader ? 'loader' : 'loop', loan => {
+            reply = await this.caller.send(limit, apart ? 'apart' : 'loop', loan => {
                 const { due, all = due, fields } = choose(loan);
                 sent = performance.now();
                 const items = Array.from(all, item => {
@@ -239,10 +257,14 @@ export class Loop {
                     item.sentAt = sent;
                     return Object.assign(item.request(due.has(item)), { id: item.id });
                 });
+                if (!apart && [...all].filter(item => item.share !== 'hold').length > FEW) {
+                    this.crowded = true;
+                    this.wake();
+                }
                 return { items, seen: this.seen, ...fields };
             });
         } catch (error) {
-            const waiting = [...this.items.values()].filter(item => (item.share === 'load') === loader);
+            const waiting = [...this.items.values()].filter(item => goesWith(item, apart));
             this.failed(error as QuorumError, batch, waiting.filter(item => batch.has(item.id) || item.id <= newest));
             return undefined;
         }

@@ -159,6 +159,29 @@ const cases = {
         await until(() => way.open === 0);
     },
 
+    async 'a renewal does not depend on the polls for a crowd'() {
+        const pool = new Pool().on('connect', connection => {
+            const query = connection.query.bind(connection);
+            connection.query = config => {
+                if (isStuck && JSON.parse(config.values[0]).items.length > 100)
+                    return new Promise(() => {});
+                renewals += config.values[0].includes('admitted');
+                return query(config);
+            };
+        });
+        const quorum = client(pool), cancel = new AbortController();
+        let renewals = 0, isStuck = true;
+        await quorum.lock('stuck', async ({ check }) => {
+            const crowd = Array.from({ length: 101 }, () => quorum.lock('stuck', assert.fail, { signal: cancel.signal }));
+            await until(() => (check(), renewals > 0)).finally(() => {
+                isStuck = false;
+                cancel.abort();
+                return Promise.allSettled(crowd);
+            });
+        }, { ttlMs: 40_000 });
+        await Promise.all([quorum.close(), pool.end()]);
+    },
+
     async 'a lost reply repeats a lock, but no write'() {
         const way = await relay();
         const quorum = client(way.address);

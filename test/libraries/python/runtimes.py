@@ -346,6 +346,30 @@ def test_many_waiters_share_three_connections_and_keep_their_order():
     assert served == list(range(size))
 
 
+def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
+    class Stuck(asyncpg.Connection):
+        async def fetch(self, statement, request):
+            if not renewed.is_set() and request.count('"id"') > 100:
+                await renewed.wait()
+            if "admitted" in request:
+                renewed.set()
+            return await super().fetch(statement, request)
+
+    async def wait(client):
+        async with client.lock("stuck", ttl=HOUR):
+            pass
+
+    async def main():
+        async with asyncpg.create_pool(min_size=0, connection_class=Stuck) as pool, aio.Quorum(pool) as client:
+            async with client.lock("stuck", ttl=timedelta(seconds=40)) as held:
+                crowd = asyncio.gather(*(wait(client) for _ in range(101)))
+                await asyncio.to_thread(eventually, lambda: held.check() or renewed.is_set())
+            await crowd
+
+    renewed = asyncio.Event()
+    asyncio.run(main())
+
+
 def test_an_idle_client_has_no_connection_and_no_thread():
     assert quorum.get("none") is None
     eventually(lambda: all(thread.name != "pg_quorum" for thread in threading.enumerate()))

@@ -38,7 +38,7 @@ class Limit:
 
 
 class Request:
-    is_poll = False
+    is_poll = is_first = False
     limit: Limit
 
     def compose(self, pid: int | None) -> Json | None:
@@ -71,7 +71,7 @@ class Connections:
 
     def submit(self, request: Request) -> None:
         self.queue.setdefault(request, monotonic())
-        if request.is_poll:
+        if request.is_first:
             self.queue.move_to_end(request, last=False)
         self.dispatch()
 
@@ -81,7 +81,7 @@ class Connections:
     def next_request(self) -> Request | None:
         """The poll is first.  But polls can follow each other without a break, so it takes turns with the rest."""
         calls = sum(1 for one in self.usable if one.request and not one.request.is_poll)
-        choices = [request for request in islice(self.queue, 2) if request.is_poll or calls < MOST - 1]
+        choices = [request for request in islice(self.queue, 3) if request.is_poll or calls < MOST - 1]
         return min(choices, key=lambda request: request.is_poll and self.was_poll, default=None)
 
     def dispatch(self) -> None:

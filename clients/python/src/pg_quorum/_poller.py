@@ -123,7 +123,7 @@ class Poller(Batch):
     The front is what can have news at any time: watches, observers, and the first waiter of each lock.
     """
 
-    is_poll = True
+    is_poll = is_first = True
 
     def __init__(self, connections: Connections) -> None:
         super().__init__(connections)
@@ -133,9 +133,10 @@ class Poller(Batch):
         self.schedules: dict[Rank, list[tuple[float, int, float]]] = {rank: [] for rank in Rank}
         self.entries: dict[int, tuple[Rank, tuple[float, int, float]]] = {}
         self.look_at = self.learn_at = 0.0
-        self.has_front = self.is_learning = self.is_curious = False
+        self.has_front = self.is_learning = self.is_curious = self.is_crowded = False
         self.seen = 0
         self.news: list[str] = []
+        self.renewer = Renewer(self)
 
     def schedule(self, item: Item, rank: Rank, time: float = 0, slack: float = 0) -> None:
         self.unschedule(item)
@@ -165,17 +166,21 @@ class Poller(Batch):
             self.is_curious = True
             self.plan()
 
+    def plan(self) -> None:
+        super().plan()
+        self.renewer.plan()
+
+    def due(self, rank: Rank) -> list[int]:
+        now, first = monotonic(), islice(self.schedules[rank], SHARES[rank])
+        return [id for _, id, _ in takewhile(lambda entry: entry[2] <= now, first)]
+
     def next_time(self) -> float:
         look = 0 if self.is_curious else self.look_at if self.front else inf
         return min([look, *(schedule[0][0] for schedule in self.schedules.values() if schedule)])
 
     def compose(self, pid: int | None) -> Json | None:
         now = monotonic()
-        due = {
-            id: True
-            for rank, schedule in self.schedules.items()
-            for _, id, _ in takewhile(lambda entry: entry[2] <= now, islice(schedule, SHARES[rank]))
-        }
+        due = {id: True for rank in Rank for id in self.due(rank)}
         self.has_front = len(self.front) <= SMALL_FRONT or now >= self.look_at
         front = dict.fromkeys(islice(self.front, LARGEST_FRONT if self.has_front else 0), False)
         for id in front:
@@ -189,6 +194,8 @@ class Poller(Batch):
         steps = [2 * (time - earliest) for time, _, earliest in self.schedules[Rank.HOLDING][:1] if time > earliest]
         self.limit.least = max(min([REPLY, *steps]), REPLY / 2)
         message = self.ask(questions) | {"seen": self.seen}
+        self.is_crowded = len(questions) > len(self.due(Rank.HOLDING)) + SMALL_FRONT
+        self.renewer.plan()
         self.is_learning = self.has_front and now >= self.learn_at
         if self.has_front and pid is not None:
             message |= {"pid": pid, "members": self.is_learning}
@@ -215,6 +222,7 @@ class Poller(Batch):
         super().failed(error)
 
     def done(self) -> None:
+        self.is_crowded = False
         super().done()
         news, self.news = self.news, []
         for text in news:
@@ -230,3 +238,26 @@ class Poller(Batch):
                 item.notified(part)
         if "poll" in news:
             self.look()
+
+
+class Renewer(Batch):
+    """Renews the holders beside a poll for a crowd, which can take long or fail by its size."""
+
+    is_first = True
+
+    def __init__(self, poller: Poller) -> None:
+        super().__init__(poller.connections)
+        self.poller, self.items, self.limit = poller, poller.items, Limit(REPLY, 15, 1.25)
+
+    def next_time(self) -> float:
+        holders = self.poller.schedules[Rank.HOLDING]
+        return holders[0][0] if holders and self.poller.is_crowded else inf
+
+    def compose(self, pid: int | None) -> Json | None:
+        questions = {id: self.items[id].question(True) for id in self.poller.due(Rank.HOLDING)}
+        return self.ask(questions) | {"seen": self.poller.seen} if questions else None
+
+    def failed(self, error: QuorumError) -> None:
+        """It is the poll that reports an outage."""
+        self.pause = monotonic() + 0.5
+        self.done()
