@@ -133,7 +133,7 @@ export class Caller {
             for (let failures = 1; ; failures++) {
                 const before = unanswered;
                 try {
-                    return await this.send(REPLY, 'call', depart);
+                    return await this.send(effect === 'none' ? PROMPT : REPLY, 'call', depart);
                 } catch (error) {
                     if (!(error instanceof QuorumError) || signal.aborted || (error.maybeExecuted && effect === 'write'))
                         throw error;

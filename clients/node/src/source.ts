@@ -6,7 +6,7 @@ import { QuorumError, Silence } from './errors';
 import type { Reply } from './protocol';
 import { at, ignore, onAbort } from './waiting';
 
-/** Milliseconds of silence after which a machine counts as dead, and those that a login or a call may take */
+/** Milliseconds of silence after which a machine counts as dead, and those that a login or a write may take */
 export const PROMPT = 2000;
 export const REPLY = 5000;
 /** Milliseconds after which an unused connection is closed */

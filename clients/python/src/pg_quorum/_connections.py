@@ -15,6 +15,8 @@ from ._members import Member, Members, random
 from ._wire import POLL_NOW, Json
 
 MOST = 3  # connections, of which one is kept free for the poll
+REPLY = 2.0  # seconds after which a member counts as dead, or half of that for a holder with a short TTL
+LOGIN = 3.0  # seconds
 QUEUEING = 0.05  # seconds for which a request waits before it is worth another login
 IDLE, SPARE_IDLE = 10.0, 3.0  # seconds until the first connection is closed, and the others
 
@@ -63,7 +65,7 @@ class Connections:
         self.usable: list[Connection] = []
         self.closing: set[Connection] = set()
         self.queue: OrderedDict[Request, float] = OrderedDict()
-        self.login_limit = Limit(3, LONGEST_LOGIN, 1.25)
+        self.login_limit = Limit(LOGIN, LONGEST_LOGIN, 1.25)
         self.failures = 0  # in a row
         self.was_poll = self.lacks_poll = False
         self.pause = self.opened_at = 0.0
@@ -103,7 +105,7 @@ class Connections:
 
     def avoid(self, member: Member) -> None:
         self.members.failed(member)
-        for connection in [one for one in self.usable if one.member is member and one.is_open and not one.request]:
+        for connection in [one for one in self.usable if one.member is member and not one.request]:
             connection.close()
 
     def failed(self, connection: "Connection", cause: BaseException, sent: bool) -> None:
@@ -162,6 +164,8 @@ class Connection:
         self.timer.allow(seconds, expire)
 
     def open(self) -> None:
+        # A further login may be needed only because a dead member does not answer a write.
+        self.owner.login_limit.least = REPLY if self.owner.usable else LOGIN
         self.owner.usable.append(self)
         self.expect(self.owner.login_limit)
         try:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Generic, Literal, TypeVar
 
-from ._connections import Limit, Request
+from ._connections import REPLY, Limit, Request
 from ._engine import Activity, Engine
 from ._errors import QuorumError
 from ._wire import Json, decode, encode, encode_value, integer, key_range, milliseconds, number
@@ -105,7 +105,7 @@ class Call(Activity, Request, Generic[T]):
     def __init__(self, engine: Engine, message: Json, parse: Callable[[Json], T], *, writes: bool, repeats: bool):
         super().__init__(engine)
         self.message, self.parse, self.writes, self.repeats = message, parse, writes, repeats
-        self.limit = Limit(5, 80, 2)
+        self.limit = Limit(5 if writes else REPLY, 80, 2)
         self.is_sent = self.is_unknown = self.is_pooled = False
         self.answer: Json = {}
 

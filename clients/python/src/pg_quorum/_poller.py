@@ -9,13 +9,12 @@ from math import inf
 from time import monotonic
 from typing import Protocol
 
-from ._connections import Connections, Limit, Request
+from ._connections import REPLY, Connections, Limit, Request
 from ._errors import QuorumError
 from ._loop import Timer
 from ._wire import Json, number
 
 SMALL_FRONT, LARGEST_FRONT = 100, 10_000
-REPLY = 2.0  # seconds after which a member counts as dead, or half of that for a holder with a short TTL
 LEARNING = 30.0  # seconds between questions for the members
 
 
@@ -96,7 +95,7 @@ class Loader(Batch):
 
     def __init__(self, connections: Connections) -> None:
         super().__init__(connections)
-        self.limit = Limit(5, 320, 2)
+        self.limit = Limit(REPLY, 320, 2)
 
     def add(self, item: Item) -> None:
         self.items[item.id] = item
