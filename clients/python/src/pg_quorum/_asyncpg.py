@@ -11,7 +11,7 @@ from urllib.parse import unquote, urlsplit
 import asyncpg
 
 from ._conninfo import url_of
-from ._driver import POOL_WAIT, Address, Receiver, Source, addresses
+from ._driver import POOL_WAIT, Receiver, Source, addresses, each_host
 from ._errors import QuorumError
 from ._fallback import script
 from ._loop import Loop
@@ -115,26 +115,11 @@ class Session:
         return None
 
 
-class Member:
-    is_pool = False
-
-    def __init__(self, connect: Callable[..., Awaitable[Any]], address: Address | None) -> None:
-        self.connect, self.address = connect, address
-
-    def open(self, loop: Loop, receiver: Receiver) -> Session:
-        return Session(receiver, self.connect)
-
-    def at(self, address: Address) -> Source:
-        return Member(partial(self.connect, host=address[0], port=address[1]), address)
-
-    def after_fork(self) -> Source:
-        return self
+def open_member(url: str, loop: Loop, receiver: Receiver, **address: Any) -> Session:
+    return Session(receiver, partial(asyncpg.connect, url, statement_cache_size=0, **address))
 
 
 class Pool:
-    is_pool = True
-    address: Address | None = None
-
     def __init__(self, pool: Any) -> None:
         self.pool = pool
 
@@ -171,15 +156,12 @@ class Pool:
         with suppress(Exception):
             await self.pool.release(connection, timeout=5)
 
-    def at(self, address: Address) -> Source:
-        return self
 
-    def after_fork(self) -> Source:
-        raise QuorumError("an asyncpg.Pool does not work after fork(); give the client a list of members")
+def refuse_fork() -> Source:
+    raise QuorumError("an asyncpg.Pool does not work after fork(); give the client a list of members")
 
 
 def members(text: str) -> list[Source]:
-    """Each host of a URL is a member of its own: asyncpg would always begin with the first."""
     url, found = url_of(text), []
     with suppress(ValueError):
         parts = urlsplit(url)
@@ -187,13 +169,12 @@ def members(text: str) -> list[Source]:
         hosts = [urlsplit(f"//{name}") for name in names.split(",")]
         defaults = addresses([unquote(host.hostname or "") for host in hosts], os.environ.get("PGPORT", "").split(","))
         found = [(name, host.port or port) for host, (name, port) in zip(hosts, defaults, strict=True) if name]
-    whole = Member(partial(asyncpg.connect, url, statement_cache_size=0), found[0] if found else None)
-    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
+    return each_host(partial(open_member, url), found)
 
 
 def sources(database: object) -> Sequence[Source]:
     if isinstance(database, asyncpg.Pool):
-        return [Pool(database)]
+        return [Source(Pool(database).open, substitute=refuse_fork)]
     if isinstance(database, Sequence):
         return [member for text in ([database] if isinstance(database, str) else database) for member in members(text)]
     raise TypeError(f"expected members or an asyncpg.Pool, not {type(database).__name__}")

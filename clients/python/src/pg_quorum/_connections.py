@@ -199,6 +199,8 @@ class Connection:
         assert self.session
         if (message := request.compose(self.pid)) is None:
             return
+        if "pid" in message and monotonic() >= self.owner.members.learn_at:
+            message = message | {"members": True}
         if self.member.cluster:
             message = message | {"cluster": self.member.cluster}  # another one may have this address
         text = json.dumps(message, separators=(",", ":"))

@@ -1,8 +1,9 @@
 """What the library needs of a driver.  All methods are called in the loop, and none waits."""
 
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
 from typing import Protocol
-
-from ._loop import Loop
 
 Address = tuple[str, int]
 
@@ -34,19 +35,30 @@ class Session(Protocol):
     def fileno(self) -> int | None: ...
 
 
-class Source(Protocol):
-    """A member or a pool."""
+@dataclass(frozen=True, repr=False)  # it would show the password
+class Source:
+    """A member, or a pool with what a child process can use instead."""
 
-    is_pool: bool
-    address: Address | None
+    open: Callable[..., Session]  # takes the loop and the receiver; that of a member also a host and a port
+    address: Address | None = None
+    substitute: "Callable[[], Source] | None" = None
 
-    def open(self, loop: Loop, receiver: Receiver) -> Session: ...
+    @property
+    def is_pool(self) -> bool:
+        return self.substitute is not None
 
     def at(self, address: Address) -> "Source":
         """Another member, with the same login and the same checks of TLS."""
+        return Source(partial(self.open, host=address[0], port=address[1]), address)
 
     def after_fork(self) -> "Source":
-        """What a child process can use instead."""
+        return self.substitute() if self.substitute else self
+
+
+def each_host(opener: Callable[..., Session], found: list[Address]) -> list[Source]:
+    """Each host of a connection string is a member of its own: the driver would always begin with the first."""
+    whole = Source(opener, found[0] if found else None)
+    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
 
 
 def conninfo(member: str) -> str:

@@ -75,8 +75,6 @@ class Engine(Observable):
             self.farewell.allow(FAREWELL, self.abandon)  # anew after each, because thousands take their time
             return
         self.farewell.clear()
-        self.poller.is_curious = False
-        self.poller.plan()
         self.connections.close()
         self.announce()
 

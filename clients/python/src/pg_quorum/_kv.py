@@ -106,21 +106,19 @@ class Call(Activity, Request, Generic[T]):
         super().__init__(engine)
         self.message, self.parse, self.writes, self.repeats = message, parse, writes, repeats
         self.limit = Limit(5 if writes else REPLY, 80, 2)
-        self.is_sent = self.is_unknown = self.is_pooled = False
+        self.is_sent = self.is_unknown = False
         self.answer: Json = {}
 
     def start(self) -> None:
         self.engine.connections.submit(self)
 
     def compose(self, pid: int | None) -> Json:
-        self.is_sent, self.is_pooled = True, pid is None
-        return self.message if self.is_pooled else self.message | {"pid": pid}
+        self.is_sent = True
+        return self.message if pid is None else self.message | {"pid": pid}
 
     def answered(self, answer: Json) -> None:
         if not self.is_stopped:
             self.answer = answer
-            if not self.is_pooled:
-                self.engine.poller.learn()
             self.succeed()
             self.stop()
 

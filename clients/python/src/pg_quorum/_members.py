@@ -9,6 +9,7 @@ from ._driver import Address, Source
 from ._wire import Json, decode, number
 
 AVOID = 30.0  # seconds for which the others are preferred to a member that has failed
+LEARNING = 30.0  # seconds between questions for the members
 
 # Applications seed the shared generator, alike in all their processes.
 random = secrets.SystemRandom()
@@ -28,6 +29,7 @@ class Members:
         self.given = [Member(source) for source in sources]
         self.all = self.given
         self.current = random.choice(self.all)
+        self.learn_at = 0.0
         self.refusals: dict[Member, bool] = {}  # the failures since the last answer
 
     def leave(self, member: Member) -> None:
@@ -43,7 +45,7 @@ class Members:
         self.refusals.clear()
 
     def failed(self, member: Member) -> None:
-        member.failed_at = monotonic()
+        member.failed_at = self.learn_at = monotonic()
         self.refusals.setdefault(member, False)
         self.leave(member)
 
@@ -56,6 +58,7 @@ class Members:
         return agreed
 
     def learn(self, teller: Member, peer: Address | None, answer: Json) -> None:
+        self.learn_at = monotonic() + LEARNING
         addresses = {(decode(entry, "host"), number(entry, "port")): entry for entry in answer["members"]}
         own = next((address for address, entry in addresses.items() if entry.get("self")), None)
         if own is None or own not in (teller.address, peer):

@@ -15,7 +15,6 @@ from ._loop import Timer
 from ._wire import Json, number
 
 SMALL_FRONT, LARGEST_FRONT = 100, 10_000
-LEARNING = 30.0  # seconds between questions for the members
 
 
 class Rank(IntEnum):
@@ -131,8 +130,8 @@ class Poller(Batch):
         # sorted: when it is due, its id, from when it is taken along
         self.schedules: dict[Rank, list[tuple[float, int, float]]] = {rank: [] for rank in Rank}
         self.entries: dict[int, tuple[Rank, tuple[float, int, float]]] = {}
-        self.look_at = self.learn_at = 0.0
-        self.has_front = self.is_learning = self.is_curious = self.is_crowded = False
+        self.look_at = 0.0
+        self.has_front = self.is_crowded = False
         self.seen = 0
         self.news: list[str] = []
         self.renewer = Renewer(self)
@@ -159,12 +158,6 @@ class Poller(Batch):
         self.look_at = 0
         self.plan()
 
-    def learn(self) -> None:
-        """Ask for the members now and then, also without any item."""
-        if monotonic() >= self.learn_at:
-            self.is_curious = True
-            self.plan()
-
     def plan(self) -> None:
         super().plan()
         self.renewer.plan()
@@ -174,7 +167,7 @@ class Poller(Batch):
         return [id for _, id, _ in takewhile(lambda entry: entry[2] <= now, first)]
 
     def next_time(self) -> float:
-        look = 0 if self.is_curious else self.look_at if self.front else inf
+        look = self.look_at if self.front else inf
         return min([look, *(schedule[0][0] for schedule in self.schedules.values() if schedule)])
 
     def compose(self, pid: int | None) -> Json | None:
@@ -186,8 +179,7 @@ class Poller(Batch):
             self.front.move_to_end(id)
         # The front is first and keeps its order, because the same subscription again costs the server nothing.
         questions = {id: self.items[id].question(is_due) for id, is_due in (front | due).items()}
-        is_curious, self.is_curious = self.is_curious, False
-        if not questions and not is_curious:
+        if not questions:
             self.plan()
             return None
         steps = [2 * (time - earliest) for time, _, earliest in self.schedules[Rank.HOLDING][:1] if time > earliest]
@@ -195,9 +187,8 @@ class Poller(Batch):
         message = self.ask(questions) | {"seen": self.seen}
         self.is_crowded = len(questions) > len(self.due(Rank.HOLDING)) + SMALL_FRONT
         self.renewer.plan()
-        self.is_learning = self.has_front and now >= self.learn_at
         if self.has_front and pid is not None:
-            message |= {"pid": pid, "members": self.is_learning}
+            message["pid"] = pid
         # The subscription lacks what a poll without the front brings into it.
         self.look_at = inf if self.has_front else min(self.look_at, now + 0.25)
         return message
@@ -210,14 +201,11 @@ class Poller(Batch):
     def answered(self, answer: Json) -> None:
         if self.has_front:
             self.look_at = min(self.look_at, monotonic() + number(answer, "wait_ms") / 1000)
-        if "revision" in answer:
-            self.seen = number(answer, "revision")
-            if self.is_learning:
-                self.learn_at = monotonic() + LEARNING
+        self.seen = number(answer, "revision") or self.seen
         super().answered(answer)
 
     def failed(self, error: QuorumError) -> None:
-        self.look_at, self.learn_at, self.is_curious = 0, 0, False
+        self.look_at = 0
         super().failed(error)
 
     def done(self) -> None:

@@ -23,11 +23,11 @@ from ._driver import (
     BAD_MEMBER,
     LONGEST_LOGIN,
     POOL_WAIT,
-    Address,
     Receiver,
     Source,
     addresses,
     conninfo,
+    each_host,
 )
 from ._fallback import script
 from ._loop import Loop, start_thread, stay_in
@@ -143,43 +143,17 @@ class Session:
                 self.tell(self.receiver.notified, notification.extra.decode())
 
 
-class Member:
-    is_pool = False
-
-    def __init__(self, connect: Callable[..., Connection], address: Address | None) -> None:
-        self.connect, self.address = connect, address
-
-    def open(self, loop: Loop, receiver: Receiver) -> Session:
-        return Session(loop, receiver, lambda: closing(self.connect()), False)
-
-    def at(self, address: Address) -> Source:
-        return Member(partial(self.connect, host=address[0], hostaddr="", port=address[1]), address)
-
-    def after_fork(self) -> Source:
-        return self
+def open_member(connect: Callable[..., Connection], loop: Loop, receiver: Receiver, **address: object) -> Session:
+    options = address and {"hostaddr": "", **address}
+    return Session(loop, receiver, lambda: closing(connect(**options)), False)
 
 
-class Pool:
+def pool_source(borrow: Borrow, substitute: Callable[[], Source]) -> Source:
     """In a child process, its connections are still those of the parent, and its threads are gone."""
-
-    is_pool = True
-    address: Address | None = None
-
-    def __init__(self, borrow: Borrow, substitute: Callable[[], Source]) -> None:
-        self.borrow, self.substitute = borrow, substitute
-
-    def open(self, loop: Loop, receiver: Receiver) -> Session:
-        return Session(loop, receiver, self.borrow, True)
-
-    def at(self, address: Address) -> Source:
-        return self
-
-    def after_fork(self) -> Source:
-        return self.substitute()
+    return Source(partial(Session, borrow=borrow, is_pool=True), substitute=substitute)
 
 
 def members(text: str) -> list[Source]:
-    """Each host of a connection string is a member of its own: libpq would always begin with the first."""
     text = conninfo(text) if text else ""
     try:
         options = conninfo_to_dict(text)
@@ -193,11 +167,10 @@ def members(text: str) -> list[Source]:
         for name in ("host", "port", "hostaddr", "service")
     )
     found = [] if hostaddr or service else addresses(hosts.split(","), ports.split(","))
-    whole = Member(connect, found[0] if found else None)
-    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
+    return each_host(partial(open_member, connect), found)
 
 
-def connection_pool(pool: Any) -> Pool:
+def connection_pool(pool: Any) -> Source:
     """A ConnectionPool of psycopg_pool."""
     from psycopg_pool import PoolTimeout, TooManyRequests
 
@@ -221,10 +194,10 @@ def connection_pool(pool: Any) -> Pool:
                     connection = stack.enter_context(pool.connection())
             yield connection
 
-    return Pool(borrow, lambda: Member(connect, None))
+    return pool_source(borrow, lambda: Source(partial(open_member, connect)))
 
 
-def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Pool:
+def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Source:
     """The pool of an engine of SQLAlchemy."""
     if engine.driver != "psycopg":
         raise TypeError("the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://")
@@ -249,7 +222,7 @@ def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Pool:
                 if spare or lent.driver_connection.closed:
                     lent.invalidate()
 
-    return Pool(borrow, lambda: engine_pool(engine, cache(engine.pool.recreate)))
+    return pool_source(borrow, lambda: engine_pool(engine, cache(engine.pool.recreate)))
 
 
 def sources(database: Any) -> Sequence[Source]:

@@ -108,10 +108,8 @@ async def _stop(activity: Activity, failure: BaseException | None = None) -> Non
 
 @asynccontextmanager
 async def _during(activity: Activity) -> AsyncIterator[None]:
+    await _start(activity)
     try:
-        activity.engine.post(activity.begin)
-        await _wait(activity, activity.is_decided)
-        activity.require_ready()
         yield
         await _stop(activity)
     except BaseException as failure:
