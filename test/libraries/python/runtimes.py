@@ -346,6 +346,22 @@ def test_many_waiters_share_three_connections_and_keep_their_order():
     assert served == list(range(size))
 
 
+def test_a_crowd_starts_over_several_turns_of_the_event_loop():
+    async def start(client):
+        with raises(TypeError, "timedelta"):
+            async with client.lock("turns", ttl=None):
+                pass
+
+    async def main():
+        async with aio.Quorum() as client:
+            crowd = [asyncio.create_task(start(client)) for _ in range(300)]
+            await asyncio.sleep(0)
+            assert sum(task.done() for task in crowd) == 100
+            await asyncio.gather(*crowd)
+
+    asyncio.run(main())
+
+
 def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
     class Stuck(asyncpg.Connection):
         async def fetch(self, statement, request):

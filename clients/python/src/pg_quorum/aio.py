@@ -9,12 +9,13 @@ from functools import partial
 from math import inf
 from time import monotonic
 from typing import Any, Self, TypeVar
+from weakref import WeakKeyDictionary
 
 import asyncpg
 
 from . import _asyncpg, _eager, _fence, _kv
 from ._client import KEEP, PATIENCE, TTL, BaseConfig, BaseHeld, BaseObserver, BaseWatch, Client
-from ._engine import FAREWELL, MOMENT, Activity, Observable
+from ._engine import FAREWELL, MOMENT, Activity, Engine, Observable
 from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, log, reason_of
 from ._followers import ConfigFollower, Event, EventFollower, Follower, Leader, LeaderFollower
 from ._kv import (
@@ -46,6 +47,9 @@ __all__ = [
 
 T = TypeVar("T")
 A = TypeVar("A", bound=Activity)
+
+STARTS = 100  # of waiters, in one turn of the event loop
+_gates: WeakKeyDictionary[Engine, asyncio.Semaphore] = WeakKeyDictionary()
 
 
 class _Client(Client):
@@ -88,6 +92,13 @@ async def _wait(subject: Observable, is_over: Callable[[], bool], seconds: float
     finally:
         timer.clear()
         subject.listeners.discard(event.set)
+
+
+async def _take_turn(engine: Engine) -> None:
+    """The event loop runs all tasks that are ready before any timer, so a crowd would hold up the renewals."""
+    gate = _gates.get(engine) or _gates.setdefault(engine, asyncio.Semaphore(STARTS))
+    await gate.acquire()
+    asyncio.get_running_loop().call_soon(gate.release)
 
 
 async def _start(activity: A) -> A:
@@ -258,6 +269,7 @@ class Quorum(_Closing):
     async def _hold(
         self, name: str, capacity: int, ttl: timedelta, timeout: timedelta | None, address: str | None
     ) -> AsyncIterator[Held]:
+        await _take_turn(self._client.engine())
         lost = asyncio.Event()
         place = Place(self._client.engine(), lost, name, capacity, ttl, timeout, address)
         with place.reporting():
