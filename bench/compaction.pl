@@ -180,8 +180,22 @@ printf "\nstore, MB: %.0f; in use %.0f before and %.0f after the compaction; as 
   $size, $in_use, $in_use_after, $size_again;
 printf "of what was freed, %.0f %% served again\n", 100 * $served;
 
+# What is kept now was written last, so most of it must move.
+$cluster->sql($cluster->leader,
+	"SET pg_quorum.request_timeout = '1h'; SELECT quorum.compact(quorum.revision(), physical => true)");
+$cluster->sql($_, 'CHECKPOINT') for 1 .. $option{members};
+$puts = start_puts();
+($begin, $lsn) = (time(), lsn());
+$cluster->sql($_, 'SELECT quorum.defragment()') for 1 .. $option{members};
+($end, $wal) = (time(), lsn() - $lsn);
+my $shrinking = summary(stop_puts($puts), $begin, $end);
+printf "\nshrink of one member after the other: %.1f s; WAL of the leader: %.0f MB; store: %.0f MB, %.0f in use\n",
+  $end - $begin, $wal / 1048576, sizes();
+report('beside the shrink', $shrinking);
+
 # more often than without a compaction
-my $slow = $beside->{over} / $beside->{count} > ($alone[0]{over} + $alone[1]{over}) / ($alone[0]{count} + $alone[1]{count});
+my $usual = ($alone[0]{over} + $alone[1]{over}) / ($alone[0]{count} + $alone[1]{count});
+my $slow = grep { $_->{over} / $_->{count} > $usual } $beside, $shrinking;
 print "puts were held up for more than $option{limit} ms\n" if $slow;
 # Not all of it is reused: in the second pass, keys are inserted between others,
 # which leaves pages less full.

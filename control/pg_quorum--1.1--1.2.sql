@@ -26,6 +26,15 @@ GRANT EXECUTE ON FUNCTION quorum.assess(text, text) TO quorum_admin;
 COMMENT ON FUNCTION quorum.assess(text, text)
 IS 'whether the cluster survives a step, and what the step discards';
 
+CREATE FUNCTION quorum.defragment()
+RETURNS void
+AS 'MODULE_PATHNAME', 'quorum_defragment'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.defragment() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.defragment() TO quorum_admin;
+COMMENT ON FUNCTION quorum.defragment()
+IS 'give the unused space of this member back to the file system';
+
 /* For each item, it checks the privilege for the function that does the same. */
 CREATE FUNCTION quorum.poll(request text)
 RETURNS text

@@ -305,8 +305,8 @@ store_metrics(StringInfo text, Relation store)
 
 	/*
 	 * Free pages are left out of etcd's metrics.  They do not count towards
-	 * the limit, and no defragmentation removes them, so etcd's alerts about
-	 * them would never end.
+	 * the limit, and the member gives them back by itself, so etcd's alerts
+	 * about them would be false.
 	 */
 	tree_stat(store, &stat);
 	in_use = (uint64) (stat.pages - stat.free_pages) * BLCKSZ;

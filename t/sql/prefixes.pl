@@ -116,7 +116,7 @@ SQL
 
 # Their subject is the whole store or the cluster, or they touch nothing
 my $keyless = join('|', qw(
-	alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ diagnose discard_import export
+	alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ defragment diagnose discard_import export
 	get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
 	op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
 	apply_logins login_\w+ logins retention set_retention

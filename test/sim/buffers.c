@@ -75,9 +75,9 @@ file_create(SimServer *server, StorageKind kind)
 }
 
 void
-file_free(SimFile *file)
+file_truncate(SimFile *file, BlockNumber nblocks)
 {
-	for (BlockNumber block = 0; block < file->nblocks; block++)
+	for (BlockNumber block = nblocks; block < file->nblocks; block++)
 	{
 		int			i = -file->buffers[block] - 1;
 
@@ -87,7 +87,7 @@ file_free(SimFile *file)
 		pages[i] = NULL;
 		free_buffers[nfree++] = i;
 	}
-	file->nblocks = 0;
+	file->nblocks = Min(file->nblocks, nblocks);
 }
 
 static void
@@ -194,6 +194,44 @@ Buffer
 recent_read(Relation relation, BlockNumber block)
 {
 	return ReadBuffer(relation, block);
+}
+
+Buffer
+storage_read_used(Relation relation, BlockNumber block, StorageEnd end,
+				  BufferAccessStrategy ring)
+{
+	SimFile    *file = (SimFile *) relation;
+
+	take_time();
+	if (block < end(file_page(file, 0)))
+		return buffer_of(file, block);
+	sim_count("links beyond the end");
+	return InvalidBuffer;
+}
+
+bool
+storage_prefetch_used(Relation relation, BlockNumber block, StorageEnd end)
+{
+	return false;
+}
+
+/* Only for the scrubber, which does not run here */
+void
+truncate_hold(BlockNumber block)
+{
+}
+
+void
+truncate_release(BlockNumber block)
+{
+}
+
+bool
+storage_truncate(Relation relation, BlockNumber nblocks)
+{
+	if (nblocks < ((SimFile *) relation)->nblocks)
+		disk_truncate((SimFile *) relation, nblocks);
+	return true;
 }
 
 Buffer

@@ -33,6 +33,7 @@ typedef struct PageChange
 	uint16		size;			/* of what follows */
 	uint8		kind;			/* StorageKind */
 	bool		image;
+	bool		truncates;		/* no change, but the new end of the file */
 	bool		last;			/* of its record */
 } PageChange;
 
@@ -150,6 +151,20 @@ XLogInsert(RmgrId rmid, uint8 info)
 	return disk_wal_end(disk);
 }
 
+void
+disk_truncate(SimFile *file, BlockNumber nblocks)
+{
+	SimDisk    *disk = sim.server->disk;
+	PageChange	change = {.block = nblocks, .kind = file->kind,
+		.truncates = true, .last = true};
+
+	appendBinaryStringInfoNT(&disk->wal, (char *) &change, sizeof(change));
+	if (!sim.checking)
+		disk_flush(disk_wal_end(disk));
+	file_truncate(file, nblocks);
+	sim_count("files truncated");
+}
+
 /* ---------- crash and recovery ---------- */
 
 void
@@ -170,8 +185,8 @@ disk_crash(SimServer *server)
 		sim_count("crashes that lose WAL");
 	disk->wal.len = kept;
 	disk->flushed = disk_wal_end(disk);
-	file_free(disk->files[STORAGE_LOG]);
-	file_free(disk->files[STORAGE_TREE]);
+	file_truncate(disk->files[STORAGE_LOG], 0);
+	file_truncate(disk->files[STORAGE_TREE], 0);
 }
 
 /* As generic_redo() does */
@@ -208,6 +223,11 @@ disk_recover(SimServer *server)
 
 		memcpy(&change, disk->wal.data + at, sizeof(change));
 		at += (int) sizeof(change) + change.size;
+		if (change.truncates)
+		{
+			file_truncate(disk->files[change.kind], change.block);
+			continue;
+		}
 		page = pages[npages++] = file_page(disk->files[change.kind],
 										   change.block);
 		if (change.image)

@@ -57,6 +57,9 @@ extern XLogRecPtr disk_wal_end(const SimDisk *disk);
 /* In a process of the server: wait until the WAL is durable up to here */
 extern void disk_flush(XLogRecPtr lsn);
 
+/* Log that a file gets shorter, flush, and cut it */
+extern void disk_truncate(SimFile *file, BlockNumber nblocks);
+
 /* Lose some or all of the WAL that was not flushed, and all pages */
 extern void disk_crash(SimServer *server);
 
@@ -66,7 +69,7 @@ extern void disk_recover(SimServer *server);
 /* ---------- buffers.c ---------- */
 
 extern SimFile *file_create(SimServer *server, StorageKind kind);
-extern void file_free(SimFile *file);
+extern void file_truncate(SimFile *file, BlockNumber nblocks);
 
 /* The page of a block; the file is extended to it */
 extern char *file_page(SimFile *file, BlockNumber block);

@@ -23,6 +23,7 @@
 #include "member/worker/machine.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
+#include "member/upkeep/shrink.h"
 #include "network.h"
 #include "server.h"
 #include "workload.h"
@@ -176,6 +177,8 @@ run_turn(void)
 		machine_locked_out();
 		return;
 	}
+	if (sim.seed % 3 == 0 && !sim.healed && sim_one_in(200))
+		(void) shrink_request();
 	machine_turn(SIM_LOG, SIM_TREE);
 	if (worker->raft == NULL)
 		return;

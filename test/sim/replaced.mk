@@ -21,6 +21,7 @@ SIM_REPLACED_FILES = \
 	src/storage/extend.c \
 	src/storage/open.c \
 	src/storage/recent.c \
+	src/storage/truncate.c \
 	src/store/copy/export_lock.c \
 	src/util/fault.c
 

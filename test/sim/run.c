@@ -17,6 +17,7 @@
 #include "disk.h"
 #include "faults.h"
 #include "ledger.h"
+#include "member/shmem/shared.h"
 #include "network.h"
 #include "operator.h"
 #include "report.h"
@@ -104,6 +105,9 @@ missing_progress(void)
 			!(sim.administered ? ledger_is_current() :
 			  member_published_revision() == history_revision()))
 			missing = psprintf("%s does not catch up", server->name);
+		else if (gauge_get(&member_shared->shrink_done) <
+				 gauge_get(&member_shared->shrink_asked))
+			missing = psprintf("%s does not shrink", server->name);
 		sim_enter(NULL);
 	}
 	return missing;

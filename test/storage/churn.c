@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include "access/relation.h"
+#include "access/xlog.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -27,6 +28,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "storage/scrub.h"
 #include "test_util.h"
 #include "util/compat.h"
 
@@ -304,6 +306,7 @@ test_churn_write(PG_FUNCTION_ARGS)
 			MemoryContextSwitchTo(context);
 		}
 		tree_collect_garbage(tree, 20);
+		shrink_some(tree, &random, 1 << random_below(&random, 11));
 		churn_log(log, ring, &random, &term);
 		steps++;
 		MemoryContextSwitchTo(old);
@@ -440,6 +443,9 @@ test_churn_read(PG_FUNCTION_ARGS)
 			look_up(tree, &random);
 		for (int i = 0; i < 20; i++)
 			entries += read_log(log, &random);
+		if (!RecoveryInProgress())
+			scrub_portion(tree, STORAGE_TREE,
+						  scrub_portions(tree, STORAGE_TREE) - 1);
 		scans++;
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(context);

@@ -291,6 +291,7 @@ test_crash_write(PG_FUNCTION_ARGS)
 		}
 		apply_tree_batch(tree, batch);
 		tree_collect_garbage(tree, 10);
+		shrink_some(tree, &(Random) {batch}, 1 << batch % 11);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(context);
 	}

@@ -75,3 +75,11 @@ CREATE FUNCTION quorum.scan_beside_removal(last int8, keep int4) RETURNS int8
 	AS 'MODULE_PATHNAME', 'test_scan_beside_removal' LANGUAGE C STRICT;
 CREATE FUNCTION quorum.break_free_list(block int8) RETURNS void
 	AS 'MODULE_PATHNAME', 'test_break_free_list' LANGUAGE C STRICT;
+
+-- returns the size of the file after a shrink, as a multiple of its items
+CREATE FUNCTION quorum.shrink_model(seed int8) RETURNS float8
+	AS 'MODULE_PATHNAME', 'test_shrink_model' LANGUAGE C STRICT;
+
+-- returns the new length of the file
+CREATE FUNCTION quorum.tree_shrink() RETURNS int8
+	AS 'MODULE_PATHNAME', 'test_tree_shrink' LANGUAGE C STRICT;

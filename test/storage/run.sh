@@ -191,6 +191,8 @@ test_models()
 		expect "tree, long values, seed $seed" \
 			sql "$port" "SELECT quorum.tree_model($seed, 60, 'long values')"
 		expect "log, seed $seed" sql "$port" "SELECT quorum.log_model($seed, 500)"
+		expect "shrinks, seed $seed" \
+			sql "$port" "SELECT quorum.shrink_model($seed * 28 + i) FROM generate_series(1, 28) i"
 	done
 	expect "relations are sound after the models" sound "$port"
 	stop_server primary
@@ -216,6 +218,10 @@ test_extension()
 	done
 	expect "the new pages can be used" sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)"
 	expect "and the tree is sound" sound "$port"
+	sql "$port" "SELECT quorum.churn_setup()" >"$base/out" 2>&1
+	read_beside "$port" "$base/reader.1" 2 1 &
+	expect "it shrinks beside a reader" gives t "$port" "SELECT quorum.tree_shrink() < 2000 FROM pg_sleep(0.5)"
+	expect "which has both segments open" wait $!
 	stop_server primary
 	rm -rf "$base/primary"
 }
@@ -468,7 +474,8 @@ test_standby()
 	start_server standby || { fail "standby: cannot start"; return; }
 	expect "models with a standby" sql "$port" \
 		"SELECT quorum.tree_model(11, 150, 'mixed')" "SELECT quorum.tree_model(12, 100, 'long keys')" \
-		"SELECT quorum.tree_model(13, 20, 'long values')" "SELECT quorum.log_model(14, 300)"
+		"SELECT quorum.tree_model(13, 20, 'long values')" "SELECT quorum.log_model(14, 300)" \
+		"SELECT quorum.shrink_model(2), quorum.shrink_model(5)"
 	sql "$port" "SELECT quorum.churn_setup()" >/dev/null 2>&1
 	expect "the standby catches up" caught_up
 	read_beside $((port + 1)) "$base/reader.1" 6 1 &

@@ -21,10 +21,12 @@
 #include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/tuplestore.h"
 
 #include "storage/open.h"
+#include "storage/tree/tree_shrink.h"
 #include "storage/truncate.h"
 #include "test_util.h"
 #include "util/compat.h"
@@ -202,6 +204,30 @@ void
 expect_no_findings(Relation rel, StorageKind kind)
 {
 	storage_check(rel, kind, raise_finding, NULL);
+}
+
+/* Go on with a shrink of the tree, and seldom abandon it */
+void
+shrink_some(Relation rel, Random *random, int steps)
+{
+	static TreeShrink *paused;
+	TreeShrink *shrink = paused;
+	bool		more = true;
+
+	paused = NULL;				/* in case of an error */
+	if (shrink == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		shrink = tree_shrink_begin(random_below(random, 12));
+		MemoryContextSwitchTo(old);
+	}
+	while (more && steps-- > 0)
+		more = tree_shrink_step(rel, shrink);
+	if (more && !random_chance(random, 3))
+		paused = shrink;
+	else
+		pfree(shrink);
 }
 
 char *

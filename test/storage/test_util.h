@@ -32,6 +32,7 @@ extern bool bytes_are(const char *p, Size size, uint64 seed);
 
 extern Relation open_relation(StorageKind kind, LOCKMODE mode);
 extern void expect_no_findings(Relation rel, StorageKind kind);
+extern void shrink_some(Relation rel, Random *random, int steps);
 extern char *show_key(const TreeKey *key);
 
 #endif							/* PGQ_TEST_UTIL_H */

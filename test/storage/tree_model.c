@@ -528,6 +528,9 @@ test_tree_model(PG_FUNCTION_ARGS)
 		}
 		if (random_chance(&model.random, 20))
 			tree_collect_garbage(model.rel, random_below(&model.random, 100));
+		if (round / 32 % 2 == 1)
+			shrink_some(model.rel, &model.random,
+						1 << random_below(&model.random, 12));
 		if (round % 16 == 15 || round == rounds - 1)
 			compare_all(&model);
 		MemoryContextSwitchTo(old);

@@ -23,6 +23,7 @@
 #include "gateway/services/services.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/timer.h"
+#include "member/upkeep/shrink.h"
 #include "member/upkeep/space.h"
 #include "settings/settings.h"
 #include "storage/tree/tree.h"
@@ -32,6 +33,9 @@
 
 /* MoveLeader checks for the new leader this often, in milliseconds */
 #define LEADER_POLL_MS		5
+
+/* Defragment checks for its end this often */
+#define SHRINK_POLL_MS		20
 
 /* ----------------------------------------------------------------
  *	Alarm
@@ -224,16 +228,56 @@ status_message(Call *call, const ProtobufCMessage *message)
  * ----------------------------------------------------------------
  */
 
-/* Does nothing: free pages are reused without defragmentation */
+typedef struct Defragment
+{
+	Timer		timer;			/* must be first */
+	Call	   *call;
+	uint64		request;
+} Defragment;
+
+/* Timer: replies if this member has given its space back */
+static void
+look_at_shrink(Timer *timer)
+{
+	Defragment *defragment = (Defragment *) timer;
+	ShrinkOutcome outcome = shrink_outcome(defragment->request);
+
+	if (outcome == SHRINK_DONE)
+		request_reply_empty(defragment->call);
+	else if (outcome == SHRINK_IMPOSSIBLE)
+		call_finish(defragment->call, GRPC_UNAVAILABLE,
+					"etcdserver: member cannot defragment in its present state");
+	else
+		timer_set(timer, clock_plus_ms(gateway_now, SHRINK_POLL_MS),
+				  look_at_shrink);
+}
+
 static void
 defragment_message(Call *call, const ProtobufCMessage *message)
 {
 	StoreError	error = caller_require_admin(call);
+	Defragment *defragment;
 
 	if (error != STORE_OK)
+	{
 		errors_finish(call, error);
-	else
-		request_reply_empty(call);
+		return;
+	}
+	defragment = MemoryContextAllocZero(call->context, sizeof(Defragment));
+	defragment->call = call;
+	defragment->request = shrink_request();
+	call->state = defragment;
+	timer_set(&defragment->timer, gateway_now, look_at_shrink);
+}
+
+/* As in etcd, the work goes on without the client */
+static void
+defragment_ended(Call *call)
+{
+	Defragment *defragment = call->state;
+
+	if (defragment != NULL)
+		timer_clear(&defragment->timer);
 }
 
 /* ----------------------------------------------------------------
@@ -419,7 +463,7 @@ const Method maintenance_methods[] = {
 	{MAINTENANCE_METHOD("Status", "status", status_, status_message, NULL),
 	.without_store = true},
 	{MAINTENANCE_METHOD("Defragment", "defragment", defragment_,
-						defragment_message, NULL)},
+						defragment_message, defragment_ended)},
 	{MAINTENANCE_METHOD("Hash", "hash", hash_, hashing_hash, hashing_ended)},
 	{MAINTENANCE_METHOD("HashKV", "hashkv", hash_kv, hashing_hash_kv,
 						hashing_ended)},

@@ -156,6 +156,10 @@ typedef struct MemberShared
 	 */
 	Gauge		history_holds;
 
+	/* numbers of requests (upkeep/shrink.c) */
+	Gauge		shrink_asked;
+	Gauge		shrink_done;
+
 	Gauge		next_number;	/* unique, even after a restart */
 	uint64		run_id;			/* random; the origin of commands that are
 								 * proposed during this run of the server */

@@ -172,4 +172,11 @@
 #define COMPACT_PAGE_USEC		800
 #define COMPACT_ALONE_MS		200
 
+/*
+ * The store shrinks when it has been too large for a whole cycle of compaction,
+ * ours or that of Kubernetes.  The fill of its pages is estimated more often.
+ */
+#define SHRINK_AFTER_MS			COMPACT_BY_NUMBER_MS
+#define SHRINK_SURVEY_MS		30000
+
 #endif							/* PGQ_MEMBER_TIMEOUTS_H */

@@ -194,6 +194,7 @@ typedef struct Worker
 	struct Suspension *suspension;
 	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
 	struct CompactionPace *compaction;
+	struct Shrink *shrink;
 	struct Space *space;
 	struct Trim *trim;
 	Repair		repair;			/* what a leader has last said, */

@@ -88,12 +88,24 @@ may_remove(void)
 	return false;
 }
 
+/*
+ * compaction_rest() -- the pause after a slice that has worked for so many
+ * microseconds, and has written so many pages out of shared buffers.
+ */
+int64
+compaction_rest(int64 work, int64 written, bool hurry)
+{
+	if (hurry || clock_exceeds(worker->compaction->applied_at, clock_now(),
+							   COMPACT_ALONE_MS))
+		return work;
+	work = Max(work, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
+	return Max(REST_FACTOR * work, COMPACT_PAGE_USEC * written);
+}
+
 static void
 run_slice(CompactionPace *pace, ClockTime now)
 {
-	bool		hurry =
-		clock_exceeds(pace->applied_at, now, COMPACT_ALONE_MS) ||
-		store_compaction_overtaken(worker->store);
+	bool		hurry = store_compaction_overtaken(worker->store);
 	int64		written = -pgBufferUsage.shared_blks_written;
 	StoreCompaction state;
 	int64		rest;
@@ -107,11 +119,7 @@ run_slice(CompactionPace *pace, ClockTime now)
 
 	written += pgBufferUsage.shared_blks_written;
 
-	if (!hurry)
-	{
-		rest = Max(rest, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
-		rest = Max(REST_FACTOR * rest, COMPACT_PAGE_USEC * written);
-	}
+	rest = compaction_rest(rest, written, hurry);
 	if (FAULT_WANTED("slow_compaction"))
 		rest = TEST_REST_USEC;
 	if (state == COMPACTION_DONE || state == COMPACTION_BLOCKED)

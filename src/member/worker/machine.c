@@ -56,6 +56,7 @@
 #include "member/state/timeouts.h"
 #include "member/worker/turn.h"
 #include "member/upkeep/compaction.h"
+#include "member/upkeep/shrink.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
 #include "member/upkeep/trim.h"
@@ -112,6 +113,7 @@ begin(MemoryContext context, MemoryContext turn)
 
 	/* upkeep/ */
 	worker->compaction = compaction_create();
+	worker->shrink = shrink_create();
 	worker->space = space_create();
 	worker->suspension = suspend_create();
 	worker->trim = trim_create();

@@ -42,6 +42,7 @@
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/corrupt.h"
 #include "member/upkeep/logins_worker.h"
+#include "member/upkeep/shrink.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"
 #include "member/upkeep/trim.h"
@@ -131,7 +132,10 @@ turn_upkeep(void)
 		!throttle_may_write())
 		return;
 	if (worker->handicap == HANDICAP_NONE)
+	{
 		compaction_run();
+		shrink_run();
+	}
 	if (!worker->upkeep_behind &&
 		!clock_exceeds(worker->upkeep_at, now, UPKEEP_MS))
 		return;

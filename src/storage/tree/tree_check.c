@@ -475,6 +475,14 @@ tree_check(CheckState *check)
 			   "the chain being written");
 	check_list(check, meta->free_head, meta->free_count,
 			   TREE_PAGE_FREE | TREE_PAGE_OVERFLOW, "the free list");
+	if (meta->sorted.low.count > 0)
+		check_list(check, meta->sorted.low.head, meta->sorted.low.count,
+				   TREE_PAGE_FREE, "the list of free pages that stay");
+	if (meta->sorted.high.count > 0)
+		check_list(check, meta->sorted.high.head, meta->sorted.high.count,
+				   TREE_PAGE_FREE, "the list of free pages to cut off");
+	if (meta->sorted.spare != 0)
+		check_mark(check, meta->sorted.spare);
 	check_unmarked(check, TREE_FIRST_BLOCK);
 }
 

@@ -26,6 +26,10 @@
  * the next (tree_write.c), but forgets them when a page of the tree has been
  * freed.  TreeRoot.identity shows this: it changes with each freed page.
  *
+ * While the file shrinks, free pages are sorted into two more lists of the same
+ * form: those that stay, and those to be cut off.  Allocations use the latter
+ * only when there are no others.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -40,21 +44,54 @@
 
 #include "tree_int.h"
 
-/*
- * Read the first page of the free list, which must not be empty; the buffer is
- * returned pinned
- */
+/* The most blocks that one record sorts */
+#define SORT_AT_ONCE	256
+
+/* So far ahead are the pages of a chain requested, if they are adjacent */
+#define READ_AHEAD		32
+
+/* Read a page of a list of free pages; the buffer is returned pinned */
 static Buffer
-read_head(TreeWriter *w, TreeMeta *meta)
+read_head(TreeWriter *w, BlockNumber block)
 {
-	Buffer		buffer = storage_read(w->rel, meta->free_head);
+	Buffer		buffer = storage_read(w->rel, block);
 	Page		page = BufferGetPage(buffer);
 
 	if (PageIsNew(page) || tree_opaque(page)->page_id != TREE_PAGE_ID ||
 		!(tree_opaque(page)->flags & (TREE_PAGE_FREE | TREE_PAGE_OVERFLOW)))
-		pagelog_corrupted(w->rel, meta->free_head,
+		pagelog_corrupted(w->rel, block,
 						  "a page on the free list is not free");
 	return buffer;
+}
+
+/* The head and *count of the list to allocate from; NULL if all are empty */
+static BlockNumber *
+choose_list(TreeMeta *meta, uint32 **count)
+{
+	TreeList   *list = &meta->sorted.low;
+
+	if (list->count == 0 && meta->free_head != InvalidBlockNumber)
+	{
+		*count = &meta->free_count;
+		return &meta->free_head;
+	}
+	if (list->count == 0)
+		list = &meta->sorted.high;
+	*count = &list->count;
+	return list->count > 0 ? &list->head : NULL;
+}
+
+/* Remove the last block that the working copy of page "head" lists */
+static BlockNumber
+take_listed(TreeWriter *w, BlockNumber head, Page list)
+{
+	BlockNumber block = tree_free_blocks(list)[tree_free_count(list) - 1];
+
+	((PageHeader) list)->pd_lower -= sizeof(BlockNumber);
+	if (block < TREE_FIRST_BLOCK || block >= tree_writer_meta(w)->end)
+		pagelog_corrupted(w->rel, head,
+						  "a page on the free list names an invalid block");
+	return block;
 }
 
 /*
@@ -64,12 +101,13 @@ read_head(TreeWriter *w, TreeMeta *meta)
 int
 tree_allocation_pages(TreeWriter *w, PageLog *log)
 {
-	TreeMeta   *meta = tree_change_meta(w, log);
+	uint32	   *count;
+	BlockNumber *first = choose_list(tree_change_meta(w, log), &count);
 	int			pages = 1;
 
-	if (meta->free_head != InvalidBlockNumber)
+	if (first != NULL)
 	{
-		Buffer		head = read_head(w, meta);
+		Buffer		head = read_head(w, *first);
 
 		if (tree_free_count(BufferGetPage(head)) > 0 &&
 			!pagelog_includes(log, head))
@@ -79,37 +117,31 @@ tree_allocation_pages(TreeWriter *w, PageLog *log)
 	return pages;
 }
 
-/* Take a page from the free list; returns its block number */
+/* Take a page from the list that begins at *first; returns its block number */
 static BlockNumber
-take_free(TreeWriter *w, PageLog *log, TreeMeta *meta, Page *page)
+take_free(TreeWriter *w, PageLog *log, BlockNumber *first, Page *page)
 {
-	Buffer		head = read_head(w, meta);
+	Buffer		head = read_head(w, *first);
 	Page		list = pagelog_take_page(log, head);
-	int			count = tree_free_count(list);
 	BlockNumber block;
 
-	meta->free_count--;
-	if (count > 0)
+	if (tree_free_count(list) > 0)
 	{
-		block = tree_free_blocks(list)[count - 1];
-		((PageHeader) list)->pd_lower -= sizeof(BlockNumber);
-		if (block < TREE_FIRST_BLOCK || block >= meta->end)
-			pagelog_corrupted(w->rel, meta->free_head,
-							  "a page on the free list names an invalid block");
+		block = take_listed(w, *first, list);
 		*page = pagelog_ring_page(log, w->rel, block, TREE_OPAQUE_SIZE,
 								  w->ring);
 		return block;
 	}
 
-	block = meta->free_head;
-	meta->free_head = tree_opaque(list)->right;
+	block = *first;
+	*first = tree_opaque(list)->right;
 
 	/*
 	 * Free pages are scattered over the file.  Read the next one ahead, since
 	 * it is needed to find the one after it
 	 */
-	if (meta->free_head != InvalidBlockNumber)
-		(void) PrefetchBuffer(w->rel, MAIN_FORKNUM, meta->free_head);
+	if (*first != InvalidBlockNumber)
+		(void) PrefetchBuffer(w->rel, MAIN_FORKNUM, *first);
 	*page = pagelog_overwrite(log, head, TREE_OPAQUE_SIZE);
 	return block;
 }
@@ -123,10 +155,15 @@ tree_allocate(TreeWriter *w, PageLog *log, uint16 flags, uint16 level,
 			  uint64 incarnation, Page *page)
 {
 	TreeMeta   *meta = tree_change_meta(w, log);
+	uint32	   *count;
+	BlockNumber *first = choose_list(meta, &count);
 	PageRef		ref;
 
-	if (meta->free_head != InvalidBlockNumber)
-		ref.block = take_free(w, log, meta, page);
+	if (first != NULL)
+	{
+		ref.block = take_free(w, log, first, page);
+		(*count)--;
+	}
 	else
 	{
 		ref.block = meta->end;
@@ -148,15 +185,16 @@ tree_allocate(TreeWriter *w, PageLog *log, uint16 flags, uint16 level,
  * cannot take it
  */
 static bool
-note_free(TreeWriter *w, PageLog *log, TreeMeta *meta, BlockNumber block)
+note_free(TreeWriter *w, PageLog *log, BlockNumber first, BlockNumber block)
 {
 	Buffer		head;
 	Page		page;
 
-	if (meta->free_head == InvalidBlockNumber)
+	if (first == InvalidBlockNumber)
 		return false;
-	head = read_head(w, meta);
-	page = BufferGetPage(head);
+	head = read_head(w, first);
+	page = pagelog_includes(log, head) ? pagelog_change(log, head) :
+		BufferGetPage(head);
 	if (!(tree_opaque(page)->flags & TREE_PAGE_FREE) ||
 		tree_free_count(page) >= TREE_MAX_FREE_BLOCKS)
 	{
@@ -171,10 +209,10 @@ note_free(TreeWriter *w, PageLog *log, TreeMeta *meta, BlockNumber block)
 
 /* Initialize a page as part of the free list; its old contents are lost */
 static void
-init_free(Page page, uint64 incarnation, TreeMeta *meta)
+init_free(Page page, uint64 incarnation, BlockNumber first)
 {
 	tree_page_init(page, TREE_PAGE_FREE, 0, incarnation);
-	tree_opaque(page)->right = meta->free_head;
+	tree_opaque(page)->right = first;
 }
 
 /*
@@ -189,10 +227,11 @@ tree_free_page(TreeWriter *w, PageLog *log, Buffer buffer)
 
 	meta->free_count++;
 	meta->roots[w->tree].identity = ++meta->last_incarnation;
-	if (!note_free(w, log, meta, block))
+	if (!note_free(w, log, meta->free_head, block))
 	{
 		init_free(pagelog_overwrite(log, buffer, TREE_OPAQUE_SIZE),
-				  tree_opaque(BufferGetPage(buffer))->incarnation, meta);
+				  tree_opaque(BufferGetPage(buffer))->incarnation,
+				  meta->free_head);
 		meta->free_head = block;
 	}
 }
@@ -217,7 +256,7 @@ tree_free_chain(TreeWriter *w, PageLog *log, const OverflowRef *chain)
 		pagelog_corrupted(w->rel, ref.block,
 						  "the last page of a long value is not where it should be");
 	init_free(pagelog_reuse_page(log, tail, TREE_OPAQUE_SIZE), ref.incarnation,
-			  meta);
+			  meta->free_head);
 	meta->free_head = chain->head;
 	meta->free_count += tree_chain_pages(chain->size);
 }
@@ -227,4 +266,159 @@ uint32
 tree_chain_pages(uint32 size)
 {
 	return (size + TREE_OVERFLOW_ROOM - 1) / TREE_OVERFLOW_ROOM;
+}
+
+/* A walk along a chain is at block, and will go on to next */
+void
+tree_read_ahead(TreeWriter *w, BlockNumber block, BlockNumber next)
+{
+	if (next == block + 1)
+		next += READ_AHEAD;
+	else if (next == block - 1 && next > READ_AHEAD)
+		next -= READ_AHEAD;
+	if (next < tree_writer_meta(w)->end)
+		(void) PrefetchBuffer(w->rel, MAIN_FORKNUM, next);
+}
+
+/* ----------------------------------------------------------------
+ *		Sorting free pages for a shrink
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Add a block to its sorted list, which adds one page to the record.  Returns
+ * false if it has become the head; the record cannot add to the list then.
+ */
+static bool
+sort_block(TreeWriter *w, PageLog *log, BlockNumber block)
+{
+	TreeSorted *sorted = &tree_change_meta(w, log)->sorted;
+	TreeList   *list = block < sorted->limit ? &sorted->low : &sorted->high;
+
+	if (list->count++ == 0)
+	{
+		list->head = InvalidBlockNumber;
+		list->tail = block;
+	}
+	if (note_free(w, log, list->head, block))
+		return true;
+	init_free(pagelog_new_page(log, w->rel, block, TREE_OPAQUE_SIZE), 0,
+			  list->head);
+	list->head = block;
+	return false;
+}
+
+/* Begin to sort the free pages into those before limit and the others */
+void
+tree_sort_begin(TreeWriter *w, BlockNumber limit)
+{
+	PageLog		log;
+
+	Assert(tree_writer_meta(w)->sorted.limit == 0);
+	pagelog_begin(&log, w->rel);
+	tree_change_meta(w, &log)->sorted.limit = limit;
+	w->lsn = pagelog_finish(&log);
+}
+
+/* Sort the first pages of the free list, which must not be empty */
+void
+tree_sort_some(TreeWriter *w)
+{
+	BlockNumber first = tree_writer_meta(w)->free_head;
+	Buffer		head = read_head(w, first);
+	Page		page = BufferGetPage(head);
+	int			left = Min(tree_free_count(page), SORT_AT_ONCE);
+	PageLog		log;
+	TreeMeta   *meta;
+
+	tree_read_ahead(w, first, tree_opaque(page)->right);
+	pagelog_begin(&log, w->rel);
+	meta = tree_change_meta(w, &log);
+	if (left == 0)
+	{
+		meta->free_head = tree_opaque(page)->right;
+		meta->free_count--;
+		(void) sort_block(w, &log, first);
+	}
+	else
+	{
+		page = pagelog_change(&log, head);
+		do
+			meta->free_count--;
+		while (sort_block(w, &log, take_listed(w, first, page)) &&
+			   --left > 0 && log.npages < PAGELOG_MAX_PAGES);
+	}
+	w->lsn = pagelog_finish(&log);
+	ReleaseBuffer(head);
+}
+
+static void
+prepend_to_free_list(TreeWriter *w, PageLog *log, const TreeList *list)
+{
+	TreeMeta   *meta = tree_change_meta(w, log);
+
+	if (list->count == 0)
+		return;
+	tree_opaque(pagelog_take_page(log, read_head(w, list->tail)))->right =
+		meta->free_head;
+	meta->free_head = list->head;
+	meta->free_count += list->count;
+}
+
+/*
+ * Make one free list again.  If all blocks from the limit on are sorted, they
+ * are left out, the limit becomes the end, and the result is true.
+ */
+bool
+tree_sort_end(TreeWriter *w)
+{
+	PageLog		log;
+	TreeMeta   *meta;
+	bool		vacated;
+
+	if (tree_writer_meta(w)->sorted.limit == 0)
+		return false;
+	tree_return_spare(w);
+	pagelog_begin(&log, w->rel);
+	meta = tree_change_meta(w, &log);
+	vacated = tree_is_vacated(meta);
+	if (vacated)
+		meta->end = meta->sorted.limit;
+	else
+		prepend_to_free_list(w, &log, &meta->sorted.high);
+	prepend_to_free_list(w, &log, &meta->sorted.low);
+	memset(&meta->sorted, 0, sizeof(TreeSorted));
+	w->lsn = pagelog_finish(&log);
+	return vacated;
+}
+
+/* Make a free page before the limit the spare one; there must be such a page */
+void
+tree_take_spare(TreeWriter *w)
+{
+	PageLog		log;
+	TreeMeta   *meta;
+	Page		page;
+
+	pagelog_begin(&log, w->rel);
+	meta = tree_change_meta(w, &log);
+	Assert(meta->sorted.spare == 0 && meta->sorted.low.count > 0);
+	meta->sorted.spare =
+		tree_allocate(w, &log, TREE_PAGE_FREE, 0, 0, &page).block;
+	w->lsn = pagelog_finish(&log);
+}
+
+/* Put the spare page on its list, if there is one */
+void
+tree_return_spare(TreeWriter *w)
+{
+	BlockNumber spare = tree_writer_meta(w)->sorted.spare;
+	PageLog		log;
+
+	if (spare == 0)
+		return;
+	pagelog_begin(&log, w->rel);
+	tree_change_meta(w, &log)->sorted.spare = 0;
+	(void) sort_block(w, &log, spare);
+	w->lsn = pagelog_finish(&log);
 }

@@ -50,13 +50,30 @@ typedef struct TreeGarbage
 	BlockNumber below;
 } TreeGarbage;
 
+/* A list like the free list; head and tail are valid unless it is empty */
+typedef struct TreeList
+{
+	BlockNumber head;
+	BlockNumber tail;
+	uint32		count;
+} TreeList;
+
+/* Free pages that a shrink has taken off the free list; else all zeroes */
+typedef struct TreeSorted
+{
+	BlockNumber limit;			/* where the file is to end */
+	TreeList	low;			/* before that */
+	TreeList	high;			/* from there on */
+	BlockNumber spare;			/* target, then source of a move; 0: none */
+} TreeSorted;
+
 /* Contents of the meta page.  New fields may only be added at the end. */
 typedef struct TreeMeta
 {
 	uint32		magic;
 	uint32		version;
 	uint64		last_incarnation;	/* last one that was assigned */
-	BlockNumber end;			/* blocks from here on were never used */
+	BlockNumber end;			/* blocks from here on are not in use */
 	BlockNumber free_head;		/* free list (tree_free.c) */
 	uint32		free_count;
 	uint32		garbage_count;
@@ -73,7 +90,23 @@ typedef struct TreeMeta
 	TreeGarbage garbage[TREE_MAX_GARBAGE];
 	char		host[TREE_MAX_META_BYTES];
 	uint32		generation;		/* how often the main tree was replaced */
+	TreeSorted	sorted;
 } TreeMeta;
+
+/* The number of blocks that are not free */
+static inline BlockNumber
+tree_pages_in_use(const TreeMeta *meta)
+{
+	return meta->end - meta->free_count - meta->sorted.low.count -
+		meta->sorted.high.count - (meta->sorted.spare != 0 ? 1 : 0);
+}
+
+/* Are all blocks from the limit of a shrink on free, and sorted? */
+static inline bool
+tree_is_vacated(const TreeMeta *meta)
+{
+	return meta->sorted.limit + meta->sorted.high.count == meta->end;
+}
 
 static inline TreeMeta *
 tree_meta(Page page)
@@ -123,6 +156,22 @@ extern void tree_free_page(TreeWriter *w, PageLog *log, Buffer buffer);
 extern void tree_free_chain(TreeWriter *w, PageLog *log,
 							const OverflowRef *chain);
 extern uint32 tree_chain_pages(uint32 size);
+extern void tree_read_ahead(TreeWriter *w, BlockNumber block, BlockNumber next);
+extern void tree_sort_begin(TreeWriter *w, BlockNumber limit);
+extern void tree_sort_some(TreeWriter *w);
+extern bool tree_sort_end(TreeWriter *w);
+extern void tree_take_spare(TreeWriter *w);
+extern void tree_return_spare(TreeWriter *w);
+
+/* tree_move.c */
+extern void tree_move_node(TreeWriter *w, Buffer buffer, Buffer left,
+						   const TreeKey *low);
+extern BlockNumber tree_move_overflow(TreeWriter *w, Buffer buffer,
+									  uint32 position, BlockNumber previous,
+									  Buffer leaf, int slot);
+
+/* tree_write.c */
+extern BufferAccessStrategy tree_ring_for(uint8 space);
 
 /* tree_overflow.c */
 extern void tree_chain_write(TreeWriter *w, const char *value, uint32 size);
@@ -141,6 +190,7 @@ extern void tree_split(TreeWriter *w, Buffer buffer, const TreeKey *incoming);
 
 /* tree_merge.c */
 extern void tree_merge(TreeWriter *w, const TreeKey *key);
+extern bool tree_pack(TreeWriter *w, const TreeKey *key);
 extern int	tree_remove_leaf(TreeWriter *w, Buffer leaf,
 							 const TreeChange *changes, int nchanges);
 

@@ -37,6 +37,12 @@
 /* Two pages are merged only if the result uses at most this much space */
 #define MERGE_UP_TO			(TREE_PAGE_ROOM * 3 / 4)
 
+/* tree_pack() adds items to a leaf until it uses this much, */
+#define PACK_UP_TO			(TREE_PAGE_ROOM * 9 / 10)
+
+/* if that leaf and the next one together use less than this */
+#define PACK_PAIRS_BELOW	(TREE_PAGE_ROOM * 4 / 3)
+
 static Buffer
 read_child(TreeWriter *w, Page parent, int slot)
 {
@@ -60,11 +66,11 @@ typedef struct Gone
 
 /* May the child in slot + 1 be merged into the child in slot? */
 static bool
-may_merge(Page parent, int slot, Page left, Page right, const Gone *gone)
+may_merge(Page parent, int slot, Page left, Page right, const Gone *gone,
+		  Size limit)
 {
 	Size		sum = tree_used_space(left) + tree_used_space(right);
 	int			moving = tree_count(right);
-	Size		limit = MERGE_UP_TO;
 
 	if ((tree_opaque(left)->flags | tree_opaque(right)->flags) &
 		TREE_PAGE_SPLIT)
@@ -100,13 +106,14 @@ copy_moving(Page to, Page from, int first, const Gone *gone)
  * removed from it.  True if the pages were merged.
  */
 static bool
-merge_children(TreeWriter *w, Buffer parent, int slot, const Gone *gone)
+merge_children(TreeWriter *w, Buffer parent, int slot, const Gone *gone,
+			   Size limit)
 {
 	Page		parent_page = BufferGetPage(parent);
 	Buffer		left = read_child(w, parent_page, slot);
 	Buffer		right = read_child(w, parent_page, slot + 1);
 	bool		merge = may_merge(parent_page, slot, BufferGetPage(left),
-								  BufferGetPage(right), gone);
+								  BufferGetPage(right), gone, limit);
 
 	if (merge)
 	{
@@ -174,8 +181,10 @@ merge_level(TreeWriter *w, const TreeKey *key, uint16 level)
 	parent = tree_writer_find(w, key, level + 1);
 	page = BufferGetPage(parent);
 	slot = tree_find_child(page, key);
-	merged = (slot > 0 && merge_children(w, parent, slot - 1, NULL)) ||
-		(slot + 1 < tree_count(page) && merge_children(w, parent, slot, NULL));
+	merged = (slot > 0 &&
+			  merge_children(w, parent, slot - 1, NULL, MERGE_UP_TO)) ||
+		(slot + 1 < tree_count(page) &&
+		 merge_children(w, parent, slot, NULL, MERGE_UP_TO));
 	alone = tree_count(page) == 1;
 	sparse = tree_is_sparse(page);
 	ReleaseBuffer(parent);
@@ -302,11 +311,125 @@ tree_remove_leaf(TreeWriter *w, Buffer leaf, const TreeChange *changes,
 		return 0;
 	parent = tree_writer_find(w, key, 1);
 	slot = tree_find_child(BufferGetPage(parent), key);
-	merged = slot > 0 && merge_children(w, parent, slot - 1, &gone);
+	merged = slot > 0 &&
+		merge_children(w, parent, slot - 1, &gone, MERGE_UP_TO);
 	sparse = tree_is_sparse(BufferGetPage(parent));
 	ReleaseBuffer(parent);
 
 	if (merged && sparse && merge_level(w, key, 1))
 		lower_root(w);
 	return merged ? n : 0;
+}
+
+/*
+ * How many items of a leaf should go to its left sibling?  At least one stays.
+ * *separator, of at most max_size, is their new bound, and points into right.
+ */
+static int
+count_to_shift(Page left, Page right, Size max_size, TreeKey *separator)
+{
+	Size		used = tree_used_space(left) -
+		tree_tuple_space(tree_high(left)->size);
+	int			best = 0;
+
+	if (((tree_opaque(left)->flags | tree_opaque(right)->flags) &
+		 TREE_PAGE_SPLIT) || used + tree_used_space(right) >= PACK_PAIRS_BELOW)
+		return 0;
+	for (int n = 1; n < tree_count(right) && used < PACK_UP_TO; n++)
+	{
+		TreeTuple  *tuple = tree_tuple(right, n - 1);
+		TreeKey		last;
+		TreeKey		next;
+		TreeKey		between;
+		Size		size;
+
+		used += tree_tuple_space(tuple->size) + sizeof(uint16);
+		tree_tuple_key(tuple, &last);
+		tree_tuple_key(tree_tuple(right, n), &next);
+		tree_separator(&last, &next, &between);
+		size = tree_tuple_space(tree_key_size(&between));
+		if (size <= max_size && used + size <= TREE_PAGE_ROOM)
+		{
+			best = n;
+			*separator = between;
+		}
+	}
+	return best;
+}
+
+/*
+ * Move the first items of the leaf in slot + 1 to the one in slot.  That raises
+ * its lower bound, so it gets a new incarnation.
+ */
+static void
+shift_items(TreeWriter *w, Buffer parent, int slot)
+{
+	Page		page = BufferGetPage(parent);
+	Buffer		left = read_child(w, page, slot);
+	Buffer		right = read_child(w, page, slot + 1);
+	Page		source = BufferGetPage(right);
+	Size		room = tree_free_space(page) - sizeof(Downlink) +
+		tree_tuple_space(tree_tuple(page, slot + 1)->size);
+	TreeKey		bound;
+	int			n = count_to_shift(BufferGetPage(left), source, room, &bound);
+
+	if (n > 0)
+	{
+		PageLog		log;
+		PageRef		ref;
+
+		pagelog_begin(&log, w->rel);
+		ref.block = BufferGetBlockNumber(right);
+		ref.incarnation = ++tree_change_meta(w, &log)->last_incarnation;
+
+		page = pagelog_change(&log, left);
+		tree_page_set_high(page, &bound);
+		tree_page_set_right(page, ref);
+		tree_page_copy(page, source, 0, n);
+
+		page = pagelog_change(&log, right);
+		tree_opaque(page)->incarnation = ref.incarnation;
+		while (n > 0)
+			tree_page_remove(page, --n);
+
+		page = pagelog_change(&log, parent);
+		tree_page_remove(page, slot + 1);
+		tree_page_insert_child(page, slot + 1, &bound, ref);
+		w->lsn = pagelog_finish(&log);
+	}
+	ReleaseBuffer(left);
+	ReleaseBuffer(right);
+}
+
+/*
+ * writer: fill the leaf whose range contains *key from its right sibling, if
+ * the two are less than two thirds full.  True if that sibling was freed.
+ */
+bool
+tree_pack(TreeWriter *w, const TreeKey *key)
+{
+	Buffer		parent;
+	int			slot;
+	bool		merged = false;
+	bool		sparse;
+
+	if (tree_writer_meta(w)->roots[w->tree].level == 0)
+		return false;
+	parent = tree_writer_find(w, key, 1);
+	slot = tree_find_child(BufferGetPage(parent), key);
+	if (slot + 1 < tree_count(BufferGetPage(parent)))
+	{
+		merged = merge_children(w, parent, slot, NULL, TREE_PAGE_ROOM);
+		if (!merged)
+			shift_items(w, parent, slot);
+	}
+	sparse = tree_is_sparse(BufferGetPage(parent));
+	ReleaseBuffer(parent);
+
+	if (merged && sparse)
+	{
+		(void) merge_level(w, key, 1);
+		lower_root(w);
+	}
+	return merged;
 }

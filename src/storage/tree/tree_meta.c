@@ -155,6 +155,7 @@ tree_start_over(TreeWriter *w, PageLog *log)
 	meta->free_count = meta->garbage_count = 0;
 	meta->pending_head = meta->pending_tail = InvalidBlockNumber;
 	meta->pending_count = 0;
+	memset(&meta->sorted, 0, sizeof(TreeSorted));
 	for (i = 0; i < TREE_COUNT; i++)
 		meta->roots[i].block = InvalidBlockNumber;
 	meta->last_incarnation += UINT64CONST(1) << 32;
@@ -336,7 +337,7 @@ tree_stat(Relation rel, TreeStat *stat)
 
 	/* pages after the end are free too */
 	stat->pages = Max(RelationGetNumberOfBlocks(rel), meta->end);
-	stat->free_pages = meta->free_count + stat->pages - meta->end;
+	stat->free_pages = stat->pages - tree_pages_in_use(meta);
 	stat->garbage_pages = meta->garbage_count > 0 ? 1 : 0;
 	stat->height = (int) meta->roots[TREE_MAIN].level + 1;
 	UnlockReleaseBuffer(buffer);

@@ -110,8 +110,8 @@ tree_chain_drop_pending(TreeWriter *w)
 
 /*
  * reader: copy the first size bytes of a long value.  False if the pages have
- * been reused meanwhile.  Then the item was changed or removed, and must be
- * looked up again.
+ * been reused meanwhile.  Then the item was changed, moved or removed, and
+ * must be looked up again.
  */
 bool
 tree_chain_read(Relation rel, const OverflowRef *chain, uint32 size,
@@ -136,6 +136,8 @@ tree_chain_read(Relation rel, const OverflowRef *chain, uint32 size,
 			return false;
 		page = BufferGetPage(buffer);
 		if (!(tree_opaque(page)->flags & TREE_PAGE_OVERFLOW) ||
+			(tree_opaque(page)->hint != 0 &&
+			 tree_opaque(page)->hint != done / TREE_OVERFLOW_ROOM + 1) ||
 			((PageHeader) page)->pd_lower != TREE_PAGE_START + bytes)
 		{
 			UnlockReleaseBuffer(buffer);

@@ -52,7 +52,8 @@ typedef struct TreeOpaque
 								 * page */
 	uint16		dead;			/* bytes of removed tuples */
 	uint16		hint;			/* where the last inserts went; see
-								 * tree_page.c */
+								 * tree_page.c.  Of an overflow page that was
+								 * moved: its position, from 1 */
 	uint16		page_id;		/* TREE_PAGE_ID, the page's last two bytes */
 } TreeOpaque;
 

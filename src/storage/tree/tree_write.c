@@ -111,8 +111,9 @@ tree_use_ring(uint8 space)
 	uses_ring[space] = true;
 }
 
-static BufferAccessStrategy
-ring_for(uint8 space)
+/* The ring for the leaves of a keyspace, or NULL */
+BufferAccessStrategy
+tree_ring_for(uint8 space)
 {
 	static BufferAccessStrategy ring;
 
@@ -322,7 +323,7 @@ tree_apply(Relation rel, TreeId tree, const TreeChange *changes, int nchanges,
 		Run			run;
 
 		CHECK_FOR_INTERRUPTS();
-		w.ring = ring_for(change->key.space);
+		w.ring = tree_ring_for(change->key.space);
 		if (is_long(change) && !w.have_chain)
 			tree_chain_write(&w, change->value, change->value_len);
 		leaf = find_by_hint(&w, &change->key);

@@ -1,0 +1,251 @@
+/*-------------------------------------------------------------------------
+ *
+ * shrink.c
+ *	  When and how fast the member gives space back.
+ *
+ * What a compaction frees is usually filled again before the next one.  So the
+ * store shrinks by itself only if its file has been far too large for some
+ * minutes on end.  Each member decides that alone.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/shrink.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "executor/instrument.h"
+
+#include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
+#include "member/state/timeouts.h"
+#include "member/state/worker_state.h"
+#include "member/upkeep/compaction.h"
+#include "member/upkeep/shrink.h"
+#include "member/upkeep/trim.h"
+#include "storage/tree/tree_shrink.h"
+
+#define PAGES_PER_MB		(1024 * 1024 / BLCKSZ)
+
+/*
+ * A file is too large beyond this multiple of its items, plus the allowance.
+ * A shrink leaves at most 1.5 times the items, and the room.
+ */
+#define MAX_FACTOR			1.75
+#define ALLOWANCE			(24 * PAGES_PER_MB)
+
+/* The free pages that a shrink leaves, and one that is to give back all */
+#define ROOM(in_use)		((in_use) / 16 + 2 * PAGES_PER_MB)
+#define LEAST_ROOM			2
+
+/* The paths from which a survey estimates how full the pages are */
+#define SAMPLES				128
+
+/* A slice ends after so much WAL, since the next write has to flush it */
+#define SLICE_WAL_BYTES		(UINT64CONST(128) * 1024)
+
+typedef struct Shrink
+{
+	Timer		rest;
+	bool		busy;			/* the last slice has left more to do */
+	ClockTime	looked_at;
+	bool		log;			/* the log comes first, and is not done */
+	TreeShrink *tree;			/* NULL: the store is not shrinking */
+
+	uint64		request;		/* that is being served; 0: none */
+	int64		compaction;		/* which it waits for */
+	bool		begun;			/* that wait is over */
+
+	ClockTime	surveyed_at;
+	int			samples_left;
+	double		slack;			/* sum of the samples */
+	double		unused;			/* their share of the pages in use */
+
+	ClockTime	fitted_at;		/* when the file was last not too large */
+	double		last_excess;	/* when the last shrink began */
+	uint64		last_applied;
+} Shrink;
+
+Shrink *
+shrink_create(void)
+{
+	Shrink	   *s = palloc0(sizeof(Shrink));
+
+	s->fitted_at = clock_now();
+	return s;
+}
+
+static void
+end_store(Shrink *s)
+{
+	if (s->tree != NULL)
+		pfree(s->tree);
+	s->tree = NULL;
+	s->unused = 0;
+	s->fitted_at = clock_now();
+}
+
+static void
+begin_store(Shrink *s, BlockNumber room)
+{
+	MemoryContext old = MemoryContextSwitchTo(worker->context);
+
+	end_store(s);
+	s->samples_left = 0;
+	if (store_meta(worker->store)->format >= CLUSTER_VERSION_SHRINK)
+		s->tree = tree_shrink_begin(room);
+	MemoryContextSwitchTo(old);
+}
+
+static void
+take_request(Shrink *s)
+{
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+	uint64		asked = gauge_get(&member_shared->shrink_asked);
+
+	if (s->request == 0 && asked > gauge_get(&member_shared->shrink_done))
+	{
+		s->request = asked;
+		s->compaction = meta->compacted_revision;
+	}
+	if (s->request != 0 && !s->begun && meta->compact_done_revision >=
+		Min(s->compaction, meta->compacted_revision))
+	{
+		s->begun = s->busy = s->log = true;
+		begin_store(s, LEAST_ROOM);
+	}
+}
+
+/* Begin a shrink or a survey, if one is due */
+static void
+look_at_store(Shrink *s, ClockTime now)
+{
+	bool		is_short = worker->disk != DISK_FINE;
+	TreeStat	stat;
+	BlockNumber in_use;
+	double		excess;
+
+	tree_stat(worker->tree_rel, &stat);
+	in_use = stat.pages - stat.free_pages;
+	excess = stat.pages - MAX_FACTOR * in_use * (1 - s->unused);
+	if (is_short ? Max(excess, stat.free_pages) <= ROOM(in_use) :
+		excess <= ALLOWANCE)
+		s->fitted_at = now;
+	else if ((is_short || clock_exceeds(s->fitted_at, now, SHRINK_AFTER_MS)) &&
+			 (excess != s->last_excess || worker->applied != s->last_applied))
+	{
+		/* one that was in vain is not repeated while nothing changes */
+		s->last_excess = excess;
+		s->last_applied = worker->applied;
+		begin_store(s, is_short ? LEAST_ROOM : ROOM(in_use));
+		return;
+	}
+	if ((is_short || stat.pages > ALLOWANCE) &&
+		clock_exceeds(s->surveyed_at, now, SHRINK_SURVEY_MS))
+	{
+		s->surveyed_at = now;
+		s->samples_left = SAMPLES;
+		s->slack = 0;
+	}
+}
+
+static void
+take_sample(Shrink *s)
+{
+	TreeStat	stat;
+
+	s->slack += tree_sample_slack(worker->tree_rel, --s->samples_left);
+	if (s->samples_left > 0)
+		return;
+	tree_stat(worker->tree_rel, &stat);
+	s->unused = s->slack / SAMPLES / BLCKSZ / (stat.pages - stat.free_pages);
+}
+
+/* Returns false if there was nothing left to do */
+static bool
+step(Shrink *s)
+{
+	if (s->log)
+		s->log = trim_file(s->begun || worker->disk != DISK_FINE);
+	else if (s->samples_left > 0)
+		take_sample(s);
+	else if (s->tree == NULL)
+		return false;
+	else if (!tree_shrink_step(worker->tree_rel, s->tree))
+		end_store(s);
+	return true;
+}
+
+static void
+run_slice(Shrink *s, ClockTime now)
+{
+	int64		written = pgBufferUsage.shared_blks_written;
+	uint64		wal_end = pgWalUsage.wal_bytes + SLICE_WAL_BYTES;
+	int64		work;
+
+	do
+	{
+		s->busy = step(s);
+		work = clock_work_usec(now, clock_now());
+	} while (s->busy && work < STEP_USEC && pgWalUsage.wal_bytes < wal_end);
+
+	written = pgBufferUsage.shared_blks_written - written;
+	if (s->busy)
+		worker_wake_at(&s->rest, clock_now() +
+					   compaction_rest(Max(work, STEP_USEC), written,
+									   worker->disk != DISK_FINE));
+	else if (s->begun)
+	{
+		gauge_set(&member_shared->shrink_done, s->request);
+		s->request = 0;
+		s->begun = false;
+	}
+}
+
+void
+shrink_run(void)
+{
+	Shrink	   *s = worker->shrink;
+	ClockTime	now = clock_now();
+
+	if (timer_is_set(&s->rest))
+		return;
+	take_request(s);
+	if (!s->busy && !clock_exceeds(s->looked_at, now, RECHECK_MS))
+		return;
+	s->looked_at = now;
+	if (damage_is_noted())
+		return;
+	if (!s->busy)
+	{
+		s->log = true;
+		look_at_store(s, now);
+	}
+	run_slice(s, now);
+}
+
+uint64
+shrink_request(void)
+{
+	uint64		request = gauge_add(&member_shared->shrink_asked, 1);
+
+	wake_worker();
+	return request;
+}
+
+ShrinkOutcome
+shrink_outcome(uint64 request)
+{
+	MemberStatus status;
+
+	if (gauge_get(&member_shared->shrink_done) >= request)
+		return SHRINK_DONE;
+	member_get_status(&status);
+	if (damage_is_noted() || status.role == MEMBER_QUARANTINED ||
+		status.role == MEMBER_IDLE || status.role == MEMBER_JOINING ||
+		(status.role == MEMBER_STOPPED && status.impaired))
+		return SHRINK_IMPOSSIBLE;
+	return SHRINK_PENDING;
+}
