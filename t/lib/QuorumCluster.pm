@@ -663,6 +663,16 @@ sub make_clock
 	return;
 }
 
+sub add_to_clock
+{
+	my ($seconds) = @_;
+	my $advance = unpack('q', slurp_file($ENV{PGQ_CLOCK})) + $seconds * 1e6;
+	open(my $file, '+<', $ENV{PGQ_CLOCK}) or croak "could not open the clock: $!";
+	syswrite($file, pack('q', $advance));
+	close($file);
+	return;
+}
+
 # Let seconds pass at once on the clock of src/util/clock.h, in all servers of the test.  The time of
 # day, PostgreSQL's own timeouts and the clock of max_staleness stay.  To a member a jump looks
 # like a pause, in which leases expire.
@@ -670,10 +680,7 @@ sub advance_clock
 {
 	my ($self, $seconds) = @_;
 	return sleep($seconds) unless $ENV{FAULT_POINTS};
-	my $advance = unpack('q', slurp_file($ENV{PGQ_CLOCK})) + $seconds * 1e6;
-	open(my $file, '+<', $ENV{PGQ_CLOCK}) or croak "could not open the clock: $!";
-	syswrite($file, pack('q', $advance));
-	close($file);
+	add_to_clock($seconds);
 
 	# wakes the processes that sleep until a certain time
 	kill('HUP', $self->node($_)->{_pid}) for $self->running;

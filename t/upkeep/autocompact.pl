@@ -31,12 +31,20 @@ my $leader = $cluster->leader;
 sub revision { return $cluster->sql($_[0], 'SELECT revision FROM quorum.status') }
 sub compacted { return $cluster->try_sql($_[0], 'SELECT compacted_revision FROM quorum.status') // -1 }
 
-# Let a tenth of the retention pass, and wait until each member has had a turn and has applied its log.
+sub configure_all
+{
+	my (%settings) = @_;
+	$cluster->sql($_, join('', map { "ALTER SYSTEM SET pg_quorum.$_ = '$settings{$_}';" } keys %settings) . 'SELECT pg_reload_conf()') for $cluster->members;
+	return;
+}
+
+# Let seconds or a tenth of the retention pass, and wait until each member has had a turn and has applied its log.
 my $skipped = 0;
 sub pass_time
 {
-	$cluster->advance_clock(RETENTION / 10);
-	$skipped += RETENTION / 10 if $ENV{FAULT_POINTS};
+	my ($seconds) = (@_, RETENTION / 10);
+	$cluster->advance_clock($seconds);
+	$skipped += $seconds if $ENV{FAULT_POINTS};
 	for my $i ($cluster->running)
 	{
 		$cluster->wait_until("a turn of n$i", sub { $cluster->current_sql($i, 'SELECT applied_index = last_log_index FROM quorum.status') eq 't' });
@@ -77,12 +85,41 @@ cmp_ok($skipped, '<', 7 * RETENTION, 'within a few retentions');
 $cluster->start_member($leader);
 ok($cluster->wait_until('catching up', sub { compacted($leader) >= $revision }), 'and the other follows');
 
-# Off means off.
-for my $i ($cluster->members)
+# A member with a fresh copy learns the ages from the others, and a shorter retention uses them.
+# Real time cannot stand in for the days that pass here.
+SKIP:
 {
-	$cluster->sql($i, q{ALTER SYSTEM SET pg_quorum.auto_compaction_retention = '0'});
-	$cluster->sql($i, 'SELECT pg_reload_conf()');
+	skip('the clock cannot be advanced', 4) if !$ENV{FAULT_POINTS};
+	my $fresh = $leader;
+	configure_all(auto_compaction_retention => '240h', scrub_interval => '1d', corrupt_check_interval => '1d');
+	pass_time(1);
+	$revision = $cluster->sql($next, q{SELECT quorum.put('b', 'old')});
+	pass_time($_) for 1, 1, 3 * 86_400;
+	$cluster->sql($next, q{SELECT quorum.put('b', 'new')});
+
+	$cluster->node($fresh)->stop('fast');
+	$cluster->node($fresh)->append_conf('postgresql.conf', 'log_min_messages = debug1');
+	unlink($cluster->node($fresh)->data_dir . '/pg_quorum.identity') or BAIL_OUT("unlink: $!");
+	$cluster->start_member($fresh);
+	$cluster->wait_until('the quarantine', sub { $cluster->sql($fresh, 'SELECT role FROM quorum.status') eq 'quarantined' });
+	$cluster->sql($fresh, 'SELECT quorum.rejoin()');
+	$cluster->await_vote($fresh);
+	$cluster->wait_until('its lead', sub { $cluster->try_sql($fresh, "SELECT quorum.move_leader('n$fresh')"); $cluster->leader == $fresh });
+	cmp_ok(compacted($fresh), '<', $revision, 'a longer retention keeps more');
+	configure_all(auto_compaction_retention => '48h');
+	$skipped = 0;
+	ok($cluster->wait_until('compaction by the fresh member', sub { pass_time(600) if $skipped < 86_400 / 2; compacted($fresh) == $revision }),
+		'a fresh member knows what is two days old');
+
+	for my $worker (qw(scrubber checker))
+	{
+		ok($cluster->wait_until("the $worker", sub { $cluster->node($fresh)->log_contains(qr/starting background worker process "pg_quorum $worker"/) }),
+			"after a restart, the $worker does not wait for its whole interval");
+	}
 }
+
+# Off means off.
+configure_all(auto_compaction_retention => 0);
 $leader = $cluster->leader;
 my $before = compacted($leader);
 $cluster->sql($leader, q{SELECT count(quorum.put('c', i::text)) FROM generate_series(1, 50) AS i});

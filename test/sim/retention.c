@@ -44,11 +44,12 @@ set_time_of_day(void *arg)
 static bool
 retention_begin(void)
 {
-	int			number = (int) sim_spread(3, 20);
+	int			number = (int) sim_between(3, 20);
 
-	if (!sim_one_in(3))
+	/* in turns, so that a few seeds have all kinds */
+	if (sim.seed % 3 != 2)
 		return false;
-	if (sim_one_in(4))
+	if (sim.seed % 5 == 3)
 	{
 		keep_revisions = number;
 		setting_auto_compaction_mode = AUTO_COMPACTION_REVISION;
@@ -57,7 +58,7 @@ retention_begin(void)
 		keep_time = number * SECOND;
 	setting_auto_compaction_retention =
 		psprintf("%d%s", number, keep_time > 0 ? "s" : "");
-	leaders_forget = sim_one_in(2);
+	leaders_forget = sim.seed % 2 == 1;
 	initStringInfo(&births);
 	sim_after(sim_between(1, 20 * SECOND), set_time_of_day, NULL);
 	return true;
