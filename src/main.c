@@ -32,6 +32,7 @@
 #include "util/progress.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/poll/patience.h"
 #include "sql/poll/traffic.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
@@ -58,6 +59,7 @@ shmem_request(void)
 		previous_shmem_request();
 	RequestAddinShmemSpace(member_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
+	RequestAddinShmemSpace(patience_shmem_size());
 	RequestAddinShmemSpace(traffic_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 	RequestAddinShmemSpace(progress_shmem_size());
@@ -73,6 +75,7 @@ shmem_startup(void)
 	member_shmem_init();
 	damage_file_load();
 	notify_shmem_init();
+	patience_shmem_init();
 	traffic_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();

@@ -232,6 +232,19 @@ $cluster->stop_immediately($_) for 2, 3;
 unlike($cluster->try_sql(1, statement(items => [$config])) // '', qr/revision/, 'without a majority, nothing is answered');
 ok($cluster->wait_until('an error', sub { ($cluster->sql_error(1, statement()))[0] eq '57P03' }), 'and the client is sent away');
 
+# How many of these pooled polls wait for the full time, if they are sent together?
+sub patient_polls
+{
+	my (@items) = @_;
+	my @errors = ('') x @items;
+	my @psql = ('psql', '-X', '-d', $cluster->conninfo(1), '-c');
+	$_->finish for map { IPC::Run::start([ @psql, statement(items => [ $items[$_] ]) ], '<', \undef, '>&', \$errors[$_]) } keys @items;
+	return scalar grep { /within 1500 ms/ } @errors;
+}
+
+my @kinds = ($config, new_place('one'), $leaves[0], { %{ $leaves[1] }, leave => \0, admitted => \1 });
+ok($cluster->wait_until('polls that overlap', sub { patient_polls(@kinds) == 1 }), 'only one pooled poll waits for a leader, of any kind');
+
 $proxy->stop;
 $cluster->stop;
 done_testing();

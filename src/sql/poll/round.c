@@ -18,8 +18,8 @@
 #include "member/member.h"
 #include "settings/prefix.h"
 #include "sql/locks/leased.h"
+#include "sql/poll/patience.h"
 #include "sql/poll/round.h"
-#include "sql/poll/traffic.h"
 #include "sql/role_prefix.h"
 #include "transaction/local_commit.h"
 
@@ -54,7 +54,15 @@ read_barrier(Poll *poll)
 static bool
 become_current(Poll *poll)
 {
-	return poll->current || traffic_ask_leader(poll, read_barrier, false);
+	return poll->current || patience_ask(poll, read_barrier);
+}
+
+/* A pooled poll begins longer work only if the leader has just answered it */
+static bool
+carry_out(Poll *poll, void (*step) (Poll *))
+{
+	return (poll->direct || become_current(poll)) &&
+		patience_finish(poll, step);
 }
 
 /* A session's first call needs the leader for that */
@@ -70,7 +78,7 @@ prepare(Poll *poll)
 {
 	List	   *kept = poll_select(poll, is_kept);
 
-	if (!prefix_checked && !traffic_ask_leader(poll, check_prefix, false))
+	if (!prefix_checked && !carry_out(poll, check_prefix))
 		return false;
 	if (kept == NIL)
 		return true;
@@ -161,40 +169,22 @@ write_all(Poll *poll)
 	poll_each(poll, poll_select(poll, kept_is_missing), kept_write);
 }
 
-/* Take a step if an item needs it.  Returns false if the leader was silent. */
 static bool
-ask_if(Poll *poll, bool (*needs) (const PollItem *), void (*step) (Poll *))
+has_any(Poll *poll, bool (*wanted) (const PollItem *))
 {
-	return poll_select(poll, needs) == NIL ||
-		traffic_ask_leader(poll, step, step != kept_renew);
-}
-
-static bool
-is_urgent(const PollItem *item)
-{
-	return item->asked->admitted || leaves(item);
-}
-
-/* A holder must not lose its lock, nor keep it, because others wait */
-static bool
-may_begin(Poll *poll)
-{
-	return poll->direct || poll_select(poll, is_urgent) != NIL ||
-		traffic_admits();
+	return poll_select(poll, wanted) != NIL;
 }
 
 int64
 round_serve(Poll *poll)
 {
 	poll->prefix = prefix_current();
-	if (!may_begin(poll) ||
-		!prepare(poll) ||
-		!ask_if(poll, leaves, leave_all) ||
-		!ask_if(poll, kept_is_renewed, kept_renew) ||
-		!ask_if(poll, kept_is_missing, write_all) ||
+	if (!prepare(poll) ||
+		(has_any(poll, leaves) && !carry_out(poll, leave_all)) ||
+		(has_any(poll, kept_is_renewed) && !patience_ask(poll, kept_renew)) ||
+		(has_any(poll, kept_is_missing) && !carry_out(poll, write_all)) ||
 		!become_current(poll))
 		return 0;
-	traffic_note_answer();
 	answer_all(poll);
 	return poll->source.revision;
 }
