@@ -67,6 +67,11 @@ is(heard_after_put(), 'v', 'an idle session hears of a change');
 ok($cluster->wait_until('its sleep', sub { $admin->sql("SELECT concat(state, wait_event, backend_xmin) FROM pg_stat_activity WHERE pid = $pid") eq 'idleClientRead' }),
 	'and looks like any other');
 
+# PostgreSQL puts off the statistics of a statement that closely follows another.  They are checked below.
+my $counted = IdleSession->new($cluster, 1);
+subscribe($counted, watch_of('never'));
+$counted->sql($_) for 'CREATE TABLE counted ()', 'SELECT pg_stat_force_next_flush()', 'INSERT INTO counted DEFAULT VALUES';
+
 $admin->sql("NOTIFY quorum_poll, 'forged'; SELECT pg_cancel_backend($pid)");
 $admin->sql($_) for 'CREATE DATABASE other', 'DROP DATABASE other';    # waits for each backend
 is(heard_after_put(), 'v', 'NOTIFY, a cancellation and a barrier leave it alone');
@@ -172,6 +177,9 @@ SKIP:
 	kill('CONT', $writer->pid);
 	is(text_of($session->hear), 'both', 'and comes then');
 }
+
+ok($cluster->wait_until('its statistics', sub { $admin->sql("SELECT pg_stat_get_tuples_inserted('counted'::regclass)") }),
+	'an idle session reports its statistics');
 
 subscribe($session, watch_of('k'));
 dispatched();

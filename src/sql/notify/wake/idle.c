@@ -23,9 +23,11 @@
 #include "commands/async.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
+#include "pgstat.h"
 #include "storage/latch.h"
 #include "storage/sinval.h"
 #include "tcop/tcopprot.h"
+#include "utils/timeout.h"
 #include "utils/wait_event.h"
 
 #include "sql/notify/wake/idle.h"
@@ -74,16 +76,32 @@ wait_for_work(void)
 	return (occurred & (WL_SOCKET_READABLE | WL_POSTMASTER_DEATH)) == 0;
 }
 
+/* As with DoingCommandRead, which only postgres.c can set */
+static void
+serve_interrupts(void)
+{
+	/* the next statement starts this timer again */
+	if (get_timeout_active(CLIENT_CONNECTION_CHECK_TIMEOUT))
+		disable_timeout(CLIENT_CONNECTION_CHECK_TIMEOUT, false);
+	CheckClientConnectionPending = false;
+	CHECK_FOR_INTERRUPTS();
+	if (IdleStatsUpdateTimeoutPending)
+	{
+		IdleStatsUpdateTimeoutPending = false;
+		(void) pgstat_report_stat(true);
+	}
+	if (catchupInterruptPending)
+		ProcessCatchupInterrupt();
+	if (notifyInterruptPending)
+		ProcessNotifyInterrupt(true);
+}
+
 /* Returns false if the connection is lost. */
 static bool
 work_once(void)
 {
 	ResetLatch(MyLatch);
-	CHECK_FOR_INTERRUPTS();
-	if (catchupInterruptPending)
-		ProcessCatchupInterrupt();
-	if (notifyInterruptPending)
-		ProcessNotifyInterrupt(true);
+	serve_interrupts();
 	if (pq_flush_if_writable() != 0)
 		return false;
 	if (idle_work != NULL && !pq_is_send_pending())
