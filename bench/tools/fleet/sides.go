@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 	"pgquorum"
 )
 
@@ -38,7 +41,20 @@ func connect(urls ...string) client {
 		// By default it would not notice a dead machine.  gRPC allows no shorter time between pings.
 		DialKeepAliveTime:    10 * time.Second,
 		DialKeepAliveTimeout: 2 * time.Second,
+		DialOptions:          []grpc.DialOption{grpc.WithChainUnaryInterceptor(repeatRefused)},
 	}))}
+}
+
+// repeatRefused sends a request again that etcd has refused, without effect, because its apply is behind.
+func repeatRefused(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn,
+	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	for {
+		err := invoke(ctx, method, request, reply, conn, options...)
+		if !errors.Is(rpctypes.Error(err), rpctypes.ErrTooManyRequests) {
+			return err
+		}
+		time.Sleep(rand.N(time.Second))
+	}
 }
 
 type quorumClient struct{ *pgquorum.Client }
