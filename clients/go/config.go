@@ -75,9 +75,6 @@ func (f *Config) Revision() int64 {
 	return f.revision
 }
 
-// Age is how old the keys may be: they have every change that was committed longer ago.
-func (f *Config) Age() time.Duration { return f.age() }
-
 // Changed waits until the keys or values differ from those of a snapshot, and returns the new one.
 func (f *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, error) {
 	var current *Snapshot

@@ -47,7 +47,8 @@ func (f *follower) announce() {
 	f.changed = make(chan struct{})
 }
 
-func (f *follower) age() time.Duration {
+// Age is how old the state may be: it has every change that was committed longer ago.
+func (f *follower) Age() time.Duration {
 	f.mutex.RLock()
 	defer f.mutex.RUnlock()
 	return time.Since(f.verified)

@@ -1,9 +1,6 @@
 package pgquorum
 
-import (
-	"context"
-	"time"
-)
+import "context"
 
 // A Leader is the holder of a leadership.  Do not change it.
 type Leader struct {
@@ -38,9 +35,6 @@ func (o *Observer) Changed(ctx context.Context, seen *Leader) (current *Leader, 
 	err = o.await(ctx, func() bool { current = o.Current(); return differ(current, seen) })
 	return current, err
 }
-
-// Age is how old the result of Current may be.
-func (o *Observer) Age() time.Duration { return o.age() }
 
 // Close stops following.
 func (o *Observer) Close() { o.stop("observer") }

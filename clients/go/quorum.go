@@ -8,6 +8,7 @@ package pgquorum
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -46,23 +47,28 @@ type Client struct {
 	seen         int64
 }
 
-func newClient(turns int32) *Client {
+func newClient() *Client {
 	host, _ := os.Hostname()
 	c := &Client{
 		Name:    fmt.Sprintf("%s:%d", host, os.Getpid()),
 		Timeout: 30 * time.Second,
 		Logger:  slog.Default(),
-		turns:   make(chan struct{}, turns),
+		turns:   make(chan struct{}, 2),
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.loop, c.loader = newLoop(c, false), newLoop(c, true)
 	return c
 }
 
-// New returns a client that uses the application's pool.
+// New returns a client that uses the application's pool.  With nil, all its calls fail.
 func New(pool *pgxpool.Pool) *Client {
-	c := newClient(max(1, pool.Stat().MaxConns()-1))
+	c := newClient()
 	c.source = &poolSource{pool: pool}
+	if pool == nil {
+		c.end(errors.New("the client has no pool"))
+	} else {
+		c.turns = make(chan struct{}, max(1, pool.Stat().MaxConns()-1))
+	}
 	return c
 }
 
@@ -73,7 +79,7 @@ func Open(members ...string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newClient(2)
+	c := newClient()
 	c.source = &memberSource{list: list, current: list[0], notify: c.loop.notify, freed: make(chan struct{})}
 	return c, nil
 }

@@ -193,10 +193,21 @@ func connectionString(*Client) {
 		"a connection string can have the options of libpq, and needs no name")
 }
 
+func noPool(*Client) {
+	q := New(nil)
+	defer q.Close()
+	_, once := q.Once(ctx, "go/none")
+	_, config := q.Config(ctx, "go/none")
+	_, register := q.Register(ctx, "none", "")
+	for _, err := range []error{once, config, register, q.Lock(ctx, "go/none", idle)} {
+		is(err, "pg_quorum: the client has no pool", "a client without a pool says so at a call")
+	}
+}
+
 func main() {
 	unused := must(Open("application_name=unused"))
 	must(unused.Config(ctx, "go/none/")).Close()
-	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading, connectionString} {
+	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading, connectionString, noPool} {
 		q := must(Open("application_name=cases"))
 		test(q)
 		q.Close()
