@@ -30,6 +30,8 @@ type source interface {
 type loan struct {
 	member *member
 	conn   *pgx.Conn
+	// direct is true if the session is known to be the client's own, so that it can keep a prepared statement.
+	direct bool
 	// giveBack gets nil if the connection is not to be used again.
 	giveBack func(*response)
 }
@@ -131,8 +133,12 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 // send keeps the values of a txn out of a statement's text, which the server may log.
 func send(ctx context.Context, lent loan, request string, isTxn bool) (answer []byte, _ error) {
 	if isTxn || !lent.member.lacksPoll.Load() {
-		// This mode prepares nothing, and no codec changes a raw value.  rows.Err() has the error of Query too.
-		rows, _ := lent.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, request)
+		mode := pgx.QueryExecModeExec
+		if lent.direct {
+			mode = pgx.QueryExecModeCacheStatement
+		}
+		// No codec changes a raw value.  rows.Err() has the error of Query too.
+		rows, _ := lent.conn.Query(ctx, pollSQL, mode, request)
 		for rows.Next() {
 			answer = append(answer, rows.RawValues()[0]...)
 		}

@@ -97,7 +97,7 @@ func (s *memberSource) lend(ctx context.Context, r *request, limit time.Duration
 	if r.subscribe || r.Items == nil {
 		r.PID = conn.PgConn().PID()
 	}
-	return loan{m, conn.Conn, func(result *response) { s.giveBack(conn, result) }}, nil
+	return loan{m, conn.Conn, conn.subscribed, func(result *response) { s.giveBack(conn, result) }}, nil
 }
 
 func (s *memberSource) giveBack(conn *connection, result *response) {
@@ -114,7 +114,7 @@ func (s *memberSource) connect(ctx context.Context, m *member, limit time.Durati
 	var over atomic.Bool
 	defer over.Store(true)
 	config, unreachable := *m.config, map[string]error{}
-	config.StatementCacheCapacity, config.DescriptionCacheCapacity = 0, 0
+	config.StatementCacheCapacity, config.DescriptionCacheCapacity = 1, 0
 	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if over.Load() { // pgx would follow each failure with a request to cancel
 			return nil, net.ErrClosed

@@ -46,7 +46,7 @@ func (s *poolSource) lendFrom(ctx context.Context, pool *pgxpool.Pool) (loan, er
 	if err != nil {
 		return loan{member: &s.server}, err
 	}
-	return loan{&s.server, lent.Conn(), func(result *response) {
+	return loan{&s.server, lent.Conn(), false, func(result *response) {
 		if result == nil {
 			disconnect(lent.Conn())
 		}
