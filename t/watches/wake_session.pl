@@ -132,7 +132,8 @@ is(text_of($session->poll({ %{ watch_of('other') }, position => $position })), '
 # More than a mailbox holds
 my @places = map { { id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 } } 1 .. MANY;
 my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");
-$admin->sql("SELECT count(quorum.put('lock' || n || '/holder', '', lease => $lease)) FROM generate_series(1, ${\ MANY}) n");
+$admin->sql("SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
+	FROM generate_series(1, ${\ MANY}) n GROUP BY n / 100");
 for (my @new = @places; @new;)
 {
 	@{ $places[ $_->{id} - 1 ] }{qw(token peek)} = ($_->{token}, \1) for @{ $session->poll(splice(@new, 0, 100))->{items} };
