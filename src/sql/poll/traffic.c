@@ -22,6 +22,7 @@
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
+#include "member/reports/staleness.h"
 #include "sql/poll/traffic.h"
 
 /* Between two polls of a client, in ms.  They also reveal a dead member. */
@@ -33,6 +34,9 @@
 #define SPACING_MS				3.0
 #define ITEMS_PER_POLL			10.0
 #define POLLS_PER_LOGIN			25.0
+
+/* A client without an answer waits so many times the leader's silence */
+#define BACKOFF					10
 
 typedef struct Traffic
 {
@@ -129,8 +133,13 @@ traffic_wait(const Poll *poll, const Quorum__PollResponse *response)
 		(response->hang_up ? POLLS_PER_LOGIN : 0);
 	double		wait;
 
+	/*
+	 * A short stall need not cost a whole wait.  But a long one must not speed
+	 * the crowd up, which would then overrun the new leader.
+	 */
 	if (response->revision == 0)
-		wait = join_crowd(poll, weight) / 2;
+		wait = fmin(join_crowd(poll, weight), WAIT_MIN_MS +
+					BACKOFF * (double) member_staleness() / 1000);
 	else if (response->n_items < (size_t) poll->nitems)
 		return 0;
 	else if (response->subscribed || awaited == 0)
