@@ -78,7 +78,8 @@ remove_data()
 run_benchmark()
 {
 	trap remove_data EXIT
-	trap 'exit 130' INT TERM
+	# a second signal, such as timeout sends, must not end the removal
+	trap 'trap "" INT TERM; exit 130' INT TERM
 	remove_data
 	own_folder "$PGQ_BUILD_DIR/data"
 	start_child 14400 - perl "$PGQ_BUILD_DIR/tree/bench/$1" --dir "$PGQ_BUILD_DIR/data" --bin "$PG_BIN" "${arguments[@]}"
