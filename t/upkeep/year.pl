@@ -46,8 +46,8 @@ my %slack = (
 	'kB of the store'     => KB,
 	'kB of other files'   => 0);
 
-# These fill up to a limit, which takes weeks at this rate.
-my %limit = ('kB of the Raft log' => 4 * KB, 'kB of WAL' => 96 * KB, 'kB of server logs' => 12 * KB);
+# These fill up to a limit, which takes months at this rate.  The Raft log has up to three segments.
+my %limit = ('kB of the Raft log' => 7 * KB, 'kB of WAL' => 96 * KB, 'kB of server logs' => 12 * KB);
 
 my @members = 1 .. 3;
 my $home    = PostgreSQL::Test::Utils::tempdir_short();
@@ -266,7 +266,7 @@ for my $day (1 .. $days)
 }
 is("@too_short", '', "on each of $days days the history had its length");
 
-for my $name (sort keys %{ { %slack, %limit, %{ $measures[0] } } })
+for my $name (sort { $a cmp $b } (keys %slack, keys %limit, 'ms of a lock', 'ms of a list'))
 {
 	my @later = map { $_->{$name} || croak "not measured: $name" } @measures;
 	my @first = splice(@later, 0, $first_days);
