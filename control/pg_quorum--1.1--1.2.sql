@@ -45,6 +45,25 @@ GRANT EXECUTE ON FUNCTION quorum.poll(text) TO quorum_reader, quorum_writer, quo
 COMMENT ON FUNCTION quorum.poll(text)
 IS 'renew and look at all that a client holds and waits for, without waiting';
 
+CREATE FUNCTION quorum.lock_row(key bytea, shared boolean, wait boolean)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_lock_row'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.lock_row(bytea, boolean, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.lock_row(bytea, boolean, boolean) TO quorum_writer, quorum_admin;
+COMMENT ON FUNCTION quorum.lock_row(bytea, boolean, boolean)
+IS 'internal: lock a row of quorum.keys for a proxy';
+
+/* The session may have another role by then. */
+CREATE FUNCTION quorum.unlock_rows(first_claim bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_unlock_rows'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+REVOKE ALL ON FUNCTION quorum.unlock_rows(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.unlock_rows(bigint) TO quorum_reader, quorum_writer, quorum_admin;
+COMMENT ON FUNCTION quorum.unlock_rows(bigint)
+IS 'internal: end the locks of lock_row()';
+
 /* No role gets the forms with "force": it may have been denied the others. */
 CREATE FUNCTION quorum.member_remove(name text, force boolean)
 RETURNS boolean

@@ -79,6 +79,9 @@ extern bool proxy_in_transaction(void);
 /* ERROR 40001 unless the reads hold: now, or at the end of that transaction */
 extern void proxy_check_reads(void);
 
+/* Lock a row of quorum.keys for the transaction; see row_locks_acquire() */
+extern bool proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait);
+
 /* Called once, when the library is loaded */
 extern void proxy_session_init(void);
 

@@ -65,6 +65,14 @@ extern bool proxy_execute_quietly(const char *sql);
 /* Commit the member's transaction; raises its errors */
 extern void proxy_commit(void);
 
+/* ---------- for_update.c ---------- */
+
+/* Has this session ever? */
+extern bool proxy_has_locked_rows;
+
+/* This subtransaction has aborted, or the transaction has ended */
+extern void proxy_unlock_rows(SubTransactionId id);
+
 /* ---------- transaction.c ---------- */
 
 /*

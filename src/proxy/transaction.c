@@ -161,11 +161,13 @@ on_transaction(XactEvent event, void *arg)
 {
 	if (unlikely(depth > 0 || read_set.context != NULL))
 		end_transaction(event);
+	if (unlikely(proxy_has_locked_rows) && event != XACT_EVENT_PRE_COMMIT &&
+		event != XACT_EVENT_PRE_PREPARE)
+		proxy_unlock_rows(TopSubTransactionId);
 }
 
 static void
-on_subtransaction(SubXactEvent event, SubTransactionId id,
-				  SubTransactionId parent, void *arg)
+end_subtransaction(SubXactEvent event)
 {
 	int			level = GetCurrentTransactionNestLevel();
 	char		sql[96];
@@ -188,6 +190,15 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 		depth = level - 1;
 		unreleased = true;
 	}
+}
+
+static void
+on_subtransaction(SubXactEvent event, SubTransactionId id,
+				  SubTransactionId parent, void *arg)
+{
+	end_subtransaction(event);
+	if (event == SUBXACT_EVENT_ABORT_SUB)
+		proxy_unlock_rows(id);
 }
 
 void

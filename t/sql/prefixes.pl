@@ -123,7 +123,7 @@ my $keyless = join('|', qw(
 	alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
 
 # Behind a view or a table, or tested further down
-my $elsewhere = 'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|count_keys';
+my $elsewhere = 'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|lock_row|unlock_rows|count_keys';
 my @names = split(/\n/, store(q{SELECT proname FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace
 	UNION SELECT relname FROM pg_class WHERE relnamespace = 'quorum'::regnamespace AND relkind IN ('r', 'v', 'f')}));
 is(join(' ', sort grep { !/^(?:$keyless|$elsewhere)$/ && $application !~ /quorum\.$_\b/ } @names), '',

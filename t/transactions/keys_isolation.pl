@@ -139,6 +139,7 @@ sub no_conflicts
 		'new');
 	check('a compaction hides no deletion', "$repeatable SELECT quorum.count('k', 'l');" . meanwhile("delete('k2')")
 		. meanwhile("compact(quorum.put('l', 'x'), true)") . "$write; COMMIT", 'old 40001');
+	return if !$ENV{PGQ_SOAK} && $place ne by_mode('member', 'proxy');
 	my $many = "BEGIN; SELECT '=' || count(*) FROM (SELECT FROM $keys WHERE key ^@ 'many/' AND value = '1' FOR UPDATE) r;";
 	check('many reads', $many . meanwhile("put('many/77x', 'x')") . "$write; COMMIT", '12000 new');
 	check('and one changes', $many . meanwhile("put('many/77', '1')") . "$write; COMMIT", '12000 old 40001');

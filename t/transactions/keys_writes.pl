@@ -107,14 +107,49 @@ sub row_locks
 {
 	my $update = "UPDATE quorum.keys SET value = value || '0' WHERE key =";
 	sql("SELECT quorum.put('a', '1'), quorum.put('b', '2')");
-	my $holder = $cluster->session_on($node);
-	$cluster->send_to($holder, "$on_commit $update 'a'; SAVEPOINT s; $update 'b'; ROLLBACK TO s; SELECT 'locked';");
-	$cluster->hear($holder, qr/locked/);
+	my $holder = session_after("$on_commit $update 'a'; SAVEPOINT s; $update 'b'; ROLLBACK TO s");
 	check('a savepoint unlocks its rows', "$update 'b'", '', 'a=1 b=20 +1');
 	check('but no others', "SET lock_timeout = 50; $update 'a'", '55P03') if $place eq 'member';
 	check('a wait is cancelled', "BEGIN; SET LOCAL statement_timeout = 200; $update 'a'; ROLLBACK", '57014');
 	$cluster->close_session($holder);
 	check('a lock ends with its session', "$update 'a'", '', 'a=10 b=2 +1');
+	return;
+}
+
+# Start a session that runs these statements
+sub session_after
+{
+	my ($statements) = @_;
+	my $session = $cluster->session_on($node);
+	$cluster->send_to($session, "$statements; SELECT 'locked';");
+	$cluster->hear($session, qr/locked/);
+	return $session;
+}
+
+sub locking_reads
+{
+	my $select = 'SELECT key FROM quorum.keys';
+	sql("SELECT quorum.put('a', '1'), quorum.put('b', '2')");
+	for my $begin ('BEGIN;', "$on_commit SELECT quorum.put('c', '3');", 'BEGIN ISOLATION LEVEL REPEATABLE READ;')
+	{
+		my $holder = session_after("$begin $select ORDER BY value LIMIT 1 FOR UPDATE; SAVEPOINT s; $select FOR UPDATE; ROLLBACK TO s");
+		check("only returned rows are locked: $begin", "$select FOR UPDATE SKIP LOCKED; $select FOR SHARE NOWAIT", 'b 55P03');
+		$cluster->close_session($holder);
+		check('until the session ends', "$select FOR UPDATE", 'a b');
+	}
+	my $holder = session_after("BEGIN; $select FOR UPDATE; COMMIT; BEGIN; $select FOR UPDATE; ROLLBACK; BEGIN; $select WHERE key = 'b' FOR SHARE");
+	check('shared locks', "$select FOR SHARE NOWAIT; $select FOR UPDATE SKIP LOCKED", 'a b a');
+	check('hold up a change', 'BEGIN; SET LOCAL statement_timeout = 200; DELETE FROM quorum.keys; ROLLBACK', '57014');
+	$cluster->close_session($holder);
+
+	# The cursor has read both rows, and locked only the first.
+	for my $case ([ "put('b', '3')", ' b|3|x', 'b=3 ' ], [ "put('b', '9')", '', 'b=9 ' ], [ "delete('b')", '', '' ])
+	{
+		my ($call, $row, $stored) = @$case;
+		check("a row is rechecked after $call", "BEGIN; DECLARE c CURSOR FOR SELECT key, value, other FROM quorum.keys
+			JOIN (VALUES ('a', 'w'), ('b', 'x')) v (key, other) USING (key) WHERE value < '5' ORDER BY key FOR UPDATE;
+			FETCH c; SELECT FROM quorum.$call \\g /dev/null\nFETCH c; COMMIT", "a|1|w$row", "a=1 $stored+1");
+	}
 	return;
 }
 
@@ -194,6 +229,7 @@ for (@places)
 	plain_statements();
 	upserts();
 	row_locks();
+	locking_reads();
 	refusals();
 	transactions();
 	object_mappers();

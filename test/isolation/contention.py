@@ -15,15 +15,19 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 
 ADD = "UPDATE quorum.keys t SET value = t.value::int + 1"
+# After a semicolon, {} is the result of the statement before.
 INCREMENTS = [
     f"{ADD} WHERE key = 'n'",
     f"{ADD} WHERE key IN (SELECT key FROM quorum.keys WHERE key = 'n')",
     "UPDATE quorum.keys t SET value = quorum.get('n')::int + 1 WHERE key = 'n'",
     "WITH w AS (SELECT key, value FROM quorum.keys WHERE key = 'n' FOR UPDATE)"
     " UPDATE quorum.keys t SET value = w.value::int + 1 FROM w WHERE w.key = t.key",
+    "SELECT value FROM quorum.keys WHERE key = 'n' FOR UPDATE; UPDATE quorum.keys t SET value = {} + 1 WHERE key = 'n'",
     "INSERT INTO quorum.keys AS t (key, value) VALUES ('n', 1)"
     " ON CONFLICT (key) DO UPDATE SET value = t.value::int + 1"]
 TAKES = [
+    "SELECT key FROM quorum.keys WHERE key ^@ 'job' ORDER BY key LIMIT 1 FOR UPDATE;"
+    " DELETE FROM quorum.keys t WHERE key = '{}'",
     "DELETE FROM quorum.keys t WHERE key = (SELECT min(key) FROM quorum.keys WHERE key ^@ 'job')",
     "WITH w AS (SELECT key FROM quorum.keys WHERE key ^@ 'job' ORDER BY key LIMIT 1 FOR UPDATE SKIP LOCKED)"
     " DELETE FROM quorum.keys t USING w WHERE w.key = t.key"]
@@ -35,6 +39,13 @@ def connect(conninfo: str, mode: str) -> psycopg.Connection:
     return connection
 
 
+def run(session: psycopg.Connection, statements: str) -> list[int]:
+    values: list[int] = []
+    for statement in (statements + " RETURNING t.value::int").split(";"):
+        values = [value for value, in session.execute(statement.format(*values))]
+    return values
+
+
 def each_once(seed: str, rounds: int, mode: str, sessions: list[psycopg.Connection], statements: list[str]) -> bool:
     """Do the committed statements return each number from 1 on once?"""
     def work(number: int) -> list[int]:
@@ -44,8 +55,8 @@ def each_once(seed: str, rounds: int, mode: str, sessions: list[psycopg.Connecti
             with session.transaction():
                 if mode == "on_commit" and rng.random() < 0.2:
                     with session.transaction(force_rollback=True):
-                        session.execute(rng.choice(statements))
-                values += [value for value, in session.execute(rng.choice(statements) + " RETURNING t.value::int")]
+                        run(session, rng.choice(statements))
+                values += run(session, rng.choice(statements))
         return values
 
     with ThreadPoolExecutor(len(sessions)) as pool:

@@ -3,8 +3,8 @@
  * row_lock_queue.c
  *	  The leader's queue of row locks.
  *
- * A claim asks for all keys of a statement at once, so single statements cannot
- * deadlock.  Claims that share a key are granted in the order of their arrival.
+ * A claim asks for all keys of a change at once, so single changes cannot
+ * deadlock.  Claims that conflict are granted in the order of their arrival.
  * They expire, which resolves deadlocks and the death of a session's machine.
  *
  * No write relies on a lock (row_locks.c).  So the queue is only in memory, and
@@ -30,8 +30,8 @@ typedef struct Claim
 	dlist_node	node;
 	int64		session;
 	int64		number;
-	int64		subtransaction;
 	ClockTime	expires;
+	bool		shared;
 	bool		granted;
 	int			nkeys;
 	int64		keys[FLEXIBLE_ARRAY_MEMBER];
@@ -106,8 +106,7 @@ has_ended(const Claim *claim, const Question *question, ClockTime now)
 	if (question->kind == QUESTION_LOCK_ROWS)
 		return claim->expires <= now && !is_asked(claim, question);
 	return claim->session == word(question, CLAIM_SESSION) &&
-		claim->number >= word(question, CLAIM_NUMBER) &&
-		claim->subtransaction >= word(question, CLAIM_SUBTRANSACTION);
+		claim->number >= word(question, CLAIM_NUMBER);
 }
 
 /* The first step for each question */
@@ -162,7 +161,7 @@ add(const Question *question)
 	claim = MemoryContextAllocZero(worker->context, CLAIM_BYTES(nkeys));
 	claim->session = word(question, CLAIM_SESSION);
 	claim->number = word(question, CLAIM_NUMBER);
-	claim->subtransaction = word(question, CLAIM_SUBTRANSACTION);
+	claim->shared = word(question, CLAIM_SHARED) != 0;
 	claim->expires = clock_plus_ms(from_now(question, CLAIM_WAIT_MS),
 								   (int32) word(question, CLAIM_TTL_MS));
 	claim->nkeys = nkeys;
@@ -181,11 +180,13 @@ add(const Question *question)
 }
 
 static bool
-share_a_key(const Claim *a, const Claim *b)
+conflict(const Claim *a, const Claim *b)
 {
 	const Claim *few = a->nkeys < b->nkeys ? a : b;
 	const Claim *many = few == a ? b : a;
 
+	if (a->shared && b->shared)
+		return false;
 	for (int i = 0; i < few->nkeys; i++)
 	{
 		if (bsearch(&few->keys[i], many->keys, many->nkeys, sizeof(int64),
@@ -212,10 +213,10 @@ is_blocked(const Claim *claim)
 			earlier = false;
 		if (other->session == claim->session)
 			has_locks |= other->granted;
-		else if (other->granted && share_a_key(claim, other))
+		else if (other->granted && conflict(claim, other))
 			return true;
 		else if (!other->granted && earlier && !behind)
-			behind = share_a_key(claim, other);
+			behind = conflict(claim, other);
 	}
 	return behind && !has_locks;
 }

@@ -19,13 +19,13 @@
 /*
  * The words of a question.  The answer to QUESTION_LOCK_ROWS is empty unless
  * the claim is granted.  QUESTION_UNLOCK_ROWS ends the session's claims whose
- * number and subtransaction are at least those given.
+ * number is at least the one given.
  */
 enum
 {
 	CLAIM_SESSION,
 	CLAIM_NUMBER,
-	CLAIM_SUBTRANSACTION,
+	CLAIM_SHARED,
 	CLAIM_TTL_MS,
 	CLAIM_WAIT_MS,				/* for the answer */
 	CLAIM_KEYS					/* their hashes follow, in ascending order */

@@ -20,6 +20,7 @@
 #include "common/hashfn.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
+#include "utils/memutils.h"
 
 #include "member/leases/row_lock_queue.h"
 #include "member/leases/row_locks.h"
@@ -33,38 +34,79 @@ static int64 number = 0;		/* of the last claim */
 static bool in_statement = false;	/* that claim may be made again */
 static SubTransactionId claimed_in = InvalidSubTransactionId;
 
-/* No claim of an earlier statement is of a later subtransaction than this */
-static SubTransactionId held_in = InvalidSubTransactionId;
+/* The first claim that the leader may still have, or 0 */
+static int64 oldest = 0;
 
-static void
-unlock(int64 first_number, SubTransactionId first_subtransaction)
+/* The first claim of the last message to unlock; 0 once a claim has followed */
+static int64 unlocked = 0;
+
+/* The first claim that a subtransaction holds */
+typedef struct Mark
+{
+	SubTransactionId subtransaction;
+	int64		claim;
+	struct Mark *earlier;
+} Mark;
+
+static Mark *marks = NULL;
+
+/* Later subtransactions have greater numbers, as do later claims */
+void
+row_locks_mark(int64 claim)
+{
+	SubTransactionId current = GetCurrentSubTransactionId();
+	Mark	   *mark;
+
+	if (marks != NULL && marks->subtransaction >= current)
+		return;
+	mark = MemoryContextAlloc(TopTransactionContext, sizeof(Mark));
+	*mark = (Mark) {current, claim, marks};
+	marks = mark;
+}
+
+int64
+row_locks_unmark(SubTransactionId id)
+{
+	int64		first = 0;
+
+	for (; marks != NULL && marks->subtransaction >= id; marks = marks->earlier)
+		first = marks->claim;
+	return first;
+}
+
+/* The message replaces one that is not sent yet, so it must not say less */
+void
+row_locks_release_from(int64 claim)
 {
 	char		question[CLAIM_KEYS * sizeof(int64)] = {0};
 
+	if (claim <= 0 || oldest == 0 || (unlocked != 0 && unlocked <= claim))
+		return;
 	lease_put_word(question, CLAIM_SESSION, session);
-	lease_put_word(question, CLAIM_NUMBER, first_number);
-	lease_put_word(question, CLAIM_SUBTRANSACTION, first_subtransaction);
+	lease_put_word(question, CLAIM_NUMBER, claim);
 	member_tell_leader(QUESTION_UNLOCK_ROWS, question, sizeof(question));
+	unlocked = claim;
+	in_statement = false;
+	if (claim <= oldest)
+		oldest = 0;
 }
 
 /* Unlock what this subtransaction and later ones have locked */
 static void
 unlock_from(SubTransactionId id)
 {
-	bool		has_statement = in_statement && claimed_in >= id;
-
-	if (held_in >= id || has_statement)
-		unlock(0, id);
-	held_in = Min(held_in, id - 1);
-	in_statement &= !has_statement;
+	row_locks_release_from(row_locks_unmark(id));
+	if (claimed_in >= id)
+		row_locks_release();
 }
 
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (event == XACT_EVENT_ABORT ||
-		(event == XACT_EVENT_COMMIT && held_in != InvalidSubTransactionId))
+	if (event == XACT_EVENT_ABORT)
 		unlock_from(TopSubTransactionId);
+	else if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)
+		row_locks_release_from(row_locks_unmark(TopSubTransactionId));
 }
 
 static void
@@ -78,7 +120,7 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 static void
 on_session_end(int code, Datum arg)
 {
-	unlock_from(TopSubTransactionId);
+	row_locks_release_from(oldest);
 }
 
 static void
@@ -94,6 +136,17 @@ begin_session(void)
 	RegisterSubXactCallback(on_subtransaction, NULL);
 }
 
+static bool
+is_granted(char *question, uint32 len, long wait_ms)
+{
+	uint32		answer_len;
+
+	lease_put_word(question, CLAIM_WAIT_MS, wait_ms);
+	pfree(member_ask_leader(QUESTION_LOCK_ROWS, question, len, -1,
+							&answer_len));
+	return answer_len > 0;
+}
+
 static void
 await_grant(char *question, uint32 len)
 {
@@ -105,62 +158,79 @@ await_grant(char *question, uint32 len)
 	do
 	{
 		long		left = clock_ms_between(clock_now(), deadline);
-		uint32		answer_len;
 
-		lease_put_word(question, CLAIM_WAIT_MS, Min(period, left));
-		pfree(member_ask_leader(QUESTION_LOCK_ROWS, question, len, -1,
-								&answer_len));
-		if (answer_len > 0)
+		if (is_granted(question, len, Min(period, left)))
 			return;
 	} while (clock_now() < deadline);
 	ereport(ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 			 errmsg("canceling statement due to lock timeout"),
-			 errdetail("Another transaction is changing the same rows of quorum.keys.")));
+			 errdetail("Another transaction has locked the same rows of quorum.keys.")));
 }
 
-void
-row_locks_acquire(const Etcdserverpb__TxnRequest *request)
+static void
+begin_claim(void)
 {
-	int			nkeys = (int) request->n_compare;
+	if (session == 0)
+		begin_session();
+	member_await_detached();
+	unlocked = 0;
+	if (!in_statement)
+		number++;
+	if (oldest == 0)
+		oldest = number;
+	in_statement = true;
+	claimed_in = GetCurrentSubTransactionId();
+}
+
+bool
+row_locks_acquire(const ProtobufCBinaryData *keys, int nkeys, bool shared,
+				  bool wait)
+{
 	int64	   *hashes = palloc(nkeys * sizeof(int64));
 	uint32		len = (CLAIM_KEYS + nkeys) * sizeof(int64);
 	char	   *question = palloc(len);
 
-	if (session == 0)
-		begin_session();
-	if (!in_statement)
-		number++;
-	in_statement = true;
-	claimed_in = GetCurrentSubTransactionId();
+	begin_claim();
 	lease_put_word(question, CLAIM_SESSION, session);
 	lease_put_word(question, CLAIM_NUMBER, number);
-	lease_put_word(question, CLAIM_SUBTRANSACTION, claimed_in);
+	lease_put_word(question, CLAIM_SHARED, shared);
 	lease_put_word(question, CLAIM_TTL_MS, DeadlockTimeout);
 	for (int i = 0; i < nkeys; i++)
-	{
-		ProtobufCBinaryData key = request->compare[i]->key;
-
-		hashes[i] = (int64) hash_bytes_extended(key.data, (int) key.len, 0);
-	}
+		hashes[i] = (int64) hash_bytes_extended(keys[i].data, (int) keys[i].len,
+												0);
 	qsort(hashes, nkeys, sizeof(int64), compare_hashes);
 	for (int i = 0; i < nkeys; i++)
 		lease_put_word(question, CLAIM_KEYS + i, hashes[i]);
-	await_grant(question, len);
+	if (wait)
+		await_grant(question, len);
+	else if (!is_granted(question, len, 0))
+	{
+		row_locks_release();
+		return false;
+	}
+	return true;
+}
+
+int64
+row_locks_keep(void)
+{
+	int64		claim = in_statement ? number : 0;
+
+	in_statement = false;
+	return claim;
 }
 
 void
 row_locks_hold(void)
 {
 	if (in_statement)
-		held_in = Max(held_in, claimed_in);
-	in_statement = false;
+		row_locks_mark(row_locks_keep());
 }
 
 void
 row_locks_release(void)
 {
 	if (in_statement)
-		unlock(number, InvalidSubTransactionId);
-	in_statement = false;
+		row_locks_release_from(number);
 }

@@ -112,6 +112,16 @@ extern void keys_prepare_on_conflict(Query *query);
 /* keys_repeat.c: call it for a new plan that may change quorum.keys */
 extern void keys_prepare_repeat(PlannedStmt *statement);
 
+/*
+ * keys_lock.c.  keys_plan_locks() is called for each scan that is planned.
+ * keys_claim() is row_locks_acquire(), if the cluster has row locks.
+ */
+extern void keys_plan_locks(PlannerInfo *root, Index relid);
+extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
+						 TupleTableSlot *row, bool *updated);
+extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared,
+					   bool wait);
+
 /* keys_plan.c */
 extern bool keys_is_table(Oid table);
 extern void keys_require_table(Oid table);

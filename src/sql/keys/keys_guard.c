@@ -3,9 +3,10 @@
  * keys_guard.c
  *	  Which reads of a scan of quorum.keys are conditions of writes.
  *
- * FOR UPDATE and its like count the rows that pass the scan's conditions.  An
- * isolation level and a writing statement count the keys that it has looked
+ * An isolation level and a writing statement count the keys that it has looked
  * for, whether they exist or not: for a range, up to the last row that was used.
+ * FOR UPDATE and its like count the rows that they lock (keys_lock.c).  Through
+ * a parent table they lock none, and count all that pass the scan's conditions.
  *
  * At READ COMMITTED the target of an UPDATE or DELETE does not count.  Its rows
  * are compared when they are written, and on a table it ignores new rows too.
@@ -60,7 +61,7 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 {
 	EState	   *estate = node->ps.state;
 	Index		relid = ((Scan *) node->ps.plan)->scanrelid;
-	const ExecRowMark *mark = ExecFindRowMark(estate, relid, true);
+	ExecRowMark *mark = ExecFindRowMark(estate, relid, true);
 
 	scan->node = node;
 	scan->is_target = ExecRelationIsTargetRelation(estate, relid);
@@ -71,6 +72,9 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 	if (mark == NULL || mark->strength == LCS_NONE)
 		return;
 	scan->snapshot->locks = true;
+	mark->ermExtra = scan;
+	if (mark->markType != ROW_MARK_COPY)
+		return;
 	scan->needed[KEYS_KEY_BYTES] = true;
 	scan->next_unlocked = node->ps.ExecProcNode;
 	node->ps.ExecProcNode = next_locked_row;

@@ -708,6 +708,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 	ListCell   *cell;
 	int			column = -1;
 
+	keys_plan_locks(root, rel->relid);
 	initStringInfo(&text);
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
 	foreach(cell, clauses)

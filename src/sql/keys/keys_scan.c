@@ -299,6 +299,7 @@ quorum_keys_handler(PG_FUNCTION_ARGS)
 	routine->IterateForeignScan = keys_iterate;
 	routine->ReScanForeignScan = keys_rescan;
 	routine->EndForeignScan = keys_end;
+	routine->RefetchForeignRow = keys_refetch;
 	routine->ExplainForeignScan = keys_explain;
 	keys_add_modify_routines(routine);
 	PG_RETURN_POINTER(routine);

@@ -48,6 +48,7 @@ typedef struct KeysScan
 	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
+	int			rows_locked;
 
 	/* for keys_guard.c */
 	ScanState  *node;

@@ -29,7 +29,6 @@
 #include "sql/keys/keys_modify.h"
 #include "sql/pending.h"
 #include "sql/prefixed.h"
-#include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "util/reason.h"
 
@@ -176,12 +175,11 @@ write_many(Etcdserverpb__TxnRequest *txn)
 static void
 lock_rows(const Etcdserverpb__TxnRequest *txn)
 {
-	Relation	store = sql_begin_read(true);
-	uint32		version = store_read_meta(store)->format;
+	ProtobufCBinaryData *keys = palloc(txn->n_compare * sizeof(*keys));
 
-	sql_end_read(store);
-	if (version >= CLUSTER_VERSION_ROW_LOCKS)
-		row_locks_acquire(txn);
+	for (size_t i = 0; i < txn->n_compare; i++)
+		keys[i] = txn->compare[i]->key;
+	(void) keys_claim(keys, (int) txn->n_compare, false, true);
 }
 
 /* The response has no keys, so no prefix must be removed from it */
