@@ -24,6 +24,7 @@
 #include "util/recode.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "store/auth/permission.h"
 
 #include "util/compat.h"
 
@@ -319,4 +320,32 @@ keys_add_prefix(KeysScan *scan)
 	prefix_add_to_range(scan->prefix, &request->key, &request->range_end);
 	request->key = cut_bound(request->key);
 	request->range_end = cut_bound(request->range_end);
+}
+
+/*
+ * On a member: let the request be the next part of the whole range that the
+ * role may read.  Returns false if there is none.
+ */
+bool
+keys_next_part(KeysScan *scan)
+{
+	const IntervalSet *readable = &scan->permissions->allowed[STORE_READ];
+	Etcdserverpb__RangeRequest *part = &scan->request;
+
+	while (scan->next_part < readable->n)
+	{
+		int			i = scan->next_part++;
+		const KeyInterval *interval =
+			&readable->intervals[scan->descending ? readable->n - 1 - i : i];
+
+		*part = scan->whole;
+		if (bytes_same(part->range_end, bytes_of("", 1)))
+			part->range_end.len = 0;
+		raise_start(part, bytes_of(interval->start, interval->start_len));
+		if (!interval->open)
+			lower_end(part, bytes_of(interval->end, interval->end_len));
+		if (keys_complete_range(part))
+			return true;
+	}
+	return false;
 }

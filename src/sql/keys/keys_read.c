@@ -219,6 +219,29 @@ read_descending(KeysScan *scan, Relation store, StoreRangeInfo *info)
 	return error;
 }
 
+static void
+begin_part(KeysScan *scan)
+{
+	if (scan->read != NULL)
+		store_range_end(scan->read);
+	scan->read = NULL;
+	scan->finished = !keys_next_part(scan);
+	scan->unlisted = scan->request;
+}
+
+static void
+begin_reading(KeysScan *scan)
+{
+	scan->began = clock_now();
+	if (scan->descending)
+		begin_descending(scan);
+	scan->in_parts = scan->permissions != NULL && scan->keys == NULL;
+	scan->whole = scan->request;
+	scan->next_part = 0;
+	if (scan->in_parts)
+		begin_part(scan);
+}
+
 /* Read the next batch.  It can be empty before the end. */
 void
 keys_read_batch(KeysScan *scan)
@@ -231,13 +254,12 @@ keys_read_batch(KeysScan *scan)
 	keys_forget_rows(scan);
 	if (scan->began == 0)
 	{
-		scan->began = clock_now();
-		if (scan->descending)
-			begin_descending(scan);
 		error = store_permissions(store, sql_caller(store),
 								  &scan->permissions);
+		if (error == STORE_OK)
+			begin_reading(scan);
 	}
-	if (error == STORE_OK)
+	if (error == STORE_OK && !scan->finished)
 	{
 		if (scan->descending)
 			error = read_descending(scan, store, &info);
@@ -247,6 +269,8 @@ keys_read_batch(KeysScan *scan)
 			error = read_pending_range(scan, store, &info);
 		else
 			error = read_range(scan, store, &info);
+		if (scan->in_parts && scan->finished)
+			begin_part(scan);
 	}
 	sql_end_read(store);
 	MemoryContextSwitchTo(old);

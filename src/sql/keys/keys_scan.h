@@ -78,6 +78,11 @@ typedef struct KeysScan
 	int			next_key;
 	StorePermissions *permissions;
 
+	/* on a member, a role with limited permissions reads a range in parts */
+	bool		in_parts;
+	Etcdserverpb__RangeRequest whole;
+	int			next_part;
+
 	/* on a member, a descending range becomes one list after the other */
 	Etcdserverpb__RangeRequest unlisted;	/* the rest; no key: none */
 	MemoryContext list_context;
@@ -128,6 +133,7 @@ extern int	keys_of_array(KeysScan *scan, ArrayType *array,
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
 extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
 extern void keys_add_prefix(KeysScan *scan);
+extern bool keys_next_part(KeysScan *scan);
 
 /*
  * keys_guard.c, in this order: when the node is made; when its range is known,
