@@ -21,6 +21,7 @@
 #include "util/recode.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "store/mvcc/encoding.h"
 
 /* Convert text in place; false if that is not possible */
 bool
@@ -99,13 +100,16 @@ bool
 keys_add_row(const Mvccpb__KeyValue *kv, void *arg)
 {
 	KeysScan   *scan = arg;
-	KeysRow    *row = &scan->rows[scan->nrows];
+	KeysRow    *row;
 	MemoryContext old;
 
 	CHECK_FOR_INTERRUPTS();
 	if (!store_permits(scan->permissions, STORE_READ,
 					   (const char *) kv->key.data, kv->key.len, NULL, 0))
 		return true;
+	scan->rows = array_grow(scan->rows, scan->nrows, &scan->max_rows,
+							sizeof(KeysRow));
+	row = &scan->rows[scan->nrows];
 	scan->keys_read++;
 	scan->nread++;
 	scan->bytes += kv->key.len + kv->value.len;

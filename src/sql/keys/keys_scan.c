@@ -49,6 +49,8 @@ create_scan(KeysSnapshot *snapshot, TupleDesc desc)
 	scan->prefix = prefix_current();
 	scan->snapshot = snapshot;
 	scan->desc = desc;
+	scan->max_rows = 1;
+	scan->rows = palloc(sizeof(KeysRow));
 	scan->stored = MakeSingleTupleTableSlot(scan->desc, &TTSOpsMinimalTuple);
 	scan->context = AllocSetContextCreate(CurrentMemoryContext, "quorum.keys",
 										  ALLOCSET_DEFAULT_SIZES);

@@ -93,7 +93,8 @@ typedef struct KeysScan
 	bool		returned;		/* any row */
 	bool		finished;		/* everything has been read */
 	MemoryContext batch_context;
-	KeysRow		rows[BATCH];
+	KeysRow    *rows;
+	int			max_rows;
 	int			nrows;
 	int			nread;			/* with keys that are not in rows[] */
 	int			next_row;
