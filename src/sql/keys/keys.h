@@ -122,7 +122,13 @@ extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
 extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared,
 					   bool wait);
 
+/* keys_count.c */
+extern void keys_add_count_path(PlannerInfo *root, UpperRelationKind stage,
+								RelOptInfo *input, RelOptInfo *output,
+								void *extra);
+
 /* keys_plan.c */
+extern bool keys_range_is_exact(PlannerInfo *root, const RelOptInfo *rel);
 extern bool keys_is_table(Oid table);
 extern void keys_require_table(Oid table);
 extern bool keys_is_bytes(const Expr *value);

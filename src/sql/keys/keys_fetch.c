@@ -163,6 +163,11 @@ take_member_rows(const PGresult *result, void *arg)
 	{
 		Mvccpb__KeyValue kv = MVCCPB__KEY_VALUE__INIT;
 
+		if (PQgetisnull(result, row, 0) && !PQgetisnull(result, row, 2))
+		{
+			scan->counted = atoll(PQgetvalue(result, row, 2));
+			continue;
+		}
 		if (PQgetisnull(result, row, 0))
 		{
 			KeysSnapshot sent = keys_snapshot_parse(PQgetvalue(result, row, 6));
@@ -205,6 +210,7 @@ fetch_rows(Fetch *fetch)
 	const char *values[3];
 	StringInfoData sql;
 	int			n = 0;
+	bool		counts = scan->may_count && fetch->keys == NULL;
 	bool		complete = scan->snapshot->revision != 0 &&
 		scan->snapshot->writes != PG_INT64_MAX;
 
@@ -216,8 +222,11 @@ fetch_rows(Fetch *fetch)
 					 KEYS_SNAPSHOT_SETTING,
 					 keys_snapshot_needs_barrier(scan->snapshot) ?
 					 " FROM quorum.read_barrier()" : "");
-	appendStringInfo(&sql, "(SELECT key_bytes, %s, create_revision, mod_revision, version, lease, NULL::text FROM quorum.keys WHERE ",
-					 scan->keys_only ? "''::bytea" : "value_bytes");
+	if (counts)
+		appendStringInfoString(&sql, "(SELECT NULL::bytea, NULL::bytea, count(*), NULL::int8, NULL::int8, NULL::int8, NULL::text FROM quorum.keys WHERE ");
+	else
+		appendStringInfo(&sql, "(SELECT key_bytes, %s, create_revision, mod_revision, version, lease, NULL::text FROM quorum.keys WHERE ",
+						 scan->keys_only ? "''::bytea" : "value_bytes");
 	if (fetch->nkeys == 1)
 	{
 		values[n++] = bytes_text(fetch->keys[0]);
@@ -241,9 +250,9 @@ fetch_rows(Fetch *fetch)
 			appendStringInfoString(&sql, " AND key_bytes < $3::bytea");
 		}
 	}
-	appendStringInfoString(&sql, " ORDER BY key_bytes");
-	if (scan->descending && fetch->nkeys != 1)
-		appendStringInfoString(&sql, " DESC");
+	if (!counts)
+		appendStringInfo(&sql, " ORDER BY key_bytes%s",
+						 scan->descending && fetch->nkeys != 1 ? " DESC" : "");
 	if (fetch->limit > 0)
 		appendStringInfo(&sql, " LIMIT " INT64_FORMAT, fetch->limit);
 	appendStringInfoChar(&sql, ')');

@@ -291,6 +291,27 @@ is_range(KeysCondition condition)
 	return condition != KEYS_EQUAL && condition != KEYS_ANY;
 }
 
+/* Does every key that the scan reads pass the table's own clauses? */
+bool
+keys_range_is_exact(PlannerInfo *root, const RelOptInfo *rel)
+{
+	ListCell   *cell;
+
+	foreach(cell, rel->baserestrictinfo)
+	{
+		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
+		KeysCondition condition;
+		Expr	   *value;
+
+		if (!match_clause(root, (Node *) info->clause,
+						  rel->relid, &condition, &value) ||
+			!is_range(condition) || condition == KEYS_LIKE ||
+			!keys_is_bytes(value))
+			return false;
+	}
+	return true;
+}
+
 /* The value of an operand, if the planner can know it; otherwise NULL */
 static Const *
 known_value(PlannerInfo *root, Expr *value)

@@ -107,6 +107,23 @@ read_range(KeysScan *scan, Relation store, StoreRangeInfo *info)
 	return STORE_OK;
 }
 
+static StoreError
+count_range(KeysScan *scan, Relation store, StoreRangeInfo *info)
+{
+	Etcdserverpb__RangeRequest request = scan->request;
+	StoreError	error;
+
+	request.revision = scan->snapshot->revision;
+	request.count_only = true;
+	error = store_range(store, NULL, &request, true, NULL, NULL, info);
+	if (error != STORE_OK)
+		return error;
+	scan->counted += info->count;
+	scan->finished = true;
+	keys_snapshot_fix(scan->snapshot, info->revision);
+	return STORE_OK;
+}
+
 /* StoreKvVisit: keys_add_row(), and note where the next batch begins */
 static bool
 add_row_and_advance(const Mvccpb__KeyValue *kv, void *arg)
@@ -267,6 +284,8 @@ keys_read_batch(KeysScan *scan)
 			error = read_keys(scan, store, &info);
 		else if (scan->snapshot->writes > 0)
 			error = read_pending_range(scan, store, &info);
+		else if (scan->may_count)
+			error = count_range(scan, store, &info);
 		else
 			error = read_range(scan, store, &info);
 		if (scan->in_parts && scan->finished)

@@ -296,6 +296,7 @@ quorum_keys_handler(PG_FUNCTION_ARGS)
 
 	routine->GetForeignRelSize = keys_get_rel_size;
 	routine->GetForeignPaths = keys_get_paths;
+	routine->GetForeignUpperPaths = keys_add_count_path;
 	routine->GetForeignPlan = keys_get_plan;
 	routine->BeginForeignScan = keys_begin;
 	routine->IterateForeignScan = keys_iterate;

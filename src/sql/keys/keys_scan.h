@@ -50,6 +50,10 @@ typedef struct KeysScan
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
 	int			rows_locked;
 
+	/* for keys_count.c */
+	bool		may_count;
+	int64		counted;		/* keys that are not returned as rows */
+
 	/* for keys_guard.c */
 	ScanState  *node;
 	bool		is_target;		/* of an UPDATE or DELETE */
