@@ -46,6 +46,9 @@
 /* A slice ends after so much WAL, since the next write has to flush it */
 #define SLICE_WAL_BYTES		(UINT64CONST(128) * 1024)
 
+/* A shrink that takes longer gets half of the worker's time */
+#define SHRINK_CALM_MS		60000
+
 typedef struct Shrink
 {
 	Timer		rest;
@@ -63,7 +66,8 @@ typedef struct Shrink
 	double		slack;			/* sum of the samples */
 	double		unused;			/* their share of the pages in use */
 
-	ClockTime	fitted_at;		/* when the file was last not too large */
+	ClockTime	fitted_at;		/* when the file was last not too large, or a
+								 * shrink began or ended */
 	double		last_excess;	/* when the last shrink began */
 	uint64		last_applied;
 } Shrink;
@@ -178,6 +182,13 @@ step(Shrink *s)
 	return true;
 }
 
+static bool
+must_hurry(const Shrink *s, ClockTime now)
+{
+	return s->begun || worker->disk != DISK_FINE ||
+		(s->tree != NULL && clock_exceeds(s->fitted_at, now, SHRINK_CALM_MS));
+}
+
 static void
 run_slice(Shrink *s, ClockTime now)
 {
@@ -195,7 +206,7 @@ run_slice(Shrink *s, ClockTime now)
 	if (s->busy)
 		worker_wake_at(&s->rest, clock_now() +
 					   compaction_rest(Max(work, STEP_USEC), written,
-									   worker->disk != DISK_FINE));
+									   must_hurry(s, now)));
 	else if (s->begun)
 	{
 		gauge_set(&member_shared->shrink_done, s->request);
