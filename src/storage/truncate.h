@@ -19,8 +19,11 @@
 #include "storage/bufpage.h"
 #include "utils/relcache.h"
 
-/* A stretch has so many blocks, and begins at a multiple of that */
-#define TRUNCATE_STRETCH	1024
+/*
+ * A stretch has so many blocks, and begins at a multiple of that.  A file
+ * system can take some milliseconds to free a megabyte.
+ */
+#define TRUNCATE_STRETCH	256
 
 /* The block from which on nothing is in use, according to the meta page */
 typedef BlockNumber (*StorageEnd) (Page meta);

@@ -95,8 +95,10 @@ may_remove(void)
 int64
 compaction_rest(int64 work, int64 written, bool hurry)
 {
-	if (hurry || clock_exceeds(worker->compaction->applied_at, clock_now(),
-							   COMPACT_ALONE_MS))
+	if (clock_exceeds(worker->compaction->applied_at, clock_now(),
+					  COMPACT_ALONE_MS))
+		return Min(work, STEP_USEC);
+	if (hurry)
 		return work;
 	work = Max(work, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
 	return Max(REST_FACTOR * work, COMPACT_PAGE_USEC * written);
