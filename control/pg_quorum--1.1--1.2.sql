@@ -27,7 +27,7 @@ COMMENT ON FUNCTION quorum.assess(text, text)
 IS 'whether the cluster survives a step, and what the step discards';
 
 CREATE FUNCTION quorum.defragment()
-RETURNS void
+RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_defragment'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 REVOKE ALL ON FUNCTION quorum.defragment() FROM PUBLIC;

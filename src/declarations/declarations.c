@@ -64,7 +64,7 @@ const Declaration declarations[] = {
 	{"quorum_count_short(text, interval) int8", FN_READ | FN_ONCE | FN_LONG},
 	{"quorum_create_watch(name, bytea, bytea, bool, text, text, bool) int8", FN_LOCAL},
 	{"quorum_create_watch(name, text, text, bool, text, text, bool) int8", FN_LOCAL},
-	{"quorum_defragment() void", FN_LOCAL},
+	{"quorum_defragment() bool", FN_LOCAL},
 	{"quorum_delete(bytea, bytea, bool) int8", FN_WRITE},
 	{"quorum_delete(text, text, bool) int8", FN_WRITE},
 	{"quorum_delete_returning_bytea(bytea, bytea, bool) setof (bytea, bytea, int8, int8, int8, int8)", FN_WRITE},

@@ -56,5 +56,5 @@ quorum_defragment(PG_FUNCTION_ARGS)
 				 status.reason[0] != '\0' ?
 				 errdetail("%s", status.reason) : 0));
 	}
-	PG_RETURN_VOID();
+	PG_RETURN_BOOL(true);
 }
