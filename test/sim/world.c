@@ -130,10 +130,11 @@ world_flushed(void)
 	return sim.server->disk->flushed;
 }
 
-bool
-world_flush_is_large(void)
+/* Now and then somebody else has written much */
+uint64
+world_bytes_to_flush(void)
 {
-	return sim_one_in(30);
+	return sim_one_in(30) ? 1024 * 1024 : 0;
 }
 
 /* As src/member/upkeep/flusher.c */

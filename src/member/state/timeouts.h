@@ -140,12 +140,7 @@
 
 /* ---------- the disk ---------- */
 
-/*
- * After a slow flush the flusher takes over, until the flushes are fast again.
- * The status calls the disk slow if many flushes in a row take SLOW_DISK_MS.
- */
-#define FAST_FLUSH_MS			5
-#define SLOW_FLUSH_MS			20
+/* The status calls the disk slow if many flushes in a row take so long */
 #define SLOW_DISK_MS			200
 
 /* The file pg_quorum.identity changes so often while the member writes */

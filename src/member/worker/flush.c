@@ -3,9 +3,9 @@
  * flush.c
  *	  Making the log's writes durable.
  *
- * The worker flushes by itself while that is fast, which saves two switches
- * between processes.  If the disk is slow or there is much to write, the
- * flusher does it (upkeep/flusher.c), and the worker goes on.
+ * The worker flushes by itself if it expects that to take no longer than a step
+ * of its other work, which saves two switches between processes.  Otherwise
+ * the flusher does it (upkeep/flusher.c), and the worker goes on.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -28,8 +28,14 @@
 #include "member/state/worker_state.h"
 #include "member/world/world.h"
 
-/* So many flushes in a row show that the disk is fast again, or slow */
+/* So many flushes in a row show that the disk is slow */
 #define IN_A_ROW		10
+
+/* The moving average of the durations spans about so many flushes */
+#define AVERAGE_OVER	8
+
+/* What even a modest disk writes */
+#define BYTES_PER_USEC	50
 
 /* The flusher is woken after so many pages have left shared buffers */
 #define WRITEBACK_PAGES	16
@@ -43,7 +49,7 @@ typedef struct Flush
 	bool		hang_is_logged;
 	ClockTime	hang_logged_at;
 
-	int			fast_wanted;	/* before the worker flushes itself again */
+	uint64		average_usec;	/* of recent flushes, whoever did them */
 	int			slow;			/* in a row */
 	ClockTime	slow_at;		/* the last one of a full row */
 	ClockTime	slow_logged_at;
@@ -100,6 +106,8 @@ static void
 note_duration(Flush *flush, uint64 usec)
 {
 	worker->flush_usec = usec;
+	flush->average_usec =
+		(flush->average_usec * (AVERAGE_OVER - 1) + usec) / AVERAGE_OVER;
 	if (usec <= SLOW_DISK_MS * 1000)
 		flush->slow = 0;
 	else if (flush->slow < IN_A_ROW && ++flush->slow == IN_A_ROW &&
@@ -117,8 +125,6 @@ static void
 flusher_is_done(Flush *flush, uint64 usec)
 {
 	note_duration(flush, usec);
-	flush->fast_wanted = worker->flush_usec < FAST_FLUSH_MS * 1000 ?
-		Max(flush->fast_wanted - 1, 0) : IN_A_ROW;
 	if (flush->hangs && flush->hang_is_logged)
 		ereport(LOG,
 				(errmsg("flush of the WAL has ended after %ld ms",
@@ -162,6 +168,12 @@ watch_flusher(Flush *flush)
 		ready_require(raft_persist_failed(worker->raft, flush->seq));
 }
 
+static uint64
+expected_usec(const Flush *flush)
+{
+	return flush->average_usec + world_bytes_to_flush() / BYTES_PER_USEC;
+}
+
 static void
 flush_here(Flush *flush)
 {
@@ -174,8 +186,6 @@ flush_here(Flush *flush)
 	stats_add(STAT_FSYNC_USEC, usec);
 	stats_observe(HISTOGRAM_FSYNC, usec);
 	note_duration(flush, usec);
-	if (usec > SLOW_FLUSH_MS * 1000)
-		flush->fast_wanted = IN_A_ROW;
 }
 
 static void
@@ -238,7 +248,7 @@ flush_run(void)
 	if (worker->lsn_written > world_flushed())
 	{
 		if (member_shared->flusher_procno >= 0 &&
-			(flush->fast_wanted > 0 || world_flush_is_large()))
+			expected_usec(flush) > STEP_USEC)
 		{
 			delegate(flush);
 			return;

@@ -18,9 +18,6 @@
 #include "member/world/world.h"
 #include "util/compat.h"
 
-/* To write so much takes longer than to wake the flusher, and be woken by it */
-#define LARGE_FLUSH_BYTES		((uint64) 64 * 1024)
-
 void
 world_random(void *bytes, size_t len)
 {
@@ -70,14 +67,15 @@ world_flushed(void)
  * A flush that reaches the next segment may have to create it, and to fill it
  * with zeros.
  */
-bool
-world_flush_is_large(void)
+uint64
+world_bytes_to_flush(void)
 {
 	XLogRecPtr	flushed = world_flushed();
 	XLogRecPtr	end = GetXLogInsertRecPtr();
+	uint64		segments = end / wal_segment_size -
+		(flushed - 1) / wal_segment_size;
 
-	return end - flushed > LARGE_FLUSH_BYTES ||
-		end / wal_segment_size != (flushed - 1) / wal_segment_size;
+	return end - flushed + segments * wal_segment_size;
 }
 
 uint64

@@ -35,8 +35,8 @@ extern XLogRecPtr world_wal_end(void);
 /* The position up to which the WAL is durable */
 extern XLogRecPtr world_flushed(void);
 
-/* Has the next flush so much to do that it is likely to take long? */
-extern bool world_flush_is_large(void);
+/* How much the next flush may have to write */
+extern uint64 world_bytes_to_flush(void);
 
 /* These change when the data is moved to another server, or is restored */
 extern uint64 world_system_identifier(void);
