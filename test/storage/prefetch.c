@@ -33,9 +33,11 @@ test_tree_prefetch(PG_FUNCTION_ARGS)
 		.major = (uint64) PG_GETARG_INT64(0)};
 	TreeKey		to = {.space = 7, .data = "",
 		.major = (uint64) PG_GETARG_INT64(1)};
-	int			asked = tree_prefetch(rel, TREE_MAIN, &from, &to,
-									  PG_GETARG_INT32(2));
+	TreeAhead	ahead = {0};
+	int			asked = 0;
 
+	for (int call = 0; call < PG_GETARG_INT32(2); call++)
+		asked += tree_prefetch(rel, TREE_MAIN, &from, &to, &ahead);
 	relation_close(rel, AccessShareLock);
 	PG_RETURN_INT32(asked);
 }

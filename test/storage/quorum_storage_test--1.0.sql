@@ -59,7 +59,7 @@ CREATE FUNCTION quorum.tree_fill(n int4, size int4, room int4) RETURNS float8
 	AS 'MODULE_PATHNAME', 'test_tree_fill' LANGUAGE C STRICT;
 
 -- returns how many leaves were requested from the operating system
-CREATE FUNCTION quorum.tree_prefetch(first int8, last int8, most int4) RETURNS int4
+CREATE FUNCTION quorum.tree_prefetch(first int8, last int8, calls int4) RETURNS int4
 	AS 'MODULE_PATHNAME', 'test_tree_prefetch' LANGUAGE C STRICT;
 
 -- returns the new length of the file

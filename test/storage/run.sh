@@ -231,21 +231,22 @@ test_extension()
 test_prefetch()
 {
 	fresh_primary >"$base/out" 2>&1 || { fail "prefetch: cannot start"; return; }
-	expect "of an empty tree nothing is asked for" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 100, 32)"
+	expect "of an empty tree nothing is asked for" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 100, 1)"
 	sql "$port" "SELECT quorum.tree_fill(5, 100, 0)" >"$base/out" 2>&1
-	expect "nor of one that is a single page" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 100, 32)"
+	expect "nor of one that is a single page" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 100, 1)"
 	sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)" >"$base/out" 2>&1
-	expect "pages at hand are not asked for" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 1000, 32)"
+	expect "pages at hand are not asked for" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 1000, 1)"
 	stop_server primary
 	start_server primary
-	expect "one leaf for a few keys" gives 1 "$port" "SELECT quorum.tree_prefetch(1, 10, 32)"
-	expect "some leaves for more" gives t "$port" "SELECT quorum.tree_prefetch(1, 300, 32) BETWEEN 4 AND 7"
-	expect "no more than wanted" gives 3 "$port" "SELECT quorum.tree_prefetch(1, 100000, 3)"
-	expect "nor than there is room for" gives 32 "$port" "SELECT quorum.tree_prefetch(1, 100000, 1000000)"
+	expect "one leaf for a few keys" gives 1 "$port" "SELECT quorum.tree_prefetch(1, 10, 1)"
+	expect "some leaves for more" gives t "$port" "SELECT quorum.tree_prefetch(1, 300, 1) BETWEEN 4 AND 7"
+	expect "a second call goes on" gives 64 "$port" "SELECT quorum.tree_prefetch(1, 100000, 2)"
+	expect "no leaf twice" gives 1 "$port" "SELECT quorum.tree_prefetch(1, 10, 2)"
+	expect "no more than there is room for" gives 32 "$port" "SELECT quorum.tree_prefetch(1, 100000, 1)"
 	expect "nothing behind the end but the last one" gives t "$port" \
-		"SELECT quorum.tree_prefetch(1000000, 2000000, 32) BETWEEN 0 AND 1"
+		"SELECT quorum.tree_prefetch(1000000, 2000000, 1) BETWEEN 0 AND 1"
 	sql "$port" "SELECT count(*) FROM quorum.mvcc" >"$base/out" 2>&1
-	expect "what was read is at hand" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 10, 32)"
+	expect "what was read is at hand" gives 0 "$port" "SELECT quorum.tree_prefetch(1, 10, 1)"
 	stop_server primary
 }
 

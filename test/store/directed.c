@@ -80,7 +80,7 @@ const DirectedTest directed_tests[] = {
 	TEST(compaction_hot_key_crash),
 	TEST(compaction_keys_in_turn),
 	TEST(compaction_overtaken),
-	TEST(known_keys),
+	TEST(compaction_scattered),
 	TEST(values_of_both_forms),
 	TEST(values_fill_pages),
 	TEST(value_missing),

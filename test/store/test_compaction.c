@@ -12,21 +12,28 @@
  */
 #include "postgres.h"
 
+#include "executor/instrument.h"
 #include "utils/guc.h"
-#include "utils/memutils.h"
 
 #include "storage/storage.h"
 #include "store/mvcc/encoding.h"
 #include "store/read/range.h"
-#include "store/upkeep/known_keys.h"
 
 #include "build_requests.h"
 #include "directed.h"
 
 #define TABLE		"store_test_table"
 
-/* More versions of a key than fit into one round of compaction */
+/* More versions of a key than fit into one round with little memory */
 #define VERSIONS	20000
+
+/* Until the end of the test */
+static void
+set_memory(const char *size)
+{
+	(void) set_config_option("maintenance_work_mem", size, PGC_USERSET,
+							 PGC_S_SESSION, GUC_ACTION_LOCAL, true, 0, false);
+}
 
 /*
  * Count the items of a keyspace.  Of SPACE_KEY, count only keys that begin
@@ -60,6 +67,7 @@ write_versions(World *world, uint64 *index, bool deleted_last)
 {
 	int			i;
 
+	set_memory("1MB");
 	store_begin(world->store, world->tree, NULL, NULL);
 	for (i = 0; i < VERSIONS; i++)
 	{
@@ -210,7 +218,7 @@ change_keys(World *world, uint64 *index)
 
 /*
  * Keys that change repeatedly have one version left, or none, whether or not
- * there is enough memory to remember all of them.
+ * their changes fit into one round.
  */
 void
 test_compaction_keys_in_turn(void)
@@ -224,16 +232,11 @@ test_compaction_keys_in_turn(void)
 	{
 		StoreRangeInfo info;
 		Mvccpb__KeyValue *kv;
-		int			nest = NewGUCNestLevel();
 		int64		revision;
 
-		(void) set_config_option("maintenance_work_mem", pass == 0 ? "1MB" :
-								 "64MB", PGC_USERSET,
-								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
-								 false);
+		set_memory(pass == 0 ? "1MB" : "64MB");
 		revision = change_keys(world, &index);
 		compact_to_the_end(world);
-		AtEOXact_GUC(true, nest);
 		expect(store_meta(world->store)->compact_done_revision == revision);
 		expect(count_items(world, SPACE_KEY, 'k') == KEYS - (KEYS + 6) / 7);
 		expect(count_items(world, SPACE_REVISION, 0) == 1);
@@ -272,70 +275,95 @@ test_compaction_overtaken(void)
 	world_destroy(world);
 }
 
-/* Number of keys, and the size to which the set is reduced */
-#define MANY_KEYS		200000
-#define TRIMMED_BYTES	(1024 * 1024)
-
-static KnownKey
-numbered_key(char *buffer, int number)
+/* Change random keys, with values that are stored apart, and compact */
+static void
+change_at_random(World *world, uint64 *index, bool *live)
 {
-	KnownKey	key = {.key = buffer,
-	.key_len = sprintf(buffer, "some/key/%d", number)};
+	store_begin(world->store, world->tree, NULL, NULL);
+	for (int i = 1; i <= 2 * KEYS; i++)
+	{
+		int			number = gen_number(&world->gen, KEYS);
+		char	   *key = psprintf("k%05d", number);
 
-	return key;
+		live[number] = i == 2 * KEYS || gen_chance(&world->gen, 90);
+		store_apply(world->store, ++*index, 1, live[number] ?
+					put_command(key, psprintf("%0100d", number)) :
+					delete_command(key, NULL), false, NULL);
+	}
+	store_apply(world->store, ++*index, 1,
+				compact_command(store_meta(world->store)->revision),
+				false, NULL);
+	store_commit(world->store);
+}
+
+static void
+expect_only_live_keys(World *world, const bool *live)
+{
+	int			n = 0;
+
+	for (int number = 0; number < KEYS; number++)
+	{
+		StoreRangeInfo info;
+		Mvccpb__KeyValue *kv;
+
+		expect(store_get(world->tree, NULL, psprintf("k%05d", number), 6, 0,
+						 &kv, &info) == STORE_OK);
+		expect(live[number] ? kv != NULL && kv->value.len == 100 : kv == NULL);
+		n += live[number];
+	}
+	expect(count_items(world, SPACE_KEY, 'k') == n);
+	expect(count_items(world, SPACE_VALUE, 0) == n);
+	expect(count_items(world, SPACE_ARCHIVE, 0) == 0);
+	expect(count_items(world, SPACE_REVISION, 0) == 1);
+}
+
+static void
+compact_and_archive(void *arg)
+{
+	World	   *world = arg;
+
+	while (store_compact_slice(world->store, world->tree, 50))
+		(void) store_index_step(world->store, world->tree);
 }
 
 /*
- * The set of known keys gives correct answers, also after it had to forget
- * some keys
+ * Scattered removals change each page about once.  With little memory, crashes
+ * and the archive moving versions meanwhile, the same items stay.
  */
 void
-test_known_keys(void)
+test_compaction_scattered(void)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "keys",
-												  ALLOCSET_DEFAULT_SIZES);
-	MemoryContext old_context = MemoryContextSwitchTo(context);
-	KnownKeys  *keys = known_keys_create();
-	char		buffer[32];
-	int			known = 0;
-	int			number;
+	World	   *world = world_create("compaction of scattered keys", TABLE, 0);
+	bool	   *live = palloc0(KEYS * sizeof(bool));
+	uint64		index = 0;
+	int			crashes = 0;
+	int64		records;
+	TreeStat	stat;
 
-	MemoryContextSwitchTo(old_context);
-	expect(known_keys_find(keys, numbered_key(buffer, 1)) == NULL);
-	for (number = 0; number < MANY_KEYS; number += 2)
-		known_keys_add(keys,
-					   known_keys_copy(keys, numbered_key(buffer, number)));
-	for (number = 0; number < MANY_KEYS; number++)
+	change_at_random(world, &index, live);
+	compact_to_the_end(world);
+	change_at_random(world, &index, live);
+	tree_stat(world->tree, &stat);
+	records = pgWalUsage.wal_records;
+	compact_to_the_end(world);
+	records = pgWalUsage.wal_records - records;
+	expect(records > 0 && records < (int64) stat.pages * 3 / 2);
+	expect_only_live_keys(world, live);
+
+	set_memory("1MB");
+	change_at_random(world, &index, live);
+	while (store_meta(world->store)->compact_done_revision <
+		   store_meta(world->store)->revision)
 	{
-		KnownKey	key = numbered_key(buffer, number);
-		const KnownKey *known = known_keys_find(keys, key);
-		const char *bytes = known != NULL ? known->key : NULL;
+		bool		survived;
 
-		expect((bytes != NULL) == (number % 2 == 0));
-		expect(bytes == NULL ||
-			   (bytes != buffer && memcmp(bytes, buffer, key.key_len) == 0));
+		fuse = 3000 + gen_number(&world->gen, 20000);
+		survived = attempt(compact_and_archive, world);
+		fuse = -1;
+		crashes += !survived;
+		world_reopen(world);
 	}
-
-	known_keys_trim(keys, TRIMMED_BYTES);
-	expect(MemoryContextMemAllocated(context, true) < 2 * TRIMMED_BYTES);
-	for (number = 0; number < MANY_KEYS; number++)
-	{
-		bool		found = known_keys_find(keys, numbered_key(buffer,
-															   number)) != NULL;
-
-		expect(!found || number % 2 == 0);
-		known += found ? 1 : 0;
-	}
-	expect(known > 0 && known < MANY_KEYS / 10);
-	/* forgotten keys can be added again */
-	for (number = 0; number < MANY_KEYS; number += 2)
-	{
-		if (known_keys_find(keys, numbered_key(buffer, number)) == NULL)
-			known_keys_add(keys,
-						   known_keys_copy(keys, numbered_key(buffer, number)));
-	}
-	for (number = 0; number < MANY_KEYS; number++)
-		expect((known_keys_find(keys, numbered_key(buffer, number)) != NULL) ==
-			   (number % 2 == 0));
-	MemoryContextDelete(context);
+	expect(crashes > 3);
+	expect_only_live_keys(world, live);
+	world_destroy(world);
 }

@@ -242,9 +242,18 @@ extern double tree_estimate(Relation rel, TreeId tree, const TreeKey *from,
 /* Maximum number of leaves that one call of tree_prefetch() requests */
 #define TREE_MAX_PREFETCH		32
 
+/* How far leaves have been requested, for ascending keys; zeroed at first */
+typedef struct TreeAhead
+{
+	bool		begun;
+	bool		all;
+	TreeKey		end;
+	char		end_data[TREE_MAX_KEY_BYTES];
+} TreeAhead;
+
 /*
  * reader: ask the operating system to read the first leaves with keys from
- * *from to *to, at most max of them, so that a later read need not wait for
+ * *from to *to that lie beyond *ahead, so that a later read need not wait for
  * the disk.  Returns how many were not in shared buffers and may be on their
  * way now.
  *
@@ -252,7 +261,8 @@ extern double tree_estimate(Relation rel, TreeId tree, const TreeKey *from,
  * apart from the leaf, to remove the item that tree_next() has just returned.
  */
 extern int	tree_prefetch(Relation rel, TreeId tree, const TreeKey *from,
-						  const TreeKey *to, int max);
+						  const TreeKey *to, TreeAhead *ahead);
+extern bool tree_is_prefetched(const TreeAhead *ahead, const TreeKey *key);
 extern void tree_scan_prefetch_value(TreeScan *scan);
 
 /*

@@ -595,9 +595,27 @@ prefetch(Relation rel, BlockNumber block)
 	return storage_prefetch_used(rel, block, tree_end);
 }
 
+/* Note that the leaves before a tuple's key are requested; NULL: all */
+static void
+set_ahead(TreeAhead *ahead, const TreeTuple *end)
+{
+	ahead->begun = true;
+	ahead->all = end == NULL;
+	if (ahead->all)
+		return;
+	tree_tuple_key(end, &ahead->end);
+	ahead->end.data = memcpy(ahead->end_data, ahead->end.data, ahead->end.len);
+}
+
+bool
+tree_is_prefetched(const TreeAhead *ahead, const TreeKey *key)
+{
+	return ahead->begun &&
+		(ahead->all || tree_key_compare(key, &ahead->end) < 0);
+}
+
 /*
- * reader: request the first leaves with keys from *from to *to, at most max of
- * them.
+ * reader: request the first leaves with keys from *from to *to.
  *
  * Only leaves with the same parent are requested.  A range rarely has more,
  * and the caller can request them when it gets there.  The inner pages are
@@ -606,28 +624,33 @@ prefetch(Relation rel, BlockNumber block)
  */
 int
 tree_prefetch(Relation rel, TreeId tree, const TreeKey *from, const TreeKey *to,
-			  int max)
+			  TreeAhead *ahead)
 {
-	Buffer		buffer = descend_to_level(rel, tree, from, 1);
 	BlockNumber blocks[TREE_MAX_PREFETCH];
 	int			nblocks = 0;
 	int			asked = 0;
+	Buffer		buffer;
 	Page		page;
 
+	if (tree_is_prefetched(ahead, to))
+		return 0;
+	if (tree_is_prefetched(ahead, from))
+		from = &ahead->end;
+	buffer = descend_to_level(rel, tree, from, 1);
+	set_ahead(ahead, NULL);
 	if (!BufferIsValid(buffer))
 		return 0;
 	page = BufferGetPage(buffer);
 	if (!tree_is_leaf(page))
 	{
-		int			first = tree_find_child(page, from);
+		int			slot = tree_find_child(page, from);
 
-		for (int slot = first; slot < tree_count(page) &&
-			 nblocks < Min(max, TREE_MAX_PREFETCH); slot++)
-		{
-			if (slot > first && tree_compare(to, tree_tuple(page, slot)) < 0)
-				break;
-			blocks[nblocks++] = tree_child(page, slot).block;
-		}
+		do
+			blocks[nblocks++] = tree_child(page, slot++).block;
+		while (slot < tree_count(page) && nblocks < TREE_MAX_PREFETCH &&
+			   tree_compare(to, tree_tuple(page, slot)) >= 0);
+		set_ahead(ahead, slot < tree_count(page) ? tree_tuple(page, slot) :
+				  tree_high(page));
 	}
 	UnlockReleaseBuffer(buffer);
 	for (int i = 0; i < nblocks; i++)

@@ -86,8 +86,11 @@ go_right(TreeWriter *w, TreeShrink *s, Buffer buffer)
 		return false;
 	set_key(s, high);
 	if (s->visited++ % (TREE_MAX_PREFETCH / 4) == 0 && s->level == 0)
-		(void) tree_prefetch(w->rel, w->tree, &s->key, &last,
-							 TREE_MAX_PREFETCH);
+	{
+		TreeAhead	ahead = {0};
+
+		(void) tree_prefetch(w->rel, w->tree, &s->key, &last, &ahead);
+	}
 	return true;
 }
 

@@ -39,32 +39,29 @@ value_pieces(const KeyVersion *version)
 	return n <= VALUE_MAX_PIECES ? (int) n : 1;
 }
 
+/* The pieces of a value have consecutive minor numbers */
+TreeKey
+value_piece_key(const KeyVersion *version, int number)
+{
+	TreeKey		key;
+
+	number_tree_key(&key, space_in_set(SPACE_VALUE, version->set),
+					version->revision,
+					(uint64) version->sub * VALUE_MAX_PIECES + number);
+	return key;
+}
+
 /* The change that writes a piece, or removes it if version->value is NULL */
 void
 value_piece(const KeyVersion *version, int number, TreeChange *change)
 {
 	uint32		offset = number * PIECE_BYTES;
 
-	number_tree_key(&change->key, space_in_set(SPACE_VALUE, version->set),
-					version->revision,
-					(uint64) version->sub * VALUE_MAX_PIECES + number);
+	change->key = value_piece_key(version, number);
 	change->remove = version->value == NULL;
 	change->value = change->remove ? NULL : version->value + offset;
 	change->value_len = number < value_pieces(version) - 1 ? PIECE_BYTES :
 		version->value_len - offset;
-}
-
-/* Ask the operating system for the leaves with the pieces */
-void
-value_prefetch(Relation tree, const KeyVersion *version)
-{
-	TreeChange	first;
-	TreeChange	last;
-
-	value_piece(version, 0, &first);
-	value_piece(version, value_pieces(version) - 1, &last);
-	(void) tree_prefetch(tree, TREE_MAIN, &first.key, &last.key,
-						 TREE_MAX_PREFETCH);
 }
 
 /* The first size bytes of a value; NULL if a piece is missing */

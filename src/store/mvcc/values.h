@@ -23,7 +23,7 @@
 extern int	value_pieces(const KeyVersion *version);
 extern void value_piece(const KeyVersion *version, int number,
 						TreeChange *change);
-extern void value_prefetch(Relation tree, const KeyVersion *version);
+extern TreeKey value_piece_key(const KeyVersion *version, int number);
 extern bool value_read(Relation tree, KeyVersion *version, uint32 max_bytes);
 extern bool value_read_near(TreeScan *scan, KeyVersion *version);
 

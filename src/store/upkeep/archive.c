@@ -144,14 +144,18 @@ carry_out(Store *store, Relation tree, const Move *move, bool keep_last)
 static void
 prefetch(Relation tree, const KeyVersion *causes, int n)
 {
+	TreeAhead	keys = {0};
+	TreeAhead	archive = {0};
+
 	for (int i = 0; i < n; i++)
 	{
 		TreeKey		key = key_of(&causes[i]);
 		TreeKey		archived = archive_tree_key(&key);
 
-		(void) tree_prefetch(tree, TREE_MAIN, &key, &key, 1);
+		(void) tree_prefetch(tree, TREE_MAIN, &key, &key, &keys);
 		if (causes[i].tombstone)
-			(void) tree_prefetch(tree, TREE_MAIN, &archived, &archived, 1);
+			(void) tree_prefetch(tree, TREE_MAIN, &archived, &archived,
+								 &archive);
 	}
 }
 

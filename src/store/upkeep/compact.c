@@ -31,8 +31,11 @@
  * revision and must report them.  That is why the walk begins at d and not at
  * d + 1.
  *
- * The work is done in rounds.  A round examines some thousand changes, then
- * removes superseded versions, then tombstones, then index items.  The order
+ * The work is done in rounds, of as many changes as maintenance_work_mem
+ * allows.  A round sorts its changes by key to examine them, and sorts what it
+ * removes.  So it reads and changes each leaf about once.
+ *
+ * It removes superseded versions, then tombstones, then index items.  The order
  * matters.  If a tombstone were removed before the version it hides, that
  * version would become visible again.  If an index item were removed before
  * its version, the version would never be found and would stay forever.  With
@@ -41,22 +44,13 @@
  * d.  It changes only at the end.  Beginning again costs little, since the
  * index items of finished rounds are gone.
  *
- * Keys whose old versions have been removed are remembered from round to
- * round, in at most maintenance_work_mem, so that a key that changes often is
- * looked up only once.  Some of them may be forgotten: looking up such a key
- * again only finds nothing to remove.
- *
- * Versions are not removed one by one, because removals are sorted: the more
- * there are, the more of them fall on the same page and share one WAL record.
- *
  * A call does only a part of a round.  What it has collected stays in memory
  * until the next call, and new batches are applied in between.  They cannot
  * invalidate it, because a superseded version stays superseded.  It may be
  * archived meanwhile, so it is removed from both places.
  *
- * The raft worker must not wait for the disk.  So the changes are read from
- * the index some time before they are examined, and the kernel is asked to
- * read the pages that this will need.  The caller is told, and should do
+ * The raft worker must not wait for the disk.  So the kernel is asked to read
+ * the pages that the next calls will need.  The caller is told, and should do
  * something else before the next call.
  *
  * As a consequence the index covers the revisions from d on.  Versions older
@@ -76,28 +70,14 @@
 
 #include "store/copy/import.h"
 #include "store/upkeep/index.h"
-#include "store/upkeep/known_keys.h"
+#include "store/upkeep/key_queue.h"
 #include "store/mvcc/values.h"
 #include "store/mvcc/versions.h"
 #include "store/read/events.h"
 
-/*
- * A round stops examining changes after this many changes, or when it holds
- * this many bytes of keys.
- */
-#define ROUND_CHANGES	8192
-#define ROUND_BYTES		(2 * 1024 * 1024)
-
-/*
- * Number of changes that are read ahead, and of pages that are prefetched at a
- * time
- */
-#define AHEAD_CHANGES	512
-#define AHEAD_PAGES		32
-
-/* Number of leaf pages that are prefetched for one key, and for the index */
-#define AHEAD_KEY_PAGES		TREE_MAX_PREFETCH
-#define AHEAD_INDEX_PAGES	2
+/* Pages are prefetched for about so many items at a time, or so many pages */
+#define AHEAD_ITEMS		1024
+#define AHEAD_PAGES		64
 
 /*
  * Number of neighbouring items, mostly on the same page, that can be read or
@@ -112,89 +92,93 @@
 #define LEASE_ITEMS_PER_REVISION	8
 
 /*
- * A portion grows by at most so many keys to end with a leaf.  The range of one
- * leaf can have any number of archived keys.
+ * A portion grows by at most so many items to end with a leaf.  The range of
+ * one leaf can have any number of archived keys.
  */
-#define LEAF_KEYS		256
+#define LEAF_ITEMS		400
+#define MAX_REMOVALS	(AHEAD_ITEMS + LEAF_ITEMS + VALUE_MAX_PIECES)
 
-typedef struct Removals
-{
-	TreeChange *changes;
-	int			n;
-	int			done;
-} Removals;
-
-/* A change read ahead from the index */
-typedef struct AheadChange
-{
-	KnownKey	key;
-	KeyVersion	version;		/* without the key */
-	bool		known;			/* its key's old versions are already removed */
-} AheadChange;
-
+/* Each phase but the first empties a queue, which earlier ones have filled */
 typedef enum RoundPhase
 {
-	ROUND_EXAMINE,
+	ROUND_READ,
+	ROUND_EXAMINE,				/* the changes, by the keys of their versions */
+	ROUND_OLD_VALUES,			/* of versions without an index item */
 	ROUND_SUPERSEDED,
+	ROUND_VALUES,
 	ROUND_TOMBSTONES,
 	ROUND_INDEXES,
 	ROUND_END
 } RoundPhase;
+
+typedef enum KeyState
+{
+	KEY_NEW,
+	KEY_BEGUN,					/* the version that stays has been found */
+	KEY_DONE					/* and all older ones */
+} KeyState;
 
 struct Compaction
 {
 	MemoryContext context;
 	const Store *store;
 	KeySet		set;
-	uint8		index_space;	/* of that set */
 	int64		target;			/* the revision to compact to */
-
-	/* the changes read ahead, and the next position in the index */
-	MemoryContext ahead_context;
-	AheadChange *ahead;
-	int			n_ahead;
-	int			ahead_done;
-	int64		revision;
-	int64		sub;
-	bool		index_ended;
 	StorePosition first;		/* of the index; older versions have no item */
-
-	/* keys whose old versions have been removed, or will be in this round */
-	KnownKeys  *known;
-	int64		looked_up;		/* number of keys looked up in the tree */
+	StorePosition next;			/* the change to read next */
 
 	/* the current round */
 	RoundPhase	phase;
+	KeyQueue	queues[ROUND_END];
+	MemoryContext keys_context; /* the bytes of their keys */
+	Size		bytes;			/* that the changes take */
+	TreeAhead	ahead;
+	TreeAhead	archive_ahead;
+
+	/* the key that was examined last */
+	KeyState	key_state;
+	TreeKey		kept;			/* its newest version as of the target */
+	TreeKey		resume;			/* its first version that was not looked at */
+
+	/* what has been taken from the queues, and prefetched */
+	QueuedKey	changes[AHEAD_ITEMS];
+	int			n_changes;
 	int			examined;
-	Size		bytes;			/* of the keys copied in this round */
-	Removals	superseded;
-	Removals	tombstones;
-	Removals	indexes;
+	TreeChange	removals[MAX_REMOVALS];
+	int			n_removals;
+	int			removed;
 };
 
-static void
-init_removals(Removals *removals)
+/* A scan of versions that goes from key to key */
+typedef struct Cursor
 {
-	removals->changes = palloc((ROUND_CHANGES + VALUE_MAX_PIECES) *
-							   sizeof(TreeChange));
-	removals->n = 0;
-	removals->done = 0;
+	VersionScan *scan;
+	bool		begun;
+	bool		valid;
+	TreeItem	item;
+} Cursor;
+
+/* For the changes of a round, and again for each kind of removal */
+static Size
+memory_share(void)
+{
+	return (Size) maintenance_work_mem * 1024 / 4;
+}
+
+static void
+begin_phase(Compaction *compaction, RoundPhase phase)
+{
+	compaction->phase = phase;
+	compaction->ahead.begun = compaction->archive_ahead.begun = false;
 }
 
 static void
 begin_round(Compaction *compaction)
 {
-	compaction->phase = ROUND_EXAMINE;
-	compaction->examined = 0;
+	MemoryContextReset(compaction->keys_context);
 	compaction->bytes = 0;
-	compaction->superseded.n = compaction->superseded.done = 0;
-	compaction->tombstones.n = compaction->tombstones.done = 0;
-	compaction->indexes.n = compaction->indexes.done = 0;
-	/*
-	 * Only here, because the removals of a round point to the bytes of known
-	 * keys.
-	 */
-	known_keys_trim(compaction->known, (Size) maintenance_work_mem * 1024);
+	compaction->kept = (TreeKey) {0};
+	begin_phase(compaction, ROUND_READ);
 }
 
 void
@@ -229,17 +213,13 @@ begin_compaction(Store *store, int64 target)
 	compaction->context = context;
 	compaction->store = store;
 	compaction->set = store->meta->key_set;
-	compaction->index_space = space_in_set(SPACE_REVISION, compaction->set);
 	compaction->target = target;
-	compaction->ahead_context = AllocSetContextCreate(context,
-													  "quorum compaction ahead",
-													  ALLOCSET_DEFAULT_SIZES);
-	compaction->ahead = palloc(AHEAD_CHANGES * sizeof(AheadChange));
-	compaction->revision = Max(store->meta->compact_done_revision, 0);
-	compaction->known = known_keys_create();
-	init_removals(&compaction->superseded);
-	init_removals(&compaction->tombstones);
-	init_removals(&compaction->indexes);
+	compaction->next.revision = Max(store->meta->compact_done_revision, 0);
+	compaction->keys_context = AllocSetContextCreate(context,
+													 "quorum compaction keys",
+													 ALLOCSET_DEFAULT_SIZES);
+	for (int phase = 0; phase < ROUND_END; phase++)
+		key_queue_init(&compaction->queues[phase]);
 	begin_round(compaction);
 	MemoryContextSwitchTo(old_context);
 	return compaction;
@@ -254,121 +234,113 @@ has_archive(const Compaction *compaction)
 	return meta->archived_revision >= Max(meta->compact_done_revision, 1);
 }
 
+/* Have a phase remove so many items, with consecutive minor numbers */
 static void
-add_removal(Removals *removals, const TreeKey *key)
+add_removal(Compaction *compaction, RoundPhase phase, const TreeKey *key,
+			int pieces)
 {
-	TreeChange *change = &removals->changes[removals->n++];
-
-	memset(change, 0, sizeof(TreeChange));
-	change->key = *key;
-	change->remove = true;
+	if (pieces > 0)
+		key_queue_add(&compaction->queues[phase],
+					  (QueuedKey) {.key = *key, .pieces = pieces});
 }
 
-/* Add the removal of a value, if it is stored apart */
 static void
-add_value(Relation tree, Removals *removals, const KeyVersion *version)
+add_value(Compaction *compaction, RoundPhase phase, const KeyVersion *version,
+		  int pieces)
 {
-	for (int piece = 0; piece < value_pieces(version); piece++)
-		value_piece(version, piece, &removals->changes[removals->n++]);
-	if (version->apart)
-		value_prefetch(tree, version);
+	TreeKey		key = value_piece_key(version, 0);
+
+	add_removal(compaction, phase, &key, pieces);
 }
 
-/* ----------------------------------------------------------------
- *	Reading ahead
- * ----------------------------------------------------------------
- */
+static bool
+same_user_key(const TreeKey *a, const TreeKey *b)
+{
+	return a->space == b->space &&
+		bytes_equal(a->data, a->len, b->data, b->len);
+}
 
-/* Prefetch the pages with the old versions of a key.  Returns how many. */
+/* Returns the number of pages that may be on their way from the disk now */
 static int
-ask_for_versions(Relation tree, Compaction *compaction, KnownKey key)
+prefetch(Relation tree, Compaction *compaction, TreeKey from, TreeKey to)
 {
-	TreeKey		from;
-	TreeKey		to;
-	int			pages;
+	int			pages = tree_prefetch(tree, TREE_MAIN, &from, &to,
+									  &compaction->ahead);
 
-	version_tree_key(&from, compaction->set, key.key, key.key_len,
-					 compaction->target, PG_INT64_MAX);
-	key_end_tree_key(&to, compaction->set, key.key, key.key_len);
-	pages = tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
-	if (!has_archive(compaction))
+	if (space_letter(from.space) != SPACE_KEY || !has_archive(compaction))
 		return pages;
 	from = archive_tree_key(&from);
 	to = archive_tree_key(&to);
-	return pages + tree_prefetch(tree, TREE_MAIN, &from, &to, AHEAD_KEY_PAGES);
+	return pages + tree_prefetch(tree, TREE_MAIN, &from, &to,
+								 &compaction->archive_ahead);
+}
+
+/* ----------------------------------------------------------------
+ *	Reading changes
+ * ----------------------------------------------------------------
+ */
+
+static TreeKey
+index_key(const Compaction *compaction, StorePosition position)
+{
+	TreeKey		key;
+
+	number_tree_key(&key, space_in_set(SPACE_REVISION, compaction->set),
+					position.revision, position.sub);
+	return key;
+}
+
+static void
+add_change(Compaction *compaction, const KeyVersion *change)
+{
+	TreeKey		index = index_key(compaction, position_of(change));
+	QueuedKey	queued = {.pieces = value_pieces(change),
+	.tombstone = change->tombstone};
+	char	   *key = MemoryContextAlloc(compaction->keys_context,
+										 change->key_len);
+
+	memcpy(key, change->key, change->key_len);
+	version_tree_key(&queued.key, compaction->set, key, change->key_len,
+					 change->revision, change->sub);
+	key_queue_add(&compaction->queues[ROUND_EXAMINE], queued);
+	compaction->bytes += sizeof(QueuedKey) + change->key_len;
+	if (change->revision < compaction->target)
+		add_removal(compaction, ROUND_INDEXES, &index, 1);
+	if (compaction->first.revision == 0)
+		compaction->first = position_of(change);
+}
+
+static bool
+round_is_full(const Compaction *compaction)
+{
+	return compaction->next.revision > compaction->target ||
+		compaction->bytes >= memory_share();
 }
 
 /*
- * Read the next changes from the index, and prefetch the pages that are needed
- * to examine them.  Returns the number of prefetched pages, which may still be
- * on their way from the disk.
+ * Each of the functions for the phases works for the time of max key lookups,
+ * or prefetches pages.  It returns their number.
  */
 static int
-look_ahead(Relation tree, Compaction *compaction)
+read_some(Relation tree, Compaction *compaction, int max)
 {
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
-	MemoryContext old_context;
-	int			pages = 0;
-	TreeKey		position;
-	TreeKey		end;
-	TreeItem	item;
+	StorePosition end = position_after(compaction->target);
+	TreeKey		next = index_key(compaction, compaction->next);
+	ChangeScan	scan;
+	KeyVersion	change;
 
-	MemoryContextReset(compaction->ahead_context);
-	old_context = MemoryContextSwitchTo(compaction->ahead_context);
-	compaction->n_ahead = compaction->ahead_done = 0;
-	number_tree_key(&position, compaction->index_space, compaction->revision,
-					compaction->sub);
-	tree_seek(scan, &position);
-	while (compaction->n_ahead < AHEAD_CHANGES && pages < AHEAD_PAGES)
-	{
-		AheadChange *ahead = &compaction->ahead[compaction->n_ahead];
-		const KnownKey *known;
-		KeyVersion	change;
-		char	   *key;
+	if (!tree_is_prefetched(&compaction->ahead, &next))
+		return prefetch(tree, compaction, next, index_key(compaction, end));
 
-		CHECK_FOR_INTERRUPTS();
-		if (!tree_next(scan, &item) || item.key.space != position.space ||
-			item.key.major > (uint64) compaction->target)
-		{
-			compaction->index_ended = true;
-			break;
-		}
-		if (item.value == NULL && !tree_scan_value(scan, &item))
-			elog(ERROR, "item of the revision index has vanished");
-		decode_index(&item, &change);
-		key = palloc(change.key_len);
-		memcpy(key, change.key, change.key_len);
-		ahead->key.key = key;
-		ahead->key.key_len = change.key_len;
-		ahead->version = change;
-		if (compaction->first.revision == 0)
-			compaction->first = (StorePosition) {change.revision, change.sub};
-		known = known_keys_find(compaction->known, ahead->key);
-		ahead->known = known != NULL;
-		if (ahead->known)
-		{
-			ahead->key.kept_revision = known->kept_revision;
-			ahead->key.kept_sub = known->kept_sub;
-		}
-		else
-			pages += ask_for_versions(tree, compaction, ahead->key);
-		compaction->n_ahead++;
-		compaction->revision = change.revision;
-		compaction->sub = change.sub + 1;
-	}
-	tree_scan_end(scan);
-	MemoryContextSwitchTo(old_context);
-
-	if (!compaction->index_ended)
-	{
-		number_tree_key(&position, compaction->index_space, compaction->revision,
-						compaction->sub);
-		number_tree_key(&end, compaction->index_space, compaction->target,
-						PG_UINT64_MAX);
-		pages += tree_prefetch(tree, TREE_MAIN, &position, &end,
-							   AHEAD_INDEX_PAGES);
-	}
-	return pages;
+	changes_begin(&scan, tree, compaction->set, compaction->next, end);
+	for (int left = max * NEIGHBOURS_PER_STEP;
+		 left > 0 && changes_next(&scan, &change); left--)
+		add_change(compaction, &change);
+	compaction->next = scan.next;
+	changes_end(&scan);
+	if (round_is_full(compaction))
+		begin_phase(compaction, ROUND_EXAMINE);
+	return 0;
 }
 
 /* ----------------------------------------------------------------
@@ -376,161 +348,161 @@ look_ahead(Relation tree, Compaction *compaction)
  * ----------------------------------------------------------------
  */
 
+/* Where the versions of a key begin that are not newer than the target */
+static TreeKey
+key_at_target(const Compaction *compaction, const TreeKey *key)
+{
+	TreeKey		result;
+
+	version_tree_key(&result, compaction->set, key->data, key->len,
+					 compaction->target, PG_INT64_MAX);
+	return result;
+}
+
+/* Go to the first version at or after *key; never back */
+static void
+advance(Cursor *cursor, const TreeKey *key)
+{
+	if (!cursor->begun)
+		versions_seek(cursor->scan, key);
+	else if (cursor->valid && tree_key_compare(&cursor->item.key, key) < 0)
+		versions_skip(cursor->scan, key);
+	else
+		return;
+	cursor->begun = true;
+	cursor->valid = versions_next(cursor->scan, &cursor->item);
+}
+
+/* Add the removal of the cursor's version.  The bytes of *key last. */
+static void
+add_superseded(Compaction *compaction, Cursor *cursor, const TreeKey *key)
+{
+	KeyVersion	version;
+
+	versions_prefetch_value(cursor->scan);
+	add_removal(compaction, ROUND_SUPERSEDED, key, 1);
+	if (cursor->item.value == NULL)
+		return;
+	decode_version(&cursor->item, &version);
+	if (position_precedes(position_of(&version), compaction->first))
+		add_value(compaction, ROUND_OLD_VALUES, &version,
+				  value_pieces(&version));
+}
+
 /*
- * Add the removal of all versions of a key that are superseded as of the
- * target revision.  Returns false if there is not enough room for them in this
- * round; those that fit have been added.  Notes in *key which version is kept.
+ * Find the version of a key that stays, and add the removal of the older ones.
+ * Returns false if it must go on in the next call, as *left is used up.
  */
 static bool
-add_superseded(Relation tree, VersionScan *versions, Compaction *compaction,
-			   KnownKey *key)
+examine_key(Compaction *compaction, Cursor *cursor, const TreeKey *key,
+			int *left)
 {
-	StorePosition first = compaction->first;
-	TreeKey		tree_key;
-	TreeItem	item;
-	KeyVersion	version;
-	bool		newest = true;
-
-	key->kept_revision = key->kept_sub = 0;
-	version_tree_key(&tree_key, compaction->set, key->key, key->key_len,
-					 compaction->target, PG_INT64_MAX);
-	versions_seek(versions, &tree_key);
-	while (versions_next(versions, &item) &&
-		   decode_version_key(&item.key, compaction->set, &version) &&
-		   bytes_equal(version.key, version.key_len, key->key, key->key_len))
+	if (!same_user_key(key, &compaction->kept))
 	{
-		CHECK_FOR_INTERRUPTS();
-		if (newest)
-		{
-			key->kept_revision = version.revision;
-			key->kept_sub = version.sub;
-		}
+		compaction->kept = compaction->resume = key_at_target(compaction, key);
+		compaction->key_state = KEY_NEW;
+		*left -= NEIGHBOURS_PER_STEP - 1;
+	}
+	else if (compaction->key_state == KEY_DONE)
+		return true;
+
+	advance(cursor, &compaction->resume);
+	while (cursor->valid && same_user_key(&cursor->item.key, key))
+	{
+		TreeKey		found = cursor->item.key;
+
+		found.data = key->data;
+		if (compaction->key_state == KEY_NEW)
+			compaction->kept = found;
+		else if (--*left >= 0)
+			add_superseded(compaction, cursor, &found);
 		else
 		{
-			if (compaction->superseded.n >= ROUND_CHANGES)
-				return false;
-			versions_prefetch_value(versions);
-			tree_key = item.key;
-			tree_key.data = key->key;
-			add_removal(&compaction->superseded, &tree_key);
-			if (item.value != NULL &&
-				(version.revision < first.revision ||
-				 (version.revision == first.revision && version.sub < first.sub)))
-			{
-				decode_version(&item, &version);
-				add_value(tree, &compaction->superseded, &version);
-			}
-		}
-		newest = false;
-	}
-	return true;
-}
-
-/*
- * Add the removal of the old versions of a key, unless that has been done.
- * Makes *key point to a copy of its bytes that lasts until the end of the
- * round.  Returns false if the key has more old versions than fit into the
- * round.
- */
-static bool
-examine_key(Relation tree, VersionScan *versions, Compaction *compaction,
-			KnownKey *key)
-{
-	const KnownKey *known = known_keys_find(compaction->known, *key);
-
-	if (known != NULL)
-	{
-		*key = *known;
-		return true;
-	}
-	*key = known_keys_copy(compaction->known, *key);
-	compaction->bytes += key->key_len;
-	if (!add_superseded(tree, versions, compaction, key))
-		return false;
-	known_keys_add(compaction->known, *key);
-	compaction->looked_up++;
-	return true;
-}
-
-/*
- * Add what a change makes it possible to remove.  Returns false if that does
- * not fit into the round; the next round then begins with this change.
- */
-static bool
-examine_change(Relation tree, VersionScan *versions, Compaction *compaction,
-			   const AheadChange *ahead)
-{
-	const KeyVersion *change = &ahead->version;
-	KnownKey	key = ahead->key;
-	bool		stays = change->revision >= compaction->target;
-	TreeKey		tree_key;
-
-	/*
-	 * The lookup in the set of known keys, which is large, takes more time
-	 * than the rest of this function.  So it is avoided where possible.
-	 */
-	if (!ahead->known || (change->tombstone && !stays))
-	{
-		if (!examine_key(tree, versions, compaction, &key))
+			compaction->resume = found;
 			return false;
-		if (change->tombstone && !stays)
-		{
-			version_tree_key(&tree_key, compaction->set, key.key, key.key_len,
-							 change->revision, change->sub);
-			add_removal(&compaction->tombstones, &tree_key);
 		}
+		compaction->key_state = KEY_BEGUN;
+		cursor->valid = versions_next(cursor->scan, &cursor->item);
 	}
-	if (change->apart &&
-		(change->revision != key.kept_revision || change->sub != key.kept_sub))
-	{
-		if (compaction->superseded.n >= ROUND_CHANGES)
-			return false;
-		add_value(tree, &compaction->superseded, change);
-	}
-	if (!stays)
-	{
-		number_tree_key(&tree_key, compaction->index_space, change->revision,
-						change->sub);
-		add_removal(&compaction->indexes, &tree_key);
-	}
+	compaction->key_state = KEY_DONE;
 	return true;
 }
 
-/*
- * Examine changes that were read ahead, as many as take the time of max key
- * lookups.
- */
+/* Add what goes with a change, after its key has been examined */
 static void
+examine_change(Compaction *compaction, const QueuedKey *change)
+{
+	KeyVersion	version;
+
+	(void) decode_version_key(&change->key, compaction->set, &version);
+	if (tree_key_compare(&change->key, &compaction->kept) != 0)
+		add_value(compaction, ROUND_VALUES, &version, change->pieces);
+	else if (change->tombstone && version.revision < compaction->target)
+		add_removal(compaction, ROUND_TOMBSTONES, &change->key, 1);
+}
+
+static int
+take_changes(Relation tree, Compaction *compaction)
+{
+	KeyQueue   *queue = &compaction->queues[ROUND_EXAMINE];
+	const TreeKey *last = &compaction->kept;
+	int			pages = 0;
+
+	compaction->n_changes = compaction->examined = 0;
+	while (queue->length > 0 && compaction->n_changes < AHEAD_ITEMS &&
+		   pages < AHEAD_PAGES)
+	{
+		QueuedKey  *change = &compaction->changes[compaction->n_changes++];
+		TreeKey		end;
+
+		*change = key_queue_take(queue);
+		if (same_user_key(&change->key, last))
+			continue;
+		last = &change->key;
+		key_end_tree_key(&end, compaction->set, last->data, last->len);
+		pages += prefetch(tree, compaction, key_at_target(compaction, last),
+						  end);
+	}
+	return pages;
+}
+
+static bool
+all_are_examined(const Compaction *compaction)
+{
+	return compaction->examined == compaction->n_changes &&
+		compaction->queues[ROUND_EXAMINE].length == 0;
+}
+
+static int
 examine_some(Relation tree, Compaction *compaction, int max)
 {
-	VersionScan *versions =
-		versions_begin(tree, compaction->set, has_archive(compaction) ?
-					   VERSIONS_ALL : VERSIONS_PRESENT, NULL);
+	Cursor		cursor = {0};
 	int			left = max * NEIGHBOURS_PER_STEP;
 
-	while (left > 0 && compaction->ahead_done < compaction->n_ahead)
+	if (all_are_examined(compaction) ||
+		compaction->queues[ROUND_SUPERSEDED].length * sizeof(QueuedKey) >=
+		memory_share())
 	{
-		int			superseded = compaction->superseded.n;
-		int64		looked_up = compaction->looked_up;
-
-		CHECK_FOR_INTERRUPTS();
-		if (!examine_change(tree, versions, compaction,
-							&compaction->ahead[compaction->ahead_done]))
-		{
-			compaction->phase = ROUND_SUPERSEDED;
-			break;
-		}
-		compaction->ahead_done++;
-		left -= compaction->superseded.n - superseded +
-			(compaction->looked_up > looked_up ? NEIGHBOURS_PER_STEP : 1);
-		if (++compaction->examined == ROUND_CHANGES ||
-			compaction->bytes >= ROUND_BYTES)
-		{
-			compaction->phase = ROUND_SUPERSEDED;
-			break;
-		}
+		begin_phase(compaction, ROUND_OLD_VALUES);
+		return 0;
 	}
-	versions_end(versions);
+	if (compaction->examined == compaction->n_changes)
+		return take_changes(tree, compaction);
+
+	cursor.scan = versions_begin(tree, compaction->set,
+								 has_archive(compaction) ? VERSIONS_ALL :
+								 VERSIONS_PRESENT, NULL);
+	for (; left > 0 && compaction->examined < compaction->n_changes; left--)
+	{
+		const QueuedKey *change = &compaction->changes[compaction->examined];
+
+		if (!examine_key(compaction, &cursor, &change->key, &left))
+			break;
+		examine_change(compaction, change);
+		compaction->examined++;
+	}
+	versions_end(cursor.scan);
+	return 0;
 }
 
 /* ----------------------------------------------------------------
@@ -561,47 +533,66 @@ portion(const TreeChange *changes, int n, int max)
 	return i;
 }
 
-/* Repeat the removals of versions, which come last, in the archive */
-static void
-remove_archived(StoreView *view, TreeChange *changes, int n)
+/* Ends with a leaf if it can, so that this is not changed twice */
+static int
+take_removals(Relation tree, Compaction *compaction, KeyQueue *queue)
 {
-	int			first = n;
+	int			pages = 0;
+	int			n = 0;
 
-	while (first > 0 && space_letter(changes[first - 1].key.space) == SPACE_KEY)
+	while (queue->length > 0 && n + VALUE_MAX_PIECES <= MAX_REMOVALS &&
+		   ((n < AHEAD_ITEMS && pages < AHEAD_PAGES) ||
+			tree_is_prefetched(&compaction->ahead,
+							   &key_queue_first(queue)->key)))
 	{
-		first--;
-		changes[first].key = archive_tree_key(&changes[first].key);
+		QueuedKey	first = key_queue_take(queue);
+		TreeChange	removal = {.key = first.key, .remove = true};
+
+		for (int piece = 0; piece < first.pieces; piece++)
+		{
+			removal.key.minor = first.key.minor + piece;
+			compaction->removals[n++] = removal;
+		}
+		pages += prefetch(tree, compaction, first.key, removal.key);
 	}
-	remove_items(view, changes + first, n - first);
+	compaction->n_removals = n;
+	compaction->removed = 0;
+	return pages;
 }
 
-/*
- * Execute as many removals as take the time of max key lookups, and in
- * addition the remaining ones on the last leaf page, so that this page is not
- * changed twice.  Begins the next phase when all are done.
- */
-static void
-remove_some(StoreView *view, Compaction *compaction, Removals *removals,
-			int max)
+static int
+remove_some(Relation tree, Compaction *compaction, int max)
 {
-	TreeChange *changes;
-	int			left;
+	KeyQueue   *queue = &compaction->queues[compaction->phase];
+	TreeChange *changes = compaction->removals + compaction->removed;
+	int			left = compaction->n_removals - compaction->removed;
+	StoreView	view = {.tree = tree};
 	int			n;
 
-	if (removals->done == 0)
-		removals->n = sort_removals(removals->changes, removals->n);
-	changes = removals->changes + removals->done;
-	left = removals->n - removals->done;
+	if (left == 0 && queue->length > 0)
+		return take_removals(tree, compaction, queue);
+	if (left == 0)
+	{
+		/* the superseded versions may have filled their memory early */
+		begin_phase(compaction, compaction->phase == ROUND_SUPERSEDED &&
+					!all_are_examined(compaction) ? ROUND_EXAMINE :
+					compaction->phase + 1);
+		return 0;
+	}
+
 	n = portion(changes, left, max);
-	if (n > 0)
-		n = tree_whole_leaves(view->tree, TREE_MAIN, changes,
-							  portion(changes, left, max + LEAF_KEYS), n);
-	remove_items(view, changes, n);
-	if (has_archive(compaction))
-		remove_archived(view, changes, n);
-	removals->done += n;
-	if (removals->done == removals->n)
-		compaction->phase++;
+	n = tree_whole_leaves(tree, TREE_MAIN, changes, Min(left, n + LEAF_ITEMS),
+						  n);
+	remove_items(&view, changes, n);
+	if (space_letter(changes->key.space) == SPACE_KEY &&
+		has_archive(compaction))
+	{
+		for (int i = 0; i < n; i++)
+			changes[i].key = archive_tree_key(&changes[i].key);
+		remove_items(&view, changes, n);
+	}
+	compaction->removed += n;
+	return 0;
 }
 
 /* ----------------------------------------------------------------
@@ -628,7 +619,7 @@ compact_versions(Store *store, Relation tree, int max_revisions)
 {
 	Quorum__StoreMeta *meta = store->meta;
 	Compaction *compaction = store->compaction;
-	StoreView	view;
+	int			pages;
 
 	/* an import has replaced the keys that it works on */
 	if (compaction != NULL && compaction->set != meta->key_set)
@@ -650,37 +641,18 @@ compact_versions(Store *store, Relation tree, int max_revisions)
 		compaction = store->compaction = begin_compaction(store, target);
 	}
 
-	memset(&view, 0, sizeof(view));
-	view.tree = tree;
-	switch (compaction->phase)
-	{
-		case ROUND_EXAMINE:
-			if (compaction->ahead_done < compaction->n_ahead)
-				examine_some(tree, compaction, max_revisions);
-			else if (compaction->index_ended)
-				compaction->phase = ROUND_SUPERSEDED;
-			else if (look_ahead(tree, compaction) > 0)
-				return COMPACTION_READS;
-			break;
-		case ROUND_SUPERSEDED:
-			remove_some(&view, compaction, &compaction->superseded,
-						max_revisions);
-			break;
-		case ROUND_TOMBSTONES:
-			remove_some(&view, compaction, &compaction->tombstones,
-						max_revisions);
-			break;
-		case ROUND_INDEXES:
-			remove_some(&view, compaction, &compaction->indexes, max_revisions);
-			break;
-		case ROUND_END:
-			break;
-	}
+	if (compaction->phase == ROUND_READ)
+		pages = read_some(tree, compaction, max_revisions);
+	else if (compaction->phase == ROUND_EXAMINE)
+		pages = examine_some(tree, compaction, max_revisions);
+	else
+		pages = remove_some(tree, compaction, max_revisions);
+	if (pages > 0)
+		return COMPACTION_READS;
 
 	if (compaction->phase == ROUND_END)
 	{
-		if (compaction->index_ended &&
-			compaction->ahead_done == compaction->n_ahead)
+		if (compaction->next.revision > compaction->target)
 			end_compaction(store, tree);
 		else
 			begin_round(compaction);
