@@ -136,6 +136,13 @@ pagelog_includes(PageLog *log, Buffer buffer)
 	return find_page(log, buffer) >= 0;
 }
 
+/* Will the next change log the whole page, as the first after a checkpoint? */
+bool
+pagelog_needs_image(Buffer buffer)
+{
+	return XLogCheckBufferNeedsBackup(buffer);
+}
+
 static Page
 change(PageLog *log, Buffer buffer, bool owned)
 {

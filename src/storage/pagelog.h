@@ -42,6 +42,7 @@ typedef struct PageLog
 
 extern void pagelog_begin(PageLog *log, Relation rel);
 extern bool pagelog_includes(PageLog *log, Buffer buffer);
+extern bool pagelog_needs_image(Buffer buffer);
 extern Page pagelog_change(PageLog *log, Buffer buffer);
 extern Page pagelog_take_page(PageLog *log, Buffer buffer);
 extern Page pagelog_overwrite(PageLog *log, Buffer buffer, Size special_size);

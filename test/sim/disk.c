@@ -100,6 +100,12 @@ RecoveryInProgress(void)
 	return false;
 }
 
+bool
+XLogCheckBufferNeedsBackup(Buffer buffer)
+{
+	return false;
+}
+
 void
 XLogBeginInsert(void)
 {

@@ -32,7 +32,7 @@ SIM_REPLACED_SYMBOLS = BufferGetBlockNumber GetAccessStrategy LocalBufferBlockPo
 	UnlockReleaseBuffer relation_close
 # the WAL (disk.c)
 SIM_REPLACED_SYMBOLS += RecoveryInProgress XLogBeginInsert XLogInsert XLogRegisterBufData \
-	XLogRegisterBuffer
+	XLogRegisterBuffer XLogCheckBufferNeedsBackup
 # time and chance (world.c)
 SIM_REPLACED_SYMBOLS += GetCurrentTimestamp clock_gettime pg_strong_random
 # shared memory (server.c, world.c)

@@ -176,8 +176,8 @@ tree_page_init(Page page, uint16 flags, uint16 level, uint64 incarnation)
 }
 
 /* Move all tuples together, so that the free space is contiguous */
-static void
-compact(Page page)
+void
+tree_page_compact(Page page)
 {
 	PageHeader	header = (PageHeader) page;
 	TreeOpaque *opaque = tree_opaque(page);
@@ -223,7 +223,7 @@ allocate(Page page, Size size, int slots)
 		if (tree_free_space(page) < need)
 			elog(ERROR, "no room on a tree page for a tuple of %zu bytes",
 				 size);
-		compact(page);
+		tree_page_compact(page);
 	}
 	header->pd_upper -= space;
 	return header->pd_upper;
@@ -307,7 +307,7 @@ tree_page_remove(Page page, int slot)
 			(count - slot - 1) * sizeof(uint16));
 	header->pd_lower -= sizeof(uint16);
 	if (count == 1)
-		compact(page);
+		tree_page_compact(page);
 }
 
 /* Remove the tuples from a slot on */
@@ -321,7 +321,7 @@ tree_page_truncate(Page page, int slot)
 		discard(page, slots[i]);
 	((PageHeader) page)->pd_lower = TREE_PAGE_START + slot * sizeof(uint16);
 	if (slot == 0)
-		compact(page);
+		tree_page_compact(page);
 }
 
 /*

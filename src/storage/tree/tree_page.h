@@ -310,6 +310,7 @@ extern void tree_page_init(Page page, uint16 flags, uint16 level,
 extern char *tree_page_insert(Page page, int slot, const TreeKey *key,
 							  uint8 flags, Size payload_size);
 extern void tree_page_remove(Page page, int slot);
+extern void tree_page_compact(Page page);
 extern void tree_page_truncate(Page page, int slot);
 extern void tree_page_set_high(Page page, const TreeKey *high);
 extern void tree_page_set_right(Page page, PageRef right);

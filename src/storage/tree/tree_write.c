@@ -281,6 +281,9 @@ apply_run(TreeWriter *w, Buffer leaf, const TreeChange *changes, int nchanges,
 		tree_set_host_meta(tree_change_meta(w, &log), host, host_len);
 		*host_done = true;
 	}
+	/* an image leaves out the free space, but not removed tuples */
+	if (tree_opaque(page)->dead > 0 && pagelog_needs_image(leaf))
+		tree_page_compact(page);
 	run.sparse = run.removed && tree_is_sparse(page);
 	w->lsn = pagelog_finish(&log);
 
