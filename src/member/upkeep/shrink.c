@@ -27,7 +27,7 @@
 #include "member/upkeep/trim.h"
 #include "storage/tree/tree_shrink.h"
 
-#define PAGES_PER_MB		(1024 * 1024 / BLCKSZ)
+#define PAGES_PER_MB		(INT64CONST(1024) * 1024 / BLCKSZ)
 
 /*
  * A file is too large beyond this multiple of its items, plus the allowance.
@@ -68,7 +68,7 @@ typedef struct Shrink
 
 	ClockTime	fitted_at;		/* when the file was last not too large, or a
 								 * shrink began or ended */
-	double		last_excess;	/* when the last shrink began */
+	int64		last_excess;	/* when the last shrink began */
 	uint64		last_applied;
 } Shrink;
 
@@ -129,11 +129,11 @@ look_at_store(Shrink *s, ClockTime now)
 	bool		is_short = worker->disk != DISK_FINE;
 	TreeStat	stat;
 	BlockNumber in_use;
-	double		excess;
+	int64		excess;
 
 	tree_stat(worker->tree_rel, &stat);
 	in_use = stat.pages - stat.free_pages;
-	excess = stat.pages - MAX_FACTOR * in_use * (1 - s->unused);
+	excess = stat.pages - (int64) (MAX_FACTOR * in_use * (1 - s->unused));
 	if (is_short ? Max(excess, stat.free_pages) <= ROOM(in_use) :
 		excess <= ALLOWANCE)
 		s->fitted_at = now;
