@@ -24,6 +24,7 @@
 #include "member/state/worker_state.h"
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/shrink.h"
+#include "member/upkeep/space.h"
 #include "member/upkeep/trim.h"
 #include "storage/tree/tree_shrink.h"
 
@@ -126,7 +127,7 @@ take_request(Shrink *s)
 static void
 look_at_store(Shrink *s, ClockTime now)
 {
-	bool		is_short = worker->disk != DISK_FINE;
+	bool		is_short = space_is_short();
 	TreeStat	stat;
 	BlockNumber in_use;
 	int64		excess;
@@ -172,7 +173,7 @@ static bool
 step(Shrink *s)
 {
 	if (s->log)
-		s->log = trim_file(s->begun || worker->disk != DISK_FINE);
+		s->log = trim_file(s->begun || space_is_short());
 	else if (s->samples_left > 0)
 		take_sample(s);
 	else if (s->tree == NULL)
@@ -185,7 +186,7 @@ step(Shrink *s)
 static bool
 must_hurry(const Shrink *s, ClockTime now)
 {
-	return s->begun || worker->disk != DISK_FINE ||
+	return s->begun || space_is_short() ||
 		(s->tree != NULL && clock_exceeds(s->fitted_at, now, SHRINK_CALM_MS));
 }
 

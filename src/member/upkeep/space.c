@@ -33,6 +33,9 @@
 #define NOSPACE					ETCDSERVERPB__ALARM_TYPE__NOSPACE
 #define CORRUPT					ETCDSERVERPB__ALARM_TYPE__CORRUPT
 
+/* Space is short this far above the reserve: the log may take so much */
+#define SHORT_BYTES				(UINT64CONST(16) << 20)
+
 typedef struct Space
 {
 	ClockTime	looked_at;
@@ -103,6 +106,13 @@ space_watch_store(void)
 	gauge_set(&member_shared->space_in_use,
 			  (uint64) (stat.pages - stat.free_pages) * BLCKSZ);
 	admission_watch_quota();
+}
+
+bool
+space_is_short(void)
+{
+	return gauge_get(&member_shared->disk_free) <
+		gauge_get(&member_shared->disk_reserve) + SHORT_BYTES;
 }
 
 uint64

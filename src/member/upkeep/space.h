@@ -16,6 +16,9 @@
 extern struct Space *space_create(void);
 extern void space_watch_store(void);	/* in a turn */
 
+/* Must the member give back all that it can, lest it refuse writes? */
+extern bool space_is_short(void);
+
 /*
  * The size in bytes that the store can reach on this member:
  * pg_quorum.quota_bytes, or without a quota, the limit of its disk.  0 if that

@@ -87,9 +87,9 @@ share_of_volume(void)
 static raft_index
 all_but(uint64 entries, uint64 bytes)
 {
-	raft_index	by_bytes = raft_tail_start(worker->raft, worker->applied, bytes);
+	raft_index	upto = raft_tail_start(worker->raft, worker->applied, bytes);
 
-	return Max(worker->applied - Min(entries, worker->applied), by_bytes);
+	return Max(worker->applied - Min(entries, worker->applied), upto);
 }
 
 /* The last entry that need not be kept for this follower */

@@ -4,8 +4,8 @@
  *	  Making the raft worker write no faster than its volume allows.
  *
  * The flusher says how far the WAL may go (wal_files.c).  Near that limit the
- * worker writes nothing but its term, its vote and its own small commands, until
- * a checkpoint has ended.  Heartbeats and renewals of leases go on.
+ * worker writes nothing but its term, its vote and its own small commands,
+ * until a checkpoint has ended.  Heartbeats and renewals of leases go on.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -3,8 +3,8 @@
  * log_shrink.c
  *	  Making the log's file shorter.
  *
- * The last physical segment is given up, again and again.  If it holds a part of
- * the log, its pages are first copied to a spare segment.  Nobody looks at the
+ * The last physical segment is given up, again and again.  If it is not
+ * spare, its pages are first copied to one that is.  Nobody looks at the
  * copies until one record changes the segment table, so a move can be abandoned
  * at any point.
  *
