@@ -15,7 +15,7 @@ use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use Hosts;
 use HostServers qw(be_patient pg_ctl);
-use List::Util qw(all max shuffle);
+use List::Util qw(all any max shuffle);
 use Psql;
 use Test::More;
 
@@ -38,7 +38,9 @@ $_->sql('CREATE TABLE noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS b
 
 sub any_of  { my (@list) = @_; return $list[ rand @list ] }
 sub others  { my ($host) = @_; return grep { $_ != $host } @hosts }
-sub free_mb { my ($host) = @_; return $host->must('df -m --output=avail ' . VOLUME) =~ /(\d+)/ ? $1 : 0 }
+sub df      { my ($host, $column) = @_; return $host->must("df -m --output=$column " . VOLUME) =~ s/.*\s//sr }
+sub free_mb { my ($host) = @_; return df($host, 'avail') }
+sub size_mb { my ($host) = @_; return df($host, 'size') }
 sub resize  { my ($host, $mb) = @_; return $host->must("mount -n -o remount,size=${mb}m " . VOLUME) }
 sub log_mb  { my ($host) = @_; return $host->sql("SELECT pg_relation_size('quorum.raft_log') >> 20") }
 sub wal_mb  { my ($host) = @_; return $host->sql('SELECT sum(size)::int8 >> 20 FROM pg_ls_waldir()') }
@@ -126,13 +128,16 @@ my %faults = (
 		unfill($host);
 	},
 	'a store that outgrows the volumes' => sub {
+		my ($smallest) = @_;
+		resize($_, size_mb($smallest) + 64) for grep { size_mb($_) < size_mb($smallest) + 64 } others($smallest);
 		my $grow = sub { "SELECT count(quorum.put(('grown/$_[0]/' || i)::bytea, substr(bytes, i, $_[0]))) FROM noise, generate_series(1, 9999) i" };
 		my @jobs = map { $_->start($_->psql_command(options => [qw(-v VERBOSITY=verbose)], stdin => $grow->(50_000 + int(rand(1_400_000))))) }
 		  (@hosts) x ($ENV{PGQ_SOAK} ? 8 : 2);
 		$_->finish(600) for @jobs;
 		like(join('', map { $_->errors } @jobs), qr/53100/, 'writes that need space are refused');
+		note('the member with the smallest volume is ' . role($smallest));
 		my $shrink = "SELECT quorum.delete('grown/', prefix => true); SELECT quorum.compact(quorum.revision())";
-		soon('but the keys can be deleted', sub { any_of(@hosts)->try_sql($shrink) });
+		soon('but the keys can be deleted', sub { any { $_->try_sql($shrink) } @hosts });
 		soon('and all get space back', sub { all { free_mb($_) >= RESERVE + 16 } @hosts });
 	},
 	'a resized volume' => sub {
@@ -142,7 +147,7 @@ my %faults = (
 		soon('the WAL uses the new room', sub { wal_mb($host) > 64 });
 		resize($host, 1024 - free_mb($host) + 18 + int(rand(6)));
 		all_agree('with less than half of the reserve left');
-		resize($host, max(draw_size(), 1 + ($host->must('df -m --output=size ' . VOLUME) =~ /(\d+)/)[0]));
+		resize($host, max(draw_size(), size_mb($host)));
 	});
 
 writes($ENV{PGQ_SOAK} ? 400 : 8);

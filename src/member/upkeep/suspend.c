@@ -19,6 +19,10 @@
  * while.  The connections to the other members remain.  The member frees what it
  * can, and continues by itself when the whole reserve is free again.
  *
+ * If its own store fills the disk, it would never learn of the deletions that
+ * make room.  So it also continues once the leader's store is small enough, and
+ * may use another quarter of the reserve to catch up.
+ *
  * A cluster's only voter is not suspended, because nobody could serve its
  * clients in its place.  It refuses commands that make the store grow.
  *
@@ -38,12 +42,18 @@
 
 #define MB						((uint64) 1024 * 1024)
 
+/* An attempt to catch up may cost the leader a snapshot */
+#define TRY_EVERY_MS			60000
+
 typedef struct Suspension
 {
 	ClockTime	leaving_since;	/* 0: the member is not about to be suspended */
 	ClockTime	told_at;
 	ClockTime	looked;
 	ClockTime	logged;
+	uint64		leader_size;	/* bytes of its store; 0: not known */
+	bool		catches_up;		/* it has continued without the reserve, */
+	ClockTime	tried_at;		/* and when it last did */
 	char		reason[MEMBER_REASON_LEN];
 } Suspension;
 
@@ -85,7 +95,22 @@ is_alone(void)
 static bool
 must_suspend(void)
 {
-	return free_space() < reserve() / 2 && !is_alone();
+	return free_space() < reserve() / (worker->suspension->catches_up ? 4 : 2) &&
+		!is_alone();
+}
+
+/* Does the leader's store fit beside ours, and leave the reserve afterwards? */
+static bool
+catching_up_helps(void)
+{
+	uint64		theirs = worker->suspension->leader_size;
+	TreeStat	stat;
+
+	if (theirs == 0 || free_space() < reserve() / 4 + theirs)
+		return false;
+	tree_stat(worker->tree_rel, &stat);
+	return free_space() + (uint64) (stat.pages - stat.free_pages) * BLCKSZ >=
+		reserve() + theirs;
 }
 
 static void
@@ -159,6 +184,8 @@ look_at_disk(ClockTime now)
 	DiskRoom	room = free_space() >= reserve() ? DISK_FINE :
 		must_suspend() ? DISK_FULL : DISK_LOW;
 
+	if (room != DISK_LOW)
+		worker->suspension->catches_up = false;
 	if (room == worker->disk)
 		return;
 	worker->disk = room;
@@ -221,13 +248,21 @@ leave(ClockTime now)
 }
 
 static void
-resume(ClockTime now)
+resume(ClockTime now, DiskRoom room)
 {
 	phase_enter(worker->last_phase);
 	worker->suspension->reason[0] = '\0';
-	worker->disk = DISK_FINE;
+	worker->suspension->catches_up = room != DISK_FINE;
+	worker->disk = room;
 	tell_all(now);
-	ereport(LOG, (errmsg("disk has room again: member takes part")));
+	if (room == DISK_FINE)
+		ereport(LOG, (errmsg("disk has room again: member takes part")));
+	else
+	{
+		worker->suspension->tried_at = now;
+		ereport(LOG,
+				(errmsg("member takes part again to get the leader's smaller store")));
+	}
 }
 
 /*
@@ -261,7 +296,10 @@ suspend_turn(void)
 	if (worker->phase == PHASE_SUSPENDED)
 	{
 		if (free_space() >= reserve())
-			resume(now);
+			resume(now, DISK_FINE);
+		else if (clock_exceeds(worker->suspension->tried_at, now,
+							   TRY_EVERY_MS) && catching_up_helps())
+			resume(now, DISK_LOW);
 		else if (clock_exceeds(worker->suspension->told_at, now, RETRY_MS))
 		{
 			describe();
@@ -295,6 +333,10 @@ suspend_receive(uint64 from, const Quorum__PeerBatch *batch)
 	if (peer == NULL)
 		return;
 	peer->disk = Min(batch->disk, DISK_FULL);
+
+	/* a suspended core hears nothing, but only a leader knows its own lag */
+	if (batch->n_reports > 0 && batch->reports[0]->has_lag)
+		worker->suspension->leader_size = batch->reports[0]->size;
 	if (batch->most_disks_low ==
 		(gauge_get(&member_shared->most_disks_low) != 0))
 		return;

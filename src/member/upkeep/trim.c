@@ -99,11 +99,16 @@ spared_by(const struct raft_peer_status *peer, Follower *follower,
 {
 	ClockTime	now = clock_now();
 	uint64		entries = setting_catchup_entries;
+	const Peer *known = peers_find(peer->id);
 	raft_index	least;
 
 	if (follower->id != peer->id || follower->match != peer->match ||
 		peer->match >= worker->applied)
 		*follower = (Follower) {peer->id, peer->match, now};
+
+	/* the entries may add what the store has deleted since */
+	if (known != NULL && known->disk == DISK_FULL)
+		return worker->applied;
 
 	/* 0 means that it has not answered in this term */
 	if ((peer->match != 0 && peer->match + 1 < first) ||
