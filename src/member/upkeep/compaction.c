@@ -109,6 +109,7 @@ run_slice(CompactionPace *pace, ClockTime now)
 {
 	bool		hurry = store_compaction_overtaken(worker->store);
 	int64		written = -pgBufferUsage.shared_blks_written;
+	int64		records = pgWalUsage.wal_records;
 	StoreCompaction state;
 	int64		rest;
 
@@ -122,7 +123,7 @@ run_slice(CompactionPace *pace, ClockTime now)
 	written += pgBufferUsage.shared_blks_written;
 
 	rest = compaction_rest(rest, written, hurry);
-	if (FAULT_WANTED("slow_compaction"))
+	if (pgWalUsage.wal_records > records && FAULT_WANTED("slow_compaction"))
 		rest = TEST_REST_USEC;
 	if (state == COMPACTION_DONE || state == COMPACTION_BLOCKED)
 		pace->looked_at = now;
