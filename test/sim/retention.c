@@ -32,8 +32,8 @@ static int64 keep_revisions;
 static int64 waived;
 static StringInfoData births;	/* a ClockTime for each revision */
 
-/* Does the leader alone crash, and lose its notes as a new member has none? */
-static bool leaders_forget;
+/* Do the members crash in turn, and lose their notes as if they were new? */
+static bool members_forget;
 
 static void
 set_time_of_day(void *arg)
@@ -44,7 +44,7 @@ set_time_of_day(void *arg)
 static bool
 retention_begin(void)
 {
-	int			number = (int) sim_between(3, 20);
+	int			number = (int) sim_between(sim.seed % 2 == 1 ? 15 : 3, 20);
 
 	/* in turns, so that a few seeds have all kinds */
 	if (sim.seed % 3 != 2)
@@ -58,7 +58,7 @@ retention_begin(void)
 		keep_time = number * SECOND;
 	setting_auto_compaction_retention =
 		psprintf("%d%s", number, keep_time > 0 ? "s" : "");
-	leaders_forget = sim.seed % 2 == 1;
+	members_forget = sim.seed % 2 == 1;
 	initStringInfo(&births);
 	sim_after(sim_between(1, 20 * SECOND), set_time_of_day, NULL);
 	return true;
@@ -123,7 +123,7 @@ restart(void *arg)
 	SimServer  *server = arg;
 
 	sim_server_crash(server);
-	if (leaders_forget)
+	if (members_forget)
 		server->disk->ages = (Ages) {0};
 	set_time_of_day(NULL);
 	sim_server_start(server);
@@ -132,11 +132,17 @@ restart(void *arg)
 static void
 pass_night(void)
 {
-	SimServer  *leader = await_leader();
-
 	for (SimServer *s = sim.servers; s < sim.servers + sim.nservers; s++)
-		if (s->up && (s == leader || !leaders_forget))
-			sim_after(0, restart, s);
+	{
+		if (!s->up)
+			continue;
+		sim_after(0, restart, s);
+		if (!members_forget)
+			continue;
+		sim_sleep(MS);
+		(void) await_leader();
+		sim_sleep(SECOND);
+	}
 	sim_sleep(MS);
 	(void) await_leader();
 	sim_count("nights");
