@@ -49,6 +49,7 @@ int			setting_initial_cluster_state = CLUSTER_NEW;
 int			setting_founding_quorum = FOUNDING_ALL;
 bool		setting_force_new_cluster;
 char	   *setting_etcd_data_dir;
+bool		setting_etcd_enable_v2;
 int			setting_queue_size;
 int			setting_max_watches;
 char	   *setting_listen_client_urls;
@@ -516,6 +517,11 @@ settings_define(void)
 							   "Has no effect once the cluster serves clients.",
 							   &setting_etcd_data_dir, "",
 							   fixed, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.etcd_enable_v2",
+							 "Says that the etcd to take over has served the v2 API.",
+							 "Keys of that API then stop the takeover.",
+							 &setting_etcd_enable_v2, false,
+							 fixed, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.listen_client_urls",
 							   "Sets the URLs on which clients of etcd's protocols are served, separated by commas.",
 							   "Empty for none.",

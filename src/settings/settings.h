@@ -22,6 +22,7 @@ extern int	setting_initial_cluster_state;	/* InitialClusterState */
 extern int	setting_founding_quorum;	/* FoundingQuorum */
 extern bool setting_force_new_cluster;
 extern char *setting_etcd_data_dir;
+extern bool setting_etcd_enable_v2;
 extern int	setting_queue_size;	/* KB; for long requests and results */
 extern int	setting_max_watches;
 extern char *setting_listen_client_urls;
