@@ -70,11 +70,11 @@ refuse(const char *why)
 
 /* ---------- the directory ---------- */
 
-/* What keeps this instance from being the directory's member, or NULL */
-static const char *
-check_members(const EtcdDir *dir)
+const char *
+takeover_check_members(const EtcdDir *dir)
 {
 	const Etcdserverpb__Member *self = NULL;
+	bool		name_is_listed = false;
 	ListCell   *lc;
 
 	if (list_length(dir->members) > RAFT_MAX_MEMBERS)
@@ -85,6 +85,7 @@ check_members(const EtcdDir *dir)
 
 		if (member->id == dir->member_id)
 			self = member;
+		name_is_listed |= strcmp(member->name, setting_member_name) == 0;
 		if (strlen(member->name) >= MEMBER_NAME_LEN)
 			return psprintf("The name of member \"%s\" is too long.",
 							member->name);
@@ -96,7 +97,7 @@ check_members(const EtcdDir *dir)
 		return "Its member was removed from the cluster, or has not finished joining it.";
 	if (self->name[0] == '\0')
 		return "Its member has not finished joining the cluster.  Run etcd until it has.";
-	if (strcmp(self->name, setting_member_name) != 0)
+	if (name_is_listed && strcmp(self->name, setting_member_name) != 0)
 		return psprintf("It belongs to member \"%s\", not to \"%s\".",
 						self->name, setting_member_name);
 	return NULL;
@@ -166,7 +167,7 @@ takeover_open(void)
 	t = worker->takeover = MemoryContextAllocZero(worker->context,
 												  sizeof(Takeover));
 	t->dir = dir;
-	wrong = check_members(dir);
+	wrong = takeover_check_members(dir);
 	if (wrong == NULL && founded != NULL && !fits(founded))
 		wrong = "Its cluster or its members are not those with which the takeover has begun.";
 	if (wrong != NULL)

@@ -13,11 +13,15 @@
 #ifndef PGQ_MEMBER_TAKEOVER_H
 #define PGQ_MEMBER_TAKEOVER_H
 
+#include "backup/etcd_dir.h"
 #include "member/membership/founding.h"
 #include "store/store.h"
 
+/* What keeps this instance from being the directory's member, or NULL */
+extern const char *takeover_check_members(const EtcdDir *dir);
+
 /*
- * All functions are for the raft worker; the last one also outside of a turn.
+ * The others are for the raft worker; the last one also outside of a turn.
  */
 
 /*
