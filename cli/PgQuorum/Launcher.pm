@@ -141,7 +141,7 @@ sub launch
 {
 	my (@arguments) = @_;
 	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
-	PgQuorum::Launcher::Log::open_outputs($options->{'log-level'}, @{ $options->{'log-outputs'} });
+	PgQuorum::Launcher::Log::open_outputs($options);
 	log_line(@$_) for @lines;
 
 	my $takeover = PgQuorum::Launcher::Takeover->new(@$options{qw(data-dir wal-dir)});

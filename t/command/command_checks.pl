@@ -20,18 +20,19 @@ use Test::More;
 
 # The modules that may use a function or a flag
 my %home = (
-	(map { ($_ => '') } qw(printf say syswrite system readpipe open2 open3 truncate copy O_TRUNC O_APPEND)),
+	(map { ($_ => '') } qw(printf say syswrite system readpipe open2 open3 truncate copy O_TRUNC)),
 	(map { ($_ => 'Terminal') } qw(print printflush exec)),
 	write       => 'Files',
-	O_CREAT     => 'Files Instance Lock',
-	O_WRONLY    => 'Files Backup',
-	rename      => 'Files Common Instance',
+	O_APPEND    => 'Rotation',
+	O_CREAT     => 'Files Instance Lock Rotation',
+	O_WRONLY    => 'Files Backup Rotation',
+	rename      => 'Files Common Instance Rotation',
 	remove_tree => 'Common',
 	tempfile    => 'Unpack',
 	(map { ($_ => 'Child Terminal Process') } qw(fork pipe waitpid)));
 
-# The others read what openssl and the parser of YAML say.
-my %reads_prose = map { ($_ => 1) } qw(Error Certificates ConfigFile);
+# The others read what openssl, the parser of YAML and the server's log say.
+my %reads_prose = map { ($_ => 1) } qw(Error Certificates ConfigFile Levels);
 
 my %has_result = map { ($_ => 1) } keys %home, qw(open sysopen opendir close flush sync read sysread seek sysseek send dup2 setsid chdir
   unlink mkdir rmdir link symlink chmod chown lchown flock read_all write_all replace_files put capture capture_psql execute try_sql supervise);

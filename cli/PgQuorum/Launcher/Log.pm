@@ -9,37 +9,83 @@ package PgQuorum::Launcher::Log;
 
 use strict;
 use warnings;
+use File::Basename 'basename';
 use IO::File;
 use POSIX 'strftime';
+use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use Time::HiRes 'gettimeofday';
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Launcher::Levels;
 
-my %rank = (debug => 0, info => 1, warn => 2, error => 3, panic => 4, fatal => 5);
+use constant JOURNAL => '/run/systemd/journal/socket';
+
+# As in syslog(3)
+my %priority = (debug => 7, info => 6, warn => 4, error => 3, panic => 2, fatal => 2);
 my %label = (info => 'LOG', warn => 'WARNING');
 
-my $least = $rank{info};
-my @outputs = (\*STDERR);
+my $least = 'info';
+my @outputs = output('stderr');
 my %is_failing;
 
-# As etcd's --log-level and --log-outputs
+# As etcd's flags say; see Etcd/LogFlags.pm
 sub open_outputs
 {
-	my ($level, @names) = @_;
-	my %standard = (stderr => \*STDERR, stdout => \*STDOUT);
-	$least = $rank{$level};
-	@outputs = map { $standard{$_} // IO::File->new($_, '>>') // fail("could not open log file \"$_\": $!") } @names;
+	my ($options) = @_;
+	$least = $options->{'log-level'};
+	@outputs = map { output($_, $options->{log_rotation}) } @{ $options->{'log-outputs'} };
 	return;
 }
 
+# A function that takes a line and its level, and returns false and $! if it fails
+sub output
+{
+	my ($name, $rotation) = @_;
+	return \&to_journal if $name eq 'systemd/journal';
+	my $file = { stderr => \*STDERR, stdout => \*STDOUT }->{$name};
+	if (!$file && $rotation)
+	{
+		require PgQuorum::Launcher::Rotation;
+		my $rotated = PgQuorum::Launcher::Rotation->new($name, $rotation);
+		return sub { $rotated->append($_[0]) };
+	}
+	$file //= IO::File->new($name, '>>') // fail("could not open log file \"$name\": $!");
+	return sub { write_all($file, $_[0]) };
+}
+
+# In the native protocol of journald.  As in etcd, what that does not take goes to the standard error.
+sub to_journal
+{
+	my ($line, $level) = @_;
+	my $entry = "PRIORITY=$priority{$level}\nSYSLOG_IDENTIFIER=" . basename($0) . "\nMESSAGE\n" . pack('V x4 a*', length($line) - 1, $line);
+	my $socket;
+	return socket($socket, AF_UNIX, SOCK_DGRAM, 0) && send($socket, $entry, 0, pack_sockaddr_un(JOURNAL)) || write_all(\*STDERR, $line);
+}
+
 # A log that cannot be written is no reason to stop the member.
+sub emit
+{
+	my ($level, $line) = @_;
+	return if $priority{$level} > $priority{$least} && !PgQuorum::Launcher::Levels::is_awaited($line);
+	for my $output (@outputs)
+	{
+		if    ($output->($line, $level)) { delete $is_failing{$output} }
+		elsif (!$is_failing{$output}++)  { warning("could not write the log: $!") }
+	}
+	return;
+}
+
+# Of the server's last message, whose further lines can come later
+my $server_level = 'fatal';
+
+# Whole lines of the server
 sub pass_on
 {
 	my ($text) = @_;
-	for my $output (@outputs)
+	for my $line (split(/^/, $text))
 	{
-		if    (write_all($output, $text)) { delete $is_failing{$output} }
-		elsif (!$is_failing{$output}++)   { warning("could not write the log: $!") }
+		$server_level = PgQuorum::Launcher::Levels::of_line($line) // $server_level;
+		emit($server_level, $line =~ s/\n?\z/\n/r);
 	}
 	return;
 }
@@ -49,9 +95,7 @@ sub line
 {
 	my ($level, $text) = @_;
 	my ($seconds, $micro) = gettimeofday();
-	pass_on(strftime('%F %T', gmtime($seconds)) . sprintf(".%03d GMT [%d] %s:  %s\n", $micro / 1000, $$, $label{$level}, $text))
-	  if $rank{$level} >= $least;
-	return;
+	return emit($level, strftime('%F %T', gmtime($seconds)) . sprintf(".%03d GMT [%d] %s:  %s\n", $micro / 1000, $$, $label{$level}, $text));
 }
 
 1;
