@@ -24,9 +24,18 @@ sub start_name_server
 	write_file("$self->{folder}/resolv.conf", "nameserver 127.0.0.1\n");
 	must(qw(mount --bind), "$self->{folder}/names", '/etc/hosts');
 	must(qw(mount --bind), "$self->{folder}/resolv.conf", '/etc/resolv.conf') if -e '/etc/resolv.conf';
+	return $self->services;
+}
+
+# From now on there are these SRV records, each as [NAME, HOST, PORT].  The server reads them only at its start.
+sub services
+{
+	my ($self, @records) = @_;
+	$self->{name_server}->stop if $self->{name_server};
+	$self->{name_reads}  = 0;
 	$self->{name_server} = Hosts::Job->new(
 		[ qw(dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --log-facility=-),
-			"--addn-hosts=$self->{folder}/names" ],
+			"--addn-hosts=$self->{folder}/names", map { '--srv-host=' . join(',', @$_) } @records ],
 		merge => 1);
 	$self->await_names;
 	return;
