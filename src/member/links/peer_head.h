@@ -84,6 +84,7 @@ typedef struct PeerHead
 #define PEER_TOO_OLD			"PQ006"	/* the receiver is release 0836451; the
 										 * sender finds this out itself */
 #define PEER_RELATIVE			"PQ009"	/* the answer to an inquiry (lineage/) */
+#define PEER_AWAITED			"PQ013"	/* another (membership/vacancy.c) */
 
 /* The sender finds these out itself, too */
 #define PEER_BAD_TLS			"PQ010"
@@ -102,5 +103,13 @@ typedef struct PeerHead
 
 /* Room for PeerError.proof */
 #define PEER_PROOF_LEN			800
+
+/*
+ * The detail of PEER_STRANGER, from which the sender reads the ids.  A founder
+ * that could still take ids from the names adds the second sentence.
+ */
+#define STRANGER_DETAIL \
+	"The message belongs to cluster %016llx, this member to %016llx."
+#define STRANGER_BY_NAMES		"  The names of its members give %016llx."
 
 #endif							/* PGQ_MEMBER_PEER_HEAD_H */

@@ -85,6 +85,7 @@ typedef struct Peer
 	/* since its last batch, it has answered PEER_STRANGER or PEER_HAS_DATA */
 	bool		stranger;
 	bool		has_data;
+	uint64		stranger_ids[2];	/* of its cluster; see STRANGER_DETAIL */
 
 	/* of its directory of etcd; zeros: not known (membership/takeover.c) */
 	Quorum__EtcdPosition etcd_position;

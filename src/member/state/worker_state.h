@@ -209,6 +209,7 @@ typedef struct Worker
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
 	struct Quorum__EtcdPosition *etcd_position; /* likewise */
 	bool		founded_otherwise;	/* with other members of etcd */
+	struct Vacancy *vacancy;	/* NULL until it is looked for */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
