@@ -13,6 +13,8 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "catalog/pg_control.h"
+#include "storage/shmem.h"
 #include "utils/memutils.h"
 
 #include "member/world/world.h"
@@ -35,10 +37,33 @@ world_random_number(void)
 	return number;
 }
 
+/*
+ * A stray signal makes the checkpointer write a shutdown checkpoint while the
+ * other processes work on.  The next start discards all WAL after that, flushed
+ * or not.  The state changes before the checkpoint takes the WAL's insertion
+ * locks, so whoever has inserted a later record sees it without a lock.
+ */
+static void
+check_wal_is_open(void)
+{
+	static const volatile ControlFileData *control = NULL;
+	bool		found;
+	DBState		state;
+
+	if (control == NULL)
+		control = ShmemInitStruct("Control File", sizeof(*control), &found);
+	state = control->state;
+	if (state == DB_SHUTDOWNING || state == DB_SHUTDOWNED)
+		ereport(FATAL,
+				(errcode(ERRCODE_CRASH_SHUTDOWN),
+				 errmsg("the checkpointer has shut the WAL down unexpectedly")));
+}
+
 void
 world_flush(XLogRecPtr lsn)
 {
 	XLogFlush(lsn);
+	check_wal_is_open();
 }
 
 /*
@@ -48,7 +73,7 @@ world_flush(XLogRecPtr lsn)
 void
 world_flush_all(void)
 {
-	XLogFlush(XactLastRecEnd);
+	world_flush(XactLastRecEnd);
 }
 
 XLogRecPtr
@@ -60,6 +85,7 @@ world_wal_end(void)
 XLogRecPtr
 world_flushed(void)
 {
+	check_wal_is_open();
 	return GetFlushRecPtr(NULL);
 }
 
