@@ -18,6 +18,9 @@ use POSIX ();
 use PgQuorum::Files;
 use PgQuorum::Terminal;
 
+# A function that gets the child's process id once a second or more often, while it is awaited
+our $WHILE_WAITING;
+
 # Start a command, or a function that returns whether it has succeeded.
 #
 #   input    a file for its standard input, in place of what feed() gets
@@ -86,8 +89,10 @@ sub receive
 sub attend
 {
 	my ($self) = @_;
-	my ($readable) = IO::Select->select($self->{readers}, IO::Select->new($self->{input} // ()), undef);
-	$self->abandon('wait for') if !$readable && !$!{EINTR};
+	$WHILE_WAITING->($self->{pid}) if $WHILE_WAITING;
+	local $! = 0;
+	my ($readable) = IO::Select->select($self->{readers}, IO::Select->new($self->{input} // ()), undef, $WHILE_WAITING && 1);
+	$self->abandon('wait for') if !$readable && $! && !$!{EINTR};
 	$self->receive($_) for @{ $readable // [] };
 	return !$self->{error};
 }

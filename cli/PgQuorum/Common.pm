@@ -34,6 +34,7 @@ END $$;
 SQL
 
 our $PROGRAM = 'pg_quorum';     # for messages
+our $TRIES_IF_KILLED = 1;       # for capture(); more if all commands can be repeated
 
 my $messages = \*STDOUT;
 
@@ -256,8 +257,10 @@ sub capture
 		}, output => \my $output, errors => \my $errors);
 	my $status = $child->feed($input // '')->finish;
 	fail("could not run \"$command[0]\": " . ($child->error // $errors =~ s/\s+\z//r)) if $status == PgQuorum::Terminal::NOT_RUN;
-	fail("\"$command[0]\" was ended by signal " . ($status - 128)) if $status > 128 && $status <= 128 + POSIX::SIGRTMAX;
-	return ($status, $status == 0 ? $output : $output . $errors);
+	return ($status, $status == 0 ? $output : $output . $errors) if $status <= 128 || $status > 128 + POSIX::SIGRTMAX;
+	local $TRIES_IF_KILLED = $TRIES_IF_KILLED - 1;
+	fail("\"$command[0]\" was ended by signal " . ($status - 128)) if !$TRIES_IF_KILLED;
+	return capture($user, $input, @command);
 }
 
 # Run a command that must succeed, and return its output.

@@ -10,7 +10,6 @@ package PgQuorum::Launcher;
 use strict;
 use warnings;
 use Errno 'EADDRINUSE';
-use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -21,28 +20,21 @@ use PgQuorum::Launcher::Copies;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
+use PgQuorum::Launcher::Systemd;
 use PgQuorum::Launcher::Takeover;
 use PgQuorum::Launcher::Wording;
 
 # etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
 my %AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
 
+# The launcher starts a crashed server again.  The postmaster would do so without a limit.
+my %SUPERVISED = (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
+
 # By the word with which the server asks to be stopped
 my %HINT = (outsider => 'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, and start it with --initial-cluster-state existing.'
 	  . '  Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
 
 sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
-
-# As sd_notify(3)
-sub tell_systemd
-{
-	my ($state) = @_;
-	my $path = $ENV{NOTIFY_SOCKET} or return;
-	my $socket;
-	socket($socket, AF_UNIX, SOCK_DGRAM, 0) and send($socket, $state, 0, pack_sockaddr_un($path =~ s/\A@/\0/r))
-	  or log_line(warn => "could not notify systemd: $!");
-	return;
-}
 
 sub check_peer_addresses
 {
@@ -88,8 +80,8 @@ sub settings_of
 		});
 }
 
-# Run the server until it ends.  Returns its status, whether it has been ready, and the word and
-# the cause with which it has asked to be stopped.
+# Run the server until it ends for good.  Returns its status, whether it has been ready, and the word
+# and the cause with which it has asked to be stopped.
 sub serve
 {
 	my ($instance, $copies, $takeover) = @_;
@@ -97,6 +89,7 @@ sub serve
 	my $look_at = 0;
 	my $reword = PgQuorum::Launcher::Wording::translator($instance, $copies);
 	$outcome{status} = $instance->serve(
+		endless => 1,
 		reword => $reword,
 		hear => sub {
 			my ($word, $cause) = split(/ /, $_[0], 2);
@@ -107,7 +100,7 @@ sub serve
 				return PgQuorum::Launcher::Process::stop();
 			}
 			return if $outcome{ready}++;
-			tell_systemd('READY=1');
+			PgQuorum::Launcher::Systemd::ready();
 			$takeover->finish($instance);
 		},
 		tick => sub {
@@ -132,8 +125,8 @@ sub conclude
 		return;
 	}
 	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word}) if $word;
-	return if PgQuorum::Launcher::Process::must_stop() && ($status == 0 || !$outcome->{ready});
-	fail('the server has ended ' . ($status & 127 ? 'by signal ' . ($status & 127) : 'with status ' . ($status >> 8)), 'Its log gives the cause.');
+	return if PgQuorum::Launcher::Process::must_stop();
+	fail('the server has ended ' . PgQuorum::Launcher::Process::ending($status), 'Its log gives the cause.');
 	return;
 }
 
@@ -162,7 +155,7 @@ sub launch
 		$instance->make;
 	}
 	$instance->configure(
-		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %$settings, $takeover->settings($instance)),
+		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %SUPERVISED, %$settings, $takeover->settings($instance)),
 		PgQuorum::Etcd::Settings::peer_rule($options));
 
 	my $outcome = serve($instance, $copies, $takeover);

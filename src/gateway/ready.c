@@ -6,10 +6,9 @@
  * A member is ready when it has a leader, has caught up with it, has published
  * its URLs, listens on all of them, and its store does not await its contents.
  *
- * "pg_quorum etcd" starts the server with a pipe, whose descriptor is in an
- * environment variable.  It gets a line when the member is ready, and one in
- * each case in which etcd would end: a word, and the cause.  The server goes on
- * all the same, since it may have other work.  To stop it is up to the launcher.
+ * "pg_quorum etcd" gets a line when the member is ready, and one in each case
+ * in which etcd would end: a word, and the cause.  The server goes on all the
+ * same, since it may have other work.  To stop it is up to the launcher.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -20,8 +19,6 @@
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
 #include "gateway/call/call.h"
 #include "gateway/publish.h"
 #include "gateway/ready.h"
@@ -31,11 +28,10 @@
 #include "member/member.h"
 #include "member/membership/founding.h"
 #include "member/membership/takeover.h"
+#include "member/process/launcher.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "settings/audit.h"
-
-#define PIPE_VARIABLE	"PG_QUORUM_LAUNCHER_FD"
 
 /* So many raft workers that fail in a row show a damage that will not pass */
 #define FAILURES_MAX	5
@@ -47,15 +43,11 @@ static void
 tell_launcher(const char *word, const char *cause)
 {
 	static bool told_cause = false;
-	const char *fd = getenv(PIPE_VARIABLE);
-	char		line[1024];
 
-	if (fd == NULL || told_cause)
+	if (told_cause)
 		return;
 	told_cause = cause[0] != '\0';
-	snprintf(line, sizeof(line), "%s %.1000s\n", word, cause);
-	if (write(atoi(fd), line, strlen(line)) < 0)
-		ereport(LOG, (errmsg("could not write to the launcher: %m")));
+	launcher_tell(word, cause);
 }
 
 long

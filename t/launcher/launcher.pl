@@ -114,9 +114,11 @@ like(refusal(@data, '--auth-token', 'jwt,priv-key=/srv/root/one.key,sign-method=
 
 SKIP:
 {
-	skip 'needs a build with FAULT_POINTS=1', 1 if !$ENV{FAULT_POINTS};
+	skip 'needs a build with FAULT_POINTS=1', 2 if !$ENV{FAULT_POINTS};
 	$host->write_file('/srv/root/moved/pg_quorum/data/fault.applied', 'error always');
 	like(launch(\@data, env => { PGQ_FAULTS => 1 })->outcome, qr/^1: .*^pg_quorum: [^\n]*raft worker has failed/ms, 'or if the raft worker fails at each start');
+	$host->write_file('/srv/root/moved/pg_quorum/data/fault.gateway_turn', 'kill always');
+	like(launch(\@data, env => { PGQ_FAULTS => 1 })->outcome, qr/^1: .*^pg_quorum: the server has ended/ms, 'or if the server crashes at each start');
 }
 
 my $version = $host->read_file('/srv/root/moved/pg_quorum/data/PG_VERSION');
@@ -142,6 +144,10 @@ my $init = $host->must(q{ps -o ppid= -p $(ps -C postgres -o ppid=,pid= | awk '{ 
 my $orphan = $host->must([ 'nsenter', "--target=$init", qw(--pid sh -c), 'sleep 600 & echo $!' ]);
 $host->must([ 'nsenter', "--target=$init", qw(--pid kill), $orphan ]);
 ok($bed->wait_until('the end of the orphan', sub { ($host->run("test -e /proc/$init/root/proc/$orphan"))[0] != 0 }), 'PID 1 reaps orphans');
+
+# A stopped process does not notice that the postmaster has gone.
+$host->must("kill -USR1 $init; kill -STOP \$(pgrep -f '^postgres: .*walwriter'); kill -KILL \$(pgrep -P $init -x postgres)");
+ok($member->hear(qr/left behind.*ended by signal 9; starting it again.*ready to serve/s), 'it replaces a killed server');
 $host->must("kill -TERM $init");
 like($member->outcome, qr/^0: .*database system is shut down/s, 'and stops at SIGTERM');
 is(($host->run('grep -rl "PRIVATE KEY" /srv/root/moved/pg_quorum/run'))[1], '', 'no copy of a key stays');
@@ -158,13 +164,15 @@ is($member->insist(qw(put a 2)), 'OK', 'a user without a name runs a member');
 is($host->must([ @nameless, qw(psql -X -A -t -c), "SELECT quorum.get('a', serializable => true)" ]), 2, 'and finds it');
 is($member->sql("SELECT quorum.get('a', serializable => true)"), 2, 'so does root');
 
-$host->must('kill -KILL $(head -n 1 /srv/nameless/pg_quorum/data/postmaster.pid)');
-like($member->outcome, qr/^1: .*the server has ended by signal 9/s, 'the launcher ends with its server');
 $host->power_cut;
 $host->power_on;
 
 $member = launch(\@data)->await_ready;
 is(value($member), 2, 'a new instance is on the disk before it serves, and root can run that of another user');
+$host->must('kill -STOP $(head -n 1 /srv/nameless/pg_quorum/data/postmaster.pid)');
+$member->stop('KILL');
+$member = $member->again->await_ready;
+like($member->output, qr/killing processes that were left behind/, 'a server that outlives its launcher is ended by the next');
 is($member->stop('INT'), 0, 'SIGINT stops it');
 is($host->must('find /srv/nameless ! -uid 54321'), '', 'and all files still belong to that user');
 

@@ -99,11 +99,8 @@ sub take
 	  or fail($!{EWOULDBLOCK} ? "the data directory \"$data_dir\" is in use by another \"pg_quorum etcd\"" : "could not lock folder \"$folder\": $!");
 	# each process of the server has this lock, so it is free when the last one has ended
 	my $lock = $self->open_lock('server.lock');
-	if (!flock($lock, LOCK_EX | LOCK_NB))
-	{
-		PgQuorum::Launcher::Log::line(info => 'waiting for the processes of the previous server to end');
-		flock($lock, LOCK_EX) or fail("could not lock folder \"$folder\": $!");
-	}
+	PgQuorum::Launcher::Process::seize($lock, $self->{user})
+	  or fail($!{EWOULDBLOCK} ? "the data directory \"$data_dir\" is in use by processes of the previous server, which do not end" : "could not lock folder \"$folder\": $!");
 	PgQuorum::Launcher::Process::bequeath($lock);
 	$self->renew_folder('run');
 	return $self;

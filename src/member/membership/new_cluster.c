@@ -22,6 +22,7 @@
 #include "member/membership/identity.h"
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
+#include "member/process/launcher.h"
 #include "member/state/initial.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
@@ -189,18 +190,18 @@ is_only_member(void)
 }
 
 /*
- * pg_quorum.force_new_cluster acts once for each start of the server, so that a
- * restart of the worker does not remove the members that were added since.  As
- * in etcd, it needs data from before this start.
+ * pg_quorum.force_new_cluster acts once for each start by the operator, so that
+ * a restart after a failure does not remove the members that were added since.
+ * As in etcd, it needs data from before this start.
  */
 static void
 force_new_cluster(bool had_data)
 {
 	MemberMeta *meta = &worker->meta;
 
-	if (!setting_force_new_cluster || meta->forced_at == PgStartTime)
+	if (!setting_force_new_cluster || meta->forced_at == launcher_start_time())
 		return;
-	meta->forced_at = PgStartTime;
+	meta->forced_at = launcher_start_time();
 	if (!had_data || meta->founding || meta->cluster_id == 0 ||
 		store_read_meta(worker->tree_rel)->applied_index == 0)
 		return;

@@ -517,7 +517,7 @@ member_serve_peer(void)
 
 	gauge_add(&member_shared->peer_sessions, 1);
 	before_shmem_exit(end_stream_at_exit, (Datum) 0);
-	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	shutdown_handle_sigterm();
 
 	/* after an error too, the rest of the input is not for this backend */
 	PG_TRY();

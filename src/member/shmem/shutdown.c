@@ -9,6 +9,9 @@
  * reads the state that the postmaster writes into postmaster.pid for pg_ctl.
  * The postmaster writes it before it sends any signal.
  *
+ * But systemd stops a unit of etcd with SIGTERM to all its processes at once.
+ * So a signal from the launcher's parent also means that the server stops.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -19,15 +22,53 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <unistd.h>
 
+#include "miscadmin.h"
+#include "postmaster/interrupt.h"
+#include "storage/latch.h"
 #include "utils/pidfile.h"
 
+#include "member/process/launcher.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 
 /* The working directory of all processes is the data directory */
 #define PID_FILE				"postmaster.pid"
+
+static pid_t supervisor;
+static volatile sig_atomic_t told_by_supervisor = false;
+
+static void
+handle_sigterm(int signo, siginfo_t *info, void *context)
+{
+	int			saved_errno = errno;
+
+	if (info->si_pid == supervisor)
+	{
+		told_by_supervisor = true;
+		(void) kill(PostmasterPid, SIGINT); /* if no other process was told */
+	}
+	ShutdownRequestPending = true;
+	SetLatch(MyLatch);
+	errno = saved_errno;
+}
+
+/* Before PostgreSQL 19, pqsignal() does not tell who has sent a signal */
+void
+shutdown_handle_sigterm(void)
+{
+	struct sigaction action = {
+		.sa_sigaction = handle_sigterm,
+		.sa_flags = SA_SIGINFO | SA_RESTART
+	};
+
+	supervisor = launcher_supervisor();
+	sigemptyset(&action.sa_mask);
+	if (sigaction(SIGTERM, &action, NULL) != 0)
+		elog(ERROR, "could not handle SIGTERM: %m");
+}
 
 static bool
 read_state(void)
@@ -65,8 +106,11 @@ shutdown_is_known(void)
 bool
 shutdown_has_begun(void)
 {
-	if (!shutdown_is_known() && read_state())
+	if (!shutdown_is_known() && (told_by_supervisor || read_state()))
+	{
 		gauge_set(&member_shared->shutting_down, 1);
+		launcher_tell("stopping", "");
+	}
 	return shutdown_is_known();
 }
 

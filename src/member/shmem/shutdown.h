@@ -13,6 +13,9 @@
 #ifndef PGQ_MEMBER_SHUTDOWN_H
 #define PGQ_MEMBER_SHUTDOWN_H
 
+/* From now on, SIGTERM sets ShutdownRequestPending and the latch */
+extern void shutdown_handle_sigterm(void);
+
 /* Only reads shared memory, which the flusher updates once a second */
 extern bool shutdown_is_known(void);
 

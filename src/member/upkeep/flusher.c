@@ -53,6 +53,7 @@
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
 #include "member/volume/disks.h"
+#include "member/world/world.h"
 #include "util/progress.h"
 #include "util/compat.h"
 
@@ -128,7 +129,7 @@ member_flusher_main(Datum arg)
 	ClockTime	looked_at = 0;
 
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	shutdown_handle_sigterm();
 	BackgroundWorkerUnblockSignals();
 	worker_begin();
 	/*
@@ -182,7 +183,7 @@ member_flusher_main(Datum arg)
 			ClockTime	began = clock_now();
 			int64		usec;
 
-			XLogFlush((XLogRecPtr) wanted);
+			world_flush((XLogRecPtr) wanted);
 			fence_advance((XLogRecPtr) wanted);
 			usec = clock_now() - began;
 			stats_add(STAT_FLUSHER_FSYNCS, 1);

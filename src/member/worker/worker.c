@@ -48,6 +48,7 @@
 #include "member/process/failure.h"
 #include "member/process/linger.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/worker/worker.h"
@@ -209,7 +210,7 @@ member_worker_main(Datum arg)
 	Process		process = {0};
 
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	shutdown_handle_sigterm();
 	BackgroundWorkerUnblockSignals();
 	failure_show_in_status();
 	member_connect_worker();

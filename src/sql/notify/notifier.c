@@ -50,6 +50,7 @@
 #include "transaction/local_commit.h"
 #include "member/member.h"
 #include "member/upkeep/watchdog.h"
+#include "member/shmem/shutdown.h"
 #include "sql/notify/dispatch.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/named.h"
@@ -681,7 +682,7 @@ static void
 notifier_start(bool outpost)
 {
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	shutdown_handle_sigterm();
 	pqsignal(SIGINT, PG_SIG_IGN);	/* there is no statement to cancel */
 	BackgroundWorkerUnblockSignals();
 	if (outpost)
