@@ -7,36 +7,13 @@
 
 use strict;
 use warnings;
-use FindBin;
 use Hosts;
+use Hosts::Init;
 use Test::More;
 
-plan(skip_all => 'systemd is not installed') unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
-my ($hierarchy) = Hosts::System::read_file('/proc/mounts') =~ /^\S+ (\S+) cgroup2 rw/m;
-my ($own)       = Hosts::System::read_file('/proc/self/cgroup') =~ /^0::(.*)/m;
-my $cgroup      = ($hierarchy // '') . ($own // '') . '/pg_quorum-test-' . int(rand(1e9));
-my $bed         = Hosts->new;
-plan(skip_all => 'systemd needs a control group of its own') unless $hierarchy && mkdir($cgroup);
-
-my ($host, $systemd, $tester) = (undef, undef, $$);
-
-END
-{
-	local $? = $?;
-	if ($tester && $$ == $tester)
-	{
-		kill('KILL', $systemd) if $systemd;
-		Hosts::System::await(60, sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup });
-	}
-}
-
-$host = $bed->add('n1');
-my $job = $host->start([ 'bash', "$FindBin::RealBin/../lib/Hosts/systemd", $cgroup ], merge => 1);
-$bed->wait_until('systemd', sub { !$job->is_running || -e $host->path('/run/systemd/private') });
-plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output) unless $job->is_running;
-# from now on, the host's commands run among the processes of systemd
-($systemd) = Hosts::System::read_file("$cgroup/init.scope/cgroup.procs") =~ /(\d+)/;
-$host->{init} = $systemd;
+my $bed  = Hosts->new;
+my $host = $bed->add('n1');
+Hosts::Init::start($host);
 
 sub property { my ($unit, $name) = @_; return $host->must([ qw(systemctl show --value -p), $name, $unit ]) }
 sub server { return ($host->read_file($host->member_file->{data} . '/postmaster.pid') // '') =~ s/\n.*//sr }

@@ -1,0 +1,49 @@
+# Hosts::Init - a real systemd on one host.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Hosts/Init.pm
+
+package Hosts::Init;
+
+use strict;
+use warnings;
+use Cwd 'abs_path';
+use File::Basename 'dirname';
+use Hosts::System qw(await read_file);
+use Test::More;
+
+my $script      = dirname(abs_path(__FILE__)) . '/systemd';
+my ($hierarchy) = read_file('/proc/mounts') =~ /^\S+ (\S+) cgroup2 rw/m;
+my ($own)       = read_file('/proc/self/cgroup') =~ /^0::(.*)/m;
+my $cgroup      = ($hierarchy // '') . ($own // '') . '/pg_quorum-test-' . int(rand(1e9));
+my ($job, $systemd, $tester);
+
+END
+{
+	local $? = $?;
+	if ($tester && $$ == $tester)
+	{
+		kill('KILL', $systemd) if $systemd;
+		await(60, sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup });
+	}
+}
+
+# Start it, or skip all tests.  From now on, the host's commands run among its processes.  Returns
+# the folder of its control group.
+sub start
+{
+	my ($host) = @_;
+	plan(skip_all => 'systemd is not installed') unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
+	plan(skip_all => 'systemd needs a control group of its own') unless $hierarchy && mkdir($cgroup);
+	$tester = $$;
+	$job = $host->start([ 'bash', $script, $cgroup ], merge => 1);
+	await(120, sub { !$job->is_running || -e $host->path('/run/systemd/private') });
+	plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output) unless $job->is_running;
+	($systemd) = read_file("$cgroup/init.scope/cgroup.procs") =~ /(\d+)/;
+	$host->{init} = $systemd;
+	return $cgroup;
+}
+
+1;
