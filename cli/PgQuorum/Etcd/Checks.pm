@@ -11,9 +11,9 @@ package PgQuorum::Etcd::Checks;
 
 use strict;
 use warnings;
-use List::Util qw(any uniq);
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Etcd::Tls;
 use PgQuorum::Etcd::Values qw(value_of shown url_parts);
 
@@ -23,8 +23,8 @@ my @CLIENT_LISTENERS = qw(listen-client-urls listen-client-http-urls listen-metr
 sub check
 {
 	my ($options) = @_;
-	fail('--name ' . shown($options->{name}) . ' cannot be used', 'A name has 1 to 253 bytes, and no control characters, "=", "," or ";".')
-	  if $options->{name} !~ /\A[^\0-\x1f=,;]{1,253}\z/;
+	fail("--bcrypt-cost=$options->{'bcrypt-cost'} would not make passwords harder to guess", 'They are also kept as SCRAM verifiers.  Remove it.')
+	  if is_raised_cost($options->{'bcrypt-cost'});
 	check_choice($options, 'log-level', 'debug|info|warn|error|panic|fatal');
 	check_urls($options);
 	check_times($options);
@@ -32,6 +32,9 @@ sub check
 	check_tls_versions($options);
 	return (check_tls($options, '', @CLIENT_LISTENERS), check_tls($options, 'peer-', 'listen-peer-urls'));
 }
+
+# In place of a cost above 31, etcd takes its default.
+sub is_raised_cost { my ($cost) = @_; return $cost > 10 && $cost <= 31 }
 
 sub check_choice
 {
@@ -50,15 +53,9 @@ sub check_urls
 		{
 			my (undef, $host, $port) = url_parts($url);
 			fail("expected IP in URL for binding ($url)", "The hosts of --$name are IP addresses or localhost.")
-			  if $port && $host ne 'localhost' && !PgQuorum::Address::is_ip($host);
+			  if defined $port && $host ne 'localhost' && !PgQuorum::Address::is_ip($host);
 		}
 	}
-	for my $name (qw(listen-peer-urls initial-advertise-peer-urls))
-	{
-		fail("--$name has a Unix socket, but members connect to each other by TCP") if any { /\Aunix/ } @{ $options->{$name} };
-	}
-	fail('the URLs of --listen-peer-urls differ in their schemes or ports', 'Peers connect to PostgreSQL, which has one port.')
-	  if uniq(map { join(' ', (url_parts($_))[ 0, 2 ]) } @{ $options->{'listen-peer-urls'} }) > 1;
 	return;
 }
 
@@ -78,7 +75,7 @@ sub check_compaction
 	check_choice($options, 'auto-compaction-mode', 'periodic|revision');
 	my $retention = $options->{'auto-compaction-retention'};
 	fail('invalid value ' . shown($retention) . ' for --auto-compaction-retention', 'Write a number of hours or of revisions, or a time such as 30m.')
-	  if $retention !~ /\A\d+\z/a && ((value_of(duration => $retention))[0] // -1) < 0;
+	  if $retention !~ /\A\d+\z/a && !defined((value_of(duration => $retention))[0]);
 	return;
 }
 
@@ -98,21 +95,21 @@ sub check_tls_versions
 sub check_tls
 {
 	my ($options, $prefix, @listeners) = @_;
-	for my $pair ($prefix ? ('peer-', 'peer-client-') : '')
-	{
-		fail("--${pair}cert-file and --${pair}key-file must both be set") if $options->{"${pair}cert-file"} xor $options->{"${pair}key-file"};
-	}
 	my @urls     = map { @{ $options->{$_} } } @listeners;
 	my ($secure) = grep { PgQuorum::Etcd::Tls::is_secure($_) } @urls;
 	my $files    = $options->{"${prefix}cert-file"};
+	for my $pair ($prefix ? ('peer-', 'peer-client-') : $secure ? '' : ())
+	{
+		fail("--${pair}cert-file and --${pair}key-file must both be set") if $options->{"${pair}cert-file"} xor $options->{"${pair}key-file"};
+	}
 	fail("TLS key and certificate are required for $secure", "Set --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls.")
 	  if $secure && !$files && !$options->{"${prefix}auto-tls"};
-	fail('--self-signed-cert-validity must be greater than 0') if $options->{"${prefix}auto-tls"} && !$files && $options->{'self-signed-cert-validity'} == 0;
+	fail('--self-signed-cert-validity must be greater than 0') if $options->{"${prefix}auto-tls"} && !$files && !$options->{"${prefix}key-file"} && $options->{'self-signed-cert-validity'} == 0;
 
 	my $is_set   = sub { return grep { ref $options->{$_} ? @{ $options->{$_} } : $options->{$_} } @_ };
 	my @demands  = $is_set->("${prefix}trusted-ca-file", "${prefix}client-cert-auth");
 	my @narrows  = $is_set->($prefix ? qw(peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file) : qw(client-cert-allowed-hostname client-crl-file));
-	fail('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive') if grep({ /allowed/ } @narrows) > 1;
+	fail('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive') if $files && grep({ /allowed/ } @narrows) > 1;
 	# etcd drops them when it makes a certificate
 	fail("--$_ has no effect with --${prefix}auto-tls, and concerns security", "Remove it, or set --${prefix}cert-file and --${prefix}key-file.")
 	  for $secure && !$files ? (@demands, @narrows) : ();
@@ -127,16 +124,13 @@ sub check_initial_cluster
 {
 	my ($options) = @_;
 	my ($name, $advertised) = @$options{qw(name initial-advertise-peer-urls)};
-	my (%urls_of, %seen);
-	for my $item (@{ value_of(list => $options->{'initial-cluster'}) })
-	{
-		my ($member, $url) = $item =~ /\A([^=]*)=(.+)\z/s or fail('--initial-cluster has ' . shown($item) . ' where NAME=URL is expected');
-		my ($valid, $problem) = value_of(urls => $url);
-		fail('--initial-cluster has the invalid URL ' . shown($url), $problem) if !$valid;
-		fail("--initial-cluster has the duplicate URL $url") if $seen{$url}++;
-		push @{ $urls_of{$member} }, @$valid;
-	}
-	my $own = $urls_of{$name} // fail('could not find local name ' . shown($name) . ' in --initial-cluster');
+	my ($members, @problem) = PgQuorum::Etcd::FirstMembers::listed($options);
+	return fail(@problem) if !$members;
+	my %urls_of;
+	push @{ $urls_of{ $_->[0] } }, $_->[1] for @$members;
+	my $own = $urls_of{$name} // return fail('could not find local name ' . shown($name) . ' in --initial-cluster');
+	fail('--initial-cluster-state is existing, but --initial-cluster has no other member', 'Use the list that "etcdctl member add" has printed.')
+	  if $options->{'initial-cluster-state'} eq 'existing' && keys %urls_of == 1;
 	return if $options->{'initial-cluster-state'} eq 'existing' || "@{[ sort @$own ]}" eq "@{[ sort @$advertised ]}" || resolved($own) eq resolved($advertised);
 	return fail('--initial-cluster has ' . join(',', map { "$name=$_" } @$own) . ', but --initial-advertise-peer-urls is ' . join(',', @$advertised),
 		'Give this member the same URLs in both.');
@@ -150,7 +144,7 @@ sub resolved
 	for my $url (@$urls)
 	{
 		my ($scheme, $host, $port) = url_parts($url);
-		my ($addresses) = $port ? PgQuorum::Address::look_up($host) : [];
+		my ($addresses) = defined $port ? PgQuorum::Address::look_up($host) : [];
 		push @resolved, join(' ', $scheme, (grep({ !/:/ } @$addresses), @$addresses, $host)[0], $port // '');
 	}
 	return join(',', sort @resolved);

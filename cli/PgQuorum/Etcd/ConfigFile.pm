@@ -9,10 +9,11 @@ package PgQuorum::Etcd::ConfigFile;
 
 use strict;
 use warnings;
+use List::Util 'first';
 use PgQuorum::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Sources;
-use PgQuorum::Etcd::Values qw(shown);
+use PgQuorum::Etcd::Values qw(value_of shown);
 
 # The flags whose keys are in sections.  The key of any other flag is its name.
 my %flag_at = (
@@ -30,34 +31,64 @@ my %flag_at = (
 	'discovery-config.client.auth.password' => 'discovery-password');
 my %key_of = reverse %flag_at;
 
+# etcd has no keys for these, but takes the names of its fields in Go.
+@flag_at{qw(clienttlsinfo.crlfile peertlsinfo.crlfile)} = qw(client-crl-file peer-crl-file);
+
 sub is_section { my ($key) = @_; return scalar grep { index($_, "$key.") == 0 } keys %flag_at }
 
-# Returns what is given, as Sources.pm describes it, and lines for the log.
+# Returns what is given, as Sources.pm describes it; an array of the keys that have no effect, as
+# Strays.pm describes them; and lines for the log.
 sub flags_in
 {
 	my ($file) = @_;
 	my %entries = entries(load($file), '');
-	my (%given, @lines);
+	my (%given, @strays, @lines);
 	for my $key (sort keys %entries)
 	{
 		my $value    = $entries{$key};
 		my $label    = shown($key) . ' in ' . shown($file);
 		my $spelling = $flag_at{$key} // $key;
 		my $flag     = PgQuorum::Etcd::Flags::find($spelling);
-		next if !defined $value || $value eq '' || ref $value eq 'ARRAY' && !@$value;
+		# an empty auth-token turns tokens off
+		next if !defined $value || $value =~ /\AN(?:ull|ULL)\z/ || $value eq '' && $key ne 'auth-token' || ref $value eq 'ARRAY' && !@$value;
 		fail("$label is not a section", 'Its keys follow in the next lines, indented.') if is_section($key);
 		if (!$flag || $key_of{$key})
 		{
-			# etcd passes over most of these in silence, and they look like a protection
-			my $meant = PgQuorum::Etcd::Flags::find($key =~ s/.*\.//sr);
-			fail("$label would have no effect, and concerns security", 'Remove it' . ($key_of{$key} ? ", or make it \"$key_of{$key}\"." : '.'))
-			  if ($key =~ /-transport-security\./ || $meant && $meant->{security}) && $value !~ /\A(?:0|false)\z/i;
-			push @lines, [ warn => "$label is ignored: etcd has no such key" ];
+			push @strays, stray($key, $value, $label);
 			next;
 		}
-		PgQuorum::Etcd::Sources::give(\%given, $spelling, as_text($flag, $value, $label), $label, \&fail);
+		my $fail = is_unread($key, $flag) ? \&PgQuorum::Etcd::Sources::pass_over : \&fail;
+		my $text = as_text($flag->{type}, $value);
+		push @lines, defined $text ? PgQuorum::Etcd::Sources::give(\%given, $spelling, $text, $label, $fail) : $fail->("$label has a list or a section where a value is expected");
 	}
-	return (\%given, @lines);
+	return (\%given, \@strays, @lines);
+}
+
+# Does etcd 3.7 not look for this flag in its file?
+sub is_unread
+{
+	my ($key, $flag) = @_;
+	return PgQuorum::Etcd::Flags::is_removed($key) || $flag->{type} eq 'anything' || $key =~ /\A(?:raft-.*|discovery-fallback|version|config-file)\z/;
+}
+
+# A key that etcd does not have, with the flag that it seems to mean.  "ca-file" is that of etcd 3.3.
+sub stray
+{
+	my ($key, $value, $label) = @_;
+	my ($side) = $key =~ /\A(client|peer)-transport-security\./;
+	my $name = $key =~ s/.*\.//sr =~ s/\A(?=skip-client-san)/peer-/r;
+	$name =~ s/\Aca-file\z/trusted-ca-file/ if $side;
+	my $flag = first { defined } map { PgQuorum::Etcd::Flags::find($_) } $side ? "$side-$name" : (), $name;
+	# whatever else is set in these sections looks like a protection
+	$flag //= { name => '', type => 'bool', default => 'false', security => $side };
+	my $right = $key_of{ $flag->{name} };
+	return {
+		flag  => $flag,
+		label => $label,
+		value => (value_of($flag->{type}, as_text($flag->{type}, $value) // "$value"))[0],
+		why   => 'there is no such key',
+		hint  => 'Remove it' . ($right ? ", or make it \"$right\"." : '.')
+	};
 }
 
 # The first document of the file
@@ -103,17 +134,17 @@ sub entries
 
 sub bytes { my ($text) = @_; utf8::encode($text); return $text }
 
-# A value as it would be written on the command line
+# A value as it would be written on the command line; undef if it cannot be
 sub as_text
 {
-	my ($flag, $value, $label) = @_;
-	my @items = ref $value eq 'ARRAY' && $flag->{type} =~ /list|urls|gates/ ? @$value : $value;
-	fail("$label has a list or a section where a value is expected") if grep { ref && ref ne 'JSON::PP::Boolean' } @items;
+	my ($type, $value) = @_;
+	my @items = ref $value eq 'ARRAY' && $type =~ /list|urls|gates/ ? @$value : $value;
+	return if grep { ref && ref ne 'JSON::PP::Boolean' } @items;
 	my $text = join(',', map { ref ? ($_ ? 'true' : 'false') : bytes($_ // '') } @items);
-	return 'true'  if $flag->{type} eq 'bool' && $text =~ /\A(?:y|yes|on)\z/i;
-	return 'false' if $flag->{type} eq 'bool' && $text =~ /\A(?:n|no|off)\z/i;
-	$text = sprintf('%.0f', $text) if $flag->{type} =~ /integer|unsigned|duration/ && $text =~ /\A-?\d+(?=[.e])(?:\.\d*)?(?:e\+?\d+)?\z/ai && $text == int($text);
-	return $flag->{type} eq 'duration' && $text =~ /\A-?[\d_]+\z/a ? $text =~ tr/_//dr . 'ns' : $text;
+	return 'true'  if $type eq 'bool' && $text =~ /\A(?:y|yes|on)\z/i;
+	return 'false' if $type eq 'bool' && $text =~ /\A(?:n|no|off)\z/i;
+	$text = sprintf('%.0f', $text) if $type =~ /integer|unsigned|duration/ && $text =~ /\A-?\d+(?=[.e])(?:\.\d*)?(?:e\+?\d+)?\z/ai && $text == int($text);
+	return $type eq 'duration' && $text =~ /\A-?[\d_]+\z/a ? $text =~ tr/_//dr . 'ns' : $text;
 }
 
 1;

@@ -12,19 +12,20 @@ package PgQuorum::Etcd::Flags;
 use strict;
 use warnings;
 
-use constant NO_DISCOVERY => 'there is no discovery; list the members in --initial-cluster';
+use constant FOR_DISCOVERY => 'is for --discovery-endpoints';
+
+# What etcd 3.7 does not have any more.  It passes over such variables and keys, whatever their values.
+my $REMOVED = qr/\A(?:experimental-.*|proxy.*|enable-v2|discovery|discovery-proxy)\z/;
 
 # A row is a name, a type of Values.pm, etcd's default, and:
 #
 #   setting => NAME   the value becomes pg_quorum.NAME, within "limits" and in "unit"s of it
 #   does    => TEXT   it is honoured in another way
 #   ignored => WHY    it has no effect, and one line of the log says so
-#   refused => WHY    no value but the default is accepted
+#   refused => WHY    as in etcd 3.7, it ends the command as an argument, and is ignored elsewhere
 #
 #   experimental      etcd 3.5 or 3.6 has it as --experimental-NAME
 #   zero              what 0 stands for
-#
-# Discovery only finds the first members.  So its flags are refused only at a first start.
 my @general = (
 	[ 'name',        'text', 'default', setting => 'member_name' ],
 	[ 'data-dir',    'path', '',        does    => 'holds the PostgreSQL instance; the default is NAME.etcd' ],
@@ -32,7 +33,7 @@ my @general = (
 	[ 'config-file', 'path', '',        does    => 'is read in place of all other flags and variables' ],
 	[ 'version',     'bool', 'false',   does    => 'prints the version of etcd whose behaviour is reproduced' ],
 
-	[ 'listen-peer-urls',            'urls', 'http://localhost:2380',         does => 'sets the port and the addresses of PostgreSQL; all URLs need the same scheme and port' ],
+	[ 'listen-peer-urls',            'urls', 'http://localhost:2380',         does => 'sets the addresses of PostgreSQL and its one port: an advertised one, with https if there is one' ],
 	[ 'initial-advertise-peer-urls', 'urls', 'http://localhost:2380',         does => 'must agree with --initial-cluster at the first start' ],
 	[ 'initial-cluster',             'text', 'default=http://localhost:2380', setting => 'initial_cluster' ],
 	[ 'initial-cluster-state', 'new|existing', 'new',          setting => 'initial_cluster_state' ],
@@ -62,21 +63,37 @@ my @general = (
 	[ 'auto-compaction-retention', 'text',    '0',        setting => 'auto_compaction_retention' ],
 	[ 'corrupt-check-time', 'duration', '0s', setting => 'corrupt_check_interval', limits => [ 0, 24 * 86_400_000 ], unit => 1000, experimental => 1 ],
 
-	[ 'log-level',           'text', 'info',    does    => 'sets log_min_messages' ],
-	[ 'log-outputs',         'list', 'default', does    => 'writes the log to stderr, to stdout, or to files' ],
-	[ 'enable-log-rotation', 'bool', 'false',   refused => 'log files are not rotated; log to stderr, or use logrotate with copytruncate' ],
+	[ 'log-level',           'text', 'info',    does    => 'hides the lines of lower levels, except "ready to serve client requests"' ],
+	[ 'log-outputs',         'list', 'default', does    => 'writes the log to stderr, stdout, systemd/journal or files' ],
+	[ 'enable-log-rotation', 'bool', 'false',   does    => 'rotates the file of --log-outputs' ],
+	[ 'log-rotation-config-json', 'text', '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}', does => 'has the limits of the rotation' ],
 	[ 'feature-gates',       'gates', '',       does    => 'takes the feature gates of etcd 3.6 and 3.7' ],
 
-	[ 'enable-v2',                'bool', 'false', refused => 'the v2 API is not served' ],
+	[ 'discovery-srv',       'text', '', does => 'finds the first members in the SRV records of this domain' ],
+	[ 'discovery-srv-name',  'text', '', does => 'is a suffix of the services in those records' ],
+	[ 'discovery-endpoints', 'list', '', does => 'finds the first members through the JSON API of another cluster' ],
+	[ 'discovery-dial-timeout',       'duration', '2s',   does => FOR_DISCOVERY ],
+	[ 'discovery-request-timeout',    'duration', '5s',   does => FOR_DISCOVERY ],
+	[ 'discovery-insecure-transport', 'bool',     'true', does => FOR_DISCOVERY ],
+	rows(does => FOR_DISCOVERY,
+		text => [qw(discovery-token discovery-user discovery-password)],
+		path => [qw(discovery-cert discovery-key discovery-cacert)],
+		bool => ['discovery-insecure-skip-tls-verify']),
+
+	[ 'self-signed-cert-validity', 'unsigned', '1', does => 'is the number of years for which a self-signed certificate is made', limits => [ 1, 1000 ] ],
+	[ 'tls-max-version',           'text',     '',  setting => 'tls_max_version' ],
+	[ 'peer-skip-client-san-verification', 'bool', 'false', does => 'turns pg_quorum.peer_verify_client_san off', experimental => 1 ],
+	[ 'socket-reuse-port', 'bool', 'false', does => 'lets the URLs of one flag overlap; no port is shared with another process' ],
+
+	[ 'enable-v2',                'bool', 'false', setting => 'etcd_enable_v2', does => 'refuses a takeover that would lose keys of the v2 API, which is not served' ],
+	[ 'discovery',                'text', '',      does    => 'refuses a first start that has no other way to find its members' ],
 	[ 'experimental-enable-v2v3', 'text', '',      refused => 'the v2 API is not served' ],
 	[ 'proxy',                    'text', 'off',   refused => 'the v2 API is not served' ],
-	rows(refused => NO_DISCOVERY, text => [qw(discovery discovery-srv discovery-srv-name discovery-endpoints)]),
 
-	rows(ignored => 'there is no discovery',
-		text     => [qw(discovery-fallback discovery-proxy)],
-		duration => [qw(discovery-dial-timeout discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout)]),
+	rows(ignored => 'the discovery service is polled', duration => [qw(discovery-keepalive-time discovery-keepalive-timeout)]),
+	rows(ignored => 'a member does not connect to itself as a client', path => [qw(client-cert-file client-key-file)]),
 	rows(ignored => 'the v2 API is not served',
-		text     => ['v2-deprecation'],
+		text     => [qw(v2-deprecation discovery-fallback discovery-proxy)],
 		unsigned => [qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout)]),
 	rows(ignored => 'the Raft log is in PostgreSQL, and is cut to --snapshot-catchup-entries',
 		unsigned => [qw(snapshot-count max-snapshots max-wals)]),
@@ -106,12 +123,12 @@ my @general = (
 	rows(ignored => 'elections always have a pre-vote', bool => ['pre-vote']),
 	rows(ignored => 'the timeouts of connections to peers follow from --election-timeout', duration => [qw(raft-read-timeout raft-write-timeout)]),
 	rows(ignored => 'the kernel chooses the source address of connections to peers', gate => ['SetMemberLocalAddr']),
-	rows(ignored => 'listening sockets always have SO_REUSEADDR, and never SO_REUSEPORT', bool => [qw(socket-reuse-address socket-reuse-port)]),
+	rows(ignored => 'listening sockets always have SO_REUSEADDR', bool => ['socket-reuse-address']),
 	rows(ignored => 'there is no call Downgrade', duration => ['[experimental-]downgrade-check-time']),
 	rows(ignored => 'all metrics are always there', text => ['metrics']),
 	rows(ignored => 'this is no Go program', bool => ['enable-pprof']),
 	rows(ignored => 'the log is that of PostgreSQL',
-		text     => [qw(logger log-format log-rotation-config-json)],
+		text     => [qw(logger log-format)],
 		duration => [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]),
 	rows(ignored => 'no traces are sent',
 		bool    => ['[experimental-]enable-distributed-tracing'],
@@ -121,7 +138,7 @@ my @general = (
 		anything => [qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
 			  peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv test.coverprofile test.outputdir)]));
 
-# None of these is ever ignored.
+# These can ask for a protection.  None is ever ignored.
 my @security = (
 	[ 'cert-file',                    'path',  '',       setting => 'cert_file' ],
 	[ 'key-file',                     'path',  '',       setting => 'key_file' ],
@@ -130,9 +147,7 @@ my @security = (
 	[ 'client-cert-auth',             'bool',  'false',  setting => 'client_cert_auth' ],
 	[ 'client-cert-allowed-hostname', 'list',  '',       setting => 'client_cert_allowed_hostname' ],
 	[ 'auto-tls',                     'bool',  'false',  does    => 'serves clients with a self-signed certificate' ],
-	[ 'self-signed-cert-validity',    'unsigned', '1',   does    => 'is the number of years for which a self-signed certificate is made' ],
 	[ 'tls-min-version',              'text',  'TLS1.2', setting => 'tls_min_version' ],
-	[ 'tls-max-version',              'text',  '',       setting => 'tls_max_version' ],
 	[ 'cipher-suites',                'list',  '',       setting => 'cipher_suites' ],
 	[ 'cors',                         'list',  '*',      setting => 'cors' ],
 	[ 'host-whitelist',               'list',  '*',      setting => 'host_whitelist' ],
@@ -149,15 +164,9 @@ my @security = (
 	[ 'peer-crl-file',              'path', '',      setting => 'peer_crl_file' ],
 	[ 'peer-cert-allowed-cn',       'list', '',      setting => 'peer_cert_allowed_cn' ],
 	[ 'peer-cert-allowed-hostname', 'list', '',      setting => 'peer_cert_allowed_hostname' ],
-	[ 'peer-skip-client-san-verification', 'bool', 'false', does => 'turns pg_quorum.peer_verify_client_san off', experimental => 1 ],
 
-	[ 'enable-grpc-gateway', 'bool',     'true', refused => 'the JSON API cannot be turned off' ],
-	[ 'bcrypt-cost',         'unsigned', '10',   refused => 'passwords are also kept as SCRAM verifiers, which another cost would not change' ],
-	rows(refused => 'a member does not connect to itself as a client', path => [qw(client-cert-file client-key-file)]),
-	rows(refused => NO_DISCOVERY,
-		text => [qw(discovery-token discovery-user discovery-password discovery-cert discovery-key discovery-cacert)],
-		bool => ['discovery-insecure-skip-tls-verify']),
-	[ 'discovery-insecure-transport', 'bool', 'true', refused => NO_DISCOVERY ]);
+	[ 'enable-grpc-gateway', 'bool',     'true', setting => 'enable_grpc_gateway' ],
+	[ 'bcrypt-cost',         'unsigned', '10',   does    => 'cannot be raised; new passwords get a SCRAM verifier and a hash of cost 7' ]);
 
 # Rows with the same treatment and no default, from pairs of a type and names
 sub rows
@@ -191,7 +200,7 @@ sub find { my ($spelling) = @_; return $by_spelling{$spelling} }
 
 sub find_gate { my ($name) = @_; return (grep { $_->{name} eq $name } gates())[0] }
 
-sub is_for_first_start { my ($flag) = @_; return $flag->{refused} eq NO_DISCOVERY }
+sub is_removed { my ($spelling) = @_; return scalar($spelling =~ $REMOVED) }
 
 # What becomes of a flag, for --help and the manual
 sub treatment
@@ -199,8 +208,7 @@ sub treatment
 	my ($flag) = @_;
 	return "ignored: $flag->{ignored}" if $flag->{ignored};
 	return $flag->{does} // "sets pg_quorum.$flag->{setting}" if !$flag->{refused};
-	return "refused at a first start: $flag->{refused}" if is_for_first_start($flag);
-	return 'refused' . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}") . ": $flag->{refused}";
+	return 'refused as an argument' . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}") . ": $flag->{refused}";
 }
 
 1;

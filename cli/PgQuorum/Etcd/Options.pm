@@ -10,15 +10,20 @@ package PgQuorum::Etcd::Options;
 use strict;
 use warnings;
 use File::Spec;
-use List::Util 'uniq';
 use Socket qw(AF_INET SOCK_DGRAM inet_ntoa);
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Etcd::AuthToken;
 use PgQuorum::Etcd::Checks;
 use PgQuorum::Etcd::ConfigFile;
+use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Etcd::Flags;
+use PgQuorum::Etcd::LogFlags;
+use PgQuorum::Etcd::PeerPort;
 use PgQuorum::Etcd::Sources;
-use PgQuorum::Etcd::Values qw(value_of shown url_parts);
+use PgQuorum::Etcd::Strays;
+use PgQuorum::Etcd::Tls;
+use PgQuorum::Etcd::Values qw(default_of same shown url_parts);
 
 # GATEWAY_VERSION of the extension
 use constant ETCD_VERSION => '3.7.0';
@@ -34,8 +39,14 @@ sub parse
 	print_and_exit('etcd Version: ' . ETCD_VERSION . "\nImplementation: pg_quorum\n") if $given->{version} && $given->{version}{value};
 
 	my $file = $given->{'config-file'} && $given->{'config-file'}{value} || $environment->{ETCD_CONFIG_FILE};
-	my @lines;
-	if ($file) { ($given, @lines) = from_file($file, $given, $environment) }
+	my (@lines, @strays);
+	if ($file)
+	{
+		@strays = PgQuorum::Etcd::Strays::beside_file($file, $given, $environment);
+		($given, my $stray_keys, @lines) = PgQuorum::Etcd::ConfigFile::flags_in($file);
+		push @strays, @$stray_keys;
+		unshift @lines, [ info => 'read the configuration file ' . shown($file) ];
+	}
 	else
 	{
 		@lines = PgQuorum::Etcd::Sources::add_environment($given, $environment);
@@ -45,10 +56,13 @@ sub parse
 	my %options = map { ($_->{name} => default_of($_)) } grep { $_->{setting} || $_->{does} } PgQuorum::Etcd::Flags::flags();
 	for my $spelling (sort keys %$given)
 	{
-		my $name = $given->{$spelling}{flag}{name};
-		fail("cannot set --$spelling and --$name at the same time", "Use --$name.") if $spelling ne $name && $given->{$name};
-		push @lines, take(\%options, $given->{$spelling});
+		my $one   = $given->{$spelling};
+		my $newer = $given->{ $one->{flag}{name} } // $one;
+		fail("cannot set --$spelling and --$one->{flag}{name} at the same time", "Use --$one->{flag}{name}.") if $newer != $one && $one->{is_argument};
+		push @lines, $newer == $one ? take(\%options, $one) : [ warn => "$one->{label} is ignored: $newer->{label} replaces it" ];
 	}
+	$options{'self-signed-cert-validity'} ||= 1 if $file;
+	push @lines, map { PgQuorum::Etcd::Strays::pass_over(\%options, $_) } @strays;
 	push @lines, complete(\%options), PgQuorum::Etcd::Checks::check(\%options);
 	push @lines, map { limit(\%options, $_) } grep { $_->{limits} } PgQuorum::Etcd::Flags::flags();
 	make_absolute(\%options);
@@ -59,15 +73,15 @@ sub parse
 sub check_first_start
 {
 	my ($options) = @_;
-	refuse($options->{refused_at_first_start}) if $options->{refused_at_first_start};
+	return fail(@{ $options->{initial_cluster_problem} }) if $options->{initial_cluster_problem};
+	my $ways = grep { $_ } $options->{has_initial_cluster}, $options->{'discovery-srv'}, scalar @{ $options->{'discovery-endpoints'} };
+	my $choose = 'Choose one of --initial-cluster, --discovery-endpoints and --discovery-srv.';
+	fail('multiple discovery or bootstrap flags are set', $choose) if $ways > 1;
+	fail('both --discovery-token and --discovery-endpoints must be set') if $options->{'discovery-token'} ne '' xor @{ $options->{'discovery-endpoints'} };
+	fail('--discovery needs the v2 API; without it, each member would found a cluster of its own', $choose) if !$ways && $options->{discovery} ne '';
+	fail('--discovery-srv-name needs --discovery-srv; without it, each member would found a cluster of its own', $choose) if !$ways && $options->{'discovery-srv-name'} ne '';
+	return if $ways && !$options->{has_initial_cluster};
 	return PgQuorum::Etcd::Checks::check_initial_cluster($options);
-}
-
-sub refuse
-{
-	my ($given) = @_;
-	my $flag = $given->{flag};
-	return fail("$given->{label} is not supported: $flag->{refused}", 'Remove it' . ($flag->{default} eq '' ? '.' : ", or set it to $flag->{default}."));
 }
 
 sub print_and_exit { my ($text) = @_; say_text($text); close_output(); exit 0 }
@@ -75,10 +89,13 @@ sub print_and_exit { my ($text) = @_; say_text($text); close_output(); exit 0 }
 sub help
 {
 	my $text = <<'TEXT';
-Usage: pg_quorum etcd [FLAG]...
+Usage: pg_quorum etcd [--check] [FLAG]...
 
 Runs a member in etcd's place, with the flags of etcd 3.5 to 3.7.  Each flag can also be given
 as a variable: ETCD_DATA_DIR for --data-dir.  The default follows the name of the flag.
+
+With --check it changes nothing, and says whether it could take over the etcd that has these
+flags, which may be running.  The exit status is 0 if so.
 
 TEXT
 	for my $flag (PgQuorum::Etcd::Flags::flags())
@@ -87,32 +104,6 @@ TEXT
 		  . "\n    " . PgQuorum::Etcd::Flags::treatment($flag) . "\n";
 	}
 	return "$text\nFeature gates:\n" . join('', map { "  $_->{name}\n    " . PgQuorum::Etcd::Flags::treatment($_) . "\n" } PgQuorum::Etcd::Flags::gates());
-}
-
-sub default_of { my ($flag) = @_; return scalar value_of($flag->{type}, $flag->{default}) }
-sub same { my (@two) = @_; my ($one, $other) = map { ref eq 'ARRAY' ? "@$_" : $_ } @two; return $one eq $other }
-
-# A configuration file replaces all flags and variables.
-sub from_file
-{
-	my ($file, $arguments, $environment) = @_;
-	my ($given, @lines) = PgQuorum::Etcd::ConfigFile::flags_in($file);
-	my %spelling_of = PgQuorum::Etcd::Sources::variables($environment);
-	my @lost = values %$arguments;
-	for my $name (grep { $environment->{$_} ne '' } keys %spelling_of)
-	{
-		my $flag = PgQuorum::Etcd::Flags::find($spelling_of{$name});
-		push @lost, { flag => $flag, label => $name, value => (value_of($flag->{type}, $environment->{$name}))[0] // '' };
-	}
-	for my $lost (sort { $a->{label} cmp $b->{label} } grep { $_->{flag}{name} ne 'config-file' } @lost)
-	{
-		my $flag = $lost->{flag};
-		my @harmless = (default_of($flag), map { $given->{$_} ? $given->{$_}{value} : () } PgQuorum::Etcd::Flags::spellings($flag));
-		fail("$lost->{label} has no effect beside a configuration file, and concerns security", 'Move it into ' . shown($file) . ', or remove it.')
-		  if $flag->{security} && !grep { same($_, $lost->{value}) } @harmless;
-		push @lines, [ warn => "$lost->{label} is ignored: the configuration file replaces all flags and variables" ];
-	}
-	return ($given, [ info => 'read the configuration file ' . shown($file) ], @lines);
 }
 
 # Honour, ignore or refuse a flag that was given.  Returns lines for the log.
@@ -124,15 +115,14 @@ sub take
 	if ($flag->{refused})
 	{
 		return if same($value, default_of($flag));
-		refuse($given) if !PgQuorum::Etcd::Flags::is_for_first_start($flag);
-		$options->{refused_at_first_start} //= $given;
-		return [ info => "$label counts only at a first start" ];
+		fail("$label is not supported: $flag->{refused}", 'Remove it.') if $given->{is_argument};
+		return [ warn => "$label is ignored: $flag->{refused}" ];
 	}
 	$options->{ $flag->{name} } = $value if ref $value ne 'ARRAY' || @$value;
 	return ref $value eq 'HASH' ? map { take($options, { flag => PgQuorum::Etcd::Flags::find_gate($_), label => "feature gate $_" }) } sort keys %$value : ();
 }
 
-# The defaults that depend on other flags.  Returns lines for the log.
+# The defaults that depend on other flags, and one spelling for each value.  Returns lines for the log.
 sub complete
 {
 	my ($options) = @_;
@@ -142,32 +132,34 @@ sub complete
 	{
 		my ($listen, $advertise) = @$_;
 		my (undef, $host, $port) = url_parts((sort @{ $options->{$listen} })[0]);
-		next if $host ne '0.0.0.0' || !$is_default->($advertise);
+		next if !defined $port || $host ne '0.0.0.0' || !$is_default->($advertise);
 		my $address = default_address() // next;
 		$options->{$advertise} = ["http://$address:$port"];
 		push @lines, [ info => "--$advertise is http://$address:$port, after the default route" ];
 	}
-	$options->{'initial-cluster'} = join(',', map { "$options->{name}=$_" } @{ $options->{'initial-advertise-peer-urls'} })
-	  if !$is_default->('name') && $is_default->('initial-cluster');
 	$options->{'data-dir'} ||= File::Spec->rel2abs("$options->{name}.etcd");
 	$options->{$_} ||= PgQuorum::Etcd::Flags::find($_)->{default} for qw(auto-compaction-mode auto-compaction-retention tls-min-version log-level);
-	$options->{'log-level'} =~ s/\Adpanic\z/panic/;
+	$options->{'log-level'} = lc($options->{'log-level'}) =~ s/\Adpanic\z/panic/r =~ s/\Awarning\z/warn/r;
+	$options->{'auto-compaction-retention'} =~ s/\A\+(?=\d)//;
 	# as in etcd, either of them turns pings off
 	$options->{'grpc-keepalive-interval'} = 0 if $options->{'grpc-keepalive-timeout'} <= 0;
-	return @lines;
+	PgQuorum::Etcd::LogFlags::complete($options);
+	return (
+		@lines,
+		PgQuorum::Etcd::FirstMembers::complete($options, $is_default->('initial-cluster')),
+		PgQuorum::Etcd::PeerPort::choose($options),
+		PgQuorum::Etcd::AuthToken::complete($options),
+		PgQuorum::Etcd::Tls::drop_unused_files($options));
 }
 
-# The paths within values.  The launcher and its server run in other directories.
+# The paths of sockets.  The launcher and its server run in other directories.
 sub make_absolute
 {
 	my ($options) = @_;
-	my $absolute = sub { return File::Spec->rel2abs($_[0]) };
 	for my $urls (@$options{qw(listen-client-urls listen-client-http-urls listen-metrics-urls)})
 	{
-		s{\A(unixs?):(?://)?(.+)}{"$1://" . $absolute->("$2")}se for @$urls;
+		s{\A(unixs?):(?://)?(.+)}{"$1://" . File::Spec->rel2abs("$2")}se for @$urls;
 	}
-	$options->{'auth-token'} =~ s/,\s*(pub-key|priv-key)\s*=\s*([^,]+)/",$1=" . $absolute->("$2")/ge;
-	$options->{'log-outputs'} = [ uniq map { m{\A(?:default|systemd/journal)\z} ? 'stderr' : /\Astd(?:err|out)\z/ ? $_ : $absolute->($_) } @{ $options->{'log-outputs'} } ];
 	return;
 }
 

@@ -10,10 +10,11 @@ package PgQuorum::Etcd::Settings;
 use strict;
 use warnings;
 use IO::Socket::IP;
-use List::Util qw(any min uniq);
+use List::Util qw(any max min uniq);
 use POSIX qw(ceil);
 use PgQuorum::Common;
 use PgQuorum::Etcd::Flags;
+use PgQuorum::Etcd::PeerPort;
 use PgQuorum::Etcd::Tls;
 use PgQuorum::Etcd::Values qw(value_of url_parts);
 
@@ -30,18 +31,19 @@ sub settings
 {
 	my ($options, %server) = @_;
 	my @peer_hosts = PgQuorum::Etcd::Tls::hosts(@{ $options->{'listen-peer-urls'} });
+	my $peer_port  = (url_parts($options->{'listen-peer-urls'}[0]))[2] // 2380;
 	return {
 		(map { ("pg_quorum.$_->{setting}" => setting_of($_, $options->{ $_->{name} })) } grep { $_->{setting} } PgQuorum::Etcd::Flags::flags()),
-		(map { ('pg_quorum.' . tr/-/_/r => listen_urls(@{ $options->{$_} })) } qw(listen-client-urls listen-client-http-urls listen-metrics-urls)),
+		(map { ('pg_quorum.' . tr/-/_/r => listen_urls($options->{'socket-reuse-port'}, @{ $options->{$_} })) } qw(listen-client-urls listen-client-http-urls listen-metrics-urls)),
 		PgQuorum::Etcd::Tls::client_settings($options, \%server),
 		PgQuorum::Etcd::Tls::peer_settings($options, \%server),
-		port                        => (url_parts($options->{'listen-peer-urls'}[0]))[2],
+		port                        => $peer_port,
 		listen_addresses            => (any { is_wildcard($_) } @peer_hosts) ? '*' : join(',', @peer_hosts),
 		log_min_messages            => $LOG_MIN_MESSAGES{ $options->{'log-level'} } // 'fatal',
 		fsync                       => $options->{'unsafe-no-fsync'} ? 'off' : 'on',
 		'pg_quorum.allow_fsync_off' => $options->{'unsafe-no-fsync'} ? 'on'  : 'off',
 		'pg_quorum.auth_token'      => auth_token($options->{'auth-token'}, \%server),
-		'pg_quorum.initial_cluster' => join(',', @{ value_of(list => $options->{'initial-cluster'}) }),
+		'pg_quorum.initial_cluster' => initial_cluster($options, $peer_port),
 		'pg_quorum.auto_compaction_retention' => retention($options),
 
 		# what etcd does without a flag
@@ -76,15 +78,27 @@ sub setting_of
 
 sub is_wildcard { my ($host) = @_; return $host eq '0.0.0.0' || $host eq '::' }
 
-# To Go, each wildcard stands for IPv4 and IPv6.
+# The server takes no port 0 for a member, and no comma between names that have blanks.
+sub initial_cluster
+{
+	my ($options, $port) = @_;
+	return PgQuorum::Etcd::PeerPort::initial_cluster($options) =~ s/:0(?=,|\z)/:$port/gr =~ tr/,/;/r;
+}
+
+# To Go, each wildcard stands for IPv4 and IPv6, and localhost for IPv4 alone.
 sub listen_urls
 {
-	my (@urls) = @_;
+	my ($may_overlap, @urls) = @_;
 	my @all;
 	for my $url (@urls)
 	{
 		my ($scheme, $host, $port) = url_parts($url);
-		push @all, is_wildcard($host) ? map { "$scheme://$_:$port" } '0.0.0.0', has_ipv6() ? '[::]' : () : $url;
+		my @others = grep { $_ ne $host } PgQuorum::Etcd::Tls::hosts(grep { $port && /\A$scheme:.*:$port\z/ } @urls);
+		if    (!defined $port)                                  { push @all, $url }
+		elsif (is_wildcard($host))                              { push @all, map { "$scheme://$_:$port" } '0.0.0.0', has_ipv6() ? '[::]' : () }
+		elsif ($may_overlap && any { is_wildcard($_) } @others) { next }
+		elsif ($host eq 'localhost' && any { $_ eq '::1' || $may_overlap && $_ eq '127.0.0.1' } @others) { push @all, "$scheme://127.0.0.1:$port" }
+		else                                                    { push @all, $url }
 	}
 	return join(',', uniq @all);
 }
@@ -110,7 +124,7 @@ sub retention
 	my ($options) = @_;
 	my $text = $options->{'auto-compaction-retention'};
 	return sprintf('%d', min($text, 10**14)) if $text =~ /\A\d+\z/a;
-	my $ms = value_of(duration => $text);
+	my $ms = max(0, (value_of(duration => $text))[0] // 0);
 	return $options->{'auto-compaction-mode'} eq 'revision' ? sprintf('%d', min($ms * 1e6, 10**14)) : sprintf('%dms', ceil(min($ms, 10_000 * 3_600_000)));
 }
 

@@ -24,18 +24,22 @@ sub usage_error
 	exit 2;
 }
 
-# Note the text for a flag in %$given.  $fail is called if it is no value of this flag.
+# Note the text for a flag in %$given.  If it is no value of this flag, returns what $fail returns.
 sub give
 {
 	my ($given, $spelling, $text, $label, $fail) = @_;
 	my $flag = PgQuorum::Etcd::Flags::find($spelling);
 	my ($value, $problem) = value_of($flag->{type}, $text);
-	$fail->('invalid value ' . shown($text) . " for $label", $problem) if !defined $value;
-	# of a repeated flag the last one counts, but gates add up
+	return $fail->('invalid value ' . shown($text) . " for $label", $problem) if !defined $value;
+	# of a repeated flag the last one counts, but gates add up, and an empty list leaves the URLs
+	return if $flag->{type} eq 'urls' && $given->{$spelling} && !@$value;
 	$value = { %{ $given->{$spelling}{value} }, %$value } if ref $value eq 'HASH' && $given->{$spelling};
 	$given->{$spelling} = { flag => $flag, value => $value, label => $label };
 	return;
 }
+
+# In place of fail(), for what etcd 3.7 does not read.  Returns a line for the log.
+sub pass_over { my ($message) = @_; return [ warn => "$message; it is ignored" ] }
 
 # Returns what is given, or nothing if help is asked for.
 sub from_arguments
@@ -52,6 +56,7 @@ sub from_arguments
 		my $flag = PgQuorum::Etcd::Flags::find($spelling) // usage_error('flag provided but not defined: ' . shown("--$spelling" =~ s/\s.*/ .../sr));
 		$text //= $flag->{type} =~ /\A(?:bool|anything)\z/ ? 'true' : shift(@arguments) // usage_error("flag needs an argument: --$spelling");
 		give(\%given, $spelling, $text, "--$spelling", \&usage_error);
+		$given{$spelling}{is_argument} = 1;
 		$previous = $spelling;
 	}
 	return \%given if !@arguments;
@@ -78,12 +83,15 @@ sub add_environment
 {
 	my ($given, $environment) = @_;
 	my %spelling_of = variables($environment);
+	my @lines;
 	for my $name (sort keys %spelling_of)
 	{
-		fail("environment variable $name conflicts with the flag --$spelling_of{$name}", 'Unset the variable, or remove the flag.') if $given->{ $spelling_of{$name} };
-		give($given, $spelling_of{$name}, $environment->{$name}, $name, \&fail) if $environment->{$name} ne '';
+		my $spelling = $spelling_of{$name};
+		fail("environment variable $name conflicts with the flag --$spelling", 'Unset the variable, or remove the flag.') if $given->{$spelling};
+		next if $environment->{$name} eq '';
+		push @lines, give($given, $spelling, $environment->{$name}, $name, PgQuorum::Etcd::Flags::is_removed($spelling) ? \&pass_over : \&fail);
 	}
-	return map { [ warn => 'unrecognized environment variable ' . shown($_) ] } grep { /\AETCD_/ && !$spelling_of{$_} } sort keys %$environment;
+	return @lines, map { [ warn => 'unrecognized environment variable ' . shown($_) ] } grep { /\AETCD_/ && !$spelling_of{$_} } sort keys %$environment;
 }
 
 1;

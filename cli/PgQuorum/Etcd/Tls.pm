@@ -77,7 +77,21 @@ sub client_settings
 	return %settings;
 }
 
-sub peers_use_tls { my ($options) = @_; return is_secure($options->{'listen-peer-urls'}[0]) }
+sub peers_use_tls { my ($options) = @_; return scalar($options->{'listen-peer-urls'}[0] =~ /\Ahttps:/) }
+
+# Files for peers that etcd does not read need not exist.  Returns lines for the log.
+sub drop_unused_files
+{
+	my ($options) = @_;
+	my ($has_own, $is_plain) = ($options->{'peer-cert-file'}, !peers_use_tls($options));
+	my @unused = (
+		$has_own  ? ()                : [qw(peer-client-cert-file peer-client-key-file)],
+		$is_plain ? ['peer-crl-file'] : (),
+		$is_plain && !$has_own && $options->{'peer-auto-tls'} ? ['peer-trusted-ca-file'] : ());
+	my @dropped = grep { $options->{$_} ne '' } map { @$_ } grep { any { !-r } @$options{@$_} } @unused;
+	$options->{$_} = '' for @dropped;
+	return map { [ warn => "--$_ is ignored: it is not needed, and a file is missing" ] } @dropped;
+}
 
 # As in etcd, a file of authorities is enough for this.
 sub peers_show_certificates

@@ -15,7 +15,7 @@ use List::Util qw(sum0 uniq);
 use PgQuorum::Address;
 use PgQuorum::Etcd::Flags;
 
-our @EXPORT_OK = qw(value_of shown url_parts);
+our @EXPORT_OK = qw(value_of default_of same shown url_parts);
 
 my %MILLISECONDS = (ns => 1e-6, us => 1e-3, "\xc2\xb5s" => 1e-3, "\xce\xbcs" => 1e-3, ms => 1, s => 1000, m => 60_000, h => 3_600_000);
 
@@ -42,6 +42,9 @@ sub value_of
 	};
 	return defined $value ? $value : (undef, $@ =~ s/\n\z//r);
 }
+
+sub default_of { my ($flag) = @_; return scalar value_of($flag->{type}, $flag->{default}) }
+sub same { my (@two) = @_; my ($one, $other) = map { ref eq 'ARRAY' ? "@$_" : $_ } @two; return $one eq $other }
 
 # A user's text for a message: in quotes, on one line, and without a key or the password of a URL
 sub shown
@@ -107,7 +110,8 @@ sub path
 	return $text eq '' ? '' : File::Spec->rel2abs($text);
 }
 
-# The scheme, the host and the port of a URL.  A Unix socket has a path and no port.
+# The scheme, the host and the port of a URL.  A Unix socket has a path and no port.  To Go, an
+# empty port is 0.
 sub url_parts
 {
 	my ($url) = @_;
@@ -115,17 +119,23 @@ sub url_parts
 	return (lc $scheme, $rest) if $scheme =~ /unix/i;
 	die "A URL has no user and no password.\n" if $rest =~ /@/;
 	die "A URL has no path, not even \"/\".\n" if $rest =~ m{/};
-	my ($host, $port) = PgQuorum::Address::parse($rest);
-	die "A URL has a host and a port from 1 to 65535, as in http://10.0.1.10:2379 or http://[fd00::10]:2379.\n" if !defined $port;
-	return (lc $scheme, $host, $port);
+	my ($address, $port) = $rest =~ /\A(\[.*\]|[^:]*):(\d*)(?:[?#].*)?\z/a;
+	my ($host) = PgQuorum::Address::parse($address // '');
+	die "A URL has a host and a port up to 65535, as in http://10.0.1.10:2379 or http://[fd00::10]:2379.\n" if !defined $host || ($port ||= 0) > 65_535;
+	return (lc $scheme, $host, 0 + $port);
 }
 
 sub urls
 {
 	my ($text) = @_;
-	my @urls = @{ list($text) };
-	url_parts($_) for @urls;
-	return [ map { s/\A(\w+)/\L$1/r } @urls ];
+	my @urls;
+	for my $url (@{ list($text) })
+	{
+		my ($scheme, undef, $port) = url_parts($url);
+		$url =~ s/:\d*(?:[?#].*)?\z/:$port/ if defined $port;
+		push @urls, $url =~ s/\A\w+/$scheme/r;
+	}
+	return [ uniq @urls ];
 }
 
 # A hash of the gates that are named
