@@ -17,6 +17,7 @@ use PgQuorum::Common;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Launcher::Copies;
+use PgQuorum::Launcher::FreePort;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
@@ -144,6 +145,7 @@ sub launch
 	$is_first ? $takeover->begin($instance) : $takeover->check($instance);
 	$instance->choose_postgres;
 
+	PgQuorum::Launcher::FreePort::reserve($options);
 	my $copies = PgQuorum::Launcher::Copies->new($instance);
 	my $settings = settings_of($options, $instance, $copies);
 	@$instance{qw(name port)} = ($options->{name}, $settings->{port});

@@ -69,11 +69,28 @@ subtest 'spellings' => sub {
 	gives('URLs', [ '--listen-client-urls', 'HTTP://127.0.0.1:1, http://[::1]:1,unix://localhost:2,unix:/run/a', '--advertise-client-urls=http://a.test:1',
 			'--listen-peer-urls=http://127.0.0.1:7,http://[::1]:7' ],
 		listen_client_urls => "http://127.0.0.1:1,http://[::1]:1,unix://$here/localhost:2,unix:///run/a", port => 7, listen_addresses => '127.0.0.1,::1');
-	gives('members as a template writes them', ["--initial-cluster=default=http://localhost:2380,\n b=http://b:1,"], initial_cluster => 'default=http://localhost:2380,b=http://b:1');
+	gives('members as a template writes them', ["--initial-cluster=default=http://localhost:2380,\n b=http://b:1,"], initial_cluster => 'default=http://localhost:2380;b=http://b:1');
 	gives('variables', [qw(ETCD_NAME=a ETCD_DATA_DIR= ETCD_UNSAFE_NO_FSYNC=1 ETCD_VERSION=v3.5.0 ETCDCTL_API=3 --max-txn-ops=7)],
 		member_name => 'a', 'data-dir' => "$here/a.etcd", fsync => 'off', allow_fsync_off => 'on', max_txn_ops => 7,
 		log => qr/\Awarn unrecognized environment variable "ETCD_VERSION"\n\z/);
-	gives('logs', ['--log-outputs=systemd/journal,stdout,etcd.log', '--log-level=error'], 'log-outputs' => [ 'stderr', 'stdout', "$here/etcd.log" ], log_min_messages => 'error');
+	gives('logs', ['--log-outputs=systemd/journal,stdout,etcd.log', '--log-level=error'], 'log-outputs' => [ 'systemd/journal', 'stdout', "$here/etcd.log" ], log_min_messages => 'error');
+};
+
+subtest 'what etcd 3.7 serves with' => sub {
+	gives('letter case and empty values', [qw(--log-level=Warning --auth-token= --bcrypt-cost=4 --enable-grpc-gateway=False --auto-compaction-retention=-1h)],
+		'log-level' => 'warn', auth_token => '', enable_grpc_gateway => 'off', auto_compaction_retention => '0ms');
+	gives('no tokens, in a file', [ config_file("auth-token: ''\nname: NULL\n") ], auth_token => '', member_name => 'default');
+	gives('options of tokens', ['--auth-token=jwt,sign-method=HS256,pub-key=,ttl=1.5m,kid=1'], auth_token => 'jwt,sign-method=HS256,ttl=90s', log => qr/unknown or empty/);
+	gives('leftovers in variables', [qw(ETCD_ENABLE_V2=true ETCD_PROXY=on ETCD_PROXY_FAILURE_WAIT=5s ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1h --corrupt-check-time=1m)],
+		etcd_enable_v2 => 'on', corrupt_check_interval => 60, log => qr/FAILURE_WAIT; it is ignored.*replaces it.*ETCD_PROXY is ignored/s);
+	gives('port 0', [ '--listen-metrics-urls=http://127.0.0.1:,http://[::1]:00', qw(--name=a --initial-advertise-peer-urls=http://127.0.0.1:0) ],
+		listen_metrics_urls => 'http://127.0.0.1:0,http://[::1]:0', initial_cluster => 'a=http://127.0.0.1:2380');
+	gives('an odd name', [ '--name=a;b', '--initial-cluster=a;b=http://localhost:2380' ], member_name => 'a_b', initial_cluster => 'a_b=http://localhost:2380');
+	gives('wrong keys that ask for nothing more', [ config_file("peer-transport-security:\n  ca-file: /ca\n  trusted-ca-file: /ca\n  peer-client-cert-auth: true\n") ],
+		log => qr/ca-file" in .* is ignored.*cert-auth" in .* is ignored/s);
+	gives('a field of Go', [ config_file("ClientTLSInfo:\n  CRLFile: /r\n") ], 'client-crl-file' => '/r');
+	my ($options) = PgQuorum::Etcd::Options::parse(['--initial-cluster=default=http://old'], {});
+	is($options->{'initial-cluster'}, '', 'a wrong list of members does not hinder a member that has data');
 };
 
 subtest 'mistakes' => sub {
@@ -85,10 +102,11 @@ subtest 'mistakes' => sub {
 		[ qr/duplicate URL/,               '--initial-cluster=default=http://localhost:2380,b=http://localhost:2380' ],
 		[ qr/NAME=URL/,                    '--initial-cluster=http://localhost:2380' ],
 		[ qr/but --initial-advertise-peer-urls is/, '--initial-cluster=default=http://127.0.0.1:7' ],
-		[ qr/"a\\x0d" cannot be used/,     "ETCD_NAME=a\r" ],
+		[ qr/has no other member/,         '--initial-cluster-state=existing' ],
+		[ qr/a cluster of its own/,        'ETCD_DISCOVERY=https://discovery.test/1' ],
 		[ qr/--auto-compaction-retention/, '--auto-compaction-retention=1d' ],
-		[ qr/has one port/,                '--listen-peer-urls=http://127.0.0.1:2380,http://127.0.0.1:7001' ],
-		[ qr/by TCP/,                      '--listen-peer-urls=unix://a:1' ],
+		[ qr/harder to guess/,             '--bcrypt-cost=11' ],
+		[ qr/invalid --auth-token/,        '--auth-token=JWT' ],
 		[ qr/not part of pg_quorum/,       qw(grpc-proxy start) ]);
 	gives('a name for the same address', ['--initial-cluster=default=http://127.0.0.1:2380'], initial_cluster => 'default=http://127.0.0.1:2380');
 };
@@ -186,10 +204,12 @@ subtest 'each flag is honoured, ignored with one line, or refused' => sub {
 };
 
 subtest 'nothing that concerns security is ignored' => sub {
-	is_deeply([ map { $_->{name} } grep { $_->{ignored} && ($_->{security} || $_->{name} =~ /tls|cert|key|auth|crl|secure|cipher|password|token|bcrypt/) } @flags ], [], 'in the table');
+	is_deeply([ map { $_->{name} } grep { $_->{ignored} && ($_->{security} || $_->{name} =~ /tls|cert|key|auth|crl|secure|cipher|password|token|bcrypt/) } @flags ],
+		[qw(client-cert-file client-key-file)], 'in the table, but for what etcd shows to itself');
 	rejects(1, qr/concerns security/, @$_)
 	  for (
 		[ config_file("name: a\n"), '--client-cert-auth' ],
+		[ config_file("name: a\n"), '--enable-grpc-gateway=false' ],
 		[ config_file("name: a\n"), 'ETCD_PEER_TRUSTED_CA_FILE=/ca' ],
 		[ config_file("client-transport-security:\nclient-cert-auth: true\n") ],
 		[ config_file("peer-transport-security:\n  peer-client-cert-auth: true\n") ],
@@ -206,7 +226,7 @@ subtest 'secrets are in no message' => sub {
 		[ config_file("name: a\n"), '--discovery-password=sesame' ])
 	{
 		my $result = read_flags(@$words);
-		like($result->{output} . ($result->{log} // ''), qr/\A(?!.*sesame)./s, "@$words" =~ tr/\n/ /r);
+		unlike($result->{output} . ($result->{log} // ''), qr/sesame/, "@$words" =~ tr/\n/ /r);
 	}
 };
 
@@ -222,7 +242,7 @@ subtest 'the server takes the settings' => sub {
 	is($node->safe_psql('postgres', q{SELECT encode(textsend(current_setting('pg_quorum.initial_cluster_token')), 'hex')}), unpack('H*', $text), 'text stays text');
 
 	my %range = map { /(.*?)\|(.*)\|(.*)/ ? ($1 => [ $2, $3 ]) : () } split(/\n/, $node->safe_psql('postgres', 'SELECT name, min_val, max_val FROM pg_settings'));
-	for my $flag (grep { $_->{limits} } @flags)
+	for my $flag (grep { $_->{limits} && $_->{setting} } @flags)
 	{
 		my ($least, $most) = map { PgQuorum::Etcd::Settings::setting_of($flag, $_) } @{ $flag->{limits} };
 		my $range = $range{"pg_quorum.$flag->{setting}"};

@@ -104,7 +104,7 @@ sub check_tls
 	}
 	fail("TLS key and certificate are required for $secure", "Set --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls.")
 	  if $secure && !$files && !$options->{"${prefix}auto-tls"};
-	fail('--self-signed-cert-validity must be greater than 0') if $options->{"${prefix}auto-tls"} && !$files && !$options->{"${prefix}key-file"} && $options->{'self-signed-cert-validity'} == 0;
+	fail('--self-signed-cert-validity must be greater than 0') if $options->{"${prefix}auto-tls"} && !$files && $options->{'self-signed-cert-validity'} == 0;
 
 	my $is_set   = sub { return grep { ref $options->{$_} ? @{ $options->{$_} } : $options->{$_} } @_ };
 	my @demands  = $is_set->("${prefix}trusted-ca-file", "${prefix}client-cert-auth");

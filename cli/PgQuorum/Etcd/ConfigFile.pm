@@ -85,7 +85,7 @@ sub stray
 	return {
 		flag  => $flag,
 		label => $label,
-		value => (value_of($flag->{type}, as_text($flag->{type}, $value) // "$value"))[0],
+		value => $value =~ /\A(?:0|false)\z/i ? '' : (value_of($flag->{type}, as_text($flag->{type}, $value) // "$value"))[0],
 		why   => 'there is no such key',
 		hint  => 'Remove it' . ($right ? ", or make it \"$right\"." : '.')
 	};
