@@ -49,7 +49,7 @@ for (my $from = 0; $from < $option{keys}; $from += 100)
 for my $round (1 .. $option{rounds})
 {
 	$store->stop;
-	$_->must('rm -rf ' . Launched::DATA_DIR . '/pg_quorum*') for $round > 1 ? $store->hosts : ();
+	$_->must('cd ' . Launched::DATA_DIR . '/member && rm -r ../pg_quorum* snap && mv snap.old-1 snap && mv wal.old-1 wal') for $round > 1 ? $store->hosts : ();
 	my $ended = now();
 	$store->launch([qw(pg_quorum etcd)]);
 	until (call('put', key => b64('probe')))

@@ -18,11 +18,10 @@ use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Launcher::Copies;
 use PgQuorum::Launcher::FreePort;
-use PgQuorum::Launcher::Instance;
+use PgQuorum::Launcher::Directory;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Systemd;
-use PgQuorum::Launcher::Takeover;
 use PgQuorum::Launcher::Wording;
 
 # etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
@@ -85,7 +84,7 @@ sub settings_of
 # and the cause with which it has asked to be stopped.
 sub serve
 {
-	my ($instance, $copies, $takeover) = @_;
+	my ($instance, $copies, $directory) = @_;
 	my %outcome;
 	my $look_at = 0;
 	my $reword = PgQuorum::Launcher::Wording::translator($instance, $copies);
@@ -94,15 +93,15 @@ sub serve
 		reword => $reword,
 		hear => sub {
 			my ($word, $cause) = split(/ /, $_[0], 2);
-			return if PgQuorum::Launcher::Process::must_stop();
 			if ($word ne 'ready')
 			{
+				return if PgQuorum::Launcher::Process::must_stop();
 				@outcome{qw(word cause)} = ($word, $reword->($cause));
 				return PgQuorum::Launcher::Process::stop();
 			}
 			return if $outcome{ready}++;
+			$directory->finish;
 			PgQuorum::Launcher::Systemd::ready();
-			$takeover->finish($instance);
 		},
 		tick => sub {
 			my ($pid) = @_;
@@ -131,18 +130,16 @@ sub conclude
 	return;
 }
 
-sub launch
+# Run the member that the data directory has or is to get.  Returns true if it has given way to a new one.
+sub run_member
 {
-	my (@arguments) = @_;
-	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
-	PgQuorum::Launcher::Log::open_outputs($options);
-	log_line(@$_) for @lines;
-
-	my $takeover = PgQuorum::Launcher::Takeover->new(@$options{qw(data-dir wal-dir)});
-	my $instance = PgQuorum::Launcher::Instance->take($options->{'data-dir'});
-	my $is_first = $takeover->is_open($instance);
-	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$takeover->has_files;
-	$is_first ? $takeover->begin($instance) : $takeover->check($instance);
+	my ($options) = @_;
+	my $directory = PgQuorum::Launcher::Directory->look($options);
+	my $instance = $directory->take;
+	my $may_replace = $directory->may_replace;
+	my $is_first = !$directory->has_instance;
+	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$directory->has_files;
+	$directory->begin if $is_first;
 	$instance->choose_postgres;
 
 	PgQuorum::Launcher::FreePort::reserve($options);
@@ -157,13 +154,27 @@ sub launch
 		$instance->make;
 	}
 	$instance->configure(
-		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %SUPERVISED, %$settings, $takeover->settings($instance)),
+		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %SUPERVISED, %$settings, $directory->takeover->settings($instance)),
 		PgQuorum::Etcd::Settings::peer_rule($options));
 
-	my $outcome = serve($instance, $copies, $takeover);
+	local $ENV{PG_QUORUM_LAUNCHER_MAY_REPLACE} = $may_replace ? 1 : 0;
+	my $outcome = serve($instance, $copies, $directory);
 	$copies->remove;
-	$takeover->reopen($instance) if ($outcome->{word} // '') eq 'refused' && $takeover->has_files;
-	return conclude($instance, $outcome);
+	my $word = $outcome->{word} // '';
+	return PgQuorum::Launcher::Process::resume() if $may_replace && $directory->give_way($word, $outcome->{ready});
+	$directory->reopen if $word eq 'refused' && $directory->has_files;
+	conclude($instance, $outcome);
+	return 0;
+}
+
+sub launch
+{
+	my (@arguments) = @_;
+	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
+	PgQuorum::Launcher::Log::open_outputs($options);
+	log_line(@$_) for @lines;
+	1 while run_member($options);
+	return;
 }
 
 sub main
