@@ -14,6 +14,7 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Discovery;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Launcher::Copies;
