@@ -1,0 +1,128 @@
+# Drawn flags, variables and files: where etcd 3.7 serves, "pg_quorum etcd" serves alike, new and on
+# existing data, apart from the refusals in the manual.
+#
+# PGQ_SETTINGS_DRAWS seeds from PGQ_FAULT_SEED on are drawn, PGQ_SETTINGS_JOBS at a time.
+# PGQ_SETTINGS_COMMAND is another file pg_quorum to test.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/random_settings.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Etcd 'etcd_tool';
+use EtcdDraw;
+use EtcdTrial;
+use FaultSeed 'fault_seed';
+use Hosts;
+use Hosts::System qw(must read_file);
+use JSON::XS;
+use List::Util qw(any first min);
+use Manual qw(TOP text_of rows quoted);
+use POSIX ();
+use Storable qw(store retrieve);
+use Test::More;
+
+plan(skip_all => Hosts::obstacle()) if Hosts::obstacle();
+my ($etcd, $sample, @older) = map { etcd_tool($_) // plan(skip_all => "$_ is missing: see scripts/etcd-tools") } qw(etcd sample etcd-3.5 etcd-3.6);
+my $draws = EtcdDraw->new(help => must($etcd, '--help'), older => join('', map { must($_, '--help') } 'etcd', @older), sample => read_file("$sample/etcd.conf.yml.sample"));
+my $count = $ENV{PGQ_SETTINGS_DRAWS} // 8;
+my $jobs  = min($count, $ENV{PGQ_SETTINGS_JOBS} // 4);
+
+my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
+
+# What etcd says to that which our releases take, and so must go on taking
+my %laxities = (
+	'a spelling'      => qr/error unmarshaling JSON|invalid value "(?:[^"]*,|[^"]*\s|)" for|for (?:flag -max-conc|ETCD_MAX_CONC)|cipher suite "(?:| .*|.*\s)"/,
+	'an ignored flag' => qr/unknown log(?:ger| format)|compact-hash-check-time must|LeaseCheckpointPersist requires|(?:flag -|ETCD_)(?i:v2.deprecation|discovery.fallback)/,
+	'an empty value'  => qr/undefined auto-compaction-mode/,
+	'discovery flags beside data' => qr/multiple discovery or bootstrap flags|both --discovery-token and/);
+
+# What etcd shows, with the differences that the manual has
+sub expected
+{
+	my ($line) = @_;
+	return qr/\A\Q$1\E[1-9]\d*\z/ if $line =~ /\A(peer URL .*:)0*\z/;
+	$line =~ s/\Amember \K\s*(.*?)\s*\z/length $1 ? $1 =~ tr{,;}{_}r : 'default'/ae;
+	$line =~ s/ URL .*:\K(\d*)\z/0 + ($1 || 0)/e;
+	return $line =~ / URL / ? qr/\A\Q$line\E\z/i : qr/\A\Q$line\E\z/;
+}
+
+sub differences
+{
+	my ($theirs, $ours) = @_;
+	my %pattern = map { ($_ => expected($_)) } @$theirs;
+	my @missing = grep { my $pattern = $pattern{$_}; !any { /$pattern/ } @$ours } @$theirs;
+	my @more    = grep { my $line = $_; !any { $line =~ $_ } values %pattern } @$ours;
+	return ((map { "only etcd: $_" } @missing), map { "only ours: $_" } @more);
+}
+
+sub last_words { my ($log) = @_; return substr($log =~ s/,"stacktrace".*//gr =~ s/^(?:Usage:|goroutine ).*//msr =~ s/\\(?=")//gr =~ s/^.*"level":"(?:info|debug)".*\n//mgr, -600) }
+
+# How two trials agree; or undef, and how they do not
+sub judge
+{
+	my ($theirs, $ours) = @_;
+	my @logs = ('etcd: ' . last_words($theirs->{log}), 'ours: ' . last_words($ours->{log}));
+	return (undef, 'a start has neither served nor failed', @logs) if any { !$_->{seen} && !$_->{status} } $theirs, $ours;
+	return (undef, 'Perl has complained', $1) if $ours->{log} =~ /^(.* at \S+ line \d+.*)/m;
+	if ($theirs->{seen} && $ours->{seen})
+	{
+		my @differences = differences($theirs->{seen}, $ours->{seen});
+		return @differences ? (undef, @differences) : 'both serve';
+	}
+	return 'both refuse' if !$theirs->{seen} && !$ours->{seen};
+	if ($theirs->{seen})
+	{
+		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
+		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
+	}
+	my $laxity = first { $logs[0] =~ $laxities{$_} } sort keys %laxities;
+	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $logs[0]);
+}
+
+# Now and then our instance is made by the start itself, or the existing data is etcd's.
+sub try_seed
+{
+	my ($seed) = @_;
+	my $drawn = $draws->draw($seed);
+	return {
+		new      => [ judge(EtcdTrial::run(etcd => $drawn), EtcdTrial::run(ours => $drawn, $seed % 50 ? 'blank' : ())) ],
+		existing => [ judge(EtcdTrial::run(etcd => $drawn, 'etcd'), EtcdTrial::run(ours => $drawn, $seed % 8 ? 'ours' : qw(blank etcd))) ] };
+}
+
+EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);
+plan(tests => 2 * $count + 1);
+
+pipe(my $done, my $tell) or die "could not create a pipe: $!\n";
+for my $job (0 .. $jobs - 1)
+{
+	next if fork() // die "could not fork: $!\n";
+	EtcdTrial::isolate();
+	for my $seed (map { fault_seed() + $_ } grep { $_ % $jobs == $job } 0 .. $count - 1)
+	{
+		store(try_seed($seed), "/run/result$seed");
+		syswrite($tell, "$seed\n");
+	}
+	POSIX::_exit(0);
+}
+close($tell);
+
+my %tally;
+while (my $seed = <$done>)
+{
+	chomp($seed);
+	my $result = retrieve("/run/result$seed");
+	for my $data (qw(new existing))
+	{
+		my ($verdict, @details) = @{ $result->{$data} };
+		ok($verdict, "seed $seed, $data: " . ($verdict // 'they differ')) or diag(join("\n", @details, JSON::XS->new->canonical->ascii->encode($draws->draw($seed))));
+		$tally{ "$data: " . ($verdict // 'they differ') }++;
+	}
+}
+1 while wait() > 0;
+note("counts: $tally{$_} $_") for sort keys %tally;
+ok($count < 8 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');
