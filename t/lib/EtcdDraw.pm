@@ -150,6 +150,8 @@ sub draw
 	srand(unpack('N', md5($seed)));
 	my %set = $self->layout;
 	$set{$_} = $self->value($_) for (map { pick(@{ $self->{flags} }) } 0 .. rand 7), grep { chance(0.08) } qw(log-level auth-token enable-grpc-gateway initial-cluster);
+	# with both, a first start would wait for the service
+	delete $set{'discovery-token'} if $set{'discovery-endpoints'};
 
 	# With a slip in one of these lists etcd shuts everybody out, and in a folder it has other data.
 	my @prone = grep { !/-dir$|whitelist|allowed/ } sort keys %set;
