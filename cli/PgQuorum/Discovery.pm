@@ -41,10 +41,11 @@ sub discover
 	return PgQuorum::Etcd::Checks::check_initial_cluster($options);
 }
 
-# Complete the options with what is found now, or was known at an earlier start.
-sub complete
+# A copy of the options, with what is found now, or was known at an earlier start.
+sub completed
 {
-	my ($options, $instance, $is_first, $has_etcd_files) = @_;
+	my ($given, $instance, $is_first, $has_etcd_files) = @_;
+	my $options = {%$given};
 	my $file = $instance->file('initial-cluster');
 	my $asks = !$options->{has_initial_cluster} && ($options->{'discovery-srv'} || @{ $options->{'discovery-endpoints'} });
 	remove_file($file) if -e $file && ($is_first || $options->{'force-new-cluster'});
@@ -62,7 +63,7 @@ sub complete
 		$options->{'initial-cluster'} = $list =~ s/(?:\A|,)\K\Q$name\E=/$options->{name}=/gr;
 		@$options{qw(initial-cluster-state initial-cluster-token)} = @state_and_token if !$asks;
 	}
-	return;
+	return $options;
 }
 
 1;

@@ -140,6 +140,7 @@ sub run_member
 	my $may_replace = $directory->may_replace;
 	my $is_first = !$directory->has_instance;
 	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$directory->has_files;
+	$options = PgQuorum::Discovery::completed($options, $instance, $is_first, $directory->has_files);
 	$directory->begin if $is_first;
 	$instance->choose_postgres;
 
