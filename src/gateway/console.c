@@ -97,8 +97,15 @@ get_file(PageRequest *request, const char *name)
 void
 console_get(PageRequest *request)
 {
+	static const char no_api[] =
+		"Not Found: the console needs pg_quorum.enable_grpc_gateway\n";
 	const char *name;
 
+	if (!setting_enable_grpc_gateway)
+	{
+		page_reply(request, 404, TYPE_TEXT, no_api, strlen(no_api));
+		return;
+	}
 	if (lacks_slash(request->path))
 	{
 		request->headers = redirect_headers;

@@ -72,6 +72,7 @@ int			setting_client_memory;
 char	   *setting_cors;
 int			setting_console;
 char	   *setting_host_whitelist;
+bool		setting_enable_grpc_gateway;
 int			setting_grpc_keepalive_min_time;
 int			setting_grpc_keepalive_interval;
 int			setting_grpc_keepalive_timeout;
@@ -605,6 +606,11 @@ settings_define(void)
 							&setting_client_memory, 512 * 1024, 16 * 1024,
 							MAX_KILOBYTES,
 							PGC_SIGHUP, GUC_UNIT_KB, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.enable_grpc_gateway",
+							 "Serves etcd's API also as JSON and over WebSockets.",
+							 "The console needs this.",
+							 &setting_enable_grpc_gateway, true,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.cors",
 							   "Sets the origins of web pages whose requests are accepted, separated by commas.",
 							   "\"*\" allows all.  Empty refuses every request that a browser sends for a page.",

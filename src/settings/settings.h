@@ -85,6 +85,7 @@ extern int	setting_client_memory;	/* KB, for all clients together */
 /* lists with commas, or "*": origins of web pages, and host names */
 extern char *setting_cors;
 extern char *setting_host_whitelist;
+extern bool setting_enable_grpc_gateway;
 
 typedef enum ConsoleMode
 {

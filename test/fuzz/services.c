@@ -47,6 +47,7 @@ int			setting_client_memory = 64 * 1024;
 char	   *setting_advertise_client_urls = "http://x:2379";
 int			setting_console = CONSOLE_READ;
 char	   *setting_cors = "http://tools.example";
+bool		setting_enable_grpc_gateway = true;
 char	   *setting_host_whitelist = "x,localhost";
 char	   *setting_listen_client_urls = "";
 char	   *setting_listen_client_http_urls = "";

@@ -344,7 +344,7 @@ route_grpc(ServerCall *sc)
 
 /*
  * Return the path after "/v3", or after one of its names in older versions of
- * etcd.  NULL if the path begins with none of these.
+ * etcd.  NULL if the path begins with none of these, or the JSON API is off.
  */
 static const char *
 json_path(const char *path)
@@ -352,6 +352,8 @@ json_path(const char *path)
 	static const char *const prefixes[] = {"/v3", "/v3beta", "/v3alpha"};
 	size_t		i;
 
+	if (!setting_enable_grpc_gateway)
+		return NULL;
 	for (i = 0; i < lengthof(prefixes); i++)
 	{
 		size_t		len = strlen(prefixes[i]);
