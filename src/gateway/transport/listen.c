@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -61,6 +62,7 @@ typedef struct Listener
 	bool		allowed;		/* do the settings allow it? */
 	bool		open;			/* are clients served at this URL? */
 	bool		tls;
+	bool		any_port;		/* the URL has the port 0 */
 	Purpose		purpose;
 	bool		optional;		/* a stand-in, or the second address of
 								 * "localhost" */
@@ -196,8 +198,9 @@ socket_file(const Listener *listener)
 }
 
 /*
- * Remove the Unix socket that a crash has left behind.  Any other file stays,
- * and so does a socket on which somebody listens; then bind() fails.
+ * Clear the path of a Unix socket, as etcd does.  But a file or directory with
+ * contents stays, and so does a socket on which somebody listens; then bind()
+ * fails.
  */
 static void
 remove_stale_socket(const Listener *listener)
@@ -206,7 +209,12 @@ remove_stale_socket(const Listener *listener)
 	struct stat st;
 	int			fd;
 
-	if (file == NULL || lstat(file, &st) != 0 || !S_ISSOCK(st.st_mode))
+	if (file == NULL)
+		return;
+	if (stat(file, &st) != 0 ? errno == ENOENT :
+		S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size == 0))
+		(void) remove(file);
+	if (stat(file, &st) != 0 || !S_ISSOCK(st.st_mode))
 		return;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
@@ -315,6 +323,24 @@ is_needed(const Listener *owner)
 	return false;
 }
 
+/* If the kernel has chosen the port, the log is the place to learn it */
+static void
+say_open(const Listener *listener)
+{
+	struct sockaddr_storage address;
+	socklen_t	len = sizeof(address);
+	char		port[NI_MAXSERV];
+	bool		chosen = listener->any_port &&
+		getsockname(listener->owner->poll.fd, (struct sockaddr *) &address,
+					&len) == 0 &&
+		getnameinfo((struct sockaddr *) &address, len, NULL, 0, port,
+					sizeof(port), NI_NUMERICSERV) == 0;
+
+	ereport(LOG,
+			(errmsg("gateway listens on %s", listener->url),
+			 chosen ? errdetail("The port is %s.", port) : 0));
+}
+
 void
 listen_open(void)
 {
@@ -350,7 +376,7 @@ listen_open(void)
 		if (listener->open && !was_open)
 		{
 			listener->problem[0] = '\0';
-			ereport(LOG, (errmsg("gateway listens on %s", listener->url)));
+			say_open(listener);
 		}
 	}
 	if (again)
@@ -392,6 +418,7 @@ add_listeners(const ClientUrl *url, Purpose purpose)
 		memset(listener, 0, sizeof(*listener));
 		listener->poll.fd = -1;
 		listener->tls = url->tls;
+		listener->any_port = !url->is_unix && url->port == 0;
 		listener->purpose = purpose;
 		listener->optional = i > 0;
 		strlcpy(listener->url, url->text, sizeof(listener->url));
