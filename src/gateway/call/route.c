@@ -170,7 +170,7 @@ set_host(ServerCall *sc, const char *value, size_t len)
 	if (!stream_is_encrypted(&sc->stream) && !stream_is_unix(&sc->stream) &&
 		stream_purpose(&sc->stream) != PURPOSE_METRICS &&
 		!host_is_allowed(value, len))
-		sc->foreign = true;
+		sc->foreign_host = true;
 	else if (setting_console != CONSOLE_OFF && sc->call.method == NULL &&
 			 sc->host == NULL && len <= ORIGIN_MAX_BYTES)
 		sc->host = keep(sc, value, len);
@@ -384,7 +384,8 @@ route_websocket(Stream *stream, const char *token)
 {
 	ServerCall *sc = server_call_of_stream(stream);
 
-	if (sc->foreign || sc->origin != NULL || !serves(sc, PURPOSE_HTTP) ||
+	if (sc->foreign || sc->foreign_host || sc->origin != NULL ||
+		!serves(sc, PURPOSE_HTTP) ||
 		sc->path == NULL || json_path(sc->path) == NULL)
 		return false;
 	if (token != NULL)
@@ -429,12 +430,22 @@ route_page(ServerCall *sc, const char *query)
 	sc->page.query = query;
 }
 
+static bool
+is_grpc_call(ServerCall *sc)
+{
+	return sc->is_grpc && stream_has_trailers(&sc->stream) &&
+		serves(sc, PURPOSE_GRPC);
+}
+
 /*
  * A page whose site is not listed gets an answer only if it is the console.
+ * gRPC may name any host, as in etcd: no browser speaks HTTP/2 without TLS.
  */
 static bool
-is_foreign(const ServerCall *sc)
+is_foreign(ServerCall *sc)
 {
+	if (sc->foreign_host && !is_grpc_call(sc))
+		return true;
 	if (sc->foreign || sc->origin == NULL)
 		return sc->foreign;
 	return sc->host == NULL || sc->path == NULL ||
@@ -465,7 +476,7 @@ route_head_complete(Stream *stream)
 		answer_text(sc, 403, "Forbidden: see pg_quorum.cors and pg_quorum.host_whitelist\n");
 		return;
 	}
-	if (sc->is_grpc && stream_has_trailers(stream) && serves(sc, PURPOSE_GRPC))
+	if (is_grpc_call(sc))
 	{
 		route_grpc(sc);
 		return;

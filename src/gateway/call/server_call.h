@@ -82,8 +82,8 @@ struct ServerCall
 	/* The request's head (route.c) */
 	char	   *path;			/* malloc'd; NULL for a gRPC method */
 	bool		is_grpc;		/* content-type application/grpc */
-	bool		foreign;		/* of a web page or for a host name that is
-								 * not allowed */
+	bool		foreign;		/* of a web page that is not allowed */
+	bool		foreign_host;	/* for a host name that is not allowed */
 	char	   *host;			/* malloc'd; kept only while the console is on */
 	char	   *origin;			/* malloc'd; one that pg_quorum.cors does not
 								 * list, and that may be the console's */

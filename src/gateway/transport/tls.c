@@ -344,6 +344,14 @@ load_files(SSL_CTX *ctx)
 					   judge_chain);
 
 	/*
+	 * As in etcd, each certificate in the file is trusted, even a client's own.
+	 * But revocation lists need the issuers, see judge_chain().
+	 */
+	if (!has_crl)
+		X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx),
+							 X509_V_FLAG_PARTIAL_CHAIN);
+
+	/*
 	 * OpenSSL does not verify the certificate of a resumed session, and issues
 	 * a new ticket for it.  So a client could outlast its certificate.
 	 */
