@@ -77,6 +77,12 @@ typedef struct PageState
  * ----------------------------------------------------------------
  */
 
+static bool
+is_livez(const char *path)
+{
+	return strncmp(path, "/livez", 6) == 0;
+}
+
 /*
  * Returns the checks that a path asks for, or 0 if it is not a page of
  * checks.
@@ -84,7 +90,7 @@ typedef struct PageState
 static int
 checks_of_path(const char *path)
 {
-	int			all = strncmp(path, "/livez", 6) == 0 ? LIVEZ_CHECKS :
+	int			all = is_livez(path) ? LIVEZ_CHECKS :
 		strncmp(path, "/readyz", 7) == 0 ? READYZ_CHECKS : 0;
 	const char *rest = path + (all == LIVEZ_CHECKS ? 6 : 7);
 	int			i;
@@ -284,6 +290,23 @@ try_read(void)
 	return error == STORE_OK ? NULL : errors_of_store(error)->text;
 }
 
+/*
+ * The same for a liveness probe, whose failure causes a restart.  That does not
+ * help a member that waits for its data or for disk space.
+ */
+static const char *
+check_liveness(void)
+{
+	MemberStatus status;
+
+	member_get_status(&status);
+	if (status.role == MEMBER_JOINING || status.cause == CAUSE_DISK_FULL ||
+		(health_is_serving() && call_store() != NULL &&
+		 member_awaits_contents(call_store())))
+		return NULL;
+	return try_read();
+}
+
 static bool
 alarm_is_on(int kind)
 {
@@ -342,7 +365,8 @@ get_checks(PageRequest *request, int checks)
 	else if ((checks & (1 << CHECK_DATA_CORRUPTION)) && damage_is_noted())
 		state->failures[CHECK_DATA_CORRUPTION] = "this member is damaged";
 	if (checks & (1 << CHECK_SERIALIZABLE_READ))
-		state->failures[CHECK_SERIALIZABLE_READ] = try_read();
+		state->failures[CHECK_SERIALIZABLE_READ] =
+			is_livez(request->path) ? check_liveness() : try_read();
 	if ((checks & (1 << CHECK_NON_LEARNER)) && member_is_learner())
 		state->failures[CHECK_NON_LEARNER] = "not supported for learner";
 	if (checks & (1 << CHECK_LINEARIZABLE_READ))
@@ -405,7 +429,7 @@ get_health(PageRequest *request)
 		begin_barrier(request);
 		return;
 	}
-	failure = try_read();
+	failure = check_liveness();
 	reply_health(request, failure != NULL ?
 				 psprintf("RANGE ERROR:%s", failure) : NULL);
 }
