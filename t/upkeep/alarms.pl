@@ -68,6 +68,12 @@ $cluster->sql_error($follower, q{SELECT quorum.put('more', repeat('x', 200000))}
 ok($cluster->wait_until('the alarm comes back',
 		sub { $cluster->sql($follower, 'SELECT alarms FROM quorum.status') eq '{NOSPACE}' }),
 	'an alarm whose cause remains comes back');
+set_on($follower, 'pg_quorum.quota_bytes', "'512kB'");
+$cluster->sql($leader, 'SELECT quorum.alarm_disarm()');
+$cluster->sql_error($leader, q{SELECT quorum.put('more', 'x')});
+ok($cluster->wait_until('the alarm', sub { $cluster->current_sql($follower, 'SELECT alarms FROM quorum.status') eq '{NOSPACE}' }),
+	'also after a write through a member without a quota');
+set_on($follower, 'pg_quorum.quota_bytes', "'1MB'");
 
 # delete, compact, disarm, write
 $cluster->sql($leader, q{SELECT quorum.delete('fill/', prefix => true)});

@@ -44,6 +44,7 @@ typedef struct Admission
 
 	ClockTime	alarm_proposed_at;
 	Timer		alarm_timer;
+	bool		reported;		/* the alarm was on since the last put */
 } Admission;
 
 void
@@ -77,6 +78,7 @@ raise_alarm(void)
 						   request.alarm))
 	{
 		admission->alarm_proposed_at = 0;
+		admission->reported = true;
 		return true;
 	}
 	command.internal = true;
@@ -91,8 +93,16 @@ raise_alarm(void)
 void
 admission_watch_quota(void)
 {
-	if (quota_reached(0))
+	if (!quota_reached(0))
+		worker->admission->reported = false;
+	else if (!worker->admission->reported)
 		(void) raise_alarm();
+}
+
+void
+admission_note_puts(void)
+{
+	worker->admission->reported = false;
 }
 
 /* ---------- time ---------- */

@@ -32,7 +32,13 @@ extern void admission_begin(void);
  */
 extern bool admission_admits(RequestSlot *slot, uint64 term);
 
-/* Raise this member's NOSPACE alarm if the store has reached its quota */
+/*
+ * Raise this member's NOSPACE alarm if the store has reached its quota.  As in
+ * etcd, one that was disarmed stays off until the next put.
+ */
 extern void admission_watch_quota(void);
+
+/* Puts were applied, which other members may have admitted */
+extern void admission_note_puts(void);
 
 #endif							/* PGQ_MEMBER_ADMISSION_H */

@@ -8,7 +8,7 @@
  * would make the store grow (store/upkeep/alarms.c).  The size is also checked before
  * a client's command is proposed (requests/admission.c).
  *
- * If the alarm is disarmed while its cause remains, it is raised again.
+ * If the alarm is disarmed while its cause remains, the next put raises it.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

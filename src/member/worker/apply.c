@@ -38,6 +38,7 @@
 #include "member/membership/takeover.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
+#include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests.h"
 #include "member/shmem/stats.h"
@@ -230,6 +231,8 @@ announce_batch(Apply *apply)
 	uint64		term = meta->applied_term;
 	StoreChanges changes = store_take_changes(worker->store);
 
+	if (changes.puts > 0)
+		admission_note_puts();
 	stats_add(STAT_KEYS_PUT, changes.puts);
 	stats_add(STAT_KEYS_DELETED, changes.deletions);
 	stats_add(STAT_APPLIES, meta->applied_index - worker->applied);
