@@ -84,8 +84,20 @@ typedef enum MemberHistogram
 	HISTOGRAM_COUNT
 } MemberHistogram;
 
-#define STATS_BUCKETS			20
-#define STATS_BUCKET_USEC(i)	(UINT64CONST(100) << (i))
+/*
+ * Rules and dashboards name bounds, so these are all that etcd has for the same
+ * histograms: doubling from 0.1 ms and from 1 ms, and Prometheus' defaults.
+ */
+static const uint32 stats_bounds_usec[] = {
+	100, 200, 400, 800, 1000, 1600, 2000, 3200, 4000, 5000, 6400, 8000, 10000,
+	12800, 16000, 25000, 25600, 32000, 50000, 51200, 64000, 100000, 102400,
+	128000, 204800, 250000, 256000, 409600, 500000, 512000, 819200, 1000000,
+	1024000, 1638400, 2048000, 2500000, 3276800, 4096000, 5000000, 6553600,
+	8192000, 10000000, 13107200, 26214400, 52428800
+};
+
+#define STATS_BUCKETS			((int) lengthof(stats_bounds_usec))
+#define STATS_BUCKET_USEC(i)	(stats_bounds_usec[i])
 
 typedef struct StatsHistogram
 {
