@@ -19,6 +19,7 @@ use MIME::Base64 qw(encode_base64url decode_base64url encode_base64);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
+use RawClient;
 use Test::More;
 use Time::HiRes 'time';
 use TimeOfDay qw(use_own_time_of_day advance_time_of_day);
@@ -355,6 +356,26 @@ $cluster->await_gateways;
 is(read_with($_, $token), INVALID, "a restart of all members at once ends all tokens, on n$_") for @members;
 $token = login(2, 'root', 'secret-of-root');
 is(read_with($_, $token), 'value', "a client that authenticates again goes on, on n$_") for @members;
+
+# A member that is behind catches up before it judges a newer token.
+{
+	my $leader = $cluster->leader;
+	my ($behind) = $cluster->followers;
+	my $worker = $cluster->worker_pid($behind, 'pg_quorum raft');
+	$cluster->stop_asleep($behind, $worker);
+	call($leader, '/auth/user/add', { name => 'newcomer', password => 'pw' }, $token);
+	my $fresh  = login($leader, 'newcomer', 'pw');
+	my $client = RawClient->new($cluster->endpoint($behind));
+	$client->send("POST /v3/maintenance/status HTTP/1.1\r\nHost: x\r\nAuthorization: $fresh\r\nContent-Length: 2\r\n\r\n{}");
+	is((call($behind, '/maintenance/status', {}, $token))[0], 0, 'an older token does not wait');
+	kill('CONT', $worker);
+	like($client->read_until(qr/\r\n\r\n/, 120), qr{^HTTP/1.1 200}, 'the token of a new user is good on a member that was behind');
+
+	my ($nonce, $payload) = split(/\./, $fresh);
+	$payload = decode_base64url($payload);
+	substr($payload, 9, 8, pack('Q>', 1_000_000));
+	is(read_with($behind, "$nonce." . encode_base64url($payload)), INVALID, 'one of an auth revision that never comes is invalid');
+}
 
 # n3 is cut off while the others lose the key.
 $cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));

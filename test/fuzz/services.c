@@ -24,6 +24,7 @@
 #include "etcdserverpb.pb-c.h"
 #include "every.pb-c.h"
 #include "gateway/call/admit.h"
+#include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/leader.h"
 #include "gateway/call/run.h"
@@ -219,6 +220,17 @@ leader_need_begin(LeaderNeed *need, Call *call)
 
 void
 leader_need_end(LeaderNeed *need)
+{
+}
+
+bool
+caller_is_awaited(CallerWait *wait, const Call *call)
+{
+	return false;
+}
+
+void
+caller_wait_end(CallerWait *wait)
 {
 }
 

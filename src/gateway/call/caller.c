@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "gateway/call/caller.h"
+#include "gateway/call/request.h"
 #include "gateway/token/token.h"
 #include "store/auth/access.h"
 
@@ -32,6 +33,37 @@ static const char *
 without_scheme(const char *token)
 {
 	return pg_strncasecmp(token, "Bearer ", 7) == 0 ? token + 7 : token;
+}
+
+/* MemberCallDone.  Whatever the outcome, the token is judged now. */
+static void
+barrier_passed(MemberCallOutcome outcome, Quorum__Result *result,
+			   const char *answer, uint32 answer_len, void *arg)
+{
+	((CallerWait *) arg)->barrier = NULL;
+}
+
+/*
+ * To wait for the token's revision itself would not do: after a restore it may
+ * never come, and the client must be told to log in again.
+ */
+bool
+caller_is_awaited(CallerWait *wait, const Call *call)
+{
+	if (!wait->looked && call->token != NULL &&
+		token_is_ahead(call_store(), without_scheme(call->token)))
+		wait->barrier = member_call_read(gateway_requests, -1, barrier_passed,
+										 wait);
+	wait->looked = true;
+	return wait->barrier != NULL;
+}
+
+void
+caller_wait_end(CallerWait *wait)
+{
+	if (wait->barrier != NULL)
+		member_call_abandon(wait->barrier);
+	wait->barrier = NULL;
 }
 
 /* caller_of_call(); also sets *enabled to whether authentication is on */

@@ -16,6 +16,20 @@
 #include "gateway/call/call.h"
 #include "store/store.h"
 
+/* Zeroed at the beginning of a call */
+typedef struct CallerWait
+{
+	bool		looked;
+	struct MemberCall *barrier;
+} CallerWait;
+
+/*
+ * Must the call wait, because another member has issued its token for a user or
+ * a password that this one may not have yet?  It does so for one read index.
+ */
+extern bool caller_is_awaited(CallerWait *wait, const Call *call);
+extern void caller_wait_end(CallerWait *wait);
+
 /*
  * Find the user of a call: the user of its token, or else the common name of
  * the client's certificate, or else nobody.  For nobody, caller->user is "",

@@ -139,15 +139,18 @@ end_wait(dlist_head *waiting)
  * - A member that has just started gets the key for signing tokens from another
  *   one within a heartbeat or so.  Until then it cannot tell valid tokens from
  *   others.
+ * - A token can be newer than the users that this member has.
  */
 static bool
-must_wait(const ServerCall *sc)
+must_wait(ServerCall *sc)
 {
 	if (sc->is_page || sc->finished)
 		return false;
 	if (!sc->started && (member_is_starting() || leader_is_awaited(&sc->call)))
 		return true;
-	if (gateway_store != NULL && member_awaits_contents(gateway_store))
+	if (gateway_store != NULL &&
+		(member_awaits_contents(gateway_store) ||
+		 caller_is_awaited(&sc->caller_wait, &sc->call)))
 		return true;
 	return gateway_store != NULL &&
 		(sc->call.token != NULL || sc->call.method->issues_tokens) &&
@@ -215,6 +218,7 @@ reap(ServerCall *sc)
 
 	make_not_runnable(sc);
 	free_later(sc);
+	caller_wait_end(&sc->caller_wait);
 	if (sc->unwritten != NULL)
 		sc->codec->drop_unwritten(sc);
 	stream_drop_input(&sc->stream);

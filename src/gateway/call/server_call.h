@@ -21,6 +21,7 @@
 #include "lib/ilist.h"
 
 #include "gateway/call/call.h"
+#include "gateway/call/caller.h"
 #include "gateway/call/leader.h"
 #include "gateway/call/page.h"
 #include "gateway/call/stats.h"
@@ -115,6 +116,7 @@ struct ServerCall
 	ClockTime	wait_until;		/* end of that wait; 0: not waiting */
 	Timer		deadline;
 	LeaderNeed	leader_need;
+	CallerWait	caller_wait;
 	dlist_node	waiting_node;
 	dlist_node	over_node;
 	LaterCall  *later_head;

@@ -48,6 +48,7 @@
 
 /* Length of the payload before the user's name */
 #define FIXED_BYTES			(1 + 2 * (int) sizeof(uint64))
+#define FIXED_LETTERS		((FIXED_BYTES + 2) / 3 * 4)
 
 /*
  * Compute the signature.  The signing key of a user is an HMAC of the verifier,
@@ -112,6 +113,21 @@ simple_issue(const char *user, const char *verifier, size_t verifier_len,
 	base64url_append(&token, payload, payload_len + DIGEST_BYTES);
 	pfree(payload);
 	return token.data;
+}
+
+uint64
+simple_claimed_revision(const char *token)
+{
+	uint8		fixed[FIXED_LETTERS];
+	const size_t len = NONCE_LETTERS + 1 + FIXED_LETTERS;
+	uint64		revision;
+
+	if (strnlen(token, len) < len || token[NONCE_LETTERS] != '.' ||
+		base64_decode(token + NONCE_LETTERS + 1, FIXED_LETTERS,
+					  fixed) < FIXED_BYTES)
+		return 0;
+	memcpy(&revision, fixed + 1 + sizeof(uint64), sizeof(revision));
+	return pg_ntoh64(revision);
 }
 
 bool

@@ -20,6 +20,9 @@
 extern char *simple_issue(const char *user, const char *verifier,
 						  size_t verifier_len, uint64 auth_revision);
 
+/* The auth revision at which a token says that it was issued; or 0 */
+extern uint64 simple_claimed_revision(const char *token);
+
 /*
  * Verify a token.  Sets the user (palloc'd) and the time at which it was
  * issued.  Also returns false if the user does not exist (yet) in this

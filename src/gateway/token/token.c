@@ -327,6 +327,17 @@ token_key_is_missing(Relation store)
 }
 
 bool
+token_is_ahead(Relation store, const char *token)
+{
+	uint64		auth_revision;
+
+	if (setting.method != NULL)
+		return false;
+	(void) store_auth_enabled(store, &auth_revision);
+	return simple_claimed_revision(token) > auth_revision;
+}
+
+bool
 token_check(Relation store, const char *token, uint64 auth_revision,
 			TokenBearer *bearer)
 {

@@ -33,6 +33,9 @@ typedef struct TokenBearer
  */
 extern bool token_key_is_missing(Relation store);
 
+/* Does a simple token claim a change of users that this store lacks? */
+extern bool token_is_ahead(Relation store, const char *token);
+
 /*
  * Find the user of a token.  Returns false if the token is invalid or has
  * expired.  auth_revision is the present one of the store.  Raises an ERROR
