@@ -60,7 +60,8 @@ sub link_sockets
 	my $link = sub {
 		my ($path) = @_;
 		my $name = 'data/.s.client.' . ++$count;
-		remove_file($path) if -l $path || -S $path;
+		remove_file($path) if -l $path || -S $path || -f $path && -z _;
+		rmdir($path);    # only an empty one
 		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
 		return $instance->file($name);
 	};
