@@ -96,7 +96,8 @@ token_setting_parse(const char *text, TokenSetting *setting)
 
 	memset(setting, 0, sizeof(*setting));
 	setting->ttl = JWT_DEFAULT_TTL;
-	if (strcmp(kind, "simple") == 0 && text[len] == '\0')
+	setting->none = text[0] == '\0';
+	if (setting->none || (strcmp(kind, "simple") == 0 && text[len] == '\0'))
 		return NULL;
 	if (strcmp(kind, "jwt") != 0)
 		return "Tokens are \"simple\", or \"jwt\" with a comma and options.";

@@ -36,6 +36,7 @@ typedef struct JwtMethod
 
 typedef struct TokenSetting
 {
+	bool		none;			/* no tokens are issued or accepted */
 	const JwtMethod *method;	/* NULL: simple tokens */
 	char		public_key[TOKEN_PATH_BYTES];	/* path of the key file; empty:
 												 * not given */
@@ -44,7 +45,7 @@ typedef struct TokenSetting
 } TokenSetting;
 
 /*
- * Parse "simple", or "jwt,sign-method=...,pub-key=...,priv-key=...,ttl=...".
+ * Parse "", "simple" or "jwt,sign-method=...,pub-key=...,priv-key=...,ttl=...".
  * Returns NULL and fills *setting, or returns an error text.  Does not read
  * the key files.
  */

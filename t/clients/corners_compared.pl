@@ -48,7 +48,7 @@ sub settings
 	symlink("$folder/nothing", "$folder/$side.link") or BAIL_OUT("no link: $!");
 	return (
 		listen_client_urls  => join(',', "http://$plain{$side}", "https://$tls{$side}", map { "unix://$folder/$side.$_" } qw(file folder link)),
-		listen_metrics_urls => 'http://127.0.0.1:0', enable_grpc_gateway => 'false', host_whitelist => 'localhost',
+		listen_metrics_urls => 'http://127.0.0.1:0', enable_grpc_gateway => 'false', host_whitelist => 'localhost', auth_token => '',
 		cert_file           => "$folder/server.crt", key_file => "$folder/server.key", trusted_ca_file => "$folder/pinned.crt");
 }
 
@@ -96,6 +96,11 @@ for my $side (qw(etcd ours))
 	{
 		$bounds{$side}{$1}{$2} = 1 if $line =~ /^(\w+)_bucket\{.*le="([^"]+)"/;
 	}
+
+	$grpc->done('Auth/UserAdd', { name => 'root', password => 'pw' });
+	$grpc->done('Auth/UserGrantRole', { user => 'root', role => 'root' });
+	$grpc->done('Auth/AuthEnable');
+	like($grpc->refusal('Auth/Authenticate', { name => 'root', password => 'pw' }), qr/^3 etcdserver: authentication failed/, "$side: no tokens are issued");
 }
 
 my @histograms = grep { $bounds{etcd}{$_} } sort keys %{ $bounds{ours} };

@@ -202,6 +202,10 @@ ok(is_valid($token) && is_valid(login()), 'which disturbs nobody');
 install('jwt.pub', 'second.crt');
 reason_is(qr/^$/, 'the other one too');
 ok(!is_valid($token) && is_valid(login()), 'only tokens of the new keys count');
+reload(auth_token => 'simple');
+ok(is_valid($token = login()), 'a simple token');
+reload(auth_token => '');
+ok(!is_valid($token), 'is not accepted when tokens are off');
 
 $cluster->stop;
 done_testing();

@@ -258,7 +258,7 @@ queue_check(Call *call)
 
 	if (!store_auth_enabled(call_store(), &auth_revision))
 		errors_finish(call, STORE_AUTH_NOT_ENABLED);
-	else if (((HashJob *) call->state)->password == NULL)
+	else if (((HashJob *) call->state)->password == NULL || tokens_are_off())
 		errors_finish(call, STORE_AUTH_FAILED);
 	else
 		hash_job_queue(call, check_password);

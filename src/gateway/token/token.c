@@ -317,6 +317,12 @@ is_canonical(const char *token)
 }
 
 bool
+tokens_are_off(void)
+{
+	return setting.none;
+}
+
+bool
 token_key_is_missing(Relation store)
 {
 	uint64		auth_revision;
@@ -346,7 +352,8 @@ token_check(Relation store, const char *token, uint64 auth_revision,
 	uint8		digest[DIGEST_BYTES];
 	Accepted   *entry;
 
-	if (len == 0 || len > AUTH_TOKEN_MAX_BYTES || !is_canonical(token))
+	if (setting.none || len == 0 || len > AUTH_TOKEN_MAX_BYTES ||
+		!is_canonical(token))
 		return false;
 	digest_of(token, len, digest);
 	entry = find_accepted(digest, now);

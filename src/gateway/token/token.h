@@ -26,6 +26,9 @@ typedef struct TokenBearer
 								 * StoreCaller */
 } TokenBearer;
 
+/* Is pg_quorum.auth_token empty?  Then only certificates name a user. */
+extern bool tokens_are_off(void);
+
 /*
  * Is a key needed to issue and to check tokens, but this member has none yet?
  * That is so for a moment after its start, and after authentication was
