@@ -6,7 +6,9 @@
  * Every member stores a record of each member, which includes the URLs of its
  * gateway, so that clients can ask any member for the list.  This file
  * regularly compares this member's record with the settings, and asks the
- * leader to change the record if they differ.
+ * leader to change the record if they differ.  In etcd's place, a member also
+ * publishes its name.  A leader may pass over that: if the name is taken, or if
+ * it is of an older release.
  *
  * No other state is kept.  If a request to the leader is lost, the next
  * comparison finds the difference again.  While the record is correct,
@@ -29,7 +31,9 @@
 #include "gateway/publish.h"
 #include "gateway/transport/listen.h"
 #include "member/member.h"
+#include "member/process/launcher.h"
 #include "settings/audit.h"
+#include "settings/settings.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 
@@ -47,6 +51,7 @@ static ClockTime look_at = 0;
 static ClockTime ask_at = 0;
 static ClockTime began = 0;
 static bool published;
+static uint64 answered_index = PG_UINT64_MAX;	/* that the leader had applied */
 
 static long
 look_soon(void)
@@ -94,6 +99,9 @@ static void
 answered(MemberCallOutcome outcome, Quorum__Result *result,
 		 const char *answer, uint32 answer_len, void *arg)
 {
+	if (outcome == MEMBER_CALL_DONE &&
+		(result = member_change_unpack(answer, answer_len)) != NULL)
+		answered_index = result->index;
 	pending = NULL;
 	ask_at = clock_plus_ms(gateway_now, LOOK_SOON_MS);
 }
@@ -107,6 +115,8 @@ ask_leader(uint64 id, char **urls, size_t n)
 
 	request.kind = QUORUM__MEMBER_REQUEST__KIND__PUBLISH;
 	request.id = id;
+	if (launcher_is_present())
+		request.name = setting_member_name;
 	request.client_urls = urls;
 	request.n_client_urls = n;
 	question = member_change_pack(&request, &len);
@@ -115,18 +125,22 @@ ask_leader(uint64 id, char **urls, size_t n)
 									 answered, NULL);
 }
 
-/* Another name is no obstacle, as in etcd, but it is likely to be a mistake */
-static void
-mention_other_name(const Quorum__Member *record, const char *name)
+/* Has the record the name that it will have?  Another one is no obstacle. */
+static bool
+name_is_settled(const Quorum__Member *record, const MemberStatus *status)
 {
 	static bool mentioned = false;
 
-	if (mentioned || record->name[0] == '\0' || strcmp(record->name, name) == 0)
-		return;
+	if (record->name[0] == '\0' || strcmp(record->name, status->name) == 0)
+		return true;
+	if (launcher_is_present() && status->applied_index < answered_index)
+		return false;
+	if (!mentioned)
+		ereport(WARNING,
+				(errmsg("pg_quorum.member_name is \"%s\", but the data is that of member \"%s\", which keeps its name",
+						status->name, record->name)));
 	mentioned = true;
-	ereport(WARNING,
-			(errmsg("pg_quorum.member_name is \"%s\", but the data is that of member \"%s\", which keeps its name",
-					name, record->name)));
+	return true;
 }
 
 static const char *
@@ -160,14 +174,11 @@ publish_turn(void)
 	member_get_status(&status);
 	record = store_find_member(call_store(), status.member_id);
 	if (record != NULL)
-	{
-		mention_other_name(record, status.name);
 		listen_stand_in(host_of(record->conninfo),
 						host_of(record->former_conninfo));
-	}
 	n = record != NULL ? wanted_urls(record, urls) : 0;
 	published = record != NULL && !record->removed &&
-		is_published(record, urls, n);
+		name_is_settled(record, &status) && is_published(record, urls, n);
 	if (published || (record != NULL && record->removed))
 	{
 		look_at = clock_plus_ms(gateway_now, LOOK_LATER_MS);

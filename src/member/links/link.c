@@ -146,6 +146,19 @@ take_refusal(Link *link, const PeerError *error)
 	return is(error, PEER_TOO_OLD) && link->kind != LINK_EXPRESS;
 }
 
+static void
+note_stranger(Peer *peer, const PeerError *error)
+{
+	unsigned long long ids[3] = {0};
+
+	/* what is not there stays 0 */
+	(void) sscanf(error->detail, STRANGER_DETAIL STRANGER_BY_NAMES,
+				  &ids[0], &ids[1], &ids[2]);
+	peer->stranger = true;
+	peer->stranger_ids[0] = ids[1];
+	peer->stranger_ids[1] = ids[2];
+}
+
 /*
  * The connection has failed.  The reason is logged unless it is the same as the
  * last time.
@@ -166,7 +179,8 @@ link_failed(Link *link)
 		link->peer->failed_attempt = link->dialed_at;
 	}
 	link->too_old = is(error, PEER_TOO_OLD);
-	link->peer->stranger |= is(error, PEER_STRANGER);
+	if (is(error, PEER_STRANGER))
+		note_stranger(link->peer, error);
 	link->peer->has_data |= is(error, PEER_HAS_DATA) ||
 		(is(error, PEER_STRANGER) && error->proof[0] != '\0');
 	if (!take_refusal(link, error))

@@ -36,6 +36,8 @@
 #include "member/trust/instances.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
+#include "member/process/launcher.h"
+#include "member/state/initial.h"
 #include "settings/settings.h"
 #include "store/read/meta.h"
 
@@ -375,6 +377,51 @@ founding_tick(void)
 		name_founded_stranger(founded);
 	else if (origin() != NULL && origin()->etcd_cluster != 0)
 		name_takeover();
+}
+
+static bool
+may_change_ids(void)
+{
+	return launcher_is_present() && phase_takes_part() &&
+		worker->cluster_uid == 0 && worker->takeover == NULL &&
+		founding_pending();
+}
+
+/* The id of the cluster in which this member and a stranger can meet, or 0 */
+static uint64
+common_cluster_id(const Peer *peer)
+{
+	uint64		by_names = initial_id_by_names();
+	uint64		by_address = initial_id_by_members(initial_members_by_address());
+
+	if (peer->stranger_ids[0] == by_address)
+		return peer->has_data ? by_address : 0;
+	return peer->stranger_ids[0] == by_names ||
+		peer->stranger_ids[1] == by_names ? by_names : 0;
+}
+
+bool
+founding_change_ids(void)
+{
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		const Peer *peer = &worker->peers[i];
+		uint64		id;
+
+		if (!peer->stranger || !may_change_ids() ||
+			(id = common_cluster_id(peer)) == 0 ||
+			id == worker->meta.cluster_id)
+			continue;
+		ereport(LOG,
+				(errmsg("member begins again with ids that fit member \"%s\"",
+						peer->name)));
+		/* its own id does not fit this one, so identity_start() founds anew */
+		worker->meta.cluster_id = id;
+		identity_write_meta();
+		phase_enter_later(PHASE_STARTING_OVER);
+		return true;
+	}
+	return false;
 }
 
 /* Has only one of two directories of etcd seen a change of the members? */

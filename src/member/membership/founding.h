@@ -43,6 +43,12 @@ extern bool founding_pending(void);
 extern const char *founding_difference(const Quorum__Origin *own,
 									   const Quorum__Origin *other);
 
+/*
+ * Change between ids from the names and from the addresses, if a peer requires
+ * that.  True: the worker starts over.
+ */
+extern bool founding_change_ids(void);
+
 /* Instead of a tick of the core, in PHASE_FOUNDING */
 extern void founding_tick(void);
 /* Take a batch of another member; false: ignore the rest of it */

@@ -41,6 +41,7 @@
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
 #include "member/membership/takeover.h"
+#include "member/process/launcher.h"
 #include "member/reports/standing.h"
 #include "member/state/initial.h"
 #include "member/shmem/shared.h"
@@ -62,21 +63,20 @@ identity_draw_secret(Quorum__MemberChange *change)
 	world_random(change->secret.data, CLUSTER_SECRET_LEN);
 }
 
+/* 0 if this member is not in the list */
 static uint64
-own_id(void)
+own_id(List *members)
 {
-	return initial_hash(setting_initial_cluster_token, setting_member_name);
-}
-
-static uint64
-cluster_id_of(List *members)
-{
-	char	   *names = "";
 	ListCell   *lc;
 
 	foreach(lc, members)
-		names = psprintf("%s%s;", names, ((Quorum__Member *) lfirst(lc))->name);
-	return initial_hash(setting_initial_cluster_token, names);
+	{
+		const Quorum__Member *member = lfirst(lc);
+
+		if (strcmp(member->name, setting_member_name) == 0)
+			return member->id;
+	}
+	return 0;
 }
 
 /*
@@ -210,6 +210,7 @@ static Founding *
 plan_founding(void)
 {
 	Founding   *plan = palloc(sizeof(Founding));
+	List	   *by_address;
 
 	quorum__origin__init(&plan->origin);
 	plan->origin.majority = setting_founding_quorum == FOUNDING_MAJORITY;
@@ -219,8 +220,15 @@ plan_founding(void)
 		return NULL;
 	plan->origin.restore = setting_initial_cluster_state == CLUSTER_RESTORE;
 	plan->members = initial_members();
-	plan->cluster_id = cluster_id_of(plan->members);
-	plan->member_id = own_id();
+	plan->cluster_id = initial_id_by_names();
+	/* README.md explains the choice, under "Ids" */
+	if (launcher_is_present() && worker->meta.cluster_id != plan->cluster_id &&
+		(by_address = initial_members_by_address()) != NIL)
+	{
+		plan->members = by_address;
+		plan->cluster_id = initial_id_by_members(by_address);
+	}
+	plan->member_id = own_id(plan->members);
 	return plan;
 }
 

@@ -114,13 +114,15 @@ stored_index(void)
 		store_meta(worker->store)->configuration_index;
 }
 
-/* Then pg_quorum.initial_cluster has never been valid */
+/* Are the first members those of initial_members()? */
 static bool
-members_are_from_etcd(void)
+ids_are_from_names(void)
 {
 	const Quorum__Origin *origin = store_meta(worker->store)->origin;
 
-	return origin != NULL && origin->etcd_cluster != 0;
+	return (origin == NULL || origin->etcd_cluster == 0) &&
+		worker->meta.cluster_id !=
+		initial_id_by_members(store_read_members(worker->tree_rel));
 }
 
 /*
@@ -148,7 +150,7 @@ membership_set_peers(void)
 	/* a cluster of release 0836451 has no secret, but may have other members */
 	else if (store_meta(worker->store)->secret.len > 0 ||
 			 store_meta(worker->store)->configuration_index > FOUNDING_INDEX ||
-			 members_are_from_etcd())
+			 !ids_are_from_names())
 		members = store_read_members(worker->tree_rel);
 	if (members == NIL)
 	{
@@ -271,7 +273,7 @@ membership_apply(uint64 index, uint64 term, const Quorum__Command *command)
 	if (wire != NULL && wire->secret.len > 0 &&
 		store_meta(worker->store)->secret.len == 0 &&
 		store_meta(worker->store)->configuration_index == FOUNDING_INDEX &&
-		!members_are_from_etcd())
+		ids_are_from_names())
 		record_configured(command->member_change);
 	store_apply_configuration(worker->store, index, term,
 							  encode_configuration(&conf), wire);

@@ -40,6 +40,7 @@
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
 #include "member/reports/standing.h"
+#include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "address/conninfo.h"
 #include "store/auth/access.h"
@@ -488,12 +489,32 @@ reconfigure_take_scout(const Quorum__Member *sought)
 					   NULL);
 }
 
+/* Give a member the name that it asks for, if that is valid and free */
+static bool
+rename_member(List *members, Quorum__Member *target, char *name)
+{
+	ListCell   *lc;
+
+	if (name[0] == '\0' || member_name_problem(name) != NULL)
+		return false;
+	foreach(lc, members)
+		if (strcmp(((Quorum__Member *) lfirst(lc))->name, name) == 0)
+			return false;
+
+	/* the settings have its address under the old name */
+	*target = *(Quorum__Member *)
+		linitial(initial_use_configured(list_make1(target)));
+	target->configured = target->former_configured = false;
+	target->name = name;
+	return true;
+}
+
 /*
- * A member publishes the URLs of its gateway.
+ * A member publishes the URLs of its gateway, and perhaps its name.
  */
 static StoreError
-plan_publish(Quorum__Member *target, const Quorum__MemberRequest *request,
-			 Decision *plan)
+plan_publish(List *members, Quorum__Member *target,
+			 const Quorum__MemberRequest *request, Decision *plan)
 {
 	size_t		i;
 
@@ -509,7 +530,8 @@ plan_publish(Quorum__Member *target, const Quorum__MemberRequest *request,
 		if (strcmp(request->client_urls[i], target->client_urls[i]) != 0)
 			break;
 	}
-	if (i == request->n_client_urls && i == target->n_client_urls)
+	if (!rename_member(members, target, request->name) &&
+		i == request->n_client_urls && i == target->n_client_urls)
 		return STORE_OK;
 	target->n_client_urls = request->n_client_urls;
 	target->client_urls = request->client_urls;
@@ -710,7 +732,7 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = plan_arrive(target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PUBLISH:
-			error = plan_publish(target, request, &plan);
+			error = plan_publish(members, target, request, &plan);
 			break;
 		default:
 			error = STORE_INVALID_REQUEST;

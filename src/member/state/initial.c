@@ -4,8 +4,8 @@
  *	  The first members of the cluster, according to the settings.
  *
  * The ids of the first members are hashes of pg_quorum.initial_cluster_token
- * and their names.  So all of them compute the same ids without talking to
- * each other.
+ * and their names, or their addresses.  So all of them compute the same ids
+ * without talking to each other.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -20,6 +20,7 @@
 #include "common/sha2.h"
 
 #include "address/address.h"
+#include "address/conninfo.h"
 #include "member/state/initial.h"
 #include "settings/cluster_setting.h"
 #include "settings/settings.h"
@@ -132,6 +133,52 @@ initial_members(void)
 		member->id = initial_hash(setting_initial_cluster_token, member->name);
 	}
 	return members;
+}
+
+uint64
+initial_id_by_names(void)
+{
+	char	   *names = "";
+	ListCell   *lc;
+
+	foreach(lc, initial_conninfos())
+		names = psprintf("%s%s;", names, ((Quorum__Member *) lfirst(lc))->name);
+	return initial_hash(setting_initial_cluster_token, names);
+}
+
+List *
+initial_members_by_address(void)
+{
+	List	   *members = initial_members();
+	ListCell   *lc;
+	ListCell   *url;
+
+	foreach(lc, members)
+	{
+		Quorum__Member *member = lfirst(lc);
+
+		if (member->conninfo[0] == '\0')
+			return NIL;
+		member->id = 0;
+		foreach(url, conninfo_split(member->conninfo))
+			member->id += initial_hash(setting_initial_cluster_token,
+									   lfirst(url));
+		for (int i = 0; i < foreach_current_index(lc); i++)
+			if (((Quorum__Member *) list_nth(members, i))->id == member->id)
+				return NIL;
+	}
+	return members;
+}
+
+uint64
+initial_id_by_members(List *members)
+{
+	uint64		sum = 0;
+	ListCell   *lc;
+
+	foreach(lc, members)
+		sum += ((Quorum__Member *) lfirst(lc))->id;
+	return initial_hash("members", psprintf(UINT64_FORMAT, sum));
 }
 
 /*

@@ -24,4 +24,12 @@ extern List *initial_conninfos(void);
 extern List *initial_members(void);
 extern List *initial_use_configured(List *members);
 
+/* The id of the cluster of initial_members() */
+extern uint64 initial_id_by_names(void);
+
+/* The same members with ids from their addresses; NIL unless these differ */
+extern List *initial_members_by_address(void);
+/* The id of the cluster of such members, in any order */
+extern uint64 initial_id_by_members(List *members);
+
 #endif							/* PGQ_MEMBER_INITIAL_H */

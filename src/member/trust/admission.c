@@ -22,6 +22,8 @@
 #include "member/trust/instances.h"
 #include "member/lineage/search.h"
 #include "member/links/link.h"
+#include "member/process/launcher.h"
+#include "member/state/initial.h"
 #include "member/trust/proof.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
@@ -127,6 +129,23 @@ unpack_batch(const char *bytes, uint32 len)
 		pb_unpack(&quorum__peer_batch__descriptor, bytes, len);
 }
 
+/*
+ * Is another member than the sender awaited at its address?  It gives up its
+ * data then (membership/vacancy.c), so only a leader that is up to date tells.
+ */
+static bool
+has_vacancy(uint64 sender, const char *address)
+{
+	if (worker->raft == NULL || worker->role != MEMBER_LEADER ||
+		worker->applied_term != worker->meta.term)
+		return false;
+	for (int i = 0; i < worker->npeers; i++)
+		if (worker->peers[i].awaited && worker->peers[i].id != sender &&
+			address_equals(worker->peers[i].conninfo, address))
+			return true;
+	return false;
+}
+
 /* NULL if the batch is no inquiry */
 static PeerError *
 answer_inquiry(const Quorum__PeerBatch *batch)
@@ -151,6 +170,9 @@ judge_unaddressed(const PeerHead *head, const char *bytes, uint32 len)
 	const Quorum__JoinRequest *join = batch != NULL ? batch->join : NULL;
 	PeerError  *refusal = answer_inquiry(batch);
 
+	if (refusal != NULL && batch->inquiry->n_claims == 0 &&
+		has_vacancy(head->from, batch->inquiry->address))
+		refusal->sqlstate = PEER_AWAITED;
 	if (refusal != NULL)
 		return refusal;
 	if (join == NULL || join->member == NULL)
@@ -199,9 +221,13 @@ judge_receiver(const PeerHead *head)
 		!(head->to == 0 && (head->cluster_id == 0 || meta->cluster_id == 0)))
 	{
 		error = refuse(PEER_STRANGER, WRONG_CLUSTER,
-					   psprintf("The message belongs to cluster %016llx, this member to %016llx.",
+					   psprintf(STRANGER_DETAIL,
 								(unsigned long long) head->cluster_id,
 								(unsigned long long) meta->cluster_id));
+		if (launcher_is_present() && worker->phase == PHASE_FOUNDING &&
+			worker->takeover == NULL)
+			error->detail = psprintf("%s" STRANGER_BY_NAMES, error->detail,
+									 (unsigned long long) initial_id_by_names());
 		error->hint = "Check pg_quorum.initial_cluster and pg_quorum.initial_cluster_token on both members.";
 		/* no stranger can check it, but it shows that this cluster is founded */
 		if (worker->store != NULL && !store_meta(worker->store)->awaits_contents)

@@ -49,6 +49,7 @@
 #include "member/membership/new_cluster.h"
 #include "member/membership/reconfigure.h"
 #include "member/membership/takeover.h"
+#include "member/membership/vacancy.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
 #include "member/requests/requests.h"
@@ -339,6 +340,7 @@ start_over(void)
 
 	stop_core();
 	search_hang_up();
+	vacancy_hang_up();
 	if (store_gone)
 	{
 		released_forget();
@@ -366,6 +368,8 @@ run_phase(ClockTime began)
 		identity_await_store();
 		return;
 	}
+	if (founding_change_ids())
+		return;
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;
@@ -504,6 +508,7 @@ machine_turn(Relation log, Relation tree)
 	{
 		peers_poll();
 		search_poll();
+		vacancy_poll();
 		if (worker->next_phase == PHASE_NEW)
 			run_phase(now);
 	}
@@ -523,6 +528,7 @@ machine_locked_out(void)
 
 	peers_poll();
 	search_hang_up();
+	vacancy_hang_up();
 	if (worker->locked_since == 0)
 		worker->locked_since = now;
 	if (!worker->locked_out &&

@@ -1,0 +1,22 @@
+/*-------------------------------------------------------------------------
+ *
+ * vacancy.h
+ *	  Asking whether a new member is awaited in the place of this one.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/membership/vacancy.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_VACANCY_H
+#define PGQ_MEMBER_VACANCY_H
+
+/* For the raft worker, in each turn */
+extern void vacancy_poll(void);
+
+/* Close the connections; the inquiries are repeated later */
+extern void vacancy_hang_up(void);
+
+#endif							/* PGQ_MEMBER_VACANCY_H */
