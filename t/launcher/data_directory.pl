@@ -1,0 +1,189 @@
+# Drawn sequences of what people do to a data directory, with starts that are cut off at any step.
+# The files are those of a real etcd, and the code is the launcher's.  A file stands for the store.
+#
+# - No start deletes a store or a database.
+# - A store gives way to a restored snapshot that was not used before, and to nothing else.
+# - A start is refused only if "member" is another one than the instance has known.
+# - Once a member has been ready, "member" exists and has no database to copy.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/launcher/data_directory.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use lib "$FindBin::RealBin/../../cli";
+use Digest::SHA 'sha256_hex';
+use Etcd qw(etcdctl etcd_tool);
+use FaultSeed 'fault_seed';
+use File::Basename 'dirname';
+use File::Find;
+use File::Path qw(make_path rmtree);
+use POSIX ();
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+use constant { REFUSED => 1, CUT_OFF => 2 };
+
+my $steps_left = -1;
+sub step { POSIX::_exit(CUT_OFF) if $steps_left-- == 0; return }
+
+BEGIN
+{
+	*CORE::GLOBAL::rename  = sub { step(); CORE::rename($_[0], $_[1]) };
+	*CORE::GLOBAL::symlink = sub { step(); CORE::symlink($_[0], $_[1]) };
+	*CORE::GLOBAL::mkdir   = sub { step(); CORE::mkdir($_[0], $_[1] // oct(777)) };
+}
+use PgQuorum::Launcher::Directory;
+
+my $dir = File::Temp::tempdir(TMPDIR => 1, CLEANUP => 1) . '/data';
+
+sub pick { my (@choices) = @_; return $choices[ rand @choices ] }
+sub text { my ($path) = @_; return -f $path ? slurp_file($path) : '' }
+
+# The files and links in a folder, without most of the zeros of a WAL
+sub read_tree
+{
+	my ($top) = @_;
+	my %tree;
+	my $take = sub {
+		return if !-l && !-f || /\.tmp\z/;
+		truncate($_, 16_384) or die "could not shorten $_: $!" if /\.wal\z/;
+		$tree{ substr($_, length($top)) } = -l $_ ? \readlink($_) : slurp_file($_);
+	};
+	find({ wanted => $take, no_chdir => 1 }, $top) if -d $top;
+	return \%tree;
+}
+
+sub write_tree
+{
+	my ($top, $tree) = @_;
+	for my $name (keys %$tree)
+	{
+		make_path(dirname("$top$name"));
+		unlink("$top$name");
+		ref $tree->{$name} ? symlink(${ $tree->{$name} }, "$top$name") : append_to_file("$top$name", $tree->{$name});
+	}
+	return;
+}
+
+sub member_of { my ($etcd) = @_; return read_tree($etcd->data_folder(1) . '/member') }
+
+# Two restored snapshots, and the files of a new and of a restored etcd that have run
+my (@restored, @run);
+my $etcd = Etcd->new;
+for my $tool ('etcdctl', etcd_tool('etcdutl') // 'etcdctl')
+{
+	my $snapshot = "$etcd->{folder}/snapshot";
+	$etcd->start;
+	etcdctl($etcd->endpoints, @$_)->{code} == 0 or die "could not @$_" for [qw(put a b)], [ qw(snapshot save), $snapshot ];
+	$etcd->shut_down;
+	push @run, member_of($etcd);
+	$etcd = Etcd->new(snapshot => $snapshot, restore => $tool);
+	push @restored, member_of($etcd);
+}
+
+# What "member" is: "known" to the instance or gone, "unused", or "other"
+my ($member, $is_of_release, $taken_by_release, @copies, $stores, %reached);
+
+sub put_member { my ($tree, $kind) = @_; rmtree("$dir/member"); write_tree("$dir/member", $tree); $member = $kind; return }
+sub store { return text("$dir/pg_quorum/data/store") }
+sub all_data { return map { sha256_hex(text($_)) } grep { -f } glob("$dir/{pg_quorum*/data/store,member/snap*/db}") }
+
+# As release 1.1 leaves it, after a takeover or without
+sub make_as_release
+{
+	my $db = $taken_by_release = text("$dir/member/snap/db");
+	my $mark = $db && length($db) . ' 1 ' . sha256_hex(substr($db, 0, 128 * 1024)) . "\n";
+	write_tree($dir, { '/pg_quorum/data/store' => ++$stores, '/pg_quorum/etcd.seen' => $mark, $db ? ('/pg_quorum.taken_over' => $mark) : () });
+	($member, $is_of_release) = ('known', !!$db);
+	return;
+}
+
+# The launcher's steps in a process of their own.  Returns its status.
+sub launch
+{
+	my ($steps, $gets_ready, $state) = @_;
+	$stores++;
+	my $pid = fork() // die "could not fork: $!";
+	return waitpid($pid, 0) && $? >> 8 if $pid;
+	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
+	local *PgQuorum::Launcher::Log::line = sub { };
+	local *PgQuorum::Launcher::Directory::fail = sub { POSIX::_exit(REFUSED) };
+	$steps_left = $steps;
+	my $directory = PgQuorum::Launcher::Directory->look({ 'data-dir' => $dir, 'initial-cluster-state' => $state });
+	my $instance = $directory->take;
+	if (!$directory->has_instance)
+	{
+		$directory->begin;
+		step();
+		write_tree($instance->file('data'), { '/store' => $stores });
+	}
+	$directory->finish if $gets_ready;
+	return POSIX::_exit(0);
+}
+
+# Returns what is wrong.
+sub start
+{
+	my ($steps, $gets_ready) = @_;
+	my ($before, $db, @data) = (store(), text("$dir/member/snap/db"), all_data());
+	my $status = launch($steps, $gets_ready, pick(qw(new existing)));
+	my %is_there = map { ($_ => 1) } all_data();
+	my $is_replaced = store() ne $before;
+	$reached{"$member $status"}++;
+	return 'data was deleted' if grep { !$is_there{$_} } @data;
+	return 'old files have won' if $before && $is_replaced && $member ne 'unused';
+	# only the times could tell these from the files that the release has taken over
+	my $is_clear = $member eq 'known' || $member eq 'unused' && !$is_of_release && $db ne $taken_by_release;
+	return $is_clear ? 'the start was refused' : () if $status == REFUSED;
+	return 'a restore was ignored' if $status == 0 && $member eq 'unused' && $is_clear && !$is_replaced;
+	$member = 'known' if $status == 0 || $is_replaced && store();
+	$member = 'other' if $member eq 'unused' && !$is_clear;
+	return if $status == CUT_OFF || !$gets_ready;
+	$is_of_release = 0;
+	return $status == 0 && -d "$dir/member/snap" && !-e "$dir/member/snap/db" ? () : '"member" is wrong';
+}
+
+my %actions = (
+	'start'           => sub { start(-1, 1) },
+	'start in vain'   => sub { start(-1, 0) },
+	'start cut off'   => sub { start(int(rand(18)), 1) },
+	'restore'         => sub { put_member(pick(@restored), 'unused') },
+	'delete member'   => sub { put_member({}, 'known') },
+	'copy member'     => sub { push @copies, read_tree("$dir/member") if $member eq 'known'; return },
+	'old copy'        => sub { put_member(pick(@copies, @run), 'other') },
+	'change of times' => sub { utime((rand(1e9)) x 2, glob("$dir/{member/*/*,pg_quorum*,pg_quorum/*}")); return },
+	'etcd by mistake' => sub {
+		return if !-f "$dir/member/snap/db";
+		write_tree("$dir/member", pick(@run));
+		$member = 'other';
+		return;
+	});
+
+sub play
+{
+	rmtree($dir);
+	($is_of_release, $taken_by_release, @copies) = (0, '');
+	put_member(@{ pick([ {}, 'known' ], [ pick(@run), 'other' ], [ pick(@restored), 'unused' ]) });
+	make_as_release() if rand() < 0.4;
+	my @done;
+	for (1 .. 25)
+	{
+		push @done, pick(sort(keys %actions), 'start', 'start cut off');
+		return "$_ after: " . join(', ', @done) for $actions{ $done[-1] }->();
+	}
+	return '';
+}
+
+for my $seed (map { fault_seed() + $_ } 0 .. ($ENV{PGQ_SOAK} ? 299 : 19))
+{
+	srand($seed);
+	is(play(), '', "seed $seed");
+}
+ok($reached{$_}, "\"$_\" was reached " . ($reached{$_} // 0) . ' times') for 'unused 0', 'unused 2', 'known 2', 'other 1';
+
+done_testing();
