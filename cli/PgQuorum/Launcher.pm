@@ -92,6 +92,7 @@ sub serve
 	my $reword = PgQuorum::Launcher::Wording::translator($instance, $copies);
 	$outcome{status} = $instance->serve(
 		endless => 1,
+		env => { PG_QUORUM_LAUNCHER_MAY_REPLACE => $directory->may_replace ? 1 : 0 },
 		reword => $reword,
 		hear => sub {
 			my ($word, $cause) = split(/ /, $_[0], 2);
@@ -138,7 +139,6 @@ sub run_member
 	my ($options) = @_;
 	my $directory = PgQuorum::Launcher::Directory->look($options);
 	my $instance = $directory->take;
-	my $may_replace = $directory->may_replace;
 	my $is_first = !$directory->has_instance;
 	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$directory->has_files;
 	$options = PgQuorum::Discovery::completed($options, $instance, $is_first, $directory->has_files);
@@ -160,11 +160,10 @@ sub run_member
 		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %SUPERVISED, %$settings, $directory->takeover->settings($instance)),
 		PgQuorum::Etcd::Settings::peer_rule($options));
 
-	local $ENV{PG_QUORUM_LAUNCHER_MAY_REPLACE} = $may_replace ? 1 : 0;
 	my $outcome = serve($instance, $copies, $directory);
 	$copies->remove;
 	my $word = $outcome->{word} // '';
-	return PgQuorum::Launcher::Process::resume() if $may_replace && $directory->give_way($word, $outcome->{ready});
+	return PgQuorum::Launcher::Process::resume() if $directory->give_way($word, $outcome->{ready});
 	$directory->reopen if $word eq 'refused' && $directory->has_files;
 	conclude($instance, $outcome);
 	return 0;

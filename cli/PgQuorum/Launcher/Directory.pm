@@ -100,7 +100,7 @@ sub verdict_without_files
 sub lacks_member { my ($self) = @_; return !$self->has_files && !defined $self->{stamp} }
 
 # Would etcd join as a new member?  Then the cluster may supersede the instance.
-sub may_replace { my ($self) = @_; return $self->{joins} && $self->lacks_member && $self->has_instance }
+sub may_replace { my ($self) = @_; return $self->{joins} && $self->{has_lost_member} }
 
 # ---------------------------------------------------------------------------
 # Acting
@@ -137,8 +137,9 @@ sub take
 		$self->supersede("a snapshot was restored into \"$self->{member}\"");
 		$instance = PgQuorum::Launcher::Instance->take($self->{path});
 	}
+	$self->{has_lost_member} = $verdict eq 'go_on' && $self->lacks_member;
 	log_line(warn => "\"$self->{member}\" is gone, but the data is in \"$self->{own}\"; to begin without it, empty the whole directory")
-	  if $verdict eq 'go_on' && $self->lacks_member && defined $self->id;
+	  if $self->{has_lost_member} && defined $self->id;
 	$self->{folder} = $instance->{folder};
 	return $instance;
 }
@@ -190,7 +191,7 @@ sub begin
 sub give_way
 {
 	my ($self, $word, $was_ready) = @_;
-	return 0 if $word ne 'awaited' && ($was_ready || $word ne 'removed' && $word ne 'refused');
+	return 0 if !$self->may_replace || $word ne 'awaited' && ($was_ready || $word ne 'removed' && $word ne 'refused');
 	$self->supersede("\"$self->{member}\" is gone, and its member has no place in the cluster: joining as a new one");
 	return 1;
 }
