@@ -199,7 +199,7 @@ subtest 'each flag is honoured, ignored with one line, or refused' => sub {
 
 	my @refused = grep { $_->{refused} } @flags;
 	rejects(1, qr/--$_->{name} is not supported: \S/, "--$_->{name}=" . ($sample{ $_->{type} } // ($_->{default} eq 'true' ? 'false' : 'true'))) for @refused;
-	ok(eval { PgQuorum::Etcd::Options::parse(['--discovery-srv=example.org'], {}) }, 'discovery does not hinder a member that has data');
+	ok(eval { PgQuorum::Etcd::Options::parse(['--discovery=https://discovery.test/1'], {}); 1 }, 'discovery does not hinder a member that has data');
 	gives('their defaults are accepted', [ map { "--$_->{name}=$_->{default}" } @refused ], log => qr/\A\z/);
 };
 

@@ -83,7 +83,7 @@ sub prepare
 	waitpid(start({}, $^X, '-I' . dirname($command{ours}[0]), '-MPgQuorum::Launcher', '-e', $make), 0);
 	croak 'could not make an instance: ' . read_file('log') if $?;
 	# the templates of databases are two thirds of the files
-	must('sh', '-ec', 'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; fallocate --dig-holes pg_wal/0*1; echo "shared_buffers = 8MB" >>postgresql.auto.conf');
+	must('sh', '-ec', 'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; ls pg_wal/0* | xargs -n 1 fallocate --dig-holes; echo "shared_buffers = 8MB" >>postgresql.auto.conf');
 	for my $who (qw(etcd ours))
 	{
 		my $result = run($who, { arguments => ['--data-dir=data'], variables => {}, stop_cleanly => 1 }, $who eq 'ours' ? 'blank' : ());
