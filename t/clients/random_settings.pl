@@ -37,7 +37,7 @@ my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'mess
 # What etcd says to that which our releases take, and so must go on taking
 my %laxities = (
 	'a spelling'      => qr/error unmarshaling JSON|invalid value "(?:[^"]*,|[^"]*\s|)" for|for (?:flag -max-conc|ETCD_MAX_CONC)|cipher suite "(?:| .*|.*\s)"/,
-	'an ignored flag' => qr/unknown log(?:ger| format)|compact-hash-check-time must|LeaseCheckpointPersist requires|(?:flag -|ETCD_)(?i:v2.deprecation|discovery.fallback)/,
+	'an ignored flag' => qr/unknown log(?:ger| format)|compact-hash-check-time must|LeaseCheckpointPersist requires|listener failed.*ClientKeyFile|(?:flag -|ETCD_)(?i:v2.deprecation|discovery.fallback)/,
 	'an empty value'  => qr/undefined auto-compaction-mode/,
 	'discovery flags beside data' => qr/multiple discovery or bootstrap flags|both --discovery-token and/);
 

@@ -24,7 +24,7 @@ use List::Util 'uniq';
 use POSIX 'WNOHANG';
 use Socket qw(AF_INET AF_INET6 inet_ntop);
 
-use constant { PATIENCE => 120, PEER_PORT => 2380, FIRST_FREE_PORT => 32_768 };
+use constant { PATIENCE => 120, PEER_PORT => 2380, FIRST_FREE_PORT => 32_768, MNT_DETACH => 2 };
 
 my ($uid, $gid) = (getpwnam($ENV{USER} // 'postgres'))[ 2, 3 ];
 my %command;
@@ -69,7 +69,7 @@ sub isolate
 # Make the data directories with which a trial can begin:
 #
 #   etcd, ours   a member with the default flags has run there, and has a key
-#   blank        our PostgreSQL instance before its first start; making it takes ten times as long as a trial
+#   blank        our PostgreSQL instance before its first start; making it takes longer than a trial
 sub prepare
 {
 	(%command) = @_;
@@ -104,12 +104,23 @@ sub start
 	return POSIX::_exit(127);
 }
 
+sub renew_folder
+{
+	my ($type) = @_;
+	Hosts::System::system_call('umount2', '/run/trial', MNT_DETACH);
+	Hosts::System::system_call('mount', 'trial', '/run/trial', $type, 0, 'mode=755');
+	chdir('/run/trial') and chown($uid, $gid, '.') or croak "could not enter the folder: $!";
+	return;
+}
+
 # Start with a copy of these data directories.  Returns the "log", and what was "seen" if it has served,
 # or else its "status" if it has ended.
 sub run
 {
 	my ($who, $drawn, @data) = @_;
-	must('sh', '-ec', 'find /run/trial -mindepth 1 -delete; for data; do cp -aT "/run/data/$data" data; done', '-', @data);
+	# on a tmpfs, etcd would spend most of its time on allocating its WAL
+	renew_folder($who eq 'etcd' ? 'ramfs' : 'tmpfs');
+	must(qw(cp -aT), "/run/data/$_", 'data') for @data;
 	write_file('etcd.yml', $drawn->{file}) if defined $drawn->{file};
 	my $systemd = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "\0ready") // croak "could not listen: $!";
 	my $pid     = start($drawn->{variables}, @{ $command{$who} }, @{ $drawn->{arguments} });
