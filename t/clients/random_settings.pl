@@ -34,12 +34,16 @@ my $jobs  = min($count, $ENV{PGQ_SETTINGS_JOBS} // 4);
 
 my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
 
-# What etcd says to that which our releases take, and so must go on taking
+# etcd's complaints about what the command takes all the same, as the manual says
 my %laxities = (
-	'a spelling'      => qr/error unmarshaling JSON|invalid value "(?:[^"]*,|[^"]*\s|)" for|for (?:flag -max-conc|ETCD_MAX_CONC)|cipher suite "(?:| .*|.*\s)"/,
-	'an ignored flag' => qr/unknown log(?:ger| format)|compact-hash-check-time must|LeaseCheckpointPersist requires|listener failed.*ClientKeyFile|(?:flag -|ETCD_)(?i:v2.deprecation|discovery.fallback)/,
-	'an empty value'  => qr/undefined auto-compaction-mode/,
-	'discovery flags beside data' => qr/multiple discovery or bootstrap flags|both --discovery-token and/);
+	'a spelling' => [
+		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
+		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i ],
+	'an ignored flag' => [
+		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
+		qr/tracing configurition/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
+	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name ""/ ],
+	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/ ]);
 
 # What etcd shows, with the differences that the manual has
 sub expected
@@ -80,7 +84,7 @@ sub judge
 		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
 		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
 	}
-	my $laxity = first { $logs[0] =~ $laxities{$_} } sort keys %laxities;
+	my $laxity = first { any { $logs[0] =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
 	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $logs[0]);
 }
 

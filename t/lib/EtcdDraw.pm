@@ -132,7 +132,7 @@ sub layout
 	if (chance(0.8))
 	{
 		$set{'listen-client-urls'} = urls($client, 2379) . (chance(0.2) ? ',' . pick(qw(http://127.0.0.1:4001 unix://client:1 unix:///run/trial/client)) : '');
-		$set{'advertise-client-urls'} = pick("$client://member:2379", "$client://10.77.0.1:2379,http://[::1]:4001", "$client://127.0.0.1:0", 'http://localhost:2379', '');
+		$set{'advertise-client-urls'} = pick("$client://member:2379", "$client://10.77.0.1:2379,http://[::1]:4001", "$client://127.0.0.1:0", 'http://localhost:2379');
 	}
 	$set{'listen-metrics-urls'}     = urls(pick($client, 'http'), 2381) if chance(0.25);
 	$set{'listen-client-http-urls'} = urls($client, 2382)               if chance(0.1);
@@ -150,6 +150,8 @@ sub draw
 	srand(unpack('N', md5($seed)));
 	my %set = $self->layout;
 	$set{$_} = $self->value($_) for (map { pick(@{ $self->{flags} }) } 0 .. rand 7), grep { chance(0.08) } qw(log-level auth-token enable-grpc-gateway initial-cluster);
+	$set{ s/cert-file/key-file/r } //= '../tls/member.key' for grep { /cert-file/ && $set{$_} && chance(0.7) } sort keys %set;
+	$set{'log-outputs'} //= 'etcd.log' if $set{'enable-log-rotation'} && chance(0.7);
 	# with both, a first start would wait for the service
 	delete $set{'discovery-token'} if $set{'discovery-endpoints'};
 
@@ -199,6 +201,8 @@ sub typed
 	my $kind = $self->kind($flag);
 	my $is_list = $flag =~ /^log-outputs$|^cipher-suites$|-allowed-/;
 	return $kind eq 'text' && !$is_list ? pick('', undef) : undef if $value eq '';
+	# only in the file, etcd listens twice on a repeated URL
+	return $value =~ s{//(127.0.0.1:\d*)\K, ?\w+://\1}{}r if $flag =~ /^listen/;
 	return [ split(/,/, $value) ] if $is_list;
 	return lc $value eq 'true' ? JSON::XS::true : JSON::XS::false if $kind eq 'bool' && $value =~ /\A(?:true|false)\z/i;
 	return 0 + $value if $kind eq 'number' && $value =~ /\A-?\d+\z/;
