@@ -23,6 +23,7 @@
 #include "member/damage/damage_file.h"
 #include "util/fault.h"
 #include "gateway/gateway.h"
+#include "host/defaults.h"
 #include "host/hooks.h"
 #include "member/member.h"
 #include "member/requests/generation.h"
@@ -102,6 +103,7 @@ _PG_init(void)
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 
+	defaults_change();
 	fault_init();
 	storage_note_preloaded();
 	hooks_install();
