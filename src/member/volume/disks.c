@@ -16,6 +16,7 @@
 
 #include <sys/statvfs.h>
 
+#include "access/xlog.h"
 #include "access/xlog_internal.h"
 
 #include "member/shmem/shared.h"
@@ -35,6 +36,9 @@
 #define RESERVE_MIN				(48 * MB)
 #define RESERVE_MAX				(256 * MB)
 
+/* For the small files of a checkpoint and of a worker's start */
+#define SPARE_INODES			8
+
 typedef struct Disk
 {
 	uint64		free;
@@ -48,11 +52,18 @@ measure(const char *path)
 	Disk		disk = {PG_UINT64_MAX, 0};
 	struct statvfs fs;
 	uint64		part;
+	uint64		inodes;
 
 	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0)
 		return disk;
 	part = (uint64) fs.f_blocks * fs.f_frsize / RESERVE_PART;
 	disk.free = (uint64) fs.f_bavail * fs.f_frsize;
+
+	/* space is of no use without inodes for the files of the WAL */
+	inodes = fs.f_favail - Min(fs.f_favail, SPARE_INODES);
+	if (fs.f_files > 0 && inodes < disk.free / wal_segment_size)
+		disk.free = inodes * wal_segment_size;
+
 	disk.reserve = settings_reserve_is_set() ? setting_disk_reserve * MB :
 		Max(RESERVE_MIN, Min(part, RESERVE_MAX));
 	return disk;
