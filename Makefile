@@ -40,7 +40,7 @@ PROTO_OBJS = $(PROTO_C:.c=.o)
 
 # The wildcards tolerate empty folders, so that a partial tree still builds.
 CORE_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard raft/*.c)))
-HOST_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c src/*/*/*/*.c)))
+HOST_OBJS = $(patsubst %.c,%.o,$(filter-out src/shim/%,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c src/*/*/*/*.c))))
 OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS) build/console_files.o
 CONSOLE = $(sort $(wildcard $(addprefix console/,*.html *.css *.svg *.js views/*.js)))
 
@@ -151,6 +151,18 @@ $(shlib): private SHLIB_LINK += $$(cat build/context_libs)
 $(OBJS) $(LLHTTP_OBJS): build/flags | $(PROTO_H)
 $(shlib): $(LLHTTP_OBJS)
 
+# Other programs than the server load this too, so it gets no instruments.
+SHIM = build/pg_quorum_shim$(DLSUFFIX)
+$(SHIM): src/shim/shim.c build/flags
+	$(CC) $(filter-out -fvisibility=% -fsanitize% --coverage -MD -MP,$(CFLAGS) $(CPPFLAGS) $(LDFLAGS)) -shared -o $@ $<
+all: $(SHIM)
+install: install-shim
+install-shim: $(SHIM) installdirs-lib
+	$(INSTALL_SHLIB) $< '$(DESTDIR)$(pkglibdir)/'
+uninstall: uninstall-shim
+uninstall-shim:
+	rm -f '$(DESTDIR)$(pkglibdir)/$(notdir $(SHIM))'
+
 # Changed flags rebuild everything, as changed headers do.
 build/flags: FORCE
 	@$(MKDIR_P) build
@@ -191,4 +203,4 @@ dist:
 	git archive --format=zip --prefix=pg_quorum-$(QUORUM_VERSION)/ -o build/pg_quorum-$(QUORUM_VERSION).zip HEAD
 	@echo build/pg_quorum-$(QUORUM_VERSION).zip
 
-.PHONY: FORCE tools clean-tools test-modules dist
+.PHONY: FORCE tools clean-tools test-modules dist install-shim uninstall-shim

@@ -83,7 +83,7 @@ install -D -m 644 pg_quorum.bash %{buildroot}%{_datadir}/bash-completion/complet
 
 %files
 %license LICENSE
-%{pginstdir}/lib/pg_quorum.so
+%{pginstdir}/lib/pg_quorum*.so
 %{pginstdir}/share/extension/pg_quorum*
 
 %files -n pg_quorum-common

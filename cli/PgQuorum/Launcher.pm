@@ -61,7 +61,7 @@ sub link_sockets
 		my ($path) = @_;
 		my $name = 'data/.s.client.' . ++$count;
 		remove_file($path) if -l $path || -S $path || -f $path && -z _;
-		rmdir($path);    # only an empty one
+		rmdir($path);    # unchecked: symlink() fails if it stays
 		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
 		return $instance->file($name);
 	};
@@ -127,9 +127,9 @@ sub conclude
 		log_line(warn => 'the member has been permanently removed from the cluster; to add it again, first remove "' . $instance->{data_dir} . '"');
 		return;
 	}
-	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word}) if $word;
+	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word} // $instance->lack) if $word;
 	return if PgQuorum::Launcher::Process::must_stop();
-	fail('the server has ended ' . PgQuorum::Launcher::Process::ending($status), 'Its log gives the cause.');
+	fail('the server has ended ' . PgQuorum::Launcher::Process::ending($status), $instance->lack // 'Its log gives the cause.');
 	return;
 }
 
@@ -175,6 +175,7 @@ sub launch
 	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
 	PgQuorum::Launcher::Log::open_outputs($options);
 	log_line(@$_) for @lines;
+	PgQuorum::Launcher::Instance->check_surroundings($options->{'data-dir'});
 	1 while run_member($options);
 	return;
 }

@@ -148,14 +148,15 @@ sub newest_postgres
 	  // fail('no PostgreSQL with pg_quorum was found', 'Install the package postgresql-NN-quorum, or name the folder of its programs with --bin.');
 }
 
-sub has_extension
+sub library_folder
 {
 	my ($bin) = @_;
+	return "$bin/../lib" if !-x "$bin/pg_config";
 	my ($status, $folder) = capture(undef, undef, "$bin/pg_config", '--pkglibdir');
-	($folder) = map { "$_/../lib" } $bin if $status != 0;
-	chomp $folder;
-	return -e "$folder/pg_quorum.so";
+	return $status == 0 ? $folder =~ s/\n\z//r : "$bin/../lib";
 }
+
+sub has_extension { my ($bin) = @_; return -e library_folder($bin) . '/pg_quorum.so' }
 
 # Does "pg_quorum etcd" run it?  See Launcher/Instance.pm.
 sub is_launched { return 0 }

@@ -42,6 +42,18 @@ sub for_clients
 		$connections >= 500 ? (max_locks_per_transaction => 16, max_pred_locks_per_transaction => 16) : ());
 }
 
+# For a member that serves etcd's API.  With the defaults, its clients could fill a small container.
+sub for_little_memory
+{
+	my $memory = min(memory() || (), (rlimit('data size'))[0] // (), map { $_ / 4 } (rlimit('address space'))[0] // ());
+	return () if !$memory || $memory >= 1024 * MB;
+	return (
+		shared_buffers            => share($memory / 8, 8, 32),
+		maintenance_work_mem      => share($memory / 16, 4, 64),
+		'pg_quorum.queue_size'    => share($memory / 64, 4, 16),
+		'pg_quorum.client_memory' => share(($memory - 96 * MB) / 2, 16, 512));
+}
+
 # Bytes as a setting, within limits in megabytes
 sub share
 {
@@ -49,11 +61,31 @@ sub share
 	return max($least, min(int($bytes / MB), $most)) . 'MB';
 }
 
-# What these files of a container's control group allow
-sub limits
+# These files of this process's control group, and then of those above it.  In version 1, a name
+# begins with the controller.  A container may have its own group at the top.
+sub group_files
 {
-	my (@files) = @_;
-	return map { read_file($_) =~ /^(\d+)$/ } grep { -r } map { "/sys/fs/cgroup/$_" } @files;
+	my (@names) = @_;
+	my %group = -r '/proc/self/cgroup' ? read_file('/proc/self/cgroup') =~ /^\d+:([^:]*):(.*)$/mg : ();
+	my @paths;
+	for my $name (@names)
+	{
+		my ($controller, $file) = $name =~ m{/} ? split(m{/}, $name) : ('', $name);
+		my @steps = ("/sys/fs/cgroup/$controller", ($group{$controller} // '') =~ m{([^/]+)}g);
+		push @paths, map { join('/', @steps[ 0 .. $_ ], $file) } reverse 0 .. $#steps;
+	}
+	return grep { -r } @paths;
+}
+
+# What these files allow
+sub limits { my (@names) = @_; return map { read_file($_) =~ /^(\d+)$/ } group_files(@names) }
+
+# The soft and the hard limit of a resource; undef for none
+sub rlimit
+{
+	my ($title) = @_;
+	return if !-r '/proc/self/limits';
+	return map { /\d/ ? $_ : undef } read_file('/proc/self/limits') =~ /^Max $title +(\w+) +(\w+)/m;
 }
 
 # The memory of the machine, or the limit of a container

@@ -26,10 +26,10 @@ my %home = (
 	O_APPEND    => 'Rotation',
 	O_CREAT     => 'Files Instance Lock Rotation',
 	O_WRONLY    => 'Files Backup Rotation',
-	rename      => 'Files Common Directory Instance Rotation',
+	rename      => 'Files Common Directory Instance Owners Rotation',
 	remove_tree => 'Common',
 	tempfile    => 'Unpack',
-	(map { ($_ => 'Child Terminal Process') } qw(fork pipe waitpid)));
+	(map { ($_ => 'Child Terminal Process Resources') } qw(fork pipe waitpid)));
 
 # The others read what openssl, the parser of YAML and the server's log say.
 my %reads_prose = map { ($_ => 1) } qw(Error Certificates ConfigFile Levels);

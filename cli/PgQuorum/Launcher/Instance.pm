@@ -23,7 +23,9 @@ use POSIX ();
 use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Launcher::Log;
+use PgQuorum::Launcher::Owners;
 use PgQuorum::Launcher::Process;
+use PgQuorum::Launcher::Resources;
 
 use constant FOLDER => 'pg_quorum';
 
@@ -45,7 +47,8 @@ sub at
 	sysopen($self->{handle}, $self->shown, O_RDONLY | O_DIRECTORY | O_NOFOLLOW) or return;
 	$self->{folder} = '/proc/self/fd/' . PgQuorum::Launcher::Process::bequeath($self->{handle});
 	$self->{data} = $self->file('data');
-	$self->{user} = user_name((stat($self->{handle}))[4] || (lstat($self->{data}))[4] || ($> ? $> : getpwnam('postgres') // 65_534));
+	$self->{uid} = PgQuorum::Launcher::Owners::server_uid($self->{folder});
+	$self->{user} = user_name($self->{uid});
 	return $self;
 }
 
@@ -58,10 +61,18 @@ sub described
 {
 	my ($class, $data_dir) = @_;
 	my $self = $class->at($data_dir) // return;
-	return if !-f $self->file('run/member') || $> != 0 && $self->{user} ne user_name($>);
+	return if !-f $self->file('run/member') || (lstat($self->file('run/member')))[4] != $self->{uid};
 	my %line = read_file($self->file('run/member'), $self->{user}) =~ /^(\w+) = (.*)$/mg;
 	$self->{$_} = $line{$_} // return for qw(name port bin);
 	return $self;
+}
+
+# pg_ctl refuses root too.
+sub is_running
+{
+	my ($self) = @_;
+	local %ENV = (%ENV, $self->{uid} == 0 ? preloading($self->shim) : ());
+	return $self->SUPER::is_running;
 }
 
 # The members whose launchers run.  A launcher works in its folder.
@@ -82,17 +93,35 @@ sub running
 # For the launcher
 # ---------------------------------------------------------------------------
 
+sub nearest_folder { my ($path) = @_; return -d $path || $path eq dirname($path) ? $path : nearest_folder(dirname($path)) }
+
+# End if no member could run here, as this user.  This writes nothing.
+sub check_surroundings
+{
+	my ($class, $data_dir) = @_;
+	my $folder = "$data_dir/" . FOLDER;
+	PgQuorum::Launcher::Resources::check_limits();
+	PgQuorum::Launcher::Resources::check_volume(nearest_folder($folder), 'start');
+	PgQuorum::Launcher::Owners::check("$data_dir/member", $folder, nearest_folder($folder));
+	return;
+}
+
 # The instance in a data directory, for this process alone.  It need not be made yet.
 sub take
 {
 	my ($class, $data_dir) = @_;
 	my $folder = "$data_dir/" . FOLDER;
-	make_folder($data_dir, oct(700)) if !-d $data_dir;
-	make_folder($folder, oct(755)) if !-d $folder;
+	if (!-d $data_dir)
+	{
+		my $is_shared = defined PgQuorum::Launcher::Owners::sharing_group(nearest_folder($data_dir));
+		umask(oct(2)) if $is_shared;
+		make_folder($data_dir, oct($is_shared ? 770 : 700));
+	}
+	my $group = PgQuorum::Launcher::Owners::sharing_group($data_dir);
+	umask(oct(defined $group ? 2 : 22));
+	make_folder($folder, oct(775)) if !-d $folder;
 	my $self = $class->at($data_dir) // fail("could not open folder \"$folder\": $!");
-	my $owner = (stat($self->{handle}))[4];
-	become_user($owner) if $> == 0 && $owner != 0;
-	fail("folder \"$folder\" belongs to the user " . user_name($owner), 'Run the command as that user, or give the folder to this one with "chown -R".') if $> != $owner;
+	$self->{group} = $group;
 	chdir($self->{handle}) or fail("could not enter folder \"$folder\": $!");
 
 	flock($self->open_lock('launcher.lock'), LOCK_EX | LOCK_NB)
@@ -102,25 +131,20 @@ sub take
 	PgQuorum::Launcher::Process::seize($lock, $self->{user})
 	  or fail($!{EWOULDBLOCK} ? "the data directory \"$data_dir\" is in use by processes of the previous server, which do not end" : "could not lock folder \"$folder\": $!");
 	PgQuorum::Launcher::Process::bequeath($lock);
+
+	PgQuorum::Launcher::Owners::clear_leftovers($self->{folder});
+	PgQuorum::Launcher::Owners::reclaim(@$self{qw(folder uid group)}) if PgQuorum::Launcher::Owners::can_change_user();
 	$self->renew_folder('run');
 	return $self;
 }
 
-# What root wrote in a folder of another user, that user could redirect, and could not change later.
-sub become_user
-{
-	my ($uid) = @_;
-	my $user = user_name($uid);
-	my (undef, $gid) = PgQuorum::Common::ids_of($user);
-	$) = PgQuorum::Common::groups_of($user);    ## no critic (RequireLocalizedPunctuationVars)
-	POSIX::setgid($gid) and POSIX::setuid($uid) or fail("could not become the user $user: $!");
-	return;
-}
+sub share { my ($self) = @_; return defined $self->{group} ? PgQuorum::Launcher::Owners::share(@$self{qw(folder uid group)}) : () }
 
 sub open_lock
 {
 	my ($self, $name) = @_;
-	sysopen($self->{$name}, $self->file($name), O_RDWR | O_CREAT, oct(600)) or fail('could not open "' . $self->shown . "/$name\": $!");
+	sysopen($self->{$name}, $self->file($name), O_RDWR | O_CREAT | O_NOFOLLOW, oct(defined $self->{group} ? 660 : 600))
+	  or fail('could not open "' . $self->shown . "/$name\": $!");
 	return $self->{$name};
 }
 
@@ -137,8 +161,8 @@ sub renew_folder
 sub give
 {
 	my ($self, $path) = @_;
-	POSIX::lchown((PgQuorum::Common::ids_of($self->{user}))[0], -1, $path)
-	  or fail("could not give a file to the user $self->{user}: $!", 'Root needs the capabilities CHOWN, DAC_OVERRIDE, KILL, SETGID and SETUID.  Or run the command as another user.');
+	POSIX::lchown($self->{uid}, -1, $path)
+	  or fail("could not give a file to the user $self->{user}: $!", 'Run the command as another user: in a pod, set securityContext.runAsUser.');
 	return;
 }
 
@@ -165,8 +189,6 @@ sub choose_postgres
 	$self->{bin} = $all[0];
 	return if !$self->is_made;
 
-	# after "cp -r" or "chown -R"
-	run(undef, undef, 'chown', '-R', '-h', $self->{user}, $self->{data}) if (lstat($self->{data}))[4] == 0;
 	my $version = read_file("$self->{data}/PG_VERSION", $self->{user}) =~ s/\s+//gr;
 	$self->{bin} = first { PgQuorum::Member::version_of($_) eq $version } @all;
 	fail('the member in "' . $self->shown . "\" needs PostgreSQL $version, but pg_quorum was found only for PostgreSQL " . PgQuorum::Member::version_of($all[0]),
@@ -175,27 +197,52 @@ sub choose_postgres
 	return;
 }
 
+# The library of src/shim; nothing if the extension is that of an earlier release
+sub shim
+{
+	my ($self) = @_;
+	$self->{shim} //= PgQuorum::Member::library_folder($self->{bin}) . '/pg_quorum_shim.so';
+	return grep { -e && !/[\s:]/ } $self->{shim};
+}
+
+sub preloading { my (@libraries) = @_; return @libraries ? (LD_PRELOAD => join(' ', @libraries, $ENV{LD_PRELOAD} // ())) : () }
+
+# Would PostgreSQL refuse this user, or this data directory?
+sub needs_shim
+{
+	my ($self) = @_;
+	return $self->{uid} == 0 || $self->is_made && (stat($self->{data}))[4] != $self->{uid};
+}
+
+# See Process::supervise().
 sub supervise
 {
 	my ($self, %program) = @_;
-	return PgQuorum::Launcher::Process::supervise(%program, user => $self->{user}, env => { HOME => $self->config_folder, %{ $program{env} // {} } });
+	fail("PostgreSQL cannot run here as the user $self->{user} without \"$self->{shim}\"", 'Install the extension of this release.') if $self->needs_shim && !$self->shim;
+	my @shim = $self->needs_shim || defined $self->{group} ? $self->shim : ();
+	return PgQuorum::Launcher::Process::supervise(%program, user => $self->{user}, explain => sub { $self->lack },
+		env => { HOME => $self->config_folder, preloading(@shim), %{ $program{env} // {} } });
 }
 
-# initdb insists on a name for its user.
-sub lend_name
+# What a server that has just failed may have lacked, or undef
+sub lack { my ($self) = @_; return PgQuorum::Launcher::Resources::hint($self->shown) }
+
+# initdb insists on a name for its user, which the shim makes "nobody" in the place of root.
+sub initdb_environment
 {
 	my ($self) = @_;
-	return () if PgQuorum::Common::has_name($self->{user});
+	my $uid = $self->{uid} || 65_534;
+	return preloading($self->shim) if defined getpwuid($uid);
 	my $library = first { -e } glob('/usr/{lib,lib64,lib/*-linux-*}/libnss_wrapper.so');
-	fail("the user $self->{user} has no name, which PostgreSQL needs for the first start", 'Install libnss-wrapper, or add the user to /etc/passwd.') if !$library;
+	fail("the user $uid has no name, which PostgreSQL needs for the first start", 'Install libnss-wrapper, or add the user to /etc/passwd.') if !$library;
 	return (
-		LD_PRELOAD         => $library,
-		NSS_WRAPPER_PASSWD => $self->must_put('passwd', "quorum:x:$self->{user}:65534::/:/bin/sh\n"),
+		preloading($self->shim, $library),
+		NSS_WRAPPER_PASSWD => $self->must_put('passwd', "quorum:x:$uid:65534::/:/bin/sh\n"),
 		NSS_WRAPPER_GROUP  => $self->must_put('group', "nogroup:x:65534:\n"));
 }
 
 # initdb would sync a thousand files one after the other, which takes longer than all the rest.
-# sh ignores a failure on the left of a pipe.
+# There are no pipes, because sh ignores a failure on their left.
 my $MAKE = <<'SH';
 trap 'kill -KILL 0' INT QUIT
 (
@@ -205,9 +252,11 @@ trap 'kill -KILL 0' INT QUIT
 	find "$data" -mindepth 1 -delete
 	"$@" --no-sync >/dev/null
 	rm "$data/postgresql.conf" "$data/pg_hba.conf" "$data/pg_ident.conf"
-	{ echo "$setup" || kill -KILL 0; } | "$postgres" --single -F -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
-		-c exit_on_error=on -c log_checkpoints=off postgres >/dev/null
-	{ find "$data" -print0 || kill -KILL 0; } | xargs -0 -P 32 -n 32 sync
+	"$postgres" --single -F -D "$HOME" -c data_directory="$data" -c shared_preload_libraries=pg_quorum \
+		-c exit_on_error=on -c log_checkpoints=off postgres <"$setup" >/dev/null
+	find "$data" -print0 >"$data/files"
+	xargs -0 -P 32 -n 32 sync <"$data/files"
+	rm "$data/files"
 ) &
 wait $!
 SH
@@ -217,13 +266,16 @@ sub make
 {
 	my ($self) = @_;
 	my $new = $self->file('data.new');
-	mkdir($new, oct(700)) or $!{EEXIST} or fail('could not create a folder in "' . $self->shown . "\": $!");
+	$self->share;
+	PgQuorum::Launcher::Resources::check_volume($self->shown, 'make');
+	mkdir($new, oct(700)) or fail('could not create a folder in "' . $self->shown . "\": $!");
 	$self->give($new);
 	$self->must_put('postgresql.conf', '');
-	my $status = $self->supervise(script => $MAKE, env => { $self->lend_name },
-		arguments => [ $new, "$self->{bin}/postgres", PgQuorum::Member::SETUP, $self->initdb_command($new) ]);
+	my $status = $self->supervise(script => $MAKE, env => { $self->initdb_environment },
+		arguments => [ $new, "$self->{bin}/postgres", $self->must_put('setup.sql', PgQuorum::Member::SETUP . "\n"), $self->initdb_command($new) ]);
 	exit 0 if PgQuorum::Launcher::Process::must_stop();
-	fail('could not make a PostgreSQL instance in "' . $self->shown . '"') if $status != 0;
+	fail('could not make a PostgreSQL instance in "' . $self->shown . '"', $self->lack) if $status != 0;
+	$self->share;
 	rename($new, $self->{data}) or fail('could not rename a folder in "' . $self->shown . "\": $!");
 	sync_paths($self->{folder});
 	return;
@@ -234,7 +286,9 @@ sub basic_settings
 	my ($self) = @_;
 	# Sizes asks the server
 	$self->must_put('postgresql.conf', "data_directory = '$self->{data}'\n");
-	return ($self->SUPER::basic_settings, data_directory => $self->{data}, log_checkpoints => 'off');
+	# "posix" needs /dev/shm, and "mmap" would write to the disk for each new process
+	return ($self->SUPER::basic_settings, PgQuorum::Sizes::for_little_memory(), data_directory => $self->{data}, log_checkpoints => 'off',
+		dynamic_shared_memory_type => 'sysv', unix_socket_permissions => '0700');
 }
 
 # Write the settings, and the rule for the logins of peers.  Only the server's user and root reach the socket.
@@ -249,12 +303,14 @@ sub configure
 }
 
 # Run the server; see Process::supervise().  The locks prove that its own lock files are stale.
-# Kubernetes lets a group write to all files of a volume, which PostgreSQL refuses.
 sub serve
 {
 	my ($self, %callbacks) = @_;
+	PgQuorum::Launcher::Log::line(warn => 'PostgreSQL runs as root, because this process may not run it as another user') if $self->{uid} == 0;
+	$self->share;
+	my $is_private = (stat($self->{data}))[4] == $self->{uid} && !(defined $self->{group} && $self->shim);
 	return $self->supervise(%callbacks, arguments => [ $self->{data}, "$self->{bin}/postgres", $self->config_folder ],
-		script => 'chmod 700 "$1" && rm -f "$1"/postmaster.pid "$1"/.s.PGSQL.* && exec "$2" -D "$3"');
+		script => ($is_private ? 'chmod 700 "$1" && ' : '') . 'rm -f "$1"/postmaster.pid "$1"/.s.PGSQL.* && exec "$2" -D "$3"');
 }
 
 1;
