@@ -145,6 +145,7 @@ sub start
 	$member = 'other' if $member eq 'unused' && !$is_clear;
 	return if $status == CUT_OFF || !$gets_ready;
 	$is_of_release = 0;
+	return 'release 1.1 would refuse the WAL' if $db && -e "$dir/member/wal";
 	return $status == 0 && -d "$dir/member/snap" && !-e "$dir/member/snap/db" ? () : '"member" is wrong';
 }
 

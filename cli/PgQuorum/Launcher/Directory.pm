@@ -159,7 +159,7 @@ sub enter
 	my ($self, $parent, $name) = @_;
 	mkdir("$parent/$name") ? sync_paths($parent) : $!{EEXIST} || return;
 	sysopen(my $handle, "$parent/$name", O_RDONLY | O_DIRECTORY | ($> == 0 && (stat($parent))[4] != 0 ? O_NOFOLLOW : 0)) or return;
-	$self->{handles}{$name} = $handle;
+	push @{ $self->{handles} }, $handle;
 	return '/proc/self/fd/' . fileno($handle);
 }
 
