@@ -32,6 +32,7 @@ sub members
 		push @problems, $problem // ();
 	}
 	fail('--discovery-srv has found no member: ' . join('; ', @problems), 'Check --discovery-srv, --discovery-srv-name and /etc/resolv.conf.') if !@urls;
+	PgQuorum::Launcher::Log::line(warn => $_) for @problems;
 
 	my %own_scheme;
 	for my $url (grep { /\Ahttp/ } @$advertised) { $own_scheme{$_} = (url_parts($url))[0] for sockets($url) }
@@ -62,13 +63,19 @@ sub targets
 	eval { require Net::DNS; 1 } or fail('--discovery-srv needs the Perl module Net::DNS', 'Install the package libnet-dns-perl or perl-Net-DNS.');
 	# otherwise it would also read files in the home and the working directory, and wait for minutes
 	my $resolver = Net::DNS::Resolver->new((map { (config_file => $_) } grep { -r } '/etc/resolv.conf'), retrans => 3, retry => 2, tcp_timeout => 10);
-	my $reply = eval { $resolver->search($name, 'SRV') };
-	fail(shown($name) . ' is no valid name', 'Check --discovery-srv and --discovery-srv-name.') if $@;
-	# the target "." says that there is no such service
-	my @targets = uniq grep { PgQuorum::Address::parse($_) } map { $_->target . ':' . $_->port } grep { $_->type eq 'SRV' } $reply ? $reply->answer : ();
-	return \@targets if @targets;
-	my $error = $resolver->errorstring;
-	return ([], $error =~ /\A(?:NXDOMAIN|NOERROR)\z/ ? shown($name) . ' has no SRV record' : 'could not look up ' . shown($name) . ": $error");
+	fail(shown($name) . ' is no valid name', 'Check --discovery-srv and --discovery-srv-name.') if !eval { Net::DNS::Domain->new($name) };
+	# the order of resolv.conf(5), which search() of Net::DNS does not keep
+	my @longer = $name =~ /\.\z/ ? () : map { "$name.$_" } grep { $_ ne '.' } $resolver->searchlist;
+	my $problem = shown($name) . ' has no SRV record';
+	for my $full ($name =~ tr/.// < $resolver->ndots ? (@longer, $name) : ($name, @longer))
+	{
+		my $reply = $resolver->query($full, 'SRV');
+		# the target "." says that there is no such service
+		my @targets = uniq grep { PgQuorum::Address::parse($_) } map { $_->target . ':' . $_->port } grep { $_->type eq 'SRV' } $reply ? $reply->answer : ();
+		return \@targets if @targets;
+		$problem = 'could not look up ' . shown($full) . ': ' . $resolver->errorstring if $resolver->errorstring !~ /\A(?:NXDOMAIN|NOERROR)\z/;
+	}
+	return ([], $problem);
 }
 
 # ADDRESS:PORT for each address of a URL.  Like etcd, this passes over a host that has none.
