@@ -34,15 +34,15 @@ my $jobs  = min($count, $ENV{PGQ_SETTINGS_JOBS} // 4);
 
 my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
 
-# etcd's complaints about what the command takes all the same, as the manual says
+# etcd's complaints about what the command takes all the same, as the manual says.  The file follows the complaint.
 my %laxities = (
 	'a spelling' => [
 		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
-		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i ],
+		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: not a directory}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
 	'an ignored flag' => [
 		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
 		qr/tracing configurition/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
-	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name ""/ ],
+	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
 	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/ ]);
 
 # What etcd shows, with the differences that the manual has
@@ -69,7 +69,7 @@ sub last_words { my ($log) = @_; return substr($log =~ s/,"stacktrace".*//gr =~ 
 # How two trials agree; or undef, and how they do not
 sub judge
 {
-	my ($theirs, $ours) = @_;
+	my ($drawn, $theirs, $ours) = @_;
 	my @logs = ('etcd: ' . last_words($theirs->{log}), 'ours: ' . last_words($ours->{log}));
 	return (undef, 'a start has neither served nor failed', @logs) if any { !$_->{seen} && !$_->{status} } $theirs, $ours;
 	return (undef, 'Perl has complained', $1) if $ours->{log} =~ /^(.* at \S+ line \d+.*)/m;
@@ -84,7 +84,8 @@ sub judge
 		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
 		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
 	}
-	my $laxity = first { any { $logs[0] =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
+	my $cause  = $logs[0] . ($drawn->{file} // '') =~ tr/\0//dr;
+	my $laxity = first { any { $cause =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
 	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $logs[0]);
 }
 
@@ -94,8 +95,8 @@ sub try_seed
 	my ($seed) = @_;
 	my $drawn = $draws->draw($seed);
 	return {
-		new      => [ judge(EtcdTrial::run(etcd => $drawn), EtcdTrial::run(ours => $drawn, $seed % 50 ? 'blank' : ())) ],
-		existing => [ judge(EtcdTrial::run(etcd => $drawn, 'etcd'), EtcdTrial::run(ours => $drawn, $seed % 8 ? 'ours' : qw(blank etcd))) ] };
+		new      => [ judge($drawn, EtcdTrial::run(etcd => $drawn), EtcdTrial::run(ours => $drawn, $seed % 50 ? 'blank' : ())) ],
+		existing => [ judge($drawn, EtcdTrial::run(etcd => $drawn, 'etcd'), EtcdTrial::run(ours => $drawn, $seed % 8 ? 'ours' : qw(blank etcd))) ] };
 }
 
 EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);

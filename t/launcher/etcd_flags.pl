@@ -88,9 +88,9 @@ subtest 'what etcd 3.7 serves with' => sub {
 	gives('an odd name', [ '--name=a;b', '--initial-cluster=a;b=http://localhost:2380' ], member_name => 'a_b', initial_cluster => 'a_b=http://localhost:2380');
 	gives('wrong keys that ask for nothing more', [ config_file("peer-transport-security:\n  ca-file: /ca\n  trusted-ca-file: /ca\n  peer-client-cert-auth: true\n") ],
 		log => qr/ca-file" in .* is ignored.*cert-auth" in .* is ignored/s);
+	gives('a no-break space', ["--advertise-client-urls=http://a:1\xc2\xa0"], advertise_client_urls => 'http://a:1');
 	gives('a field of Go', [ config_file("ClientTLSInfo:\n  CRLFile: /r\n") ], 'client-crl-file' => '/r');
-	my ($options) = PgQuorum::Etcd::Options::parse(['--initial-cluster=default=http://old'], {});
-	is($options->{'initial-cluster'}, '', 'a wrong list of members does not hinder a member that has data');
+	is((PgQuorum::Etcd::Options::parse(["--initial-cluster=$_"], {}))[0]{'initial-cluster'}, '', "a member that has data passes over $_") for qw(default=http://old old=http://old:1);
 };
 
 subtest 'mistakes' => sub {

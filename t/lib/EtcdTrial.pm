@@ -190,6 +190,8 @@ sub look
 			for my $probe (probes($scheme))
 			{
 				my ($name, @options) = @$probe;
+				# no web page reaches a Unix socket, so we take any host there
+				next if $name eq 'other-host' && -S $socket;
 				push @names, "$socket $scheme $name";
 				push @words, qw(--next -sk --noproxy * -m), PATIENCE, '-w', '%{http_code} ', '-o', "answer$#names", @way, @options;
 			}

@@ -128,7 +128,7 @@ sub check_initial_cluster
 	return fail(@problem) if !$members;
 	my %urls_of;
 	push @{ $urls_of{ $_->[0] } }, $_->[1] for @$members;
-	my $own = $urls_of{$name} // return fail('could not find local name ' . shown($name) . ' in --initial-cluster');
+	my $own = $urls_of{$name};
 	fail('--initial-cluster-state is existing, but --initial-cluster has no other member', 'Use the list that "etcdctl member add" has printed.')
 	  if $options->{'initial-cluster-state'} eq 'existing' && keys %urls_of == 1;
 	return if $options->{'initial-cluster-state'} eq 'existing' || "@{[ sort @$own ]}" eq "@{[ sort @$advertised ]}" || resolved($own) eq resolved($advertised);

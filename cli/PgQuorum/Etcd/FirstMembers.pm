@@ -11,7 +11,7 @@ package PgQuorum::Etcd::FirstMembers;
 
 use strict;
 use warnings;
-use List::Util 'uniq';
+use List::Util qw(any uniq);
 use PgQuorum::Etcd::Values qw(value_of shown);
 
 # Those of the server
@@ -36,6 +36,7 @@ sub listed
 		push @members, [ $name, $urls->[0] ];
 	}
 	return (undef, '--initial-cluster has more than ' . MEMBERS . ' members') if uniq(map { $_->[0] } @members) > MEMBERS;
+	return (undef, 'could not find local name ' . shown($options->{name}) . ' in --initial-cluster') if !any { $_->[0] eq $options->{name} } @members;
 	return \@members;
 }
 
@@ -48,7 +49,7 @@ sub complete
 	my $name  = $options->{name} = possible_name($given) =~ s/\A\z/default/r;
 	$options->{'initial-cluster'} = join(',', map { "$name=$_" } @{ $options->{'initial-advertise-peer-urls'} }) if $is_default && $given ne 'default';
 
-	my ($members, @problem) = listed($options);
+	my ($members, @problem) = $options->{'initial-cluster'} eq '' ? [] : listed($options);
 	$options->{'initial-cluster'} = join(',', map { join('=', @$_) } @{ $members // [] });
 	$options->{initial_cluster_problem} = \@problem if @problem;
 	$options->{has_initial_cluster} = !$is_default && $options->{'initial-cluster'} ne '';

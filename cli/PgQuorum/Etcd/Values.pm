@@ -19,6 +19,9 @@ our @EXPORT_OK = qw(value_of default_of same shown url_parts);
 
 my %MILLISECONDS = (ns => 1e-6, us => 1e-3, "\xc2\xb5s" => 1e-3, "\xce\xbcs" => 1e-3, ms => 1, s => 1000, m => 60_000, h => 3_600_000);
 
+# White space as Go knows it, in UTF-8.  Text from a web page has no-break spaces.
+my $BLANK = qr/\s | \xc2[\x85\xa0] | \xe1\x9a\x80 | \xe2\x80[\x80-\x8a\xa8\xa9\xaf] | \xe2\x81\x9f | \xe3\x80\x80/xa;
+
 # Each returns the value, or dies with a line that says what is expected.
 my %readers = (
 	text     => sub { return $_[0] },
@@ -61,7 +64,7 @@ sub choice
 	die 'The values are ' . join(', ', @choices) . ".\n";
 }
 
-sub list { my ($text) = @_; return [ uniq grep { $_ ne '' } map { s/\A\s+|\s+\z//gar } split(/,/, $text) ] }
+sub list { my ($text) = @_; return [ uniq grep { $_ ne '' } map { s/\A$BLANK+|$BLANK+\z//gr } split(/,/, $text) ] }
 
 sub bool
 {
