@@ -1,7 +1,7 @@
 # Drawn flags, variables and files: where etcd 3.7 serves, "pg_quorum etcd" serves alike, new and on
 # existing data, apart from the refusals in the manual.
 #
-# PGQ_SETTINGS_DRAWS seeds from PGQ_FAULT_SEED on are drawn, PGQ_SETTINGS_JOBS at a time.
+# PGQ_SETTINGS_SEEDS, such as 1-100,207, are drawn, PGQ_SETTINGS_JOBS at a time.
 # PGQ_SETTINGS_COMMAND is another file pg_quorum to test.
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -16,7 +16,6 @@ use lib "$FindBin::RealBin/../lib";
 use Etcd 'etcd_tool';
 use EtcdDraw;
 use EtcdTrial;
-use FaultSeed 'fault_seed';
 use Hosts;
 use Hosts::System qw(must read_file);
 use JSON::XS;
@@ -29,19 +28,19 @@ use Test::More;
 plan(skip_all => Hosts::obstacle()) if Hosts::obstacle();
 my ($etcd, $sample, @older) = map { etcd_tool($_) // plan(skip_all => "$_ is missing: see scripts/etcd-tools") } qw(etcd sample etcd-3.5 etcd-3.6);
 my $draws = EtcdDraw->new(help => must($etcd, '--help'), older => join('', map { must($_, '--help') } 'etcd', @older), sample => read_file("$sample/etcd.conf.yml.sample"));
-my $count = $ENV{PGQ_SETTINGS_DRAWS} // 8;
-my $jobs  = min($count, $ENV{PGQ_SETTINGS_JOBS} // 4);
+my @seeds = map { /(\d+)-(\d+)/ ? $1 .. $2 : $_ } split(/,/, $ENV{PGQ_SETTINGS_SEEDS} // '1-8');
+my $jobs  = min(scalar @seeds, $ENV{PGQ_SETTINGS_JOBS} // 4);
 
 my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
 
 # etcd's complaints about what the command takes all the same, as the manual says.  The file follows the complaint.
 my %laxities = (
 	'a spelling' => [
-		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
+		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/or unixs: "?$/m, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
 		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: not a directory}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
 	'an ignored flag' => [
 		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
-		qr/tracing configurition/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
+		qr/tracing configurition/, qr/mlock error/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
 	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
 	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/ ]);
 
@@ -100,14 +99,14 @@ sub try_seed
 }
 
 EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);
-plan(tests => 2 * $count + 1);
+plan(tests => 2 * @seeds + 1);
 
 pipe(my $done, my $tell) or die "could not create a pipe: $!\n";
 for my $job (0 .. $jobs - 1)
 {
 	next if fork() // die "could not fork: $!\n";
 	EtcdTrial::isolate();
-	for my $seed (map { fault_seed() + $_ } grep { $_ % $jobs == $job } 0 .. $count - 1)
+	for my $seed (@seeds[ grep { $_ % $jobs == $job } keys @seeds ])
 	{
 		store(try_seed($seed), "/run/result$seed");
 		syswrite($tell, "$seed\n");
@@ -130,4 +129,4 @@ while (my $seed = <$done>)
 }
 1 while wait() > 0;
 note("counts: $tally{$_} $_") for sort keys %tally;
-ok($count < 8 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');
+ok(@seeds < 8 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');

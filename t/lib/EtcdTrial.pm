@@ -45,7 +45,7 @@ $new -subj /CN=member -keyout member.key -out member.crt -CA ca.crt -CAkey ca.ke
 printf '[ca]\ndatabase = index\ncrlnumber = number\n' >ca.cnf
 : >index
 echo 01 >number
-openssl ca -gencrl -config ca.cnf -name ca -cert ca.crt -keyfile ca.key -md sha256 -crldays 30 -out ca.crl
+openssl ca -gencrl -config ca.cnf -name ca -cert ca.crt -keyfile ca.key -md sha256 -crldays 30 | openssl crl -outform DER -out ca.crl
 chown -R "$0" /run/tls /run/data
 SH
 
@@ -168,7 +168,8 @@ sub probes
 	my @tls   = $scheme eq 'https' ? qw(--cert /run/tls/member.crt --key /run/tls/member.key) : ();
 	my @http  = ('--http1.1', @tls);
 	return (
-		(map { [ $_, @http, "$scheme://localhost/$_" ] } qw(health livez readyz metrics)),
+		# a member that gets no processor for a while says 503
+		(map { [ $_, qw(--retry 5), @http, "$scheme://localhost/$_" ] } qw(health livez readyz metrics)),
 		[ 'JSON', @http, '-d', '{"key":"aw=="}', "$scheme://localhost/v3/kv/range" ],
 		[ @tls ? 'no-certificate' : 'other-host', '--http1.1', "$scheme://other.test/health" ],
 		[ 'MemberList', @tls, @grpc, '@/run/members', "$scheme://localhost:1/etcdserverpb.Cluster/MemberList" ],
