@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Digest::SHA 'sha1';
 use EtcdUnit;
 use FaultSeed 'fault_seed';
 use Hosts;
@@ -52,8 +53,7 @@ sub one_of { my (@choices) = @_; return $choices[ rand(@choices) ] }
 sub draw
 {
 	my ($seed) = @_;
-	srand($seed);
-	rand() for 1 .. 3;    # the first numbers of neighbouring seeds are alike
+	srand(unpack('N', sha1($seed)));    # neighbouring seeds would draw alike
 	return {
 		seed   => $seed,
 		unit   => one_of(qw(debian debian upstream kubespray)),
@@ -132,7 +132,7 @@ sub targets
 sub play
 {
 	my ($draw) = @_;
-	sleep(begin($draw) * ($draw->{delay} // 0));
+	sleep(begin($draw) * $draw->{delay});
 	my @targets = targets($draw);
 	note("SIG$draw->{signal} to: " . (@targets > 1 ? 'all' : @targets ? substr($targets[0]{title}, 0, 70) : 'nobody'));
 	kill($draw->{signal}, map { $_->{pid} } @targets);
@@ -175,14 +175,14 @@ sub check
 	my $problem = $@;
 	if (!ok($is_good, "$draw->{unit}, $draw->{moment}: SIG$draw->{signal} to $draw->{target}" . ($draw->{seed} ? " (seed $draw->{seed})" : '')))
 	{
-		diag($problem, map({ "$_->{state} $_->{title}\n" } $unit->processes), substr($unit->output, -3000));
+		diag($problem, map({ "$_->{state} $_->{title}\n" } $unit->processes), substr($unit->output, -1500));
 		$host->run('systemctl stop --no-block etcd; systemctl kill -s KILL etcd; systemctl stop etcd');
 	}
 	$_->stop('KILL') for $draw->{writer}, $draw->{psql} // ();
 	return;
 }
 
-check({ unit => 'debian', moment => 'service', %$_ }) for (
+check({ unit => 'debian', moment => 'service', delay => 0, pick => 0, %$_ }) for (
 	{ signal => 'KILL', target => '\A\S*initdb', moment => 'first start' },
 	{ signal => 'USR1', target => 'all' },
 	{ signal => 'KILL', target => 'postmaster' },
