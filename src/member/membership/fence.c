@@ -195,7 +195,8 @@ fence_advance(XLogRecPtr lsn)
 
 /*
  * Is the server about to recover from a backup or an archive, or was it stopped
- * while it did?
+ * while it did?  A stop during crash recovery leaves the same state, but no
+ * minimum recovery point.
  */
 static bool
 is_restored(const ControlFileData *control)
@@ -205,7 +206,8 @@ is_restored(const ControlFileData *control)
 		access(STANDBY_SIGNAL_FILE, F_OK) == 0 ||
 		control->backupStartPoint != InvalidXLogRecPtr ||
 		control->state == DB_IN_ARCHIVE_RECOVERY ||
-		control->state == DB_SHUTDOWNED_IN_RECOVERY;
+		(control->state == DB_SHUTDOWNED_IN_RECOVERY &&
+		 control->minRecoveryPoint != InvalidXLogRecPtr);
 }
 
 /*
