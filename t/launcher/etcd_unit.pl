@@ -24,12 +24,20 @@ my %env  = map { ('ETCD_' . uc(substr($_, 2) =~ tr/-/_/r) => $flag{$_}) } keys %
 sub start { my ($env, @lines) = @_; $unit->install('debian', { %env, %$env }, 'User=root', @lines); return $unit->control('start') }
 sub await_start { my ($count) = @_; return $bed->wait_until("start $count", sub { (() = $unit->output =~ /ready to serve/g) >= $count }) }
 
+# Let the launcher and the postmaster be the last to act on a signal.  Returns their ids.
+sub pause_parents
+{
+	my @pids = map { $unit->pid_of($_) } qw(launcher postmaster);
+	kill('STOP', @pids);
+	$bed->wait_until('the pause', sub { 2 == grep { $_->{state} eq 'T' } $unit->processes });
+	return @pids;
+}
+
 start({ ETCD_FORCE_NEW_CLUSTER => 'true' });
 
 # A write between the checkpointer's last checkpoint and the postmaster's reaction
-my @paused = map { $unit->pid_of($_) } qw(launcher postmaster);
+my @paused = pause_parents();
 my $data   = Launched::DATA_DIR . '/pg_quorum/data';
-kill('STOP', @paused);
 kill($host->read_file("$data/PG_VERSION") >= 18 ? 'INT' : 'USR2', $unit->pid_of('checkpointer'));
 $bed->wait_until('the checkpoint', sub { !$unit->find('checkpointer') || $host->must([ Hosts::Member::bin() . '/pg_controldata', $data ]) =~ /shut down/ });
 my ($status) = $host->run('etcdctl --command-timeout=2s put late 1');
@@ -49,8 +57,10 @@ $bed->wait_until('two voters', sub { $peer->sql('SELECT role FROM quorum.status'
 $unit->etcdctl('--endpoints', join(',', map { $_->address . ':2379' } $host, $other), 'move-leader', $id);
 $peer->insist(qw(put a 1));
 my ($own_from, $peer_from) = map { length($_->output) } $unit, $peer;
-$unit->control('stop');
+pause_parents();
+$unit->control('kill');
 ok($bed->wait_until('a new leader', sub { $peer->output_from($peer_from) =~ /became leader/ }), 'SIGTERM to all processes at once hands leadership over');
+$unit->control('stop');
 unlike(substr($unit->output, $own_from), qr/"pg_quorum \w+".* exited with/, 'and no worker takes it for its own');
 $peer->stop;
 

@@ -103,6 +103,8 @@ sub begin
 	}
 	$unit->control(qw(start --no-block));
 	$draw->{launcher} = $unit->pid_of('launcher');
+	# before its first statement, a program cannot ignore a signal
+	await('Perl', sub { Hosts::System::read_file("/proc/$draw->{launcher}/status") =~ /^Sig(?:Blk|Cgt):\s*0*[1-9a-f]/m });
 	return $moment eq 'start' ? 0.5 : 2.5 if $moment =~ /start|takeover/;
 
 	settles($draw) or die "it has not started\n";
@@ -176,7 +178,7 @@ sub check
 	if (!ok($is_good, "$draw->{unit}, $draw->{moment}: SIG$draw->{signal} to $draw->{target}" . ($draw->{seed} ? " (seed $draw->{seed})" : '')))
 	{
 		diag($problem, map({ "$_->{state} $_->{title}\n" } $unit->processes), substr($unit->output, -1500));
-		$host->run('systemctl stop --no-block etcd; systemctl kill -s KILL etcd; systemctl stop etcd');
+		$host->run("systemctl stop --no-block etcd; systemctl kill -s KILL etcd; systemctl stop etcd; rm -rf $draw->{data}");
 	}
 	$_->stop('KILL') for $draw->{writer}, $draw->{psql} // ();
 	return;
