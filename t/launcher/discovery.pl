@@ -141,6 +141,7 @@ subtest 'a takeover' => sub {
 	$bed->services(records('etcd-server', qw(n1 n2 n3)));
 	my @originals = ready(map { start($_, http => ['--discovery-srv=test'], @etcd) } $n1, $n2);
 	$originals[0]->insist(qw(put a b));
+	note list($_) for @originals;    # each has its own name for n3
 	$_->stop for @originals;
 	$bed->services;
 	my @members = ready(map { start($_, http => ['--discovery-srv=test']) } $n1, $n2);

@@ -109,6 +109,28 @@ awaits_etcd(const Quorum__StoreMeta *meta)
 	return meta->awaits_contents && !meta->origin->restore;
 }
 
+/*
+ * After a discovery in DNS, each etcd has made up a name of its own for a
+ * founder that has not published one.  Such names count only with all_names.
+ */
+static uint64
+hash_members(List *records, bool all_names)
+{
+	uint64		hash = 0;
+	ListCell   *lc;
+
+	foreach(lc, records)
+	{
+		const Quorum__Member *record = lfirst(lc);
+		bool		named = all_names || record->n_client_urls > 0;
+
+		hash ^= initial_hash(psprintf(UINT64_FORMAT " %d %d", record->id,
+									  record->is_learner, record->promote),
+							 named ? record->name : "");
+	}
+	return hash;
+}
+
 /* Was the store made from a directory like the one that is open? */
 static bool
 fits(const Quorum__StoreMeta *meta)
@@ -120,7 +142,7 @@ fits(const Quorum__StoreMeta *meta)
 	if (meta->origin->etcd_urls == 0)
 	{
 		/* release 1.1 has begun the takeover */
-		plan.origin.etcd_members ^= plan.origin.etcd_urls;
+		plan.origin.etcd_members = hash_members(plan.members, true);
 		plan.origin.etcd_urls = 0;
 	}
 	return founding_difference(meta->origin, &plan.origin) == NULL;
@@ -225,16 +247,13 @@ takeover_plan(Founding *plan)
 		const char *id = psprintf(UINT64_FORMAT, record->id);
 
 		plan->members = lappend(plan->members, record);
-		plan->origin.etcd_members ^=
-			initial_hash(psprintf(UINT64_FORMAT " %d %d", record->id,
-								  record->is_learner, record->promote),
-						 record->name);
 		plan->origin.etcd_urls += initial_hash(id, record->conninfo);
 		for (size_t i = 0; i < record->n_client_urls; i++)
 			plan->origin.etcd_urls += initial_hash(id, record->client_urls[i]);
 	}
 	/* founders of release 1.1 begin with another store, and must not fit */
-	plan->origin.etcd_members ^= plan->origin.etcd_urls;
+	plan->origin.etcd_members = hash_members(plan->members, false) ^
+		plan->origin.etcd_urls;
 	return true;
 }
 
