@@ -9,6 +9,10 @@
  * returned twice.  A scan may read no more pages than the file has: a tree
  * whose pages refer to each other in a circle would otherwise have no end.
  *
+ * bbolt never overwrites a page of the newest meta page's trees.  So a page of
+ * a file that is in use was read whole if there is no newer meta page after the
+ * read.  Otherwise the scan seeks its place in the new tree.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -52,7 +56,9 @@ struct BoltReader
 	uint64		size;
 	BoltMeta	meta;
 	const char *wrong;
+	bool		follows;
 
+	const char *bucket;
 	LoadedPage	levels[MAX_LEVELS]; /* from the root to the current leaf */
 	int			nlevels;		/* 0: no scan, or at its end */
 	uint64		visited;		/* pages that this scan has read */
@@ -61,6 +67,11 @@ struct BoltReader
 	Size		last_allocated;
 	bool		have_last;
 };
+
+/* In place of what is wrong; callers never see it */
+static const char outdated[] = "It has changed.";
+
+static bool read_meta(BoltReader *reader, uint64 offset, BoltMeta *meta);
 
 /* Remember what is wrong, and end the scan */
 static bool
@@ -114,9 +125,8 @@ begin_page(BoltReader *reader, LoadedPage *page)
 	return true;
 }
 
-/* Load a page as the next level of the scan */
 static bool
-load_page(BoltReader *reader, uint64 id)
+read_page(BoltReader *reader, uint64 id)
 {
 	uint32		page_size = reader->meta.page_size;
 	LoadedPage *page;
@@ -147,6 +157,36 @@ load_page(BoltReader *reader, uint64 id)
 	reader->input(id * page_size, page->bytes, size, reader->arg);
 	reader->nlevels++;
 	return begin_page(reader, page);
+}
+
+/* Load a page as the next level of the scan */
+static bool
+load_page(BoltReader *reader, uint64 id)
+{
+	bool		loaded = read_page(reader, id);
+	BoltMeta	meta;
+
+	for (uint64 i = 0; reader->follows && i < 2; i++)
+	{
+		if (read_meta(reader, i * reader->meta.page_size, &meta) &&
+			meta.page_size == reader->meta.page_size &&
+			meta.txid > reader->meta.txid)
+		{
+			reader->meta = meta;
+			loaded = fail(reader, outdated);
+		}
+	}
+	return loaded;
+}
+
+/* Has the last step failed only because the file has changed? */
+static bool
+must_repeat(BoltReader *reader)
+{
+	if (reader->wrong != outdated)
+		return false;
+	reader->wrong = NULL;
+	return true;
 }
 
 /*
@@ -263,8 +303,8 @@ load_inline(BoltReader *reader, const BoltItem *item)
 		fail(reader, "A bucket in it is not valid.");
 }
 
-void
-bolt_reader_bucket(BoltReader *reader, const char *name)
+static void
+find_bucket(BoltReader *reader, const char *name)
 {
 	BoltItem	item;
 	uint32		flags;
@@ -301,13 +341,68 @@ bolt_reader_bucket(BoltReader *reader, const char *name)
 		fail(reader, "A bucket is missing in it.");
 }
 
+void
+bolt_reader_bucket(BoltReader *reader, const char *name)
+{
+	reader->bucket = name;
+	do
+		find_bucket(reader, name);
+	while (must_repeat(reader));
+}
+
+/* Pass the elements of a page up to and including a key */
+static bool
+skip_elements(BoltReader *reader, LoadedPage *page, ProtobufCBinaryData last)
+{
+	for (; page->next < page->count; page->next++)
+	{
+		Size		at = BOLT_HEADER_BYTES +
+			(Size) page->next * BOLT_ELEMENT_BYTES;
+		const uint8 *place = page->bytes + at +
+			(page->flags == BOLT_PAGE_LEAF ? 4 : 0);
+		uint32		len = bolt_get32(place + 4);
+		const uint8 *key;
+
+		if (!element_bytes(reader, page, at, bolt_get32(place), len, 0, &key))
+			return false;
+		if (bytes_compare(key, len, last.data, last.len) > 0)
+			break;
+	}
+	return true;
+}
+
+/* Go on after the last key, in the tree as it is now */
+static void
+resume_scan(BoltReader *reader)
+{
+	ProtobufCBinaryData last =
+		bytes_copy(reader->last_key, reader->have_last ? reader->last_len : 0);
+
+	bolt_reader_bucket(reader, reader->bucket);
+	(void) accept_key(reader, last.data, last.len);
+	while (reader->nlevels > 0)
+	{
+		LoadedPage *page = &reader->levels[reader->nlevels - 1];
+
+		if (!skip_elements(reader, page, last) ||
+			page->flags == BOLT_PAGE_LEAF || page->next == 0)
+			break;
+		(void) load_page(reader, branch_child(page, page->next - 1));
+	}
+	pfree(last.data);
+}
+
 bool
 bolt_reader_next(BoltReader *reader, BoltItem *item)
 {
 	uint32		flags;
 
-	if (reader->wrong != NULL || !next_element(reader, item, &flags))
-		return false;
+	while (reader->wrong != NULL || !next_element(reader, item, &flags))
+	{
+		if (!must_repeat(reader))
+			return false;
+		resume_scan(reader);
+	}
 	if (flags & BOLT_ELEMENT_BUCKET)
 		return fail(reader, "It has a bucket within a bucket.");
 	return true;
@@ -328,8 +423,9 @@ bolt_reader_last(BoltReader *reader, const char *name, BoltItem *item)
 		page->next = page->count - 1;
 		if (page->flags == BOLT_PAGE_LEAF)
 			return next_element(reader, item, &flags);
-		if (!load_page(reader, branch_child(page, page->next)))
-			return false;
+		if (!load_page(reader, branch_child(page, page->next)) &&
+			must_repeat(reader))
+			bolt_reader_bucket(reader, name);
 	}
 	return false;
 }
@@ -406,6 +502,12 @@ bolt_reader_open(uint64 size, BoltInput input, void *arg, const char **wrong)
 		return reader;
 	pfree(reader);
 	return NULL;
+}
+
+void
+bolt_reader_follow(BoltReader *reader)
+{
+	reader->follows = true;
 }
 
 void

@@ -33,8 +33,14 @@ extern BoltReader *bolt_reader_open(uint64 size, BoltInput input, void *arg,
 									const char **wrong);
 
 /*
+ * From now on, expect that bbolt changes and extends the file.  A scan is then
+ * not of one moment, but has each item that exists throughout.
+ */
+extern void bolt_reader_follow(BoltReader *reader);
+
+/*
  * Go to the first item of a bucket.  A file that lacks it counts as damaged.
- * Ends the scan of the previous bucket.
+ * Ends the scan of the previous bucket.  The name must outlast the scan.
  */
 extern void bolt_reader_bucket(BoltReader *reader, const char *name);
 

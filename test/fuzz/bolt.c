@@ -100,6 +100,25 @@ input(uint64 offset, void *bytes, size_t len, void *arg)
 	memcpy(bytes, file->data + offset, len);
 }
 
+static uint32 chance;
+
+/* Now and then, bbolt has committed and reused the page that is being read. */
+static void
+busy_input(uint64 offset, void *bytes, size_t len, void *arg)
+{
+	uint8	   *front = (uint8 *) ((StringInfo) arg)->data;
+	BoltMeta	meta;
+
+	input(offset, bytes, len, arg);
+	chance = chance * 1664525 + 1013904223;
+	if (offset < 2 * BOLT_PAGE_BYTES || chance >> 28 != 0 ||
+		!bolt_decode_meta(front, &meta))
+		return;
+	memset((char *) bytes + len / 2, 0xee, len - len / 2);
+	meta.txid += 2;
+	bolt_encode_meta(front, &meta);
+}
+
 static void
 fail(const char *what)
 {
@@ -108,16 +127,20 @@ fail(const char *what)
 }
 
 static void
-compare_all(StringInfo file, Recipe *recipe)
+compare_all(StringInfo file, Recipe *recipe, bool busy)
 {
 	const char *wrong;
-	BoltReader *reader = bolt_reader_open(file->len, input, file, &wrong);
+	BoltReader *reader = bolt_reader_open(file->len, busy ? busy_input : input,
+										  file, &wrong);
 	BoltItem	item;
 	BoltItem	last;
 	int			i;
 
 	if (reader == NULL)
 		fail(wrong);
+	chance = file->len;
+	if (busy)
+		bolt_reader_follow(reader);
 	recipe->at = recipe->number = 0;
 	for (i = 0; i < (int) lengthof(names); i++)
 	{
@@ -216,7 +239,7 @@ fuzz_bolt(const uint8 *data, size_t len)
 	write_all(bolt_writer_begin(&layout, output, &file), &recipe, NULL, true);
 	if ((uint64) file.len != layout.pages * BOLT_PAGE_BYTES)
 		fail("its size is not the expected one");
-	compare_all(&file, &recipe);
+	compare_all(&file, &recipe, len % 4 == 0);
 
 	damage(&file, data + len / 2, len - len / 2);
 	read_all(&file);
