@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * etcd_dir.c
- *	  Reads the data directory of an etcd that does not run.
+ *	  Reads the data directory of etcd.
  *
  * The name of a segment of the WAL has its number, and the index that the next
  * entry had when it was begun.  So the segments before the database's last entry
@@ -22,18 +22,34 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/stringinfo.h"
+#include "nodes/value.h"
 #include "storage/fd.h"
 #include "utils/memutils.h"
 
 #include "backup/etcd_dir.h"
 #include "backup/replay.h"
 #include "backup/roster.h"
+#include "backup/schema.h"
+#include "backup/v2_keys.h"
+#include "settings/settings.h"
+#include "util/bytes.h"
 #include "util/progress.h"
+#include "store/command.h"
 #include "store/copy/copy.h"
 
 /* The names of segments and .snap files: "%016x-%016x", and a suffix */
 #define NAME_DIGITS		16
 #define NAME_BYTES		(2 * NAME_DIGITS + 1)
+
+#define OWN_FILES		"/proc/self/fd/"
+
+/* So much of a key is shown, and a trial names so many keys */
+#define SHOWN_BYTES		48
+#define SHOWN_KEYS		10
+
+/* How often a trial may read a directory that fails in ever new ways */
+#define MAX_READS		5
 
 typedef struct OpenDir
 {
@@ -45,7 +61,46 @@ typedef struct OpenDir
 	Load	   *load;
 	uint64		import;
 	CopyState	state;			/* of the load */
+	List	   *obstacles;		/* dir.unloadable is the first */
+	char	   *v2_keys;		/* what to say of them, or NULL */
+	bool		nospace;
+	EtcdTrial  *trial;			/* NULL: the load is real */
+	List	   *bad_keys;		/* String *: what the trial says of them */
 } OpenDir;
+
+/* A name in quotes, for messages in any encoding */
+static char *
+shown(ProtobufCBinaryData name)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	for (size_t i = 0; i < Min(name.len, SHOWN_BYTES); i++)
+		appendStringInfo(&text, name.data[i] >= ' ' && name.data[i] <= '~' ?
+						 "%c" : "\\x%02x", name.data[i]);
+	return psprintf("\"%s%s\"", text.data, name.len > SHOWN_BYTES ? "..." : "");
+}
+
+/*
+ * The launcher can lend a file that this user may not open, as a link to an
+ * inherited descriptor.  Linux would check the permissions again.
+ */
+static int
+open_file(const char *path)
+{
+	char		target[MAXPGPATH] = {0};
+	char	   *end;
+
+	if (readlink(path, target, sizeof(target) - 1) > 0 &&
+		strncmp(target, OWN_FILES, strlen(OWN_FILES)) == 0)
+	{
+		long		fd = strtol(target + strlen(OWN_FILES), &end, 10);
+
+		if (*end == '\0')
+			return fcntl((int) fd, F_DUPFD_CLOEXEC, 0);
+	}
+	return BasicOpenFile(path, O_RDONLY | O_CLOEXEC);
+}
 
 static const char *
 cannot_read(const char *path)
@@ -107,16 +162,20 @@ open_database(OpenDir *self)
 	struct stat st;
 	const char *wrong = NULL;
 
-	self->fd = BasicOpenFile(self->database, O_RDONLY | O_CLOEXEC);
+	self->fd = open_file(self->database);
 	if (self->fd < 0 || fstat(self->fd, &st) != 0)
 		return cannot_read(self->database);
-	if (flock(self->fd, LOCK_SH | LOCK_NB) != 0)
+	if (self->trial == NULL && flock(self->fd, LOCK_SH | LOCK_NB) != 0)
 		return errno != EWOULDBLOCK ? cannot_read(self->database) :
 			psprintf("\"%s\" is in use by a running etcd.  Stop it first.",
 					 self->database);
 	self->dir.size = st.st_size;
 	self->load = load_open(st.st_size, read_database, self, &wrong);
-	return wrong != NULL ? damaged(self->database, wrong) : NULL;
+	if (wrong != NULL)
+		return damaged(self->database, wrong);
+	if (self->trial != NULL)
+		bolt_reader_follow(load_reader(self->load));
+	return NULL;
 }
 
 static bool
@@ -186,7 +245,7 @@ list_segments(const char *folder, uint64 index, List **names)
 static const char *
 read_file(const char *path, ProtobufCBinaryData *bytes)
 {
-	int			fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC);
+	int			fd = open_file(path);
 	struct stat st;
 	const char *wrong = NULL;
 
@@ -257,6 +316,17 @@ read_wal(EtcdWal *wal, const char *folder, uint64 snapshot_index)
 	return wrong;
 }
 
+static char *
+describe_v2_keys(const char *example)
+{
+	if (example == NULL)
+		return NULL;
+	return psprintf("Clients have written keys with the v2 API, such as %s.  pg_quorum does not serve that API, and does not take them over.%s",
+					shown(bytes_of_string(example)),
+					!setting_etcd_enable_v2 ? "" :
+					"  Move these clients to the v3 API (Patroni: \"etcd3\" in place of \"etcd\"), then turn pg_quorum.etcd_enable_v2 off.");
+}
+
 static const char *
 read_directory(OpenDir *self, const char *path)
 {
@@ -283,14 +353,16 @@ read_directory(OpenDir *self, const char *path)
 	dir->term = wal->term;
 	dir->applied_index = wal->applied_index;
 	wal_last(wal, &dir->last_index, &dir->last_term);
-	dir->unloadable = replay_wal(self->load, wal);
+	self->obstacles = replay_wal(self->load, wal, &self->nospace);
+	dir->unloadable = self->obstacles != NIL ? linitial(self->obstacles) : NULL;
+	self->v2_keys = describe_v2_keys(v2_keys_find(snapshot, wal));
 	dir->nrequests = load_count_requests(self->load);
 	wrong = roster_read(snapshot, wal, load_reader(self->load), &dir->members);
 	return wrong != NULL ? damaged(psprintf("%s/member", path), wrong) : NULL;
 }
 
-EtcdDir *
-etcd_dir_open(const char *path, const char **wrong)
+static OpenDir *
+open_directory(const char *path, EtcdTrial *trial, const char **wrong)
 {
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
 												  "quorum etcd directory",
@@ -301,16 +373,38 @@ etcd_dir_open(const char *path, const char **wrong)
 	self->context = context;
 	self->database = psprintf("%s/member/snap/db", path);
 	self->fd = -1;
+	self->trial = trial;
 	self->on_delete.func = close_database;
 	self->on_delete.arg = self;
 	MemoryContextRegisterResetCallback(context, &self->on_delete);
 	*wrong = read_directory(self, path);
 	MemoryContextSwitchTo(old_context);
 	if (*wrong == NULL)
-		return &self->dir;
+		return self;
 	*wrong = pstrdup(*wrong);
 	MemoryContextDelete(context);
 	return NULL;
+}
+
+/* Keys that etcd has not served either are no reason to refuse. */
+EtcdDir *
+etcd_dir_open(const char *path, const char **wrong)
+{
+	OpenDir    *self = open_directory(path, NULL, wrong);
+
+	if (self == NULL)
+		return NULL;
+	if (self->v2_keys != NULL && setting_etcd_enable_v2)
+	{
+		*wrong = pstrdup(self->v2_keys);
+		etcd_dir_close(&self->dir);
+		return NULL;
+	}
+	if (self->v2_keys != NULL)
+		ereport(WARNING,
+				(errmsg("keys of the v2 API stay behind in the files of etcd"),
+				 errdetail_internal("%s", self->v2_keys)));
+	return &self->dir;
 }
 
 void
@@ -324,6 +418,53 @@ etcd_dir_begin(EtcdDir *dir, uint64 import)
 	dir->keys = 0;
 }
 
+static void
+note_bad_key(OpenDir *self, const Quorum__CopyKey *key, const char *wrong)
+{
+	String	   *text = makeString(psprintf("\"%s\" cannot be loaded.  %s  The key is %s.",
+										   self->database, wrong,
+										   shown(key->key)));
+	MemoryContext old_context = MemoryContextSwitchTo(self->context);
+
+	if (list_length(self->bad_keys) <= SHOWN_KEYS &&
+		!list_member(self->bad_keys, text))
+		self->bad_keys = lappend(self->bad_keys,
+								 makeString(pstrdup(strVal(text))));
+	MemoryContextSwitchTo(old_context);
+}
+
+/*
+ * A trial goes on without the keys that are refused, and without those that
+ * etcd has written since the header was read.
+ */
+static void
+sift_keys(OpenDir *self, Quorum__CopyChunk *chunk)
+{
+	CopyState	state = self->state;
+	size_t		kept = 0;
+
+	for (size_t i = 0; i < chunk->n_keys; i++)
+	{
+		Quorum__CopyKey *key = chunk->keys[i];
+		Quorum__CopyChunk single = QUORUM__COPY_CHUNK__INIT;
+		const char *wrong;
+
+		if (key->mod_revision > state.revision)
+			break;
+		single.keys = &key;
+		single.n_keys = 1;
+		copy_number(&state, self->import, &single);
+		wrong = copy_admit(&state, &single);
+		if (wrong != NULL)
+			note_bad_key(self, key, wrong);
+		else
+			chunk->keys[kept++] = key;
+		self->trial->key_bytes += key->key.len;
+		self->trial->value_bytes += key->value.len;
+	}
+	chunk->n_keys = kept;
+}
+
 /* Read, number and check the next chunk */
 static const char *
 next_chunk(OpenDir *self, Quorum__CopyChunk *chunk)
@@ -332,6 +473,8 @@ next_chunk(OpenDir *self, Quorum__CopyChunk *chunk)
 
 	if (wrong != NULL)
 		return damaged(self->database, wrong);
+	if (self->trial != NULL)
+		sift_keys(self, chunk);
 	copy_number(&self->state, self->import, chunk);
 	wrong = copy_admit(&self->state, chunk);
 	if (wrong != NULL)
@@ -372,4 +515,98 @@ void
 etcd_dir_close(EtcdDir *dir)
 {
 	MemoryContextDelete(((OpenDir *) dir)->context);
+}
+
+/* ---------- trials ---------- */
+
+/* A file that etcd is just writing can look damaged, but not twice alike. */
+static OpenDir *
+open_for_trial(const char *path, EtcdTrial *trial)
+{
+	const char *wrong = "";
+
+	for (int i = 0; i < MAX_READS; i++)
+	{
+		const char *before = wrong;
+		OpenDir    *self = open_directory(path, trial, &wrong);
+
+		if (self != NULL)
+			return self;
+		if (strcmp(wrong, before) == 0)
+			break;
+	}
+	trial->problems = list_make1(pstrdup(wrong));
+	return NULL;
+}
+
+/* Returns why the load would end early, or NULL */
+static const char *
+discard_commands(EtcdDir *dir)
+{
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "quorum etcd trial",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(context);
+	const Quorum__Command *command;
+	const char *wrong;
+
+	etcd_dir_begin(dir, 1);
+	do
+	{
+		MemoryContextReset(context);
+		command = etcd_dir_next(dir, &wrong);
+		if (command != NULL && store_validate(command, 0, 0) != STORE_OK)
+			wrong = "A value in it is too large.  Delete it, and compact the history.";
+	} while (wrong == NULL && !command->import->last);
+	MemoryContextSwitchTo(old_context);
+	return wrong;
+}
+
+static const char *
+read_version(BoltReader *reader)
+{
+	BoltItem	item;
+
+	bolt_reader_bucket(reader, BUCKET_CLUSTER);
+	while (bolt_reader_next(reader, &item))
+	{
+		if (bytes_are(item.key, item.key_len, KEY_CLUSTER_VERSION))
+			return pnstrdup((const char *) item.value, item.value_len);
+	}
+	return NULL;
+}
+
+static void
+add(List **texts, const char *text)
+{
+	if (text != NULL)
+		*texts = lappend(*texts, pstrdup(text));
+}
+
+EtcdTrial
+etcd_dir_try(const char *path)
+{
+	EtcdTrial  *trial = palloc0(sizeof(EtcdTrial));
+	OpenDir    *self = open_for_trial(path, trial);
+	ListCell   *cell;
+
+	if (self == NULL)
+		return *trial;
+	trial->dir = &self->dir;
+	trial->problems = list_copy(self->obstacles);
+	add(setting_etcd_enable_v2 ? &trial->problems : &trial->warnings,
+		self->v2_keys);
+	add(&trial->problems, discard_commands(&self->dir));
+	foreach(cell, self->bad_keys)
+		add(&trial->problems, foreach_current_index(cell) < SHOWN_KEYS ?
+			strVal(lfirst(cell)) : "Further keys cannot be loaded.");
+	foreach(cell, load_users_without_password(self->load))
+		add(&trial->warnings,
+			psprintf("User %s will need a new password.  Or set it again now, while etcd has a --bcrypt-cost of at most 12.",
+					 shown(bytes_of_string(lfirst(cell)))));
+	if (self->nospace)
+		add(&trial->warnings,
+			"etcd has the alarm NOSPACE, which ends with the takeover.");
+	trial->version = read_version(load_reader(self->load));
+	return *trial;
 }

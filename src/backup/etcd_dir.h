@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * etcd_dir.h
- *	  Reads the data directory of an etcd that does not run.
+ *	  Reads the data directory of etcd.
  *
  * Nothing here needs a transaction, and nothing in the directory is changed.
  * What is wrong with it is returned in whole sentences, which also say what to
@@ -75,5 +75,22 @@ extern void etcd_dir_begin(EtcdDir *dir, uint64 import);
 extern Quorum__Command *etcd_dir_next(EtcdDir *dir, const char **wrong);
 
 extern void etcd_dir_close(EtcdDir *dir);
+
+/* What a load would meet */
+typedef struct EtcdTrial
+{
+	const EtcdDir *dir;			/* NULL if it cannot be opened */
+	List	   *problems;		/* char *, each of which stops the load */
+	List	   *warnings;
+	const char *version;		/* of the cluster; NULL if it is not stored */
+	uint64		key_bytes;		/* of all changes */
+	uint64		value_bytes;
+} EtcdTrial;
+
+/*
+ * Go through a load and discard its commands.  This takes no lock, and etcd may
+ * be running.  Everything stays in the current memory context.
+ */
+extern EtcdTrial etcd_dir_try(const char *path);
 
 #endif							/* PGQ_BACKUP_ETCD_DIR_H */

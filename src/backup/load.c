@@ -80,10 +80,10 @@ struct Load
 	bool		have_item;
 	BoltItem	item;
 	bool		has_all_passwords;
-	int			lost_passwords;
+	List	   *lost_passwords; /* names of users */
 	List	   *requests;		/* packed commands, ProtobufCBinaryData * */
 	int			next_request;
-	int			lost_in_requests;	/* passwords */
+	List	   *lost_in_requests;	/* passwords */
 };
 
 /* ----------------------------------------------------------------
@@ -195,7 +195,7 @@ load_start(Load *load)
 	load->phase = LOAD_HEADER;
 	load->in_bucket = false;
 	load->have_item = false;
-	load->lost_passwords = 0;
+	load->lost_passwords = NIL;
 	load->next_request = 0;
 	return wrong;
 }
@@ -214,13 +214,29 @@ load_end(Load *load)
 int
 load_lost_passwords(const Load *load)
 {
-	return load->lost_passwords + load->lost_in_requests;
+	return list_length(load->lost_passwords) +
+		list_length(load->lost_in_requests);
+}
+
+List *
+load_users_without_password(const Load *load)
+{
+	return list_concat_copy(load->lost_passwords, load->lost_in_requests);
+}
+
+static void
+note_user(Load *load, List **users, const void *name, size_t len)
+{
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(load));
+
+	*users = lappend(*users, pnstrdup(name, len));
+	MemoryContextSwitchTo(old);
 }
 
 void
-load_lose_password(Load *load)
+load_lose_password(Load *load, const char *user)
 {
-	load->lost_in_requests++;
+	note_user(load, &load->lost_in_requests, user, strlen(user));
 }
 
 void
@@ -465,7 +481,7 @@ add_user(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	{
 		if ((user->password.len > 0 || !load->has_all_passwords) &&
 			(user->options == NULL || !user->options->no_password))
-			load->lost_passwords++;
+			note_user(load, &load->lost_passwords, item->key, item->key_len);
 		user->password.len = 0;
 	}
 	quorum__copy_auth__init(auth);

@@ -81,10 +81,13 @@ extern const char *load_policy(Load *load, List **commands, bool *with_logins);
 /* Add a request to the copy (proto/copy.proto), or a user without a password */
 extern void load_add_request(Load *load, const Quorum__Command *command);
 extern int	load_count_requests(const Load *load);
-extern void load_lose_password(Load *load);
+extern void load_lose_password(Load *load, const char *user);
 
 /* Number of users whose password is missing, or not accepted by this store */
 extern int	load_lost_passwords(const Load *load);
+
+/* Their names, as a new list of char * */
+extern List *load_users_without_password(const Load *load);
 
 extern void load_end(Load *load);
 

@@ -29,6 +29,11 @@
 
 #define ADVICE \
 	"Start etcd on all members again, save a snapshot with \"etcdctl snapshot save\", and restore that."
+#define KEY_ADVICE \
+	"Delete it in etcd, write another key, and compact the history."
+
+static const char too_long[] =
+	"a key of more than " CppAsString2(STORE_MAX_KEY_BYTES) " bytes, or a name that is too long";
 
 /* The first bytes of fields 1 and 2 of a packed request */
 #define TAG_ID		0x08
@@ -183,13 +188,13 @@ name_caller(const Replay *replay, Quorum__Command *command,
  * password itself, which must not get into this log.
  */
 static void
-take_password(Replay *replay, char **password, char **hash)
+take_password(Replay *replay, const char *user, char **password, char **hash)
 {
 	size_t		len = strlen(*hash);
 	char	   *decoded = palloc0(len + 4);
 
 	if (len == 0 && strlen(*password) > PASSWORD_MAX_BYTES)
-		load_lose_password(replay->load);
+		load_lose_password(replay->load, user);
 	else if (len == 0 && **password != '\0')
 		decoded = password_verifier_of_text(*password);
 	else if (len > 0 &&
@@ -197,7 +202,7 @@ take_password(Replay *replay, char **password, char **hash)
 			  !password_verifier_is_valid(decoded, strlen(decoded))))
 	{
 		decoded[0] = '\0';
-		load_lose_password(replay->load);
+		load_lose_password(replay->load, user);
 	}
 	*hash = decoded;
 	*password = pstrdup("");
@@ -210,8 +215,7 @@ find_obstacle(const Quorum__Command *command)
 	switch (store_validate(command, 0, 0))
 	{
 		case STORE_KEY_TOO_LARGE:
-			return psprintf("a key of more than %d bytes, or a name that is too long",
-							STORE_MAX_KEY_BYTES);
+			return too_long;
 		case STORE_REQUEST_TOO_LARGE:
 		case STORE_TOO_MANY_OPS:
 		case STORE_DUPLICATE_KEY:
@@ -222,7 +226,7 @@ find_obstacle(const Quorum__Command *command)
 	}
 }
 
-/* Returns what the entry has that cannot be applied, or NULL */
+/* Returns what the entry has that cannot be applied, a constant; or NULL */
 static const char *
 replay_entry(Replay *replay, const Etcdwal__Entry *entry)
 {
@@ -242,10 +246,12 @@ replay_entry(Replay *replay, const Etcdwal__Entry *entry)
 	if (!take_op(&command, request))
 		return NULL;
 	if (command.op_case == QUORUM__COMMAND__OP_AUTH_USER_ADD)
-		take_password(replay, &command.auth_user_add->password,
+		take_password(replay, command.auth_user_add->name,
+					  &command.auth_user_add->password,
 					  &command.auth_user_add->hashedpassword);
 	if (command.op_case == QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD)
-		take_password(replay, &command.auth_user_change_password->password,
+		take_password(replay, command.auth_user_change_password->name,
+					  &command.auth_user_change_password->password,
 					  &command.auth_user_change_password->hashedpassword);
 	obstacle = find_obstacle(&command);
 	if (obstacle != NULL)
@@ -267,15 +273,17 @@ replay_begin(Load *load)
 					 load_number(load, BUCKET_META, KEY_TERM));
 }
 
-const char *
-replay_wal(Load *load, const EtcdWal *wal)
+List *
+replay_wal(Load *load, const EtcdWal *wal, bool *nospace)
 {
 	Replay		replay = {.load = load};
+	List	   *reasons = NIL;
+	List	   *obstacles = NIL;
 	ListCell   *cell;
 
 	if (!wal_is_complete(wal))
-		return psprintf("The database of etcd ends with log entry %llu, and its WAL lacks some of the later ones.  " ADVICE,
-						(unsigned long long) wal->applied_index);
+		reasons = list_make1(psprintf("The database of etcd ends with log entry %llu, and its WAL lacks some of the later ones.  " ADVICE,
+									  (unsigned long long) wal->applied_index));
 	replay.auth_revision = load_number(load, BUCKET_AUTH, KEY_AUTH_REVISION);
 	read_alarms(&replay);
 	foreach(cell, wal->entries)
@@ -283,13 +291,19 @@ replay_wal(Load *load, const EtcdWal *wal)
 		const Etcdwal__Entry *entry = lfirst(cell);
 		const char *obstacle = replay_entry(&replay, entry);
 
-		if (obstacle != NULL)
-			return psprintf("Log entry %llu is in the WAL of etcd but not in its database, and has %s.  " ADVICE,
-							(unsigned long long) entry->index, obstacle);
+		if (obstacle == NULL || list_member_ptr(obstacles, obstacle))
+			continue;
+		obstacles = lappend(obstacles, unconstify(char *, obstacle));
+		reasons = lappend(reasons,
+						  psprintf("Log entry %llu is in the WAL of etcd but not in its database, and has %s.  %s",
+								   (unsigned long long) entry->index, obstacle,
+								   obstacle == too_long ? KEY_ADVICE : ADVICE));
 	}
 	if (has_alarm(&replay, ETCDSERVERPB__ALARM_TYPE__CORRUPT))
-		return "etcd has the alarm CORRUPT, so its members may differ.  Start etcd again, replace the damaged member, and run \"etcdctl alarm disarm\".";
-	return NULL;
+		reasons = lappend(reasons,
+						  "etcd has the alarm CORRUPT, so its members may differ.  While etcd runs, replace the damaged member, and run \"etcdctl alarm disarm\".");
+	*nospace = has_alarm(&replay, ETCDSERVERPB__ALARM_TYPE__NOSPACE);
+	return reasons;
 }
 
 static const char *
@@ -316,6 +330,8 @@ const char *
 replay_segments(Load *load, List *segments)
 {
 	EtcdWal    *wal = replay_begin(load);
+	List	   *reasons;
+	bool		nospace;
 	ListCell   *cell;
 
 	foreach(cell, segments)
@@ -326,5 +342,6 @@ replay_segments(Load *load, List *segments)
 		if (wrong != NULL)
 			return psprintf("A segment of its WAL is damaged.  %s", wrong);
 	}
-	return replay_wal(load, wal);
+	reasons = replay_wal(load, wal, &nospace);
+	return reasons != NIL ? linitial(reasons) : NULL;
 }

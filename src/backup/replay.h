@@ -21,14 +21,15 @@ extern EtcdWal *replay_begin(Load *load);
 
 /*
  * Add the writes that only the WAL has to the contents of a database.  Returns
- * NULL, or sentences that say why that cannot be done, and what to do.
+ * the reasons why that cannot be done, as char * that also say what to do.
+ * *nospace tells whether etcd has that alarm.
  */
-extern const char *replay_wal(Load *load, const EtcdWal *wal);
+extern List *replay_wal(Load *load, const EtcdWal *wal, bool *nospace);
 
 /*
  * The same for segments that a client has sent, ProtobufCBinaryData * in their
  * order.  Each has this magic, the size of the file in four big-endian bytes,
- * and the file without the zeros at its end.
+ * and the file without the zeros at its end.  Returns NULL, or one reason.
  */
 #define REPLAY_SEGMENT_MAGIC	"PGQWAL\001"
 

@@ -47,6 +47,7 @@
 
 #define KEY_AUTH_ENABLED		"authEnabled"
 #define KEY_AUTH_REVISION		"authRevision"
+#define KEY_CLUSTER_VERSION		"clusterVersion"
 #define KEY_INDEX				"consistent_index"
 #define KEY_TERM				"term"
 #define KEY_CONF_STATE			"confState"

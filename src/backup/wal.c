@@ -101,7 +101,20 @@ announced_member(const Etcdwal__Announcement *request)
 	return strtoull(path + strlen(V2_MEMBERS), NULL, 16);
 }
 
-/* Note an entry if it is about a member.  Returns false if it is not valid. */
+/* Is it a client's request of the API v2?  Its value is freed then. */
+static bool
+take_v2_request(Etcdwal__Announcement *request)
+{
+	if (request == NULL || request->method.len == 0 ||
+		!bytes_begin_with(request->path.data, request->path.len, V2_KEYS))
+		return false;
+	if (request->value.len > 0)
+		pfree(request->value.data);
+	request->value = bytes_of(NULL, 0);
+	return true;
+}
+
+/* Note an entry if it is a WalChange.  Returns false if it is not valid. */
 static bool
 take_change(EtcdWal *wal, const Etcdwal__Entry *entry)
 {
@@ -119,7 +132,7 @@ take_change(EtcdWal *wal, const Etcdwal__Entry *entry)
 	if (change.announcement != NULL)
 		change.member_id = announced_member(change.announcement);
 
-	if (change.member_id != 0)
+	if (change.member_id != 0 || take_v2_request(change.announcement))
 		wal->changes = lappend(wal->changes, memcpy(palloc(sizeof(change)),
 													&change, sizeof(change)));
 	else if (change.announcement != NULL)

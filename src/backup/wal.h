@@ -33,10 +33,14 @@
 #define WAL_MEMBER_REMOVE		1
 #define WAL_MEMBER_UPDATE		2
 
-/* The folder of the members in etcd's v2 store */
+/* The folders of the members and of the clients' keys in etcd's v2 store */
 #define V2_MEMBERS				"/0/members/"
+#define V2_KEYS					"/1"
 
-/* An entry about a member.  It has one of the two messages. */
+/*
+ * An entry about a member, or with member_id 0 about a key of the API v2.  It
+ * has one of the two messages.
+ */
 typedef struct WalChange
 {
 	uint64		index;
