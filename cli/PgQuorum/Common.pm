@@ -91,10 +91,14 @@ sub relay { my ($text) = @_; clear_progress(); to_stderr($text); return }
 
 sub warning { return relay("$PROGRAM: warning: @_\n") }
 
+# For "etcd --check": a function that gets the failures in place of fail()
+our $ON_FAILURE;
+
 # End the program with a message, and with a hint in a second line.
 sub fail
 {
 	my ($message, $hint) = @_;
+	return $ON_FAILURE->($message, $hint) if $ON_FAILURE;
 	relay("$PROGRAM: $message\n" . (defined $hint ? "Hint: $hint\n" : ''));
 	exit 1;
 }

@@ -72,13 +72,13 @@ sub link_sockets
 # The settings that the flags ask for
 sub settings_of
 {
-	my ($options, $instance, $copies) = @_;
+	my ($options, $instance, $copy) = @_;
 	return PgQuorum::Etcd::Settings::settings($options,
-		file => sub { $copies->add(@_) },
+		file => $copy,
 		self_signed => sub {
 			my ($side, @hosts) = @_;
 			my @paths = PgQuorum::Certificates::self_signed($instance->file("$side-tls"), 365 * $options->{'self-signed-cert-validity'}, @hosts);
-			return ($copies->add($paths[0], 'certificate', 'auto-tls'), $copies->add($paths[1], 'key', 'auto-tls'));
+			return ($copy->($paths[0], 'certificate', 'auto-tls'), $copy->($paths[1], 'key', 'auto-tls'));
 		});
 }
 
@@ -147,7 +147,7 @@ sub run_member
 
 	PgQuorum::Launcher::FreePort::reserve($options);
 	my $copies = PgQuorum::Launcher::Copies->new($instance);
-	my $settings = settings_of($options, $instance, $copies);
+	my $settings = settings_of($options, $instance, sub { $copies->add(@_) });
 	@$instance{qw(name port)} = ($options->{name}, $settings->{port});
 	check_peer_addresses($instance, $settings->{listen_addresses});
 	link_sockets($instance, $settings) if PgQuorum::Common::is_other($instance->{user});
@@ -172,6 +172,11 @@ sub run_member
 sub launch
 {
 	my (@arguments) = @_;
+	if (grep { $_ eq '--check' } @arguments)
+	{
+		require PgQuorum::Launcher::Check;
+		return PgQuorum::Launcher::Check::main(\&settings_of, grep { $_ ne '--check' } @arguments);
+	}
 	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
 	PgQuorum::Launcher::Log::open_outputs($options);
 	log_line(@$_) for @lines;

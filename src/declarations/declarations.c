@@ -319,5 +319,8 @@ const Declaration declarations[] = {
 	{"quorum_user_grant_role(text, text) void", FN_WRITE},
 	{"quorum_user_map(name, text) void", FN_WRITE},
 	{"quorum_user_revoke_role(text, text) void", FN_WRITE},
+
+	/* no part of the extension; see host/check.c */
+	{"launcher_check(text, int8, bool) void strict", FN_LOCAL},
 	{NULL, 0}
 };

@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Etcd qw(etcd_tool);
+use EtcdCheck qw(compare_check);
 use EtcdPast qw(check_takeover);
 use FaultSeed qw(fault_seed);
 use Test::More;
@@ -25,4 +26,10 @@ sub program
 my $usual = 'etcd-3.5.16 etcd-3.5,etcd-3.6' . ($ENV{PGQ_SOAK} ? ' etcd' : '');
 my @pasts = map { [ map { program($_) } split(/,/) ] } split(' ', $ENV{PGQ_ETCD_PASTS} // $usual);
 check_takeover(fault_seed(), @$_) for @pasts;
+
+# "pg_quorum etcd --check" foretells the outcome
+for my $past ($ENV{PGQ_SOAK} ? @pasts : $pasts[-1])
+{
+	compare_check(fault_seed() + $_, $past->[-1]) for $ENV{PGQ_SOAK} ? 0 .. 5 : 0;
+}
 done_testing();

@@ -70,20 +70,24 @@ sub use_pg_quorum { my ($self) = @_; $self->{command} = [ "$FindBin::RealBin/../
 sub log_file { my ($member) = @_; return "$PostgreSQL::Test::Utils::log_path/$member->{name}.log" }
 sub log_of   { my ($self, $member) = @_; return slurp_file(log_file($member), $member->{logged}) }
 
+sub flags_of
+{
+	my ($self, $member) = @_;
+	return (
+		'--name', $member->{name}, '--data-dir', $member->{dir},
+		(map { ("--$_-client-urls", $member->{client}) } qw(listen advertise)),
+		(map { ("--$_-peer-urls", $member->{peer}) } qw(listen initial-advertise)),
+		'--initial-cluster', join(',', map { "$_->{name}=$_->{peer}" } $self->members),
+		'--initial-cluster-state', $member->{state});
+}
+
 sub start
 {
 	my ($self, $member, @flags) = @_;
 	local $ENV{PG_QUORUM_BIN} = $self->{bin} //= (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
 	delete $self->{logins};
 	$member->{logged} = -s log_file($member) || 0;
-	$member->{run} = IPC::Run::start(
-		[
-			@{ $self->{command} }, '--name', $member->{name}, '--data-dir', $member->{dir},
-			(map { ("--$_-client-urls", $member->{client}) } qw(listen advertise)),
-			(map { ("--$_-peer-urls", $member->{peer}) } qw(listen initial-advertise)),
-			'--initial-cluster', join(',', map { "$_->{name}=$_->{peer}" } $self->members),
-			'--initial-cluster-state', $member->{state}, @flags ],
-		'<', '/dev/null', '>>', log_file($member), '2>&1');
+	$member->{run} = IPC::Run::start([ @{ $self->{command} }, $self->flags_of($member), @flags ], '<', '/dev/null', '>>', log_file($member), '2>&1');
 	return;
 }
 

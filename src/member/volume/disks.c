@@ -39,15 +39,8 @@
 /* For the small files of a checkpoint and of a worker's start */
 #define SPARE_INODES			8
 
-typedef struct Disk
-{
-	uint64		free;
-	uint64		reserve;
-} Disk;
-
-/* Of a volume that cannot be measured, nothing is required */
-static Disk
-measure(const char *path)
+Disk
+disk_measure(const char *path)
 {
 	Disk		disk = {PG_UINT64_MAX, 0};
 	struct statvfs fs;
@@ -79,7 +72,7 @@ void
 disks_measure(const char *store)
 {
 	const char *paths[] = {".", XLOGDIR, store};
-	Disk		wal = measure(XLOGDIR);
+	Disk		wal = disk_measure(XLOGDIR);
 	Disk		tightest = {PG_UINT64_MAX, 0};
 
 	/* beside other tables, a large reserve is there for their WAL to use */
@@ -92,7 +85,7 @@ disks_measure(const char *store)
 
 	for (size_t i = 0; i < lengthof(paths); i++)
 	{
-		Disk		disk = measure(paths[i]);
+		Disk		disk = disk_measure(paths[i]);
 
 		if (reserves_free(disk) < reserves_free(tightest))
 			tightest = disk;

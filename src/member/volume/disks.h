@@ -13,6 +13,16 @@
 #ifndef PGQ_MEMBER_DISKS_H
 #define PGQ_MEMBER_DISKS_H
 
+/* In bytes */
+typedef struct Disk
+{
+	uint64		free;
+	uint64		reserve;
+} Disk;
+
+/* Of a volume that cannot be measured, nothing is required */
+extern Disk disk_measure(const char *path);
+
 /* For the flusher; store is the path of the store's file, or empty */
 extern void disks_measure(const char *store);
 

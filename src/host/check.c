@@ -1,0 +1,174 @@
+/*-------------------------------------------------------------------------
+ *
+ * check.c
+ *	  The server's part of "pg_quorum etcd --check".
+ *
+ * The launcher makes an instance that it throws away, and calls this in
+ * single-user mode, which has no port and no worker.  It asks the code that
+ * would judge the settings and etcd's files at a start.  Each finding is a line
+ * of the standard error: a word, a tab, and the text.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/host/check.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "fmgr.h"
+#include "libpq/libpq.h"
+#include "miscadmin.h"
+#include "postmaster/postmaster.h"
+#include "utils/builtins.h"
+
+#include "gateway/token/token.h"
+#include "gateway/transport/listen.h"
+#include "gateway/transport/tls.h"
+#include "member/membership/takeover.h"
+#include "member/volume/disks.h"
+#include "settings/audit.h"
+#include "settings/settings.h"
+
+#define MB				((uint64) 1024 * 1024)
+
+/* A new instance, with the least WAL and log */
+#define INSTANCE_BYTES	(80 * MB)
+
+/* What the store needs for a change, beside its key and value */
+#define CHANGE_BYTES	100
+
+PG_FUNCTION_INFO_V1(launcher_check);
+
+static void
+tell(const char *word, const char *text)
+{
+	if (text != NULL && text[0] != '\0')
+		write_stderr("%s\t%s\n", word, text);
+}
+
+/* emit_log_hook: what loads certificates and keys logs only its failures */
+static void
+tell_logged(ErrorData *error)
+{
+	tell("problem", psprintf("%s.  %s", error->message,
+							 error->detail != NULL ? error->detail : ""));
+	error->output_to_server = false;
+}
+
+static void
+check_key_files(void)
+{
+	emit_log_hook_type previous = emit_log_hook;
+
+	listen_init();
+	emit_log_hook = tell_logged;
+	if (EnableSSL)
+		(void) secure_initialize(false);
+	if (listen_wants_tls())
+		(void) tls_load();
+	token_reload();
+	emit_log_hook = previous;
+	if (tls_is_loaded())
+		tell("warning", tls_problem());
+}
+
+static void
+check_members(const EtcdDir *dir)
+{
+	const char *wrong = takeover_check_members(dir);
+	StringInfoData names;
+	int			voters = 0;
+	int			started = 0;
+	ListCell   *cell;
+
+	initStringInfo(&names);
+	foreach(cell, dir->members)
+	{
+		const Etcdserverpb__Member *member = lfirst(cell);
+
+		voters += !member->islearner;
+		started += !member->islearner && member->name[0] != '\0';
+		appendStringInfo(&names, "%s%s%s", names.len > 0 ? ", " : "",
+						 member->name[0] != '\0' ? member->name : "(unstarted)",
+						 member->islearner ? " (learner)" : "");
+	}
+	tell("members", names.data);
+	if (wrong != NULL)
+		tell("problem", psprintf("The data directory does not fit.  %s", wrong));
+	if (setting_force_new_cluster)
+		tell("warning", "pg_quorum.force_new_cluster will remove all other members.");
+	else if (started <= voters / 2)
+		tell("problem",
+			 psprintf("Only %d of the %d voters have ever run, and a takeover needs a majority.  Start the others in etcd, or use pg_quorum.force_new_cluster.",
+					  started, voters));
+	else if (voters > 1)
+		tell("peers", "needed");
+}
+
+/*
+ * The size is an estimate, since only a load shows how full the pages get.  A
+ * key is in up to three keyspaces, and in inner pages.
+ */
+static void
+check_space(const EtcdTrial *trial, const char *volume, uint64 copies)
+{
+	Disk		disk = disk_measure(volume);
+	uint64		store = trial->dir->keys * CHANGE_BYTES +
+		trial->key_bytes * 5 + trial->value_bytes * 5 / 4;
+	uint64		needed = INSTANCE_BYTES + store + copies + disk.reserve;
+
+	if (disk.free != PG_UINT64_MAX)
+		tell("space",
+			 psprintf("about " UINT64_FORMAT " MB needed, " UINT64_FORMAT " MB free",
+					  needed / MB, disk.free / MB));
+	if (disk.free < needed)
+		tell("problem",
+			 psprintf("The volume of the data directory lacks about " UINT64_FORMAT " MB.  Enlarge it, or compact and defragment etcd.",
+					  (needed - disk.free) / MB + 1));
+	if (setting_quota_bytes > 0 && (double) store > setting_quota_bytes)
+		tell("warning",
+			 psprintf("The store may take " UINT64_FORMAT " MB, and then refuses writes.  Raise pg_quorum.quota_bytes, or compact the history.",
+					  store / MB + 1));
+}
+
+static void
+check_directory(const char *volume, uint64 copies)
+{
+	EtcdTrial	trial = etcd_dir_try(setting_etcd_data_dir);
+	ListCell   *cell;
+
+	foreach(cell, trial.problems)
+		tell("problem", lfirst(cell));
+	foreach(cell, trial.warnings)
+		tell("warning", lfirst(cell));
+	if (trial.dir == NULL)
+		return;
+	tell("cluster_version", trial.version);
+	tell("store",
+		 psprintf("revision " INT64_FORMAT ", " UINT64_FORMAT " changes of keys",
+				  trial.dir->revision, trial.dir->keys));
+	check_members(trial.dir);
+	check_space(&trial, volume, copies);
+}
+
+/*
+ * The arguments are a path on the member's volume, the bytes that the launcher
+ * would copy there, and whether it has provided all certificates and keys.
+ */
+Datum
+launcher_check(PG_FUNCTION_ARGS)
+{
+	if (IsUnderPostmaster)
+		elog(ERROR, "this function is only for single-user mode");
+	settings_audit(false);
+	tell("problem", settings_member_obstacle());
+	tell("problem", settings_gateway_obstacle());
+	if (PG_GETARG_BOOL(2))
+		check_key_files();
+	if (setting_etcd_data_dir[0] != '\0')
+		check_directory(text_to_cstring(PG_GETARG_TEXT_PP(0)),
+						PG_GETARG_INT64(1));
+	PG_RETURN_VOID();
+}

@@ -1,0 +1,43 @@
+# "pg_quorum etcd --check" foretells the takeover of Debian's etcd, and leaves nothing behind.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/launcher/takeover_check.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use EtcdCheck qw(compare_check start_check);
+use FaultSeed qw(fault_seed);
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Time::HiRes 'sleep';
+
+compare_check(fault_seed(), 'etcd', 'TLS', 'authentication', 'v2 keys forgotten', 'longest key');
+compare_check(fault_seed() + 1, 'etcd', 'v2 keys in use');
+compare_check(fault_seed() + 2, 'etcd', 'bad flags', 'wrong key', 'long key in history', 'long key in WAL', 'CORRUPT');
+compare_check(fault_seed() + $_, 'etcd') for $ENV{PGQ_SOAK} ? 3 .. 10 : ();
+
+my $folder = PostgreSQL::Test::Utils::tempdir_short();
+my @flags = ("--data-dir=$folder/none", '--listen-metrics-urls=https://127.0.0.1:1', "--cert-file=$folder/a", "--key-file=$folder/b");
+my $output;
+ok(!start_check($folder, \$output, @flags)->finish, 'a directory without etcd fails the check');
+like($output, qr/no data of etcd.*--cert-file.*--key-file/s, 'it is listed with each file that is missing');
+
+for my $signal (qw(TERM KILL))
+{
+	my $run = start_check($folder, \$output, @flags);
+	while ($run->pumpable && !(() = glob("$folder/*/pg_quorum/data*")))
+	{
+		$run->pump_nb;
+		sleep(0.01);
+	}
+	$run->signal($signal);
+	# this also waits for all that have its standard error
+	$run->finish;
+	is(join(' ', glob("$folder/*")), '', "SIG$signal leaves nothing behind");
+}
+
+done_testing();
