@@ -65,7 +65,7 @@ subtest 'records that cannot be used' => sub {
 	refuses('another scheme', qr{cannot find local member .*http://n1.test:2380}, https => [ '--discovery-srv=test', @pair ]);
 	refuses('nobody to join', qr{leaves out http://gone.test:2380.*no other member}s, http => [qw(--discovery-srv=test --initial-cluster-state=existing)]);
 	refuses('a foreign host with public authorities', qr/outside of the domain "sub.test"/, https => [ '--discovery-srv=sub.test', @pair ]);
-	refuses('a list beside them', qr/multiple discovery or bootstrap flags/, http => [qw(--discovery-srv=test --initial-cluster=a=http://n1.test:2380)]);
+	refuses('a list beside them', qr/multiple discovery or bootstrap flags/, http => [qw(--discovery-srv=test --initial-cluster=infra-n1=http://n1.test:2380)]);
 	$n1->append_file('/etc/resolv.conf', "search . test\n");
 	refuses('found by the search list, for TLS', qr{record for https://n1.test:2380}, http => ['--discovery-srv=sub']);
 	return if !$ENV{PGQ_SOAK};
