@@ -130,10 +130,10 @@ $host->write_file('/srv/root/moved/pg_quorum/data/PG_VERSION', $version);
 # As PID 1, with keys that only root can read
 # ---------------------------------------------------------------------------
 
-$member = launch([ @tls, qw(--name other --key-file /srv/root/server.key --listen-metrics-urls unix:///srv/root/socket) ], command => [qw(unshare --pid --fork --mount-proc pg_quorum etcd)])->await_ready;
+$member = launch([ @tls, qw(--name other --key-file /srv/root/server.key --listen-metrics-urls unix:///srv/root/socket) ], command => [qw(unshare --pid --fork --mount-proc setpriv --bounding-set=-sys_ptrace pg_quorum etcd)])->await_ready;
 my @https = qw(--endpoints https://127.0.0.1:2379 --cacert);
 is(value($member, @https, '/srv/root/one.crt'), 1, 'the directory was moved, and has its data');
-like($member->output, qr/WARNING:  --name is "other", but the data is that of member "default"/, 'another name is accepted with a warning');
+like($member->insist(@https, qw(/srv/root/one.crt member list)), qr/started, other,/, 'the member takes another name');
 like($host->must('curl -s --unix-socket /srv/root/socket http://localhost/metrics'), qr/^etcd_server_has_leader/m, 'a Unix socket can be in a folder of root');
 
 $host->must('cd /srv/root && cp two.key server.key && cp two.crt server.crt');

@@ -14,6 +14,7 @@ use strict;
 use warnings;
 use List::Util qw(sum uniq);
 use POSIX ();
+use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Files;
 
@@ -52,7 +53,12 @@ sub holders
 		my @links = grep { (readlink($_) // '') eq $name && join(' ', (stat($_))[ 0, 1 ]) eq $inode } glob('/proc/[0-9]*/fd/*');
 		return map { m{(\d+)} } grep { -p $handle || contents(s{/fd/}{/fdinfo/}r) =~ /^lock:/m } @links;
 	};
-	return grep { $_ != $$ } uniq(map { PgQuorum::Common::with_rights_of($_, $look) } uniq(user_name($>), $user));
+	# in a child: a process that has changed its user is hidden from Instance::running()
+	my $child = PgQuorum::Child->start(sub {
+			my @pids = map { PgQuorum::Common::with_rights_of($_, $look) } uniq(user_name($>), $user);
+			return write_all(\*STDOUT, join(' ', grep { $_ != $$ && $_ != getppid() } uniq(@pids)));
+		}, output => \my $output);
+	return $child->finish == 0 ? split(' ', $output) : ();
 }
 
 1;
