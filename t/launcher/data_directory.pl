@@ -100,6 +100,7 @@ sub make_as_release
 	my $mark = $db && length($db) . ' 1 ' . sha256_hex(substr($db, 0, 128 * 1024)) . "\n";
 	write_tree($dir, { '/pg_quorum/data/store' => ++$stores, '/pg_quorum/etcd.seen' => $mark, $db ? ('/pg_quorum.taken_over' => $mark) : () });
 	($member, $is_of_release) = ('known', !!$db);
+	@copies = (read_tree("$dir/member")) x 4;
 	return;
 }
 

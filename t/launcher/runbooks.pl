@@ -66,7 +66,7 @@ sub add
 	return change(sub { members() !~ /true$/m }, 'promote', $bed->wait_until('its name', sub { id_of($host) }));
 }
 
-sub add_others { my ($text) = @_; sh($_, $text), add($_) for @others; return }
+sub add_others { my ($text) = @_; for my $host (@others) { sh($host, $text); add($host) } return }
 
 # Returns the value in the snapshot, which is not the last.
 sub save

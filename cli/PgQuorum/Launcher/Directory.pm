@@ -23,12 +23,13 @@ package PgQuorum::Launcher::Directory;
 
 use strict;
 use warnings;
-use Fcntl ':DEFAULT';
+use Fcntl qw(:DEFAULT :flock);
 use File::Basename 'dirname';
 use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
+use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Takeover;
 
 # member/snap/db points there.  So nobody gets old data for a backup, and etcd does not start.
@@ -131,12 +132,15 @@ sub take
 	$self->{takeover}->keep_etcd_out;
 	my ($verdict, @refusal) = $self->verdict;
 	fail(@refusal) if $verdict eq 'refuse';
-	my $instance = PgQuorum::Launcher::Instance->take($self->{path});
 	if ($verdict eq 'restore')
 	{
+		# taking it, root would become its user, who may not be able to read the new files
+		my $old = PgQuorum::Launcher::Instance->at($self->{path}) // fail("could not open folder \"$self->{own}\": $!");
+		flock($old->open_lock('launcher.lock'), LOCK_EX | LOCK_NB) and PgQuorum::Launcher::Process::seize($old->open_lock('server.lock'), $old->{user})
+		  or fail("the data directory \"$self->{path}\" is in use by another \"pg_quorum etcd\"");
 		$self->supersede("a snapshot was restored into \"$self->{member}\"");
-		$instance = PgQuorum::Launcher::Instance->take($self->{path});
 	}
+	my $instance = PgQuorum::Launcher::Instance->take($self->{path});
 	$self->{has_lost_member} = $verdict eq 'go_on' && $self->lacks_member;
 	log_line(warn => "\"$self->{member}\" is gone, but the data is in \"$self->{own}\"; to begin without it, empty the whole directory")
 	  if $self->{has_lost_member} && defined $self->id;
