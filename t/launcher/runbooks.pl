@@ -126,7 +126,12 @@ my @runbooks = (
 		my $value = write_more();
 		stop(@hosts);
 		is(!!works($first, 'cp $DATA/member/snap/db /srv/s.db'), !!$is_etcd, 'only etcd has this file');
-		sh($first, 'rm -f /srv/s.db; pg_quorum backup --data $DATA /srv/s.db') if !$is_etcd;
+		if (!$is_etcd)
+		{
+			# what is left of a cluster can be saved without a majority
+			launch($first, []);
+			ctl($first, qw(snapshot save /srv/s.db));
+		}
 		restore_all('rm -r $DATA; %s --data-dir $DATA --skip-hash-check');
 		return $value;
 	},
