@@ -173,6 +173,7 @@ sub start
 #   full        of what the volume has none at the start
 #   meanwhile   "load", or of what the volume has hardly any under load
 #   says        it must end with this
+#   exec        the command must find it from within
 #   signal      what stops it
 sub pod
 {
@@ -188,6 +189,7 @@ sub pod
 	my $member = start(%pod);
 	Hosts::System::await(180, sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
 	my $is_right = $member->output !~ $CRASH && ($says ? ($member->status // 0) == 1 && $member->output =~ $says : serves($member, $pod{meanwhile}));
+	is($member->pg_quorum(qw(psql -XAtc), 'SELECT 1'), "1\n", "psql works for user $pod{user}") if $is_right && $pod{exec};
 	$member->stop($is_right ? $pod{signal} : 'KILL');
 	ok($is_right && $member->output !~ $CRASH, ($says ? 'ends' : 'serves') . ": $name") or diag(substr($member->output, -3000));
 	make_room() if $pod{full};
@@ -222,13 +224,13 @@ sub draw
 new_volume('fsGroup');
 pod(user => 1001, release => 1, signal => 'KILL');
 pod(user => 1002);
-pod(user => 1002, kubelet => 1, shm => 'ro');
+pod(user => 1002, kubelet => 1, shm => 'ro', exec => 1);
 pod(user => 'root', shm => 'absent');
 pod(user => 1001, $_->[0] => $_->[1], says => $_->[2]) for @LACKS;
 
 new_volume('group 0');
 interrupted(1001, sub { -e $host->path('/srv/volume/etcd/pg_quorum/data.new/PG_VERSION') });
-pod(user => 'bare root', shm => 'size=1m', huge_pages => 1, signal => 'KILL');
+pod(user => 'bare root', shm => 'size=1m', huge_pages => 1, exec => 1, signal => 'KILL');
 pod(user => 1001, memory => 128, pids => 24, rlimit => 'nofile=128', meanwhile => 'load', signal => 'KILL');
 pod(user => 'root', meanwhile => 'inodes');
 draw(Operator::Dice->new(fault_seed(), $_)) for 1 .. 3;
@@ -239,6 +241,22 @@ for my $kind ($ENV{PGQ_SOAK} ? sort keys %VOLUMES : ())
 	new_volume($kind);
 	pod(user => $dice->one_of(grep { $_ ne 'bare root' } @{ $volume->{users} }), release => 1) if $dice->chance(0.3);
 	draw(Operator::Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
+}
+
+# What runs out while it serves is named too, and nothing is lost.
+if ($ENV{PGQ_SOAK})
+{
+	new_volume('fsGroup');
+	pod(user => 1001);
+	my $member = start(user => 1001, rlimit => 'fsize=16777216')->await_ready;
+	load();
+	like($member->outcome, qr/\A1: (?!.*$CRASH).*^Hint: .*LimitFSIZE/ms, 'a store that outgrows the limit of file size');
+	$member = start(user => 1001)->await_ready;
+	fill('inodes', 0);
+	$member->pg_quorum(qw(psql -Xc CHECKPOINT));
+	like($member->outcome, qr/\A1: .*^Hint: .*free inodes/ms, 'a volume whose last inode is taken');
+	make_room();
+	pod(user => 1002);
 }
 
 # Other members use /dev/shm, but not for what they cannot do without.

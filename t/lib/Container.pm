@@ -83,11 +83,23 @@ sub start
 	my @enter = map { ('sh', '-c', 'echo 0 >"$0/cgroup.procs" && exec "$@"', new_group(@$_) // croak 'could not make a control group') } @limits;
 	my @user = ('--reuid=' . ($pod{user} =~ /root/ ? 0 : $pod{user}), '--regid=0', '--groups=' . ($pod{fs_group} // 0),
 		'--bounding-set=-all' . ($pod{user} eq 'root' ? ',+chown,+dac_override,+kill,+setgid,+setuid' : ''));
-	return $class->SUPER::start($host, [qw(--data-dir /srv/volume/etcd)],
+	my $self = $class->SUPER::start($host, [qw(--data-dir /srv/volume/etcd)],
 		env => { KUBERNETES_SERVICE_HOST => '127.0.0.1', HOME => '/', $pod{bin} ? (PG_QUORUM_BIN => $pod{bin}) : () },
 		command => [
 			qw(unshare --mount --ipc --pid --fork --mount-proc bash), $script, $pod{shm} // 'size=64m', $pod{read_only} ? 'ro' : 'rw', $pod{sysctl} // '',
 			@enter, seccomp($pod{huge_pages}), 'prlimit', '--core=0', $pod{rlimit} ? "--$pod{rlimit}" : (), 'setpriv', @user, '--no-new-privs', "$pod{cli}/pg_quorum", 'etcd' ]);
+	$self->{exec} = [ 'setpriv', @user, "$pod{cli}/pg_quorum" ];
+	return $self;
+}
+
+# Run the command in it, as "kubectl exec" does.  Returns its output and its errors.
+sub pg_quorum
+{
+	my ($self, @arguments) = @_;
+	my $job = Hosts::Job->new([ 'nsenter', '--target=' . $self->pid, qw(--mount --ipc --pid --net env -i), 'PATH=' . Hosts::System::PATH, @{ $self->{exec} }, @arguments ],
+		stdin => '', merge => 1, wrapped => 1);
+	$job->finish;
+	return $job->output;
 }
 
 # The launcher is the child of unshare.

@@ -12,9 +12,10 @@ package PgQuorum::Launcher::Resources;
 
 use strict;
 use warnings;
-use List::Util qw(sum0);
+use List::Util qw(any sum0);
 use POSIX ();
 use PgQuorum::Common;
+use PgQuorum::Launcher::Owners;
 use PgQuorum::Sizes;
 
 use constant MB => PgQuorum::Sizes::MB;
@@ -37,16 +38,26 @@ my %SYSTEM_V = (shmmax => 64 * 1024, shmall => 32, shmmni => 2);
 
 my $MORE_MEMORY = 'Raise resources.limits.memory of the container, or MemoryMax of the unit.';
 
+sub how_to_raise { my ($name) = @_; return "Raise Limit\U$name\E of the unit, or the ulimit \"$name\" of the container runtime." }
+
 sub rlimit_lack
 {
 	my ($title, $name, $least, $unit) = @_;
 	my $scale = $unit ? MB : 1;
 	my ($soft, $hard) = PgQuorum::Sizes::rlimit($title);
 	return if !defined $soft || $soft >= $least * $scale;
-	return [ "the limit of $title is " . int($hard / $scale) . "$unit, but PostgreSQL needs $least$unit", "Raise Limit\U$name\E of the unit, or the ulimit \"$name\" of the container runtime." ]
+	return [ "the limit of $title is " . int($hard / $scale) . "$unit, but PostgreSQL needs $least$unit", how_to_raise($name) ]
 	  if defined $hard && $hard < $least * $scale;
 	run(undef, undef, 'prlimit', "--pid=$$", "--$name=" . ($hard // 'unlimited') . ':');
 	return;
+}
+
+sub file_size_lack
+{
+	my ($folder) = @_;
+	my ($limit) = PgQuorum::Sizes::rlimit('file size');
+	return if !defined $limit || !any { (-s $_ || 0) > $limit - MB } PgQuorum::Launcher::Owners::tree("$folder/data/base");
+	return [ 'the store has reached the limit of file size', how_to_raise('fsize') ];
 }
 
 sub memory_lack
@@ -130,7 +141,8 @@ sub hint
 	my ($folder) = @_;
 	my $before = $kills;
 	$kills = memory_kills();
-	my $lack = $kills > $before ? [ 'the kernel has killed a process for lack of memory', $MORE_MEMORY ] : process_lack() // volume_lack($folder, 'write');
+	my $lack = $kills > $before ? [ 'the kernel has killed a process for lack of memory', $MORE_MEMORY ]
+	  : process_lack() // volume_lack($folder, 'write') // file_size_lack($folder);
 	return $lack && "\u$lack->[0].  $lack->[1]";
 }
 
