@@ -267,4 +267,20 @@ $host->pg_quorum('start');
 ok($bed->wait_until('a write', sub { ($host->run([ qw(pg_quorum psql -Xc), "SELECT quorum.put('a', 'b')" ]))[0] == 0 }), 'a member of "create" serves with a small /dev/shm');
 unlike($host->must('cat /var/log/postgresql/*.log'), qr/$CRASH|shared memory segment/, 'and lacks nothing');
 
+# A follower stands still for more writes than fit into the memory of any member.
+if ($ENV{PGQ_SOAK} && $can_limit)
+{
+	my @hosts = map { $bed->add("n$_") } 1 .. 3;
+	my @members = map { Launched->start($_, [ Launched::cluster_flags($_, \@hosts) ], command => [ Container::limited(memory => 128 * 2**20), qw(pg_quorum etcd) ]) } @hosts;
+	$_->await_ready for @members;
+	my ($late, $other) = sort { ($a->output =~ /became leader/) <=> ($b->output =~ /became leader/) } @members;
+	$host = $other->host;
+	$late->host->freeze(network => 1);
+	insist($other, put => key => 'load', value => 'x' x 500_000) and sleep(0.05) for 1 .. 300;
+	$late->host->thaw;
+	$late->insist(qw(put a b));
+	unlike($_->output, $CRASH, 'catching up fits into the memory of ' . $_->host->name) for @members;
+	$_->stop for @members;
+}
+
 done_testing();

@@ -45,6 +45,9 @@ sub new_group
 	return $group;
 }
 
+# The words that run a command in such a group
+sub limited { my (@limit) = @_; return ('sh', '-c', 'echo 0 >"$0/cgroup.procs" && exec "$@"', new_group(@limit) // croak 'could not make a control group') }
+
 sub can_limit { return new_group(memory => 2**30) && new_group(pids => 100) }
 
 # The words for a filter of seccomp.  As in the runtimes' default profile, unshare() fails.  And who asks
@@ -79,8 +82,7 @@ sub seccomp
 sub start
 {
 	my ($class, $host, %pod) = @_;
-	my @limits = ($pod{memory} ? [ memory => $pod{memory} * 2**20 ] : (), $pod{pids} ? [ pids => $pod{pids} ] : ());
-	my @enter = map { ('sh', '-c', 'echo 0 >"$0/cgroup.procs" && exec "$@"', new_group(@$_) // croak 'could not make a control group') } @limits;
+	my @enter = ($pod{memory} ? limited(memory => $pod{memory} * 2**20) : (), $pod{pids} ? limited(pids => $pod{pids}) : ());
 	my @user = ('--reuid=' . ($pod{user} =~ /root/ ? 0 : $pod{user}), '--regid=0', '--groups=' . ($pod{fs_group} // 0),
 		'--bounding-set=-all' . ($pod{user} eq 'root' ? ',+chown,+dac_override,+kill,+setgid,+setuid' : ''));
 	my $self = $class->SUPER::start($host, [qw(--data-dir /srv/volume/etcd)],

@@ -18,6 +18,7 @@
 #include "member/shmem/damage.h"
 #include "member/shmem/open_store.h"
 #include "member/worker/boot.h"
+#include "member/worker/entries.h"
 #include "member/links/codec.h"
 #include "member/requests/slots.h"
 #include "member/state/worker_state.h"
@@ -91,7 +92,7 @@ configure(struct raft_config *cfg)
 	cfg->snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg->election_tick);
 	cfg->forward_proposals = false;
 	cfg->snapshot_at_applied = true;
-	cfg->max_inflight_bytes = 16 * 1024 * 1024;
+	cfg->max_inflight_bytes = entries_window();
 	cfg->max_unapplied_bytes = MAX_UNAPPLIED_BYTES;
 
 	/*

@@ -21,9 +21,10 @@
 
 #include "member/worker/entries.h"
 #include "member/state/worker_state.h"
+#include "settings/settings.h"
 
 /* The oldest entries are dropped when the cache exceeds one of these limits */
-#define ENTRIES_KEEP_BYTES		((Size) 32 * 1024 * 1024)
+#define ENTRIES_KEEP_BYTES		(2 * entries_window())
 #define ENTRIES_KEEP_COUNT		65536
 
 /* Above this, those that are applied.  Only a slow follower needs them. */
@@ -138,6 +139,16 @@ entries_get(uint64 index)
 		index >= cache->first + cache->count)
 		return NULL;
 	return at(cache, index);
+}
+
+/*
+ * The bytes of entries that may be under way to a follower.  A member with a
+ * small queue has little memory.
+ */
+Size
+entries_window(void)
+{
+	return (Size) Min(setting_queue_size, 16 * 1024) * 1024;
 }
 
 /* Drop the oldest entry */

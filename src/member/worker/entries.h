@@ -19,6 +19,7 @@ extern struct Entries *entries_create(void);
 extern void entries_append(uint64 index, uint64 term, uint8 type,
 						   const char *data, uint32 size);
 extern const LogEntry *entries_get(uint64 index);
+extern Size entries_window(void);
 extern void entries_trim(void);
 extern void entries_clear(void);
 
