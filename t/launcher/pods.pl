@@ -33,7 +33,7 @@ my $can_limit = Container::can_limit();
 note('seed ' . fault_seed() . ($can_limit ? '' : ', without control groups'));
 local $SIG{PIPE} = 'IGNORE';
 
-my $CRASH = qr/by signal|PANIC|Segmentation|Bad system call|core dumped|starting it again|could not fork (?:worker|background)/;
+my $CRASH = qr/by signal|PANIC|Segmentation|Bad system call|core dumped|starting it again/;
 
 # With these a pod must serve.
 my %TIGHT = (

@@ -122,7 +122,8 @@ my $kills = 0;
 sub check_limits
 {
 	fail(@$_) for process_lack();
-	fail(@$_) for (map { rlimit_lack(@$_) } @RLIMITS), memory_lack(), map { system_v_lack($_) } sort keys %SYSTEM_V;
+	my @lacks = ((map { rlimit_lack(@$_) } @RLIMITS), memory_lack(), map { system_v_lack($_) } sort keys %SYSTEM_V);
+	fail(@$_) for @lacks;
 	$kills = memory_kills();
 	return;
 }
