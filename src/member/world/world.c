@@ -54,9 +54,7 @@ check_wal_is_open(void)
 		control = ShmemInitStruct("Control File", sizeof(*control), &found);
 	state = control->state;
 	if (state == DB_SHUTDOWNING || state == DB_SHUTDOWNED)
-		ereport(FATAL,
-				(errcode(ERRCODE_CRASH_SHUTDOWN),
-				 errmsg("the checkpointer has shut the WAL down unexpectedly")));
+		elog(FATAL, "the checkpointer has shut the WAL down unexpectedly");
 }
 
 void
