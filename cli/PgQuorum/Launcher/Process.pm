@@ -169,10 +169,11 @@ sub receive
 # Again and again: a process that is starting can miss a signal.
 sub urge_to_stop
 {
-	my ($run) = @_;
+	my ($program, $run) = @_;
+	$run->{signal} //= $program->{is_full} && $program->{is_full}->() ? 'QUIT' : 'INT';
 	my $is_late = now() > ($run->{stop_by} //= now() + PATIENCE);
 	complain('killing the server, which has not stopped in ' . PATIENCE . ' seconds') if $is_late && !$run->{killed}++;
-	kill($is_late ? 'KILL' : 'INT', $run->{pid});
+	kill($is_late ? 'KILL' : $run->{signal}, $run->{pid});
 	return;
 }
 
@@ -193,7 +194,7 @@ sub run_once
 		while ((my $ended = waitpid(-1, WNOHANG)) > 0) { $status = $? if $ended == $pid }
 		last if defined $status;
 		# after SIGTERM, the postmaster would wait for the clients of SQL, and serve no others
-		must_stop() || $run->{words}{stopping} ? urge_to_stop($run) : $program->{tick} && $program->{tick}->($pid);
+		must_stop() || $run->{words}{stopping} ? urge_to_stop($program, $run) : $program->{tick} && $program->{tick}->($pid);
 		tend($pid);
 		receive($program, $run);
 	}
@@ -212,6 +213,7 @@ sub run_once
 #   user, script, arguments, env
 #   endless  each end is a failure
 #   explain  is called after a failure, and may return its cause
+#   is_full  returns whether the checkpoint of a fast shutdown would fail
 #   reword   is called with each line of the output, and returns it for the log
 #   hear     is called with each line that src/gateway/ready.c sends
 #   tick     is called with the process id, at least every TICK
