@@ -189,6 +189,8 @@ sub pod
 	my $member = start(%pod);
 	Hosts::System::await(180, sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
 	my $is_right = $member->output !~ $CRASH && ($says ? ($member->status // 0) == 1 && $member->output =~ $says : serves($member, $pod{meanwhile}));
+	# a volume can be filled faster than the member measures it
+	$is_right ||= ($pod{meanwhile} // 'load') ne 'load' && $member->output =~ /^pg_quorum: .*No space left/m;
 	is($member->pg_quorum(qw(psql -XAtc), 'SELECT 1'), "1\n", "psql works for user $pod{user}") if $is_right && $pod{exec};
 	$member->stop($is_right ? $pod{signal} : 'KILL');
 	ok($is_right && $member->output !~ $CRASH, ($says ? 'ends' : 'serves') . ": $name") or diag(substr($member->output, -3000));
@@ -251,6 +253,11 @@ if ($ENV{PGQ_SOAK})
 	my $member = start(user => 1001, rlimit => 'fsize=16777216')->await_ready;
 	load();
 	like($member->outcome, qr/\A1: (?!.*$CRASH).*^Hint: .*LimitFSIZE/ms, 'a store that outgrows the limit of file size');
+	$member = start(user => 1001)->await_ready;
+	fill('inodes', 0);
+	$member->stop;
+	like($member->outcome, qr/\A0: (?!.*$CRASH)/s, 'a stop on a full volume');
+	make_room();
 	$member = start(user => 1001)->await_ready;
 	fill('inodes', 0);
 	$member->pg_quorum(qw(psql -Xc CHECKPOINT));

@@ -302,6 +302,15 @@ sub configure
 	return;
 }
 
+# Is there no room even for the small files of a checkpoint?
+sub is_full
+{
+	my ($self) = @_;
+	my $path = $self->put('room', 'x' x 65_536) // return $!{ENOSPC} || $!{EDQUOT};
+	unlink($path);    # unchecked: the next start removes it
+	return 0;
+}
+
 # Run the server; see Process::supervise().  The locks prove that its own lock files are stale.
 sub serve
 {
@@ -309,7 +318,7 @@ sub serve
 	PgQuorum::Launcher::Log::line(warn => 'PostgreSQL runs as root, because this process may not run it as another user') if $self->{uid} == 0;
 	$self->share;
 	my $is_private = (stat($self->{data}))[4] == $self->{uid} && !(defined $self->{group} && $self->shim);
-	return $self->supervise(%callbacks, arguments => [ $self->{data}, "$self->{bin}/postgres", $self->config_folder ],
+	return $self->supervise(%callbacks, is_full => sub { $self->is_full }, arguments => [ $self->{data}, "$self->{bin}/postgres", $self->config_folder ],
 		script => ($is_private ? 'chmod 700 "$1" && ' : '') . 'rm -f "$1"/postmaster.pid "$1"/.s.PGSQL.* && exec "$2" -D "$3"');
 }
 
