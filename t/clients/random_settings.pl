@@ -42,6 +42,7 @@ my %laxities = (
 		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
 		qr/tracing configurition/, qr/mlock error/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
 	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
+	'a negative time'        => [qr/non-positive interval for NewTicker/],
 	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/ ]);
 
 # What etcd shows, with the differences that the manual has
@@ -65,10 +66,19 @@ sub differences
 
 sub last_words { my ($log) = @_; return substr($log =~ s/,"stacktrace".*//gr =~ s/^(?:Usage:|goroutine ).*//msr =~ s/\\(?=")//gr =~ s/^.*"level":"(?:info|debug)".*\n//mgr, -600) }
 
-# How two trials agree; or undef, and how they do not
+# Why etcd does not serve.  A high --log-level hides that.
+sub complaint
+{
+	my ($drawn, @data) = @_;
+	my $verbose = decode_json(encode_json($drawn) =~ s/\b(?:error|d?panic|fatal)\b/info/gir);
+	return last_words(EtcdTrial::run(etcd => $verbose, @data)->{log});
+}
+
+# How the two agree, each on its data; or undef, and how they do not
 sub judge
 {
-	my ($drawn, $theirs, $ours) = @_;
+	my ($drawn, $their_data, $our_data) = @_;
+	my ($theirs, $ours) = (EtcdTrial::run(etcd => $drawn, @$their_data), EtcdTrial::run(ours => $drawn, @$our_data));
 	my @logs = ('etcd: ' . last_words($theirs->{log}), 'ours: ' . last_words($ours->{log}));
 	return (undef, 'a start has neither served nor failed', @logs) if any { !$_->{seen} && !$_->{status} } $theirs, $ours;
 	return (undef, 'Perl has complained', $1) if $ours->{log} =~ /^(.* at \S+ line \d+.*)/m;
@@ -83,9 +93,9 @@ sub judge
 		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
 		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
 	}
-	my $cause  = $logs[0] . ($drawn->{file} // '') =~ tr/\0//dr;
+	my $cause  = $logs[0] . complaint($drawn, @$their_data) . ($drawn->{file} // '') =~ tr/\0//dr;
 	my $laxity = first { any { $cause =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
-	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $logs[0]);
+	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $cause);
 }
 
 # Now and then our instance is made by the start itself, or the existing data is etcd's.
@@ -94,8 +104,8 @@ sub try_seed
 	my ($seed) = @_;
 	my $drawn = $draws->draw($seed);
 	return {
-		new      => [ judge($drawn, EtcdTrial::run(etcd => $drawn), EtcdTrial::run(ours => $drawn, $seed % 50 ? 'blank' : ())) ],
-		existing => [ judge($drawn, EtcdTrial::run(etcd => $drawn, 'etcd'), EtcdTrial::run(ours => $drawn, $seed % 8 ? 'ours' : qw(blank etcd))) ] };
+		new      => [ judge($drawn, [],       [ $seed % 50 ? 'blank' : () ]) ],
+		existing => [ judge($drawn, ['etcd'], [ $seed % 8  ? 'ours'  : qw(blank etcd) ]) ] };
 }
 
 EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);

@@ -149,7 +149,8 @@ sub draw
 	my ($self, $seed) = @_;
 	srand(unpack('N', md5($seed)));
 	my %set = $self->layout;
-	$set{$_} = $self->value($_) for (map { pick(@{ $self->{flags} }) } 0 .. rand 7), grep { chance(0.08) } qw(log-level auth-token enable-grpc-gateway initial-cluster);
+	my @flags = ((map { pick(@{ $self->{flags} }) } 0 .. rand 7), grep { chance(0.08) } qw(log-level auth-token enable-grpc-gateway initial-cluster));
+	$set{$_} = $self->value($_) for @flags;
 	$set{ s/cert-file/key-file/r } //= '../tls/member.key' for grep { /cert-file/ && $set{$_} && chance(0.7) } sort keys %set;
 	$set{'log-outputs'} //= 'etcd.log' if $set{'enable-log-rotation'} && chance(0.7);
 	# with both, a first start would wait for the service
@@ -158,8 +159,8 @@ sub draw
 	# With a slip in one of these lists etcd shuts everybody out, and in a folder it has other data.
 	my @prone = grep { !/-dir$|whitelist|allowed/ } sort keys %set;
 	$set{$_} = changed($set{$_}, @SLIPS) for @prone && chance(0.25) ? pick(@prone) : ();
-	my %leftovers = map { ($_ => chance(0.3) ? changed($self->value($_), @SLIPS) : $self->value($_)) }
-	  (map { pick(@{ $self->{leftovers} }) } 1 .. rand 4), grep { chance(0.1) } 'enable-v2';
+	my @old = ((map { pick(@{ $self->{leftovers} }) } 1 .. rand 4), grep { chance(0.1) } 'enable-v2');
+	my %leftovers = map { ($_ => chance(0.3) ? changed($self->value($_), @SLIPS) : $self->value($_)) } @old;
 
 	my $drawn = { arguments => [], variables => {} };
 	if (chance(0.35))
