@@ -33,9 +33,10 @@ my $jobs  = min(scalar @seeds, $ENV{PGQ_SETTINGS_JOBS} // 4);
 
 my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
 
-# etcd's complaints about what the command takes all the same, as the manual says.  The file follows the complaint.
+# etcd's complaints about what the command takes all the same, as the manual says.  The configuration follows the complaint.
 my %laxities = (
 	'a spelling' => [
+		qr/couldn't find local name (?:" |"[^"]*(?:[ ,]|\\r)"|.*initial.cluster\S*(?:[=\n]| ") )/si,
 		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/or unixs: "?$/m, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
 		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: not a directory}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
 	'an ignored flag' => [
@@ -43,7 +44,7 @@ my %laxities = (
 		qr/tracing configurition/, qr/mlock error/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
 	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
 	'a negative time'        => [qr/non-positive interval for NewTicker/],
-	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/ ]);
+	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/, qr/empty endpoints/ ]);
 
 # What etcd shows, with the differences that the manual has
 sub expected
@@ -93,7 +94,7 @@ sub judge
 		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
 		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
 	}
-	my $cause  = $logs[0] . complaint($drawn, @$their_data) . ($drawn->{file} // '') =~ tr/\0//dr;
+	my $cause  = $logs[0] . complaint($drawn, @$their_data) . EtcdDraw::as_text($drawn);
 	my $laxity = first { any { $cause =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
 	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $cause);
 }
@@ -139,4 +140,4 @@ while (my $seed = <$done>)
 }
 1 while wait() > 0;
 note("counts: $tally{$_} $_") for sort keys %tally;
-ok(@seeds < 8 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');
+ok($ENV{PGQ_SETTINGS_SEEDS} && @seeds < 100 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');

@@ -178,6 +178,9 @@ sub draw
 	return $drawn;
 }
 
+# All of a configuration, to be searched
+sub as_text { my ($drawn) = @_; return join("\n", @{ $drawn->{arguments} }, %{ $drawn->{variables} }, $drawn->{file} // ()) =~ tr/\0//dr }
+
 # Another of Go's spellings
 sub spelt
 {

@@ -16,6 +16,7 @@ package EtcdTrial;
 use strict;
 use warnings;
 use Carp;
+use EtcdDraw;
 use File::Basename 'dirname';
 use Hosts::System qw(must await read_file write_file);
 use IO::Select;
@@ -130,8 +131,7 @@ sub run
 	my $is_ready  = sub { my $news; return IO::Select->new($systemd)->can_read(0.1) && defined $systemd->recv($news, 4096) && $news =~ /^READY=1/m };
 	if (await(PATIENCE, sub { $is_ready->() || $has_ended->() }) && !$has_ended->())
 	{
-		my $words = join(' ', @{ $drawn->{arguments} }, values %{ $drawn->{variables} }, $drawn->{file} // ()) =~ tr/\0//dr;
-		my $seen  = look(scalar($words =~ /https:/i));
+		my $seen = look(scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
 		# etcd is ready before it has loaded its certificates
 		$result{seen} = $seen if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/ || !await(PATIENCE, $has_ended);
 	}
