@@ -324,13 +324,13 @@ sub spoilt
 		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 10000) i GROUP BY i / 100) t");
 	my $many = field(1, 'many/') . field(2, 'many0');
 	my $local = varint(7 << 3) . varint(1);    # serializable, so that the raft worker has no part in the order
-	my $count = field(2, field(1, $many . $local . varint(9 << 3) . varint(1)));
+	my $scan = field(2, field(1, $many . $local . varint(11 << 3) . varint(1)));    # max_mod_revision, which no key passes
 	my $larger = varint(1 << 3) . varint(1) . field(3, 'many/') . field(64, 'many0');    # VERSION > 0
 	my $json = '{"key":"' . encode_base64('many/', '') . '","range_end":"' . encode_base64('many0', '') . '"';
 	my %worst = (
-		'a transaction of reads' => [ '/etcdserverpb.KV/Txn', $count x 128 ],
+		'a transaction of reads' => [ '/etcdserverpb.KV/Txn', $scan x 128 ],
 		'comparisons of all keys' => [ '/etcdserverpb.KV/Txn', join('', map { field(1, $larger) } 1 .. 128) ],
-		'a hundred reads at a time' => [ '/etcdserverpb.KV/Txn', ($count x 32) x 100 ]);    # each takes several slices
+		'a hundred reads at a time' => [ '/etcdserverpb.KV/Txn', ($scan x 32) x 100 ]);    # each takes several slices
 	for my $what (sort keys %worst)
 	{
 		my ($path, @messages) = @{ $worst{$what} };
