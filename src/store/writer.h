@@ -156,9 +156,7 @@ extern StoreCompaction store_compact_slice(Store *store, Relation tree,
  */
 extern bool store_index_step(Store *store, Relation tree);
 
-/*
- * writer: has a newer compaction been requested before this one was finished?
- */
+/* writer: do the writes outrun the current compaction? */
 extern bool store_compaction_overtaken(const Store *store);
 
 #endif							/* PGQ_STORE_WRITER_H */

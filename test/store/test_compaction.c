@@ -252,7 +252,7 @@ test_compaction_keys_in_turn(void)
 	world_destroy(world);
 }
 
-/* store_compaction_overtaken() is true while another compaction is waiting */
+/* A compaction is overtaken by the next one, and by many writes */
 void
 test_compaction_overtaken(void)
 {
@@ -272,6 +272,19 @@ test_compaction_overtaken(void)
 	expect(!store_compaction_overtaken(world->store));
 	expect(store_meta(world->store)->compact_done_revision == revision);
 	expect(count_items(world, SPACE_KEY, 'h') == 1);
+
+	write_versions(world, &index, false);
+	while (world->store->compaction == NULL)
+		store_compact_slice(world->store, world->tree, 50);
+	for (int fifths = 1; fifths <= 2; fifths++)
+	{
+		store_begin(world->store, world->tree, NULL, NULL);
+		for (int i = 0; i < VERSIONS / 5; i++)
+			store_apply(world->store, ++index, 1, put_command("hot", "h"),
+						false, NULL);
+		store_commit(world->store);
+		expect(store_compaction_overtaken(world->store) == (fifths == 2));
+	}
 	world_destroy(world);
 }
 

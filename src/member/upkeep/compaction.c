@@ -20,10 +20,9 @@
  *   They are scattered over the file, and a disk writes them one by one.  So
  *   the pause grows with their number.
  *
- * This holds as long as compaction keeps up.  If the next compaction is
- * requested before this one is done, the store could grow without limit.  Then
- * the worker spends half of its time on compaction, as it also does when no
- * client is served.
+ * This holds as long as compaction keeps up.  If the writes outrun it, the
+ * store could grow without limit.  Then the worker spends half of its time on
+ * compaction, as it also does when no client is served.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -98,6 +98,9 @@
 #define LEAF_ITEMS		400
 #define MAX_REMOVALS	(AHEAD_ITEMS + LEAF_ITEMS + VALUE_MAX_PIECES)
 
+/* A compaction should end before a quarter as many revisions are new */
+#define GROWTH_DIVISOR	4
+
 /* Each phase but the first empties a queue, which earlier ones have filled */
 typedef enum RoundPhase
 {
@@ -124,6 +127,7 @@ struct Compaction
 	const Store *store;
 	KeySet		set;
 	int64		target;			/* the revision to compact to */
+	int64		begun_at;		/* the revision of the store then */
 	StorePosition first;		/* of the index; older versions have no item */
 	StorePosition next;			/* the change to read next */
 
@@ -214,6 +218,7 @@ begin_compaction(Store *store, int64 target)
 	compaction->store = store;
 	compaction->set = store->meta->key_set;
 	compaction->target = target;
+	compaction->begun_at = store->meta->revision;
 	compaction->next.revision = Max(store->meta->compact_done_revision, 0);
 	compaction->keys_context = AllocSetContextCreate(context,
 													 "quorum compaction keys",
@@ -696,14 +701,19 @@ store_compact_slice(Store *store, Relation tree, int max_revisions)
 
 /*
  * store_compaction_overtaken
- *		Has a newer compaction been requested before the current one is
- *		finished?
+ *		Do the writes outrun the current compaction?
  *
- * If so, versions are superseded at least as fast as they are removed.
+ * They do if a newer compaction has been requested, or if the history has
+ * grown by a good part of what this one removes.
  */
 bool
 store_compaction_overtaken(const Store *store)
 {
-	return store->compaction != NULL &&
-		store->compaction->target < store->meta->compacted_revision;
+	const Compaction *compaction = store->compaction;
+	const Quorum__StoreMeta *meta = store->meta;
+
+	return compaction != NULL &&
+		(compaction->target < meta->compacted_revision ||
+		 meta->revision - compaction->begun_at >
+		 (compaction->target - meta->compact_done_revision) / GROWTH_DIVISOR);
 }
