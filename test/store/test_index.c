@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 
 #include "build_requests.h"
+#include "store/mvcc/versions.h"
 #include "store/read/count.h"
 #include "store/read/events.h"
 #include "store/upkeep/index.h"
@@ -257,6 +258,31 @@ readers_turn(void)
 	before_tree_read = NULL;
 }
 
+/* A tombstone must not leave SPACE_KEY before the version that it hides */
+static void
+check_tombstones(void)
+{
+	VersionScan *scan = versions_begin(run.world->tree, 0, VERSIONS_PRESENT,
+									   NULL);
+	int64		newer[KEYS] = {0};
+	TreeItem	item;
+	KeyVersion	version;
+
+	while (versions_next(scan, &item) &&
+		   decode_version_key(&item.key, 0, &version))
+	{
+		int			key = atoi(pnstrdup(version.key + version.key_len - 3, 3));
+		int64		end = version.revision;
+
+		while (end <= run.revision && run.put_at[end][key] == version.revision)
+			end++;
+		expect(end == version.revision || end > run.revision ||
+			   run.put_at[end][key] != 0 || newer[key] == end);
+		newer[key] = version.revision;
+	}
+	versions_end(scan);
+}
+
 /* At rest, the tallies of each level are right, and leave no gap */
 static void
 check_tallies(void)
@@ -324,6 +350,7 @@ store_test_index(PG_FUNCTION_ARGS)
 		if (i == rounds / 3)
 			set_cluster_version(CLUSTER_VERSION_ARCHIVE);
 		writers_turn();
+		check_tombstones();
 		readers_turn();
 		MemoryContextReset(run.world->step_context);
 	}

@@ -8,8 +8,8 @@
  * each cost the archive a page.  To spare the lookup, only a sample of the
  * puts is looked at.  A key that is written often is soon among them.
  *
- * The order is: the copies, the meta, the removal of the older versions, that
- * of the tombstones which hide them.  See versions.c for the readers.
+ * The order is: the copies, the meta, the removal of the puts, that of the
+ * tombstones which hide them.  See versions.c for the readers.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -27,11 +27,12 @@
 typedef struct Move
 {
 	TreeChange *copies;
-	TreeChange *older;			/* removals */
+	TreeChange *puts;			/* removals */
 	TreeChange *tombstones;
-	int			nolder;
+	int			ncopies;
+	int			nputs;
 	int			ntombstones;
-	int			max;			/* of nolder */
+	int			max;			/* of ncopies; more than a cut leaves */
 	Size		bytes;
 	int64		revision;		/* the newest that has caused any of it */
 } Move;
@@ -75,18 +76,37 @@ key_of(const KeyVersion *version)
 	return key;
 }
 
-/* Add the scan's item; returns its removal */
-static TreeChange
-add_copy(Move *move, TreeScan *scan, TreeItem *item, const KeyVersion *cause)
+static void
+add_item(Move *move, TreeScan *scan, TreeItem *item, const KeyVersion *cause)
 {
+	TreeChange *removal;
+	KeyVersion	version;
+
 	if (!tree_scan_value(scan, item))
 		elog(ERROR, "version of a key has vanished");
 	item->key.data = cause->key;
-	move->copies[move->nolder + move->ntombstones] = (TreeChange) {
+	move->copies[move->ncopies++] = (TreeChange) {
 		.key = archive_tree_key(&item->key),
 		.value = item->value, .value_len = item->value_len};
 	move->bytes += item->key.len + item->value_len;
-	return (TreeChange) {.key = item->key, .remove = true};
+	decode_version(item, &version);
+	removal = version.tombstone ? &move->tombstones[move->ntombstones++] :
+		&move->puts[move->nputs++];
+	*removal = (TreeChange) {.key = item->key, .remove = true};
+}
+
+/*
+ * The move ends within a key, whose tombstones begin at "first".  The oldest of
+ * them may still hide something, and the next move needs to find the cause.
+ */
+static void
+leave_tombstones(Move *move, int first, const KeyVersion *cause)
+{
+	if (move->ntombstones > first)
+		move->ntombstones--;
+	if (move->ntombstones > first && cause->tombstone)
+		memmove(&move->tombstones[first], &move->tombstones[first + 1],
+				(--move->ntombstones - first) * sizeof(TreeChange));
 }
 
 /*
@@ -99,45 +119,39 @@ add_versions(Move *move, TreeScan *scan, const KeyVersion *cause, int least)
 	Move		before = *move;
 	TreeKey		key = key_of(cause);
 	TreeItem	item;
-	TreeChange	removal;
 
 	/* if it is gone, it was moved before, or a compaction is at work */
 	if (!tree_scan_find(scan, &key, &item))
 		return true;
 	move->revision = Max(move->revision, cause->revision);
 	if (cause->tombstone)
-	{
-		removal = add_copy(move, scan, &item, cause);
-		move->tombstones[move->ntombstones++] = removal;
-	}
+		add_item(move, scan, &item, cause);
 	while (tree_next(scan, &item) && item.key.space == key.space &&
 		   bytes_equal(item.key.data, item.key.len, key.data, key.len))
 	{
-		if (move->nolder == move->max ||
-			(move->nolder > 0 && move->bytes >= STORE_WRITE_BYTES))
+		if (move->ncopies >= move->max ||
+			(move->nputs > 0 && move->bytes >= STORE_WRITE_BYTES))
+		{
+			leave_tombstones(move, before.ntombstones, cause);
 			return false;
-		removal = add_copy(move, scan, &item, cause);
-		move->older[move->nolder++] = removal;
+		}
+		add_item(move, scan, &item, cause);
 	}
-	if (move->nolder - before.nolder < least)
+	if (move->ncopies - before.ncopies < least)
 		*move = before;
 	return true;
 }
 
-/* With keep_last, the last tombstone still hides something */
 static void
-carry_out(Store *store, Relation tree, const Move *move, bool keep_last)
+carry_out(Store *store, Relation tree, const Move *move)
 {
-	int			n = move->nolder + move->ntombstones;
-
-	if (n == 0)
+	if (move->ncopies == 0)
 		return;
 	store->meta->archived_revision = Max(store->meta->archived_revision,
 										 move->revision);
-	store_write_upkeep(store, tree, move->copies, n);
-	tree_apply(tree, TREE_MAIN, move->older, move->nolder, NULL, 0);
-	tree_apply(tree, TREE_MAIN, move->tombstones,
-			   move->ntombstones - keep_last, NULL, 0);
+	store_write_upkeep(store, tree, move->copies, move->ncopies);
+	tree_apply(tree, TREE_MAIN, move->puts, move->nputs, NULL, 0);
+	tree_apply(tree, TREE_MAIN, move->tombstones, move->ntombstones, NULL, 0);
 }
 
 /* Let the disk read the leaves side by side */
@@ -164,13 +178,13 @@ static bool
 move_versions(Store *store, Relation tree, const KeyVersion *causes, int n)
 {
 	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
-	Move		move = {.max = store_index_sizes.changes};
+	Move		move = {.max = store_index_sizes.changes + n};
 	const KeyVersion *cause = NULL;
 	bool		whole = true;
 
 	move.copies = palloc((move.max + n) * sizeof(TreeChange));
-	move.older = palloc(move.max * sizeof(TreeChange));
-	move.tombstones = palloc(n * sizeof(TreeChange));
+	move.puts = palloc(move.max * sizeof(TreeChange));
+	move.tombstones = palloc((move.max + n) * sizeof(TreeChange));
 	for (int i = 0; whole && i < n; i++)
 	{
 		/* the newest change of a key stands for the others */
@@ -182,7 +196,7 @@ move_versions(Store *store, Relation tree, const KeyVersion *causes, int n)
 							 cause->tombstone ? 0 : store_index_sizes.versions);
 	}
 	tree_scan_end(scan);
-	carry_out(store, tree, &move, !whole && cause->tombstone);
+	carry_out(store, tree, &move);
 	return whole;
 }
 
