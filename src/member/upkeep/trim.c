@@ -125,9 +125,10 @@ spared_by_followers(const struct raft_status *status, uint64 share)
 {
 	struct raft_peer_status peers[RAFT_MAX_PEERS];
 	size_t		n = raft_peers(worker->raft, peers, lengthof(peers));
-	raft_index	upto = worker->disk == DISK_FINE ? catchup_keeps_from() - 1 :
-		worker->applied;
+	raft_index	upto = catchup_keeps_from() - 1;
 
+	if (worker->disk != DISK_FINE)
+		upto = Max(upto, all_but(PG_UINT64_MAX, DEFAULT_BYTES));
 	for (size_t i = 0; i < n; i++)
 	{
 		/* where the disks are low, a snapshot would fit even less */
