@@ -32,6 +32,7 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "utils/memutils.h"
@@ -166,6 +167,10 @@ pin_page(const LogView *view, uint64 number, Buffer *buffer)
 		meta->first_segment <= number / LOG_SEGMENT_PAGES)
 	{
 		BlockNumber block = log_page_block(view, number);
+
+		/* an open file of the relation counts even if replay has cut it off */
+		if (number > view->anchor_page && RecoveryInProgress())
+			smgrrelease(RelationGetSmgr(view->rel));
 
 		state = LOG_PAGE_NONE;
 		if (number <= view->anchor_page ||
