@@ -131,8 +131,9 @@ parse_one(const char *text, ClientUrl *url)
 		return "A URL has a host, an IPv6 address being in brackets.";
 	if (parts.port == NULL)
 		return "A URL has a port, as in \"http://127.0.0.1:2379\".";
+	/* 0 is no port, but lets the kernel choose one */
 	if (parts.port[0] == '\0' || strtol(parts.port, NULL, 10) > PG_UINT16_MAX)
-		return "The port of a URL is a number from 0 to 65535.";
+		return "The port of a URL is a number from 1 to 65535.";
 	if (url_has_path(&parts))
 		return "A URL has no path.";
 	url->tls = parts.tls;

@@ -117,9 +117,12 @@ sub by_gateway
 compare('member_update', \&address, by_sql(q{SELECT quorum.member_update('n1', %s) \; SELECT conninfo FROM quorum.members}));
 compare('MemberUpdate', sub { encode_json([ some(\&url) ]) }, \&by_gateway);
 
+# The release refuses the port 0 for clients.
+sub client_urls { return urls() =~ s/:0\b/:1/gr }
+
 my %settings = (
-	advertise_client_urls => \&urls,
-	listen_client_urls    => \&urls,
+	advertise_client_urls => \&client_urls,
+	listen_client_urls    => \&client_urls,
 	peer_conninfo         => \&address,
 	initial_cluster       => sub { 'a=' . address() . one_of('', ';b=' . address(), ',a=' . url()) },
 	proxy_for             => sub { join(one_of(';', " ;\t;"), some(\&conninfo)) });
