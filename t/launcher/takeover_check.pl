@@ -22,18 +22,21 @@ compare_check(fault_seed() + $_, 'etcd') for $ENV{PGQ_SOAK} ? 3 .. 10 : ();
 
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my @flags = ("--data-dir=$folder/none", '--listen-metrics-urls=https://127.0.0.1:1', "--cert-file=$folder/a", "--key-file=$folder/b");
+my $keys = PostgreSQL::Test::Utils::tempdir_short();
 my $output;
 ok(!start_check($folder, \$output, @flags)->finish, 'a directory without etcd fails the check');
 like($output, qr/no data of etcd.*--cert-file.*--key-file/s, 'it is listed with each file that is missing');
 
+append_to_file("$keys/key", "-----BEGIN sesame\n");
 for my $signal (qw(TERM KILL))
 {
-	my $run = start_check($folder, \$output, @flags);
+	my $run = start_check($folder, \$output, @flags, "--key-file=$keys/key");
 	while ($run->pumpable && !(() = glob("$folder/*/pg_quorum/data*")))
 	{
 		$run->pump_nb;
 		sleep(0.01);
 	}
+	is((run_command([ qw(grep -rls sesame), $folder ]))[0], '', 'no copy of a key would outlast the end of all processes');
 	$run->signal($signal);
 	# this also waits for all that have its standard error
 	$run->finish;

@@ -18,10 +18,12 @@ use Digest::SHA 'sha256';
 use EtcdMembers;
 use EtcdWal;
 use Exporter 'import';
+use File::Spec;
 use FindBin;
 use HTTP::Tiny;
 use IPC::Run;
-use List::Util qw(any pairkeys);
+use JSON::PP;
+use List::Util qw(any pairkeys pairmap);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -118,6 +120,24 @@ sub start_check
 	return IPC::Run::start([ "$FindBin::RealBin/../../cli/pg_quorum", qw(etcd --check), @flags ], '<', '/dev/null', '>', $output, '2>&1');
 }
 
+# The variables that stand for these flags: one for each, or the name of a file with all.  Paths become relative.
+sub variables_for
+{
+	my ($source, @flags) = @_;
+	my %value = pairmap { ($a => ($b // 'true') =~ s{\A(/.*)}{File::Spec->abs2rel($1)}er) } "@flags" =~ /--([\w-]+)(?:[= ](?!--)(\S+))?/g;
+	return pairmap { ('ETCD_' . uc($a) =~ tr/-/_/r => $b) } %value if $source eq 'variables';
+	for my $flag (keys %value)
+	{
+		my ($side, $key) = $flag =~ /\A(peer-)?(.*-file|client-cert-auth)\z/ or next;
+		$value{ ($side // 'client-') . 'transport-security' }{$key} = delete $value{$flag};
+	}
+	unlink("$folder/etcd.json");
+	append_to_file("$folder/etcd.json", encode_json(\%value));
+	return (ETCD_CONFIG_FILE => "$folder/etcd.json");
+}
+
+my @sources = qw(file variables flags);
+
 # Returns the exit status.  While etcd runs, it is kept busy.
 sub check
 {
@@ -125,7 +145,11 @@ sub check
 	my @list = ('find', $member->{dir}, $member->{run} ? qw(-name member -prune -o) : (), '-printf', '%p %s %C@\n');
 	my ($before) = run_command(\@list);
 	my $temporary = PostgreSQL::Test::Utils::tempdir_short();
-	my $run = start_check($temporary, \my $output, $cluster->flags_of($member), @flags, "--log-outputs=$temporary/log");
+	@flags = ($cluster->flags_of($member), @flags, "--log-outputs=$temporary/log");
+	push @sources, my $source = shift @sources;
+	$name .= ", with $source";
+	local %ENV = (%ENV, $source eq 'flags' ? () : variables_for($source, splice(@flags)));
+	my $run = start_check($temporary, \my $output, @flags);
 	while ($member->{run} && $cluster->voters == 1 && $run->pumpable)
 	{
 		$cluster->call($member, 'kv/put', { key => 'busy', value => 'x' x 500 });

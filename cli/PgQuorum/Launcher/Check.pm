@@ -29,6 +29,7 @@ use PgQuorum::Launcher::Directory;
 use PgQuorum::Launcher::Findings;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Process;
+use PgQuorum::Launcher::Scratch;
 use PgQuorum::Launcher::Wording;
 
 my @SIGNALS = qw(HUP INT QUIT TERM);
@@ -39,7 +40,6 @@ my %SINGLE_USER = (port => 1, log_min_messages => 'warning', log_min_error_state
 my $findings = PgQuorum::Launcher::Findings->new;
 my $command = $$;
 my $is_signalled;
-my @lent;
 
 sub is_interrupted { return $is_signalled || getppid() != $command }
 
@@ -64,15 +64,6 @@ sub look_at_directory
 	return $directory->has_files ? $directory->takeover : undef;
 }
 
-# Open a file for the server, whose user may not be able to.  Returns its path there; undef and $! if that fails.
-sub lend
-{
-	my ($path, $flags) = @_;
-	sysopen(my $handle, $path, O_RDONLY | O_NONBLOCK | $flags) or return;
-	push @lent, $handle;
-	return '/proc/self/fd/' . PgQuorum::Launcher::Process::bequeath($handle);
-}
-
 # Open files also outlast etcd's purges.  Returns the bytes that a takeover would copy.
 sub lend_folder
 {
@@ -84,7 +75,7 @@ sub lend_folder
 	{
 		my $path = "$takeover->{$name}/$file";
 		# as in a takeover, root follows no link for another user
-		my $target = lend($path, $copies ? O_NOFOLLOW : 0) // ($!{ENOENT} ? next : $!{ELOOP} ? readlink($path) : fail("could not open \"$path\": $!"));
+		my $target = $instance->lend($path, $copies ? O_NOFOLLOW : 0) // ($!{ENOENT} ? next : $!{ELOOP} ? readlink($path) : fail("could not open \"$path\": $!"));
 		symlink($target, $instance->file("etcd/member/$name/$file")) or fail("could not create a link to \"$path\": $!");
 		$bytes += (lstat($path))[7] // 0 if $copies;
 	}
@@ -114,7 +105,7 @@ sub ask_server
 sub rehearse
 {
 	my ($options, $takeover, $folder, $settings_of) = @_;
-	my $instance = PgQuorum::Launcher::Instance->take($folder);
+	my $instance = PgQuorum::Launcher::Scratch->take($folder);
 	$instance->choose_postgres;
 	$findings->add(server => 'PostgreSQL ' . PgQuorum::Member::version_of($instance->{bin}) . ", as the user $instance->{user}");
 
@@ -136,7 +127,7 @@ sub rehearse
 	my $bytes = sum0(map { lend_folder($takeover, $instance, $_) } $takeover ? qw(snap wal) : ());
 	my $translate = PgQuorum::Launcher::Wording::translator($instance, $copies);
 	my $reword = sub { $translate->($_[0] =~ s{\Q$instance->{folder}\E/etcd/member(?:/(wal))?}{$takeover->{ $1 // 'member' }}gr) };
-	return ask_server($instance, $reword, lend($options->{'data-dir'}, O_DIRECTORY) // '', $bytes, $has_keys || 0);
+	return ask_server($instance, $reword, $instance->lend($options->{'data-dir'}, O_DIRECTORY) // '', $bytes, $has_keys || 0);
 }
 
 # etcd may live on connections that are older than the end of a certificate.
