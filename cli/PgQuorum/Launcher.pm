@@ -52,20 +52,23 @@ sub check_peer_addresses
 	return;
 }
 
-# The server's user may not be able to make a Unix socket where the flags say.  So that place gets a link.
-sub link_sockets
+# Clear the paths of Unix sockets as etcd does, but keep what has contents.  If the server's user is
+# another one, it may not be able to make a socket there.  So that place gets a link.
+sub place_sockets
 {
 	my ($instance, $settings) = @_;
+	my $links = PgQuorum::Common::is_other($instance->{user});
 	my $count = 0;
-	my $link = sub {
+	my $place = sub {
 		my ($path) = @_;
+		remove_file($path) if -l $path || $links && -S $path || -f $path && -z _;
+		rmdir($path);    # unchecked: nobody can listen there if it stays
+		return $path if !$links;
 		my $name = 'data/.s.client.' . ++$count;
-		remove_file($path) if -l $path || -S $path || -f $path && -z _;
-		rmdir($path);    # unchecked: symlink() fails if it stays
 		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
 		return $instance->file($name);
 	};
-	s{\bunixs?://\K([^,]+)}{$link->("$1")}ge for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
+	s{\bunixs?://\K([^,]+)}{$place->("$1")}ge for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
 	return;
 }
 
@@ -150,7 +153,7 @@ sub run_member
 	my $settings = settings_of($options, $instance, sub { $copies->add(@_) });
 	@$instance{qw(name port)} = ($options->{name}, $settings->{port});
 	check_peer_addresses($instance, $settings->{listen_addresses});
-	link_sockets($instance, $settings) if PgQuorum::Common::is_other($instance->{user});
+	place_sockets($instance, $settings);
 	if (!$instance->is_made)
 	{
 		log_line(info => 'making a PostgreSQL instance in "' . $instance->shown . '"');

@@ -1,4 +1,4 @@
-# What operators rely on beside the API, on the newest etcd and on a member with the same settings.
+# What operators rely on beside the API, on the newest etcd and on "pg_quorum etcd" with the same flags.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Etcd qw(etcd_tool);
+use EtcdMembers;
 use Grpc qw(b64 key_of);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -19,9 +20,10 @@ use Time::HiRes 'sleep';
 
 my $program = etcd_tool('etcd') or plan(skip_all => 'no newer etcd: scripts/etcd-tools builds it where there is Go');
 my $folder  = PostgreSQL::Test::Utils::tempdir_short();
-my $cluster = QuorumCluster->new('corners', members => 2, founders => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'");
 my $etcd    = Etcd->new(program => $program);
-my %plain   = (etcd => $etcd->endpoint(1), ours => $cluster->endpoint(1));
+my $ours    = EtcdMembers->new($program, 0);
+my $member  = $ours->enrol(state => 'new');
+my %plain   = (etcd => $etcd->endpoint(1), ours => $member->{client} =~ s{.*/}{}r);
 my %tls     = map { $_ => '127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() } keys %plain;
 
 sub curl   { my (@args) = @_; return (run_command([ qw(curl -s --max-time 120 --noproxy *), @args ]))[0] }
@@ -40,24 +42,24 @@ certificate('root', 'basicConstraints=CA:TRUE');
 certificate($_, 'subjectAltName=IP:127.0.0.1', 'root') for qw(server pinned sibling);
 certificate('child', 'subjectAltName=IP:127.0.0.1', 'pinned');
 
-sub settings
+sub flags
 {
 	my ($side) = @_;
 	append_to_file("$folder/$side.file", '');
 	mkdir("$folder/$side.folder") or BAIL_OUT("no folder: $!");
 	symlink("$folder/nothing", "$folder/$side.link") or BAIL_OUT("no link: $!");
 	return (
-		listen_client_urls  => join(',', "http://$plain{$side}", "https://$tls{$side}", map { "unix://$folder/$side.$_" } qw(file folder link)),
-		listen_metrics_urls => 'http://127.0.0.1:0', enable_grpc_gateway => 'false', host_whitelist => 'localhost', auth_token => '',
-		cert_file           => "$folder/server.crt", key_file => "$folder/server.key", trusted_ca_file => "$folder/pinned.crt");
+		'--listen-client-urls=' . join(',', "http://$plain{$side}", "https://$tls{$side}", map { "unix://$folder/$side.$_" } qw(file folder link)),
+		qw(--listen-metrics-urls=http://127.0.0.1:0 --enable-grpc-gateway=false --host-whitelist=localhost --auth-token= --metrics=extensive --quota-backend-bytes=1),
+		"--cert-file=$folder/server.crt", "--key-file=$folder/server.key", "--trusted-ca-file=$folder/pinned.crt");
 }
 
-my %flags = (settings('etcd'), metrics => 'extensive', quota_backend_bytes => 1);
-$etcd->{extra} = [ map { '--' . tr/_/-/r . "=$flags{$_}" } keys %flags ];
+$etcd->{extra} = [ flags('etcd') ];
 $etcd->start;
-my %conf = (settings('ours'), console => 'read', quota_bytes => 1);
-$cluster->make_member(1, join('', map { "pg_quorum.$_ = '$conf{$_}'\n" } keys %conf));
-$cluster->wait_until('the gateway', sub { slurp_file($cluster->node(1)->logfile) =~ /ready to serve/ });
+$ours->use_pg_quorum;
+# the time for a request follows from that of an election
+$ours->start($member, flags('ours'), '--election-timeout=50000');
+$ours->await_ready($member);
 
 my @host = (-H => 'Host: localhost');
 my @upgrade = map { (-H => $_) } 'Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==';
@@ -108,12 +110,18 @@ cmp_ok(scalar @histograms, '>=', 5, 'both have histograms of the same names');
 for my $name (@histograms)
 {
 	is_deeply([ grep { !$bounds{ours}{$name}{$_} } keys %{ $bounds{etcd}{$name} } ], [], "$name has etcd's buckets");
+	is_deeply([ grep { !$bounds{ours}{$name}{$_} } map { 100 * 2**$_ / 1e6 } 0 .. 19 ], [], 'and those of release 1.1');
 }
 $etcd->stop;
 
-like(curl(@host, "http://$plain{ours}/console/"), qr/needs pg_quorum.enable_grpc_gateway/, 'the console says what it lacks');
-my ($port) = slurp_file($cluster->node(1)->logfile) =~ /The port is (\d+)/ or BAIL_OUT('no port in the log');
+my ($port) = $ours->log_of($member) =~ /The port is (\d+)/ or BAIL_OUT('no port in the log');
 is(status("http://127.0.0.1:$port/livez"), 200, 'the log names the port that was chosen for 0');
+undef $ours;
+
+my $cluster = QuorumCluster->new('corners', members => 2, founders => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'");
+$cluster->make_member(1, "pg_quorum.console = read\npg_quorum.enable_grpc_gateway = off\n");
+$cluster->wait_until('the gateway', sub { slurp_file($cluster->node(1)->logfile) =~ /ready to serve/ });
+like(curl('http://' . $cluster->endpoint(1) . '/console/'), qr/needs pg_quorum.enable_grpc_gateway/, 'the console says what it lacks');
 
 # etcd lists a member as started once it lives.  Ours is listed before it has its data, and so must live by then.
 my $joiner = 'http://' . $cluster->endpoint(2);

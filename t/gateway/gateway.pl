@@ -156,6 +156,7 @@ subtest 'web pages' => sub {
 	is(($ask->('http://' . 'a' x 2000))[0], 403, 'but no endless name');
 	is(($ask->(undef, $_))[0], 200, "host $_") for qw(localhost LOCALHOST:1 [::1] [::1]:2379);
 	is(($ask->(undef, $_))[0], 403, "host $_") for qw(evil.example evil.example:2379 localhost.evil.example);
+	is($grpc->(), 'refused', 'gRPC for a host that is not listed');
 	configure(cors => '', host_whitelist => '*');
 	done_testing();
 };

@@ -134,6 +134,8 @@ install('server.crt', 'second.crt');
 like(ask('alice'), qr/subject=CN ?= ?first.*$served/s, 'a new certificate waits for its key');
 install('server.key', 'second.key');
 like(ask('alice'), qr/subject=CN ?= ?second.*$served/s, 'then the next client gets it');
+install('trusted', 'alice.crt');
+unlike(ask('alice'), $served, "a client's own certificate is no authority");
 install('trusted', 'theirs.crt');
 like(ask('bob'), $served, 'a new authority is trusted at once');
 unlike(ask('alice'), $served, 'and the former one no longer');

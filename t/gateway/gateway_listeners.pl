@@ -33,7 +33,7 @@ append_to_file("$folder/file", 'precious');
 
 my $cluster = QuorumCluster->new('listeners', members => 1, conf => <<"END")->start;
 pg_quorum.request_timeout = '120s'
-pg_quorum.listen_client_urls = 'http://127.0.0.1:$client,unix://$folder/plain,unixs://$folder/tls,unix://$folder/file,unix://$folder/taken'
+pg_quorum.listen_client_urls = 'http://127.0.0.1:$client,unix://$folder/plain,unixs://$folder/tls,unix://$folder/file,unix://pg_tblspc,unix://$folder/taken'
 pg_quorum.listen_metrics_urls = 'http://0.0.0.0:$metrics'
 pg_quorum.host_whitelist = 'x,localhost'
 pg_quorum.cert_file = '$folder/crt'
@@ -117,6 +117,7 @@ like(join('', run_command([ qw(env ETCDCTL_API=3 etcdctl --command-timeout=3m --
 	'etcdctl uses a socket');
 is((stat "$folder/plain")[2] & oct(22), 0, 'other users cannot connect');
 is(slurp_file("$folder/file"), 'precious', 'another file is not replaced');
+ok(-d $node->data_dir . '/pg_tblspc', 'an empty folder of PostgreSQL stays');
 like(slurp_file($node->logfile), qr/does not listen on unix:\/\/\Q$folder\E\/$_\n.*could not bind/, "the log says why there is no socket '$_'") for 'file', 'taken';
 close($taken);
 ok(await_state(qr/listens on [^;]*taken/), 'a socket is used when its owner has gone');

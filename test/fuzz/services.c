@@ -33,6 +33,7 @@
 #include "gateway/transport/poll.h"
 #include "gateway/transport/tls.h"
 #include "health.pb-c.h"
+#include "member/process/launcher.h"
 #include "member/shmem/open_store.h"
 #include "member/shmem/status.h"
 #include "settings/settings.h"
@@ -232,6 +233,12 @@ caller_is_awaited(CallerWait *wait, const Call *call)
 void
 caller_wait_end(CallerWait *wait)
 {
+}
+
+bool
+launcher_is_present(void)
+{
+	return true;
 }
 
 bool

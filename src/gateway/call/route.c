@@ -20,6 +20,7 @@
 #include "gateway/call/gzip.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"
+#include "member/process/launcher.h"
 #include "settings/settings.h"
 
 #define TEXT_PLAIN	"text/plain; charset=utf-8"
@@ -439,12 +440,14 @@ is_grpc_call(ServerCall *sc)
 
 /*
  * A page whose site is not listed gets an answer only if it is the console.
- * gRPC may name any host, as in etcd: no browser speaks HTTP/2 without TLS.
+ *
+ * In etcd's place, gRPC may name any host: a list that was written for etcd
+ * lacks the names that such clients use, and no browser is among them.
  */
 static bool
 is_foreign(ServerCall *sc)
 {
-	if (sc->foreign_host && !is_grpc_call(sc))
+	if (sc->foreign_host && !(is_grpc_call(sc) && launcher_is_present()))
 		return true;
 	if (sc->foreign || sc->origin == NULL)
 		return sc->foreign;

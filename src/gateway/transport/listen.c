@@ -198,9 +198,8 @@ socket_file(const Listener *listener)
 }
 
 /*
- * Clear the path of a Unix socket, as etcd does.  But a file or directory with
- * contents stays, and so does a socket on which somebody listens; then bind()
- * fails.
+ * Remove the Unix socket that a crash has left behind.  Any other file stays,
+ * and so does a socket on which somebody listens; then bind() fails.
  */
 static void
 remove_stale_socket(const Listener *listener)
@@ -209,12 +208,7 @@ remove_stale_socket(const Listener *listener)
 	struct stat st;
 	int			fd;
 
-	if (file == NULL)
-		return;
-	if (stat(file, &st) != 0 ? errno == ENOENT :
-		S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size == 0))
-		(void) remove(file);
-	if (stat(file, &st) != 0 || !S_ISSOCK(st.st_mode))
+	if (file == NULL || lstat(file, &st) != 0 || !S_ISSOCK(st.st_mode))
 		return;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)

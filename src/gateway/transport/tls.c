@@ -37,6 +37,7 @@
 #include "gateway/transport/pem.h"
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
+#include "member/process/launcher.h"
 #include "member/trust/revocations.h"
 #include "settings/cipher_suites.h"
 #include "settings/settings.h"
@@ -344,10 +345,11 @@ load_files(SSL_CTX *ctx)
 					   judge_chain);
 
 	/*
-	 * As in etcd, each certificate in the file is trusted, even a client's own.
-	 * But revocation lists need the issuers, see judge_chain().
+	 * In etcd's place, each certificate in the file is trusted by itself, even
+	 * a client's own, and whatever limits its issuer has.  But revocation lists
+	 * need the issuers, see judge_chain().
 	 */
-	if (!has_crl)
+	if (launcher_is_present() && !has_crl)
 		X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx),
 							 X509_V_FLAG_PARTIAL_CHAIN);
 
