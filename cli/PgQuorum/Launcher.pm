@@ -132,7 +132,9 @@ sub conclude
 	}
 	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word} // $instance->lack) if $word;
 	return if PgQuorum::Launcher::Process::must_stop();
-	fail('the server has ended ' . PgQuorum::Launcher::Process::ending($status), $instance->lack // 'Its log gives the cause.');
+	my $ending = 'the server has ended ' . PgQuorum::Launcher::Process::ending($status);
+	PgQuorum::Launcher::Systemd::give_up($ending);
+	fail($ending, $instance->lack // 'Its log gives the cause.');
 	return;
 }
 

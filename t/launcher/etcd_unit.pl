@@ -64,9 +64,18 @@ $unit->control('stop');
 unlike(substr($unit->output, $own_from), qr/"pg_quorum \w+".* exited with/, 'and no worker takes it for its own');
 $peer->stop;
 
+start({ ETCD_FORCE_NEW_CLUSTER => 'true' });
+for my $count (2 .. 6)
+{
+	kill('KILL', $unit->pid_of('postmaster'));
+	await_start($count);
+}
+is($unit->control(qw(show --property=NRestarts --value)), 1, 'systemd learns of a server that keeps failing, and starts the member again');
+$unit->control('stop');
+
 SKIP:
 {
-	skip 'these take their time, and need PGQ_SOAK', 3 if !$ENV{PGQ_SOAK};
+	skip 'these take their time, and need PGQ_SOAK', 4 if !$ENV{PGQ_SOAK};
 	my $bin = Hosts::Member::bin();
 	$host->must("mkdir /srv/bin && ln -s $bin/* /srv/bin && rm /srv/bin/postgres && install /dev/stdin /srv/bin/postgres",
 		stdin => "#!/bin/bash\nwhile [[ \$1 = -D ]] && ((SECONDS < 12)); do :; done\nexec $bin/postgres \"\$@\"\n");
@@ -78,6 +87,12 @@ SKIP:
 	$unit->control('stop');
 	like($unit->output, qr/killing the server/, 'a shutdown that hangs is ended');
 	is($unit->state_and_result, 'inactive success', 'before systemd loses patience');
+
+	# In the /proc of another namespace, the launcher does not find what is left.
+	my $blind = Launched->start($other, [qw(--data-dir /srv/blind)], command => [qw(unshare --pid --fork pg_quorum etcd)])->await_ready;
+	my $walwriter = $other->must([ qw(pgrep -f), '^postgres: .*walwriter' ]);
+	$other->must("kill -STOP $walwriter; kill -KILL \$(ps -o ppid= -p $walwriter)");
+	like($blind->outcome, qr/^1: .*some of its processes do not/s, 'nor does it wait for ever for a process that it cannot end');
 }
 
 done_testing();

@@ -33,6 +33,7 @@ use constant {
 	LOOK     => 2,      # seconds between two looks at the processes
 	PATIENCE => 60,     # seconds in which processes must end; systemd waits for 90
 	TRIES    => 5,      # failures in a row that show a cause that will not pass
+	STEADY   => 60,     # seconds of service after which earlier failures count no more
 	BUSY     => 0.1,    # a member that only waits for the others uses less of a processor
 };
 
@@ -160,7 +161,7 @@ sub receive
 	while ($run->{heard} =~ s/\A((\w*).*)\n//)
 	{
 		my ($line, $word) = ($1, $2);
-		$run->{words}{$word} = 1;
+		$run->{words}{$word} //= now();
 		$program->{hear}->($line) if $word ne 'stopping';
 	}
 	return;
@@ -177,7 +178,8 @@ sub urge_to_stop
 	return;
 }
 
-# Run a program until all its processes have ended.  Returns its status, and whether it has been ready.
+# Run a program until all its processes have ended.  Returns its status, and for how many seconds it
+# has been ready, or undef.
 sub run_once
 {
 	my ($program) = @_;
@@ -198,17 +200,19 @@ sub run_once
 		tend($pid);
 		receive($program, $run);
 	}
-	for (my $since = now(); $run->{pipes}->count; receive($program, $run))
+	my $ended_at = now();
+	for (my $since = $ended_at; $run->{pipes}->count; receive($program, $run))
 	{
 		next if now() < $since + TICK;
+		fail('the server has ended, but some of its processes do not') if $since > $ended_at + PATIENCE;
 		kill_holders($_, $program->{user}) for $run->{pipes}->handles;
 		$since = now();
 	}
-	return ($status, $run->{words}{ready});
+	return ($status, $run->{words}{ready} && $ended_at - $run->{words}{ready});
 }
 
 # Run a shell script until it has succeeded, is stopped, or has failed TRIES times in a row without
-# being ready.  A status does not tell whether a signal is the cause.  Returns the last, as in $?.
+# steady service.  A status does not tell whether a signal is the cause.  Returns the last, as in $?.
 #
 #   user, script, arguments, env
 #   endless  each end is a failure
@@ -223,14 +227,16 @@ sub supervise
 	$program{env} = { %{ $program{env} }, PG_QUORUM_LAUNCHER_PARENT => getppid(), PG_QUORUM_LAUNCHER_TIME => sprintf('%d%06d', Time::HiRes::gettimeofday()) };
 	$runs = 1;
 	local $SIG{CHLD} = sub { };    # ends the wait
-	my ($status, $was_ready, $failures);
+	my ($status, $served, $failures);
 	while (1)
 	{
-		($status, $was_ready) = run_once(\%program);
-		$failures = $was_ready ? 0 : ($failures // 0) + 1;
+		($status, $served) = run_once(\%program);
+		$failures = ($served // 0) >= STEADY ? 1 : ($failures // 0) + 1;
 		last if must_stop() || $failures == TRIES || $status == 0 && !$program{endless};
 		complain($_) for $program{explain} ? $program{explain}->() // () : ();
 		complain('PostgreSQL has ended ' . ending($status) . '; starting it again');
+		Time::HiRes::sleep(TICK * ($failures - 1)) if defined $served;    # the load that has ended it may pass
+		last if must_stop();
 	}
 	$runs = 0;
 	return $status;

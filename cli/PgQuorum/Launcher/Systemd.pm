@@ -1,4 +1,4 @@
-# PgQuorum::Launcher::Systemd - telling a unit with Type=notify how the start goes.
+# PgQuorum::Launcher::Systemd - telling a unit with Type=notify how the member does.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,6 +10,7 @@ package PgQuorum::Launcher::Systemd;
 use strict;
 use warnings;
 use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
+use PgQuorum::Common;
 use PgQuorum::Launcher::Log;
 
 my $is_ready;
@@ -32,6 +33,17 @@ sub ready { $is_ready = 1; return notify('READY=1') }
 sub still_working
 {
 	notify('EXTEND_TIMEOUT_USEC=60000000') if !$is_ready && $ENV{INVOCATION_ID};
+	return;
+}
+
+# The server keeps failing.  If it has served, systemd is to decide about another start, as for an etcd
+# that was killed.  Debian's unit does so only after a signal.  Returns in all other cases.
+sub give_up
+{
+	my ($cause) = @_;
+	return if !$is_ready || !$ENV{NOTIFY_SOCKET};
+	warning("$cause; ending by SIGKILL, so that systemd can start the member again");
+	kill('KILL', $$);
 	return;
 }
 
