@@ -15,7 +15,8 @@
  *
  * The user must not be root, so that a superuser of SQL does not become root.
  * The launcher stays root only if it cannot become anybody else, and then only
- * root can log in as a superuser.
+ * root can log in as a superuser.  But whoever can write the files decides what
+ * the server runs, so root takes those of another user only in a pod.
  *
  * No process gains a right by this.  If the library has no effect, PostgreSQL
  * refuses to start.

@@ -106,6 +106,10 @@ cp one.crt server.crt && cp one.key server.key
 SH
 my @tls = (@data, qw(--listen-client-urls https://127.0.0.1:2379 --advertise-client-urls https://127.0.0.1:2379 --cert-file /srv/root/server.crt));
 like(refusal(@tls, qw(--key-file /srv/root/none)), qr{^1: .*could not read "/srv/root/none" of --key-file}s, 'or if a file is missing');
+like(refusal(@tls, qw(--key-file /srv/root/one.key --listen-peer-urls http://192.0.2.1:2380)), qr/^1: .*could not listen for peers/s, "or if the peers' address is not its own");
+is(($host->run('grep -rl "PRIVATE KEY" /srv/root/moved/pg_quorum/run'))[1], '', 'which leaves no copy of a key');
+like(launch(\@data, command => [qw(setpriv --bounding-set=-kill pg_quorum etcd)])->outcome, qr/^1: .*belongs to the user postgres.*runAsUser/s,
+	"or if the server would run another user's files as root");
 like(refusal(@tls, qw(--key-file /srv/root/locked.key)), qr{^1: .*of --key-file: it is encrypted}s, 'or if the key has a passphrase');
 my $mismatch = refusal(@tls, qw(--key-file /srv/root/two.key));
 like($mismatch, qr{^1: .*"/srv/root/two\.key".*^pg_quorum: [^\n]*--key-file}ms, 'or if the key is not that of the certificate');
@@ -164,6 +168,13 @@ is($member->insist(qw(put a 2)), 'OK', 'a user without a name runs a member');
 is($host->must([ @nameless, qw(psql -X -A -t -c), "SELECT quorum.get('a', serializable => true)" ]), 2, 'and finds it');
 is($member->sql("SELECT quorum.get('a', serializable => true)"), 2, 'so does root');
 
+for my $count (1 .. 10)
+{
+	$bed->wait_until("start $count", sub { !$member->is_running || (() = $member->output =~ /ready to serve/g) >= $count });
+	last if !$member->is_running;
+	$host->must('kill -KILL $(head -n 1 /srv/nameless/pg_quorum/data/postmaster.pid)');
+}
+like($member->outcome, qr/^1: .*the server has ended by signal 9/s, 'the launcher ends with a server that serves only for moments');
 $host->power_cut;
 $host->power_on;
 

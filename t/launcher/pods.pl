@@ -65,6 +65,7 @@ my @LACKS = (
 my %VOLUMES = (
 	fsGroup   => { mode => 2775, fs_group => 2000, users => [ 'root', 'bare root', 1001, 1_000_650_000 ] },
 	'group 0' => { mode => 775,  users => [ 'root', 'bare root', 1_000_650_000, 1_000_720_000 ] },
+	emptyDir  => { mode => 777,  users => [1001] },
 	hostPath  => { mode => 700,  users => [ 'root', 'bare root' ] });
 
 # Its kind, the keys that were acknowledged, and the user for whom a release has kept the files
@@ -166,6 +167,29 @@ sub start
 		$pod{release} ? (cli => "$release->{source}/cli", bin => "$release->{postgres}/bin") : (cli => '/srv/cli'));
 }
 
+# The files of the instance, and its socket, that another user with this group can use
+sub open_to
+{
+	my ($gid) = @_;
+	return ($host->run("setpriv --reuid=4711 --regid=$gid --clear-groups find /srv/volume/etcd/pg_quorum/data ! -type d -readable"))[1];
+}
+
+# What PostgreSQL's checks of the user and of the data directory are for
+sub is_guarded
+{
+	my ($user) = @_;
+	my $group = $volume->{fs_group} // 0;
+	like(start(user => 1003)->outcome, qr/\A1: .*is in use by another/s, "user $user: a second pod is refused");
+	is(open_to(4711), '', 'outside of the group, nobody reads the data');
+	like(open_to($group), qr/\A(?!.*PGSQL\.2380$).*PG_VERSION/ms, 'the group does, but does not reach the socket');
+	for my $role (qw(postgres quorum_peer))
+	{
+		like(($host->run([ qw(psql -Xw -h 127.0.0.1 -p 2380 -d postgres -U), $role, '-c', 'SELECT 1' ]))[2], qr/no pg_hba.conf entry|only make the calls of a member/,
+			"$role gets no SQL at the port of the peers");
+	}
+	return;
+}
+
 # Besides the options of a Container:
 #
 #   kubelet     it gives all files to the group first
@@ -173,7 +197,7 @@ sub start
 #   full        of what the volume has none at the start
 #   meanwhile   "load", or of what the volume has hardly any under load
 #   says        it must end with this
-#   exec        the command must find it from within
+#   exec        the command must find it from within, and others must not get in
 #   signal      what stops it
 sub pod
 {
@@ -192,6 +216,7 @@ sub pod
 	# a volume can be filled faster than the member measures it
 	$is_right ||= ($pod{meanwhile} // 'load') ne 'load' && $member->output =~ /^pg_quorum: .*No space left/m;
 	is($member->pg_quorum(qw(psql -XAtc), 'SELECT 1'), "1\n", "psql works for user $pod{user}") if $is_right && $pod{exec};
+	is_guarded($pod{user}) if $is_right && $pod{exec};
 	$member->stop($is_right ? $pod{signal} : 'KILL');
 	ok($is_right && $member->output !~ $CRASH, ($says ? 'ends' : 'serves') . ": $name") or diag(substr($member->output, -3000));
 	make_room() if $pod{full};
@@ -236,6 +261,15 @@ pod(user => 'bare root', shm => 'size=1m', huge_pages => 1, exec => 1, signal =>
 pod(user => 1001, memory => 128, pids => 24, rlimit => 'nofile=128', meanwhile => 'load', signal => 'KILL');
 pod(user => 'root', meanwhile => 'inodes');
 draw(Operator::Dice->new(fault_seed(), $_)) for 1 .. 3;
+
+# As the init containers of some charts do
+$host->must('chmod -R a+rwX /srv/volume/etcd/pg_quorum && chmod a+rx /srv/volume/etcd');
+pod(user => 'root');
+is(open_to(4711), '', 'data that was opened to all is closed again');
+
+new_volume('emptyDir');
+interrupted(1001, sub { -e $host->path('/srv/volume/etcd/pg_quorum') });
+is($host->must('stat -c %a /srv/volume/etcd'), 700, "on a volume that is open to all, the directory is private, as etcd's is");
 
 for my $kind ($ENV{PGQ_SOAK} ? sort keys %VOLUMES : ())
 {

@@ -22,7 +22,7 @@ use PgQuorum::Launcher::Log;
 # In DER: the certificate is trusted for servers and for clients
 my $TRUST = pack('H*', '3016301406082b0601050507030106082b06010505070302');
 
-sub new { my ($class, $instance) = @_; return bless { instance => $instance, files => {} }, $class }
+sub new { my ($class, $instance) = @_; return bless { instance => $instance, files => {}, pid => $$ }, $class }
 
 # The contents of a file; undef and $! if it cannot be read
 sub contents
@@ -92,7 +92,11 @@ sub remove
 	my ($self) = @_;
 	my %originals = $self->originals;
 	unlink($_) or $!{ENOENT} or PgQuorum::Launcher::Log::line(warn => "could not remove the copy of \"$originals{$_}\": $!") for keys %originals;
+	$self->{files} = {};
 	return;
 }
+
+# Nor after a start that has failed
+sub DESTROY { my ($self) = @_; return $self->{pid} == $$ && $self->remove }
 
 1;

@@ -45,11 +45,13 @@ sub server_uid
 }
 
 # The group that is to have all files below this folder, or undef.  A pod's volume shows it by its mode.
+# One that is open to all, as an emptyDir is, means no group, unless fsGroup has set its setgid bit.
 # In a private folder of root it lets nobody in, except for root when that has lost its capabilities.
 sub sharing_group
 {
 	my ($folder) = @_;
 	my ($mode, $uid, $gid) = (stat($folder))[ 2, 4, 5 ];
+	return if ($mode & (S_IWOTH | S_ISGID)) == S_IWOTH;
 	my $is_meant = ($mode & S_IRWXG) == S_IRWXG || $uid == 0 && $gid == 0 && ($mode & S_IRWXG) == 0;
 	return is_in_pod() && $is_meant && is_in_group($gid) ? $gid : undef;
 }
@@ -82,6 +84,7 @@ sub check
 	# whoever has made the files decides what the server runs
 	my ($uid, $gid) = (stat($folder))[ 4, 5 ];
 	refuse($folder) if $uid != $> && $uid != 0 && !is_in_group($gid) && !is_in_pod();
+	refuse($_) for grep { $> == 0 && owner($_) && !is_in_pod() } $folder, "$folder/data";
 
 	my @needed = grep { !m{/(?:postmaster\.pid|\.s\.[^/]*|core[^/]*)\z} } tree("$folder/data");
 	my $denied = first { (owner($_) // $>) != $> && is_denied($_) } (map { "$folder/$_" } qw(launcher.lock server.lock run)), @needed;
@@ -132,7 +135,8 @@ sub clear_leftovers
 	return;
 }
 
-# Do what the kubelet does for fsGroup, since it may not do it again.  The copies of keys stay private.
+# Do what the kubelet does for fsGroup, since it may not do it again.  The copies of keys stay private,
+# and "data" is closed to all others, which PostgreSQL does not check with the shim.
 sub share
 {
 	my ($folder, $server_uid, $group) = @_;
@@ -151,6 +155,7 @@ sub share_own
 	{
 		my ($mode, $uid, $gid) = (lstat($path))[ 2, 4, 5 ] or next;
 		my $wanted = $mode | (S_ISDIR($mode) ? S_IRWXG | S_ISGID : S_IRGRP | S_IWGRP);
+		$wanted &= ~S_IRWXO if $path =~ m{/\./data\z};
 		next if $uid != $> || $gid == $group && $mode == $wanted;
 		POSIX::lchown(-1, $group, $path) && chmod(S_IMODE($wanted), $path);    # unchecked: only another user needs it, and check() tells that one
 	}
