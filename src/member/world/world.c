@@ -47,11 +47,13 @@ static void
 check_wal_is_open(void)
 {
 	static const volatile ControlFileData *control = NULL;
-	bool		found;
+	bool		found = true;
 	DBState		state;
 
 	if (control == NULL)
 		control = ShmemInitStruct("Control File", sizeof(*control), &found);
+	if (!found)
+		elog(FATAL, "could not find the control file in shared memory");
 	state = control->state;
 	if (state == DB_SHUTDOWNING || state == DB_SHUTDOWNED)
 		elog(FATAL, "the checkpointer has shut the WAL down unexpectedly");
