@@ -57,8 +57,8 @@ Requires:       openssl
 Requires:       perl-interpreter
 Requires:       %{command_modules}
 Requires:       util-linux
+Requires:       perl(IO::Socket::SSL) perl(Net::DNS)
 Recommends:     nss_wrapper
-Recommends:     perl(IO::Socket::SSL) perl(Net::DNS)
 
 %description -n pg_quorum-common
 This package contains the command pg_quorum, which creates the members of a
