@@ -29,10 +29,14 @@ sub lend
 sub put
 {
 	my ($self, $name, $content) = @_;
-	my $path   = $self->SUPER::put($name, '') // return;
-	my $target = $self->lend($path, 0) // return;
-	sysopen(my $out, $path, O_WRONLY) or return;
-	return unlink($path) && symlink($target, $path) && write_all($out, $content) && close($out) ? $path : undef;
+	my $path = $self->file("run/$name");
+	my $fill = sub {
+		my ($out, $draft) = @_;
+		my $target = $self->lend($draft, 0) // return 0;
+		$self->give($draft);
+		return unlink($draft) && symlink($target, $draft) && write_all($out, $content);
+	};
+	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 }) ? $path : undef;
 }
 
 1;
