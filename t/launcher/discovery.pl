@@ -66,6 +66,9 @@ subtest 'records that cannot be used' => sub {
 	refuses('nobody to join', qr{leaves out http://gone.test:2380.*no other member}s, http => [qw(--discovery-srv=test --initial-cluster-state=existing)]);
 	refuses('a foreign host with public authorities', qr/outside of the domain "sub.test"/, https => [ '--discovery-srv=sub.test', @pair ]);
 	refuses('a list beside them', qr/multiple discovery or bootstrap flags/, http => [qw(--discovery-srv=test --initial-cluster=infra-n1=http://n1.test:2380)]);
+	$n1->must('mkdir -p /srv/Net /srv/IO/Socket && echo 0 | tee /srv/Net/DNS.pm /srv/IO/Socket/SSL.pm');
+	refuses('no module for DNS', qr/needs the Perl module Net::DNS.*Install/s, http => ['--discovery-srv=test'], env => { PERL5LIB => '/srv' });
+	refuses('none for TLS', qr/needs the Perl module IO::Socket::SSL/, http => [qw(--discovery-endpoints=https://n3.test:1 --discovery-token=a)], env => { PERL5LIB => '/srv' });
 	$n1->append_file('/etc/resolv.conf', "search . test\n");
 	refuses('found by the search list, for TLS', qr{record for https://n1.test:2380}, http => ['--discovery-srv=sub']);
 	return if !$ENV{PGQ_SOAK};
@@ -154,12 +157,13 @@ subtest 'another cluster' => sub {
 	my ($service) = ready(start($n3, http => [ '--listen-client-urls=http://127.0.0.1:2379,https://' . $n3->address . ':2379',
 		qw(--advertise-client-urls=https://n3.test:2379 --cert-file=/srv/host.crt --key-file=/srv/host.key --trusted-ca-file=/srv/ca.crt --bcrypt-cost=4) ], @etcd));
 	$service->insist('put', "/_etcd/registry/$_->[0]", $_->[1])
-	  for [ 'two/_config/size', 2 ], [ 'bad/_config/size', 0 ], [ 'full/_config/size', 1 ], [ 'full/members/1', 'a=http://n2.test:2380' ];
+	  for [ 'two/_config/size', 2 ], [ 'bad/_config/size', 0 ], [ 'big/_config/size', 17 ], [ 'full/_config/size', 1 ], [ 'full/members/1', 'a=http://n2.test:2380' ];
 	my @flags = ('--discovery-endpoints=n3.test:1,n3.test:2379',
 		qw(--discovery-token=two --discovery-cacert=/srv/ca.crt --discovery-cert=/srv/host.crt --discovery-key=/srv/host.key --discovery-user=root --discovery-password=sesame));
 
 	refuses('an unknown token', qr/has no size/, http => [ @flags, '--discovery-token=none' ]);
 	refuses('a bad size', qr/an invalid size/, http => [ @flags, '--discovery-token=bad' ]);
+	refuses('too many members', qr/at most 16/, http => [ @flags, '--discovery-token=big' ]);
 	$service->etcdctl(@$_) for [qw(user add root:sesame)], [qw(user grant-role root root)], [qw(auth enable)];
 	refuses('a used token', qr/is full/, http => [ @flags, '--discovery-token=full' ]);
 	refuses('a wrong password', qr/refuses --discovery-user/, http => [ @flags, '--discovery-password=wrong' ]);

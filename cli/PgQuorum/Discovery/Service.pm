@@ -20,6 +20,7 @@ use List::Util qw(any head max min);
 use MIME::Base64;
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Etcd::Values 'shown';
 use PgQuorum::Launcher::Log;
 
@@ -38,6 +39,8 @@ sub members
 	fail('the discovery service has ' . (defined $size ? 'an invalid' : 'no') . ' size of the cluster for --discovery-token',
 		'Put the number of first members into its key /_etcd/registry/TOKEN/_config/size.')
 	  if ($size // '') !~ /\A\+?0*[1-9]\d{0,8}\z/a;
+	my $most = PgQuorum::Etcd::FirstMembers::MEMBERS;
+	fail("the size of the cluster for --discovery-token is $size, but a cluster has at most $most members") if $size > $most;
 
 	my $founders = sub {
 		my @first = head($size, grep { $_->{text} =~ /=/ } $self->range("$folder/members/", "$folder/members0"));
