@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
 use Hosts;
 use IO::Socket::UNIX;
+use JSON::PP;
 use Launched;
 use PgQuorum::Launcher::Rotation;
 use Test::More;
@@ -48,6 +49,13 @@ close($journal);
 $member->stop;
 like($member->output, qr/\A(?!.*ready to serve).*is shut down/s, 'only without it they go to the standard error');
 like($host->read_file('/srv/a b.log'), qr/ready to serve/, 'a file can be given as a URL');
+
+$member = start('--log-format=json', '--logger=zap')->await_ready;
+$member->sql(q{DO $$ BEGIN RAISE LOG E'"caf\u00e9"\n\\\\'; END $$});
+$member->stop;
+my @objects = map { decode_json($_) } split(/\n/, $member->output);
+is(scalar(grep { $_->{ts} !~ /\A[\d-]{10}T[\d:]{8}\.\d{6}Z\z/ } @objects), 0, 'in JSON, each line is an object with a time');
+like(join('', map { "$_->{level} $_->{msg}\n" } @objects), qr/^info --logger is ignored.*^info ready to serve client requests\n.*^warn "caf\xe9"\nwarn \t\\$/ms, 'a level, and the message');
 
 my $file = PgQuorum::Launcher::Rotation->new($host->path('/srv/new/folder/log'), { maxsize => 1, maxbackups => 2 });
 $file->append($_ x 400_000 . "\n") or die "could not write: $!" for 1 .. 9;

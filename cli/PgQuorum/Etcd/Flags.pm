@@ -64,6 +64,7 @@ my @general = (
 	[ 'corrupt-check-time', 'duration', '0s', setting => 'corrupt_check_interval', limits => [ 0, 24 * 86_400_000 ], unit => 1000, experimental => 1 ],
 
 	[ 'log-level',           'text', 'info',    does    => 'hides the lines of lower levels, except "ready to serve client requests"' ],
+	[ 'log-format',          'text', 'console', does    => 'with json, writes each line of the log as an object with level, ts and msg' ],
 	[ 'log-outputs',         'list', 'default', does    => 'writes the log to stderr, stdout, systemd/journal or files' ],
 	[ 'enable-log-rotation', 'bool', 'false',   does    => 'rotates the file of --log-outputs' ],
 	[ 'log-rotation-config-json', 'text', '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}', does => 'has the limits of the rotation' ],
@@ -128,7 +129,7 @@ my @general = (
 	rows(ignored => 'all metrics are always there', text => ['metrics']),
 	rows(ignored => 'this is no Go program', bool => ['enable-pprof']),
 	rows(ignored => 'the log is that of PostgreSQL',
-		text     => [qw(logger log-format)],
+		text     => ['logger'],
 		duration => [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]),
 	rows(ignored => 'no traces are sent',
 		bool    => ['[experimental-]enable-distributed-tracing'],

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use File::Basename 'basename';
 use IO::File;
+use JSON::PP;
 use POSIX 'strftime';
 use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use Time::HiRes 'gettimeofday';
@@ -25,6 +26,7 @@ my %priority = (debug => 7, info => 6, warn => 4, error => 3, panic => 2, fatal 
 my %label = (info => 'LOG', warn => 'WARNING');
 
 my $least = 'info';
+my $is_json;
 my @outputs = output('stderr');
 my %is_failing;
 
@@ -33,6 +35,7 @@ sub open_outputs
 {
 	my ($options) = @_;
 	$least = $options->{'log-level'};
+	$is_json = $options->{'log-format'} eq 'json';
 	@outputs = map { output($_, $options->{log_rotation}) } @{ $options->{'log-outputs'} };
 	return;
 }
@@ -62,11 +65,22 @@ sub to_journal
 	return socket($socket, AF_UNIX, SOCK_DGRAM, 0) && send($socket, $entry, 0, pack_sockaddr_un(JOURNAL)) || write_all(\*STDERR, $line);
 }
 
+# With etcd's fields, in its order.  Bytes that are not UTF-8 count as Latin-1.
+sub as_json
+{
+	my ($level, $line) = @_;
+	my ($seconds, $micro) = gettimeofday();
+	my $text = $line =~ s/\A\d[^[]*\[\d+\] (?:(?:LOG|WARNING):  )?//r =~ s/\n\z//r;
+	utf8::decode($text);
+	return sprintf(qq({"level":"%s","ts":"%s.%06dZ","msg":%s}\n), $level, strftime('%FT%T', gmtime($seconds)), $micro, JSON::PP->new->ascii->allow_nonref->encode($text));
+}
+
 # A log that cannot be written is no reason to stop the member.
 sub emit
 {
 	my ($level, $line) = @_;
 	return if $priority{$level} > $priority{$least} && !PgQuorum::Launcher::Levels::is_awaited($line);
+	$line = as_json($level, $line) if $is_json;
 	for my $output (@outputs)
 	{
 		if    ($output->($line, $level)) { delete $is_failing{$output} }
