@@ -18,6 +18,7 @@
 #include "storage/storage.h"
 #include "store/mvcc/encoding.h"
 #include "store/read/range.h"
+#include "store/store_int.h"
 
 #include "build_requests.h"
 #include "directed.h"
