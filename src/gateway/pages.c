@@ -275,13 +275,13 @@ reply_state(PageRequest *request)
  * works, else etcd's error text.
  */
 static const char *
-try_read(void)
+try_read(bool is_running)
 {
 	StoreRangeInfo info;
 	Mvccpb__KeyValue *kv;
 	StoreError	error;
 
-	if (call_store() == NULL || !health_is_serving())
+	if (call_store() == NULL || !is_running)
 		return error_timeout.text;
 	if (member_awaits_contents(call_store()))
 		return errors_of_store(STORE_NOT_LOADED)->text;
@@ -292,19 +292,23 @@ try_read(void)
 
 /*
  * The same for a liveness probe, whose failure causes a restart.  That does not
- * help a member that waits for its data or for disk space.
+ * help a member that waits for its data or for disk space, nor one whose raft
+ * worker is only late, as on a busy disk.
  */
 static const char *
 check_liveness(void)
 {
+	long		hangs = member_worker_hangs();
+	bool		is_running = hangs > 0 ? hangs < setting_stall_timeout * 1000L :
+		health_is_serving();
 	MemberStatus status;
 
 	member_get_status(&status);
 	if (status.role == MEMBER_JOINING || status.cause == CAUSE_DISK_FULL ||
-		(health_is_serving() && call_store() != NULL &&
+		(is_running && call_store() != NULL &&
 		 member_awaits_contents(call_store())))
 		return NULL;
-	return try_read();
+	return try_read(is_running);
 }
 
 static bool
@@ -366,7 +370,8 @@ get_checks(PageRequest *request, int checks)
 		state->failures[CHECK_DATA_CORRUPTION] = "this member is damaged";
 	if (checks & (1 << CHECK_SERIALIZABLE_READ))
 		state->failures[CHECK_SERIALIZABLE_READ] =
-			is_livez(request->path) ? check_liveness() : try_read();
+			is_livez(request->path) ? check_liveness() :
+			try_read(health_is_serving());
 	if ((checks & (1 << CHECK_NON_LEARNER)) && member_is_learner())
 		state->failures[CHECK_NON_LEARNER] = "not supported for learner";
 	if (checks & (1 << CHECK_LINEARIZABLE_READ))

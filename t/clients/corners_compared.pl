@@ -135,5 +135,11 @@ my %probes;
 ok($cluster->wait_until('the learner', sub { $probes{ status("$joiner/livez") }++; $role->() eq 'learner' }), 'it becomes a learner');
 is_deeply([ keys %probes ], [200], 'and lives all the way');
 
+my $worker = $cluster->worker_pid(2, 'pg_quorum raft');
+$cluster->stop_asleep(2, $worker);
+ok($cluster->wait_until('the delay', sub { status("$joiner/readyz/serializable_read") == 503 }), 'with a late raft worker it is not ready');
+is(status("$joiner/livez"), 200, 'but needs no restart');
+kill('CONT', $worker);
+
 $cluster->stop;
 done_testing();
