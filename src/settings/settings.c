@@ -21,6 +21,7 @@
 #include "utils/guc.h"
 
 #include "settings/audit.h"
+#include "settings/bcrypt_cost.h"
 #include "settings/cipher_suites.h"
 #include "settings/cluster_setting.h"
 #include "address/conninfo.h"
@@ -792,6 +793,7 @@ settings_define(void)
 							   GUC_DISALLOW_IN_FILE, NULL, assign_read_set,
 							   NULL);
 
+	bcrypt_cost_define();
 	prefix_define();
 	set_command_define();
 

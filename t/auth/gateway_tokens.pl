@@ -89,6 +89,13 @@ my $saved = slurp_file("$folder/snapshot");
 like($saved, qr/\Q$hash\E/, 'the snapshot contains its bcrypt hash');
 ok(index($saved, $verifier) >= 0, 'and the whole verifier, so that a restore loses nothing');
 
+$cluster->node(1)->append_conf('postgresql.conf', 'pg_quorum.bcrypt_cost = 8');
+$cluster->node(1)->reload;
+$cluster->wait_until('the reload', sub { $cluster->sql(1, 'SHOW pg_quorum.bcrypt_cost') == 8 });
+$cluster->sql(1, "SELECT quorum.user_add('costly', 'secret')");
+$cluster->sql(1, "\\copy (SELECT quorum.export()) TO '$folder/costly' WITH (FORMAT binary)");
+like(slurp_file("$folder/costly"), qr/costly\x12\x3c\$2a\$08\$/, 'a hash of a raised cost has no cheaper verifier beside it');
+
 my $cluster_id = $cluster->sql(1, 'SELECT cluster_id FROM quorum.status');
 $cluster_id = $cluster_id =~ /^[0-9a-f]{16}$/ ? pack('H16', $cluster_id) : pack('q>', $cluster_id);
 
@@ -96,6 +103,7 @@ $cluster->sql(1, 'SELECT quorum.auth_enable()');
 my $token = login(2, 'root', 'secret-of-root');
 like($token, qr/^[a-z]{16}\./, 'a token directly after authentication was enabled');
 is(read_with($_, $token), 'value', "it is good on n$_") for @members;
+like(login(2, 'costly', 'secret'), qr/^[a-z]{16}\./, 'the costly password counts on a member with another cost');
 
 # The parts of a token: the text that is signed, and the signature.
 my $bytes = decode_base64url(substr($token, 17));

@@ -79,7 +79,8 @@ subtest 'spellings' => sub {
 subtest 'what etcd 3.7 serves with' => sub {
 	gives('letter case and empty values', [qw(--log-level=Warning --auth-token= --bcrypt-cost=4 --enable-grpc-gateway=False --auto-compaction-retention=-1h)],
 		'log-level' => 'warn', auth_token => '', enable_grpc_gateway => 'off', auto_compaction_retention => '0ms');
-	gives('no tokens, in a file', [ config_file("auth-token: ''\nname: NULL\n") ], auth_token => '', member_name => 'default');
+	gives("the cost $_->[0]", ["ETCD_BCRYPT_COST=$_->[0]"], bcrypt_cost => $_->[1]) for [ '', 7 ], [ 10, 10 ], [ 12, 12 ], [ 32, 7 ];
+	gives('nothing to rotate', [ '--log-outputs= stdout', '--enable-log-rotation' ], 'log-outputs' => ['stdout']);
 	gives('options of tokens', ['--auth-token=jwt,sign-method=HS256,pub-key=,ttl=1.5m,kid=1'], auth_token => 'jwt,sign-method=HS256,ttl=90s', log => qr/unknown or empty/);
 	gives('leftovers in variables', [qw(ETCD_ENABLE_V2=true ETCD_PROXY=on ETCD_PROXY_FAILURE_WAIT=5s ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1h --corrupt-check-time=1m)],
 		etcd_enable_v2 => 'on', corrupt_check_interval => 60, log => qr/FAILURE_WAIT; it is ignored.*replaces it.*ETCD_PROXY is ignored/s);
@@ -91,6 +92,16 @@ subtest 'what etcd 3.7 serves with' => sub {
 	gives('a no-break space', ["--advertise-client-urls=http://a:1\xc2\xa0"], advertise_client_urls => 'http://a:1');
 	gives('a field of Go', [ config_file("ClientTLSInfo:\n  CRLFile: /r\n") ], 'client-crl-file' => '/r');
 	is((PgQuorum::Etcd::Options::parse(["--initial-cluster=$_"], {}))[0]{'initial-cluster'}, '', "a member that has data passes over $_") for qw(default=http://old old=http://old:1);
+};
+
+subtest 'what release 1.1.0 serves with' => sub {
+	gives('empty values in a file', [ config_file("auth-token: ''\nname: 'NULL'\ncors: NULL\nmax-txn-ops: NULL\n") ],
+		auth_token => 'simple', 'data-dir' => "$here/NULL.etcd", cors => 'NULL', max_txn_ops => 128);
+	gives('a listener is taken back', [qw(--listen-metrics-urls=http://127.0.0.1:1 --listen-metrics-urls=)], listen_metrics_urls => '');
+	gives('beside a file', [ config_file("name: a\n"), '--bcrypt-cost=10', 'ETCD_KEY_FILE=-----BEGIN' ], member_name => 'a');
+	my $others = 'a=http://a:1,b=http://b:1';
+	is((PgQuorum::Etcd::Options::parse(["--initial-cluster=$others"], {}))[0]{'initial-cluster'}, $others, 'a list of the other members has their addresses');
+	rejects(1, qr/local name/, "--initial-cluster=$others");
 };
 
 subtest 'mistakes' => sub {
@@ -105,7 +116,7 @@ subtest 'mistakes' => sub {
 		[ qr/has no other member/,         '--initial-cluster-state=existing' ],
 		[ qr/a cluster of its own/,        'ETCD_DISCOVERY=https://discovery.test/1' ],
 		[ qr/--auto-compaction-retention/, '--auto-compaction-retention=1d' ],
-		[ qr/harder to guess/,             '--bcrypt-cost=11' ],
+		[ qr/is too high/,                 '--bcrypt-cost=13' ],
 		[ qr/invalid --auth-token/,        '--auth-token=JWT' ],
 		[ qr/not part of pg_quorum/,       qw(grpc-proxy start) ]);
 	gives('a name for the same address', ['--initial-cluster=default=http://127.0.0.1:2380'], initial_cluster => 'default=http://127.0.0.1:2380');

@@ -22,7 +22,6 @@ my $host = $bed->add('n1');
 sub start { my (@flags) = @_; return Launched->start($host, [ '--data-dir=' . Launched::DATA_DIR, @flags ]) }
 
 my @rotated = ('--enable-log-rotation', '--log-outputs=stderr,/srv/log/etcd.log');
-like(start('--enable-log-rotation')->outcome, qr/\A1: .*requires a single file path/, 'rotation needs a file');
 like(start(@rotated, "--log-rotation-config-json=$_")->outcome, qr/\A1: .*--log-rotation-config-json/, "$_ is refused") for '{', '{"maxsize": "1"}';
 
 $host->must('mkdir /srv/log && cd /srv/log && head -c 1048570 /dev/zero >etcd.log && chown nobody etcd.log && chmod 640 etcd.log'

@@ -13,7 +13,7 @@
 #-------------------------------------------------------------------------
 
 MODULE_big = store_test
-TESTED = src/store src/storage src/settings/prefix.c proto/build \
+TESTED = src/store src/storage src/settings/bcrypt_cost.c src/settings/prefix.c proto/build \
 	$(addprefix src/util/,fault.c pbmem.c progress.c subxact.c)
 
 # The tests wrap these functions of the tree, to make them fail and to count

@@ -14,6 +14,7 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Etcd::FirstMembers;
+use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Tls;
 use PgQuorum::Etcd::Values qw(value_of shown url_parts);
 
@@ -23,8 +24,8 @@ my @CLIENT_LISTENERS = qw(listen-client-urls listen-client-http-urls listen-metr
 sub check
 {
 	my ($options) = @_;
-	fail("--bcrypt-cost=$options->{'bcrypt-cost'} would not make passwords harder to guess", 'They are also kept as SCRAM verifiers.  Remove it.')
-	  if is_raised_cost($options->{'bcrypt-cost'});
+	my $most = PgQuorum::Etcd::Flags::find('bcrypt-cost')->{limits}[1];
+	fail("--bcrypt-cost is too high: the most is $most", 'All clients wait while a password is checked.') if $options->{'bcrypt-cost'} > $most;
 	check_choice($options, 'log-level', 'debug|info|warn|error|panic|fatal');
 	check_urls($options);
 	check_times($options);
@@ -33,8 +34,8 @@ sub check
 	return (check_tls($options, '', @CLIENT_LISTENERS), check_tls($options, 'peer-', 'listen-peer-urls'));
 }
 
-# In place of a cost above 31, etcd takes its default.
-sub is_raised_cost { my ($cost) = @_; return $cost > 10 && $cost <= 31 }
+# In place of a cost that bcrypt does not have, etcd takes its default.
+sub is_cost { my ($cost) = @_; return $cost >= 4 && $cost <= 31 }
 
 sub check_choice
 {
@@ -125,7 +126,7 @@ sub check_initial_cluster
 	my ($options) = @_;
 	my ($name, $advertised) = @$options{qw(name initial-advertise-peer-urls)};
 	my ($members, @problem) = PgQuorum::Etcd::FirstMembers::listed($options);
-	return fail(@problem) if !$members;
+	return fail(@problem) if @problem;
 	my %urls_of;
 	push @{ $urls_of{ $_->[0] } }, $_->[1] for @$members;
 	my $own = $urls_of{$name};

@@ -49,8 +49,7 @@ sub flags_in
 		my $label    = shown($key) . ' in ' . shown($file);
 		my $spelling = $flag_at{$key} // $key;
 		my $flag     = PgQuorum::Etcd::Flags::find($spelling);
-		# an empty auth-token turns tokens off
-		next if !defined $value || $value =~ /\AN(?:ull|ULL)\z/ || $value eq '' && $key ne 'auth-token' || ref $value eq 'ARRAY' && !@$value;
+		next if is_empty($key, $value);
 		fail("$label is not a section", 'Its keys follow in the next lines, indented.') if is_section($key);
 		if (!$flag || $key_of{$key})
 		{
@@ -62,6 +61,15 @@ sub flags_in
 		push @lines, defined $text ? PgQuorum::Etcd::Sources::give(\%given, $spelling, $text, $label, $fail) : $fail->("$label has a list or a section where a value is expected");
 	}
 	return (\%given, \@strays, @lines);
+}
+
+# YAML::XS gives NULL as a text, with or without quotes.  It stays one where the default would be
+# another member, or would let more sites in.
+sub is_empty
+{
+	my ($key, $value) = @_;
+	return !@$value if ref $value eq 'ARRAY';
+	return ($value // '') eq '' || $value =~ /\AN(?:ull|ULL)\z/ && $key !~ /\A(?:name|data-dir|initial-cluster-token|cors)\z/;
 }
 
 # Does etcd 3.7 not look for this flag in its file?

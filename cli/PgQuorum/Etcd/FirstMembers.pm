@@ -20,7 +20,8 @@ use constant { NAME_BYTES => 253, MEMBERS => 16 };
 # The nearest name that the server takes
 sub possible_name { my ($name) = @_; return substr($name, 0, NAME_BYTES) =~ s/\A\s+|\s+\z//gar =~ tr/\0-\x1f=,;/_/r }
 
-# Returns an array of pairs of a name and a URL; or undef, a message and a hint.
+# Returns an array of pairs of a name and a URL, or undef if the list is of no use.  A message and a
+# hint follow if it is wrong.
 sub listed
 {
 	my ($options) = @_;
@@ -35,12 +36,14 @@ sub listed
 		return (undef, '--initial-cluster has the port 0 for ' . shown($name) . ', which is not this member') if $urls->[0] =~ /\Ahttp.*:0\z/ && $name ne $options->{name};
 		push @members, [ $name, $urls->[0] ];
 	}
-	return (undef, '--initial-cluster has more than ' . MEMBERS . ' members') if uniq(map { $_->[0] } @members) > MEMBERS;
-	return (undef, 'could not find local name ' . shown($options->{name}) . ' in --initial-cluster') if !any { $_->[0] eq $options->{name} } @members;
-	return \@members;
+	my @names = uniq map { $_->[0] } @members;
+	return (undef, '--initial-cluster has more than ' . MEMBERS . ' members') if @names > MEMBERS;
+	return \@members if any { $_ eq $options->{name} } @names;
+	# the server finds its peers by the list, but a single name is likely a former one of this member
+	return (@names > 1 ? \@members : undef, 'could not find local name ' . shown($options->{name}) . ' in --initial-cluster');
 }
 
-# Leave what the server takes in the options.  A list that is wrong becomes empty, and
+# Leave what the server takes in the options.  If the list is wrong,
 # "initial_cluster_problem" has the arguments for fail().  Returns lines for the log.
 sub complete
 {
@@ -55,7 +58,7 @@ sub complete
 	$options->{has_initial_cluster} = !$is_default && $options->{'initial-cluster'} ne '';
 	return (
 		$name ne $given ? [ warn => '--name is ' . shown($name) . ', the nearest that is possible' ] : (),
-		@problem        ? [ warn => "$problem[0]; the list is ignored" ]                             : ());
+		@problem        ? [ warn => $problem[0] . ($members ? '' : '; the list is ignored') ]        : ());
 }
 
 1;

@@ -167,7 +167,7 @@ my @security = (
 	[ 'peer-cert-allowed-hostname', 'list', '',      setting => 'peer_cert_allowed_hostname' ],
 
 	[ 'enable-grpc-gateway', 'bool',     'true', setting => 'enable_grpc_gateway' ],
-	[ 'bcrypt-cost',         'unsigned', '10',   does    => 'cannot be raised; new passwords get a SCRAM verifier and a hash of cost 7' ]);
+	[ 'bcrypt-cost',         'unsigned', '10',   setting => 'bcrypt_cost', limits => [ 4, 12 ], zero => 7, does => 'sets pg_quorum.bcrypt_cost, which is 7 without it' ]);
 
 # Rows with the same treatment and no default, from pairs of a type and names
 sub rows

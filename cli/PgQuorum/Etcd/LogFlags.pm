@@ -23,8 +23,6 @@ sub complete
 	my @outputs = uniq map { output($_) } @{ $options->{'log-outputs'} };
 	$options->{'log-outputs'} = [ @outputs ? @outputs : 'stderr' ];
 	return if !$options->{'enable-log-rotation'};
-	my $files = grep { !/\Astd/ } @outputs;
-	fail('--log-outputs requires a single file path when --enable-log-rotation is set') if $files > 1 || $files == 0 && @outputs < 2;
 	$options->{log_rotation} = rotation($options->{'log-rotation-config-json'});
 	return;
 }

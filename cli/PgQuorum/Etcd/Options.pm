@@ -62,6 +62,7 @@ sub parse
 		push @lines, $newer == $one ? take(\%options, $one) : [ warn => "$one->{label} is ignored: $newer->{label} replaces it" ];
 	}
 	$options{'self-signed-cert-validity'} ||= 1 if $file;
+	$options{'bcrypt-cost'} = 0 if !$given->{'bcrypt-cost'} || !PgQuorum::Etcd::Checks::is_cost($options{'bcrypt-cost'});
 	push @lines, map { PgQuorum::Etcd::Strays::pass_over(\%options, $_) } @strays;
 	push @lines, complete(\%options), PgQuorum::Etcd::Checks::check(\%options);
 	push @lines, map { limit(\%options, $_) } grep { $_->{limits} } PgQuorum::Etcd::Flags::flags();

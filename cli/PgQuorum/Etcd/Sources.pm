@@ -31,8 +31,7 @@ sub give
 	my $flag = PgQuorum::Etcd::Flags::find($spelling);
 	my ($value, $problem) = value_of($flag->{type}, $text);
 	return $fail->('invalid value ' . shown($text) . " for $label", $problem) if !defined $value;
-	# of a repeated flag the last one counts, but gates add up, and an empty list leaves the URLs
-	return if $flag->{type} eq 'urls' && $given->{$spelling} && !@$value;
+	# of a repeated flag the last one counts, but gates add up
 	$value = { %{ $given->{$spelling}{value} }, %$value } if ref $value eq 'HASH' && $given->{$spelling};
 	$given->{$spelling} = { flag => $flag, value => $value, label => $label };
 	return;
@@ -61,7 +60,7 @@ sub from_arguments
 	}
 	return \%given if !@arguments;
 	# it could be the rest of a password
-	fail("the argument after --$previous is not a valid flag") if $previous && $previous =~ /\Adiscovery-(?:user|password|token)\z/;
+	return fail("the argument after --$previous is not a valid flag") if $previous && $previous =~ /\Adiscovery-(?:user|password|token)\z/;
 	return fail(shown($arguments[0] =~ s/=.*/=.../sr) . ' is not a valid flag',
 		$previous && $given{$previous}{flag}{type} eq 'bool' ? "A boolean flag takes its value after \"=\", as in --$previous=true." : undef);
 }

@@ -15,7 +15,7 @@ package PgQuorum::Etcd::Strays;
 
 use strict;
 use warnings;
-use List::Util 'any';
+use List::Util qw(any max);
 use PgQuorum::Common;
 use PgQuorum::Etcd::Checks;
 use PgQuorum::Etcd::Flags;
@@ -30,7 +30,10 @@ sub beside_file
 	for my $name (grep { $environment->{$_} ne '' } keys %spelling_of)
 	{
 		my $flag = PgQuorum::Etcd::Flags::find($spelling_of{$name});
-		push @all, { flag => $flag, label => $name, value => (value_of($flag->{type}, $environment->{$name}))[0] };
+		my ($value) = value_of($flag->{type}, $environment->{$name});
+		# a script may have written the contents of such a variable into a file
+		$value //= '' if $flag->{type} eq 'path';
+		push @all, { flag => $flag, label => $name, value => $value };
 	}
 	my %cause = (why => 'the configuration file replaces all flags and variables', hint => 'Move it into ' . shown($file) . ', or remove it.');
 	return map { +{ %$_, %cause } } sort { $a->{label} cmp $b->{label} } grep { $_->{flag}{name} ne 'config-file' } @all;
@@ -47,7 +50,7 @@ sub asks_more
 	return !$options->{"$1trusted-ca-file"} if $name =~ /\A(peer-|)client-cert-auth\z/;
 	return !$options->{"$1cert-file"}       if $name =~ /\A(peer-|)auto-tls\z/;
 	return $value > 0 && $value < $options->{$name} if $name eq 'auth-token-ttl';
-	return $name ne 'bcrypt-cost' || PgQuorum::Etcd::Checks::is_raised_cost($value);
+	return $name ne 'bcrypt-cost' || $value > max($flag->{default}, $options->{$name}) && PgQuorum::Etcd::Checks::is_cost($value);
 }
 
 # Returns a line for the log, or ends the program.

@@ -17,19 +17,11 @@
 
 #include <crypt.h>
 
+#include "settings/bcrypt_cost.h"
 #include "store/auth/bcrypt.h"
 
 /* A hash begins with "$2a$", the cost in two digits, "$" and 16 bytes of salt. */
 #define SALT_BYTES		16
-
-/*
- * The cost is the logarithm of the number of rounds.  etcd's default is 10,
- * which takes about 50 milliseconds, during which the gateway serves nobody.
- * New hashes take about as long as the SCRAM verifier beside them, and are
- * harder to guess.
- */
-#define NEW_COST		7
-#define MAX_COST		12
 
 bool
 bcrypt_is_valid(const char *hash, size_t len)
@@ -51,7 +43,7 @@ bcrypt_is_valid(const char *hash, size_t len)
 			!(c >= 'A' && c <= 'Z') && !(c >= 'a' && c <= 'z'))
 			return false;
 	}
-	return cost >= 4 && cost <= MAX_COST;
+	return cost >= BCRYPT_MIN_COST && cost <= BCRYPT_MAX_COST;
 }
 
 static char *
@@ -77,8 +69,8 @@ bcrypt_hash(const char *password)
 		ereport(ERROR,
 				(errcode(ERRCODE_INTERNAL_ERROR),
 				 errmsg("could not generate a random number")));
-	if (crypt_gensalt_rn("$2a$", NEW_COST, random, sizeof(random), setting,
-						 sizeof(setting)) == NULL)
+	if (crypt_gensalt_rn("$2a$", setting_bcrypt_cost, random, sizeof(random),
+						 setting, sizeof(setting)) == NULL)
 		return NULL;
 	return hash_with(password, setting);
 }

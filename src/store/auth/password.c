@@ -26,6 +26,7 @@
 #include "libpq/scram.h"
 #include "utils/memutils.h"
 
+#include "settings/bcrypt_cost.h"
 #include "store/auth/access.h"
 #include "store/auth/bcrypt.h"
 #include "store/auth/password.h"
@@ -120,11 +121,15 @@ build_scram(const char *password)
 static char *
 build_verifier(const char *password)
 {
-	char	   *scram = build_scram(password);
 	char	   *bcrypt = strlen(password) <= BCRYPT_MAX_PASSWORD ?
 		bcrypt_hash(password) : NULL;
 
-	return bcrypt == NULL ? scram : psprintf("%s %s", scram, bcrypt);
+	if (bcrypt == NULL)
+		return build_scram(password);
+	/* whoever guesses passwords would try them on the cheaper of the two */
+	if (setting_bcrypt_cost > BCRYPT_DEFAULT_COST)
+		return bcrypt;
+	return psprintf("%s %s", build_scram(password), bcrypt);
 }
 
 char *
