@@ -33,16 +33,25 @@ my $jobs  = min(scalar @seeds, $ENV{PGQ_SETTINGS_JOBS} // 4);
 
 my @refusals = map { quoted($_->[0]) } rows(text_of('docs/etcd/flags.md'), 'message');
 
+# A refusal counts only if the configuration has its cause.  The other causes are never drawn.
+my %causes = (
+	'concerns security'                 => qr/config.file|auto.tls/i,
+	'nobody is asked for a certificate' => qr/\A(?=.*https:).*(?:allowed.(?:cn|hostname)|crl.file)/si,
+	'-crl-file: No such file'           => qr/\A(?=.*https:).*crl.file/si,
+	'is too high'                       => qr/bcrypt.cost\W+(?:13|0xD|015)\b/i,
+	'a cluster of its own'              => qr/discovery(?:.srv.name)?(?![\w-])/i);
+
 # etcd's complaints about what the command takes all the same, as the manual says.  The configuration follows the complaint.
 my %laxities = (
 	'a spelling' => [
 		qr/couldn't find local name (?:" |"[^"]*(?:[ ,]|\\r)"|.*initial.cluster\S*(?:[=\n]| ") )/si,
 		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/or unixs: "?$/m, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
-		qr/(?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: (?:not a directory|bind)}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
+		qr/ for (?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: (?:not a directory|bind)}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
 	'an ignored flag' => [
 		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
-		qr/tracing configurition/, qr/mlock error/, qr/(?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
+		qr/tracing configurition/, qr/mlock error/, qr/ for (?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
 	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
+	'nothing to rotate'      => [qr/requires a single file path/],
 	'a negative time'        => [qr/non-positive interval for NewTicker/],
 	'unused discovery flags' => [ qr/multiple discovery or bootstrap flags/, qr/both --discovery-token and/, qr/empty endpoints/ ]);
 
@@ -71,8 +80,8 @@ sub last_words { my ($log) = @_; return substr($log =~ s/,"stacktrace".*//gr =~ 
 sub complaint
 {
 	my ($drawn, @data) = @_;
-	my $verbose = decode_json(encode_json($drawn) =~ s/\b(?:error|d?panic|fatal)\b/info/gir);
-	return last_words(EtcdTrial::run(etcd => $verbose, @data)->{log});
+	my $text = encode_json($drawn);
+	return $text =~ s/\b(?:error|d?panic|fatal)\b/info/gi ? last_words(EtcdTrial::run(etcd => decode_json($text), @data)->{log}) : '';
 }
 
 # How the two agree, each on its data; or undef, and how they do not
@@ -81,6 +90,7 @@ sub judge
 	my ($drawn, $their_data, $our_data) = @_;
 	my ($theirs, $ours) = (EtcdTrial::run(etcd => $drawn, @$their_data), EtcdTrial::run(ours => $drawn, @$our_data));
 	my @logs = ('etcd: ' . last_words($theirs->{log}), 'ours: ' . last_words($ours->{log}));
+	return (undef, 'the server has crashed', $logs[1]) if $ours->{log} =~ /terminated by signal|PANIC: /;
 	return (undef, 'a start has neither served nor failed', @logs) if any { !$_->{seen} && !$_->{status} } $theirs, $ours;
 	return (undef, 'Perl has complained', $1) if $ours->{log} =~ /^(.* at \S+ line \d+.*)/m;
 	if ($theirs->{seen} && $ours->{seen})
@@ -88,12 +98,14 @@ sub judge
 		my @differences = differences($theirs->{seen}, $ours->{seen});
 		return @differences ? (undef, @differences) : 'both serve';
 	}
+	return (undef, 'ours has ended without a message', $logs[1]) if !$ours->{seen} && ($ours->{status} & 127 || $ours->{log} !~ /^pg_quorum: /m);
 	return 'both refuse' if !$theirs->{seen} && !$ours->{seen};
 	if ($theirs->{seen})
 	{
-		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms } @refusals;
+		my $refusal = first { $ours->{log} =~ /^pg_quorum: .*\Q$_/ms && $causes{$_} && EtcdDraw::as_text($drawn) =~ $causes{$_} } @refusals;
 		return $refusal ? "listed refusal ($refusal)" : (undef, 'only etcd serves', $logs[1]);
 	}
+	return (undef, 'ours is ready, but takes no write or lacks its data', @{ $ours->{seen} }) if !any { @$their_data ? $_ eq 'the old key' : / Put\z/ } @{ $ours->{seen} };
 	my $cause  = $logs[0] . complaint($drawn, @$their_data) . EtcdDraw::as_text($drawn);
 	my $laxity = first { any { $cause =~ $_ } @{ $laxities{$_} } } sort keys %laxities;
 	return $laxity ? "only ours serves ($laxity)" : (undef, 'only ours serves', $cause);
@@ -104,9 +116,10 @@ sub try_seed
 {
 	my ($seed) = @_;
 	my $drawn = $draws->draw($seed);
+	my $try   = sub { return eval { [ judge($drawn, @_) ] } // [ undef, $@ ] };
 	return {
-		new      => [ judge($drawn, [],       [ $seed % 50 ? 'blank' : () ]) ],
-		existing => [ judge($drawn, ['etcd'], [ $seed % 8  ? 'ours'  : qw(blank etcd) ]) ] };
+		new      => $try->([],       [ $seed % 50 ? 'blank' : () ]),
+		existing => $try->(['etcd'], [ $seed % 8  ? 'ours'  : qw(blank etcd) ]) };
 }
 
 EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);
@@ -140,4 +153,4 @@ while (my $seed = <$done>)
 }
 1 while wait() > 0;
 note("counts: $tally{$_} $_") for sort keys %tally;
-ok($ENV{PGQ_SETTINGS_SEEDS} && @seeds < 100 || $tally{'new: both serve'} && $tally{'existing: both serve'}, 'the draws are not all refused');
+ok($ENV{PGQ_SETTINGS_SEEDS} && @seeds < 100 || $tally{'new: both serve'} > @seeds / 2 && $tally{'existing: both serve'} > @seeds / 2, 'both serve with most draws');

@@ -34,7 +34,7 @@ my @VALUES = (
 	qr/^auto-compaction-mode$/     => [qw(periodic revision)],
 	qr/^auto-compaction-retention$/ => [ '', qw(0 1 +1 1000 5m 1.5h 72h0m0s -1h) ],
 	qr/^auth-token$/               => [ '', 'simple', 'simple,ttl=5m', $JWT, "$JWT,pub-key=,ttl=1h30m", "$JWT,kid=1,ttl=" ],
-	qr/^bcrypt-cost$/              => [qw(0 4 8 10 12 32)],
+	qr/^bcrypt-cost$/              => [qw(0 4 8 10 12 13 32)],
 	qr/^log-level$/                => [ '', qw(debug INFO Warn warning ERROR dpanic panic fatal) ],
 	qr/^log-outputs?$/             => [ qw(default stdout stderr etcd.log /dev/null file:///run/trial/etcd.log), 'stderr,etcd.log' ],
 	qr/^cors$/                     => [ '*', 'http://page.test:80', 'https://a.test:443, http://page.test:80' ],
@@ -240,16 +240,17 @@ sub yaml
 	{
 		my $value = $keys->{$key};
 		$text .= $indent . (chance(0.03) && $key ne 'cors' ? pick(uc $key, ucfirst $key) : $key) . ':';
-		$text .= ref $value eq 'HASH' ? "\n" . yaml($value, '  ') : ' ' . yaml_value($value) . (chance(0.1) ? ' # why' : '') . "\n";
+		$text .= ref $value eq 'HASH' ? "\n" . yaml($value, '  ') : ' ' . yaml_value($key, $value) . (chance(0.1) ? ' # why' : '') . "\n";
 	}
 	return $text;
 }
 
 sub yaml_value
 {
-	my ($value) = @_;
+	my ($key, $value) = @_;
 	my $text = JSON::XS->new->latin1->allow_nonref->encode($value);
-	return pick('', '', qw(~ null NULL))      if $text eq 'null';
+	# since release 1.1.0, a member can be named NULL
+	return pick('', '', qw(~ null), $key eq 'name' ? '' : 'NULL') if $text eq 'null';
 	return pick(qw(true true True yes ON))    if $text eq 'true';
 	return pick(qw(false false FALSE no off)) if $text eq 'false';
 	return pick($text, $text, "$text.0", $text =~ s/\d\K(?=000\z)/_/r) if $text =~ /\A\d{1,12}\z/;

@@ -84,11 +84,14 @@ sub prepare
 	waitpid(start({}, $^X, '-I' . dirname($command{ours}[0]), '-MPgQuorum::Launcher', '-e', $make), 0);
 	croak 'could not make an instance: ' . read_file('log') if $?;
 	# the templates of databases are two thirds of the files
-	must('sh', '-ec', 'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; ls pg_wal/0* | xargs -n 1 fallocate --dig-holes; echo "shared_buffers = 8MB" >>postgresql.auto.conf');
+	must('sh', '-ec', 'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; ls pg_wal/0* | xargs -n 1 fallocate --dig-holes; printf "%s\n" "$@" >>postgresql.auto.conf',
+		'-', qw(shared_buffers=8MB wal_buffers=256kB max_pred_locks_per_transaction=10));
 	for my $who (qw(etcd ours))
 	{
 		my $result = run($who, { arguments => ['--data-dir=data'], variables => {}, stop_cleanly => 1 }, $who eq 'ours' ? 'blank' : ());
 		croak "$who does not serve with the defaults: $result->{log}" if !$result->{seen};
+		my %is_seen = map { ($_ => 1) } @{ $result->{seen} };
+		croak "$who does not answer the probe $_->[0]" for grep { !$is_seen{"127.0.0.1:2379 http $_->[0]"} } probes('http');
 		must(qw(cp -a --sparse=always data), "/run/data/$who");
 	}
 	return;
@@ -131,7 +134,7 @@ sub run
 	my $is_ready  = sub { my $news; return IO::Select->new($systemd)->can_read(0.1) && defined $systemd->recv($news, 4096) && $news =~ /^READY=1/m };
 	if (await(PATIENCE, sub { $is_ready->() || $has_ended->() }) && !$has_ended->())
 	{
-		my $seen = look(scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
+		my $seen = look($who, scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
 		# etcd is ready before it has loaded its certificates
 		$result{seen} = $seen if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/ || !await(PATIENCE, $has_ended);
 	}
@@ -168,8 +171,9 @@ sub probes
 	my @tls   = $scheme eq 'https' ? qw(--cert /run/tls/member.crt --key /run/tls/member.key) : ();
 	my @http  = ('--http1.1', @tls);
 	return (
-		# a member that gets no processor for a while says 503
-		(map { [ $_, qw(--retry 5), @http, "$scheme://localhost/$_" ] } qw(health livez readyz metrics)),
+		(map { [ $_, @http, "$scheme://localhost/$_" ] } qw(livez metrics)),
+		# a member that gets no processor for a while is not ready
+		(map { [ $_, qw(--retry 5), @http, "$scheme://localhost/$_" ] } qw(health readyz)),
 		[ 'JSON', @http, '-d', '{"key":"aw=="}', "$scheme://localhost/v3/kv/range" ],
 		[ @tls ? 'no-certificate' : 'other-host', '--http1.1', "$scheme://other.test/health" ],
 		[ 'MemberList', @tls, @grpc, '@/run/members', "$scheme://localhost:1/etcdserverpb.Cluster/MemberList" ],
@@ -179,7 +183,7 @@ sub probes
 # Sorted lines: the sockets, the probes that each answers, the members, and whether the old key is there
 sub look
 {
-	my ($has_tls) = @_;
+	my ($who, $has_tls) = @_;
 	my (@seen, @names, @words, $has_key);
 	for my $listener (listeners())
 	{
@@ -203,7 +207,7 @@ sub look
 	{
 		my $body = read_file("answer$i") // '';
 		# etcd's JSON API is there, but fails, if it cannot connect to its own URL
-		next if $body eq '' || $codes[$i] !~ ($names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
+		next if $body eq '' || $codes[$i] !~ ($who eq 'etcd' && $names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
 		push @seen, $names[$i], $names[$i] =~ /MemberList/ ? map { member($_) } fields(substr($body, 5), 2) : ();
 		$has_key //= $body =~ /kept/ if $names[$i] =~ /Put/;
 	}
