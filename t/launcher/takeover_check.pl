@@ -27,6 +27,12 @@ my $output;
 ok(!start_check($folder, \$output, @flags)->finish, 'a directory without etcd fails the check');
 like($output, qr/no data of etcd.*--cert-file.*--key-file/s, 'it is listed with each file that is missing');
 
+for my $stray ([qw(--client-cert-auth true)], [qw(--discovery-password open sesame)])
+{
+	ok(!start_check($folder, \$output, @flags, @$stray)->finish, "a stray argument after $stray->[0] fails the check");
+	like($output, qr/\A(?!.*sesame)Problem: .*not a valid flag/s, 'which says so, and shows no password');
+}
+
 append_to_file("$keys/key", "-----BEGIN sesame\n");
 for my $signal (qw(TERM KILL))
 {

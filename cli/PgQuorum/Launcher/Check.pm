@@ -23,6 +23,7 @@ use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
+use PgQuorum::Etcd::Sources;
 use PgQuorum::Etcd::Tls;
 use PgQuorum::Launcher::Copies;
 use PgQuorum::Launcher::Directory;
@@ -170,7 +171,9 @@ sub main
 {
 	my ($settings_of, @arguments) = @_;
 	local @SIG{@SIGNALS} = (sub { exit 1 }) x @SIGNALS;
-	my $options = $findings->attempt_all(sub { read_options(@arguments) });
+	# after a mistake in the command line, the other flags are unknown
+	my $is_readable = $findings->attempt(sub { PgQuorum::Etcd::Sources::from_arguments(@arguments); 1 });
+	my $options = $is_readable && $findings->attempt_all(sub { read_options(@arguments) });
 	my $child = PgQuorum::Child->start(sub {
 			local @SIG{ @SIGNALS, 'PIPE' } = (sub { $is_signalled = 1 }) x (@SIGNALS + 1);
 			POSIX::setsid() > 0 or fail("could not start a session: $!");
