@@ -258,6 +258,18 @@ readers_turn(void)
 	before_tree_read = NULL;
 }
 
+/* A compaction removes in any order what lies before a put that it covers */
+static bool
+is_compacted_away(int key, int64 revision)
+{
+	while (++revision <= run.world->store->meta->compacted_revision)
+	{
+		if (run.put_at[revision][key] != 0)
+			return true;
+	}
+	return false;
+}
+
 /* A tombstone must not leave SPACE_KEY before the version that it hides */
 static void
 check_tombstones(void)
@@ -277,7 +289,8 @@ check_tombstones(void)
 		while (end <= run.revision && run.put_at[end][key] == version.revision)
 			end++;
 		expect(end == version.revision || end > run.revision ||
-			   run.put_at[end][key] != 0 || newer[key] == end);
+			   run.put_at[end][key] != 0 || newer[key] == end ||
+			   is_compacted_away(key, end));
 		newer[key] = version.revision;
 	}
 	versions_end(scan);
