@@ -1,4 +1,5 @@
-# The aged store of each release gets the new index while it serves, also if it crashes meanwhile.
+# The aged store of each release gets the new index while it serves, also if it crashes meanwhile.  Then its
+# files shrink.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -40,6 +41,10 @@ sub pages
 	return $plan->{'Shared Hit Blocks'} + $plan->{'Shared Read Blocks'};
 }
 
+my $KEPT = "$CALLS{count}; SELECT md5(string_agg(md5(k::text), '')) FROM quorum.range('', prefix => true) k";
+
+sub bytes { my ($cluster, $file) = @_; return $cluster->sql(1, "SELECT pg_relation_size('quorum.$file')") }
+
 my @releases = releases();
 plan skip_all => 'no release exists for this PostgreSQL' if !@releases;
 for my $release (@releases)
@@ -52,9 +57,12 @@ for my $release (@releases)
 	my $expected = $cluster->sql(1, $CONTENTS);
 	like($expected, qr/\A1\n8000\n\w+\n8000\|/, "$name has the keys");
 	my %before = map { ($_ => pages($cluster, $CALLS{$_})) } keys %CALLS;
+	my %bytes  = map { ($_ => bytes($cluster, $_)) } qw(mvcc raft_log);
+	my $kept   = $cluster->sql(1, $KEPT);
 	$cluster->node(1)->stop;
 
 	use_release($cluster->node(1), undef);
+	$cluster->node(1)->append_conf('postgresql.conf', 'pg_quorum.catchup_entries = 10');
 	$cluster->start_member(1);
 	$cluster->node(1)->wait_for_log(qr/cluster version raised from \d to [3-9]/);
 	$cluster->sql(1, 'SELECT pg_switch_wal()');
@@ -70,6 +78,14 @@ for my $release (@releases)
 	}
 	is($cluster->sql(1, $CONTENTS), $expected, "$name: the same contents in the end");
 	is($cluster->findings,          '',        "$name: all pages are sound");
+
+	$cluster->sql(1, 'ALTER EXTENSION pg_quorum UPDATE; SELECT quorum.compact(quorum.revision()); SELECT quorum.defragment()');
+	$cluster->node(1)->stop('immediate');
+	$cluster->start_member(1);
+	$cluster->agreed or die 'no leader';
+	cmp_ok(bytes($cluster, $_), '<', $bytes{$_} * 2 / 3, "$name: $_ has shrunk from $bytes{$_} bytes") for sort keys %bytes;
+	is($cluster->sql(1, $KEPT), $kept, "$name: with all live keys");
+	is($cluster->findings,      '',    "$name: and sound pages");
 	$cluster->stop('immediate');
 }
 
