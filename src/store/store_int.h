@@ -216,6 +216,8 @@ extern bool lease_permitted(StoreView *view, LeaseEdits *edits, int64 id,
 
 /* lease_garbage.c */
 extern bool lease_collect_garbage(Store *store, Relation tree, int max_items);
+extern void lease_detach_keys(StoreView *view, const LeaseChange *changes,
+							  int n);
 extern void lease_purge_unpublished(Store *store, Relation tree);
 
 #endif							/* PGQ_STORE_INT_H */

@@ -925,7 +925,7 @@ world_check_items(World *world)
 			if (lease == NULL || !lease->exists)
 				fail(world, "an attachment to lease " INT64_FORMAT " is left",
 					 id);
-			attachments += lease->granted == 1;
+			attachments++;
 		}
 	}
 	tree_scan_end(scan);
@@ -935,9 +935,6 @@ world_check_items(World *world)
 	if (portions != (model->import.copy != 0 ? model->import.nchunks : 0))
 		fail(world, "%d portions of imports are left", portions);
 
-	/*
-	 * Leases that were granted twice may have attachments from the first time.
-	 */
 	for (i = 0; i < model->nleases; i++)
 	{
 		int			n;
@@ -947,8 +944,7 @@ world_check_items(World *world)
 		expected_leases++;
 		(void) model_lease_keys(model, model->leases[i].id, model->revision,
 								&n);
-		if (model->leases[i].granted == 1)
-			expected_attachments += n;
+		expected_attachments += n;
 	}
 	if (leases != expected_leases || attachments != expected_attachments)
 		fail(world, "%d leases and %d attachments left, not %d and %d",

@@ -319,7 +319,6 @@ model_run_grant(Model *model, const Etcdserverpb__LeaseGrantRequest *request,
 	lease->ttl = request->ttl < 1 ? 1 : request->ttl;
 	lease->remaining = 0;
 	lease->changed = model->index;
-	lease->granted++;
 
 	result->response_case = QUORUM__RESULT__RESPONSE_LEASE_GRANT;
 	result->lease_grant = palloc(sizeof(*result->lease_grant));

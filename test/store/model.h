@@ -49,7 +49,6 @@ typedef struct ModelLease
 	int64		id;
 	int64		ttl;
 	int64		remaining;
-	int			granted;		/* how often it was granted */
 	uint64		changed;		/* index of the last command that changed it */
 	bool		exists;
 } ModelLease;

@@ -160,9 +160,6 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 			change->lease = lease != NULL && lease->exists ? key->lease : 0;
 			if (import->planned != 0 && !has_lease(import, key->lease))
 				change->lease = 0;
-			/* the attachments of old versions stay as long as the lease */
-			if (import->planned != 0 && header->history && change->lease != 0)
-				lease->granted++;
 			if (import->planned != 0 && header->history && shift == 0)
 				change->lease = key->lease;
 			change->value = (char *) key->value.data;

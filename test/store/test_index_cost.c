@@ -78,6 +78,10 @@ void
 test_cost_of_the_present(void)
 {
 	World	   *world = world_create("cost of the present", TABLE, 0);
+	Etcdserverpb__TxnRequest *txn = make_txn();
+	Etcdserverpb__Compare *none_leased =
+		compare_number("k", ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE,
+					   ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL, 0);
 	int64		revision;
 	int64		before;
 
@@ -90,6 +94,15 @@ test_cost_of_the_present(void)
 	revision = store_meta(world->store)->revision;
 	write_keys(world, 100, 2, 1, false);
 	expect(steps_of(world, keys_from(0, revision, 0), 110) < 1000);
+
+	none_leased->range_end = text_bytes("l");
+	add_compare(txn, none_leased);
+	add_op(txn, true, put_op("other", "v"));
+	before = tree_steps;
+	world_add_command(world, txn_command(txn));
+	world_apply_pending(world);
+	expect(tree_steps - before < 100);
+	expect(store_meta(world->store)->live_keys == 11);
 
 	before = tree_steps;
 	world_add_command(world, delete_command("k", "l"));

@@ -167,6 +167,14 @@ test_lease_attachments(void)
 	expect(strcmp(keys_of(world, 1), "d ") == 0);
 	world_check_items(world);
 
+	/* nothing stays of a lease that is granted again before the cleanup */
+	world_apply(world, grant_command(3, 10));
+	world_apply(world, put_lease_command("e", 3));
+	world_apply(world, revoke_command(3));
+	world_apply(world, grant_command(3, 10));
+	world_compact_all(world);
+	world_check_items(world);
+
 	for (i = 9; i > 0; i--)
 		world_apply(world, put_lease_command(psprintf("k%d", i), 2));
 	result = world_apply(world, revoke_command(2));

@@ -377,24 +377,23 @@ copy_has_lease(Store *store, int64 id)
  * the tree may contain this change and later ones already.
  */
 static bool
-existed_before(const StoreView *view, const KeyVersion *change)
+existed_before(const StoreView *view, const KeyVersion *change,
+			   KeyVersion *previous)
 {
 	StoreView	before = *view;
-	KeyVersion	previous;
 
 	before.changes = change->sub;
 	return view_lookup(&before, change->key, change->key_len,
 					   change->revision - (change->sub == 0 ? 1 : 0), false,
-					   &previous);
+					   previous);
 }
 
 /*
  * Write the keys of a chunk to the set of the import.  The overlay is of one
  * set at a time.
  *
- * A key that loses its lease in the history keeps the attachment, which is only
- * a hint.  A copy without history leaves nothing to compact, so the index needs
- * only its last revision, where a watch may begin.
+ * A copy without history leaves nothing to compact, so the index needs only its
+ * last revision, where a watch may begin.
  *
  * As in etcd, history that stays readable names leases that have ended.
  */
@@ -405,6 +404,8 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 	uint64		place = import->keys - chunk->n_keys;
 	bool		names_ended = import->history && import->shift == 0 &&
 		store->meta->format >= CLUSTER_VERSION_ENDED_LEASES;
+	LeaseChange *detached = palloc(chunk->n_keys * sizeof(LeaseChange));
+	int			ndetached = 0;
 
 	store_write(store, false);
 	store->view.set = import->key_set;
@@ -412,6 +413,7 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 	for (size_t i = 0; i < chunk->n_keys; i++)
 	{
 		KeyVersion	version;
+		KeyVersion	previous;
 
 		make_version(store, chunk->keys[i], import->shift, place++, &version);
 		if (version.lease != 0 && copy_has_lease(store, version.lease))
@@ -419,8 +421,15 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 							  version.lease);
 		else if (!names_ended)
 			version.lease = 0;
-		if (import->history && existed_before(&store->view, &version))
+		if (import->history &&
+			existed_before(&store->view, &version, &previous))
+		{
 			import->live_keys--;
+			if (previous.lease != version.lease &&
+				copy_has_lease(store, previous.lease))
+				detached[ndetached++] = (LeaseChange) {.id = previous.lease,
+				.key = version.key, .key_len = version.key_len};
+		}
 		if (!version.tombstone)
 			import->live_keys++;
 		overlay_add(store->overlay, &version);
@@ -432,6 +441,7 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 		}
 	}
 	store_write(store, false);
+	lease_detach_keys(&store->view, detached, ndetached);
 	store->view.set = store->meta->key_set;
 	store->index_from = 0;
 	FAULT_POINT("import_keys");

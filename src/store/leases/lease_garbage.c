@@ -12,9 +12,8 @@
  * the attachment of a key.  Then the items themselves are removed.  Whether an
  * attachment can go is decided by the current version of the key, not by the
  * one at the time of the change, because the key may have been attached again.
- * If a lease is granted again after it was revoked but before this cleanup,
- * the attachments from its first life stay until the second one ends.  They
- * cost space and a lookup of the key, but do no other harm.
+ * The keys of a revoked lease have items too, because the lease may be granted
+ * again before this cleanup.
  *
  * If the entry's batch was interrupted, its items lead store_open() to the
  * versions of leases that must be removed.  The attachments of such a batch
@@ -290,6 +289,23 @@ lease_collect_garbage(Store *store, Relation tree, int max_items)
 	view.latest = store->meta->revision;
 	store->lease_garbage = run_slice(&view, 0, max_items, examine_change);
 	return store->lease_garbage;
+}
+
+/*
+ * lease_detach_keys
+ *		Clean up at once after keys that have lost their leases, in a set that
+ *		nobody reads yet.  Their versions must have been written.
+ */
+void
+lease_detach_keys(StoreView *view, const LeaseChange *changes, int n)
+{
+	Garbage		garbage = {.tree = view->tree, .set = view->set};
+	StoreView	newest = {.tree = view->tree, .set = view->set,
+	.latest = PG_INT64_MAX};
+
+	for (int i = 0; i < n; i++)
+		(void) examine_change(&newest, &garbage, &changes[i], 1);
+	remove_garbage(view, &garbage);
 }
 
 /*

@@ -362,6 +362,7 @@ apply_lease_revoke(Store *store,
 			tombstone.tombstone = true;
 			tombstone.create_revision = keys[i].create_revision;
 			store_add_version(store, &tombstone);
+			add_change(store, request->id, keys[i].key, keys[i].key_len);
 		}
 		store->meta->live_keys -= n;
 
