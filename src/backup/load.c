@@ -534,6 +534,9 @@ add_lease(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 /*
  * "etcdutl snapshot restore --bump-revision" adds an item without a key, so that
  * the revision is used.  The header takes it into account.
+ *
+ * A compaction keeps the deletions of its own revision.  That of a key which is
+ * too long is left out; any version that the key still has is refused.
  */
 static const char *
 add_key(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
@@ -550,7 +553,7 @@ add_key(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 		pb_unpack(&mvccpb__key_value__descriptor, item->value, item->value_len);
 	if (kv == NULL)
 		return "A key in it is not valid.";
-	if (kv->key.len == 0)
+	if (kv->key.len == 0 || (deleted && kv->key.len > STORE_MAX_KEY_BYTES))
 		return NULL;
 	key->key = kv->key;
 	key->deleted = deleted;

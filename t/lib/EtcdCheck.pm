@@ -77,7 +77,12 @@ my @TRAITS = (
 	'weak peer key' => { ours => sub { tls_flags('peer-', certificate('weak', 'rsa:512')) }, problem => qr/weak\.crt/ },
 	'bad flags' => { ours => sub { qw(--election-timeout=60000 --auto-compaction-retention=x) }, problem => qr/election-timeout.*retention/s },
 	'other name' => { ours => sub { '--name=other' } },
-	'compacted long key' => { act => sub { put_and_delete('c' x 9000); $cluster->must('kv/compaction', { revision => put('a'), physical => \1 }) } },
+	'compacted long key' => {
+		act => sub {
+			put($_) for 'c' x 9000, 'cd';
+			my $deleted = $cluster->must('kv/deleterange', { key => 'c', range_end => 'd' });
+			$cluster->must('kv/compaction', { revision => $deleted->{header}{revision}, physical => \1 });
+		} },
 	'longest key' => { act => sub { put('m' x MAX_KEY) } },
 	'long key in history' => { act => sub { put_and_delete('h' x 5000) }, problem => qr/"hhh|a key of more/ },
 	'long key' => { act => sub { put('k' x (MAX_KEY + 1)) }, problem => qr/"kkk|a key of more/ },
