@@ -321,6 +321,6 @@ const Declaration declarations[] = {
 	{"quorum_user_revoke_role(text, text) void", FN_WRITE},
 
 	/* no part of the extension; see host/check.c */
-	{"launcher_check(text, int8, bool) void strict", FN_LOCAL},
+	{"launcher_check(text, int8, int8, bool) void strict", FN_LOCAL},
 	{NULL, 0}
 };

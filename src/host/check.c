@@ -33,8 +33,9 @@
 
 #define MB				((uint64) 1024 * 1024)
 
-/* A new instance, with the least WAL and log */
-#define INSTANCE_BYTES	(80 * MB)
+/* A new instance, and what its WAL and log may grow by during a large load */
+#define INSTANCE_BYTES	(56 * MB)
+#define GROWTH_BYTES	(24 * MB)
 
 /* What the store needs for a change, beside its key and value */
 #define CHANGE_BYTES	100
@@ -112,17 +113,18 @@ check_members(const EtcdDir *dir)
  * key is in up to three keyspaces, and in inner pages.
  */
 static void
-check_space(const EtcdTrial *trial, const char *volume, uint64 copies)
+check_space(const EtcdTrial *trial, Disk disk, uint64 copies)
 {
-	Disk		disk = disk_measure(volume);
 	uint64		store = trial->dir->keys * CHANGE_BYTES +
 		trial->key_bytes * 5 + trial->value_bytes * 5 / 4;
-	uint64		needed = INSTANCE_BYTES + store + copies + disk.reserve;
+	uint64		needed = INSTANCE_BYTES + Min(GROWTH_BYTES, 4 * store) +
+		store + copies + disk.reserve;
 
 	if (disk.free != PG_UINT64_MAX)
 		tell("space",
-			 psprintf("about " UINT64_FORMAT " MB needed, " UINT64_FORMAT " MB free",
-					  needed / MB, disk.free / MB));
+			 psprintf("about " UINT64_FORMAT " MB needed, and " UINT64_FORMAT " MB as the reserve of this volume; " UINT64_FORMAT " MB free once etcd has stopped",
+					  (needed - disk.reserve) / MB, disk.reserve / MB,
+					  disk.free / MB));
 	if (disk.free < needed)
 		tell("problem",
 			 psprintf("The volume of the data directory lacks about " UINT64_FORMAT " MB.  Enlarge it, or compact and defragment etcd.",
@@ -134,8 +136,9 @@ check_space(const EtcdTrial *trial, const char *volume, uint64 copies)
 }
 
 static void
-check_directory(const char *volume, uint64 copies)
+check_directory(const char *volume, uint64 copies, uint64 spare)
 {
+	Disk		disk = disk_measure(volume);
 	EtcdTrial	trial = etcd_dir_try(setting_etcd_data_dir);
 	ListCell   *cell;
 
@@ -150,12 +153,15 @@ check_directory(const char *volume, uint64 copies)
 		 psprintf("revision " INT64_FORMAT ", " UINT64_FORMAT " changes of keys",
 				  trial.dir->revision, trial.dir->keys));
 	check_members(trial.dir);
-	check_space(&trial, volume, copies);
+	if (disk.free != PG_UINT64_MAX)
+		disk.free += spare;
+	check_space(&trial, disk, copies);
 }
 
 /*
  * The arguments are a path on the member's volume, the bytes that the launcher
- * would copy there, and whether it has provided all certificates and keys.
+ * would copy there, those that etcd frees when it stops, and whether the
+ * launcher has provided all certificates and keys.
  */
 Datum
 launcher_check(PG_FUNCTION_ARGS)
@@ -165,10 +171,10 @@ launcher_check(PG_FUNCTION_ARGS)
 	settings_audit(false);
 	tell("problem", settings_member_obstacle());
 	tell("problem", settings_gateway_obstacle());
-	if (PG_GETARG_BOOL(2))
+	if (PG_GETARG_BOOL(3))
 		check_key_files();
 	if (setting_etcd_data_dir[0] != '\0')
 		check_directory(text_to_cstring(PG_GETARG_TEXT_PP(0)),
-						PG_GETARG_INT64(1));
+						PG_GETARG_INT64(1), PG_GETARG_INT64(2));
 	PG_RETURN_VOID();
 }

@@ -33,6 +33,10 @@ for my $stray ([qw(--client-cert-auth true)], [qw(--discovery-password open sesa
 	like($output, qr/\A(?!.*sesame)Problem: .*not a valid flag/s, 'which says so, and shows no password');
 }
 
+append_to_file("$keys/list", "- a\n");
+start_check($folder, \$output, "--config-file=$keys/list")->finish;
+like($output, qr/does not consist of lines.*: 1 problem/s, 'a file that is no configuration is one problem');
+
 append_to_file("$keys/key", "-----BEGIN sesame\n");
 for my $signal (qw(TERM KILL))
 {

@@ -41,9 +41,12 @@ my $etcd = Launched->start($host, [ @flags, qw(--backend-batch-limit 1 --snapsho
 $etcd->await_ready;
 $host->must(\@writer);
 my $writer = $host->start([ @writer, 'again' ]);
-like(check(), qr/\A0: .*is ready for a takeover/s, 'a busy etcd passes the check') for 1 .. ($ENV{PGQ_SOAK} ? 3 : 1);
+my $beside;
+like($beside = check(), qr/\A0: .*is ready for a takeover/s, 'a busy etcd passes the check') for 1 .. ($ENV{PGQ_SOAK} ? 3 : 1);
 $etcd->stop;
 $writer->finish(180);
+my ($free) = $host->must('df -m --output=avail /srv/volume') =~ /(\d+)/;
+cmp_ok(($beside =~ /(\d+) MB free/)[0], '>=', $free - 1, 'it counts the space that etcd frees when it stops');
 
 sub resize { my ($megabytes) = @_; return $host->must("mount -n -o remount,size=${megabytes}m /srv/volume") }
 

@@ -15,7 +15,7 @@ package PgQuorum::Launcher::Check;
 
 use strict;
 use warnings;
-use Fcntl ':DEFAULT';
+use Fcntl qw(:DEFAULT :flock);
 use File::Spec;
 use List::Util qw(sum0 uniq);
 use POSIX ();
@@ -83,11 +83,21 @@ sub lend_folder
 	return $bytes;
 }
 
+# The bytes that a running etcd gives back when it stops: it keeps the next file of its WAL ready.
+sub spare_bytes
+{
+	my ($takeover) = @_;
+	sysopen(my $db, "$takeover->{snap}/db", O_RDONLY | O_NONBLOCK) or return 0;
+	return 0 if flock($db, LOCK_SH | LOCK_NB);
+	my ($spare) = grep { @$_ && $_->[0] == (stat($db))[0] } map { [ stat("$takeover->{wal}/$_.tmp") ] } 0, 1;
+	return $spare ? 512 * $spare->[12] : 0;
+}
+
 # Run the server's part, with these arguments of launcher_check()
 sub ask_server
 {
 	my ($instance, $reword, @arguments) = @_;
-	my $sql = "CREATE FUNCTION pg_temp.check(text, bigint, boolean) RETURNS void AS 'pg_quorum', 'launcher_check' LANGUAGE C STRICT\n"
+	my $sql = "CREATE FUNCTION pg_temp.check(text, bigint, bigint, boolean) RETURNS void AS 'pg_quorum', 'launcher_check' LANGUAGE C STRICT\n"
 	  . 'SELECT pg_temp.check(' . join(', ', map { "'$_'" } @arguments) . ")\n";
 	my @log;
 	my $status = $instance->supervise(
@@ -128,7 +138,7 @@ sub rehearse
 	my $bytes = sum0(map { lend_folder($takeover, $instance, $_) } $takeover ? qw(snap wal) : ());
 	my $translate = PgQuorum::Launcher::Wording::translator($instance, $copies);
 	my $reword = sub { $translate->($_[0] =~ s{\Q$instance->{folder}\E/etcd/member(?:/(wal))?}{$takeover->{ $1 // 'member' }}gr) };
-	return ask_server($instance, $reword, $instance->lend($options->{'data-dir'}, O_DIRECTORY) // '', $bytes, $has_keys || 0);
+	return ask_server($instance, $reword, $instance->lend($options->{'data-dir'}, O_DIRECTORY) // '', $bytes, $takeover ? spare_bytes($takeover) : 0, $has_keys || 0);
 }
 
 # etcd may live on connections that are older than the end of a certificate.

@@ -45,7 +45,7 @@ sub attempt_all
 	return $self->attempt(sub {
 			local $PgQuorum::Common::ON_FAILURE = sub { $self->add(problem => @_) };
 			local $SIG{__WARN__} = sub { $self->of('problem') ? croak $self : relay(@_) };
-			return $step->();
+			return eval { $step->() } // croak($self->of('problem') ? $self : $@);
 		});
 }
 
