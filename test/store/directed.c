@@ -57,6 +57,7 @@ const DirectedTest directed_tests[] = {
 	TEST(alarm_corrupt),
 	TEST(alarm_crash),
 	TEST(deletions_told),
+	TEST(archive_in_parts),
 	TEST(cost_of_the_present),
 	TEST(cost_of_pages),
 	TEST(fresh_store),

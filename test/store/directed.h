@@ -79,6 +79,9 @@ extern void test_import_ahead_history(void);
 extern void test_import_ahead_crashes(void);
 extern void test_import_ahead_readers(void);
 
+/* test_index.c */
+extern void test_archive_in_parts(void);
+
 /* test_index_cost.c */
 extern void test_cost_of_the_present(void);
 extern void test_cost_of_pages(void);

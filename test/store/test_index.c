@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 
 #include "build_requests.h"
+#include "directed.h"
 #include "store/mvcc/versions.h"
 #include "store/read/count.h"
 #include "store/read/events.h"
@@ -294,6 +295,35 @@ check_tombstones(void)
 		newer[key] = version.revision;
 	}
 	versions_end(scan);
+}
+
+/* A key that comes and goes is archived in moves that end at any version */
+void
+test_archive_in_parts(void)
+{
+	IndexSizes	shipped = store_index_sizes;
+	World	   *world = world_create("archive in parts", "store_test_index", 0);
+
+	run.world = world;
+	run.put_at = palloc0((REVISIONS + 1) * sizeof(run.put_at[0]));
+	run.revision = 1;
+	for (int changes = 2; changes < 12; changes++)
+	{
+		store_index_sizes.changes = changes;
+		for (int i = 0; i < 2 * changes; i++)
+		{
+			world_add_command(world, put_command("000", "v"));
+			world_add_command(world, delete_command("000", NULL));
+			run.put_at[run.revision + 1][0] = (int16) (run.revision + 1);
+			run.revision += 2;
+		}
+		world_apply_pending(world);
+		while (store_index_step(world->store, world->tree))
+			check_tombstones();
+		expect(world->store->meta->archived_revision == run.revision);
+	}
+	store_index_sizes = shipped;
+	world_destroy(world);
 }
 
 /* At rest, the tallies of each level are right, and leave no gap */
