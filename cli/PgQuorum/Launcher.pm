@@ -169,6 +169,7 @@ sub run_member
 	$copies->remove;
 	my $word = $outcome->{word} // '';
 	return PgQuorum::Launcher::Process::resume() if $directory->give_way($word, $outcome->{ready});
+	$directory->leave_snapshot;
 	$directory->reopen if $word eq 'refused' && $directory->has_files;
 	conclude($instance, $outcome);
 	return 0;

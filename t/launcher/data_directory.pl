@@ -5,6 +5,7 @@
 # - A store gives way to a restored snapshot that was not used before, and to nothing else.
 # - A start is refused only if "member" is another one than the instance has known.
 # - Once a member has been ready, "member" exists and has no database to copy.
+# - A stop leaves its snapshot there, in no other file's place.  That never wins, and no server runs beside it.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -26,7 +27,7 @@ use POSIX ();
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-use constant { REFUSED => 1, CUT_OFF => 2 };
+use constant { REFUSED => 1, CUT_OFF => 2, STALE => 3 };
 
 my $steps_left = -1;
 sub step { POSIX::_exit(CUT_OFF) if $steps_left-- == 0; return }
@@ -35,6 +36,7 @@ BEGIN
 {
 	*CORE::GLOBAL::rename  = sub { step(); CORE::rename($_[0], $_[1]) };
 	*CORE::GLOBAL::symlink = sub { step(); CORE::symlink($_[0], $_[1]) };
+	*CORE::GLOBAL::unlink  = sub { step(); CORE::unlink(@_) };
 	*CORE::GLOBAL::mkdir   = sub { step(); CORE::mkdir($_[0], $_[1] // oct(777)) };
 }
 use PgQuorum::Launcher::Directory;
@@ -86,12 +88,37 @@ for my $tool ('etcdctl', etcd_tool('etcdutl') // 'etcdctl')
 	push @restored, member_of($etcd);
 }
 
+# As much of a snapshot file as the launcher reads: two meta pages, and a leaf with the bucket "meta"
+sub leaf
+{
+	my (%items) = @_;
+	my ($elements, $data, $count) = ('', '', scalar keys %items);
+	for my $key (sort keys %items)
+	{
+		$elements .= pack('x4 V3', 16 * $count - length($elements) + length($data), length($key), length($items{$key}));
+		$data .= $key . $items{$key};
+	}
+	return pack('x8 v v x4', 2, $count) . $elements . $data;
+}
+
+sub snapshot_at
+{
+	my ($index) = @_;
+	my $meta = leaf(consistent_index => pack('Q>', $index), 'pg_quorum.label' => pack('Q>4', 1, $index, 1, 1));
+	return pack('(a512)3', (pack('x24 V x4 Q<', 512, 2)) x 2, leaf(meta => "\0" x 16 . $meta));
+}
+
+sub is_snapshot { my ($db) = @_; return $db =~ /pg_quorum\.label/ }
+
+# The snapshot of the last run, which says nothing that its store does not
+my $latest = '';
+
 # What "member" is: "known" to the instance or gone, "unused", or "other"
 my ($member, $is_of_release, $taken_by_release, @copies, $stores, %reached);
 
 sub put_member { my ($tree, $kind) = @_; rmtree("$dir/member"); write_tree("$dir/member", $tree); $member = $kind; return }
 sub store { return text("$dir/pg_quorum/data/store") }
-sub all_data { return map { sha256_hex(text($_)) } grep { -f } glob("$dir/{pg_quorum*/data/store,member/snap*/db}") }
+sub all_data { return map { sha256_hex(text($_)) } grep { -f } glob("$dir/{pg_quorum*/data/store,member/snap*/db*}") }
 
 # As release 1.1 leaves it, after a takeover or without
 sub make_as_release
@@ -107,7 +134,7 @@ sub make_as_release
 # The launcher's steps in a process of their own.  Returns its status.
 sub launch
 {
-	my ($steps, $gets_ready, $state) = @_;
+	my ($steps, $gets_ready, $stops, $state) = @_;
 	$stores++;
 	my $pid = fork() // die "could not fork: $!";
 	return waitpid($pid, 0) && $? >> 8 if $pid;
@@ -123,7 +150,13 @@ sub launch
 		step();
 		write_tree($instance->file('data'), { '/store' => $stores });
 	}
+	POSIX::_exit(STALE) if is_snapshot(text("$dir/member/snap/db"));
 	$directory->finish if $gets_ready;
+	if ($stops)
+	{
+		write_tree($instance->file('data'), { '/pg_quorum.snapshot' => snapshot_at($stores) });
+		$directory->leave_snapshot;
+	}
 	return POSIX::_exit(0);
 }
 
@@ -132,8 +165,19 @@ sub start
 {
 	my ($steps, $gets_ready) = @_;
 	my ($before, $db, @data) = (store(), text("$dir/member/snap/db"), all_data());
-	my $status = launch($steps, $gets_ready, pick(qw(new existing)));
-	my %is_there = map { ($_ => 1) } all_data();
+	# a restore that the release took over has no stamp, and a later takeover replaces its receipt
+	$member = 'unused'
+	  if $db eq $taken_by_release && !-e "$dir/member/snap/pg_quorum" && (grep { $_->{'/snap/db'} eq $db } @restored)
+	  && index(text("$dir/pg_quorum.taken_over"), sha256_hex(substr($db, 0, 128 * 1024))) < 0;
+	my $stops = rand() < 0.6;
+	my $status = launch($steps, $gets_ready, $stops, pick(qw(new existing)));
+	my %is_there = map { ($_ => 1) } all_data(), $before ? sha256_hex($latest) : ();
+	my $db_after = text("$dir/member/snap/db");
+	$reached{ ($db eq $latest ? 'latest' : 'earlier') . " snapshot $status" }++ if is_snapshot($db);
+	$latest = $db_after if $status == 0 || $db_after eq snapshot_at($stores);
+	$latest = '' if !is_snapshot($latest);
+	return 'the server runs beside a snapshot' if $status == STALE;
+	return 'etcd would start on the snapshot' if $db_after eq snapshot_at($stores) && !-d "$dir/member/snap/.touch";
 	my $is_replaced = store() ne $before;
 	$reached{"$member $status"}++;
 	return 'data was deleted' if grep { !$is_there{$_} } @data;
@@ -146,21 +190,27 @@ sub start
 	$member = 'other' if $member eq 'unused' && !$is_clear;
 	return if $status == CUT_OFF || !$gets_ready;
 	$is_of_release = 0;
-	return 'release 1.1 would refuse the WAL' if $db && -e "$dir/member/wal";
-	return $status == 0 && -d "$dir/member/snap" && !-e "$dir/member/snap/db" ? () : '"member" is wrong';
+	return 'release 1.1 would refuse the WAL' if -e "$dir/member/wal";
+	return $status == 0 && -d "$dir/member/snap" && $db_after eq ($stops ? snapshot_at($stores) : '') ? () : '"member" is wrong';
 }
 
 my %actions = (
 	'start'           => sub { start(-1, 1) },
 	'start in vain'   => sub { start(-1, 0) },
-	'start cut off'   => sub { start(int(rand(18)), 1) },
+	'start cut off'   => sub { start(int(rand(pick(8, 28))), 1) },
 	'restore'         => sub { put_member(pick(@restored), 'unused') },
 	'delete member'   => sub { put_member({}, 'known') },
 	'copy member'     => sub { push @copies, read_tree("$dir/member") if $member eq 'known'; return },
 	'old copy'        => sub { put_member(pick(@copies, @run), 'other') },
 	'change of times' => sub { utime((rand(1e9)) x 2, glob("$dir/{member/*/*,pg_quorum*,pg_quorum/*}")); return },
+	'delete instance' => sub {
+		return if !is_snapshot(text("$dir/member/snap/db"));
+		rmtree("$dir/pg_quorum");
+		($member, $latest) = ('other', '');
+		return;
+	},
 	'etcd by mistake' => sub {
-		return if !-f "$dir/member/snap/db";
+		return if !-f "$dir/member/snap/db" || is_snapshot(text("$dir/member/snap/db"));
 		write_tree("$dir/member", pick(@run));
 		$member = 'other';
 		return;
@@ -186,6 +236,6 @@ for my $seed (map { fault_seed() + $_ } 0 .. ($ENV{PGQ_SOAK} ? 299 : 19))
 	srand($seed);
 	is(play(), '', "seed $seed");
 }
-ok($reached{$_}, "\"$_\" was reached " . ($reached{$_} // 0) . ' times') for 'unused 0', 'unused 2', 'known 2', 'other 1';
+ok($reached{$_}, "\"$_\" was reached " . ($reached{$_} // 0) . ' times') for 'unused 0', 'unused 2', 'known 2', 'other 1', 'latest snapshot 0';
 
 done_testing();

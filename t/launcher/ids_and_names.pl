@@ -86,6 +86,17 @@ if ($ENV{PGQ_SOAK})
 
 if ($ENV{PGQ_SOAK} && $release)
 {
+	($one, $two, my $late) = prepare(3);
+	$cluster->start($_) for $one, $two;
+	@ids = ids();
+	start_release($late);
+	delete($late->{run})->finish;
+	like($cluster->log_of($late), qr/^pg_quorum: .*founded already/m, 'a founder of release 1.1 that comes late ends');
+	$cluster->stop('TERM', $two);
+	ok(!-e "$two->{dir}/member/snap/db", 'a stop leaves no snapshot while the cluster can be rolled back');
+	$cluster->start($_) for $two, $late;
+	is_deeply([ ids() ], \@ids, 'once it is upgraded, that founder takes its place');
+
 	$cluster = EtcdMembers->new('etcd', 1);
 	($one) = $cluster->members;
 	$cluster->use_pg_quorum;
@@ -95,7 +106,8 @@ if ($ENV{PGQ_SOAK} && $release)
 		my $revision = $cluster->must('kv/put', { key => 'a' })->{header}{revision};
 		$cluster->stop('TERM', $one);
 		utime($revision, $revision, "$one->{dir}/member/snap/db");
-		# the cluster version has risen, so only the launcher can go back
+		# the cluster version has risen, so only the launcher can go back, and only without the snapshot
+		unlink("$one->{dir}/member/snap/db") if -d "$one->{dir}/member/snap/.touch";
 		local $release->{postgres} = $cluster->{bin} ? $cluster->{bin} =~ s{/bin\z}{}r : $release->{postgres};
 		$start->($one);
 		is_deeply([ ids(), $cluster->must('kv/range', { key => 'a' })->{header}{revision} ], [ @ids, $revision ], 'a directory passes between the releases');

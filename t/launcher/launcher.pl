@@ -193,7 +193,7 @@ is($host->must('find /srv/nameless ! -uid 54321'), '', 'and all files still belo
 
 @data = qw(--data-dir /srv/root/old --wal-dir /srv/root/wal);
 sub run_etcd { return launch(\@data, command => ['etcd'])->await_ready }
-sub files_of_etcd { return $host->must(q{cd /srv/root && find old/member wal -type f ! -name pg_quorum -printf '%f %U %m %s %T@ %C@\n' | sort}) }
+sub files_of_etcd { return $host->must(q{cd /srv/root && find old/member wal -type d -exec test -d {}/.touch \; -prune -o -type f ! -name pg_quorum -printf '%f %U %m %s %T@ %C@\n' | sort}) }
 
 my $etcd = run_etcd();
 like(refusal(@data), qr/^1: .*in use by a running etcd/s, 'the directory of a running etcd is refused');

@@ -125,13 +125,7 @@ my @runbooks = (
 	'etcd, Kubernetes: a copy of member/snap/db as a backup' => sub {
 		my $value = write_more();
 		stop(@hosts);
-		is(!!works($first, 'cp $DATA/member/snap/db /srv/s.db'), !!$is_etcd, 'only etcd has this file');
-		if (!$is_etcd)
-		{
-			# what is left of a cluster can be saved without a majority
-			launch($first, []);
-			ctl($first, qw(snapshot save /srv/s.db));
-		}
+		sh($first, 'cp $DATA/member/snap/db /srv/s.db');
 		restore_all('rm -r $DATA; %s --data-dir $DATA --skip-hash-check');
 		return $value;
 	},
@@ -141,6 +135,13 @@ my @runbooks = (
 		start($final);
 		$bed->wait_until('its vote', sub { $is_etcd || !$runs{$first}->sql('SELECT 1 FROM quorum.members WHERE is_learner') });
 		return write_more();
+	},
+	'etcd: defragment all stopped members, and move them with tar' => sub {
+		my $value = write_more();
+		stop(@hosts);
+		sh($_, '$ETCDUTL defrag --data-dir $DATA; tar -C $DATA -cf /srv/all.tar .; rm -r $DATA/*; tar -C $DATA -xf /srv/all.tar; rm /srv/all.tar') for @hosts;
+		start_all();
+		return $value;
 	},
 	'etcd, Kubernetes, kubespray, OpenShift: replace a failed member' => sub {
 		crash($final);
@@ -188,6 +189,9 @@ my @runbooks = (
 			sh($first, "chown -R $user: \$DATA");
 			launch($first, [ '--initial-cluster', list_of($first) ], user => $user)->await_ready;
 		}
+		stop($first);
+		sh($first, 'chown -R root: $DATA/member');
+		start($first);
 		add_others('rm -r $DATA');
 		return $value;
 	},
@@ -210,7 +214,7 @@ my @runbooks = (
 		return $value if $is_etcd;
 		stop(@hosts);
 		like(Launched->start($first, [ '--data-dir', Launched::DATA_DIR ], command => [ etcd_tool('etcd') ])->outcome,
-			qr/\A[1-9].*failed to open database/s, 'etcd does not start by mistake');
+			qr/\A[1-9].*(?:failed to open database|\.touch)/s, 'etcd does not start by mistake');
 		sh($_, 'rm -r $DATA/member') for @hosts;
 		$_->await_ready for map { launch($_, [qw(--initial-cluster-state existing)]) } @hosts;
 		return $value;

@@ -56,7 +56,7 @@ sub stop
 sub etcd_files
 {
 	my ($self) = @_;
-	my $list = 'cd ' . Launched::DATA_DIR . q{/member && find . -type f ! -name pg_quorum -printf '%p %m %u %T@\n' -exec cksum {} \; | sed 's/[.]old-1//' | sort};
+	my $list = 'cd ' . Launched::DATA_DIR . q{/member && find . -type d -exec test -d {}/.touch \; -prune -o -type f ! -name pg_quorum -printf '%p %m %u %T@\n' -exec cksum {} \; | sed 's/[.]old-1//' | sort};
 	return join("\n", map { $_->must($list) } $self->hosts);
 }
 

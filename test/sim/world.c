@@ -213,6 +213,12 @@ fence_advance(XLogRecPtr lsn)
 {
 }
 
+bool
+fence_was_closed(void)
+{
+	return false;
+}
+
 const char *
 fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 {

@@ -10,7 +10,8 @@
 # is refused.  These files keep the facts; no time of a file counts.
 #
 #   pg_quorum/etcd.seen     the mark of etcd's database when the instance was made; empty if there was none
-#   pg_quorum/member.id     a random name; it is written once "member" has the stamp, and not by release 1.1
+#   pg_quorum/member.id     a random name, once "member" has the stamp; empty before.  Release 1.1 writes none
+#   pg_quorum/db.label      the label of the snapshot that the last stop has left as member/snap/db
 #   member/snap/pg_quorum   the stamp: that name, and "used" among the files that are taken over
 #   pg_quorum.taken_over    the receipt: the mark of files that are out of date, also without the instance
 #
@@ -25,14 +26,16 @@ use strict;
 use warnings;
 use Fcntl qw(:DEFAULT :flock);
 use File::Basename 'dirname';
+use POSIX ();
 use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
+use PgQuorum::Launcher::Owners;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Takeover;
 
-# member/snap/db points there.  So nobody gets old data for a backup, and etcd does not start.
+# Without that snapshot, member/snap/db points there.  So nobody gets old data for a backup, and etcd does not start.
 use constant NOWHERE => 'kept-by-pg_quorum/use-etcdctl-snapshot-save';
 
 sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
@@ -50,16 +53,27 @@ sub look
 	}, $class;
 	$self->{folder} = $self->{own};
 	@$self{qw(stamp is_used)} = split(' ', text_of("$path/member/snap/pg_quorum") // '');
+	$self->{label} = $self->present_label;
+	$self->{takeover}->disown if $self->{label};
 	return $self;
 }
 
 sub takeover { my ($self) = @_; return $self->{takeover} }
 sub has_files { my ($self) = @_; return $self->{takeover}->has_files }
-sub id { my ($self) = @_; return text_of("$self->{folder}/member.id") }
+sub id { my ($self) = @_; return text_of("$self->{folder}/member.id") || undef }
 sub seen { my ($self) = @_; return text_of("$self->{folder}/etcd.seen") }
 sub has_data { my ($self) = @_; return -d "$self->{folder}/data" }
 sub has_instance { my ($self) = @_; return $self->has_data && defined $self->seen }
 sub is_out_of_date { my ($self) = @_; return $self->{takeover}->has_mark(scalar text_of($self->{receipt})) }
+
+# The label of member/snap/db if some stop has left that file, or ""
+sub present_label
+{
+	my ($self) = @_;
+	return defined $self->{stamp} && !$self->{is_used} && PgQuorum::Launcher::Takeover::label_of("$self->{member}/snap/db") || '';
+}
+
+sub has_left { my ($self, $label) = @_; return $label eq (text_of("$self->{folder}/db.label") // '') }
 
 # ---------------------------------------------------------------------------
 # Deciding
@@ -91,6 +105,10 @@ sub verdict_without_files
 	my ($stamp, $member, $own) = @$self{qw(stamp member own)};
 	my @orphan = (refuse => "\"$member\" has no data: that was in a folder \"pg_quorum\" beside it, which is gone or has been replaced",
 		"Put that folder back as \"$own\", or restore a snapshot.  To go on without that data, move \"$member\" away.");
+	$orphan[2] .= '  To go back to the old files of etcd in it, put "snap.old-1" and "wal.old-1" in place of "snap" and "wal".' if -d "$member/snap.old-1";
+	return (refuse => "\"$member\" has only a snapshot, which is not from the last stop of a member in \"$own\"",
+		"To go on with its data, restore \"$member/snap/db\" with \"etcdutl snapshot restore\".  To go on without, move \"$member\" away.")
+	  if $self->{label} && ($self->has_instance ? !$self->has_left($self->{label}) : !$self->{joins});
 	return defined $stamp && $stamp ne ($self->id // $stamp) ? @orphan : 'go_on' if $self->has_instance;
 	# a member that joins gets the data from the others
 	return $self->{joins} ? 'new' : @orphan if defined $stamp;
@@ -125,6 +143,18 @@ sub supersede
 	return log_line(warn => "$cause; the former data is kept in \"$self->{own}$suffix\"");
 }
 
+# Root is about to become the owner of the instance, who must be able to replace member/snap/db.
+sub give_member
+{
+	my ($self) = @_;
+	my $uid = PgQuorum::Launcher::Owners::owner($self->{own});
+	return if !$uid || $self->has_files || !defined $self->{stamp} || !PgQuorum::Launcher::Owners::can_change_user();
+	my $member = $self->enter($self->{path}, 'member') // return;
+	my $snap = $self->enter($member, 'snap') // return;
+	POSIX::lchown($uid, -1, $_) for "$snap/db", "$snap/pg_quorum", "$snap/.", "$member/.";    # unchecked: the step that needs it fails
+	return;
+}
+
 # Lock the directory.  Returns the instance that counts, which need not be made yet.
 sub take
 {
@@ -140,15 +170,17 @@ sub take
 		  or fail("the data directory \"$self->{path}\" is in use by another \"pg_quorum etcd\"");
 		$self->supersede("a snapshot was restored into \"$self->{member}\"");
 	}
+	$self->give_member;
 	my $instance = PgQuorum::Launcher::Instance->take($self->{path});
-	$self->{has_lost_member} = $verdict eq 'go_on' && $self->lacks_member;
+	$self->{has_lost_member} = $verdict eq 'go_on' && $self->lacks_member && -e "$self->{own}/member.id";
 	log_line(warn => "\"$self->{member}\" is gone, but the data is in \"$self->{own}\"; to begin without it, empty the whole directory")
 	  if $self->{has_lost_member} && defined $self->id;
 	$self->{folder} = $instance->{folder};
+	$self->withdraw_snapshot or fail("could not remove \"$self->{member}/snap/db\", which would become out of date: $!");
 	return $instance;
 }
 
-# The following three return false and $! if they fail: "member" may be read-only, or the disk full.
+# The following five return false and $! if they fail: "member" may be read-only, or the disk full.
 sub note
 {
 	my ($path, $text) = @_;
@@ -167,11 +199,29 @@ sub enter
 	return '/proc/self/fd/' . fileno($handle);
 }
 
+sub enter_snap { my ($self) = @_; return $self->enter($self->enter($self->{path}, 'member') // (return), 'snap') }
+
+# The label is read again: another launcher may have stopped between look() and the lock.
+sub withdraw_snapshot
+{
+	my ($self) = @_;
+	if (my $label = $self->present_label)
+	{
+		my $snap = $self->enter_snap // return 0;
+		($self->has_instance && $self->has_left($label) ? unlink("$snap/db") : set_aside("$snap/db")) or return 0;
+		symlink(NOWHERE, "$snap/db");    # unchecked: it only explains the lack
+		sync_paths($snap);
+	}
+	elsif ($self->{label}) { return 0 }
+	remove_file("$self->{folder}/db.label") if -e "$self->{folder}/db.label";
+	return 1;
+}
+
 sub stamp
 {
 	my ($self, @words) = @_;
 	my $id = $self->id // join('', map { sprintf('%04x', rand(2**16)) } 1 .. 4);
-	my $snap = $self->enter($self->enter($self->{path}, 'member') // (return 0), 'snap') // return 0;
+	my $snap = $self->enter_snap // return 0;
 	symlink(NOWHERE, "$snap/db") or $!{EEXIST} or return 0;
 	return note("$snap/pg_quorum", join(' ', $id, @words) . "\n") && note("$self->{folder}/member.id", $id);
 }
@@ -180,7 +230,7 @@ sub stamp
 sub begin
 {
 	my ($self) = @_;
-	remove_file("$self->{folder}/member.id");
+	write_file("$self->{folder}/member.id", '', oct(644));
 	remove_folder("$self->{folder}/etcd");
 	if ($self->has_files)
 	{
@@ -203,15 +253,20 @@ sub give_way
 # The server has refused the files, so it has nothing of them.  They may be mended.
 sub reopen { my ($self) = @_; return remove_file("$self->{folder}/etcd.seen") }
 
-sub retire_files
+# Set the folder "snap" or "wal" of etcd aside.
+sub retire
+{
+	my ($self, $name) = @_;
+	my $member = $self->enter($self->{path}, 'member') // return 0;
+	my $suffix = set_aside("$member/$name") // return 0;
+	log_line(info => "etcd's old files are kept in \"$self->{member}/$name$suffix\"");
+	return 1;
+}
+
+sub write_receipt
 {
 	my ($self) = @_;
-	my $member = $self->enter($self->{path}, 'member') // return 0;
-	my $suffix = set_aside("$member/snap") // return 0;
-	log_line(info => "etcd's old database is kept in \"$self->{member}/snap$suffix\"");
-	# first, or etcd could start on an empty folder
-	$self->stamp or return 0;
-	return set_aside("$member/wal") || $!{ENOENT} || $!{EBUSY};
+	return note($self->{receipt}, $self->{takeover}->mark) || log_line(warn => "could not write \"$self->{receipt}\": $!");
 }
 
 # The member is ready, so etcd's files are out of date.  Scripts take "member" as the sign of a member with data.
@@ -220,20 +275,44 @@ sub finish
 	my ($self) = @_;
 	my $takeover = $self->{takeover};
 	# a second restore of one snapshot can have the same mark, and only the stamp tells them apart
-	if ($self->has_files && !($takeover->is_restored && defined $self->id))
-	{
-		note($self->{receipt}, $takeover->mark) or log_line(warn => "could not write \"$self->{receipt}\": $!");
-	}
+	$self->write_receipt if $self->has_files && !($takeover->is_restored && defined $self->id);
 	remove_folder("$self->{folder}/etcd");
 	return if $takeover->is_replaced;
-	if ($self->has_files)
+	if ($self->has_files && !$self->retire('snap'))
 	{
-		$self->retire_files or log_line(warn => "could not set etcd's files in \"$self->{member}\" aside: $!; they are out of date, so take no backup from them");
+		log_line(warn => "could not set etcd's files in \"$self->{member}\" aside: $!; they are out of date, so take no backup from them");
+		return $self->write_receipt;
 	}
-	elsif ($self->lacks_member || !defined $self->id)
+	if ($self->has_files || $self->lacks_member || !defined $self->id)
 	{
-		$self->stamp or log_line(warn => "could not write in \"$self->{member}\": $!");
+		$self->stamp or return log_line(warn => "could not write in \"$self->{member}\": $!");
 	}
+	# last, or etcd could start on an empty folder.  A mount point stays.
+	$self->retire('wal') if -e "$self->{member}/wal";
+	return;
+}
+
+# etcd would found a cluster on a database without a WAL.  But it ends if it cannot write a file ".touch" beside it.
+sub place_snapshot
+{
+	my ($self, $path, $label) = @_;
+	my $snap = $self->enter_snap // return 0;
+	mkdir("$snap/.touch") or $!{EEXIST} or return 0;
+	sync_paths($snap);
+	return note("$self->{folder}/db.label", $label) && rename($path, "$snap/db");
+}
+
+# The server has ended.  Offer the file of src/member/worker/last_snapshot.c, unless "member" was changed meanwhile.
+sub leave_snapshot
+{
+	my ($self) = @_;
+	my ($path, $snap) = ("$self->{folder}/data/pg_quorum.snapshot", "$self->{member}/snap");
+	my $label = PgQuorum::Launcher::Takeover::label_of($path) // return;
+	if (!-e "$snap/db" && (text_of("$snap/pg_quorum") // '') eq ($self->id // '') . "\n")
+	{
+		$self->place_snapshot($path, $label) or log_line(warn => "leaving no snapshot in \"$snap/db\": $!");
+	}
+	unlink($path);    # unchecked: the next start removes it
 	return;
 }
 

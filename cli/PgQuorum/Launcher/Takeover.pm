@@ -38,7 +38,8 @@ sub new
 	# only release 1.1 compares the time
 	$self->{mark} = join(' ', (stat($self->{db}))[ 7, 9 ], sha256_hex($head)) . "\n";
 	my ($entries) = $self->record_types =~ $RESTORED;
-	$self->{is_restored} = $entries && $self->consistent_index == length($entries);
+	my $meta = meta_of($self->{db});
+	$self->{is_restored} = $entries && ($meta->{consistent_index} // '') eq pack('Q>', length($entries));
 	return $self;
 }
 
@@ -60,12 +61,26 @@ sub record_types
 	return $types;
 }
 
-# The last entry that the database contains; 0 if that cannot be read
-sub consistent_index
+# The bucket "meta" of an open database; empty if that cannot be read
+sub meta_of
 {
-	my ($self) = @_;
-	return eval { unpack('Q>', PgQuorum::Bolt->new({ in => $self->{db}, size => -s $self->{db} })->bucket('meta')->{consistent_index} // '') } // 0;
+	my ($in) = @_;
+	return eval { PgQuorum::Bolt->new({ in => $in, size => -s $in })->bucket('meta') } // {};
 }
+
+# Which state of which cluster a snapshot file of ours has; nothing for other files.  "etcdutl defrag"
+# keeps it, but a restore and a running etcd change the consistent index.
+sub label_of
+{
+	my ($path) = @_;
+	sysopen(my $in, $path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW) or return;
+	my ($label, $index) = @{ meta_of($in) }{qw(pg_quorum.label consistent_index)};
+	return if !defined $index || ($label // '') !~ /\A.{8}\Q$index\E/s;
+	return unpack('H*', $label);
+}
+
+# The database is not one of etcd.
+sub disown { my ($self) = @_; @$self{qw(db mark is_restored)} = (undef, '', 0); return }
 
 # The lock is kept, so that no etcd starts on the files beside the launcher.
 sub keep_etcd_out

@@ -85,6 +85,7 @@ typedef struct PeerHead
 										 * sender finds this out itself */
 #define PEER_RELATIVE			"PQ009"	/* the answer to an inquiry (lineage/) */
 #define PEER_AWAITED			"PQ013"	/* another (membership/vacancy.c) */
+#define PEER_WITNESS			"PQ014"	/* another (trust/witness.c) */
 
 /* The sender finds these out itself, too */
 #define PEER_BAD_TLS			"PQ010"

@@ -52,10 +52,12 @@
 #include "miscadmin.h"
 #include "port/pg_crc32c.h"
 #include "storage/fd.h"
+#include "storage/ipc.h"
 #include "utils/wait_event.h"
 
 #include "util/clock.h"
 #include "member/membership/fence.h"
+#include "member/process/launcher.h"
 #include "member/state/timeouts.h"
 
 #define FENCE_FILE		"pg_quorum.identity"
@@ -68,6 +70,7 @@
 /* The last line is replaced in place, so those before it have a fixed width */
 #define FENCE_LINES		"fence %016llx\ninode %020llu\nbirth %020llu\nlabel %08x\n"
 #define ADVANCE_OFFSET	92
+#define CLOSED_WORD		"end"	/* in place of "wal" */
 #define ADVANCE_LINE	"wal %016llx\n"
 
 #define REASON_RESTORED \
@@ -92,6 +95,18 @@ file_marks(const char *path, unsigned long long *inode,
 	*birth = (stx.stx_mask & STATX_BTIME) ?
 		(unsigned long long) stx.stx_btime.tv_sec * 1000000000ULL +
 			stx.stx_btime.tv_nsec : 0;
+}
+
+/* Is the file another one than that which had these marks? */
+static bool
+is_copy(unsigned long long inode, unsigned long long birth)
+{
+	unsigned long long own_inode;
+	unsigned long long own_birth;
+
+	file_marks(FENCE_FILE, &own_inode, &own_birth);
+	/* file systems can learn to tell the creation time with a new kernel */
+	return inode != own_inode || (birth != own_birth && birth != 0);
 }
 
 /*
@@ -220,6 +235,40 @@ fence_exists(void)
 }
 
 /*
+ * The postmaster has ended after its workers, so this start of the member will
+ * promise nothing more.  A copy cannot say that of its original.  If the note
+ * is lost, copies merely stay in quarantine.
+ */
+static void
+close_fence(int code, Datum arg)
+{
+	FILE	   *file = code == 0 ? fopen(FENCE_FILE, "r+") : NULL;
+	unsigned long long inode;
+	unsigned long long birth;
+
+	if (file == NULL)
+		return;
+	if (fscanf(file, "fence %*x inode %llu birth %llu", &inode, &birth) == 2 &&
+		!is_copy(inode, birth) && fseek(file, ADVANCE_OFFSET, SEEK_SET) == 0)
+		(void) fputs(CLOSED_WORD, file);
+	(void) fclose(file);
+}
+
+bool
+fence_was_closed(void)
+{
+	char		word[sizeof(CLOSED_WORD)] = "";
+	int			fd = BasicOpenFile(FENCE_FILE, O_RDONLY | PG_BINARY);
+	ssize_t		len;
+
+	if (fd < 0)
+		return false;
+	len = pread(fd, word, sizeof(word) - 1, ADVANCE_OFFSET);
+	close(fd);
+	return len > 0 && strcmp(word, CLOSED_WORD) == 0;
+}
+
+/*
  * fence_preload() -- if the WAL was reset or a backup was restored since the
  * server last ran, note that in the file.
  *
@@ -231,6 +280,8 @@ fence_preload(void)
 	ControlFileData *control;
 	bool		crc_ok;
 
+	if (IsPostmasterEnvironment && launcher_is_present())
+		on_proc_exit(close_fence, (Datum) 0);
 	if (!fence_exists())
 		return;
 	control = get_controlfile(DataDir, &crc_ok);
@@ -253,8 +304,6 @@ const char *
 fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 {
 	FILE	   *file;
-	unsigned long long own_inode;
-	unsigned long long own_birth;
 	unsigned long long number;
 	unsigned long long inode;
 	unsigned long long birth;
@@ -270,7 +319,6 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 	FreeFile(file);
 	if (n < 3)
 		return "The file pg_quorum.identity is damaged.";
-	file_marks(FENCE_FILE, &own_inode, &own_birth);
 	/* the file of an earlier version does not say which label is old */
 	if (number == FENCE_RESTORED ||
 		(n == 4 && own_label != 0 && own_label != label))
@@ -279,8 +327,7 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 		return "The WAL of this server was reset with pg_resetwal: votes and acknowledged writes may be lost.";
 	if (number != fence && number != fence_before)
 		return "The file pg_quorum.identity and the log belong to different members: this data directory was rewound or restored in part.";
-	/* file systems can learn to tell the creation time with a new kernel */
-	if (inode != own_inode || (birth != own_birth && birth != 0))
+	if (is_copy(inode, birth))
 		return FENCE_IS_COPY;
 	*found = number;
 	return NULL;

@@ -31,6 +31,9 @@ extern void fence_preload(void);
 #define FENCE_IS_COPY \
 	"The file pg_quorum.identity is a copy: this data directory was copied or restored from a backup."
 
+/* Had the server been shut down when the file was copied? */
+extern bool fence_was_closed(void);
+
 /* Check the file; returns NULL if it is valid, else the reason */
 extern const char *fence_check(uint64 fence, uint64 fence_before,
 							   uint64 *found);

@@ -360,6 +360,36 @@ identity_mismatch(void)
 }
 
 /*
+ * identity_is_mere_copy() -- is nothing wrong but that the files are new ones?
+ */
+bool
+identity_is_mere_copy(void)
+{
+	const char *why = identity_mismatch();
+
+	return why != NULL && strcmp(why, FENCE_IS_COPY) == 0 &&
+		powerloss_check() == NULL;
+}
+
+/*
+ * identity_accept_copy() -- such a copy has proved to be current (moved.c).
+ *
+ * Must be called in a turn.  The worker then initializes itself again.
+ */
+void
+identity_accept_copy(void)
+{
+	/* first, so that after a crash it is a mere copy again */
+	worker->meta.cause = CAUSE_NONE;
+	worker->meta.reason[0] = '\0';
+	identity_write_meta();
+	fence_create(worker->meta.fence);
+	ereport(LOG,
+			(errmsg("all other members confirm that this copy is current")));
+	phase_enter_later(PHASE_STARTING_OVER);
+}
+
+/*
  * Release 0836451 had no instance numbers.  If this instance has joined, or is
  * asking to, the other members take its claim for its number.
  */
@@ -506,6 +536,7 @@ identity_start(void)
 	 * is done, the number that it has now is valid too.
 	 */
 	worker->meta.incarnation++;
+	worker->meta.last_nonce = worker->nonce;
 	if (!worker->meta.joining)
 		worker->meta.address = address_hash();
 	worker->meta.fence = world_random_number();

@@ -26,6 +26,8 @@ extern bool identity_load(void);
 
 extern const char *identity_unsafe_setting(void);
 extern const char *identity_mismatch(void);
+extern bool identity_is_mere_copy(void);
+extern void identity_accept_copy(void);
 extern void identity_stamp(MemberMeta *meta);
 extern void identity_write_meta(void);
 extern void identity_draw_secret(Quorum__MemberChange *change);

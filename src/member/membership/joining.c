@@ -28,6 +28,7 @@
 #include "member/links/link.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
+#include "member/membership/moved.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "store/read/meta.h"
@@ -96,6 +97,8 @@ joining_is_due(void)
 	uint64		id = worker->links->called_as;
 	ListCell   *lc;
 
+	if (moved_is_pending())
+		return false;
 	worker->links->called_as = 0;
 	if (id == 0 || !may_rejoin_unasked())
 		return false;

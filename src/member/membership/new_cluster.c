@@ -220,11 +220,8 @@ force_new_cluster(bool had_data)
 static void
 accept_move(void)
 {
-	const char *why;
-
 	if (worker->meta.founding || worker->meta.cause != CAUSE_NONE ||
-		!is_only_member() || (why = identity_mismatch()) == NULL ||
-		strcmp(why, FENCE_IS_COPY) != 0 || powerloss_check() != NULL)
+		!is_only_member() || !identity_is_mere_copy())
 		return;
 	ereport(LOG,
 			(errmsg("data directory of the only member was moved or copied"),

@@ -88,6 +88,7 @@ typedef struct MemberMeta
 
 	/* while it keeps its store: the only address at which it asks, or empty */
 	char		joins_at[MEMBER_ADDRESS_LEN];
+	uint64		last_nonce;		/* of the last start that took part */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -209,7 +210,9 @@ typedef struct Worker
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
 	struct Quorum__EtcdPosition *etcd_position; /* likewise */
 	bool		founded_otherwise;	/* with other members of etcd */
-	struct Vacancy *vacancy;	/* NULL until it is looked for */
+	struct Round *vacancy;		/* NULL until it is looked for */
+	struct Moved *moved;		/* NULL unless it is a stopped member's copy */
+	bool		moved_is_latest;	/* all others have confirmed that */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;

@@ -25,6 +25,7 @@
 #include "member/process/launcher.h"
 #include "member/state/initial.h"
 #include "member/trust/proof.h"
+#include "member/trust/witness.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 
@@ -318,6 +319,10 @@ admission_refusal(const char *message, uint32 len)
 		worker->next_phase <= PHASE_QUARANTINED &&
 		(error = answer_inquiry(unpack_batch(message + sizeof(head),
 											 len - sizeof(head)))) != NULL)
+		return error;
+	/* of all messages, only an inquiry names no instance */
+	if (head.to == 0 && head.from_instance == 0 && head.nonce != 0 &&
+		(error = witness_answer(&head)) != NULL)
 		return error;
 	error = judge_receiver(&head);
 	if (error != NULL)

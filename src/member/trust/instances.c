@@ -105,6 +105,14 @@ instances_known(const Peer *peer)
 	return instance;
 }
 
+uint64
+instances_last_nonce(uint64 id)
+{
+	const PeerPin *pin = find_pin(id);
+
+	return pin != NULL ? pin->nonce : 0;
+}
+
 const char *
 instances_objection(const PeerHead *head)
 {

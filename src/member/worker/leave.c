@@ -39,6 +39,7 @@
 #include "member/network/network.h"
 #include "member/links/peers.h"
 #include "member/membership/handover.h"
+#include "member/process/launcher.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
@@ -59,6 +60,9 @@ is_needed(const Leave *leave)
 		return true;
 	/* the successor may need this member's vote */
 	if (status.leader == 0 && peers_any_connected())
+		return true;
+	/* for last_snapshot.c */
+	if (launcher_is_present() && worker->applied < worker->apply_to)
 		return true;
 	return leave->server_stops && member_shared->caller_procno >= 0;
 }

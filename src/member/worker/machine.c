@@ -46,6 +46,7 @@
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
+#include "member/membership/moved.h"
 #include "member/membership/new_cluster.h"
 #include "member/membership/reconfigure.h"
 #include "member/membership/takeover.h"
@@ -310,6 +311,7 @@ start(void)
 	}
 
 	serve_old_state();
+	moved_start();
 }
 
 static void
@@ -341,6 +343,7 @@ start_over(void)
 	stop_core();
 	search_hang_up();
 	vacancy_hang_up();
+	moved_hang_up();
 	if (store_gone)
 	{
 		released_forget();
@@ -509,6 +512,7 @@ machine_turn(Relation log, Relation tree)
 		peers_poll();
 		search_poll();
 		vacancy_poll();
+		moved_poll();
 		if (worker->next_phase == PHASE_NEW)
 			run_phase(now);
 	}
@@ -529,6 +533,7 @@ machine_locked_out(void)
 	peers_poll();
 	search_hang_up();
 	vacancy_hang_up();
+	moved_hang_up();
 	if (worker->locked_since == 0)
 		worker->locked_since = now;
 	if (!worker->locked_out &&

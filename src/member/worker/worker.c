@@ -38,14 +38,17 @@
 #include "utils/wait_event.h"
 
 #include "member/damage/scrubber.h"
+#include "member/worker/last_snapshot.h"
 #include "member/worker/leave.h"
 #include "member/reports/naming.h"
+#include "member/network/network.h"
 #include "member/network/sockets.h"
 #include "member/network/streams.h"
 #include "member/worker/machine.h"
 #include "member/membership/powerloss.h"
 #include "member/membership/takeover.h"
 #include "member/process/failure.h"
+#include "member/process/launcher.h"
 #include "member/process/linger.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
@@ -201,6 +204,19 @@ worker_leaves(int code, Datum arg)
 	machine_exit();
 }
 
+static void
+end_process(Process *process)
+{
+	if (launcher_is_present() && process->leave.server_stops &&
+		(process->log_rel != NULL || open_relations(process)))
+	{
+		/* nobody is to wait for this member meanwhile */
+		network_hang_up();
+		last_snapshot_save(process->tree_rel);
+	}
+	worker_exit();
+}
+
 /*
  * member_worker_main() -- entry point of the raft worker.
  */
@@ -220,6 +236,7 @@ member_worker_main(Datum arg)
 	member_shared->worker_procno = pgq_my_procno();
 	pgstat_report_appname("pg_quorum raft");
 	check_settings();
+	last_snapshot_remove();
 
 	for (;;)
 	{
@@ -235,7 +252,7 @@ member_worker_main(Datum arg)
 			machine_reload();
 		}
 		if (leave_is_done(&process.leave, ShutdownRequestPending))
-			worker_exit();
+			end_process(&process);
 		if (due)
 			run_turn(&process);
 		if (naming_survey_is_due())
