@@ -95,6 +95,8 @@ sub command
 	my ($member, $option, @words) = @_;
 	my $amount = @words ? parse("@words") : undef;
 	$member->must_run;
+	my $own = $member->sql('SHOW pg_quorum.auto_compaction_retention');
+	warning("while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead of the cluster's choice") if $own =~ /[1-9]/;
 	if (defined $amount)
 	{
 		my $present = check($member, $amount);
@@ -105,8 +107,6 @@ sub command
 		choose($member, $amount);
 	}
 	say_line('The cluster keeps ' . in_words($member->answer('the amount of history is not known', 'SELECT quorum.retention()')) . '.');
-	my $own = $member->sql('SHOW pg_quorum.auto_compaction_retention');
-	warning("while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead") if $own =~ /[1-9]/;
 	return;
 }
 

@@ -199,7 +199,7 @@ examine_missing_leader(Diagnosis *d)
 	finding = finding_add(d, "lost-majority", SEVERITY_ADVICE,
 						  "Only if the others are lost for good: %s.  Writes that it has not received are lost.",
 						  d->tool == TOOL_ETCD ?
-						  "stop all members, and start the survivor with the newest log once with its flags and this one" :
+						  "stop all members, and start the survivor with the newest log once with its flags and this one, or with \"force-new-cluster: true\" if it has a configuration file" :
 						  "found a new cluster from the survivor with the newest log");
 	finding_mend(d, finding, "SELECT quorum.new_cluster()",
 				 "pg_quorum recover", "pg_quorum etcd --force-new-cluster");

@@ -108,6 +108,9 @@ examine_reason(Diagnosis *d, bool stalls)
 						  status->impaired || member_most_disks_low() ?
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
 						  "%s", status->reason);
+	if (strcmp(id, "disk") == 0)
+		finding->text = psprintf("%s  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
+								 finding->text);
 	if (status->trouble == TROUBLE_CERTIFICATE)
 		finding_mend_here(d, finding, NULL, expiry_remedy(), NULL);
 	else if (status->trouble == TROUBLE_CONTENTS && d->meta != NULL &&

@@ -101,6 +101,17 @@ examine_durability(Diagnosis *d, const char *setting, bool is_on)
 					  NULL);
 }
 
+static void
+examine_forced_start(Diagnosis *d)
+{
+	if (setting_force_new_cluster)
+		finding_add(d, "force-new-cluster",
+					d->nmembers > 1 ? SEVERITY_WARNING : SEVERITY_ADVICE,
+					"Each start of this member removes all others.  Take \"%s\" out of its configuration, and restart it.",
+					d->tool == TOOL_ETCD ? "force-new-cluster" :
+					"pg_quorum.force_new_cluster");
+}
+
 /* PostgreSQL starts without the workers for which it has no room */
 static void
 examine_workers(Diagnosis *d)
@@ -143,6 +154,7 @@ void
 examine_setup(Diagnosis *d)
 {
 	examine_workers(d);
+	examine_forced_start(d);
 	examine_durability(d, "fsync", enableFsync);
 	examine_durability(d, "full_page_writes", fullPageWrites);
 	examine_manager(d, "Patroni", access("patroni.dynamic.json", F_OK) == 0);

@@ -123,7 +123,7 @@ says(2, 'true 1', 'it reaches the leader again');
 
 configure('pg_quorum.disk_reserve', '1000TB', 3);
 says(3, 'null null disk', 'its disk is full');
-causes('disk', sub { diagnose(3) });
+like(causes('disk', sub { diagnose(3) })->{text}, qr/Enlarge the volume/, 'with a remedy');
 says(1, 'true 0 disk', 'the disk of another member is full', sub { finding($_[0], 'disk')->{text} =~ /"n3".*takes no part/ });
 configure('pg_quorum.disk_reserve', 0, 3);
 says(3, 'true 1', 'room on the disk helps');

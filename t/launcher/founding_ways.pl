@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use File::Path 'rmtree';
+use Findings 'causes';
 use Grpc qw(key_of);
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -100,6 +101,7 @@ $cluster->sql(1, "SELECT pg_terminate_backend($pid)");
 $cluster->worker_came_back(1, 'pg_quorum raft', $pid);
 put(1, 'last');
 is($cluster->sql(1, $names), 'n1,n4', 'a restart of the worker removes no member');
+is(causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{severity}, 'warning', 'but the next start would');
 $cluster->change_members(1, "quorum.member_remove('n4')");
 
 # --- The only member is moved
