@@ -80,13 +80,12 @@ sub tend
 	return if $elapsed < LOOK;
 	my %before = $seen{pid} == $pid ? %seen : (seconds => 0);
 	my @family = PgQuorum::Launcher::Procfs::family($pid);
-	%seen = (at => now(), pid => $pid, seconds => sum0(map { $_->{seconds} } @family));
-	for my $stopped (map { $_->{pid} } grep { $_->{state} eq 'T' } @family)
-	{
-		$seen{stopped}{$stopped} = 1;
-		complain("continuing process $stopped, which a signal has stopped") if $before{stopped}{$stopped} && kill('CONT', $stopped);
-	}
-	PgQuorum::Launcher::Systemd::still_working() if $seen{seconds} - $before{seconds} > BUSY * $elapsed || any { $_->{state} eq 'D' } @family;
+	%seen = (at => now(), pid => $pid, seconds => sum0(map { $_->{seconds} } @family), states => { map { @$_{qw(pid state)} } @family });
+	my @unchanged = grep { $_->{state} eq ($before{states}{ $_->{pid} } // '') } @family;
+	complain("continuing process $_->{pid}, which a signal has stopped") for grep { $_->{state} eq 'T' && kill('CONT', $_->{pid}) } @unchanged;
+	# on a crowded machine, work is mostly a wait for the processor or the disk
+	my $is_held_up = (any { $_->{state} eq 'R' } @unchanged) || any { $_->{state} eq 'D' } @family;
+	PgQuorum::Launcher::Systemd::still_working() if $is_held_up || $seen{seconds} - $before{seconds} > BUSY * $elapsed;
 	return;
 }
 
