@@ -21,7 +21,7 @@ use PgQuorum::Common;
 use constant CAPABILITIES => 0b1110_0011;
 
 my $HINT = 'In a pod, set securityContext.fsGroup, with fsGroupChangePolicy "Always", or set securityContext.runAsUser to that user.'
-  . '  Otherwise run the command as that user, or give the folder to this one with "chown -R".';
+  . '  Otherwise run the command as that user, or give the folder to this one with "chown -R", or to the group of both with "chmod -R g+rwX".';
 
 # The kubelet sets this in each container.
 sub is_in_pod { return defined $ENV{KUBERNETES_SERVICE_HOST} }
