@@ -80,20 +80,29 @@ if ($three)
 	copy($two);
 	swap($two);
 	start($two);
-	ok(is_accepted($two), 'one member that is moved keeps its id');
+	ok(has_said($two, 'gives up id') && !is_accepted($two), 'a copy among originals rejoins');
+	await_voters();
 
-	# what the file of a running member says, also after the copy has been stopped in order
-	my $identity = slurp_file("$two->{dir}/pg_quorum/data/pg_quorum.identity");
-	stop(@all);
-	copy($two);
-	truncate($_, 0) and append_to_file($_, $identity) for "$two->{dir}.copy/pg_quorum/data/pg_quorum.identity";
-	swap($two);
-	$cluster->start($two);
-	hear($two, 'is quarantined');
-	stop($two);
-	ok(has_said($two, 'leaving no snapshot') && !-e "$two->{dir}/member/snap/db", 'a quarantined member leaves no snapshot');
-	start(@all);
-	ok(has_said($two, 'gives up id') && !is_accepted($two), 'the copy of a running member rejoins');
+	# a copying that overlaps the stop has one of these files from the running member
+	for my $file (qw(pg_quorum.identity global/pg_control))
+	{
+		my $content = slurp_file("$two->{dir}/pg_quorum/data/$file");
+		stop(@all);
+		copy($two);
+		truncate($_, 0) and append_to_file($_, $content) for "$two->{dir}.copy/pg_quorum/data/$file";
+		swap($two);
+		for my $start (1, 2)
+		{
+			$cluster->start($two);
+			hear($two, 'is quarantined');
+			stop($two);
+			ok(!has_said($two, 'copy of a stopped member'), "an early $file shows at start $start that the member was running");
+		}
+		ok(has_said($two, 'leaving no snapshot') && !-e "$two->{dir}/member/snap/db", 'a quarantined member leaves no snapshot');
+		start(@all);
+		ok(has_said($two, 'gives up id'), 'it rejoins');
+		await_voters();
+	}
 }
 
 done_testing();

@@ -268,6 +268,21 @@ fence_was_closed(void)
 	return len > 0 && strcmp(word, CLOSED_WORD) == 0;
 }
 
+/* The note is newer than the other files if a copying has overlapped a stop */
+static void
+reopen_fence(void)
+{
+	int			fd = BasicOpenFile(FENCE_FILE, O_WRONLY | PG_BINARY);
+
+	if (fd < 0 ||
+		pwrite(fd, ADVANCE_LINE, strlen(CLOSED_WORD), ADVANCE_OFFSET) < 0 ||
+		pg_fsync(fd) != 0)
+		ereport(FATAL,
+				(errcode_for_file_access(),
+				 errmsg("could not write file \"%s\": %m", FENCE_FILE)));
+	close(fd);
+}
+
 /*
  * fence_preload() -- if the WAL was reset or a backup was restored since the
  * server last ran, note that in the file.
@@ -290,6 +305,8 @@ fence_preload(void)
 		write_file(FENCE_WAL_RESET);
 	else if (crc_ok && is_restored(control))
 		write_file(FENCE_RESTORED);
+	else if (crc_ok && control->state != DB_SHUTDOWNED && fence_was_closed())
+		reopen_fence();
 	pfree(control);
 }
 

@@ -379,6 +379,8 @@ identity_is_mere_copy(void)
 void
 identity_accept_copy(void)
 {
+	/* the original must not catch up with it by being started again */
+	worker->meta.incarnation += PG_UINT32_MAX;
 	/* first, so that after a crash it is a mere copy again */
 	worker->meta.cause = CAUSE_NONE;
 	worker->meta.reason[0] = '\0';

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * moved.c
- *	  Ending the quarantine of a member that was copied while it was stopped.
+ *	  Ending the quarantine of members that were all copied while stopped.
  *
  * People move etcd to new disks by copying the directories of all members.  No
  * cluster is left then that a copy could rejoin.  So in etcd's place a copy goes
@@ -17,7 +17,6 @@
 #include "postgres.h"
 
 #include "member/lineage/round.h"
-#include "member/links/link.h"
 #include "member/membership/fence.h"
 #include "member/membership/identity.h"
 #include "member/membership/moved.h"
@@ -34,14 +33,10 @@
 typedef struct Moved
 {
 	Round		round;
-	bool		has_witness;	/* in any round so far */
-	bool		gives_up;
 
 	/* of the present round */
 	int			missing;		/* members that have not confirmed this one */
 	bool		all_are_latest; /* the others are confirmed themselves */
-	bool		is_dispensable; /* one contradicts, or has a leader */
-	bool		was_called;		/* by its cluster, before it began */
 } Moved;
 
 static void
@@ -52,8 +47,6 @@ begin_round(Moved *m)
 	round_begin(&m->round, world_random_number());
 	m->missing = 0;
 	m->all_are_latest = true;
-	m->is_dispensable = false;
-	m->was_called = worker->links->called_as != 0;
 	foreach(lc, initial_use_configured(store_read_members(worker->tree_rel)))
 	{
 		const Quorum__Member *member = lfirst(lc);
@@ -83,7 +76,7 @@ moved_start(void)
 	else
 		ereport(LOG,
 				(errmsg("data directory is the copy of a stopped member"),
-				 errdetail("Its quarantine ends when all other members confirm that it has not run since.")));
+				 errdetail("It keeps its id if all other members are such copies, and confirm that it has not run since.")));
 }
 
 static void
@@ -95,13 +88,15 @@ take_answer(uint64 id, const PeerError *answer)
 		return;
 	if (!witness_confirms(id, m->round.nonce, answer))
 	{
-		m->is_dispensable = true;
+		worker->moved_is_latest = false;
 		return;
 	}
+	/* no copy runs before this one is confirmed, so that is an original */
+	if (strcmp(answer->message, WITNESS_RUNNING) == 0 &&
+		!worker->moved_is_latest)
+		return;
 	m->missing--;
-	m->has_witness = true;
 	m->all_are_latest &= strcmp(answer->message, WITNESS_UNCONFIRMED) != 0;
-	m->is_dispensable |= strcmp(answer->message, WITNESS_LED) == 0;
 }
 
 void
@@ -112,11 +107,8 @@ moved_poll(void)
 	if (m == NULL || worker->next_phase != PHASE_NEW ||
 		!round_poll(&m->round, "", take_answer))
 		return;
-	worker->moved_is_latest = m->missing == 0;
-	/* a caller that gives no answer has an address that is not known here */
-	m->gives_up = m->missing > 0 && m->was_called &&
-		(m->is_dispensable || !m->has_witness);
-	if (worker->moved_is_latest && m->all_are_latest)
+	worker->moved_is_latest |= m->missing == 0;
+	if (m->missing == 0 && m->all_are_latest)
 		identity_accept_copy();
 	else if (clock_exceeds(m->round.began_at, clock_now(), 2 * RETRY_MS))
 		begin_round(m);
@@ -125,7 +117,7 @@ moved_poll(void)
 bool
 moved_is_pending(void)
 {
-	return worker->moved != NULL && !worker->moved->gives_up;
+	return worker->moved != NULL && worker->moved_is_latest;
 }
 
 void

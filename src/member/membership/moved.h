@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * moved.h
- *	  Ending the quarantine of a member that was copied while it was stopped.
+ *	  Ending the quarantine of members that were all copied while stopped.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -19,7 +19,7 @@ extern void moved_start(void);
 /* For the raft worker, in each turn.  It may make the worker start over. */
 extern void moved_poll(void);
 
-/* May the others yet confirm this copy?  Then it must not give up its id. */
+/* Have the others confirmed this copy?  Then it must not give up its id. */
 extern bool moved_is_pending(void);
 
 /* Close the connections; the inquiries are repeated later */

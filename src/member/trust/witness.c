@@ -51,15 +51,12 @@ sign(uint64 witness, const char *message, uint64 nonce, uint64 last_nonce)
 static const char *
 own_state(void)
 {
-	struct raft_status status;
-
 	if (worker->moved != NULL)
-		return worker->moved_is_latest ? WITNESS_LEADERLESS :
+		return worker->moved_is_latest ? WITNESS_CONFIRMED :
 			WITNESS_UNCONFIRMED;
 	if (worker->phase != PHASE_RUNNING || worker->cluster_uid == 0)
 		return NULL;
-	raft_status(worker->raft, &status);
-	return status.leader != 0 ? WITNESS_LED : WITNESS_LEADERLESS;
+	return WITNESS_RUNNING;
 }
 
 PeerError *

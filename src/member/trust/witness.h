@@ -18,8 +18,8 @@
 
 /* The message of PEER_WITNESS says what the witness is itself */
 #define WITNESS_UNCONFIRMED	"member is a copy that is not confirmed"
-#define WITNESS_LEADERLESS	"member has no leader"
-#define WITNESS_LED			"member has a leader"
+#define WITNESS_CONFIRMED	"member is a copy that is confirmed"
+#define WITNESS_RUNNING		"member takes part"
 
 /* The answer to an inquiry with a nonce; NULL if this member cannot tell */
 extern PeerError *witness_answer(const PeerHead *head);
