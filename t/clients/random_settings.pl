@@ -48,7 +48,7 @@ my %laxities = (
 		qr/error unmarshaling JSON/, qr/invalid value "[^"]*," for/, qr/or unixs: "?$/m, qr/cipher suite "(?:| .*|.* |.*\\r)"/, qr/invalid (?:token option|auth options)/,
 		qr/ for (?:flag -|ETCD_)(?:max.concurrent.streams|cors)|new UniqueURLs should never fail/i, qr{/: (?:(?:not|is) a directory|bind)}, qr{missing from.*LOCALHOST|LOCALHOST.*missing from} ],
 	'an ignored flag' => [
-		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/listener failed.*ClientKeyFile/,
+		qr/unknown log(?:ger| format)/, qr/compact-hash-check-time must/, qr/LeaseCheckpointPersist requires/, qr/(?:listener|discovery) failed.*ClientKeyFile/,
 		qr/tracing configurition/, qr/mlock error/, qr/ for (?:flag -|ETCD_)(?:v2.deprecation|discovery.fallback)/i ],
 	'an empty value'         => [ qr/undefined auto-compaction-mode/, qr/open sink ""/, qr/couldn't find local name (?:""|.*initial-cluster"? ?: "")/si ],
 	'nothing to rotate'      => [qr/requires a single file path/],
