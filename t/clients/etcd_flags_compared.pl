@@ -40,6 +40,9 @@ is_deeply([ sort map { PgQuorum::Etcd::Flags::spellings($_) } @flags ], [ sort(k
 is_deeply([ sort map { $_->{name} } PgQuorum::Etcd::Flags::gates() ], [ sort keys %gates ], 'and the feature gates');
 is((run_etcd($etcds[-1], map { "--$_=" . ($_ eq 'version' ? 1 : 'x') } @hidden))[0], 0, 'etcd has the flags that --help does not list');
 
+# The log keeps the form that the releases have, unless JSON is asked for.
+$default{'log-format'} = 'console';
+
 # --help gives no default for some, and describes those of two others
 for my $flag (grep { !$_->{ignored} && ($default{ $_->{name} } // '') !~ /\A\z|\$\{name\}|math\./ } @flags)
 {
