@@ -4,8 +4,8 @@
  *	  Ending the quarantine of members that were all copied while stopped.
  *
  * People move etcd to new disks by copying the directories of all members.  No
- * cluster is left then that a copy could rejoin.  So in etcd's place a copy goes
- * on as the member if it has forgotten nothing.  README.md has the argument.
+ * cluster is left then that a copy could rejoin.  So in etcd's place the copies
+ * go on as the members if they have forgotten nothing.  See README.md.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
