@@ -13,7 +13,7 @@ package PgQuorum::Commands;
 use strict;
 use warnings;
 
-use constant VERSION_OF_RELEASE => '1.2.0';    # written by scripts/version
+use constant VERSION_OF_RELEASE => '1.3.0';    # written by scripts/version
 
 # An option means the same to every command that has it.
 #
