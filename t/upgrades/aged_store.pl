@@ -45,7 +45,8 @@ my $KEPT = "$CALLS{count}; SELECT md5(string_agg(md5(k::text), '')) FROM quorum.
 
 sub bytes { my ($cluster, $file) = @_; return $cluster->sql(1, "SELECT pg_relation_size('quorum.$file')") }
 
-my @releases = releases();
+# The archive came with cluster version 3.
+my @releases = grep { $_->{cluster_version} < 3 } releases();
 plan skip_all => 'no release exists for this PostgreSQL' if !@releases;
 for my $release (@releases)
 {

@@ -94,11 +94,14 @@ for my $release (@releases)
 		qr/\AThe cluster works\b.*^ ${\ $names[-1] } .*^ +pg_quorum restart$option$/ms, 'it advises a restart');
 	causes('old-library', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] });
 	like((run_command([ qw(script -qec), "exec $present renew --authority --name n1", '/dev/null' ]))[0], qr/older pg_quorum.*restart.*--force/s,
-		'a person cuts no member off') if @names > 1;
+		'a person cuts no member off') if @names > 1 && $release->{cluster_version} < 3;
 	works("$_ is restarted", $present, 'restart', '--name', $_) for @names;
 	is(sql($present, $_, "SELECT setting FROM pg_config WHERE name = 'BINDIR'"), $bin, "$_ runs the present tree") for @names;
-	causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] }) if @names > 1;
-	follow_advice($_, 'extension') for @names;
+	if (sql($present, 'n1', "SELECT installed_version <> default_version FROM pg_available_extensions WHERE name = 'pg_quorum'") eq 't')
+	{
+		causes('extension', sub { (run_command([ $present, qw(doctor --json --name n1) ]))[0] }) if @names > 1;
+		follow_advice($_, 'extension') for @names;
+	}
 	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
 
 	if (@names > 1)

@@ -25,6 +25,9 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
+# That of the present tree
+use constant CLUSTER_VERSION => 3;
+
 my $cluster;
 
 # Restart a member with another library: that of a release, if one is given.
@@ -105,14 +108,15 @@ sub poll
 # Polls too write only what an older member knows.
 sub polls
 {
-	my ($i, $older) = @_;
+	my ($i, $older, $version) = @_;
 	my @items = map { +{ %$_, ttl_ms => 3_600_000 } }
 	  { key => bytes_of('polled') }, map { +{ lock => bytes_of('polled'), holder => bytes_of($_) } } qw(a b c never);
 	my @leaves = map { +{ %$_, leave => \1 } } @items;
 	is(poll($i, @items[ 0 .. 3 ]), 'token, admitted token, token, token', 'mixed: a poll enters');
 	is(poll($i, @leaves[ 1, 2, 4 ], $items[3]), 'left, left, left, admitted token', 'mixed: it leaves, renews and is admitted');
 	is($cluster->sql($older, "SELECT quorum.count('polled', prefix => true), quorum.acquire('polled', 'c', '1h') > 0"), '2|t', 'mixed: an older member agrees');
-	is($cluster->sql($i, "SELECT count(*) FROM quorum.raft_log WHERE request ?| '{guard, leased_batch}'"), 0, 'mixed: no command has a guard or a batch');
+	is($cluster->sql($i, "SELECT count(*) FROM quorum.raft_log WHERE request ?| '{guard, leased_batch}'"), 0, 'mixed: no command has a guard or a batch')
+	  if $version < 3;
 	return;
 }
 
@@ -170,6 +174,7 @@ for my $release (grep { $_->{rolling} } releases())
 
 	# Members report to each other, and have longer keys, from cluster version 2 on.
 	my $version = $release->{cluster_version};
+	my $raises  = $version < CLUSTER_VERSION;
 	$cluster->wait_until('its cluster version', sub { $version == 1 || log_of($_) =~ /raised from \d to $version/ }) for $cluster->members;
 
 	my $token = $cluster->sql(1, "SELECT quorum.acquire('held', 'worker', ttl => '1h')");
@@ -187,18 +192,24 @@ for my $release (grep { $_->{rolling} } releases())
 		($b, $c) = grep { $_ != $leader } $cluster->members;
 		my @clients = $ENV{PGQ_SOAK} ? start_clients() : ();
 		install($b, undef);
-		ok($cluster->wait_until('both links', sub { problem($b) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/ }),
-			"n$b names the older ones") or diag(problem($b));
+		if ($raises)
+		{
+			ok($cluster->wait_until('both links', sub { problem($b) =~ /^Members have an older pg_quorum: n\d, n\d\.  The cluster version is $version\.$/ }),
+				"n$b names the older ones") or diag(problem($b));
+		}
 		diagnoses($b, $version == 1 ? 1 : 3);
 		gives_up_places($b);
-		polls($b, $c);
+		polls($b, $c, $version);
 		is(($cluster->sql_error($b, $long_put))[0], '54000', "n$b refuses a key that the others would refuse") if $version == 1;
 		install($b, $release);
 		pass("n$b has gone back");
 		@clients = start_clients() if !@clients;
 		install($b, undef);
 		install($c, undef);
-		ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
+		if ($raises)
+		{
+			ok($cluster->wait_until('a notice', sub { problem($_) =~ /older pg_quorum: n$leader\./ }), "n$_ has heard the versions of all") for $b, $c;
+		}
 		unlike(log_of($_), qr/cluster version raised from $version/, "n$_ works as the oldest member does") for $b, $c;
 		diagnoses($c, $version == 1 ? 2 : 3);
 		install($leader, undef);
@@ -219,6 +230,14 @@ for my $release (grep { $_->{rolling} } releases())
 
 	$cluster->sql($_, 'ALTER EXTENSION pg_quorum UPDATE') for $cluster->members;
 	is($cluster->sql($b, "SELECT quorum.put('updated', 'yes') > 0"), 't', 'the extension is updated');
+
+	if (!$raises)
+	{
+		install($b, $release);
+		is($cluster->differences, '', 'a release with the same cluster version can come back');
+		$cluster->stop;
+		next;
+	}
 
 	restart($b, $release);
 	ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /the cluster version is 3, this pg_quorum knows versions 1 to $version/ }), 'the release refuses to take part, and says why');
