@@ -28,6 +28,7 @@ use QuorumCluster;
 use Elections 'prevent_elections';
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Timeout 'timed_out';
 
 Psql::keep_all_sessions();
 
@@ -238,12 +239,7 @@ sub watches
 		my $run = etcdctl_start($endpoints, 'watch', @from, @arguments);
 		$run->{in} .= $input =~ s/%/$now/gr if defined $input;
 		call($endpoints, split(/ /)) for @$changes;
-		my $deadline = time() + 120;
-		while (time() < $deadline && ($run->{out} =~ tr/\n//) < $count)
-		{
-			eval { $run->{run}->pump_nb; 1 } or last;
-			sleep(0.02);
-		}
+		until_said($run, qr/\A(?:.*\n){$count}/);
 		etcdctl_stop($run);
 		# Two watches are in no order.
 		$run->{out} = join("\n", sort split(/\n/, $run->{out})) if defined $input;
@@ -317,8 +313,7 @@ further('lease grant 9000000001');
 sub until_said
 {
 	my ($run, $words) = @_;
-	my $deadline = time() + 120;
-	while ($run->{out} !~ $words && time() < $deadline) { eval { $run->{run}->pump_nb; 1 } or last; sleep(0.02) }
+	$cluster->wait_until("words $words", sub { !eval { $run->{run}->pump_nb; 1 } || $run->{out} =~ $words });
 	return $run->{out} =~ $words ? 1 : 0;
 }
 
@@ -328,11 +323,7 @@ for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 	my $first = etcdctl_start($endpoints, qw(lock --ttl=3600 room));
 	my $said = 'first: ' . until_said($first, qr/room\//);
 	my $second = etcdctl_start($endpoints, qw(lock --ttl=3600 room echo held));
-	for (1 .. 300)
-	{
-		last if etcdctl($endpoints, qw(get room/ --prefix --keys-only))->{out} =~ /room.*room/s;
-		sleep(0.1);
-	}
+	$cluster->wait_until('the second key', sub { etcdctl($endpoints, qw(get room/ --prefix --keys-only))->{out} =~ /room.*room/s });
 	$second->{run}->pump_nb;
 	$said .= " second waits: '$second->{out}'";
 	etcdctl_stop($first);
@@ -351,11 +342,7 @@ for my $endpoints ($cluster->endpoints, $etcd->endpoints)
 	my $first    = etcdctl_start($endpoints, qw(elect office one));
 	my $said = join(' ', until_said($first, qr/one\n/), until_said($listener, qr/one\n/));
 	my $second = etcdctl_start($endpoints, qw(elect office two));
-	for (1 .. 300)
-	{
-		last if etcdctl($endpoints, qw(get office/ --prefix --keys-only))->{out} =~ /office.*office/s;
-		sleep(0.1);
-	}
+	$cluster->wait_until('the second key', sub { etcdctl($endpoints, qw(get office/ --prefix --keys-only))->{out} =~ /office.*office/s });
 	etcdctl_stop($first);
 	$said .= ' ' . join(' ', until_said($second, qr/two\n/), until_said($listener, qr/two\n/));
 	etcdctl_stop($second);
@@ -553,6 +540,7 @@ for my $side ($cluster, $etcds)
 		$now = eval { sprintf('%x', decode_json($status->{out})->[0]{Status}{leader} // 0) } // '';
 		sleep(0.1);
 	}
+	timed_out('the move of the leader') if $now ne $target;
 	push @moved, join("\n", @said) . ($now eq $target ? 'moved' : "not moved: $now is not $target");
 }
 is($moved[0], $moved[1], 'etcdctl move-leader');
@@ -562,13 +550,9 @@ is($moved[0], $moved[1], 'etcdctl move-leader');
 sub change
 {
 	my ($endpoints, @arguments) = @_;
-	my $deadline = time() + 120;
-	while (1)
-	{
-		my $r = etcdctl($endpoints, @arguments);
-		return $r if $r->{err} !~ /unhealthy cluster/ || time() > $deadline;
-		sleep(0.5);
-	}
+	my $r;
+	$cluster->wait_until('a healthy cluster', sub { ($r = etcdctl($endpoints, @arguments))->{err} !~ /unhealthy cluster/ });
+	return $r;
 }
 
 my %said;

@@ -424,7 +424,7 @@ subtest 'gRPC: large messages' => sub {
 			$moved = 1;
 			delete $left{$stream} if $left{$stream} eq '';
 		}
-		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0.001 : 120))
+		while (my ($type, $flags, $stream, $payload) = $client->next_frame($moved ? 0 : 120))
 		{
 			$moved = 1;
 			if ($type == WINDOW_UPDATE && $stream == 0) { $connection += unpack('N', $payload) }
@@ -569,8 +569,8 @@ subtest 'the server goes' => sub {
 	like($client->status(1), qr/^(4|14)$/, 'without the extension, calls wait in vain');
 	alive('without the extension');
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
-	$cluster->wait_until('a put', sub { my $c = RawClient->http2($endpoint); $c->call(1, $put, field(1, 'foo')); ($c->status(1) // '') eq '0' });
-	pass('with it, they are served');
+	ok($cluster->wait_until('a put', sub { my $c = RawClient->http2($endpoint); $c->call(1, $put, field(1, 'foo')); ($c->status(1) // '') eq '0' }),
+		'with it, they are served');
 	$node->psql('other', 'DROP DATABASE postgres');
 	is($node->safe_psql('other', 'SELECT count(*) FROM pg_database WHERE datname = $$postgres$$'), '0', 'the database can be dropped');
 	done_testing();

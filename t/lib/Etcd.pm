@@ -24,6 +24,7 @@ use File::Temp 'tempdir';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use Time::HiRes qw(sleep time);
+use Timeout 'timed_out';
 
 our @EXPORT_OK = qw(etcdctl etcdctl_start etcdctl_stop etcd_tool);
 
@@ -176,6 +177,7 @@ sub etcdctl_stop
 		eval { $run->{run}->pump_nb };
 		sleep(0.02);
 	}
+	timed_out('the end of etcdctl') if $run->{run}->pumpable;
 	$run->{run}->kill_kill(grace => 1);
 	$run->{code} = $run->{run}->result(0);
 	delete $run->{run};

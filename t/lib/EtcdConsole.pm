@@ -114,6 +114,7 @@ sub DESTROY
 package EtcdConsole::Call;
 
 use Time::HiRes 'time';
+use Timeout 'timed_out';
 
 sub send    ## no critic
 {
@@ -132,10 +133,15 @@ sub await
 	my ($self, $condition, $limit) = @_;
 	my $deadline = time() + ($limit // 120);
 	$self->{console}->listen(0);
+	return $condition->() if defined $limit && $limit == 0;    # only a look
 	until ($condition->())
 	{
 		my $left = $deadline - time();
-		return 0 if $left <= 0;
+		if ($left <= 0)
+		{
+			timed_out("an answer to the call $self->{name}");
+			return 0;
+		}
 		$self->{console}->listen($left);
 	}
 	return 1;

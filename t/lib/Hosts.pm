@@ -127,13 +127,11 @@ sub cluster
 	return ($first, @others);
 }
 
-# The result of the test once it is true; undef and a message if the time is over.
+# The result of the test once it is true; undef and a failed test if the time is over.
 sub wait_until
 {
 	my ($self, $what, $test, $limit) = @_;
-	my $result = Psql::keep_sessions(sub { await($limit // SOON, $test) });
-	print STDERR "# did not happen in time: $what\n" unless $result;
-	return $result;
+	return Psql::keep_sessions(sub { await($limit // SOON, $test, $what) });
 }
 
 # The leader, once all of these hosts name the same one of them.  The default is

@@ -53,6 +53,7 @@ use Psql;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time clock_gettime CLOCK_MONOTONIC);
+use Timeout 'timed_out';
 
 my $tools = abs_path(dirname(__FILE__) . '/../../test/build');
 
@@ -470,7 +471,7 @@ sub poll
 		return $result if $result;
 		if (time() > $deadline)
 		{
-			diag("did not happen in time: $what");
+			timed_out($what);
 			return undef;
 		}
 

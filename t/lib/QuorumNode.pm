@@ -14,6 +14,7 @@ use Carp;
 use Psql;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Timeout 'timed_out';
 
 sub psql
 {
@@ -50,7 +51,8 @@ sub poll_query_until
 		}
 		return 0;
 	});
-	diag("did not happen in time: $query\n$output\n$errors");
+	timed_out($query // 'a login');
+	diag("$output\n$errors");
 	return 0;
 }
 

@@ -30,6 +30,7 @@ use IO::Select;
 use IO::Socket::IP;
 use Socket qw(IPPROTO_TCP TCP_MAXSEG TCP_NODELAY SOL_SOCKET SO_RCVBUF);
 use Time::HiRes 'time';
+use Timeout 'timed_out';
 
 our @EXPORT = qw(DATA HEADERS RST_STREAM SETTINGS PING GOAWAY WINDOW_UPDATE CONTINUATION
   ACK END_STREAM END_HEADERS message header_block);
@@ -84,6 +85,16 @@ sub read_some
 	return undef;
 }
 
+# Read on, up to a deadline; false at the end of the connection.  The deadline fails the test.
+sub read_before
+{
+	my ($self, $deadline, $what) = @_;
+	my $left = $deadline - time();
+	return defined $self->read_some($left) if $left > 0;
+	timed_out($what);
+	return 0;
+}
+
 # What came up to the end of a match, which is taken away; undef if it does not come.
 sub read_until
 {
@@ -92,8 +103,7 @@ sub read_until
 	for (;;)
 	{
 		return substr($self->{in}, 0, $+[0], '') if $self->{in} =~ $pattern;
-		my $left = $deadline - time();
-		return undef if $left <= 0 || !defined $self->read_some($left);
+		return undef unless $self->read_before($deadline, "an answer with $pattern");
 	}
 }
 
@@ -105,7 +115,11 @@ sub read_all
 	for (;;)
 	{
 		my $left = $deadline - time();
-		return undef if $left <= 0;
+		if ($left <= 0)
+		{
+			timed_out('the end of the connection');
+			return undef;
+		}
 		return $self->{in} unless defined $self->read_some($left);
 	}
 }
@@ -187,7 +201,7 @@ sub call
 	return $self->open_stream($stream, $path, @more) && $self->frame(DATA, END_STREAM, $stream, message($message));
 }
 
-# The next frame: type, flags, stream, payload; nothing if none comes.
+# The next frame: type, flags, stream, payload; nothing if none comes.  With 0 seconds, it only looks.
 sub next_frame
 {
 	my ($self, $seconds) = @_;
@@ -205,8 +219,8 @@ sub next_frame
 				return ($type, $flags, $stream & 0x7fffffff, $payload);
 			}
 		}
-		my $left = $deadline - time();
-		return () if $left <= 0 || !defined $self->read_some($left);
+		my $only_looks = defined $seconds && $seconds == 0;
+		return () unless $only_looks ? $self->read_some(0) : $self->read_before($deadline, 'a frame');
 	}
 }
 
@@ -228,6 +242,7 @@ sub await
 		return $payload if $type == $wanted && (!defined $for || $for == $stream) && !($type == SETTINGS && $flags & ACK);
 		return $payload if defined $for && defined $self->{status}{$for} && $wanted < 0;
 	}
+	timed_out('the wanted frame');
 	return undef;
 }
 

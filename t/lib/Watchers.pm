@@ -26,6 +26,7 @@ use File::Temp;
 use IPC::Run;
 use JSON::XS;
 use Time::HiRes qw(sleep time);
+use Timeout 'timed_out';
 
 my $tool = abs_path(dirname(__FILE__) . '/../../test/build') . '/watchers';
 my $json = JSON::XS->new->utf8;
@@ -78,9 +79,11 @@ sub heard_until
 	{
 		$deadline = time() + ($limit // 120) if $self->pump;
 		return 1 if $condition->();
-		return 0 if time() > $deadline;
+		last if time() > $deadline;
 		sleep(0.02);
 	}
+	timed_out('the expected notifications');
+	return 0;
 }
 
 sub payloads { my ($self, $session) = @_; $self->pump; return @{ $self->{payloads}[ $session // 0 ] } }

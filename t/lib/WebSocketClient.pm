@@ -126,8 +126,7 @@ sub next_frame
 				return [ $first >> 4, $first & 15, substr($frame, $head) ];
 			}
 		}
-		my $left = $deadline - time();
-		return undef if $left <= 0 || !defined $self->read_some($left);
+		return undef unless $self->read_before($deadline, 'a frame');
 	}
 }
 

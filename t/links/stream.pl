@@ -20,6 +20,7 @@ use QuorumCluster;
 use SteadyCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Timeout 'timed_out';
 
 Psql::keep_all_sessions();
 
@@ -51,6 +52,7 @@ sub await
 		next unless IO::Select->new($socket)->can_read(0.1);
 		return undef unless sysread($socket, $bytes, 65536, length($bytes));
 	}
+	timed_out("a message of type $type");
 	return undef;
 }
 

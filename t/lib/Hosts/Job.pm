@@ -82,7 +82,7 @@ sub send_line
 sub hear
 {
 	my ($self, $words, $limit) = @_;
-	await($limit // 120, sub { !$self->is_running || $self->output =~ $words });
+	await($limit // 120, sub { !$self->is_running || $self->output =~ $words }, "the words $words");
 	return 1 if $self->output =~ $words;
 	print STDERR map { "# $_\n" } "did not hear $words in:", split(/\n/, $self->output);
 	return 0;
@@ -96,7 +96,7 @@ sub query
 	my $from = length($self->output);
 	my $mark = 'end of query ' . ++$self->{queries};
 	$self->send_line("$sql\n;\n\\echo $mark");
-	await($limit // 120, sub { !$self->is_running || $self->output =~ /^$mark$/m });
+	await($limit // 120, sub { !$self->is_running || $self->output =~ /^$mark$/m }, "the answer to $sql");
 	my ($answer) = substr($self->output, $from) =~ /\A(.*?)\n?^$mark$/ms;
 	return $answer;
 }
@@ -139,14 +139,14 @@ sub signal
 	return;
 }
 
-# End its input, and return its status.  After the limit it is killed: 137.
+# End its input, and return its status.  After the limit the test fails, and the job is killed: 137.
 sub finish
 {
 	my ($self, $limit) = @_;
 	close(delete $self->{pipe}) if $self->{pipe};
 	for my $seconds ($limit // 300, 60)
 	{
-		return $self->status if await($seconds, sub { !$self->is_running });
+		return $self->status if await($seconds, sub { !$self->is_running }, "the end of \"$self->{command}\"");
 		$self->signal('KILL');
 	}
 	croak "\"$self->{command}\" does not end";

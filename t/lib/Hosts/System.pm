@@ -13,9 +13,8 @@ use feature 'state';
 use Carp;
 use Exporter 'import';
 use IO::File;
-use List::Util 'min';
 use POSIX ();
-use Time::HiRes qw(sleep clock_gettime CLOCK_MONOTONIC);
+use Timeout qw(timed_out happens_within);
 
 our @EXPORT_OK = qw(must await read_file write_file);
 
@@ -40,19 +39,13 @@ sub must
 	return $output;
 }
 
-# The result of the test once it is true, or undef after so many seconds.
+# The result of the test once it is true.  After so many seconds the wait fails, and returns undef.
 sub await
 {
-	my ($limit, $test) = @_;
-	my $began = clock_gettime(CLOCK_MONOTONIC);
-	my $result;
-	until ($result = $test->())
-	{
-		my $waited = clock_gettime(CLOCK_MONOTONIC) - $began;
-		last if $waited > $limit;
-		sleep(min(0.25, 0.002 + $waited / 8));
-	}
-	return $result || undef;
+	my ($limit, $test, $what) = @_;
+	my $result = happens_within($limit, $test);
+	timed_out($what // "the condition of a wait of $limit s") unless $result;
+	return $result;
 }
 
 # The contents of a file, or undef.
