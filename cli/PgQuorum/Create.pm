@@ -24,6 +24,7 @@ use PgQuorum::Doctor;
 use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Peers;
+use PgQuorum::Prefixes;
 use PgQuorum::Remote;
 use PgQuorum::Restore;
 use PgQuorum::Serve;
@@ -63,6 +64,23 @@ sub own_setting
 }
 
 sub has_joined { my ($member) = @_; return own_setting($member, 'pg_quorum.initial_cluster_state') eq 'existing' }
+
+# The members that the cluster had when this one joined
+sub first_peers
+{
+	my ($member) = @_;
+	my %conninfo = own_setting($member, 'pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
+	return map { PgQuorum::Peers->at($member, { name => $_, conninfo => $conninfo{$_} }) } sort keys %conninfo;
+}
+
+# The member that the operator has named is asked first.
+sub take_prefixes
+{
+	my ($member, $host, $port) = @_;
+	my $named = defined $host ? "host=$host port=$port" : '';
+	my @peers = first_peers($member);
+	return PgQuorum::Prefixes::copy_from_any((grep { $_->is_at($named) } @peers), (grep { !$_->is_at($named) } @peers));
+}
 
 # A member that is made already must serve what the options say.
 sub check_served
@@ -179,6 +197,7 @@ sub join_cluster
 	check_served($member, $option);
 	delete $ENV{PG_QUORUM_TOKEN};    # the server must not inherit it
 	$member->start;
+	take_prefixes($member, $host, $port) if $member->stage;
 	$member->set_up;
 	$member->set_stage('');
 	check_cluster($member, $host, $port) if $was_made;

@@ -90,11 +90,18 @@ sub look_for
 sub call
 {
 	my ($self, $function, @arguments) = @_;
+	return $self->query("SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')');
+}
+
+# The same for any SQL, with further options for the connection to another machine
+sub query
+{
+	my ($self, $sql, @options) = @_;
 	my $member = $self->{member};
 	$self->{reason} = '';
 	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
-	my $sql = "SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')';
-	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $member->peer_login, $sql, $self->{trusted});
+	my $login = join(' ', $member->peer_login, @options);
+	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $login, $sql, $self->{trusted});
 	return $answer =~ s/\s+\z//r if $status == 0;
 	$self->{reason}  = PgQuorum::Error::reason($answer);
 	$self->{problem} = PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function)) ?

@@ -23,6 +23,7 @@ use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_
 use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
+use PgQuorum::Prefixes;
 
 # How long the cluster has for an election, and to reach the member, in seconds
 use constant PATIENCE => 30;
@@ -305,6 +306,9 @@ sub rejoin
 		require_unchanged($cluster);
 	}
 	say_line($_) for @left_out;
+
+	# the others may have got prefixes while this member was out
+	PgQuorum::Prefixes::copy_from($cluster) or PgQuorum::Prefixes::warn_of_unknown($cluster);
 
 	my $former_id = $own->says('member_id');
 	progress('asking to join');
