@@ -135,6 +135,12 @@ sub report
 	return;
 }
 
+sub stops_change_by_hand
+{
+	my ($cause) = @_;
+	return is_stopped_by_person("Only this member would get a new authority, which cuts it off until the others have a copy ($cause).");
+}
+
 # Why the authority can be changed only by copying files; empty if the members can take it themselves
 sub why_by_hand
 {
@@ -146,9 +152,11 @@ sub why_by_hand
 	return 'it has no leader' if !$own->await_leader(5) && !PgQuorum::Diagnosis::of_server($member)->{leader};
 
 	# these get the refusal of require_all(), or leave the member out
-	return '' if $option->{force} || $option->{'keep-clients'} || is_typed();
+	return '' if $option->{force} || $option->{'keep-clients'};
 	my $unable = first { ($_->{reason} // '') =~ /\A(?:undefined_schema|undefined_function|foreign_certificates)\z/ } PgQuorum::Rollover->survey($own, PgQuorum::Membership::current_members($member))->absent;
-	return $unable ? "$unable->{name}: $unable->{problem}" : '';
+	return '' if !$unable;
+	my $cause = "$unable->{name}: $unable->{problem}";
+	return stops_change_by_hand($cause) ? '' : $cause;
 }
 
 sub renew
@@ -165,7 +173,7 @@ sub renew
 
 		# a script that was written for a release goes on to copy the files
 		fail($problem, '--force changes only its own, which cuts it off until they have a copy.')
-		  if !$option->{force} && ($option->{'keep-clients'} || !$is_alone && is_typed());
+		  if !$option->{force} && ($option->{'keep-clients'} || !$is_alone && stops_change_by_hand($cause));
 		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.") if !$is_alone;
 		return PgQuorum::Move::renew($member, $option);
 	}

@@ -15,6 +15,7 @@ use PgQuorum::Common;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Lock;
 use PgQuorum::Member;
+use PgQuorum::Repeat;
 use PgQuorum::Unit;
 
 # The member of "pg_quorum etcd" that is meant, if any.  Those that this command has made come first.
@@ -81,7 +82,7 @@ sub new_member
 		  defined $option->{port} && $option->{port} != $member->{port} ? 'port' : undef;
 		fail("member \"$name\" has the $changed $member->{$changed}", $changed eq 'address' && $member->is_made ?
 			  'To move it, run "pg_quorum move --address".' : "To begin anew, run \"pg_quorum destroy --name $name\" first.") if $changed;
-		fail("member \"$name\" exists already, with --$_ \"$member->{$_}\"", "Repeat this command without --$_.")
+		PgQuorum::Repeat::report_difference($member, $option, [$_], "member \"$name\" exists already, with --$_ \"$member->{$_}\"", "Repeat this command without --$_.")
 		  for grep { $option->{$_} && File::Spec->rel2abs($option->{$_}) ne $member->{$_} && !is_same_file($option->{$_}, $member->{$_}) } qw(bin data);
 		return $member;
 	}

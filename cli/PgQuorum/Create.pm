@@ -26,6 +26,7 @@ use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Prefixes;
 use PgQuorum::Remote;
+use PgQuorum::Repeat;
 use PgQuorum::Restore;
 use PgQuorum::Serve;
 use PgQuorum::Trust;
@@ -87,7 +88,8 @@ sub check_served
 {
 	my ($member, $option) = @_;
 	my %wanted = $member->gateway_settings(@$option{qw(client-url anonymous)});
-	fail("member \"$member->{name}\" exists already, and does not serve etcd's API as --client-url and --anonymous say",
+	PgQuorum::Repeat::report_difference($member, $option, [qw(client-url anonymous)],
+		"member \"$member->{name}\" exists already, and does not serve etcd's API as --client-url and --anonymous say",
 		'Repeat this command without them. "pg_quorum serve" changes what is served.')
 	  if grep { own_setting($member, $_) =~ tr/ //dr ne $wanted{$_} =~ tr/ //dr } keys %wanted;
 	return;
@@ -105,46 +107,51 @@ sub reserve
 		  if !$member->exists && ($address->[1] == $member->{port} || !$member->can_listen(@$address) && $!{EADDRINUSE});
 	}
 	$member->reserve;
+	PgQuorum::Repeat::begin($member);
 	return;
 }
 
 # A member that is made already has joined only if it is in the cluster of the one at this address.
 sub check_cluster
 {
-	my ($member, $host, $port) = @_;
+	my ($member, $option, $host, $port) = @_;
 	my $own = PgQuorum::Peers->own($member);
 	my @obstacle = $member->obstacle;
 	fail(@obstacle) if @obstacle;
 	my $apart = sub { fail("member \"$member->{name}\" exists already, in cluster " . $own->says('cluster_id') . ", and has not joined: $_[0]", $_[1] // anew($member)) };
+	return if defined $host && $own->is_at("host=$host port=$port");
 	$apart->('"pg_quorum create" has made it a cluster of its own') if !has_joined($member) && $own->members == 1;
 	return if !defined $host;
 
 	my $where = PgQuorum::Address::with_port($host, $port);
 	my $other = PgQuorum::Peers->at($member, { name => $where, conninfo => "host=$host port=$port" });
-	if ($other->ask && $other->says('cluster_id'))
-	{
-		return if $other->says('cluster_id') eq ($own->says('cluster_id') || $other->says('cluster_id'));
-		$apart->("the member at $where is in cluster " . $other->says('cluster_id'), 'Run "pg_quorum doctor".');
-	}
+	my $its_cluster = $other->ask && $other->says('cluster_id');
+	return if $its_cluster && $its_cluster eq ($own->says('cluster_id') || $its_cluster);
+
+	# The member through which it has joined may be down, or may have left and still run.
+	my $is_member  = grep { $other->is_at($_->{conninfo}) } $own->members;
+	my $was_member = grep { $other->is_at($_->{conninfo}) } first_peers($member);
+	my $has_left   = $was_member && !$is_member && $own->members;
+	return warning("the server at $where is not in the cluster of this member any more") if $has_left && !$other->says('leader');
+	$apart->("the member at $where is in cluster $its_cluster", 'Run "pg_quorum doctor".') if $its_cluster;
 	my ($stranger) = $other->{server} ? () : PgQuorum::Remote->find($host, $port, sub { 1 });
 	$apart->("the server at $where has another authority") if $stranger;
-
-	# the member through which it has joined may be down, or gone
-	my @known = ((map { $_->{conninfo} } $own->members), own_setting($member, 'pg_quorum.initial_cluster') =~ /[\w.-]+=([^;]+)/g);
-	$apart->("it knows no member at $where, and none answers there", 'Check the address.') if !grep { $other->is_at($_) } @known;
+	$apart->("it knows no member at $where, and none answers there", 'Check the address.')
+	  if !$is_member && !$was_member && !PgQuorum::Repeat::was_fulfilled($member, $option, 'through');
 	return warning("the member at $where does not answer, so it is not known whether it is still in the cluster of this one");
 }
 
-# The first admission has decided whether the member is to vote.
-sub check_vote
+# The first admission, or "promote", has decided whether the member is to vote.
+sub stays_learner
 {
 	my ($member, $option) = @_;
-	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} } or return;
+	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} } or return $option->{learner};
 	my $stays = $own->{stays_learner} // ($own->{role} eq 'learner' && $option->{learner});
-	fail("member \"$member->{name}\" is in the cluster as a learner", "\"pg_quorum promote $member->{name}\" gives it a vote.") if $stays && !$option->{learner};
-	fail("member \"$member->{name}\" is in the cluster, but not as a learner", 'Repeat this command without --learner. A voter must leave to become one.')
-	  if !$stays && $option->{learner};
-	return;
+	my @difference = $stays ?
+	  ("member \"$member->{name}\" is in the cluster as a learner", "\"pg_quorum promote $member->{name}\" gives it a vote.") :
+	  ("member \"$member->{name}\" is in the cluster, but not as a learner", 'Repeat this command without --learner. A voter must leave to become one.');
+	PgQuorum::Repeat::report_difference($member, $option, ['learner'], @difference) if $stays xor $option->{learner};
+	return $stays;
 }
 
 sub create
@@ -172,6 +179,7 @@ sub create
 	PgQuorum::Serve::describe($member);
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::History::begin($member);
+	PgQuorum::Repeat::note_success($member, $option);
 	PgQuorum::Actions::invite($member);
 	$member->set_stage('');
 	return;
@@ -182,6 +190,7 @@ sub join_cluster
 	my ($member, $option, $other) = @_;
 	my ($host, $port) = defined $other ? PgQuorum::Address::parse_argument($other) : ();
 	$port //= PgQuorum::Member::DEFAULT_PORT;
+	$option->{through} = $other;
 	my ($was_begun, $was_made) = (-e $member->file('member'), $member->is_made);
 	if (!$was_made)
 	{
@@ -200,12 +209,13 @@ sub join_cluster
 	take_prefixes($member, $host, $port) if $member->stage;
 	$member->set_up;
 	$member->set_stage('');
-	check_cluster($member, $host, $port) if $was_made;
+	check_cluster($member, $option, $host, $port) if $was_made;
 	$member->await_leader(60);
 	PgQuorum::Peers::serve($member);
-	check_vote($member, $option) if $was_begun;
+	my $is_learner = $was_begun ? stays_learner($member, $option) : $option->{learner};
+	PgQuorum::Repeat::note_success($member, $option);
 	say_line("Member \"$member->{name}\" has joined the cluster"
-		  . ($option->{learner} ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
+		  . ($is_learner ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
 			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);

@@ -75,7 +75,8 @@ sub objects
 }
 
 # End the command if the step is refused.  With --force, only warn; with "insists" too, but not
-# before a member that is coming back has had its time.  Returns the ruling.
+# before a member that is coming back has had its time.  "if_typed" insists unless a person is
+# there.  Returns the ruling.
 sub require_safe
 {
 	my ($member, $option, $step, $name) = @_;
@@ -83,7 +84,8 @@ sub require_safe
 	wait_for(NEWS, sub { !objects($ruling = ask($member, $step, $name)) }) if objects($ruling) && !$option->{force};
 	return $ruling if !objects($ruling);
 	fail("nothing was changed. $ruling->{cause}", 'To end the cluster, run "pg_quorum destroy".') if $ruling->{reason} eq 'last_voter';
-	fail("nothing was changed. $ruling->{cause}", 'See "pg_quorum doctor". To go on all the same, add --force.') if !$option->{force} && !$option->{insists};
+	my $goes_on = $option->{force} || $option->{insists} || $option->{if_typed} && !is_stopped_by_person($ruling->{cause});
+	fail("nothing was changed. $ruling->{cause}", 'See "pg_quorum doctor". To go on all the same, add --force.') if !$goes_on;
 	warning(lcfirst($ruling->{cause}));
 	return $ruling;
 }

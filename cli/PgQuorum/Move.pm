@@ -128,7 +128,7 @@ sub certify
 
 	# with another authority, the members can meet again only if each goes ahead
 	my $is_urgent = $option{authority} || PgQuorum::Certificates::flaw($member);
-	return PgQuorum::Restart::in_turn($member, { force => $option{force} || $is_urgent, insists => $option{yes} || !is_typed() }, sub { certify_now($member, %option) });
+	return PgQuorum::Restart::in_turn($member, { force => $option{force} || $is_urgent, insists => $option{yes}, if_typed => 1 }, sub { certify_now($member, %option) });
 }
 
 sub certify_now

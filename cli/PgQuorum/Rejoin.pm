@@ -68,7 +68,10 @@ sub find_named
 		fail("the server at $named->{name} belongs to another cluster, with another authority",
 			'Check the address. To discard this member and join that cluster, run "pg_quorum destroy" and "pg_quorum join".')
 		  if is_foreign($named);
-		fail("cannot tell whether this member is in the cluster at $named->{name}: $named->{problem}", 'Check the address.') if is_in($own);
+
+		# a boot script names a member, which may be down
+		my $is_member = any { $named->is_at($_->{conninfo}) } $own->members;
+		fail("cannot tell whether this member is in the cluster at $named->{name}: $named->{problem}", 'Check the address.') if is_in($own) && !$is_member;
 		warning($named->{problem});
 		return;
 	}

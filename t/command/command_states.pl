@@ -147,7 +147,7 @@ like(outcome($_), qr/\A0: .*has joined the cluster as a learner/s, 'one of two j
 in_state('running', n2 => <<"TABLE");
 join NEW FIRST                                       ! 1 ! as a learner.*promote
 promote n2                                           ! 0 !
-join NEW FIRST --learner                             ! 1 ! not as a learner
+join NEW FIRST --learner                             ! 0 ! warning: .*not as a learner.*has joined the cluster\\.
 join NEW 127.0.0.1:$port{peer}                       ! 1 ! knows no member at
 join NEW FIRST --client-url http://127.0.0.1:2379    ! 1 ! does not serve
 join NEW FIRST --data elsewhere, create NEW          ! 1 ! exists already
@@ -157,7 +157,7 @@ history 1M                                           ! 0 ! as months[^\\n]*\\nTh
 TABLE
 
 # A command that asks holds the lock.
-my $asking  = hear(begin(n2 => 'exec pg_quorum history 1m', ''), qr/Type "yes"/);
+my $asking  = hear(begin(n2 => "exec perl -I$cli -MPgQuorum::Common -e '\$PgQuorum::Common::SILENCE_TO_GO_ON = 3600; do(\$0 = shift)' $cli/pg_quorum history 1m", ''), qr/Type "yes"/);
 my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another command/);
 like(shell(n2 => "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"),
 	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s, 'a wait ends, and names the holder');

@@ -26,7 +26,7 @@ my @folders;
 
 END
 {
-	local $? = $?;
+	local $? = 0;
 	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ]) for map { glob("$_/*/*/data") } @folders;
 }
 
