@@ -27,6 +27,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "json_cursor.h"
 #include "pbjson.h"
 #include "util/recode.h"
 #include "util/compat.h"
@@ -202,13 +203,7 @@ json_try_parse(const char *text, size_t len)
 	copy = pnstrdup(text, len);
 	actions.semstate = &fits;
 	actions.scalar = check_scalar;
-#if PG_VERSION_NUM >= 170000
-	lex = makeJsonLexContextCstringLen(NULL, copy, len, GetDatabaseEncoding(),
-									   true);
-#else
-	lex = makeJsonLexContextCstringLen(copy, (int) len, GetDatabaseEncoding(),
-									   true);
-#endif
+	lex = json_lexer_of(copy, len);
 	if (escape_raises_error(copy) ||
 		pg_parse_json(lex, &actions) != JSON_SUCCESS || !fits)
 	{

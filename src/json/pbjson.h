@@ -66,7 +66,7 @@ extern Jsonb *pbjson_to_jsonb(const ProtobufCMessage *message,
 							  PbJsonStyle style);
 
 /*
- * Convert a JSON object to a message, which is palloc'd.
+ * Convert a JSON object to a packed message, which is palloc'd.
  *
  * Field names may be as in the .proto file or in lowerCamelCase.  Unknown
  * fields are ignored.  null stands for the default value.  64-bit integers may
@@ -75,13 +75,21 @@ extern Jsonb *pbjson_to_jsonb(const ProtobufCMessage *message,
  *
  * ERROR 22023 if a value does not fit its field; the detail names the field.
  */
-extern ProtobufCMessage *
-pbjson_from_jsonb(const ProtobufCMessageDescriptor *descriptor, Jsonb *json,
+extern ProtobufCBinaryData
+pbjson_pack_jsonb(const ProtobufCMessageDescriptor *descriptor, Jsonb *json,
 				  PbJsonStyle style);
 
 /*
  * The same for JSON text, which need not end in a NUL byte; ERROR 22P02 if it
  * is not valid JSON
+ */
+extern ProtobufCBinaryData
+pbjson_pack_text(const ProtobufCMessageDescriptor *descriptor,
+				 const char *text, size_t len, PbJsonStyle style);
+
+/*
+ * The same, but also unpacks the message.  That can take a hundred times the
+ * memory of the text, so a client's values must have been counted before.
  */
 extern ProtobufCMessage *
 pbjson_from_text(const ProtobufCMessageDescriptor *descriptor,

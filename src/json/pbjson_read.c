@@ -3,9 +3,10 @@
  * pbjson_read.c
  *	  Convert JSON to protobuf messages.
  *
- * PostgreSQL's parser converts the text to jsonb.  The jsonb tree is then
- * traversed together with the message's descriptor.  The depth is limited
- * here, because messages can contain messages of their own type to any depth.
+ * The JSON is read once, together with the message's descriptor, and written as
+ * a packed message.  That needs little more memory than the JSON itself, so the
+ * caller can check its limits before it unpacks the message.  The depth is
+ * limited here, because messages can contain messages of their own type.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,84 +17,162 @@
  */
 #include "postgres.h"
 
-#include <ctype.h>
-#include <errno.h>
-
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "utils/builtins.h"
-#include "utils/float.h"
-#include "utils/numeric.h"
 
 #include "util/pbmem.h"
+#include "util/pbwire.h"
 
-#include "base64.h"
+#include "json_cursor.h"
 #include "pbjson.h"
 #include "pbjson_int.h"
 
-/*
- * Most digits after the decimal point of an integer; all must be zeros.
- * Without this limit, 0e-16383 would expand to two thousand times its length,
- * and an array can contain it many times.
- */
-#define INTEGER_MAX_SCALE	100
-
-/*
- * Position in the JSON, for error messages; each element points to its parent
- */
-typedef struct Path
-{
-	const struct Path *outer;
-	const char *name;			/* name of the field, or NULL */
-	int			element;		/* if name is NULL: array index */
-} Path;
-
 /* State of a conversion */
-typedef struct ReadContext
+typedef struct Reader
 {
+	JsonCursor	cursor;
 	PbJsonStyle style;
 	int			depth;
-} ReadContext;
-
-static ProtobufCMessage *
-read_message(ReadContext *context, const Path *path,
-			 const ProtobufCMessageDescriptor *descriptor,
-			 JsonbContainer *object);
-
-/* Append the path, for example "compare[2].key" */
-static void
-append_path(StringInfo buf, const Path *path)
-{
-	if (path == NULL)
-		return;
-	append_path(buf, path->outer);
-	if (path->name == NULL)
-		appendStringInfo(buf, "[%d]", path->element);
-	else
-		appendStringInfo(buf, "%s%s", buf->len > 0 ? "." : "", path->name);
-}
+	StringInfoData fields;		/* packed, of all objects that are open */
+	StringInfoData message;		/* packed, of the object that ended last */
+} Reader;
 
 /*
- * Raise an error for the value at the path.  `expected` says what it should
- * be.
+ * A value that does not fit its field.  It is not an error at once, since a
+ * later value with the same name replaces it.  The functions that return one,
+ * or NULL, have read their value to its end in either case.
  */
-static void
-refuse(const Path *path, const char *expected)
+typedef struct Mismatch
 {
-	StringInfoData where;
+	char	   *path;			/* for example ".compare[2].key" */
+	char	   *expected;		/* what the value must be */
+} Mismatch;
 
-	initStringInfo(&where);
-	append_path(&where, path);
-	if (where.len == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("invalid request"),
-				 errdetail("The request must be %s.", expected)));
-	ereport(ERROR,
-			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-			 errmsg("invalid request"),
-			 errdetail("The field \"%s\" must be %s.", where.data, expected)));
+/* A known name in an object, with its last value */
+typedef struct Pair
+{
+	const ProtobufCFieldDescriptor *field;
+	int			name_len;		/* tells the two names of a field apart */
+	bool		isnull;
+	int			start;			/* of the packed value in Reader.fields */
+	int			len;
+	Mismatch   *mismatch;
+} Pair;
+
+static Mismatch *read_message(Reader *reader,
+							  const ProtobufCMessageDescriptor *descriptor);
+
+/* ---------- mismatches ---------- */
+
+/* Returns NULL for NULL */
+static Mismatch *
+mismatch_new(const char *expected)
+{
+	Mismatch   *mismatch;
+
+	if (expected == NULL)
+		return NULL;
+	mismatch = palloc(sizeof(Mismatch));
+	mismatch->path = pstrdup("");
+	mismatch->expected = pstrdup(expected);
+	return mismatch;
 }
+
+static void
+mismatch_set_path(Mismatch *mismatch, char *path)
+{
+	pfree(mismatch->path);
+	mismatch->path = path;
+}
+
+static void
+mismatch_free(Mismatch *mismatch)
+{
+	if (mismatch == NULL)
+		return;
+	pfree(mismatch->path);
+	pfree(mismatch->expected);
+	pfree(mismatch);
+}
+
+/* ---------- values ---------- */
+
+/* Read the contents of {"base64": "..."} */
+static Mismatch *
+read_base64_object(Reader *reader, const ProtobufCFieldDescriptor *field)
+{
+	const char *expected = PBJSON_READABLE_BYTES;
+	int			start = reader->fields.len;
+	JsonbValue	name;
+
+	while (json_cursor_next(&reader->cursor, &name))
+	{
+		bool		known = json_string_is(&name, "base64");
+		JsonbValue	value;
+
+		(void) json_cursor_next(&reader->cursor, &value);
+		json_cursor_skip(&reader->cursor, &value);
+		if (!known)
+			continue;
+		reader->fields.len = start;
+		if (value.type == jbvString)
+			expected = pbjson_pack_scalar(&reader->fields, field, &value,
+										  PBJSON_WIRE);
+		else
+			expected = PBJSON_READABLE_BYTES;
+	}
+	return mismatch_new(expected);
+}
+
+/* Append one value of a field to reader->fields */
+static Mismatch *
+read_value(Reader *reader, const ProtobufCFieldDescriptor *field,
+		   const JsonbValue *value)
+{
+	if (value->type == jbvNull)
+		return mismatch_new("a value, not null");
+	if (value->type == jbvObject && field->type == PROTOBUF_C_TYPE_MESSAGE)
+	{
+		Mismatch   *mismatch = read_message(reader, field->descriptor);
+
+		pb_append_bytes(&reader->fields, field,
+						bytes_of(reader->message.data, reader->message.len));
+		return mismatch;
+	}
+	if (value->type == jbvObject && field->type == PROTOBUF_C_TYPE_BYTES &&
+		reader->style == PBJSON_READABLE)
+		return read_base64_object(reader, field);
+
+	json_cursor_skip(&reader->cursor, value);
+	return mismatch_new(pbjson_pack_scalar(&reader->fields, field, value,
+										   reader->style));
+}
+
+static Mismatch *
+read_repeated(Reader *reader, const ProtobufCFieldDescriptor *field,
+			  const JsonbValue *value)
+{
+	JsonbValue	element;
+
+	if (value->type != jbvArray)
+	{
+		json_cursor_skip(&reader->cursor, value);
+		return mismatch_new("an array");
+	}
+	for (int i = 0; json_cursor_next(&reader->cursor, &element); i++)
+	{
+		Mismatch   *mismatch = read_value(reader, field, &element);
+
+		if (mismatch != NULL)
+		{
+			json_cursor_skip(&reader->cursor, value);
+			mismatch_set_path(mismatch, psprintf("[%d]%s", i, mismatch->path));
+			return mismatch;
+		}
+	}
+	return NULL;
+}
+
+/* ---------- objects ---------- */
 
 /*
  * Is this the JSON name of the field: as in the .proto file, or in
@@ -141,370 +220,219 @@ find_field(const ProtobufCMessageDescriptor *descriptor, const JsonbValue *name)
 	return NULL;
 }
 
-/*
- * The digits of an integer that is given as a JSON number or string; NULL if
- * it is not an integer.  Numbers such as 10.0 and 1e3 are integers too.
- */
-static char *
-integer_text(const JsonbValue *value)
-{
-	char	   *text;
-	char	   *point;
-
-	if (value->type == jbvString)
-		return pnstrdup(value->val.string.val, value->val.string.len);
-	if (value->type != jbvNumeric ||
-		DatumGetInt32(
-			DirectFunctionCall1(numeric_scale,
-								NumericGetDatum(value->val.numeric))) >
-		INTEGER_MAX_SCALE)
-		return NULL;
-
-	text = DatumGetCString(
-		DirectFunctionCall1(numeric_out, NumericGetDatum(value->val.numeric)));
-	point = strchr(text, '.');
-	if (point != NULL)
-	{
-		if (strspn(point + 1, "0") != strlen(point + 1))
-			return NULL;
-		*point = '\0';
-	}
-	return text;
-}
-
-static int64
-read_signed(const Path *path, const JsonbValue *value, int64 min, int64 max)
-{
-	char	   *text = integer_text(value);
-	char	   *end;
-	int64		result;
-
-	errno = 0;
-	result = text != NULL ? strtoll(text, &end, 10) : 0;
-	if (text == NULL || *text == '\0' || isspace((unsigned char) *text) ||
-		*end != '\0' || errno != 0 || result < min || result > max)
-		refuse(path, max == PG_INT64_MAX ? "an integer of 64 bits" :
-			   "an integer of 32 bits");
-	pfree(text);
-	return result;
-}
-
-static uint64
-read_unsigned(const Path *path, const JsonbValue *value, uint64 max)
-{
-	char	   *text = integer_text(value);
-	char	   *end;
-	uint64		result;
-
-	errno = 0;
-	result = text != NULL ? strtoull(text, &end, 10) : 0;
-	if (text == NULL || !isdigit((unsigned char) *text) ||
-		*end != '\0' || errno != 0 || result > max)
-		refuse(path, max == PG_UINT64_MAX ? "an unsigned integer of 64 bits" :
-			   "an unsigned integer of 32 bits");
-	pfree(text);
-	return result;
-}
-
-static double
-read_double(const Path *path, const JsonbValue *value)
-{
-	if (value->type == jbvNumeric)
-		return DatumGetFloat8(
-			DirectFunctionCall1(numeric_float8,
-								NumericGetDatum(value->val.numeric)));
-	if (value->type == jbvString)
-	{
-		char	   *text = pnstrdup(value->val.string.val,
-									value->val.string.len);
-
-		if (strcmp(text, "NaN") == 0)
-			return get_float8_nan();
-		if (strcmp(text, "Infinity") == 0)
-			return get_float8_infinity();
-		if (strcmp(text, "-Infinity") == 0)
-			return -get_float8_infinity();
-	}
-	refuse(path, "a number");
-	return 0;					/* keep compiler quiet */
-}
-
-static int
-read_enum(const Path *path, const ProtobufCEnumDescriptor *descriptor,
-		  const JsonbValue *value)
-{
-	if (value->type == jbvString)
-	{
-		char	   *name = pnstrdup(value->val.string.val,
-									value->val.string.len);
-		const ProtobufCEnumValue *known;
-
-		known = protobuf_c_enum_descriptor_get_value_by_name(descriptor, name);
-		if (known == NULL)
-			refuse(path, psprintf("a value of %s", descriptor->short_name));
-		return known->value;
-	}
-	/* the state machine refuses numbers that are not known */
-	return (int) read_signed(path, value, PG_INT32_MIN, PG_INT32_MAX);
-}
-
+/* Read the value of a pair whose name has been read */
 static void
-decode_base64(const Path *path, const JsonbValue *value,
-			  ProtobufCBinaryData *bytes)
+read_pair(Reader *reader, Pair *pair)
 {
-	int64		len;
-
-	bytes->data = palloc(value->val.string.len / 4 * 3 + 3);
-	len = base64_decode(value->val.string.val, value->val.string.len,
-						bytes->data);
-	if (len < 0)
-		refuse(path, "in base64");
-	bytes->len = len;
-}
-
-/* The string in {"base64": "..."}; NULL if the value has another form */
-static JsonbValue *
-find_base64(const JsonbValue *value)
-{
-	JsonbValue *inner;
-
-	if (value->type != jbvBinary ||
-		!JsonContainerIsObject(value->val.binary.data))
-		return NULL;
-	inner = getKeyJsonValueFromContainer(value->val.binary.data, "base64", 6,
-										 NULL);
-	return inner != NULL && inner->type == jbvString ? inner : NULL;
-}
-
-static void
-read_bytes(ReadContext *context, const Path *path, const JsonbValue *value,
-		   ProtobufCBinaryData *bytes)
-{
-	if (context->style == PBJSON_WIRE)
-	{
-		if (value->type != jbvString)
-			refuse(path, "a string in base64");
-		decode_base64(path, value, bytes);
-	}
-	else if (value->type == jbvString)
-	{
-		bytes->len = value->val.string.len;
-		bytes->data = palloc(bytes->len + 1);
-		memcpy(bytes->data, value->val.string.val, bytes->len);
-	}
-	else
-	{
-		JsonbValue *base64 = find_base64(value);
-
-		if (base64 == NULL)
-			refuse(path, "a string or {\"base64\": \"...\"}");
-		decode_base64(path, base64, bytes);
-	}
-}
-
-static char *
-read_string(const Path *path, const JsonbValue *value)
-{
-	char	   *text;
-
-	if (value->type != jbvString)
-		refuse(path, "a string");
-	text = pnstrdup(value->val.string.val, value->val.string.len);
-	return pg_server_to_any(text, value->val.string.len, PG_UTF8);
-}
-
-/*
- * Store a JSON value that is not null at `target`, according to the field's
- * type
- */
-static void
-read_value(ReadContext *context, const Path *path,
-		   const ProtobufCFieldDescriptor *field, const JsonbValue *value,
-		   void *target)
-{
-	switch (field->type)
-	{
-		case PROTOBUF_C_TYPE_INT32:
-		case PROTOBUF_C_TYPE_SINT32:
-		case PROTOBUF_C_TYPE_SFIXED32:
-			*(int32_t *) target =
-				(int32_t) read_signed(path, value, PG_INT32_MIN, PG_INT32_MAX);
-			break;
-		case PROTOBUF_C_TYPE_UINT32:
-		case PROTOBUF_C_TYPE_FIXED32:
-			*(uint32_t *) target = (uint32_t) read_unsigned(path, value,
-															PG_UINT32_MAX);
-			break;
-		case PROTOBUF_C_TYPE_INT64:
-		case PROTOBUF_C_TYPE_SINT64:
-		case PROTOBUF_C_TYPE_SFIXED64:
-			*(int64_t *) target = read_signed(path, value, PG_INT64_MIN,
-											  PG_INT64_MAX);
-			break;
-		case PROTOBUF_C_TYPE_UINT64:
-		case PROTOBUF_C_TYPE_FIXED64:
-			*(uint64_t *) target = read_unsigned(path, value, PG_UINT64_MAX);
-			break;
-		case PROTOBUF_C_TYPE_FLOAT:
-			*(float *) target = (float) read_double(path, value);
-			break;
-		case PROTOBUF_C_TYPE_DOUBLE:
-			*(double *) target = read_double(path, value);
-			break;
-		case PROTOBUF_C_TYPE_BOOL:
-			if (value->type != jbvBool)
-				refuse(path, "true or false");
-			*(protobuf_c_boolean *) target = value->val.boolean;
-			break;
-		case PROTOBUF_C_TYPE_ENUM:
-			*(int *) target = read_enum(path, field->descriptor, value);
-			break;
-		case PROTOBUF_C_TYPE_STRING:
-			*(char **) target = read_string(path, value);
-			break;
-		case PROTOBUF_C_TYPE_BYTES:
-			read_bytes(context, path, value, target);
-			break;
-		case PROTOBUF_C_TYPE_MESSAGE:
-			if (value->type != jbvBinary ||
-				!JsonContainerIsObject(value->val.binary.data))
-				refuse(path, "an object");
-			*(ProtobufCMessage **) target =
-				read_message(context, path, field->descriptor,
-							 value->val.binary.data);
-			break;
-	}
-}
-
-static void
-read_repeated(ReadContext *context, const Path *path, ProtobufCMessage *message,
-			  const ProtobufCFieldDescriptor *field, const JsonbValue *value)
-{
-	char	   *base = (char *) message;
-	size_t		size = pbjson_element_size(field->type);
-	JsonbContainer *array;
-	char	   *elements;
-	uint32		n;
-	uint32		i;
-
-	if (value->type != jbvBinary ||
-		!JsonContainerIsArray(value->val.binary.data))
-		refuse(path, "an array");
-	array = value->val.binary.data;
-	n = JsonContainerSize(array);
-	elements = palloc0(n * size + 1);
-
-	for (i = 0; i < n; i++)
-	{
-		JsonbValue *element = getIthJsonbValueFromContainer(array, i);
-		Path		inner = {path, NULL, i};
-
-		if (element->type == jbvNull)
-			refuse(&inner, "a value, not null");
-		read_value(context, &inner, field, element, elements + i * size);
-	}
-	*(char **) (base + field->offset) = elements;
-	*(size_t *) (base + field->quantifier_offset) = n;
-}
-
-static void
-read_field(ReadContext *context, const Path *path, ProtobufCMessage *message,
-		   const ProtobufCFieldDescriptor *field, const JsonbValue *value)
-{
-	char	   *base = (char *) message;
-
-	if (field->label == PROTOBUF_C_LABEL_REPEATED)
-	{
-		read_repeated(context, path, message, field, value);
-		return;
-	}
-
-	if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)
-	{
-		uint32_t   *chosen = (uint32_t *) (base + field->quantifier_offset);
-
-		if (*chosen != 0 && *chosen != field->id)
-			refuse(path, "the only field of its group in the object");
-		*chosen = field->id;
-	}
-	else if (field->label == PROTOBUF_C_LABEL_OPTIONAL &&
-			 field->type != PROTOBUF_C_TYPE_STRING &&
-			 field->type != PROTOBUF_C_TYPE_MESSAGE)
-		*(protobuf_c_boolean *) (base + field->quantifier_offset) = true;
-
-	read_value(context, path, field, value, base + field->offset);
-}
-
-static ProtobufCMessage *
-read_message(ReadContext *context, const Path *path,
-			 const ProtobufCMessageDescriptor *descriptor,
-			 JsonbContainer *object)
-{
-	ProtobufCMessage *message;
-	JsonbIterator *it;
-	JsonbIteratorToken token;
-	JsonbValue	name;
 	JsonbValue	value;
 
+	(void) json_cursor_next(&reader->cursor, &value);
+	pair->isnull = value.type == jbvNull;
+	pair->start = reader->fields.len;
+	if (pair->field == NULL || pair->isnull)
+		json_cursor_skip(&reader->cursor, &value);
+	else if (pair->field->label == PROTOBUF_C_LABEL_REPEATED)
+		pair->mismatch = read_repeated(reader, pair->field, &value);
+	else
+		pair->mismatch = read_value(reader, pair->field, &value);
+	pair->len = reader->fields.len - pair->start;
+}
+
+/* The order of names in jsonb, so that text and jsonb give the same error */
+static int
+compare_names(const void *left, const void *right)
+{
+	const Pair *a = left;
+	const Pair *b = right;
+
+	if (a->name_len != b->name_len)
+		return a->name_len - b->name_len;
+	return strcmp(a->field->name, b->field->name);
+}
+
+/* Read the contents of an object; returns the number of pairs with a value */
+static int
+read_pairs(Reader *reader, const ProtobufCMessageDescriptor *descriptor,
+		   Pair *pairs)
+{
+	int			npairs = 0;
+	JsonbValue	name;
+
+	while (json_cursor_next(&reader->cursor, &name))
+	{
+		Pair		pair = {0};
+
+		pair.field = find_field(descriptor, &name);
+		pair.name_len = name.val.string.len;
+		read_pair(reader, &pair);
+		if (pair.field == NULL)
+			continue;
+		for (int i = 0; i < npairs; i++)
+		{
+			if (compare_names(&pairs[i], &pair) == 0)
+			{
+				mismatch_free(pairs[i].mismatch);
+				pairs[i] = pairs[--npairs];
+				break;
+			}
+		}
+		if (!pair.isnull)
+			pairs[npairs++] = pair;
+	}
+	qsort(pairs, npairs, sizeof(Pair), compare_names);
+	return npairs;
+}
+
+/* Is another field of the same oneof among the pairs? */
+static bool
+oneof_is_taken(const ProtobufCFieldDescriptor *field, const Pair *pairs,
+			   int npairs)
+{
+	if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
+		return false;
+	for (int i = 0; i < npairs; i++)
+	{
+		if (pairs[i].field != field &&
+			pairs[i].field->quantifier_offset == field->quantifier_offset)
+			return true;
+	}
+	return false;
+}
+
+/* The first mismatch of an object, or NULL.  Frees the others. */
+static Mismatch *
+first_mismatch(const Pair *pairs, int npairs)
+{
+	for (int i = 0; i < npairs; i++)
+	{
+		const ProtobufCFieldDescriptor *field = pairs[i].field;
+		Mismatch   *first = pairs[i].mismatch;
+
+		if (oneof_is_taken(field, pairs, i))
+		{
+			mismatch_free(first);
+			first = mismatch_new("the only field of its group in the object");
+		}
+		if (first == NULL)
+			continue;
+		for (int later = i + 1; later < npairs; later++)
+			mismatch_free(pairs[later].mismatch);
+		mismatch_set_path(first, psprintf(".%s%s", field->name, first->path));
+		return first;
+	}
+	return NULL;
+}
+
+/* The order of fields in which protobuf-c packs; then the longer name first */
+static int
+compare_fields(const void *left, const void *right)
+{
+	const Pair *a = left;
+	const Pair *b = right;
+
+	if (a->field != b->field)
+		return a->field->id < b->field->id ? -1 : 1;
+	return b->name_len - a->name_len;
+}
+
+/* Fill reader->message.  If a field has both names, the longer one counts. */
+static void
+join_pairs(Reader *reader, Pair *pairs, int npairs)
+{
+	qsort(pairs, npairs, sizeof(Pair), compare_fields);
+	resetStringInfo(&reader->message);
+	for (int i = 0; i < npairs; i++)
+	{
+		if (i == 0 || pairs[i].field != pairs[i - 1].field)
+			appendBinaryStringInfo(&reader->message,
+								   reader->fields.data + pairs[i].start,
+								   pairs[i].len);
+	}
+}
+
+/* Read the contents of an object into reader->message */
+static Mismatch *
+read_message(Reader *reader, const ProtobufCMessageDescriptor *descriptor)
+{
+	int			start = reader->fields.len;
+	Mismatch   *mismatch;
+	Pair	   *pairs;
+	int			npairs;
+
 	check_stack_depth();
-	if (++context->depth > PB_MAX_DEPTH)
+	if (++reader->depth > PB_MAX_DEPTH)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("request is nested too deeply"),
 				 errdetail("The limit is %d levels of objects.",
 						   PB_MAX_DEPTH)));
 
-	message = palloc(descriptor->sizeof_message);
-	protobuf_c_message_init(descriptor, message);
-
-	it = JsonbIteratorInit(object);
-	(void) JsonbIteratorNext(&it, &value, true);	/* WJB_BEGIN_OBJECT */
-	while ((token = JsonbIteratorNext(&it, &name, true)) == WJB_KEY)
-	{
-		const ProtobufCFieldDescriptor *field = find_field(descriptor, &name);
-
-		token = JsonbIteratorNext(&it, &value, true);
-		Assert(token == WJB_VALUE);
-		if (field != NULL && value.type != jbvNull)
-		{
-			Path		inner = {path, field->name, 0};
-
-			read_field(context, &inner, message, field, &value);
-		}
-	}
-	context->depth--;
-	return message;
+	/* a field has at most two names */
+	pairs = palloc(sizeof(Pair) * 2 * descriptor->n_fields);
+	npairs = read_pairs(reader, descriptor, pairs);
+	mismatch = first_mismatch(pairs, npairs);
+	join_pairs(reader, pairs, npairs);
+	pfree(pairs);
+	reader->fields.len = start;
+	reader->depth--;
+	return mismatch;
 }
 
-/*
- * pbjson_from_jsonb() -- see pbjson.h.
- */
-ProtobufCMessage *
-pbjson_from_jsonb(const ProtobufCMessageDescriptor *descriptor, Jsonb *json,
+static ProtobufCBinaryData
+read_request(const ProtobufCMessageDescriptor *descriptor, JsonCursor cursor,
+			 PbJsonStyle style)
+{
+	Reader		reader = {.cursor = cursor, .style = style};
+	Mismatch   *mismatch;
+	JsonbValue	root;
+
+	if (!json_cursor_next(&reader.cursor, &root) || root.type != jbvObject)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("invalid request"),
+				 errdetail("The request must be a JSON object.")));
+
+	initStringInfo(&reader.fields);
+	initStringInfo(&reader.message);
+	mismatch = read_message(&reader, descriptor);
+	if (mismatch != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("invalid request"),
+				 errdetail("The field \"%s\" must be %s.",
+						   mismatch->path + strlen("."), mismatch->expected)));
+	pfree(reader.fields.data);
+	json_cursor_close(&reader.cursor);
+	return bytes_of(reader.message.data, reader.message.len);
+}
+
+ProtobufCBinaryData
+pbjson_pack_jsonb(const ProtobufCMessageDescriptor *descriptor, Jsonb *json,
 				  PbJsonStyle style)
 {
-	ReadContext context = {style, 0};
-
-	if (!JB_ROOT_IS_OBJECT(json))
-		refuse(NULL, "a JSON object");
-	return read_message(&context, NULL, descriptor, &json->root);
+	return read_request(descriptor, json_cursor_of_jsonb(json), style);
 }
 
-/*
- * pbjson_from_text() -- see pbjson.h.
- */
-ProtobufCMessage *
-pbjson_from_text(const ProtobufCMessageDescriptor *descriptor,
+ProtobufCBinaryData
+pbjson_pack_text(const ProtobufCMessageDescriptor *descriptor,
 				 const char *text, size_t len, PbJsonStyle style)
 {
-	char	   *copy = pnstrdup(text, len);
-	Jsonb	   *json;
-
 	if (!pbjson_is_text(text, len))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
 				 errmsg("request is not text in the database encoding")));
-	json = DatumGetJsonbP(DirectFunctionCall1(jsonb_in, CStringGetDatum(copy)));
-	pfree(copy);
-	return pbjson_from_jsonb(descriptor, json, style);
+	return read_request(descriptor, json_cursor_of_text(text, len), style);
+}
+
+ProtobufCMessage *
+pbjson_from_text(const ProtobufCMessageDescriptor *descriptor,
+				 const char *text, size_t len, PbJsonStyle style)
+{
+	ProtobufCBinaryData packed = pbjson_pack_text(descriptor, text, len, style);
+	ProtobufCMessage *message = pb_unpack(descriptor, packed.data, packed.len);
+
+	if (message == NULL)
+		elog(ERROR, "could not unpack a message that was read from JSON");
+	pfree(packed.data);
+	return message;
 }

@@ -29,14 +29,6 @@
 #include "store/policy.h"
 #include "store/mvcc/txn.h"
 
-/*
- * What a transaction may have, with all that are nested in it: compares and
- * operations, and ranges among them.  Neither is a limit for a transaction
- * without nested ones.
- */
-#define MAX_TXN_PARTS(max_ops)	(64 * (int64) (max_ops))
-#define MAX_TXN_RANGES(max_ops)	(3 * (int64) (max_ops))
-
 typedef struct TxnLimits
 {
 	int64		parts_left;

@@ -25,12 +25,7 @@
 
 #include "util/bytes.h"
 #include "util/pbmem.h"
-
-/* Wire types in the encoding of protocol buffers */
-#define WIRE_VARINT		0
-#define WIRE_FIXED64	1
-#define WIRE_BYTES		2
-#define WIRE_FIXED32	5
+#include "util/pbwire.h"
 
 static void *
 pb_alloc(void *allocator_data, size_t size)
@@ -47,15 +42,23 @@ pb_free(void *allocator_data, void *pointer)
 
 ProtobufCAllocator pb_allocator = {pb_alloc, pb_free, NULL};
 
+/* What is_bounded() checks, on all levels of a message together */
+typedef struct Bounds
+{
+	size_t		max_fields;
+	bool		c_strings;		/* no string contains a zero byte */
+	const ProtobufCMessageDescriptor *counted;	/* a type, or NULL */
+	size_t		count;			/* result: nested messages of that type */
+} Bounds;
+
 /*
- * Is the nesting of the message at most PB_MAX_DEPTH, and the number of its
- * fields on all levels at most max_fields?  Also returns false for some bytes
- * that are not a message; the decoder finds all other errors.  With
- * c_strings, a string must not contain a zero byte either.
+ * Is the message within the bounds, and its nesting at most PB_MAX_DEPTH?  Also
+ * returns false for some bytes that are not a message; the decoder finds all
+ * other errors.
  */
 static bool
 is_bounded(const ProtobufCMessageDescriptor *descriptor,
-		   const uint8 *data, size_t len, size_t max_fields, bool c_strings)
+		   const uint8 *data, size_t len, Bounds *bounds)
 {
 	size_t		fields = 0;
 	const ProtobufCMessageDescriptor *descriptors[PB_MAX_DEPTH];
@@ -78,7 +81,7 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 			depth--;
 		}
 
-		if (++fields > max_fields ||
+		if (++fields > bounds->max_fields ||
 			(p = varint_get(p, ends[depth], &tag)) == NULL)
 			return false;
 
@@ -108,7 +111,7 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 					field = (tag >> 3) > PG_UINT32_MAX ? NULL :
 						protobuf_c_message_descriptor_get_field(descriptors[depth],
 																(unsigned) (tag >> 3));
-					if (c_strings && field != NULL &&
+					if (bounds->c_strings && field != NULL &&
 						field->type == PROTOBUF_C_TYPE_STRING &&
 						memchr(p, '\0', size) != NULL)
 						return false;
@@ -119,6 +122,8 @@ is_bounded(const ProtobufCMessageDescriptor *descriptor,
 					}
 					if (depth + 1 >= PB_MAX_DEPTH)
 						return false;
+					if (field->descriptor == bounds->counted)
+						bounds->count++;
 					depth++;
 					descriptors[depth] =
 						(const ProtobufCMessageDescriptor *) field->descriptor;
@@ -135,12 +140,7 @@ ProtobufCMessage *
 pb_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data,
 		  size_t len)
 {
-	/*
-	 * Each level needs at least two bytes, so a short message cannot be too
-	 * deep.
-	 */
-	if (len >= 2 * PB_MAX_DEPTH &&
-		!is_bounded(descriptor, (const uint8 *) data, len, SIZE_MAX, false))
+	if (pb_is_too_deep(descriptor, bytes_of(data, len)))
 		return NULL;
 
 	return protobuf_c_message_unpack(descriptor, &pb_allocator, len,
@@ -192,16 +192,41 @@ bool
 pb_fields_exceed(const ProtobufCMessageDescriptor *descriptor,
 				 const void *data, size_t len, size_t max)
 {
+	Bounds		bounds = {.max_fields = max};
+
 	/* a field has at least two bytes */
 	return len / 2 > max &&
-		!is_bounded(descriptor, (const uint8 *) data, len, max, false);
+		!is_bounded(descriptor, (const uint8 *) data, len, &bounds);
 }
 
 bool
 pb_strings_are_whole(const ProtobufCMessageDescriptor *descriptor,
 					 const void *data, size_t len)
 {
-	return is_bounded(descriptor, (const uint8 *) data, len, SIZE_MAX, true);
+	Bounds		bounds = {.max_fields = SIZE_MAX, .c_strings = true};
+
+	return is_bounded(descriptor, (const uint8 *) data, len, &bounds);
+}
+
+size_t
+pb_count(const ProtobufCMessageDescriptor *descriptor,
+		 ProtobufCBinaryData packed, const ProtobufCMessageDescriptor *type)
+{
+	Bounds		bounds = {.max_fields = SIZE_MAX, .counted = type};
+
+	(void) is_bounded(descriptor, packed.data, packed.len, &bounds);
+	return bounds.count;
+}
+
+bool
+pb_is_too_deep(const ProtobufCMessageDescriptor *descriptor,
+			   ProtobufCBinaryData packed)
+{
+	Bounds		bounds = {.max_fields = SIZE_MAX};
+
+	/* each level needs at least two bytes */
+	return packed.len >= 2 * PB_MAX_DEPTH &&
+		!is_bounded(descriptor, packed.data, packed.len, &bounds);
 }
 
 char *

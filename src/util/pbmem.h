@@ -60,6 +60,21 @@ extern bool pb_fields_exceed(const ProtobufCMessageDescriptor *descriptor,
 extern bool pb_strings_are_whole(const ProtobufCMessageDescriptor *descriptor,
 								 const void *data, size_t len);
 
+/*
+ * The number of messages of one type within a packed message, on all levels.
+ * Needs no memory.  Counts only up to a place that pb_unpack() would refuse.
+ */
+extern size_t pb_count(const ProtobufCMessageDescriptor *descriptor,
+					   ProtobufCBinaryData packed,
+					   const ProtobufCMessageDescriptor *type);
+
+/*
+ * Does a packed message nest deeper than PB_MAX_DEPTH?  Also returns true for
+ * some bytes that are not a message.
+ */
+extern bool pb_is_too_deep(const ProtobufCMessageDescriptor *descriptor,
+						   ProtobufCBinaryData packed);
+
 /* Encode a message into palloc'd memory of the current context */
 extern char *pb_pack(const ProtobufCMessage *message, size_t *len);
 

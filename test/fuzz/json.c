@@ -174,16 +174,18 @@ check_message(const ProtobufCMessage *message, Bytes json)
 	Bytes		packed = pack(message);
 	ProtobufCMessage *again = pb_unpack(message->descriptor, packed.data,
 										packed.len);
+	ProtobufCBinaryData of_jsonb;
 
 	if (again == NULL || !same_bytes(pack(again), packed))
 		fail("a message that has no bytes", json);
 	check_style(message, packed, PBJSON_WIRE);
 	check_style(message, packed, PBJSON_READABLE);
 	check_steps(message, packed);
-	again = pbjson_from_jsonb(message->descriptor,
-							  pbjson_to_jsonb(message, PBJSON_WIRE),
-							  PBJSON_WIRE);
-	if (!same_bytes(pack(again), packed))
+	of_jsonb = pbjson_pack_jsonb(message->descriptor,
+								 pbjson_to_jsonb(message, PBJSON_WIRE),
+								 PBJSON_WIRE);
+	again = pb_unpack(message->descriptor, of_jsonb.data, of_jsonb.len);
+	if (again == NULL || !same_bytes(pack(again), packed))
 		fail("another message by way of jsonb", json);
 }
 

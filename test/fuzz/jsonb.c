@@ -27,8 +27,10 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/jsonb.h"
+#include "utils/jsonfuncs.h"
 
 #include "fuzz.h"
+#include "json/json_cursor.h"
 #include "util/compat.h"
 
 /*
@@ -233,27 +235,11 @@ on_scalar(void *state, char *token, JsonTokenType type)
 	PGQ_JSON_ACTION_DONE;
 }
 
-Datum
-jsonb_in(PG_FUNCTION_ARGS)
+static void
+parse(JsonLexContext *lex, JsonSemAction *actions)
 {
-	char	   *text = PG_GETARG_CSTRING(0);
-	Reader		reader = {NULL, NULL};
-	JsonSemAction actions = {0};
-	JsonLexContext *lex;
-	JsonParseErrorType result;
+	JsonParseErrorType result = pg_parse_json(lex, actions);
 
-	actions.semstate = &reader;
-	actions.object_start = actions.array_start = on_level_start;
-	actions.object_end = on_object_end;
-	actions.array_end = on_array_end;
-	actions.object_field_start = on_field;
-	actions.scalar = on_scalar;
-#if PG_VERSION_NUM >= 170000
-	lex = makeJsonLexContextCstringLen(NULL, text, strlen(text), PG_UTF8, true);
-#else
-	lex = makeJsonLexContextCstringLen(text, (int) strlen(text), PG_UTF8, true);
-#endif
-	result = pg_parse_json(lex, &actions);
 	if (result == JSON_UNICODE_CODE_POINT_ZERO)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNTRANSLATABLE_CHARACTER),
@@ -263,6 +249,52 @@ jsonb_in(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
 				 errmsg("invalid input syntax for type json"),
 				 errdetail("Code %d of the parser.", (int) result)));
+}
+
+static PgqJsonAction
+on_checked_level(void *state)
+{
+	check_stack_depth();
+	PGQ_JSON_ACTION_DONE;
+}
+
+/* Only to check a text: the caller's actions are not run */
+#if PG_VERSION_NUM >= 180000
+bool
+pg_parse_json_or_errsave(JsonLexContext *lex, const JsonSemAction *sem,
+						 struct Node *escontext)
+#elif PG_VERSION_NUM >= 160000
+bool
+pg_parse_json_or_errsave(JsonLexContext *lex, JsonSemAction *sem,
+						 struct Node *escontext)
+#else
+void
+pg_parse_json_or_ereport(JsonLexContext *lex, JsonSemAction *sem)
+#endif
+{
+	JsonSemAction actions = {0};
+
+	actions.object_start = actions.array_start = on_checked_level;
+	parse(lex, &actions);
+#if PG_VERSION_NUM >= 160000
+	return true;
+#endif
+}
+
+Datum
+jsonb_in(PG_FUNCTION_ARGS)
+{
+	char	   *text = PG_GETARG_CSTRING(0);
+	Reader		reader = {NULL, NULL};
+	JsonSemAction actions = {0};
+
+	actions.semstate = &reader;
+	actions.object_start = actions.array_start = on_level_start;
+	actions.object_end = on_object_end;
+	actions.array_end = on_array_end;
+	actions.object_field_start = on_field;
+	actions.scalar = on_scalar;
+	parse(json_lexer_of(text, strlen(text)), &actions);
 	PG_RETURN_POINTER((char *) reader.root - offsetof(Jsonb, root));
 }
 
@@ -273,41 +305,6 @@ pg_detoast_datum(struct varlena *datum)
 }
 
 /* ---------- looking ---------- */
-
-JsonbValue *
-getIthJsonbValueFromContainer(JsonbContainer *container, uint32 i)
-{
-	JsonbValue *result;
-
-	if (!JsonContainerIsArray(container))
-		elog(ERROR, "not a jsonb array");
-	if (i >= JsonContainerSize(container))
-		return NULL;
-	result = palloc(sizeof(JsonbValue));
-	*result = values_of(container)[i];
-	return result;
-}
-
-JsonbValue *
-getKeyJsonValueFromContainer(JsonbContainer *container, const char *key,
-							 int key_len, JsonbValue *result)
-{
-	JsonbValue *values = values_of(container);
-	uint32		i;
-
-	Assert(JsonContainerIsObject(container));
-	for (i = 0; i < JsonContainerSize(container); i++, values += 2)
-	{
-		if (values->val.string.len != key_len ||
-			memcmp(values->val.string.val, key, key_len) != 0)
-			continue;
-		if (result == NULL)
-			result = palloc(sizeof(JsonbValue));
-		*result = values[1];
-		return result;
-	}
-	return NULL;
-}
 
 JsonbIterator *
 JsonbIteratorInit(JsonbContainer *container)
@@ -321,37 +318,38 @@ JsonbIteratorInit(JsonbContainer *container)
 	return it;
 }
 
-/* Only for objects, without descending into their values */
+/* Always descends into nested values */
 JsonbIteratorToken
 JsonbIteratorNext(JsonbIterator **it_p, JsonbValue *value, bool skip_nested)
 {
 	JsonbIterator *it = *it_p;
+	bool		object;
 
 	if (it == NULL)
 		return WJB_DONE;
-	if (it->state == JBI_ARRAY_START || !skip_nested)
+	if (skip_nested)
 		abort();
-	switch (it->state)
+	object = JsonContainerIsObject(it->container);
+	if (it->state == JBI_OBJECT_START || it->state == JBI_ARRAY_START)
 	{
-		case JBI_OBJECT_START:
-			value->type = jbvObject;
-			value->val.object.nPairs = (int) it->nElems;
-			it->state = JBI_OBJECT_KEY;
-			return WJB_BEGIN_OBJECT;
-		case JBI_OBJECT_KEY:
-			if ((uint32) it->curIndex >= it->nElems)
-			{
-				pfree(it);
-				*it_p = NULL;
-				return WJB_END_OBJECT;
-			}
-			*value = values_of(it->container)[2 * it->curIndex];
-			it->state = JBI_OBJECT_VALUE;
-			return WJB_KEY;
-		default:
-			*value = values_of(it->container)[2 * it->curIndex + 1];
-			it->curIndex++;
-			it->state = JBI_OBJECT_KEY;
-			return WJB_VALUE;
+		it->state = object ? JBI_OBJECT_KEY : JBI_ARRAY_ELEM;
+		value->type = object ? jbvObject : jbvArray;
+		return object ? WJB_BEGIN_OBJECT : WJB_BEGIN_ARRAY;
 	}
+	if ((uint32) it->curIndex == (object ? 2 * it->nElems : it->nElems))
+	{
+		*it_p = it->parent;
+		pfree(it);
+		return object ? WJB_END_OBJECT : WJB_END_ARRAY;
+	}
+	*value = values_of(it->container)[it->curIndex++];
+	if (value->type == jbvBinary)
+	{
+		*it_p = JsonbIteratorInit(value->val.binary.data);
+		(*it_p)->parent = it;
+		return JsonbIteratorNext(it_p, value, false);
+	}
+	if (!object)
+		return WJB_ELEM;
+	return it->curIndex % 2 == 1 ? WJB_KEY : WJB_VALUE;
 }

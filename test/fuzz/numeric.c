@@ -99,6 +99,12 @@ fuzz_numeric(const char *token)
 	return number;
 }
 
+Datum
+numeric_in(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_POINTER(fuzz_numeric(PG_GETARG_CSTRING(0)));
+}
+
 static Numeric
 argument(FunctionCallInfo fcinfo)
 {

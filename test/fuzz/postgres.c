@@ -505,6 +505,19 @@ pairingheap_remove_first(pairingheap *heap)
 /* ---------- calling SQL functions from C ---------- */
 
 Datum
+DirectFunctionCall3Coll(PGFunction func, Oid collation, Datum arg1, Datum arg2,
+						Datum arg3)
+{
+	LOCAL_FCINFO(fcinfo, 3);
+
+	InitFunctionCallInfoData(*fcinfo, NULL, 3, collation, NULL, NULL);
+	fcinfo->args[0] = (NullableDatum) {.value = arg1};
+	fcinfo->args[1] = (NullableDatum) {.value = arg2};
+	fcinfo->args[2] = (NullableDatum) {.value = arg3};
+	return func(fcinfo);
+}
+
+Datum
 DirectFunctionCall1Coll(PGFunction func, Oid collation, Datum arg)
 {
 	LOCAL_FCINFO(fcinfo, 1);

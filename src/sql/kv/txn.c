@@ -30,6 +30,7 @@
 #include "sql/sql.h"
 #include "sql/pending.h"
 #include "sql/prefixed.h"
+#include "sql/request_limits.h"
 #include "store/command.h"
 
 static void append_responses(StringInfo buf,
@@ -278,19 +279,20 @@ PG_FUNCTION_INFO_V1(quorum_txn);
 Datum
 quorum_txn(PG_FUNCTION_ARGS)
 {
-	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__TxnRequest *request;
 	Quorum__Result *result;
 	StringInfoData buf;
 	SqlRow		row = {0};
 
-	sql_arg_txn(fcinfo, 0, &request);
+	request = sql_unpack_request(&etcdserverpb__txn_request__descriptor,
+								 sql_arg_txn(fcinfo));
 	if (proxy_is_on())
-		return proxy_call(fcinfo, store_txn_is_read_only(&request));
-	result = sql_run_txn(&request);
+		return proxy_call(fcinfo, store_txn_is_read_only(request));
+	result = sql_run_txn(request);
 	session_after_call();
 
 	initStringInfo(&buf);
-	append_responses(&buf, &request, result->txn);
+	append_responses(&buf, request, result->txn);
 	row_add(&row, BoolGetDatum(result->txn->succeeded));
 	row_add(&row, Int64GetDatum(result->revision));
 	row_add(&row, DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data)));
@@ -310,12 +312,14 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 	Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
 	Etcdserverpb__TxnRequest *request;
 	Quorum__Result *result;
+	ProtobufCBinaryData packed;
 	MemberStatus status;
 
 	sql_require_argument(fcinfo, 0, "request");
-	request = (Etcdserverpb__TxnRequest *)
-		pbjson_from_jsonb(&etcdserverpb__txn_request__descriptor,
-						  PG_GETARG_JSONB_P(0), PBJSON_WIRE);
+	packed = pbjson_pack_jsonb(&etcdserverpb__txn_request__descriptor,
+							   PG_GETARG_JSONB_P(0), PBJSON_WIRE);
+	request = sql_unpack_request(&etcdserverpb__txn_request__descriptor,
+								 packed);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
 	result = sql_run_txn(request);

@@ -29,10 +29,12 @@
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 #include "util/pbmem.h"
+#include "util/pbwire.h"
 
 #include "util/compat.h"
 
 #define COMPARE_DESCRIPTOR	(&etcdserverpb__compare__descriptor)
+#define TXN_DESCRIPTOR		(&etcdserverpb__txn_request__descriptor)
 #define OP_DESCRIPTOR		(&etcdserverpb__request_op__descriptor)
 
 /* ----------------------------------------------------------------
@@ -81,9 +83,14 @@ message_in(FunctionCallInfo fcinfo,
 		   const ProtobufCMessageDescriptor *descriptor)
 {
 	char	   *text = PG_GETARG_CSTRING(0);
+	ProtobufCBinaryData packed = pbjson_pack_text(descriptor, text,
+												  strlen(text),
+												  PBJSON_READABLE);
+	Datum		result = bytes_datum(packed.data, packed.len);
 
-	return message_datum(pbjson_from_text(descriptor, text, strlen(text),
-										  PBJSON_READABLE));
+	/* the input of an array keeps what its elements leave behind */
+	pfree(packed.data);
+	return result;
 }
 
 static Datum
@@ -346,20 +353,18 @@ PG_FUNCTION_INFO_V1(quorum_op_txn);
 Datum
 quorum_op_txn(PG_FUNCTION_ARGS)
 {
-	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
-	bytea	   *result;
+	const ProtobufCFieldDescriptor *field =
+		protobuf_c_message_descriptor_get_field_by_name(OP_DESCRIPTOR,
+														"request_txn");
+	StringInfoData op;
 
-	sql_arg_txn(fcinfo, 0, &txn);
-	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
-	op.request_txn = &txn;
-	result = DatumGetByteaP(message_datum(&op.base));
+	initStringInfo(&op);
+	pb_append_bytes(&op, field, sql_arg_txn(fcinfo));
 
 	/* too deeply nested transactions cannot be decoded: refuse them here */
-	if (pb_unpack(OP_DESCRIPTOR, VARDATA(result),
-				  VARSIZE(result) - VARHDRSZ) == NULL)
+	if (pb_is_too_deep(OP_DESCRIPTOR, bytes_of(op.data, op.len)))
 		sql_raise(STORE_TOO_MANY_OPS, 0, 0);
-	PG_RETURN_BYTEA_P(result);
+	return bytes_datum(op.data, op.len);
 }
 
 /* ----------------------------------------------------------------
@@ -367,53 +372,43 @@ quorum_op_txn(PG_FUNCTION_ARGS)
  * ----------------------------------------------------------------
  */
 
-/* Decode the elements of an array argument; NULL is the empty array */
-static ProtobufCMessage **
-array_messages(FunctionCallInfo fcinfo, int argno,
-			   const ProtobufCMessageDescriptor *descriptor, const char *kind,
-			   size_t *n)
+/* Append an array argument of type quorum.<kind>[] as a list of a TxnRequest */
+static void
+append_list(StringInfo txn, const char *list, FunctionCallInfo fcinfo,
+			int argno, const char *kind)
 {
-	ProtobufCMessage **messages;
-	ArrayType  *array;
-	Datum	   *elements;
-	bool	   *isnull;
-	int			count;
-	int			i;
+	const ProtobufCFieldDescriptor *field =
+		protobuf_c_message_descriptor_get_field_by_name(TXN_DESCRIPTOR, list);
+	ArrayIterator elements;
+	Datum		element;
+	bool		isnull;
 
-	*n = 0;
 	if (PG_ARGISNULL(argno))
-		return NULL;
-	array = PG_GETARG_ARRAYTYPE_P(argno);
-	deconstruct_array(array, ARR_ELEMTYPE(array), -1, false, TYPALIGN_INT,
-					  &elements, &isnull, &count);
-	messages = palloc(count * sizeof(ProtobufCMessage *) + 1);
-	for (i = 0; i < count; i++)
+		return;
+	elements = array_create_iterator(PG_GETARG_ARRAYTYPE_P(argno), 0, NULL);
+	while (array_iterate(elements, &element, &isnull))
 	{
-		if (isnull[i])
+		if (isnull)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("an array of quorum.%s must not contain null",
 							kind)));
-		messages[i] = decode_datum(descriptor, kind, elements[i]);
+		pb_append_bytes(txn, field, bytes_of_datum(element));
 	}
-	*n = count;
-	return messages;
+	array_free_iterator(elements);
 }
 
 /*
  * sql_arg_txn() -- see sql.h.
  */
-void
-sql_arg_txn(FunctionCallInfo fcinfo, int first_argno,
-			Etcdserverpb__TxnRequest *request)
+ProtobufCBinaryData
+sql_arg_txn(FunctionCallInfo fcinfo)
 {
-	request->compare = (Etcdserverpb__Compare **)
-		array_messages(fcinfo, first_argno, COMPARE_DESCRIPTOR, "compare",
-					   &request->n_compare);
-	request->success = (Etcdserverpb__RequestOp **)
-		array_messages(fcinfo, first_argno + 1, OP_DESCRIPTOR, "op",
-					   &request->n_success);
-	request->failure = (Etcdserverpb__RequestOp **)
-		array_messages(fcinfo, first_argno + 2, OP_DESCRIPTOR, "op",
-					   &request->n_failure);
+	StringInfoData txn;
+
+	initStringInfo(&txn);
+	append_list(&txn, "compare", fcinfo, 0, "compare");
+	append_list(&txn, "success", fcinfo, 1, "op");
+	append_list(&txn, "failure", fcinfo, 2, "op");
+	return bytes_of(txn.data, txn.len);
 }

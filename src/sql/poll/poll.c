@@ -38,9 +38,11 @@
 #include "sql/locks/leased.h"
 #include "sql/poll/round.h"
 #include "sql/poll/traffic.h"
+#include "sql/request_limits.h"
 #include "store/command.h"
 #include "store/read/meta.h"
 #include "transaction/local_commit.h"
+#include "util/pbmem.h"
 #include "util/reason.h"
 
 #define MAX_ITEMS				20000
@@ -49,21 +51,31 @@
 #define CALL_TXN				QUORUM__POLL_REQUEST__CALL_TXN
 #define CALL_ONCE				QUORUM__POLL_REQUEST__CALL_ONCE
 
-static Quorum__PollRequest *
-parse_request(ProtobufCBinaryData json)
+static void
+refuse_large_request(void)
 {
-	Quorum__PollRequest *request = NULL;
+	ereport(ERROR,
+			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			 errmsg("request is too large"),
+			 errdetail("The limits are %d items and %d MB.",
+					   MAX_ITEMS, MAX_REQUEST_MB)));
+}
 
-	if (json.len <= (Size) MAX_REQUEST_MB * 1024 * 1024)
-		request = (Quorum__PollRequest *)
-			pbjson_from_text(&quorum__poll_request__descriptor,
-							 (char *) json.data, json.len, PBJSON_WIRE);
-	if (request == NULL || request->n_items > MAX_ITEMS)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("request is too large"),
-				 errdetail("The limits are %d items and %d MB.",
-						   MAX_ITEMS, MAX_REQUEST_MB)));
+static Quorum__PollRequest *
+parse_request(Datum argument)
+{
+	const ProtobufCMessageDescriptor *type = &quorum__poll_request__descriptor;
+	Quorum__PollRequest *request;
+	ProtobufCBinaryData json;
+	ProtobufCBinaryData packed;
+
+	if (sql_datum_length(argument) > (Size) MAX_REQUEST_MB * 1024 * 1024)
+		refuse_large_request();
+	json = bytes_of_datum(argument);
+	packed = pbjson_pack_text(type, (char *) json.data, json.len, PBJSON_WIRE);
+	if (pb_count(type, packed, &quorum__poll_item__descriptor) > MAX_ITEMS)
+		refuse_large_request();
+	request = sql_unpack_request(type, packed);
 	if (request->n_items > 0 &&
 		request->call_case != QUORUM__POLL_REQUEST__CALL__NOT_SET)
 		ereport(ERROR,
@@ -325,7 +337,7 @@ quorum_poll(PG_FUNCTION_ARGS)
 	Datum		result;
 
 	sql_require_argument(fcinfo, 0, "request");
-	begin_poll(&poll, parse_request(bytes_of_datum(PG_GETARG_DATUM(0))));
+	begin_poll(&poll, parse_request(PG_GETARG_DATUM(0)));
 	if (setting_commit_mode != COMMIT_IMMEDIATE)
 	{
 		nest = NewGUCNestLevel();

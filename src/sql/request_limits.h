@@ -1,0 +1,32 @@
+/*-------------------------------------------------------------------------
+ *
+ * request_limits.h
+ *	  Refuse a request that is too large, before memory is spent on it.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/request_limits.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_REQUEST_LIMITS_H
+#define PGQ_REQUEST_LIMITS_H
+
+#include <protobuf-c/protobuf-c.h>
+
+/* The length of a text or bytea, which is neither fetched nor decompressed */
+extern size_t sql_datum_length(Datum datum);
+
+/*
+ * Unpack a valid message that can contain a transaction, into the current
+ * memory context.  ERROR 54000 instead if it has more comparisons and
+ * operations than a transaction may have with all its nested ones.
+ */
+extern void *sql_unpack_request(const ProtobufCMessageDescriptor *descriptor,
+								ProtobufCBinaryData packed);
+
+/* ERROR 54000 if no request can contain this many bytes */
+extern void sql_check_request_bytes(size_t bytes);
+
+#endif							/* PGQ_REQUEST_LIMITS_H */
