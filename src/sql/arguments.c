@@ -21,13 +21,20 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
-#include "util/as_text.h"
 #include "util/bytes.h"
 #include "member/member.h"
 #include "sql.h"
 #include "sql/prefixed.h"
+#include "sql/request_limits.h"
 
 #include "util/compat.h"
+
+/*
+ * A key of this length is refused, and as the end of a range it lies between
+ * the same keys as any longer one that begins with it.  So no more of an
+ * argument is read, which may expand to a gigabyte.
+ */
+#define KEY_BYTES_READ		((size_t) 2 * STORE_MAX_KEY_BYTES)
 
 void
 sql_require_argument(FunctionCallInfo fcinfo, int argno, const char *name)
@@ -48,16 +55,17 @@ sql_arg_plain_key(FunctionCallInfo fcinfo, int argno)
 ProtobufCBinaryData
 sql_arg_key(FunctionCallInfo fcinfo, int argno)
 {
-	return prefix_add(prefix_current(), sql_arg_plain_key(fcinfo, argno));
+	sql_require_argument(fcinfo, argno, "key");
+	return prefix_add(prefix_current(),
+					  sql_datum_head(PG_GETARG_DATUM(argno), KEY_BYTES_READ));
 }
 
 ProtobufCBinaryData
 sql_arg_value(FunctionCallInfo fcinfo, int argno, SqlForm form)
 {
-	sql_require_argument(fcinfo, argno, "value");
-	if (form == SQL_ANY)
-		return bytes_of_datum(PointerGetDatum(argument_as_text(fcinfo, argno)));
-	return bytes_of_datum(PG_GETARG_DATUM(argno));
+	if (form != SQL_ANY && !PG_ARGISNULL(argno))
+		sql_check_request_bytes(sql_datum_length(PG_GETARG_DATUM(argno)));
+	return sql_arg_unlimited_value(fcinfo, argno, form);
 }
 
 bool
@@ -91,13 +99,16 @@ sql_arg_string(FunctionCallInfo fcinfo, int argno)
 		text_to_cstring(PG_GETARG_TEXT_PP(argno));
 }
 
-void
-sql_arg_plain_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
-					ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
+/* Read a range without a prefix, and at most max_len bytes of each end */
+static void
+read_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
+		   size_t max_len, ProtobufCBinaryData *key,
+		   ProtobufCBinaryData *range_end)
 {
 	bool		prefix = sql_arg_bool(fcinfo, end_argno + 1);
 
-	*key = sql_arg_plain_key(fcinfo, key_argno);
+	sql_require_argument(fcinfo, key_argno, "key");
+	*key = sql_datum_head(PG_GETARG_DATUM(key_argno), max_len);
 	*range_end = bytes_of(NULL, 0);
 
 	if (!PG_ARGISNULL(end_argno))
@@ -106,7 +117,7 @@ sql_arg_plain_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end and prefix cannot be given together")));
-		*range_end = bytes_of_datum(PG_GETARG_DATUM(end_argno));
+		*range_end = sql_datum_head(PG_GETARG_DATUM(end_argno), max_len);
 		if (range_end->len == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -129,10 +140,17 @@ sql_arg_plain_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 }
 
 void
+sql_arg_plain_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
+					ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
+{
+	read_range(fcinfo, key_argno, end_argno, SIZE_MAX, key, range_end);
+}
+
+void
 sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			  ProtobufCBinaryData *key, ProtobufCBinaryData *range_end)
 {
-	sql_arg_plain_range(fcinfo, key_argno, end_argno, key, range_end);
+	read_range(fcinfo, key_argno, end_argno, KEY_BYTES_READ, key, range_end);
 	if (prefix_is_set())
 		prefix_add_to_range(prefix_current(), key, range_end);
 }

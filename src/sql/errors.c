@@ -384,14 +384,6 @@ sql_raise(StoreError error, int64 revision, int64 compacted_revision)
 }
 
 void
-sql_raise_limit(StoreError error, int limit)
-{
-	const char *unit = error == STORE_TOO_MANY_OPS ? "operations" : "bytes";
-
-	sql_raise_because(error, psprintf("The limit is %d %s.", limit, unit));
-}
-
-void
 sql_raise_because(StoreError error, const char *cause)
 {
 	const ErrorText *text = find_error_text(error);

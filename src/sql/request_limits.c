@@ -25,13 +25,32 @@
 #include "settings/settings.h"
 #include "sql/request_limits.h"
 #include "sql/sql.h"
-#include "store/command.h"
+#include "store/mvcc/txn.h"
+#include "util/as_text.h"
+#include "util/bytes.h"
 #include "util/pbmem.h"
 
 size_t
 sql_datum_length(Datum datum)
 {
 	return toast_raw_datum_size(datum) - VARHDRSZ;
+}
+
+ProtobufCBinaryData
+sql_datum_head(Datum datum, size_t max_len)
+{
+	if (sql_datum_length(datum) > max_len)
+		datum = PointerGetDatum(PG_DETOAST_DATUM_SLICE(datum, 0, max_len));
+	return bytes_of_datum(datum);
+}
+
+ProtobufCBinaryData
+sql_arg_unlimited_value(FunctionCallInfo fcinfo, int argno, SqlForm form)
+{
+	sql_require_argument(fcinfo, argno, "value");
+	if (form == SQL_ANY)
+		return bytes_of_datum(PointerGetDatum(argument_as_text(fcinfo, argno)));
+	return bytes_of_datum(PG_GETARG_DATUM(argno));
 }
 
 /* The value of an integer setting on the member that executes the request */
@@ -46,6 +65,15 @@ member_setting(const char *name, int value_here)
 	return (int) value;
 }
 
+/* Like sql_raise(), which would name the limit of a proxy itself */
+static void
+raise_limit(StoreError error, int limit)
+{
+	const char *unit = error == STORE_TOO_MANY_OPS ? "operations" : "bytes";
+
+	sql_raise_because(error, psprintf("The limit is %d %s.", limit, unit));
+}
+
 static void
 check_txn_parts(int64 parts)
 {
@@ -55,7 +83,7 @@ check_txn_parts(int64 parts)
 		return;
 	max_ops = member_setting("pg_quorum.max_txn_ops", setting_max_txn_ops);
 	if (parts > MAX_TXN_PARTS(max_ops))
-		sql_raise_limit(STORE_TOO_MANY_OPS, max_ops);
+		raise_limit(STORE_TOO_MANY_OPS, max_ops);
 }
 
 void *
@@ -83,7 +111,7 @@ sql_check_request_bytes(size_t bytes)
 		setting_max_request_bytes;
 
 	if (bytes > max_bytes)
-		sql_raise_limit(STORE_REQUEST_TOO_LARGE,
-						member_setting("pg_quorum.max_request_bytes",
-									   setting_max_request_bytes));
+		raise_limit(STORE_REQUEST_TOO_LARGE,
+					member_setting("pg_quorum.max_request_bytes",
+								   setting_max_request_bytes));
 }

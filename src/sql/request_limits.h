@@ -13,10 +13,17 @@
 #ifndef PGQ_REQUEST_LIMITS_H
 #define PGQ_REQUEST_LIMITS_H
 
-#include <protobuf-c/protobuf-c.h>
+#include "sql/sql.h"
 
 /* The length of a text or bytea, which is neither fetched nor decompressed */
 extern size_t sql_datum_length(Datum datum);
+
+/* Its first max_len bytes, or all.  The rest is not decompressed. */
+extern ProtobufCBinaryData sql_datum_head(Datum datum, size_t max_len);
+
+/* sql_arg_value() for a value that is not sent now, and so can have any size */
+extern ProtobufCBinaryData sql_arg_unlimited_value(FunctionCallInfo fcinfo,
+												   int argno, SqlForm form);
 
 /*
  * Unpack a valid message that can contain a transaction, into the current

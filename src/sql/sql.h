@@ -222,9 +222,6 @@ name(PG_FUNCTION_ARGS) \
 } \
 PROXY_FUNCTION(static, name##_hidden)
 
-/* Raise STORE_TOO_MANY_OPS or STORE_REQUEST_TOO_LARGE for a member's limit */
-extern void sql_raise_limit(StoreError error, int limit);
-
 static inline void
 sql_check(StoreError error, const StoreRangeInfo *info)
 {
@@ -357,11 +354,11 @@ extern void sql_compare_number(Etcdserverpb__Compare *compare,
 extern Quorum__Result *sql_run_txn(Etcdserverpb__TxnRequest *request);
 
 /*
- * A packed TxnRequest of the first three arguments, which are arrays:
- * comparisons, operations on success and operations on failure.  A NULL array
- * is empty.
+ * Fill a request from three arrays: comparisons, operations on success and
+ * operations on failure.  A NULL array is empty.
  */
-extern ProtobufCBinaryData sql_arg_txn(FunctionCallInfo fcinfo);
+extern void sql_arg_txn(FunctionCallInfo fcinfo, int first_argno,
+						Etcdserverpb__TxnRequest *request);
 
 /* ----------------------------------------------------------------
  *	quorum.raft_log (raft_log.c)

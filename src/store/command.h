@@ -85,12 +85,4 @@ extern StoreCost store_command_cost(const Quorum__Command *command, Size len);
 extern int	store_command_estimate(Relation tree, int64 revision,
 								   const Quorum__Command *command);
 
-/*
- * What a transaction may have, with all that are nested in it: compares and
- * operations, and ranges among them.  Neither is a limit for a transaction
- * without nested ones.
- */
-#define MAX_TXN_PARTS(max_ops)	(64 * (int64) (max_ops))
-#define MAX_TXN_RANGES(max_ops)	(3 * (int64) (max_ops))
-
 #endif							/* PGQ_STORE_COMMAND_H */

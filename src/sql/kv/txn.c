@@ -279,20 +279,19 @@ PG_FUNCTION_INFO_V1(quorum_txn);
 Datum
 quorum_txn(PG_FUNCTION_ARGS)
 {
-	Etcdserverpb__TxnRequest *request;
+	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Quorum__Result *result;
 	StringInfoData buf;
 	SqlRow		row = {0};
 
-	request = sql_unpack_request(&etcdserverpb__txn_request__descriptor,
-								 sql_arg_txn(fcinfo));
+	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
-		return proxy_call(fcinfo, store_txn_is_read_only(request));
-	result = sql_run_txn(request);
+		return proxy_call(fcinfo, store_txn_is_read_only(&request));
+	result = sql_run_txn(&request);
 	session_after_call();
 
 	initStringInfo(&buf);
-	append_responses(&buf, request, result->txn);
+	append_responses(&buf, &request, result->txn);
 	row_add(&row, BoolGetDatum(result->txn->succeeded));
 	row_add(&row, Int64GetDatum(result->revision));
 	row_add(&row, DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data)));

@@ -28,6 +28,7 @@
 #include "json/pbjson.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
+#include "sql/request_limits.h"
 #include "util/pbmem.h"
 #include "util/pbwire.h"
 
@@ -36,6 +37,8 @@
 #define COMPARE_DESCRIPTOR	(&etcdserverpb__compare__descriptor)
 #define TXN_DESCRIPTOR		(&etcdserverpb__txn_request__descriptor)
 #define OP_DESCRIPTOR		(&etcdserverpb__request_op__descriptor)
+
+static ProtobufCBinaryData pack_txn(FunctionCallInfo fcinfo, int first_argno);
 
 /* ----------------------------------------------------------------
  *	Values of the types
@@ -194,7 +197,7 @@ if_value_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	compare_arguments(fcinfo, "value", &compare);
 	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__VALUE;
 	compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VALUE;
-	compare.value = sql_arg_value(fcinfo, 2, value_form);
+	compare.value = sql_arg_unlimited_value(fcinfo, 2, value_form);
 	return message_datum(&compare.base);
 }
 
@@ -287,7 +290,7 @@ op_put_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 
 	put.key = sql_arg_plain_key(fcinfo, 0);
-	put.value = sql_arg_value(fcinfo, 1, value_form);
+	put.value = sql_arg_unlimited_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
 	put.ignore_value = sql_arg_bool(fcinfo, 3);
 	put.ignore_lease = sql_arg_bool(fcinfo, 4);
@@ -359,7 +362,7 @@ quorum_op_txn(PG_FUNCTION_ARGS)
 	StringInfoData op;
 
 	initStringInfo(&op);
-	pb_append_bytes(&op, field, sql_arg_txn(fcinfo));
+	pb_append_bytes(&op, field, pack_txn(fcinfo, 0));
 
 	/* too deeply nested transactions cannot be decoded: refuse them here */
 	if (pb_is_too_deep(OP_DESCRIPTOR, bytes_of(op.data, op.len)))
@@ -398,17 +401,28 @@ append_list(StringInfo txn, const char *list, FunctionCallInfo fcinfo,
 	array_free_iterator(elements);
 }
 
-/*
- * sql_arg_txn() -- see sql.h.
- */
-ProtobufCBinaryData
-sql_arg_txn(FunctionCallInfo fcinfo)
+/* The packed TxnRequest of three array arguments */
+static ProtobufCBinaryData
+pack_txn(FunctionCallInfo fcinfo, int first_argno)
 {
 	StringInfoData txn;
 
 	initStringInfo(&txn);
-	append_list(&txn, "compare", fcinfo, 0, "compare");
-	append_list(&txn, "success", fcinfo, 1, "op");
-	append_list(&txn, "failure", fcinfo, 2, "op");
+	append_list(&txn, "compare", fcinfo, first_argno, "compare");
+	append_list(&txn, "success", fcinfo, first_argno + 1, "op");
+	append_list(&txn, "failure", fcinfo, first_argno + 2, "op");
 	return bytes_of(txn.data, txn.len);
+}
+
+/*
+ * sql_arg_txn() -- see sql.h.
+ */
+void
+sql_arg_txn(FunctionCallInfo fcinfo, int first_argno,
+			Etcdserverpb__TxnRequest *request)
+{
+	const Etcdserverpb__TxnRequest *unpacked =
+		sql_unpack_request(TXN_DESCRIPTOR, pack_txn(fcinfo, first_argno));
+
+	*request = *unpacked;
 }

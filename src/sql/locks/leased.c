@@ -29,6 +29,7 @@
 #include "utils/json.h"
 
 #include "sql/locks/leased.h"
+#include "sql/request_limits.h"
 #include "util/reason.h"
 
 #define MAX_CAPACITY			1000
@@ -44,8 +45,11 @@
 char *
 leased_arg_name(FunctionCallInfo fcinfo, int argno, const char *argument)
 {
+	ProtobufCBinaryData name;
+
 	sql_require_argument(fcinfo, argno, argument);
-	return leased_name(text_to_cstring(PG_GETARG_TEXT_PP(argno)), argument);
+	name = sql_datum_head(PG_GETARG_DATUM(argno), LEASED_MAX_NAME_BYTES + 1);
+	return leased_name(pnstrdup((char *) name.data, name.len), argument);
 }
 
 char *

@@ -128,4 +128,12 @@ extern StoreError txn_run(StoreView *view, const TxnWriter *writer,
 						  ResultSpace *space,
 						  Etcdserverpb__TxnResponse *response);
 
+/*
+ * What a transaction may have, with all that are nested in it: compares and
+ * operations, and ranges among them.  Neither is a limit for a transaction
+ * without nested ones.
+ */
+#define MAX_TXN_PARTS(max_ops)	(64 * (int64) (max_ops))
+#define MAX_TXN_RANGES(max_ops)	(3 * (int64) (max_ops))
+
 #endif							/* PGQ_STORE_TXN_H */
