@@ -49,10 +49,14 @@
 #include "store/copy/export_lock.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/pbmem.h"
 #include "util/reason.h"
 
 /* Rows of the query that are fetched at a time */
 #define IMPORT_FETCH_ROWS	4
+
+/* A chunk of an export has up to about 4096 items, of fewer than ten fields */
+#define CHUNK_MAX_FIELDS	200000
 
 /* ----------------------------------------------------------------
  *	Export
@@ -358,8 +362,13 @@ void
 import_take(ImportRun *run, char *bytes, size_t len)
 {
 	MemoryContext old_context = MemoryContextSwitchTo(run->chunk_context);
-	Quorum__CopyChunk *chunk = copy_unpack(bytes, len);
+	Quorum__CopyChunk *chunk = NULL;
 
+	if (len >= COPY_MAGIC_BYTES &&
+		!pb_fields_exceed(&quorum__copy_chunk__descriptor,
+						  bytes + COPY_MAGIC_BYTES, len - COPY_MAGIC_BYTES,
+						  CHUNK_MAX_FIELDS))
+		chunk = copy_unpack(bytes, len);
 	if (chunk == NULL)
 		refuse_copy(run,
 					"It is not a chunk of a copy, or its format is not supported.");

@@ -29,6 +29,7 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
+#include "sql/request_limits.h"
 #include "util/bytes.h"
 #include "util/secret_hash.h"
 
@@ -225,10 +226,8 @@ put_row(KeysModify *modify, TupleTableSlot *slot, const KeysRow *old)
 		return NULL;
 	if (change->put)
 		keys_raise_duplicate(modify, change);
-	/* a proxy does not know the limit of its member */
 	modify->bytes += kv.key.len + kv.value.len;
-	if (modify->bytes > (Size) setting_max_request_bytes && !proxy_is_on())
-		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
+	sql_check_request_bytes(modify->bytes);
 	change->put = true;
 	change->kv.value = bytes_copy_in(modify->context, kv.value);
 	change->kv.lease = kv.lease;

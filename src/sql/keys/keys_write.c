@@ -29,11 +29,15 @@
 #include "sql/keys/keys_modify.h"
 #include "sql/pending.h"
 #include "sql/prefixed.h"
+#include "sql/request_limits.h"
 #include "util/pbmem.h"
 #include "util/reason.h"
 
 /* With their conditions, this is as much as a commit may send */
 #define MAX_KEYS		5000
+
+/* The condition and the operation for a key have fewer than 16 fields */
+#define MAX_FIELDS		((size_t) 16 * MAX_KEYS)
 
 void
 keys_check_count(size_t nkeys)
@@ -221,28 +225,39 @@ write_nothing(void)
 	return result;
 }
 
+static Etcdserverpb__TxnRequest *
+unpack_request(Datum argument)
+{
+	const ProtobufCMessageDescriptor *type =
+		&etcdserverpb__txn_request__descriptor;
+	Etcdserverpb__TxnRequest *txn = NULL;
+	ProtobufCBinaryData packed;
+
+	sql_check_request_bytes(sql_datum_length(argument));
+	packed = bytes_of_datum(argument);
+	keys_check_count(pb_count(type, packed,
+							  &etcdserverpb__request_op__descriptor));
+	if (!pb_fields_exceed(type, packed.data, packed.len, MAX_FIELDS))
+		txn = (Etcdserverpb__TxnRequest *)
+			pb_unpack_known(type, packed.data, packed.len);
+	if (txn == NULL || !is_about_single_keys(txn))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("request is not one of a statement on quorum.keys")));
+	return txn;
+}
+
 /* write_keys(request, skip_existing) returns a packed Result */
 SQL_FUNCTION(quorum_write_keys)
 {
 	Etcdserverpb__TxnRequest *txn;
-	ProtobufCBinaryData request;
 	Quorum__Result *result;
 	const char *packed;
 	size_t		len;
 
 	sql_require_writable("write_keys");
 	sql_require_argument(fcinfo, 0, "request");
-	request = bytes_of_datum(PG_GETARG_DATUM(0));
-	if (request.len > (size_t) setting_max_request_bytes)
-		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
-	txn = (Etcdserverpb__TxnRequest *)
-		pb_unpack_known(&etcdserverpb__txn_request__descriptor, request.data,
-						request.len);
-	if (txn == NULL || !is_about_single_keys(txn))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("request is not one of a statement on quorum.keys")));
-	keys_check_count(txn->n_success);
+	txn = unpack_request(PG_GETARG_DATUM(0));
 	result = txn->n_success == 0 ? write_nothing() :
 		write_rows(txn, sql_arg_bool(fcinfo, 1));
 	packed = pb_pack(&result->base, &len);

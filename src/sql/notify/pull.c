@@ -39,6 +39,9 @@
 /* Sets of ranges that a session remembers */
 #define MAX_SETS				16
 
+/* Seven for each of the most watches that a proxy can have, and some more */
+#define MAX_REQUEST_FIELDS		((size_t) 7 * 262144 + 1000)
+
 /* Longest wait, during which the statement holds its snapshot */
 #define MAX_WAIT_MS				30000
 
@@ -74,9 +77,11 @@ static Size page_bytes = MIN_PAGE_BYTES;
 static Quorum__PullRequest *
 unpack_request(ProtobufCBinaryData bytes)
 {
-	ProtobufCMessage *request = pb_unpack(&quorum__pull_request__descriptor,
-										  bytes.data, bytes.len);
+	const ProtobufCMessageDescriptor *type = &quorum__pull_request__descriptor;
+	ProtobufCMessage *request = NULL;
 
+	if (!pb_fields_exceed(type, bytes.data, bytes.len, MAX_REQUEST_FIELDS))
+		request = pb_unpack(type, bytes.data, bytes.len);
 	if (request == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
