@@ -19,6 +19,8 @@
 #include "sql.h"
 
 #include "settings/settings.h"
+#include "store/mvcc/txn.h"
+#include "store/trial.h"
 #include "util/reason.h"
 
 /* Which number the error's detail reports */
@@ -28,6 +30,7 @@ typedef enum DetailKind
 	DETAIL_KEY_LIMIT,			/* longest key, in bytes */
 	DETAIL_REQUEST_LIMIT,		/* largest request, in bytes */
 	DETAIL_OPS_LIMIT,			/* most operations in a transaction */
+	DETAIL_CONDITION_LIMITS,	/* most that the conditions may read */
 	DETAIL_TTL_LIMIT,			/* longest TTL of a lease, in seconds */
 	DETAIL_REVISIONS,			/* compacted and current revision */
 	DETAIL_RESULT_LIMIT,		/* largest result, in bytes */
@@ -312,7 +315,7 @@ static const ErrorText error_texts[] = {
 	{STORE_TXN_TOO_LONG, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		"txn_too_long",
 		"the conditions of a transaction concern too many keys",
-		DETAIL_NONE,
+		DETAIL_CONDITION_LIMITS,
 	"Combine conditions on the same range, or use smaller ranges."},
 };
 
@@ -344,6 +347,11 @@ report_detail(DetailKind kind, int64 revision, int64 compacted_revision)
 		case DETAIL_OPS_LIMIT:
 			return errdetail("The limit is %d operations.",
 							 setting_max_txn_ops);
+		case DETAIL_CONDITION_LIMITS:
+			return errdetail("The limits are %d keys and %lld bytes, and with on_commit %d keys in a range.",
+							 STORE_MAX_TXN_KEYS,
+							 (long long) STORE_MAX_TXN_BYTES,
+							 TRIAL_MAX_KEYS_OF_RANGE);
 		case DETAIL_TTL_LIMIT:
 			return errdetail("The limit is %lld seconds.",
 							 (long long) STORE_MAX_LEASE_TTL);

@@ -44,9 +44,6 @@
 /* Far above all real revisions */
 #define TRIAL_FIRST_REVISION	(INT64CONST(1) << 62)
 
-/* Keys that one range may add as conditions */
-#define MAX_KEYS_OF_RANGE		1000
-
 struct StoreTrial
 {
 	MemoryContext context;
@@ -270,13 +267,14 @@ require_range(StoreTrial *trial, StoreView *published,
 	key_range_set(&range, (const char *) key->data, key->len,
 				  (const char *) range_end->data, range_end->len);
 	scan = view_scan_begin(published, &range, published->latest);
-	while (n <= MAX_KEYS_OF_RANGE && view_scan_next(scan, false, &version))
+	while (n <= TRIAL_MAX_KEYS_OF_RANGE &&
+		   view_scan_next(scan, false, &version))
 	{
 		require_key(trial, version.key, version.key_len, version.revision);
 		n++;
 	}
 	view_scan_end(scan);
-	if (n > MAX_KEYS_OF_RANGE)
+	if (n > TRIAL_MAX_KEYS_OF_RANGE)
 		return STORE_TXN_TOO_LONG;
 
 	add_condition(trial, *key, *range_end,

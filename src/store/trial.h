@@ -21,6 +21,9 @@
  * is written.  In the end, store_trial_request() has one transaction with the
  * same effect.
  */
+/* Keys that one range may add as conditions */
+#define TRIAL_MAX_KEYS_OF_RANGE	1000
+
 typedef struct StoreTrial StoreTrial;
 
 /* Create a trial in a new context below the current one */
