@@ -43,6 +43,17 @@
 #include "util/compat.h"
 #include "util/reason.h"
 
+/* Limit for the writes and conditions of a transaction: larger ones delay others */
+#define MAX_OPERATIONS	10000
+
+/*
+ * The limits apply at the commit, since a transaction can shrink until then, as
+ * by a rollback to a savepoint.  But one that is this far beyond them fails at
+ * once, before it takes all memory.
+ */
+#define MAX_COLLECTED_OPERATIONS	((size_t) 10 * MAX_OPERATIONS)
+#define MAX_COLLECTED_BYTES			((size_t) 4 * SETTING_REQUEST_BYTES_MAX)
+
 /* What a subtransaction goes back to if it aborts */
 typedef struct Savepoint
 {
@@ -165,6 +176,20 @@ pending_execute(Quorum__Command *command)
 	return result;
 }
 
+static void
+check_operations(size_t tolerated)
+{
+	size_t		operations = store_trial_operations(trial);
+
+	if (operations > tolerated)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("transaction changes and reads too many keys"),
+				 errdetail("It has %zu of them; the limit is %d.",
+						   operations, MAX_OPERATIONS),
+				 errhint("Use several transactions.")));
+}
+
 static Quorum__Result *
 write_at_commit(Quorum__Command *command)
 {
@@ -172,6 +197,9 @@ write_at_commit(Quorum__Command *command)
 	bool		declined = command->op_case == QUORUM__COMMAND__OP_TXN &&
 		!result->txn->succeeded && command->txn->n_failure == 0;
 
+	check_operations(MAX_COLLECTED_OPERATIONS);
+	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES))
+		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
 	if (!declined && wrote_in == InvalidSubTransactionId)
 		wrote_in = GetCurrentSubTransactionId();
 	return result;
@@ -353,9 +381,6 @@ pending_get(Relation store, ProtobufCBinaryData key, int64 revision,
  * ----------------------------------------------------------------
  */
 
-/* Limit for the writes and conditions of a transaction: larger ones delay others */
-#define MAX_OPERATIONS	10000
-
 /* ERROR unless the etcd transaction was executed and its conditions held */
 static void
 require_success(const Quorum__Result *result)
@@ -405,14 +430,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	command.txn = txn;
 	command.op_case = QUORUM__COMMAND__OP_TXN;
 	store_trial_name_auth(trial, &command);
-	if (command.txn->n_compare + command.txn->n_success > MAX_OPERATIONS)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("transaction changes and reads too many keys"),
-				 errdetail("It has %zu of them; the limit is %d.",
-						   command.txn->n_compare + command.txn->n_success,
-						   MAX_OPERATIONS),
-				 errhint("Use several transactions.")));
+	check_operations(MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
 		(size_t) setting_max_request_bytes)
 		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);

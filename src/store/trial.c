@@ -729,6 +729,32 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	return error;
 }
 
+size_t
+store_trial_operations(const StoreTrial *trial)
+{
+	size_t		changed = trial->store->overlay->nkeys;
+
+	return changed > 0 ? changed + trial->nconditions : 0;
+}
+
+bool
+store_trial_exceeds(const StoreTrial *trial, size_t max_bytes)
+{
+	const Overlay *overlay = trial->store->overlay;
+	size_t		bytes = 0;
+
+	/* overlay->bytes also counts the values that were overwritten */
+	if (overlay->bytes <= max_bytes)
+		return false;
+	for (int i = 0; i < overlay->nkeys; i++)
+	{
+		const KeyVersion *last = &overlay->keys[i]->newest->version;
+
+		bytes += last->key_len + last->value_len;
+	}
+	return bytes > max_bytes;
+}
+
 int64
 store_trial_writes(const StoreTrial *trial)
 {

@@ -73,6 +73,12 @@ extern StoreError store_trial_range(StoreTrial *trial, Relation tree,
 									bool need_count, StoreKvVisit visit,
 									void *arg, StoreRangeInfo *info);
 
+/* The writes and conditions that a commit would send; 0 if no key is changed */
+extern size_t store_trial_operations(const StoreTrial *trial);
+
+/* Do the changed keys and their last values have more bytes than this? */
+extern bool store_trial_exceeds(const StoreTrial *trial, size_t max_bytes);
+
 /* The number of commands that have written, with those that were rewound */
 extern int64 store_trial_writes(const StoreTrial *trial);
 
