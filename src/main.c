@@ -38,7 +38,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
-#include "storage/truncate.h"
+#include "storage/gate.h"
 #include "sql/xact_end.h"
 #include "store/mvcc/items.h"
 
@@ -64,7 +64,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(traffic_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 	RequestAddinShmemSpace(progress_shmem_size());
-	truncate_shmem_request();
+	gate_shmem_request();
 }
 
 static void
@@ -80,7 +80,7 @@ shmem_startup(void)
 	traffic_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();
-	truncate_shmem_init();
+	gate_shmem_init();
 	LWLockRelease(AddinShmemInitLock);
 }
 

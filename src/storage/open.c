@@ -22,6 +22,7 @@
 #include "utils/syscache.h"
 
 #include "am.h"
+#include "storage/gate.h"
 #include "storage/open.h"
 #include "util/compat.h"
 
@@ -101,7 +102,12 @@ storage_open(StorageKind kind, LOCKMODE lockmode, bool nowait)
 		oid = find_relation(kind);
 		if (!OidIsValid(oid))
 			return NULL;
-		if (!nowait)
+		if (lockmode == AccessShareLock)
+		{
+			if (!gate_lock_shared(kind, oid, nowait))
+				return NULL;
+		}
+		else if (!nowait)
 			LockRelationOid(oid, lockmode);
 		else if (!ConditionalLockRelationOid(oid, lockmode))
 			return NULL;

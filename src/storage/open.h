@@ -23,6 +23,7 @@
  * does not exist, or if the lock was not available with nowait.  ERROR if the
  * relation has another access method.  Close it with
  * relation_close(rel, lockmode), or leave that to the end of the transaction.
+ * Even with nowait, a reader waits briefly for a truncation (gate.h).
  */
 extern Relation storage_open(StorageKind kind, LOCKMODE lockmode, bool nowait);
 

@@ -36,14 +36,10 @@
 
 #include "storage/check.h"
 #include "storage/scrub.h"
-#include "storage/truncate.h"
 #include "util/compat.h"
 
 /* What direct I/O requires of an address */
 #define DIRECT_ALIGNMENT	4096
-
-StaticAssertDecl(TRUNCATE_STRETCH % SCRUB_BLOCKS == 0,
-				 "a portion must lie in one stretch");
 
 typedef struct Scrub
 {
@@ -224,7 +220,6 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	scrub.checksums =
 		strcmp(GetConfigOption("data_checksums", false, false), "on") == 0;
 	CHECK_FOR_INTERRUPTS();
-	truncate_hold(first);
 	end = count_blocks(rel, kind, &of_tree);
 	end = Min(end, first + SCRUB_BLOCKS);
 	nread = first < end ? read_disk(rel, first, end - first, disk) : 0;
@@ -242,6 +237,5 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	}
 	if (kind == STORAGE_LOG)
 		logring_check_blocks(&check, first, end, ring);
-	truncate_release(first);
 	pfree(memory);
 }

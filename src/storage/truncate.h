@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * truncate.h
- *	  Making the file of a relation shorter, while others read it.
+ *	  Making the file of a relation shorter.
  *
  * The simulator replaces this interface (test/sim/replaced.mk).
  *
@@ -19,6 +19,9 @@
 #include "storage/bufpage.h"
 #include "utils/relcache.h"
 
+#include "storage/shrink_step.h"
+#include "storage/storage.h"
+
 /*
  * A stretch has so many blocks, and begins at a multiple of that.  A file
  * system can take some milliseconds to free a megabyte.
@@ -27,10 +30,6 @@
 
 /* The block from which on nothing is in use, according to the meta page */
 typedef BlockNumber (*StorageEnd) (Page meta);
-
-/* In PostgreSQL's hooks for shared memory */
-extern void truncate_shmem_request(void);
-extern void truncate_shmem_init(void);
 
 /*
  * reader: storage_read_ring() for a block number that may be out of date.
@@ -44,17 +43,12 @@ extern bool storage_prefetch_used(Relation rel, BlockNumber block,
 								  StorageEnd end);
 
 /*
- * reader: keep the writer from cutting off the stretch of this block.  Has no
- * effect on recovery.  An ERROR releases it too.
+ * writer: cut off at most one stretch, unless another process has a lock on the
+ * relation.  The meta page must already say that the blocks from nblocks on are
+ * not in use.  Flushes the WAL.  The transaction may get an ID, and should then
+ * end soon: a standby keeps the relation locked until it does.
  */
-extern void truncate_hold(BlockNumber block);
-extern void truncate_release(BlockNumber block);
-
-/*
- * writer: cut off at most one stretch, unless a reader holds it.  The meta page
- * must already say that the blocks from nblocks on are not in use.  Flushes the
- * WAL.  Returns true if the file now has at most nblocks.
- */
-extern bool storage_truncate(Relation rel, BlockNumber nblocks);
+extern ShrinkStep storage_truncate(Relation rel, StorageKind kind,
+								   BlockNumber nblocks);
 
 #endif							/* PGQ_TRUNCATE_H */

@@ -352,4 +352,20 @@ pgq_merges_by_source(const Query *query)
 	PortalRun(portal, FETCH_ALL, true, true, dest, dest, completion)
 #endif
 
+/* A number below MaxBackends: of this process, and of a virtual transaction */
+#if PG_VERSION_NUM >= 170000
+#define pgq_my_backend_index()	(MyProcNumber)
+#define pgq_backend_index(vxid)	((vxid).procNumber)
+#else
+#define pgq_my_backend_index()	(MyBackendId - 1)
+#define pgq_backend_index(vxid)	((vxid).backendId - 1)
+#endif
+
+/* A parameter of ExecutorCheckPerms_hook */
+#if PG_VERSION_NUM >= 160000
+#define PGQ_SINCE_16(parameter)		, parameter
+#else
+#define PGQ_SINCE_16(parameter)
+#endif
+
 #endif							/* PGQ_COMPAT_H */

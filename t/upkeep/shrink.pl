@@ -1,5 +1,4 @@
-# The store gives space back: on request, and by itself unless it soon needs the space again.  Open
-# cursors, also on a standby, neither prevent that nor notice it.
+# The store gives space back: on request, and by itself unless it soon needs the space again.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -76,21 +75,12 @@ fill(60,   96_000, 10);
 fill(3000, 960,    3);
 thin_out();
 replay();
-my $kept    = q{SELECT md5(value) FROM quorum.mvcc WHERE key BETWEEN 'kept/' AND 'kept0'};
-my $rows    = sql($kept);
-my $before  = sql($hash);
-my @readers = map { $_->background_psql('postgres') } $node, $standby;
-my @first   = map { $_->query_safe("BEGIN; DECLARE c CURSOR FOR $kept; FETCH 5 FROM c") } @readers;
+my $before = sql($hash);
 cmp_ok(megabytes(), '>', 8, 'the file is large');
 sql('SELECT quorum.defragment()');
 cmp_ok(megabytes(), '<', 2.5, 'defragment() returns when it fits the 1.5 MB that are kept');
 replay();
 is($standby->safe_psql('postgres', "SELECT pg_relation_size('quorum.mvcc')") / 1024**2, megabytes(), 'also on the standby');
-for my $i (0, 1)
-{
-	is("$first[$i]\n" . $readers[$i]->query_safe('FETCH ALL FROM c'), $rows, "cursor $i reads on");
-	$readers[$i]->quit;
-}
 like(($standby->psql('postgres', 'SELECT quorum.defragment()'))[2], qr/cannot execute quorum.defragment/, 'a standby refuses the call');
 $standby->stop;
 

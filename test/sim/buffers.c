@@ -215,23 +215,12 @@ storage_prefetch_used(Relation relation, BlockNumber block, StorageEnd end)
 	return false;
 }
 
-/* Only for the scrubber, which does not run here */
-void
-truncate_hold(BlockNumber block)
-{
-}
-
-void
-truncate_release(BlockNumber block)
-{
-}
-
-bool
-storage_truncate(Relation relation, BlockNumber nblocks)
+ShrinkStep
+storage_truncate(Relation relation, StorageKind kind, BlockNumber nblocks)
 {
 	if (nblocks < ((SimFile *) relation)->nblocks)
 		disk_truncate((SimFile *) relation, nblocks);
-	return true;
+	return SHRINK_STEP_DONE;
 }
 
 Buffer

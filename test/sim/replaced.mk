@@ -19,6 +19,7 @@ SIM_REPLACED_FILES = \
 	src/member/trust/certificates.c \
 	src/member/world/world.c \
 	src/storage/extend.c \
+	src/storage/gate.c \
 	src/storage/open.c \
 	src/storage/recent.c \
 	src/storage/truncate.c \

@@ -18,7 +18,7 @@
 MODULE_big = quorum_storage_test
 EXTENSION = quorum_storage_test
 DATA = quorum_storage_test--1.0.sql
-TESTED = src/storage src/util/progress.c src/util/subxact.c
+TESTED = src/storage src/util/fault.c src/util/progress.c src/util/subxact.c
 
 include ../module.mk
 

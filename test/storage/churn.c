@@ -426,8 +426,6 @@ test_churn_read(PG_FUNCTION_ARGS)
 {
 	Random		random = {(uint64) PG_GETARG_INT64(0)};
 	TimestampTz end = deadline(PG_GETARG_FLOAT8(1));
-	Relation	tree = open_relation(STORAGE_TREE, AccessShareLock);
-	Relation	log = open_relation(STORAGE_LOG, AccessShareLock);
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "read",
 												  ALLOCSET_DEFAULT_SIZES);
 	int64		scans = 0;
@@ -436,22 +434,26 @@ test_churn_read(PG_FUNCTION_ARGS)
 	while (GetCurrentTimestamp() < end)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);
+		Relation	tree = open_relation(STORAGE_TREE, AccessShareLock);
+		Relation	log;
 
 		CHECK_FOR_INTERRUPTS();
 		read_tree(tree, &random);
 		for (int i = 0; i < 300; i++)
 			look_up(tree, &random);
-		for (int i = 0; i < 20; i++)
-			entries += read_log(log, &random);
 		if (!RecoveryInProgress())
 			scrub_portion(tree, STORAGE_TREE,
 						  scrub_portions(tree, STORAGE_TREE) - 1);
+		relation_close(tree, AccessShareLock);
+
+		log = open_relation(STORAGE_LOG, AccessShareLock);
+		for (int i = 0; i < 20; i++)
+			entries += read_log(log, &random);
+		relation_close(log, AccessShareLock);
 		scans++;
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(context);
 	}
-	relation_close(log, NoLock);
-	relation_close(tree, NoLock);
 	PG_RETURN_TEXT_P(cstring_to_text(psprintf(
 		INT64_FORMAT " scans, " INT64_FORMAT " lookups, " INT64_FORMAT " entries",
 		scans, scans * 300, entries)));

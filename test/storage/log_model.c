@@ -237,7 +237,7 @@ shrink(Model *model)
 			(void) logring_shrink(model->rel, model->ring, bytes);
 		return;
 	}
-	while (logring_shrink(model->rel, model->ring, bytes))
+	while (logring_shrink(model->rel, model->ring, bytes) != SHRINK_STEP_DONE)
 		CHECK_FOR_INTERRUPTS();
 	compare_all(model);
 

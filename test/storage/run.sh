@@ -480,7 +480,9 @@ test_standby()
 	sql "$port" "SELECT quorum.churn_setup()" >/dev/null 2>&1
 	expect "the standby catches up" caught_up
 	read_beside $((port + 1)) "$base/reader.1" 6 1 &
-	expect "a writer on the primary" sql "$port" "SELECT quorum.churn_write(6, 6)"
+	# The standby keeps the lock of a truncation until the commit
+	expect "a writer on the primary" sql "$port" \
+		"DO 'BEGIN FOR seed IN 1..60 LOOP PERFORM quorum.churn_write(seed, 0.1); COMMIT; END LOOP; END'"
 	if wait $!; then pass "a reader on the standby"; else cp "$base/reader.1" "$base/out"; fail "a reader on the standby"; fi
 	expect "the standby replays all of it" caught_up
 	contents "$port" >"$base/contents"

@@ -169,7 +169,7 @@ test_shrink_model(PG_FUNCTION_ARGS)
 		tree_seek(m.scans[i], &key);
 		(void) advance_scan(&m, i);
 	}
-	while (tree_shrink_step(m.rel, shrink))
+	while (tree_shrink_step(m.rel, shrink) != SHRINK_STEP_DONE)
 	{
 		CHECK_FOR_INTERRUPTS();
 		(void) advance_scan(&m, 2 * (int) random_below(&m.random, SCANS / 2));
@@ -197,7 +197,7 @@ test_tree_shrink(PG_FUNCTION_ARGS)
 	TreeShrink *shrink = tree_shrink_begin(2);
 	BlockNumber blocks;
 
-	while (tree_shrink_step(rel, shrink))
+	while (tree_shrink_step(rel, shrink) != SHRINK_STEP_DONE)
 		CHECK_FOR_INTERRUPTS();
 	blocks = RelationGetNumberOfBlocks(rel);
 	relation_close(rel, NoLock);

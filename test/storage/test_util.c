@@ -27,7 +27,7 @@
 
 #include "storage/open.h"
 #include "storage/tree/tree_shrink.h"
-#include "storage/truncate.h"
+#include "storage/gate.h"
 #include "test_util.h"
 #include "util/compat.h"
 
@@ -120,8 +120,8 @@ _PG_init(void)
 	{
 		storage_note_preloaded();
 		ProcessUtility_hook = process_utility;
-		shmem_request_hook = truncate_shmem_request;
-		shmem_startup_hook = truncate_shmem_init;
+		shmem_request_hook = gate_shmem_request;
+		shmem_startup_hook = gate_shmem_init;
 	}
 }
 
@@ -223,7 +223,7 @@ shrink_some(Relation rel, Random *random, int steps)
 		MemoryContextSwitchTo(old);
 	}
 	while (more && steps-- > 0)
-		more = tree_shrink_step(rel, shrink);
+		more = tree_shrink_step(rel, shrink) != SHRINK_STEP_DONE;
 	if (more && !random_chance(random, 3))
 		paused = shrink;
 	else

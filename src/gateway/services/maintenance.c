@@ -242,7 +242,7 @@ look_at_shrink(Timer *timer)
 	Defragment *defragment = (Defragment *) timer;
 	ShrinkOutcome outcome = shrink_outcome(defragment->request);
 
-	if (outcome == SHRINK_DONE)
+	if (outcome == SHRINK_DONE || outcome == SHRINK_PUT_OFF)
 		request_reply_empty(defragment->call);
 	else if (outcome == SHRINK_IMPOSSIBLE)
 		call_finish(defragment->call, GRPC_UNAVAILABLE,

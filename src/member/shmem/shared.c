@@ -66,6 +66,7 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->history_holds, 0);
 	gauge_init(&member_shared->shrink_asked, 0);
 	gauge_init(&member_shared->shrink_done, 0);
+	gauge_init(&member_shared->shrink_put_off, 0);
 	member_shared->run_id = world_random_number();
 	/* request numbers must not repeat those of an earlier run of the server */
 	gauge_init(&member_shared->next_number, (uint64) GetCurrentTimestamp());

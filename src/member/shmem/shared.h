@@ -159,6 +159,7 @@ typedef struct MemberShared
 	/* numbers of requests (upkeep/shrink.c) */
 	Gauge		shrink_asked;
 	Gauge		shrink_done;
+	Gauge		shrink_put_off;
 
 	Gauge		next_number;	/* unique, even after a restart */
 	uint64		run_id;			/* random; the origin of commands that are

@@ -50,12 +50,16 @@
 /* A shrink that takes longer gets half of the worker's time */
 #define SHRINK_CALM_MS		60000
 
+/* How often the worker looks whether the readers have left */
+#define LOCK_POLL_MS		1
+
 typedef struct Shrink
 {
 	Timer		rest;
 	bool		busy;			/* the last slice has left more to do */
 	ClockTime	looked_at;
 	bool		log;			/* the log comes first, and is not done */
+	bool		log_owed;		/* a request could not cut it */
 	TreeShrink *tree;			/* NULL: the store is not shrinking */
 
 	uint64		request;		/* that is being served; 0: none */
@@ -110,7 +114,8 @@ take_request(Shrink *s)
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	uint64		asked = gauge_get(&member_shared->shrink_asked);
 
-	if (s->request == 0 && asked > gauge_get(&member_shared->shrink_done))
+	if (s->request == 0 && asked > gauge_get(&member_shared->shrink_done) &&
+		asked > gauge_get(&member_shared->shrink_put_off))
 	{
 		s->request = asked;
 		s->compaction = meta->compacted_revision;
@@ -168,19 +173,53 @@ take_sample(Shrink *s)
 	s->unused = s->slack / SAMPLES / BLCKSZ / (stat.pages - stat.free_pages);
 }
 
-/* Returns false if there was nothing left to do */
-static bool
+/* A log that stays locked does not hold up the store */
+static ShrinkStep
+step_log(Shrink *s)
+{
+	bool		asked = s->begun || s->log_owed;
+	ShrinkStep	result = trim_file(asked || space_is_short());
+
+	if (result == SHRINK_STEP_MORE || result == SHRINK_STEP_WAITS)
+		return result;
+	s->log = false;
+	s->log_owed = asked && result == SHRINK_STEP_DENIED;
+	return SHRINK_STEP_MORE;
+}
+
+static ShrinkStep
 step(Shrink *s)
 {
+	ShrinkStep	result;
+
 	if (s->log)
-		s->log = trim_file(s->begun || space_is_short());
-	else if (s->samples_left > 0)
+		return step_log(s);
+	if (s->samples_left > 0)
+	{
 		take_sample(s);
-	else if (s->tree == NULL)
-		return false;
-	else if (!tree_shrink_step(worker->tree_rel, s->tree))
+		return SHRINK_STEP_MORE;
+	}
+	if (s->tree == NULL)
+		return SHRINK_STEP_DONE;
+	result = tree_shrink_step(worker->tree_rel, s->tree);
+	if (result == SHRINK_STEP_DONE)
 		end_store(s);
-	return true;
+	return result;
+}
+
+static void
+answer_request(Shrink *s)
+{
+	if (s->log_owed || s->tree != NULL)
+	{
+		ereport(LOG,
+				(errmsg("member puts off giving space back until it can lock its relations")));
+		gauge_set(&member_shared->shrink_put_off, s->request);
+	}
+	else
+		gauge_set(&member_shared->shrink_done, s->request);
+	s->request = 0;
+	s->begun = false;
 }
 
 static bool
@@ -196,24 +235,25 @@ run_slice(Shrink *s, ClockTime now)
 	int64		written = pgBufferUsage.shared_blks_written;
 	uint64		wal_end = pgWalUsage.wal_bytes + SLICE_WAL_BYTES;
 	int64		work;
+	ShrinkStep	result;
 
 	do
 	{
-		s->busy = step(s);
+		result = step(s);
 		work = clock_work_usec(now, clock_now());
-	} while (s->busy && work < STEP_USEC && pgWalUsage.wal_bytes < wal_end);
+	} while (result == SHRINK_STEP_MORE && work < STEP_USEC &&
+			 pgWalUsage.wal_bytes < wal_end);
+	s->busy = result == SHRINK_STEP_MORE || result == SHRINK_STEP_WAITS;
 
 	written = pgBufferUsage.shared_blks_written - written;
-	if (s->busy)
+	if (result == SHRINK_STEP_WAITS)
+		worker_wake_at(&s->rest, clock_plus_ms(clock_now(), LOCK_POLL_MS));
+	else if (s->busy)
 		worker_wake_at(&s->rest, clock_now() +
 					   compaction_rest(Max(work, STEP_USEC), written,
 									   must_hurry(s, now)));
 	else if (s->begun)
-	{
-		gauge_set(&member_shared->shrink_done, s->request);
-		s->request = 0;
-		s->begun = false;
-	}
+		answer_request(s);
 }
 
 void
@@ -233,7 +273,8 @@ shrink_run(void)
 	if (!s->busy)
 	{
 		s->log = true;
-		look_at_store(s, now);
+		if (s->tree == NULL)
+			look_at_store(s, now);
 	}
 	run_slice(s, now);
 }
@@ -254,6 +295,8 @@ shrink_outcome(uint64 request)
 
 	if (gauge_get(&member_shared->shrink_done) >= request)
 		return SHRINK_DONE;
+	if (gauge_get(&member_shared->shrink_put_off) >= request)
+		return SHRINK_PUT_OFF;
 	member_get_status(&status);
 	if (damage_is_noted() || status.role == MEMBER_QUARANTINED ||
 		status.role == MEMBER_IDLE || status.role == MEMBER_JOINING ||

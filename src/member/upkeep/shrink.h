@@ -19,6 +19,7 @@ typedef enum ShrinkOutcome
 {
 	SHRINK_PENDING,
 	SHRINK_DONE,
+	SHRINK_PUT_OFF,				/* a file is cut once its readers have left */
 	SHRINK_IMPOSSIBLE			/* the member does no upkeep in its state */
 } ShrinkOutcome;
 

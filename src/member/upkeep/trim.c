@@ -58,7 +58,7 @@ typedef struct Trim
 	Follower	followers[RAFT_MAX_PEERS];	/* as in raft_peers() */
 	uint64		file_bytes;		/* after the last trim_file() */
 	ClockTime	grown_at;
-	bool		shrinks;		/* what that has returned */
+	bool		shrinks;		/* it has left more to do */
 } Trim;
 
 Trim *
@@ -189,13 +189,14 @@ resting_size(const Trim *trim)
 	return Max(used + used / 2, RESTING_BYTES);
 }
 
-bool
+ShrinkStep
 trim_file(bool at_once)
 {
 	Trim	   *trim = worker->trim;
 	bool		has_grown = logring_file_bytes(worker->ring) > trim->file_bytes;
 	uint64		share = share_of_volume();
 	uint64		bytes = 0;
+	ShrinkStep	step = SHRINK_STEP_DONE;
 
 	if (has_grown)
 		trim->grown_at = clock_now();
@@ -206,8 +207,10 @@ trim_file(bool at_once)
 		bytes = resting_size(trim);
 
 	/* once the writes take space back, there would be no end */
-	trim->shrinks = !(trim->shrinks && has_grown) &&
-		logring_shrink(worker->log_rel, worker->ring, Min(bytes, 2 * share));
+	if (!(trim->shrinks && has_grown))
+		step = logring_shrink(worker->log_rel, worker->ring,
+							  Min(bytes, 2 * share));
+	trim->shrinks = step != SHRINK_STEP_DONE;
 	trim->file_bytes = logring_file_bytes(worker->ring);
-	return trim->shrinks;
+	return step;
 }

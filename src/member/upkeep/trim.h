@@ -13,6 +13,8 @@
 #ifndef PGQ_MEMBER_TRIM_H
 #define PGQ_MEMBER_TRIM_H
 
+#include "storage/shrink_step.h"
+
 extern struct Trim *trim_create(void);
 
 /* Remove old entries.  In a turn. */
@@ -20,8 +22,8 @@ extern void trim_entries(void);
 
 /*
  * Take a short step to make the file smaller; with at_once, as small as it can
- * be.  Returns whether there is more to do.  In a turn.
+ * be.  In a turn.
  */
-extern bool trim_file(bool at_once);
+extern ShrinkStep trim_file(bool at_once);
 
 #endif							/* PGQ_MEMBER_TRIM_H */

@@ -10,7 +10,8 @@
  * share a transaction, since starting and ending it takes as long as the rest
  * of a small turn.  So do all turns of a long apply.
  *
- * The relation locks are conditional: the worker does not wait for them.
+ * The relation locks are conditional: the worker does not wait for them.  Only a
+ * turn that cuts a file needs an xid, for its AccessExclusiveLock.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -133,6 +134,10 @@ run_turn(Process *process)
 								  setting_database));
 		close_relations(process);
 	}
+
+	/* a standby keeps the lock of a truncation until the commit */
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()) && !worker->applying)
+		close_relations(process);
 }
 
 /* Only this process writes the status, so it reads it without the mutex */
@@ -230,6 +235,9 @@ member_worker_main(Datum arg)
 	BackgroundWorkerUnblockSignals();
 	failure_show_in_status();
 	member_connect_worker();
+
+	/* the commit of a truncation must not wait for a standby */
+	SetConfigOption("synchronous_commit", "local", PGC_SUSET, PGC_S_OVERRIDE);
 
 	machine_create(TopMemoryContext);
 	before_shmem_exit(worker_leaves, (Datum) 0);

@@ -56,5 +56,10 @@ quorum_defragment(PG_FUNCTION_ARGS)
 				 status.reason[0] != '\0' ?
 				 errdetail("%s", status.reason) : 0));
 	}
-	PG_RETURN_BOOL(true);
+	if (outcome == SHRINK_PUT_OFF)
+		ereport(WARNING,
+				(errmsg("could not give all space back yet"),
+				 errdetail("The member could not lock \"quorum.mvcc\" or \"quorum.raft_log\".  It cuts the file as soon as it can."),
+				 errhint("pg_locks shows who uses them.")));
+	PG_RETURN_BOOL(outcome == SHRINK_DONE);
 }

@@ -151,17 +151,18 @@ move_step(Relation rel, LogRing *ring, Buffer meta_buffer)
 		finish_move(rel, ring, meta_buffer);
 }
 
-bool
+ShrinkStep
 logring_shrink(Relation rel, LogRing *ring, uint64 bytes)
 {
 	Buffer		meta_buffer;
 	const LogMeta *meta;
 	BlockNumber end;
 	bool		moves;
+	ShrinkStep	step;
 
 	log_follow_file(rel, ring);
 	if (logring_file_bytes(ring) <= bytes)
-		return false;
+		return SHRINK_STEP_DONE;
 	meta_buffer = log_read_meta_page(rel, BUFFER_LOCK_UNLOCK);
 	meta = log_meta(BufferGetPage(meta_buffer));
 	end = log_block(meta->physical_segments, 0);
@@ -173,9 +174,13 @@ logring_shrink(Relation rel, LogRing *ring, uint64 bytes)
 	if (moves)
 		move_step(rel, ring, meta_buffer);
 	ReleaseBuffer(meta_buffer);
-	if (moves || ring->file_blocks <= end)
-		return moves;
-	(void) storage_truncate(rel, end);
+	if (moves)
+		return SHRINK_STEP_MORE;
+	if (ring->file_blocks <= end)
+		return SHRINK_STEP_DONE;
+	step = storage_truncate(rel, STORAGE_LOG, end);
 	ring->file_blocks = storage_blocks(rel);
-	return true;
+
+	/* further segments may have to move */
+	return step == SHRINK_STEP_DONE ? SHRINK_STEP_MORE : step;
 }

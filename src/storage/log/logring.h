@@ -26,6 +26,8 @@
 #include "access/xlogdefs.h"
 #include "utils/relcache.h"
 
+#include "storage/shrink_step.h"
+
 /*
  * Space on the meta page for the host's own durable state (identity, term,
  * vote)
@@ -139,10 +141,9 @@ extern XLogRecPtr logring_truncate_head(Relation rel, LogRing *ring,
 
 /*
  * writer: take a short step towards a file of at most so many bytes, as far as
- * the entries allow.  Returns false if there is nothing to do.  Any other
- * function may be called between the steps.
+ * the entries allow.  Any other function may be called between the steps.
  */
-extern bool logring_shrink(Relation rel, LogRing *ring, uint64 bytes);
+extern ShrinkStep logring_shrink(Relation rel, LogRing *ring, uint64 bytes);
 
 /* reader: size of the file, and how much of it is in use */
 extern void logring_sizes(Relation rel, uint64 *file_bytes, uint64 *used_bytes);

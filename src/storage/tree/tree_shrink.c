@@ -287,18 +287,19 @@ tree_shrink_begin(BlockNumber room)
 	return s;
 }
 
-bool
+ShrinkStep
 tree_shrink_step(Relation rel, TreeShrink *shrink)
 {
 	TreeWriter	w;
-	bool		more = true;
+	ShrinkStep	step = SHRINK_STEP_MORE;
 
 	tree_writer_begin(&w, rel, shrink->tree);
 	w.ring = tree_ring_for(shrink->key.space);
 	tree_chain_drop_pending(&w);
 	if (shrink->phase == SHRINK_TRUNCATE)
-		more = !storage_truncate(rel, Max(tree_writer_meta(&w)->end,
-										  MIN_FILE_BLOCKS));
+		step = storage_truncate(rel, STORAGE_TREE,
+								Max(tree_writer_meta(&w)->end,
+									MIN_FILE_BLOCKS));
 	else if (tree_writer_meta(&w)->garbage_count > 0)
 		tree_collect(&w, 1);
 	else if (shrink->phase == SHRINK_PLAN)
@@ -308,7 +309,7 @@ tree_shrink_step(Relation rel, TreeShrink *shrink)
 	else if (!walk_to_pack(&w, shrink))
 		shrink->phase = SHRINK_PLAN;
 	tree_writer_end(&w);
-	return more;
+	return step;
 }
 
 /* A page counts the more, the less likely a path is to reach it */

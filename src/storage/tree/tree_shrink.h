@@ -13,6 +13,7 @@
 #ifndef PGQ_TREE_SHRINK_H
 #define PGQ_TREE_SHRINK_H
 
+#include "storage/shrink_step.h"
 #include "storage/tree/tree.h"
 
 typedef struct TreeShrink TreeShrink;
@@ -28,10 +29,10 @@ typedef struct TreeShrink TreeShrink;
 extern TreeShrink *tree_shrink_begin(BlockNumber room);
 
 /*
- * writer: change a few pages, or call storage_truncate() once.  Returns whether
- * there is more to do.  Anything may be written between two steps.
+ * writer: change a few pages, or call storage_truncate() once.  Anything may be
+ * written between two steps.
  */
-extern bool tree_shrink_step(Relation rel, TreeShrink *shrink);
+extern ShrinkStep tree_shrink_step(Relation rel, TreeShrink *shrink);
 
 /*
  * reader: estimate the unused bytes on the leaves and inner pages of the main
