@@ -36,6 +36,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
+#include "transaction/reads.h"
 #include "vacate.h"
 
 #include "util/compat.h"
@@ -233,4 +234,5 @@ hooks_install(void)
 	ProcessUtility_hook = process_utility;
 	sql_install_keys_hook();
 	sql_install_count_hook();
+	serializable_install_hook();
 }

@@ -450,7 +450,8 @@ reads_end_transaction(XactEvent event, bool pending)
 	if (event == XACT_EVENT_ABORT &&
 		read_set.wrote_in != InvalidSubTransactionId)
 		warn_of_rollback();
-	if (event == XACT_EVENT_COMMIT && read_set.context != NULL)
+	if ((event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE) &&
+		read_set.context != NULL)
 		serializable_warn_of_cycle();
 	reads_reset();
 }

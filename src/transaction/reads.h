@@ -58,6 +58,9 @@ reads_in_use(void)
 
 /* For PostgreSQL's callbacks, if it has */
 extern void reads_end_transaction(XactEvent event, bool pending);
+
+/* In _PG_init(): have SERIALIZABLE transactions note that they use tables */
+extern void serializable_install_hook(void);
 extern void reads_abort_subtransaction(SubTransactionId id);
 
 /* The set of this transaction, or the one that a proxy has sent */
