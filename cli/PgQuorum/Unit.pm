@@ -71,14 +71,27 @@ sub write_unit
 	return;
 }
 
+# Debian's clusters start with postgresql.service, at boot and after an upgrade of PostgreSQL.
+# Where that is disabled, enabling it must not start the clusters of others.
+sub unit_to_enable
+{
+	my ($member) = @_;
+	return name($member) if !$member->{cluster};
+	my $state = systemctl(qw(show --value --property=UnitFileState postgresql.service));
+	return if $state =~ /^enabled$/;
+	my @clusters = split(' ', systemctl(qw(show --value --property=Wants postgresql.service)));
+	return 'postgresql.service' if $state =~ /^disabled$/ && "@clusters" eq name($member);
+	return name($member);
+}
+
 # Let the member start with the machine.
 sub install
 {
 	my ($member) = @_;
 	return if !has_systemd();
 	write_unit($member);
-	return if $member->{cluster};
-	systemctl('enable', name($member));
+	my $unit = unit_to_enable($member) or return;
+	systemctl('enable', $unit);
 	sync_paths(grep { -d } FOLDER . '/multi-user.target.wants', FOLDER);
 	return;
 }
@@ -87,7 +100,8 @@ sub remove
 {
 	my ($member) = @_;
 	return if $> != 0 || !-e file($member);
-	systemctl('disable', name($member)) if !$member->{cluster};
+	my $link = FOLDER . '/multi-user.target.wants/' . name($member);
+	systemctl('disable', name($member)) if !$member->{cluster} || -l $link;
 	remove_file(file($member));
 	rmdir(dirname(file($member))) if $member->{cluster};    # unchecked: it may have the operator's files
 	systemctl('daemon-reload') if has_systemd();

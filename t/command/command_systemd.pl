@@ -80,10 +80,11 @@ is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'the unit goes 
 
 SKIP:
 {
-	skip("the programs are not Debian's", 6) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
+	skip("the programs are not Debian's", 7) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
 	$unit = "postgresql\@$1-quorum_n1.service";
 	$host->pg_quorum('create', $host->own_options);
 	follows($unit, "a cluster of Debian runs in Debian's unit");
+	is($host->must("systemctl is-enabled $unit"), 'enabled', 'which starts with the machine, though postgresql.service does not');
 	survives_kill($unit);
 	$host->sql(q{SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('kept', 'yes')});
 	$host->must([ 'pg_ctlcluster', '--skip-systemctl-redirect', $host->member_file->{version}, qw(quorum_n1 stop) ]);
