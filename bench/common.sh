@@ -40,9 +40,9 @@ prepare_benchmark()
 	done
 
 	if [ $build != no ] && [ "$beside" = etcd ] && [ -z "$etcd" ]; then
-		"$REPO/scripts/install-deps" --bench || exit 1
+		"$REPO/scripts/install-deps" --bench >&2 || exit 1
 	elif [ $build != no ]; then
-		"$REPO/scripts/install-deps" || exit 1
+		"$REPO/scripts/install-deps" >&2 || exit 1
 	fi
 	if [ "$beside" = etcd ] || [ -n "$etcd" ]; then
 		[ -n "$etcd" ] || etcd=$(command -v "$PGQ_ETCD_TOOLS/etcd" || command -v etcd) || die "there is no etcd"
@@ -54,13 +54,13 @@ prepare_benchmark()
 	if [ $build = no ]; then
 		[ -x "$PGQ_BUILD_DIR/tree/bench/tools/sqlload" ] || die "nothing is built in \"$PGQ_BUILD_DIR\"; leave out --no-build"
 		# a test may have installed its own build since
-		cmp -s "$PGQ_BUILD_DIR/tree/pg_quorum.so" "$("$PG_CONFIG" --pkglibdir)/pg_quorum.so" || build_and_install
+		cmp -s "$PGQ_BUILD_DIR/tree/pg_quorum.so" "$("$PG_CONFIG" --pkglibdir)/pg_quorum.so" || build_and_install >&2
 		return
 	fi
 	say "building for $("$PG_CONFIG" --version)" >&2
 	as_pg rm -rf "$PGQ_BUILD_DIR/spares"
 	sync_build_tree
-	build_and_install
+	build_and_install >&2
 	as_pg make -s -C "$PGQ_BUILD_DIR/tree/bench/tools" -j"$JOBS" PG_CONFIG="$PG_CONFIG" ||
 		die "the load generators could not be built"
 	[ $build != only ] || exit 0

@@ -162,6 +162,64 @@ quietly()
 	return $rc
 }
 
+# Count the lines of input that match a pattern, and now and then say how many of
+# the total are done.  The other lines go to a log file.
+show_progress()
+{
+	local pattern=$1 total=$2 verb=$3 log=$4 line count=0
+	while IFS= read -r line; do
+		if [[ ! $line =~ $pattern ]]; then
+			say "$line" >&3
+			continue
+		fi
+		count=$((count + 1))
+		if ((count % 25 == 0 || count == total)); then
+			say "  $verb $count of $total"
+		fi
+	done 3>"$log"
+}
+
+is_installed()
+{
+	[[ $(dpkg-query -W -f ' ${db:Status-Status} ' "$1" 2>/dev/null) == *" installed "* ]]
+}
+
+update_package_lists()
+{
+	local said
+	[ -z "${lists_are_current:-}" ] || return 0
+	say "updating apt's lists of packages"
+	require_root_rights
+	said=$(as_root apt-get -o DPkg::Lock::Timeout=300 -qq update 2>&1) || die "apt-get update failed: $said"
+	lists_are_current=1
+}
+
+# Install those of these Debian packages that are missing, with their services off.
+install_packages()
+{
+	local package absent=()
+	for package; do
+		is_installed "$package" || absent+=("$package")
+	done
+	[ ${#absent[@]} -gt 0 ] || return 0
+	say "installing: ${absent[*]}" | fold -s
+	update_package_lists
+	as_root "$REPO/scripts/apt-without-services" install "${absent[@]}" || die "packages are missing"
+}
+
+# Run make in the tree with these arguments, and show how many files it has compiled.
+make_with_progress()
+{
+	local log=$1 compiles=' -c -o ' total
+	local make=(as_pg make -C "$PGQ_BUILD_DIR/tree" "${@:2}")
+	# A dry run would take build/flags for changed, and count every file.
+	quietly "$log" "${make[@]}" build/flags || return
+	total=$("${make[@]}" --dry-run --old-file=FORCE 2>&1 | grep -c -e "$compiles")
+	"${make[@]}" -j"$JOBS" 2>&1 </dev/null | show_progress "$compiles" "$total" compiled "$log" && return
+	tail -n 30 "$log" >&2
+	return 1
+}
+
 # Build in the tree, and install into PG_CONFIG's PostgreSQL.
 build_and_install()
 {
@@ -169,7 +227,7 @@ build_and_install()
 		${SANITIZE:+SANITIZE=1} ${COVERAGE:+COVERAGE=1})
 	instrument_prepare
 	log=$(mktemp) || die "could not create a temporary file"
-	quietly "$log" as_pg make -s -C "$PGQ_BUILD_DIR/tree" -j"$JOBS" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
+	make_with_progress "$log" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
 		{ rm -f "$log"; die "the build failed"; }
 	if grep -q 'warning:' "$log"; then
 		grep 'warning:' "$log" | head -5 >&2

@@ -35,9 +35,7 @@ add_suite()
 require_systems()
 {
 	[ "$(id -u)" -eq 0 ] || die "run it as root: it makes Debian systems in folders"
-	command -v debootstrap >/dev/null 2>&1 ||
-		apt-get -o DPkg::Lock::Timeout=300 -q -y --no-install-recommends install debootstrap >/dev/null ||
-		die "the package debootstrap could not be installed"
+	install_packages debootstrap
 }
 
 # Make a plain system of a suite of Debian in a folder, unless it is there.
