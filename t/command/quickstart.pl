@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Hosts::System 'read_file';
+use IO::Socket::INET;
 use Test::More;
 
 my $top    = "$FindBin::RealBin/../..";
@@ -52,5 +53,38 @@ my (undef, $status) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, 
 like($status, qr/n3/, 'also while the first one is stopped');
 quickstart('destroy');
 ok(!-e $host->path($folder), 'nothing is left');
+
+# Other programs have default ports, and the first that could take the place of one.
+sub occupy
+{
+	my ($port) = @_;
+	return $host->from_here(sub { IO::Socket::INET->new(LocalPort => $port, Listen => 1, ReuseAddr => 1) or die "port $port: $!" });
+}
+my @sockets = map { occupy($_) } 5441, 2379, 2479;
+for my $option ([ '--ports', '5441,5442,5443' ], [ '--client-ports', '2379,22379,32379' ])
+{
+	my @result = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @$option ], env => \%env);
+	like("@result", qr/\A1 .*is in use by another program; choose others with $option->[0]/s, "a port of $option->[0] must be free");
+}
+$shown = quickstart('up');
+like($shown, qr/^port 5441 is in use.*^port 2379 is in use/ms, 'it says which default ports are in use');
+my ($psql, $etcdctl, $workers) = $shown =~ /^  (psql [^#]*).*^  (etcdctl \N*)\n([^#]*)/ms or die "no commands in: $shown";
+is($host->must(qq{$psql -Atc 'SHOW pg_quorum.member_name'}), 'n1', 'the psql that it prints reaches the member');
+is($host->must("$etcdctl --dial-timeout=2m --command-timeout=2m"), "hello\nworld", 'and so does its etcdctl');
+ok($bed->wait_until('the flag', sub { ($host->run("$workers flag format pdf", user => 'nobody'))[0] == 0 }), 'and its example, for any user');
+
+quickstart('stop');
+push @sockets, occupy(22379);
+my (undef, undef, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'start' ], env => \%env);
+like($errors, qr/another program now has port 22379 of n2/, 'it tells of a port that was taken in a pause');
+quickstart('destroy');
+
+# The host has no list of installed packages, so all are missing.  This apt installs none.
+$host->must('mkdir /srv/bin && ln -s /bin/true /srv/bin/apt-cache');
+$host->write_file('/srv/bin/apt-get', qq{#!/bin/bash\n[[ \$* == *update ]]\n});
+$host->must('chmod +x /srv/bin/apt-get');
+my (undef, $announced) = $host->run("PATH=/srv/bin:\$PATH $top/scripts/quickstart");
+like($announced, qr/\AThis installs .*^installing: .*etcd-client\s+python3-psycopg/ms, 'it says what it will install');
+unlike($announced, qr/etcd-server|patroni|pgbouncer|barman|clang-tidy/, 'which is no server or tool of the tests');
 
 done_testing();
