@@ -93,7 +93,11 @@ subtest 'both services' => sub {
 	my @records = (records('etcd-server-ssl-a', 'n1'), records('etcd-server-a', qw(n2 gone)), records('etcd-server', 'n3'));
 	my @flags   = (qw(--discovery-srv=test --discovery-srv-name=a --peer-trusted-ca-file=/srv/ca.crt), @pair);
 	$bed->services(@records);
-	my @members = found_as_etcd([qw(https http)], \@flags);
+
+	# Debian 12's etcd does not start with these records, so only a newer one can be compared.
+	my @members = Etcd::etcd_tool('etcd')
+	  ? found_as_etcd([qw(https http)], \@flags)
+	  : ready(start($n1, https => \@flags), start($n2, http => \@flags));
 
 	$bed->services;
 	my $before = list($members[0]);
