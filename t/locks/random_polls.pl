@@ -228,6 +228,18 @@ my $refused = statement(items => [ new_place('one') ]);
 like($proxy->safe_psql('postgres', "SET ROLE quorum_reader; $refused"), qr/"42501"/, "a proxy checks its own role's privileges");
 is(($cluster->sql_error(1, statement(cluster => 1)))[0], '57P03', 'a request for another cluster is refused');
 
+# The libraries of 1.2.0 send "cluster" to the members that they have learned, and compare no prefix.
+for my $own ('', 'shop/')
+{
+	my $ask = "SET quorum.prefix = '$own'; SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'members', true)::text)::json->>'cluster'";
+	my $id;
+	$cluster->wait_until('the members', sub { $id = $cluster->try_sql(1, $ask) });
+	my $poll = statement(cluster => $id);
+	ok($cluster->sql(2, "SET quorum.prefix = '$own'; $poll"), "with the prefix \"$own\", another member serves");
+	like(join(' ', $cluster->sql_error(2, "SET quorum.prefix = '$_'; $poll")), qr/^57P03 .*quorum.prefix/s, "but not with \"$_\"")
+	  for grep { $_ ne $own } '', 'shop/', 'other/';
+}
+
 $cluster->stop_immediately($_) for 2, 3;
 unlike($cluster->try_sql(1, statement(items => [$config])) // '', qr/revision/, 'without a majority, nothing is answered');
 ok($cluster->wait_until('an error', sub { ($cluster->sql_error(1, statement()))[0] eq '57P03' }), 'and the client is sent away');

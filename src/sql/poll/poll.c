@@ -36,6 +36,7 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/locks/leased.h"
+#include "sql/poll/keyspace.h"
 #include "sql/poll/round.h"
 #include "sql/poll/traffic.h"
 #include "sql/request_limits.h"
@@ -126,6 +127,30 @@ require_function(const char *function, bool writes)
 		PreventCommandIfReadOnly(psprintf("quorum.%s()", function));
 }
 
+/* Could confirm() write this item: "topic/subscriber" with a revision? */
+static bool
+is_confirmation(const Quorum__PollItem *item)
+{
+	if (item->key.len < 3 ||
+		memchr(item->key.data + 1, '/', item->key.len - 2) == NULL ||
+		item->value.len == 0 || item->value.len >= MAXINT8LEN)
+		return false;
+	for (size_t i = 0; i < item->value.len; i++)
+	{
+		if (!isdigit(item->value.data[i]))
+			return false;
+	}
+	return true;
+}
+
+static const char *
+function_of_key(const Quorum__PollItem *item)
+{
+	if (item->leave)
+		return "delete";
+	return is_confirmation(item) && may_execute("confirm") ? "confirm" : "put";
+}
+
 static void
 permit_item(Poll *poll, PollItem *item)
 {
@@ -135,7 +160,7 @@ permit_item(Poll *poll, PollItem *item)
 			require_function(item->asked->leave ? "release" : "acquire", true);
 			break;
 		case ITEM_KEY:
-			require_function(item->asked->leave ? "delete" : "put", true);
+			require_function(function_of_key(item->asked), true);
 			break;
 		case ITEM_WATCH:
 			require_function(item->asked->watch->latest ? "range" : "changes",
@@ -232,7 +257,6 @@ list_members(Quorum__PollResponse *response, const MemberStatus *status)
 	ListCell   *lc;
 
 	sql_end_read(store);
-	response->cluster = status->cluster_uid;
 	response->members = palloc(list_length(members) * sizeof(void *));
 	foreach(lc, members)
 	{
@@ -293,11 +317,7 @@ serve(Poll *poll)
 
 	sql_require_member();
 	member_get_status(&status);
-	if (request->cluster != 0 && request->cluster != status.cluster_uid)
-		ereport(ERROR,
-				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
-				 errreason("wrong_state"),
-				 errmsg("this server is not a member of the cluster that the request names")));
+	keyspace_require(request, status.cluster_uid);
 	poll->cluster_version = status.cluster_version;
 	/* a pooler tells its clients a pid of its own invention */
 	poll->direct = request->pid == MyProcPid;
@@ -323,6 +343,8 @@ serve(Poll *poll)
 	if (request->members && poll->direct && may_execute("get_members") &&
 		(response.revision != 0 || request->call_case == CALL_ONCE))
 		list_members(&response, &status);
+	if (request->checks_prefix || response.members != NULL)
+		response.cluster = keyspace_id(request, status.cluster_uid);
 	session_after_call();
 	return json_datum(&response.base);
 }
