@@ -23,6 +23,8 @@ type source interface {
 	// avoid makes the next statement go elsewhere.
 	avoid(*member)
 	members() []*member
+	// Until spread, members are tried in the given order, so that all clients get the same keyspace.
+	spread()
 	// close ends idle connections.  Later ones last for one statement.
 	close()
 }
@@ -64,10 +66,19 @@ func (c *Client) exchange(ctx context.Context, r request, limit time.Duration, w
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
+	if failure := c.awaitKeyspace(ctx, limit); failure != nil {
+		return nil, failure
+	}
+	return c.run(ctx, r, limit, wanted)
+}
+
+// run borrows a connection, and sends the request on it.
+func (c *Client) run(ctx context.Context, r request, limit time.Duration, wanted func() bool) (*response, *Error) {
 	login, cancel := context.WithTimeout(ctx, max(limit, reply))
 	defer cancel()
 	lent, err := c.source.lend(login, &r, limit)
 	if err != nil {
+		c.noteFailure(lent.member, err)
 		failure := &Error{SQLState: loginState(err), Err: err}
 		if refusalStates.MatchString(failure.SQLState) {
 			failure.refusedBy = lent.member
@@ -81,11 +92,14 @@ func (c *Client) exchange(ctx context.Context, r request, limit time.Duration, w
 		lent.giveBack(&response{})
 		return nil, &Error{Err: context.Canceled}
 	}
+	c.keyspace.bind(&r, lent.member)
 	result, failure := query(ctx, lent, r, limit)
 	switch {
 	case failure == nil:
+		c.keyspace.answered(&r, result)
 		lent.giveBack(result)
 	case failure.refusedBy != nil || transientStates.MatchString(failure.SQLState):
+		c.noteFailure(lent.member, failure)
 		c.source.avoid(lent.member)
 		lent.giveBack(nil)
 	default:
@@ -95,7 +109,6 @@ func (c *Client) exchange(ctx context.Context, r request, limit time.Duration, w
 }
 
 func query(ctx context.Context, lent loan, r request, limit time.Duration) (*response, *Error) {
-	r.Cluster = lent.member.cluster
 	text, _ := json.Marshal(r) // cannot fail for these types
 	limit += time.Duration(len(text)) * timeForByte
 	result := &response{from: lent.member, sent: time.Now()}
@@ -108,12 +121,16 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 			}
 		}).Stop()
 	}
-	text, err := send(ctx, lent, string(text), r.Txn != nil)
+	found, err := send(ctx, lent, string(text), r.prefix, r.Txn != nil)
 	if !timer.Stop() {
 		return nil, &Error{MaybeExecuted: true, Err: fmt.Errorf("timeout: no reply in %v", time.Since(result.sent).Round(time.Millisecond)), silent: true}
 	}
 	if err == nil {
-		if err = json.Unmarshal(text, result); err == nil {
+		err = found.check(r.prefix)
+	}
+	if err == nil {
+		if err = json.Unmarshal(found.answer, result); err == nil {
+			result.prefix = found.prefix
 			lent.member.lacksPoll.Store(result.Fallback)
 			return result, nil
 		}
@@ -123,6 +140,8 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 	if missingStates.MatchString(state) {
 		failure.Err = fmt.Errorf("the database needs version 1.2 of the extension pg_quorum: %w", err)
 		failure.refusedBy = lent.member
+	} else if isOtherPrefix(err) {
+		failure.refusedBy = lent.member
 	} else if !transientStates.MatchString(state) && r.Items != nil || lent.member.learned() && refusalStates.MatchString(state) {
 		// Items have errors of their own, so the cause is the member.
 		failure.refusedBy = lent.member
@@ -131,22 +150,22 @@ func query(ctx context.Context, lent loan, r request, limit time.Duration) (*res
 }
 
 // send keeps the values of a txn out of a statement's text, which the server may log.
-func send(ctx context.Context, lent loan, request string, isTxn bool) (answer []byte, _ error) {
+func send(ctx context.Context, lent loan, request string, prefix *string, isTxn bool) (found row, _ error) {
 	if isTxn || !lent.member.lacksPoll.Load() {
 		mode := pgx.QueryExecModeExec
 		if lent.direct {
 			mode = pgx.QueryExecModeCacheStatement
 		}
 		// No codec changes a raw value.  rows.Err() has the error of Query too.
-		rows, _ := lent.conn.Query(ctx, pollSQL, mode, request)
+		rows, _ := lent.conn.Query(ctx, pollSQL, mode, request, prefix)
 		for rows.Next() {
-			answer = append(answer, rows.RawValues()[0]...)
+			found = rowOf(rows.RawValues())
 		}
-		if isTxn || sqlState(rows.Err()) != "42883" {
-			return answer, rows.Err()
+		if isTxn || !fallbackStates.MatchString(sqlState(rows.Err())) {
+			return found, rows.Err()
 		}
 	}
-	return fallBack(ctx, lent.conn, request)
+	return fallBack(ctx, lent.conn, request, prefix)
 }
 
 // attempt is an exchange that the caller can abandon.

@@ -26,14 +26,15 @@ const (
 type memberSource struct {
 	notify func(*response)
 
-	mutex   sync.Mutex
-	list    []*member // replaced, and never changed
-	current *member
-	idle    []*connection
-	lent    int
-	freed   chan struct{} // closed and replaced when a connection comes back
-	told    time.Time     // when a member last named the others
-	closed  bool
+	mutex    sync.Mutex
+	list     []*member // replaced, and never changed
+	current  *member
+	idle     []*connection
+	lent     int
+	freed    chan struct{} // closed and replaced when a connection comes back
+	told     time.Time     // when a member last named the others
+	closed   bool
+	isSpread bool
 }
 
 type connection struct {
@@ -151,7 +152,7 @@ func (s *memberSource) keep(conn *connection, result *response) bool {
 	conn.subscribed = (conn.subscribed || result.Subscribed) && !result.HangUp
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if len(result.Members) > 0 {
+	if len(result.Members) > 0 && s.isSpread {
 		s.told = time.Now()
 		go s.learn(result)
 	}
@@ -214,6 +215,20 @@ func (s *memberSource) close() { s.change(func() bool { s.closed = true; return 
 func (s *memberSource) avoid(m *member) {
 	s.change(func() bool { m.failed = time.Now(); return false })
 	s.moveOn(m, func(*member) bool { return true })
+}
+
+// spread gives the client an order of its own, so that those of a dead member spread over the others too.
+func (s *memberSource) spread() {
+	s.change(func() bool {
+		before := s.current
+		list := slices.Clone(s.list)
+		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+		s.list, s.isSpread = list, true
+		if i := slices.IndexFunc(list, func(m *member) bool { return m.failed.IsZero() }); i >= 0 {
+			s.current = list[i]
+		}
+		return s.current != before
+	})
 }
 
 // moveOn goes to the next member that is fit, unless the client has left this one already.

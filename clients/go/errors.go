@@ -25,6 +25,7 @@ var (
 	transientStates = regexp.MustCompile("^($|08|57|25006|40001|40P01|53300)")
 	refusalStates   = regexp.MustCompile("^(28|3D000|42501)") // of a login
 	missingStates   = regexp.MustCompile("^(42883|3F000)")
+	fallbackStates  = regexp.MustCompile("^(42883|42501)")
 	unreadStates    = regexp.MustCompile("^(57P03|57P05)")
 	unknownStates   = regexp.MustCompile("^($|08|57|XX)")
 )

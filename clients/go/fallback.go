@@ -9,17 +9,23 @@ import (
 
 // fallBack answers a poll by the functions of SQL 1.1, for the calls of release 1.1.
 // DO takes no parameters.  A request has the user's text only in base64, so it needs no quoting.
-func fallBack(ctx context.Context, conn *pgx.Conn, request string) ([]byte, error) {
-	results, err := conn.PgConn().Exec(ctx, strings.Replace(fallbackScript, "$1", request, 1)).ReadAll()
-	if err != nil {
-		return nil, err
+func fallBack(ctx context.Context, conn *pgx.Conn, request string, prefix *string) (row, error) {
+	literal := "NULL"
+	if prefix != nil {
+		literal = "'" + *prefix + "'"
 	}
-	return results[len(results)-1].Rows[0][0], nil
+	guarded := strings.NewReplacer("$1", "'"+request+"'", "$2", literal).Replace(requestSQL)
+	script := strings.NewReplacer("$REQUEST", guarded, "$PREFIX", prefixSQL).Replace(fallbackScript)
+	results, err := conn.PgConn().Exec(ctx, script).ReadAll()
+	if err != nil {
+		return row{}, err
+	}
+	return rowOf(results[len(results)-1].Rows[0]), nil
 }
 
 // All libraries have the same script.
 const fallbackScript = `
-SELECT pg_catalog.set_config('pg_quorum_client.poll', '$1', true) IS NULL;
+SELECT pg_catalog.set_config('pg_quorum_client.poll', $REQUEST, true) IS NULL FROM $PREFIX;
 SET LOCAL search_path = pg_catalog;
 SET LOCAL pg_quorum.commit_mode = immediate;
 DO $$
@@ -30,19 +36,38 @@ DECLARE
     request CONSTANT jsonb := current_setting('pg_quorum_client.poll');
     response jsonb := '{"fallback": true, "wait_ms": 500}';
     answers jsonb[] := '{}';
-    item jsonb; answer jsonb; events jsonb; name bytea; holder text; ttl interval; kv quorum.kv_bytes;
+    item jsonb; answer jsonb; events jsonb; name bytea; holder text; ttl interval; kv record;
     capacity bigint; token bigint; admitted boolean; head bigint; since bigint; era text;
+    own_cluster text; content bytea; parts text[]; changed boolean; denied text;
 BEGIN
     BEGIN
         PERFORM set_config('pg_quorum_client.poll', quorum.poll(request::text), true);
         RETURN;
-    EXCEPTION WHEN undefined_function THEN
+    EXCEPTION
+        WHEN undefined_function THEN
+        WHEN insufficient_privilege THEN
+            IF strpos(sqlerrm, 'poll') = 0 THEN
+                RAISE;
+            END IF;
+            denied := sqlerrm;
     END;
-    IF request ? 'cluster' THEN
+    IF request ? 'learned' THEN
         RAISE cannot_connect_now USING message = 'a learned member needs version 1.2 of the extension pg_quorum';
     END IF;
-    head := quorum.revision();
-    response := response || jsonb_build_object('revision', head::text);
+    -- The role may have only the privileges that its calls have needed in release 1.1.
+    BEGIN
+        head := quorum.revision();
+        -- A restored cluster can have the same id, so all keys are read again after each election too.
+        SELECT cluster_id, concat(cluster_id, term) INTO own_cluster, era FROM quorum.status;
+    EXCEPTION WHEN insufficient_privilege THEN
+        era := pg_postmaster_start_time();
+    END;
+    IF request->>'cluster_id' <> own_cluster THEN
+        RAISE cannot_connect_now USING constraint = 'wrong_state',
+            message = 'this server is not a member of the cluster that the request names';
+    END IF;
+    era := left(md5(era), 15);
+    response := response || jsonb_build_object('revision', coalesce(head, 1)::text, 'cluster_id', own_cluster);
     IF request ? 'once' THEN
         item := request->'once';
         response := response || jsonb_build_object('first', nullif(quorum.once(decode(item->>'key', 'base64'),
@@ -71,10 +96,14 @@ BEGIN
                     token := quorum.acquire(name, holder, ttl, capacity);
                     admitted := token IS NOT NULL;
                     IF NOT admitted AND NOT item ? 'try' THEN
-                        token := quorum.acquire(name, holder, ttl, most);
+                        -- A role that cannot see its turn in the queue stays outside, and tries again.
+                        BEGIN
+                            PERFORM quorum.range(name || '/'::bytea, serializable => true);
+                            token := quorum.acquire(name, holder, ttl, most);
+                        EXCEPTION WHEN insufficient_privilege THEN
+                        END;
                         IF token IS NULL THEN
                             response := response - 'revision'; -- so that the client pauses
-                            CONTINUE;
                         END IF;
                     END IF;
                 ELSIF NOT admitted AND capacity > (
@@ -96,19 +125,38 @@ BEGIN
             ELSIF item ? 'key' AND item ? 'leave' THEN
                 PERFORM quorum.delete(name);
             ELSIF item ? 'key' THEN
-                SELECT * INTO kv FROM quorum.range(name)
-                WHERE CASE WHEN lease > 0 THEN (quorum.lease_keepalive_many(ARRAY[lease]))[1] IS NOT NULL END;
-                IF kv.value IS DISTINCT FROM decode(coalesce(item->>'value', ''), 'base64') THEN
-                    token := quorum.put(name, decode(coalesce(item->>'value', ''), 'base64'),
-                        coalesce(kv.lease, quorum.lease_grant(ttl)));
-                END IF;
+                content := decode(coalesce(item->>'value', ''), 'base64');
+                BEGIN
+                    SELECT * INTO kv FROM quorum.range(name)
+                    WHERE CASE WHEN lease > 0 THEN quorum.lease_keepalive(lease) IS NOT NULL END;
+                    IF kv.value IS DISTINCT FROM content THEN
+                        token := quorum.put(name, content, coalesce(kv.lease, quorum.lease_grant(ttl)));
+                    END IF;
+                EXCEPTION
+                    WHEN undefined_object THEN
+                        response := response - 'revision'; -- the lease has expired, and the key is about to go
+                        CONTINUE;
+                    WHEN insufficient_privilege THEN
+                        IF encode(content, 'escape') !~ '^[0-9]+$' THEN
+                            RAISE;
+                        END IF;
+                        parts := regexp_match(convert_from(name, 'UTF8'), '(.+)/(.+)');
+                        PERFORM quorum.confirm(parts[1], parts[2], encode(content, 'escape')::bigint, ttl);
+                        SELECT * INTO kv FROM quorum.range(name);
+                END;
                 answer := jsonb_build_object('token', coalesce(kv.create_revision, token)::text,
                     'ttl_ms', item->>'ttl_ms');
             ELSIF item->'watch' ? 'latest' THEN
-                -- A restored cluster can have the same id, so all keys are read again after each election too.
-                era := coalesce(era, (SELECT left(md5(concat(cluster_id, term)), 15) FROM quorum.status));
+                head := coalesce(head, quorum.revision()); -- reports the missing privilege
                 since := substring(item->>'position', era || '[.]([0-9]+)$');
-                since := CASE WHEN since BETWEEN quorum.compacted_revision(true) AND head THEN since END;
+                since := CASE WHEN since <= head THEN since END;
+                BEGIN
+                    PERFORM FROM quorum.history(name, prefix => true, since => since, until => head, max_rows => 1)
+                    WHERE since < head;
+                    changed := found;
+                EXCEPTION WHEN invalid_parameter_value THEN
+                    since := NULL; -- compacted
+                END;
                 answer := jsonb_build_object('position', era || '.' || head, 'revision', head::text);
                 IF request ? 'bulk' THEN
                     SELECT jsonb_agg(jsonb_build_object('type', type, 'kv', jsonb_build_object(
@@ -119,11 +167,11 @@ BEGIN
                         UNION ALL SELECT type, key, value, mod_revision
                         FROM quorum.history(name, prefix => true, since => since, until => head) WHERE since < head) t;
                     answer := answer || jsonb_build_object('events', events, 'reset', nullif(since IS NULL, false));
-                ELSIF since IS NULL OR since < head AND EXISTS (
-                    SELECT FROM quorum.history(name, prefix => true, since => since, until => head, max_rows => 1))
-                THEN
+                ELSIF since IS NULL OR changed THEN
                     answer := jsonb_build_object('position', item->'position', 'more', true);
                 END IF;
+            ELSIF denied IS NOT NULL THEN
+                RAISE insufficient_privilege USING message = denied;
             ELSE
                 RAISE feature_not_supported USING message = 'this call needs version 1.2 of the extension pg_quorum';
             END IF;
@@ -139,5 +187,5 @@ BEGIN
     response := jsonb_strip_nulls(response || jsonb_build_object('items', answers));
     PERFORM set_config('pg_quorum_client.poll', response::text, true);
 END $$;
-SELECT current_setting('pg_quorum_client.poll')
+SELECT current_setting('pg_quorum_client.poll'), prefix FROM $PREFIX
 `

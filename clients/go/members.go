@@ -29,7 +29,7 @@ type member struct {
 // learned is true if another member has named it, and not the application.
 func (m *member) learned() bool { return m.cluster != "" }
 
-// parseMembers returns a member for each host.  Their order is random, so that clients spread, also after a failure.
+// parseMembers returns a member for each host.
 func parseMembers(texts []string) (list []*member, err error) {
 	if len(texts) == 0 {
 		texts = []string{""}
@@ -57,7 +57,6 @@ func parseMembers(texts []string) (list []*member, err error) {
 			list, all = append(list, &member{config: withWays(*parsed.ConnConfig, all[:n])}), all[n:]
 		}
 	}
-	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list, nil
 }
 

@@ -15,6 +15,7 @@ type poolSource struct {
 
 func (s *poolSource) members() []*member { return []*member{&s.server} }
 func (s *poolSource) avoid(*member)      {}
+func (s *poolSource) spread()            {}
 func (s *poolSource) close()             {}
 
 func (s *poolSource) lend(ctx context.Context, r *request, limit time.Duration) (loan, error) {

@@ -6,12 +6,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// The types here are the JSON of proto/poll.proto.
-const (
-	pollSQL     = "SELECT quorum.poll($1::pg_catalog.text)"
-	pollChannel = "quorum_poll"
-)
+const pollChannel = "quorum_poll"
 
+// The types here are the JSON of proto/poll.proto.
 type request struct {
 	Items   []item `json:"items,omitempty"`
 	Seen    int64  `json:"seen,omitempty"`
@@ -22,6 +19,12 @@ type request struct {
 	Txn     object `json:"txn,omitempty"`
 	Once    *item  `json:"once,omitempty"`
 
+	ChecksPrefix bool `json:"checks_prefix"`
+	// for the fallback
+	ClusterID string `json:"cluster_id,omitempty"`
+	Learned   bool   `json:"learned,omitempty"`
+
+	prefix    *string
 	urgent    bool // it may have renewals, so it must not wait for a connection
 	subscribe bool
 }
@@ -63,6 +66,7 @@ type response struct {
 	HangUp     bool            `json:"hang_up"`
 	Members    []memberAddress `json:"members"`
 	Cluster    string          `json:"cluster"`
+	ClusterID  string          `json:"cluster_id"`
 	Poll       bool            `json:"poll"`
 	Fallback   bool            `json:"fallback"`
 	First      bool            `json:"first"`
@@ -78,8 +82,9 @@ type response struct {
 		} `json:"responses"`
 	} `json:"txn"`
 
-	from *member
-	sent time.Time // before the request was sent
+	from   *member
+	prefix string
+	sent   time.Time // before the request was sent
 }
 
 type memberAddress struct {

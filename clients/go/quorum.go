@@ -36,10 +36,11 @@ type Client struct {
 	// Logger gets the errors that the client handles itself.
 	Logger *slog.Logger
 
-	source source
-	turns  chan struct{} // limits calls and loads, so that a connection is left for renewals
-	life   context.Context
-	end    context.CancelCauseFunc
+	source   source
+	keyspace keyspace
+	turns    chan struct{} // limits calls and loads, so that a connection is left for renewals
+	life     context.Context
+	end      context.CancelCauseFunc
 
 	mutex        sync.Mutex // for the rest, and for all entries
 	loop, loader *loop
@@ -55,6 +56,7 @@ func newClient() *Client {
 		Logger:  slog.Default(),
 		turns:   make(chan struct{}, 2),
 	}
+	c.keyspace.isForeign = map[*member]bool{}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.loop, c.loader = newLoop(c, false), newLoop(c, true)
 	return c

@@ -4,13 +4,14 @@ import { randomBytes } from 'node:crypto';
 import type { ClientBase } from 'pg';
 import { type Loan, PROMPT, REPLY, type Source, within } from './source';
 import { classify, QuorumError, Silence, sqlstate, withOutcome } from './errors';
-import { script } from './fallback';
+import { Keyspace } from './keyspace';
 import type { Reply } from './protocol';
+import { checkPrefix, type Row, script, STATEMENT } from './statement';
 import { Condition, follow, LONGEST_TIMER, sleep, unless } from './waiting';
 
 /** The result is ASCII text, in binary too. The pool's parsers and its limit are meant for the application's queries. */
 const POLL = {
-    text: 'SELECT quorum.poll($1::pg_catalog.text)',
+    text: STATEMENT,
     rowMode: 'array' as const,
     types: { getTypeParser: () => String },
     query_timeout: LONGEST_TIMER,
@@ -19,6 +20,9 @@ const POLL = {
 /** Nothing is heard while a request is on its way, so it gets its limit once more for so many bytes. */
 const UPLOAD = 250_000;
 const MOST_SLOWNESS = 4;
+
+type Sender = 'loop' | 'apart' | 'call';
+type Request = (loan: Loan) => object | undefined;
 
 export function backoff(failures: number): number {
     return Math.min(50 * (failures - 1), 500) * (1 + Math.random());
@@ -37,13 +41,17 @@ export class Caller {
     private lacksPoll = false;
     private readonly turns = { first: new Condition(), later: new Condition() };
     private outage?: { error: QuorumError; time: number };
+    private readonly keyspace = new Keyspace(error => this.warn(error));
+    private greeting?: Promise<void>;
 
     constructor(
         readonly source: Source,
         readonly name: string,
         readonly patience: number,
         private readonly onError: (error: Error) => void,
-    ) {}
+    ) {
+        source.onReplaced = () => this.keyspace.forgetCluster();
+    }
 
     uniqueName(): string {
         return `${this.name}#${randomBytes(8).toString('hex')}`;
@@ -55,7 +63,27 @@ export class Caller {
     }
 
     /** Try once. The request is made when there is a connection for it, and may be none by then. */
-    async send(limit: number, sender: 'loop' | 'apart' | 'call', request: (loan: Loan) => object | undefined): Promise<Reply> {
+    async send(limit: number, sender: Sender, request: Request): Promise<Reply> {
+        if (this.keyspace.prefix === undefined) {
+            this.greeting ??= this.greet();
+            await this.greeting;
+        }
+        return await this.exchange(limit, sender, request);
+    }
+
+    /** An empty poll, whose reply gives the client its keyspace. The other requests wait, and share its failure. */
+    private async greet(): Promise<void> {
+        try {
+            await this.exchange(PROMPT, 'loop', ({ direct }) => ({ items: [], ...direct }));
+            this.source.spread?.();
+        } catch (error) {
+            throw withOutcome(error, false);
+        } finally {
+            this.greeting = undefined;
+        }
+    }
+
+    private async exchange(limit: number, sender: Sender, request: Request): Promise<Reply> {
         const { signal } = this.statements;
         let loan: Loan | undefined;
         let outcome: Reply | Error = {};
@@ -64,10 +92,15 @@ export class Caller {
             const fields = request(loan);
             if (!fields)
                 return {};
-            const json = JSON.stringify({ ...fields, cluster: loan.cluster });
+            const cluster = { cluster: loan.cluster, ...this.keyspace.cluster };
+            const learned = loan.cluster ? true : undefined;
+            const json = JSON.stringify({ ...fields, ...cluster, learned, checks_prefix: true });
             const sent = performance.now();
             const query = this.query(loan.client, json, 'txn' in fields);
-            const reply = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
+            const [text, prefix] = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
+            checkPrefix(prefix, this.keyspace.prefix);
+            const reply = JSON.parse(text) as Reply;
+            this.keyspace.answered(cluster, reply, prefix);
             this.slowness = Math.max(1, Math.min(this.slowness, 4 * (performance.now() - sent) / PROMPT));
             this.outage = undefined;
             this.lacksPoll = !!reply.fallback;
@@ -83,15 +116,16 @@ export class Caller {
     }
 
     /** The values of a txn stay out of a statement's text, which the server may log. */
-    private async query(client: ClientBase, json: string, isTxn: boolean): Promise<Reply> {
-        const fallBack = async () => [await client.query<[string]>({ ...POLL, text: script(json) })].flat().at(-1)!;
+    private async query(client: ClientBase, json: string, isTxn: boolean): Promise<Row> {
+        const { prefix } = this.keyspace;
+        const fallBack = async () => [await client.query<Row>({ ...POLL, text: script(json, prefix) })].flat().at(-1)!;
         const { rows } = this.lacksPoll && !isTxn ? await fallBack() :
-            await client.query<[string]>({ ...POLL, values: [json] }).catch((error: unknown) => {
-                if (isTxn || sqlstate(error) !== '42883')
+            await client.query<Row>({ ...POLL, values: [json, prefix] }).catch((error: unknown) => {
+                if (isTxn || !['42883', '42501'].includes(sqlstate(error) ?? ''))
                     throw error;
                 return fallBack();
             });
-        return JSON.parse(rows[0][0]) as Reply;
+        return rows[0];
     }
 
     /** Statements beside the loop take turns, so that a connection is always left for the renewals. */

@@ -1,7 +1,7 @@
 // The client's own connections to members.
 
 import { Client } from 'pg';
-import { classify, QuorumError, sqlstate } from './errors';
+import { classify, isOtherCluster, QuorumError, sqlstate } from './errors';
 import { type Member, Members } from './members';
 import type { Reply } from './protocol';
 import { IDLE, isBroken, type Loan, PROMPT, REPLY, socketOf, type Source, within } from './source';
@@ -22,9 +22,11 @@ interface Connection {
 export class OwnConnections implements Source {
     readonly spare = 2;
     onNotice?: (notice: Reply) => void;
+    onReplaced?: () => void;
     private readonly members: Members;
     private readonly all = new Set<Connection>();
     private cluster?: string;
+    private isSpread = false;
     private subscribed?: Connection;
     private readonly freed = { urgent: new Condition(), other: new Condition() };
 
@@ -42,6 +44,15 @@ export class OwnConnections implements Source {
         const direct = { pid: client.processID, members: performance.now() > learnedAt + RELEARN };
         const cluster = member.learned ? this.cluster : undefined;
         return { client, direct, cluster, end: outcome => this.takeBack(connection, outcome) };
+    }
+
+    spread(): void {
+        this.isSpread = true;
+        this.members.shuffle();
+        for (const { member } of this.all) {
+            if (member !== this.members.next)
+                this.closeIdle(member);
+        }
     }
 
     moveOn(): void {
@@ -127,7 +138,7 @@ export class OwnConnections implements Source {
         this.members.served(member);
         if (reply.subscribed)
             this.subscribed = connection;
-        if (reply.members) {
+        if (reply.members && this.isSpread) {
             this.cluster = reply.cluster;
             connection.learnedAt = performance.now();
             if (this.members.learn(reply.members, member, `${socketOf(client)?.remoteAddress} ${client.port}`))
@@ -146,6 +157,8 @@ export class OwnConnections implements Source {
         if (error instanceof QuorumError && error.transient) {
             this.members.failed(member, error.refusal);
             error.transient = !error.refusal || !this.members.allRefuse;
+            if (this.members.areReplaced(member, isOtherCluster(error)))
+                this.onReplaced?.();
         }
     }
 

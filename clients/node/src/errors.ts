@@ -63,6 +63,14 @@ export function refusesToken(error: unknown): boolean {
     return reason ? reason === 'stale_token' : sqlstate(error) === '40001';
 }
 
+export function isOtherCluster(error: unknown): boolean {
+    return error instanceof QuorumError && error.sqlstate === '57P03' && error.reason === 'wrong_state';
+}
+
+export function isOtherPrefix(error: unknown): boolean {
+    return error instanceof QuorumError && error.sqlstate === '55000' && error.reason === 'prefix_mismatch';
+}
+
 /** The meaning of a failure. Items have errors of their own, so that of a whole poll is the member's. */
 export function classify(cause: unknown, during: 'login' | 'call' | 'poll'): Error {
     if (cause instanceof TypeError || cause instanceof QuorumError)
@@ -75,7 +83,7 @@ export function classify(cause: unknown, during: 'login' | 'call' | 'poll'): Err
         old ? `the database needs version 1.2 of the extension pg_quorum: ${message}` : message || code, { cause });
     error.sqlstate = state || undefined;
     const outage = !state || /^(08|57|25006|40001|40P01|53300)/.test(state);
-    error.refusal = old || (!outage && during !== 'call');
+    error.refusal = old || isOtherPrefix(error) || (!outage && during !== 'call');
     error.transient = outage || error.refusal;
     error.maybeExecuted = during !== 'login' && (!state || /^(08|XX|57(?!P03|P05))/.test(state));
     return error;

@@ -62,12 +62,14 @@ export class Hold extends Item {
     constructor(private readonly loop: Loop, private readonly name: string, capacity: number, options: LockOptions) {
         super();
         const ttl = duration('ttlMs', options.ttlMs ?? TTL);
+        // Release 1.1 has let the server convert it, as from an environment variable that may be unset.
+        capacity = Number(capacity ?? 1);
         // What the server cannot parse would fail the poll of all items.
         if (!/^[1-9]\d{0,8}$/.test(String(capacity)))
             throw Object.assign(new QuorumError('capacity must be a small positive integer'), { sqlstate: '22023' });
         this.fields = {
             lock: encode('name', name), holder: encode('name', loop.caller.uniqueName()), ttl_ms: ttl,
-            capacity: Number(capacity), address: options.address ? encode('address', options.address) : undefined,
+            capacity, address: options.address ? encode('address', options.address) : undefined,
         };
         this.step = stepOf(ttl);
         this.queue = `${capacity} ${name}`;

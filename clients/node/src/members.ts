@@ -35,10 +35,17 @@ export class Member {
 export class Members {
     /** Each client has its own order, so those of a dead member spread over the others. */
     private order: Member[] = [];
+    /** Those that have failed since the last reply, and whether they are in another cluster */
+    private readonly isForeign = new Map<Member, boolean>();
 
     constructor(given: readonly string[]) {
         for (const connectionString of given.flatMap(text => text ? urlsOf(text) : undefined))
-            this.insert(new Member({ connectionString }), 0);
+            this.order.push(new Member({ connectionString }));
+    }
+
+    shuffle(): void {
+        for (const member of this.order.splice(0))
+            this.insert(member, 0);
     }
 
     get count(): number {
@@ -58,6 +65,16 @@ export class Members {
     served(member: Member): void {
         member.failedAt = -Infinity;
         this.order.forEach(each => each.refuses = false);
+        this.isForeign.clear();
+    }
+
+    /** Whether, after this failure, all given ones are in another cluster and no learned one serves */
+    areReplaced(member: Member, isForeign: boolean): boolean {
+        this.isForeign.set(member, isForeign);
+        const agreed = this.order.every(each => each.learned ? this.isForeign.has(each) : this.isForeign.get(each));
+        if (agreed)
+            this.isForeign.clear();
+        return agreed;
     }
 
     failed(member: Member, refuses: boolean): void {

@@ -1,7 +1,7 @@
 // Connections from the application's pool.
 
 import { Pool, type PoolClient } from 'pg';
-import { classify, QuorumError } from './errors';
+import { classify, isOtherCluster, QuorumError } from './errors';
 import type { Reply } from './protocol';
 import { IDLE, isBroken, type Loan, REPLY, socketOf, type Source, within } from './source';
 import { ignore } from './waiting';
@@ -12,6 +12,7 @@ const EXHAUSTED = 500;
 export class SharedPool implements Source {
     readonly servers = 1;
     readonly spare: number;
+    onReplaced?: () => void;
     /** One more connection, for renewals while the application uses all of its own */
     private reserve?: Pool;
 
@@ -23,6 +24,8 @@ export class SharedPool implements Source {
         const client = await this.take(signal, slowness, urgent);
         client.on('error', ignore);
         const end = (outcome: Reply | Error) => {
+            if (isOtherCluster(outcome))
+                this.onReplaced?.();
             const broken = isBroken(SharedPool.judge(outcome));
             client.release(broken);
             // The pool would wait for the other side to close.

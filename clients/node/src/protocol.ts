@@ -47,6 +47,7 @@ export interface Reply {
     hang_up?: boolean;
     members?: WireMember[];
     cluster?: string;
+    cluster_id?: string;
     poll?: boolean;
     fallback?: boolean;
     first?: boolean;

@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net';
 import type { Client, ClientBase } from 'pg';
-import { QuorumError, Silence } from './errors';
+import { isOtherPrefix, QuorumError, Silence } from './errors';
 import type { Reply } from './protocol';
 import { at, ignore, onAbort } from './waiting';
 
@@ -28,6 +28,10 @@ export interface Source {
     /** How many statements may run beside the loop's */
     readonly spare: number;
     onNotice?: (notice: Reply) => void;
+    /** Called when all given servers are in another cluster, and no learned one serves */
+    onReplaced?: () => void;
+    /** Until this call, servers are tried in the given order, so that all clients get the same keyspace. */
+    spread?(): void;
     /** Time limits are multiplied by the slowness. */
     borrow(signal: AbortSignal, slowness: number, urgent: boolean): Promise<Loan>;
     /** Give up the members that are in use. */
@@ -62,5 +66,5 @@ export function within<T>(ms: number, signal: AbortSignal, promise: PromiseLike<
 }
 
 export function isBroken(outcome: Reply | Error): outcome is QuorumError {
-    return outcome instanceof QuorumError && (outcome.transient || outcome.maybeExecuted);
+    return outcome instanceof QuorumError && (outcome.transient || outcome.maybeExecuted || isOtherPrefix(outcome));
 }

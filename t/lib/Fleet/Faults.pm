@@ -110,6 +110,25 @@ sub tight
 	return { tend => $tend, mend => sub { $_->leave for @crowds } };
 }
 
+# On one member, names mean other keys for the workers that can go elsewhere.
+sub prefix
+{
+	my ($site, $dice, undef, $round) = @_;
+	my $host  = victim($site, $dice);
+	my $other = $dice->one_of(grep { $_ ne $round->{prefix} } '', 'other/', 'shop/kv/', '{database}/');
+	my @roles = map { $_->{role} } grep { $_->{is_direct} && !$_->{needs}{ $host->name } } $round->workers;
+	my $alter = sub {
+		my ($action) = @_;
+		$host->sql("SET client_min_messages = error; ALTER ROLE $_ IN DATABASE postgres $action") for @roles;
+		signal_sessions('terminate', $site->members);
+	};
+
+	# a client that has had no answer would take that prefix for its own
+	$round->catch_up($round->workers);
+	$alter->("SET quorum.prefix = '$other'");
+	return { text => $host->name . " '$other'", mend => sub { $alter->('RESET quorum.prefix') } };
+}
+
 my %faults = (
 	power     => [ 3, \&power ],
 	stop      => [ 1, \&stop ],
@@ -119,6 +138,7 @@ my %faults = (
 	slow      => [ 2, \&slow ],
 	pooler    => [ 1, \&pooler ],
 	signals   => [ 2, \&signals ],
+	prefix    => [ 3, \&prefix ],
 	full      => [ 1, \&full ],
 	tight     => [ 2, \&tight ]);
 
@@ -126,7 +146,7 @@ sub cause
 {
 	my ($round, $dice) = @_;
 	my $kind  = $dice->weighted(map { $_ => $faults{$_}[0] } grep { $round->wants($_) } keys %faults);
-	my $fault = $kind ? $faults{$kind}[1]->($round->{site}, $dice, $dice->one_of($round->workers)->{host}) : {};
+	my $fault = $kind ? $faults{$kind}[1]->($round->{site}, $dice, $dice->one_of($round->workers)->{host}, $round) : {};
 	my @names = map { $_->name } @{ $fault->{hosts} // [] };
 	return { %$fault, down => { map { $_ => 1 } @names }, text => join(' ', $kind // 'none', $fault->{text} // @names) };
 }

@@ -70,6 +70,13 @@ const cases = {
         assert.deepEqual([(await next).get('same'), empty.size], ['y', 0]);
     },
 
+    async 'a capacity can be an environment variable, also one that is unset'(quorum) {
+        const twice = capacity => quorum.semaphore('env', capacity, () => quorum.semaphore('env', capacity, () => count('env/'), LONG), LONG);
+        assert.equal(await twice(' 2\n'), 2);
+        assert.equal(await quorum.semaphore('env', undefined, () => count('env/'), LONG), 1);
+        await assert.rejects(twice('many'), { sqlstate: '22023' });
+    },
+
     'members are learned with the options of the URL, but not through a tunnel'() {
         const members = new Members(['postgresql://app:secret@127.0.0.1:1/db?sslmode=verify-full']);
         const first = members.next;

@@ -3,15 +3,19 @@
 import asyncio
 import os
 import threading
+from collections import UserString
 from contextlib import contextmanager
 from datetime import timedelta
+from decimal import Decimal
+from types import SimpleNamespace
 from unittest.mock import create_autospec
 
 import psycopg
 import sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
-from pg_quorum import LockLost, Quorum, QuorumError, aio, op_put
+from django.utils.functional import lazystr
+from pg_quorum import LockLost, LockTimeout, Quorum, QuorumError, aio, op_put
 from sqlalchemy.orm import Session
 from tap import raises, run_tests
 
@@ -108,6 +112,20 @@ def test_wrong_arguments():
     ):
         with raises(TypeError, f"{name} must be"):
             call(*arguments)
+
+
+def test_arguments_that_release_1_1_took():
+    for capacity in "2", " 2\n", 2.0, Decimal(2):
+        with quorum.semaphore("g", capacity, ttl=HOUR), quorum.semaphore("g", 2, ttl=HOUR):
+            with raises(LockTimeout), quorum.semaphore("g", capacity, timeout=timedelta(seconds=1)):
+                pass
+    with raises(QuorumError, "capacity"), quorum.semaphore("g", "many"):
+        pass
+    with quorum.semaphore(lazystr("g"), None, ttl=HOUR), quorum.config(UserString("g/")) as places:
+        assert len(places) == 1
+    wrapper = SimpleNamespace(getconn=None, connection=lambda: psycopg.connect())
+    with Quorum(wrapper, timeout=HOUR) as client:
+        assert client.once("wrapped")
 
 
 def test_connection_strings_of_libpq():

@@ -13,9 +13,9 @@ import asyncpg
 from ._conninfo import url_of
 from ._driver import POOL_WAIT, Receiver, Source, addresses, each_host
 from ._errors import QuorumError
-from ._fallback import script
 from ._loop import Loop
-from ._wire import CHANNEL, POLL_NOW, STATEMENT
+from ._statement import POLL, Row, Statement
+from ._wire import CHANNEL, POLL_NOW
 
 
 class Session:
@@ -50,28 +50,31 @@ class Session:
             self.connection.add_termination_listener(self.terminated)
         return int(self.connection.get_server_pid())
 
-    def send(self, request: str, falls_back: bool) -> None:
-        self.step(self.execute(request, falls_back), self.receiver.answered)
+    def send(self, statement: Statement) -> None:
+        self.step(self.execute(statement), self.receiver.answered)
 
-    async def execute(self, request: str, falls_back: bool) -> str:
+    async def execute(self, statement: Statement) -> Row:
         connection = self.connection
         self.is_sent = not connection.is_closed()
-        if falls_back:
-            steps, _, last = script(request).rpartition(";")  # asyncpg gives only the rows of a single statement
+        if statement.falls_back:
+            steps, _, last = statement.script().rpartition(";")  # asyncpg gives only the rows of a single statement
             await connection.execute(f"BEGIN; {steps}")
-            [[answer]] = await connection.fetch(last)
+            [columns] = await connection.fetch(last)
             await connection.execute("COMMIT")
+        elif self.prepared:
+            [columns] = await self.prepared.fetch(statement.request, statement.prefix)
         else:
-            [[answer]] = await (self.prepared.fetch(request) if self.prepared else connection.fetch(STATEMENT, request))
+            [columns] = await connection.fetch(POLL, statement.request, statement.prefix)
+        row = statement.check(Row(*columns))
         if self.pool:
             await self.give_back()
-        elif not self.prepared and '"subscribed"' in answer:
+        elif not self.prepared and '"subscribed"' in row.answer:
             # No pooler is in between, so the session can have state.  Without a name, a statement takes two trips.
             await connection.add_listener(CHANNEL, self.notified)
             await connection.execute(f"UNLISTEN {CHANNEL}")  # they come anyway, and any NOTIFY wakes all listeners
-            self.prepared = await connection.prepare(STATEMENT)
+            self.prepared = await connection.prepare(POLL)
             self.receiver.notified(POLL_NOW)
-        return str(answer)
+        return row
 
     async def give_back(self) -> None:
         connection, self.connection = self.connection, None

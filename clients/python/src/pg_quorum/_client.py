@@ -15,6 +15,7 @@ from ._driver import Source
 from ._engine import Engine
 from ._errors import CLOSED, QuorumError
 from ._followers import ConfigFollower, EventFollower, Follower, Leader, LeaderFollower
+from ._keyspace import Keyspace
 from ._locks import Place
 from ._loop import Loop, ThreadLoop
 from ._snapshot import Snapshot
@@ -32,6 +33,7 @@ class Client:
         if not sources:
             raise ValueError("the list of members is empty")
         self.sources, self.name, self.patience = sources, name, seconds("timeout", timeout)
+        self.keyspace = Keyspace()
         self.pid = os.getpid()
         self.engines: dict[tuple[int, Loop | None], Engine] = {}
         self.is_closed = False
@@ -56,7 +58,8 @@ class Client:
                     self.engines.pop(other_key, None)
             sources = self.sources if pid == self.pid else [source.after_fork() for source in self.sources]
             name = self.name if self.name and pid == self.pid else f"{self.name or socket.gethostname()}:{pid}"
-            engine = self.engines.setdefault(key, Engine(loop or ThreadLoop(), sources, name, self.patience))
+            engine = Engine(loop or ThreadLoop(), sources, self.keyspace, name, self.patience)
+            engine = self.engines.setdefault(key, engine)
         if self.is_closed:  # last, so that close() finds each engine that is given out
             raise QuorumError(CLOSED)
         return engine

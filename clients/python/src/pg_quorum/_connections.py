@@ -10,8 +10,10 @@ from time import monotonic
 
 from ._driver import LONGEST_LOGIN, Address, Session, Source
 from ._errors import CLOSED, NO_POLL, REFUSALS, QuorumError, copy_of, from_driver, log
+from ._keyspace import Keyspace, is_other_cluster, is_other_prefix
 from ._loop import Callback, Loop, Timer
 from ._members import Member, Members, random
+from ._statement import Row, Statement
 from ._wire import POLL_NOW, Json
 
 MOST = 3  # connections, of which one is kept free for the poll
@@ -58,10 +60,39 @@ class Request:
         raise NotImplementedError
 
 
+class Greeting(Request):
+    """An empty poll, whose answer gives the client its keyspace.  The other requests wait, and share its failure."""
+
+    is_poll = True
+
+    def __init__(self) -> None:
+        self.limit = Limit(REPLY, 15, 2)
+
+    def compose(self, pid: int | None) -> Json:
+        return {} if pid is None else {"pid": pid}
+
+    def answered(self, answer: Json) -> None:
+        pass
+
+    def failed(self, error: QuorumError) -> None:
+        pass
+
+
 class Connections:
-    def __init__(self, loop: Loop, sources: Sequence[Source], notified: Callable[[str], None], ended: Callback) -> None:
+    def __init__(
+        self,
+        loop: Loop,
+        sources: Sequence[Source],
+        keyspace: Keyspace,
+        notified: Callable[[str], None],
+        ended: Callback,
+    ) -> None:
         self.loop, self.notified, self.ended = loop, notified, ended
         self.members = Members(sources)
+        self.keyspace = keyspace
+        self.greeting = Greeting()
+        if keyspace.prefix is not None:
+            self.members.spread()
         self.usable: list[Connection] = []
         self.closing: set[Connection] = set()
         self.queue: OrderedDict[Request, float] = OrderedDict()
@@ -88,9 +119,14 @@ class Connections:
 
     def dispatch(self) -> None:
         while request := self.next_request():
+            if any(one.request is self.greeting for one in self.usable):
+                return
             idle = next((one for one in self.usable if one.is_open and not one.request), None)
             if idle is None:
                 self.open(self.queue[request])
+                return
+            if self.keyspace.prefix is None:
+                idle.run(self.greeting)
                 return
             del self.queue[request]
             self.was_poll = request.is_poll
@@ -111,17 +147,19 @@ class Connections:
     def failed(self, connection: "Connection", cause: BaseException, sent: bool) -> None:
         request, member = connection.request, connection.member
         error = from_driver(cause, sent=sent)
-        if request and connection.can_fall_back and error.sqlstate == "42883":
+        if request and connection.can_fall_back and error.sqlstate in ("42883", "42501"):
             self.lacks_poll = error.transient = True
             request.failed(error)
             return
         # Only a call can be wrong by itself: the items of a poll have errors of their own.
         of_call = request is not None and not request.is_poll and sent
         others: list[Request] = []
-        if error.transient or not of_call or error.sqlstate in NO_POLL:
+        if error.transient or not of_call or error.sqlstate in NO_POLL or is_other_prefix(error):
             if not error.transient and (sent or (error.sqlstate or "").startswith(REFUSALS)):
                 error.transient = not self.members.all_refuse(member)
             log.warning("an attempt has failed: %s", error)
+            if self.members.are_replaced(member, is_other_cluster(error)):
+                self.keyspace.forget_cluster()
             self.members.failed(member)
             self.pause = monotonic() + min(0.1 * self.failures, 1) * random.uniform(0.5, 1)
             self.failures += 1
@@ -152,6 +190,7 @@ class Connection:
         self.is_open = self.can_fall_back = False
         self.pid: int | None = None
         self.request: Request | None = None
+        self.identity: Json = {}  # the fields of the request that name the cluster
         self.began = 0.0
         self.timer = Timer(owner.loop)
 
@@ -201,30 +240,36 @@ class Connection:
             return
         if "pid" in message and monotonic() >= self.owner.members.learn_at:
             message = message | {"members": True}
+        self.identity = {"checks_prefix": True}
         if self.member.cluster:
-            message = message | {"cluster": self.member.cluster}  # another one may have this address
-        text = json.dumps(message, separators=(",", ":"))
+            self.identity |= {"learned": True, "cluster": self.member.cluster}  # another one may have this address
+        self.identity |= self.owner.keyspace.cluster
+        text = json.dumps(message | self.identity, separators=(",", ":"))
         self.request = request
         self.expect(request.limit, len(text))
         # The values of a txn stay out of a statement's text, which the server may log.
         falls_back = self.owner.lacks_poll and "txn" not in message
         self.can_fall_back = not falls_back and "txn" not in message
-        self.session.send(text, falls_back)
+        self.session.send(Statement(text, self.owner.keyspace.prefix, falls_back))
 
-    def answered(self, text: str) -> None:
+    def answered(self, row: Row) -> None:
         owner, request = self.owner, self.request
         if self not in owner.usable or request is None:
             return
-        answer = json.loads(text)
+        answer = json.loads(row.answer)
+        owner.keyspace.answered(self.identity, answer, row.prefix)
         self.request, owner.failures, owner.pause = None, 0, 0
         request.limit.met(monotonic() - self.began)
         owner.members.answered(self.member)
+        owner.members.spread()
         owner.lacks_poll = "fallback" in answer
-        if "members" in answer:
+        if "members" in answer and request is not owner.greeting:
             owner.members.learn(self.member, self.peer(), answer)
         if "hang_up" in answer or self.member.source.is_pool:
             self.close()
             owner.members.leave(self.member)
+        elif request is owner.greeting and owner.members.current is not self.member:
+            self.close()
         else:
             self.rest()
             if "members" in answer and owner.members.current is not self.member and owner.usable == [self]:

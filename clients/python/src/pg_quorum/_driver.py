@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Protocol
 
+from ._statement import Row, Statement
+
 Address = tuple[str, int]
 
 APPLICATION_NAME = "pg-quorum-python"
@@ -17,7 +19,7 @@ POOL_WAIT = 0.5
 class Receiver(Protocol):
     def opened(self, pid: int) -> None: ...
 
-    def answered(self, text: str) -> None: ...
+    def answered(self, row: Row) -> None: ...
 
     def notified(self, text: str) -> None: ...
 
@@ -28,7 +30,7 @@ class Receiver(Protocol):
 class Session(Protocol):
     """A connection.  That of a pool runs one statement, and is given back before the answer is reported."""
 
-    def send(self, request: str, falls_back: bool) -> None: ...
+    def send(self, statement: Statement) -> None: ...
 
     def close(self) -> None: ...
 

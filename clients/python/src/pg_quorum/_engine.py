@@ -15,6 +15,7 @@ from typing import Any
 from ._connections import Connections
 from ._driver import Source
 from ._errors import CLOSED, QuorumError, copy_of, log
+from ._keyspace import Keyspace
 from ._loop import Callback, Loop, Timer
 from ._poller import Loader, Poller
 from ._wire import Json, item_error
@@ -37,11 +38,11 @@ class Observable:
 
 
 class Engine(Observable):
-    def __init__(self, loop: Loop, sources: Sequence[Source], name: str, patience: float) -> None:
+    def __init__(self, loop: Loop, sources: Sequence[Source], keyspace: Keyspace, name: str, patience: float) -> None:
         super().__init__()
         self.loop, self.name, self.patience = loop, name, patience
         self.pid = os.getpid()
-        self.connections = Connections(loop, sources, lambda text: self.poller.notified(text), self.announce)
+        self.connections = Connections(loop, sources, keyspace, lambda text: self.poller.notified(text), self.announce)
         self.poller: Poller = Poller(self.connections)
         self.loader = Loader(self.connections)
         self.ids = itertools.count()

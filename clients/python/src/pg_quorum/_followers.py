@@ -12,7 +12,7 @@ from ._errors import QuorumError, log
 from ._leased import Confirmation
 from ._poller import Rank
 from ._snapshot import Snapshot
-from ._wire import Json, decode, encode, integer, number
+from ._wire import Json, decode, encode, integer, number, utf8
 
 UNREAD = 4_000_000  # bytes of events at which a watch waits for its reader
 EVENT_SIZE = 4000  # the least that an event counts for
@@ -128,6 +128,7 @@ class KeyFollower(Follower):
 
 class ConfigFollower(KeyFollower):
     def __init__(self, engine: Engine, prefix: str, topic: str | None) -> None:
+        prefix = utf8("key", prefix).decode(errors="surrogateescape")  # a real str
         super().__init__(engine, prefix, {"prefix": True, "latest": True})
         self.topic = topic
         self.confirmation = Confirmation(engine, topic) if topic else None

@@ -14,7 +14,7 @@ from ._engine import Engine
 from ._errors import CLOSED, LockLost, LockTimeout, QuorumError, refuses_token, sqlstate
 from ._leased import Leased
 from ._poller import Rank
-from ._wire import Json, encode, integer, number, seconds
+from ._wire import Json, capacity_of, encode, number, seconds
 
 LATE = "it could not be renewed in time"
 REVOKED = "it has expired or was revoked"
@@ -40,7 +40,7 @@ class Place(Leased):
         timeout: timedelta | None,
         address: str | None,
     ) -> None:
-        self.capacity = integer("capacity", capacity, least=1, bits=31)
+        self.capacity = capacity_of(capacity)
         holder = encode("name", engine.unique_name())
         fields = {"lock": encode("name", name), "holder": holder, "capacity": self.capacity}
         super().__init__(engine, name, ttl, fields | ({"address": encode("address", address)} if address else {}))

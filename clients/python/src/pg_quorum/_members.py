@@ -28,12 +28,23 @@ class Members:
     def __init__(self, sources: Sequence[Source]) -> None:
         self.given = [Member(source) for source in sources]
         self.all = self.given
-        self.current = random.choice(self.all)
+        self.current = self.all[0]
+        self.is_spread = False
         self.learn_at = 0.0
         self.refusals: dict[Member, bool] = {}  # the failures since the last answer
+        self.is_foreign: dict[Member, bool] = {}  # the same failures: whether it is in another cluster
+
+    def spread(self) -> None:
+        """Until the client has its keyspace, it tries them in order, so that all clients get the same."""
+        if not self.is_spread:
+            self.is_spread = True
+            self.current = random.choice([member for member in self.all if member.failed_at == -inf])
 
     def leave(self, member: Member) -> None:
         if member is not self.current:
+            return
+        if not self.is_spread:
+            self.current = min(self.all, key=lambda one: one.failed_at)
             return
         # All learned addresses may be out of reach, as behind a firewall.  So do not try two unproven ones in a row.
         choices = [other for other in self.all if other.is_proven or member.is_proven]
@@ -43,6 +54,7 @@ class Members:
     def answered(self, member: Member) -> None:
         member.is_proven, member.failed_at = True, -inf
         self.refusals.clear()
+        self.is_foreign.clear()
 
     def failed(self, member: Member) -> None:
         member.failed_at = self.learn_at = monotonic()
@@ -55,6 +67,13 @@ class Members:
         # A learned member may be out of reach for good.
         if agreed := all(map(self.refusals.get, self.given)) and all(other in self.refusals for other in self.all):
             self.refusals.clear()
+        return agreed
+
+    def are_replaced(self, member: Member, is_foreign: bool) -> bool:
+        """Whether, after this failure, all given ones are in another cluster and no learned one serves."""
+        self.is_foreign[member] = is_foreign
+        if agreed := all(map(self.is_foreign.get, self.given)) and all(one in self.is_foreign for one in self.all):
+            self.is_foreign.clear()
         return agreed
 
     def learn(self, teller: Member, peer: Address | None, answer: Json) -> None:

@@ -29,9 +29,10 @@ from ._driver import (
     conninfo,
     each_host,
 )
-from ._fallback import script
+from ._errors import QuorumError
 from ._loop import Loop, start_thread, stay_in
-from ._wire import CHANNEL, STATEMENT
+from ._statement import POLL, Row, Statement
+from ._wire import CHANNEL
 
 Connection = psycopg.Connection[Any]
 Borrow = Callable[[], AbstractContextManager[Connection]]
@@ -42,13 +43,13 @@ class Session:
         self.loop, self.receiver, self.borrow, self.is_pool = loop, receiver, borrow, is_pool
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
-        self.request: tuple[str, bool] | None = None
+        self.request: Statement | None = None
         self.is_closed = self.is_sent = False
         self.button, self.bell = socket.socketpair()
         start_thread(self.run)
 
-    def send(self, request: str, falls_back: bool) -> None:
-        self.request = request, falls_back
+    def send(self, statement: Statement) -> None:
+        self.request = statement
         self.button.send(b".")
 
     def close(self) -> None:
@@ -89,35 +90,38 @@ class Session:
             self.tell(self.receiver.answered, answer)
         self.tell(self.ended, cause)
 
-    def serve(self, connection: Connection) -> str | None:
+    def serve(self, connection: Connection) -> Row | None:
         self.tell(self.receiver.opened, connection.pgconn.backend_pid)
         while not self.is_closed:
             # Read all first: a write is not repeated after it was sent, even on a connection that had ended.
             if self.wait(connection.pgconn, timeout=0 if self.request else None) or self.is_closed or not self.request:
                 continue
             request, self.request = self.request, None
-            answer = self.execute(connection, *request)
+            answer = self.execute(connection, request)
             if self.is_pool:
                 return answer
             self.tell(self.receiver.answered, answer)
             self.pass_notifications(connection.pgconn)
         return None
 
-    def execute(self, connection: Connection, request: str, falls_back: bool) -> str:
-        pgconn, answer = connection.pgconn, b""
+    def execute(self, connection: Connection, statement: Statement) -> Row:
+        pgconn = connection.pgconn
+        columns: list[str] = []
         self.is_sent = True
-        if falls_back:
-            pgconn.send_query(script(request).encode())
+        if statement.falls_back:
+            pgconn.send_query(statement.script().encode())
         else:
-            pgconn.send_query_params(STATEMENT.encode(), [request.encode()])
+            prefix = None if statement.prefix is None else statement.prefix.encode()
+            pgconn.send_query_params(POLL.encode(), [statement.request.encode(), prefix])
         while not self.is_closed:
             if (is_writing := bool(pgconn.flush())) or pgconn.is_busy():
                 self.wait(pgconn, is_writing)
             elif (result := pgconn.get_result()) is None:
+                row = statement.check(Row(*columns))
                 self.is_sent = False
-                return answer.decode()
+                return row
             elif result.status == ExecStatus.TUPLES_OK:
-                answer = bytes(result.get_value(0, 0) or b"")
+                columns = [bytes(result.get_value(0, i) or b"").decode() for i in range(result.nfields)]
             elif result.status != ExecStatus.COMMAND_OK:
                 raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
         raise ConnectionAbortedError
@@ -197,6 +201,15 @@ def connection_pool(pool: Any) -> Source:
     return pool_source(borrow, lambda: Source(partial(open_member, connect)))
 
 
+def plain_pool(pool: Any) -> Source:
+    """A wrapper of a pool, which only lends connections."""
+
+    def refuse_fork() -> Source:
+        raise QuorumError("this pool does not work after fork(); give the client a list of members")
+
+    return pool_source(pool.connection, refuse_fork)
+
+
 def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Source:
     """The pool of an engine of SQLAlchemy."""
     if engine.driver != "psycopg":
@@ -233,5 +246,5 @@ def sources(database: Any) -> Sequence[Source]:
     if hasattr(database, "raw_connection"):
         return [engine_pool(database, lambda: database.pool)]
     if hasattr(database, "getconn") and hasattr(database, "connection") and not hasattr(database, "__aenter__"):
-        return [connection_pool(database)]
+        return [connection_pool(database) if hasattr(database, "connection_class") else plain_pool(database)]
     raise TypeError(f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}")

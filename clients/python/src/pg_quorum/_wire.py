@@ -6,13 +6,13 @@ Arguments are checked in the caller's thread: one that the server cannot parse w
 import operator
 from base64 import b64decode, b64encode
 from datetime import timedelta
+from decimal import Decimal
 from typing import Any
 
 from ._errors import HistoryLost, QuorumError
 
 Json = dict[str, Any]
 
-STATEMENT = "SELECT quorum.poll($1::pg_catalog.text)"
 CHANNEL = "quorum_poll"
 POLL_NOW = '{"poll": true}'
 LONGEST = 1536 * 1024  # bytes; the server knows the exact limits, but more would hold up the renewals
@@ -25,7 +25,7 @@ def refusal(message: str, sqlstate: str, reason: str | None) -> QuorumError:
 
 
 def utf8(name: str, text: str) -> bytes:
-    if not isinstance(text, str):
+    if not hasattr(text, "encode"):  # UserString and the lazy strings of Django are no str
         raise TypeError(f"{name} must be str, not {type(text).__name__}")
     return text.encode(errors="surrogateescape")
 
@@ -63,6 +63,20 @@ def integer(name: str, value: int, least: int = 0, bits: int = 63) -> int:
         return value
     flaw = "is too large" if value > least else "must be positive" if least else "must not be negative"
     raise refusal(f"{name} {flaw}", "22023", "invalid_argument")
+
+
+def capacity_of(value: Any) -> int:
+    """Release 1.1 has let the server convert it, as from the text of an environment variable."""
+    if value is None:
+        return 1
+    try:
+        if isinstance(value, str):
+            value = int(value)
+        elif isinstance(value, float | Decimal):
+            value = round(value)
+    except (ValueError, OverflowError):
+        raise refusal(f"capacity must be a number, not {value!r}", "22P02", "invalid_argument") from None
+    return integer("capacity", value, least=1, bits=31)
 
 
 def seconds(name: str, duration: timedelta) -> float:
