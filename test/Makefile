@@ -20,7 +20,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
 	build/counters build/rulings build/timeofday.so build/slowdisk.so build/names.so build/failing.so \
-	build/badsector.so
+	build/badsector.so build/statfs.so
 
 vpath %.c tools
 vpath %.h tools
@@ -57,7 +57,7 @@ build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h Makefile | bu
 build/proxy: proxy.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
-build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so: build/%.so: %.c Makefile | build
+build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so build/statfs.so: build/%.so: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -fPIC -shared -o $@ $< -ldl
 
 build:

@@ -17,6 +17,7 @@ use PgQuorum::Contents;
 use PgQuorum::Export;
 use PgQuorum::Files;
 use PgQuorum::Member;
+use PgQuorum::Volume;
 
 # How many copies are kept for each name of a member
 use constant COPIES => 5;
@@ -34,8 +35,9 @@ sub folder
 sub spare_bytes
 {
 	my ($folder) = @_;
-	my ($size_kb, $free_kb) = run(undef, undef, 'df', '-Pk', $folder) =~ /(\d+) +\d+ +(\d+) +\d+% / or return 9**9**9;
-	return 1024 * ($free_kb - max(48 * 1024, min($size_kb / 8, 256 * 1024)));
+	my $space = PgQuorum::Volume::space($folder);
+	return 9**9**9 if !defined $space->{free};
+	return $space->{free} - max(48 * 2**20, min($space->{size} / 8, 256 * 2**20));
 }
 
 sub digest_of

@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use List::Util qw(max min);
 use PgQuorum::Common;
+use PgQuorum::Volume;
 
 use constant MB => 1024 * 1024;
 
@@ -89,20 +90,26 @@ sub rlimit
 }
 
 # The memory of the machine, or the limit of a container
-sub memory
+sub memory_limit
 {
 	my @limits = limits(qw(memory.max memory/memory.limit_in_bytes));
 	push @limits, map { $_ * 1024 } read_file('/proc/meminfo') =~ /^MemTotal:\s+(\d+)/m if -r '/proc/meminfo';
 	return min(@limits) // 0;
 }
 
+# The memory to plan with.  Above memory.high the kernel kills nothing, but slows all processes down.
+sub memory
+{
+	return min(memory_limit() || (), limits('memory.high')) // 0;
+}
+
 # The free space for the member's data
 sub disk
 {
 	my ($member) = @_;
-	my ($status, $output) = capture($member->{user}, undef, 'df', '-Pk', $member->{data});
-	warning('the free space is not known, so the member gets the least max_wal_size: ' . $output =~ s/\s+\z//r) if $status != 0;
-	return $output =~ /\s(\d+)\s+\d+%\s/ ? $1 * 1024 : 0;
+	my $space = PgQuorum::Volume::space($member->{data}, $member->{user});
+	warning("the free space is not known, so the member gets the least max_wal_size: $space->{error}") if defined $space->{error};
+	return $space->{free} // 0;
 }
 
 sub has_lz4

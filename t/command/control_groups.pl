@@ -46,6 +46,7 @@ is(seen('0::/pod/cri:c1', 'pod/memory.max' => 2**28, 'pod/memory.events' => even
 	'256 MB, 120 connections, 3 kills', "the lower limit of a pod counts, but only the container's kills");
 is(seen("5:pids:/docker/c1\n4:memory:/docker/c1\n0::/docker/c1", 'memory/memory.limit_in_bytes' => 2**29, 'memory/memory.oom_control' => "oom_kill_disable 1\nunder_oom 0\noom_kill 4"),
 	'512 MB, 120 connections, 4 kills', 'version 1, with the group of a container at the top');
+is(seen('0::/unit', 'unit/memory.max' => 2**30, 'unit/memory.high' => 2**28), '256 MB, 120 connections, 0 kills', 'a unit with MemoryHigh');
 is(seen('0::/'), '65536 MB, 1020 connections, 0 kills', 'no files');
 
 done_testing();

@@ -17,6 +17,7 @@ use POSIX ();
 use PgQuorum::Common;
 use PgQuorum::Launcher::Owners;
 use PgQuorum::Sizes;
+use PgQuorum::Volume;
 
 use constant MB => PgQuorum::Sizes::MB;
 
@@ -62,7 +63,7 @@ sub file_size_lack
 
 sub memory_lack
 {
-	my $memory = PgQuorum::Sizes::memory();
+	my $memory = PgQuorum::Sizes::memory_limit();
 	return if !$memory || $memory >= LEAST_MEMORY;
 	return [ sprintf('the limit of memory is %d MB, but PostgreSQL needs %d MB', $memory / MB, LEAST_MEMORY / MB), $MORE_MEMORY ];
 }
@@ -92,21 +93,19 @@ sub process_lack
 		'Raise podPidsLimit of the kubelet, --pids-limit of the container, or TasksMax and LimitNPROC of the unit.' ];
 }
 
-# Some file systems have no number of blocks or inodes.
 sub volume_lack
 {
 	my ($folder, $purpose) = @_;
 	my $volume = "the volume of \"$folder\"";
 	return [ "$volume is read-only", 'Put --data-dir on a volume that is in volumeMounts without readOnly, or in ReadWritePaths of the unit.  If it is, look for errors of the disk.' ]
 	  if !POSIX::access($folder, POSIX::W_OK) && $!{EROFS};
-	my ($status, $output) = capture(undef, undef, qw(stat -f -c), '%S %b %a %c %d', $folder);
-	return if $status != 0;
-	my ($size, $blocks, $free_blocks, $inodes, $free_inodes) = split(' ', $output);
 	my ($bytes, $files) = @{ $ROOM{$purpose} };
 	my $hint = 'Remove other files, or raise resources.requests.storage of its claim, or sizeLimit of an emptyDir.';
-	return [ sprintf('%s has %d kB of free space, but PostgreSQL needs %d kB', $volume, $size * $free_blocks / 1024, $bytes / 1024), $hint ]
-	  if $blocks > 0 && $size * $free_blocks < $bytes;
-	return $inodes > 0 && $free_inodes < $files ? [ "$volume has $free_inodes free inodes, but PostgreSQL needs $files", $hint ] : ();
+	my $free = PgQuorum::Volume::space($folder)->{free};
+	return [ sprintf('%s has %d kB of free space, but PostgreSQL needs %d kB', $volume, $free / 1024, $bytes / 1024), $hint ]
+	  if defined $free && $free < $bytes;
+	my $free_inodes = PgQuorum::Volume::scarce_inodes($folder, $files);
+	return defined $free_inodes ? [ "$volume has $free_inodes free inodes, but PostgreSQL needs $files", $hint ] : ();
 }
 
 # How many processes of this control group the kernel has killed for lack of memory

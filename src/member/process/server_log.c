@@ -88,7 +88,8 @@ server_log_rotate(void)
 		BasicOpenFile(OLD_LOG_FILE, O_WRONLY | O_CREAT | O_TRUNC);
 
 	/* on a full disk the member needs the room more than the lines */
-	if (((to >= 0 && copy_end(from, to, size)) || errno == ENOSPC) &&
+	if (((to >= 0 && copy_end(from, to, size)) ||
+		 errno == ENOSPC || errno == EDQUOT) &&
 		ftruncate(STDERR_FILENO, 0) == 0)
 		ereport(LOG,
 				(errmsg("earlier lines of the log are in file \"%s\"",

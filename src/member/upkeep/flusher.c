@@ -105,6 +105,7 @@ watch_disks(void)
 
 	gauge_set(&member_shared->disks_asked, false);
 	get_store_path(store);
+	get_parent_directory(store);
 	disks_measure(store);
 }
 

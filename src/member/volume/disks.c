@@ -14,7 +14,9 @@
  */
 #include "postgres.h"
 
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
@@ -39,6 +41,32 @@
 /* For the small files of a checkpoint and of a worker's start */
 #define SPARE_INODES			8
 
+/* A size from here on stands for "no limit", or is a negative number */
+#define BOUNDLESS				((uint64) 1 << 62)
+
+static uint64
+bytes_of(uint64 blocks, uint64 block_size)
+{
+	return blocks < BOUNDLESS / block_size ? blocks * block_size : BOUNDLESS;
+}
+
+/*
+ * Some file systems always report that no inode is free.  Only an attempt tells
+ * them from a full one.  Base backups leave such a name out.
+ */
+static bool
+has_free_inode(const char *folder)
+{
+	char		path[MAXPGPATH];
+
+	snprintf(path, sizeof(path), "%s/pgsql_tmp.probe", folder);
+	if (mkdir(path, S_IRWXU) != 0 && errno != EEXIST)
+		return errno != ENOSPC && errno != EDQUOT;
+	(void) rmdir(path);
+	return true;
+}
+
+/* cli/PgQuorum/Volume.pm reads the answer of a file system in the same way */
 Disk
 disk_measure(const char *path)
 {
@@ -47,14 +75,16 @@ disk_measure(const char *path)
 	uint64		part;
 	uint64		inodes;
 
-	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0)
+	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0 || fs.f_frsize == 0 ||
+		bytes_of(fs.f_bavail, fs.f_frsize) == BOUNDLESS)
 		return disk;
-	part = (uint64) fs.f_blocks * fs.f_frsize / RESERVE_PART;
-	disk.free = (uint64) fs.f_bavail * fs.f_frsize;
+	part = bytes_of(fs.f_blocks, fs.f_frsize) / RESERVE_PART;
+	disk.free = bytes_of(fs.f_bavail, fs.f_frsize);
 
 	/* space is of no use without inodes for the files of the WAL */
 	inodes = fs.f_favail - Min(fs.f_favail, SPARE_INODES);
-	if (fs.f_files > 0 && inodes < disk.free / wal_segment_size)
+	if (fs.f_files > 0 && inodes < disk.free / wal_segment_size &&
+		(fs.f_favail > 0 || !has_free_inode(path)))
 		disk.free = inodes * wal_segment_size;
 
 	disk.reserve = settings_reserve_is_set() ? setting_disk_reserve * MB :

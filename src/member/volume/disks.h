@@ -20,10 +20,10 @@ typedef struct Disk
 	uint64		reserve;
 } Disk;
 
-/* Of a volume that cannot be measured, nothing is required */
+/* The volume of a folder.  If it cannot be measured, nothing is required. */
 extern Disk disk_measure(const char *path);
 
-/* For the flusher; store is the path of the store's file, or empty */
+/* For the flusher; store is the folder of the store's file, or empty */
 extern void disks_measure(const char *store);
 
 #endif							/* PGQ_MEMBER_DISKS_H */
