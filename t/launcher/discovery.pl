@@ -27,6 +27,7 @@ cd /srv
 make() { name=$1; shift; openssl req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout $name.key -out $name.crt "$@" 2>&1; }
 make ca -subj /CN=ca -addext basicConstraints=critical,CA:true
 make other -subj /CN=other -addext basicConstraints=critical,CA:true
+make named -subj /CN=root -CA ca.crt -CAkey ca.key
 make host -subj /O=hosts -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:test,DNS:n1.test,DNS:n2.test,DNS:n3.test
 SH
 for my $file (map { "/srv/$_" } qw(ca.crt host.crt host.key)) { $_->write_file($file, $n1->read_file($file)) for $n2, $n3 }
@@ -159,7 +160,7 @@ subtest 'a takeover' => sub {
 
 subtest 'another cluster' => sub {
 	my ($service) = ready(start($n3, http => [ '--listen-client-urls=http://127.0.0.1:2379,https://' . $n3->address . ':2379',
-		qw(--advertise-client-urls=https://n3.test:2379 --cert-file=/srv/host.crt --key-file=/srv/host.key --trusted-ca-file=/srv/ca.crt --bcrypt-cost=4) ], @etcd));
+		qw(--advertise-client-urls=https://n3.test:2379 --cert-file=/srv/host.crt --key-file=/srv/host.key --trusted-ca-file=/srv/ca.crt --client-cert-auth --bcrypt-cost=4) ], @etcd));
 	$service->insist('put', "/_etcd/registry/$_->[0]", $_->[1])
 	  for [ 'two/_config/size', 2 ], [ 'bad/_config/size', 0 ], [ 'big/_config/size', 17 ], [ 'full/_config/size', 1 ], [ 'full/members/1', 'a=http://n2.test:2380' ];
 	my @flags = ('--discovery-endpoints=n3.test:1,n3.test:2379',
@@ -171,6 +172,8 @@ subtest 'another cluster' => sub {
 	$service->etcdctl(@$_) for [qw(user add root:sesame)], [qw(user grant-role root root)], [qw(auth enable)];
 	refuses('a used token', qr/is full/, http => [ @flags, '--discovery-token=full' ]);
 	refuses('a wrong password', qr/refuses --discovery-user/, http => [ @flags, '--discovery-password=wrong' ]);
+	refuses('a certificate with a name', qr/refuses its JSON API.*without a common name/s,
+		http => [ @flags, qw(--discovery-cert=/srv/named.crt --discovery-key=/srv/named.key) ]);
 	for my $flag ('--discovery-cacert=/srv/other.crt', '--discovery-endpoints=' . $n3->address . ':2379')
 	{
 		my $member = start($n1, http => [ @flags, $flag ]);
@@ -186,6 +189,13 @@ subtest 'another cluster' => sub {
 	like(list($members[0]), qr/started, infra-n2/, 'the members have met');
 	unlike($members[0]->output, qr/sesame/, 'the log has no password');
 	discard(@members, $service);
+};
+
+subtest 'a service without the JSON API' => sub {
+	my $url = 'http://' . $n3->address . ':2379';
+	my ($service) = ready(start($n3, http => [ "--listen-client-urls=$url", "--advertise-client-urls=$url", '--enable-grpc-gateway=false' ], @etcd));
+	refuses('it is not waited for', qr/refuses its JSON API.*--enable-grpc-gateway/s, http => [ "--discovery-endpoints=$url", '--discovery-token=a' ]);
+	discard($service);
 };
 
 done_testing();

@@ -89,7 +89,8 @@ sub range
 	return map { +{ %$_, text => decode_base64($_->{value} // '') =~ s/\A\s+|\s+\z//gar } } @{ $answer->{kvs} // [] };
 }
 
-# The answer of the first endpoint that gives one, however long that takes
+# The answer of the first endpoint that gives one, however long that takes.  But no wait helps if
+# the service answers, and only its JSON API is closed.
 sub call
 {
 	my ($self, $method, $request) = @_;
@@ -98,8 +99,11 @@ sub call
 	{
 		delete $self->{login};
 		push @$endpoints, shift @$endpoints;
-		sleep(min(++$failures / @$endpoints, 10));
+		$failures++;
+		fail(@{ $self->{refusal} }) if $self->{refusal} && $failures >= @$endpoints;
+		sleep(min($failures / @$endpoints, 10));
 	}
+	delete $self->{refusal};
 	return $answer;
 }
 
@@ -117,6 +121,12 @@ sub log_in
 # Codes of gRPC
 use constant { INVALID_ARGUMENT => 3, FAILED_PRECONDITION => 9 };
 
+# By the status of HTTP, for an answer that has no code of gRPC
+my %HINT = (
+	400 => 'With authentication, etcd takes only a --discovery-cert without a common name there.  Use one, with --discovery-user',
+	404 => 'Start the service with --enable-grpc-gateway',
+	415 => 'Name its --listen-client-http-urls in --discovery-endpoints');
+
 # One call of the JSON API; undef if it has failed.
 sub post
 {
@@ -133,6 +143,10 @@ sub post
 	{
 		return {} if $answer->{code} eq FAILED_PRECONDITION;    # authentication is off
 		fail("the discovery service at $url refuses --discovery-user: $cause") if $answer->{code} eq INVALID_ARGUMENT;
+	}
+	if (!$answer->{code} && (my $hint = $HINT{ $response->{status} }))
+	{
+		$self->{refusal} = [ "the discovery service at $url refuses its JSON API: $cause", "$hint, or list the members in --initial-cluster." ];
 	}
 	return $self->report(warn => "could not use the JSON API of the discovery service at $url, and will try again: $cause");
 }
