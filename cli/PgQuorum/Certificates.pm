@@ -133,12 +133,22 @@ sub issue_authority
 	return issue($member, 'ca', sprintf('%s %08x', PgQuorum::Pem::AUTHORITY, rand(2**32)), qw(authority -selfsign -keyfile ca.key));
 }
 
+# Java searches for a way through five authorities at most.  It follows a longer chain only if that
+# goes on, in order, to the name and the key of the authority that it trusts.
+sub end_for_java
+{
+	my ($notes) = @_;
+	my @chain = noted('chain', $notes);
+	return if @chain <= 5;
+	return grep { key_id($_) eq issuer_id($chain[-1]) } noted('trusts', $notes);
+}
+
 # Clients find their way to an earlier authority in the chain, and new members the present one.
 sub chain_text
 {
 	my ($own, $notes, @authorities) = @_;
 	my %is_earlier = map { ($_ => 1) } noted('trusts', $notes);
-	return as_pem($own, noted('chain', $notes), grep { !$is_earlier{$_} } @authorities);
+	return as_pem($own, noted('chain', $notes), end_for_java($notes), grep { !$is_earlier{$_} } @authorities);
 }
 
 sub alternative_names
@@ -225,6 +235,16 @@ sub end_of
 	my ($certificate) = @_;
 	my ($status, $output) = capture(undef, as_pem($certificate), qw(openssl x509 -noout -text -checkend 0));
 	return $status == 0 && $output !~ /extended beyond/ ? map { s/ +/ /gr } $output =~ /Not After *: (.*)/ : ();
+}
+
+# In words, how long a new certificate for so many days is of use: no longer than its authority
+sub validity
+{
+	my ($authority, $days) = @_;
+	my ($status, $output) = capture(undef, $authority, qw(openssl x509 -noout -enddate -checkend), $days * 86_400);
+	my ($end) = $output =~ /^notAfter=(.*)/m;
+	return "for $days days" if $status == 0 || !defined $end;
+	return 'until the authority ends on ' . $end =~ s/ +/ /gr;
 }
 
 # Not every member would accept a certificate before that.

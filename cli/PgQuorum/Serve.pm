@@ -162,7 +162,8 @@ sub client_certificate
 	  if -e "$folder/ca.crt" && !PgQuorum::Certificates::descends_from($member, read_file("$folder/ca.crt"));
 	PgQuorum::Certificates::require_finished($member);
 	fail("\"$folder\" belongs to the member", 'Name another folder with --out.') if -e "$folder/ca.key";
-	plan("A certificate for \"$name\" will be made in $folder, valid for $days days.");
+	my $validity = PgQuorum::Certificates::validity($authority, $days);
+	plan("A certificate for \"$name\" will be made in $folder, valid $validity.");
 	my $stamp = PgQuorum::Revoke::stamp_for($member, $name);
 	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days, PgQuorum::Revoke::serial_with($stamp));
 	my ($is_bad, $verdict) = capture($member->{user}, $certificate, qw(openssl verify -purpose sslclient -CAfile), $member->file('tls/ca.crt'));
