@@ -26,8 +26,10 @@
 #include "host/defaults.h"
 #include "host/hooks.h"
 #include "member/member.h"
+#include "member/process/launcher.h"
 #include "member/requests/generation.h"
 #include "member/shmem.h"
+#include "member/trust/etcd_rules.h"
 #include "member/upkeep/watchdog.h"
 #include "sql/notify/notify.h"
 #include "util/progress.h"
@@ -126,6 +128,8 @@ _PG_init(void)
 		return;
 	}
 	authority_renew();			/* before PostgreSQL loads the files */
+	if (launcher_is_present())
+		etcd_rules_install();
 	member_preload();
 	storage_damage_hook = damage_note;
 	member_register_worker("pg_quorum raft", "member_worker_main");

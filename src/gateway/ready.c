@@ -79,10 +79,16 @@ ready_turn(void)
 void
 ready_check_gateway(void)
 {
+	const char *handshake = NULL;
+
+	if (launcher_is_present() && tls_is_loaded())
+		handshake = tls_trial(false);
 	if (settings_gateway_obstacle()[0] != '\0')
 		tell_launcher("failed", settings_gateway_obstacle());
 	else if (listen_wants_tls() && !tls_is_loaded())
 		tell_launcher("failed", tls_problem());
+	else if (handshake != NULL)
+		tell_launcher("failed", handshake);
 	else if (listen_problem()[0] != '\0')
 		tell_launcher("failed", listen_problem());
 	else if (token_problem()[0] != '\0')

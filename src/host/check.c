@@ -23,10 +23,12 @@
 #include "postmaster/postmaster.h"
 #include "utils/builtins.h"
 
+#include "address/address.h"
 #include "gateway/token/token.h"
 #include "gateway/transport/listen.h"
 #include "gateway/transport/tls.h"
 #include "member/membership/takeover.h"
+#include "member/trust/peer_trial.h"
 #include "member/volume/disks.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
@@ -62,6 +64,7 @@ static void
 check_key_files(void)
 {
 	emit_log_hook_type previous = emit_log_hook;
+	const char *handshake;
 
 	listen_init();
 	emit_log_hook = tell_logged;
@@ -71,8 +74,41 @@ check_key_files(void)
 		(void) tls_load();
 	token_reload();
 	emit_log_hook = previous;
-	if (tls_is_loaded())
-		tell("warning", tls_problem());
+	if (!tls_is_loaded())
+		return;
+	tell("warning", tls_problem());
+	handshake = tls_trial(false);
+	if (handshake != NULL)
+		tell("problem", handshake);
+	else
+		tell("warning", tls_trial(true));
+}
+
+/* A member without other voters serves whatever its certificates are */
+static void
+check_peer_certificates(const EtcdDir *dir)
+{
+	const char *address = NULL;
+	bool		needs_others = false;
+	PeerTrial	trial;
+	ListCell   *cell;
+
+	foreach(cell, dir->members)
+	{
+		const Etcdserverpb__Member *member = lfirst(cell);
+
+		if (member->id == dir->member_id)
+			address = address_from_urls(member->peerurls, member->n_peerurls);
+		else if (!member->islearner && !setting_force_new_cluster)
+			needs_others = true;
+	}
+	if (address == NULL)
+		return;
+	trial = peer_trial(address);
+	if (needs_others && trial.verdict != PEER_TRIAL_UNDECIDED)
+		tell("problem", trial.cause);
+	else
+		tell("warning", trial.cause);
 }
 
 static void
@@ -104,8 +140,6 @@ check_members(const EtcdDir *dir)
 		tell("problem",
 			 psprintf("Only %d of the %d voters have ever run, and a takeover needs a majority.  Start the others in etcd, or use pg_quorum.force_new_cluster.",
 					  started, voters));
-	else if (voters > 1)
-		tell("peers", "needed");
 }
 
 /*
@@ -136,7 +170,7 @@ check_space(const EtcdTrial *trial, Disk disk, uint64 copies)
 }
 
 static void
-check_directory(const char *volume, uint64 copies, uint64 spare)
+check_directory(const char *volume, uint64 copies, uint64 spare, bool has_keys)
 {
 	Disk		disk = disk_measure(volume);
 	EtcdTrial	trial = etcd_dir_try(setting_etcd_data_dir);
@@ -153,6 +187,8 @@ check_directory(const char *volume, uint64 copies, uint64 spare)
 		 psprintf("revision " INT64_FORMAT ", " UINT64_FORMAT " changes of keys",
 				  trial.dir->revision, trial.dir->keys));
 	check_members(trial.dir);
+	if (has_keys)
+		check_peer_certificates(trial.dir);
 	if (disk.free != PG_UINT64_MAX)
 		disk.free += spare;
 	check_space(&trial, disk, copies);
@@ -175,6 +211,7 @@ launcher_check(PG_FUNCTION_ARGS)
 		check_key_files();
 	if (setting_etcd_data_dir[0] != '\0')
 		check_directory(text_to_cstring(PG_GETARG_TEXT_PP(0)),
-						PG_GETARG_INT64(1), PG_GETARG_INT64(2));
+						PG_GETARG_INT64(1), PG_GETARG_INT64(2),
+						PG_GETARG_BOOL(3));
 	PG_RETURN_VOID();
 }

@@ -24,7 +24,6 @@ use PgQuorum::Common;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Etcd::Sources;
-use PgQuorum::Etcd::Tls;
 use PgQuorum::Launcher::Copies;
 use PgQuorum::Launcher::Directory;
 use PgQuorum::Launcher::Findings;
@@ -141,19 +140,6 @@ sub rehearse
 	return ask_server($instance, $reword, $instance->lend($options->{'data-dir'}, O_DIRECTORY) // '', $bytes, $takeover ? spare_bytes($takeover) : 0, $has_keys || 0);
 }
 
-# etcd may live on connections that are older than the end of a certificate.
-sub check_peer_certificates
-{
-	my ($options) = @_;
-	return if !PgQuorum::Etcd::Tls::peers_use_tls($options) || !$findings->of('peers');
-	for my $flag (grep { -r $options->{$_} } 'peer-cert-file', PgQuorum::Etcd::Tls::peers_show_certificates($options) ? 'peer-client-cert-file' : ())
-	{
-		my ($status) = capture(undef, undef, qw(openssl x509 -checkend 0 -noout -in), $options->{$flag});
-		$findings->add(problem => "\"$options->{$flag}\" of --$flag has expired or is no certificate, so the members could not connect", 'Renew it.') if $status != 0;
-	}
-	return;
-}
-
 sub make_temporary_folder
 {
 	my ($status, $output) = capture(undef, undef, qw(mktemp -d), File::Spec->rel2abs($ENV{TMPDIR} || '/tmp') . '/pg_quorum-check.XXXXXXXX');
@@ -171,7 +157,6 @@ sub examine
 	$findings->attempt(sub { rehearse($options, $takeover, $folder, $settings_of); 1 })
 	  or $findings->add(warning => "the check is incomplete.  Its temporary folder was \"$folder\"; TMPDIR chooses another place");
 	$findings->attempt(sub { chdir('/') or fail("could not enter \"/\": $!"); remove_folder($folder) });
-	$findings->attempt(sub { check_peer_certificates($options) });
 	$findings->add(warning => 'takeovers are tested only with etcd 3.4 to 3.7') if grep { !/\A3\.[4-7]\./ } $findings->of('cluster_version');
 	return;
 }

@@ -33,7 +33,8 @@ sub contents
 }
 
 # etcd ends a chain at any authority of its file.  OpenSSL ends it at one that is not self-signed
-# only if that is marked as trusted, and PostgreSQL needs the plain form too.
+# only if that is marked as trusted, and PostgreSQL needs the plain form too.  This is for the
+# extension of releases before 1.3, which lacks src/member/trust/etcd_rules.c.
 sub as_anchors
 {
 	my ($pem) = @_;
@@ -41,7 +42,27 @@ sub as_anchors
 	return join('', map { "-----BEGIN TRUSTED CERTIFICATE-----\n$_-----END TRUSTED CERTIFICATE-----\n" } @trusted) . $pem;
 }
 
-sub text_of { my ($file, $original) = @_; return $file->{kind} eq 'authority' ? as_anchors($original) : $original }
+sub pem_lines
+{
+	my ($base64) = @_;
+	$base64 =~ s/\s+//ag;
+	return join('', map { "$_\n" } unpack('(A64)*', $base64));
+}
+
+# Templates leave empty lines and indentation in a block.  Go ignores those, but OpenSSL does not.
+sub tidy_pem
+{
+	my ($text) = @_;
+	return $text =~ s{^(-----BEGIN [\w ]+-----)([\w+/=\s]+)^(?=-----END )}{"$1\n" . pem_lines("$2")}agemr;
+}
+
+sub text_of
+{
+	my ($file, $original) = @_;
+	return $original if $file->{kind} eq 'secret';
+	my $text = tidy_pem($original);
+	return $file->{kind} eq 'authority' ? as_anchors($text) : $text;
+}
 
 # PostgreSQL would ask for a passphrase, or say "no start line".
 sub pem_problem

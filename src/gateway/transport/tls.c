@@ -38,6 +38,7 @@
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "member/process/launcher.h"
+#include "member/trust/crl.h"
 #include "member/trust/revocations.h"
 #include "settings/cipher_suites.h"
 #include "settings/settings.h"
@@ -65,6 +66,7 @@
 #define CAUSES_PER_MINUTE	8
 
 static List *revocations = NIL;
+static CrlFile *crl_file;		/* in etcd's place; else OpenSSL has the lists */
 static SSL_CTX *context;
 static bool load_failed;		/* do the settings name files that could not be
 								 * loaded? */
@@ -223,6 +225,16 @@ tls_is_revoked(const Tls *tls)
 	return revoked;
 }
 
+static bool
+chain_is_revoked(X509_STORE_CTX *ctx)
+{
+	if (is_revoked(X509_STORE_CTX_get0_cert(ctx)))
+		return true;
+	return crl_file != NULL &&
+		crl_revokes(crl_file, X509_STORE_CTX_get0_chain(ctx),
+					X509_STORE_CTX_get0_untrusted(ctx));
+}
+
 /*
  * Verification callback for the chain of a client's certificate.
  */
@@ -231,7 +243,7 @@ judge_chain(int ok, X509_STORE_CTX *ctx)
 {
 	int			depth = X509_STORE_CTX_get_error_depth(ctx);
 
-	if (ok && depth == 0 && is_revoked(X509_STORE_CTX_get0_cert(ctx)))
+	if (ok && depth == 0 && chain_is_revoked(ctx))
 	{
 		X509_STORE_CTX_set_error(ctx, X509_V_ERR_CERT_REVOKED);
 		return 0;
@@ -294,6 +306,26 @@ load_crl(SSL_CTX *ctx)
 	return true;
 }
 
+/* This takes effect at once, so it must be the last step of a load */
+static bool
+load_crl_as_etcd(void)
+{
+	CrlFile    *file = NULL;
+
+	if (setting_client_crl_file[0] != '\0')
+	{
+		file = crl_read(setting_client_crl_file);
+		if (file == NULL)
+			return complain("client_crl_file",
+							"certificate revocation list file",
+							setting_client_crl_file,
+							"it has no list, or a damaged one");
+	}
+	crl_free(crl_file);
+	crl_file = file;
+	return true;
+}
+
 static bool
 load_files(SSL_CTX *ctx)
 {
@@ -345,20 +377,13 @@ load_files(SSL_CTX *ctx)
 					   judge_chain);
 
 	/*
-	 * In etcd's place, each certificate in the file is trusted by itself, even
-	 * a client's own, and whatever limits its issuer has.  But revocation lists
-	 * need the issuers, see judge_chain().
-	 */
-	if (launcher_is_present() && !has_crl)
-		X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx),
-							 X509_V_FLAG_PARTIAL_CHAIN);
-
-	/*
 	 * OpenSSL does not verify the certificate of a resumed session, and issues
 	 * a new ticket for it.  So a client could outlast its certificate.
 	 */
 	SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
 	SSL_CTX_set_num_tickets(ctx, 0);
+	if (launcher_is_present())
+		return load_crl_as_etcd();
 	return !has_crl || load_crl(ctx);
 }
 
@@ -488,6 +513,44 @@ tls_problem(void)
 		return text;
 	}
 	return problem;
+}
+
+/*
+ * The suites are OpenSSL's defaults, so that only the files are judged.  The
+ * server has chosen its certificate once it has answered the first message.
+ */
+const char *
+tls_trial(bool as_old_client)
+{
+	SSL_CTX    *client_context = SSL_CTX_new(TLS_client_method());
+	SSL		   *client = SSL_new(client_context);
+	SSL		   *server = SSL_new(context);
+	BIO		   *client_end;
+	BIO		   *server_end;
+	const char *cause = NULL;
+
+	if (client != NULL && server != NULL &&
+		BIO_new_bio_pair(&client_end, 0, &server_end, 0) == 1)
+	{
+		SSL_set_bio(client, client_end, client_end);
+		SSL_set_bio(server, server_end, server_end);
+		SSL_set_cipher_list(server, "DEFAULT");
+		if (as_old_client)
+			SSL_set_max_proto_version(client,
+									  SSL_get_min_proto_version(server));
+		(void) SSL_connect(client);
+		ERR_clear_error();
+		if (SSL_get_error(server, SSL_accept(server)) == SSL_ERROR_SSL)
+			cause = ssl_error();
+	}
+	SSL_free(server);
+	SSL_free(client);
+	SSL_CTX_free(client_context);
+	if (cause == NULL)
+		return NULL;
+	return psprintf("Clients%s cannot connect with \"%s\" of pg_quorum.cert_file: %s.  Check the type of its key, and that its key usage has digitalSignature.",
+					as_old_client ? " without TLS 1.3" : "", setting_cert_file,
+					cause);
 }
 
 /* ---------- connections ---------- */

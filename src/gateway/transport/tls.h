@@ -40,6 +40,12 @@ extern bool tls_follow_files(void);
  */
 extern const char *tls_problem(void);
 
+/*
+ * Begin a handshake in memory with the files that are loaded; an old client
+ * has the lowest version that is allowed.  Returns why it fails, or NULL.
+ */
+extern const char *tls_trial(bool as_old_client);
+
 /* Refuse handshakes by these revocations, which the caller must keep */
 struct List;
 extern void tls_set_revocations(struct List *list);

@@ -317,3 +317,14 @@ peers_connection(const char *member, const char *conninfo,
 	peers_connection_add(params, "tcp_user_timeout", "10000");
 	return true;
 }
+
+const char *
+peers_connection_option(const PeerConnection *params, const char *keyword)
+{
+	for (int i = 0; i < params->n; i++)
+	{
+		if (strcmp(params->keywords[i], keyword) == 0)
+			return params->values[i];
+	}
+	return "";
+}

@@ -76,4 +76,8 @@ typedef struct PeerConnection
 extern bool peers_connection(const char *member, const char *conninfo,
 							 PeerConnection *params);
 
+/* The value of a parameter; "" if it is not set */
+extern const char *peers_connection_option(const PeerConnection *params,
+										   const char *keyword);
+
 #endif							/* PGQ_MEMBER_CONNECTION_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * certificates.c
- *	  Noticing that a certificate for the links has expired.
+ *	  Noticing that a certificate for the links has expired, or is of no use.
  *
  * TLS checks certificates only when a connection begins.  So open links hide an
  * expired certificate, and the errors of new ones do not say clearly whose it
@@ -28,7 +28,12 @@
 #include "member/trust/certificates.h"
 #include "member/network/connection.h"
 #include "member/links/peers.h"
+#include "member/process/launcher.h"
+#include "member/state/initial.h"
 #include "member/state/timeouts.h"
+#include "member/trust/peer_trial.h"
+#include "settings/settings.h"
+#include "store/read/meta.h"
 
 typedef struct CertificateFile
 {
@@ -147,17 +152,6 @@ describe_flaw(char *sentence, size_t size)
 	snprintf(sentence, size, "The %s %s.", subject, what);
 }
 
-static const char *
-option(const PeerConnection *params, const char *keyword)
-{
-	int			i;
-
-	for (i = 0; i < params->n; i++)
-		if (strcmp(params->keywords[i], keyword) == 0)
-			return params->values[i];
-	return "";
-}
-
 /*
  * Read the files if they may have changed.  The server reads its files at a
  * reload, but libpq does so for each connection.
@@ -169,6 +163,7 @@ refresh(Peer *peer)
 	bool		reloaded = loaded_for != PgReloadTime;
 	PeerConnection params;
 	const char *sslmode;
+	const char *authorities;
 	bool		tls;
 	bool		verifies;
 
@@ -177,15 +172,16 @@ refresh(Peer *peer)
 	if (!peers_connection(peer->name, peer->conninfo, &params))
 		return;
 	loaded_for = PgReloadTime;
-	sslmode = option(&params, "sslmode");
+	sslmode = peers_connection_option(&params, "sslmode");
+	authorities = peers_connection_option(&params, "sslrootcert");
 	tls = strcmp(sslmode, "disable") != 0 &&
 		strcmp(GetConfigOption("ssl", false, false), "on") == 0;
-	load(&client, tls ? option(&params, "sslcert") : "");
-	load(&server_authorities, tls ? option(&params, "sslrootcert") : "");
+	load(&client, tls ? peers_connection_option(&params, "sslcert") : "");
+	load(&server_authorities, tls ? authorities : "");
 
 	/* assume that the others check this server if this member checks theirs */
 	verifies = strncmp(sslmode, "verify-", strlen("verify-")) == 0 ||
-		option(&params, "sslrootcert")[0] != '\0';
+		authorities[0] != '\0';
 	if (reloaded)
 	{
 		load(&server, tls && verifies ?
@@ -193,6 +189,58 @@ refresh(Peer *peer)
 		load(&client_authorities,
 			 tls ? GetConfigOption("ssl_ca_file", false, false) : "");
 	}
+}
+
+/*
+ * The address of this member, if it must reach another voter before it can
+ * take part; else NULL.
+ */
+static const char *
+address_of_newcomer(void)
+{
+	const char *address = NULL;
+	bool		needs_others = false;
+	List	   *members = NIL;
+	ListCell   *cell;
+
+	if (worker->phase == PHASE_FOUNDING)
+		members = store_read_members(worker->tree_rel);
+	else if (worker->phase == PHASE_JOINING)
+		members = initial_conninfos();
+	foreach(cell, members)
+	{
+		const Quorum__Member *member = lfirst(cell);
+
+		if ((member->id != 0 && member->id == worker->meta.member_id) ||
+			strcmp(member->name, setting_member_name) == 0)
+			address = member->conninfo;
+		else if (!member->is_learner)
+			needs_others = true;
+	}
+	return needs_others ? address : NULL;
+}
+
+/*
+ * Let the launcher end a new member that would wait for ever.  A member with
+ * data goes on, since it can serve reads and takes mended files.  So does one
+ * whose clock may be just being set.
+ */
+static void
+try_at_first_start(void)
+{
+	const char *address = address_of_newcomer();
+	PeerTrial	trial;
+
+	if (address == NULL)
+		return;
+	trial = peer_trial(address);
+	if (trial.verdict == PEER_TRIAL_FAILS)
+		launcher_tell(worker->takeover != NULL ? "refused" : "failed",
+					  trial.cause);
+	else if (trial.verdict != PEER_TRIAL_WORKS)
+		ereport(WARNING,
+				(errmsg("member could not connect to itself with its certificates"),
+				 errdetail_internal("%s", trial.cause)));
 }
 
 /*
@@ -207,6 +255,8 @@ certificates_tick(void)
 
 	if (!clock_exceeds(checked_at, now, RECHECK_MS))
 		return;
+	if (checked_at == 0 && launcher_is_present())
+		try_at_first_start();
 	checked_at = now;
 	if (worker->npeers > 0)
 	{

@@ -19,7 +19,6 @@
 
 #include <netdb.h>
 
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -27,6 +26,7 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 
+#include "member/trust/crl.h"
 #include "member/trust/peer_certificate.h"
 #include "member/trust/peer_role.h"
 #include "settings/settings.h"
@@ -111,50 +111,20 @@ peer_certificate_of_server(PGconn *conn)
 
 /* ---------- revocation ---------- */
 
-/* Frees the list */
-static bool
-lists_any(X509_CRL *list, STACK_OF(X509) *chain)
+const char *
+peer_certificate_revocation(const SSL *ssl)
 {
-	X509_REVOKED *entry;
-	bool		listed = false;
+	CrlFile    *file;
+	bool		revoked;
 
-	for (int i = 0; i < sk_X509_num(chain); i++)
-		listed |= X509_CRL_get0_by_cert(list, &entry,
-										sk_X509_value(chain, i)) == 1;
-	X509_CRL_free(list);
-	return listed;
-}
-
-/*
- * The file has lists in PEM, or one in DER.  Unlike with ssl_crl_file, a list
- * does not expire, and an authority needs none.
- */
-static const char *
-revocation_problem(STACK_OF(X509) *chain)
-{
-	BIO		   *in = BIO_new_file(setting_peer_crl_file, "rb");
-	X509_CRL   *list;
-	bool		readable = false;
-	bool		revoked = false;
-
-	while (in != NULL &&
-		   (list = PEM_read_bio_X509_CRL(in, NULL, NULL, "")) != NULL)
-	{
-		readable = true;
-		revoked |= lists_any(list, chain);
-	}
-	/* a damaged list must not hide those after it */
-	readable &= ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-	if (in != NULL && !readable && BIO_seek(in, 0) == 0 &&
-		(list = d2i_X509_CRL_bio(in, NULL)) != NULL)
-	{
-		readable = true;
-		revoked = lists_any(list, chain);
-	}
-	BIO_free(in);
-	ERR_clear_error();
-	if (!readable)
+	if (setting_peer_crl_file[0] == '\0')
+		return NULL;
+	file = crl_read(setting_peer_crl_file);
+	if (file == NULL)
 		return "the revocation list in pg_quorum.peer_crl_file cannot be read";
+	revoked = crl_revokes(file, SSL_get0_verified_chain(ssl),
+						  SSL_get_peer_cert_chain(ssl));
+	crl_free(file);
 	return revoked ? "its certificate is revoked" : NULL;
 }
 
@@ -233,8 +203,7 @@ login_problem(const Port *port)
 	if (setting_peer_verify_client_san &&
 		!fits_address(port->peer, &port->raddr))
 		return "its certificate does not name the address that it comes from";
-	return setting_peer_crl_file[0] == '\0' ? NULL :
-		revocation_problem(SSL_get0_verified_chain(port->ssl));
+	return peer_certificate_revocation(port->ssl);
 }
 
 #endif							/* USE_OPENSSL */

@@ -23,4 +23,8 @@ extern void peer_certificate_check_login(const struct Port *port);
 /* What is wrong with the certificate of this member; NULL if nothing is */
 extern const char *peer_certificate_of_server(PGconn *conn);
 
+/* Why pg_quorum.peer_crl_file refuses the client of this session, or NULL */
+struct ssl_st;
+extern const char *peer_certificate_revocation(const struct ssl_st *ssl);
+
 #endif							/* PGQ_MEMBER_PEER_CERTIFICATE_H */
