@@ -20,7 +20,7 @@ use Hosts;
 use Hosts::System qw(must read_file);
 use JSON::XS;
 use List::Util qw(any first min);
-use Manual qw(TOP text_of rows quoted);
+use Manual qw(TOP text_of rows quoted agree);
 use POSIX ();
 use Storable qw(store retrieve);
 use Test::More;
@@ -123,7 +123,8 @@ sub try_seed
 }
 
 EtcdTrial::prepare(etcd => [$etcd], ours => [ $ENV{PGQ_SETTINGS_COMMAND} // TOP . '/cli/pg_quorum', 'etcd' ]);
-plan(tests => 2 * @seeds + 1);
+plan(tests => 2 * @seeds + 2);
+agree([ map { $_->[0] } rows(text_of('docs/etcd/flags.md'), 'case') ], [ keys %laxities ], 'the manual has each case in which only ours may serve');
 
 pipe(my $done, my $tell) or die "could not create a pipe: $!\n";
 for my $job (0 .. $jobs - 1)

@@ -191,17 +191,18 @@ sub rights
 	return \%rights;
 }
 
+# Without what etcd does not repeat itself: the term, the time that a lease has left, and the order of
+# leases and of their keys.  docs/etcd/differences.md has the differences in grants.
 sub answer
 {
 	my ($member, $request) = @_;
 	my $answer = $cluster->call($member, @$request);
 	my $header = delete $answer->{header};
 	return "$answer->{code} $answer->{message}" if $answer->{code};
-	$answer->{header} = [ @$header{qw(cluster_id member_id revision)} ] if $request->[0] =~ /^kv/;
+	$answer->{header} = [ @$header{qw(cluster_id member_id revision)} ];
 	delete $answer->{TTL} if $answer->{grantedTTL};
-	delete $_->{header} for map { values %$_ } @{ $answer->{responses} // [] };
 	$answer->{perm} = rights($answer->{perm}) if $answer->{perm};
-	@$_ = sort map { $json->encode($_) =~ tr/"//dr } @$_ for map { $answer->{$_} // () } qw(members leases keys);
+	@$_ = sort map { $json->encode($_) =~ tr/"//dr } @$_ for map { $answer->{$_} // () } qw(leases keys);
 	return $json->encode($answer);
 }
 
