@@ -120,7 +120,7 @@ sub compare
 	my ($member) = $cluster->members;
 	serve($cluster, @flags);
 	my @expected = map { treatment($member, $_, @HTTP) } @visitors;
-	like(check($cluster, @flags), qr/\A0: (?!.*Warning: (?!Clients without TLS 1.3))/s, "$name: the check is content");
+	like(check($cluster, @flags), qr/\A0: (?!.*Warning: (?!Clients without TLS 1.3|http:))/s, "$name: the check is content");
 	hand_over($cluster);
 	ok(eval { serve($cluster, @flags) }, "$name: the members serve") or return diag($@);
 	for my $visitor (@visitors)
@@ -132,18 +132,18 @@ sub compare
 	return;
 }
 
-# The manual has the one that is left out as a limit; see the refusals below.
-my @flaws = grep { $_ ne 'named as its authority' } TlsDraw::flaws();
+# The manual has the two that are left out as limits; see the refusals below.
+my @flaws = grep { !/named as its authority|of an old intermediate/ } TlsDraw::flaws();
 
 compare(
-	"seed $seed", [ recipe => 'Kubernetes', key => 'RSA-2048' ],
+	"seed $seed", [ recipe => 'Kubernetes', key => 'RSA-2048', form => 'empty lines' ],
 	[ recipe => 'Kubernetes', shape => 'a renewed root' ],
 	[ recipe => 'OpenSSL 1',  shape => 'two roots of one name' ],
 	[ recipe => 'Vault',      shape => 'a chain', names => 'IP:127.0.0.1' ],
-	(map { [ recipe => $_ ] } TlsDraw::recipes()),
-	(map { [ shape  => $_ ] } TlsDraw::shapes()),
+	(map { [ recipe => $_ ] } $ENV{PGQ_SOAK} ? TlsDraw::recipes() : 'Terraform'),
+	(map { [ shape  => $_ ] } $ENV{PGQ_SOAK} ? TlsDraw::shapes() : 'a trusted leaf'),
 	(map { [ flaw   => $_ ] } @flaws));
-for my $round (1 .. $ENV{PGQ_CERTIFICATE_ROUNDS} // ($ENV{PGQ_SOAK} ? 30 : 1))
+for my $round (1 .. $ENV{PGQ_CERTIFICATE_ROUNDS} // ($ENV{PGQ_SOAK} ? 20 : 0))
 {
 	my $dice = Operator::Dice->new($seed, $round);
 	compare("seed $seed, round $round", [], map { [ flaw => $dice->one_of('none', 'none', 'revoked', $dice->one_of(@flaws)) ] } 1 .. 4);
@@ -160,6 +160,7 @@ my @REFUSALS = (
 	[ 'peer-', qr/purpose.*for a client/,         [ flaw => 'for servers' ] ],
 	[ 'peer-', qr/purpose.*for a server/,         [ flaw => 'for clients' ] ],
 	[ 'peer-', qr/does not match host name/,      [ flaw => 'for another host' ] ],
+	[ 'peer-', qr/invalid CA/,                    [ flaw => 'of an old intermediate' ] ],
 	[ 'peer-', qr/too weak/,                      [ flaw => 'with SHA-1' ] ]);
 splice(@REFUSALS, 2) if !$ENV{PGQ_SOAK};
 

@@ -19,6 +19,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "member/process/launcher.h"
 #include "member/trust/crl.h"
 
 static bool
@@ -66,7 +67,8 @@ crl_free(CrlFile *file)
 
 /*
  * The lists of its issuer decide about a certificate.  etcd compares only
- * serial numbers, so without such a list, any other can revoke a client.
+ * serial numbers, so in its place any list can revoke a client whose issuer
+ * has none.
  */
 static bool
 is_revoked(CrlFile *file, X509 *certificate, bool is_client)
@@ -88,7 +90,8 @@ is_revoked(CrlFile *file, X509 *certificate, bool is_client)
 									X509_get_serialNumber(certificate)) == 1)
 			serial_is_listed = true;
 	}
-	return is_client && serial_is_listed && !issuer_has_list;
+	return is_client && serial_is_listed && !issuer_has_list &&
+		launcher_is_present();
 }
 
 bool
