@@ -6,7 +6,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/launcher/random_certificates.pl
+#   t/clients/random_certificates.pl
 
 use strict;
 use warnings;
@@ -22,7 +22,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use TlsDraw;
 
-my $etcd = etcd_tool('etcd') // 'etcd';
+my $etcd = etcd_tool('etcd') // plan(skip_all => 'etcd is missing: see scripts/etcd-tools');
 my $seed = fault_seed();
 local $ENV{GOMAXPROCS} = 1;
 
@@ -86,8 +86,9 @@ sub failed_start
 	my ($cluster, @flags) = @_;
 	my ($member) = $cluster->members;
 	$cluster->start($member, listen_flag($member), @flags);
-	$cluster->await('the end', sub { $member->{run}->reap_nb; !$member->{run}->pumpable });
-	delete($member->{run})->finish;
+	my $run = delete $member->{run};
+	$cluster->await('the end', sub { $run->reap_nb; !$run->pumpable });
+	$run->finish;
 	return $cluster->log_of($member);
 }
 
@@ -112,8 +113,7 @@ sub compare
 	my $list     = @revoked && $dice->one_of($peer, @revoked)->revocation_list(@revoked);
 	my @flags    = (tls_flags('', $server->files(@visitors)), tls_flags('peer-', $peer->files(@visitors)));
 	push @flags, "--client-crl-file=$list", "--peer-crl-file=$list" if $list;
-	# Debian's etcd lacks this flag
-	push @flags, '--tls-max-version=TLS1.2' if $dice->chance(0.3) && $etcd ne 'etcd' && works_with_tls12($server) && works_with_tls12($peer);
+	push @flags, '--tls-max-version=TLS1.2' if $dice->chance(0.3) && works_with_tls12($server) && works_with_tls12($peer);
 	note("server: $server->{description}\npeers: $peer->{description}\n@flags");
 
 	my $cluster = new_cluster(2);
@@ -143,7 +143,7 @@ compare(
 	(map { [ recipe => $_ ] } $ENV{PGQ_SOAK} ? TlsDraw::recipes() : 'Terraform'),
 	(map { [ shape  => $_ ] } $ENV{PGQ_SOAK} ? TlsDraw::shapes() : 'a trusted leaf'),
 	(map { [ flaw   => $_ ] } @flaws));
-for my $round (1 .. $ENV{PGQ_CERTIFICATE_ROUNDS} // ($ENV{PGQ_SOAK} ? 20 : 0))
+for my $round (1 .. $ENV{PGQ_CERTIFICATE_ROUNDS} // ($ENV{PGQ_SOAK} ? 20 : 1))
 {
 	my $dice = Operator::Dice->new($seed, $round);
 	compare("seed $seed, round $round", [], map { [ flaw => $dice->one_of('none', 'none', 'revoked', $dice->one_of(@flaws)) ] } 1 .. 4);
