@@ -33,6 +33,7 @@
 #include "sql/utility/grants.h"
 #include "sql/keys/keys.h"
 #include "sql/planner/read_once.h"
+#include "sql/planner/system_columns.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
@@ -165,14 +166,18 @@ run_checked(UTILITY_PARAMETERS)
 	Node	   *statement = pstmt->utilityStmt;
 	bool		publishes_all = IsA(statement, CreatePublicationStmt) &&
 		((CreatePublicationStmt *) statement)->for_all_tables;
+	RangeVar   *constrained = keys_constrained_by(statement);
 	bool		renames_database;
 
 	pstmt = sql_check_table_locks(pstmt);
 	storage_check_ddl(statement);
+	keys_check_ddl(statement);
 	role_prefix_note_other(statement);
 	renames_database = vacate_for(statement,
 								  context == PROCESS_UTILITY_TOPLEVEL);
 	next_utility(UTILITY_ARGUMENTS);
+	if (constrained != NULL)
+		keys_validate_constraints(constrained);
 	if (renames_database)
 		vacate_warn_of_rename();
 	if (publishes_all)
@@ -233,6 +238,7 @@ hooks_install(void)
 		standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	sql_install_keys_hook();
+	system_columns_install_hook();
 	sql_install_count_hook();
 	serializable_install_hook();
 }

@@ -368,4 +368,13 @@ pgq_merges_by_source(const Query *query)
 #define PGQ_SINCE_16(parameter)
 #endif
 
+/* pgq_selected_columns() in the planner; it can be empty for a child table */
+#if PG_VERSION_NUM >= 160000
+#define pgq_named_columns(query, entry) \
+	((entry)->perminfoindex == 0 ? NULL : \
+	 getRTEPermissionInfo((query)->rteperminfos, (entry))->selectedCols)
+#else
+#define pgq_named_columns(query, entry)	((entry)->selectedCols)
+#endif
+
 #endif							/* PGQ_COMPAT_H */

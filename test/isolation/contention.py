@@ -43,6 +43,9 @@ def run(session: psycopg.Connection, statements: str) -> list[int]:
     values: list[int] = []
     for statement in (statements + " RETURNING t.value::int").split(";"):
         values = [value for value, in session.execute(statement.format(*values))]
+        # as on a table, the last job can be locked by a session that then rolls back
+        while not values and "SKIP LOCKED" in statement:
+            values = [value for value, in session.execute(statement)]
     return values
 
 

@@ -50,7 +50,8 @@ class Statement:
         self.moves_rows = False     # from the table "side"
         self.may_conflict = False   # the manual says that it cannot be repeated
         self.returns = rng.random() < 0.6
-        change = rng.choice([self.insert, self.upsert, self.update, self.update, self.rename, self.delete])()
+        change = rng.choice([self.insert, self.upsert, self.update, self.update, self.rename, self.delete,
+                             self.batch])()
         if self.returns:
             change += " RETURNING t.key, " + self.one_of("t.value", "t.value", "'0'", "(SELECT max(value) FROM {t})")
             change += " AS value"
@@ -150,6 +151,17 @@ class Statement:
     def delete(self) -> str:
         rows = f"USING {self.source()} s WHERE s.k >= t.key" if self.rng.random() < 0.3 else f"WHERE {self.where()}"
         return f"DELETE FROM {self.target()} t {rows} AND length(t.key) > pg_temp.meanwhile()"
+
+    def batch(self) -> str:
+        """A change that finds its rows by ctid."""
+        self.reads = True
+        order = self.one_of("key", "key DESC", "value::int, key")
+        rows = f"SELECT ctid FROM {{t}} r WHERE {self.condition('r')} ORDER BY {order} LIMIT {self.rng.randint(1, 3)}"
+        where = self.one_of(f"t.ctid IN ({rows})", f"t.ctid NOT IN ({rows})", f"t.ctid = ANY (ARRAY({rows}))",
+                            "EXISTS (SELECT FROM {t} r JOIN side ON k = r.key WHERE r.ctid = t.ctid)")
+        if self.rng.random() < 0.5:
+            return f"UPDATE {{t}} t SET value = {self.value('t.value::int')} WHERE {where}"
+        return f"DELETE FROM {{t}} t WHERE {where} AND length(t.key) > pg_temp.meanwhile()"
 
     def around(self, change: str) -> str:
         """The change itself, or a statement that has it in WITH."""

@@ -75,6 +75,8 @@ typedef struct KeysSnapshot
 	bool		for_change;		/* the query changes quorum.keys */
 	bool		locks;			/* it has FOR UPDATE or the like on it */
 	List	   *scans;			/* KeysScan */
+	MemoryContext context;		/* of the query */
+	struct seen_rows_hash *seen_rows;	/* keys_ctid.c */
 } KeysSnapshot;
 
 /* The setting in which a proxy and its member exchange a snapshot */
@@ -121,6 +123,32 @@ extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
 						 TupleTableSlot *row, bool *updated);
 extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared,
 					   bool wait);
+
+/*
+ * keys_ctid.c
+ *
+ * keys_ctid() takes the columns of a row.  keys_set_unique_ctid() raises 0A000
+ * if the query has read another row with the same ctid.  So does
+ * keys_check_system_columns() if a result of pull_varattnos() has a column that
+ * keys lack.
+ */
+extern ItemPointerData keys_ctid(const Datum *values);
+extern void keys_set_unique_ctid(KeysSnapshot *snapshot, TupleTableSlot *slot);
+extern void keys_check_system_columns(const Bitmapset *columns);
+
+/*
+ * keys_ddl.c
+ *
+ * Before a utility statement, keys_check_ddl() refuses what quorum.keys cannot
+ * have, and keys_constrained_by() returns the table that gets a constraint, or
+ * NULL.  Pass that to keys_validate_constraints() afterwards.
+ */
+extern void keys_check_ddl(Node *statement);
+extern RangeVar *keys_constrained_by(Node *statement);
+extern void keys_validate_constraints(const RangeVar *altered);
+
+/* keys_modify.c: ERROR 0A000 */
+extern void keys_refuse(const char *what, const char *hint);
 
 /* keys_count.c */
 extern void keys_add_count_path(PlannerInfo *root, UpperRelationKind stage,

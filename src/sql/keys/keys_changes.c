@@ -123,6 +123,27 @@ load_row(TupleTableSlot *slot, KeysRow *row)
 	memcpy(row->isnull, slot->tts_isnull, sizeof(row->isnull));
 }
 
+void
+keys_set_system_columns(const KeysModify *modify, TupleTableSlot *slot)
+{
+	slot->tts_tableOid = RelationGetRelid(modify->target->ri_RelationDesc);
+	if (modify->uses_ctid)
+		slot->tts_tid = keys_ctid(slot->tts_values);
+}
+
+/* PostgreSQL leaves the constraints of a foreign table to its wrapper */
+void
+keys_check_constraints(KeysModify *modify, TupleTableSlot *row)
+{
+	ResultRelInfo *target = modify->target;
+	EState	   *estate = modify->node->ps.state;
+
+	if (RelationGetDescr(target->ri_RelationDesc)->constr != NULL)
+		ExecConstraints(target, row, estate);
+	if (target->ri_RelationDesc->rd_rel->relispartition)
+		(void) ExecPartitionCheck(target, row, estate, true);
+}
+
 /* The row that a key has after a change */
 TupleTableSlot *
 keys_new_row(KeysModify *modify, const KeysChange *change)
@@ -136,6 +157,7 @@ keys_new_row(KeysModify *modify, const KeysChange *change)
 		change->old_create_revision : modify->revision;
 	keys_set_row(modify->format, &kv, &row);
 	store_row(modify->new_slot, &row);
+	keys_set_system_columns(modify, modify->new_slot);
 	return modify->new_slot;
 }
 
@@ -149,7 +171,10 @@ keys_old_row(KeysModify *modify, TupleTableSlot *origin)
 	Datum		whole;
 
 	if (modify->on_conflict == ONCONFLICT_UPDATE)
+	{
+		keys_set_system_columns(modify, origin);
 		return origin;
+	}
 	whole = ExecGetJunkAttribute(origin, modify->target->ri_RowIdAttNo,
 								 &isnull);
 	if (isnull)
@@ -159,6 +184,7 @@ keys_old_row(KeysModify *modify, TupleTableSlot *origin)
 	heap_deform_tuple(&tuple, RelationGetDescr(modify->target->ri_RelationDesc),
 					  row.values, row.isnull);
 	store_row(modify->old_slot, &row);
+	keys_set_system_columns(modify, modify->old_slot);
 	return modify->old_slot;
 }
 
@@ -288,7 +314,11 @@ keys_take_row(KeysModify *modify, CmdType command, TupleTableSlot *slot,
 	context = MemoryContextSwitchTo(modify->context);
 	modify->rows = lappend(modify->rows, change);
 	MemoryContextSwitchTo(context);
-	return command == CMD_DELETE ? slot : keys_new_row(modify, change);
+	if (command == CMD_DELETE)
+		return slot;
+	slot = keys_new_row(modify, change);
+	keys_check_constraints(modify, slot);
+	return slot;
 }
 
 /* ----------------------------------------------------------------

@@ -10,6 +10,7 @@
  *
  * At READ COMMITTED the target of an UPDATE or DELETE does not count.  Its rows
  * are compared when they are written, and on a table it ignores new rows too.
+ * Nor does a scan with SKIP LOCKED: the rows that it skips are about to change.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -74,7 +75,10 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 	scan->snapshot->locks = true;
 	mark->ermExtra = scan;
 	if (mark->markType != ROW_MARK_COPY)
+	{
+		scan->skips_locked = mark->waitPolicy == LockWaitSkip;
 		return;
+	}
 	scan->needed[KEYS_KEY_BYTES] = true;
 	scan->next_unlocked = node->ps.ExecProcNode;
 	node->ps.ExecProcNode = next_locked_row;
@@ -88,8 +92,9 @@ keys_guard_start(KeysScan *scan)
 
 	scan->nsought = 0;
 	scan->noted = false;
-	if (scan->finished || scan->snapshot->of_proxy || !reads_count() ||
-		(scan->is_target && !IsolationUsesXactSnapshot()))
+	if (scan->finished || scan->snapshot->of_proxy || !reads_count())
+		return;
+	if ((scan->is_target || scan->skips_locked) && !IsolationUsesXactSnapshot())
 		return;
 	scan->sought = palloc(Max(scan->nkeys, 1) * sizeof(Quorum__Span));
 	if (scan->keys == NULL)

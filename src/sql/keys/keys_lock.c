@@ -73,12 +73,18 @@ keys_plan_locks(PlannerInfo *root, Index relid)
 	}
 }
 
-/* A change of quorum.keys locks its rows all at once, and can run again */
+/*
+ * A change of quorum.keys locks its rows all at once, and can run again.  That
+ * is too late only for NOWAIT and SKIP LOCKED.
+ */
 static bool
-takes_locks(const KeysScan *scan)
+takes_locks(const KeysScan *scan, const ExecRowMark *mark)
 {
-	return !scan->snapshot->for_change && !reads_in_statement() &&
-		scan->rows_locked < MAX_LOCKED_ROWS &&
+	bool		in_change = scan->snapshot->for_change || reads_in_statement();
+
+	if (in_change && mark->waitPolicy == LockWaitBlock)
+		return false;
+	return scan->rows_locked < MAX_LOCKED_ROWS &&
 		bytes_same(scan->prefix, prefix_current());
 }
 
@@ -150,7 +156,7 @@ keys_refetch(EState *estate, ExecRowMark *mark, Datum copy, TupleTableSlot *row,
 	ExecStoreHeapTupleDatum(copy, row);
 	key = bytes_of_datum(column_of(row, KEYS_KEY_BYTES));
 	ExecMaterializeSlot(row);
-	if (takes_locks(scan))
+	if (takes_locks(scan, mark))
 	{
 		if (!lock_row(scan, mark, key))
 			ExecClearTuple(row);

@@ -23,6 +23,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/appendinfo.h"
+#include "optimizer/optimizer.h"
 #include "parser/parse_relation.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -194,6 +195,7 @@ end_changes(KeysModify *modify, KeysRepeat *repeat)
 {
 	volatile int depth = list_length(read_set.statements);
 
+	modify->ended = true;
 	PG_TRY();
 	{
 		write_guarded(modify, repeat);
@@ -332,8 +334,6 @@ run_statement(PlanState *state)
 	ResetExprContext(econtext);
 	econtext->ecxt_outertuple = modify->plan_slot;
 	econtext->ecxt_scantuple = new != NULL ? new : old;
-	econtext->ecxt_scantuple->tts_tableOid =
-		RelationGetRelid(target->ri_RelationDesc);
 	pgq_set_old_and_new(target, old, new);
 	return ExecProject(target->ri_projectReturning);
 }
@@ -375,7 +375,7 @@ begin_changes(ModifyTableState *node, ResultRelInfo *target)
 	keys_require_table(RelationGetRelid(target->ri_RelationDesc));
 	if (node->mt_nrels != 1 || target != node->rootResultRelInfo)
 		keys_refuse("changes through a parent table",
-					"Name quorum.keys itself.");
+					"Name quorum.keys itself, with ONLY if it has children.");
 	modify->node = node;
 	modify->target = target;
 	modify->prefix = prefix_current();
@@ -392,6 +392,7 @@ begin_changes(ModifyTableState *node, ResultRelInfo *target)
 	modify->new_slot = ExecInitExtraTupleSlot(estate, desc, &TTSOpsVirtual);
 	modify->old_slot = ExecInitExtraTupleSlot(estate, desc, &TTSOpsVirtual);
 	keys_begin_attempt(modify);
+	keys_wrap_triggers(modify);
 	target->ri_FdwState = modify;
 	modify->follows_reads = reads_exist(READ_FOR_KEYS);
 	reads_begin_statement();
@@ -401,7 +402,46 @@ begin_changes(ModifyTableState *node, ResultRelInfo *target)
 static void
 end_copy(EState *estate, ResultRelInfo *target)
 {
-	end_changes(target->ri_FdwState, NULL);
+	KeysModify *modify = target->ri_FdwState;
+
+	if (!modify->ended)
+		end_changes(modify, NULL);
+}
+
+/*
+ * COPY fires AFTER triggers before it calls end_copy(), but they should see its
+ * rows.  An immediate write waits all the same, so that a trigger which fails
+ * still prevents it.
+ */
+void
+keys_prepare_after_trigger(KeysModify *modify)
+{
+	if (!modify->ended && setting_commit_mode == COMMIT_ON_COMMIT)
+		end_changes(modify, NULL);
+}
+
+/* The columns that the node itself reads, and not the plan below it */
+static Bitmapset *
+columns_of_node(const ModifyTable *plan, Index relid)
+{
+	Bitmapset  *columns = NULL;
+
+	pull_varattnos((Node *) plan->returningLists, relid, &columns);
+	pull_varattnos((Node *) plan->withCheckOptionLists, relid, &columns);
+	pull_varattnos((Node *) plan->onConflictSet, relid, &columns);
+	pull_varattnos(plan->onConflictWhere, relid, &columns);
+	return columns;
+}
+
+/* Triggers and constraints can read any column of a row */
+static bool
+has_triggers_or_checks(const ResultRelInfo *target)
+{
+	const TupleConstr *constraints =
+		RelationGetDescr(target->ri_RelationDesc)->constr;
+
+	return target->ri_TrigDesc != NULL ||
+		(constraints != NULL && constraints->num_check > 0);
 }
 
 static bool
@@ -421,6 +461,7 @@ begin_modify(ModifyTableState *node, ResultRelInfo *target, List *private,
 	EState	   *estate = node->ps.state;
 	KeysSnapshot *snapshot;
 	KeysModify *modify;
+	Bitmapset  *columns;
 
 	/* the recheck of a row initializes all of WITH again, but does not run it */
 	if ((eflags & EXEC_FLAG_EXPLAIN_ONLY) || estate->es_epq_active != NULL)
@@ -430,11 +471,16 @@ begin_modify(ModifyTableState *node, ResultRelInfo *target, List *private,
 		keys_refuse("several changes in one statement",
 					"Use quorum.txn(), or several statements with SET LOCAL pg_quorum.commit_mode = on_commit.");
 	snapshot->for_change = true;
+	columns = columns_of_node((ModifyTable *) node->ps.plan,
+							  target->ri_RangeTableIndex);
+	keys_check_system_columns(columns);
 
 	begin_changes(node, target);
 	modify = target->ri_FdwState;
+	modify->uses_ctid =
+		bms_is_member(KEYS_COLUMN_BIT(SelfItemPointerAttributeNumber), columns);
 	modify->assigned = ExecGetUpdatedCols(target, estate);
-	modify->blind = target->ri_TrigDesc == NULL &&
+	modify->blind = !has_triggers_or_checks(target) &&
 		reads_only_keys(target, estate);
 	modify->on_conflict = ((ModifyTable *) node->ps.plan)->onConflictAction;
 	if (modify->on_conflict == ONCONFLICT_UPDATE &&

@@ -40,6 +40,8 @@ typedef struct KeysModify
 	const Bitmapset *assigned;
 	OnConflictAction on_conflict;
 	bool		blind;			/* it uses only the keys of the old rows */
+	bool		uses_ctid;		/* of the rows that it changes */
+	bool		ended;			/* it has sent its changes */
 	bool		follows_reads;	/* that are conditions of it */
 	int64		nreads;			/* read_set.nreads when it began */
 	ProtobufCBinaryData prefix; /* quorum.prefix then */
@@ -69,9 +71,14 @@ typedef struct KeysModify
 	TupleTableSlot *plan_slot;
 } KeysModify;
 
-/* keys_modify.c: add the callbacks that write; ERROR 0A000 */
+/* keys_modify.c: add the callbacks that write */
 extern void keys_add_modify_routines(FdwRoutine *routine);
-extern void keys_refuse(const char *what, const char *hint);
+
+/* keys_modify.c: call it before each AFTER trigger */
+extern void keys_prepare_after_trigger(KeysModify *modify);
+
+/* keys_triggers.c: call it before the first row */
+extern void keys_wrap_triggers(KeysModify *modify);
 
 /*
  * keys_changes.c.  Rows point into the current memory context.
@@ -91,6 +98,9 @@ extern KeysChange *keys_find_change(KeysModify *modify,
 extern Mvccpb__KeyValue keys_kv_of_row(const KeysModify *modify,
 									   TupleTableSlot *slot,
 									   const KeysRow *old);
+extern void keys_set_system_columns(const KeysModify *modify,
+									TupleTableSlot *slot);
+extern void keys_check_constraints(KeysModify *modify, TupleTableSlot *row);
 extern TupleTableSlot *keys_new_row(KeysModify *modify,
 									const KeysChange *change);
 extern TupleTableSlot *keys_old_row(KeysModify *modify, TupleTableSlot *origin);

@@ -41,6 +41,7 @@
 #include "optimizer/paths.h"
 #include "optimizer/planmain.h"
 #include "optimizer/restrictinfo.h"
+#include "optimizer/tlist.h"
 #include "parser/parsetree.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -450,6 +451,26 @@ keys_require_table(Oid table)
 }
 
 /*
+ * The old row of an UPDATE or DELETE has the type record.  A join passes only
+ * one whole row on, and the statement's own references need the table's type.
+ */
+static void
+set_type_of_old_row(PlannerInfo *root, RelOptInfo *rel, Oid table)
+{
+	List	   *outputs = get_tlist_exprs(root->processed_tlist, true);
+	ListCell   *cell;
+
+	foreach(cell, list_concat(outputs, rel->reltarget->exprs))
+	{
+		Var		   *var = lfirst(cell);
+
+		if (IsA(var, Var) && (Index) var->varno == rel->relid &&
+			var->varattno == InvalidAttrNumber)
+			var->vartype = get_rel_type_id(table);
+	}
+}
+
+/*
  * GetForeignRelSize
  *
  * The planner takes the range for the whole table.  A join usually implies the
@@ -462,6 +483,11 @@ keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 	List	   *others = NIL;
 
 	keys_require_table(table);
+	/* through a parent table, PostgreSQL would return all rows */
+	if (planner_rt_fetch(rel->relid, root)->tablesample != NULL)
+		keys_refuse("TABLESAMPLE", "Use a condition such as random() < 0.1.");
+	if (rel->relid == (Index) root->parse->resultRelation)
+		set_type_of_old_row(root, rel, table);
 	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));
 	rel->tuples = Max(rel->tuples, MIN_KEYS);
 	set_baserel_size_estimates(root, rel);
@@ -738,6 +764,9 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 		KeysCondition condition;
 		Expr	   *value;
 
+		if (IsA(info->clause, CurrentOfExpr))
+			keys_refuse("WHERE CURRENT OF",
+						"Fetch the column key, and name that key in WHERE.");
 		pull_varattnos((Node *) info->clause, rel->relid, &used);
 		if (info->pseudoconstant ||
 			!match_clause(root, (Node *) info->clause, rel->relid,
@@ -758,6 +787,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 						 keys_is_bytes(value) ? "key_bytes" : "key",
 						 names[condition], value_text(root, value));
 	}
+	keys_check_system_columns(used);
 	while ((column = bms_next_member(used, column)) >= 0)
 		columns = lappend_int(columns,
 							  column + FirstLowInvalidHeapAttributeNumber);

@@ -30,6 +30,7 @@
 
 #include "commands/explain.h"
 #include "executor/executor.h"
+#include "tcop/pquery.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -58,6 +59,28 @@ create_scan(KeysSnapshot *snapshot, TupleDesc desc)
 												"quorum.keys batch",
 												ALLOCSET_DEFAULT_SIZES);
 	return scan;
+}
+
+/* Is DECLARE, or OPEN of PL/pgSQL, starting this query? */
+static bool
+opens_cursor(void)
+{
+	return ActivePortal != NULL && ActivePortal->status == PORTAL_DEFINED &&
+		(ActivePortal->cursorOptions & CURSOR_OPT_FAST_PLAN) != 0;
+}
+
+/* A cursor must not see later writes.  A read of any key fixes its snapshot. */
+static void
+fix_snapshot_of_cursor(KeysScan *scan, const EState *estate)
+{
+	KeysSnapshot *snapshot = scan->snapshot;
+	ProtobufCBinaryData key = bytes_of("\0", 1);
+
+	/* the scan that locks may begin after this one */
+	if (estate->es_plannedstmt->rowMarks != NIL)
+		snapshot->locks = true;
+	keys_snapshot_repeat(snapshot);
+	(void) keys_look_up(snapshot, scan->desc, &key, 1);
 }
 
 void
@@ -92,13 +115,21 @@ keys_begin(ForeignScanState *node, int eflags)
 
 		if (column > 0)
 			scan->needed[column] = true;
-		else
+		else if (column == SelfItemPointerAttributeNumber)
+		{
+			scan->needs_ctid = true;
+			scan->needed[KEYS_KEY_BYTES] = true;
+			scan->needed[KEYS_VALUE_BYTES] = true;
+		}
+		else if (column == InvalidAttrNumber)
 			/* the whole row */
 			memset(scan->needed, true, sizeof(scan->needed));
 	}
 	keys_guard_begin(scan, &node->ss);
 	scan->keys_only = !scan->needed[KEYS_VALUE] &&
 		!scan->needed[KEYS_VALUE_JSON] && !scan->needed[KEYS_VALUE_BYTES];
+	if (opens_cursor() && scan->snapshot->revision == 0)
+		fix_snapshot_of_cursor(scan, estate);
 }
 
 static void
@@ -206,7 +237,22 @@ keys_iterate(ForeignScanState *node)
 		start_scan(scan);
 		MemoryContextSwitchTo(old);
 	}
-	return next_row(scan, slot);
+	(void) next_row(scan, slot);
+	if (scan->needs_ctid && !TTS_EMPTY(slot))
+		keys_set_unique_ctid(scan->snapshot, slot);
+	return slot;
+}
+
+/* RecheckForeignScan: the copy of a row has lost its system columns */
+static bool
+recheck_row(ForeignScanState *node, TupleTableSlot *slot)
+{
+	KeysScan   *scan = node->fdw_state;
+
+	slot->tts_tableOid = RelationGetRelid(node->ss.ss_currentRelation);
+	if (scan->needs_ctid)
+		keys_set_unique_ctid(scan->snapshot, slot);
+	return true;
 }
 
 void
@@ -302,6 +348,7 @@ quorum_keys_handler(PG_FUNCTION_ARGS)
 	routine->IterateForeignScan = keys_iterate;
 	routine->ReScanForeignScan = keys_rescan;
 	routine->EndForeignScan = keys_end;
+	routine->RecheckForeignScan = recheck_row;
 	routine->RefetchForeignRow = keys_refetch;
 	routine->ExplainForeignScan = keys_explain;
 	keys_add_modify_routines(routine);

@@ -43,6 +43,7 @@ typedef struct KeysScan
 	bool		byte_order;
 	bool		descending;
 	bool		needed[KEYS_COLUMNS + 1];
+	bool		needs_ctid;
 	bool		keys_only;
 
 	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
@@ -57,6 +58,7 @@ typedef struct KeysScan
 	/* for keys_guard.c */
 	ScanState  *node;
 	bool		is_target;		/* of an UPDATE or DELETE */
+	bool		skips_locked;
 	ExecProcNodeMtd next_unlocked;
 	Quorum__Span *sought;		/* one range, or single keys */
 	int			nsought;

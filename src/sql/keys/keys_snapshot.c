@@ -73,6 +73,7 @@ keys_snapshot_of(EState *estate)
 
 	query = MemoryContextAllocZero(estate->es_query_cxt, sizeof(*query));
 	query->estate = estate;
+	query->snapshot.context = estate->es_query_cxt;
 	/* only its member knows how many writes a proxy has pending */
 	query->snapshot.writes = proxy_in_transaction() ? PG_INT64_MAX :
 		pending_writes();

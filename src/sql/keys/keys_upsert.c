@@ -107,6 +107,7 @@ insert_or_update(KeysModify *modify, const KeysChange *proposed,
 	TupleTableSlot *existing = existing_row(modify, found, proposed->kv.key);
 	TupleTableSlot *updated;
 
+	keys_check_constraints(modify, excluded);
 	if (modify->on_conflict == ONCONFLICT_NOTHING &&
 		(existing != NULL || earlier != NULL))
 		return NULL;
@@ -119,6 +120,7 @@ insert_or_update(KeysModify *modify, const KeysChange *proposed,
 	/* an earlier row may have renamed the key */
 	if (existing == NULL || earlier != NULL)
 		return keys_take_row(modify, CMD_INSERT, excluded, NULL);
+	keys_set_system_columns(modify, existing);
 	check_visible(modify, existing);
 	ResetExprContext(econtext);
 	econtext->ecxt_scantuple = existing;
