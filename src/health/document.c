@@ -401,8 +401,24 @@ put_discards(StringInfo out, const Diagnosis *d, Relation store)
 	appendStringInfoChar(out, '}');
 }
 
+/* A roll call is later news than the leader's reports */
+static void
+mark_absent(Diagnosis *d, const RollCall *call)
+{
+	for (int i = 0; i < d->roll.nseats; i++)
+	{
+		Seat	   *seat = &d->roll.seats[i];
+
+		if (seat->id != d->status.member_id &&
+			standing_takes_part(seat->standing) &&
+			roll_call_misses(call, seat->id))
+			seat->standing = STANDING_SILENT;
+	}
+}
+
 char *
-health_assess(Relation store, JudgeStep step, uint64 member)
+health_assess(Relation store, JudgeStep step, uint64 member,
+			  const RollCall *call)
 {
 	Diagnosis  *d = palloc0(sizeof(Diagnosis));
 	const Seat *seat;
@@ -410,6 +426,7 @@ health_assess(Relation store, JudgeStep step, uint64 member)
 	StringInfoData out;
 
 	facts_gather(d, store);
+	mark_absent(d, call);
 	ruling = facts_judge(d, step, member);
 	seat = roll_find(&d->roll, member != 0 ? member : d->status.member_id);
 	initStringInfo(&out);

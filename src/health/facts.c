@@ -146,6 +146,15 @@ facts_gather(Diagnosis *d, Relation store)
 	relatives_gather(d, store);
 }
 
+bool
+health_has_spare_voter(Relation store)
+{
+	Diagnosis  *d = palloc0(sizeof(Diagnosis));
+
+	facts_gather(d, store);
+	return d->working > roll_majority(&d->roll);
+}
+
 Ruling
 health_judge(Relation store, JudgeStep step, uint64 member)
 {

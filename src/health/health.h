@@ -16,6 +16,7 @@
 #include "utils/relcache.h"
 
 #include "judge/judge.h"
+#include "member/requests/roll_call.h"
 
 /*
  * The diagnosis as JSON in the database encoding, palloc'd.  It waits for
@@ -27,8 +28,12 @@ extern char *health_diagnose(Relation store, bool with_setup);
 /* Ask the judge, on the same terms.  Member 0 is this one. */
 extern Ruling health_judge(Relation store, JudgeStep step, uint64 member);
 
-/* The same as JSON, with what the step discards */
-extern char *health_assess(Relation store, JudgeStep step, uint64 member);
+/* The same as JSON, after a roll call, with what the step discards */
+extern char *health_assess(Relation store, JudgeStep step, uint64 member,
+						   const RollCall *call);
+
+/* Do more voters seem to take part than a majority needs? */
+extern bool health_has_spare_voter(Relation store);
 
 /* Could it be a clone that was locked out of its cluster on purpose? */
 extern bool health_may_be_clone(Relation store);

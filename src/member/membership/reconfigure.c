@@ -39,6 +39,7 @@
 #include "member/membership/change.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
+#include "member/reports/reach.h"
 #include "member/reports/standing.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
@@ -145,8 +146,8 @@ consult(const Question *question, JudgeStep step, uint64 id, bool strict,
 	{
 		const Peer *peer = peers_find(seat->id);
 
-		if (peer != NULL && peer->id != id &&
-			(int32) (peer->answered_batch - pending->batches) <= 0)
+		if (peer != NULL && (peer->id != id || step == STEP_PROMOTE) &&
+			!reach_has_answered_after(peer, pending->batches))
 			seat->standing = STANDING_SILENT;
 	}
 	ruling = judge_step(roll, step, id);
@@ -361,23 +362,21 @@ plan_remove(const Question *question, Quorum__Member *target,
 }
 
 static StoreError
-plan_promote(Quorum__Member *target, const Quorum__MemberRequest *request,
-			 Decision *plan)
+plan_promote(const Question *question, Quorum__Member *target,
+			 const Quorum__MemberRequest *request, Decision *plan)
 {
 	struct raft_peer_status progress;
 	struct raft_status status;
-	Ruling		ruling = judge_step(standing_roll(), STEP_PROMOTE, target->id);
+	RulingReason reason;
 
 	/* for etcd's API, only a member that was added as a learner is one */
 	if (!target->is_learner || (request->learner && target->promote))
 		return STORE_NOT_A_LEARNER;
 	raft_status(worker->raft, &status);
-	if (ruling.reason != RULING_SAFE)
-	{
-		plan->cause = ruling.cause;
-		return ruling.reason == RULING_MEMBER_FAILS ? STORE_LEARNER_NOT_READY :
+	reason = consult(question, STEP_PROMOTE, target->id, true, plan);
+	if (reason != RULING_SAFE)
+		return reason == RULING_MEMBER_FAILS ? STORE_LEARNER_NOT_READY :
 			STORE_NOT_ENOUGH_STARTED;
-	}
 	if (!peers_progress(target->id, &progress) ||
 		progress.state != RAFT_REPLICATE ||
 		progress.match * 100 < status.durable * PROMOTE_PERCENT)
@@ -723,7 +722,7 @@ reconfigure_answer(Question *question, char **answer, uint32 *len)
 			error = plan_remove(question, target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__PROMOTE:
-			error = plan_promote(target, request, &plan);
+			error = plan_promote(question, target, request, &plan);
 			break;
 		case QUORUM__MEMBER_REQUEST__KIND__UPDATE:
 			error = plan_update(question, members, target, request, &plan);

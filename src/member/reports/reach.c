@@ -86,6 +86,12 @@ reach_note_batch(Peer *peer, const PeerHead *head)
 }
 
 bool
+reach_has_answered_after(const Peer *peer, uint32 batch)
+{
+	return (int32) (peer->answered_batch - batch) > 0;
+}
+
+bool
 reach_is_reached(Peer *peer)
 {
 	/* an idle link stays open to a peer that would refuse every batch */

@@ -26,6 +26,9 @@ extern void reach_note_batch(Peer *peer, const PeerHead *head);
 /* Is the link open, and is no answer of the peer overdue? */
 extern bool reach_is_reached(Peer *peer);
 
+/* Has the peer answered a batch that was sent after the one of this number? */
+extern bool reach_has_answered_after(const Peer *peer, uint32 batch);
+
 /* What the error of a connection says about the other side */
 extern Contact reach_classify(const PeerError *error);
 

@@ -587,6 +587,36 @@ member_ask_leader(QuestionKind kind, const char *question, uint32 len,
 	return answer;
 }
 
+bool
+member_try_leader(QuestionKind kind, int timeout_ms, char **answer,
+				  uint32 *answer_len)
+{
+	SlotRequest request = {.head.kind = SLOT_QUESTION, .head.question = kind,
+	.bytes = ""};
+	RequestSlot *slot = my_slot();
+	bool		in_time;
+
+	*answer = NULL;
+	*answer_len = 0;
+	if (owner_check(&request) != MEMBER_CALL_DONE)
+		return true;
+	member_prepare_requests();
+	if (is_detached(slot) && !await_answer(slot, timeout_ms))
+		return false;
+	if (submit(slot, &request) != MEMBER_CALL_DONE)
+		return true;
+	await_or_release(slot, timeout_ms);
+	in_time = owner_has_answer(slot);
+	if (in_time && slot->outcome == MEMBER_CALL_DONE)
+	{
+		*answer_len = slot->result.len;
+		*answer = palloc(*answer_len);
+		memcpy(*answer, slot_bytes(&slot->result), *answer_len);
+	}
+	(void) release(slot);
+	return in_time;
+}
+
 int
 member_pending_commands(void)
 {

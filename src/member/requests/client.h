@@ -81,10 +81,11 @@ typedef enum QuestionKind
 	QUESTION_MOVE_LEADER = 4,
 	QUESTION_MEMBER_CHANGE = 5,
 	QUESTION_LOCK_ROWS = 6,
-	QUESTION_UNLOCK_ROWS = 7
+	QUESTION_UNLOCK_ROWS = 7,
+	QUESTION_ROLL_CALL = 8
 } QuestionKind;
 
-#define QUESTION_KINDS			(QUESTION_UNLOCK_ROWS + 1)
+#define QUESTION_KINDS			(QUESTION_ROLL_CALL + 1)
 
 /*
  * Largest question or answer; small, since heartbeats use the same connection.
@@ -107,6 +108,13 @@ typedef enum QuestionKind
  */
 extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);
+
+/*
+ * Ask an empty question whose failure is no error: the answer is then empty.
+ * Returns false if the time is up.
+ */
+extern bool member_try_leader(QuestionKind kind, int timeout_ms, char **answer,
+							  uint32 *answer_len);
 
 /*
  * A detached question, whose answer nobody needs.  It is lost if a detached

@@ -54,6 +54,7 @@
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
 #include "member/requests/requests.h"
+#include "member/requests/roll_call.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/worker/turn.h"
@@ -83,7 +84,8 @@ static const QuestionType question_types[QUESTION_KINDS] = {
 	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL,
 	reconfigure_unled},
 	[QUESTION_LOCK_ROWS] = {false, row_lock_queue_enter, NULL, NULL},
-	[QUESTION_UNLOCK_ROWS] = {false, row_lock_queue_leave, NULL, NULL}
+	[QUESTION_UNLOCK_ROWS] = {false, row_lock_queue_leave, NULL, NULL},
+	[QUESTION_ROLL_CALL] = {false, roll_call_answer, NULL, NULL}
 };
 
 static const PeerCallbacks link_callbacks = {

@@ -23,6 +23,7 @@
 #include "health/health.h"
 #include "member/member.h"
 #include "member/membership/reconfigure.h"
+#include "member/state/timeouts.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 #include "store/read/meta.h"
@@ -235,17 +236,49 @@ arg_step(FunctionCallInfo fcinfo, int argno)
 			 errhint("The steps are stop, move, destroy, rejoin, remove, replace, add, promote, transfer, import and new_cluster.")));
 }
 
+static bool
+has_spare_voter(void)
+{
+	Relation	store = sql_open_store_if_any(true);
+	bool		result = health_has_spare_voter(store);
+
+	if (store != NULL)
+		sql_end_read(store);
+	return result;
+}
+
+/*
+ * If a voter seems to be dispensable, find out who is really there.  The leader
+ * may be the one that has failed.  Then another one answers, or this member
+ * notices that it has no voter to spare.
+ */
+static void
+call_roll(RollCall *call)
+{
+	int			left_ms = setting_request_timeout;
+
+	call->nabsent = 0;
+	while (left_ms > 0 && has_spare_voter())
+	{
+		if (roll_call_ask(call, Min(left_ms, ELECTION_OVER_MS)))
+			return;
+		left_ms -= ELECTION_OVER_MS;
+	}
+}
+
 /* assess(step, member): needs no leader.  Without a member, it is this one. */
 SQL_FUNCTION(quorum_assess)
 {
 	JudgeStep	step = arg_step(fcinfo, 0);
 	Quorum__MemberRequest request = QUORUM__MEMBER_REQUEST__INIT;
 	const Quorum__Member *member = NULL;
+	RollCall	call;
 	Relation	store;
 	char	   *json;
 
 	sql_require_member();
 	member_await_start();
+	call_roll(&call);
 	store = sql_open_store_if_any(true);
 	if (store != NULL && step != STEP_ADD && !PG_ARGISNULL(1))
 	{
@@ -254,7 +287,7 @@ SQL_FUNCTION(quorum_assess)
 		if (member == NULL)
 			sql_raise(STORE_MEMBER_NOT_FOUND, 0, 0);
 	}
-	json = health_assess(store, step, member != NULL ? member->id : 0);
+	json = health_assess(store, step, member != NULL ? member->id : 0, &call);
 	if (store != NULL)
 		sql_end_read(store);
 	return DirectFunctionCall1(jsonb_in, CStringGetDatum(json));
