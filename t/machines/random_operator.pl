@@ -7,7 +7,8 @@
 #   silence    two clusters that reach each other say so
 #   writes     no acknowledged write is missing, unless a command has said so beforehand
 #   status     status 0 means that the state asked for is true
-#   majority   no command costs the majority unless it is forced
+#   majority   no command costs the majority unless it has said so, even just after a fault
+#   settles    members notice each fault, and a sound majority takes writes
 #   dropped    a role that is dropped is out
 #   ends       each command ends ...
 #   message    ... without an error of Perl

@@ -10,7 +10,7 @@ package Operator::Doctor;
 use strict;
 use warnings;
 use JSON::XS;
-use List::Util qw(all any first);
+use List::Util qw(all any first none uniq);
 use Operator::Rules;
 
 # How often the same advice is followed, and all machines are asked in vain
@@ -96,17 +96,34 @@ sub call_for
 	return { on => $on, line => $finding->{command} =~ s/\bADDRESS\b/$address/r =~ s{\bURL\b}{https://$address:2379}r };
 }
 
-# Only a successor stops the members of a cluster, and only where they look for a peer and can log in.
+# Does a cluster that was recovered from this member's serve where the member looks for a peer?
 sub meets_successor
 {
 	my ($world, $old) = @_;
-	my $can_log_in = sub {
-		my ($new) = @_;
-		my $address = $new->host->member->{address};
-		return $new->authority eq $old->authority && $new->has_its_address
-		  && ($old->record_of($new->name) // { address => '' })->{address} =~ /\b\Q$address\E\b/;
-	};
-	return any { $_ eq $old->cluster } map { $world->ledger->ancestors($_->cluster) } grep { $can_log_in->($_) } $world->serving;
+	my @met = grep { $old->can_log_in($_) } $world->serving;
+	return any { $_ eq $old->cluster } map { $world->ledger->ancestors($_->cluster) } @met;
+}
+
+# May a cluster get its majority back while another serves?  Only a successor that it meets can stop
+# it, and not after both have taken writes (docs/operate/trouble.md#two-clusters).
+sub may_return
+{
+	my ($world, $cluster, $was_rival) = @_;
+	return $was_rival || none { meets_successor($world, $_) } $world->serving($cluster);
+}
+
+# Run a command that the doctor has advised.  It must not make a second cluster.
+sub run_advice
+{
+	my ($world, $call) = @_;
+	my $before    = $world->clusters;
+	my @dormant   = grep { !$world->serving($_) } uniq(map { $_->cluster } $world->members);
+	my %was_rival = %{ $world->{rivals} // {} };
+	Operator::Rules::run($world, $call);
+	my %is_excused = map { ($_ => 1) } grep { may_return($world, $_, $was_rival{$_}) } @dormant;
+	my $after      = grep { !$is_excused{$_} } $world->clusters;
+	return if $after <= ($before || 1);
+	return $world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster');
 }
 
 # Follow the first piece of advice or all, in any order.  Returns how many commands were run.
@@ -118,17 +135,8 @@ sub follow
 	{
 		my $call = call_for($world, $asked, $finding, $diagnosis) // next;
 		next if $call->{on}{attempts}{ $call->{line} }++ >= ATTEMPTS;
-		my $before = $world->clusters;
-		my %was_awake = map { ($_->cluster => 1) } grep { $_->runs } $world->members;
-
-		# Nobody can know of a cluster while all of its members are stopped.  And one that has served beside
-		# another, and said so, is not new when it gets its quorum back: a person has yet to choose.
-		my %may_return = map { ($_ => 1) } grep { !$was_awake{$_} || $world->{rivals}{$_} && !$world->serving($_) } map { $_->cluster } $world->members;
-		Operator::Rules::run($world, $call);
+		run_advice($world, $call);
 		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority.*"pg_quorum destroy"/s;
-		$may_return{ $call->{on}->cluster } = 1 if $call->{on}->serves && $was_awake{ $call->{on}->cluster } && !meets_successor($world, $call->{on});
-		$world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster')
-		  if (grep { !$may_return{$_} } $world->clusters) > ($before || 1);
 
 		# What has failed so far may work now.
 		if ($call->{status} == 0 && !$call->{on}{successes}{ $call->{line} }++) { delete $_->{attempts} for $world->machines }
@@ -139,7 +147,7 @@ sub follow
 }
 
 # Each cluster says so that can reach another.  With different authorities, only a recovered one knows
-# where to look.
+# where to look (docs/operate/trouble.md#two-clusters).
 sub are_alarmed
 {
 	my ($world) = @_;

@@ -3,6 +3,7 @@
 #   weight   how often it is drawn
 #   fits     can it happen to this machine?
 #   many     it may hit several machines at once
+#   silent   it closes no connection, so the others take a while to notice it
 #   cause    gets the world, the dice and the machines
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -66,13 +67,14 @@ our %FAULTS = (
 		cause  => sub { my (undef, undef, @machines) = @_; $_->pg_ctl('stop') for @machines } },
 	'the power fails' => {
 		weight => 3,
+		silent => 1,
 		many   => 1,
 		fits   => sub { $_->runs },
 		cause  => sub { my (undef, undef, @machines) = @_; $_->host->power_cut for @machines } },
-	'the network cuts off' => { weight => 4, many => 1, fits => sub { $_->runs }, cause => \&cut_off },
+	'the network cuts off' => { weight => 4, silent => 1, many => 1, fits => sub { $_->runs }, cause => \&cut_off },
 	'the network heals'    => { weight => 2, fits => sub { $_->{side} }, cause => sub { $_[0]->heal } },
 	'the power returns'    => { weight => 2, fits => sub { !$_->is_on && !$_->{lost} }, cause => \&boot },
-	'lost for good'        => { weight => 2, fits => sub { $_->has_member && $_[0]->members > 1 }, cause => \&lose },
+	'lost for good'        => { weight => 2, silent => 1, fits => sub { $_->has_member && $_[0]->members > 1 }, cause => \&lose },
 	'the address changes'  => { weight => 1, fits => sub { $_->serves }, cause => sub { $_[2]->host->new_address } },
 	'a byte flips'         => { weight => 2, fits => sub { $_->serves && $_->voters > 2 && !$_[0]{damaged} }, cause => \&flip_byte });
 

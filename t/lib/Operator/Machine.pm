@@ -33,9 +33,20 @@ sub members    { my ($self) = @_; return @{ $self->says('members') || [] } }
 sub voters     { my ($self) = @_; return grep { $_->{role} !~ /learner|awaited/ } $self->members }
 sub record_of  { my ($self, $name) = @_; return first { $_->{name} eq $name } $self->members }
 sub finds      { my ($self, $id) = @_; return any { $_->{id} eq $id } @{ $self->says('findings') || [] } }
+sub is_sound   { my ($self) = @_; return $self->takes_part && !$self->finds('damaged') }
 
 sub has_its_address { my ($self) = @_; return any { $_ eq $self->{host}->member->{address} } $self->address, $self->{host}->dns_name }
 sub authority { my ($self) = @_; return $self->{host}->read_file('/etc/pg_quorum/' . $self->name . '/tls/ca.crt') }
+
+# Does it know the other one's present address, and have the same authority?
+sub can_log_in
+{
+	my ($self, $other) = @_;
+	my $known   = $self->record_of($other->name) // return 0;
+	my $address = $other->host->member->{address};
+	return 0 if !$other->has_its_address || ($known->{address} // '') !~ /\b\Q$address\E\b/;
+	return $self->authority eq $other->authority;
+}
 
 # The result, or undef
 sub sql

@@ -45,7 +45,18 @@ sub cause_fault
 	@machines = head($fault->{many} ? $dice->one_of(1, 1, $world->{size} - 1) : 1, @machines);
 	$world->note("$name: " . join(', ', map { $_->name } @machines));
 	$fault->{cause}->($world, $dice, @machines);
-	return $world->settle;
+	return $fault->{silent} && $dice->chance(0.5) ? act_at_once($world, $dice, @machines) : $world->settle;
+}
+
+# Take another member away before the cluster has noticed that these machines have failed.
+sub act_at_once
+{
+	my ($world, $dice, @failed) = @_;
+	$world->foresee(@failed);
+	my $machine = $dice->one_of($world->serving) // return $world->settle;
+	my $command = $dice->one_of(qw(stop stop restart leave destroy));
+	$world->note('nobody has noticed that yet');
+	return Operator::Rules::run($world, { on => $machine, line => "pg_quorum $command" });
 }
 
 sub draw_call

@@ -38,19 +38,23 @@ sub check_status
 	return;
 }
 
-# Whoever agrees to it, or stops the only member, asks for just that.
-# An interrupted restart leaves its member stopped.
+# The exceptions of the second rule in docs/reference/command.md#rules-for-every-command
 sub may_cost_majority
 {
-	my ($call) = @_;
-	return 1 if $call->{announced} =~ /would have no majority/;
-	return $call->{interrupted} || $call->{line} =~ / --(?:yes|force)/ || $call->{was_alone} && $call->{line} =~ /\Apg_quorum (?:stop|destroy)/;
+	my ($call, @calls) = @_;
+	my $accepted = $call->{line} =~ / --force/ ? $call->{output} : $call->{announced};
+	return 1 if $accepted =~ /would have no majority/;
+	return 1 if $call->{interrupted} && !$call->{on}->takes_part;
+	return 0 if $call->{line} !~ /\Apg_quorum (?:stop|destroy)/;
+
+	# These two do not take turns with commands on other machines.
+	return $call->{was_alone} || any { $_->{on} != $call->{on} && !$_->{on}->takes_part } @calls;
 }
 
 sub check_majority
 {
 	my ($world, $served, @calls) = @_;
-	return if any { may_cost_majority($_) } @calls;
+	return if any { may_cost_majority($_, @calls) } @calls;
 
 	# Of two clusters, one has to give way.
 	$world->eventually(sub { $world->clusters })

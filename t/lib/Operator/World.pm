@@ -18,8 +18,8 @@ use Operator::Machine;
 use POSIX 'strftime';
 use Time::HiRes qw(sleep time);
 
-# Seconds until an oracle gives up, and until the next step goes on without an expected leader
-use constant { PATIENCE => 60, ELECTION => 10 };
+# Seconds until an oracle gives up
+use constant PATIENCE => 60;
 
 #   logs      the folder for the logs of the hosts
 #   size      how many members; there is one more machine
@@ -120,41 +120,68 @@ sub look
 # Look until the test is true; false if the time is over.
 sub eventually
 {
-	my ($self, $test, $seconds) = @_;
+	my ($self, $test) = @_;
 	my $began = time();
 	while (1)
 	{
 		$self->look;
 		return 1 if $test->();
-		last if time() - $began > ($seconds // PATIENCE);
+		last if time() - $began > PATIENCE;
 		sleep(0.3 + (time() - $began) / 4);
 	}
 	return 0;
 }
 
-# Do most of its voters run where it can reach them?
+# Do most of its voters pass the test, in its cluster and on its side of the network?
 sub has_majority
 {
-	my ($self, $machine) = @_;
-	my @near = grep {
-		my $other = $self->machine($_->{name});
-		$other && $other->takes_part && $other->cluster eq $machine->cluster && $other->{side} == $machine->{side};
-	} $machine->voters;
-	return $machine->takes_part && 2 * @near > $machine->voters;
+	my ($self, $machine, $test) = @_;
+	my @voters = map  { $self->machine($_->{name}) // () } $machine->voters;
+	my @near   = grep { $_->cluster eq $machine->cluster && $_->{side} == $machine->{side} && $test->() } @voters;
+	return 2 * @near > $machine->voters;
 }
 
-# Does it still count on a member that is down or cut off?  No command can know of that fault yet.
+sub must_serve
+{
+	my ($self, $machine) = @_;
+	return 0 if !$machine->is_sound;
+	return $self->has_majority($machine, sub { $_->is_sound && $_->can_log_in($machine) && $machine->can_log_in($_) });
+}
+
+# Work out who still serves after a fault of these machines.  A write would give the others time to notice it.
+sub foresee
+{
+	my ($self, @failed) = @_;
+	$_->look for @failed;
+	my @stalled = grep { !$self->has_majority($_, sub { $_->serves }) } $self->serving;
+	delete $_->{serves} for @stalled;
+	return;
+}
+
+# Does it still count on a member that is down or cut off?
 sub is_unaware
 {
 	my ($self, $machine) = @_;
 	return any { !$_->runs || $_->{side} != $machine->{side} } map { $self->machine($_->{name}) // () } grep { $_->{reachable} } $machine->members;
 }
 
+# What a machine has yet to do by itself, if anything
+sub unsettled
+{
+	my ($self, $machine) = @_;
+	return $machine->name . ' is still starting'                   if $machine->finds('starting');
+	return $machine->name . ' counts on a member that has failed'  if $self->is_unaware($machine);
+	return $machine->name . ' has a majority, and takes no writes' if !$machine->serves && $self->must_serve($machine);
+	return;
+}
+
 # Let starts and elections end, so that a seed meets the same state each time.
 sub settle
 {
 	my ($self) = @_;
-	$self->eventually(sub { !any { $_->finds('starting') || $self->is_unaware($_) || $self->has_majority($_) && !$_->serves } $self->machines }, ELECTION);
+	my @unsettled;
+	$self->eventually(sub { @unsettled = map { $self->unsettled($_) } $self->machines; return !@unsettled });
+	$self->violation('settles', $_) for @unsettled;
 	return $self->note('    [' . join('; ', map { $_->name . ' ' . $_->in_words } $self->machines) . ']');
 }
 
