@@ -1,7 +1,7 @@
 # Fleet::Faults - what goes wrong around the workers.
 #
 # A fault has "hosts" that do not serve while it lasts, and can have the functions "mend" and "tend".
-# The latter is called now and then.
+# The latter is called now and then.  With "hits_all", any worker can get errors although all hosts serve.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -88,7 +88,7 @@ sub signal_sessions
 sub signals
 {
 	my ($site, $dice) = @_;
-	return { tend => sub { signal_sessions($dice->one_of(qw(cancel terminate)), $dice->one_of($site->members)) } };
+	return { hits_all => 1, tend => sub { signal_sessions($dice->one_of(qw(cancel terminate)), $dice->one_of($site->members)) } };
 }
 
 sub full
@@ -107,7 +107,7 @@ sub tight
 	my ($site) = @_;
 	my @crowds = values %{ $site->{crowds} };
 	my $tend   = sub { $_->fill && $_->leave(3) for @crowds };
-	return { tend => $tend, mend => sub { $_->leave for @crowds } };
+	return { hits_all => 1, tend => $tend, mend => sub { $_->leave for @crowds } };
 }
 
 # On one member, names mean other keys for the workers that can go elsewhere.

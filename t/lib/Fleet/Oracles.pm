@@ -13,6 +13,7 @@ package Fleet::Oracles;
 use strict;
 use warnings;
 use Fleet::Calls;
+use Fleet::Outages;
 use Fleet::Worker qw(latest said);
 use List::Util qw(any first none uniq);
 
@@ -47,8 +48,8 @@ sub ending
 	my ($end, $state) = words(latest($job, 'ended')) or return;
 	my $is_call = is_call($job);
 
-	# An outage can come at any time.  It ends only writes, and waits that have a timeout.
-	my $is_outage = ($state // '') =~ /^(?:-|08|57|53300)/;
+	# An outage ends only writes, and waits that have a timeout (clients/README.md#errors).
+	my $is_outage = defined $state && Fleet::Outages::explains($job, $state);
 	my %has_cause = (
 		ok        => $is_call || $job->{stopped},
 		cancelled => $job->{stopped},
@@ -57,7 +58,8 @@ sub ending
 		compacted => $job->{command} eq 'watch' && $history->{oldest} >= ((words(latest($job, 'event')))[0] // $job->{arguments}[1] + 1),
 		failed    => $is_outage && $job->{has_timeout},
 		unknown   => $is_outage && ($job->{has_timeout} || ($is_call && $job->{command} !~ /get|once/)));
-	return if $has_cause{$end} || ($job->{is_closed} && $end ne 'driver');
+	return if $has_cause{$end};
+	return if $job->{is_closed} && $end !~ /^(?:driver|timeout|compacted)$/;    # clients/README.md#close
 	return 'has ended without cause: ' . latest($job, 'ended');
 }
 

@@ -13,6 +13,7 @@ use Fleet::Calls;
 use Fleet::Faults;
 use Fleet::History;
 use Fleet::Oracles;
+use Fleet::Outages;
 use Fleet::Surroundings;
 use Fleet::Worker qw(now order said);
 use Hosts::System;
@@ -85,6 +86,7 @@ sub look
 	$_->{may_lose} = 1 for grep { $_->{ttl} != Fleet::Calls::LONG && $self->is_cut_off($_->{worker}) } $self->running;
 	return if !$self->has_majority;
 	$self->{history}->read_on;
+	$self->{outages}->observe($self->running);
 	for my $job (grep { said($_, 'ended') } $self->running)
 	{
 		$job->{until} = $self->{history}{revision};
@@ -223,12 +225,14 @@ sub suffer
 	$self->calls("before $number", 0.5);
 	$self->{fault} = Fleet::Faults::cause($self, $dice);
 	$self->{site}{sound} = [ grep { !$self->{fault}{down}{ $_->name } } $self->{site}->members ];
+	$self->{outages}->begin_fault($self->{fault}, $self->workers);
 	$self->report("FAULT $self->{fault}{text}");
 	$self->look;
 	$self->calls("during $number", $dice->one_of(1, 5, $ENV{PGQ_SOAK} ? 16 : 3));
 	$self->catch_up(grep { !$self->is_cut_off($_) } $self->workers);
 	$self->mend;
 	$self->settle;
+	$self->{outages}->end_fault;
 	$self->stop($dice->one_of(qw(end cancel)), grep { $_->{is_brief} } $self->running);
 	return;
 }
@@ -312,6 +316,7 @@ sub play
 	my $self = bless { site => $site, seed => $seed, began => now(), fault => { down => {} }, map { $_ => [] } qw(all workers jobs running wrong) }, $class;
 	$self->{prefix}  = $self->dice('prefix')->chance(0.3) ? 'shop/' : '';
 	$self->{history} = Fleet::History->new($site, $self->{prefix});
+	$self->{outages} = Fleet::Outages->new($site);
 	$self->{first}   = $self->{history}{revision};
 	eval { local $SIG{__DIE__} = 'DEFAULT'; $self->run(@drivers); 1 } or push @{ $self->{wrong} }, $@ =~ s/\n\z//r;
 	$self->mend;
