@@ -21,6 +21,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
 use FaultSeed 'fault_seed';
+use LoadErrors qw(odd_errors LOCK_ERRORS NO_EXTENSION);
 use Lockers;
 use POSIX 'strftime';
 use Psql;
@@ -271,13 +272,14 @@ $cluster->under_load(
 		$wrong = episode($next++) while time() < $until && $wrong eq '';
 	},
 	clients => 2 * $members, rate => 10, duration => $longest, timeout => 60, seed => $seed,
-	expect => [qw(53100 3F000 42883)]);
+	expect => [ '53100', NO_EXTENSION ]);
 is($wrong, '', "seed $seed: the members are whole after each of " . ($next - $seed) . ' episodes');
 
 $lockers->stop;
 my %count = $lockers->finish;
 note('locks: ', join(', ', map { "$_=$count{$_}" } sort keys %count));
 is("$count{twice} $count{false_assert} $count{hung}", '0 0 0', "seed $seed: no two sessions held the lock");
+is(odd_errors(\%count, '53100', LOCK_ERRORS, NO_EXTENSION), '', "seed $seed: no locker got an odd error");
 cmp_ok($count{locked}, '>', 0, "seed $seed: the lock was held");
 
 %count = $cluster->stop_counters($counters);

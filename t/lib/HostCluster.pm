@@ -57,6 +57,8 @@ sub is_running { my ($self, $i) = @_; return $self->host($i)->is_running }
 sub sql        { my ($self, $i, $query) = @_; return $self->host($i)->sql($query) }
 sub try_sql    { my ($self, $i, $query) = @_; return $self->host($i)->is_on ? $self->host($i)->try_sql($query) : undef }
 
+sub server_logs { my ($self) = @_; return map { $_->server_log // '' } grep { $_->is_on } @{ $self->{hosts} } }
+
 sub conninfo
 {
 	my ($self, $i) = @_;

@@ -46,6 +46,7 @@ use IO::Socket::INET;
 use IPC::Open2;
 use IPC::Run;
 use List::Util 'min';
+use LoadErrors qw(crashes odd_errors);
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -920,9 +921,15 @@ sub run_for
 	return $done;
 }
 
+sub server_logs
+{
+	my ($self) = @_;
+	return map { slurp_file($_) } grep { -e } map { $_->logfile } grep { defined } map { $self->node($_) } $self->members;
+}
+
 # Run $faults while clients work, then demand what must hold after any fault:
 # a leader, progress, equal members, sound pages, a linearizable history in
-# which nothing acknowledged is missing.  Makes six tests.
+# which nothing acknowledged is missing.
 sub under_load
 {
 	my ($self, $name, $faults, %args) = @_;
@@ -935,9 +942,8 @@ sub under_load
 	$load = $self->stop_load;
 	my $counter = $load->{counter};
 	note("$name: ", join(', ', map { "$_=$counter->{$_}" } sort keys %$counter));
-	my $expected = join('|', qw(08007 57P03 57P01 57P02 57014 55000 lost 53300), @{ $args{expect} // [] });
-	my @odd = grep { /^state_/ && !/^state_(?:$expected)$/ } sort keys %$counter;
-	is(join(' ', map { "$_=$counter->{$_}" } @odd), '', "$name: no call hung or failed in an odd way");
+	is(odd_errors($counter, @{ $args{expect} // [] }), '', "$name: no call hung or failed in an odd way");
+	is(crashes($self->server_logs), '', "$name: no process has crashed by itself");
 	is($self->differences, '', "$name: all members are equal");
 	is($self->findings,    '', "$name: all pages are sound");
 	is($self->judge($load), '', "$name: the history is linearizable and complete");

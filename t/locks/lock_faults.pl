@@ -14,6 +14,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use LoadErrors qw(odd_errors LOCK_ERRORS);
 use Lockers;
 use Psql;
 use Leases 'ask_lessor';
@@ -50,8 +51,7 @@ sub check_lockers
 	note("$name: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
 	cmp_ok($count{locked}, '>=', $least, "$name: the lock goes round");
 	is("$count{twice} $count{false_assert} $count{hung}", '0 0 0', "$name: never two holders of a token, no stale token asserted");
-	is(join(' ', grep { /^state_/ && !/^state_(?:55P03|57014|40001|55000|57P0[123]|08007|08006|57P05|53300|lost)$/ } sort keys %count), '',
-		"$name: no odd error");
+	is(odd_errors(\%count, LOCK_ERRORS), '', "$name: no odd error");
 	ok(is_empty($name), "$name: no key is left");
 	return %count;
 }

@@ -20,6 +20,7 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 Psql::keep_all_sessions();
 my $cluster = QuorumCluster->new('polls')->start;
@@ -43,13 +44,31 @@ sub sql { my ($query) = @_; return $cluster->sql(pick($cluster->running), $query
 sub expect { my ($got, $wanted, $what) = @_; push @wrong, "$what: $got, not $wanted" if $got ne $wanted; return }
 sub statement { my (%request) = @_; return "SELECT quorum.poll('" . encode_json({ seen => $seen, %request }) . "')" }
 
-# Through the next server.  Only the trouble of a member is no reason to die.
+sub now { return clock_gettime(CLOCK_MONOTONIC) }
+sub term { return $cluster->current_sql(($cluster->running)[0], 'SELECT term FROM quorum.status') }
+
+# The term in which all members have served, before this round
+my $calm_term;
+
+# An outage needs an election, or a timeout that has really passed (docs/reference/errors.md#errors).
+sub is_outage
+{
+	my ($error, $seconds) = @_;
+	return 0 if $error !~ /no leader|no quorum|is unknown/;
+	my ($timeout_ms) = $error =~ /within (\d+) ms/;
+	return 1 if $timeout_ms && 1000 * $seconds >= $timeout_ms;
+	return term() != $calm_term;
+}
+
+# Through the next server
 sub send_poll
 {
 	my ($statement) = @_;
 	my @servers = ($proxy, map { $cluster->node($_) } $cluster->running);
+	my $began = now();
 	my $answer = eval { $servers[ $server++ % @servers ]->safe_psql('postgres', $statement) };
-	croak $@ if !$answer && $@ !~ /no leader|no quorum|is unknown/;
+	my $error = $@;
+	croak $error if !$answer && !is_outage($error, now() - $began);
 	return decode_json($answer // '{}');
 }
 
@@ -161,7 +180,7 @@ sub follow
 	return $answer->{more};
 }
 
-# It makes the store forget who has left, so no poll is later than that.
+# It makes the store forget who has left, so no poll is later than that (docs/reference/poll.md#items).
 sub compact
 {
 	change();
@@ -189,6 +208,8 @@ sub look
 my @steps = (\&try_to_enter, \&overtake, (\&enter, \&arrive_late) x 2, (\&leave, \&change, sub { follow(pick($watch, $config)) }) x 4);
 for my $round (1 .. ($ENV{PGQ_SOAK} ? 30 : 3))
 {
+	$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
+	$calm_term = term();
 	my $stopped = $round % 3 == 2 && $cluster->leader;
 	$cluster->stop_immediately($stopped) if $stopped;
 	for (1 .. 60)

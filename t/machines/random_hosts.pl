@@ -19,6 +19,7 @@ use Damage;
 use FaultSeed 'fault_seed';
 use HostCluster;
 use List::Util 'shuffle';
+use LoadErrors qw(odd_errors LOCK_ERRORS);
 use Lockers;
 use POSIX 'strftime';
 use Test::More;
@@ -241,7 +242,7 @@ sub episode
 		$way{ $numbers[$place] } = 'rejoin';
 	}
 
-	# A leader learns that its large packets are lost only when it sends one (docs/operate/trouble.md).
+	# A leader learns that its large packets are lost only when it sends one (docs/operate/trouble.md#when-a-member-is-in-trouble).
 	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
 	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;
@@ -295,6 +296,7 @@ for my $kind (sort keys %lockers)
 	my %count = $lockers{$kind}->finish;
 	note("$kind locks: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
 	is("@count{qw(twice false_assert too_many lost_early hung)}", '0 0 0 0 0', "seed $seed: no two held the $kind lock");
+	is(odd_errors(\%count, LOCK_ERRORS), '', "seed $seed: no $kind locker got an odd error");
 	cmp_ok($count{locked}, '>', 0, "seed $seed: the $kind lock was held");
 }
 

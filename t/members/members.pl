@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use LoadErrors 'NO_EXTENSION';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -63,7 +64,7 @@ $cluster->under_load(
 		is(voters($stays), "n$stays", sprintf('one member after %.1f s', time() - $began));
 	},
 	clients => 5, rate => 20,
-	expect => ['3F000']);    # an instance that runs, before its extension is created
+	expect => [NO_EXTENSION]);
 
 $cluster->stop;
 done_testing();

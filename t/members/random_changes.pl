@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
+use LoadErrors qw(crashes odd_errors);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -32,6 +33,10 @@ $cluster->make_member($_, "pg_quorum.initial_cluster_state = existing\n") for 4,
 
 sub some { return $_[ int(rand(@_)) ] }
 
+# The changes are drawn blindly (docs/reference/errors.md#changes-of-the-membership).
+use constant REFUSALS => qw(42704 42710 55000);
+my %refusals;
+
 # Ask any running member, or one of some, for a change; what comes of it is in the log of the test.
 sub ask
 {
@@ -39,10 +44,9 @@ sub ask
 	@whom = $cluster->members unless @whom;
 	my $through = some(grep { $cluster->is_running($_) && ($cluster->try_sql($_, 'SELECT role FROM quorum.status') // '') =~ /^(?:leader|follower|learner)$/ } @whom)
 	  // return;
-	my ($out, $err);
-	my $rc = $cluster->node($through)->psql('postgres', "SELECT $call", stdout => \$out, stderr => \$err, timeout => 30);
-	my ($why) = $err =~ /ERROR:\s+(.*)/;
-	note("n$through: $call: " . ($rc == 0 ? 'done' : $why // "failed"));
+	my ($state, $message) = $cluster->sql_error($through, "SELECT $call");
+	$refusals{"state_$state"}++ if $state;
+	note("n$through: $call: " . ($message || 'done'));
 	return;
 }
 
@@ -115,8 +119,9 @@ ok( $cluster->wait_until('the others know',
 $cluster->node($_)->stop('fast') for @out;
 ok($cluster->sql($in[0], "SELECT quorum.put('after', 'all') > 0"), "seed $seed: writes work");
 $load = $cluster->stop_load;
-my @odd = grep { /^state_/ && !/^state_(?:08007|57P03|57P01|57P02|57014|55000|lost|53300|3F000)$/ } sort keys %{ $load->{counter} };
-is("@odd", '', "seed $seed: no call hung or failed in an odd way");
+is(odd_errors($load->{counter}), '', "seed $seed: no call hung or failed in an odd way");
+is(odd_errors(\%refusals, REFUSALS), '', "seed $seed: nor did a change of the members");
+is(crashes($cluster->server_logs), '', "seed $seed: no process has crashed by itself");
 is($cluster->differences(@in), '', "seed $seed: all members are equal");
 is($cluster->findings(@in), '', "seed $seed: all pages are sound");
 is($cluster->judge($load), '', "seed $seed: the history is linearizable and complete");

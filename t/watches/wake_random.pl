@@ -14,7 +14,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use FaultSeed 'fault_seed';
 use IdleSession 'bytes_of';
-use List::Util qw(all sum0);
+use List::Util qw(all any sum0);
 use MIME::Base64;
 use QuorumCluster;
 use Test::More;
@@ -36,6 +36,12 @@ $_->{session}->sql("SET quorum.prefix = 'p/'") for grep { !$_->{path} } @clients
 
 sub pick { my @choices = @_; return $choices[ rand @choices ] }
 sub is_open { my ($item) = @_; return !$item->{admitted} && !$item->{lost} }
+
+sub is_queued
+{
+	my ($item) = @_;
+	return any { $_->{token} == $item->{token} } @{ $queues{ $item->{name} } };
+}
 
 sub has_room
 {
@@ -71,7 +77,12 @@ sub take_answer
 		$item->{events} .= describe_event($client, $_) for @{ $answer->{events} };
 		return;
 	}
-	$item->{lost} = $answer->{lost} and return;
+	if ($answer->{lost})
+	{
+		die "a place of $item->{name} was lost without cause\n" if !$item->{token} || is_queued($item);
+		$item->{lost} = 1;
+		return;
+	}
 	$item->{token} = $answer->{token} // 0;
 	return if $request->{leader};
 	push @{ $queues{ $item->{name} } }, { token => $item->{token}, permits => 1 } unless $request->{token};
@@ -112,7 +123,7 @@ sub settle_item
 {
 	my ($client, $item) = @_;
 	my $queue = $queues{ $item->{name} };
-	my $agrees = sub { !is_open($item) || !has_room($item) && grep { $_->{token} == $item->{token} } @$queue };
+	my $agrees = sub { !is_open($item) || !has_room($item) && is_queued($item) };
 	$agrees = sub { $item->{token} == (@$queue ? $queue->[0]{token} : 0) } if $item->{request}{leader};
 	if ($item->{request}{watch})
 	{

@@ -2,7 +2,8 @@
 #
 # pg_quorum behaves like etcd 3.7.  The reference is that or an older version.
 # Each difference has a reason, and applies to as few answers as possible.  It
-# exists from version "since" of etcd on, and ends with version "until".
+# exists from version "since" of etcd on, and ends with version "until".  Those
+# that etcd 3.7 has too are in docs/etcd/differences.md.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -74,7 +75,8 @@ def _(step, ref, sub):
 
 @known('authentication with an old token', 'etcd 3.4 checks the token even of a client that asks for a new one', until=(3, 5))
 def _(step, ref, sub):
-    return step.name == 'Auth/Authenticate' and ref.code == 16
+    return step.name == 'Auth/Authenticate' and ref.code == 16 and \
+        (sub.code == 0 or sub.message == 'etcdserver: authentication failed, invalid user ID or password')
 
 
 @known('authentication of a user without password', 'etcd reveals that the user has no password; the subject answers as for a wrong password')

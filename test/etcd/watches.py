@@ -28,7 +28,8 @@ class Difference(Exception):
 class Told:
     """What the stream of one side has received, checked and translated"""
 
-    def __init__(self, side, stream, compacted):
+    def __init__(self, side, stream, compacted, old_reference):
+        self.old_reference = old_reference
         self.side = side
         self.compacted = compacted
         self.stream = stream
@@ -44,7 +45,7 @@ class Told:
         self.asked = []         # the create requests, in order
         self.request = {}       # id: its create request
         self.since = {}         # id: first revision wanted; None: it has ended
-        self.oldest = set()     # those that started at the compacted revision
+        self.oldest = set()     # those that started at the compacted revision, if the reference is old
         self.overtaken = set()  # those that are not compared any more
         self.events = []        # only of an observer: all events
 
@@ -82,7 +83,7 @@ class Told:
                 self.request[r.watch_id] = request
                 self.since[r.watch_id] = request.start_revision or r.header.revision + 1
                 self.oldest.discard(r.watch_id)
-                if self.since[r.watch_id] == self.compacted():
+                if self.old_reference and self.since[r.watch_id] == self.compacted():
                     self.oldest.add(r.watch_id)
                 elif self.since[r.watch_id] < self.compacted():
                     self.since[r.watch_id] = None
@@ -155,7 +156,7 @@ class Watches:
         self.observers = []
 
     def told(self, side, stream):
-        return Told(side, stream, lambda: self.generator.compacted)
+        return Told(side, stream, lambda: self.generator.compacted, self.generator.old)
 
     def observe(self):
         """Watch all keys from now on."""
@@ -314,6 +315,10 @@ class Watches:
             ends = [told.watches[watch][-1] for told in (ref, sub)]
             compacted = [type(end) is tuple and end[1] > 0 for end in ends]
             differ = compacted[0] != compacted[1] or (all(compacted) and ends[0] != ends[1])
+            if sub.since[watch] is None and watch in sub.live:
+                continue        # it began before the compacted revision, so it must end
+            if compacted[1] and ends[1][1] <= sub.request[watch].start_revision:
+                continue        # this compaction has removed nothing that it wanted
             if differ and ref.request[watch].start_revision:
                 for told in (ref, sub):
                     told.watches[watch] = ['overtaken']
@@ -367,7 +372,7 @@ class Watches:
             stream.close()
         # In etcd 3.4, permission for all keys from one on was wrongly granted
         # to users with permission for that one key (advisory GHSA-xg4h of 2026)
-        if said[0] != said[1] and request.create_request.range_end == b'\x00' and said[1][2] and \
+        if self.generator.old and said[0] != said[1] and request.create_request.range_end == b'\x00' and said[1][2] and \
                 said[1][3] == 'rpc error: code = PermissionDenied desc = etcdserver: permission denied':
             said[0] = said[1]
         words = 'watch%s as %s %s' % (' by JSON' if by_json else '', user, ' '.join(str(request).split()))

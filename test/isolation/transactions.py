@@ -20,8 +20,6 @@ import psycopg
 
 KEYS = "abcdef"
 PROTECTIONS = ["FOR UPDATE", "REPEATABLE READ", "SERIALIZABLE", "one statement"]
-# a serialization failure, a deadlock, a duplicate key, and a wait for a locked row of the table
-CONFLICTS = {"40001", "40P01", "23505", "55P03"}
 
 
 @dataclass
@@ -34,6 +32,15 @@ class Run:
     results: list[list[tuple]] = field(default_factory=list)
     failed: bool = False
 
+    def conflicts(self) -> set[str]:
+        """The SQLSTATEs with which it may fail (docs/use/transactions.md#isolation)."""
+        states = {"23505"} if self.statements[len(self.results)].startswith("INSERT") else set()
+        if len(self.statements) > 1:  # a statement by itself runs again
+            states.add("40001")
+        if self.table != "quorum.keys":  # a deadlock, or the control's lock_timeout
+            states |= {"40P01", "55P03"}
+        return states
+
     def step(self) -> None:
         if self.failed:
             return
@@ -43,7 +50,7 @@ class Run:
             cursor = self.connection.execute(self.statements[len(self.results)].format(t=self.table, n=number, get=get))
             self.results.append(sorted(cursor.fetchall()) if cursor.description else [])
         except psycopg.Error as error:
-            if error.sqlstate not in CONFLICTS:
+            if error.sqlstate not in self.conflicts():
                 raise
             self.connection.rollback()
             self.failed = True

@@ -535,7 +535,7 @@ check_events(World *world)
 		{
 			/*
 			 * The put may be compacted.  If it is reported, it must be
-			 * correct.
+			 * correct (docs/operate/space.md#choose-how-much-to-keep).
 			 */
 			if (got >= collector.n ||
 				collector.events[got]->kv->mod_revision != change->main ||

@@ -55,6 +55,7 @@
 #define MAX_MEMBERS		16
 #define MAX_KEYS		10000
 #define MAX_STATES		32
+#define STATE_LEN		48
 #define TEXT_OID		25
 #define INT8_OID		20
 #define RECONNECT_MS	50
@@ -91,7 +92,7 @@ typedef struct Client
 /* Number of calls that ended with an SQLSTATE, "lost" or "hung" */
 typedef struct StateCount
 {
-	char		state[8];
+	char		state[STATE_LEN];
 	long		count;
 } StateCount;
 
@@ -180,6 +181,21 @@ count_state(const char *state)
 	if (i < nstates)
 		states[i].count++;
 	pthread_mutex_unlock(&count_lock);
+}
+
+/* 55000 has many causes, so each of its reasons is counted by itself */
+static void
+count_error(const char *state, const PGresult *result)
+{
+	const char *reason = PQresultErrorField(result, PG_DIAG_CONSTRAINT_NAME);
+	char		name[STATE_LEN];
+
+	if (strcmp(state, "55000") == 0 && reason != NULL)
+	{
+		snprintf(name, sizeof(name), "55000_%s", reason);
+		state = name;
+	}
+	count_state(state);
 }
 
 static void
@@ -343,7 +359,7 @@ call(Client *client)
 		if (state == NULL)
 			state = "lost";
 		outcome = kind == GET ? 1 : outcome_of_state(state);
-		count_state(state);
+		count_error(state, result);
 	}
 
 	fprintf(history, "O\t%d\t%s\t%s\t%s\t%lld\t%lld\t%s\t%s\t%s\t%s\t%s\n",
