@@ -127,6 +127,9 @@ sub compare
 	{
 		my $expected = shift @expected;
 		unlike($expected, qr/refused/, "$name: etcd takes a sound certificate") if $visitor->{flaw} eq 'none';
+
+		# docs/etcd/differences.md has this limit.
+		$expected =~ s/refused as a peer/admitted as a peer/ if $visitor->{flaw} eq 'of a root for servers';
 		is(treatment($member, $visitor, @POSTGRES), $expected, "$name: $expected: $visitor->{description}");
 	}
 	return;

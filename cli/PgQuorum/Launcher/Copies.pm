@@ -33,8 +33,8 @@ sub contents
 }
 
 # etcd ends a chain at any authority of its file.  OpenSSL ends it at one that is not self-signed
-# only if that is marked as trusted, and PostgreSQL needs the plain form too.  This is for the
-# extension of releases before 1.3, which lacks src/member/trust/etcd_rules.c.
+# only if that is marked as trusted, and PostgreSQL needs the plain form too.  See also
+# src/member/trust/etcd_rules.c.
 sub as_anchors
 {
 	my ($pem) = @_;

@@ -85,15 +85,31 @@ is_issuer(X509_STORE_CTX *verification, X509 *certificate, X509 *issuer)
 		error == X509_V_ERR_AKID_ISSUER_SERIAL_MISMATCH;
 }
 
-/* What remains to be checked of a link in a verified chain */
-static int
-link_error(X509 *certificate, bool of_client)
+/*
+ * The launcher marks the peers' authorities as trusted for both sides.  That
+ * overrides their usages, as in the releases, whose clusters may rely on it.
+ */
+static bool
+has_usage(X509 *certificate, int depth, bool of_client)
 {
 	uint32		usage = of_client ? XKU_SSL_CLIENT : XKU_SSL_SERVER;
-	EVP_PKEY   *key = X509_get0_pubkey(certificate);
+	int			trust = of_client ? X509_TRUST_SSL_CLIENT : X509_TRUST_SSL_SERVER;
 
 	/* without the extension, all bits are set */
-	if ((X509_get_extended_key_usage(certificate) & (usage | XKU_ANYEKU)) == 0)
+	if ((X509_get_extended_key_usage(certificate) & (usage | XKU_ANYEKU)) != 0)
+		return true;
+	return depth > 0 &&
+		X509_check_trust(certificate, trust,
+						 X509_TRUST_NO_SS_COMPAT) == X509_TRUST_TRUSTED;
+}
+
+/* What remains to be checked of a link in a verified chain */
+static int
+link_error(X509 *certificate, int depth, bool of_client)
+{
+	EVP_PKEY   *key = X509_get0_pubkey(certificate);
+
+	if (!has_usage(certificate, depth, of_client))
 		return X509_V_ERR_INVALID_PURPOSE;
 	if (EVP_PKEY_security_bits(key) < LEAST_SECURITY_BITS &&
 		(key == NULL || EVP_PKEY_base_id(key) != EVP_PKEY_RSA))
@@ -108,7 +124,8 @@ links_are_valid(X509_STORE_CTX *verification, bool of_client)
 
 	for (int depth = 0; depth < sk_X509_num(chain); depth++)
 	{
-		int			error = link_error(sk_X509_value(chain, depth), of_client);
+		X509	   *certificate = sk_X509_value(chain, depth);
+		int			error = link_error(certificate, depth, of_client);
 
 		if (error != X509_V_OK)
 		{
