@@ -27,12 +27,12 @@ use warnings;
 use Carp;
 use Cwd 'abs_path';
 use Exporter 'import';
-use File::Basename 'dirname';
+use File::Basename qw(basename dirname);
 use IPC::Run;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-our @EXPORT = qw(releases use_release passes_own_test);
+our @EXPORT = qw(releases release_named use_release passes_own_test);
 
 # The releases that exist for this version of PostgreSQL, the oldest first.
 sub releases
@@ -58,6 +58,14 @@ sub releases
 	return @releases;
 }
 
+# One of them, or the whole test is skipped.
+sub release_named
+{
+	my ($name) = @_;
+	my ($release) = grep { $_->{name} eq $name } releases();
+	return $release // plan(skip_all => "there is no release $name for this version of PostgreSQL");
+}
+
 # From now on a node runs the programs and the library of this release; undef is the present tree.
 sub use_release
 {
@@ -66,22 +74,38 @@ sub use_release
 	return;
 }
 
+sub replace_in
+{
+	my ($path, %replace) = @_;
+	my $text = slurp_file($path);
+	$text =~ s/\Q$_\E/$replace{$_}/g for sort keys %replace;
+	truncate($path, 0) or croak("could not empty $path: $!");
+	append_to_file($path, $text);
+	return;
+}
+
 # Run a TAP file of a release with the present library and command.  Its modules, manual and client
 # libraries are those of the release.  Further arguments are pairs of a text in the file and its replacement.
+# With "unattended" in the release, the command runs with Unattended.pm.
 sub passes_own_test
 {
 	my ($release, $file, %replace) = @_;
 	my $present = abs_path(dirname(__FILE__) . '/../..');
 	my $tree    = PostgreSQL::Test::Utils::tempdir_short();    # sockets will be below it
-	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/$release->{name}_$file";
-	system_or_bail('cp', '-R', (map { "$release->{source}/$_" } qw(t docs clients README.md)), $tree);
+	my $title   = $release->{name} . ($release->{unattended} ? '_unattended' : '');
+	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/${title}_" . basename($file);
+	chmod(oct(755), $tree) or croak("could not open $tree to the users of hosts: $!");
+	system_or_bail('cp', '-R', (grep { -e } map { "$release->{source}/$_" } qw(t docs clients README.md)), "$present/cli", $tree);
 	system_or_bail('mkdir', "$tree/tmp_check", $logs);
-	system_or_bail('ln', '-s', (map { "$present/$_" } qw(cli scripts test)), $tree);
+	system_or_bail('ln', '-s', (map { "$present/$_" } qw(scripts test rpm META.json)), $tree);
 	system_or_bail('ln', '-s', $logs, "$tree/tmp_check/log");
-	my $program = slurp_file("$tree/t/$file.pl");
-	$program =~ s/\Q$_\E/$replace{$_}/g for sort keys %replace;
-	unlink("$tree/t/$file.pl");
-	append_to_file("$tree/t/$file.pl", $program);
+	replace_in("$tree/t/$file.pl", %replace);
+	if ($release->{unattended})
+	{
+		my $hook = "BEGIN { require '$present/t/lib/Unattended.pm'; Unattended->import }";
+		replace_in("$tree/cli/pg_quorum", 'use PgQuorum::Common;' => "use PgQuorum::Common; $hook");
+		slurp_file("$tree/cli/pg_quorum") =~ /Unattended/ or croak('the command has not got the terminal');
+	}
 
 	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR)} = ($tree, "$tree/tmp_check", $logs);
 	my $passed = IPC::Run::run([ $^X, (map { "-I$_" } "$tree/t/lib", @INC), "$tree/t/$file.pl" ], '<', \undef, '>', "$logs/output", '2>&1');
@@ -89,7 +113,7 @@ sub passes_own_test
 	Test::More->builder->skip("$release->{name}: $_") for $output =~ /^(?:ok \d+|1\.\.0) # skip (.*)/mgi;
 	my ($count) = $output =~ /^1\.\.(\d+)/m;
 	return if $passed && defined $count && $count == 0;
-	ok($passed && $count, "$release->{name}: t/$file.pl, " . ($count // 'no') . ' tests') or diag($output =~ s/^ok .*\n//mgr);
+	ok($passed && $count, "$title: t/$file.pl, " . ($count // 'no') . ' tests') or diag($output =~ s/^ok .*\n//mgr);
 	return;
 }
 

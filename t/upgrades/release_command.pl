@@ -1,6 +1,5 @@
 # Scripts that were written for the command of a release keep working: its commands, options and
-# exit statuses still exist.  With PGQ_SOAK, its own tests of the command run with the present one;
-# t/command/command.pl has the same checks.
+# exit statuses still exist.  t/releases runs its own tests of the command.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,12 +13,6 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Utils;
 use Releases;
 use Test::More;
-
-# A test of 1.1.0 feigns a full disk with a false mv, which the command no longer runs.
-my %fault = ('/full/mv' => '/full/cat', '/bin/mv' => '/bin/cat', '2 in */pg_hba.conf)' => '1 in */postgresql.conf)');
-
-# "restore --replace" now says on the standard error what it discards.
-my %plan = map { ($_ => "$_ 2>plan") } '--revision 7000 - <binary', 'restore --replace $_';
 
 # What the table of the command in a tree offers, one item in each line
 sub offers
@@ -47,7 +40,6 @@ my %present = map { ($_ => 1) } offers("$FindBin::RealBin/../..");
 for my $release (grep { $_->{name} !~ /^(?:0836451|ca28a80)$/ } releases())
 {
 	is(join("\n", grep { !$present{$_} } offers($release->{source})), '', "all that $release->{name} offers is still there");
-	passes_own_test($release, $_, %fault, %plan) for split(/,/, $ENV{PGQ_RELEASE_TESTS} || ($ENV{PGQ_SOAK} ? '280_command' : ''));
 }
 
 done_testing();

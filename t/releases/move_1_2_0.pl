@@ -1,0 +1,20 @@
+# The present command passes the tests of release 1.2.0 for addresses.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/releases/move_1_2_0.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Hosts ();    # so that the file runs as root
+use ReleaseCommand;
+use Releases;
+use Test::More;
+
+my $release = release_named('5af3427');
+passes_in_script($release, qw(command/command_move));
+
+done_testing();

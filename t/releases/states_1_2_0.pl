@@ -1,0 +1,19 @@
+# The present command passes the tests of release 1.2.0 for the states of a member.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/releases/states_1_2_0.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use ReleaseCommand;
+use Releases;
+use Test::More;
+
+my $release = release_named('5af3427');
+passes_in_script($release, qw(command/command_states command/command_line command/command_terminal command/command_false_schema));
+
+done_testing();
