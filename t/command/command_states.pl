@@ -157,7 +157,8 @@ history 1M                                           ! 0 ! as months[^\\n]*\\nTh
 TABLE
 
 # A command that asks holds the lock.
-my $asking  = hear(begin(n2 => "exec perl -I$cli -MPgQuorum::Common -e '\$PgQuorum::Common::SILENCE_TO_GO_ON = 3600; do(\$0 = shift)' $cli/pg_quorum history 1m", ''), qr/Type "yes"/);
+my $patient = "PERL5LIB=$cli 'PERL5OPT=-MPgQuorum::Common;\$PgQuorum::Common::SILENCE_TO_GO_ON=3600'";
+my $asking  = hear(begin(n2 => "exec env $patient pg_quorum history 1m", ''), qr/Type "yes"/);
 my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another command/);
 like(shell(n2 => "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"),
 	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s, 'a wait ends, and names the holder');
