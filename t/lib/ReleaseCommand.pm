@@ -28,6 +28,11 @@ my %changes = (
 		# 1.1.0 has reworded the doctor's report.
 		q{is($stdout, "- All members run on this machine. If it fails, nothing works.\n"} => q{like($stdout, qr/All members run on this machine/},
 		'within 30 days.*renew --authority' => 'within \d days?.*\n.*renew .*--authority',
+
+		# The test's own races on a busy machine, mended as in 1.1.0
+		'WHERE query ~ \'^SELECT'                => 'WHERE state = \'active\' AND query ~ \'^SELECT',
+		'return works($sql,'                     => 'local $ENV{PGOPTIONS} = "-c pg_quorum.request_timeout=60s"; return works($sql,',
+		q{'SELECT count(*) FROM quorum.members'} => q{'SELECT (SELECT count(*) FROM quorum.members) FROM quorum.revision()'},
 	},
 	'751f9a5' => {
 		%full_disk,
@@ -43,6 +48,10 @@ my %changes = (
 	'5af3427' => {
 		# This release refused a repeated "join", which 1.1.0 took.
 		'! 1 ! not as a learner' => '! 0 ! not as a learner',
+
+		# The test leaves a question open while it runs other commands, however long they take.
+		'exec pg_quorum history 1m' =>
+		  'exec env PERL5LIB=${PATH%%:*} "PERL5OPT=-MPgQuorum::Common;\$PgQuorum::Common::SILENCE_TO_GO_ON=3600" pg_quorum history 1m',
 	});
 
 # The same status has another cause at a terminal.
