@@ -74,13 +74,21 @@ sub first_peers
 	return map { PgQuorum::Peers->at($member, { name => $_, conninfo => $conninfo{$_} }) } sort keys %conninfo;
 }
 
-# The member that the operator has named is asked first.
+# The member that the operator has named is asked first.  An attempt that has created the extension
+# has got further, and the first members may have gone since.
 sub take_prefixes
 {
 	my ($member, $host, $port) = @_;
-	my $named = defined $host ? "host=$host port=$port" : '';
+	return if $member->sql(q{SELECT true FROM pg_extension WHERE extname = 'pg_quorum'});
 	my @peers = first_peers($member);
-	return PgQuorum::Prefixes::copy_from_any((grep { $_->is_at($named) } @peers), (grep { !$_->is_at($named) } @peers));
+	if (defined $host)
+	{
+		my $conninfo = "host=$host port=$port";
+		my ($named) = grep { $_->is_at($conninfo) } @peers;
+		$named //= PgQuorum::Peers->at($member, { name => $host, conninfo => $conninfo });
+		@peers = ($named, grep { $_ != $named } @peers);
+	}
+	return PgQuorum::Prefixes::copy_from_any(@peers);
 }
 
 # A member that is made already must serve what the options say.
