@@ -97,7 +97,7 @@ sub passes_own_test
 	chmod(oct(755), $tree) or croak("could not open $tree to the users of hosts: $!");
 	system_or_bail('cp', '-R', (grep { -e } map { "$release->{source}/$_" } qw(t docs clients README.md)), "$present/cli", $tree);
 	system_or_bail('mkdir', "$tree/tmp_check", $logs);
-	system_or_bail('ln', '-s', (map { "$present/$_" } qw(scripts test rpm META.json)), $tree);
+	system_or_bail('ln', '-s', (map { "$present/$_" } qw(scripts test rpm CHANGELOG.md META.json)), $tree);
 	system_or_bail('ln', '-s', $logs, "$tree/tmp_check/log");
 	replace_in("$tree/t/$file.pl", %replace);
 	if ($release->{unattended})

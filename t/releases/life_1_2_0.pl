@@ -15,6 +15,6 @@ use Test::More;
 
 my $release = release_named('5af3427');
 passes_unattended($release, qw(command/command));
-passes_in_script($release, qw(command/command)) if $ENV{PGQ_SOAK};
+passes_in_script($release, qw(command/command command/command_care)) if $ENV{PGQ_SOAK};
 
 done_testing();

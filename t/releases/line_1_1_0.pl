@@ -15,6 +15,6 @@ use Test::More;
 
 my $release = release_named('751f9a5');
 passes_in_script($release, qw(400_command_line 282_command_terminal 381_create_restore));
-passes_unattended($release, qw(281_command_false_schema));
+passes_in_script($release, qw(281_command_false_schema)) if $ENV{PGQ_SOAK};
 
 done_testing();

@@ -1,4 +1,4 @@
-# The present command passes the tests of release 1.2.0 for addresses.
+# The present command passes the tests of release 1.2.0 for addresses and repairs.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -16,5 +16,6 @@ use Test::More;
 
 my $release = release_named('5af3427');
 passes_in_script($release, qw(command/command_move));
+passes_in_script($release, qw(command/command_repair command/command_split command/authority)) if $ENV{PGQ_SOAK};
 
 done_testing();

@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/command/command_repeated.pl
+#   t/releases/playbooks.pl
 
 use strict;
 use warnings;

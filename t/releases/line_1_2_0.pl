@@ -1,9 +1,9 @@
-# The present command passes the tests of release 1.2.0 for history, roles and backups.
+# The present command passes the tests of release 1.2.0 for the command line.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/releases/care_1_2_0.pl
+#   t/releases/line_1_2_0.pl
 
 use strict;
 use warnings;
@@ -14,7 +14,6 @@ use Releases;
 use Test::More;
 
 my $release = release_named('5af3427');
-passes_unattended($release, qw(command/command_care));
-passes_in_script($release, qw(command/command_care)) if $ENV{PGQ_SOAK};
+passes_in_script($release, qw(command/command_line));
 
 done_testing();
