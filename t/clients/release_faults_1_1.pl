@@ -1,0 +1,41 @@
+# The tests of the client libraries on hosts that release 1.1.0 had pass with the present extension: with
+# the present libraries, and with its own.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/clients/release_faults_1_1.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use ClientPrograms;
+use Hosts;
+use Releases;
+use Test::More;
+
+my $obstacle = Hosts::obstacle();
+plan(skip_all => $obstacle) if $obstacle;
+
+# The test of 1.1.0 feigns errors with a false once(), which later libraries reach through poll().
+my %mock = ('CREATE FUNCTION quorum.once(' => <<'SQL');
+CREATE FUNCTION quorum.poll(request text) RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM quorum.once(decode(request::jsonb #>> '{once,key}', 'base64'), NULL, NULL) WHERE request::jsonb ? 'once';
+	RETURN '{}';
+END $$;
+CREATE FUNCTION quorum.once(
+SQL
+
+my $release = release_named('751f9a5');
+my $built   = "$program_folder/releases/$release->{commit}";
+-d "$built/present" or plan(skip_all => 'scripts/build-releases --libraries has not been run');
+for my $libraries (qw(present own))
+{
+	local $ENV{PGQ_CLIENTS} = $libraries eq 'own' ? $built : "$built/present";
+	my $titled = { %$release, name => "$release->{name}_${libraries}_libraries" };
+	passes_own_test($titled, '435_libraries', %mock);
+}
+
+done_testing();
