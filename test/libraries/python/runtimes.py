@@ -364,12 +364,12 @@ def test_a_crowd_starts_over_several_turns_of_the_event_loop():
 
 def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
     class Stuck(asyncpg.Connection):
-        async def fetch(self, statement, request):
+        async def fetch(self, statement, request, *rest):
             if not renewed.is_set() and request.count('"id"') > 100:
                 await renewed.wait()
             if "admitted" in request:
                 renewed.set()
-            return await super().fetch(statement, request)
+            return await super().fetch(statement, request, *rest)
 
     async def wait(client):
         async with client.lock("stuck", ttl=HOUR):

@@ -69,7 +69,7 @@ class Greeting(Request):
         self.limit = Limit(REPLY, 15, 2)
 
     def compose(self, pid: int | None) -> Json:
-        return {} if pid is None else {"pid": pid}
+        return {"items": []} if pid is None else {"items": [], "pid": pid}
 
     def answered(self, answer: Json) -> None:
         pass
