@@ -51,7 +51,7 @@
  * by a rollback to a savepoint.  But one that is this far beyond them fails at
  * once, before it takes all memory.
  */
-#define MAX_COLLECTED_OPERATIONS	((size_t) 10 * MAX_OPERATIONS)
+#define MAX_COLLECTED_OPERATIONS	TRIAL_MAX_OPERATIONS
 #define MAX_COLLECTED_BYTES			((size_t) 4 * SETTING_REQUEST_BYTES_MAX)
 
 /* What a subtransaction goes back to if it aborts */
@@ -167,6 +167,14 @@ pending_execute(Quorum__Command *command)
 		sql_raise(error, 0, 0);
 	refuse_unknown_revision(command);
 	result = collect(command);
+	if (result->error == STORE_TOO_MANY_OPS &&
+		command->op_case == QUORUM__COMMAND__OP_DELETE_RANGE)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("transaction changes and reads too many keys"),
+				 errdetail("It deletes more than %d of them; the limit is %d.",
+						   TRIAL_MAX_OPERATIONS, MAX_OPERATIONS),
+				 errhint("Use several transactions.")));
 	if (result->error != STORE_OK)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);

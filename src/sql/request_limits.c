@@ -86,17 +86,26 @@ check_txn_parts(int64 parts)
 		raise_limit(STORE_TOO_MANY_OPS, max_ops);
 }
 
-void *
-sql_unpack_request(const ProtobufCMessageDescriptor *descriptor,
-				   ProtobufCBinaryData packed)
+size_t
+sql_count_txn_parts(const ProtobufCMessageDescriptor *descriptor,
+					ProtobufCBinaryData packed)
 {
 	size_t		compares = pb_count(descriptor, packed,
 									&etcdserverpb__compare__descriptor);
 	size_t		operations = pb_count(descriptor, packed,
 									  &etcdserverpb__request_op__descriptor);
-	ProtobufCMessage *request;
 
 	check_txn_parts((int64) (compares + operations));
+	return compares + operations;
+}
+
+void *
+sql_unpack_request(const ProtobufCMessageDescriptor *descriptor,
+				   ProtobufCBinaryData packed)
+{
+	ProtobufCMessage *request;
+
+	(void) sql_count_txn_parts(descriptor, packed);
 	request = pb_unpack_known(descriptor, packed.data, packed.len);
 	/* a valid message fails only if it is nested too deeply */
 	if (request == NULL)

@@ -33,6 +33,10 @@ extern ProtobufCBinaryData sql_arg_unlimited_value(FunctionCallInfo fcinfo,
 extern void *sql_unpack_request(const ProtobufCMessageDescriptor *descriptor,
 								ProtobufCBinaryData packed);
 
+/* The number of those comparisons and operations, or the same ERROR */
+extern size_t sql_count_txn_parts(const ProtobufCMessageDescriptor *descriptor,
+								  ProtobufCBinaryData packed);
+
 /* ERROR 54000 if no request can contain this many bytes */
 extern void sql_check_request_bytes(size_t bytes);
 

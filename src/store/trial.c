@@ -600,6 +600,27 @@ refusal(StoreError error, const StoreView *published)
 	return result;
 }
 
+/* The deletions of a transaction are limited by require_range() */
+static bool
+deletes_too_many(StoreView *published, const Quorum__Command *command)
+{
+	KeyRange	range;
+	KeyVersion	version;
+	ViewScan   *scan;
+	int			n = 0;
+
+	if (command->op_case != QUORUM__COMMAND__OP_DELETE_RANGE ||
+		command->delete_range->range_end.len == 0)
+		return false;
+	range = range_of(command->delete_range->key,
+					 command->delete_range->range_end);
+	scan = view_scan_begin(published, &range, published->latest);
+	while (n <= TRIAL_MAX_OPERATIONS && view_scan_next(scan, false, &version))
+		n++;
+	view_scan_end(scan);
+	return n > TRIAL_MAX_OPERATIONS;
+}
+
 /* Execute a command on what is published now, and set *published to that */
 static Quorum__Result *
 execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
@@ -628,6 +649,8 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 		error = auth_permit_trial(store, command);
 	if (error == STORE_OK && must_hold)
 		error = require_reads(trial, published, command);
+	if (error == STORE_OK && deletes_too_many(published, command))
+		error = STORE_TOO_MANY_OPS;
 	if (error != STORE_OK)
 	{
 		store->view.tree = NULL;

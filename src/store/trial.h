@@ -24,6 +24,9 @@
 /* Keys that one range may add as conditions */
 #define TRIAL_MAX_KEYS_OF_RANGE	1000
 
+/* A deletion of more keys fails with STORE_TOO_MANY_OPS, before it takes memory */
+#define TRIAL_MAX_OPERATIONS	100000
+
 typedef struct StoreTrial StoreTrial;
 
 /* Create a trial in a new context below the current one */

@@ -52,6 +52,9 @@ my $compares = "SELECT succeeded FROM quorum.txn(array_fill(quorum.if_absent('no
 is($proxy->safe_psql('postgres', sprintf($compares, 10_000)), 't', "a proxy has its member's limit");
 like(($proxy->psql('postgres', sprintf($compares, 700_000)))[2], qr/The limit is 10000 operations/, 'and names it');
 
+# This comes last, since it fills the store.
+measure('deletion', 'sql', 'deletion', $cluster->conninfo(1));
+
 $proxy->stop;
 $cluster->stop;
 done_testing();

@@ -1,6 +1,6 @@
 # sql.py - gives large input to each SQL function in the catalog, and measures the backend's memory.
 #
-#   sql.py member|proxy CONNINFO
+#   sql.py member|proxy|deletion CONNINFO
 #
 # The input is in a table, and compressed, so that all memory for it is spent by the extension.
 #
@@ -100,13 +100,17 @@ class Outcome:
     memory: int = 0
 
 
-def run(statement: str) -> Outcome:
-    """Run a statement in a new session, which has no freed memory to use again."""
+def run(statement: str, copied: bytes | None = None) -> Outcome:
+    """Run a statement in a new session, which has no freed memory to use again.  A binary COPY gets one value."""
     outcome = Outcome()
     with psycopg.connect(CONNINFO, autocommit=True) as session:
         memory = peak.Peak(session.info.backend_pid)
         try:
-            session.execute(statement)
+            if copied is None:
+                session.execute(statement)
+            else:
+                with session.cursor().copy(statement) as copy:
+                    copy.write_row([copied])
         except psycopg.Error as error:
             outcome = Outcome(error.sqlstate, error.diag.constraint_name or "", error.diag.message_detail or "")
         outcome.memory = memory.growth()
@@ -191,6 +195,23 @@ def try_messages() -> None:
             judge(f"{statement} with {flood}", run(f"{statement} FROM input"), peak.allowance(stored))
 
 
+def try_binary_input() -> None:
+    protos = floods.read_protos()
+    for message, type_name in [("etcdserverpb.RequestOp", "quorum.op"), ("etcdserverpb.Compare", "quorum.compare")]:
+        store(f"NULL::{type_name}")
+        for flood, value in floods.packed_floods(protos.FindMessageTypeByName(message), MB):
+            outcome = run("COPY input (v) FROM STDIN (FORMAT binary)", value)
+            judge(f"binary {type_name} with {flood}", outcome, peak.allowance(len(value)))
+
+
+def try_deletion() -> None:
+    for first in range(0, 104_000, 4000):
+        setup.execute(f"{INSERT}({first}, {first + 3999}), ''")
+    outcome = run(f"{ON_COMMIT} SELECT quorum.delete('k', prefix => true)")
+    peak.check(outcome.sqlstate == "54000", "a large deletion is refused")
+    judge("a large deletion", outcome, 4 * MB)
+
+
 def try_statements() -> None:
     store(f"repeat({ONE_MB}, 65)")
     statements = [("SELECT quorum.poll(v) FROM input", 8 * MB), *STATEMENTS]
@@ -200,7 +221,11 @@ def try_statements() -> None:
         judge(statement, outcome, allowed)
 
 
-try_messages()
-try_statements()
-try_functions()
+if sys.argv[1] == "deletion":
+    try_deletion()
+else:
+    try_messages()
+    try_statements()
+    try_binary_input()
+    try_functions()
 peak.finish()

@@ -24,6 +24,7 @@
 #include "libpq/pqformat.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 
 #include "json/pbjson.h"
 #include "sql/sql.h"
@@ -37,6 +38,9 @@
 #define COMPARE_DESCRIPTOR	(&etcdserverpb__compare__descriptor)
 #define TXN_DESCRIPTOR		(&etcdserverpb__txn_request__descriptor)
 #define OP_DESCRIPTOR		(&etcdserverpb__request_op__descriptor)
+
+/* Twice the fields of the largest operation, a range */
+#define MAX_FIELDS_OF_PART	30
 
 static ProtobufCBinaryData pack_txn(FunctionCallInfo fcinfo, int first_argno);
 
@@ -57,6 +61,14 @@ message_datum(const ProtobufCMessage *message)
 	return PointerGetDatum(result);
 }
 
+static void
+raise_invalid(const char *kind)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			 errmsg("invalid value of type quorum.%s", kind)));
+}
+
 /* Decode bytes of unknown origin; kind is the type's name, for the error */
 static ProtobufCMessage *
 decode(const ProtobufCMessageDescriptor *descriptor, const char *kind,
@@ -65,9 +77,7 @@ decode(const ProtobufCMessageDescriptor *descriptor, const char *kind,
 	ProtobufCMessage *message = pb_unpack_known(descriptor, data, len);
 
 	if (message == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
-				 errmsg("invalid value of type quorum.%s", kind)));
+		raise_invalid(kind);
 	return message;
 }
 
@@ -115,8 +125,24 @@ message_recv(FunctionCallInfo fcinfo,
 	StringInfo	buf = (StringInfo) PG_GETARG_POINTER(0);
 	int			len = buf->len - buf->cursor;
 	const char *bytes = pq_getmsgbytes(buf, len);
+	size_t		parts = 1 + sql_count_txn_parts(descriptor, bytes_of(bytes, len));
+	MemoryContext context;
+	MemoryContext old;
+	ProtobufCMessage *message;
+	Datum		result;
 
-	return message_datum(decode(descriptor, kind, bytes, len));
+	if (pb_fields_exceed(descriptor, bytes, len, parts * MAX_FIELDS_OF_PART))
+		raise_invalid(kind);
+
+	/* the input of an array keeps what its elements leave behind */
+	context = AllocSetContextCreate(CurrentMemoryContext, "pg_quorum input",
+									ALLOCSET_SMALL_SIZES);
+	old = MemoryContextSwitchTo(context);
+	message = decode(descriptor, kind, bytes, len);
+	MemoryContextSwitchTo(old);
+	result = message_datum(message);
+	MemoryContextDelete(context);
+	return result;
 }
 
 /* Define the functions for input and output of a type */
