@@ -59,6 +59,12 @@ my $only_json = 'BEGIN; ALTER TABLE quorum.keys ALTER value_json SET NOT NULL;';
 like(error_of("$only_json UPDATE quorum.keys SET value = 'text'"), qr/apply only to statements.*violates not-null/s,
 	'NOT NULL holds for a derived column, and warns of other writers');
 
+unlike(error_of(<<'SQL'), qr/ERROR/, 'a CHECK that is true of all revisions refuses no row');
+BEGIN;
+ALTER TABLE quorum.keys ADD CHECK (create_revision BETWEEN 1 AND mod_revision);
+INSERT INTO quorum.keys (key, value) VALUES ('b', '2'), ('c', '3') ON CONFLICT (key) DO UPDATE SET value = '2';
+SQL
+
 # These rows are the result of a search for a collision of the hash in keys_ctid.c.
 $cluster->sql(1, q{SELECT quorum.put('c', '9e36dc8e5c2'), quorum.put('f', 'cfe469d4164')});
 like(error_of(q{DELETE FROM quorum.keys WHERE ctid = (SELECT ctid FROM quorum.keys WHERE key = 'c')}),
@@ -75,8 +81,24 @@ for my $table (qw(quorum.mvcc quorum.raft_log))
 	}
 	is($cluster->sql(1, "SELECT DISTINCT tableoid::regclass FROM $table t WHERE t::text <> ''"), $table, "$table has tableoid and whole rows");
 	is(error_of("UPDATE side SET n = 0 FROM $table"), '', 'and can be joined in a change');
+	is(error_of("SELECT FROM side, $table LIMIT 1 FOR UPDATE OF side"), '', 'or with locked rows');
 	like(error_of("SELECT FROM $table TABLESAMPLE BERNOULLI (0)"), qr/ERROR: +cannot/, 'but not sampled');
 }
+
+$cluster->sql(1, <<'SQL');
+CREATE ROLE limited IN ROLE quorum_writer;
+SELECT quorum.role_add('only_b'), quorum.role_grant_permission('only_b', 'readwrite', 'b');
+SELECT quorum.user_add('limited', 'secret'), quorum.user_grant_role('limited', 'only_b'), quorum.user_map('limited', 'limited');
+SELECT quorum.role_add('root'), quorum.user_add('root', 'secret'), quorum.user_grant_role('root', 'root'), quorum.auth_enable();
+SQL
+is($cluster->sql(1, <<'SQL'), 'b', 'a cursor needs only the permission for its own keys');
+SET ROLE limited;
+BEGIN ISOLATION LEVEL REPEATABLE READ;
+DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key = 'b';
+FETCH c;
+UPDATE quorum.keys SET value = 'new' WHERE key = 'b';
+COMMIT;
+SQL
 
 $server{proxy}->stop;
 $cluster->stop;

@@ -51,7 +51,7 @@ sub check
 		SET pg_quorum.commit_mode = $mode;
 		$statements;
 		SELECT '=' || quorum.get('out')", VERBOSITY => 'verbose', ON_ERROR_STOP => 0);
-	my @warnings = map { /(not atomic|not undo|not protect)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
+	my @warnings = map { /(not atomic|not undo|not protect|not lock)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
 	is(join(' ', $out =~ /^=(.*)/mg, $err =~ /ERROR:\s+(\w{5}):/g, @warnings), $expected, "$place, $mode: $name") or diag($err);
 	return;
 }
@@ -141,8 +141,8 @@ sub no_conflicts
 		. meanwhile("compact(quorum.put('l', 'x'), true)") . "$write; COMMIT", 'old 40001');
 	return if !$ENV{PGQ_SOAK} && $place ne by_mode('member', 'proxy');
 	my $many = "BEGIN; SELECT '=' || count(*) FROM (SELECT FROM $keys WHERE key ^@ 'many/' AND value = '1' FOR UPDATE) r;";
-	check('many reads', $many . meanwhile("put('many/77x', 'x')") . "$write; COMMIT", '12000 new');
-	check('and one changes', $many . meanwhile("put('many/77', '1')") . "$write; COMMIT", '12000 old 40001');
+	check('many reads', $many . meanwhile("put('many/77x', 'x')") . "$write; COMMIT", '12000 new not lock');
+	check('and one changes', $many . meanwhile("put('many/77', '1')") . "$write; COMMIT", '12000 old 40001 not lock');
 	return;
 }
 

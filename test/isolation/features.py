@@ -50,6 +50,12 @@ class Player:
         self.own.execute(SET_UP)
         self.own.commit()
         self.last_error = ""
+        self.warnings: list[str] = []
+        self.own.add_notice_handler(self.note_warning)
+
+    def note_warning(self, notice: psycopg.errors.Diagnostic) -> None:
+        if notice.sqlstate == "01000" and notice.message_hint and "quorum.keys" in str(notice.message_primary):
+            self.warnings.append(notice.message_hint)
 
     def attempt(self, statement: str) -> object:
         session = self.other if statement.startswith("other: ") else self.own
@@ -85,7 +91,11 @@ class Player:
             expected = self.play("model", case.statements[:-1])
             expected.insert(-1, Failure(sqlstate))
         self.last_error = ""
+        self.warnings.clear()
         results = self.play("quorum.keys", case.statements)
+        count, _, words = case.options.get("warns", "0").partition(" ")
+        if len(self.warnings) != int(count) or not all(words in hint for hint in self.warnings):
+            return [f"the hints of the warnings are {self.warnings}"]
         if advice not in self.last_error.partition("HINT:")[2]:
             return [f"the hint is missing: {self.last_error}"]
         return [f"{statement}: {result}, but expected {wanted}"

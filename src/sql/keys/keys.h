@@ -147,6 +147,9 @@ extern void keys_check_ddl(Node *statement);
 extern RangeVar *keys_constrained_by(Node *statement);
 extern void keys_validate_constraints(const RangeVar *altered);
 
+/* keys_ddl.c: WARNING if this is quorum.keys or one of its ancestors */
+extern void keys_warn_of_table_lock(Oid table);
+
 /* keys_modify.c: ERROR 0A000 */
 extern void keys_refuse(const char *what, const char *hint);
 

@@ -131,17 +131,29 @@ keys_set_system_columns(const KeysModify *modify, TupleTableSlot *slot)
 		slot->tts_tid = keys_ctid(slot->tts_values);
 }
 
-/* PostgreSQL leaves the constraints of a foreign table to its wrapper */
+/*
+ * PostgreSQL leaves the constraints of a foreign table to its wrapper.  The new
+ * revision is still 0, which no stored row has, so they see a lower bound.
+ */
 void
 keys_check_constraints(KeysModify *modify, TupleTableSlot *row)
 {
 	ResultRelInfo *target = modify->target;
 	EState	   *estate = modify->node->ps.state;
+	Datum	   *created = &row->tts_values[KEYS_CREATE_REVISION - 1];
+	Datum	   *modified = &row->tts_values[KEYS_MOD_REVISION - 1];
+	int64		create_revision = DatumGetInt64(*created);
+	int64		mod_revision = DatumGetInt64(*modified);
 
+	*modified = Int64GetDatum(Max(create_revision, 1) + 1);
+	if (create_revision == 0)
+		*created = *modified;
 	if (RelationGetDescr(target->ri_RelationDesc)->constr != NULL)
 		ExecConstraints(target, row, estate);
 	if (target->ri_RelationDesc->rd_rel->relispartition)
 		(void) ExecPartitionCheck(target, row, estate, true);
+	*created = Int64GetDatum(create_revision);
+	*modified = Int64GetDatum(mod_revision);
 }
 
 /* The row that a key has after a change */

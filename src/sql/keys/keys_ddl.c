@@ -18,10 +18,12 @@
 
 #include "access/table.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "commands/extension.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
@@ -30,22 +32,51 @@
 
 #include "sql/keys/keys_modify.h"
 
+#include "util/compat.h"
+
 #define INDEX_HINT \
 	"The column key is unique and sorted already.  Store a second key for each value that you look up."
 #define POLICY_HINT \
 	"Use quorum.prefix, the roles of the store, or a view WITH CHECK OPTION."
 #define FOREIGN_KEY_HINT \
 	"Read the referenced row with FOR SHARE in the transaction that needs it."
+#define COLUMN_HINT \
+	"Create a view, with columns from value_json."
+#define LOCK_HINT \
+	"Use quorum.lock(), or SELECT ... FOR UPDATE."
+#define STORAGE_HINT \
+	"The keys are stored in quorum.mvcc.  To free space, use quorum.compact() and quorum.defragment()."
+#define REPLICATION_HINT \
+	"Follow the changes with quorum.watch(), or make the other server a proxy."
+
+static Oid
+keys_oid(void)
+{
+	return get_relname_relid("keys", get_namespace_oid("quorum", true));
+}
+
+/* Is this quorum.keys, or one of its ancestors? */
+static bool
+includes_keys(Oid table)
+{
+	Oid			keys = keys_oid();
+
+	if (!OidIsValid(table) || !keys_is_table(keys))
+		return false;
+	if (!has_superclass(keys))
+		return table == keys;
+	return list_member_oid(find_all_inheritors(table, NoLock, NULL), keys);
+}
 
 /* ----------------------------------------------------------------
- *	Refusals
+ *	Refusals and warnings
  * ----------------------------------------------------------------
  */
 
 static bool
 names_keys(const RangeVar *name)
 {
-	return strcmp(name->relname, "keys") == 0 &&
+	return name != NULL && strcmp(name->relname, "keys") == 0 &&
 		keys_is_table(RangeVarGetRelid(name, NoLock, true));
 }
 
@@ -81,16 +112,55 @@ check_new_constraint(const RangeVar *table, const Constraint *constraint)
 	}
 }
 
+static bool
+has_column(const char *name)
+{
+	return get_attnum(keys_oid(), name) != InvalidAttrNumber;
+}
+
+/* No error, since the same command also undoes such a change */
+static void
+warn_of_definition(void)
+{
+	ereport(WARNING,
+			(errmsg("quorum.keys needs its original name, and the original names and types of its columns"),
+			 errhint("Create a view with other names or types.")));
+}
+
 static void
 check_alteration(const RangeVar *table, const AlterTableCmd *command)
 {
+	Oid			relid = RangeVarGetRelid(table, NoLock, true);
+
+	/* PostgreSQL's error about the owner comes first */
+	if (keys_is_table(relid) && !pgq_owns_relation(relid))
+		return;
 	switch (command->subtype)
 	{
 		case AT_AddColumn:
+			if (includes_keys(relid) &&
+				!has_column(castNode(ColumnDef, command->def)->colname))
+				keys_refuse("adding columns", COLUMN_HINT);
+			break;
 		case AT_DropColumn:
-			if (names_keys(table))
-				keys_refuse("adding or dropping columns",
-							"Create a view, with columns from value_json.");
+			if (names_keys(table) && has_column(command->name))
+				keys_refuse("dropping columns", COLUMN_HINT);
+			break;
+		case AT_AlterColumnType:
+			if (includes_keys(relid))
+				warn_of_definition();
+			break;
+		case AT_ClusterOn:
+		case AT_SetAccessMethod:
+		case AT_SetCompression:
+		case AT_SetLogged:
+		case AT_SetRelOptions:
+		case AT_SetTableSpace:
+		case AT_SetUnLogged:
+			refuse_if_keys(table, "options of storage", STORAGE_HINT);
+			break;
+		case AT_ReplicaIdentity:
+			refuse_if_keys(table, "logical replication", REPLICATION_HINT);
 			break;
 		case AT_AddConstraint:
 			check_new_constraint(table, castNode(Constraint, command->def));
@@ -102,6 +172,33 @@ check_alteration(const RangeVar *table, const AlterTableCmd *command)
 		default:
 			break;
 	}
+}
+
+static void
+check_published(const List *objects)
+{
+	ListCell   *cell;
+
+	foreach(cell, objects)
+	{
+		const PublicationObjSpec *object = lfirst(cell);
+
+		if (object->pubobjtype == PUBLICATIONOBJ_TABLE &&
+			names_keys(object->pubtable->relation))
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("quorum.keys does not support logical replication"),
+					 errhint(REPLICATION_HINT)));
+	}
+}
+
+void
+keys_warn_of_table_lock(Oid table)
+{
+	if (includes_keys(table))
+		ereport(WARNING,
+				(errmsg("LOCK TABLE does not keep others from changing quorum.keys"),
+				 errhint(LOCK_HINT)));
 }
 
 void
@@ -139,8 +236,28 @@ keys_check_ddl(Node *statement)
 			break;
 		case T_LockStmt:
 			foreach(cell, ((LockStmt *) statement)->relations)
-				refuse_if_keys(lfirst(cell), "LOCK TABLE",
-							   "Use quorum.lock(), or SELECT ... FOR UPDATE.");
+				refuse_if_keys(lfirst(cell), "LOCK TABLE", LOCK_HINT);
+			break;
+		case T_ReindexStmt:
+			refuse_if_keys(((ReindexStmt *) statement)->relation, "REINDEX",
+						   STORAGE_HINT);
+			break;
+		case T_CreatePublicationStmt:
+			check_published(((CreatePublicationStmt *) statement)->pubobjects);
+			break;
+		case T_AlterPublicationStmt:
+			if (((AlterPublicationStmt *) statement)->action != AP_DropObjects)
+				check_published(((AlterPublicationStmt *) statement)->pubobjects);
+			break;
+		case T_RenameStmt:
+			if (((RenameStmt *) statement)->renameType != OBJECT_TRIGGER &&
+				((RenameStmt *) statement)->renameType != OBJECT_TABCONSTRAINT &&
+				names_keys(((RenameStmt *) statement)->relation))
+				warn_of_definition();
+			break;
+		case T_AlterObjectSchemaStmt:
+			if (names_keys(((AlterObjectSchemaStmt *) statement)->relation))
+				warn_of_definition();
 			break;
 		default:
 			break;
@@ -151,6 +268,17 @@ keys_check_ddl(Node *statement)
  *	Constraints
  * ----------------------------------------------------------------
  */
+
+/* A new partition also narrows the bounds of the default partition */
+static RangeVar *
+bounded_by_attach(RangeVar *parent, const PartitionCmd *attach)
+{
+	Oid			relid = RangeVarGetRelid(parent, NoLock, true);
+
+	if (includes_keys(get_default_partition_oid(relid)))
+		return copyObject(parent);
+	return copyObject(attach->name);
+}
 
 RangeVar *
 keys_constrained_by(Node *statement)
@@ -166,7 +294,8 @@ keys_constrained_by(Node *statement)
 		const AlterTableCmd *command = lfirst(cell);
 
 		if (command->subtype == AT_AttachPartition)
-			return copyObject(castNode(PartitionCmd, command->def)->name);
+			return bounded_by_attach(alter->relation,
+									 castNode(PartitionCmd, command->def));
 		if (command->subtype == AT_AddConstraint ||
 			command->subtype == AT_ValidateConstraint ||
 			command->subtype == AT_SetNotNull)
@@ -233,15 +362,11 @@ validate_not_null(Relation keys)
 void
 keys_validate_constraints(const RangeVar *altered)
 {
-	Oid			table = RangeVarGetRelid(altered, NoLock, true);
-	Oid			schema = get_namespace_oid("quorum", true);
-	Oid			keys_oid = get_relname_relid("keys", schema);
 	Relation	keys;
 
-	if (!OidIsValid(table) || !keys_is_table(keys_oid) ||
-		!list_member_oid(find_all_inheritors(table, NoLock, NULL), keys_oid))
+	if (!includes_keys(RangeVarGetRelid(altered, NoLock, true)))
 		return;
-	keys = table_open(keys_oid, AccessShareLock);
+	keys = table_open(keys_oid(), AccessShareLock);
 	SPI_connect();
 	validate_checks(keys);
 	validate_not_null(keys);

@@ -53,6 +53,8 @@ next_locked_row(PlanState *state)
 
 		reads_note_locked(current_key(scan), scan->snapshot->revision);
 		MemoryContextSwitchTo(old);
+		keys_warn_of_unlocked(scan,
+							  "Name quorum.keys itself, with ONLY if it has children.");
 	}
 	return row;
 }

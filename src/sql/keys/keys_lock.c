@@ -73,19 +73,41 @@ keys_plan_locks(PlannerInfo *root, Index relid)
 	}
 }
 
+void
+keys_warn_of_unlocked(KeysScan *scan, const char *hint)
+{
+	if (scan->warned_of_locks)
+		return;
+	scan->warned_of_locks = true;
+	ereport(WARNING,
+			(errmsg("query does not lock all its rows of quorum.keys"),
+			 errdetail("Others can lock and change them.  After a change, this transaction cannot write keys."),
+			 errhint("%s", hint)));
+}
+
 /*
  * A change of quorum.keys locks its rows all at once, and can run again.  That
  * is too late only for NOWAIT and SKIP LOCKED.
  */
 static bool
-takes_locks(const KeysScan *scan, const ExecRowMark *mark)
+takes_locks(KeysScan *scan, const ExecRowMark *mark)
 {
 	bool		in_change = scan->snapshot->for_change || reads_in_statement();
 
 	if (in_change && mark->waitPolicy == LockWaitBlock)
 		return false;
-	return scan->rows_locked < MAX_LOCKED_ROWS &&
-		bytes_same(scan->prefix, prefix_current());
+	if (scan->rows_locked >= MAX_LOCKED_ROWS)
+	{
+		keys_warn_of_unlocked(scan, "Use LIMIT " CppAsString2(MAX_LOCKED_ROWS)
+							  ", or one quorum.lock() for all rows.");
+		return false;
+	}
+	if (!bytes_same(scan->prefix, prefix_current()))
+	{
+		keys_warn_of_unlocked(scan, "Keep quorum.prefix until the query ends.");
+		return false;
+	}
+	return true;
 }
 
 /* Returns false if the row is to be skipped */

@@ -393,6 +393,7 @@ begin_changes(ModifyTableState *node, ResultRelInfo *target)
 	modify->old_slot = ExecInitExtraTupleSlot(estate, desc, &TTSOpsVirtual);
 	keys_begin_attempt(modify);
 	keys_wrap_triggers(modify);
+	keys_track_unwritten(modify);
 	target->ri_FdwState = modify;
 	modify->follows_reads = reads_exist(READ_FOR_KEYS);
 	reads_begin_statement();

@@ -81,6 +81,13 @@ extern void keys_prepare_after_trigger(KeysModify *modify);
 extern void keys_wrap_triggers(KeysModify *modify);
 
 /*
+ * keys_unwritten.c: call the first in the memory context of a new KeysModify,
+ * and the second when the range of a scan is known, still without the prefix.
+ */
+extern void keys_track_unwritten(KeysModify *modify);
+extern void keys_warn_of_unwritten(const KeysScan *scan);
+
+/*
  * keys_changes.c.  Rows point into the current memory context.
  *
  * keys_take_row() returns the row as it will be, or NULL if it is skipped.

@@ -486,6 +486,11 @@ keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 	/* through a parent table, PostgreSQL would return all rows */
 	if (planner_rt_fetch(rel->relid, root)->tablesample != NULL)
 		keys_refuse("TABLESAMPLE", "Use a condition such as random() < 0.1.");
+	/* where MERGE names the table itself, the parser has refused it */
+	if (root->parse->commandType == CMD_MERGE &&
+		bms_is_member((int) rel->relid, root->all_result_relids))
+		keys_refuse("MERGE",
+					"Use INSERT ... ON CONFLICT, UPDATE ... FROM or DELETE ... USING.");
 	if (rel->relid == (Index) root->parse->resultRelation)
 		set_type_of_old_row(root, rel, table);
 	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));

@@ -69,6 +69,22 @@ opens_cursor(void)
 		(ActivePortal->cursorOptions & CURSOR_OPT_FAST_PLAN) != 0;
 }
 
+/* Has the query FOR UPDATE or its like on quorum.keys? */
+static bool
+locks_keys(const EState *estate, Oid keys)
+{
+	if (estate->es_rowmarks == NULL)
+		return false;
+	for (Index i = 0; i < estate->es_range_table_size; i++)
+	{
+		const ExecRowMark *mark = estate->es_rowmarks[i];
+
+		if (mark != NULL && mark->relid == keys && mark->strength != LCS_NONE)
+			return true;
+	}
+	return false;
+}
+
 /* A cursor must not see later writes.  A read of any key fixes its snapshot. */
 static void
 fix_snapshot_of_cursor(KeysScan *scan, const EState *estate)
@@ -77,7 +93,7 @@ fix_snapshot_of_cursor(KeysScan *scan, const EState *estate)
 	ProtobufCBinaryData key = bytes_of("\0", 1);
 
 	/* the scan that locks may begin after this one */
-	if (estate->es_plannedstmt->rowMarks != NIL)
+	if (locks_keys(estate, RelationGetRelid(scan->node->ss_currentRelation)))
 		snapshot->locks = true;
 	keys_snapshot_repeat(snapshot);
 	(void) keys_look_up(snapshot, scan->desc, &key, 1);
@@ -234,6 +250,7 @@ keys_iterate(ForeignScanState *node)
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
 		keys_snapshot_repeat(scan->snapshot);
 		keys_set_range(node, scan);
+		keys_warn_of_unwritten(scan);
 		start_scan(scan);
 		MemoryContextSwitchTo(old);
 	}

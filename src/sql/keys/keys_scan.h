@@ -50,6 +50,7 @@ typedef struct KeysScan
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
 	int			rows_locked;
+	bool		warned_of_locks;
 
 	/* for keys_count.c */
 	bool		may_count;
@@ -151,6 +152,9 @@ extern void keys_guard_begin(KeysScan *scan, ScanState *node);
 extern void keys_guard_start(KeysScan *scan);
 extern void keys_guard_note(KeysScan *scan);
 extern void keys_guard_stop(KeysScan *scan);
+
+/* keys_lock.c: WARNING, once a scan, that FOR UPDATE leaves a row unlocked */
+extern void keys_warn_of_unlocked(KeysScan *scan, const char *hint);
 
 /* keys_read.c */
 extern void keys_read_batch(KeysScan *scan);

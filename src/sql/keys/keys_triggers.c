@@ -18,8 +18,13 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_proc.h"
 #include "commands/trigger.h"
+#include "optimizer/optimizer.h"
+#include "utils/builtins.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "sql/keys/keys_modify.h"
 #include "util/bytes.h"
@@ -78,6 +83,54 @@ call_trigger(PG_FUNCTION_ARGS)
 	return FunctionCallInvoke(fcinfo);
 }
 
+/* WHEN is evaluated before call_trigger() has set any system column */
+static bool
+condition_reads_system_column(const Trigger *trigger)
+{
+	ListCell   *cell;
+
+	if (trigger->tgqual == NULL)
+		return false;
+	foreach(cell, pull_var_clause(stringToNode(trigger->tgqual), 0))
+	{
+		if (lfirst_node(Var, cell)->varattno < 0)
+			return true;
+	}
+	return false;
+}
+
+/* A function reads xmin and its like from the tuple, so only its text tells */
+static bool
+function_names_xmin(Oid function)
+{
+	Datum		pattern = CStringGetTextDatum("\\m(old|new)\\.[xc](min|max)\\M");
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	bool		isnull;
+	Datum		source;
+	Datum		matches;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", function);
+	source = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull);
+	matches = DirectFunctionCall2Coll(texticregexeq, C_COLLATION_OID, source,
+									  pattern);
+	ReleaseSysCache(tuple);
+	return DatumGetBool(matches);
+}
+
+static void
+warn_of_system_columns(const Trigger *trigger)
+{
+	if (trigger->tgenabled == TRIGGER_DISABLED)
+		return;
+	if (condition_reads_system_column(trigger) ||
+		function_names_xmin(trigger->tgfoid))
+		ereport(WARNING,
+				(errmsg("trigger \"%s\" of quorum.keys reads a system column that has no meaning there",
+						trigger->tgname),
+				 errhint("Use the columns key, mod_revision and version.")));
+}
+
 void
 keys_wrap_triggers(KeysModify *modify)
 {
@@ -90,6 +143,7 @@ keys_wrap_triggers(KeysModify *modify)
 		FmgrInfo   *cached = &modify->target->ri_TrigFunctions[i];
 		KeysTrigger *trigger = palloc(sizeof(KeysTrigger));
 
+		warn_of_system_columns(&triggers->triggers[i]);
 		trigger->modify = modify;
 		fmgr_info(triggers->triggers[i].tgfoid, &trigger->function);
 		*cached = trigger->function;

@@ -41,6 +41,7 @@
 #include "utils/rel.h"
 
 #include "util/compat.h"
+#include "sql/keys/keys.h"
 #include "sql/sql.h"
 
 static void check_relation(Oid relid, List *views);
@@ -84,6 +85,9 @@ check_relation(Oid relid, List *views)
 				 errmsg("must be owner of relation %s to lock it in this mode",
 						get_rel_name(relid)),
 				 errdetail("pg_quorum needs this relation all the time.")));
+	/* a lock that names quorum.keys itself is refused later */
+	if (views != NIL || !keys_is_table(relid))
+		keys_warn_of_table_lock(relid);
 	if (get_rel_relkind(relid) != RELKIND_VIEW || list_member_oid(views, relid))
 		return;
 	view = relation_open(relid, AccessShareLock);
