@@ -130,11 +130,12 @@ extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared,
  * keys_ctid() takes the columns of a row.  keys_set_unique_ctid() raises 0A000
  * if the query has read another row with the same ctid.  So does
  * keys_check_system_columns() if a result of pull_varattnos() has a column that
- * keys lack.
+ * keys lack.  keys_warn_of_ctid_range() is called for each planned scan.
  */
 extern ItemPointerData keys_ctid(const Datum *values);
 extern void keys_set_unique_ctid(KeysSnapshot *snapshot, TupleTableSlot *slot);
 extern void keys_check_system_columns(const Bitmapset *columns);
+extern void keys_warn_of_ctid_range(PlannerInfo *root, RelOptInfo *rel);
 
 /*
  * keys_ddl.c

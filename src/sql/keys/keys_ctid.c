@@ -20,8 +20,10 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_operator.h"
 #include "common/cryptohash.h"
 #include "common/sha2.h"
+#include "optimizer/optimizer.h"
 #include "port/pg_bswap.h"
 
 #include "sql/keys/keys_modify.h"
@@ -112,5 +114,56 @@ keys_check_system_columns(const Bitmapset *columns)
 		if (bms_is_member(KEYS_COLUMN_BIT(column), columns))
 			keys_refuse("the system columns xmin, xmax, cmin and cmax",
 						"Use mod_revision to notice a change, and version = 1 to recognize a new key.");
+	}
+}
+
+/* The X of a condition such as "ctid < X" or "X >= ctid"; else NULL */
+static Node *
+upper_bound(const Expr *clause)
+{
+	const OpExpr *comparison = (const OpExpr *) clause;
+
+	if (!IsA(clause, OpExpr))
+		return NULL;
+	switch (comparison->opno)
+	{
+		case TIDLessOperator:
+		case TIDLessEqOperator:
+			return lsecond(comparison->args);
+		case TIDGreaterOperator:
+		case TIDGreaterEqOperator:
+			return linitial(comparison->args);
+		default:
+			return NULL;
+	}
+}
+
+/*
+ * A program that goes through a table page by page would miss nearly all keys.
+ * That is no error, since one whose last range is open gets them all.
+ */
+void
+keys_warn_of_ctid_range(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell   *cell;
+
+	foreach(cell, rel->baserestrictinfo)
+	{
+		Node	   *bound = upper_bound(lfirst_node(RestrictInfo, cell)->clause);
+		ItemPointer ctid;
+
+		if (bound == NULL)
+			continue;
+		bound = estimate_expression_value(root, bound);
+		if (!IsA(bound, Const) || castNode(Const, bound)->constisnull)
+			continue;
+		ctid = (ItemPointer) DatumGetPointer(castNode(Const, bound)->constvalue);
+		if (ItemPointerGetBlockNumberNoCheck(ctid) == InvalidBlockNumber)
+			continue;
+		ereport(WARNING,
+				(errmsg("a range of ctid on quorum.keys is not a range of pages"),
+				 errdetail("The ctid of a key is a hash, with any block number."),
+				 errhint("Use ranges of the column key.")));
+		return;
 	}
 }
