@@ -34,6 +34,8 @@ my $shown = quickstart('up');
 like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');
 my ($console) = $shown =~ m{(http://\S+/console/)};
 like(($host->run([ 'curl', '-s', $console ]))[1], qr/<title>pg_quorum/, 'and the address of the console');
+my ($doctor) = $shown =~ /^  sudo -u postgres (.* doctor .*)/m;
+like(($host->run([ qw(runuser -u postgres -- sh -c), $doctor ]))[1], qr/\AThe cluster /, 'and a call of the command that finds it');
 
 my @console = (qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder", "$top/cli/pg_quorum", qw(console --name n2));
 like(($host->run([ @console, qw(--mode off) ]))[1], qr/is off/, 'the command switches the console off');
