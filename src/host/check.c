@@ -76,7 +76,9 @@ check_key_files(void)
 	emit_log_hook = previous;
 	if (!tls_is_loaded())
 		return;
-	tell("warning", tls_problem());
+	if (tls_problem()[0] != '\0')
+		tell("warning",
+			 psprintf("%s: \"%s\"", tls_problem(), setting_cert_file));
 	handshake = tls_trial(false);
 	if (handshake != NULL)
 		tell("problem", handshake);

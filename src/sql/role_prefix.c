@@ -293,7 +293,7 @@ role_prefix_warn_local(void)
 		ereport(WARNING,
 				(errmsg("the prefix has changed on this member only"),
 				 errdetail("Members share only the prefixes of roles that \"pg_quorum role\" has made."),
-				 errhint("Run the statement on each member, also on those that join later.")));
+				 errhint("Run the statement on each member.  \"pg_quorum join\" copies it to a new one.")));
 }
 
 static void
