@@ -33,6 +33,7 @@
 #include "sql/keys/keys_modify.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 #define INDEX_HINT \
 	"The column key is unique and sorted already.  Store a second key for each value that you look up."
@@ -318,6 +319,7 @@ require_of_all_rows(const char *condition, int sqlstate)
 	if (SPI_processed > 0)
 		ereport(ERROR,
 				(errcode(sqlstate),
+				 errreason("invalid_argument"),
 				 errmsg("constraint of quorum.keys is violated by some row"),
 				 errdetail("The condition is %s.", condition)));
 }
