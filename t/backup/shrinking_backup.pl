@@ -91,13 +91,34 @@ for my $when (sort keys %reads)
 
 my $standby = restore('standby', 'base');
 my $parts   = $ENV{PGQ_SOAK} ? 60 : 6;
-for my $part (1 .. $parts - 1)
+
+sub pause_at
 {
-	my $lsn = sql("SELECT '$start'::pg_lsn + ('$end'::pg_lsn - '$start') * $part / $parts");
+	my ($lsn) = @_;
 	$standby->append_conf('postgresql.conf', "recovery_target_lsn = '$lsn'");
-	$standby->stop('immediate') if $part > 1;
+	$standby->stop('immediate');
 	$standby->start;
 	$standby->poll_query_until('postgres', "SELECT pg_get_wal_replay_pause_state() = 'paused'") or die "$lsn is not reached";
+	return;
+}
+
+sub next_commit
+{
+	my ($lsn) = @_;
+	my ($commit) = run_command([ qw(pg_waldump --rmgr=Transaction --limit=1), "--start=$lsn", '--path=' . $node->data_dir ]);
+	return $commit =~ m{lsn: (\w+/\w+)} ? $1 : die "there is no commit after $lsn";
+}
+
+for my $part (1 .. $parts - 1)
+{
+	pause_at(sql("SELECT '$start'::pg_lsn + ('$end'::pg_lsn - '$start') * $part / $parts"));
+
+	# As with VACUUM, readers wait for the commit of a transaction that has cut a file.
+	my $within_cut = q{SELECT pg_last_wal_replay_lsn() FROM pg_locks WHERE mode = 'AccessExclusiveLock' LIMIT 1};
+	while (my $lsn = $standby->safe_psql('postgres', $within_cut))
+	{
+		pause_at(next_commit($lsn));
+	}
 	is($standby->safe_psql('postgres', $KEYS), $keys, "a standby is sound after $part/$parts of the shrink");
 }
 $standby->promote;
