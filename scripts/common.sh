@@ -137,18 +137,39 @@ pack_sources()
 		--exclude=./tmp_check --exclude=./bench/results --mode=u+rwX -cf - .
 }
 
+# Give each file in a folder the time of its counterpart in another, if both
+# have the same contents.
+copy_times_of_equal_files()
+{
+	local from=$1 to=$2
+	as_pg env -C "$to" find . -type f -exec perl -MFile::Compare -e '
+		my $from = shift;
+		for my $file (@ARGV)
+		{
+			next if compare("$from/$file", $file) != 0;
+			my ($read, $written) = (stat("$from/$file"))[ 8, 9 ];
+			utime($read, $written, $file);
+		}' "$from" {} +
+}
+
 # Copy the sources to the build tree.  Compiled files are kept, so the next
-# build compiles only what has changed.  Sources that no longer exist are
-# removed.
+# build compiles only what has changed, also for another clone.  Sources that no
+# longer exist are removed.
 sync_build_tree()
 {
+	local incoming=$PGQ_BUILD_DIR/incoming
 	own_folder "$PGQ_BUILD_DIR/tree"
+	as_pg rm -rf "$incoming"
+	own_folder "$incoming"
+	pack_sources | as_pg tar -C "$incoming" --no-same-owner --touch -xpf - ||
+		die "could not copy the sources to \"$incoming\""
+	copy_times_of_equal_files "$PGQ_BUILD_DIR/tree" "$incoming"
 	as_pg find "$PGQ_BUILD_DIR/tree" ! -type d ! -path "$PGQ_BUILD_DIR/tree/build/*" \
 		! -path "$PGQ_BUILD_DIR/tree/*/build/*" \
 		! -name '*.o' ! -name '*.d' ! -name '*.so' ! -name '*.a' -delete
-	pack_sources |
-		as_pg tar -C "$PGQ_BUILD_DIR/tree" --no-same-owner -xpf - ||
+	as_pg cp --archive --link --force "$incoming/." "$PGQ_BUILD_DIR/tree" ||
 		die "could not copy the sources to \"$PGQ_BUILD_DIR/tree\""
+	as_pg rm -rf "$incoming"
 }
 
 # Run a command without showing its output.  If it fails, show the end.
