@@ -13,7 +13,7 @@ use BadPages qw(file_of blocks_with harm start_on_bad_disk fill);
 use Findings 'causes';
 use HTTP::Tiny;
 use JSON::PP;
-use List::Util 'first';
+use List::Util qw(first uniq);
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
@@ -44,13 +44,27 @@ sub spoil
 
 sub meet { my ($i) = @_; return is(state_of($i, "SELECT quorum.get('k/350', serializable => true)"), 'XX001', "a read on n$i meets the damage") }
 
-# The finding about damage, as soon as its command is such a one
+# A member's finding about damage whose command matches, or undef
+sub find_advice
+{
+	my ($i, $pattern) = @_;
+	my $findings = decode_json(diagnosis($i)->() // '{}')->{findings} // [];
+	return first { $_->{id} =~ /^damaged/ && ($_->{command} // '') =~ $pattern } @$findings;
+}
+
+# Wait for such a finding
 sub advice
 {
 	my ($i, $pattern) = @_;
-	return $cluster->wait_until("the advice $pattern", sub {
-			first { $_->{id} =~ /^damaged/ && ($_->{command} // '') =~ $pattern } @{ decode_json(diagnosis($i)->() // '{}')->{findings} // [] };
-		}) // die diagnosis($i)->() . "\n";
+	return $cluster->wait_until("the advice $pattern", sub { find_advice($i, $pattern) }) // die diagnosis($i)->() . "\n";
+}
+
+# The name of the member that may rejoin, as this one sees it, or ''
+sub who_may_go
+{
+	my ($i) = @_;
+	my $finding = find_advice($i, qr/rejoin/);
+	return $finding ? $finding->{run_on} : '';
 }
 
 sub follow
@@ -93,7 +107,22 @@ ok($cluster->wait_until('refusals', sub { 2 == grep { ($cluster->sql_error($_, "
 ok($cluster->sql(1, "SELECT quorum.put('z', 'written')"), 'but the cluster works with their votes');
 is(failures(2, 'raft') . failures(3, 'raft'), '22', 'and their workers run on');
 is(id_of(2) . id_of(3), $ids, 'both have kept their data');
+
+# The permission to go must not jump to a member that connects again.
 my $finding = advice(1, qr/rejoin/);
+my $overlaps = 0;
+for (1 .. 4)
+{
+	my $other = $finding->{run_on} eq 'n2' ? 3 : 2;
+	$cluster->sql($other, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
+	$cluster->wait_until('all name the same member', sub {
+			my @names = map { who_may_go($_) } 1, 2, 3, 2;
+			$overlaps++ if "@names[ 1 .. 3 ]" eq 'n2 n3 n2';
+			return $names[0] && uniq(@names) == 1;
+		});
+	$finding = advice(1, qr/rejoin/);
+}
+is($overlaps, 0, 'two members never have the permission at once');
 is(state_of($finding->{run_on} eq 'n2' ? 3 : 2, 'SELECT quorum.rejoin()'), '55000', 'only one of them may go');
 follow($finding);
 like(causes('repaired', diagnosis($_))->{text}, qr/repaired on \d{4}-.*member_remove\('n$_'\)/, "n$_ is repaired, and says what to do with a bad disk") for 2, 3;

@@ -18,6 +18,7 @@
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
 #include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
 #include "member/damage/repair.h"
 
 uint64
@@ -74,14 +75,22 @@ votes_suffice(uint64 member)
 }
 
 /*
- * On the leader.  Without a sound majority, the damaged members count on each
- * other's votes, so only one of them may go.
+ * Without a sound majority, the damaged members count on each other's votes, so
+ * only one of them may go.  It may not hear that its permission has ended, so
+ * the next one must wait until that has expired (reports_own_repair()).
  */
+static bool
+another_may_go(uint64 member)
+{
+	return worker->permitted != 0 && worker->permitted != member &&
+		!clock_exceeds(worker->permitted_at, clock_now(), ELECTION_OVER_MS);
+}
+
+/* On the leader: set the field "repair" of each damaged peer */
 static void
 decide(void)
 {
 	struct raft_status status;
-	bool		is_first = true;
 
 	raft_status(worker->raft, &status);
 	if (!status.commit_in_term || status.joint ||
@@ -95,9 +104,12 @@ decide(void)
 			continue;
 		if (!is_comparing() && sound_ones_suffice(peer->id))
 			peer->repair = REPAIR_DUE;
-		else if (is_first && votes_suffice(peer->id))
+		else if (!another_may_go(peer->id) && votes_suffice(peer->id))
 			peer->repair = REPAIR_ALLOWED;
-		is_first &= peer->repair == REPAIR_DENIED;
+		else
+			continue;
+		worker->permitted = peer->id;
+		worker->permitted_at = clock_now();
 	}
 }
 

@@ -200,6 +200,8 @@ typedef struct Worker
 	struct Trim *trim;
 	Repair		repair;			/* what a leader has last said, */
 	ClockTime	repair_at;		/* and when (reports/reports.c) */
+	uint64		permitted;		/* whom this leader has last allowed to go, */
+	ClockTime	permitted_at;	/* and when (damage/repair.c) */
 
 	/* volume/ */
 	struct Throttle *throttle;
