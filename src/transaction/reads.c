@@ -30,6 +30,7 @@
 	"Begin the transaction with SET LOCAL pg_quorum.commit_mode = on_commit."
 
 ReadSet		read_set;
+void		(*reads_observer) (Quorum__Span span) = NULL;
 
 MemoryContext
 reads_context(void)
@@ -115,6 +116,8 @@ reads_note_span(Quorum__Span span, int64 revision)
 
 	if (!span_contains(&span, span.start))
 		return;
+	if (reads_observer != NULL)
+		reads_observer(span);
 	if (read_set.of_proxy)
 		reads_report(QUORUM__READ_REPORT__EVENT_READ, &read, 0);
 	else

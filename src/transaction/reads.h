@@ -73,6 +73,9 @@ extern bool reads_count(void);
 extern void reads_note(ProtobufCBinaryData key, ProtobufCBinaryData range_end,
 					   int64 revision);
 
+/* If set, it is told of each such read, also of those that a member reports */
+extern void (*reads_observer) (Quorum__Span span);
+
 /* Note a row of FOR UPDATE or its like */
 extern void reads_note_locked(ProtobufCBinaryData key, int64 revision);
 

@@ -203,6 +203,17 @@ pgq_new_lock_tranche(const char *name)
 #define PG_SIG_IGN				SIG_IGN
 #endif
 
+/* CLUSTER, a form of REPACK since PostgreSQL 19, and its table or NULL */
+#if PG_VERSION_NUM >= 190000
+#define PGQ_CLUSTER_STATEMENT	T_RepackStmt
+#define pgq_clustered_table(statement) \
+	(((RepackStmt *) (statement))->relation == NULL ? NULL : \
+	 ((RepackStmt *) (statement))->relation->relation)
+#else
+#define PGQ_CLUSTER_STATEMENT	T_ClusterStmt
+#define pgq_clustered_table(statement)	(((ClusterStmt *) (statement))->relation)
+#endif
+
 /* A checkpoint that does not spread its writes */
 #if PG_VERSION_NUM >= 190000
 #define PGQ_CHECKPOINT_FAST		CHECKPOINT_FAST

@@ -59,6 +59,9 @@ my $only_json = 'BEGIN; ALTER TABLE quorum.keys ALTER value_json SET NOT NULL;';
 like(error_of("$only_json UPDATE quorum.keys SET value = 'text'"), qr/apply only to statements.*violates not-null/s,
 	'NOT NULL holds for a derived column, and warns of other writers');
 
+my $trigger = 'CREATE TRIGGER b BEFORE UPDATE ON quorum.keys EXECUTE FUNCTION log_row()';
+like(error_of("BEGIN; $trigger"), qr/triggers of quorum.keys apply only.*pg_dump omits/s, 'a new trigger warns of them too');
+
 unlike(error_of(<<'SQL'), qr/ERROR/, 'a CHECK that is true of all revisions refuses no row');
 BEGIN;
 ALTER TABLE quorum.keys ADD CHECK (create_revision BETWEEN 1 AND mod_revision);

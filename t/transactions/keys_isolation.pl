@@ -51,7 +51,7 @@ sub check
 		SET pg_quorum.commit_mode = $mode;
 		$statements;
 		SELECT '=' || quorum.get('out')", VERBOSITY => 'verbose', ON_ERROR_STOP => 0);
-	my @warnings = map { /(not atomic|not undo|not protect|not lock)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
+	my @warnings = map { /(not atomic|not undo|not protect|not lock|apply only)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
 	is(join(' ', $out =~ /^=(.*)/mg, $err =~ /ERROR:\s+(\w{5}):/g, @warnings), $expected, "$place, $mode: $name") or diag($err);
 	return;
 }
@@ -186,7 +186,7 @@ sub repeated_statements
 			ON CONFLICT (key) DO UPDATE SET value = keys.value || excluded.value || $change;
 		INSERT INTO $keys (key, value) VALUES ('k1', '?'), ('k3', '3') ON CONFLICT DO NOTHING;
 		DELETE FROM $keys WHERE key = 'k2' RETURNING '=' || value;
-		SHOW test.told; DROP TRIGGER r ON $keys; DROP TRIGGER s ON $keys", '2 (,1)(x,x+)(,)(,3)(2,) x+');
+		SHOW test.told; DROP TRIGGER r ON $keys; DROP TRIGGER s ON $keys", '2 (,1)(x,x+)(,)(,3)(2,) x+ apply only apply only');
 	return;
 }
 

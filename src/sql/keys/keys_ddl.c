@@ -113,6 +113,27 @@ check_new_constraint(const RangeVar *table, const Constraint *constraint)
 	}
 }
 
+/* "objects" is their kind, in the plural */
+static void
+warn_of_other_writers(const char *objects)
+{
+	ereport(WARNING,
+			(errmsg("%s of quorum.keys apply only to statements on this table in this database",
+					objects),
+			 errdetail("Functions such as quorum.put(), other servers and etcd's clients pass them by, and pg_dump omits them.")));
+}
+
+static void
+check_new_trigger(const CreateTrigStmt *trigger)
+{
+	if (trigger->isconstraint || trigger->transitionRels != NIL)
+		refuse_if_keys(trigger->relation,
+					   "constraint triggers and transition tables",
+					   "Use an ordinary trigger FOR EACH ROW.");
+	if (names_keys(trigger->relation))
+		warn_of_other_writers("triggers");
+}
+
 static bool
 has_column(const char *name)
 {
@@ -221,11 +242,7 @@ keys_check_ddl(Node *statement)
 						   "row-level security", POLICY_HINT);
 			break;
 		case T_CreateTrigStmt:
-			if (((CreateTrigStmt *) statement)->isconstraint ||
-				((CreateTrigStmt *) statement)->transitionRels != NIL)
-				refuse_if_keys(((CreateTrigStmt *) statement)->relation,
-							   "constraint triggers and transition tables",
-							   "Use an ordinary trigger FOR EACH ROW.");
+			check_new_trigger((CreateTrigStmt *) statement);
 			break;
 		case T_IndexStmt:
 			refuse_if_keys(((IndexStmt *) statement)->relation, "indexes",
@@ -241,6 +258,10 @@ keys_check_ddl(Node *statement)
 			break;
 		case T_ReindexStmt:
 			refuse_if_keys(((ReindexStmt *) statement)->relation, "REINDEX",
+						   STORAGE_HINT);
+			break;
+		case PGQ_CLUSTER_STATEMENT:
+			refuse_if_keys(pgq_clustered_table(statement), "CLUSTER",
 						   STORAGE_HINT);
 			break;
 		case T_CreatePublicationStmt:
@@ -374,7 +395,5 @@ keys_validate_constraints(const RangeVar *altered)
 	validate_not_null(keys);
 	SPI_finish();
 	table_close(keys, NoLock);
-	ereport(WARNING,
-			(errmsg("constraints of quorum.keys apply only to statements on this table in this database"),
-			 errdetail("Functions such as quorum.put(), other servers and etcd's clients can still write any key and value.")));
+	warn_of_other_writers("constraints");
 }

@@ -17,8 +17,11 @@
 
 #include "access/xact.h"
 #include "lib/ilist.h"
+#include "utils/snapmgr.h"
 
+#include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
+#include "transaction/reads.h"
 #include "util/bytes.h"
 
 /* Lives in the memory of its statement */
@@ -33,6 +36,98 @@ typedef struct RunningChange
 } RunningChange;
 
 static dlist_head running = DLIST_STATIC_INIT(running);
+
+/* Is the key of one of these KeysChange in the span? */
+static bool
+any_in_span(const List *changes, const Quorum__Span *span)
+{
+	for (int i = 0; i < list_length(changes); i++)
+	{
+		const KeysChange *change = list_nth(changes, i);
+
+		if (span_contains(span, change->kv.key))
+			return true;
+	}
+	return false;
+}
+
+static bool
+has_changed(KeysModify *modify, const Quorum__Span *span)
+{
+	if (any_in_span(modify->proposed, span))
+		return true;
+	if (span_is_single(span))
+		return keys_find_change(modify, span->start) != NULL;
+	return any_in_span(modify->changes, span);
+}
+
+/* A table hides the rows too from the statement and its stable functions */
+static bool
+should_be_visible(const RunningChange *change, Snapshot snapshot)
+{
+	return SubTransactionIsActive(change->subtransaction) &&
+		!change->modify->ended &&
+		snapshot->curcid > change->command;
+}
+
+/* Warn, once for each change, if a read of this span under a prefix misses it */
+static void
+check_read(ProtobufCBinaryData prefix, Quorum__Span span, Snapshot snapshot)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &running)
+	{
+		RunningChange *change = dlist_container(RunningChange, node, iter.cur);
+
+		if (change->warned ||
+			!should_be_visible(change, snapshot) ||
+			!bytes_same(prefix, change->modify->prefix) ||
+			!has_changed(change->modify, &span))
+			continue;
+		change->warned = true;
+		ereport(WARNING,
+				(errmsg("query does not see the rows of quorum.keys that the calling statement has changed"),
+				 errdetail("A statement writes all its rows at its end."),
+				 errhint("Use one statement for each row, or an AFTER trigger, with SET LOCAL pg_quorum.commit_mode = on_commit.")));
+	}
+}
+
+void
+keys_warn_of_unwritten(const KeysScan *scan)
+{
+	Snapshot	snapshot = scan->node->ps.state->es_snapshot;
+
+	if (dlist_is_empty(&running) || scan->finished)
+		return;
+	if (scan->keys == NULL)
+	{
+		check_read(scan->prefix,
+				   span_of_range(scan->request.key, scan->request.range_end),
+				   snapshot);
+		return;
+	}
+	for (int i = 0; i < scan->nkeys; i++)
+		check_read(scan->prefix, span_of_range(scan->keys[i], bytes_of("", 0)),
+				   snapshot);
+}
+
+/* The same for get() and its like, whose span has the session's prefix */
+static void
+check_function_read(Quorum__Span span)
+{
+	ProtobufCBinaryData prefix;
+
+	if (dlist_is_empty(&running) || !ActiveSnapshotSet())
+		return;
+	prefix = prefix_current();
+	span.start = prefix_remove(prefix, span.start);
+	if (prefix_covers(prefix, span.end))
+		span.end = prefix_remove(prefix, span.end);
+	else
+		span.end = bytes_of("", 0); /* up to the end of the prefix */
+	check_read(prefix, span, GetActiveSnapshot());
+}
 
 static void
 forget_change(void *arg)
@@ -52,71 +147,5 @@ keys_track_unwritten(KeysModify *modify)
 	change->at_end.arg = change;
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &change->at_end);
 	dlist_push_head(&running, &change->node);
-}
-
-/* Is the key of one of these KeysChange in a range of etcd? */
-static bool
-any_in_range(const List *changes, ProtobufCBinaryData key,
-			 ProtobufCBinaryData range_end)
-{
-	Quorum__Span span = span_of_range(key, range_end);
-
-	for (int i = 0; i < list_length(changes); i++)
-	{
-		const KeysChange *change = list_nth(changes, i);
-
-		if (span_contains(&span, change->kv.key))
-			return true;
-	}
-	return false;
-}
-
-static bool
-seeks_changed_key(const KeysScan *scan, KeysModify *modify)
-{
-	const Etcdserverpb__RangeRequest *range = &scan->request;
-
-	if (scan->finished || !bytes_same(scan->prefix, modify->prefix))
-		return false;
-	if (scan->keys == NULL)
-		return any_in_range(modify->changes, range->key, range->range_end) ||
-			any_in_range(modify->proposed, range->key, range->range_end);
-	for (int i = 0; i < scan->nkeys; i++)
-	{
-		if (keys_find_change(modify, scan->keys[i]) != NULL ||
-			any_in_range(modify->proposed, scan->keys[i], bytes_of("", 0)))
-			return true;
-	}
-	return false;
-}
-
-/* A table hides the rows too from the statement and its stable functions */
-static bool
-misses_rows(const KeysScan *scan, const RunningChange *change)
-{
-	Snapshot	snapshot = scan->node->ps.state->es_snapshot;
-
-	return SubTransactionIsActive(change->subtransaction) &&
-		!change->modify->ended &&
-		snapshot->curcid > change->command &&
-		seeks_changed_key(scan, change->modify);
-}
-
-void
-keys_warn_of_unwritten(const KeysScan *scan)
-{
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &running)
-	{
-		RunningChange *change = dlist_container(RunningChange, node, iter.cur);
-
-		if (change->warned || !misses_rows(scan, change))
-			continue;
-		change->warned = true;
-		ereport(WARNING,
-				(errmsg("query does not see the rows of quorum.keys that the calling statement has changed"),
-				 errdetail("A statement writes all its rows at its end."),
-				 errhint("Use one statement for each row, or an AFTER trigger, with SET LOCAL pg_quorum.commit_mode = on_commit.")));
-	}
+	reads_observer = check_function_read;
 }
