@@ -404,6 +404,19 @@ sub control
 	return ($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', $self->log_file, '-w', '-m', 'fast', $action);
 }
 
+# The lines of a server's log that say why it has not started, or ''
+sub cause_of_failure
+{
+	my ($log) = @_;
+	my $details = qr/(?:.*\b(?:DETAIL|HINT): .*\n)*/;
+	my ($fatal) = $log =~ /\b(FATAL: .*\n$details)/;
+	return '' if !$fatal;
+
+	# Why a socket has failed stands only in the line before the warning about it.
+	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: +could not create .*\n.*\bFATAL: /;
+	return ($socket // '') . $fatal;
+}
+
 sub start
 {
 	my ($self) = @_;
@@ -416,7 +429,7 @@ sub start
 	# Debian's unit ignores the exit status of the program that starts the server
 	return if $status == 0 && $self->is_running;
 	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);    # unchecked: it only adds to the error
-	my $cause = join('', $log =~ /\b(FATAL: .*\n(?:.*\b(?:DETAIL|HINT): .*\n)*)/) || $output;
+	my $cause = cause_of_failure($log) || $output;
 	fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . $self->log_file . '".');
 	return;
 }

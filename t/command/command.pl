@@ -23,7 +23,7 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $program = "$FindBin::RealBin/../../cli/pg_quorum";
-my $folder  = PostgreSQL::Test::Utils::tempdir();
+my $folder  = PostgreSQL::Test::Utils::tempdir_short();    # for the sockets
 IPC::Run::run([ 'pg_config', '--bindir' ], '>', \my $bin);
 chomp $bin;
 my @ports   = map { PostgreSQL::Test::Cluster::get_free_port() } 1 .. 4;
@@ -109,6 +109,9 @@ ok(!-e "$folder/home/n1", 'there is no member then');
 	my $other = IO::Socket::INET->new(LocalAddr => '127.0.0.1', LocalPort => $ports[0], Listen => 1);
 	refused('a member needs a port of its own', qr/port $ports[0] cannot be used.*\n.*--port/, 'create', new_member(1));
 }
+
+refused('a socket needs a short path', qr/socket path .* is too long/, 'create', new_member(1), '--data', "$folder/" . 'long' x 30);
+works('such a member can be removed', 'destroy', '--name', 'n1', '--yes');
 
 # a member whose folder has got other contents since
 mkdir("$folder/$_") for 'home', 'home/n1';
