@@ -413,7 +413,7 @@ sub cause_of_failure
 	return '' if !$fatal;
 
 	# Why a socket has failed stands only in the line before the warning about it.
-	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: +could not create .*\n.*\bFATAL: /;
+	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: .*\n.*\bFATAL: /;
 	return ($socket // '') . $fatal;
 }
 
