@@ -21,6 +21,7 @@
 #include "access/relation.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_auth_members.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
@@ -73,14 +74,21 @@ logins_privileges_name(Quorum__Login__Privileges privileges)
 	return names[privileges];
 }
 
+/* A list search must leave a key out, and PostgreSQL 15's cache has only two */
 static bool
 is_direct_member(Oid role, const char *group)
 {
-	CatCList   *grants = SearchSysCacheList2(AUTHMEMMEMROLE,
-											 ObjectIdGetDatum(role),
-											 ObjectIdGetDatum(get_role_oid(group, true)));
-	bool		found = grants->n_members > 0;
+	Oid			group_id = get_role_oid(group, true);
+	CatCList   *grants = SearchSysCacheList1(AUTHMEMMEMROLE,
+											 ObjectIdGetDatum(role));
+	bool		found = false;
 
+	for (int i = 0; i < grants->n_members && !found; i++)
+	{
+		HeapTuple	grant = &grants->members[i]->tuple;
+
+		found = ((Form_pg_auth_members) GETSTRUCT(grant))->roleid == group_id;
+	}
 	ReleaseSysCacheList(grants);
 	return found;
 }
