@@ -1,0 +1,140 @@
+# sources.sh - the files that scripts/lint and scripts/format work on, and their tools.
+#
+# Sourced by bash after common.sh, in the top folder of the repository.  It creates the
+# folder $work, which is removed at exit.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   scripts/sources.sh
+
+# shellcheck shell=bash
+
+baseline=ca28a80
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/pg_quorum
+work=$(mktemp -d) || die "could not create a temporary folder"
+trap 'rm -rf "$work"' EXIT
+
+git() { command git -c core.quotePath=false "$@"; }
+
+# Print the renames of each commit, then those that are not committed yet.  One comparison
+# with the baseline would lose a file that has moved and later changed much.
+renames()
+{
+	local options=(--name-status --find-renames --diff-filter=R)
+	git log --reverse --first-parent --diff-merges=first-parent --format= "${options[@]}" "$baseline..HEAD" &&
+		cp "$(git rev-parse --git-path index)" "$work/index" &&
+		GIT_INDEX_FILE=$work/index git add --intent-to-add . &&
+		GIT_INDEX_FILE=$work/index git diff "${options[@]}" HEAD
+}
+
+# Print the files that the baseline did not have, under this name or another.
+new_files()
+{
+	local -A old
+	local file from to
+	git ls-tree -r --name-only "$baseline" >"$work/old" && renames >"$work/renames" ||
+		die "could not compare the files with commit $baseline; the history must contain it"
+	while read -r file; do old[$file]=1; done <"$work/old"
+	while IFS=$'\t' read -r _ from to; do
+		old[$to]=${old[$from]:-}
+		old[$from]=
+	done <"$work/renames"
+	git ls-files --cached --others --exclude-standard | while read -r file; do
+		[ -n "${old[$file]:-}" ] || [ ! -f "$file" ] || say "$file"
+	done
+}
+
+# Print the names of these files as git has them.  Exits if one does not exist.
+named_files()
+{
+	local file
+	for file; do
+		[ -f "$file" ] || die "there is no file \"$file\""
+	done
+	realpath --no-symlinks --relative-base=. -- "$@"
+}
+
+# Set $language to that of a file.  "none" is for text, data, and the settings of tools,
+# which their readers check.
+find_language()
+{
+	local kind=${1##*/} first
+	read -r first <"$1"
+	[[ $first != '#!'* ]] || kind=$first
+	case "$kind" in
+		'#!'*perl*|*.p[lm]) language=perl ;;
+		'#!'*python*|*.py) language=python ;;
+		'#!'*node|*.js|*.[cm]js|*.ts) language=javascript ;;
+		'#!'*[/\ ]sh|'#!'*[/\ ]bash|*.sh) language=shell ;;
+		*.[ch]) language=c ;;
+		*.sql) language=sql ;;
+		*.proto) language=proto ;;
+		*.go) language=go ;;
+		*.java) language=java ;;
+		*.md|*.txt|*.out|*.tsv|*.json|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
+		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
+		'#!'*|?*.*|Dockerfile) language=unknown ;;
+		*) language=none ;;
+	esac
+}
+
+# Read names of files, and print each after its language.
+with_languages()
+{
+	local file language
+	while read -r file; do
+		find_language "$file"
+		say "$language $file"
+	done
+}
+
+# for_each_language PREFIX LIST LANGUAGE...
+# Call the function PREFIX_LANGUAGE with the files of each language in LIST, a file that
+# with_languages wrote.  Prints a line for each language, the output of those that failed,
+# and the totals.  Returns 1 if one failed.
+for_each_language()
+{
+	local prefix=$1 list=$2 language files output passed=0 failed=0
+	shift 2
+	for language; do
+		mapfile -t files < <(sed -n "s/^$language //p" "$list")
+		[ ${#files[@]} -gt 0 ] || continue
+		if output=$("${prefix}_$language" "${files[@]}" 2>&1); then
+			passed=$((passed + 1))
+			say "ok - $language, ${#files[@]} files"
+		else
+			failed=$((failed + 1))
+			say "not ok - $language, ${#files[@]} files"
+			say "$output"
+		fi
+	done
+	say "$passed passed, $failed failed"
+	[ "$failed" -eq 0 ]
+}
+
+# install_once NAME COMMAND...
+# Run a command in the folder NAME of the cache, unless it has succeeded there before.
+# Prints the folder.
+install_once()
+{
+	local folder=$cache/$1
+	shift
+	mkdir -p "$folder" && (
+		cd "$folder" && exec 9>lock && flock 9 || exit
+		[ -e installed ] || { "$@" && touch installed; }
+	) >&2 && say "$folder"
+}
+
+# tools FILE SCRIPT
+# Install what a file of scripts/lint-tools lists, by a shell script that runs in a copy of
+# that folder.  Prints the copy.
+tools()
+{
+	local digest
+	digest=$(sha256sum <"scripts/lint-tools/$1" | cut -c 1-16)
+	install_once "lint-$digest" sh -c "cp \"\$0\"/scripts/lint-tools/* . && $2" "$REPO"
+}
+
+python_tools() { tools requirements.txt '/usr/bin/python3 -m venv . && bin/pip -q install -r requirements.txt'; }
+node_tools() { tools package-lock.json 'npm ci --ignore-scripts --no-audit --no-fund --loglevel error'; }
