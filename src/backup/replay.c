@@ -33,7 +33,7 @@
 	"Delete it in etcd, write another key, and compact the history."
 
 static const char too_long[] =
-	"a key of more than " CppAsString2(STORE_MAX_KEY_BYTES) " bytes, or a name that is too long";
+"a key of more than " CppAsString2(STORE_MAX_KEY_BYTES) " bytes, or a name that is too long";
 
 /* The first bytes of fields 1 and 2 of a packed request */
 #define TAG_ID		0x08

@@ -21,8 +21,8 @@ typedef struct Dial Dial;
 typedef enum DialState
 {
 	DIAL_WAITING,				/* nothing has changed */
-	DIAL_ADVANCED,				/* its socket may be another one now, even with
-								 * the same number */
+	DIAL_ADVANCED,				/* its socket may be another one now, even
+								 * with the same number */
 	DIAL_CONNECTED,
 	DIAL_FAILED
 } DialState;

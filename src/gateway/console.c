@@ -29,10 +29,10 @@
  * a string into markup, and cannot be shown within another page.
  */
 static const char policy[] =
-	"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-	"connect-src 'self'; base-uri 'none'; form-action 'none'; "
-	"frame-ancestors 'none'; require-trusted-types-for 'script'; "
-	"trusted-types 'none'";
+"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+"connect-src 'self'; base-uri 'none'; form-action 'none'; "
+"frame-ancestors 'none'; require-trusted-types-for 'script'; "
+"trusted-types 'none'";
 
 static const char *const file_headers[] = {
 	"content-security-policy", policy,

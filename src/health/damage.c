@@ -196,7 +196,7 @@ static void
 examine_own(Diagnosis *d)
 {
 	DamageNote	note = damage_get();
-	Patient		self = {.id = d->status.member_id,.name = setting_member_name};
+	Patient		self = {.id = d->status.member_id, .name = setting_member_name};
 	MemberReport report;
 	char		text[MEMBER_REASON_LEN];
 	Finding    *finding;

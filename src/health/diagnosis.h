@@ -116,7 +116,7 @@ is_working_voter(const Known *member)
 
 /* finding.c */
 extern Finding *finding_add(Diagnosis *d, const char *id, Severity severity,
-							const char *format,...) pg_attribute_printf(4, 5);
+							const char *format, ...) pg_attribute_printf(4, 5);
 
 /* Set the command of a finding, for each Tool.  NULL: there is none. */
 extern void finding_mend(const Diagnosis *d, Finding *finding, const char *sql,

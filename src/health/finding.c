@@ -18,7 +18,7 @@
 
 Finding *
 finding_add(Diagnosis *d, const char *id, Severity severity,
-			const char *format,...)
+			const char *format, ...)
 {
 	Finding    *finding = palloc0(sizeof(Finding));
 	StringInfoData text;

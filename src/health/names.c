@@ -67,6 +67,7 @@ report_prefix(Diagnosis *d, const NamingDifference *item, const char *member,
 	char	   *sql = psprintf("ALTER %s SET " PREFIX_SETTING " = %s",
 							   object_of(item),
 							   quote_literal_cstr(item->model_value));
+
 	/* in double quotes the literal is easier to read */
 	char	   *command = strpbrk(sql, "\"$`\\!") == NULL ?
 		psprintf("pg_quorum psql -c \"%s\"", sql) :

@@ -58,13 +58,13 @@ integer_text(const JsonbValue *value)
 		return pnstrdup(value->val.string.val, value->val.string.len);
 	if (value->type != jbvNumeric ||
 		DatumGetInt32(
-			DirectFunctionCall1(numeric_scale,
-								NumericGetDatum(value->val.numeric))) >
+					  DirectFunctionCall1(numeric_scale,
+										  NumericGetDatum(value->val.numeric))) >
 		INTEGER_MAX_SCALE)
 		return NULL;
 
 	text = DatumGetCString(
-		DirectFunctionCall1(numeric_out, NumericGetDatum(value->val.numeric)));
+						   DirectFunctionCall1(numeric_out, NumericGetDatum(value->val.numeric)));
 	point = strchr(text, '.');
 	if (point != NULL)
 	{
@@ -131,8 +131,8 @@ read_float(const JsonbValue *value, ProtobufCType type, uint64 *bits)
 
 	if (value->type == jbvNumeric)
 		number = DatumGetFloat8(
-			DirectFunctionCall1(numeric_float8,
-								NumericGetDatum(value->val.numeric)));
+								DirectFunctionCall1(numeric_float8,
+													NumericGetDatum(value->val.numeric)));
 	else if (json_string_is(value, "NaN"))
 		number = get_float8_nan();
 	else if (json_string_is(value, "Infinity"))

@@ -77,7 +77,11 @@ proxy_session_change(void)
 	set = psprintf("SET " PREFIX_SETTING " = %s", quote_literal_cstr(prefix));
 	if (!proxy_loopback)
 		return set;
-	/* a name would be converted between encodings, and could be another role's */
+
+	/*
+	 * a name would be converted between encodings, and could be another
+	 * role's
+	 */
 	return psprintf("SET ROLE NONE; %s;"
 					" SELECT FROM set_config('role', pg_get_userbyid('%u'), false)",
 					set, GetUserId());

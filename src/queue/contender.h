@@ -33,8 +33,8 @@ typedef enum ContenderStep
 
 	/*
 	 * Call contender_resume() when, after scan.seen.revision, the own key is
-	 * deleted, or "departures" older keys.  A lock need not be looked at before
-	 * scan.seen.last is deleted.  To resume too early does no harm.
+	 * deleted, or "departures" older keys.  A lock need not be looked at
+	 * before scan.seen.last is deleted.  To resume too early does no harm.
 	 */
 	CONTENDER_WAIT,
 
@@ -88,8 +88,7 @@ typedef struct Contender
 	uint32		departures;		/* for CONTENDER_WAIT */
 	QueueScan	scan;
 	uint32		cluster_version;	/* when it began */
-	int64		entered_at;		/* revision after the entry; until then
-								 * before */
+	int64		entered_at;		/* revision after the entry; until then before */
 	int64		revision;		/* of its last read */
 	bool		owns;			/* to give up means to leave */
 	bool		has_value;		/* the key needs no other value */

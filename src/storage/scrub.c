@@ -202,7 +202,7 @@ scrub_portion(Relation rel, StorageKind kind, uint32 portion)
 	static BufferAccessStrategy ring = NULL;
 	char	   *memory = palloc(SCRUB_BLOCKS * BLCKSZ + DIRECT_ALIGNMENT);
 	char	   *disk = (char *) TYPEALIGN(DIRECT_ALIGNMENT, memory);
-	CheckState	check = {.rel = rel,.report = raise_finding,.arg = rel};
+	CheckState	check = {.rel = rel, .report = raise_finding, .arg = rel};
 	Scrub		scrub = {.rel = rel};
 	BlockNumber of_tree;
 	BlockNumber first = portion * SCRUB_BLOCKS;

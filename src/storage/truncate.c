@@ -212,7 +212,7 @@ is_shortage(const ErrorData *error)
 static bool
 try_cut(Relation rel, StorageKind kind, BlockNumber length)
 {
-	Cut			cut = {.rel = rel,.length = length};
+	Cut			cut = {.rel = rel, .length = length};
 
 	if (clock_now() < attempts[kind].rest_until || !drain_readers(rel, kind))
 		return false;

@@ -83,6 +83,7 @@ extern void store_begin(Store *store, Relation tree, StorePoll poll,
 extern StoreError store_apply(Store *store, uint64 index, uint64 term,
 							  const Quorum__Command *command,
 							  bool want_result, Quorum__Result **result);
+
 /*
  * writer: apply a configuration entry.  Replaces the configuration, and
  * records or drops the members that the change names.  Counts as the

@@ -66,7 +66,7 @@ static bool is_given = false;
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
 extern __typeof__(errfinish) __real_errfinish, __wrap_errfinish;
 extern __typeof__(err_generic_string) __real_err_generic_string,
-			__wrap_err_generic_string;
+__wrap_err_generic_string;
 
 int
 __wrap_err_generic_string(int field, const char *str)

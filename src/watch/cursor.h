@@ -86,9 +86,9 @@ typedef struct WatchSource
 	uint64		rights;
 
 	/*
-	 * Does what store_changes() does, up to revision, for at least the keys of
-	 * these ranges.  It may return early.  With STORE_COMPACTED it has updated
-	 * compacted.
+	 * Does what store_changes() does, up to revision, for at least the keys
+	 * of these ranges.  It may return early.  With STORE_COMPACTED it has
+	 * updated compacted.
 	 */
 	StoreError	(*read) (struct WatchSource *source, const RangeIndex *ranges,
 						 StorePosition *position,

@@ -37,9 +37,11 @@ __wrap___gcov_exit(void)
 	if (getenv("PGQ_WRITE_COUNTS") != NULL)
 		__real___gcov_exit();
 }
+
 /* NOLINTEND(bugprone-reserved-identifier) */
 
-static void __attribute__((constructor))
+static void
+__attribute__((constructor))
 share_counters(void)
 {
 	size_t		size = (size_t) counters_end - (size_t) counters_begin;

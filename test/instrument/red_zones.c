@@ -95,7 +95,8 @@ guarded_reset(MemoryContext context)
 }
 
 /* Runs when PostgreSQL loads the library. */
-static void __attribute__((constructor))
+static void
+__attribute__((constructor))
 guard_contexts(void)
 {
 	MemoryContext sample = AllocSetContextCreate(TopMemoryContext, "sample",

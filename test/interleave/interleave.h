@@ -26,7 +26,7 @@ extern void scenario_begin(void);
 extern int	me;					/* the number of this process, or -1 */
 extern bool crashed;			/* has a process been killed? */
 
-extern void fail(const char *format,...)
+extern void fail(const char *format, ...)
 			pg_attribute_printf(1, 2) __attribute__((noreturn));
 extern int	random_below(int n);
 extern bool one_in(int n);

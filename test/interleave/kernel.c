@@ -91,7 +91,7 @@ futex(const void *word, int operation, uint32 value, uint32 events)
 }
 
 long
-syscall(long number,...)
+syscall(long number, ...)
 {
 	va_list		args;
 	const void *word;

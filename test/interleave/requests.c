@@ -363,8 +363,16 @@ timers_add(Timers *timers, Timer *timer, ClockTime at, void (*fire) (Timer *))
 	has_work = true;
 }
 
-static void *allocate(void *arg, size_t size) { return palloc(size); }
-static void deallocate(void *arg, void *pointer) { pfree(pointer); }
+static void *
+allocate(void *arg, size_t size)
+{
+	return palloc(size);
+}
+static void
+deallocate(void *arg, void *pointer)
+{
+	pfree(pointer);
+}
 
 ProtobufCAllocator pb_allocator = {allocate, deallocate, NULL};
 
@@ -387,19 +395,75 @@ store_command_cost(const Quorum__Command *command, Size len)
 	return (StoreCost) {0};
 }
 
-bool rounds_run(void) { return round_runs; }
-bool rounds_confirmed(ReadTicket *ticket) { return ticket->round <= rounds; }
-bool rounds_passed(ReadTicket *ticket) { return ticket->round <= rounds; }
-long member_turn_overdue(void) { return crashed; }
-bool phase_takes_part(void) { return true; }
-bool store_command_is_known(const Quorum__Command *command) { return true; }
-bool settings_want_gateway(void) { return false; }
-void settings_require_right(void) {}
-void timer_clear(Timer *timer) {}
-void admission_create(void) {}
-void admission_begin(void) {}
-void questions_create(const QuestionType *types) {}
-void rounds_create(void) {}
-void stats_add(MemberCounter counter, uint64 n) {}
-void world_dsa_create(void *place, Size size) {}
-dsa_area *world_dsa(void *place) { return NULL; }
+bool
+rounds_run(void)
+{
+	return round_runs;
+}
+bool
+rounds_confirmed(ReadTicket *ticket)
+{
+	return ticket->round <= rounds;
+}
+bool
+rounds_passed(ReadTicket *ticket)
+{
+	return ticket->round <= rounds;
+}
+long
+member_turn_overdue(void)
+{
+	return crashed;
+}
+bool
+phase_takes_part(void)
+{
+	return true;
+}
+bool
+store_command_is_known(const Quorum__Command *command)
+{
+	return true;
+}
+bool
+settings_want_gateway(void)
+{
+	return false;
+}
+void
+settings_require_right(void)
+{
+}
+void
+timer_clear(Timer *timer)
+{
+}
+void
+admission_create(void)
+{
+}
+void
+admission_begin(void)
+{
+}
+void
+questions_create(const QuestionType *types)
+{
+}
+void
+rounds_create(void)
+{
+}
+void
+stats_add(MemberCounter counter, uint64 n)
+{
+}
+void
+world_dsa_create(void *place, Size size)
+{
+}
+dsa_area *
+world_dsa(void *place)
+{
+	return NULL;
+}

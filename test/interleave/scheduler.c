@@ -66,7 +66,7 @@ static struct
 }			odds;
 
 void
-fail(const char *format,...)
+fail(const char *format, ...)
 {
 	va_list		args;
 

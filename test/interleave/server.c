@@ -163,18 +163,65 @@ ExceptionalCondition(const char *condition,
 	fail("%s:%d: %s", file, line, condition);
 }
 
-bool errstart(int level, const char *domain) { return level >= ERROR; }
-bool errstart_cold(int level, const char *domain) { return true; }
-void errfinish(const char *file, int line, const char *name) { pg_re_throw(); }
-int errcode(int code) { return error.sqlerrcode = code; }
-int errmsg(const char *format,...) { return 0; }
-int errmsg_internal(const char *format,...) { return 0; }
-int errdetail(const char *format,...) { return 0; }
-int errhint(const char *format,...) { return 0; }
-int err_generic_string(int field, const char *text) { return 0; }
-ErrorData *CopyErrorData(void) { return &error; }
-void FlushErrorState(void) {}
-void ReThrowError(ErrorData *data) { pg_re_throw(); }
+bool
+errstart(int level, const char *domain)
+{
+	return level >= ERROR;
+}
+bool
+errstart_cold(int level, const char *domain)
+{
+	return true;
+}
+void
+errfinish(const char *file, int line, const char *name)
+{
+	pg_re_throw();
+}
+int
+errcode(int code)
+{
+	return error.sqlerrcode = code;
+}
+int
+errmsg(const char *format, ...)
+{
+	return 0;
+}
+int
+errmsg_internal(const char *format, ...)
+{
+	return 0;
+}
+int
+errdetail(const char *format, ...)
+{
+	return 0;
+}
+int
+errhint(const char *format, ...)
+{
+	return 0;
+}
+int
+err_generic_string(int field, const char *text)
+{
+	return 0;
+}
+ErrorData *
+CopyErrorData(void)
+{
+	return &error;
+}
+void
+FlushErrorState(void)
+{
+}
+void
+ReThrowError(ErrorData *data)
+{
+	pg_re_throw();
+}
 
 /* ---------- memory and locks; palloc() is that of libpgcommon ---------- */
 
@@ -193,31 +240,111 @@ LWLockAcquire(LWLock *lock, LWLockMode mode)
 	return true;
 }
 
-void LWLockRelease(LWLock *lock) { lock_release(lock); }
-void LWLockInitialize(LWLock *lock, int tranche) {}
+void
+LWLockRelease(LWLock *lock)
+{
+	lock_release(lock);
+}
+void
+LWLockInitialize(LWLock *lock, int tranche)
+{
+}
 #if PG_VERSION_NUM >= 190000
-int LWLockNewTrancheId(const char *name) { return 1; }
+int
+LWLockNewTrancheId(const char *name)
+{
+	return 1;
+}
 #else
-int LWLockNewTrancheId(void) { return 1; }
-void LWLockRegisterTranche(int tranche, const char *name) {}
+int
+LWLockNewTrancheId(void)
+{
+	return 1;
+}
+void
+LWLockRegisterTranche(int tranche, const char *name)
+{
+}
 #endif
-void *MemoryContextAlloc(MemoryContext context, Size n) { return palloc(n); }
+void *
+MemoryContextAlloc(MemoryContext context, Size n)
+{
+	return palloc(n);
+}
 
 /* Newer releases of libpgcommon have these two */
-__attribute__((weak)) Size add_size(Size a, Size b) { return a + b; }
-__attribute__((weak)) Size mul_size(Size a, Size b) { return a * b; }
+__attribute__((weak))
+Size
+add_size(Size a, Size b)
+{
+	return a + b;
+}
+
+__attribute__((weak))
+Size
+mul_size(Size a, Size b)
+{
+	return a * b;
+}
 
 /* ---------- the rest ---------- */
 
-bool PostmasterIsAliveInternal(void) { return true; }
-bool RecoveryInProgress(void) { return false; }
-TimestampTz GetCurrentTimestamp(void) { return 1; }
-Oid GetUserId(void) { return 1; }
-uint32 WaitEventExtensionNew(const char *name) { return 1; }
-bool fault_wanted(const char *name) { return false; }
-void member_require_preload(void) {}
-bool member_is_quarantined(void) { return false; }
-bool damage_is_noted(void) { return false; }
-Repair reports_own_repair(void) { return REPAIR_DENIED; }
-const Relative *search_foremost(void) { return NULL; }
-uint64 world_random_number(void) { return 2 + random_below(1 << 30); }
+bool
+PostmasterIsAliveInternal(void)
+{
+	return true;
+}
+bool
+RecoveryInProgress(void)
+{
+	return false;
+}
+TimestampTz
+GetCurrentTimestamp(void)
+{
+	return 1;
+}
+Oid
+GetUserId(void)
+{
+	return 1;
+}
+uint32
+WaitEventExtensionNew(const char *name)
+{
+	return 1;
+}
+bool
+fault_wanted(const char *name)
+{
+	return false;
+}
+void
+member_require_preload(void)
+{
+}
+bool
+member_is_quarantined(void)
+{
+	return false;
+}
+bool
+damage_is_noted(void)
+{
+	return false;
+}
+Repair
+reports_own_repair(void)
+{
+	return REPAIR_DENIED;
+}
+const Relative *
+search_foremost(void)
+{
+	return NULL;
+}
+uint64
+world_random_number(void)
+{
+	return 2 + random_below(1 << 30);
+}

@@ -160,8 +160,15 @@ timers_add(Timers *timers, Timer *timer, ClockTime at, void (*fire) (Timer *))
 	timer->at = at;
 }
 
-void client_watch_lease(int64 ttl) {}
-int64 member_min_lease_ttl(void) { return 1; }
+void
+client_watch_lease(int64 ttl)
+{
+}
+int64
+member_min_lease_ttl(void)
+{
+	return 1;
+}
 
 void
 scenario_begin(void)

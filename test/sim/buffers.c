@@ -39,7 +39,7 @@ typedef struct Tag
 } Tag;
 
 static Block pages[MAX_BUFFERS];
-static Tag tags[MAX_BUFFERS];
+static Tag	tags[MAX_BUFFERS];
 static int	free_buffers[MAX_BUFFERS];
 static int	nfree;
 static int	nused;
@@ -143,6 +143,7 @@ take_time(void)
 /* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern bool __real_tree_next(TreeScan *scan, TreeItem *item);
 extern bool __wrap_tree_next(TreeScan *scan, TreeItem *item);
+
 /* NOLINTEND(bugprone-reserved-identifier) */
 
 bool

@@ -37,7 +37,8 @@ typedef struct SimDisk
 	XLogRecPtr	flushed;
 	SimFile    *files[2];		/* by StorageKind */
 
-	uint64		fence;			/* the number in pg_quorum.identity; 0: no file */
+	uint64		fence;			/* the number in pg_quorum.identity; 0: no
+								 * file */
 	bool		is_copy;		/* that file was restored from a backup */
 	Ages		ages;			/* in pg_quorum.ages; zeroes: no file */
 	int			ages_writes;

@@ -99,6 +99,7 @@ raft_worker_note_output(void)
 /* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern void __real_publish_revision(int64 revision, KeyGroups changed);
 extern void __wrap_publish_revision(int64 revision, KeyGroups changed);
+
 /* NOLINTEND(bugprone-reserved-identifier) */
 
 /* The history has each revision before any client hears of it */
@@ -112,6 +113,7 @@ __wrap_publish_revision(int64 revision, KeyGroups changed)
 /* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern enum raft_rc __real_raft_persisted(struct raft *raft, raft_seq seq);
 extern enum raft_rc __wrap_raft_persisted(struct raft *raft, raft_seq seq);
+
 /* NOLINTEND(bugprone-reserved-identifier) */
 
 /* This would do harm only if a quorum crashed at the same moment */

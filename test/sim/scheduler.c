@@ -34,7 +34,8 @@ typedef struct Event
 	ClockTime	at;
 	uint64		number;			/* orders events of the same time */
 	bool		queued;
-	void		(*function) (void *arg);	/* NULL: arg is a process to resume */
+	void		(*function) (void *arg);	/* NULL: arg is a process to
+											 * resume */
 	void	   *arg;
 } Event;
 

@@ -65,8 +65,8 @@ typedef struct Sim
 	ClockTime	now;			/* since the run began */
 	ClockTime	time_of_day_error;
 	uint64		steps;			/* events so far */
-	bool		calm;			/* a run with long applies or planned restarts,
-								 * and no other faults */
+	bool		calm;			/* a run with long applies or planned
+								 * restarts, and no other faults */
 	bool		administered;	/* a run with users, imports and all the rest */
 	bool		recovers;		/* such a run that has several clusters */
 	bool		healed;			/* the faults have ended */
@@ -170,7 +170,7 @@ extern SimServer *sim_any_server(void);
 /* The arguments are evaluated only if the run is traced */
 #define sim_trace(...) \
 	do { if (sim.tracing) sim_print(__VA_ARGS__); } while (0)
-extern void sim_print(const char *format,...) pg_attribute_printf(1, 2);
+extern void sim_print(const char *format, ...) pg_attribute_printf(1, 2);
 
 /* Add to the hash by which two runs of a seed are compared */
 extern void sim_hash(const void *bytes, size_t len);
@@ -181,7 +181,7 @@ extern void sim_count(const char *literal);
 /* End the run as failed, with a message, unless the condition holds */
 #define sim_check(condition, ...) \
 	do { if (!(condition)) { sim_fail(__VA_ARGS__); pg_unreachable(); } } while (0)
-extern void sim_fail(const char *format,...) pg_attribute_printf(1, 2);
+extern void sim_fail(const char *format, ...) pg_attribute_printf(1, 2);
 
 /* The same in PG_CATCH() */
 extern void sim_fail_with_error(void);

@@ -30,7 +30,7 @@ describe_place(char *text, size_t size)
 }
 
 void
-sim_print(const char *format,...)
+sim_print(const char *format, ...)
 {
 	char		place[64];
 	va_list		args;
@@ -87,7 +87,7 @@ sim_count(const char *literal)
 }
 
 void
-sim_fail(const char *format,...)
+sim_fail(const char *format, ...)
 {
 	char		place[64];
 	char		text[900];

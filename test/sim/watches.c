@@ -26,7 +26,8 @@
 
 typedef struct Watch
 {
-	char		key[2];			/* its range: the keys that begin with a letter */
+	char		key[2];			/* its range: the keys that begin with a
+								 * letter */
 	char		end[2];
 	int			kinds;
 	StorePosition next;			/* it has been told all before this */

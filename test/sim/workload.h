@@ -37,8 +37,8 @@ typedef struct Workload
 	void		(*applied) (void);
 
 	/*
-	 * After the faults, when the clients come to an end: what has not happened
-	 * yet?  NULL if everything has.
+	 * After the faults, when the clients come to an end: what has not
+	 * happened yet?  NULL if everything has.
 	 */
 	const char *(*missing) (void);
 } Workload;

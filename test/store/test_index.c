@@ -131,7 +131,7 @@ writers_turn(void)
 		world_add_command(world, draw_write());
 	if (gen_chance(run.gen, 3))
 		world_add_command(world, compact_command(run.revision -
-			gen_number(run.gen, Min(run.revision, 1 << gen_number(run.gen, 11)))));
+												 gen_number(run.gen, Min(run.revision, 1 << gen_number(run.gen, 11)))));
 	world_apply_pending(world);
 	expect(world->store->meta->revision == run.revision);
 	world_index(world, gen_number(run.gen, 10));

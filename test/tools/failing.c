@@ -81,7 +81,8 @@ set_disk_full(bool is_full)
 	signal(SIGXFSZ, SIG_IGN);
 }
 
-static void __attribute__((constructor))
+static void
+__attribute__((constructor))
 start(void)
 {
 	const char *name = program_invocation_short_name;

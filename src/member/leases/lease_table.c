@@ -238,7 +238,7 @@ load_visit(const StoreLease *stored, void *arg)
 
 	adopt(enter(stored->id), stored);
 	worker->lessor->loaded = stored->id;
-	return --*left > 0;
+	return --* left > 0;
 }
 
 /*

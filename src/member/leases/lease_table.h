@@ -54,8 +54,7 @@ typedef struct Lessor
 	dlist_head	in_state[LEASE_STATES];
 	struct HTAB *slots;
 	Timers		timers;			/* of the slots */
-	bool		loading;		/* the store may have leases that are not
-								 * here */
+	bool		loading;		/* the store may have leases that are not here */
 	int64		loaded;			/* but none up to this id */
 	uint64		noted;			/* the last entry that lessor_note() has seen */
 	uint64		wanted;			/* the last that a question waits for */

@@ -73,8 +73,8 @@ static bool
 may_rejoin_unasked(void)
 {
 	/*
-	 * Without an identity it cannot ask for a repair (damage/repair.c), but has
-	 * no vote to lose either, unless the disk reads the page again.
+	 * Without an identity it cannot ask for a repair (damage/repair.c), but
+	 * has no vote to lose either, unless the disk reads the page again.
 	 */
 	if (worker->log_lost)
 		return damage_get().kind != DAMAGE_READ_ERROR &&

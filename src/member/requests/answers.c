@@ -146,7 +146,7 @@ requests_note_result(uint64 number, uint64 index, const Quorum__Result *result)
 		return 0;
 	/* only a detached command can be in the log twice */
 	Assert(slot->head.kind == SLOT_COMMAND && (slot->head.detached ||
-		   slot->applied_index == 0 || slot->applied_index == index));
+											   slot->applied_index == 0 || slot->applied_index == index));
 	room = result != NULL ? slot_bytes_reserve(&slot->result, len) : NULL;
 	if (room != NULL)
 		quorum__result__pack(result, (uint8_t *) room);

@@ -197,7 +197,7 @@ receives_next_entry(uint64 follower, const struct raft_status *status)
 	for (size_t i = 0; i < n; i++)
 		if (peers[i].id == follower)
 			return peers[i].state != RAFT_SNAPSHOT &&
-				(peers[i].match == 0 ||	/* not known yet in this term */
+				(peers[i].match == 0 || /* not known yet in this term */
 				 peers[i].match + 1 >= status->first);
 	return false;
 }

@@ -19,6 +19,7 @@ static const struct
 	const char *name;
 	const char *phrase;
 }			words[] =
+
 {
 	[CONTACT_UNKNOWN] = {"unknown", "has not been tried yet"},
 	[CONTACT_ANSWERS] = {"answers", "answers"},

@@ -15,7 +15,8 @@
 
 #include <openssl/x509.h>
 
-typedef STACK_OF(X509_CRL) CrlFile;
+typedef STACK_OF(X509_CRL)
+CrlFile;
 
 /* Read lists in PEM, or one in DER.  NULL if there is none, or a damaged one */
 extern CrlFile *crl_read(const char *path);

@@ -256,7 +256,7 @@ shake_hands(Server *server, const char *host, const char *sslmode)
 static PeerTrial
 try_host(const char *host, const char *sslmode)
 {
-	Server		server = {.listener = -1,.socket = -1};
+	Server		server = {.listener = -1, .socket = -1};
 	PeerTrial	trial;
 
 	if (server_open(&server))

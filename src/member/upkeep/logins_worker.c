@@ -168,7 +168,7 @@ logins_tick(void)
 		attempts.cluster_version != meta->format ||
 		attempts.rechecks != state.rechecks)
 		attempts = (Attempts) {.logins_index = meta->logins_index,
-		.cluster_version = meta->format,.rechecks = state.rechecks};
+		.cluster_version = meta->format, .rechecks = state.rechecks};
 	else if (attempts.count > 0 && attempts.run == state.done)
 		return;
 	else if (attempts.leader == 0 && leader != 0)

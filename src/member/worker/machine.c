@@ -229,6 +229,7 @@ start_core(void)
 	phase_enter(worker->meta.joining ? PHASE_JOINING :
 				!alone && founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
 	membership_set_peers();
+
 	/*
 	 * Before clients are answered, as in apply_run().  The store of a joining
 	 * instance is empty until the leader has sent its contents.

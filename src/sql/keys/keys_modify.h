@@ -62,8 +62,8 @@ typedef struct KeysModify
 	MemoryContext proposed_context;
 
 	/*
-	 * For RETURNING and triggers, the origin of each row that is not new: a row
-	 * of the plan, or for ON CONFLICT one of the table.
+	 * For RETURNING and triggers, the origin of each row that is not new: a
+	 * row of the plan, or for ON CONFLICT one of the table.
 	 */
 	Tuplestorestate *origins;
 	int			next_row;

@@ -115,7 +115,7 @@ static void
 read_mailboxes(Relation tree)
 {
 	static const HubListener listener = {
-		.events = tell_events,.ended = tell_end,.permitted = is_permitted
+		.events = tell_events, .ended = tell_end, .permitted = is_permitted
 	};
 
 	for (int i = 0; i < MaxBackends; i++)

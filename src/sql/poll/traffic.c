@@ -134,8 +134,8 @@ traffic_wait(const Poll *poll, const Quorum__PollResponse *response)
 	double		wait;
 
 	/*
-	 * A short stall need not cost a whole wait.  But a long one must not speed
-	 * the crowd up, which would then overrun the new leader.
+	 * A short stall need not cost a whole wait.  But a long one must not
+	 * speed the crowd up, which would then overrun the new leader.
 	 */
 	if (response->revision == 0)
 		wait = fmin(join_crowd(poll, weight), WAIT_MIN_MS +

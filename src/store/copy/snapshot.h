@@ -26,6 +26,7 @@
 typedef struct StoreSnapshotReader StoreSnapshotReader;
 extern StoreSnapshotReader *store_snapshot_begin(Relation tree,
 												 Quorum__StoreMeta **meta);
+
 /*
  * The next chunk, of about max_bytes, palloc'd; returns 0 at the end.  Each
  * call may be in a transaction of its own, so the relation is passed each
@@ -36,20 +37,24 @@ extern uint32 store_snapshot_next(StoreSnapshotReader *reader, Relation tree,
 extern void store_snapshot_end(StoreSnapshotReader *reader);
 
 typedef struct StoreSnapshotWriter StoreSnapshotWriter;
+
 /*
  * writer: discard an unfinished incoming tree, if there is one, and begin a
  * new one
  */
 extern StoreSnapshotWriter *store_install_begin(Relation tree,
 												const Quorum__StoreMeta *meta);
+
 /*
  * writer: add a chunk.  Returns false if it is damaged or out of order; then
  * call store_install_abort().
  */
 extern bool store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 								const char *chunk, uint32 len);
+
 /* writer: has the last chunk been added? */
 extern bool store_install_is_complete(const StoreSnapshotWriter *writer);
+
 /*
  * writer: replace the main tree with the incoming one.  The Store must be
  * opened again afterwards.
@@ -58,6 +63,7 @@ extern XLogRecPtr store_install_finish(StoreSnapshotWriter *writer,
 									   Relation tree,
 									   Relation log, const void *log_meta,
 									   uint32 log_meta_len);
+
 /*
  * writer: replace the whole state with an empty one, in one step.  The Store
  * must be opened again afterwards.

@@ -60,11 +60,13 @@ typedef struct StoreChangeReader
 {
 	/* Is an event for this key wanted?  Called before the event is read. */
 	StoreWant	(*want) (const char *key, uint32 key_len, void *arg);
+
 	/*
 	 * Receives an event.  Returns false to stop before this event; the next
 	 * call then begins with it.
 	 */
 	bool		(*visit) (const Mvccpb__Event *event, int64 sub, void *arg);
+
 	/*
 	 * Returns true to stop here.  Called from time to time, also while there
 	 * is nothing to report.  May be NULL.

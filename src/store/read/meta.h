@@ -50,14 +50,17 @@ extern bool store_alarm_raised(const Quorum__StoreMeta *meta, uint64 member,
 							   int kind);
 
 /* Members and configuration */
-extern List *store_read_members(Relation tree);	/* of Quorum__Member *, by id */
+extern List *store_read_members(Relation tree); /* of Quorum__Member *, by id */
+
 /* The same, with what is kept of removed members */
 extern List *store_read_member_records(Relation tree);
+
 /*
  * The record of a member, also if the member was removed; NULL if there never
  * was one
  */
 extern Quorum__Member *store_find_member(Relation tree, uint64 id);
+
 /*
  * The member that this change request removed or last changed; NULL if there
  * is none

@@ -28,7 +28,7 @@
 
 /* Field 11 of a WatchResponse, length-delimited */
 #define EVENTS_TAG		(11 << 3 | 2)
-#define EVENT_HEAD_MAX	11			/* tag and length */
+#define EVENT_HEAD_MAX	11		/* tag and length */
 
 /* Events joined for a response, kept for other watches of their batch */
 typedef struct Joined

@@ -60,7 +60,7 @@ wait_for_work(void)
 {
 	WaitEvent	events[FeBeWaitSetNEvents];
 	uint32		occurred = 0;
-	struct pollfd input = {.fd = MyProcPort->sock,.events = POLLIN};
+	struct pollfd input = {.fd = MyProcPort->sock, .events = POLLIN};
 	int			n;
 
 	/* a latch that is set hides the socket, and endless work must not */

@@ -195,7 +195,7 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 				 Subscription *subscription)
 {
 	static const HubListener listener = {
-		.events = tell_events,.ended = tell_end,.permitted = is_permitted
+		.events = tell_events, .ended = tell_end, .permitted = is_permitted
 	};
 	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext,
 												offsetof(Subscriber, items) +
