@@ -27,10 +27,15 @@ die "--seconds must be positive\n" if $option{seconds} <= 0;
 my @keys = qw(--key-size 16 --key-space-size 100000);
 my @workloads = (
 	[ 'linearizable gets of one key', 200, { workload => 'get', keys => 1 }, 'range', KEY_BASE ],
-	[ 'puts',                     1,   { workload => 'put' },               qw(put --val-size 256),                  @keys ],
-	[ 'puts',                     200, { workload => 'put' },               qw(put --val-size 256),                  @keys ],
-	[ 'transactions of ten puts', 64,  { workload => 'ten_puts' },          qw(txn-put --txn-ops 10 --val-size 256), @keys ],
-	[ 'puts of 4 kB',             64,  { workload => 'put', size => 4096 }, qw(put --val-size 4096),                 @keys ]);
+	[ 'puts', 1, { workload => 'put' }, qw(put --val-size 256), @keys ],
+	[ 'puts', 200, { workload => 'put' }, qw(put --val-size 256), @keys ],
+	[
+		'transactions of ten puts',
+		64,
+		{ workload => 'ten_puts' },
+		qw(txn-put --txn-ops 10 --val-size 256), @keys
+	],
+	[ 'puts of 4 kB', 64, { workload => 'put', size => 4096 }, qw(put --val-size 4096), @keys ]);
 
 sub with_etcds_generator
 {
@@ -39,33 +44,55 @@ sub with_etcds_generator
 	my $endpoint = '127.0.0.1:' . $side->client_port($side->leader);
 	my $usage = $side->usage;
 	my $from = $usage->sample_now;
-	run_all(600, [ $log, $option{benchmark}, @arguments, '--precise', '--endpoints', $endpoint,
-		'--clients', $clients, '--conns', ceil($clients / 10), '--total', $total ]);
+	run_all(
+		600,
+		[
+			$log, $option{benchmark}, @arguments, '--precise',
+			'--endpoints', $endpoint, '--clients', $clients,
+			'--conns', ceil($clients / 10), '--total', $total
+		]);
 	$side->settle;
 	my $output = file_content($log);
 	my ($rate) = $output =~ m{Requests/sec:\s*(\S+)};
-	my ($p99)  = $output =~ /\b99% in (\S+) secs/;
+	my ($p99) = $output =~ /\b99% in (\S+) secs/;
 	die "etcd's generator has failed:\n$output" if !$rate || $output =~ /Error distribution/;
-	return { ops => $rate, p99 => 1e3 * ($p99 // 0), cpu => 1e6 * $usage->between($from, $usage->sample_now) / $total };
+	return {
+		ops => $rate,
+		p99 => 1e3 * ($p99 // 0),
+		cpu => 1e6 * $usage->between($from, $usage->sample_now) / $total
+	};
 }
 
 # Returns a row for each generator.  etcd's makes as many requests as ours has made.
 sub measure
 {
 	my ($sides, $title, $clients, $load, @arguments) = @_;
-	my ($ours, $etcds) = map { +{ title => "$title, $_ generator", clients => $clients } } 'our', "etcd's";
+	my ($ours, $etcds) = map { +{ title => "$title, $_ generator", clients => $clients } } 'our',
+	  "etcd's";
 	for my $side (@$sides)
 	{
-		my $result = $side->measure(keys => 100_000, %$load, clients => $clients, seconds => $option{seconds});
-		$ours->{results}{ $side->name }  = [$result];
-		$etcds->{results}{ $side->name } = [ with_etcds_generator($side, $clients, ceil($result->{ops} * $option{seconds}), @arguments) ];
+		my $result =
+		  $side->measure(keys => 100_000, %$load, clients => $clients, seconds => $option{seconds});
+		$ours->{results}{ $side->name } = [$result];
+		$etcds->{results}{ $side->name } = [
+			with_etcds_generator(
+				$side, $clients, ceil($result->{ops} * $option{seconds}), @arguments)
+		];
 	}
 	return ($ours, $etcds);
 }
 
 my @sides = (
-	Bench::Etcd->new(dir => "$option{dir}/etcd", port => $option{port} + 10, program => $option{etcd}, quota => 8 * 1024**3),
-	Bench::Quorum->new(dir => "$option{dir}/pg_quorum", port => $option{port}, grpc_port => $option{port} + 3, bin => $option{bin}));
+	Bench::Etcd->new(
+		dir => "$option{dir}/etcd",
+		port => $option{port} + 10,
+		program => $option{etcd},
+		quota => 8 * 1024**3),
+	Bench::Quorum->new(
+		dir => "$option{dir}/pg_quorum",
+		port => $option{port},
+		grpc_port => $option{port} + 3,
+		bin => $option{bin}));
 for my $side (@sides)
 {
 	make_path($side->{dir});

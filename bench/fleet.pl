@@ -20,22 +20,32 @@ use List::Util qw(pairkeys uniq);
 
 use constant { PASSWORD => 'only-for-this-benchmark', ETCD_TLS_PORT => 2381, LIMIT => 600 };
 
-my @sizes  = (failover => 1000, pooled => 2000, change => 500, handover => 500, waiters => 10_000, config => 100_000);
-my %size   = @sizes;
-my %start  = (etcd => \&start_etcd, pg_quorum => \&start_quorum);
+my @sizes = (
+	failover => 1000,
+	pooled => 2000,
+	change => 500,
+	handover => 500,
+	waiters => 10_000,
+	config => 100_000);
+my %size = @sizes;
+my %start = (etcd => \&start_etcd, pg_quorum => \&start_quorum);
 my %option = (rows => join(',', pairkeys @sizes), sides => 'etcd,pg_quorum', seconds => 8);
-GetOptions(\%option, 'rows=s', 'sides=s', 'seconds=i', 'etcd=s', 'clients=s', 'disks=s', 'logs=s') or exit 2;
+GetOptions(\%option, 'rows=s', 'sides=s', 'seconds=i', 'etcd=s', 'clients=s', 'disks=s', 'logs=s')
+  or exit 2;
 die "--seconds must be positive\n" if $option{seconds} <= 0;
 my @sides = map { $start{$_} ? $_ : die "unknown side \"$_\"\n" } split(/,/, $option{sides});
-my @rows = map { /^(\w+)(?::(\d+))?\z/ && $size{$1} ? [ $1, $2 // $size{$1} ] : die "unknown row \"$_\"\n" } split(/,/, $option{rows});
+my @rows =
+  map { /^(\w+)(?::(\d+))?\z/ && $size{$1} ? [ $1, $2 // $size{$1} ] : die "unknown row \"$_\"\n" }
+  split(/,/, $option{rows});
 die "the size of a row must be at least 20\n" if grep { $_->[1] < 20 } @rows;
 
 # These two return the cluster and the URLs of its members.
 sub start_etcd
 {
 	my ($bed) = @_;
-	my $cluster = Bench::OnHosts->start_etcd($bed, $option{etcd}, '--auto-tls',
-		'--listen-client-urls', 'http://' . Bench::OnHosts::ENDPOINT . ',https://0.0.0.0:' . ETCD_TLS_PORT);
+	my $cluster =
+	  Bench::OnHosts->start_etcd($bed, $option{etcd}, '--auto-tls', '--listen-client-urls',
+		'http://' . Bench::OnHosts::ENDPOINT . ',https://0.0.0.0:' . ETCD_TLS_PORT);
 	return ($cluster, map { 'https://' . $_->address . ':' . ETCD_TLS_PORT } $cluster->hosts);
 }
 
@@ -46,9 +56,16 @@ sub start_quorum
 	($cluster->hosts)[0]->must([qw(pg_quorum role app --password)], stdin => PASSWORD . "\n");
 	for my $host ($cluster->hosts)
 	{
-		$bed->wait_until('the role', sub { $host->try_sql("SELECT 1 FROM pg_roles WHERE rolname = 'app'") }) or die "no role\n";
+		$bed->wait_until('the role',
+			sub { $host->try_sql("SELECT 1 FROM pg_roles WHERE rolname = 'app'") })
+		  or die "no role\n";
 	}
-	return ($cluster, map { sprintf('postgresql://app:%s@%s:%d/postgres?sslmode=require', PASSWORD, $_->address, $_->port) } $cluster->hosts);
+	return (
+		$cluster,
+		map {
+			sprintf('postgresql://app:%s@%s:%d/postgres?sslmode=require',
+				PASSWORD, $_->address, $_->port)
+		} $cluster->hosts);
 }
 
 # The pool has its default size.  Without the timeouts, PgBouncer would not notice a dead machine.
@@ -70,7 +87,10 @@ tcp_user_timeout = 1000
 server_connect_timeout = 1
 server_login_retry = 0
 INI
-	my $job = $host->start('ulimit -n hard && exec pgbouncer /srv/pgbouncer.ini', user => 'postgres', merge => 1);
+	my $job = $host->start(
+		'ulimit -n hard && exec pgbouncer /srv/pgbouncer.ini',
+		user => 'postgres',
+		merge => 1);
 	$job->hear(qr/process up/) or die "PgBouncer did not start\n";
 	return $job;
 }
@@ -81,8 +101,10 @@ sub servers
 	my ($cluster) = @_;
 	return map { $_->pid } @{ $cluster->{servers} } if $cluster->{servers};
 	my %ours = map { (readlink($_->path('/proc/1/ns/pid')) => 1) } $cluster->hosts;
-	return grep { $ours{ readlink("/proc/$_/ns/pid") // '' } && file_content("/proc/$_/cmdline") =~ m{^[^\0]*/postgres\0} }
-	  Hosts::System::processes();
+	return grep {
+		$ours{ readlink("/proc/$_/ns/pid") // '' }
+		  && file_content("/proc/$_/cmdline") =~ m{^[^\0]*/postgres\0}
+	} Hosts::System::processes();
 }
 
 # Run a row on a new cluster, and print a line for each figure.
@@ -91,17 +113,26 @@ sub measure
 	my ($side, $row, $size) = @_;
 	my $bed = Hosts->new(disks => $option{disks}, logs => "$option{logs}/$row-$size-$side");
 	my ($cluster, @urls) = $start{$side}->($bed);
-	my $host   = $bed->add('clients');
-	my $pooler = $row eq 'pooled' && $side eq 'pg_quorum' && start_pooler($host, $size, $cluster->hosts);
+	my $host = $bed->add('clients');
+	my $pooler =
+	  $row eq 'pooled' && $side eq 'pg_quorum' && start_pooler($host, $size, $cluster->hosts);
 	$cluster->settle;
 	my $usage = Bench::Usage->new(map { ($_ => 'member') } servers($cluster));
-	my $job   = $host->start([ $option{clients}, "-side=$side", "-row=$row", "-size=$size", "-time=$option{seconds}s",
-			$pooler ? '-pooler=postgresql://app@127.0.0.1:6432/postgres?sslmode=disable' : (), @urls ]);
-	my $began  = $usage->sample_now;
+	my $job = $host->start(
+		[
+			$option{clients},
+			"-side=$side",
+			"-row=$row",
+			"-size=$size",
+			"-time=$option{seconds}s",
+			$pooler ? '-pooler=postgresql://app@127.0.0.1:6432/postgres?sslmode=disable' : (),
+			@urls
+		]);
+	my $began = $usage->sample_now;
 	my %answer = (
 		seconds => sub { $job->send_line($usage->between($began, $usage->sample_now)) },
-		memory  => sub { $job->send_line($usage->memory) },
-		cut     => sub {
+		memory => sub { $job->send_line($usage->memory) },
+		cut => sub {
 			my (undef, $leader) = $cluster->settle;
 			$leader->link_down;
 			$job->send_line(0);
@@ -114,7 +145,8 @@ sub measure
 	}
 	$host->write_file('/var/log/clients.log', $job->errors);
 	print $job->output =~ /^figure (.*\n)/mg;
-	die "$row failed with $side: " . ((split(/\n/, $job->errors))[-1] // 'no end') . "\n" if $job->finish(10) != 0;
+	die "$row failed with $side: " . ((split(/\n/, $job->errors))[-1] // 'no end') . "\n"
+	  if $job->finish(10) != 0;
 	$_->power_cut for grep { $_->is_on } $bed->hosts;
 	return;
 }

@@ -27,14 +27,14 @@ die "--rounds and --seconds must be positive\n" if $option{rounds} <= 0 || $opti
 
 my %parts = (
 	follower => \&silent_follower,
-	leader   => \&silent_leader,
-	far      => sub { distance('80 ms of round trip', 0, 0) },
-	lossy    => sub { distance('80 ms of round trip, jitter, 1 % of loss', 5, 1) });
+	leader => \&silent_leader,
+	far => sub { distance('80 ms of round trip', 0, 0) },
+	lossy => sub { distance('80 ms of round trip, jitter, 1 % of loss', 5, 1) });
 my @parts = map { $parts{$_} // die "unknown part \"$_\"\n" } split(/,/, $option{only});
 
-my $bed    = Hosts->new(disks => $option{disks}, logs => $option{logs});
+my $bed = Hosts->new(disks => $option{disks}, logs => $option{logs});
 my $quorum = Bench::OnHosts->start_quorum($bed);
-my @sides  = (Bench::OnHosts->start_etcd($bed, $option{etcd}, $quorum->timeouts), $quorum);
+my @sides = (Bench::OnHosts->start_etcd($bed, $option{etcd}, $quorum->timeouts), $quorum);
 
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
 
@@ -70,10 +70,14 @@ sub heading
 sub put_rows
 {
 	my ($name, $puts) = @_;
-	row("$name: median, ms",          '.1f', sub { percentile(0.5,  @{ $puts->{ $_[0] } }) });
+	row("$name: median, ms", '.1f', sub { percentile(0.5, @{ $puts->{ $_[0] } }) });
 	row("$name: 99th percentile, ms", '.1f', sub { percentile(0.99, @{ $puts->{ $_[0] } }) });
-	row("$name: longest, ms",         '.1f', sub { percentile(1,    @{ $puts->{ $_[0] } }) });
-	row("$name: failed or unanswered", 'd', sub { grep { !$_->{ok} } @{ $puts->{ $_[0] } } });
+	row("$name: longest, ms", '.1f', sub { percentile(1, @{ $puts->{ $_[0] } }) });
+	row("$name: failed or unanswered",
+		'd',
+		sub {
+			grep { !$_->{ok} } @{ $puts->{ $_[0] } };
+		});
 	return;
 }
 
@@ -98,13 +102,13 @@ sub silent_follower
 		for my $side (@sides)
 		{
 			my @puts = $side->stop_puts;
-			push @{ $usual{$side} },  between($began, $fault,           @puts);
+			push @{ $usual{$side} }, between($began, $fault, @puts);
 			push @{ $silent{$side} }, between($fault, $fault + SILENCE, @puts);
 		}
 		$bed->heal;
 	}
 	heading('a follower goes silent');
-	put_rows('before',    \%usual);
+	put_rows('before', \%usual);
 	put_rows('meanwhile', \%silent);
 	return;
 }
@@ -120,7 +124,12 @@ sub pause
 	sleep(0.3 + rand(0.2));
 	$bed->isolate($leader);
 	my $fault = now();
-	wait_until(60, 'a put without the leader of ' . $side->name, sub { any { $_->{ok} && $_->{sent} > $fault } $side->puts });
+	wait_until(
+		60,
+		'a put without the leader of ' . $side->name,
+		sub {
+			any { $_->{ok} && $_->{sent} > $fault } $side->puts;
+		});
 	my @ends = sort { $a <=> $b } map { $_->{ended} } grep { $_->{ok} } $side->stop_puts;
 	$bed->heal;
 	return 1000 * max(map { $ends[$_] - $ends[ $_ - 1 ] } 1 .. $#ends);
@@ -136,8 +145,8 @@ sub silent_leader
 	@$_ = sort { $a <=> $b } @$_ for values %pauses;
 	heading("the leader goes silent, $option{rounds} times");
 	row('pause: shortest, ms', '.0f', sub { $pauses{ $_[0] }[0] });
-	row('pause: median, ms',   '.0f', sub { median(@{ $pauses{ $_[0] } }) });
-	row('pause: longest, ms',  '.0f', sub { $pauses{ $_[0] }[-1] });
+	row('pause: median, ms', '.0f', sub { median(@{ $pauses{ $_[0] } }) });
+	row('pause: longest, ms', '.0f', sub { $pauses{ $_[0] }[-1] });
 	return;
 }
 
@@ -145,8 +154,13 @@ sub silent_leader
 sub round_trip
 {
 	my ($from, $to) = @_;
-	my $probe = 'for (1 .. 11) { my $t = time; IO::Socket::INET->new("$ARGV[0]:9"); print 1000 * (time - $t), " " }';
-	return median(split(' ', $from->must([ qw(perl -MIO::Socket::INET -MTime::HiRes=time -e), $probe, $to->address ])));
+	my $probe =
+	  'for (1 .. 11) { my $t = time; IO::Socket::INET->new("$ARGV[0]:9"); print 1000 * (time - $t), " " }';
+	return median(
+		split(
+			' ',
+			$from->must(
+				[ qw(perl -MIO::Socket::INET -MTime::HiRes=time -e), $probe, $to->address ])));
 }
 
 sub distance

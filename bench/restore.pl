@@ -15,14 +15,22 @@ use Getopt::Long;
 use IO::Handle;
 use Time::HiRes qw(time sleep);
 
-my %option = (keys => '30000,300000', formats => 'etcd,copy', 'value-bytes' => length(VALUE), members => 3, port => 5491);
-GetOptions(\%option, 'keys=s', 'formats=s', 'value-bytes=i', 'members=i', 'port=i', 'dir=s', 'bin=s') or exit 2;
+my %option = (
+	keys => '30000,300000',
+	formats => 'etcd,copy',
+	'value-bytes' => length(VALUE),
+	members => 3,
+	port => 5491);
+GetOptions(\%option, 'keys=s', 'formats=s', 'value-bytes=i', 'members=i', 'port=i', 'dir=s',
+	'bin=s')
+  or exit 2;
 my @sizes = split(/,/, $option{keys});
 die "--keys must be numbers in ascending order\n"
-  if !@sizes || grep { $sizes[$_] !~ /^[1-9]\d*$/ || $_ > 0 && $sizes[$_] <= $sizes[ $_ - 1 ] } 0 .. $#sizes;
+  if !@sizes
+  || grep { $sizes[$_] !~ /^[1-9]\d*$/ || $_ > 0 && $sizes[$_] <= $sizes[ $_ - 1 ] } 0 .. $#sizes;
 
 my $cluster = Bench::Quorum->new(%option{qw(dir port bin members)});
-my $file    = "$option{dir}/store.snapshot";
+my $file = "$option{dir}/store.snapshot";
 
 sub command
 {
@@ -33,8 +41,9 @@ sub command
 
 my %formats = (
 	etcd => {
-		save    => sub { command('backup', $file) },
-		restore => sub { command('restore', $file, '--replace') } },
+		save => sub { command('backup', $file) },
+		restore => sub { command('restore', $file, '--replace') }
+	},
 	copy => {
 		save => sub {
 			$cluster->sql(1, <<'SQL');
@@ -45,10 +54,14 @@ INSERT INTO copy (chunk) SELECT quorum.export();
 SQL
 		},
 		restore => sub {
-			$cluster->sql(1, q{SET pg_quorum.request_timeout = '10min'; SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true)});
-		} });
+			$cluster->sql(1,
+				q{SET pg_quorum.request_timeout = '10min'; SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true)}
+			);
+		}
+	});
 my @formats = split(/,/, $option{formats});
-die "--formats must be \"etcd\", \"copy\" or both\n" if !@formats || grep { !$formats{$_} } @formats;
+die "--formats must be \"etcd\", \"copy\" or both\n"
+  if !@formats || grep { !$formats{$_} } @formats;
 
 # Puts, one after another with a pause, until the key "stop" exists
 my $PUTS = <<'SQL';
@@ -77,7 +90,11 @@ sub settle
 	while ($now ne $before)
 	{
 		sleep(0.3);
-		($before, $now) = ($now, join(' ', map { $cluster->sql($_, 'SELECT pg_current_wal_insert_lsn()') } 1 .. $option{members}));
+		($before, $now) = (
+			$now,
+			join(' ',
+				map { $cluster->sql($_, 'SELECT pg_current_wal_insert_lsn()') }
+				  1 .. $option{members}));
 	}
 	return;
 }
@@ -95,7 +112,8 @@ sub measure
 	my $seconds = time() - $began;
 	$cluster->sql(1, q{SELECT quorum.put('stop', '')});
 	waitpid($pid, 0);
-	my ($longest) = file_content($log) =~ /longest ([\d.]+)/ or die 'the puts have failed: ', file_content($log), "\n";
+	my ($longest) = file_content($log) =~ /longest ([\d.]+)/
+	  or die 'the puts have failed: ', file_content($log), "\n";
 	return ($seconds, $longest);
 }
 
@@ -117,7 +135,11 @@ for my $keys (@sizes)
 		my ($seconds, $longest) = measure($formats{$format}{restore});
 		my $count = $cluster->sql(1, q{SELECT quorum.count('0', range_end => ':')});
 		die "$count of $keys keys were restored\n" if $count != $keys;
-		printf("| %d | %s | %.2f | %.1f | %.0f |\n", $keys, $format, $seconds, 1e6 * $seconds / $keys, 1e3 * $longest);
+		printf(
+			"| %d | %s | %.2f | %.1f | %.0f |\n",
+			$keys, $format, $seconds,
+			1e6 * $seconds / $keys,
+			1e3 * $longest);
 	}
 }
 

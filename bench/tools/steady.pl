@@ -21,7 +21,10 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 my ($address, $interval) = @ARGV;
 my $body = sprintf('{"key":"%s","value":"%s"}', map { encode_base64($_, '') } 'steady', 'v' x 256);
-my $request = "POST /v3/kv/put HTTP/1.1\r\nHost: $address\r\nContent-Length: " . length($body) . "\r\n\r\n$body";
+my $request =
+	"POST /v3/kv/put HTTP/1.1\r\nHost: $address\r\nContent-Length: "
+  . length($body)
+  . "\r\n\r\n$body";
 my $select = IO::Select->new(\*STDIN);
 my (%idle, %put);
 

@@ -19,8 +19,11 @@ use PgQuorum::Files;
 use PgQuorum::Peers;
 
 my %PROBLEM = (
-	remains   => 'cannot log in, but stays on member "%s", where it has objects or privileges; run DROP OWNED there',
-	unmanaged => 'does not follow the cluster on member "%s", where roles were made by hand; change it there with SQL');
+	remains =>
+	  'cannot log in, but stays on member "%s", where it has objects or privileges; run DROP OWNED there',
+	unmanaged =>
+	  'does not follow the cluster on member "%s", where roles were made by hand; change it there with SQL'
+);
 
 # What the cluster has about a name: has_authentication and is_user
 sub facts
@@ -37,7 +40,7 @@ sub enforced_stamp
 {
 	my ($member, $name) = @_;
 	my $file = "$member->{data}/pg_quorum.logins";
-	my $hex  = unpack('H*', $name);
+	my $hex = unpack('H*', $name);
 	return -e $file && read_file($file, $member->{user}) =~ /^revoked (\d+) $hex$/m ? $1 : 0;
 }
 
@@ -45,7 +48,8 @@ sub print_answer
 {
 	my ($peer, $cluster) = @_;
 	my $problems = $peer->call('login_problems', $cluster);
-	return write_all(\*STDOUT, $problems // JSON::PP->new->encode({ silence => "$peer->{problem}" }));
+	return write_all(\*STDOUT,
+		$problems // JSON::PP->new->encode({ silence => "$peer->{problem}" }));
 }
 
 # Ask all members at once.  For each name: its problems, or the cause of its silence.
@@ -59,9 +63,12 @@ sub ask_members
 	{
 		my $peer = PgQuorum::Peers->at($member, $known);
 		$peer->{is_local} = $known->{is_self};
-		$child{ $known->{name} } = PgQuorum::Child->start(sub { print_answer($peer, $cluster) }, output => \$answer{ $known->{name} });
+		$child{ $known->{name} } = PgQuorum::Child->start(sub { print_answer($peer, $cluster) },
+			output => \$answer{ $known->{name} });
 	}
-	$child{$_}->finish == 0 or fail("the cluster has the change, but member \"$_\" could not be asked", $child{$_}->error) for sort keys %child;
+	$child{$_}->finish == 0
+	  or fail("the cluster has the change, but member \"$_\" could not be asked", $child{$_}->error)
+	  for sort keys %child;
 	return map { ($_ => JSON::PP->new->decode($answer{$_})) } keys %answer;
 }
 
@@ -74,11 +81,21 @@ sub confirm_members
 	my @open;
 	for my $who (sort keys %answer)
 	{
-		my @problems = grep { !defined $name || ($_->{name} // $name) eq $name } @{ $answer{$who}{problems} // [] };
-		my $has      = sub { my ($word) = @_; any { $_->{problem} eq $word } @problems };
-		my $cause    = $answer{$who}{silence} // ($has->('pending') ? 'it has not updated its roles; see "pg_quorum doctor" there' : undef);
-		warning("member \"$who\" has not confirmed the change, and admits clients as before until it has it: $cause") if defined $cause;
-		warning("role \"$_->{name}\" " . sprintf($PROBLEM{ $_->{problem} }, $who)) for grep { $PROBLEM{ $_->{problem} } } @problems;
+		my @problems = grep { !defined $name || ($_->{name} // $name) eq $name }
+		  @{ $answer{$who}{problems} // [] };
+		my $has = sub {
+			my ($word) = @_;
+			any { $_->{problem} eq $word } @problems;
+		};
+		my $cause = $answer{$who}{silence} // (
+			$has->('pending')
+			? 'it has not updated its roles; see "pg_quorum doctor" there'
+			: undef);
+		warning(
+			"member \"$who\" has not confirmed the change, and admits clients as before until it has it: $cause"
+		) if defined $cause;
+		warning("role \"$_->{name}\" " . sprintf($PROBLEM{ $_->{problem} }, $who))
+		  for grep { $PROBLEM{ $_->{problem} } } @problems;
 		push(@open, $who) if $has->('anonymous');
 	}
 	return @open;
@@ -99,8 +116,13 @@ sub confirm_out
 {
 	my ($member, $name, $facts) = @_;
 	my @open = confirm_members($member, $name);
-	warning("etcd's API asks for neither a certificate nor a password on " . join(', ', @open) . '; see "pg_quorum serve" there') if @open;
-	warning("the store has a user \"$name\" too, whose password and tokens stay valid; quorum.user_delete('$name') ends them") if $facts->{is_user};
+	warning("etcd's API asks for neither a certificate nor a password on "
+		  . join(', ', @open)
+		  . '; see "pg_quorum serve" there')
+	  if @open;
+	warning(
+		"the store has a user \"$name\" too, whose password and tokens stay valid; quorum.user_delete('$name') ends them"
+	) if $facts->{is_user};
 	return;
 }
 

@@ -47,11 +47,16 @@ sub invite
 {
 	my ($member, undef, $name) = @_;
 	my $token = PgQuorum::Trust::make_token($member, 60);
-	my $address = $member->{port} == PgQuorum::Member::DEFAULT_PORT ? $member->{address} : PgQuorum::Address::with_port(@$member{qw(address port)});
+	my $address =
+		$member->{port} == PgQuorum::Member::DEFAULT_PORT
+	  ? $member->{address}
+	  : PgQuorum::Address::with_port(@$member{qw(address port)});
 	# brackets are a pattern for the shell
 	$address = "'$address'" if $address =~ /\[/;
-	say_line(defined $name ? 'Run this on the new machine within an hour, with its address:' :
-		  'Run this on the other machines within an hour, each with its own name and address:');
+	say_line(
+		defined $name
+		? 'Run this on the new machine within an hour, with its address:'
+		: 'Run this on the other machines within an hour, each with its own name and address:');
 	say_line('  pg_quorum join --name ' . ($name // 'NAME') . " --address ADDRESS $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
@@ -62,7 +67,9 @@ sub token
 {
 	my ($member) = @_;
 	must_take_part($member, 'no machine can join here');
-	warning('this member has no leader, and admits no machine until it has one; see "pg_quorum doctor"') if ($member->try_sql(AWAIT_PART) // '') ne 't';
+	warning(
+		'this member has no leader, and admits no machine until it has one; see "pg_quorum doctor"')
+	  if ($member->try_sql(AWAIT_PART) // '') ne 't';
 	return invite($member);
 }
 
@@ -78,11 +85,15 @@ sub start
 {
 	my ($member) = @_;
 	$member->start;
-	return warning("member \"$member->{name}\" runs, but \"create\" or \"join\" has not finished; repeat that command") if $member->stage;
+	return warning(
+		"member \"$member->{name}\" runs, but \"create\" or \"join\" has not finished; repeat that command"
+	) if $member->stage;
 	return if PgQuorum::Unit::is_caller($member) || ($member->try_sql(AWAIT_PART) // '') eq 't';
 	my ($obstacle, $hint) = $member->obstacle;
-	warning($obstacle ? "the server runs, but serves no cluster: $obstacle\nHint: $hint" :
-		  "member \"$member->{name}\" runs, but has no leader yet; see \"pg_quorum doctor\"");
+	warning(
+		$obstacle
+		? "the server runs, but serves no cluster: $obstacle\nHint: $hint"
+		: "member \"$member->{name}\" runs, but has no leader yet; see \"pg_quorum doctor\"");
 	return;
 }
 
@@ -91,7 +102,8 @@ sub objection
 {
 	my ($member, $step) = @_;
 	my $ruling = eval { PgQuorum::Judge::ask_once($member, $step) } // return;
-	my $is_one_of_two = $ruling->{reason} eq 'too_few_voters' && $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
+	my $is_one_of_two = $ruling->{reason} eq 'too_few_voters'
+	  && $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
 	return $is_one_of_two || PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
 }
 
@@ -116,7 +128,8 @@ sub restart
 	PgQuorum::Roles::allow_certificates($member);
 	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
-	warning('the member may not have all roles of the cluster yet: ' . PgQuorum::Peers::cause($output))
+	warning(
+		'the member may not have all roles of the cluster yet: ' . PgQuorum::Peers::cause($output))
 	  if $status != 0 && PgQuorum::Error::reason($output) ne 'undefined_function';
 	PgQuorum::Peers::serve($member);
 	return;
@@ -125,10 +138,21 @@ sub restart
 sub destroy
 {
 	my ($member, $option) = @_;
-	my $others = $member->try_sql("SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'") // 0;
-	PgQuorum::Discard::announce($member, $option, name => $member->{name}, from_pipe => 1, otherwise => 'nothing was removed',
-		plan => [ "Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
-			$others ? ('It still belongs to a cluster, whose other members will count it until it is removed there.', objection($member, 'destroy')) : () ]);
+	my $others = $member->try_sql(
+		"SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'"
+	) // 0;
+	PgQuorum::Discard::announce(
+		$member, $option,
+		name => $member->{name},
+		from_pipe => 1,
+		otherwise => 'nothing was removed',
+		plan => [
+			"Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
+			$others
+			? ( 'It still belongs to a cluster, whose other members will count it until it is removed there.',
+				objection($member, 'destroy'))
+			: ()
+		]);
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
 	return;

@@ -29,18 +29,23 @@ sub canonical
 	my ($host) = @_;
 	return $host =~ /\A\w[\w.-]*\z/a ? $host : undef if !is_ip($host);
 	my $family = $host =~ /:/ ? AF_INET6 : AF_INET;
-	my $bytes  = inet_pton($family, $host);
+	my $bytes = inet_pton($family, $host);
 	return defined $bytes ? inet_ntop($family, $bytes) : undef;
 }
 
-sub same { my ($one, $other) = @_; return lc(canonical($one) // $one) eq lc(canonical($other) // $other) }
+sub same
+{
+	my ($one, $other) = @_;
+	return lc(canonical($one) // $one) eq lc(canonical($other) // $other);
+}
 
 # The host and the port (or undef) of HOST, HOST:PORT, [HOST] or [HOST]:PORT.  Returns
 # nothing for another text.  An IPv6 address can have a port only after brackets.
 sub parse
 {
 	my ($text) = @_;
-	my ($host, $port) = $text =~ /\A(?| \[(.+)\] (?::(\d+))? | ([^:]+) (?::(\d+))? | (.+) )\z/xa or return;
+	my ($host, $port) = $text =~ /\A(?| \[(.+)\] (?::(\d+))? | ([^:]+) (?::(\d+))? | (.+) )\z/xa
+	  or return;
 	$host = canonical($host) // return;
 	return if defined $port && ($port < 1 || $port > 65_535);
 	return ($host, defined $port ? 0 + $port : undef);
@@ -51,7 +56,10 @@ sub parse_argument
 {
 	my ($text) = @_;
 	my @address = parse($text)
-	  or fail("\"$text\" is not an address", 'Write a host name or an IP address, with or without a port: db1, 10.0.1.10:5440, fd00::10, [fd00::10]:5440.');
+	  or fail(
+		"\"$text\" is not an address",
+		'Write a host name or an IP address, with or without a port: db1, 10.0.1.10:5440, fd00::10, [fd00::10]:5440.'
+	  );
 	return @address;
 }
 
@@ -71,7 +79,8 @@ sub with_port { my ($host, $port) = @_; return in_url($host) . ":$port" }
 sub hosts_of_urls
 {
 	my ($urls) = @_;
-	return grep { $_ ne '0.0.0.0' && $_ ne '::' } map { (parse($_))[0] // () } $urls =~ m{://([^/,'\s]+)}g;
+	return grep { $_ ne '0.0.0.0' && $_ ne '::' }
+	  map { (parse($_))[0] // () } $urls =~ m{://([^/,'\s]+)}g;
 }
 
 # A text with URLs, in which one host has become another
@@ -93,7 +102,7 @@ sub look_up
 {
 	my ($host) = @_;
 	return [$host] if is_ip($host);
-	my $child  = PgQuorum::Child->start(sub { print_addresses($host) }, output => \my $answer);
+	my $child = PgQuorum::Child->start(sub { print_addresses($host) }, output => \my $answer);
 	my $status = $child->finish;
 	fail($child->error) if $child->error;
 	my @lines = split(/\n/, $answer);
@@ -107,7 +116,10 @@ sub print_addresses
 	local $SIG{ALRM} = 'DEFAULT';
 	alarm(LOOKUP_TIME);
 	my ($error, @found) = getaddrinfo($host, undef, { socktype => SOCK_STREAM });
-	my @lines = $error && $error != EAI_AGAIN ? $error : map { (getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1] } @found;
+	my @lines =
+		$error && $error != EAI_AGAIN
+	  ? $error
+	  : map { (getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1] } @found;
 	return write_all(\*STDOUT, join("\n", @lines)) && !$error;
 }
 
@@ -125,7 +137,9 @@ sub is_here
 {
 	my ($host) = @_;
 	my ($ips) = look_up($host);
-	return scalar grep { open_socket(LocalHost => $_, PeerHost => $_, PeerPort => 9, Proto => 'udp') } @$ips;
+	return
+	  scalar grep { open_socket(LocalHost => $_, PeerHost => $_, PeerPort => 9, Proto => 'udp') }
+	  @$ips;
 }
 
 1;

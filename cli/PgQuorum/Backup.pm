@@ -21,7 +21,11 @@ use PgQuorum::Lock;
 # Scripts and cron take any output for a problem.
 sub sum_up { my ($sentence) = @_; summary($sentence) if isatty(2); return }
 
-sub size_in_words { my ($bytes) = @_; return $bytes < 1e6 ? sprintf('%.0f kB', $bytes / 1e3) : sprintf('%.1f MB', $bytes / 1e6) }
+sub size_in_words
+{
+	my ($bytes) = @_;
+	return $bytes < 1e6 ? sprintf('%.0f kB', $bytes / 1e3) : sprintf('%.1f MB', $bytes / 1e6);
+}
 
 # Why new contents must not take the place of old ones; false if they are only a later state.
 sub objection
@@ -29,7 +33,9 @@ sub objection
 	my ($old, $new) = @_;
 	return 'is not a backup that this command can read' if $old->{unknown} || $new->{unknown};
 	return 'is of another cluster' if !$old->has_cluster_of($new);
-	return 'has a later state' if ($old->{revision} <=> $new->{revision} || ($old->{index} // 0) <=> ($new->{index} // 0)) > 0;
+	return 'has a later state'
+	  if ($old->{revision} <=> $new->{revision} || ($old->{index} // 0) <=> ($new->{index} // 0)) >
+	  0;
 	return $old->{keys} && !$new->{keys} && 'has keys, and the store has none';
 }
 
@@ -42,10 +48,14 @@ sub set_aside
 	my ($old, $new) = map { PgQuorum::Contents->of_path($_) } $name, $draft;
 	my $objection = objection($old, $new) or return;
 	my ($kept, $number) = ("$name.kept", 1);
-	$kept = "$name.kept" . ++$number while lstat($kept) && (!-f _ || !-o _ || objection(PgQuorum::Contents->of_path($kept), $old));
+	$kept = "$name.kept" . ++$number
+	  while lstat($kept) && (!-f _ || !-o _ || objection(PgQuorum::Contents->of_path($kept), $old));
 	remove_file($kept);
 	link_file($name, $kept);
-	warning("the earlier \"$name\" $objection, so it is kept as \"$kept\"\n  earlier: " . $old->in_words . "\n  now:     " . $new->in_words);
+	warning("the earlier \"$name\" $objection, so it is kept as \"$kept\"\n  earlier: "
+		  . $old->in_words
+		  . "\n  now:     "
+		  . $new->in_words);
 	return;
 }
 
@@ -67,17 +77,25 @@ sub save
 	{
 		# anybody may have put it into a folder such as /tmp, to get the backup
 		my $owner = (lstat($name))[4] // -1;
-		fail("\"$name\" belongs to another user, and is in a folder in which all may write", 'Choose another name, or write to "-".')
+		fail("\"$name\" belongs to another user, and is in a folder in which all may write",
+			'Choose another name, or write to "-".')
 		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
 		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
 		my $bytes = $stream->("\"$name\"", $pipe);
 		close($pipe) or fail("could not write \"$name\": $!");
 		return $bytes;
 	}
-	PgQuorum::Lock::take(dirname($name) . '/.' . basename($name) . '.lock', "another backup to \"$name\"");
+	PgQuorum::Lock::take(dirname($name) . '/.' . basename($name) . '.lock',
+		"another backup to \"$name\"");
 	my $bytes;
-	my $fill = sub { my ($out, $draft) = @_; $bytes = $stream->("\"$name\"", $out); set_aside($name, $draft); return 1 };
-	replace_files({ name => $name, mode => oct(600), content => $fill }) or fail("could not write \"$name\": $!");
+	my $fill = sub {
+		my ($out, $draft) = @_;
+		$bytes = $stream->("\"$name\"", $out);
+		set_aside($name, $draft);
+		return 1;
+	};
+	replace_files({ name => $name, mode => oct(600), content => $fill })
+	  or fail("could not write \"$name\": $!");
 	sync_paths(dirname($name));
 	return $bytes;
 }

@@ -12,7 +12,13 @@ package PgQuorum::Bolt;
 use strict;
 use warnings;
 
-use constant { HEADER_BYTES => 16, ELEMENT_BYTES => 16, BUCKET_BYTES => 16, META_BYTES => 80, BRANCH => 1 };
+use constant {
+	HEADER_BYTES => 16,
+	ELEMENT_BYTES => 16,
+	BUCKET_BYTES => 16,
+	META_BYTES => 80,
+	BRANCH => 1
+};
 
 sub bytes_at
 {
@@ -27,7 +33,8 @@ sub new
 {
 	my ($class, $file) = @_;
 	my $self = bless { %$file, page_bytes => unpack('V', bytes_at($file, 24, 4)) }, $class;
-	my ($meta) = sort { $b->[1] <=> $a->[1] } map { [ unpack('x32 Q< x24 Q<', $self->bytes_at($_, META_BYTES)) ] } 0, $self->{page_bytes};
+	my ($meta) = sort { $b->[1] <=> $a->[1] }
+	  map { [ unpack('x32 Q< x24 Q<', $self->bytes_at($_, META_BYTES)) ] } 0, $self->{page_bytes};
 	$self->walk($self->page($meta->[0]), sub { $self->{buckets}{ $_[0] } = $_[1]; return 1 }, {});
 	return $self;
 }
@@ -36,7 +43,8 @@ sub page
 {
 	my ($self, $number) = @_;
 	my $offset = $number * $self->{page_bytes};
-	return $self->bytes_at($offset, (1 + unpack('x12 V', $self->bytes_at($offset, HEADER_BYTES))) * $self->{page_bytes});
+	return $self->bytes_at($offset,
+		(1 + unpack('x12 V', $self->bytes_at($offset, HEADER_BYTES))) * $self->{page_bytes});
 }
 
 sub walk
@@ -63,7 +71,7 @@ sub backwards
 {
 	my ($self, $name, $take) = @_;
 	my $bucket = $self->{buckets}{$name} // return;
-	my $root   = unpack('Q<', $bucket);
+	my $root = unpack('Q<', $bucket);
 	return $self->walk($root ? $self->page($root) : substr($bucket, BUCKET_BYTES), $take, {});
 }
 

@@ -83,34 +83,55 @@ sub folder
 sub openssl
 {
 	my ($member, @arguments) = @_;
-	my ($status, $output) = capture($member->{user}, undef, 'sh', '-c', 'umask 077 && cd "$0" && exec openssl "$@"', work_folder($member), @arguments);
-	fail('could not make a certificate with the files in "' . $member->file('tls') . '"', $output =~ s/\s+\z//r) if $status != 0;
+	my ($status, $output) =
+	  capture($member->{user}, undef, 'sh', '-c', 'umask 077 && cd "$0" && exec openssl "$@"',
+		work_folder($member), @arguments);
+	fail('could not make a certificate with the files in "' . $member->file('tls') . '"',
+		$output =~ s/\s+\z//r)
+	  if $status != 0;
 	return $output;
 }
 
 # Keep the server from changing the files, for as long as the result exists.
 sub hold { my ($member) = @_; return PgQuorum::Lock::on_folder($member->file('tls')) }
 
-sub text_of { my ($member, $name) = @_; return read_file($member->file("tls/$name"), $member->{user}) }
+sub text_of
+{
+	my ($member, $name) = @_;
+	return read_file($member->file("tls/$name"), $member->{user});
+}
 sub work_folder { my ($member) = @_; return $member->file('tls/work') }
-sub draft { my ($member, $name, $text) = @_; return write_file(work_folder($member) . "/$name", $text, oct(600), $member->{user}) }
+
+sub draft
+{
+	my ($member, $name, $text) = @_;
+	return write_file(work_folder($member) . "/$name", $text, oct(600), $member->{user});
+}
 
 # Make the folder "work" anew, for a member's certificate with these hosts.
 sub begin_work
 {
 	my ($member, @hosts) = @_;
-	run($member->{user}, "${CONFIG}subjectAltName = ${\ alternative_names(@hosts)}\n", 'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"',
+	run($member->{user}, "${CONFIG}subjectAltName = ${\ alternative_names(@hosts)}\n",
+		'sh', '-c', 'rm -rf "$0" && mkdir "$0" && : >"$0/index" && cat >"$0/config"',
 		work_folder($member));
 	return;
 }
 
-sub end_work { my ($member) = @_; run($member->{user}, undef, 'rm', '-rf', work_folder($member)); return }
+sub end_work
+{
+	my ($member) = @_;
+	run($member->{user}, undef, 'rm', '-rf', work_folder($member));
+	return;
+}
 
 # Sign the last request, with a section of the configuration.
 sub sign
 {
 	my ($member, $section, @signer) = @_;
-	my $text = openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate), VALID_FROM, '-days', DAYS, '-extensions', $section, @signer);
+	my $text =
+	  openssl($member, qw(ca -batch -notext -config config -rand_serial -in request -startdate),
+		VALID_FROM, '-days', DAYS, '-extensions', $section, @signer);
 	return (certificates_of($text))[0];
 }
 
@@ -130,7 +151,10 @@ sub issue
 sub issue_authority
 {
 	my ($member) = @_;
-	return issue($member, 'ca', sprintf('%s %08x', PgQuorum::Pem::AUTHORITY, rand(2**32)), qw(authority -selfsign -keyfile ca.key));
+	return issue(
+		$member, 'ca',
+		sprintf('%s %08x', PgQuorum::Pem::AUTHORITY, rand(2**32)),
+		qw(authority -selfsign -keyfile ca.key));
 }
 
 # Java searches for a way through five authorities at most.  It follows a longer chain only if that
@@ -148,13 +172,16 @@ sub chain_text
 {
 	my ($own, $notes, @authorities) = @_;
 	my %is_earlier = map { ($_ => 1) } noted('trusts', $notes);
-	return as_pem($own, noted('chain', $notes), end_for_java($notes), grep { !$is_earlier{$_} } @authorities);
+	return as_pem($own, noted('chain', $notes),
+		end_for_java($notes), grep { !$is_earlier{$_} } @authorities);
 }
 
 sub alternative_names
 {
 	my (@hosts) = @_;
-	return join(', ', uniq map { (PgQuorum::Address::is_ip($_) ? 'IP:' : 'DNS:') . $_ } @hosts, qw(localhost 127.0.0.1 ::1));
+	return join(', ',
+		uniq map { (PgQuorum::Address::is_ip($_) ? 'IP:' : 'DNS:') . $_ } @hosts,
+		qw(localhost 127.0.0.1 ::1));
 }
 
 # Make the certificate with which a member answers, and logs in to the others.
@@ -168,7 +195,10 @@ sub make
 	my ($tls, $user) = (folder($member), $member->{user});
 	my $lock = hold($member);
 	move_ready($member);
-	begin_work($member, @{ $with{hosts} // [ $member->{address} ] }, PgQuorum::Address::hosts_of_urls($with{urls} // ''));
+	begin_work(
+		$member,
+		@{ $with{hosts} // [ $member->{address} ] },
+		PgQuorum::Address::hosts_of_urls($with{urls} // ''));
 
 	my $ca = $with{authority} ? 'work/ca' : 'ca';
 	if ($with{authority})
@@ -177,11 +207,12 @@ sub make
 		run($user, undef, 'sh', '-c', 'rm -rf "$0"/draft "$0"/client.?????? "$0"/*.key.new*', $tls);
 		draft($member, 'ca.crt', as_pem((issue_authority($member))[0]));
 	}
-	my ($own)   = issue($member, 'member', 'quorum_peer', 'member', by("../$ca"));
-	my $notes   = notes_of(text_of($member, "$ca.key"));
+	my ($own) = issue($member, 'member', 'quorum_peer', 'member', by("../$ca"));
+	my $notes = notes_of(text_of($member, "$ca.key"));
 	my @trusted = certificates_of(text_of($member, "$ca.crt"));
 	draft($member, 'member.crt', chain_text($own, $notes, @trusted));
-	draft($member, 'ca.crt', as_pem(uniq @trusted, noted('trusts', $notes))) if noted('trusts', $notes);
+	draft($member, 'ca.crt', as_pem(uniq @trusted, noted('trusts', $notes)))
+	  if noted('trusts', $notes);
 
 	# somebody may just have copied the authority here
 	sync_paths(map { "$tls/$_" } "$ca.crt", "$ca.key");
@@ -208,8 +239,14 @@ sub successor
 	my ($member, $old) = @_;
 	begin_work_as($member, $old);
 	my ($root, $key) = issue_authority($member);
-	return ({ root => $root, key => $key }, sign($member, 'successor', by('signer')),
-		certificates_of(openssl($member, qw(x509 -in signer.crt -signkey signer.key -preserve_dates -clrext -extfile config -extensions retired))));
+	return (
+		{ root => $root, key => $key },
+		sign($member, 'successor', by('signer')),
+		certificates_of(
+			openssl(
+				$member,
+				qw(x509 -in signer.crt -signkey signer.key -preserve_dates -clrext -extfile config -extensions retired)
+			)));
 }
 
 # Returns a member's certificate with the hosts of its old one, and the key.
@@ -217,7 +254,8 @@ sub reissue
 {
 	my ($member, $authority, $old) = @_;
 	my $names = run(undef, as_pem($old), qw(openssl x509 -noout -ext subjectAltName));
-	begin_work_as($member, $authority, map { s/\A(?:0:){7}1\z/::1/r } $names =~ /(?:DNS|IP Address):([\w.:*-]+)/ag);
+	begin_work_as($member, $authority,
+		map { s/\A(?:0:){7}1\z/::1/r } $names =~ /(?:DNS|IP Address):([\w.:*-]+)/ag);
 	return issue($member, 'member', 'quorum_peer', 'member', by('signer'));
 }
 
@@ -225,7 +263,8 @@ sub reissue
 sub seal
 {
 	my ($recipient, $secret) = @_;
-	my $script = 'printf %s "$0" | openssl cms -encrypt -binary -aes256 -outform DER /dev/fd/4 4<&0 <&3';
+	my $script =
+	  'printf %s "$0" | openssl cms -encrypt -binary -aes256 -outform DER /dev/fd/4 4<&0 <&3';
 	return run(undef, $secret, 'sh', '-c', "exec 3<&0; $script", as_pem($recipient));
 }
 
@@ -233,15 +272,19 @@ sub seal
 sub end_of
 {
 	my ($certificate) = @_;
-	my ($status, $output) = capture(undef, as_pem($certificate), qw(openssl x509 -noout -text -checkend 0));
-	return $status == 0 && $output !~ /extended beyond/ ? map { s/ +/ /gr } $output =~ /Not After *: (.*)/ : ();
+	my ($status, $output) =
+	  capture(undef, as_pem($certificate), qw(openssl x509 -noout -text -checkend 0));
+	return $status == 0 && $output !~ /extended beyond/
+	  ? map { s/ +/ /gr } $output =~ /Not After *: (.*)/
+	  : ();
 }
 
 # In words, how long a new certificate for so many days is of use: no longer than its authority
 sub validity
 {
 	my ($authority, $days) = @_;
-	my ($status, $output) = capture(undef, $authority, qw(openssl x509 -noout -enddate -checkend), $days * 86_400);
+	my ($status, $output) =
+	  capture(undef, $authority, qw(openssl x509 -noout -enddate -checkend), $days * 86_400);
 	my ($end) = $output =~ /^notAfter=(.*)/m;
 	return "for $days days" if $status == 0 || !defined $end;
 	return 'until the authority ends on ' . $end =~ s/ +/ /gr;
@@ -251,7 +294,8 @@ sub validity
 sub require_finished
 {
 	my ($member) = @_;
-	fail('a change of the authority is not finished', 'Wait for it, or see "pg_quorum doctor".') if noted('unfinished', notes_of(text_of($member, 'ca.key')));
+	fail('a change of the authority is not finished', 'Wait for it, or see "pg_quorum doctor".')
+	  if noted('unfinished', notes_of(text_of($member, 'ca.key')));
 	return;
 }
 
@@ -260,7 +304,8 @@ sub descends_from
 {
 	my ($member, $text) = @_;
 	my ($first) = certificates_of($text) or return 0;
-	return any { refers_to(decode_base64($_), $first) } certificates_of(text_of($member, 'member.crt'));
+	return
+	  any { refers_to(decode_base64($_), $first) } certificates_of(text_of($member, 'member.crt'));
 }
 
 # Returns a new certificate for a client, and its key.  A member logs in as quorum_peer, and
@@ -271,7 +316,8 @@ sub for_client
 	fail("the name \"$name\" is not one for a client") if $name !~ /\A(?!quorum_)[\w.@-]+\z/ai;
 	install($member);
 	# not in "work", which another command may be using
-	my $output = run($member->{user}, $CONFIG, 'sh', '-c', <<'SHELL', $member->file('tls'), $name, VALID_FROM, $days, $serial, NEW_KEY);
+	my $output = run($member->{user}, $CONFIG, 'sh', '-c',
+		<<'SHELL', $member->file('tls'), $name, VALID_FROM, $days, $serial, NEW_KEY);
 set -e
 work=$(mktemp -d "$0/client.XXXXXX")
 trap 'rm -r "$work"' EXIT
@@ -291,7 +337,10 @@ SHELL
 sub names_host
 {
 	my ($member, $host) = @_;
-	my ($status, $output) = capture($member->{user}, undef, qw(openssl x509 -noout -in), $member->file('tls/member.crt'),
+	my ($status, $output) = capture(
+		$member->{user}, undef,
+		qw(openssl x509 -noout -in),
+		$member->file('tls/member.crt'),
 		PgQuorum::Address::is_ip($host) ? '-checkip' : '-checkhost', $host);
 	return $status == 0 && scalar($output =~ /does match/);
 }
@@ -302,11 +351,13 @@ sub self_signed
 {
 	my ($folder, $days, @hosts) = @_;
 	my ($certificate, $key) = ("$folder/cert.pem", "$folder/key.pem");
-	return ($certificate, $key) if (capture(undef, undef, qw(openssl x509 -checkend 0 -noout -in), $certificate))[0] == 0;
+	return ($certificate, $key)
+	  if (capture(undef, undef, qw(openssl x509 -checkend 0 -noout -in), $certificate))[0] == 0;
 	make_folder($folder, oct(700));
 	remove_file($certificate);
 	write_file($key, run(undef, undef, NEW_KEY), oct(600));
-	my $pem = run(undef, undef, qw(openssl req -x509 -new -subj /O=etcd), '-days', $days, '-key', $key, '-addext', 'subjectAltName = ' . alternative_names(@hosts));
+	my $pem = run(undef, undef, qw(openssl req -x509 -new -subj /O=etcd),
+		'-days', $days, '-key', $key, '-addext', 'subjectAltName = ' . alternative_names(@hosts));
 	write_file($certificate, $pem, oct(644));
 	return ($certificate, $key);
 }
@@ -337,18 +388,30 @@ sub expires_soon
 {
 	my ($member, $name) = @_;
 	my $file = $member->file("tls/$name");
-	return -e $file && (capture($member->{user}, undef, 'openssl', 'x509', '-checkend', 30 * 86_400, '-noout', '-in', $file))[0] != 0;
+	return -e $file
+	  && (
+		capture(
+			$member->{user}, undef, 'openssl', 'x509',
+			'-checkend', 30 * 86_400, '-noout', '-in',
+			$file))[0] != 0;
 }
 
 # Why would the others refuse the member's certificate at its address?  Empty if they would not.
 sub flaw
 {
 	my ($member) = @_;
-	my ($status, $output) = capture($member->{user}, undef, 'openssl', 'verify', '-CAfile', $member->file('tls/ca.crt'),
-		PgQuorum::Address::is_ip($member->{address}) ? '-verify_ip' : '-verify_hostname', $member->{address}, $member->file('tls/member.crt'));
+	my ($status, $output) = capture(
+		$member->{user}, undef, 'openssl', 'verify', '-CAfile',
+		$member->file('tls/ca.crt'),
+		PgQuorum::Address::is_ip($member->{address}) ? '-verify_ip' : '-verify_hostname',
+		$member->{address}, $member->file('tls/member.crt'));
 	return $output =~ /depth lookup: *(.+)/ ? $1 : 'it cannot be read' if $status != 0;
-	my $named = run($member->{user}, undef, qw(openssl x509 -noout -pubkey -in), $member->file('tls/member.crt'));
-	($status, my $owned) = capture($member->{user}, undef, qw(openssl pkey -pubout -in), $member->file('tls/member.key'));
+	my $named = run(
+		$member->{user}, undef,
+		qw(openssl x509 -noout -pubkey -in),
+		$member->file('tls/member.crt'));
+	($status, my $owned) = capture($member->{user}, undef, qw(openssl pkey -pubout -in),
+		$member->file('tls/member.key'));
 	return $status == 0 && $named eq $owned ? '' : 'member.key is not its key';
 }
 

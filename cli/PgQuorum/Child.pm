@@ -30,11 +30,16 @@ our $WHILE_WAITING;
 sub start
 {
 	my ($class, $work, %how) = @_;
-	my $self = bless { name => ref $work eq 'ARRAY' ? "\"$work->[0]\"" : 'a process', lines => $how{lines}, readers => IO::Select->new }, $class;
+	my $self = bless {
+		name => ref $work eq 'ARRAY' ? "\"$work->[0]\"" : 'a process',
+		lines => $how{lines},
+		readers => IO::Select->new
+	}, $class;
 	my @ends = ($how{input});
 	if (!$how{input})
 	{
-		pipe($ends[0], $self->{input}) and defined $self->{input}->blocking(0) or return $self->abandon('create a pipe for');
+		pipe($ends[0], $self->{input}) and defined $self->{input}->blocking(0)
+		  or return $self->abandon('create a pipe for');
 	}
 	for my $taker ($how{output}, $how{errors} // ())
 	{
@@ -55,7 +60,9 @@ sub be_child
 	my @signals = ('PIPE', grep { ref $SIG{$_} } keys %SIG);
 	local @SIG{@signals} = ('DEFAULT') x @signals;
 	%$self = ();    # closes the parent's ends
-	POSIX::dup2(fileno($ends[$_]), $_) or PgQuorum::Terminal::give_up('could not redirect a process') for 0 .. $#ends;
+	POSIX::dup2(fileno($ends[$_]), $_)
+	  or PgQuorum::Terminal::give_up('could not redirect a process')
+	  for 0 .. $#ends;
 	PgQuorum::Terminal::become(@$work) if ref $work eq 'ARRAY';
 	return POSIX::_exit($work->() ? 0 : 1);
 }
@@ -77,10 +84,13 @@ sub receive
 	my ($self, $reader) = @_;
 	my ($from, $taker) = @$reader;
 	my $buffer = ref $taker eq 'CODE' ? \$reader->[2] : $taker;
-	my $count  = sysread($from, $$buffer, PgQuorum::Files::PIECE_BYTES, length($$buffer)) // return $!{EINTR} || $self->abandon('read from');
+	my $count = sysread($from, $$buffer, PgQuorum::Files::PIECE_BYTES, length($$buffer))
+	  // return $!{EINTR} || $self->abandon('read from');
 	$self->{readers}->remove($reader) if $count == 0;
 	return if ref $taker ne 'CODE';
-	my $ready = substr($$buffer, 0, $self->{lines} && $count ? rindex($$buffer, "\n") + 1 : length($$buffer), '');
+	my $ready =
+	  substr($$buffer, 0, $self->{lines} && $count ? rindex($$buffer, "\n") + 1 : length($$buffer),
+		'');
 	$taker->($_) for $self->{lines} ? split(/^/, $ready) : $ready;
 	return;
 }
@@ -91,7 +101,8 @@ sub attend
 	my ($self) = @_;
 	$WHILE_WAITING->($self->{pid}) if $WHILE_WAITING;
 	local $! = 0;
-	my ($readable) = IO::Select->select($self->{readers}, IO::Select->new($self->{input} // ()), undef, $WHILE_WAITING && 1);
+	my ($readable) = IO::Select->select($self->{readers}, IO::Select->new($self->{input} // ()),
+		undef, $WHILE_WAITING && 1);
 	$self->abandon('wait for') if !$readable && $! && !$!{EINTR};
 	$self->receive($_) for @{ $readable // [] };
 	return !$self->{error};
@@ -120,7 +131,8 @@ sub finish
 	my $status = PgQuorum::Terminal::status_of($self->{pid});
 	delete $self->{pid};
 	$self->abandon('wait for') if !defined $status;
-	$self->{error} //= "$self->{name} has not read all of its input" if $self->{has_unread} && !$status;
+	$self->{error} //= "$self->{name} has not read all of its input"
+	  if $self->{has_unread} && !$status;
 	return $self->{error} ? PgQuorum::Terminal::NOT_RUN : $status;
 }
 

@@ -22,41 +22,65 @@ use constant VERSION_OF_RELEASE => '1.3.0';    # written by scripts/version
 #   choices    the only values that it takes
 #   help       what it does
 our %OPTIONS = (
-	name         => { value => 'MEMBER', help => 'the member, if this machine has several' },
-	data         => { value => 'FOLDER', help => 'the --data-dir of the member of "pg_quorum etcd" that is meant' },
-	address      => { value => 'HOST',   help => 'host name or IP address for the other members and clients; with a port as HOST:PORT, or [HOST]:PORT for IPv6' },
-	port         => { value => 'PORT',   help => 'port of PostgreSQL (5440)' },
-	'client-url' => { value => 'URL',    help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
-	bin          => { value => 'FOLDER', help => 'programs of the PostgreSQL to use (the newest with pg_quorum)' },
-	authority    => { help => 'replace the certificate authority on all members, and end its certificates' },
-	'keep-clients' => { help => "with --authority: accept the clients' certificates until the old one expires" },
-	member       => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
-	learner      => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
-	yes          => { help => 'do not ask' },
-	force        => { help => 'go on even if that costs the majority, or takes a working member out' },
+	name => { value => 'MEMBER', help => 'the member, if this machine has several' },
+	data => {
+		value => 'FOLDER',
+		help => 'the --data-dir of the member of "pg_quorum etcd" that is meant'
+	},
+	address => {
+		value => 'HOST',
+		help =>
+		  'host name or IP address for the other members and clients; with a port as HOST:PORT, or [HOST]:PORT for IPv6'
+	},
+	port => { value => 'PORT', help => 'port of PostgreSQL (5440)' },
+	'client-url' =>
+	  { value => 'URL', help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
+	bin => {
+		value => 'FOLDER',
+		help => 'programs of the PostgreSQL to use (the newest with pg_quorum)'
+	},
+	authority =>
+	  { help => 'replace the certificate authority on all members, and end its certificates' },
+	'keep-clients' =>
+	  { help => "with --authority: accept the clients' certificates until the old one expires" },
+	member => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
+	learner => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
+	yes => { help => 'do not ask' },
+	force => { help => 'go on even if that costs the majority, or takes a working member out' },
 
-	restore => { value => 'FILE', help => 'load this backup, or data directory of etcd, before any client is served' },
-	bump    => { help => 'raise the revisions above all that clients have seen' },
+	restore => {
+		value => 'FILE',
+		help => 'load this backup, or data directory of etcd, before any client is served'
+	},
+	bump => { help => 'raise the revisions above all that clients have seen' },
 	revision => { value => 'N', help => 'the revision of the store after the restore' },
-	check   => { help => 'only check the backup; this needs no cluster' },
+	check => { help => 'only check the backup; this needs no cluster' },
 	replace => { help => 'replace what the cluster has' },
 
-	anonymous      => { help => "serve etcd's API also to other machines that have no certificate" },
-	out            => { value => 'FOLDER', help => 'where to write the files (a new folder NAME)' },
-	days           => { value => 'N', help => 'for how many days it is valid (3650)' },
-	privileges     => { value => 'LEVEL', choices => [qw(reader writer admin)], help => 'what the role may do (writer)' },
-	password       => { help => 'ask for the password, or read it from the standard input' },
+	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
+	out => { value => 'FOLDER', help => 'where to write the files (a new folder NAME)' },
+	days => { value => 'N', help => 'for how many days it is valid (3650)' },
+	privileges => {
+		value => 'LEVEL',
+		choices => [qw(reader writer admin)],
+		help => 'what the role may do (writer)'
+	},
+	password => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'make a new random password, and print it' },
-	certificate    => { help => 'log in with a certificate of "client-certificate" in place of a password' },
-	drop           => { help => 'drop the role, end its sessions, and revoke its certificates' },
+	certificate =>
+	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
+	drop => { help => 'drop the role, end its sessions, and revoke its certificates' },
 
-	mode => { value => 'MODE', choices => [qw(off read edit)], help => 'switch the console off, on to read, or on to edit keys too' },
+	mode => {
+		value => 'MODE',
+		choices => [qw(off read edit)],
+		help => 'switch the console off, on to read, or on to edit keys too'
+	},
 
-	json => { help => 'print JSON' },
-);
+	json => { help => 'print JSON' },);
 
 my %for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
-my $as_etcd        = 'Start and stop that process as you would etcd.';
+my $as_etcd = 'Start and stop that process as you would etcd.';
 
 my $without_arguments = sub { @_ == 1 };
 
@@ -81,44 +105,50 @@ my $without_arguments = sub { @_ == 1 };
 #              options, and the arguments.  Its module is loaded when it is needed.
 our @COMMANDS = (
 	{
-		name    => 'create',
+		name => 'create',
 		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
-		about   => 'Prints what the other machines have to run.',
+		about => 'Prints what the other machines have to run.',
 		options => [qw(address port client-url anonymous bin restore bump revision)],
-		help    => \%for_new_member,
-		member  => 'new',
-		run     => 'Create::create',
+		help => \%for_new_member,
+		member => 'new',
+		run => 'Create::create',
 	},
 	{
-		name      => 'join',
-		summary   => 'make a member that joins the cluster of the one at ADDRESS',
-		about     => 'Asks for the token that "create" or "token" has printed, or takes it from PG_QUORUM_TOKEN.',
+		name => 'join',
+		summary => 'make a member that joins the cluster of the one at ADDRESS',
+		about =>
+		  'Asks for the token that "create" or "token" has printed, or takes it from PG_QUORUM_TOKEN.',
 		arguments => ['[ADDRESS]'],
-		options   => [qw(address port client-url anonymous bin learner)],
-		help      => \%for_new_member,
-		member    => 'new',
-		run       => 'Create::join_cluster',
+		options => [qw(address port client-url anonymous bin learner)],
+		help => \%for_new_member,
+		member => 'new',
+		run => 'Create::join_cluster',
 	},
 	{
-		name     => 'token',
-		summary  => 'let other machines join within an hour',
+		name => 'token',
+		summary => 'let other machines join within an hour',
 		not_etcd => 'Add a member with "etcdctl member add".',
-		run      => 'Actions::token',
+		run => 'Actions::token',
 	},
 	{
-		name     => 'status',
-		heading  => 'Look at it',
-		summary  => 'say whether the cluster works, and show its members',
-		options  => ['json'],
-		statuses => { 0 => 'the cluster works', 1 => 'the command could not run', 2 => 'the cluster does not work', 3 => 'this member cannot tell' },
-		looks    => 1,
-		run      => 'Doctor::status',
+		name => 'status',
+		heading => 'Look at it',
+		summary => 'say whether the cluster works, and show its members',
+		options => ['json'],
+		statuses => {
+			0 => 'the cluster works',
+			1 => 'the command could not run',
+			2 => 'the cluster does not work',
+			3 => 'this member cannot tell'
+		},
+		looks => 1,
+		run => 'Doctor::status',
 	},
 	{
-		name     => 'doctor',
-		summary  => 'say what is wrong, and which command mends it',
-		options  => ['json'],
+		name => 'doctor',
+		summary => 'say what is wrong, and which command mends it',
+		options => ['json'],
 		statuses => {
 			0 => 'the cluster works; there is advice at most',
 			1 => 'it works, but something has failed or will',
@@ -126,236 +156,270 @@ our @COMMANDS = (
 			3 => 'this member cannot tell, or there is none'
 		},
 		member => 'none',
-		run    => 'Doctor::doctor',
+		run => 'Doctor::doctor',
 	},
 	{
-		name    => 'console',
+		name => 'console',
 		summary => "print the address of the member's web page",
-		about   => 'The console shows the cluster, keys, events, locks and users. It is off until --mode switches it on, for this member.',
+		about =>
+		  'The console shows the cluster, keys, events, locks and users. It is off until --mode switches it on, for this member.',
 		options => ['mode'],
-		looks   => sub { !$_[0]{mode} },
-		run     => 'Console::show',
+		looks => sub { !$_[0]{mode} },
+		run => 'Console::show',
 	},
 	{
-		name      => 'psql',
-		summary   => 'open a session, as superuser',
-		about     => 'What follows --name and --data is passed to psql.',
+		name => 'psql',
+		summary => 'open a session, as superuser',
+		about => 'What follows --name and --data is passed to psql.',
 		arguments => ['[ARG...]'],
-		raw       => 1,
-		looks     => 1,
-		run       => 'Actions::psql',
+		raw => 1,
+		looks => 1,
+		run => 'Actions::psql',
 	},
 	{
-		name     => 'start',
-		heading  => 'Run the member',
-		summary  => 'start the member',
+		name => 'start',
+		heading => 'Run the member',
+		summary => 'start the member',
 		not_etcd => $as_etcd,
-		run      => 'Actions::start',
+		run => 'Actions::start',
 	},
 	{
-		name     => 'stop',
-		summary  => 'stop the member',
-		options  => ['yes'],
+		name => 'stop',
+		summary => 'stop the member',
+		options => ['yes'],
 		not_etcd => $as_etcd,
-		run      => 'Actions::stop',
+		run => 'Actions::stop',
 	},
 	{
-		name     => 'restart',
-		summary  => 'restart the member, for example after an upgrade',
-		about    => 'Members take turns, and a leader hands over first.',
-		options  => ['force'],
+		name => 'restart',
+		summary => 'restart the member, for example after an upgrade',
+		about => 'Members take turns, and a leader hands over first.',
+		options => ['force'],
 		not_etcd => $as_etcd,
-		run      => 'Actions::restart',
+		run => 'Actions::restart',
 	},
 	{
-		name      => 'backup',
-		heading   => 'Its data',
-		summary   => 'save the store as a snapshot file of etcd',
+		name => 'backup',
+		heading => 'Its data',
+		summary => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
-		about     => 'FILE can be "-" for the standard output. A member that reaches no majority saves its own state, with a warning.',
-		looks     => 1,
-		run       => 'Backup::backup',
+		about =>
+		  'FILE can be "-" for the standard output. A member that reaches no majority saves its own state, with a warning.',
+		looks => 1,
+		run => 'Backup::backup',
 	},
 	{
-		name      => 'restore',
-		summary   => 'load a backup into a running cluster',
+		name => 'restore',
+		summary => 'load a backup into a running cluster',
 		arguments => ['FILE'],
-		about     => 'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, also compressed or in an archive of tar; '
+		about =>
+		  'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, also compressed or in an archive of tar; '
 		  . '"-" is the standard input.',
-		options   => [qw(replace bump revision check yes)],
-		member    => 'to change',
-		looks     => sub { $_[0]{check} },
-		run       => 'Restore::restore',
+		options => [qw(replace bump revision check yes)],
+		member => 'to change',
+		looks => sub { $_[0]{check} },
+		run => 'Restore::restore',
 	},
 	{
-		name    => 'history',
+		name => 'history',
 		summary => 'show or choose how much history the cluster keeps',
-		about   => 'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".',
+		about =>
+		  'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
-		options   => ['yes'],
-		looks     => $without_arguments,
-		run       => 'History::command',
+		options => ['yes'],
+		looks => $without_arguments,
+		run => 'History::command',
 	},
 	{
-		name    => 'role',
+		name => 'role',
 		heading => 'Its clients',
 		summary => 'make, change or drop a PostgreSQL role for applications, on all members',
-		about   => 'Also on those that are down, or join later. A new role gets a random password, unless an option says otherwise. '
+		about =>
+		  'Also on those that are down, or join later. A new role gets a random password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options   => [qw(privileges password new-password certificate drop yes)],
-		not_etcd  => 'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
-		looks     => $without_arguments,
-		run       => 'Roles::command',
+		options => [qw(privileges password new-password certificate drop yes)],
+		not_etcd =>
+		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
+		looks => $without_arguments,
+		run => 'Roles::command',
 	},
 	{
-		name    => 'serve',
+		name => 'serve',
 		summary => "serve etcd's API on this member, with TLS and client certificates",
-		about   => 'URL is such as https://10.0.1.10:2379, several with commas between them, or "off". The member restarts in its turn. '
+		about =>
+		  'URL is such as https://10.0.1.10:2379, several with commas between them, or "off". The member restarts in its turn. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
-		options   => [qw(anonymous force)],
-		not_etcd  => 'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
-		looks     => $without_arguments,
-		run       => 'Serve::serve',
+		options => [qw(anonymous force)],
+		not_etcd =>
+		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
+		looks => $without_arguments,
+		run => 'Serve::serve',
 	},
 	{
-		name      => 'client-certificate',
-		summary   => 'make a certificate and a key for a client',
-		about     => "All members accept it: for etcd's API as the user NAME, and for the role NAME if that has --certificate.",
+		name => 'client-certificate',
+		summary => 'make a certificate and a key for a client',
+		about =>
+		  "All members accept it: for etcd's API as the user NAME, and for the role NAME if that has --certificate.",
 		arguments => ['NAME'],
-		options   => [qw(out days)],
-		not_etcd  => 'Ask the authority of its --trusted-ca-file.',
-		run       => 'Serve::client_certificate',
+		options => [qw(out days)],
+		not_etcd => 'Ask the authority of its --trusted-ca-file.',
+		run => 'Serve::client_certificate',
 	},
 	{
-		name      => 'revoke',
-		summary   => "withdraw a client's certificates, or a lost machine, on all members",
-		about     => 'All that were made for NAME so far are refused, and its connections end. Without NAME, the revocations are listed.',
+		name => 'revoke',
+		summary => "withdraw a client's certificates, or a lost machine, on all members",
+		about =>
+		  'All that were made for NAME so far are refused, and its connections end. Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
-		options   => [qw(member force yes)],
-		help      => { force => 'go on even if NAME is that of a member, if --member is alive, or if others are down' },
-		not_etcd  => 'Use its flag --client-crl-file.',
-		looks     => sub { @_ == 1 && !$_[0]{member} },
-		run       => 'Revoke::command',
+		options => [qw(member force yes)],
+		help => {
+			force =>
+			  'go on even if NAME is that of a member, if --member is alive, or if others are down'
+		},
+		not_etcd => 'Use its flag --client-crl-file.',
+		looks => sub { @_ == 1 && !$_[0]{member} },
+		run => 'Revoke::command',
 	},
 	{
-		name     => 'renew',
-		heading  => 'Its members',
-		summary  => 'make a new certificate for the member, and restart it',
-		options  => [qw(address port client-url anonymous authority keep-clients yes force)],
-		help     => { address => 'move the member to this address', port => 'the port that the member has', yes => 'move even if that stops the cluster' },
-		not_etcd => 'Replace its certificate files, or change its address with "etcdctl member update".',
-		run      => 'Authority::renew',
+		name => 'renew',
+		heading => 'Its members',
+		summary => 'make a new certificate for the member, and restart it',
+		options => [qw(address port client-url anonymous authority keep-clients yes force)],
+		help => {
+			address => 'move the member to this address',
+			port => 'the port that the member has',
+			yes => 'move even if that stops the cluster'
+		},
+		not_etcd =>
+		  'Replace its certificate files, or change its address with "etcdctl member update".',
+		run => 'Authority::renew',
 	},
 	{
-		name     => 'leave',
-		summary  => 'take the member out of the cluster, and stop it',
-		options  => ['force'],
+		name => 'leave',
+		summary => 'take the member out of the cluster, and stop it',
+		options => ['force'],
 		not_etcd => 'Remove it with "etcdctl member remove".',
-		run      => 'Membership::leave',
+		run => 'Membership::leave',
 	},
 	{
-		name      => 'remove',
-		summary   => 'take another member out of the cluster',
+		name => 'remove',
+		summary => 'take another member out of the cluster',
 		arguments => ['MEMBER'],
-		options   => [qw(yes force)],
-		run       => 'Membership::remove',
+		options => [qw(yes force)],
+		run => 'Membership::remove',
 	},
 	{
-		name      => 'replace',
-		summary   => 'remove a dead member, and let a new one join with its name',
-		about     => 'Run it on a member that works. Prints what the new machine has to run.',
+		name => 'replace',
+		summary => 'remove a dead member, and let a new one join with its name',
+		about => 'Run it on a member that works. Prints what the new machine has to run.',
 		arguments => ['MEMBER'],
-		options   => [qw(yes force)],
-		not_etcd  => 'Run "pg_quorum remove", and "etcdctl member add".',
-		run       => 'Membership::replace',
+		options => [qw(yes force)],
+		not_etcd => 'Run "pg_quorum remove", and "etcdctl member add".',
+		run => 'Membership::replace',
 	},
 	{
-		name      => 'rejoin',
-		summary   => 'get the member back into its cluster, with a fresh copy of the data',
-		about     => 'For a member that is quarantined, removed, or left behind by a recovery. '
+		name => 'rejoin',
+		summary => 'get the member back into its cluster, with a fresh copy of the data',
+		about => 'For a member that is quarantined, removed, or left behind by a recovery. '
 		  . 'ADDRESS is that of a running member; it is needed if all that this one knows have gone. Of two clusters, all members of this one join that at ADDRESS.',
 		arguments => ['[ADDRESS]'],
-		options   => [qw(yes force)],
-		not_etcd  => 'Remove it, empty its data directory, and add it again with "etcdctl member add".',
-		run       => 'Rejoin::rejoin',
+		options => [qw(yes force)],
+		not_etcd =>
+		  'Remove it, empty its data directory, and add it again with "etcdctl member add".',
+		run => 'Rejoin::rejoin',
 	},
 	{
-		name     => 'recover',
-		summary  => 'make the cluster work again when most members are lost',
-		about    => 'Run it on any survivor. It asks the others, says what may be lost, founds a new cluster on the one with the newest data, and lets the others join.',
-		options  => [qw(yes force)],
-		statuses => { 0 => 'the cluster works, with all survivors', 1 => 'it has refused or failed, or a survivor has not joined' },
+		name => 'recover',
+		summary => 'make the cluster work again when most members are lost',
+		about =>
+		  'Run it on any survivor. It asks the others, says what may be lost, founds a new cluster on the one with the newest data, and lets the others join.',
+		options => [qw(yes force)],
+		statuses => {
+			0 => 'the cluster works, with all survivors',
+			1 => 'it has refused or failed, or a survivor has not joined'
+		},
 		not_etcd => 'Start the survivor with the newest data with --force-new-cluster.',
-		run      => 'Recover::recover',
+		run => 'Recover::recover',
 	},
 	{
-		name     => 'move',
-		summary  => 'move the member to another address',
-		about    => 'Run it before or after the machine gets the address.',
-		options  => [qw(address port client-url yes force)],
-		help     => { address => 'the new address', port => 'the port that the member has', yes => 'move even if that stops the cluster' },
+		name => 'move',
+		summary => 'move the member to another address',
+		about => 'Run it before or after the machine gets the address.',
+		options => [qw(address port client-url yes force)],
+		help => {
+			address => 'the new address',
+			port => 'the port that the member has',
+			yes => 'move even if that stops the cluster'
+		},
 		not_etcd => 'Change its address with "etcdctl member update".',
-		run      => 'Move::move',
+		run => 'Move::move',
 	},
 	{
-		name      => 'transfer',
-		summary   => 'make another member the leader',
-		about     => 'Without MEMBER, it makes sure that the member of this machine does not lead.',
+		name => 'transfer',
+		summary => 'make another member the leader',
+		about => 'Without MEMBER, it makes sure that the member of this machine does not lead.',
 		arguments => ['[MEMBER]'],
-		run       => 'Membership::transfer',
+		run => 'Membership::transfer',
 	},
 	{
-		name      => 'promote',
-		summary   => 'give a learner a vote',
+		name => 'promote',
+		summary => 'give a learner a vote',
 		arguments => ['MEMBER'],
-		run       => 'Membership::promote',
+		run => 'Membership::promote',
 	},
 	{
-		name     => 'destroy',
-		summary  => 'remove the member and its data from this machine',
-		options  => ['yes'],
+		name => 'destroy',
+		summary => 'remove the member and its data from this machine',
+		options => ['yes'],
 		not_etcd => 'Stop it, and remove its data directory.',
-		run      => 'Actions::destroy',
+		run => 'Actions::destroy',
 	},
 	{
-		name    => 'etcd',
+		name => 'etcd',
 		heading => 'Other commands',
 		summary => "run a member in the foreground, in etcd's place",
-		about   => "It takes etcd's flags, variables and data directory; see \"pg_quorum etcd --help\". "
+		about =>
+		  "It takes etcd's flags, variables and data directory; see \"pg_quorum etcd --help\". "
 		  . 'So does the command if it is called by the name etcd.',
 		arguments => ['[FLAG...]'],
-		member    => 'none',
+		member => 'none',
 	},
 	{
-		name      => 'help',
-		summary   => 'list the commands, or explain one',
+		name => 'help',
+		summary => 'list the commands, or explain one',
 		arguments => ['[COMMAND]'],
-		member    => 'none',
-		run       => 'Help::show',
+		member => 'none',
+		run => 'Help::show',
 	},
 	{
-		name    => 'version',
+		name => 'version',
 		summary => 'print the version of the command, as --version does',
-		member  => 'none',
-		run     => 'Help::show_version',
+		member => 'none',
+		run => 'Help::show_version',
 	},
 	{
-		name    => 'completion',
+		name => 'completion',
 		summary => 'print the script with which bash completes commands and options',
-		about   => 'The packages install it. Otherwise add "source <(pg_quorum completion)" to ~/.bashrc.',
-		member  => 'none',
-		run     => 'Completion::show',
-	},
-);
+		about =>
+		  'The packages install it. Otherwise add "source <(pg_quorum completion)" to ~/.bashrc.',
+		member => 'none',
+		run => 'Completion::show',
+	},);
 
-sub named { my ($name) = @_; return (grep { $_->{name} eq $name } @COMMANDS)[0] }
+sub named
+{
+	my ($name) = @_;
+	return (grep { $_->{name} eq $name } @COMMANDS)[0];
+}
 
 sub options_of
 {
 	my ($command) = @_;
-	return $command->{name} =~ /\A(?:etcd|help|version|completion)\z/ ? () : ('name', @{ $command->{options} // [] }, 'data');
+	return $command->{name} =~ /\A(?:etcd|help|version|completion)\z/
+	  ? ()
+	  : ('name', @{ $command->{options} // [] }, 'data');
 }
 
 1;

@@ -51,7 +51,10 @@ sub of_command
 {
 	my ($command) = @_;
 	my $options = join(' ', map { "--$_" } PgQuorum::Commands::options_of($command), 'help');
-	return "\t\t$command->{name}) options='$options' argument='" . kind(($command->{arguments} // [])->[0]) . "' ;;\n";
+	return
+		"\t\t$command->{name}) options='$options' argument='"
+	  . kind(($command->{arguments} // [])->[0])
+	  . "' ;;\n";
 }
 
 sub of_option
@@ -59,14 +62,20 @@ sub of_option
 	my ($name) = @_;
 	my $option = $PgQuorum::Commands::OPTIONS{$name};
 	return if !$option->{value} && !$option->{choices};
-	return "\t\t--$name) value='" . ($option->{choices} ? "@{ $option->{choices} }" : kind($option->{value})) . "' ;;\n";
+	return
+		"\t\t--$name) value='"
+	  . ($option->{choices} ? "@{ $option->{choices} }" : kind($option->{value}))
+	  . "' ;;\n";
 }
 
 sub show
 {
 	my @commands = @PgQuorum::Commands::COMMANDS;
-	say_text(sprintf($SCRIPT, join('', map { of_command($_) } @commands), join('', map { of_option($_) } sort keys %PgQuorum::Commands::OPTIONS),
-		join(' ', map { $_->{name} } @commands)));
+	say_text(
+		sprintf($SCRIPT,
+			join('', map { of_command($_) } @commands),
+			join('', map { of_option($_) } sort keys %PgQuorum::Commands::OPTIONS),
+			join(' ', map { $_->{name} } @commands)));
 	return;
 }
 

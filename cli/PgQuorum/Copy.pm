@@ -15,16 +15,24 @@ use PgQuorum::Common;
 my $BINARY_MAGIC = "PGCOPY\n\377\r\n\0";
 
 # See src/store/copy/copy.h
-my $CHUNK_MAGIC  = "PGQC\001";
+my $CHUNK_MAGIC = "PGQC\001";
 my $DIGEST_BYTES = 32;
 
 # Is this the beginning of COPY's binary format, of its text or CSV format, or of the output of psql -At?
-sub has_rows { my ($head) = @_; return index($head, $BINARY_MAGIC) == 0 || $head =~ /\A\\\\?x[0-9a-f]{10}/ }
+sub has_rows
+{
+	my ($head) = @_;
+	return index($head, $BINARY_MAGIC) == 0 || $head =~ /\A\\\\?x[0-9a-f]{10}/;
+}
 
 sub is_chunk { my ($row) = @_; return index($row, $CHUNK_MAGIC) == 0 }
 
-sub incomplete { my ($file) = @_; return fail("\"$file->{name}\" is not a complete copy: it has $file->{size} bytes") }
-sub damaged    { my ($file, $why) = @_; return fail("\"$file->{name}\" is damaged: $why") }
+sub incomplete
+{
+	my ($file) = @_;
+	return fail("\"$file->{name}\" is not a complete copy: it has $file->{size} bytes");
+}
+sub damaged { my ($file, $why) = @_; return fail("\"$file->{name}\" is damaged: $why") }
 
 sub next_bytes
 {
@@ -52,7 +60,8 @@ sub each_row
 	seek($file->{in}, 0, 0) or fail("could not read \"$file->{name}\": $!");
 	while (my $line = readline($file->{in}))
 	{
-		my ($digits) = $line =~ /\A\\\\?x([0-9a-f]*)\r?\n?\z/ or damaged($file, 'a row is not hexadecimal');
+		my ($digits) = $line =~ /\A\\\\?x([0-9a-f]*)\r?\n?\z/
+		  or damaged($file, 'a row is not hexadecimal');
 		$take->(pack('H*', $digits));
 	}
 	return;
@@ -63,14 +72,17 @@ sub check
 {
 	my ($file) = @_;
 	my ($digest, $previous) = ("\0" x $DIGEST_BYTES);
-	each_row($file, sub {
+	each_row(
+		$file,
+		sub {
 			damaged($file, 'a row is not a chunk of quorum.export()') if !is_chunk($_[0]);
-			$digest   = sha256($digest, $previous) if defined $previous;
+			$digest = sha256($digest, $previous) if defined $previous;
 			$previous = $_[0];
 			progress('checking', tell($file->{in}), $file->{size});
 		});
 	incomplete($file) if !defined $previous || $previous !~ /\x1a\x20.{$DIGEST_BYTES}\z/s;
-	damaged($file, 'its digest does not match its contents') if substr($previous, -$DIGEST_BYTES) ne $digest;
+	damaged($file, 'its digest does not match its contents')
+	  if substr($previous, -$DIGEST_BYTES) ne $digest;
 	return 'is whole';
 }
 

@@ -56,22 +56,33 @@ sub ask_token
 	return token_in($text) // '';
 }
 
-sub anew { my ($member) = @_; return "To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", and repeat this command." }
+sub anew
+{
+	my ($member) = @_;
+	return
+	  "To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", and repeat this command.";
+}
 
 sub own_setting
 {
 	my ($member, $name) = @_;
-	return (read_file($member->config_folder . '/pg_quorum.conf', $member->{user}) =~ /^\Q$name\E *= *'(.*)'/mg)[-1] // '';
+	return (read_file($member->config_folder . '/pg_quorum.conf', $member->{user}) =~
+		  /^\Q$name\E *= *'(.*)'/mg)[-1] // '';
 }
 
-sub has_joined { my ($member) = @_; return own_setting($member, 'pg_quorum.initial_cluster_state') eq 'existing' }
+sub has_joined
+{
+	my ($member) = @_;
+	return own_setting($member, 'pg_quorum.initial_cluster_state') eq 'existing';
+}
 
 # The members that the cluster had when this one joined
 sub first_peers
 {
 	my ($member) = @_;
 	my %conninfo = own_setting($member, 'pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
-	return map { PgQuorum::Peers->at($member, { name => $_, conninfo => $conninfo{$_} }) } sort keys %conninfo;
+	return map { PgQuorum::Peers->at($member, { name => $_, conninfo => $conninfo{$_} }) }
+	  sort keys %conninfo;
 }
 
 # The member that the operator has named is asked first.  An attempt that has created the extension
@@ -96,10 +107,13 @@ sub check_served
 {
 	my ($member, $option) = @_;
 	my %wanted = $member->gateway_settings(@$option{qw(client-url anonymous)});
-	PgQuorum::Repeat::report_difference($member, $option, [qw(client-url anonymous)],
+	PgQuorum::Repeat::report_difference(
+		$member,
+		$option,
+		[qw(client-url anonymous)],
 		"member \"$member->{name}\" exists already, and does not serve etcd's API as --client-url and --anonymous say",
-		'Repeat this command without them. "pg_quorum serve" changes what is served.')
-	  if grep { own_setting($member, $_) =~ tr/ //dr ne $wanted{$_} =~ tr/ //dr } keys %wanted;
+		'Repeat this command without them. "pg_quorum serve" changes what is served.'
+	) if grep { own_setting($member, $_) =~ tr/ //dr ne $wanted{$_} =~ tr/ //dr } keys %wanted;
 	return;
 }
 
@@ -107,12 +121,21 @@ sub check_served
 sub reserve
 {
 	my ($member, $option, $effect) = @_;
-	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" } PgQuorum::Member::names();
-	warning('this machine has the member' . (@others > 1 ? 's "' : ' "') . join('" and "', @others) . "\" already; \"$member->{name}\" will be $effect") if @others && !$member->stage;
+	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" }
+	  PgQuorum::Member::names();
+	warning('this machine has the member'
+		  . (@others > 1 ? 's "' : ' "')
+		  . join('" and "', @others)
+		  . "\" already; \"$member->{name}\" will be $effect")
+	  if @others && !$member->stage;
 	for my $address (grep { $_->[1] } PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
 	{
-		fail("the port $address->[1] of --client-url is in use", 'Choose another one, or stop the program that has it.')
-		  if !$member->exists && ($address->[1] == $member->{port} || !$member->can_listen(@$address) && $!{EADDRINUSE});
+		fail(
+			"the port $address->[1] of --client-url is in use",
+			'Choose another one, or stop the program that has it.')
+		  if !$member->exists
+		  && ($address->[1] == $member->{port}
+			|| !$member->can_listen(@$address) && $!{EADDRINUSE});
 	}
 	$member->reserve;
 	PgQuorum::Repeat::begin($member);
@@ -126,39 +149,60 @@ sub check_cluster
 	my $own = PgQuorum::Peers->own($member);
 	my @obstacle = $member->obstacle;
 	fail(@obstacle) if @obstacle;
-	my $apart = sub { fail("member \"$member->{name}\" exists already, in cluster " . $own->says('cluster_id') . ", and has not joined: $_[0]", $_[1] // anew($member)) };
+	my $apart = sub {
+		fail(
+			"member \"$member->{name}\" exists already, in cluster "
+			  . $own->says('cluster_id')
+			  . ", and has not joined: $_[0]",
+			$_[1] // anew($member));
+	};
 	return if defined $host && $own->is_at("host=$host port=$port");
-	$apart->('"pg_quorum create" has made it a cluster of its own') if !has_joined($member) && $own->members == 1;
+	$apart->('"pg_quorum create" has made it a cluster of its own')
+	  if !has_joined($member) && $own->members == 1;
 	return if !defined $host;
 
 	my $where = PgQuorum::Address::with_port($host, $port);
-	my $other = PgQuorum::Peers->at($member, { name => $where, conninfo => "host=$host port=$port" });
+	my $other =
+	  PgQuorum::Peers->at($member, { name => $where, conninfo => "host=$host port=$port" });
 	my $its_cluster = $other->ask && $other->says('cluster_id');
 	return if $its_cluster && $its_cluster eq ($own->says('cluster_id') || $its_cluster);
 
 	# The member through which it has joined may be down, or may have left and still run.
-	my $is_member  = grep { $other->is_at($_->{conninfo}) } $own->members;
+	my $is_member = grep { $other->is_at($_->{conninfo}) } $own->members;
 	my $was_member = grep { $other->is_at($_->{conninfo}) } first_peers($member);
-	my $has_left   = $was_member && !$is_member && $own->members;
-	return warning("the server at $where is not in the cluster of this member any more") if $has_left && !$other->says('leader');
-	$apart->("the member at $where is in cluster $its_cluster", 'Run "pg_quorum doctor".') if $its_cluster;
+	my $has_left = $was_member && !$is_member && $own->members;
+	return warning("the server at $where is not in the cluster of this member any more")
+	  if $has_left && !$other->says('leader');
+	$apart->("the member at $where is in cluster $its_cluster", 'Run "pg_quorum doctor".')
+	  if $its_cluster;
 	my ($stranger) = $other->{server} ? () : PgQuorum::Remote->find($host, $port, sub { 1 });
 	$apart->("the server at $where has another authority") if $stranger;
 	$apart->("it knows no member at $where, and none answers there", 'Check the address.')
-	  if !$is_member && !$was_member && !PgQuorum::Repeat::was_fulfilled($member, $option, 'through');
-	return warning("the member at $where does not answer, so it is not known whether it is still in the cluster of this one");
+	  if !$is_member
+	  && !$was_member
+	  && !PgQuorum::Repeat::was_fulfilled($member, $option, 'through');
+	return warning(
+		"the member at $where does not answer, so it is not known whether it is still in the cluster of this one"
+	);
 }
 
 # The first admission, or "promote", has decided whether the member is to vote.
 sub stays_learner
 {
 	my ($member, $option) = @_;
-	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} } or return $option->{learner};
+	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} }
+	  or return $option->{learner};
 	my $stays = $own->{stays_learner} // ($own->{role} eq 'learner' && $option->{learner});
-	my @difference = $stays ?
-	  ("member \"$member->{name}\" is in the cluster as a learner", "\"pg_quorum promote $member->{name}\" gives it a vote.") :
-	  ("member \"$member->{name}\" is in the cluster, but not as a learner", 'Repeat this command without --learner. A voter must leave to become one.');
-	PgQuorum::Repeat::report_difference($member, $option, ['learner'], @difference) if $stays xor $option->{learner};
+	my @difference =
+	  $stays
+	  ? (
+		"member \"$member->{name}\" is in the cluster as a learner",
+		"\"pg_quorum promote $member->{name}\" gives it a vote.")
+	  : (
+		"member \"$member->{name}\" is in the cluster, but not as a learner",
+		'Repeat this command without --learner. A voter must leave to become one.');
+	PgQuorum::Repeat::report_difference($member, $option, ['learner'], @difference)
+	  if $stays xor $option->{learner};
 	return $stays;
 }
 
@@ -172,18 +216,25 @@ sub create
 		reserve($member, $option, 'the first of another cluster');
 		PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
 		# the ids are hashes of the token and the name
-		$member->make('pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo, $member->gateway_settings(@$option{qw(client-url anonymous)}),
+		$member->make(
+			'pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo,
+			$member->gateway_settings(@$option{qw(client-url anonymous)}),
 			'pg_quorum.initial_cluster_token' => PgQuorum::Trust::random_word(),
 			defined $option->{restore} ? ('pg_quorum.initial_cluster_state' => 'restore') : ());
 	}
-	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".') unless $member->stage;
-	fail("member \"$member->{name}\" was begun by \"pg_quorum join\"", 'Repeat that. ' . anew($member)) if has_joined($member);
+	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".')
+	  unless $member->stage;
+	fail("member \"$member->{name}\" was begun by \"pg_quorum join\"",
+		'Repeat that. ' . anew($member))
+	  if has_joined($member);
 	check_served($member, $option);
 	$member->start;
 	$member->settle;
 	PgQuorum::Restore::fill_new($member, $option);
 	PgQuorum::Peers::serve($member);
-	say_line("Member \"$member->{name}\" runs at " . PgQuorum::Address::with_port(@$member{qw(address port)}) . '.');
+	say_line("Member \"$member->{name}\" runs at "
+		  . PgQuorum::Address::with_port(@$member{qw(address port)})
+		  . '.');
 	PgQuorum::Serve::describe($member);
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::History::begin($member);
@@ -205,12 +256,17 @@ sub join_cluster
 		fail('the address of a running member is missing') if !defined $host;
 		my $token = ask_token();
 		reserve($member, $option, 'a further one');
-		my $others = PgQuorum::Trust::ask_admission($member, $host, $port, { token => $token, learner => $option->{learner} });
+		my $others = PgQuorum::Trust::ask_admission($member, $host, $port,
+			{ token => $token, learner => $option->{learner} });
 		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
-		$member->make('pg_quorum.initial_cluster' => $others, 'pg_quorum.initial_cluster_state' => 'existing',
+		$member->make(
+			'pg_quorum.initial_cluster' => $others,
+			'pg_quorum.initial_cluster_state' => 'existing',
 			$member->gateway_settings(@$option{qw(client-url anonymous)}));
 	}
-	fail("member \"$member->{name}\" was begun by \"pg_quorum create\", as a cluster of its own", anew($member)) if $member->stage && !has_joined($member);
+	fail("member \"$member->{name}\" was begun by \"pg_quorum create\", as a cluster of its own",
+		anew($member))
+	  if $member->stage && !has_joined($member);
 	check_served($member, $option);
 	delete $ENV{PG_QUORUM_TOKEN};    # the server must not inherit it
 	$member->start;
@@ -222,9 +278,12 @@ sub join_cluster
 	PgQuorum::Peers::serve($member);
 	my $is_learner = $was_begun ? stays_learner($member, $option) : $option->{learner};
 	PgQuorum::Repeat::note_success($member, $option);
-	say_line("Member \"$member->{name}\" has joined the cluster"
-		  . ($is_learner ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote." :
-			$member->has_vote ? '.' : ', and receives its data. It gets a vote by itself when it has all.'));
+	say_line(
+		"Member \"$member->{name}\" has joined the cluster"
+		  . (
+			  $is_learner ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote."
+			: $member->has_vote ? '.'
+			: ', and receives its data. It gets a vote by itself when it has all.'));
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);
 	return;

@@ -26,7 +26,8 @@ use constant COPIES => 5;
 sub folder
 {
 	my ($member) = @_;
-	return $member->shown . '/discarded' if $member->is_launched && -o $member->shown && -o $member->{data_dir};
+	return $member->shown . '/discarded'
+	  if $member->is_launched && -o $member->shown && -o $member->{data_dir};
 	my $home = PgQuorum::Member::home();
 	return ($home eq PgQuorum::Member::ROOTS_HOME ? '/var/lib/pg_quorum' : $home) . '/.discarded';
 }
@@ -44,7 +45,8 @@ sub digest_of
 {
 	my ($path) = @_;
 	my $in;
-	open($in, '<:raw', $path) and seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2) or return $path;    ## no critic (RequireBriefOpen)
+	open($in, '<:raw', $path) and seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2)
+	  or return $path;    ## no critic (RequireBriefOpen)
 	return read_all($in) // $path;
 }
 
@@ -52,20 +54,35 @@ sub digest_of
 sub save
 {
 	my ($member, $store, $spared, $series) = @_;
-	my $name   = join('+', $member->{name}, $series // ());
+	my $name = join('+', $member->{name}, $series // ());
 	my $folder = folder($member);
 	make_folder($folder, oct(700));
-	my %number = map { /\A\Q$name\E@(\d+)-[\d-]+\.snapshot(?:\.new-\w+)?\z/ ? ("$folder/$_" => $1) : () } files_in($folder);
+	my %number =
+	  map { /\A\Q$name\E@(\d+)-[\d-]+\.snapshot(?:\.new-\w+)?\z/ ? ("$folder/$_" => $1) : () }
+	  files_in($folder);
 	remove_file($_) for grep { !/\.snapshot\z/ } keys %number;
 	my @older = sort { $number{$a} <=> $number{$b} } grep { /\.snapshot\z/ } keys %number;
-	my $path  = "$folder/$name\@" . (@older ? $number{ $older[-1] } + 1 : 1) . strftime('-%Y-%m-%d.snapshot', localtime);
+	my $path =
+		"$folder/$name\@"
+	  . (@older ? $number{ $older[-1] } + 1 : 1)
+	  . strftime('-%Y-%m-%d.snapshot', localtime);
 
 	# the server sorts the store in temporary files, perhaps on the same disk
-	my ($size, $has_leader) = $store->{offline} ? () : split(/\|/, $member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status') // '');
+	my ($size, $has_leader) =
+	  $store->{offline}
+	  ? ()
+	  : split(/\|/,
+		$member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status') // '');
 	my $room = spare_bytes($folder) - ($size || 0);
 	fail("there is too little room in \"$folder\"") if $room < ($size || 0);
-	my $fill = sub { PgQuorum::Export::stream($member, "\"$path\"", $_[0], %$store{'offline'}, own => ($has_leader // '') ne 't', room => $room) };
-	replace_files({ name => $path, mode => oct(600), content => $fill }) or fail("could not write \"$path\": $!");
+	my $fill = sub {
+		PgQuorum::Export::stream(
+			$member, "\"$path\"", $_[0], %$store{'offline'},
+			own => ($has_leader // '') ne 't',
+			room => $room);
+	};
+	replace_files({ name => $path, mode => oct(600), content => $fill })
+	  or fail("could not write \"$path\": $!");
 	sync_paths($folder);
 
 	# a command that is repeated must not push the other copies out
@@ -89,13 +106,17 @@ sub keep
 	{
 		progress('keeping a copy');
 		# in a child, since a failure ends the process
-		my $child = PgQuorum::Child->start(sub { write_all(\*STDOUT, save($member, $store, @how)) }, output => \my $path, errors => \my $errors);
+		my $child = PgQuorum::Child->start(
+			sub { write_all(\*STDOUT, save($member, $store, @how)) },
+			output => \my $path,
+			errors => \my $errors);
 		if ($child->finish == 0)
 		{
 			say_line("A copy is kept in \"$path\", for \"pg_quorum restore\".");
 			return 1;
 		}
-		$cause = $child->error // (join(': ', $errors =~ /(?:pg_quorum|Hint): (.*)/g) || 'it was interrupted');
+		$cause = $child->error
+		  // (join(': ', $errors =~ /(?:pg_quorum|Hint): (.*)/g) || 'it was interrupted');
 	}
 	plan("No copy is kept: $cause.");
 	return 0;
@@ -110,15 +131,20 @@ sub keep
 sub announce
 {
 	my ($member, $option, %how) = @_;
-	my $store    = $how{store} // ($member->is_made ? PgQuorum::Contents->of_member($member) : undef);
+	my $store = $how{store} // ($member->is_made ? PgQuorum::Contents->of_member($member) : undef);
 	my $has_data = $store && !$store->is_blank;
-	plan(@{ $how{plan} // [] }, $has_data && !$how{store} ? "The store of member \"$member->{name}\": " . $store->in_words . '.' : ());
+	plan(
+		@{ $how{plan} // [] },
+		$has_data && !$how{store}
+		? "The store of member \"$member->{name}\": " . $store->in_words . '.'
+		: ());
 	my $is_readable = $has_data && !$store->{unknown};
 	keep($member, $store) if $has_data && !$is_readable;
 	confirm($option, %how);
 
 	# Clients write while the person thinks, who may have counted on the copy.
-	confirm($option, optional => 1, %how{qw(if_typed otherwise)}) if $is_readable && !keep($member, $store, @how{qw(spared series)});
+	confirm($option, optional => 1, %how{qw(if_typed otherwise)})
+	  if $is_readable && !keep($member, $store, @how{qw(spared series)});
 	return;
 }
 

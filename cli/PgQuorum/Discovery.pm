@@ -36,7 +36,8 @@ sub discover
 	my ($options) = @_;
 	$options->{'initial-cluster'} = join(',', members($options));
 	PgQuorum::Etcd::FirstMembers::complete($options, 0);
-	fail("the discovered members cannot be used: $_->[0]", $_->[1]) for $options->{initial_cluster_problem} // ();
+	fail("the discovered members cannot be used: $_->[0]", $_->[1])
+	  for $options->{initial_cluster_problem} // ();
 	PgQuorum::Launcher::Log::line(info => "discovered the members $options->{'initial-cluster'}");
 	return PgQuorum::Etcd::Checks::check_initial_cluster($options);
 }
@@ -47,15 +48,18 @@ sub completed
 	my ($given, $instance, $is_first, $has_etcd_files) = @_;
 	my $options = {%$given};
 	my $file = $instance->file('initial-cluster');
-	my $asks = !$options->{has_initial_cluster} && ($options->{'discovery-srv'} || @{ $options->{'discovery-endpoints'} });
+	my $asks = !$options->{has_initial_cluster}
+	  && ($options->{'discovery-srv'} || @{ $options->{'discovery-endpoints'} });
 	remove_file($file) if -e $file && ($is_first || $options->{'force-new-cluster'});
-	$options->{'initial-cluster-token'} = $options->{'discovery-token'} if $asks && $options->{'discovery-token'} ne '';
+	$options->{'initial-cluster-token'} = $options->{'discovery-token'}
+	  if $asks && $options->{'discovery-token'} ne '';
 	discover($options) if $asks && $is_first && !$has_etcd_files;
 
 	my $kept = -e $file ? read_file($file) : '';
 	if ($options->{has_initial_cluster})
 	{
-		my $text = join("\n", @$options{qw(name initial-cluster initial-cluster-state initial-cluster-token)});
+		my $text = join("\n",
+			@$options{qw(name initial-cluster initial-cluster-state initial-cluster-token)});
 		write_file($file, $text, oct(644)) if $text ne $kept;
 	}
 	elsif (my ($name, $list, @state_and_token) = split(/\n/, $kept, 4))

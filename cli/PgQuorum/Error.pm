@@ -18,35 +18,40 @@ use overload '""' => sub { $_[0]{text} }, fallback => 1;
 
 # A failed connection has nothing but its text.
 my @OF_LIBPQ = (
-	wrong_password        => qr/password authentication failed/,
+	wrong_password => qr/password authentication failed/,
 	untrusted_certificate => qr/certificate verify failed/,
-	wrong_host            => qr/does not match host name/,
-	other_authority       => qr/alert unknown ca/,
-	login_refused         => qr/SSL error: .*alert|authentication failed|pg_hba\.conf|not permitted to log in|not accepted as a member/,
-	no_connection         => qr/connection to server/);
+	wrong_host => qr/does not match host name/,
+	other_authority => qr/alert unknown ca/,
+	login_refused =>
+	  qr/SSL error: .*alert|authentication failed|pg_hba\.conf|not permitted to log in|not accepted as a member/,
+	no_connection => qr/connection to server/);
 
 # Up to version 1.1 of the extension, the library gave no reasons.
 my @OF_RELEASES = (
-	no_leader           => qr/\Ano leader is known/,
-	no_quorum           => qr/\Ano quorum of members answered/,
-	member_impaired     => qr/\Athe member cannot work/,
-	worker_not_running  => qr/\Athe raft worker is not running/,
-	misconfigured       => qr/\Athe configuration of pg_quorum has an error/,
-	diverged            => qr/\Amember is quarantined\n.*lost acknowledged writes/,
-	outcome_unknown     => qr/\Aoutcome of the request is unknown/,
-	transfer_pending    => qr/\Aleadership has not been handed over yet/,
-	not_enough_started  => qr/\Athe change would leave the cluster without a running quorum/,
-	unhealthy           => qr/\Atoo few members have been connected/,
-	member_not_found    => qr/\Amember does not exist/,
-	learner_not_ready   => qr/\Alearner has not caught up/,
-	not_a_learner       => qr/\Aonly a learner can be promoted/,
-	not_loaded          => qr/\Athe contents of the store are not loaded yet/,
-	import_not_empty    => qr/\Athe store is not empty/,
-	import_revision     => qr/\Athe store has gone beyond revisions/,
-	import_damaged      => qr/\A(?:copy|snapshot file) is damaged/);
+	no_leader => qr/\Ano leader is known/,
+	no_quorum => qr/\Ano quorum of members answered/,
+	member_impaired => qr/\Athe member cannot work/,
+	worker_not_running => qr/\Athe raft worker is not running/,
+	misconfigured => qr/\Athe configuration of pg_quorum has an error/,
+	diverged => qr/\Amember is quarantined\n.*lost acknowledged writes/,
+	outcome_unknown => qr/\Aoutcome of the request is unknown/,
+	transfer_pending => qr/\Aleadership has not been handed over yet/,
+	not_enough_started => qr/\Athe change would leave the cluster without a running quorum/,
+	unhealthy => qr/\Atoo few members have been connected/,
+	member_not_found => qr/\Amember does not exist/,
+	learner_not_ready => qr/\Alearner has not caught up/,
+	not_a_learner => qr/\Aonly a learner can be promoted/,
+	not_loaded => qr/\Athe contents of the store are not loaded yet/,
+	import_not_empty => qr/\Athe store is not empty/,
+	import_revision => qr/\Athe store has gone beyond revisions/,
+	import_damaged => qr/\A(?:copy|snapshot file) is damaged/);
 
 # PostgreSQL's own errors
-my %OF_SQLSTATE = ('42883' => 'undefined_function', '3F000' => 'undefined_schema', '42501' => 'permission_denied', '57014' => 'canceled');
+my %OF_SQLSTATE = (
+	'42883' => 'undefined_function',
+	'3F000' => 'undefined_schema',
+	'42501' => 'permission_denied',
+	'57014' => 'canceled');
 
 sub new
 {
@@ -66,8 +71,11 @@ sub parse
 	my ($class, $output) = @_;
 	my $place = qr/^(?:psql:\S+ )?/m;
 	my ($sqlstate, $rest) = $output =~ /$place(?:ERROR|FATAL|PANIC):  ([0-9A-Z]{5}): (.*)/s;
-	my $reason = !defined $sqlstate ? look_up($output, @OF_LIBPQ)
-	  : ($rest =~ /^CONSTRAINT NAME:  (\w+)\nLOCATION:  /mg)[-1] // $OF_SQLSTATE{$sqlstate} // look_up($rest, @OF_RELEASES);
+	my $reason =
+	  !defined $sqlstate
+	  ? look_up($output, @OF_LIBPQ)
+	  : ($rest =~ /^CONSTRAINT NAME:  (\w+)\nLOCATION:  /mg)[-1] // $OF_SQLSTATE{$sqlstate}
+	  // look_up($rest, @OF_RELEASES);
 	$output =~ s/$place[A-Z]+:  \K[0-9A-Z]{5}: //g;
 	$output =~ s/^(?:[A-Z]+ NAME|LOCATION):  .*\n?//mg;
 	return $class->new($output, $reason);
@@ -86,13 +94,19 @@ sub capture_psql
 # or of the tables above.  It is empty after a success, and if it is not known.
 sub reason { my ($output) = @_; return ref $output ? $output->{reason} // '' : '' }
 
-sub has_reason { my ($output, @reasons) = @_; return any { $_ eq reason($output) } @reasons }
+sub has_reason
+{
+	my ($output, @reasons) = @_;
+	return any { $_ eq reason($output) } @reasons;
+}
 
 # Why quorum.apply_logins() has failed for a role, or undef.  Only the text of its warnings has the name.
 sub of_role
 {
 	my ($output, $name) = @_;
-	return $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/ ? $1 : undef;
+	return $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/
+	  ? $1
+	  : undef;
 }
 
 1;

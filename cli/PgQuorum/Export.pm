@@ -64,15 +64,33 @@ SQL
 sub each_row
 {
 	my ($member, $take, %how) = @_;
-	my @queries = (REQUIRE_EXTENSION, $REQUIRE_FORMAT, $how{before} // (),
-		"COPY (SELECT encode(quorum.export($how{arguments}), 'hex') LIMIT " . ($how{limit} // 'ALL') . ') TO STDOUT');
-	my @command = !$how{offline} ? $member->psql(map { ('-c', $_) } @queries) :
-	  ("$member->{bin}/postgres", '--single', '-D', $member->config_folder,
-		(map { ('-c', $_) } qw(exit_on_error=on search_path=pg_catalog quorum.prefix= lc_messages=C log_destination=stderr)), 'postgres');
+	my @queries = (
+		REQUIRE_EXTENSION, $REQUIRE_FORMAT, $how{before} // (),
+		"COPY (SELECT encode(quorum.export($how{arguments}), 'hex') LIMIT "
+		  . ($how{limit} // 'ALL')
+		  . ') TO STDOUT');
+	my @command =
+	   !$how{offline}
+	  ? $member->psql(map { ('-c', $_) } @queries)
+	  : (
+		"$member->{bin}/postgres",
+		'--single',
+		'-D',
+		$member->config_folder,
+		(   map { ('-c', $_) }
+			  qw(exit_on_error=on search_path=pg_catalog quorum.prefix= lc_messages=C log_destination=stderr)
+		),
+		'postgres');
 	$member->remove_stale_lock if $how{offline};
 	my $errors = '';
-	my $child  = PgQuorum::Child->start([ as_user($member->{user}, @command) ], lines => 1, errors => $how{errors} // \$errors,
-		output => sub { my ($digits) = $_[0] =~ /\A(?:backend> )*([0-9a-f]+)$/ or return; $take->(pack('H*', $digits)) });
+	my $child = PgQuorum::Child->start(
+		[ as_user($member->{user}, @command) ],
+		lines => 1,
+		errors => $how{errors} // \$errors,
+		output => sub {
+			my ($digits) = $_[0] =~ /\A(?:backend> )*([0-9a-f]+)$/ or return;
+			$take->(pack('H*', $digits));
+		});
 	$child->feed(join('', map { tr/\n/ /r . "\n" } @queries)) if $how{offline};
 	return if $child->finish == 0;
 	return $child->error // ($errors =~ /(?:ERROR|FATAL|PANIC): +(.*)/)[0] // $errors =~ s/\n.*//sr;
@@ -92,9 +110,13 @@ sub stream
 		$sha->add(substr($tail, 0, -DIGEST_BYTES(), ''));
 		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
 	};
-	my $cause = each_row($member, $take, %how, before => $how{own} ? 'SET backup.serializable = on' : $CHOOSE_STATE,
-		arguments => q{serializable => current_setting('backup.serializable')::boolean, format => 'etcd'});
-	fail($bytes ? 'the backup is not complete' : 'nothing was saved', $cause || undef) if defined $cause;
+	my $cause = each_row(
+		$member, $take, %how,
+		before => $how{own} ? 'SET backup.serializable = on' : $CHOOSE_STATE,
+		arguments =>
+		  q{serializable => current_setting('backup.serializable')::boolean, format => 'etcd'});
+	fail($bytes ? 'the backup is not complete' : 'nothing was saved', $cause || undef)
+	  if defined $cause;
 	fail('the backup is damaged: its digest does not match its contents') if $sha->digest ne $tail;
 	return $bytes;
 }

@@ -67,7 +67,8 @@ sub discard_earlier_drafts
 	my ($name) = @_;
 	my ($folder, $base) = (dirname($name), basename($name));
 	opendir(my $listing, $folder) or return;
-	unlink(map { "$folder/$_" } grep { /\A\Q$base\E\.new(?:-[0-9a-f]{8})?\z/ } readdir($listing));    # unchecked: they only take room
+	unlink(map { "$folder/$_" } grep { /\A\Q$base\E\.new(?:-[0-9a-f]{8})?\z/ } readdir($listing))
+	  ;    # unchecked: they only take room
 	return;
 }
 
@@ -77,14 +78,17 @@ sub write_draft
 	discard_earlier_drafts($file->{name});
 
 	# with one name for all writers, one could rename the half of another's file
-	my $draft   = sprintf('%s.new-%08x', $file->{name}, rand(2**32));
-	my $mask    = umask(0);
+	my $draft = sprintf('%s.new-%08x', $file->{name}, rand(2**32));
+	my $mask = umask(0);
 	my $is_open = sysopen(my $out, $draft, O_WRONLY | O_CREAT | O_EXCL, $file->{mode});
 	umask($mask);
 	return 0 if !$is_open;
 	push(@{ $drafts{$$} }, $draft);
 	my $content = $file->{content};
-	return (ref $content ? $content->($out, $draft) : write_all($out, $content)) && ($file->{no_sync} || $out->sync) && close($out);
+	return
+		 (ref $content ? $content->($out, $draft) : write_all($out, $content))
+	  && ($file->{no_sync} || $out->sync)
+	  && close($out);
 }
 
 # Replace each file as a whole, and none before all are written.  Returns false and $! if that

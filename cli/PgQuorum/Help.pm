@@ -15,12 +15,21 @@ use PgQuorum::Common;
 sub command_named
 {
 	my ($name) = @_;
-	return PgQuorum::Commands::named($name) // fail("unknown command \"$name\"", 'See "pg_quorum --help".');
+	return PgQuorum::Commands::named($name)
+	  // fail("unknown command \"$name\"", 'See "pg_quorum --help".');
 }
 
-sub synopsis { my ($command) = @_; return join(' ', $command->{name}, @{ $command->{arguments} // [] }) }
+sub synopsis
+{
+	my ($command) = @_;
+	return join(' ', $command->{name}, @{ $command->{arguments} // [] });
+}
 
-sub description { my ($command) = @_; return join(' ', ucfirst($command->{summary}) . '.', $command->{about} // ()) }
+sub description
+{
+	my ($command) = @_;
+	return join(' ', ucfirst($command->{summary}) . '.', $command->{about} // ());
+}
 
 # For each option of a command, how it is written and what it does
 sub option_rows
@@ -30,13 +39,22 @@ sub option_rows
 	for my $name (PgQuorum::Commands::options_of($command))
 	{
 		my $option = $PgQuorum::Commands::OPTIONS{$name};
-		my $value  = $option->{choices} ? join('|', @{ $option->{choices} }) : $option->{value};
-		push @rows, [ join(' ', "--$name", $value // ()), ($command->{help} // {})->{$name} // $option->{help} ];
+		my $value = $option->{choices} ? join('|', @{ $option->{choices} }) : $option->{value};
+		push @rows,
+		  [
+			join(' ', "--$name", $value // ()),
+			($command->{help} // {})->{$name} // $option->{help}
+		  ];
 	}
 	return @rows;
 }
 
-sub status_rows { my ($command) = @_; return map { [ $_, $command->{statuses}{$_} ] } sort { $a <=> $b } keys %{ $command->{statuses} // {} } }
+sub status_rows
+{
+	my ($command) = @_;
+	return map { [ $_, $command->{statuses}{$_} ] }
+	  sort { $a <=> $b } keys %{ $command->{statuses} // {} };
+}
 
 sub wrap
 {
@@ -51,7 +69,9 @@ sub section
 {
 	my ($title, @rows) = @_;
 	my ($width) = sort { $b <=> $a } map { length($_->[0]) } @rows;
-	return @rows ? ("\n$title:\n", map { wrap(sprintf('  %-*s  ', $width, $_->[0]), $_->[1]) } @rows) : ();
+	return @rows
+	  ? ("\n$title:\n", map { wrap(sprintf('  %-*s  ', $width, $_->[0]), $_->[1]) } @rows)
+	  : ();
 }
 
 sub overview
@@ -62,7 +82,8 @@ sub overview
 		push @groups, [ $command->{heading} ] if $command->{heading};
 		push @{ $groups[-1] }, [ synopsis($command), $command->{summary} ];
 	}
-	return "pg_quorum creates the members of a cluster, and looks after them.\n\nUsage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
+	return
+	  "pg_quorum creates the members of a cluster, and looks after them.\n\nUsage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
 	  (map { section(@$_) } @groups),
 	  "\n\"pg_quorum help COMMAND\" lists the options of a command.\n";
 }

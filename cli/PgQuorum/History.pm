@@ -28,7 +28,8 @@ sub parse
 	my ($number, $unit) = lc($text) =~ /\A\s*0*([1-9]\d*)\s*([a-z]*)\s*\z/a;
 	if (defined $number)
 	{
-		fail("\"$text\" has no unit", "Write \"${number}h\" for hours, or \"$number revisions\".") if $unit eq '';
+		fail("\"$text\" has no unit", "Write \"${number}h\" for hours, or \"$number revisions\".")
+		  if $unit eq '';
 		return "$number revisions" if $unit =~ /\Arev(?:ision)?s?\z/;
 		if ($text =~ /\d\s*M\s*\z/)
 		{
@@ -38,16 +39,20 @@ sub parse
 		}
 		return ceil($number * 365 / 12) . 'd' if $unit =~ /\Amo(?:n|nth)?s?\z/;
 		return $number * 365 . 'd' if $unit =~ /\A(?:y|yrs?|years?)\z/;
-		return $number * 7 . 'd'   if $unit =~ /\Aw(?:eeks?)?\z/;
-		return $number . substr($unit, 0, 1) if $unit =~ /\A(?:[smhd]|(?:sec|second|min|minute|hr|hour|day)s?)\z/;
+		return $number * 7 . 'd' if $unit =~ /\Aw(?:eeks?)?\z/;
+		return $number . substr($unit, 0, 1)
+		  if $unit =~ /\A(?:[smhd]|(?:sec|second|min|minute|hr|hour|day)s?)\z/;
 	}
-	return fail("\"$text\" is not an amount of history", 'Write a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".');
+	return fail(
+		"\"$text\" is not an amount of history",
+		'Write a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".'
+	);
 }
 
 sub in_words
 {
 	my ($amount) = @_;
-	return 'all history'                      if $amount eq 'all' || $amount eq '';
+	return 'all history' if $amount eq 'all' || $amount eq '';
 	return "the history of the last $amount" if $amount =~ /revisions/;
 	my ($number, $unit) = $amount =~ /(\d+)(.)/;
 	return 'the history of the last ' . ($number == 1 ? $UNITS{$unit} : "$number $UNITS{$unit}s");
@@ -66,7 +71,10 @@ sub may_be_less
 sub choose
 {
 	my ($member, $amount) = @_;
-	PgQuorum::Majority::change($member, 'the amount of history was not changed', 'SELECT quorum.set_retention(' . PgQuorum::Member::quote($amount) . ')');
+	PgQuorum::Majority::change(
+		$member,
+		'the amount of history was not changed',
+		'SELECT quorum.set_retention(' . PgQuorum::Member::quote($amount) . ')');
 	return;
 }
 
@@ -75,7 +83,9 @@ sub choose
 sub check
 {
 	my ($member, $amount) = @_;
-	return PgQuorum::Majority::change($member, 'the amount of history was not changed',
+	return PgQuorum::Majority::change(
+		$member,
+		'the amount of history was not changed',
 		"BEGIN READ ONLY; DO \$\$ BEGIN PERFORM quorum.set_retention('$amount'); EXCEPTION WHEN read_only_sql_transaction THEN NULL; END \$\$; ROLLBACK;"
 		  . 'SELECT quorum.retention()');
 }
@@ -96,17 +106,32 @@ sub command
 	my $amount = @words ? parse("@words") : undef;
 	$member->must_run;
 	my $own = $member->sql('SHOW pg_quorum.auto_compaction_retention');
-	warning("while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead of the cluster's choice") if $own =~ /[1-9]/;
+	warning(
+		"while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead of the cluster's choice"
+	) if $own =~ /[1-9]/;
 	if (defined $amount)
 	{
 		my $present = check($member, $amount);
-		PgQuorum::Discard::announce($member, $option, optional => 1, if_typed => 1, series => 'history', otherwise => 'the amount of history was not changed',
-			plan => [ 'The cluster will keep ' . in_words($amount) . ', in place of ' . in_words($present) . '.',
-				'Older versions of keys will be removed for good, on all members. The keys themselves stay.' ])
-		  if may_be_less($amount, $present);
+		PgQuorum::Discard::announce(
+			$member, $option,
+			optional => 1,
+			if_typed => 1,
+			series => 'history',
+			otherwise => 'the amount of history was not changed',
+			plan => [
+				'The cluster will keep '
+				  . in_words($amount)
+				  . ', in place of '
+				  . in_words($present) . '.',
+				'Older versions of keys will be removed for good, on all members. The keys themselves stay.'
+			]) if may_be_less($amount, $present);
 		choose($member, $amount);
 	}
-	say_line('The cluster keeps ' . in_words($member->answer('the amount of history is not known', 'SELECT quorum.retention()')) . '.');
+	say_line(
+		'The cluster keeps '
+		  . in_words(
+			$member->answer('the amount of history is not known', 'SELECT quorum.retention()'))
+		  . '.');
 	return;
 }
 

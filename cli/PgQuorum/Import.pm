@@ -22,9 +22,11 @@ my @SIGNALS = qw(INT TERM HUP);
 
 # The server's hints name the arguments of import(), not the options of a command.
 my %HINT_FOR = (
-	import_not_empty => 'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
-	import_revision  => 'Add "--revision bump", or a greater revision, to restore them as later ones.',
-	import_damaged   => 'Take another backup.');
+	import_not_empty =>
+	  'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
+	import_revision =>
+	  'Add "--revision bump", or a greater revision, to restore them as later ones.',
+	import_damaged => 'Take another backup.');
 
 # With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
 my $BEFORE = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
@@ -39,13 +41,16 @@ sub send_file
 {
 	my ($run, $child, $file, $arguments) = @_;
 	$child->feed($BEFORE);
-	PgQuorum::Snapshot::each_row($file, sub {
+	PgQuorum::Snapshot::each_row(
+		$file,
+		sub {
 			$child->feed('\\\\x' . unpack('H*', $_[0]) . "\n") if !$run->{interrupted};
 			progress('sending', tell($file->{in}), $file->{size});
 		});
 	$child->feed("\\.\nSET client_min_messages = debug1;\n\\warn begins\n\\set ON_ERROR_STOP off\n"
 		  . "SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset\n"
-		  . "\\warn ends :SQLSTATE :revision\n") if !$run->{interrupted};
+		  . "\\warn ends :SQLSTATE :revision\n")
+	  if !$run->{interrupted};
 	return;
 }
 
@@ -56,14 +61,18 @@ sub hear
 	return $run->{has_begun} = 1 if $line eq "begins\n";
 	return @$run{qw(state revision)} = ($1, $2) if $line =~ /\Aends (\w+) (\S+)/;
 	$line =~ s/\Apsql:<stdin>:\d+: //;
-	return $run->{is_replaced} = 1 if $line =~ /import has replaced the store$/;    # no error of SQL: progress, which copy.c reports for this
+	return $run->{is_replaced} = 1
+	  if $line =~
+	  /import has replaced the store$/;   # no error of SQL: progress, which copy.c reports for this
 	if (my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/)
 	{
 		$run->{is_early} = !defined $total || $number < $total;
-		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number, $total);
+		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number,
+			$total);
 	}
 	$run->{has_failed_early} = 1 if $run->{is_early} && $line =~ /\A(?:ERROR|FATAL):/;
-	$run->{said} .= $line if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;    # no error of SQL: psql's own line
+	$run->{said} .= $line
+	  if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;    # no error of SQL: psql's own line
 	return;
 }
 
@@ -72,7 +81,7 @@ sub hear
 sub load
 {
 	my ($file, $revision, $replace, @psql) = @_;
-	my $run = { said => '', state => '08006' };    # until it is known, the connection counts as lost
+	my $run = { said => '', state => '08006' };   # until it is known, the connection counts as lost
 	my $child;
 	my $take = sub {
 		hear($run, $_[0]);
@@ -80,10 +89,15 @@ sub load
 		# psql ignores a signal between two statements
 		$child->signal('INT') if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
 	};
-	local $ENV{LANGUAGE} = 'C';    # as in Error::capture_psql()
-	$child = PgQuorum::Child->start([ @psql, '-q', '-v', 'VERBOSITY=verbose' ], output => $take, errors => $take, lines => 1);
+	local $ENV{LANGUAGE} = 'C';                   # as in Error::capture_psql()
+	$child = PgQuorum::Child->start(
+		[ @psql, '-q', '-v', 'VERBOSITY=verbose' ],
+		output => $take,
+		errors => $take,
+		lines => 1);
 	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; $child->signal('INT') }) x @SIGNALS;
-	send_file($run, $child, $file, "revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
+	send_file($run, $child, $file,
+		"revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
 	my $is_sent = !$child->error;
 	$child->finish;    # unchecked: what psql has said tells more than its status
 	warning($child->error) if $child->error;
@@ -92,7 +106,9 @@ sub load
 	my $hint = $HINT_FOR{ PgQuorum::Error::reason($said) };
 	relay($hint ? $said =~ s/^HINT: .*\n//mgr : "$said");
 	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
-	fail('the store was restored, but roles for applications may be missing', '"pg_quorum role" lists them.') if $run->{is_replaced};
+	fail('the store was restored, but roles for applications may be missing',
+		'"pg_quorum role" lists them.')
+	  if $run->{is_replaced};
 
 	# a cancel or a shutdown can come after the last command was proposed
 	fail('it is not known whether the store was restored', 'Look at its revision and keys.')

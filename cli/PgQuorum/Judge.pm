@@ -29,22 +29,35 @@ sub of_release
 {
 	my ($member, $step, $name) = @_;
 	my $diagnosis = PgQuorum::Diagnosis::ask($member);
-	my @members   = @{ $diagnosis->{members} };
-	my $target    = first { defined $name ? $_->{id} eq $name || ($_->{name} // '') eq $name : $_->{is_self} } @members;
+	my @members = @{ $diagnosis->{members} };
+	my $target =
+	  first { defined $name ? $_->{id} eq $name || ($_->{name} // '') eq $name : $_->{is_self} }
+	  @members;
 	return if !$diagnosis->{leader} || !$target || !$target->{reachable};
-	return (reason => 'member_works', cause => "Member \"$target->{name}\" is alive.") if $step eq 'replace';
+	return (reason => 'member_works', cause => "Member \"$target->{name}\" is alive.")
+	  if $step eq 'replace';
 	my @voters = grep { $_->{role} !~ /\A(?:learner|awaited)\z/ } @members;
-	my $rest   = grep { $_ != $target && $_->{reachable} && $_->{role} ne 'suspended' } @voters;
+	my $rest = grep { $_ != $target && $_->{reachable} && $_->{role} ne 'suspended' } @voters;
 	return if $step ne 'stop' && $step ne 'move' || @voters < 2 || $rest > @voters / 2;
-	return (reason => @voters == 2 ? 'too_few_voters' : 'costs_majority', cause => 'The cluster would have no majority without this member.');
+	return (
+		reason => @voters == 2 ? 'too_few_voters' : 'costs_majority',
+		cause => 'The cluster would have no majority without this member.');
 }
 
 sub ask_once
 {
 	my ($member, $step, $name) = @_;
-	my ($status, $output) = $member->execute("SET statement_timeout = '30s';\n" . PgQuorum::Library::call('assess', $step, $name), '-A', '-t');
-	return { safe => 0, reason => 'unknown', cause => "Member \"$member->{name}\" cannot tell.",
-		PgQuorum::Error::has_reason($output, 'undefined_function') ? of_release($member, $step, $name) : () }
+	my ($status, $output) = $member->execute(
+		"SET statement_timeout = '30s';\n" . PgQuorum::Library::call('assess', $step, $name),
+		'-A', '-t');
+	return {
+		safe => 0,
+		reason => 'unknown',
+		cause => "Member \"$member->{name}\" cannot tell.",
+		PgQuorum::Error::has_reason($output, 'undefined_function')
+		? of_release($member, $step, $name)
+		: ()
+	  }
 	  if $status != 0;
 	my $ruling = JSON::PP->new->decode($output);
 	$ruling->{cause} =~ s/\.  /. /g;
@@ -57,7 +70,9 @@ sub ask
 {
 	my ($member, $step, $name) = @_;
 	my $ruling;
-	wait_for(PATIENCE, sub {
+	wait_for(
+		PATIENCE,
+		sub {
 			$ruling = ask_once($member, $step, $name);
 			return 1 if $ruling->{reason} ne 'unsettled';
 			progress('waiting for members that have only just connected');
@@ -81,11 +96,18 @@ sub require_safe
 {
 	my ($member, $option, $step, $name) = @_;
 	my $ruling = ask_once($member, $step, $name);
-	wait_for(NEWS, sub { !objects($ruling = ask($member, $step, $name)) }) if objects($ruling) && !$option->{force};
+	wait_for(NEWS, sub { !objects($ruling = ask($member, $step, $name)) })
+	  if objects($ruling) && !$option->{force};
 	return $ruling if !objects($ruling);
-	fail("nothing was changed. $ruling->{cause}", 'To end the cluster, run "pg_quorum destroy".') if $ruling->{reason} eq 'last_voter';
-	my $goes_on = $option->{force} || $option->{insists} || $option->{if_typed} && !is_stopped_by_person($ruling->{cause});
-	fail("nothing was changed. $ruling->{cause}", 'See "pg_quorum doctor". To go on all the same, add --force.') if !$goes_on;
+	fail("nothing was changed. $ruling->{cause}", 'To end the cluster, run "pg_quorum destroy".')
+	  if $ruling->{reason} eq 'last_voter';
+	my $goes_on =
+		 $option->{force}
+	  || $option->{insists}
+	  || $option->{if_typed} && !is_stopped_by_person($ruling->{cause});
+	fail("nothing was changed. $ruling->{cause}",
+		'See "pg_quorum doctor". To go on all the same, add --force.')
+	  if !$goes_on;
 	warning(lcfirst($ruling->{cause}));
 	return $ruling;
 }

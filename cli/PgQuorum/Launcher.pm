@@ -32,7 +32,9 @@ my %AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin
 my %SUPERVISED = (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
 
 # By the word with which the server asks to be stopped
-my %HINT = (outsider => 'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, and start it with --initial-cluster-state existing.'
+my %HINT =
+  (outsider =>
+	  'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, and start it with --initial-cluster-state existing.'
 	  . '  Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
 
 sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
@@ -42,11 +44,14 @@ sub check_peer_addresses
 	my ($instance, $addresses) = @_;
 	for my $host (split(/\s*,\s*/, $addresses))
 	{
-		my ($ips, $problem) = $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
+		my ($ips, $problem) =
+		  $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
 		# a machine need not have IPv6
 		my @errors = map { $instance->can_listen($_) ? () : $! } @$ips;
 		my ($in_use) = grep { $_ == EADDRINUSE } @errors;
-		fail('could not listen for peers on ' . PgQuorum::Address::with_port($host, $instance->{port}) . ': ' . ($problem // $in_use // $errors[0]))
+		fail(   'could not listen for peers on '
+			  . PgQuorum::Address::with_port($host, $instance->{port}) . ': '
+			  . ($problem // $in_use // $errors[0]))
 		  if $in_use || @errors == @$ips;
 	}
 	return;
@@ -68,7 +73,8 @@ sub place_sockets
 		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
 		return $instance->file($name);
 	};
-	s{\bunixs?://\K([^,]+)}{$place->("$1")}ge for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
+	s{\bunixs?://\K([^,]+)}{$place->("$1")}ge
+	  for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
 	return;
 }
 
@@ -76,12 +82,16 @@ sub place_sockets
 sub settings_of
 {
 	my ($options, $instance, $copy) = @_;
-	return PgQuorum::Etcd::Settings::settings($options,
+	return PgQuorum::Etcd::Settings::settings(
+		$options,
 		file => $copy,
 		self_signed => sub {
 			my ($side, @hosts) = @_;
-			my @paths = PgQuorum::Certificates::self_signed($instance->file("$side-tls"), 365 * $options->{'self-signed-cert-validity'}, @hosts);
-			return ($copy->($paths[0], 'certificate', 'auto-tls'), $copy->($paths[1], 'key', 'auto-tls'));
+			my @paths = PgQuorum::Certificates::self_signed($instance->file("$side-tls"),
+				365 * $options->{'self-signed-cert-validity'}, @hosts);
+			return (
+				$copy->($paths[0], 'certificate', 'auto-tls'),
+				$copy->($paths[1], 'key', 'auto-tls'));
 		});
 }
 
@@ -127,10 +137,15 @@ sub conclude
 	my ($word, $cause, $status) = @$outcome{qw(word cause status)};
 	if (($word // '') eq 'removed')
 	{
-		log_line(warn => 'the member has been permanently removed from the cluster; to add it again, first remove "' . $instance->{data_dir} . '"');
+		log_line(warn =>
+			  'the member has been permanently removed from the cluster; to add it again, first remove "'
+			  . $instance->{data_dir}
+			  . '"');
 		return;
 	}
-	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r, $HINT{$word} // $instance->lack) if $word;
+	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r,
+		$HINT{$word} // $instance->lack)
+	  if $word;
 	return if PgQuorum::Launcher::Process::must_stop();
 	my $ending = 'the server has ended ' . PgQuorum::Launcher::Process::ending($status);
 	PgQuorum::Launcher::Systemd::give_up($ending);
@@ -146,7 +161,8 @@ sub run_member
 	my $instance = $directory->take;
 	my $is_first = !$directory->has_instance;
 	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$directory->has_files;
-	$options = PgQuorum::Discovery::completed($options, $instance, $is_first, $directory->has_files);
+	$options =
+	  PgQuorum::Discovery::completed($options, $instance, $is_first, $directory->has_files);
 	$directory->begin if $is_first;
 	$instance->choose_postgres;
 
@@ -162,7 +178,10 @@ sub run_member
 		$instance->make;
 	}
 	$instance->configure(
-		PgQuorum::Etcd::Settings::as_text($instance->basic_settings, %AS_ETCD, %SUPERVISED, %$settings, $directory->takeover->settings($instance)),
+		PgQuorum::Etcd::Settings::as_text(
+			$instance->basic_settings, %AS_ETCD,
+			%SUPERVISED, %$settings,
+			$directory->takeover->settings($instance)),
 		PgQuorum::Etcd::Settings::peer_rule($options));
 
 	my $outcome = serve($instance, $copies, $directory);

@@ -13,9 +13,9 @@ use PgQuorum::Member;
 
 # The arguments, the result, and the name in the library
 my %DECLARATION = (
-	diagnose      => [ '',                    'jsonb',   'quorum_diagnose' ],
-	assess        => [ 'text, text',          'jsonb',   'quorum_assess' ],
-	member_remove => [ 'text, boolean',       'boolean', 'quorum_member_remove_text' ],
+	diagnose => [ '', 'jsonb', 'quorum_diagnose' ],
+	assess => [ 'text, text', 'jsonb', 'quorum_assess' ],
+	member_remove => [ 'text, boolean', 'boolean', 'quorum_member_remove_text' ],
 	member_update => [ 'text, text, boolean', 'boolean', 'quorum_member_update_text' ]);
 
 # The input for psql that calls a function.  One that the schema lacks is declared for the length of
@@ -24,7 +24,8 @@ sub call
 {
 	my ($name, @arguments) = @_;
 	my ($types, $result, $symbol) = @{ $DECLARATION{$name} };
-	my $call = "$name(" . join(', ', map { defined($_) ? PgQuorum::Member::quote($_) : 'NULL' } @arguments) . ')';
+	my $call = "$name("
+	  . join(', ', map { defined($_) ? PgQuorum::Member::quote($_) : 'NULL' } @arguments) . ')';
 	return <<"SQL";
 SELECT NOT EXISTS (SELECT FROM pg_proc p JOIN pg_language l ON l.oid = prolang
 	WHERE p.oid = to_regprocedure('quorum.$name($types)') AND lanname = 'c') AS is_missing \\gset

@@ -17,11 +17,17 @@ use PgQuorum::Common;
 use PgQuorum::Pem;
 use PgQuorum::Remote;
 
-our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
+our @EXPORT_OK =
+  qw(names lineage finding are_together are_related descends lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
 
-use constant LOST_ACCESS => 'Drops of roles, new passwords and revocations among them are lost too: repeat them.';
+use constant LOST_ACCESS =>
+  'Drops of roles, new passwords and revocations among them are lost too: repeat them.';
 
-sub names { my (@named) = @_; return join(', ', map { $_->{name} } @named) }
+sub names
+{
+	my (@named) = @_;
+	return join(', ', map { $_->{name} } @named);
+}
 
 # That part of the peer's diagnosis; empty with the library of an older release
 sub lineage { my ($peer) = @_; return ($peer->says('diagnosis') || {})->{lineage} // {} }
@@ -33,14 +39,20 @@ sub finding
 }
 
 sub ancestors { my ($peer) = @_; return @{ lineage($peer)->{ancestors} // [] } }
-sub past { my ($peer) = @_; return map { $_->{uid} // () } lineage($peer), ancestors($peer) }
+
+sub past
+{
+	my ($peer) = @_;
+	return map { $_->{uid} // () } lineage($peer), ancestors($peer);
+}
 
 # A new cluster may have kept the id, but never the uid.
 sub are_together
 {
 	my ($one, $other) = @_;
 	my @uids = map { lineage($_)->{uid} // () } $one, $other;
-	return $one->says('cluster_id') eq $other->says('cluster_id') && (@uids < 2 || $uids[0] eq $uids[1]);
+	return $one->says('cluster_id') eq $other->says('cluster_id')
+	  && (@uids < 2 || $uids[0] eq $uids[1]);
 }
 
 sub are_related
@@ -50,7 +62,11 @@ sub are_related
 	return any { $is_known{$_} } past($other);
 }
 
-sub descends { my ($later, $earlier) = @_; return any { $_->{uid} eq (lineage($earlier)->{uid} // '') } ancestors($later) }
+sub descends
+{
+	my ($later, $earlier) = @_;
+	return any { $_->{uid} eq (lineage($earlier)->{uid} // '') } ancestors($later);
+}
 
 # A sentence if the peer has gone beyond the data from which a cluster was recovered.  The founder
 # may have had more in its log.
@@ -60,11 +76,21 @@ sub lacking_writes
 	my $old = first { $_->{uid} eq (lineage($peer)->{uid} // '') } ancestors($cluster) or return;
 	my $lead = ($peer->says('revision') || 0) - $old->{revision};
 	return if $lead <= 0;
-	return "That cluster was recovered from revision $old->{revision}, so it lacks up to $lead of this member's revisions, even if its own number is higher.";
+	return
+	  "That cluster was recovered from revision $old->{revision}, so it lacks up to $lead of this member's revisions, even if its own number is higher.";
 }
 
-sub as_records { my (@found) = @_; return map { +{ name => $_->{member} // '', conninfo => $_->{address} } } @found }
-sub members_of_ancestors { my ($peer) = @_; return as_records(map { @{ $_->{members} } } ancestors($peer)) }
+sub as_records
+{
+	my (@found) = @_;
+	return map { +{ name => $_->{member} // '', conninfo => $_->{address} } } @found;
+}
+
+sub members_of_ancestors
+{
+	my ($peer) = @_;
+	return as_records(map { @{ $_->{members} } } ancestors($peer));
+}
 
 # Records for the addresses at which a related cluster may be
 sub former_members
@@ -84,8 +110,11 @@ sub is_foreign
 sub had_same_authority
 {
 	my ($member, $host, $port) = @_;
-	my %is_ours = map { (issuer_id($_) => 1) } certificates_of(read_file($member->file('tls/member.crt'), $member->{user}));
-	return $host && (PgQuorum::Remote->find($host, $port, sub { $is_ours{ issuer_id(encode_base64($_[0])) } }))[0];
+	my %is_ours = map { (issuer_id($_) => 1) }
+	  certificates_of(read_file($member->file('tls/member.crt'), $member->{user}));
+	return $host
+	  && (PgQuorum::Remote->find($host, $port, sub { $is_ours{ issuer_id(encode_base64($_[0])) } }))
+	  [0];
 }
 
 # Let peers join the cluster of another.  Those with a "problem" are passed over, and "is_learner"
@@ -103,9 +132,12 @@ sub take_along
 	{
 		progress("member $peer->{name} joins");
 		# a large store takes longer than the call waits
-		delete $peer->{problem} if defined $send->($peer) || $peer->ask && are_together($peer, $cluster);
+		delete $peer->{problem}
+		  if defined $send->($peer) || $peer->ask && are_together($peer, $cluster);
 	}
-	return map { "Member \"$_->{name}\" has not joined ($_->{problem}). Run \"pg_quorum rejoin\" there." } grep { $_->{problem} } @peers;
+	return map {
+		"Member \"$_->{name}\" has not joined ($_->{problem}). Run \"pg_quorum rejoin\" there."
+	} grep { $_->{problem} } @peers;
 }
 
 1;

@@ -23,7 +23,8 @@ my @held;
 
 END
 {
-	unlink(map { $_->{path} } grep { $_->{pid} == $$ && !($_->{lasts} && -e $_->{lasts}) } @held);    # unchecked: the file does no harm
+	unlink(map { $_->{path} } grep { $_->{pid} == $$ && !($_->{lasts} && -e $_->{lasts}) } @held)
+	  ;    # unchecked: the file does no harm
 }
 
 # Empty if the process has ended, or is hidden
@@ -37,10 +38,11 @@ sub of_proc
 # The process that has locked an open file, in brackets, as far as Linux tells
 sub process_at
 {
-	my ($handle)   = @_;
-	my $inode      = (stat($handle))[1];
-	my ($pid)      = of_proc('locks') =~ /^\d+:\s+FLOCK\D+([1-9]\d*)\s\w+:\w+:$inode\s/m or return '';
-	my $line       = of_proc("$pid/cmdline") =~ s{\A[^\0]*perl\0(?:[^\0]*/)?}{}r =~ s/[^!-~]+/ /gr =~ s/ \z//r;
+	my ($handle) = @_;
+	my $inode = (stat($handle))[1];
+	my ($pid) = of_proc('locks') =~ /^\d+:\s+FLOCK\D+([1-9]\d*)\s\w+:\w+:$inode\s/m or return '';
+	my $line =
+	  of_proc("$pid/cmdline") =~ s{\A[^\0]*perl\0(?:[^\0]*/)?}{}r =~ s/[^!-~]+/ /gr =~ s/ \z//r;
 	my ($terminal) = (readlink("/proc/$pid/fd/0") // '') =~ m{\A/dev/((?:pts/|tty)\w+)\z};
 	return " (process $pid" . ($terminal ? " at $terminal" : '') . ($line ? ": $line)" : ')');
 }
@@ -54,7 +56,9 @@ sub acquire
 	return $is_locked if wait_for(1, $is_decided);
 	relay("Waiting for $holder" . process_at($handle) . ".\n");
 	wait_for($PATIENCE, $is_decided)
-	  or fail("gave up after $PATIENCE seconds of waiting for $holder" . process_at($handle), 'It may be asking a question. Let it finish or end it, and repeat this command.');
+	  or fail(
+		"gave up after $PATIENCE seconds of waiting for $holder" . process_at($handle),
+		'It may be asking a question. Let it finish or end it, and repeat this command.');
 	return $is_locked;
 }
 
@@ -62,7 +66,8 @@ sub acquire
 sub on_folder
 {
 	my ($folder) = @_;
-	sysopen(my $handle, $folder, O_RDONLY | O_DIRECTORY) or fail("could not open folder \"$folder\": $!");
+	sysopen(my $handle, $folder, O_RDONLY | O_DIRECTORY)
+	  or fail("could not open folder \"$folder\": $!");
 	acquire($handle, "another writer in \"$folder\"");
 	return $handle;
 }
@@ -75,7 +80,10 @@ sub on_folder
 sub take
 {
 	my ($path, $holder, %how) = @_;
-	my $owner = $> == 0 && defined $how{user} ? (PgQuorum::Common::ids_of($how{user}))[0] // $> : $>;
+	my $owner =
+	  $> == 0 && defined $how{user}
+	  ? (PgQuorum::Common::ids_of($how{user}))[0] // $>
+	  : $>;
 	my $lock;
 
 	# its last holder may have removed it
@@ -88,7 +96,8 @@ sub take
 		else
 		{
 			return if !$!{EEXIST};
-			sysopen($lock, $path, O_RDWR | O_NOFOLLOW | O_NONBLOCK) or return $!{ENOENT} ? take($path, $holder, %how) : ();
+			sysopen($lock, $path, O_RDWR | O_NOFOLLOW | O_NONBLOCK)
+			  or return $!{ENOENT} ? take($path, $holder, %how) : ();
 			return if !grep { $_ == (stat($lock))[4] } $owner, $>;
 		}
 		acquire($lock, $holder) or return;

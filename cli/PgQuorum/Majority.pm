@@ -29,8 +29,8 @@ END $$;
 SQL
 
 my @NO_ANSWER = qw(no_leader no_quorum member_impaired worker_not_running);
-my @UNKNOWN   = qw(outcome_unknown transfer_pending);
-my @UNHEARD   = qw(not_enough_started unhealthy);
+my @UNKNOWN = qw(outcome_unknown transfer_pending);
+my @UNHEARD = qw(not_enough_started unhealthy);
 
 # Execute SQL that does no harm if it is repeated, after a read.  Returns what Member::execute()
 # does.  Without a majority it ends the command, with a message that begins with the outcome.
@@ -40,17 +40,25 @@ sub execute
 	my ($status, $output);
 	my $times_alone = 0;
 	my $attempt = sub {
-		($status, $output) = $member->execute(READ . "SET pg_quorum.request_timeout = '${\ PATIENCE}s'; $sql", '-A', '-t');
+		($status, $output) =
+		  $member->execute(READ . "SET pg_quorum.request_timeout = '${\ PATIENCE}s'; $sql",
+			'-A', '-t');
 		return 1 if !PgQuorum::Error::has_reason($output, @NO_ANSWER, @UNKNOWN);
 
 		# once is not enough: the others seem silent after a pause of this machine, too
-		$times_alone = PgQuorum::Diagnosis::has_finding(PgQuorum::Diagnosis::ask($member), 'no-quorum') ? $times_alone + 1 : 0;
-		fail((PgQuorum::Error::has_reason($output, @UNKNOWN) ? 'the outcome is unknown' : $outcome) . ': this member reaches no majority',
-			'Run "pg_quorum doctor", which names the missing members and the way out.')
-		  if $times_alone == 2;
+		$times_alone =
+		  PgQuorum::Diagnosis::has_finding(PgQuorum::Diagnosis::ask($member), 'no-quorum')
+		  ? $times_alone + 1
+		  : 0;
+		fail(
+			(PgQuorum::Error::has_reason($output, @UNKNOWN) ? 'the outcome is unknown' : $outcome)
+			. ': this member reaches no majority',
+			'Run "pg_quorum doctor", which names the missing members and the way out.'
+		) if $times_alone == 2;
 		return 0;
 	};
-	my $is_final = sub { !wait_for(PATIENCE, $attempt) || !PgQuorum::Error::has_reason($output, @UNHEARD) };
+	my $is_final =
+	  sub { !wait_for(PATIENCE, $attempt) || !PgQuorum::Error::has_reason($output, @UNHEARD) };
 
 	# a new leader takes those that it has not heard yet for dead
 	$is_final->() or wait_for(NEW_TERM, $is_final);

@@ -50,7 +50,9 @@ SQL
 sub at
 {
 	my ($class, $member, $known) = @_;
-	my $self = bless { member => $member, name => $known->{name}, conninfo => $known->{conninfo} // '' }, $class;
+	my $self =
+	  bless { member => $member, name => $known->{name}, conninfo => $known->{conninfo} // '' },
+	  $class;
 	@$self{qw(host port)} = PgQuorum::Address::of_record($self->{conninfo});
 	return $self;
 }
@@ -71,17 +73,25 @@ sub is_at
 {
 	my ($self, $conninfo) = @_;
 	my ($host, $port) = PgQuorum::Address::of_record($conninfo // '');
-	return $host && $self->{host} && $port == $self->{port} && PgQuorum::Address::same($host, $self->{host});
+	return
+		 $host
+	  && $self->{host}
+	  && $port == $self->{port}
+	  && PgQuorum::Address::same($host, $self->{host});
 }
 
 sub look_for
 {
 	my ($self) = @_;
 	my $member = $self->{member};
-	my @authorities = certificates_of(read_file($self->{trusted} // $member->file('tls/ca.crt'), $member->{user}));
+	my @authorities =
+	  certificates_of(read_file($self->{trusted} // $member->file('tls/ca.crt'), $member->{user}));
 	my $has_answered;
 	my $is_ours = sub { $has_answered = 1; refers_to($_[0], @authorities) };
-	@$self{qw(server problem)} = $self->{host} ? PgQuorum::Remote->find($self->{host}, $self->{port}, $is_ours) : (undef, 'it has no address');
+	@$self{qw(server problem)} =
+	  $self->{host}
+	  ? PgQuorum::Remote->find($self->{host}, $self->{port}, $is_ours)
+	  : (undef, 'it has no address');
 	$self->{reason} = 'other_authority' if $has_answered && !$self->{server};
 	return $self->{server};
 }
@@ -90,7 +100,9 @@ sub look_for
 sub call
 {
 	my ($self, $function, @arguments) = @_;
-	return $self->query("SELECT * FROM quorum_move.$function(" . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')');
+	return $self->query("SELECT * FROM quorum_move.$function("
+		  . join(', ', map { PgQuorum::Member::quote($_) } @arguments)
+		  . ')');
 }
 
 # The same for any SQL, with further options for the connection to another machine
@@ -101,11 +113,16 @@ sub query
 	$self->{reason} = '';
 	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
 	my $login = join(' ', $member->peer_login, @options);
-	my ($status, $answer) = $self->{is_local} ? $member->execute($sql, '-A', '-t') : $self->{server}->execute($member, $login, $sql, $self->{trusted});
+	my ($status, $answer) =
+		$self->{is_local}
+	  ? $member->execute($sql, '-A', '-t')
+	  : $self->{server}->execute($member, $login, $sql, $self->{trusted});
 	return $answer =~ s/\s+\z//r if $status == 0;
-	$self->{reason}  = PgQuorum::Error::reason($answer);
-	$self->{problem} = PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function)) ?
-	  'an older pg_quorum has set it up; run "pg_quorum restart" there' : cause($answer);
+	$self->{reason} = PgQuorum::Error::reason($answer);
+	$self->{problem} =
+	  PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function))
+	  ? 'an older pg_quorum has set it up; run "pg_quorum restart" there'
+	  : cause($answer);
 	return;
 }
 
@@ -113,7 +130,8 @@ sub query
 sub cause
 {
 	my ($output) = @_;
-	return join(': ', map { s/\s+\z//r } $output =~ /^(?:.*ERROR|DETAIL): +(.*)/mg) || $output =~ s/\s+/ /gr =~ s/ \z//r;
+	return join(': ', map { s/\s+\z//r } $output =~ /^(?:.*ERROR|DETAIL): +(.*)/mg)
+	  || $output =~ s/\s+/ /gr =~ s/ \z//r;
 }
 
 # Get a new report.  Returns it, or undef.
@@ -131,7 +149,11 @@ sub await
 	return wait_for($seconds, sub { $self->ask && $condition->() || pause() });
 }
 
-sub await_leader { my ($self, $seconds) = @_; return $self->await($seconds, sub { $self->says('leader') }) }
+sub await_leader
+{
+	my ($self, $seconds) = @_;
+	return $self->await($seconds, sub { $self->says('leader') });
+}
 
 sub pause { Time::HiRes::sleep(0.4); return 0 }
 
@@ -141,7 +163,10 @@ sub ask_all
 	my (@peers) = @_;
 	my $json = JSON::PP->new;
 	my %answer;
-	my @children = map { my $peer = $_; PgQuorum::Child->start(sub { print_answer($peer, $json) }, output => \$answer{$peer}) } @peers;
+	my @children = map {
+		my $peer = $_;
+		PgQuorum::Child->start(sub { print_answer($peer, $json) }, output => \$answer{$peer})
+	} @peers;
 	for my $peer (@peers)
 	{
 		my $child = shift(@children);
@@ -156,7 +181,13 @@ sub print_answer
 {
 	my ($peer, $json) = @_;
 	$peer->ask;
-	return write_all(\*STDOUT, $json->encode([ $peer->{server} && { %{ $peer->{server} }{qw(host ip port)} }, @$peer{qw(report problem reason)} ]));
+	return write_all(
+		\*STDOUT,
+		$json->encode(
+			[
+				$peer->{server} && { %{ $peer->{server} }{qw(host ip port)} },
+				@$peer{qw(report problem reason)}
+			]));
 }
 
 # Ask at these records, and at all others that the answers name: a list of members can be out
@@ -171,14 +202,18 @@ sub survey
 		my $asked = @peers;
 		for my $known (splice(@records))
 		{
-			push(@peers, ref($self)->at($self->{member}, $known)) if $known->{conninfo} && !grep { $_->is_at($known->{conninfo}) } @peers;
+			push(@peers, ref($self)->at($self->{member}, $known))
+			  if $known->{conninfo} && !grep { $_->is_at($known->{conninfo}) } @peers;
 		}
 		@records = map { $_->members } ask_all(@peers[ $asked .. $#peers ]);
 	}
 
 	# a member can answer at two addresses, and another one at that of a record
 	my %seen;
-	my $is_repeated = sub { my ($report) = @_; return $report && $seen{ join('/', map { $_ // '' } @$report{qw(name member_id)}) }++ };
+	my $is_repeated = sub {
+		my ($report) = @_;
+		return $report && $seen{ join('/', map { $_ // '' } @$report{qw(name member_id)}) }++;
+	};
 	$is_repeated->($self->{report});
 	@peers = grep { !$is_repeated->($_->{report}) } @peers[ 1 .. $#peers ];
 	$_->{name} = $_->{report}{name} // $_->{name} for grep { $_->{report} } @peers;
@@ -189,16 +224,27 @@ sub survey
 sub says { my ($self, $column) = @_; return ($self->{report} // {})->{$column} // '' }
 
 sub members { my ($self) = @_; return @{ $self->says('members') || [] } }
-sub record_of { my ($self, $name) = @_; return (grep { $_->{name} eq $name } $self->members)[0] }
-sub takes_part { my ($self) = @_; return scalar($self->says('role') =~ /\A(?:leader|follower|candidate|learner)\z/) }
+
+sub record_of
+{
+	my ($self, $name) = @_;
+	return (grep { $_->{name} eq $name } $self->members)[0];
+}
+
+sub takes_part
+{
+	my ($self) = @_;
+	return scalar($self->says('role') =~ /\A(?:leader|follower|candidate|learner)\z/);
+}
 
 # The extension must have the functions that found() and follow() call.
 sub require_current
 {
 	my ($self) = @_;
-	fail("member \"$self->{name}\" has an older version of the extension",
-		'Run "pg_quorum stop", "pg_quorum start" and "pg_quorum psql -c \'ALTER EXTENSION pg_quorum UPDATE\'" there.')
-	  if !$self->says('is_current');
+	fail(
+		"member \"$self->{name}\" has an older version of the extension",
+		'Run "pg_quorum stop", "pg_quorum start" and "pg_quorum psql -c \'ALTER EXTENSION pg_quorum UPDATE\'" there.'
+	) if !$self->says('is_current');
 	return;
 }
 
@@ -208,8 +254,11 @@ sub readmit
 	my ($self, $other, $is_learner) = @_;
 	my $is_done;
 	# the cluster takes in one member after the other
-	wait_for(60, sub {
-			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)}, $is_learner ? 'true' : 'false');
+	wait_for(
+		60,
+		sub {
+			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)},
+				$is_learner ? 'true' : 'false');
 			return $is_done || $self->{reason} ne 'unhealthy' || pause();
 		});
 	return $is_done;

@@ -26,7 +26,8 @@ use Exporter 'import';
 use List::Util qw(any pairs uniq);
 use MIME::Base64 'decode_base64';
 
-our @EXPORT = qw(certificates_of as_pem key_id issuer_id is_of_cluster refers_to notes_of noted with_notes);
+our @EXPORT =
+  qw(certificates_of as_pem key_id issuer_id is_of_cluster refers_to notes_of noted with_notes);
 
 use constant AUTHORITY => 'pg_quorum cluster';
 
@@ -39,7 +40,14 @@ sub certificates_of
 sub as_pem
 {
 	my (@certificates) = @_;
-	return join('', map { join("\n", '-----BEGIN CERTIFICATE-----', unpack('(A64)*', $_), "-----END CERTIFICATE-----\n") } @certificates);
+	return join(
+		'',
+		map {
+			join("\n",
+				'-----BEGIN CERTIFICATE-----',
+				unpack('(A64)*', $_),
+				"-----END CERTIFICATE-----\n")
+		} @certificates);
 }
 
 # Its subject key identifier, which all editions of an authority share
@@ -54,11 +62,17 @@ sub key_id
 sub issuer_id
 {
 	my ($certificate) = @_;
-	return decode_base64($certificate) =~ /\x06\x03\x55\x1d\x23\x04.\x30.\x80\x14(.{20})/s ? $1 : key_id($certificate);
+	return decode_base64($certificate) =~ /\x06\x03\x55\x1d\x23\x04.\x30.\x80\x14(.{20})/s
+	  ? $1
+	  : key_id($certificate);
 }
 
 # Has an authority of this command signed it?
-sub is_of_cluster { my ($certificate) = @_; return index(decode_base64($certificate // ''), AUTHORITY) >= 0 }
+sub is_of_cluster
+{
+	my ($certificate) = @_;
+	return index(decode_base64($certificate // ''), AUTHORITY) >= 0;
+}
 
 # Do the bytes of a certificate name one of these authorities?  That is no proof.
 sub refers_to
@@ -76,7 +90,11 @@ sub notes_of
 }
 
 # The values of a word in any of these notes
-sub noted { my ($word, @notes) = @_; return uniq map { @{ $_->{$word} // [] } } @notes }
+sub noted
+{
+	my ($word, @notes) = @_;
+	return uniq map { @{ $_->{$word} // [] } } @notes;
+}
 
 # The text of ca.key with other notes
 sub with_notes

@@ -68,7 +68,8 @@ sub execute_here
 sub ask
 {
 	my ($peer, $database) = @_;
-	my $answer = $peer->query(OF_PEER, "dbname=$database options=-csearch_path=pg_catalog") // return;
+	my $answer = $peer->query(OF_PEER, "dbname=$database options=-csearch_path=pg_catalog")
+	  // return;
 	return JSON::PP->new->decode($answer);
 }
 
@@ -76,7 +77,7 @@ sub ask
 sub of_peer
 {
 	my ($peer) = @_;
-	my $session  = ask($peer, 'postgres') // return;
+	my $session = ask($peer, 'postgres') // return;
 	my @prefixes = @{ $session->{catalog} };
 
 	# A session shows the server's prefix only if no other overrides it.  That of ROLE ALL
@@ -85,7 +86,9 @@ sub of_peer
 	$session = ask($peer, 'template1') // $session if $is_hidden->();
 	if ($is_hidden->())
 	{
-		warning("if the configuration of member \"$peer->{name}\" has a prefix, that is missing here; see \"pg_quorum doctor\"");
+		warning(
+			"if the configuration of member \"$peer->{name}\" has a prefix, that is missing here; see \"pg_quorum doctor\""
+		);
 	}
 	elsif ($session->{source} ne 'global' && defined $session->{value})
 	{
@@ -94,7 +97,11 @@ sub of_peer
 	return \@prefixes;
 }
 
-sub statement_of { my ($prefix) = @_; return "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};" }
+sub statement_of
+{
+	my ($prefix) = @_;
+	return "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};";
+}
 
 # A role of the cluster is made ahead, without a login.  Before cluster version 3, the member
 # would make it without its prefix.
@@ -104,7 +111,8 @@ sub make_roles
 	for my $role (map { $_->{role} } grep { $_->{is_managed} } @prefixes)
 	{
 		next if $here->{role}{$role};
-		execute_here($member, PgQuorum::Member::MANAGED_ROLES . "CREATE ROLE $role IN ROLE quorum_managed");
+		execute_here($member,
+			PgQuorum::Member::MANAGED_ROLES . "CREATE ROLE $role IN ROLE quorum_managed");
 		$here->{role}{$role} = 1;
 	}
 	return;
@@ -117,22 +125,26 @@ sub copy_from
 	my ($peer) = @_;
 	my $member = $peer->{member};
 	my $theirs = of_peer($peer) // return 0;
-	my $here   = JSON::PP->new->decode(execute_here($member, OF_MEMBER));
+	my $here = JSON::PP->new->decode(execute_here($member, OF_MEMBER));
 
 	# Once the extension exists, ALTER ROLE would change such a role in the whole cluster.
 	my @wanted = grep { $here->{is_new} || !$_->{is_managed} } @$theirs;
-	my %own    = map  { ($_->{object} => $_->{value}) } grep { $here->{is_new} || !$_->{is_managed} } @{ $here->{catalog} };
+	my %own = map { ($_->{object} => $_->{value}) }
+	  grep { $here->{is_new} || !$_->{is_managed} } @{ $here->{catalog} };
 	$own{SYSTEM} = $here->{server};
 	make_roles($member, $here, @wanted);
 
 	for my $prefix (@wanted)
 	{
 		my $statement = statement_of($prefix);
-		my $value     = delete $own{ $prefix->{object} };
-		my ($lacking) = grep { defined $prefix->{$_} && !$here->{$_}{ $prefix->{$_} } } qw(database role);
+		my $value = delete $own{ $prefix->{object} };
+		my ($lacking) =
+		  grep { defined $prefix->{$_} && !$here->{$_}{ $prefix->{$_} } } qw(database role);
 		if ($lacking)
 		{
-			warning("a prefix of member \"$peer->{name}\" is missing here, with its $lacking $prefix->{$lacking}; if you create that, also run:\n  $statement");
+			warning(
+				"a prefix of member \"$peer->{name}\" is missing here, with its $lacking $prefix->{$lacking}; if you create that, also run:\n  $statement"
+			);
 		}
 		elsif (!defined $value)
 		{
@@ -141,12 +153,16 @@ sub copy_from
 		}
 		elsif ($value ne $prefix->{value})
 		{
-			warning("the prefix $value differs from that of member \"$peer->{name}\", so clients do not share their keys and locks; to take that, run:\n  $statement");
+			warning(
+				"the prefix $value differs from that of member \"$peer->{name}\", so clients do not share their keys and locks; to take that, run:\n  $statement"
+			);
 		}
 	}
 	for my $object (grep { defined $own{$_} } sort keys %own)
 	{
-		warning("$object has the prefix $own{$object} here, which member \"$peer->{name}\" does not show; see \"pg_quorum doctor\"");
+		warning(
+			"$object has the prefix $own{$object} here, which member \"$peer->{name}\" does not show; see \"pg_quorum doctor\""
+		);
 	}
 	return 1;
 }
@@ -154,7 +170,9 @@ sub copy_from
 sub warn_of_unknown
 {
 	my ($peer) = @_;
-	return warning("prefixes may be missing here, since member \"$peer->{name}\" does not tell its own: $peer->{problem}");
+	return warning(
+		"prefixes may be missing here, since member \"$peer->{name}\" does not tell its own: $peer->{problem}"
+	);
 }
 
 # For a new member, before clients can log in: take the prefixes of the first peer that answers.
@@ -167,7 +185,8 @@ sub copy_from_any
 		return warn_of_unknown($peer) if $peer->{reason} eq 'permission_denied';
 	}
 	my @problems = map { "$_->{name}: $_->{problem}" } @peers;
-	return fail(join("\n  ", 'no member has told the prefixes of the cluster', @problems), 'Repeat this command when one of them answers.');
+	return fail(join("\n  ", 'no member has told the prefixes of the cluster', @problems),
+		'Repeat this command when one of them answers.');
 }
 
 1;

@@ -18,7 +18,9 @@ use PgQuorum::Error;
 sub interactive_psql
 {
 	my ($self, @options) = @_;
-	return ("$self->{bin}/psql", '-h', $self->socket_folder, '-p', $self->{port}, '-U', 'postgres', '-d', 'postgres', @options);
+	return (
+		"$self->{bin}/psql", '-h', $self->socket_folder, '-p', $self->{port},
+		'-U', 'postgres', '-d', 'postgres', @options);
 }
 
 # The same for this program.  Its queries must not find functions that others have created, nor
@@ -26,7 +28,9 @@ sub interactive_psql
 sub psql
 {
 	my ($self, @options) = @_;
-	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='", @options);
+	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d',
+		"dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='",
+		@options);
 }
 
 # Execute SQL as the superuser, with these options of psql.  Returns what Error::capture_psql() does.
@@ -56,7 +60,11 @@ sub sql
 }
 
 # The same for SQL that a person has asked for, who is told the outcome and the cause of a failure
-sub answer { my ($self, $outcome, $sql) = @_; return $self->result($outcome, $self->execute($sql, '-A', '-t')) }
+sub answer
+{
+	my ($self, $outcome, $sql) = @_;
+	return $self->result($outcome, $self->execute($sql, '-A', '-t'));
+}
 
 sub result
 {
@@ -64,7 +72,8 @@ sub result
 	return $output =~ s/\n\z//r if $status == 0;
 	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
 	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);
-	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.') if PgQuorum::Error::reason($output) eq 'undefined_function';
+	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.')
+	  if PgQuorum::Error::reason($output) eq 'undefined_function';
 	return fail("$outcome: " . ($cause // $output =~ s/\s+\z//r), $hint || undef);
 }
 
@@ -77,13 +86,19 @@ sub role
 	return $role;
 }
 
-sub has_leader { my ($self) = @_; return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't' }
+sub has_leader
+{
+	my ($self) = @_;
+	return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't';
+}
 
 # The reason with which a member that takes no part refuses a read.  That error stays out of its log.
 sub refusal
 {
 	my ($self) = @_;
-	my ($status, $output) = $self->execute("SET log_min_messages = log; SET pg_quorum.request_timeout = '10ms';\nSELECT true FROM quorum.revision()");
+	my ($status, $output) = $self->execute(
+		"SET log_min_messages = log; SET pg_quorum.request_timeout = '10ms';\nSELECT true FROM quorum.revision()"
+	);
 	return $status == 0 ? '' : PgQuorum::Error::reason($output);
 }
 
@@ -96,9 +111,14 @@ SELECT role, coalesce(quarantined, reason) FROM quorum.status
 WHERE role IN ('removed', 'idle') OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
 SQL
 	return if !$role || $role eq 'idle' && $self->refusal ne 'misconfigured';
-	return ($reason, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".') if $role eq 'idle';
-	return ("member \"$self->{name}\" is quarantined: $reason", 'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".') if $role eq 'quarantined';
-	return ("member \"$self->{name}\" was removed from its cluster, and still has its old data", 'Run "pg_quorum rejoin", which replaces the data. ' . $self->AFTER_LEAVE);
+	return ($reason, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".')
+	  if $role eq 'idle';
+	return ("member \"$self->{name}\" is quarantined: $reason",
+		'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".')
+	  if $role eq 'quarantined';
+	return (
+		"member \"$self->{name}\" was removed from its cluster, and still has its old data",
+		'Run "pg_quorum rejoin", which replaces the data. ' . $self->AFTER_LEAVE);
 }
 
 sub await_leader
@@ -106,7 +126,11 @@ sub await_leader
 	my ($self, $seconds) = @_;
 	my @obstacle;
 	wait_for($seconds, sub { $self->has_leader || (@obstacle = $self->obstacle) })
-	  or fail("the member has not found a leader within $seconds seconds", join(' ', $self->try_sql('SELECT reason FROM quorum.status') || (), 'Run "pg_quorum doctor".'));
+	  or fail(
+		"the member has not found a leader within $seconds seconds",
+		join(' ',
+			$self->try_sql('SELECT reason FROM quorum.status') || (),
+			'Run "pg_quorum doctor".'));
 	fail(@obstacle) if @obstacle;
 	return;
 }
@@ -115,8 +139,10 @@ sub await_leader
 sub records
 {
 	my ($self) = @_;
-	my $records = JSON::PP->new->decode($self->sql(
-		q{SELECT coalesce(json_agg(m), '[]') FROM (SELECT name, conninfo, is_self, is_learner FROM quorum.members ORDER BY name) m}));
+	my $records = JSON::PP->new->decode(
+		$self->sql(
+			q{SELECT coalesce(json_agg(m), '[]') FROM (SELECT name, conninfo, is_self, is_learner FROM quorum.members ORDER BY name) m}
+		));
 	@$_{qw(host port)} = PgQuorum::Address::of_record($_->{conninfo} // '') for @$records;
 	return @$records;
 }
@@ -126,7 +152,12 @@ sub records
 sub has_vote
 {
 	my ($self) = @_;
-	return wait_for(30, sub { ($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq 't' });
+	return wait_for(
+		30,
+		sub {
+			($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq
+			  't';
+		});
 }
 
 1;

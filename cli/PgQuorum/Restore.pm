@@ -27,14 +27,17 @@ use PgQuorum::Snapshot;
 sub revision_of
 {
 	my ($option) = @_;
-	my $revision = $option->{revision} // return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
+	my $revision = $option->{revision}
+	  // return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
 	fail('--bump and --revision do not go together') if $option->{bump};
-	fail('--revision is "keep", "bump" or a number') if $revision !~ /\A(?:keep|bump|[1-9]\d{0,17})\z/a;
+	fail('--revision is "keep", "bump" or a number')
+	  if $revision !~ /\A(?:keep|bump|[1-9]\d{0,17})\z/a;
 	return $revision;
 }
 
 # Open a backup, and check it.  A pipe can be read only once.
 my %opened;
+
 sub checked
 {
 	my ($name) = @_;
@@ -49,7 +52,8 @@ sub checked
 sub load
 {
 	my ($member, $option, $file) = @_;
-	PgQuorum::Import::load($file, revision_of($option), $option->{replace}, as_user($member->{user}, $member->psql));
+	PgQuorum::Import::load($file, revision_of($option), $option->{replace},
+		as_user($member->{user}, $member->psql));
 	PgQuorum::Backup::sum_up('Restored ' . PgQuorum::Backup::size_in_words($file->{size}) . '.');
 	return;
 }
@@ -60,41 +64,84 @@ sub store_of
 	my ($member) = @_;
 	my $store = PgQuorum::Contents->of_member($member);
 	return $store if $store->{unknown};
-	my $ask = sub { JSON::PP->new->decode($member->try_sql("SET pg_quorum.request_timeout = '5s'; SELECT json_object_agg$_[0]") || '{}') };
+	my $ask = sub {
+		JSON::PP->new->decode(
+			$member->try_sql("SET pg_quorum.request_timeout = '5s'; SELECT json_object_agg$_[0]")
+			  || '{}');
+	};
 	$store->{members} = $ask->(q{(ltrim(id, '0'), name) FROM quorum.members});
-	$store->{logins}  = $ask->('(name, privileges) FROM quorum.logins()');
+	$store->{logins} = $ask->('(name, privileges) FROM quorum.logins()');
 	return $store;
 }
 
-sub only_in { my ($one, $other) = @_; return grep { !exists $other->{$_} } keys %$one }
-sub naming { my ($heading, @names) = @_; return @names ? "$heading: " . PgQuorum::Contents::listed(@names) . '.' : () }
+sub only_in
+{
+	my ($one, $other) = @_;
+	return grep { !exists $other->{$_} } keys %$one;
+}
+
+sub naming
+{
+	my ($heading, @names) = @_;
+	return @names ? "$heading: " . PgQuorum::Contents::listed(@names) . '.' : ();
+}
 
 # Sentences on who may do what after a restore
 sub changes_of_access
 {
 	my ($store, $backup) = @_;
-	my @said = !$store->{auth} == !$backup->{auth} ? () : 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : 'OFF.');
-	for my $kind (pairs(users => [ 'Users', 'another password or other roles' ], roles => [ 'Roles of the store', 'other permissions' ], mapped => [ 'Mapped roles', 'another user' ]))
+	my @said =
+	  !$store->{auth} == !$backup->{auth}
+	  ? ()
+	  : 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : 'OFF.');
+	for my $kind (
+		pairs(
+			users => [ 'Users', 'another password or other roles' ],
+			roles => [ 'Roles of the store', 'other permissions' ],
+			mapped => [ 'Mapped roles', 'another user' ]))
 	{
-		my ($old, $new, $who, $what) = ((map { $_->{ $kind->key } } $store, $backup), @{ $kind->value });
-		push(@said, naming("$who that go", only_in($old, $new)), naming("$who that come", only_in($new, $old)),
-			naming("$who that get $what", grep { $old->{$_} ne ($new->{$_} // $old->{$_}) } keys %$old));
+		my ($old, $new, $who, $what) =
+		  ((map { $_->{ $kind->key } } $store, $backup), @{ $kind->value });
+		push(
+			@said,
+			naming("$who that go", only_in($old, $new)),
+			naming("$who that come", only_in($new, $old)),
+			naming(
+				"$who that get $what",
+				grep { $old->{$_} ne ($new->{$_} // $old->{$_}) } keys %$old));
 	}
 	my ($old, $new) = map { $_->{logins} } $store, $backup;
 	for my $level (qw(admin writer reader))
 	{
-		push(@said, naming("Roles for applications that come as $level, unless they were dropped here", grep { $new->{$_} eq $level } only_in($new, $old)));
+		push(
+			@said,
+			naming(
+				"Roles for applications that come as $level, unless they were dropped here",
+				grep { $new->{$_} eq $level } only_in($new, $old)));
 	}
-	return (@said, naming('Roles for applications that the backup lacks, and that stay unless a restore has brought them', only_in($old, $new)));
+	return (
+		@said,
+		naming(
+			'Roles for applications that the backup lacks, and that stay unless a restore has brought them',
+			only_in($old, $new)));
 }
 
 sub comparison
 {
 	my ($backup, $store) = @_;
-	my @said = ('The backup: ' . $backup->in_words . '.', $store ? 'The store:  ' . $store->in_words . '.' : ());
+	my @said = (
+		'The backup: ' . $backup->in_words . '.',
+		$store ? 'The store:  ' . $store->in_words . '.' : ());
 	return @said if $backup->{unknown};
-	return (@said, naming('Its users', keys %{ $backup->{users} }), naming('Its roles for applications', keys %{ $backup->{logins} })) if !$store || $store->{unknown};
-	return (@said, $backup->has_cluster_of($store) ? () : 'The backup is of ANOTHER cluster.', changes_of_access($store, $backup));
+	return (
+		@said,
+		naming('Its users', keys %{ $backup->{users} }),
+		naming('Its roles for applications', keys %{ $backup->{logins} })
+	) if !$store || $store->{unknown};
+	return (
+		@said,
+		$backup->has_cluster_of($store) ? () : 'The backup is of ANOTHER cluster.',
+		changes_of_access($store, $backup));
 }
 
 # Scripts read the standard output, which has one line.
@@ -104,8 +151,11 @@ sub check
 	say_line("\"$file->{name}\" $file->{verdict}: $file->{size} bytes");
 
 	# in a child, since this must succeed whatever is wrong with the members of the machine
-	my $compare = sub { plan(comparison($file->{contents}, store_of(PgQuorum::Choose::member($option)->must_run))); return 1 };
-	my $child   = PgQuorum::Child->start($compare, output => \my $said, errors => \my $errors);
+	my $compare = sub {
+		plan(comparison($file->{contents}, store_of(PgQuorum::Choose::member($option)->must_run)));
+		return 1;
+	};
+	my $child = PgQuorum::Child->start($compare, output => \my $said, errors => \my $errors);
 	relay($child->finish == 0 ? $said : join('', map { "$_\n" } comparison($file->{contents})));
 	return;
 }
@@ -116,14 +166,22 @@ sub restore
 	revision_of($option);
 	return check($option, checked($name)) if $option->{check};
 	PgQuorum::Actions::must_take_part($member, 'nothing was restored');
-	PgQuorum::Majority::execute($member, 'nothing was restored', '');    # unchecked: other errors are for the import to meet
-	my $file  = checked($name);
+	PgQuorum::Majority::execute($member, 'nothing was restored', '')
+	  ;    # unchecked: other errors are for the import to meet
+	my $file = checked($name);
 	my $store = store_of($member);
-	keep_stdout_for_data(sub {
+	keep_stdout_for_data(
+		sub {
 			plan(comparison($file->{contents}, $store));
-			PgQuorum::Discard::announce($member, $option, store => $store, spared => $name, optional => 1, otherwise => 'nothing was restored',
-				plan => ["All keys, users and roles of the store will be replaced by those in \"$name\", on all members."])
-			  if $option->{replace};
+			PgQuorum::Discard::announce(
+				$member, $option,
+				store => $store,
+				spared => $name,
+				optional => 1,
+				otherwise => 'nothing was restored',
+				plan => [
+					"All keys, users and roles of the store will be replaced by those in \"$name\", on all members."
+				]) if $option->{replace};
 		});
 	load($member, $option, $file);
 	return PgQuorum::Access::confirm_restore($member);
@@ -133,7 +191,9 @@ sub restore
 sub check_for_new
 {
 	my ($option) = @_;
-	defined $option->{restore} or fail("--$_ needs --restore") for grep { defined $option->{$_} } qw(bump revision);
+	defined $option->{restore}
+	  or fail("--$_ needs --restore")
+	  for grep { defined $option->{$_} } qw(bump revision);
 	return revision_of($option);
 }
 
@@ -142,21 +202,29 @@ sub check_for_new
 sub fill_new
 {
 	my ($member, $option) = @_;
-	my $is_for_file = $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
-	fail("member \"$member->{name}\" was begun " . ($is_for_file ? 'with' : 'without') . ' --restore',
-		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.") if $is_for_file xor defined $option->{restore};
+	my $is_for_file =
+	  $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
+	fail(
+		"member \"$member->{name}\" was begun "
+		  . ($is_for_file ? 'with' : 'without')
+		  . ' --restore',
+		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first."
+	) if $is_for_file xor defined $option->{restore};
 	return unless $is_for_file;
 	my $file = checked($option->{restore});
 	my ($note, $words) = ($member->file('restored'), $file->{contents}->in_words);
 	my ($status, $output) = $member->execute('SELECT quorum.revision()');
 	if ($status != 0)
 	{
-		fail('the member is not ready for the restore', $output =~ s/\s+\z//r) if PgQuorum::Error::reason($output) ne 'not_loaded';
+		fail('the member is not ready for the restore', $output =~ s/\s+\z//r)
+		  if PgQuorum::Error::reason($output) ne 'not_loaded';
 		write_file($note, $words, oct(600));
 		load($member, $option, $file);
 	}
-	fail("member \"$member->{name}\" has loaded another backup: " . read_file($note), "Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.")
-	  if -e $note && read_file($note) ne $words;
+	fail(
+		"member \"$member->{name}\" has loaded another backup: " . read_file($note),
+		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first."
+	) if -e $note && read_file($note) ne $words;
 	return plan(comparison($file->{contents}));
 }
 

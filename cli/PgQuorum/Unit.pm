@@ -22,23 +22,31 @@ use constant FOLDER => '/etc/systemd/system';
 # Not after a stop by pg_ctl, or a start that has failed.  Restart= cannot say that in Debian's
 # unit, which ignores how its server ends.  PostgreSQL itself copes with the loss of any other
 # process than the first.
-use constant RESTART => "RestartForceExitStatus=SIGKILL SIGABRT SIGSEGV SIGBUS\nRestartSec=1\nOOMPolicy=continue\n";
+use constant RESTART =>
+  "RestartForceExitStatus=SIGKILL SIGABRT SIGSEGV SIGBUS\nRestartSec=1\nOOMPolicy=continue\n";
 
 sub has_systemd { return $> == 0 && -d '/run/systemd/system' }
 
 sub name
 {
 	my ($member) = @_;
-	return $member->{cluster} ? "postgresql\@$member->{version}-$member->{cluster}.service" : "pg_quorum-$member->{name}.service";
+	return $member->{cluster}
+	  ? "postgresql\@$member->{version}-$member->{cluster}.service"
+	  : "pg_quorum-$member->{name}.service";
 }
 
-sub file { my ($member) = @_; return FOLDER . '/' . name($member) . ($member->{cluster} ? '.d/pg_quorum.conf' : '') }
+sub file
+{
+	my ($member) = @_;
+	return FOLDER . '/' . name($member) . ($member->{cluster} ? '.d/pg_quorum.conf' : '');
+}
 
 sub text
 {
 	my ($member) = @_;
 	return "[Service]\n" . RESTART if $member->{cluster};
-	my ($program, $data, $home) = map { s/%/%%/gr } "$FindBin::RealBin/$FindBin::RealScript", $member->{data}, $member->folder;
+	my ($program, $data, $home) = map { s/%/%%/gr } "$FindBin::RealBin/$FindBin::RealScript",
+	  $member->{data}, $member->folder;
 	return <<"UNIT";
 [Unit]
 Description=Member $member->{name} of a pg_quorum cluster
@@ -103,25 +111,36 @@ sub remove
 	my $link = FOLDER . '/multi-user.target.wants/' . name($member);
 	systemctl('disable', name($member)) if !$member->{cluster} || -l $link;
 	remove_file(file($member));
-	rmdir(dirname(file($member))) if $member->{cluster};    # unchecked: it may have the operator's files
+	rmdir(dirname(file($member)))
+	  if $member->{cluster};    # unchecked: it may have the operator's files
 	systemctl('daemon-reload') if has_systemd();
 	return;
 }
 
 # Is this process the unit's own command?
-sub is_caller { my ($member) = @_; return has_systemd() && read_file('/proc/self/cgroup') =~ m{/\Q${\ name($member)}\E$}m }
+sub is_caller
+{
+	my ($member) = @_;
+	return has_systemd() && read_file('/proc/self/cgroup') =~ m{/\Q${\ name($member)}\E$}m;
+}
 
 # Must it ask systemd?
-sub is_in_charge { my ($member) = @_; return has_systemd() && ($member->{cluster} || -f file($member)) && !is_caller($member) }
+sub is_in_charge
+{
+	my ($member) = @_;
+	return has_systemd() && ($member->{cluster} || -f file($member)) && !is_caller($member);
+}
 
 # Start the server, which does not run.  Returns what capture() does.
 sub start
 {
 	my ($member) = @_;
 	# an earlier release has made the member
-	write_unit($member) if $member->{cluster} ? !-e file($member) : read_file(file($member)) =~ /^Type=oneshot$/m;
-	capture(undef, undef, 'systemctl', 'reset-failed', name($member));    # unchecked: it fails for a unit that is not loaded
-	# "start" would do nothing if systemd has not noticed the end of the server
+	write_unit($member)
+	  if $member->{cluster} ? !-e file($member) : read_file(file($member)) =~ /^Type=oneshot$/m;
+	capture(undef, undef, 'systemctl', 'reset-failed', name($member))
+	  ;    # unchecked: it fails for a unit that is not loaded
+		   # "start" would do nothing if systemd has not noticed the end of the server
 	return capture(undef, undef, 'systemctl', 'restart', name($member));
 }
 

@@ -23,16 +23,23 @@ my %prefix = (key => 'a', range_end => 'b');
 sub grant
 {
 	my ($to, $role, $type, %range) = @_;
-	return etcd_call($to, 'auth/role/grant', { name => $role, perm => { permType => $type, %range } })->{message} // 'ok';
+	return etcd_call($to, 'auth/role/grant',
+		{ name => $role, perm => { permType => $type, %range } })->{message} // 'ok';
 }
 
-sub revoke { my ($to, $role) = @_; return etcd_call($to, 'auth/role/revoke', { role => $role, %prefix })->{message} // 'ok' }
+sub revoke
+{
+	my ($to, $role) = @_;
+	return etcd_call($to, 'auth/role/revoke', { role => $role, %prefix })->{message} // 'ok';
+}
 
 # The types of the permissions for the prefix
 sub copies
 {
 	my ($of, $role) = @_;
-	return join(' ', map { $_->{permType} // 'READ' } grep { $_->{range_end} } @{ etcd_call($of, 'auth/role/get', { role => $role })->{perm} });
+	return join(' ',
+		map { $_->{permType} // 'READ' }
+		grep { $_->{range_end} } @{ etcd_call($of, 'auth/role/get', { role => $role })->{perm} });
 }
 
 sub reaches_all
@@ -40,12 +47,13 @@ sub reaches_all
 	my ($to, $when) = @_;
 	like(copies($to, $_), qr/ READWRITE/, "$when: role $_ has copies") for qw(revoked lowered);
 	is(revoke($to, 'revoked') . copies($to, 'revoked'), 'ok', 'a revocation leaves none');
-	is(grant($to, 'lowered', 'READ', %prefix) . ' ' . copies($to, 'lowered'), 'ok READ', 'a grant leaves only itself');
+	is(grant($to, 'lowered', 'READ', %prefix) . ' ' . copies($to, 'lowered'),
+		'ok READ', 'a grant leaves only itself');
 	return;
 }
 
 my $etcd = Etcd->new->start;
-my $old  = $etcd->endpoint(1);
+my $old = $etcd->endpoint(1);
 for my $role (qw(revoked lowered))
 {
 	etcd_call($old, 'auth/role/add', { name => $role });
@@ -59,10 +67,19 @@ etcdctl($old, qw(snapshot save), $snapshot);
 sub restore
 {
 	my ($cluster, $from) = @_;
-	return unlike(output_of("$FindBin::RealBin/../../scripts/restore", qw(--replace --revision bump), $from, $cluster->conninfo(1)), qr/^failed/, 'restored');
+	return unlike(
+		output_of(
+			"$FindBin::RealBin/../../scripts/restore", qw(--replace --revision bump),
+			$from, $cluster->conninfo(1)),
+		qr/^failed/,
+		'restored');
 }
 
-my $single = QuorumCluster->new('copies', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my $single = QuorumCluster->new(
+	'copies',
+	members => 1,
+	gateway => 1,
+	conf => "pg_quorum.request_timeout = '120s'")->start;
 $single->sql(1, "SELECT quorum.import_from_etcd('http://$old')");
 reaches_all($single->endpoint(1), 'after an import');
 restore($single, $snapshot);
@@ -78,28 +95,45 @@ my $crashed = copy_folder($etcd->data_folder(1));
 unlink("$crashed/member/snap/db");
 append_to_file("$crashed/member/snap/db", $database);
 restore($single, $crashed);
-is(copies($single->endpoint(1), $_), copies($old, $_), "$_ in the WAL: as in etcd") for qw(revoked lowered);
+is(copies($single->endpoint(1), $_), copies($old, $_), "$_ in the WAL: as in etcd")
+  for qw(revoked lowered);
 $single->stop;
 
 SKIP:
 {
-	my ($release) = grep { $_->{name} eq '751f9a5' } releases() or skip('release 1.1.0 does not exist for this PostgreSQL', 1);
-	my $cluster = QuorumCluster->new('mixed_copies', members => 2, gateway => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '120s'")->start;
+	my ($release) = grep { $_->{name} eq '751f9a5' } releases()
+	  or skip('release 1.1.0 does not exist for this PostgreSQL', 1);
+	my $cluster = QuorumCluster->new(
+		'mixed_copies',
+		members => 2,
+		gateway => 1,
+		postgres => $release->{postgres},
+		conf => "pg_quorum.request_timeout = '120s'")->start;
 	my $upgrade = sub {
 		my ($i) = @_;
 		$cluster->node($i)->stop;
 		use_release($cluster->node($i), undef);
 		$cluster->start_member($i);
-		$cluster->wait_until('a write', sub { $cluster->try_sql($i, "SELECT quorum.put('a', '')") });
+		$cluster->wait_until('a write',
+			sub { $cluster->try_sql($i, "SELECT quorum.put('a', '')") });
 		$cluster->await_gateways;
 	};
 	restore($cluster, $snapshot);
 	$upgrade->(1);
-	like(revoke($cluster->endpoint(1), 'revoked'), qr/further copies/, 'beside an old member, a revocation reports what is left');
-	like(grant($cluster->endpoint(1), 'lowered', 'READ', %prefix), qr/further copies/, 'and so does a grant');
-	is(copies($cluster->endpoint(1), $_), copies($cluster->endpoint(2), $_), "both members have the same role $_") for qw(revoked lowered);
+	like(
+		revoke($cluster->endpoint(1), 'revoked'),
+		qr/further copies/,
+		'beside an old member, a revocation reports what is left');
+	like(
+		grant($cluster->endpoint(1), 'lowered', 'READ', %prefix),
+		qr/further copies/,
+		'and so does a grant');
+	is( copies($cluster->endpoint(1), $_),
+		copies($cluster->endpoint(2), $_),
+		"both members have the same role $_") for qw(revoked lowered);
 	$upgrade->(2);
-	$cluster->wait_until('cluster version 3', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised from 2/ });
+	$cluster->wait_until('cluster version 3',
+		sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised from 2/ });
 	reaches_all($cluster->endpoint(1), 'after the upgrade');
 	is($cluster->differences, '', 'on both members');
 	$cluster->stop;

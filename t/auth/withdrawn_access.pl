@@ -22,14 +22,18 @@ my $folder = PostgreSQL::Test::Utils::tempdir();
 sub certificate
 {
 	my ($file, $name, @signing) = @_;
-	system_or_bail(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj), "/CN=$name", @signing,
-		'-keyout', "$folder/$file.key", '-out', "$folder/$file.crt");
+	system_or_bail(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj),
+		"/CN=$name", @signing, '-keyout', "$folder/$file.key", '-out', "$folder/$file.crt");
 	return "user=$name sslcert=$folder/$file.crt sslkey=$folder/$file.key";
 }
 certificate('ca', 'authority');
 my @signed = ('-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key");
 
-my $cluster = QuorumCluster->new('withdrawn', members => 1, setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate', conf => <<"CONF")->start;
+my $cluster = QuorumCluster->new(
+	'withdrawn',
+	members => 1,
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate',
+	conf => <<"CONF")->start;
 listen_addresses = '127.0.0.1'
 ssl = on
 ssl_ca_file = '$folder/ca.crt'
@@ -41,17 +45,30 @@ my $data = $cluster->node(1)->data_dir;
 
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sub problems { return sql('SELECT * FROM quorum.login_problems()') }
-sub psql_as { my ($login) = @_; return [ 'psql', '-XAtq', '-d', 'host=127.0.0.1 sslmode=require dbname=postgres port=' . $cluster->port(1) . " $login" ] }
+
+sub psql_as
+{
+	my ($login) = @_;
+	return [
+		'psql', '-XAtq', '-d',
+		'host=127.0.0.1 sslmode=require dbname=postgres port=' . $cluster->port(1) . " $login"
+	];
+}
 
 sub writes
 {
 	my ($login) = @_;
-	IPC::Run::run(psql_as($login), '<', \q{SELECT quorum.put('a', 'b') > 0}, '>&', \my $output, IPC::Run::timeout(300));
+	IPC::Run::run(psql_as($login), '<', \q{SELECT quorum.put('a', 'b') > 0},
+		'>&', \my $output, IPC::Run::timeout(300));
 	return $output;
 }
 
-$cluster->wait_until('the cluster version', sub { $cluster->try_sql(1, q{SELECT quorum.login_revoke('nobody')}) });
-like($cluster->sql_error(1, q{SELECT quorum.login_revoke('quorum_peer')}), qr/not the name of a client/, 'the members are no client');
+$cluster->wait_until('the cluster version',
+	sub { $cluster->try_sql(1, q{SELECT quorum.login_revoke('nobody')}) });
+like(
+	$cluster->sql_error(1, q{SELECT quorum.login_revoke('quorum_peer')}),
+	qr/not the name of a client/,
+	'the members are no client');
 sql(q{SELECT quorum.login_set(name, certificate => true) FROM unnest('{app,locker}'::name[]) name});
 is(problems(), '', 'the member follows');
 my $first = certificate('first', 'app', @signed);
@@ -61,7 +78,10 @@ append_to_file("$data/fault.logins", 'error always');
 sql(q{SELECT quorum.login_revoke('app')});
 my $revoked_at = time();
 like(writes($first), qr/FATAL: .*is revoked/, 'a revocation holds before the worker has run');
-is(sql(q{SET pg_quorum.request_timeout = '3s'; SELECT DISTINCT problem FROM quorum.login_problems()}), 'pending', 'but it is not confirmed');
+is( sql(q{SET pg_quorum.request_timeout = '3s'; SELECT DISTINCT problem FROM quorum.login_problems()}
+	),
+	'pending',
+	'but it is not confirmed');
 unlink("$data/fault.logins") or die "could not end the fault: $!\n";
 sql('SELECT quorum.apply_logins()');
 like(writes($first), qr/connection to server .* is revoked/, 'then the login fails');
@@ -69,8 +89,10 @@ $cluster->wait_until('the next second', sub { time() > $revoked_at });
 my $later = certificate('later', 'app', @signed);
 is(writes($later), "t\n", 'a later certificate works');
 
-my ($input, $output) = ("BEGIN; ALTER ROLE locker PASSWORD 'x';\n\\warn locked\nSELECT pg_sleep(3600);\n", '');
-my $locker = IPC::Run::start(psql_as('user=locker'), '<', \$input, '>&', \$output, IPC::Run::timeout(300));
+my ($input, $output) =
+  ("BEGIN; ALTER ROLE locker PASSWORD 'x';\n\\warn locked\nSELECT pg_sleep(3600);\n", '');
+my $locker =
+  IPC::Run::start(psql_as('user=locker'), '<', \$input, '>&', \$output, IPC::Run::timeout(300));
 $locker->pump until $output =~ /locked/;
 sql(q{SELECT quorum.login_set('new', certificate => true)});
 is(problems(), '', 'a role that has locked its row holds up no other');
@@ -79,9 +101,13 @@ $locker->finish;
 is(problems() . sql(q{SELECT to_regrole('locker')}), '', 'nor its own drop');
 
 append_to_file("$data/fault.logins", 'error always');
-$cluster->wait_until('the end of the worker', sub { !sql(q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum logins'}) });
+$cluster->wait_until('the end of the worker',
+	sub { !sql(q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum logins'}) });
 truncate("$data/pg_quorum.logins", 0) or die "could not empty the file: $!\n";
-like(writes($first), qr/could not read which certificates are revoked/, 'a damaged file lets nobody back in');
+like(
+	writes($first),
+	qr/could not read which certificates are revoked/,
+	'a damaged file lets nobody back in');
 unlink("$data/fault.logins") or die "could not end the fault: $!\n";
 sql('SELECT quorum.apply_logins()');
 is(writes($later), "t\n", 'and is written again');
@@ -89,12 +115,18 @@ is(writes($later), "t\n", 'and is written again');
 sql(q{SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.user_add('eve'), quorum.auth_enable();
 	CREATE TABLE backup AS SELECT * FROM quorum.export(format => 'etcd') WITH ORDINALITY e (chunk, n);
 	SELECT quorum.user_delete('eve'), quorum.login_drop('new')});
-like(($cluster->node(1)->psql('postgres', q{SELECT quorum.import('SELECT chunk FROM backup ORDER BY n', 'bump', true)}))[2],
-	qr/user "eve" of the backup can now log in.*role "new" is in the backup, but stays dropped/s, 'an import says who is back, and who is not');
+like(
+	(   $cluster->node(1)->psql(
+			'postgres',
+			q{SELECT quorum.import('SELECT chunk FROM backup ORDER BY n', 'bump', true)}))[2],
+	qr/user "eve" of the backup can now log in.*role "new" is in the backup, but stays dropped/s,
+	'an import says who is back, and who is not');
 is(problems(), '', 'the member follows again');
 
-sql('CREATE ROLE handed_over IN ROLE quorum_managed; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
-ok($cluster->wait_until('the drop', sub { sql(q{SELECT to_regrole('app') IS NULL}) eq 't' }), 'a role goes when the member gets a store that never had it');
+sql('CREATE ROLE handed_over IN ROLE quorum_managed; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum'
+);
+ok($cluster->wait_until('the drop', sub { sql(q{SELECT to_regrole('app') IS NULL}) eq 't' }),
+	'a role goes when the member gets a store that never had it');
 is(sql(q{SELECT to_regrole('handed_over')}), 'handed_over', 'one that awaits its login stays');
 
 $cluster->stop;

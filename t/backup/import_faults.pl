@@ -23,10 +23,12 @@ plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 my $KEYS = 3000;
 
 local $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('import', conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '2min'")->start;
+my $cluster = QuorumCluster->new('import',
+	conf => "pg_quorum.catchup_entries = 100\npg_quorum.request_timeout = '2min'")->start;
 my $home = $cluster->leader;
 my ($away, $other) = grep { $_ != $home } $cluster->members;
-$cluster->wait_until('the present cluster version', sub { slurp_file($cluster->node($home)->logfile) =~ /cluster version raised/ });
+$cluster->wait_until('the present cluster version',
+	sub { slurp_file($cluster->node($home)->logfile) =~ /cluster version raised/ });
 
 # A copy of a dozen chunks.  An import reads it twice; gate() holds the second run.
 $cluster->sql($home, <<"SQL");
@@ -48,14 +50,17 @@ BEGIN
 	RETURN chunk;
 END \$\$;
 SQL
-my $contents = q{SELECT count(*), md5(string_agg(key || md5(value) || version, ' ' ORDER BY key)) FROM quorum.range('', prefix => true)};
-my $copied   = $cluster->sql($home, $contents);
-my $import   = q{SET pg_quorum.request_timeout = '10min'; SELECT 'at ' || quorum.import('SELECT gate(n, chunk) FROM copy ORDER BY n', 'bump', true);};
+my $contents =
+  q{SELECT count(*), md5(string_agg(key || md5(value) || version, ' ' ORDER BY key)) FROM quorum.range('', prefix => true)};
+my $copied = $cluster->sql($home, $contents);
+my $import =
+  q{SET pg_quorum.request_timeout = '10min'; SELECT 'at ' || quorum.import('SELECT gate(n, chunk) FROM copy ORDER BY n', 'bump', true);};
 
 sub all_have_the_copy
 {
 	my ($what) = @_;
-	is($cluster->current_sql($_, $contents), $copied, "$what: n$_ has the copy") for $cluster->members;
+	is($cluster->current_sql($_, $contents), $copied, "$what: n$_ has the copy")
+	  for $cluster->members;
 	is($cluster->differences, '', "$what: all members have the same");
 	return;
 }
@@ -63,7 +68,8 @@ sub all_have_the_copy
 sub waits
 {
 	my ($condition) = @_;
-	return $cluster->wait_until($condition, sub { $cluster->sql($home, "SELECT count(*) FROM pg_stat_activity WHERE $condition") });
+	return $cluster->wait_until($condition,
+		sub { $cluster->sql($home, "SELECT count(*) FROM pg_stat_activity WHERE $condition") });
 }
 
 # ---------------------------------------------------------------------------
@@ -80,20 +86,35 @@ $cluster->hear($gate, qr/closed/);
 $cluster->send_to($importer, $import);
 waits("wait_event = 'advisory'");
 
-is($cluster->sql($home, "SELECT count(quorum.put('meanwhile/' || i, 'x')) FROM generate_series(1, 400) i"), 400, 'writes go on');
-is($cluster->sql($home, "SELECT quorum.get('k/1')"), 'old', 'the keys that have arrived cannot be read');
-is($cluster->sql($home, 'SELECT count(*) FROM quorum.mvcc WHERE mod_revision > 1000000000'), 0, 'nor does quorum.mvcc show them');
+is( $cluster->sql(
+		$home, "SELECT count(quorum.put('meanwhile/' || i, 'x')) FROM generate_series(1, 400) i"),
+	400,
+	'writes go on');
+is($cluster->sql($home, "SELECT quorum.get('k/1')"),
+	'old', 'the keys that have arrived cannot be read');
+is($cluster->sql($home, 'SELECT count(*) FROM quorum.mvcc WHERE mod_revision > 1000000000'),
+	0, 'nor does quorum.mvcc show them');
 
-$cluster->wait_until('a shorter log', sub { !grep { $cluster->sql($_, 'SELECT min(index) FROM quorum.raft_log') <= $applied + 50 } $home, $other });
+$cluster->wait_until(
+	'a shorter log',
+	sub {
+		!grep { $cluster->sql($_, 'SELECT min(index) FROM quorum.raft_log') <= $applied + 50 }
+		  $home, $other;
+	});
 $cluster->start_member($away);
 is($cluster->current_sql($away, "SELECT quorum.get('meanwhile/400')"), 'x', 'a member catches up');
-cmp_ok($cluster->sql($away, 'SELECT coalesce(min(index), 1000000) FROM quorum.raft_log'), '>', $applied + 50, 'by a snapshot');
+cmp_ok(
+	$cluster->sql($away, 'SELECT coalesce(min(index), 1000000) FROM quorum.raft_log'),
+	'>',
+	$applied + 50,
+	'by a snapshot');
 $cluster->kill_postmaster($other);
 $cluster->start_member($other);
 $cluster->agreed;
 
 # One session waits for a lock, and another has begun an export.
-$cluster->send_to($gate, "SELECT quorum.session_lease('1h'); SELECT 'held' FROM quorum.lock('door');");
+$cluster->send_to($gate,
+	"SELECT quorum.session_lease('1h'); SELECT 'held' FROM quorum.lock('door');");
 $cluster->hear($gate, qr/held/);
 $cluster->send_to($waiter, "SELECT quorum.lock('door');\n\\echo END");
 waits("query LIKE 'SELECT quorum.lock%' AND wait_event_type = 'Extension'");
@@ -125,7 +146,8 @@ $cluster->send_to($exporter, "SELECT take('c', 1000); COMMIT;\n\\echo END");
 $cluster->hear($exporter, qr/END/, 180);
 $cluster->close_session($_) for $gate, $importer, $exporter, $waiter;
 $cluster->sql($home, q{SELECT quorum.import('SELECT chunk FROM slow ORDER BY n', 'bump', true)});
-is($cluster->sql($home, $without_locks), $replaced, 'an export that had begun has the keys that were replaced');
+is($cluster->sql($home, $without_locks),
+	$replaced, 'an export that had begun has the keys that were replaced');
 
 # ---------------------------------------------------------------------------
 # A worker fails before its batch is published
@@ -141,12 +163,15 @@ for my $fault ([ import_keys => 'error' ], [ import_switch => 'kill' ])
 	rename("$path.new", $path) or die "could not rename \"$path.new\": $!\n";
 	$cluster->sql($home, $import);
 	ok($cluster->wait_until('the fault', sub { !-e $path }), "$point: the worker fails");
-	$cluster->wait_until('its return', sub { ($cluster->try_sql($victim, $contents) // '') eq $copied });
+	$cluster->wait_until('its return',
+		sub { ($cluster->try_sql($victim, $contents) // '') eq $copied });
 	all_have_the_copy($point);
 }
 
 $cluster->sql($home, 'SELECT quorum.lease_revoke(7)');
-is($cluster->current_sql($_, "SELECT quorum.get('leased') IS NULL"), 't', "n$_: a lease takes its imported key along") for $cluster->members;
+is($cluster->current_sql($_, "SELECT quorum.get('leased') IS NULL"),
+	't', "n$_: a lease takes its imported key along")
+  for $cluster->members;
 is($cluster->findings, '', 'sound pages');
 
 $cluster->stop;

@@ -17,15 +17,27 @@ my $bed = Hosts->new;
 my ($n1, $n2, $n3) = $bed->cluster(3);
 be_patient($n1, $n2, $n3);
 my $data = $n2->data_dir;
-my $base_backup = 'pg_basebackup -h ' . $n2->sql('SHOW unix_socket_directories') . ' -p ' . $n2->port . ' -c fast -N';
+my $base_backup =
+	'pg_basebackup -h '
+  . $n2->sql('SHOW unix_socket_directories') . ' -p '
+  . $n2->port
+  . ' -c fast -N';
 
-sub shell { my ($command) = @_; return $n2->must("set -e; cd /srv; $command", user => 'postgres', timeout => 300) }
+sub shell
+{
+	my ($command) = @_;
+	return $n2->must("set -e; cd /srv; $command", user => 'postgres', timeout => 300);
+}
 
 sub takes_part
 {
 	my ($what) = @_;
-	my $role = $bed->wait_until("the start of n2 after $what",
-		sub { $n2->try_sql("SELECT role FROM quorum.status WHERE role = 'quarantined' OR leader IS NOT NULL") });
+	my $role = $bed->wait_until(
+		"the start of n2 after $what",
+		sub {
+			$n2->try_sql(
+				"SELECT role FROM quorum.status WHERE role = 'quarantined' OR leader IS NOT NULL");
+		});
 	return like($role, qr/^(?:leader|follower|learner)$/, "$what: the member takes part");
 }
 
@@ -52,17 +64,22 @@ $n1->power_cut;
 shell("pg_ctl -D $data -m immediate stop; rsync -a --checksum --inplace --delete backup/ $data/");
 
 # The server recovers, and loses power before the raft worker has ever run.
-shell("pg_ctl -D $data -l plain.log -o '--config-file=@{[ $n2->config_dir ]}/postgresql.conf -c max_worker_processes=0' start;"
+shell(
+	"pg_ctl -D $data -l plain.log -o '--config-file=@{[ $n2->config_dir ]}/postgresql.conf -c max_worker_processes=0' start;"
 	  . " rm $data/backup_label.old; sync -f .");
 $n2->power_cut;
 $n2->power_on;
 pg_ctl($n3, 'start');
-like($bed->wait_until('quarantine', sub { $n2->try_sql('SELECT quarantined FROM quorum.status') }),
-	qr/recovered from a backup/, 'the restored member is quarantined, and says why');
-my (undef, $value, $error) = $n3->psql("SET pg_quorum.request_timeout = '4s'; SELECT quorum.get('owner')");
+like(
+	$bed->wait_until('quarantine', sub { $n2->try_sql('SELECT quarantined FROM quorum.status') }),
+	qr/recovered from a backup/,
+	'the restored member is quarantined, and says why');
+my (undef, $value, $error) =
+  $n3->psql("SET pg_quorum.request_timeout = '4s'; SELECT quorum.get('owner')");
 like("$value$error", qr/57P03/, 'no read returns the old value');
 $n1->power_on;
-is($bed->leader($n1, $n3)->sql("SELECT quorum.get('owner')"), 'new', 'the write is there when the other member is back');
+is($bed->leader($n1, $n3)->sql("SELECT quorum.get('owner')"),
+	'new', 'the write is there when the other member is back');
 
 # From here on, the label of that restore lies in the directory.
 shell("cp backup/backup_label $data/backup_label.old");
@@ -72,9 +89,19 @@ restart_after('a restart after rejoin()') if $ENV{PGQ_SOAK};
 shell("rm -r backup; $base_backup -D backup");
 restart_after('a backup') if $ENV{PGQ_SOAK};
 
-restart_after('rejoin(), a backup, chown and chmod', sub { $n2->must("chown -R root $data; chown -R postgres: $data; chmod -R g+r $data; chmod -R go= $data") });
+restart_after(
+	'rejoin(), a backup, chown and chmod',
+	sub {
+		$n2->must(
+			"chown -R root $data; chown -R postgres: $data; chmod -R g+r $data; chmod -R go= $data"
+		);
+	});
 
-restart_after('an upgrade from a version that did not look at labels', sub { shell("truncate -s \$(head -3 $data/pg_quorum.identity | wc -c) $data/pg_quorum.identity") });
+restart_after(
+	'an upgrade from a version that did not look at labels',
+	sub {
+		shell("truncate -s \$(head -3 $data/pg_quorum.identity | wc -c) $data/pg_quorum.identity");
+	});
 restart_after('the next restart');
 
 my $session = $n2->session;

@@ -22,7 +22,11 @@ my ($host) = $bed->cluster(1);
 my ($data, $port, $bin) = ($host->data_dir, $host->port, Hosts::Member::bin());
 my $socket = $host->sql('SHOW unix_socket_directories');
 
-sub shell { my ($command) = @_; return $host->must("set -e; cd /srv; $command", user => 'postgres', timeout => 300) }
+sub shell
+{
+	my ($command) = @_;
+	return $host->must("set -e; cd /srv; $command", user => 'postgres', timeout => 300);
+}
 sub crash { return shell("pg_ctl -D $data -m immediate stop") }
 
 sub archive_with
@@ -35,8 +39,12 @@ sub is_quarantined
 {
 	my ($what) = @_;
 	pg_ctl($host, 'start');
-	my $role = $bed->wait_until('the start of the member',
-		sub { $host->try_sql("SELECT role FROM quorum.status WHERE role IN ('quarantined', 'leader')") });
+	my $role = $bed->wait_until(
+		'the start of the member',
+		sub {
+			$host->try_sql(
+				"SELECT role FROM quorum.status WHERE role IN ('quarantined', 'leader')");
+		});
 	return is($role, 'quarantined', $what);
 }
 
@@ -52,13 +60,15 @@ sub check_tool
 	crash();
 	shell($tool{over} // $tool{restore});
 	is_quarantined("$name, over the old directory");
+
 	if ($tool{restore} && ($ENV{PGQ_SOAK} || $name eq 'pg_basebackup'))
 	{
 		crash();
 		shell("find $data -mindepth 1 -delete; $tool{restore}");
 		is_quarantined("$name, into an empty directory");
 	}
-	$host->sql('SELECT quorum.new_cluster()') if $host->sql('SELECT role FROM quorum.status') eq 'quarantined';
+	$host->sql('SELECT quorum.new_cluster()')
+	  if $host->sql('SELECT role FROM quorum.status') eq 'quarantined';
 	return;
 }
 
@@ -71,7 +81,8 @@ sub has { my ($program) = @_; return ($host->run("command -v $program"))[0] == 0
 
 plan skip_all => 'rsync is not installed' unless has('rsync');
 $host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer\n");
-$host->append_conf("archive_mode = on\narchive_command = 'true'\npg_quorum.request_timeout = '2min'");
+$host->append_conf(
+	"archive_mode = on\narchive_command = 'true'\npg_quorum.request_timeout = '2min'");
 
 # It has a third of the files.
 $host->sql('ALTER DATABASE template1 IS_TEMPLATE false; DROP DATABASE template1');
@@ -81,17 +92,28 @@ $bed->leader;
 # By default rsync passes over a file that has changed within the second of its backup.
 my $rsync = "rsync -a --modify-window=-1 --delete backup/ $data/";
 my $by_content = "rsync -a --checksum --delete backup/ $data/";
-my $without_library = "pg_ctl -D $data -l /srv/plain.log -o '--config-file=@{[ $host->config_dir ]}/postgresql.conf -c shared_preload_libraries=' start;"
+my $without_library =
+  "pg_ctl -D $data -l /srv/plain.log -o '--config-file=@{[ $host->config_dir ]}/postgresql.conf -c shared_preload_libraries=' start;"
   . " pg_ctl -D $data stop";
 
 check_tool('pg_basebackup', backup => \&base_backup, restore => $by_content);
-check_tool('pg_basebackup written in place, and first started without the library',
-	backup => \&base_backup, over => "rsync -a --checksum --inplace --delete backup/ $data/; $without_library");
-check_tool('pg_basebackup without its label', backup => \&base_backup, over => "$by_content; rm $data/backup_label");
-check_tool('rsync of a running server', backup => \&copy_running, over => "$by_content; rm $data/postmaster.pid");
-check_tool('rsync of a running server written in place, and started as a standby for a while',
+check_tool(
+	'pg_basebackup written in place, and first started without the library',
+	backup => \&base_backup,
+	over => "rsync -a --checksum --inplace --delete backup/ $data/; $without_library");
+check_tool(
+	'pg_basebackup without its label',
+	backup => \&base_backup,
+	over => "$by_content; rm $data/backup_label");
+check_tool(
+	'rsync of a running server',
 	backup => \&copy_running,
-	over   => "rsync -a --checksum --inplace --delete backup/ $data/; rm $data/postmaster.pid; touch $data/standby.signal;"
+	over => "$by_content; rm $data/postmaster.pid");
+check_tool(
+	'rsync of a running server written in place, and started as a standby for a while',
+	backup => \&copy_running,
+	over =>
+	  "rsync -a --checksum --inplace --delete backup/ $data/; rm $data/postmaster.pid; touch $data/standby.signal;"
 	  . " $without_library; rm $data/standby.signal");
 check_tool(
 	'rsync of a stopped server',
@@ -154,9 +176,15 @@ CONF
 		archive_with("$pgbackrest archive-push %p");
 		shell("$pgbackrest --type=full --archive-copy backup");
 	};
-	check_tool('pgBackRest with --type=none',
-		backup => $backup, over => "$pgbackrest --delta --type=none restore; rm -f $data/recovery.signal");
-	check_tool('pgBackRest', backup => $backup, over => "$pgbackrest --delta restore", restore => "$pgbackrest restore");
+	check_tool(
+		'pgBackRest with --type=none',
+		backup => $backup,
+		over => "$pgbackrest --delta --type=none restore; rm -f $data/recovery.signal");
+	check_tool(
+		'pgBackRest',
+		backup => $backup,
+		over => "$pgbackrest --delta restore",
+		restore => "$pgbackrest restore");
 }
 
 done_testing();

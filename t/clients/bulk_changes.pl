@@ -21,24 +21,41 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 my @mappers = (
 	{ name => 'Django', folder => 'frameworks', command => [qw(bin/python bulk_django.py)] },
-	{ name => 'SQLAlchemy', folder => 'frameworks', command => [qw(bin/python bulk_sqlalchemy.py)] },
+	{
+		name => 'SQLAlchemy',
+		folder => 'frameworks',
+		command => [qw(bin/python bulk_sqlalchemy.py)]
+	},
 	{ name => 'Drizzle', folder => 'drizzle', command => [qw(node bulk.js)] },
-	{ name => 'Hibernate', folder => 'hibernate', command => [qw(java -XX:TieredStopAtLevel=1 -cp classes:lib/* Bulk)], scheme => 'jdbc:postgresql' });
+	{
+		name => 'Hibernate',
+		folder => 'hibernate',
+		command => [qw(java -XX:TieredStopAtLevel=1 -cp classes:lib/* Bulk)],
+		scheme => 'jdbc:postgresql'
+	});
 
-my $cluster = QuorumCluster->new('bulk', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
-my %server = (member => $cluster->node(1), proxy => $cluster->start_proxy("pg_quorum.request_timeout = '60s'\nlisten_addresses = '127.0.0.1'"));
+my $cluster =
+  QuorumCluster->new('bulk', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my %server = (
+	member => $cluster->node(1),
+	proxy =>
+	  $cluster->start_proxy("pg_quorum.request_timeout = '60s'\nlisten_addresses = '127.0.0.1'"));
 
-$cluster->sql(1, 'CREATE ROLE plain LOGIN SUPERUSER; CREATE TABLE keys (key text COLLATE "C" PRIMARY KEY, value text NOT NULL)');
+$cluster->sql(1,
+	'CREATE ROLE plain LOGIN SUPERUSER; CREATE TABLE keys (key text COLLATE "C" PRIMARY KEY, value text NOT NULL)'
+);
 my $plain = { node => $server{member}, role => 'plain' };
 my @places;
 for my $kind (sort keys %server)
 {
-	$server{$kind}->safe_psql('postgres', q{CREATE TABLE owner (id, key, team) AS
+	$server{$kind}->safe_psql(
+		'postgres', q{CREATE TABLE owner (id, key, team) AS
 		VALUES (1, 'a', 'red'), (2, 'a', 'red'), (3, 'b', 'red'), (4, 'c', 'blue'), (5, 'x', 'blue')});
 	for my $mode (qw(immediate on_commit))
 	{
 		my $role = "${kind}_$mode";
-		$server{$kind}->safe_psql('postgres', "CREATE ROLE $role LOGIN SUPERUSER;
+		$server{$kind}->safe_psql(
+			'postgres', "CREATE ROLE $role LOGIN SUPERUSER;
 			ALTER ROLE $role SET search_path = quorum, public;
 			ALTER ROLE $role SET quorum.prefix = '$role/';
 			ALTER ROLE $role SET pg_quorum.commit_mode = $mode");
@@ -49,7 +66,8 @@ for my $kind (sort keys %server)
 sub sql_at
 {
 	my ($place, $sql) = @_;
-	return $place->{node}->safe_psql('postgres', $sql, connstr => $place->{node}->connstr('postgres') . " user=$place->{role}");
+	return $place->{node}->safe_psql('postgres', $sql,
+		connstr => $place->{node}->connstr('postgres') . " user=$place->{role}");
 }
 
 sub compare
@@ -58,12 +76,22 @@ sub compare
 	my @urls;
 	for my $place ($plain, @places)
 	{
-		sql_at($place, q{DELETE FROM keys; INSERT INTO keys (key, value) SELECT string_to_table('abcdefgh', NULL), 'old'});
-		push @urls, sprintf('%s://127.0.0.1:%d/postgres?user=%s', $mapper->{scheme} // 'postgresql', $place->{node}->port, $place->{role});
+		sql_at($place,
+			q{DELETE FROM keys; INSERT INTO keys (key, value) SELECT string_to_table('abcdefgh', NULL), 'old'}
+		);
+		push @urls,
+		  sprintf(
+			'%s://127.0.0.1:%d/postgres?user=%s',
+			$mapper->{scheme} // 'postgresql',
+			$place->{node}->port,
+			$place->{role});
 	}
-	my @command = ('env', '-C', "$program_folder/drivers/$mapper->{folder}", @{ $mapper->{command} }, @urls);
+	my @command =
+	  ('env', '-C', "$program_folder/drivers/$mapper->{folder}", @{ $mapper->{command} }, @urls);
 	my ($output, $errors);
-	ok(IPC::Run::run(\@command, '<', \undef, '>', \$output, '2>', \$errors, IPC::Run::timeout(600)), "$mapper->{name} runs") or diag($errors);
+	ok( IPC::Run::run(
+			\@command, '<', \undef, '>', \$output, '2>', \$errors, IPC::Run::timeout(600)),
+		"$mapper->{name} runs") or diag($errors);
 
 	my ($expected, @results) = split(/^done\n/m, $output);
 	my $contents = 'SELECT key, value FROM keys ORDER BY key';

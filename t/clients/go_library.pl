@@ -16,10 +16,12 @@ use Test::More;
 my $reason = missing('libraries/go');
 plan(skip_all => $reason) if $reason;
 
-my $cluster = QuorumCluster->new('go', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster =
+  QuorumCluster->new('go', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
 $cluster->sql($_, 'CREATE ROLE app LOGIN IN ROLE quorum_writer') for 1, 2;
 {
-	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE)} = ('127.0.0.1', $cluster->port(1), 'app', 'postgres', 'disable');
+	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE)} =
+	  ('127.0.0.1', $cluster->port(1), 'app', 'postgres', 'disable');
 	run_program('Go', [ "$program_folder/libraries/go/package/cases", $cluster->port(2) ]);
 }
 $cluster->stop;

@@ -12,7 +12,7 @@ use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Test::More;
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('n1');
 my ($lacks_java) = $host->run('command -v javac');
 plan(skip_all => 'Java is missing: see scripts/client-programs') if $lacks_java;
@@ -42,11 +42,21 @@ class Trust {
 JAVA
 
 $host->create;
-like($host->must('pg_quorum client-certificate app --out /srv/app --days 4000'), qr/valid until the authority ends on/, 'a certificate ends with its authority');
-like($host->must('pg_quorum client-certificate app --out /srv/brief --days 30'), qr/valid for 30 days/, 'or before it');
+like(
+	$host->must('pg_quorum client-certificate app --out /srv/app --days 4000'),
+	qr/valid until the authority ends on/,
+	'a certificate ends with its authority');
+like(
+	$host->must('pg_quorum client-certificate app --out /srv/brief --days 30'),
+	qr/valid for 30 days/,
+	'or before it');
+
 for my $change (1 .. 6)
 {
-	unlike($host->must('pg_quorum renew --authority --keep-clients --yes 2>&1'), qr/need the new one now/, "change $change is said to keep the clients");
+	unlike(
+		$host->must('pg_quorum renew --authority --keep-clients --yes 2>&1'),
+		qr/need the new one now/,
+		"change $change is said to keep the clients");
 	$host->must("cp /etc/pg_quorum/n1/tls/member.crt /srv/chain$change");
 }
 my ($status, $output) = $host->run('java -XX:TieredStopAtLevel=1 /srv/Trust.java /srv/chain? 2>&1');

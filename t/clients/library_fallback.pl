@@ -27,9 +27,15 @@ my @drivers = drivers(sub { missing("libraries/$_[0]") });
 
 my @scripts = map { slurp_file("$FindBin::RealBin/../../clients/$_") =~ /^(SELECT .*)^(?:`|""")/ms }
   qw(go/fallback.go node/src/fallback.ts python/src/pg_quorum/_fallback.py);
-is_deeply([ scalar @scripts, scalar uniq(@scripts) ], [ 3, 1 ], 'the libraries have the same script');
+is_deeply(
+	[ scalar @scripts, scalar uniq(@scripts) ],
+	[ 3, 1 ],
+	'the libraries have the same script');
 
-my $cluster = QuorumCluster->new('fallback', members => 1, postgres => $release->{postgres},
+my $cluster = QuorumCluster->new(
+	'fallback',
+	members => 1,
+	postgres => $release->{postgres},
 	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none")->start;
 
 sub sql { my ($statement) = @_; return $cluster->sql(1, $statement) }
@@ -39,7 +45,13 @@ sql(q{CREATE ROLE app LOGIN IN ROLE quorum_writer; ALTER ROLE app SET pg_quorum.
 my $url = 'postgresql://app@127.0.0.1:' . $cluster->port(1) . '/postgres?sslmode=disable';
 my @workers = map {
 	my $way = $_;
-	map { Fleet::Worker->new(host => Fleet::Local->new($way), driver => $_, way => $way, urls => [$url]) } @drivers
+	map {
+		Fleet::Worker->new(
+			host => Fleet::Local->new($way),
+			driver => $_,
+			way => $way,
+			urls => [$url])
+	} @drivers
 } 'members', $ENV{PGQ_SOAK} ? 'pool' : ();
 
 sub await
@@ -56,21 +68,45 @@ sub hear
 	return (said($job, $event))[0];
 }
 
-sub each_starts { my (@words) = @_; return map { $_->start(@words) } @workers }
-sub ends { my ($how, $name, @jobs) = @_; return is_deeply([ map { hear($_, 'ended') } @jobs ], [ ($how) x @jobs ], $name) }
-sub has_keys { my ($prefix, $count) = @_; return await("$count keys in $prefix", sub { sql("SELECT quorum.count('$prefix/', prefix => true)") == $count }) }
+sub each_starts
+{
+	my (@words) = @_;
+	return map { $_->start(@words) } @workers;
+}
+
+sub ends
+{
+	my ($how, $name, @jobs) = @_;
+	return is_deeply([ map { hear($_, 'ended') } @jobs ], [ ($how) x @jobs ], $name);
+}
+
+sub has_keys
+{
+	my ($prefix, $count) = @_;
+	return await("$count keys in $prefix",
+		sub { sql("SELECT quorum.count('$prefix/', prefix => true)") == $count });
+}
 
 sub have
 {
 	my ($words, $name, @jobs) = @_;
-	return ok(await($name, sub { !grep { (latest($_, 'has') // '-') !~ /^\d+ ?\Q$words\E$/ } @jobs }), $name);
+	return ok(
+		await(
+			$name,
+			sub {
+				!grep { (latest($_, 'has') // '-') !~ /^\d+ ?\Q$words\E$/ } @jobs;
+			}),
+		$name);
 }
 
 # Holders in SQL fill a semaphore, and then the workers wait for it.
 sub line_up
 {
 	my ($name, $capacity) = @_;
-	my @tokens = split(' ', sql("SELECT quorum.acquire('$name', 'sql' || i, '1h', $capacity) FROM generate_series(1, $capacity) i"));
+	my @tokens = split(
+		' ',
+		sql("SELECT quorum.acquire('$name', 'sql' || i, '1h', $capacity) FROM generate_series(1, $capacity) i"
+		));
 	my @jobs;
 	for my $worker (@workers)
 	{
@@ -97,11 +133,12 @@ sub served_in_order
 }
 
 my $long = 'x' x 100;    # PostgreSQL breaks the lines of base64
-sql("SELECT quorum.put('flags/a', 0), quorum.put('flags/empty', ''), quorum.put('flags/gone', 'é$long'), quorum.put('flagship', '')");
-my @configs   = each_starts('config', 'flags/', 'seen');
+sql("SELECT quorum.put('flags/a', 0), quorum.put('flags/empty', ''), quorum.put('flags/gone', 'é$long'), quorum.put('flagship', '')"
+);
+my @configs = each_starts('config', 'flags/', 'seen');
 my @instances = each_starts('register', 'web', "it's", LONG);
-my $list      = $workers[0]->start('discover', 'web');
-my @holders   = map { $_->start('lock', "\$1'$_->{name}", 1, LONG) } @workers;
+my $list = $workers[0]->start('discover', 'web');
+my @holders = map { $_->start('lock', "\$1'$_->{name}", 1, LONG) } @workers;
 have("a=0,empty=,gone=é$long", 'configurations load', @configs);
 have(join(',', ("it's") x @workers), 'instances are discovered', $list);
 hear($_, 'held') for @holders;
@@ -114,7 +151,11 @@ sub follow_a_change
 	sql("SELECT quorum.compact(quorum.put('other', ''))") if $value eq 'present';
 	have("a=$value,empty=", "$value: configurations follow", @configs);
 	has_keys('seen', scalar @workers);
-	return ok(await('confirmations', sub { sql("SELECT count(*) FROM quorum.wait_confirmed('seen', $revision, '0')") == 0 }), 'and confirm');
+	return ok(
+		await(
+			'confirmations',
+			sub { sql("SELECT count(*) FROM quorum.wait_confirmed('seen', $revision, '0')") == 0 }),
+		'and confirm');
 }
 
 sub released_calls
@@ -126,7 +167,10 @@ sub released_calls
 	is(scalar(grep { said($_, 'first') } @once), 1, 'for one caller');
 
 	my @line = line_up($server, $capacity);
-	ends('timeout', 'a wait ends at its timeout', map { each_starts('lock', $server, $capacity, LONG, $_) } 0, 1);
+	ends(
+		'timeout',
+		'a wait ends at its timeout',
+		map { each_starts('lock', $server, $capacity, LONG, $_) } 0, 1);
 	ok(has_keys($server, $capacity + @workers), 'and leaves its place');
 	ends('failed 54000', 'an item fails alone', each_starts('lock', 'x' x 5000, 1, LONG));
 	served_in_order("with capacity $capacity", @line);
@@ -138,9 +182,21 @@ ends('failed 42883', 'put needs SQL 1.2', each_starts('put', 'key', 'value'));
 ends('failed 0A000', 'and so does observe', each_starts('observe', 'key'));
 
 my @leaders = map { $_->start('lead', "leader/$_->{name}", 2) } @workers;
-ok(await('renewals', sub { my $token = latest($_, 'held') // 0; 12 < grep { /^$token / } said($_, 'work') }), "$_->{name}leads for longer than the TTL") for @leaders;
-my $revoked = sql("SELECT revision FROM quorum.txn(NULL, ARRAY[quorum.op_delete('leader/', prefix => true)])");
-ok(await('new tokens', sub { !grep { latest($_, 'held') <= $revoked } @leaders }), 'a renewal finds the loss');
+ok( await(
+		'renewals',
+		sub {
+			my $token = latest($_, 'held') // 0;
+			12 < grep { /^$token / } said($_, 'work');
+		}),
+	"$_->{name}leads for longer than the TTL") for @leaders;
+my $revoked =
+  sql("SELECT revision FROM quorum.txn(NULL, ARRAY[quorum.op_delete('leader/', prefix => true)])");
+ok( await(
+		'new tokens',
+		sub {
+			!grep { latest($_, 'held') <= $revoked } @leaders;
+		}),
+	'a renewal finds the loss');
 order('end', @leaders);
 
 $cluster->node(1)->stop;
@@ -152,7 +208,13 @@ my @line = line_up('updated', 1);
 sql('ALTER EXTENSION pg_quorum UPDATE');
 served_in_order('across the update', @line);
 follow_a_change('updated');
-ok(await('polls', sub { sql(q{SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND query LIKE 'SELECT quorum.poll%'}) >= @workers }), 'all use poll now');
+ok( await(
+		'polls',
+		sub {
+			sql(q{SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND query LIKE 'SELECT quorum.poll%'}
+			) >= @workers;
+		}),
+	'all use poll now');
 order('end', @holders, @instances);
 ends('ok', 'locks and registrations have lasted', @holders, @instances);
 have('', 'and are withdrawn', $list);

@@ -20,21 +20,30 @@ use Test::More;
 use constant LONG => 3600;
 
 my @drivers = drivers(sub { missing("libraries/$_[0]") });
-my $conf    = "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none\nlisten_addresses = '127.0.0.1'\n";
+my $conf =
+  "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none\nlisten_addresses = '127.0.0.1'\n";
 
 # All sessions begin with the prefix "postgres/".
 my $prefix = "quorum.prefix = '{database}/'\n";
-my $roles  = 'CREATE ROLE app LOGIN IN ROLE quorum_writer; CREATE ROLE guest LOGIN SUPERUSER';
+my $roles = 'CREATE ROLE app LOGIN IN ROLE quorum_writer; CREATE ROLE guest LOGIN SUPERUSER';
 my ($cluster, $calls);
 
-sub url { my ($node, $role) = @_; return "postgresql://$role\@127.0.0.1:" . $node->port . '/postgres?sslmode=disable' }
+sub url
+{
+	my ($node, $role) = @_;
+	return "postgresql://$role\@127.0.0.1:" . $node->port . '/postgres?sslmode=disable';
+}
 sub sql { my ($statement) = @_; return $cluster->sql(1, $statement) }
 
 sub start_cluster
 {
 	my ($name, $release) = @_;
 	my $token = "pg_quorum.initial_cluster_token = '$name'\n";
-	my $new   = QuorumCluster->new($name, members => 1, postgres => $release->{postgres}, conf => $conf . $prefix . $token)->start;
+	my $new = QuorumCluster->new(
+		$name,
+		members => 1,
+		postgres => $release->{postgres},
+		conf => $conf . $prefix . $token)->start;
 	$new->sql(1, $roles);
 	return $new;
 }
@@ -44,8 +53,10 @@ sub end_sessions
 {
 	my ($node) = @_;
 	my $now = $node->safe_psql('postgres', 'SELECT now()');
-	my $end = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'app' AND backend_start < '$now'";
-	$cluster->wait_until('the end of the sessions', sub { $node->safe_psql('postgres', $end) == 0 });
+	my $end =
+	  "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'app' AND backend_start < '$now'";
+	$cluster->wait_until('the end of the sessions',
+		sub { $node->safe_psql('postgres', $end) == 0 });
 	return;
 }
 
@@ -59,7 +70,10 @@ sub alter
 
 sub has_only_its_keys
 {
-	is(sql(q{SET quorum.prefix = ''; SELECT key FROM quorum.history('', prefix => true) WHERE key !~ '^postgres/'}), '', 'no key is outside the prefix');
+	is( sql(q{SET quorum.prefix = ''; SELECT key FROM quorum.history('', prefix => true) WHERE key !~ '^postgres/'}
+		),
+		'',
+		'no key is outside the prefix');
 	return;
 }
 
@@ -67,7 +81,7 @@ sub has_only_its_keys
 sub prefix_changes
 {
 	my ($node, $way, %other) = @_;
-	my $team    = Fleet::Team->new($cluster, \@drivers, $way, url($node, 'app'));
+	my $team = Fleet::Team->new($cluster, \@drivers, $way, url($node, 'app'));
 	my @holders = $team->start('lock', 'WORKER', 1, LONG);
 	$team->report('held', qr/\d/, "$way: a lock is taken", @holders);
 	for my $object (sort keys %other)
@@ -92,7 +106,10 @@ sub mixed_list
 {
 	my ($foreign) = @_;
 	my $node = $cluster->node(1);
-	my @urls = (url($node, 'app'), url($node, 'guest') . '&options=-cquorum.prefix%3Dother/', url($foreign->node(1), 'app'));
+	my @urls = (
+		url($node, 'app'),
+		url($node, 'guest') . '&options=-cquorum.prefix%3Dother/',
+		url($foreign->node(1), 'app'));
 
 	# The others would decide if the first one were slow.
 	sql('ALTER ROLE guest NOLOGIN');
@@ -104,33 +121,38 @@ sub mixed_list
 
 	alter($node, 'ROLE app CONNECTION LIMIT 0');
 	my @waiters = $team->start('lock', 'WORKER', 1, LONG);
-	$team->warns(qr{quorum.prefix is \W+other/.* began with \W+postgres/}, 'it does not use a server with another prefix');
+	$team->warns(
+		qr{quorum.prefix is \W+other/.* began with \W+postgres/},
+		'it does not use a server with another prefix');
 	$team->warns(qr/not a member of the cluster/, 'nor one of another cluster');
 	alter($node, 'ROLE app CONNECTION LIMIT -1');
 	order('end', @waiters);
 	$team->ends('ok', 'but waits for its own', @waiters);
 	$team->stop;
-	is($foreign->sql(1, "SELECT count(*) FROM quorum.history('', prefix => true)"), 0, 'the other cluster is untouched');
+	is($foreign->sql(1, "SELECT count(*) FROM quorum.history('', prefix => true)"),
+		0, 'the other cluster is untouched');
 	return has_only_its_keys();
 }
 
 sub recover
 {
-	my $ask    = q{SELECT quorum.poll('{"checks_prefix": true}')::json->>'cluster'};
+	my $ask = q{SELECT quorum.poll('{"checks_prefix": true}')::json->>'cluster'};
 	my $before = sql($ask);
 	alter($cluster->node(1), 'SYSTEM SET pg_quorum.force_new_cluster = on');
-	$cluster->wait_until('the new cluster', sub { ($cluster->try_sql(1, $ask) || $before) ne $before });
+	$cluster->wait_until('the new cluster',
+		sub { ($cluster->try_sql(1, $ask) || $before) ne $before });
 	return alter($cluster->node(1), 'SYSTEM RESET pg_quorum.force_new_cluster');
 }
 
 sub follows
 {
 	my ($name, $change, @arguments) = @_;
-	my $team    = Fleet::Team->new($cluster, \@drivers, @arguments);
+	my $team = Fleet::Team->new($cluster, \@drivers, @arguments);
 	my @configs = $team->start('config', 'flags/');
 	$team->report('has', qr/\d/, 'a configuration loads', @configs);
 	$change->();
-	$cluster->wait_until('a write', sub { $cluster->try_sql(1, "SELECT quorum.put('flags/a', '$name')") });
+	$cluster->wait_until('a write',
+		sub { $cluster->try_sql(1, "SELECT quorum.put('flags/a', '$name')") });
 	$team->report('has', qr/a=$name$/, "and follows to a cluster that is $name", @configs);
 	$team->warns(qr/in another cluster now/, 'with a warning') if $name ne 'recovered';
 	return $team->stop;
@@ -141,8 +163,14 @@ for my $release ({ name => 'present' }, grep { -d "$_->{source}/clients" } relea
 	note("the server is $release->{name}");
 	$cluster = start_cluster("own_$release->{name}", $release);
 	my $node = $cluster->node(1);
-	$calls = [ [ 'lock', 'key', 1, LONG ], [ 'lead', 'key', LONG ], [qw(config key)], [ 'register', 'web', 'here', LONG ] ];
-	push @$calls, [qw(get key)], [qw(put key value)], [qw(watch key 1)], [qw(observe key)] if $release->{name} ne '751f9a5';
+	$calls = [
+		[ 'lock', 'key', 1, LONG ],
+		[ 'lead', 'key', LONG ],
+		[qw(config key)],
+		[ 'register', 'web', 'here', LONG ]
+	];
+	push @$calls, [qw(get key)], [qw(put key value)], [qw(watch key 1)], [qw(observe key)]
+	  if $release->{name} ne '751f9a5';
 
 	prefix_changes($node, 'members', 'DATABASE postgres' => '', 'ROLE app' => "it''s/");
 	my $foreign = start_cluster("foreign_$release->{name}", $release);
@@ -153,12 +181,15 @@ for my $release ({ name => 'present' }, grep { -d "$_->{source}/clients" } relea
 	{
 		my $proxy = $cluster->start_proxy($conf . $prefix);
 		$proxy->safe_psql('postgres', $roles);
-		prefix_changes($proxy, 'pool', 'ROLE app IN DATABASE postgres' => 'postgres/inner/', SYSTEM => 'other/');
+		prefix_changes(
+			$proxy, 'pool',
+			'ROLE app IN DATABASE postgres' => 'postgres/inner/',
+			SYSTEM => 'other/');
 
 		my $anew = sub { sql('DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum') };
 		follows('recovered', \&recover, 'members', map { url($_, 'app') } $node, $foreign->node(1));
 		follows('replaced', $anew, 'members', url($node, 'app'));
-		follows('replaced', $anew, 'pool',    url($proxy, 'app'));
+		follows('replaced', $anew, 'pool', url($proxy, 'app'));
 		$proxy->stop;
 	}
 	$cluster->stop;

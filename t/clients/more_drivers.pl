@@ -14,14 +14,18 @@ use Pooler;
 use QuorumCluster;
 use Test::More;
 
-my $built   = "$program_folder/drivers";
+my $built = "$program_folder/drivers";
 my @drivers = (
 	[ 'node-postgres', 'node', 'node', "$built/node/driver.js" ],
-	[ 'JDBC',          'java', 'java', '-XX:TieredStopAtLevel=1', '-cp', "$built/java/classes:$built/java/lib/*", 'Driver' ],
-	[ 'pgx',           'go',   "$built/go/driver" ]);
+	[
+		'JDBC', 'java', 'java', '-XX:TieredStopAtLevel=1', '-cp',
+		"$built/java/classes:$built/java/lib/*", 'Driver'
+	],
+	[ 'pgx', 'go', "$built/go/driver" ]);
 
-my $cluster = QuorumCluster->new('drivers', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
-my $pooler  = Pooler->start($cluster->port(1));
+my $cluster =
+  QuorumCluster->new('drivers', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $pooler = Pooler->start($cluster->port(1));
 for my $driver (@drivers)
 {
 	my ($name, $language, @command) = @$driver;

@@ -13,18 +13,25 @@ use ClientPrograms;
 use Recipes ':all';
 use Test::More;
 
-my %reason = (java => scalar missing('drivers/java'), map { $_ => scalar missing("libraries/$_") } qw(go node));
+my %reason = (
+	java => scalar missing('drivers/java'),
+	map { $_ => scalar missing("libraries/$_") } qw(go node));
 plan(skip_all => "node: $reason{node}") unless grep { !$_ } values %reason;
 
 my ($cluster, undef, $pooler) = start_servers(members => 1);
-local $ENV{JDBC_URL}  = "jdbc:postgresql://127.0.0.1:$ENV{PGPORT}/postgres?user=$ENV{PGUSER}&prepareThreshold=0";
+local $ENV{JDBC_URL} =
+  "jdbc:postgresql://127.0.0.1:$ENV{PGPORT}/postgres?user=$ENV{PGUSER}&prepareThreshold=0";
 local $ENV{NODE_PATH} = "$program_folder/libraries/node/package/node_modules";
 
 # A server that hangs.  All candidates go on after that, and each leads once.
 my %command = (
 	node => [ 'node', program('leader-election', 'js') ],
-	go   => ["$program_folder/libraries/go/package/leader"],
-	java => [ 'java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', "$program_folder/drivers/java/lib/*", program('leader-election', 'java', 'Leader.java') ]);
+	go => ["$program_folder/libraries/go/package/leader"],
+	java => [
+		'java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp',
+		"$program_folder/drivers/java/lib/*",
+		program('leader-election', 'java', 'Leader.java')
+	]);
 my %candidates;
 my $first = psql("SELECT quorum.acquire('reports', 'test', ttl => '1h')");
 for my $language (sort keys %command)
@@ -36,7 +43,8 @@ for my $language (sort keys %command)
 	}
 }
 my %clients = %candidates;
-$clients{subscriber} = start('node', program('publish-subscribe', 'js'), 'idle') if $candidates{node};
+$clients{subscriber} = start('node', program('publish-subscribe', 'js'), 'idle')
+  if $candidates{node};
 await_clients(scalar keys %clients);
 $pooler->signal('STOP');
 report_hang(%clients);
@@ -54,7 +62,13 @@ SKIP:
 	prints($subscriber, qr/^mailer received .*17.*\n/, 'a message from before');
 	psql($publish =~ s/17/18/r);
 	prints($subscriber, qr/17.*\n.*18.*\n/, 'a new one');
-	$cluster->wait_until('its position', sub { psql("SELECT quorum.get('positions/orders/mailer')::bigint = max(create_revision) FROM quorum.range('topics/', prefix => true)") eq 't' });
+	$cluster->wait_until(
+		'its position',
+		sub {
+			psql(
+				"SELECT quorum.get('positions/orders/mailer')::bigint = max(create_revision) FROM quorum.range('topics/', prefix => true)"
+			) eq 't';
+		});
 	stop($subscriber);
 	psql($publish =~ s/17/$_/r) for 19, 20;
 	$subscriber = start(@subscriber);

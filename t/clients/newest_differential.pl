@@ -13,6 +13,7 @@ use Differential 'compare_with';
 use Etcd qw(etcd_tool);
 use Test::More;
 
-my $program = etcd_tool('etcd') or plan(skip_all => 'no newer etcd: scripts/etcd-tools builds it where there is Go');
+my $program = etcd_tool('etcd')
+  or plan(skip_all => 'no newer etcd: scripts/etcd-tools builds it where there is Go');
 compare_with($program);
 done_testing();

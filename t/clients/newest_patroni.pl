@@ -27,8 +27,11 @@ SELECT quorum.role_add('patroni'), quorum.role_grant_permission('patroni', 'read
 SELECT quorum.user_add('patroni', 'of-patroni'), quorum.user_grant_role('patroni', 'patroni');
 SELECT quorum.auth_enable();
 SQL
-use_patroni($cluster, failovers => !!$ENV{PGQ_SOAK},
+use_patroni(
+	$cluster,
+	failovers => !!$ENV{PGQ_SOAK},
 	programs => $program =~ s{/patroni$}{}r,
-	etcd3    => '  hosts: ' . "$tls\n  protocol: https\n  cacert: $ca\n  username: patroni\n  password: of-patroni");
+	etcd3 => '  hosts: '
+	  . "$tls\n  protocol: https\n  cacert: $ca\n  username: patroni\n  password: of-patroni");
 $cluster->stop;
 done_testing();

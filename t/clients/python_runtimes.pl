@@ -16,11 +16,15 @@ use Test::More;
 my $reason = missing('libraries/python');
 plan(skip_all => $reason) if $reason;
 
-my $built   = "$program_folder/libraries/python";
-my $cluster = QuorumCluster->new('runtimes', members => 1, conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none")->start;
+my $built = "$program_folder/libraries/python";
+my $cluster = QuorumCluster->new(
+	'runtimes',
+	members => 1,
+	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none")->start;
 $cluster->sql(1, 'CREATE ROLE app LOGIN IN ROLE quorum_admin');
 {
-	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE PGGSSENCMODE)} = ('127.0.0.1', $cluster->port(1), qw(app postgres disable disable));
+	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE PGGSSENCMODE)} =
+	  ('127.0.0.1', $cluster->port(1), qw(app postgres disable disable));
 	run_program('Python', [ "$built/package/bin/python", "$built/runtimes.py" ]);
 }
 

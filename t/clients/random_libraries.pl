@@ -22,10 +22,10 @@ use Hosts;
 use Test::More;
 
 my $obstacle = Hosts::obstacle();
-my @drivers  = drivers(sub { $obstacle // missing("libraries/$_[0]") });
-my $site     = Fleet::Site->new;
-my $seed     = fault_seed();
-my $until    = now() + ($ENV{PGQ_FAULT_SECONDS} // 0);
+my @drivers = drivers(sub { $obstacle // missing("libraries/$_[0]") });
+my $site = Fleet::Site->new;
+my $seed = fault_seed();
+my $until = now() + ($ENV{PGQ_FAULT_SECONDS} // 0);
 do { Fleet::Round->play($site, $seed++, @drivers) } while now() < $until;
 
 done_testing();

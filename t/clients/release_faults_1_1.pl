@@ -29,7 +29,7 @@ CREATE FUNCTION quorum.once(
 SQL
 
 my $release = release_named('751f9a5');
-my $built   = "$program_folder/releases/$release->{commit}";
+my $built = "$program_folder/releases/$release->{commit}";
 -d "$built/present" or plan(skip_all => 'scripts/build-releases --libraries has not been run');
 for my $libraries (qw(present own))
 {

@@ -19,7 +19,7 @@ my $obstacle = Hosts::obstacle();
 plan(skip_all => $obstacle) if $obstacle;
 
 my $release = release_named('5af3427');
-my $built   = "$program_folder/releases/$release->{commit}";
+my $built = "$program_folder/releases/$release->{commit}";
 -d "$built/present" or plan(skip_all => 'scripts/build-releases --libraries has not been run');
 for my $libraries (qw(present own))
 {

@@ -19,25 +19,34 @@ use Test::More;
 
 use constant LONG => 300;
 
-etcd_tool($_) or plan(skip_all => "no $_: scripts/etcd-tools installs it") for qw(etcd etcdutl patroni/bin/patroni);
-my $bed   = Hosts->new;
+etcd_tool($_)
+  or plan(skip_all => "no $_: scripts/etcd-tools installs it")
+  for qw(etcd etcdutl patroni/bin/patroni);
+my $bed = Hosts->new;
 my $store = Takeover->new($bed, etcd_tool('etcd'));
-my $app   = $bed->add('app');
+my $app = $bed->add('app');
 my ($primary, $replica) = $store->hosts;
 my $endpoints = join(',', $store->endpoints);
 
 sub await
 {
 	my ($what, $condition) = @_;
-	return ok($bed->wait_until($what, $condition, LONG), $what) || die "the logs of Patroni are in $bed->{logs}\n";
+	return ok($bed->wait_until($what, $condition, LONG), $what)
+	  || die "the logs of Patroni are in $bed->{logs}\n";
 }
 
 # Only for calls that can be repeated
-sub etcdctl { my (@arguments) = @_; return ($store->members)[0]->insist('--user=root:secret', @arguments) }
-sub ask     { my (@arguments) = @_; return decode_json(etcdctl(@arguments, qw(-w json))) }
+sub etcdctl
+{
+	my (@arguments) = @_;
+	return ($store->members)[0]->insist('--user=root:secret', @arguments);
+}
+sub ask { my (@arguments) = @_; return decode_json(etcdctl(@arguments, qw(-w json))) }
 
-($store->members)[0]->etcdctl(split(' ')) for 'role add patroni', 'role grant-permission patroni --prefix=true readwrite /service/demo/',
-  'user add patroni:secret', 'user grant-role patroni patroni', 'user add root:secret', 'user grant-role root root', 'auth enable';
+($store->members)[0]->etcdctl(split(' '))
+  for 'role add patroni', 'role grant-permission patroni --prefix=true readwrite /service/demo/',
+  'user add patroni:secret', 'user grant-role patroni patroni', 'user add root:secret',
+  'user grant-role root root', 'auth enable';
 my ($lease) = etcdctl(qw(lease grant 36000)) =~ /lease (\w+)/;
 etcdctl('put', 'fixed/a', $_, "--lease=$lease") for qw(first second);
 my $early = ask(qw(get fixed/a))->{kvs}[0]{create_revision};
@@ -66,18 +75,34 @@ postgresql:
   basebackup: { checkpoint: fast }
   pg_hba: [ host all all all trust, host replication all all trust ]
 YAML
-	return $host->start('exec ' . etcd_tool('patroni/bin/patroni') . ' /srv/patroni.yml >>/var/log/postgresql/patroni.log 2>&1', user => 'postgres');
+	return $host->start(
+		'exec '
+		  . etcd_tool('patroni/bin/patroni')
+		  . ' /srv/patroni.yml >>/var/log/postgresql/patroni.log 2>&1',
+		user => 'postgres');
 }
 
-sub database { my ($host, $sql) = @_; return $app->try_sql($sql, on => 'host=' . $host->address . ' port=5432 dbname=postgres user=postgres') // '' }
+sub database
+{
+	my ($host, $sql) = @_;
+	return $app->try_sql($sql,
+		on => 'host=' . $host->address . ' port=5432 dbname=postgres user=postgres') // '';
+}
 
 my @patroni = start_patroni($primary);
-await('Patroni has a primary', sub { etcdctl(qw(get --print-value-only /service/demo/leader)) eq 'n1' });
+await('Patroni has a primary',
+	sub { etcdctl(qw(get --print-value-only /service/demo/leader)) eq 'n1' });
 push @patroni, start_patroni($replica);
-await('and a replica', sub { etcdctl(qw(get /service/demo/members/n2)) =~ /"replication_state":"streaming"/ });
+await('and a replica',
+	sub { etcdctl(qw(get /service/demo/members/n2)) =~ /"replication_state":"streaming"/ });
 
 # A demotion restarts the server, and a promotion ends its recovery.
-sub reigns { return join("\n", map { database($_, 'SELECT pg_postmaster_start_time(), pg_is_in_recovery()') } $primary, $replica) }
+sub reigns
+{
+	return join("\n",
+		map { database($_, 'SELECT pg_postmaster_start_time(), pg_is_in_recovery()') } $primary,
+		$replica);
+}
 my $reigns = reigns();
 
 # ----- Other clients: one that writes all the time, and one that watches it
@@ -104,26 +129,38 @@ sub written { my @lines = $writer->output =~ /^(load\/\d+ \d+)\n/mg; return @lin
 # Patroni abandons a lease of 30 s at its start, when it has read the cluster's TTL.
 sub long_leases
 {
-	return [ sort grep { ask(qw(lease timetolive), sprintf('%x', $_))->{'granted-ttl'} >= 3600 } map { $_->{id} } @{ ask(qw(lease list))->{leases} } ];
+	return [
+		sort grep { ask(qw(lease timetolive), sprintf('%x', $_))->{'granted-ttl'} >= 3600 }
+		map { $_->{id} } @{ ask(qw(lease list))->{leases} }
+	];
 }
 
 # What must not change: keys, history, leases, users
 sub fixed
 {
-	return JSON::XS->new->canonical->pretty->encode([
-			ask(qw(get --prefix fixed/))->{kvs}, ask(qw(get fixed/a), "--rev=$early")->{kvs}, ask(qw(get /service/demo/leader))->{kvs},
-			long_leases(), @{ ask(qw(lease timetolive --keys), $lease) }{qw(granted-ttl keys)},
-			etcdctl(qw(user list)), etcdctl(qw(role get patroni)) ]);
+	return JSON::XS->new->canonical->pretty->encode(
+		[
+			ask(qw(get --prefix fixed/))->{kvs},
+			ask(qw(get fixed/a), "--rev=$early")->{kvs},
+			ask(qw(get /service/demo/leader))->{kvs},
+			long_leases(),
+			@{ ask(qw(lease timetolive --keys), $lease) }{qw(granted-ttl keys)},
+			etcdctl(qw(user list)),
+			etcdctl(qw(role get patroni))
+		]);
 }
 
 sub ids
 {
 	my $list = ask(qw(member list));
-	return join("\n", @{ $list->{header} }{qw(cluster_id member_id)}, sort map { "@$_{qw(ID name)} @{ $_->{peerURLs} }" } @{ $list->{members} });
+	return join("\n",
+		@{ $list->{header} }{qw(cluster_id member_id)},
+		sort map { "@$_{qw(ID name)} @{ $_->{peerURLs} }" } @{ $list->{members} });
 }
 
 # Patroni learns of a new configuration through its watch.
 my $work_mem = 5;
+
 sub clients_go_on
 {
 	my ($when) = @_;
@@ -132,13 +169,19 @@ sub clients_go_on
 	my $config = decode_json(etcdctl(qw(get --print-value-only /service/demo/config)));
 	$config->{postgresql}{parameters}{work_mem} = ++$work_mem . 'MB';
 	etcdctl(qw(put /service/demo/config), encode_json($config));
-	await("$when: both Patronis follow the store", sub { !grep { database($_, 'SHOW work_mem') ne "${work_mem}MB" } $primary, $replica });
+	await(
+		"$when: both Patronis follow the store",
+		sub {
+			!grep { database($_, 'SHOW work_mem') ne "${work_mem}MB" } $primary, $replica;
+		});
 	is(reigns(), $reigns, "$when: no server was restarted or promoted");
 	ok(!(grep { !$_->is_running } @patroni), "$when: Patroni runs");
 
 	my @acknowledged = written();
-	my %there = map { (decode_base64($_->{key}) . " $_->{mod_revision}" => 1) } @{ ask(qw(get --prefix load/))->{kvs} };
-	is(join(', ', grep { !$there{$_} } @acknowledged), '', "$when: all " . @acknowledged . ' acknowledged writes have their revisions');
+	my %there = map { (decode_base64($_->{key}) . " $_->{mod_revision}" => 1) }
+	  @{ ask(qw(get --prefix load/))->{kvs} };
+	is(join(', ', grep { !$there{$_} } @acknowledged),
+		'', "$when: all " . @acknowledged . ' acknowledged writes have their revisions');
 	return;
 }
 
@@ -146,10 +189,17 @@ sub clients_go_on
 sub watch_resumes
 {
 	my ($when) = @_;
-	my @keys = map { decode_base64($_->{key}) } @{ ask(qw(get --prefix load/ --sort-by=MODIFY))->{kvs} };
-	my $watch = $app->start([ 'etcdctl', "--endpoints=$endpoints", qw(--dial-timeout=60s --user=root:secret watch --prefix load/), "--rev=$early" ]);
+	my @keys =
+	  map { decode_base64($_->{key}) } @{ ask(qw(get --prefix load/ --sort-by=MODIFY))->{kvs} };
+	my $watch = $app->start(
+		[
+			'etcdctl', "--endpoints=$endpoints",
+			qw(--dial-timeout=60s --user=root:secret watch --prefix load/),
+			"--rev=$early"
+		]);
 	$watch->hear(qr/^$keys[-1]$/m, LONG);
-	is(join(' ', ($watch->output =~ /^(load\/\d+)$/mg)[ 0 .. $#keys ]), "@keys", "$when: a watch resumes");
+	is(join(' ', ($watch->output =~ /^(load\/\d+)$/mg)[ 0 .. $#keys ]),
+		"@keys", "$when: a watch resumes");
 	$watch->stop;
 	return;
 }

@@ -19,12 +19,15 @@ use Test::More;
 sub program
 {
 	my ($name) = @_;
-	return etcd_tool($name) // plan(skip_all => "no $name: scripts/etcd-tools builds it where there is Go");
+	return etcd_tool($name)
+	  // plan(skip_all => "no $name: scripts/etcd-tools builds it where there is Go");
 }
 
 # takeover_patroni.pl and newer_etcd_dirs.pl take over the newest one too.
 my $usual = 'etcd-3.5.16 etcd-3.5,etcd-3.6' . ($ENV{PGQ_SOAK} ? ' etcd' : '');
-my @pasts = map { [ map { program($_) } split(/,/) ] } split(' ', $ENV{PGQ_ETCD_PASTS} // $usual);
+my @pasts = map {
+	[ map { program($_) } split(/,/) ]
+} split(' ', $ENV{PGQ_ETCD_PASTS} // $usual);
 check_takeover(fault_seed(), @$_) for @pasts;
 
 # "pg_quorum etcd --check" foretells the outcome

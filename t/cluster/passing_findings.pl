@@ -17,23 +17,36 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-sub diagnosis_of { my ($of, $i) = @_; return sub { $of->try_sql($i, 'SELECT quorum.diagnose()') } }
+sub diagnosis_of
+{
+	my ($of, $i) = @_;
+	return sub { $of->try_sql($i, 'SELECT quorum.diagnose()') }
+}
 
 my $empty = QuorumCluster->new('empty', members => 1);
 $empty->make_member(1, "pg_quorum.initial_cluster_state = restore\n");
 causes('awaits-contents', diagnosis_of($empty, 1));
 $empty->stop('immediate');
 
-my $cluster = QuorumCluster->new('passing', plain => [ 1 .. 3 ], proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new(
+	'passing',
+	plain => [ 1 .. 3 ],
+	proxies => 1,
+	conf => "pg_quorum.request_timeout = '60s'")->start;
 prevent_elections($cluster, leader => 1, timeout => '50s');
 
 # The leader takes a member for reachable until the election timeout is over.
 $cluster->set_links('freeze', $cluster->links_from([1], [3]));
 my @sessions = map { $cluster->session(1) } 1 .. 10;
-$cluster->send_to($_, "SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);") for @sessions;
+$cluster->send_to($_,
+	"SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);")
+  for @sessions;
 $cluster->hear($_, qr/1010 written/) for @sessions;
 $cluster->close_session($_) for @sessions;
-like(causes('behind', diagnosis_of($cluster, 1))->{text}, qr/"n3" is 10\d{3} log entries behind/, 'it names the member and its lag');
+like(
+	causes('behind', diagnosis_of($cluster, 1))->{text},
+	qr/"n3" is 10\d{3} log entries behind/,
+	'it names the member and its lag');
 $cluster->heal;
 
 # A member starts over as a follower when its timeout changes.

@@ -30,40 +30,65 @@ my ($cli) = Hosts::Member::folders();
 sub tls { my ($host) = @_; return '/etc/pg_quorum/' . $host->name . '/tls' }
 sub file { my ($host, $name) = @_; return $host->read_file(tls($host) . "/$name") }
 sub url { my ($host) = @_; return 'https://' . $host->address . ':2379' }
-sub on { my ($host, $line) = @_; my ($status, @texts) = $host->run($line); return "$status: @texts" }
-sub diagnosis { my ($host) = @_; return sub { $host->try_sql('SELECT quorum.diagnose()') } }
+
+sub on
+{
+	my ($host, $line) = @_;
+	my ($status, @texts) = $host->run($line);
+	return "$status: @texts";
+}
+
+sub diagnosis
+{
+	my ($host) = @_;
+	return sub { $host->try_sql('SELECT quorum.diagnose()') }
+}
 sub reload { my ($host) = @_; return $host->sql('SELECT pg_reload_conf()') }
-sub eventually { my ($what, $condition) = @_; return ok($bed->wait_until($what, $condition), $what) }
+
+sub eventually
+{
+	my ($what, $condition) = @_;
+	return ok($bed->wait_until($what, $condition), $what);
+}
 
 sub etcdctl
 {
 	my ($host, $folder, $name) = @_;
-	return "etcdctl --endpoints ${\ url($host)} --command-timeout 60s --dial-timeout 60s --cacert $folder/ca.crt --cert $folder/$name.crt --key $folder/$name.key";
+	return
+	  "etcdctl --endpoints ${\ url($host)} --command-timeout 60s --dial-timeout 60s --cacert $folder/ca.crt --cert $folder/$name.crt --key $folder/$name.key";
 }
 
 sub psql
 {
 	my ($host, $folder, $name) = @_;
 	my $user = $name eq 'member' ? 'quorum_peer' : $name;
-	return "psql -XAtw 'host=${\ $host->address} port=5440 dbname=postgres user=$user sslmode=verify-full sslrootcert=$folder/ca.crt sslcert=$folder/$name.crt sslkey=$folder/$name.key'";
+	return
+	  "psql -XAtw 'host=${\ $host->address} port=5440 dbname=postgres user=$user sslmode=verify-full sslrootcert=$folder/ca.crt sslcert=$folder/$name.crt sslkey=$folder/$name.key'";
 }
 
 # The interfaces of a member that let a client on n1 in with these files
 sub doors
 {
 	my ($host, $folder, $name) = @_;
-	my $curl = "curl -sf --noproxy '*' --cacert $folder/ca.crt --cert $folder/$name.crt --key $folder/$name.key ${\ url($host)}/version";
-	return join(' ', on($n1, psql($host, $folder, $name) . ' -c SELECT') =~ /^0/ ? 'sql' : (), on($n1, $curl) =~ /^0/ ? 'etcd' : ());
+	my $curl =
+	  "curl -sf --noproxy '*' --cacert $folder/ca.crt --cert $folder/$name.crt --key $folder/$name.key ${\ url($host)}/version";
+	return join(' ',
+		on($n1, psql($host, $folder, $name) . ' -c SELECT') =~ /^0/ ? 'sql' : (),
+		on($n1, $curl) =~ /^0/ ? 'etcd' : ());
 }
 
 # Sign a certificate again, so that it ends in so many days.
 sub age
 {
 	my ($host, $name, $days) = @_;
-	my $sign = $name eq 'ca' ? 'openssl x509 -in ca.crt -signkey ca.key'
+	my $sign =
+	  $name eq 'ca'
+	  ? 'openssl x509 -in ca.crt -signkey ca.key'
 	  : "openssl req -new -key member.key -subj /CN=quorum_peer -addext subjectAltName=IP:${\ $host->address}"
 	  . ' | openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -set_serial 7';
-	$host->must("cd ${\ tls($host)} && { $sign -days $days && sed '1,/END/d' $name.crt; } >aged && chown postgres aged && mv aged $name.crt");
+	$host->must(
+		"cd ${\ tls($host)} && { $sign -days $days && sed '1,/END/d' $name.crt; } >aged && chown postgres aged && mv aged $name.crt"
+	);
 	return;
 }
 
@@ -71,7 +96,10 @@ sub shows_fresh
 {
 	my ($host, $port) = @_;
 	my $how = $port == 5440 ? '-starttls postgres' : '';
-	return scalar(on($n1, "openssl s_client -no-CAfile $how -connect ${\ $host->address}:$port | SSL_CERT_FILE=/dev/null openssl x509 -noout -checkend 99999999") =~ /^0/);
+	return scalar(
+		on($n1,
+			"openssl s_client -no-CAfile $how -connect ${\ $host->address}:$port | SSL_CERT_FILE=/dev/null openssl x509 -noout -checkend 99999999"
+		) =~ /^0/);
 }
 
 my %keys;
@@ -80,15 +108,19 @@ sub have_new_authority
 {
 	my ($what, @members) = @_;
 	my @texts = uniq map { file($_, 'ca.key') } @members;
-	return ok(@texts == 1 && $texts[0] !~ /unfinished/ && !$keys{ (split(/\n/, $texts[0]))[2] }++, "$what: one new authority");
+	return ok(@texts == 1 && $texts[0] !~ /unfinished/ && !$keys{ (split(/\n/, $texts[0]))[2] }++,
+		"$what: one new authority");
 }
 
 # Open links would hide a bad certificate.
 sub link_anew
 {
 	my ($what, @members) = @_;
-	$_->sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'quorum_peer'") for @members;
-	return is(scalar(grep { $_->sql("SELECT quorum.put('linked', '')") } @members), scalar(@members), "$what: all write over new links");
+	$_->sql(
+		"SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'quorum_peer'"
+	) for @members;
+	return is(scalar(grep { $_->sql("SELECT quorum.put('linked', '')") } @members),
+		scalar(@members), "$what: all write over new links");
 }
 
 # Kill the command on the first of these members when it has sent files so many times.
@@ -97,7 +129,11 @@ sub interrupt
 	my ($taken, @members) = @_;
 	my $program = 'my $send = \&PgQuorum::Rollover::send_files; my $left = shift; '
 	  . '*PgQuorum::Rollover::send_files = sub { my $sent = &$send; kill(9, $$) if !--$left; $sent }; do($0 = shift)';
-	$members[0]->run([ 'perl', "-I$cli", '-MPgQuorum::Rollover', '-e', $program, $taken, "$cli/pg_quorum", qw(renew --authority --keep-clients) ]);
+	$members[0]->run(
+		[
+			'perl', "-I$cli", '-MPgQuorum::Rollover', '-e', $program, $taken, "$cli/pg_quorum",
+			qw(renew --authority --keep-clients)
+		]);
 	causes('authority-change', diagnosis(first { file($_, 'ca.key') =~ /unfinished/ } @members));
 	return link_anew("killed after $taken", @members);
 }
@@ -105,16 +141,23 @@ sub interrupt
 sub change_at_once
 {
 	my (@members) = @_;
-	for my $job (map { $_->start('pg_quorum renew --authority --keep-clients', stdin => '') } @members)
+	for my $job (map { $_->start('pg_quorum renew --authority --keep-clients', stdin => '') }
+		@members)
 	{
-		like($job->finish . ': ' . $job->output . $job->errors, qr/^0: .*All members have.*until \w+ \d+ [\d:]+ \d{4}/s, 'the command says until when clients can go on');
+		like(
+			$job->finish . ': ' . $job->output . $job->errors,
+			qr/^0: .*All members have.*until \w+ \d+ [\d:]+ \d{4}/s,
+			'the command says until when clients can go on');
 	}
 	return;
 }
 
 $n1->create('--client-url', url($n1));
 $n2->join_cluster($n1, '--client-url', url($n2));
-$n1->must('cd /srv && pg_quorum role app --certificate && pg_quorum client-certificate app && cp -r ' . tls($n1) . ' first');
+$n1->must(
+		'cd /srv && pg_quorum role app --certificate && pg_quorum client-certificate app && cp -r '
+	  . tls($n1)
+	  . ' first');
 have_new_authority('at first', $n1, $n2);
 is(doors($n2, '/srv/first', 'member'), 'sql etcd', 'the files of a member are a login');
 
@@ -127,11 +170,19 @@ change_at_once($n1, $n2);
 have_new_authority('a change', $n1, $n2);
 $n3->join_cluster($n1, '--client-url', url($n3));
 be_patient($n3);
-eventually('a member that joins later serves a client with the old files', sub { doors($n3, '/srv/app', 'app') eq 'sql etcd' });
-like(on($n1, etcdctl($n3, '/srv/app', 'app') . ' get linked'), qr/^0: linked/, 'also with the TLS of Go');
+eventually(
+	'a member that joins later serves a client with the old files',
+	sub { doors($n3, '/srv/app', 'app') eq 'sql etcd' });
+like(on($n1, etcdctl($n3, '/srv/app', 'app') . ' get linked'),
+	qr/^0: linked/, 'also with the TLS of Go');
 is(doors($_, '/srv/first', 'member'), '', "a member's old files are no login") for $n2, $n3;
-$n1->must('cd /srv/first && openssl req -x509 -key member.key -subj /O=other/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt');
-like(on($n1, psql($n2, '/srv/first', 'member') . ' -c SELECT'), qr/has been replaced/, 'nor is another certificate of the old key');
+$n1->must(
+	'cd /srv/first && openssl req -x509 -key member.key -subj /O=other/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
+);
+like(
+	on($n1, psql($n2, '/srv/first', 'member') . ' -c SELECT'),
+	qr/has been replaced/,
+	'nor is another certificate of the old key');
 
 prevent_elections($bed, $n1);
 my $writer = $n2->session;
@@ -156,66 +207,107 @@ if ($ENV{PGQ_SOAK})
 # ---- A lost machine
 
 $n1->must('cd /srv && pg_quorum client-certificate app && cp -r ' . tls($n1) . ' lost');
-like(($n1->psql(q{SELECT quorum_move.install_certificates(quorum_move.certificates(), 'nonsense')}))[2], qr/not valid for this member/, 'bad files are refused');
-like(on($n1, 'pg_quorum revoke --member n3 --yes'), qr/^1: .*is alive/s, 'a working member is not shut out');
-like(on($n1, 'pg_quorum revoke --member n4 --yes'), qr/^1: .*no member "n4"/s, 'nor does a mistyped name end any certificate');
+like(
+	($n1->psql(q{SELECT quorum_move.install_certificates(quorum_move.certificates(), 'nonsense')}))
+	[2],
+	qr/not valid for this member/,
+	'bad files are refused');
+like(
+	on($n1, 'pg_quorum revoke --member n3 --yes'),
+	qr/^1: .*is alive/s,
+	'a working member is not shut out');
+like(
+	on($n1, 'pg_quorum revoke --member n4 --yes'),
+	qr/^1: .*no member "n4"/s,
+	'nor does a mistyped name end any certificate');
 $n3->pg_quorum('stop');
 my $before = file($n1, 'ca.key');
-like(on($n1, 'pg_quorum renew --authority --keep-clients --yes'), qr/^1: .*not all members.*n3: /s, 'a change is refused while a member is down');
+like(
+	on($n1, 'pg_quorum renew --authority --keep-clients --yes'),
+	qr/^1: .*not all members.*n3: /s,
+	'a change is refused while a member is down');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
-like(on($n1, 'pg_quorum renew --authority'), qr/^0: .*No certificate of an earlier.*"n3" was left out/s, 'unless it is to end the old authority');
+like(
+	on($n1, 'pg_quorum renew --authority'),
+	qr/^0: .*No certificate of an earlier.*"n3" was left out/s,
+	'unless it is to end the old authority');
 eventually('which ends all certificates', sub { doors($n2, '/srv/app', 'app') eq '' });
 $n3->pg_quorum('start');
 causes('left-out', diagnosis($n2));
 my $way_back = causes('left-out', diagnosis($n3));
-like(on((first { $_->name eq $way_back->{run_on} } @hosts), $way_back->{command}), qr/^0: .*All members/s, 'the advice takes the member in');
+like(
+	on((first { $_->name eq $way_back->{run_on} } @hosts), $way_back->{command}),
+	qr/^0: .*All members/s,
+	'the advice takes the member in');
 have_new_authority('left out', @hosts);
 ok($n3->sql("SELECT quorum.put('back', '')"), 'it writes');
 
 $n1->must('rm -r /srv/app && pg_quorum client-certificate app --out /srv/app');
 $n1->must('cp ' . tls($n1) . '/*.* /srv/lost');
-like(on($n1, 'pg_quorum remove n3 --yes'), qr/^0: .*authority's key.*revoke --member n3/s, '"remove" names the key');
+like(
+	on($n1, 'pg_quorum remove n3 --yes'),
+	qr/^0: .*authority's key.*revoke --member n3/s,
+	'"remove" names the key');
 my $advice = causes('lost-machine', diagnosis($n2));
 my ($password) = $n1->token =~ /\.(.*)/;
-my $with_token = "psql -XAtw 'host=${\ $n1->address} port=5440 dbname=postgres user=quorum_join password=$password' -c SELECT";
+my $with_token =
+  "psql -XAtw 'host=${\ $n1->address} port=5440 dbname=postgres user=quorum_join password=$password' -c SELECT";
 like(on($n3, $with_token), qr/^0/, 'a token is valid');
-my $session = $n1->start(psql($n2, '/srv/lost', 'member') . " -c 'SELECT 1' -c 'SELECT pg_sleep(600)'");
-my $open = $n1->start("openssl s_client -no-CAfile -quiet -connect ${\ $n2->address}:2379 -cert /srv/app/app.crt -key /srv/app/app.key");
+my $session =
+  $n1->start(psql($n2, '/srv/lost', 'member') . " -c 'SELECT 1' -c 'SELECT pg_sleep(600)'");
+my $open = $n1->start(
+	"openssl s_client -no-CAfile -quiet -connect ${\ $n2->address}:2379 -cert /srv/app/app.crt -key /srv/app/app.key"
+);
 my $watch = '{"create_request": {"key": "YQ=="}}';
-$open->send_line("POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${\ (length($watch) + 1)}\r\n\r\n$watch");
+$open->send_line(
+	"POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${\ (length($watch) + 1)}\r\n\r\n$watch"
+);
 ok($session->hear(qr/1/) && $open->hear(qr/created/), 'the removal has locked nobody out');
 
 $before = file($n3, 'ca.key');
-like(on($n2, "$advice->{command} --yes"), qr/^0: .*is shut out.*cannot be ended/s, 'the machine is shut out');
+like(
+	on($n2, "$advice->{command} --yes"),
+	qr/^0: .*is shut out.*cannot be ended/s,
+	'the machine is shut out');
 have_new_authority('revoked', $n1, $n2);
 is(file($n3, 'ca.key'), $before, 'it has not got the key');
 eventually('open connections have ended', sub { !$session->is_running && !$open->is_running });
 like(on($n3, $with_token), qr/authentication failed/, 'and the token');
 $n1->must('pg_quorum client-certificate app --out /srv/new');
+
 for my $host ($n1, $n2)
 {
-	eventually('a new certificate is accepted', sub { doors($host, '/srv/new', 'app') eq 'sql etcd' });
+	eventually('a new certificate is accepted',
+		sub { doors($host, '/srv/new', 'app') eq 'sql etcd' });
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
 	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'the advice is gone');
 }
 
 my $count = $n2->sql("SELECT quorum.get('count')") + 1;
 ok($writer->hear(qr/^$count$/m), 'the writer goes on');
-is(join(' ', (split(' ', $writer->output))[ 0 .. $count - 1 ]), join(' ', 1 .. $count), 'none of its writes has failed, or was doubled');
+is( join(' ', (split(' ', $writer->output))[ 0 .. $count - 1 ]),
+	join(' ', 1 .. $count),
+	'none of its writes has failed, or was doubled');
 $writer->stop;
 my $secrets = join(' ', map { "-e '$_' -e " . unpack('H*', $_) } keys %keys);
-like(on($n1, "grep -rlF $secrets /var/log/postgresql " . $n1->data_dir), qr/^1: /, 'no key is in the log or the data');
+like(on($n1, "grep -rlF $secrets /var/log/postgresql " . $n1->data_dir),
+	qr/^1: /, 'no key is in the log or the data');
 
 # ---- Renewal in the server
 
 $n2->must('chmod 500 ' . tls($n2));
 age($n2, 'member', 40);
 reload($n2);
-like(causes('renewal', diagnosis($n2))->{text}, qr/Permission denied/, 'a failure is told with its cause');
-eventually('the certificate is an old one', sub { !shows_fresh($n2, 5440) && !shows_fresh($n2, 2379) });
+like(
+	causes('renewal', diagnosis($n2))->{text},
+	qr/Permission denied/,
+	'a failure is told with its cause');
+eventually('the certificate is an old one',
+	sub { !shows_fresh($n2, 5440) && !shows_fresh($n2, 2379) });
 $n2->must('chmod 700 ' . tls($n2));
-eventually('the running member renews it', sub { shows_fresh($n2, 5440) && shows_fresh($n2, 2379) });
+eventually('the running member renews it',
+	sub { shows_fresh($n2, 5440) && shows_fresh($n2, 2379) });
 
 $_->pg_quorum('stop') for $n1, $n2;
 for my $host ($n1, $n2)
@@ -226,18 +318,25 @@ for my $host ($n1, $n2)
 link_anew('started after all has expired', $n1, $n2);
 my $expired = causes('authority', diagnosis($n1));
 like($expired->{text}, qr/has expired/, 'the doctor does not hide that');
-like(on($n1, $expired->{command}), qr/^0: .*No certificate of an earlier/s, 'an expired authority is replaced');
+like(
+	on($n1, $expired->{command}),
+	qr/^0: .*No certificate of an earlier/s,
+	'an expired authority is replaced');
 have_new_authority('expired', $n1, $n2);
 
 # ---- Scripts of releases copy the files
 
-my @obstacles = ([ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
+my @obstacles = (
+	[ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
 	[ 'no leader', sub { $n2->pg_quorum('stop'); $n1->pg_quorum($_) for qw(stop start) } ]);
 for my $case ($ENV{PGQ_SOAK} ? @obstacles : $obstacles[ rand(@obstacles) ])
 {
 	my ($cause, $prepare) = @$case;
 	$prepare->();
-	like(on($n1, 'pg_quorum renew --authority'), qr/^0: Copy ca.crt.*$cause/s, "$cause: a script changes one member");
+	like(
+		on($n1, 'pg_quorum renew --authority'),
+		qr/^0: Copy ca.crt.*$cause/s,
+		"$cause: a script changes one member");
 	$n2->write_file(tls($n2) . "/$_", file($n1, $_)) for qw(ca.crt ca.key);
 	$n2->pg_quorum('renew');
 	have_new_authority($cause, $n1, $n2);
@@ -245,8 +344,11 @@ for my $case ($ENV{PGQ_SOAK} ? @obstacles : $obstacles[ rand(@obstacles) ])
 }
 
 $n3->pg_quorum('stop');
-$n3->must('cd ' . tls($n3) . ' && openssl req -x509 -days 3 -key ca.key -subj /CN=company -out ca.crt'
-	  . ' && openssl req -x509 -days 3 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt');
+$n3->must('cd '
+	  . tls($n3)
+	  . ' && openssl req -x509 -days 3 -key ca.key -subj /CN=company -out ca.crt'
+	  . ' && openssl req -x509 -days 3 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
+);
 $before = file($n3, 'member.crt');
 $n3->pg_quorum('start');
 is(file($n3, 'member.crt'), $before, "an operator's certificate stays");

@@ -44,33 +44,47 @@ sub doctor
 sub finding
 {
 	my ($diagnosis, $id, $about) = @_;
-	return first { $_->{id} eq $id && (!$about || $_->{text} =~ /"$about"/) } @{ $diagnosis->{findings} };
+	return
+	  first { $_->{id} eq $id && (!$about || $_->{text} =~ /"$about"/) }
+	  @{ $diagnosis->{findings} };
 }
 
 # Asking the server takes less processor time than the command does.
 sub await_server
 {
 	my ($host, $condition) = @_;
-	return $bed->wait_until($condition, sub { ($host->try_sql("SELECT $condition FROM quorum.diagnose() d") // '') eq 't' });
+	return $bed->wait_until($condition,
+		sub { ($host->try_sql("SELECT $condition FROM quorum.diagnose() d") // '') eq 't' });
 }
 
 sub has { my ($id) = @_; return qq{d @> '{"findings": [{"id": "$id"}]}'} }
 
-sub configure_all { my ($change) = @_; $_->sql("ALTER SYSTEM $change; SELECT pg_reload_conf()") for values %machine; return }
+sub configure_all
+{
+	my ($change) = @_;
+	$_->sql("ALTER SYSTEM $change; SELECT pg_reload_conf()") for values %machine;
+	return;
+}
 
 sub is_healthy
 {
 	my ($id, $asked) = @_;
-	my @hosts    = map { $machine{$_} } sort keys %machine;
+	my @hosts = map { $machine{$_} } sort keys %machine;
 	my $survives = int((@hosts - 1) / 2);
-	my $trouble  = qq{d @? '\$.findings[*] ? (@.id == "$id" || @.severity != "advice")'};
-	return 0 if grep { !await_server($_, "d->>'survives' = '$survives' AND NOT $trouble") } grep { $_->{member} } @hosts;
+	my $trouble = qq{d @? '\$.findings[*] ? (@.id == "$id" || @.severity != "advice")'};
+	return 0
+	  if grep { !await_server($_, "d->>'survives' = '$survives' AND NOT $trouble") }
+	  grep { $_->{member} } @hosts;
 	for my $host (grep { $ENV{PGQ_SOAK} || $_ == $asked || !$_->{member} } @hosts)
 	{
 		my $diagnosis;
-		next if $bed->wait_until('a clean report', sub {
+		next if $bed->wait_until(
+			'a clean report',
+			sub {
 				$diagnosis = doctor($host);
-				$diagnosis->{status} == 0 && ($diagnosis->{survives} // -1) == $survives && !finding($diagnosis, $id);
+				$diagnosis->{status} == 0
+				  && ($diagnosis->{survives} // -1) == $survives
+				  && !finding($diagnosis, $id);
 			});
 		diag(explain($diagnosis));
 		return 0;
@@ -87,24 +101,39 @@ sub bad_day
 {
 	my ($what, $host, $id, $status, %how) = @_;
 	my ($diagnosis, $finding);
-	ok($bed->wait_until($what, sub { ($finding = finding($diagnosis = doctor($host), $id, $how{about})) && $diagnosis->{status} == $status }),
+	ok( $bed->wait_until(
+			$what,
+			sub {
+				($finding = finding($diagnosis = doctor($host), $id, $how{about}))
+				  && $diagnosis->{status} == $status;
+			}),
 		"$what: the doctor finds it, and ends with $status") or die explain($diagnosis);
-	my $began   = time();
-	my $command = $finding->{command} =~ s/\Apg_quorum (?:replace|remove|recover|rejoin)\b.*\K/ --yes/r =~ s/ADDRESS/$how{address}/r;
-	my ($failed, $output, $errors) = ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command);
+	my $began = time();
+	my $command =
+	  $finding->{command} =~ s/\Apg_quorum (?:replace|remove|recover|rejoin)\b.*\K/ --yes/r =~
+	  s/ADDRESS/$how{address}/r;
+	my ($failed, $output, $errors) =
+	  ($finding->{run_on} ? $machine{ $finding->{run_on} } : $host)->run($command);
 	is($failed, 0, "$what: $command") or diag($output, $errors);
 	$how{then}->($output) if $how{then};
 	ok(is_healthy($id, $host), "$what: the cluster is healthy") or die "\n";
-	note(sprintf('%s: %.1f s from the doctor to a healthy cluster, by: %s', $what, time() - $began, $command));
-	is($n1->sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')"), 't|yes', "$what: it has its data");
+	note(
+		sprintf(
+			'%s: %.1f s from the doctor to a healthy cluster, by: %s',
+			$what, time() - $began, $command));
+	is($n1->sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')"),
+		't|yes', "$what: it has its data");
 	return;
 }
 
 pg_ctl($n3, 'stop');
 is(($n3->run('pg_quorum status'))[0], 3, 'status cannot tell on a stopped member');
-is(finding(doctor($n3), 'stopped')->{command}, 'pg_quorum start', 'the doctor knows what to do there');
+is( finding(doctor($n3), 'stopped')->{command},
+	'pg_quorum start',
+	'the doctor knows what to do there');
 await_server($n1, q{d @> '{"survives": 0, "members": [{"name": "n3", "reachable": false}]}'});
-like(join(': ', $n1->run('pg_quorum status')),
+like(
+	join(': ', $n1->run('pg_quorum status')),
 	qr/\A0: The cluster works, but does not survive another failure\.\n.*^ n3 .*\| unreachable \| +\|/ms,
 	'elsewhere it ends with 0, and shows no lag for that member');
 bad_day('a stopped member', $n1, 'unreachable', 1, about => 'n3');
@@ -114,7 +143,10 @@ pg_ctl($n2, 'stop');
 $n2->must("cp -a $data $data.new && rm -r $data && mv $data.new $data");
 pg_ctl($n2, 'start');
 await_server($n2, "d->>'role' = 'quarantined'");
-like(($n2->run('pg_quorum join --name n2'))[2], qr/is quarantined.*pg_quorum rejoin/s, '"join" names the way out of a quarantine');
+like(
+	($n2->run('pg_quorum join --name n2'))[2],
+	qr/is quarantined.*pg_quorum rejoin/s,
+	'"join" names the way out of a quarantine');
 bad_day('a quarantined member', $n2, 'quarantined', 3);
 
 # t/command/command_move.pl has this too.
@@ -125,8 +157,10 @@ if ($ENV{PGQ_SOAK})
 	bad_day('a changed address', $n2, 'address', 2);
 }
 
-$n3->must('cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /O=operator/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
-	  . ' -addext subjectAltName=IP:' . $n3->address);
+$n3->must(
+	'cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /O=operator/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
+	  . ' -addext subjectAltName=IP:'
+	  . $n3->address);
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 
 $n1->sql("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
@@ -140,20 +174,42 @@ $n3->sql('SELECT quorum.read_barrier()');
 my $store = $n3->data_dir . '/' . $n3->sql("SELECT pg_relation_filepath('quorum.mvcc')");
 my $programs = $n3->sql("SELECT setting FROM pg_config WHERE name = 'BINDIR'");
 pg_ctl($n3, 'stop');
-$n3->must([ qw(runuser -u postgres --), "$programs/pg_checksums", qw(--disable --no-sync -D), $n3->data_dir ]);
-$n3->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/the-true/the-lies/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
+$n3->must(
+	[
+		qw(runuser -u postgres --), "$programs/pg_checksums",
+		qw(--disable --no-sync -D), $n3->data_dir
+	]);
+$n3->must(
+	[
+		'perl',
+		'-0777',
+		'-e',
+		'open(F, "+<", shift) && ($_ = <F>) =~ s/the-true/the-lies/g && seek(F, 0, 0) && print(F) && close(F) or die',
+		$store
+	]);
 pg_ctl($n3, 'start');
 configure_all("SET pg_quorum.corrupt_check_interval = '1s'");
 
 # While a third member is silent, the alarm names nobody.
-$bed->wait_until('the alarm', sub {
-		($n1->try_sql("SELECT coalesce(name, quorum.alarm_disarm()::text) FROM quorum.alarms WHERE alarm = 'CORRUPT'") // '') eq 'n3';
+$bed->wait_until(
+	'the alarm',
+	sub {
+		(   $n1->try_sql(
+				"SELECT coalesce(name, quorum.alarm_disarm()::text) FROM quorum.alarms WHERE alarm = 'CORRUPT'"
+			) // '') eq 'n3';
 	});
 configure_all('RESET pg_quorum.corrupt_check_interval');
 causes('corrupt', sub { $n1->try_sql('SELECT quorum.diagnose()') });
-bad_day('a member with other contents', $n1, 'corrupt', 2, about => 'n3', then => sub {
+bad_day(
+	'a member with other contents',
+	$n1,
+	'corrupt',
+	2,
+	about => 'n3',
+	then => sub {
 		await_server($n3, has('removed'));
-		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)])), qr/\A0: /, 'it rejoins, as the finding says');
+		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)])),
+			qr/\A0: /, 'it rejoins, as the finding says');
 	});
 is($n3->sql("SELECT quorum.get('victim')"), 'the-true-value', 'it has the true value again');
 
@@ -165,15 +221,26 @@ bad_day('an address of the loopback', $n1, 'loopback', 1, address => $n3->addres
 $n3->power_cut;
 $machine{n3} = $bed->add('spare');
 await_server($n1, has('lost-member'));
-bad_day('a dead machine', $n1, 'lost-member', 1, about => 'n3', then => sub {
+bad_day(
+	'a dead machine',
+	$n1,
+	'lost-member',
+	1,
+	about => 'n3',
+	then => sub {
 		my ($token) = $_[0] =~ /(\S+)\s*\z/;
-		$machine{n3}->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ], stdin => $token);
+		$machine{n3}
+		  ->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ],
+			stdin => $token);
 	});
 
 $n1->sql('SELECT quorum.read_barrier()');
 delete($machine{$_})->power_cut for qw(n2 n3);
 await_server($n1, has('lost-majority'));
-like(join(': ', $n1->run('pg_quorum status')), qr/\A2: The cluster does not work/, 'status says that the cluster is down');
+like(
+	join(': ', $n1->run('pg_quorum status')),
+	qr/\A2: The cluster does not work/,
+	'status says that the cluster is down');
 bad_day('a lost majority', $n1, 'lost-majority', 2);
 
 done_testing();

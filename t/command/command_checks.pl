@@ -22,19 +22,20 @@ use Test::More;
 my %home = (
 	(map { ($_ => '') } qw(printf say syswrite system readpipe open2 open3 truncate copy O_TRUNC)),
 	(map { ($_ => 'Terminal') } qw(print printflush exec)),
-	write       => 'Files',
-	O_APPEND    => 'Rotation',
-	O_CREAT     => 'Files Instance Lock Rotation',
-	O_WRONLY    => 'Files Backup Rotation',
-	rename      => 'Files Common Directory Instance Owners Rotation',
+	write => 'Files',
+	O_APPEND => 'Rotation',
+	O_CREAT => 'Files Instance Lock Rotation',
+	O_WRONLY => 'Files Backup Rotation',
+	rename => 'Files Common Directory Instance Owners Rotation',
 	remove_tree => 'Common',
-	tempfile    => 'Unpack',
+	tempfile => 'Unpack',
 	(map { ($_ => 'Child Terminal Process Resources') } qw(fork pipe waitpid)));
 
 # The others read what openssl, the parser of YAML and the server's log say.
 my %reads_prose = map { ($_ => 1) } qw(Error Certificates ConfigFile Levels);
 
-my %has_result = map { ($_ => 1) } keys %home, qw(open sysopen opendir close flush sync read sysread seek sysseek send dup2 setsid chdir
+my %has_result = map { ($_ => 1) } keys %home,
+  qw(open sysopen opendir close flush sync read sysread seek sysseek send dup2 setsid chdir
   unlink mkdir rmdir link symlink chmod chown lchown flock read_all write_all replace_files put capture capture_psql execute try_sql supervise);
 
 sub ignores_result
@@ -42,7 +43,9 @@ sub ignores_result
 	my ($word) = @_;
 	my $statement = $word->parent;
 	return 1 if $statement =~ /\A(?:my )?\(undef,/;
-	return 0 if !$statement->parent->isa('PPI::Structure::Block') && !$statement->parent->isa('PPI::Document');
+	return 0
+	  if !$statement->parent->isa('PPI::Structure::Block')
+	  && !$statement->parent->isa('PPI::Document');
 	my $owner = $statement->parent->sprevious_sibling || '';
 	return 0 if !$statement->snext_sibling && $owner =~ /\A(?:sub|eval|map|grep)\z/;
 
@@ -53,7 +56,10 @@ sub ignores_result
 		last if $part == $word;
 		$is_used ||= $part =~ m{\A(?:return|if|unless|while|until|(?:&&|\|\||//|\.)?=)\z};
 	}
-	for (my $part = $word; $part && $part !~ /\A(?:if|unless|for|while)\z/; $part = $part->snext_sibling)
+	for (
+		my $part = $word;
+		$part && $part !~ /\A(?:if|unless|for|while)\z/;
+		$part = $part->snext_sibling)
 	{
 		$is_used ||= $part =~ m{\A(?:or|\|\||//|\?)\z};
 	}
@@ -68,35 +74,53 @@ sub matches_prose
 	return 0 if $token->isa('PPI::Token::Comment');
 	return 1 if $text =~ /\b(?:SQLERRM|reason|quarantined) +(?:!?~|(?:NOT )?I?LIKE)/;
 	my $is_pattern = ref($token) =~ /Regexp::Match|QuoteLike::Regexp/
-	  || $token->isa('PPI::Token::Quote') && ($token->sprevious_sibling =~ /\A[=!]~\z/ || $token->parent->parent->sprevious_sibling eq 'index');
-	return $is_pattern && $text =~ /(?<!\\)\b[A-Za-z]+ [a-z]{2}|(?:ERROR|FATAL|DETAIL|HINT): +\$?\w/;
+	  || $token->isa('PPI::Token::Quote') && ($token->sprevious_sibling =~ /\A[=!]~\z/
+		|| $token->parent->parent->sprevious_sibling eq 'index');
+	return $is_pattern
+	  && $text =~ /(?<!\\)\b[A-Za-z]+ [a-z]{2}|(?:ERROR|FATAL|DETAIL|HINT): +\$?\w/;
 }
 
 sub flaws_of
 {
 	my ($module, $source) = @_;
 	my $document = PPI::Document->new(\$source) // return "$module cannot be parsed";
-	my @lines    = ('', split(/\n/, $source));
+	my @lines = ('', split(/\n/, $source));
 	my @flaws;
 	for my $token ($document->tokens)
 	{
-		my $report = sub { push(@flaws, "$module, line " . $token->line_number . ": $token $_[0]") };
+		my $report =
+		  sub { push(@flaws, "$module, line " . $token->line_number . ": $token $_[0]") };
 		$report->('bypasses Child.pm') if ref($token) =~ /QuoteLike::(?:Backtick|Command)/;
 		$report->('bypasses Files.pm or Child.pm')
-		  if $token->isa('PPI::Token::Quote') && $token->string =~ /\A(?:\+?>>?|\+<|-\||\|-)(?::\w+)?\z/ && $module ne 'Log';
-		$report->('bypasses Error.pm') if !$reads_prose{$module} && matches_prose($token) && $lines[ $token->line_number ] !~ /# no error of SQL: \w/;
-		next if !$token->isa('PPI::Token::Word') || $token->parent->isa('PPI::Statement::Sub') || $token->snext_sibling eq '=>';
+		  if $token->isa('PPI::Token::Quote')
+		  && $token->string =~ /\A(?:\+?>>?|\+<|-\||\|-)(?::\w+)?\z/
+		  && $module ne 'Log';
+		$report->('bypasses Error.pm')
+		  if !$reads_prose{$module}
+		  && matches_prose($token)
+		  && $lines[ $token->line_number ] !~ /# no error of SQL: \w/;
+		next
+		  if !$token->isa('PPI::Token::Word')
+		  || $token->parent->isa('PPI::Statement::Sub')
+		  || $token->snext_sibling eq '=>';
 		my $name = $token =~ s/.*:://r;
-		$report->('is not for this module') if defined $home{$name} && !any { $_ eq $module } split(' ', $home{$name});
+		$report->('is not for this module')
+		  if defined $home{$name} && !any { $_ eq $module } split(' ', $home{$name});
 		$report->('is not checked')
-		  if ($has_result{$name} || $name eq 'finish' && $token->parent =~ /child/i) && ignores_result($token) && $lines[ $token->line_number ] !~ /# unchecked: \w/;
+		  if ($has_result{$name} || $name eq 'finish' && $token->parent =~ /child/i)
+		  && ignores_result($token)
+		  && $lines[ $token->line_number ] !~ /# unchecked: \w/;
 	}
 	return @flaws;
 }
 
 my $cli = "$FindBin::RealBin/../../cli";
-is(join("\n", map { flaws_of(m{(\w+)(?:\.pm)?\z}, slurp_file($_)) } "$cli/pg_quorum", "$cli/../scripts/restore", glob("$cli/PgQuorum/{,*/}*.pm")),
-	'', 'the source keeps the rules of cli/README.md');
+is( join("\n",
+		map { flaws_of(m{(\w+)(?:\.pm)?\z}, slurp_file($_)) } "$cli/pg_quorum",
+		"$cli/../scripts/restore",
+		glob("$cli/PgQuorum/{,*/}*.pm")),
+	'',
+	'the source keeps the rules of cli/README.md');
 ok(scalar flaws_of('New', "sub f { $_; return }"), "they forbid $_") for split(/\n/, <<'PERL');
 print $out $text or fail()
 close($out)
@@ -115,20 +139,43 @@ $member->sql("SELECT 1 FROM quorum.status WHERE reason ~ 'lost'")
 PERL
 
 my $large = join("\n", 1 .. 200_000);
-my $child = PgQuorum::Child->start([qw(tee /dev/stderr)], output => \my $output, errors => \my $errors);
-ok($child->feed($large)->finish == 0 && $output eq $large && $errors eq $large, 'a child can fill all three pipes at once');
+my $child =
+  PgQuorum::Child->start([qw(tee /dev/stderr)], output => \my $output, errors => \my $errors);
+ok($child->feed($large)->finish == 0 && $output eq $large && $errors eq $large,
+	'a child can fill all three pipes at once');
 $child = PgQuorum::Child->start(['true'], output => \$output);
-like($child->feed($large)->finish . ' ' . $child->error, qr/^125 .*not read all/, 'one that leaves input unread has not succeeded');
+like(
+	$child->feed($large)->finish . ' ' . $child->error,
+	qr/^125 .*not read all/,
+	'one that leaves input unread has not succeeded');
 
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
-sub file_with { my ($name, $content) = @_; return { name => "$folder/$name", content => $content, mode => oct(600) } }
-sub contents { return join(' ', map { slurp_file($_) } glob("$folder/*")) }
 
-ok(replace_files(file_with(a => 'old')) && !replace_files(file_with(a => 'new'), file_with('none/b' => 'new')), 'the second of two files cannot be written');
+sub file_with
+{
+	my ($name, $content) = @_;
+	return { name => "$folder/$name", content => $content, mode => oct(600) };
+}
+
+sub contents
+{
+	return join(' ', map { slurp_file($_) } glob("$folder/*"));
+}
+
+ok( replace_files(file_with(a => 'old'))
+	  && !replace_files(file_with(a => 'new'), file_with('none/b' => 'new')),
+	'the second of two files cannot be written');
 is(contents(), 'old', 'then the first stays, without a draft');
 
-my $killed_writer = sub { replace_files(file_with(a => sub { write_all($_[0], 'half') && kill('KILL', $$) })) };
-ok(!replace_files(file_with(a => sub { write_all($_[0], 'new') && PgQuorum::Child->start($killed_writer, output => \$output)->finish })),
+my $killed_writer = sub {
+	replace_files(file_with(a => sub { write_all($_[0], 'half') && kill('KILL', $$) }));
+};
+ok( !replace_files(
+		file_with(
+			a => sub {
+				write_all($_[0], 'new')
+				  && PgQuorum::Child->start($killed_writer, output => \$output)->finish;
+			})),
 	'a writer fails if another overtakes it');
 is(contents(), 'old half', "and does not put the other's half in place");
 ok(replace_files(file_with(a => 'new')) && contents() eq 'new', 'the next one removes that');

@@ -21,9 +21,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $tree     = "$FindBin::RealBin/../..";
-my $program  = "$tree/cli/pg_quorum";
-my $folder   = PostgreSQL::Test::Utils::tempdir_short();
+my $tree = "$FindBin::RealBin/../..";
+my $program = "$tree/cli/pg_quorum";
+my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my @commands = @PgQuorum::Commands::COMMANDS;
 local $ENV{PG_QUORUM_HOME} = "$folder/home";
 
@@ -46,60 +46,102 @@ END { local $? = $?; command(qw(destroy --yes)) if $folder }
 # ---------------------------------------------------------------------------
 
 my $overview = command('--help');
-my $page     = outcome("$tree/scripts/manual-page") =~ s/\A0: //r;
-my %section  = map { /\A\\&(\S+)/ ? ($1 => $_) : () } split(/^\.S[SH].*\n/m, $page =~ s/\\-/-/gr);
+my $page = outcome("$tree/scripts/manual-page") =~ s/\A0: //r;
+my %section = map { /\A\\&(\S+)/ ? ($1 => $_) : () } split(/^\.S[SH].*\n/m, $page =~ s/\\-/-/gr);
 for my $command (@commands)
 {
-	my $name    = $command->{name};
+	my $name = $command->{name};
 	my @options = PgQuorum::Commands::options_of($command);
-	my $help    = join('', PgQuorum::Help::of_command($command));
+	my $help = join('', PgQuorum::Help::of_command($command));
 	my ($module, $function) = ($command->{run} // 'Launcher::main') =~ /(.*)::(.*)/;
 	require("PgQuorum/$module.pm" =~ s{::}{/}gr);
-	ok("PgQuorum::$module"->can($function) && $overview =~ /^  $name /m && $section{$name}, "$name exists, and is in the help and the manual page");
-	is(join(' ', grep { !$PgQuorum::Commands::OPTIONS{$_} || $help !~ /^  --$_ /m || $section{$name} !~ /^\\&--$_\b/m } @options), '', 'so are its options');
-	is(join(' ', grep { $section{$name} !~ /exit status $_$/m } keys %{ $command->{statuses} // {} }), '', 'and its exit statuses') if $command->{statuses};
+	ok("PgQuorum::$module"->can($function) && $overview =~ /^  $name /m && $section{$name},
+		"$name exists, and is in the help and the manual page");
+	is( join(
+			' ',
+			grep {
+					!$PgQuorum::Commands::OPTIONS{$_}
+				  || $help !~ /^  --$_ /m
+				  || $section{$name} !~ /^\\&--$_\b/m
+			} @options),
+		'',
+		'so are its options');
+	is( join(' ',
+			grep { $section{$name} !~ /exit status $_$/m } keys %{ $command->{statuses} // {} }),
+		'',
+		'and its exit statuses') if $command->{statuses};
 }
 SKIP:
 {
 	skip('groff is not installed', 1) unless -x '/usr/bin/groff';
 	save("$folder/page", $page);
-	is(outcome(qw(groff -man -ww -z), "$folder/page"), '0: ', 'groff has nothing to say about the manual page');
+	is(outcome(qw(groff -man -ww -z), "$folder/page"),
+		'0: ', 'groff has nothing to say about the manual page');
 }
-like(command(@$_), qr/^0: Usage: pg_quorum join .*--address HOST/s, "@$_") for [qw(help join)], [qw(join --help)], [qw(join -h)];
-like(command(qw(help nothing)), qr/^1: .*unknown command "nothing"/, 'there is no help for an unknown command');
+like(command(@$_), qr/^0: Usage: pg_quorum join .*--address HOST/s, "@$_")
+  for [qw(help join)], [qw(join --help)], [qw(join -h)];
+like(
+	command(qw(help nothing)),
+	qr/^1: .*unknown command "nothing"/,
+	'there is no help for an unknown command');
 like(command(), qr/^2: .*^  create /ms, 'no command gets the list');
 my ($version) = slurp_file("$tree/META.json") =~ /^   "version": "(.*)"/m;
 is(command('--version'), "0: pg_quorum $version\n", 'the version is that of META.json');
 command_ok([ "$tree/scripts/version", '--check' ], 'as is that of the packages and libraries');
 is((slurp_file("$tree/CHANGELOG.md") =~ /^## (.*)/m)[0], $version, 'and of the newest changes');
 
-my %used = map { ($_ => 1) } map { slurp_file($_) =~ /^\s*(?:use|require) (?!PgQuorum)([A-Z][\w:]*)/mg } $program, glob("$tree/cli/PgQuorum/{,*/}*.pm");
+my %used =
+  map { ($_ => 1) }
+  map { slurp_file($_) =~ /^\s*(?:use|require) (?!PgQuorum)([A-Z][\w:]*)/mg } $program,
+  glob("$tree/cli/PgQuorum/{,*/}*.pm");
 my $spec = slurp_file("$tree/rpm/pg_quorum.spec");
-is(join(' ', grep { $spec !~ /^%global command_modules .*perl\(\Q$_\E\)/m } sort keys %used), '', 'rpm/pg_quorum.spec requires each module that the command uses');
+is(join(' ', grep { $spec !~ /^%global command_modules .*perl\(\Q$_\E\)/m } sort keys %used),
+	'', 'rpm/pg_quorum.spec requires each module that the command uses');
 
 # ---------------------------------------------------------------------------
 # Options
 # ---------------------------------------------------------------------------
 
-for my $words ([qw(stop --name n9)], [qw(--name n9 stop)], [qw(--name=n9 stop)], [qw(stop -n n9)], [qw(stop --NAME=n9)],
-	[ qw(stop --name), " n9 " ], [ qw(stop --name), "n9\r" ], [qw(psql --name=n9 -c x)])
+for my $words (
+	[qw(stop --name n9)], [qw(--name n9 stop)],
+	[qw(--name=n9 stop)], [qw(stop -n n9)],
+	[qw(stop --NAME=n9)], [ qw(stop --name), " n9 " ],
+	[ qw(stop --name), "n9\r" ], [qw(psql --name=n9 -c x)])
 {
 	like(command(@$words), qr/^1: pg_quorum: there is no member "n9"/, "@$words" =~ s/\r/\\r/r);
 }
-like(command(qw(create --name n1), $_, 'x'), qr/^1: .*"x" is not a URL/, "$_ means --client-url") for qw(--c --client --client_url);
-like(command('stop', "\xE2\x80\x93name", 'n9'), qr/^1: .*dash in place of two hyphens/, "a word processor's dash is named");
-like(command(qw(create --name --address db1)), qr/^1: .*--name needs a value/ms, 'so is a missing value');
-like(command(qw(create --name n1 --port), $_), qr/^1: .*$_ is not a port/, "and the port $_") for qw(5440x 70000);
-like(command(qw(--yes destroy)), qr/^1: .*the command must come before "--yes"/, 'and a wrong order');
+like(command(qw(create --name n1), $_, 'x'), qr/^1: .*"x" is not a URL/, "$_ means --client-url")
+  for qw(--c --client --client_url);
+like(
+	command('stop', "\xE2\x80\x93name", 'n9'),
+	qr/^1: .*dash in place of two hyphens/,
+	"a word processor's dash is named");
+like(
+	command(qw(create --name --address db1)),
+	qr/^1: .*--name needs a value/ms,
+	'so is a missing value');
+like(command(qw(create --name n1 --port), $_), qr/^1: .*$_ is not a port/, "and the port $_")
+  for qw(5440x 70000);
+like(
+	command(qw(--yes destroy)),
+	qr/^1: .*the command must come before "--yes"/,
+	'and a wrong order');
 like(command('restore'), qr/^1: .*argument FILE is missing/, 'and a missing argument');
-like(command(qw(create --name n1 --address 127.0.0.1 --bin), $folder), qr/^1: .*has no program postgres/, 'and a folder without PostgreSQL');
+like(
+	command(qw(create --name n1 --address 127.0.0.1 --bin), $folder),
+	qr/^1: .*has no program postgres/,
+	'and a folder without PostgreSQL');
 
-outcome('sh', '-c', 'cd "$0" && mkdir -m 755 open && echo secret >open/file && tar -cf open.tar -C open .', $folder);
+outcome('sh', '-c',
+	'cd "$0" && mkdir -m 755 open && echo secret >open/file && tar -cf open.tar -C open .',
+	$folder);
 {
 	my $mask = umask(oct(22));
-	my ($extracted, @files) = PgQuorum::Unpack::extract('open.tar', IO::File->new("$folder/open.tar", '<'));
+	my ($extracted, @files) =
+	  PgQuorum::Unpack::extract('open.tar', IO::File->new("$folder/open.tar", '<'));
 	umask($mask);
-	is(sprintf('%o %s', (stat("$extracted"))[2] & oct(777), map { slurp_file($_) } @files), "700 secret\n", 'no other user reads an archive that is being restored');
+	is(sprintf('%o %s', (stat("$extracted"))[2] & oct(777), map { slurp_file($_) } @files),
+		"700 secret\n", 'no other user reads an archive that is being restored');
 }
 
 # ---------------------------------------------------------------------------
@@ -107,18 +149,31 @@ outcome('sh', '-c', 'cd "$0" && mkdir -m 755 open && echo secret >open/file && t
 # ---------------------------------------------------------------------------
 
 my $name = 'ip-10-0-1-13.ec2.internal';
-my @new  = ('--name', $name, '--bin', outcome(qw(pg_config --bindir)) =~ s/\A0: |\n//gr, '--port', PostgreSQL::Test::Cluster::get_free_port());
-like(command('create', @new, qw(--address 192.0.2.1 --restore), "$folder/none"), qr/^1: .*192.0.2.1 is not an address of this machine/, "another machine's address is pointed out");
+my @new = (
+	'--name', $name, '--bin', outcome(qw(pg_config --bindir)) =~ s/\A0: |\n//gr,
+	'--port', PostgreSQL::Test::Cluster::get_free_port());
+like(
+	command('create', @new, qw(--address 192.0.2.1 --restore), "$folder/none"),
+	qr/^1: .*192.0.2.1 is not an address of this machine/,
+	"another machine's address is pointed out");
 {
 	local $ENV{PG_QUORUM_TOKEN} = 'wrong';
-	like(command('join', @new, qw(--address 127.0.0.2 127.0.0.1)), qr/^1: .*token is not valid/, 'a first attempt fails');
+	like(
+		command('join', @new, qw(--address 127.0.0.2 127.0.0.1)),
+		qr/^1: .*token is not valid/,
+		'a first attempt fails');
 }
-like(command('create', @new, qw(--address 127.0.0.1)), qr/^0: Member "$name" runs at 127.0.0.1/, 'the second can have another address');
+like(
+	command('create', @new, qw(--address 127.0.0.1)),
+	qr/^0: Member "$name" runs at 127.0.0.1/,
+	'the second can have another address');
 
 sub completes
 {
 	my (@words) = @_;
-	return outcome('bash', '-c', '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _pg_quorum; echo "${COMPREPLY[*]}"', "$folder/completion", 'pg_quorum', @words) =~ s/\A0: |\n//gr;
+	return outcome('bash', '-c',
+		'. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _pg_quorum; echo "${COMPREPLY[*]}"',
+		"$folder/completion", 'pg_quorum', @words) =~ s/\A0: |\n//gr;
 }
 save("$folder/completion", command('completion') =~ s/\A0: //r);
 is(completes(''), join(' ', map { $_->{name} } @commands), 'bash completes the commands');
@@ -129,36 +184,66 @@ is(completes(qw(stop --name), @$_), $name, 'and the names of members') for ['ip'
 my $file = "$folder/home/$name/member";
 my $text = slurp_file($file);
 my %saved = (
-	'CRLF and a BOM'      => "\xEF\xBB\xBF" . $text =~ s/\n/\r\n/gr,
-	'other spaces'        => $text =~ s/^(\w+) = (.*)/  $1=\t\xC2\xA0$2 /mgr,
-	'quotes and comments' => "# port = 1\n\n" . $text =~ s/= (.*)/= '$1'  # checked/gr =~ s/\n\z//r);
+	'CRLF and a BOM' => "\xEF\xBB\xBF" . $text =~ s/\n/\r\n/gr,
+	'other spaces' => $text =~ s/^(\w+) = (.*)/  $1=\t\xC2\xA0$2 /mgr,
+	'quotes and comments' => "# port = 1\n\n" . $text =~ s/= (.*)/= '$1'  # checked/gr =~ s/\n\z//r
+);
 for my $how (sort keys %saved)
 {
 	save($file, $saved{$how});
-	is(command(qw(psql -XAtc), 'SELECT 1') . command('start'), "0: 1\n0: ", "the member's file may have $how");
+	is(command(qw(psql -XAtc), 'SELECT 1') . command('start'),
+		"0: 1\n0: ", "the member's file may have $how");
 }
-for ([ encode('UTF-16', $text), qr/not as UTF-16/ ], [ $text =~ s/port = /port = x/r, qr/which is no number/ ],
-	[ $text =~ s/^user = .*/user = Postgres./mr, qr/could not find out whether.*"user"/s ], [ $text =~ s/^bin = .*/bin = \/none/mr, qr{could not find out whether.*/none/pg_ctl} ])
+for (
+	[ encode('UTF-16', $text), qr/not as UTF-16/ ],
+	[ $text =~ s/port = /port = x/r, qr/which is no number/ ],
+	[ $text =~ s/^user = .*/user = Postgres./mr, qr/could not find out whether.*"user"/s ],
+	[ $text =~ s/^bin = .*/bin = \/none/mr, qr{could not find out whether.*/none/pg_ctl} ])
 {
 	save($file, $_->[0]);
-	like(command('stop'), qr/^1: .*$_->[1]/s, 'a file that cannot be used is not taken for a stopped member');
+	like(
+		command('stop'),
+		qr/^1: .*$_->[1]/s,
+		'a file that cannot be used is not taken for a stopped member');
 }
 save($file, $text);
 
 # The rules for logins of an earlier release, which the operator has narrowed
 my $rules = "$folder/home/$name/data/pg_hba.conf";
-save($rules, slurp_file($rules) =~ s/^.*quorum_certificate.*\n.*\n//mr
-	  . join('', map { "hostssl all all $_\n" } '10.0.0.9/32 reject', '10.0.0.0/24 scram-sha-256', '10.0.1.0 255.255.255.0 scram-sha-256'));
+save(
+	$rules,
+	slurp_file($rules) =~ s/^.*quorum_certificate.*\n.*\n//mr
+	  . join('',
+		map { "hostssl all all $_\n" } '10.0.0.9/32 reject',
+		'10.0.0.0/24 scram-sha-256',
+		'10.0.1.0 255.255.255.0 scram-sha-256'));
 PgQuorum::Roles::allow_certificates(PgQuorum::Member->find($name));
-is(command(qw(psql -XAtc), q{SELECT concat_ws(' ', address, auth_method) FROM pg_hba_file_rules WHERE address <> 'all' OR user_name::text ~ 'certificate'}),
-	"0: 10.0.0.9 reject\n10.0.0.0 cert\n10.0.0.0 scram-sha-256\n10.0.1.0 cert\n10.0.1.0 scram-sha-256\n", 'certificates are allowed only from where passwords are');
+is( command(
+		qw(psql -XAtc),
+		q{SELECT concat_ws(' ', address, auth_method) FROM pg_hba_file_rules WHERE address <> 'all' OR user_name::text ~ 'certificate'}
+	),
+	"0: 10.0.0.9 reject\n10.0.0.0 cert\n10.0.0.0 scram-sha-256\n10.0.1.0 cert\n10.0.1.0 scram-sha-256\n",
+	'certificates are allowed only from where passwords are');
 
-is(command(qw(psql -XAtc), q{SELECT source FROM pg_settings WHERE name = 'max_logical_replication_workers'}), "0: default\n", 'subscriptions get their workers');
+is( command(
+		qw(psql -XAtc),
+		q{SELECT source FROM pg_settings WHERE name = 'max_logical_replication_workers'}),
+	"0: default\n",
+	'subscriptions get their workers');
 is(command('stop'), '0: ', 'the member stops');
 # PostgreSQL says that of its own launcher at each stop
-unlike(slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr, qr/exit code/, 'and its log has nothing that looks like a failure');
-like(command('destroy'), qr/^1: .*no terminal to ask at\nHint: Add --yes/, 'nothing is discarded without a question');
-like(command(qw(destroy --yes)), qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/, 'unless with --yes');
+unlike(
+	slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr,
+	qr/exit code/,
+	'and its log has nothing that looks like a failure');
+like(
+	command('destroy'),
+	qr/^1: .*no terminal to ask at\nHint: Add --yes/,
+	'nothing is discarded without a question');
+like(
+	command(qw(destroy --yes)),
+	qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/,
+	'unless with --yes');
 
 # The worker goes on after the first look.
 for my $seconds (5, 40)
@@ -166,7 +251,9 @@ for my $seconds (5, 40)
 	my @findings = ({ id => 'worker-hangs', seconds => $seconds });
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
 	local *PgQuorum::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
-	is(scalar @{ PgQuorum::Diagnosis::of_server()->{findings} }, $seconds > 10 ? 1 : 0, "only a long stall is reported at once: $seconds s");
+	is( scalar @{ PgQuorum::Diagnosis::of_server()->{findings} },
+		$seconds > 10 ? 1 : 0,
+		"only a long stall is reported at once: $seconds s");
 }
 
 done_testing();

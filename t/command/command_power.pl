@@ -24,13 +24,14 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $seed = fault_seed();
-my $all  = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
+my $all = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample  = map { ($_ => rand()) } (qw(create join))[ rand(2) ], (shuffle(qw(token backup restore authority move leave destroy)))[0];
+my %sample = map { ($_ => rand()) } (qw(create join))[ rand(2) ],
+  (shuffle(qw(token backup restore authority move leave destroy)))[0];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);
 my ($cli, $bin) = Hosts::Member::folders();
@@ -42,14 +43,33 @@ $first->sql("SELECT quorum.put('kept', 'yes')");
 $host->must("ln -s $bin /srv/bin && sync /srv");
 my ($layout, $token, $address, $before);
 
-sub new_member { return ('--name', 'n2', '--address', $host->ipv4, '--bin', $layout eq 'debian' ? $bin : '/srv/bin') }
+sub new_member
+{
+	return ('--name', 'n2', '--address', $host->ipv4, '--bin',
+		$layout eq 'debian' ? $bin : '/srv/bin');
+}
 sub sql { my ($sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql") }
 sub tls { my ($name) = @_; return $host->read_file("/etc/pg_quorum/n2/tls/$name") }
 sub has_member { return -e $host->path('/etc/pg_quorum/n2/member') }
-sub members { my ($result) = @_; return $first->sql("SELECT FROM quorum.read_barrier(); SELECT $result FROM quorum.members") =~ s/\A\n//r }
+
+sub members
+{
+	my ($result) = @_;
+	return $first->sql("SELECT FROM quorum.read_barrier(); SELECT $result FROM quorum.members") =~
+	  s/\A\n//r;
+}
 sub is_alone { return members('count(*)') == 1 }
-sub has_data { return $bed->wait_until('a read', sub { ($host->try_sql("SELECT quorum.get('kept')") // '') eq 'yes' }) }
-sub is_whole { return has_data() && ($host->run('pg_quorum doctor'))[1] !~ /certificate|address|interrupted/ }
+
+sub has_data
+{
+	return $bed->wait_until('a read',
+		sub { ($host->try_sql("SELECT quorum.get('kept')") // '') eq 'yes' });
+}
+
+sub is_whole
+{
+	return has_data() && ($host->run('pg_quorum doctor'))[1] !~ /certificate|address|interrupted/;
+}
 
 sub clear
 {
@@ -78,39 +98,95 @@ sub joined
 # For each command: a function that prepares it and returns its arguments, and one that tells
 # from its output whether its work is done.
 my @cases = (
-	[ create => sub { clear(); ('create', new_member()) },
-		sub { $_[0] =~ /asks for this token/ && sql("SELECT quorum.put('kept', 'yes')") && is_whole() } ],
-	[ token => sub { alone(); 'token' },
+	[
+		create => sub { clear(); ('create', new_member()) },
+		sub {
+			$_[0] =~ /asks for this token/ && sql("SELECT quorum.put('kept', 'yes')") && is_whole();
+		}
+	],
+	[
+		token => sub { alone(); 'token' },
 		sub {
 			my ($password) = $_[0] =~ /\.([\w-]{24})$/m;
-			$first->try_sql('SELECT 1', on => 'host=' . $host->ipv4 . " port=5440 dbname=postgres user=quorum_join password=$password");
-		} ],
-	[ backup => sub { alone(); $host->must('rm -f /srv/copy'); qw(backup /srv/copy) },
-		sub { $host->must([ "$cli/../scripts/restore", '--check', '/srv/copy' ]) =~ /is whole/ } ],
-	[ restore => sub { alone(); $host->pg_quorum(qw(backup /srv/copy)); sql("SELECT quorum.put('kept', 'no')"); qw(restore --replace /srv/copy) },
-		\&has_data ],
-	[ authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) }, sub { tls('ca.crt') ne $before && is_whole() } ],
-	[ destroy => sub { alone(); qw(destroy --yes) }, sub { $host->must('find /etc/pg_quorum /etc/postgresql /var/lib -type f ! -name "*.snapshot*" ! -name ".*.lock"') eq '' } ],
-	[ join => sub { clear(); $token = $first->token; ('join', new_member(), $first->ipv4) },
-		sub { is_whole() && members('count(*)') == 2 } ],
-	[ move => sub { joined(); $address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4; (qw(renew --address), $address) },
-		sub { is_whole() && members("max(conninfo) FILTER (WHERE name = 'n2')") eq "host=$address port=5440" } ],
-	[ leave => sub { joined(); $before = tls('ca.key'); 'leave' },
-		sub { $host->pg_quorum('start'); is_alone() && tls('ca.key') ne $before && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes' } ]);
+			$first->try_sql(
+				'SELECT 1',
+				on => 'host='
+				  . $host->ipv4
+				  . " port=5440 dbname=postgres user=quorum_join password=$password");
+		}
+	],
+	[
+		backup => sub { alone(); $host->must('rm -f /srv/copy'); qw(backup /srv/copy) },
+		sub { $host->must([ "$cli/../scripts/restore", '--check', '/srv/copy' ]) =~ /is whole/ }
+	],
+	[
+		restore => sub {
+			alone();
+			$host->pg_quorum(qw(backup /srv/copy));
+			sql("SELECT quorum.put('kept', 'no')");
+			qw(restore --replace /srv/copy);
+		},
+		\&has_data
+	],
+	[
+		authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) },
+		sub { tls('ca.crt') ne $before && is_whole() }
+	],
+	[
+		destroy => sub { alone(); qw(destroy --yes) },
+		sub {
+			$host->must(
+				'find /etc/pg_quorum /etc/postgresql /var/lib -type f ! -name "*.snapshot*" ! -name ".*.lock"'
+			) eq '';
+		}
+	],
+	[
+		join => sub { clear(); $token = $first->token; ('join', new_member(), $first->ipv4) },
+		sub { is_whole() && members('count(*)') == 2 }
+	],
+	[
+		move => sub {
+			joined();
+			$address = $host->member_file->{address} eq $host->ipv4 ? $host->ipv6 : $host->ipv4;
+			(qw(renew --address), $address);
+		},
+		sub {
+			is_whole()
+			  && members("max(conninfo) FILTER (WHERE name = 'n2')") eq "host=$address port=5440";
+		}
+	],
+	[
+		leave => sub { joined(); $before = tls('ca.key'); 'leave' },
+		sub {
+			$host->pg_quorum('start');
+			is_alone()
+			  && tls('ca.key') ne $before
+			  && sql("SELECT quorum.get('kept', serializable => true)") eq 'yes';
+		}
+	]);
 
 # Cut the power, and start what the machine would start.
 sub power_cycle
 {
 	$host->power_cut;
 	$host->power_on;
-	$host->run($layout eq 'debian' ? 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start' : 'pg_quorum start');
+	$host->run(
+		$layout eq 'debian'
+		? 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start'
+		: 'pg_quorum start');
 	return;
 }
 
 sub begin
 {
 	my ($step, @arguments) = @_;
-	return $host->start([ 'perl', "-I$FindBin::RealBin/../lib", "-MCommandSteps=$step", "$cli/pg_quorum", @arguments ], stdin => $token // '');
+	return $host->start(
+		[
+			'perl', "-I$FindBin::RealBin/../lib",
+			"-MCommandSteps=$step", "$cli/pg_quorum",
+			@arguments
+		],
+		stdin => $token // '');
 }
 
 # Returns the steps of the command.
@@ -138,8 +214,10 @@ sub cut_at_step
 	my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ], stdin => $token // '');
 
 	# these two refuse when nothing is left to do
-	($status, $output) = (0, $job->output) if $errors =~ /exists already|there is no member/ && $name =~ /create|destroy/;
-	ok($status == 0 && $is_done->($output), "$layout $name is repeated after a cut at $what") or diag("$output\n$errors");
+	($status, $output) = (0, $job->output)
+	  if $errors =~ /exists already|there is no member/ && $name =~ /create|destroy/;
+	ok($status == 0 && $is_done->($output), "$layout $name is repeated after a cut at $what")
+	  or diag("$output\n$errors");
 	return;
 }
 
@@ -167,7 +245,8 @@ for my $each (@layouts)
 		my @steps = cut_at_end(@$case);
 		reuse_pid() if $case->[0] eq 'create';
 		my $drawn = $sample{ $case->[0] };
-		cut_at_step($_, @$case) for $all ? 1 .. @steps : defined $drawn ? 1 + int($drawn * @steps) : ();
+		cut_at_step($_, @$case)
+		  for $all ? 1 .. @steps : defined $drawn ? 1 + int($drawn * @steps) : ();
 	}
 }
 

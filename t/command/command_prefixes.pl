@@ -42,16 +42,21 @@ SQL
 	$members->sql(n1 => q{SELECT quorum.put('name', 'same')});
 	my $said = $members->join_to(qw(n2 n1 --learner));
 	like($said, qr/\A0: /, 'another joins');
-	is($members->sql(n2 => q{SELECT quorum.get('name')}), 'same', 'a name means the same key there');
+	is($members->sql(n2 => q{SELECT quorum.get('name')}), 'same',
+		'a name means the same key there');
 	my @advice = $said =~ /warning: .* is missing here.*\n  (.*)/g;
 	is(scalar @advice, 2, 'the prefixes of the database and the role that it lacks are named');
 	$members->sql(n2 => "$odd_names @advice SELECT quorum.apply_logins()");
-	is($members->sql(n2 => $all_prefixes), $members->sql(n1 => $all_prefixes), 'with those it has all');
-	is($members->sql(n2 => q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'app'}), 't', 'the role follows the cluster');
+	is( $members->sql(n2 => $all_prefixes),
+		$members->sql(n1 => $all_prefixes),
+		'with those it has all');
+	is($members->sql(n2 => q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'app'}),
+		't', 'the role follows the cluster');
 	return;
 }
 
-for my $release (grep { $_->{cluster_version} == 2 || $ENV{PGQ_SOAK} && $_->{cluster_version} > 2 } releases())
+for my $release (grep { $_->{cluster_version} == 2 || $ENV{PGQ_SOAK} && $_->{cluster_version} > 2 }
+	releases())
 {
 	joins(LocalMembers->new(n1 => $release), $release->{name});
 }
@@ -65,13 +70,20 @@ ALTER ROLE ALL SET quorum.prefix = 'all/';
 ALTER ROLE postgres IN DATABASE template1 SET quorum.prefix = 'changed:';
 ALTER ROLE "by ""hand""" RESET quorum.prefix;
 SQL
-QuorumCluster->wait_until('the removal', sub { $members->sql(n2 => 'SELECT role FROM quorum.status') eq 'removed' });
+QuorumCluster->wait_until('the removal',
+	sub { $members->sql(n2 => 'SELECT role FROM quorum.status') eq 'removed' });
 my $said = $members->command(qw(n2 rejoin --yes));
-like($said, qr/\A0: .*warning: the prefix 'own:' differs.*'changed:'/s, '"rejoin" names a prefix that was changed meanwhile');
+like(
+	$said,
+	qr/\A0: .*warning: the prefix 'own:' differs.*'changed:'/s,
+	'"rejoin" names a prefix that was changed meanwhile');
 like($said, qr{warning: .* has the prefix 'hand/' here}, 'and one that was reset');
 like($members->sql(n2 => $all_prefixes), qr{=all/}, 'it takes a new one');
 
 $members->sql(n1 => 'REVOKE SELECT ON pg_db_role_setting FROM PUBLIC');
-like($members->join_to(qw(n3 n1 --learner)), qr/\A0: .*warning: prefixes may be missing.*permission denied/s, '"join" says if it may not read them');
+like(
+	$members->join_to(qw(n3 n1 --learner)),
+	qr/\A0: .*warning: prefixes may be missing.*permission denied/s,
+	'"join" says if it may not read them');
 
 done_testing();

@@ -27,8 +27,18 @@ $_->must("ln -s $bin /srv/bin") for @hosts;
 $bed->cluster(3, qw(--bin /srv/bin));
 
 sub command { my ($host, $line) = @_; return join(': ', $host->run("$line --yes")) }
-sub result { my ($host, $sql) = @_; return $bed->wait_until($sql, sub { $host->try_sql($sql) }) }
-sub of { my ($host) = @_; return sub { $host->try_sql('SELECT quorum.diagnose()') } }
+
+sub result
+{
+	my ($host, $sql) = @_;
+	return $bed->wait_until($sql, sub { $host->try_sql($sql) });
+}
+
+sub of
+{
+	my ($host) = @_;
+	return sub { $host->try_sql('SELECT quorum.diagnose()') }
+}
 
 $bed->isolate($n3);
 result($n1, "SELECT quorum.put('k', 'old')");
@@ -36,39 +46,68 @@ result($n3, 'SELECT quorum.new_cluster()');
 result($n3, "SELECT quorum.put('k', 'new')");
 $bed->heal;
 my $advice = causes('two-clusters', of($n3));
-like(command($n1, $advice->{command}), qr/\A1: .*in the one that stays.*on the machine of n3/s, 'on the wrong machine, the advice names the right one');
+like(
+	command($n1, $advice->{command}),
+	qr/\A1: .*in the one that stays.*on the machine of n3/s,
+	'on the wrong machine, the advice names the right one');
 
 result($n3, "SELECT quorum.member_add('n4', 'host=${\ $n3->address} port=5999', true)");
-like(command($n3, 'pg_quorum rejoin'), qr/\A1: .*both work.*nothing was changed/s, 'without an address, no cluster of several members is given up');
+like(
+	command($n3, 'pg_quorum rejoin'),
+	qr/\A1: .*both work.*nothing was changed/s,
+	'without an address, no cluster of several members is given up');
 result($n3, "SELECT quorum.member_remove('n4')");
 
 # The old side loses its quorum for a while.
 pg_ctl($n2, 'stop');
 causes('left-behind', of($n1));
-like(join(': ', $n1->run('pg_quorum rejoin')), qr/\A1: .*lacks up to \d+ of this member's revisions.*recover --force/s, '"rejoin" says what only this side has');
+like(
+	join(': ', $n1->run('pg_quorum rejoin')),
+	qr/\A1: .*lacks up to \d+ of this member's revisions.*recover --force/s,
+	'"rejoin" says what only this side has');
 pg_ctl($n2, 'start');
 result($_, "SELECT quorum.get('k')") for $n1, $n2;
 
 # The operator prefers the other cluster.
 my $over = 'pg_quorum rejoin ' . $n3->address;
-like(join(': ', $n1->run($over)), qr/\A1: .*will be given up.*\(n1, n2\).*will be lost.*Add --yes/s, '"rejoin" says what goes, and asks');
+like(
+	join(': ', $n1->run($over)),
+	qr/\A1: .*will be given up.*\(n1, n2\).*will be lost.*Add --yes/s,
+	'"rejoin" says what goes, and asks');
 my $output = command($n1, $over);
 my ($copy) = $output =~ /\A0: .*A copy is kept in "(.*?)".*has joined/s or diag($output);
 like($n1->read_file($copy), qr/old/, 'it keeps a copy');
-is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named') for @hosts;
-ok($bed->wait_until('health', sub { all { (of($_)->() // '"critical"') !~ /"(?:critical|warning|learner)"/ } @hosts }), 'the findings end');
+is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named')
+  for @hosts;
+ok( $bed->wait_until(
+		'health',
+		sub {
+			all { (of($_)->() // '"critical"') !~ /"(?:critical|warning|learner)"/ } @hosts;
+		}),
+	'the findings end');
 
 # n3 is away, and n2 has the newest log, but a bad page.
 my $store = $n2->data_dir . '/' . $n2->sql("SELECT pg_relation_filepath('quorum.mvcc')");
 pg_ctl($n1, 'stop');
 result($n2, "SELECT quorum.put('large', repeat('x', 20000) || 'VICTIM' || repeat('x', 20000))");
 pg_ctl($_, 'stop') for $n2, $n3;
-$n2->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/VICTIM/BROKEN/g && seek(F, 0, 0) && print(F) && close(F) or die', $store ]);
+$n2->must(
+	[
+		'perl',
+		'-0777',
+		'-e',
+		'open(F, "+<", shift) && ($_ = <F>) =~ s/VICTIM/BROKEN/g && seek(F, 0, 0) && print(F) && close(F) or die',
+		$store
+	]);
 $n1->must([ 'rm', $n1->data_dir . '/pg_quorum.identity' ]);
 pg_ctl($_, 'start') for $n1, $n2;
-causes('damaged', sub { $n2->try_sql("SELECT quorum.get('large', serializable => true)"); of($n2)->() });
+causes('damaged',
+	sub { $n2->try_sql("SELECT quorum.get('large', serializable => true)"); of($n2)->() });
 $output = command($n2, 'pg_quorum recover');
-like($output, qr/\A0: .*n2 has a newer log, but is damaged.*will be lost.*voters are: n1\./s, 'a sound member founds the cluster');
+like(
+	$output,
+	qr/\A0: .*n2 has a newer log, but is damaged.*will be lost.*voters are: n1\./s,
+	'a sound member founds the cluster');
 like($output, qr/To save that of n1, run/, 'the plan says whose data is not saved');
 like(command($_, 'pg_quorum rejoin'), qr/\A0: .*has joined/s, $_->name . ' rejoins') for $n2, $n3;
 
@@ -76,30 +115,51 @@ like(command($_, 'pg_quorum rejoin'), qr/\A0: .*has joined/s, $_->name . ' rejoi
 pg_ctl($n2, 'stop');
 result($n1, "SELECT quorum.member_remove('n2')");
 pg_ctl($n3, 'stop');
-like(command($n2, 'pg_quorum recover'), qr/\A1: .*was removed/s, 'a removed member recovers nothing');
-like(command($n1, 'pg_quorum recover --force'), qr/\A0: .*n2 was removed, and stays out.*voters are: n1\./s, 'and stays out of a recovery');
+like(
+	command($n2, 'pg_quorum recover'),
+	qr/\A1: .*was removed/s,
+	'a removed member recovers nothing');
+like(
+	command($n1, 'pg_quorum recover --force'),
+	qr/\A0: .*n2 was removed, and stays out.*voters are: n1\./s,
+	'and stays out of a recovery');
 
 if ($ENV{PGQ_SOAK})
 {
 	my $stranger = $bed->add('stranger');
 	$stranger->create;
-	like(command($n1, 'pg_quorum rejoin ' . $stranger->address), qr/\A1: .*belongs to another cluster/s, 'the address of a stranger is no success');
+	like(
+		command($n1, 'pg_quorum rejoin ' . $stranger->address),
+		qr/\A1: .*belongs to another cluster/s,
+		'the address of a stranger is no success');
 }
-like(command($n1, $over), qr/\A1: .*cannot tell whether/s, 'an address without an answer is no success');
+like(
+	command($n1, $over),
+	qr/\A1: .*cannot tell whether/s,
+	'an address without an answer is no success');
 
 # n3 returns, and has missed a new authority too.
 $n1->must('pg_quorum renew --authority --yes');
 pg_ctl($n3, 'start');
 causes('other-authority', of($n1));
-like(join(': ', $n1->run('pg_quorum doctor')), qr/\A1: .*warning: A former member runs at/s, 'the doctor knows it by its certificates');
+like(
+	join(': ', $n1->run('pg_quorum doctor')),
+	qr/\A1: .*warning: A former member runs at/s,
+	'the doctor knows it by its certificates');
 
 # n2 leaves, and then has the last copy.
 $n2->must('pg_quorum destroy --yes');
 $n2->join_cluster($n1, qw(--bin /srv/bin));
 $n2->must('pg_quorum leave');
 pg_ctl($n1, 'stop');
-like(command($n2, 'pg_quorum recover'), qr/\A1: .*was removed.*--force/s, 'a removed member needs force');
-like(command($n2, 'pg_quorum recover --force'), qr/\A0: .*will be lost.*voters are: n2\./s, 'with which it founds a cluster');
+like(
+	command($n2, 'pg_quorum recover'),
+	qr/\A1: .*was removed.*--force/s,
+	'a removed member needs force');
+like(
+	command($n2, 'pg_quorum recover --force'),
+	qr/\A0: .*will be lost.*voters are: n2\./s,
+	'with which it founds a cluster');
 is(result($n2, "SELECT quorum.get('k')"), 'new', 'that has its keys');
 
 done_testing();

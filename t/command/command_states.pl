@@ -24,15 +24,16 @@ Psql::keep_all_sessions();
 srand(fault_seed());
 
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
-my ($bin)  = run_command([qw(pg_config --bindir)]);
-my %port   = map { ($_ => PostgreSQL::Test::Cluster::get_free_port()) } qw(n1 n2 client peer);
-my $cli    = "$FindBin::RealBin/../../cli";
+my ($bin) = run_command([qw(pg_config --bindir)]);
+my %port = map { ($_ => PostgreSQL::Test::Cluster::get_free_port()) } qw(n1 n2 client peer);
+my $cli = "$FindBin::RealBin/../../cli";
 local @ENV{qw(PATH SHELL PG_QUORUM_BIN)} = ("$cli:$ENV{PATH}", '/bin/sh', $bin);
 
 END
 {
 	local $? = $?;
-	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ]) for $folder ? glob("$folder/{n?/n?,etcd/pg_quorum}/data") : ();
+	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ])
+	  for $folder ? glob("$folder/{n?/n?,etcd/pg_quorum}/data") : ();
 }
 
 # Start a line of the shell on the "machine" of a member.  With what is typed, it has a terminal.
@@ -44,24 +45,50 @@ sub begin
 	$line = "cd $folder; export PG_QUORUM_HOME=$folder/$name; $line";
 	my $job = { typed => $typed // '', said => '' };
 	local @SIG{qw(INT QUIT)} = ('DEFAULT') x 2;
-	$job->{run} = IPC::Run::start([ defined $typed ? ('script', '-qec', $line, '/dev/null') : ('sh', '-c', $line) ],
+	$job->{run} = IPC::Run::start(
+		[ defined $typed ? ('script', '-qec', $line, '/dev/null') : ('sh', '-c', $line) ],
 		'<', \$job->{typed}, '>&', \$job->{said}, IPC::Run::timeout(600));
 	return $job;
 }
 
-sub hear    { my ($job, $words) = @_; $job->{run}->pump until $job->{said} =~ $words; return $job }
-sub outcome { my ($job) = @_; $job->{run}->finish; return (($job->{run}->full_result(0) || 0) >> 8) . ": $job->{said}" =~ tr/\r//dr }
-sub shell   { my (@arguments) = @_; return outcome(begin(@arguments)) }
+sub hear { my ($job, $words) = @_; $job->{run}->pump until $job->{said} =~ $words; return $job }
+
+sub outcome
+{
+	my ($job) = @_;
+	$job->{run}->finish;
+	return (($job->{run}->full_result(0) || 0) >> 8) . ": $job->{said}" =~ tr/\r//dr;
+}
+sub shell { my (@arguments) = @_; return outcome(begin(@arguments)) }
 
 sub sql
 {
 	my ($name, $sql) = @_;
-	return (Psql->of("host=$folder/$name/$name/data port=$port{$name} user=postgres dbname=postgres", "$bin/psql")->run("SET pg_quorum.request_timeout = '2min'; $sql", timeout => 180))[1];
+	return (
+		Psql->of("host=$folder/$name/$name/data port=$port{$name} user=postgres dbname=postgres",
+			"$bin/psql")->run("SET pg_quorum.request_timeout = '2min'; $sql", timeout => 180))[1];
 }
 
-sub await_role { my ($name, $role) = @_; return QuorumCluster->wait_until($role, sub { sql($name, 'SELECT role FROM quorum.status') eq $role }) }
-sub facts_of   { my ($name) = @_; return sql($name, q{SELECT format('cluster %s, revision %s, %s key', cluster_id, revision, keys) FROM quorum.status}) }
-sub contents   { my ($path) = @_; return PgQuorum::Contents->of_path($path =~ m{\A/} ? $path : "$folder/$path")->in_words }
+sub await_role
+{
+	my ($name, $role) = @_;
+	return QuorumCluster->wait_until($role,
+		sub { sql($name, 'SELECT role FROM quorum.status') eq $role });
+}
+
+sub facts_of
+{
+	my ($name) = @_;
+	return sql($name,
+		q{SELECT format('cluster %s, revision %s, %s key', cluster_id, revision, keys) FROM quorum.status}
+	);
+}
+
+sub contents
+{
+	my ($path) = @_;
+	return PgQuorum::Contents->of_path($path =~ m{\A/} ? $path : "$folder/$path")->in_words;
+}
 
 # A row has commands, their status, a pattern for their output, and perhaps an answer at a terminal.
 # Of several commands one is drawn, except with PGQ_SOAK.  Returns the last output.
@@ -92,7 +119,9 @@ create NEW --client-url http://FIRST                 ! 1 ! of --client-url is in
 create NEW >invitation                               ! 0 !
 backup blank                                         ! 0 !
 TABLE
-sql(n1 => q{SELECT quorum.put('a', '1'), quorum.put('b', '2'), quorum.user_add('root', 'r'), quorum.user_grant_role('root', 'root'), quorum.user_add('mapped', NULL)});
+sql(n1 =>
+	  q{SELECT quorum.put('a', '1'), quorum.put('b', '2'), quorum.user_add('root', 'r'), quorum.user_grant_role('root', 'root'), quorum.user_add('mapped', NULL)}
+);
 my $first = facts_of('n1');
 
 in_state('half made', n2 => <<"TABLE");
@@ -111,7 +140,9 @@ create NEW --restore first                           ! 1 ! has loaded another ba
 TABLE
 unlink("$folder/n2/n2/unfinished");
 
-sql(n2 => q{SELECT quorum.put('own', '1'), quorum.user_add('root', 'other'), quorum.user_grant_role('root', 'root'), quorum.user_add('ann', 'a'), quorum.auth_enable()});
+sql(n2 =>
+	  q{SELECT quorum.put('own', '1'), quorum.user_add('root', 'other'), quorum.user_grant_role('root', 'root'), quorum.user_add('ann', 'a'), quorum.auth_enable()}
+);
 my $own = facts_of('n2');
 shell(n2 => 'cp first nightly; echo precious >thesis');
 my $said = in_state('of another cluster', n2 => <<"TABLE");
@@ -127,10 +158,12 @@ TABLE
 unlike($said, qr/without (?:a|their) password/, 'a user who never had a password has not lost one');
 like(contents(copy_in($said)), qr/\A$own/, 'the copy has what was replaced');
 is((stat(copy_in($said)))[2] & oct(77), 0, 'and is private');
-like(slurp_file("$folder/thesis.kept") . contents('nightly.kept') . contents('nightly'), qr/\Aprecious\n$first.*$own/, 'no backup has cost a file');
+like(slurp_file("$folder/thesis.kept") . contents('nightly.kept') . contents('nightly'),
+	qr/\Aprecious\n$first.*$own/, 'no backup has cost a file');
 
 sql(n2 => q{SELECT quorum.delete(key) FROM unnest('{a,b}'::text[]) key});
-in_state('emptied', n2 => 'backup nightly ! 0 ! the store has none, so it is kept as "nightly.kept2"');
+in_state('emptied',
+	n2 => 'backup nightly ! 0 ! the store has none, so it is kept as "nightly.kept2"');
 sql(n2 => q{SELECT quorum.put('last', 'words')});
 $own = facts_of('n2');
 append_to_file("$folder/n2/.discarded/n2\@$_-2001-01-01.snapshot", 'old') for 7 .. 11;
@@ -140,10 +173,12 @@ $others                                              ! 1 ! is not running
 destroy --yes                                        ! 0 ! $own.*A copy is kept
 TABLE
 my $last_words = copy_in($said);
-is(join(' ', sort { $a <=> $b } map { /@(\d+)/ } glob("$folder/n2/.discarded/*")), '8 9 10 11 12', 'the last five copies outlast the member');
+is(join(' ', sort { $a <=> $b } map { /@(\d+)/ } glob("$folder/n2/.discarded/*")),
+	'8 9 10 11 12', 'the last five copies outlast the member');
 
 my @joins = map { begin(n2 => 'pg_quorum join NEW FIRST --learner <invitation') } 1, 2;
-like(outcome($_), qr/\A0: .*has joined the cluster as a learner/s, 'one of two joins at once') for @joins;
+like(outcome($_), qr/\A0: .*has joined the cluster as a learner/s, 'one of two joins at once')
+  for @joins;
 in_state('running', n2 => <<"TABLE");
 join NEW FIRST                                       ! 1 ! as a learner.*promote
 promote n2                                           ! 0 !
@@ -157,18 +192,32 @@ history 1M                                           ! 0 ! as months[^\\n]*\\nTh
 TABLE
 
 # A command that asks holds the lock.
-my $patient = "PERL5LIB=$cli 'PERL5OPT=-MPgQuorum::Common;\$PgQuorum::Common::SILENCE_TO_GO_ON=3600'";
-my $asking  = hear(begin(n2 => "exec env $patient pg_quorum history 1m", ''), qr/Type "yes"/);
+my $patient =
+  "PERL5LIB=$cli 'PERL5OPT=-MPgQuorum::Common;\$PgQuorum::Common::SILENCE_TO_GO_ON=3600'";
+my $asking = hear(begin(n2 => "exec env $patient pg_quorum history 1m", ''), qr/Type "yes"/);
 my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another command/);
-like(shell(n2 => "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"),
-	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s, 'a wait ends, and names the holder');
+like(
+	shell(
+		n2 =>
+		  "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"
+	),
+	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s,
+	'a wait ends, and names the holder');
 in_state('locked', n2 => 'status, psql -c "SELECT 1", history, backup - >/dev/null ! 0 !');
 $asking->{typed} = "no\n";
-like(outcome($asking), qr/\A1: .*last minute, in place of .* 31 days.*$first.*was not changed/s, 'less history needs a yes');
+like(
+	outcome($asking),
+	qr/\A1: .*last minute, in place of .* 31 days.*$first.*was not changed/s,
+	'less history needs a yes');
 like(outcome($waiting), qr/\A0: /, 'then the next command has its turn');
-like(shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"), qr/\A0: .*last 2 days\.$/ms, 'a job in the background is not asked');
-like(shell(n2 => 'exec pg_quorum history 1d >log 2>&1', "no\n"), qr/\A0: /, 'nor one whose output nobody sees');
-like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file') for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
+like(
+	shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"),
+	qr/\A0: .*last 2 days\.$/ms,
+	'a job in the background is not asked');
+like(shell(n2 => 'exec pg_quorum history 1d >log 2>&1', "no\n"),
+	qr/\A0: /, 'nor one whose output nobody sees');
+like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file')
+  for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
 
 in_state('needed for the majority', n2 => <<'TABLE');
 destroy                                              ! 1 ! removed there.\n[^\n]*takes part.*nothing was removed ! no
@@ -182,7 +231,12 @@ destroy                                              ! 1 ! $first.*no terminal
 TABLE
 
 shell(n2 => 'pg_quorum start');
-QuorumCluster->wait_until('the removal', sub { sql(n1 => q{SELECT quorum.member_remove('n2')}); sql(n1 => 'SELECT count(*) FROM quorum.members') eq '1' });
+QuorumCluster->wait_until(
+	'the removal',
+	sub {
+		sql(n1 => q{SELECT quorum.member_remove('n2')});
+		sql(n1 => 'SELECT count(*) FROM quorum.members') eq '1';
+	});
 await_role(n2 => 'removed');
 sql(n1 => q{SELECT quorum.put('c', '3')});
 shell(n1 => 'pg_quorum backup first');
@@ -195,7 +249,15 @@ TABLE
 like(contents(copy_in($said)), qr/\A$first/, 'its copy');
 
 # Random changes: a file without the label, as etcd writes it, is counted right.
-sql(n1 => join(';', map { sprintf(rand() < 0.3 ? q{SELECT quorum.delete('k%d')} : "SELECT quorum.put('k%d', repeat('x', " . int(rand(6000)) . '))', rand(60)) } 1 .. 200));
+sql(n1 => join(
+		';',
+		map {
+			sprintf(
+				rand() < 0.3
+				? q{SELECT quorum.delete('k%d')}
+				: "SELECT quorum.put('k%d', repeat('x', " . int(rand(6000)) . '))',
+				rand(60))
+		} 1 .. 200));
 $first = facts_of('n1');
 shell(n1 => q{pg_quorum stop; echo "pg_quorum.initial_cluster = ';'" >>n1/n1/data/postgresql.conf});
 in_state('misconfigured', n1 => 'start ! 0 ! is wrong.*Correct it');
@@ -204,7 +266,10 @@ append_to_file("$folder/n1/n1/data/pg_quorum.unsafe", "00000000-0000-0000-0000-0
 shell(n1 => 'pg_quorum start');
 await_role(n1 => 'quarantined');
 shell(n1 => q{mkdir full; printf '#!/bin/sh\necho disk 9 8 1 99%% /\n' >full/df; chmod +x full/df});
-like(shell(n1 => "PATH=$folder/full:\$PATH pg_quorum destroy", "n1\nno\n"), qr/\A1: .*No copy is kept: there is too little room.*Type "yes"/s, 'without a copy, it asks again');
+like(
+	shell(n1 => "PATH=$folder/full:\$PATH pg_quorum destroy", "n1\nno\n"),
+	qr/\A1: .*No copy is kept: there is too little room.*Type "yes"/s,
+	'without a copy, it asks again');
 $said = in_state('quarantined', n1 => <<"TABLE");
 start                                                ! 0 ! warning: .*is quarantined
 token, restore --replace blank, history 1h           ! 1 ! quarantined
@@ -212,12 +277,21 @@ destroy --yes                                        ! 0 ! $first
 TABLE
 my $bytes = slurp_file(copy_in($said)) =~ s/pg_quorum\.label/pg_quorum.other/r;
 append_to_file("$folder/unlabelled", $bytes);
-like(contents('unlabelled'), qr/\Athe cluster of "n1"${\ ($first =~ s{[^,]*}{}r)}/, 'the keys of its copy are counted');
+like(
+	contents('unlabelled'),
+	qr/\Athe cluster of "n1"${\ ($first =~ s{[^,]*}{}r)}/,
+	'the keys of its copy are counted');
 append_to_file("$folder/cut", substr($bytes, 0, 10_000));
 like(contents('cut'), qr/\Aunknown contents/, 'a part of a file has no contents');
 
-my $launcher = hear(begin(n1 => join(' ', 'exec pg_quorum etcd --data-dir etcd', (map { "--$_-client-urls=http://127.0.0.1:$port{client}" } qw(listen advertise)),
-			map { "--$_=http://127.0.0.1:$port{peer}" } qw(listen-peer-urls initial-advertise-peer-urls initial-cluster=default))), qr/ready to serve/);
+my $launcher = hear(
+	begin(
+		n1 => join(' ',
+			'exec pg_quorum etcd --data-dir etcd',
+			(map { "--$_-client-urls=http://127.0.0.1:$port{client}" } qw(listen advertise)),
+			map { "--$_=http://127.0.0.1:$port{peer}" }
+			  qw(listen-peer-urls initial-advertise-peer-urls initial-cluster=default))),
+	qr/ready to serve/);
 in_state('launched', n1 => <<"TABLE");
 token --data etcd, stop --data etcd, destroy --data etcd ! 1 ! is not for member
 restore --data etcd $last_words                      ! 0 ! $own
@@ -230,6 +304,7 @@ outcome($launcher);
 my $invitation = slurp_file("$folder/invitation");
 my ($token) = $invitation =~ /(\S+)\n\z/;
 is(PgQuorum::Create::token_in($_), $token, 'a token as it was pasted')
-  for "\xEF\xBB\xBF$token\r\n", "`$token`.", "PG_QUORUM_TOKEN='$token'", "\xC2\xA0$token", $token =~ s/(.{30})/$1\r\n> /gr, "\xFF\xFE" . $invitation =~ s/(.)/$1\0/gsr;
+  for "\xEF\xBB\xBF$token\r\n", "`$token`.", "PG_QUORUM_TOKEN='$token'", "\xC2\xA0$token",
+  $token =~ s/(.{30})/$1\r\n> /gr, "\xFF\xFE" . $invitation =~ s/(.)/$1\0/gsr;
 
 done_testing();

@@ -11,17 +11,26 @@ use Hosts;
 use Hosts::Init;
 use Test::More;
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('n1');
 Hosts::Init::start($host);
 
-sub property { my ($unit, $name) = @_; return $host->must([ qw(systemctl show --value -p), $name, $unit ]) }
-sub server { return ($host->read_file($host->member_file->{data} . '/postmaster.pid') // '') =~ s/\n.*//sr }
+sub property
+{
+	my ($unit, $name) = @_;
+	return $host->must([ qw(systemctl show --value -p), $name, $unit ]);
+}
+
+sub server
+{
+	return ($host->read_file($host->member_file->{data} . '/postmaster.pid') // '') =~ s/\n.*//sr;
+}
 
 sub follows
 {
 	my ($unit, $what) = @_;
-	return is(property($unit, 'ActiveState') . ' ' . property($unit, 'MainPID'), 'active ' . server(), $what);
+	return is(property($unit, 'ActiveState') . ' ' . property($unit, 'MainPID'),
+		'active ' . server(), $what);
 }
 
 # systemd ends what a unit leaves behind, as it does for a timer.
@@ -29,7 +38,8 @@ sub from_agent
 {
 	my ($command) = @_;
 	my $program = $host->must('command -v pg_quorum');
-	$host->write_file('/etc/systemd/system/agent.service', "[Service]\nType=oneshot\nExecStart=$program $command\n");
+	$host->write_file('/etc/systemd/system/agent.service',
+		"[Service]\nType=oneshot\nExecStart=$program $command\n");
 	$host->must('systemctl daemon-reload && systemctl start agent');
 	return;
 }
@@ -39,8 +49,12 @@ sub survives_kill
 	my ($unit) = @_;
 	my $killed = server();
 	$host->must("kill -KILL $killed");
-	$bed->wait_until('another server', sub {
-			server() ne $killed && property($unit, 'MainPID') !~ /^(?:0|$killed)$/ && property($unit, 'ActiveState') eq 'active';
+	$bed->wait_until(
+		'another server',
+		sub {
+			server() ne $killed
+			  && property($unit, 'MainPID') !~ /^(?:0|$killed)$/
+			  && property($unit, 'ActiveState') eq 'active';
 		});
 	isnt(server(), $killed, 'a killed server is started again');
 	return follows($unit, 'in its unit');
@@ -60,18 +74,29 @@ survives_kill($unit);
 
 # Other users
 $bed->wait_until('the cluster', sub { ($host->run([qw(pg_quorum status)]))[0] == 0 });
-like($host->must([qw(pg_quorum status)], user => 'postgres'), qr/\bn1\b/, "the server's user sees the member");
-like(($host->run([qw(pg_quorum stop)], user => 'postgres'))[2], qr/only root can run "stop"/, 'but leaves it to root to stop it');
-like(($host->run([qw(pg_quorum status)], user => 'nobody'))[2], qr/belongs to root.*\n.*as postgres/, 'others are told whose it is');
+like($host->must([qw(pg_quorum status)], user => 'postgres'),
+	qr/\bn1\b/, "the server's user sees the member");
+like(
+	($host->run([qw(pg_quorum stop)], user => 'postgres'))[2],
+	qr/only root can run "stop"/,
+	'but leaves it to root to stop it');
+like(
+	($host->run([qw(pg_quorum status)], user => 'nobody'))[2],
+	qr/belongs to root.*\n.*as postgres/,
+	'others are told whose it is');
 
 $host->pg_quorum('stop');
 is(property($unit, 'ActiveState'), 'inactive', 'a stop ends the unit');
 
 # The unit of the releases is active although no server runs.
-$host->write_file("/etc/systemd/system/$unit", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n");
+$host->write_file("/etc/systemd/system/$unit",
+	"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n");
 $host->must("systemctl daemon-reload && systemctl start $unit");
 $host->must('chmod 644 /etc/pg_quorum/n1/tls/member.key');
-like(($host->run([qw(pg_quorum start)]))[2], qr/has not started:\n.*member\.key" has group or world access/, 'a start that fails says why');
+like(
+	($host->run([qw(pg_quorum start)]))[2],
+	qr/has not started:\n.*member\.key" has group or world access/,
+	'a start that fails says why');
 $host->must('chmod 600 /etc/pg_quorum/n1/tls/member.key');
 from_agent('start');
 follows($unit, 'the unit of an earlier release is replaced');
@@ -80,17 +105,30 @@ is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'the unit goes 
 
 SKIP:
 {
-	skip("the programs are not Debian's", 7) if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
+	skip("the programs are not Debian's", 7)
+	  if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
 	$unit = "postgresql\@$1-quorum_n1.service";
 	$host->pg_quorum('create', $host->own_options);
 	follows($unit, "a cluster of Debian runs in Debian's unit");
-	is($host->must("systemctl is-enabled $unit"), 'enabled', 'which starts with the machine, though postgresql.service does not');
+	is($host->must("systemctl is-enabled $unit"),
+		'enabled', 'which starts with the machine, though postgresql.service does not');
 	survives_kill($unit);
 	$host->sql(q{SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('kept', 'yes')});
-	$host->must([ 'pg_ctlcluster', '--skip-systemctl-redirect', $host->member_file->{version}, qw(quorum_n1 stop) ]);
-	ok($bed->wait_until('the end of the unit', sub { property($unit, 'ActiveState') =~ /inactive|failed/ }), 'a server that somebody stops stays so');
-	like($host->pg_quorum(qw(destroy --yes)), qr{A copy is kept in "/var/lib/pg_quorum/\.discarded/n1}, 'its data is copied all the same');
-	is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'nothing is left of the lines for the restart');
+	$host->must(
+		[
+			'pg_ctlcluster', '--skip-systemctl-redirect',
+			$host->member_file->{version}, qw(quorum_n1 stop)
+		]);
+	ok( $bed->wait_until(
+			'the end of the unit',
+			sub { property($unit, 'ActiveState') =~ /inactive|failed/ }),
+		'a server that somebody stops stays so');
+	like(
+		$host->pg_quorum(qw(destroy --yes)),
+		qr{A copy is kept in "/var/lib/pg_quorum/\.discarded/n1},
+		'its data is copied all the same');
+	is($host->must("find /etc/systemd/system -name '*quorum*'"),
+		'', 'nothing is left of the lines for the restart');
 }
 
 done_testing();

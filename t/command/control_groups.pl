@@ -13,7 +13,7 @@ use File::Basename 'dirname';
 use Hosts;
 use Test::More;
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('n1');
 $host->set_size(64);
 
@@ -37,16 +37,38 @@ sub seen
 	return $host->must($SHOW);
 }
 
-sub events { my ($kills) = @_; return "low 0\nhigh 0\nmax 71\noom 9\noom_kill $kills\noom_group_kill 1" }
+sub events
+{
+	my ($kills) = @_;
+	return "low 0\nhigh 0\nmax 71\noom 9\noom_kill $kills\noom_group_kill 1";
+}
 
-is(seen('0::/', 'memory.max' => 2**27, 'pids.max' => 'max', 'memory.events' => events(2)), '128 MB, 120 connections, 2 kills', 'a container with a namespace of its own');
-is(seen('0::/system.slice/etcd.service', 'system.slice/etcd.service/memory.max' => 'max', 'system.slice/etcd.service/pids.max' => 600),
-	'65536 MB, 320 connections, 0 kills', 'a unit with a limit of processes');
-is(seen('0::/pod/cri:c1', 'pod/memory.max' => 2**28, 'pod/memory.events' => events(7), 'pod/cri:c1/memory.max' => 2**30, 'pod/cri:c1/memory.events' => events(3)),
-	'256 MB, 120 connections, 3 kills', "the lower limit of a pod counts, but only the container's kills");
-is(seen("5:pids:/docker/c1\n4:memory:/docker/c1\n0::/docker/c1", 'memory/memory.limit_in_bytes' => 2**29, 'memory/memory.oom_control' => "oom_kill_disable 1\nunder_oom 0\noom_kill 4"),
-	'512 MB, 120 connections, 4 kills', 'version 1, with the group of a container at the top');
-is(seen('0::/unit', 'unit/memory.max' => 2**30, 'unit/memory.high' => 2**28), '256 MB, 120 connections, 0 kills', 'a unit with MemoryHigh');
+is( seen('0::/', 'memory.max' => 2**27, 'pids.max' => 'max', 'memory.events' => events(2)),
+	'128 MB, 120 connections, 2 kills',
+	'a container with a namespace of its own');
+is( seen(
+		'0::/system.slice/etcd.service',
+		'system.slice/etcd.service/memory.max' => 'max',
+		'system.slice/etcd.service/pids.max' => 600),
+	'65536 MB, 320 connections, 0 kills',
+	'a unit with a limit of processes');
+is( seen(
+		'0::/pod/cri:c1',
+		'pod/memory.max' => 2**28,
+		'pod/memory.events' => events(7),
+		'pod/cri:c1/memory.max' => 2**30,
+		'pod/cri:c1/memory.events' => events(3)),
+	'256 MB, 120 connections, 3 kills',
+	"the lower limit of a pod counts, but only the container's kills");
+is( seen(
+		"5:pids:/docker/c1\n4:memory:/docker/c1\n0::/docker/c1",
+		'memory/memory.limit_in_bytes' => 2**29,
+		'memory/memory.oom_control' => "oom_kill_disable 1\nunder_oom 0\noom_kill 4"),
+	'512 MB, 120 connections, 4 kills',
+	'version 1, with the group of a container at the top');
+is( seen('0::/unit', 'unit/memory.max' => 2**30, 'unit/memory.high' => 2**28),
+	'256 MB, 120 connections, 0 kills',
+	'a unit with MemoryHigh');
 is(seen('0::/'), '65536 MB, 1020 connections, 0 kills', 'no files');
 
 done_testing();

@@ -18,7 +18,9 @@ use Test::More;
 plan skip_all => 'needs PGQ_SOAK=1; damaged_members.pl has such cases in SQL' unless $ENV{PGQ_SOAK};
 
 use constant STORE => "SELECT pg_relation_filepath('quorum.mvcc')";
-use constant FILL => "SELECT quorum.put('victim', repeat('x', 20000) || 'the-value' || repeat('x', 20000))";    # on a page of its own
+use constant FILL =>
+  "SELECT quorum.put('victim', repeat('x', 20000) || 'the-value' || repeat('x', 20000))"
+  ;    # on a page of its own
 
 my $bed = Hosts->new;
 my ($n1, $n2) = $bed->cluster(2);
@@ -27,7 +29,15 @@ my %machine = (n1 => $n1, n2 => $n2);
 sub change
 {
 	my ($host, $file, $text) = @_;
-	return $host->must([ 'perl', '-0777', '-e', 'open(F, "+<", shift) && ($_ = <F>) =~ s/$ARGV[0]/\U$&/g && seek(F, 0, 0) && print(F) && close(F) or die', $file, $text ]);
+	return $host->must(
+		[
+			'perl',
+			'-0777',
+			'-e',
+			'open(F, "+<", shift) && ($_ = <F>) =~ s/$ARGV[0]/\U$&/g && seek(F, 0, 0) && print(F) && close(F) or die',
+			$file,
+			$text
+		]);
 }
 
 sub spoil
@@ -46,19 +56,28 @@ sub follow
 {
 	my ($host, $word) = @_;
 	my $output;
-	my $finding = $bed->wait_until("the advice $word", sub {
+	my $finding = $bed->wait_until(
+		"the advice $word",
+		sub {
 			sleep(1);
 			(undef, $output) = $host->run('pg_quorum doctor --json');
-			return first { $_->{id} =~ /^(?:damaged|removed)/ && ($_->{command} // '') =~ /^pg_quorum $word/ } @{ decode_json($output)->{findings} };
-		}, 60) or die "$output\n";
-	my $command = $finding->{command} =~ s/pg_quorum (?:remove|recover|rejoin|destroy)\K/ --yes/gr =~ s/ADDRESS/$n2->address/er =~ s{FILE}{/srv/backup}gr;
+			return first
+			{
+				$_->{id} =~ /^(?:damaged|removed)/ && ($_->{command} // '') =~ /^pg_quorum $word/
+			} @{ decode_json($output)->{findings} };
+		},
+		60) or die "$output\n";
+	my $command =
+	  $finding->{command} =~ s/pg_quorum (?:remove|recover|rejoin|destroy)\K/ --yes/gr =~
+	  s/ADDRESS/$n2->address/er =~ s{FILE}{/srv/backup}gr;
 	return like(join(': ', $machine{ $finding->{run_on} }->run($command)), qr/\A0: /, $command);
 }
 
 sub is_sound
 {
 	my ($member, $what) = @_;
-	return is($member->sql("SELECT btrim(quorum.get('victim'), 'x'), count(*) FROM quorum.check()"), 'the-value|0', $what);
+	return is($member->sql("SELECT btrim(quorum.get('victim'), 'x'), count(*) FROM quorum.check()"),
+		'the-value|0', $what);
 }
 
 $n1->sql(FILL);

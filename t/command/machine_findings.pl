@@ -14,9 +14,9 @@ use Hosts;
 use HostServers 'pg_ctl';
 use Test::More;
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('n1');
-my @url  = ('--client-url', 'https://' . $host->address . ':2379');
+my @url = ('--client-url', 'https://' . $host->address . ':2379');
 
 sub doctor { return ($host->run('pg_quorum doctor --json'))[1] }
 sub server { return $host->try_sql('SELECT quorum.diagnose()') }
@@ -29,26 +29,39 @@ sub restart_with
 }
 
 # No file of an instance fits into this limit, but the description of the member does.
-isnt(($host->run([ qw(prlimit --fsize=8000 pg_quorum create), $host->own_options, @url ]))[0], 0, '"create" ends halfway');
-is(causes('interrupted', doctor())->{command}, 'pg_quorum destroy --name n1', 'a member without data can be given up');
+isnt(($host->run([ qw(prlimit --fsize=8000 pg_quorum create), $host->own_options, @url ]))[0],
+	0, '"create" ends halfway');
+is( causes('interrupted', doctor())->{command},
+	'pg_quorum destroy --name n1',
+	'a member without data can be given up');
 $host->create(@url);
 causes('one-voter', \&doctor);
 
 pg_ctl($host, 'stop');
 is(causes('stopped', doctor())->{command}, 'pg_quorum start', 'a stopped member is to be started');
 
-my $squatter = $host->start([ 'perl', '-MIO::Socket::IP', '-e', '$s = IO::Socket::IP->new(LocalHost => shift, LocalPort => 2379, Listen => 1, ReuseAddr => 1) or die;'
-		  . 'syswrite(STDOUT, "listens"); <STDIN>', $host->address ]);
+my $squatter = $host->start(
+	[
+		'perl',
+		'-MIO::Socket::IP',
+		'-e',
+		'$s = IO::Socket::IP->new(LocalHost => shift, LocalPort => 2379, Listen => 1, ReuseAddr => 1) or die;'
+		  . 'syswrite(STDOUT, "listens"); <STDIN>',
+		$host->address
+	]);
 $squatter->hear(qr/listens/);
 pg_ctl($host, 'start');
 like(causes('gateway', \&server)->{text}, qr/2379/, 'it names the port that another program has');
 $squatter->finish;
 
-my $hba   = $host->config_dir . '/pg_hba.conf';
+my $hba = $host->config_dir . '/pg_hba.conf';
 my $rules = $host->read_file($hba);
 $host->write_file($hba, "local all all reject\n");
 pg_ctl($host, 'reload');
-like(causes('no-answer', \&doctor)->{text}, qr/pg_hba.conf rejects/, 'it says why the server does not answer');
+like(
+	causes('no-answer', \&doctor)->{text},
+	qr/pg_hba.conf rejects/,
+	'it says why the server does not answer');
 $host->write_file($hba, $rules);
 pg_ctl($host, 'restart');
 
@@ -57,17 +70,24 @@ restart_with('SET max_worker_processes = 0');
 causes('starting', \&server);
 
 my $tls = 'cd /etc/pg_quorum/n1/tls';
-my $certify = "$tls && openssl req -x509 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt";
+my $certify =
+  "$tls && openssl req -x509 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt";
 $host->must("$certify -days 3");
 causes('certificate', \&server);
-$host->must("$tls && cp ca.crt /srv && openssl x509 -days 3 -in /srv/ca.crt -signkey ca.key -out ca.crt");
+$host->must(
+	"$tls && cp ca.crt /srv && openssl x509 -days 3 -in /srv/ca.crt -signkey ca.key -out ca.crt");
 causes('authority', \&server);
 $host->must("$tls && cp /srv/ca.crt . && $certify -days 3000");
 restart_with('RESET max_worker_processes');
-like(causes('invalid-certificate', \&doctor)->{text}, qr/not valid for \Q${\ $host->address}/, 'the certificate lacks the address');
+like(
+	causes('invalid-certificate', \&doctor)->{text},
+	qr/not valid for \Q${\ $host->address}/,
+	'the certificate lacks the address');
 
 my $address = $host->new_address;
-is(causes('address', \&doctor)->{command}, "pg_quorum move --address $address", 'the member is to follow its machine');
+is( causes('address', \&doctor)->{command},
+	"pg_quorum move --address $address",
+	'the member is to follow its machine');
 causes('client-url', \&doctor);
 
 # The state after a power cut between the first start and CREATE EXTENSION

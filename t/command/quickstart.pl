@@ -14,44 +14,74 @@ use Hosts::System 'read_file';
 use IO::Socket::INET;
 use Test::More;
 
-my $top    = "$FindBin::RealBin/../..";
-my $bed    = Hosts->new;
-my $host   = $bed->add('laptop');
+my $top = "$FindBin::RealBin/../..";
+my $bed = Hosts->new;
+my $host = $bed->add('laptop');
 my $folder = '/srv/quickstart';
-my %env    = (PGQ_INSTALLED => 1, PGQ_BUILD_DIR => '/srv/build', PG_CONFIG => Hosts::Member::bin() . '/pg_config');
+my %env = (
+	PGQ_INSTALLED => 1,
+	PGQ_BUILD_DIR => '/srv/build',
+	PG_CONFIG => Hosts::Member::bin() . '/pg_config');
 
 sub quickstart
 {
 	my (@words) = @_;
-	my ($status, $output, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @words ], env => \%env);
+	my ($status, $output, $errors) =
+	  $host->run([ "$top/scripts/quickstart", '--dir', $folder, @words ], env => \%env);
 	is("$status $errors", '0 ', "quickstart @words");
 	return $output;
 }
 
-sub on_port { my ($port, $sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql", on => "host=127.0.0.1 port=$port user=postgres") }
+sub on_port
+{
+	my ($port, $sql) = @_;
+	return $host->sql(
+		"SET pg_quorum.request_timeout = '2min'; $sql",
+		on => "host=127.0.0.1 port=$port user=postgres");
+}
 
 my $shown = quickstart('up');
 like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at work');
 my ($console) = $shown =~ m{(http://\S+/console/)};
-like(($host->run([ 'curl', '-s', $console ]))[1], qr/<title>pg_quorum/, 'and the address of the console');
+like(($host->run([ 'curl', '-s', $console ]))[1],
+	qr/<title>pg_quorum/, 'and the address of the console');
 my ($doctor) = $shown =~ /^  sudo -u postgres (.* doctor .*)/m;
-like(($host->run([ qw(runuser -u postgres -- sh -c), $doctor ]))[1], qr/\AThe cluster /, 'and a call of the command that finds it');
+like(
+	($host->run([ qw(runuser -u postgres -- sh -c), $doctor ]))[1],
+	qr/\AThe cluster /,
+	'and a call of the command that finds it');
 
-my @console = (qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder", "$top/cli/pg_quorum", qw(console --name n2));
-like(($host->run([ @console, qw(--mode off) ]))[1], qr/is off/, 'the command switches the console off');
-like(join(' ', $host->run(\@console)), qr/\A1 .*Hint: .*console --mode read/s, 'and then says how to switch it on');
-is(($host->run([ @console, qw(--mode read) ]))[1] =~ s/\n//r, 'http://127.0.0.1:22379/console/', 'which prints the address');
+my @console = (
+	qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder",
+	"$top/cli/pg_quorum", qw(console --name n2));
+like(($host->run([ @console, qw(--mode off) ]))[1],
+	qr/is off/, 'the command switches the console off');
+like(
+	join(' ', $host->run(\@console)),
+	qr/\A1 .*Hint: .*console --mode read/s,
+	'and then says how to switch it on');
+is( ($host->run([ @console, qw(--mode read) ]))[1] =~ s/\n//r,
+	'http://127.0.0.1:22379/console/',
+	'which prints the address');
 
 my ($example) = read_file("$top/README.md") =~ /^```sql\n(.*?)^```/ms;
-like(on_port(5441, $example), qr/\A\d+\ngreen\n[\d:.]+\nt\z/, 'the example writes, reads, and renews and releases a lock');
+like(
+	on_port(5441, $example),
+	qr/\A\d+\ngreen\n[\d:.]+\nt\z/,
+	'the example writes, reads, and renews and releases a lock');
 
 quickstart('stop');
 like(quickstart('start'), qr/leader/, 'the cluster works again');
 is(on_port(5443, "SELECT quorum.get('app/color')"), 'green', 'with its keys');
 like(quickstart('status'), qr/n3/, 'the status names the members');
 my ($postmaster) = split(/\n/, read_file($host->path("$folder/n1/data/postmaster.pid")));
-$host->run([ 'sh', '-c', "kill -INT $postmaster; while [ -e $folder/n1/data/postmaster.pid ]; do sleep 0.1; done" ]);
-my (undef, $status) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
+$host->run(
+	[
+		'sh', '-c',
+		"kill -INT $postmaster; while [ -e $folder/n1/data/postmaster.pid ]; do sleep 0.1; done"
+	]);
+my (undef, $status) =
+  $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
 like($status, qr/n3/, 'also while the first one is stopped');
 quickstart('destroy');
 ok(!-e $host->path($folder), 'nothing is left');
@@ -60,25 +90,45 @@ ok(!-e $host->path($folder), 'nothing is left');
 sub occupy
 {
 	my ($port) = @_;
-	return $host->from_here(sub { IO::Socket::INET->new(LocalPort => $port, Listen => 1, ReuseAddr => 1) or die "port $port: $!" });
+	return $host->from_here(
+		sub {
+			IO::Socket::INET->new(LocalPort => $port, Listen => 1, ReuseAddr => 1)
+			  or die "port $port: $!";
+		});
 }
 my @sockets = map { occupy($_) } 5441, 2379, 2479;
 for my $option ([ '--ports', '5441,5442,5443' ], [ '--client-ports', '2379,22379,32379' ])
 {
-	my @result = $host->run([ "$top/scripts/quickstart", '--dir', $folder, @$option ], env => \%env);
-	like("@result", qr/\A1 .*is in use by another program; choose others with $option->[0]/s, "a port of $option->[0] must be free");
+	my @result =
+	  $host->run([ "$top/scripts/quickstart", '--dir', $folder, @$option ], env => \%env);
+	like(
+		"@result",
+		qr/\A1 .*is in use by another program; choose others with $option->[0]/s,
+		"a port of $option->[0] must be free");
 }
 $shown = quickstart('up');
-like($shown, qr/^port 5441 is in use.*^port 2379 is in use/ms, 'it says which default ports are in use');
-my ($psql, $etcdctl, $workers) = $shown =~ /^  (psql [^#]*).*^  (etcdctl \N*)\n([^#]*)/ms or die "no commands in: $shown";
-is($host->must(qq{$psql -Atc 'SHOW pg_quorum.member_name'}), 'n1', 'the psql that it prints reaches the member');
-is($host->must("$etcdctl --dial-timeout=2m --command-timeout=2m"), "hello\nworld", 'and so does its etcdctl');
-ok($bed->wait_until('the flag', sub { ($host->run("$workers flag format pdf", user => 'nobody'))[0] == 0 }), 'and its example, for any user');
+like(
+	$shown,
+	qr/^port 5441 is in use.*^port 2379 is in use/ms,
+	'it says which default ports are in use');
+my ($psql, $etcdctl, $workers) = $shown =~ /^  (psql [^#]*).*^  (etcdctl \N*)\n([^#]*)/ms
+  or die "no commands in: $shown";
+is($host->must(qq{$psql -Atc 'SHOW pg_quorum.member_name'}),
+	'n1', 'the psql that it prints reaches the member');
+is($host->must("$etcdctl --dial-timeout=2m --command-timeout=2m"),
+	"hello\nworld", 'and so does its etcdctl');
+ok( $bed->wait_until(
+		'the flag', sub { ($host->run("$workers flag format pdf", user => 'nobody'))[0] == 0 }),
+	'and its example, for any user');
 
 quickstart('stop');
 push @sockets, occupy(22379);
-my (undef, undef, $errors) = $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'start' ], env => \%env);
-like($errors, qr/another program now has port 22379 of n2/, 'it tells of a port that was taken in a pause');
+my (undef, undef, $errors) =
+  $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'start' ], env => \%env);
+like(
+	$errors,
+	qr/another program now has port 22379 of n2/,
+	'it tells of a port that was taken in a pause');
 quickstart('destroy');
 
 # The host has no list of installed packages, so all are missing.  This apt installs none.
@@ -86,7 +136,13 @@ $host->must('mkdir /srv/bin && ln -s /bin/true /srv/bin/apt-cache');
 $host->write_file('/srv/bin/apt-get', qq{#!/bin/bash\n[[ \$* == *update ]]\n});
 $host->must('chmod +x /srv/bin/apt-get');
 my (undef, $announced) = $host->run("PATH=/srv/bin:\$PATH $top/scripts/quickstart");
-like($announced, qr/\AThis installs .*^installing: .*etcd-client\s+python3-psycopg/ms, 'it says what it will install');
-unlike($announced, qr/etcd-server|patroni|pgbouncer|barman|clang-tidy/, 'which is no server or tool of the tests');
+like(
+	$announced,
+	qr/\AThis installs .*^installing: .*etcd-client\s+python3-psycopg/ms,
+	'it says what it will install');
+unlike(
+	$announced,
+	qr/etcd-server|patroni|pgbouncer|barman|clang-tidy/,
+	'which is no server or tool of the tests');
 
 done_testing();

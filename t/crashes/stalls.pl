@@ -28,11 +28,16 @@ my $disk = abs_path($PostgreSQL::Test::Utils::tmp_check) . '/slowdisk';
 append_to_file($disk, pack('q', 0));
 
 my $conf = "pg_quorum.stall_timeout = '10s'\npg_quorum.request_timeout = '1h'\n";
-my $cluster = QuorumCluster->new('stalls', members => 1, gateway => 1, login => '', conf => "${conf}ssl = off")->start;
+my $cluster =
+  QuorumCluster->new('stalls', members => 1, gateway => 1, login => '', conf => "${conf}ssl = off")
+  ->start;
 my $member = $cluster->node(1);
 $member->stop;
 {
-	local %ENV = (%ENV, LD_PRELOAD => abs_path("$FindBin::RealBin/../../test/build/slowdisk.so"), PGQ_SLOWDISK => $disk);
+	local %ENV = (
+		%ENV,
+		LD_PRELOAD => abs_path("$FindBin::RealBin/../../test/build/slowdisk.so"),
+		PGQ_SLOWDISK => $disk);
 	$cluster->start_member(1);
 }
 my $proxy = $cluster->start_proxy($conf);
@@ -50,7 +55,12 @@ sub set_disk_delay
 sub children
 {
 	my ($node, $words) = @_;
-	return grep { eval { slurp_file("/proc/$_/stat") =~ /\) \S $node->{_pid} / && index(slurp_file("/proc/$_/cmdline"), $words // '') >= 0 } }
+	return grep {
+		eval {
+			slurp_file("/proc/$_/stat") =~ /\) \S $node->{_pid} /
+			  && index(slurp_file("/proc/$_/cmdline"), $words // '') >= 0;
+		}
+	  }
 	  map { m{(\d+)} } glob('/proc/[0-9]*');
 }
 
@@ -58,7 +68,8 @@ sub children
 sub pid_of
 {
 	my ($node, $worker) = @_;
-	return $cluster->wait_until("the $worker", sub { (children($node, "pg_quorum $worker"))[0] }, LONG) // die "no $worker\n";
+	return $cluster->wait_until("the $worker", sub { (children($node, "pg_quorum $worker"))[0] },
+		LONG) // die "no $worker\n";
 }
 
 sub fault_file { my ($node, $name) = @_; return $node->data_dir . "/fault.$name" }
@@ -67,17 +78,26 @@ sub fault_file { my ($node, $name) = @_; return $node->data_dir . "/fault.$name"
 sub logs
 {
 	my ($node, $words) = @_;
-	return $cluster->wait_until("$words in the log", sub {
-		$cluster->advance_clock(1);
-		kill('HUP', $proxy->{_pid}) if $proxy->{_pid};
-		return slurp_file($node->logfile) =~ $words }, LONG);
+	return $cluster->wait_until(
+		"$words in the log",
+		sub {
+			$cluster->advance_clock(1);
+			kill('HUP', $proxy->{_pid}) if $proxy->{_pid};
+			return slurp_file($node->logfile) =~ $words;
+		},
+		LONG);
 }
 
 sub is_replaced
 {
 	my ($node, $worker, $pid, $why) = @_;
-	ok(logs($node, qr/replacing worker "pg_quorum $worker" \(PID $pid\).* no progress for 10 s\n.*DETAIL: +It $why/), "the log says that the $worker $why");
-	ok($cluster->wait_until('its successor', sub { pid_of($node, $worker) != $pid }, LONG), 'and another one runs');
+	ok( logs(
+			$node,
+			qr/replacing worker "pg_quorum $worker" \(PID $pid\).* no progress for 10 s\n.*DETAIL: +It $why/
+		),
+		"the log says that the $worker $why");
+	ok($cluster->wait_until('its successor', sub { pid_of($node, $worker) != $pid }, LONG),
+		'and another one runs');
 	return;
 }
 
@@ -86,7 +106,13 @@ sub watched_pid
 {
 	my ($node, $worker) = @_;
 	my $pid = pid_of($node, $worker);
-	$cluster->wait_until('its handler of SIGUSR2', sub { slurp_file("/proc/$pid/status") =~ /^SigCgt:.*[89a-f]..$/m && slurp_file("/proc/$pid/stat") =~ /\) S / }, LONG);
+	$cluster->wait_until(
+		'its handler of SIGUSR2',
+		sub {
+			slurp_file("/proc/$pid/status") =~ /^SigCgt:.*[89a-f]..$/m
+			  && slurp_file("/proc/$pid/stat") =~ /\) S /;
+		},
+		LONG);
 	return $pid;
 }
 
@@ -110,8 +136,9 @@ sub write_in_background
 sub await_wait
 {
 	my ($workers, $type) = @_;
-	return $member->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type ~ '$workers' AND wait_event_type = '$type'")
-	  || die "no wait for $type\n";
+	return $member->poll_query_until('postgres',
+		"SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type ~ '$workers' AND wait_event_type = '$type'"
+	) || die "no wait for $type\n";
 }
 
 # The gateway is stopped last, so the others have been silent for longer when it is replaced.
@@ -119,29 +146,41 @@ sub are_spared
 {
 	my ($what) = @_;
 	my $from = -s $member->logfile;
-	my $pid = $cluster->wait_until('the gateway', sub { $cluster->worker_pid(1, 'pg_quorum gateway') }, LONG);
+	my $pid =
+	  $cluster->wait_until('the gateway', sub { $cluster->worker_pid(1, 'pg_quorum gateway') },
+		LONG);
 	$cluster->stop_asleep(1, $pid);
 	is_replaced($member, 'gateway', $pid, 'is stopped');
-	unlike(slurp_file($member->logfile, $from), qr/replacing worker "pg_quorum (?!gateway)/, "$what is no stall");
+	unlike(
+		slurp_file($member->logfile, $from),
+		qr/replacing worker "pg_quorum (?!gateway)/,
+		"$what is no stall");
 	return;
 }
 
-like(($cluster->sql_error(1, "ALTER SYSTEM SET pg_quorum.stall_timeout = '1s'"))[1], qr/at least 5 seconds/, 'a timeout that sound workers would miss is refused');
+like(
+	($cluster->sql_error(1, "ALTER SYSTEM SET pg_quorum.stall_timeout = '1s'"))[1],
+	qr/at least 5 seconds/,
+	'a timeout that sound workers would miss is refused');
 
 # ----- Excuses
 
 $cluster->sql(1, "SELECT quorum.put('first', 'x')");
 are_spared('being idle');
 
-my @watchers = map { Watchers->new($_->connstr('postgres'), 1, "SELECT quorum.watch('w/', prefix => true)") } $member, $proxy;
+my @watchers =
+  map { Watchers->new($_->connstr('postgres'), 1, "SELECT quorum.watch('w/', prefix => true)") }
+  $member, $proxy;
 
 $cluster->sql(1, "SELECT count(quorum.put('long/' || i, 'x')) FROM generate_series(1, 2000) i");
 append_to_file(fault_file($member, 'hold_apply'), '');
 my $session = $cluster->session(1);
 $cluster->send_to($session, "SELECT 'written', quorum.delete('long/', prefix => true);");
-$member->poll_query_until('postgres', 'SELECT last_log_index > applied_index FROM quorum.status') or die "no apply\n";
+$member->poll_query_until('postgres', 'SELECT last_log_index > applied_index FROM quorum.status')
+  or die "no apply\n";
 are_spared('a long apply');
-is($cluster->sql(1, "SELECT quorum.count('long/', prefix => true, serializable => true)"), 2000, 'it is still under way');
+is($cluster->sql(1, "SELECT quorum.count('long/', prefix => true, serializable => true)"),
+	2000, 'it is still under way');
 unlink(fault_file($member, 'hold_apply'));
 ok($cluster->hear($session, qr/written/), 'the apply ends');
 
@@ -154,10 +193,13 @@ are_spared('a lock on the tables');
 $cluster->send_to($session, 'COMMIT;');
 
 append_to_file(fault_file($member, 'keys_committed'), 'stop');
-$cluster->send_to($session, "SELECT 'pid', pg_backend_pid(); BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE t (); SELECT quorum.put('w/0', 'x'); COMMIT;");
+$cluster->send_to($session,
+	"SELECT 'pid', pg_backend_pid(); BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE t (); SELECT quorum.put('w/0', 'x'); COMMIT;"
+);
 $cluster->hear($session, qr/pid\|\d+\n/) or die "no session\n";
 my ($committer) = $session->{out} =~ /pid\|(\d+)/;
-$cluster->wait_until('its stop', sub { slurp_file("/proc/$committer/stat") =~ /\) T / }) or die "the session runs on\n";
+$cluster->wait_until('its stop', sub { slurp_file("/proc/$committer/stat") =~ /\) T / })
+  or die "the session runs on\n";
 await_wait('notifier', 'Lock');
 are_spared('waiting for a transaction');
 kill('CONT', $committer);
@@ -172,7 +214,9 @@ for my $type (qw(IO LWLock))
 		await_wait('client|walwriter', 'IO');
 	}
 	my $writer = write_in_background('slow');
-	$member->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type ~ 'raft|flusher' AND wait_event ~* '^WAL'") or die "no flush\n";
+	$member->poll_query_until('postgres',
+		"SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type ~ 'raft|flusher' AND wait_event ~* '^WAL'"
+	) or die "no flush\n";
 	are_spared($type eq 'IO' ? 'a disk that hangs' : 'waiting for the flush of another process');
 	set_disk_delay(0);
 	ok($cluster->hear($writer, qr/written/), 'the write ends');
@@ -189,14 +233,19 @@ watched_pid($member, 'watchdog');
 kill('CONT', @all);
 $cluster->sql(1, "SELECT quorum.put('after', 'pause')");
 unlike(slurp_file($member->logfile, $from), qr/replacing/, 'a pause of the machine is no stall');
-unlike(slurp_file($proxy->logfile), qr/replacing/, 'nor has the relay stalled, which waited for this member');
+unlike(slurp_file($proxy->logfile),
+	qr/replacing/, 'nor has the relay stalled, which waited for this member');
 
 # ----- Workers that end when they are told to
 
 stop_and_replace($member, $_) for qw(raft flusher notifier watchdog);
 stop_and_replace($proxy, $_) for qw(relay watchdog);
 
-for my $case ([ $member, 'raft', 'taking' ], [ $member, 'gateway', 'gateway_turn' ], [ $member, 'notifier', 'notifier_turn' ], [ $proxy, 'relay', 'notifier_turn' ])
+for my $case (
+	[ $member, 'raft', 'taking' ],
+	[ $member, 'gateway', 'gateway_turn' ],
+	[ $member, 'notifier', 'notifier_turn' ],
+	[ $proxy, 'relay', 'notifier_turn' ])
 {
 	my ($node, $worker, $point) = @$case;
 	my $pid = pid_of($node, $worker);
@@ -207,15 +256,22 @@ for my $case ([ $member, 'raft', 'taking' ], [ $member, 'gateway', 'gateway_turn
 }
 for my $watcher (@watchers)
 {
-	$watcher->heard_until(sub { grep { m{w/relay} } $watcher->payloads });
-	is(join(' ', map { $_->{key} } $watcher->events(0)), 'w/0 w/raft w/gateway w/notifier w/relay', 'a session has stayed, and missed no event');
+	$watcher->heard_until(
+		sub {
+			grep { m{w/relay} } $watcher->payloads;
+		});
+	is( join(' ', map { $_->{key} } $watcher->events(0)),
+		'w/0 w/raft w/gateway w/notifier w/relay',
+		'a session has stayed, and missed no event');
 	$watcher->finish;
 }
 $proxy->stop;
 
 # ----- Workers that do not
 
-for my $case ([ 'gateway', 'gateway_turn', 'spin', 'uses the processor' ], [ 'notifier', 'notifier_turn', 'sleep', 'sleeps' ],
+for my $case (
+	[ 'gateway', 'gateway_turn', 'spin', 'uses the processor' ],
+	[ 'notifier', 'notifier_turn', 'sleep', 'sleeps' ],
 	[ 'raft', 'taking', 'deadlock', 'waits for a lightweight lock' ])
 {
 	my ($worker, $point, $action, $why) = @$case;
@@ -223,33 +279,49 @@ for my $case ([ 'gateway', 'gateway_turn', 'spin', 'uses the processor' ], [ 'no
 	my $pid = pid_of($member, $worker);
 	append_to_file(fault_file($member, $point), $action);
 	write_in_background($action);
-	ok(logs($member, qr/LOG: +worker .* \(PID $pid\) does not end\n.*It $why.*\n.*pg_ctl restart/), "the log names the step for a $worker that $why");
+	ok( logs($member, qr/LOG: +worker .* \(PID $pid\) does not end\n.*It $why.*\n.*pg_ctl restart/),
+		"the log names the step for a $worker that $why");
 
-	my $finding = $cluster->wait_until('the finding', sub {
-		first { $_->{id} eq 'worker-hangs' && $_->{text} =~ /PID $pid\).*pg_ctl restart/ } @{ decode_json($cluster->sql(1, 'SELECT quorum.diagnose()'))->{findings} } });
+	my $finding = $cluster->wait_until(
+		'the finding',
+		sub {
+			first { $_->{id} eq 'worker-hangs' && $_->{text} =~ /PID $pid\).*pg_ctl restart/ }
+			  @{ decode_json($cluster->sql(1, 'SELECT quorum.diagnose()'))->{findings} };
+		});
 	ok($finding && kill(0, $pid), 'so does the diagnosis, and the server goes on');
 	$cluster->try_sql(1, $finding->{command});
-	ok(logs($member, qr/\(PID $pid\) does not end.*restarting the server.*ready to accept connections/s), 'its command restarts the server');
-	is($cluster->sql(1, "SELECT quorum.count('w/', prefix => true)"), 5, 'and the member works again');
+	ok( logs(
+			$member,
+			qr/\(PID $pid\) does not end.*restarting the server.*ready to accept connections/s),
+		'its command restarts the server');
+	is($cluster->sql(1, "SELECT quorum.count('w/', prefix => true)"),
+		5, 'and the member works again');
 }
 
 # ----- A log that takes nothing
 
-$member->append_conf('postgresql.conf', "logging_collector = on\nlog_statement = none\npg_quorum.stall_timeout = 0");
+$member->append_conf('postgresql.conf',
+	"logging_collector = on\nlog_statement = none\npg_quorum.stall_timeout = 0");
 $member->restart;
 $cluster->sql(1, "SELECT quorum.put('log', 'x')");
 $cluster->await_gateways;
 my ($logger) = children($member, 'logger');
 my ($writing, $gateway) = map { watched_pid($member, $_) } qw(notifier gateway);
 kill('STOP', $logger);
-sysopen(my $pipe, "/proc/$writing/fd/2", O_WRONLY | O_NONBLOCK) or die "could not open the log: $!\n";
+sysopen(my $pipe, "/proc/$writing/fd/2", O_WRONLY | O_NONBLOCK)
+  or die "could not open the log: $!\n";
 1 while syswrite($pipe, "\n");
 kill('USR2', $writing);
 $cluster->stop_asleep(1, $gateway);
-my $stalls = $cluster->wait_until('the finding', sub {
-	my $diagnosis = $cluster->sql(1, 'SELECT quorum.diagnose()');
-	return $diagnosis =~ /PID $gateway\) has made no progress for (?![56] )/ && $diagnosis }, LONG);
-ok($stalls && $stalls !~ /PID $writing\)/ && kill(0, $writing), 'a worker that waits to write its message is not stalled') or diag($stalls);
+my $stalls = $cluster->wait_until(
+	'the finding',
+	sub {
+		my $diagnosis = $cluster->sql(1, 'SELECT quorum.diagnose()');
+		return $diagnosis =~ /PID $gateway\) has made no progress for (?![56] )/ && $diagnosis;
+	},
+	LONG);
+ok( $stalls && $stalls !~ /PID $writing\)/ && kill(0, $writing),
+	'a worker that waits to write its message is not stalled') or diag($stalls);
 close($pipe);
 kill('CONT', $logger, $gateway);
 
@@ -260,6 +332,7 @@ $member->reload;
 my $raft = watched_pid($member, 'raft');
 kill('STOP', $raft);
 local $ENV{PGCTLTIMEOUT} = LONG;
-ok($member->stop('fast', fail_ok => 1), 'a stopped worker does not keep the server from shutting down');
+ok($member->stop('fast', fail_ok => 1),
+	'a stopped worker does not keep the server from shutting down');
 
 done_testing();

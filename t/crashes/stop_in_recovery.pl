@@ -14,7 +14,7 @@ use QuorumCluster;
 use Test::More;
 
 my $cluster = QuorumCluster->new('interrupted', members => 1)->start;
-my $data    = $cluster->node(1)->data_dir;
+my $data = $cluster->node(1)->data_dir;
 
 # The signal is pending when the postmaster begins.  Now and then, the recovery is faster all the same.
 my $is_interrupted;
@@ -22,10 +22,16 @@ for my $round (1 .. 20)
 {
 	$cluster->sql(1, "SELECT quorum.put('a', '$round')");
 	$cluster->stop_immediately(1);
-	run_log([ $^X, '-MPOSIX', '-e', 'sigprocmask(SIG_BLOCK, POSIX::SigSet->new(SIGINT)); kill(SIGINT, $$); exec(@ARGV)', 'postgres', '-D', $data ]);
+	run_log(
+		[
+			$^X, '-MPOSIX', '-e',
+			'sigprocmask(SIG_BLOCK, POSIX::SigSet->new(SIGINT)); kill(SIGINT, $$); exec(@ARGV)',
+			'postgres', '-D', $data
+		]);
 	$is_interrupted = (run_command([ 'pg_controldata', $data ]))[0] =~ /shut down in recovery/;
 	$cluster->start_member(1);
-	is($cluster->sql(1, "SELECT quorum.get('a')"), $round, 'the member serves, and has its last write');
+	is($cluster->sql(1, "SELECT quorum.get('a')"),
+		$round, 'the member serves, and has its last write');
 	last if $is_interrupted;
 }
 ok($is_interrupted, 'a recovery was interrupted');

@@ -18,12 +18,28 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 
-my $cluster  = QuorumCluster->new('gzip', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my $cluster = QuorumCluster->new(
+	'gzip',
+	members => 1,
+	gateway => 1,
+	conf => "pg_quorum.request_timeout = '120s'")->start;
 my $endpoint = $cluster->endpoint(1);
-my $limit    = 2 * 1024 * 1024;
+my $limit = 2 * 1024 * 1024;
 
-sub gzip   { my ($in) = @_; IO::Compress::Gzip::gzip(\$in, \my $out) or BAIL_OUT('no gzip'); return $out }
-sub gunzip { my ($in) = @_; IO::Uncompress::Gunzip::gunzip(\$in, \my $out, Transparent => 0, Strict => 1) or return 'invalid'; return $out }
+sub gzip
+{
+	my ($in) = @_;
+	IO::Compress::Gzip::gzip(\$in, \my $out) or BAIL_OUT('no gzip');
+	return $out;
+}
+
+sub gunzip
+{
+	my ($in) = @_;
+	IO::Uncompress::Gunzip::gunzip(\$in, \my $out, Transparent => 0, Strict => 1)
+	  or return 'invalid';
+	return $out;
+}
 
 sub field
 {
@@ -66,16 +82,20 @@ sub page
 my %value = (small => 'text ' x 1000, large => 'more text ' x 100_000);
 for my $key (sort keys %value)
 {
-	is(status_of('KV/Put', 1, gzip(field(1, $key) . field(2, $value{$key}))), 0, "a compressed put of a $key value");
+	is(status_of('KV/Put', 1, gzip(field(1, $key) . field(2, $value{$key}))),
+		0, "a compressed put of a $key value");
 	ok($cluster->sql(1, "SELECT quorum.get('$key')") eq $value{$key}, 'it is stored');
 	my ($status, $flag, $answer) = call('KV/Range', 1, gzip(field(1, $key)));
 	is("$status $flag", '0 1', 'the answer to a range is compressed');
 	ok(index(gunzip($answer), field(5, $value{$key})) > 0, 'and has the value');
 }
-is(join(' ', (call('KV/Range', 0, field(1, 'none')))[ 0, 1 ]), '0 0', 'single messages need not be compressed');
+is(join(' ', (call('KV/Range', 0, field(1, 'none')))[ 0, 1 ]),
+	'0 0', 'single messages need not be compressed');
 is(status_of('KV/Range', 1, gzip("\x0a\x05sm") . gzip('all')), 0, 'a message in two parts');
 
-$cluster->sql(1, q{SELECT quorum.put('noise'::bytea, string_agg(sha512(i::text::bytea), '' ORDER BY i)) FROM generate_series(1, 4000) i});
+$cluster->sql(1,
+	q{SELECT quorum.put('noise'::bytea, string_agg(sha512(i::text::bytea), '' ORDER BY i)) FROM generate_series(1, 4000) i}
+);
 {
 	my ($status, $flag, $answer) = call('KV/Range', 1, gzip(field(1, 'noise')));
 	is("$status $flag", '0 0', 'an answer that would grow is sent as it is');
@@ -83,11 +103,14 @@ $cluster->sql(1, q{SELECT quorum.put('noise'::bytea, string_agg(sha512(i::text::
 }
 
 # Requests that are not right
-is(status_of('KV/Put', 1, gzip(field(1, 'k') . field(2, 'x' x ($limit - 7)))), 3, 'the largest message is expanded, and too large for the store');
-is(status_of('KV/Put', 1, gzip(field(1, 'k') . field(2, 'x' x ($limit - 6)))), 8, 'one more byte is not');
+is(status_of('KV/Put', 1, gzip(field(1, 'k') . field(2, 'x' x ($limit - 7)))),
+	3, 'the largest message is expanded, and too large for the store');
+is(status_of('KV/Put', 1, gzip(field(1, 'k') . field(2, 'x' x ($limit - 6)))),
+	8, 'one more byte is not');
 is(status_of('KV/Put', 1, gzip("\0" x 1_000_000) x 15), 8, 'the limit is for all parts together');
 is(status_of('KV/Range', 1, $_->[1]), 13, "refused: $_->[0]")
-  for [ 'no gzip', field(1, 'small') ], [ 'nothing', '' ], [ 'cut off', substr(gzip(field(1, 'small')), 0, -1) ],
+  for [ 'no gzip', field(1, 'small') ], [ 'nothing', '' ],
+  [ 'cut off', substr(gzip(field(1, 'small')), 0, -1) ],
   [ 'a wrong checksum', gzip(field(1, 'small')) =~ s/.{8}\z/\0\0\0\0\x07\0\0\0/sr ];
 is(status_of('KV/Range', 2, gzip(field(1, 'small'))), 13, 'refused: an unknown flag');
 
@@ -100,7 +123,12 @@ is(status_of('KV/Range', 2, gzip(field(1, 'small'))), 13, 'refused: an unknown f
 	ok($flag == 1 && index(gunzip($events), 'event ' x 1000) > 0, 'events are compressed');
 }
 begin_call('KV/Range', 1, gzip(field(1, 'large')), END_STREAM)->await(SETTINGS) for 1 .. 20;
-ok($cluster->wait_until('free memory', sub { ((page('/metrics', 'identity'))[1] =~ /^pg_quorum_gateway_buffered_bytes (\d+)/m)[0] < 100_000 }),
+ok( $cluster->wait_until(
+		'free memory',
+		sub {
+			((page('/metrics', 'identity'))[1] =~ /^pg_quorum_gateway_buffered_bytes (\d+)/m)[0] <
+			  100_000;
+		}),
 	'clients that have left hold no memory');
 
 # A real client
@@ -111,17 +139,28 @@ channel.unary_unary('/etcdserverpb.KV/Put')(b'\\n\\1p\\x12\\x80\\x20' + b'z' * 4
 print([channel.unary_unary('/etcdserverpb.KV/Range')(key).count(text) for key, text in ((b'\\n\\1p', b'z' * 64), (b'\\n\\5large', b'more text '))])
 print(channel.unary_unary('/grpc.health.v1.Health/List')(b'').hex())
 END
-is($out, "[64, 100000]\n0a0412020801", "gRPC's own library compresses and expands; the list of health has the whole server as serving") or diag($err);
+is( $out,
+	"[64, 100000]\n0a0412020801",
+	"gRPC's own library compresses and expands; the list of health has the whole server as serving"
+) or diag($err);
 
 # The metrics
 for my $accept ('gzip', 'zstd, GZIP ; q=0.5')
 {
 	my ($head, $body) = page('/metrics', $accept);
-	ok($head =~ /^Content-Encoding: gzip/m && gunzip($body) =~ /^etcd_server_has_leader 1$/m, "metrics in gzip for '$accept'");
+	ok($head =~ /^Content-Encoding: gzip/m && gunzip($body) =~ /^etcd_server_has_leader 1$/m,
+		"metrics in gzip for '$accept'");
 }
-like((page('/metrics', $_))[1], qr/^etcd_server_has_leader 1$/m, "not for '$_'") for 'gzip;q=0.0', 'br', 'gzipped';
-like((run_command([ qw(curl -s --noproxy * --http2-prior-knowledge --compressed -i), "http://$endpoint/metrics" ]))[0],
-	qr/content-encoding: gzip.*^etcd_server_has_leader 1$/ms, 'also with HTTP/2');
+like((page('/metrics', $_))[1], qr/^etcd_server_has_leader 1$/m, "not for '$_'")
+  for 'gzip;q=0.0', 'br', 'gzipped';
+like(
+	(   run_command(
+			[
+				qw(curl -s --noproxy * --http2-prior-knowledge --compressed -i),
+				"http://$endpoint/metrics"
+			]))[0],
+	qr/content-encoding: gzip.*^etcd_server_has_leader 1$/ms,
+	'also with HTTP/2');
 
 $cluster->stop;
 done_testing();

@@ -20,7 +20,11 @@ Psql::keep_all_sessions();
 my $cluster = QuorumCluster->new('auto_rejoin', conf => "pg_quorum.auto_rejoin = on\n")->start;
 $cluster->sql($cluster->leader, "SELECT quorum.put('key', 'value')");
 
-sub status { my ($i, $columns) = @_; return $cluster->try_sql($i, "SELECT $columns FROM quorum.status") // '' }
+sub status
+{
+	my ($i, $columns) = @_;
+	return $cluster->try_sql($i, "SELECT $columns FROM quorum.status") // '';
+}
 sub log_of { my ($node) = @_; return slurp_file($node->logfile) }
 
 sub starts_and_refuses
@@ -28,7 +32,14 @@ sub starts_and_refuses
 	my ($what) = @_;
 	my @logged = map { length(log_of($cluster->node($_))) } 1, 2;
 	$cluster->start_member(3);
-	ok($cluster->wait_until('a message to n3', sub { grep { substr(log_of($cluster->node($_)), $logged[ $_ - 1 ]) =~ /member is quarantined/ } 1, 2 }, 120),
+	ok( $cluster->wait_until(
+			'a message to n3',
+			sub {
+				grep {
+					substr(log_of($cluster->node($_)), $logged[ $_ - 1 ]) =~ /member is quarantined/
+				} 1, 2;
+			},
+			120),
 		"$what refuses messages");
 	return;
 }
@@ -36,8 +47,14 @@ sub starts_and_refuses
 sub is_back
 {
 	my ($i, $old, $what) = @_;
-	ok($cluster->wait_until("n$i is back", sub {
-		($cluster->try_sql($i, "SELECT id <> '$old' AND NOT is_learner AND quorum.get('key') = 'value' FROM quorum.members WHERE is_self") // '') eq 't' }, 120),
+	ok( $cluster->wait_until(
+			"n$i is back",
+			sub {
+				(   $cluster->try_sql($i,
+						"SELECT id <> '$old' AND NOT is_learner AND quorum.get('key') = 'value' FROM quorum.members WHERE is_self"
+					) // '') eq 't';
+			},
+			120),
 		$what);
 	return;
 }
@@ -53,7 +70,8 @@ my $copy = QuorumNode->new('auto_rejoin_copy');
 $copy->init_from_backup($cluster->node(3), 'cold');
 $copy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'");
 $copy->start;
-ok($copy->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), 'a copy at another address is quarantined');
+ok($copy->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"),
+	'a copy at another address is quarantined');
 
 # ---------------------------------------------------------------------------
 # A quarantine that ends by itself
@@ -92,7 +110,11 @@ $cluster->node(3)->stop('fast');
 unlike(substr(log_of($cluster->node(3)), $before), qr/gives up id/, 'and does not rejoin');
 
 # The founding id, with which it starts again, is not that of the member any more.
-system_or_bail('rm', '-r', $cluster->node(3)->data_dir, $cluster->node(3)->backup_dir, $cluster->node(3)->archive_dir);
+system_or_bail(
+	'rm', '-r',
+	$cluster->node(3)->data_dir,
+	$cluster->node(3)->backup_dir,
+	$cluster->node(3)->archive_dir);
 $cluster->make_member(3);
 is_back(3, $id, 'and so does a founding member with an empty disk');
 
@@ -104,7 +126,8 @@ $cluster->remove_member(1, 3);
 ok($cluster->wait_until('the removal', sub { status(3, 'role') eq 'removed' }), 'a removed member');
 $id = status(3, 'member_id');
 $cluster->node(3)->restart;
-ok($cluster->wait_until('the start', sub { status(3, 'role, member_id') eq "removed|$id" }), 'stays removed');
+ok($cluster->wait_until('the start', sub { status(3, 'role, member_id') eq "removed|$id" }),
+	'stays removed');
 
 $cluster->stop;
 done_testing();

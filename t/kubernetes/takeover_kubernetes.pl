@@ -18,11 +18,15 @@ use PostgreSQL::Test::Utils;
 use Takeover;
 use Test::More;
 
-etcd_tool($_) or plan(skip_all => "no $_: scripts/etcd-tools installs it") for qw(etcd etcdutl kubernetes/bin/kube-apiserver);
-my $bed   = Hosts->new;
+etcd_tool($_)
+  or plan(skip_all => "no $_: scripts/etcd-tools installs it")
+  for qw(etcd etcdutl kubernetes/bin/kube-apiserver);
+my $bed = Hosts->new;
 my $store = Takeover->new($bed, etcd_tool('etcd'));
 my @servers = map {
-	Kubernetes->new(programs => etcd_tool('kubernetes/bin/kube-apiserver') =~ s{/[^/]*$}{}r, without_controllers => 1,
+	Kubernetes->new(
+		programs => etcd_tool('kubernetes/bin/kube-apiserver') =~ s{/[^/]*$}{}r,
+		without_controllers => 1,
 		etcd => [ '--etcd-servers=' . join(',', map { "http://$_" } $store->endpoints) ])
 } 1, 2;
 
@@ -37,22 +41,50 @@ my $folder = PostgreSQL::Test::Utils::tempdir();
 for my $i (0, 1)
 {
 	$seen[$i] = "$folder/seen$i";
-	push @watches, IPC::Run::start($servers[$i]->command(qw(-n shop get configmaps --watch -o name)), '<', \undef, '>', $seen[$i], '2>&1');
-	push @writers, IPC::Run::start(
-		[ 'sh', '-c', 'n=0; until [ -e "$0" ]; do n=$((n + 1)); "$@" "s' . $i . '-$n" -o name; sleep 0.1; done', "$folder/end",
-			@{ $servers[$i]->command(qw(-n shop create configmap)) } ],
-		'<', \undef, '>', "$folder/made$i", '2>', '/dev/null');
+	push @watches,
+	  IPC::Run::start($servers[$i]->command(qw(-n shop get configmaps --watch -o name)),
+		'<', \undef, '>', $seen[$i], '2>&1');
+	push @writers,
+	  IPC::Run::start(
+		[
+			'sh',
+			'-c',
+			'n=0; until [ -e "$0" ]; do n=$((n + 1)); "$@" "s'
+			  . $i
+			  . '-$n" -o name; sleep 0.1; done',
+			"$folder/end",
+			@{ $servers[$i]->command(qw(-n shop create configmap)) }
+		],
+		'<',
+		\undef,
+		'>',
+		"$folder/made$i",
+		'2>',
+		'/dev/null');
 }
 
-sub names_in { my ($file) = @_; my @names = slurp_file($file) =~ m{^configmap/(s\d-\d+)\n}mg; return @names }
-sub made     { return map { names_in("$folder/made$_") } 0, 1 }
+sub names_in
+{
+	my ($file) = @_;
+	my @names = slurp_file($file) =~ m{^configmap/(s\d-\d+)\n}mg;
+	return @names;
+}
+
+sub made
+{
+	return map { names_in("$folder/made$_") } 0, 1;
+}
 
 # Each object with its identity and its revision
 sub objects
 {
 	my ($server) = @_;
 	my $columns = 'custom-columns=N:.metadata.name,U:.metadata.uid,R:.metadata.resourceVersion';
-	return map { join(' ', split(' ')) } split(/\n/, $server->kubectl(qw(get -A --no-headers), 'configmaps,namespaces,clusterroles,services', '-o', $columns));
+	return map { join(' ', split(' ')) } split(
+		/\n/,
+		$server->kubectl(
+			qw(get -A --no-headers), 'configmaps,namespaces,clusterroles,services',
+			'-o', $columns));
 }
 
 my @before;
@@ -63,12 +95,15 @@ sub servers_go_on
 	for my $i (0, 1)
 	{
 		my $count = names_in("$folder/made$i");
-		$one->await("$when: server $i creates objects", sub { names_in("$folder/made$i") >= $count + 3 });
+		$one->await("$when: server $i creates objects",
+			sub { names_in("$folder/made$i") >= $count + 3 });
 	}
 	my @made = made();
 	for my $i (0, 1)
 	{
-		$one->await("$when: the watch on server $i sees all " . @made . ' objects', sub {
+		$one->await(
+			"$when: the watch on server $i sees all " . @made . ' objects',
+			sub {
 				my %seen = map { ($_ => 1) } names_in($seen[$i]);
 				return !grep { !$seen{$_} } @made;
 			});
@@ -76,11 +111,15 @@ sub servers_go_on
 		is(join(' ', grep { $count{$_}++ } names_in($seen[$i])), '', "$when: and each once");
 	}
 	my %now = map { ($_ => 1) } my @now = objects($two);
-	is(join(', ', grep { !$now{$_} && !/^extension-apiserver/ } @before), '', "$when: no object is lost or changed");
+	is(join(', ', grep { !$now{$_} && !/^extension-apiserver/ } @before),
+		'', "$when: no object is lost or changed");
 	@before = @now;
 
 	# The servers answer from their caches.
-	my %stored = map { (s{.*/}{}r => 1) } split(/\n/, ($store->members)[0]->etcdctl(qw(get --prefix --keys-only /registry/configmaps/shop/)));
+	my %stored =
+	  map { (s{.*/}{}r => 1) }
+	  split(/\n/,
+		($store->members)[0]->etcdctl(qw(get --prefix --keys-only /registry/configmaps/shop/)));
 	is(join(' ', grep { !$stored{$_} } @made), '', "$when: the store has them");
 	return;
 }
@@ -95,7 +134,10 @@ servers_go_on('with pg_quorum');
 
 $store->go_back(etcd_tool('etcdutl'));
 servers_go_on('with etcd again');
-unlike(slurp_file($one->log_file('kube-apiserver')), qr/^panic|Terminating all watchers/m, 'no server has failed, or ended its watches');
+unlike(
+	slurp_file($one->log_file('kube-apiserver')),
+	qr/^panic|Terminating all watchers/m,
+	'no server has failed, or ended its watches');
 
 append_to_file("$folder/end", '');
 $_->finish for @writers;

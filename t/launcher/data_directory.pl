@@ -34,10 +34,10 @@ sub step { POSIX::_exit(CUT_OFF) if $steps_left-- == 0; return }
 
 BEGIN
 {
-	*CORE::GLOBAL::rename  = sub { step(); CORE::rename($_[0], $_[1]) };
+	*CORE::GLOBAL::rename = sub { step(); CORE::rename($_[0], $_[1]) };
 	*CORE::GLOBAL::symlink = sub { step(); CORE::symlink($_[0], $_[1]) };
-	*CORE::GLOBAL::unlink  = sub { step(); CORE::unlink(@_) };
-	*CORE::GLOBAL::mkdir   = sub { step(); CORE::mkdir($_[0], $_[1] // oct(777)) };
+	*CORE::GLOBAL::unlink = sub { step(); CORE::unlink(@_) };
+	*CORE::GLOBAL::mkdir = sub { step(); CORE::mkdir($_[0], $_[1] // oct(777)) };
 }
 use PgQuorum::Launcher::Directory;
 
@@ -67,7 +67,9 @@ sub write_tree
 	{
 		make_path(dirname("$top$name"));
 		unlink("$top$name");
-		ref $tree->{$name} ? symlink(${ $tree->{$name} }, "$top$name") : append_to_file("$top$name", $tree->{$name});
+		ref $tree->{$name}
+		  ? symlink(${ $tree->{$name} }, "$top$name")
+		  : append_to_file("$top$name", $tree->{$name});
 	}
 	return;
 }
@@ -81,7 +83,9 @@ for my $tool ('etcdctl', etcd_tool('etcdutl') // 'etcdctl')
 {
 	my $snapshot = "$etcd->{folder}/snapshot";
 	$etcd->start;
-	etcdctl($etcd->endpoints, @$_)->{code} == 0 or die "could not @$_" for [qw(put a b)], [ qw(snapshot save), $snapshot ];
+	etcdctl($etcd->endpoints, @$_)->{code} == 0
+	  or die "could not @$_"
+	  for [qw(put a b)], [ qw(snapshot save), $snapshot ];
 	$etcd->shut_down;
 	push @run, member_of($etcd);
 	$etcd = Etcd->new(snapshot => $snapshot, restore => $tool);
@@ -95,7 +99,9 @@ sub leaf
 	my ($elements, $data, $count) = ('', '', scalar keys %items);
 	for my $key (sort keys %items)
 	{
-		$elements .= pack('x4 V3', 16 * $count - length($elements) + length($data), length($key), length($items{$key}));
+		$elements .= pack('x4 V3',
+			16 * $count - length($elements) + length($data),
+			length($key), length($items{$key}));
 		$data .= $key . $items{$key};
 	}
 	return pack('x8 v v x4', 2, $count) . $elements . $data;
@@ -104,7 +110,9 @@ sub leaf
 sub snapshot_at
 {
 	my ($index) = @_;
-	my $meta = leaf(consistent_index => pack('Q>', $index), 'pg_quorum.label' => pack('Q>4', 1, $index, 1, 1));
+	my $meta = leaf(
+		consistent_index => pack('Q>', $index),
+		'pg_quorum.label' => pack('Q>4', 1, $index, 1, 1));
 	return pack('(a512)3', (pack('x24 V x4 Q<', 512, 2)) x 2, leaf(meta => "\0" x 16 . $meta));
 }
 
@@ -116,16 +124,34 @@ my $latest = '';
 # What "member" is: "known" to the instance or gone, "unused", or "other"
 my ($member, $is_of_release, $taken_by_release, @copies, $stores, %reached);
 
-sub put_member { my ($tree, $kind) = @_; rmtree("$dir/member"); write_tree("$dir/member", $tree); $member = $kind; return }
+sub put_member
+{
+	my ($tree, $kind) = @_;
+	rmtree("$dir/member");
+	write_tree("$dir/member", $tree);
+	$member = $kind;
+	return;
+}
 sub store { return text("$dir/pg_quorum/data/store") }
-sub all_data { return map { sha256_hex(text($_)) } grep { -f } glob("$dir/{pg_quorum*/data/store,member/snap*/db*}") }
+
+sub all_data
+{
+	return map { sha256_hex(text($_)) }
+	  grep { -f } glob("$dir/{pg_quorum*/data/store,member/snap*/db*}");
+}
 
 # As release 1.1 leaves it, after a takeover or without
 sub make_as_release
 {
 	my $db = $taken_by_release = text("$dir/member/snap/db");
 	my $mark = $db && length($db) . ' 1 ' . sha256_hex(substr($db, 0, 128 * 1024)) . "\n";
-	write_tree($dir, { '/pg_quorum/data/store' => ++$stores, '/pg_quorum/etcd.seen' => $mark, $db ? ('/pg_quorum.taken_over' => $mark) : () });
+	write_tree(
+		$dir,
+		{
+			'/pg_quorum/data/store' => ++$stores,
+			'/pg_quorum/etcd.seen' => $mark,
+			$db ? ('/pg_quorum.taken_over' => $mark) : ()
+		});
 	($member, $is_of_release) = ('known', !!$db);
 	@copies = (read_tree("$dir/member")) x 4;
 	return;
@@ -142,8 +168,10 @@ sub launch
 	local *PgQuorum::Launcher::Log::line = sub { };
 	local *PgQuorum::Launcher::Directory::fail = sub { POSIX::_exit(REFUSED) };
 	$steps_left = $steps;
-	my $directory = PgQuorum::Launcher::Directory->look({ 'data-dir' => $dir, 'initial-cluster-state' => $state });
+	my $directory = PgQuorum::Launcher::Directory->look(
+		{ 'data-dir' => $dir, 'initial-cluster-state' => $state });
 	my $instance = $directory->take;
+
 	if (!$directory->has_instance)
 	{
 		$directory->begin;
@@ -167,7 +195,9 @@ sub start
 	my ($before, $db, @data) = (store(), text("$dir/member/snap/db"), all_data());
 	# a restore that the release took over has no stamp, and a later takeover replaces its receipt
 	$member = 'unused'
-	  if $db eq $taken_by_release && !-e "$dir/member/snap/pg_quorum" && (grep { $_->{'/snap/db'} eq $db } @restored)
+	  if $db eq $taken_by_release
+	  && !-e "$dir/member/snap/pg_quorum"
+	  && (grep { $_->{'/snap/db'} eq $db } @restored)
 	  && index(text("$dir/pg_quorum.taken_over"), sha256_hex(substr($db, 0, 128 * 1024))) < 0;
 	my $stops = rand() < 0.6;
 	my $status = launch($steps, $gets_ready, $stops, pick(qw(new existing)));
@@ -177,32 +207,39 @@ sub start
 	$latest = $db_after if $status == 0 || $db_after eq snapshot_at($stores);
 	$latest = '' if !is_snapshot($latest);
 	return 'the server runs beside a snapshot' if $status == STALE;
-	return 'etcd would start on the snapshot' if $db_after eq snapshot_at($stores) && !-d "$dir/member/snap/.touch";
+	return 'etcd would start on the snapshot'
+	  if $db_after eq snapshot_at($stores) && !-d "$dir/member/snap/.touch";
 	my $is_replaced = store() ne $before;
 	$reached{"$member $status"}++;
 	return 'data was deleted' if grep { !$is_there{$_} } @data;
 	return 'old files have won' if $before && $is_replaced && $member ne 'unused';
 	# only the times could tell these from the files that the release has taken over
-	my $is_clear = $member eq 'known' || $member eq 'unused' && !$is_of_release && $db ne $taken_by_release;
+	my $is_clear =
+	  $member eq 'known' || $member eq 'unused' && !$is_of_release && $db ne $taken_by_release;
 	return $is_clear ? 'the start was refused' : () if $status == REFUSED;
-	return 'a restore was ignored' if $status == 0 && $member eq 'unused' && $is_clear && !$is_replaced;
+	return 'a restore was ignored'
+	  if $status == 0 && $member eq 'unused' && $is_clear && !$is_replaced;
 	$member = 'known' if $status == 0 || $is_replaced && store();
 	$member = 'other' if $member eq 'unused' && !$is_clear;
 	return if $status == CUT_OFF || !$gets_ready;
 	$is_of_release = 0;
 	return 'release 1.1 would refuse the WAL' if -e "$dir/member/wal";
-	return $status == 0 && -d "$dir/member/snap" && $db_after eq ($stops ? snapshot_at($stores) : '') ? () : '"member" is wrong';
+	return
+		 $status == 0
+	  && -d "$dir/member/snap"
+	  && $db_after eq ($stops ? snapshot_at($stores) : '') ? () : '"member" is wrong';
 }
 
 my %actions = (
-	'start'           => sub { start(-1, 1) },
-	'start in vain'   => sub { start(-1, 0) },
-	'start cut off'   => sub { start(int(rand(pick(8, 28))), 1) },
-	'restore'         => sub { put_member(pick(@restored), 'unused') },
-	'delete member'   => sub { put_member({}, 'known') },
-	'copy member'     => sub { push @copies, read_tree("$dir/member") if $member eq 'known'; return },
-	'old copy'        => sub { put_member(pick(@copies, @run), 'other') },
-	'change of times' => sub { utime((rand(1e9)) x 2, glob("$dir/{member/*/*,pg_quorum*,pg_quorum/*}")); return },
+	'start' => sub { start(-1, 1) },
+	'start in vain' => sub { start(-1, 0) },
+	'start cut off' => sub { start(int(rand(pick(8, 28))), 1) },
+	'restore' => sub { put_member(pick(@restored), 'unused') },
+	'delete member' => sub { put_member({}, 'known') },
+	'copy member' => sub { push @copies, read_tree("$dir/member") if $member eq 'known'; return },
+	'old copy' => sub { put_member(pick(@copies, @run), 'other') },
+	'change of times' =>
+	  sub { utime((rand(1e9)) x 2, glob("$dir/{member/*/*,pg_quorum*,pg_quorum/*}")); return },
 	'delete instance' => sub {
 		return if !is_snapshot(text("$dir/member/snap/db"));
 		rmtree("$dir/pg_quorum");
@@ -236,6 +273,7 @@ for my $seed (map { fault_seed() + $_ } 0 .. ($ENV{PGQ_SOAK} ? 299 : 19))
 	srand($seed);
 	is(play(), '', "seed $seed");
 }
-ok($reached{$_}, "\"$_\" was reached " . ($reached{$_} // 0) . ' times') for 'unused 0', 'unused 2', 'known 2', 'other 1', 'latest snapshot 0';
+ok($reached{$_}, "\"$_\" was reached " . ($reached{$_} // 0) . ' times')
+  for 'unused 0', 'unused 2', 'known 2', 'other 1', 'latest snapshot 0';
 
 done_testing();

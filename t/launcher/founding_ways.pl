@@ -20,7 +20,9 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('ways', gateway => 1,
+my $cluster = QuorumCluster->new(
+	'ways',
+	gateway => 1,
 	conf => "pg_quorum.founding_quorum = majority\npg_quorum.request_timeout = '2min'");
 my $ids = 'SELECT cluster_id, member_id FROM quorum.status';
 my $names = q{SELECT string_agg(name, ',' ORDER BY name) FROM quorum.members};
@@ -29,7 +31,8 @@ sub shows
 {
 	my ($i, $query, $expected, $what) = @_;
 	my $got;
-	$cluster->wait_until($what, sub { ($got = $cluster->try_sql($i, $query) // '') =~ $expected }, 120);
+	$cluster->wait_until($what, sub { ($got = $cluster->try_sql($i, $query) // '') =~ $expected },
+		120);
 	return like($got, $expected, $what);
 }
 
@@ -43,25 +46,41 @@ sub restart
 	return;
 }
 
-sub put { my ($i, $value) = @_; return shows($i, "SELECT quorum.put('k', '$value')", qr/^\d+$/, "n$i takes a write") }
-sub has { my ($i, $value, $what) = @_; return shows($i, "SELECT quorum.get('k')", qr/^$value$/, $what) }
+sub put
+{
+	my ($i, $value) = @_;
+	return shows($i, "SELECT quorum.put('k', '$value')", qr/^\d+$/, "n$i takes a write");
+}
+
+sub has
+{
+	my ($i, $value, $what) = @_;
+	return shows($i, "SELECT quorum.get('k')", qr/^$value$/, $what);
+}
 
 # --- A majority
 
 $cluster->make_member(1);
 says(1, qr/not founded yet.*no contact with: n2, n3\./, 'one of three waits');
 $cluster->make_member(2, 'pg_quorum.founding_quorum = all');
-says($_, qr/differ in pg_quorum\.founding_quorum/, "n$_ names the setting in which they differ") for 1, 2;
-like(($cluster->sql_error(1, "SELECT quorum.get('k', serializable => true)"))[1], qr/57P03.*not loaded yet/,
+says($_, qr/differ in pg_quorum\.founding_quorum/, "n$_ names the setting in which they differ")
+  for 1, 2;
+like(
+	($cluster->sql_error(1, "SELECT quorum.get('k', serializable => true)"))[1],
+	qr/57P03.*not loaded yet/,
 	'nobody reads the store before the founding');
 restart(2, 'founding_quorum = majority');
 put(1, 'of two');
 $cluster->make_member(3, 'pg_quorum.initial_cluster_state = existing');
 says(3, qr/Not taken into the cluster/, 'an instance cannot join in the place of a founder');
-like(($cluster->sql_error(3, "SELECT quorum.get('k', serializable => true)"))[1], qr/57P03.*not loaded yet/,
+like(
+	($cluster->sql_error(3, "SELECT quorum.get('k', serializable => true)"))[1],
+	qr/57P03.*not loaded yet/,
 	'nobody reads its empty store');
 $cluster->await_gateways;
-like(Grpc->new($cluster->endpoint(3))->call('KV/Range', key_of('k', serializable => \1))->{message}, qr/not loaded yet/,
+like(
+	Grpc->new($cluster->endpoint(3))->call('KV/Range', key_of('k', serializable => \1))->{message},
+	qr/not loaded yet/,
 	'nor through the gateway');
 $cluster->sql(3, 'DROP EXTENSION pg_quorum');
 restart(3, 'initial_cluster_state = new');
@@ -89,19 +108,22 @@ put(1, 'of one');
 my $logged = -s $cluster->node(2)->logfile;
 $cluster->start_member($_) for 2, 3;
 says($_, qr/recovered without it/, "n$_ comes back, and stops") for 2, 3;
-$cluster->node(2)->wait_for_log(qr/could not talk to member "n1": message from another cluster/, $logged);
+$cluster->node(2)
+  ->wait_for_log(qr/could not talk to member "n1": message from another cluster/, $logged);
 has(1, 'of one', 'the old members have no effect on it');
 $cluster->sql($_, 'DROP EXTENSION pg_quorum') for 2, 3;
 
 restart(1);
 has(1, 'of one', 'a second start with the setting does no harm');
-$cluster->change_members(1, "quorum.member_add('n4', 'host=127.0.0.1 port=" . $cluster->port(2) . "')");
+$cluster->change_members(1,
+	"quorum.member_add('n4', 'host=127.0.0.1 port=" . $cluster->port(2) . "')");
 my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->sql(1, "SELECT pg_terminate_backend($pid)");
 $cluster->worker_came_back(1, 'pg_quorum raft', $pid);
 put(1, 'last');
 is($cluster->sql(1, $names), 'n1,n4', 'a restart of the worker removes no member');
-is(causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{severity}, 'warning', 'but the next start would');
+is(causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{severity},
+	'warning', 'but the next start would');
 $cluster->change_members(1, "quorum.member_remove('n4')");
 
 # --- The only member is moved
@@ -122,28 +144,39 @@ unlink("$data/pg_quorum.identity");
 restart(1, 'auto_rejoin = on');
 says(1, qr/identity is missing/, 'a member is quarantined with the only data');
 $cluster->sql($_, 'CREATE EXTENSION pg_quorum') for 2, 3;
-says($_, qr/founds no cluster, because member "n1" has the data/, "n$_ founds no empty cluster") for 2, 3;
-is($cluster->sql(1, "SELECT role, quorum.get('k', serializable => true) FROM quorum.status"), 'quarantined|last',
-	'and their messages do not make it rejoin');
+says($_, qr/founds no cluster, because member "n1" has the data/, "n$_ founds no empty cluster")
+  for 2, 3;
+is($cluster->sql(1, "SELECT role, quorum.get('k', serializable => true) FROM quorum.status"),
+	'quarantined|last', 'and their messages do not make it rejoin');
 $cluster->node($_)->stop for 2, 3;
 shows(1, 'SELECT quorum.new_cluster()', qr/t/, 'it founds a new cluster');
 
 # --- A cluster that is to be restored
 
 my $revision = $cluster->sql(1, 'SELECT quorum.revision()');
-$cluster->sql(1, 'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n); DROP EXTENSION pg_quorum');
+$cluster->sql(1,
+	'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n); DROP EXTENSION pg_quorum'
+);
 restart(1, "initial_cluster = ''", 'initial_cluster_state = restore');
 $cluster->sql(1, 'CREATE EXTENSION pg_quorum');
 says(1, qr/until quorum\.import\(\)/, 'a cluster waits for its import');
-for my $call ("get('k')", "get('k', serializable => true)", "put('k', 'early')", 'lease_keepalive(7)', 'lease_ttl(7)', 'revision()')
+for my $call (
+	"get('k')", "get('k', serializable => true)",
+	"put('k', 'early')", 'lease_keepalive(7)',
+	'lease_ttl(7)', 'revision()')
 {
-	like(($cluster->sql_error(1, "SELECT quorum.$call"))[1], qr/57P03.*not loaded yet/, "$call is refused");
+	like(
+		($cluster->sql_error(1, "SELECT quorum.$call"))[1],
+		qr/57P03.*not loaded yet/,
+		"$call is refused");
 }
 $cluster->await_gateways;
 my $grpc = Grpc->new($cluster->endpoint(1));
 $grpc->send_call('KV/Range', key_of('k', serializable => \1));
-is($cluster->sql(1, "SELECT quorum.import('SELECT chunk FROM copy ORDER BY n')"), $revision, 'the import keeps the revision');
-is(Grpc::unb64($grpc->answer->{responses}[0]{kvs}[0]{value}), 'last', 'a call of the gateway has waited for it');
+is($cluster->sql(1, "SELECT quorum.import('SELECT chunk FROM copy ORDER BY n')"),
+	$revision, 'the import keeps the revision');
+is(Grpc::unb64($grpc->answer->{responses}[0]{kvs}[0]{value}),
+	'last', 'a call of the gateway has waited for it');
 restart(1);
 has(1, 'last', 'the setting has no effect afterwards');
 

@@ -30,15 +30,40 @@ sub prepare
 sub start_release
 {
 	my ($member) = @_;
-	local @$cluster{qw(command bin)} = ([ "$release->{source}/cli/pg_quorum", 'etcd' ], "$release->{postgres}/bin");
+	local @$cluster{qw(command bin)} =
+	  ([ "$release->{source}/cli/pg_quorum", 'etcd' ], "$release->{postgres}/bin");
 	return $cluster->start($member);
 }
 
 sub ready { $cluster->await_ready($_) for $cluster->running; return $cluster->settle }
-sub ids { ready(); return @{ $cluster->must('kv/range', { key => 'a' })->{header} }{qw(cluster_id member_id)} }
-sub names { ready(); return join(' ', sort map { $_->{name} } @{ $cluster->must('cluster/member/list', {})->{members} }) }
-sub restart { my ($member, @flags) = @_; $cluster->stop('TERM', $member); return $cluster->start($member, @flags) }
-sub wipe { my ($member) = @_; $cluster->stop('TERM', $member); rmtree($member->{dir}); return $cluster->start($member) }
+
+sub ids
+{
+	ready();
+	return @{ $cluster->must('kv/range', { key => 'a' })->{header} }{qw(cluster_id member_id)};
+}
+
+sub names
+{
+	ready();
+	return
+	  join(' ', sort map { $_->{name} } @{ $cluster->must('cluster/member/list', {})->{members} });
+}
+
+sub restart
+{
+	my ($member, @flags) = @_;
+	$cluster->stop('TERM', $member);
+	return $cluster->start($member, @flags);
+}
+
+sub wipe
+{
+	my ($member) = @_;
+	$cluster->stop('TERM', $member);
+	rmtree($member->{dir});
+	return $cluster->start($member);
+}
 
 my ($one, $two) = prepare(2);
 $cluster->start($one);
@@ -80,7 +105,8 @@ if ($ENV{PGQ_SOAK})
 
 	($one, $two) = prepare(2);
 	$cluster->start($one);
-	$cluster->start($two, '--initial-cluster', "n2=$two->{peer},n1=" . $one->{peer} =~ s/127\.0\.0\.1/localhost/r);
+	$cluster->start($two, '--initial-cluster',
+		"n2=$two->{peer},n1=" . $one->{peer} =~ s/127\.0\.0\.1/localhost/r);
 	is(names(), 'n1 n2', 'founders may have different addresses for a name');
 }
 
@@ -91,9 +117,13 @@ if ($ENV{PGQ_SOAK} && $release)
 	@ids = ids();
 	start_release($late);
 	delete($late->{run})->finish;
-	like($cluster->log_of($late), qr/^pg_quorum: .*founded already/m, 'a founder of release 1.1 that comes late ends');
+	like(
+		$cluster->log_of($late),
+		qr/^pg_quorum: .*founded already/m,
+		'a founder of release 1.1 that comes late ends');
 	$cluster->stop('TERM', $two);
-	ok(!-e "$two->{dir}/member/snap/db", 'a stop leaves no snapshot while the cluster can be rolled back');
+	ok(!-e "$two->{dir}/member/snap/db",
+		'a stop leaves no snapshot while the cluster can be rolled back');
 	$cluster->start($_) for $two, $late;
 	is_deeply([ ids() ], \@ids, 'once it is upgraded, that founder takes its place');
 
@@ -108,9 +138,13 @@ if ($ENV{PGQ_SOAK} && $release)
 		utime($revision, $revision, "$one->{dir}/member/snap/db");
 		# the cluster version has risen, so only the launcher can go back, and only without the snapshot
 		unlink("$one->{dir}/member/snap/db") if -d "$one->{dir}/member/snap/.touch";
-		local $release->{postgres} = $cluster->{bin} ? $cluster->{bin} =~ s{/bin\z}{}r : $release->{postgres};
+		local $release->{postgres} =
+		  $cluster->{bin} ? $cluster->{bin} =~ s{/bin\z}{}r : $release->{postgres};
 		$start->($one);
-		is_deeply([ ids(), $cluster->must('kv/range', { key => 'a' })->{header}{revision} ], [ @ids, $revision ], 'a directory passes between the releases');
+		is_deeply(
+			[ ids(), $cluster->must('kv/range', { key => 'a' })->{header}{revision} ],
+			[ @ids, $revision ],
+			'a directory passes between the releases');
 	}
 }
 

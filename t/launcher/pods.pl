@@ -25,7 +25,7 @@ use Releases;
 use Test::More;
 use Time::HiRes 'sleep';
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('node');
 $host->must('mkdir /srv/volume && cp -r "$(dirname "$(command -v pg_quorum)")" /srv/cli');
 my ($release) = grep { $_->{name} eq '751f9a5' } releases();
@@ -37,36 +37,39 @@ my $CRASH = qr/by signal|PANIC|Segmentation|Bad system call|core dumped|starting
 
 # With these a pod must serve.
 my %TIGHT = (
-	shm        => [qw(absent ro size=4k size=1m)],
+	shm => [qw(absent ro size=4k size=1m)],
 	huge_pages => [1],
-	memory     => [ 128, 192, 256 ],
-	pids       => [ 24, 32 ],
-	rlimit     => [qw(nofile=128 nofile=32:4096 stack=1048576 stack=262144:8388608 as=600000000 data=134217728 fsize=268435456)],
-	sysctl     => [qw(shmmni=2 shmmax=65536 shmall=32), 'sem=0 0 0 0'],
-	meanwhile  => [qw(load load blocks inodes)]);
+	memory => [ 128, 192, 256 ],
+	pids => [ 24, 32 ],
+	rlimit => [
+		qw(nofile=128 nofile=32:4096 stack=1048576 stack=262144:8388608 as=600000000 data=134217728 fsize=268435456)
+	],
+	sysctl => [ qw(shmmni=2 shmmax=65536 shmall=32), 'sem=0 0 0 0' ],
+	meanwhile => [qw(load load blocks inodes)]);
 
 # With one of these it must end, and say this.
 my @LACKS = (
-	[ memory    => 48,             qr/limit of memory.*resources\.limits\.memory/s ],
-	[ pids      => 8,              qr/limit of processes.*podPidsLimit/s ],
-	[ rlimit    => 'nofile=40',    qr/open files.*LimitNOFILE/s ],
-	[ rlimit    => 'stack=262144', qr/stack size.*LimitSTACK/s ],
-	[ rlimit    => 'fsize=999999', qr/file size.*LimitFSIZE/s ],
-	[ rlimit    => 'as=200000000', qr/address space.*LimitAS/s ],
-	[ sysctl    => 'shmmni=1',     qr/shmmni.*securityContext\.sysctls/s ],
-	[ read_only => 1,              qr/read-only.*volumeMounts/s ],
-	[ full      => 'blocks',       qr/free space.*resources\.requests\.storage/s ],
-	[ full      => 'inodes',       qr/free inodes.*resources\.requests\.storage/s ]);
+	[ memory => 48, qr/limit of memory.*resources\.limits\.memory/s ],
+	[ pids => 8, qr/limit of processes.*podPidsLimit/s ],
+	[ rlimit => 'nofile=40', qr/open files.*LimitNOFILE/s ],
+	[ rlimit => 'stack=262144', qr/stack size.*LimitSTACK/s ],
+	[ rlimit => 'fsize=999999', qr/file size.*LimitFSIZE/s ],
+	[ rlimit => 'as=200000000', qr/address space.*LimitAS/s ],
+	[ sysctl => 'shmmni=1', qr/shmmni.*securityContext\.sysctls/s ],
+	[ read_only => 1, qr/read-only.*volumeMounts/s ],
+	[ full => 'blocks', qr/free space.*resources\.requests\.storage/s ],
+	[ full => 'inodes', qr/free inodes.*resources\.requests\.storage/s ]);
 
 # ---------------------------------------------------------------------------
 # The volume
 # ---------------------------------------------------------------------------
 
 my %VOLUMES = (
-	fsGroup   => { mode => 2775, fs_group => 2000, users => [ 'root', 'bare root', 1001, 1_000_650_000 ] },
-	'group 0' => { mode => 775,  users => [ 'root', 'bare root', 1_000_650_000, 1_000_720_000 ] },
-	emptyDir  => { mode => 777,  users => [1001] },
-	hostPath  => { mode => 700,  users => [ 'root', 'bare root' ] });
+	fsGroup =>
+	  { mode => 2775, fs_group => 2000, users => [ 'root', 'bare root', 1001, 1_000_650_000 ] },
+	'group 0' => { mode => 775, users => [ 'root', 'bare root', 1_000_650_000, 1_000_720_000 ] },
+	emptyDir => { mode => 777, users => [1001] },
+	hostPath => { mode => 700, users => [ 'root', 'bare root' ] });
 
 # Its kind, the keys that were acknowledged, and the user for whom a release has kept the files
 my ($volume, @keys, $private_to);
@@ -77,14 +80,19 @@ sub new_volume
 	note("a volume with $kind");
 	$host->must('umount -n /srv/volume && rm /srv/image') if $volume;
 	($volume, $private_to, @keys) = $VOLUMES{$kind};
-	$host->must('mkfs.ext4 -q -b 4096 -m 0 -N 4000 /srv/image 400M && mount -n -o loop /srv/image /srv/volume'
-		  . ' && chgrp ' . ($volume->{fs_group} // 0) . " /srv/volume && chmod $volume->{mode} /srv/volume");
+	$host->must(
+		'mkfs.ext4 -q -b 4096 -m 0 -N 4000 /srv/image 400M && mount -n -o loop /srv/image /srv/volume'
+		  . ' && chgrp '
+		  . ($volume->{fs_group} // 0)
+		  . " /srv/volume && chmod $volume->{mode} /srv/volume");
 	return;
 }
 
 sub change_as_kubelet
 {
-	$host->must('cd /srv/volume && chgrp -hR ' . ($volume->{fs_group} // 0) . ' . && chmod -R g+rwX . && find . -type d -exec chmod g+s {} +');
+	$host->must('cd /srv/volume && chgrp -hR '
+		  . ($volume->{fs_group} // 0)
+		  . ' . && chmod -R g+rwX . && find . -type d -exec chmod g+s {} +');
 	undef $private_to;
 	return;
 }
@@ -94,8 +102,14 @@ sub fill
 {
 	my ($what, $left) = @_;
 	$host->must('mkdir /srv/volume/other');
-	my $count = $host->must([ qw(stat -f -c), $what eq 'blocks' ? '%a' : '%d', '/srv/volume' ]) - $left;
-	$host->run('cd /srv/volume/other && ' . ($what eq 'blocks' ? "fallocate -l \$(($count * 4096)) file" : "seq $count | xargs touch"));
+	my $count =
+	  $host->must([ qw(stat -f -c), $what eq 'blocks' ? '%a' : '%d', '/srv/volume' ]) - $left;
+	$host->run(
+		'cd /srv/volume/other && '
+		  . (
+			$what eq 'blocks'
+			? "fallocate -l \$(($count * 4096)) file"
+			: "seq $count | xargs touch"));
 	return;
 }
 
@@ -105,7 +119,13 @@ sub make_room { return $host->must('rm -r /srv/volume/other') }
 # Clients
 # ---------------------------------------------------------------------------
 
-sub dial { my ($port) = @_; return $host->from_here(sub { IO::Socket::IP->new(PeerHost => '127.0.0.1', PeerPort => $port, Timeout => 60) }) // () }
+sub dial
+{
+	my ($port) = @_;
+	return $host->from_here(
+		sub { IO::Socket::IP->new(PeerHost => '127.0.0.1', PeerPort => $port, Timeout => 60) })
+	  // ();
+}
 
 sub ask
 {
@@ -113,11 +133,16 @@ sub ask
 	$request{$_} = encode_base64($request{$_}, '') for grep { /key|value|range_end/ } keys %request;
 	my $body = encode_json(\%request);
 	my $socket = dial(2379) // return;
-	$socket->print("POST /v3/kv/$method HTTP/1.0\r\nContent-Length: " . length($body) . "\r\n\r\n$body");
+	$socket->print(
+		"POST /v3/kv/$method HTTP/1.0\r\nContent-Length: " . length($body) . "\r\n\r\n$body");
 	return $socket;
 }
 
-sub answer { my ($socket) = @_; return $socket && join('', <$socket>) =~ /\AHTTP\S+ 200 .*?\r\n\r\n(.*)/s ? $1 : undef }
+sub answer
+{
+	my ($socket) = @_;
+	return $socket && join('', <$socket>) =~ /\AHTTP\S+ 200 .*?\r\n\r\n(.*)/s ? $1 : undef;
+}
 
 # Repeat a call until it succeeds; undef if the member ends.
 sub insist
@@ -146,7 +171,8 @@ sub serves
 		fill($meanwhile, $meanwhile eq 'blocks' ? 256 : 4) if $meanwhile ne 'load';
 		load();
 		make_room() if $meanwhile ne 'load';
-		my $deleted = insist($member, deleterange => key => 'load/', range_end => 'load0') // return 0;
+		my $deleted = insist($member, deleterange => key => 'load/', range_end => 'load0')
+		  // return 0;
 		answer(ask(compaction => revision => $deleted->{header}{revision}, physical => \1));
 	}
 	my $key = sprintf('key/%03d', 1 + @keys);
@@ -163,15 +189,22 @@ sub serves
 sub start
 {
 	my (%pod) = @_;
-	return Container->start($host, %pod, fs_group => $volume->{fs_group},
-		$pod{release} ? (cli => "$release->{source}/cli", bin => "$release->{postgres}/bin") : (cli => '/srv/cli'));
+	return Container->start(
+		$host, %pod,
+		fs_group => $volume->{fs_group},
+		$pod{release}
+		? (cli => "$release->{source}/cli", bin => "$release->{postgres}/bin")
+		: (cli => '/srv/cli'));
 }
 
 # The files of the instance, and its socket, that another user with this group can use
 sub open_to
 {
 	my ($gid) = @_;
-	return ($host->run("setpriv --reuid=4711 --regid=$gid --clear-groups find /srv/volume/etcd/pg_quorum/data ! -type d -readable"))[1];
+	return (
+		$host->run(
+			"setpriv --reuid=4711 --regid=$gid --clear-groups find /srv/volume/etcd/pg_quorum/data ! -type d -readable"
+		))[1];
 }
 
 # What PostgreSQL's checks of the user and of the data directory are for
@@ -179,12 +212,22 @@ sub is_guarded
 {
 	my ($user) = @_;
 	my $group = $volume->{fs_group} // 0;
-	like(start(user => 1003)->outcome, qr/\A1: .*is in use by another/s, "user $user: a second pod is refused");
+	like(
+		start(user => 1003)->outcome,
+		qr/\A1: .*is in use by another/s,
+		"user $user: a second pod is refused");
 	is(open_to(4711), '', 'outside of the group, nobody reads the data');
-	like(open_to($group), qr/\A(?!.*PGSQL\.2380$).*PG_VERSION/ms, 'the group does, but does not reach the socket');
+	like(
+		open_to($group),
+		qr/\A(?!.*PGSQL\.2380$).*PG_VERSION/ms,
+		'the group does, but does not reach the socket');
 	for my $role (qw(postgres quorum_peer))
 	{
-		like(($host->run([ qw(psql -Xw -h 127.0.0.1 -p 2380 -d postgres -U), $role, '-c', 'SELECT 1' ]))[2], qr/no pg_hba.conf entry|only make the calls of a member/,
+		like(
+			(   $host->run(
+					[ qw(psql -Xw -h 127.0.0.1 -p 2380 -d postgres -U), $role, '-c', 'SELECT 1' ])
+			)[2],
+			qr/no pg_hba.conf entry|only make the calls of a member/,
 			"$role gets no SQL at the port of the peers");
 	}
 	return;
@@ -207,18 +250,27 @@ sub pod
 	my $says = delete $pod{says};
 	my $name = join(', ', map { "$_ $pod{$_}" } sort keys %pod);
 	change_as_kubelet() if $pod{kubelet};
-	$says //= qr/belongs to the user.*securityContext\.fsGroup/s if defined $private_to && $pod{user} ne $private_to && $pod{user} ne 'root';
+	$says //= qr/belongs to the user.*securityContext\.fsGroup/s
+	  if defined $private_to && $pod{user} ne $private_to && $pod{user} ne 'root';
 	fill($pod{full}, 0) if $pod{full};
 
 	my $member = start(%pod);
-	Hosts::System::await(180, sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
-	my $is_right = $member->output !~ $CRASH && ($says ? ($member->status // 0) == 1 && $member->output =~ $says : serves($member, $pod{meanwhile}));
+	Hosts::System::await(180,
+		sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
+	my $is_right = $member->output !~ $CRASH
+	  && (
+		$says
+		? ($member->status // 0) == 1 && $member->output =~ $says
+		: serves($member, $pod{meanwhile}));
 	# a volume can be filled faster than the member measures it
-	$is_right ||= ($pod{meanwhile} // 'load') ne 'load' && $member->output =~ /^pg_quorum: .*No space left/m;
-	is($member->pg_quorum(qw(psql -XAtc), 'SELECT 1'), "1\n", "psql works for user $pod{user}") if $is_right && $pod{exec};
+	$is_right ||=
+	  ($pod{meanwhile} // 'load') ne 'load' && $member->output =~ /^pg_quorum: .*No space left/m;
+	is($member->pg_quorum(qw(psql -XAtc), 'SELECT 1'), "1\n", "psql works for user $pod{user}")
+	  if $is_right && $pod{exec};
 	is_guarded($pod{user}) if $is_right && $pod{exec};
 	$member->stop($is_right ? $pod{signal} : 'KILL');
-	ok($is_right && $member->output !~ $CRASH, ($says ? 'ends' : 'serves') . ": $name") or diag(substr($member->output, -3000));
+	ok($is_right && $member->output !~ $CRASH, ($says ? 'ends' : 'serves') . ": $name")
+	  or diag(substr($member->output, -3000));
 	make_room() if $pod{full};
 	$private_to = $pod{release} ? $pod{user} : undef if !$says;
 	return;
@@ -228,7 +280,8 @@ sub interrupted
 {
 	my ($user, $condition) = @_;
 	my $member = start(user => $user);
-	Hosts::System::await(180, sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() });
+	Hosts::System::await(180,
+		sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() });
 	$member->stop('KILL');
 	note("killed: user $user");
 	return;
@@ -237,11 +290,17 @@ sub interrupted
 sub draw
 {
 	my ($dice) = @_;
-	my %pod = (user => $dice->one_of(@{ $volume->{users} }), signal => $dice->one_of(qw(TERM KILL)), $volume->{fs_group} && $dice->chance(0.3) ? (kubelet => 1) : ());
-	interrupted($dice->one_of(@{ $volume->{users} }), sub { sleep($dice->fraction * (@keys ? 0.5 : 2)); 1 }) if !defined $private_to && $dice->chance(0.3);
+	my %pod = (
+		user => $dice->one_of(@{ $volume->{users} }),
+		signal => $dice->one_of(qw(TERM KILL)),
+		$volume->{fs_group} && $dice->chance(0.3) ? (kubelet => 1) : ());
+	interrupted($dice->one_of(@{ $volume->{users} }),
+		sub { sleep($dice->fraction * (@keys ? 0.5 : 2)); 1 })
+	  if !defined $private_to && $dice->chance(0.3);
 	my ($trait, $value, $says) = @{ $dice->one_of(@LACKS) };
 	return pod(%pod, $trait => $value, says => $says) if $dice->chance(0.2);
-	return pod(%pod, map { $dice->chance(0.4) ? ($_ => $dice->one_of(@{ $TIGHT{$_} })) : () } sort keys %TIGHT);
+	return pod(%pod,
+		map { $dice->chance(0.4) ? ($_ => $dice->one_of(@{ $TIGHT{$_} })) : () } sort keys %TIGHT);
 }
 
 # ---------------------------------------------------------------------------
@@ -258,7 +317,12 @@ pod(user => 1001, $_->[0] => $_->[1], says => $_->[2]) for @LACKS;
 new_volume('group 0');
 interrupted(1001, sub { -e $host->path('/srv/volume/etcd/pg_quorum/data.new/PG_VERSION') });
 pod(user => 'bare root', shm => 'size=1m', huge_pages => 1, exec => 1, signal => 'KILL');
-pod(user => 1001, memory => 128, pids => 24, rlimit => 'nofile=128', meanwhile => 'load', signal => 'KILL');
+pod(user => 1001,
+	memory => 128,
+	pids => 24,
+	rlimit => 'nofile=128',
+	meanwhile => 'load',
+	signal => 'KILL');
 pod(user => 'root', meanwhile => 'inodes');
 draw(Operator::Dice->new(fault_seed(), $_)) for 1 .. 3;
 
@@ -269,13 +333,15 @@ is(open_to(4711), '', 'data that was opened to all is closed again');
 
 new_volume('emptyDir');
 interrupted(1001, sub { -e $host->path('/srv/volume/etcd/pg_quorum') });
-is($host->must('stat -c %a /srv/volume/etcd'), 700, "on a volume that is open to all, the directory is private, as etcd's is");
+is($host->must('stat -c %a /srv/volume/etcd'),
+	700, "on a volume that is open to all, the directory is private, as etcd's is");
 
 for my $kind ($ENV{PGQ_SOAK} ? sort keys %VOLUMES : ())
 {
 	my $dice = Operator::Dice->new(fault_seed(), $kind);
 	new_volume($kind);
-	pod(user => $dice->one_of(grep { $_ ne 'bare root' } @{ $volume->{users} }), release => 1) if $dice->chance(0.3);
+	pod(user => $dice->one_of(grep { $_ ne 'bare root' } @{ $volume->{users} }), release => 1)
+	  if $dice->chance(0.3);
 	draw(Operator::Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
 }
 
@@ -286,7 +352,10 @@ if ($ENV{PGQ_SOAK})
 	pod(user => 1001);
 	my $member = start(user => 1001, rlimit => 'fsize=16777216')->await_ready;
 	load();
-	like($member->outcome, qr/\A1: (?!.*$CRASH).*^Hint: .*LimitFSIZE/ms, 'a store that outgrows the limit of file size');
+	like(
+		$member->outcome,
+		qr/\A1: (?!.*$CRASH).*^Hint: .*LimitFSIZE/ms,
+		'a store that outgrows the limit of file size');
 	$member = start(user => 1001)->await_ready;
 	fill('inodes', 0);
 	$member->stop;
@@ -305,22 +374,35 @@ $host->pg_quorum('create', $host->own_options);
 $host->pg_quorum('stop');
 $host->must('mount -n -o remount,size=512k /dev/shm');
 $host->pg_quorum('start');
-ok($bed->wait_until('a write', sub { ($host->run([ qw(pg_quorum psql -Xc), "SELECT quorum.put('a', 'b')" ]))[0] == 0 }), 'a member of "create" serves with a small /dev/shm');
-unlike($host->must('cat /var/log/postgresql/*.log'), qr/$CRASH|shared memory segment/, 'and lacks nothing');
+ok( $bed->wait_until(
+		'a write',
+		sub { ($host->run([ qw(pg_quorum psql -Xc), "SELECT quorum.put('a', 'b')" ]))[0] == 0 }),
+	'a member of "create" serves with a small /dev/shm');
+unlike(
+	$host->must('cat /var/log/postgresql/*.log'),
+	qr/$CRASH|shared memory segment/,
+	'and lacks nothing');
 
 # A follower stands still for more writes than fit into the memory of any member.
 if ($ENV{PGQ_SOAK} && $can_limit)
 {
 	my @hosts = map { $bed->add("n$_") } 1 .. 3;
-	my @members = map { Launched->start($_, [ Launched::cluster_flags($_, \@hosts) ], command => [ Container::limited(memory => 128 * 2**20), qw(pg_quorum etcd) ]) } @hosts;
+	my @members = map {
+		Launched->start(
+			$_,
+			[ Launched::cluster_flags($_, \@hosts) ],
+			command => [ Container::limited(memory => 128 * 2**20), qw(pg_quorum etcd) ])
+	} @hosts;
 	$_->await_ready for @members;
-	my ($late, $other) = sort { ($a->output =~ /became leader/) <=> ($b->output =~ /became leader/) } @members;
+	my ($late, $other) =
+	  sort { ($a->output =~ /became leader/) <=> ($b->output =~ /became leader/) } @members;
 	$host = $other->host;
 	$late->host->freeze(network => 1);
 	insist($other, put => key => 'load', value => 'x' x 500_000) and sleep(0.05) for 1 .. 300;
 	$late->host->thaw;
 	$late->insist(qw(put a b));
-	unlike($_->output, $CRASH, 'catching up fits into the memory of ' . $_->host->name) for @members;
+	unlike($_->output, $CRASH, 'catching up fits into the memory of ' . $_->host->name)
+	  for @members;
 	$_->stop for @members;
 }
 

@@ -22,7 +22,7 @@ use List::Util qw(all any none);
 use Test::More;
 use Time::HiRes 'sleep';
 
-my $bed  = Hosts->new;
+my $bed = Hosts->new;
 my $host = $bed->add('n1');
 my $unit = EtcdUnit->new($host);
 $host->must('install -d -o etcd /srv/etcd && mkdir /srv/root');
@@ -32,7 +32,8 @@ my %EFFECT = (
 	(map { ($_ => 'ends') } qw(HUP INT QUIT TERM)),
 	(map { ($_ => 'kills') } qw(KILL ILL TRAP ABRT BUS FPE SEGV STKFLT SYS)),
 	(map { ($_ => 'pauses') } qw(STOP TSTP TTIN TTOU)),
-	(map { ($_ => 'none') } qw(USR1 USR2 PIPE ALRM CHLD CONT URG XCPU XFSZ VTALRM PROF WINCH IO PWR NUM40 RTMAX)));
+	(   map { ($_ => 'none') }
+		  qw(USR1 USR2 PIPE ALRM CHLD CONT URG XCPU XFSZ VTALRM PROF WINCH IO PWR NUM40 RTMAX)));
 my @WORKERS = qw(raft flusher gateway notifier watchdog checkpointer walwriter);
 
 # It prints the keys that are acknowledged.
@@ -55,17 +56,27 @@ sub draw
 	my ($seed) = @_;
 	srand(unpack('N', sha1($seed)));    # neighbouring seeds would draw alike
 	return {
-		seed   => $seed,
-		unit   => one_of(qw(debian debian upstream kubespray)),
+		seed => $seed,
+		unit => one_of(qw(debian debian upstream kubespray)),
 		moment => one_of('first start', 'takeover', (qw(start service recovery stop)) x 2),
-		signal => rand() < 0.7 ? one_of(qw(KILL TERM INT QUIT STOP USR2)) : one_of(sort keys %EFFECT),
-		target => one_of(qw(launcher all postmaster youngest any), one_of('startup', @WORKERS), one_of(@WORKERS)),
-		delay  => rand(),
-		pick   => rand(),
-		client => rand() < 0.2 };
+		signal => rand() < 0.7
+		? one_of(qw(KILL TERM INT QUIT STOP USR2))
+		: one_of(sort keys %EFFECT),
+		target => one_of(
+			qw(launcher all postmaster youngest any),
+			one_of('startup', @WORKERS),
+			one_of(@WORKERS)),
+		delay => rand(),
+		pick => rand(),
+		client => rand() < 0.2
+	};
 }
 
-sub await { my ($what, $test) = @_; return $bed->wait_until($what, $test) // die "did not happen: $what\n" }
+sub await
+{
+	my ($what, $test) = @_;
+	return $bed->wait_until($what, $test) // die "did not happen: $what\n";
+}
 sub has_ended { return !$unit->processes && $unit->state_and_result =~ /^(?:inactive|failed)/ }
 
 sub is_whole
@@ -74,7 +85,8 @@ sub is_whole
 	my @processes = $unit->processes;
 	my $titles = join("\n", map { $_->{title} } @processes);
 	return (all { $titles =~ $_ } 'launcher', @WORKERS)
-	  && (none { $_->{state} eq 'T' || $_->{parent} == $host->{init} && $_->{title} ne 'launcher' } @processes)
+	  && (none { $_->{state} eq 'T' || $_->{parent} == $host->{init} && $_->{title} ne 'launcher' }
+		@processes)
 	  && ($host->read_file("$draw->{data}/pg_quorum/data/postmaster.pid") // '') =~ /^ready/m;
 }
 
@@ -83,10 +95,15 @@ sub settles
 {
 	my ($draw) = @_;
 	my $since;
-	return 'serves' eq await('service or the end', sub {
+	return 'serves' eq await(
+		'service or the end',
+		sub {
 			my $writes = $draw->{writer}->output =~ tr/\n//;
 			$since = is_whole($draw) ? $since // $writes : undef;
-			return defined $since ? $writes > $since + 5 && $unit->state_and_result =~ /^active/ && 'serves' : has_ended();
+			return
+			  defined $since
+			  ? $writes > $since + 5 && $unit->state_and_result =~ /^active/ && 'serves'
+			  : has_ended();
 		});
 }
 
@@ -97,14 +114,22 @@ sub begin
 	my $moment = $draw->{moment};
 	if ($moment eq 'takeover')
 	{
-		my $etcd = Launched->start($host, [ '--data-dir', $draw->{data} ], command => ['etcd'], user => $draw->{user});
+		my $etcd = Launched->start(
+			$host, [ '--data-dir', $draw->{data} ],
+			command => ['etcd'],
+			user => $draw->{user});
 		await('a write to etcd', sub { $draw->{writer}->output });
 		$etcd->stop;
 	}
 	$unit->control(qw(start --no-block));
 	$draw->{launcher} = $unit->pid_of('launcher');
 	# before its first statement, a program cannot ignore a signal
-	await('Perl', sub { Hosts::System::read_file("/proc/$draw->{launcher}/status") =~ /^Sig(?:Blk|Cgt):\s*0*[1-9a-f]/m });
+	await(
+		'Perl',
+		sub {
+			Hosts::System::read_file("/proc/$draw->{launcher}/status") =~
+			  /^Sig(?:Blk|Cgt):\s*0*[1-9a-f]/m;
+		});
 	return $moment eq 'start' ? 0.5 : 2.5 if $moment =~ /start|takeover/;
 
 	settles($draw) or die "it has not started\n";
@@ -126,7 +151,8 @@ sub targets
 	my %group = (all => \@all, youngest => [ $all[-1] ], any => [ $all[ $draw->{pick} * @all ] ]);
 	return @{ $group{ $draw->{target} } } if $group{ $draw->{target} };
 	my $found;
-	await('the process', sub { ($found = $unit->find($draw->{target})) || is_whole($draw) || !$unit->processes });
+	await('the process',
+		sub { ($found = $unit->find($draw->{target})) || is_whole($draw) || !$unit->processes });
 	return $found // $unit->find($draw->{target}) // ();
 }
 
@@ -136,29 +162,36 @@ sub play
 	my ($draw) = @_;
 	sleep(begin($draw) * $draw->{delay});
 	my @targets = targets($draw);
-	note("SIG$draw->{signal} to: " . (@targets > 1 ? 'all' : @targets ? substr($targets[0]{title}, 0, 70) : 'nobody'));
+	note("SIG$draw->{signal} to: "
+		  . (@targets > 1 ? 'all' : @targets ? substr($targets[0]{title}, 0, 70) : 'nobody'));
 	kill($draw->{signal}, map { $_->{pid} } @targets);
-	my $effect = (any { $_->{pid} == $draw->{launcher} } @targets) ? $EFFECT{ $draw->{signal} } : 'none';
+	my $effect =
+	  (any { $_->{pid} == $draw->{launcher} } @targets) ? $EFFECT{ $draw->{signal} } : 'none';
 	kill('CONT', $draw->{launcher}) if $effect eq 'pauses';
-	await('the end of the launcher', sub { !-e "/proc/$draw->{launcher}" }) if $effect eq 'ends' || $draw->{moment} eq 'stop';
+	await('the end of the launcher', sub { !-e "/proc/$draw->{launcher}" })
+	  if $effect eq 'ends' || $draw->{moment} eq 'stop';
 
 	if (settles($draw))
 	{
 		die "it has not stopped\n" if $draw->{moment} eq 'stop';
-		die "the launcher has ended\n" if $effect !~ /ends|kills/ && $unit->pid_of('launcher') != $draw->{launcher};
+		die "the launcher has ended\n"
+		  if $effect !~ /ends|kills/ && $unit->pid_of('launcher') != $draw->{launcher};
 	}
 	else
 	{
 		my $end = $unit->state_and_result;
 		die "nothing starts it again: $end\n" if $effect ne 'ends' && $draw->{moment} ne 'stop';
-		die "it has not stopped well: $end\n" if $end !~ ($effect eq 'kills' ? qr/success|signal|core-dump/ : qr/success/);
+		die "it has not stopped well: $end\n"
+		  if $end !~ ($effect eq 'kills' ? qr/success|signal|core-dump/ : qr/success/);
 		$unit->control('start');
 	}
 	my @acknowledged = $draw->{writer}->output =~ /(.+)\n/g;
-	my %stored = map { ($_ => 1) } split(' ', $unit->etcdctl(qw(get --keys-only --prefix), "$draw->{number}/"));
+	my %stored = map { ($_ => 1) }
+	  split(' ', $unit->etcdctl(qw(get --keys-only --prefix), "$draw->{number}/"));
 	$stored{$_} or die "key $_ is lost\n" for @acknowledged;
 	$unit->control('stop');
-	die "the last stop has failed\n" if $unit->state_and_result ne 'inactive success' || $unit->processes;
+	die "the last stop has failed\n"
+	  if $unit->state_and_result ne 'inactive success' || $unit->processes;
 	return 1;
 }
 
@@ -175,16 +208,25 @@ sub check
 	$draw->{writer} = $host->start([ qw(perl -MHTTP::Tiny -MMIME::Base64 -e), $WRITER, $number ]);
 	my $is_good = eval { play($draw) };
 	my $problem = $@;
-	if (!ok($is_good, "$draw->{unit}, $draw->{moment}: SIG$draw->{signal} to $draw->{target}" . ($draw->{seed} ? " (seed $draw->{seed})" : '')))
+
+	if (!ok($is_good,
+			"$draw->{unit}, $draw->{moment}: SIG$draw->{signal} to $draw->{target}"
+			  . ($draw->{seed} ? " (seed $draw->{seed})" : '')))
 	{
-		diag($problem, map({ "$_->{state} $_->{title}\n" } $unit->processes), substr($unit->output, -1500));
-		$host->run("systemctl stop --no-block etcd; systemctl kill -s KILL etcd; systemctl stop etcd; rm -rf $draw->{data}");
+		diag(
+			$problem,
+			map({ "$_->{state} $_->{title}\n" } $unit->processes),
+			substr($unit->output, -1500));
+		$host->run(
+			"systemctl stop --no-block etcd; systemctl kill -s KILL etcd; systemctl stop etcd; rm -rf $draw->{data}"
+		);
 	}
 	$_->stop('KILL') for $draw->{writer}, $draw->{psql} // ();
 	return;
 }
 
-check({ unit => 'debian', moment => 'service', delay => 0, pick => 0, %$_ }) for (
+check({ unit => 'debian', moment => 'service', delay => 0, pick => 0, %$_ })
+  for (
 	{ signal => 'KILL', target => '\A\S*initdb', moment => 'first start' },
 	{ signal => 'USR1', target => 'all' },
 	{ signal => 'KILL', target => 'postmaster' },

@@ -27,46 +27,94 @@ my @others = @hosts[ 1 .. $#hosts ];
 my ($is_etcd, %runs, $writes);
 
 sub url { my ($host) = @_; return 'http://' . $host->address . ':2380' }
-sub list_of { my (@some) = @_; return join(',', map { $_->name . '=' . url($_) } @some) }
+
+sub list_of
+{
+	my (@some) = @_;
+	return join(',', map { $_->name . '=' . url($_) } @some);
+}
 sub ctl { my ($host, @arguments) = @_; return $runs{$host}->insist(@arguments) }
 sub members { return ctl($first, qw(member list)) }
-sub id_of { my ($host) = @_; return members() =~ /^(\w+), \w+, \Q${\ $host->name}\E,/m ? $1 : undef }
+
+sub id_of
+{
+	my ($host) = @_;
+	return members() =~ /^(\w+), \w+, \Q${\ $host->name}\E,/m ? $1 : undef;
+}
 sub write_more { ctl($first, qw(put k), ++$writes); return $writes }
-sub stop { my (@some) = @_; $_->stop for map { delete $runs{$_} // () } @some; return }
-sub crash { my (@some) = @_; $_->stop('KILL') for map { delete $runs{$_} } @some; return }
-sub script { my ($text) = @_; return ("set -e\n$text", env => { DATA => Launched::DATA_DIR, ETCDUTL => $etcdutl }) }
+
+sub stop
+{
+	my (@some) = @_;
+	$_->stop for map { delete $runs{$_} // () } @some;
+	return;
+}
+
+sub crash
+{
+	my (@some) = @_;
+	$_->stop('KILL') for map { delete $runs{$_} } @some;
+	return;
+}
+
+sub script
+{
+	my ($text) = @_;
+	return ("set -e\n$text", env => { DATA => Launched::DATA_DIR, ETCDUTL => $etcdutl });
+}
 sub sh { my ($host, $text) = @_; return $host->must(script($text)) }
 sub works { my ($host, $text) = @_; return ($host->run(script($text)))[0] == 0 }
 
 sub launch
 {
 	my ($host, $flags, %how) = @_;
-	return $runs{$host} = Launched->start($host, [ Launched::cluster_flags($host, \@hosts), @$flags ], %how,
-		$is_etcd ? (command => [ etcd_tool('etcd') ]) : ());
+	return $runs{$host} = Launched->start(
+		$host, [ Launched::cluster_flags($host, \@hosts), @$flags ],
+		%how, $is_etcd ? (command => [ etcd_tool('etcd') ]) : ());
 }
 
 sub start { my ($host, @flags) = @_; return launch($host, \@flags)->await_ready }
-sub start_all { $_->await_ready for map { launch($_, []) } @hosts; return }
+
+sub start_all
+{
+	$_->await_ready for map { launch($_, []) } @hosts;
+	return;
+}
 
 # Ask again and again: etcd wants its members to have been connected for five seconds.
 sub change
 {
 	my ($is_done, @arguments) = @_;
-	return $bed->wait_until("member @arguments", sub { $runs{$first}->try_etcdctl('member', @arguments) || sleep(1) && $is_done->() }, 180);
+	return $bed->wait_until("member @arguments",
+		sub { $runs{$first}->try_etcdctl('member', @arguments) || sleep(1) && $is_done->() }, 180);
 }
 
-sub remove { my ($host) = @_; return change(sub { !id_of($host) }, 'remove', id_of($host)) }
+sub remove
+{
+	my ($host) = @_;
+	return change(sub { !id_of($host) }, 'remove', id_of($host));
+}
 
 # As a learner, so that it certainly has its vote in the end
 sub add
 {
 	my ($host) = @_;
-	change(sub { members() =~ /unstarted/ }, 'add', $host->name, '--learner', '--peer-urls', url($host));
-	start($host, qw(--initial-cluster-state existing --initial-cluster), list_of($host, grep { $runs{$_} } @hosts));
-	return change(sub { members() !~ /true$/m }, 'promote', $bed->wait_until('its name', sub { id_of($host) }));
+	change(sub { members() =~ /unstarted/ },
+		'add', $host->name, '--learner', '--peer-urls', url($host));
+	start(
+		$host,
+		qw(--initial-cluster-state existing --initial-cluster),
+		list_of($host, grep { $runs{$_} } @hosts));
+	return change(sub { members() !~ /true$/m },
+		'promote', $bed->wait_until('its name', sub { id_of($host) }));
 }
 
-sub add_others { my ($text) = @_; for my $host (@others) { sh($host, $text); add($host) } return }
+sub add_others
+{
+	my ($text) = @_;
+	for my $host (@others) { sh($host, $text); add($host) }
+	return;
+}
 
 # Returns the value in the snapshot, which is not the last.
 sub save
@@ -81,7 +129,13 @@ sub save
 sub restore_for
 {
 	my ($host, @all) = @_;
-	return '$ETCDUTL snapshot restore /srv/s.db --name ' . $host->name . ' --initial-advertise-peer-urls ' . url($host) . ' --initial-cluster ' . list_of(@all);
+	return
+		'$ETCDUTL snapshot restore /srv/s.db --name '
+	  . $host->name
+	  . ' --initial-advertise-peer-urls '
+	  . url($host)
+	  . ' --initial-cluster '
+	  . list_of(@all);
 }
 
 sub restore_all
@@ -93,7 +147,11 @@ sub restore_all
 	return start_all();
 }
 
-sub kept { my ($host) = @_; return scalar(() = glob($host->path(Launched::DATA_DIR) . '/pg_quorum.old-*/data')) }
+sub kept
+{
+	my ($host) = @_;
+	return scalar(() = glob($host->path(Launched::DATA_DIR) . '/pg_quorum.old-*/data'));
+}
 
 # Each returns the value that the cluster must have.
 my @runbooks = (
@@ -102,7 +160,10 @@ my @runbooks = (
 		stop(@hosts);
 		sh($first, 'rm -r $DATA; $ETCDUTL --data-dir $DATA snapshot restore /srv/s.db');
 		start($first);
-		like(members(), qr{\A8e9e05c52164694d, started, m1, http://localhost:2380,[^\n]*\z}, 'the member takes its name from the manifest');
+		like(
+			members(),
+			qr{\A8e9e05c52164694d, started, m1, http://localhost:2380,[^\n]*\z},
+			'the member takes its name from the manifest');
 		ctl($first, qw(member update), id_of($first), '--peer-urls', url($first));
 		add_others('test -d $DATA/member/snap; rm -r $DATA/member');
 		return $saved;
@@ -112,14 +173,18 @@ my @runbooks = (
 		for (1 .. $times)
 		{
 			write_more();
-			restore_all('%s --data-dir /srv/new; rm -r $DATA/member; mv /srv/new/member $DATA/; rmdir /srv/new');
+			restore_all(
+				'%s --data-dir /srv/new; rm -r $DATA/member; mv /srv/new/member $DATA/; rmdir /srv/new'
+			);
 		}
 		is(kept($first), $kept + $times, 'the former data is kept') if !$is_etcd;
 		return $saved;
 	},
 	'etcd: restore on all members' => sub {
 		my $saved = save();
-		restore_all('rm -r $DATA; %s --data-dir $DATA --initial-cluster-token other --bump-revision 1000000000 --mark-compacted');
+		restore_all(
+			'rm -r $DATA; %s --data-dir $DATA --initial-cluster-token other --bump-revision 1000000000 --mark-compacted'
+		);
 		return $saved;
 	},
 	'etcd, Kubernetes: a copy of member/snap/db as a backup' => sub {
@@ -133,13 +198,18 @@ my @runbooks = (
 		stop($final);
 		sh($final, 'cp -r $DATA /srv/copy; rm -r $DATA; mv /srv/copy $DATA');
 		start($final);
-		$bed->wait_until('its vote', sub { $is_etcd || !$runs{$first}->sql('SELECT 1 FROM quorum.members WHERE is_learner') });
+		$bed->wait_until(
+			'its vote',
+			sub { $is_etcd || !$runs{$first}->sql('SELECT 1 FROM quorum.members WHERE is_learner') }
+		);
 		return write_more();
 	},
 	'etcd: defragment all stopped members, and move them with tar' => sub {
 		my $value = write_more();
 		stop(@hosts);
-		sh($_, '$ETCDUTL defrag --data-dir $DATA; tar -C $DATA -cf /srv/all.tar .; rm -r $DATA/*; tar -C $DATA -xf /srv/all.tar; rm /srv/all.tar') for @hosts;
+		sh($_,
+			'$ETCDUTL defrag --data-dir $DATA; tar -C $DATA -cf /srv/all.tar .; rm -r $DATA/*; tar -C $DATA -xf /srv/all.tar; rm /srv/all.tar'
+		) for @hosts;
 		start_all();
 		return $value;
 	},
@@ -169,9 +239,13 @@ my @runbooks = (
 		my $saved = save();
 		stop(@hosts);
 		sh($first, 'test -d $DATA/member; mv $DATA/member $(mktemp -d /srv/old.XXXXXX)');
-		is(!!works($first, 'test -z "$(ls -A $DATA)"'), !!$is_etcd, 'the script asks to clear what pg_quorum has left');
-		sh($first, 'rm -rf $DATA/*; ' . restore_for($first, $first)
-			  . ' --initial-cluster-token new --data-dir $DATA/new --mark-compacted --bump-revision 1000000000; mv $DATA/new/* $DATA/; rmdir $DATA/new');
+		is(!!works($first, 'test -z "$(ls -A $DATA)"'),
+			!!$is_etcd, 'the script asks to clear what pg_quorum has left');
+		sh($first,
+				'rm -rf $DATA/*; '
+			  . restore_for($first, $first)
+			  . ' --initial-cluster-token new --data-dir $DATA/new --mark-compacted --bump-revision 1000000000; mv $DATA/new/* $DATA/; rmdir $DATA/new'
+		);
 		start($first, '--initial-cluster', list_of($first));
 		add_others('mv $DATA/member $(mktemp -d /srv/old.XXXXXX)');
 		return $saved;
@@ -179,10 +253,14 @@ my @runbooks = (
 	'kubespray: a snapshot without a majority, and chown -R' => sub {
 		my $value = write_more();
 		crash(@others);
-		$bed->wait_until('the loss of the leader', sub { ctl($first, qw(endpoint status)) =~ /no leader/ });
+		$bed->wait_until('the loss of the leader',
+			sub { ctl($first, qw(endpoint status)) =~ /no leader/ });
 		ctl($first, qw(snapshot save /srv/s.db));
 		stop($first);
-		sh($first, 'rm -r $DATA; ' . restore_for($first, $first) . ' --initial-cluster-token k8s_etcd --data-dir $DATA');
+		sh($first,
+				'rm -r $DATA; '
+			  . restore_for($first, $first)
+			  . ' --initial-cluster-token k8s_etcd --data-dir $DATA');
 		for my $user (qw(daemon nobody))
 		{
 			stop($first);
@@ -213,15 +291,21 @@ my @runbooks = (
 		my $value = write_more();
 		return $value if $is_etcd;
 		stop(@hosts);
-		like(Launched->start($first, [ '--data-dir', Launched::DATA_DIR ], command => [ etcd_tool('etcd') ])->outcome,
-			qr/\A[1-9].*(?:failed to open database|\.touch)/s, 'etcd does not start by mistake');
+		like(
+			Launched->start(
+				$first,
+				[ '--data-dir', Launched::DATA_DIR ],
+				command => [ etcd_tool('etcd') ])->outcome,
+			qr/\A[1-9].*(?:failed to open database|\.touch)/s,
+			'etcd does not start by mistake');
 		sh($_, 'rm -r $DATA/member') for @hosts;
 		$_->await_ready for map { launch($_, [qw(--initial-cluster-state existing)]) } @hosts;
 		return $value;
 	});
 
 note 'seed ', srand(fault_seed());
-my @chosen = grep { !$ENV{PGQ_CASES} || $_->key =~ /$ENV{PGQ_CASES}/ } $ENV{PGQ_SOAK} ? shuffle(pairs @runbooks) : (pairs @runbooks)[ 0, 1 ];
+my @chosen = grep { !$ENV{PGQ_CASES} || $_->key =~ /$ENV{PGQ_CASES}/ }
+  $ENV{PGQ_SOAK} ? shuffle(pairs @runbooks) : (pairs @runbooks)[ 0, 1 ];
 for my $subject ($ENV{PGQ_SUBJECT} // ($ENV{PGQ_SOAK} ? qw(etcd pg_quorum) : 'pg_quorum'))
 {
 	$is_etcd = $subject eq 'etcd';
@@ -231,8 +315,15 @@ for my $subject ($ENV{PGQ_SUBJECT} // ($ENV{PGQ_SOAK} ? qw(etcd pg_quorum) : 'pg
 	{
 		note "on $subject, " . $runbook->key;
 		my $value = $runbook->value->();
-		is_deeply([ map { ctl($_, qw(get k --print-value-only)) } @hosts ], [ ($value) x @hosts ], "on $subject, " . $runbook->key);
-		is(join(',', sort map { /^\w+, started, (\w+), ([^,]+),/ ? "$1=$2" : $_ } split(/\n/, members())), list_of(@hosts), 'all are members');
+		is_deeply(
+			[ map { ctl($_, qw(get k --print-value-only)) } @hosts ],
+			[ ($value) x @hosts ],
+			"on $subject, " . $runbook->key);
+		is( join(',',
+				sort map { /^\w+, started, (\w+), ([^,]+),/ ? "$1=$2" : $_ }
+				  split(/\n/, members())),
+			list_of(@hosts),
+			'all are members');
 	}
 	stop(@hosts);
 }

@@ -31,24 +31,35 @@ sub put { sprintf('{"request_put":{"key":"%s","value":"%s"}}', map { encode_base
 call(txn => '{"success":[' . join(',', map { put($_) } 100 * $_ .. 100 * $_ + 99) . ']}') for $again ? () : 1 .. $rounds;
 call(put => '{"key":"YQ=="}') while $again && time() < $^T + 120;
 PERL
-my @writer = (qw(perl -MHTTP::Tiny -MMIME::Base64 -MDigest::MD5=md5 -e), $WRITER, $rounds, $key_bytes, $value_bytes);
+my @writer = (
+	qw(perl -MHTTP::Tiny -MMIME::Base64 -MDigest::MD5=md5 -e),
+	$WRITER, $rounds, $key_bytes, $value_bytes);
 my @flags = qw(--data-dir /srv/volume/etcd);
 
 sub check { return Launched->start($host, [ '--check', @flags ])->outcome }
 
 $host->must('mkdir /srv/volume && mount -n -t tmpfs -o mode=700,size=2g volume /srv/volume');
-my $etcd = Launched->start($host, [ @flags, qw(--backend-batch-limit 1 --snapshot-count 1000) ], command => ['etcd']);
+my $etcd = Launched->start(
+	$host,
+	[ @flags, qw(--backend-batch-limit 1 --snapshot-count 1000) ],
+	command => ['etcd']);
 $etcd->await_ready;
 $host->must(\@writer);
 my $writer = $host->start([ @writer, 'again' ]);
 my $beside;
-like($beside = check(), qr/\A0: .*is ready for a takeover/s, 'a busy etcd passes the check') for 1 .. ($ENV{PGQ_SOAK} ? 3 : 1);
+like($beside = check(), qr/\A0: .*is ready for a takeover/s, 'a busy etcd passes the check')
+  for 1 .. ($ENV{PGQ_SOAK} ? 3 : 1);
 $etcd->stop;
 $writer->finish(180);
 my ($free) = $host->must('df -m --output=avail /srv/volume') =~ /(\d+)/;
-cmp_ok(($beside =~ /(\d+) MB free/)[0], '>=', $free - 1, 'it counts the space that etcd frees when it stops');
+cmp_ok(($beside =~ /(\d+) MB free/)[0],
+	'>=', $free - 1, 'it counts the space that etcd frees when it stops');
 
-sub resize { my ($megabytes) = @_; return $host->must("mount -n -o remount,size=${megabytes}m /srv/volume") }
+sub resize
+{
+	my ($megabytes) = @_;
+	return $host->must("mount -n -o remount,size=${megabytes}m /srv/volume");
+}
 
 my $size = 60 + ($host->must('du -sm /srv/volume') =~ /(\d+)/)[0];
 resize($size);
@@ -60,7 +71,8 @@ note($report);
 resize($size + int($lack * 8 / 7));
 my $member = Launched->start($host, \@flags);
 $member->await_ready;
-like($member->insist(qw(put a b)), qr/OK/, 'with the space that it has asked for, the member takes over and writes');
+like($member->insist(qw(put a b)),
+	qr/OK/, 'with the space that it has asked for, the member takes over and writes');
 $member->stop;
 
 done_testing();

@@ -25,12 +25,17 @@ sub answer
 	return $answer;
 }
 
-sub value_at { my ($member) = @_; return decode_base64(answer($member, 'kv/range', { key => 'a' })->{kvs}[0]{value}) }
+sub value_at
+{
+	my ($member) = @_;
+	return decode_base64(answer($member, 'kv/range', { key => 'a' })->{kvs}[0]{value});
+}
 
 sub members_at
 {
 	my ($member) = @_;
-	return [ sort { $a->{ID} cmp $b->{ID} } @{ answer($member, 'cluster/member/list', {})->{members} } ];
+	return [ sort { $a->{ID} cmp $b->{ID} }
+		  @{ answer($member, 'cluster/member/list', {})->{members} } ];
 }
 
 # --- A member has missed so much that it knows no address of the others
@@ -47,7 +52,8 @@ my $members = members_at($moved);
 $cluster->stop('KILL', $cluster->running);
 
 # as if the crash had come while it was written
-truncate((glob("$moved->{dir}/member/snap/*.snap"))[-1], 100) or die "could not shorten a .snap file: $!";
+truncate((glob("$moved->{dir}/member/snap/*.snap"))[-1], 100)
+  or die "could not shorten a .snap file: $!";
 $cluster->use_pg_quorum;
 $cluster->start($_) for $cluster->members;
 $cluster->settle;
@@ -67,7 +73,11 @@ $cluster->add(absent => 1);
 $cluster->stop('KILL', $first);
 $cluster->use_pg_quorum;
 $cluster->start($first);
-$cluster->await('a decision', sub { $cluster->log_of($first) =~ /waiting for the data directories|loading the data directory/ });
+$cluster->await(
+	'a decision',
+	sub {
+		$cluster->log_of($first) =~ /waiting for the data directories|loading the data directory/;
+	});
 like($cluster->log_of($first), qr/Only 1 of its 2 voters/, 'one voter of two loads nothing');
 $cluster->stop('TERM', $first);
 $cluster->start($first, '--force-new-cluster');

@@ -24,7 +24,8 @@ sub file_of
 {
 	my ($cluster, $i, $relation) = @_;
 	$cluster->sql($i, 'SELECT quorum.read_barrier(); CHECKPOINT');
-	return $cluster->node($i)->data_dir . '/' . $cluster->sql($i, "SELECT pg_relation_filepath('quorum.$relation')");
+	return $cluster->node($i)->data_dir . '/'
+	  . $cluster->sql($i, "SELECT pg_relation_filepath('quorum.$relation')");
 }
 
 sub blocks_with
@@ -35,9 +36,9 @@ sub blocks_with
 }
 
 my %CHANGES = (
-	flip    => sub { $_[0] ^ ("\0" x int(rand(BLOCK)) . "\x10") },
-	zero    => sub { "\0" x BLOCK },
-	sector  => sub { pack('a' . BLOCK, 'BAD SECTOR') },
+	flip => sub { $_[0] ^ ("\0" x int(rand(BLOCK)) . "\x10") },
+	zero => sub { "\0" x BLOCK },
+	sector => sub { pack('a' . BLOCK, 'BAD SECTOR') },
 	garbage => sub { "\xee" x BLOCK });
 
 # $how is one of these changes, 'truncate' or 'unlink'
@@ -45,7 +46,8 @@ sub harm
 {
 	my ($file, $how, $block) = @_;
 	return unlink($file) || croak "could not remove \"$file\": $!" if $how eq 'unlink';
-	return truncate($file, $block * BLOCK) || croak "could not truncate \"$file\": $!" if $how eq 'truncate';
+	return truncate($file, $block * BLOCK) || croak "could not truncate \"$file\": $!"
+	  if $how eq 'truncate';
 	my $page = $CHANGES{$how}->(substr(slurp_file($file), $block * BLOCK, BLOCK));
 	open(my $fh, '+<:raw', $file) or croak "could not open \"$file\": $!";
 	sysseek($fh, $block * BLOCK, 0);
@@ -68,18 +70,25 @@ sub set_checksums
 	my ($cluster, $i, $state) = @_;
 	return if $cluster->sql($i, 'SHOW data_checksums') eq $state;
 	$cluster->node($i)->stop;
-	system_or_bail('pg_checksums', '--no-sync', $state eq 'on' ? '--enable' : '--disable', '-D', $cluster->node($i)->data_dir);
+	system_or_bail('pg_checksums', '--no-sync', $state eq 'on' ? '--enable' : '--disable',
+		'-D', $cluster->node($i)->data_dir);
 	$cluster->start_member($i);
 	return;
 }
 
 # The value of the key k/N, in SQL.  Some have pages of their own.
-sub value_of { my ($n) = @_; return "'VALUE' || $n || repeat('x', CASE WHEN $n % 100 = 0 THEN 20000 ELSE 200 END)" }
+sub value_of
+{
+	my ($n) = @_;
+	return "'VALUE' || $n || repeat('x', CASE WHEN $n % 100 = 0 THEN 20000 ELSE 200 END)";
+}
 
 sub fill
 {
 	my ($cluster, $i) = @_;
-	return $cluster->sql($i, "SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('k/' || n, ${\ value_of('n')})) FROM generate_series(1, 600) n");
+	return $cluster->sql($i,
+		"SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('k/' || n, ${\ value_of('n')})) FROM generate_series(1, 600) n"
+	);
 }
 
 1;

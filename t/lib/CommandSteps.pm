@@ -33,7 +33,9 @@ sub step
 sub only_reads
 {
 	my ($input, @command) = @_;
-	return ($input // '') =~ /^SELECT (?!quorum|\* FROM quorum_move\.(?!report|has_))[^;]*\z/m && $input !~ /COMMIT/ if "@command" =~ /psql /;
+	return ($input // '') =~ /^SELECT (?!quorum|\* FROM quorum_move\.(?!report|has_))[^;]*\z/m
+	  && $input !~ /COMMIT/
+	  if "@command" =~ /psql /;
 	return scalar("@command" =~ /^cat |^id |genpkey|status\z|--version|pg_config|s_client|pid=/);
 }
 
@@ -55,18 +57,26 @@ sub import
 	(undef, $chosen) = @_;
 	local @INC = (dirname($0), @INC);
 	require PgQuorum::Common;
-	my ($capture, $replace, $sync) = map { PgQuorum::Common->can($_) } qw(capture replace_files sync_paths);
+	my ($capture, $replace, $sync) =
+	  map { PgQuorum::Common->can($_) } qw(capture replace_files sync_paths);
 	my %replacement = (
 		capture => sub {
 			my ($user, $input, @command) = @_;
 			my $run = sub { $capture->($user, $input, @command) };
 			within_initdb($run, @command) if $command[0] =~ /initdb|pg_createcluster/;
 			my @result = $run->();
-			step(join(' ', map { s{.*/}{}sr } grep { !/ / } @command)) unless only_reads($input, @command);
+			step(join(' ', map { s{.*/}{}sr } grep { !/ / } @command))
+			  unless only_reads($input, @command);
 			return @result;
 		},
-		replace_files => sub { my (@files) = @_; $replace->(@files) or return 0; step("write $files[0]{name}"); return 1 },
-		sync_paths => sub { my (@paths) = @_; $sync->(@paths); return step('sync ' . ($paths[0] // '')) });
+		replace_files => sub {
+			my (@files) = @_;
+			$replace->(@files) or return 0;
+			step("write $files[0]{name}");
+			return 1;
+		},
+		sync_paths =>
+		  sub { my (@paths) = @_; $sync->(@paths); return step('sync ' . ($paths[0] // '')) });
 	for my $name (keys %replacement)
 	{
 		my $glob = qualify_to_ref($name, 'PgQuorum::Common');

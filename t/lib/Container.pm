@@ -28,7 +28,12 @@ END
 	local $? = $?;
 	for my $group (grep { -d } @groups)
 	{
-		await(60, sub { kill('KILL', grep { $_ > 0 } split(' ', read_file("$group/cgroup.procs"))); rmdir($group) });
+		await(
+			60,
+			sub {
+				kill('KILL', grep { $_ > 0 } split(' ', read_file("$group/cgroup.procs")));
+				rmdir($group);
+			});
 	}
 }
 
@@ -37,7 +42,11 @@ sub new_group
 {
 	my ($controller, $limit) = @_;
 	my %own = read_file('/proc/self/cgroup') =~ /^\d+:([^:]*):(.*)$/mg;
-	my $group = '/sys/fs/cgroup' . ($own{$controller} ? "/$controller$own{$controller}" : $own{''} // '') . '/pg_quorum-test-' . read_file('/proc/sys/kernel/random/uuid') =~ s/\n//r;
+	my $group =
+		'/sys/fs/cgroup'
+	  . ($own{$controller} ? "/$controller$own{$controller}" : $own{''} // '')
+	  . '/pg_quorum-test-'
+	  . read_file('/proc/sys/kernel/random/uuid') =~ s/\n//r;
 	mkdir($group) or return;
 	push @groups, $group;
 	my ($file) = grep { -e } map { "$group/$controller.$_" } qw(max limit_in_bytes) or return;
@@ -46,7 +55,14 @@ sub new_group
 }
 
 # The words that run a command in such a group
-sub limited { my (@limit) = @_; return ('sh', '-c', 'echo 0 >"$0/cgroup.procs" && exec "$@"', new_group(@limit) // croak 'could not make a control group') }
+sub limited
+{
+	my (@limit) = @_;
+	return (
+		'sh', '-c',
+		'echo 0 >"$0/cgroup.procs" && exec "$@"',
+		new_group(@limit) // croak 'could not make a control group');
+}
 
 sub can_limit { return new_group(memory => 2**30) && new_group(pids => 100) }
 
@@ -55,18 +71,26 @@ sub can_limit { return new_group(memory => 2**30) && new_group(pids => 100) }
 sub seccomp
 {
 	my ($has_huge_pages) = @_;
-	my ($prctl, $unshare, $mmap) = $Config{archname} =~ /^x86_64/ ? (157, 272, 9) : $Config{archname} =~ /^aarch64/ ? (167, 97, 222) : return ();
+	my ($prctl, $unshare, $mmap) =
+		$Config{archname} =~ /^x86_64/ ? (157, 272, 9)
+	  : $Config{archname} =~ /^aarch64/ ? (167, 97, 222)
+	  : return ();
 	my ($load, $if_equal, $if_set, $return) = (0x20, 0x15, 0x45, 0x06);
 	my @filter = (
 		$load, 0, 0, 0,
 		$if_equal, 0, 1, $unshare,
-		$return, 0, 0, 0x5_0001,                            # EPERM
+		$return, 0, 0, 0x5_0001,                          # EPERM
 		$if_equal, 0, 3, $mmap,
-		$load, 0, 0, 40,                                    # its flags
-		$if_set, 0, 1, $has_huge_pages ? 0x4_0000 : 0,      # MAP_HUGETLB
-		$return, 0, 0, 0x8000_0000,                         # kill
-		$return, 0, 0, 0x7fff_0000);                        # allow
-	return ($^X, '-e', 'my $f = pack("(SCCL)*", split(" ", shift)); syscall(0 + shift, 22, 2, pack("S x6 P", length($f) / 8, $f)) == 0 and exec(@ARGV); die $!', "@filter", $prctl);
+		$load, 0, 0, 40,                                  # its flags
+		$if_set, 0, 1, $has_huge_pages ? 0x4_0000 : 0,    # MAP_HUGETLB
+		$return, 0, 0, 0x8000_0000,                       # kill
+		$return, 0, 0, 0x7fff_0000);    # allow
+	return (
+		$^X,
+		'-e',
+		'my $f = pack("(SCCL)*", split(" ", shift)); syscall(0 + shift, 22, 2, pack("S x6 P", length($f) / 8, $f)) == 0 and exec(@ARGV); die $!',
+		"@filter",
+		$prctl);
 }
 
 #   user        "root", "bare root" without capabilities, or a number; its group is 0
@@ -82,14 +106,40 @@ sub seccomp
 sub start
 {
 	my ($class, $host, %pod) = @_;
-	my @enter = ($pod{memory} ? limited(memory => $pod{memory} * 2**20) : (), $pod{pids} ? limited(pids => $pod{pids}) : ());
-	my @user = ('--reuid=' . ($pod{user} =~ /root/ ? 0 : $pod{user}), '--regid=0', '--groups=' . ($pod{fs_group} // 0),
-		'--bounding-set=-all' . ($pod{user} eq 'root' ? ',+chown,+dac_override,+kill,+setgid,+setuid' : ''));
-	my $self = $class->SUPER::start($host, [qw(--data-dir /srv/volume/etcd)],
-		env => { KUBERNETES_SERVICE_HOST => '127.0.0.1', HOME => '/', $pod{bin} ? (PG_QUORUM_BIN => $pod{bin}) : () },
+	my @enter = (
+		$pod{memory} ? limited(memory => $pod{memory} * 2**20) : (),
+		$pod{pids} ? limited(pids => $pod{pids}) : ());
+	my @user = (
+		'--reuid=' . ($pod{user} =~ /root/ ? 0 : $pod{user}),
+		'--regid=0',
+		'--groups=' . ($pod{fs_group} // 0),
+		'--bounding-set=-all'
+		  . ($pod{user} eq 'root' ? ',+chown,+dac_override,+kill,+setgid,+setuid' : ''));
+	my $self = $class->SUPER::start(
+		$host,
+		[qw(--data-dir /srv/volume/etcd)],
+		env => {
+			KUBERNETES_SERVICE_HOST => '127.0.0.1',
+			HOME => '/',
+			$pod{bin} ? (PG_QUORUM_BIN => $pod{bin}) : ()
+		},
 		command => [
-			qw(unshare --mount --ipc --pid --fork --mount-proc bash), $script, $pod{shm} // 'size=64m', $pod{read_only} ? 'ro' : 'rw', $pod{sysctl} // '',
-			@enter, seccomp($pod{huge_pages}), 'prlimit', '--core=0', $pod{rlimit} ? "--$pod{rlimit}" : (), 'setpriv', @user, '--no-new-privs', "$pod{cli}/pg_quorum", 'etcd' ]);
+			qw(unshare --mount --ipc --pid --fork --mount-proc bash),
+			$script,
+			$pod{shm} // 'size=64m',
+			$pod{read_only} ? 'ro' : 'rw',
+			$pod{sysctl} // '',
+			@enter,
+			seccomp($pod{huge_pages}),
+			'prlimit',
+			'--core=0',
+			$pod{rlimit} ? "--$pod{rlimit}" : (),
+			'setpriv',
+			@user,
+			'--no-new-privs',
+			"$pod{cli}/pg_quorum",
+			'etcd'
+		]);
 	$self->{exec} = [ 'setpriv', @user, "$pod{cli}/pg_quorum" ];
 	return $self;
 }
@@ -98,8 +148,18 @@ sub start
 sub pg_quorum
 {
 	my ($self, @arguments) = @_;
-	my $job = Hosts::Job->new([ 'nsenter', '--target=' . $self->pid, qw(--mount --ipc --pid --net env -i), 'PATH=' . Hosts::System::PATH, @{ $self->{exec} }, @arguments ],
-		stdin => '', merge => 1, wrapped => 1);
+	my $job = Hosts::Job->new(
+		[
+			'nsenter',
+			'--target=' . $self->pid,
+			qw(--mount --ipc --pid --net env -i),
+			'PATH=' . Hosts::System::PATH,
+			@{ $self->{exec} },
+			@arguments
+		],
+		stdin => '',
+		merge => 1,
+		wrapped => 1);
 	$job->finish;
 	return $job->output;
 }
@@ -110,7 +170,13 @@ sub pid
 	my ($self) = @_;
 	my $parent = $self->SUPER::pid // return;
 	my $pid;
-	await(60, sub { ($pid) = grep { ((Hosts::System::state_and_parent($_))[1] // 0) == $parent } Hosts::System::processes(); $pid || !$self->is_running });
+	await(
+		60,
+		sub {
+			($pid) = grep { ((Hosts::System::state_and_parent($_))[1] // 0) == $parent }
+			  Hosts::System::processes();
+			$pid || !$self->is_running;
+		});
 	return $pid;
 }
 

@@ -26,19 +26,34 @@ our @EXPORT_OK = qw(compare_with);
 sub compare_with
 {
 	my ($etcd) = @_;
-	my $seeds   = $ENV{PGQ_DIFFERENTIAL_SEEDS}   // ($ENV{PGQ_SOAK} ? '1-9' : '1-5,8');
+	my $seeds = $ENV{PGQ_DIFFERENTIAL_SEEDS} // ($ENV{PGQ_SOAK} ? '1-9' : '1-5,8');
 	my $seconds = $ENV{PGQ_DIFFERENTIAL_SECONDS} // 0;
-	my $cluster = QuorumCluster->new('differential', gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+	my $cluster = QuorumCluster->new(
+		'differential',
+		gateway => 1,
+		conf => "pg_quorum.request_timeout = '120s'")->start;
 	my ($out, $err) = ('', '');
 	my $ran = IPC::Run::run(
 		[
-			dirname(__FILE__) . '/../../test/etcd/differential', '--etcd', $etcd, '--subject', $cluster->endpoints,
-			'--seeds', $seeds, '--seconds', $seconds, '--steps', $ENV{PGQ_SOAK} ? 250 : 125 ],
-		'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout($seconds + 600));
+			dirname(__FILE__) . '/../../test/etcd/differential', '--etcd',
+			$etcd, '--subject',
+			$cluster->endpoints, '--seeds',
+			$seeds, '--seconds',
+			$seconds, '--steps',
+			$ENV{PGQ_SOAK} ? 250 : 125
+		],
+		'<',
+		\undef,
+		'>',
+		\$out,
+		'2>',
+		\$err,
+		IPC::Run::timeout($seconds + 600));
 	note($_) for split(/\n/, $out);
 	my ($version) = $out =~ /^reference: (.*)$/m;
 	$version //= $etcd;
-	pass("$version, $_: every answer as etcd's") for $out =~ /^(seed \d+ \(\w+, \d+ steps\)): equal$/mg;
+	pass("$version, $_: every answer as etcd's")
+	  for $out =~ /^(seed \d+ \(\w+, \d+ steps\)): equal$/mg;
 	ok($ran, "$version: no answer differs in what is exact") or diag($out, $err);
 	my ($passed) = $out =~ /^(\d+) passed, 0 failed$/m;
 	cmp_ok($passed // 0, '>=', 1, "$version: requests were compared");

@@ -27,7 +27,7 @@ sub set_timeout
 	my ($cluster, $i, $timeout) = @_;
 	return if $cluster->sql($i, 'SHOW pg_quorum.election_timeout') eq $timeout;
 
-	my $node   = $cluster->node($i);
+	my $node = $cluster->node($i);
 	my $logged = -s $node->logfile;
 	$node->append_conf('postgresql.conf', "pg_quorum.election_timeout = '$timeout'");
 	$node->reload;

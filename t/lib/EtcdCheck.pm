@@ -33,10 +33,32 @@ use constant MAX_KEY => 2656;
 
 my ($cluster, $member, $state, $folder);
 
-sub pick { my (@items) = @_; $state = sha256($state); return $items[ unpack('N', $state) % @items ] }
-sub put { my ($key) = @_; return $cluster->must('kv/put', { key => $key, value => 1 })->{header}{revision} }
-sub put_and_delete { my ($key) = @_; put($key); return $cluster->must('kv/deleterange', { key => $key }) }
-sub raise { my ($alarm) = @_; return $cluster->must('maintenance/alarm', { action => 'ACTIVATE', alarm => $alarm, memberID => 1 }) }
+sub pick
+{
+	my (@items) = @_;
+	$state = sha256($state);
+	return $items[ unpack('N', $state) % @items ];
+}
+
+sub put
+{
+	my ($key) = @_;
+	return $cluster->must('kv/put', { key => $key, value => 1 })->{header}{revision};
+}
+
+sub put_and_delete
+{
+	my ($key) = @_;
+	put($key);
+	return $cluster->must('kv/deleterange', { key => $key });
+}
+
+sub raise
+{
+	my ($alarm) = @_;
+	return $cluster->must('maintenance/alarm',
+		{ action => 'ACTIVATE', alarm => $alarm, memberID => 1 });
+}
 
 # The other writes may bring it into a .snap file.
 sub v2_call
@@ -53,8 +75,17 @@ sub v2_write { my ($path) = @_; return v2_call(pick(qw(PUT PUT POST)), "$path?va
 sub certificate
 {
 	my ($name, $key) = @_;
-	IPC::Run::run([ qw(openssl req -x509 -nodes -subj /O=etcd -addext subjectAltName=IP:127.0.0.1 -newkey), $key // qw(ec -pkeyopt ec_paramgen_curve:P-256),
-			'-keyout', "$folder/$name.key", '-out', "$folder/$name.crt" ], '2>', \my $errors) or croak 'openssl has failed';
+	IPC::Run::run(
+		[
+			qw(openssl req -x509 -nodes -subj /O=etcd -addext subjectAltName=IP:127.0.0.1 -newkey),
+			$key // qw(ec -pkeyopt ec_paramgen_curve:P-256),
+			'-keyout',
+			"$folder/$name.key",
+			'-out',
+			"$folder/$name.crt"
+		],
+		'2>',
+		\my $errors) or croak 'openssl has failed';
 	return ("$folder/$name.crt", "$folder/$name.key");
 }
 
@@ -62,7 +93,11 @@ sub tls_flags
 {
 	my ($side, $certificate, $key) = @_;
 	my $url = EtcdMembers::free_url() =~ s/http/https/r;
-	return ("--${side}cert-file=$certificate", "--${side}key-file=$key", "--${side}trusted-ca-file=$certificate", "--${side}client-cert-auth",
+	return (
+		"--${side}cert-file=$certificate",
+		"--${side}key-file=$key",
+		"--${side}trusted-ca-file=$certificate",
+		"--${side}client-cert-auth",
 		$side ? "--listen-peer-urls=$url" : "--listen-client-urls=$member->{client},$url");
 }
 
@@ -73,47 +108,87 @@ sub tls_flags
 #   problem, warning  what the check must say
 my @TRAITS = (
 	TLS => { both => sub { tls_flags('', certificate('client')) } },
-	'wrong key' => { ours => sub { tls_flags('', (certificate('one'))[0], (certificate('other'))[1]) }, problem => qr/other\.key/ },
-	'weak peer key' => { ours => sub { tls_flags('peer-', certificate('weak', 'rsa:512')) }, problem => qr/weak\.crt/ },
-	'bad flags' => { ours => sub { qw(--election-timeout=60000 --auto-compaction-retention=x) }, problem => qr/election-timeout.*retention/s },
+	'wrong key' => {
+		ours => sub { tls_flags('', (certificate('one'))[0], (certificate('other'))[1]) },
+		problem => qr/other\.key/
+	},
+	'weak peer key' => {
+		ours => sub { tls_flags('peer-', certificate('weak', 'rsa:512')) },
+		problem => qr/weak\.crt/
+	},
+	'bad flags' => {
+		ours => sub { qw(--election-timeout=60000 --auto-compaction-retention=x) },
+		problem => qr/election-timeout.*retention/s
+	},
 	'other name' => { ours => sub { '--name=other' } },
 	'compacted long key' => {
 		act => sub {
 			put($_) for 'c' x 9000, 'cd';
 			my $deleted = $cluster->must('kv/deleterange', { key => 'c', range_end => 'd' });
-			$cluster->must('kv/compaction', { revision => $deleted->{header}{revision}, physical => \1 });
-		} },
+			$cluster->must('kv/compaction',
+				{ revision => $deleted->{header}{revision}, physical => \1 });
+		}
+	},
 	'longest key' => { act => sub { put('m' x MAX_KEY) } },
-	'long key in history' => { act => sub { put_and_delete('h' x 5000) }, problem => qr/"hhh|a key of more/ },
+	'long key in history' =>
+	  { act => sub { put_and_delete('h' x 5000) }, problem => qr/"hhh|a key of more/ },
 	'long key' => { act => sub { put('k' x (MAX_KEY + 1)) }, problem => qr/"kkk|a key of more/ },
 	'v2 keys deleted' => {
 		both => sub { '--enable-v2' },
-		act  => sub { v2_write('gone/a/b'); v2_call(PUT => 'a%3Cb?value=1'); v2_call(DELETE => $_) for 'gone?recursive=true', 'a%3Cb' } },
-	'v2 keys in use' => { both => sub { '--enable-v2' }, act => sub { v2_write('service/leader') }, problem => qr{v2 API.*"/service/leader} },
-	'v2 keys forgotten' => { etcd => sub { '--enable-v2' }, act => sub { v2_write('service/leader') }, warning => qr{v2 API.*"/service/leader} },
+		act => sub {
+			v2_write('gone/a/b');
+			v2_call(PUT => 'a%3Cb?value=1');
+			v2_call(DELETE => $_) for 'gone?recursive=true', 'a%3Cb';
+		}
+	},
+	'v2 keys in use' => {
+		both => sub { '--enable-v2' },
+		act => sub { v2_write('service/leader') },
+		problem => qr{v2 API.*"/service/leader}
+	},
+	'v2 keys forgotten' => {
+		etcd => sub { '--enable-v2' },
+		act => sub { v2_write('service/leader') },
+		warning => qr{v2 API.*"/service/leader}
+	},
 	'costly password' => {
-		etcd => sub { '--bcrypt-cost=13' }, warning => qr/"alice" will need a new password/,
-		act  => sub { $cluster->must('auth/user/add', { name => 'alice', password => 'alice' }) } },
+		etcd => sub { '--bcrypt-cost=13' },
+		warning => qr/"alice" will need a new password/,
+		act => sub { $cluster->must('auth/user/add', { name => 'alice', password => 'alice' }) }
+	},
 	authentication => { act => sub { $cluster->enable_auth } },
 	'absent learner' => { act => sub { $cluster->add(learner => 1, absent => 1) } },
 	NOSPACE => { act => sub { raise('NOSPACE') }, warning => qr/NOSPACE/ },
 	CORRUPT => { act => sub { raise('CORRUPT') }, problem => qr/CORRUPT/ },
-	'absent voter' => { act => sub { $cluster->add(absent => 1) }, problem => qr/1 of the 2 voters/ },
+	'absent voter' =>
+	  { act => sub { $cluster->add(absent => 1) }, problem => qr/1 of the 2 voters/ },
 	'long key in WAL' => {
-		afterwards => sub { my $wal = EtcdWal->new($member->{dir}); $wal->put($wal->{index} + 1, $wal->{term}, 'w' x 3000, 1) },
-		problem    => qr/a key of more/ },
-	damage => { afterwards => sub { truncate(pick("$member->{dir}/member/snap/db", glob("$member->{dir}/member/wal/*.wal")), 10) }, problem => qr/is damaged/ });
+		afterwards => sub {
+			my $wal = EtcdWal->new($member->{dir});
+			$wal->put($wal->{index} + 1, $wal->{term}, 'w' x 3000, 1);
+		},
+		problem => qr/a key of more/
+	},
+	damage => {
+		afterwards => sub {
+			truncate(pick("$member->{dir}/member/snap/db", glob("$member->{dir}/member/wal/*.wal")),
+				10);
+		},
+		problem => qr/is damaged/
+	});
 my %TRAIT = @TRAITS;
 
 # Half of the draws have no defect, and most others one, which then decides alone.
 sub draw_traits
 {
 	my ($has_v2) = @_;
-	my $v2      = $has_v2 ? pick(grep { /v2/ } pairkeys @TRAITS) : '';
+	my $v2 = $has_v2 ? pick(grep { /v2/ } pairkeys @TRAITS) : '';
 	my $without = pick('authentication', ('costly password') x 3);
-	my @names   = grep { $_ ne $without && (!/v2/ || $_ eq $v2) } pairkeys @TRAITS;
+	my @names = grep { $_ ne $without && (!/v2/ || $_ eq $v2) } pairkeys @TRAITS;
 	my @defects = grep { $TRAIT{$_}{problem} } @names;
-	return ((grep { !$TRAIT{$_}{problem} && pick(0, 1) } @names), map { pick(@defects) } 1 .. pick(0, 0, 0, 1, 1, 4));
+	return (
+		(grep { !$TRAIT{$_}{problem} && pick(0, 1) } @names),
+		map { pick(@defects) } 1 .. pick(0, 0, 0, 1, 1, 4));
 }
 
 # Returns the harness of IPC::Run
@@ -122,14 +197,16 @@ sub start_check
 	my ($temporary, $output, @flags) = @_;
 	local $ENV{PG_QUORUM_BIN} = (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
 	local $ENV{TMPDIR} = $temporary;
-	return IPC::Run::start([ "$FindBin::RealBin/../../cli/pg_quorum", qw(etcd --check), @flags ], '<', '/dev/null', '>', $output, '2>&1');
+	return IPC::Run::start([ "$FindBin::RealBin/../../cli/pg_quorum", qw(etcd --check), @flags ],
+		'<', '/dev/null', '>', $output, '2>&1');
 }
 
 # The variables that stand for these flags: one for each, or the name of a file with all.  Paths become relative.
 sub variables_for
 {
 	my ($source, @flags) = @_;
-	my %value = pairmap { ($a => ($b // 'true') =~ s{\A(/.*)}{File::Spec->abs2rel($1)}er) } "@flags" =~ /--([\w-]+)(?:[= ](?!--)(\S+))?/g;
+	my %value = pairmap { ($a => ($b // 'true') =~ s{\A(/.*)}{File::Spec->abs2rel($1)}er) }
+	"@flags" =~ /--([\w-]+)(?:[= ](?!--)(\S+))?/g;
 	return pairmap { ('ETCD_' . uc($a) =~ tr/-/_/r => $b) } %value if $source eq 'variables';
 	for my $flag (keys %value)
 	{
@@ -147,7 +224,9 @@ my @sources = qw(file variables flags);
 sub check
 {
 	my ($name, $traits, @flags) = @_;
-	my @list = ('find', $member->{dir}, $member->{run} ? qw(-name member -prune -o) : (), '-printf', '%p %s %C@\n');
+	my @list = (
+		'find', $member->{dir}, $member->{run} ? qw(-name member -prune -o) : (),
+		'-printf', '%p %s %C@\n');
 	my ($before) = run_command(\@list);
 	my $temporary = PostgreSQL::Test::Utils::tempdir_short();
 	@flags = ($cluster->flags_of($member), @flags, "--log-outputs=$temporary/log");
@@ -155,6 +234,7 @@ sub check
 	$name .= ", with $source";
 	local %ENV = (%ENV, $source eq 'flags' ? () : variables_for($source, splice(@flags)));
 	my $run = start_check($temporary, \my $output, @flags);
+
 	while ($member->{run} && $cluster->voters == 1 && $run->pumpable)
 	{
 		$cluster->call($member, 'kv/put', { key => 'busy', value => 'x' x 500 });
@@ -162,10 +242,12 @@ sub check
 	}
 	$run->finish;
 	note($output);
-	is(join('', (run_command(\@list))[0], glob("$temporary/*")), $before, "$name: nothing is changed or left");
+	is(join('', (run_command(\@list))[0], glob("$temporary/*")),
+		$before, "$name: nothing is changed or left");
 	for my $trait (@$traits)
 	{
-		like($output, qr/^\u$_: .*$TRAIT{$trait}{$_}/m, "$name: it tells of $trait") for grep { $TRAIT{$trait}{$_} } qw(problem warning);
+		like($output, qr/^\u$_: .*$TRAIT{$trait}{$_}/m, "$name: it tells of $trait")
+		  for grep { $TRAIT{$trait}{$_} } qw(problem warning);
 	}
 	return $run->full_result >> 8;
 }
@@ -176,8 +258,12 @@ sub take_over
 	my (@flags) = @_;
 	$cluster->use_pg_quorum;
 	$cluster->start($member, @flags);
-	my $outcome = qr/ready to serve client|waiting for the data directories|^pg_quorum: (?!warning)/m;
-	eval { $cluster->await('the takeover', sub { $cluster->log_of($member) =~ $outcome }); 1 } or $cluster->log_of($member) =~ $outcome or croak $@;
+	my $outcome =
+	  qr/ready to serve client|waiting for the data directories|^pg_quorum: (?!warning)/m;
+	eval {
+		$cluster->await('the takeover', sub { $cluster->log_of($member) =~ $outcome });
+		1;
+	} or $cluster->log_of($member) =~ $outcome or croak $@;
 	return $cluster->log_of($member) =~ /ready to serve client/ ? 0 : 1;
 }
 
@@ -188,11 +274,15 @@ sub compare_check
 	my $name = $state = "seed $seed, etcd $version";
 	my %has = map { ($_ => 1) } @chosen ? @chosen : draw_traits($version < 3.6);
 	my @traits = grep { $has{$_} } pairkeys @TRAITS;
-	my $apply = sub { my ($step) = @_; return map { $_->() } grep { defined } map { $TRAIT{$_}{$step} } @traits };
+	my $apply = sub {
+		my ($step) = @_;
+		return map { $_->() } grep { defined } map { $TRAIT{$_}{$step} } @traits;
+	};
 	note("$name: ", join(', ', @traits));
 
 	$folder = PostgreSQL::Test::Utils::tempdir_short();
-	$cluster = EtcdMembers->new($etcd, 0, '--snapshot-count', pick(10, 100_000), '--backend-batch-interval', pick(qw(1ms 1ms 100ms 1h)));
+	$cluster = EtcdMembers->new($etcd, 0, '--snapshot-count', pick(10, 100_000),
+		'--backend-batch-interval', pick(qw(1ms 1ms 100ms 1h)));
 	$member = $cluster->enrol(state => 'new');
 	my @flags = $apply->('both');
 	$cluster->start($member, @flags, $apply->('etcd'));
@@ -200,7 +290,12 @@ sub compare_check
 	for my $round (1 .. pick(1, 10, 30))
 	{
 		my $value = 'x' x pick(10, 1000, 5000);
-		$cluster->must('kv/txn', { success => [ map { { request_put => { key => "$round/$_", value => $value } } } 1 .. 100 ] });
+		$cluster->must(
+			'kv/txn',
+			{
+				success =>
+				  [ map { { request_put => { key => "$round/$_", value => $value } } } 1 .. 100 ]
+			});
 	}
 	$apply->('act');
 	push @flags, $apply->('ours');
@@ -212,8 +307,11 @@ sub compare_check
 	my $outcome = take_over(@flags);
 	is($after, $outcome, "$name: the verdict is the outcome of the takeover, $outcome");
 	is($beside, $outcome, "$name: also beside etcd") if !any { $TRAIT{$_}{afterwards} } @traits;
-	is($outcome, (any { $TRAIT{$_}{problem} } @traits) ? 1 : 0, "$name: only a defect stops the takeover");
-	like($cluster->log_of($member), qr/WARNING.*v2 API/, "$name: it warns of the v2 keys") if $has{'v2 keys forgotten'} && $outcome == 0;
+	is( $outcome,
+		(any { $TRAIT{$_}{problem} } @traits) ? 1 : 0,
+		"$name: only a defect stops the takeover");
+	like($cluster->log_of($member), qr/WARNING.*v2 API/, "$name: it warns of the v2 keys")
+	  if $has{'v2 keys forgotten'} && $outcome == 0;
 	undef $cluster;
 	return;
 }

@@ -32,8 +32,10 @@ sub output_of
 sub contents
 {
 	my ($endpoints, $revision, @login) = @_;
-	my $run = etcdctl($endpoints, @login, 'get', '', '--prefix', '-w', 'json', $revision ? "--rev=$revision" : ());
-	return $run->{err} =~ /(required revision has been compacted)/ ? $1 : "failed: $run->{err}" if $run->{code} != 0;
+	my $run = etcdctl($endpoints, @login, 'get', '', '--prefix', '-w', 'json',
+		$revision ? "--rev=$revision" : ());
+	return $run->{err} =~ /(required revision has been compacted)/ ? $1 : "failed: $run->{err}"
+	  if $run->{code} != 0;
 	return $json->encode($json->decode($run->{out})->{kvs} // []);
 }
 
@@ -41,8 +43,11 @@ sub contents
 sub same_history
 {
 	my ($what, $got, $expected, $revisions, @login) = @_;
-	is(contents($got, 0, @login), contents($expected, 0, @login), "$what: the same keys, with their revisions");
-	is(scalar(grep { contents($got, $_, @login) ne contents($expected, $_, @login) } @$revisions), 0,
+	is( contents($got, 0, @login),
+		contents($expected, 0, @login),
+		"$what: the same keys, with their revisions");
+	is( scalar(grep { contents($got, $_, @login) ne contents($expected, $_, @login) } @$revisions),
+		0,
 		"$what: the same history, back to the compacted revision");
 	return;
 }
@@ -68,9 +73,19 @@ SELECT quorum.role_add('reader'), quorum.role_grant_permission('reader', 'read',
 SELECT quorum.user_grant_role('root', 'root'), quorum.user_grant_role('alice', 'reader');
 SQL
 	$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
-	my ($revision, $compacted, $keys) = split(/\|/, $cluster->sql($member, 'SELECT revision, compacted_revision, keys FROM quorum.status'));
-	return ($revision, $compacted, $keys,
-		$compacted, $compacted + 1, $compacted + 140, $revision - 30, $revision - 10, $revision - 1, $compacted - 1);
+	my ($revision, $compacted, $keys) = split(/\|/,
+		$cluster->sql($member, 'SELECT revision, compacted_revision, keys FROM quorum.status'));
+	return (
+		$revision,
+		$compacted,
+		$keys,
+		$compacted,
+		$compacted + 1,
+		$compacted + 140,
+		$revision - 30,
+		$revision - 10,
+		$revision - 1,
+		$compacted - 1);
 }
 
 1;

@@ -32,7 +32,9 @@ sub free_url { return 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_
 sub new
 {
 	my ($class, $etcd, $size, @flags) = @_;
-	my $self = bless { flags => \@flags, members => [], folder => tempdir('pgq_etcd_XXXXXX', TMPDIR => 1) }, $class;
+	my $self =
+	  bless { flags => \@flags, members => [], folder => tempdir('pgq_etcd_XXXXXX', TMPDIR => 1) },
+	  $class;
 	$self->use_etcd($etcd);
 	$self->enrol(state => 'new') for 1 .. $size;
 	$self->start($_) for $self->members;
@@ -44,14 +46,36 @@ sub enrol
 {
 	my ($self, %member) = @_;
 	my $name = 'n' . ++$self->{count};
-	push @{ $self->{members} }, { name => $name, dir => "$self->{folder}/$name", peer => free_url(), client => free_url(), %member };
+	push @{ $self->{members} },
+	  {
+		name => $name,
+		dir => "$self->{folder}/$name",
+		peer => free_url(),
+		client => free_url(),
+		%member
+	  };
 	return $self->{members}[-1];
 }
 
 sub members { my ($self) = @_; return @{ $self->{members} } }
-sub voters  { my ($self) = @_; return grep { !$_->{learner} } $self->members }
-sub running { my ($self) = @_; return grep { $_->{run} } $self->members }
-sub serving { my ($self) = @_; return grep { $_->{run} } $self->voters }
+
+sub voters
+{
+	my ($self) = @_;
+	return grep { !$_->{learner} } $self->members;
+}
+
+sub running
+{
+	my ($self) = @_;
+	return grep { $_->{run} } $self->members;
+}
+
+sub serving
+{
+	my ($self) = @_;
+	return grep { $_->{run} } $self->voters;
+}
 
 # ---------------------------------------------------------------------------
 # Processes
@@ -61,33 +85,46 @@ sub serving { my ($self) = @_; return grep { $_->{run} } $self->voters }
 sub use_etcd
 {
 	my ($self, $etcd) = @_;
-	$self->{command} = [ $etcd, qw(--logger zap --bcrypt-cost 4 --strict-reconfig-check=false), @{ $self->{flags} } ];
+	$self->{command} = [ $etcd, qw(--logger zap --bcrypt-cost 4 --strict-reconfig-check=false),
+		@{ $self->{flags} } ];
 	return;
 }
 
-sub use_pg_quorum { my ($self) = @_; $self->{command} = [ "$FindBin::RealBin/../../cli/pg_quorum", 'etcd' ]; return }
+sub use_pg_quorum
+{
+	my ($self) = @_;
+	$self->{command} = [ "$FindBin::RealBin/../../cli/pg_quorum", 'etcd' ];
+	return;
+}
 
 sub log_file { my ($member) = @_; return "$PostgreSQL::Test::Utils::log_path/$member->{name}.log" }
-sub log_of   { my ($self, $member) = @_; return slurp_file(log_file($member), $member->{logged}) }
+sub log_of { my ($self, $member) = @_; return slurp_file(log_file($member), $member->{logged}) }
 
 sub flags_of
 {
 	my ($self, $member) = @_;
 	return (
-		'--name', $member->{name}, '--data-dir', $member->{dir},
+		'--name',
+		$member->{name},
+		'--data-dir',
+		$member->{dir},
 		(map { ("--$_-client-urls", $member->{client}) } qw(listen advertise)),
 		(map { ("--$_-peer-urls", $member->{peer}) } qw(listen initial-advertise)),
-		'--initial-cluster', join(',', map { "$_->{name}=$_->{peer}" } $self->members),
-		'--initial-cluster-state', $member->{state});
+		'--initial-cluster',
+		join(',', map { "$_->{name}=$_->{peer}" } $self->members),
+		'--initial-cluster-state',
+		$member->{state});
 }
 
 sub start
 {
 	my ($self, $member, @flags) = @_;
-	local $ENV{PG_QUORUM_BIN} = $self->{bin} //= (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
+	local $ENV{PG_QUORUM_BIN} = $self->{bin} //=
+	  (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
 	delete $self->{logins};
 	$member->{logged} = -s log_file($member) || 0;
-	$member->{run} = IPC::Run::start([ @{ $self->{command} }, $self->flags_of($member), @flags ], '<', '/dev/null', '>>', log_file($member), '2>&1');
+	$member->{run} = IPC::Run::start([ @{ $self->{command} }, $self->flags_of($member), @flags ],
+		'<', '/dev/null', '>>', log_file($member), '2>&1');
 	return;
 }
 
@@ -122,11 +159,17 @@ sub call
 	$user //= 'root';
 	my $answer = eval {
 		my $login = $self->{logins}{"$user $endpoint"} //=
-		  $self->{logs_in} ? etcd_call($endpoint, 'auth/authenticate', { name => $user, password => $user }) : {};
-		$login->{code} && $login->{message} !~ /not enabled/ ? $login : etcd_call($endpoint, $path, $request, $login->{token});
+		  $self->{logs_in}
+		  ? etcd_call($endpoint, 'auth/authenticate', { name => $user, password => $user })
+		  : {};
+		$login->{code} && $login->{message} !~ /not enabled/
+		  ? $login
+		  : etcd_call($endpoint, $path, $request, $login->{token});
 	} // { code => 14, message => $@ };
 	# logins are costly, so they are kept while nothing can have spoilt them
-	delete $self->{logins} if $path =~ m{^auth/(?!.*(?:get|list))} || ($answer->{message} // '') !~ /\A\z|denied|mvcc|not found/;
+	delete $self->{logins}
+	  if $path =~ m{^auth/(?!.*(?:get|list))}
+	  || ($answer->{message} // '') !~ /\A\z|denied|mvcc|not found/;
 	return $answer;
 }
 
@@ -137,7 +180,9 @@ sub await
 	until ($condition->())
 	{
 		my @ended = grep { $_->{run}->reap_nb; !$_->{run}->pumpable } $self->running;
-		croak "waited in vain for $what\n", map { "$_->{name}: " . substr($self->log_of($_), -1500) } @ended ? @ended : $self->running
+		croak "waited in vain for $what\n",
+		  map { "$_->{name}: " . substr($self->log_of($_), -1500) }
+		  @ended ? @ended : $self->running
 		  if @ended || time() > $deadline;
 		sleep(0.1);
 	}
@@ -147,7 +192,8 @@ sub await
 sub await_ready
 {
 	my ($self, $member) = @_;
-	return $self->await("the start of $member->{name}", sub { $self->log_of($member) =~ /published local member|ready to serve client/ });
+	return $self->await("the start of $member->{name}",
+		sub { $self->log_of($member) =~ /published local member|ready to serve client/ });
 }
 
 # Repeat a call until it has had its effect.  The pattern is for the error that says so.
@@ -155,7 +201,9 @@ sub must
 {
 	my ($self, $path, $request, $done) = @_;
 	my $answer;
-	$self->await($path, sub {
+	$self->await(
+		$path,
+		sub {
 			$answer = $self->call(($self->serving)[0], $path, $request);
 			return !$answer->{code} || $done && $answer->{message} =~ $done;
 		});
@@ -168,7 +216,8 @@ sub settle
 	my ($self) = @_;
 	for my $member ($self->serving)
 	{
-		$self->await("an answer of $member->{name}", sub { !$self->call($member, 'kv/range', { key => 'a' })->{code} });
+		$self->await("an answer of $member->{name}",
+			sub { !$self->call($member, 'kv/range', { key => 'a' })->{code} });
 	}
 	return;
 }
@@ -191,7 +240,8 @@ sub enable_auth
 sub listed
 {
 	my ($self, $member) = @_;
-	my ($listed) = grep { $_->{peerURLs}[0] eq $member->{peer} } @{ $self->must('cluster/member/list', {})->{members} };
+	my ($listed) = grep { $_->{peerURLs}[0] eq $member->{peer} }
+	  @{ $self->must('cluster/member/list', {})->{members} };
 	return $listed // {};
 }
 
@@ -200,12 +250,16 @@ sub add
 {
 	my ($self, %how) = @_;
 	my $member = $self->enrol(state => 'existing', %how);
-	$self->must('cluster/member/add', { peerURLs => [ $member->{peer} ], isLearner => $how{learner} ? \1 : \0 }, qr/already exist/);
+	$self->must(
+		'cluster/member/add',
+		{ peerURLs => [ $member->{peer} ], isLearner => $how{learner} ? \1 : \0 },
+		qr/already exist/);
 	return $member if $how{absent};
 	# it asks any of the others for the members, and ends if it is not among them
 	for my $other ($self->running)
 	{
-		$self->await("the news on $other->{name}", sub { $self->log_of($other) =~ /"added member".*\Q$member->{peer}\E/ });
+		$self->await("the news on $other->{name}",
+			sub { $self->log_of($other) =~ /"added member".*\Q$member->{peer}\E/ });
 	}
 	$self->start($member);
 	$self->await_ready($member);
@@ -218,7 +272,9 @@ sub promote
 	my ($self, $member) = @_;
 	my $id = $self->listed($member)->{ID};
 	# with authentication, some releases promote only if the leader is asked
-	$self->await('the promotion', sub {
+	$self->await(
+		'the promotion',
+		sub {
 			$self->call($_, 'cluster/member/promote', { ID => $id }) for $self->serving;
 			return !$self->listed($member)->{isLearner};
 		});
@@ -230,7 +286,8 @@ sub move
 {
 	my ($self, $member) = @_;
 	my $url = free_url();
-	$self->must('cluster/member/update', { ID => $self->listed($member)->{ID}, peerURLs => [$url] });
+	$self->must('cluster/member/update',
+		{ ID => $self->listed($member)->{ID}, peerURLs => [$url] });
 	$self->stop('TERM', $member);
 	$member->{peer} = $url;
 	$self->start($member);

@@ -24,9 +24,9 @@ use Test::More;
 
 our @EXPORT_OK = qw(check_takeover);
 
-my @KEYS   = qw(a a1 b b1 c);
-my @USERS  = qw(alice bob);
-my @ROLES  = qw(one two);
+my @KEYS = qw(a a1 b b1 c);
+my @USERS = qw(alice bob);
+my @ROLES = qw(one two);
 my @LEASES = (1 .. 3);
 # etcd stores a grant twice only if ranges begin at the same key
 my @RANGES = ([ key => 'a' ], [ key => 'a', range_end => 'b' ], [ key => 'a', range_end => 'c' ]);
@@ -35,7 +35,12 @@ my $json = JSON::XS->new->canonical;
 my ($cluster, $state);
 
 # Libraries draw from rand() too, so it would not repeat a run.
-sub pick { my (@items) = @_; $state = sha256($state); return @items ? $items[ unpack('N', $state) % @items ] : undef }
+sub pick
+{
+	my (@items) = @_;
+	$state = sha256($state);
+	return @items ? $items[ unpack('N', $state) % @items ] : undef;
+}
 
 # ---------------------------------------------------------------------------
 # Requests: a path, a body, and a user
@@ -46,7 +51,10 @@ sub put { return { key => pick(@KEYS), value => pick(1 .. 999) } }
 sub grant
 {
 	my (@types) = @_;
-	return [ 'auth/role/grant', { name => pick(@ROLES), perm => { permType => pick(@types), @{ pick(@RANGES) } } } ];
+	return [
+		'auth/role/grant',
+		{ name => pick(@ROLES), perm => { permType => pick(@types), @{ pick(@RANGES) } } }
+	];
 }
 
 sub request
@@ -54,10 +62,19 @@ sub request
 	my (@types) = @_;
 	my ($user, $role, $lease) = (pick(@USERS), pick(@ROLES), pick(@LEASES));
 	return pick(
-		([ 'kv/put', put(), $user ], [ 'kv/put', { %{ put() }, lease => pick(0, $lease) } ], grant(@types)) x 4,
+		(   [ 'kv/put', put(), $user ],
+			[ 'kv/put', { %{ put() }, lease => pick(0, $lease) } ],
+			grant(@types)) x 4,
 		[ 'kv/deleterange', { @{ pick(@RANGES) } } ],
-		[ 'kv/txn', { compare => [ { key => pick(@KEYS), target => 'VERSION', result => 'LESS', version => 2 } ],
-				success => [ { request_put => put() } ], failure => [ { request_delete_range => { key => pick(@KEYS) } } ] } ],
+		[
+			'kv/txn',
+			{
+				compare =>
+				  [ { key => pick(@KEYS), target => 'VERSION', result => 'LESS', version => 2 } ],
+				success => [ { request_put => put() } ],
+				failure => [ { request_delete_range => { key => pick(@KEYS) } } ]
+			}
+		],
 		[ 'kv/compaction', { revision => pick(2 .. 30), physical => \1 } ],
 		([ 'lease/grant', { ID => $lease, TTL => 36000 + $lease } ]) x 2,
 		[ 'lease/revoke', { ID => $lease } ],
@@ -65,7 +82,9 @@ sub request
 		[ 'auth/user/' . pick(qw(add add changepw)), { name => $user, password => $user } ],
 		[ 'auth/role/add', { name => $role } ],
 		([ 'auth/user/grant', { user => $user, role => $role } ]) x 2,
-		pick([ 'auth/user/revoke', { name => $user, role => $role } ], [ 'auth/user/delete', { name => $user } ],
+		pick(
+			[ 'auth/user/revoke', { name => $user, role => $role } ],
+			[ 'auth/user/delete', { name => $user } ],
 			[ 'auth/role/delete', { role => $role } ]));
 }
 
@@ -73,14 +92,18 @@ sub request
 sub survey
 {
 	my @requests = (
-		[ 'lease/leases', {} ], [ 'auth/user/list', {} ], [ 'auth/role/list', {} ],
-		(map { [ 'kv/range', { key => 'a', range_end => 'z', revision => $_ } ] } 0, map { pick(1 .. 50) } 1 .. 10),
+		[ 'lease/leases', {} ],
+		[ 'auth/user/list', {} ],
+		[ 'auth/role/list', {} ],
+		(   map { [ 'kv/range', { key => 'a', range_end => 'z', revision => $_ } ] } 0,
+			map { pick(1 .. 50) } 1 .. 10),
 		(map { [ 'lease/timetolive', { ID => $_, keys => \1 } ] } @LEASES),
 		(map { [ 'auth/role/get', { role => $_ } ] } @ROLES));
 	for my $user (@USERS)
 	{
-		push @requests, [ 'auth/user/get', { name => $user } ],
-		  map { ([ 'kv/range', { key => $_ }, $user ], [ 'kv/put', { key => $_, value => 1 }, $user ]) } qw(a a1 b);
+		push @requests, [ 'auth/user/get', { name => $user } ], map {
+			([ 'kv/range', { key => $_ }, $user ], [ 'kv/put', { key => $_, value => 1 }, $user ])
+		} qw(a a1 b);
 	}
 	return @requests;
 }
@@ -91,7 +114,8 @@ sub future
 	my @revocations;
 	for my $role (@ROLES)
 	{
-		push @revocations, map { [ 'auth/role/revoke', { role => $role, @$_ } ] } grep { pick(0, 1, 1) } @RANGES;
+		push @revocations,
+		  map { [ 'auth/role/revoke', { role => $role, @$_ } ] } grep { pick(0, 1, 1) } @RANGES;
 	}
 	return (survey(), @revocations, survey(), (map { request('READWRITE') } 1 .. 25), survey());
 }
@@ -103,42 +127,90 @@ sub future
 # The last write is acknowledged, so the fate of all others is decided.
 sub work
 {
-	$cluster->call(pick($cluster->serving), @{ request(qw(READ WRITE READWRITE)) }) for 1 .. pick(2 .. 12);
+	$cluster->call(pick($cluster->serving), @{ request(qw(READ WRITE READWRITE)) })
+	  for 1 .. pick(2 .. 12);
 	$cluster->must('kv/put', put());
 	return;
 }
 
-sub learner  { return pick(grep { $_->{learner} } $cluster->members) }
-sub stopped  { return grep { !$_->{run} && !$_->{absent} } $cluster->members }
-sub can_lose { my ($member) = @_; return 2 * (grep { $_ != $member } $cluster->serving) > $cluster->voters }
-sub halt     { my (@members) = @_; return $cluster->stop(pick(qw(TERM KILL KILL)), @members) }
-sub resume   { $cluster->start($_) for stopped(); return $cluster->settle }
+sub learner
+{
+	return pick(grep { $_->{learner} } $cluster->members);
+}
+
+sub stopped
+{
+	return grep { !$_->{run} && !$_->{absent} } $cluster->members;
+}
+
+sub can_lose
+{
+	my ($member) = @_;
+	return 2 * (grep { $_ != $member } $cluster->serving) > $cluster->voters;
+}
+sub halt { my (@members) = @_; return $cluster->stop(pick(qw(TERM KILL KILL)), @members) }
+sub resume { $cluster->start($_) for stopped(); return $cluster->settle }
 
 # Each step does nothing and returns false if it is not possible now.
 my %STEP = (
 	'add a voter' => sub { $cluster->voters < 4 && !learner() && $cluster->add },
-	'add a learner' => sub { $cluster->voters < 5 && !learner() && $cluster->add(learner => 1, absent => pick(0, 0, 0, 1)) },
-	'add one too many' => sub {
-		learner() && $cluster->must('cluster/member/add', { peerURLs => [ EtcdMembers::free_url() ], isLearner => \1 }, qr/too many/);
+	'add a learner' => sub {
+		$cluster->voters < 5
+		  && !learner()
+		  && $cluster->add(learner => 1, absent => pick(0, 0, 0, 1));
 	},
-	'add an address in use' => sub { $cluster->must('cluster/member/add', { peerURLs => [ pick($cluster->members)->{peer} ] }, qr/already exist/) },
-	promote => sub { $cluster->promote(pick(grep { $_->{learner} } $cluster->running) // return); 1 },
-	move => sub { $cluster->move(pick(grep { can_lose($_) } $cluster->serving) // return); 1 },
-	remove => sub { $cluster->remove(pick(grep { can_lose($_) } $cluster->members) // return); 1 },
-	'stop one' => sub { halt(pick(grep { can_lose($_) } $cluster->running) // return); $cluster->settle; 1 },
+	'add one too many' => sub {
+		learner()
+		  && $cluster->must('cluster/member/add',
+			{ peerURLs => [ EtcdMembers::free_url() ], isLearner => \1 },
+			qr/too many/);
+	},
+	'add an address in use' => sub {
+		$cluster->must(
+			'cluster/member/add',
+			{ peerURLs => [ pick($cluster->members)->{peer} ] },
+			qr/already exist/);
+	},
+	promote => sub {
+		$cluster->promote(pick(grep { $_->{learner} } $cluster->running) // return);
+		1;
+	},
+	move => sub {
+		$cluster->move(pick(grep { can_lose($_) } $cluster->serving) // return);
+		1;
+	},
+	remove => sub {
+		$cluster->remove(pick(grep { can_lose($_) } $cluster->members) // return);
+		1;
+	},
+	'stop one' => sub {
+		halt(pick(grep { can_lose($_) } $cluster->running) // return);
+		$cluster->settle;
+		1;
+	},
 	'start the stopped' => sub { stopped() or return; resume(); 1 },
 	'restart all' => sub { halt($cluster->running); resume(); 1 },
 	'enable authentication' => sub { return if $cluster->{logs_in}; $cluster->enable_auth; 1 },
-	'repeat grants' => sub { $cluster->call(pick($cluster->serving), @{ grant(qw(READ WRITE READWRITE)) }) for 1 .. 8; 1 });
+	'repeat grants' => sub {
+		$cluster->call(pick($cluster->serving), @{ grant(qw(READ WRITE READWRITE)) }) for 1 .. 8;
+		1;
+	});
 
 sub take_steps
 {
 	my ($count) = @_;
 	while ($count > 0)
 	{
-		my $step = pick(sort(keys %STEP), ('add a learner', 'promote', 'enable authentication') x 2);
+		my $step =
+		  pick(sort(keys %STEP), ('add a learner', 'promote', 'enable authentication') x 2);
 		$STEP{$step}->() or next;
-		note("$step: ", join(' ', map { $_->{name} . ($_->{learner} ? '(learner)' : '') . ($_->{run} ? '' : '(down)') } $cluster->members));
+		note(
+			"$step: ",
+			join(
+				' ',
+				map {
+					$_->{name} . ($_->{learner} ? '(learner)' : '') . ($_->{run} ? '' : '(down)')
+				} $cluster->members));
 		work();
 		$count--;
 	}
@@ -202,7 +274,8 @@ sub answer
 	$answer->{header} = [ @$header{qw(cluster_id member_id revision)} ];
 	delete $answer->{TTL} if $answer->{grantedTTL};
 	$answer->{perm} = rights($answer->{perm}) if $answer->{perm};
-	@$_ = sort map { $json->encode($_) =~ tr/"//dr } @$_ for map { $answer->{$_} // () } qw(leases keys);
+	@$_ = sort map { $json->encode($_) =~ tr/"//dr } @$_
+	  for map { $answer->{$_} // () } qw(leases keys);
 	return $json->encode($answer);
 }
 
@@ -216,7 +289,9 @@ sub transcript
 	my @lines = map { $json->encode($_) . ' ' . answer($member, $_) } @requests;
 	for my $voter ($cluster->serving)
 	{
-		push @lines, map { "$voter->{name} " . answer($voter, $_) } [ 'kv/range', { key => 'a', range_end => 'z' } ], [ 'cluster/member/list', {} ];
+		push @lines,
+		  map { "$voter->{name} " . answer($voter, $_) }
+		  [ 'kv/range', { key => 'a', range_end => 'z' } ], [ 'cluster/member/list', {} ];
 	}
 	return \@lines;
 }
@@ -226,13 +301,17 @@ sub check_takeover
 	my ($seed, $etcd, @upgrades) = @_;
 	my $name = $state = "seed $seed, " . join(' to ', map { basename($_) } $etcd, @upgrades);
 	# with few flushes, a crash leaves much in the WAL only
-	my @flags = ('--snapshot-count', pick(7, 40, 100_000), '--backend-batch-interval', pick(qw(100ms 1h 1h)));
+	my @flags = (
+		'--snapshot-count', pick(7, 40, 100_000),
+		'--backend-batch-interval', pick(qw(100ms 1h 1h)));
 	note("$name: @flags");
 	$cluster = EtcdMembers->new($etcd, pick(1, 1, 3), @flags);
 	for my $i (0, 1)
 	{
-		$cluster->must(@$_, qr/already exists/) for [ 'auth/role/add', { name => $ROLES[$i] } ],
-		  [ 'auth/user/add', { name => $USERS[$i], password => $USERS[$i] } ], [ 'auth/user/grant', { user => $USERS[$i], role => $ROLES[$i] } ];
+		$cluster->must(@$_, qr/already exists/)
+		  for [ 'auth/role/add', { name => $ROLES[$i] } ],
+		  [ 'auth/user/add', { name => $USERS[$i], password => $USERS[$i] } ],
+		  [ 'auth/user/grant', { user => $USERS[$i], role => $ROLES[$i] } ];
 	}
 	take_steps(pick(5 .. 9));
 	for my $next (@upgrades)
@@ -243,13 +322,16 @@ sub check_takeover
 	shut_down();
 
 	my @script = (pick($cluster->voters), future());
-	system('cp', '-a', '--sparse=always', $_->{dir}, "$_->{dir}.copy") == 0 or croak "could not copy $_->{dir}" for stopped();
+	system('cp', '-a', '--sparse=always', $_->{dir}, "$_->{dir}.copy") == 0
+	  or croak "could not copy $_->{dir}"
+	  for stopped();
 	$_->{dir} .= '.copy' for $cluster->members;
 	my $expected = transcript(@script);
 	$cluster->stop('KILL', $cluster->running);
 	$_->{dir} =~ s/\.copy\z// for $cluster->members;
 	$cluster->use_pg_quorum;
-	is_deeply(eval { transcript(@script) } // [$@], $expected, "$name: pg_quorum answers as etcd does");
+	is_deeply(eval { transcript(@script) } // [$@],
+		$expected, "$name: pg_quorum answers as etcd does");
 	undef $cluster;
 	return;
 }

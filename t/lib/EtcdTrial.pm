@@ -77,21 +77,31 @@ sub prepare
 	Hosts::System::leave_machine();
 	must('sh', '-ec', $FILES, $uid);
 	write_file('/run/members', pack('x N/a', ''));
-	write_file('/run/put',     pack('x N/a', "\x0a\x01k\x12\x04kept\x20\x01"));
+	write_file('/run/put', pack('x N/a', "\x0a\x01k\x12\x04kept\x20\x01"));
 	isolate();
 
-	my $make = 'my $instance = PgQuorum::Launcher::Instance->take("/run/data/blank"); $instance->choose_postgres; $instance->make';
-	waitpid(start({}, $^X, '-I' . dirname($command{ours}[0]), '-MPgQuorum::Launcher', '-e', $make), 0);
+	my $make =
+	  'my $instance = PgQuorum::Launcher::Instance->take("/run/data/blank"); $instance->choose_postgres; $instance->make';
+	waitpid(start({}, $^X, '-I' . dirname($command{ours}[0]), '-MPgQuorum::Launcher', '-e', $make),
+		0);
 	croak 'could not make an instance: ' . read_file('log') if $?;
 	# the templates of databases are two thirds of the files
-	must('sh', '-ec', 'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; ls pg_wal/0* | xargs -n 1 fallocate --dig-holes; printf "%s\n" "$@" >>postgresql.auto.conf',
-		'-', qw(shared_buffers=8MB wal_buffers=256kB max_pred_locks_per_transaction=10));
+	must(
+		'sh',
+		'-ec',
+		'cd /run/data/blank/pg_quorum/data; rm base/[14]/[0-9]*; ls pg_wal/0* | xargs -n 1 fallocate --dig-holes; printf "%s\n" "$@" >>postgresql.auto.conf',
+		'-',
+		qw(shared_buffers=8MB wal_buffers=256kB max_pred_locks_per_transaction=10));
 	for my $who (qw(etcd ours))
 	{
-		my $result = run($who, { arguments => ['--data-dir=data'], variables => {}, stop_cleanly => 1 }, $who eq 'ours' ? 'blank' : ());
+		my $result = run(
+			$who,
+			{ arguments => ['--data-dir=data'], variables => {}, stop_cleanly => 1 },
+			$who eq 'ours' ? 'blank' : ());
 		croak "$who does not serve with the defaults: $result->{log}" if !$result->{seen};
 		my %is_seen = map { ($_ => 1) } @{ $result->{seen} };
-		croak "$who does not answer the probe $_->[0]" for grep { !$is_seen{"127.0.0.1:2379 http $_->[0]"} } probes('http');
+		croak "$who does not answer the probe $_->[0]"
+		  for grep { !$is_seen{"127.0.0.1:2379 http $_->[0]"} } probes('http');
 		must(qw(cp -a --sparse=always data), "/run/data/$who");
 	}
 	return;
@@ -102,9 +112,17 @@ sub start
 	my ($variables, @words) = @_;
 	my $pid = fork() // croak "could not fork: $!";
 	return $pid if $pid;
-	local %ENV = (%ENV{ grep { /^PGQ_|SAN_OPTIONS$/ } keys %ENV }, PATH => Hosts::System::PATH, PG_QUORUM_BIN => $ENV{PG_BIN},
-		NOTIFY_SOCKET => '@ready', GOMAXPROCS => 1, GOGC => 800, %$variables);
-	open(STDOUT, '>>', 'log') and open(STDERR, '>&', \*STDOUT) and exec('setpriv', "--reuid=$uid", "--regid=$gid", '--clear-groups', @words);
+	local %ENV = (
+		%ENV{ grep { /^PGQ_|SAN_OPTIONS$/ } keys %ENV },
+		PATH => Hosts::System::PATH,
+		PG_QUORUM_BIN => $ENV{PG_BIN},
+		NOTIFY_SOCKET => '@ready',
+		GOMAXPROCS => 1,
+		GOGC => 800,
+		%$variables);
+	open(STDOUT, '>>', 'log')
+	  and open(STDERR, '>&', \*STDOUT)
+	  and exec('setpriv', "--reuid=$uid", "--regid=$gid", '--clear-groups', @words);
 	return POSIX::_exit(127);
 }
 
@@ -126,17 +144,27 @@ sub run
 	renew_folder($who eq 'etcd' ? 'ramfs' : 'tmpfs');
 	must(qw(cp -aT), "/run/data/$_", 'data') for @data;
 	write_file('etcd.yml', $drawn->{file}) if defined $drawn->{file};
-	my $systemd = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "\0ready") // croak "could not listen: $!";
-	my $pid     = start($drawn->{variables}, @{ $command{$who} }, @{ $drawn->{arguments} });
+	my $systemd = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "\0ready")
+	  // croak "could not listen: $!";
+	my $pid = start($drawn->{variables}, @{ $command{$who} }, @{ $drawn->{arguments} });
 
 	my %result;
-	my $has_ended = sub { return defined($result{status} //= waitpid($pid, WNOHANG) > 0 ? $? : undef) };
-	my $is_ready  = sub { my $news; return IO::Select->new($systemd)->can_read(0.1) && defined $systemd->recv($news, 4096) && $news =~ /^READY=1/m };
+	my $has_ended =
+	  sub { return defined($result{status} //= waitpid($pid, WNOHANG) > 0 ? $? : undef) };
+	my $is_ready = sub {
+		my $news;
+		return
+			 IO::Select->new($systemd)->can_read(0.1)
+		  && defined $systemd->recv($news, 4096)
+		  && $news =~ /^READY=1/m;
+	};
 	if (await(PATIENCE, sub { $is_ready->() || $has_ended->() }) && !$has_ended->())
 	{
 		my $seen = look($who, scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
 		# etcd is ready before it has loaded its certificates
-		$result{seen} = $seen if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/ || !await(PATIENCE, $has_ended);
+		$result{seen} = $seen
+		  if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/
+		  || !await(PATIENCE, $has_ended);
 	}
 	if (!$has_ended->())
 	{
@@ -155,10 +183,17 @@ sub listeners
 	for my $line (map { split(/\n/, read_file("/proc/self/net/$_") // '') } qw(tcp tcp6))
 	{
 		my ($hex, $port) = $line =~ /^\s*\d+: (\w+):(\w+) \S+ 0A / or next;
-		my $host = inet_ntop(length($hex) == 8 ? AF_INET : AF_INET6, pack('L*', map { hex } unpack('(A8)*', $hex)));
+		my $host = inet_ntop(
+			length($hex) == 8 ? AF_INET : AF_INET6,
+			pack('L*', map { hex } unpack('(A8)*', $hex)));
 		my $name = { '::' => '0.0.0.0', '::1' => '127.0.0.1' }->{$host} // $host;
 		$port = hex($port);
-		push @all, [ "$name:" . ($port < FIRST_FREE_PORT ? $port : 0), '--connect-to', '::' . ($host =~ /:/ ? '[::1]' : $host =~ s/^0.*/127.0.0.1/r) . ":$port" ];
+		push @all,
+		  [
+			"$name:" . ($port < FIRST_FREE_PORT ? $port : 0),
+			'--connect-to',
+			'::' . ($host =~ /:/ ? '[::1]' : $host =~ s/^0.*/127.0.0.1/r) . ":$port"
+		  ];
 	}
 	return @all;
 }
@@ -167,17 +202,21 @@ sub listeners
 sub probes
 {
 	my ($scheme) = @_;
-	my @grpc  = (qw(--http2-prior-knowledge -H content-type:application/grpc -H te:trailers --data-binary));
-	my @tls   = $scheme eq 'https' ? qw(--cert /run/tls/member.crt --key /run/tls/member.key) : ();
-	my @http  = ('--http1.1', @tls);
+	my @grpc =
+	  (qw(--http2-prior-knowledge -H content-type:application/grpc -H te:trailers --data-binary));
+	my @tls = $scheme eq 'https' ? qw(--cert /run/tls/member.crt --key /run/tls/member.key) : ();
+	my @http = ('--http1.1', @tls);
 	return (
 		(map { [ $_, @http, "$scheme://localhost/$_" ] } qw(livez metrics)),
 		# a member that gets no processor for a while is not ready
 		(map { [ $_, qw(--retry 5), @http, "$scheme://localhost/$_" ] } qw(health readyz)),
 		[ 'JSON', @http, '-d', '{"key":"aw=="}', "$scheme://localhost/v3/kv/range" ],
 		[ @tls ? 'no-certificate' : 'other-host', '--http1.1', "$scheme://other.test/health" ],
-		[ 'MemberList', @tls, @grpc, '@/run/members', "$scheme://localhost:1/etcdserverpb.Cluster/MemberList" ],
-		[ 'Put',        @tls, @grpc, '@/run/put',     "$scheme://localhost:2/etcdserverpb.KV/Put" ]);
+		[
+			'MemberList', @tls, @grpc, '@/run/members',
+			"$scheme://localhost:1/etcdserverpb.Cluster/MemberList"
+		],
+		[ 'Put', @tls, @grpc, '@/run/put', "$scheme://localhost:2/etcdserverpb.KV/Put" ]);
 }
 
 # Sorted lines: the sockets, the probes that each answers, the members, and whether the old key is there
@@ -198,17 +237,22 @@ sub look
 				# no web page reaches a Unix socket, so we take any host there
 				next if $name eq 'other-host' && -S $socket;
 				push @names, "$socket $scheme $name";
-				push @words, qw(--next -sk --noproxy * -m), PATIENCE, '-w', '%{http_code} ', '-o', "answer$#names", @way, @options;
+				push @words, qw(--next -sk --noproxy * -m), PATIENCE, '-w', '%{http_code} ', '-o',
+				  "answer$#names", @way, @options;
 			}
 		}
 	}
-	my @codes = @words ? split(' ', must('sh', '-c', 'curl -q "$@"; true', '-', @words[ 1 .. $#words ])) : ();
+	my @codes =
+	  @words ? split(' ', must('sh', '-c', 'curl -q "$@"; true', '-', @words[ 1 .. $#words ])) : ();
 	for my $i (0 .. $#names)
 	{
 		my $body = read_file("answer$i") // '';
 		# etcd's JSON API is there, but fails, if it cannot connect to its own URL
-		next if $body eq '' || $codes[$i] !~ ($who eq 'etcd' && $names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
-		push @seen, $names[$i], $names[$i] =~ /MemberList/ ? map { member($_) } fields(substr($body, 5), 2) : ();
+		next
+		  if $body eq ''
+		  || $codes[$i] !~ ($who eq 'etcd' && $names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
+		push @seen, $names[$i],
+		  $names[$i] =~ /MemberList/ ? map { member($_) } fields(substr($body, 5), 2) : ();
 		$has_key //= $body =~ /kept/ if $names[$i] =~ /Put/;
 	}
 	return [ sort { $a cmp $b } uniq @seen, $has_key ? 'the old key' : () ];
@@ -217,7 +261,10 @@ sub look
 sub member
 {
 	my ($bytes) = @_;
-	return ('member ' . join('', fields($bytes, 2)), (map { "peer URL $_" } fields($bytes, 3)), map { "client URL $_" } fields($bytes, 4));
+	return (
+		'member ' . join('', fields($bytes, 2)),
+		(map { "peer URL $_" } fields($bytes, 3)),
+		map { "client URL $_" } fields($bytes, 4));
 }
 
 # The strings with this number in a message of protobuf

@@ -18,15 +18,20 @@ use Test::More;
 
 # Debian's own file; of the two others, what concerns the supervision
 my %UNIT = (
-	debian    => read_file('/lib/systemd/system/etcd.service'),
-	upstream  => "[Service]\nType=notify\nUser=etcd\nRestart=always\nRestartSec=10s\n",
-	kubespray => "[Service]\nType=notify\nUser=root\nNotifyAccess=all\nRestart=always\nRestartSec=10s\n");
+	debian => read_file('/lib/systemd/system/etcd.service'),
+	upstream => "[Service]\nType=notify\nUser=etcd\nRestart=always\nRestartSec=10s\n",
+	kubespray =>
+	  "[Service]\nType=notify\nUser=root\nNotifyAccess=all\nRestart=always\nRestartSec=10s\n");
 
 sub new
 {
 	my ($class, $host) = @_;
 	plan(skip_all => "Debian's etcd is not installed") if !$UNIT{debian};
-	return bless { host => $host, cgroup => Hosts::Init::start($host), program => $host->must('command -v pg_quorum') }, $class;
+	return bless {
+		host => $host,
+		cgroup => Hosts::Init::start($host),
+		program => $host->must('command -v pg_quorum')
+	}, $class;
 }
 
 # Install one of the units, with variables for the member and further lines.  Its log begins anew.
@@ -35,8 +40,17 @@ sub install
 	my ($self, $name, $env, @lines) = @_;
 	my %env = (PG_QUORUM_BIN => Hosts::Member::bin(), ETCD_NAME => 'default', %$env);
 	$self->{log} = '/var/log/etcd-' . ++$self->{installs} . '.log';
-	$self->{host}->write_file('/etc/systemd/system/etcd.service', join("\n", $UNIT{$name}, '[Service]', 'ExecStart=', "ExecStart=$self->{program} etcd",
-			"StandardOutput=append:$self->{log}", (map { "Environment=$_=$env{$_}" } sort keys %env), @lines, ''));
+	$self->{host}->write_file(
+		'/etc/systemd/system/etcd.service',
+		join("\n",
+			$UNIT{$name},
+			'[Service]',
+			'ExecStart=',
+			"ExecStart=$self->{program} etcd",
+			"StandardOutput=append:$self->{log}",
+			(map { "Environment=$_=$env{$_}" } sort keys %env),
+			@lines,
+			''));
 	$self->{host}->must('systemctl daemon-reload && systemctl reset-failed');
 	return;
 }
@@ -57,28 +71,47 @@ sub processes
 {
 	my ($self) = @_;
 	my @processes;
-	for my $pid (sort { $a <=> $b } split(' ', read_file("$self->{cgroup}/system.slice/etcd.service/cgroup.procs") // ''))
+	for my $pid (
+		sort { $a <=> $b }
+		split(' ', read_file("$self->{cgroup}/system.slice/etcd.service/cgroup.procs") // ''))
 	{
 		my ($state, $parent) = Hosts::System::state_and_parent($pid);
 		my $title = (read_file("/proc/$pid/cmdline") // next) =~ tr/\0/ /r;
 		next if !$pid || !$parent;
 		$title = 'launcher' if $parent == $self->{host}{init} && $title =~ /pg_quorum etcd/;
 		$title = 'postmaster' if $title =~ m{\A\S+/postgres -D};
-		push(@processes, { pid => $pid, parent => $parent, state => $state, title => $title =~ s/\n.*| +\z//sr });
+		push(@processes,
+			{ pid => $pid, parent => $parent, state => $state, title => $title =~ s/\n.*| +\z//sr }
+		);
 	}
 	return @processes;
 }
 
-sub find { my ($self, $title) = @_; return first { $_->{title} =~ $title } $self->processes }
-sub pid_of { my ($self, $title) = @_; return (await(120, sub { $self->find($title) }) // croak "there is no process \"$title\"")->{pid} }
+sub find
+{
+	my ($self, $title) = @_;
+	return first { $_->{title} =~ $title } $self->processes;
+}
+
+sub pid_of
+{
+	my ($self, $title) = @_;
+	return (await(120, sub { $self->find($title) }) // croak "there is no process \"$title\"")
+	  ->{pid};
+}
 
 # The output of Debian's etcdctl, for a command that can be repeated
 sub etcdctl
 {
 	my ($self, @arguments) = @_;
 	my ($status, $output, $errors);
-	await(120, sub { ($status, $output, $errors) = $self->{host}->run([ qw(etcdctl --command-timeout=60s), @arguments ]); $status == 0 })
-	  or croak "etcdctl @arguments: $errors";
+	await(
+		120,
+		sub {
+			($status, $output, $errors) =
+			  $self->{host}->run([ qw(etcdctl --command-timeout=60s), @arguments ]);
+			$status == 0;
+		}) or croak "etcdctl @arguments: $errors";
 	return $output;
 }
 

@@ -29,16 +29,21 @@ my $http = HTTP::Tiny->new(timeout => 300);
 sub etcd_call
 {
 	my ($endpoint, $path, $request, $token) = @_;
-	my $body = $json->encode($request) =~ s/"(key|value|range_end)":(?|"([^"]*)"|(\d+))/"\"$1\":\"" . encode_base64("$2", '') . '"'/ger;
-	my $answer = $http->post("http://$endpoint/v3/$path", { content => $body, headers => { $token ? (Authorization => $token) : () } });
-	return eval { $json->decode($answer->{content}) } // croak "$path: $answer->{status} $answer->{content}";
+	my $body = $json->encode($request) =~
+	  s/"(key|value|range_end)":(?|"([^"]*)"|(\d+))/"\"$1\":\"" . encode_base64("$2", '') . '"'/ger;
+	my $answer = $http->post("http://$endpoint/v3/$path",
+		{ content => $body, headers => { $token ? (Authorization => $token) : () } });
+	return
+	  eval { $json->decode($answer->{content}) }
+	  // croak "$path: $answer->{status} $answer->{content}";
 }
 
 sub copy_folder
 {
 	my ($folder) = @_;
 	my $copy = PostgreSQL::Test::Utils::tempdir() . '/etcd';
-	system('cp', '-a', '--sparse=always', $folder, $copy) == 0 or croak "could not copy \"$folder\"";
+	system('cp', '-a', '--sparse=always', $folder, $copy) == 0
+	  or croak "could not copy \"$folder\"";
 	return $copy;
 }
 
@@ -47,24 +52,48 @@ sub write_all_kinds
 {
 	my ($endpoint) = @_;
 	my $token;
-	my $works = sub { my $answer = etcd_call($endpoint, @_, $token); croak "$_[0]: $answer->{message}" if $answer->{code}; $answer };
+	my $works = sub {
+		my $answer = etcd_call($endpoint, @_, $token);
+		croak "$_[0]: $answer->{message}" if $answer->{code};
+		$answer;
+	};
 	my $fails = sub { etcd_call($endpoint, @_, $token)->{code} or croak "$_[0] was not refused" };
 	my $put = sub { { request_put => { key => $_[0], value => $_[1] } } };
-	my $at  = $works->('kv/put', { key => 'a', value => 'in the WAL' })->{header}{revision};
+	my $at = $works->('kv/put', { key => 'a', value => 'in the WAL' })->{header}{revision};
 
-	for my $compare ([ MOD => mod_revision => $at ], [ MOD => mod_revision => $at - 1 ], [ CREATE => create_revision => 2 ])
+	for my $compare (
+		[ MOD => mod_revision => $at ],
+		[ MOD => mod_revision => $at - 1 ],
+		[ CREATE => create_revision => 2 ])
 	{
-		$works->('kv/txn', { compare => [ { key => 'a', target => $compare->[0], $compare->[1] => $compare->[2] } ],
-				success => [ $put->("yes/@$compare", 1), $put->('both', 'yes') ], failure => [ $put->("no/@$compare", 1) ] });
+		$works->(
+			'kv/txn',
+			{
+				compare =>
+				  [ { key => 'a', target => $compare->[0], $compare->[1] => $compare->[2] } ],
+				success => [ $put->("yes/@$compare", 1), $put->('both', 'yes') ],
+				failure => [ $put->("no/@$compare", 1) ]
+			});
 	}
 	$works->('kv/deleterange', { key => 'old/2', range_end => 'old/4' });
 	$works->('lease/grant', { ID => $_, TTL => 5000 + $_ }) for 2, 3;
 	$works->('kv/put', { key => "leased/$_", value => 1, lease => $_ }) for 1 .. 3;
 	$works->('lease/revoke', { ID => $_ }) for 1, 3;
 	$fails->('kv/put', { key => 'without/lease', value => 1, lease => 3 });
-	$works->('kv/txn', { success => [ { request_range => { key => 'a', revision => 2 } }, $put->('before/compaction', 1) ] });
+	$works->(
+		'kv/txn',
+		{
+			success => [
+				{ request_range => { key => 'a', revision => 2 } }, $put->('before/compaction', 1)
+			]
+		});
 	$works->('kv/compaction', { revision => 4 });
-	$fails->('kv/txn', { success => [ { request_range => { key => 'a', revision => 2 } }, $put->('after/compaction', 1) ] });
+	$fails->(
+		'kv/txn',
+		{
+			success =>
+			  [ { request_range => { key => 'a', revision => 2 } }, $put->('after/compaction', 1) ]
+		});
 	$works->('kv/put', { key => "large/$_", value => $_ x 200_000 }) for 1, 2;
 
 	$works->('maintenance/alarm', { action => 'ACTIVATE', alarm => 'NOSPACE', memberID => 1 });
@@ -72,7 +101,12 @@ sub write_all_kinds
 	$works->('kv/deleterange', { key => 'old/5' });
 	$works->('maintenance/alarm', { action => 'DEACTIVATE', alarm => 'NOSPACE', memberID => 1 });
 
-	$works->('auth/role/grant', { name => 'writer', perm => { permType => 'READWRITE', key => 'own/', range_end => 'own0' } });
+	$works->(
+		'auth/role/grant',
+		{
+			name => 'writer',
+			perm => { permType => 'READWRITE', key => 'own/', range_end => 'own0' }
+		});
 	$works->('auth/user/grant', { user => 'alice', role => 'writer' });
 	$works->('auth/enable', {});
 	$token = $works->('auth/authenticate', { name => 'alice', password => 'of-alice' })->{token};
@@ -91,9 +125,12 @@ sub etcd_ahead
 {
 	my ($etcd, $more) = @_;
 	my $endpoint = $etcd->start->endpoint(1);
-	etcd_call($endpoint, @$_) for [ 'kv/put', { key => 'a', value => 'in the database' } ], [ 'lease/grant', { ID => 1, TTL => 5001 } ],
+	etcd_call($endpoint, @$_)
+	  for [ 'kv/put', { key => 'a', value => 'in the database' } ],
+	  [ 'lease/grant', { ID => 1, TTL => 5001 } ],
 	  [ 'auth/role/add', { name => 'writer' } ], [ 'auth/role/add', { name => 'root' } ],
-	  (map { [ 'auth/user/add', { name => $_, password => "of-$_" } ] } qw(root alice)), [ 'auth/user/grant', { user => 'root', role => 'root' } ],
+	  (map { [ 'auth/user/add', { name => $_, password => "of-$_" } ] } qw(root alice)),
+	  [ 'auth/user/grant', { user => 'root', role => 'root' } ],
 	  map { [ 'kv/put', { key => "old/$_", value => $_, lease => $_ == 1 ? 1 : 0 } ] } 1 .. 6;
 	$etcd->stop_member(1);
 	my $database = slurp_file($etcd->data_folder(1) . '/member/snap/db');
@@ -112,21 +149,42 @@ sub etcd_ahead
 sub all_of
 {
 	my ($endpoint, $shift) = @_;
-	my $token = etcd_call($endpoint, 'auth/authenticate', { name => 'root', password => 'of-root' })->{token};
-	my $call  = sub { my $answer = etcd_call($endpoint, @_, $token); croak "$_[0]: $answer->{message}" if $answer->{code}; $answer };
-	my $keys  = sub {
-		my $answer = etcd_call($endpoint, 'kv/range', { key => ' ', range_end => '~', revision => $_[0] }, $token);
+	my $token =
+	  etcd_call($endpoint, 'auth/authenticate', { name => 'root', password => 'of-root' })->{token};
+	my $call = sub {
+		my $answer = etcd_call($endpoint, @_, $token);
+		croak "$_[0]: $answer->{message}" if $answer->{code};
+		$answer;
+	};
+	my $keys = sub {
+		my $answer =
+		  etcd_call($endpoint, 'kv/range', { key => ' ', range_end => '~', revision => $_[0] },
+			$token);
 		return $answer->{message} // map {
-			join(' ', decode_base64($_->{key}), unpack('%32C*', $_->{value}), $_->{create_revision} - ($shift // 0), $_->{mod_revision} - ($shift // 0),
-				$_->{version}, $_[0] ? () : $_->{lease} // 0)
+			join(' ',
+				decode_base64($_->{key}),
+				unpack('%32C*', $_->{value}),
+				$_->{create_revision} - ($shift // 0),
+				$_->{mod_revision} - ($shift // 0),
+				$_->{version},
+				$_[0] ? () : $_->{lease} // 0)
 		} @{ $answer->{kvs} };
 	};
 	my $revision = $call->('kv/range', { key => 'a' })->{header}{revision};
-	my @leases   = sort map { $_->{ID} } @{ $call->('lease/leases', {})->{leases} };
-	return join("\n", $revision - ($shift // 0), $keys->(0), (defined $shift ? () : map { $keys->($_) } 3, 4, $revision - 9, $revision - 1),
+	my @leases = sort map { $_->{ID} } @{ $call->('lease/leases', {})->{leases} };
+	return join(
+		"\n",
+		$revision - ($shift // 0),
+		$keys->(0),
+		(defined $shift ? () : map { $keys->($_) } 3, 4, $revision - 9, $revision - 1),
 		(map { "lease $_ " . $call->('lease/timetolive', { ID => $_ })->{grantedTTL} } @leases),
-		$json->encode([ $call->('auth/role/list', {})->{roles}, $call->('auth/user/list', {})->{users},
-				$call->('auth/user/get', { name => 'alice' })->{roles}, $call->('auth/role/get', { role => 'writer' })->{perm} ]));
+		$json->encode(
+			[
+				$call->('auth/role/list', {})->{roles},
+				$call->('auth/user/list', {})->{users},
+				$call->('auth/user/get', { name => 'alice' })->{roles},
+				$call->('auth/role/get', { role => 'writer' })->{perm}
+			]));
 }
 
 # ---------------------------------------------------------------------------
@@ -137,14 +195,24 @@ my @CRC = map { my $c = $_; $c = $c & 1 ? 0x82F63B78 ^ $c >> 1 : $c >> 1 for 1 .
 
 sub varint { my ($n) = @_; return $n < 128 ? chr($n) : chr($n & 127 | 128) . varint($n >> 7) }
 sub number { my ($field, $n) = @_; return varint($field << 3) . varint($n) }
-sub string { my ($field, $bytes) = @_; return varint($field << 3 | 2) . varint(length $bytes) . $bytes }
+
+sub string
+{
+	my ($field, $bytes) = @_;
+	return varint($field << 3 | 2) . varint(length $bytes) . $bytes;
+}
 
 # The fields of a message that has only numbers and strings
 sub fields
 {
 	my ($bytes) = @_;
 	my %field;
-	my $next = sub { $bytes =~ s/^([\x80-\xff]*.)//s; my $n = 0; $n = $n << 7 | $_ & 127 for reverse unpack('C*', $1); $n };
+	my $next = sub {
+		$bytes =~ s/^([\x80-\xff]*.)//s;
+		my $n = 0;
+		$n = $n << 7 | $_ & 127 for reverse unpack('C*', $1);
+		$n;
+	};
 	while (length $bytes)
 	{
 		my $tag = $next->();
@@ -188,9 +256,10 @@ sub append
 	my ($self, $type, $data) = @_;
 	my $crc = $self->{crc} ^ 0xFFFFFFFF;
 	$crc = $CRC[ ($crc ^ $_) & 255 ] ^ $crc >> 8 for unpack('C*', $data);
-	my $packed  = number(1, $type) . number(2, $self->{crc} = $crc ^ 0xFFFFFFFF) . string(3, $data);
+	my $packed = number(1, $type) . number(2, $self->{crc} = $crc ^ 0xFFFFFFFF) . string(3, $data);
 	my $padding = -length($packed) % 8;
-	$self->write_at($self->{offset}, pack('V x3 C', length $packed, $padding && 128 | $padding) . $packed . "\0" x $padding);
+	$self->write_at($self->{offset},
+		pack('V x3 C', length $packed, $padding && 128 | $padding) . $packed . "\0" x $padding);
 	$self->{offset} += 8 + length($packed) + $padding;
 	return;
 }
@@ -199,14 +268,22 @@ sub append
 sub request
 {
 	my ($self, $index, $term, $request, $auth_revision, $user) = @_;
-	$self->append(2, number(2, $term) . number(3, $index) . string(4, $request . string(100, string(2, $user // 'root') . number(3, $auth_revision // 1000))));
+	$self->append(
+		2,
+		number(2, $term)
+		  . number(3, $index)
+		  . string(
+			4,
+			$request . string(100, string(2, $user // 'root') . number(3, $auth_revision // 1000)))
+	);
 	return;
 }
 
 sub put
 {
 	my ($self, $index, $term, $key, $value, $auth_revision) = @_;
-	return $self->request($index, $term, string(4, string(1, $key) . string(2, $value)), $auth_revision);
+	return $self->request($index, $term, string(4, string(1, $key) . string(2, $value)),
+		$auth_revision);
 }
 
 # Begin a new segment, whose first entry would have this index
@@ -214,7 +291,9 @@ sub cut
 {
 	my ($self, $index) = @_;
 	truncate($self->{file}, $self->{offset}) or croak "could not shorten the WAL: $!";
-	append_to_file($self->{file} = sprintf('%s/%016x-%016x.wal', $self->{folder}, $self->{segments}++, $index), "\0" x 65536);
+	append_to_file(
+		$self->{file} = sprintf('%s/%016x-%016x.wal', $self->{folder}, $self->{segments}++, $index),
+		"\0" x 65536);
 	$self->{offset} = 0;
 	$self->append(4, '');
 	$self->append(1, $self->{metadata});

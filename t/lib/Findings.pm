@@ -30,7 +30,8 @@ sub causes
 	my $diagnosis;
 	my $find = sub {
 		$diagnosis = ref $source eq 'CODE' ? $source->() : $source;
-		my $document = ref $diagnosis ? $diagnosis : eval { JSON::PP->new->decode($diagnosis) } // {};
+		my $document =
+		  ref $diagnosis ? $diagnosis : eval { JSON::PP->new->decode($diagnosis) } // {};
 		return first { $_->{id} eq $id } @{ $document->{findings} // [] };
 	};
 	my $finding = ref $source eq 'CODE' ? await(120, $find) : $find->();

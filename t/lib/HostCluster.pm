@@ -24,20 +24,22 @@ use Test::More;
 use Time::HiRes 'sleep';
 
 # Without these, a client waits for hours for a machine that has died.
-use constant PATIENCE => 'connect_timeout=3 keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=8000';
+use constant PATIENCE =>
+  'connect_timeout=3 keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=8000';
 
 sub new
 {
 	my ($class, $bed, @hosts) = @_;
 	return bless {
-		name    => 'hosts',
-		bed     => $bed,
-		hosts   => \@hosts,
-		count   => scalar @hosts,
-		size    => scalar @hosts,
-		client  => $bed->add('clients'),
-		loads   => 0,
-		clients => 0 }, $class;
+		name => 'hosts',
+		bed => $bed,
+		hosts => \@hosts,
+		count => scalar @hosts,
+		size => scalar @hosts,
+		client => $bed->add('clients'),
+		loads => 0,
+		clients => 0
+	}, $class;
 }
 
 # A cluster whose members know each other by their names in the name server.
@@ -50,14 +52,23 @@ sub by_names
 	return $class->new($bed, $first, @others);
 }
 
-sub host   { my ($self, $i) = @_; return $self->{hosts}[ $i - 1 ] }
+sub host { my ($self, $i) = @_; return $self->{hosts}[ $i - 1 ] }
 sub client { my ($self) = @_; return $self->{client} }
 
 sub is_running { my ($self, $i) = @_; return $self->host($i)->is_running }
-sub sql        { my ($self, $i, $query) = @_; return $self->host($i)->sql($query) }
-sub try_sql    { my ($self, $i, $query) = @_; return $self->host($i)->is_on ? $self->host($i)->try_sql($query) : undef }
+sub sql { my ($self, $i, $query) = @_; return $self->host($i)->sql($query) }
 
-sub server_logs { my ($self) = @_; return map { $_->server_log // '' } grep { $_->is_on } @{ $self->{hosts} } }
+sub try_sql
+{
+	my ($self, $i, $query) = @_;
+	return $self->host($i)->is_on ? $self->host($i)->try_sql($query) : undef;
+}
+
+sub server_logs
+{
+	my ($self) = @_;
+	return map { $_->server_log // '' } grep { $_->is_on } @{ $self->{hosts} };
+}
 
 sub conninfo
 {
@@ -107,8 +118,11 @@ sub withstands
 {
 	my ($self, $name, $role, $fault, $mend, %args) = @_;
 	my @others = ($self->leader, $self->followers);
-	my @victims = splice(@others, $role eq 'follower' ? 1 : 0, $role eq 'minority' ? (@others - 1) / 2 : 1);
-	my ($hit, $spared) = map { [ map { $self->host($_) } @$_ ] } \@victims, \@others;
+	my @victims =
+	  splice(@others, $role eq 'follower' ? 1 : 0, $role eq 'minority' ? (@others - 1) / 2 : 1);
+	my ($hit, $spared) = map {
+		[ map { $self->host($_) } @$_ ]
+	} \@victims, \@others;
 	$hit = $hit->[0] if $role ne 'minority';
 	my $seconds = $args{seconds} // 3;
 	$name = "$name ($role)";
@@ -117,13 +131,19 @@ sub withstands
 		$name,
 		sub {
 			$fault->($hit, $spared);
-			is(scalar(grep { defined $self->try_sql($_, "SELECT quorum.put('large', repeat('x', 20000))") } @others),
-				scalar @others, "$name: the others take writes");
+			is( scalar(
+					grep {
+						defined $self->try_sql($_, "SELECT quorum.put('large', repeat('x', 20000))")
+					} @others),
+				scalar @others,
+				"$name: the others take writes");
 			sleep($seconds);
 			$mend->($hit, $spared);
 			$self->agreed;
 		},
-		rate => 10, duration => $seconds + 300, timeout => 60);
+		rate => 10,
+		duration => $seconds + 300,
+		timeout => 60);
 	my ($answered, @failed) = $self->calls_through($load, @others);
 	is(join("\n", @failed), '', "$name: none of $answered calls through the others failed");
 	return;

@@ -26,8 +26,16 @@ sub pg_ctl
 {
 	my ($host, $action) = @_;
 	my $member = $host->member;
-	my $log = $member->{cluster} ? "/var/log/postgresql/postgresql-$member->{version}-$member->{cluster}.log" : "$member->{data}/server.log";
-	$host->must([ qw(pg_ctl -t 240 -D), $member->{data}, '-l', $log, '-o', '-c config_file=' . $host->config_dir . '/postgresql.conf', $action ],
+	my $log =
+	  $member->{cluster}
+	  ? "/var/log/postgresql/postgresql-$member->{version}-$member->{cluster}.log"
+	  : "$member->{data}/server.log";
+	$host->must(
+		[
+			qw(pg_ctl -t 240 -D),
+			$member->{data}, '-l', $log, '-o',
+			'-c config_file=' . $host->config_dir . '/postgresql.conf', $action
+		],
 		user => 'postgres');
 	return;
 }
@@ -35,7 +43,9 @@ sub pg_ctl
 sub configure
 {
 	my ($host, %settings) = @_;
-	$host->sql(join('', map { "ALTER SYSTEM SET pg_quorum.$_ = '$settings{$_}'; " } sort keys %settings) . 'SELECT pg_reload_conf()');
+	$host->sql(
+		join('', map { "ALTER SYSTEM SET pg_quorum.$_ = '$settings{$_}'; " } sort keys %settings)
+		  . 'SELECT pg_reload_conf()');
 	return;
 }
 
@@ -46,9 +56,12 @@ sub be_patient { my (@hosts) = @_; configure($_, request_timeout => '2min') for 
 sub make_leader
 {
 	my ($bed, $host) = @_;
-	$bed->wait_until($host->name . ' to lead', sub {
+	$bed->wait_until(
+		$host->name . ' to lead',
+		sub {
 			my $leader = $bed->leader;
-			$leader->try_sql("SELECT quorum.move_leader('" . $host->name . "')") if $leader != $host;
+			$leader->try_sql("SELECT quorum.move_leader('" . $host->name . "')")
+			  if $leader != $host;
 			return $leader == $host;
 		}) or croak $host->name . ' does not lead';
 	return;
@@ -59,7 +72,8 @@ sub set_timeouts
 	my ($bed, $host, $election, $heartbeat) = @_;
 	my $logged = length($host->server_log);
 	configure($host, election_timeout => $election, heartbeat_interval => $heartbeat);
-	$bed->wait_until('new timeouts', sub { substr($host->server_log, $logged) =~ /new timeouts/ }) or croak $host->name . ' keeps its timeouts';
+	$bed->wait_until('new timeouts', sub { substr($host->server_log, $logged) =~ /new timeouts/ })
+	  or croak $host->name . ' keeps its timeouts';
 	return;
 }
 
@@ -79,6 +93,11 @@ sub prevent_elections
 }
 
 # Give these members the default timeouts again.
-sub allow_elections { my ($bed, @hosts) = @_; set_timeouts($bed, $_, '1s', '100ms') for @hosts; return }
+sub allow_elections
+{
+	my ($bed, @hosts) = @_;
+	set_timeouts($bed, $_, '1s', '100ms') for @hosts;
+	return;
+}
 
 1;

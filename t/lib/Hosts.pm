@@ -45,14 +45,19 @@ sub obstacle
 {
 	return 'hosts need root' if $> != 0;
 	my @folders = split(/:/, Hosts::System::PATH);
-	for my $program (qw(ip nft dnsmasq vde_switch wirefilter mkfs.ext4 losetup unshare nsenter setpriv))
+	for my $program (
+		qw(ip nft dnsmasq vde_switch wirefilter mkfs.ext4 losetup unshare nsenter setpriv))
 	{
 		return "hosts need the program $program" unless first { -x "$_/$program" } @folders;
 	}
-	return 'hosts need loop devices and tap devices' unless -w '/dev/loop-control' && -w '/dev/net/tun';
+	return 'hosts need loop devices and tap devices'
+	  unless -w '/dev/loop-control' && -w '/dev/net/tun';
 	return 'hosts need namespaces, which are not permitted here'
-	  unless eval { must(qw(unshare --net --mount --uts --ipc --pid --fork --mount-proc), 'sh', '-c',
-			'ip link add name lan type bridge && nft add table bridge lan'); 1 };
+	  unless eval {
+		must(qw(unshare --net --mount --uts --ipc --pid --fork --mount-proc),
+			'sh', '-c', 'ip link add name lan type bridge && nft add table bridge lan');
+		1;
+	  };
 	return;
 }
 
@@ -75,10 +80,13 @@ sub new
 	my $logs = $args{logs} // ($ENV{TESTLOGDIR} ? "$ENV{TESTLOGDIR}/hosts" : '/run/bed/logs');
 	my $self = bless {
 		folder => '/run/bed',
-		logs   => File::Spec->rel2abs($logs),
-		disks  => $args{disks} ? tempdir(DIR => File::Spec->rel2abs($args{disks}), CLEANUP => 1) : '/run/bed',
-		hosts  => [],
-		last_number => 0 }, $class;
+		logs => File::Spec->rel2abs($logs),
+		disks => $args{disks}
+		? tempdir(DIR => File::Spec->rel2abs($args{disks}), CLEANUP => 1)
+		: '/run/bed',
+		hosts => [],
+		last_number => 0
+	}, $class;
 	make_path($self->{folder}, $self->{logs});
 	$self->start_network;
 	$self->start_name_server;
@@ -97,10 +105,19 @@ sub add
 }
 
 sub hosts { my ($self) = @_; return @{ $self->{hosts} } }
-sub host { my ($self, $name) = @_; return first { $_->name eq $name } $self->hosts }
+
+sub host
+{
+	my ($self, $name) = @_;
+	return first { $_->name eq $name } $self->hosts;
+}
 
 # The hosts on which create() or join_cluster() has made a member.
-sub members { my ($self) = @_; return grep { $_->{member} } $self->hosts }
+sub members
+{
+	my ($self) = @_;
+	return grep { $_->{member} } $self->hosts;
+}
 
 # The last part of an address that no host has had.
 sub new_number
@@ -120,9 +137,12 @@ sub cluster
 	$_->join_cluster($first, @options) for @others;
 	for my $host ($first, @others)
 	{
-		$self->wait_until("$size voters on " . $host->name,
-			sub { ($host->try_sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner') // 0) == $size })
-		  or croak 'the cluster is not complete';
+		$self->wait_until(
+			"$size voters on " . $host->name,
+			sub {
+				($host->try_sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner') // 0)
+				  == $size;
+			}) or croak 'the cluster is not complete';
 	}
 	return ($first, @others);
 }
@@ -144,7 +164,8 @@ sub leader
 	return $self->wait_until(
 		"a leader among $names",
 		sub {
-			my %said = map { ($_->try_sql('SELECT leader, term FROM quorum.status') // '') => 1 } @among;
+			my %said =
+			  map { ($_->try_sql('SELECT leader, term FROM quorum.status') // '') => 1 } @among;
 			my ($name) = keys %said == 1 ? (keys %said)[0] =~ /^(.+)\|/ : ();
 			return first { $_->name eq ($name // '') } @among;
 		}) // croak "there is no leader among $names";

@@ -28,7 +28,8 @@ sub bytes_of { my ($text) = @_; return encode_base64($text, '') }
 sub new
 {
 	my ($class, $cluster, $member) = @_;
-	my $self = bless { raw => RawClient->new('127.0.0.1:' . $cluster->port($member)), heard => [] }, $class;
+	my $self = bless { raw => RawClient->new('127.0.0.1:' . $cluster->port($member)), heard => [] },
+	  $class;
 	my $startup = pack('nn(Z*)*', 3, 0, user => $cluster->superuser, database => 'postgres', '');
 	$self->{raw}->send(pack('N', 4 + length $startup) . $startup);
 	$self->result;
@@ -53,7 +54,8 @@ sub receive
 	if ($type eq 'A')
 	{
 		my ($sender, $channel, $payload) = unpack('NZ*Z*', $body);
-		push @{ $self->{heard} }, $sender == 0 && $channel eq 'quorum_poll' ? decode_json($payload) : "$channel: $payload";
+		push @{ $self->{heard} },
+		  $sender == 0 && $channel eq 'quorum_poll' ? decode_json($payload) : "$channel: $payload";
 	}
 	return $type;
 }
@@ -84,7 +86,8 @@ sub sql
 sub poll_once
 {
 	my ($self, @items) = @_;
-	my $request = encode_json({ items => \@items, pid => $self->{pid}, bulk => \1, seen => $self->{seen} });
+	my $request =
+	  encode_json({ items => \@items, pid => $self->{pid}, bulk => \1, seen => $self->{seen} });
 	my $answer = decode_json($self->sql("SELECT quorum.poll('$request')"));
 	$self->{seen} = $answer->{revision} // $self->{seen};
 	return $answer;

@@ -32,9 +32,12 @@ sub cluster_flags
 	my $peer_url = sub { ($scheme{peer} // 'http') . '://' . $_[0]->address . ':2380' };
 	my $client_url = ($scheme{client} // 'http') . '://' . $host->address . ':2379';
 	return (
-		'--name' => $host->name, '--data-dir' => DATA_DIR,
-		'--initial-advertise-peer-urls' => $peer_url->($host), '--listen-peer-urls' => $peer_url->($host),
-		'--listen-client-urls' => "$client_url,http://127.0.0.1:2379", '--advertise-client-urls' => $client_url,
+		'--name' => $host->name,
+		'--data-dir' => DATA_DIR,
+		'--initial-advertise-peer-urls' => $peer_url->($host),
+		'--listen-peer-urls' => $peer_url->($host),
+		'--listen-client-urls' => "$client_url,http://127.0.0.1:2379",
+		'--advertise-client-urls' => $client_url,
 		'--initial-cluster-token' => 'etcd-cluster-1',
 		'--initial-cluster' => join(',', map { $_->name . '=' . $peer_url->($_) } @$hosts),
 		'--initial-cluster-state' => 'new');
@@ -47,14 +50,21 @@ sub cluster_flags
 sub start
 {
 	my ($class, $host, $flags, %args) = @_;
-	my $self = $host->start([ @{ $args{command} // [qw(pg_quorum etcd)] }, @$flags ], %args, merge => 1, stdin => '',
+	my $self = $host->start(
+		[ @{ $args{command} // [qw(pg_quorum etcd)] }, @$flags ], %args,
+		merge => 1,
+		stdin => '',
 		env => { PG_QUORUM_BIN => Hosts::Member::bin(), %{ $args{env} // {} } });
 	@$self{qw(host flags args)} = ($host, $flags, \%args);
 	return bless $self, $class;
 }
 
 # Start another one like it, with further flags.
-sub again { my ($self, @flags) = @_; return Launched->start($self->{host}, [ @{ $self->{flags} }, @flags ], %{ $self->{args} }) }
+sub again
+{
+	my ($self, @flags) = @_;
+	return Launched->start($self->{host}, [ @{ $self->{flags} }, @flags ], %{ $self->{args} });
+}
 
 sub host { my ($self) = @_; return $self->{host} }
 
@@ -62,7 +72,8 @@ sub host { my ($self) = @_; return $self->{host} }
 sub await_ready
 {
 	my ($self) = @_;
-	$self->hear(qr/ready to serve client requests/, 180) or croak $self->host->name . ' has not become ready';
+	$self->hear(qr/ready to serve client requests/, 180)
+	  or croak $self->host->name . ' has not become ready';
 	return $self;
 }
 
@@ -74,19 +85,25 @@ sub try_etcdctl
 {
 	my ($self, @arguments) = @_;
 	(my $status, my $output, $self->{complaint}) =
-	  $self->host->run([ qw(etcdctl --dial-timeout=60s --command-timeout=60s), @arguments ], env => { ETCDCTL_API => 3 });
+	  $self->host->run([ qw(etcdctl --dial-timeout=60s --command-timeout=60s), @arguments ],
+		env => { ETCDCTL_API => 3 });
 	return $status == 0 ? $output : undef;
 }
 
 # The same, but dies if it fails
-sub etcdctl { my ($self, @arguments) = @_; return $self->try_etcdctl(@arguments) // croak "etcdctl @arguments: $self->{complaint}" }
+sub etcdctl
+{
+	my ($self, @arguments) = @_;
+	return $self->try_etcdctl(@arguments) // croak "etcdctl @arguments: $self->{complaint}";
+}
 
 # The same for a command that can be repeated: on a busy machine, any call can time out
 sub insist
 {
 	my ($self, @arguments) = @_;
 	my $output;
-	Hosts::System::await(180, sub { defined($output = $self->try_etcdctl(@arguments)) || !$self->is_running });
+	Hosts::System::await(180,
+		sub { defined($output = $self->try_etcdctl(@arguments)) || !$self->is_running });
 	return $output // croak "etcdctl @arguments: $self->{complaint}";
 }
 

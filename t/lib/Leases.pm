@@ -21,7 +21,11 @@ use Exporter 'import';
 our @EXPORT_OK = qw(ask_lessor lease_term await_lessor);
 
 # The leader answers once it counts the time of leases.  It needs no apply for that.
-sub ask_lessor { my ($cluster, $i) = @_; return $cluster->sql($i, "SELECT quorum.lease_keepalive_many('{987654321}')") }
+sub ask_lessor
+{
+	my ($cluster, $i) = @_;
+	return $cluster->sql($i, "SELECT quorum.lease_keepalive_many('{987654321}')");
+}
 
 # The leader of this term, or of a later one, counts the time from now on.
 sub lease_term
@@ -36,7 +40,9 @@ sub lease_term
 sub await_lessor
 {
 	my ($cluster, $i, $term, $is_done, $pass_time) = @_;
-	return $cluster->wait_until('the leader to act on a lease', sub {
+	return $cluster->wait_until(
+		'the leader to act on a lease',
+		sub {
 			return 1 if $is_done->();
 			my $present = lease_term($cluster, $i);
 			$pass_time->() if $present != $term;

@@ -27,7 +27,8 @@ my @folders;
 END
 {
 	local $? = 0;
-	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ]) for map { glob("$_/*/*/data") } @folders;
+	run_command([ "$bin/pg_ctl", qw(stop -m immediate -D), $_ ])
+	  for map { glob("$_/*/*/data") } @folders;
 }
 
 # The arguments are the names of members that run a release, each with that release.
@@ -39,15 +40,21 @@ sub new
 }
 
 sub home { my ($self, $name) = @_; return "$self->{folder}/$name" }
-sub port { my ($self, $name) = @_; return $self->{port}{$name} //= PostgreSQL::Test::Cluster::get_free_port() }
+
+sub port
+{
+	my ($self, $name) = @_;
+	return $self->{port}{$name} //= PostgreSQL::Test::Cluster::get_free_port();
+}
 
 sub command
 {
 	my ($self, $name, @words) = @_;
 	my $release = $self->{release_of}{$name};
-	my $tree    = $release ? $release->{source} : dirname(__FILE__) . '/../..';
+	my $tree = $release ? $release->{source} : dirname(__FILE__) . '/../..';
 	local $ENV{PG_QUORUM_HOME} = $self->home($name);
-	IPC::Run::run([ "$tree/cli/pg_quorum", @words ], '<', \undef, '>&', \my $output, IPC::Run::timeout(600));
+	IPC::Run::run([ "$tree/cli/pg_quorum", @words ],
+		'<', \undef, '>&', \my $output, IPC::Run::timeout(600));
 	return ($? >> 8) . ": $output";
 }
 
@@ -55,7 +62,8 @@ sub options_of
 {
 	my ($self, $name) = @_;
 	my $release = $self->{release_of}{$name};
-	return ('--name', $name, '--address', '127.0.0.1', '--port', $self->port($name), '--bin', $release ? "$release->{postgres}/bin" : $bin);
+	return ('--name', $name, '--address', '127.0.0.1', '--port', $self->port($name), '--bin',
+		$release ? "$release->{postgres}/bin" : $bin);
 }
 
 sub create
@@ -70,14 +78,18 @@ sub join_to
 {
 	my ($self, $name, $other, @options) = @_;
 	local $ENV{PG_QUORUM_TOKEN} = $self->{token};
-	return $self->command($name, 'join', $self->options_of($name), @options, '127.0.0.1:' . $self->port($other));
+	return $self->command($name, 'join', $self->options_of($name),
+		@options, '127.0.0.1:' . $self->port($other));
 }
 
 # The output of statements, which must succeed
 sub sql
 {
 	my ($self, $name, $sql) = @_;
-	my @psql = ("$bin/psql", qw(-XAtq -v ON_ERROR_STOP=1 -U postgres -d postgres), '-h', $self->home($name) . "/$name/data", '-p', $self->port($name));
+	my @psql = (
+		"$bin/psql", qw(-XAtq -v ON_ERROR_STOP=1 -U postgres -d postgres),
+		'-h', $self->home($name) . "/$name/data",
+		'-p', $self->port($name));
 	local $ENV{PGOPTIONS} = '-c pg_quorum.request_timeout=2min';
 	my ($output, $errors);
 	IPC::Run::run(\@psql, '<', \$sql, '>', \$output, '2>', \$errors) or croak($errors);

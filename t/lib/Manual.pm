@@ -33,27 +33,34 @@ sub text_of
 sub section
 {
 	my ($text, $heading) = @_;
-	return $text =~ /^#+ \Q$heading\E\n(.*?)(?=^#+ |\z)/ms ? $1 : croak "there is no heading \"$heading\"";
+	return $text =~ /^#+ \Q$heading\E\n(.*?)(?=^#+ |\z)/ms
+	  ? $1
+	  : croak "there is no heading \"$heading\"";
 }
 
 # The rows, as arrays of cells, of all tables whose first column has this title
 sub rows
 {
 	my ($text, $title) = @_;
-	my @tables = $text =~ /^\| \Q$title\E \|.*\n\|-.*\n((?:\|.*\n)+)/mg or croak "there is no table \"$title\"";
+	my @tables = $text =~ /^\| \Q$title\E \|.*\n\|-.*\n((?:\|.*\n)+)/mg
+	  or croak "there is no table \"$title\"";
 	return map { [/\| *(.*?) *(?=(?<!\\)\|)/g] } map { split(/\n/) } @tables;
 }
 
 # All that is in backticks
-sub quoted { my (@texts) = @_; return map { /`([^`]+)`/g } @texts }
+sub quoted
+{
+	my (@texts) = @_;
+	return map { /`([^`]+)`/g } @texts;
+}
 
 # Test that two lists have the same elements, and name all that differ.
 sub agree
 {
 	my ($manual, $product, $name) = @_;
 	local $Test::Builder::Level = $Test::Builder::Level + 1;    ## no critic (ProhibitPackageVars)
-	my %manual      = map { ($_ => 1) } @$manual;
-	my %product     = map { ($_ => 1) } @$product;
+	my %manual = map { ($_ => 1) } @$manual;
+	my %product = map { ($_ => 1) } @$product;
 	my @differences = (
 		(map { "only in the manual:  $_\n" } grep { !$product{$_} } sort keys %manual),
 		(map { "only in the product: $_\n" } grep { !$manual{$_} } sort keys %product));

@@ -44,8 +44,10 @@ sub of
 	my @environment = map { "$_=$ENV{$_}" } sort grep { /^(?:PG|LANG|LC_|TZ$|HOME$)/ } keys %ENV;
 
 	# Each start of a host has another command, and what was made for the earlier ones holds descriptors.
-	delete @all{ grep { $all{$_}{owner} == $$ && $all{$_}->has_ended } keys %all } if keys %all > 50;
-	return $all{ join("\0", $$, $conninfo, @command, @environment) } //= $class->new($conninfo, @command);
+	delete @all{ grep { $all{$_}{owner} == $$ && $all{$_}->has_ended } keys %all }
+	  if keys %all > 50;
+	return $all{ join("\0", $$, $conninfo, @command, @environment) } //=
+	  $class->new($conninfo, @command);
 }
 
 # Call a function that asks the same again and again.  Meanwhile a session is only reset
@@ -65,10 +67,16 @@ sub keep_all_sessions { $mode{keep} = 1; return }
 sub new
 {
 	my ($class, $conninfo, @command) = @_;
-	my $self = bless { conninfo => $conninfo, command => \@command, owner => $$, folder => File::Temp->newdir }, $class;
+	my $self = bless {
+		conninfo => $conninfo,
+		command => \@command,
+		owner => $$,
+		folder => File::Temp->newdir
+	}, $class;
 
 	# psql ends when it has no connection.  So between sessions it has one to this socket.
-	$self->{rest} = IO::Socket::UNIX->new(Local => "$self->{folder}/.s.PGSQL.1", Listen => 1) or croak "no socket: $!";
+	$self->{rest} = IO::Socket::UNIX->new(Local => "$self->{folder}/.s.PGSQL.1", Listen => 1)
+	  or croak "no socket: $!";
 	open(my $file, '>', "$self->{folder}/script") or croak "no script: $!";
 	close($file);
 	chmod(0755, $self->{folder}, "$self->{folder}/script");
@@ -80,7 +88,8 @@ sub start
 {
 	my ($self) = @_;
 	my @ends;
-	(pipe($ends[0], $self->{in}) && pipe($self->{out}, $ends[1]) && pipe($self->{err}, $ends[2])) or croak "no pipe: $!";
+	(pipe($ends[0], $self->{in}) && pipe($self->{out}, $ends[1]) && pipe($self->{err}, $ends[2]))
+	  or croak "no pipe: $!";
 	$self->{pid} = fork() // croak "could not fork: $!";
 	if ($self->{pid} == 0)
 	{
@@ -89,7 +98,8 @@ sub start
 
 		# The pipes of IPC::Run outlast an exec.  Their readers would see no end while this psql lives.
 		POSIX::close($_) for grep { $_ > 2 } map { m{(\d+)$} } glob('/dev/fd/*');
-		exec(@{ $self->{command} }, '-XAtqw', '-d', $self->{conninfo}, '-f', '-') or POSIX::_exit(127);
+		exec(@{ $self->{command} }, '-XAtqw', '-d', $self->{conninfo}, '-f', '-')
+		  or POSIX::_exit(127);
 	}
 	return;
 }
@@ -135,13 +145,14 @@ sub execute
 {
 	my ($self, $lines, $seconds) = @_;
 	my $deadline = $seconds && clock_gettime(CLOCK_MONOTONIC) + $seconds;
-	my $mark     = "end of script $$ " . ++$self->{scripts} . "\n";
-	my @pipes    = @$self{qw(out err)};
-	my %text     = map { $_ => '' } @pipes;
-	my $open     = IO::Select->new(@pipes, $self->{rest});
+	my $mark = "end of script $$ " . ++$self->{scripts} . "\n";
+	my @pipes = @$self{qw(out err)};
+	my %text = map { $_ => '' } @pipes;
+	my $open = IO::Select->new(@pipes, $self->{rest});
 	my $ended;
 	local $SIG{PIPE} = 'IGNORE';
 	syswrite($self->{in}, "$lines\\warn $mark\\echo $mark");
+
 	while ($open->count > 1)
 	{
 		my $remaining = $deadline && $deadline - clock_gettime(CLOCK_MONOTONIC);
@@ -159,7 +170,8 @@ sub execute
 			}
 			my $count = sysread($ready, $text{$ready}, 65536, length($text{$ready})) // next;
 			$ended = 1 if $count == 0;
-			$open->remove($ready) if $count == 0 || substr($text{$ready}, -length($mark)) =~ s/^\Q$mark\E\z//;
+			$open->remove($ready)
+			  if $count == 0 || substr($text{$ready}, -length($mark)) =~ s/^\Q$mark\E\z//;
 		}
 	}
 	return ($ended ? $self->finish : 0, @text{@pipes});
@@ -179,7 +191,7 @@ sub run
 {
 	my ($self, $script, %variables) = @_;
 	my $seconds = delete $variables{timeout};
-	my $path    = "$self->{folder}/script";
+	my $path = "$self->{folder}/script";
 	open(my $file, '>', $path) or croak "could not write $path: $!";
 	print $file $script;
 	close($file) or croak "could not write $path: $!";
@@ -191,11 +203,13 @@ sub run
 		return (undef, '', '') unless defined $alive;
 	}
 	my $lines = "\\set ON_ERROR_STOP 1\n";
-	if    (!$self->{pid})        { $self->start }
+	if (!$self->{pid}) { $self->start }
 	elsif (!$self->{in_session}) { $lines .= connect_to($self->{conninfo}) }
 	$lines .= "\\set $_ $variables{$_}\n" for keys %variables;
 	$self->{in_session} = $mode{keep};
-	my ($status, $output, $errors) = $self->execute("$lines\\include '$path'\n" . ($mode{keep} ? RESET : $self->to_rest), $seconds);
+	my ($status, $output, $errors) =
+	  $self->execute("$lines\\include '$path'\n" . ($mode{keep} ? RESET : $self->to_rest),
+		$seconds);
 
 	$status = 2 if $errors =~ s/\Apsql:<stdin>:\d+: error: \\connect:/psql: error:/;
 	$errors =~ s/^psql:\Q$path\E:/psql:<stdin>:/mg;
@@ -203,6 +217,9 @@ sub run
 	return ($status, $output, $errors);
 }
 
-END { $_->finish('KILL') for grep { $_->{pid} && $_->{owner} == $$ } values %all }
+END
+{
+	$_->finish('KILL') for grep { $_->{pid} && $_->{owner} == $$ } values %all;
+}
 
 1;

@@ -21,15 +21,18 @@ sub psql
 	my ($self, $dbname, $sql, %params) = @_;
 	my $extra = join(' ', @{ $params{extra_params} // [] });
 	return $self->SUPER::psql($dbname, $sql, %params)
-	  if !Psql::takes($sql) || $params{replication} || $params{connstr} || $extra !~ /^(?:-v VERBOSITY=verbose)?$/;
+	  if !Psql::takes($sql)
+	  || $params{replication}
+	  || $params{connstr}
+	  || $extra !~ /^(?:-v VERBOSITY=verbose)?$/;
 
 	my ($status, $output, $errors) = Psql->of($self->connstr($dbname), 'psql')->run(
 		$sql,
-		timeout       => $params{timeout},
+		timeout => $params{timeout},
 		ON_ERROR_STOP => $params{on_error_stop} // 1,
-		VERBOSITY     => $extra ? 'verbose' : 'default');
-	${ $params{stdout} }    = $output          if $params{stdout};
-	${ $params{stderr} }    = $errors          if $params{stderr};
+		VERBOSITY => $extra ? 'verbose' : 'default');
+	${ $params{stdout} } = $output if $params{stdout};
+	${ $params{stderr} } = $errors if $params{stderr};
 	${ $params{timed_out} } = !defined $status if $params{timed_out};
 	print "$errors\n" if $errors ne '' && !$params{stderr} && !wantarray;
 	croak "psql timed out while running '$sql'" unless defined $status || $params{timed_out};
@@ -42,15 +45,16 @@ sub poll_query_until
 	my ($self, $dbname, $query, $expected) = @_;
 	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
 	my ($output, $errors);
-	return 1 if Psql::keep_sessions(sub {
-		while (time() < $deadline)
-		{
-			$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
-			return 1 if $output eq ($expected // 't') && $errors eq '';
-			sleep(0.1);
-		}
-		return 0;
-	});
+	return 1 if Psql::keep_sessions(
+		sub {
+			while (time() < $deadline)
+			{
+				$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
+				return 1 if $output eq ($expected // 't') && $errors eq '';
+				sleep(0.1);
+			}
+			return 0;
+		});
 	timed_out($query // 'a login');
 	diag("$output\n$errors");
 	return 0;

@@ -27,7 +27,8 @@ use QuorumCluster;
 use QuorumNode;
 use Test::More;
 
-our @EXPORT_OK = qw(start_servers stop_servers code program start output stop prints psql await_clients report_hang each_leads);
+our @EXPORT_OK =
+  qw(start_servers stop_servers code program start output stop prints psql await_clients report_hang each_leads);
 our %EXPORT_TAGS = (all => \@EXPORT_OK);
 
 my $pages = abs_path(dirname(__FILE__) . '/../../docs/use/recipes');
@@ -36,16 +37,24 @@ my ($cluster, $proxy, $pooler, $folder, @running);
 sub start_servers
 {
 	my (%options) = @_;
-	$folder  = PostgreSQL::Test::Utils::tempdir();
-	$cluster = QuorumCluster->new('recipes', conf => "pg_quorum.request_timeout = '60s'", %options)->start;
+	$folder = PostgreSQL::Test::Utils::tempdir();
+	$cluster =
+	  QuorumCluster->new('recipes', conf => "pg_quorum.request_timeout = '60s'", %options)->start;
 	my $role = 'CREATE ROLE app LOGIN IN ROLE quorum_writer';
 	$cluster->sql($_, $role) for $cluster->members;
 	$proxy = QuorumNode->new('proxy');
 	$proxy->init;
-	$proxy->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nmax_connections = 50\nshared_preload_libraries = 'pg_quorum'\n" .
-		"pg_quorum.proxy_for = '" . join('; ', map { $cluster->conninfo($_) =~ s/user=.*/user=app sslmode=disable/r } $cluster->members) . "'\n");
+	$proxy->append_conf(
+		'postgresql.conf',
+		"listen_addresses = '127.0.0.1'\nmax_connections = 50\nshared_preload_libraries = 'pg_quorum'\n"
+		  . "pg_quorum.proxy_for = '"
+		  . join('; ',
+			map { $cluster->conninfo($_) =~ s/user=.*/user=app sslmode=disable/r }
+			  $cluster->members)
+		  . "'\n");
 	$proxy->start;
-	$proxy->safe_psql('postgres', "CREATE EXTENSION pg_quorum; $role; GRANT CREATE ON SCHEMA public TO app");
+	$proxy->safe_psql('postgres',
+		"CREATE EXTENSION pg_quorum; $role; GRANT CREATE ON SCHEMA public TO app");
 	$pooler = Pooler->start($proxy->port, 20);
 
 	## no critic (RequireLocalizedPunctuationVars): for the rest of the test
@@ -91,12 +100,20 @@ sub start
 }
 
 sub output { my ($program) = @_; return slurp_file($program->{log}) }
-sub stop { my ($program) = @_; $program->{run}->kill_kill(grace => 5) if $program->{run}; delete $program->{run}; return }
+
+sub stop
+{
+	my ($program) = @_;
+	$program->{run}->kill_kill(grace => 5) if $program->{run};
+	delete $program->{run};
+	return;
+}
 
 sub prints
 {
 	my ($program, $pattern, $name) = @_;
-	ok($cluster->wait_until($name, sub { output($program) =~ $pattern }), $name) or diag(output($program));
+	ok($cluster->wait_until($name, sub { output($program) =~ $pattern }), $name)
+	  or diag(output($program));
 	return;
 }
 
@@ -105,8 +122,18 @@ sub psql
 {
 	my ($script, %variables) = @_;
 	my ($out, $err) = ('', '');
-	IPC::Run::run([ 'psql', '-AtXq', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose', map { ('-v', "$_=$variables{$_}") } sort keys %variables ],
-		'<', \$script, '>', \$out, '2>', \$err, IPC::Run::timeout(120));
+	IPC::Run::run(
+		[
+			'psql', '-AtXq', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose',
+			map { ('-v', "$_=$variables{$_}") } sort keys %variables
+		],
+		'<',
+		\$script,
+		'>',
+		\$out,
+		'2>',
+		\$err,
+		IPC::Run::timeout(120));
 	chomp $out;
 	return $out . $err;
 }
@@ -115,10 +142,14 @@ sub psql
 sub await_clients
 {
 	my ($count) = @_;
-	$cluster->wait_until('all clients', sub {
-		local @ENV{ 'PGDATABASE', 'PGUSER' } = ('pgbouncer', $cluster->superuser);
-		my @clients = psql('SHOW CLIENTS') =~ /^C\|[^|]*\|postgres\|/mg;
-		return @clients >= $count; }, 120);
+	$cluster->wait_until(
+		'all clients',
+		sub {
+			local @ENV{ 'PGDATABASE', 'PGUSER' } = ('pgbouncer', $cluster->superuser);
+			my @clients = psql('SHOW CLIENTS') =~ /^C\|[^|]*\|postgres\|/mg;
+			return @clients >= $count;
+		},
+		120);
 	return;
 }
 
@@ -126,7 +157,11 @@ sub await_clients
 sub report_hang
 {
 	my (%clients) = @_;
-	my $silent = sub { join ' ', grep { output($clients{$_}) !~ /timeout|timed out|closed|I\/O error|attempt failed/i } sort keys %clients };
+	my $silent = sub {
+		join ' ',
+		  grep { output($clients{$_}) !~ /timeout|timed out|closed|I\/O error|attempt failed/i }
+		  sort keys %clients;
+	};
 	$cluster->wait_until('their errors', sub { $silent->() eq '' }, 120);
 	is($silent->(), '', 'all programs report a server that hangs');
 	$pooler->signal('CONT');
@@ -144,10 +179,18 @@ sub each_leads
 	while (%candidates)
 	{
 		my $leader;
-		$cluster->wait_until('a leader', sub { ($leader) = grep { output($candidates{$_}) =~ /^leads.*\n/m } keys %candidates; $leader }, 120)
-			or croak 'no leader';
+		$cluster->wait_until(
+			'a leader',
+			sub {
+				($leader) = grep { output($candidates{$_}) =~ /^leads.*\n/m } keys %candidates;
+				$leader;
+			},
+			120) or croak 'no leader';
 		my ($token) = output($candidates{$leader}) =~ /^leads with token (\d+)$/m;
-		like(psql($who_leads), qr/\b$candidates{$leader}{run}{KIDS}[0]{PID}#.*\|$token$/, "$leader leads, as a process and not as a host");
+		like(
+			psql($who_leads),
+			qr/\b$candidates{$leader}{run}{KIDS}[0]{PID}#.*\|$token$/,
+			"$leader leads, as a process and not as a host");
 		cmp_ok($token, '>', $previous, 'with a greater token than the leader before');
 		my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;
 		is("@others", '', 'no other one does');

@@ -15,7 +15,10 @@ use Releases;
 our @EXPORT = qw(passes_in_script passes_unattended);
 
 # A test feigns a full disk with a false mv, which the command no longer runs.
-my %full_disk = ('/full/mv' => '/full/cat', '/bin/mv' => '/bin/cat', '2 in */pg_hba.conf)' => '1 in */postgresql.conf)');
+my %full_disk = (
+	'/full/mv' => '/full/cat',
+	'/bin/mv' => '/bin/cat',
+	'2 in */pg_hba.conf)' => '1 in */postgresql.conf)');
 
 # For each release, the texts in its tests that are replaced, and why
 my %changes = (
@@ -26,24 +29,27 @@ my %changes = (
 		q{refused('another address in a second attempt'} => '#',
 
 		# 1.1.0 has reworded the doctor's report.
-		q{is($stdout, "- All members run on this machine. If it fails, nothing works.\n"} => q{like($stdout, qr/All members run on this machine/},
+		q{is($stdout, "- All members run on this machine. If it fails, nothing works.\n"} =>
+		  q{like($stdout, qr/All members run on this machine/},
 		'within 30 days.*renew --authority' => 'within \d days?.*\n.*renew .*--authority',
 
 		# The test's own races on a busy machine, mended as in 1.1.0
-		'WHERE query ~ \'^SELECT'                => 'WHERE state = \'active\' AND query ~ \'^SELECT',
-		'return works($sql,'                     => 'local $ENV{PGOPTIONS} = "-c pg_quorum.request_timeout=60s"; return works($sql,',
-		q{'SELECT count(*) FROM quorum.members'} => q{'SELECT (SELECT count(*) FROM quorum.members) FROM quorum.revision()'},
+		'WHERE query ~ \'^SELECT' => 'WHERE state = \'active\' AND query ~ \'^SELECT',
+		'return works($sql,' =>
+		  'local $ENV{PGOPTIONS} = "-c pg_quorum.request_timeout=60s"; return works($sql,',
+		q{'SELECT count(*) FROM quorum.members'} =>
+		  q{'SELECT (SELECT count(*) FROM quorum.members) FROM quorum.revision()'},
 	},
 	'751f9a5' => {
 		%full_disk,
 
 		# Since 1.2.0, "restore --replace" says on the standard error what it discards.
 		'--revision 7000 - <binary' => '--revision 7000 - <binary 2>plan',
-		'restore --replace $_'      => 'restore --replace $_ 2>plan',
+		'restore --replace $_' => 'restore --replace $_ 2>plan',
 
 		# Since 1.2.0, a move to an absent address warns first, and does not claim to be complete.
 		'no majority without this member/,' => 'no majority without this member/s,',
-		'qr/^0: .*has moved/s'              => 'qr/^0: .*(?:has moved|is set up for)/s',
+		'qr/^0: .*has moved/s' => 'qr/^0: .*(?:has moved|is set up for)/s',
 	},
 	'5af3427' => {
 		# This release refused a repeated "join", which 1.1.0 took.

@@ -41,19 +41,23 @@ sub releases
 	my ($config) = run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir', '--version' ]);
 	my ($bin, $major) = $config =~ /\A(.+)\nPostgreSQL (\d+)/ or croak "pg_config says \"$config\"";
 	my @releases;
-	for my $line (grep { /^[0-9a-f]/ } split(/\n/, slurp_file(dirname(__FILE__) . '/../../test/releases')))
+	for my $line (
+		grep { /^[0-9a-f]/ }
+		split(/\n/, slurp_file(dirname(__FILE__) . '/../../test/releases')))
 	{
 		my ($commit, $upgrade, $newest, $cluster_version) = split(' ', $line);
 		next if $major > $newest;
-		-e "$folder/$commit/root$bin/built-for" or croak "release $commit is not built; run scripts/build-releases";
+		-e "$folder/$commit/root$bin/built-for"
+		  or croak "release $commit is not built; run scripts/build-releases";
 		push @releases,
 		  {
-			commit   => $commit,
-			name     => substr($commit, 0, 7),
-			rolling  => $upgrade eq 'rolling',
+			commit => $commit,
+			name => substr($commit, 0, 7),
+			rolling => $upgrade eq 'rolling',
 			cluster_version => $cluster_version,
-			source   => "$folder/$commit/source",
-			postgres => dirname("$folder/$commit/root$bin") };
+			source => "$folder/$commit/source",
+			postgres => dirname("$folder/$commit/root$bin")
+		  };
 	}
 	return @releases;
 }
@@ -91,29 +95,37 @@ sub passes_own_test
 {
 	my ($release, $file, %replace) = @_;
 	my $present = abs_path(dirname(__FILE__) . '/../..');
-	my $tree    = PostgreSQL::Test::Utils::tempdir_short();    # sockets will be below it
-	my $title   = $release->{name} . ($release->{unattended} ? '_unattended' : '');
-	my $logs    = abs_path($PostgreSQL::Test::Utils::log_path) . "/${title}_" . basename($file);
+	my $tree = PostgreSQL::Test::Utils::tempdir_short();    # sockets will be below it
+	my $title = $release->{name} . ($release->{unattended} ? '_unattended' : '');
+	my $logs = abs_path($PostgreSQL::Test::Utils::log_path) . "/${title}_" . basename($file);
 	chmod(oct(755), $tree) or croak("could not open $tree to the users of hosts: $!");
-	system_or_bail('cp', '-R', (grep { -e } map { "$release->{source}/$_" } qw(t docs clients README.md)), "$present/cli", $tree);
+	system_or_bail('cp', '-R',
+		(grep { -e } map { "$release->{source}/$_" } qw(t docs clients README.md)),
+		"$present/cli", $tree);
 	system_or_bail('mkdir', "$tree/tmp_check", $logs);
-	system_or_bail('ln', '-s', (map { "$present/$_" } qw(scripts test rpm CHANGELOG.md META.json)), $tree);
+	system_or_bail('ln', '-s', (map { "$present/$_" } qw(scripts test rpm CHANGELOG.md META.json)),
+		$tree);
 	system_or_bail('ln', '-s', $logs, "$tree/tmp_check/log");
 	replace_in("$tree/t/$file.pl", %replace);
+
 	if ($release->{unattended})
 	{
 		my $hook = "BEGIN { require '$present/t/lib/Unattended.pm'; Unattended->import }";
 		replace_in("$tree/cli/pg_quorum", 'use PgQuorum::Common;' => "use PgQuorum::Common; $hook");
-		slurp_file("$tree/cli/pg_quorum") =~ /Unattended/ or croak('the command has not got the terminal');
+		slurp_file("$tree/cli/pg_quorum") =~ /Unattended/
+		  or croak('the command has not got the terminal');
 	}
 
 	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR)} = ($tree, "$tree/tmp_check", $logs);
-	my $passed = IPC::Run::run([ $^X, (map { "-I$_" } "$tree/t/lib", @INC), "$tree/t/$file.pl" ], '<', \undef, '>', "$logs/output", '2>&1');
+	my $passed = IPC::Run::run([ $^X, (map { "-I$_" } "$tree/t/lib", @INC), "$tree/t/$file.pl" ],
+		'<', \undef, '>', "$logs/output", '2>&1');
 	my $output = slurp_file("$logs/output");
-	Test::More->builder->skip("$release->{name}: $_") for $output =~ /^(?:ok \d+|1\.\.0) # skip (.*)/mgi;
+	Test::More->builder->skip("$release->{name}: $_")
+	  for $output =~ /^(?:ok \d+|1\.\.0) # skip (.*)/mgi;
 	my ($count) = $output =~ /^1\.\.(\d+)/m;
 	return if $passed && defined $count && $count == 0;
-	ok($passed && $count, "$title: t/$file.pl, " . ($count // 'no') . ' tests') or diag($output =~ s/^ok .*\n//mgr);
+	ok($passed && $count, "$title: t/$file.pl, " . ($count // 'no') . ' tests')
+	  or diag($output =~ s/^ok .*\n//mgr);
 	return;
 }
 

@@ -19,7 +19,8 @@ sub configure
 {
 	my ($self, $i) = @_;
 	$self->SUPER::configure($i);
-	$self->node($i)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '20s'") if $self->{starting} && $i != 2;
+	$self->node($i)->append_conf('postgresql.conf', "pg_quorum.election_timeout = '20s'")
+	  if $self->{starting} && $i != 2;
 	return;
 }
 

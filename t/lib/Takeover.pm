@@ -24,24 +24,45 @@ sub new
 	return $self;
 }
 
-sub hosts     { my ($self) = @_; return @{ $self->{hosts} } }
-sub members   { my ($self) = @_; return @{ $self->{members} } }
-sub endpoints { my ($self) = @_; return map { $_->address . ':2379' } $self->hosts }
+sub hosts { my ($self) = @_; return @{ $self->{hosts} } }
+sub members { my ($self) = @_; return @{ $self->{members} } }
+
+sub endpoints
+{
+	my ($self) = @_;
+	return map { $_->address . ':2379' } $self->hosts;
+}
 
 sub launch
 {
 	my ($self, $command, @flags) = @_;
 	$self->{members} = [
-		map { Launched->start($_, [ Launched::cluster_flags($_, $self->{hosts}), @flags ], command => $command) } $self->hosts ];
+		map {
+			Launched->start(
+				$_,
+				[ Launched::cluster_flags($_, $self->{hosts}), @flags ],
+				command => $command)
+		} $self->hosts
+	];
 	return;
 }
 
 sub await_ready { my ($self) = @_; $_->await_ready for $self->members; return }
 
 # Each call of etcdctl checks a password, which is costly by default.
-sub start_etcd { my ($self) = @_; $self->launch([ $self->{etcd} ], '--bcrypt-cost' => 4); return $self->await_ready }
+sub start_etcd
+{
+	my ($self) = @_;
+	$self->launch([ $self->{etcd} ], '--bcrypt-cost' => 4);
+	return $self->await_ready;
+}
 
-sub start_pg_quorum { my ($self, @flags) = @_; $self->launch([qw(pg_quorum etcd)], @flags); return $self->await_ready }
+sub start_pg_quorum
+{
+	my ($self, @flags) = @_;
+	$self->launch([qw(pg_quorum etcd)], @flags);
+	return $self->await_ready;
+}
 
 # Stop all members at once, or with in_turn one after the other
 sub stop
@@ -56,7 +77,9 @@ sub stop
 sub etcd_files
 {
 	my ($self) = @_;
-	my $list = 'cd ' . Launched::DATA_DIR . q{/member && find . -type d -exec test -d {}/.touch \; -prune -o -type f ! -name pg_quorum -printf '%p %m %u %T@\n' -exec cksum {} \; | sed 's/[.]old-1//' | sort};
+	my $list = 'cd '
+	  . Launched::DATA_DIR
+	  . q{/member && find . -type d -exec test -d {}/.touch \; -prune -o -type f ! -name pg_quorum -printf '%p %m %u %T@\n' -exec cksum {} \; | sed 's/[.]old-1//' | sort};
 	return join("\n", map { $_->must($list) } $self->hosts);
 }
 
@@ -74,8 +97,12 @@ sub go_back
 		my %flag = Launched::cluster_flags($host, $self->{hosts});
 		$host->write_file('/srv/store.snapshot', $snapshot);
 		$host->must([ 'mv', Launched::DATA_DIR, Launched::DATA_DIR . '.old' ]);
-		$host->must([ $etcdutl, qw(snapshot restore /srv/store.snapshot --initial-cluster-token etcd-cluster-2),
-				%flag{qw(--data-dir --name --initial-advertise-peer-urls --initial-cluster)} ]);
+		$host->must(
+			[
+				$etcdutl,
+				qw(snapshot restore /srv/store.snapshot --initial-cluster-token etcd-cluster-2),
+				%flag{qw(--data-dir --name --initial-advertise-peer-urls --initial-cluster)}
+			]);
 	}
 	return $self->start_etcd;
 }

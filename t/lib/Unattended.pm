@@ -31,7 +31,12 @@ sub has_input
 }
 
 # These become other programs, or wait for a secret in each release.
-sub is_exempt { return scalar grep { /\A(?:psql|etcd|--password)\z/ || $_ eq 'join' && !$ENV{PG_QUORUM_TOKEN} } @ARGV }
+sub is_exempt
+{
+	return
+	  scalar grep { /\A(?:psql|etcd|--password)\z/ || $_ eq 'join' && !$ENV{PG_QUORUM_TOKEN} }
+	  @ARGV;
+}
 
 sub import
 {
@@ -40,7 +45,8 @@ sub import
 	# The command does not ask if all of its output goes to files.
 	if (-f STDERR)
 	{
-		open($relay, '|-', 'exec cat >&2') or croak("could not start cat: $!");    ## no critic (RequireBriefOpen)
+		open($relay, '|-', 'exec cat >&2')
+		  or croak("could not start cat: $!");    ## no critic (RequireBriefOpen)
 		open(STDERR, '>&', $relay) or croak("could not redirect the standard error: $!");
 		$owner = $$;
 	}

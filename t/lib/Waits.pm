@@ -45,7 +45,8 @@ SQL
 sub await_failed_read
 {
 	my ($cluster, $i) = @_;
-	$cluster->wait_until("a failed read on n$i", sub { ($cluster->sql_error($i, 'SELECT quorum.revision()'))[0] eq '57P03' })
+	$cluster->wait_until("a failed read on n$i",
+		sub { ($cluster->sql_error($i, 'SELECT quorum.revision()'))[0] eq '57P03' })
 	  or croak "n$i still has a quorum";
 	return;
 }
@@ -55,8 +56,10 @@ sub await_failed_read
 sub await_trim
 {
 	my ($cluster, $leader, $index) = @_;
-	$cluster->wait_until("a shorter log on n$leader", sub { $cluster->sql($leader, "SELECT min(index) > $index + 1 FROM quorum.raft_log") eq 't' })
-	  or croak "n$leader keeps its log";
+	$cluster->wait_until(
+		"a shorter log on n$leader",
+		sub { $cluster->sql($leader, "SELECT min(index) > $index + 1 FROM quorum.raft_log") eq 't' }
+	) or croak "n$leader keeps its log";
 	return;
 }
 
@@ -64,7 +67,9 @@ sub await_trim
 sub make_leader
 {
 	my ($cluster, $i) = @_;
-	$cluster->wait_until("n$i to lead", sub {
+	$cluster->wait_until(
+		"n$i to lead",
+		sub {
 			my $leader = $cluster->leader;
 			return $cluster->agreed if $leader == $i;
 			$cluster->try_sql($leader, "SELECT quorum.move_leader('n$i')");

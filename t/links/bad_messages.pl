@@ -19,7 +19,10 @@ use Test::More;
 Psql::keep_all_sessions();
 
 # The test takes the part of a member, without TLS.
-my $cluster = SteadyCluster->new('bad_messages', conf => "pg_quorum.request_timeout = '60s'", plain => [ 1 .. 3 ])->start;
+my $cluster = SteadyCluster->new(
+	'bad_messages',
+	conf => "pg_quorum.request_timeout = '60s'",
+	plain => [ 1 .. 3 ])->start;
 $cluster->sql(1, "SELECT quorum.put('a', '1')");
 my $leader = $cluster->leader;
 my ($follower, $third) = $cluster->followers;
@@ -36,14 +39,21 @@ sub varint
 }
 
 sub number { my ($field, $n) = @_; return varint($field << 3) . varint($n) }
-sub bytes { my ($field, @parts) = @_; my $body = join('', @parts); return varint($field << 3 | 2) . varint(length($body)) . $body }
+
+sub bytes
+{
+	my ($field, @parts) = @_;
+	my $body = join('', @parts);
+	return varint($field << 3 | 2) . varint(length($body)) . $body;
+}
 
 # ---- the identities of the members
 
 sub ids_of
 {
 	my ($i) = @_;
-	return map { unpack('Q>', pack('H16', $_)) } split(/\|/, $cluster->sql($i, 'SELECT cluster_id, member_id FROM quorum.status'));
+	return map { unpack('Q>', pack('H16', $_)) }
+	  split(/\|/, $cluster->sql($i, 'SELECT cluster_id, member_id FROM quorum.status'));
 }
 
 # Id, instance, incarnation and nonce of a member, as another one has them on the first page of its log.
@@ -80,14 +90,22 @@ sub send_as
 	my ($id, $instance, $incarnation, $nonce) = pin($from, $to);
 	my @receiver = (pin($to, $from))[ 0, 1 ];
 	my ($cluster_id) = ids_of($to);
-	my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $cluster->port($to)) or die "could not connect: $!";
-	my $startup = pack('N', 196608) . join("\0", 'user', $cluster->superuser, 'database', 'postgres', '', '');
-	print $socket pack('N', 4 + length($startup)), $startup, frame('Q', "CALL quorum.raft_stream()\0");
+	my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $cluster->port($to))
+	  or die "could not connect: $!";
+	my $startup =
+	  pack('N', 196608) . join("\0", 'user', $cluster->superuser, 'database', 'postgres', '', '');
+	print $socket pack('N', 4 + length($startup)), $startup,
+	  frame('Q', "CALL quorum.raft_stream()\0");
 	await($socket, 'G');
+
 	for my $body (@bodies)
 	{
-		print $socket frame('d', pack('LLQ9L6', 0x51504742, 4, $cluster_id, 0, $id, $instance, @receiver,
-				$incarnation, $nonce, 0, 0, 0, 1, ++$batches, length($body), 0) . $body);
+		print $socket frame(
+			'd',
+			pack('LLQ9L6',
+				0x51504742, 4, $cluster_id, 0, $id, $instance, @receiver,
+				$incarnation, $nonce, 0, 0, 0, 1, ++$batches, length($body), 0)
+			  . $body);
 	}
 	print $socket frame('c', '');
 	1 while read($socket, my $rest, 1000);
@@ -103,7 +121,8 @@ sub survives
 
 	# Only the leader writes: the real forwards of a follower are late after a false one with a high number.
 	$cluster->try_sql($leader, "SELECT quorum.put('after', '$what')");
-	my $works = !grep { ($cluster->try_sql($_, "SELECT quorum.get('after')") // '') ne $what } $cluster->members;
+	my $works = !grep { ($cluster->try_sql($_, "SELECT quorum.get('after')") // '') ne $what }
+	  $cluster->members;
 	my %now = map { $_ => $cluster->worker_pid($_, 'pg_quorum raft') } $cluster->members;
 	is_deeply([ $works, \%now ], [ 1, \%workers ], "$what: all workers go on");
 	%workers = %now;
@@ -116,42 +135,75 @@ my $term = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 
 sub chunk { my (@fields) = @_; return bytes(4, number(1, 7), @fields, number(7, $term)) }
 
-my $configuration = join('', map { number(1, $_) } sort { $a <=> $b } map { (ids_of($_))[1] } $cluster->members);
+my $configuration =
+  join('', map { number(1, $_) } sort { $a <=> $b } map { (ids_of($_))[1] } $cluster->members);
 my $meta = number(2, 100_000) . number(3, $term) . bytes(8, $configuration);
-survives('a state of an unknown version', $leader, $follower, chunk(bytes(3, number(1, 99), $meta)));
-ok($cluster->node($follower)->log_contains(qr/the cluster version is 99/), 'the log says why it was refused');
-survives('a state that ends too early', $leader, $follower,
-	chunk(bytes(3, number(1, 1), $meta), number(5, 1), bytes(6, number(1, 100_000), number(2, $term), bytes(3, $configuration))));
+survives('a state of an unknown version', $leader, $follower,
+	chunk(bytes(3, number(1, 99), $meta)));
+ok($cluster->node($follower)->log_contains(qr/the cluster version is 99/),
+	'the log says why it was refused');
+survives(
+	'a state that ends too early',
+	$leader,
+	$follower,
+	chunk(
+		bytes(3, number(1, 1), $meta),
+		number(5, 1),
+		bytes(6, number(1, 100_000), number(2, $term), bytes(3, $configuration))));
 
 # ---- questions and answers
 
-survives('questions with a wrong content', $follower, $leader,
+survives('questions with a wrong content',
+	$follower, $leader,
 	map { bytes(8, number(1, $term), number(2, 1), number(3, $_), bytes(4, "\xff" x 13)) } 0 .. 7);
-survives('answers without a question', $leader, $follower,
-	map { bytes(9, number(1, $_), bytes(3, 'x' x 1000)) } 0, 1, 65_535, ~0);
+survives(
+	'answers without a question',
+	$leader, $follower, map { bytes(9, number(1, $_), bytes(3, 'x' x 1000)) } 0,
+	1, 65_535, ~0);
 
 # ---- lists of members
 
-sub member { my ($id) = @_; return bytes(7, number(1, $id), bytes(2, "m$id"), bytes(3, 'host=127.0.0.1 port=' . $cluster->port($third))) }
+sub member
+{
+	my ($id) = @_;
+	return bytes(
+		7,
+		number(1, $id),
+		bytes(2, "m$id"),
+		bytes(3, 'host=127.0.0.1 port=' . $cluster->port($third)));
+}
 
-survives('a list of members that is too long', $leader, $follower, join('', map { member($_) } 1 .. 200) . number(10, 1000));
+survives('a list of members that is too long',
+	$leader, $follower, join('', map { member($_) } 1 .. 200) . number(10, 1000));
 survives('a list of members without ids', $leader, $follower, member(0) x 3 . number(10, 1001));
 
 # ---- what would stay in the log
 
-survives('a forwarded transaction with an unknown operation', $follower, $leader,
+survives('a forwarded transaction with an unknown operation',
+	$follower, $leader,
 	bytes(2, number(1, $term), bytes(2, bytes(12, bytes(2, bytes(99, 'x')))), number(3, 0)));
 
-for my $case ([ 'an entry that cannot be decoded', 0, "\xff\xff\xff" ], [ 'a configuration entry without a change', 1, number(1, 1) ])
+for my $case (
+	[ 'an entry that cannot be decoded', 0, "\xff\xff\xff" ],
+	[ 'a configuration entry without a change', 1, number(1, 1) ])
 {
 	my ($what, $type, $entry) = @$case;
 	$cluster->agreed;
 	my $last = $cluster->sql($follower, 'SELECT last_log_index FROM quorum.status');
-	survives($what, $leader, $follower,
-		bytes(1, number(1, 1), number(5, $term), number(6, $term), number(7, $last), number(8, $last + 1),
+	survives(
+		$what, $leader,
+		$follower,
+		bytes(
+			1,
+			number(1, 1),
+			number(5, $term),
+			number(6, $term),
+			number(7, $last),
+			number(8, $last + 1),
 			bytes(14, number(1, $term), number(2, $type), bytes(3, $entry))));
 }
-ok($cluster->node($follower)->log_contains(qr/could not decode a message from member/), 'the log names the sender');
+ok($cluster->node($follower)->log_contains(qr/could not decode a message from member/),
+	'the log names the sender');
 
 is($cluster->differences, '', 'the members are equal');
 $cluster->stop;

@@ -23,13 +23,21 @@ use constant KEY_UPDATE => 22;
 
 # 1.1.0 is the first release with the workers' own session.  The links to n2 pass the middlebox.
 my ($release) = grep { $_->{name} eq '751f9a5' } releases();
-my $cluster   = QuorumCluster->new('keys', members => 2, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '120s'");
-my $capture   = PostgreSQL::Test::Utils::tempdir() . '/capture';
-my $middlebox = open2(my $answers, my $commands, "$FindBin::RealBin/../../test/tools/middlebox", $cluster->port(2), $cluster->tls_folder, $capture);
+my $cluster = QuorumCluster->new(
+	'keys',
+	members => 2,
+	postgres => $release->{postgres},
+	conf => "pg_quorum.request_timeout = '120s'");
+my $capture = PostgreSQL::Test::Utils::tempdir() . '/capture';
+my $middlebox = open2(my $answers, my $commands, "$FindBin::RealBin/../../test/tools/middlebox",
+	$cluster->port(2), $cluster->tls_folder, $capture);
 chomp($cluster->{address}{2} = readline($answers));
 $cluster->start;
 
-sub renewals { return scalar grep { length == KEY_UPDATE } unpack('(x3 n/a)*', slurp_file($capture)) }
+sub renewals
+{
+	return scalar grep { length == KEY_UPDATE } unpack('(x3 n/a)*', slurp_file($capture));
+}
 
 for my $step ([ 1, 'a release' ], [ 2, 'the present tree' ])
 {
@@ -41,19 +49,34 @@ for my $step ([ 1, 'a release' ], [ 2, 'the present tree' ])
 	$cluster->agreed or die 'no leader';
 
 	my $before = renewals();
-	$cluster->sql(1, "SELECT quorum.put('k/' || n, repeat('$i', n * 10000)) FROM generate_series(1, 20) n");
-	is($cluster->sql(2, "SELECT count(*) FROM generate_series(1, 20) n WHERE quorum.get('k/' || n) = repeat('$i', n * 10000)"),
-		20, "$receiver receives the values");
+	$cluster->sql(1,
+		"SELECT quorum.put('k/' || n, repeat('$i', n * 10000)) FROM generate_series(1, 20) n");
+	is( $cluster->sql(
+			2,
+			"SELECT count(*) FROM generate_series(1, 20) n WHERE quorum.get('k/' || n) = repeat('$i', n * 10000)"
+		),
+		20,
+		"$receiver receives the values");
 	cmp_ok(renewals() - $before, '>=', 15, 'under many keys');
-	unlike(slurp_file($cluster->node($_)->logfile), qr/TLS error on a link/, "n$_ has ended no link for that") for 1, 2;
+	unlike(
+		slurp_file($cluster->node($_)->logfile),
+		qr/TLS error on a link/,
+		"n$_ has ended no link for that") for 1, 2;
 }
 
 # A firewall that tolerates no second handshake leaves the link to libpq.
 $commands->printflush("strict\n");
 readline($answers) eq "ok\n" or die "the middlebox is gone\n";
-$cluster->wait_until('a write', sub { $cluster->try_sql(1, "SET pg_quorum.request_timeout = '5s'; SELECT quorum.put('k', '')") }, 180) or die "no link\n";
+$cluster->wait_until(
+	'a write',
+	sub { $cluster->try_sql(1, "SET pg_quorum.request_timeout = '5s'; SELECT quorum.put('k', '')") }
+	,
+	180) or die "no link\n";
 my $before = renewals();
-is($cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', 10000))) FROM generate_series(1, 80)"), 80, 'a relayed link carries the values');
+is( $cluster->sql(
+		1, "SELECT count(quorum.put('k', repeat('x', 10000))) FROM generate_series(1, 80)"),
+	80,
+	'a relayed link carries the values');
 cmp_ok(renewals() - $before, '>=', 15, 'under many keys');
 
 $cluster->stop;

@@ -22,11 +22,13 @@ Psql::keep_all_sessions();
 # With two members, every write needs the links in both directions.  Those to n2 pass the middlebox.
 my $cluster = QuorumCluster->new('tls', members => 2, conf => "pg_quorum.request_timeout = '120s'");
 my $capture = PostgreSQL::Test::Utils::tempdir() . '/capture';
-my $middlebox = open2(my $answers, my $commands, "$FindBin::RealBin/../../test/tools/middlebox", $cluster->port(2), $cluster->tls_folder, $capture);
+my $middlebox = open2(my $answers, my $commands, "$FindBin::RealBin/../../test/tools/middlebox",
+	$cluster->port(2), $cluster->tls_folder, $capture);
 chomp($cluster->{address}{2} = readline($answers));
 $cluster->start;
 
-my $sessions = "FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%' AND query LIKE 'CALL%'";
+my $sessions =
+  "FROM pg_stat_activity WHERE application_name LIKE 'pg_quorum/%' AND query LIKE 'CALL%'";
 my @workers = map { $cluster->worker_pid($_, 'pg_quorum raft') } 1, 2;
 
 sub set_mode
@@ -53,29 +55,39 @@ sub direct
 	my %tcp = map { ('socket:[' . (split)[9] . ']' => 1) } split(/\n/, slurp_file('/proc/net/tcp'));
 	my %own = map { $_ => 1 } grep { $tcp{$_} } sockets_of($workers[ $i - 1 ]);
 	my @pids = split(/\n/, $cluster->sql($i, "SELECT pid $sessions"));
-	my @direct = grep { scalar(grep { $own{$_} } sockets_of($_)) } @pids;
+	my @direct = grep {
+		scalar(grep { $own{$_} } sockets_of($_))
+	} @pids;
 	return @direct . ' of ' . @pids;
 }
 
 sub becomes_direct
 {
 	my ($i, $expected, $name) = @_;
-	return ok($cluster->wait_until($name, sub { direct($i) eq $expected }), $name) || diag(direct($i));
+	return ok($cluster->wait_until($name, sub { direct($i) eq $expected }), $name)
+	  || diag(direct($i));
 }
 
 # A value goes from n1 to n2, whoever leads.  A write whose link breaks can fail.
 sub arrives
 {
 	my ($word, $times) = @_;
-	return $cluster->wait_until("$word on n2", sub {
-			$cluster->try_sql(1, "SET statement_timeout = '10s'; SELECT quorum.put('k', repeat('$word', $times))")
-			  && ($cluster->try_sql(2, "SELECT quorum.get('k') = repeat('$word', $times)") // '') eq 't' }, 180);
+	return $cluster->wait_until(
+		"$word on n2",
+		sub {
+			$cluster->try_sql(1,
+				"SET statement_timeout = '10s'; SELECT quorum.put('k', repeat('$word', $times))")
+			  && ($cluster->try_sql(2, "SELECT quorum.get('k') = repeat('$word', $times)") // '')
+			  eq 't';
+		},
+		180);
 }
 
 becomes_direct($_, '2 of 2', "the worker of n$_ reads the sockets") for 1, 2;
 ok(arrives('hidden', 100_000), 'a value arrives');
 cmp_ok(-s $capture, '>', 600_000, 'through the middlebox');
-unlike(slurp_file($capture), qr/hiddenhidden|BGPQ.\0\0\0/s, 'which sees neither the value nor the header of a batch');
+unlike(slurp_file($capture), qr/hiddenhidden|BGPQ.\0\0\0/s,
+	'which sees neither the value nor the header of a batch');
 
 my $damaged = 0;
 for my $mode (qw(change inject repeat))
@@ -83,7 +95,9 @@ for my $mode (qw(change inject repeat))
 	$damaged++;
 	set_mode($mode);
 	ok(arrives($mode, 2000), "$mode: the value arrives whole");
-	ok($cluster->wait_until('the error', sub { $damaged == (() = log_of(2) =~ /ERROR: +TLS error on a link between members/g) }),
+	ok( $cluster->wait_until(
+			'the error',
+			sub { $damaged == (() = log_of(2) =~ /ERROR: +TLS error on a link between members/g) }),
 		"$mode: the receiver has ended the link");
 	becomes_direct(2, '2 of 2', "$mode: it is opened again");
 }
@@ -92,11 +106,17 @@ like(log_of(1), qr/could not talk to member "n2": TLS error on a link/, 'the sen
 # The handshake needs the worker.  The sessions of senders that have given up do not wait for it.
 $cluster->stop_asleep(2, $workers[1]);
 $cluster->sql(2, "SELECT pg_terminate_backend(pid, 60000) $sessions");
-my $waiting = $cluster->wait_until('a new session', sub { $cluster->sql(2, "SELECT min(pid) $sessions") });
-ok($cluster->wait_until('its end', sub { $cluster->sql(2, "SELECT count(*) $sessions AND pid = $waiting") == 0 }, 120),
+my $waiting =
+  $cluster->wait_until('a new session', sub { $cluster->sql(2, "SELECT min(pid) $sessions") });
+ok( $cluster->wait_until(
+		'its end', sub { $cluster->sql(2, "SELECT count(*) $sessions AND pid = $waiting") == 0 },
+		120),
 	'sessions do not pile up while the worker hangs');
 kill('CONT', $workers[1]);
-like(log_of(1), qr/could not talk to member "n2": terminating connection due to administrator command/, "a backend's own error arrives too");
+like(
+	log_of(1),
+	qr/could not talk to member "n2": terminating connection due to administrator command/,
+	"a backend's own error arrives too");
 ok(arrives('continued', 10), 'the links work again');
 becomes_direct(2, '2 of 2', 'and the worker reads them');
 
@@ -111,19 +131,27 @@ set_mode('terminate');
 ok(arrives('pooled', 200_000), 'a value arrives through a proxy that ends TLS');
 becomes_direct(2, '0 of 2', 'the backends relay it');
 unlike(substr(log_of(1), $logged), qr/TLS handshake/, 'without a vain attempt');
-ok(index(slurp_file($capture), 'pooledpooled') >= 0 && slurp_file($capture) =~ /BGPQ.\0\0\0/s, 'such a proxy sees values and headers');
+ok(index(slurp_file($capture), 'pooledpooled') >= 0 && slurp_file($capture) =~ /BGPQ.\0\0\0/s,
+	'such a proxy sees values and headers');
 
 $cluster->node(1)->append_conf('postgresql.conf', "ssl_max_protocol_version = 'TLSv1.2'");
 $cluster->node(1)->reload;
-ok($cluster->wait_until('TLS 1.2', sub {
-			$cluster->sql(1, "SELECT pg_terminate_backend(pid) $sessions AND pid IN (SELECT pid FROM pg_stat_ssl WHERE version = 'TLSv1.3')");
-			return $cluster->sql(1, "SELECT count(*) $sessions AND pid IN (SELECT pid FROM pg_stat_ssl WHERE version = 'TLSv1.2')") == 2;
+ok( $cluster->wait_until(
+		'TLS 1.2',
+		sub {
+			$cluster->sql(1,
+				"SELECT pg_terminate_backend(pid) $sessions AND pid IN (SELECT pid FROM pg_stat_ssl WHERE version = 'TLSv1.3')"
+			);
+			return $cluster->sql(1,
+				"SELECT count(*) $sessions AND pid IN (SELECT pid FROM pg_stat_ssl WHERE version = 'TLSv1.2')"
+			) == 2;
 		}),
 	'a member allows only TLS 1.2');
 becomes_direct(1, '2 of 2', 'its worker reads the sockets');
 ok(arrives('older', 10), 'and the links work');
 
-is_deeply([ map { $cluster->worker_pid($_, 'pg_quorum raft') } 1, 2 ], \@workers, 'the workers have survived all of it');
+is_deeply([ map { $cluster->worker_pid($_, 'pg_quorum raft') } 1, 2 ],
+	\@workers, 'the workers have survived all of it');
 is($cluster->differences, '', 'the members are equal');
 $cluster->stop;
 close($commands);

@@ -25,7 +25,8 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 Psql::keep_all_sessions();
 my $cluster = QuorumCluster->new('polls')->start;
 my $proxy = $cluster->start_proxy;
-$cluster->wait_until('guards', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
+$cluster->wait_until('guards',
+	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
 note('seed ' . fault_seed());
 srand(fault_seed());
@@ -41,8 +42,19 @@ sub b { my ($text) = @_; return encode_base64($text, '') }
 sub text { my ($bytes) = @_; return decode_base64($bytes // '') }
 sub pick { my (@list) = @_; return $list[ rand @list ] }
 sub sql { my ($query) = @_; return $cluster->sql(pick($cluster->running), $query) }
-sub expect { my ($got, $wanted, $what) = @_; push @wrong, "$what: $got, not $wanted" if $got ne $wanted; return }
-sub statement { my (%request) = @_; return "SELECT quorum.poll('" . encode_json({ seen => $seen, %request }) . "')" }
+
+sub expect
+{
+	my ($got, $wanted, $what) = @_;
+	push @wrong, "$what: $got, not $wanted" if $got ne $wanted;
+	return;
+}
+
+sub statement
+{
+	my (%request) = @_;
+	return "SELECT quorum.poll('" . encode_json({ seen => $seen, %request }) . "')";
+}
 
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
 sub term { return $cluster->current_sql(($cluster->running)[0], 'SELECT term FROM quorum.status') }
@@ -78,13 +90,16 @@ sub poll
 	my (@items) = @_;
 	my ($bulk, %answer) = pick(\0, \0, \1);
 	$server = int rand 4;
-	$cluster->wait_until('answers', sub {
-		my $statement = statement(bulk => $bulk, items => [ grep { !$answer{ $_->{id} } } @items ]);
-		my $response = send_poll($statement);
-		$seen = $response->{revision} // $seen;
-		$answer{ $_->{id} } = $_ for @{ $response->{items} };
-		return keys %answer == @items;
-	}) or croak 'an item gets no answer';
+	$cluster->wait_until(
+		'answers',
+		sub {
+			my $statement =
+			  statement(bulk => $bulk, items => [ grep { !$answer{ $_->{id} } } @items ]);
+			my $response = send_poll($statement);
+			$seen = $response->{revision} // $seen;
+			$answer{ $_->{id} } = $_ for @{ $response->{items} };
+			return keys %answer == @items;
+		}) or croak 'an item gets no answer';
 	push @wrong, map { text($_->{error}{message}) } grep { $_->{error} } values %answer;
 	return @answer{ map { $_->{id} } @items };
 }
@@ -93,7 +108,14 @@ sub new_place
 {
 	my ($name) = @_;
 	$ids++;
-	return { id => $ids, lock => b($name), holder => b("h$ids"), address => b("a$ids"), capacity => $capacity{$name}, ttl_ms => 3_600_000 };
+	return {
+		id => $ids,
+		lock => b($name),
+		holder => b("h$ids"),
+		address => b("a$ids"),
+		capacity => $capacity{$name},
+		ttl_ms => 3_600_000
+	};
 }
 
 sub enter
@@ -103,7 +125,8 @@ sub enter
 	push @late, statement(items => \@places);
 	for my $answer (poll(@places))
 	{
-		push @wrong, "$name: out of order" if grep { $_->{token} >= $answer->{token} } @{ $queue{$name} };
+		push @wrong, "$name: out of order"
+		  if grep { $_->{token} >= $answer->{token} } @{ $queue{$name} };
 		push @{ $queue{$name} }, { %{ shift @places }, token => $answer->{token} };
 	}
 	return;
@@ -124,7 +147,8 @@ sub leave
 	my ($name) = @_;
 	my ($place) = splice(@{ $queue{$name} }, pick(0, rand @{ $queue{$name} }), 1) or return;
 	my $how = pick('token', 'no token', 'revoked');
-	sql("SELECT quorum.lease_revoke(lease) FROM quorum.range('$name/', prefix => true) WHERE create_revision = $place->{token}") if $how eq 'revoked';
+	sql("SELECT quorum.lease_revoke(lease) FROM quorum.range('$name/', prefix => true) WHERE create_revision = $place->{token}"
+	) if $how eq 'revoked';
 	my ($answer) = poll({ %$place, leave => \1, $how eq 'no token' ? (token => 0) : () });
 	expect(!!$answer->{lost}, $how eq 'revoked', "lost before a leave with $how");
 	expect((poll($place))[0]{lost} // 0, 1, 'a place that has left is lost');
@@ -150,21 +174,27 @@ sub change
 	{
 		my $value = $store{$key} && rand() < 0.3 ? '' : ++$ids;
 		my $length = pick(9, 9, 9, 25_000);
-		push @operations, $value ? "quorum.op_put('$key', rpad('$value', $length))" : "quorum.op_delete('$key')";
+		push @operations,
+		  $value ? "quorum.op_put('$key', rpad('$value', $length))" : "quorum.op_delete('$key')";
 		push @changes, "$key=$value";
 		$store{$key} = $value;
 	}
 	return sql("SELECT quorum.txn('{}', ARRAY[" . join(', ', @operations) . '])');
 }
 
-sub contents { my (%keys) = @_; return join(' ', map { "$_=$keys{$_}" } grep { $keys{$_} } sort keys %keys) }
+sub contents
+{
+	my (%keys) = @_;
+	return join(' ', map { "$_=$keys{$_}" } grep { $keys{$_} } sort keys %keys);
+}
 
 # Take one page.  Returns whether there is more.
 sub follow
 {
 	my ($item) = @_;
 	my ($answer) = poll($item);
-	my @page = map { [ text($_->{kv}{key}), text($_->{kv}{value}) =~ tr/ //dr ] } @{ $answer->{events} };
+	my @page =
+	  map { [ text($_->{kv}{key}), text($_->{kv}{value}) =~ tr/ //dr ] } @{ $answer->{events} };
 	$item->{position} = $answer->{position};
 	$happened{$_}++ for $item->{position} =~ /([+:])/;
 	if ($item == $watch)
@@ -194,8 +224,10 @@ sub look
 	my ($name) = @_;
 	my @queue = @{ $queue{$name} };
 	my @asked = shuffle grep { rand() < 0.7 } keys @queue;
-	my ($leader, @answers) = poll({ id => ++$ids, leader => b($name) }, map { +{ %{ $queue[$_] }, peek => pick(\0, \1) } } @asked);
-	expect($leader->{$_} // '', @queue ? $queue[0]{$_} : '', "$_ of the leader of $name") for qw(token holder address);
+	my ($leader, @answers) = poll({ id => ++$ids, leader => b($name) },
+		map { +{ %{ $queue[$_] }, peek => pick(\0, \1) } } @asked);
+	expect($leader->{$_} // '', @queue ? $queue[0]{$_} : '', "$_ of the leader of $name")
+	  for qw(token holder address);
 	for my $i (@asked)
 	{
 		my $answer = shift @answers;
@@ -205,7 +237,10 @@ sub look
 	return;
 }
 
-my @steps = (\&try_to_enter, \&overtake, (\&enter, \&arrive_late) x 2, (\&leave, \&change, sub { follow(pick($watch, $config)) }) x 4);
+my @steps = (
+	\&try_to_enter, \&overtake,
+	(\&enter, \&arrive_late) x 2,
+	(\&leave, \&change, sub { follow(pick($watch, $config)) }) x 4);
 for my $round (1 .. ($ENV{PGQ_SOAK} ? 30 : 3))
 {
 	$cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
@@ -222,14 +257,22 @@ for my $round (1 .. ($ENV{PGQ_SOAK} ? 30 : 3))
 	compact();
 }
 1 while follow($config);
-note(($happened{'+'} // 0) . ' pages ended within a revision, ' . ($happened{':'} // 0) . ' within a load');
-is_deeply(\@wrong, [], 'all answers are those of the model') or diag(join("\n", splice(@wrong, 0, 10)));
+note( ($happened{'+'} // 0)
+	. ' pages ended within a revision, '
+	  . ($happened{':'} // 0)
+	  . ' within a load');
+is_deeply(\@wrong, [], 'all answers are those of the model')
+  or diag(join("\n", splice(@wrong, 0, 10)));
 is_deeply(\@events, \@changes, 'each of ' . @changes . ' events came once, and in order');
 
-my ($program) = slurp_file("$FindBin::RealBin/../../docs/reference/poll.md") =~ /^```python\n(.*?)^```/ms;
+my ($program) =
+  slurp_file("$FindBin::RealBin/../../docs/reference/poll.md") =~ /^```python\n(.*?)^```/ms;
 my $token = sql("SELECT quorum.acquire('nightly', 'first', '1h')");
-my $run = IPC::Run::start([ '/usr/bin/python3', '-c', $program, $cluster->conninfo(1) ], '<', \undef, '>&', \my $output);
-ok($cluster->wait_until('its place', sub { sql("SELECT quorum.count('nightly/', prefix => true)") == 2 }), "the manual's program waits");
+my $run = IPC::Run::start([ '/usr/bin/python3', '-c', $program, $cluster->conninfo(1) ],
+	'<', \undef, '>&', \my $output);
+ok( $cluster->wait_until(
+		'its place', sub { sql("SELECT quorum.count('nightly/', prefix => true)") == 2 }),
+	"the manual's program waits");
 sql("SELECT quorum.release('nightly', $token)");
 $run->finish;
 like($output, qr/\Aworking with token \d+\n\z/, 'and gets the lock');
@@ -240,30 +283,44 @@ enter('one', 200);
 look('one');
 my @leaves = map { +{ %$_, leave => \1 } } map { @{ $queue{$_} } } sort keys %queue;
 poll(@leaves);
-cmp_ok($cluster->current_sql(1, $index) - $before, '<', 200, 'many places enter and leave with few log entries');
-is_deeply([ @wrong, grep { $_->{lost} } poll(@leaves[ 0 .. 4 ]) ], [], 'in their order, and a leave can be repeated');
-is($cluster->current_sql(1, "SELECT count(*), (SELECT count(*) FROM quorum.leases) FROM quorum.keys WHERE NOT key ^@ 'c/'"),
-	'0|0', 'no key and no lease is left');
+cmp_ok($cluster->current_sql(1, $index) - $before,
+	'<', 200, 'many places enter and leave with few log entries');
+is_deeply([ @wrong, grep { $_->{lost} } poll(@leaves[ 0 .. 4 ]) ],
+	[], 'in their order, and a leave can be repeated');
+is( $cluster->current_sql(
+		1,
+		"SELECT count(*), (SELECT count(*) FROM quorum.leases) FROM quorum.keys WHERE NOT key ^@ 'c/'"
+	),
+	'0|0',
+	'no key and no lease is left');
 
 my $refused = statement(items => [ new_place('one') ]);
-like($proxy->safe_psql('postgres', "SET ROLE quorum_reader; $refused"), qr/"42501"/, "a proxy checks its own role's privileges");
-is(($cluster->sql_error(1, statement(cluster => 1)))[0], '57P03', 'a request for another cluster is refused');
+like($proxy->safe_psql('postgres', "SET ROLE quorum_reader; $refused"),
+	qr/"42501"/, "a proxy checks its own role's privileges");
+is(($cluster->sql_error(1, statement(cluster => 1)))[0],
+	'57P03', 'a request for another cluster is refused');
 
 # The libraries of 1.2.0 send "cluster" to the members that they have learned, and compare no prefix.
 for my $own ('', 'shop/')
 {
-	my $ask = "SET quorum.prefix = '$own'; SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'members', true)::text)::json->>'cluster'";
+	my $ask =
+	  "SET quorum.prefix = '$own'; SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'members', true)::text)::json->>'cluster'";
 	my $id;
 	$cluster->wait_until('the members', sub { $id = $cluster->try_sql(1, $ask) });
 	my $poll = statement(cluster => $id);
-	ok($cluster->sql(2, "SET quorum.prefix = '$own'; $poll"), "with the prefix \"$own\", another member serves");
-	like(join(' ', $cluster->sql_error(2, "SET quorum.prefix = '$_'; $poll")), qr/^57P03 .*quorum.prefix/s, "but not with \"$_\"")
-	  for grep { $_ ne $own } '', 'shop/', 'other/';
+	ok( $cluster->sql(2, "SET quorum.prefix = '$own'; $poll"),
+		"with the prefix \"$own\", another member serves");
+	like(
+		join(' ', $cluster->sql_error(2, "SET quorum.prefix = '$_'; $poll")),
+		qr/^57P03 .*quorum.prefix/s,
+		"but not with \"$_\"") for grep { $_ ne $own } '', 'shop/', 'other/';
 }
 
 $cluster->stop_immediately($_) for 2, 3;
-unlike($cluster->try_sql(1, statement(items => [$config])) // '', qr/revision/, 'without a majority, nothing is answered');
-ok($cluster->wait_until('an error', sub { ($cluster->sql_error(1, statement()))[0] eq '57P03' }), 'and the client is sent away');
+unlike($cluster->try_sql(1, statement(items => [$config])) // '',
+	qr/revision/, 'without a majority, nothing is answered');
+ok($cluster->wait_until('an error', sub { ($cluster->sql_error(1, statement()))[0] eq '57P03' }),
+	'and the client is sent away');
 
 # How many of these pooled polls wait for the full time, if they are sent together?
 sub patient_polls
@@ -271,12 +328,17 @@ sub patient_polls
 	my (@items) = @_;
 	my @errors = ('') x @items;
 	my @psql = ('psql', '-X', '-d', $cluster->conninfo(1), '-c');
-	$_->finish for map { IPC::Run::start([ @psql, statement(items => [ $items[$_] ]) ], '<', \undef, '>&', \$errors[$_]) } keys @items;
+	$_->finish for map {
+		IPC::Run::start([ @psql, statement(items => [ $items[$_] ]) ],
+			'<', \undef, '>&', \$errors[$_])
+	} keys @items;
 	return scalar grep { /within 1500 ms/ } @errors;
 }
 
-my @kinds = ($config, new_place('one'), $leaves[0], { %{ $leaves[1] }, leave => \0, admitted => \1 });
-ok($cluster->wait_until('polls that overlap', sub { patient_polls(@kinds) == 1 }), 'only one pooled poll waits for a leader, of any kind');
+my @kinds =
+  ($config, new_place('one'), $leaves[0], { %{ $leaves[1] }, leave => \0, admitted => \1 });
+ok($cluster->wait_until('polls that overlap', sub { patient_polls(@kinds) == 1 }),
+	'only one pooled poll waits for a leader, of any kind');
 
 $proxy->stop;
 $cluster->stop;

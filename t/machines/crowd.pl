@@ -20,12 +20,12 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-use constant SECONDS  => $ENV{PGQ_CROWD_SECONDS} // 2;
+use constant SECONDS => $ENV{PGQ_CROWD_SECONDS} // 2;
 use constant SPINNERS => $ENV{PGQ_CROWD_SPINNERS} // 1;
-use constant CLIENTS  => 32;
+use constant CLIENTS => 32;
 use constant WATCHERS => 6;
-use constant ROUND    => 20;
-use constant LONG     => 300;
+use constant ROUND => 20;
+use constant LONG => 300;
 
 my $tool = "$FindBin::RealBin/../../test/etcd/crowd";
 my $bed = Hosts->new($ENV{PGQ_TAP_DISK} ? (disks => $ENV{TESTDATADIR}) : ());
@@ -38,13 +38,22 @@ sub endpoint { my ($host) = @_; return $host->address . ':2379' }
 sub conninfo
 {
 	my ($host) = @_;
-	return 'host=' . $host->address . ' port=5440 dbname=postgres user=app password=secret sslmode=verify-full sslrootcert=/srv/ca.crt';
+	return
+		'host='
+	  . $host->address
+	  . ' port=5440 dbname=postgres user=app password=secret sslmode=verify-full sslrootcert=/srv/ca.crt';
 }
 
 $first->create('--client-url', 'https://' . endpoint($first), '--anonymous');
 $_->join_cluster($first, '--client-url', 'https://' . endpoint($_), '--anonymous') for @others;
-$bed->wait_until('three voters', sub {
-	($first->try_sql(q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'}) // 0) == 3 }, LONG) or die "no cluster\n";
+$bed->wait_until(
+	'three voters',
+	sub {
+		(   $first->try_sql(
+				q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'})
+			  // 0) == 3;
+	},
+	LONG) or die "no cluster\n";
 
 # The soak runs without other tests, so it keeps the default timeout.
 be_patient(@machines) unless $ENV{PGQ_CROWD_SECONDS};
@@ -71,16 +80,30 @@ sub start_sql_clients
 {
 	my ($i) = @_;
 	my $count = grep { $_ % @machines == $i } 1 .. CLIENTS;
-	return $app->start([ qw(pgbench -n -M prepared -f /srv/client.sql), '-D', "member=$i", '-c', $count, '-T', SECONDS, conninfo($machines[$i]) ]);
+	return $app->start(
+		[
+			qw(pgbench -n -M prepared -f /srv/client.sql),
+			'-D', "member=$i", '-c', $count, '-T', SECONDS, conninfo($machines[$i])
+		]);
 }
 
-sub workers { return join(' ', map { $_->sql(q{SELECT array_agg(pid ORDER BY pid) FROM pg_stat_activity WHERE backend_type ~ 'quorum (raft|flusher|notifier|gateway)'}) } @machines) }
-sub term    { return $first->sql('SELECT term FROM quorum.status') }
+sub workers
+{
+	return join(
+		' ',
+		map {
+			$_->sql(
+				q{SELECT array_agg(pid ORDER BY pid) FROM pg_stat_activity WHERE backend_type ~ 'quorum (raft|flusher|notifier|gateway)'}
+			)
+		} @machines);
+}
+sub term { return $first->sql('SELECT term FROM quorum.status') }
 
 my ($workers, $term, $start) = (workers(), term(), $first->sql('SELECT quorum.revision()'));
 my @watchers = map { start_tool('watch', (conninfo($_)) x (WATCHERS / @machines)) } @machines;
 my $grpc = start_tool('grpc', CLIENTS, '/srv/ca.crt', map { endpoint($_) } @machines);
-my @spinners = map { $app->start([ 'perl', '-e', 'alarm shift; 1 while 1', SECONDS + LONG ]) } 1 .. SPINNERS;
+my @spinners =
+  map { $app->start([ 'perl', '-e', 'alarm shift; 1 while 1', SECONDS + LONG ]) } 1 .. SPINNERS;
 my @sql = map { start_sql_clients($_) } 0 .. $#machines;
 
 # The present revision, when all watchers have heard it
@@ -97,19 +120,22 @@ my ($end, $compacted) = (time() + SECONDS, 0);
 while ((my $remaining = $end - time()) > 0)
 {
 	sleep(min(ROUND, $remaining));
-	my $failures = join('', (map { $_->errors } @sql), $grpc->is_running ? () : 'gRPC: ' . $grpc->output);
+	my $failures =
+	  join('', (map { $_->errors } @sql), $grpc->is_running ? () : 'gRPC: ' . $grpc->output);
 	die "a call has failed: $failures\n" if $failures ne '';
 	my $revision = heard_revision();
 	$first->sql("SELECT quorum.compact($revision)") if $revision > $compacted;
 	$compacted = $revision;
-	note("revision $revision; data of n1: " . $first->sql('SELECT pg_size_pretty(pg_database_size(current_database()))'));
+	note("revision $revision; data of n1: "
+		  . $first->sql('SELECT pg_size_pretty(pg_database_size(current_database()))'));
 }
 
 is($_->finish(LONG), 0, 'no SQL call on a member has failed') or diag($_->errors) for @sql;
 is($grpc->finish(LONG), 0, 'no gRPC call has failed') or diag($grpc->output);
 is($_->stop, 143, 'a process has crowded the cores until now') for @spinners;
 my $revision = heard_revision();
-is($_->finish(LONG), 0, 'the watchers of a member have heard each revision once, in order') for @watchers;
+is($_->finish(LONG), 0, 'the watchers of a member have heard each revision once, in order')
+  for @watchers;
 
 my $rounds = sum0(map { $_->output =~ /actually processed: (\d+)/ } @sql);
 my %count = $grpc->output =~ /(\w+)=(\d+)/g;
@@ -119,12 +145,16 @@ is($revision - $start, $writes, 'each acknowledged write has made one revision')
 is($events, WATCHERS * $writes, 'and one event for each watcher');
 for my $host (@machines)
 {
-	is($host->sql("SELECT coalesce(quorum.get('crowd/counter'), '0')"), $rounds, $host->name . ' has all increments');
+	is($host->sql("SELECT coalesce(quorum.get('crowd/counter'), '0')"),
+		$rounds, $host->name . ' has all increments');
 	is($host->sql('SELECT * FROM quorum.check()'), '', 'and sound pages');
 }
 is(workers(), $workers, 'no worker was replaced');
 
-note(sprintf('counts: %d s beside %d spinning processes: %d SQL calls, %d gRPC calls (the longest %d ms), %d writes, %d events for %d watchers, %d new terms',
-	SECONDS, SPINNERS, 3 * $rounds, @count{qw(calls worst_ms)}, $writes, $events, WATCHERS, term() - $term));
+note(
+	sprintf(
+		'counts: %d s beside %d spinning processes: %d SQL calls, %d gRPC calls (the longest %d ms), %d writes, %d events for %d watchers, %d new terms',
+		SECONDS, SPINNERS, 3 * $rounds, @count{qw(calls worst_ms)},
+		$writes, $events, WATCHERS, term() - $term));
 
 done_testing();

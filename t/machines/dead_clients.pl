@@ -36,7 +36,8 @@ sub holder
 {
 	my ($from, $on, $name, $before, $after) = @_;
 	my $session = $from->session(on => $on);
-	like($session->query("$before; SELECT quorum.lock('$name')"), qr/^\d+\z/m, "$name: has its lock");
+	like($session->query("$before; SELECT quorum.lock('$name')"),
+		qr/^\d+\z/m, "$name: has its lock");
 	$session->send_line($after) if $after;
 	return $session;
 }
@@ -50,7 +51,8 @@ sub names
 sub backends
 {
 	my ($host, $condition, $n) = @_;
-	return $bed->wait_until($condition, sub { $host->sql("SELECT count(*) FROM pg_stat_activity WHERE $condition") == $n });
+	return $bed->wait_until($condition,
+		sub { $host->sql("SELECT count(*) FROM pg_stat_activity WHERE $condition") == $n });
 }
 
 # The client stops reading before a large result arrives
@@ -69,7 +71,11 @@ my @gates = map { $_->session } $member, $proxy;
 $_->query('SELECT pg_advisory_lock(1), pg_advisory_lock(2)') for @gates;
 $member->sql("SELECT quorum.acquire('queue', 'first', '1h')");
 
-is($live->sql("SELECT quorum.acquire('queue', 'second', timeout => '100ms') IS NULL", on => $member), 't', 'a wait ends as usual');
+is( $live->sql(
+		"SELECT quorum.acquire('queue', 'second', timeout => '100ms') IS NULL",
+		on => $member),
+	't',
+	'a wait ends as usual');
 
 my $short = "SELECT quorum.session_lease('30s')";
 my (@doomed, %survivors);
@@ -85,9 +91,18 @@ for my $on ($member, $proxy)
 	  holder($dead, $on, "$at-queued", $short, "SELECT quorum.lock('queue');"),
 	  holder($dead, $on, "$at-notified", 'LISTEN news'),
 	  holder($dead, $on, "$at-lax", '', 'SET tcp_keepalives_idle = 7200;'),
-	  holder($dead, $on, "$at-strict", "SELECT quorum.session_lease('1h'); "
-		  . 'SET tcp_keepalives_idle = 2; SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 2'),
-	  holder($dead, $on, "$at-other", "SELECT quorum.campaign('$at-election', 'me'), quorum.semaphore_acquire('$at-semaphore', 2), "
+	  holder(
+		$dead,
+		$on,
+		"$at-strict",
+		"SELECT quorum.session_lease('1h'); "
+		  . 'SET tcp_keepalives_idle = 2; SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 2'
+	  ),
+	  holder(
+		$dead,
+		$on,
+		"$at-other",
+		"SELECT quorum.campaign('$at-election', 'me'), quorum.semaphore_acquire('$at-semaphore', 2), "
 		  . "quorum.put('$at-key', '', lease => quorum.session_lease())");
 
 	$survivors{"$at-idle-alive"} = holder($live, $on, "$at-idle-alive", $short);
@@ -104,12 +119,15 @@ push @doomed, holder($dead, $plain, 'plain', ''), holder($dead, undef, 'dead-pro
 for my $on ($member, $proxy)
 {
 	push @doomed, $dead->session(on => $on);
-	$doomed[-1]->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '30s');");
+	$doomed[-1]
+	  ->send_line("SELECT quorum.acquire('queue', '@{[ $on->name ]}', '1h', timeout => '30s');");
 }
 my $waiters = "SELECT waiters FROM quorum.locks WHERE name = 'queue'";
-ok($bed->wait_until('all wait', sub { $member->sql($waiters) == 4 }), 'calls with and without a session are in the queue');
+ok($bed->wait_until('all wait', sub { $member->sql($waiters) == 4 }),
+	'calls with and without a session are in the queue');
 $_->query('SELECT pg_advisory_unlock(1)') for @gates;
-backends($_, "wait_event = 'ClientWrite'", -e '/proc/sys/net/ipv4/tcp_rto_max_ms' ? 2 : 1) for $member, $proxy;
+backends($_, "wait_event = 'ClientWrite'", -e '/proc/sys/net/ipv4/tcp_rto_max_ms' ? 2 : 1)
+  for $member, $proxy;
 
 $bed->forget_idle($live, 30);
 $away->link_down;
@@ -126,9 +144,12 @@ is(names($member), $expected, 'only what belongs to living clients is left');
 # Each session is found dead by itself.
 $bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 });
 is($member->sql($waiters), 0, 'and no place in a queue');
-like($_->server_log, qr/connection to client lost\n.*STATEMENT: +SELECT quorum\.acquire\('queue'/, $_->name . ': the wait has not ended by its timeout')
-  for $member, $proxy;
-ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }), 'an instance needs no setting for that');
+like(
+	$_->server_log,
+	qr/connection to client lost\n.*STATEMENT: +SELECT quorum\.acquire\('queue'/,
+	$_->name . ': the wait has not ended by its timeout') for $member, $proxy;
+ok($bed->wait_until('the lock is free', sub { names($plain) eq '' }),
+	'an instance needs no setting for that');
 like($member->server_log, qr/its client does not answer/, 'the log tells why');
 
 # The living ones stay silent for longer than a dead one with their TTL is given.  The kernel measures that.
@@ -137,7 +158,8 @@ $away->link_up;
 for my $name (sort keys %survivors)
 {
 	$survivors{$name}->signal('CONT');
-	like($survivors{$name}->query("SELECT quorum.unlock('$name')"), qr/^t\z/m, "$name: has kept its lock");
+	like($survivors{$name}->query("SELECT quorum.unlock('$name')"),
+		qr/^t\z/m, "$name: has kept its lock");
 }
 
 done_testing();

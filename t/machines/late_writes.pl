@@ -37,7 +37,9 @@ sub writer
 sub await_process
 {
 	my ($host, $condition) = @_;
-	return $bed->wait_until($condition, sub { $host->sql("SELECT count(*) FROM pg_stat_activity WHERE $condition") }) // die "no such process\n";
+	return $bed->wait_until($condition,
+		sub { $host->sql("SELECT count(*) FROM pg_stat_activity WHERE $condition") })
+	  // die "no such process\n";
 }
 
 # Cancel a call when it has been sent, also by the first member if that runs.  Returns the error.
@@ -46,7 +48,7 @@ sub give_up
 	my ($session, $call, $on) = @_;
 	$on //= $proxy;
 	my $waits = "state = 'active' AND wait_event_type = 'Extension'";
-	my $own   = 'pid = ' . $session->query('SELECT pg_backend_pid()');
+	my $own = 'pid = ' . $session->query('SELECT pg_backend_pid()');
 	my $known = length($session->output);
 	$session->send_line("SELECT quorum.$call;");
 	await_process($on, "$own AND $waits");
@@ -55,7 +57,9 @@ sub give_up
 		await_process($first, "$of_proxy AND $waits") if $on == $proxy;
 
 		# The call has woken the worker, which sleeps again when it has sent it.
-		await_process($first, "CASE backend_type WHEN 'pg_quorum raft' THEN pg_read_file('/proc/' || pid || '/stat') LIKE '%) S %' END");
+		await_process($first,
+			"CASE backend_type WHEN 'pg_quorum raft' THEN pg_read_file('/proc/' || pid || '/stat') LIKE '%) S %' END"
+		);
 	}
 	$on->sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE $own");
 	$session->query('');
@@ -66,10 +70,13 @@ sub give_up
 sub history
 {
 	my ($key) = @_;
-	$bed->wait_until('the end of the old sessions',
-		sub { ($first->try_sql("SELECT count(*) FROM pg_stat_activity WHERE $of_proxy") // 1) == 0 });
+	$bed->wait_until(
+		'the end of the old sessions',
+		sub { ($first->try_sql("SELECT count(*) FROM pg_stat_activity WHERE $of_proxy") // 1) == 0 }
+	);
 	$first->sql("SELECT quorum.put('marker', '')");
-	return $other->sql("SELECT string_agg(value, ' ' ORDER BY mod_revision) FROM quorum.history('$key')");
+	return $other->sql(
+		"SELECT string_agg(value, ' ' ORDER BY mod_revision) FROM quorum.history('$key')");
 }
 
 my $maybe = qr/57014.*\nDETAIL: .*may still be carried out/;
@@ -85,24 +92,39 @@ my %session = map { $_ => writer($_) } qw(put delete commit read lock stream hol
 $session{delete}->query("SELECT quorum.delete('none')");
 $session{$_}->query("SELECT quorum.session_lease('1h')") for qw(lock holder);
 $session{holder}->query("SELECT quorum.lock('job')");
-$session{commit}->query("SET pg_quorum.commit_mode = on_commit; BEGIN; UPDATE account SET balance = 1; SELECT quorum.put('commit', 'v1')");
+$session{commit}->query(
+	"SET pg_quorum.commit_mode = on_commit; BEGIN; UPDATE account SET balance = 1; SELECT quorum.put('commit', 'v1')"
+);
 $session{lock}->send_line("SELECT quorum.lock('taken');");
 $session{stream}->send_line("CALL quorum.watch_stream('quiet');");
-$session{read}->send_line("SELECT 'woken by ' || value FROM quorum.wait('read', timeout => '30s');");
-$bed->wait_until('three calls wait', sub {
-	$first->sql("SELECT count(*) FROM pg_stat_activity WHERE $of_proxy AND wait_event_type = 'Extension'") == 3 });
+$session{read}
+  ->send_line("SELECT 'woken by ' || value FROM quorum.wait('read', timeout => '30s');");
+$bed->wait_until(
+	'three calls wait',
+	sub {
+		$first->sql(
+			"SELECT count(*) FROM pg_stat_activity WHERE $of_proxy AND wait_event_type = 'Extension'"
+		) == 3;
+	});
 
 $first->freeze(network => 1);
 $session{commit}->send_line('COMMIT;');
-like(give_up($session{put}, "put('put', 'v1')"), $maybe, 'an interrupted write may still be carried out');
+like(give_up($session{put}, "put('put', 'v1')"),
+	$maybe, 'an interrupted write may still be carried out');
 give_up($session{delete}, "delete('delete')");
 ok($session{commit}->hear(qr/08007/), 'COMMIT ends by itself');
-is($proxy->sql('UPDATE account SET balance = balance + 2 RETURNING balance'), 2, 'and leaves neither its change nor its row lock');
+is($proxy->sql('UPDATE account SET balance = balance + 2 RETURNING balance'),
+	2, 'and leaves neither its change nor its row lock');
 ok($session{$_}->hear(qr/08007/), "so does a $_ that waits") for qw(lock stream);
-unlike($session{$_}->query("SELECT quorum.put('$_', 'v2')") // 'ERROR', qr/ERROR/, "$_: the next write succeeds") for qw(put delete commit);
+unlike($session{$_}->query("SELECT quorum.put('$_', 'v2')") // 'ERROR',
+	qr/ERROR/, "$_: the next write succeeds")
+  for qw(put delete commit);
 $other->sql("SELECT quorum.put('read', 'news')");
 ok($session{read}->hear(qr/woken by news/), 'a read that waits goes on with another member');
-like($session{holder}->query("SELECT quorum.get('read')"), qr/WARNING:  55000.*^news\z/ms, 'a holder learns that it has lost its lock');
+like(
+	$session{holder}->query("SELECT quorum.get('read')"),
+	qr/WARNING:  55000.*^news\z/ms,
+	'a holder learns that it has lost its lock');
 $first->thaw;
 is(history($_), 'v0 v2', "$_: the write that was given up does not land") for qw(put delete commit);
 $_->stop('KILL') for values %session;
@@ -129,13 +151,21 @@ prevent_elections($bed, $other, '30s');
 $session = writer('forwarded');
 my $direct = writer('direct', $first);
 $bed->drop($first, $other, port => $other->port);
-like(give_up($session, "put('forwarded', 'v1')"), $maybe, 'the detail of a member that answers is passed on');
+like(give_up($session, "put('forwarded', 'v1')"),
+	$maybe, 'the detail of a member that answers is passed on');
 like(give_up($direct, "put('direct', 'v1')", $first), $maybe, 'it is that of its own sessions');
 $direct->send_line("SELECT 'done ' || quorum.put('direct', 'v2');");
 
 # The session would connect to the same member again if it could.
-$proxy->must([ 'nft', 'add table inet wall; add chain inet wall out { type filter hook output priority 0; };'
-	  . join('', map { "add rule inet wall out $_ tcp flags syn reject with tcp reset;" } 'ip daddr ' . $first->ipv4, 'ip6 daddr ' . $first->ipv6) ]);
+$proxy->must(
+	[
+		'nft',
+		'add table inet wall; add chain inet wall out { type filter hook output priority 0; };'
+		  . join('',
+			map { "add rule inet wall out $_ tcp flags syn reject with tcp reset;" }
+			  'ip daddr ' . $first->ipv4,
+			'ip6 daddr ' . $first->ipv6)
+	]);
 $first->sql("SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE $of_proxy");
 $bed->wait_until('a write through another member',
 	sub { ($session->query("SELECT quorum.put('forwarded', 'v2') > 0") // '') eq 't' });

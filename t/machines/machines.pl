@@ -34,7 +34,12 @@ for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 	$cluster->withstands('frozen machine', $role, to('freeze'), to('thaw'));
 	$cluster->withstands('frozen processes', $role, to('freeze', network => 1), to('thaw'));
 }
-$cluster->withstands('a clock that jumps ten minutes ahead and back', 'leader', to('set_clock', 600), to('set_clock', 0), seconds => 1);
+$cluster->withstands(
+	'a clock that jumps ten minutes ahead and back',
+	'leader',
+	to('set_clock', 600),
+	to('set_clock', 0),
+	seconds => 1);
 
 # The leader must not conclude that it has heard a member after that has begun to rejoin.
 my ($leader, $moved) = ($cluster->leader, $cluster->followers);
@@ -42,10 +47,13 @@ my $host = $cluster->host($moved);
 $cluster->host($leader)->set_clock(600);
 $host->sql("SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('heard', 'now')");
 $host->pg_quorum('stop');
-$host->must([ 'sh', '-c', 'mv "$0" /srv/old && cp -a /srv/old "$0" && sync -f /srv', $host->data_dir ]);
+$host->must(
+	[ 'sh', '-c', 'mv "$0" /srv/old && cp -a /srv/old "$0" && sync -f /srv', $host->data_dir ]);
 $cluster->host($leader)->set_clock(0);
 $host->start_server;
-is(Damage->new($cluster)->bring_back($moved => 'rejoin'), '', "a member rejoins after the leader's clock was set back");
+is( Damage->new($cluster)->bring_back($moved => 'rejoin'),
+	'',
+	"a member rejoins after the leader's clock was set back");
 
 # No member keeps anything in memory, so each acknowledged write must be on the disks.
 $cluster->under_load(

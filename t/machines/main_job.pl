@@ -24,7 +24,7 @@ my $app = $bed->add('app');
 my ($primary, @others) = @machines;
 
 sub client_url { my ($host) = @_; return 'https://' . $host->address . ':2379' }
-sub ca_file    { my ($host) = @_; return '/etc/pg_quorum/' . $host->name . '/tls/ca.crt' }
+sub ca_file { my ($host) = @_; return '/etc/pg_quorum/' . $host->name . '/tls/ca.crt' }
 
 sub await
 {
@@ -38,12 +38,22 @@ sub await
 
 $primary->create('--client-url', client_url($primary), '--anonymous');
 $_->join_cluster($primary, '--client-url', client_url($_), '--anonymous') for @others;
-await('all members serve clients of etcd', sub {
-	($primary->try_sql(q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'}) // 0) == 3 });
+await(
+	'all members serve clients of etcd',
+	sub {
+		(   $primary->try_sql(
+				q{SELECT count(*) FROM quorum.members WHERE NOT is_learner AND client_urls <> '{}'})
+			  // 0) == 3;
+	});
 
 $primary->must(
 	[ 'bash', '-e' ],
-	env   => { ETCDCTL_ENDPOINTS => client_url($primary), ETCDCTL_CACERT => ca_file($primary), ETCDCTL_COMMAND_TIMEOUT => '120s', ETCDCTL_DIAL_TIMEOUT => '120s' },
+	env => {
+		ETCDCTL_ENDPOINTS => client_url($primary),
+		ETCDCTL_CACERT => ca_file($primary),
+		ETCDCTL_COMMAND_TIMEOUT => '120s',
+		ETCDCTL_DIAL_TIMEOUT => '120s'
+	},
 	stdin => <<'SHELL');
 for name in patroni:/service/demo/ app:app/; do
 	etcdctl role add ${name%:*}
@@ -63,7 +73,8 @@ $app->write_file('/srv/ca.crt', $primary->read_file(ca_file($primary)));
 sub start_patroni
 {
 	my ($host) = @_;
-	my ($name, $address, $ca, $bin) = ($host->name, $host->address, ca_file($host), Hosts::Member::bin());
+	my ($name, $address, $ca, $bin) =
+	  ($host->name, $host->address, ca_file($host), Hosts::Member::bin());
 	my $gateways = join(',', map { $_->address . ':2379' } @machines);
 	$host->write_file('/srv/patroni.yml', <<"YAML");
 scope: demo
@@ -89,22 +100,35 @@ postgresql:
   basebackup: { checkpoint: fast }
   pg_hba: [ host all all all trust, host replication all all trust ]
 YAML
-	return $host->start('exec patroni /srv/patroni.yml >>/var/log/postgresql/patroni.log 2>&1', user => 'postgres');
+	return $host->start('exec patroni /srv/patroni.yml >>/var/log/postgresql/patroni.log 2>&1',
+		user => 'postgres');
 }
 
-sub database { my ($host) = @_; return 'host=' . $host->address . ' port=5432 dbname=postgres user=postgres' }
+sub database
+{
+	my ($host) = @_;
+	return 'host=' . $host->address . ' port=5432 dbname=postgres user=postgres';
+}
 sub ask_database { my ($host, $sql) = @_; return $app->try_sql($sql, on => database($host)) // '' }
-sub replicas { return ask_database($primary, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") || 0 }
+
+sub replicas
+{
+	return ask_database($primary,
+		"SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")
+	  || 0;
+}
 
 # A key of Patroni with the revision of its creation, or ''.
 sub patroni_key
 {
 	my ($key) = @_;
-	return $primary->try_sql("SELECT value, create_revision FROM quorum.range('/service/demo/$key')");
+	return $primary->try_sql(
+		"SELECT value, create_revision FROM quorum.range('/service/demo/$key')");
 }
 
 my %patroni = ($primary => start_patroni($primary));
-await('Patroni has a primary', sub { (patroni_key('members/n1') // '') =~ /"state":"running"/ && patroni_key('leader') });
+await('Patroni has a primary',
+	sub { (patroni_key('members/n1') // '') =~ /"state":"running"/ && patroni_key('leader') });
 $patroni{$_} = start_patroni($_) for @others;
 await('and two replicas', sub { replicas() == 2 });
 $app->sql('CREATE TABLE writes (key text PRIMARY KEY)', on => database($primary));
@@ -125,9 +149,12 @@ if (!$victim)
 	$primary->pg_quorum('start');
 }
 my $survivor = first { $_ != $victim } @others;
-await('the member that Patroni uses leads', sub {
-	$survivor->try_sql("SELECT quorum.move_leader('" . $victim->name . "')");
-	return $bed->leader == $victim });
+await(
+	'the member that Patroni uses leads',
+	sub {
+		$survivor->try_sql("SELECT quorum.move_leader('" . $victim->name . "')");
+		return $bed->leader == $victim;
+	});
 
 # psycopg2 leaves the choice of the host to libpq, which tries the next one after connect_timeout.
 my $writer = <<'PYTHON';
@@ -149,22 +176,29 @@ for n in itertools.count():
             db = None
 PYTHON
 
-sub start_writer { my (@arguments) = @_; return $app->start([ '/usr/bin/python3', '-c', $writer, @arguments ], merge => 1) }
+sub start_writer
+{
+	my (@arguments) = @_;
+	return $app->start([ '/usr/bin/python3', '-c', $writer, @arguments ], merge => 1);
+}
 
 sub store_writer
 {
 	my (@order) = @_;
 	return start_writer(
-		'host=' . join(',', map { $_->address } @order)
+		'host='
+		  . join(',', map { $_->address } @order)
 		  . ' port=5440 dbname=postgres user=app password=secret sslmode=verify-full sslrootcert=/srv/ca.crt'
 		  . ' connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1',
-		"SELECT quorum.put(%s::text, 'x')", 'app/' . $order[0]->name . '/');
+		"SELECT quorum.put(%s::text, 'x')",
+		'app/' . $order[0]->name . '/');
 }
 
 my %writers = (
-	'the client of the leader'  => store_writer($victim,   $primary, $survivor),
-	'the client of a follower'  => store_writer($survivor, $victim,  $primary),
-	'the client of the primary' => start_writer(database($primary), 'INSERT INTO writes VALUES (%s) ON CONFLICT DO NOTHING', 'row'));
+	'the client of the leader' => store_writer($victim, $primary, $survivor),
+	'the client of a follower' => store_writer($survivor, $victim, $primary),
+	'the client of the primary' => start_writer(
+		database($primary), 'INSERT INTO writes VALUES (%s) ON CONFLICT DO NOTHING', 'row'));
 
 sub written { my ($job) = @_; my @keys = $job->output =~ /^written (\S+)\n/mg; return @keys }
 
@@ -172,7 +206,11 @@ sub await_writes
 {
 	my ($when) = @_;
 	my %before = map { $_ => scalar written($writers{$_}) } keys %writers;
-	return await("all clients write $when", sub { !grep { written($writers{$_}) < $before{$_} + 10 } keys %writers });
+	return await(
+		"all clients write $when",
+		sub {
+			!grep { written($writers{$_}) < $before{$_} + 10 } keys %writers;
+		});
 }
 
 # A demotion restarts the server, and a promotion begins a timeline.
@@ -187,12 +225,14 @@ $victim->power_cut;
 await_writes('without the machine');
 
 # So the primary's key would have expired by now, too.
-await('the key of the dead Patroni expires', sub { (patroni_key('members/' . $victim->name) // 'unknown') eq '' });
+await('the key of the dead Patroni expires',
+	sub { (patroni_key('members/' . $victim->name) // 'unknown') eq '' });
 await_writes('after that');
 
 $victim->power_on;
 $patroni{$victim} = start_patroni($victim);
-await('the member comes back by itself', sub { defined $victim->try_sql("SELECT quorum.put('back', 'x')") });
+await('the member comes back by itself',
+	sub { defined $victim->try_sql("SELECT quorum.put('back', 'x')") });
 await_writes('with it again');
 
 for my $name (sort keys %writers)
@@ -201,17 +241,24 @@ for my $name (sort keys %writers)
 	unlike($writers{$name}->output, qr/^failed/m, "no write of $name has failed");
 	note("$name: $_") for $writers{$name}->output =~ /^(repeated .*)/mg;
 }
-like($writers{'the client of the leader'}->output, qr/^repeated/m, 'the one that lost its member has repeated a call');
+like($writers{'the client of the leader'}->output,
+	qr/^repeated/m, 'the one that lost its member has repeated a call');
 
 my @keys = map { written($writers{"the client of $_"}) } 'the leader', 'a follower';
 for my $host (@machines)
 {
-	my %there = map { $_ => 1 } split(/\n/, $host->sql("SELECT key FROM quorum.range('app/', prefix => true)"));
-	is(join(' ', grep { !$there{$_} } @keys), '', $host->name . ' has all ' . @keys . ' acknowledged writes');
+	my %there = map { $_ => 1 }
+	  split(/\n/, $host->sql("SELECT key FROM quorum.range('app/', prefix => true)"));
+	is(join(' ', grep { !$there{$_} } @keys),
+		'', $host->name . ' has all ' . @keys . ' acknowledged writes');
 	is($host->sql('SELECT * FROM quorum.check()'), '', 'and sound pages');
 }
-await('the replica comes back, and has all acknowledged rows', sub {
-	ask_database($victim, 'SELECT count(*) FROM writes') eq written($writers{'the client of the primary'}) });
+await(
+	'the replica comes back, and has all acknowledged rows',
+	sub {
+		ask_database($victim, 'SELECT count(*) FROM writes') eq
+		  written($writers{'the client of the primary'});
+	});
 
 like($leader_key, qr/^n1\|/, 'Patroni had its primary on n1');
 is(patroni_key('leader'), $leader_key, 'which has never lost its key');

@@ -49,27 +49,27 @@ sub some { my (@choices) = @_; return $choices[ rand(@choices) ] }
 # ---------------------------------------------------------------------------
 
 my %network = (
-	silent      => sub { my ($host) = @_; $bed->isolate($host) },
-	mute        => sub { my ($host) = @_; $bed->drop($host, $bed->others($host)) },
-	deaf        => sub { my ($host) = @_; $bed->drop($bed->others($host), $host) },
-	one_way     => sub { my ($host, $other) = @_; $bed->drop($host, $other) },
-	pair        => sub { my ($host, $other) = @_; $bed->partition($host, $other) },
-	no_new      => sub { my ($host) = @_; $bed->isolate($host, only => 'new') },
-	no_data     => sub { my ($host) = @_; $bed->isolate($host, only => 'data') },
-	no_large    => sub { my ($host) = @_; $bed->isolate($host, only => 'large') },
-	firewall    => sub { my ($host, undef, $dice) = @_; $bed->forget_idle($host, 1 + int(3 * $dice)) },
-	far         => sub { my ($host) = @_; $host->delay(40, 10); $bed->isolate($host, percent => 1) },
-	lossy       => sub { my ($host, undef, $dice) = @_; $bed->isolate($host, percent => 5 + 25 * $dice) },
-	link_down   => sub { my ($host) = @_; $host->link_down },
+	silent => sub { my ($host) = @_; $bed->isolate($host) },
+	mute => sub { my ($host) = @_; $bed->drop($host, $bed->others($host)) },
+	deaf => sub { my ($host) = @_; $bed->drop($bed->others($host), $host) },
+	one_way => sub { my ($host, $other) = @_; $bed->drop($host, $other) },
+	pair => sub { my ($host, $other) = @_; $bed->partition($host, $other) },
+	no_new => sub { my ($host) = @_; $bed->isolate($host, only => 'new') },
+	no_data => sub { my ($host) = @_; $bed->isolate($host, only => 'data') },
+	no_large => sub { my ($host) = @_; $bed->isolate($host, only => 'large') },
+	firewall => sub { my ($host, undef, $dice) = @_; $bed->forget_idle($host, 1 + int(3 * $dice)) },
+	far => sub { my ($host) = @_; $host->delay(40, 10); $bed->isolate($host, percent => 1) },
+	lossy => sub { my ($host, undef, $dice) = @_; $bed->isolate($host, percent => 5 + 25 * $dice) },
+	link_down => sub { my ($host) = @_; $host->link_down },
 	new_address => sub { my ($host) = @_; $host->new_address },
-	no_names    => sub { $bed->silence_names });
+	no_names => sub { $bed->silence_names });
 
 my %machine = (
 	power_cut => sub { my ($host) = @_; $host->power_cut },
-	reboot    => sub { my ($host) = @_; $host->power_cut; $host->power_on },
-	freeze    => sub { my ($host) = @_; $host->freeze },
-	hang      => sub { my ($host) = @_; $host->freeze(network => 1) },
-	clock     => sub { my ($host, undef, $dice) = @_; $host->set_clock(int(1200 * $dice) - 600) });
+	reboot => sub { my ($host) = @_; $host->power_cut; $host->power_on },
+	freeze => sub { my ($host) = @_; $host->freeze },
+	hang => sub { my ($host) = @_; $host->freeze(network => 1) },
+	clock => sub { my ($host, undef, $dice) = @_; $host->set_clock(int(1200 * $dice) - 600) });
 
 my %fault = (%network, %machine);
 
@@ -79,14 +79,19 @@ my %fault = (%network, %machine);
 
 # How the backup gets into the data directory, which is $0.
 my %restore = (
-	copy     => 'find "$0" -mindepth 1 -delete && cp -a /srv/backup/. "$0"',
-	rsync    => 'rsync -a --delete --modify-window=-1 /srv/backup/ "$0"',
+	copy => 'find "$0" -mindepth 1 -delete && cp -a /srv/backup/. "$0"',
+	rsync => 'rsync -a --delete --modify-window=-1 /srv/backup/ "$0"',
 	checksum => 'rsync -a --delete --checksum /srv/backup/ "$0"');
 
 sub save
 {
 	my ($host) = @_;
-	$host->must([ 'sh', '-c', 'rm -rf /srv/backup && pg_basebackup -p "$0" -D /srv/backup --checkpoint=fast', $host->port ],
+	$host->must(
+		[
+			'sh', '-c',
+			'rm -rf /srv/backup && pg_basebackup -p "$0" -D /srv/backup --checkpoint=fast',
+			$host->port
+		],
 		user => 'postgres');
 	return;
 }
@@ -96,7 +101,8 @@ sub restore
 	my ($host, $how) = @_;
 	$host->power_cut if $host->is_on;
 	$host->power_on(member => 0);
-	$host->must([ 'sh', '-c', "$restore{$how} && sync -f /srv", $host->data_dir ], user => 'postgres');
+	$host->must([ 'sh', '-c', "$restore{$how} && sync -f /srv", $host->data_dir ],
+		user => 'postgres');
 	$host->start_server;
 	return;
 }
@@ -124,15 +130,21 @@ SQL
 	for my $attempt (1 .. 2)
 	{
 		$watch = watch($i, @heard ? (split(/ /, $heard[-1]))[0] : $since) if $attempt > 1;
-		$watch->heard_until(sub { $watch->has_ended || @heard + $watch->payloads >= @changes }, 120);
-		push @heard, map { join(' ', grep { defined } @{$_}{qw(mod_revision type key value reason)}) } $watch->events;
+		$watch->heard_until(sub { $watch->has_ended || @heard + $watch->payloads >= @changes },
+			120);
+		push @heard, map {
+			join(' ', grep { defined } @{$_}{qw(mod_revision type key value reason)})
+		} $watch->events;
 		my $ended = $watch->has_ended;
 		$watch->finish;
 		last if !$ended || @heard >= @changes;
 	}
 	my ($wrong) = grep { ($heard[$_] // '') ne $changes[$_] } 0 .. $#changes;
 	return '' unless defined $wrong;
-	return 'the watch on ' . $cluster->host($i)->name . " reported \"@{[ $heard[$wrong] // 'nothing' ]}\" instead of \"$changes[$wrong]\"";
+	return
+		'the watch on '
+	  . $cluster->host($i)->name
+	  . " reported \"@{[ $heard[$wrong] // 'nothing' ]}\" instead of \"$changes[$wrong]\"";
 }
 
 # ---------------------------------------------------------------------------
@@ -147,9 +159,9 @@ sub choose
 	srand($number);
 	my @members = (0, 0 .. $size - 1);
 	my %plan = (
-		save    => rand() < 0.3 ? some(@members) : undef,
+		save => rand() < 0.3 ? some(@members) : undef,
 		restore => rand() < 0.25 ? [ some(@members), some(sort keys %restore) ] : undef,
-		holder  => rand() < 0.25 ? [ some(@servers), some(qw(power_cut link_down freeze)) ] : undef,
+		holder => rand() < 0.25 ? [ some(@servers), some(qw(power_cut link_down freeze)) ] : undef,
 		mending => [ shuffle(qw(network machines)) ]);
 	for (0 .. rand(4))
 	{
@@ -158,7 +170,13 @@ sub choose
 		# The checkers keep their records in memory, so their machine stays up.
 		my $name = some(sort keys %{ $place > $size ? \%network : \%fault });
 		push @{ $plan{steps} },
-		  { name => $name, place => $place, other => some(grep { $_ != $place } 0 .. $size), dice => rand(), pause => rand(4) };
+		  {
+			name => $name,
+			place => $place,
+			other => some(grep { $_ != $place } 0 .. $size),
+			dice => rand(),
+			pause => rand(4)
+		  };
 	}
 	return \%plan;
 }
@@ -193,7 +211,9 @@ my %mend = (
 sub takes_writes
 {
 	my ($host, $limit) = @_;
-	return '' if $bed->wait_until('a write', sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") }, $limit);
+	return ''
+	  if $bed->wait_until('a write',
+		sub { $host->try_sql("SELECT quorum.put('large', repeat('x', 5000))") }, $limit);
 	return $host->name . ' takes no writes';
 }
 
@@ -203,7 +223,8 @@ sub die_with_lock
 	my ($i, $how) = @_;
 	say_what($how, 'holder, with a lock through', $cluster->host($i)->name);
 	my $session = $holder->session(on => $cluster->host($i));
-	($session->query("SELECT quorum.lock('held') > 0") // '') eq 't' or BAIL_OUT('no lock: ' . $session->output);
+	($session->query("SELECT quorum.lock('held') > 0") // '') eq 't'
+	  or BAIL_OUT('no lock: ' . $session->output);
 	$fault{$how}->($holder);
 	return $session;
 }
@@ -211,7 +232,8 @@ sub die_with_lock
 sub check_lock_is_free
 {
 	my ($session) = @_;
-	my ($status, undef, $errors) = $cluster->host(1)->psql("SELECT quorum.lock('held', '2min'); SELECT quorum.unlock('held')");
+	my ($status, undef, $errors) =
+	  $cluster->host(1)->psql("SELECT quorum.lock('held', '2min'); SELECT quorum.unlock('held')");
 	$holder->power_cut if $holder->is_on;
 	$holder->power_on;
 	$session->finish;
@@ -243,18 +265,23 @@ sub episode
 	}
 
 	# A leader learns that its large packets are lost only when it sends one (docs/operate/trouble.md#when-a-member-is-in-trouble).
-	$_->try_sql("SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
-	  for grep { $_->{member} && $_->is_running } map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
+	$_->try_sql(
+		"SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
+	  for grep { $_->{member} && $_->is_running }
+	  map { $places[ $_->{place} ] } grep { $_->{name} eq 'no_large' } @{ $plan->{steps} };
 	my @spared = grep { !$touched{ $_->name } } $bed->members;
-	push @wrong, map { takes_writes($_, $ENV{PGQ_SOAK} ? 20 : undef) } @spared if 2 * @spared > $size;
+	push @wrong, map { takes_writes($_, $ENV{PGQ_SOAK} ? 20 : undef) } @spared
+	  if 2 * @spared > $size;
 
 	say_what('mend', @{ $plan->{mending} });
 	$mend{$_}->() for @{ $plan->{mending} };
-	push @wrong, Damage->new($cluster)->bring_back(%way), map { takes_writes($cluster->host($_)) } @servers;
+	push @wrong, Damage->new($cluster)->bring_back(%way),
+	  map { takes_writes($cluster->host($_)) } @servers;
 	return @wrong if grep { $_ ne '' } @wrong;
 
 	my $until = $cluster->sql(1, 'SELECT quorum.revision()');
-	return (map({ check_watch($_, $watch{$_}, $since, $until) } @servers), $session ? check_lock_is_free($session) : ());
+	return (map({ check_watch($_, $watch{$_}, $since, $until) } @servers),
+		$session ? check_lock_is_free($session) : ());
 }
 
 # ---------------------------------------------------------------------------
@@ -266,17 +293,36 @@ for my $host ($bed->members)
 	$host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer\n");
 	$host->sql('SELECT pg_reload_conf()');
 	$host->must([ 'sync', $host->config_dir . '/pg_hba.conf' ]);
-	$bed->wait_until('a backup', sub { eval { save($host); 1 } }) or BAIL_OUT("no backup: $@");
+	$bed->wait_until(
+		'a backup',
+		sub {
+			eval { save($host); 1 }
+		}) or BAIL_OUT("no backup: $@");
 }
 
 my %lockers;
 for my $kind ('session', 'named')
 {
-	$lockers{$kind} = $cluster->client->from_here(sub {
-		Lockers->new($cluster, members => \@servers, sessions => scalar @servers, name => $kind, named => $kind eq 'named' ? 1 : 0,
-			duration => $longest, limit => $longest + 100, ttl => 3, hold => 200, cancel => 20, timeout => 20, die => 10, seed => $seed) });
+	$lockers{$kind} = $cluster->client->from_here(
+		sub {
+			Lockers->new(
+				$cluster,
+				members => \@servers,
+				sessions => scalar @servers,
+				name => $kind,
+				named => $kind eq 'named' ? 1 : 0,
+				duration => $longest,
+				limit => $longest + 100,
+				ttl => 3,
+				hold => 200,
+				cancel => 20,
+				timeout => 20,
+				die => 10,
+				seed => $seed);
+		});
 }
-my $counters = $cluster->start_counters(sessions => $size, rate => 5, ttl => TTL, duration => $longest);
+my $counters =
+  $cluster->start_counters(sessions => $size, rate => 5, ttl => TTL, duration => $longest);
 
 my $next = $seed;
 my @wrong;
@@ -285,24 +331,35 @@ $cluster->under_load(
 	sub {
 		my $until = time() + $seconds;
 		@wrong = grep { $_ ne '' } episode($next++) while time() < $until && !@wrong;
-		diag("n$_: ", $cluster->try_sql($_, 'SELECT * FROM quorum.status') // 'no answer') for @wrong ? $cluster->members : ();
+		diag("n$_: ", $cluster->try_sql($_, 'SELECT * FROM quorum.status') // 'no answer')
+		  for @wrong ? $cluster->members : ();
 	},
-	members => \@servers, clients => 2 * @servers, rate => 5, duration => $longest, timeout => 120, seed => $seed);
-is(join("\n", @wrong), '', "seed $seed: all is well in and after each of " . ($next - $seed) . ' episodes');
+	members => \@servers,
+	clients => 2 * @servers,
+	rate => 5,
+	duration => $longest,
+	timeout => 120,
+	seed => $seed);
+is(join("\n", @wrong),
+	'', "seed $seed: all is well in and after each of " . ($next - $seed) . ' episodes');
 
 $_->stop for values %lockers;
 for my $kind (sort keys %lockers)
 {
 	my %count = $lockers{$kind}->finish;
 	note("$kind locks: ", join(', ', map { "$_=$count{$_}" } sort keys %count));
-	is("@count{qw(twice false_assert too_many lost_early hung)}", '0 0 0 0 0', "seed $seed: no two held the $kind lock");
+	is( "@count{qw(twice false_assert too_many lost_early hung)}",
+		'0 0 0 0 0',
+		"seed $seed: no two held the $kind lock");
 	is(odd_errors(\%count, LOCK_ERRORS), '', "seed $seed: no $kind locker got an odd error");
 	cmp_ok($count{locked}, '>', 0, "seed $seed: the $kind lock was held");
 }
 
 my %count = $cluster->stop_counters($counters);
 note('counters: ', join(', ', map { "$_=$count{$_}" } sort keys %count));
-is("@count{qw(lost backwards surplus repeated)}", '0 0 0 0', "seed $seed: each increment was made once");
+is( "@count{qw(lost backwards surplus repeated)}",
+	'0 0 0 0',
+	"seed $seed: each increment was made once");
 is($count{vanished}, 0, "seed $seed: no session lost its key");
 cmp_ok($count{answered}, '>', 0, "seed $seed: there were increments");
 

@@ -44,7 +44,8 @@ my $obstacle = Hosts::obstacle();
 plan(skip_all => $obstacle) if $obstacle;
 if (my $name = $ENV{PGQ_OPERATOR_RELEASE})
 {
-	Hosts::Member::use_release((first { index($_->{commit}, $name) == 0 } releases()) // BAIL_OUT("there is no release $name"));
+	Hosts::Member::use_release((first { index($_->{commit}, $name) == 0 } releases())
+		// BAIL_OUT("there is no release $name"));
 }
 
 my %running;
@@ -52,7 +53,11 @@ my %running;
 sub begin_round
 {
 	my ($seed) = @_;
-	my $round = { seed => $seed, logs => abs_path($PostgreSQL::Test::Utils::log_path) . "/seed_$seed", files => File::Temp->newdir };
+	my $round = {
+		seed => $seed,
+		logs => abs_path($PostgreSQL::Test::Utils::log_path) . "/seed_$seed",
+		files => File::Temp->newdir
+	};
 	chmod(0755, $round->{files});
 	my $pid = fork() // die "could not fork: $!\n";
 	if ($pid == 0)
@@ -63,7 +68,8 @@ sub begin_round
 		srand();
 		untie(*STDOUT);
 		untie(*STDERR);
-		(open(STDOUT, '>', "$round->{logs}.txt") && open(STDERR, '>&', \*STDOUT)) or POSIX::_exit(1);
+		(open(STDOUT, '>', "$round->{logs}.txt") && open(STDERR, '>&', \*STDOUT))
+		  or POSIX::_exit(1);
 		STDOUT->autoflush;
 		my $has_ended = eval { Operator::Round::play($seed, $round->{logs}); 1 };
 		print "WRONG (the test): $@\n" if !$has_ended;
@@ -75,12 +81,14 @@ sub begin_round
 
 sub end_round
 {
-	my $round      = delete $running{ wait() };
-	my $status     = $?;
+	my $round = delete $running{ wait() };
+	my $status = $?;
 	my $transcript = slurp_file("$round->{logs}.txt");
-	my @wrong      = $transcript =~ /(WRONG .*\n)/g;
+	my @wrong = $transcript =~ /(WRONG .*\n)/g;
 	return remove_tree($round->{logs}) if ok($status == 0 && !@wrong, "seed $round->{seed}");
-	return diag(@wrong, "To repeat it: PGQ_FAULT_SEED=$round->{seed} scripts/test t/machines/random_operator.pl\n",
+	return diag(
+		@wrong,
+		"To repeat it: PGQ_FAULT_SEED=$round->{seed} scripts/test t/machines/random_operator.pl\n",
 		$ENV{PGQ_FAULT_SECONDS} ? "The transcript is $round->{logs}.txt" : $transcript);
 }
 

@@ -25,7 +25,8 @@ sub status_is
 {
 	my ($host, $column, $pattern, $what) = @_;
 	my $value;
-	$bed->wait_until($what, sub { ($value = $host->try_sql("SELECT $column FROM quorum.status") // '') =~ $pattern });
+	$bed->wait_until($what,
+		sub { ($value = $host->try_sql("SELECT $column FROM quorum.status") // '') =~ $pattern });
 	return like($value, $pattern, $what);
 }
 
@@ -44,7 +45,8 @@ sub move_data
 sub has_data
 {
 	my ($host, $what) = @_;
-	return is($host->try_sql("SELECT quorum.count('k/', prefix => true, serializable => true)"), 100, $what);
+	return is($host->try_sql("SELECT quorum.count('k/', prefix => true, serializable => true)"),
+		100, $what);
 }
 
 sub votes_again
@@ -61,20 +63,34 @@ sub begin_rejoin
 	my $call = $host->session;
 	$call->send_line('SELECT quorum.rejoin();');
 	status_is($host, @status);
-	$host->sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.rejoin%'");
+	$host->sql(
+		"SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.rejoin%'"
+	);
 	$call->finish;
 	return;
 }
 
-sub address_of { my ($host) = @_; return $n3->sql("SELECT quorum.read_barrier() \\g /dev/null\nSELECT conninfo FROM quorum.members WHERE name = '" . $host->name . "'") }
+sub address_of
+{
+	my ($host) = @_;
+	return $n3->sql(
+		"SELECT quorum.read_barrier() \\g /dev/null\nSELECT conninfo FROM quorum.members WHERE name = '"
+		  . $host->name
+		  . "'");
+}
 
 # The setting of the first member names no other one, and an address that is not its present one.
 $n1->sql("SELECT quorum.member_update('n1', '" . (address_of($n1) . ' sslmode=verify-ca') . "')");
-my $address = $bed->wait_until('the new address', sub { address_of($n1) =~ /(.*verify-ca.*)/ && $1 });
+my $address =
+  $bed->wait_until('the new address', sub { address_of($n1) =~ /(.*verify-ca.*)/ && $1 });
 move_data($n1);
 like(($n1->run('pg_quorum doctor'))[1], qr/^ +pg_quorum rejoin$/m, 'doctor names the way out');
 my ($follower) = $bed->followers($n2, $n3);
-ok($bed->wait_until('a refusal', sub { $follower->sql("SELECT state FROM quorum.members WHERE name = 'n1'") eq 'disconnected' }),
+ok( $bed->wait_until(
+		'a refusal',
+		sub {
+			$follower->sql("SELECT state FROM quorum.members WHERE name = 'n1'") eq 'disconnected';
+		}),
 	'a follower does not count on it');
 is(($n1->psql('SELECT quorum.rejoin()'))[2], '', 'the first member rejoins');
 votes_again($n1, 'and votes');
@@ -88,9 +104,14 @@ $bed->drop([ $n1, $n3 ], $n2, only => 'new');
 $bed->drop($n2, $n1, only => 'new');
 pg_ctl($n2, 'restart');
 begin_rejoin($n2, 'role', qr/^joining$/, 'n2 asks to join');
-ok($bed->wait_until('a learner', sub { $n3->sql("SELECT is_learner FROM quorum.members WHERE name = 'n2'") eq 't' }),
+ok( $bed->wait_until(
+		'a learner',
+		sub { $n3->sql("SELECT is_learner FROM quorum.members WHERE name = 'n2'") eq 't' }),
 	'a member asks one that its setting does not name');
-status_is($n2, 'reason', qr/their leader and this instance cannot reach each other/, 'the status says what is missing');
+status_is(
+	$n2, 'reason',
+	qr/their leader and this instance cannot reach each other/,
+	'the status says what is missing');
 has_data($n2, 'it keeps its data while the leader does not reach it');
 $n2->power_cut;
 $n2->power_on;
@@ -114,12 +135,14 @@ votes_again($n1, 'it finishes by itself after a power cut');
 move_data($n1);
 $n2->power_cut;
 $n3->sql('ALTER ROLE quorum_peer NOLOGIN');
-my (undef, undef, $error) = $n1->psql("SET pg_quorum.request_timeout = '30s'; SELECT quorum.rejoin()");
+my (undef, undef, $error) =
+  $n1->psql("SET pg_quorum.request_timeout = '30s'; SELECT quorum.rejoin()");
 like($error, qr/57P03/, 'without a quorum, rejoin() fails');
 like($error, qr/Member "n3":[^\n]*not permitted to log in/, 'it names a refused login');
 like($error, qr/Member "n2":/, 'and a member that does not answer');
 has_data($n1, 'the member has its data');
-cmp_ok($n1->sql('SELECT count(*) FROM quorum.export(serializable => true)'), '>', 2, 'which can be exported');
+cmp_ok($n1->sql('SELECT count(*) FROM quorum.export(serializable => true)'),
+	'>', 2, 'which can be exported');
 is($n1->sql('SELECT quorum.new_cluster()'), 't', 'it founds a new cluster');
 is($n1->sql("SELECT quorum.count('k/', prefix => true)"), 100, 'with that data');
 is($n1->sql('SELECT name, conninfo FROM quorum.members'), "n1|$address", 'and at its address');

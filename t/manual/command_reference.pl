@@ -21,16 +21,21 @@ use Test::More;
 
 # The command reads its command line by these tables.
 my @commands = @PgQuorum::Commands::COMMANDS;    ## no critic (ProhibitPackageVars)
-my %options  = %PgQuorum::Commands::OPTIONS;     ## no critic (ProhibitPackageVars)
+my %options = %PgQuorum::Commands::OPTIONS;      ## no critic (ProhibitPackageVars)
 
 my $page = text_of('docs/reference/command.md');
 agree(
-	[ map { join(' ', quoted($_->[0]), sort { $a cmp $b } quoted($_->[1])) } rows($page, 'command') ],
+	[
+		map {
+			join(' ', quoted($_->[0]), sort { $a cmp $b } quoted($_->[1]))
+		} rows($page, 'command')
+	],
 	[ map { join(' --', PgQuorum::Help::synopsis($_), sort @{ $_->{options} // [] }) } @commands ],
 	'commands, with their arguments and options');
 
 my %meaning = map { (quoted($_->[0]), $_->[1]) } rows($page, 'option');
-agree([ keys %meaning ], [ map { join(' ', "--$_", $options{$_}{value} // ()) } keys %options ], 'options');
+agree([ keys %meaning ],
+	[ map { join(' ', "--$_", $options{$_}{value} // ()) } keys %options ], 'options');
 agree([ quoted($meaning{"--$_ $options{$_}{value}"}) ], $options{$_}{choices}, "values of --$_")
   for grep { $options{$_}{choices} } sort keys %options;
 
@@ -41,18 +46,28 @@ for my $row (rows(text_of('docs/etcd/flags.md'), 'flag'))
 }
 agree(
 	\@flags,
-	[   map { ($_->{experimental} ? '[experimental-]' : '') . "$_->{name}: " . PgQuorum::Etcd::Flags::treatment($_) }
-		  PgQuorum::Etcd::Flags::flags(), PgQuorum::Etcd::Flags::gates() ],
+	[
+		map {
+				($_->{experimental} ? '[experimental-]' : '')
+			  . "$_->{name}: "
+			  . PgQuorum::Etcd::Flags::treatment($_)
+		} PgQuorum::Etcd::Flags::flags(),
+		PgQuorum::Etcd::Flags::gates()
+	],
 	'flags of etcd, and what becomes of them');
 
 # The product has no list of its findings, so take their ids from the places that make them.
 chdir(TOP) or die "could not change to the top of the source: $!\n";
 my @findings = (
-	(map { text_of($_) =~ /(?:\b(?:finding_add|warn)\(d,|\bid =|\[TROUBLE_\w+\] =)\s*"(.*?)"/g } glob('src/health/*.c')),
+	(   map { text_of($_) =~ /(?:\b(?:finding_add|warn)\(d,|\bid =|\[TROUBLE_\w+\] =)\s*"(.*?)"/g }
+		  glob('src/health/*.c')),
 	(map { text_of($_) =~ /\bfinding\(\s*'(.*?)'/g } glob('cli/PgQuorum/*.pm')));
-agree([ map { quoted($_->[0]) } rows(text_of('docs/operate/trouble.md'), 'id') ], \@findings, 'findings');
+agree([ map { quoted($_->[0]) } rows(text_of('docs/operate/trouble.md'), 'id') ],
+	\@findings, 'findings');
 
-my %is_caused = map { ($_ => 1) } map { text_of($_) =~ /^[^#\n]*?\bcauses\(\s*'([\w-]+)'/mg } glob('t/*/*.pl');
-is(join(' ', grep { !$is_caused{$_}++ } sort @findings), '', 'a test causes each finding, with causes() of t/lib/Findings.pm');
+my %is_caused =
+  map { ($_ => 1) } map { text_of($_) =~ /^[^#\n]*?\bcauses\(\s*'([\w-]+)'/mg } glob('t/*/*.pl');
+is(join(' ', grep { !$is_caused{$_}++ } sort @findings),
+	'', 'a test causes each finding, with causes() of t/lib/Findings.pm');
 
 done_testing();

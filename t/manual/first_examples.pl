@@ -22,13 +22,18 @@ use Test::More;
 my $cluster = QuorumCluster->new(
 	'examples',
 	gateway => 1,
-	conf    => "pg_quorum.request_timeout = '60s'",
-	setup   => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate;')->start;
+	conf => "pg_quorum.request_timeout = '60s'",
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate;')->start;
 my $session;
 
 # The blocks of a text that are fenced as SQL, or indented
 sub sql_blocks { my ($text) = @_; return $text =~ /^```sql\n(.*?)^```$/msg }
-sub indented   { my ($text) = @_; return map { s/^ +//mgr } $text =~ /(?<=\n\n)((?: {4}.*\n)+)/g }
+
+sub indented
+{
+	my ($text) = @_;
+	return map { s/^ +//mgr } $text =~ /(?<=\n\n)((?: {4}.*\n)+)/g;
+}
 
 # Begin a page with a new session and an empty store; returns its text.
 sub open_page
@@ -48,7 +53,8 @@ sub type
 	my $before = length($session->{out});
 	$cluster->send_to($session, "$sql\n\\echo end $before");
 	$cluster->hear($session, qr/^end $before\n/m) or die "psql did not finish: $sql\n";
-	my $output = substr($session->{out}, $before) =~ s/^(?:end \d+|Asynchronous notification .*)\n//mgr;
+	my $output =
+	  substr($session->{out}, $before) =~ s/^(?:end \d+|Asynchronous notification .*)\n//mgr;
 	unlike($output, qr/ERROR|WARNING|invalid command/, 'it runs: ' . $sql =~ s/(?: +--|\n).*//sr);
 	return $output =~ s/\n\z//r;
 }
@@ -58,57 +64,76 @@ sub notifications
 {
 	my ($count) = @_;
 	my @payloads;
-	$cluster->wait_until("$count notifications", sub {
-		$cluster->send_to($session, 'SELECT 1 \g /dev/null');
-		@payloads = $session->{out} =~ /with payload "(.*)" received/g;
-		return @payloads >= $count;
-	});
+	$cluster->wait_until(
+		"$count notifications",
+		sub {
+			$cluster->send_to($session, 'SELECT 1 \g /dev/null');
+			@payloads = $session->{out} =~ /with payload "(.*)" received/g;
+			return @payloads >= $count;
+		});
 	return @payloads;
 }
 
 {
 	my $page = open_page('README.md');
-	my ($value)   = $page =~ /quorum\.get\(.*-- '(.*?)'/;
+	my ($value) = $page =~ /quorum\.get\(.*-- '(.*?)'/;
 	my ($payload) = $page =~ /-- .*?(\{.*)\.\.\.\}/;
-	like(type(join('', sql_blocks($page))), qr/\A\d+\n\Q$value\E\n[\d:.]+\nt\nquorum_\w+\|\d+\nt\n\z/, 'the value is as printed; lock and transaction succeed');
+	like(
+		type(join('', sql_blocks($page))),
+		qr/\A\d+\n\Q$value\E\n[\d:.]+\nt\nquorum_\w+\|\d+\nt\n\z/,
+		'the value is as printed; lock and transaction succeed');
 	like((notifications(2))[0], qr/\A\Q$payload\E./, 'the notification is as printed');
 	my ($etcdctl) = grep { /^etcdctl/ } indented($page);
-	is((run_command([ split(' ', $etcdctl =~ s/127\.0\.0\.1:2379/$cluster->endpoint(1)/er) ]))[0], "app/color\nblue", 'etcdctl sees the key');
+	is( (run_command([ split(' ', $etcdctl =~ s/127\.0\.0\.1:2379/$cluster->endpoint(1)/er) ]))[0],
+		"app/color\nblue",
+		'etcdctl sees the key');
 }
 {
 	my $output = join("\n", map { type($_) } sql_blocks(open_page('docs/start/tour.md')));
-	like($output, qr{^app/limits\|4\nt\nt\|}m,            'the table has the JSON, and both conditions hold');
+	like($output, qr{^app/limits\|4\nt\nt\|}m, 'the table has the JSON, and both conditions hold');
 	like($output, qr{^green\nPUT\|.*^PUT\|app/color\|red}ms, 'the past has the former value');
 	is(decode_json((notifications(1))[0])->{value}, 'red', 'the watch tells of the change');
 }
 {
 	my ($put, $get, $value) = quoted(open_page('docs/start/concepts.md'));
 	type("SELECT $put;");
-	is($cluster->sql($_, "SELECT $get"), $value, "member $_ has the printed value") for $cluster->members;
+	is($cluster->sql($_, "SELECT $get"), $value, "member $_ has the printed value")
+	  for $cluster->members;
 }
 {
 	my $page = open_page('docs/use/keys.md');
-	like(type((indented($page))[0]), qr{\A\d+\ngreen\napp/color\|green\n1\n1\z}, 'a key is written, read and deleted');
+	like(
+		type((indented($page))[0]),
+		qr{\A\d+\ngreen\napp/color\|green\n1\n1\z},
+		'a key is written, read and deleted');
 	is(type(indented(section($page, 'Compare and swap'))), 't', 'the counter is swapped');
 }
 {
 	my ($txn, $with_table) = indented(open_page('docs/use/transactions.md'));
 	like(type($txn), qr/\Af\|.*"range"/, 'the conditions fail in an empty store');
-	type("SELECT quorum.put('lock', 'me'), quorum.put('cfg', 'old'); CREATE TABLE flags AS SELECT 'beta' AS name, false AS enabled;");
+	type(
+		"SELECT quorum.put('lock', 'me'), quorum.put('cfg', 'old'); CREATE TABLE flags AS SELECT 'beta' AS name, false AS enabled;"
+	);
 	like(type($txn), qr/\At\|.*"put".*"delete"/, 'and hold with the keys');
 	type($with_table);
-	is($cluster->sql(1, "SELECT enabled, quorum.get('flags/beta') FROM flags"), 't|on', 'table and key have changed');
+	is($cluster->sql(1, "SELECT enabled, quorum.get('flags/beta') FROM flags"),
+		't|on', 'table and key have changed');
 }
 {
 	my ($watch, $result, $payloads, $range) = indented(open_page('docs/use/watches.md'));
 	my ($header, $row) = split(/\n/, type("\\t off\n$watch\\t on"));
 	my ($printed_header, undef, $printed_row) = split(/\n/, $result =~ tr/ //dr);
-	is("$header $row" =~ s/[0-9a-f]{32}\|\d+//r, "$printed_header $printed_row" =~ s/[0-9a-f]{32}\|\d+//r, 'the result is as printed');
+	is( "$header $row" =~ s/[0-9a-f]{32}\|\d+//r,
+		"$printed_header $printed_row" =~ s/[0-9a-f]{32}\|\d+//r,
+		'the result is as printed');
 
 	my $shift = ($row =~ s/.*\|//r) - ($printed_row =~ s/.*\|//r);
 	s/\b(\d{4})\b/$1 + $shift/ge for $payloads, $range;
 	$cluster->sql(2, "SELECT quorum.put('app/a', '1'); SELECT quorum.delete('app/a')");
-	is_deeply([ map { decode_json($_) } notifications(2) ], [ map { decode_json($_) } $payloads =~ /\{.*?\}/sg ], 'the notifications are as printed');
+	is_deeply(
+		[ map { decode_json($_) } notifications(2) ],
+		[ map { decode_json($_) } $payloads =~ /\{.*?\}/sg ],
+		'the notifications are as printed');
 	is(type($range), '', 'the read has none of these changes');
 }
 {
@@ -123,11 +148,16 @@ sub notifications
 {
 	my ($setup, $calls) = indented(open_page('docs/use/prefixes.md'));
 	my ($put, $list, $delete) = $calls =~ /^shop=> (.*)/mg;
-	$cluster->wait_until('the cluster can have logins', sub { $cluster->try_sql(1, "SELECT quorum.login_set('shop', certificate => true)") });
-	type("SELECT quorum.apply_logins(); SELECT quorum.put('other', '');\n$setup\\connect - shop\n$put");
-	is($cluster->sql(1, "SELECT key FROM quorum.keys WHERE key <> 'other'"), $put =~ s/.*-- writes //r, 'the whole key is as printed');
-	is(type($list),   $list =~ s/.*-- //r, 'and that which the role sees');
-	is(type($delete), 1,                   'the role deletes only its own key');
+	$cluster->wait_until('the cluster can have logins',
+		sub { $cluster->try_sql(1, "SELECT quorum.login_set('shop', certificate => true)") });
+	type(
+		"SELECT quorum.apply_logins(); SELECT quorum.put('other', '');\n$setup\\connect - shop\n$put"
+	);
+	is( $cluster->sql(1, "SELECT key FROM quorum.keys WHERE key <> 'other'"),
+		$put =~ s/.*-- writes //r,
+		'the whole key is as printed');
+	is(type($list), $list =~ s/.*-- //r, 'and that which the role sees');
+	is(type($delete), 1, 'the role deletes only its own key');
 }
 
 # A session on a new server with these settings and this database
@@ -136,7 +166,8 @@ sub new_server
 	my ($name, $settings, $database) = @_;
 	my $node = QuorumNode->new($name);
 	$node->init;
-	$node->append_conf('postgresql.conf', "fsync = on\npg_quorum.request_timeout = '60s'\n$settings");
+	$node->append_conf('postgresql.conf',
+		"fsync = on\npg_quorum.request_timeout = '60s'\n$settings");
 	$node->start;
 	$node->safe_psql('postgres', "CREATE DATABASE $database") if $database ne 'postgres';
 	return $cluster->session_on($node->connstr($database));
@@ -148,13 +179,18 @@ sub new_server
 	my ($role) = grep { /^CREATE ROLE/ } quoted($page);
 	$cluster->sql($_, $role) for $cluster->members;
 	$settings =~ s/host=\S*(\d) port=\d+/'host=127.0.0.1 port=' . $cluster->port($1 + 1)/ge;
-	die "the example has an address that was not replaced\n" if $settings =~ /host=(?!127\.0\.0\.1 )/;
-	$session = new_server('proxy', $settings =~ s{/etc/postgresql}{PostgreSQL::Test::Utils::tempdir()}ger, 'app');
+	die "the example has an address that was not replaced\n"
+	  if $settings =~ /host=(?!127\.0\.0\.1 )/;
+	$session =
+	  new_server('proxy', $settings =~ s{/etc/postgresql}{PostgreSQL::Test::Utils::tempdir()}ger,
+		'app');
 	type("CREATE ROLE shop;\n$sql");
-	is($cluster->sql(3, "SELECT quorum.get('app/color')"), 'green', 'the write of the proxy reaches the members');
+	is($cluster->sql(3, "SELECT quorum.get('app/color')"),
+		'green', 'the write of the proxy reaches the members');
 }
 {
-	my ($settings, $sql) = indented(section(open_page('docs/start/install.md'), 'In an existing instance'));
+	my ($settings, $sql) =
+	  indented(section(open_page('docs/start/install.md'), 'In an existing instance'));
 	$session = new_server('existing', $settings, 'postgres');
 	type($sql);
 	is(type("SELECT quorum.put('a', 'b');"), 2, 'an existing instance is a cluster of one');

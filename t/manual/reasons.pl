@@ -18,13 +18,14 @@ use Test::More;
 
 chdir(TOP) or die "could not change to the top of the source: $!\n";
 
-my %implied   = text_of('src/util/reason.c') =~ /\{(ERRCODE_\w+), "(\w+)"/g;
+my %implied = text_of('src/util/reason.c') =~ /\{(ERRCODE_\w+), "(\w+)"/g;
 my $arguments = qr/(\((?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)'|[^()"]|(?-1))*+\))/;
 
 sub has_reason
 {
 	my ($report) = @_;
-	return 1 if $report =~ /\A\((?:DEBUG\d|LOG|INFO|NOTICE|WARNING),|errreason\(|PG_DIAG_CONSTRAINT_NAME/;
+	return 1
+	  if $report =~ /\A\((?:DEBUG\d|LOG|INFO|NOTICE|WARNING),|errreason\(|PG_DIAG_CONSTRAINT_NAME/;
 	my ($code) = $report =~ /\berrcode$arguments/ or return 1;
 	my @sqlstates = $code =~ /ERRCODE_\w+/g;
 	return @sqlstates && all { $implied{$_} } @sqlstates;
@@ -34,21 +35,30 @@ sub without_reason
 {
 	my ($source) = @_;
 	my @raises = $source =~ /\bRAISE (?!DEBUG|LOG|INFO|NOTICE|WARNING)(?:'[^']*'|[^';])*/g;
-	return ((grep { !has_reason($_) } $source =~ /\bereport$arguments/g), grep { !/\bCONSTRAINT = '/ } @raises);
+	return ((grep { !has_reason($_) } $source =~ /\bereport$arguments/g),
+		grep { !/\bCONSTRAINT = '/ } @raises);
 }
 
 # In a table of errors, the reason follows the SQLSTATE.
 sub reasons_in
 {
 	my ($source) = @_;
-	return ((map { /"(.*?)"/g } $source =~ /\berrreason$arguments/g), $source =~ /(?|\{(?:\w+, )?ERRCODE_\w+,\s+"(.*?)"|\bCONSTRAINT = '(.*?)')/g);
+	return ((map { /"(.*?)"/g } $source =~ /\berrreason$arguments/g),
+		$source =~ /(?|\{(?:\w+, )?ERRCODE_\w+,\s+"(.*?)"|\bCONSTRAINT = '(.*?)')/g);
 }
 
 # This released script can refuse an update, and cannot be changed.
 my %source = map { ($_ => text_of($_) =~ s{^\s*/\*.*?\*/}{}msgr) }
-  grep { $_ ne 'control/pg_quorum--1.0--1.1.sql' } glob('src/{,*/,*/*/,*/*/*/}*.[ch] control/*.sql');
-is(join('', map { my $file = $_; map { "$file: $_\n" } without_reason($source{$file}) } sort keys %source),
-	'', 'each error has errreason(), USING CONSTRAINT, or an SQLSTATE of src/util/reason.c');
+  grep { $_ ne 'control/pg_quorum--1.0--1.1.sql' }
+  glob('src/{,*/,*/*/,*/*/*/}*.[ch] control/*.sql');
+is( join(
+		'',
+		map {
+			my $file = $_;
+			map { "$file: $_\n" } without_reason($source{$file})
+		} sort keys %source),
+	'',
+	'each error has errreason(), USING CONSTRAINT, or an SQLSTATE of src/util/reason.c');
 is(scalar(my @found = without_reason($_)), 1, "that is not so in $_") for split(/\n/, <<'SOURCE');
 ereport(ERROR, (errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg("a \" :-)")));
 ereport(level, errcode(sqlstate), errmsg("a"));
@@ -59,14 +69,23 @@ SOURCE
 my @reasons = map { reasons_in($_) } values %source;
 is(join(', ', grep { !/\A[a-z]+(?:_[a-z]+)*\z/ } @reasons), '', 'reasons are in snake_case');
 my $page = text_of('docs/reference/errors.md');
-agree([ (map { quoted($_->[2]) } rows($page, 'SQLSTATE')), map { quoted($_->[0]) } rows($page, 'reason') ], \@reasons, 'the manual has all reasons');
+agree(
+	[
+		(map { quoted($_->[2]) } rows($page, 'SQLSTATE')),
+		map { quoted($_->[0]) } rows($page, 'reason')
+	],
+	\@reasons,
+	'the manual has all reasons');
 
 # A word that is mistyped in the command would never match.
 my $module = text_of('cli/PgQuorum/Error.pm');
 my ($of_releases) = $module =~ /\@OF_RELEASES = (.*?);\n/s;
-my %known = map { ($_ => 1) } @reasons, 'no_answer', $module =~ s/\Q$of_releases\E//r =~ /(?|(\w+) +=> qr|=> '(\w+)')/g;
-my @used  = map { /\w+/g } $of_releases =~ /(\w+) +=>/g,
-  map { text_of($_) =~ /(?|Error::reason\(\$\w+\) (?:eq|ne) '(\w+)'|has_reason\(\$\w+, (?:qw\(|')([\w\s',]+))/g } glob('cli/PgQuorum/*.pm');
+my %known = map { ($_ => 1) } @reasons, 'no_answer',
+  $module =~ s/\Q$of_releases\E//r =~ /(?|(\w+) +=> qr|=> '(\w+)')/g;
+my @used = map { /\w+/g } $of_releases =~ /(\w+) +=>/g, map {
+	text_of($_) =~
+	  /(?|Error::reason\(\$\w+\) (?:eq|ne) '(\w+)'|has_reason\(\$\w+, (?:qw\(|')([\w\s',]+))/g
+} glob('cli/PgQuorum/*.pm');
 is(join(', ', grep { !$known{$_} } @used), '', 'the command asks for no others');
 
 done_testing();

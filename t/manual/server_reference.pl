@@ -17,11 +17,19 @@ use QuorumCluster;
 use Test::More;
 
 my $cluster = QuorumCluster->new('reference', members => 1)->start;
-my $page    = text_of('docs/reference/sql.md');
+my $page = text_of('docs/reference/sql.md');
 
-sub query { my ($sql) = @_; return @{ decode_json($cluster->sql(1, "SELECT json_agg(q) FROM ($sql) q")) } }
+sub query
+{
+	my ($sql) = @_;
+	return @{ decode_json($cluster->sql(1, "SELECT json_agg(q) FROM ($sql) q")) };
+}
 
-sub names_in { my ($table) = @_; return map { quoted($_->[0]) } rows($page, $table) }
+sub names_in
+{
+	my ($table) = @_;
+	return map { quoted($_->[0]) } rows($page, $table);
+}
 
 my %internal = map { ($_ => 1) } names_in('objects');
 
@@ -44,8 +52,11 @@ SQL
 my @declared;
 for my $function (@functions)
 {
-	my $arguments = join(', ', map { defined $_->[1] ? "$_->[0] => " . literal($_->[1]) : $_->[0] } @{ $function->{arguments} });
-	push @declared, $internal{ $function->{name} } ? $function->{name} : "$function->{name}($arguments)";
+	my $arguments = join(', ',
+		map { defined $_->[1] ? "$_->[0] => " . literal($_->[1]) : $_->[0] }
+		  @{ $function->{arguments} });
+	push @declared,
+	  $internal{ $function->{name} } ? $function->{name} : "$function->{name}($arguments)";
 }
 
 # The dots in op_range stand for the arguments of range.
@@ -56,10 +67,17 @@ my @signatures = map { s/\.\.\./$of_range/r } names_in('function');
 sub split_count
 {
 	my (@forms) = @_;
-	return [ map { /^count\(/ ? map { "count: $_" } /(?:\(|, )(\w+)/g : $_ } @forms ];
+	return [
+		map {
+			/^count\(/
+			  ? map { "count: $_" } /(?:\(|, )(\w+)/g
+			  : $_
+		} @forms
+	];
 }
 
-agree(split_count(@signatures, grep { !/\./ } keys %internal), split_count(@declared), 'functions, with the names and defaults of their arguments');
+agree(split_count(@signatures, grep { !/\./ } keys %internal),
+	split_count(@declared), 'functions, with the names and defaults of their arguments');
 
 # ----- Views, tables, types and roles
 
@@ -68,7 +86,10 @@ SELECT 'quorum.' || typname AS name,
        ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped) AS columns
 FROM pg_type WHERE typnamespace = 'quorum'::regnamespace AND typcategory <> 'A'
 SQL
-agree([ names_in('relation'), names_in('type'), grep { /\./ } keys %internal ], [ keys %columns ], 'views, tables and types');
+agree(
+	[ names_in('relation'), names_in('type'), grep { /\./ } keys %internal ],
+	[ keys %columns ],
+	'views, tables and types');
 
 # A description links to a table of the columns, or names them outside of parentheses.  The name
 # of a type stands for its columns.
@@ -76,52 +97,72 @@ sub described_columns
 {
 	my ($name, $description) = @_;
 	my $table =
-	    $name eq 'quorum.keys'   ? text_of('docs/use/keys.md')
+		$name eq 'quorum.keys' ? text_of('docs/use/keys.md')
 	  : $description =~ /\]\(#/ ? section($page, $name)
-	  :                           undef;
+	  : undef;
 	return map { quoted($_->[0]) } rows($table, 'column') if $table;
-	return map { /^(?:kv|event)$/ ? @{ $columns{"quorum.$_"} } : $_ } grep { /^[a-z]/ && $_ ne 'bytea' } quoted($description =~ s/\(.*?\)//gr);
+	return map { /^(?:kv|event)$/ ? @{ $columns{"quorum.$_"} } : $_ }
+	  grep { /^[a-z]/ && $_ ne 'bytea' } quoted($description =~ s/\(.*?\)//gr);
 }
 
 for my $row (rows($page, 'relation'), rows($page, 'type'))
 {
 	my ($name) = quoted($row->[0]);
-	agree([ described_columns($name, $row->[1]) ], $columns{$name}, "columns of $name") if @{ $columns{$name} // [] };
+	agree([ described_columns($name, $row->[1]) ], $columns{$name}, "columns of $name")
+	  if @{ $columns{$name} // [] };
 }
 
-agree(
-	[ map { quoted($_->[0]) } rows(section($page, 'Privileges'), 'role') ],
-	[ map { $_->{rolname} } query("SELECT rolname FROM pg_roles WHERE rolname ^@ 'quorum_'") ], 'roles');
+agree([ map { quoted($_->[0]) } rows(section($page, 'Privileges'), 'role') ],
+	[ map { $_->{rolname} } query("SELECT rolname FROM pg_roles WHERE rolname ^@ 'quorum_'") ],
+	'roles');
 
 # ----- Settings
 
 my %factor = (
-	'' => 1, ms => 1, s => 1000, min => 60_000, h => 3_600_000, d => 86_400_000,
-	B  => 1, kB => 2**10, MB => 2**20, GB => 2**30, TB => 2**40);
-my %change = (postmaster => 'restart', sighup => 'reload', user => 'session', superuser => 'session, by a superuser');
+	'' => 1,
+	ms => 1,
+	s => 1000,
+	min => 60_000,
+	h => 3_600_000,
+	d => 86_400_000,
+	B => 1,
+	kB => 2**10,
+	MB => 2**20,
+	GB => 2**30,
+	TB => 2**40);
+my %change = (
+	postmaster => 'restart',
+	sighup => 'reload',
+	user => 'session',
+	superuser => 'session, by a superuser');
 
 # A value without its markup; a time in milliseconds, a size in bytes
 sub value
 {
 	my ($text) = @_;
-	my ($number, $unit) = $text =~ /^(\d[\d,.e+]*) ?(\w*)$/ or return $text eq 'empty' ? '' : $text =~ tr/`//dr;
+	my ($number, $unit) = $text =~ /^(\d[\d,.e+]*) ?(\w*)$/
+	  or return $text eq 'empty' ? '' : $text =~ tr/`//dr;
 	return sprintf('%.0f', ($number =~ tr/,//dr) * $factor{$unit});
 }
 
-my %settings = map { ($_->{name} => $_) } query(q{SELECT * FROM pg_settings WHERE name ~ '^(pg_)?quorum\.'});
+my %settings =
+  map { ($_->{name} => $_) } query(q{SELECT * FROM pg_settings WHERE name ~ '^(pg_)?quorum\.'});
 my (@described, @defined);
 for my $row (rows(text_of('docs/reference/settings.md'), 'setting'))
 {
 	my ($name, $default, $range, $change) = @$row;
 	$name = value($name);
 	my $is_text = $settings{$name} && $settings{$name}{vartype} eq 'string';
-	my @range   = $is_text ? () : sort map { value($_) } split(/ to |, /, $range);
+	my @range = $is_text ? () : sort map { value($_) } split(/ to |, /, $range);
 	push @described, "$name = " . value($default) . " (@range) $change";
 }
 for my $setting (values %settings)
 {
-	my ($default, @bounds) = map { value(join(' ', $_, $setting->{unit} // ())) } $setting->{boot_val} // '', grep { defined } @$setting{qw(min_val max_val)};
-	my @range = $setting->{vartype} eq 'bool' ? 'boolean' : sort @bounds, @{ $setting->{enumvals} // [] };
+	my ($default, @bounds) =
+	  map { value(join(' ', $_, $setting->{unit} // ())) } $setting->{boot_val} // '',
+	  grep { defined } @$setting{qw(min_val max_val)};
+	my @range = $setting->{vartype} eq 'bool' ? 'boolean' : sort @bounds,
+	  @{ $setting->{enumvals} // [] };
 	push @defined, "$setting->{name} = $default (@range) $change{ $setting->{context} }";
 }
 agree(\@described, \@defined, 'settings, with their defaults, ranges and contexts');

@@ -21,22 +21,32 @@ my $cluster = HostCluster->by_names($bed, 3);
 
 for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 {
-	$cluster->withstands('a new address', $role, sub { my ($host) = @_; $host->new_address }, sub { }, seconds => 1);
 	$cluster->withstands(
-		'80 ms of round trip, with jitter and loss', $role,
-		sub { my ($host, $others) = @_; $host->delay(40, 10); $bed->partition($host, $others, percent => 1) },
+		'a new address',
+		$role, sub { my ($host) = @_; $host->new_address },
+		sub { }, seconds => 1);
+	$cluster->withstands(
+		'80 ms of round trip, with jitter and loss',
+		$role,
+		sub {
+			my ($host, $others) = @_;
+			$host->delay(40, 10);
+			$bed->partition($host, $others, percent => 1);
+		},
 		sub { my ($host) = @_; $host->delay(0); $bed->heal });
 }
 
 # The others look the name up again, and get no answer.
 $cluster->withstands(
-	'a member stops while the name server is silent', 'follower',
+	'a member stops while the name server is silent',
+	'follower',
 	sub { my ($host) = @_; $bed->silence_names; $host->pg_quorum('stop') },
 	sub { my ($host) = @_; $bed->answer_names; $host->pg_quorum('start') });
 
 # Followers have nothing to say to each other, until they need a new leader.
 $cluster->withstands(
-	'a power cut behind firewalls that forget idle connections', 'leader',
+	'a power cut behind firewalls that forget idle connections',
+	'leader',
 	sub {
 		my ($host, $others) = @_;
 		$bed->forget_idle($others->[0], 8);

@@ -19,9 +19,13 @@ my $six = $bed->add('six', family => 6);
 
 is($one->must('hostname'), 'one', 'a host has its name');
 is($one->must([qw(id -un)], user => 'postgres'), 'postgres', 'commands run as a user');
-is_deeply([ $one->run('cat; echo wrong >&2; exit 3', stdin => 'right') ], [ 3, 'right', 'wrong' ], 'input, output and status');
+is_deeply(
+	[ $one->run('cat; echo wrong >&2; exit 3', stdin => 'right') ],
+	[ 3, 'right', 'wrong' ],
+	'input, output and status');
 $one->must('touch /etc/mark /srv/mark /var/lib/mark /run/mark /dev/shm/mark');
-is($two->must('ls /etc/mark /srv/mark /var/lib/mark /run/mark /dev/shm/mark 2>/dev/null | wc -l'), 0, 'hosts have their own files');
+is( $two->must('ls /etc/mark /srv/mark /var/lib/mark /run/mark /dev/shm/mark 2>/dev/null | wc -l'),
+	0, 'hosts have their own files');
 ok(!-e '/etc/mark', 'which are not those of this machine');
 
 # A server that returns each line, and a client that tells how far it got.
@@ -54,8 +58,11 @@ sub serve
 sub dial
 {
 	my ($from, $address, $expected) = @_;
-	my $job = $from->start([ qw(perl -MIO::Socket::IP -MIO::Select -e), $client, $address,
-			map { $expected eq $_ ? 1 : 120 } 'no connection', 'silence' ]);
+	my $job = $from->start(
+		[
+			qw(perl -MIO::Socket::IP -MIO::Select -e),
+			$client, $address, map { $expected eq $_ ? 1 : 120 } 'no connection', 'silence'
+		]);
 	$job->hear(qr/connect/);
 	return $job;
 }
@@ -136,14 +143,18 @@ $bed->answer_names;
 
 $one->set_clock(-86400);
 cmp_ok(abs($one->must('date +%s') + 86400 - time()), '<', 600, 'a clock that is behind');
-$one->must('openssl req -x509 -newkey ed25519 -nodes -subj /CN=one -days 2 -keyout /srv/key -out /srv/crt');
-is(($two->run([qw(openssl x509 -checkend 90000)], stdin => $one->read_file('/srv/crt')))[0], 1, 'also for openssl');
+$one->must(
+	'openssl req -x509 -newkey ed25519 -nodes -subj /CN=one -days 2 -keyout /srv/key -out /srv/crt'
+);
+is(($two->run([qw(openssl x509 -checkend 90000)], stdin => $one->read_file('/srv/crt')))[0],
+	1, 'also for openssl');
 $one->set_clock(0);
 
 my $boot = $two->must('cat /proc/sys/kernel/random/boot_id');
 $open = dial($one, $two->ipv4, 'echo');
 answer($open);
-$two->must('cd /srv; echo old >changed; echo kept >synced; sync changed synced .; touch /dev/shm/mark');
+$two->must(
+	'cd /srv; echo old >changed; echo kept >synced; sync changed synced .; touch /dev/shm/mark');
 $two->must('cd /srv; echo new | dd of=changed conv=notrunc; echo lost >unsynced');
 $two->power_cut;
 ok(!$echo->is_running, 'a power cut ends the processes');
@@ -151,7 +162,8 @@ like($one->must("ss -Htn dst @{[ $two->ipv4 ]}"), qr/^ESTAB/m, 'and tells nobody
 $two->power_on;
 is(answer($open), 'closed', 'the new kernel knows no old connection');
 is($two->read_file('/srv/synced'), "kept\n", 'synced data stays');
-is($two->read_file('/srv/changed') . ($two->read_file('/srv/unsynced') // ''), "old\n", 'unsynced data is gone');
+is($two->read_file('/srv/changed') . ($two->read_file('/srv/unsynced') // ''),
+	"old\n", 'unsynced data is gone');
 is($two->must('ls /dev/shm'), '', 'and shared memory');
 isnt($two->must('cat /proc/sys/kernel/random/boot_id'), $boot, 'the boot id is new');
 
@@ -160,9 +172,11 @@ if ($ENV{PGQ_SOAK})
 {
 	$one->create;
 	$two->join_cluster($one);
-	my $session = $six->session(on => 'host=two.test port=5440 dbname=postgres user=tester password=tester');
+	my $session =
+	  $six->session(on => 'host=two.test port=5440 dbname=postgres user=tester password=tester');
 	is($session->query("SELECT quorum.put('a', 'b') > 0"), 't', 'a session from another host');
-	is($two->sql("SELECT quorum.get('a')", on => $bed->leader), 'b', 'SQL from one host to another');
+	is($two->sql("SELECT quorum.get('a')", on => $bed->leader), 'b',
+		'SQL from one host to another');
 	like($one->server_log, qr/ready to accept connections/, 'the log of a member');
 }
 

@@ -19,7 +19,10 @@ plan skip_all => 'needs PGQ_SOAK=1' unless $ENV{PGQ_SOAK};
 my $bed = Hosts->new;
 my $cluster = HostCluster->new($bed, $bed->cluster(5));
 
-$cluster->withstands('silence', 'minority', sub { my ($hosts) = @_; $bed->isolate($hosts) }, sub { $bed->heal },
+$cluster->withstands(
+	'silence', 'minority',
+	sub { my ($hosts) = @_; $bed->isolate($hosts) },
+	sub { $bed->heal },
 	seconds => $ENV{PGQ_FAULT_SECONDS} // 5);
 
 done_testing();

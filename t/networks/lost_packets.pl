@@ -34,12 +34,17 @@ sub drop_large
 
 for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 {
-	$cluster->withstands('a member is not heard', $role, sub { my ($host, $others) = @_; $bed->drop($host, $others) }, $heal);
-	$cluster->withstands('a member hears nothing', $role, sub { my ($host, $others) = @_; $bed->drop($others, $host) }, $heal);
+	$cluster->withstands('a member is not heard',
+		$role, sub { my ($host, $others) = @_; $bed->drop($host, $others) }, $heal);
+	$cluster->withstands('a member hears nothing',
+		$role, sub { my ($host, $others) = @_; $bed->drop($others, $host) }, $heal);
 	$cluster->withstands('large packets are dropped', $role, \&drop_large, $heal);
 
 	# long enough for new connections
-	$cluster->withstands('only handshakes pass', $role, sub { $bed->partition(@_, only => 'data') }, $heal, seconds => 7);
+	$cluster->withstands(
+		'only handshakes pass',
+		$role, sub { $bed->partition(@_, only => 'data') },
+		$heal, seconds => 7);
 }
 
 done_testing();

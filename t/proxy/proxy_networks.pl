@@ -24,7 +24,9 @@ sub restart_with
 {
 	my (@hosts) = @_;
 	my $port = $n1->port;
-	$proxy->append_conf("pg_quorum.proxy_for = '" . join('; ', map { "host=$_ port=$port dbname=postgres user=tester" } @hosts) . "'");
+	$proxy->append_conf("pg_quorum.proxy_for = '"
+		  . join('; ', map { "host=$_ port=$port dbname=postgres user=tester" } @hosts)
+		  . "'");
 	$proxy->must([ qw(pg_ctl stop -D), $proxy->data_dir ], user => 'postgres');
 	$proxy->start_server;
 	return;
@@ -49,7 +51,9 @@ is($proxy->sql('SELECT name FROM quorum.status'), 'n3', 'a name whose IPv6 addre
 
 restart_with($n1->address, $n2->address);
 $bed->drop($proxy, $n1);
-ok($bed->wait_until('an answer', sub { ($proxy->psql("SET statement_timeout = '2s'; SELECT quorum.get('a')"))[0] == 0 }),
+ok( $bed->wait_until(
+		'an answer',
+		sub { ($proxy->psql("SET statement_timeout = '2s'; SELECT quorum.get('a')"))[0] == 0 }),
 	'a client that connects again after each timeout gets past a silent member');
 $bed->heal;
 
@@ -59,10 +63,11 @@ $bed->heal;
 
 restart_with($n1->dns_name);
 $bed->silence_names;
-like(($proxy->psql("SET statement_timeout = '1s'; SELECT quorum.get('a')", timeout => 20))[2], qr/57014/,
-	'a call can be cancelled while the name server is silent');
+like(($proxy->psql("SET statement_timeout = '1s'; SELECT quorum.get('a')", timeout => 20))[2],
+	qr/57014/, 'a call can be cancelled while the name server is silent');
 $bed->answer_names;
-$bed->wait_until('the name is known', sub { ($proxy->try_sql('SELECT name FROM quorum.status') // '') eq 'n1' });
+$bed->wait_until('the name is known',
+	sub { ($proxy->try_sql('SELECT name FROM quorum.status') // '') eq 'n1' });
 $bed->silence_names;
 is($proxy->try_sql('SELECT name FROM quorum.status'), 'n1', 'a name that was known stays in use');
 $bed->answer_names;
@@ -81,7 +86,8 @@ $waiter->send_line("SELECT 'got ' || quorum.lock('job');");
 $bed->forget_idle([ $n1, $n2, $n3 ], 8);
 my $logins = "SELECT sessions FROM pg_stat_database WHERE datname = 'postgres'";
 my $before = $observer->query($logins);
-ok($bed->wait_until('some probes', sub { $observer->query($logins) >= $before + 5 }), 'the proxy looks whether the member runs');
+ok($bed->wait_until('some probes', sub { $observer->query($logins) >= $before + 5 }),
+	'the proxy looks whether the member runs');
 $n1->sql("SELECT quorum.release('job', $token)");
 ok($waiter->hear(qr/got/), 'the call goes on waiting for a member that does');
 is($waiter->query("SELECT quorum.unlock('mine')"), 't', 'and its session keeps its locks');
@@ -102,7 +108,9 @@ for my $case (
 	my $leader = $bed->leader;
 	$bed->wait_until('a write', sub { $leader->try_sql("SELECT quorum.put('event', '$name')") });
 	is($reader->query("SELECT quorum.get('event')"), $name, "$name: a read");
-	ok($bed->wait_until('the event', sub { $listener->query('SELECT'); $listener->output =~ /$name/ }), "$name: a watch");
+	ok( $bed->wait_until(
+			'the event', sub { $listener->query('SELECT'); $listener->output =~ /$name/ }),
+		"$name: a watch");
 	$bed->heal;
 }
 unlike($proxy->server_log, qr/terminated by signal/, 'the relay has never blocked');

@@ -14,14 +14,22 @@ use Test::More;
 
 use constant LONG => 300;
 
-my $top  = "$FindBin::RealBin/../..";
-my $run  = "$top/examples/workers/run";
-my $bed  = Hosts->new;
+my $top = "$FindBin::RealBin/../..";
+my $run = "$top/examples/workers/run";
+my $bed = Hosts->new;
 my $host = $bed->add('laptop');
 
-like(($host->run([$run]))[2], qr/run scripts\/quickstart first/, 'without a cluster, it says what to do');
-$host->must([ "$top/scripts/quickstart", qw(--dir /srv/quickstart) ],
-	env => { PGQ_INSTALLED => 1, PGQ_BUILD_DIR => '/srv/build', PG_CONFIG => Hosts::Member::bin() . '/pg_config' });
+like(
+	($host->run([$run]))[2],
+	qr/run scripts\/quickstart first/,
+	'without a cluster, it says what to do');
+$host->must(
+	[ "$top/scripts/quickstart", qw(--dir /srv/quickstart) ],
+	env => {
+		PGQ_INSTALLED => 1,
+		PGQ_BUILD_DIR => '/srv/build',
+		PG_CONFIG => Hosts::Member::bin() . '/pg_config'
+	});
 
 sub sql { my ($sql) = @_; return $host->sql($sql, on => 'host=127.0.0.1 port=5441 user=postgres') }
 
@@ -33,9 +41,11 @@ ok($workers->hear(qr/a report as text$/m, LONG), 'a worker leads') or die $worke
 sub report_as
 {
 	my ($format) = @_;
-	$bed->wait_until('the flag', sub { ($host->run([ $run, 'flag', 'format', $format ]))[0] == 0 }, LONG);
+	$bed->wait_until('the flag', sub { ($host->run([ $run, 'flag', 'format', $format ]))[0] == 0 },
+		LONG);
 	$workers->hear(qr/a report as $format$/m, LONG);
-	my ($process, $token) = $workers->output =~ /.*^process (\d+) leads with token (\d+): a report as $format$/ms;
+	my ($process, $token) =
+	  $workers->output =~ /.*^process (\d+) leads with token (\d+): a report as $format$/ms;
 	ok($token, "the leader follows the flag to $format") or die $workers->output;
 	return ($process, $token);
 }
@@ -47,15 +57,23 @@ isnt($next, $leader, 'another worker leads');
 cmp_ok($next_token, '>', $token, 'with a greater token');
 
 # The tables are on n1, so the victim is another member, and it leads the cluster.
-ok($bed->wait_until('n2 leads', sub {
-	$host->try_sql(q{SELECT quorum.move_leader('n2')}, on => 'host=127.0.0.1 port=5441 user=postgres');
-	sql(q{SELECT count(*), max(name) FILTER (WHERE is_leader) FROM quorum.members WHERE NOT is_learner}) eq '3|n2';
-}, LONG), 'n2 leads three voters');
+ok( $bed->wait_until(
+		'n2 leads',
+		sub {
+			$host->try_sql(q{SELECT quorum.move_leader('n2')},
+				on => 'host=127.0.0.1 port=5441 user=postgres');
+			sql(q{SELECT count(*), max(name) FILTER (WHERE is_leader) FROM quorum.members WHERE NOT is_learner}
+			) eq '3|n2';
+		},
+		LONG),
+	'n2 leads three voters');
 $host->must('kill -KILL $(head -n 1 /srv/quickstart/n2/data/postmaster.pid)');
 report_as('html');
 
-is(sql('SELECT count(*) FROM report a JOIN report b ON a.id < b.id AND a.token > b.token'), 0, 'no former leader has written');
-is(sql(q{SELECT string_agg(DISTINCT value, ' ') FROM flag_change}), 'csv html pdf', 'the table has each change of the flag');
+is(sql('SELECT count(*) FROM report a JOIN report b ON a.id < b.id AND a.token > b.token'),
+	0, 'no former leader has written');
+is(sql(q{SELECT string_agg(DISTINCT value, ' ') FROM flag_change}),
+	'csv html pdf', 'the table has each change of the flag');
 $workers->stop;
 
 done_testing();

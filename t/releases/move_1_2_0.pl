@@ -16,6 +16,7 @@ use Test::More;
 
 my $release = release_named('5af3427');
 passes_in_script($release, qw(command/command_move));
-passes_in_script($release, qw(command/command_repair command/command_split command/authority)) if $ENV{PGQ_SOAK};
+passes_in_script($release, qw(command/command_repair command/command_split command/authority))
+  if $ENV{PGQ_SOAK};
 
 done_testing();

@@ -14,6 +14,7 @@ use Releases;
 use Test::More;
 
 my $release = release_named('5af3427');
-passes_in_script($release, qw(command/command_states command/command_terminal command/command_false_schema));
+passes_in_script($release,
+	qw(command/command_states command/command_terminal command/command_false_schema));
 
 done_testing();

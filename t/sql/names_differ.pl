@@ -18,39 +18,76 @@ use Test::More;
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 local $ENV{PGQ_FAULTS} = 1;
-my $cluster = QuorumCluster->new('names', members => 4, founders => 3, conf => "max_prepared_transactions = 1\npg_quorum.request_timeout = '60s'",
-	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate; CREATE ROLE "by hand"')->start;
+my $cluster = QuorumCluster->new(
+	'names',
+	members => 4,
+	founders => 3,
+	conf => "max_prepared_transactions = 1\npg_quorum.request_timeout = '60s'",
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate; CREATE ROLE "by hand"'
+)->start;
 
 sub found
 {
 	my ($i, $id) = @_;
-	return grep { $_->{id} eq $id } @{ decode_json($cluster->sql($i, 'SELECT quorum.diagnose()'))->{findings} };
+	return
+	  grep { $_->{id} eq $id }
+	  @{ decode_json($cluster->sql($i, 'SELECT quorum.diagnose()'))->{findings} };
 }
 
 sub says
 {
 	my ($i, $id, $count, $text) = @_;
 	my @found;
-	ok($cluster->wait_until('findings', sub { @found = found($i, $id); @found == $count && !grep { $_->{text} !~ $text } @found }), "n$i has $count of $id")
-	  or diag(explain(\@found));
+	ok( $cluster->wait_until(
+			'findings',
+			sub {
+				@found = found($i, $id);
+				@found == $count && !grep { $_->{text} !~ $text } @found;
+			}),
+		"n$i has $count of $id") or diag(explain(\@found));
 	return @found;
 }
 
-sub follow { my (@found) = @_; $cluster->sql(substr($_->{run_on}, 1), $_->{command}) for @found; return }
-sub as_app { my ($i, $sql) = @_; return join('', ($cluster->node($i)->psql('postgres', $sql, extra_params => [qw(-U app)]))[ 1, 2 ]) }
-sub told   { my ($i, $sql, $database) = @_; return ($cluster->node($i)->psql($database // 'postgres', $sql))[2] }
+sub follow
+{
+	my (@found) = @_;
+	$cluster->sql(substr($_->{run_on}, 1), $_->{command}) for @found;
+	return;
+}
+
+sub as_app
+{
+	my ($i, $sql) = @_;
+	return
+	  join('', ($cluster->node($i)->psql('postgres', $sql, extra_params => [qw(-U app)]))[ 1, 2 ]);
+}
+
+sub told
+{
+	my ($i, $sql, $database) = @_;
+	return ($cluster->node($i)->psql($database // 'postgres', $sql))[2];
+}
 sub log_of { my ($i) = @_; return slurp_file($cluster->node($i)->logfile) }
 
 # These exist on one member only, so they are in none of the counts below.
-$cluster->sql(1, "CREATE ROLE alone; ALTER ROLE alone SET quorum.prefix = 'a/'; CREATE DATABASE alone; ALTER DATABASE alone SET quorum.prefix = 'a/'");
+$cluster->sql(1,
+	"CREATE ROLE alone; ALTER ROLE alone SET quorum.prefix = 'a/'; CREATE DATABASE alone; ALTER DATABASE alone SET quorum.prefix = 'a/'"
+);
 
 my $turn = 0;
-for my $case ([ 'ROLE "by hand"', 'role "by hand"' ], [ 'ROLE "by hand" IN DATABASE postgres', 'role "by hand" in database "postgres"' ],
-	[ 'DATABASE postgres', 'database "postgres"' ], [ 'ROLE ALL', 'all roles' ], [ 'SYSTEM', 'the server' ])
+for my $case (
+	[ 'ROLE "by hand"', 'role "by hand"' ],
+	[ 'ROLE "by hand" IN DATABASE postgres', 'role "by hand" in database "postgres"' ],
+	[ 'DATABASE postgres', 'database "postgres"' ],
+	[ 'ROLE ALL', 'all roles' ],
+	[ 'SYSTEM', 'the server' ])
 {
 	my ($object, $subject) = @$case;
 	my $odd = $turn++ % 3 + 1;
-	like(told($odd, "ALTER $object SET quorum.prefix = 'it''s/'; SELECT pg_reload_conf()"), qr/WARNING: .*on this member only/, "ALTER $object warns");
+	like(
+		told($odd, "ALTER $object SET quorum.prefix = 'it''s/'; SELECT pg_reload_conf()"),
+		qr/WARNING: .*on this member only/,
+		"ALTER $object warns");
 	my @asked = $ENV{PGQ_SOAK} ? (1 .. 3) : (1);
 	my @found;
 	@found = says($_, 'prefix', 2, qr{of $subject is "it's/" on n$odd, but not set on}) for @asked;
@@ -71,36 +108,60 @@ for my $i (1 .. 3)
 my $fault = $cluster->node(2)->data_dir . '/fault.logins';
 append_to_file($fault, 'error always');
 $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = 'shop/'");
-like(as_app(2, $_), qr/FATAL: .*began with another prefix/, "a member that lacks the prefix refuses $_")
-  for "SELECT quorum.delete('', prefix => true)", "SELECT quorum.get('a')", "SELECT quorum.try_lock('a')", 'TABLE quorum.keys',
+like(
+	as_app(2, $_),
+	qr/FATAL: .*began with another prefix/,
+	"a member that lacks the prefix refuses $_")
+  for "SELECT quorum.delete('', prefix => true)", "SELECT quorum.get('a')",
+  "SELECT quorum.try_lock('a')", 'TABLE quorum.keys',
   "INSERT INTO quorum.keys (key, value) VALUES ('a', 'b')";
-ok($cluster->wait_until('the last attempt', sub { $cluster->advance_clock(1); log_of(2) =~ /could not update the roles in 5 attempts/ }, 180), 'the member gives up');
+ok( $cluster->wait_until(
+		'the last attempt',
+		sub { $cluster->advance_clock(1); log_of(2) =~ /could not update the roles in 5 attempts/ },
+		180),
+	'the member gives up');
 my @given_up = says(2, 'logins', 1, qr/has stopped trying/);
 causes('logins', sub { $cluster->try_sql(2, 'SELECT quorum.diagnose()') });
 unlink($fault) or die "$fault: $!";
 follow(@given_up);
 says(2, $_, 0) for qw(logins prefix);
-is(as_app(2, "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') > 0"), 'shop/|t', 'the advice helps');
+is(as_app(2, "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') > 0"),
+	'shop/|t', 'the advice helps');
 
 # Other statements that may not do what the operator expects
 like(told(1, 'ALTER ROLE alone RESET ALL'), qr/on this member only/, 'RESET ALL warns of a prefix');
-is(told(1, "ALTER ROLE alone RESET ALL; ALTER ROLE app SET quorum.prefix = 'shop/'"), '', 'not without one, nor does a role of the cluster');
-like(told(1, "GRANT quorum_managed TO alone; ALTER ROLE alone SET quorum.prefix = 'b/'"), qr/on this member only/, 'a role without a login warns');
-my $handover = "BEGIN; REVOKE quorum_managed FROM app; ALTER ROLE app SET quorum.prefix = 'own/'; GRANT quorum_managed TO app; COMMIT";
-like(told(3, $handover), qr{has the prefix "shop/" in the cluster, not "own/"}, "a role that is handed over does not replace the cluster's prefix");
+is(told(1, "ALTER ROLE alone RESET ALL; ALTER ROLE app SET quorum.prefix = 'shop/'"),
+	'', 'not without one, nor does a role of the cluster');
+like(
+	told(1, "GRANT quorum_managed TO alone; ALTER ROLE alone SET quorum.prefix = 'b/'"),
+	qr/on this member only/,
+	'a role without a login warns');
+my $handover =
+  "BEGIN; REVOKE quorum_managed FROM app; ALTER ROLE app SET quorum.prefix = 'own/'; GRANT quorum_managed TO app; COMMIT";
+like(
+	told(3, $handover),
+	qr{has the prefix "shop/" in the cluster, not "own/"},
+	"a role that is handed over does not replace the cluster's prefix");
 $cluster->sql(3, 'SELECT quorum.apply_logins()');
 like(told(3, $handover, 'template1'), qr{may lose its prefix "own/"}, 'nor from another database');
 $cluster->sql(3, 'SELECT quorum.apply_logins()');
 
 # Changes that must not happen
-like(as_app(1, "ALTER ROLE app SET quorum.prefix = 'mine/'"), qr/permission denied/, 'a role cannot choose its prefix');
+like(
+	as_app(1, "ALTER ROLE app SET quorum.prefix = 'mine/'"),
+	qr/permission denied/,
+	'a role cannot choose its prefix');
 is(as_app(1, 'ALTER ROLE app RESET ALL'), '', 'it can reset its other settings');
-is(($cluster->sql_error(1, "BEGIN; ALTER ROLE app RESET quorum.prefix; PREPARE TRANSACTION 'p'"))[0], '0A000', 'a change cannot be prepared');
+is( ($cluster->sql_error(1, "BEGIN; ALTER ROLE app RESET quorum.prefix; PREPARE TRANSACTION 'p'"))
+	[0],
+	'0A000',
+	'a change cannot be prepared');
 
 # A later member, with another encoding
 $cluster->change_members(1, "quorum.member_add('n4', '" . $cluster->peer_conninfo(1, 4) . "')");
 $cluster->node(4)->init(allows_streaming => 1, extra => [qw(-A trust -E LATIN1 --locale C)]);
-$cluster->node(4)->adjust_conf('postgresql.conf', 'autovacuum_worker_slots', undef) if $cluster->node(4)->pg_version < 18;
+$cluster->node(4)->adjust_conf('postgresql.conf', 'autovacuum_worker_slots', undef)
+  if $cluster->node(4)->pg_version < 18;
 $cluster->configure(4);
 $cluster->node(4)->append_conf('postgresql.conf', 'pg_quorum.initial_cluster_state = existing');
 $cluster->node(4)->start;
@@ -112,7 +173,11 @@ causes('encoding', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 causes('prefix', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 
 $cluster->node($_)->stop for 2 .. 4;
-is(($cluster->sql_error(1, "SET pg_quorum.request_timeout = '100ms'; ALTER ROLE app RESET quorum.prefix"))[0], '57P03', 'a change needs a quorum');
-is(as_app(1, "SELECT quorum.get('a', serializable => true)"), 'b', 'the role has kept its prefix, and reads without one');
+is( (   $cluster->sql_error(
+			1, "SET pg_quorum.request_timeout = '100ms'; ALTER ROLE app RESET quorum.prefix"))[0],
+	'57P03',
+	'a change needs a quorum');
+is(as_app(1, "SELECT quorum.get('a', serializable => true)"),
+	'b', 'the role has kept its prefix, and reads without one');
 $cluster->stop;
 done_testing();

@@ -17,7 +17,8 @@ use Watchers;
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
-my $cluster = QuorumCluster->new('prefixes', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster =
+  QuorumCluster->new('prefixes', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
 my $proxy = $cluster->start_proxy;
 
@@ -26,7 +27,12 @@ sub on
 {
 	my ($node, $database, $sql) = @_;
 	my ($out, $err) = ('', '');
-	$node->psql($database, $sql, stdout => \$out, stderr => \$err, on_error_stop => 0, timeout => 300);
+	$node->psql(
+		$database, $sql,
+		stdout => \$out,
+		stderr => \$err,
+		on_error_stop => 0,
+		timeout => 300);
 	return join("\n", grep { $_ ne '' } $out, $err =~ /(?:ERROR|FATAL):  (.*)/g);
 }
 sub store { my ($sql) = @_; return $cluster->sql(1, $sql) }
@@ -34,7 +40,8 @@ sub store { my ($sql) = @_; return $cluster->sql(1, $sql) }
 # As docs/use/prefixes.md sets it up
 for my $node ($member, $proxy)
 {
-	$node->safe_psql('postgres', q{
+	$node->safe_psql(
+		'postgres', q{
 		CREATE ROLE app LOGIN SUPERUSER; CREATE ROLE plain LOGIN IN ROLE quorum_writer;
 		ALTER ROLE app SET quorum.prefix = '@/{database}/';
 		CREATE DATABASE "test/app"} =~ s/@/$node == $member ? 'member' : 'proxy'/er);
@@ -115,18 +122,25 @@ SELECT quorum.lock('job', '0s');
 SQL
 
 # Their subject is the whole store or the cluster, or they touch nothing
-my $keyless = join('|', qw(
-	alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ defragment diagnose discard_import export
-	get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
-	op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
-	apply_logins login_\w+ logins retention set_retention
-	alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
+my $keyless = join(
+	'|', qw(
+	  alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ defragment diagnose discard_import export
+	  get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
+	  op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
+	  apply_logins login_\w+ logins retention set_retention
+	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
 
 # Behind a view or a table, or tested further down
-my $elsewhere = 'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|lock_row|unlock_rows|count_keys';
-my @names = split(/\n/, store(q{SELECT proname FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace
-	UNION SELECT relname FROM pg_class WHERE relnamespace = 'quorum'::regnamespace AND relkind IN ('r', 'v', 'f')}));
-is(join(' ', sort grep { !/^(?:$keyless|$elsewhere)$/ && $application !~ /quorum\.$_\b/ } @names), '',
+my $elsewhere =
+  'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|lock_row|unlock_rows|count_keys';
+my @names = split(
+	/\n/,
+	store(
+		q{SELECT proname FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace
+	UNION SELECT relname FROM pg_class WHERE relnamespace = 'quorum'::regnamespace AND relkind IN ('r', 'v', 'f')}
+	));
+is( join(' ', sort grep { !/^(?:$keyless|$elsewhere)$/ && $application !~ /quorum\.$_\b/ } @names),
+	'',
 	'each function and view is used by the application, or has no keys');
 
 sub run_application
@@ -142,15 +156,22 @@ sub run_application
 my $expected = run_application($member->connstr('postgres'));
 note($expected);
 is(scalar(() = $expected =~ /ERROR/g), 3, 'without a prefix, only the last three statements fail');
-my @places = ([ $member, 'postgres', 'member/postgres/' ], [ $member, 'test/app', 'member/test%2Fapp/' ],
-	[ $proxy, 'postgres', 'proxy/postgres/' ], [ $proxy, 'test/app', 'proxy/test%2Fapp/' ]);
+my @places = (
+	[ $member, 'postgres', 'member/postgres/' ],
+	[ $member, 'test/app', 'member/test%2Fapp/' ],
+	[ $proxy, 'postgres', 'proxy/postgres/' ],
+	[ $proxy, 'test/app', 'proxy/test%2Fapp/' ]);
 for my $place (@places)
 {
 	my ($node, $database, $prefix) = @$place;
 	my $before = store('SELECT quorum.revision()');
-	is(run_application(as_app($node, $database)), $expected, "$prefix: the application sees the same");
-	is(store("SELECT bool_and(position('$prefix' IN key) = 1) FROM quorum.changes($before, ''::bytea, prefix => true)"),
-		't', "$prefix: all that it has changed has the prefix");
+	is(run_application(as_app($node, $database)),
+		$expected, "$prefix: the application sees the same");
+	is( store(
+			"SELECT bool_and(position('$prefix' IN key) = 1) FROM quorum.changes($before, ''::bytea, prefix => true)"
+		),
+		't',
+		"$prefix: all that it has changed has the prefix");
 }
 
 # ---------------------------------------------------------------------------
@@ -158,29 +179,46 @@ for my $place (@places)
 # ---------------------------------------------------------------------------
 
 my $lease = store("SELECT lease FROM quorum.get_kv('leased')");
-is(on($proxy, 'postgres', qq{SET quorum.prefix = 'x/'; SELECT quorum.lease_keepalive_many('{$lease}');
-	SELECT quorum.lease_revoke($lease);\n SELECT quorum.lease_ttl($lease);\n SELECT quorum.lease_keepalive($lease)}),
-	join("\n", '{NULL}', ('lease does not exist') x 3), 'the lease of another application is not found');
-like(on($member, 'postgres', "SET quorum.prefix = 'x/'; SELECT quorum.put('k', 'v', $lease); SELECT quorum.lease_revoke($lease)"),
-	qr/also has keys outside/, 'nor revoked if it has keys of both');
-like(on($member, 'postgres', "SET quorum.prefix = 'x/'; SELECT quorum.lease_grant(60, 42)"), qr/cannot choose the id/, 'ids are not chosen');
+is( on( $proxy, 'postgres',
+		qq{SET quorum.prefix = 'x/'; SELECT quorum.lease_keepalive_many('{$lease}');
+	SELECT quorum.lease_revoke($lease);\n SELECT quorum.lease_ttl($lease);\n SELECT quorum.lease_keepalive($lease)}
+	),
+	join("\n", '{NULL}', ('lease does not exist') x 3),
+	'the lease of another application is not found');
+like(
+	on( $member,
+		'postgres',
+		"SET quorum.prefix = 'x/'; SELECT quorum.put('k', 'v', $lease); SELECT quorum.lease_revoke($lease)"
+	),
+	qr/also has keys outside/,
+	'nor revoked if it has keys of both');
+like(
+	on($member, 'postgres', "SET quorum.prefix = 'x/'; SELECT quorum.lease_grant(60, 42)"),
+	qr/cannot choose the id/,
+	'ids are not chosen');
 
 # ---------------------------------------------------------------------------
 # Watches keep the prefix with which they began
 # ---------------------------------------------------------------------------
 
-sub keys_heard { my ($session) = @_; return join(' ', $session->{out} =~ /"key(?:_base64)?": "(.*?)"/g) }
+sub keys_heard
+{
+	my ($session) = @_;
+	return join(' ', $session->{out} =~ /"key(?:_base64)?": "(.*?)"/g);
+}
 
 sub hear_last
 {
 	my ($session) = @_;
-	return $cluster->wait_until('the last event', sub { $cluster->send_to($session, 'SELECT;'); $session->{out} =~ /last"/ });
+	return $cluster->wait_until('the last event',
+		sub { $cluster->send_to($session, 'SELECT;'); $session->{out} =~ /last"/ });
 }
 
 sub write_events
 {
 	my ($prefix) = @_;
-	return store("SELECT quorum.put('w', 'other'); SET quorum.prefix = '$prefix'; SELECT quorum.put('w', '1'), quorum.put('\\x77ff'::bytea, '2'),
+	return store(
+		"SELECT quorum.put('w', 'other'); SET quorum.prefix = '$prefix'; SELECT quorum.put('w', '1'), quorum.put('\\x77ff'::bytea, '2'),
 		quorum.put('wide', repeat('v', 9000)), quorum.put('wlast', '3')");
 }
 
@@ -188,17 +226,28 @@ for my $node ($member, $proxy)
 {
 	my $name = $node->name;
 	my %sessions = map { $_ => $cluster->session_on($node) } qw(watch named plain);
-	$cluster->send_to($sessions{watch}, "SET quorum.prefix = '$name/'; SELECT quorum.watch('w', prefix => true); SET quorum.prefix = 'y/';\n\\echo ready");
-	$cluster->send_to($sessions{named}, "SET quorum.prefix = '$name/'; SELECT quorum.create_watch('named', '', prefix => true); LISTEN named;\n\\echo ready");
-	$cluster->send_to($sessions{plain}, "SELECT quorum.watch('$name/', prefix => true);\n\\echo ready");
+	$cluster->send_to($sessions{watch},
+		"SET quorum.prefix = '$name/'; SELECT quorum.watch('w', prefix => true); SET quorum.prefix = 'y/';\n\\echo ready"
+	);
+	$cluster->send_to($sessions{named},
+		"SET quorum.prefix = '$name/'; SELECT quorum.create_watch('named', '', prefix => true); LISTEN named;\n\\echo ready"
+	);
+	$cluster->send_to($sessions{plain},
+		"SELECT quorum.watch('$name/', prefix => true);\n\\echo ready");
 	$cluster->hear($_, qr/ready/) for values %sessions;
-	is(on($node, 'postgres', "SET quorum.prefix = '$name/'; SELECT key_bytes, range_end_bytes FROM quorum.watches ORDER BY 1;
-		SET quorum.prefix = 'y/'; SELECT count(*) FROM quorum.watches; SELECT quorum.drop_watch('named')"),
-		qq{\\x00|\\x00\n\\x77|\\x78\n0\nwatch "named" does not exist}, "$name: a session sees and drops only the watches of its prefix");
+	is( on( $node, 'postgres',
+			"SET quorum.prefix = '$name/'; SELECT key_bytes, range_end_bytes FROM quorum.watches ORDER BY 1;
+		SET quorum.prefix = 'y/'; SELECT count(*) FROM quorum.watches; SELECT quorum.drop_watch('named')"
+		),
+		qq{\\x00|\\x00\n\\x77|\\x78\n0\nwatch "named" does not exist},
+		"$name: a session sees and drops only the watches of its prefix");
 	write_events("$name/");
 	hear_last($_) for values %sessions;
 	is(keys_heard($sessions{$_}), 'w d/8= wide wlast', "$name: $_") for qw(watch named);
-	like(keys_heard($sessions{plain}), qr{^$name/w \S+ $name/wide $name/wlast$}, "$name: a watch without a prefix gets the whole keys");
+	like(
+		keys_heard($sessions{plain}),
+		qr{^$name/w \S+ $name/wide $name/wlast$},
+		"$name: a watch without a prefix gets the whole keys");
 	$cluster->close_session($_) for values %sessions;
 }
 
@@ -207,7 +256,8 @@ my $listener = $cluster->session_on($proxy);
 $cluster->send_to($listener, "LISTEN named;\n\\echo ready");
 $cluster->hear($listener, qr/ready/);
 store("SELECT quorum.put('proxy/really last', '')");
-$cluster->wait_until('the event', sub { $cluster->send_to($listener, 'SELECT;'); $listener->{out} =~ /really last/ });
+$cluster->wait_until('the event',
+	sub { $cluster->send_to($listener, 'SELECT;'); $listener->{out} =~ /really last/ });
 like($listener->{out}, qr/"key": "really last"/, 'a named watch has its prefix after a restart');
 $cluster->close_session($listener);
 
@@ -216,24 +266,32 @@ for my $place (@places)
 {
 	my ($node, $database, $prefix) = @$place;
 	my $first = store("SELECT quorum.put('${prefix}w0', '')");
-	my $stream = Watchers->new(as_app($node, $database), 1, "CALL quorum.watch_stream('w', prefix => true, start_revision => $first)");
-	my $watches = Watchers->new(as_app($node, $database), 2, "SELECT quorum.watch('w', prefix => true, start_revision => $first)");
+	my $stream = Watchers->new(as_app($node, $database),
+		1, "CALL quorum.watch_stream('w', prefix => true, start_revision => $first)");
+	my $watches = Watchers->new(as_app($node, $database),
+		2, "SELECT quorum.watch('w', prefix => true, start_revision => $first)");
 	write_events($prefix);
-	for my $case ([ 'a stream', $stream, 0 ], [ 'a watch', $watches, 0 ], [ 'another one', $watches, 1 ])
+	for my $case ([ 'a stream', $stream, 0 ], [ 'a watch', $watches, 0 ],
+		[ 'another one', $watches, 1 ])
 	{
 		my ($name, $watchers, $n) = @$case;
 		$watchers->heard_until(sub { $watchers->payloads($n) >= 5 });
-		is(join(' ', map { $_->{key} // $_->{key_base64} } $watchers->events($n)), 'w0 w d/8= wide wlast', "$prefix: $name");
+		is( join(' ', map { $_->{key} // $_->{key_base64} } $watchers->events($n)),
+			'w0 w d/8= wide wlast',
+			"$prefix: $name");
 	}
 	if ($database ne 'postgres')
 	{
-		is(on($node, 'postgres', "SELECT pg_terminate_backend(pid) $outposts"), 't', "$prefix: one worker serves both");
+		is(on($node, 'postgres', "SELECT pg_terminate_backend(pid) $outposts"),
+			't', "$prefix: one worker serves both");
 		store("SELECT quorum.put('${prefix}w', 'again')");
 		$watches->heard_until(sub { $watches->payloads >= 6 });
-		is(join(' ', map { $_->{value} } splice(@{ [ $watches->events ] }, 5)), 'again', "$prefix: the next one goes on where that has ended");
+		is(join(' ', map { $_->{value} } splice(@{ [ $watches->events ] }, 5)),
+			'again', "$prefix: the next one goes on where that has ended");
 	}
 	$_->finish for $stream, $watches;
-	ok($node->poll_query_until('postgres', "SELECT count(*) = 0 $outposts"), "$prefix: no worker stays for the database");
+	ok($node->poll_query_until('postgres', "SELECT count(*) = 0 $outposts"),
+		"$prefix: no worker stays for the database");
 }
 
 # ---------------------------------------------------------------------------
@@ -243,7 +301,8 @@ for my $place (@places)
 for my $place (@places[ 0 .. 2 ])
 {
 	my ($node, $database, $prefix) = @$place;
-	is(on($node, $database, qq{SET quorum.prefix = '${prefix}1/'; SELECT quorum.session_lease('1h') <> 0, quorum.lock('held') > 0;
+	is( on( $node, $database,
+			qq{SET quorum.prefix = '${prefix}1/'; SELECT quorum.session_lease('1h') <> 0, quorum.lock('held') > 0;
 		SET quorum.prefix = '${prefix}2/'; SELECT quorum.unlock('held');
 		BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k', '2');
 		SAVEPOINT s; SET LOCAL quorum.prefix = '${prefix}3/'; SELECT quorum.put('k', '3'); ROLLBACK TO s; SELECT quorum.get('k');
@@ -251,12 +310,16 @@ for my $place (@places[ 0 .. 2 ])
 		BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k', 'no');
 		SET LOCAL quorum.prefix = '${prefix}1/'; SELECT quorum.get('k'); ROLLBACK;
 		SET quorum.prefix = '${prefix}1/'; SELECT quorum.get('k'), quorum.unlock('held')}) =~ tr/\n/ /sr,
-		't|t f 2 2 1 1|t', "$prefix: locks and pending writes stay where they were made");
-	like(on($node, $database, q{SET quorum.prefix = 'a/'; DO $$ DECLARE t bigint; BEGIN
+		't|t f 2 2 1 1|t',
+		"$prefix: locks and pending writes stay where they were made");
+	like(
+		on( $node, $database, q{SET quorum.prefix = 'a/'; DO $$ DECLARE t bigint; BEGIN
 		SET LOCAL quorum.prefix = 'b/'; CALL quorum.wait_lock('l', NULL, t); END $$}),
-		qr/has changed during the statement/, "$prefix: a procedure does not lose SET LOCAL");
+		qr/has changed during the statement/,
+		"$prefix: a procedure does not lose SET LOCAL");
 }
-my $cursor = q{BEGIN; SET LOCAL quorum.prefix = 'proxy/postgres/'; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key = 'p';
+my $cursor =
+  q{BEGIN; SET LOCAL quorum.prefix = 'proxy/postgres/'; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key = 'p';
 	SET LOCAL quorum.prefix = 'y/'; FETCH c};
 is(on($member, 'postgres', $cursor), 'p', 'a cursor keeps its prefix');
 like(on($proxy, 'postgres', $cursor), qr/has changed during the statement/, 'or fails, on a proxy');
@@ -265,61 +328,111 @@ like(on($proxy, 'postgres', $cursor), qr/has changed during the statement/, 'or 
 # Who may, and what is refused
 # ---------------------------------------------------------------------------
 
-like(on($member, 'postgres', "SET quorum.prefix = '$_'"), qr/invalid value for parameter/, "the prefix \"@{[ substr($_, 0, 12) ]}\" is refused")
-  for 'app', '{user}/', '{database}', 'a b/', 'a"/', "\xc3\xa4/", 'a' x 600 . '/';
-like(on($member, 'postgres', "SET ROLE plain; SET quorum.prefix = 'a/'"), qr/permission denied to set/, 'a role cannot choose its prefix');
-like(on($member, 'test/app', "SELECT quorum.put('a', 'test')"), qr/does not serve this database/, 'another database needs a prefix');
-like(on($member, 'test/app', "SELECT quorum.watch('a')"), qr/does not serve this database/, 'also for a watch');
-like(on($_, 'test/app', "SET quorum.prefix = 'a/'; SELECT quorum.create_watch('a', 'a')"), qr/only in the database "postgres"/,
+like(
+	on($member, 'postgres', "SET quorum.prefix = '$_'"),
+	qr/invalid value for parameter/,
+	"the prefix \"@{[ substr($_, 0, 12) ]}\" is refused"
+) for 'app', '{user}/', '{database}', 'a b/', 'a"/', "\xc3\xa4/", 'a' x 600 . '/';
+like(
+	on($member, 'postgres', "SET ROLE plain; SET quorum.prefix = 'a/'"),
+	qr/permission denied to set/,
+	'a role cannot choose its prefix');
+like(
+	on($member, 'test/app', "SELECT quorum.put('a', 'test')"),
+	qr/does not serve this database/,
+	'another database needs a prefix');
+like(
+	on($member, 'test/app', "SELECT quorum.watch('a')"),
+	qr/does not serve this database/,
+	'also for a watch');
+like(
+	on($_, 'test/app', "SET quorum.prefix = 'a/'; SELECT quorum.create_watch('a', 'a')"),
+	qr/only in the database "postgres"/,
 	'it has no named watches') for $member, $proxy;
 
-store(q{SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'),
+store(
+	q{SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'),
 	quorum.user_add('plain', 'secret'), quorum.role_add('a'), quorum.user_grant_role('plain', 'a'), quorum.user_map('plain', 'plain');
-	SET quorum.prefix = 'ignored/'; SELECT quorum.role_grant_permission('a', 'readwrite', 'a/', prefix => true), quorum.auth_enable()});
-like(on($member, 'test/app', q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.put('k', 'v') > 0;
-	RESET ROLE; SET quorum.prefix = 'b/'; SELECT quorum.put('k', 'v') > 0; SET ROLE plain; SELECT quorum.get('k')}),
-	qr/^t\nt\npermission denied/, 'there, the permissions of the current role apply to the whole keys');
-like(on($member, 'test/app', q{SET quorum.prefix = 'b/'; SET ROLE plain; SELECT quorum.watch('k')}), qr/^permission denied/, 'also to a watch');
-my $revoked = Watchers->new($member->connstr('test/app'), 1, q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.watch('k')});
+	SET quorum.prefix = 'ignored/'; SELECT quorum.role_grant_permission('a', 'readwrite', 'a/', prefix => true), quorum.auth_enable()}
+);
+like(
+	on( $member, 'test/app',
+		q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.put('k', 'v') > 0;
+	RESET ROLE; SET quorum.prefix = 'b/'; SELECT quorum.put('k', 'v') > 0; SET ROLE plain; SELECT quorum.get('k')}
+	),
+	qr/^t\nt\npermission denied/,
+	'there, the permissions of the current role apply to the whole keys');
+like(
+	on($member, 'test/app', q{SET quorum.prefix = 'b/'; SET ROLE plain; SELECT quorum.watch('k')}),
+	qr/^permission denied/,
+	'also to a watch');
+my $revoked = Watchers->new($member->connstr('test/app'),
+	1, q{SET quorum.prefix = 'a/'; SET ROLE plain; SELECT quorum.watch('k')});
 store("SELECT quorum.put('a/k', 'v')");
 $revoked->heard_until(sub { $revoked->payloads >= 1 });
 store('CREATE ROLE other IN ROLE quorum_reader');
-is(on($member, 'test/app', join('', map { "SET ROLE $_; SELECT string_agg(key, ' ') FROM quorum.watches;" } qw(plain other app))),
-	"a/k\n\na/k", 'a role sees there neither the watches of others, nor those of other databases');
+is( on( $member,
+		'test/app',
+		join('',
+			map { "SET ROLE $_; SELECT string_agg(key, ' ') FROM quorum.watches;" }
+			  qw(plain other app))),
+	"a/k\n\na/k",
+	'a role sees there neither the watches of others, nor those of other databases');
 store("SELECT quorum.role_revoke_permission('a', 'a/', prefix => true), quorum.put('a/k', 'v')");
 $revoked->heard_until(sub { $revoked->payloads >= 2 });
-is(join(' ', map { $_->{type} } $revoked->events), 'PUT CANCELED', 'which ends when they are revoked');
+is(join(' ', map { $_->{type} } $revoked->events),
+	'PUT CANCELED', 'which ends when they are revoked');
 $revoked->finish;
 store('SELECT quorum.auth_disable()');
 
-store(q{REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; REVOKE EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) FROM quorum_writer});
+store(
+	q{REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; REVOKE EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) FROM quorum_writer}
+);
 my $as_plain = "SET quorum.prefix = 'a/'; SET SESSION AUTHORIZATION plain;";
-is(on($member, 'test/app', "$as_plain SELECT quorum.put('k', 'no'); SELECT quorum.watch('k'); TABLE quorum.keys"),
-	join("\n", ('permission denied for database "postgres"') x 3), 'the login needs CONNECT on the database of the store');
+is( on( $member, 'test/app',
+		"$as_plain SELECT quorum.put('k', 'no'); SELECT quorum.watch('k'); TABLE quorum.keys"),
+	join("\n", ('permission denied for database "postgres"') x 3),
+	'the login needs CONNECT on the database of the store');
 store('GRANT CONNECT ON DATABASE postgres TO plain');
-is(on($member, 'test/app', "$as_plain SELECT value FROM quorum.get_kv('k'); SELECT quorum.get('k')"),
-	"v\npermission denied for function get", 'and the role needs its privileges there');
+is( on( $member, 'test/app',
+		"$as_plain SELECT value FROM quorum.get_kv('k'); SELECT quorum.get('k')"),
+	"v\npermission denied for function get",
+	'and the role needs its privileges there');
 store('GRANT EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) TO quorum_writer');
 
-$proxy->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=plain'");
+$proxy->append_conf('postgresql.conf',
+	"pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=plain'");
 $proxy->restart;
 my $read = "SET quorum.prefix = 'a/'; SELECT quorum.get('k')";
-like(on($proxy, 'postgres', $read), qr/permission denied to set/, 'the login of a proxy needs the privilege');
+like(
+	on($proxy, 'postgres', $read),
+	qr/permission denied to set/,
+	'the login of a proxy needs the privilege');
 store('GRANT SET ON PARAMETER quorum.prefix TO plain');
 is(on($proxy, 'postgres', $read), 'v', 'and works with it');
 store("ALTER ROLE plain SET quorum.prefix = 'b/'");
-like(on($proxy, 'postgres', "SELECT quorum.get('k')"), qr/has a prefix on the member/, 'a prefix on the member alone is refused');
+like(
+	on($proxy, 'postgres', "SELECT quorum.get('k')"),
+	qr/has a prefix on the member/,
+	'a prefix on the member alone is refused');
 $proxy->stop;
 
 # The second connection of another database logs in as a superuser
 store(q{CREATE DATABASE latin TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'});
-is(on($member, 'latin', q{CREATE EXTENSION pg_quorum; CREATE ROLE U&"r\00f4le" IN ROLE quorum_reader;
+is( on( $member, 'latin',
+		q{CREATE EXTENSION pg_quorum; CREATE ROLE U&"r\00f4le" IN ROLE quorum_reader;
 	SET quorum.prefix = 'a/'; SET ROLE U&"r\00f4le"; SELECT quorum.get('k')}),
-	'v', 'it finds the role whatever the encodings are');
-$member->append_conf('postgresql.conf', "max_connections = 60\nsuperuser_reserved_connections = 59");
+	'v',
+	'it finds the role whatever the encodings are');
+$member->append_conf('postgresql.conf',
+	"max_connections = 60\nsuperuser_reserved_connections = 59");
 $member->restart;
-ok($member->poll_query_until('test/app', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')", 'v'), 'it takes a reserved slot for a superuser');
-like(on($member, 'test/app', "SET quorum.prefix = 'a/'; SET SESSION AUTHORIZATION plain; SELECT quorum.get('k')"),
-	qr/slots are reserved/, 'but not for another role');
+ok( $member->poll_query_until('test/app', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')", 'v'),
+	'it takes a reserved slot for a superuser');
+like(
+	on( $member, 'test/app',
+		"SET quorum.prefix = 'a/'; SET SESSION AUTHORIZATION plain; SELECT quorum.get('k')"),
+	qr/slots are reserved/,
+	'but not for another role');
 
 done_testing();

@@ -23,9 +23,11 @@ Psql::keep_all_sessions();
 my $seed = fault_seed();
 note("PGQ_FAULT_SEED=$seed");
 
-my @options = (setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate', conf => "pg_quorum.request_timeout = '60s'");
+my @options = (
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate',
+	conf => "pg_quorum.request_timeout = '60s'");
 my $cluster = QuorumCluster->new('roles', members => 4, founders => 3, @options)->start;
-my @roles   = ('app', 'app two');
+my @roles = ('app', 'app two');
 my %model;    # role => scope => prefix
 my $writes = 0;
 
@@ -37,7 +39,11 @@ sub pick
 	return $choices[ ($seed >> 16) % @choices ];
 }
 
-sub expected { my ($role) = @_; return $model{$role}{'IN DATABASE postgres'} // $model{$role}{''} // '' }
+sub expected
+{
+	my ($role) = @_;
+	return $model{$role}{'IN DATABASE postgres'} // $model{$role}{''} // '';
+}
 
 # Returns whether the member has taken the write.
 sub writes
@@ -49,7 +55,9 @@ sub writes
 	$psql->leave unless $failed;
 	note("n$i refuses $role: $error") if $failed;
 	return 0 if $failed;
-	is($on->sql($i, "SELECT key FROM quorum.range('', prefix => true) WHERE key LIKE '%$key'"), expected($role) . $key, "$role on n$i");
+	is( $on->sql($i, "SELECT key FROM quorum.range('', prefix => true) WHERE key LIKE '%$key'"),
+		expected($role) . $key,
+		"$role on n$i");
 	return 1;
 }
 
@@ -66,7 +74,11 @@ sub all_write
 	return;
 }
 
-sub make_role { my ($i, $role) = @_; return $cluster->sql($i, "SELECT quorum.login_set('$role', certificate => true)") }
+sub make_role
+{
+	my ($i, $role) = @_;
+	return $cluster->sql($i, "SELECT quorum.login_set('$role', certificate => true)");
+}
 
 sub go_back
 {
@@ -79,19 +91,36 @@ sub go_back
 sub change
 {
 	my ($role, $step) = @_;
-	my $i      = pick($cluster->running);
-	my $scope  = pick('', '', 'IN DATABASE postgres');
+	my $i = pick($cluster->running);
+	my $scope = pick('', '', 'IN DATABASE postgres');
 	my $prefix = pick("p$step/", "p$step/", "it's$step:", '');
-	my $alter  = qq{ALTER ROLE "$role" $scope};
+	my $alter = qq{ALTER ROLE "$role" $scope};
 	my $assign = "$alter SET quorum.prefix = \$\$$prefix\$\$";
-	my $kind   = $step < 2 ? 'set' : pick(qw(set set set elsewhere reset rollback login drop));
-	my %ways   = (
-		set       => sub { $cluster->sql($i, $assign); $model{$role}{$scope} = $prefix },
-		elsewhere => sub { $cluster->node($i)->safe_psql('template1', $assign, connstr => $cluster->node($i)->connstr('template1')); $model{$role}{$scope} = $prefix },
-		reset     => sub { $cluster->sql($i, "$alter " . pick('RESET ALL', 'RESET quorum.prefix', 'SET quorum.prefix TO DEFAULT')); delete $model{$role}{$scope} },
-		rollback  => sub { $cluster->sql($i, "BEGIN; SAVEPOINT s; $assign; " . pick('ROLLBACK', 'ROLLBACK TO s; COMMIT')) },
-		login     => sub { make_role($i, $role) },
-		drop      => sub { $cluster->sql($i, "SELECT quorum.login_drop('$role')"); make_role($i, $role); delete $model{$role} });
+	my $kind = $step < 2 ? 'set' : pick(qw(set set set elsewhere reset rollback login drop));
+	my %ways = (
+		set => sub { $cluster->sql($i, $assign); $model{$role}{$scope} = $prefix },
+		elsewhere => sub {
+			$cluster->node($i)
+			  ->safe_psql('template1', $assign,
+				connstr => $cluster->node($i)->connstr('template1'));
+			$model{$role}{$scope} = $prefix;
+		},
+		reset => sub {
+			$cluster->sql($i,
+				"$alter "
+				  . pick('RESET ALL', 'RESET quorum.prefix', 'SET quorum.prefix TO DEFAULT'));
+			delete $model{$role}{$scope};
+		},
+		rollback => sub {
+			$cluster->sql($i,
+				"BEGIN; SAVEPOINT s; $assign; " . pick('ROLLBACK', 'ROLLBACK TO s; COMMIT'));
+		},
+		login => sub { make_role($i, $role) },
+		drop => sub {
+			$cluster->sql($i, "SELECT quorum.login_drop('$role')");
+			make_role($i, $role);
+			delete $model{$role};
+		});
 	note("$kind on n$i: $assign");
 
 	# the role must exist there
@@ -99,14 +128,16 @@ sub change
 	return $ways{$kind}->();
 }
 
-$cluster->wait_until('the cluster version', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
+$cluster->wait_until('the cluster version',
+	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
 make_role(1, $_) for @roles;
 my $step = 0;
 for my $event ($ENV{PGQ_SOAK} ? qw(nothing stop crash join rejoin) : qw(nothing crash join rejoin))
 {
 	my $victim = pick(1 .. 3);
 	$cluster->node($victim)->backup('old') if $event eq 'rejoin';
-	$cluster->node($victim)->stop($event eq 'crash' ? 'immediate' : 'fast') if $event =~ /stop|crash|rejoin/;
+	$cluster->node($victim)->stop($event eq 'crash' ? 'immediate' : 'fast')
+	  if $event =~ /stop|crash|rejoin/;
 	$cluster->agreed;
 	for (1 .. ($ENV{PGQ_SOAK} ? 5 : 3))
 	{
@@ -120,7 +151,8 @@ for my $event ($ENV{PGQ_SOAK} ? qw(nothing stop crash join rejoin) : qw(nothing 
 	writes($cluster, $victim, $_) for @roles;
 	if ($event eq 'rejoin')
 	{
-		$cluster->wait_until('a quarantine', sub { $cluster->try_sql($victim, 'SELECT quarantined FROM quorum.status') });
+		$cluster->wait_until('a quarantine',
+			sub { $cluster->try_sql($victim, 'SELECT quarantined FROM quorum.status') });
 		$cluster->sql($victim, 'SELECT quorum.rejoin()');
 		$cluster->await_vote($victim);
 	}
@@ -129,30 +161,37 @@ all_write($cluster);
 
 # A role that is made by hand and handed over keeps its prefix, also with the name of a dropped one.
 $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = 'dropped/'; SELECT quorum.login_drop('app')");
-$cluster->sql(1, q{CREATE ROLE app; ALTER ROLE app SET quorum.prefix = 'by_hand/';
-	BEGIN; SELECT quorum.apply_logins(); GRANT quorum_managed TO app; SELECT quorum.login_set('app', certificate => true); COMMIT});
+$cluster->sql(
+	1, q{CREATE ROLE app; ALTER ROLE app SET quorum.prefix = 'by_hand/';
+	BEGIN; SELECT quorum.apply_logins(); GRANT quorum_managed TO app; SELECT quorum.login_set('app', certificate => true); COMMIT}
+);
 $model{app} = { '' => 'by_hand/' };
 all_write($cluster);
 
 # The same if another member makes the login, in each order of the steps
 my %steps = (
 	prefix => sub { $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = '$model{app}{''}'") },
-	grant  => sub { $cluster->sql(1, 'GRANT quorum_managed TO app') },
-	login  => sub { make_role(2, 'app') });
+	grant => sub { $cluster->sql(1, 'GRANT quorum_managed TO app') },
+	login => sub { make_role(2, 'app') });
 for my $order ([qw(prefix grant login)], [qw(grant prefix login)], [qw(prefix login grant)])
 {
 	# only the worker of n1 drops the role there, so none is due afterwards
 	$cluster->sql(2, "SELECT quorum.login_drop('app')");
-	$cluster->wait_until('the drop', sub { $cluster->sql(1, "SELECT to_regrole('app') IS NULL") eq 't' });
+	$cluster->wait_until('the drop',
+		sub { $cluster->sql(1, "SELECT to_regrole('app') IS NULL") eq 't' });
 	my $oid = $cluster->sql(1, "CREATE ROLE app; SELECT 'app'::regrole::oid");
 	$model{app} = { '' => join('_', @$order) . '/' };
 	$steps{$_}->() for @$order;
-	ok($cluster->wait_until('a write', sub { writes($cluster, 1, 'app') && writes($cluster, 3, 'app') }), "@$order: the role writes");
-	is($cluster->sql(1, "SELECT 'app'::regrole::oid"), $oid, 'and is still the one that was made by hand');
+	ok( $cluster->wait_until(
+			'a write', sub { writes($cluster, 1, 'app') && writes($cluster, 3, 'app') }),
+		"@$order: the role writes");
+	is($cluster->sql(1, "SELECT 'app'::regrole::oid"),
+		$oid, 'and is still the one that was made by hand');
 }
 
 my $other = $cluster->node(1)->connstr('postgres');
-my (undef, undef, $conflict) = $cluster->node(1)->psql('postgres', qq{
+my (undef, undef, $conflict) = $cluster->node(1)->psql(
+	'postgres', qq{
 	BEGIN ISOLATION LEVEL SERIALIZABLE;
 	SET LOCAL pg_quorum.commit_mode = on_commit;
 	SELECT quorum.put('copy', coalesce(quorum.get('read'), ''));
@@ -163,16 +202,24 @@ like($conflict, qr/:7: ERROR:  could not serialize/, 'a commit with a prefix fai
 all_write($cluster);
 is($cluster->differences, '', 'all members are equal');
 
-$cluster->sql(1, "CREATE DATABASE later; ALTER ROLE app IN DATABASE later SET quorum.prefix = 'later/'");
+$cluster->sql(1,
+	"CREATE DATABASE later; ALTER ROLE app IN DATABASE later SET quorum.prefix = 'later/'");
 my $backup = $cluster->node(1)->basedir . '/snapshot';
 $cluster->sql(1, "COPY (SELECT quorum.export(format => 'etcd')) TO '$backup'");
 $cluster->stop;
 
 my $restored = QuorumCluster->new('restored', members => 1, @options)->start;
-$restored->sql(1, "CREATE TABLE chunks (n serial, chunk bytea); COPY chunks (chunk) FROM '$backup'; SELECT quorum.import('SELECT chunk FROM chunks ORDER BY n')");
+$restored->sql(1,
+	"CREATE TABLE chunks (n serial, chunk bytea); COPY chunks (chunk) FROM '$backup'; SELECT quorum.import('SELECT chunk FROM chunks ORDER BY n')"
+);
 all_write($restored);
 $restored->sql(1, 'CREATE DATABASE later');
-ok($restored->wait_until('a prefix', sub { $restored->node(1)->safe_psql('later', 'SHOW quorum.prefix', extra_params => [qw(-U app)]) eq 'later/' }),
+ok( $restored->wait_until(
+		'a prefix',
+		sub {
+			$restored->node(1)
+			  ->safe_psql('later', 'SHOW quorum.prefix', extra_params => [qw(-U app)]) eq 'later/';
+		}),
 	'a database that is made later gets its prefix');
 $restored->stop;
 done_testing();

@@ -19,7 +19,10 @@ use Test::More;
 
 local $ENV{PGCLIENTENCODING} = 'UTF8';
 
-my $cluster = QuorumCluster->new('around', members => 1, conf => "pg_quorum.request_timeout = '60s'\nautovacuum = off")->start;
+my $cluster = QuorumCluster->new(
+	'around',
+	members => 1,
+	conf => "pg_quorum.request_timeout = '60s'\nautovacuum = off")->start;
 my $member = $cluster->node(1);
 
 # The output of statements, then the SQLSTATE of each error and warning.  Another database than
@@ -34,7 +37,8 @@ sub run
 }
 
 my $icu = run("SELECT count(*) > 0 FROM pg_collation WHERE collprovider = 'i'") eq 't';
-run("CREATE DATABASE other TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'" . ($icu ? " LOCALE_PROVIDER icu ICU_LOCALE 'en'" : ''));
+run("CREATE DATABASE other TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'"
+	  . ($icu ? " LOCALE_PROVIDER icu ICU_LOCALE 'en'" : ''));
 run("CREATE EXTENSION pg_quorum; ALTER DATABASE other SET quorum.prefix = 'other/'", 'other');
 
 # ---------------------------------------------------------------------------
@@ -56,7 +60,8 @@ UNION ALL
 SELECT proname FROM pg_proc JOIN pg_type ON typname = proname
 WHERE pronamespace = 'quorum'::regnamespace AND typnamespace = 'pg_catalog'::regnamespace AND 1 BETWEEN pronargs - pronargdefaults AND pronargs;
 SQL
-is(run(<<'SQL'), 'access method foreign-data wrapper schema server', 'outside of it the extension has no function, operator, cast or type');
+is( run(
+		<<'SQL'), 'access method foreign-data wrapper schema server', 'outside of it the extension has no function, operator, cast or type');
 SELECT DISTINCT o.type COLLATE "C" FROM pg_depend, pg_identify_object(classid, objid, 0) AS o
 WHERE deptype = 'e' AND refobjid = (SELECT oid FROM pg_extension WHERE extname = 'pg_quorum')
 	AND (o.schema IS DISTINCT FROM 'quorum' OR o.type LIKE 'operator%') ORDER BY 1;
@@ -73,16 +78,48 @@ SQL
 
 	run("SELECT quorum.put('c/1', 'v'), quorum.put('c/2', 'v')", $database);
 	my %calls = (
-		"'c/1'" => 1, "key => 'c/1'" => 1, "'c/1'::varchar" => 1, "'c/1'::name" => 1, "'c/1'::bytea" => 1, "'c/'" => 0,
-		"'c/', 'd'" => 2, "'c/'::bytea, 'd'" => 2, "'c/', 'd'::bytea" => 2, "'c/', NULL, true" => 2, "'c/'::bytea, NULL, 't'" => 2,
-		"'c/', prefix => true" => 2, "'c/'::bytea, prefix => true" => 2, "'c/'::varchar, serializable => true, prefix => true" => 2,
-		"'c/', range_end => 'd', revision => 1" => 0, "'c/1', revision => 1" => 0, "'c/1'::bytea, revision => 1" => 0,
-		"'c/1', serializable => true" => 1, "'c/1', max_staleness => NULL" => 1, 'NULL' => 22023, '5' => 42883,
-		"'c/1', serializable => true, max_staleness => '1h'" => 22023, "'c/1', max_staleness => '-1s'" => 22023);
-	Psql::keep_sessions(sub { is(run("SELECT quorum.count($_)", $database), $calls{$_}, "$database: quorum.count($_)") for sort keys %calls });
-	is(run(join('', map { "PREPARE p AS SELECT (SELECT quorum.count($_)); EXECUTE p('c/1'); DEALLOCATE p;" }
-				'$1', 'key => $1', '$1, prefix => true', '$1, revision => 0', '$1, serializable => true', '$1, max_staleness => NULL', q{$1, 'c/2'}),
-			$database), '1 1 1 1 1 1 1', "$database: with a parameter that has no type");
+		"'c/1'" => 1,
+		"key => 'c/1'" => 1,
+		"'c/1'::varchar" => 1,
+		"'c/1'::name" => 1,
+		"'c/1'::bytea" => 1,
+		"'c/'" => 0,
+		"'c/', 'd'" => 2,
+		"'c/'::bytea, 'd'" => 2,
+		"'c/', 'd'::bytea" => 2,
+		"'c/', NULL, true" => 2,
+		"'c/'::bytea, NULL, 't'" => 2,
+		"'c/', prefix => true" => 2,
+		"'c/'::bytea, prefix => true" => 2,
+		"'c/'::varchar, serializable => true, prefix => true" => 2,
+		"'c/', range_end => 'd', revision => 1" => 0,
+		"'c/1', revision => 1" => 0,
+		"'c/1'::bytea, revision => 1" => 0,
+		"'c/1', serializable => true" => 1,
+		"'c/1', max_staleness => NULL" => 1,
+		'NULL' => 22023,
+		'5' => 42883,
+		"'c/1', serializable => true, max_staleness => '1h'" => 22023,
+		"'c/1', max_staleness => '-1s'" => 22023);
+	Psql::keep_sessions(
+		sub {
+			is(run("SELECT quorum.count($_)", $database), $calls{$_}, "$database: quorum.count($_)")
+			  for sort keys %calls;
+		});
+	is( run(join(
+				'',
+				map {
+					"PREPARE p AS SELECT (SELECT quorum.count($_)); EXECUTE p('c/1'); DEALLOCATE p;"
+				} '$1',
+				'key => $1',
+				'$1, prefix => true',
+				'$1, revision => 0',
+				'$1, serializable => true',
+				'$1, max_staleness => NULL',
+				q{$1, 'c/2'}),
+			$database),
+		'1 1 1 1 1 1 1',
+		"$database: with a parameter that has no type");
 }
 
 # ---------------------------------------------------------------------------
@@ -92,43 +129,71 @@ SQL
 my $swap = "(quorum.swap('k', 'new')).*";
 for my $case (
 	[ "SELECT $swap", qr/^k\|old\|\d+\|\d+\|1\|0 2$/ ],
-	[ "SELECT s.value, s.n FROM (SELECT 7 AS n, $swap FROM generate_series(1, 5) i WHERE i > 1 ORDER BY i LIMIT 2) s", qr/^old\|7 new\|7 3$/ ],
-	[ "SELECT (SELECT value FROM (SELECT (quorum.swap('k', v)).*, (quorum.get_kv('none')).*) s (key, value, a, b, c, d, e, f)) FROM unnest('{x,y}'::text[]) v", qr/^old x 3$/ ],
-	[ "WITH w AS (SELECT 'x' AS v) SELECT (quorum.swap('k', max(v))).* FROM w", qr/^k\|old\|.* 2$/ ],
+	[
+		"SELECT s.value, s.n FROM (SELECT 7 AS n, $swap FROM generate_series(1, 5) i WHERE i > 1 ORDER BY i LIMIT 2) s",
+		qr/^old\|7 new\|7 3$/
+	],
+	[
+		"SELECT (SELECT value FROM (SELECT (quorum.swap('k', v)).*, (quorum.get_kv('none')).*) s (key, value, a, b, c, d, e, f)) FROM unnest('{x,y}'::text[]) v",
+		qr/^old x 3$/
+	],
+	[
+		"WITH w AS (SELECT 'x' AS v) SELECT (quorum.swap('k', max(v))).* FROM w",
+		qr/^k\|old\|.* 2$/
+	],
 	[ "CREATE TEMP VIEW v AS SELECT $swap; SELECT value FROM v", qr/^old 2$/ ],
-	[ "EXPLAIN (ANALYZE, VERBOSE) SELECT (quorum.txn('{}', ARRAY[quorum.op_put('k', 'new')])).*", qr/succeeded.* 2$/ ],
-	[ "SELECT (quorum.txn(ARRAY[quorum.if_value('k', '=', 'old')], ARRAY[quorum.op_put('k', 'new')])).*", qr/^t\|\d+\|\[\{"put".* 2$/ ],
+	[
+		"EXPLAIN (ANALYZE, VERBOSE) SELECT (quorum.txn('{}', ARRAY[quorum.op_put('k', 'new')])).*",
+		qr/succeeded.* 2$/
+	],
+	[
+		"SELECT (quorum.txn(ARRAY[quorum.if_value('k', '=', 'old')], ARRAY[quorum.op_put('k', 'new')])).*",
+		qr/^t\|\d+\|\[\{"put".* 2$/
+	],
 	[ "SELECT (quorum.get_kv('k')).* ORDER BY 2", qr/^k\|old\|.* 1$/ ],
-	[ "SELECT $swap ORDER BY 2; CREATE TEMP TABLE t (LIKE quorum.kv); INSERT INTO t DEFAULT VALUES RETURNING $swap", qr/^1 0A000 0A000$/ ])
+	[
+		"SELECT $swap ORDER BY 2; CREATE TEMP TABLE t (LIKE quorum.kv); INSERT INTO t DEFAULT VALUES RETURNING $swap",
+		qr/^1 0A000 0A000$/
+	])
 {
-	like(run("SELECT quorum.delete('k'), quorum.put('k', 'old') \\g /dev/null\n$case->[0]; SELECT version FROM quorum.get_kv('k')"),
-		$case->[1], "executed once: $case->[0]");
+	like(
+		run("SELECT quorum.delete('k'), quorum.put('k', 'old') \\g /dev/null\n$case->[0]; SELECT version FROM quorum.get_kv('k')"
+		),
+		$case->[1],
+		"executed once: $case->[0]");
 }
 
 # ---------------------------------------------------------------------------
 # Mistakes
 # ---------------------------------------------------------------------------
 
-is(run(q{BEGIN; SET LOCAL quorum.commit_mode = on_commit; SHOW pg_quorum.commit_mode; SHOW quorum.commit_mode;
+is( run(q{BEGIN; SET LOCAL quorum.commit_mode = on_commit; SHOW pg_quorum.commit_mode; SHOW quorum.commit_mode;
 	SELECT quorum.put('lost', 'v') IS NULL; ROLLBACK; SELECT quorum.count('lost');
 	SET quorum.request_timeout = '1m30s'; SHOW pg_quorum.request_timeout;
 	SET quorum.keys_consistency = linearizable; RESET quorum.keys_consistency; SHOW pg_quorum.keys_consistency;
 	SELECT set_config('quorum.commit_mode', 'on_commit', true); SET quorum.of_the_user = 1}),
-	'on_commit on_commit t 0 90s serializable 22023', 'a setting under the name of the schema works, or is refused');
-is(run(q{SELECT quorum.confirm('seen', 'me', 5, '1h'); SELECT quorum.wait_confirmed('seen', 5); SELECT quorum.wait_confirmed('sen', 5)}, $_),
-	't 01000', "$_: a warning for a topic without subscribers") for qw(postgres other);
+	'on_commit on_commit t 0 90s serializable 22023',
+	'a setting under the name of the schema works, or is refused');
+is( run(q{SELECT quorum.confirm('seen', 'me', 5, '1h'); SELECT quorum.wait_confirmed('seen', 5); SELECT quorum.wait_confirmed('sen', 5)},
+		$_),
+	't 01000',
+	"$_: a warning for a topic without subscribers") for qw(postgres other);
 
 my $token = run("SELECT quorum.acquire('job', 'me', '1h')");
 my $assert = "SELECT count(quorum.assert_token('job', $token)) FROM generate_series";
-is(run("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; $assert(1, 10001); SELECT quorum.put('fenced', 'v') IS NULL; COMMIT"),
-	'10001 t', 'a token counts once, however often it is asserted');
+is( run("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; $assert(1, 10001); SELECT quorum.put('fenced', 'v') IS NULL; COMMIT"
+	),
+	'10001 t',
+	'a token counts once, however often it is asserted');
 my $session = $cluster->session(1);
-$cluster->send_to($session, "BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('fenced', 'v');
+$cluster->send_to(
+	$session, "BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('fenced', 'v');
 	SAVEPOINT s; $assert(1, 2); ROLLBACK TO s; $assert(1, 2); SELECT 'asserted';");
 ok($cluster->hear($session, qr/asserted/), 'it is asserted again after a rollback');
 run("SELECT quorum.release('job', $token)");
 $cluster->send_to($session, 'COMMIT;');
-ok($cluster->hear($session, qr/could not commit.*get it again first/s), 'and the commit still checks it');
+ok($cluster->hear($session, qr/could not commit.*get it again first/s),
+	'and the commit still checks it');
 $cluster->close_session($session);
 
 # ---------------------------------------------------------------------------
@@ -138,14 +203,24 @@ $cluster->close_session($session);
 run('CREATE ROLE landlord LOGIN; ALTER DATABASE postgres OWNER TO landlord');
 my $ages = "SELECT max(age(relfrozenxid)) %s AND max(mxid_age(relminmxid)) < 1000 FROM pg_class
 	WHERE relkind = 'r' AND relnamespace = 'quorum'::regnamespace";
-for my $options ([ '--freeze', '--analyze' ], [ '--full', '--table=quorum.mvcc', '--table=quorum.raft_log', '--table=quorum.named_watch', '--table=quorum.watch_progress' ])
+for my $options (
+	[ '--freeze', '--analyze' ],
+	[
+		'--full', '--table=quorum.mvcc',
+		'--table=quorum.raft_log', '--table=quorum.named_watch',
+		'--table=quorum.watch_progress'
+	])
 {
 	run('DO $$ BEGIN FOR i IN 1..2000 LOOP PERFORM txid_current(); COMMIT; END LOOP; END $$');
 	is(run(sprintf($ages, 'BETWEEN 2000 AND 100000')), 't', 'the relations age as tables do');
-	command_ok([ 'vacuumdb', '--quiet', @$options, '-d', $member->connstr('postgres') . ' user=landlord' ], "the owner of the database runs vacuumdb $options->[0]");
+	command_ok(
+		[ 'vacuumdb', '--quiet', @$options, '-d', $member->connstr('postgres') . ' user=landlord' ],
+		"the owner of the database runs vacuumdb $options->[0]");
 	is(run(sprintf($ages, '< 2000')), 't', 'which makes them young');
 }
-is(run("SET ROLE landlord; SELECT quorum.get('k'); TABLE quorum.keys; TABLE quorum.mvcc"), '42501 42501 42501', 'but cannot read keys');
+is( run("SET ROLE landlord; SELECT quorum.get('k'); TABLE quorum.keys; TABLE quorum.mvcc"),
+	'42501 42501 42501',
+	'but cannot read keys');
 
 # ---------------------------------------------------------------------------
 # Search path, collation and encoding
@@ -197,30 +272,40 @@ SELECT quorum.wait_confirmed('t', 2, '0');
 SELECT quorum.watch('@', '@@') \g /dev/null
 SELECT key, range_end FROM quorum.watches WHERE pid OPERATOR(pg_catalog.=) pg_catalog.pg_backend_pid();
 SQL
-my $expected = ('1 "@"  2 3 @|5|3|1 B a a-c ab @ B a a-c ab @ @ ab a-c B|@ @ ab a-c a @|@@|2 B t|@@ {a,a-c,ab,@} @|@ t|t|t|t B a @ @|@@')
-  =~ s/@/\xc3\xa9/gr;
+my $expected = (
+	'1 "@"  2 3 @|5|3|1 B a a-c ab @ B a a-c ab @ @ ab a-c B|@ @ ab a-c a @|@@|2 B t|@@ {a,a-c,ab,@} @|@ t|t|t|t B a @ @|@@'
+) =~ s/@/\xc3\xa9/gr;
 
 my $latin = QuorumNode->new('latin');
-$latin->init(extra => [ '-E', 'LATIN1', '--no-locale', $icu ? ('--locale-provider=icu', '--icu-locale=en') : () ]);
-$latin->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.request_timeout = '60s'\n");
+$latin->init(extra =>
+	  [ '-E', 'LATIN1', '--no-locale', $icu ? ('--locale-provider=icu', '--icu-locale=en') : () ]);
+$latin->append_conf('postgresql.conf',
+	"shared_preload_libraries = 'pg_quorum'\nfsync = on\npg_quorum.request_timeout = '60s'\n");
 $latin->start;
-run("CREATE DATABASE other TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C' LOCALE_PROVIDER libc", 'postgres', $latin);
-is(run("$shadows SET search_path = shadows, pg_catalog; CREATE EXTENSION pg_quorum", $_, $latin), '', "$_: the extension is created beside other names")
+run("CREATE DATABASE other TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C' LOCALE_PROVIDER libc",
+	'postgres', $latin);
+is(run("$shadows SET search_path = shadows, pg_catalog; CREATE EXTENSION pg_quorum", $_, $latin),
+	'', "$_: the extension is created beside other names")
   for qw(postgres other);
 run("ALTER DATABASE other SET quorum.prefix = 'other/'", 'other', $latin);
 
 is(run($program), $expected, 'a program on a member');
 is(run($program, 'other'), $expected, 'on its proxy with another encoding and collation');
-is(run($program, 'postgres', $latin), $expected, 'on a member with those, and with another search path');
+is(run($program, 'postgres', $latin),
+	$expected, 'on a member with those, and with another search path');
 is(run($program, 'other', $latin), $expected, 'and on its proxy');
 my $watcher = $cluster->session_on($member->connstr('other'));
 $cluster->send_to($watcher, "SELECT quorum.watch(U&'w\\00e9');\n\\echo ready");
 $cluster->hear($watcher, qr/ready/);
-is(run("SET quorum.prefix = ''; SELECT key FROM quorum.watches WHERE key ^@ 'other/w'", 'other'), "other/w\xc3\xa9",
+is( run("SET quorum.prefix = ''; SELECT key FROM quorum.watches WHERE key ^@ 'other/w'", 'other'),
+	"other/w\xc3\xa9",
 	'quorum.watches converts keys also in a session that cannot reach a member');
 $cluster->close_session($watcher);
-is(run("SELECT quorum.create_watch('\xc3\xa9', 'k') \\g /dev/null\nSELECT channel FROM quorum.watches WHERE named; SELECT quorum.drop_watch('\xc3\xa9')", 'postgres', $latin),
-	"\xc3\xa9 t", 'a named watch, which is stored with SQL');
+is( run("SELECT quorum.create_watch('\xc3\xa9', 'k') \\g /dev/null\nSELECT channel FROM quorum.watches WHERE named; SELECT quorum.drop_watch('\xc3\xa9')",
+		'postgres',
+		$latin),
+	"\xc3\xa9 t",
+	'a named watch, which is stored with SQL');
 
 $latin->stop;
 $cluster->stop;

@@ -18,14 +18,20 @@ use Test::More;
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
-my $cluster = QuorumCluster->new('features', members => 1, conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = '1h'")->start;
-my %server = (member => $cluster->node(1), proxy => $cluster->start_proxy("pg_quorum.request_timeout = '60s'"));
+my $cluster = QuorumCluster->new(
+	'features',
+	members => 1,
+	conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = '1h'")->start;
+my %server = (
+	member => $cluster->node(1),
+	proxy => $cluster->start_proxy("pg_quorum.request_timeout = '60s'"));
 
 sub compare
 {
 	my ($kind, $mode, $prefix) = @_;
 	my $program = "$FindBin::RealBin/../../test/isolation/features.py";
-	run_program("$kind, $mode, prefix '$prefix'", [ '/usr/bin/python3', $program, $mode, $prefix, $server{$kind}->connstr('postgres') ]);
+	run_program("$kind, $mode, prefix '$prefix'",
+		[ '/usr/bin/python3', $program, $mode, $prefix, $server{$kind}->connstr('postgres') ]);
 	return;
 }
 
@@ -42,7 +48,8 @@ my $outside = q{SELECT ctid, * FROM quorum.keys WHERE NOT key ^@ 'p/'};
 my $before = $cluster->sql(1, $outside);
 compare('member', 'on_commit', 'p/');
 compare('proxy', 'immediate', 'p/');
-is($server{proxy}->safe_psql('postgres', $outside), $before, 'keys outside the prefix are untouched, and have their ctid on a proxy too');
+is($server{proxy}->safe_psql('postgres', $outside),
+	$before, 'keys outside the prefix are untouched, and have their ctid on a proxy too');
 
 my ($host, $port) = ($server{member}->host, $server{member}->port);
 $server{proxy}->safe_psql('postgres', <<"SQL");
@@ -56,11 +63,16 @@ SQL
 is($cluster->sql(1, 'SELECT key FROM quorum.keys'), 'b', 'postgres_fdw deletes single rows');
 
 my $only_json = 'BEGIN; ALTER TABLE quorum.keys ALTER value_json SET NOT NULL;';
-like(error_of("$only_json UPDATE quorum.keys SET value = 'text'"), qr/apply only to statements.*violates not-null/s,
+like(
+	error_of("$only_json UPDATE quorum.keys SET value = 'text'"),
+	qr/apply only to statements.*violates not-null/s,
 	'NOT NULL holds for a derived column, and warns of other writers');
 
 my $trigger = 'CREATE TRIGGER b BEFORE UPDATE ON quorum.keys EXECUTE FUNCTION log_row()';
-like(error_of("BEGIN; $trigger"), qr/triggers of quorum.keys apply only.*pg_dump omits/s, 'a new trigger warns of them too');
+like(
+	error_of("BEGIN; $trigger"),
+	qr/triggers of quorum.keys apply only.*pg_dump omits/s,
+	'a new trigger warns of them too');
 
 unlike(error_of(<<'SQL'), qr/ERROR/, 'a CHECK that is true of all revisions refuses no row');
 BEGIN;
@@ -70,22 +82,34 @@ SQL
 
 # These rows are the result of a search for a collision of the hash in keys_ctid.c.
 $cluster->sql(1, q{SELECT quorum.put('c', '9e36dc8e5c2'), quorum.put('f', 'cfe469d4164')});
-like(error_of(q{DELETE FROM quorum.keys WHERE ctid = (SELECT ctid FROM quorum.keys WHERE key = 'c')}),
-	qr/have the same ctid\nHINT: .*column key/, 'two rows with one ctid are refused');
+like(
+	error_of(
+		q{DELETE FROM quorum.keys WHERE ctid = (SELECT ctid FROM quorum.keys WHERE key = 'c')}),
+	qr/have the same ctid\nHINT: .*column key/,
+	'two rows with one ctid are refused');
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.keys'), 3, 'and stay');
 like(error_of($only_json), qr/violated by some row/, 'NOT NULL is validated');
 
 for my $table (qw(quorum.mvcc quorum.raft_log))
 {
-	for my $query ("SELECT count(DISTINCT ctid) FROM $table", "SELECT xmin FROM $table",
+	for my $query (
+		"SELECT count(DISTINCT ctid) FROM $table",
+		"SELECT xmin FROM $table",
 		"CREATE TEMP VIEW v AS SELECT ctid AS id FROM $table; TABLE v UNION ALL TABLE v")
 	{
-		like(error_of($query), qr/no system column but tableoid\nHINT: +Identify/, "refused: $query");
+		like(
+			error_of($query),
+			qr/no system column but tableoid\nHINT: +Identify/,
+			"refused: $query");
 	}
-	is($cluster->sql(1, "SELECT DISTINCT tableoid::regclass FROM $table t WHERE t::text <> ''"), $table, "$table has tableoid and whole rows");
+	is($cluster->sql(1, "SELECT DISTINCT tableoid::regclass FROM $table t WHERE t::text <> ''"),
+		$table, "$table has tableoid and whole rows");
 	is(error_of("UPDATE side SET n = 0 FROM $table"), '', 'and can be joined in a change');
 	is(error_of("SELECT FROM side, $table LIMIT 1 FOR UPDATE OF side"), '', 'or with locked rows');
-	like(error_of("SELECT FROM $table TABLESAMPLE BERNOULLI (0)"), qr/ERROR: +cannot/, 'but not sampled');
+	like(
+		error_of("SELECT FROM $table TABLESAMPLE BERNOULLI (0)"),
+		qr/ERROR: +cannot/,
+		'but not sampled');
 }
 
 $cluster->sql(1, <<'SQL');

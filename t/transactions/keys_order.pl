@@ -15,7 +15,8 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('order', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster =
+  QuorumCluster->new('order', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 
 # Long keys make a tree of several levels.  One key has versions for many pages, and many keys are deleted.
@@ -31,11 +32,21 @@ my %nodes = (member => $cluster->node(1), proxy => $cluster->start_proxy);
 my $keys = 'SELECT md5(key_bytes), key IS NULL, value FROM KEYS';
 my @cases = (
 	[ 0, 'SELECT count(*) FROM KEYS' ],
-	[ 0, "SELECT count(*) + 1, count(*), rank() OVER () FROM KEYS WHERE key_bytes > 'k/1000' AND key_bytes <= 'k/3950' LIMIT 1" ],
-	[ 0, "SELECT (SELECT count(*) FROM KEYS WHERE key_bytes < b) FROM unnest('{k/2,\"\",k/35,NULL,zzz}'::bytea[]) b" ],
-	(map { [ undef, "SELECT count(*) $_" ] } "FROM KEYS WHERE key ^@ 'k/2'", "FROM KEYS WHERE key_bytes BETWEEN 'z' AND 'z'",
-		"FROM KEYS WHERE key_bytes LIKE 'k/1%5'", "FILTER (WHERE value = 'last') FROM KEYS", ', count(key) FROM KEYS',
-		'FROM KEYS GROUP BY key IS NULL ORDER BY 1', 'FROM KEYS WHERE now() IS NULL'),
+	[
+		0,
+		"SELECT count(*) + 1, count(*), rank() OVER () FROM KEYS WHERE key_bytes > 'k/1000' AND key_bytes <= 'k/3950' LIMIT 1"
+	],
+	[
+		0,
+		"SELECT (SELECT count(*) FROM KEYS WHERE key_bytes < b) FROM unnest('{k/2,\"\",k/35,NULL,zzz}'::bytea[]) b"
+	],
+	(   map { [ undef, "SELECT count(*) $_" ] } "FROM KEYS WHERE key ^@ 'k/2'",
+		"FROM KEYS WHERE key_bytes BETWEEN 'z' AND 'z'",
+		"FROM KEYS WHERE key_bytes LIKE 'k/1%5'",
+		"FILTER (WHERE value = 'last') FROM KEYS",
+		', count(key) FROM KEYS',
+		'FROM KEYS GROUP BY key IS NULL ORDER BY 1',
+		'FROM KEYS WHERE now() IS NULL'),
 	[ 20, "$keys ORDER BY key DESC NULLS LAST LIMIT 1" ],
 	[ 20, "$keys ORDER BY key_bytes DESC LIMIT 3" ],
 	[ 20, "$keys WHERE key LIKE 'k/%' ORDER BY key DESC LIMIT 3" ],
@@ -46,50 +57,87 @@ my @cases = (
 	[ 3, "$keys WHERE key IN ('k/1000', 'none', 'k/2000', 'z') ORDER BY key DESC NULLS LAST" ],
 	[ 12, "$keys WHERE key ~ '^k/123[4-6]' ORDER BY key" ],
 	[ 12, "$keys WHERE key SIMILAR TO 'k/123(4|5)' ORDER BY key" ],
-	[ 80, "SELECT (SELECT max(key) FROM KEYS WHERE key ~ p) FROM unnest('{^k/1,^k/2,^k/35,^z\$,NULL}'::text[]) p" ],
+	[
+		80,
+		"SELECT (SELECT max(key) FROM KEYS WHERE key ~ p) FROM unnest('{^k/1,^k/2,^k/35,^z\$,NULL}'::text[]) p"
+	],
 	[ undef, "$keys ORDER BY key DESC, key_bytes LIMIT 3" ],
 	[ undef, "$keys ORDER BY key_bytes DESC" ],
 	[ undef, "$keys WHERE key > '' ORDER BY key DESC" ],
 	[ undef, "$keys ORDER BY key DESC NULLS LAST, key_bytes" ],
 	[ undef, "$keys WHERE value = 'first' ORDER BY key_bytes DESC LIMIT 1" ],
-	map { [ undef, "$keys WHERE key ~ '$_' ORDER BY key" ] } '^k/1000|^z', '(?i)^K/100', '^k/100?5', '234$');
+	map { [ undef, "$keys WHERE key ~ '$_' ORDER BY key" ] } '^k/1000|^z',
+	'(?i)^K/100',
+	'^k/100?5',
+	'234$');
 
-my $pending = "SET LOCAL pg_quorum.commit_mode = on_commit; DELETE FROM quorum.keys WHERE key IN ('k/3999', 'k/1235');
+my $pending =
+  "SET LOCAL pg_quorum.commit_mode = on_commit; DELETE FROM quorum.keys WHERE key IN ('k/3999', 'k/1235');
 	INSERT INTO quorum.keys (key, value) VALUES ('zz', 'new'), ('k/3400', 'new'), ('k/1999', 'x') ON CONFLICT DO NOTHING;";
 
 # A role that may read only some parts of the keys
-my @parts = ([ 'a', 'b' ], [ 'k/12', 'k/13' ], [ 'k/2000', 'k/2001' ], [ 'k/29', 'k/395' ], [ 'y', 'zzz' ]);
-my $readable = 'WHERE ' . join(' OR ', map { "key_bytes >= '$_->[0]' AND key_bytes < '$_->[1]'" } @parts);
+my @parts =
+  ([ 'a', 'b' ], [ 'k/12', 'k/13' ], [ 'k/2000', 'k/2001' ], [ 'k/29', 'k/395' ], [ 'y', 'zzz' ]);
+my $readable =
+  'WHERE ' . join(' OR ', map { "key_bytes >= '$_->[0]' AND key_bytes < '$_->[1]'" } @parts);
 sql("CREATE ROLE few IN ROLE quorum_reader; SELECT quorum.user_add('root', 'pw'), quorum.user_grant_role('root', 'root'), quorum.user_add('few'),
 	quorum.role_add('few'), quorum.user_grant_role('few', 'few'), "
-	  . join('', map { "quorum.role_grant_permission('few', 'read', '$_->[0]', '$_->[1]'), " } @parts) . 'quorum.auth_enable()');
+	  . join(
+		'', map { "quorum.role_grant_permission('few', 'read', '$_->[0]', '$_->[1]'), " } @parts)
+	  . 'quorum.auth_enable()');
 my $as_few = "$readable; GRANT SELECT ON copy TO few; SET LOCAL ROLE few";
 
-for my $place ([ 'member', '' ], [ 'proxy', '' ], [ 'member', $pending, 'pending writes' ], [ 'proxy', "SET LOCAL quorum.prefix = 'k/';", 'a prefix' ],
-	[ 'member', '', 'few permissions', $as_few ], [ 'member', $pending, 'these and pending writes', $as_few ])
+for my $place (
+	[ 'member', '' ],
+	[ 'proxy', '' ],
+	[ 'member', $pending, 'pending writes' ],
+	[ 'proxy', "SET LOCAL quorum.prefix = 'k/';", 'a prefix' ],
+	[ 'member', '', 'few permissions', $as_few ],
+	[ 'member', $pending, 'these and pending writes', $as_few ])
 {
 	my ($node, $setup, $with, $restriction) = @$place;
 	$restriction //= '';
-	my $script = join('', map { ($_->[1] =~ s/KEYS/quorum.keys/r) . ";\n\\echo ---\n" . ($_->[1] =~ s/KEYS/copy/r) . ";\n\\echo ---\n"
-		. (defined $_->[0] ? 'EXPLAIN ANALYZE ' . ($_->[1] =~ s/KEYS/quorum.keys/r) . ";\n" : '') . "\\echo ===\n" } @cases);
-	my @results = split(/^===\n?/m, $nodes{$node}->safe_psql('postgres',
-		"BEGIN; $setup CREATE TEMP TABLE copy AS SELECT * FROM quorum.keys $restriction;\n$script ROLLBACK"));
+	my $script = join(
+		'',
+		map {
+				($_->[1] =~ s/KEYS/quorum.keys/r)
+			  . ";\n\\echo ---\n"
+			  . ($_->[1] =~ s/KEYS/copy/r)
+			  . ";\n\\echo ---\n"
+			  . (
+				defined $_->[0]
+				? 'EXPLAIN ANALYZE ' . ($_->[1] =~ s/KEYS/quorum.keys/r) . ";\n"
+				: '')
+			  . "\\echo ===\n"
+		} @cases);
+	my @results = split(
+		/^===\n?/m,
+		$nodes{$node}->safe_psql(
+			'postgres',
+			"BEGIN; $setup CREATE TEMP TABLE copy AS SELECT * FROM quorum.keys $restriction;\n$script ROLLBACK"
+		));
 	for my $case (@cases)
 	{
 		my ($ours, $plain, $plan) = split(/^---\n/m, shift(@results), 3);
 		my $read = 0;
 		$read += $_ for $plan =~ /Keys Read: (\d+)/g;
-		ok($ours eq $plain && ($with || $ours ne ''), "$node" . ($with ? " with $with" : '') . ": $case->[1]");
+		ok($ours eq $plain && ($with || $ours ne ''),
+			"$node" . ($with ? " with $with" : '') . ": $case->[1]");
 		next if !defined $case->[0] || $with;
-		ok($plan =~ /Keys Read/ && $read <= $case->[0], "reads at most $case->[0] keys") || diag($plan);
+		ok($plan =~ /Keys Read/ && $read <= $case->[0], "reads at most $case->[0] keys")
+		  || diag($plan);
 	}
 }
 
-my ($pages) = sql("SET ROLE few; SELECT min(key) FROM quorum.keys; EXPLAIN (ANALYZE, BUFFERS) SELECT FROM quorum.keys WHERE key > 'k/4'") =~ /shared hit=(\d+)/;
+my ($pages) = sql(
+	"SET ROLE few; SELECT min(key) FROM quorum.keys; EXPLAIN (ANALYZE, BUFFERS) SELECT FROM quorum.keys WHERE key > 'k/4'"
+) =~ /shared hit=(\d+)/;
 cmp_ok($pages, '<', 35, 'a role does not pay for the keys that it may not read');
 
-is(sql(q{BEGIN; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key ^@ 'k/' ORDER BY key DESC; FETCH c;
-	SELECT quorum.delete('k/1', prefix => true); MOVE 2098 c; FETCH ALL c}), "k/3999\n1000\nk/1000", 'a descending cursor keeps its revision');
+is( sql(q{BEGIN; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key ^@ 'k/' ORDER BY key DESC; FETCH c;
+	SELECT quorum.delete('k/1', prefix => true); MOVE 2098 c; FETCH ALL c}),
+	"k/3999\n1000\nk/1000",
+	'a descending cursor keeps its revision');
 
 $nodes{proxy}->stop;
 $cluster->stop;

@@ -23,19 +23,27 @@ my $seed = fault_seed();
 my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // ($ENV{PGQ_SOAK} ? 40 : 16);
 note("PGQ_FAULT_SEED=$seed");
 
-my $cluster = SteadyCluster->new('transactions', conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = 10")->start;
+my $cluster = SteadyCluster->new('transactions',
+	conf => "pg_quorum.request_timeout = '60s'\ndeadlock_timeout = 10")->start;
 my $proxy = $cluster->start_proxy;
 $cluster->sql(1, 'CREATE DATABASE second');
 $cluster->node(1)->safe_psql('second', 'CREATE EXTENSION pg_quorum');
-my @places = ((map { $cluster->conninfo($_) } $cluster->members), $cluster->node(1)->connstr('second'), $proxy->connstr('postgres'));
+my @places = (
+	(map { $cluster->conninfo($_) } $cluster->members),
+	$cluster->node(1)->connstr('second'),
+	$proxy->connstr('postgres'));
 $cluster->wait_until('the cluster version has guards',
 	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised from \d+ to [3-9]/ });
 
 sub play
 {
 	my ($program, $count, @subjects) = @_;
-	run_program("$program, $_", [ '/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/$program.py", $seed, $count, $_, @places ])
-	  for @subjects;
+	run_program(
+		"$program, $_",
+		[
+			'/usr/bin/python3', "$FindBin::RealBin/../../test/isolation/$program.py",
+			$seed, $count, $_, @places
+		]) for @subjects;
 	return;
 }
 

@@ -20,14 +20,19 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 local $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('rows', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster =
+  QuorumCluster->new('rows', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $member = $cluster->node(1);
-my $proxy = $cluster->start_proxy("restart_after_crash = on\nautovacuum = off\nbgwriter_lru_maxpages = 0\n");
-$member->safe_psql('postgres', "CREATE DATABASE other; ALTER DATABASE other SET quorum.prefix = 'other/'");
+my $proxy =
+  $cluster->start_proxy("restart_after_crash = on\nautovacuum = off\nbgwriter_lru_maxpages = 0\n");
+$member->safe_psql('postgres',
+	"CREATE DATABASE other; ALTER DATABASE other SET quorum.prefix = 'other/'");
 $member->safe_psql('other', 'CREATE EXTENSION pg_quorum');
 
 # The fault point is between the commit of the keys and that of the rows
-my @places = ([ 'member', $member, 'postgres', 'keys_committed' ], [ 'proxy', $proxy, 'postgres', 'member_committed' ],
+my @places = (
+	[ 'member', $member, 'postgres', 'keys_committed' ],
+	[ 'proxy', $proxy, 'postgres', 'member_committed' ],
 	[ 'other database', $member, 'other', 'member_committed' ]);
 
 sub session
@@ -40,7 +45,12 @@ sub session
 	return $session;
 }
 
-sub stop_of { my ($pid) = @_; return $cluster->wait_until("the stop of $pid", sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) }
+sub stop_of
+{
+	my ($pid) = @_;
+	return $cluster->wait_until("the stop of $pid",
+		sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
+}
 
 for my $place (@places)
 {
@@ -50,7 +60,9 @@ for my $place (@places)
 	$node->safe_psql($database, 'CREATE TABLE flag (state text)');
 	my $since = $node->safe_psql($database, 'SELECT quorum.revision()');
 	my $stream = "CALL quorum.watch_stream('flag', start_revision => $since + 1)";
-	my %watchers = (watch_stream => Watchers->new($conninfo, 1, $stream), watch => Watchers->new($conninfo, 1, "SELECT quorum.watch('flag')"));
+	my %watchers = (
+		watch_stream => Watchers->new($conninfo, 1, $stream),
+		watch => Watchers->new($conninfo, 1, "SELECT quorum.watch('flag')"));
 	if ($named)
 	{
 		$node->safe_psql($database, "SELECT quorum.create_watch('named', 'flag')");
@@ -59,18 +71,33 @@ for my $place (@places)
 
 	append_to_file($node->data_dir . "/fault.$point", 'stop');
 	my $writer = session($node, $database,
-		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; INSERT INTO flag VALUES ('new'); SELECT quorum.put('flag', 'new'); COMMIT;");
+		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; INSERT INTO flag VALUES ('new'); SELECT quorum.put('flag', 'new'); COMMIT;"
+	);
 	stop_of($writer->{pid});
-	is($node->safe_psql($database, "SELECT quorum.get('flag'), count(*) FROM flag"), 'new|0', "$name: the key is there, and the row is not");
+	is($node->safe_psql($database, "SELECT quorum.get('flag'), count(*) FROM flag"),
+		'new|0', "$name: the key is there, and the row is not");
 
 	my %readers = (
-		wait => session($node, $database, "SELECT type FROM quorum.wait('flag', since => $since);\nTABLE flag;\n\\echo END"),
-		changes => session($node, $database, "SET lock_timeout = 1;\nSELECT type FROM quorum.changes($since, 'flag');\nRESET lock_timeout;\nTABLE flag;\n\\echo END"));
-	ok($cluster->wait_until('the waits', sub {
-			$node->safe_psql($database, "SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))") == 4 }),
+		wait => session(
+			$node, $database,
+			"SELECT type FROM quorum.wait('flag', since => $since);\nTABLE flag;\n\\echo END"),
+		changes => session(
+			$node,
+			$database,
+			"SET lock_timeout = 1;\nSELECT type FROM quorum.changes($since, 'flag');\nRESET lock_timeout;\nTABLE flag;\n\\echo END"
+		));
+	ok( $cluster->wait_until(
+			'the waits',
+			sub {
+				$node->safe_psql($database,
+					"SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))"
+				) == 4;
+			}),
 		"$name: all who have the event wait for the transaction");
-	is(join(' ', grep { $watchers{$_}->payloads } sort keys %watchers), '', "$name: no watcher has heard of it");
-	is($node->safe_psql($database, "SELECT count(*) FROM quorum.changes($since, 'unrelated')"), 0, "$name: a call without events does not wait");
+	is(join(' ', grep { $watchers{$_}->payloads } sort keys %watchers),
+		'', "$name: no watcher has heard of it");
+	is($node->safe_psql($database, "SELECT count(*) FROM quorum.changes($since, 'unrelated')"),
+		0, "$name: a call without events does not wait");
 
 	kill('CONT', $writer->{pid});
 	for my $kind (sort keys %readers)
@@ -78,10 +105,13 @@ for my $place (@places)
 		$cluster->hear($readers{$kind}, qr/END/);
 		like($readers{$kind}{out}, qr/PUT\nnew\nEND/, "$name: after $kind, the row is visible");
 	}
-	ok($watchers{$_}->heard_until(sub { $watchers{$_}->payloads == 1 }), "$name: $_ hears of it afterwards") for sort keys %watchers;
+	ok($watchers{$_}->heard_until(sub { $watchers{$_}->payloads == 1 }),
+		"$name: $_ hears of it afterwards")
+	  for sort keys %watchers;
 
 	# pg_repack waits until the transactions that pg_locks has shown are gone
-	my $holder = session($node, $database, "SELECT quorum.session_lease('1h'), quorum.lock('l') > 0 AS held;");
+	my $holder =
+	  session($node, $database, "SELECT quorum.session_lease('1h'), quorum.lock('l') > 0 AS held;");
 	$cluster->hear($holder, qr/\|t$/m);
 	my $waiter = session($node, $database, <<'SQL');
 SELECT quorum.session_lease('1h');
@@ -90,15 +120,29 @@ DO $$ DECLARE t bigint; BEGIN
 	RAISE NOTICE 'transactions: %', (SELECT count(*) FROM pg_locks WHERE locktype = 'virtualxid' AND pid = pg_backend_pid());
 END $$;
 SQL
-	$cluster->wait_until('the waiter', sub { $node->safe_psql($database, "SELECT waiters FROM quorum.locks WHERE name = 'l'") eq '1' });
+	$cluster->wait_until(
+		'the waiter',
+		sub {
+			$node->safe_psql($database, "SELECT waiters FROM quorum.locks WHERE name = 'l'") eq '1';
+		});
 	my $running = "FROM pg_locks WHERE locktype = 'virtualxid' AND pid <> pg_backend_pid()";
-	my $seen = $node->safe_psql($database, "SELECT coalesce(array_agg(virtualtransaction), '{}') $running");
-	ok($cluster->wait_until('their end', sub { $node->safe_psql($database, "SELECT count(*) $running AND virtualtransaction = ANY ('$seen')") == 0 }),
+	my $seen =
+	  $node->safe_psql($database, "SELECT coalesce(array_agg(virtualtransaction), '{}') $running");
+	ok( $cluster->wait_until(
+			'their end',
+			sub {
+				$node->safe_psql($database,
+					"SELECT count(*) $running AND virtualtransaction = ANY ('$seen')") == 0;
+			}),
 		"$name: no transaction lasts while procedures wait");
-	is($node->psql($database, 'CREATE INDEX CONCURRENTLY ON flag (state)', timeout => 120), 0, "$name: CREATE INDEX CONCURRENTLY ends");
+	is($node->psql($database, 'CREATE INDEX CONCURRENTLY ON flag (state)', timeout => 120),
+		0, "$name: CREATE INDEX CONCURRENTLY ends");
 	$cluster->send_to($holder, "SELECT quorum.unlock('l');");
 	$cluster->hear($waiter, qr/transactions: \d/);
-	like($waiter->{out}, qr/transactions: 1/, "$name: what follows the wait is in a transaction that others can wait for");
+	like(
+		$waiter->{out},
+		qr/transactions: 1/,
+		"$name: what follows the wait is in a transaction that others can wait for");
 
 	$cluster->send_to($waiter, "SELECT quorum.unlock('l');\n\\echo END");
 	$cluster->hear($waiter, qr/END/);
@@ -109,7 +153,9 @@ SQL
 
 SKIP:
 {
-	skip('needs postgres_fdw', 2) unless $member->safe_psql('other', "SELECT count(*) FROM pg_available_extensions WHERE name = 'postgres_fdw'");
+	skip('needs postgres_fdw', 2)
+	  unless $member->safe_psql('other',
+		"SELECT count(*) FROM pg_available_extensions WHERE name = 'postgres_fdw'");
 	$member->safe_psql('other', sprintf(<<'SQL', $member->host, $member->port));
 CREATE EXTENSION postgres_fdw;
 CREATE SERVER own FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '%s', port '%d', dbname 'other');
@@ -118,7 +164,8 @@ CREATE TABLE once (n int UNIQUE INITIALLY DEFERRED);
 CREATE FOREIGN TABLE remote (n int) SERVER own OPTIONS (table_name 'once');
 SQL
 	my (undef, undef, $error) = $member->psql('other',
-		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; INSERT INTO remote VALUES (1), (1); SELECT quorum.put('remote', 'v'); COMMIT");
+		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; INSERT INTO remote VALUES (1), (1); SELECT quorum.put('remote', 'v'); COMMIT"
+	);
 	like($error, qr/duplicate key/, 'other database: the commit of a foreign table fails');
 	is($member->safe_psql('other', "SELECT quorum.count('remote')"), 0, 'before the keys are sent');
 }
@@ -126,15 +173,21 @@ SQL
 # Only the WAL writer would write an asynchronous commit.  Its death is a crash of the server.
 my $wal_writer = "FROM pg_stat_activity WHERE backend_type = 'walwriter'";
 my $pid = $proxy->safe_psql('postgres', "SELECT pid $wal_writer");
-$cluster->wait_until('the sleep of the WAL writer', sub {
+$cluster->wait_until(
+	'the sleep of the WAL writer',
+	sub {
 		kill('STOP', $pid);
 		stop_of($pid);
-		return $proxy->safe_psql('postgres', "SELECT wait_event $wal_writer") eq 'WalWriterMain' || !kill('CONT', $pid);
+		return $proxy->safe_psql('postgres', "SELECT wait_event $wal_writer") eq 'WalWriterMain'
+		  || !kill('CONT', $pid);
 	});
-$proxy->safe_psql('postgres', q{SET synchronous_commit = off; SET pg_quorum.commit_mode = on_commit;
+$proxy->safe_psql(
+	'postgres', q{SET synchronous_commit = off; SET pg_quorum.commit_mode = on_commit;
 	BEGIN; INSERT INTO flag VALUES ('durable'); SELECT quorum.put('flag', 'durable'); COMMIT});
 kill('KILL', $pid);
-ok($proxy->poll_query_until('postgres', "SELECT pid <> $pid $wal_writer"), 'the proxy recovers from a crash');
-is($proxy->safe_psql('postgres', "SELECT state FROM flag WHERE state = quorum.get('flag')"), 'durable', 'it has the row that belongs to the key');
+ok($proxy->poll_query_until('postgres', "SELECT pid <> $pid $wal_writer"),
+	'the proxy recovers from a crash');
+is($proxy->safe_psql('postgres', "SELECT state FROM flag WHERE state = quorum.get('flag')"),
+	'durable', 'it has the row that belongs to the key');
 
 done_testing();

@@ -16,7 +16,7 @@ use Releases;
 use Test::More;
 
 my %CALLS = (
-	list  => q{SELECT count(*) FROM quorum.range('gone/', prefix => true)},
+	list => q{SELECT count(*) FROM quorum.range('gone/', prefix => true)},
 	count => q{SELECT quorum.count('live/', prefix => true)});
 
 # Some values are too long for a leaf, where the first releases keep them.
@@ -28,7 +28,8 @@ SELECT quorum.delete('gone/', prefix => true);
 SELECT quorum.put('gone/8', 'stays');
 SQL
 
-my $CONTENTS = join(";\n", @CALLS{qw(list count)},
+my $CONTENTS = join(";\n",
+	@CALLS{qw(list count)},
 	q{SELECT md5(string_agg(m::text, '')) FROM quorum.mvcc m},
 	q{SELECT count(*), sum(length(value)) FROM quorum.range('gone/', prefix => true, revision => quorum.revision() - 2)},
 	q{SELECT count(*) FROM quorum.history('gone/4', prefix => true, since => 2)});
@@ -37,29 +38,40 @@ my $CONTENTS = join(";\n", @CALLS{qw(list count)},
 sub pages
 {
 	my ($cluster, $call) = @_;
-	my $plan = decode_json($cluster->sql(1, "$call; EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) $call") =~ s/\A\d+//r)->[0]{Plan};
+	my $plan = decode_json(
+		$cluster->sql(1, "$call; EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) $call") =~ s/\A\d+//r)
+	  ->[0]{Plan};
 	return $plan->{'Shared Hit Blocks'} + $plan->{'Shared Read Blocks'};
 }
 
-my $KEPT = "$CALLS{count}; SELECT md5(string_agg(md5(k::text), '')) FROM quorum.range('', prefix => true) k";
+my $KEPT =
+  "$CALLS{count}; SELECT md5(string_agg(md5(k::text), '')) FROM quorum.range('', prefix => true) k";
 
-sub bytes { my ($cluster, $file) = @_; return $cluster->sql(1, "SELECT pg_relation_size('quorum.$file')") }
+sub bytes
+{
+	my ($cluster, $file) = @_;
+	return $cluster->sql(1, "SELECT pg_relation_size('quorum.$file')");
+}
 
 # The archive came with cluster version 3.
 my @releases = grep { $_->{cluster_version} < 3 } releases();
 plan skip_all => 'no release exists for this PostgreSQL' if !@releases;
 for my $release (@releases)
 {
-	my $name    = $release->{name};
-	my $cluster = QuorumCluster->new($name, members => 1, postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'");
+	my $name = $release->{name};
+	my $cluster = QuorumCluster->new(
+		$name,
+		members => 1,
+		postgres => $release->{postgres},
+		conf => "pg_quorum.request_timeout = '60s'");
 	$cluster->make_member(1);
 	$cluster->agreed or die 'no leader';
 	$cluster->sql(1, $AGE);
 	my $expected = $cluster->sql(1, $CONTENTS);
 	like($expected, qr/\A1\n8000\n\w+\n8000\|/, "$name has the keys");
 	my %before = map { ($_ => pages($cluster, $CALLS{$_})) } keys %CALLS;
-	my %bytes  = map { ($_ => bytes($cluster, $_)) } qw(mvcc raft_log);
-	my $kept   = $cluster->sql(1, $KEPT);
+	my %bytes = map { ($_ => bytes($cluster, $_)) } qw(mvcc raft_log);
+	my $kept = $cluster->sql(1, $KEPT);
 	$cluster->node(1)->stop;
 
 	use_release($cluster->node(1), undef);
@@ -74,19 +86,27 @@ for my $release (@releases)
 
 	for my $call (sort keys %CALLS)
 	{
-		ok($cluster->wait_until('the index', sub { pages($cluster, $CALLS{$call}) < $before{$call} / 3 }), "$name: a $call reads far fewer pages");
+		ok( $cluster->wait_until(
+				'the index', sub { pages($cluster, $CALLS{$call}) < $before{$call} / 3 }),
+			"$name: a $call reads far fewer pages");
 		note("$before{$call} before, now " . pages($cluster, $CALLS{$call}));
 	}
 	is($cluster->sql(1, $CONTENTS), $expected, "$name: the same contents in the end");
-	is($cluster->findings,          '',        "$name: all pages are sound");
+	is($cluster->findings, '', "$name: all pages are sound");
 
-	$cluster->sql(1, 'ALTER EXTENSION pg_quorum UPDATE; SELECT quorum.compact(quorum.revision()); SELECT quorum.defragment()');
+	$cluster->sql(1,
+		'ALTER EXTENSION pg_quorum UPDATE; SELECT quorum.compact(quorum.revision()); SELECT quorum.defragment()'
+	);
 	$cluster->node(1)->stop('immediate');
 	$cluster->start_member(1);
 	$cluster->agreed or die 'no leader';
-	cmp_ok(bytes($cluster, $_), '<', $bytes{$_} * 2 / 3, "$name: $_ has shrunk from $bytes{$_} bytes") for sort keys %bytes;
+	cmp_ok(
+		bytes($cluster, $_),
+		'<',
+		$bytes{$_} * 2 / 3,
+		"$name: $_ has shrunk from $bytes{$_} bytes") for sort keys %bytes;
 	is($cluster->sql(1, $KEPT), $kept, "$name: with all live keys");
-	is($cluster->findings,      '',    "$name: and sound pages");
+	is($cluster->findings, '', "$name: and sound pages");
 	$cluster->stop('immediate');
 }
 

@@ -25,9 +25,11 @@ $cluster->start_member(1);
 prevent_elections($cluster, leader => 1);
 
 my $query = "SET pg_quorum.request_timeout = '1h'; SELECT quorum.assess('stop')->>'reason'";
-ok($cluster->wait_until('a ruling', sub { $cluster->sql(2, $query) eq 'ok' }), 'a follower may stop');
+ok($cluster->wait_until('a ruling', sub { $cluster->sql(2, $query) eq 'ok' }),
+	'a follower may stop');
 $cluster->node(3)->stop;
-ok($cluster->wait_until('a refusal', sub { $cluster->sql(2, $query) eq 'costs_majority' }), 'but not a second one');
+ok($cluster->wait_until('a refusal', sub { $cluster->sql(2, $query) eq 'costs_majority' }),
+	'but not a second one');
 
 $cluster->stop;
 done_testing();

@@ -30,7 +30,9 @@ for my $way (sort keys %ways)
 	$cluster->start_member(1);
 	for my $i (1, 2)
 	{
-		ok($cluster->wait_until('a new version', sub { slurp_file($cluster->node($i)->logfile) =~ /cluster version raised from 2/ }),
+		ok( $cluster->wait_until(
+				'a new version',
+				sub { slurp_file($cluster->node($i)->logfile) =~ /cluster version raised from 2/ }),
 			"$way: n$i began with version 2, and leaves it after the upgrade");
 	}
 	$cluster->stop;

@@ -18,7 +18,9 @@ use Test::More;
 my ($release) = grep { $_->{name} eq '751f9a5' } releases();
 plan skip_all => 'the release does not exist for this PostgreSQL' if !$release;
 
-my @options = (postgres => $release->{postgres}, conf => "pg_quorum.request_timeout = '60s'",
+my @options = (
+	postgres => $release->{postgres},
+	conf => "pg_quorum.request_timeout = '60s'",
 	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate');
 my $cluster = QuorumCluster->new('prefixes', @options)->start;
 
@@ -35,7 +37,8 @@ sub upgrade
 sub prefix_of
 {
 	my ($role, $i) = @_;
-	return (Psql->of($cluster->node($i)->connstr('postgres') . " user=$role", 'psql')->run("SELECT current_setting('quorum.prefix') FROM quorum.put('a', 'b')"))[1];
+	return (Psql->of($cluster->node($i)->connstr('postgres') . " user=$role", 'psql')
+		  ->run("SELECT current_setting('quorum.prefix') FROM quorum.put('a', 'b')"))[1];
 }
 
 sub everywhere
@@ -43,29 +46,53 @@ sub everywhere
 	my ($role, $prefix) = @_;
 	for my $i ($cluster->running)
 	{
-		ok(QuorumCluster::poll('the prefix', sub { prefix_of($role, $i) eq $prefix }), "$role has $prefix on n$i");
+		ok(QuorumCluster::poll('the prefix', sub { prefix_of($role, $i) eq $prefix }),
+			"$role has $prefix on n$i");
 	}
 	return;
 }
 
-$cluster->wait_until('the cluster version', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
-$cluster->sql(1, "SELECT quorum.login_set('$_', certificate => true)") for qw(once thrice scoped torn mixed);
-$cluster->sql($_, "SELECT quorum.get('barrier'); SELECT quorum.apply_logins(); ALTER ROLE thrice SET quorum.prefix = 'thrice/'") for 1 .. 3;
+$cluster->wait_until('the cluster version',
+	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
+$cluster->sql(1, "SELECT quorum.login_set('$_', certificate => true)")
+  for qw(once thrice scoped torn mixed);
+$cluster->sql($_,
+	"SELECT quorum.get('barrier'); SELECT quorum.apply_logins(); ALTER ROLE thrice SET quorum.prefix = 'thrice/'"
+) for 1 .. 3;
 $cluster->sql(2, "ALTER ROLE once SET quorum.prefix = 'once/'");
-$cluster->sql(3, "ALTER ROLE scoped SET quorum.prefix = 'test/{database}/'; ALTER ROLE scoped IN DATABASE postgres SET quorum.prefix = 'live/'");
+$cluster->sql(3,
+	"ALTER ROLE scoped SET quorum.prefix = 'test/{database}/'; ALTER ROLE scoped IN DATABASE postgres SET quorum.prefix = 'live/'"
+);
 $cluster->sql($_, "ALTER ROLE torn SET quorum.prefix = 'torn$_/'") for 1 .. 3;
 
 upgrade(1);
-like(($cluster->node(1)->psql('postgres', "ALTER ROLE mixed SET quorum.prefix = 'mixed/'"))[2], qr/WARNING: .*on this member only/, 'a mixed cluster warns');
+like(
+	($cluster->node(1)->psql('postgres', "ALTER ROLE mixed SET quorum.prefix = 'mixed/'"))[2],
+	qr/WARNING: .*on this member only/,
+	'a mixed cluster warns');
 upgrade($_) for 2, 3;
 everywhere($_, "$_/") for qw(once thrice mixed);
 everywhere('scoped', 'live/');
 
-sub findings { return $cluster->sql(1, q{SELECT jsonb_path_query(quorum.diagnose(), '$.findings[*] ? (@.id == "prefix")') ->> 'text'}) }
+sub findings
+{
+	return $cluster->sql(1,
+		q{SELECT jsonb_path_query(quorum.diagnose(), '$.findings[*] ? (@.id == "prefix")') ->> 'text'}
+	);
+}
 
-ok(QuorumCluster::poll('one prefix', sub { 1 == grep { prefix_of('torn', $_) } 1 .. 3 }), 'of different prefixes, only one can be used');
-ok($cluster->wait_until('findings', sub { findings() =~ /\A(?:The prefix of role "torn".*\n?){2}\z/ }), 'none is overwritten, and the diagnosis names them');
-$cluster->sql(3, "ALTER ROLE torn SET quorum.prefix = 'torn2/'; ALTER ROLE scoped IN DATABASE postgres RESET quorum.prefix");
+ok( QuorumCluster::poll(
+		'one prefix',
+		sub {
+			1 == grep { prefix_of('torn', $_) } 1 .. 3;
+		}),
+	'of different prefixes, only one can be used');
+ok( $cluster->wait_until(
+		'findings', sub { findings() =~ /\A(?:The prefix of role "torn".*\n?){2}\z/ }),
+	'none is overwritten, and the diagnosis names them');
+$cluster->sql(3,
+	"ALTER ROLE torn SET quorum.prefix = 'torn2/'; ALTER ROLE scoped IN DATABASE postgres RESET quorum.prefix"
+);
 everywhere('torn', 'torn2/');
 everywhere('scoped', 'test/{database}/');
 ok($cluster->wait_until('no findings', sub { findings() eq '' }), 'one statement decides');
@@ -81,9 +108,13 @@ $cluster->make_member($_, 'pg_quorum.initial_cluster_state = restore') for 1, 2;
 $cluster->agreed;
 $cluster->sql(1, "CREATE TABLE chunks (n serial, chunk bytea); COPY chunks (chunk) FROM '$backup'");
 my $import = "SELECT quorum.import('SELECT chunk FROM chunks ORDER BY n')";
-like(($cluster->sql_error(1, $import))[1], qr/55000: restoring login "mixed" needs cluster version 3\nHINT: .*import again/, 'so it refuses the restore');
+like(
+	($cluster->sql_error(1, $import))[1],
+	qr/55000: restoring login "mixed" needs cluster version 3\nHINT: .*import again/,
+	'so it refuses the restore');
 upgrade(2);
-$cluster->wait_until('the cluster version', sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
+$cluster->wait_until('the cluster version',
+	sub { slurp_file($cluster->node(1)->logfile) =~ /cluster version raised/ });
 $cluster->sql(1, $import);
 everywhere('mixed', 'mixed/');
 $cluster->stop;

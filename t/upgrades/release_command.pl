@@ -18,7 +18,8 @@ use Test::More;
 sub offers
 {
 	my ($tree) = @_;
-	my ($lines, $errors) = run_command([ $^X, "-I$tree/cli", '-MPgQuorum::Commands', '-E', <<'PERL' ]);
+	my ($lines, $errors) =
+	  run_command([ $^X, "-I$tree/cli", '-MPgQuorum::Commands', '-E', <<'PERL' ]);
 package PgQuorum::Commands;
 for my $command (@COMMANDS)
 {
@@ -39,7 +40,8 @@ my %present = map { ($_ => 1) } offers("$FindBin::RealBin/../..");
 # 0836451 has no command.  Where those of ca28a80 and 1.1.0 differ, the later one stands.
 for my $release (grep { $_->{name} !~ /^(?:0836451|ca28a80)$/ } releases())
 {
-	is(join("\n", grep { !$present{$_} } offers($release->{source})), '', "all that $release->{name} offers is still there");
+	is(join("\n", grep { !$present{$_} } offers($release->{source})),
+		'', "all that $release->{name} offers is still there");
 }
 
 done_testing();

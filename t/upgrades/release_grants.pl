@@ -15,7 +15,8 @@ use PostgreSQL::Test::Utils;
 use Releases;
 use Test::More;
 
-my %count = map { $_ => "FUNCTION quorum.count($_, $_, boolean, bigint, boolean, interval)" } qw(text bytea);
+my %count =
+  map { $_ => "FUNCTION quorum.count($_, $_, boolean, bigint, boolean, interval)" } qw(text bytea);
 
 # The member does not serve this database, so a call that is allowed fails with another error.
 my $cases = <<'SQL';
@@ -78,12 +79,25 @@ sub any_of { my (@choices) = @_; return $choices[ rand @choices ] }
 # Several statements on the two forms of count(), also by a role that passes them on
 sub random_script
 {
-	my @steps = ('GRANT EXECUTE ON %s TO deputy WITH GRANT OPTION', map {
-		any_of('GRANT EXECUTE ON %s TO ' . any_of('app', 'PUBLIC', 'deputy WITH GRANT OPTION'),
-			'REVOKE ' . any_of('', 'GRANT OPTION FOR') . ' ALL ON %s FROM ' . any_of('app, PUBLIC', 'deputy', 'deputy CASCADE'),
-			'SET ROLE deputy; ' . any_of('GRANT ALL ON %s TO app', 'REVOKE ALL ON %s FROM app') . '; RESET ROLE')
-	} 0 .. rand 5);
-	return join('; ', map { sprintf($_, any_of(@count{qw(text bytea)}, "$count{text}," . $count{bytea} =~ s/FUNCTION//r)) } @steps);
+	my @steps = (
+		'GRANT EXECUTE ON %s TO deputy WITH GRANT OPTION',
+		map {
+			any_of(
+				'GRANT EXECUTE ON %s TO ' . any_of('app', 'PUBLIC', 'deputy WITH GRANT OPTION'),
+				'REVOKE '
+				  . any_of('', 'GRANT OPTION FOR')
+				  . ' ALL ON %s FROM '
+				  . any_of('app, PUBLIC', 'deputy', 'deputy CASCADE'),
+				'SET ROLE deputy; '
+				  . any_of('GRANT ALL ON %s TO app', 'REVOKE ALL ON %s FROM app')
+				  . '; RESET ROLE')
+		} 0 .. rand 5);
+	return join(
+		'; ',
+		map {
+			sprintf($_,
+				any_of(@count{qw(text bytea)}, "$count{text}," . $count{bytea} =~ s/FUNCTION//r))
+		} @steps);
 }
 
 my $seed = $ENV{PGQ_FAULT_SEED} || 1;
@@ -94,39 +108,58 @@ for my $release (releases())
 {
 	my $name = $release->{name};
 	my $node = PostgreSQL::Test::Cluster->new("grants_$name", install_path => $release->{postgres});
-	my $sql  = sub { return $node->safe_psql('unserved', "SET client_min_messages = error; $_[0]") };
+	my $sql = sub { return $node->safe_psql('unserved', "SET client_min_messages = error; $_[0]") };
 	$node->init;
-	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\nlog_statement = none\nlog_min_messages = error\njit = off");
+	$node->append_conf('postgresql.conf',
+		"shared_preload_libraries = 'pg_quorum'\nlog_statement = none\nlog_min_messages = error\njit = off"
+	);
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE DATABASE unserved');
 	$sql->($cases);
 
 	# In this release the two forms did not stand for the shorter ones.  The earlier ones say what is right.
-	$sql->($name eq '751f9a5'
+	$sql->(
+		$name eq '751f9a5'
 		? q{DELETE FROM scripts WHERE script ~ 'count\((text,text|bytea,bytea),';}
 		  . qq{INSERT INTO scripts VALUES ('count', 'app', 'GRANT ALL ON $count{text}, quorum.count("any", boolean, bigint, boolean, interval) TO app')}
-		: 'INSERT INTO scripts VALUES ' . join(', ', map { "('count', 'app', '" . random_script() . "')" } 1 .. ($ENV{PGQ_SOAK} ? 150 : 40)));
+		: 'INSERT INTO scripts VALUES '
+		  . join(', ',
+			map { "('count', 'app', '" . random_script() . "')" } 1 .. ($ENV{PGQ_SOAK} ? 150 : 40))
+	);
 
 	# Here the later releases stand, whose view has a further column.
-	$sql->("UPDATE scripts SET script = script || '; GRANT ALL ON FUNCTION quorum.as_jsonb TO app' WHERE name = 'quorum.locks'") if $name eq '0836451';
+	$sql->(
+		"UPDATE scripts SET script = script || '; GRANT ALL ON FUNCTION quorum.as_jsonb TO app' WHERE name = 'quorum.locks'"
+	) if $name eq '0836451';
 	$sql->("GRANT EXECUTE ON $count{$_} TO of_$_") for keys %count;
 	$sql->('CREATE TABLE expected AS SELECT *, allowed(name, role, script) AS was FROM scripts');
-	is($sql->("SELECT count(*) FILTER (WHERE was LIKE '%; no more') > 100, count(*) FILTER (WHERE was = 'no more') > 50 FROM expected"),
-		't|t', "$name allows some calls, and forbids others");
+	is( $sql->(
+			"SELECT count(*) FILTER (WHERE was LIKE '%; no more') > 100, count(*) FILTER (WHERE was = 'no more') > 50 FROM expected"
+		),
+		't|t',
+		"$name allows some calls, and forbids others");
 
 	$node->stop;
 	use_release($node, undef);
 	$node->start;
-	my $differences = q{SELECT format(E'%s\n  was: %s\n  now: %s', script, was, now) FROM expected, allowed(name, role, script) AS now WHERE now <> was};
-	is($sql->("$differences AND name IN ('count', 'export', 'rejoin') LIMIT 5"), '', "$name, not updated: the same calls are allowed");
+	my $differences =
+	  q{SELECT format(E'%s\n  was: %s\n  now: %s', script, was, now) FROM expected, allowed(name, role, script) AS now WHERE now <> was};
+	is($sql->("$differences AND name IN ('count', 'export', 'rejoin') LIMIT 5"),
+		'', "$name, not updated: the same calls are allowed");
 	$sql->('ALTER EXTENSION pg_quorum UPDATE');
 	is($sql->("$differences LIMIT 10"), '', "$name, updated: the same calls are allowed");
-	like($sql->("SELECT allowed('count', 'of_$_', '')"), qr/\(NULL::$_\).*\(NULL::$_, prefix|\(NULL::$_, prefix.*\(NULL::$_\)/,
+	like(
+		$sql->("SELECT allowed('count', 'of_$_', '')"),
+		qr/\(NULL::$_\).*\(NULL::$_, prefix|\(NULL::$_, prefix.*\(NULL::$_\)/,
 		"$name: a grant for $_ from before the update covers the short calls") for sort keys %count;
-	unlike($sql->("SELECT allowed('count', 'of_text', '')"), qr/NULL::bytea/, "$name: but none for the other type");
-	is($sql->("GRANT ALL ON $count{text} TO app; DROP OWNED BY app, of_text; REVOKE ALL ON $count{bytea} FROM of_bytea; DROP ROLE app, of_text, of_bytea;
-		SELECT count(*) FROM pg_proc, aclexplode(proacl) WHERE grantee <> 0 AND grantee NOT IN (SELECT oid FROM pg_roles)"),
-		0, "$name: the roles can be dropped, and leave nothing behind");
+	unlike($sql->("SELECT allowed('count', 'of_text', '')"),
+		qr/NULL::bytea/, "$name: but none for the other type");
+	is( $sql->(
+			"GRANT ALL ON $count{text} TO app; DROP OWNED BY app, of_text; REVOKE ALL ON $count{bytea} FROM of_bytea; DROP ROLE app, of_text, of_bytea;
+		SELECT count(*) FROM pg_proc, aclexplode(proacl) WHERE grantee <> 0 AND grantee NOT IN (SELECT oid FROM pg_roles)"
+		),
+		0,
+		"$name: the roles can be dropped, and leave nothing behind");
 	$node->stop;
 }
 

@@ -25,7 +25,8 @@ use ReleaseDifferences;
 use Releases;
 use Test::More;
 
-my ($bin, $lib, $share) = split(/\n/, (run_command([ 'pg_config', '--bindir', '--pkglibdir', '--sharedir' ]))[0]);
+my ($bin, $lib, $share) =
+  split(/\n/, (run_command([ 'pg_config', '--bindir', '--pkglibdir', '--sharedir' ]))[0]);
 
 # Link files into a folder, unless it has their names already.
 sub link_into
@@ -46,7 +47,8 @@ sub installation
 	my ($root, $release, $updated) = @_;
 	make_path("$root$bin");
 	cp("$bin/$_", "$root$bin/$_") or die "could not copy $_: $!" for 'postgres', 'pg_ctl';
-	link_into("$root$share/extension", glob("$release->{source}/control/*." . ($updated ? 'sql' : '{sql,control}')));
+	link_into("$root$share/extension",
+		glob("$release->{source}/control/*." . ($updated ? 'sql' : '{sql,control}')));
 	link_into("$root$share/extension", glob("$share/extension/*"));
 	link_into("$root$share", glob("$share/*"));
 	link_into("$root$lib", glob("$lib/*"));
@@ -97,7 +99,8 @@ sub start_regress
 	my ($source, $folder) = ($run->{release}{source}, $run->{folder});
 	my $node = $run->{node} = PostgreSQL::Test::Cluster->new($run->{id});
 	$node->init;
-	$node->append_conf('postgresql.conf', "log_statement = none\n" . slurp_file("$source/test/regress.conf"));
+	$node->append_conf('postgresql.conf',
+		"log_statement = none\n" . slurp_file("$source/test/regress.conf"));
 	{
 		local $ENV{PATH} = "$run->{bin}:$ENV{PATH}";
 		$node->start;
@@ -107,9 +110,18 @@ sub start_regress
 	link_into($folder, "$source/expected");
 	append_to_file("$folder/sql/$_.sql", adapted($run, $_, "sql/$_.sql")) for @{ $run->{files} };
 	return IPC::Run::start(
-		[ $ENV{PG_REGRESS}, "--bindir=$bin", '--host=' . $node->host, '--port=' . $node->port, '--dbname=contrib_regression',
-			'--encoding=UTF8', "--inputdir=$folder", "--outputdir=$folder", @{ $run->{files} } ],
-		'<', \undef, '>', "$folder/regress.log", '2>&1');
+		[
+			$ENV{PG_REGRESS}, "--bindir=$bin",
+			'--host=' . $node->host, '--port=' . $node->port,
+			'--dbname=contrib_regression', '--encoding=UTF8',
+			"--inputdir=$folder", "--outputdir=$folder",
+			@{ $run->{files} }
+		],
+		'<',
+		\undef,
+		'>',
+		"$folder/regress.log",
+		'2>&1');
 }
 
 # Without the padding and the rules of tables, which depend on the widest value
@@ -123,7 +135,7 @@ sub outputs
 	for my $line (split(/\n/, $printed))
 	{
 		if ($#outputs < @$script && $line eq $script->[$#outputs]) { push @outputs, '' }
-		elsif ($line ne '' && $line !~ /^-[-+]*$/)                 { $outputs[-1] .= plain($line) . "\n" }
+		elsif ($line ne '' && $line !~ /^-[-+]*$/) { $outputs[-1] .= plain($line) . "\n" }
 	}
 	$outputs[-1] .= "(the end of the script is missing)\n" if $#outputs < @$script;
 	return @outputs[ 1 .. $#outputs ];
@@ -160,9 +172,10 @@ sub compare
 {
 	my ($run, $file) = @_;
 	my @script = grep { $_ ne '' } split(/\n/, slurp_file("$run->{folder}/sql/$file.sql"));
-	my @was    = outputs(\@script, adapted($run, $file, "expected/$file.out"));
-	my @is     = outputs(\@script, slurp_file("$run->{folder}/results/$file.out"));
-	my ($statement, $report) = ('', @was == @script ? '' : "the expected file does not echo the script\n");
+	my @was = outputs(\@script, adapted($run, $file, "expected/$file.out"));
+	my @is = outputs(\@script, slurp_file("$run->{folder}/results/$file.out"));
+	my ($statement, $report) =
+	  ('', @was == @script ? '' : "the expected file does not echo the script\n");
 	for my $i (0 .. $#was)
 	{
 		$statement .= "$script[$i]\n";
@@ -182,7 +195,9 @@ sub compare
 sub recipe_code
 {
 	my ($source) = @_;
-	return join('', map { slurp_file($_) =~ /^(```\w+\n.*?^```)$/msg } grep { !/README/ } glob("$source/docs/{,use/}recipes/*.md"));
+	return join('',
+		map { slurp_file($_) =~ /^(```\w+\n.*?^```)$/msg }
+		grep { !/README/ } glob("$source/docs/{,use/}recipes/*.md"));
 }
 
 # Without built client programs, the test leaves out the languages that need more than Debian's packages.
@@ -192,8 +207,10 @@ sub start_recipes
 	my $folder = "$run->{folder}/recipes";
 	make_path("$folder/tmp_check");
 	local $ENV{PATH} = "$run->{bin}:$ENV{PATH}";
-	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR PGQ_CLIENTS)} = ($folder, "$folder/tmp_check", "$folder/tmp_check/log", "$folder/none");
-	return IPC::Run::start([ $^X, (map { "-I$_" } "$run->{release}{source}/t/lib", @INC), $run->{recipes} ],
+	local @ENV{qw(TESTDIR TESTDATADIR TESTLOGDIR PGQ_CLIENTS)} =
+	  ($folder, "$folder/tmp_check", "$folder/tmp_check/log", "$folder/none");
+	return IPC::Run::start(
+		[ $^X, (map { "-I$_" } "$run->{release}{source}/t/lib", @INC), $run->{recipes} ],
 		'<', \undef, '>', "$folder/output", '2>&1');
 }
 
@@ -209,30 +226,46 @@ for my $release (releases())
 		  {
 			release => $release,
 			updated => $updated,
-			id      => $release->{name} . ($updated ? '_updated' : '_own'),
-			folder  => $folder,
-			bin     => installation($folder, $release, $updated),
-			recipes => (glob("$release->{source}/t/*_recipes.pl"))[0] };
+			id => $release->{name} . ($updated ? '_updated' : '_own'),
+			folder => $folder,
+			bin => installation($folder, $release, $updated),
+			recipes => (glob("$release->{source}/t/*_recipes.pl"))[0]
+		  };
 	}
 }
 
 $_->finish for map { start_regress($_) } @runs;
 for my $run (@runs)
 {
-	my $control = ($run->{updated} ? "$share/extension" : "$run->{release}{source}/control") . '/pg_quorum.control';
+	my $control = ($run->{updated} ? "$share/extension" : "$run->{release}{source}/control")
+	  . '/pg_quorum.control';
 	my ($version) = slurp_file($control) =~ /^default_version = '(.*)'/m;
-	is($run->{node}->safe_psql('postgres', "SELECT default_version FROM pg_available_extensions WHERE name = 'pg_quorum'"),
-		$version, "$run->{id}: CREATE EXTENSION gives version $version");
+	is( $run->{node}->safe_psql(
+			'postgres',
+			"SELECT default_version FROM pg_available_extensions WHERE name = 'pg_quorum'"),
+		$version,
+		"$run->{id}: CREATE EXTENSION gives version $version");
 	$run->{node}->stop;
 	compare($run, $_) for @{ $run->{files} };
 }
 
 my %tested = map { $_->{name} => 1 } releases();
-is(join("\n", map { $_->{reason} } grep { !$_->{used} && any { $tested{$_} } @{ $_->{releases} } } @differences), '', 'each listed difference occurs');
+is( join(
+		"\n",
+		map { $_->{reason} } grep {
+			!$_->{used} && any { $tested{$_} }
+			  @{ $_->{releases} }
+		} @differences),
+	'',
+	'each listed difference occurs');
 
 # The test of the present recipes runs on the updated catalog already.
-my $present      = recipe_code("$FindBin::RealBin/../..");
-my @with_recipes = grep { $ENV{PGQ_SOAK} && $_->{recipes} && !($_->{updated} && recipe_code($_->{release}{source}) eq $present) } @runs;
+my $present = recipe_code("$FindBin::RealBin/../..");
+my @with_recipes = grep {
+		 $ENV{PGQ_SOAK}
+	  && $_->{recipes}
+	  && !($_->{updated} && recipe_code($_->{release}{source}) eq $present)
+} @runs;
 $_->{test} = start_recipes($_) for @with_recipes;
 for my $run (@with_recipes)
 {

@@ -26,10 +26,10 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $top    = "$FindBin::RealBin/../..";
+my $top = "$FindBin::RealBin/../..";
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
-my $long   = 'p' x 80;
-my $conf   = "pg_quorum.request_timeout = '60s'";
+my $long = 'p' x 80;
+my $conf = "pg_quorum.request_timeout = '60s'";
 
 # ---------------------------------------------------------------------------
 # The contents
@@ -65,20 +65,23 @@ my @OPTIONAL = (
 	q{SELECT quorum.delete('many/4', 'many/4' || repeat('9', 5000))});
 
 my %PARTS = (
-	keys      => q{SELECT key, md5(value), create_revision, mod_revision, version, lease FROM quorum.range(''::bytea, prefix => true)},
-	revision  => q{SELECT quorum.revision()},
-	leases    => q{SELECT id, granted, keys FROM quorum.leases},
-	locks     => q{SELECT name, holder, token, waiters FROM quorum.locks},
-	users     => q{SELECT name, roles, has_password FROM quorum.users},
-	roles     => q{SELECT name, permission, key, range_end, users FROM quorum.roles},
-	auth      => q{SELECT enabled FROM quorum.auth_status()},
-	passwords => qq{SELECT quorum.user_check_password('root', 'of-root'), quorum.user_check_password('alice', 'of-alice'),
+	keys =>
+	  q{SELECT key, md5(value), create_revision, mod_revision, version, lease FROM quorum.range(''::bytea, prefix => true)},
+	revision => q{SELECT quorum.revision()},
+	leases => q{SELECT id, granted, keys FROM quorum.leases},
+	locks => q{SELECT name, holder, token, waiters FROM quorum.locks},
+	users => q{SELECT name, roles, has_password FROM quorum.users},
+	roles => q{SELECT name, permission, key, range_end, users FROM quorum.roles},
+	auth => q{SELECT enabled FROM quorum.auth_status()},
+	passwords =>
+	  qq{SELECT quorum.user_check_password('root', 'of-root'), quorum.user_check_password('alice', 'of-alice'),
 		quorum.user_check_password('long', '$long'), quorum.user_check_password('alice', 'other')},
 	user_map => q{SELECT name, mapped_roles FROM quorum.users},
-	history  => q{SELECT quorum.compacted_revision(), md5(string_agg((to_jsonb(h) - 'lease')::text, ''))
+	history =>
+	  q{SELECT quorum.compacted_revision(), md5(string_agg((to_jsonb(h) - 'lease')::text, ''))
 		FROM quorum.history(''::bytea, prefix => true, since => 121) h},
-	alarms   => q{SELECT member_id, alarm FROM quorum.alarms},
-	members  => q{SELECT id, name, is_learner FROM quorum.members});
+	alarms => q{SELECT member_id, alarm FROM quorum.alarms},
+	members => q{SELECT id, name, is_learner FROM quorum.members});
 my @IN_EVERY_BACKUP = qw(keys revision leases locks users roles auth passwords);
 
 sub contents
@@ -86,7 +89,9 @@ sub contents
 	my ($node, @parts) = @_;
 	@parts = sort keys %PARTS unless @parts;
 	my $barrier = "SET pg_quorum.request_timeout = '60s'; SELECT FROM quorum.read_barrier()";
-	my $rows = $node->safe_psql('postgres', join(";\n", $barrier, map { "SELECT '$_', r FROM ($PARTS{$_}) r ORDER BY r::text" } @parts));
+	my $rows = $node->safe_psql('postgres',
+		join(";\n", $barrier, map { "SELECT '$_', r FROM ($PARTS{$_}) r ORDER BY r::text" } @parts)
+	);
 	return { map { $_ => join("\n", $rows =~ /^$_\|(.*)/mg) } @parts };
 }
 
@@ -123,7 +128,12 @@ sub save_snapshot
 	return $file;
 }
 
-sub import_file { my ($file) = @_; return "SELECT quorum.import(\$\$SELECT pg_read_binary_file('$file', n * 1000, 1000) FROM generate_series(0, 2000) n\$\$)" }
+sub import_file
+{
+	my ($file) = @_;
+	return
+	  "SELECT quorum.import(\$\$SELECT pg_read_binary_file('$file', n * 1000, 1000) FROM generate_series(0, 2000) n\$\$)";
+}
 
 my $target = QuorumCluster->new('target', members => 1, conf => $conf)->start;
 
@@ -134,7 +144,9 @@ sub restores
 	$restore->();
 	has_contents($name, $target->node(1), $expected, @IN_EVERY_BACKUP, @parts);
 	$target->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
-	$target->wait_until('a new cluster', sub { ($target->try_sql(1, 'SELECT quorum.revision()') // 0) == 1 }) or die 'no new cluster';
+	$target->wait_until('a new cluster',
+		sub { ($target->try_sql(1, 'SELECT quorum.revision()') // 0) == 1 })
+	  or die 'no new cluster';
 	return;
 }
 
@@ -145,20 +157,26 @@ sub refuses_damage
 	open(my $in, '<:raw', $file) or die "$file: $!";
 	read($in, my $whole, -s $file);
 	close($in);
-	my $body   = substr($whole, 0, -32);
+	my $body = substr($whole, 0, -32);
 	my %damage = (changed => $whole ^ ("\0" x 5000 . "\1"), cut => substr($whole, 0, 8192));
 	if ($whole =~ /^PGQSNAP/)
 	{
-		my %with_digest = (short => substr($body, 0, 8192), no_chunks => pack('a512', "PGQSNAP\001"));
+		my %with_digest =
+		  (short => substr($body, 0, 8192), no_chunks => pack('a512', "PGQSNAP\001"));
 		$damage{$_} = $with_digest{$_} . sha256($with_digest{$_}) for keys %with_digest;
 		$damage{no_digest} = $body;
 	}
 	for my $kind (sort keys %damage)
 	{
 		append_to_file("$file.$kind", $damage{$kind});
-		like(($target->sql_error(1, import_file("$file.$kind")))[1], qr/22P03: .* is damaged/, "import refuses the file: $kind");
-		like(output_of("$top/scripts/restore", '--check', "$file.$kind"), qr/is damaged|not a complete snapshot/, "so does the check: $kind")
-		  if $kind =~ /changed|cut|no_digest/;
+		like(
+			($target->sql_error(1, import_file("$file.$kind")))[1],
+			qr/22P03: .* is damaged/,
+			"import refuses the file: $kind");
+		like(
+			output_of("$top/scripts/restore", '--check', "$file.$kind"),
+			qr/is damaged|not a complete snapshot/,
+			"so does the check: $kind") if $kind =~ /changed|cut|no_digest/;
 	}
 	is($target->sql(1, 'SELECT quorum.revision()'), 1, 'nothing was imported');
 	return;
@@ -170,9 +188,14 @@ sub command_restores
 	my ($name, $file, $expected) = @_;
 	local $ENV{PG_QUORUM_HOME} = "$folder/$name";
 	my ($program, $port) = ("$top/cli/pg_quorum", PostgreSQL::Test::Cluster::get_free_port());
-	output_of($program, 'create', '--name', 'n1', '--address', '127.0.0.1', '--port', $port, '--bin', (run_command([ 'pg_config', '--bindir' ]))[0]);
-	like(output_of($program, 'restore', $file), qr/the store is at revision/, "$name: the command takes the snapshot");
-	is(output_of($program, 'psql', '-XAtc', "SELECT r FROM ($PARTS{keys}) r ORDER BY r::text"), "$expected->{keys}\n", "$name: and restores the keys");
+	output_of($program, 'create', '--name', 'n1', '--address', '127.0.0.1', '--port', $port,
+		'--bin', (run_command([ 'pg_config', '--bindir' ]))[0]);
+	like(
+		output_of($program, 'restore', $file),
+		qr/the store is at revision/,
+		"$name: the command takes the snapshot");
+	is(output_of($program, 'psql', '-XAtc', "SELECT r FROM ($PARTS{keys}) r ORDER BY r::text"),
+		"$expected->{keys}\n", "$name: and restores the keys");
 	output_of($program, 'destroy', '--name', 'n1', '--yes');
 	return;
 }
@@ -184,7 +207,12 @@ sub etcd_restores
 	# With its alarm, this etcd never calls itself healthy.
 	my $etcd = Etcd->new(snapshot => $file);
 	$etcd->start_member(1);
-	ok($target->wait_until('an answer', sub { etcdctl($etcd->endpoints, "--user=long:$long", 'get', 'a')->{err} =~ /invalid user ID or password/ }),
+	ok( $target->wait_until(
+			'an answer',
+			sub {
+				etcdctl($etcd->endpoints, "--user=long:$long", 'get', 'a')->{err} =~
+				  /invalid user ID or password/;
+			}),
 		"$name: etcd takes the file, but not that user");
 	$etcd->stop;
 	return;
@@ -196,15 +224,27 @@ for my $release (releases())
 	my $name = $release->{name};
 
 	# The settings of a member name only itself and n1, so the others are known from the store alone.
-	my $cluster = QuorumCluster->new($name, postgres => $release->{postgres}, founders => 1, gateway => 1, conf => $conf,
-		login => '', options => 'user=quorum_peer');
+	my $cluster = QuorumCluster->new(
+		$name,
+		postgres => $release->{postgres},
+		founders => 1,
+		gateway => 1,
+		conf => $conf,
+		login => '',
+		options => 'user=quorum_peer');
 	$cluster->make_member(1);
 	$cluster->agreed or die 'no leader';
 	$cluster->sql(1, $FIRST);
 	$cluster->add_members(1, 2, 3);
-	$cluster->change_members(1, "quorum.member_add('gone', 'host=127.0.0.1 port=" . PostgreSQL::Test::Cluster::get_free_port() . "', learner => true)");
+	$cluster->change_members(1,
+			"quorum.member_add('gone', 'host=127.0.0.1 port="
+		  . PostgreSQL::Test::Cluster::get_free_port()
+		  . "', learner => true)");
 	$cluster->change_members(1, "quorum.member_remove('gone')");
-	$cluster->try_sql(1, "SELECT quorum.member_update('n2', '" . $cluster->peer_conninfo(1, 2) . " user=quorum_peer password=hush')");
+	$cluster->try_sql(1,
+			"SELECT quorum.member_update('n2', '"
+		  . $cluster->peer_conninfo(1, 2)
+		  . " user=quorum_peer password=hush')");
 	$cluster->await_gateways;
 
 	# n3 gets the rest from the log, after the upgrade.
@@ -216,19 +256,24 @@ for my $release (releases())
 	post($cluster, '/v3/lock/lock', '{"lease": 8, "name": "' . encode_base64('held', '') . '"}');
 
 	# An import whose query ends too early in its second run leaves its first chunks.
-	$cluster->try_sql(1, q{CREATE TEMP TABLE c AS SELECT row_number() OVER () AS n, chunk FROM (SELECT quorum.export() AS chunk) e;
+	$cluster->try_sql(
+		1,
+		q{CREATE TEMP TABLE c AS SELECT row_number() OVER () AS n, chunk FROM (SELECT quorum.export() AS chunk) e;
 		CREATE TEMP SEQUENCE run;
-		SELECT quorum.import($$SELECT chunk FROM c ORDER BY n LIMIT CASE nextval('run') WHEN 2 THEN 3 END$$, 'bump', true)});
+		SELECT quorum.import($$SELECT chunk FROM c ORDER BY n LIMIT CASE nextval('run') WHEN 2 THEN 3 END$$, 'bump', true)}
+	);
 	my $id = unpack('Q>', pack('H*', $cluster->sql(1, 'SELECT member_id FROM quorum.status')));
-	post($cluster, '/v3/maintenance/alarm', qq({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": "$id"}));
+	post($cluster, '/v3/maintenance/alarm',
+		qq({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": "$id"}));
 	$cluster->sql(1, 'SELECT quorum.auth_enable()');
 
 	my $expected = contents($cluster->node(1));
-	is(join(' ', grep { $expected->{$_} eq '' } sort keys %PARTS), '', "$name has stored something of each kind");
+	is(join(' ', grep { $expected->{$_} eq '' } sort keys %PARTS),
+		'', "$name has stored something of each kind");
 	like($expected->{locks}, qr/held/, "$name has a lock");
 	is($expected->{passwords}, '(t,t,t,f)', "$name knows the passwords");
 	my $watches = 'SELECT channel, key, range_end, events, payload FROM quorum.watches WHERE named';
-	my $watch   = $cluster->sql(1, $watches);
+	my $watch = $cluster->sql(1, $watches);
 
 	$cluster->sql(1, "COPY (SELECT quorum.export()) TO '$folder/$name.copy' WITH (FORMAT binary)");
 	my $snapshot = save_snapshot($cluster, "$folder/$name.snapshot");
@@ -243,68 +288,107 @@ for my $release (releases())
 	use_release($cluster->node($_), undef) for $cluster->members;
 	$cluster->start_member($_) for $cluster->members;
 	ok($cluster->agreed, "$name: the upgraded members have a leader");
-	has_contents("$name after a crash",         $cluster->node(1), $last);
-	has_contents("$name after a clean stop",    $cluster->node(2), $last);
+	has_contents("$name after a crash", $cluster->node(1), $last);
+	has_contents("$name after a clean stop", $cluster->node(2), $last);
 	has_contents("$name from its log entries", $cluster->node(3), $last);
-	is($cluster->sql(3, 'SELECT snapshots_received FROM quorum.pg_stat_quorum'), 0, "$name: n3 has applied them itself");
+	is($cluster->sql(3, 'SELECT snapshots_received FROM quorum.pg_stat_quorum'),
+		0, "$name: n3 has applied them itself");
 
 	$cluster->sql($_, 'ALTER EXTENSION pg_quorum UPDATE') for $cluster->members;
 	has_contents("$name after the update", $cluster->node(1), $last);
-	ok($cluster->wait_until('the named watch', sub { $cluster->sql(1, $watches) =~ /^changes/ && $cluster->sql(1, $watches) eq $watch }), "$name: the named watch");
-	unlike($cluster->sql(1, 'SELECT * FROM quorum.members; SELECT * FROM quorum.raft_log'), qr/hush/, "$name: no view shows the password of an address");
+	ok( $cluster->wait_until(
+			'the named watch',
+			sub { $cluster->sql(1, $watches) =~ /^changes/ && $cluster->sql(1, $watches) eq $watch }
+		),
+		"$name: the named watch");
+	unlike($cluster->sql(1, 'SELECT * FROM quorum.members; SELECT * FROM quorum.raft_log'),
+		qr/hush/, "$name: no view shows the password of an address");
 	is($cluster->differences, '', "$name: all members are equal");
-	is($cluster->findings,    '', "$name: all pages are sound");
+	is($cluster->findings, '', "$name: all pages are sound");
 
 	$cluster->await_gateways;
 	my $again = save_snapshot($cluster, "$folder/$name.again");
-	my $unhashed = qr/WARNING:  .*cannot log in if this snapshot file is restored into etcd\n.*no bcrypt hash for .*"long"/;
-	like(slurp_file($cluster->node(1)->logfile), $unhashed, "$name: a snapshot names the users that etcd would not let in");
-	like(($cluster->sql_error(1, "SELECT count(*) FROM quorum.export(format => 'etcd')"))[1] =~ s/01000: //r, $unhashed, "$name: in SQL too");
+	my $unhashed =
+	  qr/WARNING:  .*cannot log in if this snapshot file is restored into etcd\n.*no bcrypt hash for .*"long"/;
+	like(slurp_file($cluster->node(1)->logfile),
+		$unhashed, "$name: a snapshot names the users that etcd would not let in");
+	like(
+		($cluster->sql_error(1, "SELECT count(*) FROM quorum.export(format => 'etcd')"))[1] =~
+		  s/01000: //r,
+		$unhashed,
+		"$name: in SQL too");
 
 	$cluster->sql(2, 'SELECT quorum.alarm_disarm()');
-	is($cluster->sql(2, 'SELECT quorum.discard_import()'), 't', "$name: the unfinished import can be discarded");
-	is($cluster->sql(3, "SELECT quorum.put('new', 'x', lease => 7) > 0"), 't', "$name: the cluster takes writes");
+	is($cluster->sql(2, 'SELECT quorum.discard_import()'),
+		't', "$name: the unfinished import can be discarded");
+	is($cluster->sql(3, "SELECT quorum.put('new', 'x', lease => 7) > 0"),
+		't', "$name: the cluster takes writes");
 
 	# New values are stored in another form, beside the old ones and then in their place.
-	my $values = q{SELECT md5(string_agg(value, ',' ORDER BY key)) FROM quorum.range('many/', prefix => true, revision => %d)};
-	my $at     = $cluster->sql(1, 'SELECT quorum.revision()');
+	my $values =
+	  q{SELECT md5(string_agg(value, ',' ORDER BY key)) FROM quorum.range('many/', prefix => true, revision => %d)};
+	my $at = $cluster->sql(1, 'SELECT quorum.revision()');
 	my $before = $cluster->sql(1, sprintf($values, $at));
-	$cluster->sql(1, q{SELECT count(quorum.put(key, value)) FROM quorum.range('many/', prefix => true)});
-	is($cluster->sql(2, sprintf($values, $at)), $before, "$name: old values are read beside new ones");
+	$cluster->sql(1,
+		q{SELECT count(quorum.put(key, value)) FROM quorum.range('many/', prefix => true)});
+	is($cluster->sql(2, sprintf($values, $at)),
+		$before, "$name: old values are read beside new ones");
 	$cluster->sql(1, 'SELECT quorum.compact(quorum.revision(), physical => true)');
 	is($cluster->sql(1, sprintf($values, 0)), $before, "$name: new values have replaced them");
-	is($cluster->differences . $cluster->findings, '', "$name: all members are still equal and sound");
+	is($cluster->differences . $cluster->findings,
+		'', "$name: all members are still equal and sound");
 	$cluster->stop('immediate');
 
-	restores("${name}_export", sub {
-			$target->sql(1, "CREATE TEMP TABLE copy (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
+	restores(
+		"${name}_export",
+		sub {
+			$target->sql(
+				1, "CREATE TEMP TABLE copy (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
 				COPY copy (chunk) FROM '$folder/$name.copy' WITH (FORMAT binary);
 				SELECT quorum.import('SELECT chunk FROM copy ORDER BY n')");
-		}, $expected, 'user_map');
+		},
+		$expected,
+		'user_map');
 
 	# etcd's format has the history.  The releases that wrote it left out passwords without a hash.
 	my $is_etcd = slurp_file($snapshot) !~ /^PGQSNAP/;
-	my %saved   = %$expected;
-	@saved{qw(users passwords)} = ($saved{users} =~ s/^\(long,\{\},\Kt/f/mr, '(t,t,f,f)') if $is_etcd && slurp_file($snapshot) !~ /SCRAM-SHA-256/;
-	restores("${name}_snapshot", sub {
-			refuses_damage($snapshot) if $ENV{PGQ_SOAK} || !$tried{ $is_etcd ? "etcd's format" : 'own format' }++;
+	my %saved = %$expected;
+	@saved{qw(users passwords)} = ($saved{users} =~ s/^\(long,\{\},\Kt/f/mr, '(t,t,f,f)')
+	  if $is_etcd && slurp_file($snapshot) !~ /SCRAM-SHA-256/;
+	restores(
+		"${name}_snapshot",
+		sub {
+			refuses_damage($snapshot)
+			  if $ENV{PGQ_SOAK} || !$tried{ $is_etcd ? "etcd's format" : 'own format' }++;
 			my $said = ($target->sql_error(1, import_file($snapshot)))[1];
-			like($said, $saved{users} eq $expected->{users} ? qr/\A\z/ : qr/1 users? .*imported without/, "$name: import tells of lost passwords");
-		}, \%saved, $is_etcd ? 'history' : 'user_map');
-	like(output_of("$top/scripts/restore", '--check', $snapshot), qr/is whole/, "$name: the check finds the snapshot whole");
-	like((run_command([ "$top/cli/pg_quorum", qw(restore --check --name none), $_ ]))[1], qr/^The backup: .*revision \d+, [1-9]\d* keys, 3 users/, "$name: the command describes a backup")
-	  for $snapshot, "$folder/$name.copy";
+			like(
+				$said,
+				$saved{users} eq $expected->{users} ? qr/\A\z/ : qr/1 users? .*imported without/,
+				"$name: import tells of lost passwords");
+		},
+		\%saved,
+		$is_etcd ? 'history' : 'user_map');
+	like(output_of("$top/scripts/restore", '--check', $snapshot),
+		qr/is whole/, "$name: the check finds the snapshot whole");
+	like(
+		(run_command([ "$top/cli/pg_quorum", qw(restore --check --name none), $_ ]))[1],
+		qr/^The backup: .*revision \d+, [1-9]\d* keys, 3 users/,
+		"$name: the command describes a backup") for $snapshot, "$folder/$name.copy";
 	command_restores($name, $snapshot, $expected) unless -e "$release->{source}/cli";
 
-	restores("${name}_upgraded_snapshot", sub { note(output_of("$top/scripts/restore", $again, $target->conninfo(1))) }, $last, 'history');
+	restores("${name}_upgraded_snapshot",
+		sub { note(output_of("$top/scripts/restore", $again, $target->conninfo(1))) },
+		$last, 'history');
 	etcd_restores($name, $again) if $ENV{PGQ_SOAK} || !$tried{etcd}++;
 
 	my $restored = QuorumNode->new("${name}_base");
 	$restored->init_from_backup($cluster->node(1), 'base');
 	$restored->start;
-	ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), "$name: a base backup is quarantined");
+	ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"),
+		"$name: a base backup is quarantined");
 	$restored->safe_psql('postgres', 'SELECT quorum.new_cluster()');
-	ok($restored->poll_query_until('postgres', "SELECT role = 'leader' FROM quorum.status"), "$name: and becomes a new cluster");
+	ok($restored->poll_query_until('postgres', "SELECT role = 'leader' FROM quorum.status"),
+		"$name: and becomes a new cluster");
 	has_contents("${name}_base", $restored, $expected, @IN_EVERY_BACKUP, qw(user_map history));
 	$restored->stop('immediate');
 }

@@ -21,14 +21,34 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('damaged', plain => [ 1 .. 3 ], gateway => 1, conf => "autovacuum = off\npg_quorum.scrub_interval = 0\n")->start;
+my $cluster = QuorumCluster->new(
+	'damaged',
+	plain => [ 1 .. 3 ],
+	gateway => 1,
+	conf => "autovacuum = off\npg_quorum.scrub_interval = 0\n")->start;
 my $http = HTTP::Tiny->new(timeout => 60, keep_alive => 0, no_proxy => '127.0.0.1');
 
-sub diagnosis { my ($i) = @_; return sub { $cluster->try_sql($i, 'SELECT quorum.diagnose()') } }
-sub page { my ($i, $path) = @_; return join(' ', @{ $http->get('http://' . $cluster->endpoint($i) . $path) }{qw(status content)}) }
+sub diagnosis
+{
+	my ($i) = @_;
+	return sub { $cluster->try_sql($i, 'SELECT quorum.diagnose()') }
+}
+
+sub page
+{
+	my ($i, $path) = @_;
+	return
+	  join(' ', @{ $http->get('http://' . $cluster->endpoint($i) . $path) }{qw(status content)});
+}
 sub state_of { my ($i, $query) = @_; return ($cluster->sql_error($i, $query))[0] }
 sub id_of { my ($i) = @_; return $cluster->sql($i, 'SELECT member_id FROM quorum.status') }
-sub failures { my ($i, $worker) = @_; return scalar(() = slurp_file($cluster->node($i)->logfile) =~ /"pg_quorum $worker" .*exit code 1/g) }
+
+sub failures
+{
+	my ($i, $worker) = @_;
+	return
+	  scalar(() = slurp_file($cluster->node($i)->logfile) =~ /"pg_quorum $worker" .*exit code 1/g);
+}
 
 # Spoil the pages with this text while the member is stopped.  Returns the file, and what it had.
 sub spoil
@@ -42,7 +62,12 @@ sub spoil
 	return ($file, $before);
 }
 
-sub meet { my ($i) = @_; return is(state_of($i, "SELECT quorum.get('k/350', serializable => true)"), 'XX001', "a read on n$i meets the damage") }
+sub meet
+{
+	my ($i) = @_;
+	return is(state_of($i, "SELECT quorum.get('k/350', serializable => true)"),
+		'XX001', "a read on n$i meets the damage");
+}
 
 # A member's finding about damage whose command matches, or undef
 sub find_advice
@@ -56,7 +81,8 @@ sub find_advice
 sub advice
 {
 	my ($i, $pattern) = @_;
-	return $cluster->wait_until("the advice $pattern", sub { find_advice($i, $pattern) }) // die diagnosis($i)->() . "\n";
+	return $cluster->wait_until("the advice $pattern", sub { find_advice($i, $pattern) })
+	  // die diagnosis($i)->() . "\n";
 }
 
 # The name of the member that may rejoin, as this one sees it, or ''
@@ -70,7 +96,10 @@ sub who_may_go
 sub follow
 {
 	my ($finding) = @_;
-	return ok($cluster->wait_until($finding->{command}, sub { defined $cluster->try_sql(substr($finding->{run_on}, 1), $finding->{command}) }),
+	return ok(
+		$cluster->wait_until(
+			$finding->{command},
+			sub { defined $cluster->try_sql(substr($finding->{run_on}, 1), $finding->{command}) }),
 		"$finding->{command} works on $finding->{run_on}");
 }
 
@@ -78,12 +107,18 @@ sub follow
 fill($cluster, 1);
 my $ids = id_of(2) . id_of(3);
 spoil($_, qr/VALUE350x/) for 2, 3;
-$cluster->wait_until('n3 leads', sub { $cluster->try_sql(1, "SELECT quorum.move_leader('n3')"); $cluster->leader == 3 });
-$cluster->sql(3, q{DO $$ BEGIN PERFORM quorum.get('k/350'); EXCEPTION WHEN OTHERS THEN NULL; END $$});
-like(causes('damaged', diagnosis(3))->{text}, qr/store of this member is damaged at block \d+/, 'an error that was caught is noted too');
+$cluster->wait_until('n3 leads',
+	sub { $cluster->try_sql(1, "SELECT quorum.move_leader('n3')"); $cluster->leader == 3 });
+$cluster->sql(3,
+	q{DO $$ BEGIN PERFORM quorum.get('k/350'); EXCEPTION WHEN OTHERS THEN NULL; END $$});
+like(
+	causes('damaged', diagnosis(3))->{text},
+	qr/store of this member is damaged at block \d+/,
+	'an error that was caught is noted too');
 causes('damaged-member', diagnosis(1));
 causes('damaged', diagnosis(2));
-ok($cluster->wait_until('n1 leads', sub { $cluster->leader == 1 }), 'the sound member gets the leadership');
+ok($cluster->wait_until('n1 leads', sub { $cluster->leader == 1 }),
+	'the sound member gets the leadership');
 $cluster->node(3)->restart;
 $cluster->await_gateways;
 like(page(3, '/health'), qr/^503 .*damaged/, 'after a restart, /health says it');
@@ -97,12 +132,18 @@ like(page(3, '/livez'), qr/^200 /, 'the member counts as alive');
 for (1 .. 3)
 {
 	$cluster->await_gateways;
-	$http->post('http://' . $cluster->endpoint(3) . '/v3/watch', { content => '{"create_request": {"key": "ay8zNTA=", "start_revision": 1}}' });
+	$http->post('http://' . $cluster->endpoint(3) . '/v3/watch',
+		{ content => '{"create_request": {"key": "ay8zNTA=", "start_revision": 1}}' });
 }
 cmp_ok(failures(3, 'gateway'), '<=', 1, 'watches do not end the gateway in a loop');
 
 $cluster->try_sql(1, "SELECT quorum.increment('k/350')");    # each member must read the value
-ok($cluster->wait_until('refusals', sub { 2 == grep { ($cluster->sql_error($_, "SELECT quorum.get('z')"))[1] =~ /57P03.*damaged/ } 2, 3 }),
+ok( $cluster->wait_until(
+		'refusals',
+		sub {
+			2 == grep { ($cluster->sql_error($_, "SELECT quorum.get('z')"))[1] =~ /57P03.*damaged/ }
+			  2, 3;
+		}),
 	'members that cannot apply an entry send their clients away');
 ok($cluster->sql(1, "SELECT quorum.put('z', 'written')"), 'but the cluster works with their votes');
 is(failures(2, 'raft') . failures(3, 'raft'), '22', 'and their workers run on');
@@ -114,8 +155,12 @@ my $overlaps = 0;
 for (1 .. 4)
 {
 	my $other = $finding->{run_on} eq 'n2' ? 3 : 2;
-	$cluster->sql($other, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
-	$cluster->wait_until('all name the same member', sub {
+	$cluster->sql($other,
+		"SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'"
+	);
+	$cluster->wait_until(
+		'all name the same member',
+		sub {
 			my @names = map { who_may_go($_) } 1, 2, 3, 2;
 			$overlaps++ if "@names[ 1 .. 3 ]" eq 'n2 n3 n2';
 			return $names[0] && uniq(@names) == 1;
@@ -123,9 +168,13 @@ for (1 .. 4)
 	$finding = advice(1, qr/rejoin/);
 }
 is($overlaps, 0, 'two members never have the permission at once');
-is(state_of($finding->{run_on} eq 'n2' ? 3 : 2, 'SELECT quorum.rejoin()'), '55000', 'only one of them may go');
+is(state_of($finding->{run_on} eq 'n2' ? 3 : 2, 'SELECT quorum.rejoin()'),
+	'55000', 'only one of them may go');
 follow($finding);
-like(causes('repaired', diagnosis($_))->{text}, qr/repaired on \d{4}-.*member_remove\('n$_'\)/, "n$_ is repaired, and says what to do with a bad disk") for 2, 3;
+like(
+	causes('repaired', diagnosis($_))->{text},
+	qr/repaired on \d{4}-.*member_remove\('n$_'\)/,
+	"n$_ is repaired, and says what to do with a bad disk") for 2, 3;
 causes('repaired-member', diagnosis(1));
 $cluster->await_vote($_) for 2, 3;
 is($cluster->differences, '', 'all are equal');
@@ -175,7 +224,12 @@ $cluster->node(2)->stop;
 
 # A cluster of one
 my $backup = PostgreSQL::Test::Utils::tempdir() . '/backup';
-append_to_file($backup, pack('H*', $cluster->sql(1, "SELECT encode(string_agg(c, ''), 'hex') FROM quorum.export(format => 'etcd') c")));
+append_to_file(
+	$backup,
+	pack(
+		'H*',
+		$cluster->sql(
+			1, "SELECT encode(string_agg(c, ''), 'hex') FROM quorum.export(format => 'etcd') c")));
 my ($file, $sound) = spoil(1, qr/VALUE350x/, 'sector');
 isnt(state_of(1, "SELECT quorum.get('k/350')"), '', 'the disk fails to read a page');
 causes('damaged', diagnosis(1));
@@ -183,14 +237,21 @@ ok($cluster->sql(1, "SELECT quorum.put('z', 'alone')"), 'the only member goes on
 
 # it reads them again
 open(my $fh, '+<:raw', $file) or die "could not open \"$file\": $!\n";
-sysseek($fh, $_ * 8192, 0) && syswrite($fh, $sound, 8192, $_ * 8192) for blocks_with($file, qr/^BAD SECTOR/);
+sysseek($fh, $_ * 8192, 0) && syswrite($fh, $sound, 8192, $_ * 8192)
+  for blocks_with($file, qr/^BAD SECTOR/);
 close($fh);
 causes('repaired', diagnosis(1));
 
-$cluster->node(1)->append_conf('postgresql.conf', "pg_quorum.initial_cluster = 'n1=" . $cluster->peer_conninfo(1, 1) . "'");
+$cluster->node(1)
+  ->append_conf('postgresql.conf',
+	"pg_quorum.initial_cluster = 'n1=" . $cluster->peer_conninfo(1, 1) . "'");
 spoil(1, qr/./s, 'zero');
-ok($cluster->wait_until('the advice', sub { (diagnosis(1)->() // '') =~ /No member has a sound copy.*quorum.import/ }), 'without a store, it asks for a backup');
-is(state_of(1, "SELECT quorum.get('z', serializable => true)"), 'XX001', 'zeroes do not pass for an empty store');
+ok( $cluster->wait_until(
+		'the advice',
+		sub { (diagnosis(1)->() // '') =~ /No member has a sound copy.*quorum.import/ }),
+	'without a store, it asks for a backup');
+is(state_of(1, "SELECT quorum.get('z', serializable => true)"),
+	'XX001', 'zeroes do not pass for an empty store');
 $cluster->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 $cluster->wait_until('the new store', sub { $cluster->try_sql(1, 'SELECT quorum.revision()') });
 $cluster->sql(1, "SELECT quorum.import(\$\$SELECT pg_read_binary_file('$backup')\$\$)");

@@ -16,16 +16,35 @@ use Test::More;
 
 plan skip_all => 'minutes pass at once only with fault points' unless $ENV{FAULT_POINTS};
 
-my $cluster = SteadyCluster->new('log_size', gateway => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
+my $cluster =
+  SteadyCluster->new('log_size', gateway => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
 
-sub log_mb { my ($i) = @_; return $cluster->current_sql($i, "SELECT pg_relation_size('quorum.raft_log') >> 20") }
-sub has_snapshot { my ($i) = @_; log_mb($i); return slurp_file($cluster->node($i)->logfile) =~ /state at index \d+ installed/ ? 1 : 0 }
-sub defragment { my ($i) = @_; return HTTP::Tiny->new(timeout => 300)->post('http://' . $cluster->endpoint($i) . '/v3/maintenance/defragment', { content => '{}' })->{status} }
+sub log_mb
+{
+	my ($i) = @_;
+	return $cluster->current_sql($i, "SELECT pg_relation_size('quorum.raft_log') >> 20");
+}
+
+sub has_snapshot
+{
+	my ($i) = @_;
+	log_mb($i);
+	return slurp_file($cluster->node($i)->logfile) =~ /state at index \d+ installed/ ? 1 : 0;
+}
+
+sub defragment
+{
+	my ($i) = @_;
+	return HTTP::Tiny->new(timeout => 300)
+	  ->post('http://' . $cluster->endpoint($i) . '/v3/maintenance/defragment', { content => '{}' })
+	  ->{status};
+}
 
 # The comparison fails, so the values are only in the log.
 sub write_40_mb
 {
-	return $cluster->sql(1, q{SELECT count(quorum.cas('k', 1, repeat('v', 1 << 20))) FROM generate_series(1, 40)});
+	return $cluster->sql(1,
+		q{SELECT count(quorum.cas('k', 1, repeat('v', 1 << 20))) FROM generate_series(1, 40)});
 }
 
 $cluster->node(3)->stop;
@@ -44,7 +63,8 @@ is(defragment($_), 200, "Defragment on n$_") for 1, 2;
 cmp_ok(log_mb(1), '>=', 40, 'keeps what a follower needs');
 cmp_ok(log_mb(2), '>=', 40, 'and a number of entries that was set');
 $cluster->advance_clock(6 * 60);
-ok($cluster->wait_until('a smaller file', sub { log_mb(1) <= 32 }), 'an idle leader does not wait for ever');
+ok($cluster->wait_until('a smaller file', sub { log_mb(1) <= 32 }),
+	'an idle leader does not wait for ever');
 
 $cluster->stop_immediately(1);
 $cluster->start_member($_) for 1, 3;

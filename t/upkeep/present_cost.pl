@@ -17,29 +17,41 @@ use QuorumCluster;
 use Test::More;
 
 Psql::keep_all_sessions();
-my $cluster = QuorumCluster->new('present', members => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
+my $cluster =
+  QuorumCluster->new('present', members => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
 sub sql { my ($query) = @_; return $cluster->sql(1, $query) }
 
-my $all   = "'q/', prefix => true";
+my $all = "'q/', prefix => true";
 my @reads = (
-	(map { "quorum.keys ORDER BY $_ LIMIT 3" } 'key', 'key DESC', 'key DESC NULLS LAST', 'mod_revision'),
+	(   map { "quorum.keys ORDER BY $_ LIMIT 3" } 'key',
+		'key DESC', 'key DESC NULLS LAST',
+		'mod_revision'),
 	(map { "(SELECT $_ FROM quorum.keys OFFSET 0) t" } 'count(*)', 'min(key), max(key)'),
-	(map { "quorum.range($all, max_rows => 3, descending => true, sort_by => '$_')" } qw(key value version create_revision mod_revision)),
+	(   map { "quorum.range($all, max_rows => 3, descending => true, sort_by => '$_')" }
+		  qw(key value version create_revision mod_revision)),
 	(map { "quorum.range($all, ${_}_revision => 3)" } qw(min_mod max_mod min_create max_create)),
 	"quorum.count($all)",
 	"quorum.txn(NULL, ARRAY[quorum.op_range($all, max_rows => 3, keys_only => true)])",
 	"quorum.txn(ARRAY[quorum.if_version('q/', '>', 0, prefix => true)], NULL)",
-	"quorum.leader('q')", "quorum.assert_token('q', 2)", 'quorum.locks', 'quorum.leases', 'quorum.lease_ttl(1)', 'quorum.lease_ttl(2)');
+	"quorum.leader('q')",
+	"quorum.assert_token('q', 2)",
+	'quorum.locks',
+	'quorum.leases',
+	'quorum.lease_ttl(1)',
+	'quorum.lease_ttl(2)');
 
 # The first call fills the session's caches
 sub pages
 {
 	my ($read) = @_;
-	my $plan = decode_json(sql("SELECT * FROM $read \\g /dev/null\nEXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT * FROM $read"))->[0]{Plan};
+	my $plan = decode_json(
+		sql("SELECT * FROM $read \\g /dev/null\nEXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT * FROM $read"
+		))->[0]{Plan};
 	return sum0(@$plan{ 'Shared Hit Blocks', 'Shared Read Blocks' });
 }
 
-sql("SELECT quorum.lease_grant(3600, 1), quorum.lease_grant(3600, 2), quorum.put('q/1', 'leads', 1)");
+sql("SELECT quorum.lease_grant(3600, 1), quorum.lease_grant(3600, 2), quorum.put('q/1', 'leads', 1)"
+);
 sql("SELECT quorum.put('q/' || n, 'v', 1) FROM generate_series(2, 5) n");
 my %young = map { ($_ => pages($_)) } @reads;
 

@@ -20,7 +20,11 @@ plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 Psql::keep_all_sessions();
 
-my $cluster = QuorumCluster->new('shrink', gateway => 1, plain => [1], members => 1,
+my $cluster = QuorumCluster->new(
+	'shrink',
+	gateway => 1,
+	plain => [1],
+	members => 1,
 	conf => "wal_level = replica\nmax_wal_senders = 4\nwal_keep_size = 256MB\n")->start;
 my $node = $cluster->node(1);
 my $hash = 'SELECT hash FROM quorum.hash_kv()';
@@ -41,7 +45,8 @@ sub fill
 
 sub thin_out
 {
-	sql("SELECT quorum.delete('gone/', prefix => true); SELECT quorum.put('k', ''); SELECT quorum.compact(quorum.revision())");
+	sql("SELECT quorum.delete('gone/', prefix => true); SELECT quorum.put('k', ''); SELECT quorum.compact(quorum.revision())"
+	);
 	return;
 }
 
@@ -61,7 +66,8 @@ sub pass_minutes
 $node->backup('base');
 my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($node, 'base', has_streaming => 1);
-$standby->append_conf('postgresql.conf', "listen_addresses = ''\nhot_standby = on\nmax_standby_streaming_delay = -1");
+$standby->append_conf('postgresql.conf',
+	"listen_addresses = ''\nhot_standby = on\nmax_standby_streaming_delay = -1");
 $standby->start;
 
 sub replay
@@ -71,8 +77,8 @@ sub replay
 	return;
 }
 
-fill(60,   96_000, 10);
-fill(3000, 960,    3);
+fill(60, 96_000, 10);
+fill(3000, 960, 3);
 thin_out();
 replay();
 my $before = sql($hash);
@@ -80,8 +86,12 @@ cmp_ok(megabytes(), '>', 8, 'the file is large');
 sql('SELECT quorum.defragment()');
 cmp_ok(megabytes(), '<', 2.5, 'defragment() returns when it fits the 1.5 MB that are kept');
 replay();
-is($standby->safe_psql('postgres', "SELECT pg_relation_size('quorum.mvcc')") / 1024**2, megabytes(), 'also on the standby');
-like(($standby->psql('postgres', 'SELECT quorum.defragment()'))[2], qr/cannot execute quorum.defragment/, 'a standby refuses the call');
+is($standby->safe_psql('postgres', "SELECT pg_relation_size('quorum.mvcc')") / 1024**2,
+	megabytes(), 'also on the standby');
+like(
+	($standby->psql('postgres', 'SELECT quorum.defragment()'))[2],
+	qr/cannot execute quorum.defragment/,
+	'a standby refuses the call');
 $standby->stop;
 
 $cluster->stop_immediately(1);
@@ -96,14 +106,16 @@ for my $cycle (1, 2)
 	fill(360, 96_000, 120);
 	pass_minutes(1);
 	thin_out();
-	$cluster->wait_until('the compaction', sub { sql('SELECT size_in_use < 4e6 FROM quorum.status') eq 't' });
+	$cluster->wait_until('the compaction',
+		sub { sql('SELECT size_in_use < 4e6 FROM quorum.status') eq 't' });
 	pass_minutes(3);
 	cmp_ok(megabytes(), '>', 32, "the file stays in cycle $cycle of growth and compaction");
 }
 pass_minutes(3);
 ok($cluster->wait_until('the shrink', sub { megabytes() < 6 }), 'it shrinks when the cycles end');
 
-my $answer = HTTP::Tiny->new(timeout => 180)->post('http://' . $cluster->endpoint(1) . '/v3/maintenance/defragment', { content => '{}' });
+my $answer = HTTP::Tiny->new(timeout => 180)
+  ->post('http://' . $cluster->endpoint(1) . '/v3/maintenance/defragment', { content => '{}' });
 is($answer->{status}, 200, "etcd's Defragment");
 cmp_ok(sql('SELECT size - size_in_use FROM quorum.status'), '<', 100_000, 'gives the rest back');
 is(sql('SELECT count(*) FROM quorum.check()'), 0, 'the store is sound');

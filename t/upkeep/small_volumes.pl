@@ -29,27 +29,60 @@ srand(fault_seed());
 sub draw_size { return 160 + int(rand($ENV{PGQ_SOAK} ? 224 : 16)) }
 
 my $bed = Hosts->new;
-$bed->add("n$_")->must('mkdir ' . VOLUME . ' && mount -n -t tmpfs -o mode=755,size=' . draw_size() . 'm volume ' . VOLUME) for 1 .. 3;
+$bed->add("n$_")
+  ->must('mkdir '
+	  . VOLUME
+	  . ' && mount -n -t tmpfs -o mode=755,size='
+	  . draw_size()
+	  . 'm volume '
+	  . VOLUME)
+  for 1 .. 3;
 my @hosts = $bed->cluster(3, '--data', VOLUME . '/data');
 be_patient(@hosts);
 
 # Bytes that do not compress, and are the same on all members
-$_->sql('CREATE TABLE noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS bytes FROM generate_series(1, 24000) i') for @hosts;
+$_->sql(
+	'CREATE TABLE noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS bytes FROM generate_series(1, 24000) i'
+) for @hosts;
 
-sub any_of  { my (@list) = @_; return $list[ rand @list ] }
-sub others  { my ($host) = @_; return grep { $_ != $host } @hosts }
-sub df      { my ($host, $column) = @_; return $host->must("df -m --output=$column " . VOLUME) =~ s/.*\s//sr }
+sub any_of { my (@list) = @_; return $list[ rand @list ] }
+
+sub others
+{
+	my ($host) = @_;
+	return grep { $_ != $host } @hosts;
+}
+
+sub df
+{
+	my ($host, $column) = @_;
+	return $host->must("df -m --output=$column " . VOLUME) =~ s/.*\s//sr;
+}
 sub free_mb { my ($host) = @_; return df($host, 'avail') }
 sub size_mb { my ($host) = @_; return df($host, 'size') }
-sub resize  { my ($host, $mb) = @_; return $host->must("mount -n -o remount,size=${mb}m " . VOLUME) }
-sub log_mb  { my ($host) = @_; return $host->sql("SELECT pg_relation_size('quorum.raft_log') >> 20") }
-sub wal_mb  { my ($host) = @_; return $host->sql('SELECT sum(size)::int8 >> 20 FROM pg_ls_waldir()') }
-sub role    { my ($host) = @_; return $host->try_sql('SELECT role FROM quorum.status') // '' }
+sub resize { my ($host, $mb) = @_; return $host->must("mount -n -o remount,size=${mb}m " . VOLUME) }
+
+sub log_mb
+{
+	my ($host) = @_;
+	return $host->sql("SELECT pg_relation_size('quorum.raft_log') >> 20");
+}
+
+sub wal_mb
+{
+	my ($host) = @_;
+	return $host->sql('SELECT sum(size)::int8 >> 20 FROM pg_ls_waldir()');
+}
+sub role { my ($host) = @_; return $host->try_sql('SELECT role FROM quorum.status') // '' }
 
 sub soon { my ($what, $test) = @_; return ok($bed->wait_until($what, $test), $what) }
 
 # Somebody else's file leaves so much free.
-sub fill { my ($host, $mb) = @_; return $host->must('fallocate -l ' . (free_mb($host) - $mb) . 'M ' . VOLUME . '/foreign') }
+sub fill
+{
+	my ($host, $mb) = @_;
+	return $host->must('fallocate -l ' . (free_mb($host) - $mb) . 'M ' . VOLUME . '/foreign');
+}
 sub unfill { my ($host) = @_; return $host->must([ 'rm', VOLUME . '/foreign' ]) }
 
 # For each key, the piece of the noise that it must have
@@ -62,10 +95,12 @@ sub statements
 	my $sql = '';
 	for (1 .. $mb / 4)
 	{
-		my ($key, $size) = (any_of('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
+		my ($key, $size) =
+		  (any_of('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
 		my $count = int(4 * MB / $size) + 1;
 		$model{$key} = "substr(bytes, $count, $size)";
-		$sql .= "SELECT count(quorum.put('$key'::bytea, substr(bytes, i, $size))) FROM noise, generate_series(1, $count) i;"
+		$sql .=
+		  "SELECT count(quorum.put('$key'::bytea, substr(bytes, i, $size))) FROM noise, generate_series(1, $count) i;"
 		  . 'SELECT quorum.compact(quorum.revision(), physical => true);';
 	}
 	return $sql;
@@ -81,10 +116,14 @@ sub writes
 sub all_agree
 {
 	my ($when) = @_;
-	my $query = 'SELECT ' . join(' AND ', map { "quorum.get('$_'::bytea) = $model{$_}" } sort keys %model) . ' FROM noise';
+	my $query =
+		'SELECT '
+	  . join(' AND ', map { "quorum.get('$_'::bytea) = $model{$_}" } sort keys %model)
+	  . ' FROM noise';
 	for my $host (@hosts)
 	{
-		soon("$when: " . $host->name . ' has all, and room', sub { ($host->try_sql($query) // '') eq 't' && free_mb($host) > RESERVE });
+		soon("$when: " . $host->name . ' has all, and room',
+			sub { ($host->try_sql($query) // '') eq 't' && free_mb($host) > RESERVE });
 		note(sprintf('%d MB free, WAL %d, log %d', free_mb($host), wal_mb($host), log_mb($host)));
 	}
 	return;
@@ -92,19 +131,27 @@ sub all_agree
 
 my %faults = (
 	'no checkpoint ends' => sub {
-		my %pid = map { $_->name => $_->sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") } @hosts;
+		my %pid = map {
+			$_->name =>
+			  $_->sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+		} @hosts;
 		my $held = $bed->leader;
 		my @stopped = any_of(0, 1) ? @hosts : others($held);
 		for my $host (@stopped)
 		{
 			# it holds no lock while it is idle
 			my $idle = "SELECT wait_event FROM pg_stat_activity WHERE pid = $pid{ $host->name }";
-			$bed->wait_until('an idle checkpointer', sub {
-					$host->must("kill -CONT $pid{ $host->name }; sleep 0.1; kill -STOP $pid{ $host->name }");
+			$bed->wait_until(
+				'an idle checkpointer',
+				sub {
+					$host->must(
+						"kill -CONT $pid{ $host->name }; sleep 0.1; kill -STOP $pid{ $host->name }"
+					);
 					return $host->sql($idle) eq 'CheckpointerMain';
 				});
 		}
-		my (undef, undef, $errors) = $held->psql("SET pg_quorum.request_timeout = '3s';" . statements(400));
+		my (undef, undef, $errors) =
+		  $held->psql("SET pg_quorum.request_timeout = '3s';" . statements(400));
 		like($errors, qr/timeout|timed out|in time/, 'the writes wait');
 		cmp_ok(free_mb($_), '>', RESERVE / 2, 'before the volume is full') for @hosts;
 		$_->must("kill -CONT $pid{ $_->name }") for @stopped;
@@ -120,7 +167,9 @@ my %faults = (
 	'a full volume' => sub {
 		my ($host) = @_;
 		HostServers::configure($host, disk_reserve => '1GB');
-		soon('a reserve that is set holds, and the member frees what it can', sub { role($host) eq 'suspended' && log_mb($host) <= 6 && wal_mb($host) <= 48 });
+		soon(
+			'a reserve that is set holds, and the member frees what it can',
+			sub { role($host) eq 'suspended' && log_mb($host) <= 6 && wal_mb($host) <= 48 });
 		fill($host, 2 + int(rand(10)));
 		$host->sql('ALTER SYSTEM RESET pg_quorum.disk_reserve; SELECT pg_reload_conf()');
 		writes(8, others($host));
@@ -129,16 +178,32 @@ my %faults = (
 	},
 	'a store that outgrows the volumes' => sub {
 		my ($smallest) = @_;
-		resize($_, size_mb($smallest) + 64) for grep { size_mb($_) < size_mb($smallest) + 64 } others($smallest);
-		my $grow = sub { "SELECT count(quorum.put(('grown/$_[0]/' || i)::bytea, substr(bytes, i, $_[0]))) FROM noise, generate_series(1, 9999) i" };
-		my @jobs = map { $_->start($_->psql_command(options => [qw(-v VERBOSITY=verbose)], stdin => $grow->(50_000 + int(rand(1_400_000))))) }
-		  (@hosts) x ($ENV{PGQ_SOAK} ? 8 : 2);
+		resize($_, size_mb($smallest) + 64)
+		  for grep { size_mb($_) < size_mb($smallest) + 64 } others($smallest);
+		my $grow = sub {
+			"SELECT count(quorum.put(('grown/$_[0]/' || i)::bytea, substr(bytes, i, $_[0]))) FROM noise, generate_series(1, 9999) i";
+		};
+		my @jobs = map {
+			$_->start(
+				$_->psql_command(
+					options => [qw(-v VERBOSITY=verbose)],
+					stdin => $grow->(50_000 + int(rand(1_400_000)))))
+		} (@hosts) x ($ENV{PGQ_SOAK} ? 8 : 2);
 		$_->finish(600) for @jobs;
 		like(join('', map { $_->errors } @jobs), qr/53100/, 'writes that need space are refused');
 		note('the member with the smallest volume is ' . role($smallest));
-		my $shrink = "SELECT quorum.delete('grown/', prefix => true); SELECT quorum.compact(quorum.revision())";
-		soon('but the keys can be deleted', sub { any { $_->try_sql($shrink) } @hosts });
-		soon('and all get space back', sub { all { free_mb($_) >= RESERVE + 16 } @hosts });
+		my $shrink =
+		  "SELECT quorum.delete('grown/', prefix => true); SELECT quorum.compact(quorum.revision())";
+		soon(
+			'but the keys can be deleted',
+			sub {
+				any { $_->try_sql($shrink) } @hosts;
+			});
+		soon(
+			'and all get space back',
+			sub {
+				all { free_mb($_) >= RESERVE + 16 } @hosts;
+			});
 	},
 	'a resized volume' => sub {
 		my ($host) = @_;
@@ -158,7 +223,10 @@ for my $fault (shuffle(sort keys %faults))
 }
 for my $host (@hosts)
 {
-	unlike($host->server_log, qr/No space left|PANIC|damage|terminated by/, $host->name . ' has never run out of space');
+	unlike(
+		$host->server_log,
+		qr/No space left|PANIC|damage|terminated by/,
+		$host->name . ' has never run out of space');
 	is($host->sql('SELECT count(*) FROM quorum.check()'), 0, 'and is sound');
 }
 

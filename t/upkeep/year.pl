@@ -37,22 +37,23 @@ my $days = $ENV{PGQ_DAYS} // ($ENV{PGQ_SOAK} ? 365 : 6);
 # more, and this much, for what comes in steps.
 my $first_days = max(3, int($days / 50));
 my %slack = (
-	'revisions kept'      => 0,
-	'buffers of a lock'   => 16,
-	'buffers of a list'   => 4,
-	'kB of memory'        => 2 * KB,
-	'descriptors'         => 10,
-	'files'               => 0,
-	'kB of the store'     => KB,
-	'kB of other files'   => 0);
+	'revisions kept' => 0,
+	'buffers of a lock' => 16,
+	'buffers of a list' => 4,
+	'kB of memory' => 2 * KB,
+	'descriptors' => 10,
+	'files' => 0,
+	'kB of the store' => KB,
+	'kB of other files' => 0);
 
 # These fill up to a limit, which takes months at this rate.  The Raft log has up to three segments.
-my %limit = ('kB of the Raft log' => 7 * KB, 'kB of WAL' => 96 * KB, 'kB of server logs' => 12 * KB);
+my %limit =
+  ('kB of the Raft log' => 7 * KB, 'kB of WAL' => 96 * KB, 'kB of server logs' => 12 * KB);
 
 my @members = 1 .. 3;
-my $home    = PostgreSQL::Test::Utils::tempdir_short();
-my ($bin)   = run_command([ 'pg_config', '--bindir' ]);
-my %port    = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } @members, 'etcd';
+my $home = PostgreSQL::Test::Utils::tempdir_short();
+my ($bin) = run_command([ 'pg_config', '--bindir' ]);
+my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } @members, 'etcd';
 local $ENV{PG_QUORUM_HOME} = $home;
 Psql::keep_all_sessions();
 QuorumCluster::make_clock();
@@ -80,7 +81,11 @@ sub command
 }
 
 # As "pg_quorum start" and "stop" call it, which would take most of the time
-sub pg_ctl { my ($i, @arguments) = @_; return must('', "$bin/pg_ctl", '-D', data($i), '-l', data($i) . '/server.log', @arguments) }
+sub pg_ctl
+{
+	my ($i, @arguments) = @_;
+	return must('', "$bin/pg_ctl", '-D', data($i), '-l', data($i) . '/server.log', @arguments);
+}
 
 END
 {
@@ -106,7 +111,8 @@ sub sql
 sub await
 {
 	my ($i, $condition) = @_;
-	QuorumCluster->wait_until($condition, sub { (psql($i, "SELECT $condition"))[1] eq 't' }) or croak "n$i: in vain: $condition";
+	QuorumCluster->wait_until($condition, sub { (psql($i, "SELECT $condition"))[1] eq 't' })
+	  or croak "n$i: in vain: $condition";
 	return;
 }
 
@@ -140,7 +146,8 @@ sub pass_night
 sub post
 {
 	my ($path, %request) = @_;
-	my $response = HTTP::Tiny->new->post("http://127.0.0.1:$port{etcd}/v3/$path", { content => encode_json(\%request) });
+	my $response = HTTP::Tiny->new->post("http://127.0.0.1:$port{etcd}/v3/$path",
+		{ content => encode_json(\%request) });
 	return $response->{success} && decode_json($response->{content});
 }
 
@@ -156,9 +163,12 @@ SELECT count(quorum.put('services/$shift/' || i, repeat('x', 2000), quorum.lease
 SELECT quorum.lease_revoke(lease) FROM quorum.range('services/$shift/1');
 SELECT quorum.put('config/@{[ int(rand(5)) ]}', '$shift');
 SQL
-	QuorumCluster->wait_until('a service of etcd', sub {
+	QuorumCluster->wait_until(
+		'a service of etcd',
+		sub {
 			my $lease = post('lease/grant', TTL => 3600);
-			return $lease && post('kv/put', key => b64("services/$shift/etcd"), lease => $lease->{ID});
+			return $lease
+			  && post('kv/put', key => b64("services/$shift/etcd"), lease => $lease->{ID});
 		}) or croak 'the gateway does not serve';
 	return;
 }
@@ -181,17 +191,29 @@ sub fill_log
 sub cost
 {
 	my ($i, $name, $query) = @_;
-	my $run = decode_json(sql($i, "$query \\g /dev/null\nEXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) $query"))->[0];
-	return ("buffers of $name" => sum0(@{ $run->{Plan} }{ 'Shared Hit Blocks', 'Shared Read Blocks' }), "ms of $name" => $run->{'Execution Time'});
+	my $run =
+	  decode_json(sql($i, "$query \\g /dev/null\nEXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) $query"))
+	  ->[0];
+	return (
+		"buffers of $name" => sum0(@{ $run->{Plan} }{ 'Shared Hit Blocks', 'Shared Read Blocks' }),
+		"ms of $name" => $run->{'Execution Time'});
 }
 
 sub disk
 {
 	my ($i) = @_;
-	my ($store, $log) = split(/\|/, sql($i, "SELECT pg_relation_filepath('quorum.mvcc'), pg_relation_filepath('quorum.raft_log')"));
+	my ($store, $log) = split(
+		/\|/,
+		sql($i,
+			"SELECT pg_relation_filepath('quorum.mvcc'), pg_relation_filepath('quorum.raft_log')"));
 	my %sum;
 	my $add = sub {
-		my $kind = m{/$store\z} ? 'the store' : m{/$log\z} ? 'the Raft log' : m{/pg_wal/} ? 'WAL' : m{/server\.log} ? 'server logs' : 'other files';
+		my $kind =
+			m{/$store\z} ? 'the store'
+		  : m{/$log\z} ? 'the Raft log'
+		  : m{/pg_wal/} ? 'WAL'
+		  : m{/server\.log} ? 'server logs'
+		  : 'other files';
 		$sum{"kB of $kind"} += int((-s || 0) / KB);
 		$sum{files}++ if !m{/(?:base|global)/[\d/]+(?:_fsm|_vm)?\z};
 	};
@@ -207,9 +229,13 @@ sub processes
 	my %sum;
 	for my $process (glob('/proc/[0-9]*'))
 	{
-		my $status = eval { slurp_file("$process/status") . slurp_file("$process/cmdline") } // next;
-		next if $status !~ /^P?Pid:\s+$postmaster$/m || $status =~ /autovacuum worker|scrubber|\[local\]/;
-		$sum{'kB of memory'} += $_ for (eval { slurp_file("$process/smaps_rollup") } // '') =~ /^Pss_Anon:\s+(\d+)/m;
+		my $status =
+		  eval { slurp_file("$process/status") . slurp_file("$process/cmdline") } // next;
+		next
+		  if $status !~ /^P?Pid:\s+$postmaster$/m
+		  || $status =~ /autovacuum worker|scrubber|\[local\]/;
+		$sum{'kB of memory'} += $_
+		  for (eval { slurp_file("$process/smaps_rollup") } // '') =~ /^Pss_Anon:\s+(\d+)/m;
 		$sum{descriptors} += () = glob("$process/fd/*");
 	}
 	return %sum;
@@ -223,9 +249,12 @@ sub measure
 	for my $i (@members)
 	{
 		my %own = (
-			disk($i), processes($i),
+			disk($i),
+			processes($i),
 			'revisions kept' => sql($i, 'SELECT quorum.revision() - quorum.compacted_revision()'),
-			cost($i, 'a lock', "SELECT quorum.release('job', quorum.acquire('job', 'probe', ttl => '1h'))"),
+			cost(
+				$i, 'a lock',
+				"SELECT quorum.release('job', quorum.acquire('job', 'probe', ttl => '1h'))"),
 			cost($i, 'a list', "SELECT count(*) FROM quorum.range('services/', prefix => true)"));
 		$greatest{$_} = max($own{$_}, $greatest{$_} // 0) for keys %own;
 	}
@@ -238,7 +267,9 @@ sub measure
 # ---------------------------------------------------------------------------
 
 my @place = ('--address', '127.0.0.1', '--bin', $bin, '--port');
-my ($token) = command(1, '', 'create', @place, $port{1}, '--client-url', "http://127.0.0.1:$port{etcd}") =~ /^  ([\w-]+\.[\w-]+)$/m;
+my ($token) =
+  command(1, '', 'create', @place, $port{1}, '--client-url', "http://127.0.0.1:$port{etcd}") =~
+  /^  ([\w-]+\.[\w-]+)$/m;
 command($_, $token, 'join', @place, $port{$_}, "127.0.0.1:$port{1}") for 2, 3;
 
 my (@began_at, @ended_at, @measures, @too_short);
@@ -261,7 +292,8 @@ for my $day (1 .. $days)
 	push @too_short, $day if sql(1, 'SELECT quorum.compacted_revision()') > $began_at[ 1 - SHIFTS ];
 
 	fill_log($day);
-	push @measures, measure($day) if $day <= $first_days || $day % 5 == 0 || $day > $days - $first_days;
+	push @measures, measure($day)
+	  if $day <= $first_days || $day % 5 == 0 || $day > $days - $first_days;
 	pass_night($day) if $day <= $days / 2;
 }
 is("@too_short", '', "on each of $days days the history had its length");
@@ -270,10 +302,15 @@ for my $name (sort { $a cmp $b } (keys %slack, keys %limit, 'ms of a lock', 'ms 
 {
 	my @later = map { $_->{$name} || croak "not measured: $name" } @measures;
 	my @first = splice(@later, 0, $first_days);
-	my @medians = map { (sort { $a <=> $b } @$_)[ @$_ / 2 ] } \@first, [ @later[ -$first_days .. -1 ] ];
-	note("figures: $name: median of the first days $medians[0], of the last $medians[1]; greatest " . max(@first, @later));
-	cmp_ok(max(@later), '<=', $limit{$name} // max(@first) * 1.2 + $slack{$name}, $limit{$name} ? "$name: bounded" : "$name: flat")
-	  if $name !~ /^ms /;
+	my @medians = map {
+		(sort { $a <=> $b } @$_)[ @$_ / 2 ]
+	} \@first, [ @later[ -$first_days .. -1 ] ];
+	note("figures: $name: median of the first days $medians[0], of the last $medians[1]; greatest "
+		  . max(@first, @later));
+	cmp_ok(
+		max(@later), '<=',
+		$limit{$name} // max(@first) * 1.2 + $slack{$name},
+		$limit{$name} ? "$name: bounded" : "$name: flat") if $name !~ /^ms /;
 }
 my $logs = join('', map { slurp_file(data(1) . "/server.log$_") } '.old', '');
 ok(index($logs, "day $_: xxx") >= 0, "the log still has day $_") for $days - 1, $days;

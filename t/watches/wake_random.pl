@@ -23,7 +23,8 @@ use constant STEPS => $ENV{PGQ_SOAK} ? 10_000 : 1000;
 
 note 'seed ' . srand(fault_seed());
 
-my $cluster = QuorumCluster->new('woken', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my $cluster =
+  QuorumCluster->new('woken', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $writer = IdleSession->new($cluster, 1);
 my $lease = $writer->sql("SELECT quorum.lease_grant('1h')");
 my %capacity = (lock => 1, semaphore => 3);
@@ -31,7 +32,9 @@ my %queues = map { $_ => [] } keys %capacity;    # of { token, permits, key if n
 my ($ids, %count) = (0);
 
 # All keys are under p/.  Some clients have that as their prefix, and the others as "path".
-my @clients = map { { session => IdleSession->new($cluster, 1), path => $_ % 2 ? 'p/' : '', items => [] } } 1 .. 4;
+my @clients =
+  map { { session => IdleSession->new($cluster, 1), path => $_ % 2 ? 'p/' : '', items => [] } }
+  1 .. 4;
 $_->{session}->sql("SET quorum.prefix = 'p/'") for grep { !$_->{path} } @clients;
 
 sub pick { my @choices = @_; return $choices[ rand @choices ] }
@@ -47,7 +50,8 @@ sub has_room
 {
 	my ($item) = @_;
 	my $name = $item->{name};
-	return sum0(map { $_->{permits} } grep { $_->{token} < $item->{token} } @{ $queues{$name} }) < $capacity{$name};
+	return sum0(map { $_->{permits} } grep { $_->{token} < $item->{token} } @{ $queues{$name} }) <
+	  $capacity{$name};
 }
 
 sub remove_place
@@ -61,8 +65,12 @@ sub describe_event
 {
 	my ($client, $event) = @_;
 	my $kv = $event->{kv};
-	return join(' ', $kv->{mod_revision}, $event->{type} // 'PUT', ($client->{path} ? '' : 'p/') . decode_base64($kv->{key}),
-		length decode_base64($kv->{value} // '')) . ';';
+	return join(' ',
+		$kv->{mod_revision},
+		$event->{type} // 'PUT',
+		($client->{path} ? '' : 'p/') . decode_base64($kv->{key}),
+		length decode_base64($kv->{value} // ''))
+	  . ';';
 }
 
 sub take_answer
@@ -79,13 +87,15 @@ sub take_answer
 	}
 	if ($answer->{lost})
 	{
-		die "a place of $item->{name} was lost without cause\n" if !$item->{token} || is_queued($item);
+		die "a place of $item->{name} was lost without cause\n"
+		  if !$item->{token} || is_queued($item);
 		$item->{lost} = 1;
 		return;
 	}
 	$item->{token} = $answer->{token} // 0;
 	return if $request->{leader};
-	push @{ $queues{ $item->{name} } }, { token => $item->{token}, permits => 1 } unless $request->{token};
+	push @{ $queues{ $item->{name} } }, { token => $item->{token}, permits => 1 }
+	  unless $request->{token};
 	@$request{qw(token peek)} = ($item->{token}, \1);
 	$item->{admitted} = $answer->{admitted};
 	die "token $item->{token} was admitted too early\n" if $item->{admitted} && !has_room($item);
@@ -96,12 +106,14 @@ sub poll
 {
 	my ($client) = @_;
 	my @items = grep { is_open($_) } @{ $client->{items} };
-	return $cluster->wait_until('a subscription', sub {
-		my $answer = $client->{session}->poll(map { $_->{request} } @items);
-		take_answer($client, $items[$_], $answer->{items}[$_]) for 0 .. $#items;
-		@items = grep { is_open($_) } @items;
-		return !@items || $answer->{subscribed} && all { !$_->{more} } @{ $answer->{items} };
-	}) || die "no subscription\n";
+	return $cluster->wait_until(
+		'a subscription',
+		sub {
+			my $answer = $client->{session}->poll(map { $_->{request} } @items);
+			take_answer($client, $items[$_], $answer->{items}[$_]) for 0 .. $#items;
+			@items = grep { is_open($_) } @items;
+			return !@items || $answer->{subscribed} && all { !$_->{more} } @{ $answer->{items} };
+		}) || die "no subscription\n";
 }
 
 sub take_notification
@@ -124,13 +136,16 @@ sub settle_item
 	my ($client, $item) = @_;
 	my $queue = $queues{ $item->{name} };
 	my $agrees = sub { !is_open($item) || !has_room($item) && is_queued($item) };
-	$agrees = sub { $item->{token} == (@$queue ? $queue->[0]{token} : 0) } if $item->{request}{leader};
+	$agrees = sub { $item->{token} == (@$queue ? $queue->[0]{token} : 0) }
+	  if $item->{request}{leader};
 	if ($item->{request}{watch})
 	{
-		my $history = $writer->sql("SELECT string_agg(concat_ws(' ', mod_revision, type, key, coalesce(length(value), 0)) || ';', '')
+		my $history = $writer->sql(
+			"SELECT string_agg(concat_ws(' ', mod_revision, type, key, coalesce(length(value), 0)) || ';', '')
 			FROM quorum.changes($item->{since}, 'p/$item->{name}', prefix => true)");
 		$agrees = sub {
-			die "heard $item->{events}\nin place of $history\n" if index($history, $item->{events}) != 0;
+			die "heard $item->{events}\nin place of $history\n"
+			  if index($history, $item->{events}) != 0;
 			return $item->{events} eq $history;
 		};
 	}
@@ -155,7 +170,8 @@ sub add_item
 	my $bytes = bytes_of($client->{path} . $name);
 	my %request = (id => ++$ids, $kind => $bytes);
 	$request{watch} = { key => $bytes, prefix => \1, prev_kv => pick(\0, \1) } if $kind eq 'watch';
-	@request{qw(holder capacity ttl_ms)} = (bytes_of($ids), $capacity{$name}, 3_600_000) if $kind eq 'lock';
+	@request{qw(holder capacity ttl_ms)} = (bytes_of($ids), $capacity{$name}, 3_600_000)
+	  if $kind eq 'lock';
 	push @{ $client->{items} }, { request => \%request, name => $name, events => '' };
 	return poll($client);
 }
@@ -179,7 +195,8 @@ sub put_place
 	my $place = pick(undef, grep { $_->{key} } @{ $queues{$name} });
 	push @{ $queues{$name} }, $place = { key => "p/$name/x" . ++$ids, permits => 3 } unless $place;
 	$place->{permits} = pick(1 .. $place->{permits});
-	my $revision = $writer->sql("SELECT quorum.put('$place->{key}', '$place->{permits}', lease => $lease)");
+	my $revision =
+	  $writer->sql("SELECT quorum.put('$place->{key}', '$place->{permits}', lease => $lease)");
 	return $place->{token} //= $revision;
 }
 
@@ -188,14 +205,18 @@ sub delete_place
 	my $name = pick(sort keys %queues);
 	return if @{ $queues{$name} } <= pick(0, 3, 3, 3);    # so that most have to wait
 	my $place = pick(($queues{$name}[0]) x 3, pick(@{ $queues{$name} }));
-	$writer->sql("SELECT quorum.delete(key) FROM quorum.range('p/$name/', prefix => true) WHERE create_revision = $place->{token}");
+	$writer->sql(
+		"SELECT quorum.delete(key) FROM quorum.range('p/$name/', prefix => true) WHERE create_revision = $place->{token}"
+	);
 	return remove_place($name, $place->{token});
 }
 
 sub put_keys
 {
 	my ($n, $length) = (pick(1, 1, 5), pick((10) x 12, 0, 9000, 40_000));
-	return $writer->sql("SELECT quorum.put('p/k/" . pick(0, 1) . "/' || n, repeat('v', $length)) FROM generate_series(1, $n) n");
+	return $writer->sql("SELECT quorum.put('p/k/"
+		  . pick(0, 1)
+		  . "/' || n, repeat('v', $length)) FROM generate_series(1, $n) n");
 }
 
 # Mail waits while its session is busy, and a poll can overtake it.
@@ -208,7 +229,11 @@ sub be_busy
 }
 
 my @steps = (
-	(\&put_keys, \&delete_place, \&settle) x 3, \&drop_item, \&put_place, \&poll, \&be_busy,
+	(\&put_keys, \&delete_place, \&settle) x 3,
+	\&drop_item,
+	\&put_place,
+	\&poll,
+	\&be_busy,
 	(sub { add_item(shift, lock => pick(sort keys %queues)) }) x 3,
 	sub { add_item(shift, leader => 'lock') },
 	sub { add_item(shift, watch => pick(qw(k/ k/0/ k/1/ lock/))) },

@@ -22,7 +22,8 @@ use constant MANY => $ENV{PGQ_SOAK} ? 10_000 : 500;
 
 local $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('idle', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my $cluster =
+  QuorumCluster->new('idle', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my ($admin, $session, $witness) = map { IdleSession->new($cluster, 1) } 1 .. 3;
 my $pid = $session->pid;
 
@@ -31,14 +32,17 @@ sub watch_of { my ($key, $id) = @_; return { id => $id // 1, watch => { key => b
 sub subscribe
 {
 	my ($who, @items) = @_;
-	return $cluster->wait_until('a subscription', sub { my $answer = $who->poll(@items); $answer->{subscribed} && $answer });
+	return $cluster->wait_until('a subscription',
+		sub { my $answer = $who->poll(@items); $answer->{subscribed} && $answer });
 }
 
 sub text_of
 {
 	my ($payload) = @_;
 	return $payload unless ref $payload;
-	return $payload->{poll} ? 'poll' : join(' ', map { decode_base64($_->{kv}{value}) } @{ $payload->{items}[0]{events} });
+	return $payload->{poll}
+	  ? 'poll'
+	  : join(' ', map { decode_base64($_->{kv}{value}) } @{ $payload->{items}[0]{events} });
 }
 
 # Return when the notifier has dealt with all changes so far.
@@ -60,17 +64,29 @@ sub heard_after_put
 	return join(' ', map { text_of($_) } $session->heard);
 }
 
-sub error_of { my ($code) = @_; return eval { $code->(); 1 } ? '' : $@ }
+sub error_of
+{
+	my ($code) = @_;
+	return eval { $code->(); 1 } ? '' : $@;
+}
 
 subscribe($session, watch_of('k'));
 is(heard_after_put(), 'v', 'an idle session hears of a change');
-ok($cluster->wait_until('its sleep', sub { $admin->sql("SELECT concat(state, wait_event, backend_xmin) FROM pg_stat_activity WHERE pid = $pid") eq 'idleClientRead' }),
+ok( $cluster->wait_until(
+		'its sleep',
+		sub {
+			$admin->sql(
+				"SELECT concat(state, wait_event, backend_xmin) FROM pg_stat_activity WHERE pid = $pid"
+			) eq 'idleClientRead';
+		}),
 	'and looks like any other');
 
 # PostgreSQL puts off the statistics of a statement that closely follows another.  They are checked below.
 my $counted = IdleSession->new($cluster, 1);
 subscribe($counted, watch_of('never'));
-$counted->sql($_) for 'CREATE TABLE counted ()', 'SELECT pg_stat_force_next_flush()', 'INSERT INTO counted DEFAULT VALUES';
+$counted->sql($_)
+  for 'CREATE TABLE counted ()', 'SELECT pg_stat_force_next_flush()',
+  'INSERT INTO counted DEFAULT VALUES';
 
 $admin->sql("NOTIFY quorum_poll, 'forged'; SELECT pg_cancel_backend($pid)");
 $admin->sql($_) for 'CREATE DATABASE other', 'DROP DATABASE other';    # waits for each backend
@@ -78,17 +94,21 @@ is(heard_after_put(), 'v', 'NOTIFY, a cancellation and a barrier leave it alone'
 
 $session->begin('SELECT 1', 'SELECT 2');
 is($session->result . $session->result, '12', 'statements that arrive together are all executed');
-like(error_of(sub { $session->sql('SELECT 1 / 0') }), qr/SERROR.*division/, 'an error is only an error');
+like(error_of(sub { $session->sql('SELECT 1 / 0') }),
+	qr/SERROR.*division/, 'an error is only an error');
 $session->result;
 
 my $psql = $cluster->session_on($cluster->conninfo(1) . ' sslmode=require');
 my $items = encode_json([ watch_of('tls') ]);
-$cluster->send_to($psql, "SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'items', json '$items')::text);");
+$cluster->send_to($psql,
+	"SELECT quorum.poll(json_build_object('pid', pg_backend_pid(), 'items', json '$items')::text);"
+);
 $cluster->hear($psql, qr/subscribed/);
 $admin->sql("SELECT quorum.put('tls', '')");
 dispatched();
 $cluster->send_to($psql, "SELECT;\nSELECT;");
-ok($cluster->hear($psql, qr/"quorum_poll" with payload.*events.*PID 0/), 'libpq hears it, over TLS');
+ok($cluster->hear($psql, qr/"quorum_poll" with payload.*events.*PID 0/),
+	'libpq hears it, over TLS');
 $cluster->close_session($psql);
 
 $session->sql('LISTEN own');
@@ -101,7 +121,8 @@ is(heard_after_put(), '', 'nothing comes in a transaction');
 $session->sql('ROLLBACK');
 is(text_of($session->hear), 'v', 'but after it');
 
-for my $end ('UNLISTEN quorum_poll', 'UNLISTEN *', 'DISCARD ALL', qq{SELECT quorum.poll('{"pid": $pid}')})
+for my $end ('UNLISTEN quorum_poll',
+	'UNLISTEN *', 'DISCARD ALL', qq{SELECT quorum.poll('{"pid": $pid}')})
 {
 	subscribe($session, watch_of('k'));
 	$session->sql($end);
@@ -110,7 +131,11 @@ for my $end ('UNLISTEN quorum_poll', 'UNLISTEN *', 'DISCARD ALL', qq{SELECT quor
 
 my $since = subscribe($session, watch_of('k'))->{revision};
 $session->begin("CALL quorum.watch_stream('k', start_revision => $since + 1)");
-$cluster->wait_until('the stream', sub { $admin->sql("SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") eq 'Extension' });
+$cluster->wait_until(
+	'the stream',
+	sub {
+		$admin->sql("SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") eq 'Extension';
+	});
 $admin->sql("SELECT quorum.put('k', 'streamed')");
 like($session->hear, qr/^quorum: .*streamed/, 'a stream takes the mailbox over');
 $admin->sql("SELECT pg_cancel_backend($pid)");
@@ -122,27 +147,39 @@ $admin->sql("SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n");
 my $revision = $admin->sql('SELECT quorum.revision()');
 dispatched();
 $admin->sql("SELECT quorum.compact($revision)");
-is($session->poll({ %{ watch_of('k') }, position => $position })->{items}[0]{error}, undef, 'a watch without events outlives a compaction');
+is($session->poll({ %{ watch_of('k') }, position => $position })->{items}[0]{error},
+	undef, 'a watch without events outlives a compaction');
 
 $position = subscribe($session, watch_of('k'))->{items}[0]{position};
 $admin->sql("SELECT quorum.put('other', 'kept')");
 dispatched();
-is(text_of($session->poll({ %{ watch_of('other') }, position => $position })), 'kept', 'but another one with its id skips nothing');
+is(text_of($session->poll({ %{ watch_of('other') }, position => $position })),
+	'kept', 'but another one with its id skips nothing');
 
 # More than a mailbox holds
-my @places = map { { id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 } } 1 .. MANY;
+my @places = map {
+	{ id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 }
+} 1 .. MANY;
 my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");
-$admin->sql("SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
+$admin->sql(
+	"SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
 	FROM generate_series(1, ${\ MANY}) n GROUP BY n / 100");
 for (my @new = @places; @new;)
 {
-	@{ $places[ $_->{id} - 1 ] }{qw(token peek)} = ($_->{token}, \1) for @{ $session->poll(splice(@new, 0, 100))->{items} };
+	@{ $places[ $_->{id} - 1 ] }{qw(token peek)} = ($_->{token}, \1)
+	  for @{ $session->poll(splice(@new, 0, 100))->{items} };
 }
 subscribe($session, @places);
 for my $id (MANY, 1)
 {
 	$admin->sql("SELECT quorum.delete('lock$id/holder')");
-	is_deeply($session->hear, { items => [ { id => $id, token => $places[ $id - 1 ]{token}, admitted => JSON::XS::true } ] }, "place $id of many is admitted");
+	is_deeply(
+		$session->hear,
+		{
+			items =>
+			  [ { id => $id, token => $places[ $id - 1 ]{token}, admitted => JSON::XS::true } ]
+		},
+		"place $id of many is admitted");
 }
 $admin->sql("SELECT quorum.delete('lock2/', prefix => true)");
 is(text_of($session->hear), 'poll', 'but none that goes together with the holder');
@@ -171,15 +208,23 @@ SKIP:
 	my $writer = IdleSession->new($cluster, 1);
 	subscribe($session, watch_of('k'));
 	append_to_file($cluster->node(1)->data_dir . '/fault.keys_committed', 'stop');
-	$writer->begin("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE flag (); SELECT quorum.put('k', 'both'); COMMIT");
-	ok($cluster->wait_until('the wait', sub {
-			$admin->sql("SELECT cardinality(pg_blocking_pids($pid))") && slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T / }),
+	$writer->begin(
+		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE flag (); SELECT quorum.put('k', 'both'); COMMIT"
+	);
+	ok( $cluster->wait_until(
+			'the wait',
+			sub {
+				$admin->sql("SELECT cardinality(pg_blocking_pids($pid))")
+				  && slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T /;
+			}),
 		'an event waits for the rows of its transaction');
 	kill('CONT', $writer->pid);
 	is(text_of($session->hear), 'both', 'and comes then');
 }
 
-ok($cluster->wait_until('its statistics', sub { $admin->sql("SELECT pg_stat_get_tuples_inserted('counted'::regclass)") }),
+ok( $cluster->wait_until(
+		'its statistics',
+		sub { $admin->sql("SELECT pg_stat_get_tuples_inserted('counted'::regclass)") }),
 	'an idle session reports its statistics');
 
 subscribe($session, watch_of('k'));
@@ -187,8 +232,10 @@ dispatched();
 kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier'));
 is(text_of($session->hear), 'poll', 'a new notifier asks for a poll');
 
-$admin->sql("CREATE ROLE demoted SUPERUSER IN ROLE quorum_reader;
-	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()");
+$admin->sql(
+	"CREATE ROLE demoted SUPERUSER IN ROLE quorum_reader;
+	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()"
+);
 $session->sql('SET ROLE demoted');
 subscribe($session, watch_of('k'));
 is(heard_after_put(), 'v', 'a role hears what it may read');

@@ -24,14 +24,17 @@ Psql::keep_all_sessions();
 
 local $ENV{PGQ_FAULTS} = 1;
 
-my $cluster = QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
+my $cluster =
+  QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '120s'")
+  ->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
 
 sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
 sub notifier { return $cluster->worker_pid(1, 'pg_quorum notifier') }
 
-my $watchers = Watchers->new($conninfo, SESSIONS, "CALL quorum.watch_stream('s/%d/', prefix => true, prev_value => true)");
+my $watchers = Watchers->new($conninfo, SESSIONS,
+	"CALL quorum.watch_stream('s/%d/', prefix => true, prev_value => true)");
 
 # After one more event for each, every stream has heard what the history has for it.
 my $since = sql('SELECT quorum.revision()');
@@ -40,22 +43,31 @@ my @expected = map { [] } 1 .. SESSIONS;
 sub all_heard
 {
 	my ($name) = @_;
-	sql("SELECT quorum.put('s/' || n || '/last', '') FROM generate_series(0, " . (SESSIONS - 1) . ') n');
+	sql(    "SELECT quorum.put('s/' || n || '/last', '') FROM generate_series(0, "
+		  . (SESSIONS - 1)
+		  . ') n');
 	for my $s (0 .. SESSIONS - 1)
 	{
-		push @{ $expected[$s] }, split(/\n/, sql("SELECT concat_ws(' ', mod_revision, key, coalesce(length(value), 0))
+		push @{ $expected[$s] }, split(
+			/\n/,
+			sql("SELECT concat_ws(' ', mod_revision, key, coalesce(length(value), 0))
 			FROM quorum.changes($since, 's/$s/', prefix => true)"));
 		$watchers->heard_until(sub { $watchers->payloads($s) >= @{ $expected[$s] } });
 	}
 	$since = sql('SELECT quorum.revision()');
-	my @heard = map { [ map { "$_->{mod_revision} $_->{key} " . length($_->{value} // '') } $watchers->events($_) ] } 0 .. SESSIONS - 1;
+	my @heard = map {
+		[ map { "$_->{mod_revision} $_->{key} " . length($_->{value} // '') }
+			  $watchers->events($_) ]
+	} 0 .. SESSIONS - 1;
 	return is_deeply(\@heard, \@expected, $name);
 }
 
 sub put_many
 {
 	my ($count, $length) = @_;
-	return sql("SELECT quorum.put('s/' || n % 5 || '/' || n % 7, repeat('v', $length)) FROM generate_series(1, $count) n");
+	return sql(
+		"SELECT quorum.put('s/' || n % 5 || '/' || n % 7, repeat('v', $length)) FROM generate_series(1, $count) n"
+	);
 }
 
 all_heard('each stream gets its own events');
@@ -66,12 +78,15 @@ my $unread = $cluster->node(1)->data_dir . '/fault.stream_reads';
 
 sub by_mail
 {
-	return $cluster->wait_until('events without a read', sub {
-		PostgreSQL::Test::Utils::append_to_file($unread, 'note') unless -e $unread;
-		my $count = $watchers->payloads(0);
-		sql("SELECT quorum.put('other', ''), quorum.put('s/0/mail', '')");
-		return $watchers->heard_until(sub { $watchers->payloads(0) > $count }) && unlink($unread);
-	});
+	return $cluster->wait_until(
+		'events without a read',
+		sub {
+			PostgreSQL::Test::Utils::append_to_file($unread, 'note') unless -e $unread;
+			my $count = $watchers->payloads(0);
+			sql("SELECT quorum.put('other', ''), quorum.put('s/0/mail', '')");
+			return $watchers->heard_until(sub { $watchers->payloads(0) > $count })
+			  && unlink($unread);
+		});
 }
 ok(by_mail(), 'no stream reads the store, for its own events or those of others');
 
@@ -102,15 +117,22 @@ all_heard('a notifier that is replaced');
 ok(by_mail(), 'the new one fills the mailboxes');
 all_heard('and repeats nothing');
 $watchers->finish;
-ok($cluster->wait_until('the end of the streams', sub { sql("SELECT count(*) $streams") == 0 }), 'the streams end with their clients');
+ok($cluster->wait_until('the end of the streams', sub { sql("SELECT count(*) $streams") == 0 }),
+	'the streams end with their clients');
 
 # The mailbox of a canceled stream serves the next one of the session.
 my $session = $cluster->session(1);
 $cluster->send_to($session, "CALL quorum.watch_stream('first');");
+
 sub begun
 {
 	my ($key) = @_;
-	return $cluster->wait_until('the stream', sub { sql("SELECT count(*) $streams AND query LIKE '%$key%' AND wait_event_type = 'Extension' AND state = 'idle'") });
+	return $cluster->wait_until(
+		'the stream',
+		sub {
+			sql("SELECT count(*) $streams AND query LIKE '%$key%' AND wait_event_type = 'Extension' AND state = 'idle'"
+			);
+		});
 }
 begun('first');
 sql("SELECT pg_cancel_backend(pid) $streams");
@@ -120,12 +142,14 @@ sql("SELECT quorum.put('first', 'unheard')");
 
 # What a role may read also depends on PostgreSQL's catalogs.
 sql("CREATE ROLE demoted SUPERUSER IN ROLE quorum_reader;
-	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()");
+	SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()"
+);
 my $demoted = $cluster->session(1);
 $cluster->send_to($demoted, "SET ROLE demoted;\nCALL quorum.watch_stream('third');\n\\echo over");
 begun('third');
 my $listener = Watchers->new($conninfo, 1, "SET ROLE demoted; SELECT quorum.watch('third')");
-$cluster->wait_until('the watch', sub { sql("SELECT count(*) FROM quorum.watches WHERE state = 'active'") });
+$cluster->wait_until('the watch',
+	sub { sql("SELECT count(*) FROM quorum.watches WHERE state = 'active'") });
 sql('ALTER ROLE demoted NOSUPERUSER');
 sql("SELECT quorum.put('third', 'unheard')");
 ok($cluster->hear($demoted, qr/over/), 'a stream ends when its role is no longer a superuser');

@@ -34,11 +34,11 @@ sub read_bugs
 	my @bugs;
 	for (split(/\n/, read_file($path)))
 	{
-		if    (/^(\w+) (\S+)$/) { push(@bugs, { name => $1, file => $2, old => '', new => '' }) }
-		elsif (/^-(.*)/)        { $bugs[-1]{old} .= "$1 " }
-		elsif (/^\+(.*)/)       { $bugs[-1]{new} .= "$1 " }
-		elsif (/^=(.*)/)        { $bugs[-1]{message} = $1 }
-		elsif (/^[^#]/)         { die "invalid line in $path: $_\n" }
+		if (/^(\w+) (\S+)$/) { push(@bugs, { name => $1, file => $2, old => '', new => '' }) }
+		elsif (/^-(.*)/) { $bugs[-1]{old} .= "$1 " }
+		elsif (/^\+(.*)/) { $bugs[-1]{new} .= "$1 " }
+		elsif (/^=(.*)/) { $bugs[-1]{message} = $1 }
+		elsif (/^[^#]/) { die "invalid line in $path: $_\n" }
 	}
 	return @bugs;
 }

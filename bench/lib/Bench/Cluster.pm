@@ -28,15 +28,21 @@ use constant MEMORY_INTERVAL => 10;
 # Members are at rest if together they use less than this share of a core.
 use constant AT_REST => 0.1;
 
-sub url { my ($self, $member, $path) = @_; return 'http://127.0.0.1:' . $self->client_port($member) . "/v3/$path" }
+sub url
+{
+	my ($self, $member, $path) = @_;
+	return 'http://127.0.0.1:' . $self->client_port($member) . "/v3/$path";
+}
 
 # Send a request by JSON, outside the measurements.
 sub post
 {
 	my ($self, $member, $path, $request) = @_;
 	$self->{http} //= HTTP::Tiny->new(timeout => 20);
-	my $response = $self->{http}->post($self->url($member, $path), { content => encode_json($request) });
-	die $self->name . ": $path: $response->{status} $response->{content}\n" unless $response->{success};
+	my $response =
+	  $self->{http}->post($self->url($member, $path), { content => encode_json($request) });
+	die $self->name . ": $path: $response->{status} $response->{content}\n"
+	  unless $response->{success};
 	return decode_json($response->{content});
 }
 
@@ -50,7 +56,9 @@ sub usage
 {
 	my ($self) = @_;
 	my ($leader, %pid) = ($self->leader, $self->pids);
-	return Bench::Usage->new(map { ($pid{$_} => $_ == $leader ? 'leader' : 'followers') } keys %pid);
+	return Bench::Usage->new(
+		map { ($pid{$_} => $_ == $leader ? 'leader' : 'followers') }
+		  keys %pid);
 }
 
 # Wait until all members have applied all writes, and have passed them to the kernel.
@@ -82,15 +90,25 @@ sub rest
 sub command_line
 {
 	my ($program, %options) = @_;
-	return (tool($program), map { ("--$_", $options{$_}) } grep { defined $options{$_} } sort keys %options);
+	return (tool($program),
+		map { ("--$_", $options{$_}) } grep { defined $options{$_} } sort keys %options);
 }
 
 # Write each key once.  The options are those of grpcload.
 sub fill
 {
 	my ($self, %options) = @_;
-	run_all(14400, [ "$self->{dir}/fill.log",
-		command_line('grpcload', workload => 'fill', clients => 16, port => $self->client_port($self->leader), %options) ]);
+	run_all(
+		14400,
+		[
+			"$self->{dir}/fill.log",
+			command_line(
+				'grpcload',
+				workload => 'fill',
+				clients => 16,
+				port => $self->client_port($self->leader),
+				%options)
+		]);
 	$self->rest(60);
 	return;
 }
@@ -101,9 +119,16 @@ sub compact
 {
 	my ($self, $member, $revision) = @_;
 	my $began = time();
-	my $pid = open3(my $input, my $output, undef,
-		qw(curl --silent --show-error --fail-with-body --noproxy * --max-time 600), '--write-out', ' %{time_total}',
-		'--data', qq({"revision": $revision, "physical": true}), $self->url($member, 'kv/compaction'));
+	my $pid = open3(
+		my $input,
+		my $output,
+		undef,
+		qw(curl --silent --show-error --fail-with-body --noproxy * --max-time 600),
+		'--write-out',
+		' %{time_total}',
+		'--data',
+		qq({"revision": $revision, "physical": true}),
+		$self->url($member, 'kv/compaction'));
 	return sub {
 		my $answer = join('', <$output>);
 		waitpid($pid, 0);
@@ -158,11 +183,15 @@ sub measure
 	my $leader = $self->leader or die "there is no leader\n";
 	my $usage = $self->usage;
 	my $written = Bench::Usage::written_to_device($self->{dir});
-	my ($dirtied, $size, $checkpoints) = ($usage->dirtied, $self->store_size($leader), $self->checkpoints($leader));
+	my ($dirtied, $size, $checkpoints) =
+	  ($usage->dirtied, $self->store_size($leader), $self->checkpoints($leader));
 	my $revision = $self->post($leader, 'maintenance/status', {})->{header}{revision};
 	my $compacted;
-	my %run = generate($usage, sub { $compacted = $self->compact($leader, $revision) if $compact },
-		command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options));
+	my %run = generate(
+		$usage,
+		sub { $compacted = $self->compact($leader, $revision) if $compact },
+		command_line($self->generator($on_follower ? $leader % 3 + 1 : $leader, $by_sql), %options)
+	);
 	my $backlog = $compact ? max(0, $compacted->() - $run{to} / 1e6) : 0;
 	die "the leader has changed\n" if $self->leader != $leader;
 	$checkpoints = $self->checkpoints($leader) - $checkpoints;
@@ -172,21 +201,25 @@ sub measure
 	$self->settle;
 	my $deferred = $usage->by_kind($run{ended}, $usage->sample_now);
 	my $during = $usage->by_kind($run{from} / 1e6, $run{to} / 1e6);
-	my %cpu = map { ($_ => 1e6 * ($during->{$_} / $run{operations} + (/sessions/ ? 0 : $deferred->{$_} / $run{all}))) } keys %$during;
+	my %cpu = map {
+		($_ => 1e6 *
+			  ($during->{$_} / $run{operations} + (/sessions/ ? 0 : $deferred->{$_} / $run{all})))
+	} keys %$during;
 	my $store = $self->store_size($leader);
 	return {
 		%cpu,
-		ops         => $run{operations} / ($options{seconds} + $backlog),
-		backlog     => $backlog,
-		p50         => $run{p50} / 1e3,
-		p99         => $run{p99} / 1e3,
-		cpu         => sum0(values %cpu),
-		disk        => (Bench::Usage::written_to_device($self->{dir}) - $written) / $run{all},
-		dirtied     => ($usage->dirtied - $dirtied) / $run{all},
-		memory      => $run{memory},
-		store       => $store,
-		growth      => ($store - $size) / $run{all},
-		checkpoints => $checkpoints };
+		ops => $run{operations} / ($options{seconds} + $backlog),
+		backlog => $backlog,
+		p50 => $run{p50} / 1e3,
+		p99 => $run{p99} / 1e3,
+		cpu => sum0(values %cpu),
+		disk => (Bench::Usage::written_to_device($self->{dir}) - $written) / $run{all},
+		dirtied => ($usage->dirtied - $dirtied) / $run{all},
+		memory => $run{memory},
+		store => $store,
+		growth => ($store - $size) / $run{all},
+		checkpoints => $checkpoints
+	};
 }
 
 1;

@@ -39,7 +39,12 @@ sub numbered
 }
 
 sub large { my ($cluster, $keys) = @_; return numbered($cluster, $keys, size => 4096) }
-sub pages { my ($cluster, $keys) = @_; return numbered($cluster, $keys, $keys > 100 ? () : (name => new_name())) }
+
+sub pages
+{
+	my ($cluster, $keys) = @_;
+	return numbered($cluster, $keys, $keys > 100 ? () : (name => new_name()));
+}
 
 sub objects
 {
@@ -61,7 +66,12 @@ sub deleted
 {
 	my ($cluster, $keys) = @_;
 	return (name => new_name()) if $keys == 0;
-	fill_once($cluster, workload => 'fill_deleted', name => "deleted$keys", keys => $keys, size => 0);
+	fill_once(
+		$cluster,
+		workload => 'fill_deleted',
+		name => "deleted$keys",
+		keys => $keys,
+		size => 0);
 	return (name => "deleted$keys");
 }
 
@@ -85,7 +95,11 @@ sub free_lock
 sub versions
 {
 	my ($cluster, $keys) = @_;
-	fill_once($cluster, workload => 'fill_versions', name => "versions$keys", keys => $keys + SERVICES);
+	fill_once(
+		$cluster,
+		workload => 'fill_versions',
+		name => "versions$keys",
+		keys => $keys + SERVICES);
 	return (name => "versions$keys");
 }
 

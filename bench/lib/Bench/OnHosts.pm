@@ -24,42 +24,57 @@ my $steady = abs_path(dirname(__FILE__) . '/../../tools/steady.pl');
 sub start_quorum
 {
 	my ($class, $bed) = @_;
-	return bless { name => 'pg_quorum', hosts => [ $bed->cluster(3, '--client-url', 'http://' . ENDPOINT) ] }, $class;
+	return bless {
+		name => 'pg_quorum',
+		hosts => [ $bed->cluster(3, '--client-url', 'http://' . ENDPOINT) ]
+	}, $class;
 }
 
 # The flags that give an etcd the timeouts of this pg_quorum
 sub timeouts
 {
 	my ($self) = @_;
-	return map { ('--' . tr/_/-/r, ($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'")) }
-	  qw(heartbeat_interval election_timeout);
+	return map {
+		(   '--' . tr/_/-/r,
+			($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'"))
+	} qw(heartbeat_interval election_timeout);
 }
 
 # An etcd with TLS between its members too.
 sub start_etcd
 {
 	my ($class, $bed, $program, @flags) = @_;
-	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/ or die "$program is not an etcd\n";
+	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/
+	  or die "$program is not an etcd\n";
 	my @hosts = map { $bed->add("e$_") } 1 .. 3;
 	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
 	my @servers = map {
-		$_->start([
-			$program, '--name', $_->name, '--data-dir', '/srv/etcd', '--peer-auto-tls',
-			'--listen-client-urls', 'http://' . ENDPOINT, '--advertise-client-urls', 'http://' . ENDPOINT,
-			'--listen-peer-urls', $url{ $_->name }, '--initial-advertise-peer-urls', $url{ $_->name },
-			'--initial-cluster', join(',', map { "$_=$url{$_}" } sort keys %url),
-			'--logger', 'zap', '--log-outputs', '/var/log/etcd.log', @flags ])
+		$_->start(
+			[
+				$program, '--name',
+				$_->name, '--data-dir',
+				'/srv/etcd', '--peer-auto-tls',
+				'--listen-client-urls', 'http://' . ENDPOINT,
+				'--advertise-client-urls', 'http://' . ENDPOINT,
+				'--listen-peer-urls', $url{ $_->name },
+				'--initial-advertise-peer-urls', $url{ $_->name },
+				'--initial-cluster', join(',', map { "$_=$url{$_}" } sort keys %url),
+				'--logger', 'zap',
+				'--log-outputs', '/var/log/etcd.log',
+				@flags
+			])
 	} @hosts;
 	return bless { name => "etcd $version", hosts => \@hosts, servers => \@servers }, $class;
 }
 
-sub name  { my ($self) = @_; return $self->{name} }
+sub name { my ($self) = @_; return $self->{name} }
 sub hosts { my ($self) = @_; return @{ $self->{hosts} } }
 
 sub post
 {
 	my ($host, $path, $body) = @_;
-	return decode_json($host->must([ qw(curl -sf -m 2 -d), $body, 'http://' . ENDPOINT . "/v3/$path" ]));
+	return decode_json(
+		$host->must([ qw(curl -sf -m 2 -d), $body, 'http://' . ENDPOINT . "/v3/$path" ]));
 }
 
 # Wait until all members take writes and name the same leader.  Returns the term,
@@ -67,13 +82,21 @@ sub post
 sub settle
 {
 	my ($self) = @_;
-	my $state = wait_until(120, "agreement of the members of $self->{name}", sub {
-		post($_, 'kv/put', '{"key":"YQ=="}') for $self->hosts;
-		my @status = map { post($_, 'maintenance/status', '{}') } $self->hosts;
-		return if uniq(map { "$_->{leader} $_->{raftTerm}" } @status) != 1;
-		my $leader = first { $status[$_]{leader} eq $status[$_]{header}{member_id} } 0 .. $#status;
-		return defined $leader && [ $status[0]{raftTerm}, @{ $self->{hosts} }[ $leader, grep { $_ != $leader } 0 .. $#status ] ];
-	});
+	my $state = wait_until(
+		120,
+		"agreement of the members of $self->{name}",
+		sub {
+			post($_, 'kv/put', '{"key":"YQ=="}') for $self->hosts;
+			my @status = map { post($_, 'maintenance/status', '{}') } $self->hosts;
+			return if uniq(map { "$_->{leader} $_->{raftTerm}" } @status) != 1;
+			my $leader =
+			  first { $status[$_]{leader} eq $status[$_]{header}{member_id} } 0 .. $#status;
+			return defined $leader
+			  && [
+			  $status[0]{raftTerm},
+			  @{ $self->{hosts} }[ $leader, grep { $_ != $leader } 0 .. $#status ]
+			  ];
+		});
 	return @$state;
 }
 
@@ -94,7 +117,8 @@ sub puts
 	for my $line (map { $_->output =~ /(.*)\n/g } @{ $self->{clients} })
 	{
 		my ($sent, $ended, $outcome) = split(' ', $line);
-		push @puts, { sent => $sent, ended => $ended, ms => 1000 * ($ended - $sent), ok => $outcome eq 'ok' };
+		push @puts,
+		  { sent => $sent, ended => $ended, ms => 1000 * ($ended - $sent), ok => $outcome eq 'ok' };
 	}
 	return @puts;
 }

@@ -43,7 +43,9 @@ sub figure
 sub pair
 {
 	my ($row, $what, $unit) = @_;
-	return join('; ', map { figure(defined $_ ? $_ / $unit : undef) } map { scalar value($row, $_, $what) } qw(etcd pg_quorum));
+	return join('; ',
+		map { figure(defined $_ ? $_ / $unit : undef) }
+		map { scalar value($row, $_, $what) } qw(etcd pg_quorum));
 }
 
 # The ratio of each round, in their order
@@ -52,7 +54,9 @@ sub by_round
 	my ($row, $what) = @_;
 	my ($theirs, $ours) = map { $row->{results}{$_} // [] } qw(etcd pg_quorum);
 	return '-' if @$theirs != @$ours;
-	return join(', ', map { figure($theirs->[$_]{$what} ? $ours->[$_]{$what} / $theirs->[$_]{$what} : undef) } 0 .. $#$ours);
+	return join(', ',
+		map { figure($theirs->[$_]{$what} ? $ours->[$_]{$what} / $theirs->[$_]{$what} : undef) }
+		  0 .. $#$ours);
 }
 
 # A row's figure as a multiple of another row's, on the same side
@@ -70,7 +74,8 @@ sub table
 {
 	my ($rows, @columns) = @_;
 	return '' unless @$rows;
-	unshift @columns, [ 'workload', sub { $_->{title} } ], [ 'clients', sub { whole($_->{clients}) } ];
+	unshift @columns, [ 'workload', sub { $_->{title} } ],
+	  [ 'clients', sub { whole($_->{clients}) } ];
 	my $text = "\n| " . join(' | ', map { $_->[0] } @columns) . " |\n" . '|---' x @columns . "|\n";
 	for (@$rows)
 	{
@@ -94,59 +99,74 @@ sub by_age
 	my @new = grep { $_->{store} eq 'new' } @rows;
 	my $growth = sub {
 		my $row = $_;
-		return join('; ', map { relative($row, row_like($row, $row->{name}, @new), $_, 'cpu') } qw(etcd pg_quorum));
+		return join('; ',
+			map { relative($row, row_like($row, $row->{name}, @new), $_, 'cpu') }
+			  qw(etcd pg_quorum));
 	};
-	return table(\@rows,
-		[ 'keys',                  sub { whole($_->{keys}) } ],
-		[ 'p50, ms',               sub { pair($_, 'p50', 1) } ],
-		[ 'CPU, us',               sub { pair($_, 'cpu', 1) } ],
+	return table(
+		\@rows,
+		[ 'keys', sub { whole($_->{keys}) } ],
+		[ 'p50, ms', sub { pair($_, 'p50', 1) } ],
+		[ 'CPU, us', sub { pair($_, 'cpu', 1) } ],
 		[ 'CPU, to the new store', $growth ]);
 }
 
 sub beside_table
 {
 	my (@rows) = @_;
-	return table(\@rows,
-		[ 'a second',     sub { figure(value($_, 'pg_quorum', 'ops')) } ],
-		[ 'to the table', sub { relative($_, row_like($_, $_->{base}, @rows), 'pg_quorum', 'ops') } ],
-		[ 'p99, ms',      sub { figure(value($_, 'pg_quorum', 'p99')) } ],
-		[ 'CPU, us',      sub { figure(value($_, 'pg_quorum', 'cpu')) } ]);
+	return table(
+		\@rows,
+		[ 'a second', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
+		[
+			'to the table',
+			sub { relative($_, row_like($_, $_->{base}, @rows), 'pg_quorum', 'ops') }
+		],
+		[ 'p99, ms', sub { figure(value($_, 'pg_quorum', 'p99')) } ],
+		[ 'CPU, us', sub { figure(value($_, 'pg_quorum', 'cpu')) } ]);
 }
 
 sub speed
 {
 	my (@rows) = @_;
-	return table(\@rows,
-		[ 'etcd, a second',      sub { figure(value($_, 'etcd',      'ops')) } ],
+	return table(
+		\@rows,
+		[ 'etcd, a second', sub { figure(value($_, 'etcd', 'ops')) } ],
 		[ 'pg_quorum, a second', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
-		[ 'ratio',               sub { figure(ratio($_, 'ops')) } ],
-		[ 'p99, ms',             sub { pair($_, 'p99', 1) } ],
-		[ 'CPU, us',             sub { pair($_, 'cpu', 1) } ],
-		[ 'CPU, ratio',          sub { figure(ratio($_, 'cpu')) } ]);
+		[ 'ratio', sub { figure(ratio($_, 'ops')) } ],
+		[ 'p99, ms', sub { pair($_, 'p99', 1) } ],
+		[ 'CPU, us', sub { pair($_, 'cpu', 1) } ],
+		[ 'CPU, ratio', sub { figure(ratio($_, 'cpu')) } ]);
 }
 
 sub space
 {
 	my (@rows) = @_;
-	return table(\@rows,
-		[ 'disk, kB',    sub { pair($_, 'disk', 1e3) } ],
+	return table(
+		\@rows,
+		[ 'disk, kB', sub { pair($_, 'disk', 1e3) } ],
 		[ 'disk, ratio', sub { figure(ratio($_, 'disk')) } ],
-		[ 'backlog, s',  sub { pair($_, 'backlog', 1) } ],
-		[ 'store, MB',   sub { pair($_, 'store',   1e6) } ],
-		[ 'memory, MB',  sub { pair($_, 'memory',  1e6) } ]);
+		[ 'backlog, s', sub { pair($_, 'backlog', 1) } ],
+		[ 'store, MB', sub { pair($_, 'store', 1e6) } ],
+		[ 'memory, MB', sub { pair($_, 'memory', 1e6) } ]);
 }
 
 sub details
 {
 	my (@rows) = @_;
-	return table(\@rows,
-		[ 'rounds',               sub { "$_->{rounds} of $_->{seconds} s" } ],
-		[ 'ratio by round',       sub { by_round($_, 'ops') } ],
+	return table(
+		\@rows,
+		[ 'rounds', sub { "$_->{rounds} of $_->{seconds} s" } ],
+		[ 'ratio by round', sub { by_round($_, 'ops') } ],
 		[ 'disk, ratio by round', sub { by_round($_, 'disk') } ],
-		[ 'p50, ms',              sub { pair($_, 'p50',     1) } ],
-		[ 'dirtied, kB',          sub { pair($_, 'dirtied', 1e3) } ],
-		[ 'growth, kB',           sub { pair($_, 'growth',  1e3) } ],
-		[ 'checkpoints',          sub { join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0' } ]);
+		[ 'p50, ms', sub { pair($_, 'p50', 1) } ],
+		[ 'dirtied, kB', sub { pair($_, 'dirtied', 1e3) } ],
+		[ 'growth, kB', sub { pair($_, 'growth', 1e3) } ],
+		[
+			'checkpoints',
+			sub {
+				join(', ', map { $_->{checkpoints} } @{ $_->{results}{pg_quorum} // [] }) || '0';
+			}
+		]);
 }
 
 sub tables
@@ -154,19 +174,31 @@ sub tables
 	my (@rows) = @_;
 	my @main = grep { !$_->{series} } @rows;
 	return join('',
-		by_age(grep { $_->{fewer} } @rows), beside_table(grep { $_->{store} eq 'table' } @rows),
-		speed(@main), space(@main), details(@main),
-		"\nA pair of figures is etcd's, then pg_quorum's. CPU, disk, dirtied and growth are for one operation.\n");
+		by_age(grep { $_->{fewer} } @rows),
+		beside_table(grep { $_->{store} eq 'table' } @rows),
+		speed(@main),
+		space(@main),
+		details(@main),
+		"\nA pair of figures is etcd's, then pg_quorum's. CPU, disk, dirtied and growth are for one operation.\n"
+	);
 }
 
 sub processes
 {
 	my (@rows) = @_;
 	@rows = grep { $_->{results}{pg_quorum} } @rows;
-	my @kinds = sort { $a cmp $b } uniq map { /^(?:leader|followers) (\w+)/ } map { keys %$_ } map { @{ $_->{results}{pg_quorum} } } @rows;
+	my @kinds =
+	  sort { $a cmp $b } uniq map { /^(?:leader|followers) (\w+)/ }
+	  map { keys %$_ } map { @{ $_->{results}{pg_quorum} } } @rows;
 	my $column = sub {
 		my ($kind) = @_;
-		return [ $kind, sub { figure(value($_, 'pg_quorum', "leader $kind")) . '; ' . figure(value($_, 'pg_quorum', "followers $kind") / 2) } ];
+		return [
+			$kind,
+			sub {
+				figure(value($_, 'pg_quorum', "leader $kind")) . '; '
+				  . figure(value($_, 'pg_quorum', "followers $kind") / 2);
+			}
+		];
 	};
 	return table(\@rows, map { $column->($_) } @kinds)
 	  . "\nProcessor time of pg_quorum for one operation, in us: on the leader, then on one follower.\n";
@@ -179,19 +211,28 @@ sub tsv
 	my $pair = sub {
 		my ($what) = @_;
 		my $name = $name{$what} // $what;
-		return ([ "peer $name", sub { value($_, 'etcd', $what) } ], [ "our $name", sub { value($_, 'pg_quorum', $what) } ]);
+		return (
+			[ "peer $name", sub { value($_, 'etcd', $what) } ],
+			[ "our $name", sub { value($_, 'pg_quorum', $what) } ]);
 	};
 	my @columns = (
-		[ 'workload', sub { $_->{title} } ], [ 'clients', sub { $_->{clients} } ],
-		$pair->('ops'), [ 'ratio', sub { ratio($_, 'ops') } ], (map { $pair->($_) } qw(p50 p99 cpu)),
-		[ 'peer', sub { $peer } ], (map { $pair->($_) } qw(disk dirtied memory store growth backlog)),
-		[ 'name', sub { $_->{name} } ], [ 'keys', sub { $_->{keys} } ]);
+		[ 'workload', sub { $_->{title} } ],
+		[ 'clients', sub { $_->{clients} } ],
+		$pair->('ops'),
+		[ 'ratio', sub { ratio($_, 'ops') } ],
+		(map { $pair->($_) } qw(p50 p99 cpu)),
+		[ 'peer', sub { $peer } ],
+		(map { $pair->($_) } qw(disk dirtied memory store growth backlog)),
+		[ 'name', sub { $_->{name} } ],
+		[ 'keys', sub { $_->{keys} } ]);
 	my @lines = join("\t", map { $_->[0] } @columns);
 	for (@rows)
 	{
 		my @cells;
 		for my $column (@columns) { push @cells, $column->[1]->() // '' }
-		push @lines, join("\t", map { /^-?[\d.]+(e-?\d+)?\z/ && $_ != int($_) ? sprintf('%.3f', $_) : $_ } @cells);
+		push @lines,
+		  join("\t",
+			map { /^-?[\d.]+(e-?\d+)?\z/ && $_ != int($_) ? sprintf('%.3f', $_) : $_ } @cells);
 	}
 	return map { "$_\n" } @lines;
 }

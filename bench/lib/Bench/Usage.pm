@@ -35,7 +35,12 @@ sub new
 }
 
 sub servers { my ($self) = @_; return keys %{ $self->{role_of} } }
-sub children { my (@pids) = @_; return map { split(' ', file_content("/proc/$_/task/$_/children")) } @pids }
+
+sub children
+{
+	my (@pids) = @_;
+	return map { split(' ', file_content("/proc/$_/task/$_/children")) } @pids;
+}
 sub processes { my ($self) = @_; return ($self->servers, children($self->servers)) }
 
 # The clock of a process, which clock_getcpuclockid(3) returns.  It contains all
@@ -56,12 +61,13 @@ sub kind_of
 	my ($self, $pid) = @_;
 	return $self->{kind_of}{$pid} if $self->{kind_of}{$pid};
 	my ($title) = file_content("/proc/$pid/cmdline") =~ /^postgres: ([^\0]+)/ or return 'sessions';
-	return $self->{kind_of}{$pid} =
-	    $title =~ /^pg_quorum (\w+)/ ? $1
-	  : $title =~ /^quorum_peer /    ? 'links'
-	  : $title =~ /^postgres /       ? 'sessions'
-	  : $title =~ /^checkpointer/    ? 'checkpointer'
-	  :                                'others';
+	return
+	  $self->{kind_of}{$pid} =
+		$title =~ /^pg_quorum (\w+)/ ? $1
+	  : $title =~ /^quorum_peer / ? 'links'
+	  : $title =~ /^postgres / ? 'sessions'
+	  : $title =~ /^checkpointer/ ? 'checkpointer'
+	  : 'others';
 }
 
 # The time used until now by each "ROLE KIND"; nothing if a child started or ended meanwhile.
@@ -73,7 +79,7 @@ sub times_used
 	for my $server ($self->servers)
 	{
 		my $role = $self->{role_of}{$server};
-		$time{"$role others"}   += clock_of($server);
+		$time{"$role others"} += clock_of($server);
 		$time{"$role sessions"} += time_of_ended_children($server);
 		$time{ "$role " . $self->kind_of($_) } += clock_of($_) for children($server);
 	}
@@ -109,7 +115,8 @@ sub used_at
 	die "the processor time of the servers could not be read\n" if @samples < 2;
 	shift @samples while @samples > 2 && $samples[1][0] < $moment;
 	my ($early, $late) = map { $_->[1]{$kind} // 0 } @samples[ 0, 1 ];
-	return $early + ($late - $early) * ($moment - $samples[0][0]) / ($samples[1][0] - $samples[0][0]);
+	return $early +
+	  ($late - $early) * ($moment - $samples[0][0]) / ($samples[1][0] - $samples[0][0]);
 }
 
 # Processor time in seconds, user and system, for each "ROLE KIND".
@@ -141,8 +148,12 @@ sub dirtied
 	while ("@processes" ne join(' ', $self->processes))
 	{
 		@processes = $self->processes;
-		$bytes = sum0(map { file_content("/proc/$_/io") =~ /^write_bytes: (\d+)\ncancelled_write_bytes: (\d+)/m ? $1 - $2 : 0 }
-			  @processes);
+		$bytes = sum0(
+			map {
+				file_content("/proc/$_/io") =~ /^write_bytes: (\d+)\ncancelled_write_bytes: (\d+)/m
+				  ? $1 - $2
+				  : 0
+			} @processes);
 	}
 	return $bytes;
 }
@@ -151,7 +162,8 @@ sub dirtied
 sub memory
 {
 	my ($self) = @_;
-	return 1024 * sum0(map { file_content("/proc/$_/smaps_rollup") =~ /^Pss: +(\d+)/m } $self->processes);
+	return 1024 *
+	  sum0(map { file_content("/proc/$_/smaps_rollup") =~ /^Pss: +(\d+)/m } $self->processes);
 }
 
 1;

@@ -23,19 +23,26 @@ my %SERVICE = (https => '_etcd-server-ssl', http => '_etcd-server');
 sub members
 {
 	my ($options) = @_;
-	my ($domain, $suffix, $advertised) = @$options{qw(discovery-srv discovery-srv-name initial-advertise-peer-urls)};
+	my ($domain, $suffix, $advertised) =
+	  @$options{qw(discovery-srv discovery-srv-name initial-advertise-peer-urls)};
 	my (@urls, @problems, @own, @others);
 	for my $scheme (qw(https http))
 	{
-		my ($targets, $problem) = targets($SERVICE{$scheme} . ($suffix eq '' ? '' : "-$suffix") . "._tcp.$domain");
+		my ($targets, $problem) =
+		  targets($SERVICE{$scheme} . ($suffix eq '' ? '' : "-$suffix") . "._tcp.$domain");
 		push @urls, map { "$scheme://$_" } @$targets;
 		push @problems, $problem // ();
 	}
-	fail('--discovery-srv has found no member: ' . join('; ', @problems), 'Check --discovery-srv, --discovery-srv-name and /etc/resolv.conf.') if !@urls;
+	fail(
+		'--discovery-srv has found no member: ' . join('; ', @problems),
+		'Check --discovery-srv, --discovery-srv-name and /etc/resolv.conf.') if !@urls;
 	PgQuorum::Launcher::Log::line(warn => $_) for @problems;
 
 	my %own_scheme;
-	for my $url (grep { /\Ahttp/ } @$advertised) { $own_scheme{$_} = (url_parts($url))[0] for sockets($url) }
+	for my $url (grep { /\Ahttp/ } @$advertised)
+	{
+		$own_scheme{$_} = (url_parts($url))[0] for sockets($url);
+	}
 	for my $url (sort @urls)
 	{
 		my @sockets = sockets($url) or next;
@@ -44,9 +51,13 @@ sub members
 		push @others, ($url =~ s{.*/}{}r) . "=$url" if !@schemes;
 		push @own, $url if any { $url =~ /\A$_:/ } @schemes;
 	}
-	fail('cannot find local member ' . shown($options->{name}) . ' in the SRV records, which have ' . join(',', sort @urls),
-		'One of them needs the scheme, the address and the port of --initial-advertise-peer-urls, which is ' . join(',', @$advertised) . '.')
-	  if !@own;
+	fail(
+		'cannot find local member '
+		  . shown($options->{name})
+		  . ' in the SRV records, which have '
+		  . join(',', sort @urls),
+		'One of them needs the scheme, the address and the port of --initial-advertise-peer-urls, which is '
+		  . join(',', @$advertised) . '.') if !@own;
 	if ($options->{'initial-cluster-state'} eq 'existing')
 	{
 		fail('the SRV records have no other member, whose cluster this one could join') if !@others;
@@ -60,10 +71,18 @@ sub members
 sub targets
 {
 	my ($name) = @_;
-	eval { require Net::DNS; 1 } or fail('--discovery-srv needs the Perl module Net::DNS', 'Install the package libnet-dns-perl or perl-Net-DNS.');
+	eval { require Net::DNS; 1 }
+	  or fail(
+		'--discovery-srv needs the Perl module Net::DNS',
+		'Install the package libnet-dns-perl or perl-Net-DNS.');
 	# otherwise it would also read files in the home and the working directory, and wait for minutes
-	my $resolver = Net::DNS::Resolver->new((map { (config_file => $_) } grep { -r } '/etc/resolv.conf'), retrans => 3, retry => 2, tcp_timeout => 10);
-	fail(shown($name) . ' is no valid name', 'Check --discovery-srv and --discovery-srv-name.') if !eval { Net::DNS::Domain->new($name) };
+	my $resolver = Net::DNS::Resolver->new(
+		(map { (config_file => $_) } grep { -r } '/etc/resolv.conf'),
+		retrans => 3,
+		retry => 2,
+		tcp_timeout => 10);
+	fail(shown($name) . ' is no valid name', 'Check --discovery-srv and --discovery-srv-name.')
+	  if !eval { Net::DNS::Domain->new($name) };
 	# the order of resolv.conf(5), which search() of Net::DNS does not keep
 	my @longer = $name =~ /\.\z/ ? () : map { "$name.$_" } grep { $_ ne '.' } $resolver->searchlist;
 	my $problem = shown($name) . ' has no SRV record';
@@ -71,9 +90,12 @@ sub targets
 	{
 		my $reply = $resolver->query($full, 'SRV');
 		# the target "." says that there is no such service
-		my @targets = uniq grep { PgQuorum::Address::parse($_) } map { $_->target . ':' . $_->port } grep { $_->type eq 'SRV' } $reply ? $reply->answer : ();
+		my @targets = uniq grep { PgQuorum::Address::parse($_) }
+		  map { $_->target . ':' . $_->port }
+		  grep { $_->type eq 'SRV' } $reply ? $reply->answer : ();
 		return \@targets if @targets;
-		$problem = 'could not look up ' . shown($full) . ': ' . $resolver->errorstring if $resolver->errorstring !~ /\A(?:NXDOMAIN|NOERROR)\z/;
+		$problem = 'could not look up ' . shown($full) . ': ' . $resolver->errorstring
+		  if $resolver->errorstring !~ /\A(?:NXDOMAIN|NOERROR)\z/;
 	}
 	return ([], $problem);
 }
@@ -94,9 +116,14 @@ sub check_domain
 	my ($options, $url) = @_;
 	my ($scheme, $host) = url_parts($url);
 	my $domain = $options->{'discovery-srv'} =~ s/\.\z//r;
-	return if $scheme ne 'https' || $options->{'peer-trusted-ca-file'} || $options->{'peer-auto-tls'} && !$options->{'peer-cert-file'};
-	fail("the SRV record for $url is outside of the domain " . shown($domain), 'Use hosts in that domain, or set --peer-trusted-ca-file.')
-	  if $host !~ /(?:\A|\.)\Q$domain\E\z/i;
+	return
+		 if $scheme ne 'https'
+	  || $options->{'peer-trusted-ca-file'}
+	  || $options->{'peer-auto-tls'} && !$options->{'peer-cert-file'};
+	fail(
+		"the SRV record for $url is outside of the domain " . shown($domain),
+		'Use hosts in that domain, or set --peer-trusted-ca-file.'
+	) if $host !~ /(?:\A|\.)\Q$domain\E\z/i;
 	return;
 }
 

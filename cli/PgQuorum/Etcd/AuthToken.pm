@@ -23,12 +23,20 @@ sub complete
 	my ($options) = @_;
 	my ($kind, $rest) = $options->{'auth-token'} =~ /\A\s*([^,]*?)\s*(?:,(.*))?\z/s;
 	my @items = @{ value_of(list => $rest // '') };
-	fail('invalid --auth-token', 'Write simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE.') if $kind !~ /\A(?:simple|jwt|)\z/ || grep { !/=/ } @items;
-	my @known = $kind eq 'jwt' ? map { /\A(sign-method|pub-key|priv-key|ttl)\s*=\s*(.+)/s ? option("$1", "$2") : () } @items : ();
+	fail('invalid --auth-token',
+		'Write simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE.')
+	  if $kind !~ /\A(?:simple|jwt|)\z/ || grep { !/=/ } @items;
+	my @known =
+	  $kind eq 'jwt'
+	  ? map { /\A(sign-method|pub-key|priv-key|ttl)\s*=\s*(.+)/s ? option("$1", "$2") : () } @items
+	  : ();
 	$options->{'auth-token'} = join(',', $kind, @known);
 	return (
-		@known < @items ? [ warn => '--auth-token has unknown or empty options, which are ignored' ] : (),
-		$kind eq ''     ? [ warn => '--auth-token is empty, so nobody can log in with a password' ]  : ());
+		@known < @items
+		? [ warn => '--auth-token has unknown or empty options, which are ignored' ]
+		: (),
+		$kind eq '' ? [ warn => '--auth-token is empty, so nobody can log in with a password' ] : ()
+	);
 }
 
 sub option
@@ -36,7 +44,8 @@ sub option
 	my ($name, $value) = @_;
 	return "$name=" . File::Spec->rel2abs($value) if $name =~ /-key/;
 	my ($ms) = $name eq 'ttl' ? value_of(duration => $value) : ();
-	return defined $ms ? sprintf('ttl=%ds', max(1, min($ms / 1000, 10_000 * 3600))) : "$name=$value";
+	return
+	  defined $ms ? sprintf('ttl=%ds', max(1, min($ms / 1000, 10_000 * 3600))) : "$name=$value";
 }
 
 1;

@@ -25,13 +25,17 @@ sub check
 {
 	my ($options) = @_;
 	my $most = PgQuorum::Etcd::Flags::find('bcrypt-cost')->{limits}[1];
-	fail("--bcrypt-cost is too high: the most is $most", 'All clients wait while a password is checked.') if $options->{'bcrypt-cost'} > $most;
+	fail(
+		"--bcrypt-cost is too high: the most is $most",
+		'All clients wait while a password is checked.') if $options->{'bcrypt-cost'} > $most;
 	check_choice($options, 'log-level', 'debug|info|warn|error|panic|fatal');
 	check_urls($options);
 	check_times($options);
 	check_compaction($options);
 	check_tls_versions($options);
-	return (check_tls($options, '', @CLIENT_LISTENERS), check_tls($options, 'peer-', 'listen-peer-urls'));
+	return (
+		check_tls($options, '', @CLIENT_LISTENERS),
+		check_tls($options, 'peer-', 'listen-peer-urls'));
 }
 
 # In place of a cost that bcrypt does not have, etcd takes its default.
@@ -53,7 +57,8 @@ sub check_urls
 		for my $url (@{ $options->{$name} })
 		{
 			my (undef, $host, $port) = url_parts($url);
-			fail("expected IP in URL for binding ($url)", "The hosts of --$name are IP addresses or localhost.")
+			fail("expected IP in URL for binding ($url)",
+				"The hosts of --$name are IP addresses or localhost.")
 			  if defined $port && $host ne 'localhost' && !PgQuorum::Address::is_ip($host);
 		}
 	}
@@ -65,8 +70,11 @@ sub check_times
 	my ($options) = @_;
 	my ($heartbeat, $election) = @$options{qw(heartbeat-interval election-timeout)};
 	fail('--heartbeat-interval must be >0') if $heartbeat == 0;
-	fail("--election-timeout[${election}ms] should be at least 5 times --heartbeat-interval[${heartbeat}ms]") if $election < 5 * $heartbeat;
-	fail("--election-timeout[${election}ms] is too long, and should be set less than 50000ms") if $election > 50_000;
+	fail(
+		"--election-timeout[${election}ms] should be at least 5 times --heartbeat-interval[${heartbeat}ms]"
+	) if $election < 5 * $heartbeat;
+	fail("--election-timeout[${election}ms] is too long, and should be set less than 50000ms")
+	  if $election > 50_000;
 	return;
 }
 
@@ -75,8 +83,10 @@ sub check_compaction
 	my ($options) = @_;
 	check_choice($options, 'auto-compaction-mode', 'periodic|revision');
 	my $retention = $options->{'auto-compaction-retention'};
-	fail('invalid value ' . shown($retention) . ' for --auto-compaction-retention', 'Write a number of hours or of revisions, or a time such as 30m.')
-	  if $retention !~ /\A\d+\z/a && !defined((value_of(duration => $retention))[0]);
+	fail(
+		'invalid value ' . shown($retention) . ' for --auto-compaction-retention',
+		'Write a number of hours or of revisions, or a time such as 30m.'
+	) if $retention !~ /\A\d+\z/a && !defined((value_of(duration => $retention))[0]);
 	return;
 }
 
@@ -84,10 +94,14 @@ sub check_tls_versions
 {
 	my ($options) = @_;
 	my ($least, $most, $suites) = @$options{qw(tls-min-version tls-max-version cipher-suites)};
-	check_choice($options, $_, 'TLS1.2|TLS1.3') for grep { $options->{$_} ne '' } qw(tls-min-version tls-max-version);
-	fail("--tls-min-version ($least) is greater than --tls-max-version ($most)") if $most ne '' && $least gt $most;
-	fail('cipher suites cannot be configured when only TLS1.3 is enabled') if $least eq 'TLS1.3' && @$suites;
-	fail('unexpected TLS cipher suite ' . shown($_), 'The names are those of Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.')
+	check_choice($options, $_, 'TLS1.2|TLS1.3')
+	  for grep { $options->{$_} ne '' } qw(tls-min-version tls-max-version);
+	fail("--tls-min-version ($least) is greater than --tls-max-version ($most)")
+	  if $most ne '' && $least gt $most;
+	fail('cipher suites cannot be configured when only TLS1.3 is enabled')
+	  if $least eq 'TLS1.3' && @$suites;
+	fail('unexpected TLS cipher suite ' . shown($_),
+		'The names are those of Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.')
 	  for grep { !PgQuorum::Etcd::Tls::is_cipher_suite($_) } @$suites;
 	return;
 }
@@ -96,29 +110,46 @@ sub check_tls_versions
 sub check_tls
 {
 	my ($options, $prefix, @listeners) = @_;
-	my @urls     = map { @{ $options->{$_} } } @listeners;
+	my @urls = map { @{ $options->{$_} } } @listeners;
 	my ($secure) = grep { PgQuorum::Etcd::Tls::is_secure($_) } @urls;
-	my $files    = $options->{"${prefix}cert-file"};
+	my $files = $options->{"${prefix}cert-file"};
 	for my $pair ($prefix ? ('peer-', 'peer-client-') : $secure ? '' : ())
 	{
-		fail("--${pair}cert-file and --${pair}key-file must both be set") if $options->{"${pair}cert-file"} xor $options->{"${pair}key-file"};
+		fail("--${pair}cert-file and --${pair}key-file must both be set")
+		  if $options->{"${pair}cert-file"} xor $options->{"${pair}key-file"};
 	}
-	fail("TLS key and certificate are required for $secure", "Set --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls.")
+	fail("TLS key and certificate are required for $secure",
+		"Set --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls.")
 	  if $secure && !$files && !$options->{"${prefix}auto-tls"};
-	fail('--self-signed-cert-validity must be greater than 0') if $options->{"${prefix}auto-tls"} && !$files && $options->{'self-signed-cert-validity'} == 0;
+	fail('--self-signed-cert-validity must be greater than 0')
+	  if $options->{"${prefix}auto-tls"} && !$files && $options->{'self-signed-cert-validity'} == 0;
 
-	my $is_set   = sub { return grep { ref $options->{$_} ? @{ $options->{$_} } : $options->{$_} } @_ };
-	my @demands  = $is_set->("${prefix}trusted-ca-file", "${prefix}client-cert-auth");
-	my @narrows  = $is_set->($prefix ? qw(peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file) : qw(client-cert-allowed-hostname client-crl-file));
-	fail('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive') if $files && grep({ /allowed/ } @narrows) > 1;
+	my $is_set = sub {
+		return grep { ref $options->{$_} ? @{ $options->{$_} } : $options->{$_} } @_;
+	};
+	my @demands = $is_set->("${prefix}trusted-ca-file", "${prefix}client-cert-auth");
+	my @narrows = $is_set->(
+		$prefix
+		? qw(peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file)
+		: qw(client-cert-allowed-hostname client-crl-file));
+	fail('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive')
+	  if $files && grep({ /allowed/ } @narrows) > 1;
 	# etcd drops them when it makes a certificate
-	fail("--$_ has no effect with --${prefix}auto-tls, and concerns security", "Remove it, or set --${prefix}cert-file and --${prefix}key-file.")
-	  for $secure && !$files ? (@demands, @narrows) : ();
-	fail("--$_ needs --${prefix}trusted-ca-file or --${prefix}client-cert-auth", 'Without them, nobody is asked for a certificate.')
+	fail(
+		"--$_ has no effect with --${prefix}auto-tls, and concerns security",
+		"Remove it, or set --${prefix}cert-file and --${prefix}key-file."
+	) for $secure && !$files ? (@demands, @narrows) : ();
+	fail("--$_ needs --${prefix}trusted-ca-file or --${prefix}client-cert-auth",
+		'Without them, nobody is asked for a certificate.')
 	  for $secure && !@demands ? grep { $_ ne 'peer-crl-file' } @narrows : ();
 
-	my @plain = grep { !PgQuorum::Etcd::Tls::is_secure($_) } map { @{ $options->{$_} } } grep { !/metrics/ } @listeners;
-	return $files || @demands || @narrows ? map { [ warn => "$_ is served without TLS, so nobody is asked for a certificate there" ] } @plain : ();
+	my @plain = grep { !PgQuorum::Etcd::Tls::is_secure($_) }
+	  map { @{ $options->{$_} } } grep { !/metrics/ } @listeners;
+	return
+	  $files || @demands || @narrows
+	  ? map { [ warn => "$_ is served without TLS, so nobody is asked for a certificate there" ] }
+	  @plain
+	  : ();
 }
 
 sub check_initial_cluster
@@ -130,10 +161,18 @@ sub check_initial_cluster
 	my %urls_of;
 	push @{ $urls_of{ $_->[0] } }, $_->[1] for @$members;
 	my $own = $urls_of{$name};
-	fail('--initial-cluster-state is existing, but --initial-cluster has no other member', 'Use the list that "etcdctl member add" has printed.')
+	fail('--initial-cluster-state is existing, but --initial-cluster has no other member',
+		'Use the list that "etcdctl member add" has printed.')
 	  if $options->{'initial-cluster-state'} eq 'existing' && keys %urls_of == 1;
-	return if $options->{'initial-cluster-state'} eq 'existing' || "@{[ sort @$own ]}" eq "@{[ sort @$advertised ]}" || resolved($own) eq resolved($advertised);
-	return fail('--initial-cluster has ' . join(',', map { "$name=$_" } @$own) . ', but --initial-advertise-peer-urls is ' . join(',', @$advertised),
+	return
+		 if $options->{'initial-cluster-state'} eq 'existing'
+	  || "@{[ sort @$own ]}" eq "@{[ sort @$advertised ]}"
+	  || resolved($own) eq resolved($advertised);
+	return fail(
+		'--initial-cluster has '
+		  . join(',', map { "$name=$_" } @$own)
+		  . ', but --initial-advertise-peer-urls is '
+		  . join(',', @$advertised),
 		'Give this member the same URLs in both.');
 }
 
@@ -146,7 +185,8 @@ sub resolved
 	{
 		my ($scheme, $host, $port) = url_parts($url);
 		my ($addresses) = defined $port ? PgQuorum::Address::look_up($host) : [];
-		push @resolved, join(' ', $scheme, (grep({ !/:/ } @$addresses), @$addresses, $host)[0], $port // '');
+		push @resolved,
+		  join(' ', $scheme, (grep({ !/:/ } @$addresses), @$addresses, $host)[0], $port // '');
 	}
 	return join(',', sort @resolved);
 }

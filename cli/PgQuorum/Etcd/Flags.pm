@@ -27,147 +27,310 @@ my $REMOVED = qr/\A(?:experimental-.*|proxy.*|enable-v2|discovery|discovery-prox
 #   experimental      etcd 3.5 or 3.6 has it as --experimental-NAME
 #   zero              what 0 stands for
 my @general = (
-	[ 'name',        'text', 'default', setting => 'member_name' ],
-	[ 'data-dir',    'path', '',        does    => 'holds the PostgreSQL instance; the default is NAME.etcd' ],
-	[ 'wal-dir',     'path', '',        does    => 'is read at a takeover; the WAL of PostgreSQL is in --data-dir' ],
-	[ 'config-file', 'path', '',        does    => 'is read in place of all other flags and variables' ],
-	[ 'version',     'bool', 'false',   does    => 'prints the version of etcd whose behaviour is reproduced' ],
+	[ 'name', 'text', 'default', setting => 'member_name' ],
+	[ 'data-dir', 'path', '', does => 'holds the PostgreSQL instance; the default is NAME.etcd' ],
+	[
+		'wal-dir', 'path', '',
+		does => 'is read at a takeover; the WAL of PostgreSQL is in --data-dir'
+	],
+	[ 'config-file', 'path', '', does => 'is read in place of all other flags and variables' ],
+	[
+		'version', 'bool',
+		'false', does => 'prints the version of etcd whose behaviour is reproduced'
+	],
 
-	[ 'listen-peer-urls',            'urls', 'http://localhost:2380',         does => 'sets the addresses of PostgreSQL and its one port: an advertised one, with https if there is one' ],
-	[ 'initial-advertise-peer-urls', 'urls', 'http://localhost:2380',         does => 'must agree with --initial-cluster at the first start' ],
-	[ 'initial-cluster',             'text', 'default=http://localhost:2380', setting => 'initial_cluster' ],
-	[ 'initial-cluster-state', 'new|existing', 'new',          setting => 'initial_cluster_state' ],
-	[ 'initial-cluster-token', 'text',         'etcd-cluster', setting => 'initial_cluster_token' ],
-	[ 'force-new-cluster',     'bool',         'false',        setting => 'force_new_cluster' ],
-	[ 'strict-reconfig-check', 'bool',         'true',         setting => 'strict_reconfig_check' ],
-	[ 'heartbeat-interval',    'unsigned',     '100',          setting => 'heartbeat_interval', limits => [ 5,  10_000 ] ],
-	[ 'election-timeout',      'unsigned',     '1000',         setting => 'election_timeout',   limits => [ 25, 50_000 ] ],
-	[ 'snapshot-catchup-entries', 'unsigned', '5000', setting => 'catchup_entries', limits => [ 10, 10_000_000 ], zero => 5000, experimental => 1 ],
-	[ 'unsafe-no-fsync', 'bool',    'false', does    => 'turns fsync off' ],
-	[ 'max-learners',    'integer', '1',     setting => 'max_learners', limits => [ 0, 2_000_000_000 ] ],
+	[
+		'listen-peer-urls',
+		'urls',
+		'http://localhost:2380',
+		does =>
+		  'sets the addresses of PostgreSQL and its one port: an advertised one, with https if there is one'
+	],
+	[
+		'initial-advertise-peer-urls', 'urls', 'http://localhost:2380',
+		does => 'must agree with --initial-cluster at the first start'
+	],
+	[ 'initial-cluster', 'text', 'default=http://localhost:2380', setting => 'initial_cluster' ],
+	[ 'initial-cluster-state', 'new|existing', 'new', setting => 'initial_cluster_state' ],
+	[ 'initial-cluster-token', 'text', 'etcd-cluster', setting => 'initial_cluster_token' ],
+	[ 'force-new-cluster', 'bool', 'false', setting => 'force_new_cluster' ],
+	[ 'strict-reconfig-check', 'bool', 'true', setting => 'strict_reconfig_check' ],
+	[
+		'heartbeat-interval', 'unsigned', '100',
+		setting => 'heartbeat_interval',
+		limits => [ 5, 10_000 ]
+	],
+	[
+		'election-timeout', 'unsigned', '1000',
+		setting => 'election_timeout',
+		limits => [ 25, 50_000 ]
+	],
+	[
+		'snapshot-catchup-entries', 'unsigned', '5000',
+		setting => 'catchup_entries',
+		limits => [ 10, 10_000_000 ],
+		zero => 5000,
+		experimental => 1
+	],
+	[ 'unsafe-no-fsync', 'bool', 'false', does => 'turns fsync off' ],
+	[ 'max-learners', 'integer', '1', setting => 'max_learners', limits => [ 0, 2_000_000_000 ] ],
 
-	[ 'listen-client-urls',      'urls', 'http://localhost:2379', setting => 'listen_client_urls' ],
-	[ 'listen-client-http-urls', 'urls', '',                      setting => 'listen_client_http_urls' ],
-	[ 'listen-metrics-urls',     'urls', '',                      setting => 'listen_metrics_urls' ],
-	[ 'advertise-client-urls',   'urls', 'http://localhost:2379', setting => 'advertise_client_urls' ],
-	[ 'max-txn-ops',            'unsigned', '128',     setting => 'max_txn_ops',            limits => [ 1,    100_000 ] ],
-	[ 'max-request-bytes',      'unsigned', '1572864', setting => 'max_request_bytes',      limits => [ 1024, 64 * 1024**2 ] ],
-	[ 'max-concurrent-streams', 'unsigned', '0',       setting => 'max_concurrent_streams', limits => [ 1,    1_000_000 ], zero => 1_000_000 ],
-	[ 'grpc-keepalive-min-time', 'duration', '5s',  setting => 'grpc_keepalive_min_time', limits => [ 0, 2_000_000_000 ] ],
-	[ 'grpc-keepalive-interval', 'duration', '2h',  setting => 'grpc_keepalive_interval', limits => [ 0, 2_000_000_000 ], unit => 1000 ],
-	[ 'grpc-keepalive-timeout',  'duration', '20s', setting => 'grpc_keepalive_timeout',  limits => [ 1, 2_000_000_000 ], unit => 1000, zero => 20_000 ],
-	[ 'watch-progress-notify-interval', 'duration', '10m', setting => 'watch_progress_notify_interval', limits => [ 100, 86_400_000 ], zero => 600_000, experimental => 1 ],
+	[ 'listen-client-urls', 'urls', 'http://localhost:2379', setting => 'listen_client_urls' ],
+	[ 'listen-client-http-urls', 'urls', '', setting => 'listen_client_http_urls' ],
+	[ 'listen-metrics-urls', 'urls', '', setting => 'listen_metrics_urls' ],
+	[
+		'advertise-client-urls', 'urls', 'http://localhost:2379',
+		setting => 'advertise_client_urls'
+	],
+	[ 'max-txn-ops', 'unsigned', '128', setting => 'max_txn_ops', limits => [ 1, 100_000 ] ],
+	[
+		'max-request-bytes', 'unsigned', '1572864',
+		setting => 'max_request_bytes',
+		limits => [ 1024, 64 * 1024**2 ]
+	],
+	[
+		'max-concurrent-streams', 'unsigned', '0',
+		setting => 'max_concurrent_streams',
+		limits => [ 1, 1_000_000 ],
+		zero => 1_000_000
+	],
+	[
+		'grpc-keepalive-min-time', 'duration', '5s',
+		setting => 'grpc_keepalive_min_time',
+		limits => [ 0, 2_000_000_000 ]
+	],
+	[
+		'grpc-keepalive-interval', 'duration', '2h',
+		setting => 'grpc_keepalive_interval',
+		limits => [ 0, 2_000_000_000 ],
+		unit => 1000
+	],
+	[
+		'grpc-keepalive-timeout', 'duration', '20s',
+		setting => 'grpc_keepalive_timeout',
+		limits => [ 1, 2_000_000_000 ],
+		unit => 1000,
+		zero => 20_000
+	],
+	[
+		'watch-progress-notify-interval', 'duration', '10m',
+		setting => 'watch_progress_notify_interval',
+		limits => [ 100, 86_400_000 ],
+		zero => 600_000,
+		experimental => 1
+	],
 
-	[ 'quota-backend-bytes',       'integer', '0',        setting => 'quota_bytes', limits => [ 0, 10**15 ], zero => 2 * 1024**3 ],
-	[ 'auto-compaction-mode',      'text',    'periodic', setting => 'auto_compaction_mode' ],
-	[ 'auto-compaction-retention', 'text',    '0',        setting => 'auto_compaction_retention' ],
-	[ 'corrupt-check-time', 'duration', '0s', setting => 'corrupt_check_interval', limits => [ 0, 24 * 86_400_000 ], unit => 1000, experimental => 1 ],
+	[
+		'quota-backend-bytes', 'integer', '0',
+		setting => 'quota_bytes',
+		limits => [ 0, 10**15 ],
+		zero => 2 * 1024**3
+	],
+	[ 'auto-compaction-mode', 'text', 'periodic', setting => 'auto_compaction_mode' ],
+	[ 'auto-compaction-retention', 'text', '0', setting => 'auto_compaction_retention' ],
+	[
+		'corrupt-check-time', 'duration', '0s',
+		setting => 'corrupt_check_interval',
+		limits => [ 0, 24 * 86_400_000 ],
+		unit => 1000,
+		experimental => 1
+	],
 
-	[ 'log-level',           'text', 'info',    does    => 'hides the lines of lower levels, except "ready to serve client requests"' ],
-	[ 'log-format',          'text', 'console', does    => 'with json, writes each line of the log as an object with level, ts and msg' ],
-	[ 'log-outputs',         'list', 'default', does    => 'writes the log to stderr, stdout, systemd/journal or files' ],
-	[ 'enable-log-rotation', 'bool', 'false',   does    => 'rotates the file of --log-outputs' ],
-	[ 'log-rotation-config-json', 'text', '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}', does => 'has the limits of the rotation' ],
-	[ 'feature-gates',       'gates', '',       does    => 'takes the feature gates of etcd 3.6 and 3.7' ],
+	[
+		'log-level', 'text', 'info',
+		does => 'hides the lines of lower levels, except "ready to serve client requests"'
+	],
+	[
+		'log-format', 'text', 'console',
+		does => 'with json, writes each line of the log as an object with level, ts and msg'
+	],
+	[
+		'log-outputs', 'list',
+		'default', does => 'writes the log to stderr, stdout, systemd/journal or files'
+	],
+	[ 'enable-log-rotation', 'bool', 'false', does => 'rotates the file of --log-outputs' ],
+	[
+		'log-rotation-config-json', 'text',
+		'{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
+		does => 'has the limits of the rotation'
+	],
+	[ 'feature-gates', 'gates', '', does => 'takes the feature gates of etcd 3.6 and 3.7' ],
 
-	[ 'discovery-srv',       'text', '', does => 'finds the first members in the SRV records of this domain' ],
-	[ 'discovery-srv-name',  'text', '', does => 'is a suffix of the services in those records' ],
-	[ 'discovery-endpoints', 'list', '', does => 'finds the first members through the JSON API of another cluster' ],
-	[ 'discovery-dial-timeout',       'duration', '2s',   does => FOR_DISCOVERY ],
-	[ 'discovery-request-timeout',    'duration', '5s',   does => FOR_DISCOVERY ],
-	[ 'discovery-insecure-transport', 'bool',     'true', does => FOR_DISCOVERY ],
-	rows(does => FOR_DISCOVERY,
+	[
+		'discovery-srv', 'text', '',
+		does => 'finds the first members in the SRV records of this domain'
+	],
+	[ 'discovery-srv-name', 'text', '', does => 'is a suffix of the services in those records' ],
+	[
+		'discovery-endpoints', 'list', '',
+		does => 'finds the first members through the JSON API of another cluster'
+	],
+	[ 'discovery-dial-timeout', 'duration', '2s', does => FOR_DISCOVERY ],
+	[ 'discovery-request-timeout', 'duration', '5s', does => FOR_DISCOVERY ],
+	[ 'discovery-insecure-transport', 'bool', 'true', does => FOR_DISCOVERY ],
+	rows(
+		does => FOR_DISCOVERY,
 		text => [qw(discovery-token discovery-user discovery-password)],
 		path => [qw(discovery-cert discovery-key discovery-cacert)],
 		bool => ['discovery-insecure-skip-tls-verify']),
 
-	[ 'self-signed-cert-validity', 'unsigned', '1', does => 'is the number of years for which a self-signed certificate is made', limits => [ 1, 1000 ] ],
-	[ 'tls-max-version',           'text',     '',  setting => 'tls_max_version' ],
-	[ 'peer-skip-client-san-verification', 'bool', 'false', does => 'turns pg_quorum.peer_verify_client_san off', experimental => 1 ],
-	[ 'socket-reuse-port', 'bool', 'false', does => 'lets the URLs of one flag overlap; no port is shared with another process' ],
+	[
+		'self-signed-cert-validity', 'unsigned', '1',
+		does => 'is the number of years for which a self-signed certificate is made',
+		limits => [ 1, 1000 ]
+	],
+	[ 'tls-max-version', 'text', '', setting => 'tls_max_version' ],
+	[
+		'peer-skip-client-san-verification', 'bool', 'false',
+		does => 'turns pg_quorum.peer_verify_client_san off',
+		experimental => 1
+	],
+	[
+		'socket-reuse-port', 'bool', 'false',
+		does => 'lets the URLs of one flag overlap; no port is shared with another process'
+	],
 
-	[ 'enable-v2',                'bool', 'false', setting => 'etcd_enable_v2', does => 'refuses a takeover that would lose keys of the v2 API, which is not served' ],
-	[ 'discovery',                'text', '',      does    => 'refuses a first start that has no other way to find its members' ],
-	[ 'experimental-enable-v2v3', 'text', '',      refused => 'the v2 API is not served' ],
-	[ 'proxy',                    'text', 'off',   refused => 'the v2 API is not served' ],
+	[
+		'enable-v2', 'bool', 'false',
+		setting => 'etcd_enable_v2',
+		does => 'refuses a takeover that would lose keys of the v2 API, which is not served'
+	],
+	[
+		'discovery', 'text', '',
+		does => 'refuses a first start that has no other way to find its members'
+	],
+	[ 'experimental-enable-v2v3', 'text', '', refused => 'the v2 API is not served' ],
+	[ 'proxy', 'text', 'off', refused => 'the v2 API is not served' ],
 
-	rows(ignored => 'the discovery service is polled', duration => [qw(discovery-keepalive-time discovery-keepalive-timeout)]),
-	rows(ignored => 'a member does not connect to itself as a client', path => [qw(client-cert-file client-key-file)]),
-	rows(ignored => 'the v2 API is not served',
-		text     => [qw(v2-deprecation discovery-fallback discovery-proxy)],
-		unsigned => [qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout)]),
-	rows(ignored => 'the Raft log is in PostgreSQL, and is cut to --snapshot-catchup-entries',
+	rows(
+		ignored => 'the discovery service is polled',
+		duration => [qw(discovery-keepalive-time discovery-keepalive-timeout)]),
+	rows(
+		ignored => 'a member does not connect to itself as a client',
+		path => [qw(client-cert-file client-key-file)]),
+	rows(
+		ignored => 'the v2 API is not served',
+		text => [qw(v2-deprecation discovery-fallback discovery-proxy)],
+		unsigned => [
+			qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout)
+		]),
+	rows(
+		ignored => 'the Raft log is in PostgreSQL, and is cut to --snapshot-catchup-entries',
 		unsigned => [qw(snapshot-count max-snapshots max-wals)]),
-	rows(ignored => 'the store is in PostgreSQL, not in bbolt',
-		text     => ['backend-bbolt-freelist-type'],
+	rows(
+		ignored => 'the store is in PostgreSQL, not in bbolt',
+		text => ['backend-bbolt-freelist-type'],
 		duration => ['backend-batch-interval'],
-		integer  => ['backend-batch-limit'],
+		integer => ['backend-batch-limit'],
 		unsigned => ['[experimental-]bootstrap-defrag-threshold-megabytes'],
-		bool     => [qw([experimental-]memory-mlock experimental-txn-mode-write-with-shared-buffer)],
-		gate     => ['TxnModeWriteWithSharedBuffer']),
-	rows(ignored => 'a member serves while it defragments',
+		bool => [qw([experimental-]memory-mlock experimental-txn-mode-write-with-shared-buffer)],
+		gate => ['TxnModeWriteWithSharedBuffer']),
+	rows(
+		ignored => 'a member serves while it defragments',
 		bool => ['experimental-stop-grpc-service-on-defrag'],
 		gate => ['StopGRPCServiceOnDefrag']),
-	rows(ignored => 'compaction sets its own pace',
-		integer  => ['[experimental-]compaction-batch-limit'],
+	rows(
+		ignored => 'compaction sets its own pace',
+		integer => ['[experimental-]compaction-batch-limit'],
 		duration => ['[experimental-]compaction-sleep-interval']),
-	rows(ignored => 'pages have checksums, and --corrupt-check-time compares the members',
-		bool     => [qw(experimental-initial-corrupt-check experimental-compact-hash-check-enabled)],
+	rows(
+		ignored => 'pages have checksums, and --corrupt-check-time compares the members',
+		bool => [qw(experimental-initial-corrupt-check experimental-compact-hash-check-enabled)],
 		duration => ['[experimental-]compact-hash-check-time'],
-		gate     => [qw(InitialCorruptCheck CompactHashCheck)]),
-	rows(ignored => 'the remaining time of leases is always recorded',
-		bool => [qw(experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist)],
+		gate => [qw(InitialCorruptCheck CompactHashCheck)]),
+	rows(
+		ignored => 'the remaining time of leases is always recorded',
+		bool =>
+		  [qw(experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist)],
 		gate => [qw(LeaseCheckpoint LeaseCheckpointPersist)]),
-	rows(ignored => 'it tunes the code of etcd',
+	rows(
+		ignored => 'it tunes the code of etcd',
 		bool => ['initial-election-tick-advance'],
 		gate => [qw(FastLeaseKeepAlive PriorityRequest AllAlpha AllBeta)]),
 	rows(ignored => 'elections always have a pre-vote', bool => ['pre-vote']),
-	rows(ignored => 'the timeouts of connections to peers follow from --election-timeout', duration => [qw(raft-read-timeout raft-write-timeout)]),
-	rows(ignored => 'the kernel chooses the source address of connections to peers', gate => ['SetMemberLocalAddr']),
+	rows(
+		ignored => 'the timeouts of connections to peers follow from --election-timeout',
+		duration => [qw(raft-read-timeout raft-write-timeout)]),
+	rows(
+		ignored => 'the kernel chooses the source address of connections to peers',
+		gate => ['SetMemberLocalAddr']),
 	rows(ignored => 'listening sockets always have SO_REUSEADDR', bool => ['socket-reuse-address']),
-	rows(ignored => 'there is no call Downgrade', duration => ['[experimental-]downgrade-check-time']),
+	rows(
+		ignored => 'there is no call Downgrade',
+		duration => ['[experimental-]downgrade-check-time']),
 	rows(ignored => 'all metrics are always there', text => ['metrics']),
 	rows(ignored => 'this is no Go program', bool => ['enable-pprof']),
-	rows(ignored => 'the log is that of PostgreSQL',
-		text     => ['logger'],
-		duration => [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]),
-	rows(ignored => 'no traces are sent',
-		bool    => ['[experimental-]enable-distributed-tracing'],
-		text    => [ map { "[experimental-]distributed-tracing-$_" } qw(address service-name instance-id) ],
+	rows(
+		ignored => 'the log is that of PostgreSQL',
+		text => ['logger'],
+		duration =>
+		  [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]
+	),
+	rows(
+		ignored => 'no traces are sent',
+		bool => ['[experimental-]enable-distributed-tracing'],
+		text =>
+		  [ map { "[experimental-]distributed-tracing-$_" } qw(address service-name instance-id) ],
 		integer => ['[experimental-]distributed-tracing-sampling-rate']),
-	rows(ignored => 'etcd ignores it too',
-		anything => [qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
-			  peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv test.coverprofile test.outputdir)]));
+	rows(
+		ignored => 'etcd ignores it too',
+		anything => [
+			qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
+			  peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv test.coverprofile test.outputdir)
+		]));
 
 # These can ask for a protection.  None is ever ignored.
 my @security = (
-	[ 'cert-file',                    'path',  '',       setting => 'cert_file' ],
-	[ 'key-file',                     'path',  '',       setting => 'key_file' ],
-	[ 'trusted-ca-file',              'path',  '',       setting => 'trusted_ca_file' ],
-	[ 'client-crl-file',              'path',  '',       setting => 'client_crl_file' ],
-	[ 'client-cert-auth',             'bool',  'false',  setting => 'client_cert_auth' ],
-	[ 'client-cert-allowed-hostname', 'list',  '',       setting => 'client_cert_allowed_hostname' ],
-	[ 'auto-tls',                     'bool',  'false',  does    => 'serves clients with a self-signed certificate' ],
-	[ 'tls-min-version',              'text',  'TLS1.2', setting => 'tls_min_version' ],
-	[ 'cipher-suites',                'list',  '',       setting => 'cipher_suites' ],
-	[ 'cors',                         'list',  '*',      setting => 'cors' ],
-	[ 'host-whitelist',               'list',  '*',      setting => 'host_whitelist' ],
-	[ 'auth-token',                   'text',  'simple', setting => 'auth_token' ],
-	[ 'auth-token-ttl',               'unsigned', '300', setting => 'auth_token_ttl', limits => [ 1, 86_400 ], zero => 300 ],
+	[ 'cert-file', 'path', '', setting => 'cert_file' ],
+	[ 'key-file', 'path', '', setting => 'key_file' ],
+	[ 'trusted-ca-file', 'path', '', setting => 'trusted_ca_file' ],
+	[ 'client-crl-file', 'path', '', setting => 'client_crl_file' ],
+	[ 'client-cert-auth', 'bool', 'false', setting => 'client_cert_auth' ],
+	[ 'client-cert-allowed-hostname', 'list', '', setting => 'client_cert_allowed_hostname' ],
+	[ 'auto-tls', 'bool', 'false', does => 'serves clients with a self-signed certificate' ],
+	[ 'tls-min-version', 'text', 'TLS1.2', setting => 'tls_min_version' ],
+	[ 'cipher-suites', 'list', '', setting => 'cipher_suites' ],
+	[ 'cors', 'list', '*', setting => 'cors' ],
+	[ 'host-whitelist', 'list', '*', setting => 'host_whitelist' ],
+	[ 'auth-token', 'text', 'simple', setting => 'auth_token' ],
+	[
+		'auth-token-ttl', 'unsigned', '300',
+		setting => 'auth_token_ttl',
+		limits => [ 1, 86_400 ],
+		zero => 300
+	],
 
-	[ 'peer-cert-file',             'path', '',      does    => 'sets ssl_cert_file, and is shown to other members' ],
-	[ 'peer-key-file',              'path', '',      does    => 'sets ssl_key_file' ],
-	[ 'peer-client-cert-file',      'path', '',      does    => 'is shown when this member connects to another' ],
-	[ 'peer-client-key-file',       'path', '',      does    => 'is the key of --peer-client-cert-file' ],
-	[ 'peer-trusted-ca-file',       'path', '',      does    => 'verifies the other members, in both directions' ],
-	[ 'peer-client-cert-auth',      'bool', 'false', does    => 'demands a certificate of whoever connects to the peer port' ],
-	[ 'peer-auto-tls',              'bool', 'false', does    => 'encrypts between members with self-signed certificates, which are not verified' ],
-	[ 'peer-crl-file',              'path', '',      setting => 'peer_crl_file' ],
-	[ 'peer-cert-allowed-cn',       'list', '',      setting => 'peer_cert_allowed_cn' ],
-	[ 'peer-cert-allowed-hostname', 'list', '',      setting => 'peer_cert_allowed_hostname' ],
+	[ 'peer-cert-file', 'path', '', does => 'sets ssl_cert_file, and is shown to other members' ],
+	[ 'peer-key-file', 'path', '', does => 'sets ssl_key_file' ],
+	[
+		'peer-client-cert-file', 'path', '',
+		does => 'is shown when this member connects to another'
+	],
+	[ 'peer-client-key-file', 'path', '', does => 'is the key of --peer-client-cert-file' ],
+	[
+		'peer-trusted-ca-file', 'path', '',
+		does => 'verifies the other members, in both directions'
+	],
+	[
+		'peer-client-cert-auth', 'bool', 'false',
+		does => 'demands a certificate of whoever connects to the peer port'
+	],
+	[
+		'peer-auto-tls', 'bool', 'false',
+		does => 'encrypts between members with self-signed certificates, which are not verified'
+	],
+	[ 'peer-crl-file', 'path', '', setting => 'peer_crl_file' ],
+	[ 'peer-cert-allowed-cn', 'list', '', setting => 'peer_cert_allowed_cn' ],
+	[ 'peer-cert-allowed-hostname', 'list', '', setting => 'peer_cert_allowed_hostname' ],
 
-	[ 'enable-grpc-gateway', 'bool',     'true', setting => 'enable_grpc_gateway' ],
-	[ 'bcrypt-cost',         'unsigned', '10',   setting => 'bcrypt_cost', limits => [ 4, 12 ], zero => 7, does => 'sets pg_quorum.bcrypt_cost, which is 7 without it' ]);
+	[ 'enable-grpc-gateway', 'bool', 'true', setting => 'enable_grpc_gateway' ],
+	[
+		'bcrypt-cost', 'unsigned', '10',
+		setting => 'bcrypt_cost',
+		limits => [ 4, 12 ],
+		zero => 7,
+		does => 'sets pg_quorum.bcrypt_cost, which is 7 without it'
+	]);
 
 # Rows with the same treatment and no default, from pairs of a type and names
 sub rows
@@ -176,7 +339,13 @@ sub rows
 	my @rows;
 	while (my ($type, $names) = splice(@groups, 0, 2))
 	{
-		push @rows, map { [ s/^\[experimental-\]//r, $type, $type eq 'bool' ? 'false' : '', $treatment => $why, experimental => scalar(/^\[/) ] } @$names;
+		push @rows, map {
+			[
+				s/^\[experimental-\]//r, $type, $type eq 'bool' ? 'false' : '',
+				$treatment => $why,
+				experimental => scalar(/^\[/)
+			]
+		} @$names;
 	}
 	return @rows;
 }
@@ -192,14 +361,30 @@ my @all = ((map { from_row($_) } @general), (map { from_row($_, security => 1) }
 my %by_spelling;
 for my $flag (flags()) { $by_spelling{$_} = $flag for spellings($flag) }
 
-sub flags { return grep { $_->{type} ne 'gate' } @all }
-sub gates { return grep { $_->{type} eq 'gate' } @all }
-sub spellings { my ($flag) = @_; return ($flag->{name}, $flag->{experimental} ? "experimental-$flag->{name}" : ()) }
+sub flags
+{
+	return grep { $_->{type} ne 'gate' } @all;
+}
+
+sub gates
+{
+	return grep { $_->{type} eq 'gate' } @all;
+}
+
+sub spellings
+{
+	my ($flag) = @_;
+	return ($flag->{name}, $flag->{experimental} ? "experimental-$flag->{name}" : ());
+}
 
 # The flag with this spelling, without dashes in front; undef if there is none.
 sub find { my ($spelling) = @_; return $by_spelling{$spelling} }
 
-sub find_gate { my ($name) = @_; return (grep { $_->{name} eq $name } gates())[0] }
+sub find_gate
+{
+	my ($name) = @_;
+	return (grep { $_->{name} eq $name } gates())[0];
+}
 
 sub is_removed { my ($spelling) = @_; return scalar($spelling =~ $REMOVED) }
 
@@ -209,7 +394,10 @@ sub treatment
 	my ($flag) = @_;
 	return "ignored: $flag->{ignored}" if $flag->{ignored};
 	return $flag->{does} // "sets pg_quorum.$flag->{setting}" if !$flag->{refused};
-	return 'refused as an argument' . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}") . ": $flag->{refused}";
+	return
+		'refused as an argument'
+	  . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}")
+	  . ": $flag->{refused}";
 }
 
 1;

@@ -33,22 +33,25 @@ sub output
 	return 'stderr' if $name eq 'default';
 	return $name if $name =~ m{\A(?:stderr|stdout|systemd/journal)\z};
 	my ($path) = $name =~ m{\Afile:(?://(?:localhost)?)?+(/.*)}is;
-	return defined $path ? $path =~ s/%([[:xdigit:]]{2})/chr(hex($1))/ger : File::Spec->rel2abs($name);
+	return
+	  defined $path ? $path =~ s/%([[:xdigit:]]{2})/chr(hex($1))/ger : File::Spec->rel2abs($name);
 }
 
 # Go takes keys in any case, and passes over those that it does not know.
 sub rotation
 {
 	my ($text) = @_;
-	my $hint  = 'Write it as {"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}.';
-	my $json  = JSON::PP->new->allow_nonref;
+	my $hint =
+	  'Write it as {"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}.';
+	my $json = JSON::PP->new->allow_nonref;
 	my $given = eval { $json->decode($text) };
 	fail('--log-rotation-config-json is no object of JSON', $hint) if ref $given ne 'HASH';
 	my %rotation = map { ($_ => 0) } qw(maxsize maxage maxbackups localtime compress);
 	for my $key (grep { exists $rotation{ +lc } && defined $given->{$_} } sort keys %$given)
 	{
 		fail('--log-rotation-config-json has an invalid value for ' . shown($key), $hint)
-		  if $json->encode($given->{$key}) !~ ($key =~ /\Amax/i ? qr/\A-?\d+\z/ : qr/\A(?:true|false)\z/);
+		  if $json->encode($given->{$key}) !~
+		  ($key =~ /\Amax/i ? qr/\A-?\d+\z/ : qr/\A(?:true|false)\z/);
 		$rotation{ lc $key } = $given->{$key} > 0 ? 0 + $given->{$key} : 0;
 	}
 	$rotation{maxsize} ||= 100;

@@ -35,8 +35,11 @@ sub beside_file
 		$value //= '' if $flag->{type} eq 'path';
 		push @all, { flag => $flag, label => $name, value => $value };
 	}
-	my %cause = (why => 'the configuration file replaces all flags and variables', hint => 'Move it into ' . shown($file) . ', or remove it.');
-	return map { +{ %$_, %cause } } sort { $a->{label} cmp $b->{label} } grep { $_->{flag}{name} ne 'config-file' } @all;
+	my %cause = (
+		why => 'the configuration file replaces all flags and variables',
+		hint => 'Move it into ' . shown($file) . ', or remove it.');
+	return map { +{ %$_, %cause } }
+	  sort { $a->{label} cmp $b->{label} } grep { $_->{flag}{name} ne 'config-file' } @all;
 }
 
 # Does this value of a flag ask for a protection that the options do not give?
@@ -48,16 +51,20 @@ sub asks_more
 	return 1 if !defined $value;
 	return 0 if any { same($_, $value) } '', default_of($flag), $options->{$name} // ();
 	return !$options->{"$1trusted-ca-file"} if $name =~ /\A(peer-|)client-cert-auth\z/;
-	return !$options->{"$1cert-file"}       if $name =~ /\A(peer-|)auto-tls\z/;
+	return !$options->{"$1cert-file"} if $name =~ /\A(peer-|)auto-tls\z/;
 	return $value > 0 && $value < $options->{$name} if $name eq 'auth-token-ttl';
-	return $name ne 'bcrypt-cost' || $value > max($flag->{default}, $options->{$name}) && PgQuorum::Etcd::Checks::is_cost($value);
+	return $name ne 'bcrypt-cost'
+	  || $value > max($flag->{default}, $options->{$name})
+	  && PgQuorum::Etcd::Checks::is_cost($value);
 }
 
 # Returns a line for the log, or ends the program.
 sub pass_over
 {
 	my ($options, $stray) = @_;
-	fail("$stray->{label} would have no effect, and concerns security: $stray->{why}", $stray->{hint}) if asks_more($options, @$stray{qw(flag value)});
+	fail("$stray->{label} would have no effect, and concerns security: $stray->{why}",
+		$stray->{hint})
+	  if asks_more($options, @$stray{qw(flag value)});
 	return [ warn => "$stray->{label} is ignored: $stray->{why}" ];
 }
 

@@ -22,7 +22,11 @@ use PgQuorum::Launcher::Log;
 # In DER: the certificate is trusted for servers and for clients
 my $TRUST = pack('H*', '3016301406082b0601050507030106082b06010505070302');
 
-sub new { my ($class, $instance) = @_; return bless { instance => $instance, files => {}, pid => $$ }, $class }
+sub new
+{
+	my ($class, $instance) = @_;
+	return bless { instance => $instance, files => {}, pid => $$ }, $class;
+}
 
 # The contents of a file; undef and $! if it cannot be read
 sub contents
@@ -38,8 +42,12 @@ sub contents
 sub as_anchors
 {
 	my ($pem) = @_;
-	my @trusted = map { encode_base64(decode_base64($_) . $TRUST) } $pem =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/gs;
-	return join('', map { "-----BEGIN TRUSTED CERTIFICATE-----\n$_-----END TRUSTED CERTIFICATE-----\n" } @trusted) . $pem;
+	my @trusted = map { encode_base64(decode_base64($_) . $TRUST) }
+	  $pem =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/gs;
+	return join('',
+		map { "-----BEGIN TRUSTED CERTIFICATE-----\n$_-----END TRUSTED CERTIFICATE-----\n" }
+		  @trusted)
+	  . $pem;
 }
 
 sub pem_lines
@@ -53,7 +61,8 @@ sub pem_lines
 sub tidy_pem
 {
 	my ($text) = @_;
-	return $text =~ s{^(-----BEGIN [\w ]+-----)([\w+/=\s]+)^(?=-----END )}{"$1\n" . pem_lines("$2")}agemr;
+	return $text =~
+	  s{^(-----BEGIN [\w ]+-----)([\w+/=\s]+)^(?=-----END )}{"$1\n" . pem_lines("$2")}agemr;
 }
 
 sub text_of
@@ -68,8 +77,11 @@ sub text_of
 sub pem_problem
 {
 	my ($text) = @_;
-	return 'it is encrypted with a passphrase; remove that with "openssl pkey"' if $text =~ /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
-	return $text eq '' || $text =~ /-----BEGIN / ? '' : 'it is not in PEM format; convert it if it is DER or PKCS #12';
+	return 'it is encrypted with a passphrase; remove that with "openssl pkey"'
+	  if $text =~ /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
+	return $text eq '' || $text =~ /-----BEGIN /
+	  ? ''
+	  : 'it is not in PEM format; convert it if it is DER or PKCS #12';
 }
 
 # Copy the file of a flag.  Returns the path for the server.
@@ -77,8 +89,10 @@ sub add
 {
 	my ($self, $path, $kind, $flag) = @_;
 	my $number = 1 + keys %{ $self->{files} };
-	my $file = $self->{files}{"$kind $path"} //= { path => $path, kind => $kind, name => "$number-" . basename($path) =~ s/[^\w.-]/_/agr };
-	$file->{original} = contents($path) // fail("could not read \"$path\" of --" . $flag =~ s/^--//r . ": $!");
+	my $file = $self->{files}{"$kind $path"} //=
+	  { path => $path, kind => $kind, name => "$number-" . basename($path) =~ s/[^\w.-]/_/agr };
+	$file->{original} = contents($path)
+	  // fail("could not read \"$path\" of --" . $flag =~ s/^--//r . ": $!");
 	my $problem = $kind =~ /certificate|key|authority/ && pem_problem($file->{original});
 	fail("could not use \"$path\" of --" . $flag =~ s/^--//r . ": $problem") if $problem;
 	return $self->{instance}->must_put($file->{name}, text_of($file, $file->{original}));
@@ -95,7 +109,9 @@ sub refresh
 		next if $original eq $file->{original};
 		if (!$self->{instance}->put($file->{name}, text_of($file, $original)))
 		{
-			PgQuorum::Launcher::Log::line(warn => "could not copy \"$file->{path}\", so the server still has its earlier contents: $!") if !$file->{failures}++;
+			PgQuorum::Launcher::Log::line(warn =>
+				  "could not copy \"$file->{path}\", so the server still has its earlier contents: $!"
+			) if !$file->{failures}++;
 			next;
 		}
 		@$file{qw(original failures)} = ($original, 0);
@@ -105,14 +121,23 @@ sub refresh
 }
 
 # The path of each copy, and that of its original
-sub originals { my ($self) = @_; return map { ($self->{instance}->file("run/$_->{name}") => $_->{path}) } values %{ $self->{files} } }
+sub originals
+{
+	my ($self) = @_;
+	return
+	  map { ($self->{instance}->file("run/$_->{name}") => $_->{path}) } values %{ $self->{files} };
+}
 
 # No key stays in the data directory.
 sub remove
 {
 	my ($self) = @_;
 	my %originals = $self->originals;
-	unlink($_) or $!{ENOENT} or PgQuorum::Launcher::Log::line(warn => "could not remove the copy of \"$originals{$_}\": $!") for keys %originals;
+	unlink($_)
+	  or $!{ENOENT}
+	  or
+	  PgQuorum::Launcher::Log::line(warn => "could not remove the copy of \"$originals{$_}\": $!")
+	  for keys %originals;
 	$self->{files} = {};
 	return;
 }

@@ -47,9 +47,12 @@ sub look
 	my ($class, $options) = @_;
 	my $path = $options->{'data-dir'};
 	my $self = bless {
-		path     => $path, member => "$path/member", own => "$path/pg_quorum", receipt => "$path/pg_quorum.taken_over",
+		path => $path,
+		member => "$path/member",
+		own => "$path/pg_quorum",
+		receipt => "$path/pg_quorum.taken_over",
 		takeover => PgQuorum::Launcher::Takeover->new($path, $options->{'wal-dir'}),
-		joins    => $options->{'initial-cluster-state'} eq 'existing'
+		joins => $options->{'initial-cluster-state'} eq 'existing'
 	}, $class;
 	$self->{folder} = $self->{own};
 	@$self{qw(stamp is_used)} = split(' ', text_of("$path/member/snap/pg_quorum") // '');
@@ -64,16 +67,29 @@ sub id { my ($self) = @_; return text_of("$self->{folder}/member.id") || undef }
 sub seen { my ($self) = @_; return text_of("$self->{folder}/etcd.seen") }
 sub has_data { my ($self) = @_; return -d "$self->{folder}/data" }
 sub has_instance { my ($self) = @_; return $self->has_data && defined $self->seen }
-sub is_out_of_date { my ($self) = @_; return $self->{takeover}->has_mark(scalar text_of($self->{receipt})) }
+
+sub is_out_of_date
+{
+	my ($self) = @_;
+	return $self->{takeover}->has_mark(scalar text_of($self->{receipt}));
+}
 
 # The label of member/snap/db if some stop has left that file, or ""
 sub present_label
 {
 	my ($self) = @_;
-	return defined $self->{stamp} && !$self->{is_used} && PgQuorum::Launcher::Takeover::label_of("$self->{member}/snap/db") || '';
+	return
+		 defined $self->{stamp}
+	  && !$self->{is_used}
+	  && PgQuorum::Launcher::Takeover::label_of("$self->{member}/snap/db")
+	  || '';
 }
 
-sub has_left { my ($self, $label) = @_; return $label eq (text_of("$self->{folder}/db.label") // '') }
+sub has_left
+{
+	my ($self, $label) = @_;
+	return $label eq (text_of("$self->{folder}/db.label") // '');
+}
 
 # ---------------------------------------------------------------------------
 # Deciding
@@ -88,32 +104,51 @@ sub verdict
 	my ($takeover, $member, $own) = @$self{qw(takeover member own)};
 
 	# the lack of a stamp says nothing if the instance has taken files over without one
-	my $is_unused = $takeover->is_restored && !$self->{is_used} && (defined $self->id || ($self->seen // 'unknown') eq '');
-	return (refuse => "etcd's files in \"$member\" are out of date: they were taken over before",
-		"Move \"$member\" away.  To go back to their data all the same, remove \"$self->{receipt}\".")
-	  if $self->is_out_of_date && ($is_unused || !$self->has_instance);
+	my $is_unused =
+		 $takeover->is_restored
+	  && !$self->{is_used}
+	  && (defined $self->id || ($self->seen // 'unknown') eq '');
+	return (
+		refuse => "etcd's files in \"$member\" are out of date: they were taken over before",
+		"Move \"$member\" away.  To go back to their data all the same, remove \"$self->{receipt}\"."
+	) if $self->is_out_of_date && ($is_unused || !$self->has_instance);
 	return 'restore' if $is_unused && $self->has_data;
 	return 'take_over' if !$self->has_instance;
 	return 'go_on' if $takeover->has_mark($self->seen);
-	return (refuse => "etcd's files in \"$member\" have changed since the member in \"$own\" was made: etcd has run on them, or they were replaced",
-		"To go on with the data of etcd, move \"$own\" away, on all machines.  To go on with that of pg_quorum, move \"$member\" away.");
+	return (
+		refuse =>
+		  "etcd's files in \"$member\" have changed since the member in \"$own\" was made: etcd has run on them, or they were replaced",
+		"To go on with the data of etcd, move \"$own\" away, on all machines.  To go on with that of pg_quorum, move \"$member\" away."
+	);
 }
 
 sub verdict_without_files
 {
 	my ($self) = @_;
 	my ($stamp, $member, $own) = @$self{qw(stamp member own)};
-	my @orphan = (refuse => "\"$member\" has no data: that was in a folder \"pg_quorum\" beside it, which is gone or has been replaced",
-		"Put that folder back as \"$own\", or restore a snapshot.  To go on without that data, move \"$member\" away.");
-	$orphan[2] .= '  To go back to the old files of etcd in it, put "snap.old-1" and "wal.old-1" in place of "snap" and "wal".' if -d "$member/snap.old-1";
-	return (refuse => "\"$member\" has only a snapshot, which is not from the last stop of a member in \"$own\"",
-		"To go on with its data, restore \"$member/snap/db\" with \"etcdutl snapshot restore\".  To go on without, move \"$member\" away.")
-	  if $self->{label} && ($self->has_instance ? !$self->has_left($self->{label}) : !$self->{joins});
-	return defined $stamp && $stamp ne ($self->id // $stamp) ? @orphan : 'go_on' if $self->has_instance;
+	my @orphan = (
+		refuse =>
+		  "\"$member\" has no data: that was in a folder \"pg_quorum\" beside it, which is gone or has been replaced",
+		"Put that folder back as \"$own\", or restore a snapshot.  To go on without that data, move \"$member\" away."
+	);
+	$orphan[2] .=
+	  '  To go back to the old files of etcd in it, put "snap.old-1" and "wal.old-1" in place of "snap" and "wal".'
+	  if -d "$member/snap.old-1";
+	return (
+		refuse =>
+		  "\"$member\" has only a snapshot, which is not from the last stop of a member in \"$own\"",
+		"To go on with its data, restore \"$member/snap/db\" with \"etcdutl snapshot restore\".  To go on without, move \"$member\" away."
+	  )
+	  if $self->{label}
+	  && ($self->has_instance ? !$self->has_left($self->{label}) : !$self->{joins});
+	return defined $stamp && $stamp ne ($self->id // $stamp) ? @orphan : 'go_on'
+	  if $self->has_instance;
 	# a member that joins gets the data from the others
 	return $self->{joins} ? 'new' : @orphan if defined $stamp;
 	my $wal = $self->{takeover}->wal_folder // return 'new';
-	return (refuse => "could not open \"$member/snap/db\": it does not exist", "etcd's WAL is in \"$wal\", and cannot be taken over without its database.");
+	return (
+		refuse => "could not open \"$member/snap/db\": it does not exist",
+		"etcd's WAL is in \"$wal\", and cannot be taken over without its database.");
 }
 
 sub lacks_member { my ($self) = @_; return !$self->has_files && !defined $self->{stamp} }
@@ -148,10 +183,16 @@ sub give_member
 {
 	my ($self) = @_;
 	my $uid = PgQuorum::Launcher::Owners::owner($self->{own});
-	return if !$uid || $self->has_files || !defined $self->{stamp} || !PgQuorum::Launcher::Owners::can_change_user();
+	return
+		 if !$uid
+	  || $self->has_files
+	  || !defined $self->{stamp}
+	  || !PgQuorum::Launcher::Owners::can_change_user();
 	my $member = $self->enter($self->{path}, 'member') // return;
 	my $snap = $self->enter($member, 'snap') // return;
-	POSIX::lchown($uid, -1, $_) for "$snap/db", "$snap/pg_quorum", "$snap/.", "$member/.";    # unchecked: the step that needs it fails
+	POSIX::lchown($uid, -1, $_)
+	  for "$snap/db", "$snap/pg_quorum", "$snap/.",
+	  "$member/.";    # unchecked: the step that needs it fails
 	return;
 }
 
@@ -165,18 +206,23 @@ sub take
 	if ($verdict eq 'restore')
 	{
 		# taking it, root would become its user, who may not be able to read the new files
-		my $old = PgQuorum::Launcher::Instance->at($self->{path}) // fail("could not open folder \"$self->{own}\": $!");
-		flock($old->open_lock('launcher.lock'), LOCK_EX | LOCK_NB) and PgQuorum::Launcher::Process::seize($old->open_lock('server.lock'), $old->{user})
+		my $old = PgQuorum::Launcher::Instance->at($self->{path})
+		  // fail("could not open folder \"$self->{own}\": $!");
+		flock($old->open_lock('launcher.lock'), LOCK_EX | LOCK_NB)
+		  and PgQuorum::Launcher::Process::seize($old->open_lock('server.lock'), $old->{user})
 		  or fail("the data directory \"$self->{path}\" is in use by another \"pg_quorum etcd\"");
 		$self->supersede("a snapshot was restored into \"$self->{member}\"");
 	}
 	$self->give_member;
 	my $instance = PgQuorum::Launcher::Instance->take($self->{path});
-	$self->{has_lost_member} = $verdict eq 'go_on' && $self->lacks_member && -e "$self->{own}/member.id";
-	log_line(warn => "\"$self->{member}\" is gone, but the data is in \"$self->{own}\"; to begin without it, empty the whole directory")
-	  if $self->{has_lost_member} && defined $self->id;
+	$self->{has_lost_member} =
+	  $verdict eq 'go_on' && $self->lacks_member && -e "$self->{own}/member.id";
+	log_line(warn =>
+		  "\"$self->{member}\" is gone, but the data is in \"$self->{own}\"; to begin without it, empty the whole directory"
+	) if $self->{has_lost_member} && defined $self->id;
 	$self->{folder} = $instance->{folder};
-	$self->withdraw_snapshot or fail("could not remove \"$self->{member}/snap/db\", which would become out of date: $!");
+	$self->withdraw_snapshot
+	  or fail("could not remove \"$self->{member}/snap/db\", which would become out of date: $!");
 	return $instance;
 }
 
@@ -194,12 +240,18 @@ sub enter
 {
 	my ($self, $parent, $name) = @_;
 	mkdir("$parent/$name") ? sync_paths($parent) : $!{EEXIST} || return;
-	sysopen(my $handle, "$parent/$name", O_RDONLY | O_DIRECTORY | ($> == 0 && (stat($parent))[4] != 0 ? O_NOFOLLOW : 0)) or return;
+	sysopen(my $handle, "$parent/$name",
+		O_RDONLY | O_DIRECTORY | ($> == 0 && (stat($parent))[4] != 0 ? O_NOFOLLOW : 0))
+	  or return;
 	push @{ $self->{handles} }, $handle;
 	return '/proc/self/fd/' . fileno($handle);
 }
 
-sub enter_snap { my ($self) = @_; return $self->enter($self->enter($self->{path}, 'member') // (return), 'snap') }
+sub enter_snap
+{
+	my ($self) = @_;
+	return $self->enter($self->enter($self->{path}, 'member') // (return), 'snap');
+}
 
 # The label is read again: another launcher may have stopped between look() and the lock.
 sub withdraw_snapshot
@@ -208,7 +260,9 @@ sub withdraw_snapshot
 	if (my $label = $self->present_label)
 	{
 		my $snap = $self->enter_snap // return 0;
-		($self->has_instance && $self->has_left($label) ? unlink("$snap/db") : set_aside("$snap/db")) or return 0;
+		(        $self->has_instance
+			  && $self->has_left($label) ? unlink("$snap/db") : set_aside("$snap/db"))
+		  or return 0;
 		symlink(NOWHERE, "$snap/db");    # unchecked: it only explains the lack
 		sync_paths($snap);
 	}
@@ -223,7 +277,8 @@ sub stamp
 	my $id = $self->id // join('', map { sprintf('%04x', rand(2**16)) } 1 .. 4);
 	my $snap = $self->enter_snap // return 0;
 	symlink(NOWHERE, "$snap/db") or $!{EEXIST} or return 0;
-	return note("$snap/pg_quorum", join(' ', $id, @words) . "\n") && note("$self->{folder}/member.id", $id);
+	return note("$snap/pg_quorum", join(' ', $id, @words) . "\n")
+	  && note("$self->{folder}/member.id", $id);
 }
 
 # Note the files with which the instance begins.
@@ -245,8 +300,12 @@ sub begin
 sub give_way
 {
 	my ($self, $word, $was_ready) = @_;
-	return 0 if !$self->may_replace || $word ne 'awaited' && ($was_ready || $word ne 'removed' && $word ne 'refused');
-	$self->supersede("\"$self->{member}\" is gone, and its member has no place in the cluster: joining as a new one");
+	return 0
+	  if !$self->may_replace
+	  || $word ne 'awaited' && ($was_ready || $word ne 'removed' && $word ne 'refused');
+	$self->supersede(
+		"\"$self->{member}\" is gone, and its member has no place in the cluster: joining as a new one"
+	);
 	return 1;
 }
 
@@ -266,7 +325,8 @@ sub retire
 sub write_receipt
 {
 	my ($self) = @_;
-	return note($self->{receipt}, $self->{takeover}->mark) || log_line(warn => "could not write \"$self->{receipt}\": $!");
+	return note($self->{receipt}, $self->{takeover}->mark)
+	  || log_line(warn => "could not write \"$self->{receipt}\": $!");
 }
 
 # The member is ready, so etcd's files are out of date.  Scripts take "member" as the sign of a member with data.
@@ -280,7 +340,9 @@ sub finish
 	return if $takeover->is_replaced;
 	if ($self->has_files && !$self->retire('snap'))
 	{
-		log_line(warn => "could not set etcd's files in \"$self->{member}\" aside: $!; they are out of date, so take no backup from them");
+		log_line(warn =>
+			  "could not set etcd's files in \"$self->{member}\" aside: $!; they are out of date, so take no backup from them"
+		);
 		return $self->write_receipt;
 	}
 	if ($self->has_files || $self->lacks_member || !defined $self->id)
@@ -310,7 +372,8 @@ sub leave_snapshot
 	my $label = PgQuorum::Launcher::Takeover::label_of($path) // return;
 	if (!-e "$snap/db" && (text_of("$snap/pg_quorum") // '') eq ($self->id // '') . "\n")
 	{
-		$self->place_snapshot($path, $label) or log_line(warn => "leaving no snapshot in \"$snap/db\": $!");
+		$self->place_snapshot($path, $label)
+		  or log_line(warn => "leaving no snapshot in \"$snap/db\": $!");
 	}
 	unlink($path);    # unchecked: the next start removes it
 	return;

@@ -42,7 +42,8 @@ sub attempt
 sub attempt_all
 {
 	my ($self, $step) = @_;
-	return $self->attempt(sub {
+	return $self->attempt(
+		sub {
 			local $PgQuorum::Common::ON_FAILURE = sub { $self->add(problem => @_) };
 			local $SIG{__WARN__} = sub { $self->of('problem') ? croak $self : relay(@_) };
 			return eval { $step->() } // croak($self->of('problem') ? $self : $@);
@@ -53,9 +54,15 @@ sub report
 {
 	my ($self) = @_;
 	my $count = $self->of('problem');
-	my @facts = map { sprintf('%-16s %s', ucfirst(tr/_/ /r) . ':', $self->{$_}[-1]) } grep { $self->{$_} } @FACTS;
-	return join("\n\n", @facts ? join("\n", @facts) : (), (map { "Warning: $_" } $self->of('warning')), (map { "Problem: $_" } $self->of('problem')),
-		$count ? "Not ready for a takeover: $count problem" . ($count == 1 ? '' : 's') . ".\n" : "This member is ready for a takeover.\n");
+	my @facts = map { sprintf('%-16s %s', ucfirst(tr/_/ /r) . ':', $self->{$_}[-1]) }
+	  grep { $self->{$_} } @FACTS;
+	return join("\n\n",
+		@facts ? join("\n", @facts) : (),
+		(map { "Warning: $_" } $self->of('warning')),
+		(map { "Problem: $_" } $self->of('problem')),
+		$count
+		? "Not ready for a takeover: $count problem" . ($count == 1 ? '' : 's') . ".\n"
+		: "This member is ready for a takeover.\n");
 }
 
 1;

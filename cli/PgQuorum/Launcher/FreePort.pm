@@ -21,7 +21,9 @@ sub reserve
 	my ($options) = @_;
 	my $urls = $options->{'listen-peer-urls'};
 	return if $urls->[0] !~ /\Ahttp.*:0\z/;
-	$reservation //= PgQuorum::Address::open_socket(LocalHost => $_, LocalPort => 0, ReuseAddr => 1, V6Only => 0) for '::', '0.0.0.0';
+	$reservation //=
+	  PgQuorum::Address::open_socket(LocalHost => $_, LocalPort => 0, ReuseAddr => 1, V6Only => 0)
+	  for '::', '0.0.0.0';
 	fail("could not find a free port for peers: $!") if !$reservation;
 	s/0\z/$reservation->sockport/e for @$urls;
 	return;

@@ -61,7 +61,8 @@ sub described
 {
 	my ($class, $data_dir) = @_;
 	my $self = $class->at($data_dir) // return;
-	return if !-f $self->file('run/member') || (lstat($self->file('run/member')))[4] != $self->{uid};
+	return
+	  if !-f $self->file('run/member') || (lstat($self->file('run/member')))[4] != $self->{uid};
 	my %line = read_file($self->file('run/member'), $self->{user}) =~ /^(\w+) = (.*)$/mg;
 	$self->{$_} = $line{$_} // return for qw(name port bin);
 	return $self;
@@ -84,7 +85,9 @@ sub running
 	{
 		my $path = readlink($link) // next;
 		# in a container, the path means another folder
-		$folders{$path} = 1 if $path =~ m{/\Q${\ FOLDER}\E\z} && join(' ', (stat($link))[ 0, 1 ]) eq join(' ', (stat($path))[ 0, 1 ]);
+		$folders{$path} = 1
+		  if $path =~ m{/\Q${\ FOLDER}\E\z}
+		  && join(' ', (stat($link))[ 0, 1 ]) eq join(' ', (stat($path))[ 0, 1 ]);
 	}
 	return grep { $_->is_running } map { $class->described(dirname($_)) } sort keys %folders;
 }
@@ -93,7 +96,11 @@ sub running
 # For the launcher
 # ---------------------------------------------------------------------------
 
-sub nearest_folder { my ($path) = @_; return -d $path || $path eq dirname($path) ? $path : nearest_folder(dirname($path)) }
+sub nearest_folder
+{
+	my ($path) = @_;
+	return -d $path || $path eq dirname($path) ? $path : nearest_folder(dirname($path));
+}
 
 # End if no member could run here, as this user.  This writes nothing.
 sub check_surroundings
@@ -113,7 +120,8 @@ sub take
 	my $folder = "$data_dir/" . FOLDER;
 	if (!-d $data_dir)
 	{
-		my $is_shared = defined PgQuorum::Launcher::Owners::sharing_group(nearest_folder($data_dir));
+		my $is_shared =
+		  defined PgQuorum::Launcher::Owners::sharing_group(nearest_folder($data_dir));
 		umask(oct(2)) if $is_shared;
 		make_folder($data_dir, oct($is_shared ? 770 : 700));
 	}
@@ -125,26 +133,41 @@ sub take
 	chdir($self->{handle}) or fail("could not enter folder \"$folder\": $!");
 
 	flock($self->open_lock('launcher.lock'), LOCK_EX | LOCK_NB)
-	  or fail($!{EWOULDBLOCK} ? "the data directory \"$data_dir\" is in use by another \"pg_quorum etcd\"" : "could not lock folder \"$folder\": $!");
+	  or fail(
+		$!{EWOULDBLOCK}
+		? "the data directory \"$data_dir\" is in use by another \"pg_quorum etcd\""
+		: "could not lock folder \"$folder\": $!");
 	# each process of the server has this lock, so it is free when the last one has ended
 	my $lock = $self->open_lock('server.lock');
 	PgQuorum::Launcher::Process::seize($lock, $self->{user})
-	  or fail($!{EWOULDBLOCK} ? "the data directory \"$data_dir\" is in use by processes of the previous server, which do not end" : "could not lock folder \"$folder\": $!");
+	  or fail(
+		$!{EWOULDBLOCK}
+		? "the data directory \"$data_dir\" is in use by processes of the previous server, which do not end"
+		: "could not lock folder \"$folder\": $!");
 	PgQuorum::Launcher::Process::bequeath($lock);
 
 	PgQuorum::Launcher::Owners::clear_leftovers($self->{folder});
-	PgQuorum::Launcher::Owners::reclaim(@$self{qw(folder uid group)}) if PgQuorum::Launcher::Owners::can_change_user();
+	PgQuorum::Launcher::Owners::reclaim(@$self{qw(folder uid group)})
+	  if PgQuorum::Launcher::Owners::can_change_user();
 	$self->renew_folder('run');
 	return $self;
 }
 
-sub share { my ($self) = @_; return defined $self->{group} ? PgQuorum::Launcher::Owners::share(@$self{qw(folder uid group)}) : () }
+sub share
+{
+	my ($self) = @_;
+	return
+	  defined $self->{group} ? PgQuorum::Launcher::Owners::share(@$self{qw(folder uid group)}) : ();
+}
 
 sub open_lock
 {
 	my ($self, $name) = @_;
-	sysopen($self->{$name}, $self->file($name), O_RDWR | O_CREAT | O_NOFOLLOW, oct(defined $self->{group} ? 660 : 600))
-	  or fail('could not open "' . $self->shown . "/$name\": $!");
+	sysopen(
+		$self->{$name}, $self->file($name),
+		O_RDWR | O_CREAT | O_NOFOLLOW,
+		oct(defined $self->{group} ? 660 : 600)
+	) or fail('could not open "' . $self->shown . "/$name\": $!");
 	return $self->{$name};
 }
 
@@ -153,7 +176,9 @@ sub renew_folder
 {
 	my ($self, $name) = @_;
 	remove_folder($self->file($name), keep_root => 1);
-	mkdir($self->file($name)) or $!{EEXIST} or fail('could not create folder "' . $self->shown . "/$name\": $!");
+	mkdir($self->file($name))
+	  or $!{EEXIST}
+	  or fail('could not create folder "' . $self->shown . "/$name\": $!");
 	return;
 }
 
@@ -162,7 +187,8 @@ sub give
 {
 	my ($self, $path) = @_;
 	POSIX::lchown($self->{uid}, -1, $path)
-	  or fail("could not give a file to the user $self->{user}: $!", 'Run the command as another user: in a pod, set securityContext.runAsUser.');
+	  or fail("could not give a file to the user $self->{user}: $!",
+		'Run the command as another user: in a pod, set securityContext.runAsUser.');
 	return;
 }
 
@@ -172,11 +198,19 @@ sub put
 {
 	my ($self, $name, $content) = @_;
 	my $path = $self->file("run/$name");
-	my $fill = sub { my ($out, $draft) = @_; $self->give($draft); return write_all($out, $content) };
-	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 }) ? $path : undef;
+	my $fill =
+	  sub { my ($out, $draft) = @_; $self->give($draft); return write_all($out, $content) };
+	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 })
+	  ? $path
+	  : undef;
 }
 
-sub must_put { my ($self, $name, $content) = @_; return $self->put($name, $content) // fail('could not write "' . $self->shown . "/run/$name\": $!") }
+sub must_put
+{
+	my ($self, $name, $content) = @_;
+	return $self->put($name, $content)
+	  // fail('could not write "' . $self->shown . "/run/$name\": $!");
+}
 
 sub is_made { my ($self) = @_; return -d $self->{data} }
 
@@ -185,15 +219,22 @@ sub choose_postgres
 {
 	my ($self) = @_;
 	my @all = $ENV{PG_QUORUM_BIN} // PgQuorum::Member::all_postgres();
-	fail('no PostgreSQL with pg_quorum was found', 'Install the package postgresql-NN-quorum, or name the folder of its programs in PG_QUORUM_BIN.') if !@all;
+	fail(
+		'no PostgreSQL with pg_quorum was found',
+		'Install the package postgresql-NN-quorum, or name the folder of its programs in PG_QUORUM_BIN.'
+	) if !@all;
 	$self->{bin} = $all[0];
 	return if !$self->is_made;
 
 	my $version = read_file("$self->{data}/PG_VERSION", $self->{user}) =~ s/\s+//gr;
 	$self->{bin} = first { PgQuorum::Member::version_of($_) eq $version } @all;
-	fail('the member in "' . $self->shown . "\" needs PostgreSQL $version, but pg_quorum was found only for PostgreSQL " . PgQuorum::Member::version_of($all[0]),
-		"Install pg_quorum for PostgreSQL $version.  To change the version, remove the member from its cluster and add it again without that folder, or restore a snapshot.")
-	  if !defined $self->{bin};
+	fail(
+		'the member in "'
+		  . $self->shown
+		  . "\" needs PostgreSQL $version, but pg_quorum was found only for PostgreSQL "
+		  . PgQuorum::Member::version_of($all[0]),
+		"Install pg_quorum for PostgreSQL $version.  To change the version, remove the member from its cluster and add it again without that folder, or restore a snapshot."
+	) if !defined $self->{bin};
 	return;
 }
 
@@ -205,7 +246,11 @@ sub shim
 	return grep { -e && !/[\s:]/ } $self->{shim};
 }
 
-sub preloading { my (@libraries) = @_; return @libraries ? (LD_PRELOAD => join(' ', @libraries, $ENV{LD_PRELOAD} // ())) : () }
+sub preloading
+{
+	my (@libraries) = @_;
+	return @libraries ? (LD_PRELOAD => join(' ', @libraries, $ENV{LD_PRELOAD} // ())) : ();
+}
 
 # Would PostgreSQL refuse this user, or this data directory?
 sub needs_shim
@@ -218,9 +263,14 @@ sub needs_shim
 sub supervise
 {
 	my ($self, %program) = @_;
-	fail("PostgreSQL cannot run here as the user $self->{user} without \"$self->{shim}\"", 'Install the extension of this release.') if $self->needs_shim && !$self->shim;
+	fail("PostgreSQL cannot run here as the user $self->{user} without \"$self->{shim}\"",
+		'Install the extension of this release.')
+	  if $self->needs_shim && !$self->shim;
 	my @shim = $self->needs_shim || defined $self->{group} ? $self->shim : ();
-	return PgQuorum::Launcher::Process::supervise(%program, user => $self->{user}, explain => sub { $self->lack },
+	return PgQuorum::Launcher::Process::supervise(
+		%program,
+		user => $self->{user},
+		explain => sub { $self->lack },
 		env => { HOME => $self->config_folder, preloading(@shim), %{ $program{env} // {} } });
 }
 
@@ -234,11 +284,13 @@ sub initdb_environment
 	my $uid = $self->{uid} || 65_534;
 	return preloading($self->shim) if defined getpwuid($uid);
 	my $library = first { -e } glob('/usr/{lib,lib64,lib/*-linux-*}/libnss_wrapper.so');
-	fail("the user $uid has no name, which PostgreSQL needs for the first start", 'Install libnss-wrapper, or add the user to /etc/passwd.') if !$library;
+	fail(
+		"the user $uid has no name, which PostgreSQL needs for the first start",
+		'Install libnss-wrapper, or add the user to /etc/passwd.') if !$library;
 	return (
 		preloading($self->shim, $library),
 		NSS_WRAPPER_PASSWD => $self->must_put('passwd', "quorum:x:$uid:65534::/:/bin/sh\n"),
-		NSS_WRAPPER_GROUP  => $self->must_put('group', "nogroup:x:65534:\n"));
+		NSS_WRAPPER_GROUP => $self->must_put('group', "nogroup:x:65534:\n"));
 }
 
 # initdb would sync a thousand files one after the other, which takes longer than all the rest.
@@ -271,10 +323,17 @@ sub make
 	mkdir($new, oct(700)) or fail('could not create a folder in "' . $self->shown . "\": $!");
 	$self->give($new);
 	$self->must_put('postgresql.conf', '');
-	my $status = $self->supervise(script => $MAKE, env => { $self->initdb_environment },
-		arguments => [ $new, "$self->{bin}/postgres", $self->must_put('setup.sql', PgQuorum::Member::SETUP . "\n"), $self->initdb_command($new) ]);
+	my $status = $self->supervise(
+		script => $MAKE,
+		env => { $self->initdb_environment },
+		arguments => [
+			$new, "$self->{bin}/postgres",
+			$self->must_put('setup.sql', PgQuorum::Member::SETUP . "\n"),
+			$self->initdb_command($new)
+		]);
 	exit 0 if PgQuorum::Launcher::Process::must_stop();
-	fail('could not make a PostgreSQL instance in "' . $self->shown . '"', $self->lack) if $status != 0;
+	fail('could not make a PostgreSQL instance in "' . $self->shown . '"', $self->lack)
+	  if $status != 0;
 	$self->share;
 	rename($new, $self->{data}) or fail('could not rename a folder in "' . $self->shown . "\": $!");
 	sync_paths($self->{folder});
@@ -287,8 +346,12 @@ sub basic_settings
 	# Sizes asks the server
 	$self->must_put('postgresql.conf', "data_directory = '$self->{data}'\n");
 	# "posix" needs /dev/shm, and "mmap" would write to the disk for each new process
-	return ($self->SUPER::basic_settings, PgQuorum::Sizes::for_little_memory(), data_directory => $self->{data}, log_checkpoints => 'off',
-		dynamic_shared_memory_type => 'sysv', unix_socket_permissions => '0700');
+	return (
+		$self->SUPER::basic_settings, PgQuorum::Sizes::for_little_memory(),
+		data_directory => $self->{data},
+		log_checkpoints => 'off',
+		dynamic_shared_memory_type => 'sysv',
+		unix_socket_permissions => '0700');
 }
 
 # Write the settings, and the rule for the logins of peers.  Only the server's user and root reach the socket.
@@ -315,11 +378,18 @@ sub is_full
 sub serve
 {
 	my ($self, %callbacks) = @_;
-	PgQuorum::Launcher::Log::line(warn => 'PostgreSQL runs as root, because this process may not run it as another user') if $self->{uid} == 0;
+	PgQuorum::Launcher::Log::line(
+		warn => 'PostgreSQL runs as root, because this process may not run it as another user')
+	  if $self->{uid} == 0;
 	$self->share;
-	my $is_private = (stat($self->{data}))[4] == $self->{uid} && !(defined $self->{group} && $self->shim);
-	return $self->supervise(%callbacks, is_full => sub { $self->is_full }, arguments => [ $self->{data}, "$self->{bin}/postgres", $self->config_folder ],
-		script => ($is_private ? 'chmod 700 "$1" && ' : '') . 'rm -f "$1"/postmaster.pid "$1"/.s.PGSQL.* && exec "$2" -D "$3"');
+	my $is_private =
+	  (stat($self->{data}))[4] == $self->{uid} && !(defined $self->{group} && $self->shim);
+	return $self->supervise(
+		%callbacks,
+		is_full => sub { $self->is_full },
+		arguments => [ $self->{data}, "$self->{bin}/postgres", $self->config_folder ],
+		script => ($is_private ? 'chmod 700 "$1" && ' : '')
+		  . 'rm -f "$1"/postmaster.pid "$1"/.s.PGSQL.* && exec "$2" -D "$3"');
 }
 
 1;

@@ -10,7 +10,15 @@ package PgQuorum::Launcher::Levels;
 use strict;
 use warnings;
 
-my %LEVEL = (DEBUG => 'debug', INFO => 'info', NOTICE => 'info', LOG => 'warn', WARNING => 'warn', ERROR => 'error', FATAL => 'fatal', PANIC => 'fatal');
+my %LEVEL = (
+	DEBUG => 'debug',
+	INFO => 'info',
+	NOTICE => 'info',
+	LOG => 'warn',
+	WARNING => 'warn',
+	ERROR => 'error',
+	FATAL => 'fatal',
+	PANIC => 'fatal');
 
 # PostgreSQL has the level LOG both for routine and for trouble.  This lists how the routine messages
 # begin, so that no trouble is hidden because it was forgotten here.

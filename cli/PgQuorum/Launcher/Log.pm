@@ -60,9 +60,15 @@ sub output
 sub to_journal
 {
 	my ($line, $level) = @_;
-	my $entry = "PRIORITY=$priority{$level}\nSYSLOG_IDENTIFIER=" . basename($0) . "\nMESSAGE\n" . pack('V x4 a*', length($line) - 1, $line);
+	my $entry =
+		"PRIORITY=$priority{$level}\nSYSLOG_IDENTIFIER="
+	  . basename($0)
+	  . "\nMESSAGE\n"
+	  . pack('V x4 a*', length($line) - 1, $line);
 	my $socket;
-	return socket($socket, AF_UNIX, SOCK_DGRAM, 0) && send($socket, $entry, 0, pack_sockaddr_un(JOURNAL)) || write_all(\*STDERR, $line);
+	return
+	  socket($socket, AF_UNIX, SOCK_DGRAM, 0) && send($socket, $entry, 0, pack_sockaddr_un(JOURNAL))
+	  || write_all(\*STDERR, $line);
 }
 
 # With etcd's fields, in its order.  Bytes that are not UTF-8 count as Latin-1.
@@ -72,19 +78,23 @@ sub as_json
 	my ($seconds, $micro) = gettimeofday();
 	my $text = $line =~ s/\A\d[^[]*\[\d+\] (?:(?:LOG|WARNING):  )?//r =~ s/\n\z//r;
 	utf8::decode($text);
-	return sprintf(qq({"level":"%s","ts":"%s.%06dZ","msg":%s}\n), $level, strftime('%FT%T', gmtime($seconds)), $micro, JSON::PP->new->ascii->allow_nonref->encode($text));
+	return sprintf(
+		qq({"level":"%s","ts":"%s.%06dZ","msg":%s}\n),
+		$level, strftime('%FT%T', gmtime($seconds)),
+		$micro, JSON::PP->new->ascii->allow_nonref->encode($text));
 }
 
 # A log that cannot be written is no reason to stop the member.
 sub emit
 {
 	my ($level, $line) = @_;
-	return if $priority{$level} > $priority{$least} && !PgQuorum::Launcher::Levels::is_awaited($line);
+	return
+	  if $priority{$level} > $priority{$least} && !PgQuorum::Launcher::Levels::is_awaited($line);
 	$line = as_json($level, $line) if $is_json;
 	for my $output (@outputs)
 	{
-		if    ($output->($line, $level)) { delete $is_failing{$output} }
-		elsif (!$is_failing{$output}++)  { warning("could not write the log: $!") }
+		if ($output->($line, $level)) { delete $is_failing{$output} }
+		elsif (!$is_failing{$output}++) { warning("could not write the log: $!") }
 	}
 	return;
 }
@@ -109,7 +119,9 @@ sub line
 {
 	my ($level, $text) = @_;
 	my ($seconds, $micro) = gettimeofday();
-	return emit($level, strftime('%F %T', gmtime($seconds)) . sprintf(".%03d GMT [%d] %s:  %s\n", $micro / 1000, $$, $label{$level}, $text));
+	return emit($level,
+		strftime('%F %T', gmtime($seconds))
+		  . sprintf(".%03d GMT [%d] %s:  %s\n", $micro / 1000, $$, $label{$level}, $text));
 }
 
 1;

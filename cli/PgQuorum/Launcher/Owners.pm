@@ -20,19 +20,26 @@ use PgQuorum::Common;
 # CHOWN, DAC_OVERRIDE, KILL, SETGID and SETUID
 use constant CAPABILITIES => 0b1110_0011;
 
-my $HINT = 'In a pod, set securityContext.fsGroup, with fsGroupChangePolicy "Always", or set securityContext.runAsUser to that user.'
+my $HINT =
+  'In a pod, set securityContext.fsGroup, with fsGroupChangePolicy "Always", or set securityContext.runAsUser to that user.'
   . '  Otherwise run the command as that user, or give the folder to this one with "chown -R", or to the group of both with "chmod -R g+rwX".';
 
 # The kubelet sets this in each container.
 sub is_in_pod { return defined $ENV{KUBERNETES_SERVICE_HOST} }
 
-sub is_in_group { my ($gid) = @_; return any { $_ == $gid } split(' ', $)) }
+sub is_in_group
+{
+	my ($gid) = @_;
+	return any { $_ == $gid } split(' ', $));
+}
 sub owner { my ($path) = @_; return (lstat($path))[4] }
 
 # In a container, root may lack the capabilities, or be the only user.
 sub can_change_user
 {
-	return 0 if $> != 0 || -e '/proc/self/uid_map' && read_file('/proc/self/uid_map') =~ /\A\s*0\s+\d+\s+1\s*\z/;
+	return 0
+	  if $> != 0
+	  || -e '/proc/self/uid_map' && read_file('/proc/self/uid_map') =~ /\A\s*0\s+\d+\s+1\s*\z/;
 	my ($effective) = read_file('/proc/self/status') =~ /^CapEff:\s*\w*(\w\w)$/m;
 	return (hex($effective) & CAPABILITIES) == CAPABILITIES;
 }
@@ -41,7 +48,9 @@ sub can_change_user
 sub server_uid
 {
 	my ($folder) = @_;
-	return can_change_user() ? owner("$folder/.") || owner("$folder/data") || getpwnam('postgres') || 65_534 : $>;
+	return can_change_user()
+	  ? owner("$folder/.") || owner("$folder/data") || getpwnam('postgres') || 65_534
+	  : $>;
 }
 
 # The group that is to have all files below this folder, or undef.  A pod's volume shows it by its mode.
@@ -61,15 +70,27 @@ sub tree
 {
 	my ($path) = @_;
 	return () if !lstat($path) || !-f _ && !-d _;
-	return ($path, -d _ && POSIX::access($path, R_OK) ? map { tree("$path/$_") } files_in($path) : ());
+	return ($path,
+		-d _ && POSIX::access($path, R_OK) ? map { tree("$path/$_") } files_in($path) : ());
 }
 
-sub is_denied { my ($path) = @_; return !POSIX::access($path, R_OK | W_OK | (-d $path ? X_OK : 0)) && $!{EACCES} }
+sub is_denied
+{
+	my ($path) = @_;
+	return !POSIX::access($path, R_OK | W_OK | (-d $path ? X_OK : 0)) && $!{EACCES};
+}
 
 sub refuse
 {
 	my ($path) = @_;
-	return fail((-d $path ? 'folder' : 'file') . " \"$path\" belongs to the user " . user_name((stat($path))[4]) . ', and the user ' . user_name($>) . ' may not use it', $HINT);
+	return fail(
+		  (-d $path ? 'folder' : 'file')
+		. " \"$path\" belongs to the user "
+		  . user_name((stat($path))[4])
+		  . ', and the user '
+		  . user_name($>)
+		  . ' may not use it',
+		$HINT);
 }
 
 # End unless this user can read etcd's folder, and work in the launcher's.  $nearest is that, or the next one above that exists.
@@ -87,7 +108,8 @@ sub check
 	refuse($_) for grep { $> == 0 && owner($_) && !is_in_pod() } $folder, "$folder/data";
 
 	my @needed = grep { !m{/(?:postmaster\.pid|\.s\.[^/]*|core[^/]*)\z} } tree("$folder/data");
-	my $denied = first { (owner($_) // $>) != $> && is_denied($_) } (map { "$folder/$_" } qw(launcher.lock server.lock run)), @needed;
+	my $denied = first { (owner($_) // $>) != $> && is_denied($_) }
+	  (map { "$folder/$_" } qw(launcher.lock server.lock run)), @needed;
 	refuse($denied) if defined $denied;
 	return;
 }
@@ -102,7 +124,8 @@ sub reclaim
 		my $is_servers = $name =~ /\Adata/;
 		my $uid = $is_servers ? $server_uid : owner("$folder/.");
 		# chown changes a folder after its contents
-		run(undef, undef, qw(chown -R -h), "+$uid", "$folder/$name") if any { owner($_) != $uid } $is_servers ? tree("$folder/$name") : "$folder/$name";
+		run(undef, undef, qw(chown -R -h), "+$uid", "$folder/$name")
+		  if any { owner($_) != $uid } $is_servers ? tree("$folder/$name") : "$folder/$name";
 	}
 	become($server_uid, $group) if owner("$folder/.") != 0;
 	return;
@@ -113,7 +136,8 @@ sub become
 	my ($uid, $group) = @_;
 	my $user = user_name($uid);
 	my (undef, $gid) = PgQuorum::Common::ids_of($user);
-	$) = join(' ', PgQuorum::Common::groups_of($user), $group // ());    ## no critic (RequireLocalizedPunctuationVars)
+	$) = join(' ', PgQuorum::Common::groups_of($user), $group // ())
+	  ;    ## no critic (RequireLocalizedPunctuationVars)
 	POSIX::setgid($gid) and POSIX::setuid($uid) or fail("could not become the user $user: $!");
 	return;
 }
@@ -128,7 +152,8 @@ sub clear_leftovers
 		my $path = "$folder/$name";
 		if (any { owner($_) != $> && is_denied($_) } tree($path))
 		{
-			rename($path, "$folder/abandoned." . (lstat($path))[1]) or fail("could not rename folder \"$name\": $!");
+			rename($path, "$folder/abandoned." . (lstat($path))[1])
+			  or fail("could not rename folder \"$name\": $!");
 		}
 		elsif ($name !~ /-tls/) { run(undef, undef, qw(rm -rf), $path) }
 	}
@@ -157,7 +182,9 @@ sub share_own
 		my $wanted = $mode | (S_ISDIR($mode) ? S_IRWXG | S_ISGID : S_IRGRP | S_IWGRP);
 		$wanted &= ~S_IRWXO if $path =~ m{/\./data\z};
 		next if $uid != $> || $gid == $group && $mode == $wanted;
-		POSIX::lchown(-1, $group, $path) && chmod(S_IMODE($wanted), $path);    # unchecked: only another user needs it, and check() tells that one
+		POSIX::lchown(-1, $group, $path)
+		  && chmod(S_IMODE($wanted), $path)
+		  ;    # unchecked: only another user needs it, and check() tells that one
 	}
 	return;
 }

@@ -29,16 +29,18 @@ use PgQuorum::Launcher::Procfs;
 use PgQuorum::Launcher::Systemd;
 
 use constant {
-	TICK     => 0.5,    # the longest wait, in seconds
-	LOOK     => 2,      # seconds between two looks at the processes
-	PATIENCE => 60,     # seconds in which processes must end; systemd waits for 90
-	TRIES    => 5,      # failures in a row that show a cause that will not pass
-	STEADY   => 60,     # seconds of service after which earlier failures count no more
-	BUSY     => 0.1,    # a member that only waits for the others uses less of a processor
+	TICK => 0.5,       # the longest wait, in seconds
+	LOOK => 2,         # seconds between two looks at the processes
+	PATIENCE => 60,    # seconds in which processes must end; systemd waits for 90
+	TRIES => 5,        # failures in a row that show a cause that will not pass
+	STEADY => 60,      # seconds of service after which earlier failures count no more
+	BUSY => 0.1,       # a member that only waits for the others uses less of a processor
 };
 
 # As in every program in Go.  The server inherits this for the signals that it does not use.
-my @IGNORED = (qw(USR1 USR2 ALRM XCPU XFSZ VTALRM PROF IO PWR RTMIN RTMAX), map { "NUM$_" } POSIX::SIGRTMIN + 1 .. POSIX::SIGRTMAX - 1);
+my @IGNORED = (
+	qw(USR1 USR2 ALRM XCPU XFSZ VTALRM PROF IO PWR RTMIN RTMAX),
+	map { "NUM$_" } POSIX::SIGRTMIN + 1 .. POSIX::SIGRTMAX - 1);
 
 my $runs;
 my ($is_stopped, $is_signalled);
@@ -53,7 +55,11 @@ sub now { return PgQuorum::Common::now() }
 sub complain { my ($text) = @_; return PgQuorum::Launcher::Log::line(warn => $text) }
 
 # The words for a status as in $?
-sub ending { my ($status) = @_; return $status & 127 ? 'by signal ' . ($status & 127) : 'with status ' . ($status >> 8) }
+sub ending
+{
+	my ($status) = @_;
+	return $status & 127 ? 'by signal ' . ($status & 127) : 'with status ' . ($status >> 8);
+}
 
 # Call a function in which signals stop the launcher.  As PID 1 it would get none without a handler.
 sub with_signals
@@ -65,7 +71,8 @@ sub with_signals
 	local $SIG{PIPE} = sub { };
 	local $PgQuorum::Child::WHILE_WAITING = \&tend;
 	local $PgQuorum::Common::TRIES_IF_KILLED = TRIES;
-	POSIX::sigprocmask(POSIX::SIG_SETMASK, POSIX::SigSet->new) or fail("could not unblock signals: $!");
+	POSIX::sigprocmask(POSIX::SIG_SETMASK, POSIX::SigSet->new)
+	  or fail("could not unblock signals: $!");
 	return $function->();
 }
 
@@ -80,12 +87,18 @@ sub tend
 	return if $elapsed < LOOK;
 	my %before = $seen{pid} == $pid ? %seen : (seconds => 0);
 	my @family = PgQuorum::Launcher::Procfs::family($pid);
-	%seen = (at => now(), pid => $pid, seconds => sum0(map { $_->{seconds} } @family), states => { map { @$_{qw(pid state)} } @family });
+	%seen = (
+		at => now(),
+		pid => $pid,
+		seconds => sum0(map { $_->{seconds} } @family),
+		states => { map { @$_{qw(pid state)} } @family });
 	my @unchanged = grep { $_->{state} eq ($before{states}{ $_->{pid} } // '') } @family;
-	complain("continuing process $_->{pid}, which a signal has stopped") for grep { $_->{state} eq 'T' && kill('CONT', $_->{pid}) } @unchanged;
+	complain("continuing process $_->{pid}, which a signal has stopped")
+	  for grep { $_->{state} eq 'T' && kill('CONT', $_->{pid}) } @unchanged;
 	# on a crowded machine, work is mostly a wait for the processor or the disk
 	my $is_held_up = (any { $_->{state} eq 'R' } @unchanged) || any { $_->{state} eq 'D' } @family;
-	PgQuorum::Launcher::Systemd::still_working() if $is_held_up || $seen{seconds} - $before{seconds} > BUSY * $elapsed;
+	PgQuorum::Launcher::Systemd::still_working()
+	  if $is_held_up || $seen{seconds} - $before{seconds} > BUSY * $elapsed;
 	return;
 }
 
@@ -105,7 +118,10 @@ sub seize
 	for my $round (0 .. PATIENCE / TICK)
 	{
 		last if flock($lock, LOCK_EX | LOCK_NB) || !$!{EWOULDBLOCK};
-		$round ? kill_holders($lock, $user) : PgQuorum::Launcher::Log::line(info => 'waiting for the processes of the previous server to end');
+		$round
+		  ? kill_holders($lock, $user)
+		  : PgQuorum::Launcher::Log::line(
+			info => 'waiting for the processes of the previous server to end');
 		Time::HiRes::sleep(TICK);
 	}
 	return flock($lock, LOCK_EX | LOCK_NB);
@@ -123,7 +139,11 @@ sub bequeath
 sub environment
 {
 	my (%own) = @_;
-	return ((map { ($_ => $ENV{$_}) } grep { !/^(?:PG(?!Q_)|ETCD_|NOTIFY_SOCKET\z|TMPDIR\z)/ } keys %ENV), LC_ALL => 'C', %own);
+	return (
+		(   map { ($_ => $ENV{$_}) }
+			grep { !/^(?:PG(?!Q_)|ETCD_|NOTIFY_SOCKET\z|TMPDIR\z)/ } keys %ENV),
+		LC_ALL => 'C',
+		%own);
 }
 
 sub start
@@ -134,12 +154,22 @@ sub start
 	return $pid if $pid != 0;
 	POSIX::setsid() > 0 or PgQuorum::Terminal::give_up('could not start a session');
 	local $SIG{HUP} = 'IGNORE';    # until PostgreSQL has its handler
-	chdir('/') and open(STDIN, '<', '/dev/null') and POSIX::dup2(fileno($output), 1) and POSIX::dup2(fileno($output), 2)
+	chdir('/')
+	  and open(STDIN, '<', '/dev/null')
+	  and POSIX::dup2(fileno($output), 1)
+	  and POSIX::dup2(fileno($output), 2)
 	  or PgQuorum::Terminal::give_up('could not redirect the output');
 	local %ENV = environment(%{ $program->{env} }, PG_QUORUM_LAUNCHER_FD => bequeath($news));
 	# the launcher may have been killed before setpriv has asked for the signal
-	return PgQuorum::Terminal::become('setpriv', PgQuorum::Common::setpriv_options($program->{user}), qw(--no-new-privs --pdeathsig QUIT --),
-		'sh', '-c', "[ \$PPID = $launcher ] || exit 1\n$program->{script}", 'pg_quorum', @{ $program->{arguments} });
+	return PgQuorum::Terminal::become(
+		'setpriv',
+		PgQuorum::Common::setpriv_options($program->{user}),
+		qw(--no-new-privs --pdeathsig QUIT --),
+		'sh',
+		'-c',
+		"[ \$PPID = $launcher ] || exit 1\n$program->{script}",
+		'pg_quorum',
+		@{ $program->{arguments} });
 }
 
 # Wait for the output or the news of a run, and pass the whole lines on.
@@ -150,13 +180,16 @@ sub receive
 	Time::HiRes::sleep(0.001) if !$pipes->count;
 	for my $pipe ($pipes->can_read(TICK))
 	{
-		my $length = sysread($pipe, my $bytes, 65_536) // ($!{EINTR} ? next : fail("could not read from the server: $!"));
+		my $length = sysread($pipe, my $bytes, 65_536)
+		  // ($!{EINTR} ? next : fail("could not read from the server: $!"));
 		$pipes->remove($pipe) if $length == 0;
 		$run->{ $pipe == $run->{output} ? 'said' : 'heard' } .= $bytes;
 	}
-	my $lines = substr($run->{said}, 0, $pipes->exists($run->{output}) ? rindex($run->{said}, "\n") + 1 : length($run->{said}), '');
+	my $lines = substr($run->{said}, 0,
+		$pipes->exists($run->{output}) ? rindex($run->{said}, "\n") + 1 : length($run->{said}), '');
 	my $reword = $program->{reword} // sub { $_[0] };
-	PgQuorum::Launcher::Log::pass_on(join('', map { $reword->($_) } split(/^/, $lines))) if $lines ne '';
+	PgQuorum::Launcher::Log::pass_on(join('', map { $reword->($_) } split(/^/, $lines)))
+	  if $lines ne '';
 	while ($run->{heard} =~ s/\A((\w*).*)\n//)
 	{
 		my ($line, $word) = ($1, $2);
@@ -172,7 +205,8 @@ sub urge_to_stop
 	my ($program, $run) = @_;
 	$run->{signal} //= $program->{is_full} && $program->{is_full}->() ? 'QUIT' : 'INT';
 	my $is_late = now() > ($run->{stop_by} //= now() + PATIENCE);
-	complain('killing the server, which has not stopped in ' . PATIENCE . ' seconds') if $is_late && !$run->{killed}++;
+	complain('killing the server, which has not stopped in ' . PATIENCE . ' seconds')
+	  if $is_late && !$run->{killed}++;
 	kill($is_late ? 'KILL' : $run->{signal}, $run->{pid});
 	return;
 }
@@ -187,7 +221,13 @@ sub run_once
 	my $pid = start($program, $output_end, $news_end);
 	close($_) or fail("could not close a pipe: $!") for $output_end, $news_end;
 
-	my $run = { pid => $pid, output => $output, pipes => IO::Select->new($output, $news), said => '', heard => '' };
+	my $run = {
+		pid => $pid,
+		output => $output,
+		pipes => IO::Select->new($output, $news),
+		said => '',
+		heard => ''
+	};
 	my $status;
 	while (1)
 	{
@@ -195,7 +235,9 @@ sub run_once
 		while ((my $ended = waitpid(-1, WNOHANG)) > 0) { $status = $? if $ended == $pid }
 		last if defined $status;
 		# after SIGTERM, the postmaster would wait for the clients of SQL, and serve no others
-		must_stop() || $run->{words}{stopping} ? urge_to_stop($program, $run) : $program->{tick} && $program->{tick}->($pid);
+		must_stop()
+		  || $run->{words}{stopping} ? urge_to_stop($program, $run) : $program->{tick}
+		  && $program->{tick}->($pid);
 		tend($pid);
 		receive($program, $run);
 	}
@@ -203,7 +245,8 @@ sub run_once
 	for (my $since = $ended_at; $run->{pipes}->count; receive($program, $run))
 	{
 		next if now() < $since + TICK;
-		fail('the server has ended, but some of its processes do not') if $since > $ended_at + PATIENCE;
+		fail('the server has ended, but some of its processes do not')
+		  if $since > $ended_at + PATIENCE;
 		kill_holders($_, $program->{user}) for $run->{pipes}->handles;
 		$since = now();
 	}
@@ -223,7 +266,11 @@ sub run_once
 sub supervise
 {
 	my (%program) = @_;
-	$program{env} = { %{ $program{env} }, PG_QUORUM_LAUNCHER_PARENT => getppid(), PG_QUORUM_LAUNCHER_TIME => sprintf('%d%06d', Time::HiRes::gettimeofday()) };
+	$program{env} = {
+		%{ $program{env} },
+		PG_QUORUM_LAUNCHER_PARENT => getppid(),
+		PG_QUORUM_LAUNCHER_TIME => sprintf('%d%06d', Time::HiRes::gettimeofday())
+	};
 	$runs = 1;
 	local $SIG{CHLD} = sub { };    # ends the wait
 	my ($status, $served, $failures);
@@ -234,7 +281,8 @@ sub supervise
 		last if must_stop() || $failures == TRIES || $status == 0 && !$program{endless};
 		complain($_) for $program{explain} ? $program{explain}->() // () : ();
 		complain('PostgreSQL has ended ' . ending($status) . '; starting it again');
-		Time::HiRes::sleep(TICK * ($failures - 1)) if defined $served;    # the load that has ended it may pass
+		Time::HiRes::sleep(TICK * ($failures - 1))
+		  if defined $served;    # the load that has ended it may pass
 		last if must_stop();
 	}
 	$runs = 0;

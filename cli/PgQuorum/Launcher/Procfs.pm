@@ -36,7 +36,12 @@ sub family
 	my ($pid) = @_;
 	my ($state, @fields) = split(' ', contents("/proc/$pid/stat") =~ s/.*\)//sr);
 	return if !defined $state || !is_ours();
-	return ({ pid => $pid, state => $state, seconds => sum(@fields[ 10 .. 13 ]) / POSIX::sysconf(POSIX::_SC_CLK_TCK) },
+	return (
+		{
+			pid => $pid,
+			state => $state,
+			seconds => sum(@fields[ 10 .. 13 ]) / POSIX::sysconf(POSIX::_SC_CLK_TCK)
+		},
 		map { family($_) } split(' ', contents("/proc/$pid/task/$pid/children")));
 }
 
@@ -50,14 +55,20 @@ sub holders
 	my ($name, $inode) = (readlink($own), join(' ', (stat($handle))[ 0, 1 ]));
 	my $look = sub {
 		# the name first: stat() could wait for somebody's network file system
-		my @links = grep { (readlink($_) // '') eq $name && join(' ', (stat($_))[ 0, 1 ]) eq $inode } glob('/proc/[0-9]*/fd/*');
-		return map { m{(\d+)} } grep { -p $handle || contents(s{/fd/}{/fdinfo/}r) =~ /^lock:/m } @links;
+		my @links =
+		  grep { (readlink($_) // '') eq $name && join(' ', (stat($_))[ 0, 1 ]) eq $inode }
+		  glob('/proc/[0-9]*/fd/*');
+		return
+		  map { m{(\d+)} } grep { -p $handle || contents(s{/fd/}{/fdinfo/}r) =~ /^lock:/m } @links;
 	};
 	# in a child: a process that has changed its user is hidden from Instance::running()
-	my $child = PgQuorum::Child->start(sub {
-			my @pids = map { PgQuorum::Common::with_rights_of($_, $look) } uniq(user_name($>), $user);
+	my $child = PgQuorum::Child->start(
+		sub {
+			my @pids =
+			  map { PgQuorum::Common::with_rights_of($_, $look) } uniq(user_name($>), $user);
 			return write_all(\*STDOUT, join(' ', grep { $_ != $$ && $_ != getppid() } uniq(@pids)));
-		}, output => \my $output);
+		},
+		output => \my $output);
 	return $child->finish == 0 ? split(' ', $output) : ();
 }
 

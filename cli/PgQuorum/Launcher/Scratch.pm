@@ -36,7 +36,9 @@ sub put
 		$self->give($draft);
 		return unlink($draft) && symlink($target, $draft) && write_all($out, $content);
 	};
-	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 }) ? $path : undef;
+	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 })
+	  ? $path
+	  : undef;
 }
 
 1;

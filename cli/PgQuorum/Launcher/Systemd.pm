@@ -21,7 +21,8 @@ sub notify
 	my ($state) = @_;
 	my $path = $ENV{NOTIFY_SOCKET} or return;
 	my $socket;
-	socket($socket, AF_UNIX, SOCK_DGRAM, 0) and send($socket, $state, 0, pack_sockaddr_un($path =~ s/\A@/\0/r))
+	socket($socket, AF_UNIX, SOCK_DGRAM, 0)
+	  and send($socket, $state, 0, pack_sockaddr_un($path =~ s/\A@/\0/r))
 	  or PgQuorum::Launcher::Log::line(warn => "could not notify systemd: $!");
 	return;
 }

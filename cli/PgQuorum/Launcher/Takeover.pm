@@ -30,16 +30,24 @@ my $RESTORED = qr/\A415(2+)35\z/;
 sub new
 {
 	my ($class, $data_dir, $wal_dir) = @_;
-	my $self = bless { data_dir => $data_dir, member => "$data_dir/member", snap => "$data_dir/member/snap", wal => $wal_dir || "$data_dir/member/wal", mark => '' }, $class;
+	my $self = bless {
+		data_dir => $data_dir,
+		member => "$data_dir/member",
+		snap => "$data_dir/member/snap",
+		wal => $wal_dir || "$data_dir/member/wal",
+		mark => ''
+	}, $class;
 	$self->{segments} = [ $self->files('wal') ];
 	my $db = "$self->{snap}/db";
-	sysopen($self->{db}, $db, O_RDONLY | O_NONBLOCK) or return $!{ENOENT} ? $self : fail("could not open \"$db\": $!");
+	sysopen($self->{db}, $db, O_RDONLY | O_NONBLOCK)
+	  or return $!{ENOENT} ? $self : fail("could not open \"$db\": $!");
 	defined sysread($self->{db}, my $head, HEAD_BYTES) or fail("could not read \"$db\": $!");
 	# only release 1.1 compares the time
 	$self->{mark} = join(' ', (stat($self->{db}))[ 7, 9 ], sha256_hex($head)) . "\n";
 	my ($entries) = $self->record_types =~ $RESTORED;
 	my $meta = meta_of($self->{db});
-	$self->{is_restored} = $entries && ($meta->{consistent_index} // '') eq pack('Q>', length($entries));
+	$self->{is_restored} =
+	  $entries && ($meta->{consistent_index} // '') eq pack('Q>', length($entries));
 	return $self;
 }
 
@@ -50,7 +58,8 @@ sub record_types
 	return '' if @{ $self->{segments} } != 1;
 	my $path = "$self->{wal}/$self->{segments}[0]";
 	my ($in, $bytes, $types) = (undef, '', '');
-	sysopen($in, $path, O_RDONLY | O_NONBLOCK) and defined sysread($in, $bytes, HEAD_BYTES) or fail("could not read \"$path\": $!");
+	sysopen($in, $path, O_RDONLY | O_NONBLOCK) and defined sysread($in, $bytes, HEAD_BYTES)
+	  or fail("could not read \"$path\": $!");
 	while (length($bytes) >= 10)
 	{
 		my ($length, $padding, $type) = unpack('V x3 C x C', $bytes);
@@ -87,12 +96,19 @@ sub keep_etcd_out
 {
 	my ($self) = @_;
 	return if !$self->has_files;
-	flock($self->{db}, LOCK_SH | LOCK_NB) or fail("the data directory \"$self->{data_dir}\" is in use by a running etcd", 'Stop etcd on all machines first.');
+	flock($self->{db}, LOCK_SH | LOCK_NB)
+	  or fail("the data directory \"$self->{data_dir}\" is in use by a running etcd",
+		'Stop etcd on all machines first.');
 	return;
 }
 
 sub mark { my ($self) = @_; return $self->{mark} }
-sub has_mark { my ($self, $mark) = @_; return defined $mark && $mark =~ s/ \S+ / /r eq $self->{mark} =~ s/ \S+ / /r }
+
+sub has_mark
+{
+	my ($self, $mark) = @_;
+	return defined $mark && $mark =~ s/ \S+ / /r eq $self->{mark} =~ s/ \S+ / /r;
+}
 sub has_files { my ($self) = @_; return $self->{mark} ne '' }
 sub is_restored { my ($self) = @_; return $self->{is_restored} }
 sub wal_folder { my ($self) = @_; return @{ $self->{segments} } ? $self->{wal} : undef }
@@ -109,7 +125,8 @@ sub is_replaced
 sub files
 {
 	my ($self, $name) = @_;
-	return grep { $name eq 'wal' ? /\.wal\z/ : /(?:\Adb|\.snap|\.snap\.db)\z/ } files_in($self->{$name});
+	return
+	  grep { $name eq 'wal' ? /\.wal\z/ : /(?:\Adb|\.snap|\.snap\.db)\z/ } files_in($self->{$name});
 }
 
 # Link a folder of etcd, or copy its files if the server's user is another one.
@@ -124,7 +141,10 @@ sub offer
 	}
 	$instance->renew_folder("etcd/member/$name");
 	my @files = $self->files($name);
-	run(undef, undef, 'sh', '-c', 'umask 077 && exec cp -P --no-preserve=mode --reflink=auto -t "$0" "$@"', $to, map { "$from/$_" } @files) if @files;
+	run(undef, undef, 'sh', '-c',
+		'umask 077 && exec cp -P --no-preserve=mode --reflink=auto -t "$0" "$@"',
+		$to, map { "$from/$_" } @files)
+	  if @files;
 	$instance->give("$to/$_") for @files;
 	return;
 }

@@ -17,7 +17,10 @@ use PgQuorum::Etcd::Flags;
 sub setting_and_flag
 {
 	my ($flag) = @_;
-	my ($setting) = $flag->{setting} ? "pg_quorum.$flag->{setting}" : ($flag->{does} // '') =~ /\Asets (pg_quorum\.\w+|ssl_\w+)/;
+	my ($setting) =
+	  $flag->{setting}
+	  ? "pg_quorum.$flag->{setting}"
+	  : ($flag->{does} // '') =~ /\Asets (pg_quorum\.\w+|ssl_\w+)/;
 	return $setting ? ($setting => "--$flag->{name}") : ();
 }
 
@@ -25,11 +28,15 @@ sub setting_and_flag
 sub translator
 {
 	my ($instance, $copies) = @_;
-	my %term = ((map { setting_and_flag($_) } PgQuorum::Etcd::Flags::flags()), $copies->originals, $instance->{folder} => $instance->shown);
+	my %term = (
+		(map { setting_and_flag($_) } PgQuorum::Etcd::Flags::flags()),
+		$copies->originals, $instance->{folder} => $instance->shown);
 	my $any = join('|', map { quotemeta } sort { length $b <=> length $a } keys %term);
 	return sub {
 		my ($line) = @_;
-		return $line =~ /\A\t|\] STATEMENT:  / ? $line : $line =~ s/(?<!\w)($any)(?!\w)/$term{$1}/gr;
+		return $line =~ /\A\t|\] STATEMENT:  /
+		  ? $line
+		  : $line =~ s/(?<!\w)($any)(?!\w)/$term{$1}/gr;
 	};
 }
 

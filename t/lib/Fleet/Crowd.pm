@@ -27,7 +27,9 @@ sub new
 sub enter
 {
 	my ($self) = @_;
-	my $socket = IO::Socket::INET->new(PeerAddr => $self->{host}->address, PeerPort => $self->{host}->port) or croak "could not connect: $!";
+	my $socket =
+		 IO::Socket::INET->new(PeerAddr => $self->{host}->address, PeerPort => $self->{host}->port)
+	  or croak "could not connect: $!";
 	my $startup = pack('N', 3 << 16) . "user\0crowd\0database\0postgres\0\0";
 	syswrite($socket, pack('N', 4 + length($startup)) . $startup);
 	my $answer = '';

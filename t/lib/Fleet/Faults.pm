@@ -15,7 +15,11 @@ use warnings;
 use HostServers 'pg_ctl';
 use Hosts::System 'must';
 
-sub victim { my ($site, $dice) = @_; return $dice->chance(0.5) ? $site->{bed}->leader : $dice->one_of($site->members) }
+sub victim
+{
+	my ($site, $dice) = @_;
+	return $dice->chance(0.5) ? $site->{bed}->leader : $dice->one_of($site->members);
+}
 
 sub power
 {
@@ -57,7 +61,8 @@ sub partition
 sub cut
 {
 	my ($site, $dice, $client) = @_;
-	$site->{bed}->drop($dice->shuffled($client, $site->{bed}->others($client)), only => $dice->one_of(qw(all data)));
+	$site->{bed}->drop($dice->shuffled($client, $site->{bed}->others($client)),
+		only => $dice->one_of(qw(all data)));
 	return { hosts => [$client], mend => sub { $site->{bed}->heal } };
 }
 
@@ -67,8 +72,17 @@ sub slow
 	$client->delay($dice->one_of(20, 100), 10);
 
 	# not every kernel can limit a rate
-	my $is_narrow = eval { must(qw(tc qdisc add dev), $client->cable, qw(root tbf rate 2mbit burst 32k latency 200ms)); 1 };
-	return { text => $client->name, mend => sub { must(qw(tc qdisc delete dev), $client->cable, 'root') if $is_narrow; $client->delay(0) } };
+	my $is_narrow = eval {
+		must(qw(tc qdisc add dev), $client->cable, qw(root tbf rate 2mbit burst 32k latency 200ms));
+		1;
+	};
+	return {
+		text => $client->name,
+		mend => sub {
+			must(qw(tc qdisc delete dev), $client->cable, 'root') if $is_narrow;
+			$client->delay(0);
+		}
+	};
 }
 
 sub pooler
@@ -81,20 +95,26 @@ sub pooler
 sub signal_sessions
 {
 	my ($how, @members) = @_;
-	$_->sql("SELECT pg_${how}_backend(pid) FROM pg_stat_activity WHERE usename LIKE 'app%'") for @members;
+	$_->sql("SELECT pg_${how}_backend(pid) FROM pg_stat_activity WHERE usename LIKE 'app%'")
+	  for @members;
 	return;
 }
 
 sub signals
 {
 	my ($site, $dice) = @_;
-	return { hits_all => 1, tend => sub { signal_sessions($dice->one_of(qw(cancel terminate)), $dice->one_of($site->members)) } };
+	return {
+		hits_all => 1,
+		tend => sub {
+			signal_sessions($dice->one_of(qw(cancel terminate)), $dice->one_of($site->members));
+		}
+	};
 }
 
 sub full
 {
 	my ($site, $dice) = @_;
-	my $host  = victim($site, $dice);
+	my $host = victim($site, $dice);
 	my $crowd = $site->{crowds}{ $host->name };
 	$crowd->fill;
 	signal_sessions('terminate', $host);
@@ -106,7 +126,7 @@ sub tight
 {
 	my ($site) = @_;
 	my @crowds = values %{ $site->{crowds} };
-	my $tend   = sub { $_->fill && $_->leave(3) for @crowds };
+	my $tend = sub { $_->fill && $_->leave(3) for @crowds };
 	return { hits_all => 1, tend => $tend, mend => sub { $_->leave for @crowds } };
 }
 
@@ -114,12 +134,15 @@ sub tight
 sub prefix
 {
 	my ($site, $dice, undef, $round) = @_;
-	my $host  = victim($site, $dice);
-	my $other = $dice->one_of(grep { $_ ne $round->{prefix} } '', 'other/', 'shop/kv/', '{database}/');
-	my @roles = map { $_->{role} } grep { $_->{is_direct} && !$_->{needs}{ $host->name } } $round->workers;
+	my $host = victim($site, $dice);
+	my $other =
+	  $dice->one_of(grep { $_ ne $round->{prefix} } '', 'other/', 'shop/kv/', '{database}/');
+	my @roles =
+	  map { $_->{role} } grep { $_->{is_direct} && !$_->{needs}{ $host->name } } $round->workers;
 	my $alter = sub {
 		my ($action) = @_;
-		$host->sql("SET client_min_messages = error; ALTER ROLE $_ IN DATABASE postgres $action") for @roles;
+		$host->sql("SET client_min_messages = error; ALTER ROLE $_ IN DATABASE postgres $action")
+		  for @roles;
 		signal_sessions('terminate', $site->members);
 	};
 
@@ -130,25 +153,33 @@ sub prefix
 }
 
 my %faults = (
-	power     => [ 3, \&power ],
-	stop      => [ 1, \&stop ],
-	freeze    => [ 2, \&freeze ],
+	power => [ 3, \&power ],
+	stop => [ 1, \&stop ],
+	freeze => [ 2, \&freeze ],
 	partition => [ 3, \&partition ],
-	cut       => [ 3, \&cut ],
-	slow      => [ 2, \&slow ],
-	pooler    => [ 1, \&pooler ],
-	signals   => [ 2, \&signals ],
-	prefix    => [ 3, \&prefix ],
-	full      => [ 1, \&full ],
-	tight     => [ 2, \&tight ]);
+	cut => [ 3, \&cut ],
+	slow => [ 2, \&slow ],
+	pooler => [ 1, \&pooler ],
+	signals => [ 2, \&signals ],
+	prefix => [ 3, \&prefix ],
+	full => [ 1, \&full ],
+	tight => [ 2, \&tight ]);
 
 sub cause
 {
 	my ($round, $dice) = @_;
-	my $kind  = $dice->weighted(map { $_ => $faults{$_}[0] } grep { $round->wants($_) } keys %faults);
-	my $fault = $kind ? $faults{$kind}[1]->($round->{site}, $dice, $dice->one_of($round->workers)->{host}, $round) : {};
+	my $kind =
+	  $dice->weighted(map { $_ => $faults{$_}[0] } grep { $round->wants($_) } keys %faults);
+	my $fault =
+		$kind
+	  ? $faults{$kind}[1]->($round->{site}, $dice, $dice->one_of($round->workers)->{host}, $round)
+	  : {};
 	my @names = map { $_->name } @{ $fault->{hosts} // [] };
-	return { %$fault, down => { map { $_ => 1 } @names }, text => join(' ', $kind // 'none', $fault->{text} // @names) };
+	return {
+		%$fault,
+		down => { map { $_ => 1 } @names },
+		text => join(' ', $kind // 'none', $fault->{text} // @names)
+	};
 }
 
 1;

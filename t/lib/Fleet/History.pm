@@ -18,20 +18,36 @@ sub new
 {
 	my ($class, $site, $prefix) = @_;
 	my $revision = $site->sql('SELECT quorum.revision()');
-	return bless { site => $site, prefix => $prefix, revision => $revision, oldest => $revision, changes => [], versions => {}, alive => {} }, $class;
+	return bless {
+		site => $site,
+		prefix => $prefix,
+		revision => $revision,
+		oldest => $revision,
+		changes => [],
+		versions => {},
+		alive => {}
+	}, $class;
 }
 
 sub read_on
 {
 	my ($self) = @_;
-	my $rows = $self->{site}->sql("SELECT type, encode(key, 'hex'), encode(value, 'hex'), mod_revision, create_revision, lease"
+	my $rows =
+	  $self->{site}->sql(
+		"SELECT type, encode(key, 'hex'), encode(value, 'hex'), mod_revision, create_revision, lease"
 		  . " FROM quorum.history(''::bytea, prefix => true, since => $self->{revision})");
 	for my $row (split(/\n/, $rows))
 	{
 		my ($type, $key, $value, $revision, $created, $lease) = split(/\|/, $row);
 		$key = pack('H*', $key);
 		$key =~ s/^\Q$self->{prefix}\E// or die "\"$key\" lacks the prefix of the roles\n";
-		my $change = { key => $key, value => $type eq 'PUT' ? pack('H*', $value) : undef, revision => $revision, created => $created, lease => $lease };
+		my $change = {
+			key => $key,
+			value => $type eq 'PUT' ? pack('H*', $value) : undef,
+			revision => $revision,
+			created => $created,
+			lease => $lease
+		};
 		push @{ $self->{changes} }, $change;
 		push @{ $self->{versions}{$key} }, $change;
 		$self->{alive}{$key} = $change;
@@ -45,14 +61,18 @@ sub compact
 {
 	my ($self) = @_;
 	$self->{oldest} = $self->{revision};
-	$self->{site}->sql("SELECT quorum.compact($self->{oldest}) WHERE quorum.compacted_revision() < $self->{oldest}");
+	$self->{site}->sql(
+		"SELECT quorum.compact($self->{oldest}) WHERE quorum.compacted_revision() < $self->{oldest}"
+	);
 	return;
 }
 
 sub changes
 {
 	my ($self, $prefix, $since) = @_;
-	return grep { $_->{revision} > ($since // 0) && index($_->{key}, $prefix) == 0 } @{ $self->{changes} };
+	return
+	  grep { $_->{revision} > ($since // 0) && index($_->{key}, $prefix) == 0 }
+	  @{ $self->{changes} };
 }
 
 # A key that does not exist has the value "-" and the revision 0.
@@ -67,8 +87,10 @@ sub version
 sub range
 {
 	my ($self, $prefix, $revision) = @_;
-	my @keys  = grep { index($_, $prefix) == 0 } keys %{ $self->{ defined $revision ? 'versions' : 'alive' } };
-	my @range = sort { $a->{created} <=> $b->{created} } grep { $_->{revision} } map { $self->version($_, $revision // $self->{revision}) } @keys;
+	my @keys = grep { index($_, $prefix) == 0 }
+	  keys %{ $self->{ defined $revision ? 'versions' : 'alive' } };
+	my @range = sort { $a->{created} <=> $b->{created} }
+	  grep { $_->{revision} } map { $self->version($_, $revision // $self->{revision}) } @keys;
 	return @range;
 }
 

@@ -11,19 +11,31 @@ use strict;
 use warnings;
 use IPC::Run;
 
-sub new  { my ($class, $name) = @_; return bless { name => $name, in => '', out => '', err => '' }, $class }
+sub new
+{
+	my ($class, $name) = @_;
+	return bless { name => $name, in => '', out => '', err => '' }, $class;
+}
 sub name { my ($self) = @_; return $self->{name} }
 
 sub start
 {
 	my ($self, $command) = @_;
-	$self->{run} = IPC::Run::start($command, '<', \$self->{in}, '>', \$self->{out}, '2>', \$self->{err}, IPC::Run::timeout(1200));
+	$self->{run} =
+	  IPC::Run::start($command, '<', \$self->{in}, '>', \$self->{out}, '2>', \$self->{err},
+		IPC::Run::timeout(1200));
 	return $self;
 }
 
-sub send_line   { my ($self, $text) = @_; $self->{in} .= "$text\n"; return $self->{run}->pump_nb }
-sub output_from { my ($self, $offset) = @_; $self->{run}->pump_nb; return substr($self->{out}, $offset) }
-sub errors      { my ($self) = @_; return $self->{err} }
-sub stop        { my ($self) = @_; return $self->{run}->kill_kill }
+sub send_line { my ($self, $text) = @_; $self->{in} .= "$text\n"; return $self->{run}->pump_nb }
+
+sub output_from
+{
+	my ($self, $offset) = @_;
+	$self->{run}->pump_nb;
+	return substr($self->{out}, $offset);
+}
+sub errors { my ($self) = @_; return $self->{err} }
+sub stop { my ($self) = @_; return $self->{run}->kill_kill }
 
 1;

@@ -21,23 +21,32 @@ sub words { my ($line) = @_; return split(/ /, $line // '') }
 sub items { my ($line) = @_; return join(',', sort(split(/,/, (words($line))[1] // ''))) }
 
 # Does it end by itself?
-sub is_call { my ($job) = @_; return scalar($job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/) }
+sub is_call
+{
+	my ($job) = @_;
+	return scalar($job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/);
+}
 
 # What a configuration or a list of instances should have, now or at a revision
 sub contents
 {
 	my ($history, $job, $revision) = @_;
 	my $name = $job->{arguments}[0];
-	return join(',', sort map { $_->{value} } $history->range("services/$name/", $revision)) if $job->{command} eq 'discover';
-	return join(',', sort map { substr($_->{key}, length($name)) . "=$_->{value}" } $history->range($name, $revision));
+	return join(',', sort map { $_->{value} } $history->range("services/$name/", $revision))
+	  if $job->{command} eq 'discover';
+	return join(',',
+		sort map { substr($_->{key}, length($name)) . "=$_->{value}" }
+		  $history->range($name, $revision));
 }
 
 # Has a follower all that the store has now?
 sub is_current
 {
 	my ($history, $job) = @_;
-	return said($job, 'event') >= $history->changes(@{ $job->{arguments} }) if $job->{command} eq 'watch';
-	return said($job, 'has') && items(latest($job, 'has')) eq contents($history, $job) if $job->{command} ne 'observe';
+	return said($job, 'event') >= $history->changes(@{ $job->{arguments} })
+	  if $job->{command} eq 'watch';
+	return said($job, 'has') && items(latest($job, 'has')) eq contents($history, $job)
+	  if $job->{command} ne 'observe';
 	my ($head) = $history->range('chief/');
 	return ((words(latest($job, 'leader')))[0] // '') eq ($head ? $head->{created} : '-');
 }
@@ -51,15 +60,18 @@ sub ending
 	# An outage ends only writes, and waits that have a timeout (clients/README.md#errors).
 	my $is_outage = defined $state && Fleet::Outages::explains($job, $state);
 	my %has_cause = (
-		ok        => $is_call || $job->{stopped},
+		ok => $is_call || $job->{stopped},
 		cancelled => $job->{stopped},
-		timeout   => $job->{has_timeout},
-		lost      => $job->{may_lose},
-		compacted => $job->{command} eq 'watch' && $history->{oldest} >= ((words(latest($job, 'event')))[0] // $job->{arguments}[1] + 1),
-		failed    => $is_outage && $job->{has_timeout},
-		unknown   => $is_outage && ($job->{has_timeout} || ($is_call && $job->{command} !~ /get|once/)));
+		timeout => $job->{has_timeout},
+		lost => $job->{may_lose},
+		compacted => $job->{command} eq 'watch'
+		  && $history->{oldest} >= ((words(latest($job, 'event')))[0] // $job->{arguments}[1] + 1),
+		failed => $is_outage && $job->{has_timeout},
+		unknown => $is_outage
+		  && ($job->{has_timeout} || ($is_call && $job->{command} !~ /get|once/)));
 	return if $has_cause{$end};
-	return if $job->{is_closed} && $end !~ /^(?:driver|timeout|compacted)$/;    # clients/README.md#close
+	return
+	  if $job->{is_closed} && $end !~ /^(?:driver|timeout|compacted)$/;    # clients/README.md#close
 	return 'has ended without cause: ' . latest($job, 'ended');
 }
 
@@ -72,7 +84,9 @@ sub snapshots
 		my ($revision) = words($line);
 		return "has gone back from revision $least to $revision" if $revision < $least;
 		my $expected = contents($history, $job, $least = $revision);
-		return sprintf('has "%.200s" at revision %d, and the store "%.200s"', items($line), $revision, $expected) if items($line) ne $expected;
+		return sprintf('has "%.200s" at revision %d, and the store "%.200s"',
+			items($line), $revision, $expected)
+		  if items($line) ne $expected;
 	}
 	return;
 }
@@ -80,10 +94,12 @@ sub snapshots
 sub events
 {
 	my ($history, $job) = @_;
-	my @expected = map { join(' ', @$_{qw(revision key)}, $_->{value} // '-') } $history->changes(@{ $job->{arguments} });
-	my @got      = said($job, 'event');
-	my $wrong    = (first { $got[$_] ne ($expected[$_] // '') } 0 .. $#got) // return;
-	return sprintf('has the event "%.100s" in place of "%.100s"', $got[$wrong], $expected[$wrong] // 'none');
+	my @expected = map { join(' ', @$_{qw(revision key)}, $_->{value} // '-') }
+	  $history->changes(@{ $job->{arguments} });
+	my @got = said($job, 'event');
+	my $wrong = (first { $got[$_] ne ($expected[$_] // '') } 0 .. $#got) // return;
+	return sprintf('has the event "%.100s" in place of "%.100s"',
+		$got[$wrong], $expected[$wrong] // 'none');
 }
 
 # The key with this token, and how many were still ahead of it just before its end
@@ -91,9 +107,11 @@ sub place
 {
 	my ($history, $lock, $token) = @_;
 	my @changes = $history->changes("$lock/", $token - 1);
-	my $place   = (first { $_->{created} == $token } @changes) // return;
-	my $end     = first { $_->{key} eq $place->{key} && !defined $_->{value} } @changes;
-	return ($place, scalar grep { $_->{created} < $token } $history->range("$lock/", $end && $end->{revision} - 1));
+	my $place = (first { $_->{created} == $token } @changes) // return;
+	my $end = first { $_->{key} eq $place->{key} && !defined $_->{value} } @changes;
+	return ($place,
+		scalar grep { $_->{created} < $token }
+		  $history->range("$lock/", $end && $end->{revision} - 1));
 }
 
 sub order
@@ -101,28 +119,37 @@ sub order
 	my ($history, $job) = @_;
 	for my $token (said($job, 'held'))
 	{
-		my ($place, $ahead) = place($history, $job->{lock}, $token) or return "has the token $token, which no key had";
-		return "was admitted with the token $token behind $ahead others" if $ahead >= Fleet::Calls::CAPACITY->{ $job->{lock} };
+		my ($place, $ahead) = place($history, $job->{lock}, $token)
+		  or return "has the token $token, which no key had";
+		return "was admitted with the token $token behind $ahead others"
+		  if $ahead >= Fleet::Calls::CAPACITY->{ $job->{lock} };
 		next if $job->{may_lose};
-		my ($holder) = $place->{value} =~ /(w\d+:\d+#\w+)/ or return "has no name in the key with the token $token";
+		my ($holder) = $place->{value} =~ /(w\d+:\d+#\w+)/
+		  or return "has no name in the key with the token $token";
 		return "has lost its place in the queue before it got the token $token"
-		  if any { $_->{lease} && $_->{created} < $token && $_->{value} =~ /\Q$holder\E\b/ } $history->changes("$job->{lock}/", $job->{after});
+		  if any { $_->{lease} && $_->{created} < $token && $_->{value} =~ /\Q$holder\E\b/ }
+		  $history->changes("$job->{lock}/", $job->{after});
 	}
-	return said($job, 'held') > 1 && !$job->{may_lose} ? 'has lost its leadership without cause' : ();
+	return said($job, 'held') > 1
+	  && !$job->{may_lose} ? 'has lost its leadership without cause' : ();
 }
 
 sub leaders
 {
 	my ($history, $job, $jobs) = @_;
-	my %address = map { my $lead = $_; map { $_ => $lead->{arguments}[2] } said($lead, 'held') } grep { $_->{command} eq 'lead' } @$jobs;
-	my $before  = 0;
+	my %address = map {
+		my $lead = $_;
+		map { $_ => $lead->{arguments}[2] } said($lead, 'held')
+	} grep { $_->{command} eq 'lead' } @$jobs;
+	my $before = 0;
 	for my $line (grep { $_ ne '-' } said($job, 'leader'))
 	{
 		my ($token, $address) = words($line);
-		my ($place, $ahead)   = place($history, 'chief', $token);
+		my ($place, $ahead) = place($history, 'chief', $token);
 		return "has seen the leader $token after $before" if $token <= $before;
 		return "has seen the leader $token, which has never led" if !$place || $ahead;
-		return "has seen a wrong address: $line" if !$address || $address ne ($address{$token} // $address);
+		return "has seen a wrong address: $line"
+		  if !$address || $address ne ($address{$token} // $address);
 		$before = $token;
 	}
 	return;
@@ -137,8 +164,12 @@ sub model
 	return $old->{revision} ? "$old->{value} $old->{revision}" : '-' if $command eq 'get';
 	return ($next, $key) if $command eq 'put';
 	return $old->{revision} == $expected ? (1, $key) : 0 if $command eq 'cas';
-	return $old->{value} eq $expected ? ("1 $next", $key, $other) : "0 $old->{value}" if $command eq 'txn';
-	return !$old->{revision} ? 0 : $history->version($key, $next)->{revision} ? 'the key is still there' : 1;
+	return $old->{value} eq $expected ? ("1 $next", $key, $other) : "0 $old->{value}"
+	  if $command eq 'txn';
+	return
+	   !$old->{revision} ? 0
+	  : $history->version($key, $next)->{revision} ? 'the key is still there'
+	  : 1;
 }
 
 # No two calls put the same value, so the history shows what each has done.
@@ -146,14 +177,19 @@ sub call
 {
 	my ($history, $job) = @_;
 	my $result = latest($job, 'result');
-	my $value  = $job->{arguments}[ $job->{command} eq 'put' ? 1 : 2 ] // '';
-	my $effect = join(', ', map { "$_->{key} at $_->{revision}" } grep { ($_->{value} // '-') eq $value } $history->changes('kv/', $job->{after}));
+	my $value = $job->{arguments}[ $job->{command} eq 'put' ? 1 : 2 ] // '';
+	my $effect = join(', ',
+		map { "$_->{key} at $_->{revision}" }
+		grep { ($_->{value} // '-') eq $value } $history->changes('kv/', $job->{after}));
 	return if !defined $result && !$effect;
-	return "claims that it was not executed, but has put $effect" if (latest($job, 'ended') // '') =~ /^failed/;
+	return "claims that it was not executed, but has put $effect"
+	  if (latest($job, 'ended') // '') =~ /^failed/;
 	for my $revision ($job->{after} .. (defined $result && $job->{until} || $history->{revision}))
 	{
 		my ($answer, @keys) = model($history, $job, $revision);
-		return if $answer eq ($result // $answer) && $effect eq join(', ', map { "$_ at " . ($revision + 1) } @keys);
+		return
+		  if $answer eq ($result // $answer)
+		  && $effect eq join(', ', map { "$_ at " . ($revision + 1) } @keys);
 	}
 	return 'fits no revision with the result "' . ($result // '') . "\" and the puts \"$effect\"";
 }
@@ -161,8 +197,10 @@ sub call
 sub once
 {
 	my ($history, $job, $jobs) = @_;
-	my @callers = grep { $_->{command} eq 'once' && $_->{arguments}[0] eq $job->{arguments}[0] } @$jobs;
-	return 'is not the only first' if said($job, 'first') && grep({ said($_, 'first') } @callers) > 1;
+	my @callers =
+	  grep { $_->{command} eq 'once' && $_->{arguments}[0] eq $job->{arguments}[0] } @$jobs;
+	return 'is not the only first'
+	  if said($job, 'first') && grep({ said($_, 'first') } @callers) > 1;
 	return (none { !said($_, 'later') } @callers) ? 'is later, and so are all others' : ();
 }
 
@@ -171,7 +209,9 @@ sub overlaps
 {
 	my ($lock, $capacity, @jobs) = @_;
 	my (%first, %final);
-	for my $line (map { said($_, 'work') } grep { ($_->{lock} // '') eq $lock && !$_->{is_revoked} } @jobs)
+	for my $line (
+		map { said($_, 'work') }
+		grep { ($_->{lock} // '') eq $lock && !$_->{is_revoked} } @jobs)
 	{
 		my ($token, $time) = words($line);
 		$first{$token} //= $time;
@@ -180,30 +220,45 @@ sub overlaps
 	my @tokens = map { said($_, 'held') } grep { ($_->{lock} // '') eq $lock } @jobs;
 	return "two holders of \"$lock\" had the same token" if uniq(@tokens) < @tokens;
 	return map { "the holder $_ of \"$lock\" has worked beside earlier ones" }
-	  grep { my $token = $_; grep({ $_ < $token && $final{$_} > $first{$token} } keys %final) >= $capacity } keys %first;
+	  grep {
+		my $token = $_;
+		grep({ $_ < $token && $final{$_} > $first{$token} } keys %final) >= $capacity
+	  } keys %first;
 }
 
 # Deletions have no value that tells whose they are, so they are counted.
 sub deletions
 {
 	my ($history, @jobs) = @_;
-	my $made    = grep { !defined $_->{value} } $history->changes('kv/');
-	my @results = map { latest($_, 'result') // 'unknown' } grep { $_->{command} eq 'delete' } @jobs;
+	my $made = grep { !defined $_->{value} } $history->changes('kv/');
+	my @results =
+	  map { latest($_, 'result') // 'unknown' } grep { $_->{command} eq 'delete' } @jobs;
 	return if $made >= grep({ $_ eq '1' } @results) && $made <= grep { $_ ne '0' } @results;
 	return "the store has $made deletions for the results @results";
 }
 
 my %oracles = (
-	config => \&snapshots, discover => \&snapshots, watch => \&events, lock => \&order, lead => \&order, observe => \&leaders, once => \&once,
+	config => \&snapshots,
+	discover => \&snapshots,
+	watch => \&events,
+	lock => \&order,
+	lead => \&order,
+	observe => \&leaders,
+	once => \&once,
 	map { $_ => \&call } qw(get put delete cas txn));
 
 sub judge
 {
 	my ($history, @jobs) = @_;
-	my @wrong = (deletions($history, @jobs), map { overlaps($_, Fleet::Calls::CAPACITY->{$_}, @jobs) } sort keys %{ +Fleet::Calls::CAPACITY });
+	my @wrong = (
+		deletions($history, @jobs),
+		map { overlaps($_, Fleet::Calls::CAPACITY->{$_}, @jobs) }
+		  sort keys %{ +Fleet::Calls::CAPACITY });
 	for my $job (@jobs)
 	{
-		push @wrong, map { "$job->{name}$job->{id} $_" } map { $_->($history, $job, \@jobs) } \&ending, $oracles{ $job->{command} } // ();
+		push @wrong,
+		  map { "$job->{name}$job->{id} $_" } map { $_->($history, $job, \@jobs) } \&ending,
+		  $oracles{ $job->{command} } // ();
 	}
 	return @wrong;
 }

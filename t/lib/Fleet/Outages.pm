@@ -19,9 +19,9 @@ use List::Util 'any';
 use constant { LIBRARY_TIMEOUT => 1, ROLE_TIMEOUT => 0.5 };
 
 # A worker prints "-" for an error without a SQLSTATE.
-my $OUTAGE       = qr/\A(?:-|08...|57...|53300)\z/;
+my $OUTAGE = qr/\A(?:-|08...|57...|53300)\z/;
 my $DISCONNECTED = qr/\A(?:-|08...|57P0[125])\z/;
-my $TIMED_OUT    = qr/\A(?:-|08...|57P03)\z/;
+my $TIMED_OUT = qr/\A(?:-|08...|57P03)\z/;
 
 sub new
 {
@@ -38,7 +38,7 @@ sub begin_fault
 	for my $worker (@workers)
 	{
 		next if !$hits_all && !any { $worker->{needs}{$_} } keys %{ $fault->{down} };
-		$self->{is_hit}{ $worker->{name} }  = 1;
+		$self->{is_hit}{ $worker->{name} } = 1;
 		$self->{was_hit}{ $worker->{name} } = 1;
 	}
 	return;
@@ -56,9 +56,9 @@ sub observe
 	{
 		my $name = $job->{worker}{name};
 		$job->{met_election} ||= $term != $self->{term};
-		$job->{met_fault}    ||= $self->{is_hit}{$name};
+		$job->{met_fault} ||= $self->{is_hit}{$name};
 		$job->{follows_fault} = $self->{was_hit}{$name};
-		$job->{seconds}       = now() - $job->{began};
+		$job->{seconds} = now() - $job->{began};
 	}
 	$self->{term} = $term;
 	return;
@@ -73,13 +73,15 @@ sub explains
 	return 1 if $job->{met_election} && $state =~ $TIMED_OUT;
 
 	# A pool can keep a connection that an earlier fault has broken, and the server can end an idle one.
-	return 1 if $state =~ $DISCONNECTED && ($job->{follows_fault} || $surroundings =~ /session_timeout/);
+	return 1
+	  if $state =~ $DISCONNECTED && ($job->{follows_fault} || $surroundings =~ /session_timeout/);
 
 	# A timeout needs its time.  "seconds" is an upper bound, so a slow machine fails no job here.
 	return 0 if $job->{seconds} < ROLE_TIMEOUT;
 	return scalar($surroundings =~ /statement_timeout/) if $state eq '57014';
 	return 0 if $state !~ $TIMED_OUT;
-	return $job->{seconds} >= LIBRARY_TIMEOUT || scalar($surroundings =~ /request_timeout = '500ms'/);
+	return $job->{seconds} >= LIBRARY_TIMEOUT
+	  || scalar($surroundings =~ /request_timeout = '500ms'/);
 }
 
 1;

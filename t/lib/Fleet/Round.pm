@@ -27,14 +27,28 @@ use constant { FAULTS => $ENV{PGQ_SOAK} ? 6 : 3, LIMIT => 120 };
 # What the libraries promise: the seconds for which close() tries, and the connections of a client
 use constant { CLOSING => 5, CONNECTIONS => 3 };
 
-sub dice         { my ($self, @name) = @_; return Operator::Dice->new($self->{seed}, @name) }
-sub workers      { my ($self) = @_; return @{ $self->{workers} } }
-sub wants        { my (undef, $kind) = @_; return !$ENV{PGQ_CASES} || $kind =~ /^(?:$ENV{PGQ_CASES})$/ }
+sub dice { my ($self, @name) = @_; return Operator::Dice->new($self->{seed}, @name) }
+sub workers { my ($self) = @_; return @{ $self->{workers} } }
+sub wants { my (undef, $kind) = @_; return !$ENV{PGQ_CASES} || $kind =~ /^(?:$ENV{PGQ_CASES})$/ }
 sub has_majority { my ($self) = @_; return @{ $self->{site}{sound} } > 1 }
-sub is_cut_off   { my ($self, $worker) = @_; return !$self->has_majority || any { $worker->{needs}{$_} } keys %{ $self->{fault}{down} } }
-sub names        { my (@jobs) = @_; return map { "$_->{name}$_->{id}" } @jobs }
 
-sub report { my ($self, $text) = @_; return note(sprintf('%6.2f @%d %s', now() - $self->{began}, $self->{history}{revision}, $text)) }
+sub is_cut_off
+{
+	my ($self, $worker) = @_;
+	return !$self->has_majority || any { $worker->{needs}{$_} } keys %{ $self->{fault}{down} };
+}
+
+sub names
+{
+	my (@jobs) = @_;
+	return map { "$_->{name}$_->{id}" } @jobs;
+}
+
+sub report
+{
+	my ($self, $text) = @_;
+	return note(sprintf('%6.2f @%d %s', now() - $self->{began}, $self->{history}{revision}, $text));
+}
 
 # The jobs that had not ended at the last look: all, or those with these commands
 sub running
@@ -47,7 +61,11 @@ sub running
 sub start
 {
 	my ($self, $worker, $words, %fields) = @_;
-	my $job = { %{ $worker->start(@$words) }, ttl => Fleet::Calls::LONG, %fields, after => $self->{history}{revision} };
+	my $job = {
+		%{ $worker->start(@$words) },
+		ttl => Fleet::Calls::LONG,
+		%fields, after => $self->{history}{revision}
+	};
 	$job->{may_lose} = $job->{ttl} == Fleet::Calls::SHORT;
 	push @$_, $job for @$self{qw(jobs running)};
 	$self->report("$job->{name}$job->{id} @{ $job->{arguments} }");
@@ -68,7 +86,9 @@ sub stop
 sub revoke
 {
 	my ($self, @keys) = @_;
-	$self->{site}->sql('SELECT quorum.lease_revoke(id) FROM quorum.leases WHERE id IN (' . join(', ', map { $_->{lease} } @keys) . ')') if @keys;
+	$self->{site}->sql('SELECT quorum.lease_revoke(id) FROM quorum.leases WHERE id IN ('
+		  . join(', ', map { $_->{lease} } @keys) . ')')
+	  if @keys;
 	return;
 }
 
@@ -83,14 +103,17 @@ sub look
 		$fault->{tended} = now();
 	}
 	$_->read_on for $self->workers;
-	$_->{may_lose} = 1 for grep { $_->{ttl} != Fleet::Calls::LONG && $self->is_cut_off($_->{worker}) } $self->running;
+	$_->{may_lose} = 1
+	  for grep { $_->{ttl} != Fleet::Calls::LONG && $self->is_cut_off($_->{worker}) }
+	  $self->running;
 	return if !$self->has_majority;
 	$self->{history}->read_on;
 	$self->{outages}->observe($self->running);
 	for my $job (grep { said($_, 'ended') } $self->running)
 	{
 		$job->{until} = $self->{history}{revision};
-		$self->report("$job->{name}$job->{id} has ended: " . join(' ', map { said($job, $_) } qw(ended held result)));
+		$self->report("$job->{name}$job->{id} has ended: "
+			  . join(' ', map { said($job, $_) } qw(ended held result)));
 	}
 	$self->{running} = [ grep { !$_->{until} } $self->running ];
 	return;
@@ -101,9 +124,14 @@ sub await
 {
 	my ($self, $what, $complaints) = @_;
 	my ($began, @left) = now();
-	Hosts::System::await(LIMIT, sub {
+	Hosts::System::await(
+		LIMIT,
+		sub {
 			$self->look;
-			$_->{is_closed} or $_->{process}->is_running or die "$_->{name} has crashed\n" for $self->workers;
+			$_->{is_closed}
+			  or $_->{process}->is_running
+			  or die "$_->{name} has crashed\n"
+			  for $self->workers;
 			!(@left = $complaints->());
 		}) or die "waited in vain until $what: " . join('; ', @left) . "\n";
 	return $self->report(sprintf('after %.1f s, %s', now() - $began, $what));
@@ -128,16 +156,24 @@ sub catch_up
 {
 	my ($self, @workers) = @_;
 	my %put;
-	$self->await('each has written', sub {
+	$self->await(
+		'each has written',
+		sub {
 			my @left = grep { !$put{$_} || !said($put{$_}, 'result') } @workers;
-			$put{$_} = $self->start($_, [ 'put', 'kv/mark', Fleet::Calls::new_value() ]) for grep { !$put{$_} || said($put{$_}, 'ended') } @left;
+			$put{$_} = $self->start($_, [ 'put', 'kv/mark', Fleet::Calls::new_value() ])
+			  for grep { !$put{$_} || said($put{$_}, 'ended') } @left;
 			names(@put{@left});
 		}) if $self->wants('put');
 	my %is_done;
 	my %is_asked = map { $_ => 1 } @workers;
-	return $self->await('the followers are current', sub {
-			names(grep { $is_asked{ $_->{worker} } && !($is_done{$_} ||= Fleet::Oracles::is_current($self->{history}, $_)) }
-				  $self->running(qw(config discover watch observe)));
+	return $self->await(
+		'the followers are current',
+		sub {
+			names(
+				grep {
+					$is_asked{ $_->{worker} }
+					  && !($is_done{$_} ||= Fleet::Oracles::is_current($self->{history}, $_))
+				} $self->running(qw(config discover watch observe)));
 		});
 }
 
@@ -147,7 +183,8 @@ sub must_end
 	my ($job) = @_;
 	return $job->{stopped} || Fleet::Oracles::is_call($job) if !$job->{lock};
 	return $job->{stopped} if $job->{command} eq 'lock' && said($job, 'held');
-	return $job->{has_timeout} || (($job->{stopped} // '') eq 'cancel' && $job->{worker}{driver} ne 'psycopg');
+	return $job->{has_timeout}
+	  || (($job->{stopped} // '') eq 'cancel' && $job->{worker}{driver} ne 'psycopg');
 }
 
 # The host of the worker that has made a key
@@ -158,24 +195,28 @@ sub misplaced
 {
 	my ($self) = @_;
 	my $history = $self->{history};
-	my %jobs    = (
+	my %jobs = (
 		'services/' => [ grep { !$_->{is_sick} } $self->running('register') ],
-		seen        => [ grep { $_->{arguments}[1] } $self->running('config') ]);
+		seen => [ grep { $_->{arguments}[1] } $self->running('config') ]);
 	my @wrong;
 	for my $lock (sort keys %{ +Fleet::Calls::CAPACITY })
 	{
 		$jobs{"$lock/"} = [ grep { $_->{lock} eq $lock } $self->running('lock', 'lead') ];
 		my %is_held = map { $_ => 1 } map { said($_, 'held') } @{ $jobs{"$lock/"} };
 		push @wrong, map { owner($_) . " does not hold \"$lock\" with the token $_->{created}" }
-		  grep { !$is_held{ $_->{created} } } head(Fleet::Calls::CAPACITY->{$lock}, $history->range("$lock/"));
+		  grep { !$is_held{ $_->{created} } }
+		  head(Fleet::Calls::CAPACITY->{$lock}, $history->range("$lock/"));
 	}
 	for my $prefix (sort keys %jobs)
 	{
 		for my $worker ($self->workers)
 		{
-			my @keys = map { $_->{created} } grep { owner($_) eq $worker->{host}->name } $history->range($prefix);
-			my @ids  = map { $_->{id} } grep { $_->{worker} == $worker } @{ $jobs{$prefix} };
-			push @wrong, "$worker->{name} has the jobs (@ids), and below \"$prefix\" keys from the revisions (@keys)" if @keys != @ids;
+			my @keys = map { $_->{created} }
+			  grep { owner($_) eq $worker->{host}->name } $history->range($prefix);
+			my @ids = map { $_->{id} } grep { $_->{worker} == $worker } @{ $jobs{$prefix} };
+			push @wrong,
+			  "$worker->{name} has the jobs (@ids), and below \"$prefix\" keys from the revisions (@keys)"
+			  if @keys != @ids;
 		}
 	}
 	return @wrong;
@@ -185,10 +226,18 @@ sub settle
 {
 	my ($self) = @_;
 	$self->catch_up($self->workers);
-	$self->await('the calls have ended',    sub { names(grep { must_end($_) } $self->running) });
+	$self->await(
+		'the calls have ended',
+		sub {
+			names(grep { must_end($_) } $self->running);
+		});
 	$self->await('the keys match the jobs', sub { $self->misplaced });
-	$self->await('few connections are open', sub {
-			map { "$_->{name} has " . $_->connections } grep { $_->{way} eq 'members' && $_->connections > CONNECTIONS } $self->workers });
+	$self->await(
+		'few connections are open',
+		sub {
+			map { "$_->{name} has " . $_->connections }
+			  grep { $_->{way} eq 'members' && $_->connections > CONNECTIONS } $self->workers;
+		});
 	return;
 }
 
@@ -196,7 +245,9 @@ sub settle
 sub follow
 {
 	my ($self) = @_;
-	for my $words (grep { $self->wants($_->[0]) } [ 'config', 'kv/' ], [ 'watch', 'kv/', $self->{history}{revision} ])
+	for my $words (
+		grep { $self->wants($_->[0]) } [ 'config', 'kv/' ],
+		[ 'watch', 'kv/', $self->{history}{revision} ])
 	{
 		my %does = map { $_->{worker} => 1 } grep { !$_->{stopped} } $self->running($words->[0]);
 		$self->start($_, $words) for grep { !$does{$_} } $self->workers;
@@ -212,7 +263,8 @@ sub mend
 	$self->{site}{sound} = [ $self->{site}->members ];
 	for my $host ($self->{site}->members)
 	{
-		$self->{site}{bed}->wait_until('a read', sub { $host->try_sql('SELECT quorum.revision()') }) or die $host->name . " has not come back\n";
+		$self->{site}{bed}->wait_until('a read', sub { $host->try_sql('SELECT quorum.revision()') })
+		  or die $host->name . " has not come back\n";
 	}
 	return $self->report('the fault is over');
 }
@@ -246,16 +298,18 @@ sub close_workers
 		$self->look;
 		$_->{is_closed} = 1 for $worker, grep { $_->{worker} == $worker } $self->running;
 		$self->report("$worker->{name} closes");
-		my $began  = now();
+		my $began = now();
 		my $status = $worker->{process}->finish(LIMIT);
-		my $took   = now() - $began;
+		my $took = now() - $began;
 		die "$worker->{name} has ended with status $status after close\n" if $status != 0;
 		$self->look;
 		$self->{running} = [ grep { $_->{worker} != $worker } $self->running ];
 
-		my @left = grep { $_->{key} !~ m{^once/} && owner($_) eq $worker->{host}->name } $self->{history}->range('');
+		my @left = grep { $_->{key} !~ m{^once/} && owner($_) eq $worker->{host}->name }
+		  $self->{history}->range('');
 		$self->report(sprintf('after %.1f s, it has left %d keys', $took, scalar @left));
-		push @{ $self->{wrong} }, map { "$worker->{name} has left \"$_->{key}\" of revision $_->{created} behind" } @left
+		push @{ $self->{wrong} },
+		  map { "$worker->{name} has left \"$_->{key}\" of revision $_->{created} behind" } @left
 		  if $took < CLOSING || $ENV{PGQ_SOAK};
 		$self->revoke(@left);
 	}
@@ -265,8 +319,11 @@ sub close_workers
 sub start_workers
 {
 	my ($self, @numbers) = @_;
-	push @{ $self->{all} }, $self->{workers}[$_] = Fleet::Worker->new(%{ $self->{plans}[$_] }) for @numbers;
-	$_->{process}->hear(qr/^ready$/m, LIMIT) or die "$_->{name} has not started\n" for @{ $self->{workers} }[@numbers];
+	push @{ $self->{all} }, $self->{workers}[$_] = Fleet::Worker->new(%{ $self->{plans}[$_] })
+	  for @numbers;
+	$_->{process}->hear(qr/^ready$/m, LIMIT)
+	  or die "$_->{name} has not started\n"
+	  for @{ $self->{workers} }[@numbers];
 	return;
 }
 
@@ -278,11 +335,17 @@ sub prepare
 	for my $number (0 .. 2 * @drivers - 1)
 	{
 		my ($driver, $is_direct) = ($drivers[ $number / 2 ], $number % 2 == 0);
-		my $plan = $self->{plans}[$number] = Fleet::Surroundings::draw($site, $self->dice($driver, $number % 2),
-			host => $site->host("w$number"), driver => $driver, is_direct => $is_direct, role => "app$self->{seed}_$number", prefix => $self->{prefix});
+		my $plan = $self->{plans}[$number] = Fleet::Surroundings::draw(
+			$site, $self->dice($driver, $number % 2),
+			host => $site->host("w$number"),
+			driver => $driver,
+			is_direct => $is_direct,
+			role => "app$self->{seed}_$number",
+			prefix => $self->{prefix});
 		$self->report("w$number-$driver: $plan->{text}");
 	}
-	$site->configure_pooler($self->dice('pool')->one_of(2, 20), map { $_->{role} } @{ $self->{plans} });
+	$site->configure_pooler($self->dice('pool')->one_of(2, 20),
+		map { $_->{role} } @{ $self->{plans} });
 	$site->start_pooler;
 	return $self->start_workers(keys @{ $self->{plans} });
 }
@@ -305,34 +368,59 @@ sub run
 	$self->await('each waiter had its turn', sub { names($self->running('lock', 'lead')) });
 	$self->calls('last', 0.5);
 	$self->close_workers($self->workers);
-	return $self->await('no lease is left', sub {
-			split(/\n/, $self->{site}->sql("SELECT id, granted, keys FROM quorum.leases WHERE granted = '${\ Fleet::Calls::LONG} s'")) });
+	return $self->await(
+		'no lease is left',
+		sub {
+			split(
+				/\n/,
+				$self->{site}->sql(
+					"SELECT id, granted, keys FROM quorum.leases WHERE granted = '${\ Fleet::Calls::LONG} s'"
+				));
+		});
 }
 
 # One test.  It leaves the site as it was.
 sub play
 {
 	my ($class, $site, $seed, @drivers) = @_;
-	my $self = bless { site => $site, seed => $seed, began => now(), fault => { down => {} }, map { $_ => [] } qw(all workers jobs running wrong) }, $class;
-	$self->{prefix}  = $self->dice('prefix')->chance(0.3) ? 'shop/' : '';
+	my $self = bless {
+		site => $site,
+		seed => $seed,
+		began => now(),
+		fault => { down => {} },
+		map { $_ => [] } qw(all workers jobs running wrong)
+	}, $class;
+	$self->{prefix} = $self->dice('prefix')->chance(0.3) ? 'shop/' : '';
 	$self->{history} = Fleet::History->new($site, $self->{prefix});
 	$self->{outages} = Fleet::Outages->new($site);
-	$self->{first}   = $self->{history}{revision};
-	eval { local $SIG{__DIE__} = 'DEFAULT'; $self->run(@drivers); 1 } or push @{ $self->{wrong} }, $@ =~ s/\n\z//r;
+	$self->{first} = $self->{history}{revision};
+	eval { local $SIG{__DIE__} = 'DEFAULT'; $self->run(@drivers); 1 }
+	  or push @{ $self->{wrong} }, $@ =~ s/\n\z//r;
 	$self->mend;
 	$_->{process}->stop('KILL') for $self->workers;
 	$site->stop_pooler;
 	$self->look;
 
 	my @wrong = (@{ $self->{wrong} }, Fleet::Oracles::judge($self->{history}, @{ $self->{jobs} }));
-	if (!ok(!@wrong, "seed $seed: " . @{ $self->{jobs} } . ' jobs, ' . @{ $self->{history}{changes} } . ' changes'))
+	if (!ok(!@wrong,
+			"seed $seed: "
+			  . @{ $self->{jobs} }
+			  . ' jobs, '
+			  . @{ $self->{history}{changes} }
+			  . ' changes'))
 	{
 		diag("WRONG: $_") for head(20, @wrong);
-		diag(join("\n    ", "$_->{name}: $_->{text}", tail(15, uniq(split(/\n/, $_->{process}->errors)))))
-		  for grep { index("@wrong", $_->{name}) >= 0 } @{ $self->{all} };
-		note(sprintf('@%d %s %.80s', @$_{qw(revision key)}, ($_->{value} // '-') =~ tr/ -~/./cr)) for @{ $self->{history}{changes} };
+		diag(
+			join("\n    ",
+				"$_->{name}: $_->{text}",
+				tail(15, uniq(split(/\n/, $_->{process}->errors))))
+		) for grep { index("@wrong", $_->{name}) >= 0 } @{ $self->{all} };
+		note(sprintf('@%d %s %.80s', @$_{qw(revision key)}, ($_->{value} // '-') =~ tr/ -~/./cr))
+		  for @{ $self->{history}{changes} };
 	}
-	$site->sql("SELECT quorum.lease_revoke(id) FROM quorum.leases; SELECT quorum.delete('', prefix => true)");
+	$site->sql(
+		"SELECT quorum.lease_revoke(id) FROM quorum.leases; SELECT quorum.delete('', prefix => true)"
+	);
 	return;
 }
 

@@ -24,14 +24,15 @@ sub new
 	my @members = $bed->cluster(3);
 	Psql::keep_all_sessions();
 	return bless {
-		bed     => $bed,
+		bed => $bed,
 		members => \@members,
-		sound   => [@members],    # those that the test can ask
-		crowds  => { map { $_->name => Fleet::Crowd->new($_) } @members } }, $class;
+		sound => [@members],    # those that the test can ask
+		crowds => { map { $_->name => Fleet::Crowd->new($_) } @members }
+	}, $class;
 }
 
 sub members { my ($self) = @_; return @{ $self->{members} } }
-sub host    { my ($self, $name) = @_; return $self->{bed}->host($name) // $self->{bed}->add($name) }
+sub host { my ($self, $name) = @_; return $self->{bed}->host($name) // $self->{bed}->add($name) }
 
 sub proxy
 {
@@ -46,8 +47,12 @@ sub sql
 {
 	my ($self, $statement) = @_;
 	my ($status, $output, $errors);
-	$self->{bed}->wait_until('an answer', sub { ($status, $output, $errors) = $self->{sound}[0]->psql($statement, timeout => 30); $status == 0 })
-	  or croak "$statement: $errors";
+	$self->{bed}->wait_until(
+		'an answer',
+		sub {
+			($status, $output, $errors) = $self->{sound}[0]->psql($statement, timeout => 30);
+			$status == 0;
+		}) or croak "$statement: $errors";
 	return $output;
 }
 
@@ -60,7 +65,9 @@ sub configure_pooler
 	for my $member ($self->members)
 	{
 		my $server = 'host=' . $member->address . ' port=' . $member->port . ' dbname=postgres';
-		$databases .= $member->name . "_$_\n" for "transaction = $server pool_mode=transaction pool_size=$pool_size", "session = $server";
+		$databases .= $member->name . "_$_\n"
+		  for "transaction = $server pool_mode=transaction pool_size=$pool_size",
+		  "session = $server";
 	}
 	$host->write_file('/srv/roles', join('', map { qq{"$_" "${\ PASSWORD}"\n} } @roles));
 	$host->write_file('/srv/pgbouncer.ini', <<"INI");
@@ -87,11 +94,17 @@ INI
 sub start_pooler
 {
 	my ($self) = @_;
-	$self->{pooler} = $self->host('pooler')->start([ 'pgbouncer', '/srv/pgbouncer.ini' ], user => 'postgres', merge => 1);
+	$self->{pooler} = $self->host('pooler')
+	  ->start([ 'pgbouncer', '/srv/pgbouncer.ini' ], user => 'postgres', merge => 1);
 	$self->{pooler}->hear(qr/process up/) or croak 'PgBouncer has not started';
 	return;
 }
 
-sub stop_pooler { my ($self) = @_; (delete $self->{pooler})->stop('KILL') if $self->{pooler}; return }
+sub stop_pooler
+{
+	my ($self) = @_;
+	(delete $self->{pooler})->stop('KILL') if $self->{pooler};
+	return;
+}
 
 1;

@@ -18,7 +18,13 @@ use Test::More;
 sub new
 {
 	my ($class, $cluster, $drivers, $way, @urls) = @_;
-	my @workers = map { Fleet::Worker->new(host => Fleet::Local->new($way), driver => $_, way => $way, urls => \@urls) } @$drivers;
+	my @workers = map {
+		Fleet::Worker->new(
+			host => Fleet::Local->new($way),
+			driver => $_,
+			way => $way,
+			urls => \@urls)
+	} @$drivers;
 	return bless { cluster => $cluster, workers => \@workers }, $class;
 }
 
@@ -44,17 +50,26 @@ sub await
 		return $test->();
 	};
 	return 1 if eval { $self->{cluster}->wait_until($what, $look) };
-	croak join("\n", "$what $@", map { "$_->{name}: " . substr($_->{process}->errors, -600) } $self->workers);
+	croak join("\n",
+		"$what $@", map { "$_->{name}: " . substr($_->{process}->errors, -600) } $self->workers);
 }
 
 # A test that each job reports this event, with a text that matches
 sub report
 {
 	my ($self, $event, $pattern, $name, @jobs) = @_;
-	my $has_reported = sub { my ($job) = @_; return grep { /$pattern/ } said($job, $event) };
-	$self->await($name, sub { all { $has_reported->($_) || said($_, 'ended') } @jobs });
+	my $has_reported = sub {
+		my ($job) = @_;
+		return grep { /$pattern/ } said($job, $event);
+	};
+	$self->await(
+		$name,
+		sub {
+			all { $has_reported->($_) || said($_, 'ended') } @jobs;
+		});
 	my @wrong = grep { !$has_reported->($_) } @jobs;
-	return is(join(', ', map { join(' ', "$_->{name}$_->{id}", said($_, 'ended')) } @wrong), '', $name);
+	return is(join(', ', map { join(' ', "$_->{name}$_->{id}", said($_, 'ended')) } @wrong), '',
+		$name);
 }
 
 sub ends
@@ -66,7 +81,13 @@ sub ends
 sub warns
 {
 	my ($self, $pattern, $name) = @_;
-	return ok($self->await($name, sub { all { $_->{process}->errors =~ $pattern } $self->workers }), $name);
+	return ok(
+		$self->await(
+			$name,
+			sub {
+				all { $_->{process}->errors =~ $pattern } $self->workers;
+			}),
+		$name);
 }
 
 sub stop

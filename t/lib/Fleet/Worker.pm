@@ -20,12 +20,13 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 our @EXPORT_OK = qw(drivers latest now order said);
 
-my $built   = "$program_folder/libraries";
+my $built = "$program_folder/libraries";
 my %command = (
 	psycopg => [ "$built/python/package/bin/python", "$built/python/worker.py" ],
 	asyncpg => [ "$built/python/package/bin/python", "$built/python/worker_aio.py" ],
-	node    => [ (first { -x } map { "$_/node" } split(/:/, $ENV{PATH})), "$built/node/package/worker.js" ],
-	go      => ["$built/go/package/worker"]);
+	node =>
+	  [ (first { -x } map { "$_/node" } split(/:/, $ENV{PATH})), "$built/node/package/worker.js" ],
+	go => ["$built/go/package/worker"]);
 my $jobs = 0;
 my %options;
 
@@ -37,7 +38,7 @@ sub drivers
 	my ($obstacle) = @_;
 	my @wanted = $ENV{PGQ_DRIVERS} ? split(/,/, $ENV{PGQ_DRIVERS}) : sort keys %command;
 	$command{$_} or BAIL_OUT("PGQ_DRIVERS: there is no driver \"$_\"") for @wanted;
-	my %reason  = map { $_ => scalar $obstacle->(s/.*pg$/python/r) } @wanted;
+	my %reason = map { $_ => scalar $obstacle->(s/.*pg$/python/r) } @wanted;
 	my @drivers = grep { !$reason{$_} } @wanted;
 	plan(skip_all => $reason{ $wanted[0] }) if !@drivers;
 	Test::More->builder->skip("$_: $reason{$_}") for grep { $reason{$_} } @wanted;
@@ -58,22 +59,37 @@ sub new
 	my ($class, %args) = @_;
 	return bless {
 		%args,
-		name    => $args{host}->name . "-$args{driver}",
-		read    => 0,
-		process => $args{host}->start([ @{ $command{ $args{driver} } }, $args{way}, @{ $args{urls} } ], env => $args{env}) }, $class;
+		name => $args{host}->name . "-$args{driver}",
+		read => 0,
+		process => $args{host}->start(
+			[ @{ $command{ $args{driver} } }, $args{way}, @{ $args{urls} } ],
+			env => $args{env})
+	}, $class;
 }
 
 # Returns the job.  A lock whose command is "quiet" does nothing but wait for its signal.
 sub start
 {
 	my ($self, $command, @arguments) = @_;
-	my $job = { worker => $self, command => $command, arguments => \@arguments, id => $command . $jobs++, name => "$self->{name}: ", began => now() };
+	my $job = {
+		worker => $self,
+		command => $command,
+		arguments => \@arguments,
+		id => $command . $jobs++,
+		name => "$self->{name}: ",
+		began => now()
+	};
 	$job->{lock} = $arguments[0] if $command =~ /^(?:lock|quiet|lead)$/;
 	$self->{process}->send_line(join(' ', $command =~ s/quiet/lock/r, $job->{id}, @arguments));
 	return $job;
 }
 
-sub order { my ($command, @some) = @_; $_->{worker}{process}->send_line("$command $_->{id}") for @some; return }
+sub order
+{
+	my ($command, @some) = @_;
+	$_->{worker}{process}->send_line("$command $_->{id}") for @some;
+	return;
+}
 
 # Take note of its new lines.
 sub read_on
@@ -97,7 +113,9 @@ sub latest { my ($job, $event) = @_; return $job->{worker}{said}{ $job->{id} }{$
 sub connections
 {
 	my ($self) = @_;
-	return scalar(() = ($self->{host}->read_file('/proc/1/net/tcp') // croak 'no list of sockets') =~ /^ *\d+: \S+ \S+ 01 /mg);
+	return
+	  scalar(() = ($self->{host}->read_file('/proc/1/net/tcp') // croak 'no list of sockets') =~
+		  /^ *\d+: \S+ \S+ 01 /mg);
 }
 
 1;

@@ -37,33 +37,51 @@ sub new
 	my ($class, $bed, $name, %args) = @_;
 	my $number = $bed->new_number;
 	my $self = bless {
-		bed    => $bed,
-		name   => $name,
-		id     => $number,
+		bed => $bed,
+		name => $name,
+		id => $number,
 		number => $number,
 		family => $args{family} // 0,
-		disk   => "$bed->{disks}/$name.disk",
-		clock  => "$bed->{folder}/$name.clock",
-		logs   => "$bed->{logs}/$name" }, $class;
+		disk => "$bed->{disks}/$name.disk",
+		clock => "$bed->{folder}/$name.clock",
+		logs => "$bed->{logs}/$name"
+	}, $class;
 	weaken($self->{bed});
 	make_path($self->{logs});
 	Hosts::System::write_file($self->{clock}, pack('q', 0));
-	Hosts::System::must(qw(mkfs.ext4 -q -b 4096 -J size=16 -E), 'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
+	Hosts::System::must(
+		qw(mkfs.ext4 -q -b 4096 -J size=16 -E),
+		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
 		$self->{disk}, $args{disk} // '4G');
 	$self->power_on;
 	return $self;
 }
 
-sub name     { my ($self) = @_; return $self->{name} }
+sub name { my ($self) = @_; return $self->{name} }
 sub dns_name { my ($self) = @_; return "$self->{name}.test" }
-sub mac      { my ($self) = @_; return sprintf('02:77:00:00:00:%02x', $self->{id}) }
-sub cable    { my ($self) = @_; return "cable$self->{id}" }
-sub ipv4     { my ($self) = @_; return $self->{family} == 6 ? undef : Hosts::Network::ipv4($self->{number}) }
-sub ipv6     { my ($self) = @_; return $self->{family} == 4 ? undef : Hosts::Network::ipv6($self->{number}) }
-sub address  { my ($self) = @_; return $self->ipv4 // $self->ipv6 }
-sub addresses { my ($self) = @_; return grep { defined } $self->ipv4, $self->ipv6 }
+sub mac { my ($self) = @_; return sprintf('02:77:00:00:00:%02x', $self->{id}) }
+sub cable { my ($self) = @_; return "cable$self->{id}" }
 
-sub is_on      { my ($self) = @_; return defined $self->{init} }
+sub ipv4
+{
+	my ($self) = @_;
+	return $self->{family} == 6 ? undef : Hosts::Network::ipv4($self->{number});
+}
+
+sub ipv6
+{
+	my ($self) = @_;
+	return $self->{family} == 4 ? undef : Hosts::Network::ipv6($self->{number});
+}
+sub address { my ($self) = @_; return $self->ipv4 // $self->ipv6 }
+
+sub addresses
+{
+	my ($self) = @_;
+	return grep { defined } $self->ipv4, $self->ipv6;
+}
+
+sub is_on { my ($self) = @_; return defined $self->{init} }
 sub is_running { my ($self) = @_; return $self->is_on && !$self->{frozen} }
 
 # ---------------------------------------------------------------------------
@@ -81,11 +99,19 @@ sub command
 	croak "there is no user \"$user\"" unless defined $uid;
 	my %env = (
 		PATH => join(':', Hosts::Member::folders(), Hosts::System::PATH),
-		HOME => $home, USER => $user, LOGNAME => $user, LANG => 'C.UTF-8', %{ $args{env} // {} });
+		HOME => $home,
+		USER => $user,
+		LOGNAME => $user,
+		LANG => 'C.UTF-8',
+		%{ $args{env} // {} });
 	return (
-		'nsenter', "--target=$self->{init}", qw(--net --mount --uts --ipc --pid),
+		'nsenter',
+		"--target=$self->{init}",
+		qw(--net --mount --uts --ipc --pid),
 		$uid ? ('setpriv', "--reuid=$uid", "--regid=$gid", '--init-groups') : (),
-		'env', '-i', (map { "$_=$env{$_}" } sort keys %env),
+		'env',
+		'-i',
+		(map { "$_=$env{$_}" } sort keys %env),
 		ref $command ? @$command : ('bash', '-c', $command));
 }
 
@@ -111,7 +137,9 @@ sub must
 {
 	my ($self, $command, %args) = @_;
 	my ($status, $output, $errors) = $self->run($command, %args);
-	croak "$self->{name}: \"@{[ ref $command ? @$command : $command ]}\" ended with status $status: $output\n$errors" if $status != 0;
+	croak
+	  "$self->{name}: \"@{[ ref $command ? @$command : $command ]}\" ended with status $status: $output\n$errors"
+	  if $status != 0;
 	return $output;
 }
 
@@ -131,9 +159,19 @@ sub path
 	return "/proc/$self->{init}/root$path";
 }
 
-sub read_file   { my ($self, $path) = @_; return Hosts::System::read_file($self->path($path)) }
-sub write_file  { my ($self, $path, $text) = @_; return Hosts::System::write_file($self->path($path), $text) }
-sub append_file { my ($self, $path, $text) = @_; return Hosts::System::write_file($self->path($path), $text, '>>') }
+sub read_file { my ($self, $path) = @_; return Hosts::System::read_file($self->path($path)) }
+
+sub write_file
+{
+	my ($self, $path, $text) = @_;
+	return Hosts::System::write_file($self->path($path), $text);
+}
+
+sub append_file
+{
+	my ($self, $path, $text) = @_;
+	return Hosts::System::write_file($self->path($path), $text, '>>');
+}
 
 # ---------------------------------------------------------------------------
 # Power
@@ -148,13 +186,24 @@ sub power_on
 	# Process ids differ between hosts and boots, or a stale pid file would soon name a living process.
 	my $first_pid = 1000 + $self->{bed}{boots}++ * 1900 % 30000;
 	$self->{machine} = Hosts::Job->new(
-		[ qw(unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc bash), "$here/boot",
-			@{$self}{qw(name disk logs clock)}, -e $clock_library ? $clock_library : '',
-			Hosts::Network::ipv4(Hosts::Network::GATEWAY), Hosts::Network::ipv6(Hosts::Network::GATEWAY), $self->{family}, $first_pid ],
-		merge => 1, wrapped => 1);
+		[
+			qw(unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc bash),
+			"$here/boot",
+			@{$self}{qw(name disk logs clock)},
+			-e $clock_library ? $clock_library : '',
+			Hosts::Network::ipv4(Hosts::Network::GATEWAY),
+			Hosts::Network::ipv6(Hosts::Network::GATEWAY),
+			$self->{family},
+			$first_pid
+		],
+		merge => 1,
+		wrapped => 1);
 	$self->{machine}->hear(qr/^booted$/m) or croak "$self->{name} did not boot";
 	$self->{init} = $self->{machine}->pid;
-	Hosts::System::must(qw(ip link add name), $self->cable, qw(type veth peer name eth0 address), $self->mac, 'netns', $self->{init});
+	Hosts::System::must(
+		qw(ip link add name),
+		$self->cable, qw(type veth peer name eth0 address),
+		$self->mac, 'netns', $self->{init});
 	$self->set_addresses;
 	$self->plug;
 	$self->link_up;
@@ -166,7 +215,8 @@ sub power_on
 sub power_cut
 {
 	my ($self) = @_;
-	open(my $disk, '<', $self->path('/srv')) or croak "could not open the disk of $self->{name}: $!";
+	open(my $disk, '<', $self->path('/srv'))
+	  or croak "could not open the disk of $self->{name}: $!";
 	Hosts::System::must(qw(ip link set), $self->cable, 'down');
 	my @stopped = $self->stop_processes;
 	my $flags = pack('L', NO_LOG_FLUSH);
@@ -176,7 +226,8 @@ sub power_cut
 
 	# The others end with the first process.  Those that nsenter has started need it to reap them.
 	kill('KILL', delete $self->{init}, @stopped);
-	await(60, sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running }) or croak "$self->{name} does not end";
+	await(60, sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running })
+	  or croak "$self->{name} does not end";
 	await(60, sub { Hosts::System::must('losetup', '--associated', $self->{disk}) eq '' })
 	  or croak "the disk of $self->{name} is still in use";
 	delete @{$self}{qw(machine frozen stopped parents)};
@@ -189,7 +240,10 @@ sub stop_processes
 	my ($self) = @_;
 	my $namespace = readlink("/proc/$self->{init}/ns/pid") // croak "$self->{name} has ended";
 	my %parent;
-	while (my @new = grep { !exists $parent{$_} && (readlink("/proc/$_/ns/pid") // '') eq $namespace } Hosts::System::processes())
+	while (
+		my @new =
+		grep { !exists $parent{$_} && (readlink("/proc/$_/ns/pid") // '') eq $namespace }
+		Hosts::System::processes())
 	{
 		kill('STOP', grep { $_ != $self->{init} } @new);
 		$parent{$_} = (Hosts::System::state_and_parent($_))[1] for @new;
@@ -223,7 +277,8 @@ sub set_size
 {
 	my ($self, $gigabytes, %limit) = @_;
 	$self->write_file('/run/meminfo', 'MemTotal: ' . $gigabytes * 2**20 . " kB\n");
-	$self->must('mount -n --bind /run/meminfo /proc/meminfo && mount -n -t tmpfs limits /sys/fs/cgroup');
+	$self->must(
+		'mount -n --bind /run/meminfo /proc/meminfo && mount -n -t tmpfs limits /sys/fs/cgroup');
 	$self->write_file("/sys/fs/cgroup/$_", "$limit{$_}\n") for keys %limit;
 	return;
 }
@@ -244,7 +299,8 @@ sub set_clock
 sub plug
 {
 	my ($self) = @_;
-	Hosts::System::must(qw(ip link set), $self->cable, 'master', $self->{wire} ? $self->{wire}->bridge : 'lan');
+	Hosts::System::must(qw(ip link set),
+		$self->cable, 'master', $self->{wire} ? $self->{wire}->bridge : 'lan');
 	return;
 }
 
@@ -255,22 +311,32 @@ sub delay
 	my ($self, $milliseconds, $jitter) = @_;
 	return unless $milliseconds || $self->{wire};
 	(delete $self->{wire})->remove if $self->{wire};
-	$self->{wire} = Hosts::Wire->new($self->{bed}{folder}, $self->{id}, $milliseconds, $jitter // 0) if $milliseconds;
+	$self->{wire} = Hosts::Wire->new($self->{bed}{folder}, $self->{id}, $milliseconds, $jitter // 0)
+	  if $milliseconds;
 	$self->plug if $self->is_running;
 	return;
 }
 
-sub link_down { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'down'); return }
-sub link_up   { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'up'); return }
+sub link_down
+{
+	my ($self) = @_;
+	Hosts::System::must(qw(ip link set), $self->cable, 'down');
+	return;
+}
+sub link_up { my ($self) = @_; Hosts::System::must(qw(ip link set), $self->cable, 'up'); return }
 
 sub set_addresses
 {
 	my ($self) = @_;
-	$self->must([qw(ip -batch -)], stdin => join("\n",
-		'link set lo up', 'address flush dev eth0 scope global',
-		$self->ipv4 ? 'address add ' . $self->ipv4 . '/24 dev eth0' : (),
-		$self->ipv6 ? 'address add ' . $self->ipv6 . '/64 dev eth0 nodad' : (),
-		'link set eth0 up', ''));
+	$self->must(
+		[qw(ip -batch -)],
+		stdin => join("\n",
+			'link set lo up',
+			'address flush dev eth0 scope global',
+			$self->ipv4 ? 'address add ' . $self->ipv4 . '/24 dev eth0' : (),
+			$self->ipv6 ? 'address add ' . $self->ipv6 . '/64 dev eth0 nodad' : (),
+			'link set eth0 up',
+			''));
 	return;
 }
 

@@ -14,10 +14,10 @@ use File::Basename 'dirname';
 use Hosts::System qw(await read_file);
 use Test::More;
 
-my $script      = dirname(abs_path(__FILE__)) . '/systemd';
+my $script = dirname(abs_path(__FILE__)) . '/systemd';
 my ($hierarchy) = read_file('/proc/mounts') =~ /^\S+ (\S+) cgroup2 rw/m;
-my ($own)       = read_file('/proc/self/cgroup') =~ /^0::(.*)/m;
-my $cgroup      = ($hierarchy // '') . ($own // '') . '/pg_quorum-test-' . int(rand(1e9));
+my ($own) = read_file('/proc/self/cgroup') =~ /^0::(.*)/m;
+my $cgroup = ($hierarchy // '') . ($own // '') . '/pg_quorum-test-' . int(rand(1e9));
 my ($job, $systemd, $tester);
 
 END
@@ -35,12 +35,15 @@ END
 sub start
 {
 	my ($host) = @_;
-	plan(skip_all => 'systemd is not installed') unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
-	plan(skip_all => 'systemd needs a control group of its own') unless $hierarchy && mkdir($cgroup);
+	plan(skip_all => 'systemd is not installed')
+	  unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
+	plan(skip_all => 'systemd needs a control group of its own')
+	  unless $hierarchy && mkdir($cgroup);
 	$tester = $$;
 	$job = $host->start([ 'bash', $script, $cgroup ], merge => 1);
 	await(120, sub { !$job->is_running || -e $host->path('/run/systemd/private') });
-	plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output) unless $job->is_running;
+	plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output)
+	  unless $job->is_running;
 	($systemd) = read_file("$cgroup/init.scope/cgroup.procs") =~ /(\d+)/;
 	$host->{init} = $systemd;
 	return $cgroup;

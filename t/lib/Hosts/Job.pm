@@ -33,7 +33,8 @@ sub new
 	for my $name (qw(in out err))
 	{
 		(undef, $self->{$name}) = tempfile(DIR => '/run/bed');
-		open($file{$name}, $name eq 'in' ? '<' : '>>', $self->{$name}) or croak "could not open a file: $!";
+		open($file{$name}, $name eq 'in' ? '<' : '>>', $self->{$name})
+		  or croak "could not open a file: $!";
 	}
 	if (defined $args{stdin}) { Hosts::System::write_file($self->{in}, $args{stdin}) }
 	else
@@ -96,7 +97,10 @@ sub query
 	my $from = length($self->output);
 	my $mark = 'end of query ' . ++$self->{queries};
 	$self->send_line("$sql\n;\n\\echo $mark");
-	await($limit // 120, sub { !$self->is_running || $self->output =~ /^$mark$/m }, "the answer to $sql");
+	await(
+		$limit // 120,
+		sub { !$self->is_running || $self->output =~ /^$mark$/m },
+		"the answer to $sql");
 	my ($answer) = substr($self->output, $from) =~ /\A(.*?)\n?^$mark$/ms;
 	return $answer;
 }
@@ -120,11 +124,16 @@ sub pid
 {
 	my ($self) = @_;
 	my $pid;
-	await(60, sub {
-		return 1 unless $self->is_running;
-		$pid = !$self->{wrapped} ? $self->{pid} :
-		  first { ((Hosts::System::state_and_parent($_))[1] // 0) == $self->{pid} } Hosts::System::processes();
-	});
+	await(
+		60,
+		sub {
+			return 1 unless $self->is_running;
+			$pid =
+			   !$self->{wrapped}
+			  ? $self->{pid}
+			  : first { ((Hosts::System::state_and_parent($_))[1] // 0) == $self->{pid} }
+			  Hosts::System::processes();
+		});
 	return $pid;
 }
 
@@ -146,7 +155,8 @@ sub finish
 	close(delete $self->{pipe}) if $self->{pipe};
 	for my $seconds ($limit // 300, 60)
 	{
-		return $self->status if await($seconds, sub { !$self->is_running }, "the end of \"$self->{command}\"");
+		return $self->status
+		  if await($seconds, sub { !$self->is_running }, "the end of \"$self->{command}\"");
 		$self->signal('KILL');
 	}
 	croak "\"$self->{command}\" does not end";

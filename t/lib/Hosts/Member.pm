@@ -25,10 +25,18 @@ my $cli = $ENV{PGQ_CLI_DIR} // abs_path(dirname(__FILE__) . '/../../../cli');
 my $bin = $ENV{PG_BIN};
 
 # The folder of PostgreSQL's programs.
-sub bin { return $bin //= Hosts::System::must($ENV{PG_CONFIG} // 'pg_config', '--bindir') =~ s/\n//r }
+sub bin
+{
+	return $bin //= Hosts::System::must($ENV{PG_CONFIG} // 'pg_config', '--bindir') =~ s/\n//r;
+}
 
 # From now on all hosts have the programs and the command of a release of Releases.pm.
-sub use_release { my ($release) = @_; ($cli, $bin) = ("$release->{source}/cli", "$release->{postgres}/bin"); return }
+sub use_release
+{
+	my ($release) = @_;
+	($cli, $bin) = ("$release->{source}/cli", "$release->{postgres}/bin");
+	return;
+}
 
 # What comes first in the PATH of a host.
 sub folders { return ($cli, bin()) }
@@ -39,7 +47,11 @@ sub pg_quorum { my ($self, @arguments) = @_; return $self->must([ 'pg_quorum', @
 sub token { my ($self) = @_; return ($self->pg_quorum('token') =~ /(\S+)\s*\z/)[0] }
 
 # The options that "create" and "join" need.  Later ones override them.
-sub own_options { my ($self) = @_; return ('--name', $self->name, '--address', $self->address, '--bin', bin()) }
+sub own_options
+{
+	my ($self) = @_;
+	return ('--name', $self->name, '--address', $self->address, '--bin', bin());
+}
 
 sub create
 {
@@ -53,7 +65,9 @@ sub create
 sub join_cluster
 {
 	my ($self, $other, @options) = @_;
-	my $output = $self->must([ 'pg_quorum', 'join', $self->own_options, @options, $other->member_file->{address} ], stdin => $other->token);
+	my $output = $self->must(
+		[ 'pg_quorum', 'join', $self->own_options, @options, $other->member_file->{address} ],
+		stdin => $other->token);
 	$self->adopt_member;
 	return $output;
 }
@@ -70,7 +84,9 @@ sub adopt_member
 sub add_tester
 {
 	my ($self) = @_;
-	$self->sql("SET client_min_messages = error; DROP ROLE IF EXISTS tester; CREATE ROLE tester SUPERUSER LOGIN PASSWORD 'tester'");
+	$self->sql(
+		"SET client_min_messages = error; DROP ROLE IF EXISTS tester; CREATE ROLE tester SUPERUSER LOGIN PASSWORD 'tester'"
+	);
 	return;
 }
 
@@ -80,8 +96,15 @@ sub make_proxy
 {
 	my ($self, @members) = @_;
 	my $data = '/var/lib/postgresql/proxy';
-	my $list = join('; ', map { 'host=' . $_->dns_name . ' port=' . $_->port . ' dbname=postgres user=tester' } @members);
-	$self->must([ qw(initdb --no-locale --encoding=UTF8 --auth-local=peer --auth-host=scram-sha-256 -D), $data ], user => 'postgres');
+	my $list = join('; ',
+		map { 'host=' . $_->dns_name . ' port=' . $_->port . ' dbname=postgres user=tester' }
+		  @members);
+	$self->must(
+		[
+			qw(initdb --no-locale --encoding=UTF8 --auth-local=peer --auth-host=scram-sha-256 -D),
+			$data
+		],
+		user => 'postgres');
 	$self->must("umask 077; echo '*:*:*:tester:tester' >~/.pgpass", user => 'postgres');
 	$self->{proxy} = { data => $data, port => 5432 };
 	$self->append_file("$data/pg_hba.conf", "host all all all scram-sha-256\n");
@@ -105,7 +128,9 @@ sub start_server
 {
 	my ($self) = @_;
 	$self->pg_quorum('start') if $self->{member};
-	$self->must([ qw(pg_ctl start -w -l /var/log/postgresql/proxy.log -D), $self->data_dir ], user => 'postgres') if $self->{proxy};
+	$self->must([ qw(pg_ctl start -w -l /var/log/postgresql/proxy.log -D), $self->data_dir ],
+		user => 'postgres')
+	  if $self->{proxy};
 	return;
 }
 
@@ -113,12 +138,13 @@ sub start_server
 sub member_file
 {
 	my ($self) = @_;
-	my $text = $self->read_file('/etc/pg_quorum/' . $self->name . '/member') // croak $self->name . ' has no member';
+	my $text = $self->read_file('/etc/pg_quorum/' . $self->name . '/member')
+	  // croak $self->name . ' has no member';
 	return { $text =~ /^(\w+) = (.*)$/mg };
 }
 
-sub member   { my ($self) = @_; return $self->{member} // $self->{proxy} // $self->member_file }
-sub port     { my ($self) = @_; return $self->member->{port} }
+sub member { my ($self) = @_; return $self->{member} // $self->{proxy} // $self->member_file }
+sub port { my ($self) = @_; return $self->member->{port} }
 sub data_dir { my ($self) = @_; return $self->member->{data} }
 
 # The folder of postgresql.conf and pg_hba.conf.
@@ -126,11 +152,17 @@ sub config_dir
 {
 	my ($self) = @_;
 	my $member = $self->member;
-	return $member->{cluster} ? "/etc/postgresql/$member->{version}/$member->{cluster}" : $member->{data};
+	return $member->{cluster}
+	  ? "/etc/postgresql/$member->{version}/$member->{cluster}"
+	  : $member->{data};
 }
 
 # Add settings; they need a reload or a restart.
-sub append_conf { my ($self, $text) = @_; return $self->append_file($self->config_dir . '/postgresql.conf', "$text\n") }
+sub append_conf
+{
+	my ($self, $text) = @_;
+	return $self->append_file($self->config_dir . '/postgresql.conf', "$text\n");
+}
 
 # The log of the member's server.
 sub server_log
@@ -139,14 +171,20 @@ sub server_log
 	my $member = $self->member;
 	return Hosts::System::read_file("$self->{logs}/postgresql/proxy.log") if $self->{proxy};
 	return $self->read_file("$member->{data}/server.log") unless $member->{cluster};
-	return Hosts::System::read_file("$self->{logs}/postgresql/postgresql-$member->{version}-$member->{cluster}.log");
+	return Hosts::System::read_file(
+		"$self->{logs}/postgresql/postgresql-$member->{version}-$member->{cluster}.log");
 }
 
 # How other hosts, and the test itself, reach the member.
 sub conninfo
 {
 	my ($self) = @_;
-	return 'host=' . $self->address . ' port=' . $self->port . ' dbname=postgres user=tester password=tester';
+	return
+		'host='
+	  . $self->address
+	  . ' port='
+	  . $self->port
+	  . ' dbname=postgres user=tester password=tester';
 }
 
 # Where psql connects to from here.  "on" is another host or a conninfo; the default
@@ -155,25 +193,37 @@ sub psql_target
 {
 	my ($self, $on) = @_;
 	return $on->conninfo if ref $on;
-	return $on // 'host=' . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir) . ' port=' . $self->port . ' dbname=postgres';
+	return $on // 'host='
+	  . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir)
+	  . ' port='
+	  . $self->port
+	  . ' dbname=postgres';
 }
 
 # The command and the options with which psql runs here.
 sub psql_command
 {
 	my ($self, %args) = @_;
-	return ([ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $self->psql_target($args{on}) ], user => 'postgres', %args);
+	return (
+		[ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $self->psql_target($args{on}) ],
+		user => 'postgres',
+		%args);
 }
 
 # Run SQL up to its first error.  Returns what run() does; errors have their SQLSTATE.
 sub psql
 {
 	my ($self, $sql, %args) = @_;
-	return $self->run($self->psql_command(options => [qw(-v ON_ERROR_STOP=1 -v VERBOSITY=verbose)], %args, stdin => $sql))
-	  if !Psql::takes($sql) || !$self->is_running || grep { !/^(?:on|timeout)$/ } keys %args;
+	return $self->run(
+		$self->psql_command(
+			options => [qw(-v ON_ERROR_STOP=1 -v VERBOSITY=verbose)],
+			%args, stdin => $sql)
+	) if !Psql::takes($sql) || !$self->is_running || grep { !/^(?:on|timeout)$/ } keys %args;
 
-	my $psql = Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => 'postgres'));
-	my ($status, @texts) = $psql->run($sql, timeout => $args{timeout} // 300, VERBOSITY => 'verbose');
+	my $psql =
+	  Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => 'postgres'));
+	my ($status, @texts) =
+	  $psql->run($sql, timeout => $args{timeout} // 300, VERBOSITY => 'verbose');
 	return ($status // 137, @texts);
 }
 
@@ -198,7 +248,8 @@ sub try_sql
 sub session
 {
 	my ($self, %args) = @_;
-	return $self->start($self->psql_command(options => [qw(-v VERBOSITY=verbose)], %args, merge => 1));
+	return $self->start(
+		$self->psql_command(options => [qw(-v VERBOSITY=verbose)], %args, merge => 1));
 }
 
 1;

@@ -23,7 +23,8 @@ sub start_name_server
 	$self->write_names;
 	write_file("$self->{folder}/resolv.conf", "nameserver 127.0.0.1\n");
 	must(qw(mount --bind), "$self->{folder}/names", '/etc/hosts');
-	must(qw(mount --bind), "$self->{folder}/resolv.conf", '/etc/resolv.conf') if -e '/etc/resolv.conf';
+	must(qw(mount --bind), "$self->{folder}/resolv.conf", '/etc/resolv.conf')
+	  if -e '/etc/resolv.conf';
 	return $self->services;
 }
 
@@ -32,10 +33,13 @@ sub services
 {
 	my ($self, @records) = @_;
 	$self->{name_server}->stop if $self->{name_server};
-	$self->{name_reads}  = 0;
+	$self->{name_reads} = 0;
 	$self->{name_server} = Hosts::Job->new(
-		[ qw(dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --log-facility=-),
-			"--addn-hosts=$self->{folder}/names", map { '--srv-host=' . join(',', @$_) } @records ],
+		[
+			qw(dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --log-facility=-),
+			"--addn-hosts=$self->{folder}/names",
+			map { '--srv-host=' . join(',', @$_) } @records
+		],
 		merge => 1);
 	$self->await_names;
 	return;
@@ -78,7 +82,9 @@ sub name
 sub silence_names
 {
 	my ($self) = @_;
-	$self->nft('add table inet names', 'add chain inet names questions { type filter hook input priority 0; }',
+	$self->nft(
+		'add table inet names',
+		'add chain inet names questions { type filter hook input priority 0; }',
 		'add rule inet names questions meta l4proto { tcp, udp } th dport 53 drop');
 	return;
 }

@@ -20,9 +20,9 @@ use Hosts::System qw(must write_file);
 use constant GATEWAY => 254;
 
 my %packets = (
-	all   => [''],
-	new   => ['tcp flags & (syn | ack) == syn'],
-	data  => [ 'tcp flags & psh != 0', 'meta l4proto tcp meta length > 200' ],
+	all => [''],
+	new => ['tcp flags & (syn | ack) == syn'],
+	data => [ 'tcp flags & psh != 0', 'meta l4proto tcp meta length > 200' ],
 	large => ['meta length > 1000']);
 
 sub ipv4 { my ($number) = @_; return "10.77.0.$number" }
@@ -56,11 +56,22 @@ sub list { my ($hosts) = @_; return ref $hosts eq 'ARRAY' ? @$hosts : $hosts }
 sub rule
 {
 	my ($from, $to, $what) = @_;
-	my ($senders, $receivers) = map { join(', ', map { $_->mac } list($_)) } $from, $to;
+	my ($senders, $receivers) = map {
+		join(', ', map { $_->mac } list($_))
+	} $from, $to;
 	return "add rule bridge faults pass ether saddr { $senders } ether daddr { $receivers } $what";
 }
 
-sub others { my ($self, $hosts) = @_; return [ grep { my $host = $_; !grep { $_ == $host } list($hosts) } $self->hosts ] }
+sub others
+{
+	my ($self, $hosts) = @_;
+	return [
+		grep {
+			my $host = $_;
+			!grep { $_ == $host } list($hosts)
+		} $self->hosts
+	];
+}
 
 # Drop packets in one direction.
 #
@@ -131,7 +142,8 @@ sub heal
 		'add rule bridge faults pass iifname "near*" accept',
 		'add rule bridge faults pass oifname "near*" accept',
 		'add rule bridge faults pass ether type arp accept',
-		'add rule bridge faults pass icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept');
+		'add rule bridge faults pass icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept'
+	);
 	return;
 }
 

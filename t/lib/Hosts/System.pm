@@ -19,9 +19,10 @@ use Timeout qw(timed_out happens_within);
 our @EXPORT_OK = qw(must await read_file write_file);
 
 use constant {
-	PATH         => '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-	CLONE_NEWNS  => 0x00020000,
-	CLONE_NEWNET => 0x40000000 };
+	PATH => '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+	CLONE_NEWNS => 0x00020000,
+	CLONE_NEWNET => 0x40000000
+};
 
 # Run a command outside of the hosts, and return its output.  Dies if it fails.
 sub must
@@ -34,7 +35,8 @@ sub must
 		POSIX::dup2(1, 2);
 		exec(@command) or POSIX::_exit(127);
 	}
-	my $output = do { local $/ = undef; <$pipe> } // '';
+	my $output = do { local $/ = undef; <$pipe> }
+	  // '';
 	close($pipe) or croak "\"@command\" failed: $output";
 	return $output;
 }
@@ -55,7 +57,8 @@ sub read_file
 	my $contents;
 	if (open(my $file, '<', $path))
 	{
-		$contents = do { local $/ = undef; <$file> } // '';
+		$contents = do { local $/ = undef; <$file> }
+		  // '';
 		close($file);
 	}
 	return $contents;
@@ -70,10 +73,17 @@ sub write_file
 	return;
 }
 
-sub processes { return map { m{(\d+)$} } glob('/proc/[0-9]*') }
+sub processes
+{
+	return map { m{(\d+)$} } glob('/proc/[0-9]*');
+}
 
 # The state and the parent of a process; nothing if it has ended.
-sub state_and_parent { my ($pid) = @_; return (read_file("/proc/$pid/stat") // '') =~ /.*\) (\S) (\d+)/s }
+sub state_and_parent
+{
+	my ($pid) = @_;
+	return (read_file("/proc/$pid/stat") // '') =~ /.*\) (\S) (\d+)/s;
+}
 
 sub system_call
 {
@@ -96,7 +106,9 @@ sub leave_machine
 sub in_network_of
 {
 	my ($pid, $function) = @_;
-	my ($own, $other) = map { IO::File->new("/proc/$_/ns/net") // croak "could not open a namespace: $!" } 'self', $pid;
+	my ($own, $other) =
+	  map { IO::File->new("/proc/$_/ns/net") // croak "could not open a namespace: $!" } 'self',
+	  $pid;
 	my $result;
 	system_call('setns', fileno($other), CLONE_NEWNET);
 	my $done = eval { $result = $function->(); 1 };

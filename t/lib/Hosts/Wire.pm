@@ -31,10 +31,15 @@ ip tuntap add "far$1" mode tap
 ip link set "near$1" master "wire$1" up
 ip link set "far$1" master lan up
 SHELL
-	$self->{switch} = Hosts::Job->new([ qw(vde_switch --hub --tap), "near$id", '--sock', $socket ], merge => 1);
-	await(60, sub { -S "$socket/ctl" }) or croak 'vde_switch did not start: ' . $self->{switch}->output;
-	$self->{filter} = Hosts::Job->new([ 'wirefilter', '-v', "$socket:tap://far$id", '-d', "$milliseconds+$jitter" ], merge => 1);
-	await(60, sub { (() = must(qw(bridge link show)) =~ /\b(?:near|far)$id:.* state forwarding/g) == 2 })
+	$self->{switch} =
+	  Hosts::Job->new([ qw(vde_switch --hub --tap), "near$id", '--sock', $socket ], merge => 1);
+	await(60, sub { -S "$socket/ctl" })
+	  or croak 'vde_switch did not start: ' . $self->{switch}->output;
+	$self->{filter} =
+	  Hosts::Job->new([ 'wirefilter', '-v', "$socket:tap://far$id", '-d', "$milliseconds+$jitter" ],
+		merge => 1);
+	await(60,
+		sub { (() = must(qw(bridge link show)) =~ /\b(?:near|far)$id:.* state forwarding/g) == 2 })
 	  or croak 'wirefilter did not start: ' . $self->{filter}->output;
 	return $self;
 }

@@ -26,9 +26,16 @@ sub ways_in
 	my ($world, $machine, $role) = @_;
 	my ($files, $address) = ("$world->{files}/$role/$role", $machine->address);
 	my %try = (
-		'SQL' => [ qw(psql -Xw -c), q{SELECT quorum.get('k/1')},
-			"host=$address port=5440 dbname=postgres user=$role sslmode=require sslcert=$files.crt sslkey=$files.key" ],
-		"etcd's API" => [ qw(curl --fail --insecure --data {"key":"YQ=="} --cert), "$files.crt", '--key', "$files.key", "https://$address:2379/v3/kv/range" ]);
+		'SQL' => [
+			qw(psql -Xw -c),
+			q{SELECT quorum.get('k/1')},
+			"host=$address port=5440 dbname=postgres user=$role sslmode=require sslcert=$files.crt sslkey=$files.key"
+		],
+		"etcd's API" => [
+			qw(curl --fail --insecure --data {"key":"YQ=="} --cert), "$files.crt",
+			'--key', "$files.key",
+			"https://$address:2379/v3/kv/range"
+		]);
 	return grep { ($machine->host->run($try{$_}, timeout => 30))[0] == 0 } sort keys %try;
 }
 
@@ -42,7 +49,11 @@ sub check_dropped
 		{
 			my @ways;
 			next if $world->eventually(sub { !(@ways = ways_in($world, $machine, $role)) });
-			$world->violation('dropped', "the dropped role $role reads on " . $machine->name . ' through ' . join(' and ', @ways));
+			$world->violation('dropped',
+					"the dropped role $role reads on "
+				  . $machine->name
+				  . ' through '
+				  . join(' and ', @ways));
 			$world->ledger->readmit($machine->cluster, $role);
 		}
 	}

@@ -32,20 +32,28 @@ sub some_member
 	my ($call, $dice, $test) = @_;
 	my @all = $call->{on}->members;
 	my @meant = grep { !$_->{is_self} && $test->() } @all;
-	return $dice->one_of(map { $_->{name} } @meant && $dice->chance(0.7) ? @meant : (@all, { name => 'n9' }));
+	return $dice->one_of(map { $_->{name} }
+		  @meant && $dice->chance(0.7) ? @meant : (@all, { name => 'n9' }));
 }
 
-sub draw_silent { my (undef, $call, $dice) = @_; return some_member($call, $dice, sub { !$_->{reachable} }) }
+sub draw_silent
+{
+	my (undef, $call, $dice) = @_;
+	return some_member($call, $dice, sub { !$_->{reachable} });
+}
 
 sub draw_join
 {
 	my ($world, $call, $dice) = @_;
 	my @others = grep { $_ != $call->{on} } $world->serving;
-	my $other  = $dice->one_of(@others) // return;
-	$call->{token}  = Operator::World::token_in(($other->host->run('pg_quorum token'))[1]) // return;
+	my $other = $dice->one_of(@others) // return;
+	$call->{token} = Operator::World::token_in(($other->host->run('pg_quorum token'))[1]) // return;
 	$call->{wanted} = $other->cluster;
 	chop($call->{token}) if $dice->chance(0.1);
-	return $world->options_for($call->{on}) . ($dice->chance(0.2) ? ' --learner ' : ' ') . ($dice->chance(0.1) ? NOWHERE : $other->address);
+	return
+		$world->options_for($call->{on})
+	  . ($dice->chance(0.2) ? ' --learner ' : ' ')
+	  . ($dice->chance(0.1) ? NOWHERE : $other->address);
 }
 
 # Before a join is repeated, its cluster may have been recovered.
@@ -65,13 +73,24 @@ sub is_unlisted
 sub is_shut_out
 {
 	my ($world, $call) = @_;
-	my $is_noted = sub { any { $_->{id} eq 'lost-machine' && $_->{text} =~ /"$call->{argument}"/ } @{ $_[0] || [] } };
-	return !$is_noted->($call->{on}->says('findings')) && ($is_noted->($call->{findings}) || is_unlisted($world, $call));
+	my $is_noted = sub {
+		any { $_->{id} eq 'lost-machine' && $_->{text} =~ /"$call->{argument}"/ } @{ $_[0] || [] };
+	};
+	return !$is_noted->($call->{on}->says('findings'))
+	  && ($is_noted->($call->{findings}) || is_unlisted($world, $call));
 }
 
-sub has_role { my ($call, $role) = @_; return ($call->{on}->record_of($call->{argument}) // { role => '' })->{role} =~ $role }
+sub has_role
+{
+	my ($call, $role) = @_;
+	return ($call->{on}->record_of($call->{argument}) // { role => '' })->{role} =~ $role;
+}
 
-sub backup_of { my ($world, $call) = @_; return first { $_->{file} eq $call->{argument} } @{ $world->{backups} } }
+sub backup_of
+{
+	my ($world, $call) = @_;
+	return first { $_->{file} eq $call->{argument} } @{ $world->{backups} };
+}
 
 sub is_restored
 {
@@ -92,88 +111,143 @@ my %RETENTION = ('2h' => '2h', '7d' => '7d', 'all' => 'all', '1M' => '31d');
 our %COMMANDS = (
 	create => {
 		weight => 5,
-		fits   => sub { !$_->has_member },
-		draw   => sub { $_[0]->options_for($_) },
-		holds  => sub { $_->serves } },
+		fits => sub { !$_->has_member },
+		draw => sub { $_[0]->options_for($_) },
+		holds => sub { $_->serves }
+	},
 	join => {
 		weight => 6,
-		fits   => sub { !$_->has_member || $_[0]->is_stranger($_) },
-		draw   => \&draw_join,
-		holds  => sub { $_->serves && is_wanted(@_, $_->cluster) || $_[1]{cluster} && $_[1]{output} =~ /warning: .*\Q$_[1]{argument}\E:/ } },
-	start   => { weight => 3, fits => sub { $_->has_member && !$_->runs }, holds => sub { $_->runs } },
-	stop    => { weight => 2, forced => ['--yes'], holds => sub { !$_->runs } },
+		fits => sub { !$_->has_member || $_[0]->is_stranger($_) },
+		draw => \&draw_join,
+		holds => sub {
+			$_->serves && is_wanted(@_, $_->cluster)
+			  || $_[1]{cluster} && $_[1]{output} =~ /warning: .*\Q$_[1]{argument}\E:/;
+		}
+	},
+	start =>
+	  { weight => 3, fits => sub { $_->has_member && !$_->runs }, holds => sub { $_->runs } },
+	stop => { weight => 2, forced => ['--yes'], holds => sub { !$_->runs } },
 	restart => { weight => 2, holds => sub { $_->runs } },
-	renew   => { weight => 2, draw => sub { $_[2]->one_of('', '--authority --keep-clients') }, holds => sub { $_->runs } },
-	leave   => {
+	renew => {
 		weight => 2,
-		holds  => sub { !$_->runs && is_unlisted(@_, $_->name) },
-		then   => sub { $_->{has_left} = 1 } },
-	remove  => { weight => 3, draw => \&draw_silent, forced => [qw(--yes --force)], holds => \&is_unlisted },
+		draw => sub { $_[2]->one_of('', '--authority --keep-clients') },
+		holds => sub { $_->runs }
+	},
+	leave => {
+		weight => 2,
+		holds => sub { !$_->runs && is_unlisted(@_, $_->name) },
+		then => sub { $_->{has_left} = 1 }
+	},
+	remove =>
+	  { weight => 3, draw => \&draw_silent, forced => [qw(--yes --force)], holds => \&is_unlisted },
 	replace => { weight => 2, draw => \&draw_silent, forced => ['--yes'], holds => \&is_unlisted },
-	destroy => { weight => 2, fits => sub { $_->has_member }, forced => [qw(--yes --force)], holds => sub { !$_->has_member } },
-	rejoin  => { weight => 3, fits => sub { $_->has_member && !$_->serves }, forced => ['--yes'], holds => sub { $_->serves && $_->read_keys } },
+	destroy => {
+		weight => 2,
+		fits => sub { $_->has_member },
+		forced => [qw(--yes --force)],
+		holds => sub { !$_->has_member }
+	},
+	rejoin => {
+		weight => 3,
+		fits => sub { $_->has_member && !$_->serves },
+		forced => ['--yes'],
+		holds => sub { $_->serves && $_->read_keys }
+	},
 	recover => {
 		weight => 12,
-		fits   => sub { $_->runs && !$_->serves },
+		fits => sub { $_->runs && !$_->serves },
 		forced => ['--yes'],
-		holds  => sub { $_->serves } },
+		holds => sub { $_->serves }
+	},
 	move => {
 		weight => 7,
-		draw   => sub { '--address ' . $_[2]->one_of($_->address, $_->host->dns_name, NOWHERE, NOWHERE) },
-		holds  => sub { $_->host->member->{address} eq $_[1]{argument} } },
+		draw =>
+		  sub { '--address ' . $_[2]->one_of($_->address, $_->host->dns_name, NOWHERE, NOWHERE) },
+		holds => sub { $_->host->member->{address} eq $_[1]{argument} }
+	},
 	transfer => {
 		weight => 1,
-		draw   => sub { some_member(@_[ 1, 2 ], sub { $_->{role} eq 'follower' }) },
-		holds  => sub { any { $_->{leader} eq $_[1]{argument} } @{ $_->says('leader_changes') || [] } } },
+		draw => sub {
+			some_member(@_[ 1, 2 ], sub { $_->{role} eq 'follower' });
+		},
+		holds => sub {
+			any { $_->{leader} eq $_[1]{argument} } @{ $_->says('leader_changes') || [] };
+		}
+	},
 	promote => {
 		weight => 4,
-		fits   => sub { $_->serves && $_->members > $_->voters },
-		draw   => sub { some_member(@_[ 1, 2 ], sub { $_->{role} eq 'learner' }) },
-		holds  => sub { has_role($_[1], qr/leader|follower/) } },
+		fits => sub { $_->serves && $_->members > $_->voters },
+		draw => sub {
+			some_member(@_[ 1, 2 ], sub { $_->{role} eq 'learner' });
+		},
+		holds => sub { has_role($_[1], qr/leader|follower/) }
+	},
 	backup => {
 		weight => 3,
-		draw   => sub { $_[1]{keys} = $_->{held}; "$_[0]{files}/backup" . ++$_[0]{names} },
-		holds  => sub { -s $_[1]{argument} },
-		then   => sub { push(@{ $_[0]{backups} }, { file => $_[1]{argument}, keys => $_[1]{keys} }) } },
+		draw => sub { $_[1]{keys} = $_->{held}; "$_[0]{files}/backup" . ++$_[0]{names} },
+		holds => sub { -s $_[1]{argument} },
+		then => sub { push(@{ $_[0]{backups} }, { file => $_[1]{argument}, keys => $_[1]{keys} }) }
+	},
 	restore => {
 		weight => 6,
-		fits   => sub { $_->serves && @{ $_[0]{backups} } },
-		draw   => sub { ($_[2]->chance(0.8) ? '--replace ' : '') . ($_[2]->one_of(map { $_->{file} } @{ $_[0]{backups} }) // '/etc/hostname') },
+		fits => sub { $_->serves && @{ $_[0]{backups} } },
+		draw => sub {
+			($_[2]->chance(0.8) ? '--replace ' : '')
+			  . ($_[2]->one_of(map { $_->{file} } @{ $_[0]{backups} }) // '/etc/hostname');
+		},
 		forced => ['--yes'],
-		holds  => \&is_restored },
+		holds => \&is_restored
+	},
 	history => {
 		weight => 1,
-		draw   => sub { $_[2]->one_of(sort keys %RETENTION) },
-		holds  => sub { ($_->sql('SELECT quorum.retention()') // '') eq ($RETENTION{ $_[1]{argument} } // $_[1]{argument}) } },
+		draw => sub { $_[2]->one_of(sort keys %RETENTION) },
+		holds => sub {
+			($_->sql('SELECT quorum.retention()') // '') eq
+			  ($RETENTION{ $_[1]{argument} } // $_[1]{argument});
+		}
+	},
 	serve => {
 		weight => 1,
-		draw   => sub { 'https://' . $_[2]->one_of($_->address, $_->address, NOWHERE) . ':2379' },
-		holds  => sub { $_->runs && ($_->sql('SHOW pg_quorum.listen_client_urls') // '') eq $_[1]{argument} } },
+		draw => sub { 'https://' . $_[2]->one_of($_->address, $_->address, NOWHERE) . ':2379' },
+		holds => sub {
+			$_->runs && ($_->sql('SHOW pg_quorum.listen_client_urls') // '') eq $_[1]{argument};
+		}
+	},
 	'role --certificate' => {
 		weight => 3,
-		draw   => sub { 'app' . ++$_[0]{names} },
-		then   => sub { Operator::Access::equip($_[0], $_, $_[1]{argument}) },
-		holds  => sub { Operator::Access::ways_in($_[0], $_, $_[1]{argument}) } },
-	'revoke --member'    => { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_shut_out },
-	'renew --authority'  => { weight => 1, holds => sub { $_[1]{line} =~ /--keep-clients/ ? $_->runs : admits_nobody(@_) } },
+		draw => sub { 'app' . ++$_[0]{names} },
+		then => sub { Operator::Access::equip($_[0], $_, $_[1]{argument}) },
+		holds => sub { Operator::Access::ways_in($_[0], $_, $_[1]{argument}) }
+	},
+	'revoke --member' =>
+	  { weight => 1, draw => sub { $_[2]->one_of($_[0]->machines)->name }, holds => \&is_shut_out },
+	'renew --authority' => {
+		weight => 1,
+		holds => sub { $_[1]{line} =~ /--keep-clients/ ? $_->runs : admits_nobody(@_) }
+	},
 	revoke => {
 		weight => 4,
-		fits   => sub { $_->serves && @{ $_[0]{roles} } },
-		draw   => sub { $_[2]->one_of(@{ $_[0]{roles} }) },
+		fits => sub { $_->serves && @{ $_[0]{roles} } },
+		draw => sub { $_[2]->one_of(@{ $_[0]{roles} }) },
 		forced => ['--yes'],
-		then   => sub { $_[0]->ledger->drop($_->cluster, $_[1]{argument}) } },
+		then => sub { $_[0]->ledger->drop($_->cluster, $_[1]{argument}) }
+	},
 	'role --drop' => {
 		weight => 6,
-		fits   => sub { $_->serves && @{ $_[0]{roles} } },
-		draw   => sub { $_[2]->one_of(@{ $_[0]{roles} }) // 'nobody' },
+		fits => sub { $_->serves && @{ $_[0]{roles} } },
+		draw => sub { $_[2]->one_of(@{ $_[0]{roles} }) // 'nobody' },
 		forced => ['--yes'],
-		then   => sub { $_[0]->ledger->drop($_->cluster, $_[1]{argument}) if $_[1]{output} !~ /has no role/ } });
+		then => sub {
+			$_[0]->ledger->drop($_->cluster, $_[1]{argument}) if $_[1]{output} !~ /has no role/;
+		}
+	});
 
 # The entry for a command line, also for one that the doctor has printed
 sub entry_of
 {
 	my ($line) = @_;
-	return $COMMANDS{ (first { $line =~ /\Apg_quorum \Q$_\E(?: |\z)/ } reverse sort keys %COMMANDS) // '' } // {};
+	return $COMMANDS{ (first { $line =~ /\Apg_quorum \Q$_\E(?: |\z)/ } reverse sort keys %COMMANDS)
+		  // '' } // {};
 }
 
 1;

@@ -17,9 +17,13 @@ use List::Util 'reduce';
 sub new { my ($class, @name) = @_; return bless { name => "@name", throws => 0 }, $class }
 
 # At least 0, and below 1
-sub fraction { my ($self) = @_; return unpack('N', sha256("$self->{name} " . $self->{throws}++)) / 2**32 }
+sub fraction
+{
+	my ($self) = @_;
+	return unpack('N', sha256("$self->{name} " . $self->{throws}++)) / 2**32;
+}
 
-sub chance { my ($self, $share)   = @_; return $self->fraction < $share }
+sub chance { my ($self, $share) = @_; return $self->fraction < $share }
 sub one_of { my ($self, @choices) = @_; return $choices[ $self->fraction * @choices ] }
 
 sub shuffled
@@ -34,7 +38,8 @@ sub weighted
 {
 	my ($self, %weight) = @_;
 	my $race = $self->fraction;
-	my %time = map { ($_ => -log(1 - Operator::Dice->new($race, $_)->fraction) / $weight{$_}) } keys %weight;
+	my %time =
+	  map { ($_ => -log(1 - Operator::Dice->new($race, $_)->fraction) / $weight{$_}) } keys %weight;
 	return reduce { $time{$a} <= $time{$b} ? $a : $b } sort keys %time;
 }
 

@@ -16,32 +16,49 @@ use Operator::Rules;
 # How often the same advice is followed, and all machines are asked in vain
 use constant { ATTEMPTS => 2, IDLE_PASSES => 4 };
 
-sub named_is_gone { my ($world, $finding) = @_; return $world->is_gone($finding->{text} =~ /"(\w+)"/) }
+sub named_is_gone
+{
+	my ($world, $finding) = @_;
+	return $world->is_gone($finding->{text} =~ /"(\w+)"/);
+}
 
 # A member that is damaged or quarantined has lost its vote for good, too.
 sub silent_are_gone
 {
 	my ($world, $finding, $diagnosis) = @_;
-	return all { $_->cluster eq $diagnosis->{cluster} } $world->members if $finding->{text} =~ /new cluster is lost/;
-	my %is_out = map { ($_->name => 1) } grep { $_->runs && !$_->takes_part && $_->cluster eq $diagnosis->{cluster} } $world->members;
-	return all { $_->{reachable} || $is_out{ $_->{name} } || $world->is_gone($_->{name}) } @{ $diagnosis->{members} };
+	return all { $_->cluster eq $diagnosis->{cluster} } $world->members
+	  if $finding->{text} =~ /new cluster is lost/;
+	my %is_out = map { ($_->name => 1) }
+	  grep { $_->runs && !$_->takes_part && $_->cluster eq $diagnosis->{cluster} } $world->members;
+	return
+	  all { $_->{reachable} || $is_out{ $_->{name} } || $world->is_gone($_->{name}) }
+	  @{ $diagnosis->{members} };
 }
 
 # Advice whose text has a condition, and whether that is true
 my %CONDITION = (
-	'lost-member'   => \&named_is_gone,
-	'awaited'       => \&named_is_gone,
+	'lost-member' => \&named_is_gone,
+	'awaited' => \&named_is_gone,
 	'lost-majority' => \&silent_are_gone);
 
 sub ask
 {
 	my ($world, $machine) = @_;
 	my ($status, $output, $errors) = $machine->host->run('pg_quorum doctor --json');
-	my $diagnosis = eval { JSON::XS->new->decode($output) } // { sentence => "$output$errors", findings => [] };
-	my $text = join("\n", $diagnosis->{sentence},
-		map { ("$_->{severity} ($_->{id}): $_->{text}", $_->{command} ? "    $_->{command}" . ($_->{run_on} ? "    # on $_->{run_on}" : '') : ()) }
-		  @{ $diagnosis->{findings} });
-	$world->note($machine->name . "# pg_quorum doctor    (status $status)", $text eq ($machine->{report} // '') ? '(as before)' : $text);
+	my $diagnosis =
+	  eval { JSON::XS->new->decode($output) } // { sentence => "$output$errors", findings => [] };
+	my $text = join(
+		"\n",
+		$diagnosis->{sentence},
+		map {
+			(   "$_->{severity} ($_->{id}): $_->{text}",
+				$_->{command}
+				? "    $_->{command}" . ($_->{run_on} ? "    # on $_->{run_on}" : '')
+				: ())
+		} @{ $diagnosis->{findings} });
+	$world->note(
+		$machine->name . "# pg_quorum doctor    (status $status)",
+		$text eq ($machine->{report} // '') ? '(as before)' : $text);
 	$machine->{report} = $text;
 	return { %$diagnosis, status => $status };
 }
@@ -52,14 +69,17 @@ sub is_to_be_deleted
 {
 	my ($world, $machine, $finding) = @_;
 	return 0 if !$world->serving || any { $_->record_of($machine->name) } $world->serving;
-	return $machine->{is_told_to_go} || $finding->{text} =~ /needs "pg_quorum destroy"/ || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
+	return
+		 $machine->{is_told_to_go}
+	  || $finding->{text} =~ /needs "pg_quorum destroy"/
+	  || $finding->{id} eq 'removed' && $machine->{attempts}{ $finding->{command} };
 }
 
 # Of two sides with different authorities, a person keeps one that works.
 sub give_up_side
 {
 	my ($world, $asked) = @_;
-	my $kept  = first { $_->serves } $asked, $world->members or return;
+	my $kept = first { $_->serves } $asked, $world->members or return;
 	my $other = first { $_->cluster ne $kept->cluster } $world->members or return;
 	return { on => $other, line => 'pg_quorum destroy' };
 }
@@ -69,7 +89,11 @@ sub last_resort
 {
 	my ($world, $finding) = @_;
 	my ($condition, $line) = $finding->{text} =~ /Only if no member (.*?), run "(.*?)"/ or return;
-	return if any { $_->cluster && ($condition eq 'is left' ? $_->says('role') ne 'removed' : !$_->runs || $_->takes_part) } $world->members;
+	return if any
+	{
+		$_->cluster
+		  && ($condition eq 'is left' ? $_->says('role') ne 'removed' : !$_->runs || $_->takes_part)
+	} $world->members;
 	return $line;
 }
 
@@ -78,14 +102,17 @@ sub call_for
 {
 	my ($world, $asked, $finding, $diagnosis) = @_;
 	return if !$asked->has_member;
-	return { on => $asked, line => 'pg_quorum destroy' } if is_to_be_deleted($world, $asked, $finding);
+	return { on => $asked, line => 'pg_quorum destroy' }
+	  if is_to_be_deleted($world, $asked, $finding);
 	return give_up_side($world, $asked) if $finding->{id} eq 'other-authority';
 	return { on => $asked, line => $_ } for last_resort($world, $finding);
 	my $condition = $CONDITION{ $finding->{id} };
 	my $on = $finding->{run_on} ? $world->machine($finding->{run_on}) : $asked;
 	return if $condition && !$condition->($world, $finding, $diagnosis) || !$on || !$on->has_member;
 	return { %{ $on->{unfinished} } }
-	  if $finding->{id} eq 'interrupted' && $on->{unfinished} && !($finding->{command} && $on->{attempts}{ $on->{unfinished}{line} });
+	  if $finding->{id} eq 'interrupted'
+	  && $on->{unfinished}
+	  && !($finding->{command} && $on->{attempts}{ $on->{unfinished}{line} });
 
 	# A token alone changes nothing, and the doctor of each machine is asked anyway.
 	return if !$finding->{command} || $finding->{command} =~ /\Apg_quorum (?:token|doctor)\z/;
@@ -93,7 +120,11 @@ sub call_for
 	# For "rejoin", ADDRESS is that of a member that works.
 	my ($meant) = $finding->{command} =~ /rejoin ADDRESS/ ? $world->serving : $on;
 	my $address = ($meant // return)->address;
-	return { on => $on, line => $finding->{command} =~ s/\bADDRESS\b/$address/r =~ s{\bURL\b}{https://$address:2379}r };
+	return {
+		on => $on,
+		line => $finding->{command} =~ s/\bADDRESS\b/$address/r =~
+		  s{\bURL\b}{https://$address:2379}r
+	};
 }
 
 # Does a cluster that was recovered from this member's serve where the member looks for a peer?
@@ -116,14 +147,15 @@ sub may_return
 sub run_advice
 {
 	my ($world, $call) = @_;
-	my $before    = $world->clusters;
-	my @dormant   = grep { !$world->serving($_) } uniq(map { $_->cluster } $world->members);
+	my $before = $world->clusters;
+	my @dormant = grep { !$world->serving($_) } uniq(map { $_->cluster } $world->members);
 	my %was_rival = %{ $world->{rivals} // {} };
 	Operator::Rules::run($world, $call);
 	my %is_excused = map { ($_ => 1) } grep { may_return($world, $_, $was_rival{$_}) } @dormant;
-	my $after      = grep { !$is_excused{$_} } $world->clusters;
+	my $after = grep { !$is_excused{$_} } $world->clusters;
 	return if $after <= ($before || 1);
-	return $world->violation('second', "the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster');
+	return $world->violation('second',
+		"the doctor's \"$call->{line}\" on " . $call->{on}->name . ' has made a second cluster');
 }
 
 # Follow the first piece of advice or all, in any order.  Returns how many commands were run.
@@ -139,7 +171,10 @@ sub follow
 		$call->{on}{is_told_to_go} = $call->{output} =~ /another authority.*"pg_quorum destroy"/s;
 
 		# What has failed so far may work now.
-		if ($call->{status} == 0 && !$call->{on}{successes}{ $call->{line} }++) { delete $_->{attempts} for $world->machines }
+		if ($call->{status} == 0 && !$call->{on}{successes}{ $call->{line} }++)
+		{
+			delete $_->{attempts} for $world->machines;
+		}
 		$count++;
 		last if $dice->chance(0.5);
 	}
@@ -152,9 +187,16 @@ sub are_alarmed
 {
 	my ($world) = @_;
 	return 1 if any { $_->finds('other-authority') } $world->serving;
-	my @reachable = map { $_->cluster } grep { $_->has_its_address && !$world->is_stranger($_) } $world->serving;
-	my @concerned = grep { my $own = $_; any { $_ ne $own } @reachable } $world->clusters;
-	return all { any { $_->finds('two-clusters') } $world->serving($_) } @concerned;
+	my @reachable =
+	  map { $_->cluster } grep { $_->has_its_address && !$world->is_stranger($_) } $world->serving;
+	my @concerned = grep {
+		my $own = $_;
+		any { $_ ne $own } @reachable
+	} $world->clusters;
+	return all {
+		any { $_->finds('two-clusters') }
+		  $world->serving($_)
+	} @concerned;
 }
 
 sub check_silence
@@ -170,7 +212,8 @@ sub check_silence
 sub clear_away
 {
 	my ($world) = @_;
-	Operator::Rules::run($world, { on => $_, line => 'pg_quorum destroy --yes' }) for grep { $world->is_stranger($_) || $_->{has_left} } $world->members;
+	Operator::Rules::run($world, { on => $_, line => 'pg_quorum destroy --yes' })
+	  for grep { $world->is_stranger($_) || $_->{has_left} } $world->members;
 	return;
 }
 
@@ -178,7 +221,8 @@ sub is_whole
 {
 	my ($world) = @_;
 	$world->look;
-	return $world->clusters == 1 && all { $_->serves && $_->members == $world->members && $_->read_keys } $world->members;
+	return $world->clusters == 1
+	  && all { $_->serves && $_->members == $world->members && $_->read_keys } $world->members;
 }
 
 # Returns whether it has arrived at one healthy cluster.
@@ -189,7 +233,8 @@ sub mend
 	while ($idle < IDLE_PASSES)
 	{
 		clear_away($world);
-		if (!any { $_->cluster && ($_ != ($world->{damaged} // 0) || $_->runs && $_->read_keys) } $world->members)
+		if (!any { $_->cluster && ($_ != ($world->{damaged} // 0) || $_->runs && $_->read_keys) }
+			$world->members)
 		{
 			$world->note('no sound copy of the data is left');
 			return 0;
@@ -201,7 +246,7 @@ sub mend
 			next if !$machine->has_member;
 			my $diagnosis = ask($world, $machine);
 			$complaints += $diagnosis->{status} != 0;
-			$commands   += follow($world, $dice, $machine, $diagnosis);
+			$commands += follow($world, $dice, $machine, $diagnosis);
 		}
 		return 1 if !$commands && !$complaints && is_whole($world);
 		sleep(3**$idle) if !$commands && ++$idle < IDLE_PASSES;

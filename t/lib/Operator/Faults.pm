@@ -21,7 +21,8 @@ use Hosts::System;
 sub flip_byte
 {
 	my ($world, $dice, $machine) = @_;
-	my $file = $machine->host->path($machine->host->data_dir . '/' . $machine->sql(q{SELECT pg_relation_filepath('quorum.mvcc')}));
+	my $file = $machine->host->path($machine->host->data_dir . '/'
+		  . $machine->sql(q{SELECT pg_relation_filepath('quorum.mvcc')}));
 	$machine->pg_ctl('stop');
 	my ($bytes, @places) = Hosts::System::read_file($file);
 	push(@places, $-[0]) while $bytes =~ /value of k/g;
@@ -62,20 +63,35 @@ sub boot
 our %FAULTS = (
 	'the server stops' => {
 		weight => 4,
-		many   => 1,
-		fits   => sub { $_->runs },
-		cause  => sub { my (undef, undef, @machines) = @_; $_->pg_ctl('stop') for @machines } },
+		many => 1,
+		fits => sub { $_->runs },
+		cause => sub { my (undef, undef, @machines) = @_; $_->pg_ctl('stop') for @machines }
+	},
 	'the power fails' => {
 		weight => 3,
 		silent => 1,
-		many   => 1,
-		fits   => sub { $_->runs },
-		cause  => sub { my (undef, undef, @machines) = @_; $_->host->power_cut for @machines } },
-	'the network cuts off' => { weight => 4, silent => 1, many => 1, fits => sub { $_->runs }, cause => \&cut_off },
-	'the network heals'    => { weight => 2, fits => sub { $_->{side} }, cause => sub { $_[0]->heal } },
-	'the power returns'    => { weight => 2, fits => sub { !$_->is_on && !$_->{lost} }, cause => \&boot },
-	'lost for good'        => { weight => 2, silent => 1, fits => sub { $_->has_member && $_[0]->members > 1 }, cause => \&lose },
-	'the address changes'  => { weight => 1, fits => sub { $_->serves }, cause => sub { $_[2]->host->new_address } },
-	'a byte flips'         => { weight => 2, fits => sub { $_->serves && $_->voters > 2 && !$_[0]{damaged} }, cause => \&flip_byte });
+		many => 1,
+		fits => sub { $_->runs },
+		cause => sub { my (undef, undef, @machines) = @_; $_->host->power_cut for @machines }
+	},
+	'the network cuts off' =>
+	  { weight => 4, silent => 1, many => 1, fits => sub { $_->runs }, cause => \&cut_off },
+	'the network heals' =>
+	  { weight => 2, fits => sub { $_->{side} }, cause => sub { $_[0]->heal } },
+	'the power returns' =>
+	  { weight => 2, fits => sub { !$_->is_on && !$_->{lost} }, cause => \&boot },
+	'lost for good' => {
+		weight => 2,
+		silent => 1,
+		fits => sub { $_->has_member && $_[0]->members > 1 },
+		cause => \&lose
+	},
+	'the address changes' =>
+	  { weight => 1, fits => sub { $_->serves }, cause => sub { $_[2]->host->new_address } },
+	'a byte flips' => {
+		weight => 2,
+		fits => sub { $_->serves && $_->voters > 2 && !$_[0]{damaged} },
+		cause => \&flip_byte
+	});
 
 1;

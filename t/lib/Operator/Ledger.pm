@@ -14,12 +14,20 @@ use warnings;
 
 sub new { my ($class) = @_; return bless { clusters => {}, writes => 0 }, $class }
 
-sub of { my ($self, $id) = @_; return $self->{clusters}{$id} //= { family => $id, owed => {}, dropped => {} } }
+sub of
+{
+	my ($self, $id) = @_;
+	return $self->{clusters}{$id} //= { family => $id, owed => {}, dropped => {} };
+}
 
-sub family   { my ($self, $id) = @_; return $self->of($id)->{family} }
+sub family { my ($self, $id) = @_; return $self->of($id)->{family} }
 sub next_key { my ($self) = @_; return 'k/' . ++$self->{writes} }
 
-sub ancestors { my ($self, $id) = @_; return map { ($_, $self->ancestors($_)) } $self->of($id)->{parent} // () }
+sub ancestors
+{
+	my ($self, $id) = @_;
+	return map { ($_, $self->ancestors($_)) } $self->of($id)->{parent} // ();
+}
 
 sub acknowledge { my ($self, $id, @keys) = @_; $self->of($id)->{owed}{$_} = 1 for @keys; return }
 
@@ -36,7 +44,12 @@ sub descend
 	my %owed = map { ($_ => 1) } grep { $held->{$_} || !$old->{warned} } keys %{ $old->{owed} };
 	my @dropped = grep { $owed{ $old->{dropped}{$_} } } keys %{ $old->{dropped} };
 	$old->{passed_on}{$_} = 1 for keys %owed;
-	$self->{clusters}{$id} = { family => $old->{family}, parent => $parent, owed => \%owed, dropped => { %{ $old->{dropped} }{@dropped} } };
+	$self->{clusters}{$id} = {
+		family => $old->{family},
+		parent => $parent,
+		owed => \%owed,
+		dropped => { %{ $old->{dropped} }{@dropped} }
+	};
 	return;
 }
 
@@ -59,13 +72,32 @@ sub take_missing
 }
 
 # The same for a cluster that has ended.  Its descendants answer for what they have inherited.
-sub take_lost { my ($self, $id, $keys) = @_; return $self->take_missing($id, { %$keys, %{ $self->of($id)->{passed_on} // {} } }) }
+sub take_lost
+{
+	my ($self, $id, $keys) = @_;
+	return $self->take_missing($id, { %$keys, %{ $self->of($id)->{passed_on} // {} } });
+}
 
 # Whoever has the next write has the drop too.
-sub drop    { my ($self, $id, $role) = @_; $self->of($id)->{dropped}{$role} = 'k/' . ($self->{writes} + 1); return }
+sub drop
+{
+	my ($self, $id, $role) = @_;
+	$self->of($id)->{dropped}{$role} = 'k/' . ($self->{writes} + 1);
+	return;
+}
 sub readmit { my ($self, $id, $role) = @_; delete $self->of($id)->{dropped}{$role}; return }
-sub dropped { my ($self, $id) = @_; my @roles = sort keys %{ $self->of($id)->{dropped} }; return @roles }
 
-sub unwarned { my ($self) = @_; return grep { !$self->of($_)->{warned} } sort keys %{ $self->{clusters} } }
+sub dropped
+{
+	my ($self, $id) = @_;
+	my @roles = sort keys %{ $self->of($id)->{dropped} };
+	return @roles;
+}
+
+sub unwarned
+{
+	my ($self) = @_;
+	return grep { !$self->of($_)->{warned} } sort keys %{ $self->{clusters} };
+}
 
 1;

@@ -26,8 +26,8 @@ use Time::HiRes 'time';
 use constant LIMIT => 420;
 
 my %INTERRUPT = (
-	'Ctrl-C'      => sub { my ($call) = @_; $call->{job}->send_line("\cC") },
-	'a hangup'    => sub { my ($call) = @_; $call->{job}->signal('KILL') },
+	'Ctrl-C' => sub { my ($call) = @_; $call->{job}->send_line("\cC") },
+	'a hangup' => sub { my ($call) = @_; $call->{job}->signal('KILL') },
 	'a power cut' => sub { my ($call) = @_; $call->{on}->host->power_cut });
 
 sub interruptions { my @names = sort keys %INTERRUPT; return @names }
@@ -43,7 +43,8 @@ sub attend
 	{
 		$INTERRUPT{ $call->{interrupt} }->($call) if !$call->{interrupted}++;
 	}
-	elsif ($output ne $call->{announced} && $output =~ /Type (.*) to go on: (?:\s+Without an answer.*\n)?\z/)
+	elsif ($output ne $call->{announced}
+		&& $output =~ /Type (.*) to go on: (?:\s+Without an answer.*\n)?\z/)
 	{
 		$job->send_line($1 eq 'its name' ? $call->{on}->name : 'yes');
 		$call->{announced} = $output;
@@ -62,20 +63,37 @@ sub type
 	for my $call (@calls)
 	{
 		$call->{announced} = '';
-		$call->{job} = $call->{on}->host->start([ qw(script --quiet --return --flush --command), $call->{line}, '/dev/null' ],
-			merge => 1, env => { TERM => 'dumb', PAGER => 'cat', SHELL => '/bin/bash', $call->{token} ? (PG_QUORUM_TOKEN => $call->{token}) : () });
+		$call->{job} = $call->{on}->host->start(
+			[ qw(script --quiet --return --flush --command), $call->{line}, '/dev/null' ],
+			merge => 1,
+			env => {
+				TERM => 'dumb',
+				PAGER => 'cat',
+				SHELL => '/bin/bash',
+				$call->{token} ? (PG_QUORUM_TOKEN => $call->{token}) : ()
+			});
 	}
 	my $began = time();
-	await(LIMIT, sub { !grep { attend($_, time() - $began) } @calls }) or $world->violation('ends', 'a command hangs');
+	await(
+		LIMIT,
+		sub {
+			!grep { attend($_, time() - $began) } @calls;
+		}) or $world->violation('ends', 'a command hangs');
 	for my $call (@calls)
 	{
 		my $job = delete $call->{job};
-		$call->{status}    = $job->finish(0);
-		$call->{output}    = $job->output =~ s/\r//gr;
+		$call->{status} = $job->finish(0);
+		$call->{output} = $job->output =~ s/\r//gr;
 		$call->{announced} = $call->{output} if $call->{line} =~ / --yes/;
 		$world->note(
-			sprintf('%s# %s    (%s%sstatus %d after %.0f s)', $call->{on}->name, $call->{line}, @calls > 1 ? 'two at once; ' : '',
-				$call->{interrupted} ? "interrupted by $call->{interrupt}; " : '', $call->{status}, time() - $began),
+			sprintf(
+				'%s# %s    (%s%sstatus %d after %.0f s)',
+				$call->{on}->name,
+				$call->{line},
+				@calls > 1 ? 'two at once; ' : '',
+				$call->{interrupted} ? "interrupted by $call->{interrupt}; " : '',
+				$call->{status},
+				time() - $began),
 			$call->{output} =~ s/token:\s+\K\S+/TOKEN/r);
 	}
 	return;
