@@ -14,7 +14,9 @@ class Key(Base):
 
     key: Mapped[str] = mapped_column(primary_key=True)
     value: Mapped[str]
-    mod_revision: Mapped[int] = mapped_column(server_default=FetchedValue(), server_onupdate=FetchedValue())
+    mod_revision: Mapped[int] = mapped_column(
+        server_default=FetchedValue(), server_onupdate=FetchedValue()
+    )
 
     __mapper_args__ = {"version_id_col": mod_revision, "version_id_generator": False}
 

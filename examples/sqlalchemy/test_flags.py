@@ -14,8 +14,12 @@ from sqlalchemy.orm.exc import StaleDataError
 def engine() -> Iterator[Engine]:
     engine = create_engine("postgresql+psycopg://")
     with engine.begin() as connection:
-        database, prefix = connection.execute(text("SELECT current_database(), current_setting('quorum.prefix')")).one()
-        assert database.startswith("test") and "{database}" in prefix, "these could be the live keys"
+        database, prefix = connection.execute(
+            text("SELECT current_database(), current_setting('quorum.prefix')")
+        ).one()
+        assert database.startswith("test") and "{database}" in prefix, (
+            "these could be the live keys"
+        )
         connection.execute(text("SELECT quorum.delete('', prefix => true)"))
         connection.execute(text("TRUNCATE flag_change"))
     yield engine

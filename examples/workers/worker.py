@@ -12,9 +12,14 @@ def write_reports(held: Held) -> None:
         form = flags.get("format", "text")
         try:
             with psycopg.connect(connect_timeout=5) as connection:
-                connection.execute("INSERT INTO report (token, format) VALUES (%s, %s)", (held.token, form))
+                connection.execute(
+                    "INSERT INTO report (token, format) VALUES (%s, %s)", (held.token, form)
+                )
                 held.fence(connection)
-            print(f"process {os.getpid()} leads with token {held.token}: a report as {form}", flush=True)
+            print(
+                f"process {os.getpid()} leads with token {held.token}: a report as {form}",
+                flush=True,
+            )
         except psycopg.OperationalError as error:
             print(f"no report: {error}", file=sys.stderr)
 

@@ -24,33 +24,40 @@ INCREMENTS = [
     " UPDATE quorum.keys t SET value = w.value::int + 1 FROM w WHERE w.key = t.key",
     "SELECT value FROM quorum.keys WHERE key = 'n' FOR UPDATE; UPDATE quorum.keys t SET value = {} + 1 WHERE key = 'n'",
     "INSERT INTO quorum.keys AS t (key, value) VALUES ('n', 1)"
-    " ON CONFLICT (key) DO UPDATE SET value = t.value::int + 1"]
+    " ON CONFLICT (key) DO UPDATE SET value = t.value::int + 1",
+]
 TAKES = [
     "SELECT key FROM quorum.keys WHERE key ^@ 'job' ORDER BY key LIMIT 1 FOR UPDATE;"
     " DELETE FROM quorum.keys t WHERE key = '{}'",
     "DELETE FROM quorum.keys t WHERE key = (SELECT min(key) FROM quorum.keys WHERE key ^@ 'job')",
     "WITH w AS (SELECT key FROM quorum.keys WHERE key ^@ 'job' ORDER BY key LIMIT 1 FOR UPDATE SKIP LOCKED)"
-    " DELETE FROM quorum.keys t USING w WHERE w.key = t.key"]
+    " DELETE FROM quorum.keys t USING w WHERE w.key = t.key",
+]
 
 
 def connect(conninfo: str, mode: str) -> psycopg.Connection:
     connection = psycopg.connect(conninfo, autocommit=True)
-    connection.execute(f"SET quorum.prefix = 'c/'; SET statement_timeout = '120s'; SET pg_quorum.commit_mode = {mode}")
+    connection.execute(
+        f"SET quorum.prefix = 'c/'; SET statement_timeout = '120s'; SET pg_quorum.commit_mode = {mode}"
+    )
     return connection
 
 
 def run(session: psycopg.Connection, statements: str) -> list[int]:
     values: list[int] = []
     for statement in (statements + " RETURNING t.value::int").split(";"):
-        values = [value for value, in session.execute(statement.format(*values))]
+        values = [value for (value,) in session.execute(statement.format(*values))]
         # as on a table, the last job can be locked by a session that then rolls back
         while not values and "SKIP LOCKED" in statement:
-            values = [value for value, in session.execute(statement)]
+            values = [value for (value,) in session.execute(statement)]
     return values
 
 
-def each_once(seed: str, rounds: int, mode: str, sessions: list[psycopg.Connection], statements: list[str]) -> bool:
+def each_once(
+    seed: str, rounds: int, mode: str, sessions: list[psycopg.Connection], statements: list[str]
+) -> bool:
     """Do the committed statements return each number from 1 on once?"""
+
     def work(number: int) -> list[int]:
         rng, session = random.Random(f"{seed} {number}"), sessions[number]
         values = []
@@ -63,10 +70,14 @@ def each_once(seed: str, rounds: int, mode: str, sessions: list[psycopg.Connecti
         return values
 
     with ThreadPoolExecutor(len(sessions)) as pool:
-        return sorted(sum(pool.map(work, range(len(sessions))), [])) == list(range(1, rounds * len(sessions) + 1))
+        return sorted(sum(pool.map(work, range(len(sessions))), [])) == list(
+            range(1, rounds * len(sessions) + 1)
+        )
 
 
-def gets_through(slow: psycopg.Connection, value: str, others: list[psycopg.Connection], statement: str) -> bool:
+def gets_through(
+    slow: psycopg.Connection, value: str, others: list[psycopg.Connection], statement: str
+) -> bool:
     """Does a slow UPDATE succeed while the others keep changing its key?"""
     done = threading.Event()
 
@@ -77,7 +88,9 @@ def gets_through(slow: psycopg.Connection, value: str, others: list[psycopg.Conn
     with ThreadPoolExecutor(len(others)) as pool:
         results = pool.map(work, others)
         try:
-            changed = slow.execute(f"UPDATE quorum.keys SET value = {value} || pg_sleep(0.1) WHERE key = 'n'").rowcount
+            changed = slow.execute(
+                f"UPDATE quorum.keys SET value = {value} || pg_sleep(0.1) WHERE key = 'n'"
+            ).rowcount
         finally:
             done.set()
         list(results)
@@ -86,15 +99,21 @@ def gets_through(slow: psycopg.Connection, value: str, others: list[psycopg.Conn
 
 def main(seed: str, rounds: str, mode: str, *places: str) -> None:
     sessions = [connect(place, mode) for place in places * 2]
-    sessions[0].execute(f"""DELETE FROM quorum.keys; INSERT INTO quorum.keys (key, value) VALUES ('n', 0)
+    sessions[
+        0
+    ].execute(f"""DELETE FROM quorum.keys; INSERT INTO quorum.keys (key, value) VALUES ('n', 0)
         UNION ALL SELECT 'job' || i, i FROM generate_series(1, {int(rounds) * len(sessions)}) i""")
     verdicts = {
         "no increment fails or is lost": each_once(seed, int(rounds), mode, sessions, INCREMENTS),
         "each job is taken once": each_once(seed, int(rounds), mode, sessions, TAKES),
-        "a slow UPDATE does not starve": gets_through(sessions[-1], "value", sessions[:3], INCREMENTS[0])}
+        "a slow UPDATE does not starve": gets_through(
+            sessions[-1], "value", sessions[:3], INCREMENTS[0]
+        ),
+    }
     if mode == "immediate":
         verdicts["nor one that ignores the old value, beside put()"] = gets_through(
-            sessions[-1], "'0'::text", sessions[:3], "SELECT quorum.put('n', '1')")
+            sessions[-1], "'0'::text", sessions[:3], "SELECT quorum.put('n', '1')"
+        )
     for number, (name, right) in enumerate(verdicts.items(), 1):
         print(f"{'ok' if right else 'not ok'} {number} - {name}")
     print(f"1..{len(verdicts)}")

@@ -43,8 +43,10 @@ class Case:
 
 class Player:
     def __init__(self, mode: str, prefix: str, conninfo: str) -> None:
-        settings = (f"-c pg_quorum.commit_mode={mode} -c quorum.prefix={prefix} -c jit=off"
-                    " -c pg_quorum.keys_consistency=linearizable -c statement_timeout=60s")
+        settings = (
+            f"-c pg_quorum.commit_mode={mode} -c quorum.prefix={prefix} -c jit=off"
+            " -c pg_quorum.keys_consistency=linearizable -c statement_timeout=60s"
+        )
         self.own = psycopg.connect(conninfo, options=settings, prepare_threshold=None)
         self.other = psycopg.connect(conninfo, options=settings, prepare_threshold=None)
         self.own.execute(SET_UP)
@@ -54,7 +56,11 @@ class Player:
         self.own.add_notice_handler(self.note_warning)
 
     def note_warning(self, notice: psycopg.errors.Diagnostic) -> None:
-        if notice.sqlstate == "01000" and notice.message_hint and "quorum.keys" in str(notice.message_primary):
+        if (
+            notice.sqlstate == "01000"
+            and notice.message_hint
+            and "quorum.keys" in str(notice.message_primary)
+        ):
             self.warnings.append(notice.message_hint)
 
     def attempt(self, statement: str) -> object:
@@ -74,8 +80,10 @@ class Player:
         self.own.execute(f"""DELETE FROM {table}; INSERT INTO {table} (key, value) VALUES {ROWS};
             DELETE FROM side; INSERT INTO side VALUES ('a', 1), ('a', 1), ('c', 2), ('z', 3)""")
         self.own.commit()
-        results = [self.attempt(statement.replace("{t}", table))
-                   for statement in [*statements, "SELECT key, value FROM {t}"]]
+        results = [
+            self.attempt(statement.replace("{t}", table))
+            for statement in [*statements, "SELECT key, value FROM {t}"]
+        ]
         self.own.rollback()
         self.other.rollback()
         return results
@@ -98,9 +106,13 @@ class Player:
             return [f"the hints of the warnings are {self.warnings}"]
         if advice not in self.last_error.partition("HINT:")[2]:
             return [f"the hint is missing: {self.last_error}"]
-        return [f"{statement}: {result}, but expected {wanted}"
-                for statement, result, wanted in zip([*case.statements, "contents"], results, expected, strict=True)
-                if result != wanted]
+        return [
+            f"{statement}: {result}, but expected {wanted}"
+            for statement, result, wanted in zip(
+                [*case.statements, "contents"], results, expected, strict=True
+            )
+            if result != wanted
+        ]
 
 
 def main(mode: str, prefix: str, conninfo: str) -> None:
@@ -113,7 +125,11 @@ def main(mode: str, prefix: str, conninfo: str) -> None:
             continue
         number += 1
         differences = player.differences(case)
-        print(f"{'not ok' if differences else 'ok'} {number} - {case.name}", *differences, sep="\n    ")
+        print(
+            f"{'not ok' if differences else 'ok'} {number} - {case.name}",
+            *differences,
+            sep="\n    ",
+        )
     print(f"1..{number}")
 
 

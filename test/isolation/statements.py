@@ -36,7 +36,12 @@ SET_UP = """
         END IF;
         RETURN 0;
     END $$"""
-OURS = {"t": "quorum.keys", "view": "keys_view", "get": "quorum.get", "range": "quorum.range('', prefix => true)"}
+OURS = {
+    "t": "quorum.keys",
+    "view": "keys_view",
+    "get": "quorum.get",
+    "range": "quorum.range('', prefix => true)",
+}
 MODEL = {"t": "model", "view": "model_view", "get": "pg_temp.get", "range": "model"}
 
 
@@ -46,14 +51,25 @@ class Statement:
     def __init__(self, rng: random.Random) -> None:
         self.rng = rng
         self.ctes: list[str] = []
-        self.reads = False          # other keys than its rows
-        self.moves_rows = False     # from the table "side"
-        self.may_conflict = False   # the manual says that it cannot be repeated
+        self.reads = False  # other keys than its rows
+        self.moves_rows = False  # from the table "side"
+        self.may_conflict = False  # the manual says that it cannot be repeated
         self.returns = rng.random() < 0.6
-        change = rng.choice([self.insert, self.upsert, self.update, self.update, self.rename, self.delete,
-                             self.batch])()
+        change = rng.choice(
+            [
+                self.insert,
+                self.upsert,
+                self.update,
+                self.update,
+                self.rename,
+                self.delete,
+                self.batch,
+            ]
+        )()
         if self.returns:
-            change += " RETURNING t.key, " + self.one_of("t.value", "t.value", "'0'", "(SELECT max(value) FROM {t})")
+            change += " RETURNING t.key, " + self.one_of(
+                "t.value", "t.value", "'0'", "(SELECT max(value) FROM {t})"
+            )
             change += " AS value"
         body = self.around(change)
         self.may_conflict |= self.reads and self.moves_rows
@@ -71,8 +87,14 @@ class Statement:
 
     def condition(self, table: str) -> str:
         a, b = sorted(self.rng.sample(KEYS, 2))
-        return table + self.one_of(f".key = '{a}'", f".key IN ('{a}', '{b}')", f".key BETWEEN '{a}' AND '{b}'",
-                                   f".key >= '{a}'", ".key LIKE '%'", ".value::int % 2 = 0")
+        return table + self.one_of(
+            f".key = '{a}'",
+            f".key IN ('{a}', '{b}')",
+            f".key BETWEEN '{a}' AND '{b}'",
+            f".key >= '{a}'",
+            ".key LIKE '%'",
+            ".value::int % 2 = 0",
+        )
 
     def source(self) -> str:
         """A relation with the columns k, which is unique, and n."""
@@ -84,18 +106,28 @@ class Statement:
             return self.cte("DELETE FROM side RETURNING k, n")
         if rng.random() < 0.08:
             first = self.one_of("1", "(SELECT count(*)::int FROM {t})")
-            return self.cte(f"SELECT 'a' AS k, {first} AS n"
-                            " UNION ALL SELECT chr(ascii(k) + 1), n + 1 FROM SELF WHERE k < 'c'")
+            return self.cte(
+                f"SELECT 'a' AS k, {first} AS n"
+                " UNION ALL SELECT chr(ascii(k) + 1), n + 1 FROM SELF WHERE k < 'c'"
+            )
         rows = f"SELECT key AS k, value::int AS n FROM {{t}} r WHERE {self.condition('r')}"
         values = ", ".join(f"('{key}', {rng.randrange(9)})" for key in rng.sample(KEYS, 3))
         query = self.one_of(
-            f"SELECT * FROM (VALUES {values}) v (k, n)", "TABLE side", rows,
+            f"SELECT * FROM (VALUES {values}) v (k, n)",
+            "TABLE side",
+            rows,
             f"{rows} ORDER BY {rng.choice(['key', 'key DESC', 'n, key'])} LIMIT 2",
             f"WITH i AS MATERIALIZED ({rows}) SELECT k, (sum(n) OVER (ORDER BY k))::int AS n FROM i",
             f"SELECT k, sum(n)::int AS n FROM ({rows} UNION ALL TABLE side) u GROUP BY k",
-            f"{rows} EXCEPT TABLE side", "SELECT key AS k, value::int AS n FROM {range}",
-            "SELECT k, n + coalesce(value::int, 0) AS n FROM side LEFT JOIN {t} ON key = k")
-        return self.cte(query, rng.choice(["", "MATERIALIZED"])) if rng.random() < 0.5 else f"({query})"
+            f"{rows} EXCEPT TABLE side",
+            "SELECT key AS k, value::int AS n FROM {range}",
+            "SELECT k, n + coalesce(value::int, 0) AS n FROM side LEFT JOIN {t} ON key = k",
+        )
+        return (
+            self.cte(query, rng.choice(["", "MATERIALIZED"]))
+            if rng.random() < 0.5
+            else f"({query})"
+        )
 
     def number(self, *own: str) -> str:
         if self.rng.random() < 0.25:
@@ -111,10 +143,14 @@ class Statement:
         if self.rng.random() < 0.6:
             return self.condition("t")
         rows = f"{self.source()} q"
-        return self.one_of(f"t.key IN (SELECT k FROM {rows})", f"t.key NOT IN (SELECT k FROM {rows})",
-                           f"t.key = ANY (ARRAY(SELECT k FROM {rows}))", f"t.key = (SELECT min(k) FROM {rows})",
-                           f"EXISTS (SELECT FROM {rows} WHERE n % 2 = 0)",
-                           f"NOT EXISTS (SELECT FROM {rows} WHERE k = t.key AND n % 2 = 0)")
+        return self.one_of(
+            f"t.key IN (SELECT k FROM {rows})",
+            f"t.key NOT IN (SELECT k FROM {rows})",
+            f"t.key = ANY (ARRAY(SELECT k FROM {rows}))",
+            f"t.key = (SELECT min(k) FROM {rows})",
+            f"EXISTS (SELECT FROM {rows} WHERE n % 2 = 0)",
+            f"NOT EXISTS (SELECT FROM {rows} WHERE k = t.key AND n % 2 = 0)",
+        )
 
     def new_rows(self, table: str) -> str:
         if self.rng.random() < 0.5:
@@ -132,16 +168,22 @@ class Statement:
         return self.new_rows(self.target()) + clause
 
     def upsert(self) -> str:
-        return (f"{self.new_rows(self.target()).replace('pg_temp.meanwhile()', '0')} ON CONFLICT (key) DO UPDATE"
-                f" SET value = {self.value('t.value::int', 'excluded.value::int')}"
-                + self.one_of("", "", " WHERE t.value::int % 2 = 0", " WHERE t.value < excluded.value"))
+        return (
+            f"{self.new_rows(self.target()).replace('pg_temp.meanwhile()', '0')} ON CONFLICT (key) DO UPDATE"
+            f" SET value = {self.value('t.value::int', 'excluded.value::int')}"
+            + self.one_of("", "", " WHERE t.value::int % 2 = 0", " WHERE t.value < excluded.value")
+        )
 
     def update(self) -> str:
         if self.rng.random() < 0.35:
-            return (f"UPDATE {self.target()} t SET value = {self.value('t.value::int', 's.n')}"
-                    f" FROM {self.source()} s WHERE s.k = t.key")
+            return (
+                f"UPDATE {self.target()} t SET value = {self.value('t.value::int', 's.n')}"
+                f" FROM {self.source()} s WHERE s.k = t.key"
+            )
         value = self.value("t.value::int")
-        assignment = self.one_of(f"value = {value}", f"value = {value}", f"(value) = (SELECT {value})")
+        assignment = self.one_of(
+            f"value = {value}", f"value = {value}", f"(value) = (SELECT {value})"
+        )
         return f"UPDATE {self.target()} t SET {assignment} WHERE {self.where()}"
 
     def rename(self) -> str:
@@ -149,7 +191,11 @@ class Statement:
         return f"UPDATE {{t}} t SET key = '{new}', value = {self.value('t.value::int')} WHERE key = '{old}'"
 
     def delete(self) -> str:
-        rows = f"USING {self.source()} s WHERE s.k >= t.key" if self.rng.random() < 0.3 else f"WHERE {self.where()}"
+        rows = (
+            f"USING {self.source()} s WHERE s.k >= t.key"
+            if self.rng.random() < 0.3
+            else f"WHERE {self.where()}"
+        )
         return f"DELETE FROM {self.target()} t {rows} AND length(t.key) > pg_temp.meanwhile()"
 
     def batch(self) -> str:
@@ -157,8 +203,12 @@ class Statement:
         self.reads = True
         order = self.one_of("key", "key DESC", "value::int, key")
         rows = f"SELECT ctid FROM {{t}} r WHERE {self.condition('r')} ORDER BY {order} LIMIT {self.rng.randint(1, 3)}"
-        where = self.one_of(f"t.ctid IN ({rows})", f"t.ctid NOT IN ({rows})", f"t.ctid = ANY (ARRAY({rows}))",
-                            "EXISTS (SELECT FROM {t} r JOIN side ON k = r.key WHERE r.ctid = t.ctid)")
+        where = self.one_of(
+            f"t.ctid IN ({rows})",
+            f"t.ctid NOT IN ({rows})",
+            f"t.ctid = ANY (ARRAY({rows}))",
+            "EXISTS (SELECT FROM {t} r JOIN side ON k = r.key WHERE r.ctid = t.ctid)",
+        )
         if self.rng.random() < 0.5:
             return f"UPDATE {{t}} t SET value = {self.value('t.value::int')} WHERE {where}"
         return f"DELETE FROM {{t}} t WHERE {where} AND length(t.key) > pg_temp.meanwhile()"
@@ -171,16 +221,22 @@ class Statement:
         name = self.cte(change)
         read = self.rng.choice(["SELECT key, value FROM {t}", f"SELECT k, n::text FROM {earlier}"])
         if self.returns and self.rng.random() < 0.8:
-            return self.rng.choice([f"TABLE {name}", f"SELECT 1 FROM {name} LIMIT 1", f"TABLE {name} UNION ALL {read}",
-                                    f"INSERT INTO side SELECT key || count(*) OVER (), value::int FROM {name}"])
+            return self.rng.choice(
+                [
+                    f"TABLE {name}",
+                    f"SELECT 1 FROM {name} LIMIT 1",
+                    f"TABLE {name} UNION ALL {read}",
+                    f"INSERT INTO side SELECT key || count(*) OVER (), value::int FROM {name}",
+                ]
+            )
         self.may_conflict = True
         return read
 
 
 @dataclass
 class Outcome:
-    results: list[object]       # of each statement: its tag and rows, or its SQLSTATE
-    others: list[str]           # the tag of the other session's statement
+    results: list[object]  # of each statement: its tag and rows, or its SQLSTATE
+    others: list[str]  # the tag of the other session's statement
     contents: list[tuple]
 
 
@@ -190,9 +246,13 @@ class Session:
         self.connection = psycopg.connect(conninfo, autocommit=True, prepare_threshold=None)
         self.execute = self.connection.execute
         self.execute(f"{SET_UP}; SET pg_quorum.commit_mode = {mode}")
-        self.execute("SELECT dblink_connect(%s), dblink_exec('SET quorum.prefix = ''s/''')", [other])
+        self.execute(
+            "SELECT dblink_connect(%s), dblink_exec('SET quorum.prefix = ''s/''')", [other]
+        )
         self.notices: list[str] = []
-        self.connection.add_notice_handler(lambda notice: self.notices.append(str(notice.message_primary)))
+        self.connection.add_notice_handler(
+            lambda notice: self.notices.append(str(notice.message_primary))
+        )
 
     def attempt(self, statement: str) -> object:
         try:
@@ -202,19 +262,27 @@ class Session:
                 raise RuntimeError(statement) from error
             # which of several invalid rows is found first depends on the plan
             return "invalid" if error.sqlstate in INVALID else error.sqlstate
-        return cursor.statusmessage, sorted(cursor.fetchall(), key=repr) if cursor.description else None
+        return cursor.statusmessage, sorted(
+            cursor.fetchall(), key=repr
+        ) if cursor.description else None
 
-    def play(self, names: dict[str, str], rows: str, statements: list[str], **other: str) -> Outcome:
+    def play(
+        self, names: dict[str, str], rows: str, statements: list[str], **other: str
+    ) -> Outcome:
         """Run statements on these rows, and another one "before", "after" or "meanwhile"."""
         other = {when: text.format(**names) for when, text in other.items()}
-        self.execute(f"""DELETE FROM {names['t']}; INSERT INTO {names['t']} (key, value) VALUES {rows};
+        self.execute(f"""DELETE FROM {names["t"]}; INSERT INTO {names["t"]} (key, value) VALUES {rows};
             DELETE FROM side; INSERT INTO side VALUES ('a', 1), ('c', 2), ('d', 4);
-            SET test.meanwhile = $${other.get('meanwhile', '')}$$""")
-        self.notices = [str(self.execute(other["before"]).statusmessage)] if "before" in other else []
+            SET test.meanwhile = $${other.get("meanwhile", "")}$$""")
+        self.notices = (
+            [str(self.execute(other["before"]).statusmessage)] if "before" in other else []
+        )
         results = [self.attempt(statement.format(**names)) for statement in statements]
         if "after" in other:
             self.notices.append(str(self.execute(other["after"]).statusmessage))
-        contents = self.execute(f"SELECT key, value FROM {names['t']} UNION ALL SELECT '.' || k, n::text FROM side")
+        contents = self.execute(
+            f"SELECT key, value FROM {names['t']} UNION ALL SELECT '.' || k, n::text FROM side"
+        )
         return Outcome(results, self.notices, sorted(contents.fetchall()))
 
 
@@ -231,9 +299,13 @@ def alone(rng: random.Random, session: Session, rows: str) -> list[object]:
 
 def overtaken(rng: random.Random, session: Session, rows: str) -> list[object]:
     statement, key = Statement(rng), rng.choice(KEYS)
-    other = rng.choice([*[f"UPDATE {{t}} SET value = value::int + 101 WHERE key = '{key}'"] * 2,
-                        f"DELETE FROM {{t}} WHERE key = '{key}'",
-                        f"INSERT INTO {{t}} (key, value) VALUES ('{key}', 50) ON CONFLICT DO NOTHING"])
+    other = rng.choice(
+        [
+            *[f"UPDATE {{t}} SET value = value::int + 101 WHERE key = '{key}'"] * 2,
+            f"DELETE FROM {{t}} WHERE key = '{key}'",
+            f"INSERT INTO {{t}} (key, value) VALUES ('{key}', 50) ON CONFLICT DO NOTHING",
+        ]
+    )
     ours = session.play(OURS, rows, [statement.text], meanwhile=other)
     if statement.may_conflict and ours.results == ["40001"]:
         models = [session.play(MODEL, rows, [], before=other)]
@@ -252,13 +324,17 @@ def main(seed: str, rounds: str, mode: str, *places: str) -> None:
             rng = random.Random(f"{seed} {mode} {test} {number}")
             session = sessions[number % len(sessions)]
             session.execute(";".join(f"SET enable_{plan} = {rng.random() < 0.7}" for plan in PLANS))
-            rows = ", ".join(f"('{key}', {rng.choice([*range(12), 951])})"
-                             for key in rng.sample(KEYS, rng.randint(2, 5)))
+            rows = ", ".join(
+                f"('{key}', {rng.choice([*range(12), 951])})"
+                for key in rng.sample(KEYS, rng.randint(2, 5))
+            )
             difference = kind(rng, session, rows)
             wrong += bool(difference)
             if difference and wrong <= 5:
                 print(f"seed {seed}, round {number}: {rows}", *difference, sep="\n    ")
-        print(f"{'not ok' if wrong else 'ok'} {test} - {kind.__name__}: {wrong} of {rounds} rounds differ from a table")
+        print(
+            f"{'not ok' if wrong else 'ok'} {test} - {kind.__name__}: {wrong} of {rounds} rounds differ from a table"
+        )
     print("1..2")
 
 

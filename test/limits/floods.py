@@ -21,7 +21,9 @@ Flood = tuple[str, bytes]
 def read_protos() -> descriptor_pool.DescriptorPool:
     folder = pathlib.Path(__file__).parents[2] / "proto"
     names = [file.name for file in folder.glob("*.proto")]
-    packed = subprocess.check_output(["protoc", "--include_imports", "-o/dev/stdout", *names], cwd=folder)
+    packed = subprocess.check_output(
+        ["protoc", "--include_imports", "-o/dev/stdout", *names], cwd=folder
+    )
     pool = descriptor_pool.DescriptorPool()
     for file in descriptor_pb2.FileDescriptorSet.FromString(packed).file:
         pool.Add(file)
@@ -32,7 +34,9 @@ def is_list(field: FieldDescriptor) -> bool:
     return field.label == field.LABEL_REPEATED
 
 
-def paths_to_lists(message: Descriptor, outer: tuple[Descriptor, ...] = ()) -> Iterator[list[FieldDescriptor]]:
+def paths_to_lists(
+    message: Descriptor, outer: tuple[Descriptor, ...] = ()
+) -> Iterator[list[FieldDescriptor]]:
     """Each way to a repeated field.  Of a message within itself, only the first field is taken."""
     for field in message.fields[:1] if message in outer else message.fields:
         if is_list(field):

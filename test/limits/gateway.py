@@ -29,7 +29,9 @@ ENDPOINT = sys.argv[1]
 CHANNEL = grpc.insecure_channel(ENDPOINT, [("grpc.enable_http_proxy", 0)])
 
 
-def by_grpc(method: wire.Method, request: bytes, compression: grpc.Compression | None = None) -> str:
+def by_grpc(
+    method: wire.Method, request: bytes, compression: grpc.Compression | None = None
+) -> str:
     call = CHANNEL.unary_stream(method.path)(request, timeout=TIMEOUT, compression=compression)
     try:
         next(call)
@@ -53,7 +55,10 @@ def by_websocket(method: wire.Method, request: bytes) -> str:
         f"GET /v3/{method.json_path} HTTP/1.1\r\nHost: {ENDPOINT}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
         "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
     )
-    with socket.create_connection((host, int(port)), TIMEOUT) as connection, connection.makefile("rb") as answer:
+    with (
+        socket.create_connection((host, int(port)), TIMEOUT) as connection,
+        connection.makefile("rb") as answer,
+    ):
         connection.sendall(handshake.encode())
         while answer.readline().strip():
             pass
@@ -79,7 +84,10 @@ def is_right(flood: str, answer: str) -> bool:
     if flood == "deep nesting":
         return "nested too deeply" in answer
     # A packed list of numbers is a single field.
-    return "too many operations" in answer or (flood, answer) == ("create_request.filters", "accepted")
+    return "too many operations" in answer or (flood, answer) == (
+        "create_request.filters",
+        "accepted",
+    )
 
 
 def main() -> None:

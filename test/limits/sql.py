@@ -64,15 +64,31 @@ GROUP BY p.oid ORDER BY p.oid::regprocedure::text COLLATE "C"
 MESSAGES = [
     ("quorum.PollRequest", floods.json_floods, MB, "text", "SELECT quorum.poll(v)"),
     ("etcdserverpb.TxnRequest", floods.json_floods, MB // 2, "jsonb", "SELECT quorum.txn(v)"),
-    ("etcdserverpb.RequestOp", floods.json_floods, MB, "text",
-     "SELECT quorum.txn(NULL, ARRAY[quorum.op_txn(NULL, ARRAY[v::quorum.op])])"),
+    (
+        "etcdserverpb.RequestOp",
+        floods.json_floods,
+        MB,
+        "text",
+        "SELECT quorum.txn(NULL, ARRAY[quorum.op_txn(NULL, ARRAY[v::quorum.op])])",
+    ),
     ("etcdserverpb.Compare", floods.json_floods, MB, "text", "SELECT v::quorum.compare"),
 ]
 MESSAGES_TO_MEMBERS = [
-    ("etcdserverpb.TxnRequest", floods.packed_floods, MB, "bytea", "SELECT quorum.write_keys(v, false)"),
+    (
+        "etcdserverpb.TxnRequest",
+        floods.packed_floods,
+        MB,
+        "bytea",
+        "SELECT quorum.write_keys(v, false)",
+    ),
     ("quorum.PullRequest", floods.packed_floods, 6 * MB, "bytea", "SELECT quorum.pull(v)"),
-    ("quorum.CopyChunk", floods.packed_floods, MB, "bytea",
-     r"SELECT quorum.import($$SELECT 'PGQC\001'::bytea || v FROM input$$)"),
+    (
+        "quorum.CopyChunk",
+        floods.packed_floods,
+        MB,
+        "bytea",
+        r"SELECT quorum.import($$SELECT 'PGQC\001'::bytea || v FROM input$$)",
+    ),
 ]
 
 # Statements that make their own input: the memory that they may take until they are refused
@@ -87,7 +103,9 @@ STATEMENTS_ON_MEMBERS = [
     (f"{ON_COMMIT} SELECT quorum.put('k' || generate_series(1, 500000), 'v')", 64 * MB),
 ]
 if SOAK:
-    STATEMENTS_ON_MEMBERS.append((f"{ON_COMMIT} SELECT quorum.put('k' || generate_series(1, 400), {ONE_MB})", 300 * MB))
+    STATEMENTS_ON_MEMBERS.append(
+        (f"{ON_COMMIT} SELECT quorum.put('k' || generate_series(1, 400), {ONE_MB})", 300 * MB)
+    )
 
 setup = psycopg.connect(CONNINFO, autocommit=True)
 
@@ -112,7 +130,9 @@ def run(statement: str, copied: bytes | None = None) -> Outcome:
                 with session.cursor().copy(statement) as copy:
                     copy.write_row([copied])
         except psycopg.Error as error:
-            outcome = Outcome(error.sqlstate, error.diag.constraint_name or "", error.diag.message_detail or "")
+            outcome = Outcome(
+                error.sqlstate, error.diag.constraint_name or "", error.diag.message_detail or ""
+            )
         outcome.memory = memory.growth()
     return outcome
 
@@ -122,7 +142,9 @@ def judge(what: str, outcome: Outcome, allowed: int) -> None:
     if outcome.sqlstate == "54000" and not re.search(r"limits? (is|are) \d", outcome.detail):
         peak.check(False, f"{what}: the error names the limit")
     # internal errors, and calls that have not reached their function
-    if outcome.sqlstate == "XX000" or (outcome.sqlstate in ("42883", "42725") and not outcome.reason):
+    if outcome.sqlstate == "XX000" or (
+        outcome.sqlstate in ("42883", "42725") and not outcome.reason
+    ):
         peak.check(False, f"{what}: the error is a refusal")
 
 
@@ -143,7 +165,9 @@ def small_value(name: str, type_name: str) -> str:
 
 def calls() -> Iterator[tuple[str, str, str, str]]:
     """For each argument of variable length: its type, its name, the function, and a call that passes v"""
-    for function, is_procedure, required, names, types, varying in setup.execute(FUNCTIONS).fetchall():
+    for function, is_procedure, required, names, types, varying in setup.execute(
+        FUNCTIONS
+    ).fetchall():
         if ADDRESSES.intersection(names):
             continue
         types = ["json" if "any" in type_name else type_name for type_name in types]
@@ -157,7 +181,9 @@ def calls() -> Iterator[tuple[str, str, str, str]]:
             else:
                 arguments.append(f'"{name}" => {large}')
             call = f"quorum.{function}({', '.join(arguments)})"
-            statement = f"CALL {call}" if is_procedure else f"SELECT pg_column_size({call}) FROM input"
+            statement = (
+                f"CALL {call}" if is_procedure else f"SELECT pg_column_size({call}) FROM input"
+            )
             yield types[position], name, function, statement
 
 
@@ -174,10 +200,16 @@ def try_functions() -> None:
             stored_type = type_name
             size = store(f"{VALUES[type_name][1]}::{type_name}")
             setup.execute("DROP FUNCTION IF EXISTS input")
-            setup.execute(f"CREATE FUNCTION input() RETURNS {type_name} LANGUAGE sql AS 'SELECT v FROM input'")
+            setup.execute(
+                f"CREATE FUNCTION input() RETURNS {type_name} LANGUAGE sql AS 'SELECT v FROM input'"
+            )
         outcome = run(statement)
         allowed = peak.allowance(size)
-        unread = name in NEVER_EXPANDED and type_name in ("text", "bytea") and not EXPANDING.search(statement)
+        unread = (
+            name in NEVER_EXPANDED
+            and type_name in ("text", "bytea")
+            and not EXPANDING.search(statement)
+        )
         if ON_MEMBER and unread and outcome.sqlstate == "54000":
             allowed = size * 3 // 4
         judge(f"{statement} with {type_name}", outcome, allowed)
@@ -186,18 +218,25 @@ def try_functions() -> None:
 
 def try_messages() -> None:
     protos = floods.read_protos()
-    for message, floods_of, size, type_name, statement in MESSAGES + (MESSAGES_TO_MEMBERS if ON_MEMBER else []):
+    for message, floods_of, size, type_name, statement in MESSAGES + (
+        MESSAGES_TO_MEMBERS if ON_MEMBER else []
+    ):
         expression = "%b" if type_name == "bytea" else f"convert_from(%b, 'UTF8')::{type_name}"
         for flood, request in floods_of(protos.FindMessageTypeByName(message), size):
             if (flood, type_name) == ("deep nesting", "jsonb"):
                 continue  # there is no such jsonb
             stored = store(expression, [request])
-            judge(f"{statement} with {flood}", run(f"{statement} FROM input"), peak.allowance(stored))
+            judge(
+                f"{statement} with {flood}", run(f"{statement} FROM input"), peak.allowance(stored)
+            )
 
 
 def try_binary_input() -> None:
     protos = floods.read_protos()
-    for message, type_name in [("etcdserverpb.RequestOp", "quorum.op"), ("etcdserverpb.Compare", "quorum.compare")]:
+    for message, type_name in [
+        ("etcdserverpb.RequestOp", "quorum.op"),
+        ("etcdserverpb.Compare", "quorum.compare"),
+    ]:
         store(f"NULL::{type_name}")
         for flood, value in floods.packed_floods(protos.FindMessageTypeByName(message), MB):
             outcome = run("COPY input (v) FROM STDIN (FORMAT binary)", value)

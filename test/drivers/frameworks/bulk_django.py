@@ -8,8 +8,10 @@ from django.db import connection, models, transaction
 from django.db.models import Count, Exists, OuterRef, Subquery
 from psycopg.conninfo import conninfo_to_dict
 
-settings.configure(INSTALLED_APPS=["__main__"],
-                   DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}})
+settings.configure(
+    INSTALLED_APPS=["__main__"],
+    DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}},
+)
 django.setup()
 
 
@@ -36,14 +38,24 @@ class Owner(models.Model):
 def change() -> None:
     keys = Key.objects
     owners = Owner.objects.filter(key=OuterRef("pk"))
-    print(keys.filter(owner__team="red").update(value=Subquery(owners.order_by("id").values("team")[:1])))
+    print(
+        keys.filter(owner__team="red").update(
+            value=Subquery(owners.order_by("id").values("team")[:1])
+        )
+    )
     print(keys.filter(~Exists(owners)).update(value="free"))
     print(keys.filter(owner__team="blue").delete())
     print(keys.annotate(owners=Count("owner")).filter(owners=2).update(value="shared"))
-    print(keys.filter(pk__in=keys.order_by("-key").select_for_update(skip_locked=True)[:2]).delete())
+    print(
+        keys.filter(pk__in=keys.order_by("-key").select_for_update(skip_locked=True)[:2]).delete()
+    )
     print(keys.bulk_update([Key("e", "x"), Key("f", "y"), Key("none", "z")], ["value"]))
-    keys.bulk_create([Key("e", "new"), Key("z", "new")], update_conflicts=True, unique_fields=["key"],
-                     update_fields=["value"])
+    keys.bulk_create(
+        [Key("e", "new"), Key("z", "new")],
+        update_conflicts=True,
+        unique_fields=["key"],
+        update_fields=["value"],
+    )
 
 
 for url in sys.argv[1:]:

@@ -34,7 +34,9 @@ def change(session: Session) -> None:
         delete(Key).where(Key.key == Owner.key, Owner.team == "blue"),
         delete(Key).where(Key.key == last.c.key),
         delete(Key).where(column("ctid").in_(batch)),
-        upsert.on_conflict_do_update(index_elements=[Key.key], set_={"value": Key.value + upsert.excluded.value}),
+        upsert.on_conflict_do_update(
+            index_elements=[Key.key], set_={"value": Key.value + upsert.excluded.value}
+        ),
     ]:
         print(sorted(session.execute(statement.returning(Key.key, Key.value))))
     session.execute(update(Key), [{"key": "e", "value": "x"}, {"key": "f", "value": "y"}])

@@ -20,7 +20,9 @@ from sqlalchemy.orm import Session
 from tap import raises, run_tests
 
 HOUR = timedelta(hours=1)
-settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}})
+settings.configure(
+    DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}}
+)
 engine = sqlalchemy.create_engine("postgresql+psycopg://")
 quorum = Quorum(engine, timeout=HOUR)
 
@@ -59,7 +61,10 @@ def test_the_mock_of_a_fence_can_be_awaited():
 
 
 def test_an_earlier_error_in_a_pipeline_is_no_loss():
-    with quorum.lock("a", ttl=HOUR) as held, raises(psycopg.errors.SerializationFailure, "serialization_failure"):
+    with (
+        quorum.lock("a", ttl=HOUR) as held,
+        raises(psycopg.errors.SerializationFailure, "serialization_failure"),
+    ):
         with psycopg.connect() as piped, piped.pipeline():
             piped.execute("DO 'BEGIN PERFORM pg_sleep(0.2); RAISE serialization_failure; END'")
             held.fence(piped)
@@ -107,8 +112,11 @@ def test_wrong_arguments():
     with raises(TypeError, "not int"):
         Quorum(5432)
     for name, call, *arguments in (
-        ("mod_revision", quorum.cas, "p", "old", "new"), ("value", quorum.put, "p", 5), ("key", quorum.get, 5),
-        ("service", quorum.discover, ["a"]), ("success", quorum.txn, [], op_put("p", "")),
+        ("mod_revision", quorum.cas, "p", "old", "new"),
+        ("value", quorum.put, "p", 5),
+        ("key", quorum.get, 5),
+        ("service", quorum.discover, ["a"]),
+        ("success", quorum.txn, [], op_put("p", "")),
     ):
         with raises(TypeError, f"{name} must be"):
             call(*arguments)
@@ -130,12 +138,18 @@ def test_arguments_that_release_1_1_took():
 
 def test_connection_strings_of_libpq():
     os.environ.pop("PGAPPNAME", None)
-    text = os.path.expandvars("host=$PGHOST,$PGHOST port=$PGPORT dbname = 'postgres' password='a \\'b' ")
+    text = os.path.expandvars(
+        "host=$PGHOST,$PGHOST port=$PGPORT dbname = 'postgres' password='a \\'b' "
+    )
     text += "connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
 
     def named():
         with psycopg.connect() as plain:
-            return set(plain.execute("SELECT pid FROM pg_stat_activity WHERE application_name = 'pg-quorum-python'"))
+            return set(
+                plain.execute(
+                    "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg-quorum-python'"
+                )
+            )
 
     async def with_asyncpg():
         async with aio.Quorum(text, timeout=HOUR) as client, await client.observe("p"):

@@ -23,16 +23,27 @@ from sqlalchemy import orm
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 
 HOUR = timedelta(hours=1)
-DJANGO = {"default": {}, "binding": {"server_side_binding": True, "prepare_threshold": 0}, "pool": {"pool": True}}
-settings.configure(DATABASES={
-    alias: {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "OPTIONS": options}
-    for alias, options in DJANGO.items()
-})
+DJANGO = {
+    "default": {},
+    "binding": {"server_side_binding": True, "prepare_threshold": 0},
+    "pool": {"pool": True},
+}
+settings.configure(
+    DATABASES={
+        alias: {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "OPTIONS": options}
+        for alias, options in DJANGO.items()
+    }
+)
 admin = psycopg.connect(autocommit=True)
 numbers = itertools.count(1)
 ROWS = [rows.tuple_row, rows.dict_row, rows.namedtuple_row, rows.scalar_row, rows.class_row(object)]
-EXECUTION = [(), (("stream_results", True),), (("yield_per", 1),), (("no_parameters", True),),
-             (("isolation_level", "SERIALIZABLE"),)]
+EXECUTION = [
+    (),
+    (("stream_results", True),),
+    (("yield_per", 1),),
+    (("no_parameters", True),),
+    (("isolation_level", "SERIALIZABLE"),),
+]
 AUTOCOMMIT = (("isolation_level", "AUTOCOMMIT"),)
 UNSTREAMED = {"stream_results": False, "yield_per": None}
 BOTH = [False, True]
@@ -57,14 +68,22 @@ def pairwise(begin, **choices):
 
 
 def cursor_of(connection, target):
-    return connection.cursor(**{"cursor": {}, "binary": {"binary": True}, "server": {"name": "named"}}[target])
+    return connection.cursor(
+        **{"cursor": {}, "binary": {"binary": True}, "server": {"name": "named"}}[target]
+    )
 
 
 def with_psycopg(stack, target="connection", pool=False, pipeline=False, depth=0, **options):
     enter = stack.enter_context
     pool = pool and enter(psycopg_pool.NullConnectionPool(kwargs=options, timeout=600))
     connection = enter(pool.connection() if pool else psycopg.connect(**options))
-    given = pool if target == "pool" else connection if target == "connection" else enter(cursor_of(connection, target))
+    given = (
+        pool
+        if target == "pool"
+        else connection
+        if target == "connection"
+        else enter(cursor_of(connection, target))
+    )
     if pipeline:
         enter(connection.pipeline())
     for _ in range(depth):
@@ -77,14 +96,18 @@ def with_psycopg2(stack, target="connection", autocommit=False, **options):
     connection.autocommit = autocommit
     if not autocommit:
         stack.enter_context(connection)
-    return connection if target == "connection" else cursor_of(connection, target), connection.cursor().execute
+    return connection if target == "connection" else cursor_of(
+        connection, target
+    ), connection.cursor().execute
 
 
 def with_django(stack, alias="default", target="cursor", depth=1):
     connection = connections[alias]
     for _ in range(depth):
         stack.enter_context(transaction.atomic(alias))
-    given = connection if target == "connection" else stack.enter_context(getattr(connection, target)())
+    given = (
+        connection if target == "connection" else stack.enter_context(getattr(connection, target)())
+    )
     return given, connection.cursor().execute
 
 
@@ -134,11 +157,19 @@ def with_wrapper(stack, **options):
     return SimpleNamespace(execute=execute), execute
 
 
-async def with_async_psycopg(stack, target="connection", pool=False, pipeline=False, depth=0, **options):
+async def with_async_psycopg(
+    stack, target="connection", pool=False, pipeline=False, depth=0, **options
+):
     enter = stack.enter_async_context
-    pool = pool and await enter(psycopg_pool.AsyncNullConnectionPool(kwargs=options, timeout=600, open=False))
-    connection = await enter(pool.connection() if pool else await psycopg.AsyncConnection.connect(**options))
-    given = {"pool": pool, "connection": connection}.get(target) or await enter(cursor_of(connection, target))
+    pool = pool and await enter(
+        psycopg_pool.AsyncNullConnectionPool(kwargs=options, timeout=600, open=False)
+    )
+    connection = await enter(
+        pool.connection() if pool else await psycopg.AsyncConnection.connect(**options)
+    )
+    given = {"pool": pool, "connection": connection}.get(target) or await enter(
+        cursor_of(connection, target)
+    )
     if pipeline:
         await enter(connection.pipeline())
     for _ in range(depth):
@@ -168,23 +199,43 @@ async def with_async_sqlalchemy(stack, driver, target="connection", options=(), 
     await stack.enter_async_context(unit.begin())
     if nested:
         await stack.enter_async_context(unit.begin_nested())
-    return {"scoped": scoped, "engine": engine}.get(target, unit), lambda sql: unit.execute(sqlalchemy.text(sql))
+    return {"scoped": scoped, "engine": engine}.get(target, unit), lambda sql: unit.execute(
+        sqlalchemy.text(sql)
+    )
 
 
 TARGETS = ["connection", "cursor", "binary", "server"]
-PSYCOPG = {"target": TARGETS, "pool": BOTH, "pipeline": BOTH, "prepare_threshold": [5, 0, None], "depth": [0, 1, 2]}
+PSYCOPG = {
+    "target": TARGETS,
+    "pool": BOTH,
+    "pipeline": BOTH,
+    "prepare_threshold": [5, 0, None],
+    "depth": [0, 1, 2],
+}
 UNITS = ["connection", "session", "scoped"]
 THREADS = [
-    *pairwise(with_psycopg, **PSYCOPG, cursor_factory=[psycopg.Cursor, psycopg.ClientCursor, psycopg.RawCursor]),
+    *pairwise(
+        with_psycopg,
+        **PSYCOPG,
+        cursor_factory=[psycopg.Cursor, psycopg.ClientCursor, psycopg.RawCursor],
+    ),
     *pairwise(with_psycopg, row_factory=ROWS, pipeline=BOTH, autocommit=[True], depth=[1]),
     partial(with_psycopg, client_encoding="LATIN1", options="-c backslash_quote=off"),
-    *pairwise(with_psycopg2, target=["connection", "cursor", "server"], cursor_factory=[RealDictCursor]),
-    *pairwise(with_django, alias=DJANGO, target=["connection", "cursor", "chunked_cursor"], depth=[1, 2]),
-    *pairwise(with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION),
+    *pairwise(
+        with_psycopg2, target=["connection", "cursor", "server"], cursor_factory=[RealDictCursor]
+    ),
+    *pairwise(
+        with_django, alias=DJANGO, target=["connection", "cursor", "chunked_cursor"], depth=[1, 2]
+    ),
+    *pairwise(
+        with_sqlalchemy, driver=["psycopg", "psycopg2"], target=[*UNITS, "raw"], options=EXECUTION
+    ),
     *pairwise(with_sqlalchemy, target=UNITS, nested=[True]),
     partial(with_sqlalchemy, target="two binds"),
     *pairwise(with_routing, second=["next transaction", "reads", "is fenced"]),
-    *pairwise(with_later, sql=["SAVEPOINT a; ROLLBACK TO a", "RESET ALL", "SET TRANSACTION READ ONLY"]),
+    *pairwise(
+        with_later, sql=["SAVEPOINT a; ROLLBACK TO a", "RESET ALL", "SET TRANSACTION READ ONLY"]
+    ),
     partial(with_wrapper),
 ]
 THREADS_UNFIT = [
@@ -199,8 +250,14 @@ THREADS_UNFIT = [
 ]
 ASYNC_CURSORS = [psycopg.AsyncCursor, psycopg.AsyncClientCursor, psycopg.AsyncRawCursor]
 ASYNCIO = [
-    *pairwise(with_asyncpg, target=["connection", "lent"], depth=[1, 2], isolation=[None, "serializable"],
-              codec=BOTH, statement_cache_size=[100, 0]),
+    *pairwise(
+        with_asyncpg,
+        target=["connection", "lent"],
+        depth=[1, 2],
+        isolation=[None, "serializable"],
+        codec=BOTH,
+        statement_cache_size=[100, 0],
+    ),
     *pairwise(with_async_psycopg, **PSYCOPG, cursor_factory=ASYNC_CURSORS),
     *pairwise(with_async_sqlalchemy, driver=["asyncpg", "psycopg"], target=UNITS, nested=BOTH),
 ]
@@ -209,8 +266,12 @@ ASYNCIO_UNFIT = [
     partial(with_asyncpg, target="pool"),
     *pairwise(with_async_psycopg, autocommit=[True], pipeline=BOTH),
     partial(with_async_psycopg, target="pool", pool=True),
-    *pairwise(with_async_sqlalchemy, driver=["asyncpg", "psycopg"], options=[AUTOCOMMIT],
-              target=["connection", "engine"]),
+    *pairwise(
+        with_async_sqlalchemy,
+        driver=["asyncpg", "psycopg"],
+        options=[AUTOCOMMIT],
+        target=["connection", "engine"],
+    ),
 ]
 
 
@@ -225,7 +286,9 @@ class Case:
 
     def reach(self, moment, held):
         if self.fate == moment:
-            admin.execute("SELECT quorum.release(%s::bytea, %s::bigint)", [self.lock.encode(), held.token])
+            admin.execute(
+                "SELECT quorum.release(%s::bytea, %s::bigint)", [self.lock.encode(), held.token]
+            )
 
     def __enter__(self):
         return self
@@ -248,8 +311,16 @@ def cases(use, begins, manner):
 
 
 def threads(quorum):
-    for case, begin in [*cases("right", THREADS, "called"), *cases("unfit", THREADS_UNFIT, "called")]:
-        with suppress(LockLost), quorum.lock(case.lock, ttl=HOUR) as held, case, ExitStack() as stack:
+    for case, begin in [
+        *cases("right", THREADS, "called"),
+        *cases("unfit", THREADS_UNFIT, "called"),
+    ]:
+        with (
+            suppress(LockLost),
+            quorum.lock(case.lock, ttl=HOUR) as held,
+            case,
+            ExitStack() as stack,
+        ):
             target, execute = begin(stack)
             if not case.fence_first:
                 execute(case.insert)
@@ -292,7 +363,9 @@ async def tasks(for_threads):
                 with suppress(LockLost):
                     async with quorum.lock(case.lock, ttl=HOUR) as held:
                         await transact(case, begin, held, manner)
-        for case, begin in cases("unfit", map(partial, [with_psycopg, with_psycopg2, with_sqlalchemy]), "mixed up"):
+        for case, begin in cases(
+            "unfit", map(partial, [with_psycopg, with_psycopg2, with_sqlalchemy]), "mixed up"
+        ):
             async with quorum.lock(case.lock, ttl=HOUR) as held:
                 with case, ExitStack() as stack:
                     held.fence(begin(stack)[0])

@@ -73,7 +73,9 @@ def child(work):
 @contextmanager
 def process(*arguments, fds=(), **variables):
     command, folder = [sys.executable, *arguments], os.path.dirname(__file__)
-    with subprocess.Popen(command, cwd=folder, env=os.environ | variables, pass_fds=fds, stdout=sys.stderr) as running:
+    with subprocess.Popen(
+        command, cwd=folder, env=os.environ | variables, pass_fds=fds, stdout=sys.stderr
+    ) as running:
         try:
             yield
         finally:
@@ -84,11 +86,23 @@ def test_keys():
     odd = "é'\0\udcff"
     revision = quorum.put(f"k/{odd}", odd)
     assert quorum.get(f"k/{odd}") == pg_quorum.KeyValue(f"k/{odd}", odd, revision, revision, 1, 0)
-    assert [quorum.cas("k/a", 0, ""), quorum.cas("k/a", 0, "x"), quorum.get("k/a").value] == [True, False, ""]
-    conditions = [pg_quorum.if_exists("k/a"), pg_quorum.if_absent("k/b"), pg_quorum.if_create_revision("k/a", ">", 1)]
+    assert [quorum.cas("k/a", 0, ""), quorum.cas("k/a", 0, "x"), quorum.get("k/a").value] == [
+        True,
+        False,
+        "",
+    ]
+    conditions = [
+        pg_quorum.if_exists("k/a"),
+        pg_quorum.if_absent("k/b"),
+        pg_quorum.if_create_revision("k/a", ">", 1),
+    ]
     result = quorum.txn(conditions, [op_put("k0", "x"), pg_quorum.op_get("k/", prefix=True)])
     assert [kv.key for kv in result.responses[1].kvs] == ["k/a", f"k/{odd}"]
-    assert [quorum.delete("k/", prefix=True), quorum.delete("k0"), quorum.get("k/a")] == [2, 1, None]
+    assert [quorum.delete("k/", prefix=True), quorum.delete("k0"), quorum.get("k/a")] == [
+        2,
+        1,
+        None,
+    ]
     with raises(TypeError, "not int"):
         quorum.put("k", 1)
     with raises(QuorumError, reason="request_too_large"):
@@ -102,7 +116,9 @@ def test_a_watch_waits_for_its_reader_and_leaves_no_gap():
             revision = quorum.txn([], [op_put(f"w/{i}", "x" * 700) for i in range(100)]).revision
             expected += [(revision, f"w/{i}") for i in range(100)]
         eventually(lambda: watch._last.is_paused)
-        assert [(event.revision, event.key) for event in itertools.islice(watch, 1499)] == expected[:-1]
+        assert [(event.revision, event.key) for event in itertools.islice(watch, 1499)] == expected[
+            :-1
+        ]
         assert watch.revision == revision - 1
     assert list(watch) == []
     sql("SELECT quorum.compact(%s)", revision)
@@ -116,8 +132,13 @@ def test_snapshots_never_change():
     draw, states = random.Random(1), [(Snapshot({}, 0), {})]
     for revision in range(200):
         snapshot, model = draw.choice(states[-3:])
-        changes = {str(draw.randrange(300)): draw.choice([None, "a", "b"]) for _ in range(draw.choice([1, 30]))}
-        states.append((snapshot._with(changes, revision), {k: v for k, v in (model | changes).items() if v}))
+        changes = {
+            str(draw.randrange(300)): draw.choice([None, "a", "b"])
+            for _ in range(draw.choice([1, 30]))
+        }
+        states.append(
+            (snapshot._with(changes, revision), {k: v for k, v in (model | changes).items() if v})
+        )
         assert (states[-1][0] == snapshot) == (states[-1][1] == model)
     for snapshot, model in states:
         assert list(snapshot.items()) == sorted(model.items()) and len(snapshot) == len(model)
@@ -139,13 +160,19 @@ def test_a_change_copies_little_of_a_large_snapshot():
 def test_close_leaves_nothing_but_a_lock_whose_work_runs():
     leases, client = sql("SELECT count(*) FROM quorum.leases"), Quorum(named("close"), timeout=HOUR)
     client.config("c/flags/", confirm="c/seen")
-    with raises(LockLost, "closed"), client.register("c", "here", ttl=HOUR), client.lock("c/lock", ttl=HOUR):
+    with (
+        raises(LockLost, "closed"),
+        client.register("c", "here", ttl=HOUR),
+        client.lock("c/lock", ttl=HOUR),
+    ):
         with raises(LockTimeout), client.lock("c/lock", ttl=HOUR, timeout=timedelta(seconds=0.1)):
             pass
         assert count("c/seen/") == count("services/c/") == 1
         client.close()
         eventually(lambda: count("c/") + count("services/c/") == count("c/lock/") == 1)
-    eventually(lambda: sql("SELECT count(*) FROM quorum.leases") <= leases and not connections("close"))
+    eventually(
+        lambda: sql("SELECT count(*) FROM quorum.leases") <= leases and not connections("close")
+    )
 
 
 def test_a_child_follows_the_store_and_leaves_the_parent_alone():
@@ -204,7 +231,9 @@ def test_a_blocked_loop_fails_no_write():
         async with aio.Quorum(timeout=HOUR) as client:
             await client.get("b")
             put = asyncio.create_task(client.put("b", ""))
-            while not any(getattr(call, "is_sent", False) for call in client._client.engine().activities):
+            while not any(
+                getattr(call, "is_sent", False) for call in client._client.engine().activities
+            ):
                 await asyncio.sleep(0)
             time.sleep(5.5)
             assert await put == (await client.get("b")).mod_revision
@@ -232,7 +261,11 @@ def test_nor_does_it_make_close_give_up():
 
 def test_a_pool_that_the_caller_has_exhausted():
     async def main():
-        async with asyncpg.create_pool(min_size=1, max_size=1) as pool, aio.Quorum(pool) as client, pool.acquire():
+        async with (
+            asyncpg.create_pool(min_size=1, max_size=1) as pool,
+            aio.Quorum(pool) as client,
+            pool.acquire(),
+        ):
             async with client.lock("p", ttl=HOUR):
                 assert count("p/") == 1
 
@@ -256,7 +289,12 @@ def test_a_url_whose_first_host_is_silent():
 
 
 def test_gunicorn():
-    ways = [("", "--preload"), ("", "-kgevent"), ("", "--preload -kgevent"), ("yes", "--preload -kgevent")]
+    ways = [
+        ("", "--preload"),
+        ("", "-kgevent"),
+        ("", "--preload -kgevent"),
+        ("yes", "--preload -kgevent"),
+    ]
     for number, (patch, options) in enumerate(ways):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             fd = listener.fileno()
@@ -280,7 +318,9 @@ def test_an_interrupt_at_any_line_frees_the_lock():
     def trace(frame, event, _):
         if event == "line" and next(lines) == 0:
             raise KeyboardInterrupt
-        return trace if frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib")) else None
+        return (
+            trace if frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib")) else None
+        )
 
     for target in itertools.count(0, 1 if SOAK else 3):
         lines = itertools.count(-target)
@@ -319,7 +359,9 @@ def test_any_cancellation_leaves_nothing():
                 tasks = [asyncio.create_task(use(client, scope)) for scope in scopes]
                 for _ in range(2):
                     await asyncio.sleep(draw.expovariate(100))
-                    for victim in draw.choice([scopes, tasks, asyncio.all_tasks() - {asyncio.current_task()}]):
+                    for victim in draw.choice(
+                        [scopes, tasks, asyncio.all_tasks() - {asyncio.current_task()}]
+                    ):
                         victim.cancel()
                 await asyncio.wait(tasks)
                 assert all(task.cancelled() or not task.result() for task in tasks)
@@ -338,7 +380,9 @@ def test_many_waiters_share_three_connections_and_keep_their_order():
             async with client.lock("m", ttl=HOUR):
                 waiters = asyncio.gather(*(wait(client, number) for number in range(size)))
                 await asyncio.gather(*(client.get("m") for _ in range(50)))
-                await asyncio.to_thread(eventually, lambda: count("m/") == size + 1 and connections("many") <= 3)
+                await asyncio.to_thread(
+                    eventually, lambda: count("m/") == size + 1 and connections("many") <= 3
+                )
             await waiters
 
     size, served = 10_000 if SOAK else 250, []
@@ -376,7 +420,10 @@ def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
             pass
 
     async def main():
-        async with asyncpg.create_pool(min_size=0, connection_class=Stuck) as pool, aio.Quorum(pool) as client:
+        async with (
+            asyncpg.create_pool(min_size=0, connection_class=Stuck) as pool,
+            aio.Quorum(pool) as client,
+        ):
             async with client.lock("stuck", ttl=timedelta(seconds=40)) as held:
                 crowd = asyncio.gather(*(wait(client) for _ in range(101)))
                 await asyncio.to_thread(eventually, lambda: held.check() or renewed.is_set())

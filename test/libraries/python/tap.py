@@ -31,7 +31,11 @@ def eventually(condition):
 
 def run_tests(names):
     """Run the functions test_*, or those whose names contain the program's argument."""
-    tests = {name: test for name, test in names.items() if name.startswith("test_") and "".join(sys.argv[1:]) in name}
+    tests = {
+        name: test
+        for name, test in names.items()
+        if name.startswith("test_") and "".join(sys.argv[1:]) in name
+    }
     for number, (name, test) in enumerate(tests.items(), 1):
         try:
             test()

@@ -9,7 +9,15 @@ options = os.environ.get("WORKER_OPTIONS", "").split()
 if way == "options":
     print("gevent fork")
     if members == ["pool"]:
-        print("autocommit", "dict_row", "ClientCursor RawCursor", "prepare", "loaders", "read_only", sep="\n")
+        print(
+            "autocommit",
+            "dict_row",
+            "ClientCursor RawCursor",
+            "prepare",
+            "loaders",
+            "read_only",
+            sep="\n",
+        )
         print("LATIN1 SQL_ASCII", "one_connection NullConnectionPool", "close_returns", sep="\n")
     sys.exit()
 if "gevent" in options:
@@ -24,7 +32,16 @@ from datetime import timedelta
 from time import monotonic
 
 import psycopg
-from pg_quorum import HistoryLost, LockLost, LockTimeout, Quorum, QuorumError, if_value, op_get, op_put
+from pg_quorum import (
+    HistoryLost,
+    LockLost,
+    LockTimeout,
+    Quorum,
+    QuorumError,
+    if_value,
+    op_get,
+    op_put,
+)
 from psycopg_pool import ConnectionPool, NullConnectionPool
 
 ARGUMENTS = {
@@ -52,7 +69,9 @@ def open_pool():
     is_null = "NullConnectionPool" in options
     return (NullConnectionPool if is_null else ConnectionPool)(
         members[0],
-        kwargs={name: value for option in options for name, value in ARGUMENTS.get(option, {}).items()},
+        kwargs={
+            name: value for option in options for name, value in ARGUMENTS.get(option, {}).items()
+        },
         min_size=0 if is_null else 1,
         max_size=1 if "one_connection" in options else 20,
         configure=configure,
@@ -86,17 +105,28 @@ def work(job, held):
 
 
 def lock(job, name, capacity, ttl, timeout=None):
-    times = {"ttl": timedelta(seconds=int(ttl)), "timeout": timeout and timedelta(seconds=int(timeout))}
-    with quorum.lock(name, **times) if capacity == "1" else quorum.semaphore(name, int(capacity), **times) as held:
+    times = {
+        "ttl": timedelta(seconds=int(ttl)),
+        "timeout": timeout and timedelta(seconds=int(timeout)),
+    }
+    with (
+        quorum.lock(name, **times)
+        if capacity == "1"
+        else quorum.semaphore(name, int(capacity), **times) as held
+    ):
         work(job, held)
 
 
 def lead(job, name, ttl, address=None):
-    quorum.leader(name, lambda held: work(job, held), ttl=timedelta(seconds=int(ttl)), address=address)
+    quorum.leader(
+        name, lambda held: work(job, held), ttl=timedelta(seconds=int(ttl)), address=address
+    )
 
 
 def fence(job, other, how):
-    with psycopg.connect(members[-1], autocommit=how == "outside", prepare_threshold=None) as connection:
+    with psycopg.connect(
+        members[-1], autocommit=how == "outside", prepare_threshold=None
+    ) as connection:
         if how != "outside":
             connection.execute("INSERT INTO fenced VALUES (%s)", [job])
         holds[other].fence(connection)
@@ -132,9 +162,16 @@ def cas(job, key, mod_revision, value):
 
 
 def txn(job, key, old, new, other):
-    result = quorum.txn([if_value(key, "=", old)], [op_put(key, new), op_put(other, new)], [op_get(key)])
+    result = quorum.txn(
+        [if_value(key, "=", old)], [op_put(key, new), op_put(other, new)], [op_get(key)]
+    )
     found = result.responses[0].kvs
-    say(job, "result", int(result.succeeded), result.revision if result.succeeded else found[0].value if found else "-")
+    say(
+        job,
+        "result",
+        int(result.succeeded),
+        result.revision if result.succeeded else found[0].value if found else "-",
+    )
 
 
 @contextmanager
@@ -155,7 +192,13 @@ def watch(job, prefix, revision):
     with quorum.watch(prefix, prefix=True, since=int(revision)) as events:
         with closed_at_end(job, events):
             for event in events:
-                say(job, "event", event.revision, event.key, "-" if event.type == "DELETE" else event.value)
+                say(
+                    job,
+                    "event",
+                    event.revision,
+                    event.key,
+                    "-" if event.type == "DELETE" else event.value,
+                )
 
 
 def observe(job, name):
@@ -189,7 +232,9 @@ def age(job, other):
 
 
 def register(job, service, address, ttl):
-    with quorum.register(service, address, healthy=lambda: job not in sick, ttl=timedelta(seconds=int(ttl))):
+    with quorum.register(
+        service, address, healthy=lambda: job not in sick, ttl=timedelta(seconds=int(ttl))
+    ):
         ends[job].wait()
 
 
@@ -239,7 +284,11 @@ def run(command, job, *args):
 
 
 say("ready")
-while line := gevent.get_hub().threadpool.apply(sys.stdin.readline) if "gevent" in options else sys.stdin.readline():
+while (
+    line := gevent.get_hub().threadpool.apply(sys.stdin.readline)
+    if "gevent" in options
+    else sys.stdin.readline()
+):
     command, job, *args = line.split()
     if command == "cancel" and job in greenlets:
         gevent.get_hub().loop.run_callback(cancel, job)

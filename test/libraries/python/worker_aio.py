@@ -9,14 +9,25 @@ from datetime import timedelta
 from time import monotonic
 
 import asyncpg
-from pg_quorum.aio import HistoryLost, LockLost, LockTimeout, Quorum, QuorumError, if_value, op_get, op_put
+from pg_quorum.aio import (
+    HistoryLost,
+    LockLost,
+    LockTimeout,
+    Quorum,
+    QuorumError,
+    if_value,
+    op_get,
+    op_put,
+)
 
 way, *members = sys.argv[1:]
 options = os.environ.get("WORKER_OPTIONS", "").split()
 if way == "options":
     print("anyio")
     if members == ["pool"]:
-        print("one_connection", "record_class", "codecs", "max_queries", "inactive_lifetime", sep="\n")
+        print(
+            "one_connection", "record_class", "codecs", "max_queries", "inactive_lifetime", sep="\n"
+        )
     sys.exit()
 if "anyio" in options:
     import anyio
@@ -48,14 +59,23 @@ async def work(job, held):
 
 
 async def lock(job, name, capacity, ttl, timeout=None):
-    times = {"ttl": timedelta(seconds=int(ttl)), "timeout": timeout and timedelta(seconds=int(timeout))}
-    place = quorum.lock(name, **times) if capacity == "1" else quorum.semaphore(name, int(capacity), **times)
+    times = {
+        "ttl": timedelta(seconds=int(ttl)),
+        "timeout": timeout and timedelta(seconds=int(timeout)),
+    }
+    place = (
+        quorum.lock(name, **times)
+        if capacity == "1"
+        else quorum.semaphore(name, int(capacity), **times)
+    )
     async with place as held:
         await work(job, held)
 
 
 async def lead(job, name, ttl, address=None):
-    await quorum.leader(name, lambda held: work(job, held), ttl=timedelta(seconds=int(ttl)), address=address)
+    await quorum.leader(
+        name, lambda held: work(job, held), ttl=timedelta(seconds=int(ttl)), address=address
+    )
 
 
 async def fence(job, other, how):
@@ -101,9 +121,16 @@ async def cas(job, key, mod_revision, value):
 
 
 async def txn(job, key, old, new, other):
-    result = await quorum.txn([if_value(key, "=", old)], [op_put(key, new), op_put(other, new)], [op_get(key)])
+    result = await quorum.txn(
+        [if_value(key, "=", old)], [op_put(key, new), op_put(other, new)], [op_get(key)]
+    )
     found = result.responses[0].kvs
-    say(job, "result", int(result.succeeded), result.revision if result.succeeded else found[0].value if found else "-")
+    say(
+        job,
+        "result",
+        int(result.succeeded),
+        result.revision if result.succeeded else found[0].value if found else "-",
+    )
 
 
 @contextmanager
@@ -124,7 +151,13 @@ async def watch(job, prefix, revision):
     async with await quorum.watch(prefix, prefix=True, since=int(revision)) as events:
         with closed_at_end(job, events):
             async for event in events:
-                say(job, "event", event.revision, event.key, "-" if event.type == "DELETE" else event.value)
+                say(
+                    job,
+                    "event",
+                    event.revision,
+                    event.key,
+                    "-" if event.type == "DELETE" else event.value,
+                )
 
 
 async def observe(job, name):
@@ -146,7 +179,9 @@ async def show(job, config, words):
 
 
 async def config(job, prefix, topic=None):
-    await show(job, await quorum.config(prefix, confirm=topic), lambda seen: map("=".join, seen.items()))
+    await show(
+        job, await quorum.config(prefix, confirm=topic), lambda seen: map("=".join, seen.items())
+    )
 
 
 async def discover(job, service):
@@ -167,7 +202,11 @@ async def register(job, service, address, ttl):
 
 async def run(command, job, *args):
     try:
-        with anyio.CancelScope() if "anyio" in options else nullcontext(asyncio.current_task()) as jobs[job]:
+        with (
+            anyio.CancelScope()
+            if "anyio" in options
+            else nullcontext(asyncio.current_task()) as jobs[job]
+        ):
             await globals()[command](job, *args)
         say(job, "ended", "cancelled" if getattr(jobs[job], "cancelled_caught", False) else "ok")
     except asyncio.CancelledError:
@@ -208,8 +247,12 @@ async def main():
     global quorum
     database = members
     if way == "pool":
-        chosen = {name: value for option in options for name, value in ARGUMENTS.get(option, {}).items()}
-        database = await asyncpg.create_pool(members[0], min_size=0, statement_cache_size=0, **chosen)
+        chosen = {
+            name: value for option in options for name, value in ARGUMENTS.get(option, {}).items()
+        }
+        database = await asyncpg.create_pool(
+            members[0], min_size=0, statement_cache_size=0, **chosen
+        )
     async with Quorum(database, timeout=timedelta(minutes=5)) as quorum:
         say("ready")
         while line := await asyncio.to_thread(sys.stdin.readline):
@@ -223,7 +266,9 @@ async def main():
             else:
                 ends[job] = asyncio.Event()
                 tasks.append(asyncio.create_task(run(command, job, *args)))
-                await asyncio.sleep(0)  # a task that has not begun would not report its cancellation
+                await asyncio.sleep(
+                    0
+                )  # a task that has not begun would not report its cancellation
     for end in ends.values():
         end.set()
     await asyncio.gather(*tasks)

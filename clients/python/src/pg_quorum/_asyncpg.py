@@ -19,7 +19,9 @@ from ._wire import CHANNEL, POLL_NOW
 
 
 class Session:
-    def __init__(self, receiver: Receiver, connect: Callable[[], Awaitable[Any]], pool: Any = None) -> None:
+    def __init__(
+        self, receiver: Receiver, connect: Callable[[], Awaitable[Any]], pool: Any = None
+    ) -> None:
         self.receiver, self.pool = receiver, pool
         self.connection: Any = None
         self.prepared: Any = None
@@ -57,7 +59,9 @@ class Session:
         connection = self.connection
         self.is_sent = not connection.is_closed()
         if statement.falls_back:
-            steps, _, last = statement.script().rpartition(";")  # asyncpg gives only the rows of a single statement
+            steps, _, last = statement.script().rpartition(
+                ";"
+            )  # asyncpg gives only the rows of a single statement
             await connection.execute(f"BEGIN; {steps}")
             [columns] = await connection.fetch(last)
             await connection.execute("COMMIT")
@@ -71,7 +75,9 @@ class Session:
         elif not self.prepared and '"subscribed"' in row.answer:
             # No pooler is in between, so the session can have state.  Without a name, a statement takes two trips.
             await connection.add_listener(CHANNEL, self.notified)
-            await connection.execute(f"UNLISTEN {CHANNEL}")  # they come anyway, and any NOTIFY wakes all listeners
+            await connection.execute(
+                f"UNLISTEN {CHANNEL}"
+            )  # they come anyway, and any NOTIFY wakes all listeners
             self.prepared = await connection.prepare(POLL)
             self.receiver.notified(POLL_NOW)
         return row
@@ -161,17 +167,28 @@ class Pool:
 
 
 def refuse_fork() -> Source:
-    raise QuorumError("an asyncpg.Pool does not work after fork(); give the client a list of members")
+    raise QuorumError(
+        "an asyncpg.Pool does not work after fork(); give the client a list of members"
+    )
 
 
 def members(text: str) -> list[Source]:
     url, found = url_of(text), []
     with suppress(ValueError):
         parts = urlsplit(url)
-        names = parts.netloc.rpartition("@")[2] or ("" if "?" in text else os.environ.get("PGHOST", ""))
+        names = parts.netloc.rpartition("@")[2] or (
+            "" if "?" in text else os.environ.get("PGHOST", "")
+        )
         hosts = [urlsplit(f"//{name}") for name in names.split(",")]
-        defaults = addresses([unquote(host.hostname or "") for host in hosts], os.environ.get("PGPORT", "").split(","))
-        found = [(name, host.port or port) for host, (name, port) in zip(hosts, defaults, strict=True) if name]
+        defaults = addresses(
+            [unquote(host.hostname or "") for host in hosts],
+            os.environ.get("PGPORT", "").split(","),
+        )
+        found = [
+            (name, host.port or port)
+            for host, (name, port) in zip(hosts, defaults, strict=True)
+            if name
+        ]
     return each_host(partial(open_member, url), found)
 
 
@@ -179,5 +196,9 @@ def sources(database: object) -> Sequence[Source]:
     if isinstance(database, asyncpg.Pool):
         return [Source(Pool(database).open, substitute=refuse_fork)]
     if isinstance(database, Sequence):
-        return [member for text in ([database] if isinstance(database, str) else database) for member in members(text)]
+        return [
+            member
+            for text in ([database] if isinstance(database, str) else database)
+            for member in members(text)
+        ]
     raise TypeError(f"expected members or an asyncpg.Pool, not {type(database).__name__}")

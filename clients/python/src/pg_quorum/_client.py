@@ -56,8 +56,16 @@ class Client:
             for other_key, other in self.engines.copy().items():
                 if other.is_gone():
                     self.engines.pop(other_key, None)
-            sources = self.sources if pid == self.pid else [source.after_fork() for source in self.sources]
-            name = self.name if self.name and pid == self.pid else f"{self.name or socket.gethostname()}:{pid}"
+            sources = (
+                self.sources
+                if pid == self.pid
+                else [source.after_fork() for source in self.sources]
+            )
+            name = (
+                self.name
+                if self.name and pid == self.pid
+                else f"{self.name or socket.gethostname()}:{pid}"
+            )
             engine = Engine(loop or ThreadLoop(), sources, self.keyspace, name, self.patience)
             engine = self.engines.setdefault(key, engine)
         if self.is_closed:  # last, so that close() finds each engine that is given out
@@ -94,7 +102,12 @@ class View(Generic[F]):
 
     def _follower(self) -> F:
         follower = self._last
-        if not follower.is_gone() or self._is_closed or self._client.is_closed or follower.is_stopped:
+        if (
+            not follower.is_gone()
+            or self._is_closed
+            or self._client.is_closed
+            or follower.is_stopped
+        ):
             return follower
         if self._client.can_resume(follower):
             heir = follower.heir(self._client.engine())

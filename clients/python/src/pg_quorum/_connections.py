@@ -114,7 +114,9 @@ class Connections:
     def next_request(self) -> Request | None:
         """The poll is first.  But polls can follow each other without a break, so it takes turns with the rest."""
         calls = sum(1 for one in self.usable if one.request and not one.request.is_poll)
-        choices = [request for request in islice(self.queue, 3) if request.is_poll or calls < MOST - 1]
+        choices = [
+            request for request in islice(self.queue, 3) if request.is_poll or calls < MOST - 1
+        ]
         return min(choices, key=lambda request: request.is_poll and self.was_poll, default=None)
 
     def dispatch(self) -> None:
@@ -197,7 +199,9 @@ class Connection:
     def expect(self, limit: Limit, size: int = 0) -> None:
         def expire() -> None:
             limit.missed()
-            self.fail(TimeoutError(f"timeout: no reply in {seconds:.1f} s"), self.request is not None)
+            self.fail(
+                TimeoutError(f"timeout: no reply in {seconds:.1f} s"), self.request is not None
+            )
 
         self.began, seconds = monotonic(), limit.seconds + size / limit.rate
         self.timer.allow(seconds, expire)
@@ -217,7 +221,11 @@ class Connection:
             self.is_open, self.pid = True, None if self.member.source.is_pool else pid
             self.owner.opened_at = monotonic()
             self.owner.login_limit.met(monotonic() - self.began)
-            for other in [one for one in self.owner.usable if one.member is not self.member and not one.request]:
+            for other in [
+                one
+                for one in self.owner.usable
+                if one.member is not self.member and not one.request
+            ]:
                 other.close()
                 self.notified(POLL_NOW)  # for the subscription
             self.rest()
@@ -231,7 +239,13 @@ class Connection:
         return None
 
     def rest(self) -> None:
-        idle = 0 if self.member.source.is_pool else IDLE if self is self.owner.usable[0] else SPARE_IDLE
+        idle = (
+            0
+            if self.member.source.is_pool
+            else IDLE
+            if self is self.owner.usable[0]
+            else SPARE_IDLE
+        )
         self.timer.set(monotonic() + idle, self.close)
 
     def run(self, request: Request) -> None:
@@ -242,7 +256,10 @@ class Connection:
             message = message | {"members": True}
         self.identity = {"checks_prefix": True}
         if self.member.cluster:
-            self.identity |= {"learned": True, "cluster": self.member.cluster}  # another one may have this address
+            self.identity |= {
+                "learned": True,
+                "cluster": self.member.cluster,
+            }  # another one may have this address
         self.identity |= self.owner.keyspace.cluster
         text = json.dumps(message | self.identity, separators=(",", ":"))
         self.request = request
@@ -272,7 +289,11 @@ class Connection:
             self.close()
         else:
             self.rest()
-            if "members" in answer and owner.members.current is not self.member and owner.usable == [self]:
+            if (
+                "members" in answer
+                and owner.members.current is not self.member
+                and owner.usable == [self]
+            ):
                 Connection(owner).open()  # this one serves until that is open
         if "revision" not in answer and request.is_urgent():
             owner.avoid(self.member)  # it waits for an election, but may be cut off

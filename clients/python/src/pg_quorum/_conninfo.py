@@ -13,7 +13,10 @@ TIME_LIMITS = ("connect_timeout", "tcp_user_timeout", "keepalives")  # the clien
 def parse(text: str) -> dict[str, str]:
     if PAIR.sub("", text).strip():
         raise ValueError(BAD_MEMBER)
-    return {name: re.sub(r"(?s)\\(.)", r"\1", quoted or plain) for name, quoted, plain in PAIR.findall(text)}
+    return {
+        name: re.sub(r"(?s)\\(.)", r"\1", quoted or plain)
+        for name, quoted, plain in PAIR.findall(text)
+    }
 
 
 def take_hosts(options: dict[str, str]) -> str:
@@ -22,7 +25,10 @@ def take_hosts(options: dict[str, str]) -> str:
     ports = options.pop("port", "") or os.environ.get("PGPORT", "")
     if not (found := addresses(hosts.split(","), ports.split(","))):
         raise ValueError("a connection string must have one port, or one for each host")
-    return ",".join(f"[{host}]:{port}" if ":" in host else f"{quote(host, safe='')}:{port}" for host, port in found)
+    return ",".join(
+        f"[{host}]:{port}" if ":" in host else f"{quote(host, safe='')}:{port}"
+        for host, port in found
+    )
 
 
 def url_of(text: str) -> str:

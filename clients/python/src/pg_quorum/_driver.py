@@ -41,7 +41,9 @@ class Session(Protocol):
 class Source:
     """A member, or a pool with what a child process can use instead."""
 
-    open: Callable[..., Session]  # takes the loop and the receiver; that of a member also a host and a port
+    open: Callable[
+        ..., Session
+    ]  # takes the loop and the receiver; that of a member also a host and a port
     address: Address | None = None
     substitute: "Callable[[], Source] | None" = None
 

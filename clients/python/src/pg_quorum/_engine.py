@@ -38,11 +38,15 @@ class Observable:
 
 
 class Engine(Observable):
-    def __init__(self, loop: Loop, sources: Sequence[Source], keyspace: Keyspace, name: str, patience: float) -> None:
+    def __init__(
+        self, loop: Loop, sources: Sequence[Source], keyspace: Keyspace, name: str, patience: float
+    ) -> None:
         super().__init__()
         self.loop, self.name, self.patience = loop, name, patience
         self.pid = os.getpid()
-        self.connections = Connections(loop, sources, keyspace, lambda text: self.poller.notified(text), self.announce)
+        self.connections = Connections(
+            loop, sources, keyspace, lambda text: self.poller.notified(text), self.announce
+        )
         self.poller: Poller = Poller(self.connections)
         self.loader = Loader(self.connections)
         self.ids = itertools.count()
@@ -73,7 +77,9 @@ class Engine(Observable):
         if not self.is_closed:
             return
         if self.activities:
-            self.farewell.allow(FAREWELL, self.abandon)  # anew after each, because thousands take their time
+            self.farewell.allow(
+                FAREWELL, self.abandon
+            )  # anew after each, because thousands take their time
             return
         self.farewell.clear()
         self.connections.close()
@@ -85,7 +91,9 @@ class Engine(Observable):
             activity.finish()
 
     def is_quiet(self) -> bool:
-        return self.is_closed and not (self.activities or self.connections.usable or self.connections.closing)
+        return self.is_closed and not (
+            self.activities or self.connections.usable or self.connections.closing
+        )
 
     def disown(self) -> None:
         """In a child process: put dead sockets in the place of the parent's, so that nothing can write to those."""
@@ -100,7 +108,9 @@ class Engine(Observable):
 
 
 _engines: weakref.WeakSet[Engine] = weakref.WeakSet()
-_inherited: list[Engine] = []  # never freed: a daemon closes all files, and uses their numbers again
+_inherited: list[
+    Engine
+] = []  # never freed: a daemon closes all files, and uses their numbers again
 
 
 def _after_fork() -> None:
@@ -148,7 +158,9 @@ class Activity(Observable):
 
     def require_ready(self) -> None:
         if not self.is_ready:
-            raise self.error or QuorumError("the call belongs to the process before fork()", maybe_executed=True)
+            raise self.error or QuorumError(
+                "the call belongs to the process before fork()", maybe_executed=True
+            )
 
     def may_have_written(self) -> bool:
         return False
@@ -160,7 +172,9 @@ class Activity(Observable):
         """The start is repeated until its time is over, and each member has had its turn."""
         if not self.is_decided():
             self.failures += 1
-            is_late = monotonic() >= self.until and self.failures > len(self.engine.connections.members.all)
+            is_late = monotonic() >= self.until and self.failures > len(
+                self.engine.connections.members.all
+            )
             if is_late or not error.transient:
                 self.give_up(error)
 

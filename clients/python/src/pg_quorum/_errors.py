@@ -25,7 +25,12 @@ class QuorumError(Exception):
     constraint_name: str | None = None  # the reason, unless a driver's error has it
 
     def __init__(
-        self, message: str, *, sqlstate: str | None = None, maybe_executed: bool = False, transient: bool = False
+        self,
+        message: str,
+        *,
+        sqlstate: str | None = None,
+        maybe_executed: bool = False,
+        transient: bool = False,
     ) -> None:
         super().__init__(message)
         self.sqlstate = sqlstate
@@ -65,7 +70,9 @@ def reason_of(error: BaseException | None) -> str | None:
     while error is not None:
         fields = getattr(error, "diag", error)  # asyncpg has them in the error itself
         # A real constraint has a schema.
-        if (reason := getattr(fields, "constraint_name", None)) and not getattr(fields, "schema_name", None):
+        if (reason := getattr(fields, "constraint_name", None)) and not getattr(
+            fields, "schema_name", None
+        ):
             return str(reason)
         error = error.__cause__
     return None
@@ -82,7 +89,10 @@ def refuses_token(error: BaseException, token: int) -> bool:
 def login_sqlstate(error: BaseException) -> str | None:
     """libpq can try with TLS and without, in either order.  That pg_hba.conf refuses one of them means nothing."""
     first, *rest = str(error).split("\n")
-    attempts = [first, *(line for line in rest if line.startswith(("connection to server", "FATAL")))]
+    attempts = [
+        first,
+        *(line for line in rest if line.startswith(("connection to server", "FATAL"))),
+    ]
     line = next((attempt for attempt in attempts if "pg_hba.conf" not in attempt), first)
     return next((state for state, words in LOGIN_MESSAGES.items() if re.search(words, line)), None)
 
@@ -92,17 +102,26 @@ def from_driver(cause: BaseException, *, sent: bool) -> QuorumError:
     # A bad certificate is a ValueError too, but may be that of one member.
     mistake = isinstance(cause, TypeError | ValueError) and not isinstance(cause, OSError)
     transient = not mistake and (state is None or state.startswith(TRANSIENT))
-    unknown = state is None or (state.startswith(("08", "57", "XX")) and state not in ("57P03", "57P05"))
+    unknown = state is None or (
+        state.startswith(("08", "57", "XX")) and state not in ("57P03", "57P05")
+    )
     message = str(cause) or type(cause).__name__
     if state in NO_POLL:
         message = "the database needs version 1.2 of pg_quorum: run CREATE EXTENSION, or ALTER EXTENSION ... UPDATE"
-    error = QuorumError(message, sqlstate=state, maybe_executed=sent and unknown, transient=transient)
+    error = QuorumError(
+        message, sqlstate=state, maybe_executed=sent and unknown, transient=transient
+    )
     error.__cause__ = cause
     return error
 
 
 def copy_of(error: QuorumError, *, maybe_executed: bool) -> QuorumError:
     """One failure can end many calls, and each needs a traceback of its own."""
-    copy = QuorumError(str(error), sqlstate=error.sqlstate, maybe_executed=maybe_executed, transient=error.transient)
+    copy = QuorumError(
+        str(error),
+        sqlstate=error.sqlstate,
+        maybe_executed=maybe_executed,
+        transient=error.transient,
+    )
     copy.__cause__, copy.constraint_name = error.__cause__, error.constraint_name
     return copy

@@ -33,7 +33,9 @@ def no_transaction() -> QuorumError:
 
 
 def is_async(target: Any) -> bool:
-    return hasattr(target, "execute") and inspect.iscoroutinefunction(inspect.unwrap(target.execute))
+    return hasattr(target, "execute") and inspect.iscoroutinefunction(
+        inspect.unwrap(target.execute)
+    )
 
 
 def unwrap(target: Any) -> Any:
@@ -46,7 +48,9 @@ def unwrap(target: Any) -> Any:
             raise no_transaction()
         target = getattr(target, "db", None) or getattr(target, "connection", target)
     elif not hasattr(target, "cursor") and not hasattr(target, "execute"):
-        raise TypeError(f"fence() needs the connection of a transaction, not {type(target).__name__}")
+        raise TypeError(
+            f"fence() needs the connection of a transaction, not {type(target).__name__}"
+        )
     return target
 
 
@@ -70,7 +74,9 @@ def refuse_other_writers(session: Any) -> None:
     # SQLAlchemy has no public list of the connections.
     for connection in {entry[0] for entry in transaction._connections.values()}:
         if connection.get_transaction() not in fenced_transactions and may_have_written(connection):
-            raise TypeError("this Session writes through a connection without a fence; pass fence() each Connection")
+            raise TypeError(
+                "this Session writes through a connection without a fence; pass fence() each Connection"
+            )
 
 
 def confine(session: Any) -> None:
@@ -93,7 +99,9 @@ def in_pipeline(driver: Any) -> bool:
 
 
 def not_for_threads(target: Any) -> TypeError:
-    return TypeError(f"this {type(target).__name__} is for asyncio; use pg_quorum.aio, and await its fence()")
+    return TypeError(
+        f"this {type(target).__name__} is for asyncio; use pg_quorum.aio, and await its fence()"
+    )
 
 
 def send(target: Any, sql: str) -> None:
@@ -115,7 +123,9 @@ def send(target: Any, sql: str) -> None:
     if hasattr(target, "exec_driver_sql"):
         note_fenced(target)
         driver = target.connection.driver_connection
-        through(lambda text: target.exec_driver_sql(text, execution_options=UNSTREAMED).close(), driver)
+        through(
+            lambda text: target.exec_driver_sql(text, execution_options=UNSTREAMED).close(), driver
+        )
     elif hasattr(target, "cursor"):
         with closing(target.cursor()) as cursor:
             through(cursor.execute, getattr(cursor, "connection", None))

@@ -81,7 +81,9 @@ class LeaderFollower(Follower):
 
     def accept(self, question: Json, answer: Json, sent: float) -> None:
         token = number(answer, "token")
-        self.leader = Leader(decode(answer, "holder"), decode(answer, "address"), token) if token else None
+        self.leader = (
+            Leader(decode(answer, "holder"), decode(answer, "address"), token) if token else None
+        )
         self.verified = sent
         self.follow()
         self.succeed()
@@ -98,7 +100,10 @@ class KeyFollower(Follower):
         return self.fields | {"position": self.position} if self.position else self.fields
 
     def accept(self, question: Json, answer: Json, sent: float) -> None:
-        self.until, self.failures = monotonic() + self.engine.patience, 0  # a long load is no outage
+        self.until, self.failures = (
+            monotonic() + self.engine.patience,
+            0,
+        )  # a long load is no outage
         if "more" in answer:
             self.poller.remove(self)
             self.engine.loader.add(self)
@@ -133,7 +138,10 @@ class ConfigFollower(KeyFollower):
         self.topic = topic
         self.confirmation = Confirmation(engine, topic) if topic else None
         self.snapshot = self.draft = Snapshot({}, 0)
-        self.complete = self.snapshot, self.position  # in one piece, because a fork can come at any time
+        self.complete = (
+            self.snapshot,
+            self.position,
+        )  # in one piece, because a fork can come at any time
 
     def heir(self, engine: Engine) -> Self:
         heir = type(self)(engine, self.name, self.topic)
@@ -203,7 +211,9 @@ class EventFollower(KeyFollower):
         for change in page.get("events", ()):
             key, revision = decode(change["kv"], "key"), number(change["kv"], "mod_revision")
             value = None if change.get("type") == "DELETE" else decode(change["kv"], "value")
-            self.events.append((Event("DELETE" if value is None else "PUT", key, value, revision), self.size))
+            self.events.append(
+                (Event("DELETE" if value is None else "PUT", key, value, revision), self.size)
+            )
             self.size += max(len(key) + len(value or ""), EVENT_SIZE)
             self.complete = revision - 1
         if "more" not in page:

@@ -61,7 +61,9 @@ class Op:
 def _compare(key: str, operator: Operator, target: str, **operand: object) -> Compare:
     if operator not in OPERATORS:
         raise ValueError(f"the operator must be =, !=, < or >, not {operator!r}")
-    return Compare({"key": encode("key", key), "result": OPERATORS[operator], "target": target, **operand})
+    return Compare(
+        {"key": encode("key", key), "result": OPERATORS[operator], "target": target, **operand}
+    )
 
 
 def if_value(key: str, operator: Operator, value: str) -> Compare:
@@ -74,7 +76,9 @@ def if_version(key: str, operator: Operator, version: int) -> Compare:
 
 
 def if_create_revision(key: str, operator: Operator, create_revision: int) -> Compare:
-    return _compare(key, operator, "CREATE", create_revision=integer("create_revision", create_revision))
+    return _compare(
+        key, operator, "CREATE", create_revision=integer("create_revision", create_revision)
+    )
 
 
 def if_mod_revision(key: str, operator: Operator, mod_revision: int) -> Compare:
@@ -102,7 +106,15 @@ def op_delete(key: str, *, prefix: bool = False) -> Op:
 
 
 class Call(Activity, Request, Generic[T]):
-    def __init__(self, engine: Engine, message: Json, parse: Callable[[Json], T], *, writes: bool, repeats: bool):
+    def __init__(
+        self,
+        engine: Engine,
+        message: Json,
+        parse: Callable[[Json], T],
+        *,
+        writes: bool,
+        repeats: bool,
+    ):
         super().__init__(engine)
         self.message, self.parse, self.writes, self.repeats = message, parse, writes, repeats
         self.limit = Limit(5 if writes else REPLY, 80, 2)
@@ -142,7 +154,9 @@ class Call(Activity, Request, Generic[T]):
         return self.parse(self.answer)
 
 
-def _fields(name: str, parts: Iterable[Compare | Op], kind: type[Compare | Op], makers: str) -> list[Json]:
+def _fields(
+    name: str, parts: Iterable[Compare | Op], kind: type[Compare | Op], makers: str
+) -> list[Json]:
     if isinstance(parts, Iterable):
         parts = list(parts)
     if not isinstance(parts, list) or not all(isinstance(part, kind) for part in parts):
@@ -151,7 +165,9 @@ def _fields(name: str, parts: Iterable[Compare | Op], kind: type[Compare | Op], 
 
 
 def _key_value(kv: Json) -> KeyValue:
-    numbers = (number(kv, field) for field in ("create_revision", "mod_revision", "version", "lease"))
+    numbers = (
+        number(kv, field) for field in ("create_revision", "mod_revision", "version", "lease")
+    )
     return KeyValue(decode(kv, "key"), decode(kv, "value"), *numbers)
 
 
@@ -167,7 +183,9 @@ def _txn_result(answer: Json) -> TxnResult:
     return TxnResult(outcome.get("succeeded", False), number(answer, "revision"), responses)
 
 
-def txn(engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]) -> Call[TxnResult]:
+def txn(
+    engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]
+) -> Call[TxnResult]:
     request = {
         "compare": _fields("compare", compare, Compare, "if_*"),
         "success": _fields("success", success, Op, "op_*"),
@@ -181,4 +199,6 @@ def txn(engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failu
 def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:
     holder = encode("name", engine.unique_name())
     request = {"key": encode("key", key), "holder": holder, "ttl_ms": milliseconds("keep", keep)}
-    return Call(engine, {"once": request}, lambda answer: "first" in answer, writes=True, repeats=True)
+    return Call(
+        engine, {"once": request}, lambda answer: "first" in answer, writes=True, repeats=True
+    )

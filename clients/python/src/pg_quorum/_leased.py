@@ -61,7 +61,9 @@ class Leased(Polled):
             return
         self.engine.activities.add(self)
         self.poller.schedule(self, Rank.LEAVING)
-        self.timer.set(monotonic() + FAREWELL + self.ttl, lambda: self.abandon("the cluster does not answer"))
+        self.timer.set(
+            monotonic() + FAREWELL + self.ttl, lambda: self.abandon("the cluster does not answer")
+        )
         self.engine.settle()
 
     def left(self, answer: Json) -> None:
@@ -92,7 +94,9 @@ class Key(Leased):
             self.succeed()
 
     def question(self, is_due: bool) -> Json:
-        return super().question(is_due) | ({"leave": True} if self.value is None else {"value": self.value})
+        return super().question(is_due) | (
+            {"leave": True} if self.value is None else {"value": self.value}
+        )
 
     def accept(self, question: Json, answer: Json, sent: float) -> None:
         self.token, self.unanswered = number(answer, "token"), 0
@@ -125,7 +129,9 @@ class Confirmation(Key):
 class Registration(Key):
     """With a health check, only a good result renews the key."""
 
-    def __init__(self, engine: Engine, service: str, address: str, check: Check | None, ttl: timedelta) -> None:
+    def __init__(
+        self, engine: Engine, service: str, address: str, check: Check | None, ttl: timedelta
+    ) -> None:
         super().__init__(engine, service_prefix(service) + engine.unique_name(), ttl)
         self.address, self.check = encode("address", address), check
         self.checking: Handle | None = None
@@ -135,7 +141,9 @@ class Registration(Key):
             self.write(self.address)
             return
         try:
-            self.checking = self.check(lambda result: self.engine.post(lambda: self.checked(result)))
+            self.checking = self.check(
+                lambda result: self.engine.post(lambda: self.checked(result))
+            )
         except RuntimeError as error:  # out of threads
             self.checked(error)
 

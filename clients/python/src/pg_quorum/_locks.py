@@ -43,7 +43,9 @@ class Place(Leased):
         self.capacity = capacity_of(capacity)
         holder = encode("name", engine.unique_name())
         fields = {"lock": encode("name", name), "holder": holder, "capacity": self.capacity}
-        super().__init__(engine, name, ttl, fields | ({"address": encode("address", address)} if address else {}))
+        super().__init__(
+            engine, name, ttl, fields | ({"address": encode("address", address)} if address else {})
+        )
         self.signal = signal
         self.until = inf if timeout is None else monotonic() + seconds("timeout", timeout)
         self.deadline = -inf
@@ -108,7 +110,9 @@ class Place(Leased):
             self.succeed()
         else:
             self.poller.schedule(self, Rank.HOLDING)
-            self.failed(QuorumError(f'lock "{self.name}" could not be renewed in time', transient=True))
+            self.failed(
+                QuorumError(f'lock "{self.name}" could not be renewed in time', transient=True)
+            )
 
     def hold(self) -> None:
         self.timer.set(self.deadline, self.lose)

@@ -54,7 +54,10 @@ class Timer:
     def allow(self, seconds: float, callback: Callback) -> None:
         """Count a member's time in ticks, which a busy or blocked loop stretches: that is not its fault."""
         rest = seconds - TICK
-        self.set(monotonic() + min(seconds, TICK), (lambda: self.allow(rest, callback)) if rest > 0 else callback)
+        self.set(
+            monotonic() + min(seconds, TICK),
+            (lambda: self.allow(rest, callback)) if rest > 0 else callback,
+        )
 
     def fire(self) -> None:
         callback, self.callback, self.handle = self.callback, None, None
@@ -142,7 +145,9 @@ class ThreadLoop:
 
 
 class _Later:
-    def __init__(self, timers: list[tuple[float, int, Callback]], entry: tuple[float, int, Callback]) -> None:
+    def __init__(
+        self, timers: list[tuple[float, int, Callback]], entry: tuple[float, int, Callback]
+    ) -> None:
         self.timers, self.entry = timers, entry
         insort(timers, entry)
 

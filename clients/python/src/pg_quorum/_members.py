@@ -32,13 +32,17 @@ class Members:
         self.is_spread = False
         self.learn_at = 0.0
         self.refusals: dict[Member, bool] = {}  # the failures since the last answer
-        self.is_foreign: dict[Member, bool] = {}  # the same failures: whether it is in another cluster
+        self.is_foreign: dict[
+            Member, bool
+        ] = {}  # the same failures: whether it is in another cluster
 
     def spread(self) -> None:
         """Until the client has its keyspace, it tries them in order, so that all clients get the same."""
         if not self.is_spread:
             self.is_spread = True
-            self.current = random.choice([member for member in self.all if member.failed_at == -inf])
+            self.current = random.choice(
+                [member for member in self.all if member.failed_at == -inf]
+            )
 
     def leave(self, member: Member) -> None:
         if member is not self.current:
@@ -49,7 +53,9 @@ class Members:
         # All learned addresses may be out of reach, as behind a firewall.  So do not try two unproven ones in a row.
         choices = [other for other in self.all if other.is_proven or member.is_proven]
         forgotten = monotonic() - AVOID
-        self.current = min(choices, key=lambda one: (max(one.failed_at, forgotten), one is member, random.random()))
+        self.current = min(
+            choices, key=lambda one: (max(one.failed_at, forgotten), one is member, random.random())
+        )
 
     def answered(self, member: Member) -> None:
         member.is_proven, member.failed_at = True, -inf
@@ -65,20 +71,26 @@ class Members:
         """One member may lack a role or an update for a while, so a refusal is final only when all agree."""
         self.refusals[member] = True
         # A learned member may be out of reach for good.
-        if agreed := all(map(self.refusals.get, self.given)) and all(other in self.refusals for other in self.all):
+        if agreed := all(map(self.refusals.get, self.given)) and all(
+            other in self.refusals for other in self.all
+        ):
             self.refusals.clear()
         return agreed
 
     def are_replaced(self, member: Member, is_foreign: bool) -> bool:
         """Whether, after this failure, all given ones are in another cluster and no learned one serves."""
         self.is_foreign[member] = is_foreign
-        if agreed := all(map(self.is_foreign.get, self.given)) and all(one in self.is_foreign for one in self.all):
+        if agreed := all(map(self.is_foreign.get, self.given)) and all(
+            one in self.is_foreign for one in self.all
+        ):
             self.is_foreign.clear()
         return agreed
 
     def learn(self, teller: Member, peer: Address | None, answer: Json) -> None:
         self.learn_at = monotonic() + LEARNING
-        addresses = {(decode(entry, "host"), number(entry, "port")): entry for entry in answer["members"]}
+        addresses = {
+            (decode(entry, "host"), number(entry, "port")): entry for entry in answer["members"]
+        }
         own = next((address for address, entry in addresses.items() if entry.get("self")), None)
         if own is None or own not in (teller.address, peer):
             return  # Beyond a tunnel or a Unix socket, the addresses can mean others, who must not get the login.

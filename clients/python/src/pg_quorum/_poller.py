@@ -182,7 +182,11 @@ class Poller(Batch):
         if not questions:
             self.plan()
             return None
-        steps = [2 * (time - earliest) for time, _, earliest in self.schedules[Rank.HOLDING][:1] if time > earliest]
+        steps = [
+            2 * (time - earliest)
+            for time, _, earliest in self.schedules[Rank.HOLDING][:1]
+            if time > earliest
+        ]
         self.limit.least = max(min([REPLY, *steps]), REPLY / 2)
         message = self.ask(questions) | {"seen": self.seen}
         self.is_crowded = len(questions) > len(self.due(Rank.HOLDING)) + SMALL_FRONT
@@ -196,7 +200,10 @@ class Poller(Batch):
     def is_urgent(self) -> bool:
         """Whether a holder has used half of its time.  The slack of a renewal is a tenth of the TTL."""
         now = monotonic()
-        return any(0 < 2 * (time - earliest) < now - time for time, _, earliest in self.schedules[Rank.HOLDING])
+        return any(
+            0 < 2 * (time - earliest) < now - time
+            for time, _, earliest in self.schedules[Rank.HOLDING]
+        )
 
     def answered(self, answer: Json) -> None:
         if self.has_front:

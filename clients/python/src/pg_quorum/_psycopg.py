@@ -94,7 +94,11 @@ class Session:
         self.tell(self.receiver.opened, connection.pgconn.backend_pid)
         while not self.is_closed:
             # Read all first: a write is not repeated after it was sent, even on a connection that had ended.
-            if self.wait(connection.pgconn, timeout=0 if self.request else None) or self.is_closed or not self.request:
+            if (
+                self.wait(connection.pgconn, timeout=0 if self.request else None)
+                or self.is_closed
+                or not self.request
+            ):
                 continue
             request, self.request = self.request, None
             answer = self.execute(connection, request)
@@ -121,7 +125,9 @@ class Session:
                 self.is_sent = False
                 return row
             elif result.status == ExecStatus.TUPLES_OK:
-                columns = [bytes(result.get_value(0, i) or b"").decode() for i in range(result.nfields)]
+                columns = [
+                    bytes(result.get_value(0, i) or b"").decode() for i in range(result.nfields)
+                ]
             elif result.status != ExecStatus.COMMAND_OK:
                 raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
         raise ConnectionAbortedError
@@ -129,7 +135,9 @@ class Session:
     def wait(self, pgconn: PGconn, is_writing: bool = False, timeout: float | None = None) -> bool:
         """Return whether the server has sent something."""
         with selectors.DefaultSelector() as selector:
-            server = selector.register(pgconn.socket, selectors.EVENT_READ | is_writing * selectors.EVENT_WRITE)
+            server = selector.register(
+                pgconn.socket, selectors.EVENT_READ | is_writing * selectors.EVENT_WRITE
+            )
             bell = selector.register(self.bell, selectors.EVENT_READ)
             ready = {key.fd: events for key, events in selector.select(timeout)}
         stay_in(self.pid)
@@ -147,7 +155,9 @@ class Session:
                 self.tell(self.receiver.notified, notification.extra.decode())
 
 
-def open_member(connect: Callable[..., Connection], loop: Loop, receiver: Receiver, **address: object) -> Session:
+def open_member(
+    connect: Callable[..., Connection], loop: Loop, receiver: Receiver, **address: object
+) -> Session:
     options = address and {"hostaddr": "", **address}
     return Session(loop, receiver, lambda: closing(connect(**options)), False)
 
@@ -165,7 +175,9 @@ def members(text: str) -> list[Source]:
         # The message of libpq can quote the password.
         raise ValueError(BAD_MEMBER) from None
     fallback = options.get("fallback_application_name", APPLICATION_NAME)
-    connect = partial(psycopg.connect, text, connect_timeout=LONGEST_LOGIN, fallback_application_name=fallback)
+    connect = partial(
+        psycopg.connect, text, connect_timeout=LONGEST_LOGIN, fallback_application_name=fallback
+    )
     hosts, ports, hostaddr, service = (
         str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
         for name in ("host", "port", "hostaddr", "service")
@@ -179,7 +191,9 @@ def connection_pool(pool: Any) -> Source:
     from psycopg_pool import PoolTimeout, TooManyRequests
 
     def connect(**address: Any) -> Connection:
-        text, options = (value() if callable(value) else value for value in (pool.conninfo, pool.kwargs))
+        text, options = (
+            value() if callable(value) else value for value in (pool.conninfo, pool.kwargs)
+        )
         options = {"connect_timeout": LONGEST_LOGIN, **(options or {}), **address}
         connection: Connection = pool.connection_class.connect(text or "", **options)
         if pool._configure:  # it may set the role or the prefix, and has no public name
@@ -213,7 +227,9 @@ def plain_pool(pool: Any) -> Source:
 def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Source:
     """The pool of an engine of SQLAlchemy."""
     if engine.driver != "psycopg":
-        raise TypeError("the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://")
+        raise TypeError(
+            "the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://"
+        )
 
     def is_exhausted(pool: Any) -> bool:
         """SQLAlchemy has no timeout for one checkout."""
@@ -245,6 +261,16 @@ def sources(database: Any) -> Sequence[Source]:
         return [member for text in database for member in members(text)]
     if hasattr(database, "raw_connection"):
         return [engine_pool(database, lambda: database.pool)]
-    if hasattr(database, "getconn") and hasattr(database, "connection") and not hasattr(database, "__aenter__"):
-        return [connection_pool(database) if hasattr(database, "connection_class") else plain_pool(database)]
-    raise TypeError(f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}")
+    if (
+        hasattr(database, "getconn")
+        and hasattr(database, "connection")
+        and not hasattr(database, "__aenter__")
+    ):
+        return [
+            connection_pool(database)
+            if hasattr(database, "connection_class")
+            else plain_pool(database)
+        ]
+    raise TypeError(
+        f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}"
+    )

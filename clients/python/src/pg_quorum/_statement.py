@@ -40,6 +40,8 @@ class Statement:
         """Raise if the session has left the request out."""
         if self.prefix is not None and row.prefix != self.prefix:
             found, own = readable(row.prefix), readable(self.prefix)
-            message = f'quorum.prefix is "{found}" on this server, but the client began with "{own}"'
+            message = (
+                f'quorum.prefix is "{found}" on this server, but the client began with "{own}"'
+            )
             raise refusal(message, "55000", "prefix_mismatch")
         return row

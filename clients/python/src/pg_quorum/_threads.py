@@ -37,7 +37,11 @@ class Engine(Protocol):
 
 class _Client(Client):
     def catch_up(self, follower: Follower, since: float) -> None:
-        _wait(follower, lambda: follower.verified >= since or follower.is_stopped, since + CATCHING_UP - monotonic())
+        _wait(
+            follower,
+            lambda: follower.verified >= since or follower.is_stopped,
+            since + CATCHING_UP - monotonic(),
+        )
 
 
 def _check(healthy: Callable[[], bool], report: Callable[[object], None]) -> None:
@@ -122,7 +126,10 @@ class Config(BaseConfig, _Closing):
     def changed(self, seen: Snapshot) -> Snapshot:
         """Wait until the keys or values differ from those of a snapshot, and return the new one."""
         while (snapshot := self.snapshot()) == seen:
-            _wait(self._following("configuration"), lambda: self._last.is_stopped or self._last.snapshot != seen)
+            _wait(
+                self._following("configuration"),
+                lambda: self._last.is_stopped or self._last.snapshot != seen,
+            )
         return snapshot
 
     def close(self) -> None:
@@ -136,7 +143,10 @@ class Observer(BaseObserver, _Closing):
     def changed(self, seen: Leader | None) -> Leader | None:
         """Wait until the leader differs from this one, and return the new one."""
         while (leader := self.current()) == seen:
-            _wait(self._following("observer"), lambda: self._last.is_stopped or self._last.leader != seen)
+            _wait(
+                self._following("observer"),
+                lambda: self._last.is_stopped or self._last.leader != seen,
+            )
         return leader
 
     def close(self) -> None:
@@ -198,7 +208,9 @@ class Quorum(_Closing):
         """Write a key if it has this mod_revision, and return whether it had.  0 stands for a missing key."""
         return self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)]).succeeded
 
-    def txn(self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()) -> TxnResult:
+    def txn(
+        self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()
+    ) -> TxnResult:
         """Run `success` if all conditions hold, and otherwise `failure`: atomically, and at most once."""
         return _start(_kv.txn(self._client.engine(), compare, success, failure)).result()
 
@@ -220,7 +232,12 @@ class Quorum(_Closing):
 
     @contextmanager
     def _hold(
-        self, name: str, capacity: int, ttl: timedelta, timeout: timedelta | None, address: str | None
+        self,
+        name: str,
+        capacity: int,
+        ttl: timedelta,
+        timeout: timedelta | None,
+        address: str | None,
     ) -> Iterator[Held]:
         lost = threading.Event()
         place = Place(self._client.engine(), lost, name, capacity, ttl, timeout, address)
@@ -228,7 +245,12 @@ class Quorum(_Closing):
             yield Held(place, lost)
 
     def leader(
-        self, name: str, work: Callable[[Held], T], *, ttl: timedelta = TTL, address: str | None = None
+        self,
+        name: str,
+        work: Callable[[Held], T],
+        *,
+        ttl: timedelta = TTL,
+        address: str | None = None,
     ) -> T:
         """Call `work` whenever this process is elected, until it ends without having lost the leadership."""
         pid = os.getpid()
@@ -255,7 +277,12 @@ class Quorum(_Closing):
 
     @contextmanager
     def register(
-        self, service: str, address: str, *, healthy: Callable[[], bool] | None = None, ttl: timedelta = TTL
+        self,
+        service: str,
+        address: str,
+        *,
+        healthy: Callable[[], bool] | None = None,
+        ttl: timedelta = TTL,
     ) -> Iterator[None]:
         """List an instance during the block, whenever it is healthy.  Another thread calls `healthy`."""
         check = None if healthy is None else partial(_check, healthy)

@@ -15,7 +15,9 @@ Json = dict[str, Any]
 
 CHANNEL = "quorum_poll"
 POLL_NOW = '{"poll": true}'
-LONGEST = 1536 * 1024  # bytes; the server knows the exact limits, but more would hold up the renewals
+LONGEST = (
+    1536 * 1024
+)  # bytes; the server knows the exact limits, but more would hold up the renewals
 
 
 def refusal(message: str, sqlstate: str, reason: str | None) -> QuorumError:
@@ -61,7 +63,9 @@ def integer(name: str, value: int, least: int = 0, bits: int = 63) -> int:
         raise TypeError(f"{name} must be int, not {type(value).__name__}")
     if least <= (value := int(operator.index(value))) < 1 << bits:
         return value
-    flaw = "is too large" if value > least else "must be positive" if least else "must not be negative"
+    flaw = (
+        "is too large" if value > least else "must be positive" if least else "must not be negative"
+    )
     raise refusal(f"{name} {flaw}", "22023", "invalid_argument")
 
 
@@ -75,7 +79,9 @@ def capacity_of(value: Any) -> int:
         elif isinstance(value, float | Decimal):
             value = round(value)
     except (ValueError, OverflowError):
-        raise refusal(f"capacity must be a number, not {value!r}", "22P02", "invalid_argument") from None
+        raise refusal(
+            f"capacity must be a number, not {value!r}", "22P02", "invalid_argument"
+        ) from None
     return integer("capacity", value, least=1, bits=31)
 
 

@@ -3,7 +3,12 @@
 import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, _AsyncGeneratorContextManager, asynccontextmanager, suppress
+from contextlib import (
+    AbstractAsyncContextManager,
+    _AsyncGeneratorContextManager,
+    asynccontextmanager,
+    suppress,
+)
 from datetime import timedelta
 from functools import partial
 from math import inf
@@ -40,9 +45,33 @@ from ._loop import Loop, Timer
 from ._snapshot import Snapshot
 
 __all__ = [
-    "Compare", "Config", "Event", "Held", "HistoryLost", "KeyValue", "Leader", "LockLost", "LockTimeout", "Observer",
-    "Op", "Quorum", "QuorumError", "Response", "Snapshot", "TxnResult", "Watch", "if_absent", "if_create_revision",
-    "if_exists", "if_mod_revision", "if_value", "if_version", "op_delete", "op_get", "op_put", "reason_of",
+    "Compare",
+    "Config",
+    "Event",
+    "Held",
+    "HistoryLost",
+    "KeyValue",
+    "Leader",
+    "LockLost",
+    "LockTimeout",
+    "Observer",
+    "Op",
+    "Quorum",
+    "QuorumError",
+    "Response",
+    "Snapshot",
+    "TxnResult",
+    "Watch",
+    "if_absent",
+    "if_create_revision",
+    "if_exists",
+    "if_mod_revision",
+    "if_value",
+    "if_version",
+    "op_delete",
+    "op_get",
+    "op_put",
+    "reason_of",
 ]
 
 T = TypeVar("T")
@@ -63,19 +92,28 @@ class _Client(Client):
             return bool(self.running_loop())
         if self.warned_in != os.getpid():
             self.warned_in = os.getpid()
-            log.warning("%r is not followed after fork() or its event loop, until a task reads it", follower.name)
+            log.warning(
+                "%r is not followed after fork() or its event loop, until a task reads it",
+                follower.name,
+            )
         return False
 
     def catch_up(self, follower: Follower, since: float) -> None:
-        log.warning("%r was not followed after fork() or its event loop, and catches up now", follower.name)
+        log.warning(
+            "%r was not followed after fork() or its event loop, and catches up now", follower.name
+        )
 
 
-def _check(healthy: Callable[[], Awaitable[bool]], report: Callable[[object], None]) -> asyncio.Task[bool]:
+def _check(
+    healthy: Callable[[], Awaitable[bool]], report: Callable[[object], None]
+) -> asyncio.Task[bool]:
     async def run() -> bool:
         return bool(await healthy())
 
     task = asyncio.create_task(run())
-    task.add_done_callback(lambda _: report(not task.cancelled() and (task.exception() or task.result())))
+    task.add_done_callback(
+        lambda _: report(not task.cancelled() and (task.exception() or task.result()))
+    )
     return task
 
 
@@ -157,7 +195,9 @@ class Held(BaseHeld):
             raise _fence.no_transaction()
         target = _fence.unwrap(connection)
         if not _fence.is_async(target):
-            raise TypeError(f"this {type(connection).__name__} is not for asyncio; use pg_quorum.Quorum")
+            raise TypeError(
+                f"this {type(connection).__name__} is not for asyncio; use pg_quorum.Quorum"
+            )
         return _eager.begin(self._fence(target))
 
     async def _fence(self, target: Any) -> None:
@@ -171,7 +211,10 @@ class Config(BaseConfig, _Closing):
     async def changed(self, seen: Snapshot) -> Snapshot:
         """Wait until the keys or values differ from those of a snapshot, and return the new one."""
         while (snapshot := self.snapshot()) == seen:
-            await _wait(self._following("configuration"), lambda: self._last.is_stopped or self._last.snapshot != seen)
+            await _wait(
+                self._following("configuration"),
+                lambda: self._last.is_stopped or self._last.snapshot != seen,
+            )
         return snapshot
 
     async def close(self) -> None:
@@ -185,7 +228,10 @@ class Observer(BaseObserver, _Closing):
     async def changed(self, seen: Leader | None) -> Leader | None:
         """Wait until the leader differs from this one, and return the new one."""
         while (leader := self.current()) == seen:
-            await _wait(self._following("observer"), lambda: self._last.is_stopped or self._last.leader != seen)
+            await _wait(
+                self._following("observer"),
+                lambda: self._last.is_stopped or self._last.leader != seen,
+            )
         return leader
 
     async def close(self) -> None:
@@ -243,15 +289,21 @@ class Quorum(_Closing):
 
     async def cas(self, key: str, mod_revision: int, value: str) -> bool:
         """Write a key if it has this mod_revision, and return whether it had.  0 stands for a missing key."""
-        return (await self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)])).succeeded
+        return (
+            await self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)])
+        ).succeeded
 
-    async def txn(self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()) -> TxnResult:
+    async def txn(
+        self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()
+    ) -> TxnResult:
         """Run `success` if all conditions hold, and otherwise `failure`: atomically, and at most once."""
         return (await _start(_kv.txn(self._client.engine(), compare, success, failure))).result()
 
     async def watch(self, key: str, *, prefix: bool = False, since: int | None = None) -> Watch:
         """Follow the changes of a key, or of all that begin with it, from now or after the revision `since`."""
-        return Watch(self._client, await _start(EventFollower(self._client.engine(), key, prefix, since)))
+        return Watch(
+            self._client, await _start(EventFollower(self._client.engine(), key, prefix, since))
+        )
 
     def lock(
         self, name: str, *, ttl: timedelta = TTL, timeout: timedelta | None = None
@@ -267,7 +319,12 @@ class Quorum(_Closing):
 
     @asynccontextmanager
     async def _hold(
-        self, name: str, capacity: int, ttl: timedelta, timeout: timedelta | None, address: str | None
+        self,
+        name: str,
+        capacity: int,
+        ttl: timedelta,
+        timeout: timedelta | None,
+        address: str | None,
     ) -> AsyncIterator[Held]:
         await _take_turn(self._client.engine())
         lost = asyncio.Event()
@@ -277,7 +334,12 @@ class Quorum(_Closing):
                 yield Held(place, lost)
 
     async def leader(
-        self, name: str, work: Callable[[Held], Awaitable[T]], *, ttl: timedelta = TTL, address: str | None = None
+        self,
+        name: str,
+        work: Callable[[Held], Awaitable[T]],
+        *,
+        ttl: timedelta = TTL,
+        address: str | None = None,
     ) -> T:
         """Call `work` whenever this process is elected, until it ends without having lost the leadership."""
         pid = os.getpid()
@@ -300,11 +362,18 @@ class Quorum(_Closing):
 
     async def config(self, prefix: str, *, confirm: str | None = None) -> Config:
         """Read the keys below a prefix, and follow them.  `confirm` is a topic for quorum.wait_confirmed."""
-        return Config(self._client, await _start(ConfigFollower(self._client.engine(), prefix, confirm)))
+        return Config(
+            self._client, await _start(ConfigFollower(self._client.engine(), prefix, confirm))
+        )
 
     @asynccontextmanager
     async def register(
-        self, service: str, address: str, *, healthy: Callable[[], Awaitable[bool]] | None = None, ttl: timedelta = TTL
+        self,
+        service: str,
+        address: str,
+        *,
+        healthy: Callable[[], Awaitable[bool]] | None = None,
+        ttl: timedelta = TTL,
     ) -> AsyncIterator[None]:
         """List an instance during the block, whenever it is healthy."""
         check = None if healthy is None else partial(_check, healthy)
